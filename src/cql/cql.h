@@ -211,8 +211,16 @@ bool cql_run_joined(struct cql *db, const struct cql_call *call, struct arena *m
 bool cql_run_all(struct cql *db, const struct cql_call *calls, size_t n, struct arena *mem,
 		 struct cql_rows *rows, struct err *err) MUST_CHECK;
 
-/* The same, but that the first `n_first` are carried out before the others begin, without a thread that
- * wakes in between.  *went_on: the others have begun; they do not if one of the first fails. */
-bool cql_run_in_turn(struct cql *db, const struct cql_call *calls, size_t n_first, size_t n,
-		     struct arena *mem, struct cql_rows *rows, bool *went_on,
-		     struct err *err) MUST_CHECK;
+/* Calls that wait for others, without a thread that wakes in between. */
+struct cql_turn {
+	size_t n_first; /* 1 to n: the others begin when these are carried out, and not if one fails */
+	/* NULL, or called for each of the others just before it begins, with the session's copy of
+	 * calls[i]: it may still set what is asked.  On the session's thread: it must not wait for
+	 * anything, and may use `mem`. */
+	void (*complete)(void *ctx, size_t i, struct cql_call *call);
+	void *ctx;
+};
+
+/* As cql_run_all(), in two turns. */
+bool cql_run_in_turn(struct cql *db, const struct cql_call *calls, size_t n, struct cql_turn turn,
+		     struct arena *mem, struct cql_rows *rows, struct err *err) MUST_CHECK;

@@ -423,9 +423,10 @@ void cql_cancel_no_more(struct cql *db, struct cql_call *call)
 struct sleeper {
 	/* These are the session's thread's alone, once calls are submitted. */
 	size_t left;
-	struct waiter *then; /* begin when all of those are carried out */
-	size_t n_then;       /* 0: there are none, or they have begun */
-	struct err err;      /* of a call that has failed; its code is ERR_NONE until then */
+	struct waiter *waiters;
+	size_t n, begun;
+	struct cql_turn turn;
+	struct err err; /* of a call that has failed; its code is ERR_NONE until then */
 	sem_t done;
 };
 
@@ -480,12 +481,17 @@ static void take_prepared(struct cql_statement *s, const struct cql_prepared *to
 	s->conditional = lwt_mask && (told->flags & lwt_mask) == lwt_mask;
 }
 
-static void submit_waiters(struct cql *db, struct waiter *waiters, size_t n)
+/* Those before number `end` that have not begun. */
+static void submit_waiters(struct cql *db, struct sleeper *sleeper, size_t end)
 {
-	waiters->sleeper->left = n;
-	for (size_t i = 0; i + 1 < n; i++)
-		waiters[i].call.call.next = &waiters[i + 1].call.call;
-	submit(db, &waiters[0].call.call, &waiters[n - 1].call.call);
+	struct waiter *first = &sleeper->waiters[sleeper->begun],
+		      *last = &sleeper->waiters[end - 1];
+
+	sleeper->left = end - sleeper->begun;
+	sleeper->begun = end;
+	for (struct waiter *w = first; w < last; w++)
+		w->call.call.next = &w[1].call.call;
+	submit(db, &first->call.call, &last->call.call);
 }
 
 static void wake_waiter(struct cql_call *call, struct cql_rows *rows, const struct err *err)
@@ -504,25 +510,26 @@ static void wake_waiter(struct cql_call *call, struct cql_rows *rows, const stru
 	}
 	if (--sleeper->left > 0)
 		return;
-	if (sleeper->n_then > 0 && !sleeper->err.code) {
-		size_t n = sleeper->n_then;
-
-		sleeper->n_then = 0;
-		submit_waiters(call->db, sleeper->then, n);
-	} else {
+	if (sleeper->begun == sleeper->n || sleeper->err.code) {
 		sem_post(&sleeper->done);
+		return;
 	}
+	for (size_t i = sleeper->begun; sleeper->turn.complete && i < sleeper->n; i++)
+		sleeper->turn.complete(sleeper->turn.ctx, i, &sleeper->waiters[i].call.call);
+	submit_waiters(call->db, sleeper, sleeper->n);
 }
 
 /* As cql_run_in_turn(). */
-static bool wait_in_turn(struct cql *db, struct waiter *waiters, size_t n_first, size_t n,
-			 bool *went_on, struct err *err)
+static bool wait_in_turn(struct cql *db, struct waiter *waiters, size_t n, struct cql_turn turn,
+			 struct err *err)
 {
 	struct sleeper sleeper;
 
-	assert(n_first > 0 && n_first <= n && !pthread_equal(db->thread, pthread_self()));
-	sleeper.then = waiters + n_first;
-	sleeper.n_then = n - n_first;
+	assert(turn.n_first > 0 && turn.n_first <= n && !pthread_equal(db->thread, pthread_self()));
+	sleeper.waiters = waiters;
+	sleeper.n = n;
+	sleeper.begun = 0;
+	sleeper.turn = turn;
 	sleeper.err.code = ERR_NONE;
 	sem_init(&sleeper.done, 0, 0);
 	for (size_t i = 0; i < n; i++) {
@@ -530,11 +537,10 @@ static bool wait_in_turn(struct cql *db, struct waiter *waiters, size_t n_first,
 		waiters[i].call.call.done = wake_waiter;
 		waiters[i].sleeper = &sleeper;
 	}
-	submit_waiters(db, waiters, n_first);
+	submit_waiters(db, &sleeper, turn.n_first);
 	while (sem_wait(&sleeper.done) != 0) /* a signal */
 		;
 	sem_destroy(&sleeper.done);
-	*went_on = sleeper.n_then == 0;
 	if (sleeper.err.code)
 		*err = sleeper.err;
 	return !sleeper.err.code;
@@ -542,13 +548,11 @@ static bool wait_in_turn(struct cql *db, struct waiter *waiters, size_t n_first,
 
 static bool submit_and_wait(struct cql *db, struct waiter *waiter, struct err *err)
 {
-	bool went_on;
-
-	return wait_in_turn(db, waiter, 1, 1, &went_on, err);
+	return wait_in_turn(db, waiter, 1, (struct cql_turn){ .n_first = 1 }, err);
 }
 
-bool cql_run_in_turn(struct cql *db, const struct cql_call *calls, size_t n_first, size_t n,
-		     struct arena *mem, struct cql_rows *rows, bool *went_on, struct err *err)
+bool cql_run_in_turn(struct cql *db, const struct cql_call *calls, size_t n, struct cql_turn turn,
+		     struct arena *mem, struct cql_rows *rows, struct err *err)
 {
 	struct waiter *waiters = arena_new_array(mem, struct waiter, n);
 	bool ok;
@@ -558,7 +562,7 @@ bool cql_run_in_turn(struct cql *db, const struct cql_call *calls, size_t n_firs
 		waiters[i].call.call.kind = CQL_CALL_RUN;
 		waiters[i].mem = mem;
 	}
-	ok = wait_in_turn(db, waiters, n_first, n, went_on, err);
+	ok = wait_in_turn(db, waiters, n, turn, err);
 	for (size_t i = 0; i < n; i++)
 		rows[i] = waiters[i].rows;
 	return ok;
@@ -567,9 +571,7 @@ bool cql_run_in_turn(struct cql *db, const struct cql_call *calls, size_t n_firs
 bool cql_run_all(struct cql *db, const struct cql_call *calls, size_t n, struct arena *mem,
 		 struct cql_rows *rows, struct err *err)
 {
-	bool went_on;
-
-	return cql_run_in_turn(db, calls, n, n, mem, rows, &went_on, err);
+	return cql_run_in_turn(db, calls, n, (struct cql_turn){ .n_first = n }, mem, rows, err);
 }
 
 bool cql_run(struct cql *db, const struct cql_call *call, struct arena *mem, struct cql_rows *rows,

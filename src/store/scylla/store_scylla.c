@@ -152,25 +152,72 @@ static int64_t date(struct store_scylla *s)
 	return now;
 }
 
+struct addition { /* to a total */
+	struct owner_total more;
+	bool held, added; /* as totals.h has it */
+};
+
 /* What one caller has under way at once. */
 struct flight {
 	struct store_scylla *store;
 	struct arena *mem;
 	struct cql_call *calls;
-	struct reading *readings; /* of each call; q NULL: it writes */
+	struct reading *readings;    /* of each call; q NULL: it writes */
+	struct addition **additions; /* of each call; NULL: it writes no total */
 	size_t n, cap;
 	bool writes;    /* some of them do */
 	size_t n_first; /* the others begin when these are carried out; 0: all at once */
-	bool went_on;   /* they have */
 };
+
+static struct slice write_values(struct flight *f, const struct store_write *w, uint16_t *n)
+{
+	bool deletes = w->kind == WRITE_DELETE;
+	VALUES v = { 0 };
+
+	/* An UPDATE names the values first. */
+	if (!deletes && w->group)
+		values_add_group(&v, w->table, w->group, w->row);
+	values_add_key(&v, w->table, w->row);
+	if (!deletes && !w->group)
+		values_add_group(&v, w->table, 0, w->row);
+	*n = v.n;
+	f->store->writes++;
+	f->store->bytes += v.bytes.len;
+	return arena_copy(f->mem, buf_slice(&v.bytes));
+}
+
+/* A total is added to when its call begins, and no sooner: other calls write the sum as well, and
+ * would count what follows from a truth that may yet fail. */
+static void complete_total(void *flight, size_t i, struct cql_call *call)
+{
+	struct flight *f = flight;
+	struct addition *a = f->additions[i];
+	struct owner_total sum;
+	const struct store_write w = { .table = TABLE_OWNER_TOTALS, .row = &sum };
+
+	if (!a)
+		return;
+	totals_add(f->store->totals, &a->more, clock_wall_us(f->store->clock), &sum,
+		   &call->timestamp_us);
+	a->added = true;
+	call->values = write_values(f, &w, &call->n_values);
+}
+
+static bool run_calls(struct flight *f, struct cql_rows *rows, struct err *err)
+{
+	const struct cql_turn turn = { f->n_first ? f->n_first : f->n, complete_total, f };
+
+	if (f->writes && !may_write(f->store, err))
+		return false;
+	for (size_t i = 0; i < turn.n_first; i++)
+		complete_total(f, i, &f->calls[i]);
+	return cql_run_in_turn(f->store->db, f->calls, f->n, turn, f->mem, rows, err);
+}
 
 static bool land(struct flight *f, struct err *err)
 {
 	struct cql_rows *rows = arena_new_array(f->mem, struct cql_rows, f->n);
-	bool ok = f->n == 0 ||
-		  ((!f->writes || may_write(f->store, err)) &&
-		   cql_run_in_turn(f->store->db, f->calls, f->n_first ? f->n_first : f->n, f->n,
-				   f->mem, rows, &f->went_on, err));
+	bool ok = f->n == 0 || run_calls(f, rows, err);
 
 	for (size_t i = 0; ok && i < f->n; i++)
 		ok = !f->readings[i].q || reading_end(&f->readings[i], &f->calls[i], &rows[i], err);
@@ -180,12 +227,13 @@ static bool land(struct flight *f, struct err *err)
 }
 
 static bool take_off(struct flight *f, struct cql_call call, const struct reading *r,
-		     struct err *err)
+		     struct addition *a, struct err *err)
 {
 	if (f->n == f->cap && !land(f, err))
 		return false;
 	f->writes |= !r;
 	f->calls[f->n] = call;
+	f->additions[f->n] = a;
 	f->readings[f->n++] = r ? *r : (struct reading){ 0 };
 	return true;
 }
@@ -195,32 +243,21 @@ static bool read_in_flight(struct flight *f, const struct store_reading *what, s
 	struct reading r = reading(&f->store->source, what);
 	struct cql_call call;
 
-	return reading_begin(&r, f->mem, &call, err) && take_off(f, call, &r, err);
+	return reading_begin(&r, f->mem, &call, err) && take_off(f, call, &r, NULL, err);
 }
 
 static bool write_item(struct flight *f, const struct store_write *w, struct cql_batch_item *out,
 		       struct err *err)
 {
-	bool deletes = w->kind == WRITE_DELETE;
 	struct layout_statement what = {
-		.verb = deletes ? LAYOUT_DELETE : LAYOUT_PUT,
+		.verb = w->kind == WRITE_DELETE ? LAYOUT_DELETE : LAYOUT_PUT,
 		.table = w->table,
 		.group = w->group,
 	};
-	VALUES v = { 0 };
 
 	if (!statement_of(&f->store->statements, &what, &out->statement, err))
 		return false;
-	/* An UPDATE names the values first. */
-	if (!deletes && w->group)
-		values_add_group(&v, w->table, w->group, w->row);
-	values_add_key(&v, w->table, w->row);
-	if (!deletes && !w->group)
-		values_add_group(&v, w->table, 0, w->row);
-	out->values = arena_copy(f->mem, buf_slice(&v.bytes));
-	out->n_values = v.n;
-	f->store->writes++;
-	f->store->bytes += v.bytes.len;
+	out->values = write_values(f, w, &out->n_values);
 	return true;
 }
 
@@ -258,7 +295,7 @@ static bool write_in_flight(struct flight *f, const struct store_write *w, size_
 		call.values = items->values;
 		call.n_values = items->n_values;
 	}
-	return take_off(f, call, NULL, err);
+	return take_off(f, call, NULL, NULL, err);
 }
 
 static bool keep_total(void *ctx, const void *row)
@@ -271,20 +308,18 @@ static bool keep_total(void *ctx, const void *row)
 	return false;
 }
 
-/* What a total becomes by `more`, and when. */
-static bool add(struct store_scylla *s, const struct owner_total *more, struct owner_total *sum,
-		int64_t *at, struct err *err)
+/* As totals_hold(), but what is not known is read. */
+static bool hold_total(struct store_scylla *s, const struct owner_total *key, struct err *err)
 {
-	pthread_mutex_t *adding = &s->adding[slice_hash(more->owner) % ADDING];
-	struct store_query q = { TABLE_OWNER_TOTALS, more, 3, .limit = 1 };
-	int64_t now = clock_wall_us(s->clock);
+	pthread_mutex_t *adding = &s->adding[slice_hash(key->owner) % ADDING];
+	struct store_query q = { TABLE_OWNER_TOTALS, key, 3, .limit = 1 };
 	bool ok = true;
 
-	if (totals_add(s->totals, more, now, sum, at))
+	if (totals_hold(s->totals, key))
 		return true;
 	pthread_mutex_lock(adding);
-	while (ok && !totals_add(s->totals, more, now, sum, at)) {
-		struct owner_total stored = *more;
+	while (ok && !totals_hold(s->totals, key)) {
+		struct owner_total stored = *key;
 
 		stored.pins = stored.bytes = 0;
 		ok = scylla_read(&s->backend, &q, keep_total, &stored, err);
@@ -296,9 +331,7 @@ static bool add(struct store_scylla *s, const struct owner_total *more, struct o
 }
 
 struct additions { /* to totals, each once */
-	struct addition {
-		struct owner_total more, sum;
-	} * at;
+	struct addition *at;
 	size_t n, cap;
 };
 
@@ -314,22 +347,21 @@ static void sum_up(struct additions *all, const struct owner_total *more, struct
 		return;
 	}
 	all->at = arena_grow(mem, all->at, all->n, &all->cap, sizeof(*all->at));
-	all->at[all->n++].more = *more;
+	all->at[all->n++] = (struct addition){ .more = *more };
 }
 
-static bool write_totals(struct flight *f, struct additions *all, size_t *begun, struct err *err)
+/* Their values are left to complete_total(). */
+static bool totals_in_flight(struct flight *f, struct additions *all, struct err *err)
 {
-	size_t one;
+	const struct layout_statement put = { .verb = LAYOUT_PUT, .table = TABLE_OWNER_TOTALS };
 
-	for (*begun = 0; *begun < all->n;) {
-		struct addition *a = &all->at[*begun];
-		struct store_write w = { .table = TABLE_OWNER_TOTALS, .row = &a->sum };
-		int64_t at;
+	for (size_t i = 0; i < all->n; i++) {
+		struct cql_call call = { .idempotent = true };
+		struct addition *a = &all->at[i];
 
-		if (!add(f->store, &a->more, &a->sum, &at, err))
-			return false;
-		++*begun;
-		if (!write_in_flight(f, &w, 1, at, &one, err))
+		a->held = hold_total(f->store, &a->more, err);
+		if (!a->held || !statement_of(&f->store->statements, &put, &call.statement, err) ||
+		    !take_off(f, call, NULL, a, err))
 			return false;
 	}
 	return true;
@@ -363,24 +395,21 @@ static bool carry_out(struct store_scylla *s, const struct store_write *writes, 
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct flight flight = { .store = s, .mem = mem }, *f = &flight;
 	struct additions totals = { 0 };
-	size_t begun = 0;
 	bool ok;
 
 	f->cap = n_writes + n_readings < FLIGHT_MAX ? n_writes + n_readings : FLIGHT_MAX;
 	f->calls = arena_new_array(mem, struct cql_call, f->cap);
 	f->readings = arena_new_array(mem, struct reading, f->cap);
+	f->additions = arena_new_array(mem, struct addition *, f->cap);
 	ok = writes_in_flight(f, writes, 0, n_first, &totals, err);
 	f->n_first = f->n;
 	assert(totals.n == 0);
 	ok = ok && writes_in_flight(f, writes, n_first, n_writes, &totals, err);
 	for (size_t i = 0; ok && i < n_readings; i++)
 		ok = read_in_flight(f, &readings[i], err);
-	ok = ok && write_totals(f, &totals, &begun, err) && land(f, err);
-	for (size_t i = 0; i < begun; i++)
-		if (f->went_on)
-			totals_written(s->totals, &totals.at[i].sum, ok);
-		else
-			totals_take_back(s->totals, &totals.at[i].more);
+	ok = ok && totals_in_flight(f, &totals, err) && land(f, err);
+	for (size_t i = 0; i < totals.n && totals.at[i].held; i++)
+		totals_let_go(s->totals, &totals.at[i].more, totals.at[i].added && !ok);
 	return answered(ok, err);
 }
 

@@ -12,8 +12,8 @@ struct total {
 	struct total *next;
 	struct owner_total sum; /* its owner lies behind this */
 	int64_t at;             /* of the last writing */
-	unsigned writing;
-	bool doubted; /* one of the writings may not have come about */
+	unsigned writing;       /* how many hold it */
+	bool doubted;           /* one of the writings may not have come about */
 	uint8_t owner[];
 };
 
@@ -70,55 +70,46 @@ static int64_t plus(int64_t a, int64_t b)
 	return (int64_t)((uint64_t)a + (uint64_t)b);
 }
 
-static int64_t minus(int64_t a, int64_t b)
-{
-	return (int64_t)((uint64_t)a - (uint64_t)b);
-}
-
-bool totals_add(struct totals *totals, const struct owner_total *more, int64_t now_us,
-		struct owner_total *sum, int64_t *at)
+bool totals_hold(struct totals *totals, const struct owner_total *key)
 {
 	struct total *e;
 	bool known;
 
 	pthread_mutex_lock(&totals->mutex);
-	e = *place(totals, more);
+	e = *place(totals, key);
 	known = e && (!e->doubted || e->writing > 0);
-	if (known) {
-		e->sum.pins = plus(e->sum.pins, more->pins);
-		e->sum.bytes = plus(e->sum.bytes, more->bytes);
-		e->at = now_us > e->at ? now_us : e->at + 1;
+	if (known)
 		e->writing++;
-		*sum = e->sum;
-		sum->owner = more->owner;
-		*at = e->at;
-	}
 	pthread_mutex_unlock(&totals->mutex);
 	return known;
 }
 
-void totals_take_back(struct totals *totals, const struct owner_total *more)
+void totals_add(struct totals *totals, const struct owner_total *more, int64_t now_us,
+		struct owner_total *sum, int64_t *at)
 {
 	struct total *e;
 
 	pthread_mutex_lock(&totals->mutex);
 	e = *place(totals, more);
 	assert(e && e->writing > 0);
-	e->writing--;
-	e->sum.pins = minus(e->sum.pins, more->pins);
-	e->sum.bytes = minus(e->sum.bytes, more->bytes);
+	e->sum.pins = plus(e->sum.pins, more->pins);
+	e->sum.bytes = plus(e->sum.bytes, more->bytes);
+	e->at = now_us > e->at ? now_us : e->at + 1;
+	*sum = e->sum;
+	sum->owner = more->owner;
+	*at = e->at;
 	pthread_mutex_unlock(&totals->mutex);
 }
 
-void totals_written(struct totals *totals, const struct owner_total *sum, bool ok)
+void totals_let_go(struct totals *totals, const struct owner_total *key, bool doubted)
 {
 	struct total *e;
 
 	pthread_mutex_lock(&totals->mutex);
-	e = *place(totals, sum);
+	e = *place(totals, key);
 	assert(e && e->writing > 0);
 	e->writing--;
-	e->doubted |= !ok;
+	e->doubted |= doubted;
 	pthread_mutex_unlock(&totals->mutex);
 }
 

@@ -16,6 +16,15 @@ static struct owner_total of(const char *owner, int64_t pins)
 				     .bytes = 10 * pins };
 }
 
+static bool hold_and_add(struct totals *t, const struct owner_total *more, int64_t now_us,
+			 struct owner_total *sum, int64_t *at)
+{
+	if (!totals_hold(t, more))
+		return false;
+	totals_add(t, more, now_us, sum, at);
+	return true;
+}
+
 static void what_was_written_is_added_to(void **state)
 {
 	struct totals *t = totals_new();
@@ -23,20 +32,20 @@ static void what_was_written_is_added_to(void **state)
 	int64_t at, then;
 
 	(void)state;
-	assert_false(totals_add(t, &one, 100, &sum, &at));
+	assert_false(hold_and_add(t, &one, 100, &sum, &at));
 	totals_tell(t, &stored);
-	assert_true(totals_add(t, &one, 100, &sum, &at));
+	assert_true(hold_and_add(t, &one, 100, &sum, &at));
 	assert_int_equal(sum.pins, 6);
 	assert_int_equal(sum.bytes, 60);
 	assert_int_equal(at, 100);
 	/* Another one before that is written, by a clock that was set back. */
-	assert_true(totals_add(t, &one, 50, &later, &then));
+	assert_true(hold_and_add(t, &one, 50, &later, &then));
 	assert_int_equal(later.pins, 7);
 	assert_int_equal(then, 101);
-	totals_written(t, &sum, true);
-	totals_written(t, &later, true);
+	totals_let_go(t, &sum, false);
+	totals_let_go(t, &later, false);
 	one.status = 2;
-	assert_false(totals_add(t, &one, 100, &sum, &at));
+	assert_false(hold_and_add(t, &one, 100, &sum, &at));
 	totals_free(t);
 }
 
@@ -48,25 +57,25 @@ static void what_may_not_be_there_is_read_again(void **state)
 
 	(void)state;
 	totals_tell(t, &stored);
-	assert_true(totals_add(t, &one, 1, &sum, &at));
-	assert_true(totals_add(t, &one, 1, &sum, &at));
-	totals_written(t, &sum, false);
+	assert_true(hold_and_add(t, &one, 1, &sum, &at));
+	assert_true(hold_and_add(t, &one, 1, &sum, &at));
+	totals_let_go(t, &sum, true);
 	/* While one is being written what is stored says nothing. */
-	assert_true(totals_add(t, &one, 1, &sum, &at));
+	assert_true(hold_and_add(t, &one, 1, &sum, &at));
 	totals_tell(t, &stored);
-	assert_true(totals_add(t, &one, 1, &sum, &at));
+	assert_true(hold_and_add(t, &one, 1, &sum, &at));
 	assert_int_equal(sum.pins, 4);
 	for (int i = 0; i < 3; i++)
-		totals_written(t, &sum, true);
-	assert_false(totals_add(t, &one, 1, &sum, &at));
+		totals_let_go(t, &sum, false);
+	assert_false(hold_and_add(t, &one, 1, &sum, &at));
 	stored.pins = 3;
 	totals_tell(t, &stored);
-	assert_true(totals_add(t, &one, 1, &sum, &at));
+	assert_true(hold_and_add(t, &one, 1, &sum, &at));
 	assert_int_equal(sum.pins, 4);
 	totals_free(t);
 }
 
-static void what_was_not_written_is_taken_back(void **state)
+static void who_holds_and_adds_nothing_changes_nothing(void **state)
 {
 	struct totals *t = totals_new();
 	struct owner_total one = of("a", 1), two = of("a", 2), stored = of("a", 5), sum;
@@ -74,12 +83,12 @@ static void what_was_not_written_is_taken_back(void **state)
 
 	(void)state;
 	totals_tell(t, &stored);
-	assert_true(totals_add(t, &one, 1, &sum, &at));
-	assert_true(totals_add(t, &two, 1, &sum, &at));
-	assert_int_equal(sum.pins, 8);
-	totals_take_back(t, &one);
-	totals_written(t, &sum, true);
-	assert_true(totals_add(t, &one, 1, &sum, &at));
+	assert_true(totals_hold(t, &one));
+	assert_true(hold_and_add(t, &two, 1, &sum, &at));
+	assert_int_equal(sum.pins, 7);
+	totals_let_go(t, &one, false);
+	totals_let_go(t, &two, false);
+	assert_true(hold_and_add(t, &one, 1, &sum, &at));
 	assert_int_equal(sum.pins, 8);
 	assert_int_equal(sum.bytes, 80);
 	totals_free(t);
@@ -93,7 +102,7 @@ static void owners_are_forgotten_when_they_are_many(void **state)
 
 	(void)state;
 	totals_tell(t, &busy);
-	assert_true(totals_add(t, &busy, 1, &sum, &at));
+	assert_true(hold_and_add(t, &busy, 1, &sum, &at));
 	for (int i = 0; i < 65536; i++) {
 		char name[16];
 		struct owner_total stored;
@@ -102,10 +111,10 @@ static void owners_are_forgotten_when_they_are_many(void **state)
 		stored = of(name, 1);
 		totals_tell(t, &stored);
 	}
-	assert_true(totals_add(t, &busy, 1, &sum, &at));
+	assert_true(hold_and_add(t, &busy, 1, &sum, &at));
 	assert_int_equal(sum.pins, 3);
 	busy = of("o0", 1);
-	assert_false(totals_add(t, &busy, 1, &sum, &at));
+	assert_false(hold_and_add(t, &busy, 1, &sum, &at));
 	totals_free(t);
 }
 
@@ -114,7 +123,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_was_written_is_added_to),
 		cmocka_unit_test(what_may_not_be_there_is_read_again),
-		cmocka_unit_test(what_was_not_written_is_taken_back),
+		cmocka_unit_test(who_holds_and_adds_nothing_changes_nothing),
 		cmocka_unit_test(owners_are_forgotten_when_they_are_many),
 	};
 

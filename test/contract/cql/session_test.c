@@ -164,6 +164,13 @@ static void of_writes_at_once_the_last_one_stays(void **state)
 	assert_int_equal(get(rig, 1), 1);
 }
 
+static void ask_for_row_1(void *completed, size_t i, struct cql_call *call)
+{
+	((unsigned *)completed)[i]++;
+	call->values = SLICE_LIT("\0\0\0\4\0\0\0\1");
+	call->n_values = 1;
+}
+
 /* A write of row 1, and a read of it behind that. */
 static void calls_may_wait_for_others(void **state)
 {
@@ -172,25 +179,26 @@ static void calls_may_wait_for_others(void **state)
 		{ .statement = rig->put,
 		  .values = SLICE_LIT("\0\0\0\4\0\0\0\1\0\0\0\10\0\0\0\0\0\0\0\7"),
 		  .n_values = 2 },
-		{ .statement = rig->get, .values = SLICE_LIT("\0\0\0\4\0\0\0\1"), .n_values = 1 },
+		{ .statement = rig->get },
 	};
+	unsigned completed[2] = { 0 };
+	const struct cql_turn turn = { .n_first = 1, .complete = ask_for_row_1, .ctx = completed };
 	struct cql_rows rows[2];
 	struct slice cell;
 	unsigned before;
-	bool went_on;
 	int64_t n = 0;
 
-	must(rig, cql_run_in_turn(rig->db, calls, 1, 2, rig->mem, rows, &went_on, &rig->err));
-	assert_true(went_on);
+	must(rig, cql_run_in_turn(rig->db, calls, 2, turn, rig->mem, rows, &rig->err));
 	assert_true(cql_next_row(&rows[1], &cell, 1) && cql_get_int(cell, &n));
 	assert_int_equal(n, 7);
 
 	tell_all(rig);
 	before = fake_scylla_count(&rig->server, "execute");
 	fake_scylla_order(&rig->server, "fault op=EXECUTE do=error code=8704"); /* invalid */
-	assert_false(cql_run_in_turn(rig->db, calls, 1, 2, rig->mem, rows, &went_on, &rig->err));
+	assert_false(cql_run_in_turn(rig->db, calls, 2, turn, rig->mem, rows, &rig->err));
 	assert_int_equal(rig->err.code, ERR_INVALID);
-	assert_false(went_on);
+	assert_int_equal(completed[0], 0);
+	assert_int_equal(completed[1], 1); /* the first time alone */
 	assert_int_equal(fake_scylla_count(&rig->server, "execute"), before + 1);
 }
 
