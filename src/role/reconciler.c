@@ -50,6 +50,9 @@ struct reconciler {
 	struct arena *keys_mem[2]; /* the row that ends one page is kept for the next */
 	unsigned keys_page;
 	const void *keys_after;
+	/* totals of owners, after a sweep */
+	bool sweeping_totals;
+	struct totals_walk *totals;
 	/* shared with other threads */
 	pthread_mutex_t lock;
 	struct reconciler_state state; /* without what is counted */
@@ -63,6 +66,7 @@ struct reconciler *reconciler_new(const struct reconciler_options *options)
 	r->replanner = replanner_new(&options->replan);
 	r->walks = walks_new(options->replan.store, r->replanner, options->batch_max);
 	r->orphans = orphan_walk_new(options->replan.store);
+	r->totals = totals_walk_new(options->replan.store);
 	r->orders = sweep_orders_new(options->replan.store);
 	r->count = sweep_count_new(options->replan.store, options->replan.clock);
 	r->mem = arena_new();
@@ -78,6 +82,7 @@ void reconciler_free(struct reconciler *r)
 		return;
 	walks_free(r->walks);
 	orphan_walk_free(r->orphans);
+	totals_walk_free(r->totals);
 	sweep_orders_free(r->orders);
 	sweep_count_free(r->count);
 	xfree(r->known);
@@ -427,7 +432,7 @@ static bool end_sweep(struct reconciler *r, bool *busy, struct err *err)
 	set_kind(r, &(struct sweep_kind){ 0 });
 	r->position.len = 0;
 	r->sweep_at = clock_mono_us(r->options.replan.clock) + r->options.sweep_us;
-	r->sweeping_keys = true;
+	r->sweeping_keys = r->sweeping_totals = true;
 	return true;
 }
 
@@ -456,6 +461,17 @@ static bool remove_orphans(struct reconciler *r, struct err *err)
 
 	pthread_mutex_lock(&r->lock);
 	r->state.repaired += removed;
+	pthread_mutex_unlock(&r->lock);
+	return ok;
+}
+
+static bool step_totals(struct reconciler *r, struct err *err)
+{
+	size_t mended;
+	bool ok = totals_walk_step(r->totals, sweep_max(r), &mended, &r->sweeping_totals, err);
+
+	pthread_mutex_lock(&r->lock);
+	r->state.repaired += mended;
 	pthread_mutex_unlock(&r->lock);
 	return ok;
 }
@@ -538,13 +554,20 @@ static int64_t sweep_due(const struct reconciler *r)
 	return r->pace_at >= now ? r->pace_at : now + PUT_OFF_LOOK_US;
 }
 
+/* It, or what comes after it. */
+static bool sweep_runs(const struct reconciler *r)
+{
+	return r->sweeping || r->sweeping_keys || r->sweeping_totals;
+}
+
 static bool sweep_on(struct reconciler *r, size_t n_reports, struct err *err)
 {
 	bool sweeps = r->sweeping, ok;
 
-	if (!(sweeps || r->sweeping_keys) || !sweep_has_its_turn(r, n_reports))
+	if (!sweep_runs(r) || !sweep_has_its_turn(r, n_reports))
 		return true;
 	ok = (!sweeps || step_sweep(r, err)) && (!r->sweeping_keys || step_keys(r, err)) &&
+	     (!r->sweeping_totals || step_totals(r, err)) &&
 	     (!sweeps || remove_orphans(r, err)); /* last: if it fails the rest has gone on */
 	r->pace_at = clock_mono_us(r->options.replan.clock) + r->options.pace_us;
 	return ok;
@@ -574,7 +597,7 @@ bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 	*due_us = r->peers_at;
 	if (n_reports == r->options.batch_max || walks_count(r->walks) > 0)
 		*due_us = clock_mono_us(clock);
-	else if (r->sweeping || r->sweeping_keys)
+	else if (sweep_runs(r))
 		*due_us = sweep_due(r);
 	else if (sweep_begins(r)) /* it could not yet */
 		*due_us = clock_mono_us(clock) + PUT_OFF_LOOK_US;

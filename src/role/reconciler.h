@@ -8,8 +8,9 @@
  *	          the walk's position is kept in the store, so a restart goes on;
  *	          some rows of the derived tables are looked at beside it, and removed
  *	          where no CID has them: all of them in a number of sweeps;
- *	          idempotency keys that are over go after it; when a peer comes while it
- *	          runs, what it has looked at before is looked at again afterwards
+ *	          idempotency keys that are over go after it, and in a cluster the totals
+ *	          of owners are counted anew; when a peer comes while it runs, what it has
+ *	          looked at before is looked at again afterwards
  *	orders    an operator's rebalance: a sweep from the first CID on, which a restart
  *	          goes on with as well
  */

@@ -13,11 +13,11 @@
 #include "model/multibase.h"
 #include "store/handle.h"
 #include "store/orphans.h"
+#include "store/recount.h"
 
-#define PAGE       1024
-#define COUNTS_MAX 8 /* of totals that change while they are counted */
-#define LOOKS      5 /* that find something wrong before it is; in a cluster */
-#define PAUSE_US   20000
+#define PAGE     1024
+#define LOOKS    5 /* that find something wrong before it is; in a cluster */
+#define PAUSE_US 20000
 
 struct checking {
 	struct store *store;
@@ -328,116 +328,21 @@ static bool check_readable(struct checking *c, struct err *err)
 /* ---- totals
  * -------------------------------------------------------------------------------------- */
 
-struct totals_sum { /* over the sign, as format_add() does: sizes are what a node says */
-	uint64_t pins[STATUS_COUNT], bytes[STATUS_COUNT];
-};
-
-struct pin_sum {
-	struct row_count count;
-	struct totals_sum *sum;
-};
-
-static bool add_pin(void *ctx, const void *row)
-{
-	const struct owner_pin *pin = row;
-	struct pin_sum *pins = ctx;
-
-	pins->sum->pins[pin->status]++;
-	pins->sum->bytes[pin->status] += pin->size;
-	return count_row(&pins->count, row);
-}
-
-static bool subtract_total(void *ctx, const void *row)
-{
-	struct totals_sum *sum = ctx;
-	const struct owner_total *total = row;
-
-	sum->pins[total->status] -= (uint64_t)total->pins;
-	sum->bytes[total->status] -= (uint64_t)total->bytes;
-	return true;
-}
-
-/* What has to be added to the totals of an owner, as counted between two equal totals. */
-static bool count_gap(struct checking *c, struct slice owner, struct totals_sum *gap,
-		      struct err *err)
-{
-	struct store *store = c->store;
-	struct owner_total total_key = { .owner = owner };
-	struct owner_pin pin_key = { .owner = owner };
-	struct store_query totals = { .table = TABLE_OWNER_TOTALS,
-				      .equal = &total_key,
-				      .n_equal = 1 };
-	struct store_query pins = { .table = TABLE_OWNER_PINS, .equal = &pin_key, .n_equal = 1 };
-
-	for (int i = 0; i < COUNTS_MAX; i++) {
-		struct totals_sum before = { 0 }, after = { 0 };
-		struct pin_sum pin_sum = { .count.c = c, .sum = gap };
-
-		if (!store_read(store, &totals, subtract_total, &before, err))
-			return false;
-		*gap = before;
-		if (!store_read(store, &pins, add_pin, &pin_sum, err) || !go_on(c, err) ||
-		    !store_read(store, &totals, subtract_total, &after, err))
-			return false;
-		if (memcmp(&before, &after, sizeof(after)) == 0)
-			return true;
-	}
-	memset(gap, 0, sizeof(*gap)); /* busy: nothing can be said of him now */
-	return true;
-}
-
-/* Every change of his pins changes his totals, but one may undo another: a pin that was added
- * before the rows were read and removed behind them makes a gap where there is none.  So a gap
- * counts when it is found twice. */
-static bool totals_gap(struct checking *c, struct slice owner, struct totals_sum *gap,
-		       struct err *err)
-{
-	static const struct totals_sum none;
-	struct totals_sum again;
-
-	if (!count_gap(c, owner, gap, err))
-		return false;
-	if (memcmp(gap, &none, sizeof(none)) == 0)
-		return true;
-	if (!count_gap(c, owner, &again, err))
-		return false;
-	if (memcmp(gap, &again, sizeof(again)) != 0)
-		*gap = none;
-	return true;
-}
-
 static bool check_owner_totals(struct checking *c, struct slice owner, struct err *err)
 {
-	struct owner_total rows[STATUS_COUNT];
-	struct store_write writes[STATUS_COUNT];
-	struct totals_sum gap;
-	size_t n = 0;
+	struct recount r;
 
-	if (!totals_gap(c, owner, &gap, err))
+	if (!recount_begin(c->store, owner, c->repair, &r, err))
 		return false;
-	for (unsigned s = 0; s < STATUS_COUNT; s++) {
-		if (gap.pins[s] == 0 && gap.bytes[s] == 0)
-			continue;
-		rows[n] = (struct owner_total){ .owner = owner,
-						.writer = (uint16_t)c->store->options.instance,
-						.status = (uint8_t)s,
-						.pins = (int64_t)gap.pins[s],
-						.bytes = (int64_t)gap.bytes[s] };
-		writes[n] = (struct store_write){ .table = TABLE_OWNER_TOTALS,
-						  .kind = WRITE_ADD,
-						  .row = &rows[n] };
-		n++;
-	}
-	if (n == 0)
-		return true;
-	c->out->wrong += n;
-	if (!c->first[0])
+	while (!r.done)
+		if (!go_on(c, err) || !recount_step(&r, PAGE, err))
+			return false;
+	c->out->wrong += r.wrong;
+	c->out->repaired += c->repair ? r.wrong : 0;
+	if (r.wrong > 0 && !c->first[0])
 		snprintf(c->first, 240, "owner_totals of %.*s are not the sum of the rows",
 			 SLICE_FMT(owner));
-	if (!c->repair)
-		return true;
-	c->out->repaired += n;
-	return c->store->ops->write(c->store->backend, writes, n, err);
+	return true;
 }
 
 /* The owner whose rows are passing. */
@@ -451,11 +356,11 @@ static bool check_next_owner(struct checking *c, struct owner_pass *pass, struct
 {
 	if (slice_eq(SLICE_OF(pass->bytes, pass->len), owner))
 		return true;
-	if (owner.len > sizeof(pass->bytes))
-		return err_set(err, ERR_CORRUPT, "an owner of %zu bytes", owner.len);
+	if (!check_owner_totals(c, owner, err)) /* also that his name fits */
+		return false;
 	memcpy(pass->bytes, owner.ptr, owner.len);
 	pass->len = owner.len;
-	return check_owner_totals(c, owner, err);
+	return true;
 }
 
 static bool on_pin_rows(struct checking *c, const void *const *rows, size_t n, void *ctx,
@@ -467,11 +372,31 @@ static bool on_pin_rows(struct checking *c, const void *const *rows, size_t n, v
 	return true;
 }
 
+/* Who has pins was counted as those passed. */
 static bool on_total_rows(struct checking *c, const void *const *rows, size_t n, void *ctx,
 			  struct err *err)
 {
-	for (size_t i = 0; i < n; i++)
-		if (!check_next_owner(c, ctx, ((const struct owner_total *)rows[i])->owner, err))
+	for (size_t i = 0; i < n; i++) {
+		const struct owner_pin key = {
+			.owner = ((const struct owner_total *)rows[i])->owner
+		};
+		const struct store_query any = { TABLE_OWNER_PINS, &key, 1, .limit = 1 };
+		struct row_count pins = { .c = c };
+
+		if (!store_read(c->store, &any, count_row, &pins, err) ||
+		    (pins.n == 0 && !check_next_owner(c, ctx, key.owner, err)))
+			return false;
+	}
+	return true;
+}
+
+static bool mend_approximate_totals(struct checking *c, struct err *err)
+{
+	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(c->store);
+	size_t mended;
+
+	for (bool more = true; more; c->out->repaired += mended)
+		if (!go_on(c, err) || !totals_walk_step(walk, PAGE, &mended, &more, err))
 			return false;
 	return true;
 }
@@ -481,7 +406,7 @@ static bool check_totals(struct checking *c, struct err *err)
 	struct owner_pass by_pins = { .len = 0 }, by_totals = { .len = 0 };
 
 	if (!store_serial(c->store))
-		return true; /* there they are approximate */
+		return !c->repair || mend_approximate_totals(c, err);
 	return each_page(c, store_rows, TABLE_OWNER_PINS, on_pin_rows, &by_pins, err) &&
 	       each_page(c, store_rows, TABLE_OWNER_TOTALS, on_total_rows, &by_totals, err);
 }

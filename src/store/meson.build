@@ -22,6 +22,7 @@ store = declare_dependency(
     'metered.c',
     'orphans.c',
     'queue.c',
+    'recount.c',
     'registry.c',
     'requests.c',
     'scan.c',

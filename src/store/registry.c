@@ -316,6 +316,12 @@ static bool on_total(void *ctx, const void *row)
 	return true;
 }
 
+/* A pin whose coming was not counted is counted when it goes. */
+static uint64_t not_below_zero(uint64_t sum)
+{
+	return (int64_t)sum < 0 ? 0 : sum;
+}
+
 bool store_usage(struct store *store, struct slice owner, struct owner_usage *out, struct err *err)
 {
 	struct owner_total key = { .owner = owner };
@@ -326,6 +332,11 @@ bool store_usage(struct store *store, struct slice owner, struct owner_usage *ou
 
 	if (!store_read(store, &query, on_total, &usage, err))
 		return false;
+	if (usage.approximate) {
+		for (unsigned s = 0; s < STATUS_COUNT; s++)
+			usage.pins[s] = not_below_zero(usage.pins[s]);
+		usage.bytes = not_below_zero(usage.bytes);
+	}
 	*out = usage;
 	return true;
 }

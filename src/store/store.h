@@ -180,6 +180,21 @@ void orphan_walk_free(struct orphan_walk *walk); /* NULL is fine */
 bool orphan_walk_step(struct orphan_walk *walk, size_t limit, size_t *removed,
 		      struct err *err) MUST_CHECK;
 
+/* In a cluster a pin and its owner's total are written side by side, so a crash or a time-out can
+ * leave the total off, and nothing about the CID tells.  This goes round the owners of
+ * store_owners(), counts the pins of each, and puts his totals right unless they change meanwhile.
+ * Where totals are exact it has nothing to do.  For one thread at a time; its store outlives it. */
+struct totals_walk;
+struct totals_walk *totals_walk_new(struct store *store) __attribute__((returns_nonnull));
+void totals_walk_free(struct totals_walk *walk); /* NULL is fine */
+DEFINE_CLEANUP(struct totals_walk, totals_walk_free)
+
+/* Counts up to `limit` pins of one owner; *mended: totals that it has put right.  *more false: the
+ * round is over, and the next step begins another.  Both are set on failure too: an owner who cannot
+ * be counted is left for the next round. */
+bool totals_walk_step(struct totals_walk *walk, size_t limit, size_t *mended, bool *more,
+		      struct err *err) MUST_CHECK;
+
 /* ---- requests ------------------------------------------------------------ */
 
 /* A new request id with its `created` time (that of the id) for `owner`, by design section 4: the
@@ -297,7 +312,7 @@ bool store_scan_readable(struct store *store, struct slice from, store_cid_fn *e
 struct owner_usage {
 	uint64_t pins[STATUS_COUNT];
 	uint64_t bytes;
-	bool approximate;
+	bool approximate; /* in a cluster: see totals_walk.  Never less than nothing */
 };
 /* The maintained totals of an owner; all zero for one never heard of.  Without one (its ptr is
  * NULL) those of all, read owner by owner. */
@@ -424,7 +439,8 @@ struct store_check {
 /* Proves that truth and derived tables agree, all bytes included.  With `repair` mends what it
  * finds.  *first tells the first finding.  `progress` may be NULL; it is called now and then, and
  * when it returns false the check is broken off: ERR_CANCELED.  So it is while nothing can be
- * written, for the recovery waits for who reads: ERR_UNAVAILABLE. */
+ * written, for the recovery waits for who reads: ERR_UNAVAILABLE.  Totals that are approximate are
+ * not `wrong`, but `repair` counts them anew, and those that were off are `repaired`. */
 bool store_check(struct store *store, bool repair, bool (*progress)(void *ctx, double share),
 		 void *ctx, struct store_check *out, char first[240], struct err *err) MUST_CHECK;
 

@@ -117,7 +117,7 @@ static bool check_numbers(struct lists *l, struct slice owner, struct err *err)
 		sim_violated(l->sim, "%zu requests are counted and %zu are live", count,
 			     l->live + l->listing.others);
 	for (unsigned s = 0; s < STATUS_COUNT; s++)
-		if (l->sim->shape.serial && l->unsure == 0 && usage.pins[s] != l->pins[s])
+		if (l->unsure == 0 && usage.pins[s] != l->pins[s])
 			sim_violated(l->sim, "%llu requests are %s, the totals say %llu",
 				     (unsigned long long)l->pins[s],
 				     pin_status_name((enum pin_status)s),

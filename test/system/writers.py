@@ -1,7 +1,7 @@
 """Writers that create, change and delete pins without a pause, while a test does harm to what serves
 them, and the checker: each acknowledged pin, change and deletion has to hold, asked one by one, the
-lists have to say the same, and in the end all pins are pinned and the node holds what is wanted and
-nothing else.
+lists have to say the same, and in the end all pins are pinned and counted, and the node holds what is
+wanted and nothing else.
 
 A call whose answer was lost, or that could not be done just then, is asked again with its idempotency
 key: it must be answered in the end, and have happened once.
@@ -190,6 +190,9 @@ class Story(servers.Story):
             self.comes_about(lambda: sum(line["status"] != "pinned" for line in self.pinfold.ask(
                 "GET", "/v1/pins", key=key, headers={"Accept": "application/x-ndjson"}).lines),
                 f"all pins of owner {n} are pinned")
+            totals = collections.Counter(pinned=sum(len(w.pins) for w in self.writers[n::OWNERS]))
+            until(lambda: collections.Counter(self.pinfold.ask("GET", "/v1/usage", key=key).json["pins"]) == totals,
+                  f"the totals of owner {n} say so", every=1)
 
     def comes_about(self, left, what):
         """However long it takes, as long as it gets on."""

@@ -108,10 +108,8 @@ static void many_operations_leave_every_derived_row_right(void **state)
 	for (unsigned i = 0; i < 40; i++) /* what time alone has done */
 		change(fx, cid_no(fx, i), &(struct cid_change){ 0 });
 	assert_sound(fx);
-	if (fx->serial) {
-		totals_are_those_of_the_rows(fx, "a");
-		totals_are_those_of_the_rows(fx, "e");
-	}
+	totals_are_those_of_the_rows(fx, "a");
+	totals_are_those_of_the_rows(fx, "e");
 	xfree(known);
 }
 
@@ -360,8 +358,8 @@ static void check_asks_while_it_adds_up_the_pins_of_an_owner(void **state)
 	for (unsigned i = 1; i < MANY; i++)
 		create_pin(fx, cid_no(fx, i), &(struct wish){ .owner = "a" });
 	MUST(store_check(fx->store, false, is_patient, &many, &check, first, &err));
-	/* The pins are counted, paged through, and added up as they pass and as their totals do. */
-	assert_int_equal(many.asked, few.asked + 4 * (MANY / 1024));
+	/* The pins are counted, paged through, and added up as they pass. */
+	assert_int_equal(many.asked, few.asked + 3 * (MANY / 1024));
 	for (unsigned i = many.asked; i > 0; i--) {
 		struct patience p = { .no_at = i };
 
@@ -554,8 +552,6 @@ static void totals_are_not_wrong_because_a_pin_came_and_went_meanwhile(void **st
 	char first[240];
 	struct err err;
 
-	if (!fx->serial)
-		return;
 	create_pin(fx, CID_A, &(struct wish){ .owner = "a" });
 	failing_store_init(&failing, fx->backend);
 	MUST(store_open(&failing.base, &options, &store, &err));
@@ -565,6 +561,142 @@ static void totals_are_not_wrong_because_a_pin_came_and_went_meanwhile(void **st
 	assert_int_equal(visitor.visits, 2);
 	assert_int_equal(check.wrong, 0);
 	store_close(store);
+	totals_are_those_of_the_rows(fx, "a");
+}
+
+/* As a crash of another writer leaves it. */
+static void put_total_off(struct fixture *fx, const char *owner, enum pin_status status, int64_t by)
+{
+	const struct owner_total row = { .owner = slice_str(owner),
+					 .writer = 7,
+					 .status = status,
+					 .pins = by,
+					 .bytes = 10 * by };
+	const struct store_write w = { .table = TABLE_OWNER_TOTALS,
+				       .kind = WRITE_ADD,
+				       .row = &row };
+	struct err err;
+
+	MUST(fx->backend->ops->write(fx->backend, &w, 1, &err));
+}
+
+static void repair_puts_totals_right(void **state)
+{
+	struct fixture *fx = *state;
+
+	create_pin(fx, CID_A, &(struct wish){ .owner = "a" });
+	put_total_off(fx, "a", STATUS_QUEUED, -1);
+	put_total_off(fx, "without pins", STATUS_PINNED, 2);
+	assert_int_equal(checked(fx, false).wrong, fx->serial ? 2 : 0);
+	assert_int_equal(checked(fx, true).repaired, 2);
+	totals_are_those_of_the_rows(fx, "a");
+	totals_are_those_of_the_rows(fx, "without pins");
+}
+
+/* It would be 2^64 - 1, and beyond every quota. */
+static void an_approximate_total_is_never_below_zero(void **state)
+{
+	struct fixture *fx = *state;
+	struct owner_usage usage;
+	struct err err;
+
+	put_total_off(fx, "a", STATUS_PINNED, -1);
+	MUST(store_usage(fx->store, SLICE_LIT("a"), &usage, &err));
+	assert_int_equal(usage.pins[STATUS_PINNED] == 0, usage.approximate);
+	assert_int_equal(usage.bytes == 0, usage.approximate);
+}
+
+struct round {
+	size_t mended, failed;
+};
+
+static struct round walk_round(struct totals_walk *walk, size_t limit)
+{
+	struct round round = { 0 };
+	struct err err;
+	size_t mended;
+
+	for (bool more = true; more; round.mended += mended)
+		round.failed += !totals_walk_step(walk, limit, &mended, &more, &err);
+	return round;
+}
+
+static void a_walk_counts_approximate_totals_anew_in_pages_of_any_size(void **state)
+{
+	struct fixture *fx = *state;
+	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(fx->store);
+
+	for (unsigned i = 0; i < 5; i++, fx->clock.now_us += US_PER_DAY / 2)
+		create_pin(fx, cid_no(fx, i), &(struct wish){ .owner = i < 4 ? "a" : "b" });
+	place_copy(fx, cid_no(fx, 0), 1, true, COPY_PINNED);
+	for (size_t limit = 1; limit <= 5; limit++) {
+		put_total_off(fx, "a", STATUS_PINNED, -3);
+		put_total_off(fx, "b", STATUS_FAILED, 1);
+		assert_int_equal(walk_round(walk, limit).mended, fx->serial ? 0 : 2);
+		assert_int_equal(checked(fx, true).repaired, fx->serial ? 2 : 0);
+		totals_are_those_of_the_rows(fx, "a");
+		totals_are_those_of_the_rows(fx, "b");
+	}
+}
+
+static void whichever_call_of_a_walk_fails_the_next_round_makes_up_for_it(void **state)
+{
+	struct fixture *fx = *state;
+	struct store_options options = { .clock = &fx->clock.base, .rand = &fx->rand };
+	struct failing_store failing;
+	CLEANUP(store_close) struct store *store = NULL;
+	CLEANUP(totals_walk_free) struct totals_walk *walk = NULL;
+	struct err err;
+	unsigned calls;
+
+	create_pin(fx, CID_A, &(struct wish){ .owner = "a" });
+	failing_store_init(&failing, fx->backend);
+	MUST(store_open(&failing.base, &options, &store, &err));
+	walk = totals_walk_new(store);
+	put_total_off(fx, "a", STATUS_QUEUED, 1);
+	failing.calls = 0;
+	walk_round(walk, 1);
+	calls = failing.calls;
+	assert_int_equal(calls == 0, fx->serial);
+	for (unsigned i = 0; i < 2 * calls; i++) {
+		put_total_off(fx, "a", STATUS_QUEUED, 1);
+		failing.fail_at = failing.calls + 1 + i / 2;
+		failing.after = i % 2;
+		assert_int_equal(walk_round(walk, 1).failed, 1);
+		assert_int_equal(walk_round(walk, 1).failed, 0);
+		totals_are_those_of_the_rows(fx, "a");
+	}
+}
+
+static void pin_whenever_counted(void *ctx, enum table table)
+{
+	struct visitor *v = ctx;
+
+	if (table == TABLE_OWNER_PINS && v->read == TABLE_OWNER_TOTALS)
+		create_pin(v->fx, cid_no(v->fx, (unsigned)v->visits++),
+			   &(struct wish){ .owner = "a" });
+	v->read = table;
+}
+
+static void totals_of_an_owner_who_never_rests_are_left_alone(void **state)
+{
+	struct fixture *fx = *state;
+	struct store_options options = { .clock = &fx->clock.base, .rand = &fx->rand };
+	struct visitor visitor = { .fx = fx };
+	struct failing_store failing;
+	CLEANUP(store_close) struct store *store = NULL;
+	struct store_check check;
+	char first[240];
+	struct err err;
+
+	create_pin(fx, CID_A, &(struct wish){ .owner = "a" });
+	failing_store_init(&failing, fx->backend);
+	MUST(store_open(&failing.base, &options, &store, &err));
+	failing.before_read = pin_whenever_counted;
+	failing.ctx = &visitor;
+	MUST(store_check(store, true, NULL, NULL, &check, first, &err));
+	assert_true(visitor.visits > 2);
+	assert_int_equal(check.repaired, 0);
 	totals_are_those_of_the_rows(fx, "a");
 }
 
@@ -731,6 +863,11 @@ int main(int argc, char **argv)
 		CASE(a_tag_that_was_right_until_time_passed_has_a_cause),
 		CASE(a_tag_that_is_missing_is_wrong_though_the_status_is_late),
 		CASE(totals_are_not_wrong_because_a_pin_came_and_went_meanwhile),
+		CASE(repair_puts_totals_right),
+		CASE(an_approximate_total_is_never_below_zero),
+		CASE(a_walk_counts_approximate_totals_anew_in_pages_of_any_size),
+		CASE(whichever_call_of_a_walk_fails_the_next_round_makes_up_for_it),
+		CASE(totals_of_an_owner_who_never_rests_are_left_alone),
 		CASE(repair_of_one_cid_counts_what_was_wrong),
 		CASE(a_total_that_makes_no_sense_is_found),
 		CASE(of_many_cids_those_are_found_and_repaired_that_are_wrong),
