@@ -2,7 +2,7 @@
 
     python3 test/lib/fakescylla [--nodes 3] [--shards 2] [--replicas 2] [--user U --password P]
                                 [--cert FILE --key FILE [--ca FILE]] [--dcs 2] [--nat] [--shut] [--odd]
-                                [--strict] [--reach 1] [--mapped] [--warn] [--page 2]
+                                [--strict] [--reach 1] [--mapped] [--warn] [--page 2] [--old]
 
 It prints one JSON line with where its nodes listen, then obeys lines on its input and answers each
 with one (orders below), and ends when that ends.  --shards 0 makes it an Apache Cassandra.  --ca: who
@@ -11,7 +11,8 @@ where they do is shut.  --odd: the last node holds no tokens, and system.peers h
 filled.  --strict: statements are refused while too few nodes are up for their consistency.  --reach:
 connections land on so many shards alone.  --mapped: nodes tell their addresses as those of IPv6.
 --warn: every answer comes with a warning.  --page: pages have at most so many rows.  --random: tokens are
-those of RandomPartitioner.
+those of RandomPartitioner.  Keyspaces with NetworkTopologyStrategy have tablets unless they say no;
+--old: as before ScyllaDB 2025.4, conditions are refused there.
 
 What clients see is protocol version 4 with ScyllaDB's extensions (docs/dev/protocol-extensions.md
 there).  All nodes have the same rows, each cell with its time-stamp.  Nothing here was taken from a
@@ -27,6 +28,7 @@ Orders:
           flags: the answer says that it has what these stand for, and has not.  What a node was not
           told of suffers nothing: it says so)
           of=TABLE: only of prepared statements on this table; like=REGEX: with such a text
+          extra=HEX: what an error has behind its text
     release 2                                 the first two answers that are held go, in any order;
                                               without a number all
     heal                                      no faults any more
@@ -200,6 +202,7 @@ class Node:
         if options.cert:
             self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             self.tls.load_cert_chain(options.cert, options.key)
+            self.tls.sni_callback = lambda _socket, name, _context: self.cluster.counts.update([f"sni {name}"])
             if options.ca:
                 self.tls.verify_mode = ssl.CERT_REQUIRED
                 self.tls.load_verify_locations(options.ca)
@@ -218,6 +221,13 @@ class Node:
 
 def id_of(columns):
     return hashlib.md5(repr(columns).encode()).digest()
+
+
+def ordered_error(fault):
+    bad = Bad("as it was ordered", int(fault.get("code", 0)))
+    if "extra" in fault:
+        bad.extra = bytes.fromhex(fault["extra"])
+    return bad
 
 
 class Connection:
@@ -316,7 +326,7 @@ class Connection:
             self.fail(head, bad)
             return
         fault = self.fault(opcode, body, statements)
-        do, code = fault.get("do"), int(fault.get("code", 0))
+        do = fault.get("do")
         if do in ("drop", "close"):
             if do == "close":
                 self.writer.transport.abort()
@@ -325,11 +335,11 @@ class Connection:
         self.more = do == "more"
         try:
             if do == "error":
-                raise Bad("as it was ordered", code)
+                raise ordered_error(fault)
             answer, out = (wire.RESULT, wire.integer(1)) if do == "lose" else self.answer(opcode, wire.Reader(body))
             if do == "after":
                 do = None
-                raise Bad("as it was ordered", code)
+                raise ordered_error(fault)
         except Bad as bad:
             self.fail(head, bad)
             return
@@ -555,7 +565,11 @@ class Connection:
         if said["do"] == "select":
             found = database.select(said, values, keyspace, page, state, self.node.system)
             found.rows += found.rows[-1:] if self.more else []
+            self.cluster.counts["empty pages"] += bool(found.state and not found.rows)
         elif said["do"] in ("insert", "update", "delete"):
+            table = database.table(said, keyspace)
+            if self.cluster.options.old and said.get("if") and table.tablets:
+                raise Bad(f"table {table.keyspace}.{table.name}: LWT is not yet supported with tablets", 0x2200)
             found = database.write(said, values, keyspace, at)
         else:
             self.cluster.counts["definitions"] += 1
@@ -698,7 +712,7 @@ async def main():
         parser.add_argument(f"--{name}", type=int, default=default)
     for name in ("user", "password", "cert", "key", "ca"):
         parser.add_argument(f"--{name}")
-    for name in ("nat", "shut", "odd", "strict", "mapped", "warn", "random"):
+    for name in ("nat", "shut", "odd", "strict", "mapped", "warn", "random", "old"):
         parser.add_argument(f"--{name}", action="store_true")
     cluster = Cluster(parser.parse_args())
     tell_why_handshakes_fail()

@@ -361,14 +361,18 @@ class Database:
             if name[0] in self.keyspaces and not said["absent"]:
                 raise Bad(f"Keyspace {name[0]} already exists", 0x2400)
             replication = said["with"]["replication"]
-            if replication["class"].endswith("NetworkTopologyStrategy"):  # for each data centre
+            by_dc = replication["class"].endswith("NetworkTopologyStrategy")
+            if by_dc:
                 replication = {"dc1" if k == "replication_factor" else k: v
                                for k, v in replication.items()}
             if "tablets" in said["with"] and not self.like_scylla:
                 raise Bad("Unknown property 'tablets'")
-            self.keyspaces.setdefault(name[0], flat(replication))
-            if said["with"].get("tablets", {}).get("enabled"):
+            if name[0] not in self.keyspaces and said["with"].get("tablets", {}).get("enabled", by_dc and self.like_scylla):
                 self.with_tablets.add(name[0])
+            self.keyspaces.setdefault(name[0], flat(replication))
+        elif kind == "alter keyspace":
+            self.keyspaces[name[0]] = flat(said["with"]["replication"])
+            return "UPDATED", "KEYSPACE", *name
         elif kind == "create table":
             if name[0] not in self.keyspaces:
                 raise Bad(f"Keyspace {name[0]} doesn't exist", 0x2200)

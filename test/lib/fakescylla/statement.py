@@ -250,6 +250,8 @@ def create(p):
 
 
 def alter(p):
+    if p.take("KEYSPACE"):
+        return {"do": "alter keyspace", "name": p.name(), "with": options(p)}
     p.need("TABLE")
     table = p.table()
     p.need("ADD")
