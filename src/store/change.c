@@ -631,7 +631,7 @@ bool store_change_waking(struct store *store, const struct slice *cids, void *co
 		written |= c.written;
 	}
 	/* Nothing takes back what the writes before the one that failed have done. */
-	if (!ok && written && err->code == ERR_UNAVAILABLE)
+	if (!ok && written && err->code != ERR_CORRUPT && err->code != ERR_INTERNAL)
 		err->code = ERR_TIMEOUT;
 	return ok;
 }

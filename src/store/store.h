@@ -136,7 +136,8 @@ struct cid_change {               /* what becomes true of one CID; all zero: not
 };
 
 /* Decides from `view`; what it returns may lie in `mem`.  `now_us` is the wall
- * clock of the handle.  Returning false ends store_change() with *err. */
+ * clock of the handle.  Returning false ends store_change() with *err, or with ERR_TIMEOUT
+ * if something was written before. */
 typedef bool store_decide(void *ctx, const struct cid_view *view, int64_t now_us, struct arena *mem,
 			  struct cid_change *out, struct err *err);
 
@@ -144,7 +145,8 @@ typedef bool store_decide(void *ctx, const struct cid_view *view, int64_t now_us
  * end has batches (the whole batch fails together).  `ctxs[i]` goes to `decide`
  * with the view of `cids[i]`.  Facts that are there already and halves that are not newer
  * are left out.  An empty change still brings the listings up to date with the time.  After
- * ERR_TIMEOUT nobody knows what of it was written; after any other code nothing was. */
+ * ERR_TIMEOUT nobody knows what of it was written, nor in a cluster after ERR_CORRUPT and
+ * ERR_INTERNAL; after any other code nothing was. */
 bool store_change(struct store *store, const struct slice *cids, void *const *ctxs, size_t n,
 		  store_decide *decide, struct arena *mem, struct err *err) MUST_CHECK;
 

@@ -16,9 +16,9 @@ static enum verdict judge(struct failing_store *f)
 	return f->after ? FAILS_AFTER : FAILS_BEFORE;
 }
 
-static bool before(struct err *err)
+static bool before(const struct failing_store *f, struct err *err)
 {
-	return err_set(err, ERR_UNAVAILABLE, "made to fail");
+	return err_set(err, f->code ? f->code : ERR_UNAVAILABLE, "made to fail");
 }
 
 static bool after(struct err *err)
@@ -34,7 +34,7 @@ static bool write_once(struct failing_store *f, const struct store_write *w, siz
 	if (f->no_room)
 		return err_set(err, ERR_NO_SPACE, "the disk is made to be full");
 	if (verdict == FAILS_BEFORE)
-		return before(err);
+		return before(f, err);
 	return f->inner->ops->write(f->inner, w, n, err) && (verdict == GOES || after(err));
 }
 
@@ -156,7 +156,7 @@ static bool read_guarded(struct failing_store *f, const struct store_query *q, s
 			 void *ctx, struct err *err)
 {
 	if (judge(f) != GOES)
-		return before(err);
+		return before(f, err);
 	if (f->before_read)
 		f->before_read(f->ctx, q->table);
 	if (q->table == TABLE_WAKE && !q->after)
@@ -219,7 +219,7 @@ static bool failing_swap(struct store_backend *b, enum table table, const void *
 
 	f->steps++;
 	if (verdict == FAILS_BEFORE)
-		return before(err);
+		return before(f, err);
 	if (f->calls == f->lose_at) {
 		*done = false;
 		return true;
@@ -236,7 +236,7 @@ static bool failing_drop(struct store_backend *b, enum table table, const void *
 
 	f->steps++;
 	if (verdict == FAILS_BEFORE)
-		return before(err);
+		return before(f, err);
 	return f->inner->ops->drop(f->inner, table, first, end, n, err) &&
 	       (verdict == GOES || after(err));
 }

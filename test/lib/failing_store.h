@@ -22,6 +22,7 @@ struct failing_store {
 	atomic_uint steps;   /* so far; what is asked for at once is one */
 	atomic_uint fail_at; /* this one fails; 0: none */
 	atomic_bool after;   /* it takes effect first */
+	enum err_code code;  /* that it says otherwise, if not ERR_UNAVAILABLE */
 	atomic_uint lose_at; /* this one, a swap, comes too late: another was faster; 0: none */
 	atomic_bool no_room; /* nothing is written: ERR_NO_SPACE */
 	atomic_bool no_sync; /* nothing becomes durable: ERR_NO_SPACE */

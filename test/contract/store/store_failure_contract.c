@@ -156,12 +156,48 @@ static void whichever_call_fails_the_truth_is_right_and_the_rest_is_mended(void 
 	}
 }
 
+/* Users are told then that nothing was done. */
+static void a_change_that_is_refused_has_written_no_truth(void **state)
+{
+	static const enum err_code codes[] = { ERR_UNAVAILABLE, ERR_DENIED, ERR_EXHAUSTED,
+					       ERR_TOO_MUCH, ERR_CANCELED };
+	struct fixture *fx = *state;
+	struct store_options options = { .instance = 9,
+					 .clock = &fx->clock.base,
+					 .rand = &fx->rand };
+	struct failing_store failing;
+	CLEANUP(store_close) struct store *store = NULL;
+	struct err err;
+
+	failing_store_init(&failing, fx->backend);
+	MUST(store_open(&failing.base, &options, &store, &err));
+	for (unsigned run = 0;; run++) {
+		struct step step = { .id = ulid_make(START_US / 1000 + run, 0, 9,
+						     (const uint8_t[8]){ 1 }) };
+		struct slice cid = cid_no(fx, run);
+		struct cid_view view;
+		void *ctx = &step;
+
+		failing.code = codes[run % ARRAY_LEN(codes)];
+		failing.fail_at = failing.calls + 1 + run / ARRAY_LEN(codes);
+		if (store_change(store, &cid, &ctx, 1, decide_step, fx->mem, &err))
+			break;
+		if (err.code == ERR_TIMEOUT && run >= ARRAY_LEN(codes)) /* the first call reads */
+			continue;
+		assert_int_equal(err.code, failing.code);
+		MUST(store_view(store, cid, fx->mem, &view, &err));
+		assert_int_equal(view.n_facts, 0);
+	}
+	assert_true(failing.fail_at > failing.calls); /* each has failed once */
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, fixture_setup, fixture_teardown)
 
 int main(int argc, char **argv)
 {
 	static const struct CMUnitTest tests[] = {
 		CASE(whichever_call_fails_the_truth_is_right_and_the_rest_is_mended),
+		CASE(a_change_that_is_refused_has_written_no_truth),
 	};
 
 	return contract_main(argc, argv, tests, sizeof(tests) / sizeof(*tests));
