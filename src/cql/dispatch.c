@@ -111,8 +111,12 @@ static bool read_values(struct cql *db, const struct cql_batch_item *item, struc
 		return err_set(err, ERR_INVALID, "%u values for %u markers: %.*s", item->n_values,
 			       s->told.markers.n, SLICE_FMT(s->text));
 	for (unsigned i = 0; i < item->n_values; i++) {
-		struct slice value = wire_bytes(&in);
+		int32_t len = wire_int(&in);
+		struct slice value = len < 0 ? SLICE_OF(NULL, 0) : wire_slice(&in, (size_t)len);
 
+		if (len < -2) /* neither null nor unset */
+			return err_set(err, ERR_INVALID, "value %u has a length of %d: %.*s", i + 1,
+				       len, SLICE_FMT(s->text));
 		if (value.len > 0 && !cql_fits(s->types[i], value.len))
 			return err_set(err, ERR_INVALID,
 				       "value %u has %zu bytes and is no %s: %.*s", i + 1,
@@ -154,6 +158,8 @@ static bool read_call(struct cql *db, struct cql_call *call, struct err *err)
 {
 	struct place first = { 0 };
 
+	if (call->timestamp_us < 0)
+		return err_set(err, ERR_INVALID, "timestamp_us lies before 1970");
 	for (unsigned i = 0; i < count_items(call); i++) {
 		struct cql_batch_item item = item_of(call, i);
 		struct place place = { 0 };
@@ -619,7 +625,8 @@ static void prepared_again(struct cql *db, struct cql_conn *conn, struct cql_cal
 	}
 	/* The columns may be others too. */
 	__atomic_store_n(&call->unknown->outdated, true, __ATOMIC_RELAXED);
-	err_set(&err, ERR_INVALID, "the tables have changed: %.*s", SLICE_FMT(call->unknown->text));
+	err_set(&err, call->maybe_done ? ERR_TIMEOUT : ERR_INVALID, "the tables have changed: %.*s",
+		SLICE_FMT(call->unknown->text));
 	cql_finish(call, NULL, &err);
 }
 

@@ -72,6 +72,7 @@ bool cql_read_error(struct slice body, struct cql_error *out)
 		e.unprepared = wire_string(&in);
 		break;
 	default:
+		e.rest = wire_slice(&in, wire_left(&in));
 		break;
 	}
 	if (in.bad)

@@ -33,6 +33,7 @@ struct cql_error {
 	bool data_present;       /* READ_TIMEOUT, READ_FAILURE: the data itself had come */
 	struct slice write_type; /* WRITE_TIMEOUT, WRITE_FAILURE: "SIMPLE", "CAS", ... */
 	struct slice unprepared; /* UNPREPARED: the id */
+	struct slice rest;       /* of the codes of extensions: all behind the message */
 };
 
 /* What an ERROR says; of a code that is not known, code and message. */

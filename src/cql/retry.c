@@ -35,6 +35,13 @@ static bool met_too_many_deleted(const struct cql_error *e)
 	       memmem(e->message.ptr, e->message.len, reason, strlen(reason));
 }
 
+/* ScyllaDB's rate limit tells in a byte each whether it was a write, and whether the node that was
+ * asked has refused it.  Else some replicas have, and others may have taken it. */
+static bool replicas_refused_a_write(const struct cql_error *e)
+{
+	return e->rest.len >= 2 && e->rest.ptr[0] == 1 && e->rest.ptr[1] == 0;
+}
+
 static enum meaning meaning_of(const struct cql_try *t)
 {
 	int32_t code = t->error->code;
@@ -71,7 +78,7 @@ static enum cql_next give_up(const struct cql_try *t, enum err_code code, struct
 {
 	const struct cql_error *e = t->error;
 
-	if ((code == ERR_UNAVAILABLE || code == ERR_DENIED) && t->maybe_done)
+	if (t->maybe_done || cql_try_maybe_done(t)) /* whatever the last answer says */
 		code = ERR_TIMEOUT;
 	if (t->fate != CQL_REFUSED)
 		err_set(err, code, "%s",
@@ -146,7 +153,10 @@ enum cql_next cql_retry(const struct cql_try *t, struct err *err)
 
 bool cql_try_maybe_done(const struct cql_try *t)
 {
-	return t->fate == CQL_CUT_OFF || (t->fate == CQL_REFUSED && meaning_of(t) == MAYBE_DONE);
+	if (t->fate != CQL_REFUSED)
+		return t->fate == CQL_CUT_OFF;
+	return meaning_of(t) == MAYBE_DONE ||
+	       (meaning_of(t) == TOO_OFTEN && replicas_refused_a_write(t->error));
 }
 
 uint64_t cql_pause_ms(uint32_t min_ms, uint32_t max_ms, unsigned number, struct rand *rand)

@@ -44,7 +44,7 @@ enum cql_next {
 
 /* CQL_GIVE_UP: *err says why.  ERR_UNAVAILABLE: it was not carried out; ERR_TIMEOUT: nobody knows;
  * ERR_INVALID, ERR_DENIED: it never will be; ERR_EXHAUSTED: too often; ERR_TOO_MUCH: a read has
- * met too many deleted rows. */
+ * met too many deleted rows.  If any try may have been carried out it is ERR_TIMEOUT. */
 enum cql_next cql_retry(const struct cql_try *t, struct err *err);
 
 /* May this one have been carried out?  For `maybe_done` of the next. */

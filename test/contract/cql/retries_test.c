@@ -360,9 +360,47 @@ static void a_connection_that_owes_too_much_is_replaced(void **state)
 	sem_destroy(&ended);
 }
 
+static void what_may_have_been_done_stays_unknown_whatever_the_next_try_meets(void **state)
+{
+	static const char *const next[] = { "fault op=EXECUTE do=error code=8704", /* invalid */
+					    "fault op=EXECUTE do=error code=61440 extra=0101" };
+	struct rig *rig = *state;
+
+	for (int32_t i = 0; i < (int32_t)ARRAY_LEN(next); i++) {
+		fake_scylla_order(&rig->server, "fault op=EXECUTE do=after code=4352");
+		fake_scylla_order(&rig->server, next[i]);
+		assert_false(put(rig, i, 7, true));
+		assert_int_equal(rig->err.code, ERR_TIMEOUT);
+		assert_int_equal(get(rig, i), 7);
+	}
+}
+
+/* A write that some replicas have refused others may have taken. */
+static void who_asks_too_often_is_told_and_does_not_ask_again(void **state)
+{
+	static const struct {
+		const char *fault;
+		enum err_code code;
+	} cases[] = { { "fault op=EXECUTE do=error code=61440 extra=0101", ERR_EXHAUSTED },
+		      { "fault op=EXECUTE do=after code=61440 extra=0100", ERR_TIMEOUT } };
+	struct rig *rig = *state;
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		fake_scylla_order(&rig->server, cases[i].fault);
+		assert_false(put(rig, 1, 7, true));
+		assert_int_equal(rig->err.code, cases[i].code);
+		assert_non_null(strstr(rig->err.text, "asked too often"));
+	}
+	fake_scylla_order(&rig->server, "fault op=EXECUTE do=error code=61440 extra=0000");
+	assert_int_equal(get(rig, 1), -2);
+	assert_int_equal(rig->err.code, ERR_EXHAUSTED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		WITH_CLUSTER(what_may_have_been_done_stays_unknown_whatever_the_next_try_meets),
+		WITH_CLUSTER(who_asks_too_often_is_told_and_does_not_ask_again),
 		WITH_CLUSTER(the_last_error_tells_of_all_tries),
 		WITH_CLUSTER(what_never_was_carried_out_is_no_riddle),
 		WITH_CLUSTER(a_pause_ends_with_the_call),
