@@ -132,6 +132,7 @@ enum exit_code cluster_cql_open(struct invocation *in, struct cql **out, struct 
 	if (code)
 		return code;
 	options = cluster_cql(config);
+	options.select_star = true; /* people may type it */
 	if (cql_open(&options, out, &err))
 		return EXIT_DONE;
 	fprintf(stderr, "pinfold: %s\n", err.text);

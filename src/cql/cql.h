@@ -25,8 +25,8 @@
  * another one when it fails (retry.h).  One deadline covers all of it.
  *
  * Values are written and read with value.h.  Only statements that were prepared can be run: their
- * columns are known, so that a value of the wrong type is refused here, and no text is built from
- * values.  Name the columns that you want: after `SELECT *` a changed table gives others.
+ * columns are known, so that a value whose size is not that of its type is refused here, and no text
+ * is built from values.  `SELECT *` is refused without `select_star`: a changed table has others.
  */
 #pragma once
 
@@ -79,6 +79,7 @@ struct cql_options {
 	bool lz4;          /* compress what is long, if the servers can */
 	uint32_t slow_ms;  /* statements that take as long are logged, some a second; 0: none */
 	bool trace;        /* as if every call asked for it: see cql_call.trace */
+	bool select_star; /* allows `SELECT *`: for who goes by the columns that each answer tells */
 	struct cql_without without;
 };
 
@@ -200,16 +201,16 @@ void cql_cancel(struct cql *db, struct cql_call *call);
 bool cql_run(struct cql *db, const struct cql_call *call, struct arena *mem, struct cql_rows *rows,
 	     struct err *err) MUST_CHECK;
 
-/* The same for a read that many may make at once: who asks for what is being asked for waits for the
- * next answer, with all who come meanwhile.  So he gets nothing older than his question, after two
- * deadlines at most, and what everybody wants costs the cluster one read at a time. */
-bool cql_run_joined(struct cql *db, const struct cql_call *call, struct arena *mem,
-		    struct cql_rows *rows, struct err *err) MUST_CHECK;
-
 /* Starts `n` calls at once and waits for all; rows[i] are those of calls[i].  False: some have
  * failed, and *err tells of one of these, with ERR_TIMEOUT if there is any. */
 bool cql_run_all(struct cql *db, const struct cql_call *calls, size_t n, struct arena *mem,
 		 struct cql_rows *rows, struct err *err) MUST_CHECK;
+
+/* The same for first pages that many may read at once: who asks for what is being asked for waits for
+ * the next answer, with all who come meanwhile.  So he gets nothing older than his question, after two
+ * deadlines at most, and what everybody wants costs the cluster one read at a time. */
+bool cql_run_joined(struct cql *db, const struct cql_call *calls, size_t n, struct arena *mem,
+		    struct cql_rows *rows, struct err *err) MUST_CHECK;
 
 /* Calls that wait for others, without a thread that wakes in between. */
 struct cql_turn {

@@ -5,15 +5,16 @@
 
 struct cql_asked {
 	struct cql_asked *next;
-	const struct cql_call *call; /* of who asks */
-	struct round *coming;        /* who came since; NULL: nobody */
+	const struct cql_call *calls; /* of who asks */
+	size_t n;
+	struct round *coming; /* who came since; NULL: nobody */
 };
 
 /* An answer for all who came while the one before was being waited for. */
 struct round {
 	struct cql_asked asked;
 	struct arena *mem; /* of itself too */
-	struct cql_rows rows;
+	struct cql_rows *rows;
 	struct err err;
 	bool begun, over, ok;
 	unsigned readers;
@@ -26,11 +27,21 @@ static bool is_same(const struct cql_call *a, const struct cql_call *b)
 	       a->timeout_ms == b->timeout_ms && slice_eq(a->values, b->values);
 }
 
-static struct cql_asked *find(const struct cql_joined *at, const struct cql_call *call)
+static bool are_same(const struct cql_asked *a, const struct cql_asked *b)
+{
+	if (a->n != b->n)
+		return false;
+	for (size_t i = 0; i < a->n; i++)
+		if (!is_same(&a->calls[i], &b->calls[i]))
+			return false;
+	return true;
+}
+
+static struct cql_asked *find(const struct cql_joined *at, const struct cql_asked *own)
 {
 	struct cql_asked *asked = at->asked;
 
-	while (asked && !is_same(asked->call, call))
+	while (asked && !are_same(asked, own))
 		asked = asked->next;
 	return asked;
 }
@@ -43,7 +54,7 @@ static bool ask(struct cql *db, struct cql_joined *at, struct cql_asked *own, st
 	bool ok;
 
 	pthread_mutex_unlock(&at->lock);
-	ok = cql_run(db, own->call, mem, rows, err);
+	ok = cql_run_all(db, own->calls, own->n, mem, rows, err);
 	pthread_mutex_lock(&at->lock);
 	while (*link != own)
 		link = &(*link)->next;
@@ -57,13 +68,14 @@ static bool ask(struct cql *db, struct cql_joined *at, struct cql_asked *own, st
 	return ok;
 }
 
-static struct round *round_new(const struct cql_call *call)
+static struct round *round_new(const struct cql_asked *first)
 {
 	struct arena *mem = arena_new();
 	struct round *round = arena_new_of(mem, struct round);
 
 	round->mem = mem;
-	round->asked.call = call;
+	round->asked = *first;
+	round->rows = arena_new_array(mem, struct cql_rows, first->n);
 	return round;
 }
 
@@ -76,22 +88,23 @@ static void take_part(struct cql *db, struct cql_joined *at, struct round *round
 		pthread_cond_wait(&at->changed, &at->lock);
 	if (!first)
 		return;
-	round->ok = ask(db, at, &round->asked, round->mem, &round->rows, &round->err);
+	round->ok = ask(db, at, &round->asked, round->mem, round->rows, &round->err);
 	round->over = true;
 	pthread_cond_broadcast(&at->changed);
 }
 
-bool cql_run_joined(struct cql *db, const struct cql_call *call, struct arena *mem,
+bool cql_run_joined(struct cql *db, const struct cql_call *calls, size_t n, struct arena *mem,
 		    struct cql_rows *rows, struct err *err)
 {
-	struct cql_joined *at = &db->joined[slice_hash(call->values) % CQL_JOINED];
-	struct cql_asked own = { .call = call }, *asked;
+	struct cql_joined *at = &db->joined[slice_hash(calls->values) % CQL_JOINED];
+	struct cql_asked own = { .calls = calls, .n = n }, *asked;
 	struct round *round;
 	bool ok;
 
-	assert(call->n_batch == 0 && !call->paging_state.ptr);
+	for (size_t i = 0; i < n; i++)
+		assert(calls[i].n_batch == 0 && !calls[i].paging_state.ptr);
 	pthread_mutex_lock(&at->lock);
-	asked = find(at, call);
+	asked = find(at, &own);
 	if (!asked) {
 		own.next = at->asked;
 		at->asked = &own;
@@ -100,13 +113,13 @@ bool cql_run_joined(struct cql *db, const struct cql_call *call, struct arena *m
 		return ok;
 	}
 	if (!asked->coming)
-		asked->coming = round_new(call);
+		asked->coming = round_new(&own);
 	round = asked->coming;
 	take_part(db, at, round);
 	ok = round->ok;
-	if (ok)
-		*rows = cql_rows_copy(mem, &round->rows);
-	else
+	for (size_t i = 0; ok && i < n; i++)
+		rows[i] = cql_rows_copy(mem, &round->rows[i]);
+	if (!ok)
 		*err = round->err;
 	if (--round->readers == 0)
 		arena_free(round->mem);

@@ -647,6 +647,17 @@ static bool has_if(const char *text)
 	return false;
 }
 
+static bool selects_star(const char *text)
+{
+	static const char blanks[] = " \t\r\n", select[] = "select";
+
+	text += strspn(text, blanks);
+	if (strncasecmp(text, select, strlen(select)) != 0)
+		return false;
+	text += strlen(select);
+	return text[strspn(text, blanks)] == '*';
+}
+
 bool cql_prepare(struct cql *db, const char *text, struct cql_statement **out, struct err *err)
 {
 	struct cql_statement *s = find_or_keep(db, slice_str(text), NULL);
@@ -659,6 +670,10 @@ bool cql_prepare(struct cql *db, const char *text, struct cql_statement **out, s
 		*out = s;
 		return true;
 	}
+	if (!db->options.select_star && selects_star(text))
+		return err_set(err, ERR_INVALID,
+			       "name the columns, for a table that is changed has others: %s",
+			       text);
 	mem = arena_new();
 	s = arena_new_of(mem, struct cql_statement);
 	s->mem = mem;

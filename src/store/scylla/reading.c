@@ -508,7 +508,7 @@ static bool read_place(struct reading *r, struct err *err)
 	struct cql_call call;
 
 	return call_place(r, r->q->equal, r->q->n_equal, false, mem, &call, err) &&
-	       cql_run_joined(r->source->statements->db, &call, mem, &rows, err) &&
+	       cql_run_joined(r->source->statements->db, &call, 1, mem, &rows, err) &&
 	       reading_end(r, &call, &rows, err);
 }
 

@@ -207,7 +207,9 @@ static bool run_calls(struct flight *f, struct cql_rows *rows, struct err *err)
 {
 	const struct cql_turn turn = { f->n_first ? f->n_first : f->n, complete_total, f };
 
-	if (f->writes && !may_write(f->store, err))
+	if (!f->writes)
+		return cql_run_joined(f->store->db, f->calls, f->n, f->mem, rows, err);
+	if (!may_write(f->store, err))
 		return false;
 	for (size_t i = 0; i < turn.n_first; i++)
 		complete_total(f, i, &f->calls[i]);
@@ -417,7 +419,7 @@ static bool scylla_together(struct store_backend *b, const struct store_write *w
 			    size_t n_writes, const struct store_reading *readings,
 			    size_t n_readings, struct err *err)
 {
-	if (n_writes == 0 && n_readings == 1) /* which others may make too: cql_run_joined() */
+	if (n_writes == 0 && n_readings == 1) /* which may be known: may_be_there() */
 		return scylla_read(b, readings->query, readings->each, readings->ctx, err);
 	return carry_out(scylla_of(b), writes, 0, n_writes, readings, n_readings, err);
 }

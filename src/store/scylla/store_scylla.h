@@ -1,7 +1,7 @@
 /*
  * store_scylla.h -- the tables in ScyllaDB or Apache Cassandra.
  *
- * Any number of instances share them.  Nothing is held off while something is decided:
+ * Any number of instances share them.  No other is held off while something is decided:
  * store_change() looks again after it has written, and of two writes of a row (or of a group of its
  * columns) the one with the higher version counts, which is its time-stamp there.  Compare and set
  * is a lightweight transaction.  A write has returned when it is durable: as many replicas have it as

@@ -121,19 +121,20 @@ static bool set_if(struct statements *s, enum cql_consistency serial, enum table
 /* Nobody knows what became of a try, but whoever looks now does, unless somebody else was there
  * since.  What was not carried out by then is tried again.  Should the server have gone on with the
  * first try all the same, the second one finds that no longer holds what it asks for: so it looks
- * once more. */
+ * once more.  False: it stays unknown, whatever has failed here. */
 static bool set_again(struct statements *s, enum cql_consistency serial, enum table table,
 		      const void *key, const void *row, const struct stored *before, int64_t turn,
-		      struct arena *mem, bool *done, struct err *err)
+		      struct arena *mem, bool *done)
 {
 	/* Leases are prolonged again soon, and must not be waited for until they are over. */
 	unsigned tries = table == TABLE_LEASES ? 1 : SWAP_AGAIN;
+	struct err err = { .code = ERR_TIMEOUT };
 
-	for (unsigned i = 0; i < tries && err->code == ERR_TIMEOUT; i++) {
+	for (unsigned i = 0; i < tries && err.code == ERR_TIMEOUT; i++) {
 		struct stored after;
 		bool applied;
 
-		if (!look(s, serial, table, key, mem, &after, &(struct err){ 0 }))
+		if (!look(s, serial, table, key, mem, &after, &err))
 			return false;
 		if (row && after.has_turn && after.turn == turn) {
 			*done = true;
@@ -141,12 +142,13 @@ static bool set_again(struct statements *s, enum cql_consistency serial, enum ta
 		}
 		if (after.has_turn != before->has_turn || after.turn != before->turn)
 			return false;
-		if (!set_if(s, serial, table, key, row, before, turn, mem, &applied, err))
+		if (!set_if(s, serial, table, key, row, before, turn, mem, &applied, &err))
 			continue;
-		if (!applied && row) {
-			if (!look(s, serial, table, key, mem, &after, err))
+		if (!applied) {
+			/* A row that is gone does not tell who has removed it. */
+			if (!look(s, serial, table, key, mem, &after, &err) || !after.has_turn)
 				return false;
-			applied = after.has_turn && after.turn == turn;
+			applied = after.turn == turn;
 		}
 		*done = applied;
 		return true;
@@ -171,5 +173,6 @@ bool swap_row(struct statements *s, enum cql_consistency serial, enum table tabl
 		return true;
 	}
 	return set_if(s, serial, table, key, row, &before, turn, mem, done, err) ||
-	       set_again(s, serial, table, key, row, &before, turn, mem, done, err);
+	       (err->code == ERR_TIMEOUT &&
+		set_again(s, serial, table, key, row, &before, turn, mem, done));
 }

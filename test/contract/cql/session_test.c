@@ -61,6 +61,7 @@ static void columns_that_come_later_are_told(void **state)
 	struct slice cells[3];
 
 	must(rig, put(rig, 1, 7, true));
+	open_another(rig, &(struct cql_options){ .select_star = true });
 	must(rig, cql_prepare(rig->db, "SELECT * FROM t.t", &all, &rig->err));
 	must(rig,
 	     cql_run(rig->db, &(struct cql_call){ .statement = all }, rig->mem, &rows, &rig->err));
@@ -221,7 +222,7 @@ static void *read_joined(void *ctx)
 						.values = SLICE_LIT("\0\0\0\4\0\0\0\1"),
 						.n_values = 1,
 						.idempotent = true },
-			    r->rig.mem, &rows, &r->rig.err) ||
+			    1, r->rig.mem, &rows, &r->rig.err) ||
 	    !cql_next_row(&rows, &cell, 1) || !cql_get_int(cell, &r->found))
 		r->found = -1;
 	arena_free(r->rig.mem);
@@ -843,6 +844,38 @@ static void much_is_compressed_if_asked_for(void **state)
 	assert_in_range(fake_scylla_count(&rig->server, "compressed"), 1, 10);
 }
 
+static void columns_have_to_be_named(void **state)
+{
+	static const char *const texts[] = { "SELECT * FROM t.t", "\n select*from t.t" };
+	struct rig *rig = *state;
+	struct cql_statement *s;
+
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+		assert_false(cql_prepare(rig->db, texts[i], &s, &rig->err));
+		assert_int_equal(rig->err.code, ERR_INVALID);
+		assert_non_null(strstr(rig->err.text, "name the columns"));
+	}
+	must(rig, cql_prepare(rig->db, "SELECT count(*) FROM t.t", &s, &rig->err));
+}
+
+/* A length of -1 is null, one of -2 unset. */
+static void what_the_protocol_forbids_is_not_sent(void **state)
+{
+	struct rig *rig = *state;
+	struct cql_call call = { .statement = rig->put,
+				 .values = SLICE_LIT("\0\0\0\4\0\0\0\1\xff\xff\xff\xfd"),
+				 .n_values = 2 };
+	struct cql_rows rows;
+
+	assert_false(cql_run(rig->db, &call, rig->mem, &rows, &rig->err));
+	assert_non_null(strstr(rig->err.text, "value 2 has a length of -3"));
+	call.values = SLICE_LIT("\0\0\0\4\0\0\0\1\xff\xff\xff\xfe");
+	must(rig, cql_run(rig->db, &call, rig->mem, &rows, &rig->err));
+	call.timestamp_us = -1;
+	assert_false(cql_run(rig->db, &call, rig->mem, &rows, &rig->err));
+	assert_int_equal(rig->err.code, ERR_INVALID);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -850,6 +883,8 @@ int main(void)
 		WITH_CLUSTER(pages_follow_each_other),
 		WITH_CLUSTER(columns_that_come_later_are_told),
 		WITH_CLUSTER(mistakes_are_told_without_asking_a_server),
+		WITH_CLUSTER(columns_have_to_be_named),
+		WITH_CLUSTER(what_the_protocol_forbids_is_not_sent),
 		WITH_CLUSTER(threads_get_their_own_answers),
 		WITH_CLUSTER(of_writes_at_once_the_last_one_stays),
 		WITH_CLUSTER(calls_may_wait_for_others),

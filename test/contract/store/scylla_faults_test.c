@@ -529,12 +529,100 @@ static void who_read_an_empty_deny_list_before_does_not_hide_the_first_entry(voi
 	}
 }
 
+/* The server may still go on with the first. */
+static void a_second_try_that_is_refused_leaves_the_outcome_unknown(void **state UNUSED)
+{
+	const struct setting row = { SLICE_LIT("three"), SLICE_LIT("") };
+	struct err err;
+	bool done;
+
+	order_fault("error code=4352");
+	order_fault("error code=8448"); /* unauthorized */
+	assert_false(swap_setting(NULL, &row, &done, &err));
+	assert_int_equal(err.code, ERR_TIMEOUT);
+}
+
+static void *land_late(void *delayed)
+{
+	while (fake_scylla_count(&rig.server, "delayed") < *(const unsigned *)delayed)
+		usleep(1000);
+	update(TABLE_SETTINGS, "four", "value = null, turn = null");
+	return NULL;
+}
+
+static void a_removal_that_may_have_landed_late_has_not_lost(void **state UNUSED)
+{
+	const struct setting row = { SLICE_LIT("four"), SLICE_LIT("") };
+	unsigned delayed;
+	pthread_t thread;
+	struct err err;
+	bool done, ok;
+
+	assert_true(swap_setting(NULL, &row, &done, &err) && done);
+	assert_true(swap_setting(&row, NULL, &done, &err) && done); /* all is prepared */
+	assert_true(swap_setting(NULL, &row, &done, &err) && done);
+	order_fault("error code=4352");
+	order_fault("delay ms=2000");
+	delayed = fake_scylla_count(&rig.server, "delayed") + 1;
+	assert_int_equal(pthread_create(&thread, NULL, land_late, &delayed), 0);
+	ok = swap_setting(&row, NULL, &done, &err);
+	pthread_join(thread, NULL);
+	assert_false(ok);
+	assert_int_equal(err.code, ERR_TIMEOUT);
+}
+
+#define READERS 16
+
+/* As the facts and the copies of a CID are read. */
+static void *read_two_tables(void *found)
+{
+	const struct owner_row owner = { .owner = SLICE_LIT("hot") };
+	const struct owner_total total = { .owner = owner.owner };
+	const struct store_query qs[] = { { TABLE_OWNERS, &owner, 1 },
+					  { TABLE_OWNER_TOTALS, &total, 1 } };
+	const struct store_reading readings[] = { { &qs[0], count_row, found },
+						  { &qs[1], count_row, found } };
+	struct err err;
+
+	return rig.store->ops->together(rig.store, NULL, 0, readings, 2, &err) ? found : NULL;
+}
+
+static void what_many_read_at_once_is_asked_for_once(void **state UNUSED)
+{
+	const unsigned held = fake_scylla_count(&rig.server, "held");
+	unsigned found[READERS] = { 0 }, asked;
+	pthread_t threads[READERS];
+
+	write_row(TABLE_OWNER_TOTALS, WRITE_PUT,
+		  &(struct owner_total){ .owner = SLICE_LIT("hot") });
+	fake_scylla_order(&rig.server, "fault op=EXECUTE do=hold times=0");
+	for (unsigned i = 0; i < READERS; i++)
+		assert_int_equal(pthread_create(&threads[i], NULL, read_two_tables, &found[i]), 0);
+	while (fake_scylla_count(&rig.server, "held") < held + 2)
+		usleep(1000);
+	usleep(200000); /* until the last ones wait */
+	asked = fake_scylla_count(&rig.server, "held") - held;
+	fake_scylla_order(&rig.server, "heal");
+	fake_scylla_order(&rig.server, "release");
+	for (unsigned i = 0; i < READERS; i++) {
+		void *ok;
+
+		pthread_join(threads[i], &ok);
+		assert_non_null(ok);
+		assert_int_equal(found[i], 1);
+	}
+	assert_int_equal(asked, 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_unknown_outcome_is_found_out),
 		cmocka_unit_test(what_is_never_answered_stays_unknown),
 		cmocka_unit_test(who_was_faster_while_the_outcome_was_not_known_has_won),
+		cmocka_unit_test(a_second_try_that_is_refused_leaves_the_outcome_unknown),
+		cmocka_unit_test(a_removal_that_may_have_landed_late_has_not_lost),
+		cmocka_unit_test(what_many_read_at_once_is_asked_for_once),
 		cmocka_unit_test(a_row_that_cannot_be_looked_at_is_not_set),
 		cmocka_unit_test(rows_that_make_no_sense_are_refused_or_passed_over),
 		cmocka_unit_test(owners_whose_hashes_begin_alike_are_kept_apart),
