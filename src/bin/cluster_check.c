@@ -728,9 +728,11 @@ static enum check_result check_routes(struct checking *c, struct err *err)
 		return CHECK_FAILED;
 	wait_until(c, db, shards_are_reached);
 
-	for (unsigned i = 0; i < TRACED; i++)
-		if (!read_traced(c, db, i * ROWS / TRACED, &ids[i], err))
-			return CHECK_FAILED;
+	/* The last round counts: where a tablet lies is told only to who has asked elsewhere. */
+	for (unsigned round = 0; round < 4; round++)
+		for (unsigned i = 0; i < TRACED; i++)
+			if (!read_traced(c, db, i * ROWS / TRACED, &ids[i], err))
+				return CHECK_FAILED;
 	for (unsigned i = 0; i < TRACED; i++) {
 		struct cql_trace trace;
 

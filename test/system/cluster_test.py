@@ -349,10 +349,11 @@ class Cluster(servers.Story):
         self.assertEqual(ask("DROP KEYSPACE nothing").returncode, 2)
 
     def test_a_cluster_is_checked(self):
-        for shards, replicas, offered in ((0, 3, "not offered"), (2, 2, "ok")):
+        for shards, replicas, strategy, offered in ((0, 3, "Simple", "not offered"), (2, 2, "Simple", "ok"),
+                                                    (4, 2, "NetworkTopology", "ok")):  # which has tablets
             scylla = FakeScylla("--nodes", "3", "--replicas", str(replicas), "--shards", str(shards))
             self.addCleanup(scylla.stop)
-            replication = f"{{'class': 'SimpleStrategy', 'replication_factor': {replicas}}}"
+            replication = f"{{'class': '{strategy}Strategy', 'replication_factor': {replicas}}}"
 
             def check(*args):
                 return subprocess.run([servers.PROGRAM, "cql", "check", "127.0.0.2", "--scylla-port", str(scylla.told["port"]),
@@ -430,6 +431,21 @@ class Cluster(servers.Story):
         pinfold.stop()
         self.assertGreater(len(sent()), len(tried) / 2)
         self.assertEqual(sorted(sent() - tried), [])
+
+    def test_a_scylladb_without_conditions_on_tablets_is_told_what_helps(self):
+        self.scylla = FakeScylla("--nodes", "3", "--replicas", "3", "--shards", "2", "--old")
+        self.addCleanup(self.scylla.stop)
+        pinfold = self.pinfold("one", "old", self.fake())
+        self.assertEqual(pinfold.start(wait=False).process.wait(servers.PATIENCE), 1)
+        drop, without = "DROP KEYSPACE old", " AND tablets = {'enabled': false}"
+        self.assertIn(drop, pinfold.tail())
+        self.assertIn(without, pinfold.tail())
+        subprocess.run([servers.PROGRAM, "cql", *pinfold.command[pinfold.command.index("--scylla-hosts"):], drop],
+                       check=True, timeout=60)
+        pinfold.command += ["--scylla-replication", "{'class': 'NetworkTopologyStrategy', 'dc1': 3}" + without]
+        pin = pinfold.start().pin(cid_of("in a ring"))
+        until(lambda: pinfold.status(pin) == "pinned", "it is pinned")
+        pinfold.stop()
 
     def test_what_cannot_be_reached_is_named(self):
         pinfold = self.pinfold("one", "unreached")

@@ -466,6 +466,12 @@ static bool make_from(struct cql *db, const char *keyspace, int64_t first, int64
 					   : wait_for_others(keyspace, since_us, &told, stop, err));
 		if (ok)
 			continue;
+		if (err->code == ERR_INVALID && strstr(err->text, "supported with tablets"))
+			return err_set(err, ERR_INVALID,
+				       "ScyllaDB before 2025.4 has no LWT on tablets: `DROP "
+				       "KEYSPACE %s` if it holds nothing of yours, and add \" AND "
+				       "tablets = {'enabled': false}\" to store.scylla.replication",
+				       keyspace);
 		/* A node that has come back just now does not know yet what is there. */
 		if (err->code != ERR_INVALID || ++unknown == UNKNOWN_MAX)
 			return false;
