@@ -13,6 +13,7 @@
 #include "bin/config_kubo.h"
 #include "bin/nearest.h"
 #include "bin/option_value.h"
+#include "model/duration.h"
 #include "model/pin.h"
 
 struct load { /* one config_load() */
@@ -410,6 +411,29 @@ static void check_file(struct load *l, const char *option, const char *path)
 		problem(l, "%s: \"%s\" cannot be read: %s", option, path, strerror(errno));
 }
 
+static void check_scylla_times(struct load *l, const struct config_scylla *c)
+{
+	char is[DURATION_TEXT_MAX], other[DURATION_TEXT_MAX];
+
+	if (c->lease_us < 2 * c->connect_timeout_us) {
+		duration_text(c->lease_us, is);
+		duration_text(c->connect_timeout_us, other);
+		problem(l,
+			"store.scylla.lease: %s must be at least twice "
+			"store.scylla.connect_timeout, %s: so long a node that hangs may keep it "
+			"from being prolonged",
+			is, other);
+	}
+	if (c->retry_min_us > c->retry_max_us) {
+		duration_text(c->retry_min_us, is);
+		duration_text(c->retry_max_us, other);
+		problem(l,
+			"store.scylla.retry_policy.min_retry_delay: %s must not be longer than "
+			"max_retry_delay, %s",
+			is, other);
+	}
+}
+
 static void check_scylla(struct load *l)
 {
 	const struct config_scylla *c = &l->out->config.store.scylla;
@@ -417,10 +441,7 @@ static void check_scylla(struct load *l)
 	if (l->out->config.store.kind == STORE_SCYLLA && c->hosts.n == 0)
 		problem(l, "store.scylla.hosts: must name a node of the cluster: --scylla-hosts "
 			   "10.0.0.1");
-	if (c->lease_us < 2 * c->connect_timeout_us)
-		problem(l,
-			"store.scylla.lease must be at least twice store.scylla.connect_timeout: "
-			"so long a node that hangs may keep it from being prolonged");
+	check_scylla_times(l, c);
 	if (c->dc_failover && c->local_serial)
 		problem(l,
 			"store.scylla.dc_failover does not go with serial_consistency "
@@ -430,9 +451,6 @@ static void check_scylla(struct load *l)
 			"store.scylla.dc_aware_routing: false does not go with consistency "
 			"local_quorum or serial_consistency local_serial: what was written in one "
 			"data centre would be missed in the next");
-	if (c->retry_min_us > c->retry_max_us)
-		problem(l, "store.scylla.retry_policy.min_retry_delay must not be longer than "
-			   "max_retry_delay");
 	if (*c->password && !*c->username)
 		problem(l, "store.scylla.password: needs store.scylla.username too");
 	if (*c->username && !*c->password)

@@ -34,9 +34,9 @@ static const char intro[] =
 	"`{ \"state\": { \"datastore\": \"scylladb\", \"scylladb\": { ... } } }` or in\n"
 	"`{ \"scylladb\": { ... } }` are the options `store.scylla...` by the same names, and so "
 	"are\n"
-	"variables such as `CLUSTER_SCYLLADB_HOSTS`, which count less than ours. `num_conns` is "
-	"10\n"
-	"there if it says nothing. What has no effect here is told at the start.\n";
+	"variables such as `CLUSTER_SCYLLADB_HOSTS`, which count less than ours. Where such a\n"
+	"file says nothing `hosts` is 127.0.0.1, `num_conns` 10, and `password_without_tls` true,\n"
+	"with a warning if a password is sent so. What has no effect here is told at the start.\n";
 
 static void put_group(struct buf *out, const char *name, size_t n)
 {

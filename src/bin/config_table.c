@@ -52,6 +52,13 @@ static bool check_auth(const char *text, const char **what)
 	return !strncmp(text, "basic:", 6) && strchr(text + 6, ':');
 }
 
+/* Which strategies and data centres there are the cluster knows. */
+static bool check_replication(const char *text, const char **what)
+{
+	*what = "a map of CQL such as {'class': 'NetworkTopologyStrategy', 'dc1': 3}";
+	return text[strspn(text, " ")] == '{' && strstr(text, "'class'") && strchr(text, '}');
+}
+
 static bool check_keyspace(const char *text, const char **what)
 {
 	*what = "1 to 48 small letters, digits and _, a letter first";
@@ -119,6 +126,7 @@ const struct option_row option_rows[] = {
 	    .check = check_keyspace, .help = "Made if it is not there."),
 	ROW("store.scylla.replication", TEXT, store.scylla.replication,
 	    "{'class': 'NetworkTopologyStrategy', 'replication_factor': 3}",
+	    .check = check_replication,
 	    .help = "Of a keyspace that is made: what CREATE KEYSPACE has behind replication. "
 		    "ScyllaDB "
 		    "before 2025.4 needs \" AND tablets = {'enabled': false}\" after it."),
