@@ -85,6 +85,7 @@ static void check_cell(struct slice cell)
 
 	(void)!(cql_get_int(cell, &n) && cql_get_bool(cell, &b));
 	(void)!(cql_get_double(cell, &d) && cql_get_date(cell, &days));
+	(void)!cql_get_timeuuid(cell, &n);
 	check_written(cell, put_varint);
 	check_written(cell, put_decimal);
 	check_written(cell, put_duration);

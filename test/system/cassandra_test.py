@@ -144,10 +144,8 @@ class RealNodes(servers.Story):
                     referee.ask(f"INSERT INTO rows.{table} ({names[table]}) VALUES ({marks})", *row)
             self.assert_same(self.store_rows("read"), wanted)
 
-
-class Short(RealNodes):
-    tombstones = 1000
-    others = ("python", "go")
+    def test_contract_of_back_ends(self):
+        self.run_c("backend_contract", "cassandra")
 
     def test_contract_of_care(self):
         self.keeps_contract("care")
@@ -165,7 +163,14 @@ class Short(RealNodes):
         self.keeps_contract("state")
 
 
+class Short(RealNodes):
+    tombstones = 1000
+    others = ("python", "go")
+
+
 class Long(RealNodes):
+    """Also the contracts that make thousands of pins, one after the other."""
+
     nodes = 3
     others = ("rust",)
 

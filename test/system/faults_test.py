@@ -87,6 +87,13 @@ class Faults(writers.Story):
             self.cassandra.run("resume", 3)
             time.sleep(0.05)
 
+    def rolling_restart(self):
+        for node in (1, 2, 3):
+            self.tell("kill", node)
+            self.go_on()
+            self.tell("boot", node)
+            self.go_on()
+
     def addresses_change(self):
         """In the end no node has its own."""
         self.tell("kill", 1, 2, 3)
@@ -146,6 +153,7 @@ class Short(Faults):
             self.tell("resume", 3)
             self.a_node_is_slow(5)
             self.tables_change()
+            self.rolling_restart()
             self.tell("kill", 1)
         self.restart(skew=600)
         self.go_on()
@@ -202,6 +210,12 @@ class Short(Faults):
 class Long(Faults):
     def test_faults_by_chance(self):
         self.faults_by_chance(1800)
+        self.finish()
+
+    def test_all_nodes_restart_in_turn_three_times(self):
+        with self.none_refused():
+            for _ in range(3):
+                self.rolling_restart()
         self.finish()
 
     def test_nodes_come_back_with_other_addresses(self):

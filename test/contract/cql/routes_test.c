@@ -553,6 +553,41 @@ static void that_no_node_answers_does_not_mean_that_all_have_a_table(void **stat
 	make_table_that_waits(rig, "heal");
 }
 
+/* Of the next table of its name no server would tell that they are wrong. */
+static void the_tablets_of_a_table_that_is_dropped_are_forgotten(void **state)
+{
+	static const char *const anew[] = {
+		"DROP TABLE tab.t",
+		"DROP KEYSPACE tab",
+		("CREATE KEYSPACE tab WITH replication = {'class': 'SimpleStrategy', "
+		 "'replication_factor': 2}"),
+		"CREATE TABLE tab.t (id int PRIMARY KEY, n bigint)",
+	};
+	struct rig *rig = *state;
+
+	use_a_table_in_tablets(rig);
+	misrouted(rig, 500);
+	for (size_t i = 0; i < ARRAY_LEN(anew); i++)
+		must(rig, cql_execute(rig->db, anew[i], &rig->err));
+	for (unsigned looks = 0; misrouted(rig, 100) > 0; usleep(100000))
+		assert_true(++looks < 300);
+}
+
+static void more_replicas_are_asked_when_a_keyspace_gets_them(void **state)
+{
+	struct rig *rig = *state;
+	unsigned node;
+
+	wait_for_routes(rig);
+	assert_int_equal(count_nodes(rig, &node), 2);
+	must(rig, cql_execute(rig->db,
+			      "ALTER KEYSPACE t WITH replication = {'class': 'SimpleStrategy', "
+			      "'replication_factor': 3}",
+			      &rig->err));
+	for (unsigned looks = 0; count_nodes(rig, &node) < 3; usleep(100000))
+		assert_true(++looks < 300);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -570,6 +605,8 @@ int main(void)
 		WITH_CLUSTER(partitions_do_not_matter_if_any_node_will_do),
 		WITH_CLUSTER(a_range_of_tokens_is_asked_of_who_has_it),
 		WITH_CLUSTER(calls_follow_the_tablets),
+		WITH_CLUSTER(the_tablets_of_a_table_that_is_dropped_are_forgotten),
+		WITH_CLUSTER(more_replicas_are_asked_when_a_keyspace_gets_them),
 		WITH_CLUSTER(tablets_can_be_left_to_the_servers),
 		WITH_CLUSTER(an_event_has_the_cluster_read_again),
 		WITH_CLUSTER(a_node_is_found_although_no_event_tells_of_it),

@@ -131,6 +131,8 @@ static void a_cluster_may_have_one_name(void **state)
 	assert_non_null(strstr(rig.err.text, "hostname mismatch"));
 	options.tls_name = "db.example";
 	must(&rig, open_session(&rig, &options));
+	assert_true(fake_scylla_count(&rig.server, "sni db.example") > 0);
+	assert_int_equal(fake_scylla_count(&rig.server, "sni 127.0.0.1"), 0); /* which is no name */
 	cql_close(rig.db);
 	fake_scylla_stop(&rig.server);
 	temp_dir_remove(dir);

@@ -12,6 +12,7 @@
 #include "base/alloc.h"
 #include "lib/fake_scylla.h"
 #include "lib/temp_dir.h"
+#include "real_nodes.h"
 #include "store/mem/store_mem.h"
 #include "store/random_row_test.h"
 #include "store/rocksdb/store_rocksdb.h"
@@ -76,6 +77,16 @@ static int setup_scylla(void **state)
 		return 0;
 	print_error("%s\n", f->err.text);
 	return -1;
+}
+
+static int setup_cassandra(void **state)
+{
+	struct fixture *f = new_fixture(state);
+
+	clock_init_system(&f->clock);
+	real_nodes_empty();
+	f->b = real_nodes_attach(&f->clock);
+	return 0;
 }
 
 static int teardown(void **state)
@@ -687,8 +698,26 @@ static void a_whole_store_is_verified(void **state)
 	assert_int_equal(ask(f, (struct store_query){ .table = TABLE_LEASES })->n, 1);
 }
 
+/* ScyllaDB ends a page that has passed many of them, though it has no row yet. */
+static void rows_are_found_behind_many_that_were_deleted(void **state)
+{
+	struct owner_total row = { .owner = SLICE_LIT("a") };
+	const struct store_write gone = { TABLE_OWNER_TOTALS, WRITE_DELETE, .row = &row };
+	struct fixture *f = *state;
+
+	for (; row.writer < 250; row.writer++)
+		assert_true(f->b->ops->write(f->b, &gone, 1, &f->err));
+	put(f, TABLE_OWNER_TOTALS, &row);
+	for (unsigned n_equal = 0; n_equal < 2; n_equal++)
+		assert_int_equal(
+			ask(f, (struct store_query){ TABLE_OWNER_TOTALS, &row, n_equal })->n, 1);
+	if (f->server.pid)
+		assert_int_equal(fake_scylla_count(&f->server, "empty pages"), 4);
+}
+
 #define ALL(setup)                                                                                 \
 	T(rows_of_every_table_come_in_order_and_in_every_range, setup),                            \
+		T(rows_are_found_behind_many_that_were_deleted, setup),                            \
 		T(a_reader_may_have_enough, setup),                                                \
 		T(a_reader_may_read_and_write_meanwhile, setup),                                   \
 		T(halves_are_written_apart_and_read_together, setup),                              \
@@ -708,12 +737,13 @@ static void a_whole_store_is_verified(void **state)
 #name " (" #setup ")", name, setup, teardown, NULL \
 	}
 
-/* backend_contract mem|rocksdb|scylla */
+/* backend_contract mem|rocksdb|scylla|cassandra */
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest mem[] = { ALL(setup_mem), SERIAL(setup_mem) };
 	const struct CMUnitTest rocksdb[] = { ALL(setup_rocksdb), SERIAL(setup_rocksdb) };
 	const struct CMUnitTest scylla[] = { ALL(setup_scylla) };
+	const struct CMUnitTest cassandra[] = { ALL(setup_cassandra) };
 
 	if (argc == 2 && strcmp(argv[1], "mem") == 0)
 		return cmocka_run_group_tests(mem, NULL, NULL);
@@ -721,6 +751,8 @@ int main(int argc, char **argv)
 		return cmocka_run_group_tests(rocksdb, NULL, NULL);
 	if (argc == 2 && strcmp(argv[1], "scylla") == 0)
 		return cmocka_run_group_tests(scylla, NULL, NULL);
-	fprintf(stderr, "usage: backend_contract mem|rocksdb|scylla\n");
+	if (argc == 2 && strcmp(argv[1], "cassandra") == 0)
+		return cmocka_run_group_tests(cassandra, NULL, NULL);
+	fprintf(stderr, "usage: backend_contract mem|rocksdb|scylla|cassandra\n");
 	return EXIT_FAILURE;
 }

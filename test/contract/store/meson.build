@@ -1,6 +1,6 @@
 fakescylla = { 'FAKESCYLLA': meson.project_source_root() / 'test/lib/fakescylla' }
 
-backend_contract = executable('backend_contract', 'backend_contract.c',
+backend_contract = executable('backend_contract', 'backend_contract.c', 'real_nodes.c',
   dependencies: [store_mem, store_rocksdb, store_scylla, fake_scylla, temp_dir, cmocka])
 test('backend_contract_mem', backend_contract, args: 'mem', suite: 'contract')
 test('backend_contract_rocksdb', backend_contract, args: 'rocksdb', suite: ['contract', 'no-tsan'])
@@ -9,11 +9,11 @@ test('backend_contract_scylla', backend_contract, args: 'scylla', env: fakescyll
 
 # What store.h promises, over each kind of back end.
 store_fixture = declare_dependency(
-  link_with: static_library('store_fixture', 'store_fixture.c',
+  link_with: static_library('store_fixture', 'store_fixture.c', 'real_nodes.c',
     dependencies: [store, store_mem, store_rocksdb, store_scylla, fake_scylla, temp_dir, cmocka]),
   dependencies: [store, store_mem, store_rocksdb, store_scylla, fake_scylla, temp_dir, cmocka])
 
-store_contracts = []
+store_contracts = [backend_contract]
 have_threads = ['change', 'list', 'queue'] # over a cluster the others only wait for answers
 foreach t : ['care', 'change', 'failure', 'list', 'list_all', 'orphans', 'queue', 'scan', 'state']
   exe = executable('store_' + t + '_contract', 'store_' + t + '_contract.c',

@@ -2,7 +2,7 @@
  * Lists of a cluster that ends a read when it meets too many deleted rows, as Cassandra does.
  *
  *	scylla_deleted_test         over a simulated one
- *	scylla_deleted_test MOST    on real nodes, as store_fixture.c has them, where a read may meet so many
+ *	scylla_deleted_test MOST    on real nodes, as real_nodes.h has them, where a read may meet so many
  */
 #include "store/scylla/store_scylla.h"
 

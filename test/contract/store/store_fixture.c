@@ -7,10 +7,10 @@
 #include "base/alloc.h"
 #include "lib/fake_scylla.h"
 #include "lib/temp_dir.h"
+#include "real_nodes.h"
 #include "store/mem/store_mem.h"
 #include "store/rocksdb/store_rocksdb.h"
 #include "store/scylla/store_scylla.h"
-#include "store/scylla/tables.h"
 
 /* ---- kinds ---------------------------------------------------------------------------------- */
 
@@ -79,13 +79,14 @@ static void *make_scylla(void)
 	return keyspace;
 }
 
-static struct store_backend *attach(const char *host, const char *keyspace, const char *replication,
-				    struct clock *clock)
+/* In tablets, as ScyllaDB has it by default; backend_contract.c has a ring. */
+static struct store_backend *attach_scylla(void *keyspace, struct clock *clock)
 {
+	const char *host = "127.0.0.1";
 	struct store_scylla_options options = {
 		.cql = { .hosts = &host, .n_hosts = 1, .port = cluster.server.port },
 		.keyspace = keyspace,
-		.replication = replication,
+		.replication = "{'class': 'NetworkTopologyStrategy', 'replication_factor': 3}",
 		.create = true,
 		.clock = clock,
 	};
@@ -96,40 +97,15 @@ static struct store_backend *attach(const char *host, const char *keyspace, cons
 	return backend;
 }
 
-static struct store_backend *attach_scylla(void *data, struct clock *clock)
-{
-	return attach("127.0.0.1", data, "{'class': 'SimpleStrategy', 'replication_factor': 3}",
-		      clock);
-}
-
-/* Real nodes that somebody has started: CASSANDRA_HOST is one, and CASSANDRA_REPLICATION says how many
- * have each row.  It takes seconds to make the tables, so they stay and are emptied for each test. */
-#define REAL_KEYSPACE "contract"
-
 static void *make_cassandra(void)
 {
-	const char *host = getenv("CASSANDRA_HOST");
-	const struct cql_options options = { .hosts = &host, .n_hosts = 1 };
-	CLEANUP(cql_close) struct cql *db = NULL;
-	struct err err;
-
-	assert_non_null(host);
-	MUST(cql_open(&options, &db, &err));
-	MUST(tables_make(db, REAL_KEYSPACE, getenv("CASSANDRA_REPLICATION"), NULL, &err));
-	for (int t = 0; t < TABLE_COUNT; t++) {
-		char text[80];
-
-		snprintf(text, sizeof(text), "TRUNCATE " REAL_KEYSPACE ".%s",
-			 table_schema((enum table)t)->name);
-		MUST(cql_execute(db, text, &err));
-	}
+	real_nodes_empty();
 	return NULL;
 }
 
 static struct store_backend *attach_cassandra(void *data UNUSED, struct clock *clock)
 {
-	return attach(getenv("CASSANDRA_HOST"), REAL_KEYSPACE, getenv("CASSANDRA_REPLICATION"),
-		      clock);
+	return real_nodes_attach(clock);
 }
 
 static void destroy_nothing(void *data UNUSED)

@@ -1,0 +1,44 @@
+#include "real_nodes.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "store/scylla/store_scylla.h"
+#include "store/scylla/tables.h"
+#include "store_fixture.h"
+
+#define KEYSPACE "contract"
+
+void real_nodes_empty(void)
+{
+	const char *host = getenv("CASSANDRA_HOST");
+	const struct cql_options options = { .hosts = &host, .n_hosts = 1 };
+	CLEANUP(cql_close) struct cql *db = NULL;
+	struct err err;
+
+	assert_non_null(host);
+	MUST(cql_open(&options, &db, &err));
+	MUST(tables_make(db, KEYSPACE, getenv("CASSANDRA_REPLICATION"), NULL, &err));
+	for (int t = 0; t < TABLE_COUNT; t++) {
+		char text[80];
+
+		snprintf(text, sizeof(text), "TRUNCATE " KEYSPACE ".%s",
+			 table_schema((enum table)t)->name);
+		MUST(cql_execute(db, text, &err));
+	}
+}
+
+struct store_backend *real_nodes_attach(struct clock *clock)
+{
+	const char *host = getenv("CASSANDRA_HOST");
+	const struct store_scylla_options options = {
+		.cql = { .hosts = &host, .n_hosts = 1 },
+		.keyspace = KEYSPACE,
+		.clock = clock,
+	};
+	struct store_backend *backend;
+	struct err err;
+
+	MUST(store_scylla_open(&options, &backend, &err));
+	return backend;
+}
