@@ -7,7 +7,7 @@
 #include "store/scylla/store_scylla.h"
 
 #define FRESH_US  US_PER_MIN /* data centres come and go by hand */
-#define ANSWER_MS 2000       /* what one that is out of reach may cost */
+#define ANSWER_MS 2000       /* what a read in one that is out of reach may cost */
 #define PAUSE_US  (10 * US_PER_S)
 
 struct site {
@@ -110,7 +110,7 @@ static bool open_site(struct cluster_sites *s, struct site *site, struct err *er
 	options.cql.local_rack = NULL;
 	options.cql.consistency = CQL_LOCAL_QUORUM;
 	options.cql.timeout_ms = ANSWER_MS;
-	options.cql.connect_ms = ANSWER_MS / 3; /* cql_open() waits three times as long */
+	options.cql.connect_ms = ANSWER_MS / 3; /* cql_open() waits longer, 7 s at most */
 	options.cql.retries = -1;
 	return store_scylla_open(&options, &backend, err) &&
 	       store_open(

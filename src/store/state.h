@@ -11,6 +11,7 @@
  *	Get, Has             state_get()
  *	List                 state_list()
  *	Marshal, Unmarshal   state_marshal(), state_unmarshal()
+ *	Migrate              nothing, as there: its stream has only ever had one form
  *	Commit               state_batch_commit()
  *
  * What is added is the operator's word: no quota is asked, and the deny list by whoever adds.  The

@@ -25,6 +25,8 @@
  *	pins_by_peer       peer_no       pb
  *	owner_totals       owner         -
  *	owners             owner         -
+ *	owner_parts        owner         -
+ *	op_dedup           owner, op_id  -
  *	peers              its name      peer_no
  *	deny_list          its name      digest
  *	other small ones   -             the first bytes of their name
