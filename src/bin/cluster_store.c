@@ -259,7 +259,8 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 	return store_open(backend,
 			  &(struct store_options){ .clock = c->clock,
 						   .rand = rand,
-						   .expiring_us = c->use.expiring_us },
+						   .expiring_us = c->use.expiring_us,
+						   .write_us = s->timeout_us },
 			  &c->store, err);
 }
 

@@ -115,7 +115,8 @@ static bool open_store(struct server *s, struct err *err)
 			  &(struct store_options){ .instance = instance(s),
 						   .clock = &s->clock,
 						   .rand = &s->rand,
-						   .expiring_us = s->config->ttl.scan_us },
+						   .expiring_us = s->config->ttl.scan_us,
+						   .write_us = s->config->store.scylla.timeout_us },
 			  &s->store, err);
 }
 

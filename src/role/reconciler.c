@@ -52,6 +52,7 @@ struct reconciler {
 	const void *keys_after;
 	/* totals of owners, after a sweep */
 	bool sweeping_totals;
+	int64_t totals_at; /* mono; before that there is nothing to count */
 	struct totals_walk *totals;
 	/* shared with other threads */
 	pthread_mutex_t lock;
@@ -465,13 +466,20 @@ static bool remove_orphans(struct reconciler *r, struct err *err)
 	return ok;
 }
 
+static bool totals_due(const struct reconciler *r)
+{
+	return r->sweeping_totals && clock_mono_us(r->options.replan.clock) >= r->totals_at;
+}
+
 static bool step_totals(struct reconciler *r, struct err *err)
 {
-	size_t mended;
-	bool ok = totals_walk_step(r->totals, sweep_max(r), &mended, &r->sweeping_totals, err);
+	struct totals_step step;
+	bool ok = totals_walk_step(r->totals, sweep_max(r), &step, err);
 
+	r->sweeping_totals = step.more;
+	r->totals_at = clock_mono_us(r->options.replan.clock) + step.wait_us;
 	pthread_mutex_lock(&r->lock);
-	r->state.repaired += mended;
+	r->state.repaired += step.mended;
 	pthread_mutex_unlock(&r->lock);
 	return ok;
 }
@@ -557,7 +565,7 @@ static int64_t sweep_due(const struct reconciler *r)
 /* It, or what comes after it. */
 static bool sweep_runs(const struct reconciler *r)
 {
-	return r->sweeping || r->sweeping_keys || r->sweeping_totals;
+	return r->sweeping || r->sweeping_keys || totals_due(r);
 }
 
 static bool sweep_on(struct reconciler *r, size_t n_reports, struct err *err)
@@ -567,8 +575,8 @@ static bool sweep_on(struct reconciler *r, size_t n_reports, struct err *err)
 	if (!sweep_runs(r) || !sweep_has_its_turn(r, n_reports))
 		return true;
 	ok = (!sweeps || step_sweep(r, err)) && (!r->sweeping_keys || step_keys(r, err)) &&
-	     (!r->sweeping_totals || step_totals(r, err)) &&
-	     (!sweeps || remove_orphans(r, err)); /* last: if it fails the rest has gone on */
+	     /* last: if these fail the rest has gone on */
+	     (!sweeps || remove_orphans(r, err)) && (!totals_due(r) || step_totals(r, err));
 	r->pace_at = clock_mono_us(r->options.replan.clock) + r->options.pace_us;
 	return ok;
 }

@@ -393,11 +393,15 @@ static bool on_total_rows(struct checking *c, const void *const *rows, size_t n,
 static bool mend_approximate_totals(struct checking *c, struct err *err)
 {
 	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(c->store);
-	size_t mended;
+	struct totals_step step;
 
-	for (bool more = true; more; c->out->repaired += mended)
-		if (!go_on(c, err) || !totals_walk_step(walk, PAGE, &mended, &more, err))
+	do {
+		if (!go_on(c, err) || !totals_walk_step(walk, PAGE, &step, err))
 			return false;
+		c->out->repaired += step.mended;
+		if (step.wait_us > 0)
+			usleep(PAUSE_US);
+	} while (step.more);
 	return true;
 }
 

@@ -3,8 +3,10 @@
 #include <assert.h>
 
 #include "base/alloc.h"
+#include "base/log.h"
 
-#define COUNTS_MAX 8 /* of totals that change while they are counted */
+#define COUNTS_MAX   8    /* of totals that change while they are counted */
+#define SUSPECTS_MAX 1024 /* owners who wait for their second count */
 
 static struct slice owner_of(const struct recount *r)
 {
@@ -139,7 +141,7 @@ bool recount_step(struct recount *r, size_t limit, struct err *err)
 	assert(!r->done && limit > 0);
 	if (!count_page(r, limit, err) || !read_totals(r, &now, err)) {
 		r->done = true;
-		return false;
+		return err_wrap(err, "count the pins of %.*s", SLICE_FMT(owner_of(r)));
 	}
 	if (sum_eq(&now, &r->totals))
 		return r->counting || end_count(r, err);
@@ -150,14 +152,30 @@ bool recount_step(struct recount *r, size_t limit, struct err *err)
 
 /* ---- a walk ------------------------------------------------------------------------------ */
 
+struct suspect {
+	struct recount recount;
+	int64_t due_us; /* mono; of the second count */
+};
+
 struct totals_walk {
 	struct store *store;
 	struct recount at; /* the owner that it has come to; before the first without a name */
+	bool at_end;
+	struct suspect *suspects[SUSPECTS_MAX]; /* a ring, the oldest first */
+	size_t first, n;
 };
 
 static void rewind_walk(struct totals_walk *walk)
 {
 	walk->at = (struct recount){ .done = true };
+	walk->at_end = false;
+}
+
+static void drop_suspect(struct totals_walk *walk)
+{
+	xfree(walk->suspects[walk->first]);
+	walk->first = (walk->first + 1) % SUSPECTS_MAX;
+	walk->n--;
 }
 
 struct totals_walk *totals_walk_new(struct store *store)
@@ -171,10 +189,12 @@ struct totals_walk *totals_walk_new(struct store *store)
 
 void totals_walk_free(struct totals_walk *walk)
 {
+	while (walk && walk->n > 0)
+		drop_suspect(walk);
 	xfree(walk);
 }
 
-static bool next_owner(struct totals_walk *walk, bool *more, struct err *err)
+static bool next_owner(struct totals_walk *walk, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct owner_row *next;
@@ -182,23 +202,64 @@ static bool next_owner(struct totals_walk *walk, bool *more, struct err *err)
 	bool ok = store_owners(walk->store, owner_of(&walk->at), 1, mem, &next, &n, err) &&
 		  (n == 0 || recount_begin(walk->store, next->owner, true, &walk->at, err));
 
-	*more = ok ? n > 0 : err->code != ERR_CORRUPT; /* which no second try gets past */
-	if (!*more)
-		rewind_walk(walk);
+	/* No second try gets past other failures. */
+	walk->at_end = ok ? n == 0 : err->code != ERR_UNAVAILABLE && err->code != ERR_TIMEOUT;
 	return ok;
 }
 
-bool totals_walk_step(struct totals_walk *walk, size_t limit, size_t *mended, bool *more,
-		      struct err *err)
+static bool step_first_count(struct totals_walk *walk, size_t limit, struct err *err)
 {
-	*mended = 0;
-	*more = !store_serial(walk->store);
-	if (*more && walk->at.done && !next_owner(walk, more, err))
-		return err_wrap(err, "totals");
-	if (!*more)
+	const struct store_options *options = &walk->store->options;
+	struct suspect *s;
+
+	if (walk->at.done && !next_owner(walk, err))
+		return false;
+	if (walk->at_end)
 		return true;
 	if (!recount_step(&walk->at, limit, err))
-		return err_wrap(err, "totals of %.*s", SLICE_FMT(owner_of(&walk->at)));
-	*mended = walk->at.wrong;
+		return false;
+	if (!walk->at.suspects)
+		return true;
+	s = xmalloc(sizeof(*s));
+	*s = (struct suspect){ walk->at, clock_mono_us(options->clock) + options->write_us };
+	walk->suspects[(walk->first + walk->n++) % SUSPECTS_MAX] = s;
+	walk->at.done = true;
 	return true;
+}
+
+static bool step_second_count(struct totals_walk *walk, size_t limit, size_t *mended,
+			      struct err *err)
+{
+	struct recount *r = &walk->suspects[walk->first]->recount;
+	bool ok = recount_step(r, limit, err);
+
+	*mended = ok ? r->wrong : 0;
+	if (*mended > 0)
+		log_info("the totals of %.*s were off and are counted anew",
+			 SLICE_FMT(owner_of(r)));
+	if (r->done)
+		drop_suspect(walk);
+	return ok;
+}
+
+bool totals_walk_step(struct totals_walk *walk, size_t limit, struct totals_step *out,
+		      struct err *err)
+{
+	int64_t now = clock_mono_us(walk->store->options.clock);
+	int64_t due = walk->n > 0 ? walk->suspects[walk->first]->due_us : INT64_MAX;
+	bool ok = true;
+
+	*out = (struct totals_step){ 0 };
+	if (store_serial(walk->store))
+		return true;
+	if (now >= due)
+		ok = step_second_count(walk, limit, &out->mended, err);
+	else if (walk->at_end || walk->n == SUSPECTS_MAX)
+		out->wait_us = due - now;
+	else
+		ok = step_first_count(walk, limit, err);
+	out->more = !walk->at_end || walk->n > 0;
+	if (!out->more)
+		rewind_walk(walk);
+	return ok || err_wrap(err, "totals of owners");
 }

@@ -18,6 +18,7 @@ struct recount_sum { /* over the sign, as format_add() does: sizes are what a no
 };
 
 struct recount {
+	bool suspects; /* the first count has found a gap */
 	bool done;
 	size_t wrong; /* once done: statuses whose totals were not the sum of the rows */
 
@@ -31,8 +32,7 @@ struct recount {
 	struct recount_sum totals; /* as stored */
 	struct recount_sum rows;   /* so far */
 	struct owner_pin last;     /* the key of the last of them, without the owner */
-	bool suspects;             /* a count has ended, and found this: */
-	struct recount_sum gap;
+	struct recount_sum gap;    /* that it suspects */
 };
 
 /* Reads nothing yet; *out needs no freeing.  With `repair` a gap is added to the totals.

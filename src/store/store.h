@@ -47,6 +47,7 @@ struct store_options {
 	bool looks;          /* it is only read, and makes nothing: ERR_UNAVAILABLE if it lacks what
 				all stores have */
 	size_t scan_budget;  /* rows that one page or count may read; 0: PIN_SCAN_BUDGET */
+	int64_t write_us;    /* in a cluster: how long a write may be under way */
 };
 
 /* Takes over `backend`.  Makes the cluster key and the store id if the store is
@@ -185,16 +186,21 @@ bool orphan_walk_step(struct orphan_walk *walk, size_t limit, size_t *removed,
 /* In a cluster a pin and its owner's total are written side by side, so a crash or a time-out can
  * leave the total off, and nothing about the CID tells.  This goes round the owners of
  * store_owners(), counts the pins of each, and puts his totals right unless they change meanwhile.
+ * A change that is under way looks the same, so who seems wrong is counted again write_us later.
  * Where totals are exact it has nothing to do.  For one thread at a time; its store outlives it. */
 struct totals_walk;
 struct totals_walk *totals_walk_new(struct store *store) __attribute__((returns_nonnull));
 void totals_walk_free(struct totals_walk *walk); /* NULL is fine */
 DEFINE_CLEANUP(struct totals_walk, totals_walk_free)
 
-/* Counts up to `limit` pins of one owner; *mended: totals that it has put right.  *more false: the
- * round is over, and the next step begins another.  Both are set on failure too: an owner who cannot
- * be counted is left for the next round. */
-bool totals_walk_step(struct totals_walk *walk, size_t limit, size_t *mended, bool *more,
+struct totals_step {
+	size_t mended;   /* totals that it has put right */
+	bool more;       /* else the round is over, and the next step begins another */
+	int64_t wait_us; /* before which the next step has nothing to do */
+};
+/* Counts up to `limit` pins of one owner.  *out is set on failure too: an owner who cannot be counted
+ * is left for the next round, and so are all behind one whose own row cannot be read. */
+bool totals_walk_step(struct totals_walk *walk, size_t limit, struct totals_step *out,
 		      struct err *err) MUST_CHECK;
 
 /* ---- requests ------------------------------------------------------------ */

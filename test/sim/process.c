@@ -215,7 +215,8 @@ static void run_start(struct role_fiber *rf)
 			&(struct store_options){ .instance = p->instance,
 						 .clock = &p->clock,
 						 .rand = &p->rand.base,
-						 .expiring_us = SIM_EXPIRING_US },
+						 .expiring_us = SIM_EXPIRING_US,
+						 .write_us = 30 * US_PER_S },
 			&p->store, &err)) {
 		after_failure(rf, &err);
 		p->killed = true; /* it starts again later, as under a supervisor */

@@ -34,7 +34,7 @@ test('system/cassandra', find_program('python3'), args: [files('cassandra_test.p
 test('system/cassandra_long', find_program('python3'), args: [files('cassandra_test.py'), 'Long'],
   depends: [our_client, store_rows, store_contracts, scylla_deleted], env: cassandra_env, suite: 'soak', timeout: 3600)
 test('system/faults', find_program('python3'), args: [files('faults_test.py'), 'Short', 'Centres'],
-  depends: [pinfold, fake_kubo_server, skew_clock], env: cassandra_env, suite: ['system', 'once'], timeout: 1200,
+  depends: [pinfold, fake_kubo_server, skew_clock], env: cassandra_env, suite: ['system', 'once'], timeout: 1500,
   is_parallel: false, priority: -1)
 test('system/faults_long', find_program('python3'), args: [files('faults_test.py'), 'Long', 'Clocks'],
   depends: [pinfold, fake_kubo_server, skew_clock], env: cassandra_env, suite: 'soak', timeout: 14400)

@@ -192,7 +192,7 @@ class Story(servers.Story):
                 f"all pins of owner {n} are pinned")
             totals = collections.Counter(pinned=sum(len(w.pins) for w in self.writers[n::OWNERS]))
             until(lambda: collections.Counter(self.pinfold.ask("GET", "/v1/usage", key=key).json["pins"]) == totals,
-                  f"the totals of owner {n} say so", every=1)
+                  f"the totals of owner {n} say so", 3 * servers.PATIENCE, every=1)  # a sweep, and two counts
 
     def comes_about(self, left, what):
         """However long it takes, as long as it gets on."""

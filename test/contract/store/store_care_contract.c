@@ -608,17 +608,54 @@ static void an_approximate_total_is_never_below_zero(void **state)
 
 struct round {
 	size_t mended, failed;
+	int64_t wait_us;
 };
 
+/* To its end, or until it has to wait. */
 static struct round walk_round(struct totals_walk *walk, size_t limit)
 {
 	struct round round = { 0 };
+	struct totals_step step;
 	struct err err;
-	size_t mended;
 
-	for (bool more = true; more; round.mended += mended)
-		round.failed += !totals_walk_step(walk, limit, &mended, &more, &err);
+	do {
+		round.failed += !totals_walk_step(walk, limit, &step, &err);
+		round.mended += step.mended;
+		round.wait_us = step.wait_us;
+	} while (step.more && step.wait_us == 0);
 	return round;
+}
+
+/* Of the first owner the total was only late. */
+static void a_walk_gives_writes_their_time_however_many_owners_seem_wrong(void **state)
+{
+	struct fixture *fx = *state;
+	const struct store_options options = { .clock = &fx->clock.base,
+					       .rand = &fx->rand,
+					       .write_us = US_PER_S };
+	const unsigned owners = fx->remote ? 3 : 1025; /* more than may wait at once */
+	struct failing_store failing;
+	CLEANUP(store_close) struct store *store = NULL;
+	CLEANUP(totals_walk_free) struct totals_walk *walk = NULL;
+	struct round round;
+	size_t mended = 0;
+	struct err err;
+
+	failing_store_init(&failing, fx->backend);
+	MUST(store_open(&failing.base, &options, &store, &err));
+	walk = totals_walk_new(store);
+	for (unsigned i = 0; i < owners; i++)
+		put_total_off(fx, arena_printf(fx->mem, "o%u", i), STATUS_QUEUED, 1);
+	round = walk_round(walk, 10);
+	assert_int_equal(round.mended, 0);
+	assert_int_equal(round.wait_us, fx->serial ? 0 : US_PER_S);
+	put_total_off(fx, "o0", STATUS_QUEUED, -1);
+	for (; round.wait_us > 0; mended += round.mended) {
+		fx->clock.now_us += round.wait_us;
+		round = walk_round(walk, 10);
+	}
+	assert_int_equal(mended, fx->serial ? 0 : owners - 1);
+	assert_int_equal(walk_round(walk, 10).wait_us, 0);
 }
 
 static void a_walk_counts_approximate_totals_anew_in_pages_of_any_size(void **state)
@@ -662,6 +699,8 @@ static void whichever_call_of_a_walk_fails_the_next_round_makes_up_for_it(void *
 		put_total_off(fx, "a", STATUS_QUEUED, 1);
 		failing.fail_at = failing.calls + 1 + i / 2;
 		failing.after = i % 2;
+		failing.code =
+			ERR_DENIED; /* which ends a round; the time-out of `after` does not */
 		assert_int_equal(walk_round(walk, 1).failed, 1);
 		assert_int_equal(walk_round(walk, 1).failed, 0);
 		totals_are_those_of_the_rows(fx, "a");
@@ -866,6 +905,7 @@ int main(int argc, char **argv)
 		CASE(repair_puts_totals_right),
 		CASE(an_approximate_total_is_never_below_zero),
 		CASE(a_walk_counts_approximate_totals_anew_in_pages_of_any_size),
+		CASE(a_walk_gives_writes_their_time_however_many_owners_seem_wrong),
 		CASE(whichever_call_of_a_walk_fails_the_next_round_makes_up_for_it),
 		CASE(totals_of_an_owner_who_never_rests_are_left_alone),
 		CASE(repair_of_one_cid_counts_what_was_wrong),
