@@ -7,7 +7,7 @@
 struct listing { /* of one owner, by request id */
 	const struct owner_pin *rows[SIM_WISHES * 2];
 	size_t n;
-	size_t others; /* not among them: of CIDs that only a scenario knows */
+	size_t others[STATUS_COUNT]; /* not among them: of CIDs that only a scenario knows */
 };
 
 static bool list(struct sim *sim, struct store *store, struct slice owner, struct arena *mem,
@@ -17,13 +17,13 @@ static bool list(struct sim *sim, struct store *store, struct slice owner, struc
 	struct pin_page page = { 0 };
 	struct slice cursor = { 0 };
 
-	out->n = out->others = 0;
+	*out = (struct listing){ 0 };
 	do {
 		if (!store_list(store, owner, &all, cursor, PAGE, mem, &page, err))
 			return false;
 		for (size_t i = 0; i < page.n; i++) {
 			if (sim_cid_of(sim, page.rows[i].cid) == SIM_CIDS) {
-				out->others++;
+				out->others[page.rows[i].status]++;
 				continue;
 			}
 			if (out->n == ARRAY_LEN(out->rows)) {
@@ -63,9 +63,8 @@ struct lists {
 	struct store *store;
 	struct arena *mem;
 	struct listing listing;
-	uint64_t pins[STATUS_COUNT]; /* by the facts */
+	size_t pins[STATUS_COUNT]; /* by the facts */
 	uint64_t unsure;
-	size_t live;
 };
 
 static void check_request(struct lists *l, const struct truth *t, const struct request *r,
@@ -78,7 +77,6 @@ static void check_request(struct lists *l, const struct truth *t, const struct r
 						sim_wall(sim), SIM_EXPIRING_US);
 	bool unsure = about_to_expire(sim, r);
 
-	l->live++;
 	l->unsure += unsure;
 	l->pins[status]++;
 	if (!row)
@@ -107,21 +105,23 @@ static bool check_numbers(struct lists *l, struct slice owner, struct err *err)
 {
 	const struct pin_filter all = { 0 };
 	struct owner_usage usage;
-	size_t count;
+	size_t count, live = 0;
 	bool cut;
 
 	if (!store_count(l->store, owner, &all, 10000, &count, &cut, err) ||
 	    !store_usage(l->store, owner, &usage, err))
 		return false;
-	if (count != l->live + l->listing.others)
-		sim_violated(l->sim, "%zu requests are counted and %zu are live", count,
-			     l->live + l->listing.others);
-	for (unsigned s = 0; s < STATUS_COUNT; s++)
-		if (l->unsure == 0 && usage.pins[s] != l->pins[s])
-			sim_violated(l->sim, "%llu requests are %s, the totals say %llu",
-				     (unsigned long long)l->pins[s],
+	for (unsigned s = 0; s < STATUS_COUNT; s++) {
+		size_t pins = l->pins[s] + l->listing.others[s];
+
+		live += pins;
+		if (l->unsure == 0 && usage.pins[s] != pins)
+			sim_violated(l->sim, "%zu requests are %s, the totals say %llu", pins,
 				     pin_status_name((enum pin_status)s),
 				     (unsigned long long)usage.pins[s]);
+	}
+	if (count != live)
+		sim_violated(l->sim, "%zu requests are counted and %zu are live", count, live);
 	return true;
 }
 
