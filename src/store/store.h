@@ -412,7 +412,8 @@ bool store_setting(struct store *store, struct slice name, struct arena *mem,
 bool store_row(struct store *store, enum table table, const void *key, struct arena *mem,
 	       const void **out, struct err *err) MUST_CHECK;
 /* Puts `row` (NULL: deletes) if what is stored equals `expected` (NULL: nothing is
- * stored); *done tells whether it did.  Linearizable. */
+ * stored); *done tells whether it did.  Linearizable.  After ERR_TIMEOUT nobody knows; nodes of a
+ * cluster that are all up answer so too, when many contend for one row. */
 bool store_swap_row(struct store *store, enum table table, const void *expected, const void *row,
 		    bool *done, struct err *err) MUST_CHECK;
 /* Up to `limit` rows after `after` (NULL: from the first), in key order. */

@@ -520,47 +520,81 @@ static void a_swap_of_a_row_in_groups_concerns_the_first(void **state)
 #define THREADS 8
 #define TURNS   200
 
-static void *count_up(void *ctx)
+struct counter {
+	struct fixture *f;
+	uint64_t won[TURNS]; /* the numbers that it was told it has set */
+	unsigned n_won;
+	unsigned failures, in_doubt; /* real nodes give up on some of those who contend */
+	struct err err;
+};
+
+static bool count_one(struct counter *c)
 {
-	struct fixture *f = ctx;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct store_backend *b = c->f->b;
 	struct lease now = { .name = SLICE_LIT("counter") }, next = now;
 	struct store_query q = { TABLE_LEASES, &now, 1, .limit = 1 };
+	struct rows *rows = arena_new_of(mem, struct rows);
+	bool done;
 
-	for (int i = 0; i < TURNS; i++) {
-		bool done = false;
-
-		while (!done) {
-			struct arena *mem = arena_new();
-			struct rows *rows = arena_new_of(mem, struct rows);
-			struct err err;
-
-			rows->table = TABLE_LEASES;
-			rows->mem = mem;
-			if (!f->b->ops->read(f->b, &q, collect, rows, &err))
-				abort();
-			now.epoch = rows->n ? ((struct lease *)rows->at[0])->epoch : 0;
-			next.epoch = now.epoch + 1;
-			if (!f->b->ops->swap(f->b, TABLE_LEASES, rows->n ? &now : NULL, &next,
-					     &done, &err))
-				abort();
-			arena_free(mem);
-		}
+	rows->table = TABLE_LEASES;
+	rows->mem = mem;
+	if (!b->ops->read(b, &q, collect, rows, &c->err))
+		return false;
+	now.epoch = rows->n ? ((struct lease *)rows->at[0])->epoch : 0;
+	next.epoch = now.epoch + 1;
+	if (!b->ops->swap(b, TABLE_LEASES, rows->n ? &now : NULL, &next, &done, &c->err)) {
+		c->in_doubt += c->err.code == ERR_TIMEOUT;
+		return (c->err.code == ERR_TIMEOUT || c->err.code == ERR_UNAVAILABLE) &&
+		       ++c->failures < 10 * TURNS;
 	}
+	if (done)
+		c->won[c->n_won++] = next.epoch;
+	return true;
+}
+
+static void *count_up(void *ctx)
+{
+	struct counter *c = ctx;
+
+	while (c->n_won < TURNS && count_one(c))
+		continue;
 	return NULL;
 }
 
 static void eight_threads_that_swap_lose_no_turn(void **state)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct counter *all = arena_new_array(mem, struct counter, THREADS);
 	struct fixture *f = *state;
 	pthread_t threads[THREADS];
+	unsigned in_doubt = 0;
 	struct rows *rows;
+	uint64_t last;
+	bool *taken;
 
-	for (int i = 0; i < THREADS; i++)
-		assert_int_equal(pthread_create(&threads[i], NULL, count_up, f), 0);
+	for (int i = 0; i < THREADS; i++) {
+		all[i].f = f;
+		assert_int_equal(pthread_create(&threads[i], NULL, count_up, &all[i]), 0);
+	}
 	for (int i = 0; i < THREADS; i++)
 		pthread_join(threads[i], NULL);
+	for (int i = 0; i < THREADS; i++) {
+		if (all[i].n_won < TURNS)
+			fail_msg("%s", all[i].err.text);
+		in_doubt += all[i].in_doubt;
+	}
 	rows = ask(f, (struct store_query){ .table = TABLE_LEASES });
-	assert_int_equal(((struct lease *)rows->at[0])->epoch, THREADS * TURNS);
+	last = ((struct lease *)rows->at[0])->epoch;
+	assert_in_range(last, THREADS * TURNS, THREADS * TURNS + in_doubt);
+	taken = arena_new_array(mem, bool, last + 1);
+	for (int i = 0; i < THREADS * TURNS; i++) {
+		uint64_t won = all[i / TURNS].won[i % TURNS];
+
+		assert_in_range(won, 1, last);
+		assert_false(taken[won]);
+		taken[won] = true;
+	}
 }
 
 /* ---- locks

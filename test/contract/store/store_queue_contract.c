@@ -185,6 +185,15 @@ static void expiries_come_from_their_hours_and_hours_are_dropped(void **state)
 /* ---- peers -------------------------------------------------------------------------------------
  */
 
+/* Real nodes give up on some of those who contend for a row; these ask again, as the roles do. */
+static bool asks_again(const struct err *err, unsigned *failures)
+{
+	if ((err->code == ERR_TIMEOUT || err->code == ERR_UNAVAILABLE) && ++*failures < 1000)
+		return true;
+	print_error("%s\n", err->text);
+	return false;
+}
+
 struct numbering {
 	struct fixture *fx;
 	uint32_t numbers[20];
@@ -194,15 +203,16 @@ struct numbering {
 static void *number_peers(void *arg)
 {
 	struct numbering *numbering = arg;
+	unsigned failures = 0;
 	struct err err;
 
 	for (int i = 0; i < 20; i++) {
 		char id[16];
 
 		snprintf(id, sizeof(id), "peer%d", i);
-		if (!store_peer_no(numbering->fx->store, slice_str(id), &numbering->numbers[i],
-				   &err))
-			numbering->failed = true;
+		while (!numbering->failed && !store_peer_no(numbering->fx->store, slice_str(id),
+							    &numbering->numbers[i], &err))
+			numbering->failed = !asks_again(&err, &failures);
 	}
 	return NULL;
 }
@@ -484,6 +494,7 @@ struct contender {
 static void *contend(void *arg)
 {
 	struct contender *c = arg;
+	unsigned failures = 0;
 	struct err err;
 
 	for (int i = 0; i < 50; i++) {
@@ -492,10 +503,11 @@ static void *contend(void *arg)
 		bool held;
 
 		snprintf(lease, sizeof(lease), "l%d", i);
-		if (!store_lease(c->fx->store, slice_str(lease), SLICE_OF(&c->name, 1), US_PER_H,
-				 NULL, &held, &epoch, &err))
-			c->failed = true;
-		else if (held)
+		while (!c->failed &&
+		       !store_lease(c->fx->store, slice_str(lease), SLICE_OF(&c->name, 1), US_PER_H,
+				    NULL, &held, &epoch, &err))
+			c->failed = !asks_again(&err, &failures);
+		if (!c->failed && held)
 			atomic_fetch_add(&c->holders[i], 1);
 	}
 	return NULL;
@@ -514,10 +526,10 @@ static void of_many_who_want_a_lease_one_gets_it(void **state)
 			(struct contender){ .fx = fx, .name = (char)('a' + i), .holders = holders };
 		assert_int_equal(pthread_create(&threads[i], NULL, contend, &all[i]), 0);
 	}
-	for (int i = 0; i < 8; i++) {
+	for (int i = 0; i < 8; i++)
 		pthread_join(threads[i], NULL);
+	for (int i = 0; i < 8; i++)
 		assert_false(all[i].failed);
-	}
 	for (int i = 0; i < 50; i++)
 		assert_int_equal(holders[i], 1);
 }
@@ -556,7 +568,7 @@ static void a_swap_is_done_only_on_what_was_expected(void **state)
 
 struct swapper {
 	struct fixture *fx;
-	unsigned done;
+	unsigned done, failures, in_doubt;
 	bool failed;
 	struct err err; /* then */
 };
@@ -578,8 +590,12 @@ static void *add_by_swap(void *arg)
 			break;
 		next = *(const struct owner_row *)row;
 		next.max_pins++;
-		s->failed = !store_swap_row(s->fx->store, TABLE_OWNERS, row, &next, &done, &s->err);
-		s->done += !s->failed && done;
+		if (store_swap_row(s->fx->store, TABLE_OWNERS, row, &next, &done, &s->err)) {
+			s->done += done;
+		} else {
+			s->in_doubt += s->err.code == ERR_TIMEOUT;
+			s->failed = !asks_again(&s->err, &s->failures);
+		}
 	}
 	return NULL;
 }
@@ -589,6 +605,7 @@ static void no_swap_is_lost_to_another(void **state)
 	struct fixture *fx = *state;
 	struct owner_row first = { .owner = SLICE_LIT("o") };
 	struct swapper all[8];
+	unsigned in_doubt = 0;
 	pthread_t threads[8];
 	const void *row;
 	struct err err;
@@ -601,11 +618,13 @@ static void no_swap_is_lost_to_another(void **state)
 	}
 	for (int i = 0; i < 8; i++)
 		pthread_join(threads[i], NULL);
-	for (int i = 0; i < 8; i++)
+	for (int i = 0; i < 8; i++) {
 		if (all[i].failed)
 			fail_msg("%s", all[i].err.text);
+		in_doubt += all[i].in_doubt;
+	}
 	MUST(store_row(fx->store, TABLE_OWNERS, &first, fx->mem, &row, &err));
-	assert_int_equal(((const struct owner_row *)row)->max_pins, 800);
+	assert_in_range(((const struct owner_row *)row)->max_pins, 800, 800 + in_doubt);
 }
 
 static void rows_are_paged_in_the_order_of_their_keys(void **state)
