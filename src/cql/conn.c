@@ -240,6 +240,19 @@ static void shake_hands(struct cql_conn *conn, const struct cql_frame *frame)
 	}
 }
 
+static void unasked(struct cql_conn *conn, const struct cql_frame *frame)
+{
+	struct err err = { 0 };
+	struct cql_error said;
+
+	if (frame->opcode == CQL_ERROR && cql_read_error(frame->body, &said))
+		err_set(&err, ERR_UNAVAILABLE, "the server gives the connection up: %.*s",
+			SLICE_FMT(said.message));
+	else
+		err_set(&err, ERR_CORRUPT, "the server answers what nobody has asked");
+	cql_conn_end(conn, &err);
+}
+
 static void answered(struct cql_conn *conn, struct cql_frame *frame)
 {
 	void *call;
@@ -254,7 +267,7 @@ static void answered(struct cql_conn *conn, struct cql_frame *frame)
 	case CQL_STREAM_LATE:
 		break;
 	case CQL_STREAM_WRONG:
-		end(conn, ERR_CORRUPT, "the server answers what nobody has asked");
+		unasked(conn, frame);
 		break;
 	}
 }

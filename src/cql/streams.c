@@ -24,8 +24,8 @@ static void grow(struct cql_streams *s)
 		s->calls[i] = old[i] == (void *)old ? (void *)s->calls : old[i];
 	xfree(old);
 	s->free = xrealloc(s->free, n * sizeof(*s->free));
-	for (unsigned i = n; i > s->n; i--)
-		s->free[s->n_free++] = (int16_t)(i - 1);
+	for (unsigned i = n - 1; i >= s->n && i > 0; i--)
+		s->free[s->n_free++] = (int16_t)i;
 	s->n = n;
 }
 

@@ -4,7 +4,8 @@
  * A call that gives up leaves its stream taken until the answer comes after all, if ever: given out
  * again, the stream would bring the next call the rows of the last one.  A server may drop requests
  * without a word (ScyllaDB does under load), so such streams are counted, and a connection with too
- * many is replaced.  Pure; used by one thread.
+ * many is replaced.  Stream 0 is never given out: ScyllaDB tells there that it gives the connection up,
+ * and may answer the calls that it has read after that.  Pure; used by one thread.
  */
 #pragma once
 
@@ -21,7 +22,7 @@ struct cql_streams {
 
 void cql_streams_free(struct cql_streams *s); /* leaves it empty, as a zeroed one is */
 
-/* A stream for `call`, which is not NULL; negative: all CQL_STREAMS are taken. */
+/* A stream for `call`, which is not NULL; negative: all are taken. */
 int cql_streams_take(struct cql_streams *s, void *call);
 
 /* Nobody waits for the answer any more. */
@@ -43,5 +44,5 @@ void *cql_streams_next(struct cql_streams *s, unsigned *from);
 /* How many calls wait. */
 static inline unsigned cql_streams_busy(const struct cql_streams *s)
 {
-	return s->n - s->n_free - s->n_given_up;
+	return s->n > 0 ? s->n - 1 - s->n_free - s->n_given_up : 0;
 }

@@ -21,6 +21,7 @@ static void answers_find_their_call(void **state)
 	assert_int_equal(cql_streams_answer(&s, b, &call), CQL_STREAM_CALL);
 	assert_ptr_equal(call, &calls[2]);
 	assert_int_equal(cql_streams_answer(&s, b, &call), CQL_STREAM_WRONG);
+	assert_int_equal(cql_streams_answer(&s, 0, &call), CQL_STREAM_WRONG);
 	assert_int_equal(cql_streams_answer(&s, a, &call), CQL_STREAM_CALL);
 	assert_ptr_equal(call, &calls[1]);
 	assert_int_equal(cql_streams_answer(&s, CQL_EVENT_STREAM, &call), CQL_STREAM_WRONG);
@@ -38,8 +39,8 @@ static void a_stream_that_was_given_up_stays_taken_until_its_answer_comes(void *
 	(void)state;
 	cql_streams_give_up(&s, late);
 	assert_int_equal(s.n_given_up, 1);
-	for (unsigned i = 1; i < CQL_STREAMS; i++)
-		assert_int_not_equal(cql_streams_take(&s, &calls[i]), late);
+	for (unsigned i = 2; i < CQL_STREAMS; i++) /* nor is stream 0 given out */
+		assert_in_range(cql_streams_take(&s, &calls[i]), late + 1, CQL_STREAMS - 1);
 	assert_true(cql_streams_take(&s, &calls[0]) < 0);
 	assert_int_equal(cql_streams_answer(&s, late, &call), CQL_STREAM_LATE);
 	assert_null(call);

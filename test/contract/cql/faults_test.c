@@ -105,6 +105,31 @@ static void an_answer_that_is_late_is_nobody_elses(void **state)
 	sem_destroy(&ended);
 }
 
+/* It still answers what it has read, and reads no more. */
+static void what_a_server_says_of_a_connection_answers_no_call(void **state)
+{
+	struct rig *rig = *state;
+	struct own_row first, next;
+	unsigned executed;
+	sem_t ended;
+
+	start_others(rig, "--nodes 1", &(struct cql_options){ 0 });
+	must(rig, put(rig, 1, 111, true));
+	must(rig, put(rig, 2, 222, true));
+	sem_init(&ended, 0, 0);
+	fake_scylla_order(&rig->server, "fault op=EXECUTE do=quit");
+	start_own(rig, &first, 1, &ended, NULL);
+	sem_wait(&ended);
+	executed = fake_scylla_count(&rig->server, "execute");
+	start_own(rig, &next, 2, &ended, NULL);
+	while (fake_scylla_count(&rig->server, "execute") == executed)
+		usleep(1000);
+	fake_scylla_order(&rig->server, "release");
+	sem_wait(&ended);
+	assert_int_equal(next.n, 222);
+	sem_destroy(&ended);
+}
+
 static void only_what_can_be_repeated_is(void **state)
 {
 	struct rig *rig = *state;
@@ -534,6 +559,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		WITH_CLUSTER(answers_in_any_order_find_their_calls),
 		WITH_CLUSTER(an_answer_that_is_late_is_nobody_elses),
+		WITH_CLUSTER(what_a_server_says_of_a_connection_answers_no_call),
 		WITH_CLUSTER(only_what_can_be_repeated_is),
 		WITH_CLUSTER(a_server_that_has_forgotten_is_told_again),
 		WITH_CLUSTER(nonsense_ends_a_connection_and_no_more),

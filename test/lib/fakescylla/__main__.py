@@ -21,12 +21,13 @@ client, so that it is not one misreading twice.
 Orders:
     fault node=1 op=EXECUTE do=drop times=2   the next two of node 1 (0: of any) get no answer
           do=drop | delay ms=50 | hold | cut | close | garbage | twice | noise | error code=4353 |
-          after code=4352 | lose | more | flags=1
+          after code=4352 | lose | more | flags=1 | quit
           (delay: all later ones of the connection wait too; hold: they overtake it; error: not
           carried out; after: carried out, then the error; both with ms= later; lose: not carried out,
           and answered as if it was; more: the last row of a SELECT comes twice; noise: no CQL at all;
-          flags: the answer says that it has what these stand for, and has not.  What a node was not
-          told of suffers nothing: it says so)
+          flags: the answer says that it has what these stand for, and has not; quit: as hold, but the
+          connection gets an error on stream 0 and is not served any more, as when ScyllaDB shuts down in
+          the middle of a frame.  What a node was not told of suffers nothing: it says so)
           of=TABLE: only of prepared statements on this table; like=REGEX: with such a text
           extra=HEX: what an error has behind its text
     release 2                                 the first two answers that are held go, in any order;
@@ -236,6 +237,7 @@ class Connection:
         self.keyspace, self.registered, self.metadata_id, self.lz4 = None, False, False, False
         self.tablets, self.payload = False, {}  # is it to hear of them; of the next answer
         self.more = False  # rows than there are in the next answer
+        self.quit = False  # nothing is served any more
         shards, nat = self.cluster.options.shards, self.cluster.options.nat
         self.shard, self.routed = 0, None  # the latter: did what was asked for last lie here
         port = writer.get_extra_info("sockname")[1]
@@ -318,6 +320,10 @@ class Connection:
         self.cluster.counts[opcode] += 1
         if opcode in (wire.EXECUTE, wire.BATCH):
             self.cluster.counts[f"node {self.node.number}"] += 1
+            # ScyllaDB 2026.1 gives such a connection a fifth of the others' share of the processor.
+            self.cluster.counts["beside events"] += self.registered
+        if self.quit:
+            return
         statements = self.statements(opcode, wire.Reader(body))
         unknown = next((i for i in statements if i not in self.node.known), None)
         if unknown:
@@ -365,7 +371,10 @@ class Connection:
         if head[1] & 2:
             flags |= 2
             out = self.trace(wire.Reader(body), opcode) + out
-        if do == "hold":
+        if do == "quit":
+            self.quit = True
+            self.fail(bytes(9), Bad("bad cql binary frame", 0))
+        if do in ("hold", "quit"):
             self.cluster.counts["held"] += 1
             self.cluster.held.append((self, (stream, answer, out, flags)))
             return
