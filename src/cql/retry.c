@@ -26,19 +26,30 @@ static const struct {
 	{ CQL_UNPREPARED, NOT_PREPARED },
 };
 
-/* Protocol version 4 has no number for it. */
-static bool met_too_many_deleted(const struct cql_error *e)
-{
-	static const char reason[] = "READ_TOO_MANY_TOMBSTONES";
+/* What has no number of its own.  They go before the others. */
+static const struct {
+	int32_t code;
+	enum meaning meaning;
+	const char *words;
+} worded[] = {
+	{ CQL_READ_FAILURE, TOO_MUCH, "READ_TOO_MANY_TOMBSTONES" },
+	/* ScyllaDB, when it shuts down while it reads the request */
+	{ CQL_PROTOCOL_ERROR, NOT_DONE, "truncated frame" },
+	/* ScyllaDB, to who has not asked for the number */
+	{ CQL_CONFIG_ERROR, TOO_OFTEN, "rate limit reached" },
+};
 
-	return e->code == CQL_READ_FAILURE && e->message.len > 0 &&
-	       memmem(e->message.ptr, e->message.len, reason, strlen(reason));
+static bool says(const struct cql_error *e, const char *words)
+{
+	return e->message.len > 0 && memmem(e->message.ptr, e->message.len, words, strlen(words));
 }
 
 /* ScyllaDB's rate limit tells in a byte each whether it was a write, and whether the node that was
  * asked has refused it.  Else some replicas have, and others may have taken it. */
 static bool replicas_refused_a_write(const struct cql_error *e)
 {
+	if (e->code == CQL_CONFIG_ERROR)
+		return says(e, " for write ") && says(e, "rejected by replicas");
 	return e->rest.len >= 2 && e->rest.ptr[0] == 1 && e->rest.ptr[1] == 0;
 }
 
@@ -48,8 +59,9 @@ static enum meaning meaning_of(const struct cql_try *t)
 
 	if (t->rate_limit && code == t->rate_limit)
 		return TOO_OFTEN;
-	if (met_too_many_deleted(t->error))
-		return TOO_MUCH;
+	for (unsigned i = 0; i < ARRAY_LEN(worded); i++)
+		if (worded[i].code == code && says(t->error, worded[i].words))
+			return worded[i].meaning;
 	/* The condition was decided on already where the replicas are missing that should learn of
 	 * it. */
 	if (code == CQL_UNAVAILABLE && t->conditional && t->error->consistency != CQL_SERIAL &&
@@ -70,8 +82,7 @@ static bool repeatable(const struct cql_try *t)
 
 static const char *name_of(const struct cql_try *t)
 {
-	return t->error->code == t->rate_limit && t->rate_limit ? "asked too often"
-								: cql_error_name(t->error->code);
+	return meaning_of(t) == TOO_OFTEN ? "asked too often" : cql_error_name(t->error->code);
 }
 
 static enum cql_next give_up(const struct cql_try *t, enum err_code code, struct err *err)

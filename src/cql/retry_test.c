@@ -64,6 +64,27 @@ static const struct {
 	{ "too often",
 	  { .code = 0xf000 },
 	  { GIVES_UP(ERR_EXHAUSTED), GIVES_UP(ERR_EXHAUSTED), GIVES_UP(ERR_EXHAUSTED) } },
+	{ "too often, without a code for that",
+	  { .code = CQL_CONFIG_ERROR,
+	    .message = SLICE_LIT("Per-partition rate limit reached for read in table k.t, "
+				 "rejected by replicas") },
+	  { GIVES_UP(ERR_EXHAUSTED), GIVES_UP(ERR_EXHAUSTED), GIVES_UP(ERR_EXHAUSTED) } },
+	{ "too often for some replicas, without a code for that",
+	  { .code = CQL_CONFIG_ERROR,
+	    .message = SLICE_LIT("Per-partition rate limit reached for write in table k.t, "
+				 "rejected by replicas") },
+	  { GIVES_UP(ERR_TIMEOUT), GIVES_UP(ERR_TIMEOUT), GIVES_UP(ERR_TIMEOUT) } },
+	{ "a wrong option",
+	  { .code = CQL_CONFIG_ERROR, .message = SLICE_LIT("Unable to find compaction strategy") },
+	  { GIVES_UP(ERR_INVALID), GIVES_UP(ERR_INVALID), GIVES_UP(ERR_INVALID) } },
+	{ "the node has stopped reading in the middle of it",
+	  { .code = CQL_PROTOCOL_ERROR,
+	    .message = SLICE_LIT("truncated frame: expected 2 bytes, length is 0") },
+	  { CQL_OTHER_NODE, CQL_OTHER_NODE, CQL_OTHER_NODE } },
+	{ "a wrong paging state",
+	  { .code = CQL_PROTOCOL_ERROR,
+	    .message = SLICE_LIT("Invalid value for the paging state") },
+	  { GIVES_UP(ERR_INVALID), GIVES_UP(ERR_INVALID), GIVES_UP(ERR_INVALID) } },
 };
 
 static int ask(struct cql_try t, unsigned kind)
