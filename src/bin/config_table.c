@@ -168,7 +168,7 @@ const struct option_row option_rows[] = {
 	    .help = "PEM, of that."),
 	INT("store.scylla.num_conns", store.scylla.num_conns, "1", "1", "100",
 	    "Connections to each node, but at least one to each of its shards; each carries "
-	    "thousands of statements at once."),
+	    "thousands of statements at once. One more, to any node, gets the cluster's events."),
 	ROW("store.scylla.shard_aware", BOOL, store.scylla.shard_aware, "true",
 	    .help = "Ask the shard of a ScyllaDB node that has the rows, not the node alone."),
 	ROW("store.scylla.without", LIST, store.scylla.without, "", .check = check_without,

@@ -1,7 +1,7 @@
 /*
  * control.c -- what the cluster tells of itself: see session.h.
  *
- * One connection gets events.  Over it system.local and system.peers are read: at once, soon after
+ * One connection gets events, and no calls.  Over it system.local and system.peers are read: at once, soon after
  * an event, and every refresh_ms, for events get lost.
  */
 #include "base/alloc.h"
@@ -223,7 +223,7 @@ void cql_control_tick(struct cql *db)
 	if (c->state != CQL_CONTROL_NOTHING || uv_now(&db->loop) < c->due_ms)
 		return;
 	if (!c->conn)
-		c->conn = cql_peers_choose_teller(db, c->failed);
+		c->conn = cql_peers_take_teller(db, c->failed);
 	if (!c->conn)
 		return;
 	c->state = c->registered ? CQL_CONTROL_LOCAL : CQL_CONTROL_REGISTER;

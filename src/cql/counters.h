@@ -37,7 +37,7 @@ struct cql_counters {
 	uint64_t other_shard;    /* those that were to reach a shard and came to another one */
 
 	/* As it was a tenth of a second ago, or less. */
-	uint64_t connections;    /* of use */
+	uint64_t connections;    /* of use, that for events included */
 	uint64_t compressed;     /* of these, that may use LZ4 */
 	uint64_t in_flight;      /* requests that wait for their answer */
 	uint64_t given_up;       /* answers that nobody waits for any more: each keeps its stream */

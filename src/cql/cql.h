@@ -62,9 +62,10 @@ struct cql_options {
 	bool tls_unchecked;   /* nothing is checked: whoever answers is taken for the cluster */
 	const char *tls_cert, *tls_key;   /* PEM files that say who we are; NULL: nothing does */
 	enum cql_consistency consistency; /* of calls that name none; 0: LOCAL_QUORUM */
-	unsigned connections;             /* to each node, at least one to each shard; 0: 1 */
-	uint32_t timeout_ms;              /* of calls that name none; 0: 10,000 */
-	uint32_t connect_ms;              /* until a new connection must be of use; 0: 5,000 */
+	/* To each node, at least one to each shard; 0: 1.  The session has one more, for events. */
+	unsigned connections;
+	uint32_t timeout_ms; /* of calls that name none; 0: 10,000 */
+	uint32_t connect_ms; /* until a new connection must be of use; 0: 5,000 */
 	uint32_t refresh_ms; /* between two looks at which nodes there are, for not every event
 				comes; 0: 60,000 */
 	int retries;         /* of a call, at most, where that cannot hurt; 0: 3; negative: none */

@@ -4,6 +4,9 @@
  * A connection to a ScyllaDB node lands on one of its shards.  Where the node has a port for it,
  * the source port chooses the shard; else the server does, and connections that land where there
  * are enough are kept until each shard has its own, or they would only land there again.
+ *
+ * The connection that gets events is taken from its place, and another one is opened for calls:
+ * ScyllaDB 2026.1 serves whatever comes on it with a fifth of the usual share of the processor.
  */
 #include <limits.h>
 #include <stdio.h>
@@ -95,9 +98,18 @@ static unsigned count_missing(const struct cql_peer *peer, int32_t shard)
 	return missing;
 }
 
+/* One of `loose` that is open, and of no use just now. */
+static bool is_spare(const struct cql_peer *peer, const struct cql_conn *conn)
+{
+	return conn->state == CQL_CONN_OPEN && conn != peer->db->control.conn;
+}
+
 static bool is_reached(const struct cql_peer *peer)
 {
-	return count_missing(peer, -1) < places(peer) || peer->n_loose > count_opening(peer, -1);
+	for (unsigned i = 0; i < peer->n_loose; i++)
+		if (is_spare(peer, peer->loose[i]))
+			return true;
+	return count_missing(peer, -1) < places(peer);
 }
 
 /* None of the data centre to stay in can be reached, and the others will do. */
@@ -111,13 +123,13 @@ static bool is_away(const struct cql *db)
 	return away;
 }
 
-static void end_open_loose(struct cql_peer *peer)
+static void end_spare(struct cql_peer *peer)
 {
 	struct err err = { 0 };
 
 	err_set(&err, ERR_CANCELED, "its shard has enough of them");
 	for (unsigned i = peer->n_loose; i-- > 0;)
-		if (i < peer->n_loose && peer->loose[i]->state == CQL_CONN_OPEN &&
+		if (i < peer->n_loose && is_spare(peer, peer->loose[i]) &&
 		    cql_streams_busy(&peer->loose[i]->streams) == 0)
 			cql_conn_end(peer->loose[i], &err);
 }
@@ -157,9 +169,9 @@ static void find_place(struct cql_peer *peer, struct cql_conn *conn)
 	}
 	if (count_missing(peer, -1) == 0) {
 		peer->searches = 0;
-		end_open_loose(peer);
+		end_spare(peer);
 	} else if (peer->n_loose > LOOSE_MAX * peer->shards) { /* they all land on the same ones */
-		end_open_loose(peer);
+		end_spare(peer);
 		peer->retry_at_ms = uv_now(&peer->db->loop) + SEARCH_MS +
 				    pause_ms(SEARCH_MAX_MS, ++peer->searches);
 	}
@@ -419,6 +431,8 @@ static void tick(struct cql *db, struct cql_peer *peer)
 	for (unsigned i = peer->n_loose; i-- > 0;)
 		if (i < peer->n_loose)
 			cql_conn_tick(peer->loose[i], db->options.connect_ms);
+	if (count_missing(peer, -1) == 0) /* one that was busy, or has got events until now */
+		end_spare(peer);
 }
 
 void cql_peers_tick(struct cql *db)
@@ -555,7 +569,15 @@ static struct cql_conn *to_teller(const struct cql_peer *peer)
 	return NULL;
 }
 
-struct cql_conn *cql_peers_choose_teller(struct cql *db, const struct cql_peer *failed)
+static void take_from_place(struct cql_conn *conn)
+{
+	struct cql_peer *peer = conn->owner;
+
+	*place_of(peer, conn, conn->handshake.features.shard) = NULL;
+	add_loose(peer, conn);
+}
+
+struct cql_conn *cql_peers_take_teller(struct cql *db, const struct cql_peer *failed)
 {
 	struct cql_conn *conn = failed ? NULL : cql_peers_choose(db, NULL);
 	unsigned last = 0;
@@ -564,6 +586,8 @@ struct cql_conn *cql_peers_choose_teller(struct cql *db, const struct cql_peer *
 		last++;
 	for (unsigned i = 1; !conn && i <= db->n_peers; i++)
 		conn = to_teller(db->peers[(last + i) % db->n_peers]);
+	if (conn)
+		take_from_place(conn);
 	return conn;
 }
 

@@ -67,7 +67,7 @@ struct cql_peer {
 	uint16_t shard_port; /* 0: none */
 	uint64_t no_port_until_ms;
 	struct cql_conn **conns; /* as many for each shard; NULL: missing */
-	struct cql_conn **loose; /* the others: opening, or more than a shard needs */
+	struct cql_conn **loose; /* the others: opening, for events, or more than a shard needs */
 	unsigned n_loose;
 	unsigned failures; /* to connect, in a row */
 	unsigned searches; /* for connections to missing shards, in vain */
@@ -231,8 +231,8 @@ void cql_peers_free(struct cql *db);
  * prefer, and of another one than `not_this` if there is one; NULL: none has. */
 struct cql_conn *cql_peers_choose(struct cql *db, const struct cql_peer *not_this);
 /* For the question which nodes there are, which `named` ones are asked too.  If one has failed to answer
- * it, the next: so each has its turn. */
-struct cql_conn *cql_peers_choose_teller(struct cql *db, const struct cql_peer *failed);
+ * it, the next: so each has its turn.  It gets no more calls, and is ended once it is not control.conn. */
+struct cql_conn *cql_peers_take_teller(struct cql *db, const struct cql_peer *failed);
 
 /* How many of peer->conns each shard has. */
 unsigned cql_peer_share(const struct cql_peer *peer);

@@ -322,7 +322,7 @@ class Cluster(servers.Story):
         pinfold = self.pinfold("one", "measured", self.fake()).start()
         pinfold.pin(cid_of("measured"))
         metrics = lambda: self.metrics(pinfold)
-        until(lambda: metrics()["store_connections_active"] == 3, "there is a connection to each node")
+        until(lambda: metrics()["store_connections_active"] == 4, "there is a connection to each node, and one for events")
         now = metrics()
         self.assertEqual([now['cql_nodes{state="up"}'], now['cql_nodes{state="down"}'], now["cql_shards_missing"]], [3, 0, 0])
         self.assertGreater(now['cql_call_duration_seconds_count{status="ok"}'], 20)

@@ -349,7 +349,7 @@ class Options(servers.Story):
         self.assertIn("anybody can pass for a node: set store.scylla.tls_ca_file", anybody["told"])
 
     def test_store_scylla_shard_aware_and_num_conns(self):
-        for aware, conns, made in (("true", 1, 4), ("true", 5, 8), ("false", 5, 5)):
+        for aware, conns, made in (("true", 1, 5), ("true", 5, 9), ("false", 5, 6)):  # one is for events
             cluster = self.scylla("--shards", "4")
             with self.up(store="scylla", scylla_hosts="127.0.0.1", scylla_port=cluster.told["port"], scylla_shard_aware=aware,
                          scylla_num_conns=conns) as p:

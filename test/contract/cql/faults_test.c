@@ -303,7 +303,7 @@ static void a_node_that_is_silent_is_left(void **state)
 	struct rig *rig = *state;
 
 	open_impatient(rig, "127.0.0.2", 1000);
-	while (count(rig).connections < NODES * 4)
+	while (count(rig).connections < NODES * 4 + 1)
 		usleep(10000);
 	fake_scylla_order(&rig->server, "fault node=1 do=drop times=0");
 	/* Those that it was sent come back from others once it is known to be gone. */

@@ -44,6 +44,20 @@ static void shards_that_cannot_be_reached_are_not_searched_for_without_end(void 
 	assert_in_range(connections, 3 * 4 * 10, 3 * 4 * 12);
 }
 
+static void calls_do_not_go_where_events_come(void **state)
+{
+	struct rig *rig = *state;
+
+	start_others(rig, "--nodes 1 --shards 2", &(struct cql_options){ 0 });
+	wait_for_routes(rig);
+	fake_scylla_order(&rig->server, "down 1");
+	fake_scylla_order(&rig->server, "up 1");
+	while (fake_scylla_count(&rig->server, "register") < 2)
+		usleep(10000);
+	wait_for_routes(rig);
+	assert_int_equal(fake_scylla_count(&rig->server, "beside events"), 0);
+}
+
 static void nodes_with_addresses_of_ipv6_are_found(void **state)
 {
 	struct rig *rig = *state;
@@ -593,6 +607,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		WITH_CLUSTER(shards_are_found_without_their_port),
 		WITH_CLUSTER(shards_that_cannot_be_reached_are_not_searched_for_without_end),
+		WITH_CLUSTER(calls_do_not_go_where_events_come),
 		WITH_CLUSTER(nodes_with_addresses_of_ipv6_are_found),
 		WITH_CLUSTER(other_data_centres_are_left_alone),
 		WITH_CLUSTER(other_data_centres_help_out_if_they_may),

@@ -478,13 +478,14 @@ static void wait_for(struct rig *rig, bool (*is)(const struct cql_counters *c))
 
 static bool all_is_well(const struct cql_counters *c)
 {
-	return c->connections == NODES * 4 && c->nodes_up == NODES && c->nodes_down == 0 &&
+	return c->connections == NODES * 4 + 1 && c->nodes_up == NODES && c->nodes_down == 0 &&
 	       c->shards_missing == 0 && c->in_flight == 0;
 }
 
 static bool one_is_gone(const struct cql_counters *c)
 {
-	return c->connections == (NODES - 1) * 4 && c->nodes_up == NODES - 1 && c->nodes_down == 1;
+	return c->connections == (NODES - 1) * 4 + 1 && c->nodes_up == NODES - 1 &&
+	       c->nodes_down == 1;
 }
 
 static bool one_answer_is_awaited(const struct cql_counters *c)
@@ -595,7 +596,7 @@ static void a_node_of_another_cluster_is_left_alone(void **state)
 
 static bool one_has_left(const struct cql_counters *c)
 {
-	return c->connections == (NODES - 1) * 4 && c->nodes_down == 0;
+	return c->connections == (NODES - 1) * 4 + 1 && c->nodes_down == 0;
 }
 
 static void a_node_that_leaves_the_cluster_is_not_logged(void **state)
