@@ -613,13 +613,25 @@ static void senseless(struct cql *db, struct cql_conn *conn, struct cql_call *ca
 	cql_conn_end(conn, &err);
 }
 
+/* An id is made of the text alone, whatever has become of the table. */
+static bool is_as_before(const struct cql_statement *s, const struct cql_prepared *told)
+{
+	struct cql_columns markers = told->markers;
+	bool same = slice_eq(told->id, s->told.id) && markers.n == s->told.markers.n;
+	struct cql_column column;
+
+	for (unsigned i = 0; same && cql_next_column(&markers, &column); i++)
+		same = column.type == s->types[i];
+	return same;
+}
+
 static void prepared_again(struct cql *db, struct cql_conn *conn, struct cql_call *call,
 			   const struct cql_prepared *told)
 {
 	struct err err = { 0 };
 
 	call->kind = CQL_CALL_RUN;
-	if (slice_eq(told->id, call->unknown->told.id)) {
+	if (is_as_before(call->unknown, told)) {
 		send_on(db, conn, call);
 		return;
 	}

@@ -210,6 +210,21 @@ static void a_statement_that_has_become_another_is_not_run_until_it_is_prepared_
 	must(rig, put(rig, 1, 6, true));
 }
 
+/* Its id is made of its text, and so stays the same. */
+static void a_statement_whose_markers_have_other_types_has_become_another(void **state)
+{
+	struct rig *rig = *state;
+
+	must(rig, put(rig, 1, 5, true));
+	must(rig, cql_execute(rig->db, "DROP TABLE t.t", &rig->err));
+	must(rig,
+	     cql_execute(rig->db, "CREATE TABLE t.t (id int PRIMARY KEY, n timestamp)", &rig->err));
+	forget_all(rig);
+	assert_false(put(rig, 1, 6, true));
+	assert_non_null(strstr(rig->err.text, "the tables have changed"));
+	assert_true(cql_statement_is_outdated(rig->put));
+}
+
 static void a_slow_node_is_not_waited_for(void **state)
 {
 	struct rig *rig = *state;
@@ -411,6 +426,7 @@ int main(void)
 		WITH_CLUSTER(a_read_that_was_cut_off_has_done_nothing),
 		WITH_CLUSTER(
 			a_statement_that_has_become_another_is_not_run_until_it_is_prepared_again),
+		WITH_CLUSTER(a_statement_whose_markers_have_other_types_has_become_another),
 		WITH_CLUSTER(a_slow_node_is_not_waited_for),
 		WITH_CLUSTER(either_of_two_nodes_may_have_done_it),
 		WITH_CLUSTER(a_node_that_has_died_may_have_done_it),
