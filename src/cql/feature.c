@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define OF_SCYLLA        "SCYLLA_" /* so its keys begin */
 #define LWT_VALUE        "LWT_OPTIMIZATION_META_BIT_MASK="
 #define RATE_LIMIT_VALUE "ERROR_CODE="
 #define NUMBER_MAX       20 /* characters of one */
@@ -97,6 +98,8 @@ static void read_feature(void *ctx, struct slice key, struct slice value)
 	struct reading *r = ctx;
 	const struct cql_without *without = r->without;
 
+	r->f->scylla |=
+		key.len > strlen(OF_SCYLLA) && memcmp(key.ptr, OF_SCYLLA, strlen(OF_SCYLLA)) == 0;
 	read_shards(r, key, value);
 	if (slice_eq_str(key, "COMPRESSION"))
 		r->f->lz4 |= slice_eq_str(value, "lz4");
@@ -124,7 +127,6 @@ bool cql_features_read(struct slice body, const struct cql_without *without,
 	}
 	if (without->shard_port || f.shards == 1)
 		f.shard_port = f.shard_port_tls = 0;
-	f.scylla = r.told != 0;
 	*out = f;
 	return true;
 }

@@ -27,7 +27,7 @@ bool cql_without_set(struct cql_without *without, const char *name) MUST_CHECK;
 
 struct cql_features {
 	bool lz4;            /* it reads and writes LZ4; STARTUP may ask for it */
-	bool scylla;         /* it speaks of shards at all */
+	bool scylla;         /* it tells of anything that ScyllaDB alone has */
 	uint32_t shards;     /* of the node; 1: it has none, or says what cannot be */
 	uint32_t shard;      /* this connection's */
 	unsigned ignore_msb; /* for cql_shard() */

@@ -4,6 +4,7 @@
 static const char *const authenticators[] = {
 	"org.apache.cassandra.auth.PasswordAuthenticator",
 	"PasswordAuthenticator",
+	"com.scylladb.auth.CertificateOrPasswordAuthenticator",
 	"com.scylladb.auth.TransitionalAuthenticator",
 	"com.scylladb.auth.SaslauthdAuthenticator",
 	"com.datastax.bdp.cassandra.auth.DseAuthenticator",

@@ -76,6 +76,18 @@ static void what_scylla_says_of_itself(void **state)
 	assert_string_equal(options[4].value, "LWT_OPTIMIZATION_META_BIT_MASK=2147483648");
 }
 
+/* As with `enable_shard_aware_drivers: false`. */
+static void scylla_is_known_also_if_it_tells_of_no_shards(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct cql_without without = { .lwt_mark = true };
+	struct cql_features f = features(
+		mem, "SCYLLA_LWT_ADD_METADATA_MARK=LWT_OPTIMIZATION_META_BIT_MASK=1", without);
+
+	assert_true(f.scylla && f.shards == 1);
+	assert_false(features(mem, "CQL_VERSION=3.4.7 COMPRESSION=lz4", without).scylla);
+}
+
 static void shards_that_cannot_be_count_as_one(void **state)
 {
 	static const char *const texts[] = {
@@ -292,6 +304,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_scylla_says_of_itself),
+		cmocka_unit_test(scylla_is_known_also_if_it_tells_of_no_shards),
 		cmocka_unit_test(shards_that_cannot_be_count_as_one),
 		cmocka_unit_test(every_feature_can_be_left),
 		cmocka_unit_test(with_and_without_a_password),
