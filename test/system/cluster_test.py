@@ -244,6 +244,8 @@ class Cluster(servers.Story):
                 self.assertRegex(table, r"(?s)-- compaction: .+-- no TTL: .+-- gc_grace_seconds: .+"
                                         r" AND compaction = \{.+\} AND gc_grace_seconds = \d+")
                 self.assertEqual("Unified" in table, server == "cassandra")
+            self.assertEqual({table.split()[1] for table in tables if "AND tombstone_gc = {'mode': 'timeout'}" in table},
+                             {"wake", "peer_open", "pin_ttl_queue"} if server == "scylla" else set())
 
     def test_a_server_of_the_next_version_takes_over(self):
         kubo = self.fake()

@@ -101,6 +101,8 @@ static void put_table(enum table table, const char *keyspace, bool scylla, struc
 	if (!scylla) {
 		buf_add_str(out, " AND ");
 		put_id(keyspace, table_schema(table)->name, out);
+	} else if (care->short_grace) {
+		buf_add_str(out, " AND tombstone_gc = {'mode': 'timeout'}");
 	}
 }
 
@@ -118,6 +120,13 @@ static void put_reasons(enum table table, bool scylla, struct buf *out)
 			  "because a replica has missed its mark does no harm"
 			: "a replica that was away for less is told what was deleted; after more, "
 			  "rows would come back");
+	if (scylla)
+		buf_printf(
+			out, "-- tombstone_gc: %s\n",
+			care->short_grace
+				? "by that time, or marks might stay until somebody repairs"
+				: "the server's default; where that is 'repair', marks stay until "
+				  "the next repair instead, and no row comes back");
 }
 
 static void put_keyspace(const char *keyspace, const char *replication, struct buf *out)
