@@ -214,8 +214,8 @@ static enum check_result check_shards(struct checking *c, struct err *err)
 		return CHECK_NOT_OFFERED;
 	}
 	now = wait_until(c, c->db, shards_are_reached);
-	c->told =
-		arena_printf(c->mem, "%" PRIu64 " connections reach all of them", now.connections);
+	c->told = arena_printf(c->mem, "%" PRIu64 " connections reach all that nodes tell of",
+			       now.connections);
 	if (now.other_shard > 0)
 		err_set(err, ERR_INVALID,
 			"%" PRIu64 " connections came to another one than they were to",
@@ -671,21 +671,23 @@ static enum check_result check_lz4(struct checking *c, struct err *err)
 /* ---- routes -------------------------------------------------------------------------------- */
 
 /* Did the node that was asked pass the read on: to another one, or to another of its shards?  The
- * latter are told by the names of threads. */
+ * latter are told by the names of threads: "shard 3", and in newer versions "shard 3/sl:default". */
 static bool was_passed_on(const struct cql_trace *trace)
 {
-	const char *shard = NULL;
+	struct slice first = { 0 };
 
 	for (size_t i = 0; i < trace->n; i++) {
 		const struct cql_trace_event *e = &trace->events[i];
+		struct slice shard = SLICE_OF(e->thread, strcspn(e->thread, "/"));
 
 		if (strcmp(e->node, trace->coordinator) != 0)
 			return true;
 		if (strncmp(e->thread, "shard ", 6) != 0)
 			continue;
-		if (shard && strcmp(shard, e->thread) != 0)
+		if (!first.ptr)
+			first = shard;
+		if (!slice_eq(first, shard))
 			return true;
-		shard = e->thread;
 	}
 	return false;
 }
@@ -736,8 +738,11 @@ static enum check_result check_routes(struct checking *c, struct err *err)
 	for (unsigned i = 0; i < TRACED; i++) {
 		struct cql_trace trace;
 
-		if (!cql_trace_read(db, ids[i], c->mem, &trace, err))
-			return CHECK_FAILED;
+		if (!cql_trace_read(db, ids[i], c->mem, &trace, err)) {
+			c->told = "the user may not read where they went: GRANT SELECT ON KEYSPACE "
+				  "system_traces";
+			return err->code == ERR_DENIED ? CHECK_NOT_TRIED : CHECK_FAILED;
+		}
 		passed_on += was_passed_on(&trace);
 	}
 	c->told = arena_printf(c->mem, "%u of %d reads were served where they were sent",

@@ -407,6 +407,13 @@ class Cluster(servers.Story):
         self.scylla.order("heal")
         self.assertEqual(found["statements"][0], "ok", found)
 
+    def test_who_may_not_read_traces_is_told_what_was_not_checked(self):
+        self.assertEqual(self.scylla.order("fault like=system_traces do=error code=8448 times=0"), "ok")  # unauthorized
+        found = self.check("untraced")
+        self.scylla.order("heal")
+        self.assertEqual(found["routes"][0], "not tried", found)
+        self.assertIn("GRANT SELECT ON KEYSPACE system_traces", found["routes"][1])
+
     def test_a_check_lets_those_decide_who_decide_for_the_server(self):
         self.scylla = FakeScylla("--nodes", "3", "--replicas", "3")
         self.addCleanup(self.scylla.stop)

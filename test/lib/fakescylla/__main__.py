@@ -394,7 +394,8 @@ class Connection:
             rows.append(("reading or writing", other.row()["peer"], self.shard + 1))
         rows.append(("done", inet, self.shard))
         for i, (activity, source, shard) in enumerate(rows):
-            thread = f"shard {shard}" if self.cluster.options.shards else "Native-Transport-1"
+            group = "sl:default" if i else "statement"  # of its scheduler
+            thread = f"shard {shard}/{group}" if self.cluster.options.shards else "Native-Transport-1"
             self.cluster.traces.append((at, "events", {
                 "session_id": ident, "event_id": uuid.uuid1().bytes, "source": source,
                 "activity": activity.encode(), "source_elapsed": wire.integer(100 * i),
@@ -617,6 +618,7 @@ class Connection:
         for said, keyspace, key, values in parts:
             if key:
                 self.route(self.cluster.database.table(said, keyspace), key, values)
+        self.payload = {}  # ScyllaDB tells of tablets to single statements alone
         for said, keyspace, _, values in parts:
             self.run_one(said, values, keyspace, at=at)
         return wire.integer(1)
