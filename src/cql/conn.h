@@ -44,6 +44,7 @@ struct cql_conn {
 	unsigned gave_up;   /* streams.gave_up then */
 	struct deadline deadline; /* the owner's, as is the shard that it wants to reach */
 	int32_t shard;
+	bool gets_events;  /* the owner has asked for them, at any time */
 	bool source_taken; /* it has ended because somebody else has its source port */
 
 	uv_tcp_t tcp;

@@ -1,7 +1,7 @@
 /*
  * control.c -- what the cluster tells of itself: see session.h.
  *
- * One connection gets events, and no calls.  Over it system.local and system.peers are read: at once, soon after
+ * One connection gets events.  Over it system.local and system.peers are read: at once, soon after
  * an event, and every refresh_ms, for events get lost.
  */
 #include "base/alloc.h"
@@ -243,6 +243,12 @@ void cql_control_event(struct cql *db, struct slice body)
 	if (event.kind == CQL_NODES_CHANGED)
 		cql_peers_try_soon(db);
 	ask_again_in(db, AFTER_EVENT_MS);
+}
+
+void cql_control_doubt(struct cql *db, const struct cql_peer *peer)
+{
+	if (db->control.conn && db->control.conn->owner == peer)
+		ask_again_in(db, AFTER_EVENT_MS);
 }
 
 /* What it has asked comes back as failed. */

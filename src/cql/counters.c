@@ -132,7 +132,7 @@ static void add_peer(struct cql_counters *sum, const struct cql_peer *peer)
 		missing += !reached;
 	}
 	for (unsigned i = 0; i < peer->n_loose; i++)
-		up |= add_conn(sum, peer->loose[i]) && peer->loose[i] != peer->db->control.conn;
+		up |= add_conn(sum, peer->loose[i]) && !peer->loose[i]->gets_events;
 	sum->nodes_up += up;
 	sum->nodes_down += !up;
 	sum->shards_missing += up ? missing : 0;

@@ -70,7 +70,7 @@ struct cql_options {
 				comes; 0: 60,000 */
 	int retries;         /* of a call, at most, where that cannot hurt; 0: 3; negative: none */
 	uint32_t retry_min_ms, retry_max_ms; /* pauses before them: retry.h; 0: 100 and 10,000 */
-	/* What is `idempotent`, has no IF and was not answered for so long is sent to another node as
+	/* What is `idempotent`, has no IF, is not SERIAL and was not answered for so long is sent to another node as
 	 * well, and the first answer counts; 0: never. */
 	uint32_t speculate_ms;
 	/* Calls that wait because no node can be asked, or all have their hands full: one more ends

@@ -257,7 +257,7 @@ static bool only_reads(const struct cql_call *call)
 
 static bool may_go_twice(const struct cql_call *call)
 {
-	return call->kind == CQL_CALL_RUN && call->idempotent && !call->conditional;
+	return call->kind == CQL_CALL_RUN && call->idempotent && !cql_is_paxos(call);
 }
 
 /* Once for all tries: one that comes late must not undo what was written meanwhile.  Those that

@@ -5,7 +5,7 @@
  * the source port chooses the shard; else the server does, and connections that land where there
  * are enough are kept until each shard has its own, or they would only land there again.
  *
- * The connection that gets events is taken from its place, and another one is opened for calls:
+ * A connection that gets events gives its place up as soon as another one is open for the calls:
  * ScyllaDB 2026.1 serves whatever comes on it with a fifth of the usual share of the processor.
  */
 #include <limits.h>
@@ -48,14 +48,28 @@ static unsigned places(const struct cql_peer *peer)
 	return peer->shards * cql_peer_share(peer);
 }
 
-/* Where this connection belongs, or could belong; NULL: its shard has enough. */
-static struct cql_conn **place_of(struct cql_peer *peer, const struct cql_conn *conn,
-				  uint32_t shard)
+/* Of one that has a place. */
+static struct cql_conn **place_of(struct cql_peer *peer, const struct cql_conn *conn)
+{
+	struct cql_conn **place = peer->conns;
+
+	while (*place != conn)
+		place++;
+	return place;
+}
+
+static bool is_vacant(const struct cql_conn *in_place)
+{
+	return !in_place || in_place->gets_events;
+}
+
+/* NULL: the shard has enough. */
+static struct cql_conn **vacant_place(struct cql_peer *peer, uint32_t shard)
 {
 	unsigned n = cql_peer_share(peer);
 
 	for (unsigned c = shard * n; c < (shard + 1) * n; c++)
-		if (peer->conns[c] == conn)
+		if (is_vacant(peer->conns[c]))
 			return &peer->conns[c];
 	return NULL;
 }
@@ -94,22 +108,19 @@ static unsigned count_missing(const struct cql_peer *peer, int32_t shard)
 	unsigned n = cql_peer_share(peer), missing = 0;
 
 	for (unsigned c = 0; c < places(peer); c++)
-		missing += !peer->conns[c] && (shard < 0 || (int32_t)(c / n) == shard);
+		missing += is_vacant(peer->conns[c]) && (shard < 0 || (int32_t)(c / n) == shard);
 	return missing;
-}
-
-/* One of `loose` that is open, and of no use just now. */
-static bool is_spare(const struct cql_peer *peer, const struct cql_conn *conn)
-{
-	return conn->state == CQL_CONN_OPEN && conn != peer->db->control.conn;
 }
 
 static bool is_reached(const struct cql_peer *peer)
 {
-	for (unsigned i = 0; i < peer->n_loose; i++)
-		if (is_spare(peer, peer->loose[i]))
+	for (unsigned c = 0; c < places(peer); c++)
+		if (peer->conns[c])
 			return true;
-	return count_missing(peer, -1) < places(peer);
+	for (unsigned i = 0; i < peer->n_loose; i++)
+		if (peer->loose[i]->state == CQL_CONN_OPEN && !peer->loose[i]->gets_events)
+			return true;
+	return false;
 }
 
 /* None of the data centre to stay in can be reached, and the others will do. */
@@ -123,14 +134,20 @@ static bool is_away(const struct cql *db)
 	return away;
 }
 
+/* Of one of `loose`. */
+static bool is_spare(const struct cql_peer *peer, const struct cql_conn *conn)
+{
+	return conn->state == CQL_CONN_OPEN && conn != peer->db->control.conn &&
+	       cql_streams_busy(&conn->streams) == 0;
+}
+
 static void end_spare(struct cql_peer *peer)
 {
 	struct err err = { 0 };
 
 	err_set(&err, ERR_CANCELED, "its shard has enough of them");
 	for (unsigned i = peer->n_loose; i-- > 0;)
-		if (i < peer->n_loose && is_spare(peer, peer->loose[i]) &&
-		    cql_streams_busy(&peer->loose[i]->streams) == 0)
+		if (i < peer->n_loose && is_spare(peer, peer->loose[i]))
 			cql_conn_end(peer->loose[i], &err);
 }
 
@@ -162,9 +179,11 @@ static void find_place(struct cql_peer *peer, struct cql_conn *conn)
 		cql_count(&peer->db->counters.other_shard);
 		peer->no_port_until_ms = uv_now(&peer->db->loop) + NO_PORT_MS;
 	}
-	place = place_of(peer, NULL, f->shard);
+	place = vacant_place(peer, f->shard);
 	if (place) {
 		take_loose(peer, conn);
+		if (*place)
+			add_loose(peer, *place);
 		*place = conn;
 	}
 	if (count_missing(peer, -1) == 0) {
@@ -331,7 +350,7 @@ static void on_ended(struct cql_conn *conn, const struct err *why)
 	if (why->code != ERR_CANCELED)
 		cql_count(&db->counters.disconnected);
 	if (!take_loose(peer, conn))
-		*place_of(peer, conn, conn->handshake.features.shard) = NULL;
+		*place_of(peer, conn) = NULL;
 	/* If somebody else has the source port, another will do. */
 	if (why->code != ERR_CANCELED && !(by_port && conn->source_taken)) {
 		if (by_port && !was_open && is_reached(peer)) /* perhaps a firewall is there */
@@ -340,6 +359,8 @@ static void on_ended(struct cql_conn *conn, const struct err *why)
 	}
 	if (conn == db->control.conn)
 		cql_control_ended(db);
+	else if (was_open && why->code != ERR_CANCELED)
+		cql_control_doubt(db, peer);
 	cql_dispatch_dropped(conn);
 }
 
@@ -569,14 +590,6 @@ static struct cql_conn *to_teller(const struct cql_peer *peer)
 	return NULL;
 }
 
-static void take_from_place(struct cql_conn *conn)
-{
-	struct cql_peer *peer = conn->owner;
-
-	*place_of(peer, conn, conn->handshake.features.shard) = NULL;
-	add_loose(peer, conn);
-}
-
 struct cql_conn *cql_peers_take_teller(struct cql *db, const struct cql_peer *failed)
 {
 	struct cql_conn *conn = failed ? NULL : cql_peers_choose(db, NULL);
@@ -587,7 +600,7 @@ struct cql_conn *cql_peers_take_teller(struct cql *db, const struct cql_peer *fa
 	for (unsigned i = 1; !conn && i <= db->n_peers; i++)
 		conn = to_teller(db->peers[(last + i) % db->n_peers]);
 	if (conn)
-		take_from_place(conn);
+		conn->gets_events = true;
 	return conn;
 }
 

@@ -116,8 +116,7 @@ static bool consider(struct choice *c, const struct cql_peer *peer, uint32_t sha
 		return false;
 	if (!c->best || is_better(conn, c->best))
 		c->best = conn;
-	/* All who set the same condition go the same way, or they would outbid each other. */
-	return c->call->conditional;
+	return cql_is_paxos(c->call); /* all go the same way */
 }
 
 static void consider_tablet(struct choice *c, const struct cql_routes *routes,

@@ -231,7 +231,8 @@ void cql_peers_free(struct cql *db);
  * prefer, and of another one than `not_this` if there is one; NULL: none has. */
 struct cql_conn *cql_peers_choose(struct cql *db, const struct cql_peer *not_this);
 /* For the question which nodes there are, which `named` ones are asked too.  If one has failed to answer
- * it, the next: so each has its turn.  It gets no more calls, and is ended once it is not control.conn. */
+ * it, the next: so each has its turn.  Another one is opened to take its calls, and then it is ended
+ * once it is not control.conn. */
 struct cql_conn *cql_peers_take_teller(struct cql *db, const struct cql_peer *failed);
 
 /* How many of peer->conns each shard has. */
@@ -239,6 +240,15 @@ unsigned cql_peer_share(const struct cql_peer *peer);
 
 /* The least busy connection to the shard, or else to any; NULL: none to this node has room. */
 struct cql_conn *cql_peer_choose(const struct cql_peer *peer, uint32_t shard);
+
+/* Replicas have to agree on it by Paxos, where those who ask different nodes outbid each other. */
+static inline bool cql_is_paxos(const struct cql_call *call)
+{
+	enum cql_consistency c =
+		call->consistency ? call->consistency : call->db->options.consistency;
+
+	return call->conditional || c == CQL_SERIAL || c == CQL_LOCAL_SERIAL;
+}
 
 /* routes.c: from the values of a call to a node that holds its partition. */
 struct cql_conn *cql_routes_choose(struct cql *db, const struct cql_call *call,
@@ -263,6 +273,8 @@ static inline uint32_t cql_telling_ms(const struct cql *db)
 void cql_control_tick(struct cql *db);
 void cql_control_event(struct cql *db, struct slice body);
 void cql_control_ended(struct cql *db); /* its connection */
+/* Another one to this node has failed: if its own leads there too, that may be as dead. */
+void cql_control_doubt(struct cql *db, const struct cql_peer *peer);
 
 /* Of the last server that has answered it, if it was asked for; else without a ptr. */
 static inline struct slice cql_trace_of(const struct cql_call *call)

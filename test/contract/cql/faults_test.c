@@ -311,6 +311,25 @@ static void a_node_that_is_silent_is_left(void **state)
 		assert_int_equal(get(rig, i), -1);
 }
 
+/* Nothing is owed on that connection, so by itself it would be looked at after half a minute. */
+static void events_are_not_expected_of_a_node_that_has_fallen_silent(void **state)
+{
+	struct rig *rig = *state;
+	unsigned registered;
+
+	open_impatient(rig, "127.0.0.1", 1000);
+	while (count(rig).connections < NODES * 4 + 1)
+		usleep(10000);
+	registered = fake_scylla_count(&rig->server, "register");
+	fake_scylla_order(&rig->server, "fault node=1 do=drop times=0");
+	for (int32_t i = 0; count(rig).disconnected == 0; i++)
+		assert_int_equal(get(rig, i), -1);
+	for (unsigned i = 0; fake_scylla_count(&rig->server, "register") == registered; i++) {
+		assert_true(i < 200);
+		usleep(100000);
+	}
+}
+
 /* It has lost one answer, and gives others. */
 static void a_node_that_still_answers_is_kept(void **state)
 {
@@ -568,6 +587,7 @@ int main(void)
 		WITH_CLUSTER(too_many_do_not_wait_for_a_node),
 		WITH_CLUSTER(who_waits_for_a_node_can_be_cancelled),
 		WITH_CLUSTER(a_node_that_is_silent_is_left),
+		WITH_CLUSTER(events_are_not_expected_of_a_node_that_has_fallen_silent),
 		WITH_CLUSTER(a_node_that_still_answers_is_kept),
 		WITH_CLUSTER(other_answers_tell_that_a_node_lives),
 		WITH_CLUSTER(many_can_be_cancelled_at_once),

@@ -44,18 +44,38 @@ static void shards_that_cannot_be_reached_are_not_searched_for_without_end(void 
 	assert_in_range(connections, 3 * 4 * 10, 3 * 4 * 12);
 }
 
+static void wait_for_connections(struct rig *rig, uint64_t n)
+{
+	struct cql_counters now;
+
+	while (cql_counters(rig->db, &now), now.connections != n)
+		usleep(10000);
+}
+
 static void calls_do_not_go_where_events_come(void **state)
 {
 	struct rig *rig = *state;
+	unsigned before;
 
 	start_others(rig, "--nodes 1 --shards 2", &(struct cql_options){ 0 });
+	wait_for_connections(rig, 3);
+	before = fake_scylla_count(&rig->server, "beside events");
 	wait_for_routes(rig);
-	fake_scylla_order(&rig->server, "down 1");
-	fake_scylla_order(&rig->server, "up 1");
+	assert_int_equal(fake_scylla_count(&rig->server, "beside events"), before);
+}
+
+static void calls_go_where_events_come_while_no_other_connection_can_be_had(void **state)
+{
+	struct rig *rig = *state;
+
+	start_others(rig, "--nodes 1", &(struct cql_options){ .timeout_ms = 10000 });
+	wait_for_connections(rig, 2);
+	fake_scylla_order(&rig->server, "fault op=STARTUP do=close times=0");
+	fake_scylla_order(&rig->server, "fault op=QUERY like=host_id do=close");
+	fake_scylla_order(&rig->server, "event 1 UP");
 	while (fake_scylla_count(&rig->server, "register") < 2)
 		usleep(10000);
-	wait_for_routes(rig);
-	assert_int_equal(fake_scylla_count(&rig->server, "beside events"), 0);
+	must(rig, put(rig, 1, 5, true));
 }
 
 static void nodes_with_addresses_of_ipv6_are_found(void **state)
@@ -281,6 +301,37 @@ static void who_sets_a_condition_asks_the_same_node_as_all_others(void **state)
 	}
 }
 
+static void a_server_may_tell_that_a_statement_is_conditional(void **state)
+{
+	struct rig *rig = *state;
+	unsigned node;
+
+	wait_for_routes(rig);
+	fake_scylla_order(&rig->server, "mark");
+	must(rig, cql_prepare(rig->db, "SELECT id FROM t.t WHERE id = ?", &rig->get, &rig->err));
+	assert_int_equal(count_nodes(rig, &node), 1);
+}
+
+/* It is a round of Paxos as well. */
+static void a_serial_read_goes_the_way_of_conditions(void **state)
+{
+	static const enum cql_consistency serial[] = { CQL_SERIAL, CQL_LOCAL_SERIAL };
+	struct rig *rig = *state;
+	struct cql_counters counters;
+	unsigned node;
+
+	for (unsigned i = 0; i < ARRAY_LEN(serial); i++) {
+		open_another(rig,
+			     &(struct cql_options){ .consistency = serial[i], .speculate_ms = 10 });
+		wait_for_all(rig);
+		assert_int_equal(count_nodes(rig, &node), 1);
+		fake_scylla_order(&rig->server, "fault op=EXECUTE do=delay ms=100");
+		assert_int_not_equal(get(rig, 1), -2);
+		cql_counters(rig->db, &counters);
+		assert_int_equal(counters.speculated, 0);
+	}
+}
+
 static void partitions_do_not_matter_if_any_node_will_do(void **state)
 {
 	struct rig *rig = *state;
@@ -481,11 +532,11 @@ static void a_source_port_that_is_taken_is_left_for_another(void **state)
 	do {
 		usleep(10000);
 		cql_counters(rig->db, &now);
-	} while (now.connections < SHARDS);
+	} while (now.connections < SHARDS + 1); /* one is for events */
 	for (unsigned i = 0; i < ARRAY_LEN(taken); i++)
 		close(taken[i]);
-	/* Of the first one nobody could know how many shards there are. */
-	assert_int_equal(fake_scylla_count(&rig->server, "by source port"), SHARDS - 1);
+	/* All but the first one, which had to tell how many shards there are, and gets the events. */
+	assert_int_equal(fake_scylla_count(&rig->server, "by source port"), SHARDS);
 }
 
 static void nodes_that_come_back_in_another_order_are_found(void **state)
@@ -608,6 +659,7 @@ int main(void)
 		WITH_CLUSTER(shards_are_found_without_their_port),
 		WITH_CLUSTER(shards_that_cannot_be_reached_are_not_searched_for_without_end),
 		WITH_CLUSTER(calls_do_not_go_where_events_come),
+		WITH_CLUSTER(calls_go_where_events_come_while_no_other_connection_can_be_had),
 		WITH_CLUSTER(nodes_with_addresses_of_ipv6_are_found),
 		WITH_CLUSTER(other_data_centres_are_left_alone),
 		WITH_CLUSTER(other_data_centres_help_out_if_they_may),
@@ -617,6 +669,8 @@ int main(void)
 		WITH_CLUSTER(a_rack_without_the_partition_is_not_asked),
 		WITH_CLUSTER(odd_nodes_are_passed_over),
 		WITH_CLUSTER(who_sets_a_condition_asks_the_same_node_as_all_others),
+		WITH_CLUSTER(a_server_may_tell_that_a_statement_is_conditional),
+		WITH_CLUSTER(a_serial_read_goes_the_way_of_conditions),
 		WITH_CLUSTER(partitions_do_not_matter_if_any_node_will_do),
 		WITH_CLUSTER(a_range_of_tokens_is_asked_of_who_has_it),
 		WITH_CLUSTER(calls_follow_the_tablets),

@@ -49,6 +49,8 @@ Orders:
     clock -60                                 those of all nodes are so many seconds ahead
     tombstones 50                             a read that meets more deleted rows fails, as in Cassandra
     rename                                    what is prepared from now on gets another id
+    mark                                      it is marked as conditional, whatever its text says
+    password P                                what new connections have to say
     event NODE UP|DOWN|NEW_NODE|REMOVED_NODE  tells all who have registered
     certificate CERT KEY                      what new connections are shown, files as above
     count                                     what happened so far, as JSON
@@ -97,6 +99,7 @@ class Cluster:
         self.carried_out = set()  # texts
         self.traces = []  # (when it can be read, sessions or events, row)
         self.remembered, self.renamed = 1000, 0  # statements that a node knows at most
+        self.marks_all = False
         self.nodes = [Node(self, i) for i in range(1, options.nodes + 1)]
         self.ring = sorted((t, n) for n in self.nodes for t in n.tokens)
         self.database.make_tablets = lambda: Tablets(self.nodes, options.shards, options.replicas)
@@ -486,7 +489,7 @@ class Connection:
         local = table.keyspace.startswith("system")  # what each node has, and answers from any shard
         self.cluster.prepared[ident] = said, self.keyspace, [] if local else key
         self.node.learn(ident)
-        lwt = 1 << 31 if said.get("if") and self.cluster.options.shards else 0
+        lwt = 1 << 31 if (said.get("if") or self.cluster.marks_all) and self.cluster.options.shards else 0
         flags = (1 | lwt) - (1 << 32 if lwt else 0)
         out = wire.integer(4) + wire.string(ident)
         columns = self.columns_of(said)
@@ -676,6 +679,10 @@ async def obey(cluster, line):
         cluster.database.dead_most = int(rest[0])
     elif order == "rename":
         cluster.renamed += 1
+    elif order == "mark":
+        cluster.marks_all = True
+    elif order == "password":
+        cluster.options.password = rest[0]
     elif order == "event":
         node = cluster.nodes[int(rest[0]) - 1]
         kind = "STATUS_CHANGE" if rest[1] in ("UP", "DOWN") else "TOPOLOGY_CHANGE"
