@@ -87,7 +87,7 @@ static bool look_up(struct store *store, const struct folded *own, const struct 
 
 bool row_at_fault(const struct err *err)
 {
-	return err->code == ERR_CORRUPT || err->code == ERR_INVALID || err->code == ERR_INTERNAL;
+	return store_unreadable(err) || err->code == ERR_INVALID || err->code == ERR_INTERNAL;
 }
 
 static void sooner(int64_t *at, int64_t candidate)

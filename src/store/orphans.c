@@ -288,7 +288,7 @@ static bool remove_some(struct orphan_walk *walk, const void *const *rows, size_
 	bool orphan[TOGETHER_MAX];
 	bool ok = orphans_judge(walk->store, walk->at, rows, n, true, orphan, err);
 
-	if (!ok && err->code == ERR_CORRUPT && n > 1) /* what is gone already is found gone */
+	if (!ok && store_unreadable(err) && n > 1) /* what is gone already is found gone */
 		return remove_some(walk, rows, n / 2, removed, unread, err) &&
 		       remove_some(walk, rows + n / 2, n - n / 2, removed, unread, err);
 	for (size_t i = 0; i < n; i++)
@@ -296,7 +296,7 @@ static bool remove_some(struct orphan_walk *walk, const void *const *rows, size_
 	if (ok)
 		return true;
 	*unread = (struct unread){ unread->n + 1, *err };
-	return err->code == ERR_CORRUPT;
+	return store_unreadable(err);
 }
 
 /* Up to `limit` rows of the table that the walk is in. */

@@ -381,24 +381,24 @@ static bool find_unreadable(struct store *store, const struct span *span, uint32
 
 		if (chunk_readable(store, span, middle, err))
 			low = middle + 1;
-		else if (err->code == ERR_CORRUPT)
+		else if (store_unreadable(err))
 			high = middle;
 		else
 			return false;
 	}
 	*out = low;
-	return !chunk_readable(store, span, low, err) && err->code == ERR_CORRUPT;
+	return !chunk_readable(store, span, low, err) && store_unreadable(err);
 }
 
 /* Whether the first row behind the bucket `from` can be read, or there is none up to `last`.
- * *readable false: it makes no sense. */
+ * *readable false: store_unreadable(). */
 static bool readable_behind(struct store *store, uint32_t from, uint32_t last, bool *readable,
 			    struct err *err)
 {
 	struct span span = { .from.place.bucket = from, .read = { 1, 1 } };
 
 	*readable = from == last || chunk_readable(store, &span, last, err);
-	return *readable || err->code == ERR_CORRUPT;
+	return *readable || store_unreadable(err);
 }
 
 /* The first bucket from `bad` to `last` behind which reading goes on.  A damaged block spans
@@ -448,7 +448,7 @@ static bool scan_readable(struct store *store, struct readable_scan *scan, uint3
 		span.last = last;
 		if (scan_views(store, &span, on_readable, scan, err))
 			return true;
-		if (err->code != ERR_CORRUPT)
+		if (!store_unreadable(err))
 			return false;
 		why = *err;
 		span.from = scan->span.from;

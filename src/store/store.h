@@ -312,8 +312,15 @@ typedef bool store_cid_fn(void *ctx, const struct cid_view *view, struct slice p
 bool store_scan_cids(struct store *store, unsigned part, unsigned parts, struct slice from,
 		     store_cid_fn *each, void *ctx, struct err *err) MUST_CHECK;
 
-/* The same over all, for walks that must get to the end: what lies in buckets with a row that
- * cannot be read (ERR_CORRUPT) is logged and passed over, for a damaged block all that it spans. */
+/* Has a read failed because of what lies there, so that other rows can be read all the same?  A row
+ * makes no sense, or one partition has more deleted ones than Cassandra passes. */
+static inline bool store_unreadable(const struct err *err)
+{
+	return err->code == ERR_CORRUPT || err->code == ERR_TOO_MUCH;
+}
+
+/* As store_scan_cids() over all, for walks that must get to the end: what lies in buckets that
+ * are store_unreadable() is logged and passed over, for a damaged block all that it spans. */
 bool store_scan_readable(struct store *store, struct slice from, store_cid_fn *each, void *ctx,
 			 struct err *err) MUST_CHECK;
 

@@ -210,6 +210,31 @@ class Cluster(servers.Story):
         until(lambda: all(pinfold.status(pin) == "pinned" for pin in kept), "both are pinned")
         pinfold.stop()
 
+    def test_a_cid_with_too_many_deleted_rows_holds_no_other_up(self):
+        self.scylla = FakeScylla("--nodes", "3", "--replicas", "3")
+        self.addCleanup(self.scylla.stop)
+        kubo, worn = self.fake(), cid_of("worn")
+        pinfold = self.pinfold("one", "worn", kubo, lease="30s")
+        pinfold.command += ["--planner-forget", "1s"]
+        where = pinfold.command[pinfold.command.index("--scylla-hosts"):pinfold.command.index("--planner-forget")]
+        pin = pinfold.start().pin(worn)
+        for _ in range(20):
+            pinfold.unpin(pinfold.pin(worn))
+        until(lambda: len(pinfold.cli("cql", *where, "--json", "SELECT rev FROM worn.pins_by_cid").stdout.splitlines()) == 2,
+              "the rows of those that have ended are deleted")
+        self.scylla.order("tombstones 50")
+        self.assertEqual(pinfold.ask("POST", "/v1/pins", {"cid": worn}).status, 503)
+        others = [pinfold.pin(cid_of(n)) for n in range(10)]
+        until(lambda: all(pinfold.status(other) == "pinned" for other in others), "others are pinned")
+        until(lambda: "a CID is passed over" in pinfold.log.read_text(), "the planner goes on without it")
+        until(lambda: self.metrics(pinfold)["cluster_pin_desired"] == len(others), "a sweep has counted all others")
+        self.assertRegex(pinfold.log.read_text(), r"buckets (\d+) to \1 are passed over: .*tombstone_failure_threshold")
+        self.assertIn(worn, kubo.pins())
+        self.scylla.order("tombstones 100000")
+        pinfold.unpin(pin)
+        until(lambda: worn not in kubo.pins(), "it is as any other again")
+        pinfold.stop()
+
     def test_the_store_is_checked_while_servers_have_it(self):
         kubo = self.fake()
         pinfold = self.pinfold("one", "checked", kubo).start()
