@@ -118,7 +118,7 @@ static struct tls_context *new_context(const SSL_METHOD *method)
 	SSL_CTX_set_min_proto_version(tls->ssl, TLS1_2_VERSION);
 	SSL_CTX_set_options(tls->ssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
 					      SSL_OP_IGNORE_UNEXPECTED_EOF);
-	SSL_CTX_set_mode(tls->ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+	SSL_CTX_set_mode(tls->ssl, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
 	return tls;
 }
 
@@ -127,6 +127,8 @@ bool tls_server_new(const char *cert, const char *key, struct tls_context **out,
 	struct tls_context *tls = new_context(TLS_server_method());
 
 	SSL_CTX_set_options(tls->ssl, SSL_OP_CIPHER_SERVER_PREFERENCE);
+	/* Most of its connections are idle.  A client keeps them: else each record allocates. */
+	SSL_CTX_set_mode(tls->ssl, SSL_MODE_RELEASE_BUFFERS);
 	/* Sessions resume by tickets alone: no table that grows, no lock. */
 	SSL_CTX_set_session_cache_mode(tls->ssl, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_num_tickets(tls->ssl, 1);
