@@ -1,6 +1,6 @@
 # The verbs.  Meson and Ninja do the work; tools/builds/ describes the builds.
 .DEFAULT_GOAL := all
-.PHONY: all run test check soak bench fuzz cov docs format clean setup
+.PHONY: all run test check soak bench fuzz cov docs format clean setup setup-rust
 
 SOURCES = $(shell git ls-files -co --exclude-standard '*.[ch]')
 # of `make fuzz`: seconds for each target, and how many run at once
@@ -17,6 +17,9 @@ run: setup ## Pinfold on this machine, with a Kubo of its own if there is none
 setup: ## install what is missing (Debian 12)
 	@tools/setup
 
+setup-rust: setup
+	@tools/setup --rust
+
 test: ## everything, in the release, asan+ubsan and tsan builds
 	@tools/setup || { echo "0 passed, 1 failed"; exit 1; }
 	@tools/test-run
@@ -24,12 +27,14 @@ test: ## everything, in the release, asan+ubsan and tsan builds
 check: setup ## the quick part of the tests
 	@tools/test-run check
 
-soak: all ## the long tests
+soak: all setup-rust ## the long tests
+	@tools/test-run tools
 	@meson test -C build --no-rebuild --suite soak --timeout-multiplier 0 --verbose
 
-bench: all ## every bench, one after the other
+bench: all setup-rust ## every bench, one after the other
 	@set -e; for b in $$(find bench -maxdepth 1 -type f -perm -u+x | sort); do $$b; done
 
+bench-cql: setup-rust
 bench-%: all ## one of them: bench/NAME
 	@bench/$*
 
