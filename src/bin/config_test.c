@@ -441,6 +441,27 @@ static void the_client_of_the_cluster_is_told(void **state)
 			    sizeof(o.without));
 }
 
+static void the_client_is_told_how_long_to_wait_and_whether_to_compress(void **state)
+{
+	struct fixture *f = *state;
+	struct cql_options o;
+
+	if (!load(f,
+		  "{\"store\":{\"scylla\":{\"compression\":\"lz4\",\"timeout\":\"21s\","
+		  "\"connect_timeout\":\"2s\",\"speculate_after\":\"3s\",\"slow\":\"4s\","
+		  "\"retry_policy\":{\"num_retries\":5,\"min_retry_delay\":\"6ms\","
+		  "\"max_retry_delay\":\"7s\"}}}}",
+		  NULL, NULL))
+		fail_msg("%s", f->err.text);
+	o = cluster_cql(&f->result.config);
+	assert_true(o.lz4 && o.timeout_ms == 21000 && o.connect_ms == 2000);
+	assert_true(o.speculate_ms == 3000 && o.slow_ms == 4000);
+	assert_true(o.retries == 5 && o.retry_min_ms == 6 && o.retry_max_ms == 7000);
+	assert_true(load(f, NULL, NULL, LIST("store.scylla.retry_policy.num_retries", "0")));
+	o = cluster_cql(&f->result.config);
+	assert_true(!o.lz4 && o.retries < 0); /* 0 would be the client's default */
+}
+
 static void what_is_insecure_is_told(void **state)
 {
 	struct fixture *f = *state;
@@ -529,6 +550,7 @@ int main(void)
 		TEST(variables_of_ipfs_cluster_are_read),
 		TEST(a_batch_of_0_in_ipfs_cluster_is_taken),
 		TEST(the_client_of_the_cluster_is_told),
+		TEST(the_client_is_told_how_long_to_wait_and_whether_to_compress),
 		TEST(what_is_insecure_is_told),
 		cmocka_unit_test(sizes_have_units),
 		cmocka_unit_test(the_nearest_name_is_suggested_if_it_is_near),

@@ -6,6 +6,7 @@ usage: cassandra_test.py [CLASS...]    Long is what takes minutes
 import json
 import os
 import pathlib
+import re
 import subprocess
 
 import servers
@@ -44,12 +45,12 @@ class RealNodes(servers.Story):
         super().setUpClass()
         cls.cassandra = Cassandra(cls.dir, cls.nodes, tombstones=str(cls.tombstones))
         cls.addClassCleanup(cls.cassandra.stop)
+        cls.replication = f"{{'class': 'SimpleStrategy', 'replication_factor': {cls.nodes}}}"
 
     def run_c(self, program, *args):
         """One of test/contract/store; it counts its own tests."""
         subprocess.run([BUILD / "test/contract/store" / program, *args], check=True,
-                       env={**os.environ, "CASSANDRA_HOST": self.cassandra.hosts[0],
-                            "CASSANDRA_REPLICATION": f"{{'class': 'SimpleStrategy', 'replication_factor': {self.nodes}}}"})
+                       env={**os.environ, "CASSANDRA_HOST": self.cassandra.hosts[0], "CASSANDRA_REPLICATION": self.replication})
 
     def keeps_contract(self, suite):
         self.run_c(f"store_{suite}_contract", "cassandra")
@@ -162,18 +163,6 @@ class RealNodes(servers.Story):
     def test_contract_of_state(self):
         self.keeps_contract("state")
 
-
-class Short(RealNodes):
-    tombstones = 1000
-    others = ("python", "go")
-
-
-class Long(RealNodes):
-    """Also the contracts that make thousands of pins, one after the other."""
-
-    nodes = 3
-    others = ("rust",)
-
     def test_contract_of_lists(self):
         self.keeps_contract("list")
 
@@ -185,6 +174,51 @@ class Long(RealNodes):
 
     def test_contract_of_scans(self):
         self.keeps_contract("scan")
+
+    def command(self, keyspace, *args, program=servers.PROGRAM):
+        return [program, *args, "--data", self.dir / "data", "--scylla-hosts", self.cassandra.hosts[0],
+                "--scylla-keyspace", keyspace, "--scylla-replication", self.replication]
+
+    def pinfold(self, *args, **more):
+        return subprocess.run(self.command(*args, **more), stdout=subprocess.PIPE, text=True, check=True, timeout=600).stdout
+
+    def version(self, keyspace, **more):
+        return json.loads(self.pinfold(keyspace, "schema", "status", "--json", **more))["version"]
+
+    def test_tables_are_made_by_hand_and_upgraded(self):
+        text = re.sub(r"(?m)^--.*", "", self.pinfold("by_hand", "schema", "print", "--for", "cassandra"))
+        for statement in text.split(";\n")[:-1]:
+            self.pinfold("by_hand", "cql", statement.strip())
+        self.assertEqual(self.version("by_hand"), 4)
+        self.assertIn("wrong     0\n", self.pinfold("by_hand", "store", "check", "--store", "scylla"))
+        for older in ("DROP TABLE by_hand.deny_list", "ALTER TABLE by_hand.owner_pins DROP name"):
+            self.pinfold("by_hand", "cql", older)
+        self.pinfold("by_hand", "schema", "upgrade", program=os.environ["PINFOLD_NEXT"])
+        self.assertEqual(self.version("by_hand", program=os.environ["PINFOLD_NEXT"]), 99)
+        for newer in ("SELECT place FROM by_hand.deny_list", "SELECT name FROM by_hand.owner_pins"):
+            self.pinfold("by_hand", "cql", newer)
+
+    def test_several_make_the_tables_at_once(self):
+        makers = [subprocess.Popen(self.command("at_once", "schema", "apply")) for _ in range(3)]
+        for maker in makers:
+            self.addCleanup(servers.end_process, maker)
+        self.assertEqual([maker.wait(600) for maker in makers], [0, 0, 0])
+        self.assertEqual(self.version("at_once"), 4)
+
+    def test_the_cluster_passes_its_check(self):
+        lines = map(json.loads, self.pinfold("unused", "cql", "check", "--json").splitlines())
+        found = {line["check"]: line["result"] for line in lines}
+        self.assertEqual(found, dict.fromkeys(found, "ok") | {"shards": "not offered", "routes": "ok", "statements": "ok"})
+
+
+class Short(RealNodes):
+    tombstones = 1000
+    others = ("python", "go")
+
+
+class Long(RealNodes):
+    nodes = 3
+    others = ("rust",)
 
 
 if __name__ == "__main__":

@@ -2,18 +2,20 @@
 """faults_test.py CLASS... -- what may happen to a cluster that has the store: three real nodes of
 Apache Cassandra, and 32 writers who go on meanwhile; see writers.py for what is checked.
 
-Short and Centres are what `make test` has time for.  Faults by chance go on for FAULTS_SECONDS
-(default: 180 there, 1800 in Long).
+Simulated is the same on what stands for ScyllaDB.  That, Short and Centres are what `make test` has time for.
+Faults by chance go on for FAULTS_SECONDS (default: 60 in Simulated, 180 in Short, 1800 in Long).
 """
 import concurrent.futures
 import contextlib
+import datetime
+import json
 import os
 import pathlib
 import time
 
 import servers
 import writers
-from servers import Cassandra, say, until
+from servers import Cassandra, FakeScylla, say, stays, until
 
 BUILD = pathlib.Path(os.environ.get("BUILD_ROOT", servers.ROOT / "build"))
 
@@ -23,17 +25,10 @@ def skewed(seconds):
     return {"LD_PRELOAD": str(BUILD / "test/lib/libskew_clock.so"), "SKEW_S": str(seconds)} if seconds else {}
 
 
-class Faults(writers.Story):
-    """One cluster for all tests of a class, all of whose nodes run between them."""
+class Served(writers.Story):
+    """Pinfold on the nodes at `hosts`, and writers who are at work."""
 
-    settings = {}  # of the nodes
     some = 100  # calls, that are to go well after each change
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.cassandra = Cassandra(cls.dir, 3, **cls.settings)
-        cls.addClassCleanup(cls.cassandra.stop)
 
     def setUp(self):
         self.kubo = self.fake()
@@ -43,17 +38,11 @@ class Faults(writers.Story):
         self.go_on()
 
     def server(self, name, **options):
-        pinfold = servers.Pinfold(self.dir / name, [self.kubo.url], store="scylla", scylla_hosts=",".join(self.cassandra.hosts),
+        pinfold = servers.Pinfold(self.dir / name, [self.kubo.url], store="scylla", scylla_hosts=",".join(self.hosts),
                                   scylla_keyspace=self.keyspace, scylla_lease="10s", scylla_connect_timeout="5s",
                                   http_workers="32", **options)
         self.addCleanup(pinfold.kill)
         return pinfold
-
-    def tell(self, verb, *nodes, **env):
-        """To each node at the same time; "boot" returns when all see each other."""
-        say(f"{verb} {nodes}")
-        with concurrent.futures.ThreadPoolExecutor(len(nodes)) as pool:
-            list(pool.map(lambda n: self.cassandra.run(verb, n, **env), nodes))
 
     def go_on(self, calls=None):
         """That many more are answered."""
@@ -71,11 +60,96 @@ class Faults(writers.Story):
         self.go_on()
         self.assertEqual(self.refused, {})
 
+    def says(self, why):
+        until(lambda: why in self.pinfold.log.read_text(), f"it says {why!r}")
+
     def restart(self, skew=0):
         """Pinfold, with a clock that is as many seconds ahead."""
         self.pinfold.kill()
         self.pinfold.up_env = self.pinfold.env(key=False, **skewed(skew))
         self.pinfold.start()
+        told = self.pinfold.tail().rsplit("\ntime=", 1)[1].split()[0]
+        self.assertAlmostEqual(datetime.datetime.fromisoformat(told).timestamp() - time.time(), skew, delta=120)
+
+    def finish(self):
+        self.end()
+        where = self.pinfold.command[self.pinfold.command.index("--store"):]
+        # It goes from CID to CID, so that takes as long as there are many.
+        until(lambda: "wrong     0\n" in self.pinfold.cli("store", "check", *where, patience=None).stdout, "the store is sound")
+        self.pinfold.stop()
+
+
+class Simulated(Served):
+    """Three nodes with shards and tablets, which do at any moment what real ones do rarely."""
+
+    some = 30
+    HARM = ("tablets split", "tablets move", "forget {node}", "event {node} UP",
+            *(f"fault node={{node}} op={op} {what}" for op in ("EXECUTE", "BATCH") for what in (
+                "do=after code=4352 times=20",  # a time-out, though it was done
+                "do=error code=4352 times=20",  # and where it was not
+                "do=error code=4097 times=20",  # overloaded
+                "do=drop times=3", "do=delay ms=300", "do=close", "do=cut", "do=garbage", "do=quit")))
+
+    def setUp(self):
+        self.scylla = FakeScylla("--nodes", 3, "--shards", 2, "--replicas", 3, "--strict", "--user", "u", "--password", "first")
+        self.addCleanup(self.scylla.stop)
+        self.hosts, self.password = self.scylla.told["nodes"], self.dir / "password"
+        self.password.write_text("first")
+        super().setUp()
+
+    def server(self, name):
+        return super().server(name, scylla_port=str(self.scylla.port), scylla_timeout="5s", scylla_username="u",
+                              scylla_password_file=str(self.password), scylla_password_without_tls="true")
+
+    def order(self, order):
+        say(order)
+        self.assertEqual(self.scylla.order(order), "ok")
+
+    def test_nothing_is_lost_whatever_nodes_answer(self):
+        with self.none_refused():
+            self.order("password second")
+            self.order("down 1")
+            self.order("up 1")
+            self.says("password are incorrect")
+        self.password.write_text("second")
+        end = time.monotonic() + int(os.environ.get("FAULTS_SECONDS", 60))
+        while time.monotonic() < end:
+            self.restart()
+            away = self.rand.sample((1, 2, 3), self.rand.choice((0, 1, 1, 2)))
+            for harm in self.rand.sample(self.HARM, 10):
+                self.order(harm.format(node=self.rand.randint(1, 3)))
+                time.sleep(self.rand.uniform(0, 1))
+            for verb in ("down", "up"):
+                for node in away:
+                    self.order(f"{verb} {node}")
+                time.sleep(self.rand.uniform(0, 2))
+            self.order("heal")
+        self.restart()
+        self.go_on()
+        self.finish()
+
+
+class Faults(Served):
+    """One cluster of real nodes for all tests of a class, all of which run between them."""
+
+    settings = {}  # of the nodes
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.cassandra = Cassandra(cls.dir, 3, **cls.settings)
+        cls.addClassCleanup(cls.cassandra.stop)
+        cls.hosts = cls.cassandra.hosts
+
+    def tell(self, verb, *nodes, **env):
+        """To each node at the same time; "boot" returns when all see each other."""
+        say(f"{verb} {nodes}")
+        with concurrent.futures.ThreadPoolExecutor(len(nodes)) as pool:
+            list(pool.map(lambda n: self.cassandra.run(verb, n, **env), nodes))
+
+    def cql(self, statement, *more):
+        where = self.pinfold.command[self.pinfold.command.index("--scylla-hosts"):]
+        return self.pinfold.cli("cql", *where, *more, statement).stdout
 
     # --- what happens ---------------------------------------------------------------------
 
@@ -87,9 +161,9 @@ class Faults(writers.Story):
             self.cassandra.run("resume", 3)
             time.sleep(0.05)
 
-    def rolling_restart(self):
+    def rolling_restart(self, how):
         for node in (1, 2, 3):
-            self.tell("kill", node)
+            self.tell(how, node)
             self.go_on()
             self.tell("boot", node)
             self.go_on()
@@ -123,13 +197,6 @@ class Faults(writers.Story):
             self.check_each()
             self.resume()
 
-    def finish(self):
-        self.end()
-        where = self.pinfold.command[self.pinfold.command.index("--store"):]
-        # It goes from CID to CID, so that takes as long as there are many.
-        until(lambda: "wrong     0\n" in self.pinfold.cli("store", "check", *where, patience=None).stdout, "the store is sound")
-        self.pinfold.stop()
-
 
 class Short(Faults):
     """Nodes that want TLS and a password."""
@@ -153,13 +220,15 @@ class Short(Faults):
             self.tell("resume", 3)
             self.a_node_is_slow(5)
             self.tables_change()
-            self.rolling_restart()
+            self.rolling_restart("stop")
             self.tell("kill", 1)
         self.restart(skew=600)
         self.go_on()
         self.tell("kill", 2)
         before = self.refused[503]
         until(lambda: self.refused[503] > before, "writes are refused")
+        most = self.calls() + len(self.writers)  # the answer to each one's last may be on its way
+        stays(lambda: self.calls() <= most, "none is acknowledged", 5)
         self.addresses_change()
         self.certificates_and_password_change()
         self.restart()
@@ -194,13 +263,6 @@ class Short(Faults):
         self.tell("kill", n)
         self.tell("boot", n)
 
-    def cql(self, statement):
-        where = self.pinfold.command[self.pinfold.command.index("--scylla-hosts"):]
-        self.pinfold.cli("cql", *where, statement)
-
-    def says(self, why):
-        until(lambda: why in self.pinfold.log.read_text(), f"it says {why!r}")
-
     def does_not_start(self, why, **options):
         other = self.server("other", **options).start(wait=False)
         self.assertEqual(other.process.wait(servers.PATIENCE), 1)
@@ -214,8 +276,8 @@ class Long(Faults):
 
     def test_all_nodes_restart_in_turn_three_times(self):
         with self.none_refused():
-            for _ in range(3):
-                self.rolling_restart()
+            for how in ("stop", "kill", "kill"):
+                self.rolling_restart(how)
         self.finish()
 
     def test_nodes_come_back_with_other_addresses(self):
@@ -247,11 +309,17 @@ class Clocks(Faults):
 
     settings = {"internode_timeout": "false"}  # else nodes whose clocks differ do not know each other
 
+    def time_of_node_3(self):
+        row = self.cql("SELECT toUnixTimestamp(now()) AS ms FROM system.local", "--json", "--scylla-local-rack", "r3",
+                       "--scylla-hosts", self.hosts[2])
+        return json.loads(row)["ms"] / 1000
+
     def test_the_clock_of_a_node_is_ten_minutes_off(self):
         """It dates what is set on a condition, if it is the one that is asked."""
         for skew in (600, -600, 0):
             self.tell("kill", 3)
             self.tell("boot", 3, **skewed(skew))
+            until(lambda: abs(self.time_of_node_3() - time.time() - skew) < 120, "its clock says so")
             self.go_on(200)
         self.finish()
 

@@ -19,8 +19,10 @@ foreach t, seconds : stories
 endforeach
 test('system/four_kubos', find_program('python3'), args: [files('four_kubos_test.py'), 'FourKubos'],
   depends: pinfold, env: servers_env, suite: ['system', 'once'], timeout: 900)
-test('system/psa_suite', find_program('python3'), args: files('psa_suite_test.py'),
-  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 600)
+foreach name, story : {'psa_suite': 'PsaSuite', 'psa_suite_in_a_cluster': 'InACluster'}
+  test('system/' + name, find_program('python3'), args: [files('psa_suite_test.py'), story],
+    depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 600)
+endforeach
 # Clients that others wrote; the one in Rust takes minutes to build.
 test('system/referees', find_program('python3'), args: [files('referees_test.py'), 'Python', 'Go'],
   depends: pinfold, env: servers_env, suite: ['system', 'once'], timeout: 300)
@@ -29,13 +31,15 @@ test('system/referee_in_rust', find_program('python3'), args: [files('referees_t
 # On real nodes, which need the whole machine; cassandra_test.py runs some contracts of the store there.
 cassandra_env = servers_env + {'BUILD_ROOT': meson.project_build_root()}
 test('system/cassandra', find_program('python3'), args: [files('cassandra_test.py'), 'Short'],
-  depends: [our_client, store_rows, store_contracts, scylla_deleted], env: cassandra_env, suite: ['system', 'once'], timeout: 900,
+  depends: [pinfold, pinfold_next, our_client, store_rows, store_contracts, scylla_deleted], env: cassandra_env, suite: ['system', 'once'], timeout: 900,
   is_parallel: false, priority: -1)
 test('system/cassandra_long', find_program('python3'), args: [files('cassandra_test.py'), 'Long'],
-  depends: [our_client, store_rows, store_contracts, scylla_deleted], env: cassandra_env, suite: 'soak', timeout: 3600)
+  depends: [pinfold, pinfold_next, our_client, store_rows, store_contracts, scylla_deleted], env: cassandra_env, suite: 'soak', timeout: 3600)
 test('system/faults', find_program('python3'), args: [files('faults_test.py'), 'Short', 'Centres'],
   depends: [pinfold, fake_kubo_server, skew_clock], env: cassandra_env, suite: ['system', 'once'], timeout: 1500,
   is_parallel: false, priority: -1)
+test('system/faults_simulated', find_program('python3'), args: [files('faults_test.py'), 'Simulated'],
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 900)
 test('system/faults_long', find_program('python3'), args: [files('faults_test.py'), 'Long', 'Clocks'],
   depends: [pinfold, fake_kubo_server, skew_clock], env: cassandra_env, suite: 'soak', timeout: 14400)
 test('system/four_kubos_on_cassandra', find_program('python3'), args: [files('four_kubos_test.py'), 'OnCassandra'],

@@ -348,6 +348,15 @@ class Options(servers.Story):
         self.assertEqual(anybody["result"], "not tried")
         self.assertIn("anybody can pass for a node: set store.scylla.tls_ca_file", anybody["told"])
 
+    def test_store_scylla_tls_cert_file_and_tls_key_file(self):
+        theirs, ours = (tuple(map(str, servers.self_signed(self.dir, name))) for name in ("theirs", "ours"))
+        cluster = self.scylla("--cert", theirs[0], "--key", theirs[1], "--ca", ours[0])
+        ask = lambda *args: subprocess.run(
+            [servers.PROGRAM, "cql", "SELECT key FROM system.local", "--scylla-hosts", "127.0.0.1", "--scylla-port", str(cluster.port),
+             "--scylla-tls-enabled", "true", "--scylla-tls-ca-file", theirs[0], *args], text=True, capture_output=True, timeout=60)
+        self.assertIn("certificate required", ask().stderr)
+        self.assertIn("local", ask("--scylla-tls-cert-file", ours[0], "--scylla-tls-key-file", ours[1]).stdout)
+
     def test_store_scylla_shard_aware_and_num_conns(self):
         for aware, conns, made in (("true", 1, 5), ("true", 5, 9), ("false", 5, 6)):  # one is for events
             cluster = self.scylla("--shards", "4")

@@ -9,9 +9,13 @@ import servers
 
 
 class PsaSuite(servers.Story):
+    def store(self):
+        """Options that say where it is."""
+        return {}
+
     def test_nine_checks_of_nine_pass(self):
         kubo = servers.FakeKubo()
-        pinfold = servers.Pinfold(self.dir, [kubo.url]).start()
+        pinfold = servers.Pinfold(self.dir, [kubo.url], **self.store()).start()
         key = pinfold.owner_key("compliance")
         servers.say("waiting for the suite, about three minutes")
         out = subprocess.run([servers.ROOT / "tools/psa-suite", pinfold.url, key],
@@ -20,6 +24,13 @@ class PsaSuite(servers.Story):
         self.assertEqual(out.returncode, 0)
         self.assertEqual(out.stdout.splitlines()[-1], "psa-suite: 9 passed, 0 failed")
         pinfold.stop()
+
+
+class InACluster(PsaSuite):
+    def store(self):
+        scylla = servers.FakeScylla("--nodes", 3, "--shards", 2, "--replicas", 3)
+        self.addCleanup(scylla.stop)
+        return {"store": "scylla", "scylla_hosts": "127.0.0.1", "scylla_port": str(scylla.port)}
 
 
 if __name__ == "__main__":
