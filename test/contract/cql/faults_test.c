@@ -315,14 +315,16 @@ static void a_node_that_is_silent_is_left(void **state)
 static void events_are_not_expected_of_a_node_that_has_fallen_silent(void **state)
 {
 	struct rig *rig = *state;
+	uint64_t disconnected;
 	unsigned registered;
 
 	open_impatient(rig, "127.0.0.1", 1000);
 	while (count(rig).connections < NODES * 4 + 1)
 		usleep(10000);
+	disconnected = count(rig).disconnected;
 	registered = fake_scylla_count(&rig->server, "register");
 	fake_scylla_order(&rig->server, "fault node=1 do=drop times=0");
-	for (int32_t i = 0; count(rig).disconnected == 0; i++)
+	for (int32_t i = 0; count(rig).disconnected == disconnected; i++)
 		assert_int_equal(get(rig, i), -1);
 	for (unsigned i = 0; fake_scylla_count(&rig->server, "register") == registered; i++) {
 		assert_true(i < 200);
