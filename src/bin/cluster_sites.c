@@ -184,7 +184,7 @@ bool cluster_sites_look(struct cluster_sites *sites, struct cid_view *views, siz
 	pthread_mutex_unlock(&sites->lock);
 	for (size_t i = 0; ok && i < n_asked; i++) {
 		ok = look_there(asked[i], views, n, mem, err);
-		if (ok)
+		if (ok || store_unreadable(err)) /* it has answered */
 			continue;
 		pthread_mutex_lock(&sites->lock);
 		pause_asking(sites);

@@ -84,8 +84,9 @@ static void log_call(const struct store_call *call, int64_t took, const struct e
 		[STORE_OP_GET] = "get",   [STORE_OP_RANGE] = "range", [STORE_OP_WRITE] = "write",
 		[STORE_OP_SWAP] = "swap", [STORE_OP_DROP] = "drop",   [STORE_OP_SYNC] = "sync",
 	};
-	bool answer = err && call->probes && err->code == ERR_CORRUPT;
-	bool fault = err && !answer && outcome_of(err->code) != OUTCOME_UNAVAILABLE;
+	bool answer = err && call->probes && store_unreadable(err);
+	bool fault = err && !answer &&
+		     (store_unreadable(err) || outcome_of(err->code) != OUTCOME_UNAVAILABLE);
 	char cid[CID_TEXT_MAX] = "-";
 
 	if (!fault && !log_enabled(LOG_DEBUG))

@@ -53,7 +53,7 @@ struct store_query {
 	/* Not NULL: what is counted there is no failure, but passed over.  For tables whose columns are
 	 * one group. */
 	struct passed_over *passed;
-	bool probes; /* asks whether it can be read: ERR_CORRUPT is an answer, and not logged */
+	bool probes; /* asks whether it can be read: store_unreadable() is an answer, not logged */
 };
 
 typedef bool store_row_fn(void *ctx, const void *row); /* false: enough */

@@ -229,6 +229,7 @@ class Cluster(servers.Story):
         until(lambda: "a CID is passed over" in pinfold.log.read_text(), "the planner goes on without it")
         until(lambda: self.metrics(pinfold)["cluster_pin_desired"] == len(others), "a sweep has counted all others")
         self.assertRegex(pinfold.log.read_text(), r"buckets (\d+) to \1 are passed over: .*tombstone_failure_threshold")
+        self.assertIn(f"cid={worn}", pinfold.log.read_text())
         self.assertIn(worn, kubo.pins())
         self.scylla.order("tombstones 100000")
         pinfold.unpin(pin)

@@ -178,6 +178,20 @@ static void the_own_one_is_asked_as_well_where_others_may_answer_for_it(void **s
 	assert_non_null(strstr(rig->err.text, "data centre dc1: "));
 }
 
+static void a_cid_that_cannot_be_read_there_keeps_no_other_from_being_asked_for(void **state)
+{
+	struct rig *rig = *state;
+
+	open_store(rig, "worn", TOPOLOGY "'dc1': 1, 'dc2': 1}");
+	assert_true(look(rig));
+	fake_scylla_order(
+		&rig->server,
+		"fault node=2 of=pins_by_cid do=error code=4864 text=READ_TOO_MANY_TOMBSTONES");
+	assert_false(look(rig));
+	assert_int_equal(rig->err.code, ERR_TOO_MUCH);
+	assert_true(look(rig));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -185,6 +199,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(each_data_centre_that_has_replicas_is_asked),
 		TEST(what_is_known_there_is_added_to_the_views),
+		TEST(a_cid_that_cannot_be_read_there_keeps_no_other_from_being_asked_for),
 		TEST(one_without_replicas_is_left_alone),
 		TEST(who_cannot_tell_where_replicas_lie_removes_nothing),
 		TEST(the_own_one_is_asked_as_well_where_others_may_answer_for_it),

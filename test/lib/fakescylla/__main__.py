@@ -29,7 +29,7 @@ Orders:
           connection gets an error on stream 0 and is not served any more, as when ScyllaDB shuts down in
           the middle of a frame.  What a node was not told of suffers nothing: it says so)
           of=TABLE: only of prepared statements on this table; like=REGEX: with such a text
-          extra=HEX: what an error has behind its text
+          text=WORD, extra=HEX: what an error says, and has behind that
     release 2                                 the first two answers that are held go, in any order;
                                               without a number all
     heal                                      no faults any more
@@ -228,7 +228,7 @@ def id_of(columns):
 
 
 def ordered_error(fault):
-    bad = Bad("as it was ordered", int(fault.get("code", 0)))
+    bad = Bad(fault.get("text", "as it was ordered"), int(fault.get("code", 0)))
     if "extra" in fault:
         bad.extra = bytes.fromhex(fault["extra"])
     return bad
