@@ -17,6 +17,10 @@ PINFOLD = """#!/bin/sh
 case $1 in
 config) echo '{"option":"kubo","value":"","source":"default","place":""}' ;;
 status) [ -e "$HOME/another-runs" ] ;;
+up) [ ! -e "$HOME/signalled" ] || { # twice, as by make and with its group, and it answers until it has drained
+    trap '' TERM; touch "$HOME/another-runs"
+    for i in 1 2; do sleep 0.5; kill $PPID; done
+    sleep 1; rm "$HOME/another-runs"; } ;;
 esac
 """
 KUBO = """#!/bin/sh
@@ -93,6 +97,11 @@ class Run(unittest.TestCase):
         (self.home / "another-runs").touch()
         self.assertTrue(self.starts_one(None))
         self.assertEqual((self.home / "asked").read_text(), "start\nstop\nstart\n")
+
+    def test_it_is_stopped_however_many_signals_come(self):
+        (self.home / "signalled").touch()
+        self.assertTrue(self.starts_one(None))
+        self.assertEqual((self.home / "asked").read_text(), "start\nstop\n")
 
     def test_not_beside_the_users_own(self):
         port = self.serve(socket.AF_INET, ("127.0.0.1", 0))[1]
