@@ -153,6 +153,15 @@ enum exit_code cmd_store_check(struct invocation *in)
 	return found.wrong + found.orphans > found.repaired ? EXIT_FAILED : EXIT_DONE;
 }
 
+/* Is it the usual directory, while the server was told to have none?  What lies there is from before. */
+static bool is_not_the_servers(const char *path, const char *data, struct arena *mem)
+{
+	struct server_file server;
+
+	return strcmp(path, arena_printf(mem, "%s/store", data)) == 0 &&
+	       server_file_read(data, mem, &server) && !*server.store;
+}
+
 enum exit_code cmd_store_backup(struct invocation *in)
 {
 	CLEANUP(offline_close) struct offline o = { 0 };
@@ -161,6 +170,12 @@ enum exit_code cmd_store_backup(struct invocation *in)
 
 	if (!path)
 		return EXIT_USAGE;
+	if (is_not_the_servers(path, o.data, in->mem))
+		return usage_error(
+			in,
+			"the server of %s has its store in memory or in a cluster; that of a "
+			"cluster is saved there, by `nodetool snapshot KEYSPACE` on each node",
+			o.data);
 	if (!offline_open(path, OFFLINE_CHANGE, &o, &err)) {
 		enum exit_code code;
 

@@ -247,6 +247,8 @@ class Cluster(servers.Story):
         self.assertIn("keyspace chekced has no tables", pinfold.cli("store", "check", *typo, code=1).stderr)
         told = pinfold.cli("store", "backup", str(self.dir / "backup"), *where, code=1).stderr
         self.assertIn("nodetool snapshot checked", told)
+        told = pinfold.cli("store", "backup", str(self.dir / "backup"), "--data", str(pinfold.dir), code=2).stderr
+        self.assertIn("nodetool snapshot", told)  # and no store that may lie there from before is saved
         self.assertIn("restored there", pinfold.cli("store", "restore", str(self.dir), *where, code=2).stderr)
         lines = pinfold.cli("store", "export", *where).stdout.splitlines()
         self.assertEqual(len(lines), 1)
