@@ -25,14 +25,17 @@ bool node_report_copy(struct node *node, struct slice cid, const struct copy *ob
 bool node_report(struct node *node, struct task *t, enum copy_state state, struct err *err)
 {
 	struct copy *c = &t->copy;
-
-	int64_t now = node_wall_us(node);
+	int64_t now = node_wall_us(node), latest = now + node->worker->policy.retry.max_us;
 
 	/* Above all that is known, and dated by the clock: above what was forgotten too. */
 	c->stamp = copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now;
 	c->state = (uint8_t)state;
 	c->state_gen = c->gen;
 	c->observed_at = now;
+	/* Planners take the difference for the wait, and remind of a retry that was dropped only
+	 * after it: a time by a clock that was ahead must not go out beside one by this. */
+	if (c->next_at > latest)
+		c->next_at = latest;
 	return node_report_copy(node, cid_slice(&t->cid), c, err);
 }
 

@@ -21,6 +21,11 @@ static int64_t test_time(struct clock *clock)
 	return ((struct roles *)(void *)clock)->now;
 }
 
+static int64_t wall_time(struct clock *clock)
+{
+	return test_time(clock) + ((struct roles *)(void *)clock)->ahead;
+}
+
 static void meddle(struct roles *r, const struct copy_row *row)
 {
 	r->meddling = true;
@@ -191,7 +196,7 @@ struct roles *roles_new(const struct roles_options *options)
 
 	r->options = *options;
 	r->now = INT64_C(1800000000000000);
-	r->clock = (struct clock){ test_time, test_time };
+	r->clock = (struct clock){ wall_time, test_time };
 	scan_us = scan_interval(r);
 	rand_init_seeded(&r->rand, 1);
 	r->mem = arena_new();

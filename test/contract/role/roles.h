@@ -34,6 +34,7 @@ struct roles_options { /* zero means what `roles.c` says */
 struct roles {
 	struct clock clock; /* first: the clock's functions get the fixture */
 	int64_t now;        /* both clocks */
+	int64_t ahead;      /* the wall clock is so much ahead of that */
 	struct rand_seeded rand;
 	struct store_mem *data;
 	struct failing_store failing; /* what the store is on */

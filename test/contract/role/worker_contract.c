@@ -631,6 +631,32 @@ static void an_old_assignment_is_answered_with_no_older_state(void **state UNUSE
 	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_QUEUED);
 }
 
+/* Planners take from a report how long its worker waits, and remind no one before that. */
+static void a_clock_that_is_set_back_makes_no_wait_seem_longer(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct bus_msg old = { .topic = BUS_PIN_ASSIGN, .peer_no = PEER, .cid = roles_cid(r, 1) };
+	struct copy told;
+	struct err err;
+
+	r->ahead = US_PER_DAY;
+	fake_kubo_fetch(r->fake, 0, NULL, FAKE_KUBO_NEVER);
+	roles_pin(r, "ada", 1, NULL);
+	for (int s = 0; roles_copy(r, 1, PEER).next_at < r->now + r->ahead + 5 * US_PER_S; s++) {
+		assert_true(s < 3600);
+		roles_run(r, US_PER_S);
+	}
+	r->ahead = 0;
+	old.copy = roles_copy(r, 1, PEER);
+	old.copy.gen--;
+	assert_true(bus_publish(r->bus, &old, 1, &err));
+	roles_run(r, 100 * US_PER_MS);
+	told = roles_copy(r, 1, PEER);
+	assert_int_equal(told.state, COPY_ERROR);
+	assert_true(told.observed_at <= r->now);
+	assert_in_range(told.next_at - told.observed_at, 1, r->worker_policy.retry.max_us);
+}
+
 /* Eight hang.  What waits is read together, and one of it cannot be. */
 static void a_worker_that_starts_takes_up_what_can_be_read(void **state UNUSED)
 {
@@ -679,6 +705,7 @@ int main(void)
 		cmocka_unit_test(a_cid_that_the_daemon_dies_of_fails),
 		cmocka_unit_test(a_restart_of_the_node_is_no_failure_of_what_runs),
 		cmocka_unit_test(an_old_assignment_is_answered_with_no_older_state),
+		cmocka_unit_test(a_clock_that_is_set_back_makes_no_wait_seem_longer),
 		cmocka_unit_test(a_worker_that_starts_takes_up_what_can_be_read),
 	};
 	return cmocka_run_group_tests_name("role/worker", tests, NULL, NULL);
