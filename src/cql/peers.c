@@ -347,12 +347,11 @@ static void on_ended(struct cql_conn *conn, const struct err *why)
 
 	deadline_clear(&conn->deadline);
 	cql_read_clock(db);
-	if (why->code != ERR_CANCELED)
-		cql_count(&db->counters.disconnected);
 	if (!take_loose(peer, conn))
 		*place_of(peer, conn) = NULL;
 	/* If somebody else has the source port, another will do. */
 	if (why->code != ERR_CANCELED && !(by_port && conn->source_taken)) {
+		cql_count(&db->counters.disconnected);
 		if (by_port && !was_open && is_reached(peer)) /* perhaps a firewall is there */
 			peer->no_port_until_ms = uv_now(&db->loop) + NO_PORT_MS;
 		failed(peer, was_open, why);

@@ -528,15 +528,16 @@ static void a_source_port_that_is_taken_is_left_for_another(void **state)
 	struct cql_counters now;
 
 	take_source_ports(taken, ARRAY_LEN(taken));
-	start_others(rig, "--nodes 1 --shards 64", &(struct cql_options){ 0 });
+	start_others(rig, "--nodes 2 --shards 64", &(struct cql_options){ 0 });
 	do {
 		usleep(10000);
 		cql_counters(rig->db, &now);
-	} while (now.connections < SHARDS + 1); /* one is for events */
+	} while (now.connections < 2 * SHARDS + 1); /* one is for events */
 	for (unsigned i = 0; i < ARRAY_LEN(taken); i++)
 		close(taken[i]);
-	/* All but the first one, which had to tell how many shards there are, and gets the events. */
-	assert_int_equal(fake_scylla_count(&rig->server, "by source port"), SHARDS);
+	/* All but the first one of each node, which had to tell how many shards there are. */
+	assert_int_equal(fake_scylla_count(&rig->server, "by source port"), 2 * SHARDS - 1);
+	assert_int_equal(now.disconnected, 0); /* nothing is wrong with the database */
 }
 
 static void nodes_that_come_back_in_another_order_are_found(void **state)
