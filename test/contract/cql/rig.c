@@ -254,3 +254,18 @@ unsigned count_logged(const char *dir, const char *what)
 		n++;
 	return n;
 }
+
+void wait_for_logged(const char *dir, const char *what, unsigned times)
+{
+	while (count_logged(dir, what) < times)
+		usleep(10000);
+}
+
+void wait_for_failures(struct rig *rig, unsigned n)
+{
+	struct cql_counters before, now;
+
+	cql_counters(rig->db, &before);
+	while (cql_counters(rig->db, &now), now.disconnected < before.disconnected + n)
+		usleep(10000);
+}

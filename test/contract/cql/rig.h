@@ -70,3 +70,6 @@ int catch_log(const char *dir);
 void release_log(int before);
 /* How often the log has said this. */
 unsigned count_logged(const char *dir, const char *what);
+void wait_for_logged(const char *dir, const char *what, unsigned times);
+/* Until `n` more connections have failed. */
+void wait_for_failures(struct rig *rig, unsigned n);

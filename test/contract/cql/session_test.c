@@ -530,21 +530,6 @@ static void nodes_and_connections_are_counted(void **state)
 	sem_destroy(&done);
 }
 
-static void wait_for_logged(const char *dir, const char *what, unsigned times)
-{
-	while (count_logged(dir, what) < times)
-		usleep(10000);
-}
-
-static void wait_for_failures(struct rig *rig, unsigned n)
-{
-	struct cql_counters before, now;
-
-	cql_counters(rig->db, &before);
-	while (cql_counters(rig->db, &now), now.disconnected < before.disconnected + n)
-		usleep(10000);
-}
-
 static void a_node_that_goes_and_comes_back_is_logged(void **state)
 {
 	struct rig *rig = *state;

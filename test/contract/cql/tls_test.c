@@ -170,13 +170,12 @@ static void a_server_may_ask_who_connects(void **state)
 	temp_dir_remove(dir);
 }
 
-/* The others are in use meanwhile. */
+/* The others are in use meanwhile.  It is tried while the session still opens, which tells nothing. */
 static void a_node_that_is_not_trusted_is_logged(void **state)
 {
 	char dir[TEMP_DIR_MAX], ca[TEMP_DIR_MAX + 8];
 	struct cql_options options = { .tls = true, .tls_ca = ca };
 	struct rig rig = { 0 };
-	struct cql_counters now;
 	int before;
 
 	(void)state;
@@ -184,10 +183,11 @@ static void a_node_that_is_not_trusted_is_logged(void **state)
 	snprintf(ca, sizeof(ca), "%s/ca.pem", dir);
 	certify(dir, "node", "IP:127.0.0.1,IP:127.0.0.2", 2);
 	start_with_tls(&rig, dir, "node", "--nodes 3");
+	fake_scylla_order(&rig.server, "fault op=QUERY do=delay ms=100 times=0");
 	before = catch_log(dir);
 	must(&rig, open_session(&rig, &options));
-	while (cql_counters(rig.db, &now), now.disconnected < 4) /* tries */
-		usleep(10000);
+	wait_for_logged(dir, "cannot be reached", 1);
+	wait_for_failures(&rig, 2); /* which are no lines */
 	cql_close(rig.db);
 	release_log(before);
 	assert_int_equal(count_logged(dir, "cannot be reached: the server's certificate: "), 1);
@@ -239,8 +239,7 @@ static void certificates_are_exchanged_while_a_session_lives(void **state)
 	must(&rig, cql_execute(rig.db, "SELECT key FROM system.local", &rig.err));
 
 	copy("/dev/null", dir); /* is no certificate: the old one stays */
-	while (count_logged(dir, "the old ones stay in use") == 0)
-		usleep(100000);
+	wait_for_logged(dir, "the old ones stay in use", 1);
 	fake_scylla_order(&rig.server, "down 1");
 	fake_scylla_order(&rig.server, "up 1");
 	must(&rig, cql_prepare(rig.db, "SELECT key FROM system.local", &rig.get, &rig.err));
@@ -302,8 +301,7 @@ static void who_comes_back_resumes_until_certificates_are_read_anew(void **state
 	assert_true(resumes(&rig));
 	assert_true(resumes(&rig)); /* by what the first handshake has left */
 	copy(path, dir);
-	while (count_logged(dir, "use the certificates that have changed") == 0)
-		usleep(100000);
+	wait_for_logged(dir, "use the certificates that have changed", 1);
 	assert_false(resumes(&rig));
 	assert_true(resumes(&rig));
 	cql_close(rig.db);
