@@ -281,6 +281,24 @@ static void a_creation_is_no_older_than_its_call(void **state)
 	assert_true(item.rev >= version_next(0, item.now_us, 0));
 }
 
+/* Its key keeps that time for a week, and all who repeat it would be refused. */
+static void a_date_has_not_passed_because_who_began_the_call_was_ahead(void **state)
+{
+	struct fixture *f = *state;
+	struct pin_item create = creating(f, 1), renew = about(VERB_REVISE, 1, f->now + US_PER_DAY);
+	struct pin_item by_ttl = renew;
+
+	create.created_at = create.now_us = renew.now_us;
+	create.ask = (struct pin_ask){ .given = ASK_EXPIRY, .expires_at = f->now + US_PER_H };
+	renew.ask = (struct pin_ask){ .given = ASK_EXPIRY, .expires_at = f->now + 2 * US_PER_H };
+	by_ttl.ask = (struct pin_ask){ .given = ASK_EXPIRY, .ttl_us = US_PER_H };
+	assert_int_equal(run(f, &create), PINS_DONE);
+	assert_int_equal(run(f, &renew), PINS_DONE);
+	assert_int_equal(renew.pin->expires_at, renew.ask.expires_at);
+	assert_int_equal(run(f, &by_ttl), PINS_DONE);
+	assert_int_equal(by_ttl.pin->expires_at, by_ttl.now_us + US_PER_H); /* as he reckoned */
+}
+
 static void the_same_request_named_twice_in_a_call_is_ended_once(void **state)
 {
 	struct fixture *f = *state;
@@ -409,6 +427,7 @@ int main(void)
 		TEST(a_creation_from_before_what_was_forgotten_is_not_taken_over),
 		TEST(what_was_made_and_is_gone_is_not_made_again),
 		TEST(a_creation_is_no_older_than_its_call),
+		TEST(a_date_has_not_passed_because_who_began_the_call_was_ahead),
 		TEST(the_same_request_named_twice_in_a_call_is_ended_once),
 		TEST(an_owner_has_at_most_a_thousand_requests_for_a_cid),
 		TEST(an_owner_has_so_many_facts_of_a_cid_but_can_always_remove),
