@@ -372,12 +372,14 @@ static bool expiry_passed(int64_t expires_at, int64_t now_us, struct err *err)
 }
 
 static bool apply_expiry(const struct pin_ask *ask, const struct owner_row *owner, int64_t from_us,
-			 struct fact *out, struct err *err)
+			 int64_t now_us, struct fact *out, struct err *err)
 {
+	int64_t earlier = from_us < now_us ? from_us : now_us;
+
 	if (ask->given & ASK_EXPIRY)
 		out->expires_at = ask->ttl_us ? from_us + ask->ttl_us : ask->expires_at;
-	if (ask->given & ASK_EXPIRY && out->expires_at && out->expires_at <= from_us)
-		return expiry_passed(out->expires_at, from_us, err);
+	if (ask->given & ASK_EXPIRY && out->expires_at && out->expires_at <= earlier)
+		return expiry_passed(out->expires_at, now_us, err);
 	if (ask->given & ASK_EXPIRY && owner->ttl_max_us &&
 	    (out->expires_at == 0 || out->expires_at - from_us > owner->ttl_max_us))
 		return err_set(err, ERR_INVALID,
@@ -404,7 +406,7 @@ static void apply_defaults(const struct owner_row *owner, int32_t rf_min, int32_
 
 bool pin_ask_apply(const struct pin_ask *asked, const struct fact *old,
 		   const struct owner_row *owner, int32_t rf_min, int32_t rf_max, int64_t from_us,
-		   struct fact *out, struct err *err)
+		   int64_t now_us, struct fact *out, struct err *err)
 {
 	struct pin_ask all = *asked, *ask = &all;
 
@@ -430,7 +432,7 @@ bool pin_ask_apply(const struct pin_ask *asked, const struct fact *old,
 	}
 	if (ask->given & ASK_PRIORITY)
 		out->priority = ask->priority;
-	return apply_expiry(ask, owner, from_us, out, err);
+	return apply_expiry(ask, owner, from_us, now_us, out, err);
 }
 
 bool pin_ask_same(const struct fact *a, const struct fact *b)

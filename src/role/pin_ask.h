@@ -29,10 +29,11 @@ bool pin_ask_check(const struct pin_ask *ask, bool creating, struct arena *mem, 
 
 /* The fields of a revision by a checked `ask` and, where it is silent, by `old` (NULL: a
  * new request, which gets the owner's defaults, else rf_min and rf_max).  `from_us`: what a
- * ttl counts from.  ERR_INVALID if the owner's bounds do not allow it. */
+ * ttl and the owner's bound count from.  ERR_INVALID if the owner's bounds do not allow it, or
+ * if a date has passed both then and at `now_us`: who began a call may have been ahead. */
 bool pin_ask_apply(const struct pin_ask *ask, const struct fact *old, const struct owner_row *owner,
-		   int32_t rf_min, int32_t rf_max, int64_t from_us, struct fact *out,
-		   struct err *err) MUST_CHECK;
+		   int32_t rf_min, int32_t rf_max, int64_t from_us, int64_t now_us,
+		   struct fact *out, struct err *err) MUST_CHECK;
 
 /* Do two revisions say the same? */
 bool pin_ask_same(const struct fact *a, const struct fact *b);

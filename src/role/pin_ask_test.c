@@ -112,7 +112,7 @@ static bool apply(struct arena *mem, const struct pin_ask *ask, const struct fac
 	struct pin_ask checked;
 
 	return pin_ask_check(ask, false, mem, &checked, err) &&
-	       pin_ask_apply(&checked, old, &plain_owner, 1, 1, 1000, out, err);
+	       pin_ask_apply(&checked, old, &plain_owner, 1, 1, 1000, 1000, out, err);
 }
 
 static void a_reserved_key_beside_its_field_is_refused(void **state)
@@ -268,13 +268,13 @@ static void silence_gets_the_owners_defaults_and_a_revision_keeps_the_rest(void 
 	owner.rf_max = 3;
 	owner.ttl_us = US_PER_H;
 	owner.priority = 7;
-	assert_true(pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, &first, &err));
+	assert_true(pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, 1000, &first, &err));
 	assert_int_equal(first.rf_min, 2);
 	assert_int_equal(first.rf_max, 3);
 	assert_int_equal(first.priority, 7);
 	assert_int_equal(first.expires_at, 1000 + US_PER_H);
 	ask = (struct pin_ask){ .given = ASK_EXPIRY | ASK_PRIORITY, .priority = -1 };
-	assert_true(pin_ask_apply(&ask, &first, &plain_owner, 1, 1, 2000, &second, &err));
+	assert_true(pin_ask_apply(&ask, &first, &plain_owner, 1, 1, 2000, 2000, &second, &err));
 	assert_int_equal(second.rf_max, 3);
 	assert_int_equal(second.priority, -1);
 	assert_int_equal(second.expires_at, 0);
@@ -302,9 +302,23 @@ static void an_expiry_lies_ahead_and_within_the_owners_bound(void **state UNUSED
 		struct fact out;
 
 		owner.ttl_max_us = cases[i].ttl_max_us;
-		if (pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, &out, &err) != cases[i].ok)
+		if (pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, 1000, &out, &err) != cases[i].ok)
 			fail_msg("case %zu: %s", i, err.text);
 	}
+}
+
+/* What who began a call has accepted, and may have written, is not refused by who takes it over. */
+static void the_owners_bound_counts_from_when_the_call_began(void **state UNUSED)
+{
+	const struct pin_ask ask = { .given = ASK_EXPIRY, .expires_at = 1010 };
+	struct owner_row owner = plain_owner;
+	struct fact out;
+	struct err err;
+
+	owner.ttl_max_us = 10;
+	assert_true(pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, 500, &out, &err));
+	assert_true(pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, 2000, &out, &err));
+	assert_false(pin_ask_apply(&ask, NULL, &owner, 1, 1, 999, 1000, &out, &err));
 }
 
 static void an_owners_default_expiry_is_within_his_bound(void **state UNUSED)
@@ -323,7 +337,7 @@ static void an_owners_default_expiry_is_within_his_bound(void **state UNUSED)
 
 		owner.ttl_us = cases[i].ttl_us;
 		owner.ttl_max_us = cases[i].ttl_max_us;
-		assert_true(pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, &out, &err));
+		assert_true(pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, 1000, &out, &err));
 		assert_int_equal(out.expires_at, cases[i].expires_at);
 	}
 }
@@ -377,6 +391,7 @@ int main(void)
 			silence_gets_the_owners_defaults_and_a_revision_keeps_the_rest, setup,
 			teardown),
 		cmocka_unit_test(an_expiry_lies_ahead_and_within_the_owners_bound),
+		cmocka_unit_test(the_owners_bound_counts_from_when_the_call_began),
 		cmocka_unit_test(an_owners_default_expiry_is_within_his_bound),
 		cmocka_unit_test_setup_teardown(
 			fingerprints_tell_calls_apart_and_not_their_spelling, setup, teardown),

@@ -148,14 +148,6 @@ static bool may_be_forgotten(const struct folding *f, const struct pin_item *ite
 		version_next(0, item->now_us, 0) < f->group->forgotten_below);
 }
 
-/* What the expiry of an item is reckoned from, if the call began at `began_us`.  A ttl counts from
- * then, so that all who carry it out come to one date.  A date has passed only if it has by this
- * clock too: who began the call may have been ahead. */
-static int64_t reckoned_from(const struct folding *f, const struct pin_item *item, int64_t began_us)
-{
-	return item->ask.expires_at > 0 && f->now_us < began_us ? f->now_us : began_us;
-}
-
 static void create(struct folding *f, struct pin_item *item, const struct request *r)
 {
 	const struct pin_group *g = f->group;
@@ -183,8 +175,8 @@ static void create(struct folding *f, struct pin_item *item, const struct reques
 	}
 	if (too_many_facts(f, item))
 		return;
-	if (!pin_ask_apply(&item->ask, NULL, g->owner_row, g->rf_min, g->rf_max,
-			   reckoned_from(f, item, from_us), &set, &err)) {
+	if (!pin_ask_apply(&item->ask, NULL, g->owner_row, g->rf_min, g->rf_max, from_us, f->now_us,
+			   &set, &err)) {
 		refuse(item, PINS_INVALID, arena_printf(g->mem, "%s", err.text));
 		return;
 	}
@@ -244,8 +236,8 @@ static void revise(struct folding *f, struct pin_item *item, const struct reques
 		done(f, item, r);
 		return;
 	}
-	if (!pin_ask_apply(&item->ask, r->revision, g->owner_row, 0, 0,
-			   reckoned_from(f, item, item->now_us), &set, &err)) {
+	if (!pin_ask_apply(&item->ask, r->revision, g->owner_row, 0, 0, item->now_us, f->now_us,
+			   &set, &err)) {
 		refuse(item, PINS_INVALID, arena_printf(g->mem, "%s", err.text));
 		return;
 	}

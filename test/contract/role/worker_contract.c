@@ -632,7 +632,7 @@ static void an_old_assignment_is_answered_with_no_older_state(void **state UNUSE
 }
 
 /* Planners take from a report how long its worker waits, and remind no one before that. */
-static void a_clock_that_is_set_back_makes_no_wait_seem_longer(void **state UNUSED)
+static void a_reported_wait_is_bounded_though_the_clock_is_set_back(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
 	struct bus_msg old = { .topic = BUS_PIN_ASSIGN, .peer_no = PEER, .cid = roles_cid(r, 1) };
@@ -705,7 +705,7 @@ int main(void)
 		cmocka_unit_test(a_cid_that_the_daemon_dies_of_fails),
 		cmocka_unit_test(a_restart_of_the_node_is_no_failure_of_what_runs),
 		cmocka_unit_test(an_old_assignment_is_answered_with_no_older_state),
-		cmocka_unit_test(a_clock_that_is_set_back_makes_no_wait_seem_longer),
+		cmocka_unit_test(a_reported_wait_is_bounded_though_the_clock_is_set_back),
 		cmocka_unit_test(a_worker_that_starts_takes_up_what_can_be_read),
 	};
 	return cmocka_run_group_tests_name("role/worker", tests, NULL, NULL);
