@@ -175,6 +175,14 @@ class Faults(Served):
         self.cassandra.run("swap", 2, 3)
         self.tell("boot", 1, 2, 3)
 
+    def serves_again(self):
+        """One that was started without a quorum gives up, maybe only when the nodes are back: it is started anew."""
+        if (code := self.pinfold.process.poll()) is not None:
+            self.assertEqual(code, 1, self.pinfold.tail())
+            say("Pinfold has given up: " + self.pinfold.tail().splitlines()[-1])
+            self.pinfold.start(wait=False)
+        return self.pinfold.is_ready()
+
     def faults_by_chance(self, seconds):
         """Of one node at a time, and now and then of two; and Pinfold is killed at any moment."""
         end = time.monotonic() + int(os.environ.get("FAULTS_SECONDS", seconds))
@@ -189,9 +197,7 @@ class Faults(Served):
                 self.pinfold.start(wait=False)
             time.sleep(self.rand.uniform(0, 20))
             self.tell(good, *nodes)
-            if self.pinfold.process.poll() is not None:  # there was no quorum when it started
-                self.pinfold.start()
-            self.pinfold.wait_ready()
+            until(self.serves_again, "Pinfold serves")
             self.go_on()
             self.pause()
             self.check_each()

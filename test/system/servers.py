@@ -169,12 +169,14 @@ class Pinfold:
             self.wait_ready()
         return self
 
+    def is_ready(self):
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            return ask(self.port, "GET", "/readyz").status == 200
+        return False
+
     def wait_ready(self):
         end = time.monotonic() + PATIENCE
-        while True:
-            with contextlib.suppress(OSError, http.client.HTTPException):
-                if ask(self.port, "GET", "/readyz").status == 200:
-                    return
+        while not self.is_ready():
             if self.process.poll() is not None:
                 raise AssertionError(f"pinfold ended with {self.process.returncode}: {self.tail()}")
             if time.monotonic() > end:
