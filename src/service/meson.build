@@ -1,8 +1,9 @@
-service_needs = [base, model, bus, store, reconcile, auth, crypto]
+service_needs = [base, model, json, bus, store, reconcile, auth, crypto]
 service = declare_dependency(
   link_with: static_library('service',
     'adoption.c',
     'deny.c',
+    'documents.c',
     'forgotten.c',
     'instance.c',
     'keys.c',

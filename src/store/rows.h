@@ -41,6 +41,7 @@ enum table {
 	TABLE_DENY_LIST,         /* struct deny */
 	TABLE_SETTINGS,          /* struct setting */
 	TABLE_EVENT_LOG,         /* struct event_row */
+	TABLE_DOCUMENTS,         /* struct document */
 	TABLE_COUNT
 };
 
@@ -303,4 +304,13 @@ struct event_row {
 	struct slice subject;
 	__int128 amount;
 	struct slice body;
+};
+
+/* ((kind, scope), key): a small JSON document that is compared and set; see service/documents.h */
+struct document {
+	struct slice kind;
+	struct slice scope;
+	struct slice key;
+	struct slice body;
+	int64_t expires_at; /* us; 0 = never */
 };

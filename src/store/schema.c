@@ -276,6 +276,14 @@ static const struct column event_log[] = {
 	VALUE(3, "body", BYTES, struct event_row, body),
 };
 
+static const struct column documents[] = {
+	KEY("kind", TEXT, PARTITION, struct document, kind),
+	KEY("scope", TEXT, PARTITION, struct document, scope),
+	KEY("doc_key", TEXT, ASC, struct document, key),
+	VALUE(1, "body", BYTES, struct document, body),
+	VALUE(2, "expires_at", I64, struct document, expires_at),
+};
+
 #define TABLE(columns_, key, row, groups)                                                     \
 	{                                                                                     \
 		.name = #columns_, .columns = columns_, .n_key = key, .n_groups = groups,     \
@@ -304,6 +312,7 @@ const struct table_schema *table_schema(enum table table)
 		[TABLE_DENY_LIST] = TABLE(deny_list, 1, struct deny, 1),
 		[TABLE_SETTINGS] = TABLE(settings, 1, struct setting, 1),
 		[TABLE_EVENT_LOG] = TABLE(event_log, 5, struct event_row, 1),
+		[TABLE_DOCUMENTS] = TABLE(documents, 3, struct document, 1),
 	};
 
 	assert((unsigned)table < TABLE_COUNT);

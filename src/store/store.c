@@ -302,6 +302,26 @@ bool store_rows(struct store *store, enum table table, const void *after, size_t
 	return read_page(store, store_read, table, after, limit, mem, out, n, err);
 }
 
+bool store_documents(struct store *store, const struct document *after, size_t limit,
+		     struct arena *mem, const struct document ***out, size_t *n, struct err *err)
+{
+	struct row_list list = { .table = TABLE_DOCUMENTS, .mem = mem };
+	const struct store_query query = {
+		.table = TABLE_DOCUMENTS,
+		.equal = after,
+		.n_equal = 2,
+		.after = after->key.len > 0 ? after : NULL,
+		.n_after = after->key.len > 0 ? 3 : 0,
+		.limit = limit,
+	};
+
+	if (limit > 0 && !store_read(store, &query, row_list_add, &list, err))
+		return false;
+	*out = (const struct document **)list.at;
+	*n = list.n;
+	return true;
+}
+
 bool store_readable_rows(struct store *store, enum table table, const void *after, size_t limit,
 			 struct arena *mem, const void ***out, size_t *n, struct err *err)
 {

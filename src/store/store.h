@@ -426,7 +426,11 @@ bool store_swap_row(struct store *store, enum table table, const void *expected,
 /* Up to `limit` rows after `after` (NULL: from the first), in key order. */
 bool store_rows(struct store *store, enum table table, const void *after, size_t limit,
 		struct arena *mem, const void ***out, size_t *n, struct err *err) MUST_CHECK;
-/* The same, passing over what cannot be read as the durable queue does. */
+/* Up to `limit` documents with the kind and scope of `after` and a greater key, in key order. */
+bool store_documents(struct store *store, const struct document *after, size_t limit,
+		     struct arena *mem, const struct document ***out, size_t *n,
+		     struct err *err) MUST_CHECK;
+/* As store_rows(), passing over what cannot be read as the durable queue does. */
 bool store_readable_rows(struct store *store, enum table table, const void *after, size_t limit,
 			 struct arena *mem, const void ***out, size_t *n,
 			 struct err *err) MUST_CHECK;

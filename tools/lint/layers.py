@@ -9,7 +9,7 @@ import re
 import sys
 
 VALUES = "base model"
-SERVICE = f"{VALUES} tracing store bus reconcile auth billing interop"
+SERVICE = f"{VALUES} json tracing store bus reconcile auth billing interop"
 PLANNING = f"{SERVICE} service"
 ROLE = f"{PLANNING} service/pins planning json net kubo"
 ROLES = "role/api role/planner role/reconciler role/ttl role/worker role/coordinator"
@@ -25,7 +25,7 @@ BELOW = {  # folder: what it may include besides itself
     "kubo": f"{VALUES} json net tracing",
     "cql": f"{VALUES} net",
     "reconcile": VALUES,
-    "auth": VALUES,
+    "auth": f"{VALUES} json",
     "bus": f"{VALUES} json",
     "bus/local": f"{VALUES} bus",
     "store": f"{VALUES} tracing",

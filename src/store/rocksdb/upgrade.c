@@ -7,6 +7,7 @@
  * STORE_ROCKSDB_FORMAT and name the table here with that number. */
 static const unsigned added_by[TABLE_COUNT] = {
 	[TABLE_EVENT_LOG] = 2,
+	[TABLE_DOCUMENTS] = 2,
 };
 
 static unsigned first_pending_step(const struct directory *dir)

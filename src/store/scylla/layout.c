@@ -44,6 +44,7 @@ static const struct placing {
 	[TABLE_DENY_LIST] = { 0, TOKEN_BITS - 8, .together = true },
 	[TABLE_SETTINGS] = { 0, TOKEN_BITS },
 	[TABLE_EVENT_LOG] = { 2, 32, .time = 3, .parts = 60, .part = US_PER_MIN },
+	[TABLE_DOCUMENTS] = { 2, 0 },
 };
 
 unsigned layout_token_columns(enum table table)
@@ -412,7 +413,8 @@ bool layout_get(const struct column *column, struct slice cell, void *row, struc
 /* Tables whose rows are compared and set: `turn` is another number each time. */
 static bool has_turn(enum table table)
 {
-	return table == TABLE_OWNERS || (table >= TABLE_OP_DEDUP && table <= TABLE_SETTINGS);
+	return table == TABLE_OWNERS || table == TABLE_DOCUMENTS ||
+	       (table >= TABLE_OP_DEDUP && table <= TABLE_SETTINGS);
 }
 
 bool layout_has(const struct layout_statement *s)

@@ -28,6 +28,7 @@
  *	owner_parts        owner         -
  *	op_dedup           owner, op_id  -
  *	event_log          stream, shard a minute of its time
+ *	documents          kind, scope   -
  *	peers              its name      peer_no
  *	deny_list          its name      digest
  *	other small ones   -             the first bytes of their name

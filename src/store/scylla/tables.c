@@ -79,7 +79,7 @@ static const struct care *const cares[TABLE_COUNT] = {
 	[TABLE_PEERS] = &by_key,          [TABLE_LEASES] = &by_key,
 	[TABLE_JOB_CURSOR] = &by_key,     [TABLE_API_KEYS] = &by_key,
 	[TABLE_DENY_LIST] = &by_key,      [TABLE_SETTINGS] = &by_key,
-	[TABLE_EVENT_LOG] = &appended,
+	[TABLE_EVENT_LOG] = &appended,    [TABLE_DOCUMENTS] = &claims,
 };
 
 /* Cassandra would give a table an id of its own each time: one that two make at once, or that is made

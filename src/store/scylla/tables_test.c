@@ -31,7 +31,7 @@ static void other_tables_have_another_version(void **state UNUSED)
 		}
 	}
 	assert_int_equal(tables_newest, 5);
-	assert_int_equal(cql_token(buf_slice(&all)), 0x71bc4cb8dbb3b21e);
+	assert_int_equal(cql_token(buf_slice(&all)), 0x5ed4d0e563c3c77e);
 }
 
 int main(void)

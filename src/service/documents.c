@@ -1,0 +1,193 @@
+#include "service/documents.h"
+
+#define EDIT_ATTEMPTS 100
+
+static struct document row_of(struct doc_name name)
+{
+	return (struct document){ .kind = slice_str(name.kind),
+				  .scope = name.scope,
+				  .key = name.key };
+}
+
+static bool is_live(const struct documents *docs, const struct document *row)
+{
+	return row && (row->expires_at == 0 || row->expires_at > clock_wall_us(docs->clock));
+}
+
+static bool decode(const struct document *row, json_t **out, struct err *err)
+{
+	CLEANUP(json_decref)
+	json_t *body = json_loadb((const char *)row->body.ptr, row->body.len, 0, NULL);
+
+	if (!json_is_object(body))
+		return err_set(err, ERR_CORRUPT, "a stored %.*s document is not a JSON object",
+			       SLICE_FMT(row->kind));
+	*out = TAKE(body);
+	return true;
+}
+
+static struct slice encode(const json_t *body, struct arena *mem)
+{
+	size_t len = json_dumpb(body, NULL, 0, JSON_COMPACT);
+	char *text = arena_alloc(mem, len + 1);
+
+	return SLICE_OF(text, json_dumpb(body, text, len, JSON_COMPACT));
+}
+
+bool documents_get(const struct documents *docs, struct doc_name name, json_t **out,
+		   struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct document key = row_of(name);
+	const void *row;
+
+	if (!store_row(docs->store, TABLE_DOCUMENTS, &key, mem, &row, err))
+		return false;
+	*out = NULL;
+	return !is_live(docs, row) || decode(row, out, err);
+}
+
+bool documents_list(const struct documents *docs, struct doc_name after, size_t limit, json_t **out,
+		    struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *page = json_object();
+	struct document position = row_of(after);
+	size_t n, wanted;
+
+	do {
+		const struct document **rows;
+
+		wanted = limit - json_object_size(page);
+		if (!store_documents(docs->store, &position, wanted, mem, &rows, &n, err))
+			return false;
+		for (size_t i = 0; i < n; i++) {
+			json_t *body = NULL;
+
+			position.key = rows[i]->key;
+			if (!is_live(docs, rows[i]))
+				continue;
+			if (!decode(rows[i], &body, err))
+				return false;
+			json_object_setn_new(page, (const char *)position.key.ptr, position.key.len,
+					     body);
+		}
+	} while (n == wanted && json_object_size(page) < limit);
+	*out = TAKE(page);
+	return true;
+}
+
+static bool try_edit(const struct documents *docs, struct doc_name name, doc_edit_fn *fn, void *ctx,
+		     bool *done, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *body = NULL;
+	struct document next = row_of(name);
+	struct doc_edit edit = { 0 };
+	const struct document *row;
+	enum doc_step step;
+	const void *found;
+
+	if (!store_row(docs->store, TABLE_DOCUMENTS, &next, mem, &found, err))
+		return false;
+	row = found;
+	edit.exists = is_live(docs, row);
+	if (!edit.exists)
+		body = json_object();
+	else if (!decode(row, &body, err))
+		return false;
+	edit.body = body;
+	edit.expires_at = edit.exists ? row->expires_at : 0;
+	step = fn(ctx, &edit);
+	*done = step == DOC_KEEP || (step == DOC_DELETE && !row);
+	if (*done)
+		return true;
+	next.body = encode(body, mem);
+	next.expires_at = edit.expires_at;
+	return store_swap_row(docs->store, TABLE_DOCUMENTS, row, step == DOC_PUT ? &next : NULL,
+			      done, err);
+}
+
+bool documents_edit(const struct documents *docs, struct doc_name name, doc_edit_fn *fn, void *ctx,
+		    struct err *err)
+{
+	for (int i = 0; i < EDIT_ATTEMPTS; i++) {
+		bool done;
+
+		if (!try_edit(docs, name, fn, ctx, &done, err))
+			return false;
+		if (done)
+			return true;
+	}
+	return err_set(err, ERR_UNAVAILABLE, "too many concurrent changes to a %s document",
+		       name.kind);
+}
+
+struct put {
+	const json_t *body;
+	int64_t expires_at;
+	bool replace, created;
+};
+
+static enum doc_step put_body(void *ctx, struct doc_edit *edit)
+{
+	struct put *put = ctx;
+
+	put->created = !edit->exists;
+	if (edit->exists && !put->replace)
+		return DOC_KEEP;
+	json_object_clear(edit->body);
+	json_object_update_new(edit->body, json_deep_copy(put->body));
+	edit->expires_at = put->expires_at;
+	return DOC_PUT;
+}
+
+bool documents_put(const struct documents *docs, struct doc_name name, const json_t *body,
+		   int64_t expires_at, struct err *err)
+{
+	struct put put = { .body = body, .expires_at = expires_at, .replace = true };
+
+	return documents_edit(docs, name, put_body, &put, err);
+}
+
+bool documents_create(const struct documents *docs, struct doc_name name, const json_t *body,
+		      int64_t expires_at, bool *created, struct err *err)
+{
+	struct put put = { .body = body, .expires_at = expires_at };
+
+	if (!documents_edit(docs, name, put_body, &put, err))
+		return false;
+	*created = put.created;
+	return true;
+}
+
+static enum doc_step delete_body(void *found, struct doc_edit *edit)
+{
+	*(bool *)found = edit->exists;
+	return DOC_DELETE;
+}
+
+bool documents_delete(const struct documents *docs, struct doc_name name, bool *found,
+		      struct err *err)
+{
+	return documents_edit(docs, name, delete_body, found, err);
+}
+
+bool documents_sweep(const struct documents *docs, size_t limit, struct arena *mem,
+		     const void **after, struct err *err)
+{
+	const void **rows;
+	size_t n;
+
+	if (!store_readable_rows(docs->store, TABLE_DOCUMENTS, *after, limit, mem, &rows, &n, err))
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		bool done;
+
+		if (!is_live(docs, rows[i]) &&
+		    !store_swap_row(docs->store, TABLE_DOCUMENTS, rows[i], NULL, &done, err))
+			return false;
+	}
+	*after = n == limit ? rows[n - 1] : NULL;
+	return true;
+}

@@ -1,0 +1,65 @@
+/*
+ * documents.h -- small JSON objects in the store, changed by compare-and-set.
+ *
+ * A document is named by kind, scope and key.  All documents of one kind and scope share a
+ * partition, so they are listed with one read; choose a scope that keeps this set small, such as an
+ * owner.  A document that has expired is invisible, and documents_sweep() deletes it.  A write is
+ * durable only after store_when_durable().
+ */
+#pragma once
+
+#include "store/store.h"
+#include "json/json_reader.h"
+
+DEFINE_CLEANUP(json_t, json_decref)
+
+struct documents {
+	struct store *store;
+	struct clock *clock;
+};
+
+struct doc_name {
+	const char *kind;
+	struct slice scope, key; /* UTF-8, not empty */
+};
+
+/* The body, which the caller releases, or NULL if there is no such document. */
+bool documents_get(const struct documents *docs, struct doc_name name, json_t **out,
+		   struct err *err) MUST_CHECK;
+
+/* An object of up to `limit` bodies by key, in key order, after `after.key` (empty: from the
+ * first).  The caller releases it. */
+bool documents_list(const struct documents *docs, struct doc_name after, size_t limit, json_t **out,
+		    struct err *err) MUST_CHECK;
+
+enum doc_step { DOC_KEEP, DOC_PUT, DOC_DELETE };
+
+struct doc_edit {
+	json_t *body; /* changed in place; empty if the document does not exist */
+	bool exists;
+	int64_t expires_at; /* us; 0: never */
+};
+
+/* Decides what becomes of a document.  It is called again after a concurrent change. */
+typedef enum doc_step doc_edit_fn(void *ctx, struct doc_edit *edit);
+
+/* Reads, edits and writes one document atomically.  After ERR_TIMEOUT the outcome is unknown. */
+bool documents_edit(const struct documents *docs, struct doc_name name, doc_edit_fn *fn, void *ctx,
+		    struct err *err) MUST_CHECK;
+
+/* Creates or replaces a document. */
+bool documents_put(const struct documents *docs, struct doc_name name, const json_t *body,
+		   int64_t expires_at, struct err *err) MUST_CHECK;
+
+/* Creates a document unless it exists.  Of concurrent callers exactly one gets *created. */
+bool documents_create(const struct documents *docs, struct doc_name name, const json_t *body,
+		      int64_t expires_at, bool *created, struct err *err) MUST_CHECK;
+
+/* Deletes a document.  Of concurrent callers exactly one gets *found. */
+bool documents_delete(const struct documents *docs, struct doc_name name, bool *found,
+		      struct err *err) MUST_CHECK;
+
+/* Deletes the expired documents among the next `limit` of all kinds.  *after is the position, in
+ * `mem`: NULL at the start and again at the end. */
+bool documents_sweep(const struct documents *docs, size_t limit, struct arena *mem,
+		     const void **after, struct err *err) MUST_CHECK;
