@@ -1,6 +1,6 @@
 # The tables and what every back end shares of them; the back ends; what the rows mean.
 store_schema = declare_dependency(
-  link_with: static_library('store_schema', 'locks.c', 'schema.c',
+  link_with: static_library('store_schema', 'locks.c', 'schema.c', 'shard.c', 'siphash.c',
     include_directories: inc, dependencies: [base, model, threads]),
   include_directories: inc, dependencies: [base, model, threads])
 
@@ -28,7 +28,6 @@ store = declare_dependency(
     'requests.c',
     'scan.c',
     'shown.c',
-    'siphash.c',
     'state.c',
     'state_entry.c',
     'store.c',

@@ -311,6 +311,11 @@ static void metered_close(struct store_backend *b)
 	xfree(m);
 }
 
+static void metered_shard_queues(struct store_backend *b, const uint8_t key[SIPHASH_KEY_LEN])
+{
+	of(b)->inner->ops->shard_queues(of(b)->inner, key);
+}
+
 static uint64_t metered_mark(struct store_backend *b)
 {
 	return of(b)->inner->ops->mark(of(b)->inner);
@@ -343,6 +348,7 @@ struct store_backend *store_metered(struct store_backend *inner, struct metrics 
 		.unlock = locks ? metered_unlock : NULL,
 		.shared = inner->ops->shared,
 		.close = metered_close,
+		.shard_queues = inner->ops->shard_queues ? metered_shard_queues : NULL,
 		.write = metered_write,
 		.read = metered_read,
 		.order = inner->ops->order,

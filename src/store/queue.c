@@ -2,6 +2,7 @@
  * queue.c -- what is due: wake rows, open copies, expiries.
  */
 #include <assert.h>
+#include <endian.h>
 
 #include "store/handle.h"
 
@@ -40,10 +41,116 @@ static bool read_rows(struct store *store, const struct store_query *query, read
 	return true;
 }
 
+struct shard_filter {
+	struct store *store;
+	const struct store_query *query;
+	store_row_fn *each;
+	void *ctx;
+	size_t given;
+};
+
+static bool if_in_shards(void *ctx, const void *row)
+{
+	struct shard_filter *f = ctx;
+	struct slice cid = f->query->table == TABLE_WAKE ? ((const struct wake *)row)->cid
+							 : ((const struct ttl_row *)row)->cid;
+
+	if (!(f->query->shards >> store_shard(f->store, cid) & 1))
+		return true;
+	return f->each(f->ctx, row) && ++f->given < f->query->limit;
+}
+
+/* A read_fn that returns rows of query->shards only.  Here 0 is the empty set. */
+static bool read_shards(struct store *store, const struct store_query *query, store_row_fn *each,
+			void *ctx, struct err *err)
+{
+	struct shard_filter filter = { store, query, each, ctx, 0 };
+	struct store_query unlimited = *query;
+
+	if (query->shards == 0)
+		return true;
+	if (query->shards == SHARDS_ALL)
+		return store_read_readable(store, query, each, ctx, err);
+	unlimited.likely = query->limit;
+	unlimited.limit = 0;
+	return store_read_readable(store, &unlimited, if_in_shards, &filter, err);
+}
+
+/* ---- cursors --------------------------------------------------------------------------- */
+
+/* A cursor is a row of job_cursor: the job is the queue's name, the part is the shard, and the
+ * position is a big-endian time. */
+
+bool store_has_queue_cursors(const struct store *store)
+{
+	return store->ops->shard_queues != NULL;
+}
+
+struct oldest_cursor {
+	uint64_t missing; /* shards */
+	int64_t at_us;
+};
+
+static bool on_cursor(void *ctx, const void *row)
+{
+	const struct job_cursor *cursor = row;
+	struct oldest_cursor *oldest = ctx;
+	uint64_t at;
+
+	if (cursor->part >= SHARDS || !(oldest->missing >> cursor->part & 1) ||
+	    cursor->position.len != sizeof(at))
+		return true;
+	memcpy(&at, cursor->position.ptr, sizeof(at));
+	oldest->missing &= ~(UINT64_C(1) << cursor->part);
+	if ((int64_t)be64toh(at) < oldest->at_us)
+		oldest->at_us = (int64_t)be64toh(at);
+	return true;
+}
+
+bool store_queue_cursor(struct store *store, enum table queue, uint64_t shards, int64_t *at_us,
+			struct err *err)
+{
+	const struct job_cursor key = { .job = slice_str(table_schema(queue)->name) };
+	const struct store_query query = { .table = TABLE_JOB_CURSOR, .equal = &key, .n_equal = 1 };
+	struct oldest_cursor oldest = { shards, INT64_MAX };
+
+	if (store_has_queue_cursors(store) && !store_read(store, &query, on_cursor, &oldest, err))
+		return false;
+	*at_us = shards == 0 || oldest.missing || oldest.at_us < 0 ? 0 : oldest.at_us;
+	return true;
+}
+
+bool store_set_queue_cursor(struct store *store, enum table queue, uint64_t shards, int64_t at_us,
+			    struct err *err)
+{
+	const uint64_t position = htobe64((uint64_t)at_us);
+	struct job_cursor rows[SHARDS];
+	struct store_write writes[SHARDS];
+	size_t n = 0;
+
+	for (unsigned shard = 0; store_has_queue_cursors(store) && shard < SHARDS; shard++) {
+		if (!(shards >> shard & 1))
+			continue;
+		rows[n] = (struct job_cursor){ .job = slice_str(table_schema(queue)->name),
+					       .part = shard,
+					       .position = SLICE_OF(&position, sizeof(position)) };
+		writes[n] = (struct store_write){ .table = TABLE_JOB_CURSOR, .row = &rows[n] };
+		n++;
+	}
+	return n == 0 || store->ops->write(store->backend, writes, n, err);
+}
+
 /* ---- wake ------------------------------------------------------------------------------ */
 
 bool store_wakes(struct store *store, int64_t from_us, int64_t until, const struct wake *after,
 		 size_t limit, struct arena *mem, struct wake **out, size_t *n, struct err *err)
+{
+	return store_shard_wakes(store, SHARDS_ALL, from_us, until, after, limit, mem, out, n, err);
+}
+
+bool store_shard_wakes(struct store *store, uint64_t shards, int64_t from_us, int64_t until,
+		       const struct wake *after, size_t limit, struct arena *mem, struct wake **out,
+		       size_t *n, struct err *err)
 {
 	/* Behind all that was due earlier. */
 	const struct wake first = { .minute = minute_of(from_us), .due_at = from_us - 1 };
@@ -59,9 +166,10 @@ bool store_wakes(struct store *store, int64_t from_us, int64_t until, const stru
 		.until = &last,
 		.n_until = 3,
 		.limit = limit,
+		.shards = shards,
 	};
 
-	return read_rows(store, &query, store_read_readable, mem, out, n, err);
+	return read_rows(store, &query, read_shards, mem, out, n, err);
 }
 
 static bool write_wakes(struct store *store, const struct wake *wakes, size_t n,
@@ -156,6 +264,14 @@ bool store_expiries(struct store *store, int64_t from_us, int64_t until,
 		    const struct ttl_row *after, size_t limit, struct arena *mem,
 		    struct ttl_row **out, size_t *n, struct err *err)
 {
+	return store_shard_expiries(store, SHARDS_ALL, from_us, until, after, limit, mem, out, n,
+				    err);
+}
+
+bool store_shard_expiries(struct store *store, uint64_t shards, int64_t from_us, int64_t until,
+			  const struct ttl_row *after, size_t limit, struct arena *mem,
+			  struct ttl_row **out, size_t *n, struct err *err)
+{
 	/* Behind all that expires earlier. */
 	struct ttl_row first = { .ttl_bucket = hour_of(from_us), .expires_at = from_us - 1 };
 	struct ttl_row last = { .ttl_bucket = hour_of(until), .expires_at = until };
@@ -166,9 +282,10 @@ bool store_expiries(struct store *store, int64_t from_us, int64_t until,
 		.until = &last,
 		.n_until = 3,
 		.limit = limit,
+		.shards = shards,
 	};
 
-	return read_rows(store, &query, store_read_readable, mem, out, n, err);
+	return read_rows(store, &query, read_shards, mem, out, n, err);
 }
 
 bool store_drop_expiries(struct store *store, int64_t before_us, struct err *err)

@@ -61,6 +61,8 @@ static bool read_settings(struct store *store, struct err *err)
 	memcpy(store->id, hex, 2 * sizeof(id) + 1);
 	rand_fill(store->options.rand, key, sizeof(key));
 	store->created = created_new(key);
+	if (store->ops->shard_queues)
+		store->ops->shard_queues(store->backend, store->cluster_key);
 	return true;
 }
 
@@ -108,21 +110,14 @@ const char *store_backend_name(const struct store *store)
 	return store->ops->name;
 }
 
-/* A v0 is its multihash; in a v1 it lies behind the version and the varint of the codec. */
-static struct slice multihash_of(struct slice cid)
-{
-	size_t at = 1;
-
-	if (cid.len == 0 || cid.ptr[0] != 1)
-		return cid;
-	while (at < cid.len && cid.ptr[at] & 0x80)
-		at++;
-	return at < cid.len ? SLICE_OF(cid.ptr + at + 1, cid.len - at - 1) : cid;
-}
-
 uint32_t store_bucket(const struct store *store, struct slice cid)
 {
-	return (uint32_t)(siphash24(store->cluster_key, multihash_of(cid)) >> (64 - BUCKET_BITS));
+	return cid_bucket(store->cluster_key, cid);
+}
+
+unsigned store_shard(const struct store *store, struct slice cid)
+{
+	return bucket_shard(store_bucket(store, cid));
 }
 
 uint64_t store_version(struct store *store, uint32_t bucket, uint64_t seen, int64_t now_us)

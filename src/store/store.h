@@ -32,6 +32,7 @@
 #include "base/rand.h"
 #include "model/cid.h"
 #include "store/rows.h"
+#include "store/shard.h"
 
 struct store;
 struct store_backend;
@@ -66,6 +67,8 @@ const char *store_backend_name(const struct store *store);
 
 /* Top 26 bits of SipHash-2-4(cluster key, multihash of the CID). */
 uint32_t store_bucket(const struct store *store, struct slice cid);
+/* The top 6 bits of that: 0 to SHARDS - 1. */
+unsigned store_shard(const struct store *store, struct slice cid);
 
 /* ---- durability ---------------------------------------------------------- */
 
@@ -354,6 +357,11 @@ bool store_wakes(struct store *store, int64_t from_us, int64_t until, const stru
 		 size_t limit, struct arena *mem, struct wake **out, size_t *n,
 		 struct err *err) MUST_CHECK;
 
+/* The same for the CIDs of a set of shards (shard.h).  A cluster reads no other shard. */
+bool store_shard_wakes(struct store *store, uint64_t shards, int64_t from_us, int64_t until,
+		       const struct wake *after, size_t limit, struct arena *mem, struct wake **out,
+		       size_t *n, struct err *err) MUST_CHECK;
+
 /* Adds wake rows without any other change (peers went or came, operator's wish). */
 bool store_wake(struct store *store, const struct wake *wakes, size_t n,
 		struct err *err) MUST_CHECK;
@@ -383,8 +391,24 @@ bool store_peer_pin(struct store *store, uint32_t peer_no, struct slice cid, str
 bool store_expiries(struct store *store, int64_t from_us, int64_t until,
 		    const struct ttl_row *after, size_t limit, struct arena *mem,
 		    struct ttl_row **out, size_t *n, struct err *err) MUST_CHECK;
-/* Drops the hours before `before_us` whole. */
+/* The same for the CIDs of a set of shards. */
+bool store_shard_expiries(struct store *store, uint64_t shards, int64_t from_us, int64_t until,
+			  const struct ttl_row *after, size_t limit, struct arena *mem,
+			  struct ttl_row **out, size_t *n, struct err *err) MUST_CHECK;
+/* Drops the hours before `before_us` whole, in all shards. */
 bool store_drop_expiries(struct store *store, int64_t before_us, struct err *err) MUST_CHECK;
+
+/* Whether each shard of a queue is stored separately and has a cursor.  That is so in a CQL
+ * cluster, where reading from the first row crosses many tombstones. */
+bool store_has_queue_cursors(const struct store *store);
+
+/* The time up to which all of `shards` of a queue (TABLE_WAKE or TABLE_PIN_TTL_QUEUE) have been
+ * handled.  0 if one of them has no cursor. */
+bool store_queue_cursor(struct store *store, enum table queue, uint64_t shards, int64_t *at_us,
+			struct err *err) MUST_CHECK;
+/* Sets the cursor of each of `shards`; the last writer wins.  Does nothing without cursors. */
+bool store_set_queue_cursor(struct store *store, enum table queue, uint64_t shards, int64_t at_us,
+			    struct err *err) MUST_CHECK;
 
 /* ---- peers, owners, keys, leases, settings -------------------------------- */
 

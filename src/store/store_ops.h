@@ -53,6 +53,9 @@ struct store_query {
 	/* Not NULL: what is counted there is no failure, but passed over.  For tables whose columns are
 	 * one group. */
 	struct passed_over *passed;
+	/* Of wake and pin_ttl_queue: only these shards are wanted, though a back end may return
+	 * others too.  0: all. */
+	uint64_t shards;
 	bool probes; /* asks whether it can be read: store_unreadable() is an answer, not logged */
 };
 
@@ -75,6 +78,10 @@ struct store_ops {
 	void (*unlock)(struct store_backend *b, const uint32_t *buckets, size_t n);
 
 	void (*close)(struct store_backend *b);
+
+	/* Gives the cluster key to a back end that stores each shard of wake and pin_ttl_queue
+	 * separately, before either is used.  NULL: it does not. */
+	void (*shard_queues)(struct store_backend *b, const uint8_t key[SIPHASH_KEY_LEN]);
 
 	/* All or nothing where lock is there and nothing is shared; else each by itself and in any
 	 * order: after a failure any of them may be there. */

@@ -159,7 +159,9 @@ static bool read_guarded(struct failing_store *f, const struct store_query *q, s
 		return before(f, err);
 	if (f->before_read)
 		f->before_read(f->ctx, q->table);
-	if (q->table == TABLE_WAKE && !q->after)
+	if (q->table == TABLE_WAKE && f->wakes_time_out)
+		return err_set(err, ERR_TIMEOUT, "made to time out");
+	if (q->table == TABLE_WAKE && !q->after && (q->shards & (q->shards - 1) || !q->shards))
 		f->wakes_from_first++;
 	if (f->bad_buckets > 0 && q->table == TABLE_PINS_BY_CID && !q->equal)
 		return read_to_block(f, q, each, ctx, err);
@@ -298,6 +300,19 @@ static void failing_counters(struct store_backend *b, struct store_counters *out
 		out->read_only = out->damaged = true;
 }
 
+static void failing_shard_queues(struct store_backend *b, const uint8_t key[SIPHASH_KEY_LEN])
+{
+	struct store_backend *inner = of(b)->inner;
+
+	if (inner->ops->shard_queues)
+		inner->ops->shard_queues(inner, key);
+}
+
+void failing_store_use_cursors(struct failing_store *f)
+{
+	f->ops.shard_queues = failing_shard_queues;
+}
+
 void failing_store_init(struct failing_store *f, struct store_backend *inner)
 {
 	bool locks = inner->ops->lock != NULL;
@@ -309,6 +324,7 @@ void failing_store_init(struct failing_store *f, struct store_backend *inner)
 			.unlock = locks ? failing_unlock : NULL,
 			.shared = inner->ops->shared,
 			.close = failing_close,
+			.shard_queues = inner->ops->shard_queues ? failing_shard_queues : NULL,
 			.write = failing_write,
 			.read = failing_read,
 			.order = inner->ops->order,

@@ -29,10 +29,10 @@ struct failing_store {
 	atomic_bool damaged; /* as with a bad block that verify() and writing have met */
 	atomic_uint logged;  /* reads so far that ended with ERR_CORRUPT and were no probes */
 	atomic_uint syncs;   /* waits for durability so far */
-	atomic_uint fail_sync_at; /* this one fails as well, alone; 0: none */
-	atomic_uint
-		wakes_from_first; /* reads of wake rows so far that pass over all that ever were */
-	_Atomic uint64_t durable; /* the highest mark that a wait succeeded for */
+	atomic_uint fail_sync_at;     /* this one fails as well, alone; 0: none */
+	atomic_uint wakes_from_first; /* reads of several shards of wake from the first row */
+	atomic_bool wakes_time_out;   /* every read of wake fails */
+	_Atomic uint64_t durable;     /* the highest mark that a wait succeeded for */
 	struct slice bad_cid;  /* reads that meet a fact of it end with ERR_CORRUPT; empty: none */
 	uint64_t bad_rev;      /* only the fact of this rev; 0: each */
 	struct slice bad_copy; /* the same of its copies */
@@ -51,3 +51,6 @@ struct failing_store {
 
 /* *failing is the caller's and outlives the store. */
 void failing_store_init(struct failing_store *failing, struct store_backend *inner);
+
+/* From now on the store keeps queue cursors, as it does on a CQL cluster. */
+void failing_store_use_cursors(struct failing_store *failing);

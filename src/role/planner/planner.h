@@ -4,7 +4,11 @@
  *
  * It takes pin.request messages as they come, and reads the store's wake rows when
  * they are due, after a start, and after the bus lost messages.  Several planners
- * may run; they share the work and repair each other.
+ * may run; each reads the wake rows of the shards it owns, and two owners of one shard are harmless.
+ *
+ * In a CQL cluster a pass starts at the stored cursor of its shards.  Rows that were written behind
+ * the cursor are found by a slow background pass that reads one shard at a time from the first row.
+ * A failed read of wake rows is logged and retried later, and messages are handled meanwhile.
  */
 #pragma once
 
@@ -12,8 +16,9 @@
 
 struct planner_options {
 	struct replan_options replan;
-	int64_t poll_us;  /* how often due wake rows are read */
-	size_t batch_max; /* CIDs looked at together */
+	int64_t poll_us;            /* how often due wake rows are read */
+	size_t batch_max;           /* CIDs looked at together */
+	struct shard_source shards; /* whose wake rows are read; all by default */
 };
 
 struct planner;

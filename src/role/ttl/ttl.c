@@ -5,6 +5,8 @@
 #include "planning/batch.h"
 #include "planning/wanted.h"
 
+#define SHARDS_POLL_US (5 * US_PER_S) /* how soon a gained shard is noticed */
+
 enum phase {
 	RESTING,
 	ENDING,  /* what has expired */
@@ -19,6 +21,8 @@ struct ttl {
 	int64_t ended_to;   /* wall; the same of any step */
 	int64_t shown_to;   /* wall; what expires by then was shown as expiring */
 	int64_t dropped_to; /* hours before this are gone */
+	uint64_t shards;    /* owned at the last step */
+	int64_t saved_to;   /* wall; the cursor that was stored last */
 	/* what is being read, a page in each step */
 	enum phase phase;
 	bool whole;          /* it ends what a whole scan does */
@@ -70,8 +74,9 @@ static bool read_page(struct ttl *t, page_fn *page, bool *more, struct err *err)
 	*more = false;
 	if (t->from > t->until)
 		return true;
-	if (!store_expiries(t->options.replan.store, t->from, t->until, t->begun ? &t->last : NULL,
-			    t->options.batch_max, mem, &rows, &n, err) ||
+	if (!store_shard_expiries(t->options.replan.store, t->shards, t->from, t->until,
+				  t->begun ? &t->last : NULL, t->options.batch_max, mem, &rows, &n,
+				  err) ||
 	    !page(t, rows, n, mem, err))
 		return false;
 	*more = n == t->options.batch_max;
@@ -126,7 +131,7 @@ static bool show_page(struct ttl *t, const struct ttl_row *rows, size_t n, struc
 }
 
 /* Two scans before the last one that was whole: rows may be late, clocks off.  After a start
- * all there is: nobody knows for how long no process ran. */
+ * without a stored cursor all there is: nobody knows for how long no process ran. */
 static int64_t scan_from(const struct ttl *t, int64_t now)
 {
 	int64_t seen_to = t->scanned_to < now ? t->scanned_to : now; /* the clock was set back */
@@ -162,21 +167,56 @@ static bool next_expiry(struct ttl *t, int64_t seen, int64_t later, int64_t *out
 	struct ttl_row *rows;
 	size_t n;
 
-	if (!store_expiries(t->options.replan.store, seen + 1, later, NULL, 1, mem, &rows, &n, err))
+	if (!store_shard_expiries(t->options.replan.store, t->shards, seen + 1, later, NULL, 1, mem,
+				  &rows, &n, err))
 		return false;
 	*out = n > 0 ? rows[0].expires_at : later;
 	return true;
 }
 
-/* Hours that nobody reads any more. */
+/* Hours that nobody reads any more.  Shards that have fallen behind keep theirs. */
 static bool drop_old(struct ttl *t, int64_t now, struct err *err)
 {
-	if (now - t->dropped_to <= US_PER_DAY + US_PER_H)
+	struct store *store = t->options.replan.store;
+	int64_t before = now - US_PER_DAY, handled = before;
+
+	if (!(t->shards & 1) || now - t->dropped_to <= US_PER_DAY + US_PER_H)
 		return true;
-	if (!store_drop_expiries(t->options.replan.store, now - US_PER_DAY - 2 * t->options.scan_us,
-				 err))
+	if (store_has_queue_cursors(store) &&
+	    !store_queue_cursor(store, TABLE_PIN_TTL_QUEUE, SHARDS_ALL, &handled, err))
 		return false;
-	t->dropped_to = now - US_PER_DAY;
+	if (!store_drop_expiries(
+		    store, (handled < before ? handled : before) - 2 * t->options.scan_us, err))
+		return false;
+	t->dropped_to = before;
+	return true;
+}
+
+/* After gaining a shard, starts again from the oldest stored cursor. */
+static bool follow_shards(struct ttl *t, struct err *err)
+{
+	uint64_t owned = shards_owned(&t->options.shards);
+
+	if (owned & ~t->shards) {
+		if (!store_queue_cursor(t->options.replan.store, TABLE_PIN_TTL_QUEUE, owned,
+					&t->scanned_to, err))
+			return false;
+		t->saved_to = t->scanned_to;
+		t->ended_to = t->shown_to = 0;
+		t->scan_at = INT64_MIN;
+		t->phase = RESTING;
+	}
+	t->shards = owned;
+	return true;
+}
+
+static bool save_cursor(struct ttl *t, struct err *err)
+{
+	if (t->saved_to != t->scanned_to &&
+	    !store_set_queue_cursor(t->options.replan.store, TABLE_PIN_TTL_QUEUE, t->shards,
+				    t->scanned_to, err))
+		return false;
+	t->saved_to = t->scanned_to;
 	return true;
 }
 
@@ -187,6 +227,8 @@ bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err)
 	bool more = false;
 
 	*due_us = mono;
+	if (!follow_shards(t, err))
+		return false;
 	if (t->phase == RESTING)
 		begin_to_end(t, now, mono);
 	if (t->phase == ENDING) {
@@ -202,11 +244,13 @@ bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err)
 		return true;
 	t->shown_to = t->until;
 	t->phase = RESTING;
-	if (!drop_old(t, now, err) ||
+	if (!save_cursor(t, err) || !drop_old(t, now, err) ||
 	    !next_expiry(t, t->ended_to, now + t->options.scan_us, &next, err))
 		return false;
 	*due_us = mono + (next - now);
 	if (t->scan_at < *due_us)
 		*due_us = t->scan_at;
+	if (t->options.shards.owned && mono + SHARDS_POLL_US < *due_us)
+		*due_us = mono + SHARDS_POLL_US;
 	return true;
 }

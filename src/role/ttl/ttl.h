@@ -2,7 +2,7 @@
  * ttl.h -- the role that sees to expiries.
  *
  * Every scan_us it reads the expiry queue from two scans before the last whole scan on (the first
- * time from its beginning), so that no row is missed that came late or by a slow clock, and hands
+ * time from the stored cursor, or else from its beginning), so that no row is missed that came late or by a slow clock, and hands
  * what has expired to replan(), which ends it after looking at the request itself; what it met
  * expired before it leaves alone, unless the row may have come since.  It shows
  * requests as `expiring` one scan before.  In between it steps when an expiry is due that the queue
@@ -22,6 +22,9 @@ struct ttl_options {
 	struct replan_options replan;
 	int64_t scan_us;
 	size_t batch_max;
+	/* Whose expiries are handled; all by default.  A shard that was gained is scanned at the next
+	 * step.  The owner of shard 0 drops old rows. */
+	struct shard_source shards;
 };
 
 struct ttl;

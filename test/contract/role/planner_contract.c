@@ -121,9 +121,80 @@ static void rows_that_become_due_while_lost_messages_are_made_good_are_not_late(
 	assert_int_equal(looks_left(r), 0);
 }
 
+static uint64_t owned(void *shards)
+{
+	return *(uint64_t *)shards;
+}
+
+static size_t looks_left_in(struct roles *r, uint64_t shards)
+{
+	struct wake *rows;
+	struct err err;
+	size_t n;
+
+	assert_true(store_shard_wakes(r->store, shards, 0, r->now + US_PER_DAY, NULL, 2 * ROWS,
+				      r->mem, &rows, &n, &err));
+	return n;
+}
+
+static void only_owned_shards_are_read_and_gained_ones_at_once(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = roles_new(&(struct roles_options){ .nodes = 1 });
+	uint64_t shards = UINT32_MAX;
+	size_t others;
+
+	planner_free(r->planner);
+	r->planner = planner_new(&(struct planner_options){ .replan = roles_replan(r),
+							    .poll_us = US_PER_S,
+							    .batch_max = BATCH,
+							    .shards = { owned, &shards } });
+	add_looks(r, -US_PER_H);
+	others = looks_left_in(r, ~shards);
+	assert_in_range(others, 1, ROWS - 1);
+	steps(r, ROWS);
+	assert_int_equal(looks_left_in(r, shards), 0);
+	assert_int_equal(looks_left(r), others);
+	shards = SHARDS_ALL;
+	steps(r, ROWS);
+	assert_int_equal(looks_left(r), 0);
+}
+
+static void a_restart_begins_at_the_cursor_and_still_finds_older_rows(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = roles_new(&(struct roles_options){ .nodes = 1 });
+
+	failing_store_use_cursors(&r->failing);
+	roles_run(r, 3 * US_PER_MIN);
+	r->failing.wakes_from_first = 0;
+	add_looks(r, -US_PER_H);
+	roles_restart_planner(r);
+	roles_run(r, 70 * US_PER_S);
+	assert_int_equal(r->failing.wakes_from_first, 0);
+	assert_int_equal(looks_left(r), 0);
+}
+
+static void messages_are_handled_while_the_queue_cannot_be_read(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = roles_new(&(struct roles_options){ .nodes = 1 });
+
+	roles_run(r, 10 * US_PER_S);
+	r->failing.wakes_time_out = true;
+	add_looks(r, 0);
+	r->now += 10 * US_PER_S;
+	roles_pin(r, "ada", ROWS, NULL);
+	steps(r, 1);
+	assert_true(roles_copy(r, ROWS, 1).desired);
+	r->failing.wakes_time_out = false;
+	roles_run(r, 3 * US_PER_MIN);
+	assert_int_equal(looks_left(r), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(only_owned_shards_are_read_and_gained_ones_at_once),
+		cmocka_unit_test(a_restart_begins_at_the_cursor_and_still_finds_older_rows),
+		cmocka_unit_test(messages_are_handled_while_the_queue_cannot_be_read),
 		cmocka_unit_test(many_rows_that_are_due_are_read_in_one_go),
 		cmocka_unit_test(rows_from_before_the_last_look_are_found_within_a_minute),
 		cmocka_unit_test(rows_whose_look_failed_are_read_again),

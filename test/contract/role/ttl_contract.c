@@ -186,9 +186,64 @@ static void a_step_ends_a_page_of_those_that_expire_at_one_moment(void **state U
 		assert_false(lives(r, ids[i]));
 }
 
+static uint64_t owned(void *shards)
+{
+	return *(uint64_t *)shards;
+}
+
+static void restart(struct roles *r, uint64_t *shards)
+{
+	ttl_free(r->ttl);
+	r->ttl = ttl_new(&(struct ttl_options){ .replan = roles_replan(r),
+						.scan_us = 5 * US_PER_MIN,
+						.batch_max = 8,
+						.shards = { owned, shards } });
+}
+
+/* The other shard's rows are not dropped either, however long it has no owner. */
+static void a_shard_expires_only_when_it_is_owned(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = roles_new(&(struct roles_options){ .nodes = 1 });
+	uint64_t shards = SHARDS_ALL;
+	unsigned n = 1;
+	struct ulid id;
+
+	while (store_shard(r->store, roles_cid(r, n)) == 0)
+		n++;
+	failing_store_use_cursors(&r->failing);
+	restart(r, &shards);
+	id = pin_for(r, n, US_PER_H);
+	step(r);
+	shards &= ~(UINT64_C(1) << store_shard(r->store, roles_cid(r, n)));
+	r->now += 3 * US_PER_DAY;
+	step(r);
+	assert_true(lives(r, id));
+	shards = SHARDS_ALL;
+	step(r);
+	assert_false(lives(r, id));
+}
+
+static void a_scan_stores_its_cursor(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = roles_new(&(struct roles_options){ .nodes = 1 });
+	uint64_t shards = 6;
+	struct err err;
+	int64_t at;
+
+	failing_store_use_cursors(&r->failing);
+	restart(r, &shards);
+	step(r);
+	assert_true(store_queue_cursor(r->store, TABLE_PIN_TTL_QUEUE, shards, &at, &err));
+	assert_int_equal(at, r->now);
+	assert_true(store_queue_cursor(r->store, TABLE_PIN_TTL_QUEUE, 7, &at, &err));
+	assert_int_equal(at, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_shard_expires_only_when_it_is_owned),
+		cmocka_unit_test(a_scan_stores_its_cursor),
 		cmocka_unit_test(what_the_queue_holds_is_met_on_time_and_never_early),
 		cmocka_unit_test(what_expired_while_no_process_ran_ends_at_the_first_scan),
 		cmocka_unit_test(what_is_made_after_a_scan_ends_at_the_next),

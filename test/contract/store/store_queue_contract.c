@@ -45,6 +45,41 @@ static void wakes_come_in_the_order_they_are_due(void **state)
 	assert_int_equal(got[0].due_at, START_US + 4 * US_PER_H);
 }
 
+/* Pages of a set of shards have its rows only, oldest first. */
+static void wakes_are_read_by_shard(void **state)
+{
+	enum { ROWS = 200, PAGE = 30 };
+	const uint64_t shards = UINT64_C(0x00ff00ff0f0f3355);
+	struct fixture *fx = *state;
+	struct wake wakes[ROWS], *got, *after = NULL;
+	size_t n = 0, at = 0, seen = 0;
+	struct err err;
+
+	for (unsigned i = 0; i < ROWS; i++)
+		wakes[i] = (struct wake){ .due_at = START_US + i * US_PER_S / 10,
+					  .cid = cid_no(fx, i),
+					  .cause = WAKE_RECHECK };
+	MUST(store_wake(fx->store, wakes, ROWS, &err));
+	for (unsigned i = 0; i < ROWS; i++) {
+		if (!(shards >> store_shard(fx->store, wakes[i].cid) & 1))
+			continue;
+		if (at == n) {
+			MUST(store_shard_wakes(fx->store, shards, 0, START_US + US_PER_H, after,
+					       PAGE, fx->mem, &got, &n, &err));
+			assert_in_range(n, 1, PAGE);
+			at = 0;
+		}
+		after = &got[at++];
+		assert_int_equal(after->due_at, wakes[i].due_at);
+		seen++;
+	}
+	assert_int_equal(at, n);
+	assert_in_range(seen, 2 * PAGE, ROWS - 1);
+	MUST(store_shard_wakes(fx->store, 0, 0, START_US + US_PER_H, NULL, PAGE, fx->mem, &got, &n,
+			       &err));
+	assert_int_equal(n, 0);
+}
+
 static bool wake_long_ago(void *ctx, const struct cid_view *view UNUSED, int64_t now_us UNUSED,
 			  struct arena *mem UNUSED, struct cid_change *out, struct err *err UNUSED)
 {
@@ -676,6 +711,7 @@ int main(int argc, char **argv)
 {
 	static const struct CMUnitTest tests[] = {
 		CASE(wakes_come_in_the_order_they_are_due),
+		CASE(wakes_are_read_by_shard),
 		CASE(open_copies_and_peer_pins_are_paged_by_cid),
 		CASE(all_pins_of_a_peer_are_read_in_pages),
 		CASE(expiries_come_from_their_hours_and_hours_are_dropped),

@@ -1,0 +1,37 @@
+/*
+ * shard.h -- the bucket and the shard of a CID.  Pure.
+ *
+ * The bucket is the top 26 bits of a keyed SipHash of the multihash, and the shard is its top
+ * 6 bits.  Servers divide work by shard, and a cluster spreads its queues by shard.
+ */
+#pragma once
+
+#include "store/rows.h"
+#include "store/siphash.h"
+
+#define SHARD_BITS 6
+#define SHARDS     (1U << SHARD_BITS)
+
+/* A set of shards is a uint64_t in which bit `n` stands for shard `n`. */
+#define SHARDS_ALL UINT64_MAX
+
+/* The bucket of a binary CID in the store that has this cluster key. */
+uint32_t cid_bucket(const uint8_t key[SIPHASH_KEY_LEN], struct slice cid);
+
+/* The shard that a bucket belongs to. */
+static inline unsigned bucket_shard(uint32_t bucket)
+{
+	return bucket >> (BUCKET_BITS - SHARD_BITS);
+}
+
+/* Tells a role which shards its process owns.  Called on the role's thread at every step. */
+struct shard_source {
+	uint64_t (*owned)(void *ctx); /* NULL: all shards */
+	void *ctx;
+};
+
+/* The set of shards that are owned now. */
+static inline uint64_t shards_owned(const struct shard_source *source)
+{
+	return source->owned ? source->owned(source->ctx) : SHARDS_ALL;
+}
