@@ -35,6 +35,7 @@ fuzz_targets = {
   'duration': model,
   'multiaddr': model,
   'kubo_reply': kubo,
+  'grpc': grpc,
   'http1': http1,
   'http_list': http1,
   'migration': migrate,

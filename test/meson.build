@@ -1,4 +1,5 @@
 # Contract, simulation and system tests; unit tests lie beside what they test.
+test_python = find_program(meson.project_source_root() / 'tools/test-python')
 subdir('lib')
 subdir('differential')
 subdir('contract')

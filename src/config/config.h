@@ -78,7 +78,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	size_t n_kubo;
 	struct config_kubo added_kubo; /* what worker.kubo_... says of nodes that are added later */
 	struct {
-		const char *cert_file, *key_file;
+		const char *cert_file, *key_file, *ca_file, *client_ca_file;
 	} tls;
 	struct {
 		int level, format; /* enum log_level, enum log_format */

@@ -119,6 +119,12 @@ const struct option_row option_rows[] = {
 	    .help = "Certificate chain in PEM, leaf first. Setting it enables TLS."),
 	ROW("tls.key_file", PATH, tls.key_file, "",
 	    .help = "Private key of the certificate, in PEM."),
+	ROW("tls.ca_file", PATH, tls.ca_file, "",
+	    .help = "CA certificates in PEM by which this process verifies Pinfold servers. If "
+		    "empty, the system's."),
+	ROW("tls.client_ca_file", PATH, tls.client_ca_file, "",
+	    .help = "CA certificates in PEM. A worker may authenticate with a client certificate "
+		    "that one of them issued, instead of a key."),
 
 	ENUM("log.level", log.level, "info", levels,
 	     "Lowest level to log. debug logs every request and slows the server."),

@@ -6,15 +6,17 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "net/http2.h"
 
 /* ---- states --------------------------------------------------------------------------- */
 
 void conn_move(struct conn *c, enum conn_state to)
 {
 	static const enum phase phases[] = {
-		[CONN_NEW] = PHASE_HEAD,        [CONN_IDLE] = PHASE_IDLE, [CONN_HEAD] = PHASE_HEAD,
-		[CONN_PUT_OFF] = PHASE_PUT_OFF, [CONN_BODY] = PHASE_BODY, [CONN_BUSY] = PHASE_QUEUE,
-		[CONN_LINGER] = PHASE_LINGER,
+		[CONN_NEW] = PHASE_HEAD,      [CONN_IDLE] = PHASE_IDLE,
+		[CONN_HEAD] = PHASE_HEAD,     [CONN_PUT_OFF] = PHASE_PUT_OFF,
+		[CONN_BODY] = PHASE_BODY,     [CONN_BUSY] = PHASE_QUEUE,
+		[CONN_LINGER] = PHASE_LINGER, [CONN_HTTP2] = PHASE_IDLE,
 	};
 
 	assert(c->state != CONN_CLOSED);
@@ -32,6 +34,7 @@ static void on_closed(uv_handle_t *handle)
 
 	tls_free(c->tls);
 	http1_free(&c->h1);
+	http2_free(c->http2);
 	buf_free(&c->tail);
 	xfree(c);
 }
@@ -66,6 +69,8 @@ void conn_close(struct conn *c)
 	deadline_clear(&c->write_due);
 	if (c->x)
 		conn_detach(c);
+	if (c->http2)
+		http2_detach_all(c->http2);
 	*(c->prev ? &c->prev->next : &loop->conns) = c->next;
 	if (c->next)
 		c->next->prev = c->prev;
@@ -120,14 +125,19 @@ static void drop(struct exchange *x)
 		loop->n_exchanges--;
 }
 
+void conn_release(struct conn *c, struct exchange *x)
+{
+	conn_tell_ended(c, x);
+	x->conn = NULL;
+	drop(x);
+}
+
 void conn_detach(struct conn *c)
 {
 	struct exchange *x = c->x;
 
-	conn_tell_ended(c);
 	c->x = NULL;
-	x->conn = NULL;
-	drop(x);
+	conn_release(c, x);
 }
 
 void conn_mail(struct exchange *x)
@@ -146,22 +156,52 @@ void conn_mail(struct exchange *x)
 		drop(x);
 	} else if (ready) {
 		stop_timer(x);
-		conn_reply(x->conn);
+		if (x->http2)
+			http2_reply(x->http2);
+		else
+			conn_reply(x->conn);
 	} else if (waits && x->timed_wait != nth) {
 		x->timed_wait = nth;
 		conn_timer(x, ms);
 	}
 }
 
-static void dispatch(struct conn *c)
+void conn_dispatch(struct exchange *x)
 {
-	loop_count(c->loop, COUNT_REQUESTS, 1);
-	c->x->asked_ns = uv_hrtime();
-	exchange_claim(c->x, JOB_HANDLER);
-	if (c->x->on_loop)
-		exchange_run(c->x);
+	loop_count(x->loop, COUNT_REQUESTS, 1);
+	x->asked_ns = uv_hrtime();
+	exchange_claim(x, JOB_HANDLER);
+	if (x->on_loop)
+		exchange_run(x);
 	else
-		loop_queue(c->loop, c->x);
+		loop_queue(x->loop, x);
+}
+
+struct exchange *conn_new_exchange(struct conn *c)
+{
+	struct exchange *x = exchange_new(&c->loop->server->pool, &c->loop->box);
+
+	x->loop = c->loop;
+	x->conn = c;
+	x->left = c->eof;
+	x->req.peer = c->peer;
+	x->req.tls = c->tls != NULL;
+	if (c->tls)
+		x->req.client_name = tls_client_name(c->tls, x->req.mem);
+	c->loop->n_exchanges++;
+	return x;
+}
+
+enum http_way conn_choose_way(struct exchange *x)
+{
+	const struct http_app *app = &x->loop->server->options.app;
+	enum http_way way = app->way ? app->way(app->ctx, &x->req) : HTTP_USUAL;
+
+	x->req.body_stream = way == HTTP_STREAM;
+	x->on_loop = way == HTTP_ON_LOOP;
+	if (way == HTTP_AT_ONCE)
+		x->lane = &x->pool->lanes[LANE_AT_ONCE];
+	return way;
 }
 
 /* ---- requests ------------------------------------------------------------------------- */
@@ -183,7 +223,7 @@ static bool admit(struct conn *c)
 {
 	conn_move(c, CONN_BODY);
 	if (c->x->req.body_stream) {
-		dispatch(c);
+		conn_dispatch(c->x);
 	} else if (c->continue_due) {
 		c->continue_due = false;
 		conn_send(c, &SLICE_LIT("HTTP/1.1 100 Continue\r\n\r\n"), 1);
@@ -195,26 +235,15 @@ static bool admit(struct conn *c)
 static bool begin(struct conn *c, bool body_came)
 {
 	const struct http_server_options *o = &c->loop->server->options;
-	struct exchange *x = exchange_new(&c->loop->server->pool, &c->loop->box);
+	struct exchange *x = conn_new_exchange(c);
 	uint64_t limit = o->max_body;
 	enum http_way way = HTTP_USUAL;
 
-	x->loop = c->loop;
-	x->conn = c;
-	x->left = c->eof;
-	x->req.peer = c->peer;
-	x->req.tls = c->tls != NULL;
-	c->loop->n_exchanges++;
 	c->x = x;
-	if (http1_take(&c->h1, &x->req)) {
-		way = o->app.way ? o->app.way(o->app.ctx, &x->req) : HTTP_USUAL;
-		x->req.body_stream = way == HTTP_STREAM;
-		if (x->req.body_stream)
-			limit = UINT64_MAX;
-		x->on_loop = way == HTTP_ON_LOOP;
-		if (way == HTTP_AT_ONCE)
-			x->lane = &x->pool->lanes[LANE_AT_ONCE];
-	}
+	if (http1_take(&c->h1, &x->req))
+		way = conn_choose_way(x);
+	if (x->req.body_stream)
+		limit = UINT64_MAX;
 	if (c->h1.status != 0 || !http1_body_to(&c->h1, &x->in, limit)) {
 		loop_count(c->loop, COUNT_PARSE_ERRORS, 1);
 		conn_refuse(c, c->h1.status, c->h1.why);
@@ -231,7 +260,7 @@ static bool begin(struct conn *c, bool body_came)
 static void hand_on(struct conn *c)
 {
 	conn_move(c, CONN_BUSY);
-	dispatch(c);
+	conn_dispatch(c->x);
 }
 
 static void complete(struct conn *c)
@@ -254,8 +283,7 @@ static void complete(struct conn *c)
 		hand_on(c);
 }
 
-/* Counts what came of a whole body; false: all bodies together are too much. */
-static bool count_body(struct exchange *x)
+bool conn_count_body(struct exchange *x)
 {
 	size_t more = x->in.len - x->buffered, before;
 
@@ -279,11 +307,15 @@ static void parse(struct conn *c, struct slice *in)
 			if (in->len == 0)
 				return;
 			if (c->state == CONN_NEW && protocol_of(c, *in) == PROTOCOL_HTTP2) {
-				conn_refuse(c, 505, "HTTP/2 is not supported; use HTTP/1.1");
-				return;
+				http2_start(c);
+				continue;
 			}
 			conn_move(c, CONN_HEAD);
 			break;
+		case CONN_HTTP2:
+			http2_input(c->http2, *in);
+			in->len = 0;
+			return;
 		case CONN_HEAD:
 		case CONN_BODY:
 			break;
@@ -296,7 +328,7 @@ static void parse(struct conn *c, struct slice *in)
 		had = in->len;
 		event = http1_feed(&c->h1, in);
 		c->body_came |= in->len < had;
-		if (c->state == CONN_BODY && event != HTTP1_ERROR && !count_body(c->x)) {
+		if (c->state == CONN_BODY && event != HTTP1_ERROR && !conn_count_body(c->x)) {
 			loop_count(c->loop, COUNT_REFUSED, 1);
 			conn_refuse(c, 503,
 				    "too many request bodies are being received; retry later");
@@ -368,6 +400,7 @@ static void on_eof(struct conn *c)
 	c->eof = true;
 	switch (c->state) {
 	case CONN_NEW:
+	case CONN_HTTP2:
 		conn_close(c);
 		return;
 	case CONN_LINGER:
@@ -459,6 +492,7 @@ static bool wants_to_read(struct conn *c)
 	case CONN_BUSY:
 		/* Only to notice that the client leaves. */
 		return c->tail.len - c->tail_at < c->loop->server->options.max_pipelined;
+	case CONN_HTTP2:
 	case CONN_LINGER:
 		return true;
 	case CONN_PUT_OFF:
@@ -529,6 +563,9 @@ void conn_timed_out(struct conn *c)
 		else
 			conn_close(c);
 		return;
+	case CONN_HTTP2:
+		http2_drain(c->http2);
+		return;
 	case CONN_NEW:
 	case CONN_IDLE:
 		if (conn_unsent(c) > 0) {
@@ -547,6 +584,8 @@ void conn_drain(struct conn *c)
 {
 	if ((c->state == CONN_IDLE || c->state == CONN_NEW) && c->tail.len == 0)
 		conn_finish(c);
+	else if (c->state == CONN_HTTP2)
+		http2_drain(c->http2);
 	else if (c->x)
 		exchange_time_up(c->x);
 }

@@ -2,6 +2,7 @@
  * conn.h -- one connection of HTTP/1.1; private to net/, on its loop's thread.
  *
  *	NEW -> HEAD [-> PUT_OFF] -> BODY -> BUSY -> IDLE -> HEAD ...
+ *	NEW -> HTTP2 (http2.h takes over)
  *	any of them -> LINGER (answered for the last time, waits for the client's end) -> CLOSED
  */
 #pragma once
@@ -19,7 +20,8 @@ enum conn_state {
 			 is read */
 	CONN_BODY,    /* its body arrives; if it is streamed the handler runs already */
 	CONN_BUSY,    /* it is complete; the answer is awaited or written */
-	CONN_LINGER,  /* nothing will be answered any more */
+	CONN_HTTP2,
+	CONN_LINGER, /* nothing will be answered any more */
 	CONN_CLOSED,
 };
 
@@ -45,6 +47,7 @@ struct conn {
 	bool closing;       /* conn_finish(): the end is not on its way yet */
 	bool ends_by_close; /* nothing else ends the reply, so a close that is no end resets */
 	struct http1 h1;
+	struct http2 *http2; /* NULL: HTTP/1 */
 };
 
 /* Owns `fd` from now on.  `counted`: it is in the table of peers. */
@@ -80,8 +83,19 @@ size_t conn_unsent(const struct conn *c);
 /* The exchange is ready, or has more: writes what can be written. */
 void conn_reply(struct conn *c);
 
-/* The exchange of `c` leaves it: tells the application. */
-void conn_tell_ended(struct conn *c);
+/* Report to the application that the reply to `x` begins, and that `x` leaves the connection. */
+void conn_tell_answered(struct conn *c, struct exchange *x, unsigned status);
+void conn_tell_ended(struct conn *c, struct exchange *x);
+
+/* What a callback of the exchange made since the last look. */
+struct news {
+	struct buf out;
+	bool busy, end, failed, idle;
+};
+struct news conn_take_news(struct exchange *x);
+
+/* Changes the count of reply bytes that the connection keeps in memory. */
+void conn_count_held(struct conn *c, ssize_t bytes);
 
 /* Answers by itself, then closes. */
 void conn_refuse(struct conn *c, unsigned status, const char *why);
@@ -100,3 +114,15 @@ void conn_detach(struct conn *c);
 void conn_next(struct conn *c);
 void conn_update_reading(struct conn *c);
 void conn_timer(struct exchange *x, unsigned ms);
+
+/* ---- conn.c, for both protocol versions ------------------------------------------------ */
+
+struct exchange *conn_new_exchange(struct conn *c);
+/* Asks the application how the request is to be handled. */
+enum http_way conn_choose_way(struct exchange *x);
+/* Counts what came of a whole body; false: all bodies together are too much. */
+bool conn_count_body(struct exchange *x);
+/* Hands the request to its handler. */
+void conn_dispatch(struct exchange *x);
+/* Ends the connection's share in the exchange. */
+void conn_release(struct conn *c, struct exchange *x);

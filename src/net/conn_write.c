@@ -5,6 +5,7 @@
 #include <sys/ioctl.h>
 
 #include "base/alloc.h"
+#include "net/http2.h"
 
 /* ---- bytes ---------------------------------------------------------------------------- */
 
@@ -39,23 +40,27 @@ static void watch_writing(struct conn *c)
 	loop_deadline(c->loop, PHASE_WRITE, &c->write_due);
 }
 
+void conn_count_held(struct conn *c, ssize_t bytes)
+{
+	if (c->state == CONN_CLOSED) /* its loop counts it no more */
+		return;
+	c->held += (size_t)bytes;
+	c->loop->held += (size_t)bytes;
+}
+
 static struct pending_write *write_new(struct conn *c, size_t len)
 {
 	struct pending_write *w = xmalloc(sizeof(*w) + len);
 
 	w->c = c;
 	w->len = len;
-	c->held += len;
-	c->loop->held += len;
+	conn_count_held(c, (ssize_t)len);
 	return w;
 }
 
 static void write_free(struct pending_write *w)
 {
-	if (w->c->state != CONN_CLOSED) { /* else its loop counts it no more */
-		w->c->held -= w->len;
-		w->c->loop->held -= w->len;
-	}
+	conn_count_held(w->c, -(ssize_t)w->len);
 	xfree(w);
 }
 
@@ -73,7 +78,9 @@ static void on_written(uv_write_t *req, int status)
 	}
 	if (conn_unsent(c) == 0)
 		deadline_clear(&c->write_due);
-	if (c->x)
+	if (c->http2)
+		http2_flush(c->http2);
+	else if (c->x)
 		exchange_poke(c->x);
 	else
 		conn_next(c);
@@ -177,6 +184,8 @@ void conn_finish(struct conn *c)
 
 	if (c->x)
 		conn_detach(c);
+	if (c->http2)
+		http2_detach_all(c->http2);
 	if (c->tls) {
 		struct slice cipher;
 
@@ -272,9 +281,8 @@ void conn_refusal(struct loop *loop, unsigned status, const char *why, struct sl
 	http_response_clear(&res);
 }
 
-static struct http_answer answer_of(const struct conn *c, unsigned status)
+static struct http_answer answer_of(const struct conn *c, const struct exchange *x, unsigned status)
 {
-	const struct exchange *x = c->x;
 	struct http_answer a = { .peer = c->peer, .status = status, .us = -1 };
 
 	if (!x)
@@ -287,28 +295,27 @@ static struct http_answer answer_of(const struct conn *c, unsigned status)
 	return a;
 }
 
-static void tell_answered(struct conn *c, unsigned status)
+void conn_tell_answered(struct conn *c, struct exchange *x, unsigned status)
 {
 	const struct http_app *app = &c->loop->server->options.app;
 	struct http_answer a;
 
-	if (c->x)
-		c->x->status = status;
+	if (x)
+		x->status = status;
 	if (!app->answered)
 		return;
-	a = answer_of(c, status);
+	a = answer_of(c, x, status);
 	app->answered(app->ctx, &a);
 }
 
-static void tell_ended(const struct conn *c, unsigned status)
+static void tell_ended(const struct conn *c, struct exchange *x, unsigned status)
 {
 	const struct http_app *app = &c->loop->server->options.app;
-	struct exchange *x = c->x;
 	struct http_answer a;
 
 	if (!app->ended)
 		return;
-	a = answer_of(c, status);
+	a = answer_of(c, x, status);
 	if (x) {
 		a.cut = !x->sent_all;
 		a.stopped = a.cut && c->loop->stop == STOP_CUT;
@@ -321,9 +328,9 @@ static void tell_ended(const struct conn *c, unsigned status)
 	app->ended(app->ctx, &a);
 }
 
-void conn_tell_ended(struct conn *c)
+void conn_tell_ended(struct conn *c, struct exchange *x)
 {
-	tell_ended(c, c->x->status);
+	tell_ended(c, x, x->status);
 }
 
 void conn_refuse(struct conn *c, unsigned status, const char *why)
@@ -335,13 +342,13 @@ void conn_refuse(struct conn *c, unsigned status, const char *why)
 		conn_cut(c);
 		return;
 	}
-	tell_answered(c, status);
+	conn_tell_answered(c, c->x, status);
 	c->loop->head.len = 0;
 	conn_refusal(c->loop, status, why, x ? x->req.path : (struct slice){ 0 },
 		     x && x->req.method == METHOD_HEAD, &c->loop->head);
 	all = buf_slice(&c->loop->head);
 	if (!x)
-		tell_ended(c, status);
+		tell_ended(c, NULL, status);
 	conn_send(c, &all, 1);
 	if (c->state == CONN_CLOSED)
 		return;
@@ -380,7 +387,7 @@ static void reply_whole(struct conn *c, const struct http_response *res)
 	struct buf *head = &c->loop->head;
 	struct slice parts[2];
 
-	tell_answered(c, res->status);
+	conn_tell_answered(c, c->x, res->status);
 	c->close_after = must_close(c, false);
 	head->len = 0;
 	put_head(c->loop, res, FRAME_LENGTH, res->body.len, connection_header(c), head);
@@ -391,13 +398,7 @@ static void reply_whole(struct conn *c, const struct http_response *res)
 	reply_done(c);
 }
 
-/* What a callback of the exchange made since the last look. */
-struct news {
-	struct buf out;
-	bool busy, end, failed, idle;
-};
-
-static struct news take_news(struct exchange *x)
+struct news conn_take_news(struct exchange *x)
 {
 	struct news n;
 
@@ -427,7 +428,7 @@ static void send_stream_head(struct conn *c)
 	struct exchange *x = c->x;
 	struct slice head;
 
-	tell_answered(c, x->res.status);
+	conn_tell_answered(c, c->x, x->res.status);
 	c->chunked = !c->h1.old && x->req.method != METHOD_HEAD;
 	c->close_after = must_close(c, x->consume != NULL) || c->h1.old;
 	c->loop->head.len = 0;
@@ -486,7 +487,7 @@ static void end_stream(struct conn *c)
 static void reply_pieces(struct conn *c)
 {
 	struct exchange *x = c->x;
-	struct news n = take_news(x);
+	struct news n = conn_take_news(x);
 
 	/* A stream's head goes at once; a consumer's with its first piece. */
 	if (!x->head_sent && (x->stream || n.out.len > 0 || n.end) && !n.failed)

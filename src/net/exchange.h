@@ -22,6 +22,7 @@
 #include "net/mailbox.h"
 
 struct conn;
+struct http2_stream;
 struct loop;
 
 enum job { JOB_HANDLER, JOB_RESUME, JOB_NEXT, JOB_CHUNK, JOB_CLOSE };
@@ -93,7 +94,8 @@ struct exchange {
 	bool chunk_last;
 
 	/* The loop's alone. */
-	struct conn *conn; /* NULL: it is gone */
+	struct conn *conn;          /* NULL: it is gone */
+	struct http2_stream *http2; /* NULL: HTTP/1 */
 	struct loop *loop;
 	struct buf in; /* body received: all of it, or what waits for chunk() */
 	bool in_end, head_sent;

@@ -2,7 +2,7 @@
  * http.h -- an HTTP request as a handler sees it, and the response it fills.
  *
  * Nothing here knows sockets or versions of the protocol: HTTP/1.1 (http1.h)
- * makes requests now, other framings may later.  Meaning of the terms: RFC 9110.
+ * and HTTP/2 (http2.h) make the same requests.  Meaning of the terms: RFC 9110.
  */
 #pragma once
 
@@ -46,6 +46,17 @@ const char *http_peer_text(const struct http_peer *peer, char out[HTTP_PEER_TEXT
 /* 127.0.0.0/8 or ::1. */
 bool http_peer_is_loopback(const struct http_peer *peer);
 
+struct http_response;
+
+/* Translates replies into a protocol on top of HTTP/2, including those that the server makes
+ * itself.  Its functions run on a loop's thread. */
+struct http_rewriter {
+	void (*whole)(const struct http_rewriter *self, struct http_response *res);
+	void (*piece)(const struct http_rewriter *self, struct buf *piece); /* may be NULL */
+	const char *content_type; /* of streamed replies */
+	const char *trailers;     /* of those that set none; lines that end in CR LF */
+};
+
 /* Everything lives in `mem` (the body beside it) and dies with the request. */
 struct http_request {
 	struct arena *mem; /* of this request; handlers allocate here too */
@@ -60,6 +71,13 @@ struct http_request {
 	bool tls;         /* it came over TLS */
 	bool body_stream; /* the body comes in chunks: see http_response_consume() */
 	void *call;       /* the handler's own, for http_app.ended() */
+	bool http2;
+	struct slice client_name; /* common name of a verified client certificate; empty: none */
+
+	/* http_app.way() may set these for an HTTP/2 request. */
+	const struct http_rewriter *rewriter;
+	unsigned timeout_ms; /* until the end of the reply, else 408; 0: none */
+	size_t max_body;     /* instead of the server's limit */
 };
 
 /* ASCII case does not count. */

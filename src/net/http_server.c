@@ -463,6 +463,17 @@ static void changed_init(pthread_cond_t *changed)
 	pthread_condattr_destroy(&attr);
 }
 
+static bool load_tls(const struct http_server_options *o, struct tls_context **out, struct err *err)
+{
+	if (!tls_server_new(o->tls_cert, o->tls_key, out, err))
+		return false;
+	if (!o->tls_client_ca || tls_accept_clients_of(*out, o->tls_client_ca, err))
+		return true;
+	tls_context_unref(*out);
+	*out = NULL;
+	return false;
+}
+
 bool http_server_start(const struct http_server_options *options, struct http_server **out,
 		       struct err *err)
 {
@@ -473,8 +484,7 @@ bool http_server_start(const struct http_server_options *options, struct http_se
 	assert(options->app.handler);
 	*o = *options;
 	fill_defaults(o);
-	if ((o->tls_cert && !tls_server_new(o->tls_cert, o->tls_key, &server->tls, err)) ||
-	    !listen_on(server, &fd, err)) {
+	if ((o->tls_cert && !load_tls(o, &server->tls, err)) || !listen_on(server, &fd, err)) {
 		tls_context_unref(server->tls);
 		xfree(server);
 		return false;
@@ -570,7 +580,7 @@ bool http_server_reload_tls(struct http_server *server, struct err *err)
 
 	if (!o->tls_cert)
 		return err_set(err, ERR_INVALID, "TLS is not configured");
-	if (!tls_server_new(o->tls_cert, o->tls_key, &fresh, err))
+	if (!load_tls(o, &fresh, err))
 		return false;
 	pthread_mutex_lock(&server->lock);
 	old = server->tls;

@@ -28,6 +28,9 @@
  * are read, since they may ask for what is answered at once; what else has not come yet stays in
  * the sockets.
  *
+ * HTTP/2 is chosen by ALPN or by its preface.  Its requests run concurrently, an overloaded server
+ * refuses them with 503 instead of deferring them, and an error ends only the stream.
+ *
  * What the server answers by itself (bad framing, limits, deadlines, overload) gets
  * its body from error_body().  After such an answer the connection closes.
  *
@@ -113,14 +116,15 @@ struct http_app {
 /* 0 or NULL means the default that is named. */
 struct http_server_options {
 	struct http_app app;
-	const char *host;     /* address or name; 127.0.0.1 */
-	uint16_t port;        /* 0: any free one, see http_server_port() */
-	unsigned loops;       /* threads that own sockets; 1 */
-	unsigned workers;     /* threads that run handlers; 8 */
-	atomic_uint *at_work; /* how many of them do so at the moment; NULL: not wanted */
-	unsigned backlog;     /* of listen(); 1024 */
-	const char *tls_cert; /* PEM file, leaf first; NULL: no TLS */
-	const char *tls_key;  /* PEM file */
+	const char *host;          /* address or name; 127.0.0.1 */
+	uint16_t port;             /* 0: any free one, see http_server_port() */
+	unsigned loops;            /* threads that own sockets; 1 */
+	unsigned workers;          /* threads that run handlers; 8 */
+	atomic_uint *at_work;      /* how many of them do so at the moment; NULL: not wanted */
+	unsigned backlog;          /* of listen(); 1024 */
+	const char *tls_cert;      /* PEM file, leaf first; NULL: no TLS */
+	const char *tls_key;       /* PEM file */
+	const char *tls_client_ca; /* PEM file; NULL: clients are not asked for a certificate */
 
 	/* Limits of size and number. */
 	uint32_t max_head;        /* bytes of request line and headers, else 431 or 414; 16 KiB */

@@ -14,14 +14,15 @@ http1 = declare_dependency( # without sockets: what the fuzz target needs
     include_directories: inc, dependencies: [base, llhttp]),
   include_directories: inc, dependencies: [base, llhttp])
 
+net_needs = [base, http1, threads, dependency('libuv'), dependency('openssl'), dependency('libnghttp2')]
 net = declare_dependency(
   link_with: static_library('net',
-    'conn.c', 'conn_write.c', 'deadline.c', 'exchange.c', 'http_server.c', 'mailbox.c',
+    'conn.c', 'conn_write.c', 'deadline.c', 'exchange.c', 'http2.c', 'http2_write.c', 'http_server.c', 'mailbox.c',
     'peer_table.c', 'tls.c',
     include_directories: inc,
-    dependencies: [base, http1, threads, dependency('libuv'), dependency('openssl')]),
+    dependencies: net_needs),
   include_directories: inc,
-  dependencies: [base, http1, threads, dependency('libuv'), dependency('openssl')])
+  dependencies: net_needs)
 
 foreach t : ['deadline', 'http1', 'peer_table', 'url']
   test('net/' + t, executable('net_' + t + '_test', t + '_test.c', dependencies: [net, cmocka]),

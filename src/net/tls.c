@@ -9,6 +9,7 @@
 #include <openssl/ssl.h>
 
 #include "base/alloc.h"
+#include "net/url.h"
 
 #define RESUMED_S 3600 /* after a full handshake, at most */
 
@@ -68,7 +69,7 @@ static long bio_ctrl(BIO *bio UNUSED, int cmd, long num UNUSED, void *ptr UNUSED
 	return cmd == BIO_CTRL_FLUSH;
 }
 
-static const unsigned char protocols[] = "\x08http/1.1";
+static const unsigned char protocols[] = "\x02h2\x08http/1.1";
 
 static int choose_alpn(SSL *ssl UNUSED, const unsigned char **out, unsigned char *out_len,
 		       const unsigned char *theirs, unsigned n, void *arg UNUSED)
@@ -139,6 +140,39 @@ bool tls_server_new(const char *cert, const char *key, struct tls_context **out,
 	}
 	*out = tls;
 	return true;
+}
+
+bool tls_accept_clients_of(struct tls_context *server, const char *ca, struct err *err)
+{
+	static const unsigned char session_context[] = "pinfold";
+
+	if (SSL_CTX_load_verify_file(server->ssl, ca) != 1)
+		return openssl_failed(err, "client CA certificates", ca);
+	SSL_CTX_set_client_CA_list(server->ssl, SSL_load_client_CA_file(ca));
+	SSL_CTX_set_verify(server->ssl, SSL_VERIFY_PEER, NULL);
+	/* Without it, resuming a session fails once certificates are requested. */
+	SSL_CTX_set_session_id_context(server->ssl, session_context, sizeof(session_context));
+	return true;
+}
+
+struct slice tls_client_name(const struct tls *tls, struct arena *mem)
+{
+	const X509 *cert = SSL_get0_peer_certificate(tls->ssl);
+	const X509_NAME *subject = cert ? X509_get_subject_name(cert) : NULL;
+	int at = subject ? X509_NAME_get_index_by_NID(subject, NID_commonName, -1) : -1;
+	struct slice name = { 0 };
+	unsigned char *utf8;
+	int n;
+
+	if (at < 0 || SSL_get_verify_result(tls->ssl) != X509_V_OK)
+		return name;
+	n = ASN1_STRING_to_UTF8(&utf8, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+	if (n < 0)
+		return name;
+	if (url_text_ok(SLICE_OF(utf8, (size_t)n)))
+		name = arena_copy(mem, SLICE_OF(utf8, (size_t)n));
+	OPENSSL_free(utf8);
+	return name;
 }
 
 /* ---- sessions ---------------------------------------------------------------------------- */
@@ -303,6 +337,12 @@ struct tls *tls_new_to(struct tls_context *client, const char *host)
 	ERR_clear_error();
 	SSL_set_connect_state(tls->ssl);
 	return tls;
+}
+
+void tls_offer_http2(struct tls *tls)
+{
+	if (SSL_set_alpn_protos(tls->ssl, (const unsigned char *)"\x02h2", 3) != 0)
+		alloc_failed(3);
 }
 
 bool tls_established(const struct tls *tls)

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <time.h>
 
+#include "base/arena.h"
 #include "base/attr.h"
 #include "base/buf.h"
 #include "base/err.h"
@@ -20,6 +21,9 @@ struct tls_context;
 /* For who is connected to.  PEM files: the certificate followed by its chain, and its key. */
 bool tls_server_new(const char *cert, const char *key, struct tls_context **out,
 		    struct err *err) MUST_CHECK;
+/* Makes a server request an optional client certificate, which a certificate in the PEM file `ca`
+ * must have issued. */
+bool tls_accept_clients_of(struct tls_context *server, const char *ca, struct err *err) MUST_CHECK;
 /* For who connects.  `ca`: the certificates that are trusted; NULL: those of the system.  `cert`
  * and `key` say who he is; NULL: he does not. */
 bool tls_client_new(const char *ca, const char *cert, const char *key, struct tls_context **out,
@@ -72,3 +76,9 @@ void tls_close(struct tls *tls, struct buf *cipher);
 
 /* The protocol that ALPN chose; empty if the client named none that is ours. */
 struct slice tls_alpn(const struct tls *tls);
+
+/* Before the first tls_read() of a client: offers HTTP/2 by ALPN. */
+void tls_offer_http2(struct tls *tls);
+
+/* The common name in the client's verified certificate, in `mem`; empty if it sent none. */
+struct slice tls_client_name(const struct tls *tls, struct arena *mem);

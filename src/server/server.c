@@ -15,6 +15,7 @@
 #include "config/listen_address.h"
 #include "kubo/kubo_curl.h"
 #include "role/api/api.h"
+#include "role/api/grpc/gateway.h"
 #include "role/planner/planner.h"
 #include "role/reconciler/reconciler.h"
 #include "role/ttl/ttl.h"
@@ -59,6 +60,7 @@ struct server {
 	struct pins *pins;
 	struct keys *keys;
 	struct api *api;
+	struct grpc_server grpc;
 	struct http_server *http;
 	struct http_server *ipfs_cluster_http; /* NULL: off */
 	atomic_uint at_work;                   /* threads that run a handler */
@@ -389,6 +391,26 @@ static bool listen_ipfs_cluster(struct server *s, struct http_server_options o, 
 	return true;
 }
 
+static bool is_ready(void *ctx)
+{
+	struct store_counters counters;
+
+	store_counters(((struct server *)ctx)->store, &counters);
+	return !counters.read_only;
+}
+
+static struct http_app main_app(struct server *s)
+{
+	struct http_app rest;
+
+	api_app(s->api, &rest);
+	grpc_server_init(&s->grpc, &rest);
+	s->grpc.ready = is_ready;
+	s->grpc.ready_ctx = s;
+	gateway_add_services(&s->grpc);
+	return grpc_server_app(&s->grpc);
+}
+
 static bool listen_http(struct server *s, struct err *err)
 {
 	const struct config *c = s->config;
@@ -399,6 +421,7 @@ static bool listen_http(struct server *s, struct err *err)
 		.backlog = (unsigned)c->http.backlog,
 		.tls_cert = *c->tls.cert_file ? c->tls.cert_file : NULL,
 		.tls_key = *c->tls.key_file ? c->tls.key_file : NULL,
+		.tls_client_ca = *c->tls.client_ca_file ? c->tls.client_ca_file : NULL,
 		.max_head = (uint32_t)c->http.max_head,
 		.max_body = c->http.max_body,
 		.max_buffered = c->http.max_buffered,
@@ -418,7 +441,7 @@ static bool listen_http(struct server *s, struct err *err)
 
 	if (!listen_address(c->listen, s->mem, &o.host, &o.port, err))
 		return false;
-	api_app(s->api, &o.app);
+	o.app = main_app(s);
 	if (!http_server_start(&o, &s->http, err))
 		return err_wrap(err, "cannot listen on %s (choose another address with --listen)",
 				c->listen);

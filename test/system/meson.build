@@ -21,12 +21,13 @@ foreach t, seconds : stories
 endforeach
 test('system/slo', find_program('python3'), args: files('slo_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
-monitoring_python = find_program(meson.project_source_root() / 'tools/monitoring-python')
-test('system/tracing', monitoring_python, args: files('tracing_test.py'),
+test('system/grpc', test_python, args: files('grpc_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
-test('system/prometheus', monitoring_python, args: [files('prometheus_test.py'), 'ShortLimits'],
+test('system/tracing', test_python, args: files('tracing_test.py'),
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
+test('system/prometheus', test_python, args: [files('prometheus_test.py'), 'ShortLimits'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 600)
-test('system/prometheus_real_limits', monitoring_python, args: [files('prometheus_test.py'), 'RealLimits', 'RealKubo'],
+test('system/prometheus_real_limits', test_python, args: [files('prometheus_test.py'), 'RealLimits', 'RealKubo'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
 foreach name, t : {
   'inputs': ['inputs_test.py', [], []],

@@ -3,7 +3,6 @@
 
 import base64
 import datetime
-import hashlib
 import http.server
 import json
 import signal
@@ -12,17 +11,9 @@ import threading
 import urllib.parse
 
 import servers
-from servers import cid_of, stays, until
+from servers import cid_of, peer_id, stays, until
 
 CREATED = "2023-11-14T22:13:20Z"
-
-
-def peer_id(seed):
-    number, text = int.from_bytes(b"\x12\x20" + hashlib.sha256(seed.encode()).digest(), "big"), ""
-    while number:
-        number, digit = divmod(number, 58)
-        text = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"[digit] + text
-    return text
 
 
 def lines(objects):

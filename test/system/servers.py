@@ -81,6 +81,14 @@ def cid_of(data, codec=0x55):
     return "b" + base64.b32encode(made).decode().lower().rstrip("=")
 
 
+def peer_id(seed):
+    number, text = int.from_bytes(b"\x12\x20" + hashlib.sha256(seed.encode()).digest(), "big"), ""
+    while number:
+        number, digit = divmod(number, 58)
+        text = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"[digit] + text
+    return text
+
+
 def end_process(process, sig=signal.SIGTERM):
     """By pid and for good; its exit code."""
     if process.poll() is None:

@@ -11,7 +11,7 @@ import sys
 VALUES = "base model"
 SERVICE = f"{VALUES} json tracing store bus reconcile auth billing interop"
 PLANNING = f"{SERVICE} service"
-ROLE = f"{PLANNING} service/pins planning json net kubo"
+ROLE = f"{PLANNING} service/pins planning json net grpc kubo"
 ROLES = "role/api role/planner role/reconciler role/ttl role/worker role/coordinator"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local"
 SERVER = f"{ROLE} {ROLES} {BACK_ENDS} config cql server server/scylla"
@@ -21,6 +21,7 @@ BELOW = {  # folder: what it may include besides itself
     "model": "base",
     "json": "base",
     "net": "base",
+    "grpc": "base json net",
     "tracing": "base net",
     "kubo": f"{VALUES} json net tracing",
     "cql": f"{VALUES} net",

@@ -1,12 +1,13 @@
 openapi = custom_target('openapi_json', input: 'openapi.json', output: 'openapi_json.c',
   command: [find_program('../../../tools/embed.py'), 'openapi_json', '@INPUT@', '@OUTPUT@'])
 
-api_needs = [role, interop, migrate, json, net, crypto]
+api_needs = [role, interop, migrate, json, net, grpc, crypto]
 api = declare_dependency(
   link_with: static_library('api', openapi,
     'credentials.c',
     'delegates.c',
     'errors.c',
+    'grpc/gateway.c',
     'kept_copies.c',
     'ipfs_cluster/ic_add.c',
     'ipfs_cluster/ic_gc.c',

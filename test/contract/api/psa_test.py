@@ -362,7 +362,7 @@ class Psa(unittest.TestCase):
         self.assertEqual((large.status, large.reason), (413, "BODY_TOO_LARGE"))
         self.assertEqual(large.headers["Access-Control-Allow-Origin"], "*", "a browser may read why")
         with socket.create_connection(("127.0.0.1", self.probe.port), 60) as other:
-            other.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+            other.sendall(b"GET / HTTP/2.0\r\nHost: a\r\n\r\n")
             answer = other.makefile("rb").read()
         self.assertTrue(answer.startswith(b"HTTP/1.1 505 "))
         self.assertIn(b'"code":"http_version"', answer)

@@ -66,7 +66,7 @@ class RequestLog(unittest.TestCase):
             self.assertEqual(probe.ask("GET", "/v1/nothing").status, 404)
             self.assertEqual(probe.ask("GET", "/pins", key="").status, 401)
             with socket.create_connection(("127.0.0.1", probe.port)) as s:
-                s.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+                s.sendall(b"GET / HTTP/2.0\r\nHost: a\r\n\r\n")
                 self.assertEqual(s.recv(4096)[:12], b"HTTP/1.1 505")
             probe.fail(1)
             self.assertEqual(probe.ask("GET", "/v1/pins").status, 503)

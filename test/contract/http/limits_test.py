@@ -151,9 +151,9 @@ class Limits(ProbeTest):
                 c.send(b"GET " + path + b" HTTP/1.1\r\nHost: a\r\n\r\n")
                 self.refused(c, 400)
 
-    def test_http2_is_told_that_it_is_not_spoken(self):
+    def test_a_version_that_is_not_spoken_is_refused(self):
         with self.start().connect() as c:
-            c.send(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0" * 100)
+            c.send(b"GET / HTTP/2.0\r\nHost: a\r\n\r\n")
             self.refused(c, 505)
 
     def test_a_request_that_is_cut_short_is_refused(self):

@@ -6,3 +6,6 @@ foreach t : ['chaos', 'limits', 'replies', 'tls']
     env: {'HTTP_PROBE': http_probe.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
     suite: 'contract', timeout: 120)
 endforeach
+test('http/http2', test_python, args: files('http2_test.py'), depends: http_probe,
+  env: {'HTTP_PROBE': http_probe.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
+  suite: 'contract', timeout: 120)

@@ -105,15 +105,16 @@ class Tls(ProbeTest):
             self.connect(probe, tls)
         probe.until(open=0, tls_errors=1)
 
-    def test_alpn_chooses_http11_and_never_h2(self):
+    def test_alpn_prefers_h2(self):
         probe = self.start()
-        for offer, chosen in ((["h2", "http/1.1"], "http/1.1"), (["http/1.1"], "http/1.1"),
-                              (["h2"], None)):
+        for offer, chosen in ((["http/1.1", "h2"], "h2"), (["http/1.1"], "http/1.1"),
+                              (["spdy/3"], None)):
             tls = self.client()
             tls.set_alpn_protocols(offer)
             with self.connect(probe, tls) as c:
                 self.assertEqual(c.sock.selected_alpn_protocol(), chosen)
-                self.assertEqual(c.ask("/hello").status, 202)
+                if chosen != "h2":  # http2_test.py
+                    self.assertEqual(c.ask("/hello").status, 202)
 
     def test_closing_is_announced(self):
         probe = self.start()
