@@ -1,9 +1,24 @@
 crypto = dependency('libcrypto', version: '>=3')
 
+auth_needs = [base, model, json, crypto, dependency('nettle'), dependency('libsecp256k1', version: '>=0.2')]
 auth = declare_dependency(
-  link_with: static_library('auth', 'api_key.c', include_directories: inc,
-    dependencies: [base, model, crypto]),
-  include_directories: inc, dependencies: [base, model, crypto])
+  link_with: static_library('auth',
+    'api_key.c',
+    'bytes.c',
+    'did.c',
+    'ethereum.c',
+    'issuer.c',
+    'jwt.c',
+    'keyring.c',
+    'policy.c',
+    'public_key.c',
+    'roles.c',
+    'sign_in_message.c',
+    'totp.c',
+    include_directories: inc, dependencies: auth_needs),
+  include_directories: inc, dependencies: auth_needs)
 
-test('auth/api_key', executable('api_key_test', 'api_key_test.c', dependencies: [auth, cmocka]),
-  suite: 'unit')
+foreach t : ['api_key', 'bytes', 'policy', 'sign_in_message', 'totp']
+  test('auth/' + t, executable(t + '_test', t + '_test.c', dependencies: [auth, cmocka]),
+    suite: 'unit')
+endforeach

@@ -231,3 +231,16 @@ bool origin_filter_check(const struct multiaddr *addr, const struct ip_net *allo
 	}
 	return found || err_set(err, ERR_DENIED, "an origin must have an IP address");
 }
+
+struct ip_text ip_text(const struct ip *ip)
+{
+	static const uint8_t mapped[12] = { [10] = 0xff, 0xff };
+	const uint8_t *v4 = ip->bytes + sizeof(mapped);
+	struct ip_text out;
+
+	if (memcmp(ip->bytes, mapped, sizeof(mapped)) == 0)
+		inet_ntop(AF_INET, v4, out.text, sizeof(out.text));
+	else
+		inet_ntop(AF_INET6, ip->bytes, out.text, sizeof(out.text));
+	return out;
+}

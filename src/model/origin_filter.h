@@ -25,6 +25,12 @@ struct ip_net {
 
 /* "192.0.2.1", "2001:db8::1"; no zone.  ERR_INVALID. */
 bool ip_parse(struct slice text, struct ip *out, struct err *err);
+struct ip_text {
+	char text[46];
+};
+/* The usual text of an address; an IPv4 address without its IPv6 prefix. */
+struct ip_text ip_text(const struct ip *ip);
+
 struct ip ip_from_v4(const uint8_t bytes[4]);
 struct ip ip_from_v6(const uint8_t bytes[16]);
 
