@@ -4,6 +4,16 @@
 # name of fuzz_<name>.c and of corpus/<name>/: the library it needs
 fuzz_targets = {
   'api_key': auth,
+  'did_document': auth,
+  'issuer': auth,
+  'jwks': auth,
+  'jwt': auth,
+  'keyring': auth,
+  'policy': auth,
+  'sign_in_message': auth,
+  'audit_body': service,
+  'opa_reply': service,
+  'session_token': service,
   'json': json,
   'pin_json': [api, store],
   'query': [api, store],

@@ -15,6 +15,8 @@ static const char *const statements[] = { "get", "range", "batch", "fsync" };
 static const char *const apis[] = { "pins", "v1", "ops" };
 static const char *const classes[] = { "2xx", "3xx", "4xx", "5xx" };
 static const char *const refusals[] = { "limit", "framing", "tls", "deadline" };
+static const char *const access_results[] = { "granted", "denied", "unauthenticated", "error" };
+static const char *const audit_results[] = { "written", "dropped", "failed" };
 static const char *const span_results[] = { "exported", "queue_full", "export_failed" };
 
 /* The objectives of the specification (60 s, 30 s) are bounds, so that the share of
@@ -208,6 +210,15 @@ const struct metric_def metric_defs[METRICS] = {
 				 "was full or the export failed.",
 				 METRIC_COUNTER,
 				 { LABEL("result", span_results) } },
+	[METRIC_ACCESS_DECISIONS] = { "access_decisions_total",
+				      "Requests by the result of authentication and authorisation.",
+				      METRIC_COUNTER,
+				      { LABEL("result", access_results) } },
+	[METRIC_AUDIT_RECORDS] = { "audit_records_total",
+				   "Audit records that were written, dropped by the limit on reads "
+				   "and denials, or failed for a change.",
+				   METRIC_COUNTER,
+				   { LABEL("result", audit_results) } },
 	[METRIC_START_TIME] = { "process_start_time_seconds",
 				"Unix time at which the process started.", METRIC_GAUGE,
 				.micro = true },

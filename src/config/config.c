@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/text_input.h"
+#include "config/config_auth.h"
 #include "config/config_ipfs_cluster.h"
 #include "config/config_kubo.h"
 #include "config/nearest.h"
@@ -133,6 +134,13 @@ static const char *join(struct load *l, const json_t *array)
 /* The text one would have written in the environment; NULL: the wrong kind of JSON. */
 static const char *as_text(struct load *l, const struct option_row *row, const json_t *value)
 {
+	if (row->json && json_is_array(value)) {
+		size_t len = json_dumpb(value, NULL, 0, JSON_COMPACT);
+		char *text = arena_alloc(l->mem, len + 1);
+
+		json_dumpb(value, text, len, JSON_COMPACT);
+		return text;
+	}
 	switch (row->type) {
 	case OPTION_BOOL:
 		return json_is_boolean(value) ? json_is_true(value) ? "true" : "false" : NULL;
@@ -508,7 +516,11 @@ static void default_consistency(struct load *l)
 static void check_together(struct load *l)
 {
 	const struct config *c = &l->out->config;
+	struct err why;
 
+	if (!config_auth_check(&c->auth, l->mem, &why))
+		problem(l, "%s", why.text);
+	check_file(l, "auth.ca_file", c->auth.ca_file);
 	if (*c->tls.cert_file && !*c->tls.key_file)
 		problem(l, "tls.cert_file: \"%s\" needs tls.key_file too", c->tls.cert_file);
 	if (*c->tls.key_file && !*c->tls.cert_file)

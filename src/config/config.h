@@ -71,6 +71,33 @@ struct config_scylla { /* named as users of ipfs-cluster's state in ScyllaDB kno
 enum store_kind { STORE_ROCKSDB, STORE_MEM, STORE_SCYLLA };
 enum adopted_pins { ADOPTED_KEEP, ADOPTED_TAKE };
 
+struct config_oidc { /* one issuer; the members are those of an item of `issuers` */
+	const char *issuer, *audience, *name, *client_id, *scope;
+	const char *identity_claim, *owner_claim, *default_role;
+	struct texts roles_claims, role_map, owner_map, step_up;
+	const char *issuers; /* JSON */
+	int64_t refresh_us, cooldown_us;
+};
+
+struct config_auth {
+	const char *ca_file, *secrets_file;
+	int64_t secrets_refresh_us, session_us, step_up_us;
+	struct texts trusted_proxies;
+	bool hide_node_usage;
+	struct config_oidc oidc;
+	struct {
+		const char *url, *register_role, *resolver;
+		struct texts chains;
+	} wallet;
+	struct {
+		const char *url;
+		int64_t timeout_us;
+	} opa;
+	struct {
+		const char *url, *token_file;
+	} vault;
+};
+
 struct config {             /* durations in us, sizes in bytes; "" is a text that is not set */
 	const char *data;   /* directory */
 	const char *listen; /* HOST:PORT */
@@ -136,6 +163,11 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	struct {
 		struct texts allow; /* networks of tenants' origins, beside the public ones */
 	} origins;
+	struct config_auth auth;
+	struct {
+		int level; /* enum audit_level */
+		int64_t retention_us, rate;
+	} audit;
 };
 
 enum option_type {
@@ -158,6 +190,7 @@ struct option_row {
 	const char *lo, *hi;      /* of INT, SIZE, DURATION; inclusive */
 	const char *const *names; /* of ENUM, in the order of its values; ends with NULL */
 	bool secret;
+	bool json; /* a TEXT that the file gives as a JSON list */
 	/* What else must hold of a TEXT, or each item of a LIST that is not empty; sets *what to
 	 * what is allowed. */
 	bool (*check)(const char *text, const char **what);

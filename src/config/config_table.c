@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "auth/issuer.h"
 #include "cql/feature.h"
 #include "model/pin.h"
 #include "store/scylla/store_scylla.h"
@@ -85,6 +86,13 @@ static bool check_without(const char *text, const char **what)
 	return cql_without_set(&unused, text);
 }
 
+static bool check_protected_url(const char *text, const char **what)
+{
+	*what = "an https URL, or an http URL of a loopback address";
+	return url_is_protected(text);
+}
+
+static const char *const audit_levels[] = { "off", "changes", "all", NULL };
 static const char *const levels[] = { "debug", "info", "warn", "error", NULL };
 static const char *const formats[] = { "logfmt", "json", NULL };
 static const char *const kinds[] = { "rocksdb", "mem", "scylla", NULL };
@@ -383,6 +391,87 @@ const struct option_row option_rows[] = {
 
 	ROW("origins.allow", LIST, origins.allow, "", .check = check_network,
 	    .help = "Private networks in which origins may be dialled."),
+
+	ROW("auth.ca_file", PATH, auth.ca_file, "",
+	    .help = "Certificate authorities for issuers, the DID resolver, OPA, Vault and the "
+		    "auth server. If empty, the system's."),
+	ROW("auth.secrets_file", PATH, auth.secrets_file, "",
+	    .help = "JSON file with versioned secrets: pepper_N, totp_key_N and audit_key_N."),
+	DURATION("auth.secrets_refresh", auth.secrets_refresh_us, "1m", "1s", "24h",
+		 "How often the secrets are reloaded from the file or Vault."),
+	DURATION("auth.session_ttl", auth.session_us, "1h", "1s", "7d", "Lifetime of a session."),
+	DURATION("auth.step_up_window", auth.step_up_us, "10m", "1s", "24h",
+		 "How long a second factor counts as recent for sensitive actions."),
+	ROW("auth.trusted_proxies", LIST, auth.trusted_proxies, "", .check = check_network,
+	    .help = "Networks of reverse proxies whose X-Forwarded-For header names the client."),
+	ROW("auth.hide_node_usage", BOOL, auth.hide_node_usage, "false",
+	    .help = "Show the disk use and foreign pins of nodes only to operators and admins."),
+	ROW("auth.oidc.issuer", TEXT, auth.oidc.issuer, "", .check = check_protected_url,
+	    .help = "URL of an OpenID Connect issuer whose access tokens are accepted."),
+	ROW("auth.oidc.audience", TEXT, auth.oidc.audience, "",
+	    .help = "Value that the aud claim must contain."),
+	ROW("auth.oidc.name", TEXT, auth.oidc.name, "",
+	    .help = "Namespace of the issuer's subjects, as in oidc:NAME:IDENTITY. If empty, a "
+		    "hash of its URL."),
+	ROW("auth.oidc.client_id", TEXT, auth.oidc.client_id, "",
+	    .help = "Public client that `pinfold login` uses for the device flow."),
+	ROW("auth.oidc.scope", TEXT, auth.oidc.scope, "",
+	    .help = "Scopes that `pinfold login` requests. If empty, openid."),
+	ROW("auth.oidc.identity_claim", TEXT, auth.oidc.identity_claim, "",
+	    .help = "Claim that identifies a user. If empty, sub."),
+	ROW("auth.oidc.owner_claim", TEXT, auth.oidc.owner_claim, "",
+	    .help = "Claim whose values owner_map translates."),
+	ROW("auth.oidc.default_role", TEXT, auth.oidc.default_role, "",
+	    .help = "Role for its own owner of a user without a mapped one: viewer, pinner, "
+		    "owner-admin, billing or auditor."),
+	ROW("auth.oidc.roles_claims", LIST, auth.oidc.roles_claims, "",
+	    .help = "Claims whose values role_map translates, such as realm_access.roles or "
+		    "groups."),
+	ROW("auth.oidc.role_map", LIST, auth.oidc.role_map, "",
+	    .help = "Items VALUE=ROLE. ROLE@all grants the role for all owners."),
+	ROW("auth.oidc.owner_map", LIST, auth.oidc.owner_map, "",
+	    .help = "Items VALUE=OWNER. A user without a match gets an owner named after the "
+		    "subject."),
+	ROW("auth.oidc.step_up", LIST, auth.oidc.step_up, "",
+	    .help = "Values of acr or amr that prove a second factor. If set, sessions and "
+		    "sensitive actions need one."),
+	ROW("auth.oidc.issuers", TEXT, auth.oidc.issuers, "", .json = true,
+	    .help = "More issuers: a JSON list of objects with the members issuer to step_up "
+		    "above."),
+	DURATION("auth.oidc.refresh", auth.oidc.refresh_us, "10m", "1s", "24h",
+		 "How often the keys of each issuer are fetched."),
+	DURATION("auth.oidc.cooldown", auth.oidc.cooldown_us, "30s", "1s", "1h",
+		 "Minimum time between fetches after a failure or for an unknown key id."),
+	ROW("auth.wallet.url", TEXT, auth.wallet.url, "", .check = check_protected_url,
+	    .help = "Public URL of this service, which signed messages must name. Setting it "
+		    "enables sign-in with DIDs and wallets."),
+	ROW("auth.wallet.register_role", TEXT, auth.wallet.register_role, "",
+	    .help = "Enables self-registration: an unknown DID gets an owner of its own with this "
+		    "role."),
+	ROW("auth.wallet.resolver", TEXT, auth.wallet.resolver, "", .check = check_protected_url,
+	    .help = "URL that a DID is appended to for resolving methods other than key and pkh, "
+		    "such as https://HOST/1.0/identifiers/."),
+	ROW("auth.wallet.chains", LIST, auth.wallet.chains,
+	    "eip155:1,solana:5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp",
+	    .help = "CAIP-2 ids of the chains that did:pkh may use."),
+	ROW("auth.opa.url", TEXT, auth.opa.url, "", .check = check_protected_url,
+	    .help = "Decision of an Open Policy Agent that must also allow each request, such as "
+		    "http://127.0.0.1:8181/v1/data/pinfold/decision."),
+	DURATION("auth.opa.timeout", auth.opa.timeout_us, "500ms", "1ms", "30s",
+		 "Timeout of a call to OPA."),
+	ROW("auth.vault.url", TEXT, auth.vault.url, "", .check = check_protected_url,
+	    .help = "Vault KV secret with the members of auth.secrets_file, such as "
+		    "https://HOST:8200/v1/secret/data/pinfold."),
+	ROW("auth.vault.token_file", PATH, auth.vault.token_file, "",
+	    .help = "File with the Vault token. It is read for each reload."),
+
+	ENUM("audit.level", audit.level, "all", audit_levels,
+	     "What the audit log records: off, changes (with denials) or all (also reads)."),
+	DURATION("audit.retention", audit.retention_us, "400d", "1h", "36500d",
+		 "How long audit records are kept."),
+	INT("audit.rate", audit.rate, "100", "1", "10000",
+	    "Maximum records per second of reads, and of denials. The rest are only counted. "
+	    "Changes have no limit."),
 };
 const size_t n_option_rows = ARRAY_LEN(option_rows);
 

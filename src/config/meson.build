@@ -1,10 +1,11 @@
 jansson = dependency('jansson')
 libcurl = dependency('libcurl')
 
-config_needs = [base, model, json, net, kubo, cql, store, store_scylla, jansson, libcurl]
+config_needs = [base, model, auth, json, net, kubo, cql, store, store_scylla, jansson, libcurl]
 config = declare_dependency(
   link_with: static_library('config',
     'config.c',
+    'config_auth.c',
     'config_doc.c',
     'config_ipfs_cluster.c',
     'config_kubo.c',

@@ -88,7 +88,8 @@ static bool check_owner(const struct owner_row *o, struct err *err)
 static bool check_key(const struct api_key *k, struct err *err)
 {
 	return (owner_valid(k->owner) && k->key_id.len == API_KEY_ID_LEN &&
-		k->name.len <= KEYS_NAME_MAX && k->hash.len == KEYS_PORTABLE_HASH_LEN &&
+		k->name.len <= KEYS_NAME_MAX &&
+		(k->hash.len == KEYS_PORTABLE_HASH_LEN || keys_pepper_version(k->hash) > 0) &&
 		k->scopes != 0 && is_time(k->created_at) && is_time(k->expires_at) &&
 		is_time(k->revoked_at) && is_time(k->prev_until)) ||
 	       err_set(err, ERR_INVALID,

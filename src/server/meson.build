@@ -3,6 +3,7 @@ server = declare_dependency(
   link_with: static_library('server',
     'added_nodes.c',
     'counting.c',
+    'identity.c',
     'policies.c',
     'role_thread.c',
     'scylla/cluster_cql.c',

@@ -22,6 +22,7 @@
 #include "role/worker/worker.h"
 #include "server/added_nodes.h"
 #include "server/counting.h"
+#include "server/identity.h"
 #include "server/policies.h"
 #include "server/role_thread.h"
 #include "server/scylla/cluster_store.h"
@@ -58,7 +59,7 @@ struct server {
 	struct worker *worker;
 	struct role_thread *planner_thread, *reconciler_thread, *ttl_thread, *worker_thread;
 	struct pins *pins;
-	struct keys *keys;
+	struct identity identity;
 	struct api *api;
 	struct grpc_server grpc;
 	struct http_server *http;
@@ -652,8 +653,10 @@ static bool make_api(struct server *s, struct err *err)
 		.max_fetches = (uint32_t)c->owner.concurrent_fetches,
 	};
 
-	if (!keys_open(s->store, &s->clock, &s->rand, &s->keys, err) ||
-	    !keys_ensure_admin(s->keys, c->data, err))
+	if (!identity_start(&s->identity,
+			    &(struct identity_options){ c, s->store, &s->clock, &s->rand,
+							s->metrics },
+			    err))
 		return false;
 	s->pins = pins_new(&(struct pins_options){ .store = s->store,
 						   .bus = s->bus,
@@ -668,7 +671,12 @@ static bool make_api(struct server *s, struct err *err)
 						   .changed_ctx = s });
 	s->api = api_new(&(struct api_options){ .store = s->store,
 						.pins = s->pins,
-						.keys = s->keys,
+						.keys = s->identity.keys,
+						.access = s->identity.access,
+						.audit = s->identity.audit,
+						.proxies = s->identity.proxies,
+						.n_proxies = c->auth.trusted_proxies.n,
+						.hide_node_usage = c->auth.hide_node_usage,
 						.clock = &s->clock,
 						.instance = instance(s),
 						.sole_since_us = sole_since_us,
@@ -755,7 +763,7 @@ static bool build(struct server *s, struct err *err)
 		return false;
 	s->counting.worker = s->worker;
 	s->counting.reconciler = s->reconciler;
-	s->counting.keys = s->keys;
+	s->counting.keys = s->identity.keys;
 	return counting_start(&s->counting, err) && drive_added(s, err) && start_roles(s, err) &&
 	       listen_http(s, err);
 }
@@ -839,7 +847,7 @@ void server_free(struct server *s)
 	throttles_free(s->throttles);
 	api_free(s->api);
 	pins_free(s->pins);
-	keys_free(s->keys);
+	identity_stop(&s->identity);
 	/* The store calls back to the bus when writes are durable: it goes first. */
 	if (s->cluster_store)
 		cluster_store_close(s->cluster_store);

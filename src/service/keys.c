@@ -1,6 +1,7 @@
 #include "service/keys.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/crypto.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/log.h"
 #include "base/text_input.h"
 #include "store/schema.h"
 
@@ -20,12 +22,15 @@
 #define ABSENT_US (5 * US_PER_S)
 #define PEPPER    "api_key_pepper"
 
+#define VERSIONED_HASH_LEN (API_KEY_HASH_LEN + sizeof(uint32_t))
+
 struct slot {
 	char id[API_KEY_ID_LEN];
 	bool used, present;
 	bool proven; /* the key with the digest `text` was checked against `hash` */
 	uint8_t scopes;
 	uint8_t owner_len;
+	uint32_t pepper_version;
 	int64_t read_at; /* mono us */
 	int64_t prev_until, expires_at, revoked_at;
 	uint8_t hash[API_KEY_HASH_LEN], prev_hash[API_KEY_HASH_LEN], text[API_KEY_HASH_LEN];
@@ -37,7 +42,8 @@ struct keys {
 	struct store *store;
 	struct clock *clock;
 	struct rand *rand;
-	EVP_MD *sha256; /* fetched once: looking it up costs more than using it */
+	struct secrets *secrets; /* may be NULL */
+	EVP_MD *sha256;          /* fetched once: looking it up costs more than using it */
 	uint8_t pepper[API_KEY_PEPPER_LEN];
 	pthread_mutex_t lock;
 	uint64_t epoch; /* grows with every change here: what was read before is not kept */
@@ -98,6 +104,40 @@ void keys_free(struct keys *keys)
 	xfree(keys);
 }
 
+void keys_use_secrets(struct keys *keys, struct secrets *secrets)
+{
+	keys->secrets = secrets;
+}
+
+struct digest keys_derive(const struct keys *keys, const char *purpose)
+{
+	struct digest pepper;
+
+	memcpy(pepper.bytes, keys->pepper, sizeof(pepper.bytes));
+	return digest_keyed(&pepper, slice_str(purpose));
+}
+
+uint32_t keys_pepper_version(struct slice hash)
+{
+	uint32_t version = 0;
+
+	if (hash.len == VERSIONED_HASH_LEN)
+		memcpy(&version, hash.ptr + API_KEY_HASH_LEN, sizeof(version));
+	return be32toh(version);
+}
+
+/* The stored form of a secret under the current pepper. */
+static struct slice hash_secret(struct keys *k, struct slice secret, struct arena *mem)
+{
+	const struct versioned_key pepper = secrets_current(k->secrets, SECRET_PEPPER);
+	uint8_t *hash = arena_alloc(mem, VERSIONED_HASH_LEN);
+	uint32_t version = htobe32(pepper.version);
+
+	api_key_hash(pepper.version ? pepper.key.bytes : k->pepper, secret, hash);
+	memcpy(hash + API_KEY_HASH_LEN, &version, sizeof(version));
+	return SLICE_OF(hash, pepper.version ? VERSIONED_HASH_LEN : API_KEY_HASH_LEN);
+}
+
 /* ---- cache ------------------------------------------------------------------------------ */
 
 static struct slot *slot_of(struct keys *k, struct slice id)
@@ -137,18 +177,30 @@ static void remember(struct keys *k, const struct slot *slot, uint64_t epoch)
 
 static bool is_hash(struct slice hash)
 {
-	return hash.len == API_KEY_HASH_LEN || hash.len == KEYS_PORTABLE_HASH_LEN;
+	return hash.len == API_KEY_HASH_LEN || hash.len == VERSIONED_HASH_LEN ||
+	       hash.len == KEYS_PORTABLE_HASH_LEN;
 }
 
-static const uint8_t *pepper_of(const struct keys *k, struct slice hash)
+/* A retired pepper becomes zeros, under which no secret matches. */
+static bool find_pepper(const struct keys *k, struct slice hash, uint8_t out[API_KEY_PEPPER_LEN],
+			struct err *err)
 {
-	return hash.len == KEYS_PORTABLE_HASH_LEN ? hash.ptr + API_KEY_HASH_LEN : k->pepper;
+	uint32_t version = keys_pepper_version(hash);
+	struct versioned_key found;
+
+	if (version && !secrets_find(k->secrets, SECRET_PEPPER, version, &found, err))
+		return false;
+	memcpy(out,
+	       version                              ? found.key.bytes
+	       : hash.len == KEYS_PORTABLE_HASH_LEN ? hash.ptr + API_KEY_HASH_LEN
+						    : k->pepper,
+	       API_KEY_PEPPER_LEN);
+	return true;
 }
 
-static void slot_from_row(const struct keys *k, struct slot *slot, const struct api_key *row)
+static void slot_from_row(struct slot *slot, const struct api_key *row)
 {
-	memcpy(slot->pepper, pepper_of(k, row->hash), API_KEY_PEPPER_LEN);
-	memcpy(slot->prev_pepper, pepper_of(k, row->prev_hash), API_KEY_PEPPER_LEN);
+	slot->pepper_version = keys_pepper_version(row->hash);
 	slot->present = true;
 	slot->scopes = row->scopes;
 	slot->prev_until = row->prev_until;
@@ -179,8 +231,11 @@ static bool load_slot(struct keys *k, struct slice id, uint64_t epoch, struct sl
 	if (row && (!is_hash(row->hash) || row->owner.len > OWNER_MAX))
 		return err_set(err, ERR_CORRUPT, "the stored API key %.*s is malformed",
 			       SLICE_FMT(id));
+	if (row && (!find_pepper(k, row->hash, out->pepper, err) ||
+		    !find_pepper(k, row->prev_hash, out->prev_pepper, err)))
+		return false;
 	if (row)
-		slot_from_row(k, out, row);
+		slot_from_row(out, row);
 	remember(k, out, epoch);
 	return true;
 }
@@ -198,6 +253,12 @@ static bool secret_matches(const struct slot *slot, struct slice secret, int64_t
 	api_key_hash(slot->prev_pepper, secret, hash);
 	is_old = api_key_hash_eq(hash, slot->prev_hash) & (now_us < slot->prev_until);
 	return slot->present & (is_new | is_old);
+}
+
+static bool is_active(const struct slot *slot, int64_t now_us)
+{
+	return slot->present && !slot->revoked_at &&
+	       (!slot->expires_at || slot->expires_at > now_us);
 }
 
 /* Is `text` a good key, as `slot` has it? */
@@ -219,11 +280,63 @@ static bool speaks(struct keys *k, struct slot *slot, struct slice text, struct 
 			remember(k, slot, epoch);
 		}
 	}
-	if (slot->revoked_at || (slot->expires_at && slot->expires_at <= now_us))
+	if (!is_active(slot, now_us))
 		return false;
-	*out = (struct key_identity){ .scopes = slot->scopes };
+	*out = (struct key_identity){ .scopes = slot->scopes, .expires_at = slot->expires_at };
 	memcpy(out->owner, slot->owner, slot->owner_len);
 	memcpy(out->key_id, slot->id, API_KEY_ID_LEN);
+	return true;
+}
+
+/* Stores `secret` under the current pepper if it is the key's current secret. */
+static bool rehash(struct keys *k, const struct slot *slot, struct slice secret, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct api_key next = { .key_id = SLICE_OF(slot->id, API_KEY_ID_LEN) };
+	uint8_t hash[API_KEY_HASH_LEN];
+	const struct api_key *row;
+	const void *found;
+	bool done;
+
+	api_key_hash(slot->pepper, secret, hash);
+	if (!api_key_hash_eq(hash, slot->hash))
+		return true;
+	if (!store_row(k->store, TABLE_API_KEYS, &next, mem, &found, err))
+		return false;
+	row = found;
+	if (row && is_hash(row->hash) && api_key_hash_eq(row->hash.ptr, hash)) {
+		next = *row;
+		next.hash = hash_secret(k, secret, mem);
+		if (!store_swap_row(k->store, TABLE_API_KEYS, row, &next, &done, err))
+			return false;
+	}
+	forget(k, next.key_id);
+	return true;
+}
+
+/* The key works either way.  After a failure, the next attempt waits for the cache to expire. */
+static void upgrade_pepper(struct keys *k, struct slot *slot, struct slice secret, uint64_t epoch)
+{
+	uint32_t current = secrets_current(k->secrets, SECRET_PEPPER).version;
+	struct err err;
+
+	if (slot->pepper_version >= current || rehash(k, slot, secret, &err))
+		return;
+	log_err(LOG_WARN, &err, "cannot rehash an API key");
+	slot->pepper_version = current;
+	remember(k, slot, epoch);
+}
+
+bool keys_is_active(struct keys *keys, struct slice id, bool *active, struct err *err)
+{
+	struct slot slot = { 0 };
+	uint64_t epoch;
+
+	if (id.len == API_KEY_ID_LEN &&
+	    !(remembered(keys, id, &slot, &epoch) && is_fresh(keys, &slot)) &&
+	    !load_slot(keys, id, epoch, &slot, err))
+		return err_wrap(err, "cannot verify an API key");
+	*active = is_active(&slot, clock_wall_us(keys->clock));
 	return true;
 }
 
@@ -241,6 +354,8 @@ bool keys_verify(struct keys *keys, struct slice text, struct key_identity *out,
 	    !load_slot(keys, id, epoch, &slot, err))
 		return err_wrap(err, "cannot verify an API key");
 	*good = speaks(keys, &slot, text, secret, epoch, out);
+	if (*good)
+		upgrade_pepper(keys, &slot, secret, epoch);
 	return true;
 }
 
@@ -291,18 +406,16 @@ bool keys_create(struct keys *keys, const struct key_wish *wish, struct arena *m
 		 struct api_key_text *text, const struct api_key **row, struct err *err)
 {
 	struct api_key *key = arena_new_of(mem, struct api_key);
-	uint8_t hash[API_KEY_HASH_LEN];
 	bool done;
 
 	assert(owner_valid(wish->owner) && wish->name.len <= KEYS_NAME_MAX);
 	api_key_make(keys->rand, NULL, text);
-	api_key_hash(keys->pepper, text->secret, hash);
 	*key = (struct api_key){
 		.key_id = arena_copy(mem, text->id),
 		.owner = arena_copy(mem, wish->owner),
 		.name = arena_copy(mem, wish->name),
 		.scopes = (uint8_t)wish->scope,
-		.hash = arena_copy(mem, SLICE_OF(hash, sizeof(hash))),
+		.hash = hash_secret(keys, text->secret, mem),
 		.created_at = clock_wall_us(keys->clock),
 		.expires_at = wish->expires_at,
 	};
@@ -397,7 +510,6 @@ bool keys_rotate(struct keys *keys, struct slice owner, struct slice id, int64_t
 {
 	struct api_key *next = arena_new_of(mem, struct api_key);
 	const struct api_key *old;
-	uint8_t hash[API_KEY_HASH_LEN];
 	bool done = false;
 
 	*row = NULL;
@@ -409,9 +521,8 @@ bool keys_rotate(struct keys *keys, struct slice owner, struct slice id, int64_t
 		if (!old || old->revoked_at || (old->expires_at && old->expires_at <= now_us))
 			return true;
 		api_key_make(keys->rand, &id, text);
-		api_key_hash(keys->pepper, text->secret, hash);
 		*next = *old;
-		next->hash = arena_copy(mem, SLICE_OF(hash, sizeof(hash)));
+		next->hash = hash_secret(keys, text->secret, mem);
 		next->prev_hash = old->hash;
 		next->prev_until = now_us + overlap_us;
 		if (!store_swap_row(keys->store, TABLE_API_KEYS, old, next, &done, err))

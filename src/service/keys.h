@@ -5,6 +5,9 @@
  * revocation holds at once in this process and within 30 s in others.  Whatever is wrong
  * with a key, the answer is the same and takes as long.
  *
+ * A stored hash is followed by the version of its pepper, unless that is the store's own.  When a
+ * newer pepper is configured, a key is rehashed at its next use.
+ *
  * Any thread; no lock is held across a call of the store.
  */
 #pragma once
@@ -13,6 +16,7 @@
 #include "base/arena.h"
 #include "base/clock.h"
 #include "base/rand.h"
+#include "service/secrets.h"
 #include "store/store.h"
 
 #define KEYS_NAME_MAX   64         /* bytes */
@@ -26,6 +30,15 @@ bool keys_open(struct store *store, struct clock *clock, struct rand *rand, stru
 	       struct err *err) MUST_CHECK;
 void keys_free(struct keys *keys); /* NULL is fine */
 DEFINE_CLEANUP(struct keys, keys_free)
+
+/* Takes peppers from `secrets`, which outlive the keys.  Call it before any other use. */
+void keys_use_secrets(struct keys *keys, struct secrets *secrets);
+
+/* A key for another purpose, derived from the store's own pepper. */
+struct digest keys_derive(const struct keys *keys, const char *purpose);
+
+/* The version of the pepper in a stored hash; 0 for a pepper that is in the store. */
+uint32_t keys_pepper_version(struct slice hash);
 
 struct key_wish {
 	struct slice owner, name;
@@ -58,20 +71,24 @@ bool keys_rotate(struct keys *keys, struct slice owner, struct slice id, int64_t
 /* A hash followed by the pepper that it was made with. */
 #define KEYS_PORTABLE_HASH_LEN (API_KEY_HASH_LEN + API_KEY_PEPPER_LEN)
 
-/* The row in a form that is valid in any store. */
+/* The row in a form that is valid in any store with the same configured peppers. */
 struct api_key keys_export(const struct keys *keys, const struct api_key *row, struct arena *mem);
 
 struct key_identity { /* who a good key speaks for */
 	char owner[OWNER_MAX + 1];
 	char key_id[API_KEY_ID_LEN + 1];
 	uint8_t scopes;
+	int64_t expires_at; /* us; 0 = never */
 };
 
 /* *good false: malformed, unknown, wrong secret, expired or revoked. */
 bool keys_verify(struct keys *keys, struct slice text, struct key_identity *out, bool *good,
 		 struct err *err) MUST_CHECK;
 
-/* The same from memory alone, for what is told also while the store does not answer: who speaks for
+/* Whether the key with this id exists and is neither expired nor revoked. */
+bool keys_is_active(struct keys *keys, struct slice id, bool *active, struct err *err) MUST_CHECK;
+
+/* As keys_verify(), from memory alone, for what is told also while the store does not answer: who speaks for
  * whom as this process has seen it last, within a day.  False: it knows no good key like that;
  * keys_verify() may. */
 bool keys_recall(struct keys *keys, struct slice text, struct key_identity *out) MUST_CHECK;

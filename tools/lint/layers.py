@@ -11,7 +11,7 @@ import sys
 VALUES = "base model"
 SERVICE = f"{VALUES} json tracing store bus reconcile auth billing interop"
 PLANNING = f"{SERVICE} service"
-ROLE = f"{PLANNING} service/pins planning json net grpc kubo"
+ROLE = f"{PLANNING} service/access service/audit service/pins planning json net grpc kubo"
 ROLES = "role/api role/planner role/reconciler role/ttl role/worker role/coordinator"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local"
 SERVER = f"{ROLE} {ROLES} {BACK_ENDS} config cql server server/scylla"
@@ -36,6 +36,8 @@ BELOW = {  # folder: what it may include besides itself
     "store/scylla": f"{VALUES} store store/kv cql",
     "interop": f"{VALUES} json",
     "service": SERVICE,
+    "service/access": PLANNING,
+    "service/audit": PLANNING,
     "service/pins": PLANNING,
     "planning": PLANNING,
     "migrate": f"{PLANNING} service/pins json kubo",
@@ -45,7 +47,7 @@ BELOW = {  # folder: what it may include besides itself
     "role/reconciler": ROLE,
     "role/planner": ROLE,
     "role/api": f"{ROLE} migrate role/reconciler role/worker",
-    "config": f"{VALUES} json net kubo cql store store/scylla",
+    "config": f"{VALUES} auth json net kubo cql store store/scylla",
     "server/scylla": SERVER,
     "server": SERVER,
     "cli/load": VALUES,

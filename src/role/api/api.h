@@ -2,8 +2,8 @@
  * api.h -- the HTTP interface for users: /pins, /v1, health and metrics.
  *
  * What it looks like is openapi.json in this folder, which the server serves and tests
- * hold it to.  router.c has the table of routes and what happens before a handler
- * (authentication, scope, owner, rate); one file for each group of routes has the handlers;
+ * hold it to.  router.c has the table of routes, and admission.c what happens around a handler
+ * (authentication, authorisation, rate, audit); one file for each group of routes has the handlers;
  * errors.c has one table from errors to replies.
  *
  * A handler runs on a worker of the HTTP server, blocks at most on the store, and
@@ -20,6 +20,8 @@
 #include "role/reconciler/reconciler.h"
 #include "role/reconciler/spread.h"
 #include "role/worker/worker.h"
+#include "service/access/access.h"
+#include "service/audit/audit.h"
 #include "service/keys.h"
 #include "service/pins/pins.h"
 #include "service/slo_tracker.h"
@@ -71,6 +73,8 @@ struct api_options { /* what they point to outlives the api */
 	struct store *store;
 	struct pins *pins;
 	struct keys *keys;
+	struct access *access;
+	struct audit *audit;
 	struct clock *clock;
 	unsigned instance;     /* of `store` */
 	int64_t sole_since_us; /* as of `pins` */
@@ -89,6 +93,9 @@ struct api_options { /* what they point to outlives the api */
 	uint64_t max_upload; /* bytes */
 	/* Of requests without a key on the ipfs-cluster listener; NULL or "": none. */
 	const char *anonymous_owner;
+	const struct ip_net *proxies; /* whose X-Forwarded-For names the client */
+	size_t n_proxies;
+	bool hide_node_usage; /* disk use and foreign pins are for operators only */
 
 	struct api_orders orders;
 

@@ -50,8 +50,13 @@ struct call {
 	struct arena *mem; /* of the request */
 	const struct route *route;
 	struct slice params[ROUTE_PARAMS]; /* decoded */
-	struct key_identity who;           /* not on routes without a scope */
+	struct principal who;              /* its subject is empty until it is authenticated */
 	struct slice owner;                /* who is acted for */
+	struct ip address;                 /* of the client */
+	struct decision decision;          /* the last that was made about the request */
+	const char *target;                /* for the audit record; NULL: the path's parameter */
+	struct slice target_owner;         /* likewise, if the target is not of `owner` */
+	bool audited;                      /* its record was written or queued */
 	struct ulid id;                    /* of the pin that is asked about or was made, if any */
 	const char *refused;               /* code of the error that was replied; NULL: none */
 	struct span *span;                 /* NULL: the request is not traced */
@@ -62,20 +67,18 @@ struct call {
 /* Returns false with *err after a fault; everything else is replied to. */
 typedef bool route_handler(struct call *c, struct err *err);
 
-#define SCOPE_NONE 0
-
 enum route_repeat {                /* what an Idempotency-Key does */
 		    REPEAT_OWN,    /* the handler sees to it, or there is nothing to do */
 		    REPEAT_SAME,   /* the same reply again: once.h */
 		    REPEAT_SECRET, /* the same, but the reply is not kept */
 		    REPEAT_LINES,  /* refused: each line has its own */
-		    REPEAT_NEVER,  /* refused: the body is too large to compare */
+		    REPEAT_NEVER,  /* refused: a stream, or a reply that is for one caller */
 };
 
 struct route {
 	enum http_method method;
 	const char *pattern; /* "/v1/pins/{id}": {...} is one segment, {*...} the rest */
-	unsigned scope;      /* enum key_scope, or SCOPE_NONE: no key needed */
+	enum action action;  /* what the caller must be allowed */
 	bool stream;         /* the body is taken chunk by chunk */
 	route_handler *handler;
 	enum route_repeat repeat;
@@ -119,15 +122,60 @@ static inline int64_t call_up_since(const struct call *c)
 	return clock_wall_us(c->api->options.clock) - c->api->options.peer_up_us;
 }
 
-/* The key in the Authorization header: a bearer token, or on the ipfs-cluster listener also the
- * password of Basic authentication (credentials.c). */
+/* ---- access (credentials.c, admission.c) ------------------------------------------------ */
+
+/* The credential in the Authorization header: a bearer token, or on the ipfs-cluster listener also
+ * the password of Basic authentication. */
 bool call_credential(const struct call *c, struct slice *key);
 
-/* Verifies that key.  Without any, the caller may be the ipfs-cluster listener's anonymous owner. */
-bool call_identify(const struct call *c, struct key_identity *who, bool *good,
+/* Verifies it.  Without one, the caller may be the ipfs-cluster listener's anonymous owner. */
+bool call_identify(const struct call *c, struct arena *mem, struct authentication *out,
 		   struct err *err) MUST_CHECK;
 
-/* Is the key still good that the call came with?  What lasts for hours asks again. */
+/* The peer's address, or the one that trusted proxies report. */
+struct ip call_address(const struct call *c);
+
+/* True if admission needs no store: a public route, or /metrics with a key that is remembered. */
+bool call_is_at_once(struct call *c);
+
+/* Authenticates, authorises and rate-limits a request.  *go false: it was replied to. */
+bool call_admit(struct call *c, bool *go, struct err *err) MUST_CHECK;
+
+/* Authorises one more action, for any owner or ALL_OWNERS.  *go false: it was replied to. */
+bool call_authorize(struct call *c, enum action action, struct slice owner, bool *go,
+		    struct err *err) MUST_CHECK;
+
+/* Refuses an authenticated caller with 403 or a step-up, and keeps the reason for the audit log. */
+bool reply_denied(struct call *c, enum verdict verdict, const char *why);
+
+/* The uniform 401.  `why` goes only to the audit log. */
+bool reply_unauthenticated(struct call *c, const char *why);
+
+/* True if the caller may see the internals of nodes. */
+static inline bool call_is_operator(const struct call *c)
+{
+	return grants_allow(c->decision.grants, ACTION_CLUSTER_READ) != NULL;
+}
+
+/* True if the caller may see the disk use and foreign pins of nodes. */
+static inline bool call_sees_node_usage(const struct call *c)
+{
+	return !c->api->options.hide_node_usage || call_is_operator(c);
+}
+
+/* ---- the audit log (call_audit.c) ------------------------------------------------------- */
+
+/* Records a request after its handler.  A change is durable with its record when this returns. */
+void call_audit(struct call *c);
+
+/* Writes a record of a change now; for streams, before each piece is acknowledged. */
+bool call_audit_change(struct call *c, struct slice target, struct arena *mem,
+		       struct err *err) MUST_CHECK;
+
+/* What authorises and records each pin of a verb. */
+struct pins_guard call_guard(struct call *c);
+
+/* Is the caller still authenticated and allowed?  What lasts for hours asks again. */
 bool call_key_is_good(const struct call *c, bool *good, struct err *err) MUST_CHECK;
 
 /* The same before each piece of a stream: ERR_DENIED cuts it. */
@@ -143,9 +191,9 @@ bool call_goes_on(const struct call *c, struct err *err) MUST_CHECK;
 void request_log(enum log_level level, const struct route *route, const struct http_answer *answer);
 
 /* One line, at info, about an operator's lever that was moved: whose key did it, what, on what (""
- * where there is one thing alone), and how that was and is. */
-void order_log(const struct call *c, const char *order, const char *on, const char *was,
-	       const char *now);
+ * where there is one thing alone), and how that was and is.  The same becomes the target of
+ * the audit record. */
+void order_log(struct call *c, const char *order, const char *on, const char *was, const char *now);
 
 /* ---- tracing (request_trace.c) ---------------------------------------------------------- */
 
@@ -187,6 +235,11 @@ route_handler v1_list_deny, v1_add_deny, v1_remove_deny;
 route_handler v1_list_throttles, v1_add_throttle, v1_remove_throttle;
 route_handler v1_migration_pins, v1_migration_peers, v1_migration_accounts, v1_migration_finish,
 	v1_migration_export;
+route_handler v1_auth_methods, v1_auth_challenge, v1_auth_login, v1_whoami, v1_auth_check;
+route_handler v1_list_sessions, v1_create_session, v1_revoke_session;
+route_handler v1_enrol_totp, v1_confirm_totp, v1_remove_totp;
+route_handler v1_list_members, v1_patch_member, v1_remove_member, v1_get_policy, v1_put_policy;
+route_handler v1_list_audit, v1_verify_audit, v1_erase_audit;
 route_handler v1_add;
 route_handler v1_slo;
 route_handler v1_store_backup, v1_store_check;

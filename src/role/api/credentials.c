@@ -50,18 +50,53 @@ bool call_credential(const struct call *c, struct slice *key)
 	       (accepts_ambient_credentials(c) && basic_password(c, key));
 }
 
-bool call_identify(const struct call *c, struct key_identity *who, bool *good, struct err *err)
+bool call_identify(const struct call *c, struct arena *mem, struct authentication *out,
+		   struct err *err)
 {
 	const char *anonymous = c->api->options.anonymous_owner;
-	struct slice key;
+	struct slice credential;
 
-	if (call_credential(c, &key))
-		return keys_verify(c->api->options.keys, key, who, good, err);
-	*good = anonymous && *anonymous && accepts_ambient_credentials(c) &&
-		!http_header_get(c->req, "Authorization");
-	if (*good) {
-		*who = (struct key_identity){ .scopes = SCOPE_READ | SCOPE_WRITE };
-		snprintf(who->owner, sizeof(who->owner), "%s", anonymous);
+	if (call_credential(c, &credential))
+		return access_authenticate(c->api->options.access, credential, mem, out, err);
+	*out = (struct authentication){ .refused = "the request has no bearer credential" };
+	if (anonymous && *anonymous && accepts_ambient_credentials(c) &&
+	    !http_header_get(c->req, "Authorization")) {
+		*out = (struct authentication){ .who = { .subject = "anonymous",
+							 .grants = grants_of_key(SCOPE_WRITE) } };
+		snprintf(out->who.owner, sizeof(out->who.owner), "%s", anonymous);
 	}
 	return true;
+}
+
+static bool is_proxy(const struct api_options *o, const struct ip *address)
+{
+	for (size_t i = 0; i < o->n_proxies; i++)
+		if (ip_net_has(&o->proxies[i], address))
+			return true;
+	return false;
+}
+
+/* Each proxy appends its client, so the client is the last entry that is not a trusted proxy.  An
+ * entry that is no address counts as the unspecified one, which no allow list has. */
+struct ip call_address(const struct call *c)
+{
+	const struct api_options *o = &c->api->options;
+	struct ip client = ip_from_v6(c->req->peer.ip);
+
+	if (!is_proxy(o, &client))
+		return client;
+	for (size_t i = 0; i < c->req->n_headers; i++) {
+		struct slice rest = c->req->headers[i].value, entry;
+		struct err ignored;
+		struct ip hop;
+
+		while (http_name_is(c->req->headers[i].name, "X-Forwarded-For") &&
+		       http_list_next(&rest, &entry)) {
+			if (!ip_parse(entry, &hop, &ignored))
+				hop = (struct ip){ 0 };
+			if (is_proxy(o, &client) || !is_proxy(o, &hop))
+				client = hop;
+		}
+	}
+	return client;
 }

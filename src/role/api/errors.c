@@ -17,8 +17,10 @@ static const struct row {
 			    NULL },
 	[API_UNAUTHORIZED] = { 401, "unauthorized", "UNAUTHORIZED", "Not authenticated",
 			       "Access token is missing or invalid", NULL },
+	[API_STEP_UP] = { 401, "step_up_required", "STEP_UP_REQUIRED",
+			  "A second factor is required", "", NULL },
 	[API_FORBIDDEN] = { 403, "forbidden", "FORBIDDEN", "Not allowed",
-			    "this API key lacks the required scope", NULL },
+			    "the caller lacks the required role", NULL },
 	[API_DENIED] = { 403, "denied", "DENIED", "Content is denied", "", NULL },
 	[API_DISABLED] = { 403, "owner_disabled", "OWNER_DISABLED", "The owner is disabled", "",
 			   NULL },
@@ -89,6 +91,7 @@ enum api_error api_error_outcome(enum pins_outcome outcome)
 		[PINS_PRECONDITION] = API_PRECONDITION,
 		[PINS_KEY_IN_USE] = API_KEY_IN_USE,
 		[PINS_KEY_REUSED] = API_KEY_REUSED,
+		[PINS_FORBIDDEN] = API_FORBIDDEN,
 	};
 
 	return errors[outcome];

@@ -17,6 +17,7 @@ enum api_error {
 	API_INVALID,
 	API_TOO_BROAD, /* a filter found nothing within the rows one page may read */
 	API_UNAUTHORIZED,
+	API_STEP_UP, /* 401: a second factor is needed */
 	API_FORBIDDEN,
 	API_DENIED,
 	API_DISABLED,
@@ -42,7 +43,7 @@ enum api_error {
 	API_UNKNOWN,
 	API_NO_SPACE,
 };
-#define API_ERRORS 25
+#define API_ERRORS 26
 
 unsigned api_error_status(enum api_error error);   /* of HTTP */
 const char *api_error_code(enum api_error error);  /* "not_found": /v1 */

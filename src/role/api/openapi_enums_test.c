@@ -58,6 +58,11 @@ static const char *scope(unsigned i)
 	return 1U << i <= SCOPE_METRICS ? key_scope_name(1U << i) : NULL;
 }
 
+static const char *role(unsigned i)
+{
+	return i < USER_ROLES ? user_role_name(i) : NULL;
+}
+
 static const char *pin_type(unsigned i)
 {
 	return i < KUBO_INDIRECT ? kubo_type_name((enum kubo_type)i) : NULL;
@@ -102,6 +107,7 @@ static const struct source {
 	{ "/properties/wish", wish },
 	{ "/verification/properties/state", verification },
 	{ "/properties/scope", scope },
+	{ "/schemas/Role", role },
 	{ "/properties/mode", pin_type },
 	{ "/ForeignPin/properties/type", pin_type },
 	{ "/copies/items/properties/op", drift_op },

@@ -123,7 +123,7 @@ bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extr
 		return false;
 	extra->peers = peers;
 	extra->up_since = call_up_since(c);
-	extra->admin = key_scope_allows(c->who.scopes, SCOPE_ADMIN);
+	extra->admin = call_is_operator(c);
 	extra->view = shown_view(row, &all, store_zones(store, c->mem), c->mem);
 	look_progress(c, extra->view, extra);
 	if (!look_queues(c, &all, extra, err) || !look_shortage(c, row, extra, err))

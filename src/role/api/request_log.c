@@ -52,8 +52,7 @@ void request_log(enum log_level level, const struct route *route, const struct h
 		log_field_pop(&fields[--n]);
 }
 
-void order_log(const struct call *c, const char *order, const char *on, const char *was,
-	       const char *now)
+void order_log(struct call *c, const char *order, const char *on, const char *was, const char *now)
 {
 	LOG_FIELD("order", "%s", order);
 	LOG_FIELD("on", "%s", on);
@@ -62,4 +61,6 @@ void order_log(const struct call *c, const char *order, const char *on, const ch
 	LOG_FIELD("key", "%s", c->who.key_id);
 	LOG_FIELD("owner", "%s", c->who.owner);
 	log_info("operator command");
+	c->target = arena_printf(c->mem, "%s%s%s%s%s%s%s", order, *on ? " " : "", on,
+				 *was ? " was " : "", was, *now ? " now " : "", now);
 }

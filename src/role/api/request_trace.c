@@ -8,7 +8,7 @@ void request_trace_start(struct call *c, bool admitted)
 	struct trace_context remote;
 	bool has_remote;
 
-	if (!tracer || c->route->scope == SCOPE_NONE || c->route->scope == SCOPE_METRICS)
+	if (!tracer || c->route->action == ACTION_PUBLIC || c->route->action == ACTION_METRICS_READ)
 		return;
 	/* A caller without a valid key must not be able to force sampling or join a trace. */
 	header = admitted ? http_header_get(c->req, "traceparent") : NULL;

@@ -12,70 +12,107 @@
 #include "role/api/once.h"
 
 static const struct route routes[] = {
-	{ METHOD_POST, "/pins", SCOPE_WRITE, false, create_pin },
-	{ METHOD_GET, "/pins", SCOPE_READ, false, psa_list },
-	{ METHOD_GET, "/pins/{requestid}", SCOPE_READ, false, psa_get },
-	{ METHOD_POST, "/pins/{requestid}", SCOPE_WRITE, false, replace_pin },
-	{ METHOD_DELETE, "/pins/{requestid}", SCOPE_WRITE, false, delete_pin },
-	{ METHOD_POST, "/v1/pins", SCOPE_WRITE, false, create_pin },
-	{ METHOD_GET, "/v1/pins", SCOPE_READ, false, v1_list_pins },
-	{ METHOD_GET, "/v1/pins/{id}", SCOPE_READ, false, v1_get_pin },
-	{ METHOD_PATCH, "/v1/pins/{id}", SCOPE_WRITE, false, patch_pin },
-	{ METHOD_DELETE, "/v1/pins/{id}", SCOPE_WRITE, false, delete_pin },
-	{ METHOD_POST, "/v1/pins/{id}/retry", SCOPE_WRITE, false, retry_pin },
-	{ METHOD_POST, "/v1/bulk/create", SCOPE_WRITE, true, v1_bulk_create, REPEAT_LINES },
-	{ METHOD_POST, "/v1/bulk/delete", SCOPE_WRITE, true, v1_bulk_delete, REPEAT_LINES },
-	{ METHOD_POST, "/v1/bulk/deny", SCOPE_ADMIN, true, v1_bulk_deny, REPEAT_LINES },
-	{ METHOD_POST, "/v1/add", SCOPE_WRITE, true, v1_add, REPEAT_NEVER },
-	{ METHOD_GET, "/v1/usage", SCOPE_READ, false, v1_usage },
-	{ METHOD_GET, "/v1/status", SCOPE_READ, false, v1_status },
-	{ METHOD_GET, "/v1/peers", SCOPE_READ, false, v1_list_peers },
-	{ METHOD_POST, "/v1/peers", SCOPE_ADMIN, false, v1_add_peer, REPEAT_SAME },
-	{ METHOD_GET, "/v1/peers/{peer}", SCOPE_READ, false, v1_get_peer },
-	{ METHOD_PATCH, "/v1/peers/{peer}", SCOPE_ADMIN, false, v1_patch_peer, REPEAT_SAME },
-	{ METHOD_DELETE, "/v1/peers/{peer}", SCOPE_ADMIN, false, v1_remove_peer, REPEAT_SAME },
-	{ METHOD_POST, "/v1/peers/{peer}/drain", SCOPE_ADMIN, false, v1_drain_peer, REPEAT_SAME },
-	{ METHOD_POST, "/v1/peers/{peer}/pause", SCOPE_ADMIN, false, v1_pause_peer, REPEAT_SAME },
-	{ METHOD_POST, "/v1/peers/{peer}/resume", SCOPE_ADMIN, false, v1_resume_peer, REPEAT_SAME },
-	{ METHOD_POST, "/v1/peers/{peer}/forget", SCOPE_ADMIN, false, v1_forget_peer, REPEAT_SAME },
-	{ METHOD_POST, "/v1/peers/{peer}/gc", SCOPE_ADMIN, false, v1_gc_peer, REPEAT_SAME },
-	{ METHOD_POST, "/v1/peers/{peer}/verify", SCOPE_ADMIN, false, v1_verify_peer, REPEAT_SAME },
-	{ METHOD_POST, "/v1/rebalance", SCOPE_ADMIN, false, v1_rebalance, REPEAT_SAME },
-	{ METHOD_GET, "/v1/drift", SCOPE_ADMIN, false, v1_drift },
-	{ METHOD_GET, "/v1/drift/foreign", SCOPE_ADMIN, false, v1_foreign },
-	{ METHOD_GET, "/v1/drift/held-back", SCOPE_ADMIN, false, v1_list_held_back },
-	{ METHOD_POST, "/v1/drift/release", SCOPE_ADMIN, false, v1_release_held_back, REPEAT_SAME },
-	{ METHOD_GET, "/v1/buckets", SCOPE_ADMIN, false, v1_buckets },
-	{ METHOD_GET, "/v1/slo", SCOPE_ADMIN, false, v1_slo },
-	{ METHOD_POST, "/v1/store/backup", SCOPE_ADMIN, false, v1_store_backup, REPEAT_SAME },
-	{ METHOD_POST, "/v1/store/check", SCOPE_ADMIN, false, v1_store_check, REPEAT_SAME },
-	{ METHOD_POST, "/v1/migration/pins", SCOPE_ADMIN, false, v1_migration_pins, REPEAT_SAME },
-	{ METHOD_POST, "/v1/migration/peers", SCOPE_ADMIN, false, v1_migration_peers, REPEAT_SAME },
-	{ METHOD_POST, "/v1/migration/accounts", SCOPE_ADMIN, false, v1_migration_accounts,
+	{ METHOD_POST, "/pins", ACTION_PINS_WRITE, false, create_pin },
+	{ METHOD_GET, "/pins", ACTION_PINS_READ, false, psa_list },
+	{ METHOD_GET, "/pins/{requestid}", ACTION_PINS_READ, false, psa_get },
+	{ METHOD_POST, "/pins/{requestid}", ACTION_PINS_WRITE, false, replace_pin },
+	{ METHOD_DELETE, "/pins/{requestid}", ACTION_PINS_DELETE, false, delete_pin },
+	{ METHOD_POST, "/v1/pins", ACTION_PINS_WRITE, false, create_pin },
+	{ METHOD_GET, "/v1/pins", ACTION_PINS_READ, false, v1_list_pins },
+	{ METHOD_GET, "/v1/pins/{id}", ACTION_PINS_READ, false, v1_get_pin },
+	{ METHOD_PATCH, "/v1/pins/{id}", ACTION_PINS_WRITE, false, patch_pin },
+	{ METHOD_DELETE, "/v1/pins/{id}", ACTION_PINS_DELETE, false, delete_pin },
+	{ METHOD_POST, "/v1/pins/{id}/retry", ACTION_PINS_WRITE, false, retry_pin },
+	{ METHOD_POST, "/v1/bulk/create", ACTION_PINS_WRITE, true, v1_bulk_create, REPEAT_LINES },
+	{ METHOD_POST, "/v1/bulk/delete", ACTION_PINS_DELETE, true, v1_bulk_delete, REPEAT_LINES },
+	{ METHOD_POST, "/v1/bulk/deny", ACTION_CLUSTER_WRITE, true, v1_bulk_deny, REPEAT_LINES },
+	{ METHOD_POST, "/v1/add", ACTION_PINS_WRITE, true, v1_add, REPEAT_NEVER },
+	{ METHOD_GET, "/v1/usage", ACTION_USAGE_READ, false, v1_usage },
+	{ METHOD_GET, "/v1/status", ACTION_STATUS_READ, false, v1_status },
+	{ METHOD_GET, "/v1/peers", ACTION_STATUS_READ, false, v1_list_peers },
+	{ METHOD_POST, "/v1/peers", ACTION_CLUSTER_WRITE, false, v1_add_peer, REPEAT_SAME },
+	{ METHOD_GET, "/v1/peers/{peer}", ACTION_STATUS_READ, false, v1_get_peer },
+	{ METHOD_PATCH, "/v1/peers/{peer}", ACTION_CLUSTER_WRITE, false, v1_patch_peer,
 	  REPEAT_SAME },
-	{ METHOD_POST, "/v1/migration/finish", SCOPE_ADMIN, false, v1_migration_finish,
+	{ METHOD_DELETE, "/v1/peers/{peer}", ACTION_CLUSTER_WRITE, false, v1_remove_peer,
 	  REPEAT_SAME },
-	{ METHOD_POST, "/v1/migration/export", SCOPE_ADMIN, false, v1_migration_export,
+	{ METHOD_POST, "/v1/peers/{peer}/drain", ACTION_CLUSTER_WRITE, false, v1_drain_peer,
 	  REPEAT_SAME },
-	{ METHOD_GET, "/v1/owners", SCOPE_ADMIN, false, v1_list_owners },
-	{ METHOD_GET, "/v1/owners/{owner}", SCOPE_ADMIN, false, v1_get_owner },
-	{ METHOD_PATCH, "/v1/owners/{owner}", SCOPE_ADMIN, false, v1_patch_owner, REPEAT_SAME },
-	{ METHOD_GET, "/v1/keys", SCOPE_ADMIN, false, v1_list_keys },
-	{ METHOD_POST, "/v1/keys", SCOPE_ADMIN, false, v1_create_key, REPEAT_SECRET },
-	{ METHOD_DELETE, "/v1/keys/{keyid}", SCOPE_ADMIN, false, v1_revoke_key, REPEAT_SAME },
-	{ METHOD_POST, "/v1/keys/{keyid}/rotate", SCOPE_ADMIN, false, v1_rotate_key,
+	{ METHOD_POST, "/v1/peers/{peer}/pause", ACTION_CLUSTER_WRITE, false, v1_pause_peer,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/peers/{peer}/resume", ACTION_CLUSTER_WRITE, false, v1_resume_peer,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/peers/{peer}/forget", ACTION_CLUSTER_WRITE, false, v1_forget_peer,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/peers/{peer}/gc", ACTION_CLUSTER_WRITE, false, v1_gc_peer,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/peers/{peer}/verify", ACTION_CLUSTER_WRITE, false, v1_verify_peer,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/rebalance", ACTION_CLUSTER_WRITE, false, v1_rebalance, REPEAT_SAME },
+	{ METHOD_GET, "/v1/drift", ACTION_CLUSTER_READ, false, v1_drift },
+	{ METHOD_GET, "/v1/drift/foreign", ACTION_CLUSTER_READ, false, v1_foreign },
+	{ METHOD_GET, "/v1/drift/held-back", ACTION_CLUSTER_READ, false, v1_list_held_back },
+	{ METHOD_POST, "/v1/drift/release", ACTION_CLUSTER_WRITE, false, v1_release_held_back,
+	  REPEAT_SAME },
+	{ METHOD_GET, "/v1/buckets", ACTION_CLUSTER_READ, false, v1_buckets },
+	{ METHOD_GET, "/v1/slo", ACTION_CLUSTER_READ, false, v1_slo },
+	{ METHOD_POST, "/v1/store/backup", ACTION_STORE_READ, false, v1_store_backup, REPEAT_SAME },
+	{ METHOD_POST, "/v1/store/check", ACTION_STORE_READ, false, v1_store_check, REPEAT_SAME },
+	{ METHOD_POST, "/v1/migration/pins", ACTION_STORE_WRITE, false, v1_migration_pins,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/migration/peers", ACTION_STORE_WRITE, false, v1_migration_peers,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/migration/accounts", ACTION_STORE_WRITE, false, v1_migration_accounts,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/migration/finish", ACTION_STORE_WRITE, false, v1_migration_finish,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/migration/export", ACTION_STORE_READ, false, v1_migration_export,
+	  REPEAT_SAME },
+	{ METHOD_GET, "/v1/owners", ACTION_OWNERS_READ, false, v1_list_owners },
+	{ METHOD_GET, "/v1/owners/{owner}", ACTION_OWNERS_READ, false, v1_get_owner },
+	{ METHOD_PATCH, "/v1/owners/{owner}", ACTION_OWNERS_WRITE, false, v1_patch_owner,
+	  REPEAT_SAME },
+	{ METHOD_GET, "/v1/keys", ACTION_KEYS_READ, false, v1_list_keys },
+	{ METHOD_POST, "/v1/keys", ACTION_KEYS_WRITE, false, v1_create_key, REPEAT_SECRET },
+	{ METHOD_DELETE, "/v1/keys/{keyid}", ACTION_KEYS_WRITE, false, v1_revoke_key, REPEAT_SAME },
+	{ METHOD_POST, "/v1/keys/{keyid}/rotate", ACTION_KEYS_WRITE, false, v1_rotate_key,
 	  REPEAT_SECRET },
-	{ METHOD_GET, "/v1/deny", SCOPE_ADMIN, false, v1_list_deny },
-	{ METHOD_POST, "/v1/deny", SCOPE_ADMIN, false, v1_add_deny, REPEAT_SAME },
-	{ METHOD_DELETE, "/v1/deny/{digest}", SCOPE_ADMIN, false, v1_remove_deny, REPEAT_SAME },
-	{ METHOD_GET, "/v1/throttles", SCOPE_ADMIN, false, v1_list_throttles },
-	{ METHOD_POST, "/v1/throttles", SCOPE_ADMIN, false, v1_add_throttle, REPEAT_SAME },
-	{ METHOD_DELETE, "/v1/throttles/{prefix}", SCOPE_ADMIN, false, v1_remove_throttle,
+	{ METHOD_GET, "/v1/auth/methods", ACTION_PUBLIC, false, v1_auth_methods },
+	{ METHOD_POST, "/v1/auth/challenge", ACTION_SIGN_IN, false, v1_auth_challenge,
+	  REPEAT_NEVER },
+	{ METHOD_POST, "/v1/auth/login", ACTION_SIGN_IN, false, v1_auth_login, REPEAT_NEVER },
+	{ METHOD_GET, "/v1/auth/whoami", ACTION_SELF_READ, false, v1_whoami },
+	{ METHOD_POST, "/v1/auth/check", ACTION_SELF_READ, false, v1_auth_check, REPEAT_NEVER },
+	{ METHOD_POST, "/v1/auth/totp", ACTION_TOTP_WRITE, false, v1_enrol_totp, REPEAT_NEVER },
+	{ METHOD_POST, "/v1/auth/totp/confirm", ACTION_TOTP_WRITE, false, v1_confirm_totp,
+	  REPEAT_NEVER },
+	{ METHOD_DELETE, "/v1/auth/totp", ACTION_TOTP_WRITE, false, v1_remove_totp, REPEAT_NEVER },
+	{ METHOD_GET, "/v1/sessions", ACTION_SELF_READ, false, v1_list_sessions },
+	{ METHOD_POST, "/v1/sessions", ACTION_SELF_WRITE, false, v1_create_session, REPEAT_NEVER },
+	{ METHOD_DELETE, "/v1/sessions/{session}", ACTION_SELF_WRITE, false, v1_revoke_session,
+	  REPEAT_NEVER },
+	{ METHOD_GET, "/v1/members", ACTION_MEMBERS_READ, false, v1_list_members },
+	{ METHOD_PATCH, "/v1/members/{subject}", ACTION_MEMBERS_WRITE, false, v1_patch_member,
+	  REPEAT_NEVER },
+	{ METHOD_DELETE, "/v1/members/{subject}", ACTION_MEMBERS_WRITE, false, v1_remove_member,
+	  REPEAT_NEVER },
+	{ METHOD_GET, "/v1/policy", ACTION_POLICY_READ, false, v1_get_policy },
+	{ METHOD_PUT, "/v1/policy", ACTION_POLICY_WRITE, false, v1_put_policy, REPEAT_SAME },
+	{ METHOD_GET, "/v1/audit", ACTION_AUDIT_READ, false, v1_list_audit },
+	{ METHOD_GET, "/v1/audit/verify", ACTION_AUDIT_VERIFY, false, v1_verify_audit },
+	{ METHOD_POST, "/v1/audit/erase", ACTION_AUDIT_ERASE, false, v1_erase_audit, REPEAT_SAME },
+	{ METHOD_GET, "/v1/deny", ACTION_CLUSTER_READ, false, v1_list_deny },
+	{ METHOD_POST, "/v1/deny", ACTION_CLUSTER_WRITE, false, v1_add_deny, REPEAT_SAME },
+	{ METHOD_DELETE, "/v1/deny/{digest}", ACTION_CLUSTER_WRITE, false, v1_remove_deny,
 	  REPEAT_SAME },
-	{ METHOD_GET, "/v1/openapi.json", SCOPE_NONE, false, v1_openapi },
-	{ METHOD_GET, "/healthz", SCOPE_NONE, false, get_health },
-	{ METHOD_GET, "/readyz", SCOPE_NONE, false, get_ready },
-	{ METHOD_GET, "/metrics", SCOPE_METRICS, false, get_metrics },
+	{ METHOD_GET, "/v1/throttles", ACTION_CLUSTER_READ, false, v1_list_throttles },
+	{ METHOD_POST, "/v1/throttles", ACTION_CLUSTER_WRITE, false, v1_add_throttle, REPEAT_SAME },
+	{ METHOD_DELETE, "/v1/throttles/{prefix}", ACTION_CLUSTER_WRITE, false, v1_remove_throttle,
+	  REPEAT_SAME },
+	{ METHOD_GET, "/v1/openapi.json", ACTION_PUBLIC, false, v1_openapi },
+	{ METHOD_GET, "/healthz", ACTION_PUBLIC, false, get_health },
+	{ METHOD_GET, "/readyz", ACTION_PUBLIC, false, get_ready },
+	{ METHOD_GET, "/metrics", ACTION_METRICS_READ, false, get_metrics },
 };
 
 const struct route *api_routes(size_t *n)
@@ -210,6 +247,8 @@ bool reply_error(struct call *c, enum api_error error, const char *detail)
 	if (error == API_UNAUTHORIZED)
 		header(c, "WWW-Authenticate",
 		       c->ipfs_cluster ? "Basic realm=\"Pinfold\"" : "Bearer");
+	if (error == API_STEP_UP) /* RFC 9470 */
+		header(c, "WWW-Authenticate", "Bearer error=\"insufficient_user_authentication\"");
 	return true;
 }
 
@@ -376,6 +415,7 @@ struct pins_call call_pins(struct call *c)
 		.owner = c->owner,
 		.route = slice_str(arena_printf(c->mem, "%s %s", http_method_name(c->route->method),
 						c->route->pattern)),
+		.guard = call_guard(c),
 	};
 }
 
@@ -417,115 +457,6 @@ static void preflight(struct call *c, unsigned allowed)
 	header(c, "Access-Control-Max-Age", "86400");
 }
 
-static bool act_for(struct call *c)
-{
-	const struct slice *other = http_header_get(c->req, "Pinfold-Owner");
-
-	c->owner = slice_str(c->who.owner);
-	if (!other || slice_eq(*other, c->owner))
-		return true;
-	if (!key_scope_allows(c->who.scopes, SCOPE_ADMIN))
-		return reply_error(
-			       c, API_FORBIDDEN,
-			       "acting for another owner with Pinfold-Owner requires an admin key"),
-		       false;
-	if (!owner_valid(*other))
-		return reply_error(c, API_INVALID,
-				   arena_printf(c->mem,
-						"Pinfold-Owner is \"%s\"; it must be 1 to %d "
-						"printable characters without spaces",
-						excerpt(*other).text, OWNER_MAX)),
-		       false;
-	c->owner = *other;
-	return true;
-}
-
-static void rate_headers(struct call *c, const struct rate_answer *rate)
-{
-	int64_t reset = clock_wall_us(c->api->options.clock) + rate->full_us;
-
-	header(c, "X-RateLimit-Limit", arena_printf(c->mem, "%u", rate->limit));
-	header(c, "X-RateLimit-Remaining", arena_printf(c->mem, "%u", rate->remaining));
-	header(c, "X-RateLimit-Reset",
-	       arena_printf(c->mem, "%lld", (long long)((reset + US_PER_S - 1) / US_PER_S)));
-}
-
-/* By the key's own owner: acting for others does not help. */
-static bool within_rate(struct call *c, bool *within, struct err *err)
-{
-	struct slice owner = slice_str(c->who.owner);
-	const struct owner_row *row;
-	struct rate_answer rate;
-	uint32_t per_s;
-
-	*within = true;
-	if (!pins_owner(c->api->options.pins, owner, c->mem, &row, err))
-		return false;
-	per_s = pins_bounds(c->api->options.pins, row).max_requests_per_s;
-	if (per_s == 0)
-		return true;
-	*within =
-		rate_take(c->api->rate, owner, per_s, clock_mono_us(c->api->options.clock), &rate);
-	rate_headers(c, &rate);
-	if (!*within) {
-		reply_error(c, API_RATE, "");
-		header(c, "Retry-After",
-		       arena_printf(c->mem, "%lld",
-				    (long long)((rate.retry_us + US_PER_S - 1) / US_PER_S)));
-	}
-	return true;
-}
-
-/* What the process tells of itself does not wait for the store, unless a key is needed that it has
- * not seen yet. */
-static bool is_at_once(struct call *c)
-{
-	struct slice token;
-
-	return c->route->scope == SCOPE_NONE ||
-	       (c->route->scope == SCOPE_METRICS && call_credential(c, &token) &&
-		keys_recall(c->api->options.keys, token, &c->who) &&
-		key_scope_allows(c->who.scopes, SCOPE_METRICS));
-}
-
-bool call_key_is_good(const struct call *c, bool *good, struct err *err)
-{
-	struct key_identity who;
-
-	return call_identify(c, &who, good, err);
-}
-
-bool call_goes_on(const struct call *c, struct err *err)
-{
-	bool good;
-
-	return call_key_is_good(c, &good, err) &&
-	       (good || err_set(err, ERR_DENIED, "the API key was revoked or has expired"));
-}
-
-/* Who asks, whether he may, for whom, and how often; *go false: replied to. */
-static bool admit(struct call *c, bool *go, struct err *err)
-{
-	bool good;
-
-	*go = is_at_once(c);
-	if (*go)
-		return true;
-	if (!call_identify(c, &c->who, &good, err))
-		return false;
-	if (!good)
-		return reply_error(c, API_UNAUTHORIZED, "");
-	if (!key_scope_allows(c->who.scopes, (enum key_scope)c->route->scope))
-		return reply_error(c, API_FORBIDDEN,
-				   arena_printf(c->mem,
-						"this API key has the scope %s, but %s is required",
-						key_scope_name(c->who.scopes),
-						key_scope_name(c->route->scope)));
-	if (!act_for(c))
-		return true;
-	return within_rate(c, go, err);
-}
-
 static bool decode_params(struct call *c, struct err *err)
 {
 	for (size_t i = 0; i < ROUTE_PARAMS; i++) {
@@ -551,7 +482,9 @@ static bool run_handler(struct call *c, struct err *err)
 	case REPEAT_NEVER:
 		if (http_header_get(c->req, "Idempotency-Key"))
 			return reply_error(c, API_INVALID,
-					   "uploads do not support Idempotency-Key");
+					   c->route->stream
+						   ? "uploads do not support Idempotency-Key"
+						   : "this route does not support Idempotency-Key");
 		break;
 	case REPEAT_OWN:
 		break;
@@ -562,7 +495,7 @@ static bool run_handler(struct call *c, struct err *err)
 static void answer(struct call *c)
 {
 	struct err err = { 0 };
-	bool go, ok = admit(c, &go, &err);
+	bool go, ok = call_admit(c, &go, &err);
 
 	request_trace_start(c, ok && go);
 
@@ -570,6 +503,7 @@ static void answer(struct call *c)
 
 	if (!ok || (go && (!decode_params(c, &err) || !run_handler(c, &err))))
 		reply_fault(c, &err);
+	call_audit(c);
 }
 
 static void handle(void *ctx, struct http_request *req, struct http_response *res)
@@ -606,7 +540,7 @@ static enum http_way way(void *ctx, struct http_request *req)
 		return HTTP_USUAL;
 	if (c.route->handler == get_health) /* whoever waits for it in vain ends the server */
 		return HTTP_ON_LOOP;
-	return c.route->stream ? HTTP_STREAM : is_at_once(&c) ? HTTP_AT_ONCE : HTTP_USUAL;
+	return c.route->stream ? HTTP_STREAM : call_is_at_once(&c) ? HTTP_AT_ONCE : HTTP_USUAL;
 }
 
 static void error_body(void *ctx, unsigned status, const char *why, struct slice path,

@@ -54,7 +54,9 @@ static void every_route_is_described_with_its_scope(void **state UNUSED)
 		if (!op)
 			fail_msg("openapi.json lacks %s %s", method, routes[i].pattern);
 		assert_string_equal(json_string_value(json_object_get(op, "x-scope")),
-				    key_scope_name(routes[i].scope));
+				    action_scope_name(routes[i].action));
+		assert_string_equal(json_string_value(json_object_get(op, "x-action")),
+				    action_info(routes[i].action)->name);
 	}
 	json_decref(doc);
 }

@@ -14,14 +14,64 @@ bool page_read(struct call *c, struct query *q)
 
 bool all_owners_allowed(struct call *c, const struct query *q)
 {
-	if (q->all_owners && !key_scope_allows(c->who.scopes, SCOPE_ADMIN))
-		return reply_error(c, API_FORBIDDEN, "all_owners=true requires an admin key"),
-		       false;
+	struct err err;
+	bool go = true;
+
+	if (q->all_owners && !call_authorize(c, c->route->action, ALL_OWNERS, &go, &err))
+		return reply_fault(c, &err), false;
+	if (!go)
+		return false;
 	if (q->all_owners && http_header_get(c->req, "Pinfold-Owner"))
 		return reply_error(c, API_INVALID,
 				   "Pinfold-Owner cannot be combined with all_owners=true"),
 		       false;
 	return true;
+}
+
+bool owner_or_all(struct call *c, struct slice *out)
+{
+	struct query q = { 0 };
+	struct slice text;
+	struct err why;
+
+	if (!query_one(c->req->query, "all_owners", c->mem, &text, &why))
+		return reply_error(c, API_INVALID, why.text), false;
+	q.all_owners = slice_eq_str(text, "true");
+	if (text.ptr && !q.all_owners && !slice_eq_str(text, "false"))
+		return reply_error(c, API_INVALID, "all_owners must be true or false"), false;
+	*out = q.all_owners ? ALL_OWNERS : c->owner;
+	return all_owners_allowed(c, &q);
+}
+
+bool body_fields(struct call *c, const struct json_field *fields, size_t n, void *out,
+		 struct json_doc **doc)
+{
+	CLEANUP(json_decref) json_t *empty = json_object();
+	struct err why;
+	uint64_t given;
+
+	if (c->req->body.len > 0 && !(*doc = call_json(c)))
+		return false;
+	return json_fields(*doc ? json_root(*doc) : empty, "", fields, n, JSON_UNKNOWN_REFUSED, out,
+			   &given, &why) ||
+	       (reply_error(c, API_INVALID, why.text), false);
+}
+
+static int add_dumped(const char *text, size_t len, void *out)
+{
+	buf_add(out, text, len);
+	return 0;
+}
+
+bool reply_value(struct call *c, const json_t *value)
+{
+	json_dump_callback(value, add_dumped, &c->res->body, JSON_COMPACT);
+	return reply_json(c, 200);
+}
+
+void reply_no_store(struct call *c)
+{
+	http_response_header(c->res, "Cache-Control", SLICE_LIT("no-store"));
 }
 
 bool expiry_read(struct slice ttl, bool has_ttl, struct slice expires, bool has_expires,

@@ -10,8 +10,22 @@
 /* limit and cursor of a page of rows; false: replied to. */
 bool page_read(struct call *c, struct query *q);
 
-/* all_owners=true is for admins, who do not name an owner at the same time; false: replied to. */
+/* all_owners=true needs a role for all owners, and excludes Pinfold-Owner; false: replied to. */
 bool all_owners_allowed(struct call *c, const struct query *q);
+
+/* ALL_OWNERS for all_owners=true, else the owner that is acted for; false: replied to. */
+bool owner_or_all(struct call *c, struct slice *out);
+
+/* Reads the fields of a JSON body, which may be absent.  *doc starts as NULL, and the caller frees
+ * it.  False: replied to. */
+bool body_fields(struct call *c, const struct json_field *fields, size_t n, void *out,
+		 struct json_doc **doc);
+
+/* 200 with this value. */
+bool reply_value(struct call *c, const json_t *value);
+
+/* Marks a reply that holds a secret. */
+void reply_no_store(struct call *c);
 
 /* A `ttl` or an `expires` as one point in time; 0: never.  `given` bits tell which there are. */
 bool expiry_read(struct slice ttl, bool has_ttl, struct slice expires, bool has_expires,

@@ -16,6 +16,7 @@ struct upload {
 	struct call *c;
 	struct span_ref span;
 	struct upload_options options;
+	struct pin_attributes attributes; /* of the pin that it will make */
 	struct upload_face face;
 	struct node_loan loan;
 	struct kubo_exchange *kubo;
@@ -194,12 +195,22 @@ static bool check_complete(struct upload *u, struct err *err)
 	       err_wrap(err, "the uploaded content is incomplete");
 }
 
+/* `cid` is empty until the content has arrived. */
+static bool check_policy(struct upload *u, struct slice cid, const char **denied, struct err *err)
+{
+	const struct pins_guard guard = call_guard(u->c);
+
+	u->attributes.cid = cid;
+	return guard.permit(guard.ctx, ACTION_PINS_WRITE, &u->attributes, u->c->mem, denied, err);
+}
+
 static bool finish(struct upload *u, struct err *err)
 {
 	struct pin_ask ask = u->options.ask;
 	struct upload_entry root;
 	const struct deny *denied;
 	struct pins_result result;
+	const char *forbidden;
 	struct cid cid;
 
 	if (!find_root(u, &ask, err) || !call_goes_on(u->c, err) ||
@@ -208,6 +219,10 @@ static bool finish(struct upload *u, struct err *err)
 		return false;
 	if (denied)
 		return refuse(u, API_DENIED, "");
+	if (!check_policy(u, ask.cid, &forbidden, err))
+		return false;
+	if (forbidden)
+		return refuse(u, API_FORBIDDEN, forbidden);
 	if (!check_complete(u, err) || !pin_on_node(u, err))
 		return false;
 	if (!slice_list_has(ask.allocations, u->loan.peer_id)) {
@@ -282,20 +297,28 @@ static bool check_owner(struct upload *u, struct fact *wanted, bool *go, struct 
 {
 	struct call *c = u->c;
 	int64_t now = clock_wall_us(c->api->options.clock);
+	const struct pins_options *defaults = pins_options_of(c->api->options.pins);
 	const struct owner_row *owner;
 	struct owner_usage usage;
 	struct pin_ask checked;
 	struct owner_bounds bounds;
+	const char *forbidden;
 	uint64_t pins = 0;
 
 	*go = false;
 	if (!pins_owner(c->api->options.pins, c->owner, c->mem, &owner, err) ||
 	    !store_usage(c->api->options.store, c->owner, &usage, err) ||
 	    !pin_ask_check(&u->options.ask, false, c->mem, &checked, err) ||
-	    !pin_ask_apply(&checked, NULL, owner, 1, 1, now, now, wanted, err))
+	    !pin_ask_apply(&checked, NULL, owner, defaults->rf_min, defaults->rf_max, now, now,
+			   wanted, err))
 		return false;
 	if (owner->disabled)
 		return reply_error(c, API_DISABLED, "");
+	u->attributes = pins_attributes((struct slice){ 0 }, wanted, now);
+	if (!check_policy(u, u->attributes.cid, &forbidden, err))
+		return false;
+	if (forbidden)
+		return reply_error(c, API_FORBIDDEN, forbidden);
 	bounds = pins_bounds(c->api->options.pins, owner);
 	for (size_t i = 0; i < STATUS_COUNT; i++)
 		pins += usage.pins[i];

@@ -166,9 +166,14 @@ bool verb_locate(struct verb_call *v, struct err *err)
 	}
 	if (!store_find_all(v->pins->options.store, v->call->owner, ids, n, v->mem, rows, err))
 		return false;
-	for (size_t i = 0; i < n; i++)
-		if (rows[i])
-			entries[i]->item.cid = rows[i]->cid;
+	for (size_t i = 0; i < n; i++) {
+		if (!rows[i])
+			continue;
+		entries[i]->row = rows[i];
+		entries[i]->item.cid = rows[i]->cid;
+		if (!verb_check_policy(v, entries[i], err))
+			return false;
+	}
 	return true;
 }
 
@@ -493,9 +498,12 @@ bool verb_finish(struct verb_call *v, bool ok, uint64_t *mark, struct err *err)
 		if (v->entries[i].claimed)
 			finish_op(v, &v->entries[i]);
 	}
+	ok = verb_record(v, err);
 	*mark = store_mark(v->pins->options.store);
 	for (size_t i = 0; i < v->n_hints && v->pins->options.changed; i++)
 		v->pins->options.changed(v->pins->options.changed_ctx, v->hints[i].cid);
 	announce(v, *mark);
-	return true;
+	if (!ok) /* the change stands, but must not be acknowledged without its record */
+		err->code = ERR_TIMEOUT;
+	return ok;
 }

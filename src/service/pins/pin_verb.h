@@ -25,7 +25,8 @@ struct pins {
 struct entry { /* one item on its way through a verb */
 	struct pin_item item;
 	struct slice key;
-	struct ulid about; /* the request named by the caller; zero for a new one */
+	struct ulid about;           /* the request named by the caller; zero for a new one */
+	const struct owner_pin *row; /* of that request, once it is located; NULL: there is none */
 	struct op_dedup op;
 	bool claimed; /* `op` is ours to finish or to release */
 	bool made;    /* the new request is there: who claimed its key before wrote it and died */
@@ -65,12 +66,18 @@ void verb_check_enabled(struct verb_call *v, struct entry *e);
 void verb_check_ask(struct verb_call *v, struct entry *e, const struct pin_ask *ask, bool creating);
 bool verb_check_denied(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
 
+/* Asks the call's guard about the pin as it would be, and about a pin that would end. */
+bool verb_check_policy(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
+/* Tells the call's guard what was done. */
+bool verb_record(struct verb_call *v, struct err *err) MUST_CHECK;
+
 /* Under a key: claims it for this entry, or settles it by what was done before. */
 bool verb_claim(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
 /* A new id for an entry that makes a request, and verb_claim(): a take-over gets the id that
  * was claimed first, and `made` tells whether that request is there. */
 bool verb_new_id(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
-/* Finds the CIDs of the requests that entries are about; leaves them empty where there is none. */
+/* Finds the CIDs of the requests that entries are about; leaves them empty where there is none.
+ * Checks the policy for the others. */
 bool verb_locate(struct verb_call *v, struct err *err) MUST_CHECK;
 
 /* Room for `pins` more, or all entries that need any are refused. */

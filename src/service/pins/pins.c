@@ -24,6 +24,11 @@ void pins_free(struct pins *pins)
 	xfree(pins);
 }
 
+const struct pins_options *pins_options_of(const struct pins *pins)
+{
+	return &pins->options;
+}
+
 const char *pins_outcome_name(enum pins_outcome outcome)
 {
 	static const char *const names[PINS_OUTCOMES] = {
@@ -36,6 +41,7 @@ const char *pins_outcome_name(enum pins_outcome outcome)
 		[PINS_PRECONDITION] = "precondition",
 		[PINS_KEY_IN_USE] = "key-in-use",
 		[PINS_KEY_REUSED] = "key-reused",
+		[PINS_FORBIDDEN] = "forbidden",
 	};
 
 	return names[outcome];
@@ -72,7 +78,7 @@ static bool prepare_create(struct verb_call *v, struct entry *e, struct err *err
 	if (e->made)
 		return true;
 	verb_check_enabled(v, e);
-	return verb_check_denied(v, e, err);
+	return verb_check_denied(v, e, err) && verb_check_policy(v, e, err);
 }
 
 bool pins_create(struct pins *pins, const struct pins_call *call, const struct pin_ask *asks,
@@ -159,8 +165,9 @@ bool pins_replace(struct pins *pins, const struct pins_call *call, struct ulid o
 	e = &v.entries[0];
 	e->about = old;
 	verb_check_ask(&v, e, ask, true);
-	ok = prepare_create(&v, e, err) && verb_reserve(&v, 0, err) &&
-	     store_find(pins->options.store, call->owner, old, mem, &row, err);
+	ok = store_find(pins->options.store, call->owner, old, mem, &row, err);
+	e->row = row;
+	ok = ok && prepare_create(&v, e, err) && verb_reserve(&v, 0, err);
 	if (ok && !e->settled && !row)
 		ok = replaced_before(&v, e, err);
 	else

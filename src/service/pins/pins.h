@@ -12,9 +12,10 @@
  *	claim     the idempotency key, if there is one (op_log.h): what was done under it stays
  *	          done, a pin also if who made it died before he could say so; only what is new
  *	          is judged by what follows
- *	allow     is the owner enabled, the deny list, quotas, the owner's bounds
+ *	allow     is the owner enabled, the deny list, the caller's policy, quotas, the owner's
+ *	          bounds
  *	change    store_change(): the facts, and a wake row due in a minute
- *	finish    the result goes to the idempotency row
+ *	finish    the result goes to the idempotency row and the audit log
  * The caller gets the mark to wait for (store_when_durable()) before it tells anybody.
  * When it is durable, BUS_PIN_REQUEST is published for each CID.
  *
@@ -27,6 +28,7 @@
  */
 #pragma once
 
+#include "auth/policy.h"
 #include "base/arena.h"
 #include "base/clock.h"
 #include "bus/bus.h"
@@ -57,6 +59,9 @@ struct pins;
 struct pins *pins_new(const struct pins_options *options);
 void pins_free(struct pins *pins); /* NULL is fine; no verb is running */
 DEFINE_CLEANUP(struct pins, pins_free)
+
+/* The options that it was made with, their defaults filled in. */
+const struct pins_options *pins_options_of(const struct pins *pins);
 
 /* ---- what is asked -------------------------------------------------------------------- */
 
@@ -112,8 +117,9 @@ enum pins_outcome {
 	PINS_KEY_IN_USE,   /* another call with this idempotency key is running */
 	PINS_KEY_REUSED,   /* the idempotency key was used for something else, or so long ago that
 			      nobody knows any more what came of it */
+	PINS_FORBIDDEN,    /* a policy denies it */
 };
-#define PINS_OUTCOMES 9
+#define PINS_OUTCOMES 10
 const char *pins_outcome_name(enum pins_outcome outcome); /* "done", ... for logs */
 
 struct pins_result { /* lives in the arena of the call */
@@ -133,11 +139,25 @@ struct pins_result { /* lives in the arena of the call */
 typedef void pins_encode(void *ctx, const struct pins_result *result, struct arena *mem,
 			 uint16_t *http_status, struct slice *body);
 
+struct pins_guard { /* how an API authorises and audits each pin; NULL functions: it does not */
+	void *ctx;
+	/* Sets *denied to the reason, or to NULL if the action is allowed. */
+	bool (*permit)(void *ctx, enum action action, const struct pin_attributes *pin,
+		       struct arena *mem, const char **denied, struct err *err);
+	/* Records what was done, before the mark is taken.  `pins` has a line "ID CID" for each. */
+	bool (*record)(void *ctx, struct slice pins, struct arena *mem, struct err *err);
+};
+
+/* What policies see of a pin with this revision at that time. */
+struct pin_attributes pins_attributes(struct slice cid, const struct fact *revision,
+				      int64_t now_us);
+
 struct pins_call {
 	struct slice owner;  /* as authenticated */
 	struct slice route;  /* method and route, "POST /pins": the scope of keys */
 	pins_encode *encode; /* NULL: a repetition gets the request_id alone */
 	void *encode_ctx;
+	struct pins_guard guard;
 };
 
 /*

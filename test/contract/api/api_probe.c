@@ -51,6 +51,8 @@ struct probe {
 	struct bus *bus;
 	struct pins *pins;
 	struct keys *keys;
+	struct access *access;
+	struct audit *audit;
 	struct api *api;
 	uint32_t peers[2];
 	struct failing_store failing;
@@ -314,6 +316,19 @@ static void build(struct probe *p, struct store_mem *data)
 	p->pins = api.pins = pins_new(&pins);
 	must(keys_open(p->store, &p->clock, &p->rand, &p->keys, &err), &err);
 	api.keys = p->keys;
+	p->access = api.access = access_new(&(struct access_options){ .store = p->store,
+								      .clock = &p->clock,
+								      .rand = &p->rand,
+								      .keys = p->keys,
+								      .session_us = US_PER_H,
+								      .step_up_us = US_PER_MIN });
+	p->audit = api.audit = audit_new(&(struct audit_options){ .store = p->store,
+								  .clock = &p->clock,
+								  .rand = &p->rand,
+								  .metrics = p->metrics,
+								  .level = AUDIT_ALL,
+								  .retention_us = US_PER_DAY,
+								  .rate = 100 });
 	p->api = api_new(&api);
 	p->peers[0] = join(p, PEER_A, "/ip4/203.0.113.7/tcp/4001/p2p/" PEER_A);
 	p->peers[1] = join(p, PEER_B, "/ip4/127.0.0.1/tcp/4001/p2p/" PEER_B);
@@ -325,6 +340,8 @@ static void take_down(struct probe *p)
 	struct store_backend *data = p->failing.inner;
 
 	api_free(p->api);
+	audit_free(p->audit);
+	access_free(p->access);
 	slo_tracker_free(p->slo);
 	metrics_free(p->metrics);
 	pins_free(p->pins);

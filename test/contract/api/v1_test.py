@@ -541,7 +541,7 @@ class V1(unittest.TestCase):
         spec = self.probe.ask("GET", "/v1/openapi.json", key="").json
         fill = {"{peer}": PEER_A, "{owner}": "x", "{keyid}": "0123456789ab", "{digest}": "0" * 64, "{prefix}": "3f", "{id}": "01ARZ3NDEKTSV4RRFFQ69G5FAV", "{requestid}": "x"}
         keys = {"none": "", **{s: self.probe.new_key(s, self.owner) for s in ("read", "write", "metrics")}}
-        allows = {"none": {"none"}, "read": {"none", "read"}, "write": {"none", "read", "write"}, "metrics": {"none", "metrics"}}
+        allows = {"none": {"none"}, "read": {"none", "any", "read"}, "write": {"none", "any", "read", "write"}, "metrics": {"none", "any", "metrics"}}
         self.assertEqual(spec["paths"]["/metrics"]["get"]["x-scope"], "metrics")
         for path, item in spec["paths"].items():
             for name, value in fill.items():

@@ -261,8 +261,8 @@ bool ic_metric(struct call *c, struct err *err)
 {
 	struct slice name = c->params[0];
 
-	if (slice_eq_str(name, "freespace") || slice_eq_str(name, "ping") ||
-	    slice_eq_str(name, "tag:group"))
+	if ((slice_eq_str(name, "freespace") && call_sees_node_usage(c)) ||
+	    slice_eq_str(name, "ping") || slice_eq_str(name, "tag:group"))
 		return reply_metrics(c, name, false, err);
 	return reply_text(c, "[]");
 }

@@ -189,7 +189,7 @@ static enum tracker_status status_on(const struct call *c, const struct ic_pin *
 static void write_peer_status(const struct call *c, struct json_writer *w, const struct ic_pin *pin,
 			      const struct peer_row *peer, enum tracker_status status)
 {
-	const struct pin_extra extra = { .admin = key_scope_allows(c->who.scopes, SCOPE_ADMIN) };
+	const struct pin_extra extra = { .admin = call_is_operator(c) };
 	const struct copy *copy = copy_on(pin, peer);
 
 	json_key_slice(w, peer->peer_id);

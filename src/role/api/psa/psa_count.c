@@ -19,7 +19,7 @@ struct tally {
 	bool slow;     /* a long search that ended before COUNT_AHEAD rows */
 };
 
-struct cached {
+struct cached_count {
 	uint8_t listing[SHA256_DIGEST_LENGTH]; /* owner and filter, without `before` */
 	int64_t before;                        /* the `before` of the following page */
 	int64_t expires_at;                    /* mono */
@@ -28,7 +28,7 @@ struct cached {
 
 struct psa_counts {
 	pthread_mutex_t lock;
-	struct cached slots[CACHE_SLOTS];
+	struct cached_count slots[CACHE_SLOTS];
 };
 
 struct psa_counts *psa_counts_new(void)
@@ -126,7 +126,7 @@ static void name_listing(const struct call *c, uint8_t out[SHA256_DIGEST_LENGTH]
 }
 
 /* Some clients keep only the milliseconds of `before`. */
-static bool continues(const struct cached *entry, int64_t before)
+static bool continues(const struct cached_count *entry, int64_t before)
 {
 	return before == entry->before || before == entry->before - entry->before % US_PER_MS;
 }
@@ -137,7 +137,7 @@ static bool recall(struct call *c, const uint8_t *listing, int64_t before, size_
 		   struct tally *out)
 {
 	struct psa_counts *counts = c->api->psa_counts;
-	const struct cached *entry = &counts->slots[listing[0] % CACHE_SLOTS];
+	const struct cached_count *entry = &counts->slots[listing[0] % CACHE_SLOTS];
 	bool found;
 
 	pthread_mutex_lock(&counts->lock);
@@ -156,9 +156,9 @@ static void remember(struct call *c, const uint8_t *listing, const struct pin_pa
 		     struct tally all)
 {
 	struct psa_counts *counts = c->api->psa_counts;
-	struct cached entry = { .before = page->rows[page->n - 1].created_at,
-				.expires_at = clock_mono_us(c->api->options.clock) + CACHE_US,
-				.rest = { all.rows - page->n, all.complete, all.slow } };
+	struct cached_count entry = { .before = page->rows[page->n - 1].created_at,
+				      .expires_at = clock_mono_us(c->api->options.clock) + CACHE_US,
+				      .rest = { all.rows - page->n, all.complete, all.slow } };
 
 	memcpy(entry.listing, listing, sizeof(entry.listing));
 	pthread_mutex_lock(&counts->lock);

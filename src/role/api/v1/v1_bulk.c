@@ -205,6 +205,15 @@ static bool may_go_on(const struct bulk *b, enum api_error *error)
 	return false;
 }
 
+static struct slice deny_digests(const struct deny *rows, size_t n, struct arena *mem)
+{
+	CLEANUP(buf_free) struct buf text = { 0 };
+
+	for (size_t i = 0; i < n; i++)
+		buf_printf(&text, "%s%s", i ? "\n" : "", hex_text(rows[i].digest, mem));
+	return arena_copy(mem, buf_slice(&text));
+}
+
 static bool deny_all(struct bulk *b, struct bulk_item *const *sound, size_t n,
 		     struct pins_result *results, uint64_t *mark, struct err *err)
 {
@@ -220,6 +229,10 @@ static bool deny_all(struct bulk *b, struct bulk_item *const *sound, size_t n,
 		return false;
 	b->denied += n;
 	b->newly_denied += added;
+	if (!call_audit_change(b->c, deny_digests(rows, n, b->mem), b->mem, err)) {
+		err->code = ERR_TIMEOUT; /* the entries were added */
+		return false;
+	}
 	*mark = store_mark(store);
 	return true;
 }

@@ -2,6 +2,7 @@
 #include "model/excerpt.h"
 #include "model/utf8.h"
 #include "role/api/settings.h"
+#include "service/access/members.h"
 
 #define OVERLAP_MAX_US (30 * US_PER_DAY)
 
@@ -17,6 +18,7 @@ static void write_key(struct json_writer *w, const struct api_key *row,
 	json_key_time_if(w, "expires", row->expires_at);
 	json_key_time_if(w, "revoked", row->revoked_at);
 	json_key_time_if(w, "previous_until", row->prev_until);
+	json_key_u64(w, "pepper_version", keys_pepper_version(row->hash));
 	if (text)
 		json_key_cstr(w, "key", text->text);
 	json_end_object(w);
@@ -29,7 +31,7 @@ static bool reply_secret(struct call *c, const struct api_key *row, const struct
 	struct json_writer w = reply_writer(c);
 
 	reply_when_durable(c, store_mark(c->api->options.store));
-	http_response_header(c->res, "Cache-Control", SLICE_LIT("no-store"));
+	reply_no_store(c);
 	write_key(&w, row, text);
 	return reply_json(c, status);
 }
@@ -108,6 +110,23 @@ static void log_key(struct call *c, const char *order, struct slice id, const ch
 	order_log(c, order, arena_printf(c->mem, "%.*s", SLICE_FMT(id)), "", now);
 }
 
+/* Whoever controls a key has its rights.  So a key that reaches beyond its owner is managed only by
+ * callers who manage the keys of all owners.  *go false: replied to. */
+static bool may_manage(struct call *c, struct slice owner, bool reaches_beyond, bool *go,
+		       struct err *err)
+{
+	*go = true;
+	c->target_owner = arena_copy(c->mem, owner);
+	if (!reaches_beyond && slice_eq(owner, c->owner))
+		return true;
+	return call_authorize(c, ACTION_KEYS_WRITE, reaches_beyond ? ALL_OWNERS : owner, go, err);
+}
+
+static bool is_tenant_scope(unsigned scopes)
+{
+	return (scopes & ~(unsigned)(SCOPE_READ | SCOPE_WRITE)) == 0;
+}
+
 bool v1_create_key(struct call *c, struct err *err)
 {
 	CLEANUP(json_doc_free) struct json_doc *doc = call_json(c);
@@ -115,11 +134,16 @@ bool v1_create_key(struct call *c, struct err *err)
 	struct api_key_text text;
 	struct err why = { 0 };
 	struct key_wish wish;
+	bool go;
 
 	if (!doc)
 		return true;
 	if (!read_key(c, json_root(doc), &wish, &why))
 		return reply_error(c, API_INVALID, why.text);
+	if (!may_manage(c, wish.owner, !is_tenant_scope(wish.scope), &go, err))
+		return false;
+	if (!go)
+		return true;
 	if (!keys_create(c->api->options.keys, &wish, c->mem, &text, &row, err))
 		return false;
 	log_key(c, "key create", row->key_id,
@@ -131,19 +155,6 @@ bool v1_create_key(struct call *c, struct err *err)
 static bool names_owner(const struct call *c)
 {
 	return http_header_get(c->req, "Pinfold-Owner") != NULL;
-}
-
-/* Key IDs are unique across owners, so the key's own owner applies unless the admin named one. */
-static bool owner_of_key(struct call *c, struct slice *owner, struct err *err)
-{
-	const struct api_key key = { .key_id = c->params[0] };
-	const void *row = NULL;
-
-	if (!names_owner(c) &&
-	    !store_row(c->api->options.store, TABLE_API_KEYS, &key, c->mem, &row, err))
-		return false;
-	*owner = row ? ((const struct api_key *)row)->owner : c->owner;
-	return true;
 }
 
 static bool reply_no_key(struct call *c)
@@ -159,19 +170,51 @@ static bool reply_no_key(struct call *c)
 			     excerpt(c->params[0]).text, owner));
 }
 
+static bool is_member_elsewhere(struct call *c, const struct api_key *key, bool *out,
+				struct err *err)
+{
+	const char *subject = arena_printf(c->mem, KEY_SUBJECT "%.*s", SLICE_FMT(key->key_id));
+	struct membership_page page;
+
+	if (!members_of_subject(c->api->options.access, slice_str(subject), 2, c->mem, &page, err))
+		return false;
+	*out = page.n > 1 || (page.n == 1 && !slice_eq(page.at[0].owner, key->owner));
+	return true;
+}
+
+/* Sets c->target_owner to the owner of the key in the path.  Key ids are unique, so an
+ * admin need not name that owner.  *go false: replied to. */
+static bool find_key(struct call *c, bool *go, struct err *err)
+{
+	const struct api_key wanted = { .key_id = c->params[0] }, *key;
+	bool any_owner = !names_owner(c) && c->decision.grants.everywhere, elsewhere;
+	const void *row = NULL;
+
+	*go = false;
+	if (wanted.key_id.len == API_KEY_ID_LEN &&
+	    !store_row(c->api->options.store, TABLE_API_KEYS, &wanted, c->mem, &row, err))
+		return false;
+	key = row;
+	if (!key || (!any_owner && !slice_eq(key->owner, c->owner)))
+		return reply_no_key(c);
+	return is_member_elsewhere(c, key, &elsewhere, err) &&
+	       may_manage(c, key->owner, elsewhere || !is_tenant_scope(key->scopes), go, err);
+}
+
 bool v1_revoke_key(struct call *c, struct err *err)
 {
-	struct slice owner = c->owner;
-	bool found = false;
+	bool found, go;
 
-	if (c->params[0].len == API_KEY_ID_LEN &&
-	    (!owner_of_key(c, &owner, err) ||
-	     !keys_revoke(c->api->options.keys, owner, c->params[0], c->mem, &found, err)))
+	if (!find_key(c, &go, err))
+		return false;
+	if (!go)
+		return true;
+	if (!keys_revoke(c->api->options.keys, c->target_owner, c->params[0], c->mem, &found, err))
 		return false;
 	if (!found)
 		return reply_no_key(c);
 	log_key(c, "key revoke", c->params[0],
-		arena_printf(c->mem, "owner=%.*s", SLICE_FMT(owner)));
+		arena_printf(c->mem, "owner=%.*s", SLICE_FMT(c->target_owner)));
 	reply_when_durable(c, store_mark(c->api->options.store));
 	return reply_empty(c, 204);
 }
@@ -204,18 +247,21 @@ bool v1_rotate_key(struct call *c, struct err *err)
 {
 	const struct api_key *row = NULL;
 	struct api_key_text text;
-	struct slice owner = c->owner;
 	int64_t overlap_us;
+	bool go;
 
 	if (!read_overlap(c, &overlap_us))
 		return true;
-	if (c->params[0].len == API_KEY_ID_LEN &&
-	    (!owner_of_key(c, &owner, err) ||
-	     !keys_rotate(c->api->options.keys, owner, c->params[0], overlap_us, c->mem, &text,
-			  &row, err)))
+	if (!find_key(c, &go, err))
+		return false;
+	if (!go)
+		return true;
+	if (!keys_rotate(c->api->options.keys, c->target_owner, c->params[0], overlap_us, c->mem,
+			 &text, &row, err))
 		return false;
 	if (!row)
 		return reply_no_key(c);
-	log_key(c, "key rotate", row->key_id, arena_printf(c->mem, "owner=%.*s", SLICE_FMT(owner)));
+	log_key(c, "key rotate", row->key_id,
+		arena_printf(c->mem, "owner=%.*s", SLICE_FMT(c->target_owner)));
 	return reply_secret(c, row, &text, 200);
 }

@@ -87,8 +87,7 @@ static bool write_page(struct call *c, const struct query *q, struct peer_zones 
 /* A page that is too long is read again with the limit that suits it: `next` is of its end. */
 static bool reply_page(struct call *c, const struct query *q, struct err *err)
 {
-	struct pin_extra extra = { .owner = q->all_owners,
-				   .admin = key_scope_allows(c->who.scopes, SCOPE_ADMIN) };
+	struct pin_extra extra = { .owner = q->all_owners, .admin = call_is_operator(c) };
 	struct peer_row *peers = NULL;
 	struct peer_zones zones;
 
@@ -133,7 +132,7 @@ static struct pin_extra stream_extra(const struct stream *s)
 				   .n_peers = s->n_peers,
 				   .up_since = call_up_since(s->c),
 				   .owner = s->q.all_owners,
-				   .admin = key_scope_allows(s->c->who.scopes, SCOPE_ADMIN) };
+				   .admin = call_is_operator(s->c) };
 }
 
 /* A piece that would be too long is read again with fewer pins. */

@@ -15,6 +15,18 @@ bool v1_openapi(struct call *c, struct err *err UNUSED)
 	return reply_json(c, 200);
 }
 
+/* A caller without an API key is shown the scope that comes closest to its roles. */
+static const char *scope_of(const struct call *c)
+{
+	struct grants grants = c->decision.grants;
+
+	if (grants.scopes)
+		return key_scope_name(grants.scopes);
+	return key_scope_name(grants.everywhere & ROLE_BIT(USER_ADMIN)  ? SCOPE_ADMIN
+			      : grants_allow(grants, ACTION_PINS_WRITE) ? SCOPE_WRITE
+									: SCOPE_READ);
+}
+
 bool v1_status(struct call *c, struct err *err)
 {
 	const struct api_orders *o = &c->api->options.orders;
@@ -34,11 +46,11 @@ bool v1_status(struct call *c, struct err *err)
 	json_key_cstr(&w, "store_id", store_id(store));
 	json_key_time(&w, "time", clock_wall_us(c->api->options.clock));
 	json_key_str(&w, "owner", c->owner);
-	json_key_cstr(&w, "scope", key_scope_name(c->who.scopes));
+	json_key_cstr(&w, "scope", scope_of(c));
 	json_key_bool(&w, "read_only", counters.read_only);
 	if (restored > 0)
 		json_key_time(&w, "restored", restored);
-	if (key_scope_allows(c->who.scopes, SCOPE_ADMIN)) {
+	if (call_is_operator(c)) {
 		v1_write_down(c, &w, peers, n);
 		if (o->held_back)
 			json_key_u64(&w, "held_back", o->held_back(o->ctx));

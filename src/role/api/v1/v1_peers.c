@@ -33,7 +33,8 @@ void v1_write_strays(struct call *c, struct json_writer *w, uint32_t peer_no)
 	const struct api_orders *o = &c->api->options.orders;
 	struct worker_node node;
 
-	if (!o->node || !o->node(o->ctx, peer_no, &node) || node.compared_at == 0)
+	if (!call_sees_node_usage(c) || !o->node || !o->node(o->ctx, peer_no, &node) ||
+	    node.compared_at == 0)
 		return;
 	json_key_u64(w, "foreign_pins", node.foreign);
 	json_key_u64(w, "lost_pins", node.lost);
@@ -61,7 +62,7 @@ void v1_write_unreached(struct call *c, struct json_writer *w, const struct peer
 	struct worker_node node;
 	bool any = false;
 
-	if (!o->node_at || !key_scope_allows(c->who.scopes, SCOPE_ADMIN))
+	if (!o->node_at || !call_is_operator(c))
 		return;
 	for (unsigned i = 0; o->node_at(o->ctx, i, &node); i++) {
 		const struct peer_row *peer;
@@ -140,7 +141,7 @@ static void write_peer(struct call *c, struct json_writer *w, const struct peer_
 	if (row->addresses.n > 0)
 		json_key_strings(w, "addresses", row->addresses);
 	/* Where a node's RPC listens is the operators' business, and TLS names it too. */
-	if (key_scope_allows(c->who.scopes, SCOPE_ADMIN)) {
+	if (call_is_operator(c)) {
 		json_key_str_if(w, "url", row->url);
 		json_key_str_if(w, "down_reason", row->down_reason);
 		write_verification(c, w, row->peer_no);
@@ -148,7 +149,7 @@ static void write_peer(struct call *c, struct json_writer *w, const struct peer_
 	if (copies)
 		write_copies(w, copies);
 	json_key_str_if(w, "agent", row->agent);
-	if (row->capacity_bytes) {
+	if (row->capacity_bytes && call_sees_node_usage(c)) {
 		json_key_u64(w, "free_bytes", row->free_bytes);
 		json_key_u64(w, "used_bytes", row->used_bytes);
 		json_key_u64(w, "capacity_bytes", row->capacity_bytes);
@@ -188,7 +189,7 @@ static bool read_copies_flag(struct call *c, bool *count)
 		return reply_error(c, API_INVALID, why.text), false;
 	if (text.ptr && !slice_eq_str(text, "true") && !slice_eq_str(text, "false"))
 		return reply_error(c, API_INVALID, "copies must be true or false."), false;
-	*count = slice_eq_str(text, "true") && key_scope_allows(c->who.scopes, SCOPE_ADMIN);
+	*count = slice_eq_str(text, "true") && call_is_operator(c);
 	return true;
 }
 
@@ -280,7 +281,7 @@ static bool look_for(struct call *c, struct slice word, bool gone, struct peer_r
 		     size_t *found, struct err *err)
 {
 	/* Where a node listens is for operators alone to know. */
-	int last = key_scope_allows(c->who.scopes, SCOPE_ADMIN) ? BY_URL : BY_NAME;
+	int last = call_is_operator(c) ? BY_URL : BY_NAME;
 	struct peer_row *rows;
 	size_t n;
 

@@ -1,0 +1,165 @@
+/* What every request of every dialect passes before its handler. */
+#include "model/excerpt.h"
+#include "role/api/call.h"
+
+#define SIGN_INS_PER_S 20 /* from one address */
+
+static void header(struct call *c, const char *name, const char *value)
+{
+	http_response_header(c->res, name, slice_str(value));
+}
+
+static void rate_headers(struct call *c, const struct rate_answer *rate)
+{
+	int64_t reset = clock_wall_us(c->api->options.clock) + rate->full_us;
+
+	header(c, "X-RateLimit-Limit", arena_printf(c->mem, "%u", rate->limit));
+	header(c, "X-RateLimit-Remaining", arena_printf(c->mem, "%u", rate->remaining));
+	header(c, "X-RateLimit-Reset",
+	       arena_printf(c->mem, "%lld", (long long)((reset + US_PER_S - 1) / US_PER_S)));
+}
+
+/* By the key's own owner: acting for others does not help. */
+static bool within_rate(struct call *c, bool *within, struct err *err)
+{
+	struct slice owner = slice_str(c->who.owner);
+	const struct owner_row *row;
+	struct rate_answer rate;
+	uint32_t per_s;
+
+	*within = true;
+	if (!pins_owner(c->api->options.pins, owner, c->mem, &row, err))
+		return false;
+	per_s = pins_bounds(c->api->options.pins, row).max_requests_per_s;
+	if (per_s == 0)
+		return true;
+	*within =
+		rate_take(c->api->rate, owner, per_s, clock_mono_us(c->api->options.clock), &rate);
+	rate_headers(c, &rate);
+	if (!*within) {
+		reply_error(c, API_RATE, "");
+		header(c, "Retry-After",
+		       arena_printf(c->mem, "%lld",
+				    (long long)((rate.retry_us + US_PER_S - 1) / US_PER_S)));
+	}
+	return true;
+}
+
+static bool admit_sign_in(struct call *c)
+{
+	struct slice bucket = slice_str(arena_printf(c->mem, "from %s", ip_text(&c->address).text));
+	struct rate_answer rate;
+
+	if (rate_take(c->api->rate, bucket, SIGN_INS_PER_S, clock_mono_us(c->api->options.clock),
+		      &rate))
+		return true;
+	reply_error(c, API_RATE, "too many sign-in requests from this address");
+	header(c, "Retry-After", "1");
+	return false;
+}
+
+bool reply_denied(struct call *c, enum verdict verdict, const char *why)
+{
+	c->decision.verdict = verdict;
+	c->decision.why = why;
+	return reply_error(c, verdict == VERDICT_STEP_UP ? API_STEP_UP : API_FORBIDDEN, why);
+}
+
+bool reply_unauthenticated(struct call *c, const char *why)
+{
+	c->decision = (struct decision){ VERDICT_DENIED, why };
+	return reply_error(c, API_UNAUTHORIZED, "");
+}
+
+bool call_is_at_once(struct call *c)
+{
+	struct key_identity key;
+	struct slice token;
+
+	if (c->route->action != ACTION_METRICS_READ)
+		return c->route->action == ACTION_PUBLIC;
+	if (!call_credential(c, &token) || !keys_recall(c->api->options.keys, token, &key) ||
+	    !key_scope_allows(key.scopes, SCOPE_METRICS))
+		return false;
+	c->who = access_key_principal(&key);
+	c->decision =
+		(struct decision){ VERDICT_GRANTED, key_scope_name(key.scopes), c->who.grants };
+	return true;
+}
+
+bool call_authorize(struct call *c, enum action action, struct slice owner, bool *go,
+		    struct err *err)
+{
+	const struct access_request request = { action, owner, c->address };
+	struct decision decision;
+
+	c->decision.verdict = VERDICT_DENIED;
+	c->decision.why = NULL;
+	if (!access_authorize(c->api->options.access, &c->who, &request, c->mem, &decision, err))
+		return false;
+	c->decision = decision;
+	*go = decision.verdict == VERDICT_GRANTED;
+	return *go || reply_denied(c, decision.verdict, decision.why);
+}
+
+/* Sets the owner that is acted for, and authorises the route's action for it. */
+static bool authorize_route(struct call *c, bool *go, struct err *err)
+{
+	const struct slice *named = http_header_get(c->req, "Pinfold-Owner");
+	bool valid = !named || owner_valid(*named);
+
+	c->owner = named && valid ? *named : slice_str(c->who.owner);
+	if (!call_authorize(c, c->route->action, valid ? c->owner : ALL_OWNERS, go, err))
+		return false;
+	if (!*go || valid)
+		return true;
+	*go = false;
+	return reply_error(c, API_INVALID,
+			   arena_printf(c->mem,
+					"Pinfold-Owner is \"%s\"; it must be 1 to %d printable "
+					"characters without spaces",
+					excerpt(*named).text, OWNER_MAX));
+}
+
+bool call_admit(struct call *c, bool *go, struct err *err)
+{
+	struct authentication auth;
+
+	c->address = call_address(c);
+	*go = call_is_at_once(c);
+	if (*go)
+		return true;
+	if (c->route->action == ACTION_SIGN_IN) {
+		*go = admit_sign_in(c);
+		return true;
+	}
+	if (!call_identify(c, c->mem, &auth, err))
+		return false;
+	if (auth.refused)
+		return reply_unauthenticated(c, auth.refused);
+	c->who = auth.who;
+	return authorize_route(c, go, err) && (!*go || within_rate(c, go, err));
+}
+
+bool call_key_is_good(const struct call *c, bool *good, struct err *err)
+{
+	const struct access_request request = { c->route->action, c->owner, c->address };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct decision decision = { VERDICT_DENIED };
+	struct authentication auth;
+
+	if (!call_identify(c, mem, &auth, err) ||
+	    (!auth.refused &&
+	     !access_authorize(c->api->options.access, &auth.who, &request, mem, &decision, err)))
+		return false;
+	*good = decision.verdict == VERDICT_GRANTED;
+	return true;
+}
+
+bool call_goes_on(const struct call *c, struct err *err)
+{
+	bool good;
+
+	return call_key_is_good(c, &good, err) &&
+	       (good || err_set(err, ERR_DENIED, "the credential was revoked or has expired"));
+}

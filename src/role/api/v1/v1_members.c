@@ -1,0 +1,123 @@
+/* /v1/members: who holds which roles for the owner that is acted for, or for all owners. */
+#include "role/api/v1/v1_members.h"
+#include "model/excerpt.h"
+#include "role/api/settings.h"
+
+void v1_write_membership(struct json_writer *w, const struct membership *member, struct arena *mem)
+{
+	json_begin_object(w);
+	json_key_str(w, "subject", member->subject);
+	if (slice_eq(member->owner, ALL_OWNERS))
+		json_key_bool(w, "all_owners", true);
+	else
+		json_key_str(w, "owner", member->owner);
+	json_key_strings(w, "roles", user_role_names(member->roles, mem));
+	json_end_object(w);
+}
+
+bool v1_list_members(struct call *c, struct err *err)
+{
+	struct json_writer w = reply_writer(c);
+	struct membership_page page;
+	struct slice owner;
+	struct query q;
+
+	if (!page_read(c, &q) || !owner_or_all(c, &owner))
+		return true;
+	if (!members_of_owner(c->api->options.access, owner, q.cursor, (size_t)q.limit, c->mem,
+			      &page, err))
+		return false;
+	json_begin_object(&w);
+	json_key(&w, "members");
+	json_begin_array(&w);
+	for (size_t i = 0; i < page.n; i++)
+		v1_write_membership(&w, &page.at[i], c->mem);
+	json_end_array(&w);
+	json_key_str_if(&w, "next", page.next);
+	json_end_object(&w);
+	return reply_json(c, 200);
+}
+
+static bool read_roles(const json_t *list, const char *name, struct arena *mem, unsigned *out,
+		       struct err *err)
+{
+	struct slice_list names = { 0 };
+	enum user_role role;
+
+	*out = 0;
+	if (list && !json_strings(list, name, USER_ROLES, mem, &names.at, &names.n, err))
+		return false;
+	for (size_t i = 0; i < names.n; i++) {
+		if (!user_role_parse(names.at[i], &role))
+			return err_set(err, ERR_INVALID,
+				       "unknown role \"%s\"; expected " ROLE_NAMES,
+				       excerpt(names.at[i]).text);
+		*out |= ROLE_BIT(role);
+	}
+	return true;
+}
+
+static const char *roles_text(unsigned roles, struct arena *mem)
+{
+	struct slice_list names = user_role_names(roles, mem);
+	const char *text = names.n > 0 ? "" : "none";
+
+	for (size_t i = 0; i < names.n; i++)
+		text = arena_printf(mem, "%s%s%.*s", text, i ? "," : "", SLICE_FMT(names.at[i]));
+	return text;
+}
+
+static bool change_member(struct call *c, struct membership *member, unsigned add, unsigned remove,
+			  unsigned *before, struct err *err)
+{
+	if (!subject_parse(c->params[0], c->mem, &member->subject, err) ||
+	    !members_change(c->api->options.access, member, add, remove, before, err))
+		return false;
+	c->target = arena_printf(c->mem, "%.*s for %.*s was %s now %s", SLICE_FMT(member->subject),
+				 SLICE_FMT(member->owner), roles_text(*before, c->mem),
+				 roles_text(member->roles, c->mem));
+	reply_when_durable(c, store_mark(c->api->options.store));
+	return true;
+}
+
+bool v1_patch_member(struct call *c, struct err *err)
+{
+	struct input {
+		const json_t *add, *remove;
+	} in = { 0 };
+	static const struct json_field fields[] = {
+		{ "add", JSON_LIST, .offset = offsetof(struct input, add) },
+		{ "remove", JSON_LIST, .offset = offsetof(struct input, remove) },
+	};
+	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
+	struct json_writer w = reply_writer(c);
+	struct membership member = { 0 };
+	unsigned add, remove, before;
+
+	if (!owner_or_all(c, &member.owner) ||
+	    !body_fields(c, fields, ARRAY_LEN(fields), &in, &doc))
+		return true;
+	if (!read_roles(in.add, "add", c->mem, &add, err) ||
+	    !read_roles(in.remove, "remove", c->mem, &remove, err))
+		return false;
+	if (add & ROLES_SERVICE_WIDE && !slice_eq(member.owner, ALL_OWNERS))
+		return reply_error(c, API_INVALID,
+				   "operator and admin can only be held for all owners; use "
+				   "--all-owners or all_owners=true");
+	if (!change_member(c, &member, add, remove, &before, err))
+		return false;
+	v1_write_membership(&w, &member, c->mem);
+	return reply_json(c, 200);
+}
+
+bool v1_remove_member(struct call *c, struct err *err)
+{
+	struct membership member = { 0 };
+	unsigned before;
+
+	if (!owner_or_all(c, &member.owner))
+		return true;
+	if (!change_member(c, &member, 0, ~0U, &before, err))
+		return false;
+	return before ? reply_empty(c, 204) : reply_missing(c, "member");
+}

@@ -1,0 +1,39 @@
+/* identity.h -- assembles API keys, access control and the audit log, and runs their upkeep. */
+#pragma once
+
+#include "config/config.h"
+#include "server/role_thread.h"
+#include "service/access/access.h"
+#include "service/audit/audit.h"
+
+struct identity_options { /* what they point to outlives the identity */
+	const struct config *config;
+	struct store *store;
+	struct clock *clock;
+	struct rand *rand;
+	struct metrics *metrics;
+};
+
+struct identity {
+	struct keys *keys;
+	struct access *access;
+	struct audit *audit;
+	struct ip_net *proxies; /* of auth.trusted_proxies */
+
+	/* The rest is private. */
+	struct identity_options options;
+	struct arena *mem;
+	struct fetcher *fetcher;
+	struct secrets *secrets;
+	struct oidc *oidc;
+	struct role_thread *audit_thread, *upkeep_thread;
+	int64_t secrets_at, cleanup_at; /* mono us */
+};
+
+/* Fills a zeroed struct, which must not move, and writes admin.key if that is needed.  Call
+ * identity_stop() even after a failure. */
+bool identity_start(struct identity *identity, const struct identity_options *options,
+		    struct err *err) MUST_CHECK;
+
+/* Writes the remaining audit records.  The store is still open, and no request is running. */
+void identity_stop(struct identity *identity);

@@ -1,0 +1,173 @@
+#include "service/access/access.h"
+
+#include "base/alloc.h"
+#include "service/access/members.h"
+#include "service/access/oidc.h"
+#include "service/access/opa.h"
+#include "service/access/policies.h"
+#include "service/access/second_factor.h"
+#include "service/access/sessions.h"
+
+struct access *access_new(const struct access_options *options)
+{
+	struct access *access = xcalloc(1, sizeof(*access));
+
+	access->options = *options;
+	access->docs = (struct documents){ options->store, options->clock };
+	access->cache = cache_new(options->clock);
+	return access;
+}
+
+void access_free(struct access *access)
+{
+	if (!access)
+		return;
+	cache_free(access->cache);
+	xfree(access);
+}
+
+struct principal access_key_principal(const struct key_identity *key)
+{
+	struct principal who = { .subject = KEY_SUBJECT,
+				 .method = AUTH_KEY,
+				 .grants = grants_of_key(key->scopes),
+				 .expires_at = key->expires_at };
+
+	memcpy(who.subject + strlen(KEY_SUBJECT), key->key_id, sizeof(key->key_id));
+	memcpy(who.key_id, key->key_id, sizeof(who.key_id));
+	memcpy(who.owner, key->owner, sizeof(who.owner));
+	return who;
+}
+
+static bool authenticate_key(struct access *access, struct slice text, struct arena *mem,
+			     struct authentication *out, struct err *err)
+{
+	struct key_identity key;
+	struct slice id, secret;
+	bool good;
+
+	if (!keys_verify(access->options.keys, text, &key, &good, err))
+		return false;
+	if (good)
+		out->who = access_key_principal(&key);
+	else if (api_key_parse(text, &id, &secret))
+		out->refused = arena_printf(
+			mem, "API key %.*s is unknown, wrong, expired or revoked", SLICE_FMT(id));
+	else
+		out->refused = "the credential is malformed";
+	return true;
+}
+
+bool access_authenticate(struct access *access, struct slice credential, struct arena *mem,
+			 struct authentication *out, struct err *err)
+{
+	const struct access_options *o = &access->options;
+
+	*out = (struct authentication){ 0 };
+	if (o->remote.authenticate)
+		return o->remote.authenticate(o->remote.ctx, credential, mem, out, err);
+	if (slice_starts_with(credential, SESSION_PREFIX))
+		return sessions_verify(access, credential, mem, out, err);
+	if (o->oidc && credential.len > 0 && memchr(credential.ptr, '.', credential.len))
+		return oidc_verify(o->oidc, credential, mem, out, err);
+	return authenticate_key(access, credential, mem, out, err);
+}
+
+static struct grants credential_grants(const struct principal *who, struct slice owner)
+{
+	struct grants grants = who->grants;
+
+	if (!slice_eq_str(owner, who->owner))
+		grants.here = 0;
+	return grants;
+}
+
+bool access_grants(struct access *access, const struct principal *who, struct slice owner,
+		   struct grants *out, struct err *err)
+{
+	struct slice subject = slice_str(who->subject);
+	unsigned here = 0, everywhere = 0;
+
+	if (who->method != AUTH_ANONYMOUS &&
+	    (!members_roles(access, subject, owner, &here, err) ||
+	     !members_roles(access, subject, ALL_OWNERS, &everywhere, err)))
+		return false;
+	*out = credential_grants(who, owner);
+	out->here |= here;
+	out->everywhere |= everywhere;
+	return true;
+}
+
+static const char *explain_missing_role(const struct principal *who,
+					const struct access_request *request, struct arena *mem)
+{
+	const struct action_info *action = action_info(request->action);
+
+	if (who->method == AUTH_KEY && slice_eq_str(request->owner, who->owner))
+		return arena_printf(mem,
+				    "this API key has the scope %s, but %s is required, or a role "
+				    "that allows %s",
+				    key_scope_name(who->grants.scopes),
+				    action_scope_name(request->action), action->name);
+	if (action->service_wide || slice_eq(request->owner, ALL_OWNERS))
+		return arena_printf(mem, "%s has no role for all owners that allows %s",
+				    who->subject, action->name);
+	return arena_printf(mem, "%s has no role for owner %.*s that allows %s", who->subject,
+			    SLICE_FMT(request->owner), action->name);
+}
+
+static bool needs_step_up(struct access *access, const struct principal *who, enum action action,
+			  bool *out, struct err *err)
+{
+	int64_t now = clock_wall_us(access->options.clock);
+
+	*out = false;
+	if (!action_info(action)->sensitive ||
+	    (who->mfa_at > 0 && now - who->mfa_at <= access->options.step_up_us))
+		return true;
+	*out = who->needs_mfa;
+	return *out || second_factor_enabled(access, slice_str(who->subject), out, err);
+}
+
+/* Monitoring must work while the store or OPA is down, and an admin must be able to correct a
+ * policy that locks everybody out. */
+static bool rules_apply(enum action action)
+{
+	return action != ACTION_METRICS_READ && action != ACTION_POLICY_WRITE;
+}
+
+bool access_authorize(struct access *access, const struct principal *who,
+		      const struct access_request *request, struct arena *mem, struct decision *out,
+		      struct err *err)
+{
+	const struct access_options *o = &access->options;
+	const char *role, *denied = NULL;
+	bool step_up;
+
+	*out = (struct decision){ VERDICT_DENIED, "", credential_grants(who, request->owner) };
+	if (o->remote.authorize)
+		return o->remote.authorize(o->remote.ctx, who, request, mem, out, err);
+	if ((who->method != AUTH_KEY || !grants_allow(out->grants, request->action)) &&
+	    !access_grants(access, who, request->owner, &out->grants, err))
+		return false;
+	role = grants_allow(out->grants, request->action);
+	if (!role) {
+		out->why = explain_missing_role(who, request, mem);
+		return true;
+	}
+	if (!needs_step_up(access, who, request->action, &step_up, err))
+		return false;
+	if (step_up) {
+		out->verdict = VERDICT_STEP_UP;
+		out->why = arena_printf(mem, "%s needs a recent second factor; sign in again",
+					action_info(request->action)->name);
+		return true;
+	}
+	if (rules_apply(request->action) &&
+	    (!policies_check(access, who, request, mem, &denied, err) ||
+	     (!denied && !opa_check(access, who, request, mem, &denied, err))))
+		return false;
+	out->verdict = denied ? VERDICT_DENIED : VERDICT_GRANTED;
+	out->why = denied ? denied : role;
+	return true;
+}

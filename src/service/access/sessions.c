@@ -1,0 +1,191 @@
+#include "service/access/sessions.h"
+
+#include <stdio.h>
+
+struct stored_session {
+	struct session session;
+	struct digest hash;
+};
+
+static struct doc_name session_name(struct slice owner, struct slice id)
+{
+	return (struct doc_name){ "session", owner, id };
+}
+
+static bool is_id(struct slice text)
+{
+	uint8_t bytes[SESSION_ID_LEN / 2];
+
+	return hex_parse(text, bytes, sizeof(bytes));
+}
+
+bool session_token_parse(struct slice text, struct arena *mem, struct session_token *out)
+{
+	size_t prefix = strlen(SESSION_PREFIX);
+	struct slice rest;
+
+	if (!slice_starts_with(text, SESSION_PREFIX))
+		return false;
+	rest = SLICE_OF(text.ptr + prefix, text.len - prefix);
+	if (!base64url_parse(slice_cut(&rest, '.'), mem, &out->owner))
+		return false;
+	out->id = slice_cut(&rest, '.');
+	out->secret = rest;
+	return owner_valid(out->owner) && is_id(out->id) && rest.len == (size_t)2 * DIGEST_LEN;
+}
+
+static json_t *encode_session(const struct session *session, const char *hash)
+{
+	const struct principal *who = &session->who;
+
+	return json_pack("{ss ss ss ss ss si si si si sb sI sI sI}", "id", who->session_id, "hash",
+			 hash, "subject", who->subject, "owner", who->owner, "key_id", who->key_id,
+			 "method", (int)who->method, "roles", (int)who->grants.here, "global_roles",
+			 (int)who->grants.everywhere, "scopes", (int)who->grants.scopes,
+			 "needs_mfa", (int)who->needs_mfa, "mfa_at", (json_int_t)who->mfa_at,
+			 "created_at", (json_int_t)session->created_at, "expires_at",
+			 (json_int_t)who->expires_at);
+}
+
+static void copy_text(const json_t *body, const char *name, char *out, size_t size)
+{
+	const char *text = json_string_value(json_object_get(body, name));
+
+	snprintf(out, size, "%s", text ? text : "");
+}
+
+static int64_t number(const json_t *body, const char *name)
+{
+	return json_integer_value(json_object_get(body, name));
+}
+
+static bool read_session(const json_t *body, struct stored_session *out, struct err *err)
+{
+	struct principal *who = &out->session.who;
+	int64_t method = number(body, "method");
+
+	if (method <= AUTH_ANONYMOUS || method >= AUTH_METHODS ||
+	    !hex_parse(json_slice(json_object_get(body, "hash")), out->hash.bytes, DIGEST_LEN))
+		return err_set(err, ERR_CORRUPT, "a stored session is malformed");
+	*who = (struct principal){
+		.method = (enum auth_method)method,
+		.grants = { (unsigned)number(body, "roles"), (unsigned)number(body, "global_roles"),
+			    (uint8_t)number(body, "scopes") },
+		.needs_mfa = json_is_true(json_object_get(body, "needs_mfa")),
+		.mfa_at = number(body, "mfa_at"),
+		.expires_at = number(body, "expires_at"),
+	};
+	copy_text(body, "id", who->session_id, sizeof(who->session_id));
+	copy_text(body, "subject", who->subject, sizeof(who->subject));
+	copy_text(body, "owner", who->owner, sizeof(who->owner));
+	copy_text(body, "key_id", who->key_id, sizeof(who->key_id));
+	out->session.created_at = number(body, "created_at");
+	return true;
+}
+
+static bool decode_session(const json_t *body, struct arena *mem, const void **out, struct err *err)
+{
+	struct stored_session *stored = body ? arena_new_of(mem, struct stored_session) : NULL;
+
+	*out = stored;
+	return !body || read_session(body, stored, err);
+}
+
+bool sessions_create(struct access *access, const struct principal *who, struct arena *mem,
+		     struct session *out, const char **token, struct err *err)
+{
+	const struct access_options *o = &access->options;
+	const char *id = hex_random(o->rand, SESSION_ID_LEN / 2, mem);
+	const char *secret = hex_random(o->rand, DIGEST_LEN, mem);
+	const struct digest hash = digest_of(slice_str(secret));
+	bool bounded = who->expires_at > 0 && (*who->session_id || who->method == AUTH_KEY);
+	CLEANUP(json_decref) json_t *body = NULL;
+
+	*out = (struct session){ *who, clock_wall_us(o->clock) };
+	memcpy(out->who.session_id, id, sizeof(out->who.session_id));
+	if (!bounded || who->expires_at > out->created_at + o->session_us)
+		out->who.expires_at = out->created_at + o->session_us;
+	body = encode_session(out, hex_text(digest_slice(&hash), mem));
+	*token = arena_printf(mem, SESSION_PREFIX "%s.%s.%s",
+			      base64url_text(slice_str(who->owner), mem), id, secret);
+	return documents_put(&access->docs, session_name(slice_str(who->owner), slice_str(id)),
+			     body, out->who.expires_at, err);
+}
+
+bool sessions_verify(struct access *access, struct slice token, struct arena *mem,
+		     struct authentication *out, struct err *err)
+{
+	CLEANUP(cached_release) struct cached *entry = NULL;
+	const struct stored_session *stored;
+	struct session_token parts;
+	struct digest hash;
+	bool key_active = true;
+
+	out->refused = "the session is unknown, expired or revoked";
+	if (!session_token_parse(token, mem, &parts))
+		return true;
+	if (!cache_document(access->cache, &access->docs, session_name(parts.owner, parts.id),
+			    ACCESS_CACHE_US, decode_session, &entry, err))
+		return false;
+	stored = entry->value;
+	hash = digest_of(parts.secret);
+	if (!stored || !secret_eq(digest_slice(&hash), digest_slice(&stored->hash)) ||
+	    clock_wall_us(access->options.clock) >= stored->session.who.expires_at)
+		return true;
+	if (*stored->session.who.key_id &&
+	    !keys_is_active(access->options.keys, slice_str(stored->session.who.key_id),
+			    &key_active, err))
+		return false;
+	if (key_active)
+		*out = (struct authentication){ .who = stored->session.who };
+	return true;
+}
+
+bool sessions_list(struct access *access, struct slice owner, struct slice after, size_t limit,
+		   struct arena *mem, struct session **out, size_t *n, struct err *err)
+{
+	CLEANUP(json_decref) json_t *page = NULL;
+	const char *id;
+	json_t *body;
+
+	if (!documents_list(&access->docs, session_name(owner, after), limit, &page, err))
+		return false;
+	*out = arena_new_array(mem, struct session, json_object_size(page));
+	*n = 0;
+	json_object_foreach(page, id, body)
+	{
+		struct stored_session stored;
+
+		if (!read_session(body, &stored, err))
+			return false;
+		(*out)[(*n)++] = stored.session;
+	}
+	return true;
+}
+
+struct revocation {
+	const char *subject;
+	bool found;
+};
+
+static enum doc_step revoke_session(void *ctx, struct doc_edit *edit)
+{
+	struct revocation *r = ctx;
+
+	r->found = edit->exists &&
+		   (!r->subject ||
+		    slice_eq_str(json_slice(json_object_get(edit->body, "subject")), r->subject));
+	return r->found ? DOC_DELETE : DOC_KEEP;
+}
+
+bool sessions_revoke(struct access *access, struct slice owner, struct slice id,
+		     const char *subject, bool *found, struct err *err)
+{
+	struct revocation revocation = { .subject = subject };
+	bool ok = !is_id(id) || documents_edit(&access->docs, session_name(owner, id),
+					       revoke_session, &revocation, err);
+
+	cache_forget_document(access->cache, session_name(owner, id));
+	*found = revocation.found;
+	return ok;
+}

@@ -1,0 +1,42 @@
+/*
+ * sessions.h -- short-lived, revocable bearer tokens for callers who have signed in.
+ *
+ *	pinfold_session_<owner in base64url>.<id>.<256-bit secret>
+ *
+ * The store holds the principal and a hash of the secret.  A session made from an API key ends with
+ * that key.  One made from an OIDC token keeps the roles that the token had.
+ */
+#pragma once
+
+#include "service/access/access.h"
+
+#define SESSION_PREFIX "pinfold_session_"
+
+struct session {
+	struct principal who;
+	int64_t created_at;
+};
+
+struct session_token {
+	struct slice owner, id, secret;
+};
+
+/* Splits a token.  Pure. */
+bool session_token_parse(struct slice text, struct arena *mem,
+			 struct session_token *out) MUST_CHECK;
+
+/* Starts a session for `who`.  If `who` is a session itself, the new one ends no later. */
+bool sessions_create(struct access *access, const struct principal *who, struct arena *mem,
+		     struct session *out, const char **token, struct err *err) MUST_CHECK;
+
+/* As access_authenticate(). */
+bool sessions_verify(struct access *access, struct slice token, struct arena *mem,
+		     struct authentication *out, struct err *err) MUST_CHECK;
+
+/* Up to `limit` sessions of an owner after the id `after`. */
+bool sessions_list(struct access *access, struct slice owner, struct slice after, size_t limit,
+		   struct arena *mem, struct session **out, size_t *n, struct err *err) MUST_CHECK;
+
+/* Ends a session of an owner.  Unless `subject` is NULL, only a session of that subject. */
+bool sessions_revoke(struct access *access, struct slice owner, struct slice id,
+		     const char *subject, bool *found, struct err *err) MUST_CHECK;

@@ -1,0 +1,345 @@
+#include "service/audit/audit.h"
+
+#include <pthread.h>
+
+#include "base/alloc.h"
+#include "service/audit/chains.h"
+#include "json/json_writer.h"
+
+#define FLUSH_US      US_PER_S
+#define CHECKPOINT_US (10 * US_PER_S)
+#define BURST_S       10  /* seconds of the rate limit that may be used at once */
+#define TARGET_MAX    512 /* bytes, in queued records */
+
+enum queue_class { QUEUE_READS, QUEUE_DENIALS, QUEUE_CLASSES };
+
+struct queued {
+	struct queued *next;
+	struct arena *mem;
+	struct audit_event event;
+	int64_t time;
+};
+
+struct audit {
+	struct audit_options options;
+	struct personal_keys personal;
+	struct chains *chains;
+	pthread_mutex_t flushing;        /* held while queued records and checkpoints are written */
+	int64_t flush_at, checkpoint_at; /* mono us; audit_step() alone uses them */
+	atomic_bool active;              /* something was recorded since the last checkpoint */
+	pthread_mutex_t lock;            /* guards what follows */
+	struct queued *first, **last;
+	size_t n_queued[QUEUE_CLASSES];
+	int64_t budget_at[QUEUE_CLASSES]; /* mono us at which the budget is full again */
+	uint64_t dropped;
+};
+
+struct audit *audit_new(const struct audit_options *options)
+{
+	struct audit *audit = xcalloc(1, sizeof(*audit));
+	const struct audit_options *o = options;
+
+	audit->options = *o;
+	audit->personal =
+		(struct personal_keys){ { o->store, o->clock }, cache_new(o->clock), o->rand };
+	audit->chains = chains_new(o->store, o->clock, o->rand, o->secrets);
+	audit->last = &audit->first;
+	pthread_mutex_init(&audit->flushing, NULL);
+	pthread_mutex_init(&audit->lock, NULL);
+	return audit;
+}
+
+void audit_free(struct audit *audit)
+{
+	if (!audit)
+		return;
+	while (audit->first) {
+		struct queued *item = audit->first;
+
+		audit->first = item->next;
+		arena_free(item->mem);
+	}
+	chains_free(audit->chains);
+	cache_free(audit->personal.cache);
+	pthread_mutex_destroy(&audit->lock);
+	pthread_mutex_destroy(&audit->flushing);
+	xfree(audit);
+}
+
+const struct audit_options *audit_options_of(const struct audit *audit)
+{
+	return &audit->options;
+}
+
+const struct personal_keys *audit_personal_keys(const struct audit *audit)
+{
+	return &audit->personal;
+}
+
+/* ---- writing ---------------------------------------------------------------------------- */
+
+static void count(struct audit *audit, enum metric_audit result, uint64_t n)
+{
+	metrics_add(audit->options.metrics, METRIC_AUDIT_RECORDS, result, 0, n);
+}
+
+static void activate(struct audit *audit)
+{
+	if (!atomic_load(&audit->active) && !atomic_exchange(&audit->active, true) &&
+	    audit->options.wake)
+		audit->options.wake(audit->options.wake_ctx);
+}
+
+static void write_personal(const struct audit_event *e, struct buf *out)
+{
+	struct json_writer w = json_writer(out);
+
+	json_begin_object(&w);
+	if (e->who)
+		json_key_cstr(&w, "subject", e->who->subject);
+	if (e->who && *e->who->session_id)
+		json_key_cstr(&w, "session", e->who->session_id);
+	json_key_cstr(&w, "address", ip_text(&e->address).text);
+	if (e->target.len > 0)
+		json_key_str(&w, "target", e->target);
+	json_key_cstr(&w, "reason", e->reason);
+	json_end_object(&w);
+}
+
+static bool write_event(struct audit *audit, const struct audit_event *e, int64_t time,
+			struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(buf_free) struct buf text = { 0 };
+	struct json_writer w = json_writer(&text);
+	const char *personal;
+	struct digest key;
+
+	if (!personal_key_ensure(&audit->personal, e->owner, &key, err))
+		return false;
+	buf_reserve(&text, 512);
+	write_personal(e, &text);
+	personal = seal(&key, buf_slice(&text), audit->options.rand, mem);
+	text.len = 0;
+	json_begin_object(&w);
+	json_key_i64(&w, "time", time);
+	json_key_cstr(&w, "action", action_info(e->action)->name);
+	json_key_str(&w, "operation", e->operation);
+	json_key_cstr(&w, "decision", e->granted ? "granted" : "denied");
+	json_key_cstr(&w, "outcome", e->outcome);
+	if (e->who)
+		json_key_cstr(&w, "method", auth_method_name(e->who->method));
+	json_key_cstr(&w, "personal", personal);
+	json_end_object(&w);
+	return chains_append(audit->chains, e->owner, buf_slice(&text), err);
+}
+
+bool audit_append(struct audit *audit, const struct audit_event *event, struct err *err)
+{
+	bool ok;
+
+	if (audit->options.level == AUDIT_OFF)
+		return true;
+	ok = write_event(audit, event, clock_wall_us(audit->options.clock), err);
+	count(audit, ok ? AUDIT_WRITTEN : AUDIT_FAILED, 1);
+	activate(audit);
+	return ok || err_wrap(err, "cannot write an audit record");
+}
+
+/* ---- the queue -------------------------------------------------------------------------- */
+
+/* Failed changes share the budget of denials, so that reads cannot crowd either out. */
+static enum queue_class class_of(const struct audit_event *event)
+{
+	return event->granted && !action_info(event->action)->mutates ? QUEUE_READS : QUEUE_DENIALS;
+}
+
+static bool take_budget(struct audit *audit, enum queue_class class)
+{
+	int64_t now = clock_mono_us(audit->options.clock), *full_at = &audit->budget_at[class];
+	int64_t cost = US_PER_S / audit->options.rate;
+	bool ok;
+
+	pthread_mutex_lock(&audit->lock);
+	*full_at = *full_at > now ? *full_at : now;
+	ok = *full_at + cost <= now + BURST_S * US_PER_S &&
+	     audit->n_queued[class] < (size_t)BURST_S * audit->options.rate;
+	*full_at += ok ? cost : 0;
+	audit->n_queued[class] += ok;
+	audit->dropped += !ok;
+	pthread_mutex_unlock(&audit->lock);
+	return ok;
+}
+
+static struct queued *copy_event(const struct audit_event *event, int64_t time)
+{
+	struct arena *mem = arena_new();
+	struct queued *item = arena_new_of(mem, struct queued);
+	struct audit_event *copy = &item->event;
+
+	*item = (struct queued){ .mem = mem, .event = *event, .time = time };
+	if (event->who)
+		copy->who = memcpy(arena_new_of(mem, struct principal), event->who,
+				   sizeof(*event->who));
+	copy->target.len = copy->target.len < TARGET_MAX ? copy->target.len : TARGET_MAX;
+	copy->target = arena_copy(mem, copy->target);
+	copy->operation = arena_copy(mem, event->operation);
+	copy->owner = arena_copy(mem, event->owner);
+	copy->reason = arena_printf(mem, "%s", event->reason);
+	copy->outcome = arena_printf(mem, "%s", event->outcome);
+	return item;
+}
+
+void audit_queue(struct audit *audit, const struct audit_event *event)
+{
+	enum queue_class class = class_of(event);
+
+	if (audit->options.level < (class == QUEUE_READS ? AUDIT_ALL : AUDIT_CHANGES))
+		return;
+	if (take_budget(audit, class)) {
+		struct queued *item = copy_event(event, clock_wall_us(audit->options.clock));
+
+		pthread_mutex_lock(&audit->lock);
+		*audit->last = item;
+		audit->last = &item->next;
+		pthread_mutex_unlock(&audit->lock);
+	} else {
+		count(audit, AUDIT_DROPPED, 1);
+	}
+	activate(audit);
+}
+
+static void pop_first(struct audit *audit, struct queued *item)
+{
+	pthread_mutex_lock(&audit->lock);
+	audit->first = item->next;
+	if (!audit->first)
+		audit->last = &audit->first;
+	audit->n_queued[class_of(&item->event)]--;
+	pthread_mutex_unlock(&audit->lock);
+	arena_free(item->mem);
+}
+
+static bool write_dropped(struct audit *audit, uint64_t dropped, struct err *err)
+{
+	CLEANUP(buf_free) struct buf text = { 0 };
+	struct json_writer w = json_writer(&text);
+
+	json_begin_object(&w);
+	json_key_i64(&w, "time", clock_wall_us(audit->options.clock));
+	json_key_cstr(&w, "action", "audit:overflow");
+	json_key_u64(&w, "dropped", dropped);
+	json_end_object(&w);
+	if (!chains_append(audit->chains, SLICE_LIT(""), buf_slice(&text), err))
+		return false;
+	pthread_mutex_lock(&audit->lock);
+	audit->dropped -= dropped;
+	pthread_mutex_unlock(&audit->lock);
+	return true;
+}
+
+/* Writes what was queued when it began.  A record that cannot be written stays queued. */
+static bool write_queue(struct audit *audit, struct err *err)
+{
+	uint64_t dropped;
+	size_t n;
+
+	pthread_mutex_lock(&audit->lock);
+	n = audit->n_queued[QUEUE_READS] + audit->n_queued[QUEUE_DENIALS];
+	dropped = audit->dropped;
+	pthread_mutex_unlock(&audit->lock);
+	for (; n > 0; n--) {
+		struct queued *item;
+
+		pthread_mutex_lock(&audit->lock);
+		item = audit->first;
+		pthread_mutex_unlock(&audit->lock);
+		if (!item)
+			break;
+		if (!write_event(audit, &item->event, item->time, err))
+			return false;
+		count(audit, AUDIT_WRITTEN, 1);
+		pop_first(audit, item);
+	}
+	return dropped == 0 || write_dropped(audit, dropped, err);
+}
+
+static bool flush(struct audit *audit, bool checkpoint, struct err *err)
+{
+	bool ok;
+
+	pthread_mutex_lock(&audit->flushing);
+	ok = write_queue(audit, err) && (!checkpoint || chains_checkpoint(audit->chains, err));
+	pthread_mutex_unlock(&audit->flushing);
+	return ok || err_wrap(err, "cannot write the audit log");
+}
+
+bool audit_flush(struct audit *audit, struct err *err)
+{
+	return flush(audit, true, err);
+}
+
+bool audit_step(struct audit *audit, int64_t *due_us, struct err *err)
+{
+	int64_t now = clock_mono_us(audit->options.clock);
+	bool checkpoint;
+
+	*due_us = INT64_MAX;
+	if (!atomic_load(&audit->active))
+		return true;
+	if (audit->checkpoint_at == 0) {
+		audit->flush_at = now + FLUSH_US;
+		audit->checkpoint_at = now + CHECKPOINT_US;
+	}
+	*due_us = audit->flush_at;
+	if (now < audit->flush_at)
+		return true;
+	*due_us = audit->flush_at = now + FLUSH_US;
+	checkpoint = now >= audit->checkpoint_at;
+	if (checkpoint)
+		atomic_store(&audit->active, false);
+	if (!flush(audit, checkpoint, err)) {
+		atomic_store(&audit->active, true);
+		return false;
+	}
+	if (checkpoint)
+		audit->checkpoint_at = 0;
+	return true;
+}
+
+/* ---- retention -------------------------------------------------------------------------- */
+
+static struct doc_name horizon_name(void)
+{
+	return (struct doc_name){ "audit", SLICE_LIT("retention"), SLICE_LIT("horizon") };
+}
+
+static enum doc_step raise_horizon(void *ctx, struct doc_edit *edit)
+{
+	int64_t horizon = *(int64_t *)ctx;
+
+	if (json_integer_value(json_object_get(edit->body, "at")) >= horizon)
+		return DOC_KEEP;
+	json_object_set_new(edit->body, "at", json_integer(horizon));
+	return DOC_PUT;
+}
+
+bool audit_trim(struct audit *audit, struct err *err)
+{
+	const struct audit_options *o = &audit->options;
+	int64_t horizon = audit_hour_start(clock_wall_us(o->clock) - o->retention_us);
+
+	return horizon <= 0 || (documents_edit(&audit->personal.docs, horizon_name(), raise_horizon,
+					       &horizon, err) &&
+				store_trim_events(o->store, AUDIT_STREAM, horizon, err));
+}
+
+bool audit_horizon(struct audit *audit, int64_t *out, struct err *err)
+{
+	CLEANUP(json_decref) json_t *body = NULL;
+
+	if (!documents_get(&audit->personal.docs, horizon_name(), &body, err))
+		return false;
+	*out = json_integer_value(json_object_get(body, "at"));
+	return true;
+}

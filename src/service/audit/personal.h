@@ -1,0 +1,28 @@
+/*
+ * personal.h -- the per-owner keys that encrypt the personal fields of audit records.
+ *
+ * The hash chain covers the ciphertext.  Destroying an owner's key therefore erases those fields and
+ * keeps the chain verifiable.  Records of callers without an owner share one key.
+ */
+#pragma once
+
+#include "auth/bytes.h"
+#include "service/cache.h"
+
+struct personal_keys {
+	struct documents docs;
+	struct cache *cache;
+	struct rand *rand;
+};
+
+/* The owner's key, which is created if there is none. */
+bool personal_key_ensure(const struct personal_keys *keys, struct slice owner, struct digest *out,
+			 struct err *err) MUST_CHECK;
+
+/* The owner's key if there is one. */
+bool personal_key_find(const struct personal_keys *keys, struct slice owner, struct digest *out,
+		       bool *found, struct err *err) MUST_CHECK;
+
+/* Destroys the owner's key.  Other servers forget it within 30 seconds. */
+bool personal_key_destroy(const struct personal_keys *keys, struct slice owner, bool *found,
+			  struct err *err) MUST_CHECK;
