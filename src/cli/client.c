@@ -96,13 +96,23 @@ static enum exit_code refused(struct client *client, long status, struct slice b
 	CLEANUP(json) json_t *problem = json_loadb((const char *)body.ptr, body.len, 0, NULL);
 	struct arena *mem = client->in->mem;
 	const char *detail = member(mem, problem, "detail", member(mem, problem, "title", ""));
+	bool step_up = strcmp(member(mem, problem, "code", ""), "step_up_required") == 0;
+	bool rejected = status == 401 && !step_up;
 
-	if (status == 401)
-		fprintf(stderr, "pinfold: %s rejected the API key", client->base);
+	if (rejected)
+		fprintf(stderr, "pinfold: %s rejected the %s", client->base,
+			client->saved_login                       ? "saved session"
+			: client->key && strchr(client->key, '.') ? "token"
+								  : "API key");
 	else
 		fprintf(stderr, "pinfold: %s", *detail ? detail : "the request was refused");
 	fprintf(stderr, " (%s, HTTP %ld)\n", member(mem, problem, "code", "no code"), status);
-	if (status == 401 && client->admin_key)
+	if (step_up)
+		fputs("Run `pinfold login`, with --code if you use TOTP.\n", stderr);
+	if (rejected && client->saved_login)
+		fputs("It has expired or was revoked. Run `pinfold login` or `pinfold logout`.\n",
+		      stderr);
+	if (rejected && client->admin_key)
 		fputs("The key in admin.key was revoked. Restart the server to create a new one.\n",
 		      stderr);
 	return EXIT_FAILED;

@@ -3,7 +3,8 @@
  *
  * Where the server is: --server, PINFOLD_SERVER, else what DIR/server.json says of one that runs
  * (server_file.h), else where the configuration of this machine listens.  The key: --key,
- * --key-file, PINFOLD_KEY, else admin.key in the data directory, which is sent to no server but the
+ * --key-file, PINFOLD_KEY, a saved login, else admin.key in the data directory,
+ * which is sent to no server but the
  * one that runs with that directory.  So on the machine of a server every command works without
  * any option.
  *
@@ -27,6 +28,8 @@ struct client {
 	const char *base; /* "http://127.0.0.1:9480", no slash at the end */
 	const char *key;
 	bool admin_key;    /* it is the data directory's */
+	bool saved_login;  /* it is the session of `pinfold login` */
+	const char *data;  /* directory */
 	const char *owner; /* NULL: the key's own */
 	bool json;         /* --json */
 	bool local;        /* a server of this machine */
@@ -43,6 +46,8 @@ struct client {
 
 /* Finds server and key; no call is made yet. */
 enum exit_code client_open(struct invocation *in, struct client *out);
+/* The same, but without a key unless an option or PINFOLD_KEY gives one. */
+enum exit_code client_open_without_login(struct invocation *in, struct client *out);
 void client_close(struct client *client);
 static inline void client_close_at_scope_end(struct client *client)
 {

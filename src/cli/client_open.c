@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "cli/client.h"
+#include "cli/saved_login.h"
 #include "cli/table.h"
 #include "config/config_kubo.h"
 #include "model/pin.h"
@@ -243,7 +244,7 @@ static enum exit_code find_admin_key(struct client *client, const char *data)
 			"pinfold: no API key: %s does not exist. `pinfold up` creates it on its "
 			"first start.\n",
 			path);
-	fprintf(stderr, "Otherwise use --key, PINFOLD_KEY or --data DIR.\n");
+	fprintf(stderr, "Otherwise use --key, PINFOLD_KEY or --data DIR, or `pinfold login`.\n");
 	return EXIT_USAGE;
 }
 
@@ -282,7 +283,7 @@ static void find_timeout(struct client *client)
 		client->timeout_us = 0;
 }
 
-enum exit_code client_open(struct invocation *in, struct client *out)
+enum exit_code client_open_without_login(struct invocation *in, struct client *out)
 {
 	const char *server = asked(in, "server", "PINFOLD_SERVER");
 	struct config_result result;
@@ -309,9 +310,19 @@ enum exit_code client_open(struct invocation *in, struct client *out)
 	if (code)
 		return code;
 	out->curl = curl_easy_init();
-	if (!out->curl)
-		return EXIT_FAILED;
-	return out->key ? EXIT_DONE : find_admin_key(out, result.config.data);
+	out->data = result.config.data;
+	return out->curl ? EXIT_DONE : EXIT_FAILED;
+}
+
+enum exit_code client_open(struct invocation *in, struct client *out)
+{
+	enum exit_code code = client_open_without_login(in, out);
+
+	if (code || out->key)
+		return code;
+	out->key = saved_login_read(out->data, out->base, in->mem);
+	out->saved_login = out->key != NULL;
+	return out->key ? check_header_values(out) : find_admin_key(out, out->data);
 }
 
 enum exit_code client_open_store(struct invocation *in, const char *store, struct client *out)

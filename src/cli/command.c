@@ -17,7 +17,9 @@
 static const struct command_option client_options[] = {
 	{ "server", "URL",
 	  "Server URL. Default: PINFOLD_SERVER, else the server of the data directory." },
-	{ "key", "KEY", "API key. Default: PINFOLD_KEY, else admin.key for the local server." },
+	{ "key", "KEY",
+	  "API key or token. Default: PINFOLD_KEY, else the session of `pinfold login`, else "
+	  "admin.key for the local server." },
 	{ "key-file", "FILE", "Read the API key from a file." },
 	{ "owner", "NAME", "Act for this owner. Requires an admin key." },
 	{ "ca", "FILE",

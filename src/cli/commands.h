@@ -13,6 +13,31 @@ enum exit_code cmd_pin_update(struct invocation *in);
 enum exit_code cmd_pin_wait(struct invocation *in);
 enum exit_code cmd_pin_retry(struct invocation *in);
 
+/* cmd_access.c */
+enum exit_code cmd_auth_whoami(struct invocation *in);
+enum exit_code cmd_auth_can_i(struct invocation *in);
+enum exit_code cmd_role_add(struct invocation *in);
+enum exit_code cmd_role_rm(struct invocation *in);
+enum exit_code cmd_role_ls(struct invocation *in);
+enum exit_code cmd_policy_show(struct invocation *in);
+enum exit_code cmd_policy_set(struct invocation *in);
+enum exit_code cmd_policy_rm(struct invocation *in);
+
+/* cmd_audit.c */
+enum exit_code cmd_audit_ls(struct invocation *in);
+enum exit_code cmd_audit_export(struct invocation *in);
+enum exit_code cmd_audit_verify(struct invocation *in);
+enum exit_code cmd_audit_erase(struct invocation *in);
+
+/* cmd_login.c */
+enum exit_code cmd_login(struct invocation *in);
+enum exit_code cmd_logout(struct invocation *in);
+enum exit_code cmd_session_ls(struct invocation *in);
+enum exit_code cmd_session_revoke(struct invocation *in);
+enum exit_code cmd_totp_enable(struct invocation *in);
+enum exit_code cmd_totp_confirm(struct invocation *in);
+enum exit_code cmd_totp_disable(struct invocation *in);
+
 /* cmd_config_import.c */
 enum exit_code cmd_config_import(struct invocation *in);
 

@@ -11,10 +11,15 @@
 /* ---- keys ------------------------------------------------------------------------------ */
 
 static const struct column key_columns[] = {
-	{ "!ID", "id", COLUMN_TEXT },          { "OWNER", "owner", COLUMN_TEXT },
-	{ "SCOPE", "scope", COLUMN_TEXT },     { "NAME", "name", COLUMN_TEXT },
-	{ "CREATED", "created", COLUMN_WHEN }, { "EXPIRES", "expires", COLUMN_WHEN },
-	{ "REVOKED", "revoked", COLUMN_WHEN }, { "OLD KEY EXPIRES", "previous_until", COLUMN_WHEN },
+	{ "!ID", "id", COLUMN_TEXT },
+	{ "OWNER", "owner", COLUMN_TEXT },
+	{ "SCOPE", "scope", COLUMN_TEXT },
+	{ "NAME", "name", COLUMN_TEXT },
+	{ "CREATED", "created", COLUMN_WHEN },
+	{ "EXPIRES", "expires", COLUMN_WHEN },
+	{ "REVOKED", "revoked", COLUMN_WHEN },
+	{ "OLD KEY EXPIRES", "previous_until", COLUMN_WHEN },
+	{ ">PEPPER", "pepper_version", COLUMN_TEXT },
 };
 
 /* The key alone, so that a script can take it. */
