@@ -177,6 +177,9 @@ class RealNodes(Contracts):
     def test_contract_of_changes(self):
         self.keeps_contract("change")
 
+    def test_contract_of_the_audit_log(self):
+        self.keeps_contract("audit")
+
     def test_contract_of_documents(self):
         self.keeps_contract("documents")
 

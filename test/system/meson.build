@@ -21,6 +21,19 @@ foreach t, seconds : stories
 endforeach
 test('system/slo', find_program('python3'), args: files('slo_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
+test('system/every_route', test_python, args: files('every_route_test.py'),
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
+foreach name, t : {
+  'access': ['access_test.py', [], []],
+  'oidc': ['oidc_test.py', [], []],
+  'wallet': ['wallet_test.py', [], []],
+  'audit': ['audit_test.py', ['Audit'], []],
+  'audit_on_cassandra': ['audit_test.py', ['OnCassandra'], ['once', 'full']],
+  'identity_servers': ['identity_servers_test.py', [], ['once', 'full']],
+}
+  test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],
+    depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + t[2], timeout: 1500)
+endforeach
 test('system/grpc', test_python, args: files('grpc_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/tracing', test_python, args: files('tracing_test.py'),

@@ -31,6 +31,7 @@ PATIENCE = 120  # seconds until a test that waits in vain fails; nothing is meas
 
 _started = contextlib.ExitStack()
 atexit.register(_started.close)
+at_exit = _started.callback
 
 
 def _interrupted(*_):  # meson's time-out: unwind, so that atexit runs
