@@ -26,7 +26,7 @@
 #include "load_options.h"
 
 #define OWNERS_MAX 1000
-#define KEY_MAX    128
+#define KEY_MAX    1024
 
 void die(const char *why)
 {

@@ -12,6 +12,7 @@ fuzz_targets = {
   'policy': auth,
   'sign_in_message': auth,
   'audit_body': service,
+  'auth_wire': role_auth,
   'opa_reply': service,
   'session_token': service,
   'json': json,

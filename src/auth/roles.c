@@ -39,6 +39,7 @@ static const struct {
 	[ACTION_AUDIT_READ] = { { "audit:read" }, OWNER_ADMIN | AUDITOR },
 	[ACTION_AUDIT_VERIFY] = { { "audit:verify", WIDE }, AUDITOR },
 	[ACTION_AUDIT_ERASE] = { { "audit:erase", MUTATES, WIDE, SENSITIVE } },
+	[ACTION_AUTH_CHECK] = { { "auth:check", WIDE }, OPERATOR },
 	[ACTION_METRICS_READ] = { { "metrics:read", WIDE }, OPERATOR, SCOPE_METRICS },
 	[ACTION_CLUSTER_READ] = { { "cluster:read", WIDE }, OPERATOR },
 	[ACTION_CLUSTER_WRITE] = { { "cluster:write", MUTATES, WIDE }, OPERATOR },

@@ -297,7 +297,9 @@ const struct command
 					 "Certificates to trust for the issuer." } } },
 			{ "logout", "", "Revoke and forget the saved session.", NULL, cmd_logout,
 			  TO_SERVER },
-			{ "auth whoami", "", "Show your subject, owner, roles and memberships.",
+			{ "auth", "", "Run a server that only authenticates and authorises, for --auth-server.",
+	  "It serves the gRPC service pinfold.v1.Auth and needs the same cluster store as its clients.", cmd_auth, .takes = TAKES_CONFIG },
+	{ "auth whoami", "", "Show your subject, owner, roles and memberships.",
 			  NULL, cmd_auth_whoami, TO_SERVER },
 			{ "auth can-i", "ACTION [CID]", "Explain whether you may do an action.",
 			  "Exits with 1 if not. With a CID or pin options, rules about pins are "

@@ -23,6 +23,9 @@ enum exit_code cmd_policy_show(struct invocation *in);
 enum exit_code cmd_policy_set(struct invocation *in);
 enum exit_code cmd_policy_rm(struct invocation *in);
 
+/* cmd_auth.c */
+enum exit_code cmd_auth(struct invocation *in);
+
 /* cmd_audit.c */
 enum exit_code cmd_audit_ls(struct invocation *in);
 enum exit_code cmd_audit_export(struct invocation *in);

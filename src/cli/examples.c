@@ -39,6 +39,7 @@ static const struct {
 	{ "login", "pinfold login --server https://pins.example.com" },
 	{ "login", "pinfold login --key-file my.key --code 123456" },
 	{ "logout", "pinfold logout" },
+	{ "auth", "pinfold auth --config /etc/pinfold/config.json --listen 0.0.0.0:9481" },
 	{ "auth whoami", "pinfold auth whoami" },
 	{ "auth can-i", "pinfold auth can-i pins:write bafybei... --replicas 3" },
 	{ "session ls", "pinfold session ls --owner acme" },

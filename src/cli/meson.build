@@ -15,6 +15,7 @@ cli = declare_dependency(
     'cmd/cmd_access.c',
     'cmd/cmd_admin.c',
     'cmd/cmd_audit.c',
+    'cmd/cmd_auth.c',
     'cmd/cmd_bench.c',
     'cmd/cmd_config.c',
     'cmd/cmd_config_import.c',

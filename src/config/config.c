@@ -520,6 +520,9 @@ static void check_together(struct load *l)
 
 	if (!config_auth_check(&c->auth, l->mem, &why))
 		problem(l, "%s", why.text);
+	if (*c->auth.server && c->store.kind != STORE_SCYLLA)
+		problem(l,
+			"auth.server: needs store.kind scylla, since both processes use one store");
 	check_file(l, "auth.ca_file", c->auth.ca_file);
 	if (*c->tls.cert_file && !*c->tls.key_file)
 		problem(l, "tls.cert_file: \"%s\" needs tls.key_file too", c->tls.cert_file);

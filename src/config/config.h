@@ -80,7 +80,7 @@ struct config_oidc { /* one issuer; the members are those of an item of `issuers
 };
 
 struct config_auth {
-	const char *ca_file, *secrets_file;
+	const char *server, *server_key, *ca_file, *secrets_file;
 	int64_t secrets_refresh_us, session_us, step_up_us;
 	struct texts trusted_proxies;
 	bool hide_node_usage;

@@ -392,6 +392,11 @@ const struct option_row option_rows[] = {
 	ROW("origins.allow", LIST, origins.allow, "", .check = check_network,
 	    .help = "Private networks in which origins may be dialled."),
 
+	ROW("auth.server", TEXT, auth.server, "", .check = check_protected_url,
+	    .help = "URL of a `pinfold auth` on the same store that authenticates and authorises "
+		    "requests in place of this process."),
+	ROW("auth.server_key", TEXT, auth.server_key, "", .secret = true,
+	    .help = "API key for auth.server, which must allow auth:check. If empty, admin.key."),
 	ROW("auth.ca_file", PATH, auth.ca_file, "",
 	    .help = "Certificate authorities for issuers, the DID resolver, OPA, Vault and the "
 		    "auth server. If empty, the system's."),

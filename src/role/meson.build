@@ -49,4 +49,5 @@ endforeach
 test('role/worker/resolve', executable('worker_resolve_test', 'worker/resolve_test.c',
   dependencies: [role, cmocka]), suite: ['unit', 'no-tsan'])
 
+subdir('auth')
 subdir('api')

@@ -1,7 +1,9 @@
 #include "server/identity.h"
 
 #include "base/log.h"
+#include "base/text_input.h"
 #include "config/config_auth.h"
+#include "role/auth/auth_client.h"
 #include "service/access/oidc.h"
 
 #define CLEANUP_US       US_PER_H
@@ -33,6 +35,22 @@ static bool open_oidc(struct identity *id, struct err *err)
 	return true;
 }
 
+static bool open_remote(struct identity *id, struct access_remote *out, struct err *err)
+{
+	const struct config *c = id->options.config;
+	struct grpc_client_options options = { c->auth.server, c->auth.server_key,
+					       *c->auth.ca_file ? c->auth.ca_file : NULL };
+
+	if (!*c->auth.server)
+		return true;
+	if ((!*options.token && !text_read_value(arena_printf(id->mem, "%s/admin.key", c->data),
+						 id->mem, &options.token, err)) ||
+	    !grpc_client_new(&options, &id->auth_client, err))
+		return err_wrap(err, "auth.server");
+	*out = auth_client_remote(id->auth_client);
+	return true;
+}
+
 static bool open_access(struct identity *id, struct err *err)
 {
 	const struct config_auth *c = &id->options.config->auth;
@@ -56,9 +74,11 @@ static bool open_access(struct identity *id, struct err *err)
 
 	for (size_t i = 0; i < c->wallet.chains.n; i++)
 		chains[i] = slice_str(c->wallet.chains.items[i]);
-	if (!config_register_roles(c, &options.wallet.register_roles, err))
+	if (!config_register_roles(c, &options.wallet.register_roles, err) ||
+	    !open_remote(id, &options.remote, err))
 		return false;
 	id->access = access_new(&options);
+	id->service = (struct auth_service){ id->access, id->audit };
 	return true;
 }
 
@@ -183,6 +203,7 @@ void identity_stop(struct identity *id)
 		log_err(LOG_WARN, &err, "audit records of reads and denials were lost");
 	audit_free(id->audit);
 	access_free(id->access);
+	grpc_client_free(id->auth_client);
 	oidc_free(id->oidc);
 	keys_free(id->keys);
 	secrets_free(id->secrets);

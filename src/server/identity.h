@@ -2,9 +2,8 @@
 #pragma once
 
 #include "config/config.h"
+#include "role/auth/auth_service.h"
 #include "server/role_thread.h"
-#include "service/access/access.h"
-#include "service/audit/audit.h"
 
 struct identity_options { /* what they point to outlives the identity */
 	const struct config *config;
@@ -19,6 +18,7 @@ struct identity {
 	struct access *access;
 	struct audit *audit;
 	struct ip_net *proxies; /* of auth.trusted_proxies */
+	struct auth_service service;
 
 	/* The rest is private. */
 	struct identity_options options;
@@ -26,6 +26,7 @@ struct identity {
 	struct fetcher *fetcher;
 	struct secrets *secrets;
 	struct oidc *oidc;
+	struct grpc_client *auth_client;
 	struct role_thread *audit_thread, *upkeep_thread;
 	int64_t secrets_at, cleanup_at; /* mono us */
 };

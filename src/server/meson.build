@@ -1,7 +1,8 @@
-server_needs = [config, api, store_mem, store_rocksdb, store_scylla]
+server_needs = [config, api, role_auth, store_mem, store_rocksdb, store_scylla]
 server = declare_dependency(
   link_with: static_library('server',
     'added_nodes.c',
+    'auth_server.c',
     'counting.c',
     'identity.c',
     'policies.c',

@@ -409,6 +409,7 @@ static struct http_app main_app(struct server *s)
 	s->grpc.ready = is_ready;
 	s->grpc.ready_ctx = s;
 	gateway_add_services(&s->grpc);
+	grpc_server_add(&s->grpc, auth_service_methods(&s->identity.service));
 	return grpc_server_app(&s->grpc);
 }
 

@@ -21,8 +21,10 @@ foreach t, seconds : stories
 endforeach
 test('system/slo', find_program('python3'), args: files('slo_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
-test('system/every_route', test_python, args: files('every_route_test.py'),
-  depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
+foreach t : ['auth_server', 'every_route']
+  test('system/' + t, test_python, args: files(t + '_test.py'),
+    depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
+endforeach
 foreach name, t : {
   'access': ['access_test.py', [], []],
   'oidc': ['oidc_test.py', [], []],

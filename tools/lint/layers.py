@@ -12,7 +12,7 @@ VALUES = "base model"
 SERVICE = f"{VALUES} json tracing store bus reconcile auth billing interop"
 PLANNING = f"{SERVICE} service"
 ROLE = f"{PLANNING} service/access service/audit service/pins planning json net grpc kubo"
-ROLES = "role/api role/planner role/reconciler role/ttl role/worker role/coordinator"
+ROLES = "role/api role/auth role/planner role/reconciler role/ttl role/worker role/coordinator"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local"
 SERVER = f"{ROLE} {ROLES} {BACK_ENDS} config cql server server/scylla"
 
@@ -43,6 +43,7 @@ BELOW = {  # folder: what it may include besides itself
     "migrate": f"{PLANNING} service/pins json kubo",
     "role/coordinator": ROLE,
     "role/worker": f"{ROLE} role/coordinator",
+    "role/auth": ROLE,
     "role/ttl": ROLE,
     "role/reconciler": ROLE,
     "role/planner": ROLE,
