@@ -1,6 +1,6 @@
 # The verbs.  Meson and Ninja do the work; tools/builds/ describes the builds.
 .DEFAULT_GOAL := all
-.PHONY: all run install uninstall check test test-full lint soak bench fuzz cov docs format clean \
+.PHONY: all run install uninstall check test test-full test-scylla lint soak bench fuzz cov docs format clean \
 	setup setup-test setup-rust
 
 SOURCES = $(shell git ls-files -co --exclude-standard '*.[ch]')
@@ -44,6 +44,11 @@ test: ## what CI runs: check, simulation, system tests, ASan
 
 test-full: setup-test ## also TSan, ASan over system tests, multi-node faults, foreign clients
 	@tools/test-run full
+
+test-scylla: setup-test ## contract and system tests on your own cluster: HOSTS=10.0.0.1,10.0.0.2
+	@test -n "$(HOSTS)" || { echo "usage: make test-scylla HOSTS=address[,address...]" >&2; exit 2; }
+	@tools/build release own-cluster
+	@HOSTS='$(HOSTS)' PYTHONDONTWRITEBYTECODE=1 python3 test/system/own_cluster_test.py
 
 lint: ## only the linters
 	@$(MAKE) --no-print-directory check T='^lint/'

@@ -584,14 +584,24 @@ const struct command
 			  "pinfold up --store scylla does this too. It is safe to run "
 			  "concurrently.",
 			  cmd_schema_apply, .takes = TAKES_CONFIG },
-			{ "schema upgrade", "",
-			  "Upgrade the keyspace to the current schema version.",
-			  "Run it before you start servers of a new version. Old servers keep "
-			  "running. If "
-			  "it is "
-			  "interrupted, run it again.",
-			  cmd_schema_upgrade, .takes = TAKES_CONFIG },
-			{ "model", "", "Estimate table sizes and node counts for a cluster store.",
+			{ "schema upgrade", "", "Upgrade the keyspace to the current schema version.",
+	  "Run it before you start servers of a new version. From schema version 4 it copies "
+	  "every table: it holds the server lease and refuses to run while a server or an import "
+	  "is active. It verifies the copy before it switches, and keeps the old tables. Later "
+	  "upgrades only add tables, so old servers keep running. If it is interrupted, run it "
+	  "again.",
+	  cmd_schema_upgrade, .takes = TAKES_CONFIG,
+	  .options = { { "drop-old", NULL, "Also drop the tables of schema version 4." },
+		       { "assume-stopped", NULL,
+			 "Ignore the leases of killed processes, which last an hour." } } },
+	{ "schema stripes", "OWNER", "Show or raise the number of stripes of an owner.",
+	  "A cluster store spreads a large owner over up to 256 token ranges, called stripes. "
+	  "Their number follows the owner's size; raise it ahead of a large migration. New "
+	  "stripes apply at once if no other process uses the store, and otherwise after 35 "
+	  "minutes.",
+	  cmd_schema_stripes, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON,
+	  .options = { { "pins", "N", "Number of further pins to prepare for. Default: 0." } } },
+	{ "model", "", "Estimate table sizes and node counts for a cluster store.",
 			  "Prints each table's partitions, their typical and largest size, the "
 			  "disk space "
 			  "of all "

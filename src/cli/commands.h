@@ -107,6 +107,7 @@ enum exit_code cmd_schema_print(struct invocation *in);
 enum exit_code cmd_schema_status(struct invocation *in);
 enum exit_code cmd_schema_apply(struct invocation *in);
 enum exit_code cmd_schema_upgrade(struct invocation *in);
+enum exit_code cmd_schema_stripes(struct invocation *in);
 
 /* cmd_model.c */
 enum exit_code cmd_model(struct invocation *in);

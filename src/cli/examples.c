@@ -79,6 +79,8 @@ static const struct {
 	{ "schema print", "pinfold schema print --for cassandra" },
 	{ "schema status", "pinfold schema status --scylla-hosts 10.0.0.1" },
 	{ "schema apply", "pinfold schema apply --scylla-hosts 10.0.0.1" },
+	{ "schema stripes",
+	  "pinfold schema stripes admin --pins 500000000 --scylla-hosts 10.0.0.1" },
 	{ "schema upgrade", "pinfold schema upgrade --scylla-hosts 10.0.0.1" },
 	{ "model", "pinfold model --pins 1e9 --peers 300 --owners 1e5" },
 	{ "cql", "pinfold cql \"SELECT owner FROM ipfs_pins.owners\"" },

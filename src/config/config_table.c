@@ -157,8 +157,11 @@ const struct option_row option_rows[] = {
 	ROW("store.scylla.replication", TEXT, store.scylla.replication,
 	    "{'class': 'NetworkTopologyStrategy', 'replication_factor': 3}",
 	    .check = check_replication,
-	    .help = "Replication map for a new keyspace. For ScyllaDB before 2025.4, append \" AND "
-		    "tablets = {'enabled': false}\"."),
+	    .help = "Replication map for a new keyspace. The default is lowered on a cluster of "
+		    "fewer than three nodes."),
+	INT("store.scylla.stripe_pins", store.scylla.stripe_pins, "16777216", "1", "1000000000000",
+	    "Pins of an owner per stripe. A larger owner is spread over more token ranges, up to "
+	    "256, and each of its listings reads all of them."),
 	ROW("store.scylla.local_dc", TEXT, store.scylla.local_dc, "",
 	    .help = "Local data centre. Required if the cluster has several."),
 	ROW("store.scylla.dc_failover", BOOL, store.scylla.dc_failover, "false",

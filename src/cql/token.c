@@ -93,8 +93,14 @@ static void store_le(uint8_t *p, uint64_t v)
 
 void cql_place(int64_t token, uint8_t key[CQL_PLACE_BYTES])
 {
-	/* The steps of cql_token() for 16 bytes, from the last to the first. */
-	uint64_t h1 = unfinish((uint64_t)token), h2 = 0; /* the second half adds nothing */
+	cql_place_with(token, (uint64_t)token, key);
+}
+
+void cql_place_with(int64_t token, uint64_t second, uint8_t key[CQL_PLACE_BYTES])
+{
+	/* The steps of cql_token() for 16 bytes, from the last to the first.  The two finished halves
+	 * add up to the token. */
+	uint64_t h2 = second, h1 = unfinish((uint64_t)token - finish(h2));
 
 	h2 -= h1;
 	h1 -= h2;

@@ -32,5 +32,10 @@ static inline uint32_t cql_shard(int64_t token, uint32_t shards, unsigned ignore
 /* A partition key, a blob, whose token is `token` (any but INT64_MIN).  So who makes the keys
  * decides where partitions lie, and in what order a scan by token meets them.  MurmurHash3 of one
  * whole block can be undone step by step; of the keys that there are for a token it is always the
- * same one. */
+ * same one.  Bloom filters use the other half of the hash too, so that half looks random however
+ * regular the tokens are. */
 void cql_place(int64_t token, uint8_t key[CQL_PLACE_BYTES]);
+
+/* The same with a choice among the 2^64 keys of the token.  cql_place() passes the token as
+ * `second`; schema version 4 passed 0, which made both halves of the hash equal. */
+void cql_place_with(int64_t token, uint64_t second, uint8_t key[CQL_PLACE_BYTES]);

@@ -43,5 +43,7 @@ foreach t : ['created', 'cursor', 'metered', 'shown', 'siphash']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store, cmocka]), suite: 'unit')
 endforeach
+test('store/stripes', executable('store_stripes_test', 'scylla/stripes_test.c',
+  dependencies: [store, store_scylla, cmocka]), suite: 'unit', timeout: 180)
 test('store/key_spread', executable('store_key_spread_test', 'scylla/key_spread_test.c',
   dependencies: [store, store_mem, store_scylla, cmocka]), suite: 'unit', timeout: 180)

@@ -316,6 +316,12 @@ static void metered_shard_queues(struct store_backend *b, const uint8_t key[SIPH
 	of(b)->inner->ops->shard_queues(of(b)->inner, key);
 }
 
+static bool metered_expect_pins(struct store_backend *b, struct slice owner, uint64_t pins,
+				struct owner_stripes *out, struct err *err)
+{
+	return of(b)->inner->ops->expect_pins(of(b)->inner, owner, pins, out, err);
+}
+
 static uint64_t metered_mark(struct store_backend *b)
 {
 	return of(b)->inner->ops->mark(of(b)->inner);
@@ -349,6 +355,7 @@ struct store_backend *store_metered(struct store_backend *inner, struct metrics 
 		.shared = inner->ops->shared,
 		.close = metered_close,
 		.shard_queues = inner->ops->shard_queues ? metered_shard_queues : NULL,
+		.expect_pins = inner->ops->expect_pins ? metered_expect_pins : NULL,
 		.write = metered_write,
 		.read = metered_read,
 		.order = inner->ops->order,

@@ -342,6 +342,14 @@ bool store_usage(struct store *store, struct slice owner, struct owner_usage *ou
 	return true;
 }
 
+bool store_expect_pins(struct store *store, struct slice owner, uint64_t pins,
+		       struct owner_stripes *out, struct err *err)
+{
+	*out = (struct owner_stripes){ .count = 1 };
+	return !store->ops->expect_pins ||
+	       store->ops->expect_pins(store->backend, owner, pins, out, err);
+}
+
 struct first_owner {
 	struct arena *mem;
 	struct slice name;
@@ -350,8 +358,11 @@ struct first_owner {
 static bool on_first(void *ctx, const void *row)
 {
 	struct first_owner *first = ctx;
+	const struct owner_total *total = row;
 
-	first->name = arena_copy(first->mem, ((const struct owner_total *)row)->owner);
+	if (total->writer >> TOTAL_WRITER_BITS) /* a further stripe, which is out of order */
+		return true;
+	first->name = arena_copy(first->mem, total->owner);
 	return false;
 }
 
@@ -363,7 +374,7 @@ static bool next_total(struct store *store, struct slice after, struct arena *me
 	struct store_query query = { .table = TABLE_OWNER_TOTALS,
 				     .after = after.len > 0 ? &key : NULL,
 				     .n_after = 1,
-				     .limit = 1 };
+				     .likely = 1 };
 	struct first_owner first = { .mem = mem };
 
 	if (!store_read(store, &query, on_first, &first, err))

@@ -122,7 +122,9 @@ struct owner_part {
 	uint8_t shard;
 };
 
-/* ((owner), writer, status): numbers that are only added to */
+/* ((owner), writer, status): numbers that are only added to.  The low bits of `writer` are an
+ * instance number; a cluster uses the others to spread the rows of a large owner. */
+#define TOTAL_WRITER_BITS 10
 struct owner_total {
 	struct slice owner;
 	uint16_t writer;

@@ -337,6 +337,16 @@ struct owner_usage {
 bool store_usage(struct store *store, struct slice owner, struct owner_usage *out,
 		 struct err *err) MUST_CHECK;
 
+struct owner_stripes {
+	unsigned count;  /* over how many token ranges a cluster spreads the owner's new pins */
+	int64_t from_us; /* since or from when */
+};
+/* Gives an owner the stripes for its present pins and `pins` more, if it has fewer.  They apply at
+ * once if no other process has the store open, and otherwise when all must have heard of them.
+ * Without this call an owner's stripes follow its size.  Embedded stores have one stripe. */
+bool store_expect_pins(struct store *store, struct slice owner, uint64_t pins,
+		       struct owner_stripes *out, struct err *err) MUST_CHECK;
+
 /* Up to `limit` owners behind `after` (empty: from the first): whoever has a row, or has ever had a
  * pin; then his row has nothing but the name.  By name; in a cluster in an order that stays the same
  * and says nothing. */

@@ -83,6 +83,10 @@ struct store_ops {
 	 * separately, before either is used.  NULL: it does not. */
 	void (*shard_queues)(struct store_backend *b, const uint8_t key[SIPHASH_KEY_LEN]);
 
+	/* As store_expect_pins().  NULL: it has no stripes. */
+	bool (*expect_pins)(struct store_backend *b, struct slice owner, uint64_t pins,
+			    struct owner_stripes *out, struct err *err);
+
 	/* All or nothing where lock is there and nothing is shared; else each by itself and in any
 	 * order: after a failure any of them may be there. */
 	bool (*write)(struct store_backend *b, const struct store_write *w, size_t n,

@@ -9,10 +9,13 @@
 import collections
 import json
 import pathlib
+import re
 import sys
 import tarfile
 import tempfile
+import time
 
+import released
 import servers
 from servers import cid_of, until
 from surface import surface
@@ -35,6 +38,7 @@ def fill(p):
     for cid, more in [(0, {}), (10, {"mode": "direct"}), (11, {"expires": "2100-01-01T00:00:00Z"}),
                       (12, {"zones": ["zone-1"], "priority": 5})]:
         pins.append((keys["bob"], p.pin(cid_of(cid), keys["bob"], replicas=1, **more)))
+    pins.append((keys["bob"], released.repeat_call(p, keys["bob"])))
     until(lambda: all(p.status(pin, key) == "pinned" for key, pin in pins), "all are pinned")
     p.cli("pin", "update", pins[1][1], "--owner", "alice", "--name", "renamed")
     p.unpin(pins[2][1], keys["alice"])
@@ -43,8 +47,9 @@ def fill(p):
     p.owner_key("carol", "read")
     [carol] = p.ask("GET", "/v1/keys", headers={"Pinfold-Owner": "carol"}).json["keys"]
     p.cli("key", "revoke", carol["id"], "--owner", "carol")
-    until(lambda: 'cluster_pin_desired 11\n' in p.ask("GET", "/metrics").body.decode()
+    until(lambda: 'cluster_pin_desired 12\n' in p.ask("GET", "/metrics").body.decode()
           and not any(p.ask("GET", "/v1/drift").json[kind] for kind in ("missing", "surplus")), "all is settled")
+    time.sleep(6)  # replies use a copy of the peers that is up to 5 s old
     return keys
 
 
@@ -64,7 +69,8 @@ def record(p, keys, name):
 
 
 def serve(directory, name, **store):
-    p = servers.Pinfold(directory / name, [servers.FakeKubo("--id", peer).url for peer in PEERS], **store).start()
+    p = servers.Pinfold(directory / name, [servers.FakeKubo("--id", peer).url for peer in PEERS],
+                        worker_compare="24h", **store).start()
     record(p, fill(p), name)
     return p
 
@@ -81,9 +87,21 @@ def dump_table(cql, table):
         for name in values:
             by_time[row.pop(f"t_{name}")][name] = row.pop(name)
         by_time.pop(None, None)
-        for time, cells in sorted(by_time.items()) or [(1, {})]:
+        for at, cells in sorted(by_time.items()) or [(1, {})]:
             text = json.dumps(row | cells).replace("'", "''")
-            yield f"INSERT INTO {KEYSPACE}.{table} JSON '{text}' DEFAULT UNSET USING TIMESTAMP {time};\n"
+            yield f"INSERT INTO {KEYSPACE}.{table} JSON '{text}' DEFAULT UNSET USING TIMESTAMP {at};\n"
+
+
+def settle_last_seen():
+    """A heartbeat may be stored between the recording and the stop, so take last_seen from the dumped rows."""
+    dump = (OUT / "keyspace.cql").read_text()
+    rows = [json.loads(text) for text in re.findall(r"\.peers JSON '(.*)' DEFAULT", dump)]
+    seen = [row["last_seen"] for row in sorted(rows, key=lambda row: row["peer_no"]) if "last_seen" in row]
+    calls = released.recorded("cql")
+    [peers] = [call["reply"]["peers"] for call in calls if call["path"] == "/v1/peers"]
+    for peer, us in zip(peers, seen, strict=True):
+        peer["last_seen"] = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(us // 10**6)) + f".{us % 10**6:06}Z"
+    (OUT / "cql-replies.ndjson").write_text("".join(json.dumps(call) + "\n" for call in calls))
 
 
 def main():
@@ -112,6 +130,7 @@ def main():
         for table in sorted({row["table_name"] for row in tables} - {"schema_version"}):
             statements += dump_table(cql, table)
         (OUT / "keyspace.cql").write_text("".join(statements))
+        settle_last_seen()
         cassandra.stop()
 
 

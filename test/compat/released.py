@@ -38,6 +38,14 @@ def server(directory, name, **options):
     return p
 
 
+def repeat_call(p, key):
+    """Creates a pin with an idempotency key, or repeats that call. Returns the pin's id."""
+    body = {"cid": servers.cid_of(13), "replicas": 1}
+    reply = p.ask("POST", "/v1/pins", body, key=key, headers={"Idempotency-Key": "once"})
+    assert reply.status == 202, reply.body
+    return reply.json["id"]
+
+
 def assert_same_replies(test, p, name):
     calls = recorded(name)
     test.assertGreater(len(calls), 20)

@@ -3,15 +3,17 @@
 
 usage: cassandra_test.py [CLASS...]    Long is what takes minutes
 """
+import contextlib
 import json
 import os
 import pathlib
 import re
 import subprocess
+import time
 
 import released
 import servers
-from servers import Cassandra, Referee, say
+from servers import Cassandra, Referee, say, until
 
 BUILD = pathlib.Path(os.environ.get("BUILD_ROOT", servers.ROOT / "build"))
 
@@ -39,14 +41,112 @@ CAN_BE_EMPTY = "int bigint varint boolean float double decimal timestamp uuid ti
 class Nodes(servers.Story):
     nodes = 1  # each has all rows of the store
     tombstones = 100_000  # that a read may meet
+    settings = {}  # more of tools/cassandra
     others = ()  # clients, as tools/cql-referee names them
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.cassandra = Cassandra(cls.dir, cls.nodes, tombstones=str(cls.tombstones))
+        cls.cassandra = Cassandra(cls.dir, cls.nodes, tombstones=str(cls.tombstones), **cls.settings)
         cls.addClassCleanup(cls.cassandra.stop)
         cls.replication = f"{{'class': 'SimpleStrategy', 'replication_factor': {cls.nodes}}}"
+
+    def command(self, keyspace, *args, program=servers.PROGRAM):
+        return [program, *args, "--data", self.dir / "data", "--scylla-hosts", self.cassandra.hosts[0],
+                "--scylla-keyspace", keyspace, "--scylla-replication", self.replication]
+
+    def pinfold(self, *args, **more):
+        return subprocess.run(self.command(*args, **more), stdout=subprocess.PIPE, text=True, check=True, timeout=600).stdout
+
+    def version(self, keyspace, **more):
+        status = subprocess.run(self.command(keyspace, "schema", "status", "--json", **more), stdout=subprocess.PIPE, timeout=600)
+        return json.loads(status.stdout)["version"]
+
+
+class Upgrade(Nodes):
+    """Starts from the rows and write times that the first release stored in Cassandra."""
+
+    def load(self):
+        self.client = Referee(BUILD / "test/lib/our_client", self.cassandra.hosts)
+        self.addCleanup(self.client.stop)
+        self.pinfold("released", "cql", "DROP KEYSPACE IF EXISTS released")
+        for statement in (released.FIXTURES / "keyspace.cql").read_text().split(";\n")[:-1]:
+            self.client.ask(statement)
+
+    def upgrade(self, *args, code=0):
+        """Returns what it printed.  Alice has four pins, and so gets four stripes."""
+        command = self.command("released", "schema", "upgrade", "--scylla-stripe-pins", "1", *args)
+        run = subprocess.run(command, capture_output=True, text=True, timeout=600)
+        self.assertEqual(run.returncode, code, run.stderr)
+        return run.stderr
+
+    def kill_after_the_first_table(self):
+        """Its stderr is full, so it blocks when it reports that table."""
+        output, errors = os.pipe()
+        self.addCleanup(os.close, output)
+        os.set_blocking(errors, False)
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(errors, bytes(4096))
+        os.set_blocking(errors, True)
+        process = subprocess.Popen(self.command("released", "schema", "upgrade", "--scylla-lease", "2s",
+                                                "--scylla-connect-timeout", "1s", "--scylla-stripe-pins", "1",
+                                                "--scylla-slow", "0s"), stderr=errors)
+        os.close(errors)
+        self.addCleanup(servers.end_process, process)
+        until(lambda: self.client.ask("SELECT version FROM released.schema_version WHERE id = 100") == [[2**63 - 1]],
+              "pins_by_cid is copied", 600)
+        process.kill()
+        process.wait()
+        self.assertEqual(self.version("released"), 4)
+
+    def lease(self, name, seconds):
+        self.client.ask("UPDATE released.leases SET holder = 'a process', epoch = 7, until = ? WHERE place = 0x01 AND name = ?",
+                        int((time.time() + seconds) * 1e6), name)
+
+    def assert_whole(self):
+        p = released.server(self.dir / self._testMethodName, "cql", store="scylla", scylla_hosts=self.cassandra.hosts[0],
+                            scylla_keyspace="released").start()
+        self.addCleanup(p.stop)
+        released.assert_same_replies(self, p, "cql")
+        return p
+
+    def test_the_keyspace_of_the_first_release_is_upgraded_and_whole(self):
+        self.load()
+        [key] = self.client.ask("SELECT place, owner, op_id FROM released.op_dedup")
+        self.client.ask("UPDATE released.op_dedup SET expires_at = ? WHERE place = ? AND owner = ? AND op_id = ?", 2**62, *key)
+        for name in ("server", "07/member", "instance/3"):
+            self.lease(name, 3600)
+            self.assertIn(f"(lease {name})", self.upgrade(code=1))
+            self.client.ask("DELETE FROM released.leases WHERE place = 0x01")
+        self.kill_after_the_first_table()
+        told = self.upgrade()
+        self.assertNotIn("copied pins_by_cid", told)
+        self.assertRegex(told, r"(?s)copied owner_pins: 9 rows.*verified pins_by_cid.*17 old tables are kept")
+        self.assertEqual(self.client.ask("SELECT stripes FROM released.owner_stripes_v5 WHERE id = 1 AND owner = 'alice'"), [[4]])
+        self.assertIn("dropped 17 old tables", self.upgrade("--drop-old"))
+        p = self.assert_whole()
+        _alice, bob = (call for call in released.recorded("cql") if call["path"] == "/v1/pins")
+        self.assertEqual(released.repeat_call(p, bob["key"]), bob["reply"]["pins"][0]["id"])
+        self.assertEqual(p.ask("POST", "/v1/pins", {"cid": servers.cid_of("denied")}).status, 403)
+
+
+class UpgradeFaults(Upgrade):
+    def test_a_copy_that_differs_or_is_out_of_date_is_made_again(self):
+        self.load()
+        self.kill_after_the_first_table()
+        self.lease("instance/3", 3600)  # as if an import had run and was killed
+        [[place], *_] = self.client.ask("SELECT place FROM released.pins_by_cid_v5")
+        self.client.ask("DELETE FROM released.pins_by_cid_v5 WHERE place = ?", place)
+        self.assertIn("starting again", self.upgrade("--assume-stopped"))
+        self.assert_whole().stop()
+
+        self.load()
+        self.kill_after_the_first_table()
+        self.client.ask("DELETE FROM released.pins_by_cid_v5 WHERE place = ?", place)
+        self.assertIn("the copy of table pins_by_cid differs", self.upgrade(code=1))
+        self.assertEqual(self.version("released"), 4)
+        self.assertIn("starting again", self.upgrade())
 
 
 class Clients(Nodes):
@@ -125,18 +225,18 @@ class WithOthers(Clients):
         for client in self.others:
             referee = Referee(client, self.cassandra.hosts, lz4=True)
             self.addCleanup(referee.stop)
-            cells = {table: referee.ask(f"SELECT {names[table]} FROM rows.{table}") for table in wanted}
+            cells = {table: referee.ask(f"SELECT {names[table]} FROM rows.{table}_v5") for table in wanted}
             say(f"{client} has read {sum(map(len, cells.values()))} rows")
             self.assert_same({table: [dict(zip(columns[table][1:], row[1:])) for row in rows]
                               for table, rows in cells.items()}, wanted)
             for table, rows in cells.items():
                 for place in {row[0] for row in rows}:
-                    referee.ask(f"DELETE FROM rows.{table} WHERE place = ?", place)
+                    referee.ask(f"DELETE FROM rows.{table}_v5 WHERE place = ?", place)
             self.assertEqual(self.store_rows("read"), {})
             for table, rows in cells.items():
                 marks = ", ".join("?" * len(columns[table]))
                 for row in rows:
-                    referee.ask(f"INSERT INTO rows.{table} ({names[table]}) VALUES ({marks})", *row)
+                    referee.ask(f"INSERT INTO rows.{table}_v5 ({names[table]}) VALUES ({marks})", *row)
             self.assert_same(self.store_rows("read"), wanted)
 
 
@@ -195,39 +295,21 @@ class RealNodes(Contracts):
     def test_contract_of_lists(self):
         self.keeps_contract("list")
 
-    def command(self, keyspace, *args, program=servers.PROGRAM):
-        return [program, *args, "--data", self.dir / "data", "--scylla-hosts", self.cassandra.hosts[0],
-                "--scylla-keyspace", keyspace, "--scylla-replication", self.replication]
-
-    def pinfold(self, *args, **more):
-        return subprocess.run(self.command(*args, **more), stdout=subprocess.PIPE, text=True, check=True, timeout=600).stdout
-
-    def version(self, keyspace, **more):
-        return json.loads(self.pinfold(keyspace, "schema", "status", "--json", **more))["version"]
-
     def test_tables_are_made_by_hand_and_upgraded(self):
         text = re.sub(r"(?m)^--.*", "", self.pinfold("by_hand", "schema", "print", "--for", "cassandra"))
         for statement in text.split(";\n")[:-1]:
             self.pinfold("by_hand", "cql", statement.strip())
         self.assertEqual(self.version("by_hand"), 5)
         self.assertIn("wrong     0\n", self.pinfold("by_hand", "store", "check", "--store", "scylla"))
-        for older in ("DROP TABLE by_hand.deny_list", "ALTER TABLE by_hand.owner_pins DROP name"):
+        for older in ("DROP TABLE by_hand.deny_list_v5", "ALTER TABLE by_hand.owner_pins_v5 DROP name"):
             self.pinfold("by_hand", "cql", older)
         self.pinfold("by_hand", "schema", "upgrade", program=os.environ["PINFOLD_NEXT"])
         self.assertEqual(self.version("by_hand", program=os.environ["PINFOLD_NEXT"]), 99)
-        for newer in ("SELECT place FROM by_hand.deny_list", "SELECT name FROM by_hand.owner_pins"):
+        for newer in ("SELECT place FROM by_hand.deny_list_v5", "SELECT name FROM by_hand.owner_pins_v5"):
             self.pinfold("by_hand", "cql", newer)
 
-    def test_the_keyspace_of_the_first_release_is_upgraded_and_whole(self):
-        client = Referee(BUILD / "test/lib/our_client", self.cassandra.hosts)
-        self.addCleanup(client.stop)
-        for statement in (released.FIXTURES / "keyspace.cql").read_text().split(";\n")[:-1]:
-            client.ask(statement)
-        self.pinfold("released", "schema", "upgrade")
-        p = released.server(self.dir / "released", "cql", store="scylla", scylla_hosts=self.cassandra.hosts[0],
-                            scylla_keyspace="released").start()
-        self.addCleanup(p.stop)
-        released.assert_same_replies(self, p, "cql")
+    def test_contract_of_stripes(self):
+        self.keeps_contract("stripes")
 
     def test_several_make_the_tables_at_once(self):
         makers = [subprocess.Popen(self.command("at_once", "schema", "apply")) for _ in range(3)]
@@ -242,11 +324,40 @@ class RealNodes(Contracts):
         self.assertEqual(found, dict.fromkeys(found, "ok") | {"shards": "not offered", "routes": "ok", "statements": "ok"})
 
 
-class Short(RealNodes):
+class Bloom(Nodes):
+    @classmethod
+    def setUpClass(cls):
+        cls.settings = {"jmx_port": str(servers.free_port())}
+        super().setUpClass()
+
+    def false_positives(self, keys):
+        """The share of filter lookups for new CIDs that pass, with at least four SSTables."""
+        tables, reads = 4, 5000
+        helper = [BUILD / "test/lib/bloom_keys", self.cassandra.hosts[0], "bloom", keys]
+        self.pinfold("bloom", "cql", "TRUNCATE bloom.pins_by_cid_v5")
+        for seed in range(tables):
+            subprocess.run([*helper, "write", str(seed), "5000"], check=True)
+            self.cassandra.run("nodetool", "flush", "bloom", "pins_by_cid_v5")
+        subprocess.run([*helper, "read", str(tables), str(reads)], check=True)
+        stats = self.cassandra.run("nodetool", "tablestats", "bloom.pins_by_cid_v5")
+        sstables = int(re.search(r"SSTable count: (\d+)", stats)[1])
+        self.assertGreaterEqual(sstables, tables)
+        ratio = int(re.search(r"Bloom filter false positives: (\d+)", stats)[1]) / (sstables * reads)
+        say(f"{keys} keys, {sstables} SSTables: {ratio:.2%} false positives; " + re.search(r"Bloom filter false ratio: .*", stats)[0])
+        return ratio
+
+    def test_bloom_filters_keep_new_cids_from_sstables(self):
+        self.pinfold("bloom", "schema", "apply")
+        self.cassandra.run("nodetool", "disableautocompaction", "bloom")
+        self.assertGreater(self.false_positives("old"), 0.5)
+        self.assertLess(self.false_positives("new"), 0.02)
+
+
+class Short(RealNodes, Upgrade):
     tombstones = 1000
 
 
-class Slow(SlowContracts):
+class Slow(SlowContracts, UpgradeFaults):
     tombstones = 1000
 
 

@@ -47,7 +47,7 @@ class Cluster(servers.Story):
         self.addCleanup(connection.close)
         self.scylla.order("fault op=BATCH do=drop times=9")  # in the midst of it, nobody answers
         connection.request("POST", "/v1/pins", json.dumps({"cid": cid_of("repeated"), "tags": ["a"]}), headers)
-        claims = lambda: pinfold.cli("cql", *where, "--json", "SELECT state FROM repeated.op_dedup").stdout
+        claims = lambda: pinfold.cli("cql", *where, "--json", "SELECT state FROM repeated.op_dedup_v5").stdout
         until(lambda: claims() == '{"state":1}\n', "it is at it")
         pinfold.kill()
         self.scylla.order("heal")
@@ -220,7 +220,7 @@ class Cluster(servers.Story):
         pin = pinfold.start().pin(worn)
         for _ in range(20):
             pinfold.unpin(pinfold.pin(worn))
-        until(lambda: len(pinfold.cli("cql", *where, "--json", "SELECT rev FROM worn.pins_by_cid").stdout.splitlines()) == 2,
+        until(lambda: len(pinfold.cli("cql", *where, "--json", "SELECT rev FROM worn.pins_by_cid_v5").stdout.splitlines()) == 2,
               "the rows of those that have ended are deleted")
         self.scylla.order("tombstones 50")
         self.assertEqual(pinfold.ask("POST", "/v1/pins", {"cid": worn}).status, 503)
@@ -263,14 +263,15 @@ class Cluster(servers.Story):
         self.assertIn("no tables yet", ask("status").stdout)
         self.assertEqual(ask("apply").returncode, 0)
         self.assertEqual(json.loads(ask("status", "--json").stdout),
-                         {"keyspace": "by_hand", "server": "cassandra", "version": 5, "known": 5})
+                         {"keyspace": "by_hand", "server": "cassandra", "version": 5, "known": 5, "compatible": True})
         self.assertIn("CREATE TABLE IF NOT EXISTS by_hand.pins_by_cid", ask("print").stdout)
         for server in ("scylla", "cassandra"):
             tables = ask("print", "--for", server).stdout.split("\n\n")[2:-1]
             self.assertGreater(len(tables), 15)
             for table in tables:  # each option with its reason
                 self.assertRegex(table, r"(?s)-- compaction: .+-- no TTL: .+-- gc_grace_seconds: .+"
-                                        r" AND compaction = \{.+\} AND gc_grace_seconds = \d+")
+                                        r" AND gc_grace_seconds = \d+")
+                self.assertIn(" AND tombstone_gc = {" if server == "scylla" else " AND compaction = {", table)
                 self.assertEqual("Unified" in table, server == "cassandra")
             self.assertEqual({table.split()[1] for table in tables if "AND tombstone_gc = {'mode': 'timeout'}" in table},
                              {"wake", "peer_open", "pin_ttl_queue"} if server == "scylla" else set())
@@ -301,9 +302,8 @@ class Cluster(servers.Story):
         new.wait_ready()
         self.assertEqual(new.status(kept), "pinned")
         new.stop()
-        old.start(wait=False)
-        self.assertEqual(old.process.wait(servers.PATIENCE), 1)
-        self.assertIn("from a newer Pinfold", old.tail())
+        self.assertEqual(old.start().status(kept), "pinned")  # the newer schema is compatible
+        old.stop()
 
     def test_an_operator_looks_into_the_tables(self):
         pinfold = self.pinfold("one", "looked_at", self.fake()).start()
@@ -311,9 +311,9 @@ class Cluster(servers.Story):
         where = pinfold.command[pinfold.command.index("--scylla-hosts"):]
         where = where[:where.index("--scylla-keyspace")]
         cql = lambda *args, code=0: pinfold.cli("cql", *where, *args, code=code)
-        rows = cql("--json", "SELECT owner, name, period FROM looked_at.owner_pins").stdout.splitlines()
+        rows = cql("--json", "SELECT owner, name, period FROM looked_at.owner_pins_v5").stdout.splitlines()
         self.assertEqual([json.loads(r) | {"period": 0} for r in rows], [{"owner": "admin", "name": "it's me", "period": 0}])
-        self.assertRegex(cql("SELECT owner, name FROM looked_at.owner_pins").stdout, r"owner +name\s+admin +it's me")
+        self.assertRegex(cql("SELECT owner, name FROM looked_at.owner_pins_v5").stdout, r"owner +name\s+admin +it's me")
         self.assertIn("unconfigured table", cql("SELECT a FROM looked_at.b", code=1).stderr)
         self.assertEqual(cql("CREATE TABLE looked_at.mine (a int PRIMARY KEY, b text)").stdout, "")
         cql("INSERT INTO looked_at.mine (a, b) VALUES (1, 'x')")
@@ -393,7 +393,7 @@ class Cluster(servers.Story):
             run = check("--json", "--keyspace", "tried")
             found = {line["check"]: line["result"] for line in map(json.loads, run.stdout.splitlines())}
             self.assertEqual(found, dict.fromkeys(found, "ok") | {"shards": offered}, run.stdout)
-            self.assertEqual((len(found), run.returncode), (16, 0))
+            self.assertEqual((len(found), run.returncode), (20, 0))
             self.assertIn("in the temporary keyspace tried", run.stderr)
             scylla.order("down 3")
             run = check()  # the keyspace is free again, or this would say so
@@ -420,7 +420,7 @@ class Cluster(servers.Story):
                                   ('like="period".>= do=lose', "places", "returned the wrong rows"),
                                   ('like="shard".<= do=more', "places", "returned the wrong rows"),
                                   ("like=now do=error code=8704", "clock", "as it was ordered"),
-                                  ("like=SELECT.replication do=lose", "data centres", "does not exist"),
+                                  ("like=SELECT.replication do=lose times=3", "data centres", "does not exist"),
                                   ('like=DELETE."peer_id" do=error code=8704', "statements", "as it was ordered")):
             with self.subTest(fault):
                 self.assertEqual(self.scylla.order(f"fault {fault}"), "ok")
@@ -469,19 +469,46 @@ class Cluster(servers.Story):
         self.assertGreater(len(sent()), len(tried) / 2)
         self.assertEqual(sorted(sent() - tried), [])
 
-    def test_a_scylladb_without_conditions_on_tablets_is_told_what_helps(self):
+    def test_the_defaults_work_on_one_node_of_a_scylladb_without_conditions_on_tablets(self):
+        self.scylla = FakeScylla("--nodes", "1", "--shards", "2", "--old", "--strict")
+        self.addCleanup(self.scylla.stop)
+        self.scylla.order("sync periodic")
+        pinfold = self.pinfold("one", "old", self.fake()).start()
+        pin = pinfold.pin(cid_of("in a ring"))
+        until(lambda: pinfold.status(pin) == "pinned", "it is pinned")
+        pinfold.stop()
+        for line in ("lowered from 3 to 1", "without tablets", "set `commitlog_sync: batch` in scylla.yaml"):
+            self.assertIn(line, pinfold.log.read_text())
+        result, told = self.check("unsynced", "--scylla-replication", "{'class': 'SimpleStrategy', 'replication_factor': 1}")["durability"]
+        self.assertEqual(result, "warning")
+        self.assertIn("up to 10 s", told)
+
+    def test_tablets_that_were_asked_for_without_conditions_are_explained(self):
         self.scylla = FakeScylla("--nodes", "3", "--replicas", "3", "--shards", "2", "--old")
         self.addCleanup(self.scylla.stop)
         pinfold = self.pinfold("one", "old", self.fake())
+        pinfold.command += ["--scylla-replication", "{'class': 'NetworkTopologyStrategy', 'dc1': 3} AND tablets = {'enabled': true}"]
         self.assertEqual(pinfold.start(wait=False).process.wait(servers.PATIENCE), 1)
-        drop, without = "DROP KEYSPACE old", " AND tablets = {'enabled': false}"
-        self.assertIn(drop, pinfold.tail())
-        self.assertIn(without, pinfold.tail())
-        subprocess.run([servers.PROGRAM, "cql", *pinfold.command[pinfold.command.index("--scylla-hosts"):], drop],
-                       check=True, timeout=60)
-        pinfold.command += ["--scylla-replication", "{'class': 'NetworkTopologyStrategy', 'dc1': 3}" + without]
-        pin = pinfold.start().pin(cid_of("in a ring"))
-        until(lambda: pinfold.status(pin) == "pinned", "it is pinned")
+        self.assertIn("DROP KEYSPACE old", pinfold.tail())
+        self.assertIn(" AND tablets = {'enabled': false}", pinfold.tail())
+
+    def test_an_owner_gets_stripes_as_it_grows_and_an_import_before_it_writes(self):
+        pinfold = self.pinfold("one", "growing", self.fake())
+        where = [*pinfold.command[pinfold.command.index("--scylla-hosts"):], "--scylla-stripe-pins", "4"]
+        run = lambda *args: subprocess.run([servers.PROGRAM, *args, *where], stdout=subprocess.PIPE, check=True,
+                                           env=pinfold.env(key=False), timeout=servers.PATIENCE).stdout
+        stripes = lambda owner: json.loads(run("schema", "stripes", owner, "--json"))
+        pinset = self.dir / "pinset.json"
+        pinset.write_text("".join(json.dumps({"cid": cid_of(i)}) + "\n" for i in range(30)))
+        run("store", "import", pinset, "--owner", "imported", "--store", "scylla")
+        self.assertEqual(stripes("imported"), {"owner": "imported", "stripes": 8, "applies_in_seconds": 0})
+        pinfold.command += where[-2:]
+        pinfold.start()
+        for i in range(5):
+            pinfold.pin(cid_of(f"growing {i}"))
+        self.assertEqual(stripes("admin")["stripes"], 2)
+        self.assertGreater(stripes("admin")["applies_in_seconds"], 30 * 60)
+        self.assertEqual(len(pinfold.ask("GET", "/v1/pins", headers={"Pinfold-Owner": "imported"}).json["pins"]), 30)
         pinfold.stop()
 
     def test_what_cannot_be_reached_is_named(self):

@@ -243,7 +243,7 @@ class Short(Faults):
 
     def tables_change(self):
         for change in ("ADD mine text", "WITH comment = 'changed'", "DROP mine"):
-            self.cql(f"ALTER TABLE {self.keyspace}.pins_by_cid {change}")
+            self.cql(f"ALTER TABLE {self.keyspace}.pins_by_cid_v5 {change}")
             self.go_on()
 
     def certificates_and_password_change(self):

@@ -79,6 +79,13 @@ test('system/cassandra', find_program('python3'), args: [files('cassandra_test.p
 test('system/cassandra_contracts', find_program('python3'), args: [files('cassandra_test.py'), 'Slow'],
   depends: [pinfold, our_client, store_rows, store_contracts], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 1200,
   priority: 30)
+test('system/cassandra_bloom', find_program('python3'), args: [files('cassandra_test.py'), 'Bloom'],
+  depends: [pinfold, bloom_keys], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 900)
+# `make test-scylla` runs own_cluster_test.py against a user's cluster; this runs it against one Cassandra node.
+own_cluster_needs = [pinfold, fake_kubo_server, store_contracts]
+alias_target('own-cluster', own_cluster_needs)
+test('system/own_cluster', find_program('python3'), args: files('own_cluster_test.py'),
+  depends: own_cluster_needs, env: cassandra_env, suite: 'soak', timeout: 3600)
 test('system/cassandra_foreign', find_program('python3'), args: [files('cassandra_test.py'), 'Foreign'],
   depends: [pinfold, our_client, store_rows], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 900)
 test('system/cassandra_long', find_program('python3'), args: [files('cassandra_test.py'), 'Long'],

@@ -10,8 +10,10 @@
 #include "cql/trace.h"
 #include "server/scylla/cluster_cql.h"
 #include "server/scylla/cluster_store.h"
+#include "store/scylla/advice.h"
 #include "store/scylla/statements.h"
 #include "store/scylla/store_scylla.h"
+#include "store/scylla/tombstones.h"
 
 #define ROWS       100
 #define PAGE_ROWS  7
@@ -225,6 +227,26 @@ static enum check_result check_shards(struct checking *c, struct err *err)
 	return now.other_shard > 0 || now.shards_missing > 0 ? CHECK_FAILED : CHECK_OK;
 }
 
+static enum check_result result_of(struct checking *c, struct advice advice)
+{
+	static const enum check_result results[] = { [ADVICE_FINE] = CHECK_OK,
+						     [ADVICE_UNKNOWN] = CHECK_NOT_TRIED,
+						     [ADVICE_WARNING] = CHECK_WARNING };
+
+	c->told = advice.text;
+	return results[advice.level];
+}
+
+static enum check_result check_durability(struct checking *c, struct err *err UNUSED)
+{
+	return result_of(c, advice_on_durability(c->db, c->mem));
+}
+
+static enum check_result check_name(struct checking *c, struct err *err UNUSED)
+{
+	return result_of(c, advice_on_cluster_name(c->db, c->mem));
+}
+
 /* ---- statements ---------------------------------------------------------------------------- */
 
 static struct store_scylla_options store_options(struct checking *c)
@@ -262,6 +284,11 @@ static enum check_result check_tables(struct checking *c, struct err *err)
 
 static enum check_result check_rows(struct checking *c, struct err *err)
 {
+	const void *none;
+
+	/* A deny list that was never used is read in another way. */
+	if (!find(c, c->store, TABLE_DENY_LIST, sample(TABLE_DENY_LIST, 1, c->mem), &none, err))
+		return CHECK_FAILED;
 	for (unsigned t = 0; t < TABLE_COUNT; t++)
 		if (!put_and_find(c, c->store, t, sample(t, 1, c->mem), err))
 			return CHECK_FAILED;
@@ -557,6 +584,51 @@ static enum check_result check_places(struct checking *c, struct err *err)
 	return CHECK_OK;
 }
 
+static enum check_result check_stripes(struct checking *c, struct err *err)
+{
+	struct owner_pin *pin = sample(TABLE_OWNER_PINS, 3, c->mem);
+	struct owner_stripes stripes;
+
+	if (!c->store->ops->expect_pins(c->store, pin->owner, 4 * STRIPE_PINS, &stripes, err) ||
+	    !put_and_find(c, c->store, TABLE_OWNER_PINS, pin, err))
+		return CHECK_FAILED;
+	c->told = "an owner's stripe count is stored and read back";
+	if (stripes.count == 4)
+		return CHECK_OK;
+	err_set(err, ERR_CORRUPT, "4 stripes were stored and %u read", stripes.count);
+	return CHECK_FAILED;
+}
+
+/* The store does without this while a replica is down, so only a wrong result is a failure. */
+static enum check_result check_ranges(struct checking *c, struct err *err)
+{
+	CLEANUP(stripes_free) struct stripes *stripes = stripes_new();
+	struct statements *statements = arena_new_of(c->mem, struct statements);
+	struct fact_row *kept = sample(TABLE_PINS_BY_CID, 3, c->mem), purged = *kept;
+	const uint64_t now = (uint64_t)clock_wall_us(&c->clock);
+	const void *found_kept, *found_purged;
+
+	statements->db = c->db;
+	statements->keyspace = c->keyspace;
+	statements->stripes = stripes;
+	purged.fact.rev++;
+	if (!put(c->store, TABLE_PINS_BY_CID, kept, now - 2, err))
+		return CHECK_FAILED;
+	if (!tombstones_cover_cid(statements, &purged, (int64_t)now, c->mem, err)) {
+		c->told = arena_printf(c->mem, "%s", err->text);
+		return err->code == ERR_UNAVAILABLE ? CHECK_NOT_TRIED : CHECK_FAILED;
+	}
+	if (!put(c->store, TABLE_PINS_BY_CID, &purged, now - 1, err) ||
+	    !find(c, c->store, TABLE_PINS_BY_CID, kept, &found_kept, err) ||
+	    !find(c, c->store, TABLE_PINS_BY_CID, &purged, &found_purged, err))
+		return CHECK_FAILED;
+	c->told = "range tombstones cover the gaps between rows and nothing else";
+	if (found_kept && !found_purged)
+		return CHECK_OK;
+	err_set(err, ERR_CORRUPT, "a range deletion covered the wrong rows");
+	return CHECK_FAILED;
+}
+
 static enum check_result check_clock(struct checking *c, struct err *err)
 {
 	c->told = "the clocks of this machine and the cluster agree";
@@ -748,11 +820,12 @@ static enum check_result check_routes(struct checking *c, struct err *err)
 			       TRACED - passed_on, TRACED);
 	if (passed_on <= TRACED / 4)
 		return CHECK_OK;
-	err_set(err, ERR_INVALID,
-		"routing is inaccurate: the database forwarded %u of %d reads to another of its "
-		"nodes or shards",
-		passed_on, TRACED);
-	return CHECK_FAILED;
+	/* ScyllaDB also forwards reads to a replica with a warmer cache. */
+	c->told = arena_printf(c->mem,
+			       "the database forwarded %u of %d reads to another of its nodes or "
+			       "shards, which costs time; uneven caches can cause this",
+			       passed_on, TRACED);
+	return CHECK_WARNING;
 }
 
 /* ---- all of them --------------------------------------------------------------------------- */
@@ -771,6 +844,8 @@ static const struct check {
 	{ "shards", check_shards, false,
 	  "Allow this machine to reach port 19042 (TLS: 19142) of each node without NAT. Otherwise "
 	  "the store works, but more slowly." },
+	{ "durability", check_durability, false, NULL },
+	{ "cluster name", check_name, false, NULL },
 	{ "tables", check_tables, false,
 	  "Grant the user CREATE, ALTER, DROP, SELECT and MODIFY. Check that "
 	  "store.scylla.replication names existing data centres and no more replicas than nodes." },
@@ -782,6 +857,8 @@ static const struct check {
 	  "The cluster must use Murmur3Partitioner. If it does, report this result." },
 	{ "places", check_places, true, UNFIT },
 	{ "drops", check_drops, true, UNFIT },
+	{ "stripes", check_stripes, true, UNFIT },
+	{ "range tombstones", check_ranges, true, UNFIT },
 	{ "clock", check_clock, true,
 	  "Synchronise this machine and all nodes with NTP, or the server will not start." },
 	{ "data centres", check_sites, true,

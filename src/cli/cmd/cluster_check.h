@@ -13,6 +13,7 @@ enum check_result {
 	CHECK_FAILED,
 	CHECK_NOT_OFFERED, /* by this server; the store does without */
 	CHECK_NOT_TRIED,   /* what it needs has failed, or is switched off */
+	CHECK_WARNING,     /* the store works, but more slowly or less safely than it could */
 };
 
 struct check_line {

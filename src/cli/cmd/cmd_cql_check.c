@@ -15,6 +15,7 @@ static const char *const results[] = {
 	[CHECK_FAILED] = "failed",
 	[CHECK_NOT_OFFERED] = "not offered",
 	[CHECK_NOT_TRIED] = "not tried",
+	[CHECK_WARNING] = "warning",
 };
 
 static void print_json(const struct check_line *line)

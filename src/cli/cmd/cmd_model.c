@@ -66,6 +66,7 @@ static enum exit_code read_load(const struct invocation *in, struct capacity_loa
 	load->kept_days = (double)kept_us / US_PER_DAY;
 	load->largest_owner = fmax(load->largest_owner, 1 / load->owners);
 	load->replicas = fmin(load->replicas, load->peers);
+	load->peak_rate = load->rate;
 	load->rate = fmax(load->rate, load->pins / ((double)kept_us / US_PER_S));
 	return EXIT_DONE;
 }

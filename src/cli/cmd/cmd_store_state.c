@@ -188,6 +188,7 @@ struct import {
 	bool take;              /* ownership of the unnamed Kubo pins */
 	uint64_t owned_after;   /* with `take`: see struct pin_migration */
 	uint64_t sharded;       /* roots of sharded pins */
+	bool sized;             /* the store knows how many pins to expect */
 	struct import_pin read; /* the pin that is being added */
 	uint64_t from_status;   /* pins that came without replication factors */
 	struct import_seen seen;
@@ -265,6 +266,18 @@ static void warn(struct import *m, const char *warning)
 	fprintf(stderr, "line %" PRIu64 ": warning: %s\n", m->file.lines.line, warning);
 }
 
+/* Before the first write: if all pins go to one owner, a cluster spreads that owner for as many
+ * pins as the file seems to hold. */
+static bool announce_size(struct import *m, struct slice owner, size_t pin_bytes, struct err *err)
+{
+	struct owner_stripes stripes;
+
+	if (m->sized || m->total == 0 || (!m->owner && m->read.owner.ptr))
+		return true;
+	m->sized = true;
+	return store_expect_pins(m->store, owner, m->total / (pin_bytes + 1), &stripes, err);
+}
+
 /* False if the store or a node fails. */
 static bool take_pin(void *ctx, struct slice text, struct err *err)
 {
@@ -298,7 +311,7 @@ static bool take_pin(void *ctx, struct slice text, struct err *err)
 	}
 	state_batch_of_owner(m->batch, owner);
 	state_batch_with_settings(m->batch, &m->read.settings);
-	if (!place(m, &pin, mem, err))
+	if (!announce_size(m, owner, text.len, err) || !place(m, &pin, mem, err))
 		return false;
 	override(&m->overrides, &pin);
 	cluster_pin_encode(&pin, &bytes);

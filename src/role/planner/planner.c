@@ -147,6 +147,16 @@ static bool read_page(struct planner *p, struct pass *pass, uint64_t shards, int
 	return true;
 }
 
+/* In a cluster a poll reads every shard, so a short interval is stretched up to a second. */
+static int64_t poll_pause(const struct planner *p, int64_t took_us)
+{
+	int64_t pause = LATE_PAUSE * took_us < US_PER_S ? LATE_PAUSE * took_us : US_PER_S;
+
+	return store_has_queue_cursors(p->options.replan.store) && pause > p->options.poll_us
+		       ? pause
+		       : p->options.poll_us;
+}
+
 static bool read_due(struct planner *p, struct batch *batch, struct err *err)
 {
 	struct clock *clock = p->options.replan.clock;
@@ -160,7 +170,7 @@ static bool read_due(struct planner *p, struct batch *batch, struct err *err)
 		       err))
 		return false;
 	if (!p->pass.runs)
-		p->poll_at = mono + p->options.poll_us;
+		p->poll_at = mono + poll_pause(p, clock_mono_us(clock) - mono);
 	return true;
 }
 

@@ -17,6 +17,7 @@
 #include "server/server_file.h"
 #include "service/instance.h"
 #include "store/metered.h"
+#include "store/scylla/advice.h"
 #include "store/scylla/store_scylla.h"
 
 #define SERVER  SLICE_LIT("server") /* its lease */
@@ -235,6 +236,7 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 		.serial = cluster_serial(c->config),
 		.keyspace = s->keyspace,
 		.replication = s->replication,
+		.stripe_pins = (uint64_t)s->stripe_pins,
 		.create = c->use.create,
 		.stop = c->use.serve ? told_to_end : NULL,
 		.clock = c->clock,
@@ -249,6 +251,8 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 		backend->ops->close(backend);
 		return false;
 	}
+	if (c->use.create || c->use.serve)
+		advice_log(store_scylla_session(backend));
 	c->session = store_scylla_session(backend);
 	c->sites = cluster_sites_new(c->config, backend, c->clock, rand);
 	if (c->use.metrics) {

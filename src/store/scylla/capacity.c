@@ -4,7 +4,7 @@
 #include <math.h>
 
 #include "base/clock.h"
-#include "store/scylla/layout.h"
+#include "store/scylla/stripes.h"
 #include "store/scylla/tables.h"
 
 #define KEYS_MAX 7
@@ -125,6 +125,11 @@ struct shape {
 	 * none does. */
 	double dealt;
 	const char *remedy;
+	/* Over how many stripes the rows are spread: on average, and those of the commonest key.
+	 * 0: one. */
+	double stripes, most_stripes;
+	/* Rows that arrive in one partition's span of time at the peak rate, before striping. */
+	double burst;
 };
 
 /* The highest of `n` Poisson numbers with that mean is rarely above it, by Bernstein's bound. */
@@ -133,6 +138,12 @@ static double highest(double mean, double n)
 	double rare = log(n);
 
 	return mean + rare / 3 + sqrt(rare * rare / 9 + 2 * mean * rare);
+}
+
+/* The partitions of pins_by_peer are distinct without their stripes, which only move them apart. */
+static double beside_stripes(const struct shape *s)
+{
+	return s->table == TABLE_PINS_BY_PEER ? SHARDS : fmax(s->most_stripes, 1);
 }
 
 static void measure(const struct shape *s, const struct capacity_load *load,
@@ -157,7 +168,9 @@ static void measure(const struct shape *s, const struct capacity_load *load,
 		places *= s->keys[i].n;
 		share *= s->keys[i].most;
 	}
-	most = share * out->rows;
+	most = fmax(share * out->rows, s->burst) / fmax(s->most_stripes, 1);
+	if (s->stripes > 0)
+		places *= s->stripes;
 	if (s->dealt > 0)
 		most = s->dealt * highest(most / s->dealt, places);
 	out->partitions = fmax(fmin(places, out->rows / fmax(s->dealt, 1)), 1);
@@ -166,18 +179,20 @@ static void measure(const struct shape *s, const struct capacity_load *load,
 	out->mean_bytes = out->mean_rows * a_row + PARTITION_BYTES;
 	out->largest_bytes = out->largest_rows * a_row + PARTITION_BYTES;
 	out->bytes = (bytes + out->partitions * PARTITION_BYTES) * load->nodes_a_row;
-	out->beside_bytes = fmax(beside * bytes, out->largest_bytes);
+	out->beside_bytes = fmax(beside * bytes / beside_stripes(s), out->largest_bytes);
 	out->too_large =
 		out->largest_rows > PARTITION_ROWS_MAX || out->largest_bytes > PARTITION_BYTES_MAX;
 	out->too_near = out->beside_bytes > load->node_bytes;
 	out->bearable = fmin(fmin(PARTITION_ROWS_MAX / out->largest_rows,
 				  PARTITION_BYTES_MAX / out->largest_bytes),
 			     fmin(load->node_bytes / out->beside_bytes, 1));
+	if (s->dealt > 0 && out->too_large) /* smaller partitions vary more by chance */
+		out->bearable *= 0.95;
 }
 
 #define MORE_BUCKETS "a layout with more buckets"
 #define FEWER_PINS   "spread the pins of the largest owner over several owners"
-#define OTHER_QUEUE  "a layout that shards the work due at one time"
+#define OTHER_QUEUE  "a layout with more than 64 shards"
 
 void capacity_of(const struct capacity_load *l, struct capacity *out)
 {
@@ -196,6 +211,10 @@ void capacity_of(const struct capacity_load *l, struct capacity *out)
 	const struct values of_day = { 10800, 1.0 / 10800 }, of_hour = { 1200, 1.0 / 1200 };
 	const struct values of_minute = { 240, 1.0 / 240 }, digests = { 1 << 28, 0x1p-28 };
 	const struct values minute = { grace / 60, 60 / grace };
+	const double stripes = stripes_for((uint64_t)(pins / l->owners), STRIPE_PINS);
+	const double most_stripes = stripes_for((uint64_t)(pins * l->largest_owner), STRIPE_PINS);
+	/* At the peak, as in an import, one owner may make all new pins. */
+	const double burst = fmin(l->peak_rate * 8, pins * l->largest_owner);
 	const struct shape shapes[] = {
 		{ TABLE_PINS_BY_CID,
 		  { { &creation, pins }, { &revision, pins } },
@@ -216,33 +235,45 @@ void capacity_of(const struct capacity_load *l, struct capacity *out)
 		  { { &owner_pin, pins } },
 		  { owner, day, one, of_day },
 		  0,
-		  FEWER_PINS },
+		  FEWER_PINS,
+		  stripes,
+		  most_stripes,
+		  burst },
 		{ TABLE_TAGS_INDEX,
 		  { { &tagged, pins }, { &named, pins } },
 		  { owner, tag, day, of_day },
 		  0,
-		  FEWER_PINS },
+		  FEWER_PINS,
+		  stripes,
+		  most_stripes,
+		  burst },
 		{ TABLE_OWNER_TOTALS,
-		  { { &total, l->owners * WRITERS * STATES } },
+		  { { &total, l->owners * WRITERS * STATES * fmin(stripes, SHARDS) } },
 		  { name, { WRITERS, 1.0 / WRITERS }, { STATES, 1.0 / STATES } },
 		  0,
-		  "" },
+		  "",
+		  fmin(stripes, SHARDS),
+		  fmin(stripes, SHARDS) },
 		{ TABLE_OWNERS, { { &owner_row, l->owners } }, { name }, 0, "" },
 		{ TABLE_PIN_TTL_QUEUE,
 		  { { &expiry, pins * l->expiring } },
 		  { hour, one, of_hour },
 		  0,
-		  OTHER_QUEUE },
+		  OTHER_QUEUE,
+		  SHARDS,
+		  SHARDS },
 		{ TABLE_WAKE,
 		  { { &wake, grace * changes } },
 		  { minute, one, of_minute },
 		  0,
-		  OTHER_QUEUE },
+		  OTHER_QUEUE,
+		  SHARDS,
+		  SHARDS },
 		{ TABLE_PEER_OPEN,
 		  { { &open_copy, grace * changes * l->replicas } },
 		  { peer, one, one, digests },
 		  0,
-		  "more peers, or " OTHER_QUEUE },
+		  "add Kubo nodes" },
 		{ TABLE_OP_DEDUP, { { &op, ops } }, { owner, op_id }, 0, "" },
 	};
 

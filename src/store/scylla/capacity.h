@@ -7,8 +7,8 @@
  * rows there are, and how many values each key column has.
  *
  * Every pin has a name of its own, a tag that all pins of its owner have, and an idempotency key;
- * nobody else asks for its CID.  Peers hold equal shares, and so do days and hours.  Sizes are
- * before compression.  Tables that stay small whatever is pinned are left out.
+ * nobody else asks for its CID.  Peers hold equal shares, and so do days and hours.  Owners have
+ * the stripes that their size gives them by default.  Sizes are before compression.  Tables that stay small whatever is pinned are left out.
  *
  * 2,000 pins on a node of Cassandra 5.0.9 had as many rows in each table as the model says, of a
  * size within 30 % of its own (2026-12-23; peer_open and wake were not compared).
@@ -30,8 +30,9 @@ struct capacity_load {
 	double kept_days;           /* how long a pin is kept */
 	double expiring;            /* share of the pins that have an expiry */
 	double rate;                /* new pins a second while most are made; as many end */
-	double nodes_a_row;         /* the replication factor of the keyspace */
-	double node_bytes;          /* of disk that the tables may fill on each node */
+	double peak_rate;   /* the same of the largest owner alone, as in an import; 0: even */
+	double nodes_a_row; /* the replication factor of the keyspace */
+	double node_bytes;  /* of disk that the tables may fill on each node */
 };
 
 #define CAPACITY_TABLES_MAX 16

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <math.h>
 
 #include "base/attr.h"
 
@@ -54,13 +55,13 @@ static void rows_lie_as_the_layout_has_them(void **state UNUSED)
 	assert_true(t.largest_rows > 1.5 * t.mean_rows && t.largest_rows < 4 * t.mean_rows);
 	t = find(&c, "pins_by_peer");
 	assert_near(t.partitions, 100 * 4096);
-	assert_near(t.beside_bytes, t.mean_bytes * 4096); /* all of a peer */
+	assert_near(t.beside_bytes, t.mean_bytes * 4096 / 64); /* a shard of a peer */
 	t = find(&c, "owner_pins");
 	assert_near(t.partitions, 1e9); /* hardly any owner makes two in 8 s, but the largest */
-	assert_near(t.largest_rows, 1e9 / 10 / 100 / 10800);
-	assert_true(t.beside_bytes > 1e9 / 10 * 100); /* all of an owner */
+	assert_near(t.largest_rows, 1e9 / 10 / 100 / 10800 / 8); /* it has 8 stripes */
+	assert_true(t.beside_bytes > 1e9 / 10 / 8 * 100);
 	t = find(&c, "wake"); /* a pin that comes and one that goes, for a quarter of a second */
-	assert_near(t.largest_rows, load.rate / 2);
+	assert_near(t.largest_rows, fmax(load.rate / 2 / 64, 1));
 	t = find(&c, "op_dedup");
 	assert_near(t.partitions, 7e9 / 100);
 	assert_near(t.largest_rows, 1);
@@ -80,7 +81,17 @@ static void a_row_takes_what_its_columns_take(void **state UNUSED)
 	assert_near(t.bytes, 3 * t.partitions * t.mean_bytes);
 }
 
-/* That some are is what decision 0404 says of this layout. */
+static void an_import_fills_partitions_at_its_own_rate(void **state UNUSED)
+{
+	struct capacity_load load = load_of(1e8, 100, 1e4);
+	struct capacity c;
+
+	load.peak_rate = 20000;
+	capacity_of(&load, &c);
+	assert_near(find(&c, "owner_pins").largest_rows, 160000);
+	assert_true(find(&c, "tags_index").too_large);
+}
+
 static void what_the_layout_does_not_bear_is_marked(void **state UNUSED)
 {
 	static const struct {
@@ -89,7 +100,8 @@ static void what_the_layout_does_not_bear_is_marked(void **state UNUSED)
 	} cases[] = {
 		{ 1e6, 10, 1e3, "", "" },
 		{ 1e9, 300, 1e5, "", "" },
-		{ 1e12, 1e4, 1e6, "", "owner_pins tags_index " },
+		{ 1e12, 1e4, 1e6, "", "" },
+		{ 1e13, 1e5, 1e6, "pins_by_cid placements_by_cid ", "pin_ttl_queue " },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -117,7 +129,7 @@ static void what_the_layout_does_not_bear_is_marked(void **state UNUSED)
 
 static void of_a_load_that_is_too_much_the_bearable_part_fits(void **state UNUSED)
 {
-	const struct capacity_load load = load_of(1e12, 1e4, 1e6);
+	const struct capacity_load load = load_of(1e13, 1e5, 1e6);
 	struct capacity all;
 
 	capacity_of(&load, &all);
@@ -139,6 +151,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(rows_lie_as_the_layout_has_them),
+		cmocka_unit_test(an_import_fills_partitions_at_its_own_rate),
 		cmocka_unit_test(a_row_takes_what_its_columns_take),
 		cmocka_unit_test(what_the_layout_does_not_bear_is_marked),
 		cmocka_unit_test(of_a_load_that_is_too_much_the_bearable_part_fits),

@@ -6,10 +6,13 @@
 #include "base/clock.h"
 #include "cql/token.h"
 #include "cql/value.h"
+#include "store/shard.h"
 
 /* ---- places ------------------------------------------------------------------------------ */
 
 #define TOKEN_BITS 63 /* that are used: the last one is always set, since INT64_MIN is no token */
+
+#define STRIPE_SHIFT (TOKEN_BITS - 8)
 
 /* The token of a row: the hash of its first `hashed` key columns, and `bits` that come in the order
  * of the next one.  Where that is a unit of time in which too much may happen, the time that it was
@@ -21,27 +24,31 @@ static const struct placing {
 	int64_t part; /* how long one is: us, of a ULID ms */
 	uint8_t cid; /* which key column has a CID that comes next, behind some that are 0; 0: none */
 	bool together; /* none is hashed but the table's name: it is often read as a whole */
+	enum layout_striping striping;
+	uint8_t stripe_columns;
 } placings[TABLE_COUNT] = {
+#define STRIPED(by, columns) .striping = STRIPED_BY_##by, .stripe_columns = (columns)
 	[TABLE_PINS_BY_CID] = { 0, BUCKET_BITS },
 	[TABLE_PLACEMENTS_BY_CID] = { 0, BUCKET_BITS },
-	[TABLE_PINS_BY_PEER] = { 1, 12 },
-	[TABLE_OWNER_PINS] = { 1, 32, .time = 3, .parts = 10800, .part = 8000 },
-	[TABLE_TAGS_INDEX] = { 2, 32, .time = 3, .parts = 10800, .part = 8000 },
+	[TABLE_PINS_BY_PEER] = { 1, 12, STRIPED(SHARD, 2) },
+	[TABLE_OWNER_PINS] = { 1, 32, .time = 3, .parts = 10800, .part = 8000, STRIPED(OWNER, 4) },
+	[TABLE_TAGS_INDEX] = { 2, 32, .time = 3, .parts = 10800, .part = 8000, STRIPED(OWNER, 4) },
 	[TABLE_OWNER_PARTS] = { 1, 0 },
 	/* Names of owners begin alike: in their order many would share a place. */
-	[TABLE_OWNER_TOTALS] = { 1, 0 },
+	[TABLE_OWNER_TOTALS] = { 1, 0, STRIPED(OWNER, 2) },
 	[TABLE_OWNERS] = { 1, 0 },
 	/* Until 2174: with later times one would lie nearer to the other. */
-	[TABLE_PIN_TTL_QUEUE] = { 0, 31, .time = 2, .parts = 1200, .part = 3 * US_PER_S },
-	[TABLE_WAKE] = { 0, 40, .time = 2, .parts = 240, .part = US_PER_S / 4 },
+	[TABLE_PIN_TTL_QUEUE] = { 0, 31, .time = 2, .parts = 1200, .part = 3 * US_PER_S,
+				  .together = true, STRIPED(SHARD, 4) },
+	[TABLE_WAKE] = { 0, 40, .time = 2, .parts = 240, .part = US_PER_S / 4, .together = true,
+			 STRIPED(SHARD, 4) },
 	[TABLE_PEER_OPEN] = { 1, 32, .cid = 3 },
 	[TABLE_OP_DEDUP] = { 2, 0 },
 	[TABLE_PEERS] = { 0, 32, .together = true },
 	[TABLE_LEASES] = { 0, TOKEN_BITS },
 	[TABLE_JOB_CURSOR] = { 0, TOKEN_BITS },
 	[TABLE_API_KEYS] = { 0, TOKEN_BITS },
-	/* In one of 256 parts of the ring: each new pin asks for a row of it. */
-	[TABLE_DENY_LIST] = { 0, TOKEN_BITS - 8, .together = true },
+	[TABLE_DENY_LIST] = { 0, TOKEN_BITS },
 	[TABLE_SETTINGS] = { 0, TOKEN_BITS },
 	[TABLE_EVENT_LOG] = { 2, 32, .time = 3, .parts = 60, .part = US_PER_MIN },
 	[TABLE_DOCUMENTS] = { 2, 0 },
@@ -217,6 +224,8 @@ struct layout_range layout_tokens(enum table table, const void *row, unsigned n)
 		place = hash(schema, row, p->hashed) >> (64 - TOKEN_BITS) >> p->bits << p->bits;
 		below = 0;
 	}
+	if (p->striping == STRIPED_BY_SHARD)
+		place &= (UINT64_C(1) << STRIPE_SHIFT) - 1;
 	if (n > p->hashed && p->bits > 0)
 		places_in_order(schema, p, row, n, ordered);
 	return (struct layout_range){ token_of(place | ordered[0] << below),
@@ -239,6 +248,42 @@ bool layout_span(enum table table, int64_t token, void *row, struct layout_span 
 	memcpy((uint8_t *)row + schema->columns[p->hashed].offset, &unit, sizeof(unit));
 	*out = (struct layout_span){ (int64_t)place * p->part, (int64_t)(place + 1) * p->part };
 	return true;
+}
+
+/* ---- stripes ----------------------------------------------------------------------------- */
+
+enum layout_striping layout_striping(enum table table)
+{
+	return placings[table].striping;
+}
+
+unsigned layout_stripe_columns(enum table table)
+{
+	return placings[table].stripe_columns;
+}
+
+/* The hashed bits below the stripe change too: without tablets ScyllaDB picks the core by them. */
+int64_t layout_in_stripe(enum table table, int64_t token, uint8_t stripe)
+{
+	unsigned ordered = placings[table].bits;
+	uint64_t mixed = stripe * UINT64_C(0x9e3779b97f4a7c15) >> (64 - STRIPE_SHIFT);
+	uint64_t place = (uint64_t)stripe << STRIPE_SHIFT | mixed >> ordered << ordered;
+
+	return (int64_t)((uint64_t)token ^ place << 1);
+}
+
+uint8_t layout_key_stripe(enum table table, const void *row)
+{
+	if (table == TABLE_PINS_BY_PEER) {
+		unsigned pb = ((const struct peer_pin *)row)->pb;
+
+		return layout_shard_stripe(pb < PEER_PIN_BUCKETS ? pb / (PEER_PIN_BUCKETS / SHARDS)
+								 : SHARDS - 1);
+	}
+	if (table == TABLE_OWNER_TOTALS)
+		return layout_shard_stripe(((const struct owner_total *)row)->writer >>
+					   TOTAL_WRITER_BITS);
+	return 0;
 }
 
 /* ---- values ------------------------------------------------------------------------------ */
@@ -410,8 +455,7 @@ bool layout_get(const struct column *column, struct slice cell, void *row, struc
 
 /* ---- statements -------------------------------------------------------------------------- */
 
-/* Tables whose rows are compared and set: `turn` is another number each time. */
-static bool has_turn(enum table table)
+bool layout_has_turn(enum table table)
 {
 	return table == TABLE_OWNERS || table == TABLE_DOCUMENTS ||
 	       (table >= TABLE_OP_DEDUP && table <= TABLE_SETTINGS);
@@ -432,7 +476,7 @@ bool layout_has(const struct layout_statement *s)
 	case LAYOUT_SWAP:
 	case LAYOUT_REMOVE:
 	case LAYOUT_GET:
-		return s->group == first && has_turn(s->table);
+		return s->group == first && layout_has_turn(s->table);
 	case LAYOUT_PLACE:
 		return s->group == 0 && (s->after || !s->until) &&
 		       s->n_equal < schema->n_key + !s->after;
@@ -469,11 +513,12 @@ void layout_create(enum table table, const char *keyspace, struct buf *out)
 	const struct table_schema *schema = table_schema(table);
 	unsigned n_key = schema->n_key;
 
-	buf_printf(out, "CREATE TABLE IF NOT EXISTS %s.%s (place blob", keyspace, schema->name);
+	buf_printf(out, "CREATE TABLE IF NOT EXISTS %s.%s" LAYOUT_SUFFIX " (place blob", keyspace,
+		   schema->name);
 	for (unsigned i = 0; i < schema->n_columns; i++)
 		buf_printf(out, ", \"%s\" %s", schema->columns[i].name,
 			   types[schema->columns[i].kind]);
-	buf_printf(out, "%s, PRIMARY KEY (place", has_turn(table) ? ", turn bigint" : "");
+	buf_printf(out, "%s, PRIMARY KEY (place", layout_has_turn(table) ? ", turn bigint" : "");
 	for (unsigned i = 0; i < n_key; i++)
 		buf_printf(out, ", \"%s\"", schema->columns[i].name);
 	buf_add_str(out, ")) WITH CLUSTERING ORDER BY (");
@@ -486,8 +531,8 @@ void layout_create(enum table table, const char *keyspace, struct buf *out)
 void layout_add(enum table table, const struct column *column, const char *keyspace,
 		struct buf *out)
 {
-	buf_printf(out, "ALTER TABLE %s.%s ADD \"%s\" %s", keyspace, table_schema(table)->name,
-		   column->name, types[column->kind]);
+	buf_printf(out, "ALTER TABLE %s.%s" LAYOUT_SUFFIX " ADD \"%s\" %s", keyspace,
+		   table_schema(table)->name, column->name, types[column->kind]);
 }
 
 static void put_where(const struct table_schema *schema, unsigned n, struct buf *out)
@@ -515,7 +560,7 @@ static void put_insert(const struct layout_statement *s, const struct table_sche
 {
 	unsigned n = 0;
 
-	buf_printf(out, "INSERT INTO %s.%s (place, ", keyspace, schema->name);
+	buf_printf(out, "INSERT INTO %s.%s" LAYOUT_SUFFIX " (place, ", keyspace, schema->name);
 	put_names(schema, true, s->group, out);
 	for (unsigned i = 0; i < schema->n_columns; i++)
 		n += schema->columns[i].role != ROLE_VALUE || is_in(&schema->columns[i], s->group);
@@ -539,7 +584,7 @@ void layout_text(const struct layout_statement *s, const char *keyspace, struct 
 			put_insert(s, schema, keyspace, out);
 			return;
 		}
-		buf_printf(out, "UPDATE %s.%s SET ", keyspace, schema->name);
+		buf_printf(out, "UPDATE %s.%s" LAYOUT_SUFFIX " SET ", keyspace, schema->name);
 		put_set(schema, s->group, out);
 		put_where(schema, schema->n_key, out);
 		return;
@@ -547,31 +592,31 @@ void layout_text(const struct layout_statement *s, const char *keyspace, struct 
 		buf_add_str(out, "DELETE ");
 		if (s->group)
 			put_names(schema, false, s->group, out);
-		buf_printf(out, " FROM %s.%s", keyspace, schema->name);
+		buf_printf(out, " FROM %s.%s" LAYOUT_SUFFIX, keyspace, schema->name);
 		put_where(schema, schema->n_key, out);
 		return;
 	case LAYOUT_SWAP:
-		buf_printf(out, "UPDATE %s.%s SET ", keyspace, schema->name);
+		buf_printf(out, "UPDATE %s.%s" LAYOUT_SUFFIX " SET ", keyspace, schema->name);
 		put_set(schema, s->group, out);
 		buf_add_str(out, ", turn = ?");
 		put_where(schema, schema->n_key, out);
 		buf_add_str(out, " IF turn = ?");
 		return;
 	case LAYOUT_REMOVE:
-		buf_printf(out, "DELETE FROM %s.%s", keyspace, schema->name);
+		buf_printf(out, "DELETE FROM %s.%s" LAYOUT_SUFFIX, keyspace, schema->name);
 		put_where(schema, schema->n_key, out);
 		buf_add_str(out, " IF turn = ?");
 		return;
 	case LAYOUT_GET:
 		buf_add_str(out, "SELECT ");
 		put_names(schema, false, s->group, out);
-		buf_printf(out, ", turn FROM %s.%s", keyspace, schema->name);
+		buf_printf(out, ", turn FROM %s.%s" LAYOUT_SUFFIX, keyspace, schema->name);
 		put_where(schema, schema->n_key, out);
 		return;
 	case LAYOUT_PLACE:
 		buf_add_str(out, "SELECT ");
 		put_names(schema, true, 0, out);
-		buf_printf(out, " FROM %s.%s", keyspace, schema->name);
+		buf_printf(out, " FROM %s.%s" LAYOUT_SUFFIX, keyspace, schema->name);
 		put_where(schema, s->n_equal, out);
 		next = &schema->columns[s->n_equal];
 		if (s->after)
@@ -589,9 +634,10 @@ void layout_text(const struct layout_statement *s, const char *keyspace, struct 
 		buf_add_str(out, "SELECT DISTINCT place");
 		break;
 	case LAYOUT_DROP:
-		buf_printf(out, "DELETE FROM %s.%s WHERE place = ?", keyspace, schema->name);
+		buf_printf(out, "DELETE FROM %s.%s" LAYOUT_SUFFIX " WHERE place = ?", keyspace,
+			   schema->name);
 		return;
 	}
-	buf_printf(out, " FROM %s.%s WHERE token(place) > ? AND token(place) <= ?", keyspace,
-		   schema->name);
+	buf_printf(out, " FROM %s.%s" LAYOUT_SUFFIX " WHERE token(place) > ? AND token(place) <= ?",
+		   keyspace, schema->name);
 }

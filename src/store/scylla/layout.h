@@ -14,29 +14,36 @@
  * which the cluster reads in order.  What shares a token shares a partition, where all key columns
  * keep the rows apart and in order.
  *
+ * The tables that would otherwise send all writes of an owner, a peer or a moment to one replica
+ * set are striped: the stripe of a row (stripes.h) changes the top bits of its token.
+ *
  *	table              hashed        in order
  *	pins_by_cid        -             bucket (a hash itself: even over the ring)
  *	placements_by_cid  -             bucket
- *	owner_pins         owner         8 s of the time it was made, the newest first
+ *	owner_pins         owner         8 s of the time it was made, the newest first; striped
  *	tags_index         owner, tag    the same
- *	pin_ttl_queue      -             3 s of the time it is due
- *	wake               -             a quarter of a second of it
+ *	pin_ttl_queue      its name      3 s of the time it is due; striped
+ *	wake               its name      a quarter of a second of it; striped
  *	peer_open          peer_no       how a CID begins
- *	pins_by_peer       peer_no       pb
- *	owner_totals       owner         -
+ *	pins_by_peer       peer_no       pb; striped
+ *	owner_totals       owner         -; striped
  *	owners             owner         -
  *	owner_parts        owner         -
  *	op_dedup           owner, op_id  -
  *	event_log          stream, shard a minute of its time
  *	documents          kind, scope   -
  *	peers              its name      peer_no
- *	deny_list          its name      digest
+ *	deny_list          -             digest
  *	other small ones   -             the first bytes of their name
  */
 #pragma once
 
 #include "base/buf.h"
 #include "store/schema.h"
+
+/* Follows the name of each table in CQL.  It changes when rows move to other places, so that an
+ * upgrade can keep the old tables beside the new ones. */
+#define LAYOUT_SUFFIX "_v5"
 
 /* ---- places ------------------------------------------------------------------------------ */
 
@@ -52,7 +59,7 @@ bool layout_is_even(enum table table);
 bool layout_is_fixed(enum table table, const void *row, unsigned column);
 
 /* The tokens of all rows that have the first `n` key columns of `row`: from the first to the last.
- */
+ * In a striped table they are those of stripe 0. */
 struct layout_range {
 	int64_t first, last;
 };
@@ -66,6 +73,31 @@ struct layout_span {
 };
 bool layout_span(enum table table, int64_t token, void *row, struct layout_span *out);
 
+/* ---- stripes ----------------------------------------------------------------------------- */
+
+enum layout_striping {
+	STRIPED_NOT,
+	STRIPED_BY_SHARD, /* of the CID, which becomes the top 6 bits of the token */
+	STRIPED_BY_OWNER, /* as the owner's schedule says */
+};
+/* How the rows of a table are spread. */
+enum layout_striping layout_striping(enum table table);
+
+/* How many key columns determine the stripe of a row; 0 if the table has no stripes. */
+unsigned layout_stripe_columns(enum table table);
+
+/* Moves a token from stripe 0 to `stripe`, or back.  Keeps the order of the places of a hash. */
+int64_t layout_in_stripe(enum table table, int64_t token, uint8_t stripe);
+
+/* The stripe of a shard. */
+static inline uint8_t layout_shard_stripe(unsigned shard)
+{
+	return (uint8_t)(shard << 2);
+}
+
+/* The stripe of a row of pins_by_peer or owner_totals, whose keys contain it; 0 in other tables. */
+uint8_t layout_key_stripe(enum table table, const void *row);
+
 /* ---- values ------------------------------------------------------------------------------ */
 
 /* Appends a column of `row` as CQL has it. */
@@ -76,6 +108,9 @@ bool layout_get(const struct column *column, struct slice cell, void *row,
 		struct arena *mem) MUST_CHECK;
 
 /* ---- statements -------------------------------------------------------------------------- */
+
+/* Whether rows are compared and set, and so have a column `turn`. */
+bool layout_has_turn(enum table table);
 
 /* CREATE TABLE IF NOT EXISTS; options may be added with AND. */
 void layout_create(enum table table, const char *keyspace, struct buf *out);

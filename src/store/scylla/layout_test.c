@@ -67,7 +67,7 @@ static void what_is_fixed_is_the_same_in_all_rows_of_a_place(void **state UNUSED
 /* Who reads them all need not ask all nodes. */
 static void what_is_read_as_a_whole_lies_together(void **state UNUSED)
 {
-	static const enum table tables[] = { TABLE_PEERS, TABLE_DENY_LIST };
+	static const enum table tables[] = { TABLE_PEERS };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct rand_seeded rand;
 

@@ -2,6 +2,9 @@
 
 #include <assert.h>
 
+#include "base/log.h"
+#include "store/scylla/raw.h"
+
 #define PAGE_ROWS  5000
 #define FIRST_ROWS 256  /* where nobody knows how many are wanted */
 #define PART_ROWS  2048 /* that a part is cut for; a call costs Cassandra as much as some 200 */
@@ -9,6 +12,8 @@
 #define TELLING    32   /* fewer rows do not tell how near they lie */
 #define PLACE      2    /* tokens of one: all that are used are odd */
 #define PARTS      64   /* of a range that cannot be read as a whole */
+#define EMPTY_PAGES \
+	50 /* in one query are worth a warning: ScyllaDB ends a page at 10,000 tombstones */
 #define CALLS_MAX  (PARTS_MAX + 8)
 #define ROUND_ROWS (PARTS_MAX * PART_ROWS)
 
@@ -37,6 +42,8 @@ static void give(struct reading *r, const void *row)
 
 	if (q->n_equal > 0 && row_key_cmp(q->table, row, q->equal, q->n_equal) != 0)
 		return; /* shares the place of those that are wanted */
+	if (r->stripe >= 0 && q->after && row_key_cmp(q->table, row, q->after, q->n_after) <= 0)
+		return; /* see reading_first_page() */
 	r->first = r->first ? r->first : row;
 	r->last = row;
 	if (q->until && row_key_cmp(q->table, row, q->until, q->n_until) > 0) {
@@ -93,7 +100,29 @@ static bool take_rows(struct reading *r, struct cql_rows *rows, struct arena *me
 
 static int64_t token_of(const struct reading *r, const void *row, unsigned n)
 {
-	return layout_tokens(r->q->table, row, n).last;
+	enum table table = r->q->table;
+	uint8_t stripe = r->stripe >= 0
+				 ? (uint8_t)r->stripe
+				 : stripes_of_row(r->source->statements->stripes, table, row);
+
+	return layout_in_stripe(table, layout_tokens(table, row, n).last, stripe);
+}
+
+static void count_empty_page(struct reading *r)
+{
+	_Atomic int64_t *warned_at = &r->source->warned_at[r->q->table];
+	int64_t now;
+
+	if (++r->empty_pages != EMPTY_PAGES)
+		return;
+	now = clock_mono_us(r->source->clock);
+	if (*warned_at != 0 && now - *warned_at < US_PER_H)
+		return;
+	*warned_at = now;
+	log_warn("a read of %s" LAYOUT_SUFFIX
+		 " crossed %d pages that held only tombstones; if this "
+		 "persists, run `nodetool repair` so that compaction can remove them",
+		 r->schema->name, EMPTY_PAGES);
 }
 
 /* What comes next lies behind this page, be it that something fails or that several parts are asked
@@ -165,6 +194,8 @@ static bool take_pages(struct reading *r, struct cql_call call, struct cql_rows 
 		if (call.near)
 			measure(r, n - rows->n);
 		*more = rows->paging_state.ptr && !r->enough;
+		if (*more && n == 0)
+			count_empty_page(r);
 		if (!*more || (to_the_end && r->last && r->last == r->taken && parts_wanted(r) > 1))
 			break;
 		state.len = 0;
@@ -325,6 +356,29 @@ static bool read_rounds(struct reading *r, int64_t last, struct err *err)
 
 /* ---- places with too many deleted rows ---------------------------------------------------- */
 
+/* Whether a smaller read may succeed where this one has failed.  After a timeout that is so if the
+ * replicas answer a read of an even token, at which nothing is stored; *err is ERR_TOO_MUCH then. */
+static bool was_too_much(struct reading *r, struct err *err)
+{
+	if (!raw_timed_out(err))
+		return err->code == ERR_TOO_MUCH;
+
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	int64_t token = r->behind ? token_of(r, r->behind, r->n_behind) : (r->before + 1) | 1;
+	int64_t even = token < 0 ? token + 1 : token - 1;
+	struct cql_rows rows;
+	struct cql_call call;
+	struct err ignored;
+
+	if (!call_range(r, even - 1, even, 1, mem, &call, &ignored) ||
+	    !cql_run(r->source->statements->db, &call, mem, &rows, &ignored))
+		return false;
+	r->alone = true;
+	err->code = ERR_TOO_MUCH;
+	err_wrap(err, "the read timed out, probably on tombstones");
+	return true;
+}
+
 /* Of one place: what was made before `below` and not before `from`, the newest first. */
 struct ids {
 	int64_t token;
@@ -387,12 +441,13 @@ static bool read_ids(struct reading *r, const struct ids *ids, struct err *err)
 	struct ids some = *ids;
 
 	r->behind = NULL;
+	r->before = ids->token - 1;
 	if (read_ids_at_once(r, ids, err))
 		return true;
 	if (r->behind) /* pages that came before that */
 		some.below = id_of(r, r->behind);
 	newest = ulid_ms(&some.below);
-	if (err->code != ERR_TOO_MUCH || newest - oldest <= 1)
+	if (!was_too_much(r, err) || newest - oldest <= 1)
 		return false;
 	part = (newest - oldest) / PARTS + 1;
 	while (!r->enough && ulid_cmp(&some.below, &ids->from) > 0) {
@@ -415,7 +470,7 @@ static bool read_place_in_parts(struct reading *r, int64_t token, struct err *er
 	struct ids ids;
 	void *row;
 
-	if (err->code != ERR_TOO_MUCH || hashed == 0 || r->q->n_equal < hashed)
+	if (!was_too_much(r, err) || hashed == 0 || r->q->n_equal < hashed)
 		return false;
 	row = row_copy(r->q->table, known, mem);
 	if (!layout_span(r->q->table, token, row, &span))
@@ -447,16 +502,16 @@ static bool get_past_place(struct reading *r, struct err *err)
  * help, each part of the range is read by itself, down to parts of single places. */
 static bool read_range(struct reading *r, int64_t last, struct err *err)
 {
-	bool was_alone = r->alone;
 	uint64_t part;
 
 	if (read_rounds(r, last, err))
 		return true;
-	if (err->code != ERR_TOO_MUCH)
+	if (!was_too_much(r, err))
 		return false;
-	r->alone = true;
-	if (!was_alone)
+	if (!r->alone) {
+		r->alone = true;
 		return read_range(r, last, err);
+	}
 	if (!r->behind && size_of(r->before, last) <= PLACE)
 		return get_past_place(r, err);
 	if (r->behind && !read_round(r, last, err) && !get_past_place(r, err))
@@ -482,7 +537,17 @@ struct reading reading(struct reading_source *source, const struct store_reading
 				 .q = what->query,
 				 .schema = table_schema(what->query->table),
 				 .each = what->each,
-				 .ctx = what->ctx };
+				 .ctx = what->ctx,
+				 .stripe = -1 };
+}
+
+struct reading reading_in_stripe(struct reading_source *source, const struct store_reading *what,
+				 uint8_t stripe)
+{
+	struct reading r = reading(source, what);
+
+	r.stripe = stripe;
+	return r;
 }
 
 bool reading_begin(struct reading *r, struct arena *mem, struct cql_call *call, struct err *err)
@@ -512,21 +577,34 @@ static bool read_place(struct reading *r, struct err *err)
 	       reading_end(r, &call, &rows, err);
 }
 
-/* All behind `after`, or from the first on. */
-static bool read_from(struct reading *r, const void *after, unsigned n_after, struct err *err)
+/* The tokens of the query, whatever its `after`. */
+static struct layout_range range_of(const struct reading *r)
 {
 	const struct store_query *q = r->q;
 	struct layout_range range = layout_tokens(q->table, q->equal, q->n_equal);
-	_Atomic uint64_t *spacing = &r->source->spacing[q->table];
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	bool even = q->n_equal == 0 && layout_is_even(q->table), ok;
+	uint8_t stripe = r->stripe > 0 ? (uint8_t)r->stripe : 0;
 
-	assert(!after || n_after >= layout_token_columns(q->table));
+	if (r->stripe < 0 && in_key_order(q) && layout_stripe_columns(q->table) > 0)
+		stripe = stripes_of_row(r->source->statements->stripes, q->table, q->equal);
 	if (ends_at_token(q)) {
 		int64_t last = layout_tokens(q->table, q->until, q->n_until).last;
 
 		range.last = last < range.last ? last : range.last;
 	}
+	return (struct layout_range){ layout_in_stripe(q->table, range.first, stripe),
+				      layout_in_stripe(q->table, range.last, stripe) };
+}
+
+/* All behind `after`, or from the first on. */
+static bool read_from(struct reading *r, const void *after, unsigned n_after, struct err *err)
+{
+	const struct store_query *q = r->q;
+	struct layout_range range = range_of(r);
+	_Atomic uint64_t *spacing = &r->source->spacing[q->table];
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	bool even = q->n_equal == 0 && layout_is_even(q->table), ok;
+
+	assert(!after || n_after >= layout_token_columns(q->table));
 	r->mem = mem;
 	r->behind = after;
 	r->n_behind = n_after;
@@ -538,20 +616,65 @@ static bool read_from(struct reading *r, const void *after, unsigned n_after, st
 	return ok;
 }
 
+/* Negative if `after` is missing or precedes all wanted rows, positive if it follows them all. */
+static int after_order(const struct store_query *q)
+{
+	int c;
+
+	if (!q->after)
+		return -1;
+	if (q->n_equal == 0)
+		return 0;
+	c = row_key_cmp(q->table, q->after, q->equal,
+			q->n_equal < q->n_after ? q->n_equal : q->n_after);
+	return c == 0 && q->n_after <= q->n_equal ? 1 : c;
+}
+
 bool reading_run(struct reading *r, struct err *err)
 {
 	const struct store_query *q = r->q;
-	bool one_place = q->n_equal >= layout_token_columns(q->table);
-	const void *after = q->after;
+	int order = after_order(q);
 
-	if (after && q->n_equal > 0) { /* it may lie before all that is wanted, or behind */
-		int c = row_key_cmp(q->table, after, q->equal,
-				    q->n_equal < q->n_after ? q->n_equal : q->n_after);
+	if (order > 0)
+		return true;
+	if (order < 0 && q->n_equal >= layout_token_columns(q->table))
+		return read_place(r, err);
+	return read_from(r, order < 0 ? NULL : q->after, q->n_after, err);
+}
 
-		if (c > 0 || (c == 0 && q->n_after <= q->n_equal))
-			return true;
-		if (c < 0)
-			after = NULL;
-	}
-	return !after && one_place ? read_place(r, err) : read_from(r, after, q->n_after, err);
+static struct layout_range first_page_range(const struct reading *r)
+{
+	struct layout_range range = range_of(r);
+
+	if (after_order(r->q) == 0)
+		range.first = token_of(r, r->q->after, r->q->n_after);
+	return range;
+}
+
+bool reading_is_empty(const struct reading *r)
+{
+	struct reading first = *r;
+	struct layout_range range;
+
+	first.stripe = 0;
+	range = first_page_range(&first);
+	return after_order(r->q) > 0 || range.first > range.last;
+}
+
+bool reading_first_page(struct reading *r, size_t n_rows, struct arena *mem, struct cql_call *call,
+			struct err *err)
+{
+	struct layout_range range = first_page_range(r);
+
+	return call_range(r, range.first - 1, range.last, n_rows, mem, call, err);
+}
+
+bool reading_take_first_page(struct reading *r, struct cql_rows *page, bool *ended, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	if (!take_rows(r, page, mem, err))
+		return false;
+	*ended = r->enough || !page->paging_state.ptr;
+	return true;
 }

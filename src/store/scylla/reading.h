@@ -12,10 +12,12 @@
  *
  * Cassandra ends a read that meets too many deleted rows.  Then the query goes on page by page, and
  * where that does not help either in ever smaller ranges, down to single places, and those of pins in
- * ever shorter parts of the time in which they were made.
+ * ever shorter parts of the time in which they were made.  ScyllaDB lets such a read time out instead.
+ * A timeout is treated in the same way if the same replicas still answer an empty read.
  */
 #pragma once
 
+#include "base/clock.h"
 #include "store/scylla/statements.h"
 #include "store/store_ops.h"
 
@@ -23,6 +25,8 @@ struct reading_source { /* of all queries of a store; any thread */
 	struct statements *statements;
 	struct store_backend *store; /* removes what makes no sense, if a query wants it */
 	_Atomic uint64_t spacing[TABLE_COUNT]; /* of the last query; 0: not known */
+	struct clock *clock;
+	_Atomic int64_t warned_at[TABLE_COUNT]; /* of tombstones; monotonic us, 0: never */
 };
 
 struct reading { /* one query; reading() makes it */
@@ -31,7 +35,9 @@ struct reading { /* one query; reading() makes it */
 	const struct table_schema *schema;
 	store_row_fn *each;
 	void *ctx;
+	int stripe; /* the one that is read; negative: each row's own */
 	size_t given;
+	unsigned empty_pages;
 	bool enough;
 	/* Of the page that came last: the first and the last row that is wanted, and the last one. */
 	const void *first, *last, *taken;
@@ -49,6 +55,13 @@ struct reading { /* one query; reading() makes it */
 /* What is borrowed stays until it has ended. */
 struct reading reading(struct reading_source *source, const struct store_reading *what);
 
+/* The same for the rows of one stripe. */
+struct reading reading_in_stripe(struct reading_source *source, const struct store_reading *what,
+				 uint8_t stripe);
+
+/* Whether the bounds of a query in key order exclude every row. */
+bool reading_is_empty(const struct reading *r);
+
 /* Gives all rows, as `read` of store_ops.h. */
 bool reading_run(struct reading *r, struct err *err) MUST_CHECK;
 
@@ -58,3 +71,11 @@ bool reading_begin(struct reading *r, struct arena *mem, struct cql_call *call,
 		   struct err *err) MUST_CHECK;
 bool reading_end(struct reading *r, const struct cql_call *call, struct cql_rows *first,
 		 struct err *err) MUST_CHECK;
+
+/* One call for the first `n_rows` rows of a query in key order that is not empty.  It starts at the
+ * beginning of the partition of `after`, so its page may have fewer rows that count. */
+bool reading_first_page(struct reading *r, size_t n_rows, struct arena *mem, struct cql_call *call,
+			struct err *err) MUST_CHECK;
+/* Gives the rows of that page.  *ended: the query has no others. */
+bool reading_take_first_page(struct reading *r, struct cql_rows *page, bool *ended,
+			     struct err *err) MUST_CHECK;

@@ -26,11 +26,11 @@ void values_add_place(struct values *v, int64_t token)
 }
 
 /* Place and all key columns of a row. */
-void values_add_key(struct values *v, enum table table, const void *row)
+void values_add_key(struct values *v, struct stripes *stripes, enum table table, const void *row)
 {
 	const struct table_schema *schema = table_schema(table);
 
-	values_add_place(v, layout_tokens(table, row, schema->n_key).first);
+	values_add_place(v, stripes_token(stripes, table, row));
 	for (unsigned i = 0; i < schema->n_key; i++)
 		values_add_column(v, &schema->columns[i], row);
 }

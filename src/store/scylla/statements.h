@@ -7,7 +7,7 @@
 #include <stdatomic.h>
 
 #include "cql/cql.h"
-#include "store/scylla/layout.h"
+#include "store/scylla/stripes.h"
 
 /* The values of a call, as they are put together. */
 struct values {
@@ -25,7 +25,7 @@ void values_add_column(struct values *v, const struct column *column, const void
 void values_add_number(struct values *v, int64_t number);
 void values_add_place(struct values *v, int64_t token);
 /* Place and all key columns of a row. */
-void values_add_key(struct values *v, enum table table, const void *row);
+void values_add_key(struct values *v, struct stripes *stripes, enum table table, const void *row);
 /* The value columns of one group; 0: all. */
 void values_add_group(struct values *v, enum table table, uint8_t group, const void *row);
 
@@ -37,6 +37,7 @@ void values_add_group(struct values *v, enum table table, uint8_t group, const v
 struct statements { /* of one session; any thread */
 	struct cql *db;
 	const char *keyspace;
+	struct stripes *stripes;
 	struct cql_statement *_Atomic prepared[STATEMENTS]; /* NULL: not yet */
 };
 

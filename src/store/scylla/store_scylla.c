@@ -6,17 +6,19 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
-#include "cql/ring.h"
-#include "cql/text.h"
+#include "cql/request.h"
 #include "cql/token.h"
 #include "store/locks.h"
+#include "store/scylla/keyspace.h"
 #include "store/scylla/layout.h"
-#include "store/scylla/reading.h"
+#include "store/scylla/merge.h"
+#include "store/scylla/notes.h"
+#include "store/scylla/spread.h"
 #include "store/scylla/swap.h"
 #include "store/scylla/tables.h"
+#include "store/scylla/tombstones.h"
 #include "store/scylla/totals.h"
 
-#define PAGE_PLACES  5000
 #define FLIGHT_MAX   256  /* calls that one caller has under way at once */
 #define BATCH_MAX    32   /* writes that go as one */
 #define BATCH_BYTES  4096 /* Cassandra warns from 5 KiB on */
@@ -33,16 +35,19 @@ struct store_scylla {
 	char keyspace[KEYSPACE_MAX + 1];
 	struct totals *totals;
 	pthread_mutex_t adding[ADDING]; /* held while a total is read, of some owners each */
-	pthread_mutex_t lock; /* guards the next one, and changes of the three behind it */
-	int64_t dated;        /* the last time-stamp that was given to a write without one */
-	_Atomic int64_t denied_until; /* monotonic us: so long the next one counts */
-	_Atomic bool denied;          /* the deny list is not empty */
-	_Atomic unsigned denials;     /* changes of it by this process */
+	pthread_mutex_t lock;           /* guards the next one */
+	int64_t dated;           /* the last time-stamp that was given to a write without one */
+	_Atomic bool deny_used;  /* NOTE_DENY_LIST_USED is set */
+	_Atomic bool deny_noted; /* by this process, so a quorum has it */
+	_Atomic int64_t deny_unused_until; /* monotonic us: until then it counts as not set */
 	_Atomic uint64_t writes, bytes;
 	bool (*may_write)(void *ctx, struct err *err);
 	void *may_write_ctx;
 	struct statements statements;
 	struct reading_source source;
+	struct stripe_table stripe_table;
+	struct spread spread;
+	struct tombstones tombstones;
 };
 
 static struct store_scylla *scylla_of(struct store_backend *b)
@@ -64,78 +69,80 @@ static bool answered(bool ok, struct err *err)
 	return ok;
 }
 
-static bool scylla_read(struct store_backend *b, const struct store_query *q, store_row_fn *each,
-			void *ctx, struct err *err);
-
-static bool is_there(void *ctx, const void *row UNUSED)
-{
-	*(bool *)ctx = true;
-	return false;
-}
-
-/* Unless the deny list has changed since, or who began to read it later was faster: then this may be
- * older than what is known. */
-static void keep_denied(struct store_scylla *s, bool denied, int64_t until, unsigned denials)
-{
-	pthread_mutex_lock(&s->lock);
-	if (s->denials == denials && until > s->denied_until) {
-		s->denied = denied;
-		s->denied_until = until;
-	}
-	pthread_mutex_unlock(&s->lock);
-}
-
-static void forget_denied(struct store_scylla *s)
-{
-	pthread_mutex_lock(&s->lock);
-	s->denials++;
-	s->denied_until = 0;
-	pthread_mutex_unlock(&s->lock);
-}
-
-/* Each new pin asks whether its CID is on the deny list, and most clusters have none: whether it is
- * empty is asked once a second. */
-static bool may_be_there(struct store_backend *b, const struct store_query *q, bool *may,
+/* Each new pin asks whether its CID is on the deny list, and most clusters have none: whether it was
+ * ever used is asked once a second, and before each listing. */
+static bool may_be_there(struct store_scylla *s, const struct store_query *q, bool *may,
 			 struct err *err)
 {
-	struct passed_over unreadable = { 0 };
-	const struct store_query any = { TABLE_DENY_LIST, .limit = 1, .passed = &unreadable };
-	struct store_scylla *s = scylla_of(b);
-	int64_t now = clock_mono_us(s->clock);
-	unsigned denials = s->denials;
+	int64_t now, used;
 
-	*may = true;
-	if (q->table != TABLE_DENY_LIST || q->n_equal == 0)
+	*may = q->table != TABLE_DENY_LIST || s->deny_used;
+	if (*may)
 		return true;
-	if (now >= s->denied_until) {
-		bool there = false;
+	now = clock_mono_us(s->clock);
+	if (q->n_equal > 0 && now < s->deny_unused_until)
+		return true;
+	if (!note_get(s->db, s->keyspace, NOTE_DENY_LIST_USED, &used, err))
+		return false;
+	*may = used != 0;
+	if (*may)
+		s->deny_used = true;
+	else
+		s->deny_unused_until = now + DENIED_US;
+	return true;
+}
 
-		if (!scylla_read(b, &any, is_there, &there, err))
-			return false;
-		there |= unreadable.n > 0;
-		keep_denied(s, there, now + DENIED_US, denials);
-		*may = there;
-		return true;
-	}
-	*may = s->denied;
+static bool has_stripe_counts(struct store_scylla *s, enum table table, struct err *err)
+{
+	return layout_striping(table) != STRIPED_BY_OWNER ||
+	       stripe_table_refresh(&s->stripe_table, err);
+}
+
+static bool prepare_write(struct store_scylla *s, enum table table, struct err *err)
+{
+	if (table != TABLE_DENY_LIST)
+		return has_stripe_counts(s, table, err);
+	if (!s->deny_noted && !note_set(s->db, s->keyspace, NOTE_DENY_LIST_USED, 1, err))
+		return false;
+	s->deny_noted = s->deny_used = true;
 	return true;
 }
 
 static bool scylla_read(struct store_backend *b, const struct store_query *q, store_row_fn *each,
 			void *ctx, struct err *err)
 {
-	struct reading r = reading(&scylla_of(b)->source, &(struct store_reading){ q, each, ctx });
+	const struct store_reading what = { q, each, ctx };
+	struct store_scylla *s = scylla_of(b);
 	bool may;
 
-	return answered(may_be_there(b, q, &may, err) && (!may || reading_run(&r, err)), err);
+	return answered(has_stripe_counts(s, q->table, err) && may_be_there(s, q, &may, err) &&
+				(!may || merge_read(&s->source, &what, err)),
+			err);
 }
 
+static int64_t token_by_key(enum table table, const void *row)
+{
+	return layout_in_stripe(table, layout_tokens(table, row, table_schema(table)->n_key).first,
+				layout_key_stripe(table, row));
+}
+
+/* It does not hold for owner_pins and tags_index where an owner has several stripes. */
 static int scylla_order(enum table table, const void *a, const void *b)
 {
-	unsigned n_key = table_schema(table)->n_key;
-	int64_t x = layout_tokens(table, a, n_key).first, y = layout_tokens(table, b, n_key).first;
+	int64_t x = token_by_key(table, a), y = token_by_key(table, b);
 
-	return x != y ? (x > y) - (x < y) : row_key_cmp(table, a, b, n_key);
+	return x != y ? (x > y) - (x < y) : row_key_cmp(table, a, b, table_schema(table)->n_key);
+}
+
+static void scylla_shard_queues(struct store_backend *b, const uint8_t key[SIPHASH_KEY_LEN])
+{
+	stripes_set_key(scylla_of(b)->statements.stripes, key);
+}
+
+static bool scylla_expect_pins(struct store_backend *b, struct slice owner, uint64_t pins,
+			       struct owner_stripes *out, struct err *err)
+{
+	return answered(spread_expect(&scylla_of(b)->spread, owner, pins, out, err), err);
 }
 
 /* ---- writing ----------------------------------------------------------------------------- */
@@ -177,7 +184,7 @@ static struct slice write_values(struct flight *f, const struct store_write *w, 
 	/* An UPDATE names the values first. */
 	if (!deletes && w->group)
 		values_add_group(&v, w->table, w->group, w->row);
-	values_add_key(&v, w->table, w->row);
+	values_add_key(&v, f->store->statements.stripes, w->table, w->row);
 	if (!deletes && !w->group)
 		values_add_group(&v, w->table, 0, w->row);
 	*n = v.n;
@@ -242,9 +249,13 @@ static bool take_off(struct flight *f, struct cql_call call, const struct readin
 
 static bool read_in_flight(struct flight *f, const struct store_reading *what, struct err *err)
 {
-	struct reading r = reading(&f->store->source, what);
+	struct reading r;
 	struct cql_call call;
 
+	if (!has_stripe_counts(f->store, what->query->table, err))
+		return false;
+	if (!merge_is_needless(&f->store->source, what, &r))
+		return merge_read(&f->store->source, what, err);
 	return reading_begin(&r, f->mem, &call, err) && take_off(f, call, &r, NULL, err);
 }
 
@@ -264,13 +275,12 @@ static bool write_item(struct flight *f, const struct store_write *w, struct cql
 }
 
 /* What one statement can write with the first of them: what lies in its place and has its time. */
-static bool goes_along(const struct store_write *first, const struct store_write *w)
+static bool goes_along(struct stripes *stripes, const struct store_write *first,
+		       const struct store_write *w)
 {
-	unsigned n_key = table_schema(first->table)->n_key;
-
 	return w->table == first->table && w->version == first->version && w->kind != WRITE_ADD &&
-	       layout_tokens(w->table, w->row, n_key).first ==
-		       layout_tokens(w->table, first->row, n_key).first;
+	       stripes_token(stripes, w->table, w->row) ==
+		       stripes_token(stripes, w->table, first->row);
 }
 
 /* Writes the first of `n`, and those behind it that can go along; *done tells how many. */
@@ -287,7 +297,8 @@ static bool write_in_flight(struct flight *f, const struct store_write *w, size_
 		if (!write_item(f, &w[i], &items[i], err))
 			return false;
 		bytes += items[i++].values.len;
-	} while (i < most && bytes < BATCH_BYTES && goes_along(w, &w[i]));
+	} while (i < most && bytes < BATCH_BYTES &&
+		 goes_along(f->store->statements.stripes, w, &w[i]));
 	*done = i;
 	if (i > 1) {
 		call.batch = items;
@@ -361,6 +372,9 @@ static bool totals_in_flight(struct flight *f, struct additions *all, struct err
 		struct cql_call call = { .idempotent = true };
 		struct addition *a = &all->at[i];
 
+		a->more.writer = stripes_next_writer(f->store->statements.stripes, a->more.owner,
+						     a->more.writer,
+						     clock_wall_us(f->store->clock) / US_PER_MS);
 		a->held = hold_total(f->store, &a->more, err);
 		if (!a->held || !statement_of(&f->store->statements, &put, &call.statement, err) ||
 		    !take_off(f, call, NULL, a, err))
@@ -379,6 +393,8 @@ static bool writes_in_flight(struct flight *f, const struct store_write *writes,
 		const struct store_write *w = &writes[i];
 
 		done = 1;
+		if (!prepare_write(f->store, w->table, err))
+			return false;
 		if (w->kind == WRITE_ADD)
 			sum_up(totals, w->row, f->mem);
 		else if (!write_in_flight(f, w, to - i,
@@ -412,6 +428,10 @@ static bool carry_out(struct store_scylla *s, const struct store_write *writes, 
 	ok = ok && totals_in_flight(f, &totals, err) && land(f, err);
 	for (size_t i = 0; i < totals.n && totals.at[i].held; i++)
 		totals_let_go(s->totals, &totals.at[i].more, totals.at[i].added && !ok);
+	if (ok) {
+		spread_after_writes(&s->spread, writes, n_writes);
+		tombstones_cover(&s->tombstones, writes, n_writes);
+	}
 	return answered(ok, err);
 }
 
@@ -448,55 +468,75 @@ static bool scylla_swap(struct store_backend *b, enum table table, const void *e
 			const void *row, bool *done, struct err *err)
 {
 	struct store_scylla *s = scylla_of(b);
-	bool ok = (table == TABLE_LEASES || may_write(s, err)) &&
-		  swap_row(&s->statements, s->serial, table, expected, row, done, err);
 
-	if (table == TABLE_DENY_LIST)
-		forget_denied(s);
-	return answered(ok, err);
+	return answered(
+		(table == TABLE_LEASES || may_write(s, err)) && prepare_write(s, table, err) &&
+			swap_row(&s->statements, s->serial, table, expected, row, done, err),
+		err);
 }
 
-static bool drop_place(struct store_scylla *s, enum table table, struct slice place,
+static bool drop_places(struct store_scylla *s, enum table table, struct cql_rows *places,
+			struct arena *mem, struct err *err)
+{
+	const struct layout_statement what = { .verb = LAYOUT_DROP, .table = table };
+	struct cql_call *calls = arena_new_array(mem, struct cql_call, places->n);
+	struct cql_rows *none = arena_new_array(mem, struct cql_rows, places->n);
+	struct slice place;
+	size_t n = 0;
+
+	for (; cql_next_row(places, &place, 1); n++) {
+		VALUES v = { 0 };
+
+		cql_put_bytes(&v.bytes, place);
+		calls[n] = (struct cql_call){ .values = arena_copy(mem, buf_slice(&v.bytes)),
+					      .n_values = 1,
+					      .idempotent = true,
+					      .timestamp_us = date(s) };
+		if (!statement_of(&s->statements, &what, &calls[n].statement, err))
+			return false;
+	}
+	return n == 0 || (may_write(s, err) && cql_run_all(s->db, calls, n, mem, none, err));
+}
+
+/* The places from the token `from` to before `to`. */
+static bool drop_range(struct store_scylla *s, enum table table, int64_t from, int64_t to,
 		       struct err *err)
 {
+	const struct layout_statement what = { .verb = LAYOUT_PLACES, .table = table };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct layout_statement what = { .verb = LAYOUT_DROP, .table = table };
-	struct cql_call call = { .idempotent = true, .timestamp_us = date(s) };
-	struct cql_rows none;
-	VALUES v = { .n = 1 };
+	struct cql_rows rows = { 0 };
+	VALUES range = { 0 };
 
-	cql_put_bytes(&v.bytes, place);
-	return may_write(s, err) && statement_run(&s->statements, &what, &v, call, mem, &none, err);
+	values_add_number(&range, from - 1);
+	values_add_number(&range, to - 1);
+	do {
+		struct cql_call call = { .idempotent = true,
+					 .page_size = FLIGHT_MAX,
+					 .paging_state = rows.paging_state };
+
+		if (!statement_run(&s->statements, &what, &range, call, mem, &rows, err) ||
+		    !drop_places(s, table, &rows, mem, err))
+			return false;
+	} while (rows.paging_state.ptr);
+	return true;
 }
 
 static bool scylla_drop(struct store_backend *b, enum table table, const void *first,
 			const void *end, unsigned n, struct err *err)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
 	int64_t from = layout_tokens(table, first, n).first,
 		to = layout_tokens(table, end, n).first;
-	struct layout_statement what = { .verb = LAYOUT_PLACES, .table = table };
-	struct store_scylla *s = scylla_of(b);
-	struct cql_rows rows = { 0 };
-	struct slice place;
-	VALUES range = { 0 };
+	unsigned shards = layout_striping(table) == STRIPED_BY_SHARD ? SHARDS : 1;
 
 	assert(layout_is_fixed(table, end, n - 1)); /* or a place would not go as a whole */
-	if (from >= to)
-		return true;
-	values_add_number(&range, from - 1);
-	values_add_number(&range, to - 1);
-	do {
-		struct cql_call call = { .idempotent = true,
-					 .page_size = PAGE_PLACES,
-					 .paging_state = rows.paging_state };
+	assert(layout_striping(table) != STRIPED_BY_OWNER);
+	for (unsigned shard = 0; from < to && shard < shards; shard++) {
+		uint8_t stripe = layout_shard_stripe(shard);
 
-		if (!statement_run(&s->statements, &what, &range, call, mem, &rows, err))
+		if (!drop_range(scylla_of(b), table, layout_in_stripe(table, from, stripe),
+				layout_in_stripe(table, to, stripe), err))
 			return answered(false, err);
-		while (cql_next_row(&rows, &place, 1))
-			if (!drop_place(s, table, place, err))
-				return answered(false, err);
-	} while (rows.paging_state.ptr);
+	}
 	return true;
 }
 
@@ -506,6 +546,7 @@ static void scylla_close(struct store_backend *b)
 
 	cql_close(s->db);
 	totals_free(s->totals);
+	stripes_free(s->statements.stripes);
 	bucket_locks_destroy(&s->locks);
 	pthread_mutex_destroy(&s->lock);
 	for (unsigned i = 0; i < ADDING; i++)
@@ -563,6 +604,8 @@ static const struct store_ops ops = {
 	.unlock = scylla_unlock,
 	.shared = true,
 	.close = scylla_close,
+	.shard_queues = scylla_shard_queues,
+	.expect_pins = scylla_expect_pins,
 	.write = scylla_write,
 	.read = scylla_read,
 	.order = scylla_order,
@@ -582,6 +625,27 @@ bool store_scylla_keyspace_ok(const char *name)
 	size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_");
 
 	return n > 0 && n <= KEYSPACE_MAX && name[n] == '\0' && name[0] >= 'a';
+}
+
+/* Sets up the parts that need the session. */
+static bool attach(struct store_scylla *s, const struct store_scylla_options *options,
+		   struct err *err)
+{
+	s->statements.db = s->db;
+	s->statements.keyspace = s->keyspace;
+	s->statements.stripes = stripes_new();
+	s->source.statements = &s->statements;
+	s->source.store = &s->backend;
+	s->source.clock = s->clock;
+	s->tombstones.statements = &s->statements;
+	s->stripe_table = (struct stripe_table){ .db = s->db,
+						 .keyspace = s->keyspace,
+						 .serial = s->serial,
+						 .clock = s->clock,
+						 .stripes = s->statements.stripes };
+	s->spread = (struct spread){ &s->backend, &s->stripe_table,
+				     options->stripe_pins ? options->stripe_pins : STRIPE_PINS };
+	return stripe_table_load(&s->stripe_table, err);
 }
 
 bool store_scylla_open(const struct store_scylla_options *options, struct store_backend **out,
@@ -609,10 +673,10 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		scylla_close(&s->backend);
 		return false;
 	}
-	s->statements.db = s->db;
-	s->statements.keyspace = s->keyspace;
-	s->source.statements = &s->statements;
-	s->source.store = &s->backend;
+	if (!attach(s, options, err)) {
+		scylla_close(&s->backend);
+		return false;
+	}
 	*out = &s->backend;
 	return true;
 }
@@ -621,34 +685,19 @@ bool store_scylla_data_centres(const struct store_backend *store, struct arena *
 			       struct slice_list *out, struct err *err)
 {
 	const struct store_scylla *s = CONTAINER_OF(store, struct store_scylla, backend);
-	struct cql_call call = { .n_values = 1, .idempotent = true };
 	struct cql_replication replication;
-	CLEANUP(buf_free) struct buf shown = { 0 };
-	struct cql_column column;
-	struct cql_columns columns;
-	struct cql_rows rows;
-	struct slice cell;
-	VALUES name = { 0 };
+	struct keyspace keyspace;
 
 	assert(store->ops == &ops);
-	cql_put_bytes(&name.bytes, slice_str(s->keyspace));
-	call.values = buf_slice(&name.bytes);
-	if (!cql_prepare(s->db,
-			 "SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?",
-			 &call.statement, err) ||
-	    !cql_run(s->db, &call, mem, &rows, err))
+	if (!keyspace_read(s->db, s->keyspace, mem, &keyspace, err))
 		return false;
-	if (!cql_next_row(&rows, &cell, 1))
+	if (!keyspace.exists)
 		return err_set(err, ERR_UNAVAILABLE, "keyspace %s does not exist", s->keyspace);
-	cql_replication_read(cell, mem, &replication);
-	if (replication.n_dcs == 0 && replication.simple == 0) {
-		columns = *cql_statement_columns(call.statement);
-		cql_next_column(&columns, &column);
-		cql_put_cell_text(&column, cell, &shown);
+	replication = keyspace.replication;
+	if (replication.n_dcs == 0 && replication.simple == 0)
 		return err_set(err, ERR_UNAVAILABLE,
-			       "the replication of keyspace %s names no known data centre: %.*s",
-			       s->keyspace, SLICE_FMT(buf_slice(&shown)));
-	}
+			       "the replication of keyspace %s names no known data centre: %s",
+			       s->keyspace, keyspace.shown);
 	*out = (struct slice_list){ arena_new_array(mem, struct slice, replication.n_dcs), 0 };
 	for (size_t i = 0; i < replication.n_dcs; i++)
 		out->at[out->n++] = replication.dcs[i].dc;
@@ -671,7 +720,7 @@ bool store_scylla_clock(const struct store_backend *store, int64_t *wall_us, str
 	       err_set(err, ERR_CORRUPT, "the database did not report its time");
 }
 
-const struct cql *store_scylla_session(const struct store_backend *store)
+struct cql *store_scylla_session(const struct store_backend *store)
 {
 	assert(store->ops == &ops);
 	return CONTAINER_OF(store, struct store_scylla, backend)->db;

@@ -4,8 +4,8 @@
  * Any number of instances share them.  No other is held off while something is decided:
  * store_change() looks again after it has written, and of two writes of a row (or of a group of its
  * columns) the one with the higher version counts, which is its time-stamp there.  Compare and set
- * is a lightweight transaction.  A write has returned when it is durable: as many replicas have it as
- * cql.consistency says.  If that is a quorum of one data centre, the others have it a little later.
+ * is a lightweight transaction.  A write returns when as many replicas have it as cql.consistency
+ * says; it is on their disks only with `commitlog_sync: batch` (advice.h).  If that is a quorum of one data centre, the others have it a little later.
  */
 #pragma once
 
@@ -23,11 +23,12 @@ struct store_scylla_options {
 	enum cql_consistency serial;
 	const char *keyspace; /* one that store_scylla_keyspace_ok() */
 	/* Of a keyspace that is not there yet: "{'class': 'NetworkTopologyStrategy', 'dc1': 3}".
-	 * ScyllaDB before 2025.4 needs " AND tablets = {'enabled': false}" behind it. */
+	 * See keyspace.h for how it is adapted to the cluster. */
 	const char *replication;
-	bool create;         /* keyspace and tables, if they are not there */
-	bool (*stop)(void);  /* no longer wait for somebody else who makes them; NULL: wait */
-	struct clock *clock; /* dates writes without a version; outlives it */
+	uint64_t stripe_pins; /* an owner gets a stripe for this many pins; 0: STRIPE_PINS */
+	bool create;          /* keyspace and tables, if they are not there */
+	bool (*stop)(void);   /* no longer wait for somebody else who makes them; NULL: wait */
+	struct clock *clock;  /* dates writes without a version; outlives it */
 	/* Whether this process may still write: asked when all is ready to be sent, and again before
 	 * anything is told to be durable.  Not of leases, on which the answer depends.  False with
 	 * ERR_UNAVAILABLE: no.  NULL: always. */
@@ -49,4 +50,4 @@ bool store_scylla_clock(const struct store_backend *store, int64_t *wall_us,
 			struct err *err) MUST_CHECK;
 
 /* Its session with the cluster, for cql_counters(), until it is closed. */
-const struct cql *store_scylla_session(const struct store_backend *store);
+struct cql *store_scylla_session(const struct store_backend *store);

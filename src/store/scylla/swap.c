@@ -47,7 +47,7 @@ static bool look(struct statements *s, enum cql_consistency serial, enum table t
 	VALUES v = { 0 };
 
 	*out = (struct stored){ 0 };
-	values_add_key(&v, table, key);
+	values_add_key(&v, s->stripes, table, key);
 	if (!statement_run(s, &what, &v,
 			   (struct cql_call){ .idempotent = true, .consistency = serial }, mem,
 			   &rows, err))
@@ -104,7 +104,7 @@ static bool set_if(struct statements *s, enum cql_consistency serial, enum table
 		values_add_group(&v, table, what.group, row);
 		values_add_number(&v, turn);
 	}
-	values_add_key(&v, table, key);
+	values_add_key(&v, s->stripes, table, key);
 	if (before->has_turn) {
 		values_add_number(&v, before->turn);
 	} else {

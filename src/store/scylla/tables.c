@@ -8,7 +8,10 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "cql/token.h"
-#include "store/scylla/layout.h"
+#include "store/scylla/keyspace.h"
+#include "store/scylla/notes.h"
+#include "store/scylla/raw.h"
+#include "store/scylla/stripe_table.h"
 
 #define GRACE_S     (10 * 24 * 3600) /* of deleted rows; that of queues: TABLES_QUEUE_GRACE_S */
 #define LEASE_US    (2 * US_PER_MIN) /* to make all tables; then another may go on */
@@ -19,7 +22,8 @@
 /* ---- what they are made with --------------------------------------------------------------- */
 
 struct compaction {
-	const char *options, *why;
+	const char *options; /* NULL: none are named */
+	const char *why;
 };
 
 struct care {
@@ -28,14 +32,16 @@ struct care {
 	bool short_grace;
 };
 
+struct target { /* the database that tables are made for */
+	bool scylla;
+	bool one_replica;
+};
+
 #define LEVELS "{'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'L10'}"
 #define KEPT   "acknowledged data stays until it is deleted"
-/* What all versions and editions have. */
-#define SCYLLA_TIERS                                                                          \
-	{                                                                                     \
-		"{'class': 'SizeTieredCompactionStrategy'}",                                  \
-			"writes outnumber reads, so rewrite rarely; "                         \
-			"IncrementalCompactionStrategy needs less disk where it is available" \
+#define SCYLLA_TIERS                                                                         \
+	{                                                                                    \
+		NULL, "the database's default, which is incremental where that is available" \
 	}
 
 static const struct care by_key = {
@@ -97,42 +103,63 @@ static void put_id(const char *keyspace, const char *table, struct buf *out)
 		   b & 0xffffffffffff);
 }
 
-static void put_table(enum table table, const char *keyspace, bool scylla, struct buf *out)
+/* Older versions refuse mode 'repair' for a single replica, which needs no repair either. */
+static bool gc_by_timeout(const struct care *care, struct target target)
+{
+	return care->short_grace || target.one_replica;
+}
+
+static void put_table(enum table table, const char *keyspace, struct target target, struct buf *out)
 {
 	const struct care *care = cares[table];
+	const char *compaction = (target.scylla ? &care->scylla : &care->cassandra)->options;
+	char name[64];
 
 	layout_create(table, keyspace, out);
-	buf_printf(out, " AND compaction = %s AND gc_grace_seconds = %d",
-		   (scylla ? &care->scylla : &care->cassandra)->options,
+	if (compaction)
+		buf_printf(out, " AND compaction = %s", compaction);
+	buf_printf(out, " AND gc_grace_seconds = %d AND ",
 		   care->short_grace ? TABLES_QUEUE_GRACE_S : GRACE_S);
-	if (!scylla) {
-		buf_add_str(out, " AND ");
-		put_id(keyspace, table_schema(table)->name, out);
-	} else if (care->short_grace) {
-		buf_add_str(out, " AND tombstone_gc = {'mode': 'timeout'}");
-	}
+	snprintf(name, sizeof(name), "%s" LAYOUT_SUFFIX, table_schema(table)->name);
+	if (target.scylla)
+		buf_printf(out, "tombstone_gc = {'mode': '%s'}",
+			   gc_by_timeout(care, target) ? "timeout" : "repair");
+	else
+		put_id(keyspace, name, out);
 }
 
 /* Why it has these options. */
-static void put_reasons(enum table table, bool scylla, struct buf *out)
+static void put_reasons(enum table table, struct target target, struct buf *out)
 {
 	const struct care *care = cares[table];
 
 	buf_printf(out, "\n-- %s\n-- compaction: %s\n-- no TTL: %s\n-- gc_grace_seconds: %s\n",
-		   table_schema(table)->name, (scylla ? &care->scylla : &care->cassandra)->why,
-		   care->stays,
+		   table_schema(table)->name,
+		   (target.scylla ? &care->scylla : &care->cassandra)->why, care->stays,
 		   care->short_grace
 			   ? "readers must skip tombstones, and a resurrected queue row is harmless"
 			   : "a replica that is down for longer than this would resurrect deleted "
 			     "rows");
-	if (scylla)
-		buf_printf(
-			out, "-- tombstone_gc: %s\n",
-			care->short_grace
-				? "by timeout; otherwise tombstones could stay until the next "
-				  "repair"
-				: "the database's default; in mode 'repair', tombstones stay until "
-				  "`nodetool repair` has run, so deleted rows cannot return");
+	if (target.scylla)
+		buf_printf(out, "-- tombstone_gc: %s\n",
+			   gc_by_timeout(care, target)
+				   ? "by timeout; otherwise tombstones could stay until the next "
+				     "repair"
+				   : "tombstones stay until `nodetool repair` has run, so deleted "
+				     "rows cannot return; schedule repairs");
+}
+
+static void put_stripes(const char *keyspace, bool scylla, struct buf *out)
+{
+	buf_printf(out,
+		   "CREATE TABLE IF NOT EXISTS %s." STRIPE_TABLE
+		   " (id int, owner text, stripes int, "
+		   "from_ms bigint, PRIMARY KEY (id, owner, stripes))",
+		   keyspace);
+	if (!scylla) {
+		buf_add_str(out, " WITH ");
+		put_id(keyspace, STRIPE_TABLE, out);
+	}
 }
 
 static void put_keyspace(const char *keyspace, const char *replication, struct buf *out)
@@ -156,19 +183,29 @@ static void put_versions(const char *keyspace, bool scylla, struct buf *out)
 
 void tables_print(const char *keyspace, const char *replication, bool scylla, struct buf *out)
 {
+	const struct target target = { scylla, keyspace_text_has_one_replica(replication) };
+
+	if (scylla && !strstr(replication, "tablets"))
+		buf_add_str(out, "-- ScyllaDB 6.0 to 2025.3 has no lightweight transactions on "
+				 "tablets. There, end this statement with:\n--" KEYSPACE_NO_TABLETS
+				 "\n");
 	put_keyspace(keyspace, replication, out);
 	buf_add_str(out, ";\n\n-- the schema version, and the lease of the process that changes "
 			 "the schema\n");
 	put_versions(keyspace, scylla, out);
+	buf_add_str(out, ";\n-- over how many token ranges the pins of large owners are spread\n");
+	put_stripes(keyspace, scylla, out);
 	buf_add_str(out, ";\n");
 	for (unsigned t = 0; t < TABLE_COUNT; t++) {
-		put_reasons(t, scylla, out);
-		put_table(t, keyspace, scylla, out);
+		put_reasons(t, target, out);
+		put_table(t, keyspace, target, out);
 		buf_add_str(out, ";\n");
 	}
 	buf_printf(out,
-		   "\nUPDATE %s.schema_version SET version = %d WHERE id = 1 IF version = null;\n",
-		   keyspace, tables_newest);
+		   "\n-- the oldest version that can use these tables, and their own\n"
+		   "UPDATE %s.schema_version SET version = %d WHERE id = %d;\n"
+		   "UPDATE %s.schema_version SET version = %d WHERE id = 1 IF version = null;\n",
+		   keyspace, TABLES_COMPATIBLE_FROM, NOTE_COMPATIBLE_FROM, keyspace, tables_newest);
 }
 
 /* ---- who makes them ------------------------------------------------------------------------ */
@@ -265,12 +302,13 @@ static bool take(struct cql *db, const char *keyspace, const struct versions *wa
 		&values, err);
 }
 
-static bool finish(struct cql *db, const char *keyspace, int64_t holder, struct err *err)
+static bool finish(struct cql *db, const char *keyspace, int64_t holder, int64_t version,
+		   struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf values = { 0 };
 
-	cql_put_bigint(&values, tables_newest);
+	cql_put_bigint(&values, version);
 	cql_put_bigint(&values, 0);
 	cql_put_bigint(&values, holder);
 	return change(
@@ -298,27 +336,55 @@ static bool define(struct cql *db, struct buf *text, const char *keyspace, int64
 	       take(db, keyspace, &now, holder, clock_wall_us(&clock), err);
 }
 
-static bool read_columns(struct cql *db, enum table table, const char *keyspace, struct arena *mem,
-			 struct cql_rows *names, struct err *err)
+bool tables_columns(struct cql *db, const char *keyspace, const char *table, struct arena *mem,
+		    struct cql_rows *names, struct err *err)
 {
 	CLEANUP(buf_free) struct buf values = { 0 };
 
 	cql_put_bytes(&values, slice_str(keyspace));
-	cql_put_bytes(&values, slice_str(table_schema(table)->name));
+	cql_put_bytes(&values, slice_str(table));
 	return run(db,
 		   "SELECT column_name FROM system_schema.columns WHERE keyspace_name = ? AND "
 		   "table_name = ?",
 		   &values, 2, mem, names, err);
 }
 
-static bool is_among(struct cql_rows names, const struct column *column)
+bool tables_has_column(struct cql_rows names, const char *column)
 {
 	struct slice name;
 
 	while (cql_next_row(&names, &name, 1))
-		if (slice_eq_str(name, column->name))
+		if (slice_eq_str(name, column))
 			return true;
 	return false;
+}
+
+static bool read_columns(struct cql *db, enum table table, const char *keyspace, struct arena *mem,
+			 struct cql_rows *names, struct err *err)
+{
+	return tables_columns(db, keyspace,
+			      arena_printf(mem, "%s" LAYOUT_SUFFIX, table_schema(table)->name), mem,
+			      names, err);
+}
+
+/* Whether all tables exist with all their columns. */
+static bool are_complete(struct cql *db, const char *keyspace, bool *complete, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cql_rows there;
+
+	if (!tables_columns(db, keyspace, STRIPE_TABLE, mem, &there, err))
+		return false;
+	*complete = there.n > 0;
+	for (unsigned t = 0; *complete && t < TABLE_COUNT; t++) {
+		const struct table_schema *schema = table_schema(t);
+
+		if (!read_columns(db, t, keyspace, mem, &there, err))
+			return false;
+		for (unsigned i = 0; i < schema->n_columns; i++)
+			*complete &= tables_has_column(there, schema->columns[i].name);
+	}
+	return true;
 }
 
 /* What a table of an older version has not yet. */
@@ -334,7 +400,7 @@ static bool add_columns(struct cql *db, enum table table, const char *keyspace, 
 	for (unsigned i = schema->n_key; i < schema->n_columns; i++) {
 		CLEANUP(buf_free) struct buf text = { 0 };
 
-		if (is_among(there, &schema->columns[i]))
+		if (tables_has_column(there, schema->columns[i].name))
 			continue;
 		layout_add(table, &schema->columns[i], keyspace, &text);
 		if (!define(db, &text, keyspace, holder, err))
@@ -343,39 +409,106 @@ static bool add_columns(struct cql *db, enum table table, const char *keyspace, 
 	return true;
 }
 
-static bool make_table(struct cql *db, enum table table, const char *keyspace, int64_t holder,
-		       struct err *err)
+/* On tablets ScyllaDB creates a table's Paxos state at its first transaction, which is slow.  This
+ * read only takes that cost early, so its failure does not matter. */
+static void warm_up(struct cql *db, enum table table, const char *keyspace)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct err err;
+
+	if (cql_is_scylla(db) && layout_has_turn(table) &&
+	    !raw_run(db, (struct cql_call){ .consistency = CQL_LOCAL_SERIAL }, NULL, mem, NULL,
+		     &err, "SELECT turn FROM %s.%s" LAYOUT_SUFFIX " WHERE place = 0x00", keyspace,
+		     table_schema(table)->name))
+		log_err(LOG_DEBUG, &err, "cannot prepare a table for transactions");
+}
+
+static bool make_table(struct cql *db, enum table table, const char *keyspace, struct target target,
+		       int64_t holder, struct err *err)
 {
 	CLEANUP(buf_free) struct buf text = { 0 };
 
-	put_table(table, keyspace, cql_is_scylla(db), &text);
-	return define(db, &text, keyspace, holder, err) &&
-	       add_columns(db, table, keyspace, holder, err);
+	put_table(table, keyspace, target, &text);
+	if (!define(db, &text, keyspace, holder, err) ||
+	    !add_columns(db, table, keyspace, holder, err))
+		return false;
+	warm_up(db, table, keyspace);
+	return true;
 }
 
 static bool make_all(struct cql *db, const char *keyspace, int64_t holder, struct err *err)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(buf_free) struct buf text = { 0 };
+	struct keyspace found;
+	struct target target;
+
+	if (!keyspace_read(db, keyspace, mem, &found, err))
+		return false;
+	target = (struct target){ cql_is_scylla(db), keyspace_has_one_replica(&found) };
 	for (unsigned t = 0; t < TABLE_COUNT; t++)
-		if (!make_table(db, t, keyspace, holder, err))
+		if (!make_table(db, t, keyspace, target, holder, err))
 			return false;
-	return true;
+	put_stripes(keyspace, target.scylla, &text);
+	return define(db, &text, keyspace, holder, err) &&
+	       note_set(db, keyspace, NOTE_COMPATIBLE_FROM, TABLES_COMPATIBLE_FROM, err);
+}
+
+static bool make_keyspace(struct cql *db, const char *keyspace, const char *replication,
+			  struct err *err)
+{
+	CLEANUP(buf_free) struct buf chosen = { 0 }, text = { 0 };
+
+	if (!keyspace_choose_replication(db, replication, &chosen, err))
+		return false;
+	buf_add_byte(&chosen, '\0');
+	put_keyspace(keyspace, (const char *)chosen.ptr, &text);
+	/* Who may use a keyspace need not be allowed to make any. */
+	return execute(db, &text, err) || err->code == ERR_DENIED ||
+	       err_wrap(err, "cannot create keyspace %s; check store.scylla.replication", keyspace);
+}
+
+/* With tablets ScyllaDB accepts a keyspace that has too many replicas and refuses its tables.
+ * Changing the option alone does not help then. */
+static bool explain_refusal(struct cql *db, const char *keyspace, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct keyspace found;
+	struct err ignored;
+
+	if (err->code != ERR_INVALID || !keyspace_read(db, keyspace, mem, &found, &ignored) ||
+	    !found.exists)
+		return false;
+	log_error("keyspace %s has replication %s", keyspace, found.shown);
+	return err_wrap(err,
+			"if the keyspace has more replicas than nodes or racks, run `DROP KEYSPACE "
+			"%s` and change store.scylla.replication",
+			keyspace);
 }
 
 static bool make_versions(struct cql *db, const char *keyspace, const char *replication,
 			  struct err *err)
 {
-	CLEANUP(buf_free) struct buf first = { 0 }, second = { 0 };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(buf_free) struct buf text = { 0 };
+	struct keyspace found;
 
-	put_keyspace(keyspace, replication, &first);
-	put_versions(keyspace, cql_is_scylla(db), &second);
-	/* Who may use a keyspace need not be allowed to make any. */
-	return (execute(db, &first, err) || err->code == ERR_DENIED) && execute(db, &second, err);
+	if (!(keyspace_read(db, keyspace, mem, &found, err) && found.exists) &&
+	    !make_keyspace(db, keyspace, replication, err))
+		return false;
+	put_versions(keyspace, cql_is_scylla(db), &text);
+	return execute(db, &text, err) || explain_refusal(db, keyspace, err);
 }
 
 /* Can this program work with such tables?  If not, what helps. */
-static bool is_known(int64_t version, const char *keyspace, struct err *err)
+static bool is_known(struct cql *db, int64_t version, const char *keyspace, struct err *err)
 {
-	if (version == tables_newest)
+	int64_t compatible_from = 0;
+
+	if (version > tables_newest &&
+	    !note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &compatible_from, err))
+		return false;
+	if (version == tables_newest || (compatible_from > 0 && compatible_from <= tables_newest))
 		return true;
 	if (version == 0)
 		return err_set(err, ERR_INVALID,
@@ -402,7 +535,7 @@ bool tables_find(struct cql *db, const char *keyspace, struct err *err)
 {
 	int64_t version;
 
-	return tables_version(db, keyspace, &version, err) && is_known(version, keyspace, err);
+	return tables_version(db, keyspace, &version, err) && is_known(db, version, keyspace, err);
 }
 
 /* Others need not wait until the time is over. */
@@ -449,17 +582,25 @@ static bool wait_for_others(const char *keyspace, int64_t since_us, bool *told, 
 	return true;
 }
 
-static bool make_as_holder(struct cql *db, const char *keyspace, int64_t holder, struct err *err)
+struct step {
+	int64_t first, last; /* it applies to these versions */
+	bool creates;        /* what is missing */
+	int64_t version;     /* that it sets */
+};
+
+static bool make_as_holder(struct cql *db, const char *keyspace, struct step step, int64_t holder,
+			   struct err *err)
 {
-	if (make_all(db, keyspace, holder, err) && finish(db, keyspace, holder, err))
+	if ((!step.creates || make_all(db, keyspace, holder, err)) &&
+	    finish(db, keyspace, holder, step.version, err))
 		return true;
 	give_up(db, keyspace, holder);
 	return false;
 }
 
-/* Makes what is missing of tables whose version is from `first` to `last`, which is older. */
-static bool make_from(struct cql *db, const char *keyspace, int64_t first, int64_t last,
-		      bool (*stop)(void), struct err *err)
+/* Takes a step under the schema lease, unless the version is one that it does not apply to. */
+static bool make_from(struct cql *db, const char *keyspace, struct step step, bool (*stop)(void),
+		      struct err *err)
 {
 	struct versions now;
 	struct clock clock;
@@ -476,20 +617,23 @@ static bool make_from(struct cql *db, const char *keyspace, int64_t first, int64
 		int64_t now_us = clock_wall_us(&clock);
 
 		ok = read_versions(db, keyspace, &now, err);
-		if (ok && (now.version < first || now.version > last))
-			return is_known(now.version, keyspace, err);
+		if (ok && now.holder == holder && now.until == 0) /* finished */
+			return true;
+		if (ok && (now.version < step.first || now.version > step.last))
+			return is_known(db, now.version, keyspace, err);
 		ok = ok &&
-		     (now.holder == holder ? make_as_holder(db, keyspace, holder, err)
+		     (now.holder == holder ? make_as_holder(db, keyspace, step, holder, err)
 		      : now.until < now_us ? take(db, keyspace, &now, holder, now_us, err)
 					   : wait_for_others(keyspace, since_us, &told, stop, err));
 		if (ok)
 			continue;
 		if (err->code == ERR_INVALID && strstr(err->text, "supported with tablets"))
-			return err_set(err, ERR_INVALID,
-				       "ScyllaDB before 2025.4 has no LWT on tablets. Run `DROP "
-				       "KEYSPACE %s` if it holds no data, and add \" AND tablets = "
-				       "{'enabled': false}\" to store.scylla.replication",
-				       keyspace);
+			return err_set(
+				err, ERR_INVALID,
+				"ScyllaDB before 2025.4 has no LWT on tablets. Run `DROP "
+				"KEYSPACE %s` if it holds no data, and add \"" KEYSPACE_NO_TABLETS
+				"\" to store.scylla.replication",
+				keyspace);
 		/* A node that has come back just now does not know yet what is there. */
 		if (err->code != ERR_INVALID || ++unknown == UNKNOWN_MAX)
 			return false;
@@ -505,15 +649,38 @@ bool tables_make(struct cql *db, const char *keyspace, const char *replication, 
 	if (!read_versions(db, keyspace, &now, err) &&
 	    (err->code != ERR_INVALID || !make_versions(db, keyspace, replication, err)))
 		return false;
-	return make_from(db, keyspace, 0, 0, stop, err);
+	return make_from(db, keyspace, (struct step){ 0, 0, true, tables_newest }, stop, err);
 }
 
 bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err)
 {
+	const struct step step = { TABLES_COMPATIBLE_FROM, tables_newest, true, tables_newest };
+	bool complete = false;
 	int64_t version;
 
-	return tables_version(db, keyspace, &version, err) &&
-	       (version == 0
-			? is_known(version, keyspace, err)
-			: make_from(db, keyspace, TABLES_OLDEST, tables_newest - 1, NULL, err));
+	if (!tables_version(db, keyspace, &version, err) ||
+	    (version == tables_newest && !are_complete(db, keyspace, &complete, err)))
+		return false;
+	if (version == 0)
+		return is_known(db, version, keyspace, err);
+	return complete || make_from(db, keyspace, step, NULL, err);
+}
+
+bool tables_stage(struct cql *db, const char *keyspace, struct err *err)
+{
+	const struct step step = { TABLES_OLDEST, TABLES_OLDEST, true, TABLES_OLDEST };
+	int64_t compatible_from;
+	bool complete;
+
+	if (!are_complete(db, keyspace, &complete, err) ||
+	    !note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &compatible_from, err))
+		return false;
+	return (complete && compatible_from > 0) || make_from(db, keyspace, step, NULL, err);
+}
+
+bool tables_switch(struct cql *db, const char *keyspace, struct err *err)
+{
+	const struct step step = { TABLES_OLDEST, TABLES_OLDEST, false, tables_newest };
+
+	return make_from(db, keyspace, step, NULL, err);
 }

@@ -8,8 +8,9 @@
  * What they look like say schema.h and layout.h.  A new table or value column there makes the next
  * version, and tables_upgrade() adds to older tables what they have not.  Programs of before go on
  * beside that, since they name the columns that they read and write: a new one is zero in rows of
- * theirs, and stays as it is in those that they change.  Anything else, another key or another place,
- * is no upgrade: then TABLES_OLDEST is the new version too.
+ * theirs, and stays as it is in those that they change.  They also restart, because the keyspace
+ * stores the version that it is compatible from.  Anything else, another key or another place, raises
+ * TABLES_COMPATIBLE_FROM and needs a copy (upgrade.h).
  */
 #pragma once
 
@@ -20,8 +21,11 @@
  * program after this one. */
 extern const int tables_newest;
 
-/* The first version that can be upgraded.  Before it rows lay at other places. */
+/* The first version that can be upgraded, by a copy. */
 #define TABLES_OLDEST 4
+
+/* The first version whose programs can use these tables. */
+#define TABLES_COMPATIBLE_FROM 5
 
 /* How long what was taken off a queue stays there as a mark. */
 #define TABLES_QUEUE_GRACE_S 3600
@@ -30,7 +34,7 @@ extern const int tables_newest;
 bool tables_version(struct cql *db, const char *keyspace, int64_t *version,
 		    struct err *err) MUST_CHECK;
 
-/* ERR_INVALID: there are none of the version that this program works with. */
+/* ERR_INVALID: there are none, or they are older than this program or not compatible with it. */
 bool tables_find(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
 
 /* Makes the keyspace, with `replication` as CREATE KEYSPACE has it, and the tables where they are
@@ -39,9 +43,20 @@ bool tables_find(struct cql *db, const char *keyspace, struct err *err) MUST_CHE
 bool tables_make(struct cql *db, const char *keyspace, const char *replication, bool (*stop)(void),
 		 struct err *err) MUST_CHECK;
 
-/* Makes of an older version the newest one; else as tables_make().  What was begun and not ended is
- * gone on with.  ERR_INVALID: they are newer, or too old, or there are none. */
+/* Adds the tables and columns that a keyspace from TABLES_COMPATIBLE_FROM on lacks, and raises its
+ * version; else as tables_make().  ERR_INVALID: they are incompatible, or there are none. */
 bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
+
+/* For a keyspace of TABLES_OLDEST: creates the newest tables beside the old ones. */
+bool tables_stage(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
+/* Sets the newest version, once those tables are filled. */
+bool tables_switch(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
+
+/* The names of a table's columns, one in each row; no rows if the table does not exist. */
+bool tables_columns(struct cql *db, const char *keyspace, const char *table, struct arena *mem,
+		    struct cql_rows *names, struct err *err) MUST_CHECK;
+/* Whether those rows have this name. */
+bool tables_has_column(struct cql_rows names, const char *column);
 
 /* What tables_make() does as statements for people to read or to run by themselves, each table with
  * the reason for its options; for ScyllaDB, or else for Cassandra. */

@@ -12,8 +12,8 @@
 
 #define ROWS 20
 
-/* If this fails, a table has changed, or rows lie at other places.  Raise tables_newest, TABLES_OLDEST
- * too unless something was merely added, and write here what is found. */
+/* If this fails, a table has changed, or rows lie at other places.  Raise tables_newest,
+ * TABLES_COMPATIBLE_FROM too unless something was merely added, and write here what is found. */
 static void other_tables_have_another_version(void **state UNUSED)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -31,7 +31,7 @@ static void other_tables_have_another_version(void **state UNUSED)
 		}
 	}
 	assert_int_equal(tables_newest, 5);
-	assert_int_equal(cql_token(buf_slice(&all)), 0x5ed4d0e563c3c77e);
+	assert_int_equal(cql_token(buf_slice(&all)), 0xa2349021f3b725aa);
 }
 
 int main(void)

@@ -210,6 +210,8 @@ static void *new_row(struct fixture *f, enum table table, struct rand *rand)
 
 		if (strcmp(c->name, "shard") == 0)
 			row[c->offset] = 0;
+		if (strcmp(c->name, "writer") == 0) /* its high bits name a stripe */
+			((struct owner_total *)(void *)row)->writer %= 1U << TOTAL_WRITER_BITS;
 		if (strcmp(c->name, "hour") == 0)
 			memset(row + c->offset, 0, sizeof(uint32_t));
 	}

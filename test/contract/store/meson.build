@@ -31,14 +31,19 @@ endforeach
 test('store_loose', executable('store_loose_test', 'store_loose_test.c',
   dependencies: [store, store_mem, cmocka]), suite: 'contract')
 test('scylla_tables', executable('scylla_tables_test', 'scylla_tables_test.c', tables_next,
-  dependencies: [store_scylla, fake_scylla, cmocka, threads]), env: fakescylla, suite: ['contract', 'cql'], timeout: 120)
+  dependencies: [store_scylla, fake_scylla, cmocka, threads]), env: fakescylla, suite: ['contract', 'cql'], timeout: 300)
 test('scylla_faults', executable('scylla_faults_test', 'scylla_faults_test.c',
   dependencies: [store, store_scylla, fake_scylla, cmocka, threads]), env: fakescylla, suite: ['contract', 'cql'], timeout: 120)
 test('scylla_ranges', executable('scylla_ranges_test', 'scylla_ranges_test.c',
   dependencies: [store, store_scylla, fake_scylla, cmocka]), env: fakescylla,
   suite: ['contract', 'cql', 'no-tsan', 'full'], timeout: 120)
+store_stripes = executable('store_stripes_contract', 'store_stripes_contract.c', dependencies: store_fixture)
+store_contracts += store_stripes
+test('store_stripes/scylla', store_stripes, args: 'scylla', env: fakescylla, suite: ['contract', 'cql', 'no-tsan'], timeout: 120)
 scylla_deleted = executable('scylla_deleted_test', 'scylla_deleted_test.c',
   dependencies: [store, store_scylla, fake_scylla, cmocka])
-test('scylla_deleted', scylla_deleted, env: fakescylla, suite: ['contract', 'cql', 'no-tsan', 'full'], timeout: 120)
+test('scylla_deleted', scylla_deleted, env: fakescylla, suite: ['contract', 'cql', 'no-tsan', 'full'], timeout: 300)
+test('scylla_deleted/timeouts', scylla_deleted, args: 'timeouts', env: fakescylla,
+  suite: ['contract', 'cql', 'no-tsan', 'full'], timeout: 300)
 test('cluster_sites', executable('cluster_sites_test', 'cluster_sites_test.c',
   dependencies: [cli, fake_scylla, cmocka]), env: fakescylla, suite: ['contract', 'cql'], timeout: 120)

@@ -4,10 +4,11 @@
 #include <stdlib.h>
 
 #include "store/scylla/store_scylla.h"
+#include "store/scylla/stripe_table.h"
 #include "store/scylla/tables.h"
 #include "store_fixture.h"
 
-#define KEYSPACE "contract"
+#define KEYSPACE "pinfold_test_contract"
 
 void real_nodes_empty(void)
 {
@@ -20,12 +21,13 @@ void real_nodes_empty(void)
 	MUST(cql_open(&options, &db, &err));
 	MUST(tables_make(db, KEYSPACE, getenv("CASSANDRA_REPLICATION"), NULL, &err));
 	for (int t = 0; t < TABLE_COUNT; t++) {
-		char text[80];
+		char text[128];
 
-		snprintf(text, sizeof(text), "TRUNCATE " KEYSPACE ".%s",
+		snprintf(text, sizeof(text), "TRUNCATE " KEYSPACE ".%s" LAYOUT_SUFFIX,
 			 table_schema((enum table)t)->name);
 		MUST(cql_execute(db, text, &err));
 	}
+	MUST(cql_execute(db, "TRUNCATE " KEYSPACE "." STRIPE_TABLE, &err));
 }
 
 struct store_backend *real_nodes_attach(struct clock *clock)

@@ -2,6 +2,7 @@
  * Lists of a cluster that ends a read when it meets too many deleted rows, as Cassandra does.
  *
  *	scylla_deleted_test         over a simulated one
+ *	scylla_deleted_test timeouts  over one where such a read times out, as on ScyllaDB
  *	scylla_deleted_test MOST    on real nodes, as real_nodes.h has them, where a read may meet so many
  */
 #include "store/scylla/store_scylla.h"
@@ -23,6 +24,7 @@
 
 static struct {
 	unsigned most; /* deleted rows that a read may meet */
+	bool times_out;
 	const char *real;
 	struct fake_scylla server;
 	struct clock clock;
@@ -34,7 +36,8 @@ static void start_simulated(void)
 	char order[64];
 
 	fake_scylla_start(&rig.server, "--nodes 3");
-	snprintf(order, sizeof(order), "tombstones %u", rig.most);
+	snprintf(order, sizeof(order), "%s %u", rig.times_out ? "timeouts" : "tombstones",
+		 rig.most);
 	fake_scylla_order(&rig.server, order);
 }
 
@@ -51,7 +54,10 @@ static struct store_backend *open_backend(void)
 	struct store_backend *store;
 	struct err err;
 
-	options.cql = (struct cql_options){ .hosts = &host, .n_hosts = 1, .port = rig.server.port };
+	options.cql = (struct cql_options){ .hosts = &host,
+					    .n_hosts = 1,
+					    .port = rig.server.port,
+					    .retries = rig.times_out ? -1 : 0 };
 	if (!store_scylla_open(&options, &store, &err))
 		fail_msg("%s", err.text);
 	return store;
@@ -203,7 +209,8 @@ static void one_millisecond_may_not(void **state UNUSED)
 	write_pins(WRITE_DELETE, (struct pins){ "ms", 0, rig.most + 1, PLACE_MS * (rig.most + 1) });
 	assert_false(list("ms", &n, &err));
 	assert_int_equal(err.code, ERR_TOO_MUCH);
-	assert_non_null(strstr(err.text, "tombstone_failure_threshold"));
+	assert_non_null(
+		strstr(err.text, rig.times_out ? "timed out" : "tombstone_failure_threshold"));
 }
 
 static bool count(void *ctx, const void *row UNUSED)
@@ -259,6 +266,75 @@ static void rows_without_a_cause_are_found_behind_such_places(void **state UNUSE
 	orphan_walk_free(walk);
 }
 
+/* Writes or purges the three records of `n` requests, starting with number `first`. */
+static void write_requests(const char *cid, enum write_kind kind, unsigned first, unsigned n,
+			   int64_t at_us)
+{
+	static struct store_write writes[3 * 256];
+	static struct fact_row rows[ARRAY_LEN(writes)];
+	struct err err;
+
+	for (unsigned i = 0, k = 0; i < 3 * n; i++) {
+		static const uint8_t number[8] = { 1 };
+		static const uint8_t kinds[] = { FACT_CREATE, FACT_REVISION, FACT_END };
+
+		rows[k].fact = (struct fact){
+			.cid = slice_str(cid),
+			.owner = SLICE_LIT("purged"),
+			.request_id =
+				ulid_make(DAY * (US_PER_DAY / 1000) + first + i / 3, 0, 0, number),
+			.rev = i % 3,
+			.kind = kinds[i % 3],
+		};
+		writes[k] = (struct store_write){ TABLE_PINS_BY_CID, kind, 0, (uint64_t)at_us,
+						  &rows[k] };
+		if (++k < ARRAY_LEN(writes) && i + 1 < 3 * n)
+			continue;
+		if (!rig.store->ops->write(rig.store, writes, k, &err))
+			fail_msg("%s", err.text);
+		k = 0;
+	}
+}
+
+/* Each day's purge leaves fewer tombstones than a read may meet, and all days together more.  At the
+ * default threshold these are 60,000 requests.  One request of each day stays. */
+static void a_cid_with_many_purged_requests_stays_readable(void **state UNUSED)
+{
+	const unsigned most = rig.most > 1000 ? rig.most : 1000, a_day = most * 3 / 20, days = 4;
+	const struct fact_row key = { .fact.cid = SLICE_LIT("popular") };
+	const struct store_query query = { TABLE_PINS_BY_CID, &key, 3 };
+	int64_t at_us = clock_wall_us(&rig.clock) - (days + 1) * US_PER_DAY;
+	unsigned n = 0;
+	struct err err;
+
+	if (!rig.real)
+		fake_scylla_order(&rig.server, rig.times_out ? "timeouts 1000" : "tombstones 1000");
+	for (unsigned day = 0; day < days; day++, at_us += US_PER_DAY) {
+		write_requests("popular", WRITE_PUT, day * (a_day + 1), 1, at_us);
+		write_requests("popular", WRITE_DELETE, day * (a_day + 1) + 1, a_day, at_us);
+	}
+	if (!rig.store->ops->read(rig.store, &query, count, &n, &err))
+		fail_msg("%s", err.text);
+	assert_int_equal(n, 3 * days);
+}
+
+/* Without the drop one millisecond would have too many tombstones. */
+static void an_old_empty_place_is_dropped_whole(void **state UNUSED)
+{
+	struct err err;
+	unsigned n;
+
+	write_pins(WRITE_DELETE, (struct pins){ "purged", 0, rig.most / 2, PLACE_MS * rig.most });
+	/* One in 256 is sampled. */
+	write_requests("listed", WRITE_DELETE, 1, 1024,
+		       clock_wall_us(&rig.clock) + US_PER_H + US_PER_MIN);
+	write_pins(WRITE_DELETE,
+		   (struct pins){ "purged", 0, rig.most * 3 / 4, PLACE_MS * rig.most, true });
+	if (!list("purged", &n, &err))
+		fail_msg("%s", err.text);
+	assert_int_equal(n, 0);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -269,8 +345,12 @@ int main(int argc, char **argv)
 		cmocka_unit_test(one_millisecond_may_not),
 		cmocka_unit_test(what_lies_behind_a_place_with_too_many_is_found_by_who_reads_all),
 		cmocka_unit_test(rows_without_a_cause_are_found_behind_such_places),
+		cmocka_unit_test(an_old_empty_place_is_dropped_whole),
+		cmocka_unit_test(a_cid_with_many_purged_requests_stays_readable),
 	};
 
+	rig.times_out = argc > 1 && strcmp(argv[1], "timeouts") == 0;
+	argc -= rig.times_out;
 	rig.most = argc > 1 ? (unsigned)atoi(argv[1]) : 50;
 	rig.real = argc > 1 ? getenv("CASSANDRA_HOST") : NULL;
 	return cmocka_run_group_tests(tests, setup, teardown);

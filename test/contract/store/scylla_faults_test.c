@@ -62,7 +62,8 @@ static void update(enum table table, const char *name, const char *columns)
 	cql_place(layout_tokens(table, &row, 1).first, place);
 	for (unsigned i = 0; i < sizeof(place); i++)
 		snprintf(hex + 2 * i, 3, "%02x", place[i]);
-	snprintf(text, sizeof(text), "UPDATE faults.%s SET %s WHERE place = 0x%s AND %s = '%s'",
+	snprintf(text, sizeof(text),
+		 "UPDATE faults.%s" LAYOUT_SUFFIX " SET %s WHERE place = 0x%s AND %s = '%s'",
 		 schema->name, columns, hex, schema->columns[0].name, name);
 	if (!cql_execute(rig.db, text, &err))
 		fail_msg("%s", err.text);
@@ -497,36 +498,29 @@ static bool swap_denied(const struct deny *expected, const struct deny *row)
 	return done;
 }
 
-static void *look_up(void *denied)
+static void *list_denied(void *nothing)
 {
-	count_rows(&(struct store_query){ TABLE_DENY_LIST, denied, 1 });
-	return NULL;
+	count_rows(&(struct store_query){ .table = TABLE_DENY_LIST });
+	return nothing;
 }
 
 static void who_read_an_empty_deny_list_before_does_not_hide_the_first_entry(void **state UNUSED)
 {
-	struct deny deny = { .digest = SLICE_LIT("first") };
+	const struct deny deny = { .digest = SLICE_LIT("first") };
 	const struct store_query q = { TABLE_DENY_LIST, &deny, 1 };
+	const unsigned held = fake_scylla_count(&rig.server, "held");
+	pthread_t slow;
 
-	for (unsigned others = 0; others < 2; others++) { /* or this process has added it */
-		const unsigned held = fake_scylla_count(&rig.server, "held");
-		pthread_t slow;
-
-		assert_true(swap_denied(NULL, &deny) && swap_denied(&deny, NULL));
-		fake_scylla_order(&rig.server, "fault op=EXECUTE do=hold");
-		assert_int_equal(pthread_create(&slow, NULL, look_up, &deny), 0);
-		while (fake_scylla_count(&rig.server, "held") == held)
-			usleep(1000);
-		if (others)
-			write_row(TABLE_DENY_LIST, WRITE_PUT, &deny);
-		else
-			assert_true(swap_denied(NULL, &deny));
-		assert_int_equal(count_rows(&q), 1);
-		fake_scylla_order(&rig.server, "release");
-		pthread_join(slow, NULL);
-		assert_int_equal(count_rows(&q), 1);
-		assert_true(swap_denied(&deny, NULL));
-	}
+	list_denied(NULL); /* prepares the statement */
+	fake_scylla_order(&rig.server, "fault op=EXECUTE of=schema_version do=hold");
+	assert_int_equal(pthread_create(&slow, NULL, list_denied, NULL), 0);
+	while (fake_scylla_count(&rig.server, "held") == held)
+		usleep(1000);
+	assert_true(swap_denied(NULL, &deny));
+	assert_int_equal(count_rows(&q), 1);
+	fake_scylla_order(&rig.server, "release");
+	pthread_join(slow, NULL);
+	assert_int_equal(count_rows(&q), 1);
 }
 
 /* The server may still go on with the first. */

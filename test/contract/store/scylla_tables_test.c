@@ -16,6 +16,8 @@
 
 #include "lib/fake_scylla.h"
 #include "store/rows.h"
+#include "store/scylla/keyspace.h"
+#include "store/scylla/notes.h"
 
 #define REPLICATION "{'class': 'SimpleStrategy', 'replication_factor': 3}"
 #define AT_ONCE     4
@@ -124,6 +126,7 @@ static void tables_of_another_version_are_refused(void **state)
 	assert_true(tables_make(db, "other", REPLICATION, NULL, &err));
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		set_version(db, "other", cases[i].version);
+		assert_true(note_set(db, "other", NOTE_COMPATIBLE_FROM, cases[i].version, &err));
 		assert_false(tables_make(db, "other", REPLICATION, NULL, &err));
 		assert_non_null(strstr(err.text, cases[i].why));
 		assert_false(tables_find(db, "other", &err));
@@ -135,6 +138,55 @@ static void tables_of_another_version_are_refused(void **state)
 	}
 }
 
+static void a_newer_version_that_only_adds_tables_is_usable(void **state UNUSED)
+{
+	CLEANUP(cql_close) struct cql *db = open_session();
+	struct err err = { 0 };
+
+	assert_true(tables_make(db, "newer", REPLICATION, NULL, &err));
+	set_version(db, "newer", tables_newest + 1);
+	assert_true(tables_find(db, "newer", &err));
+	assert_true(tables_make(db, "newer", REPLICATION, NULL, &err));
+	assert_true(tables_upgrade(db, "newer", &err));
+	assert_int_equal(version(db, "newer"), tables_newest + 1);
+}
+
+static void an_upgrade_creates_a_missing_table_of_the_same_version(void **state UNUSED)
+{
+	CLEANUP(cql_close) struct cql *db = open_session();
+	struct err err = { 0 };
+
+	assert_true(tables_make(db, "same", REPLICATION, NULL, &err));
+	execute(db, "DROP TABLE", "same", "event_log_v5");
+	assert_true(tables_upgrade(db, "same", &err));
+	execute(db, "SELECT body FROM", "same", "event_log_v5");
+}
+
+static void the_first_start_works_on_one_node_of_an_old_scylladb(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct fake_scylla shared = server;
+	struct err err = { 0 };
+	struct keyspace made;
+	struct cql *db;
+
+	fake_scylla_start(&server, "--nodes 1 --shards 2 --old --strict");
+	db = open_session();
+	if (!tables_make(db, "defaults", KEYSPACE_REPLICATION, NULL, &err))
+		fail_msg("%s", err.text);
+	assert_true(keyspace_read(db, "defaults", mem, &made, &err));
+	assert_true(keyspace_has_one_replica(&made));
+	assert_false(tables_make(db, "chosen",
+				 "{'class': 'NetworkTopologyStrategy', 'dc1': 2} AND tablets = "
+				 "{'enabled': true}",
+				 NULL, &err));
+	assert_non_null(
+		strstr(err.text, "`DROP KEYSPACE chosen` and change store.scylla.replication"));
+	cql_close(db);
+	fake_scylla_stop(&server);
+	server = shared;
+}
+
 /* As a program before this one has left them: without a table, and one without a column. */
 static void make_older(struct cql *db, const char *keyspace)
 {
@@ -142,13 +194,15 @@ static void make_older(struct cql *db, const char *keyspace)
 
 	if (!tables_make(db, keyspace, REPLICATION, NULL, &err))
 		fail_msg("%s", err.text);
-	execute(db, "DROP TABLE", keyspace, "deny_list");
-	execute(db, "DROP TABLE", keyspace, "owner_totals");
+	execute(db, "DROP TABLE", keyspace, "deny_list_v5");
+	execute(db, "DROP TABLE", keyspace, "owner_totals_v5");
 	execute(db, "CREATE TABLE", keyspace,
-		"owner_totals (place blob, owner text, writer int, status smallint, pins bigint, "
+		"owner_totals_v5 (place blob, owner text, writer int, status smallint, pins "
+		"bigint, "
 		"PRIMARY KEY (place, owner, writer, status))");
 	execute(db, "INSERT INTO", keyspace,
-		"owner_totals (place, owner, writer, status, pins) VALUES (0x01, 'ada', 1, 2, 7)");
+		"owner_totals_v5 (place, owner, writer, status, pins) VALUES (0x01, 'ada', 1, 2, "
+		"7)");
 	set_version(db, keyspace, tables_newest - 1);
 }
 
@@ -162,8 +216,9 @@ static void assert_upgraded(struct cql *db, const char *keyspace)
 	int64_t pins;
 
 	assert_int_equal(version(db, keyspace), tables_newest);
-	execute(db, "SELECT reason FROM", keyspace, "deny_list");
-	if (!cql_prepare(db, arena_printf(mem, "SELECT pins, bytes FROM %s.owner_totals", keyspace),
+	execute(db, "SELECT reason FROM", keyspace, "deny_list_v5");
+	if (!cql_prepare(db,
+			 arena_printf(mem, "SELECT pins, bytes FROM %s.owner_totals_v5", keyspace),
 			 &call.statement, &err) ||
 	    !cql_run(db, &call, mem, &rows, &err))
 		fail_msg("%s", err.text);
@@ -253,11 +308,11 @@ static void a_half_made_keyspace_is_finished_by_the_next(void **state)
 
 	(void)state;
 	begin_tables(db, "half", 1);
-	assert_true(cql_execute(db, "DROP TABLE half.wake", &err));
+	assert_true(cql_execute(db, "DROP TABLE half.wake_v5", &err));
 	assert_int_equal(version(db, "half"), 0);
 	assert_true(tables_make(db, "half", REPLICATION, NULL, &err));
 	assert_int_equal(version(db, "half"), tables_newest);
-	assert_true(cql_execute(db, "SELECT cid FROM half.wake", &err));
+	assert_true(cql_execute(db, "SELECT cid FROM half.wake_v5", &err));
 }
 
 /* One has made it and cannot say so any more; one has come back and does not know of the keyspace. */
@@ -327,6 +382,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(of_several_at_once_one_makes_them),
 		cmocka_unit_test(tables_of_another_version_are_refused),
+		cmocka_unit_test(a_newer_version_that_only_adds_tables_is_usable),
+		cmocka_unit_test(an_upgrade_creates_a_missing_table_of_the_same_version),
+		cmocka_unit_test(the_first_start_works_on_one_node_of_an_old_scylladb),
 		cmocka_unit_test(an_upgrade_adds_what_is_missing),
 		cmocka_unit_test(an_upgrade_that_was_killed_is_gone_on_with),
 		cmocka_unit_test(a_half_made_keyspace_is_finished_by_the_next),

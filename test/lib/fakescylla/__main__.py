@@ -8,7 +8,8 @@ It prints one JSON line with where its nodes listen, then obeys lines on its inp
 with one (orders below), and ends when that ends.  --shards 0 makes it an Apache Cassandra.  --ca: who
 connects has to show a certificate that one of these has signed.  Nodes lie in the data centres by turns.  --nat: source ports choose no shard, as behind a NAT; --shut: the port
 where they do is shut.  --odd: the last node holds no tokens, and system.peers has a row that is half
-filled.  --strict: statements are refused while too few nodes are up for their consistency.  --reach:
+filled.  --strict: statements are refused while too few nodes are up for their consistency, and tables
+with tablets if their keyspace has more replicas than there are nodes.  --reach:
 connections land on so many shards alone.  --mapped: nodes tell their addresses as those of IPv6.
 --warn: every answer comes with a warning.  --page: pages have at most so many rows.  --random: tokens are
 those of RandomPartitioner.  Keyspaces with NetworkTopologyStrategy have tablets unless they say no;
@@ -28,7 +29,7 @@ Orders:
           flags: the answer says that it has what these stand for, and has not; quit: as hold, but the
           connection gets an error on stream 0 and is not served any more, as when ScyllaDB shuts down in
           the middle of a frame.  What a node was not told of suffers nothing: it says so)
-          of=TABLE: only of prepared statements on this table; like=REGEX: with such a text
+          of=TABLE: only of prepared statements on this table, named without _v5; like=REGEX: with such a text
           text=WORD, extra=HEX: what an error says, and has behind that
     release 2                                 the first two answers that are held go, in any order;
                                               without a number all
@@ -48,6 +49,9 @@ Orders:
                                               and the others tell the same of it meanwhile
     clock -60                                 those of all nodes are so many seconds ahead
     tombstones 50                             a read that meets more deleted rows fails, as in Cassandra
+    timeouts 50                               it times out instead, as in ScyllaDB once they are past their
+                                              grace period and no longer end a page
+    sync periodic                             the commitlog_sync that nodes report; at first batch
     rename                                    what is prepared from now on gets another id
     mark                                      it is marked as conditional, whatever its text says
     password P                                what new connections have to say
@@ -100,6 +104,8 @@ class Cluster:
         self.traces = []  # (when it can be read, sessions or events, row)
         self.remembered, self.renamed = 1000, 0  # statements that a node knows at most
         self.marks_all = False
+        self.sync = "batch"
+        self.database.most_replicas = options.nodes if options.strict else float("inf")
         self.nodes = [Node(self, i) for i in range(1, options.nodes + 1)]
         self.ring = sorted((t, n) for n in self.nodes for t in n.tokens)
         self.database.make_tablets = lambda: Tablets(self.nodes, options.shards, options.replicas)
@@ -171,7 +177,11 @@ class Node:
 
     def system(self, table):
         if table.name == "local":
-            return [self.row() | self.old_version()]
+            features = b"LWT,TABLETS" + (b"" if self.cluster.options.old else b",LWT_WITH_TABLETS")
+            return [self.row() | self.old_version() | {"supported_features": features}]
+        if table.name in ("config", "settings"):
+            mode = f'"{self.cluster.sync}"' if table.name == "config" else self.cluster.sync
+            return [{"name": b"commitlog_sync", "value": mode.encode()}]
         if table.name == "peers":
             half = [{"peer": bytes([127, 0, 0, 99])}] if self.cluster.options.odd else []
             return half + [n.row() | ({"schema_version": OLD_VERSION} if n.behind else {})
@@ -297,7 +307,7 @@ class Connection:
         asked = [self.cluster.prepared[ident][0] for ident in statements]
         texts = [said["text"] for said in asked]
         texts += [wire.Reader(body).long_string()] if opcode == wire.QUERY else []
-        tables = {said["table"][-1] for said in asked}
+        tables = {said["table"][-1].removesuffix("_v5") for said in asked}
         for f in self.cluster.faults:
             if (int(f.get("node", 0)) in (0, self.node.number) and f.get("of") in (None, *tables) and
                     ("like" not in f or any(re.search(f["like"], text) for text in texts)) and
@@ -675,8 +685,11 @@ async def obey(cluster, line):
         cluster.nodes[int(rest[0]) - 1].behind = int(rest[1])
     elif order == "clock":
         cluster.database.ahead = int(rest[0])
-    elif order == "tombstones":
+    elif order in ("tombstones", "timeouts"):
         cluster.database.dead_most = int(rest[0])
+        cluster.database.dead_time_out = order == "timeouts"
+    elif order == "sync":
+        cluster.sync = rest[0]
     elif order == "rename":
         cluster.renamed += 1
     elif order == "mark":

@@ -41,7 +41,11 @@ COLUMNS = {
         "session_id": "uuid", "event_id": "timeuuid", "activity": "text", "source": "inet",
         "source_elapsed": "int", "thread": "text"},
 }
+SETTINGS = {"name": "text", "value": "text"}
+OF_CASSANDRA = {("system_views", "settings"): SETTINGS}
 OF_SCYLLA = {
+    ("system", "local"): COLUMNS["system", "local"] | {"supported_features": "text"},
+    ("system", "config"): SETTINGS,
     ("system_schema", "scylla_keyspaces"): {"keyspace_name": "text", "consistency": "text"},
     ("system_schema", "scylla_tables"): {
         "keyspace_name": "text", "table_name": "text", "partitioner": "text"},
@@ -50,7 +54,7 @@ OF_SCYLLA = {
 
 def columns(name, like_scylla):
     """Of the table with that name, a pair, or None."""
-    return COLUMNS.get(name) or like_scylla and OF_SCYLLA.get(name) or None
+    return (OF_SCYLLA if like_scylla else OF_CASSANDRA).get(name) or COLUMNS.get(name)
 
 
 def columns_of(table):

@@ -42,6 +42,8 @@ class Database:
         self.version, self.clock = 0, 0
         self.ahead = 0  # seconds
         self.dead_most = float("inf")  # deleted rows that a read may meet
+        self.dead_time_out = False  # then it times out, and does not fail
+        self.most_replicas = float("inf")  # of a table with tablets
 
     def wall_us(self):
         return time.time_ns() // 1000 + self.ahead * 10**6
@@ -246,6 +248,9 @@ class Database:
     def cell(self, table, partition, row, asked):
         if isinstance(asked, str):
             return row.get(asked)
+        if asked[0] == "writetime":
+            cells = table.partitions[partition].rows[tuple(row[n] for n in table.clustering)].cells
+            return wire.encode(("bigint",), cells[asked[1]][0]) if asked[1] in row else None
         if asked == ("now",):
             return self.time_uuid()
         return wire.encode(("bigint",), wire.token(table.key_of(partition)))
@@ -269,6 +274,10 @@ class Database:
         for partition, clustering, row in found:
             if row is None:
                 dead += 1
+                if dead > self.dead_most and self.dead_time_out:
+                    timeout = Bad(f"Operation timed out for {table.keyspace}.{table.name}", 0x1200)
+                    timeout.extra = wire.short(4) + wire.integer(0) + wire.integer(1) + b"\0"
+                    raise timeout
                 if dead > self.dead_most:
                     raise Bad("Operation failed - received 0 responses and 1 failures: "
                               "READ_TOO_MANY_TOMBSTONES from /127.0.0.1:7000", 0x1300)
@@ -276,7 +285,7 @@ class Database:
                 answer.rows.append([self.cell(table, partition, row, n) for n in asked])
             if len(answer.rows) == left:
                 break
-            cut = self.like_scylla and dead == DEAD_A_PAGE
+            cut = self.like_scylla and dead == DEAD_A_PAGE and not self.dead_time_out
             if page and (len(answer.rows) == page or cut):  # there may be more
                 left = left and left - len(answer.rows)
                 answer.state = pickle.dumps((partition, clustering, left))
@@ -378,6 +387,10 @@ class Database:
                 raise Bad(f"Keyspace {name[0]} doesn't exist", 0x2200)
             if name in self.tables and not said["absent"]:
                 raise Bad(f"Table {name[0]}.{name[1]} already exists", 0x2400)
+            asked = max((int(n) for n in self.keyspaces[name[0]].values() if str(n).isdigit()), default=0)
+            if name[0] in self.with_tablets and asked > self.most_replicas:
+                raise Bad(f"Datacenter dc1 doesn't have enough token-owning nodes for replication_factor={asked}",
+                          0x2300)
             partition, clustering = said["key"]
             order = said["with"].get("order", {})
             self.tables.setdefault(name, Table(*name, said["columns"], partition, clustering,

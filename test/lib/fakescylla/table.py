@@ -84,4 +84,7 @@ class Table:
         if partition.order is None:
             partition.order = sorted(partition.rows, key=functools.cmp_to_key(self.compare))
         for key in list(partition.order):
-            yield key, partition.rows[key].live(partition.deleted_at(key))
+            row, covered = partition.rows[key], partition.deleted_at(key)
+            cells = row.live(covered)
+            if cells is not None or covered < max(row.deleted, 0):  # else a wider tombstone hides it
+                yield key, cells

@@ -1,0 +1,118 @@
+#include "store/scylla/keyspace.h"
+
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "cql/request.h"
+#include "cql/text.h"
+#include "store/scylla/raw.h"
+
+#define DEFAULT_REPLICAS 3
+
+static bool count_nodes(struct cql *db, struct arena *mem, unsigned *nodes, struct err *err)
+{
+	struct cql_rows others;
+
+	if (!raw_run(db, (struct cql_call){ .consistency = CQL_ONE }, NULL, mem, &others, err,
+		     CQL_OTHERS_SCHEMAS))
+		return false;
+	*nodes = others.n + 1;
+	return true;
+}
+
+/* ",A,B,": what this ScyllaDB node supports.  If it does not say, creating the tables will. */
+static const char *read_features(struct cql *db, struct arena *mem)
+{
+	struct cql_rows rows;
+	struct slice cell;
+	struct err err;
+
+	if (!cql_is_scylla(db) ||
+	    !raw_run(db, (struct cql_call){ .consistency = CQL_ONE }, NULL, mem, &rows, &err,
+		     "SELECT supported_features FROM " CQL_OWN_ROW) ||
+	    !cql_next_row(&rows, &cell, 1) || cell.len == 0)
+		return "";
+	return arena_printf(mem, ",%.*s,", SLICE_FMT(cell));
+}
+
+/* NULL if they can stay on. */
+static const char *why_no_tablets(const char *features, const char *replication)
+{
+	if (!strstr(features, ",TABLETS,") || strstr(replication, "tablets"))
+		return NULL;
+	if (!strstr(features, ",LWT_WITH_TABLETS,"))
+		return "this ScyllaDB has no lightweight transactions on tablets";
+	return strstr(replication, "SimpleStrategy") ? "SimpleStrategy does not support them"
+						     : NULL;
+}
+
+bool keyspace_choose_replication(struct cql *db, const char *wanted, struct buf *out,
+				 struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const char *why = why_no_tablets(read_features(db, mem), wanted);
+	unsigned nodes = DEFAULT_REPLICAS;
+
+	if (strcmp(wanted, KEYSPACE_REPLICATION) == 0 && !count_nodes(db, mem, &nodes, err))
+		return false;
+	if (nodes < DEFAULT_REPLICAS) {
+		buf_printf(out, "{'class': 'NetworkTopologyStrategy', 'replication_factor': %u}",
+			   nodes);
+		log_warn("the replication factor was lowered from %d to %u, the number of database "
+			 "nodes; after adding nodes, raise it with ALTER KEYSPACE and run a repair",
+			 DEFAULT_REPLICAS, nodes);
+	} else {
+		buf_add_str(out, wanted);
+	}
+	if (why) {
+		buf_add_str(out, KEYSPACE_NO_TABLETS);
+		log_info("creating the keyspace without tablets, because %s", why);
+	}
+	return true;
+}
+
+bool keyspace_read(struct cql *db, const char *name, struct arena *mem, struct keyspace *out,
+		   struct err *err)
+{
+	CLEANUP(buf_free) struct buf shown = { 0 };
+	struct cql_call call = { .n_values = 1, .idempotent = true };
+	struct cql_columns columns;
+	struct cql_column column;
+	struct cql_rows rows;
+	struct slice cell;
+	VALUES v = { 0 };
+
+	*out = (struct keyspace){ .shown = "" };
+	cql_put_text(&v.bytes, slice_str(name));
+	call.values = buf_slice(&v.bytes);
+	if (!cql_prepare(db,
+			 "SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?",
+			 &call.statement, err) ||
+	    !cql_run(db, &call, mem, &rows, err))
+		return false;
+	out->exists = cql_next_row(&rows, &cell, 1);
+	if (!out->exists)
+		return true;
+	cql_replication_read(cell, mem, &out->replication);
+	columns = *cql_statement_columns(call.statement);
+	cql_next_column(&columns, &column);
+	cql_put_cell_text(&column, cell, &shown);
+	out->shown = arena_printf(mem, "%.*s", SLICE_FMT(buf_slice(&shown)));
+	return true;
+}
+
+bool keyspace_has_one_replica(const struct keyspace *keyspace)
+{
+	const struct cql_replication *r = &keyspace->replication;
+
+	return r->simple == 1 || (r->n_dcs == 1 && r->dcs[0].n == 1);
+}
+
+bool keyspace_text_has_one_replica(const char *replication)
+{
+	unsigned long replicas = 0;
+
+	for (const char *at = strchr(replication, ':'); at; at = strchr(at + 1, ':'))
+		replicas += strtoul(at + 1 + strspn(at + 1, " '"), NULL, 10);
+	return replicas == 1;
+}

@@ -1,0 +1,33 @@
+/*
+ * keyspace.h -- the replication of a keyspace: chooses it for a new one, and reads it back.
+ */
+#pragma once
+
+#include "base/buf.h"
+#include "cql/cql.h"
+#include "cql/ring.h"
+
+/* The default of store.scylla.replication. */
+#define KEYSPACE_REPLICATION "{'class': 'NetworkTopologyStrategy', 'replication_factor': 3}"
+#define KEYSPACE_NO_TABLETS  " AND tablets = {'enabled': false}"
+
+/* Appends `wanted`, adapted so that the store works on this cluster, and logs each change.  The
+ * default replication factor is lowered to the number of nodes.  Tablets are turned off where
+ * ScyllaDB has no lightweight transactions on them, and for SimpleStrategy. */
+bool keyspace_choose_replication(struct cql *db, const char *wanted, struct buf *out,
+				 struct err *err) MUST_CHECK;
+
+struct keyspace {
+	bool exists;
+	struct cql_replication replication;
+	const char *shown; /* the replication as text */
+};
+
+/* Reads what the cluster knows of a keyspace into `mem`. */
+bool keyspace_read(struct cql *db, const char *name, struct arena *mem, struct keyspace *out,
+		   struct err *err) MUST_CHECK;
+
+/* Whether each row of a keyspace has only one replica. */
+bool keyspace_has_one_replica(const struct keyspace *keyspace);
+/* The same for the text of a replication map. */
+bool keyspace_text_has_one_replica(const char *replication);

@@ -1,0 +1,130 @@
+#include "store/scylla/spread.h"
+
+#include "base/log.h"
+#include "cql/token.h"
+
+#define SAMPLES_PER_STRIPE 1024
+#define INSTANCE_LEASE     "instance/"
+#define SKEW_US            (30 * US_PER_MIN) /* between two processes, as start-up allows */
+
+static bool add_pins(void *ctx, const void *row)
+{
+	*(int64_t *)ctx += ((const struct owner_total *)row)->pins;
+	return true;
+}
+
+static bool count_pins(const struct spread *s, struct slice owner, uint64_t *out, struct err *err)
+{
+	const struct owner_total key = { .owner = owner };
+	const struct store_query query = { .table = TABLE_OWNER_TOTALS,
+					   .equal = &key,
+					   .n_equal = 1 };
+	int64_t pins = 0;
+
+	if (!s->store->ops->read(s->store, &query, add_pins, &pins, err))
+		return false;
+	*out = pins > 0 ? (uint64_t)pins : 0;
+	return true;
+}
+
+static bool move_past_pin(void *ctx, const void *row)
+{
+	int64_t *from_ms = ctx, ms = ulid_ms(&((const struct owner_pin *)row)->request_id);
+
+	if (ms >= *from_ms)
+		*from_ms = ms + 1;
+	return false;
+}
+
+/* The step starts after the newest pin too, in case that is dated in the future. */
+static bool add_step(const struct spread *s, struct slice owner, unsigned count, int64_t delay_us,
+		     struct err *err)
+{
+	const struct owner_pin key = { .owner = owner };
+	const struct store_query newest = {
+		.table = TABLE_OWNER_PINS, .equal = &key, .n_equal = 1, .limit = 1
+	};
+	struct stripe_step step = { count,
+				    (clock_wall_us(s->table->clock) + delay_us) / US_PER_MS };
+
+	if (!s->store->ops->read(s->store, &newest, move_past_pin, &step.from_ms, err) ||
+	    !stripe_table_add(s->table, owner, step, err))
+		return false;
+	log_info("owner %.*s gets %u stripes%s", SLICE_FMT(owner), count,
+		 delay_us > 0 ? " once all processes know of them" : "");
+	return true;
+}
+
+/* *count is 0 if the owner has enough stripes for `more` further pins. */
+static bool stripes_needed(const struct spread *s, struct slice owner, uint64_t more,
+			   unsigned *count, struct err *err)
+{
+	uint64_t pins;
+
+	if (!count_pins(s, owner, &pins, err))
+		return false;
+	*count = stripes_for(pins + more, s->stripe_pins);
+	if (*count <= stripes_at(s->table->stripes, owner, INT64_MAX).count)
+		*count = 0;
+	return true;
+}
+
+static bool is_sampled(const struct spread *s, const struct store_write *w)
+{
+	const struct owner_pin *pin = w->row;
+
+	return w->table == TABLE_OWNER_PINS && w->kind == WRITE_PUT &&
+	       (uint64_t)cql_token(SLICE_OF(&pin->request_id, sizeof(pin->request_id))) %
+			       (s->stripe_pins / SAMPLES_PER_STRIPE + 1) ==
+		       0;
+}
+
+void spread_after_writes(const struct spread *s, const struct store_write *writes, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		const struct owner_pin *pin = writes[i].row;
+		unsigned count;
+		struct err err;
+
+		if (!is_sampled(s, &writes[i]))
+			continue;
+		if (!stripes_needed(s, pin->owner, 0, &count, &err) ||
+		    (count > 0 && !add_step(s, pin->owner, count, STRIPE_DELAY_US, &err)))
+			log_err(LOG_WARN, &err, "cannot update the stripes of an owner");
+		return;
+	}
+}
+
+struct processes {
+	int64_t now_us;
+	unsigned n;
+};
+
+static bool count_process(void *ctx, const void *row)
+{
+	const struct lease *lease = row;
+	struct processes *p = ctx;
+
+	p->n += slice_starts_with(lease->name, INSTANCE_LEASE) &&
+		lease->until > p->now_us - SKEW_US;
+	return true;
+}
+
+bool spread_expect(const struct spread *s, struct slice owner, uint64_t pins,
+		   struct owner_stripes *out, struct err *err)
+{
+	const struct store_query leases = { .table = TABLE_LEASES };
+	struct processes open = { .now_us = clock_wall_us(s->table->clock) };
+	struct stripe_step step;
+	unsigned count;
+
+	if (!stripes_needed(s, owner, pins, &count, err))
+		return false;
+	/* The caller holds one of the leases. */
+	if (count > 0 && (!s->store->ops->read(s->store, &leases, count_process, &open, err) ||
+			  !add_step(s, owner, count, open.n > 1 ? STRIPE_DELAY_US : 0, err)))
+		return false;
+	step = stripes_at(s->table->stripes, owner, INT64_MAX);
+	*out = (struct owner_stripes){ step.count, step.from_ms * US_PER_MS };
+	return true;
+}

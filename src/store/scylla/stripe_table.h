@@ -1,0 +1,39 @@
+/*
+ * stripe_table.h -- the stored stripe schedules of owners, and a process's copy of them.
+ *
+ * Only large owners have rows, so the table is one partition that each process reads whole once a
+ * minute.  Rows are added by a lightweight transaction and read at serial consistency, so a step
+ * never appears after a reader has missed it.  A new step must take effect only when every process
+ * knows it: STRIPE_DELAY_US covers the age of a copy and the clock skew that start-up allows.
+ */
+#pragma once
+
+#include <stdatomic.h>
+
+#include "base/clock.h"
+#include "cql/cql.h"
+#include "store/scylla/stripes.h"
+
+#define STRIPE_TABLE    "owner_stripes" LAYOUT_SUFFIX
+#define STRIPE_DELAY_US (35 * US_PER_MIN)
+
+struct stripe_table {
+	struct cql *db;
+	const char *keyspace;
+	enum cql_consistency serial;
+	struct clock *clock;
+	struct stripes *stripes; /* the copy; borrowed */
+	/* Zero at first. */
+	atomic_flag refreshing;
+	_Atomic int64_t loaded_mono, loaded_wall; /* when the last successful read began */
+};
+
+/* Reads all schedules into t->stripes. */
+bool stripe_table_load(struct stripe_table *t, struct err *err) MUST_CHECK;
+
+/* Reloads them if that is due.  Fails only if the copy is too old to be used. */
+bool stripe_table_refresh(struct stripe_table *t, struct err *err) MUST_CHECK;
+
+/* Stores a step unless the owner has one with that count, then reloads. */
+bool stripe_table_add(struct stripe_table *t, struct slice owner, struct stripe_step step,
+		      struct err *err) MUST_CHECK;

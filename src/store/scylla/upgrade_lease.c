@@ -1,0 +1,185 @@
+#include "store/scylla/upgrade_lease.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/rand.h"
+#include "cql/token.h"
+#include "store/scylla/raw.h"
+
+#define SERVER  "server"
+#define HOLDER  "schema upgrade"
+#define WAIT_US (100 * US_PER_MS)
+
+struct leases { /* what the table shows */
+	int64_t others;
+	int64_t epoch, turn, until; /* of the `server` lease */
+	bool has_turn;
+	bool upgrading; /* an upgrade holds that one */
+};
+
+enum { NAME, HOLDER_CELL, EPOCH, UNTIL, TURN, CELLS };
+
+static bool refuse(struct slice name, int64_t left_us, struct err *err)
+{
+	if (slice_starts_with(name, "instance/"))
+		return err_set(err, ERR_UNAVAILABLE,
+			       "a server or an import is using the keyspace (lease %.*s). Stop it "
+			       "first. If it was killed, wait %" PRIi64
+			       " minutes or add --assume-stopped",
+			       SLICE_FMT(name), left_us / US_PER_MIN + 1);
+	return err_set(err, ERR_UNAVAILABLE,
+		       "a server is using the keyspace (lease %.*s). Stop all servers and standbys "
+		       "first. If it was killed, wait %" PRIi64 " s",
+		       SLICE_FMT(name), left_us / US_PER_S + 1);
+}
+
+static bool belongs_to_process(const struct upgrade_lease *l, struct slice name)
+{
+	if (slice_starts_with(name, "instance/"))
+		return !l->options->assume_stopped;
+	return slice_eq_str(name, SERVER) || (name.len == 9 && !memcmp(name.ptr + 2, "/member", 7));
+}
+
+static bool take_row(const struct upgrade_lease *l, const struct slice *cells, struct leases *all,
+		     struct err *err)
+{
+	int64_t state[3] = { cql_token(cells[NAME]) }, turn = 0, now = clock_wall_us(l->clock);
+	int64_t *epoch = &state[1], *until = &state[2];
+	bool upgrading = slice_eq_str(cells[HOLDER_CELL], HOLDER);
+
+	if (!cql_get_int(cells[EPOCH], epoch) || !cql_get_int(cells[UNTIL], until) ||
+	    !cql_get_int(cells[TURN], &turn))
+		return err_set(err, ERR_CORRUPT, "lease %.*s is malformed", SLICE_FMT(cells[NAME]));
+	if (*until > now && !upgrading && belongs_to_process(l, cells[NAME]))
+		return refuse(cells[NAME], *until - now, err);
+	if (!slice_eq_str(cells[NAME], SERVER))
+		all->others ^= cql_token(SLICE_OF(state, sizeof(state)));
+	else
+		*all = (struct leases){ all->others,
+					*epoch,
+					turn,
+					*until,
+					!cql_is_null(cells[TURN]),
+					upgrading && *until > now };
+	return true;
+}
+
+/* Fails if a server or an import holds a lease. */
+static bool read_leases(const struct upgrade_lease *l, struct leases *all, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct slice cells[CELLS];
+	struct cql_rows rows;
+
+	*all = (struct leases){ 0 };
+	if (!raw_run(l->db, (struct cql_call){ 0 }, NULL, mem, &rows, err,
+		     "SELECT name, holder, epoch, until, turn FROM %s.leases",
+		     l->options->keyspace))
+		return false;
+	while (cql_next_row(&rows, cells, CELLS))
+		if (!take_row(l, cells, all, err))
+			return false;
+	all->others |= 1;
+	return true;
+}
+
+bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err)
+{
+	struct leases first, now;
+
+	if (!read_leases(l, &first, err))
+		return false;
+	if (first.upgrading)
+		log_info("waiting for the lease of an earlier upgrade to expire");
+	for (now = first; now.upgrading && now.turn == first.turn; usleep(WAIT_US))
+		if (!read_leases(l, &now, err))
+			return false;
+	if (now.upgrading)
+		return err_set(err, ERR_UNAVAILABLE, "another `pinfold schema upgrade` is running");
+	l->others = now.others;
+	l->epoch = now.epoch + 1;
+	l->turn = now.turn;
+	l->has_turn = now.has_turn;
+	return true;
+}
+
+/* Version 4 made its partition keys with a second half of zero. */
+static void add_server_key(struct values *v)
+{
+	const struct lease key = { .name = SLICE_LIT(SERVER) };
+	uint8_t place[CQL_PLACE_BYTES];
+
+	cql_place_with(layout_tokens(TABLE_LEASES, &key, 1).first, 0, place);
+	cql_put_bytes(&v->bytes, SLICE_OF(place, sizeof(place)));
+	cql_put_text(&v->bytes, key.name);
+}
+
+static bool write_lease(struct upgrade_lease *l, int64_t until, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	int64_t began = clock_mono_us(l->clock), turn;
+	struct cql_rows rows;
+	struct slice cell;
+	struct rand rand;
+	VALUES v = { .n = 7 };
+	bool applied;
+
+	rand_init_system(&rand);
+	turn = (int64_t)(rand_u64(&rand) >> 1);
+	cql_put_text(&v.bytes, SLICE_LIT(HOLDER));
+	cql_put_bigint(&v.bytes, l->epoch);
+	cql_put_bigint(&v.bytes, until);
+	cql_put_bigint(&v.bytes, turn);
+	add_server_key(&v);
+	if (l->has_turn)
+		cql_put_bigint(&v.bytes, l->turn);
+	else
+		cql_put_null(&v.bytes);
+	if (!raw_run(l->db, (struct cql_call){ .serial = l->options->serial }, &v, mem, &rows, err,
+		     "UPDATE %s.leases SET holder = ?, epoch = ?, until = ?, turn = ? "
+		     "WHERE place = ? AND name = ? IF turn = ?",
+		     l->options->keyspace))
+		return false;
+	if (!cql_next_row(&rows, &cell, 1) || !cql_get_bool(cell, &applied) || !applied)
+		return err_set(err, ERR_UNAVAILABLE,
+			       "another process has taken the server lease; stop it and run the "
+			       "upgrade again");
+	l->turn = turn;
+	l->has_turn = true;
+	l->renewed_at = began;
+	return true;
+}
+
+bool upgrade_lease_confirm(struct upgrade_lease *l, struct err *err)
+{
+	struct leases now;
+
+	if (!write_lease(l, clock_wall_us(l->clock) + l->options->lease_us, err) ||
+	    !read_leases(l, &now, err))
+		return false;
+	return now.others == l->others ||
+	       err_set(err, ERR_UNAVAILABLE,
+		       "another process has used the keyspace during the upgrade; stop it and run "
+		       "the upgrade again");
+}
+
+bool upgrade_lease_take(struct upgrade_lease *l, struct err *err)
+{
+	return upgrade_lease_is_free(l, err) && upgrade_lease_confirm(l, err);
+}
+
+bool upgrade_lease_keep(struct upgrade_lease *l, struct err *err)
+{
+	return clock_mono_us(l->clock) - l->renewed_at < l->options->lease_us / 3 ||
+	       upgrade_lease_confirm(l, err);
+}
+
+void upgrade_lease_release(struct upgrade_lease *l)
+{
+	struct err err;
+
+	if (!write_lease(l, 0, &err))
+		log_err(LOG_DEBUG, &err, "cannot release the server lease");
+}

@@ -1,0 +1,36 @@
+/*
+ * upgrade_lease.h -- keeps other processes away from the tables of version 4 during an upgrade.
+ *
+ * The `server` lease keeps servers out.  Nothing keeps out an import, but every process leases an
+ * instance number, so the other leases show whether one has used the keyspace.
+ */
+#pragma once
+
+#include "base/clock.h"
+#include "store/scylla/upgrade.h"
+
+struct upgrade_lease {
+	struct cql *db;
+	const struct upgrade_options *options;
+	struct clock *clock;
+	/* Zero at first. */
+	int64_t others; /* a checksum of all other leases when this one was taken; never 0 */
+	int64_t epoch, turn, renewed_at;
+	bool has_turn;
+};
+
+/* ERR_UNAVAILABLE, naming the holder, if a process may be active.  Waits for the lease of an
+ * upgrade that was killed to expire. */
+bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err) MUST_CHECK;
+
+/* The same, and then takes the lease. */
+bool upgrade_lease_take(struct upgrade_lease *l, struct err *err) MUST_CHECK;
+
+/* Renews it if that is due.  ERR_UNAVAILABLE if it is lost or the other leases have changed. */
+bool upgrade_lease_keep(struct upgrade_lease *l, struct err *err) MUST_CHECK;
+
+/* The same, whether it is due or not. */
+bool upgrade_lease_confirm(struct upgrade_lease *l, struct err *err) MUST_CHECK;
+
+/* Lets an old server start at once.  If that fails, the lease expires. */
+void upgrade_lease_release(struct upgrade_lease *l);
