@@ -20,7 +20,7 @@ static bool is_did(struct slice text)
 		if (!islower(method.ptr[i]) && !isdigit(method.ptr[i]))
 			return false;
 	for (size_t i = 0; i < rest.len; i++)
-		if (!isalnum(rest.ptr[i]) && !memchr(".-_:%", rest.ptr[i], 5))
+		if (!isalnum(rest.ptr[i]) && !slice_count(SLICE_LIT(".-_:%"), rest.ptr[i]))
 			return false;
 	return true;
 }

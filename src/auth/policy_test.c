@@ -116,8 +116,8 @@ static void a_policy_that_could_be_misread_is_refused(void **state UNUSED)
 		"{'rules':[{'id':'r','when':[{'attr':'size','op':'at_most','value':1}]}]}",
 		"{'rules':[{'id':'r','when':[{'attr':'name','op':'at_most','value':1}]}]}",
 		"{'rules':[{'id':'r','when':[{'attr':'roles','op':'has','value':'root'}]}]}",
-		"{'rules':[{'id':'r','actions':['pins:read'],'when':[{'attr':'name','op':'in','"
-		"value':''}]}]}",
+		("{'rules':[{'id':'r','actions':['pins:read'],"
+		 "'when':[{'attr':'name','op':'in','value':''}]}]}"),
 	};
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 

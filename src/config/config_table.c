@@ -459,17 +459,16 @@ const struct option_row option_rows[] = {
 	ROW("auth.wallet.resolver", TEXT, auth.wallet.resolver, "", .check = check_protected_url,
 	    .help = "URL that a DID is appended to for resolving methods other than key and pkh, "
 		    "such as https://HOST/1.0/identifiers/."),
-	ROW("auth.wallet.chains", LIST, auth.wallet.chains,
-	    "eip155:1,solana:5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp",
+	ROW("auth.wallet.chains", LIST, auth.wallet.chains, "eip155:1",
 	    .help = "CAIP-2 ids of the chains that did:pkh may use."),
 	ROW("auth.opa.url", TEXT, auth.opa.url, "", .check = check_protected_url,
 	    .help = "Decision of an Open Policy Agent that must also allow each request, such as "
-		    "http://127.0.0.1:8181/v1/data/pinfold/decision."),
+		    "https://HOST/v1/data/pinfold/decision."),
 	DURATION("auth.opa.timeout", auth.opa.timeout_us, "500ms", "1ms", "30s",
 		 "Timeout of a call to OPA."),
 	ROW("auth.vault.url", TEXT, auth.vault.url, "", .check = check_protected_url,
 	    .help = "Vault KV secret with the members of auth.secrets_file, such as "
-		    "https://HOST:8200/v1/secret/data/pinfold."),
+		    "https://HOST/v1/secret/data/pinfold."),
 	ROW("auth.vault.token_file", PATH, auth.vault.token_file, "",
 	    .help = "File with the Vault token. It is read for each reload."),
 

@@ -123,10 +123,13 @@ static bool clean_up(struct identity *id, struct err *err)
 	if (!audit_trim(id->audit, err))
 		return false;
 	do {
-		CLEANUP(arena_free) struct arena *previous = mem; /* holds the position */
+		struct arena *previous = mem; /* holds the position */
+		bool ok;
 
 		mem = arena_new();
-		if (!documents_sweep(&docs, SWEEP_PAGE, mem, &position, err))
+		ok = documents_sweep(&docs, SWEEP_PAGE, mem, &position, err);
+		arena_free(previous);
+		if (!ok)
 			return false;
 	} while (position);
 	return true;

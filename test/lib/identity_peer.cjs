@@ -3,7 +3,6 @@
 // Besides the issuer's own routes, POST /test/NAME with a JSON body calls one of `controls` below.
 const crypto = require('node:crypto');
 const http = require('node:http');
-const { Wallet, encodeBase58, getBytes, SigningKey } = require('ethers');
 
 const url = `http://127.0.0.1:${process.argv[2]}`;
 const KINDS = {
@@ -71,6 +70,7 @@ const controls = {
     return crypto.sign(alg === 'EdDSA' ? null : 'sha256', Buffer.from(text), options).toString('base64url');
   },
   public({ name }) {
+    const { encodeBase58 } = require('ethers/utils');
     const { alg, publicKey } = key(name);
     const jwk = publicKey.export({ format: 'jwk' });
     const [x, y] = [jwk.x, jwk.y].map((part) => Buffer.from(part ?? '', 'base64url'));
@@ -80,7 +80,8 @@ const controls = {
              did: `did:key:z${encodeBase58(Buffer.from([...codec, ...sign, ...x]))}` };
   },
   async wallet({ name, message = '' }) {
-    const wallet = new Wallet(new SigningKey(getBytes(crypto.createHash('sha256').update(name).digest())));
+    const { Wallet } = require('ethers');
+    const wallet = new Wallet(`0x${crypto.createHash('sha256').update(name).digest('hex')}`);
     return { address: wallet.address, signature: await wallet.signMessage(message) };
   },
   // What a user does in the browser during the device flow.

@@ -110,7 +110,8 @@ class Access(servers.Story):
         self.assertEqual(self.ask("GET", "/v1/pins").status, 200)
 
     def test_node_usage_is_hidden_from_tenants(self):
-        self.assertFalse({"free_bytes", "used_bytes", "foreign_pins"} & set(self.ask("GET", "/v1/peers").json["peers"][0]))
+        peer = self.ask("GET", "/v1/peers").json["peers"][0]
+        self.assertFalse({"free_bytes", "used_bytes", "foreign_pins"} & set(peer))
         bearer = {"Authorization": f"Bearer {self.key}"}
         self.assertEqual(servers.ask(self.cluster_port, "GET", "/monitor/metrics/freespace", None, bearer).json, [])
 
@@ -152,7 +153,8 @@ class Access(servers.Story):
         used, idle = p.owner_key("used"), p.owner_key("idle")
 
         def versions():
-            return {key["owner"]: key["pepper_version"] for key in p.ask("GET", "/v1/keys?all_owners=true").json["keys"]}
+            keys = p.ask("GET", "/v1/keys?all_owners=true").json["keys"]
+            return {key["owner"]: key["pepper_version"] for key in keys}
 
         def works(key):
             return p.ask("GET", "/v1/pins", key=key).status == 200

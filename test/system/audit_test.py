@@ -27,7 +27,8 @@ class Crash:
                         keys.append(p.ask("POST", "/v1/keys", {"scope": "read"}).json["id"])
                     elif worker == 1:
                         lines = "".join(json.dumps({"cid": cid_of(next(numbers))}) + "\n" for _ in range(3))
-                        pins.extend(line["pin"]["id"] for line in p.ask("POST", "/v1/bulk/create", key=key, raw=lines).lines)
+                        reply = p.ask("POST", "/v1/bulk/create", key=key, raw=lines)
+                        pins.extend(line["pin"]["id"] for line in reply.lines)
                     else:
                         pins.append(p.pin(cid_of(next(numbers)), key))
 
@@ -59,13 +60,14 @@ class Audit(Crash, servers.Story):
         p.ask("GET", f"/v1/pins/{pin}", key=key)
         p.ask("GET", "/v1/keys", key=key)
         fields = ("owner", "address", "action", "operation", "decision", "outcome", "target")
-        found = [tuple(record.get(name) for name in fields) for record in records(p, "--subject", "key:" + key.split("_")[2])]
+        found = [tuple(record.get(name) for name in fields)
+                 for record in records(p, "--subject", "key:" + key.split("_")[2])]
         self.assertEqual(found, [
             ("acme", "127.0.0.1", "pins:write", "POST /v1/pins", "granted", "ok", f"{pin} {cid_of('a')}"),
             ("acme", "127.0.0.1", "pins:read", "GET /v1/pins/{id}", "granted", "ok", pin),
             ("acme", "127.0.0.1", "keys:read", "GET /v1/keys", "denied", "forbidden", None)])
-        self.assertEqual({record["owner"] for record in p.ask("GET", "/v1/audit", headers={"Pinfold-Owner": "acme"}).json["records"]},
-                         {"acme"})
+        page = p.ask("GET", "/v1/audit", headers={"Pinfold-Owner": "acme"}).json
+        self.assertEqual({record["owner"] for record in page["records"]}, {"acme"})
 
     def test_a_flood_of_reads_is_counted_and_displaces_no_denial(self):
         p = self.start(audit_rate="1")
@@ -86,7 +88,8 @@ class Audit(Crash, servers.Story):
         p.ask("GET", "/v1/pins", key=key)
 
         def export(preset):
-            out = p.cli("audit", "export", "--owner", owner, "--preset", preset, "--format", "csv", "--action", "pins:read")
+            out = p.cli("audit", "export", "--owner", owner, "--preset", preset, "--format", "csv",
+                        "--action", "pins:read")
             return list(csv.DictReader(io.StringIO(out.stdout))), out.stderr
 
         rows, warning = export("hipaa")
@@ -95,7 +98,8 @@ class Audit(Crash, servers.Story):
         self.assertEqual(export("sox")[0], [], "it leaves reads out")
         p.cli("audit", "erase", owner, code=2)
         p.cli("audit", "erase", owner, "--yes")
-        self.assertEqual([(row["subject"], row["address"], row["erased"]) for row in export("gdpr")[0]], [("", "", "true")])
+        self.assertEqual([(row["subject"], row["address"], row["erased"]) for row in export("gdpr")[0]],
+                         [("", "", "true")])
         self.assertEqual(records(p, "--action", "audit:erase")[0]["address"], "127.0.0.1")
         self.assertRegex(p.cli("audit", "verify").stdout, r"PROBLEMS +0")
 

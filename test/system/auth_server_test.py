@@ -19,8 +19,8 @@ class AuthServer(servers.Story):
         self.assertEqual(p.ask("GET", "/v1/pins").status, 503)
         flags = [word for name, value in store.items() for word in ("--" + name.replace("_", "-"), value)]
         with open(log, "wb") as out:
-            auth = subprocess.Popen([servers.PROGRAM, "auth", "--data", self.dir / "auth", "--listen", f"127.0.0.1:{port}",
-                                     *flags], env=p.env(key=False), stderr=out)
+            auth = subprocess.Popen([servers.PROGRAM, "auth", "--data", self.dir / "auth",
+                                     "--listen", f"127.0.0.1:{port}", *flags], env=p.env(key=False), stderr=out)
         self.addCleanup(servers.end_process, auth)
         until(lambda: auth.poll() is not None or p.ask("GET", "/v1/pins").status == 200, "the auth server answers")
         self.assertIsNone(auth.poll(), log.read_text())

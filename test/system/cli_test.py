@@ -200,7 +200,7 @@ class Usage(Case):
         for line in ("pinfold ", "pinfold pin u", "pinfold pin add --repl", "pinfold pin add ", "pinfold pin add --mode ", "pinfold doc ",
                      "pinfold up --log-l", "pinfold up --log-level w"):
             check += f"\necho == {line!r}; complete -C '{line}'"
-        out = subprocess.run(["fish", "--no-config", "-c", check], capture_output=True, text=True, check=True,
+        out = subprocess.run(["fish", "--no-config"], input=check, capture_output=True, text=True, check=True,
                              cwd=self.home.name, env={**self.env, "XDG_DATA_HOME": self.home.name}).stdout
         first, second, third, fourth, *choices = (part.split("\n")[1:-1] for part in out.split("== ")[1:])
         self.assertIn("pin", first)
@@ -242,7 +242,7 @@ class Usage(Case):
 
     def test_every_command_of_the_help_has_help_and_stands_in_the_manual_page(self):
         man = self.run_it("doc", "man").stdout.replace("\\-", "-").replace("\\&", "")
-        lines = re.findall(r"^  ((?:[a-z]+ ?)+)", self.run_it("help").stdout, re.M)
+        lines = re.findall(r"^  ((?:[a-z][a-z-]* ?)+)", self.run_it("help").stdout, re.M)
         self.assertGreater(len(lines), 25)
         for words in (line.strip() for line in lines):
             text = self.run_it(*words.split(), "--help").stdout

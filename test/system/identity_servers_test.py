@@ -96,11 +96,13 @@ class Keycloak(servers.Story):
 
 class Opa(servers.Story):
     def test_opa_narrows_what_roles_allow_and_fails_closed(self):
-        opa = Helper(self.dir / "opa.log", lambda port: [TOOL, "opa", "run", "--server", "--disable-telemetry", "--addr",
-                                                        f"127.0.0.1:{port}", ROOT / "deploy/opa/pinfold.rego"], "/health")
+        opa = Helper(self.dir / "opa.log", lambda port: [
+            TOOL, "opa", "run", "--server", "--disable-telemetry", "--addr", f"127.0.0.1:{port}",
+            ROOT / "deploy/opa/pinfold.rego"], "/health")
         self.addCleanup(opa.stop)
         kubo = self.fake()
-        p = Pinfold(self.dir, [kubo.url], auth_opa_url=f"{opa.url}/v1/data/pinfold/decision", auth_opa_timeout="30s").start()
+        p = Pinfold(self.dir, [kubo.url], auth_opa_url=f"{opa.url}/v1/data/pinfold/decision",
+                    auth_opa_timeout="30s").start()
         key = p.owner_key("acme")
         refused = p.ask("POST", "/v1/pins", {"cid": cid_of(1), "replicas": 3}, key)
         self.assertEqual((refused.status, refused.json["detail"]),

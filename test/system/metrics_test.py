@@ -10,7 +10,8 @@ QUIET = {"store_read_only", "trace_spans_total",  # tracing_test.py feeds the la
          "store_connections_active", "store_connection_errors_total"}  # and cql_, which cluster_test.py feeds
 # Fed, but not by this run.
 LABELS = {'kind="store"', 'kind="nats"', 'kind="other"', 'source="reconciler",op="pin"', 'code="3xx"', 'code="5xx"', 'reason="limit"', 'reason="tls"', 'reason="deadline"', 'reason="surplus"',
-          'status="error"', 'status="timeout"', 'status="unavailable"', 'operation="drop"'}
+          'status="error"', 'status="timeout"', 'status="unavailable"', 'operation="drop"',
+          'access_decisions_total{result="error"}', 'audit_records_total{result="failed"}'}  # failing_store_test.py
 
 
 class Metrics(Story):
@@ -31,7 +32,7 @@ class Metrics(Story):
 
     def test_every_metric_moves(self):
         kubo = FakeKubo()
-        self.pinfold = p = Pinfold(self.dir / "all", [kubo.url], planner_sweep_interval="1h")
+        self.pinfold = p = Pinfold(self.dir / "all", [kubo.url], planner_sweep_interval="1h", audit_rate="1")
         p.start()
         pins = [p.pin(cid_of(n)) for n in range(20)]
         until(lambda: self.series()["store_pins"] == 20, "they are counted")
@@ -42,6 +43,7 @@ class Metrics(Story):
         for path, status in (("/pins", 200), ("/v1/nothing", 404), ("/nothing", 404)):
             self.assertEqual(p.ask("GET", path).status, status)
         self.assertEqual(p.ask("GET", "/pins", key="").status, 401)
+        self.assertEqual(p.ask("GET", "/v1/drift", key=p.owner_key("ada")).status, 403)
         with socket.create_connection(("127.0.0.1", p.port)) as s:
             s.sendall(b"no HTTP\r\n\r\n")
             s.recv(1000)

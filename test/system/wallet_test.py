@@ -9,7 +9,7 @@ from identity import Issuer, totp
 from servers import Pinfold, cid_of
 
 URL = "https://pins.example.com"
-SOLANA = "did:pkh:solana:5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp:"
+SOLANA = "solana:5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp"
 SECP256K1_ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
 
 
@@ -22,7 +22,8 @@ class Wallets(servers.Story):
         kubo = servers.FakeKubo()
         cls.closed = Pinfold(cls.dir / "closed", [kubo.url], auth_wallet_url=URL).start()
         cls.open = Pinfold(cls.dir / "open", [kubo.url], auth_wallet_url=URL, auth_wallet_register_role="pinner",
-                           auth_wallet_resolver=f"{cls.peer.url}/dids/").start()
+                           auth_wallet_resolver=f"{cls.peer.url}/dids/",
+                           auth_wallet_chains=f"eip155:1,{SOLANA}").start()
 
     def post(self, path, body, p=None):
         while (reply := (p or self.open).ask("POST", f"/v1/auth/{path}", body, key="")).status == 429:
@@ -62,7 +63,8 @@ class Wallets(servers.Story):
             {"id": f"{web}#a", "publicKeyJwk": public["ES256"]["jwk"]},
             {"id": f"{web}#b", "publicKeyJwk": public["EdDSA"]["jwk"]}]}})
         cases = [(key["did"], name, 201) for name, key in public.items()]
-        cases += [(SOLANA + public["EdDSA"]["base58"], "EdDSA", 201), (web, "ES256", 201), (web, "EdDSA", 401),
+        cases += [(f"did:pkh:{SOLANA}:{public['EdDSA']['base58']}", "EdDSA", 201),
+                  (web, "ES256", 201), (web, "EdDSA", 401),
                   ("did:web:unknown.example.com", "ES256", 401), (public["EdDSA"]["did"], "EdDSA-other", 401)]
         for did, name, status in cases:
             message = self.challenge(did)

@@ -117,6 +117,17 @@ class FailingStore(unittest.TestCase):
                     self.assertEqual(len(pins), 1)
         self.assert_sound()
 
+    def test_no_change_is_acknowledged_without_its_access_check_and_audit_record(self):
+        def prepare():
+            return self.request("POST", "/v1/pins", {"cid": cid_of(f"audited {self.runs}")})
+        for reply, again in self.each_failure("before", prepare):
+            reply = reply if reply.status == 202 else again()
+            targets = [record.get("target", "") for record in self.ask("GET", "/v1/audit").json["records"]]
+            self.assertIn(f"{reply.json['id']} {reply.json['cid']}", targets)
+        metrics = self.ask("GET", "/metrics").body.decode()
+        self.assertRegex(metrics, 'access_decisions_total{result="error"} [1-9]')
+        self.assertRegex(metrics, 'audit_records_total{result="failed"} [1-9]')
+
     def test_changing_a_pin(self):
         def prepare():
             pin = self.pin(name="old", tags=["x"])
