@@ -31,6 +31,7 @@ struct ip_text {
 /* The usual text of an address; an IPv4 address without its IPv6 prefix. */
 struct ip_text ip_text(const struct ip *ip);
 
+/* From bytes in network order. */
 struct ip ip_from_v4(const uint8_t bytes[4]);
 struct ip ip_from_v6(const uint8_t bytes[16]);
 
