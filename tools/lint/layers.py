@@ -51,6 +51,7 @@ BELOW = {  # folder: what it may include besides itself
     "config": f"{VALUES} auth json net kubo cql store store/scylla",
     "server/scylla": SERVER,
     "server": SERVER,
+    "lib": SERVER,
     "cli/load": VALUES,
     "cli": SERVER,
     "cli/migrate": f"{SERVER} migrate cli",

@@ -14,15 +14,16 @@
 #include "server/role_thread.h"
 #include "server/scylla/cluster_cql.h"
 #include "server/scylla/cluster_sites.h"
+#include "server/scylla/peer_lease.h"
 #include "server/server_file.h"
 #include "service/instance.h"
 #include "store/metered.h"
 #include "store/scylla/advice.h"
 #include "store/scylla/store_scylla.h"
 
-#define SERVER  SLICE_LIT("server") /* its lease */
-#define LOOK_US US_PER_S            /* whether something is to be renewed */
-#define WAIT_US (200 * US_PER_MS)   /* between two tries to be the server */
+#define SERVER  LEADER_LEASE
+#define LOOK_US US_PER_S          /* whether something is to be renewed */
+#define WAIT_US (200 * US_PER_MS) /* between two tries to be the server */
 
 struct cluster_store {
 	const struct config *config;
@@ -96,6 +97,7 @@ static bool become_server(struct cluster_store *c, struct err *err)
 	bool held = false, waits = false;
 
 	for (;;) {
+		int64_t seen = c->watch.until;
 		bool ok = lease_server(c, c->config->store.scylla.lease_us, &held, err);
 
 		if (ok && held)
@@ -104,6 +106,8 @@ static bool become_server(struct cluster_store *c, struct err *err)
 			return false;
 		if (!ok)
 			log_err(LOG_WARN, err, "cannot acquire the leader lease");
+		if (seen != 0 && c->watch.until != seen && !peer_lease_absent(c->store, err))
+			return false;
 		if (told_to_end())
 			return err_set(err, ERR_CANCELED, "stopped while waiting as a standby");
 		if (!waits)

@@ -1,0 +1,88 @@
+/* The cleanup that the planner does when Pinfold servers drive the keyspace. */
+#include "lib/handle.h"
+#include "planning/bury.h"
+#include "service/forgotten.h"
+
+#define WAKES_PAGE 256
+
+struct purge {
+	struct pinfold_call *call;
+	struct store *store;
+	uint64_t before, forgotten;
+	bool ok;
+};
+
+/* Recent rows stay, so that a server that takes over starts with them.  Its sweep finds the rest. */
+static bool drop_wakes(struct pinfold_call *call, struct store *store, int64_t until)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct wake *wakes;
+	int64_t from = 0;
+	size_t n;
+
+	do {
+		arena_reset(mem);
+		if (!call_continues(call) ||
+		    !store_wakes(store, from, until, NULL, WAKES_PAGE, mem, &wakes, &n, &call->err))
+			return false;
+		if (n == 0)
+			break;
+		if (!store_woken(store, wakes, n, &call->err))
+			return false;
+		from = wakes[n - 1].due_at;
+	} while (n == WAKES_PAGE);
+	return true;
+}
+
+/* A CID with copies was managed by a Pinfold server, which still needs its ended requests. */
+static bool decide(void *ctx, const struct cid_view *view, int64_t now_us UNUSED, struct arena *mem,
+		   struct cid_change *out, struct err *err UNUSED)
+{
+	struct request *requests;
+	size_t n = requests_fold(view->facts, view->n_facts, mem, &requests);
+	struct wanted_request *all = arena_new_array(mem, struct wanted_request, n + 1);
+
+	for (size_t i = 0; i < n; i++)
+		all[i] = (struct wanted_request){ &requests[i], requests[i].life == REQUEST_LIVE };
+	bury(view, all, n, view->n_copies == 0, ((struct purge *)ctx)->before, mem, out);
+	return true;
+}
+
+static bool purge_cid(void *ctx, const struct cid_view *view, struct slice position UNUSED,
+		      bool read_ends UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cid_change change = { 0 };
+	struct purge *p = ctx;
+	struct err *err = &p->call->err;
+
+	p->ok = call_continues(p->call) && decide(p, view, 0, mem, &change, err);
+	if (p->ok && change.n_bury > 0)
+		p->ok = (p->forgotten >= p->before ||
+			 forgotten_reach(p->store, p->before, &p->forgotten, err)) &&
+			store_change(p->store, &view->cid, &ctx, 1, decide, mem, err);
+	return p->ok;
+}
+
+enum pinfold_result pinfold_housekeep(struct pinfold_call *call, struct pinfold_state *s)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	int64_t now = clock_wall_us(&s->clock);
+	struct purge purge = { call, s->store, (uint64_t)(now - s->config.planner.forget_us), 0,
+			       true };
+	const char *holder = arena_printf(mem, "%s-%lld", s->instance.holder, (long long)now);
+	struct err *err = &call->err;
+	uint64_t epoch;
+	bool held, ok;
+
+	ok = call_continues(call) &&
+	     store_lease(s->store, SLICE_LIT("ipfs-cluster-housekeeping"), slice_str(holder),
+			 US_PER_DAY, NULL, &held, &epoch, err);
+	if (!ok || !held)
+		return call_result(call, ok);
+	ok = store_trim_events(s->store, CHANGES_STREAM, now - PINFOLD_CHANGES_DAYS * US_PER_DAY,
+			       err) &&
+	     drop_wakes(call, s->store, now - US_PER_H) &&
+	     store_scan_readable(s->store, (struct slice){ NULL, 0 }, purge_cid, &purge, err);
+	return call_result(call, ok && purge.ok);
+}

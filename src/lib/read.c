@@ -1,0 +1,113 @@
+#include "lib/handle.h"
+
+#define CHANGES_PAGE 1000
+
+struct sink {
+	struct pinfold_call *call;
+	pinfold_bytes_fn *fn;
+	void *ctx;
+	bool ok;
+};
+
+enum pinfold_result pinfold_get(struct pinfold_call *call, struct pinfold_state *s, const void *cid,
+				size_t cid_len, pinfold_bytes_fn *fn, void *ctx)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct slice key = { cid, cid_len }, pin;
+	struct cid decoded;
+
+	if (!call_continues(call) || !cid_decode(key, &decoded, &call->err) ||
+	    !state_get(s->store, s->owner, key, mem, &pin, &call->err))
+		return call_result(call, false);
+	if (pin.ptr)
+		return call_result(call, !fn || call_accepts(call, fn(ctx, pin.ptr, pin.len)));
+	err_set(&call->err, ERR_INVALID, "pin is not part of the pinset");
+	return PINFOLD_NOT_FOUND;
+}
+
+enum pinfold_result pinfold_has(struct pinfold_call *call, struct pinfold_state *s, const void *cid,
+				size_t cid_len)
+{
+	return pinfold_get(call, s, cid, cid_len, NULL, NULL);
+}
+
+static bool emit(void *ctx, struct slice bytes, struct err *err UNUSED)
+{
+	struct sink *sink = ctx;
+
+	sink->ok = call_accepts(sink->call, sink->fn(sink->ctx, bytes.ptr, bytes.len));
+	return sink->ok;
+}
+
+static bool emit_pin(void *ctx, const struct request *request)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	return emit(ctx, cluster_pin_bytes(request, mem), NULL);
+}
+
+enum pinfold_result pinfold_list(struct pinfold_call *call, struct pinfold_state *s,
+				 pinfold_bytes_fn *fn, void *ctx)
+{
+	struct sink sink = { call, fn, ctx, true };
+	bool ok =
+		call_continues(call) && state_list(s->store, s->owner, emit_pin, &sink, &call->err);
+
+	return call_result(call, ok && sink.ok);
+}
+
+enum pinfold_result pinfold_marshal(struct pinfold_call *call, struct pinfold_state *s,
+				    pinfold_bytes_fn *fn, void *ctx)
+{
+	struct sink sink = { call, fn, ctx, true };
+
+	return call_result(call, call_continues(call) && state_marshal(s->store, s->owner, emit,
+								       &sink, &call->err));
+}
+
+static bool shard_changes(struct pinfold_call *call, struct pinfold_state *s,
+			  struct event_query query, pinfold_change_fn *fn, void *ctx)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct event_row **rows;
+	struct event_row last;
+	size_t n;
+
+	do {
+		arena_reset(mem);
+		if (!call_continues(call) ||
+		    !store_events(s->store, &query, mem, &rows, &n, &call->err))
+			return false;
+		for (size_t i = 0; i < n; i++) {
+			const struct event_row *row = rows[i];
+
+			if (slice_eq(row->subject, s->owner) &&
+			    !call_accepts(call, fn(ctx, row->body.ptr, row->body.len, row->at,
+						   row->amount < 0)))
+				return false;
+			last = (struct event_row){ .stream = query.stream,
+						   .shard = row->shard,
+						   .hour = row->hour,
+						   .at = row->at,
+						   .id = row->id };
+		}
+		query.after = &last;
+	} while (n == query.limit);
+	return true;
+}
+
+enum pinfold_result pinfold_changes(struct pinfold_call *call, struct pinfold_state *s,
+				    int64_t from_us, int64_t until_us, pinfold_change_fn *fn,
+				    void *ctx)
+{
+	int64_t oldest = clock_wall_us(&s->clock) - PINFOLD_CHANGES_DAYS * US_PER_DAY;
+	struct event_query query = { .stream = CHANGES_STREAM,
+				     .from_us = from_us > oldest ? from_us : oldest,
+				     .until_us = until_us,
+				     .limit = CHANGES_PAGE };
+	bool ok = true;
+
+	for (; ok && query.shard < CHANGES_SHARDS; query.shard++)
+		ok = shard_changes(call, s, query, fn, ctx);
+	return call_result(call, ok);
+}
