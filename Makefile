@@ -1,6 +1,6 @@
 # The verbs.  Meson and Ninja do the work; tools/builds/ describes the builds.
 .DEFAULT_GOAL := all
-.PHONY: all run install uninstall check test test-full test-scylla lint soak bench fuzz cov docs format clean \
+.PHONY: all go run install uninstall check test test-full test-scylla lint soak bench fuzz cov docs format clean \
 	setup setup-test setup-rust
 
 SOURCES = $(shell git ls-files -co --exclude-standard '*.[ch]')
@@ -18,8 +18,12 @@ run: setup ## Pinfold on this machine, with a Kubo of its own if there is none
 	@tools/build release pinfold
 	@tools/run $(ARGS)
 
-install: setup ## the program, its man page and shell completions, under DESTDIR and PREFIX
-	@tools/build release pinfold
+go: setup ## build/ipfs-cluster-scylla, an ipfs-cluster peer with its pinset in ScyllaDB
+	@tools/build release src/lib/libpinfold.a
+	@tools/go build -ldflags='-s -w -r $$ORIGIN/src/lib:$$ORIGIN/../lib' -o ../build/ ./cmd/...
+
+install: setup ## the program, libpinfold, the man page and shell completions, under DESTDIR and PREFIX
+	@tools/build release pinfold src/lib/libpinfold.a
 	@tools/install "$(DESTDIR)$(PREFIX)"
 
 uninstall: ## remove what install has put there; data is never removed

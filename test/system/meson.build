@@ -53,6 +53,8 @@ foreach name, t : {
   'migrate_cluster': ['migrate_cluster_test.py', [], ['once', 'full']],
   'kubo_current': ['kubo_versions_test.py', ['Current'], ['once']],
   'kubo_oldest': ['kubo_versions_test.py', ['Oldest'], ['once', 'full']],
+  'go_state': ['go_peer_test.py', ['State'], ['once', 'full']],
+  'go_peers': ['go_peer_test.py', ['Peers'], ['once', 'full']],
   'ipfs_cluster_ctl': ['ipfs_cluster_ctl_test.py', ['Ctl'], ['once', 'full']],
 }
   test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],
@@ -105,5 +107,5 @@ if meson.project_build_root() == meson.project_source_root() / 'build' # where t
   test('quick_start', find_program('quick_start_test.py'), args: meson.project_source_root(),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 1500)
   test('system/install', find_program('python3'), args: files('install_test.py'),
-    depends: pinfold, env: servers_env, suite: 'system', timeout: 300)
+    depends: [pinfold, libpinfold_static], env: servers_env, suite: 'system', timeout: 300)
 endif
