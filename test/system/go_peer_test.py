@@ -76,8 +76,8 @@ class Peers(servers.Story):
         a, b, c = peers = [Peer(self.dir / f"peer{i}", kubo) for i, kubo in enumerate(kubos)]
         old, new, gone, missed, late = (kubos[0].add(text, pin=False) for text in (b"1", b"2", b"3", b"4", b"5"))
 
-        def everywhere(cid, pinned=True, nodes=kubos):
-            until(lambda: all(bool(k.pinned(cid)) == pinned for k in nodes), f"{cid} pinned everywhere: {pinned}")
+        def everywhere(cid, pinned=True):
+            until(lambda: all((k.pinned(cid) is not None) == pinned for k in kubos), f"{cid} pinned: {pinned}")
 
         a.start()
         ctl(a.port, "pin", "add", "--no-status", old)
@@ -104,7 +104,7 @@ class Peers(servers.Story):
                 servers.ask(a.port, "DELETE", f"/pins/{pin['cid']}")
         ctl(a.port, "pin", "rm", "--no-status", missed)
         ctl(a.port, "pin", "add", "--no-status", late)
-        self.assertTrue(kubos[2].pinned(missed))
+        self.assertIsNotNone(kubos[2].pinned(missed))
         c.run(a, b)
         everywhere(missed, pinned=False)
         everywhere(late)
@@ -118,7 +118,7 @@ class Peers(servers.Story):
             self.assertEqual(len(subprocess.check_output([*program, "state", "export"]).splitlines()), 3)
 
         pinfold = servers.Pinfold(self.dir, [k.url for k in kubos], store="scylla", scylla_hosts=db["hosts"][0],
-                                  scylla_keyspace=db["keyspace"], scylla_lease=db["lease"])
+                                  scylla_keyspace=db["keyspace"], scylla_lease=db["lease"], scylla_connect_timeout="5s")
         pinfold.start(wait=False)
         self.assertNotEqual(pinfold.process.wait(servers.PATIENCE), 0)
         self.assertIn("in use by ipfs-cluster peers", pinfold.tail())
