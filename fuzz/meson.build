@@ -13,6 +13,8 @@ fuzz_targets = {
   'sign_in_message': auth,
   'audit_body': service,
   'auth_wire': role_auth,
+  'price': billing,
+  'usage_event': store,
   'opa_reply': service,
   'session_token': service,
   'json': json,

@@ -32,6 +32,19 @@ enum exit_code cmd_audit_export(struct invocation *in);
 enum exit_code cmd_audit_verify(struct invocation *in);
 enum exit_code cmd_audit_erase(struct invocation *in);
 
+/* cmd_billing.c */
+enum exit_code cmd_usage(struct invocation *in);
+enum exit_code cmd_usage_check(struct invocation *in);
+enum exit_code cmd_price_set(struct invocation *in);
+enum exit_code cmd_price_ls(struct invocation *in);
+enum exit_code cmd_price_assign(struct invocation *in);
+enum exit_code cmd_invoice_preview(struct invocation *in);
+enum exit_code cmd_invoice_issue(struct invocation *in);
+enum exit_code cmd_invoice_ls(struct invocation *in);
+enum exit_code cmd_invoice_show(struct invocation *in);
+enum exit_code cmd_invoice_void(struct invocation *in);
+enum exit_code cmd_invoice_mark_paid(struct invocation *in);
+
 /* cmd_login.c */
 enum exit_code cmd_login(struct invocation *in);
 enum exit_code cmd_logout(struct invocation *in);

@@ -14,6 +14,7 @@ cli = declare_dependency(
     'cmd/cluster_check.c',
     'cmd/cmd_access.c',
     'cmd/cmd_admin.c',
+    'cmd/cmd_billing.c',
     'cmd/cmd_audit.c',
     'cmd/cmd_auth.c',
     'cmd/cmd_bench.c',

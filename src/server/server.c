@@ -26,6 +26,7 @@
 #include "server/policies.h"
 #include "server/role_thread.h"
 #include "server/scylla/cluster_store.h"
+#include "service/billing/usage.h"
 #include "store/mem/store_mem.h"
 #include "store/metered.h"
 #include "store/rocksdb/store_rocksdb.h"
@@ -739,6 +740,9 @@ static bool build(struct server *s, struct err *err)
 	if (!start_tracing(s, err) || !open_store(s, err) ||
 	    !policies_read(c, s->mem, &s->policies, err))
 		return false;
+	if (!usage_open(&(struct documents){ s->store, &s->clock }, err))
+		log_err(LOG_WARN, err,
+			"cannot record opening balances; the next start tries again");
 	s->bus = bus_local_new(&(struct bus_local_options){ .queue_max = (size_t)c->bus.queue_max,
 							    .published = count_published,
 							    .ctx = &s->counting });

@@ -1,4 +1,4 @@
-service_needs = [base, model, json, bus, store, reconcile, auth, crypto, curl]
+service_needs = [base, model, json, bus, store, reconcile, auth, billing, crypto, curl]
 service = declare_dependency(
   link_with: static_library('service',
     'access/access.c',
@@ -17,6 +17,9 @@ service = declare_dependency(
     'audit/record.c',
     'audit/search.c',
     'audit/verify.c',
+    'billing/invoices.c',
+    'billing/prices.c',
+    'billing/usage.c',
     'cache.c',
     'deny.c',
     'documents.c',

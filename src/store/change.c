@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "store/handle.h"
+#include "store/usage_writes.h"
 
 struct target { /* one CID of a change */
 	struct slice cid;
@@ -248,6 +249,7 @@ static void request_writes(const struct derived *d, size_t k, const struct deriv
 		derive_pin_writes(how, was, was_tags, live ? &is : NULL);
 	else if (how->cluster) /* what made it may be on its way yet */
 		derive_gone_writes(how, was, key, tags_of_facts(d->is.view, r->create, mem));
+	usage_writes(how, d->is.view, was, live ? &is : NULL, d->now.now_us);
 }
 
 static void derived_writes(const struct changing *c, const struct derived *d,
@@ -425,7 +427,7 @@ static bool catch_up(struct changing *c, struct target *t, const struct cid_view
 		if (!read_stored(c, &d, 1, err))
 			return false;
 		derived_writes(c, &d, &out);
-		if (!write_all(c->store, &out, err) ||
+		if (!write_usage_first(c->store, &out, err) ||
 		    !view_read(c->store, t->cid, t->bucket, c->mem, &again, err))
 			return false;
 		if (view_same(&is, &again)) {
@@ -452,6 +454,20 @@ static bool write_in_turn(struct store *store, const struct write_list *list, si
 	return ops->write(store->backend, list->at, n_first, err) &&
 	       (n_first == list->n ||
 		ops->write(store->backend, list->at + n_first, list->n - n_first, err));
+}
+
+/* A list that begins with `n_truth` writes of primary rows, which precede all others. */
+static bool write_derived(struct store *store, const struct write_list *list, size_t n_truth,
+			  struct err *err)
+{
+	struct write_list truth = *list, rest = *list;
+
+	if (!has_usage_writes(list))
+		return write_in_turn(store, list, n_truth, err);
+	truth.n = n_truth;
+	rest.at += n_truth;
+	rest.n -= n_truth;
+	return write_all(store, &truth, err) && write_usage_first(store, &rest, err);
 }
 
 /* Writes the truth, its `ends` last, then what follows from it, and looks whether it does. */
@@ -482,7 +498,7 @@ static bool write_changes(struct changing *c, struct target **changed, size_t n,
 		return false;
 	for (size_t i = 0; i < n; i++)
 		derived_writes(c, &all[i], &out);
-	if (!write_in_turn(c->store, &out, all_create ? truth->n : 0, err))
+	if (!write_derived(c->store, &out, all_create ? truth->n : 0, err))
 		return false;
 	for (size_t i = 0; i < n; i++) {
 		changed[i]->settled = all[i].creates;

@@ -6,6 +6,7 @@
  * for many CIDs at once: their rows are asked for side by side, in as many steps as those of one.
  */
 #include "store/handle.h"
+#include "store/usage_writes.h"
 
 /* ---- the rows of one CID ---------------------------------------------------------------- */
 
@@ -189,8 +190,10 @@ static void mend_request(struct mending *m, const struct request *r, const struc
 		&(struct expected){ TABLE_OWNER_PINS, kept(m, TABLE_OWNER_PINS, &is), live, late,
 				    m->derivation.version },
 		was);
-	if (!same)
+	if (!same) {
 		mend_total(m, was, live ? &is : NULL);
+		usage_writes(&m->derivation, m->view->view, was, live ? &is : NULL, m->now.now_us);
+	}
 	could = joined(is_tags, fact_index_tags(r->revision, m->mem), m->mem);
 	if (was)
 		could = joined(could, row_index_tags(was, m->mem), m->mem);
@@ -342,7 +345,7 @@ static bool mend_above(struct store *store, struct view_wanted *views, size_t *n
 	if (!raise_floors(store, views, *n, now_us, err) ||
 	    !views_read(store, views, *n, &nothing, mem, err) ||
 	    !views_mend(store, views, *n, now_us, &out, mended, err) ||
-	    (out.n > 0 && !store->ops->write(store->backend, out.at, out.n, err)))
+	    !write_usage_first(store, &out, err))
 		return false;
 	for (size_t i = 0; i < *n; i++)
 		mended_for[i] = *views[i].view;

@@ -31,6 +31,7 @@ store = declare_dependency(
     'state.c',
     'state_entry.c',
     'store.c',
+    'usage_log.c',
     'view.c',
     include_directories: inc, dependencies: [store_schema, tracing, threads]),
   include_directories: inc, dependencies: [store_schema, tracing, threads])

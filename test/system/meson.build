@@ -21,6 +21,9 @@ foreach t, seconds : stories
 endforeach
 test('system/slo', find_program('python3'), args: files('slo_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
+test('system/billing', find_program('python3'), args: files('billing_test.py'),
+  depends: [pinfold, fake_kubo_server, skew_clock], env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()},
+  suite: 'system', timeout: 300)
 foreach t : ['auth_server', 'every_route']
   test('system/' + t, test_python, args: files(t + '_test.py'),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)

@@ -11,7 +11,7 @@ import sys
 VALUES = "base model"
 SERVICE = f"{VALUES} json tracing store bus reconcile auth billing interop"
 PLANNING = f"{SERVICE} service"
-ROLE = f"{PLANNING} service/access service/audit service/pins planning json net grpc kubo"
+ROLE = f"{PLANNING} service/access service/audit service/billing service/pins planning json net grpc kubo"
 ROLES = "role/api role/auth role/planner role/reconciler role/ttl role/worker role/coordinator"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local"
 SERVER = f"{ROLE} {ROLES} {BACK_ENDS} config cql server server/scylla"
@@ -34,10 +34,12 @@ BELOW = {  # folder: what it may include besides itself
     "store/mem": f"{VALUES} store store/kv",
     "store/rocksdb": f"{VALUES} store store/kv",
     "store/scylla": f"{VALUES} store store/kv cql",
+    "billing": f"{VALUES} json",
     "interop": f"{VALUES} json",
     "service": SERVICE,
     "service/access": PLANNING,
     "service/audit": PLANNING,
+    "service/billing": PLANNING,
     "service/pins": PLANNING,
     "planning": PLANNING,
     "migrate": f"{PLANNING} service/pins json kubo",

@@ -35,6 +35,7 @@ api = declare_dependency(
     'upload.c',
     'v1/v1_add.c',
     'v1/v1_audit.c',
+    'v1/v1_billing.c',
     'v1/v1_buckets.c',
     'v1/v1_caller.c',
     'v1/v1_bulk.c',

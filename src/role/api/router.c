@@ -10,6 +10,7 @@
 #include "role/api/call.h"
 #include "role/api/ipfs_cluster/ic.h"
 #include "role/api/once.h"
+#include "role/api/v1/v1_billing.h"
 
 static const struct route routes[] = {
 	{ METHOD_POST, "/pins", ACTION_PINS_WRITE, false, create_pin },
@@ -101,6 +102,20 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/v1/audit", ACTION_AUDIT_READ, false, v1_list_audit },
 	{ METHOD_GET, "/v1/audit/verify", ACTION_AUDIT_VERIFY, false, v1_verify_audit },
 	{ METHOD_POST, "/v1/audit/erase", ACTION_AUDIT_ERASE, false, v1_erase_audit, REPEAT_SAME },
+	{ METHOD_GET, "/v1/usage/daily", ACTION_USAGE_READ, false, v1_usage_daily },
+	{ METHOD_GET, "/v1/usage/check", ACTION_BILLING_READ, false, v1_usage_check },
+	{ METHOD_GET, "/v1/prices", ACTION_BILLING_READ, false, v1_list_prices },
+	{ METHOD_POST, "/v1/prices", ACTION_BILLING_WRITE, false, v1_add_price, REPEAT_SAME },
+	{ METHOD_POST, "/v1/prices/{price}/assign", ACTION_BILLING_WRITE, false, v1_assign_price,
+	  REPEAT_SAME },
+	{ METHOD_GET, "/v1/invoices", ACTION_BILLING_READ, false, v1_list_invoices },
+	{ METHOD_POST, "/v1/invoices", ACTION_BILLING_WRITE, false, v1_issue_invoice, REPEAT_SAME },
+	{ METHOD_GET, "/v1/invoices/preview", ACTION_BILLING_READ, false, v1_preview_invoice },
+	{ METHOD_GET, "/v1/invoices/{number}", ACTION_BILLING_READ, false, v1_get_invoice },
+	{ METHOD_POST, "/v1/invoices/{number}/void", ACTION_BILLING_WRITE, false, v1_void_invoice,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/invoices/{number}/mark-paid", ACTION_BILLING_WRITE, false,
+	  v1_pay_invoice, REPEAT_SAME },
 	{ METHOD_GET, "/v1/deny", ACTION_CLUSTER_READ, false, v1_list_deny },
 	{ METHOD_POST, "/v1/deny", ACTION_CLUSTER_WRITE, false, v1_add_deny, REPEAT_SAME },
 	{ METHOD_DELETE, "/v1/deny/{digest}", ACTION_CLUSTER_WRITE, false, v1_remove_deny,

@@ -1,0 +1,34 @@
+/* price.h -- pricing policies, and the invoice lines that follow from them.  Pure. */
+#pragma once
+
+#include "billing/money.h"
+#include "json/json_reader.h"
+
+#define TIERS_MAX 16
+
+struct price { /* points into the JSON that it was read from */
+	struct slice name, currency;
+	int64_t effective; /* day */
+	int64_t decimals, included /* bytes */, due_days;
+	bool volume, per_replica;
+	__int128 minimum; /* minor units per calendar month */
+	struct tier {
+		int64_t up_to; /* bytes; 0 for the last */
+		struct slice text;
+		__int128 rate; /* per GiB and 30 days, with DECIMALS_MAX places */
+	} tiers[TIERS_MAX];
+	size_t n_tiers;
+};
+
+/* ERR_INVALID names the field and what is allowed. */
+bool price_read(const json_t *value, struct price *out, struct err *err) MUST_CHECK;
+
+struct priced_span { /* consecutive days of one month under one price */
+	const char *label;
+	int64_t first, days;
+	__int128 byte_seconds;
+};
+
+/* Appends the span's lines to an array, and adds their amounts to *total, in minor units. */
+bool price_lines(const struct price *price, const struct priced_span *span, json_t *lines,
+		 __int128 *total, struct arena *mem, struct err *err) MUST_CHECK;

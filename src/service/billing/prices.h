@@ -1,0 +1,19 @@
+/* prices.h -- versioned prices, their assignment to owners, and the charges for a month. */
+#pragma once
+
+#include "billing/money.h"
+#include "service/billing/usage.h"
+
+/* Adds a version of a price.  All versions of a name have the same currency and decimals. */
+bool prices_add(const struct documents *docs, json_t *price, struct err *err) MUST_CHECK;
+
+/* An object of {"versions": [...]} by name, which the caller releases. */
+bool prices_list(const struct documents *docs, json_t **out, struct err *err) MUST_CHECK;
+
+/* From `day` on the owner pays the named price instead of "default". */
+bool prices_assign(const struct documents *docs, struct slice owner, struct slice name, int64_t day,
+		   struct err *err) MUST_CHECK;
+
+/* Prices a month up to today.  Sets "lines", "currency", "decimals" and "due" of `invoice`. */
+bool prices_charge(const struct documents *docs, struct slice owner, struct month month,
+		   json_t *invoice, __int128 *total, struct err *err) MUST_CHECK;

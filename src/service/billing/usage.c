@@ -1,0 +1,198 @@
+#include "service/billing/usage.h"
+
+#include "billing/money.h"
+#include "store/usage_log.h"
+
+#define PAGE   1000
+#define DAY_S  86400
+#define RECENT 16384 /* slots for recognising repeated events */
+
+static struct doc_name start_name(void)
+{
+	return (struct doc_name){ "metering", SLICE_LIT("all"), SLICE_LIT("start") };
+}
+
+static struct doc_name opening_name(struct slice owner)
+{
+	return (struct doc_name){ "opening_balance", owner, SLICE_LIT("bytes") };
+}
+
+int64_t usage_today(const struct documents *docs)
+{
+	return clock_wall_us(docs->clock) / US_PER_DAY;
+}
+
+bool each_owner(const struct documents *docs, owner_fn *fn, void *ctx, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct slice after = { 0 };
+	struct owner_row *rows;
+	size_t n;
+
+	do {
+		CLEANUP(arena_free) struct arena *previous = mem; /* holds `after` */
+
+		mem = arena_new();
+		if (!store_owners(docs->store, after, PAGE, mem, &rows, &n, err))
+			return false;
+		for (size_t i = 0; i < n; i++) {
+			after = rows[i].owner;
+			if (!fn(docs, after, ctx, err))
+				return false;
+		}
+	} while (n == PAGE);
+	return true;
+}
+
+bool usage_of_pins(const struct documents *docs, struct slice owner, __int128 bytes[2],
+		   struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct pin_page page = { 0 };
+
+	bytes[0] = bytes[1] = 0;
+	do {
+		CLEANUP(arena_free) struct arena *previous = mem; /* holds the cursor */
+
+		mem = arena_new();
+		if (!store_list(docs->store, owner, &(struct pin_filter){ 0 }, page.next, PAGE, mem,
+				&page, err))
+			return false;
+		for (size_t i = 0; i < page.n; i++) {
+			struct usage_level level = usage_level_of(&page.rows[i]);
+
+			bytes[0] += level.bytes;
+			bytes[1] += (__int128)level.bytes * level.copies;
+		}
+	} while (page.next.len > 0);
+	return true;
+}
+
+static bool open_owner(const struct documents *docs, struct slice owner, void *ctx UNUSED,
+		       struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *body = NULL;
+	__int128 bytes[2];
+
+	if (!usage_of_pins(docs, owner, bytes, err))
+		return false;
+	body = json_pack("{sssssI}", "bytes", decimal_text(bytes[0], 0, mem), "replica_bytes",
+			 decimal_text(bytes[1], 0, mem), "at",
+			 (json_int_t)clock_wall_us(docs->clock));
+	/* Of servers that start together the first wins: it read the pins before any of them ran. */
+	return documents_create(docs, opening_name(owner), body, 0, &(bool){ false }, err);
+}
+
+bool usage_open(const struct documents *docs, struct err *err)
+{
+	CLEANUP(json_decref) json_t *start = NULL;
+
+	if (!documents_get(docs, start_name(), &start, err))
+		return false;
+	if (start)
+		return true;
+	start = json_object();
+	return each_owner(docs, open_owner, NULL, err) &&
+	       documents_create(docs, start_name(), start, 0, &(bool){ false }, err);
+}
+
+struct rollup {
+	int64_t from, until_s;
+	struct day_usage *days; /* first the changes within each day */
+	struct usage_event *recent;
+};
+
+static int64_t day_end(const struct rollup *r, int64_t day)
+{
+	return (day + 1) * DAY_S < r->until_s ? (day + 1) * DAY_S : r->until_s;
+}
+
+/* A change before the first day counts from its start, and one ahead of the clock from now. */
+static void add_change(struct rollup *r, int64_t at_us, const __int128 change[2])
+{
+	int64_t s = at_us / US_PER_S, day;
+
+	s = s < r->from * DAY_S ? r->from * DAY_S : s > r->until_s ? r->until_s : s;
+	day = s / DAY_S;
+	for (int k = 0; k < 2; k++) {
+		r->days[day - r->from].bytes[k] += change[k];
+		r->days[day - r->from].byte_seconds[k] += change[k] * (day_end(r, day) - s);
+	}
+}
+
+static bool add_event(struct rollup *r, const struct event_row *row, struct err *err)
+{
+	struct usage_event e, *last;
+
+	if (!usage_event_decode(row->body, &e))
+		return err_set(err, ERR_CORRUPT, "a usage event is malformed");
+	if (e.may_repeat) {
+		last = &r->recent[slice_hash(SLICE_OF(e.pin.bytes, sizeof(e.pin))) % RECENT];
+		if (ulid_cmp(&last->pin, &e.pin) == 0)
+			e.before = last->after;
+		*last = e;
+	}
+	add_change(r, row->at,
+		   (__int128[]){ (__int128)e.after.bytes - e.before.bytes,
+				 (__int128)e.after.bytes * e.after.copies -
+					 (__int128)e.before.bytes * e.before.copies });
+	return true;
+}
+
+static bool add_shard(struct store *store, struct event_query query, struct rollup *r,
+		      struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct event_row **rows;
+	size_t n;
+
+	do {
+		CLEANUP(arena_free) struct arena *previous = mem; /* holds the position */
+
+		mem = arena_new();
+		if (!store_events(store, &query, mem, &rows, &n, err))
+			return false;
+		for (size_t i = 0; i < n; i++) {
+			query.after = rows[i];
+			if (!add_event(r, rows[i], err))
+				return false;
+		}
+	} while (n == query.limit);
+	return true;
+}
+
+bool usage_days(const struct documents *docs, struct slice owner, int64_t from, int64_t to,
+		struct arena *mem, struct day_usage **out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *scratch = arena_new();
+	CLEANUP(json_decref) json_t *opening = NULL;
+	struct event_query query = { usage_stream(owner, scratch),
+				     .until_us = (to + 1) * US_PER_DAY - 1, .limit = PAGE };
+	struct rollup r = { from, clock_wall_us(docs->clock) / US_PER_S,
+			    arena_new_array(mem, struct day_usage, (size_t)(to - from + 1)),
+			    arena_new_array(scratch, struct usage_event, RECENT) };
+	__int128 bytes[2];
+
+	if (r.until_s < to * DAY_S) /* the clock was just set back */
+		r.until_s = to * DAY_S;
+	if (!documents_get(docs, opening_name(owner), &opening, err))
+		return false;
+	query.from_us = json_integer_value(json_object_get(opening, "at"));
+	if (opening && (!decimal_parse(doc_text(opening, "bytes"), 0, &bytes[0]) ||
+			!decimal_parse(doc_text(opening, "replica_bytes"), 0, &bytes[1])))
+		return err_set(err, ERR_CORRUPT, "an opening balance is malformed");
+	if (opening && query.from_us <= query.until_us)
+		add_change(&r, query.from_us, bytes);
+	for (; query.shard < USAGE_SHARDS && query.from_us <= query.until_us; query.shard++)
+		if (!add_shard(docs->store, query, &r, err))
+			return false;
+	for (int64_t i = 1; i <= to - from; i++)
+		for (int k = 0; k < 2; k++) {
+			r.days[i].bytes[k] += r.days[i - 1].bytes[k];
+			r.days[i].byte_seconds[k] += r.days[i - 1].bytes[k] *
+						     (day_end(&r, from + i) - (from + i) * DAY_S);
+		}
+	*out = r.days;
+	return true;
+}

@@ -1,0 +1,34 @@
+/* usage.h -- daily storage usage, computed from an owner's events (store/usage_log.h). */
+#pragma once
+
+#include "service/documents.h"
+
+struct day_usage {         /* index 0: logical bytes; 1: bytes of all copies */
+	__int128 bytes[2]; /* at the end of the day, or now */
+	__int128 byte_seconds[2];
+};
+
+/* Starts metering once per store, with an opening balance for the pins that it already has.  Call
+ * it before pins can change. */
+bool usage_open(const struct documents *docs, struct err *err) MUST_CHECK;
+
+/* The current day, in UTC. */
+int64_t usage_today(const struct documents *docs);
+
+/* The days `from` to `to`, which is not after today.  Memory does not grow with the events. */
+bool usage_days(const struct documents *docs, struct slice owner, int64_t from, int64_t to,
+		struct arena *mem, struct day_usage **out, struct err *err) MUST_CHECK;
+
+/* What the owner's pins hold now, indexed as in struct day_usage. */
+bool usage_of_pins(const struct documents *docs, struct slice owner, __int128 bytes[2],
+		   struct err *err) MUST_CHECK;
+
+/* Calls `fn` for each owner until it fails. */
+typedef bool owner_fn(const struct documents *docs, struct slice owner, void *ctx, struct err *err);
+bool each_owner(const struct documents *docs, owner_fn *fn, void *ctx, struct err *err) MUST_CHECK;
+
+/* A string member of a document; empty if it is absent. */
+static inline struct slice doc_text(const json_t *doc, const char *name)
+{
+	return json_slice(json_object_get(doc, name));
+}

@@ -1,0 +1,126 @@
+#include "store/usage_log.h"
+
+#include <endian.h>
+
+#include "store/handle.h"
+#include "store/shown.h"
+#include "store/usage_writes.h"
+
+struct __attribute__((packed)) body { /* big-endian; the CID follows */
+	uint8_t pin[16];
+	uint64_t bytes_before, bytes_after;
+	uint16_t copies_before, copies_after;
+	uint8_t may_repeat;
+};
+
+struct usage_level usage_level_of(const struct owner_pin *pin)
+{
+	unsigned copies = pin ? shown_pinned(pin) : 0;
+
+	return copies > 0 && pin->size > 0 ? (struct usage_level){ pin->size, (uint16_t)copies }
+					   : (struct usage_level){ 0 };
+}
+
+struct slice usage_stream(struct slice owner, struct arena *mem)
+{
+	return slice_str(arena_printf(mem, "usage/%.*s", SLICE_FMT(owner)));
+}
+
+struct event_row usage_event_row(struct slice owner, const struct usage_event *e, int64_t at_us,
+				 uint64_t cause, struct arena *mem)
+{
+	struct body *body = arena_alloc(mem, sizeof(*body) + e->cid.len);
+	struct event_row row = {
+		.stream = usage_stream(owner, mem),
+		.shard = e->pin.bytes[15] % USAGE_SHARDS,
+		.hour = hour_of(at_us),
+		.at = at_us,
+		.subject = owner,
+		.amount = (__int128)e->after.bytes - e->before.bytes,
+		.body = SLICE_OF(body, sizeof(*body) + e->cid.len),
+	};
+	uint64_t id[2] = { htobe64(cause) };
+
+	*body = (struct body){ { 0 },
+			       htobe64(e->before.bytes),
+			       htobe64(e->after.bytes),
+			       htobe16(e->before.copies),
+			       htobe16(e->after.copies),
+			       e->may_repeat };
+	memcpy(body->pin, e->pin.bytes, sizeof(body->pin));
+	if (e->cid.len > 0)
+		memcpy(body + 1, e->cid.ptr, e->cid.len);
+	id[1] = htobe64(siphash24(e->pin.bytes, row.body));
+	memcpy(row.id.bytes, id, sizeof(id));
+	return row;
+}
+
+bool usage_event_decode(struct slice bytes, struct usage_event *out)
+{
+	struct body body;
+
+	if (bytes.len < sizeof(body))
+		return false;
+	memcpy(&body, bytes.ptr, sizeof(body));
+	*out = (struct usage_event){
+		.before = { be64toh(body.bytes_before), be16toh(body.copies_before) },
+		.after = { be64toh(body.bytes_after), be16toh(body.copies_after) },
+		.may_repeat = body.may_repeat != 0,
+		.cid = SLICE_OF(bytes.ptr + sizeof(body), bytes.len - sizeof(body)),
+	};
+	memcpy(out->pin.bytes, body.pin, sizeof(body.pin));
+	return body.may_repeat <= 1;
+}
+
+/* Differs between any two states of a CID's records. */
+static uint64_t fingerprint(const struct cid_view *view)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < view->n_facts; i++)
+		sum += view->facts[i].rev;
+	for (size_t i = 0; i < view->n_copies; i++)
+		sum += view->copies[i].gen + view->copies[i].stamp;
+	return sum;
+}
+
+void usage_writes(const struct derivation *how, const struct cid_view *view,
+		  const struct owner_pin *was, const struct owner_pin *is, int64_t now_us)
+{
+	const struct owner_pin *pin = is ? is : was;
+	struct usage_event e = { .before = usage_level_of(was),
+				 .after = usage_level_of(is),
+				 .may_repeat = how->cluster };
+	bool same = e.before.bytes == e.after.bytes && e.before.copies == e.after.copies;
+	struct event_row *row;
+
+	if (!pin || same)
+		return;
+	e.pin = pin->request_id;
+	e.cid = view->cid;
+	if (was && now_us <= was->changed_at) /* a clock that was set back must not reorder them */
+		now_us = was->changed_at + 1;
+	row = arena_new_of(how->out->mem, struct event_row);
+	*row = usage_event_row(pin->owner, &e, now_us > 0 ? now_us : 0, fingerprint(view),
+			       how->out->mem);
+	write_list_add(how->out, (struct store_write){
+					 .table = TABLE_EVENT_LOG, .kind = WRITE_PUT, .row = row });
+}
+
+bool has_usage_writes(const struct write_list *list)
+{
+	for (size_t i = 0; i < list->n; i++)
+		if (list->at[i].table == TABLE_EVENT_LOG)
+			return true;
+	return false;
+}
+
+bool write_usage_first(struct store *store, const struct write_list *list, struct err *err)
+{
+	struct write_list events = { .mem = list->mem }, rest = events;
+
+	for (size_t i = 0; i < list->n; i++)
+		write_list_add(list->at[i].table == TABLE_EVENT_LOG ? &events : &rest, list->at[i]);
+	return (events.n == 0 || store->ops->write(store->backend, events.at, events.n, err)) &&
+	       (rest.n == 0 || store->ops->write(store->backend, rest.at, rest.n, err));
+}

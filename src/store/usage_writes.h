@@ -1,0 +1,15 @@
+/* usage_writes.h -- how changes and repairs write usage events (usage_log.h); private to store/. */
+#pragma once
+
+#include "store/derive.h"
+
+/* Adds the event, if any, for a pin whose stored row `was` gives way to `is`.  Either may be NULL. */
+void usage_writes(const struct derivation *how, const struct cid_view *view,
+		  const struct owner_pin *was, const struct owner_pin *is, int64_t now_us);
+
+/* Whether the list has such events. */
+bool has_usage_writes(const struct write_list *list);
+
+/* Writes the list's usage events, and then the rest. */
+bool write_usage_first(struct store *store, const struct write_list *list,
+		       struct err *err) MUST_CHECK;
