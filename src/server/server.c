@@ -26,7 +26,7 @@
 #include "server/policies.h"
 #include "server/role_thread.h"
 #include "server/scylla/cluster_store.h"
-#include "service/billing/usage.h"
+#include "service/billing/invoices.h"
 #include "store/mem/store_mem.h"
 #include "store/metered.h"
 #include "store/rocksdb/store_rocksdb.h"
@@ -59,6 +59,7 @@ struct server {
 	struct cluster *cluster;
 	struct worker *worker;
 	struct role_thread *planner_thread, *reconciler_thread, *ttl_thread, *worker_thread;
+	struct role_thread *billing_thread;
 	struct pins *pins;
 	struct identity identity;
 	struct api *api;
@@ -314,6 +315,14 @@ static bool step_ttl(void *role, int64_t until_us UNUSED, int64_t *due_us, struc
 	return ttl_step(role, due_us, err);
 }
 
+static bool step_billing(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
+{
+	struct server *s = ctx;
+
+	*due_us = clock_mono_us(&s->clock) + US_PER_H;
+	return invoices_close_months(&(struct documents){ s->store, &s->clock }, err);
+}
+
 static bool step_worker(void *ctx, int64_t until_us, int64_t *due_us, struct err *err)
 {
 	struct server *s = ctx;
@@ -357,6 +366,7 @@ static bool start_roles(struct server *s, struct err *err)
 	       bus_subscribe(s->bus, BUS_PIN_STATUS, 0, role_thread_knock, s->reconciler_thread,
 			     err) &&
 	       start_thread(s, "ttl", s->ttl, step_ttl, NULL, &s->ttl_thread, err) &&
+	       start_thread(s, "billing", s, step_billing, NULL, &s->billing_thread, err) &&
 	       start_thread(s, "worker", s, step_worker, knock_worker, &s->worker_thread, err);
 }
 
@@ -837,6 +847,7 @@ void server_free(struct server *s)
 	end_notice(s, BUS_PIN_STATUS);
 	counting_stop(&s->counting);
 	role_thread_stop(s->worker_thread);
+	role_thread_stop(s->billing_thread);
 	role_thread_stop(s->ttl_thread);
 	role_thread_stop(s->reconciler_thread);
 	role_thread_stop(s->planner_thread);

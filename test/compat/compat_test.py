@@ -30,6 +30,14 @@ class Released(servers.Story):
         self.assertIn("upgraded the store", p.log.read_text())
         released.assert_same_replies(self, p, "rocksdb")
 
+    def test_existing_pins_get_an_opening_balance(self):
+        p = self.unpack().start()
+        self.addCleanup(p.stop)
+        checks = [p.ask("GET", "/v1/usage/check", headers={"Pinfold-Owner": owner["owner"]}).json
+                  for owner in p.ask("GET", "/v1/owners").json["owners"]]
+        self.assertEqual([check for check in checks if not check["consistent"]], [])
+        self.assertGreater(sum(int(check["metered_bytes"]) for check in checks), 0)
+
     def test_a_backup_of_the_old_format_is_restored_and_left_unchanged(self):
         backup = self.unpack().dir / "store"
         before = {file.name: file.read_bytes() for file in backup.iterdir()}

@@ -73,16 +73,17 @@ class Billing(servers.Story):
         self.assertEqual(ask(p, "usage", owner="rival")[0]["byte_seconds"], str(size * 86400))
         self.assertTrue(all(ask(p, "usage", "check", owner=owner)[0]["consistent"] for owner in keys))
 
+        until(lambda: ask(p, "invoice", "ls"), "the monthly run has issued the invoice", patience=30)
+        first_tier = 15 * 86400
+        charges = [first_tier * 7, (sum(days[:15]) - first_tier) * 3, Fraction(sum(days[15:]), 2)]
+        expected = sum(round(Fraction(charge) * 10**18 / GIB_MONTH) for charge in charges)
+        p.cli(*token, "--effective", "2031-01-01", "--rate", "0")
+
         def issue(_):
             return p.ask("POST", "/v1/invoices", headers={"Pinfold-Owner": "acme"}, period="2031-01").status
 
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             self.assertEqual(sorted(pool.map(issue, range(4))), [200, 400, 400, 400])
-        first_tier = 15 * 86400
-        charges = [first_tier * 7, (sum(days[:15]) - first_tier) * 3, Fraction(sum(days[15:]), 2)]
-        expected = sum(round(Fraction(charge) * 10**18 / GIB_MONTH) for charge in charges)
-        p.cli(*token, "--effective", "2031-01-01", "--rate", "0")
-        ask(p, "invoice", "issue", "--period", "2031-01")
         restart_on(p, "2031-03-01")
         self.assertEqual([(i["kind"], i["status"], Fraction(i["total"]) * 10**18) for i in ask(p, "invoice", "ls")],
                          [("invoice", "past_due", expected), ("credit_note", "issued", -expected)])

@@ -1,5 +1,7 @@
 #include "service/billing/invoices.h"
 
+#include "base/log.h"
+
 static struct doc_name invoice_name(struct slice owner, struct slice number)
 {
 	return (struct doc_name){ "billing_events", owner, number };
@@ -92,6 +94,49 @@ bool invoices_next(const struct documents *docs, struct slice owner, struct mont
 	if (issue && !created)
 		return err_set(err, ERR_INVALID, "nothing is left to invoice for %s", period);
 	*out = TAKE(invoice);
+	return true;
+}
+
+static bool close_for_owner(const struct documents *docs, struct slice owner, void *month,
+			    struct err *err)
+{
+	CLEANUP(json_decref) json_t *invoice = NULL;
+	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
+
+	if (invoices_next(docs, owner, *(struct month *)month, true, &invoice, err))
+		log_info("issued invoice %.*s", SLICE_FMT(doc_text(invoice, "number")));
+	else if (err->code == ERR_INVALID)
+		log_info("no monthly invoice: %s", err->text);
+	else
+		return false;
+	return true;
+}
+
+static enum doc_step advance(void *ctx, struct doc_edit *edit)
+{
+	const struct month *closed = ctx;
+
+	if (json_integer_value(json_object_get(edit->body, "open_month")) != closed->first)
+		return DOC_KEEP;
+	json_object_set_new(edit->body, "open_month", json_integer(closed->end));
+	return DOC_PUT;
+}
+
+bool invoices_close_months(const struct documents *docs, struct err *err)
+{
+	CLEANUP(json_decref) json_t *state = NULL;
+	CLEANUP(json_decref) json_t *prices = NULL;
+	struct month month;
+
+	if (!documents_get(docs, metering_name(), &state, err) || !prices_list(docs, &prices, err))
+		return false;
+	month = month_of(json_integer_value(json_object_get(state, "open_month")));
+	for (; state && month.end * US_PER_DAY + US_PER_H <= clock_wall_us(docs->clock);
+	     month = month_of(month.end))
+		if ((json_object_size(prices) > 0 &&
+		     !each_owner(docs, close_for_owner, &month, err)) ||
+		    !documents_edit(docs, metering_name(), advance, &month, err))
+			return false;
 	return true;
 }
 

@@ -14,6 +14,9 @@
 bool invoices_next(const struct documents *docs, struct slice owner, struct month month, bool issue,
 		   json_t **out, struct err *err) MUST_CHECK;
 
+/* Invoices every owner for each month that ended more than an hour ago, once. */
+bool invoices_close_months(const struct documents *docs, struct err *err) MUST_CHECK;
+
 /* An object of all the owner's invoices by number. */
 bool invoices_list(const struct documents *docs, struct slice owner, json_t **out,
 		   struct err *err) MUST_CHECK;

@@ -7,7 +7,7 @@
 #define DAY_S  86400
 #define RECENT 16384 /* slots for recognising repeated events */
 
-static struct doc_name start_name(void)
+struct doc_name metering_name(void)
 {
 	return (struct doc_name){ "metering", SLICE_LIT("all"), SLICE_LIT("start") };
 }
@@ -88,13 +88,13 @@ bool usage_open(const struct documents *docs, struct err *err)
 {
 	CLEANUP(json_decref) json_t *start = NULL;
 
-	if (!documents_get(docs, start_name(), &start, err))
+	if (!documents_get(docs, metering_name(), &start, err))
 		return false;
 	if (start)
 		return true;
-	start = json_object();
+	start = json_pack("{sI}", "open_month", (json_int_t)month_of(usage_today(docs)).first);
 	return each_owner(docs, open_owner, NULL, err) &&
-	       documents_create(docs, start_name(), start, 0, &(bool){ false }, err);
+	       documents_create(docs, metering_name(), start, 0, &(bool){ false }, err);
 }
 
 struct rollup {

@@ -12,6 +12,9 @@ struct day_usage {         /* index 0: logical bytes; 1: bytes of all copies */
  * it before pins can change. */
 bool usage_open(const struct documents *docs, struct err *err) MUST_CHECK;
 
+/* The document that usage_open() leaves.  "open_month" is the first day that is not invoiced. */
+struct doc_name metering_name(void);
+
 /* The current day, in UTC. */
 int64_t usage_today(const struct documents *docs);
 
