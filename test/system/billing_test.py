@@ -52,6 +52,26 @@ class Billing(servers.Story):
         for route in ("prices", "prices/default/assign", "invoices", "invoices/x/void", "invoices/x/mark-paid"):
             self.assertEqual(p.ask("POST", f"/v1/{route}", key=key).status, 403, route)
 
+    def test_replicas_are_metered_on_a_cluster_store(self):
+        scylla = servers.FakeScylla("--nodes", 1)
+        self.addCleanup(scylla.stop)
+        kubos = [self.fake("--id", servers.peer_id(name)).url for name in "ab"]
+        p = Pinfold(self.dir / "cql", kubos, store="scylla", scylla_hosts="127.0.0.1", scylla_port=str(scylla.port),
+                    scylla_replication="{'class': 'SimpleStrategy', 'replication_factor': 1}").start()
+        self.addCleanup(p.kill)
+
+        def metered(copies):
+            check = p.ask("GET", "/v1/usage/check").json
+            return check["consistent"] and 0 < int(check["metered_bytes"]) * copies == int(
+                check["metered_replica_bytes"])
+
+        pin = p.pin(cid_of("copies"))
+        until(lambda: metered(1), "one copy is metered", patience=30)
+        p.cli("pin", "update", pin, "--replicas", "2")
+        until(lambda: metered(2), "two copies are metered", patience=30)
+        p.unpin(pin)
+        self.assertEqual(p.ask("GET", "/v1/usage/check").json["metered_replica_bytes"], "0")
+
     def test_a_month_with_kills_a_shared_cid_and_a_price_change(self):
         p = self.server()
         restart_on(p, "2031-01-10")

@@ -30,7 +30,8 @@ class Manual(servers.Story):
         def output(*args):
             return subprocess.run([servers.PROGRAM, *args], capture_output=True, text=True, check=True).stdout
 
-        commands = re.findall(r'^\.SS "([a-z]+(?: [a-z]+(?=[ "]))?)', output("doc", "man"), re.M)
+        page = output("doc", "man").replace("\\-", "-")
+        commands = re.findall(r'^\.SS "([a-z]+(?: [a-z][a-z-]*(?=[ "]))?)', page, re.M)
         self.assertGreater(len(commands), 50)
         for command in commands:
             with self.subTest(command):
