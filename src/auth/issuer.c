@@ -299,7 +299,7 @@ bool issuer_principal(const struct issuer *issuer, const json_t *claims, struct 
 		return err_set(err, ERR_INVALID, "the token has no %s claim",
 			       issuer->identity_claim);
 	if (strcmp(issuer->identity_claim, "email") == 0 &&
-	    json_is_false(json_object_get(claims, "email_verified")))
+	    !json_is_true(json_object_get(claims, "email_verified")))
 		return err_set(err, ERR_INVALID, "the token's email address is not verified");
 	*out = (struct principal){ .method = AUTH_OIDC,
 				   .grants = mapped_grants(issuer, claims),

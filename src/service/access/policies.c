@@ -68,8 +68,10 @@ bool policies_check(struct access *access, const struct principal *who,
 		    struct err *err)
 {
 	/* A request that concerns no single owner is subject to the policy of the caller's own. */
-	bool own =
-		slice_eq(request->owner, ALL_OWNERS) || action_info(request->action)->service_wide;
+	bool own = slice_eq(request->owner, ALL_OWNERS) ||
+		   action_info(request->action)->service_wide ||
+		   request->action == ACTION_SELF_READ || request->action == ACTION_SELF_WRITE ||
+		   request->action == ACTION_TOTP_WRITE;
 
 	*denied = NULL;
 	return check_policy(access, ALL_OWNERS, who, request, mem, denied, err) &&

@@ -93,6 +93,7 @@ bool v1_patch_member(struct call *c, struct err *err)
 	struct json_writer w = reply_writer(c);
 	struct membership member = { 0 };
 	unsigned add, remove, before;
+	bool go = true;
 
 	if (!owner_or_all(c, &member.owner) ||
 	    !body_fields(c, fields, ARRAY_LEN(fields), &in, &doc))
@@ -104,6 +105,12 @@ bool v1_patch_member(struct call *c, struct err *err)
 		return reply_error(c, API_INVALID,
 				   "operator and admin can only be held for all owners; use "
 				   "--all-owners or all_owners=true");
+	/* Only an admin hands out roles for all owners, because those include admin. */
+	if (slice_eq(member.owner, ALL_OWNERS) &&
+	    !call_authorize(c, ACTION_OWNERS_WRITE, ALL_OWNERS, &go, err))
+		return false;
+	if (!go)
+		return true;
 	if (!change_member(c, &member, add, remove, &before, err))
 		return false;
 	v1_write_membership(&w, &member, c->mem);

@@ -69,7 +69,7 @@ bool v1_remove_totp(struct call *c, struct err *err)
 	if (!subject.ptr)
 		subject = slice_str(c->who.subject);
 	else if (!subject_parse(subject, c->mem, &subject, err) ||
-		 !call_authorize(c, ACTION_MEMBERS_WRITE, ALL_OWNERS, &go, err))
+		 !call_authorize(c, ACTION_OWNERS_WRITE, ALL_OWNERS, &go, err))
 		return false;
 	if (!go)
 		return true;
