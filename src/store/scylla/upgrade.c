@@ -94,6 +94,9 @@ static bool truncate_table(struct upgrade *u, const char *name, struct err *err)
 	       upgrade_lease_keep(&u->lease, err);
 }
 
+/* No checksum of leases is even, so an upgrade after a rollback copies everything again. */
+#define SOURCE_USED 2
+
 static bool discard_copy(struct upgrade *u, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -230,7 +233,8 @@ static bool move_rows(struct cql *db, const struct upgrade_options *options, str
 	if (!upgrade_lease_is_free(&u.lease, err) || !tables_stage(db, options->keyspace, err) ||
 	    !upgrade_lease_take(&u.lease, err))
 		return false;
-	if (begin(&u, err) && copy_and_verify(&u, err) && upgrade_lease_confirm(&u.lease, err))
+	if (begin(&u, err) && copy_and_verify(&u, err) && upgrade_lease_confirm(&u.lease, err) &&
+	    note_set(db, options->keyspace, NOTE_UPGRADE_SOURCE, SOURCE_USED, err))
 		return tables_switch(db, options->keyspace, err);
 	upgrade_lease_release(&u.lease);
 	return false;
