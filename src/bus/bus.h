@@ -4,7 +4,8 @@
  * The store is the truth; a message only shortens the wait (design rule R1).
  * Losing, repeating or reordering messages costs time, never a pin.  Back ends:
  * local/ (in one process: bounded queues in memory; after a start or an overflow
- * the takers read the store's wake and peer_open rows).
+ * the takers read the store's wake and peer_open rows).  Between processes, messages travel
+ * from one local bus to another over nats/ or gRPC.
  *
  * A subscriber takes messages in batches on its own thread, inside its step.  Each comes
  * once: what it stood for the store's rows bring back.
@@ -57,6 +58,7 @@ struct bus_msg {
 	struct slice_list origins;  /* ASSIGN */
 	int64_t asked_at;           /* ASSIGN: when the newest request for it was made; us */
 	struct bus_confirm confirm; /* CONFIRM */
+	struct slice trace;         /* a W3C traceparent, only between processes; may be empty */
 };
 
 /* The message is done with when this returns, whatever came of it; it lives until then. */

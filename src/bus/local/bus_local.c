@@ -25,6 +25,7 @@ struct queue {
 struct bus_local {
 	struct bus base;
 	struct bus_local_options options;
+	struct bus_router router;
 	pthread_mutex_t lock;
 	struct queue *queues; /* few: topics plus peers */
 	struct bus_counters counters;
@@ -72,6 +73,7 @@ static struct message *message_new(const struct bus_msg *msg)
 	m = xmalloc(sizeof(*m) + n);
 	m->next = NULL;
 	m->msg = *msg;
+	m->msg.trace = (struct slice){ 0 };
 	at = m->bytes;
 	if (msg->origins.n > 0) {
 		memcpy(at, msg->origins.at, list);
@@ -86,8 +88,7 @@ static struct message *message_new(const struct bus_msg *msg)
 	return m;
 }
 
-static bool local_publish(struct bus *bus, const struct bus_msg *msgs, size_t n,
-			  struct err *err UNUSED)
+void bus_local_deliver(struct bus *bus, const struct bus_msg *msgs, size_t n)
 {
 	struct bus_local *b = downcast(bus);
 	struct queue *last = NULL;
@@ -114,6 +115,41 @@ static bool local_publish(struct bus *bus, const struct bus_msg *msgs, size_t n,
 		last = q;
 	}
 	pthread_mutex_unlock(&b->lock);
+}
+
+void bus_local_lose(struct bus *bus, enum bus_topic topic, uint32_t peer_no)
+{
+	struct bus_local *b = downcast(bus);
+	struct queue *q;
+
+	pthread_mutex_lock(&b->lock);
+	q = find_queue(b, topic, peer_no);
+	q->overflowed = true;
+	if (q->notify)
+		q->notify(q->ctx);
+	pthread_mutex_unlock(&b->lock);
+}
+
+void bus_local_route(struct bus *bus, struct bus_router router)
+{
+	downcast(bus)->router = router;
+}
+
+static bool local_publish(struct bus *bus, const struct bus_msg *msgs, size_t n,
+			  struct err *err UNUSED)
+{
+	const struct bus_router *router = &downcast(bus)->router;
+	size_t first = 0; /* of a run of messages that stay here */
+
+	for (size_t i = 0; i < n && router->divert; i++) {
+		if (!router->divert(router->ctx, &msgs[i]))
+			continue;
+		if (i > first)
+			bus_local_deliver(bus, msgs + first, i - first);
+		first = i + 1;
+	}
+	if (n > first)
+		bus_local_deliver(bus, msgs + first, n - first);
 	return true;
 }
 
@@ -184,6 +220,8 @@ static size_t local_room(struct bus *bus, enum bus_topic topic, uint32_t peer_no
 	struct bus_local *b = downcast(bus);
 	size_t n;
 
+	if (topic == BUS_PIN_STATUS && b->router.status_room)
+		return b->router.status_room(b->router.ctx);
 	pthread_mutex_lock(&b->lock);
 	n = find_queue(b, topic, peer_no)->n;
 	pthread_mutex_unlock(&b->lock);

@@ -19,3 +19,20 @@ struct bus_local_options {
 
 /* An empty bus; ended by bus_close(). */
 struct bus *bus_local_new(const struct bus_local_options *options);
+
+struct bus_router { /* connects the bus to other processes; any thread calls it */
+	void *ctx;
+	/* Sees each published message.  True: it was sent elsewhere, and is not queued here. */
+	bool (*divert)(void *ctx, const struct bus_msg *msg);
+	/* bus_room() of BUS_PIN_STATUS if reports are diverted; NULL: that of the queue. */
+	size_t (*status_room)(void *ctx);
+};
+
+/* Sets the router, while no other thread uses the bus. */
+void bus_local_route(struct bus *bus, struct bus_router router);
+
+/* Queues messages without asking the router. */
+void bus_local_deliver(struct bus *bus, const struct bus_msg *msgs, size_t n);
+
+/* Says that messages for this queue were lost on the way: see bus_overflowed(). */
+void bus_local_lose(struct bus *bus, enum bus_topic topic, uint32_t peer_no);

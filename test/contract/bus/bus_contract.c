@@ -2,6 +2,7 @@
  * bus_contract.c -- what bus.h promises to roles, asked of every back end that runs for real.
  *
  *	bus_contract local
+ *	bus_contract nats URL
  *
  * Order is not promised, so what was taken is compared as a set.  What a back end drops, and when,
  * is its own: bus/local/bus_local_test.c.  The simulation's bus (test/sim/sim_bus.c) breaks what
@@ -17,35 +18,28 @@
 #include <cmocka.h>
 
 #include "bus/local/bus_local.h"
+#include "through_nats.h"
 
 #define TAKEN_MAX 16
 
 struct fixture {
 	struct bus *bus;
+	struct through_nats *nats; /* NULL: local */
 	struct err err;
 	char taken[TAKEN_MAX][64];
 	size_t n_taken;
 	unsigned told, told_others;
 };
 
-static struct bus *make_local(void)
-{
-	return bus_local_new(&(struct bus_local_options){ .queue_max = 100 });
-}
-
-static const struct kind {
-	const char *name;
-	struct bus *(*make)(void);
-} kinds[] = {
-	{ "local", make_local },
-};
+static const char *nats_url;
 
 static int setup(void **state)
 {
-	const struct kind *kind = *state;
 	struct fixture *f = test_calloc(1, sizeof(*f));
 
-	f->bus = kind->make();
+	f->bus = bus_local_new(&(struct bus_local_options){ .queue_max = 100 });
+	if (nats_url)
+		f->nats = through_nats_new(f->bus, nats_url);
 	*state = f;
 	return 0;
 }
@@ -54,40 +48,53 @@ static int teardown(void **state)
 {
 	struct fixture *f = *state;
 
+	through_nats_free(f->nats);
 	bus_close(f->bus);
 	test_free(f);
 	return 0;
 }
 
-/* In memory that is another's as soon as it was sent. */
-static void publish(struct fixture *f, enum bus_topic topic, uint32_t peer_no, const char *cid)
+/* In memory that is another's as soon as it was sent.  The CID holds `name` and a serial number,
+ * because NATS recognises a repeated message. */
+static void publish(struct fixture *f, enum bus_topic topic, uint32_t peer_no, const char *name)
 {
-	char texts[4][16] = { "", "owner", "error", "origin" };
-	struct slice origins[] = { slice_str(texts[3]), slice_str(texts[0]) };
+	static uint8_t serial;
+	char texts[4][32] = { "\x01\x55", "owner", "error", "origin" };
+	struct slice origins[] = { slice_str(texts[3]) };
 	struct bus_msg msg = { .topic = topic,
+			       .cid = SLICE_OF(texts[0], 5 + strlen(name)),
 			       .peer_no = peer_no,
+			       .due_at = 7,
 			       .owner = slice_str(texts[1]),
-			       .origins = { origins, 2 },
-			       .copy = { .gen = 7, .error = slice_str(texts[2]) } };
+			       .origins = { origins, 1 },
+			       .copy = { .gen = 7, .stamp = 8, .error = slice_str(texts[2]) } };
 
-	snprintf(texts[0], sizeof(texts[0]), "%s", cid);
-	msg.cid = origins[1] = slice_str(texts[0]);
+	snprintf(texts[0] + 3, sizeof(texts[0]) - 3, "%c%c%s", (int)strlen(name) + 1, ++serial,
+		 name);
 	assert_true(bus_publish(f->bus, &msg, 1, &f->err));
 	memset(texts, '?', sizeof(texts));
 	memset(origins, 0, sizeof(origins));
+	through_nats_await(f->nats);
 }
 
+/* Each topic carries its own members. */
 static void note(void *ctx, const struct bus_msg *msg)
 {
 	struct fixture *f = ctx;
 
 	assert_in_range(f->n_taken, 0, TAKEN_MAX - 1);
-	assert_int_equal(msg->origins.n, 2);
-	assert_int_equal(msg->copy.gen, 7);
-	assert_true(slice_eq(msg->cid, msg->origins.at[1]));
-	snprintf(f->taken[f->n_taken++], sizeof(f->taken[0]), "%.*s %.*s %.*s %.*s",
-		 SLICE_FMT(msg->cid), SLICE_FMT(msg->owner), SLICE_FMT(msg->copy.error),
-		 SLICE_FMT(msg->origins.at[0]));
+	if (msg->topic == BUS_PIN_REQUEST)
+		assert_int_equal(msg->due_at, 7);
+	else
+		assert_true(slice_eq_str(msg->copy.error, "error"));
+	if (msg->topic == BUS_PIN_ASSIGN) {
+		assert_int_equal(msg->origins.n, 1);
+		assert_int_equal(msg->copy.gen, 7);
+		assert_true(slice_eq_str(msg->owner, "owner") &&
+			    slice_eq_str(msg->origins.at[0], "origin"));
+	}
+	snprintf(f->taken[f->n_taken++], sizeof(f->taken[0]), "%.*s", (int)msg->cid.len - 5,
+		 msg->cid.ptr + 5);
 }
 
 static size_t take(struct fixture *f, enum bus_topic topic, uint32_t peer_no, size_t max)
@@ -101,12 +108,10 @@ static size_t take(struct fixture *f, enum bus_topic topic, uint32_t peer_no, si
 
 static bool was_taken(const struct fixture *f, const char *cid)
 {
-	char whole[64];
 	unsigned times = 0;
 
-	snprintf(whole, sizeof(whole), "%s owner error origin", cid);
 	for (size_t i = 0; i < f->n_taken; i++)
-		times += strcmp(f->taken[i], whole) == 0;
+		times += strcmp(f->taken[i], cid) == 0;
 	assert_in_range(times, 0, 1);
 	return times == 1;
 }
@@ -204,19 +209,13 @@ static void what_was_sent_is_counted(void **state)
 
 int main(int argc, char **argv)
 {
-	const struct kind *chosen = NULL;
-
-	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
-		if (argc == 2 && strcmp(argv[1], kinds[i].name) == 0)
-			chosen = &kinds[i];
-	if (!chosen) {
-		fprintf(stderr, "usage: bus_contract KIND\n");
+	if (argc == 3 && strcmp(argv[1], "nats") == 0) {
+		nats_url = argv[2];
+	} else if (argc != 2 || strcmp(argv[1], "local") != 0) {
+		fprintf(stderr, "usage: bus_contract local | nats URL\n");
 		return EXIT_FAILURE;
 	}
-#define CASE(name)                                                      \
-	{                                                               \
-#name, name, setup, teardown, (void *)(uintptr_t)chosen \
-	}
+#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
 		CASE(each_message_comes_whole_and_once),
 		CASE(an_assignment_goes_to_its_peer_and_the_rest_to_whoever_takes_it),
@@ -224,5 +223,5 @@ int main(int argc, char **argv)
 		CASE(the_last_who_subscribed_is_told_of_what_can_be_taken),
 		CASE(what_was_sent_is_counted),
 	};
-	return cmocka_run_group_tests_name(chosen->name, tests, NULL, NULL);
+	return cmocka_run_group_tests_name(argv[1], tests, NULL, NULL);
 }

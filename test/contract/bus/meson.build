@@ -1,4 +1,2 @@
-bus_contract = executable('bus_contract', 'bus_contract.c', dependencies: [bus, cmocka])
-foreach kind : ['local']
-  test('bus/' + kind + '_contract', bus_contract, args: kind, suite: 'contract')
-endforeach
+bus_contract = executable('bus_contract', 'bus_contract.c', 'through_nats.c', dependencies: [bus, cmocka])
+test('bus/local_contract', bus_contract, args: 'local', suite: 'contract') # on NATS: system/nats
