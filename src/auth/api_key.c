@@ -21,6 +21,7 @@ static const struct {
 	{ SCOPE_WRITE, "write", SCOPE_READ | SCOPE_WRITE },
 	{ SCOPE_READ, "read", SCOPE_READ },
 	{ SCOPE_METRICS, "metrics", SCOPE_METRICS },
+	{ SCOPE_WORKER, "worker", SCOPE_WORKER },
 };
 
 bool key_scope_allows(unsigned scopes, enum key_scope wanted)

@@ -11,6 +11,8 @@
 
 struct kubo_exchange {
 	struct kubo_request request;
+	struct kubo_relay *relay; /* NULL: the rest is used */
+	void *relayed;
 	struct clock clock;
 	struct curl_node *node;
 	CURLM *multi;
@@ -83,6 +85,12 @@ bool kubo_exchange_open(const struct kubo_request *request, struct kubo_exchange
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
 	x->request = *request;
+	x->relay = request->node->relay;
+	if (x->relay) {
+		x->relayed = x->relay->open(x->relay, request);
+		*out = TAKE(x);
+		return true;
+	}
 	clock_init_system(&x->clock);
 	if (!curl_node_new(request->node, &x->clock, NULL, &x->node, err))
 		return false;
@@ -150,6 +158,8 @@ static bool pump(struct kubo_exchange *x, struct err *err)
 			x->result = msg->data.result;
 		} else if (x->unsent.len == 0 && !x->body_ended) {
 			return true;
+		} else if (x->request.cancel && atomic_load(x->request.cancel)) {
+			return err_set(err, ERR_CANCELED, "the call to Kubo was cancelled");
 		} else if (clock_mono_us(&x->clock) - x->moved_at > x->request.idle_us) {
 			return err_set(err, ERR_UNAVAILABLE, "Kubo did not answer in time");
 		} else {
@@ -163,6 +173,8 @@ bool kubo_exchange_write(struct kubo_exchange *x, struct slice bytes, struct err
 {
 	bool ok;
 
+	if (x->relay)
+		return x->relay->write(x->relayed, bytes, false, err);
 	x->unsent = bytes;
 	ok = pump(x, err);
 	x->unsent = SLICE_LIT("");
@@ -171,6 +183,8 @@ bool kubo_exchange_write(struct kubo_exchange *x, struct slice bytes, struct err
 
 bool kubo_exchange_finish(struct kubo_exchange *x, struct err *err)
 {
+	if (x->relay)
+		return x->relay->write(x->relayed, SLICE_LIT(""), true, err);
 	x->body_ended = true;
 	return pump(x, err);
 }
@@ -179,6 +193,8 @@ void kubo_exchange_free(struct kubo_exchange *x)
 {
 	if (!x)
 		return;
+	if (x->relay)
+		x->relay->free(x->relayed);
 	if (x->multi)
 		curl_multi_remove_handle(x->multi, x->easy);
 	curl_easy_cleanup(x->easy);

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <jansson.h>
+#include <stdatomic.h>
 
 #include "base/arena.h"
 #include "base/slice.h"
@@ -22,6 +23,14 @@ struct kubo_request {
 	int64_t idle_us;          /* fail after this long without any byte in either direction */
 	kubo_object_fn *each;     /* may be NULL */
 	void *ctx;
+	const atomic_bool *cancel; /* ends a direct call within a second; may be NULL */
+};
+
+/* Carries exchanges to a node that only another process reaches.  The functions mirror those below. */
+struct kubo_relay {
+	void *(*open)(struct kubo_relay *relay, const struct kubo_request *request);
+	bool (*write)(void *call, struct slice bytes, bool last, struct err *err);
+	void (*free)(void *call);
 };
 
 struct kubo_exchange;

@@ -6,13 +6,6 @@
 #include "base/log.h"
 #include "net/loop.h"
 
-enum token_kind { TOKEN_HOLD, TOKEN_WAIT };
-
-struct http_token {
-	struct exchange *x;
-	enum token_kind kind;
-};
-
 struct exchange *exchange_new(struct pool *pool, struct mailbox *box)
 {
 	struct arena *mem = arena_new();
@@ -22,6 +15,7 @@ struct exchange *exchange_new(struct pool *pool, struct mailbox *box)
 	x->pool = pool;
 	x->lane = &pool->lanes[LANE_USUAL];
 	x->box = box;
+	x->waker = (struct http_token){ x, TOKEN_WAIT };
 	atomic_init(&x->refs, 1);
 	pthread_mutex_init(&x->lock, NULL);
 	atomic_fetch_add_explicit(&pool->live, 1, memory_order_relaxed);
@@ -450,6 +444,12 @@ struct http_token *http_response_wait(struct http_response *res, unsigned ms,
 	x->resume_arg = arg;
 	pthread_mutex_unlock(&x->lock);
 	return token_new(x, TOKEN_WAIT);
+}
+
+struct http_token *http_response_waker(struct http_response *res)
+{
+	atomic_fetch_add_explicit(&of(res)->refs, 1, memory_order_relaxed);
+	return &of(res)->waker;
 }
 
 void http_response_stream(struct http_response *res, const struct http_stream_ops *ops, void *arg)

@@ -55,10 +55,18 @@ struct pool {
 	atomic_uint *at_work;   /* threads that run a handler now; NULL: not counted */
 };
 
+enum token_kind { TOKEN_HOLD, TOKEN_WAIT };
+
+struct http_token {
+	struct exchange *x;
+	enum token_kind kind;
+};
+
 struct exchange {
 	struct http_request req;
 	struct http_response res;
 	atomic_uint refs; /* the loop's, and one per token */
+	struct http_token waker;
 	struct pool *pool;
 	struct mailbox *box; /* of the loop */
 	struct mail mail;

@@ -267,6 +267,9 @@ struct http_stream_ops {
 /* The reply is res->status, its headers, and what next() makes; res->body stays empty. */
 void http_response_stream(struct http_response *res, const struct http_stream_ops *ops, void *arg);
 
+/* From next(): a token that ends the pause of HTTP_NEXT_LATER early.  It allocates nothing. */
+struct http_token *http_response_waker(struct http_response *res);
+
 struct http_consume_ops {
 	/*
 	 * Takes the next bytes of the body, cut anywhere; the last call has `last` set and may

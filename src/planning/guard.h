@@ -28,6 +28,12 @@ struct guard {            /* of one thread; all zero at first */
 	bool told; /* for callers: that this pass holds something back was logged */
 };
 
+/* The part of `least` that falls to a process with this set of the 64 shards, rounded up. */
+static inline unsigned guard_share(unsigned least, uint64_t shards)
+{
+	return (unsigned)(((uint64_t)least * (unsigned)__builtin_popcountll(shards) + 63) / 64);
+}
+
 /* `n` more CIDs are looked at; begins a new pass when the last one is over. */
 void guard_see(struct guard *g, const struct guard_bounds *bounds, int64_t mono_us, size_t n);
 

@@ -22,6 +22,7 @@ struct replanner {
 	bool force;
 	uint64_t forgotten; /* everybody knows that facts below this version may go */
 	struct guard guard;
+	unsigned guard_least; /* for all shards */
 };
 
 /* One CID's way through a batch.  decide() may run several times for it. */
@@ -49,6 +50,7 @@ struct replanner *replanner_new(const struct replan_options *options)
 
 	r->options = *options;
 	r->policy = *options->policy;
+	r->guard_least = r->policy.guard.least;
 	r->peers_mem = arena_new();
 	return r;
 }
@@ -88,6 +90,7 @@ static bool read_peers(struct replanner *r, struct err *err)
 	    (r->options.throttles && !throttles_refresh(r->options.throttles, err)))
 		return false;
 	reservations_see(r->options.reservations, &peers);
+	r->policy.guard.least = guard_share(r->guard_least, shards_owned(&r->options.shards));
 	r->restored = restored > 0;
 	r->policy.reconcile.ends_from = (uint64_t)restored;
 	arena_free(r->peers_mem);

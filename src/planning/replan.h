@@ -57,6 +57,7 @@ struct replan_options {
 	unsigned instance;
 	const struct replan_policy *policy;
 	struct replan_events events;
+	struct shard_source shards; /* of this process; the guard's minimum is divided likewise */
 };
 
 struct replanner;

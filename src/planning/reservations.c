@@ -14,6 +14,7 @@ struct room { /* of a peer */
 	uint64_t free_bytes, capacity_bytes;
 	int64_t measured_at;     /* by its worker's clock, as all times here */
 	struct reserve promised; /* to copies on their way */
+	struct reserve recent;   /* of that, by this process since the peer was last counted */
 	struct arrived {         /* copies that came and may not be in free_bytes yet: those known
 				    before that was told, and since */
 		struct reserve space;
@@ -28,6 +29,7 @@ struct reservations {
 	struct room *rooms; /* sorted by peer_no */
 	size_t n;
 	uint64_t usual_size;
+	unsigned others; /* servers that place copies too */
 	bool known;      /* a first round is over */
 	bool counting;   /* a thread is at it */
 	int64_t next_at; /* monotonic; of a call, once all is known */
@@ -56,6 +58,13 @@ void reservations_free(struct reservations *r)
 	pthread_mutex_destroy(&r->lock);
 	xfree(r->rooms);
 	xfree(r);
+}
+
+void reservations_set_servers(struct reservations *r, unsigned n)
+{
+	pthread_mutex_lock(&r->lock);
+	r->others = n > 0 ? n - 1 : 0;
+	pthread_mutex_unlock(&r->lock);
 }
 
 static struct room *room_of(struct reservations *r, uint32_t peer_no)
@@ -132,6 +141,8 @@ static void tell(struct reservations *r, struct peers *peers)
 		peer->free_bytes = room->free_bytes;
 		peer->capacity_bytes = room->capacity_bytes;
 		peer->reserved = room->promised;
+		for (unsigned k = 0; k < r->others; k++)
+			reserve_add(&peer->reserved, &room->recent);
 		reserve_add(&peer->reserved, &room->arrived[0].space);
 		reserve_add(&peer->reserved, &room->arrived[1].space);
 	}
@@ -181,6 +192,7 @@ static void meet(struct reservations *r, const struct peer_open *rows, size_t n,
 	}
 	if (last) {
 		room_of(r, round->peer_no)->promised = round->met;
+		room_of(r, round->peer_no)->recent = (struct reserve){ 0 };
 		*round = (struct round){ .peer_no = round->peer_no + 1 };
 	} else {
 		round->to.len = (uint8_t)rows[n - 1].cid.len;
@@ -273,6 +285,7 @@ static void promise(struct reservations *r, struct slice cid, const struct copy 
 		if (c->gen == 0 || !c->desired || copy_settled(c))
 			continue;
 		reserve_promise(&room_of(r, c->peer_no)->promised, size, taken_back);
+		reserve_promise(&room_of(r, c->peer_no)->recent, size, taken_back);
 		if (was_met(&r->round, c->peer_no, cid))
 			reserve_promise(&r->round.met, size, taken_back);
 	}

@@ -30,6 +30,10 @@ struct reservations *reservations_new(struct store *store, struct clock *clock)
 void reservations_free(struct reservations *r); /* NULL is fine */
 DEFINE_CLEANUP(struct reservations, reservations_free)
 
+/* Says how many servers place copies.  Until the next round, each of the others is assumed to have
+ * promised as much as this one. */
+void reservations_set_servers(struct reservations *r, unsigned n);
+
 /* Takes note of what is free on the peers, as just loaded. */
 void reservations_see(struct reservations *r, const struct peers *peers);
 

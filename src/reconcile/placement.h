@@ -32,9 +32,10 @@ enum peer_health { /* by the time since its Kubo last answered */
 };
 
 struct health_policy {
-	int64_t suspect_us; /* silence until SUSPECT */
-	int64_t down_us;    /* silence until DOWN */
-	int64_t grace_us;   /* from DOWN to DEAD */
+	int64_t suspect_us;   /* silence until SUSPECT */
+	int64_t down_us;      /* silence until DOWN */
+	int64_t grace_us;     /* from DOWN to DEAD */
+	bool spares_majority; /* no silent peer is dead while most peers are silent */
 };
 
 /* A time in the future (another clock) counts as now. */

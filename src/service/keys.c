@@ -48,6 +48,9 @@ struct keys {
 	pthread_mutex_t lock;
 	uint64_t epoch; /* grows with every change here: what was read before is not kept */
 	char recalled[API_KEY_ID_LEN]; /* and not read again since; empty: none */
+	_Atomic int64_t stale_before;  /* mono; what was read earlier is read again */
+	void (*changed)(void *ctx);    /* may be NULL */
+	void *changed_ctx;
 	struct slot slots[SLOTS];
 };
 
@@ -151,6 +154,22 @@ static void forget(struct keys *k, struct slice id)
 	slot_of(k, id)->used = false;
 	k->epoch++;
 	pthread_mutex_unlock(&k->lock);
+	if (k->changed)
+		k->changed(k->changed_ctx);
+}
+
+void keys_watch(struct keys *keys, void (*changed)(void *ctx), void *ctx)
+{
+	keys->changed = changed;
+	keys->changed_ctx = ctx;
+}
+
+void keys_forget_cached(struct keys *keys)
+{
+	pthread_mutex_lock(&keys->lock);
+	keys->stale_before = clock_mono_us(keys->clock);
+	keys->epoch++;
+	pthread_mutex_unlock(&keys->lock);
 }
 
 static bool remembered(struct keys *k, struct slice id, struct slot *out, uint64_t *epoch)
@@ -164,7 +183,8 @@ static bool remembered(struct keys *k, struct slice id, struct slot *out, uint64
 
 static bool is_fresh(const struct keys *k, const struct slot *slot)
 {
-	return clock_mono_us(k->clock) - slot->read_at < (slot->present ? GOOD_US : ABSENT_US);
+	return slot->read_at >= k->stale_before &&
+	       clock_mono_us(k->clock) - slot->read_at < (slot->present ? GOOD_US : ABSENT_US);
 }
 
 static void remember(struct keys *k, const struct slot *slot, uint64_t epoch)
@@ -602,7 +622,29 @@ static bool write_admin_file(const char *dir, const char *path, const char *text
 	return true;
 }
 
-bool keys_ensure_admin(struct keys *keys, const char *dir, struct err *err)
+static bool has_live_admin(struct keys *keys, struct arena *mem, bool *found, struct err *err)
+{
+	int64_t now = clock_wall_us(keys->clock);
+	struct slice after = { 0 };
+	const struct api_key **rows;
+	size_t n;
+
+	*found = false;
+	for (bool more = true; more && !*found;) {
+		if (!keys_list(keys, (struct slice){ 0 }, after, 1000, mem, &rows, &n, &more, err))
+			return false;
+		for (size_t i = 0; i < n; i++) {
+			*found |= (rows[i]->scopes & SCOPE_ADMIN) && rows[i]->revoked_at == 0 &&
+				  (rows[i]->expires_at == 0 || rows[i]->expires_at > now);
+			after = rows[i]->key_id;
+		}
+	}
+	return true;
+}
+
+/* Of servers that start together, the one that changes the setting keeps its key. */
+static bool make_admin_file(struct keys *keys, const char *dir, const char *path, bool only_first,
+			    struct err *err)
 {
 	const struct key_wish wish = {
 		.owner = SLICE_LIT(KEYS_ADMIN),
@@ -610,8 +652,30 @@ bool keys_ensure_admin(struct keys *keys, const char *dir, struct err *err)
 		.scope = SCOPE_ADMIN,
 	};
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct setting mark = { .name = SLICE_LIT("admin.first_key") };
+	const struct setting *before = NULL;
+	bool exists = false, won = true;
 	struct api_key_text text;
 	const struct api_key *row;
+
+	if (only_first && (!store_setting(keys->store, mark.name, mem, &before, err) ||
+			   !has_live_admin(keys, mem, &exists, err)))
+		return false;
+	if (exists)
+		return true;
+	if (!keys_create(keys, &wish, mem, &text, &row, err))
+		return false;
+	mark.value = text.id;
+	if (only_first && !store_swap_row(keys->store, TABLE_SETTINGS, before, &mark, &won, err))
+		won = true; /* rather two admin keys than one that nobody has */
+	if (!won)
+		return keys_revoke(keys, wish.owner, text.id, mem, &exists, err);
+	return store_sync(keys->store, store_mark(keys->store), err) &&
+	       write_admin_file(dir, path, text.text, err);
+}
+
+static bool ensure_admin(struct keys *keys, const char *dir, bool only_first, struct err *err)
+{
 	char path[4096];
 	bool good;
 
@@ -622,7 +686,15 @@ bool keys_ensure_admin(struct keys *keys, const char *dir, struct err *err)
 	if (good)
 		return chmod(path, 0600) == 0 ||
 		       err_set(err, ERR_INTERNAL, "%s: %s", path, strerror(errno));
-	return keys_create(keys, &wish, mem, &text, &row, err) &&
-	       store_sync(keys->store, store_mark(keys->store), err) &&
-	       write_admin_file(dir, path, text.text, err);
+	return make_admin_file(keys, dir, path, only_first, err);
+}
+
+bool keys_ensure_admin(struct keys *keys, const char *dir, struct err *err)
+{
+	return ensure_admin(keys, dir, false, err);
+}
+
+bool keys_ensure_first_admin(struct keys *keys, const char *dir, struct err *err)
+{
+	return ensure_admin(keys, dir, true, err);
 }

@@ -98,3 +98,12 @@ bool keys_read_again(struct keys *keys, struct err *err) MUST_CHECK;
 /* Sees to it that `dir`/admin.key holds a good key of the owner "admin" with scope admin,
  * and that only this user can read it: makes one where there is none. */
 bool keys_ensure_admin(struct keys *keys, const char *dir, struct err *err) MUST_CHECK;
+
+/* The same, but makes a key only if the store has no live admin key. */
+bool keys_ensure_first_admin(struct keys *keys, const char *dir, struct err *err) MUST_CHECK;
+
+/* Has `changed` called after each key that is made, revoked or rotated here.  Before concurrent use. */
+void keys_watch(struct keys *keys, void (*changed)(void *ctx), void *ctx);
+
+/* Another server has changed a key: each is read again at its next use. */
+void keys_forget_cached(struct keys *keys);

@@ -20,14 +20,17 @@ service = declare_dependency(
     'billing/invoices.c',
     'billing/prices.c',
     'billing/usage.c',
+    'bindings.c',
     'cache.c',
     'deny.c',
     'documents.c',
+    'events.c',
     'fetch.c',
     'forgotten.c',
     'instance.c',
     'keys.c',
     'number_setting.c',
+    'members.c',
     'op_log.c',
     'owners.c',
     'peer_copies.c',
@@ -45,7 +48,7 @@ service = declare_dependency(
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
-foreach t : ['forgotten', 'instance', 'keys', 'op_log', 'owners', 'peer_copies', 'peers', 'slo']
+foreach t : ['events', 'forgotten', 'instance', 'keys', 'members', 'op_log', 'owners', 'peer_copies', 'peers', 'slo']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

@@ -44,10 +44,17 @@ void peer_watch_free(struct peer_watch *watch)
 
 static struct sighting *find_sighting(const struct peer_watch *watch, uint32_t peer_no)
 {
-	for (size_t i = 0; i < watch->n; i++)
-		if (watch->at[i].peer_no == peer_no)
-			return &watch->at[i];
-	return NULL;
+	size_t low = 0, high = watch->n;
+
+	while (low < high) {
+		size_t mid = low + (high - low) / 2;
+
+		if (watch->at[mid].peer_no < peer_no)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low < watch->n && watch->at[low].peer_no == peer_no ? &watch->at[low] : NULL;
 }
 
 void peer_watch_told(struct peer_watch *watch, bool written)
@@ -140,6 +147,23 @@ static enum place_wish wish_of(uint8_t wish)
 	return PLACE_FORGOTTEN; /* also of a wish that a newer program wrote: nothing goes there */
 }
 
+/* If most peers are silent, the fault is probably between the workers and the servers. */
+static void spare_during_outage(struct peers *peers)
+{
+	size_t counted = 0, silent = 0;
+
+	for (size_t i = 0; i < peers->n; i++) {
+		if (peers->at[i].wish == PLACE_FORGOTTEN)
+			continue;
+		counted++;
+		/* A worker that reports its node as down is not silent. */
+		silent += peers->at[i].health != HEALTH_UP && peers->rows[i].down_reason.len == 0;
+	}
+	for (size_t i = 0; 2 * silent > counted && i < peers->n; i++)
+		if (peers->at[i].health == HEALTH_DEAD && peers->rows[i].down_reason.len == 0)
+			peers->at[i].health = HEALTH_DOWN;
+}
+
 bool peers_load(struct store *store, struct peer_watch *watch, struct arena *mem, struct peers *out,
 		struct err *err)
 {
@@ -164,5 +188,7 @@ bool peers_load(struct store *store, struct peer_watch *watch, struct arena *mem
 			.free_bytes = rows[i].free_bytes,
 			.capacity_bytes = rows[i].capacity_bytes,
 		};
+	if (watch->policy.spares_majority)
+		spare_during_outage(out);
 	return true;
 }

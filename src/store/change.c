@@ -30,6 +30,11 @@ struct target { /* one CID of a change */
 	bool settled;          /* in a cluster: nothing is left to decide */
 };
 
+struct status_change {
+	struct owner_pin pin;
+	bool removed;
+};
+
 struct changing {
 	struct store *store;
 	struct target *targets;
@@ -38,6 +43,8 @@ struct changing {
 	store_decide *decide;
 	struct arena *mem;
 	int64_t now_us;
+	struct status_change *statuses; /* reported when all is written */
+	size_t n_statuses, cap_statuses;
 	/* In a cluster: */
 	bool written;            /* some of the truth may be there already */
 	struct write_list woken; /* what goes when all is done */
@@ -230,7 +237,23 @@ static struct slice_list tags_of_facts(const struct cid_view *view, const struct
 	return all;
 }
 
-static void request_writes(const struct derived *d, size_t k, const struct derivation *how)
+void store_watch_status(struct store *store, store_status_fn *fn, void *ctx)
+{
+	store->status_changed = fn;
+	store->status_ctx = ctx;
+}
+
+static void note_status(struct changing *c, const struct owner_pin *was, const struct owner_pin *is)
+{
+	if (!c->store->status_changed || (was && is ? was->status == is->status : was == is))
+		return;
+	c->statuses = arena_grow(c->mem, c->statuses, c->n_statuses, &c->cap_statuses,
+				 sizeof(*c->statuses));
+	c->statuses[c->n_statuses++] = (struct status_change){ is ? *is : *was, !is };
+}
+
+static void request_writes(struct changing *c, const struct derived *d, size_t k,
+			   const struct derivation *how)
 {
 	const struct request *r = &d->is.requests[k];
 	const struct owner_pin *key = d->stored[k].key, *was = d->stored[k].row;
@@ -245,6 +268,7 @@ static void request_writes(const struct derived *d, size_t k, const struct deriv
 		was_tags = row_index_tags(was, mem);
 	if (live)
 		is = derive_owner_pin(&d->is, r, &d->now, was);
+	note_status(c, was, live ? &is : NULL);
 	if (live || (was && !d->anew))
 		derive_pin_writes(how, was, was_tags, live ? &is : NULL);
 	else if (how->cluster) /* what made it may be on its way yet */
@@ -252,8 +276,7 @@ static void request_writes(const struct derived *d, size_t k, const struct deriv
 	usage_writes(how, d->is.view, was, live ? &is : NULL, d->now.now_us);
 }
 
-static void derived_writes(const struct changing *c, const struct derived *d,
-			   struct write_list *out)
+static void derived_writes(struct changing *c, const struct derived *d, struct write_list *out)
 {
 	const struct derivation how = { .out = out,
 					.version = d->version,
@@ -263,7 +286,7 @@ static void derived_writes(const struct changing *c, const struct derived *d,
 
 	for (size_t k = 0; k < d->is.n_requests; k++)
 		if (d->stored[k].table != TABLE_COUNT)
-			request_writes(d, k, &how);
+			request_writes(c, d, k, &how);
 	if (!d->creates)
 		derive_copy_writes(&how, &d->was, &d->is);
 }
@@ -620,6 +643,9 @@ static bool change(struct changing *c, struct err *err)
 	ok = store_serial(store) ? change_serial(c, err) : change_shared(c, err);
 	if (!ok && c->written)
 		doubt(c);
+	for (size_t i = 0; ok && i < c->n_statuses; i++) /* under the locks, so in order */
+		store->status_changed(store->status_ctx, &c->statuses[i].pin,
+				      c->statuses[i].removed);
 	store_let_go(store, buckets, c->n);
 	return ok;
 }

@@ -21,6 +21,8 @@ struct created {
 	struct owner_time **slots;
 	size_t n_slots, n;
 	size_t sweep_at; /* forget at so many */
+	bool has_lane;
+	unsigned lane;
 };
 
 struct created *created_new(const uint8_t key[SIPHASH_KEY_LEN])
@@ -71,7 +73,7 @@ static struct owner_time **slot_of(struct created *c, struct slice owner)
 /* No owner makes so many that it gets so far ahead. */
 #define SET_BACK_US (2 * US_PER_S)
 
-static int64_t next_of(struct owner_time *t, int64_t now_us)
+static int64_t next_of(const struct created *c, struct owner_time *t, int64_t now_us)
 {
 	int64_t ahead = t->last_us - now_us;
 
@@ -80,7 +82,17 @@ static int64_t next_of(struct owner_time *t, int64_t now_us)
 	else if (ahead - t->ahead_us > SET_BACK_US)
 		t->ahead_us = ahead;
 	t->last_us = created_after(t->last_us, now_us, t->ahead_us);
+	while (c->has_lane && t->last_us % US_PER_MS % CREATED_LANES != c->lane)
+		t->last_us++;
 	return t->last_us;
+}
+
+void created_set_lane(struct created *c, unsigned lane)
+{
+	pthread_mutex_lock(&c->mutex);
+	c->has_lane = true;
+	c->lane = lane % CREATED_LANES;
+	pthread_mutex_unlock(&c->mutex);
 }
 
 bool created_next(struct created *c, struct slice owner, int64_t now_us, int64_t *out)
@@ -90,7 +102,7 @@ bool created_next(struct created *c, struct slice owner, int64_t now_us, int64_t
 	pthread_mutex_lock(&c->mutex);
 	t = *slot_of(c, owner);
 	if (t)
-		*out = next_of(t, now_us);
+		*out = next_of(c, t, now_us);
 	pthread_mutex_unlock(&c->mutex);
 	return t != NULL;
 }

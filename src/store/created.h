@@ -28,6 +28,11 @@ bool created_next(struct created *created, struct slice owner, int64_t now_us, i
 /* Times up to `newest_us` are taken. */
 void created_seed(struct created *created, struct slice owner, int64_t newest_us, int64_t now_us);
 
+/* From now on gives only times whose microseconds, modulo CREATED_LANES, are `lane`.  Processes
+ * with different lanes never give the same time. */
+#define CREATED_LANES 64
+void created_set_lane(struct created *created, unsigned lane);
+
 /* Owners remembered. */
 size_t created_size(struct created *created);
 

@@ -25,6 +25,8 @@ struct store {
 	uint8_t cluster_key[SIPHASH_KEY_LEN];
 	char id[27];
 	struct created *created;
+	store_status_fn *status_changed; /* may be NULL */
+	void *status_ctx;
 
 	pthread_mutex_t mutex;          /* of all below */
 	uint64_t made[VERSION_STRIPES]; /* highest version given for the buckets of a stripe */

@@ -18,6 +18,11 @@ static bool newest_time(struct store *store, struct slice owner, int64_t *out, s
 	return true;
 }
 
+void store_set_member(struct store *store, unsigned member)
+{
+	created_set_lane(store->created, member);
+}
+
 bool store_new_request_id(struct store *store, struct slice owner, struct ulid *id,
 			  int64_t *created_at, struct err *err)
 {

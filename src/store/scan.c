@@ -61,6 +61,12 @@ static struct slice position_encode(struct place place, const struct fact *creat
 	return SLICE_OF(p, len);
 }
 
+struct slice store_position_after(uint32_t bucket, struct arena *mem)
+{
+	/* No CID begins with this byte. */
+	return position_encode((struct place){ bucket, SLICE_LIT("\xff") }, NULL, mem);
+}
+
 static bool position_decode(struct slice bytes, struct position *out, struct err *err)
 {
 	size_t cid_len = bytes.len > 5 ? bytes.ptr[4] : 0, rest;

@@ -110,6 +110,11 @@ const char *store_backend_name(const struct store *store)
 	return store->ops->name;
 }
 
+const uint8_t *store_cluster_key(const struct store *store)
+{
+	return store->cluster_key;
+}
+
 uint32_t store_bucket(const struct store *store, struct slice cid)
 {
 	return cid_bucket(store->cluster_key, cid);

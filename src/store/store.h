@@ -58,6 +58,12 @@ bool store_open(struct store_backend *backend, const struct store_options *optio
 /* For who learns the number from the store itself: before anything is written that has a version.
  */
 void store_set_instance(struct store *store, unsigned instance);
+/* With several servers: gives this one's creation times microseconds that no other member uses. */
+void store_set_member(struct store *store, unsigned member);
+/* Has `fn` called after each change through this handle that creates a request, changes its status
+ * or ends it.  A change may be reported twice.  Before the first change. */
+typedef void store_status_fn(void *ctx, const struct owner_pin *pin, bool removed);
+void store_watch_status(struct store *store, store_status_fn *fn, void *ctx);
 void store_close(struct store *store); /* NULL is fine */
 DEFINE_CLEANUP(struct store, store_close)
 
@@ -67,6 +73,8 @@ const char *store_backend_name(const struct store *store);
 
 /* Top 26 bits of SipHash-2-4(cluster key, multihash of the CID). */
 uint32_t store_bucket(const struct store *store, struct slice cid);
+/* That key, of SIPHASH_KEY_LEN bytes. */
+const uint8_t *store_cluster_key(const struct store *store);
 /* The top 6 bits of that: 0 to SHARDS - 1. */
 unsigned store_shard(const struct store *store, struct slice cid);
 
@@ -308,6 +316,9 @@ struct scanned_pin {
 typedef bool store_pin_fn(void *ctx, const struct scanned_pin *pin, struct slice position);
 bool store_scan(struct store *store, struct slice owner, unsigned part, unsigned parts,
 		struct slice from, store_pin_fn *each, void *ctx, struct err *err) MUST_CHECK;
+
+/* The position after every CID of a bucket, in `mem`. */
+struct slice store_position_after(uint32_t bucket, struct arena *mem);
 
 /* Every CID that has any row, in store order.  `read_ends`: with this one, as of a scanned_pin. */
 typedef bool store_cid_fn(void *ctx, const struct cid_view *view, struct slice position,

@@ -484,8 +484,46 @@ static int64_t came(const struct verb_call *v)
 	return n;
 }
 
+bool verb_claim_revision(struct verb_call *v, struct entry *e, struct err *err)
+{
+	char id[ULID_TEXT_MAX];
+	struct op_dedup *row;
+	enum op_claim claim;
+
+	if (!v->pins->options.shared || e->item.if_rev == 0 || e->settled)
+		return true;
+	ulid_text(&e->item.id, id);
+	row = arena_new_of(v->mem, struct op_dedup);
+	*row = (struct op_dedup){
+		.owner = v->call->owner,
+		.op_id = slice_str(arena_printf(v->mem, "revision %s %llu", id,
+						(unsigned long long)e->item.if_rev)),
+		.fingerprint = SLICE_LIT("revision"),
+	};
+	if (!op_claim(v->pins->options.store, row, v->now_us, 0, v->mem, &claim, err))
+		return false;
+	if (claim == OP_CLAIMED || claim == OP_TAKEN_OVER)
+		e->revision_claim = row;
+	else
+		verb_settle(e, PINS_PRECONDITION,
+			    "the pin is being changed concurrently; read it again");
+	return true;
+}
+
+/* A claim that cannot be released expires after OP_RUN_US. */
+static void release_revisions(struct verb_call *v)
+{
+	struct err why;
+
+	for (size_t i = 0; i < v->n; i++)
+		if (v->entries[i].revision_claim &&
+		    !op_release(v->pins->options.store, v->entries[i].revision_claim, false, &why))
+			log_err(LOG_WARN, &why, "cannot release the claim on a revision");
+}
+
 bool verb_finish(struct verb_call *v, bool ok, uint64_t *mark, struct err *err)
 {
+	release_revisions(v);
 	if (!ok) {
 		give_up(v);
 		/* Of several changes some may have been made: nobody knows. */

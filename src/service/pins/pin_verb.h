@@ -28,7 +28,8 @@ struct entry { /* one item on its way through a verb */
 	struct ulid about;           /* the request named by the caller; zero for a new one */
 	const struct owner_pin *row; /* of that request, once it is located; NULL: there is none */
 	struct op_dedup op;
-	bool claimed; /* `op` is ours to finish or to release */
+	bool claimed;                    /* `op` is ours to finish or to release */
+	struct op_dedup *revision_claim; /* held until the call ends; NULL: none */
 	bool made;    /* the new request is there: who claimed its key before wrote it and died */
 	bool settled; /* nothing is to be changed: the result stands */
 	struct pins_result *result;
@@ -93,3 +94,6 @@ bool verb_change_items(struct verb_call *v, struct pin_item **items, size_t n,
 
 /* Ends a verb.  `ok`: all went without a fault; else *err says what it was. */
 bool verb_finish(struct verb_call *v, bool ok, uint64_t *mark, struct err *err) MUST_CHECK;
+
+/* With several servers, lets only one conditional call at a time work on a revision. */
+bool verb_claim_revision(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;

@@ -185,7 +185,7 @@ static bool prepare(struct verb_call *v, struct entry *e, enum pin_verb verb, st
 		return false;
 	if (verb != VERB_REMOVE)
 		verb_check_enabled(v, e);
-	return true;
+	return verb_claim_revision(v, e, err);
 }
 
 /* A verb on one live request. */

@@ -1,0 +1,275 @@
+#include "service/members.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "base/alloc.h"
+#include "base/log.h"
+
+#define NAME_SUFFIX "/member"
+#define ID_LEN      17 /* of a holder: 16 hex digits and a space, then its address */
+#define PAGE        1024
+
+struct members {
+	struct members_options options;
+	char holder[ID_LEN + MEMBER_ADDRESS_MAX + 1];
+	bool has_joined;
+	int64_t renew_at; /* mono */
+	struct lease_watch watches[MEMBERS_MAX];
+	_Atomic uint64_t shards;
+	pthread_mutex_t lock; /* of writing `view`, and of reading it on other threads */
+	struct members_view view;
+};
+
+uint64_t members_shards(uint64_t present, unsigned member)
+{
+	unsigned n = (unsigned)__builtin_popcountll(present), rank, first, end;
+
+	if (member >= MEMBERS_MAX || !(present >> member & 1))
+		return 0;
+	rank = (unsigned)__builtin_popcountll(present & ((UINT64_C(1) << member) - 1));
+	first = rank * SHARDS / n;
+	end = (rank + 1) * SHARDS / n;
+	return SHARDS_ALL >> (SHARDS - (end - first)) << first;
+}
+
+unsigned members_owner(uint64_t present, unsigned shard)
+{
+	unsigned n = (unsigned)__builtin_popcountll(present);
+
+	if (n == 0)
+		return MEMBER_NONE;
+	for (unsigned rank = ((shard + 1) * n - 1) / SHARDS; rank > 0; rank--)
+		present &= present - 1;
+	return (unsigned)__builtin_ctzll(present);
+}
+
+struct members *members_new(const struct members_options *options)
+{
+	struct members *m = xcalloc(1, sizeof(*m));
+
+	m->options = *options;
+	m->view.self = MEMBER_NONE;
+	snprintf(m->holder, sizeof(m->holder), "%016" PRIx64 " %s", rand_u64(options->rand),
+		 options->address);
+	pthread_mutex_init(&m->lock, NULL);
+	return m;
+}
+
+void members_free(struct members *m)
+{
+	if (!m)
+		return;
+	pthread_mutex_destroy(&m->lock);
+	xfree(m);
+}
+
+void members_view(struct members *m, struct members_view *out)
+{
+	pthread_mutex_lock(&m->lock);
+	*out = m->view;
+	pthread_mutex_unlock(&m->lock);
+}
+
+static uint64_t owned_shards(void *m)
+{
+	return atomic_load(&((struct members *)m)->shards);
+}
+
+struct shard_source members_shard_source(struct members *m)
+{
+	return (struct shard_source){ owned_shards, m };
+}
+
+/* ---- the leases ---- */
+
+static unsigned number_of(struct slice name)
+{
+	unsigned tens, ones;
+
+	if (name.len != 2 + strlen(NAME_SUFFIX) || !slice_ends_with(name, NAME_SUFFIX))
+		return MEMBER_NONE;
+	tens = name.ptr[0] - (unsigned)'0';
+	ones = name.ptr[1] - (unsigned)'0';
+	return tens < 10 && ones < 10 && 10 * tens + ones < MEMBERS_MAX ? 10 * tens + ones
+									: MEMBER_NONE;
+}
+
+static struct slice address_of(const struct lease *lease)
+{
+	struct slice address = lease->holder;
+
+	(void)slice_cut(&address, ' ');
+	return address;
+}
+
+static bool read_leases(struct members *m, const struct lease *leases[MEMBERS_MAX],
+			struct arena *mem, struct err *err)
+{
+	const void *after = NULL, **rows;
+	size_t n = PAGE;
+
+	while (n == PAGE) {
+		if (!store_rows(m->options.store, TABLE_LEASES, after, PAGE, mem, &rows, &n, err))
+			return false;
+		for (size_t i = 0; i < n; i++) {
+			const struct lease *lease = rows[i];
+
+			if (number_of(lease->name) != MEMBER_NONE)
+				leases[number_of(lease->name)] = lease;
+			after = lease;
+		}
+	}
+	return true;
+}
+
+/* Replaces *lease by one of this server, or deletes it.  It stays if it has changed meanwhile. */
+static bool swap(struct members *m, unsigned no, const struct lease **lease, bool take,
+		 struct arena *mem, struct err *err)
+{
+	struct lease *next = take ? arena_new_of(mem, struct lease) : NULL;
+	bool done;
+
+	if (next)
+		*next = (struct lease){
+			.name = slice_str(arena_printf(mem, "%02u" NAME_SUFFIX, no)),
+			.holder = slice_str(m->holder),
+			.epoch = *lease ? (*lease)->epoch + 1
+					: 1, /* changes whatever the clock does */
+			.until = clock_wall_us(m->options.clock) + m->options.lease_us,
+		};
+	if (!store_swap_row(m->options.store, TABLE_LEASES, *lease, next, &done, err))
+		return false;
+	if (done)
+		*lease = next;
+	return true;
+}
+
+static bool is_own(const struct members *m, const struct lease *lease)
+{
+	return lease && slice_eq_str(lease->holder, m->holder);
+}
+
+static unsigned find_own(const struct members *m, const struct lease *const leases[MEMBERS_MAX])
+{
+	unsigned no = 0;
+
+	while (no < MEMBERS_MAX && !is_own(m, leases[no]))
+		no++;
+	return no;
+}
+
+/* A lease with this server's address belongs to the process that listened there before. */
+static bool join(struct members *m, const struct lease *leases[MEMBERS_MAX], struct arena *mem,
+		 struct err *err)
+{
+	unsigned no = MEMBER_NONE;
+
+	for (unsigned i = MEMBERS_MAX; i-- > 0;)
+		if (!leases[i])
+			no = i;
+	for (unsigned i = 0; i < MEMBERS_MAX && !m->has_joined; i++)
+		if (leases[i] && slice_eq_str(address_of(leases[i]), m->options.address))
+			no = i;
+	if (no == MEMBER_NONE)
+		return err_set(err, ERR_EXHAUSTED,
+			       "the cluster already has %u servers, the maximum", MEMBERS_MAX);
+	return swap(m, no, &leases[no], true, mem, err);
+}
+
+static bool keep_own(struct members *m, const struct lease *leases[MEMBERS_MAX], struct arena *mem,
+		     struct err *err)
+{
+	int64_t now = clock_mono_us(m->options.clock);
+	unsigned no = find_own(m, leases);
+
+	if (no != MEMBER_NONE && now < m->renew_at)
+		return true;
+	if (!(no == MEMBER_NONE ? join(m, leases, mem, err)
+				: swap(m, no, &leases[no], true, mem, err)))
+		return false;
+	m->renew_at = now + m->options.lease_us / 3;
+	m->has_joined |= find_own(m, leases) != MEMBER_NONE;
+	return true;
+}
+
+static bool release_dead(struct members *m, const struct lease *leases[MEMBERS_MAX],
+			 int64_t read_at, struct arena *mem, struct err *err)
+{
+	for (unsigned no = 0; no < MEMBERS_MAX; no++) {
+		const struct lease *lease = leases[no];
+		struct lease_watch *watch = &m->watches[no];
+
+		if (!lease || no == find_own(m, leases))
+			continue;
+		if (watch->epoch != lease->epoch || watch->until != lease->until)
+			*watch = (struct lease_watch){ lease->epoch, lease->until,
+						       clock_mono_us(m->options.clock) };
+		if (read_at - watch->since_us < m->options.lease_us)
+			continue;
+		if (!swap(m, no, &leases[no], false, mem, err))
+			return false;
+		if (!leases[no])
+			log_warn("server %.*s did not renew its lease; moving its shards",
+				 SLICE_FMT(address_of(lease)));
+	}
+	return true;
+}
+
+static void update_view(struct members *m, const struct lease *const leases[MEMBERS_MAX])
+{
+	struct members_view *view = &m->view;
+	unsigned self = find_own(m, leases);
+	bool changed = self != view->self;
+
+	pthread_mutex_lock(&m->lock);
+	view->self = self;
+	view->present = 0;
+	for (unsigned no = 0; no < MEMBERS_MAX; no++) {
+		char address[MEMBER_ADDRESS_MAX + 1] = "";
+
+		if (leases[no])
+			snprintf(address, sizeof(address), "%.*s",
+				 SLICE_FMT(address_of(leases[no])));
+		view->present |= (uint64_t)(leases[no] != NULL) << no;
+		changed |= strcmp(address, view->addresses[no]) != 0;
+		memcpy(view->addresses[no], address, sizeof(address));
+	}
+	view->version += changed;
+	pthread_mutex_unlock(&m->lock);
+	atomic_store(&m->shards, members_shards(view->present, self));
+}
+
+bool members_step(struct members *m, int64_t *due_us, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct lease *leases[MEMBERS_MAX] = { 0 };
+	int64_t now = clock_mono_us(m->options.clock);
+
+	*due_us = now + m->options.lease_us / 10;
+	if (!read_leases(m, leases, mem, err) || !keep_own(m, leases, mem, err) ||
+	    !release_dead(m, leases, now, mem, err)) {
+		/* The others probably cannot renew either. */
+		memset(m->watches, 0, sizeof(m->watches));
+		return err_wrap(err, "cannot update the cluster's members");
+	}
+	update_view(m, leases);
+	return true;
+}
+
+bool members_leave(struct members *m, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct lease *leases[MEMBERS_MAX] = { 0 };
+	unsigned no;
+
+	if (!read_leases(m, leases, mem, err))
+		return false;
+	no = find_own(m, leases);
+	if (no != MEMBER_NONE && !swap(m, no, &leases[no], false, mem, err))
+		return false;
+	update_view(m, leases);
+	return true;
+}

@@ -1,0 +1,58 @@
+/*
+ * members.h -- which servers are active on a store, and which shards each of them owns.
+ *
+ * A server holds the lease "NN/member" of its number and renews it three times per lease period.
+ * Every server reads all these leases ten times per period.  One that has not changed for a whole
+ * period of the reader's monotonic clock is released by the reader, so that all servers come to the
+ * same view.  A server that finds its lease gone joins again.
+ *
+ * The members, in the order of their numbers, own contiguous ranges of the 64 shards.  Ownership
+ * only divides work: while views differ, a shard may have two owners or none (rule R4).
+ */
+#pragma once
+
+#include "store/store.h"
+
+#define MEMBERS_MAX        SHARDS
+#define MEMBER_NONE        MEMBERS_MAX
+#define MEMBER_ADDRESS_MAX 255
+
+struct members_options {
+	struct store *store;
+	struct clock *clock;
+	struct rand *rand;
+	const char *address; /* the URL at which the other members reach this one */
+	int64_t lease_us;
+};
+
+struct members_view {
+	uint64_t version; /* grows with every change */
+	uint64_t present; /* a bit for each member number */
+	unsigned self;    /* MEMBER_NONE: this server has not joined */
+	char addresses[MEMBERS_MAX][MEMBER_ADDRESS_MAX + 1];
+};
+
+/* The shards of a member among those present; 0 if it is not present.  Pure. */
+uint64_t members_shards(uint64_t present, unsigned member);
+
+/* The owner of a shard; MEMBER_NONE if nobody is present.  Pure. */
+unsigned members_owner(uint64_t present, unsigned shard);
+
+struct members;
+
+/* `options` is copied, but not what it points to. */
+struct members *members_new(const struct members_options *options);
+void members_free(struct members *m); /* NULL is fine */
+DEFINE_CLEANUP(struct members, members_free)
+
+/* Joins or renews when that is due, and updates the view.  For one thread. */
+bool members_step(struct members *m, int64_t *due_us, struct err *err) MUST_CHECK;
+
+/* Releases the lease, so that the others take over at once.  For that thread, or after it. */
+bool members_leave(struct members *m, struct err *err) MUST_CHECK;
+
+/* The current view.  Any thread. */
+void members_view(struct members *m, struct members_view *out);
+
+/* The shards of this server, as a source for roles.  Any thread. */
+struct shard_source members_shard_source(struct members *m);

@@ -1,0 +1,107 @@
+#include "service/members.h"
+
+#include "service/store_test.h"
+
+#define LEASE_US (10 * US_PER_S)
+
+static struct members *server(struct test_store *t, const char *address)
+{
+	return members_new(
+		&(struct members_options){ t->store, &t->clock, &t->rand.base, address, LEASE_US });
+}
+
+/* Returns its shards afterwards. */
+static uint64_t step(struct members *m)
+{
+	const struct shard_source source = members_shard_source(m);
+	struct err err;
+	int64_t due;
+
+	if (!members_step(m, &due, &err))
+		fail_msg("%s", err.text);
+	return shards_owned(&source);
+}
+
+static void any_members_divide_the_shards_evenly(void **state)
+{
+	struct test_store *t = *state;
+
+	for (int round = 0; round < 2000; round++) {
+		uint64_t present =
+			round == 0 ? SHARDS_ALL
+				   : rand_u64(&t->rand.base) >> round % 64 | 1ULL << round % 61;
+		unsigned n = (unsigned)__builtin_popcountll(present);
+		uint64_t all = 0;
+
+		for (unsigned member = 0; member < MEMBERS_MAX; member++) {
+			uint64_t shards = members_shards(present, member);
+
+			assert_int_equal(shards != 0, present >> member & 1);
+			assert_int_equal(shards & all, 0);
+			if (shards)
+				assert_in_range(__builtin_popcountll(shards), SHARDS / n,
+						SHARDS / n + 1);
+			all |= shards;
+		}
+		assert_int_equal(all, SHARDS_ALL);
+		for (unsigned shard = 0; shard < SHARDS; shard++)
+			assert_true(members_shards(present, members_owner(present, shard)) >>
+					    shard &
+				    1);
+	}
+}
+
+static void a_silent_member_loses_its_shards_and_can_rejoin(void **state)
+{
+	struct test_store *t = *state;
+	CLEANUP(members_free) struct members *a = server(t, "http://a");
+	CLEANUP(members_free) struct members *b = server(t, "http://b");
+
+	assert_int_equal(step(a), SHARDS_ALL);
+	assert_int_equal(step(b), ~(uint64_t)UINT32_MAX);
+	assert_int_equal(step(a), UINT32_MAX);
+	t->now += LEASE_US - 1;
+	assert_int_equal(step(a), UINT32_MAX);
+	t->now += 1;
+	assert_int_equal(step(a), SHARDS_ALL);
+	assert_int_equal(step(b), ~(uint64_t)UINT32_MAX);
+}
+
+static void a_jump_of_the_wall_clock_moves_no_shard(void **state)
+{
+	struct test_store *t = *state;
+	CLEANUP(members_free) struct members *a = server(t, "http://a");
+	CLEANUP(members_free) struct members *b = server(t, "http://b");
+
+	assert_true(step(a) && step(b) && step(a));
+	t->now += US_PER_DAY;
+	t->set += US_PER_DAY;
+	assert_int_equal(step(a), UINT32_MAX);
+}
+
+static void leaving_and_restarting_need_no_wait(void **state)
+{
+	struct test_store *t = *state;
+	CLEANUP(members_free) struct members *a = server(t, "http://a");
+	CLEANUP(members_free) struct members *b = server(t, "http://b");
+	CLEANUP(members_free) struct members *restarted = server(t, "http://a");
+	struct err err;
+
+	assert_true(step(a) && step(b));
+	assert_int_equal(step(restarted), UINT32_MAX);
+	assert_true(members_leave(b, &err));
+	assert_int_equal(step(restarted), SHARDS_ALL);
+}
+
+int main(void)
+{
+#define CASE(name) cmocka_unit_test_setup_teardown(name, test_store_set_up, test_store_tear_down)
+	const struct CMUnitTest tests[] = {
+		CASE(any_members_divide_the_shards_evenly),
+		CASE(a_silent_member_loses_its_shards_and_can_rejoin),
+		CASE(a_jump_of_the_wall_clock_moves_no_shard),
+		CASE(leaving_and_restarting_need_no_wait),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
