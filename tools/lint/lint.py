@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs one linter over all files that are not in exempt.txt.
 
-usage: lint.py clang-tidy|ruff|mypy|shellcheck ROOT BUILD
+usage: lint.py clang-tidy|clang-tidy-quick|ruff|mypy|shellcheck ROOT BUILD
        lint.py install
 """
 
@@ -69,6 +69,8 @@ def commands(linter: str, build: pathlib.Path) -> list[list[str]]:
     python = [path for path in files if written_in(path, ".py", b"python3?")]
     if linter == "clang-tidy":
         return clang_tidy(files, build)
+    if linter == "clang-tidy-quick":  # without the path-sensitive analyzer, which takes most of the time
+        return [[program, "--checks=-clang-analyzer-*", *rest] for program, *rest in clang_tidy(files, build)]
     if linter == "ruff":
         return [[python_tool("ruff"), "check", "--no-cache", *python]]
     if linter == "mypy":

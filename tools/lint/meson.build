@@ -18,8 +18,8 @@ test('formats', find_program('formats.py'),
   args: [meson.project_source_root() / 'docs/reference/formats.md',
          executable('formats_doc', 'formats_doc.c', dependencies: store_kv)], suite: 'style')
 
-foreach linter : ['clang-tidy', 'ruff', 'mypy', 'shellcheck']
+foreach linter : ['clang-tidy', 'clang-tidy-quick', 'ruff', 'mypy', 'shellcheck']
   test('lint/' + linter, find_program('lint.py'), args: [linter, root, meson.project_build_root()],
-    depends: pinfold, suite: 'style', timeout: 1200, priority: 5)
+    depends: pinfold, suite: linter == 'clang-tidy' ? ['style', 'full'] : ['style'], timeout: 1200, priority: 5)
 endforeach
 test('lint/itself', find_program('lint_test.py'), suite: 'style', timeout: 300)
