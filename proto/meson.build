@@ -17,5 +17,5 @@ proto_array = custom_target('proto_array', input: proto_set, output: 'descriptor
 proto_inc = include_directories('.')
 proto = declare_dependency(sources: proto_headers, include_directories: proto_inc,
   link_with: static_library('proto', proto_sources, proto_headers, proto_array,
-    include_directories: proto_inc, dependencies: dependency('libprotobuf-c')),
+    c_args: '-Wno-missing-braces', include_directories: proto_inc, dependencies: dependency('libprotobuf-c')),
   dependencies: dependency('libprotobuf-c'))

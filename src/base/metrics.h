@@ -78,7 +78,7 @@ enum metric_event { EVENT_UPSERT, EVENT_ASSIGN, EVENT_STATUS, EVENT_TTL, EVENT_E
 enum metric_drift { DRIFT_MISSING, DRIFT_SURPLUS };
 enum metric_failure {
 	METRIC_FAILURE_IPFS,  /* a call to a node */
-	METRIC_FAILURE_NATS,  /* a bus that is a server: nobody counts here, there is none */
+	METRIC_FAILURE_NATS,  /* a connection to NATS, or a publication */
 	METRIC_FAILURE_STORE, /* a round of the role that the store ended */
 	METRIC_FAILURE_OTHER, /* any other */
 };

@@ -95,8 +95,8 @@ const struct metric_def metric_defs[METRICS] = {
 				  METRIC_GAUGE,
 				  { { "worker", NULL, 0 } } },
 	[METRIC_WORKER_FAILURES] = { "worker_failures_total",
-				     "Failed attempts to pin or unpin, by cause. The cause nats is "
-				     "not used and stays 0.",
+				     "Failed attempts to pin or unpin, by cause. nats counts this "
+				     "server's failed connections and publications.",
 				     METRIC_COUNTER,
 				     { LABEL("kind", failures) } },
 	[METRIC_BUS_LAG] = { "bus_consumer_lag",

@@ -62,541 +62,419 @@
 		ALL_OWNERS_OPTION(                                               \
 			"Records of all owners, and of callers who were not authenticated.")
 
-const struct command
-	commands
-		[] = {
-			{ "up", "", "Run the server in the foreground.",
-			  "The server is ready when GET /readyz returns 200. Its first start "
-			  "writes "
-			  "admin.key into "
-			  "the data directory. SIGTERM and SIGINT stop it after running requests "
-			  "finish, "
-			  "and "
-			  "SIGHUP reloads the TLS certificate.",
-			  cmd_up, .takes = TAKES_CONFIG },
+/* The formatter gives up on an initialiser of this size. */
+/* clang-format off */
+const struct command commands[] = {
+	{ "up", "", "Run the server in the foreground.",
+	  "The server is ready when GET /readyz returns 200. Its first start writes admin.key into "
+	  "the data directory. SIGTERM and SIGINT stop it after running requests finish, and "
+	  "SIGHUP reloads the TLS certificate.",
+	  cmd_up, .takes = TAKES_CONFIG },
+	{ "cluster", "", "Run one of several active servers on a shared store.",
+	  "All servers answer the API and divide the background work. They need --store scylla, "
+	  "and `pinfold worker` for the Kubo nodes. A server writes admin.key only if the store "
+	  "has no admin key. Signals and /readyz are as for `pinfold up`.",
+	  cmd_cluster, .takes = TAKES_CONFIG },
+	{ "worker", "", "Run a worker beside Kubo nodes on another machine.",
+	  "The worker connects to a server and opens no port. The first key or certificate that "
+	  "connects a node is the only one that may serve it, until `pinfold peer unbind`. While "
+	  "no server is reachable, nothing is unpinned.",
+	  cmd_worker, .takes = TAKES_CONFIG,
+	  .options = { { "server", "URL", "Server to connect to; may be repeated for failover." },
+		       { "key-file", "FILE", "File with a key of scope worker." } } },
 
-			{ "add", "PATH...", "Upload files and pin them.",
-			  "Each PATH becomes one pin, and - reads a file from stdin. The content "
-			  "is "
-			  "streamed to "
-			  "one Kubo node, from which the other copies are fetched.",
-			  cmd_add, 1, MANY, TO_SERVER,
-			  .options = { { "recursive", NULL, "Upload directories; -r for short." },
-				       { "hidden", NULL,
-					 "Include files whose names start with a dot." },
-				       { "wrap", NULL,
-					 "Put all paths into one directory, as one pin." },
-				       { "car", NULL, "Import CAR files, each with one root." },
-				       { "cid-version", "0|1", "CID version. Default: Kubo's." },
-				       { "chunker", "CHUNKER",
-					 "Kubo's chunker, such as size-1048576." },
-				       PIN_NAME,
-				       PIN_TAG,
-				       PIN_META,
-				       PIN_REPLICAS,
-				       PIN_ZONE,
-				       PIN_PEER_TAG,
-				       PIN_PRIORITY,
-				       PIN_TTL,
-				       PIN_EXPIRES,
-				       { "wait", NULL,
-					 "Wait until every pin is pinned or has failed." },
-				       { "timeout", "DURATION",
-					 "Total time limit for --wait." } } },
-			{ "pin add", "CID... | -", "Pin one or more CIDs.",
-			  "With -, stdin is a list: CIDs or gateway URLs, CSV with a cid column, "
-			  "JSON, or "
-			  "the "
-			  "output of ipfs pin ls or ipfs-cluster-ctl pin ls. Options are defaults "
-			  "for "
-			  "entries that "
-			  "do not set them. Refused lines and skipped fields are reported on "
-			  "stderr. A "
-			  "warning is "
-			  "printed if no node can meet the request.",
-			  cmd_pin_add, 1, MANY, TO_SERVER,
-			  .options = { PIN_NAME,
-				       PIN_TAG,
-				       PIN_META,
-				       PIN_REPLICAS,
-				       PIN_ZONE,
-				       PIN_PEER_TAG,
-				       PIN_PRIORITY,
-				       PIN_TTL,
-				       PIN_EXPIRES,
-				       { "origin", "MULTIADDR",
-					 "Address of a node that has the content; may be "
-					 "repeated." },
-				       { "peer", "PEERID", "Preferred node; may be repeated." },
-				       { "mode", "recursive|direct",
-					 "Pin the whole DAG, or only its root block. Default: "
-					 "recursive." },
-				       { "wait", NULL,
-					 "Wait until every pin is pinned or has failed." },
-				       { "timeout", "DURATION", "Total time limit of --wait." },
-				       { "verbose", NULL,
-					 "With -, print the id and CID of every pin." } } },
-			{ "pin ls", "[CID...]", "List pins, newest first.", NULL, cmd_pin_ls, 0,
-			  MANY, TO_SERVER,
-			  .options = { { "cid", "CID", "Only pins of this CID; may be repeated." },
-				       { "status", "queued|pinning|pinned|failed|expiring",
-					 "Only pins with this status; may be repeated." },
-				       { "name", "NAME", "Only pins with this name; see --match." },
-				       { "match", "exact|iexact|partial|ipartial",
-					 "How --name is compared; i ignores case. Default: "
-					 "exact." },
-				       { "tag", "TAG",
-					 "Only pins with this tag; if repeated, with all of "
-					 "them." },
-				       { "before", "TIME", "Only pins created before this time." },
-				       { "after", "TIME", "Only pins created after this time." },
-				       { "expires-before", "TIME|DURATION",
-					 "Only pins that expire before this time or within this "
-					 "duration, "
-					 "such as "
-					 "7d." },
-				       { "peer", "PEER",
-					 "Only pins with a current or planned copy on this node." },
-				       { "all-owners", NULL,
-					 "List the pins of all owners. Requires an admin key." },
-				       { "limit", "N", "Maximum number of rows. Default: 100." },
-				       { "all", NULL, "List all matching pins." } } },
-			{ "pin get", "ID|CID...", "Show a pin and each of its copies.", NULL,
-			  cmd_pin_get, 1, MANY, TO_SERVER },
-			{ "pin wait", "ID|CID...", "Wait until pins are pinned or have failed.",
-			  "The exit code is 1 if any pin fails or the timeout is reached.",
-			  cmd_pin_wait, 1, MANY, TO_SERVER,
-			  .options = { { "timeout", "DURATION", "Total time limit." } } },
-			{ "pin update", "ID|CID...",
-			  "Change a pin's name, tags, metadata, expiry or placement.",
-			  "A given list of tags, zones, peer tags or metadata replaces the whole "
-			  "old list.",
-			  cmd_pin_update, 1, MANY, TO_SERVER,
-			  .options = { PIN_NAME, PIN_TAG, PIN_META, PIN_REPLICAS, PIN_ZONE,
-				       PIN_PEER_TAG, PIN_PRIORITY, PIN_TTL, PIN_EXPIRES } },
-			{ "pin retry", "ID|CID...", "Retry failed copies now.",
-			  "Copies recorded as pinned are verified on their nodes as well.",
-			  cmd_pin_retry, 1, MANY, TO_SERVER },
-			{ "pin rm", "ID|CID...|-", "Remove pins.",
-			  "Copies are removed when no owner has a pin of the content. With -, "
-			  "stdin is a "
-			  "list of "
-			  "pin IDs or CIDs in any format that `pin add -` reads.",
-			  cmd_pin_rm, 1, MANY, TO_SERVER,
-			  .options = { { "all", NULL,
-					 "Remove all of the owner's pins of each CID." } } },
+	{ "add", "PATH...", "Upload files and pin them.",
+	  "Each PATH becomes one pin, and - reads a file from stdin. The content is streamed to "
+	  "one Kubo node, from which the other copies are fetched.",
+	  cmd_add, 1, MANY, TO_SERVER,
+	  .options = { { "recursive", NULL, "Upload directories; -r for short." },
+		       { "hidden", NULL, "Include files whose names start with a dot." },
+		       { "wrap", NULL, "Put all paths into one directory, as one pin." },
+		       { "car", NULL, "Import CAR files, each with one root." },
+		       { "cid-version", "0|1", "CID version. Default: Kubo's." },
+		       { "chunker", "CHUNKER", "Kubo's chunker, such as size-1048576." },
+		       PIN_NAME,
+		       PIN_TAG,
+		       PIN_META,
+		       PIN_REPLICAS,
+		       PIN_ZONE,
+		       PIN_PEER_TAG,
+		       PIN_PRIORITY,
+		       PIN_TTL,
+		       PIN_EXPIRES,
+		       { "wait", NULL, "Wait until every pin is pinned or has failed." },
+		       { "timeout", "DURATION", "Total time limit for --wait." } } },
+	{ "pin add", "CID... | -", "Pin one or more CIDs.",
+	  "With -, stdin is a list: CIDs or gateway URLs, CSV with a cid column, JSON, or the "
+	  "output of ipfs pin ls or ipfs-cluster-ctl pin ls. Options are defaults for entries that "
+	  "do not set them. Refused lines and skipped fields are reported on stderr. A warning is "
+	  "printed if no node can meet the request.",
+	  cmd_pin_add, 1, MANY, TO_SERVER,
+	  .options = { PIN_NAME,
+		       PIN_TAG,
+		       PIN_META,
+		       PIN_REPLICAS,
+		       PIN_ZONE,
+		       PIN_PEER_TAG,
+		       PIN_PRIORITY,
+		       PIN_TTL,
+		       PIN_EXPIRES,
+		       { "origin", "MULTIADDR",
+			 "Address of a node that has the content; may be repeated." },
+		       { "peer", "PEERID", "Preferred node; may be repeated." },
+		       { "mode", "recursive|direct",
+			 "Pin the whole DAG, or only its root block. Default: recursive." },
+		       { "wait", NULL, "Wait until every pin is pinned or has failed." },
+		       { "timeout", "DURATION", "Total time limit of --wait." },
+		       { "verbose", NULL, "With -, print the id and CID of every pin." } } },
+	{ "pin ls", "[CID...]", "List pins, newest first.", NULL, cmd_pin_ls, 0, MANY, TO_SERVER,
+	  .options = { { "cid", "CID", "Only pins of this CID; may be repeated." },
+		       { "status", "queued|pinning|pinned|failed|expiring",
+			 "Only pins with this status; may be repeated." },
+		       { "name", "NAME", "Only pins with this name; see --match." },
+		       { "match", "exact|iexact|partial|ipartial",
+			 "How --name is compared; i ignores case. Default: exact." },
+		       { "tag", "TAG", "Only pins with this tag; if repeated, with all of them." },
+		       { "before", "TIME", "Only pins created before this time." },
+		       { "after", "TIME", "Only pins created after this time." },
+		       { "expires-before", "TIME|DURATION",
+			 "Only pins that expire before this time or within this duration, such as "
+			 "7d." },
+		       { "peer", "PEER", "Only pins with a current or planned copy on this node." },
+		       { "all-owners", NULL,
+			 "List the pins of all owners. Requires an admin key." },
+		       { "limit", "N", "Maximum number of rows. Default: 100." },
+		       { "all", NULL, "List all matching pins." } } },
+	{ "pin get", "ID|CID...", "Show a pin and each of its copies.", NULL, cmd_pin_get, 1, MANY,
+	  TO_SERVER },
+	{ "pin wait", "ID|CID...", "Wait until pins are pinned or have failed.",
+	  "The exit code is 1 if any pin fails or the timeout is reached.", cmd_pin_wait, 1, MANY,
+	  TO_SERVER, .options = { { "timeout", "DURATION", "Total time limit." } } },
+	{ "pin update", "ID|CID...", "Change a pin's name, tags, metadata, expiry or placement.",
+	  "A given list of tags, zones, peer tags or metadata replaces the whole old list.",
+	  cmd_pin_update, 1, MANY, TO_SERVER,
+	  .options = { PIN_NAME, PIN_TAG, PIN_META, PIN_REPLICAS, PIN_ZONE, PIN_PEER_TAG,
+		       PIN_PRIORITY, PIN_TTL, PIN_EXPIRES } },
+	{ "pin retry", "ID|CID...", "Retry failed copies now.",
+	  "Copies recorded as pinned are verified on their nodes as well.", cmd_pin_retry, 1, MANY,
+	  TO_SERVER },
+	{ "pin rm", "ID|CID...|-", "Remove pins.",
+	  "Copies are removed when no owner has a pin of the content. With -, stdin is a list of "
+	  "pin IDs or CIDs in any format that `pin add -` reads.",
+	  cmd_pin_rm, 1, MANY, TO_SERVER,
+	  .options = { { "all", NULL, "Remove all of the owner's pins of each CID." } } },
 
-			{ "peer ls", "", "List the nodes with their state, copies and space.",
-			  "COPIES counts pinned copies. IN/OUT counts copies that are still to be "
-			  "pinned "
-			  "and to be "
-			  "removed. Both need an admin key; above 100,000 they are estimates, "
-			  "marked with "
-			  "~.",
-			  cmd_peer_ls, TO_SERVER },
-			{ "peer add", "URL|PEERID", "Add a node, or re-add a removed one.", NULL,
-			  cmd_peer_add, 1, 1, TO_SERVER,
-			  .options = { { "name", "NAME", "Display name." },
-				       { "zone", "ZONE",
-					 "Zone of the node. Copies are spread over zones." },
-				       { "tag", "TAG", "Tag; may be repeated." },
-				       PEER_FETCHES } },
-			{ "peer set", "PEER...",
-			  "Change a node's name, zone, tags or fetch concurrency.",
-			  "A new fetch concurrency takes effect within worker.report.",
-			  cmd_peer_set, 1, MANY, TO_SERVER,
-			  .options = { { "name", "NAME", "Display name." },
-				       { "zone", "ZONE",
-					 "Zone of the node. Copies are spread over zones." },
-				       { "tag", "TAG",
-					 "Tag; may be repeated. The given tags replace the old "
-					 "ones." },
-				       PEER_FETCHES } },
-			{ "peer drain", "PEER...", "Move all copies off a node.",
-			  "`pin ls --peer PEER --all-owners` lists the pins that still need it.",
-			  cmd_peer_drain, 1, MANY, TO_SERVER,
-			  .options = { { "wait", NULL,
-					 "Wait until the node is empty, with a progress bar." },
-				       { "timeout", "DURATION",
-					 "With --wait: fail after this long. The drain "
-					 "continues." } } },
-			{ "peer verify", "PEER...", "Check a node's pins now and repair lost ones.",
-			  "Compares the node's pins with the copies it should have. With --wait, "
-			  "reports "
-			  "the pins "
-			  "found, lost and repaired, and exits with 1 if a lost pin is not "
-			  "repaired.",
-			  cmd_peer_verify, 1, MANY, TO_SERVER,
-			  .options = { { "wait", NULL,
-					 "Wait for the check and its repairs, and print the "
-					 "result." },
-				       { "timeout", "DURATION",
-					 "With --wait: fail after this long. The check "
-					 "continues." } } },
-			{ "peer pause", "PEER...",
-			  "Stop placing copies on a node, without moving its existing ones.", NULL,
-			  cmd_peer_pause, 1, MANY, TO_SERVER },
-			{ "peer resume", "PEER...", "Return a paused or draining node to service.",
-			  NULL, cmd_peer_resume, 1, MANY, TO_SERVER },
-			{ "peer gc", "PEER...", "Run garbage collection on a node.",
-			  "Pinfold first restores lost pins and waits for running fetches, and "
-			  "starts no "
-			  "new ones "
-			  "until the collection ends. Blocks of pins that are still queued may be "
-			  "deleted. "
-			  "Only "
-			  "one node collects at a time.",
-			  cmd_peer_gc, 1, MANY, TO_SERVER },
-			{ "peer rm", "PEER...", "Remove an empty node.",
-			  "PEER may also be the URL of an added node that never responded.",
-			  cmd_peer_rm, 1, MANY, TO_SERVER,
-			  .options = { { "lost", NULL,
-					 "The node is gone for good: replace its copies now." } } },
+	{ "watch", "", "Print status changes of pins as they happen.",
+	  "It reconnects when the server restarts, and says so if changes may have been missed.",
+	  cmd_watch, 0, 0, TO_SERVER,
+	  .options = { { "after", "EVENT_ID",
+			 "Resume after this event of an earlier --json output." } } },
 
-			{ "key create", "", "Create an API key and print it.",
-			  "The key is shown only once. Use --owner NAME to create it for another "
-			  "owner.",
-			  cmd_key_create, TO_SERVER,
-			  .options = { { "scope", "read|write|admin|metrics",
-					 "Key scope: read, write (includes read), admin or "
-					 "metrics. "
-					 "Default: "
-					 "write." },
-				       { "name", "NAME", "Display name." },
-				       { "ttl", "DURATION",
-					 "Lifetime of the key, such as 12h or 30d." },
-				       { "expires", "TIME",
-					 "Expiry time of the key, or never." } } },
-			{ "key ls", "", "List API keys.", NULL, cmd_key_ls, TO_SERVER,
-			  .options = { { "all-owners", NULL,
-					 "List the keys of all owners. Requires an admin "
-					 "key." } } },
-			{ "key rotate", "ID",
-			  "Replace the secret of an API key and print the new key.", NULL,
-			  cmd_key_rotate, 1, 1, TO_SERVER,
-			  .options = { { "overlap", "DURATION",
-					 "How long the old secret keeps working. Default: "
-					 "24h." } } },
-			{ "key revoke", "ID...", "Revoke API keys.",
-			  "Revocation is immediate and permanent. If you revoke the admin key, the "
-			  "next "
-			  "server "
-			  "start writes a new admin.key.",
-			  cmd_key_revoke, 1, MANY, TO_SERVER },
+	{ "peer ls", "", "List the nodes with their state, copies and space.",
+	  "COPIES counts pinned copies. IN/OUT counts copies that are still to be pinned and to be "
+	  "removed. Both need an admin key; above 100,000 they are estimates, marked with ~.",
+	  cmd_peer_ls, TO_SERVER },
+	{ "peer add", "URL|PEERID", "Add a node, or re-add a removed one.", NULL, cmd_peer_add, 1,
+	  1, TO_SERVER,
+	  .options = { { "name", "NAME", "Display name." },
+		       { "zone", "ZONE", "Zone of the node. Copies are spread over zones." },
+		       { "tag", "TAG", "Tag; may be repeated." },
+		       PEER_FETCHES } },
+	{ "peer set", "PEER...", "Change a node's name, zone, tags or fetch concurrency.",
+	  "A new fetch concurrency takes effect within worker.report.", cmd_peer_set, 1, MANY,
+	  TO_SERVER,
+	  .options = { { "name", "NAME", "Display name." },
+		       { "zone", "ZONE", "Zone of the node. Copies are spread over zones." },
+		       { "tag", "TAG",
+			 "Tag; may be repeated. The given tags replace the old ones." },
+		       PEER_FETCHES } },
+	{ "peer drain", "PEER...", "Move all copies off a node.",
+	  "`pin ls --peer PEER --all-owners` lists the pins that still need it.", cmd_peer_drain, 1,
+	  MANY, TO_SERVER,
+	  .options = { { "wait", NULL, "Wait until the node is empty, with a progress bar." },
+		       { "timeout", "DURATION",
+			 "With --wait: fail after this long. The drain continues." } } },
+	{ "peer verify", "PEER...", "Check a node's pins now and repair lost ones.",
+	  "Compares the node's pins with the copies it should have. With --wait, reports the pins "
+	  "found, lost and repaired, and exits with 1 if a lost pin is not repaired.",
+	  cmd_peer_verify, 1, MANY, TO_SERVER,
+	  .options = { { "wait", NULL,
+			 "Wait for the check and its repairs, and print the result." },
+		       { "timeout", "DURATION",
+			 "With --wait: fail after this long. The check continues." } } },
+	{ "peer pause", "PEER...",
+	  "Stop placing copies on a node, without moving its existing ones.", NULL, cmd_peer_pause,
+	  1, MANY, TO_SERVER },
+	{ "peer resume", "PEER...", "Return a paused or draining node to service.", NULL,
+	  cmd_peer_resume, 1, MANY, TO_SERVER },
+	{ "peer gc", "PEER...", "Run garbage collection on a node.",
+	  "Pinfold first restores lost pins and waits for running fetches, and starts no new ones "
+	  "until the collection ends. Blocks of pins that are still queued may be deleted. Only "
+	  "one node collects at a time.",
+	  cmd_peer_gc, 1, MANY, TO_SERVER },
+	{ "peer unbind", "PEER...", "Let a worker with another key or certificate serve a node.",
+	  "Stop the old worker first. The next worker that connects the node gets it.",
+	  cmd_peer_unbind, 1, MANY, TO_SERVER },
+	{ "peer rm", "PEER...", "Remove an empty node.",
+	  "PEER may also be the URL of an added node that never responded.", cmd_peer_rm, 1, MANY,
+	  TO_SERVER,
+	  .options = { { "lost", NULL, "The node is gone for good: replace its copies now." } } },
 
-			{ "login", "", "Sign in and save the session for later commands.",
-			  "Uses the device flow of the server's OIDC issuer, or the API key if one "
-			  "is "
-			  "given. The session is saved in login.json in the data directory.",
-			  cmd_login, TO_SERVER,
-			  .options = { { "code", "CODE",
-					 "TOTP or recovery code, if TOTP is enabled." },
-				       { "issuer", "NAME",
-					 "Name or URL of the issuer. Default: the first." },
-				       { "issuer-ca", "FILE",
-					 "Certificates to trust for the issuer." } } },
-			{ "logout", "", "Revoke and forget the saved session.", NULL, cmd_logout,
-			  TO_SERVER },
-			{ "auth", "", "Run a server that only authenticates and authorises, for --auth-server.",
-	  "It serves the gRPC service pinfold.v1.Auth and needs the same cluster store as its clients.", cmd_auth, .takes = TAKES_CONFIG },
-	{ "auth whoami", "", "Show your subject, owner, roles and memberships.",
-			  NULL, cmd_auth_whoami, TO_SERVER },
-			{ "auth can-i", "ACTION [CID]", "Explain whether you may do an action.",
-			  "Exits with 1 if not. With a CID or pin options, rules about pins are "
-			  "checked "
-			  "too.",
-			  cmd_auth_can_i, 1, 2, TO_SERVER,
-			  .options = { PIN_NAME, PIN_TAG, PIN_REPLICAS, PIN_ZONE, PIN_PRIORITY,
-				       PIN_TTL } },
-			{ "session ls", "",
-			  "List your sessions, or as an owner admin all of the owner's.", NULL,
-			  cmd_session_ls, TO_SERVER },
-			{ "session revoke", "ID...", "Revoke sessions.", NULL, cmd_session_revoke,
-			  1, MANY, TO_SERVER },
-			{ "totp enable", "", "Start setting up a second factor.",
-			  "Once it is confirmed, sessions need a code, and sensitive actions need "
-			  "a recent "
-			  "`pinfold login --code`.",
-			  cmd_totp_enable, TO_SERVER },
-			{ "totp confirm", "CODE",
-			  "Finish setting up a second factor and print recovery codes.", NULL,
-			  cmd_totp_confirm, 1, 1, TO_SERVER },
-			{ "totp disable", "[SUBJECT]",
-			  "Remove your second factor, or as an admin another's.", NULL,
-			  cmd_totp_disable, 0, 1, TO_SERVER },
+	{ "key create", "", "Create an API key and print it.",
+	  "The key is shown only once. Use --owner NAME to create it for another owner.",
+	  cmd_key_create, TO_SERVER,
+	  .options = { { "scope", "read|write|admin|metrics|worker",
+			 "Key scope: read, write (includes read), admin, metrics or worker. "
+			 "Default: write." },
+		       { "name", "NAME", "Display name." },
+		       { "ttl", "DURATION", "Lifetime of the key, such as 12h or 30d." },
+		       { "expires", "TIME", "Expiry time of the key, or never." } } },
+	{ "key ls", "", "List API keys.", NULL, cmd_key_ls, TO_SERVER,
+	  .options = { { "all-owners", NULL,
+			 "List the keys of all owners. Requires an admin key." } } },
+	{ "key rotate", "ID", "Replace the secret of an API key and print the new key.", NULL,
+	  cmd_key_rotate, 1, 1, TO_SERVER,
+	  .options = { { "overlap", "DURATION",
+			 "How long the old secret keeps working. Default: 24h." } } },
+	{ "key revoke", "ID...", "Revoke API keys.",
+	  "Revocation is immediate and permanent. If you revoke the admin key, the next server "
+	  "start writes a new admin.key.",
+	  cmd_key_revoke, 1, MANY, TO_SERVER },
 
-			{ "role add", "SUBJECT ROLE...", "Give a subject roles for an owner.",
-			  "SUBJECT is key:ID, oidc:ISSUER:IDENTITY or a DID. ROLE is viewer, "
-			  "pinner, "
-			  "owner-admin, billing or auditor, or with --all-owners also operator or "
-			  "admin.",
-			  cmd_role_add, 2, MANY, TO_SERVER,
-			  .options = { ALL_OWNERS_OPTION("Give the roles for all owners.") } },
-			{ "role ls", "", "List the members of an owner and their roles.", NULL,
-			  cmd_role_ls, TO_SERVER,
-			  .options = { ALL_OWNERS_OPTION(
-				  "List the subjects with roles for all owners.") } },
-			{ "role rm", "SUBJECT [ROLE...]", "Remove some or all roles of a subject.",
-			  NULL, cmd_role_rm, 1, MANY, TO_SERVER,
-			  .options = { ALL_OWNERS_OPTION(
-				  "Remove roles that are held for all owners.") } },
-			{ "policy set", "FILE",
-			  "Replace an owner's policy with a JSON file; - reads standard input.",
-			  "A policy has caps such as max_replicas, allow lists such as allow_cids, "
-			  "and "
-			  "rules. It can only deny what roles allow.",
-			  cmd_policy_set, 1, 1, TO_SERVER,
-			  .options = { ALL_OWNERS_OPTION(
-				  "Set the policy that applies to all owners.") } },
-			{ "policy show", "", "Print an owner's policy.", NULL, cmd_policy_show,
-			  TO_SERVER,
-			  .options = { ALL_OWNERS_OPTION(
-				  "Print the policy that applies to all owners.") } },
-			{ "policy rm", "", "Remove an owner's policy.", NULL, cmd_policy_rm,
-			  TO_SERVER,
-			  .options = { ALL_OWNERS_OPTION(
-				  "Remove the policy that applies to all owners.") } },
+	{ "login", "", "Sign in and save the session for later commands.",
+	  "Uses the device flow of the server's OIDC issuer, or the API key if one is given. The "
+	  "session is saved in login.json in the data directory.",
+	  cmd_login, TO_SERVER,
+	  .options = { { "code", "CODE", "TOTP or recovery code, if TOTP is enabled." },
+		       { "issuer", "NAME", "Name or URL of the issuer. Default: the first." },
+		       { "issuer-ca", "FILE", "Certificates to trust for the issuer." } } },
+	{ "logout", "", "Revoke and forget the saved session.", NULL, cmd_logout, TO_SERVER },
+	{ "auth", "", "Run a server that only authenticates and authorises, for --auth-server.",
+	  "It serves the gRPC service pinfold.v1.Auth and needs the same cluster store as its "
+	  "clients.",
+	  cmd_auth, .takes = TAKES_CONFIG },
+	{ "auth whoami", "", "Show your subject, owner, roles and memberships.", NULL,
+	  cmd_auth_whoami, TO_SERVER },
+	{ "auth can-i", "ACTION [CID]", "Explain whether you may do an action.",
+	  "Exits with 1 if not. With a CID or pin options, rules about pins are checked too.",
+	  cmd_auth_can_i, 1, 2, TO_SERVER,
+	  .options = { PIN_NAME, PIN_TAG, PIN_REPLICAS, PIN_ZONE, PIN_PRIORITY, PIN_TTL } },
+	{ "session ls", "", "List your sessions, or as an owner admin all of the owner's.", NULL,
+	  cmd_session_ls, TO_SERVER },
+	{ "session revoke", "ID...", "Revoke sessions.", NULL, cmd_session_revoke, 1, MANY,
+	  TO_SERVER },
+	{ "totp enable", "", "Start setting up a second factor.",
+	  "Once it is confirmed, sessions need a code, and sensitive actions need a recent "
+	  "`pinfold login --code`.",
+	  cmd_totp_enable, TO_SERVER },
+	{ "totp confirm", "CODE", "Finish setting up a second factor and print recovery codes.",
+	  NULL, cmd_totp_confirm, 1, 1, TO_SERVER },
+	{ "totp disable", "[SUBJECT]", "Remove your second factor, or as an admin another's.", NULL,
+	  cmd_totp_disable, 0, 1, TO_SERVER },
 
-			{ "audit ls", "", "List audit records, oldest first.", NULL, cmd_audit_ls,
-			  TO_SERVER,
-			  .options = { { "since", "TIME",
-					 "Start of the period: a time, or a duration before now. "
-					 "Default: "
-					 "1h." },
-				       AUDIT_FILTERS,
-				       { "changes", NULL,
-					 "Leave out reads that were granted." } } },
-			{ "audit export", "",
-			  "Write audit records to standard output for an archive or an auditor.",
-			  NULL, cmd_audit_export, TO_SERVER,
-			  .options = { { "preset", "full|sox|hipaa|gdpr",
-					 "Which records and fields to export. Default: full." },
-				       { "format", "ndjson|csv",
-					 "Output format. Default: ndjson." },
-				       { "since", "TIME",
-					 "Start of the period: a time, or a duration before now. "
-					 "Default: "
-					 "all records." },
-				       AUDIT_FILTERS } },
-			{ "audit verify", "",
-			  "Check that no audit record was changed, removed or reordered.",
-			  "Exits with 1 if it finds a problem.", cmd_audit_verify, TO_SERVER,
-			  .options = { { "since", "TIME",
-					 "A time, or a duration before now. Default: all "
-					 "records." } } },
-			{ "audit erase", "OWNER",
-			  "Erase the personal fields of an owner's audit records.",
-			  "Subjects, addresses, targets and reasons become unreadable. The log "
-			  "still "
-			  "verifies.",
-			  cmd_audit_erase, 1, 1, TO_SERVER,
-			  .options = { { "yes", NULL,
-					 "Confirm the erasure, which cannot be undone." } } },
+	{ "role add", "SUBJECT ROLE...", "Give a subject roles for an owner.",
+	  "SUBJECT is key:ID, oidc:ISSUER:IDENTITY or a DID. ROLE is viewer, pinner, owner-admin, "
+	  "billing or auditor, or with --all-owners also operator or admin.",
+	  cmd_role_add, 2, MANY, TO_SERVER,
+	  .options = { ALL_OWNERS_OPTION("Give the roles for all owners.") } },
+	{ "role ls", "", "List the members of an owner and their roles.", NULL, cmd_role_ls,
+	  TO_SERVER,
+	  .options = { ALL_OWNERS_OPTION("List the subjects with roles for all owners.") } },
+	{ "role rm", "SUBJECT [ROLE...]", "Remove some or all roles of a subject.", NULL,
+	  cmd_role_rm, 1, MANY, TO_SERVER,
+	  .options = { ALL_OWNERS_OPTION("Remove roles that are held for all owners.") } },
+	{ "policy set", "FILE",
+	  "Replace an owner's policy with a JSON file; - reads standard input.",
+	  "A policy has caps such as max_replicas, allow lists such as allow_cids, and rules. It "
+	  "can only deny what roles allow.",
+	  cmd_policy_set, 1, 1, TO_SERVER,
+	  .options = { ALL_OWNERS_OPTION("Set the policy that applies to all owners.") } },
+	{ "policy show", "", "Print an owner's policy.", NULL, cmd_policy_show, TO_SERVER,
+	  .options = { ALL_OWNERS_OPTION("Print the policy that applies to all owners.") } },
+	{ "policy rm", "", "Remove an owner's policy.", NULL, cmd_policy_rm, TO_SERVER,
+	  .options = { ALL_OWNERS_OPTION("Remove the policy that applies to all owners.") } },
 
-			{ "usage", "", "Show an owner's storage usage by day.", NULL, cmd_usage, TO_SERVER, .options = { { "from", "DATE", "First day. Default: the first of the month." }, { "to", "DATE", "Last day. Default: today." }, { "csv", NULL, "Print CSV." } } },
-	{ "usage check", "", "Compare an owner's metered bytes with its pins.", NULL, cmd_usage_check, TO_SERVER },
-	{ "price set", "NAME", "Add a version of a price.", NULL, cmd_price_set, 1, 1, TO_SERVER, .options = { { "currency", "CODE", "Currency or token, such as USD." }, { "decimals", "N", "Its decimal places. Default: 2." }, { "rate", "AMOUNT", "Price per GiB and 30 days above the last tier." }, { "tier", "SIZE=RATE", "Rate up to this size; may be repeated." }, { "volume", NULL, "Charge all storage at the rate of the tier that it reaches." }, { "included", "SIZE", "Storage that is free." }, { "minimum", "AMOUNT", "Minimum charge per month." }, { "per-replica", NULL, "Charge for each pinned copy." }, { "due-days", "N", "Days until an invoice is due. Default: 14." }, { "effective", "DATE", "First day on which it applies. Default: today." } } },
+	{ "audit ls", "", "List audit records, oldest first.", NULL, cmd_audit_ls, TO_SERVER,
+	  .options = { { "since", "TIME",
+			 "Start of the period: a time, or a duration before now. Default: 1h." },
+		       AUDIT_FILTERS,
+		       { "changes", NULL, "Leave out reads that were granted." } } },
+	{ "audit export", "",
+	  "Write audit records to standard output for an archive or an auditor.", NULL,
+	  cmd_audit_export, TO_SERVER,
+	  .options = { { "preset", "full|sox|hipaa|gdpr",
+			 "Which records and fields to export. Default: full." },
+		       { "format", "ndjson|csv", "Output format. Default: ndjson." },
+		       { "since", "TIME",
+			 "Start of the period: a time, or a duration before now. Default: all "
+			 "records." },
+		       AUDIT_FILTERS } },
+	{ "audit verify", "", "Check that no audit record was changed, removed or reordered.",
+	  "Exits with 1 if it finds a problem.", cmd_audit_verify, TO_SERVER,
+	  .options = { { "since", "TIME",
+			 "A time, or a duration before now. Default: all records." } } },
+	{ "audit erase", "OWNER", "Erase the personal fields of an owner's audit records.",
+	  "Subjects, addresses, targets and reasons become unreadable. The log still verifies.",
+	  cmd_audit_erase, 1, 1, TO_SERVER,
+	  .options = { { "yes", NULL, "Confirm the erasure, which cannot be undone." } } },
+
+	{ "usage", "", "Show an owner's storage usage by day.", NULL, cmd_usage, TO_SERVER,
+	  .options = { { "from", "DATE", "First day. Default: the first of the month." },
+		       { "to", "DATE", "Last day. Default: today." },
+		       { "csv", NULL, "Print CSV." } } },
+	{ "usage check", "", "Compare an owner's metered bytes with its pins.", NULL,
+	  cmd_usage_check, TO_SERVER },
+	{ "price set", "NAME", "Add a version of a price.", NULL, cmd_price_set, 1, 1, TO_SERVER,
+	  .options = { { "currency", "CODE", "Currency or token, such as USD." },
+		       { "decimals", "N", "Its decimal places. Default: 2." },
+		       { "rate", "AMOUNT", "Price per GiB and 30 days above the last tier." },
+		       { "tier", "SIZE=RATE", "Rate up to this size; may be repeated." },
+		       { "volume", NULL,
+			 "Charge all storage at the rate of the tier that it reaches." },
+		       { "included", "SIZE", "Storage that is free." },
+		       { "minimum", "AMOUNT", "Minimum charge per month." },
+		       { "per-replica", NULL, "Charge for each pinned copy." },
+		       { "due-days", "N", "Days until an invoice is due. Default: 14." },
+		       { "effective", "DATE",
+			 "First day on which it applies. Default: today." } } },
 	{ "price ls", "", "List all versions of all prices.", NULL, cmd_price_ls, TO_SERVER },
-	{ "price assign", "NAME", "Give an owner a price other than the default.", NULL, cmd_price_assign, 1, 1, TO_SERVER, .options = { { "effective", "DATE", "First day on which it applies. Default: today." } } },
-	{ "invoice preview", "", "Show the next invoice of a month and its arithmetic.", NULL, cmd_invoice_preview, TO_SERVER, .options = { { "period", "MONTH", "A month such as 2027-01. Default: this month." } } },
-	{ "invoice issue", "", "Invoice what a month has not been billed for yet.", NULL, cmd_invoice_issue, TO_SERVER, .options = { { "period", "MONTH", "A month such as 2027-01. Default: this month." } } },
+	{ "price assign", "NAME", "Give an owner a price other than the default.", NULL,
+	  cmd_price_assign, 1, 1, TO_SERVER,
+	  .options = { { "effective", "DATE",
+			 "First day on which it applies. Default: today." } } },
+	{ "invoice preview", "", "Show the next invoice of a month and its arithmetic.", NULL,
+	  cmd_invoice_preview, TO_SERVER,
+	  .options = { { "period", "MONTH", "A month such as 2027-01. Default: this month." } } },
+	{ "invoice issue", "", "Invoice what a month has not been billed for yet.", NULL,
+	  cmd_invoice_issue, TO_SERVER,
+	  .options = { { "period", "MONTH", "A month such as 2027-01. Default: this month." } } },
 	{ "invoice ls", "", "List an owner's invoices.", NULL, cmd_invoice_ls, TO_SERVER },
-	{ "invoice show", "NUMBER", "Show an invoice.", NULL, cmd_invoice_show, 1, 1, TO_SERVER, .options = { { "html", NULL, "Print it as a web page." } } },
-	{ "invoice void", "NUMBER", "Cancel an unpaid invoice.", NULL, cmd_invoice_void, 1, 1, TO_SERVER },
-	{ "invoice mark-paid", "NUMBER", "Record that an invoice was paid.", NULL, cmd_invoice_mark_paid, 1, 1, TO_SERVER },
+	{ "invoice show", "NUMBER", "Show an invoice.", NULL, cmd_invoice_show, 1, 1, TO_SERVER,
+	  .options = { { "html", NULL, "Print it as a web page." } } },
+	{ "invoice void", "NUMBER", "Cancel an unpaid invoice.", NULL, cmd_invoice_void, 1, 1,
+	  TO_SERVER },
+	{ "invoice mark-paid", "NUMBER", "Record that an invoice was paid.", NULL,
+	  cmd_invoice_mark_paid, 1, 1, TO_SERVER },
 
-	{ "owner ls", "", "List owners with settings, keys or pins.", NULL,
-			  cmd_owner_ls, TO_SERVER },
-			{ "owner show", "NAME...", "Show the settings of an owner.", NULL,
-			  cmd_owner_show, 1, MANY, TO_SERVER },
-			{ "owner set", "NAME...", "Set defaults and limits of an owner.",
-			  "A default applies when a request does not set that field, and a request "
-			  "may "
-			  "override "
-			  "it. For limits, 0 means unlimited. For limits and --replicas, default "
-			  "restores "
-			  "the "
-			  "value from the server's configuration.",
-			  cmd_owner_set, 1, MANY, TO_SERVER,
-			  .options = { { "replicas", "N",
-					 "Number of copies: 2, a range such as 2-3, or all." },
-				       { "ttl", "DURATION",
-					 "Default time to live; 0s means no expiry." },
-				       { "max-ttl", "DURATION",
-					 "Maximum time to live; 0s means unlimited." },
-				       { "zone", "ZONE",
-					 "Default zone; may be repeated. The given zones replace "
-					 "the old "
-					 "ones." },
-				       { "peer-tag", "TAG",
-					 "Default node tag; may be repeated. The given tags "
-					 "replace the "
-					 "old "
-					 "ones." },
-				       { "priority", "N", "Default priority, from -100 to 100." },
-				       { "max-pins", "N", "Maximum number of pins." },
-				       { "max-bytes", "SIZE",
-					 "Soft limit on total size, such as 100GiB." },
-				       { "max-requests", "N", "Maximum requests per second." },
-				       { "max-fetches", "N",
-					 "Maximum concurrent fetches per node, capped by "
-					 "owner.concurrent_fetches." },
-				       { "disabled", "true|false",
-					 "Refuse all changes by this owner." } } },
+	{ "owner ls", "", "List owners with settings, keys or pins.", NULL, cmd_owner_ls,
+	  TO_SERVER },
+	{ "owner show", "NAME...", "Show the settings of an owner.", NULL, cmd_owner_show, 1, MANY,
+	  TO_SERVER },
+	{ "owner set", "NAME...", "Set defaults and limits of an owner.",
+	  "A default applies when a request does not set that field, and a request may override "
+	  "it. For limits, 0 means unlimited. For limits and --replicas, default restores the "
+	  "value from the server's configuration.",
+	  cmd_owner_set, 1, MANY, TO_SERVER,
+	  .options = { { "replicas", "N", "Number of copies: 2, a range such as 2-3, or all." },
+		       { "ttl", "DURATION", "Default time to live; 0s means no expiry." },
+		       { "max-ttl", "DURATION", "Maximum time to live; 0s means unlimited." },
+		       { "zone", "ZONE",
+			 "Default zone; may be repeated. The given zones replace the old ones." },
+		       { "peer-tag", "TAG",
+			 "Default node tag; may be repeated. The given tags replace the old "
+			 "ones." },
+		       { "priority", "N", "Default priority, from -100 to 100." },
+		       { "max-pins", "N", "Maximum number of pins." },
+		       { "max-bytes", "SIZE", "Soft limit on total size, such as 100GiB." },
+		       { "max-requests", "N", "Maximum requests per second." },
+		       { "max-fetches", "N",
+			 "Maximum concurrent fetches per node, capped by "
+			 "owner.concurrent_fetches." },
+		       { "disabled", "true|false", "Refuse all changes by this owner." } } },
 
-			{ "deny add", "CID|DIGEST... | -", "Add content to the deny list.",
-			  "Denied content is no longer fetched, and its unfinished pins fail. "
-			  "Existing "
-			  "copies stay "
-			  "until their pins are removed. DIGEST is the SHA-256 of a multihash in "
-			  "hex, or a "
-			  "// rule "
-			  "of the IPFS compact denylist format. With -, stdin is such a denylist "
-			  "(for "
-			  "example Bad "
-			  "Bits) or any list that `pin add -` reads; skipped rules are reported.",
-			  cmd_deny_add, 1, MANY, TO_SERVER,
-			  .options = { { "reason", "TEXT",
-					 "Reason, shown to owners whose pins are refused." } } },
-			{ "deny ls", "", "List the deny list.", NULL, cmd_deny_ls, TO_SERVER },
-			{ "deny rm", "CID|DIGEST...", "Remove content from the deny list.",
-			  "Pins that were blocked by the entry resume automatically.", cmd_deny_rm,
-			  1, MANY, TO_SERVER },
+	{ "deny add", "CID|DIGEST... | -", "Add content to the deny list.",
+	  "Denied content is no longer fetched, and its unfinished pins fail. Existing copies stay "
+	  "until their pins are removed. DIGEST is the SHA-256 of a multihash in hex, or a // rule "
+	  "of the IPFS compact denylist format. With -, stdin is such a denylist (for example Bad "
+	  "Bits) or any list that `pin add -` reads; skipped rules are reported.",
+	  cmd_deny_add, 1, MANY, TO_SERVER,
+	  .options = { { "reason", "TEXT", "Reason, shown to owners whose pins are refused." } } },
+	{ "deny ls", "", "List the deny list.", NULL, cmd_deny_ls, TO_SERVER },
+	{ "deny rm", "CID|DIGEST...", "Remove content from the deny list.",
+	  "Pins that were blocked by the entry resume automatically.", cmd_deny_rm, 1, MANY,
+	  TO_SERVER },
 
-			{ "store check", "", "Verify the consistency of the store.",
-			  "If a server has the store open, that server runs the check. The exit "
-			  "code is 1 "
-			  "if "
-			  "errors remain.",
-			  cmd_store_check, .takes = TAKES_CONFIG | TAKES_JSON,
-			  .options = { { "repair", NULL, "Rebuild wrong derived rows." } } },
-			{ "store backup", "DIR", "Back up the embedded store into a new directory.",
-			  "If a server has the store open, it makes the backup while it keeps "
-			  "serving. The "
-			  "backup "
-			  "is itself a store.",
-			  cmd_store_backup, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON },
-			{ "store restore", "DIR", "Restore the embedded store from a backup.",
-			  "Stop the server and move the existing store away first. The whole "
-			  "backup is "
-			  "verified.",
-			  cmd_store_restore, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON },
+	{ "store check", "", "Verify the consistency of the store.",
+	  "If a server has the store open, that server runs the check. The exit code is 1 if "
+	  "errors remain.",
+	  cmd_store_check, .takes = TAKES_CONFIG | TAKES_JSON,
+	  .options = { { "repair", NULL, "Rebuild wrong derived rows." } } },
+	{ "store backup", "DIR", "Back up the embedded store into a new directory.",
+	  "If a server has the store open, it makes the backup while it keeps serving. The backup "
+	  "is itself a store.",
+	  cmd_store_backup, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON },
+	{ "store restore", "DIR", "Restore the embedded store from a backup.",
+	  "Stop the server and move the existing store away first. The whole backup is verified.",
+	  cmd_store_restore, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON },
 
-			{ "store export", "[FILE]", "Export pins in ipfs-cluster's format.",
-			  "Writes one JSON line per pin to stdout or a new file. Of an owner's "
-			  "pins of one "
-			  "CID, "
-			  "only the newest is exported, without tags, zones and priority. "
-			  "--all-owners "
-			  "adds the "
-			  "field owner, which ipfs-cluster ignores. Each pin is allocated to the "
-			  "cluster "
-			  "peers of "
-			  "the nodes that hold it, using the peer map of the migration or "
-			  "--peer-map. "
-			  "Works while "
-			  "the server runs.",
-			  cmd_store_export, .max_args = 1, .takes = TAKES_CONFIG | TAKES_JSON,
-			  .options = { { "owner",
-					 "NAME", "Owner whose pins are exported. Default: admin." },
-				       { "all-owners", NULL, "Export the pins of all owners." },
-				       PEER_MAP } },
-			{ "store import", "[FILE]",
-			  "Import pins exported by ipfs-cluster or by store export.",
-			  "Reads FILE or stdin. Also accepts the output of ipfs-cluster-ctl "
-			  "--enc=json pin "
-			  "ls and "
-			  "of pinfold pin ls --json. A pin replaces the one imported earlier for "
-			  "its CID, "
-			  "so an "
-			  "import can be repeated. Refused pins are reported on stderr with their "
-			  "line. "
-			  "Stop the "
-			  "server first, unless the store is a cluster. A missing store is "
-			  "created.",
-			  cmd_store_import, .max_args = 1, .takes = TAKES_CONFIG | TAKES_JSON,
-			  .options = { { "owner", "NAME",
-					 "Owner of all imported pins. Default: each line's owner, "
-					 "else "
-					 "admin." },
-				       { "replicas", "N",
-					 "Override the number of copies: 2, a range such as 2-3, "
-					 "or all." },
-				       { "peer", "PEERID",
-					 "Override the preferred nodes; may be repeated." },
-				       PEER_MAP,
-				       { "take", NULL,
-					 "Let Pinfold remove the unnamed Kubo pins that "
-					 "ipfs-cluster made; "
-					 "see "
-					 "migrate finish." } } },
+	{ "store export", "[FILE]", "Export pins in ipfs-cluster's format.",
+	  "Writes one JSON line per pin to stdout or a new file. Of an owner's pins of one CID, "
+	  "only the newest is exported, without tags, zones and priority. --all-owners adds the "
+	  "field owner, which ipfs-cluster ignores. Each pin is allocated to the cluster peers of "
+	  "the nodes that hold it, using the peer map of the migration or --peer-map. Works while "
+	  "the server runs.",
+	  cmd_store_export, .max_args = 1, .takes = TAKES_CONFIG | TAKES_JSON,
+	  .options = { { "owner", "NAME", "Owner whose pins are exported. Default: admin." },
+		       { "all-owners", NULL, "Export the pins of all owners." },
+		       PEER_MAP } },
+	{ "store import", "[FILE]", "Import pins exported by ipfs-cluster or by store export.",
+	  "Reads FILE or stdin. Also accepts the output of ipfs-cluster-ctl --enc=json pin ls and "
+	  "of pinfold pin ls --json. A pin replaces the one imported earlier for its CID, so an "
+	  "import can be repeated. Refused pins are reported on stderr with their line. Stop the "
+	  "server first, unless the store is a cluster. A missing store is created.",
+	  cmd_store_import, .max_args = 1, .takes = TAKES_CONFIG | TAKES_JSON,
+	  .options = { { "owner", "NAME",
+			 "Owner of all imported pins. Default: each line's owner, else admin." },
+		       { "replicas", "N",
+			 "Override the number of copies: 2, a range such as 2-3, or all." },
+		       { "peer", "PEERID", "Override the preferred nodes; may be repeated." },
+		       PEER_MAP,
+		       { "take", NULL,
+			 "Let Pinfold remove the unnamed Kubo pins that ipfs-cluster made; see "
+			 "migrate finish." } } },
 
-			{ "migrate", "[FILE|-]",
-			  "Import pins from ipfs-cluster, Kubo, a pinning service or Pinfold.",
-			  "FILE is the output of ipfs-cluster-service state export. Content stays "
-			  "on the "
-			  "nodes "
-			  "that hold it. Run the command again to resume or to pick up changes. "
-			  "Each "
-			  "import ends "
-			  "with a verification, which lists the differences and exits with status "
-			  "1 if "
-			  "there is "
-			  "one. Requires an admin key.",
-			  cmd_migrate, .max_args = 1, TO_SERVER,
-			  .options = { { "from-ipfs-cluster", "URL",
-					 "The REST API of a running ipfs-cluster." },
-				       { "from-kubo", "URL", "The RPC API of a Kubo node." },
-				       { "from-psa", "URL", "A Pinning Service API endpoint." },
-				       { "from-store", "PATH",
-					 "The data directory, store directory or configuration "
-					 "file of "
-					 "another "
-					 "Pinfold." },
-				       { "token-file", "FILE", "The Bearer token for the source." },
-				       PEER_MAP,
-				       { "replicas", "N",
-					 "Override the replica count: 2, 2-3 or all. Sources "
-					 "without one "
-					 "default "
-					 "to 1." },
-				       { "take", NULL,
-					 "With --from-kubo: take ownership of the node's pins." },
-				       { "keep-existing", NULL,
-					 "Never unpin the Kubo pins that already exist." },
-				       { "skip-missing-nodes", NULL,
-					 "Continue without nodes that are unknown or down, and "
-					 "fetch their "
-					 "content "
-					 "again." },
-				       { "dry-run", NULL,
-					 "Count what would change, and change nothing." },
-				       { "verify", NULL,
-					 "Only compare. Also lists migrated pins that the source "
-					 "no longer "
-					 "has." } } },
-			{ "migrate finish", "", "Confirm that the previous system has stopped.",
-			  "Pinfold unpins no migrated content until this command is run. "
-			  "Afterwards, "
-			  "removing a "
-			  "migrated pin also unpins it in Kubo.",
-			  cmd_migrate_finish, TO_SERVER },
+	{ "migrate", "[FILE|-]",
+	  "Import pins from ipfs-cluster, Kubo, a pinning service or Pinfold.",
+	  "FILE is the output of ipfs-cluster-service state export. Content stays on the nodes "
+	  "that hold it. Run the command again to resume or to pick up changes. Each import ends "
+	  "with a verification, which lists the differences and exits with status 1 if there is "
+	  "one. Requires an admin key.",
+	  cmd_migrate, .max_args = 1, TO_SERVER,
+	  .options = { { "from-ipfs-cluster", "URL", "The REST API of a running ipfs-cluster." },
+		       { "from-kubo", "URL", "The RPC API of a Kubo node." },
+		       { "from-psa", "URL", "A Pinning Service API endpoint." },
+		       { "from-store", "PATH",
+			 "The data directory, store directory or configuration file of another "
+			 "Pinfold." },
+		       { "token-file", "FILE", "The Bearer token for the source." },
+		       PEER_MAP,
+		       { "replicas", "N",
+			 "Override the replica count: 2, 2-3 or all. Sources without one default "
+			 "to 1." },
+		       { "take", NULL, "With --from-kubo: take ownership of the node's pins." },
+		       { "keep-existing", NULL, "Never unpin the Kubo pins that already exist." },
+		       { "skip-missing-nodes", NULL,
+			 "Continue without nodes that are unknown or down, and fetch their content "
+			 "again." },
+		       { "dry-run", NULL, "Count what would change, and change nothing." },
+		       { "verify", NULL,
+			 "Only compare. Also lists migrated pins that the source no longer "
+			 "has." } } },
+	{ "migrate finish", "", "Confirm that the previous system has stopped.",
+	  "Pinfold unpins no migrated content until this command is run. Afterwards, removing a "
+	  "migrated pin also unpins it in Kubo.",
+	  cmd_migrate_finish, TO_SERVER },
 
-			{ "schema print", "",
-			  "Print the CQL statements that create the cluster store.",
-			  "Comments explain the options of each table.", cmd_schema_print,
-			  .takes = TAKES_CONFIG,
-			  .options = { { "for", "scylla|cassandra",
-					 "Target database. Default: scylla." } } },
-			{ "schema status", "", "Show the schema version of the keyspace.",
-			  "The exit code is 1 if this Pinfold requires another version.",
-			  cmd_schema_status, .takes = TAKES_CONFIG | TAKES_JSON },
-			{ "schema apply", "",
-			  "Create the keyspace and tables if they do not exist.",
-			  "pinfold up --store scylla does this too. It is safe to run "
-			  "concurrently.",
-			  cmd_schema_apply, .takes = TAKES_CONFIG },
-			{ "schema upgrade", "", "Upgrade the keyspace to the current schema version.",
+	{ "schema print", "", "Print the CQL statements that create the cluster store.",
+	  "Comments explain the options of each table.", cmd_schema_print, .takes = TAKES_CONFIG,
+	  .options = { { "for", "scylla|cassandra", "Target database. Default: scylla." } } },
+	{ "schema status", "", "Show the schema version of the keyspace.",
+	  "The exit code is 1 if this Pinfold requires another version.", cmd_schema_status,
+	  .takes = TAKES_CONFIG | TAKES_JSON },
+	{ "schema apply", "", "Create the keyspace and tables if they do not exist.",
+	  "pinfold up --store scylla does this too. It is safe to run concurrently.",
+	  cmd_schema_apply, .takes = TAKES_CONFIG },
+	{ "schema upgrade", "", "Upgrade the keyspace to the current schema version.",
 	  "Run it before you start servers of a new version. From schema version 4 it copies "
 	  "every table: it holds the server lease and refuses to run while a server or an import "
 	  "is active. It verifies the copy before it switches, and keeps the old tables. Later "
@@ -614,161 +492,115 @@ const struct command
 	  cmd_schema_stripes, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON,
 	  .options = { { "pins", "N", "Number of further pins to prepare for. Default: 0." } } },
 	{ "model", "", "Estimate table sizes and node counts for a cluster store.",
-			  "Prints each table's partitions, their typical and largest size, the "
-			  "disk space "
-			  "of all "
-			  "replicas before compression, and the nodes needed. A table is flagged "
-			  "as large "
-			  "if a "
-			  "partition exceeds 100000 rows or 100 MB. It is flagged as near if "
-			  "partitions "
-			  "that are "
-			  "stored together would overfill one database node. N may be written as "
-			  "1e9.",
-			  cmd_model, .takes = TAKES_JSON,
-			  .options = { { "pins", "N", "Number of live pins. Default: 1e9." },
-				       { "peers", "N", "Number of Kubo nodes. Default: 300." },
-				       { "owners", "N", "Number of owners. Default: 1e5." },
-				       { "largest-owner", "N",
-					 "Share of the largest owner, in percent. Default: 10." },
-				       { "replicas", "N", "Copies per pin. Default: 3." },
-				       { "kept", "DURATION", "Lifetime of a pin. Default: 365d." },
-				       { "expiring", "N",
-					 "Share of pins with an expiry, in percent. Default: 20." },
-				       { "rate", "N",
-					 "Peak new pins per second. Default: the rate that "
-					 "replaces "
-					 "expiring "
-					 "pins." },
-				       { "replication",
-					 "N", "Replication factor of the database. Default: 3." },
-				       { "disk", "SIZE",
-					 "Usable disk per database node; leave a third free for "
-					 "compaction. "
-					 "Default: 2TB." } } },
-			{ "cql", "STATEMENT", "Run a CQL statement on the store's database.",
-			  "Uses the server's hosts, TLS, user and consistency options. Use it for "
-			  "inspection: "
-			  "manual changes make the tables inconsistent.",
-			  cmd_cql, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON,
-			  .options = { { "trace", NULL,
-					 "Print the database's trace of the statement, for its "
-					 "first "
-					 "page." } } },
-			{ "cql check", "[HOST...]",
-			  "Test whether a database cluster can serve as the store.",
-			  "Uses the server's options, with any hosts given here. It creates a "
-			  "temporary "
-			  "keyspace "
-			  "and prints the result of each check, with a remedy if it fails.",
-			  cmd_cql_check, .max_args = 16, .takes = TAKES_CONFIG | TAKES_JSON,
-			  .options = { { "keyspace", "NAME",
-					 "Name of the temporary keyspace, which must not exist. "
-					 "Default: "
-					 "pinfold_check." } } },
+	  "Prints each table's partitions, their typical and largest size, the disk space of all "
+	  "replicas before compression, and the nodes needed. A table is flagged as large if a "
+	  "partition exceeds 100000 rows or 100 MB. It is flagged as near if partitions that are "
+	  "stored together would overfill one database node. N may be written as 1e9.",
+	  cmd_model, .takes = TAKES_JSON,
+	  .options = { { "pins", "N", "Number of live pins. Default: 1e9." },
+		       { "peers", "N", "Number of Kubo nodes. Default: 300." },
+		       { "owners", "N", "Number of owners. Default: 1e5." },
+		       { "largest-owner", "N",
+			 "Share of the largest owner, in percent. Default: 10." },
+		       { "replicas", "N", "Copies per pin. Default: 3." },
+		       { "kept", "DURATION", "Lifetime of a pin. Default: 365d." },
+		       { "expiring", "N",
+			 "Share of pins with an expiry, in percent. Default: 20." },
+		       { "rate", "N",
+			 "Peak new pins per second. Default: the rate that replaces expiring "
+			 "pins." },
+		       { "replication", "N", "Replication factor of the database. Default: 3." },
+		       { "disk", "SIZE",
+			 "Usable disk per database node; leave a third free for compaction. "
+			 "Default: 2TB." } } },
 
-			{ "config check", "", "Validate the configuration and report every error.",
-			  NULL, cmd_config_check, .takes = TAKES_CONFIG | TAKES_JSON },
-			{ "config show", "", "Print every option with its value and source.",
-			  "Secrets are not shown.", cmd_config_show,
-			  .takes = TAKES_CONFIG | TAKES_JSON },
-			{ "config import", "FILE", "Convert the service.json of ipfs-cluster.",
-			  "Prints a Pinfold configuration on stdout, and the settings that do not "
-			  "carry "
-			  "over on "
-			  "stderr.",
-			  cmd_config_import, 1, 1, .takes = TAKES_JSON },
-			{ "config doc", "", "Print the reference of all options.", NULL,
-			  cmd_config_doc, .takes = TAKES_JSON },
+	{ "bus status", "", "Show the NATS streams and their waiting messages.", NULL,
+	  cmd_bus_status, .takes = TAKES_CONFIG | TAKES_JSON },
+	{ "bus dlq", "ls|retry|drop [NUMBER...]", "List, resend or delete refused NATS messages.",
+	  "ls shows why each was refused. Use retry after you have fixed the cause, such as a "
+	  "worker's clock. drop loses no pin, because every message can be rebuilt from the store.",
+	  cmd_bus_dlq, 1, MANY, .takes = TAKES_CONFIG | TAKES_JSON,
+	  .options = { { "all", NULL, "Retry or drop all of them." } } },
+	{ "cql", "STATEMENT", "Run a CQL statement on the store's database.",
+	  "Uses the server's hosts, TLS, user and consistency options. Use it for inspection: "
+	  "manual changes make the tables inconsistent.",
+	  cmd_cql, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON,
+	  .options = { { "trace", NULL,
+			 "Print the database's trace of the statement, for its first page." } } },
+	{ "cql check", "[HOST...]", "Test whether a database cluster can serve as the store.",
+	  "Uses the server's options, with any hosts given here. It creates a temporary keyspace "
+	  "and prints the result of each check, with a remedy if it fails.",
+	  cmd_cql_check, .max_args = 16, .takes = TAKES_CONFIG | TAKES_JSON,
+	  .options = { { "keyspace", "NAME",
+			 "Name of the temporary keyspace, which must not exist. Default: "
+			 "pinfold_check." } } },
 
-			{ "status", "", "Show the server's health and the owner's usage.", NULL,
-			  cmd_status, TO_SERVER },
-			{ "slo", "", "Show the service level objectives over the last 30 minutes.",
-			  "The objectives cover pin latency, assignment latency, drift and hot "
-			  "prefixes. "
-			  "The "
-			  "server keeps the history in memory, so a restart clears it. Requires an "
-			  "admin "
-			  "key.",
-			  cmd_slo, TO_SERVER,
-			  .options = { { "check", NULL,
-					 "Exit with status 1 if an objective is breached." } } },
-			{ "drift", "", "List missing and surplus copies.",
-			  "CIDs whose copies no node can take are listed last. Pinfold never "
-			  "removes "
-			  "foreign pins; "
-			  "use `ipfs pin rm` on the node.",
-			  cmd_drift, TO_SERVER,
-			  .options = { { "limit", "N",
-					 "Maximum number of rows, except with --foreign. Default: "
-					 "100." },
-				       { "foreign", NULL,
-					 "List pins on the nodes that Pinfold did not create." },
-				       { "peer", "PEER", "With --foreign, list only this node." },
-				       { "held-back", NULL,
-					 "List the copies that the mass-unpin guard holds back." },
-				       { "release", NULL,
-					 "Remove the held-back copies without rebalancing." } } },
-			{ "rebalance", "", "Move copies to even out the nodes.", NULL,
-			  cmd_rebalance, TO_SERVER,
-			  .options = { { "dry-run", NULL,
-					 "Only count the copies that would move." },
-				       { "force", NULL, "Bypass the mass-unpin guard." } } },
-			{ "buckets", "",
-			  "Show how evenly CIDs and events are spread, busiest prefix first.",
-			  "Groups by mh_prefix, the first two hex digits of a keyed hash of the "
-			  "CID. CID "
-			  "counts "
-			  "come from the last full sweep and events from the last few minutes, "
-			  "each with "
-			  "its ratio "
-			  "to the mean. NORMAL is false if a count exceeds normal statistical "
-			  "variation.",
-			  cmd_buckets, TO_SERVER,
-			  .options = { { "bits", "8|16",
-					 "Prefix length; 16 bits give 65536 prefixes. Default: "
-					 "8." },
-				       { "limit", "N", "Maximum number of rows. Default: 20." } } },
-			{ "throttle add", "PREFIX",
-			  "Limit the assignment rate of one prefix for a while.",
-			  "PREFIX is an mh_prefix from `pinfold buckets`. Delayed assignments are "
-			  "sent "
-			  "later. "
-			  "Unpins and other prefixes are not affected.",
-			  cmd_throttle_add, 1, 1, TO_SERVER,
-			  .options = { { "rate", "N", "Maximum new assignments per second." },
-				       { "for", "DURATION",
-					 "Duration of the throttle, such as 1h; at most 7d." } } },
-			{ "throttle ls", "", "List the active throttles.", NULL, cmd_throttle_ls,
-			  TO_SERVER },
-			{ "throttle rm", "PREFIX...", "Remove a throttle before it expires.", NULL,
-			  cmd_throttle_rm, 1, MANY, TO_SERVER },
-			{ "bench", "", "Benchmark a server.",
-			  "Creates pins of non-existent content, reads and lists them, and removes "
-			  "them. "
-			  "Nodes try "
-			  "to fetch that content meanwhile, so prefer --self to a production "
-			  "server. "
-			  "Supports only "
-			  "plain HTTP.",
-			  cmd_bench, TO_SERVER,
-			  .options = { { "self", NULL,
-					 "Benchmark a temporary server with an empty store and no "
-					 "nodes." },
-				       { "pins", "N",
-					 "Number of pins in the bulk test. Default: 20000." },
-				       { "seconds", "N",
-					 "Duration of each other test, in seconds. Default: 5." },
-				       { "connections", "N",
-					 "Concurrent connections. Default: 64." } } },
-			{ "completion", "bash|zsh|fish", "Print the completion script for a shell.",
-			  NULL, cmd_completion, 1, 1 },
-			{ "doc", "man|metrics|config",
-			  "Print the man page, or the metric or option reference.", NULL, cmd_doc,
-			  1, 1 },
-			{ "help", "[COMMAND]", "Show help for a command.", NULL, cmd_help,
-			  .max_args = 2 },
-			{ "version", "", "Print the version.", NULL, cmd_version,
-			  .takes = TAKES_JSON },
-		};
+	{ "config check", "", "Validate the configuration and report every error.", NULL,
+	  cmd_config_check, .takes = TAKES_CONFIG | TAKES_JSON },
+	{ "config show", "", "Print every option with its value and source.",
+	  "Secrets are not shown.", cmd_config_show, .takes = TAKES_CONFIG | TAKES_JSON },
+	{ "config import", "FILE", "Convert the service.json of ipfs-cluster.",
+	  "Prints a Pinfold configuration on stdout, and the settings that do not carry over on "
+	  "stderr.",
+	  cmd_config_import, 1, 1, .takes = TAKES_JSON },
+	{ "config doc", "", "Print the reference of all options.", NULL, cmd_config_doc,
+	  .takes = TAKES_JSON },
+
+	{ "status", "", "Show the server's health and the owner's usage.", NULL, cmd_status,
+	  TO_SERVER },
+	{ "slo", "", "Show the service level objectives over the last 30 minutes.",
+	  "The objectives cover pin latency, assignment latency, drift and hot prefixes. The "
+	  "server keeps the history in memory, so a restart clears it. Requires an admin key.",
+	  cmd_slo, TO_SERVER,
+	  .options = { { "check", NULL, "Exit with status 1 if an objective is breached." } } },
+	{ "drift", "", "List missing and surplus copies.",
+	  "CIDs whose copies no node can take are listed last. Pinfold never removes foreign pins; "
+	  "use `ipfs pin rm` on the node.",
+	  cmd_drift, TO_SERVER,
+	  .options = { { "limit", "N",
+			 "Maximum number of rows, except with --foreign. Default: 100." },
+		       { "foreign", NULL, "List pins on the nodes that Pinfold did not create." },
+		       { "peer", "PEER", "With --foreign, list only this node." },
+		       { "held-back", NULL,
+			 "List the copies that the mass-unpin guard holds back." },
+		       { "release", NULL, "Remove the held-back copies without rebalancing." } } },
+	{ "rebalance", "", "Move copies to even out the nodes.", NULL, cmd_rebalance, TO_SERVER,
+	  .options = { { "dry-run", NULL, "Only count the copies that would move." },
+		       { "force", NULL, "Bypass the mass-unpin guard." } } },
+	{ "buckets", "", "Show how evenly CIDs and events are spread, busiest prefix first.",
+	  "Groups by mh_prefix, the first two hex digits of a keyed hash of the CID. CID counts "
+	  "come from the last full sweep and events from the last few minutes, each with its ratio "
+	  "to the mean. NORMAL is false if a count exceeds normal statistical variation.",
+	  cmd_buckets, TO_SERVER,
+	  .options = { { "bits", "8|16",
+			 "Prefix length; 16 bits give 65536 prefixes. Default: 8." },
+		       { "limit", "N", "Maximum number of rows. Default: 20." } } },
+	{ "throttle add", "PREFIX", "Limit the assignment rate of one prefix for a while.",
+	  "PREFIX is an mh_prefix from `pinfold buckets`. Delayed assignments are sent later. "
+	  "Unpins and other prefixes are not affected.",
+	  cmd_throttle_add, 1, 1, TO_SERVER,
+	  .options = { { "rate", "N", "Maximum new assignments per second." },
+		       { "for", "DURATION",
+			 "Duration of the throttle, such as 1h; at most 7d." } } },
+	{ "throttle ls", "", "List the active throttles.", NULL, cmd_throttle_ls, TO_SERVER },
+	{ "throttle rm", "PREFIX...", "Remove a throttle before it expires.", NULL, cmd_throttle_rm,
+	  1, MANY, TO_SERVER },
+	{ "bench", "", "Benchmark a server.",
+	  "Creates pins of non-existent content, reads and lists them, and removes them. Nodes try "
+	  "to fetch that content meanwhile, so prefer --self to a production server. Supports only "
+	  "plain HTTP.",
+	  cmd_bench, TO_SERVER,
+	  .options = { { "self", NULL,
+			 "Benchmark a temporary server with an empty store and no nodes." },
+		       { "pins", "N", "Number of pins in the bulk test. Default: 20000." },
+		       { "seconds", "N", "Duration of each other test, in seconds. Default: 5." },
+		       { "connections", "N", "Concurrent connections. Default: 64." } } },
+	{ "completion", "bash|zsh|fish", "Print the completion script for a shell.", NULL,
+	  cmd_completion, 1, 1 },
+	{ "doc", "man|metrics|config", "Print the man page, or the metric or option reference.",
+	  NULL, cmd_doc, 1, 1 },
+	{ "help", "[COMMAND]", "Show help for a command.", NULL, cmd_help, .max_args = 2 },
+	{ "version", "", "Print the version.", NULL, cmd_version, .takes = TAKES_JSON },
+};
+/* clang-format on */
 const size_t n_commands = ARRAY_LEN(commands);

@@ -69,6 +69,7 @@ enum exit_code cmd_peer_drain(struct invocation *in);
 enum exit_code cmd_peer_pause(struct invocation *in);
 enum exit_code cmd_peer_resume(struct invocation *in);
 enum exit_code cmd_peer_gc(struct invocation *in);
+enum exit_code cmd_peer_unbind(struct invocation *in);
 enum exit_code cmd_peer_rm(struct invocation *in);
 
 /* cmd_peer_wait.c */
@@ -103,6 +104,11 @@ enum exit_code cmd_bench(struct invocation *in);
 
 /* cmd_up.c */
 enum exit_code cmd_up(struct invocation *in);
+enum exit_code cmd_cluster(struct invocation *in);
+enum exit_code cmd_worker(struct invocation *in);
+enum exit_code cmd_watch(struct invocation *in);
+enum exit_code cmd_bus_status(struct invocation *in);
+enum exit_code cmd_bus_dlq(struct invocation *in);
 
 /* cmd_store.c */
 enum exit_code cmd_store_check(struct invocation *in);

@@ -153,8 +153,15 @@ static bool shown_in_help(const struct command *c, const struct option_row *opti
 	static const char *const locating[] = { "data", "store.kind", "store.rocksdb.path",
 						"store.scylla.hosts", "store.scylla.keyspace" };
 
-	if (strcmp(c->words, "up") == 0)
+	if (strcmp(c->words, "up") == 0 || strcmp(c->words, "cluster") == 0)
 		return true;
+	if (strcmp(c->words, "auth") == 0 && strcmp(option->name, "listen") == 0)
+		return true;
+	if (starts_with(c->words, "bus "))
+		return starts_with(option->name, "nats.");
+	if (strcmp(c->words, "worker") == 0)
+		return strcmp(option->name, "kubo") == 0 || starts_with(option->name, "worker.") ||
+		       starts_with(option->name, "nats.") || starts_with(option->name, "tls.");
 	for (size_t i = 0; i < ARRAY_LEN(locating); i++)
 		if (strcmp(option->name, locating[i]) == 0)
 			return concerns(c, option);

@@ -18,6 +18,8 @@ cli = declare_dependency(
     'cmd/cmd_audit.c',
     'cmd/cmd_auth.c',
     'cmd/cmd_bench.c',
+    'cmd/cmd_bus.c',
+    'cmd/cmd_watch.c',
     'cmd/cmd_config.c',
     'cmd/cmd_config_import.c',
     'cmd/cmd_cql.c',

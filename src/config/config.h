@@ -121,6 +121,15 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		int64_t queue_max;
 	} bus;
 	struct {
+		const char *address;
+		int64_t lease_us;
+	} cluster;
+	struct {
+		struct texts urls;
+		const char *user, *password, *credentials_file, *ca_file, *cert_file, *key_file;
+		int64_t replicas;
+	} nats;
+	struct {
 		int64_t loops, workers, backlog;
 		uint64_t max_head, max_body, max_buffered, max_unsent, max_pipelined;
 		int64_t max_connections, max_per_address, max_queued;
@@ -160,6 +169,10 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		int adopted_pins;         /* enum adopted_pins */
 		const char *kubo_auth;    /* of nodes that name none; "" = none */
 		const char *kubo_ca_file; /* likewise */
+		bool embedded;
+		struct texts servers;
+		const char *key;
+		int64_t resync_us;
 	} worker;
 	struct {
 		struct texts allow; /* networks of tenants' origins, beside the public ones */

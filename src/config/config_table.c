@@ -30,6 +30,25 @@ static bool check_optional_listen(const char *text, const char **what)
 	return !*text || check_listen(text, what);
 }
 
+static bool check_url(const char *text, const char **what)
+{
+	*what = "a URL such as https://pinfold.example.org:9480";
+	return strlen(text) < 256 &&
+	       (!strncmp(text, "http://", 7) || !strncmp(text, "https://", 8));
+}
+
+static bool check_optional_url(const char *text, const char **what)
+{
+	return !*text || check_url(text, what);
+}
+
+static bool check_nats_url(const char *text, const char **what)
+{
+	*what = "nats://HOST:PORT or tls://HOST:PORT; credentials go into nats.user and "
+		"nats.password";
+	return !strchr(text, '@') && (!strncmp(text, "nats://", 7) || !strncmp(text, "tls://", 6));
+}
+
 static bool check_optional_owner(const char *text, const char **what)
 {
 	*what = "an owner's name: printable ASCII characters without spaces";
@@ -247,10 +266,32 @@ const struct option_row option_rows[] = {
 	    "Capacity of each internal message queue. Dropped messages are recovered from the "
 	    "store. It also limits concurrent pins and unpins, so allow about 300 per Kubo node."),
 
+	ROW("cluster.address", TEXT, cluster.address, "", .check = check_optional_url,
+	    .help = "URL at which the other servers of a cluster reach this one. If empty, that of "
+		    "the listener, with the host name instead of 0.0.0.0."),
+	DURATION("cluster.lease", cluster.lease_us, "10s", "500ms", "1h",
+		 "Time without renewal after which a server counts as dead and its shards move."),
+
+	ROW("nats.urls", LIST, nats.urls, "", .check = check_nats_url,
+	    .help = "NATS servers with JetStream that carry bus messages. If empty, gRPC does."),
+	INT("nats.replicas", nats.replicas, "1", "1", "5",
+	    "Replicas of the streams that a server creates. Use 3 with three NATS servers."),
+	ROW("nats.user", TEXT, nats.user, "", .help = "NATS user name."),
+	ROW("nats.password", TEXT, nats.password, "", .secret = true, .help = "NATS password."),
+	ROW("nats.credentials_file", PATH, nats.credentials_file, "",
+	    .help = "NATS credentials file with a user JWT and its seed."),
+	ROW("nats.ca_file", PATH, nats.ca_file, "",
+	    .help = "CA certificates for NATS, in PEM. Setting it enables TLS, as does a tls:// "
+		    "URL."),
+	ROW("nats.cert_file", PATH, nats.cert_file, "",
+	    .help = "Client certificate for NATS, in PEM."),
+	ROW("nats.key_file", PATH, nats.key_file, "",
+	    .help = "Private key of that certificate, in PEM."),
+
 	INT("http.loops", http.loops, "1", "1", "64", "Number of event loop threads."),
 	INT("http.workers", http.workers, "0", "0", "1024",
 	    "Number of handler threads. 0 means the number of CPUs plus 2, at least 4, or at least "
-	    "64 with a cluster store."),
+	    "64 with a cluster store. Turning worker.embedded off adds 8."),
 	INT("http.backlog", http.backlog, "1024", "1", "65535", "Listen backlog."),
 	SIZE("http.max_head", http.max_head, "16KiB", "1KiB", "1MiB",
 	     "Maximum size of the request line and headers. Larger requests get 414 or 431."),
@@ -391,6 +432,19 @@ const struct option_row option_rows[] = {
 	ROW("worker.kubo_ca_file", PATH, worker.kubo_ca_file, "",
 	    .help = "Default CA certificates for Kubo nodes behind https, in PEM. If empty, the "
 		    "system's."),
+	ROW("worker.embedded", BOOL, worker.embedded, "true",
+	    .help = "Run a worker inside `pinfold up`. Turn it off if all nodes have remote "
+		    "workers."),
+	ROW("worker.servers", LIST, worker.servers, "", .check = check_url,
+	    .help = "Servers that `pinfold worker` connects to. It uses one and fails over to the "
+		    "others."),
+	ROW("worker.key", TEXT, worker.key, "", .secret = true,
+	    .help = "API key of `pinfold worker`, with scope worker. Without one, the worker "
+		    "presents tls.cert_file as its client certificate."),
+	DURATION("worker.resync", worker.resync_us, "1m", "100ms", "24h",
+		 "Interval at which a remote worker reads its open assignments from the store, in "
+		 "case "
+		 "messages were lost."),
 
 	ROW("origins.allow", LIST, origins.allow, "", .check = check_network,
 	    .help = "Private networks in which origins may be dialled."),
@@ -503,6 +557,8 @@ char *option_flag(const struct option_row *row, struct arena *mem)
 
 	if (!strcmp(name, "store.kind"))
 		name = "store";
+	else if (!strcmp(name, "nats.urls"))
+		name = "nats";
 	else if (!strncmp(name, "store.", 6))
 		name += 6;
 	return renamed("--", name, tolower, '-', mem);

@@ -5,10 +5,13 @@ role_needs = [planning, interop, json, kubo, resolv]
 role = declare_dependency(
   link_with: static_library('role',
     'coordinator/cluster.c',
+    'coordinator/cluster_ops.c',
+    'coordinator/peer_cache.c',
     'planner/planner.c',
     'reconciler/bucket_events.c',
     'reconciler/prefix_counts.c',
     'reconciler/reconciler.c',
+    'reconciler/shared_orders.c',
     'reconciler/spread.c',
     'reconciler/sweep_count.c',
     'reconciler/sweep_orders.c',
@@ -36,7 +39,7 @@ role = declare_dependency(
     include_directories: inc, dependencies: role_needs),
   include_directories: inc, dependencies: role_needs)
 
-foreach t : ['coordinator/cluster', 'reconciler/spread', 'reconciler/sweep_orders']
+foreach t : ['coordinator/cluster', 'reconciler/shared_orders', 'reconciler/spread', 'reconciler/sweep_orders']
   test('role/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [role, store_mem, cmocka]), suite: 'unit')
 endforeach

@@ -76,23 +76,70 @@ static void show_peer_up(struct metrics *m, const struct worker_node *node)
 		metrics_show(m, METRIC_PEER_UP, node->url, 0);
 }
 
+static void show_node(struct metrics *m, const struct worker_node *node, uint64_t *failures)
+{
+	*failures += node->failed;
+	show_peer_up(m, node);
+	if (node->peer_no == 0)
+		return;
+	metrics_show(m, METRIC_WORKER_QUEUE, node->peer_id,
+		     node->queued + node->retrying + node->active);
+	metrics_show(m, METRIC_PEER_FREE, node->peer_id, (int64_t)node->free_bytes);
+	metrics_show(m, METRIC_PEER_USED, node->peer_id, (int64_t)node->used_bytes);
+}
+
+static bool is_served(struct counting *c, const struct peer_row *peer)
+{
+	struct worker_node node;
+
+	for (unsigned i = 0; c->worker && worker_node_at(c->worker, i, &node); i++)
+		if (node.peer_no == peer->peer_no || slice_eq_str(peer->url, node.url))
+			return true;
+	return fleet_node(hub_fleet(c->hub), peer->peer_no, &node);
+}
+
+/* Without this, the node of a dead worker would just vanish from peer_up. */
+static bool find_unserved(struct counting *c, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	int64_t since = clock_wall_us(c->clock) - c->peer_up_us;
+	struct peer_row *peers = NULL;
+	struct buf ids = { 0 };
+	size_t n = 0;
+
+	if ((shards_owned(&c->shards) & 1) && !store_peers(c->store, mem, &peers, &n, err))
+		return false;
+	for (size_t i = 0; i < n; i++)
+		if (peers[i].wish != PEER_FORGOTTEN && peers[i].last_seen > 0 &&
+		    peers[i].last_seen < since && !is_served(c, &peers[i]))
+			buf_printf(&ids, "%.*s%c", SLICE_FMT(peers[i].peer_id), 0);
+	pthread_mutex_lock(&c->lock);
+	buf_free(&c->unserved);
+	c->unserved = ids;
+	pthread_mutex_unlock(&c->lock);
+	return true;
+}
+
+/* Each remote node is shown by the server that its worker polls. */
 static void collect_worker(void *ctx, struct metrics *m)
 {
 	struct counting *c = ctx;
-	struct worker_node node;
+	struct worker_node node, local;
 	uint64_t failures = 0;
+	bool here;
 
-	for (unsigned i = 0; worker_node_at(c->worker, i, &node); i++) {
-		failures += node.failed;
-		show_peer_up(m, &node);
-		if (node.peer_no == 0)
-			continue;
-		metrics_show(m, METRIC_WORKER_QUEUE, node.peer_id,
-			     node.queued + node.retrying + node.active);
-		metrics_show(m, METRIC_PEER_FREE, node.peer_id, (int64_t)node.free_bytes);
-		metrics_show(m, METRIC_PEER_USED, node.peer_id, (int64_t)node.used_bytes);
-	}
+	for (unsigned i = 0; c->worker && worker_node_at(c->worker, i, &node); i++)
+		show_node(m, &node, &failures);
+	for (size_t i = 0; fleet_node_at(hub_fleet(c->hub), i, &node, &here); i++)
+		if (here && !(c->worker && worker_node_of(c->worker, node.peer_no, &local)))
+			show_node(m, &node, &failures);
+	pthread_mutex_lock(&c->lock);
+	for (struct slice rest = buf_slice(&c->unserved); rest.len > 0;)
+		metrics_show(m, METRIC_PEER_UP, (const char *)slice_cut(&rest, 0).ptr, 0);
+	pthread_mutex_unlock(&c->lock);
 	metrics_set(m, METRIC_WORKER_FAILURES, METRIC_FAILURE_IPFS, 0, (int64_t)failures);
+	metrics_set(m, METRIC_WORKER_FAILURES, METRIC_FAILURE_NATS, 0,
+		    (int64_t)hub_nats_failures(c->hub));
 }
 
 static void collect_bus(void *ctx, struct metrics *m)
@@ -246,6 +293,7 @@ static bool ask_store(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struc
 		return true;
 	ok = keys_read_again(c->keys, err);
 	ok = read_pins(c, err) && ok;
+	ok = find_unserved(c, err) && ok;
 	atomic_store(&c->asked, false);
 	wakeup_knock(&c->answered);
 	return ok;
@@ -271,9 +319,9 @@ static void collect_store(void *ctx, struct metrics *m)
 
 bool counting_start(struct counting *c, struct err *err)
 {
-	static metrics_collect_fn *const collectors[] = { collect_worker,  collect_bus,
-							  collect_copies,  collect_http,
-							  collect_process, collect_store };
+	static metrics_collect_fn *const collectors[] = { collect_store, collect_worker,
+							  collect_bus,   collect_copies,
+							  collect_http,  collect_process };
 	const struct role_thread_options thread = {
 		.name = "metrics", .role = c, .step = ask_store, .clock = c->clock
 	};
@@ -281,6 +329,7 @@ bool counting_start(struct counting *c, struct err *err)
 		.name = "slo", .role = c, .step = sample_objectives, .clock = c->clock
 	};
 
+	pthread_mutex_init(&c->lock, NULL);
 	wakeup_init(&c->answered);
 	if (!role_thread_start(&thread, &c->asking, err)) {
 		wakeup_deinit(&c->answered);
@@ -298,5 +347,6 @@ void counting_stop(struct counting *c)
 		return;
 	role_thread_stop(c->slo_thread);
 	role_thread_stop(c->asking);
+	buf_free(&c->unserved);
 	wakeup_deinit(&c->answered);
 }

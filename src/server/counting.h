@@ -12,6 +12,7 @@
 #include "net/http_server.h"
 #include "planning/held_back.h"
 #include "planning/unplaced.h"
+#include "remote/hub/hub.h"
 #include "role/reconciler/bucket_events.h"
 #include "role/reconciler/reconciler.h"
 #include "role/worker/worker.h"
@@ -25,7 +26,12 @@ struct counting { /* all of it outlives the requests for /metrics */
 	struct store *store;
 	struct keys *keys;
 	struct bus *bus;
-	struct worker *worker;
+	struct worker *worker; /* may be NULL */
+	struct hub *hub;
+	struct shard_source shards;
+	int64_t peer_up_us;
+	pthread_mutex_t lock; /* of the next */
+	struct buf unserved;  /* ids of peers that no worker serves, each with a NUL */
 	struct reconciler *reconciler;
 	struct held_back *held_back;
 	struct unplaced *unplaced;

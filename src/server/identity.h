@@ -11,6 +11,7 @@ struct identity_options { /* what they point to outlives the identity */
 	struct clock *clock;
 	struct rand *rand;
 	struct metrics *metrics;
+	bool clustered; /* admin.key is written only if the store has no admin key */
 };
 
 struct identity {

@@ -1,10 +1,12 @@
-server_needs = [config, api, role_auth, store_mem, store_rocksdb, store_scylla]
+server_needs = [config, api, role_auth, remote, store_mem, store_rocksdb, store_scylla]
 server = declare_dependency(
   link_with: static_library('server',
     'added_nodes.c',
     'auth_server.c',
     'counting.c',
     'identity.c',
+    'membership.c',
+    'nodes.c',
     'policies.c',
     'role_thread.c',
     'scylla/cluster_cql.c',
@@ -12,6 +14,9 @@ server = declare_dependency(
     'scylla/cluster_store.c',
     'server.c',
     'server_file.c',
+    'summaries.c',
+    'tracing_env.c',
+    'worker_process.c',
     include_directories: inc, dependencies: server_needs),
   include_directories: inc, dependencies: server_needs)
 

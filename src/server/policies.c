@@ -67,3 +67,26 @@ bool policies_read(const struct config *config, struct arena *mem, struct polici
 	};
 	return read_origin_nets(config, mem, &out->worker, err);
 }
+
+struct worker_node_options *policies_nodes(const struct config *c, struct arena *mem)
+{
+	struct worker_node_options *nodes =
+		arena_new_array(mem, struct worker_node_options, c->n_kubo);
+
+	for (size_t i = 0; i < c->n_kubo; i++) {
+		const struct config_kubo *k = &c->kubo[i];
+		struct slice *tags = arena_new_array(mem, struct slice, k->tags.n);
+
+		for (size_t t = 0; t < k->tags.n; t++)
+			tags[t] = slice_str(k->tags.items[t]);
+		nodes[i] = (struct worker_node_options){
+			.kubo = { .url = k->url,
+				  .auth = k->auth,
+				  .secret = k->secret,
+				  .ca_file = k->ca_file },
+			.zone = slice_str(k->zone ? k->zone : ""),
+			.tags = { .at = tags, .n = k->tags.n },
+		};
+	}
+	return nodes;
+}

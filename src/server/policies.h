@@ -18,6 +18,9 @@ struct policies {
 	struct worker_policy worker; /* its lists lie in the arena that policies_read() was given */
 };
 
+/* The configured Kubo nodes, in `mem`. */
+struct worker_node_options *policies_nodes(const struct config *config, struct arena *mem);
+
 /* ERR_INVALID names the option whose text cannot be read. */
 bool policies_read(const struct config *config, struct arena *mem, struct policies *out,
 		   struct err *err) MUST_CHECK;

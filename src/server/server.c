@@ -12,64 +12,17 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "bus/local/bus_local.h"
+#include "config/config_nats.h"
 #include "config/listen_address.h"
-#include "kubo/kubo_curl.h"
-#include "role/api/api.h"
 #include "role/api/grpc/gateway.h"
-#include "role/planner/planner.h"
-#include "role/reconciler/reconciler.h"
-#include "role/ttl/ttl.h"
-#include "role/worker/worker.h"
-#include "server/added_nodes.h"
-#include "server/counting.h"
-#include "server/identity.h"
-#include "server/policies.h"
-#include "server/role_thread.h"
-#include "server/scylla/cluster_store.h"
+#include "role/api/node_loan.h"
+#include "server/process.h"
+#include "server/tracing_env.h"
 #include "service/billing/invoices.h"
-#include "store/mem/store_mem.h"
 #include "store/metered.h"
 #include "store/rocksdb/store_rocksdb.h"
 
 #define SWEEP_CIDS 256 /* of one step: it reads by chunks */
-
-struct server {
-	const struct config *config;
-	struct arena *mem; /* what options point to */
-	struct clock clock;
-	struct rand rand;
-	struct metrics *metrics;
-	struct counting counting;
-	struct tracer *tracer; /* NULL: tracing is off */
-	struct store_mem *store_mem;
-	struct store *store;
-	struct cluster_store *cluster_store; /* that `store` is of; NULL: a store of our own */
-	struct bus *bus;
-	struct policies policies;
-	struct planner *planner;
-	struct reconciler *reconciler;
-	struct ttl *ttl;
-	struct held_back *held_back;
-	int64_t held_back_since; /* mono */
-	struct unplaced *unplaced;
-	struct bucket_events *bucket_events;
-	struct peer_watch *watch;
-	struct reservations *reservations;
-	struct throttles *throttles;
-	struct cluster *cluster;
-	struct worker *worker;
-	struct role_thread *planner_thread, *reconciler_thread, *ttl_thread, *worker_thread;
-	struct role_thread *billing_thread;
-	struct pins *pins;
-	struct identity identity;
-	struct api *api;
-	struct grpc_server grpc;
-	struct http_server *http;
-	struct http_server *ipfs_cluster_http; /* NULL: off */
-	atomic_uint at_work;                   /* threads that run a handler */
-	unsigned processors;
-	char url[300];
-};
 
 /* ---- the store --------------------------------------------------------------------- */
 
@@ -94,6 +47,7 @@ static bool open_cluster(struct server *s, struct err *err)
 {
 	const struct cluster_use use = {
 		.serve = true,
+		.shared = s->clustered,
 		.create = true,
 		.expiring_us = s->config->ttl.scan_us,
 		.metrics = s->config->store.scylla.metrics_enabled ? s->metrics : NULL,
@@ -132,25 +86,6 @@ static bool open_store(struct server *s, struct err *err)
 static void note_guarded(void *ctx, struct slice cid, const uint32_t *peers, size_t n)
 {
 	held_back_note(((struct server *)ctx)->held_back, cid, peers, n);
-}
-
-static struct held_back_page list_held_back(void *ctx, struct slice after, size_t limit,
-					    struct arena *mem)
-{
-	return held_back_list(((struct server *)ctx)->held_back, after, limit, mem);
-}
-
-static uint64_t tell_held_back(void *ctx)
-{
-	return count_held_back(&((struct server *)ctx)->counting);
-}
-
-/* The set is in memory, and each held-back CID enters it again within one guard window. */
-static bool tell_complete(void *ctx)
-{
-	struct server *s = ctx;
-
-	return clock_mono_us(&s->clock) - s->held_back_since >= s->policies.replan.guard.window_us;
 }
 
 static void refresh_gauges(void *ctx)
@@ -192,19 +127,6 @@ static void note_unplaced(void *ctx, struct slice cid, unsigned copies)
 	unplaced_note(((struct server *)ctx)->unplaced, cid, copies);
 }
 
-static struct unplaced_seen tell_unplaced(void *ctx, size_t max, struct arena *mem)
-{
-	return unplaced_read(((struct server *)ctx)->unplaced, max, mem);
-}
-
-static void tell_spread(void *ctx, struct spread_counts *out)
-{
-	struct server *s = ctx;
-
-	reconciler_count_cids(s->reconciler, out);
-	bucket_events_read(s->bucket_events, out);
-}
-
 /* ---- roles ------------------------------------------------------------------------------ */
 
 static struct replan_options replan_options(struct server *s)
@@ -219,6 +141,7 @@ static struct replan_options replan_options(struct server *s)
 		.tracer = s->tracer,
 		.instance = instance(s),
 		.policy = &s->policies.replan,
+		.shards = membership_shards(s),
 		.events = { .ctx = s,
 			    .changed = pin_changed,
 			    .expired = pin_expired,
@@ -245,6 +168,7 @@ static void make_deciders(struct server *s)
 	s->planner =
 		planner_new(&(struct planner_options){ .replan = replan,
 						       .poll_us = c->planner.poll_us,
+						       .shards = replan.shards,
 						       .batch_max = (size_t)c->planner.batch });
 	s->reconciler = reconciler_new(
 		&(struct reconciler_options){ .replan = replan,
@@ -257,47 +181,8 @@ static void make_deciders(struct server *s)
 					      .batch_max = (size_t)c->planner.batch });
 	s->ttl = ttl_new(&(struct ttl_options){ .replan = replan,
 						.scan_us = c->ttl.scan_us,
+						.shards = replan.shards,
 						.batch_max = (size_t)c->planner.batch });
-}
-
-static bool make_worker(struct server *s, struct err *err)
-{
-	const struct config *c = s->config;
-	struct worker_node_options *nodes =
-		arena_new_array(s->mem, struct worker_node_options, c->n_kubo);
-	struct kubo *kubo;
-
-	for (size_t i = 0; i < c->n_kubo; i++) {
-		const struct config_kubo *k = &c->kubo[i];
-		struct slice *tags = arena_new_array(s->mem, struct slice, k->tags.n);
-
-		for (size_t t = 0; t < k->tags.n; t++)
-			tags[t] = slice_str(k->tags.items[t]);
-		nodes[i] = (struct worker_node_options){
-			.kubo = { .url = k->url,
-				  .auth = k->auth,
-				  .secret = k->secret,
-				  .ca_file = k->ca_file },
-			.zone = slice_str(k->zone ? k->zone : ""),
-			.tags = { .at = tags, .n = k->tags.n },
-		};
-	}
-	s->cluster = cluster_new(s->store, &s->clock, s->watch, instance(s));
-	if (s->cluster_store)
-		cluster_look_elsewhere(s->cluster, cluster_store_look, s->cluster_store);
-	if (!kubo_curl_new(&s->clock, &kubo, err))
-		return false;
-	kubo_set_tracer(kubo, s->tracer);
-	return worker_new(&(struct worker_options){ .kubo = kubo,
-						    .cluster = s->cluster,
-						    .bus = s->bus,
-						    .clock = &s->clock,
-						    .rand = &s->rand,
-						    .store_id = store_id(s->store),
-						    .policy = &s->policies.worker,
-						    .nodes = nodes,
-						    .n_nodes = (unsigned)c->n_kubo },
-			  &s->worker, err);
 }
 
 static bool step_planner(void *role, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
@@ -333,6 +218,15 @@ static bool step_worker(void *ctx, int64_t until_us, int64_t *due_us, struct err
 	return ok;
 }
 
+static bool step_fleet(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err *err UNUSED)
+{
+	struct server *s = ctx;
+
+	fleet_tick(hub_fleet(s->hub));
+	*due_us = clock_mono_us(&s->clock) + US_PER_S;
+	return true;
+}
+
 static void knock_worker(void *ctx)
 {
 	worker_knock(((struct server *)ctx)->worker);
@@ -365,9 +259,11 @@ static bool start_roles(struct server *s, struct err *err)
 			    &s->reconciler_thread, err) &&
 	       bus_subscribe(s->bus, BUS_PIN_STATUS, 0, role_thread_knock, s->reconciler_thread,
 			     err) &&
-	       start_thread(s, "ttl", s->ttl, step_ttl, NULL, &s->ttl_thread, err) &&
 	       start_thread(s, "billing", s, step_billing, NULL, &s->billing_thread, err) &&
-	       start_thread(s, "worker", s, step_worker, knock_worker, &s->worker_thread, err);
+	       start_thread(s, "ttl", s->ttl, step_ttl, NULL, &s->ttl_thread, err) &&
+	       start_thread(s, "fleet", s, step_fleet, NULL, &s->fleet_thread, err) &&
+	       (!s->worker ||
+		start_thread(s, "worker", s, step_worker, knock_worker, &s->worker_thread, err));
 }
 
 /* ---- the listener -------------------------------------------------------------------------- */
@@ -382,7 +278,8 @@ static unsigned handler_threads(const struct server *s)
 
 	if (s->config->store.kind == STORE_SCYLLA)
 		return n > CLUSTER_THREADS ? n : CLUSTER_THREADS;
-	return n > 4 ? n : 4;
+	/* An upload through a remote worker blocks one thread and needs another for its answers. */
+	return (n > 4 ? n : 4) + (s->config->worker.embedded ? 0 : NODE_LOANS_MAX);
 }
 
 /* With the limits and the certificate of the main listener, whose options `o` holds. */
@@ -421,6 +318,7 @@ static struct http_app main_app(struct server *s)
 	s->grpc.ready_ctx = s;
 	gateway_add_services(&s->grpc);
 	grpc_server_add(&s->grpc, auth_service_methods(&s->identity.service));
+	hub_add_services(s->hub, &s->grpc);
 	return grpc_server_app(&s->grpc);
 }
 
@@ -488,164 +386,12 @@ static bool order_release(void *ctx, struct err *err)
 	return true;
 }
 
-static bool order_verify(void *ctx, uint32_t peer_no)
-{
-	return worker_order_verify(((struct server *)ctx)->worker, peer_no);
-}
-
 static bool tell_shortage(void *ctx, const struct cid_view *view, const struct ulid *id,
 			  struct arena *mem, struct shortage *out, struct err *err)
 {
 	const struct replan_options options = replan_options(ctx);
 
 	return shortage_find(&options, view, id, mem, out, err);
-}
-
-static enum worker_gc order_gc(void *ctx, uint32_t peer_no)
-{
-	return worker_order_gc(((struct server *)ctx)->worker, peer_no);
-}
-
-static bool tell_node(void *ctx, uint32_t peer_no, struct worker_node *out)
-{
-	return worker_node_of(((struct server *)ctx)->worker, peer_no, out);
-}
-
-static bool tell_node_at(void *ctx, unsigned i, struct worker_node *out)
-{
-	return worker_node_at(((struct server *)ctx)->worker, i, out);
-}
-
-static bool tell_progress(void *ctx, uint32_t peer_no, struct slice cid, struct kubo_progress *out)
-{
-	return worker_progress(((struct server *)ctx)->worker, peer_no, cid, out);
-}
-
-static bool lend_node(void *ctx, uint32_t peer_no, struct worker_loan *out)
-{
-	return worker_lend(((struct server *)ctx)->worker, peer_no, out);
-}
-
-static bool make_client(void *ctx, uint32_t peer_no, struct kubo **out, struct err *err)
-{
-	struct server *s = ctx;
-	struct kubo_node node;
-
-	*out = NULL;
-	return !worker_kubo_of(s->worker, peer_no, &node) ||
-	       node_client_new(&s->clock, &node, out, err);
-}
-
-/* Leaves all URLs that were added for a peer `but` one: where it answered last, and where it
- * answered before it moved. */
-static bool leave_urls(struct server *s, const struct peer_row *peer, struct slice but,
-		       struct arena *mem, struct err *err)
-{
-	struct slice url = arena_copy(mem, peer->url);
-	struct worker_node node;
-	unsigned i = 0;
-
-	for (;;) {
-		bool dropped = false;
-
-		if (!slice_eq(url, but) &&
-		    !added_nodes_drop(s->store, url, peer, mem, &dropped, err))
-			return false;
-		if (dropped)
-			worker_drop_node(s->worker, url);
-		do {
-			if (!worker_node_at(s->worker, i++, &node))
-				return true;
-		} while (!slice_eq_str(peer->peer_id, node.peer_id));
-		url = arena_copy(mem, slice_str(node.url));
-	}
-}
-
-static bool leave_peer(void *ctx, const struct peer_row *peer, struct arena *mem, struct err *err)
-{
-	return leave_urls(ctx, peer, (struct slice){ 0 }, mem, err);
-}
-
-static bool leave_url(void *ctx, struct slice url, struct arena *mem, bool *dropped,
-		      struct err *err)
-{
-	const struct peer_row nobody = { .last_seen = INT64_MAX };
-	struct server *s = ctx;
-
-	if (!added_nodes_drop(s->store, url, &nobody, mem, dropped, err))
-		return false;
-	if (*dropped)
-		worker_drop_node(s->worker, url);
-	return true;
-}
-
-/* It was added where it is now: one URL of a peer is enough, and the newest is right. */
-static bool move_to(struct server *s, struct slice peer_id, struct slice url, struct arena *mem,
-		    struct err *err)
-{
-	struct peer_row *rows;
-	size_t n;
-
-	if (!store_peers(s->store, mem, &rows, &n, err))
-		return false;
-	for (size_t i = 0; i < n; i++)
-		if (slice_eq(rows[i].peer_id, peer_id))
-			return leave_urls(s, &rows[i], url, mem, err);
-	return true;
-}
-
-/* Which peer it is says nothing: one that moved is driven at its old URL yet, where nobody answers.
- * Of two URLs of one Kubo the worker takes one that does. */
-static bool driven(struct server *s, struct slice url)
-{
-	struct worker_node node;
-
-	for (unsigned i = 0; worker_node_at(s->worker, i, &node); i++)
-		if (slice_eq_str(url, node.url))
-			return true;
-	return false;
-}
-
-static struct kubo_node added_node(struct server *s, struct slice url, struct arena *mem)
-{
-	const struct config_kubo *k = &s->config->added_kubo;
-
-	return (struct kubo_node){
-		.url = arena_printf(mem, "%.*s", SLICE_FMT(url)),
-		.auth = k->auth,
-		.secret = k->secret,
-		.ca_file = k->ca_file,
-	};
-}
-
-static bool add_peer(void *ctx, struct slice url, struct arena *mem, struct slice *peer_id,
-		     struct err *err)
-{
-	struct server *s = ctx;
-	const struct worker_node_options node = { .kubo = added_node(s, url, mem) };
-
-	if (!added_node_ask(&s->clock, &node.kubo, s->config->worker.heartbeat_timeout_us,
-			    !s->policies.worker.take_adopted, mem, peer_id, err))
-		return false;
-	if (!driven(s, url)) {
-		if (!added_nodes_keep(s->store, url, mem, err))
-			return false;
-		worker_add_node(s->worker, &node);
-	}
-	return move_to(s, *peer_id, url, mem, err);
-}
-
-/* Nodes that were added before the restart. */
-static bool drive_added(struct server *s, struct err *err)
-{
-	struct slice_list added;
-
-	if (!added_nodes_load(s->store, s->mem, &added, err))
-		return false;
-	for (size_t i = 0; i < added.n; i++)
-		worker_add_node(s->worker, &(struct worker_node_options){
-						   .kubo = added_node(s, added.at[i], s->mem) });
-	return true;
 }
 
 static void requests_changed(void *ctx, struct slice cid)
@@ -656,18 +402,19 @@ static void requests_changed(void *ctx, struct slice cid)
 static bool make_api(struct server *s, struct err *err)
 {
 	const struct config *c = s->config;
-	/* In a cluster too: one server at a time has the place that this one has got. */
-	const int64_t sole_since_us = clock_wall_us(&s->clock);
+	/* `pinfold up` holds the leader lease alone, on any store. */
+	const int64_t sole_since_us = s->clustered ? 0 : clock_wall_us(&s->clock);
 	const struct owner_bounds bounds = {
 		.max_pins = (uint64_t)c->owner.quota_pins,
 		.max_bytes = c->owner.quota_bytes,
 		.max_requests_per_s = (uint32_t)c->owner.requests_per_second,
 		.max_fetches = (uint32_t)c->owner.concurrent_fetches,
 	};
+	struct api_options api;
 
 	if (!identity_start(&s->identity,
 			    &(struct identity_options){ c, s->store, &s->clock, &s->rand,
-							s->metrics },
+							s->metrics, s->clustered },
 			    err))
 		return false;
 	s->pins = pins_new(&(struct pins_options){ .store = s->store,
@@ -676,83 +423,104 @@ static bool make_api(struct server *s, struct err *err)
 						   .instance = instance(s),
 						   .expiring_us = c->ttl.scan_us,
 						   .sole_since_us = sole_since_us,
+						   .shared = s->clustered,
 						   .rf_min = (int32_t)c->owner.rf_min,
 						   .rf_max = (int32_t)c->owner.rf_max,
 						   .bounds = bounds,
 						   .changed = requests_changed,
 						   .changed_ctx = s });
-	s->api = api_new(&(struct api_options){ .store = s->store,
-						.pins = s->pins,
-						.keys = s->identity.keys,
-						.access = s->identity.access,
-						.audit = s->identity.audit,
-						.proxies = s->identity.proxies,
-						.n_proxies = c->auth.trusted_proxies.n,
-						.hide_node_usage = c->auth.hide_node_usage,
-						.clock = &s->clock,
-						.instance = instance(s),
-						.sole_since_us = sole_since_us,
-						.peer_up_us = c->peer.suspect_us,
-						.metrics = s->metrics,
-						.slo = s->counting.slo,
-						.tracer = s->tracer,
-						.origin_nets = s->policies.worker.origin_nets,
-						.n_origin_nets = s->policies.worker.n_origin_nets,
-						.takes_adopted = s->policies.worker.take_adopted,
-						.max_upload = c->upload.max_size,
-						.anonymous_owner = c->ipfs_cluster.anonymous_owner,
-						.add_peer = add_peer,
-						.leave_peer = leave_peer,
-						.leave_url = leave_url,
-						.add_peer_ctx = s,
-						.orders = { .ctx = s,
-							    .rebalance = order_rebalance,
-							    .collect = order_gc,
-							    .refresh_gauges = refresh_gauges,
-							    .node = tell_node,
-							    .node_at = tell_node_at,
-							    .progress = tell_progress,
-							    .kubo = make_client,
-							    .lend = lend_node,
-							    .shortage = tell_shortage,
-							    .held_back = tell_held_back,
-							    .list_held_back = list_held_back,
-							    .held_back_complete = tell_complete,
-							    .release = order_release,
-							    .verify = order_verify,
-							    .unplaced = tell_unplaced,
-							    .spread = tell_spread } });
+	api = (struct api_options){ .store = s->store,
+				    .pins = s->pins,
+				    .keys = s->identity.keys,
+				    .access = s->identity.access,
+				    .audit = s->identity.audit,
+				    .proxies = s->identity.proxies,
+				    .n_proxies = c->auth.trusted_proxies.n,
+				    .hide_node_usage = c->auth.hide_node_usage,
+				    .clock = &s->clock,
+				    .instance = instance(s),
+				    .sole_since_us = sole_since_us,
+				    .peer_up_us = c->peer.suspect_us,
+				    .metrics = s->metrics,
+				    .slo = s->counting.slo,
+				    .tracer = s->tracer,
+				    .origin_nets = s->policies.worker.origin_nets,
+				    .n_origin_nets = s->policies.worker.n_origin_nets,
+				    .takes_adopted = s->policies.worker.take_adopted,
+				    .max_upload = c->upload.max_size,
+				    .anonymous_owner = c->ipfs_cluster.anonymous_owner,
+				    .events = s->events,
+				    .add_peer_ctx = s,
+				    .orders = { .ctx = s,
+						.rebalance = order_rebalance,
+						.refresh_gauges = refresh_gauges,
+						.shortage = tell_shortage,
+						.release = order_release,
+						.members = membership_view } };
+	nodes_offer(s, &api);
+	summaries_offer(&api.orders);
+	s->api = api_new(&api);
+	return true;
+}
+
+/* ---- other processes -------------------------------------------------------------------------- */
+
+static void assigned(void *ctx, const struct bus_msg *msg)
+{
+	count_published(&((struct server *)ctx)->counting, msg);
+}
+
+static void status_changed(void *hub, const struct owner_pin *pin, bool removed)
+{
+	hub_status_changed(hub, &(struct pin_event){ pin->owner, pin->cid, pin->request_id,
+						     pin->cid_base, pin->status, removed });
+}
+
+static void keys_changed(void *hub)
+{
+	hub_keys_changed(hub);
+}
+
+static bool start_hub(struct server *s, struct err *err)
+{
+	const struct config *c = s->config;
+	const struct hub_options options = {
+		.store = s->store,
+		.clock = &s->clock,
+		.rand = &s->rand,
+		.bus = s->bus,
+		.cluster = s->cluster,
+		.keys = s->identity.keys,
+		.events = s->events,
+		.tracer = s->tracer,
+		.worker = s->worker,
+		.clustered = s->clustered,
+		.ca_file = *c->tls.ca_file ? c->tls.ca_file : NULL,
+		.nats = config_nats(c),
+		.nats_replicas = (unsigned)c->nats.replicas,
+		.queue_max = (size_t)c->bus.queue_max,
+		.ctx = s,
+		.assigned = assigned,
+		.changed = requests_changed,
+		.summarize = summaries_answer,
+	};
+
+	if (!hub_start(&options, &s->hub, err))
+		return false;
+	store_watch_status(s->store, status_changed, s->hub);
+	keys_watch(options.keys, keys_changed, s->hub);
 	return true;
 }
 
 /* ---- all of it ------------------------------------------------------------------------------- */
 
-/* OTEL_* variables are often set for a whole host or cluster, so a value that Pinfold does not
- * support turns tracing off instead of preventing the start. */
-static bool start_tracing(struct server *s, struct err *err)
-{
-	struct trace_config config;
-	struct err why;
-
-	if (!trace_config_read((const char *const *)environ, s->mem, &config, &why)) {
-		log_err(LOG_ERROR, &why, "tracing is disabled");
-		return true;
-	}
-	if (config.url)
-		log_info("tracing is enabled with a sampling ratio of %g", config.sampler.ratio);
-	return tracer_start(&config, s->metrics, &s->tracer, err);
-}
-
 static bool build(struct server *s, struct err *err)
 {
 	const struct config *c = s->config;
 
-	if (!start_tracing(s, err) || !open_store(s, err) ||
+	if (!tracing_from_env(s->mem, s->metrics, &s->tracer, err) || !open_store(s, err) ||
 	    !policies_read(c, s->mem, &s->policies, err))
 		return false;
-	if (!usage_open(&(struct documents){ s->store, &s->clock }, err))
-		log_err(LOG_WARN, err,
-			"cannot record opening balances; the next start tries again");
 	s->bus = bus_local_new(&(struct bus_local_options){ .queue_max = (size_t)c->bus.queue_max,
 							    .published = count_published,
 							    .ctx = &s->counting });
@@ -768,26 +536,37 @@ static bool build(struct server *s, struct err *err)
 	s->counting.store = s->store;
 	s->counting.bus = s->bus;
 	s->counting.held_back = s->held_back;
+	s->counting.shards = membership_shards(s);
+	s->counting.peer_up_us = c->peer.suspect_us;
+	s->policies.health.spares_majority = s->clustered || !c->worker.embedded;
+	if (!usage_open(&(struct documents){ s->store, &s->clock }, err))
+		log_err(LOG_WARN, err,
+			"cannot record opening balances; the next start tries again");
 	s->watch = peer_watch_new(&s->policies.health, &s->clock);
 	s->reservations = reservations_new(s->store, &s->clock);
 	s->throttles = throttles_new(s->store, &s->clock);
-	if (!make_api(s, err))
+	s->events = events_new(&s->clock, &s->rand);
+	s->cluster = cluster_new(s->store, &s->clock, s->watch, instance(s));
+	if (s->cluster_store)
+		cluster_look_elsewhere(s->cluster, cluster_store_look, s->cluster_store);
+	if ((!s->clustered && c->worker.embedded && !nodes_make_worker(s, err)) ||
+	    !make_api(s, err) || !start_hub(s, err))
 		return false;
 	make_deciders(s);
-	if (!make_worker(s, err))
-		return false;
+	s->counting.hub = s->hub;
 	s->counting.worker = s->worker;
 	s->counting.reconciler = s->reconciler;
 	s->counting.keys = s->identity.keys;
-	return counting_start(&s->counting, err) && drive_added(s, err) && start_roles(s, err) &&
-	       listen_http(s, err);
+	return counting_start(&s->counting, err) && start_roles(s, err) && listen_http(s, err) &&
+	       (!s->clustered || membership_start(s, err));
 }
 
-bool server_start(const struct config *config, struct server **out, struct err *err)
+bool server_start(const struct config *config, bool clustered, struct server **out, struct err *err)
 {
 	struct server *s = xcalloc(1, sizeof(*s));
 
 	s->config = config;
+	s->clustered = clustered;
 	s->processors = (unsigned)sysconf(_SC_NPROCESSORS_ONLN);
 	s->mem = arena_new();
 	s->metrics = metrics_new();
@@ -809,9 +588,11 @@ const char *server_url(const struct server *server)
 bool server_drain(struct server *server)
 {
 	int64_t end = clock_mono_us(&server->clock) + server->config->http.drain_us, left;
-	bool whole = http_server_drain(server->http,
-				       (unsigned)(server->config->http.drain_us / US_PER_MS));
+	bool whole;
 
+	membership_leave(server);
+	whole = http_server_drain(server->http,
+				  (unsigned)(server->config->http.drain_us / US_PER_MS));
 	if (!server->ipfs_cluster_http)
 		return whole;
 	left = end - clock_mono_us(&server->clock);
@@ -841,6 +622,9 @@ void server_free(struct server *s)
 {
 	if (!s)
 		return;
+	membership_leave(s);
+	hub_stop(s->hub);
+	role_thread_stop(s->fleet_thread);
 	http_server_free(s->ipfs_cluster_http);
 	http_server_free(s->http);
 	end_notice(s, BUS_PIN_REQUEST); /* a write that becomes durable late still tells the bus */
@@ -851,7 +635,6 @@ void server_free(struct server *s)
 	role_thread_stop(s->ttl_thread);
 	role_thread_stop(s->reconciler_thread);
 	role_thread_stop(s->planner_thread);
-	worker_free(s->worker);
 	cluster_free(s->cluster);
 	ttl_free(s->ttl);
 	held_back_free(s->held_back);
@@ -865,11 +648,17 @@ void server_free(struct server *s)
 	pins_free(s->pins);
 	identity_stop(&s->identity);
 	/* The store calls back to the bus when writes are durable: it goes first. */
+	if (s->was_last_member)
+		cluster_store_last_member(s->cluster_store);
 	if (s->cluster_store)
 		cluster_store_close(s->cluster_store);
 	else
 		store_close(s->store);
 	store_mem_free(s->store_mem);
+	hub_free(s->hub);
+	worker_free(s->worker);
+	members_free(s->members);
+	events_free(s->events);
 	bus_close(s->bus);
 	bucket_events_free(s->bucket_events);
 	slo_tracker_free(s->counting.slo);

@@ -12,8 +12,10 @@
 struct server;
 
 /* The data directory is there.  Opens the store, starts every role,
- * listens.  Errors name the option to change. */
-bool server_start(const struct config *config, struct server **out, struct err *err) MUST_CHECK;
+ * listens.  Errors name the option to change.  `clustered`: as one of several active servers, without
+ * a worker. */
+bool server_start(const struct config *config, bool clustered, struct server **out,
+		  struct err *err) MUST_CHECK;
 
 /* The address it listens on, as a URL. */
 const char *server_url(const struct server *server);

@@ -13,8 +13,8 @@ SERVICE = f"{VALUES} json tracing store bus reconcile auth billing interop"
 PLANNING = f"{SERVICE} service"
 ROLE = f"{PLANNING} service/access service/audit service/billing service/pins planning json net grpc kubo"
 ROLES = "role/api role/auth role/planner role/reconciler role/ttl role/worker role/coordinator"
-BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local"
-SERVER = f"{ROLE} {ROLES} {BACK_ENDS} config cql server server/scylla"
+BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local bus/nats"
+SERVER = f"{ROLE} {ROLES} {BACK_ENDS} remote remote/hub remote/agent config cql server server/scylla"
 
 BELOW = {  # folder: what it may include besides itself
     "base": "",
@@ -29,6 +29,7 @@ BELOW = {  # folder: what it may include besides itself
     "auth": f"{VALUES} json",
     "bus": f"{VALUES} json",
     "bus/local": f"{VALUES} bus",
+    "bus/nats": f"{VALUES} json bus",
     "store": f"{VALUES} tracing",
     "store/kv": f"{VALUES} store",
     "store/mem": f"{VALUES} store store/kv",
@@ -50,7 +51,10 @@ BELOW = {  # folder: what it may include besides itself
     "role/reconciler": ROLE,
     "role/planner": ROLE,
     "role/api": f"{ROLE} migrate role/reconciler role/worker",
-    "config": f"{VALUES} auth json net kubo cql store store/scylla",
+    "remote": f"{ROLE} role/worker role/coordinator",
+    "remote/hub": f"{ROLE} role/worker role/coordinator bus/local bus/nats remote",
+    "remote/agent": f"{ROLE} role/worker role/coordinator bus/local bus/nats remote",
+    "config": f"{VALUES} auth json net kubo cql store store/scylla bus/nats",
     "server/scylla": SERVER,
     "server": SERVER,
     "lib": SERVER,

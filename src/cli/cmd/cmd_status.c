@@ -54,6 +54,26 @@ static void print_held_back(struct arena *mem, const json_t *from)
 		       member(mem, from, "held_back", "?"));
 }
 
+static void print_servers(struct arena *mem, const json_t *servers)
+{
+	static const char *const heads[] = { "SERVER", ">SHARDS", "" };
+	struct table *table = table_new(mem, heads, ARRAY_LEN(heads));
+
+	for (size_t i = 0; i < json_array_size(servers); i++) {
+		const json_t *server = json_array_get(servers, i);
+		const char *note =
+			json_is_true(json_object_get(server, "self")) ? "(this one)" : "";
+
+		table_add(table,
+			  (const char *const[]){ member(mem, server, "address", "?"),
+						 member(mem, server, "shards", "?"), note },
+			  0, TONE_PLAIN);
+	}
+	if (servers)
+		putchar('\n');
+	table_print(table);
+}
+
 enum exit_code cmd_status(struct invocation *in)
 {
 	static const struct column columns[] = {
@@ -83,6 +103,7 @@ enum exit_code cmd_status(struct invocation *in)
 		printf("\nrestored from a backup at %s: copies of pins created since then are kept "
 		       "until `pinfold drift --release` or `pinfold rebalance --force`\n",
 		       member(in->mem, status, "restored", "?"));
+	print_servers(in->mem, json_object_get(status, "servers"));
 	print_down(in->mem, json_object_get(status, "down_peers"));
 	print_unreached(in->mem, json_object_get(status, "unreached_nodes"));
 	print_held_back(in->mem, status);

@@ -1,4 +1,4 @@
-/* cmd_up.c -- `pinfold up`: the whole server in one process, until it is told to stop. */
+/* cmd_up.c -- `pinfold up`, `cluster` and `worker`: processes that run until they are told to stop. */
 #include <errno.h>
 #include <limits.h>
 #include <signal.h>
@@ -8,11 +8,13 @@
 
 #include "base/dir.h"
 #include "base/log.h"
+#include "base/text_input.h"
 #include "cli/commands.h"
 #include "cli/offline.h"
 #include "config/find_kubo.h"
 #include "server/server.h"
 #include "server/server_file.h"
+#include "server/worker_process.h"
 
 /* Connections, Kubo calls and the store's files need more than the usual 1,024. */
 static void raise_file_limit(void)
@@ -149,27 +151,48 @@ static void warn_of_configuration(struct invocation *in, const char *warnings)
 		log_warn("%.*s", (int)strcspn(line, "\n"), line);
 }
 
-enum exit_code cmd_up(struct invocation *in)
+/* Reads the configuration and prepares the process.  False after printing the problems. */
+static bool prepare(struct invocation *in, struct config_result *result, sigset_t *signals)
 {
 	CLEANUP(buf_free) struct buf problems = { 0 };
+	struct err err = { 0 };
+
+	if (!command_config(in, &problems, result, &err)) {
+		fprintf(stderr, "%.*s", SLICE_FMT(buf_slice(&problems)));
+		return false;
+	}
+	log_setup((enum log_level)result->config.log.level,
+		  (enum log_format)result->config.log.format);
+	warn_of_configuration(in, result->warnings);
+	*signals = take_signals();
+	raise_file_limit();
+	return true;
+}
+
+static enum exit_code run_server(struct invocation *in, bool clustered)
+{
 	struct config_result result;
 	struct server *server;
 	struct err err = { 0 };
 	sigset_t signals;
 	int lock = -1;
+	bool has_worker;
 
-	if (!command_config(in, &problems, &result, &err)) {
-		fprintf(stderr, "%.*s", SLICE_FMT(buf_slice(&problems)));
+	if (!prepare(in, &result, &signals))
 		return EXIT_USAGE;
-	}
-	log_setup((enum log_level)result.config.log.level,
-		  (enum log_format)result.config.log.format);
-	warn_of_configuration(in, result.warnings);
-	signals = take_signals();
-	raise_file_limit();
-	if (!choose_kubo(in, &result.config, &err) || !take_data(&result.config, &lock, &err))
+	has_worker = !clustered && result.config.worker.embedded;
+	if (clustered && result.config.store.kind != STORE_SCYLLA)
+		return usage_error(in,
+				   "several servers need a shared store: add --store scylla and "
+				   "--scylla-hosts, or use `pinfold up`");
+	if (!has_worker && result.config.n_kubo > 0)
+		return usage_error(
+			in, "this server has no worker, so it takes no Kubo nodes; give them "
+			    "to `pinfold worker --kubo URL`");
+	if ((has_worker && !choose_kubo(in, &result.config, &err)) ||
+	    !take_data(&result.config, &lock, &err))
 		return start_failed(&err);
-	if (!server_start(&result.config, &server, &err)) {
+	if (!server_start(&result.config, clustered, &server, &err)) {
 		server_file_remove(result.config.data, lock);
 		return start_failed(&err);
 	}
@@ -179,6 +202,58 @@ enum exit_code cmd_up(struct invocation *in)
 	serve(server, &signals);
 	server_free(server);
 	server_file_remove(result.config.data, lock);
+	log_info("stopped");
+	return EXIT_DONE;
+}
+
+enum exit_code cmd_up(struct invocation *in)
+{
+	return run_server(in, false);
+}
+
+enum exit_code cmd_cluster(struct invocation *in)
+{
+	return run_server(in, true);
+}
+
+static bool stop_is_pending(void)
+{
+	sigset_t pending;
+
+	return sigpending(&pending) == 0 &&
+	       (sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1);
+}
+
+enum exit_code cmd_worker(struct invocation *in)
+{
+	const char *key_file = given(in, "key-file");
+	struct worker_process *worker;
+	struct config_result result;
+	struct config *config = &result.config;
+	struct err err = { 0 };
+	sigset_t signals;
+	int sig;
+
+	if (!prepare(in, &result, &signals))
+		return EXIT_USAGE;
+	if (is_given(in, "server"))
+		config->worker.servers = given_all(in, "server");
+	if (config->worker.servers.n == 0)
+		return usage_error(in, "name a server with --server URL");
+	if (key_file && !text_read_value(key_file, in->mem, &config->worker.key, &err))
+		return usage_error(in, "--key-file %s: %s", key_file, err.text);
+	if (!*config->worker.key && !*config->tls.cert_file)
+		return usage_error(in,
+				   "pass --key-file with a key from `pinfold key create --scope "
+				   "worker`, or a client certificate with --tls-cert-file");
+	if (!choose_kubo(in, config, &err) ||
+	    !worker_process_start(config, stop_is_pending, &worker, &err))
+		return start_failed(&err);
+	log_info("pinfold %s is connected as a worker", PINFOLD_VERSION);
+	while (sigwait(&signals, &sig) == 0 && sig == SIGHUP)
+		continue;
+	let_signals_end(&signals);
+	worker_process_free(worker);
 	log_info("stopped");
 	return EXIT_DONE;
 }

@@ -22,7 +22,9 @@
 #include "role/worker/worker.h"
 #include "service/access/access.h"
 #include "service/audit/audit.h"
+#include "service/events.h"
 #include "service/keys.h"
+#include "service/members.h"
 #include "service/pins/pins.h"
 #include "service/slo_tracker.h"
 #include "tracing/tracer.h"
@@ -65,6 +67,8 @@ struct api_orders { /* of operators, to roles in this process; any thread, short
 	/* A client of the peer's node, the caller's own to free, in which that is node 0; NULL in
 	 * *out: it is not driven here.  NULL: likewise. */
 	bool (*kubo)(void *ctx, uint32_t peer_no, struct kubo **out, struct err *err);
+	/* The active servers; false outside a cluster.  May be NULL. */
+	bool (*members)(void *ctx, struct members_view *out);
 	/* See worker_lend().  NULL: no worker runs in this process. */
 	bool (*lend)(void *ctx, uint32_t peer_no, struct worker_loan *out);
 };
@@ -85,6 +89,7 @@ struct api_options { /* what they point to outlives the api */
 	struct metrics *metrics; /* answers are counted in it; what /metrics shows */
 	struct slo_tracker *slo; /* for /v1/slo; may be NULL */
 	struct tracer *tracer;   /* may be NULL */
+	struct events *events;   /* for /v1/events; may be NULL */
 
 	const struct ip_net *origin_nets; /* private networks that workers may dial origins in */
 	size_t n_origin_nets;
@@ -124,6 +129,9 @@ void api_app(struct api *api, struct http_app *out);
 
 /* The same for the listener that serves ipfs-cluster's REST API. */
 void api_ipfs_cluster_app(struct api *api, struct http_app *out);
+
+/* Says how many servers share the rate limits.  Any thread. */
+void api_set_servers(struct api *api, unsigned n);
 
 /* Something about `cid` has changed: answers who waits for it.  Any thread. */
 void api_pin_changed(struct api *api, struct slice cid);

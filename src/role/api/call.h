@@ -242,5 +242,6 @@ route_handler v1_list_members, v1_patch_member, v1_remove_member, v1_get_policy,
 route_handler v1_list_audit, v1_verify_audit, v1_erase_audit;
 route_handler v1_add;
 route_handler v1_slo;
+route_handler v1_events, v1_unbind_peer;
 route_handler v1_store_backup, v1_store_check;
 route_handler v1_status, v1_openapi, get_health, get_ready, get_metrics;

@@ -73,7 +73,7 @@ bool node_loan_take(struct call *c, const struct node_wish *wish, struct node_lo
 		return reply_error(c, API_UNAVAILABLE,
 				   "too many concurrent uploads and path lookups; retry shortly");
 	borrow_best(c, wish, peers, n, out);
-	if (out->worker.node)
+	if (out->worker.give_back)
 		return true;
 	node_loan_return(out);
 	return reply_error(c, API_UNAVAILABLE,

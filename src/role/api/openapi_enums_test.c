@@ -11,6 +11,7 @@
 #include "migrate/writer.h"
 #include "role/api/query.h"
 #include "role/api/upload.h"
+#include "role/api/v1/v1_events.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "role/api/v1/v1_slo.h"
 
@@ -55,7 +56,12 @@ static const char *verification(unsigned i)
 
 static const char *scope(unsigned i)
 {
-	return 1U << i <= SCOPE_METRICS ? key_scope_name(1U << i) : NULL;
+	return 1U << i <= SCOPE_WORKER ? key_scope_name(1U << i) : NULL;
+}
+
+static const char *event_type(unsigned i)
+{
+	return i < V1_EVENT_TYPES ? v1_event_type_name(i) : NULL;
 }
 
 static const char *role(unsigned i)
@@ -108,6 +114,7 @@ static const struct source {
 	{ "/verification/properties/state", verification },
 	{ "/properties/scope", scope },
 	{ "/schemas/Role", role },
+	{ "/Event/properties/type", event_type },
 	{ "/properties/mode", pin_type },
 	{ "/ForeignPin/properties/type", pin_type },
 	{ "/copies/items/properties/op", drift_op },

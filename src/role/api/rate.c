@@ -1,6 +1,7 @@
 #include "role/api/rate.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "base/alloc.h"
 #include "base/clock.h"
@@ -18,6 +19,7 @@ struct bucket {
 };
 
 struct rate {
+	atomic_uint servers; /* 0: one */
 	pthread_mutex_t lock;
 	struct bucket buckets[SLOTS];
 };
@@ -52,9 +54,16 @@ static struct bucket *bucket_of(struct rate *r, struct slice owner, uint32_t per
 	return b;
 }
 
-bool rate_take(struct rate *rate, struct slice owner, uint32_t per_s, int64_t mono_us,
+void rate_set_servers(struct rate *rate, unsigned n)
+{
+	atomic_store(&rate->servers, n);
+}
+
+bool rate_take(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us,
 	       struct rate_answer *out)
 {
+	unsigned servers = atomic_load(&rate->servers);
+	uint32_t per_s = servers > 1 ? (all_per_s - 1) / servers + 1 : all_per_s;
 	/* One token in units of time; rates above a million a second cost nothing. */
 	int64_t token_us = US_PER_S / per_s, full_us = BURST_S * US_PER_S;
 	struct bucket *b;

@@ -23,6 +23,9 @@ struct rate_answer {        /* for the X-RateLimit headers */
 	int64_t retry_us;   /* from now until one more is allowed; 0: it is */
 };
 
-/* Takes one of `per_s` (> 0) requests a second of `owner`; false: none is left. */
-bool rate_take(struct rate *rate, struct slice owner, uint32_t per_s, int64_t mono_us,
+/* Divides every limit among `n` servers, rounding up. */
+void rate_set_servers(struct rate *rate, unsigned n);
+
+/* Takes one of `all_per_s` (> 0) requests a second of `owner`; false: none is left. */
+bool rate_take(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us,
 	       struct rate_answer *out);

@@ -28,6 +28,7 @@ static const struct route routes[] = {
 	{ METHOD_POST, "/v1/bulk/delete", ACTION_PINS_DELETE, true, v1_bulk_delete, REPEAT_LINES },
 	{ METHOD_POST, "/v1/bulk/deny", ACTION_CLUSTER_WRITE, true, v1_bulk_deny, REPEAT_LINES },
 	{ METHOD_POST, "/v1/add", ACTION_PINS_WRITE, true, v1_add, REPEAT_NEVER },
+	{ METHOD_GET, "/v1/events", ACTION_PINS_READ, false, v1_events },
 	{ METHOD_GET, "/v1/usage", ACTION_USAGE_READ, false, v1_usage },
 	{ METHOD_GET, "/v1/status", ACTION_STATUS_READ, false, v1_status },
 	{ METHOD_GET, "/v1/peers", ACTION_STATUS_READ, false, v1_list_peers },
@@ -48,6 +49,8 @@ static const struct route routes[] = {
 	{ METHOD_POST, "/v1/peers/{peer}/gc", ACTION_CLUSTER_WRITE, false, v1_gc_peer,
 	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/peers/{peer}/verify", ACTION_CLUSTER_WRITE, false, v1_verify_peer,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/peers/{peer}/unbind", ACTION_CLUSTER_WRITE, false, v1_unbind_peer,
 	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/rebalance", ACTION_CLUSTER_WRITE, false, v1_rebalance, REPEAT_SAME },
 	{ METHOD_GET, "/v1/drift", ACTION_CLUSTER_READ, false, v1_drift },
@@ -165,6 +168,11 @@ void api_free(struct api *api)
 	psa_counts_free(api->psa_counts);
 	pthread_mutex_destroy(&api->lock);
 	xfree(api);
+}
+
+void api_set_servers(struct api *api, unsigned n)
+{
+	rate_set_servers(api->rate, n);
 }
 
 void api_pin_changed(struct api *api, struct slice cid)
@@ -468,7 +476,7 @@ static void preflight(struct call *c, unsigned allowed)
 	header(c, "Access-Control-Allow-Methods", methods);
 	header(c, "Access-Control-Allow-Headers",
 	       "Authorization, Content-Type, Idempotency-Key, If-Match, Pinfold-Owner, "
-	       "traceparent, tracestate");
+	       "Last-Event-ID, traceparent, tracestate");
 	header(c, "Access-Control-Max-Age", "86400");
 }
 

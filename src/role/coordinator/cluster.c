@@ -4,74 +4,61 @@
 #include "base/log.h"
 #include "model/version.h"
 #include "planning/wanted.h"
+#include "role/coordinator/cluster_ops.h"
+#include "role/coordinator/peer_cache.h"
 #include "service/adoption.h"
 #include "service/deny.h"
 #include "service/restored.h"
 
-struct cluster {
+struct coordinator {
+	struct cluster base;
 	struct store *store;
 	struct clock *clock;
 	struct peer_watch *watch;
+	struct peer_cache *peers;
 	unsigned instance;
 	cluster_look *look; /* NULL: nothing is known elsewhere */
 	void *look_ctx;
 };
 
-struct cluster *cluster_new(struct store *store, struct clock *clock, struct peer_watch *watch,
-			    unsigned instance)
+static struct coordinator *downcast(struct cluster *cluster)
 {
-	struct cluster *c = xcalloc(1, sizeof(*c));
-
-	*c = (struct cluster){
-		.store = store, .clock = clock, .watch = watch, .instance = instance
-	};
-	return c;
+	return CONTAINER_OF(cluster, struct coordinator, base);
 }
 
-void cluster_free(struct cluster *cluster)
+static void local_free(struct cluster *cluster)
 {
-	xfree(cluster);
+	peer_cache_free(downcast(cluster)->peers);
+	xfree(downcast(cluster));
 }
 
 void cluster_look_elsewhere(struct cluster *cluster, cluster_look *look, void *ctx)
 {
-	cluster->look = look;
-	cluster->look_ctx = ctx;
+	downcast(cluster)->look = look;
+	downcast(cluster)->look_ctx = ctx;
 }
 
-bool cluster_join(struct cluster *cluster, struct slice peer_id, uint32_t *peer_no, struct err *err)
+static bool local_join(struct cluster *base, struct slice peer_id, uint32_t *peer_no,
+		       struct err *err)
 {
+	struct coordinator *cluster = downcast(base);
+
 	return store_peer_no(cluster->store, peer_id, peer_no, err);
 }
 
-/* The row of one peer, or NULL. */
-static bool find_row(struct cluster *c, uint32_t peer_no, struct arena *mem,
-		     const struct peer_row **out, struct err *err)
+static bool local_report(struct cluster *base, const struct peer_report *report,
+			 unsigned *max_fetches, struct err *err)
 {
-	struct peer_row *rows;
-	size_t n;
-
-	*out = NULL;
-	if (!store_peers(c->store, mem, &rows, &n, err))
-		return false;
-	peer_watch_see(c->watch, rows, n); /* each worker comes here again and again */
-	for (size_t i = 0; i < n; i++)
-		if (rows[i].peer_no == peer_no)
-			*out = &rows[i];
-	return true;
-}
-
-bool cluster_report(struct cluster *cluster, const struct peer_report *report,
-		    unsigned *max_fetches, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct coordinator *cluster = downcast(base);
+	CLEANUP(peer_snapshot_release) struct peer_snapshot *peers = NULL;
 	int64_t now = clock_wall_us(cluster->clock);
 	const struct peer_row *old;
 	struct peer_row row;
 	bool written;
 
-	if (!find_row(cluster, report->peer_no, mem, &old, err))
+	if (!peer_cache_get(cluster->peers, &peers, err))
 		return false;
+	old = peer_snapshot_find(peers, report->peer_no);
 	row = (struct peer_row){
 		.peer_no = report->peer_no,
 		.report_version =
@@ -87,6 +74,9 @@ bool cluster_report(struct cluster *cluster, const struct peer_report *report,
 		.compared_at = report->compared_at,
 		.down_reason = report->down_reason,
 	};
+	/* Two workers of a dead node remember different times, and a change is a sign of life. */
+	if (old && report->down_reason.len > 0 && old->last_seen > row.last_seen)
+		row.last_seen = old->last_seen;
 	*max_fetches = old ? old->max_fetches : 0;
 	written = store_peer_report(cluster->store, &row, err);
 	if (written || !row_at_fault(err))
@@ -94,16 +84,18 @@ bool cluster_report(struct cluster *cluster, const struct peer_report *report,
 	return written;
 }
 
-bool cluster_introduce(struct cluster *cluster, uint32_t peer_no, struct slice zone,
-		       struct slice_list tags, struct err *err)
+static bool local_introduce(struct cluster *base, uint32_t peer_no, struct slice zone,
+			    struct slice_list tags, struct err *err)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct coordinator *cluster = downcast(base);
+	CLEANUP(peer_snapshot_release) struct peer_snapshot *peers = NULL;
 	const struct peer_row *old;
 	struct peer_row row;
 	bool first;
 
-	if (!find_row(cluster, peer_no, mem, &old, err))
+	if (!peer_cache_get(cluster->peers, &peers, err))
 		return false;
+	old = peer_snapshot_find(peers, peer_no);
 	if (old && old->wish_version > 0)
 		return true; /* the operator's word stands */
 	row = (struct peer_row){
@@ -170,9 +162,10 @@ static bool assignment_of(const struct cid_view *view, uint32_t peer_no, struct 
 	return false;
 }
 
-bool cluster_assignment(struct cluster *cluster, struct slice cid, uint32_t peer_no,
-			struct arena *mem, struct bus_msg *out, bool *found, struct err *err)
+static bool local_assignment(struct cluster *base, struct slice cid, uint32_t peer_no,
+			     struct arena *mem, struct bus_msg *out, bool *found, struct err *err)
 {
+	struct coordinator *cluster = downcast(base);
 	struct cid_view view;
 
 	if (!store_view(cluster->store, cid, mem, &view, err))
@@ -182,7 +175,7 @@ bool cluster_assignment(struct cluster *cluster, struct slice cid, uint32_t peer
 }
 
 /* One that cannot be read is empty. */
-static bool read_each(struct cluster *c, const struct slice *cids, size_t n, struct arena *mem,
+static bool read_each(struct coordinator *c, const struct slice *cids, size_t n, struct arena *mem,
 		      struct cid_view *views, struct err *err)
 {
 	for (size_t i = 0; i < n; i++) {
@@ -196,9 +189,10 @@ static bool read_each(struct cluster *c, const struct slice *cids, size_t n, str
 	return true;
 }
 
-bool cluster_sync(struct cluster *cluster, uint32_t peer_no, struct slice after, size_t limit,
-		  struct arena *mem, struct bus_msg **out, size_t *n, struct err *err)
+static bool local_sync(struct cluster *base, uint32_t peer_no, struct slice after, size_t limit,
+		       struct arena *mem, struct bus_msg **out, size_t *n, struct err *err)
 {
+	struct coordinator *cluster = downcast(base);
 	struct peer_open *rows;
 	struct cid_view *views;
 	struct slice *cids;
@@ -221,9 +215,10 @@ bool cluster_sync(struct cluster *cluster, uint32_t peer_no, struct slice after,
 	return true;
 }
 
-bool cluster_owner_bound(struct cluster *cluster, struct slice owner, unsigned *out,
-			 struct err *err)
+static bool local_owner_bound(struct cluster *base, struct slice owner, unsigned *out,
+			      struct err *err)
 {
+	struct coordinator *cluster = downcast(base);
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct owner_row key = { .owner = owner }, *found;
 	const void *row;
@@ -289,20 +284,24 @@ static void add_addresses(struct slice_list *out, const struct slice_list *addrs
 
 /* A peer that was removed, or whose worker went, may have been up to the last: its row says so for
  * ever. */
-static bool is_neighbour(struct cluster *c, const struct peer_row *row)
+static bool is_neighbour(struct coordinator *c, const struct peer_row *row)
 {
 	return row->down_reason.len == 0 && row->wish != PEER_FORGOTTEN &&
 	       !peer_watch_expects_nothing(c->watch, row);
 }
 
-bool cluster_neighbours(struct cluster *cluster, uint32_t peer_no, uint32_t *after,
-			struct arena *mem, struct slice_list *out, struct err *err)
+static bool local_neighbours(struct cluster *base, uint32_t peer_no, uint32_t *after,
+			     struct arena *mem, struct slice_list *out, struct err *err)
 {
-	struct peer_row *rows;
+	struct coordinator *cluster = downcast(base);
+	CLEANUP(peer_snapshot_release) struct peer_snapshot *peers = NULL;
+	const struct peer_row *rows;
 	size_t n, i = 0;
 
-	if (!store_peers(cluster->store, mem, &rows, &n, err))
+	if (!peer_cache_get(cluster->peers, &peers, err))
 		return false;
+	rows = peers->rows;
+	n = peers->n;
 	*out = (struct slice_list){ .at = arena_new_array(mem, struct slice,
 							  NEIGHBOURS_MAX * ADDRESSES_MAX) };
 	while (i < n && rows[i].peer_no <= *after)
@@ -320,31 +319,40 @@ bool cluster_neighbours(struct cluster *cluster, uint32_t peer_no, uint32_t *aft
 	}
 	if (i == n)
 		*after = 0;
+	for (size_t k = 0; k < out->n; k++)
+		out->at[k] = arena_copy(mem, out->at[k]);
 	return true;
 }
 
-bool cluster_holdings(struct cluster *cluster, uint32_t peer_no, uint16_t pb, uint16_t last_pb,
-		      struct slice after, size_t limit, struct arena *mem, struct peer_pin **out,
-		      size_t *n, struct err *err)
+static bool local_holdings(struct cluster *base, uint32_t peer_no, uint16_t pb, uint16_t last_pb,
+			   struct slice after, size_t limit, struct arena *mem,
+			   struct peer_pin **out, size_t *n, struct err *err)
 {
+	struct coordinator *cluster = downcast(base);
+
 	return store_peer_pins(cluster->store, peer_no, pb, last_pb, after, limit, mem, out, n,
 			       err);
 }
 
-bool cluster_denied(struct cluster *cluster, const struct cid *cid, struct arena *mem,
-		    const struct deny **out, struct err *err)
+static bool local_denied(struct cluster *base, const struct cid *cid, struct arena *mem,
+			 const struct deny **out, struct err *err)
 {
+	struct coordinator *cluster = downcast(base);
+
 	return deny_find(cluster->store, cid, mem, out, err);
 }
 
-bool cluster_deny_changes(struct cluster *cluster, uint64_t *n, struct err *err)
+static bool local_deny_changes(struct cluster *base, uint64_t *n, struct err *err)
 {
+	struct coordinator *cluster = downcast(base);
+
 	return deny_changes(cluster->store, n, err);
 }
 
-bool cluster_owns_pin(struct cluster *cluster, struct slice cid, struct slice peer_id,
-		      struct slice name, bool *owned, struct err *err)
+static bool local_owns_pin(struct cluster *base, struct slice cid, struct slice peer_id,
+			   struct slice name, bool *owned, struct err *err)
 {
+	struct coordinator *cluster = downcast(base);
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct cid_view view;
 
@@ -374,7 +382,7 @@ static struct peer_zones zones_of(const struct peers *peers, struct arena *mem)
 }
 
 struct last_look {
-	struct cluster *cluster;
+	struct coordinator *cluster;
 	uint32_t peer_no;
 	struct peers peers;
 	struct peer_zones zones;
@@ -446,9 +454,10 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 	return true;
 }
 
-bool cluster_check_unpins(struct cluster *cluster, uint32_t peer_no, struct unpin_check *checks,
-			  size_t n, struct arena *mem, struct err *err)
+static bool local_check_unpins(struct cluster *base, uint32_t peer_no, struct unpin_check *checks,
+			       size_t n, struct arena *mem, struct err *err)
 {
+	struct coordinator *cluster = downcast(base);
 	struct cid_view *views = arena_new_array(mem, struct cid_view, n);
 	struct slice *cids = arena_new_array(mem, struct slice, n);
 	struct last_look look = { .cluster = cluster,
@@ -475,4 +484,33 @@ bool cluster_check_unpins(struct cluster *cluster, uint32_t peer_no, struct unpi
 	}
 	/* "Not wanted" is about to be acted on: it has to outlive a crash. */
 	return !goes || store_sync(cluster->store, store_mark(cluster->store), err);
+}
+
+struct cluster *cluster_new(struct store *store, struct clock *clock, struct peer_watch *watch,
+			    unsigned instance)
+{
+	static const struct cluster_ops ops = {
+		.free = local_free,
+		.join = local_join,
+		.report = local_report,
+		.introduce = local_introduce,
+		.sync = local_sync,
+		.assignment = local_assignment,
+		.owner_bound = local_owner_bound,
+		.neighbours = local_neighbours,
+		.holdings = local_holdings,
+		.denied = local_denied,
+		.deny_changes = local_deny_changes,
+		.owns_pin = local_owns_pin,
+		.check_unpins = local_check_unpins,
+	};
+	struct coordinator *c = xcalloc(1, sizeof(*c));
+
+	*c = (struct coordinator){ .base.ops = &ops,
+				   .store = store,
+				   .clock = clock,
+				   .watch = watch,
+				   .peers = peer_cache_new(store, clock, watch),
+				   .instance = instance };
+	return &c->base;
 }

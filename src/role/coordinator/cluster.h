@@ -6,7 +6,8 @@
  * should hold to compare with its node, and takes the last look before it removes
  * anything.  No answer means: do not remove.
  *
- * In one process this is a thin layer over the store.
+ * cluster_new() answers from the store.  A worker in another process reaches it through
+ * remote/agent/remote_cluster.h.
  */
 #pragma once
 

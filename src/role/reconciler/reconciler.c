@@ -8,7 +8,7 @@
 #include "planning/batch.h"
 #include "planning/wanted.h"
 #include "reconcile/reserve.h"
-#include "role/reconciler/sweep_orders.h"
+#include "role/reconciler/shared_orders.h"
 #include "role/reconciler/walk.h"
 #include "service/op_log.h"
 
@@ -35,7 +35,9 @@ struct reconciler {
 	struct walks *walks;
 	/* sweep */
 	struct orphan_walk *orphans;
-	struct sweep_orders *orders;
+	uint64_t shards;             /* a contiguous range, or none */
+	struct sweep_orders *orders; /* if this process has the store to itself */
+	struct shared_orders shared; /* otherwise */
 	struct sweep_count *count;
 	bool sweeping, resumed;
 	struct sweep_kind kind; /* of the running sweep; none runs: all false */
@@ -59,6 +61,17 @@ struct reconciler {
 	struct reconciler_state state; /* without what is counted */
 };
 
+static bool is_shared(const struct reconciler *r)
+{
+	return r->options.replan.shards.owned != NULL;
+}
+
+/* Jobs that do not go by CID run where shard 0 is. */
+static bool runs_singletons(const struct reconciler *r)
+{
+	return r->shards & 1;
+}
+
 struct reconciler *reconciler_new(const struct reconciler_options *options)
 {
 	struct reconciler *r = xcalloc(1, sizeof(*r));
@@ -69,6 +82,7 @@ struct reconciler *reconciler_new(const struct reconciler_options *options)
 	r->orphans = orphan_walk_new(options->replan.store);
 	r->totals = totals_walk_new(options->replan.store);
 	r->orders = sweep_orders_new(options->replan.store);
+	r->shared.store = options->replan.store;
 	r->count = sweep_count_new(options->replan.store, options->replan.clock);
 	r->mem = arena_new();
 	r->keys_mem[0] = arena_new();
@@ -124,6 +138,8 @@ void reconciler_note_copies(struct reconciler *r, struct slice cid,
 
 bool reconciler_order_sweep(struct reconciler *r, bool rebalance, bool force, struct err *err)
 {
+	if (is_shared(r))
+		return shared_orders_give(r->options.replan.store, rebalance, force, err);
 	return sweep_orders_give(r->orders, rebalance, force, err);
 }
 
@@ -239,7 +255,7 @@ static void note_peer(struct reconciler *r, const struct known_peer *before,
 	if (walk && now->health == HEALTH_DEAD && now->wish == PLACE_ACTIVE)
 		log_info("peer %u is dead; re-replicating its copies", now->peer_no);
 	if (walk)
-		walks_start(r->walks, now->peer_no);
+		walks_start(r->walks, now->peer_no, r->shards);
 	if (sweep)
 		sweep_again(r);
 }
@@ -254,7 +270,8 @@ static bool look_at_peers(struct reconciler *r, struct err *err)
 
 	if (clock_mono_us(o->clock) < r->peers_at)
 		return true;
-	if (!peers_load(o->store, o->watch, r->mem, &peers, err))
+	if (!peers_load(o->store, o->watch, r->mem, &peers, err) ||
+	    (is_shared(r) && !shared_orders_poll(&r->shared, err)))
 		return false;
 	r->peers_at = clock_mono_us(o->clock) + r->options.peers_us;
 	known = xcalloc(peers.n + 1, sizeof(known[0]));
@@ -289,11 +306,12 @@ static void set_kind(struct reconciler *r, const struct sweep_kind *kind)
  * knows any more, so what lies before is swept again. */
 static bool resume(struct reconciler *r, struct err *err)
 {
-	struct sweep_kind kind;
+	struct sweep_kind kind = { 0 };
 	const struct slice *at;
 
-	if (!sweep_count_resume(r->count, r->mem, err) ||
-	    !sweep_orders_resume(r->orders, &kind, &at, r->mem, err))
+	if (!sweep_count_resume(r->count, r->shards, r->mem, err) ||
+	    !(is_shared(r) ? shared_orders_resume(&r->shared, r->shards, &at, r->mem, err)
+			   : sweep_orders_resume(r->orders, &kind, &at, r->mem, err)))
 		return false;
 	r->resumed = true;
 	set_kind(r, &kind);
@@ -304,6 +322,31 @@ static bool resume(struct reconciler *r, struct err *err)
 	buf_add_slice(&r->again_to, *at);
 	r->sweep_again = at->len > 0;
 	return true;
+}
+
+/* With other shards it starts over, because their former owner may have left anything undone. */
+static void follow_shards(struct reconciler *r)
+{
+	uint64_t shards = shards_owned(&r->options.replan.shards);
+
+	if (shards == r->shards)
+		return;
+	r->shards = shards;
+	r->resumed = r->sweeping = r->sweep_again = r->sweeping_keys = r->sweeping_totals = false;
+	r->position.len = r->again_to.len = r->stop.len = 0;
+	r->sweep_at = r->peers_at = 0;
+	r->n_known = 0;
+	r->keys_after = NULL;
+}
+
+/* The position just before the first owned shard; empty for shard 0. */
+static void rewind_position(struct reconciler *r)
+{
+	uint32_t first = (uint32_t)__builtin_ctzll(r->shards) << (BUCKET_BITS - SHARD_BITS);
+
+	r->position.len = 0;
+	if (first > 0)
+		buf_add_slice(&r->position, store_position_after(first - 1, r->mem));
 }
 
 struct page {
@@ -340,6 +383,8 @@ static bool sweep_cid(void *ctx, const struct cid_view *view, struct slice posit
 	struct err err;
 	bool idle;
 
+	if (!(s->r->shards >> bucket_shard(sweep_position_bucket(position)) & 1))
+		return false;
 	arena_reset(s->mem);
 	if (replan_is_idle(s->r->replanner, view, s->mem, &idle, &err) && idle) {
 		s->idle = arena_grow(kept, s->idle, s->n_idle, &s->cap_idle, sizeof(*s->idle));
@@ -429,7 +474,8 @@ static bool step_keys(struct reconciler *r, struct err *err)
 
 static bool end_sweep(struct reconciler *r, bool *busy, struct err *err)
 {
-	if (!sweep_orders_end(r->orders, &r->kind, busy, r->mem, err))
+	if (!(is_shared(r) ? shared_orders_end(&r->shared, err)
+			   : sweep_orders_end(r->orders, &r->kind, busy, r->mem, err)))
 		return false;
 	if (*busy)
 		return true;
@@ -439,7 +485,7 @@ static bool end_sweep(struct reconciler *r, bool *busy, struct err *err)
 	set_kind(r, &(struct sweep_kind){ 0 });
 	r->position.len = 0;
 	r->sweep_at = clock_mono_us(r->options.replan.clock) + r->options.sweep_us;
-	r->sweeping_keys = r->sweeping_totals = true;
+	r->sweeping_keys = r->sweeping_totals = runs_singletons(r);
 	return true;
 }
 
@@ -451,6 +497,8 @@ static bool go_on(struct reconciler *r, struct slice at, struct err *err)
 		buf_add_slice(&r->position, at);
 	}
 	sweep_count_page(r->count, true);
+	if (is_shared(r))
+		return shared_orders_keep(&r->shared, buf_slice(&r->position), err);
 	return sweep_orders_keep(r->orders, &r->kind, buf_slice(&r->position), r->mem, err);
 }
 
@@ -518,7 +566,7 @@ static bool step_sweep(struct reconciler *r, struct err *err)
 
 static bool sweep_begins(const struct reconciler *r)
 {
-	return sweep_orders_waiting(r->orders) ||
+	return (is_shared(r) ? r->shared.waiting : sweep_orders_waiting(r->orders)) ||
 	       (!r->sweeping &&
 		(r->sweep_again || clock_mono_us(r->options.replan.clock) >= r->sweep_at));
 }
@@ -527,9 +575,10 @@ static bool sweep_begins(const struct reconciler *r)
 static bool start_sweep(struct reconciler *r, struct err *err)
 {
 	struct sweep_kind kind = r->kind;
-	bool ordered, busy;
+	bool ordered, busy = false;
 
-	if (!sweep_orders_begin(r->orders, &kind, &ordered, &busy, r->mem, err))
+	if (!(is_shared(r) ? shared_orders_begin(&r->shared, &kind, &ordered, err)
+			   : sweep_orders_begin(r->orders, &kind, &ordered, &busy, r->mem, err)))
 		return false;
 	if (busy)
 		return true;
@@ -545,7 +594,7 @@ static bool start_sweep(struct reconciler *r, struct err *err)
 		buf_add_slice(&r->stop, buf_slice(&r->again_to));
 	r->sweep_again = false;
 	sweep_count_begin(r->count, r->stop.len == 0);
-	r->position.len = 0;
+	rewind_position(r);
 	return true;
 }
 
@@ -582,7 +631,8 @@ static bool sweep_on(struct reconciler *r, size_t n_reports, struct err *err)
 		return true;
 	ok = (!sweeps || step_sweep(r, err)) && (!r->sweeping_keys || step_keys(r, err)) &&
 	     /* last: if these fail the rest has gone on */
-	     (!sweeps || remove_orphans(r, err)) && (!totals_due(r) || step_totals(r, err));
+	     (!sweeps || !runs_singletons(r) || remove_orphans(r, err)) &&
+	     (!totals_due(r) || step_totals(r, err));
 	r->pace_at = clock_mono_us(r->options.replan.clock) + r->options.pace_us;
 	return ok;
 }
@@ -594,6 +644,9 @@ bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 
 	arena_reset(r->mem);
 	*due_us = clock_mono_us(clock) + r->options.peers_us;
+	follow_shards(r);
+	if (r->shards == 0)
+		return take_reports(r, &n_reports, err);
 	if (!r->resumed && !resume(r, err))
 		return false;
 	if (!take_reports(r, &n_reports, err) || !look_at_peers(r, err))

@@ -13,6 +13,9 @@
  *	          looked at before is looked at again afterwards
  *	orders    an operator's rebalance: a sweep from the first CID on, which a restart
  *	          goes on with as well
+ *
+ * With replan.shards set, walks and sweeps cover only the owned shards, which must be contiguous,
+ * and orders reach every server (shared_orders.h).
  */
 #pragma once
 

@@ -1,12 +1,12 @@
 #include "role/reconciler/sweep_count.h"
 
-#include <assert.h>
 #include <endian.h>
 #include <pthread.h>
 
 #include "base/alloc.h"
 #include "base/buf.h"
 #include "base/log.h"
+#include "role/reconciler/sweep_orders.h"
 
 #define KEEP_US US_PER_MIN /* between two times that the totals are kept */
 #define NUMBERS 5          /* of the row */
@@ -14,6 +14,7 @@
 struct sweep_count {
 	struct store *store;
 	struct clock *clock;
+	uint64_t shards; /* that are counted */
 	/* of the running sweep */
 	bool whole;
 	struct sweep_totals swept; /* pages that are done */
@@ -131,12 +132,26 @@ void sweep_count_note(struct sweep_count *count, struct slice cid, const struct 
 
 static const struct job_cursor kept = { .job = SLICE_LIT("swept") };
 
+/* The row is for the whole store.  The keyed hash spreads copies evenly over the shards. */
+static uint64_t for_all_shards(const struct sweep_count *count, uint64_t n)
+{
+	return n * SHARDS / (unsigned)__builtin_popcountll(count->shards);
+}
+
+static uint64_t for_own_shards(const struct sweep_count *count, uint64_t stored)
+{
+	return be64toh(stored) * (unsigned)__builtin_popcountll(count->shards) / SHARDS;
+}
+
 static bool write_row(struct sweep_count *count, const struct sweep_totals *totals, int64_t at_us,
 		      struct arena *mem, struct err *err)
 {
 	const uint64_t numbers[NUMBERS] = {
-		htobe64(totals->desired), htobe64(totals->actual),  htobe64(totals->missing),
-		htobe64(totals->surplus), htobe64((uint64_t)at_us),
+		htobe64(for_all_shards(count, totals->desired)),
+		htobe64(for_all_shards(count, totals->actual)),
+		htobe64(for_all_shards(count, totals->missing)),
+		htobe64(for_all_shards(count, totals->surplus)),
+		htobe64((uint64_t)at_us),
 	};
 	struct job_cursor row = kept;
 	const void *old;
@@ -147,12 +162,15 @@ static bool write_row(struct sweep_count *count, const struct sweep_totals *tota
 	       store_swap_row(count->store, TABLE_JOB_CURSOR, old, &row, &done, err);
 }
 
-bool sweep_count_resume(struct sweep_count *count, struct arena *mem, struct err *err)
+bool sweep_count_resume(struct sweep_count *count, uint64_t shards, struct arena *mem,
+			struct err *err)
 {
 	const struct job_cursor *row;
 	uint64_t numbers[NUMBERS];
 	const void *found;
 
+	count->shards = shards;
+	sweep_count_begin(count, false);
 	if (!store_row(count->store, TABLE_JOB_CURSOR, &kept, mem, &found, err))
 		return false;
 	row = found;
@@ -161,13 +179,16 @@ bool sweep_count_resume(struct sweep_count *count, struct arena *mem, struct err
 	memcpy(numbers, row->position.ptr, sizeof(numbers));
 	pthread_mutex_lock(&count->lock);
 	count->totals = (struct sweep_totals){
-		.desired = be64toh(numbers[0]),
-		.actual = be64toh(numbers[1]),
-		.missing = be64toh(numbers[2]),
-		.surplus = be64toh(numbers[3]),
+		.desired = for_own_shards(count, numbers[0]),
+		.actual = for_own_shards(count, numbers[1]),
+		.missing = for_own_shards(count, numbers[2]),
+		.surplus = for_own_shards(count, numbers[3]),
 	};
 	count->swept_at = (int64_t)be64toh(numbers[4]);
-	prefix_counts_estimate(&count->by_prefix.totals, count->totals.desired);
+	prefix_counts_estimate(&count->by_prefix.totals, be64toh(numbers[0]));
+	for (unsigned i = 0; i < METRIC_PREFIXES; i++)
+		if (!(shards >> (i * SHARDS / METRIC_PREFIXES) & 1))
+			count->by_prefix.totals.desired[i] = 0;
 	pthread_mutex_unlock(&count->lock);
 	return true;
 }
@@ -180,7 +201,7 @@ void sweep_count_keep(struct sweep_count *count, struct arena *mem)
 	int64_t swept_at;
 	bool changed;
 
-	if (clock_mono_us(count->clock) < count->keep_at)
+	if (!(count->shards & 1) || clock_mono_us(count->clock) < count->keep_at)
 		return;
 	pthread_mutex_lock(&count->lock);
 	totals = count->totals;
@@ -213,24 +234,15 @@ void sweep_count_begin(struct sweep_count *count, bool whole)
 	pthread_mutex_unlock(&count->lock);
 }
 
-static uint32_t bucket_of(struct slice position)
-{
-	uint32_t bucket;
-
-	static_assert(sizeof(bucket) == STORE_POSITION_BUCKET, "see store_scan()");
-	memcpy(&bucket, position.ptr, sizeof(bucket));
-	return be32toh(bucket);
-}
-
 void sweep_count_meet(struct sweep_count *count, struct slice at, const struct copy *copies,
 		      size_t n)
 {
-	const uint16_t slot = (uint16_t)spread_slot(bucket_of(at));
+	const uint16_t slot = (uint16_t)spread_slot(sweep_position_bucket(at));
 	struct copy_counts counts = { 0 };
 
 	copy_counts_add(&counts, copies, n, 1);
 	change_totals(&count->page, &counts);
-	prefix_counts_note(&count->by_prefix.page, bucket_of(at), &counts);
+	prefix_counts_note(&count->by_prefix.page, sweep_position_bucket(at), &counts);
 	buf_add(&count->page_slots, &slot, sizeof(slot));
 }
 
@@ -247,7 +259,7 @@ static void add_slots(struct sweep_count *count)
 
 void sweep_count_met(struct sweep_count *count, struct slice to)
 {
-	uint64_t counting = to.len > 0 ? 1 + (uint64_t)bucket_of(to) : UINT64_MAX;
+	uint64_t counting = to.len > 0 ? 1 + (uint64_t)sweep_position_bucket(to) : UINT64_MAX;
 
 	pthread_mutex_lock(&count->lock);
 	count->counting = counting;

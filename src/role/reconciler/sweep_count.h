@@ -56,8 +56,11 @@ void sweep_count_note(struct sweep_count *count, struct slice cid,
 
 /* ---- for the thread that sweeps ------------------------------------------------ */
 
-/* What the process before this one kept; nothing, if a program did that counts other things. */
-bool sweep_count_resume(struct sweep_count *count, struct arena *mem, struct err *err) MUST_CHECK;
+/* What the process before this one kept; nothing, if a program did that counts other things.
+ * From now on `shards` are counted, starting from their share of that.  The owner of shard 0 keeps the
+ * row. */
+bool sweep_count_resume(struct sweep_count *count, uint64_t shards, struct arena *mem,
+			struct err *err) MUST_CHECK;
 
 /* Keeps what is known if that is due; if it cannot be, that is logged, and tried again. */
 void sweep_count_keep(struct sweep_count *count, struct arena *mem);

@@ -14,6 +14,16 @@
 
 #include "store/store.h"
 
+/* The bucket at which a position of a scan is. */
+static inline uint32_t sweep_position_bucket(struct slice position)
+{
+	uint32_t bucket = 0;
+
+	for (size_t i = 0; i < STORE_POSITION_BUCKET && i < position.len; i++)
+		bucket = bucket << 8 | position.ptr[i];
+	return bucket;
+}
+
 struct sweep_orders;
 
 /* The store outlives it. */

@@ -8,7 +8,7 @@
 #include "planning/wanted.h"
 
 struct walk_at {
-	unsigned pb;
+	unsigned pb, end_pb;
 	struct cid cid; /* behind this one */
 	bool singly;    /* bucket by bucket: one of them cannot be read */
 };
@@ -57,8 +57,9 @@ void walks_free(struct walks *walks)
 	xfree(walks);
 }
 
-void walks_start(struct walks *walks, uint32_t peer_no)
+void walks_start(struct walks *walks, uint32_t peer_no, uint64_t shards)
 {
+	const unsigned per_shard = PEER_PIN_BUCKETS / SHARDS;
 	struct walk *w;
 
 	TAILQ_FOREACH(w, &walks->list, turn)
@@ -72,7 +73,9 @@ void walks_start(struct walks *walks, uint32_t peer_no)
 		TAILQ_INSERT_TAIL(&walks->list, w, turn);
 		walks->n++;
 	}
-	w->at = (struct walk_at){ 0 };
+	w->at = (struct walk_at){ .pb = per_shard * (unsigned)__builtin_ctzll(shards),
+				  .end_pb = per_shard *
+					    (SHARDS - (unsigned)__builtin_clzll(shards)) };
 	w->cids = 0;
 }
 
@@ -87,8 +90,8 @@ static bool collect(struct walks *walks, uint32_t peer_no, struct walk_at *at, s
 {
 	size_t n, total;
 
-	for (total = 0; total < walks->batch_max && at->pb < PEER_PIN_BUCKETS; total += n) {
-		unsigned last_pb = at->singly ? at->pb : PEER_PIN_BUCKETS - 1;
+	for (total = 0; total < walks->batch_max && at->pb < at->end_pb; total += n) {
+		unsigned last_pb = at->singly ? at->pb : at->end_pb - 1;
 		struct peer_pin *rows;
 
 		n = 0;
@@ -137,7 +140,7 @@ bool walks_step(struct walks *walks, struct arena *mem, struct err *err)
 		return false;
 	w->at = at;
 	w->cids += n;
-	if (w->at.pb < PEER_PIN_BUCKETS)
+	if (w->at.pb < w->at.end_pb)
 		return true;
 	if (w->cids > 0)
 		log_info("replanned %zu CIDs after peer %u changed state", w->cids, w->peer_no);

@@ -14,8 +14,9 @@ struct walks; /* of one thread */
 struct walks *walks_new(struct store *store, struct replanner *replanner, size_t batch_max);
 void walks_free(struct walks *walks); /* NULL is fine */
 
-/* From the peer's first CID on, wherever another walk over them is. */
-void walks_start(struct walks *walks, uint32_t peer_no);
+/* From the peer's first CID on, wherever another walk over them is.  `shards` is a contiguous
+ * range that is not empty. */
+void walks_start(struct walks *walks, uint32_t peer_no, uint64_t shards);
 unsigned walks_count(const struct walks *walks); /* that are not at their end */
 
 /* The next batch of the peer whose turn it is.  False: the same batch comes again, after those of

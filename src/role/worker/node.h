@@ -104,13 +104,6 @@ struct node {
 	uint64_t pinned, unpinned, failed, lost, repaired;
 };
 
-/* How far a fetch has come, for those who ask. */
-struct fetch {
-	uint32_t peer_no;
-	struct cid cid;
-	struct kubo_progress progress;
-};
-
 LIST_HEAD(call_list, call);
 
 struct worker {
@@ -135,7 +128,7 @@ struct worker {
 	unsigned n_shown;
 	struct worker_node_options *added; /* orders: nodes to begin with */
 	unsigned n_added;
-	struct fetch *fetches; /* running ones that take long */
+	struct worker_fetch *fetches; /* running ones that take long */
 	unsigned n_fetches, fetches_cap;
 	uint32_t gc_peer; /* an order; 0 = none */
 };

@@ -187,6 +187,7 @@ void node_show_fetches(struct node *node)
 			w->fetches_cap = w->fetches_cap ? 2 * w->fetches_cap : 32;
 			w->fetches = xrealloc(w->fetches, w->fetches_cap * sizeof(w->fetches[0]));
 		}
-		w->fetches[w->n_fetches++] = (struct fetch){ node->peer_no, t->cid, t->progress };
+		w->fetches[w->n_fetches++] =
+			(struct worker_fetch){ node->peer_no, t->cid, t->progress };
 	}
 }

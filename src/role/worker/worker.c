@@ -479,6 +479,16 @@ bool worker_step(struct worker *w, int64_t until_us, int64_t *due_us, struct err
 	return ok;
 }
 
+unsigned worker_node_count(struct worker *w)
+{
+	unsigned n;
+
+	pthread_mutex_lock(&w->lock);
+	n = w->n_shown;
+	pthread_mutex_unlock(&w->lock);
+	return n;
+}
+
 bool worker_node_at(struct worker *w, unsigned i, struct worker_node *out)
 {
 	bool found;
@@ -519,6 +529,12 @@ bool worker_kubo_of(struct worker *w, uint32_t peer_no, struct kubo_node *out)
 	return found;
 }
 
+static void give_back(struct worker_loan *loan)
+{
+	atomic_fetch_sub(&loan->node->loans, 1);
+	worker_knock(loan->node->worker);
+}
+
 bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 {
 	*out = (struct worker_loan){ 0 };
@@ -528,7 +544,8 @@ bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 
 		if (shown->peer_no != peer_no || shown->state != NODE_UP || shown->gc != GC_NONE)
 			continue;
-		*out = (struct worker_loan){ w->nodes[i]->options.kubo, w->pin_name, w->nodes[i] };
+		*out = (struct worker_loan){ w->nodes[i]->options.kubo, w->pin_name, w->nodes[i],
+					     give_back };
 		atomic_fetch_add(&out->node->loans, 1);
 	}
 	pthread_mutex_unlock(&w->lock);
@@ -537,11 +554,9 @@ bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 
 void worker_return(struct worker_loan *loan)
 {
-	if (!loan->node)
-		return;
-	atomic_fetch_sub(&loan->node->loans, 1);
-	worker_knock(loan->node->worker);
-	loan->node = NULL;
+	if (loan->give_back)
+		loan->give_back(loan);
+	*loan = (struct worker_loan){ 0 };
 }
 
 /* Is an order for this node about to be taken? */
@@ -568,6 +583,19 @@ enum worker_gc worker_order_gc(struct worker *w, uint32_t peer_no)
 	if (result == WORKER_GC_ORDERED)
 		worker_knock(w);
 	return result;
+}
+
+struct worker_fetch *worker_fetches(struct worker *w, struct arena *mem, size_t *n)
+{
+	struct worker_fetch *all;
+
+	pthread_mutex_lock(&w->lock);
+	*n = w->n_fetches;
+	all = arena_new_array(mem, struct worker_fetch, *n);
+	for (size_t i = 0; i < *n; i++)
+		all[i] = w->fetches[i];
+	pthread_mutex_unlock(&w->lock);
+	return all;
 }
 
 bool worker_progress(struct worker *w, uint32_t peer_no, struct slice cid,

@@ -164,6 +164,9 @@ struct worker_node { /* a copy, for status pages and metrics */
 	struct verification verification;
 };
 
+/* How many nodes worker_node_at() has. */
+unsigned worker_node_count(struct worker *w);
+
 /* Copies node `i`, from 0; false: there are no more. */
 bool worker_node_at(struct worker *w, unsigned i, struct worker_node *out);
 
@@ -178,6 +181,7 @@ struct worker_loan { /* the texts live as long as the worker */
 	struct kubo_node kubo;
 	const char *pin_name; /* the name of Pinfold's pins */
 	struct node *node;
+	void (*give_back)(struct worker_loan *loan); /* NULL: nothing is borrowed */
 };
 
 /* From any thread: lends that peer's node to the caller.  No garbage collection starts on it until
@@ -205,6 +209,15 @@ enum worker_gc worker_order_gc(struct worker *w, uint32_t peer_no);
 /* From any thread: runs the inventory check of the peer's node now.  False if this worker has no
  * such node that is up. */
 bool worker_order_verify(struct worker *w, uint32_t peer_no);
+
+struct worker_fetch {
+	uint32_t peer_no;
+	struct cid cid;
+	struct kubo_progress progress;
+};
+
+/* From any thread: the running fetches, in `mem`. */
+struct worker_fetch *worker_fetches(struct worker *w, struct arena *mem, size_t *n);
 
 /* From any thread: how far a running fetch has come; false if none is running. */
 bool worker_progress(struct worker *w, uint32_t peer_no, struct slice cid,

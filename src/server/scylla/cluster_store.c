@@ -61,7 +61,9 @@ static int64_t boot_us(void)
 static void name_holder(struct cluster_store *c, struct rand *rand)
 {
 	c->mem = arena_new();
-	if (!c->use.serve || !server_file_holder(c->config->data, c->mem, &c->holder))
+	if (c->use.shared)
+		c->holder = "cluster";
+	else if (!c->use.serve || !server_file_holder(c->config->data, c->mem, &c->holder))
 		c->holder = arena_printf(c->mem, "%016" PRIx64, rand_u64(rand));
 }
 
@@ -111,7 +113,8 @@ static bool become_server(struct cluster_store *c, struct err *err)
 		if (told_to_end())
 			return err_set(err, ERR_CANCELED, "stopped while waiting as a standby");
 		if (!waits)
-			log_info("another server holds the leader lease; waiting as a standby");
+			log_info("another server holds the leader lease; waiting as a standby%s",
+				 c->use.shared ? " until `pinfold up` has stopped" : "");
 		waits = true;
 		usleep(WAIT_US);
 	}
@@ -141,7 +144,7 @@ static void give_back(struct cluster_store *c)
 	bool held;
 
 	/* After one failure nothing else is tried: who ends it would wait as long again. */
-	if (c->served_at > 0 && !lease_server(c, 0, &held, &err))
+	if (c->served_at > 0 && !c->use.shared && !lease_server(c, 0, &held, &err))
 		log_err(LOG_WARN, &err,
 			"cannot release the leases; a standby must wait for the leader lease to "
 			"expire, and the instance number is free in an hour");
@@ -324,6 +327,13 @@ bool cluster_store_look(void *cluster_store, struct cid_view *views, size_t n, s
 {
 	return cluster_sites_look(((struct cluster_store *)cluster_store)->sites, views, n, mem,
 				  err);
+}
+
+void cluster_store_last_member(struct cluster_store *c)
+{
+	pthread_mutex_lock(&c->renewing);
+	c->use.shared = false;
+	pthread_mutex_unlock(&c->renewing);
 }
 
 struct store *cluster_store_of(const struct cluster_store *c)

@@ -11,6 +11,9 @@
  * who waits, and takes its place.  One that was killed gets it back at once, if it is started on
  * the same machine with the same data directory.
  *
+ * The servers of `pinfold cluster` hold that lease together, as the holder "cluster".  So they and
+ * `pinfold up` exclude each other.
+ *
  * One that was stopped for longer than its lease (SIGSTOP, a machine that slept) may wake beside
  * the next one.  So the lease is looked at before each write leaves, and again before anything is
  * acknowledged: if it has run out it is prolonged first, and who cannot do that because another
@@ -34,6 +37,7 @@ struct cluster_store;
 
 struct cluster_use {
 	bool serve;              /* as the server */
+	bool shared;             /* with the other servers of `pinfold cluster` */
 	bool create;             /* the tables, if they are not there */
 	int64_t expiring_us;     /* for store_options */
 	struct metrics *metrics; /* of store and cluster, shown until it is closed; NULL: none */
@@ -50,6 +54,9 @@ void cluster_store_close(struct cluster_store *c);
 /* False, with ERR_INVALID: this machine's clock is too far from that of the database for a store. */
 bool cluster_clock_is_right(const struct store_backend *backend, struct clock *clock,
 			    struct err *err) MUST_CHECK;
+
+/* Says that no other server shares the leader lease, so that closing releases it. */
+void cluster_store_last_member(struct cluster_store *c);
 
 /* The store itself, until it is closed. */
 struct store *cluster_store_of(const struct cluster_store *c);

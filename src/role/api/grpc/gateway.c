@@ -193,6 +193,7 @@ static const struct grpc_method pins[] = {
 	RPC("Get", get_pin_request, pin, GET, "/v1/pins/{id}"),
 	RPC("List", list_pins_request, list_pins_response, GET, "/v1/pins"),
 	RPC("Update", update_pin_request, pin, PATCH, "/v1/pins/{id}"),
+	RPC_AS("application/x-ndjson", "Watch", watch_pins_request, pin_event, GET, "/v1/events"),
 	RPC("Delete", delete_pin_request, delete_pin_response, DELETE, "/v1/pins/{id}"),
 };
 

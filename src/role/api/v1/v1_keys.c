@@ -99,7 +99,7 @@ static bool read_key(struct call *c, const json_t *body, struct key_wish *wish, 
 			       excerpt(wish->owner).text, OWNER_MAX);
 	if (!key_scope_parse(in.scope, &wish->scope))
 		return err_set(err, ERR_INVALID,
-			       "scope is \"%s\"; it must be read, write, admin or metrics",
+			       "scope is \"%s\"; it must be read, write, admin, metrics or worker",
 			       excerpt(in.scope).text);
 	return expiry_read(in.ttl, given & 8, in.expires, given & 16,
 			   clock_wall_us(c->api->options.clock), &wish->expires_at, err);
@@ -111,7 +111,7 @@ static void log_key(struct call *c, const char *order, struct slice id, const ch
 }
 
 /* Whoever controls a key has its rights.  So a key that reaches beyond its owner is managed only by
- * callers who manage the keys of all owners.  *go false: replied to. */
+ * admins.  *go false: replied to. */
 static bool may_manage(struct call *c, struct slice owner, bool reaches_beyond, bool *go,
 		       struct err *err)
 {
@@ -119,7 +119,8 @@ static bool may_manage(struct call *c, struct slice owner, bool reaches_beyond, 
 	c->target_owner = arena_copy(c->mem, owner);
 	if (!reaches_beyond && slice_eq(owner, c->owner))
 		return true;
-	return call_authorize(c, ACTION_KEYS_WRITE, reaches_beyond ? ALL_OWNERS : owner, go, err);
+	return reaches_beyond ? call_authorize(c, ACTION_OWNERS_WRITE, ALL_OWNERS, go, err)
+			      : call_authorize(c, ACTION_KEYS_WRITE, owner, go, err);
 }
 
 static bool is_tenant_scope(unsigned scopes)

@@ -27,6 +27,30 @@ static const char *scope_of(const struct call *c)
 									: SCOPE_READ);
 }
 
+static void write_servers(struct call *c, struct json_writer *w)
+{
+	const struct api_orders *o = &c->api->options.orders;
+	struct members_view *view = arena_new_of(c->mem, struct members_view);
+
+	if (!o->members || !o->members(o->ctx, view))
+		return;
+	json_key(w, "servers");
+	json_begin_array(w);
+	for (unsigned i = 0; i < MEMBERS_MAX; i++) {
+		uint64_t shards = members_shards(view->present, i);
+
+		if (!shards)
+			continue;
+		json_begin_object(w);
+		json_key_cstr(w, "address", view->addresses[i]);
+		json_key_i64(w, "first_shard", __builtin_ctzll(shards));
+		json_key_i64(w, "shards", __builtin_popcountll(shards));
+		json_key_bool(w, "self", i == view->self);
+		json_end_object(w);
+	}
+	json_end_array(w);
+}
+
 bool v1_status(struct call *c, struct err *err)
 {
 	const struct api_orders *o = &c->api->options.orders;
@@ -52,6 +76,7 @@ bool v1_status(struct call *c, struct err *err)
 		json_key_time(&w, "restored", restored);
 	if (call_is_operator(c)) {
 		v1_write_down(c, &w, peers, n);
+		write_servers(c, &w);
 		if (o->held_back)
 			json_key_u64(&w, "held_back", o->held_back(o->ctx));
 	}

@@ -1,6 +1,7 @@
 /* v1_orders.c -- what an operator orders: a rebalance, a collection on a node. */
 #include "role/api/call.h"
 #include "role/api/v1/v1_peer_find.h"
+#include "service/bindings.h"
 
 #define PREVIEW_US (10 * US_PER_S) /* a dry run answers within so long, whole or not */
 
@@ -47,6 +48,24 @@ bool v1_rebalance(struct call *c, struct err *err)
 	}
 	json_end_object(&w);
 	return reply_json(c, in.dry_run ? 200 : 202);
+}
+
+bool v1_unbind_peer(struct call *c, struct err *err)
+{
+	const struct api_options *o = &c->api->options;
+	struct peer_row *row;
+	bool found;
+
+	if (!v1_peer_find(c, &row, err))
+		return false;
+	if (!row)
+		return true;
+	if (!binding_remove(&(struct documents){ o->store, o->clock }, row->peer_no, &found, err))
+		return false;
+	if (found)
+		order_log(c, "unbind", arena_printf(c->mem, "%u", row->peer_no), "", "");
+	reply_when_durable(c, store_mark(o->store));
+	return reply_empty(c, 204);
 }
 
 bool v1_gc_peer(struct call *c, struct err *err)

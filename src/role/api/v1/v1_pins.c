@@ -5,6 +5,7 @@
 #include "role/api/query.h"
 
 #define WAIT_MAX_US (5 * US_PER_MIN)
+#define POLL_US     (5 * US_PER_S) /* in case the notice of another server's change is lost */
 
 /* ---- GET, with ?wait= ------------------------------------------------------------------- */
 
@@ -54,6 +55,8 @@ static bool reply_or_wait(struct waiting *w, bool may_wait, struct err *err)
 		return false;
 	if (!row || settled(row) || !may_wait || left_us <= 0)
 		return reply_pin(w->c, row, err);
+	if (left_us > POLL_US)
+		left_us = POLL_US;
 	token = http_response_wait(w->c->res, (unsigned)(left_us / US_PER_MS) + 1, resume, w);
 	cid = row->cid;
 	w->waiter = waiters_add(api->waiters, cid, token);
@@ -64,7 +67,7 @@ static bool reply_or_wait(struct waiting *w, bool may_wait, struct err *err)
 	return true;
 }
 
-static void resume(void *arg, struct http_request *req UNUSED, struct http_response *res UNUSED,
+static void resume(void *arg, struct http_request *req UNUSED, struct http_response *res,
 		   enum http_wake why)
 {
 	struct waiting *w = arg;
@@ -74,7 +77,7 @@ static void resume(void *arg, struct http_request *req UNUSED, struct http_respo
 
 	waiters_remove(w->c->api->waiters, w->waiter);
 	if (!call_key_is_good(w->c, &good, &err) ||
-	    (good && !reply_or_wait(w, why == HTTP_WOKEN, &err))) {
+	    (good && !reply_or_wait(w, why != HTTP_GONE && !http_response_unwanted(res), &err))) {
 		log_err(LOG_WARN, &err, "wait for a pin");
 		reply_error(w->c, api_error_fault(err.code), "");
 	} else if (!good) {

@@ -1,0 +1,272 @@
+#include "remote/agent/remote_cluster.h"
+
+#include "base/alloc.h"
+#include "bus/bus_json.h"
+#include "role/coordinator/cluster_ops.h"
+
+#define PAGE_US (30 * US_PER_S) /* a cluster may have to skip many tombstones */
+
+struct remote_cluster {
+	struct cluster base;
+	struct uplink *uplink;
+	struct clock *clock;
+};
+
+static struct remote_cluster *downcast(struct cluster *cluster)
+{
+	return CONTAINER_OF(cluster, struct remote_cluster, base);
+}
+
+#define CALL_WITHIN(us, method, request, output)                                                   \
+	uplink_call(downcast(cluster)->uplink, method, &(request)->base, PB_TYPE(output), us, mem, \
+		    err)
+#define CALL(...) CALL_WITHIN(UPLINK_CALL_US, __VA_ARGS__)
+
+static PbPeerQuery *peer_query(uint32_t peer_no, struct slice cid, size_t limit, struct arena *mem)
+{
+	PbPeerQuery *query = PB_NEW(peer_query, mem);
+
+	query->peer = peer_no;
+	query->cid = grpc_bytes(cid);
+	query->limit = (uint32_t)limit;
+	return query;
+}
+
+/* ---- nodes ---- */
+
+static bool ask_number(struct cluster *cluster, const char *method, struct slice text,
+		       uint32_t *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	PbName *name = PB_NEW(name, mem);
+	const PbNumber *reply;
+
+	name->name = grpc_text(text, mem);
+	reply = CALL(method, name, number);
+	if (reply)
+		*out = (uint32_t)reply->number;
+	return reply != NULL;
+}
+
+static bool join(struct cluster *cluster, struct slice peer_id, uint32_t *peer_no, struct err *err)
+{
+	return ask_number(cluster, "Join", peer_id, peer_no, err);
+}
+
+static bool introduce(struct cluster *cluster, uint32_t peer_no, struct slice zone,
+		      struct slice_list tags, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	PbIntroduction *request = PB_NEW(introduction, mem);
+
+	request->peer = peer_no;
+	request->zone = grpc_text(zone, mem);
+	request->tags = pb_texts(tags, mem);
+	request->n_tags = tags.n;
+	return CALL("Introduce", request, nothing) != NULL;
+}
+
+static bool report(struct cluster *cluster, const struct peer_report *node, unsigned *max_fetches,
+		   struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	PbNodeReport *request = PB_NEW(node_report, mem);
+	const PbNumber *reply;
+
+	request->peer = node->peer_no;
+	request->addresses = pb_texts(node->addresses, mem);
+	request->n_addresses = node->addresses.n;
+	request->url = grpc_text(node->url, mem);
+	request->agent = grpc_text(node->agent, mem);
+	request->down_reason = grpc_text(node->down_reason, mem);
+	request->free_bytes = node->free_bytes;
+	request->used_bytes = node->used_bytes;
+	request->capacity_bytes = node->capacity_bytes;
+	request->measured_at = node->measured_at;
+	request->last_seen = node->last_seen;
+	request->compared_at = node->compared_at;
+	reply = CALL("Report", request, number);
+	if (reply)
+		*max_fetches = (unsigned)reply->number;
+	return reply != NULL;
+}
+
+static bool neighbours(struct cluster *cluster, uint32_t peer_no, uint32_t *after,
+		       struct arena *mem, struct slice_list *out, struct err *err)
+{
+	PbPeerQuery *query = peer_query(peer_no, SLICE_LIT(""), 0, mem);
+	const PbNeighbours *reply;
+
+	query->after_peer = *after;
+	reply = CALL("ListNeighbours", query, neighbours);
+	if (!reply)
+		return false;
+	*after = reply->after_peer;
+	*out = pb_slices(reply->addresses, reply->n_addresses, mem);
+	return true;
+}
+
+/* ---- assignments ---- */
+
+static bool sync_page(struct cluster *cluster, uint32_t peer_no, struct slice after, size_t limit,
+		      struct arena *mem, struct bus_msg **out, size_t *n, struct err *err)
+{
+	const PbAssignments *reply =
+		CALL_WITHIN(PAGE_US, "Sync", peer_query(peer_no, after, limit, mem), assignments);
+
+	if (!reply)
+		return false;
+	*n = reply->n_messages;
+	*out = arena_new_array(mem, struct bus_msg, *n);
+	for (size_t i = 0; i < *n; i++)
+		if (!bus_json_read(grpc_slice(reply->messages[i]), mem, &(*out)[i], err))
+			return false;
+	return true;
+}
+
+static bool assignment(struct cluster *cluster, struct slice cid, uint32_t peer_no,
+		       struct arena *mem, struct bus_msg *out, bool *found, struct err *err)
+{
+	const PbAssignments *reply =
+		CALL("GetAssignment", peer_query(peer_no, cid, 0, mem), assignments);
+
+	*found = reply && reply->n_messages > 0;
+	return reply && (!*found || bus_json_read(grpc_slice(reply->messages[0]), mem, out, err));
+}
+
+static bool holdings(struct cluster *cluster, uint32_t peer_no, uint16_t pb, uint16_t last_pb,
+		     struct slice after, size_t limit, struct arena *mem, struct peer_pin **out,
+		     size_t *n, struct err *err)
+{
+	PbPeerQuery *query = peer_query(peer_no, after, limit, mem);
+	const PbHoldings *reply;
+
+	query->bucket = pb;
+	query->last_bucket = last_pb;
+	reply = CALL_WITHIN(PAGE_US, "ListHoldings", query, holdings);
+	if (!reply)
+		return false;
+	*n = reply->n_holdings;
+	*out = arena_new_array(mem, struct peer_pin, *n);
+	for (size_t i = 0; i < *n; i++) {
+		const PbHolding *h = reply->holdings[i];
+		struct cid cid;
+
+		if (!cid_decode(grpc_slice(h->cid), &cid, err))
+			return false;
+		(*out)[i] = (struct peer_pin){ peer_no, (uint16_t)h->bucket, grpc_slice(h->cid),
+					       h->gen,  (uint8_t)h->state,   h->desired,
+					       h->size };
+	}
+	return true;
+}
+
+static bool check_unpins(struct cluster *cluster, uint32_t peer_no, struct unpin_check *checks,
+			 size_t n, struct arena *mem, struct err *err)
+{
+	int64_t began = clock_mono_us(downcast(cluster)->clock);
+	PbUnpinChecks *request = PB_NEW(unpin_checks, mem);
+	const PbUnpinChecks *reply;
+
+	request->peer = peer_no;
+	request->checks = arena_new_array(mem, PbUnpinCheck *, n);
+	request->n_checks = n;
+	for (size_t i = 0; i < n; i++) {
+		request->checks[i] = PB_NEW(unpin_check, mem);
+		request->checks[i]->cid = grpc_bytes(checks[i].cid);
+		pb_set_witnesses(request->checks[i], checks[i].confirmed, checks[i].n_confirmed,
+				 mem);
+	}
+	reply = CALL("CheckUnpins", request, unpin_checks);
+	if (!reply)
+		return false;
+	if (reply->n_checks != n ||
+	    clock_mono_us(downcast(cluster)->clock) - began > UPLINK_CALL_US)
+		return err_set(err, ERR_TIMEOUT,
+			       "the pre-unpin check came too late or is incomplete");
+	for (size_t i = 0; i < n; i++) {
+		const PbUnpinCheck *result = reply->checks[i];
+
+		checks[i].verdict = result->verdict <= UNPIN_REMOVE ? result->verdict : UNPIN_KEEP;
+		checks[i].witnesses = pb_witnesses(result, mem);
+		checks[i].n_witnesses = result->n_witnesses;
+	}
+	return true;
+}
+
+/* ---- what is not about one peer ---- */
+
+static bool owner_bound(struct cluster *cluster, struct slice owner, unsigned *out, struct err *err)
+{
+	return ask_number(cluster, "GetOwnerLimit", owner, out, err);
+}
+
+static bool denied(struct cluster *cluster, const struct cid *cid, struct arena *mem,
+		   const struct deny **out, struct err *err)
+{
+	PbPinQuery *query = PB_NEW(pin_query, mem);
+	struct deny *entry = arena_new_of(mem, struct deny);
+	const PbDenial *reply;
+
+	query->cid = grpc_bytes(cid_slice(cid));
+	reply = CALL("CheckDenied", query, denial);
+	if (!reply)
+		return false;
+	entry->reason = slice_str(reply->reason);
+	*out = reply->denied ? entry : NULL;
+	return true;
+}
+
+static bool deny_changes(struct cluster *cluster, uint64_t *n, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const PbNothing *request = PB_NEW(nothing, mem);
+	const PbNumber *reply = CALL("GetDenyChanges", request, number);
+
+	if (reply)
+		*n = reply->number;
+	return reply != NULL;
+}
+
+static bool owns_pin(struct cluster *cluster, struct slice cid, struct slice peer_id,
+		     struct slice name, bool *owned, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	PbPinQuery *query = PB_NEW(pin_query, mem);
+	const PbNumber *reply;
+
+	query->cid = grpc_bytes(cid);
+	query->peer_id = grpc_bytes(peer_id);
+	query->name = grpc_text(name, mem);
+	reply = CALL("OwnsPin", query, number);
+	*owned = reply && reply->number;
+	return reply != NULL;
+}
+
+static void free_cluster(struct cluster *cluster)
+{
+	xfree(downcast(cluster));
+}
+
+struct cluster *remote_cluster_new(struct uplink *uplink, struct clock *clock)
+{
+	static const struct cluster_ops ops = {
+		.free = free_cluster,
+		.join = join,
+		.report = report,
+		.introduce = introduce,
+		.sync = sync_page,
+		.assignment = assignment,
+		.owner_bound = owner_bound,
+		.neighbours = neighbours,
+		.holdings = holdings,
+		.denied = denied,
+		.deny_changes = deny_changes,
+		.owns_pin = owns_pin,
+		.check_unpins = check_unpins,
+	};
+	struct remote_cluster *c = xmalloc(sizeof(*c));
+
+	*c = (struct remote_cluster){ { &ops }, uplink, clock };
+	return &c->base;
+}

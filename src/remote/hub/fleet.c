@@ -1,0 +1,455 @@
+#include "remote/hub/fleet.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "remote/outbox.h"
+
+/* Other servers may route by the old attachment for a moment. */
+#define RESYNC_AGAIN_US (3 * US_PER_S)
+#define ANNOUNCE_US     (2 * US_PER_S)
+
+struct remote {
+	uint64_t id;
+	int64_t heard_at; /* mono; of its latest state, or of its first mention */
+	struct arena *mem;
+	PbWorkerState *state; /* in `mem`; NULL: none has come */
+	unsigned member;
+	uint64_t poll;
+	int64_t announce_at, resync_at; /* mono; 0: none */
+	struct outbox outbox;
+	struct http_token *token; /* of its waiting poll */
+};
+
+struct listed { /* a node of a worker */
+	uint32_t peer_no;
+	struct remote *worker;
+	size_t index; /* in its state */
+};
+
+struct fleet {
+	struct clock *clock;
+	size_t outbox_max;
+	pthread_mutex_t lock;
+	struct remote **workers; /* by id */
+	size_t n_workers;
+	struct listed *nodes; /* by peer: those without a peer, then the holders' */
+	size_t n_nodes;
+};
+
+struct fleet *fleet_new(struct clock *clock, size_t outbox_max)
+{
+	struct fleet *f = xcalloc(1, sizeof(*f));
+
+	f->clock = clock;
+	f->outbox_max = outbox_max;
+	pthread_mutex_init(&f->lock, NULL);
+	return f;
+}
+
+static void wake(struct remote *w)
+{
+	if (w->token)
+		http_token_wake(w->token);
+	w->token = NULL;
+}
+
+static void remote_free(struct remote *w)
+{
+	wake(w);
+	outbox_free(&w->outbox);
+	arena_free(w->mem);
+	xfree(w);
+}
+
+void fleet_free(struct fleet *f)
+{
+	if (!f)
+		return;
+	for (size_t i = 0; i < f->n_workers; i++)
+		remote_free(f->workers[i]);
+	xfree(f->workers);
+	xfree(f->nodes);
+	pthread_mutex_destroy(&f->lock);
+	xfree(f);
+}
+
+static struct remote *find(struct fleet *f, uint64_t id, bool create)
+{
+	size_t low = 0, high = f->n_workers;
+
+	while (low < high) {
+		size_t mid = low + (high - low) / 2;
+
+		if (f->workers[mid]->id < id)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	if (low < f->n_workers && f->workers[low]->id == id)
+		return f->workers[low];
+	if (!create)
+		return NULL;
+	f->workers = xrealloc(f->workers, (f->n_workers + 1) * sizeof(struct remote *));
+	memmove(f->workers + low + 1, f->workers + low,
+		(f->n_workers++ - low) * sizeof(struct remote *));
+	f->workers[low] = xmalloc(sizeof(struct remote));
+	*f->workers[low] = (struct remote){ .id = id,
+					    .heard_at = clock_mono_us(f->clock),
+					    .member = FLEET_NOWHERE,
+					    .outbox.max = f->outbox_max };
+	return f->workers[low];
+}
+
+static void resync(struct fleet *f, struct remote *w)
+{
+	if (w->member != FLEET_HERE)
+		return;
+	w->outbox.lost = true;
+	w->resync_at = clock_mono_us(f->clock) + RESYNC_AGAIN_US;
+	wake(w);
+}
+
+/* ---- holders ---- */
+
+static const PbNodeState *node_of(const struct listed *listed)
+{
+	return listed->worker->state->nodes[listed->index];
+}
+
+static int by_peer(const void *key, const void *element)
+{
+	uint32_t a = ((const struct listed *)key)->peer_no,
+		 b = ((const struct listed *)element)->peer_no;
+
+	return (a > b) - (a < b);
+}
+
+static int by_peer_then_holder_first(const void *first, const void *second)
+{
+	const struct listed *a = first, *b = second;
+	bool a_up = node_of(a)->state == NODE_UP, b_up = node_of(b)->state == NODE_UP;
+
+	if (a->peer_no != b->peer_no)
+		return by_peer(a, b);
+	if (a_up != b_up)
+		return b_up - a_up;
+	if (a->worker->state->started != b->worker->state->started)
+		return a->worker->state->started > b->worker->state->started ? -1 : 1;
+	return (a->worker->id > b->worker->id) - (a->worker->id < b->worker->id);
+}
+
+static const struct listed *holder_of(const struct fleet *f, uint32_t peer_no)
+{
+	const struct listed key = { .peer_no = peer_no };
+
+	if (peer_no == 0 || f->n_nodes == 0)
+		return NULL;
+	return bsearch(&key, f->nodes, f->n_nodes, sizeof(key), by_peer);
+}
+
+/* Compares the old holders only by address, since they may have been freed. */
+static void choose_holders(struct fleet *f)
+{
+	struct buf all = { 0 };
+	struct listed *nodes;
+	size_t n = 0;
+
+	for (size_t i = 0; i < f->n_workers; i++) {
+		const PbWorkerState *state = f->workers[i]->state;
+
+		for (size_t k = 0; state && k < state->n_nodes; k++)
+			buf_add(&all, &(struct listed){ state->nodes[k]->peer, f->workers[i], k },
+				sizeof(*nodes));
+	}
+	nodes = (struct listed *)(void *)all.ptr;
+	if (nodes)
+		qsort(nodes, all.len / sizeof(*nodes), sizeof(*nodes), by_peer_then_holder_first);
+	for (size_t i = 0; i < all.len / sizeof(*nodes); i++) {
+		const struct listed *before = holder_of(f, nodes[i].peer_no);
+
+		if (nodes[i].peer_no > 0 && n > 0 && nodes[n - 1].peer_no == nodes[i].peer_no)
+			continue;
+		if (nodes[i].peer_no > 0 && (!before || before->worker != nodes[i].worker))
+			resync(f, nodes[i].worker);
+		nodes[n++] = nodes[i];
+	}
+	xfree(f->nodes);
+	f->nodes = nodes;
+	f->n_nodes = n;
+}
+
+static bool same_nodes(const PbWorkerState *a, const PbWorkerState *b)
+{
+	if (!a || a->n_nodes != b->n_nodes)
+		return false;
+	for (size_t i = 0; i < a->n_nodes; i++)
+		if (a->nodes[i]->peer != b->nodes[i]->peer ||
+		    a->nodes[i]->state != b->nodes[i]->state)
+			return false;
+	return true;
+}
+
+void fleet_set_state(struct fleet *f, const PbWorkerState *state)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	PbWorkerState *copy = grpc_unpack(PB_TYPE(worker_state), grpc_pack(&state->base, mem), mem);
+	struct remote *w;
+
+	pthread_mutex_lock(&f->lock);
+	w = find(f, state->worker, true);
+	if (!w->state || state->version > w->state->version) {
+		bool same = same_nodes(w->state, copy);
+
+		arena_free(w->mem);
+		w->mem = TAKE(mem);
+		w->state = copy;
+		w->heard_at = clock_mono_us(f->clock);
+		if (!same)
+			choose_holders(f);
+	}
+	pthread_mutex_unlock(&f->lock);
+}
+
+bool fleet_attach(struct fleet *f, uint64_t worker, uint64_t poll, unsigned member)
+{
+	int64_t now = clock_mono_us(f->clock);
+	bool announce = false;
+	struct remote *w;
+
+	pthread_mutex_lock(&f->lock);
+	w = find(f, worker, true);
+	if (poll > w->poll) {
+		bool moved = w->member != member;
+
+		w->poll = poll;
+		w->member = member;
+		if (moved) {
+			outbox_free(&w->outbox);
+			resync(f, w);
+		}
+		announce = moved || now >= w->announce_at;
+	}
+	if (announce)
+		w->announce_at = now + ANNOUNCE_US;
+	pthread_mutex_unlock(&f->lock);
+	return announce;
+}
+
+void fleet_tick(struct fleet *f)
+{
+	int64_t now = clock_mono_us(f->clock);
+	size_t kept = 0;
+
+	pthread_mutex_lock(&f->lock);
+	for (size_t i = 0; i < f->n_workers; i++) {
+		struct remote *w = f->workers[i];
+
+		if (now - w->heard_at > FLEET_EXPIRY_US) {
+			remote_free(w);
+			continue;
+		}
+		if (w->resync_at && now >= w->resync_at) {
+			resync(f, w);
+			w->resync_at = 0;
+		}
+		f->workers[kept++] = w;
+	}
+	if (kept < f->n_workers) {
+		f->n_workers = kept;
+		choose_holders(f);
+	}
+	pthread_mutex_unlock(&f->lock);
+}
+
+void fleet_resync(struct fleet *f)
+{
+	pthread_mutex_lock(&f->lock);
+	for (size_t i = 0; i < f->n_workers; i++)
+		resync(f, f->workers[i]);
+	pthread_mutex_unlock(&f->lock);
+}
+
+void fleet_announce(struct fleet *f, void (*each)(void *ctx, const PbItem *item), void *ctx)
+{
+	pthread_mutex_lock(&f->lock);
+	for (size_t i = 0; i < f->n_workers; i++) {
+		const struct remote *w = f->workers[i];
+		PbAttachment attachment = PINFOLD__V1__ATTACHMENT__INIT;
+
+		if (w->member != FLEET_HERE)
+			continue;
+		attachment.worker = w->id;
+		attachment.poll = w->poll;
+		each(ctx, ITEM(ATTACHMENT, attachment, &attachment));
+		if (w->state)
+			each(ctx, ITEM(STATE, state, w->state));
+	}
+	pthread_mutex_unlock(&f->lock);
+}
+
+/* ---- items for workers ---- */
+
+static struct fleet_route route_to(const struct remote *w)
+{
+	if (!w)
+		return (struct fleet_route){ .member = FLEET_NOWHERE };
+	return (struct fleet_route){ w->id, w->member, w->state && w->state->uses_nats };
+}
+
+struct fleet_route fleet_route_of_peer(struct fleet *f, uint32_t peer_no)
+{
+	const struct listed *holder;
+	struct fleet_route route;
+
+	pthread_mutex_lock(&f->lock);
+	holder = holder_of(f, peer_no);
+	route = route_to(holder ? holder->worker : NULL);
+	pthread_mutex_unlock(&f->lock);
+	return route;
+}
+
+struct fleet_route fleet_route_of_worker(struct fleet *f, uint64_t worker)
+{
+	struct fleet_route route;
+
+	pthread_mutex_lock(&f->lock);
+	route = route_to(find(f, worker, false));
+	pthread_mutex_unlock(&f->lock);
+	return route;
+}
+
+static void queue(struct fleet *f, uint64_t worker, const PbItem *item, const struct bus_msg *msg)
+{
+	struct remote *w;
+
+	pthread_mutex_lock(&f->lock);
+	w = find(f, worker, false);
+	if (w && w->member == FLEET_HERE) {
+		if (item)
+			outbox_add(&w->outbox, item);
+		else
+			outbox_add_message(&w->outbox, msg);
+		wake(w);
+	}
+	pthread_mutex_unlock(&f->lock);
+}
+
+void fleet_send(struct fleet *f, uint64_t worker, const PbItem *item)
+{
+	queue(f, worker, item, NULL);
+}
+
+void fleet_send_message(struct fleet *f, uint64_t worker, const struct bus_msg *msg)
+{
+	queue(f, worker, NULL, msg);
+}
+
+PbBatch *fleet_take(struct fleet *f, uint64_t worker, struct arena *mem)
+{
+	PbBatch *batch = NULL;
+	struct remote *w;
+
+	pthread_mutex_lock(&f->lock);
+	w = find(f, worker, false);
+	if (w && outbox_has_news(&w->outbox))
+		batch = outbox_take(&w->outbox, mem);
+	pthread_mutex_unlock(&f->lock);
+	return batch;
+}
+
+void fleet_wait(struct fleet *f, uint64_t worker, struct http_token *token)
+{
+	struct remote *w;
+
+	pthread_mutex_lock(&f->lock);
+	w = find(f, worker, true);
+	wake(w);
+	w->token = token;
+	if (outbox_has_news(&w->outbox))
+		wake(w);
+	pthread_mutex_unlock(&f->lock);
+}
+
+void fleet_end_wait(struct fleet *f, uint64_t worker, struct http_token *token)
+{
+	struct remote *w;
+
+	pthread_mutex_lock(&f->lock);
+	w = find(f, worker, false);
+	if (w && w->token == token) {
+		http_token_release(token);
+		w->token = NULL;
+	}
+	pthread_mutex_unlock(&f->lock);
+}
+
+/* ---- nodes ---- */
+
+static bool lists_peer(const struct remote *w, uint32_t peer_no)
+{
+	for (size_t i = 0; w && w->state && i < w->state->n_nodes; i++)
+		if (w->state->nodes[i]->peer == peer_no)
+			return true;
+	return false;
+}
+
+/* A worker that has just joined the peer calls before its state says so. */
+bool fleet_may_serve(struct fleet *f, uint64_t worker, int64_t started, uint32_t peer_no)
+{
+	const struct listed *holder;
+	bool may;
+
+	pthread_mutex_lock(&f->lock);
+	holder = holder_of(f, peer_no);
+	may = !holder || holder->worker->id == worker || node_of(holder)->state != NODE_UP ||
+	      (started > holder->worker->state->started &&
+	       !lists_peer(find(f, worker, false), peer_no));
+	pthread_mutex_unlock(&f->lock);
+	return may;
+}
+
+bool fleet_node(struct fleet *f, uint32_t peer_no, struct worker_node *out)
+{
+	const struct listed *holder;
+
+	pthread_mutex_lock(&f->lock);
+	holder = holder_of(f, peer_no);
+	if (holder)
+		*out = pb_to_node(node_of(holder));
+	pthread_mutex_unlock(&f->lock);
+	return holder != NULL;
+}
+
+bool fleet_node_at(struct fleet *f, size_t i, struct worker_node *out, bool *here)
+{
+	bool found;
+
+	pthread_mutex_lock(&f->lock);
+	found = i < f->n_nodes;
+	if (found) {
+		*out = pb_to_node(node_of(&f->nodes[i]));
+		*here = f->nodes[i].worker->member == FLEET_HERE;
+	}
+	pthread_mutex_unlock(&f->lock);
+	return found;
+}
+
+bool fleet_progress(struct fleet *f, uint32_t peer_no, struct slice cid, struct kubo_progress *out)
+{
+	const struct listed *holder;
+	bool found = false;
+
+	pthread_mutex_lock(&f->lock);
+	holder = holder_of(f, peer_no);
+	for (size_t i = 0; holder && !found && i < holder->worker->state->n_fetches; i++) {
+		const PbFetch *fetch = holder->worker->state->fetches[i];
+
+		found = fetch->peer == peer_no && slice_eq(grpc_slice(fetch->cid), cid);
+		if (found)
+			*out = (struct kubo_progress){ fetch->blocks, fetch->bytes };
+	}
+	pthread_mutex_unlock(&f->lock);
+	return found;
+}

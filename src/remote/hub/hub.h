@@ -1,0 +1,73 @@
+/*
+ * hub.h -- a server's connections to remote workers, to the other servers and to NATS.
+ *
+ * It routes what the local bus publishes:
+ *
+ *	pin.request, pin.status   to the owner of the CID's shard
+ *	pin.assign, pin.confirm   to the worker that holds the peer, through the server that it polls
+ *
+ * NATS carries a message when both ends are connected to it, and gRPC otherwise.  Whenever messages
+ * may have been lost, their receivers are told to read the store (rule R1).
+ */
+#pragma once
+
+#include "bus/nats/target.h"
+#include "grpc/server.h"
+#include "remote/hub/fleet.h"
+#include "remote/hub/mesh.h"
+#include "service/events.h"
+#include "service/keys.h"
+
+struct hub_options { /* what it points to outlives the hub */
+	struct store *store;
+	struct clock *clock;
+	struct rand *rand;
+	struct bus *bus; /* a local one */
+	struct cluster *cluster;
+	struct keys *keys;
+	struct events *events;
+	struct tracer *tracer;   /* may be NULL */
+	struct worker *worker;   /* of this process; NULL: none */
+	bool clustered;          /* other servers share the store */
+	const char *ca_file;     /* for their certificates; NULL: the system's */
+	struct nats_target nats; /* without URLs: none */
+	unsigned nats_replicas;
+	size_t queue_max;
+
+	void *ctx; /* of the callbacks, which any thread calls */
+	/* An assignment has left this process. */
+	void (*assigned)(void *ctx, const struct bus_msg *msg);
+	/* Another server has changed the status of a request for the CID. */
+	void (*changed)(void *ctx, struct slice cid);
+	/* Answers another server's query about this one's shards. */
+	void (*summarize)(void *ctx, const PbSummaryQuery *query, PbSummary *out,
+			  struct arena *mem);
+};
+
+struct hub;
+
+/* Installs itself as the router of the bus. */
+bool hub_start(const struct hub_options *options, struct hub **out, struct err *err) MUST_CHECK;
+
+/* Stops receiving from NATS.  Publishing still works until hub_free().  NULL is fine for both. */
+void hub_stop(struct hub *hub);
+void hub_free(struct hub *hub);
+
+/* Adds the services Workers and, in a cluster, Members. */
+void hub_add_services(struct hub *hub, struct grpc_server *server);
+
+/* Follows a change of the cluster's members.  For one thread. */
+void hub_set_members(struct hub *hub, const struct members_view *view);
+
+/* Records a status change that this server made, and sends it to the others. */
+void hub_status_changed(struct hub *hub, const struct pin_event *event);
+
+/* Makes the other servers forget their cached keys. */
+void hub_keys_changed(struct hub *hub);
+
+/* The parts of a hub.  The mesh is NULL outside a cluster. */
+struct fleet *hub_fleet(struct hub *hub);
+struct mesh *hub_mesh(struct hub *hub);
+
+/* Failures of the connection to NATS so far. */
+uint64_t hub_nats_failures(struct hub *hub);

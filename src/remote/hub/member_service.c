@@ -1,0 +1,106 @@
+/* The gRPC service Members: what a server receives from the others. */
+#include <openssl/crypto.h>
+
+#include "base/log.h"
+#include "bus/bus_json.h"
+#include "bus/local/bus_local.h"
+#include "remote/hub/routing.h"
+
+static bool admit(struct grpc_call *call, struct err *err UNUSED)
+{
+	const struct slice *header = http_header_get(call->req, "authorization");
+	const struct hub *hub = call->ctx;
+	const size_t skip = strlen("Bearer ");
+
+	return (header && header->len == skip + SECRET_LEN &&
+		CRYPTO_memcmp(header->ptr + skip, hub->secret, SECRET_LEN) == 0) ||
+	       grpc_fail(call, GRPC_UNAUTHENTICATED, "the caller is not a server of this cluster");
+}
+
+/* It is not sent on, so that different views cannot make it circle. */
+static void take_message(struct hub *hub, struct slice json, struct arena *mem)
+{
+	struct bus_msg msg;
+	struct err err;
+
+	if (!bus_json_read(json, mem, &msg, &err)) {
+		log_err(LOG_WARN, &err, "ignoring a message from another server");
+	} else if (bus_topic_per_peer(msg.topic)) {
+		fleet_send_message(hub->fleet, fleet_route_of_peer(hub->fleet, msg.peer_no).worker,
+				   &msg);
+	} else {
+		message_continue_trace(&msg, hub->options.tracer);
+		bus_local_deliver(hub->options.bus, &msg, 1);
+	}
+}
+
+static void take_change(struct hub *hub, const PbStatusChange *change)
+{
+	struct pin_event event = { .owner = slice_str(change->owner),
+				   .cid = grpc_slice(change->cid),
+				   .cid_base = (uint8_t)change->cid_base,
+				   .status = (uint8_t)change->status,
+				   .removed = change->removed };
+
+	if (change->id.len != sizeof(event.id) || change->status >= STATUS_COUNT ||
+	    event.cid.len == 0)
+		return;
+	memcpy(&event.id, change->id.data, sizeof(event.id));
+	events_add(hub->options.events, &event);
+	hub->options.changed(hub->options.ctx, event.cid);
+}
+
+static void take_item(struct hub *hub, const PbItem *item, unsigned sender, struct arena *mem)
+{
+	if (item->kind_case == ITEM_KIND(MESSAGE))
+		take_message(hub, grpc_slice(item->message), mem);
+	else if (item->kind_case == ITEM_KIND(ORDER))
+		fleet_send(hub->fleet, item->order->worker, item);
+	else if (item->kind_case == ITEM_KIND(ANSWER))
+		(void)hub_take_answer(hub, item->answer);
+	else if (item->kind_case == ITEM_KIND(STATE))
+		fleet_set_state(hub->fleet, item->state);
+	else if (item->kind_case == ITEM_KIND(ATTACHMENT) && sender < MEMBERS_MAX)
+		(void)fleet_attach(hub->fleet, item->attachment->worker, item->attachment->poll,
+				   sender);
+	else if (item->kind_case == ITEM_KIND(CHANGE))
+		take_change(hub, item->change);
+	else if (item->kind_case == ITEM_KIND(KEYS_CHANGED))
+		keys_forget_cached(hub->options.keys);
+}
+
+static bool deliver(struct grpc_call *call, struct err *err UNUSED)
+{
+	const PbBatch *batch = call->request;
+	struct hub *hub = call->ctx;
+
+	if (batch->lost) {
+		bus_local_lose(hub->options.bus, BUS_PIN_REQUEST, 0);
+		fleet_resync(hub->fleet);
+		events_gap(hub->options.events);
+		keys_forget_cached(hub->options.keys);
+	}
+	for (size_t i = 0; i < batch->n_items; i++)
+		take_item(hub, batch->items[i], batch->sender, call->mem);
+	return reply_nothing(call);
+}
+
+static bool summarize(struct grpc_call *call, struct err *err UNUSED)
+{
+	PbSummary *summary = PB_NEW(summary, call->mem);
+	const struct hub *hub = call->ctx;
+
+	hub->options.summarize(hub->options.ctx, call->request, summary, call->mem);
+	return grpc_reply(call, &summary->base);
+}
+
+struct grpc_service hub_member_service(struct hub *hub)
+{
+	static const struct grpc_method methods[] = {
+		{ "Deliver", PB_TYPE(batch), deliver },
+		{ "Summarize", PB_TYPE(summary_query), summarize },
+	};
+
+	return (struct grpc_service){ "pinfold.v1.Members", methods, ARRAY_LEN(methods), hub, admit,
+				      REQUEST_MAX };
+}

@@ -1,0 +1,67 @@
+/* routing.h -- what the files of the hub share. */
+#pragma once
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "bus/nats/link.h"
+#include "remote/hub/hub.h"
+#include "service/bindings.h"
+
+#define SECRET_LEN 64 /* hex digits */
+
+struct hub {
+	struct hub_options options;
+	struct fleet *fleet;
+	struct mesh *mesh;      /* NULL: not in a cluster */
+	struct nats_link *nats; /* NULL: none */
+	struct binding_cache *bindings;
+	char secret[SECRET_LEN + 1];        /* by which servers know each other */
+	uint8_t shard_key[SIPHASH_KEY_LEN]; /* a closing store still publishes */
+	_Atomic uint64_t present;           /* members */
+	atomic_uint self;
+	pthread_mutex_t lock; /* of `open_orders` */
+	LIST_HEAD(, open_order) open_orders;
+};
+
+/* ---- hub.c ---- */
+
+/* Queues a message here or sends it on.  It has been validated. */
+void hub_route(struct hub *hub, const struct bus_msg *msg);
+
+/* Sends an order to its worker.  False if no way is known. */
+bool hub_route_order(struct hub *hub, PbOrder *order);
+
+/* Sends an item to all other servers, if there are any. */
+void hub_broadcast(struct hub *hub, const PbItem *item);
+
+/* Whether this process's own worker has that peer's node, and it is up. */
+bool hub_is_local_peer(struct hub *hub, uint32_t peer_no);
+
+/* ---- orders.c ---- */
+
+/* Gives an answer to the thread that waits for it.  False if none does. */
+bool hub_take_answer(struct hub *hub, const PbAnswer *answer);
+
+/* ---- the services ---- */
+
+struct worker_caller { /* grpc_call.caller of the service Workers */
+	const char *credential;
+	uint64_t id;
+	int64_t started;
+};
+
+/* ERR_DENIED unless the peer is bound to the caller, and ERR_EXHAUSTED if it is a standby. */
+bool worker_check_peer(struct grpc_call *call, uint32_t peer_no, struct err *err) MUST_CHECK;
+
+/* Replies with a message that has no fields, or one number. */
+bool reply_nothing(struct grpc_call *call);
+bool reply_number(struct grpc_call *call, uint64_t number);
+
+grpc_handler call_join, call_introduce, call_report, call_sync, call_assignment, call_holdings,
+	call_neighbours, call_owner_limit, call_denied, call_deny_changes, call_owns_pin,
+	call_check_unpins;
+
+/* The gRPC services Workers and Members. */
+struct grpc_service hub_worker_service(struct hub *hub);
+struct grpc_service hub_member_service(struct hub *hub);

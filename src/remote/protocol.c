@@ -1,0 +1,138 @@
+#include "remote/protocol.h"
+
+#include <stdio.h>
+
+char **pb_texts(struct slice_list list, struct arena *mem)
+{
+	char **texts = arena_new_array(mem, char *, list.n);
+
+	for (size_t i = 0; i < list.n; i++)
+		texts[i] = grpc_text(list.at[i], mem);
+	return texts;
+}
+
+struct slice_list pb_slices(char *const *texts, size_t n, struct arena *mem)
+{
+	struct slice_list list = { arena_new_array(mem, struct slice, n), n };
+
+	for (size_t i = 0; i < n; i++)
+		list.at[i] = slice_str(texts[i]);
+	return list;
+}
+
+void pb_set_witnesses(PbUnpinCheck *to, const struct witness *witnesses, size_t n,
+		      struct arena *mem)
+{
+	to->witnesses = arena_new_array(mem, PbWitness *, n);
+	to->n_witnesses = n;
+	for (size_t i = 0; i < n; i++) {
+		to->witnesses[i] = PB_NEW(witness, mem);
+		to->witnesses[i]->peer = witnesses[i].peer_no;
+		to->witnesses[i]->gen = witnesses[i].gen;
+		to->witnesses[i]->mode = witnesses[i].mode;
+	}
+}
+
+struct witness *pb_witnesses(const PbUnpinCheck *from, struct arena *mem)
+{
+	struct witness *all = arena_new_array(mem, struct witness, from->n_witnesses);
+
+	for (size_t i = 0; i < from->n_witnesses; i++) {
+		const PbWitness *w = from->witnesses[i];
+
+		all[i] = (struct witness){ w->peer, w->gen, w->mode ? PIN_RECURSIVE : PIN_DIRECT };
+	}
+	return all;
+}
+
+PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
+{
+	PbNodeState *s = PB_NEW(node_state, mem);
+
+	s->state = node->state;
+	s->gc = node->gc;
+	s->verify_state = node->verification.state;
+	s->peer_id = arena_printf(mem, "%s", node->peer_id);
+	s->url = arena_printf(mem, "%s", node->url);
+	s->down_reason = arena_printf(mem, "%s", node->down_reason);
+	s->peer = node->peer_no;
+	s->queued = node->queued;
+	s->retrying = node->retrying;
+	s->active = node->active;
+	s->failed = node->failed;
+	s->lost = node->lost;
+	s->foreign = node->foreign;
+	s->compared_at = node->compared_at;
+	s->free_bytes = node->free_bytes;
+	s->used_bytes = node->used_bytes;
+	s->gc_at = node->gc_at;
+	s->gc_collected = node->gc_collected;
+	s->gc_failed = node->gc_failed;
+	s->verify_started_at = node->verification.started_at;
+	s->verify_finished_at = node->verification.finished_at;
+	s->verify_found = node->verification.found;
+	s->verify_foreign = node->verification.foreign;
+	s->verify_stray = node->verification.stray;
+	s->verify_lost = node->verification.lost;
+	s->verify_repaired = node->verification.repaired;
+	return s;
+}
+
+struct worker_node pb_to_node(const PbNodeState *state)
+{
+	struct worker_node node = {
+		.state = state->state <= NODE_GONE ? state->state : NODE_UNKNOWN,
+		.gc = state->gc <= GC_RUNNING ? state->gc : GC_NONE,
+		.verification.state =
+			state->verify_state < VERIFY_STATES ? state->verify_state : VERIFY_NONE,
+		.peer_no = state->peer,
+		.queued = state->queued,
+		.retrying = state->retrying,
+		.active = state->active,
+		.failed = state->failed,
+		.lost = state->lost,
+		.foreign = state->foreign,
+		.compared_at = state->compared_at,
+		.free_bytes = state->free_bytes,
+		.used_bytes = state->used_bytes,
+		.gc_at = state->gc_at,
+		.gc_collected = state->gc_collected,
+		.gc_failed = state->gc_failed,
+		.verification.started_at = state->verify_started_at,
+		.verification.finished_at = state->verify_finished_at,
+		.verification.found = state->verify_found,
+		.verification.foreign = state->verify_foreign,
+		.verification.stray = state->verify_stray,
+		.verification.lost = state->verify_lost,
+		.verification.repaired = state->verify_repaired,
+	};
+
+	snprintf(node.peer_id, sizeof(node.peer_id), "%s", state->peer_id);
+	snprintf(node.url, sizeof(node.url), "%s", state->url);
+	snprintf(node.down_reason, sizeof(node.down_reason), "%s", state->down_reason);
+	return node;
+}
+
+struct bus_msg message_with_trace(const struct bus_msg *msg, struct tracer *tracer,
+				  char text[TRACEPARENT_LEN + 1])
+{
+	const struct span_ref span = span_of_cid(tracer, msg->cid);
+	struct bus_msg traced = *msg;
+
+	if (span.tracer) {
+		traceparent_format(&span.context, text);
+		traced.trace = slice_str(text);
+	}
+	return traced;
+}
+
+void message_continue_trace(const struct bus_msg *msg, struct tracer *tracer)
+{
+	struct span_ref span = { .tracer = tracer };
+
+	if (tracer && msg->trace.len > 0 && traceparent_parse(msg->trace, &span.context)) {
+		SPAN_REF_SCOPE(span);
+
+		span_bind_cid(msg->cid);
+	}
+}

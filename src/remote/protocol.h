@@ -1,0 +1,79 @@
+/*
+ * protocol.h -- short names for the messages of proto/pinfold/v1/cluster.proto, and the conversions
+ * that both servers and workers need.
+ */
+#pragma once
+
+#include <pinfold/v1/cluster.pb-c.h>
+
+#include "bus/bus.h"
+#include "grpc/wire.h"
+#include "role/worker/worker.h"
+#include "tracing/tracer.h"
+
+typedef Pinfold__V1__Nothing PbNothing;
+typedef Pinfold__V1__Number PbNumber;
+typedef Pinfold__V1__Name PbName;
+typedef Pinfold__V1__Welcome PbWelcome;
+typedef Pinfold__V1__Introduction PbIntroduction;
+typedef Pinfold__V1__NodeReport PbNodeReport;
+typedef Pinfold__V1__PeerQuery PbPeerQuery;
+typedef Pinfold__V1__Assignments PbAssignments;
+typedef Pinfold__V1__Holdings PbHoldings;
+typedef Pinfold__V1__Holding PbHolding;
+typedef Pinfold__V1__Neighbours PbNeighbours;
+typedef Pinfold__V1__PinQuery PbPinQuery;
+typedef Pinfold__V1__Denial PbDenial;
+typedef Pinfold__V1__UnpinChecks PbUnpinChecks;
+typedef Pinfold__V1__UnpinCheck PbUnpinCheck;
+typedef Pinfold__V1__Witness PbWitness;
+typedef Pinfold__V1__Batch PbBatch;
+typedef Pinfold__V1__Item PbItem;
+typedef Pinfold__V1__WorkerState PbWorkerState;
+typedef Pinfold__V1__NodeState PbNodeState;
+typedef Pinfold__V1__Fetch PbFetch;
+typedef Pinfold__V1__Attachment PbAttachment;
+typedef Pinfold__V1__StatusChange PbStatusChange;
+typedef Pinfold__V1__Order PbOrder;
+typedef Pinfold__V1__Answer PbAnswer;
+typedef Pinfold__V1__SummaryQuery PbSummaryQuery;
+typedef Pinfold__V1__Summary PbSummary;
+typedef Pinfold__V1__CidCopies PbCidCopies;
+
+#define PB_TYPE(name)     (&pinfold__v1__##name##__descriptor)
+#define PB_NEW(name, mem) grpc_new_message(PB_TYPE(name), mem)
+#define ITEM_KIND(name)   PINFOLD__V1__ITEM__KIND_##name
+#define ORDER_KIND(name)  PINFOLD__V1__ORDER__KIND__##name
+
+/* The address of an item of that kind, for the current block. */
+#define ITEM(KIND, member, value)                                         \
+	(&(const PbItem){ .base = PROTOBUF_C_MESSAGE_INIT(PB_TYPE(item)), \
+			  .kind_case = ITEM_KIND(KIND),                   \
+			  .member = (value) })
+
+#define WORKER_HEADER   "pinfold-worker"
+#define POLL_WAIT_US    (3 * US_PER_S)
+#define STATE_PERIOD_US (3 * US_PER_S) /* a worker sends its state at least this often */
+#define BATCH_BYTES     (1024 * 1024)  /* a batch ends with the item that exceeds this */
+#define REQUEST_MAX     (8 * 1024 * 1024)
+#define QUERY_LIMIT_MAX 65536
+
+/* Lists of strings, in `mem`. */
+char **pb_texts(struct slice_list list, struct arena *mem);
+struct slice_list pb_slices(char *const *texts, size_t n, struct arena *mem);
+
+/* Witnesses to and from a check, in `mem`. */
+void pb_set_witnesses(PbUnpinCheck *to, const struct witness *witnesses, size_t n,
+		      struct arena *mem);
+struct witness *pb_witnesses(const PbUnpinCheck *from, struct arena *mem);
+
+/* The state of a node.  Unknown enum values become the first one. */
+PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem);
+struct worker_node pb_to_node(const PbNodeState *state);
+
+/* A copy of a message with the trace context of its CID, which is written into `text`. */
+struct bus_msg message_with_trace(const struct bus_msg *msg, struct tracer *tracer,
+				  char text[TRACEPARENT_LEN + 1]);
+
+/* Makes the message's trace the one of its CID in this process. */
+void message_continue_trace(const struct bus_msg *msg, struct tracer *tracer);

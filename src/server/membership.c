@@ -1,0 +1,109 @@
+/* A server's part in a cluster: its lease, and what follows from a change of the members. */
+#include <limits.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "server/process.h"
+
+/* The URL of the listener, with the host name for an address that stands for all interfaces. */
+static const char *own_address(struct server *s)
+{
+	static const char *const any[] = { "://0.0.0.0:", "://[::]:" };
+	char host[HOST_NAME_MAX + 1] = "";
+
+	if (*s->config->cluster.address)
+		return s->config->cluster.address;
+	for (size_t i = 0; i < ARRAY_LEN(any); i++) {
+		const char *at = strstr(s->url, any[i]);
+
+		if (at && gethostname(host, sizeof(host) - 1) == 0)
+			return arena_printf(s->mem, "%.*s://%s:%s", (int)(at - s->url), s->url,
+					    host, at + strlen(any[i]));
+	}
+	return s->url;
+}
+
+static uint64_t owned_shards(void *server)
+{
+	return atomic_load(&((struct server *)server)->shards);
+}
+
+struct shard_source membership_shards(struct server *s)
+{
+	return (struct shard_source){ s->clustered ? owned_shards : NULL, s };
+}
+
+static void follow(struct server *s, const struct members_view *view)
+{
+	unsigned servers = (unsigned)__builtin_popcountll(view->present);
+	uint64_t shards = members_shards(view->present, view->self);
+
+	if (view->self != MEMBER_NONE)
+		store_set_member(s->store, view->self);
+	api_set_servers(s->api, servers);
+	reservations_set_servers(s->reservations, servers);
+	if (atomic_exchange(&s->shards, shards) != shards)
+		summaries_keep_shards(s, shards);
+	hub_set_members(s->hub, view);
+	role_thread_knock(s->reconciler_thread);
+	role_thread_knock(s->ttl_thread);
+	if (shards)
+		log_info("the cluster has %u server%s; this one owns shards %d to %d", servers,
+			 servers == 1 ? "" : "s", __builtin_ctzll(shards),
+			 63 - __builtin_clzll(shards));
+}
+
+static bool step(void *server, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
+{
+	struct server *s = server;
+	struct members_view view;
+
+	if (!members_step(s->members, due_us, err))
+		return false;
+	members_view(s->members, &view);
+	if (view.version != s->members_version)
+		follow(s, &view);
+	s->members_version = view.version;
+	return true;
+}
+
+bool membership_start(struct server *s, struct err *err)
+{
+	const struct role_thread_options thread = { "members", s, step, .clock = &s->clock };
+	int64_t due_us;
+
+	s->members = members_new(&(struct members_options){
+		s->store, &s->clock, &s->rand, own_address(s), s->config->cluster.lease_us });
+	while (atomic_load(&s->shards) == 0) /* another server may take the same number first */
+		if (!step(s, 0, &due_us, err))
+			return false;
+	return role_thread_start(&thread, &s->members_thread, err);
+}
+
+void membership_leave(struct server *s)
+{
+	struct members_view view;
+	struct err err;
+
+	if (!s->members_thread)
+		return;
+	role_thread_stop(s->members_thread);
+	s->members_thread = NULL;
+	if (!members_leave(s->members, &err)) {
+		log_err(LOG_WARN, &err,
+			"cannot leave the cluster; the shards move after cluster.lease");
+		return;
+	}
+	members_view(s->members, &view);
+	s->was_last_member = view.present == 0;
+	follow(s, &view);
+}
+
+bool membership_view(void *server, struct members_view *out)
+{
+	struct members *members = ((struct server *)server)->members;
+
+	if (members)
+		members_view(members, out);
+	return members != NULL;
+}

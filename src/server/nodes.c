@@ -1,0 +1,233 @@
+/* What the API asks about Kubo nodes, of this process's worker or else of a remote one. */
+#include "kubo/kubo_curl.h"
+#include "remote/hub/orders.h"
+#include "server/added_nodes.h"
+#include "server/process.h"
+
+/* A node that is down here may be up for a remote worker. */
+static bool is_remote(const struct server *s, uint32_t peer_no)
+{
+	struct worker_node local, remote;
+
+	return !s->worker || !worker_node_of(s->worker, peer_no, &local) ||
+	       (local.state != NODE_UP && fleet_node(hub_fleet(s->hub), peer_no, &remote));
+}
+
+static bool order_verify(void *server, uint32_t peer_no)
+{
+	struct server *s = server;
+
+	return is_remote(s, peer_no) ? hub_order_verify(s->hub, peer_no)
+				     : worker_order_verify(s->worker, peer_no);
+}
+
+static enum worker_gc order_gc(void *server, uint32_t peer_no)
+{
+	struct server *s = server;
+
+	return is_remote(s, peer_no) ? hub_order_gc(s->hub, peer_no)
+				     : worker_order_gc(s->worker, peer_no);
+}
+
+static bool node_of(void *server, uint32_t peer_no, struct worker_node *out)
+{
+	struct server *s = server;
+
+	return is_remote(s, peer_no) ? fleet_node(hub_fleet(s->hub), peer_no, out)
+				     : worker_node_of(s->worker, peer_no, out);
+}
+
+static bool node_at(void *server, unsigned i, struct worker_node *out)
+{
+	struct server *s = server;
+	unsigned n_local = s->worker ? worker_node_count(s->worker) : 0;
+	bool here;
+
+	return i < n_local ? worker_node_at(s->worker, i, out)
+			   : fleet_node_at(hub_fleet(s->hub), i - n_local, out, &here);
+}
+
+static bool progress(void *server, uint32_t peer_no, struct slice cid, struct kubo_progress *out)
+{
+	struct server *s = server;
+
+	return is_remote(s, peer_no) ? fleet_progress(hub_fleet(s->hub), peer_no, cid, out)
+				     : worker_progress(s->worker, peer_no, cid, out);
+}
+
+static bool lend_node(void *server, uint32_t peer_no, struct worker_loan *out)
+{
+	struct server *s = server;
+
+	return is_remote(s, peer_no) ? hub_lend(s->hub, peer_no, out)
+				     : worker_lend(s->worker, peer_no, out);
+}
+
+static bool make_client(void *server, uint32_t peer_no, struct kubo **out, struct err *err)
+{
+	struct server *s = server;
+	bool remote = is_remote(s, peer_no);
+	struct kubo_node node;
+
+	*out = remote ? hub_kubo(s->hub, peer_no) : NULL;
+	return remote || !worker_kubo_of(s->worker, peer_no, &node) ||
+	       node_client_new(&s->clock, &node, out, err);
+}
+
+/* ---- nodes that are added at run time ---- */
+
+/* Leaves all URLs that were added for a peer `but` one: where it answered last, and where it
+ * answered before it moved. */
+static bool leave_urls(struct server *s, const struct peer_row *peer, struct slice but,
+		       struct arena *mem, struct err *err)
+{
+	struct slice url = arena_copy(mem, peer->url);
+	struct worker_node node;
+	unsigned i = 0;
+
+	for (;;) {
+		bool dropped = false;
+
+		if (!slice_eq(url, but) &&
+		    !added_nodes_drop(s->store, url, peer, mem, &dropped, err))
+			return false;
+		if (dropped)
+			worker_drop_node(s->worker, url);
+		do {
+			if (!worker_node_at(s->worker, i++, &node))
+				return true;
+		} while (!slice_eq_str(peer->peer_id, node.peer_id));
+		url = arena_copy(mem, slice_str(node.url));
+	}
+}
+
+static bool leave_peer(void *ctx, const struct peer_row *peer, struct arena *mem, struct err *err)
+{
+	return leave_urls(ctx, peer, (struct slice){ 0 }, mem, err);
+}
+
+static bool leave_url(void *ctx, struct slice url, struct arena *mem, bool *dropped,
+		      struct err *err)
+{
+	const struct peer_row nobody = { .last_seen = INT64_MAX };
+	struct server *s = ctx;
+
+	if (!added_nodes_drop(s->store, url, &nobody, mem, dropped, err))
+		return false;
+	if (*dropped)
+		worker_drop_node(s->worker, url);
+	return true;
+}
+
+/* It was added where it is now: one URL of a peer is enough, and the newest is right. */
+static bool move_to(struct server *s, struct slice peer_id, struct slice url, struct arena *mem,
+		    struct err *err)
+{
+	struct peer_row *rows;
+	size_t n;
+
+	if (!store_peers(s->store, mem, &rows, &n, err))
+		return false;
+	for (size_t i = 0; i < n; i++)
+		if (slice_eq(rows[i].peer_id, peer_id))
+			return leave_urls(s, &rows[i], url, mem, err);
+	return true;
+}
+
+/* Which peer it is says nothing: one that moved is driven at its old URL yet, where nobody answers.
+ * Of two URLs of one Kubo the worker takes one that does. */
+static bool driven(struct server *s, struct slice url)
+{
+	struct worker_node node;
+
+	for (unsigned i = 0; worker_node_at(s->worker, i, &node); i++)
+		if (slice_eq_str(url, node.url))
+			return true;
+	return false;
+}
+
+static struct kubo_node added_node(struct server *s, struct slice url, struct arena *mem)
+{
+	const struct config_kubo *k = &s->config->added_kubo;
+
+	return (struct kubo_node){
+		.url = arena_printf(mem, "%.*s", SLICE_FMT(url)),
+		.auth = k->auth,
+		.secret = k->secret,
+		.ca_file = k->ca_file,
+	};
+}
+
+static bool add_peer(void *ctx, struct slice url, struct arena *mem, struct slice *peer_id,
+		     struct err *err)
+{
+	struct server *s = ctx;
+	const struct worker_node_options node = { .kubo = added_node(s, url, mem) };
+
+	if (!added_node_ask(&s->clock, &node.kubo, s->config->worker.heartbeat_timeout_us,
+			    !s->policies.worker.take_adopted, mem, peer_id, err))
+		return false;
+	if (!driven(s, url)) {
+		if (!added_nodes_keep(s->store, url, mem, err))
+			return false;
+		worker_add_node(s->worker, &node);
+	}
+	return move_to(s, *peer_id, url, mem, err);
+}
+
+/* Nodes that were added before the restart. */
+static bool drive_added(struct server *s, struct err *err)
+{
+	struct slice_list added;
+
+	if (!added_nodes_load(s->store, s->mem, &added, err))
+		return false;
+	for (size_t i = 0; i < added.n; i++)
+		worker_add_node(s->worker, &(struct worker_node_options){
+						   .kubo = added_node(s, added.at[i], s->mem) });
+	return true;
+}
+
+static bool refuse_url(void *server UNUSED, struct slice url UNUSED, struct arena *mem UNUSED,
+		       struct slice *peer_id UNUSED, struct err *err)
+{
+	return err_set(
+		err, ERR_INVALID,
+		"this server does not connect to Kubo nodes; start `pinfold worker --kubo URL` "
+		"beside the node, and it joins by itself");
+}
+
+bool nodes_make_worker(struct server *s, struct err *err)
+{
+	const struct config *c = s->config;
+	struct kubo *kubo;
+
+	if (!kubo_curl_new(&s->clock, &kubo, err))
+		return false;
+	kubo_set_tracer(kubo, s->tracer);
+	return worker_new(&(struct worker_options){ .kubo = kubo,
+						    .cluster = s->cluster,
+						    .bus = s->bus,
+						    .clock = &s->clock,
+						    .rand = &s->rand,
+						    .store_id = store_id(s->store),
+						    .policy = &s->policies.worker,
+						    .nodes = policies_nodes(c, s->mem),
+						    .n_nodes = (unsigned)c->n_kubo },
+			  &s->worker, err) &&
+	       drive_added(s, err);
+}
+
+void nodes_offer(const struct server *s, struct api_options *api)
+{
+	api->orders.collect = order_gc;
+	api->orders.verify = order_verify;
+	api->orders.node = node_of;
+	api->orders.node_at = node_at;
+	api->orders.progress = progress;
+	api->orders.kubo = make_client;
+	api->orders.lend = lend_node;
+	api->add_peer = s->worker ? add_peer : refuse_url;
+	api->leave_peer = s->worker ? leave_peer : NULL;
+	api->leave_url = s->worker ? leave_url : NULL;
+}

@@ -1,0 +1,94 @@
+/* process.h -- the parts of a server; private to server/. */
+#pragma once
+
+#include <stdatomic.h>
+
+#include "remote/hub/hub.h"
+#include "role/api/api.h"
+#include "role/planner/planner.h"
+#include "role/ttl/ttl.h"
+#include "server/counting.h"
+#include "server/identity.h"
+#include "server/policies.h"
+#include "server/role_thread.h"
+#include "server/scylla/cluster_store.h"
+#include "store/mem/store_mem.h"
+
+struct server {
+	const struct config *config;
+	struct arena *mem; /* what options point to */
+	struct clock clock;
+	struct rand rand;
+	struct metrics *metrics;
+	struct counting counting;
+	struct tracer *tracer; /* NULL: tracing is off */
+	struct store_mem *store_mem;
+	struct store *store;
+	struct cluster_store *cluster_store; /* that `store` is of; NULL: a store of our own */
+	struct bus *bus;
+	struct policies policies;
+	struct planner *planner;
+	struct reconciler *reconciler;
+	struct ttl *ttl;
+	struct held_back *held_back;
+	_Atomic int64_t held_back_since; /* mono */
+	struct unplaced *unplaced;
+	struct bucket_events *bucket_events;
+	struct peer_watch *watch;
+	struct reservations *reservations;
+	struct throttles *throttles;
+	struct cluster *cluster;
+	struct worker *worker; /* NULL: all workers are remote */
+	struct events *events;
+	struct hub *hub;
+	bool clustered; /* one of several active servers */
+	bool was_last_member;
+	struct role_thread *billing_thread;
+	struct members *_Atomic members;
+	uint64_t members_version; /* that was followed last */
+	_Atomic uint64_t shards;
+	struct role_thread *fleet_thread, *members_thread;
+	struct role_thread *planner_thread, *reconciler_thread, *ttl_thread, *worker_thread;
+	struct pins *pins;
+	struct identity identity;
+	struct api *api;
+	struct grpc_server grpc;
+	struct http_server *http;
+	struct http_server *ipfs_cluster_http; /* NULL: off */
+	atomic_uint at_work;                   /* threads that run a handler */
+	unsigned processors;
+	char url[300];
+};
+
+/* ---- nodes.c ---- */
+
+/* Makes this process's own worker, with the configured nodes and those added at run time. */
+bool nodes_make_worker(struct server *s, struct err *err) MUST_CHECK;
+
+/* Sets the API's callbacks for nodes, whose context is the server. */
+void nodes_offer(const struct server *s, struct api_options *api);
+
+/* ---- summaries.c ---- */
+
+/* Sets the API's callbacks for what is known by shard, whose context is the server. */
+void summaries_offer(struct api_orders *orders);
+
+/* For hub_options.summarize. */
+void summaries_answer(void *server, const PbSummaryQuery *query, PbSummary *out, struct arena *mem);
+
+/* Forgets what is known of other shards. */
+void summaries_keep_shards(struct server *s, uint64_t shards);
+
+/* ---- membership.c ---- */
+
+/* The shards of this server; all if it is not clustered. */
+struct shard_source membership_shards(struct server *s);
+
+/* Joins the cluster, once the server listens. */
+bool membership_start(struct server *s, struct err *err) MUST_CHECK;
+
+/* Hands the shards over to the others.  Does nothing if it has not joined, or has left. */
+void membership_leave(struct server *s);
+
+/* For api_orders.members. */
+bool membership_view(void *server, struct members_view *out);

@@ -1,0 +1,175 @@
+#include "server/worker_process.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/log.h"
+#include "bus/local/bus_local.h"
+#include "config/config_nats.h"
+#include "kubo/kubo_curl.h"
+#include "remote/agent/agent.h"
+#include "remote/agent/remote_cluster.h"
+#include "server/policies.h"
+#include "server/role_thread.h"
+#include "server/tracing_env.h"
+
+#define RETRY_US (600 * US_PER_MS)
+
+struct worker_process {
+	const struct config *config;
+	struct arena *mem;
+	struct clock clock;
+	struct rand rand;
+	struct metrics *metrics; /* for the tracer */
+	struct tracer *tracer;
+	struct policies policies;
+	struct uplink *uplink;
+	const PbWelcome *welcome;
+	struct bus *bus;
+	struct cluster *cluster;
+	struct worker *worker;
+	struct agent *agent;
+	struct role_thread *worker_thread, *receiver, *sender;
+};
+
+static const char *or_null(const char *text)
+{
+	return *text ? text : NULL;
+}
+
+static bool open_uplink(struct worker_process *p, struct err *err)
+{
+	const struct config *c = p->config;
+	const struct uplink_options options = {
+		.urls = c->worker.servers.items,
+		.n_urls = c->worker.servers.n,
+		.client = { .token = or_null(c->worker.key),
+			    .ca_file = or_null(c->tls.ca_file),
+			    .cert_file = or_null(c->tls.cert_file),
+			    .key_file = or_null(c->tls.key_file) },
+		.clock = &p->clock,
+		.rand = &p->rand,
+	};
+
+	return uplink_new(&options, &p->uplink, err);
+}
+
+static bool greet(struct worker_process *p, bool (*stop)(void), struct err *err)
+{
+	int64_t ahead_us;
+
+	for (bool logged = false; !p->welcome; logged = true) {
+		CLEANUP(arena_free) struct arena *mem = arena_new();
+		const PbWelcome *welcome = uplink_hello(p->uplink, mem, err);
+
+		if (welcome) {
+			p->welcome = grpc_unpack(PB_TYPE(welcome), grpc_pack(&welcome->base, mem),
+						 p->mem);
+			break;
+		}
+		if (err->code != ERR_UNAVAILABLE && err->code != ERR_TIMEOUT)
+			return false;
+		if (!logged)
+			log_err(LOG_WARN, err, "waiting for a server");
+		if (stop())
+			return err_set(err, ERR_CANCELED, "stopped while waiting for a server");
+		usleep(RETRY_US);
+	}
+	ahead_us = clock_wall_us(&p->clock) - p->welcome->time;
+	if (llabs(ahead_us) > US_PER_MIN)
+		log_warn(
+			"this machine's clock is %lld s %s the server's; synchronise both with NTP",
+			llabs(ahead_us) / US_PER_S, ahead_us > 0 ? "ahead of" : "behind");
+	return true;
+}
+
+static bool make_worker(struct worker_process *p, struct err *err)
+{
+	const struct config *c = p->config;
+	struct kubo *kubo;
+
+	p->bus =
+		bus_local_new(&(struct bus_local_options){ .queue_max = (size_t)c->bus.queue_max });
+	p->cluster = remote_cluster_new(p->uplink, &p->clock);
+	if (!kubo_curl_new(&p->clock, &kubo, err))
+		return false;
+	kubo_set_tracer(kubo, p->tracer);
+	return worker_new(&(struct worker_options){ .kubo = kubo,
+						    .cluster = p->cluster,
+						    .bus = p->bus,
+						    .clock = &p->clock,
+						    .rand = &p->rand,
+						    .store_id = p->welcome->store_id,
+						    .policy = &p->policies.worker,
+						    .nodes = policies_nodes(c, p->mem),
+						    .n_nodes = (unsigned)c->n_kubo },
+			  &p->worker, err) &&
+	       agent_new(&(struct agent_options){ .uplink = p->uplink,
+						  .welcome = p->welcome,
+						  .bus = p->bus,
+						  .worker = p->worker,
+						  .clock = &p->clock,
+						  .tracer = p->tracer,
+						  .nats = config_nats(c),
+						  .queue_max = (size_t)c->bus.queue_max,
+						  .resync_us = c->worker.resync_us },
+			 &p->agent, err);
+}
+
+static bool step_worker(void *worker, int64_t until_us, int64_t *due_us, struct err *err)
+{
+	return worker_step(worker, until_us, due_us, err);
+}
+
+static bool start_threads(struct worker_process *p, struct err *err)
+{
+	const struct role_thread_options receiver = { "receiver", p->agent, agent_receive,
+						      agent_stop_receiving, .clock = &p->clock },
+					 sender = { "sender", p->agent, agent_send,
+						    agent_knock_sender, .clock = &p->clock },
+					 worker = { "worker", p->worker, step_worker, worker_knock,
+						    .clock = &p->clock };
+
+	return role_thread_start(&receiver, &p->receiver, err) &&
+	       role_thread_start(&sender, &p->sender, err) &&
+	       role_thread_start(&worker, &p->worker_thread, err);
+}
+
+bool worker_process_start(const struct config *config, bool (*stop)(void),
+			  struct worker_process **out, struct err *err)
+{
+	struct worker_process *p = xcalloc(1, sizeof(*p));
+
+	p->config = config;
+	p->mem = arena_new();
+	p->metrics = metrics_new();
+	clock_init_system(&p->clock);
+	rand_init_system(&p->rand);
+	if (!policies_read(config, p->mem, &p->policies, err) || !open_uplink(p, err) ||
+	    !greet(p, stop, err) || !tracing_from_env(p->mem, p->metrics, &p->tracer, err) ||
+	    !make_worker(p, err) || !start_threads(p, err)) {
+		worker_process_free(p);
+		return false;
+	}
+	*out = p;
+	return true;
+}
+
+void worker_process_free(struct worker_process *p)
+{
+	if (!p)
+		return;
+	role_thread_stop(p->worker_thread);
+	role_thread_stop(p->receiver);
+	role_thread_stop(p->sender);
+	agent_free(p->agent);
+	worker_free(p->worker);
+	cluster_free(p->cluster);
+	bus_close(p->bus);
+	uplink_free(p->uplink);
+	tracer_stop(p->tracer);
+	metrics_free(p->metrics);
+	arena_free(p->mem);
+	xfree(p);
+}
