@@ -1,7 +1,7 @@
 # The whole system in one thread from one seed; sim.h tells how.
 pinfold_sim = executable('pinfold-sim',
   'check.c', 'check_lists.c', 'fiber.c', 'main.c', 'operator.c', 'process.c', 'scenarios.c',
-  'sim.c', 'sim_bus.c', 'sim_kubo.c', 'users.c', 'world.c',
+  'sim.c', 'sim_bus.c', 'sim_cluster.c', 'sim_kubo.c', 'users.c', 'world.c',
   include_directories: test_inc,
   dependencies: [role, service, store, store_mem, fake_kubo, bus, allocator])
 

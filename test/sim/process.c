@@ -51,6 +51,11 @@ static const struct replan_policy replan_policy = REPLAN_POLICY(1000, 1000000);
 /* What is held back now goes in a later pass: before the world has to be at rest. */
 static const struct replan_policy guarded_policy = REPLAN_POLICY(10, 2);
 
+static struct shard_source shards_of(struct process *p)
+{
+	return p->members ? members_shard_source(p->members) : (struct shard_source){ 0 };
+}
+
 static struct replan_options replan_options(struct process *p)
 {
 	return (struct replan_options){ .store = p->store,
@@ -60,7 +65,8 @@ static struct replan_options replan_options(struct process *p)
 					.reservations = p->reservations,
 					.instance = p->instance,
 					.policy = p->sim->shape.guarded ? &guarded_policy
-									: &replan_policy };
+									: &replan_policy,
+					.shards = shards_of(p) };
 }
 
 /* A role's step failed: the real loop logs it and tries again, and so do we. */
@@ -91,8 +97,11 @@ static int64_t after_failure(struct role_fiber *rf, const struct err *err)
 static void run_planner(struct role_fiber *rf)
 {
 	CLEANUP(planner_free)
-	struct planner *p = planner_new(&(struct planner_options){
-		.replan = replan_options(rf->process), .poll_us = 5 * US_PER_S, .batch_max = 4 });
+	struct planner *p =
+		planner_new(&(struct planner_options){ .replan = replan_options(rf->process),
+						       .poll_us = 5 * US_PER_S,
+						       .batch_max = 4,
+						       .shards = shards_of(rf->process) });
 
 	STEP_LOOP(rf, planner_step(p, &due, &err));
 }
@@ -125,9 +134,53 @@ static void run_ttl(struct role_fiber *rf)
 	CLEANUP(ttl_free)
 	struct ttl *t = ttl_new(&(struct ttl_options){ .replan = replan_options(rf->process),
 						       .scan_us = SIM_EXPIRING_US,
-						       .batch_max = 8 });
+						       .batch_max = 8,
+						       .shards = shards_of(rf->process) });
 
 	STEP_LOOP(rf, ttl_step(t, &due, &err));
+}
+
+#define LEASE_US (30 * US_PER_S)
+
+static bool step_members(struct process *p, int64_t *due, struct err *err)
+{
+	const struct shard_source source = shards_of(p);
+	uint64_t before = shards_owned(&source), shared;
+
+	if (!members_step(p->members, due, err))
+		return false;
+	if (sim_chance(p->sim, p->sim->fault.stall))
+		*due += (int64_t)rand_below(&p->sim->rand.base, 3 * LEASE_US);
+	if (shards_owned(&source) == before)
+		return true;
+	for (struct process *other = p->sim->processes; other < p->sim->processes + SIM_PROCESSES;
+	     other++) {
+		const struct shard_source theirs = shards_of(other);
+
+		shared = shards_owned(&source) & shards_owned(&theirs);
+		if (other != p && other->members && shared)
+			sim_trace(p->sim, "shards %016llx have two owners",
+				  (unsigned long long)shared);
+	}
+	sim_trace(p->sim, "core %u owns shards %016llx", p->number,
+		  (unsigned long long)shards_owned(&source));
+	sim_knock(p, "reconciler");
+	sim_knock(p, "ttl");
+	return true;
+}
+
+static void run_members(struct role_fiber *rf)
+{
+	STEP_LOOP(rf, step_members(rf->process, &due, &err));
+}
+
+static void join_cluster(struct process *p)
+{
+	static const char *const addresses[SIM_CORES] = { "http://a", "http://b" };
+
+	p->members = members_new(&(struct members_options){
+		p->store, &p->clock, &p->rand.base, addresses[p->number % SIM_CORES], LEASE_US });
+	add_role(p, "members", run_members);
 }
 
 static struct worker_policy worker_policy(const struct sim *sim)
@@ -234,10 +287,13 @@ static void run_start(struct role_fiber *rf)
 		if (p->number == 0)
 			add_role(p, "operator", sim_operator);
 	} else if (strcmp(p->kind, "core") == 0) {
+		if (sim->shape.sharded)
+			join_cluster(p);
 		add_role(p, "planner", run_planner);
 		add_role(p, "reconciler", run_reconciler);
 		add_role(p, "ttl", run_ttl);
 	} else {
+		p->cluster = sim_cluster_attach(p, p->cluster);
 		add_role(p, "worker", run_worker);
 	}
 }
@@ -266,11 +322,13 @@ void sim_process_bury(struct sim *sim, struct process *p)
 	for (unsigned i = 0; i < p->n_roles; i++)
 		fiber_free(p->roles[i].fiber);
 	p->n_roles = 0;
+	members_free(p->members);
 	cluster_free(p->cluster);
 	peer_watch_free(p->watch);
 	reservations_free(p->reservations);
 	store_close(p->store);
 	bus_close(p->bus);
+	p->members = NULL;
 	p->cluster = NULL;
 	p->watch = NULL;
 	p->reservations = NULL;

@@ -11,6 +11,9 @@
  * and started again; Kubos restart, hang, fill up, lose pins and whole repositories; peers
  * are drained, paused and resumed; content appears that nobody had.
  *
+ * In half of the worlds the cores divide the shards by leases.  A core may stall until its lease
+ * expires and still work on its old shards, which then have two owners.  Workers' calls get lost.
+ *
  * Then the faults stop.  sim_check() (check.c) tells whether actual == desired and every
  * acknowledged request, change and deletion is honoured; the world has come to rest when
  * it finds nothing twice, with a whole sweep and a whole comparison in between, and
@@ -27,6 +30,7 @@
 #include "role/reconciler/reconciler.h"
 #include "role/ttl/ttl.h"
 #include "role/worker/worker.h"
+#include "service/members.h"
 #include "service/pins/pins.h"
 #include "store/mem/store_mem.h"
 
@@ -102,13 +106,16 @@ struct process {
 	struct cluster *cluster;
 	struct peer_watch *watch;
 	struct reservations *reservations;
-	struct role_fiber roles[4];
+	struct members *members; /* of a core in a sharded world; else NULL */
+	struct role_fiber roles[5];
 	unsigned n_roles, n_running;
 };
 
 struct sim_fault {                          /* per million calls, but for times */
 	unsigned unknown, late, lost, fail; /* of store calls */
 	unsigned drop, repeat;              /* of bus messages */
+	unsigned call;                      /* of each direction of a worker's calls */
+	unsigned stall;                     /* of lease renewals */
 	int64_t delay_us;                   /* of bus messages, at most */
 	int64_t skew_us;                    /* of clocks, at most, either way */
 	int64_t kill_us;                    /* a process dies about so often; 0 = never */
@@ -121,6 +128,7 @@ struct sim_shape {   /* what kind of world it is */
 	bool zoned;
 	bool take_adopted;
 	bool guarded; /* against many unpins that no end of a request explains */
+	bool sharded; /* the cores hold leases and divide the shards; otherwise each has all */
 };
 
 struct sim_bus;
@@ -185,6 +193,9 @@ bool sim_chance(struct sim *sim, unsigned ppm);
 struct sim_bus *sim_bus_new(struct sim *sim);
 void sim_bus_free(struct sim_bus *bus);
 struct bus *sim_bus_attach(struct sim_bus *bus, struct process *process);
+
+/* A worker's view of `server`, which it takes over, through a network that loses calls. */
+struct cluster *sim_cluster_attach(struct process *process, struct cluster *server);
 
 /* A Kubo client of one process, which it keeps in process->kubo: yields, dies with the process,
  * tells of removals. */

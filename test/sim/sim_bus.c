@@ -17,6 +17,10 @@ struct sim_bus {
 	struct sim *sim;
 	struct sim_msg *msgs;
 	LIST_HEAD(, sim_bus_handle) handles;
+	struct {
+		uint64_t token;
+		const struct process *asker;
+	} queries[256]; /* recent requests for a confirmation, by token */
 };
 
 struct sim_bus_handle {
@@ -109,6 +113,24 @@ static void tell(struct sim *sim, const struct bus_msg *m)
 			  SLICE_FMT(c->error));
 }
 
+static void note_query(struct sim_bus_handle *h, uint64_t token)
+{
+	h->bus->queries[token % ARRAY_LEN(h->bus->queries)].token = token;
+	h->bus->queries[token % ARRAY_LEN(h->bus->queries)].asker = h->process;
+}
+
+/* A server routes a peer's messages to one of its workers, the only one that may ask.  While there
+ * are faults, a reply may reach another. */
+static bool is_for_another(const struct sim_bus_handle *h, const struct bus_msg *m)
+{
+	size_t slot = m->confirm.token % ARRAY_LEN(h->bus->queries);
+
+	return h->bus->sim->quiet && m->topic == BUS_PIN_CONFIRM &&
+	       m->confirm.kind != CONFIRM_QUERY &&
+	       h->bus->queries[slot].token == m->confirm.token &&
+	       h->bus->queries[slot].asker != h->process;
+}
+
 static bool sim_publish(struct bus *bus, const struct bus_msg *msgs, size_t n, struct err *err)
 {
 	struct sim_bus_handle *h = downcast(bus);
@@ -118,6 +140,8 @@ static bool sim_publish(struct bus *bus, const struct bus_msg *msgs, size_t n, s
 		if (!pass(h, err))
 			return false;
 		tell(sim, &msgs[i]);
+		if (msgs[i].topic == BUS_PIN_CONFIRM && msgs[i].confirm.kind == CONFIRM_QUERY)
+			note_query(h, msgs[i].confirm.token);
 		if (!sim_chance(sim, sim->fault.drop))
 			put(h->bus, &msgs[i]);
 		knock_takers(h->bus, &msgs[i]);
@@ -142,15 +166,16 @@ static bool sim_subscribe(struct bus *bus, enum bus_topic topic, uint32_t peer_n
 }
 
 /* Some message that is due for the taker, not the first one. */
-static struct sim_msg *pick(struct sim_bus *b, enum bus_topic topic, uint32_t peer_no)
+static struct sim_msg *pick(struct sim_bus_handle *h, enum bus_topic topic, uint32_t peer_no)
 {
+	struct sim_bus *b = h->bus;
 	struct sim_msg **found = NULL, *m;
 	unsigned n = 0;
 
 	for (struct sim_msg **at = &b->msgs; *at; at = &(*at)->next)
 		if ((*at)->msg.topic == topic && (*at)->due <= b->sim->now &&
 		    (!bus_topic_per_peer(topic) || (*at)->msg.peer_no == peer_no) &&
-		    rand_below(&b->sim->rand.base, ++n) == 0)
+		    !is_for_another(h, &(*at)->msg) && rand_below(&b->sim->rand.base, ++n) == 0)
 			found = at;
 	if (!found)
 		return NULL;
@@ -174,7 +199,7 @@ static bool sim_take(struct bus *bus, enum bus_topic topic, uint32_t peer_no, si
 	*n = 0;
 	if (!pass(h, err))
 		return false;
-	while (*n < max && (m = pick(h->bus, topic, peer_no))) {
+	while (*n < max && (m = pick(h, topic, peer_no))) {
 		if (sim_chance(h->bus->sim, h->bus->sim->fault.repeat))
 			put(h->bus, &m->msg);
 		handler(ctx, &m->msg);

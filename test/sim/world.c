@@ -22,6 +22,8 @@ struct sim_fault sim_some_faults(struct sim *sim)
 	fault.kill_us = bad * (10 * US_PER_S + (int64_t)rand_below(r, 150 * US_PER_S));
 	fault.kubo_us = bad * (10 * US_PER_S + (int64_t)rand_below(r, 150 * US_PER_S));
 	fault.jump_us = bad * (rand_below(r, 5) == 0) * 60 * US_PER_S;
+	fault.call = bad * (unsigned)rand_below(r, 100000);
+	fault.stall = bad * (unsigned)rand_below(r, 100000);
 	return fault;
 }
 
@@ -34,6 +36,7 @@ struct sim_shape sim_some_shape(struct sim *sim)
 	shape.zoned = rand_below(r, 2);
 	shape.take_adopted = rand_below(r, 4) == 0;
 	shape.guarded = rand_below(r, 4) == 0;
+	shape.sharded = rand_below(r, 2);
 	return shape;
 }
 
