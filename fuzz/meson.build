@@ -48,6 +48,8 @@ fuzz_targets = {
   'duration': model,
   'multiaddr': model,
   'kubo_reply': kubo,
+  'bus_json': bus,
+  'event_id': service,
   'grpc': grpc,
   'http1': http1,
   'http_list': http1,

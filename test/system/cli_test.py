@@ -185,7 +185,7 @@ class Usage(Case):
         check += '\nCOMP_WORDS=(pinfold pin add --repl); COMP_CWORD=3; _pinfold; echo "${COMPREPLY[@]}"'
         out = subprocess.run(["bash", "-c", check], capture_output=True, text=True, check=True).stdout
         self.assertEqual(out.splitlines(), ["add ls get wait update retry rm", "--replicas"])
-        for words, index, want in (("pin ls --status p", 4, "pinning pinned"), ("key create --scope ''", 4, "read write admin metrics"),
+        for words, index, want in (("pin ls --status p", 4, "pinning pinned"), ("key create --scope ''", 4, "read write admin metrics worker"),
                                    ("up --log-level w", 3, "warn"), ("doc ''", 2, "man metrics config"), ("completion z", 2, "zsh")):
             check = script + f'\nCOMP_WORDS=(pinfold {words}); COMP_CWORD={index}; _pinfold; echo "${{COMPREPLY[@]}}"'
             out = subprocess.run(["bash", "-c", check], capture_output=True, text=True, check=True).stdout
@@ -387,10 +387,10 @@ class Pins(Case):
         little, much = model("--pins", "1e4", "--owners", "10"), model("--pins", "1e12", "--kept", "100d", "--disk", "4TB")
         self.assertEqual([t["table"] for t in little["tables"] if t["too_large"] or t["too_near"]], [])
         self.assertGreater(much["nodes"], 1000)
-        self.assertIn("remedy", next(t for t in much["tables"] if t["table"] == "owner_pins"))
+        self.assertIn("remedy", next(t for t in much["tables"] if t["table"] == "pins_by_peer"))
         shown = self.run_it("model", "--pins", "1e12").stdout
-        self.assertRegex(shown, r"\nowner_pins .* near\n")
-        self.assertIn("\nowner_pins supports only ", shown)
+        self.assertRegex(shown, r"\npins_by_peer .* large\n")
+        self.assertIn("\npins_by_peer supports only ", shown)
         for option, value in (("--pins", "0"), ("--pins", "0x10"), ("--expiring", "101"), ("--disk", "big"), ("--kept", "1h")):
             self.assertIn(f'{option}: invalid value "{value}"; expected ', self.run_it("model", option, value, code=2).stderr)
         self.assertEqual(self.fake.calls, [])

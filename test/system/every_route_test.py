@@ -96,7 +96,9 @@ class EveryRoute(servers.Story):
                            if field.name in ("id", "peer") and field.type == field.TYPE_STRING}
                 for status, credentials in (("UNAUTHENTICATED", self.invalid), ("PERMISSION_DENIED", denied)):
                     for kind, credential in credentials.items():
-                        self.assertEqual(client.error(name, request, credential, pinfold_owner="acme")[0], status,
+                        keys_only = service == "pinfold.v1.Workers" and "token" in kind
+                        self.assertEqual(client.error(name, request, credential, pinfold_owner="acme")[0],
+                                         "UNAUTHENTICATED" if keys_only else status,
                                          (name, kind))
 
 

@@ -1,15 +1,18 @@
 """A grpcio client that learns the services by reflection.  Messages are dicts."""
-import grpc
+
 from google.protobuf import descriptor_pool, json_format, message_factory
 from grpc_reflection.v1alpha.proto_reflection_descriptor_database import ProtoReflectionDescriptorDatabase
 from servers import PATIENCE
 
+import grpc
+
 
 class Grpc:
-    def __init__(self, port, key=None, credentials=None):
-        target, options = f"127.0.0.1:{port}", [("grpc.enable_http_proxy", 0)]
-        self.channel = (grpc.secure_channel(target, credentials, options) if credentials
-                        else grpc.insecure_channel(target, options))
+    def __init__(self, port, key=None, credentials=None, options=()):
+        target, options = f"127.0.0.1:{port}", [("grpc.enable_http_proxy", 0), *options]
+        self.channel = (
+            grpc.secure_channel(target, credentials, options) if credentials else grpc.insecure_channel(target, options)
+        )
         self.key = key
         self.database = ProtoReflectionDescriptorDatabase(self.channel)
         self.pool = descriptor_pool.DescriptorPool(self.database)
@@ -30,8 +33,10 @@ class Grpc:
         key = self.key if key is None else key
         headers = [(k.replace("_", "-"), v) for k, v in metadata.items()]
         reply = kind(f"/{name}", request_type.SerializeToString, reply_type.FromString)(
-            json_format.ParseDict(request or {}, request_type()), timeout=timeout,
-            metadata=headers + ([("authorization", f"Bearer {key}")] if key else []))
+            json_format.ParseDict(request or {}, request_type()),
+            timeout=timeout,
+            metadata=headers + ([("authorization", f"Bearer {key}")] if key else []),
+        )
         self.succeeded.add(name)
         return reply
 

@@ -1,10 +1,12 @@
 """The public gRPC services, driven by grpcio."""
+
 import json
 import subprocess
 
-import grpc
 from grpc_client import Grpc, as_dict
 from servers import FakeKubo, Pinfold, Story, cid_of, main, peer_id, until
+
+import grpc
 
 PINS, PEERS, HEALTH = "pinfold.v1.Pins", "pinfold.v1.Peers", "grpc.health.v1.Health"
 
@@ -25,6 +27,9 @@ class Services(Story):
     def test_every_method_of_pins(self):
         g = self.grpc
         fields = {"cid": cid_of("life"), "name": "Zoë & co", "tags": ["a b", "c"], "meta": {"k": "v&w"}, "priority": -5}
+        events = g.start(f"{PINS}/Watch")
+        self.addCleanup(events.cancel)
+        self.assertEqual(next(events).type, "ready")
         made = g.call(f"{PINS}/Create", {**fields, "ttl": "1h", "replicas": {"min": 1, "max": 1}})
         self.assertLessEqual(fields.items(), made.items())
         pin = g.call(f"{PINS}/Get", {"id": made["id"], "wait": "1m"})
@@ -37,6 +42,8 @@ class Services(Story):
         self.assertEqual(g.error(f"{PINS}/Delete", {"id": made["id"]}, if_match=made["revision"])[0], "ABORTED")
         self.assertEqual(g.call(f"{PINS}/Delete", {"id": made["id"]}), {})
         self.assertEqual(g.error(f"{PINS}/Get", {"id": made["id"]})[0], "NOT_FOUND")
+        statuses = (event.status for event in events if event.id == made["id"])
+        self.assertIn("pinned", list(iter(statuses.__next__, "removed")))
         self.assertEqual(g.succeeded, g.methods(PINS))
 
     def test_every_method_of_peers(self):
@@ -48,8 +55,10 @@ class Services(Story):
         self.assertEqual((changed["tags"], changed.get("zone")), (["ssd"], None))
         self.assertIn("state", g.call(f"{PEERS}/Verify", peer)["verification"])
         self.assertEqual(g.call(f"{PEERS}/Collect", peer), {})
-        self.assertEqual([g.call(f"{PEERS}/{m}", peer)["wish"] for m in ("Pause", "Resume", "Drain", "Forget")],
-                         ["paused", "active", "draining", "forgotten"])
+        self.assertEqual(
+            [g.call(f"{PEERS}/{m}", peer)["wish"] for m in ("Pause", "Resume", "Drain", "Forget")],
+            ["paused", "active", "draining", "forgotten"],
+        )
         self.assertEqual(g.call(f"{PEERS}/Remove", peer), {})
         self.assertEqual(g.succeeded, g.methods(PEERS))
 
@@ -69,19 +78,21 @@ class Services(Story):
 
     def test_bad_requests_name_the_cause(self):
         for method, request, status, text in (
-                ("Create", {"cid": "nonsense é"}, "INVALID_ARGUMENT", "cid"),
-                ("Create", {"cid": cid_of(1), "name": "x" * 300_000}, "RESOURCE_EXHAUSTED", "too long"),
-                ("Get", {}, "INVALID_ARGUMENT", "id is required"),
-                ("Get", {"id": "../peers"}, "NOT_FOUND", "../peers"),
-                ("Update", {"id": "1", "clear": ["colour"]}, "INVALID_ARGUMENT", "colour")):
+            ("Create", {"cid": "nonsense é"}, "INVALID_ARGUMENT", "cid"),
+            ("Create", {"cid": cid_of(1), "name": "x" * 300_000}, "RESOURCE_EXHAUSTED", "too long"),
+            ("Get", {}, "INVALID_ARGUMENT", "id is required"),
+            ("Get", {"id": "../peers"}, "NOT_FOUND", "../peers"),
+            ("Update", {"id": "1", "clear": ["colour"]}, "INVALID_ARGUMENT", "colour"),
+        ):
             code, details = self.grpc.error(f"{PINS}/{method}", request)
             self.assertEqual(code, status)
             self.assertIn(text, details)
         for path, body, options, status in (
-                (f"/{PINS}/Get", b"\xff\xff", {}, "INVALID_ARGUMENT"),
-                (f"/{PINS}/Get", b"\x0a\x01\xff", {}, "INVALID_ARGUMENT"),
-                (f"/{PINS}/Nothing", b"", {}, "UNIMPLEMENTED"),
-                (f"/{PINS}/Get", b"\x0a\x7f" + b"a" * 127, {"compression": grpc.Compression.Gzip}, "UNIMPLEMENTED")):
+            (f"/{PINS}/Get", b"\xff\xff", {}, "INVALID_ARGUMENT"),
+            (f"/{PINS}/Get", b"\x0a\x01\xff", {}, "INVALID_ARGUMENT"),
+            (f"/{PINS}/Nothing", b"", {}, "UNIMPLEMENTED"),
+            (f"/{PINS}/Get", b"\x0a\x7f" + b"a" * 127, {"compression": grpc.Compression.Gzip}, "UNIMPLEMENTED"),
+        ):
             with self.assertRaises(grpc.RpcError) as caught:
                 self.grpc.channel.unary_unary(path)(body, **options)
             self.assertEqual(caught.exception.code().name, status)
@@ -89,8 +100,17 @@ class Services(Story):
     def test_the_server_enforces_a_deadline(self):
         pin = self.pinfold.pin(cid_of("nowhere"), zones=["nowhere"])
         message = b"\x0a\x1a" + pin.encode() + b"\x12\x025m"
-        out = self.curl(f"/{PINS}/Get", "-H", "content-type: application/grpc", "-H", "grpc-timeout: 100m", "-i",
-                        "--data-binary", "@-", stdin=b"\0" + len(message).to_bytes(4) + message)
+        out = self.curl(
+            f"/{PINS}/Get",
+            "-H",
+            "content-type: application/grpc",
+            "-H",
+            "grpc-timeout: 100m",
+            "-i",
+            "--data-binary",
+            "@-",
+            stdin=b"\0" + len(message).to_bytes(4) + message,
+        )
         self.assertIn(b"grpc-status: 4\r\n", out)
 
     def test_health_needs_no_key(self):
@@ -107,13 +127,29 @@ class Services(Story):
             self.assertTrue(self.grpc.methods(service))
 
     def curl(self, path, *args, stdin=b""):
-        return subprocess.run(["curl", "-sS", "--noproxy", "*", "--http2-prior-knowledge", "-H",
-                               f"Authorization: Bearer {self.pinfold.key}", *args, self.pinfold.url + path],
-                              input=stdin, capture_output=True, check=True, timeout=60).stdout
+        return subprocess.run(
+            [
+                "curl",
+                "-sS",
+                "--noproxy",
+                "*",
+                "--http2-prior-knowledge",
+                "-H",
+                f"Authorization: Bearer {self.pinfold.key}",
+                *args,
+                self.pinfold.url + path,
+            ],
+            input=stdin,
+            capture_output=True,
+            check=True,
+            timeout=60,
+        ).stdout
 
     def test_rest_works_over_http2(self):
         lines = "".join(json.dumps({"cid": cid_of(f"h2 {i}")}) + "\n" for i in range(300)).encode()
-        out = self.curl("/v1/bulk/create", "-H", "content-type: application/x-ndjson", "--data-binary", "@-", stdin=lines)
+        out = self.curl(
+            "/v1/bulk/create", "-H", "content-type: application/x-ndjson", "--data-binary", "@-", stdin=lines
+        )
         self.assertEqual(sum("pin" in json.loads(line) for line in out.splitlines() if line), 300)
         self.assertEqual(self.curl("/pins?limit=1", "-o", "/dev/null", "-w", "%{http_version} %{http_code}"), b"2 200")
 

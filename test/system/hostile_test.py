@@ -299,6 +299,7 @@ class Hostile(servers.Story):
         spec = self.description()
         out = subprocess.run([servers.ROOT / "tools/st-openapi", spec, self.pinfold.url, self.pinfold.owner_key("tester", "admin"),
                               "--request-timeout", "45",  # an example waits for 30 s
+                              "--exclude-path", "/v1/events",  # the response never ends
                               "--exclude-path", "/v1/add",  # the fake Kubo cannot add; see upload_test.py
                               "--exclude-path", "/v1/store/backup"],  # it writes where it is told to
                              capture_output=True, text=True, timeout=600, env={**os.environ, "ST_EXAMPLES": "10"})

@@ -10,7 +10,7 @@ test('run', find_program('run_test.py'), args: meson.project_source_root(), suit
 stories = {'kubo_keeps': 600, 'last_copy': 300, 'manual': 300, 'kill9': 600, 'unfetchable': 300,
            'newcomer': 300, 'hostile': 600, 'idle': 300, 'wrong_ways': 300, 'drift': 300, 'copies': 300,
            'metrics': 300, 'kubo_tls': 300, 'peers': 300, 'options': 300, 'cluster': 600,
-           'upload': 300, 'ipfs_cluster_api': 300}
+           'upload': 300, 'topologies': 400, 'ipfs_cluster_api': 300}
 pinfold_next = executable('pinfold_next', bin_main, tables_next, dependencies: [cli, allocator])
 servers_env = {'PINFOLD_PROGRAM': pinfold.full_path(), 'PYTHONDONTWRITEBYTECODE': '1',
                'FAKE_KUBO_SERVER': fake_kubo_server.full_path(), 'PINFOLD_NEXT': pinfold_next.full_path()}
@@ -41,6 +41,16 @@ foreach name, t : {
 endforeach
 test('system/grpc', test_python, args: files('grpc_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
+test('system/remote_worker', test_python, args: files('remote_worker_test.py'),
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 600)
+test('system/nats', test_python, args: files('nats_test.py'), depends: [pinfold, fake_kubo_server, bus_contract],
+  env: servers_env + {'BUS_CONTRACT': bus_contract.full_path()}, suite: 'system', timeout: 600)
+foreach name, t : {'many_servers': ['WithoutNats', []], 'crashes': ['Crashes', ['once']],
+                   'partitions': ['Partitions', ['once', 'full']]}
+  test('system/' + name, test_python, args: [files('many_servers_test.py'), t[0]], depends: [pinfold, fake_kubo_server],
+    env: servers_env, suite: ['system'] + t[1], timeout: 1200, priority: name == 'partitions' ? -1 : 25,
+    is_parallel: name != 'partitions')
+endforeach
 test('system/tracing', test_python, args: files('tracing_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/prometheus', test_python, args: [files('prometheus_test.py'), 'ShortLimits'],

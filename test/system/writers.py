@@ -134,6 +134,8 @@ class Story(servers.Story):
     refused: how often writers had to ask again, by status; 0: there was no answer
     """
 
+    writer_class = Writer
+
     def begin(self, writers):
         say(f"seed {SEED} (WRITERS_SEED)")
         self.rand = random.Random(SEED)
@@ -141,7 +143,7 @@ class Story(servers.Story):
         self.addCleanup(self.over.set)
         self.checking, self.busy, self.refused = False, 0, collections.Counter()
         self.keys = [self.pinfold.owner_key(f"owner{n}") for n in range(OWNERS)]
-        self.writers = [Writer(self, n, self.keys[n % OWNERS]) for n in range(writers)]
+        self.writers = [self.writer_class(self, n, self.keys[n % OWNERS]) for n in range(writers)]
         for w in self.writers:
             w.start()
 
@@ -185,7 +187,7 @@ class Story(servers.Story):
         self.check_each(everything=True)
         self.check_lists()
         wanted = {cid for w in self.writers for cid, _ in w.pins.values()}
-        self.comes_about(lambda: len(set(self.kubo.pins()) ^ wanted), f"the node holds the {len(wanted)} CIDs and no others")
+        self.check_nodes(wanted)
         for n, key in enumerate(self.keys):
             self.comes_about(lambda: sum(line["status"] != "pinned" for line in self.pinfold.ask(
                 "GET", "/v1/pins", key=key, headers={"Accept": "application/x-ndjson"}).lines),
@@ -193,6 +195,9 @@ class Story(servers.Story):
             totals = collections.Counter(pinned=sum(len(w.pins) for w in self.writers[n::OWNERS]))
             until(lambda: collections.Counter(self.pinfold.ask("GET", "/v1/usage", key=key).json["pins"]) == totals,
                   f"the totals of owner {n} say so", 3 * servers.PATIENCE, every=1)  # a sweep, and two counts
+
+    def check_nodes(self, wanted):
+        self.comes_about(lambda: len(set(self.kubo.pins()) ^ wanted), f"the node holds the {len(wanted)} CIDs and no others")
 
     def comes_about(self, left, what):
         """However long it takes, as long as it gets on."""

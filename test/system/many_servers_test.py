@@ -1,0 +1,323 @@
+"""Several `pinfold cluster` servers with remote workers, while processes die and links break."""
+
+import concurrent.futures
+import contextlib
+import http.client
+import json
+import random
+import threading
+import time
+
+import servers
+import writers
+from distributed import Member, Nats, Proxy, Worker, paused
+from grpc_client import Grpc
+from servers import cid_of, peer_id, say, until
+
+COPIES = 2
+
+
+def replication(n):
+    return f"{{'class': 'NetworkTopologyStrategy', 'replication_factor': {n}}}"
+
+
+class Balancer:
+    """Stands in for servers.Pinfold towards the writers: each new connection goes to a random server."""
+
+    def __init__(self, members):
+        self.members = members
+
+    @property
+    def port(self):
+        return random.choice(self.members).port
+
+    def __getattr__(self, name):
+        return getattr(self.members[0], name)
+
+
+class RealWriter(writers.Writer):
+    """Pins content that exists: identity CIDs carry it themselves, so no node has to be seeded."""
+
+    def call(self, method, pin, cid, name):
+        if method == "POST":
+            digest = cid[-16:].encode()
+            cid = "b" + servers.base64.b32encode(bytes([1, 0x55, 0, len(digest)]) + digest).decode().lower().rstrip("=")
+        super().call(method, pin, cid, name)
+        time.sleep(0.2)
+
+
+class Cluster(writers.Story):
+    def start_members(self, n, **options):
+        self.members = []
+        for i in range(n):
+            self.members.append(Member(self.home / f"server{i}", self.members[0] if i else None, **options).start())
+            self.addCleanup(self.members[-1].kill)
+        self.pinfold = Balancer(self.members)
+        self.await_members(n)
+
+    def await_members(self, n, members=None):
+        until(
+            lambda: all(
+                m.ask("GET", "/v1/status").status == 200 and len(m.members()) == n for m in members or self.members
+            ),
+            f"the cluster has {n} servers",
+        )
+
+    def start_worker(self, name, urls, kubos, **options):
+        worker = Worker(
+            self.home / name, urls, self.pinfold.owner_key("ops", "worker"), [k.url for k in kubos], **options
+        )
+        self.addCleanup(worker.kill)
+        return worker.start()
+
+    def pin_through(self, member, text, **fields):
+        pin = member.pin(cid_of(text), **fields)
+        until(lambda: member.status(pin) == "pinned", "it is pinned")
+        return pin
+
+
+class Faults(Cluster):
+    """Real Cassandra, NATS and Kubo."""
+
+    def start_all(self, size):
+        self.home = self.dir
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            cassandra = pool.submit(servers.Cassandra, self.dir, size)
+            self.nodes = servers.Kubos(self.dir, 3).nodes
+            self.foreign = self.nodes[0].pins()  # a new repository pins the empty directory
+            self.nats = Nats(self.dir, size)
+            self.cassandra = cassandra.result()
+        self.start_members(
+            2,
+            nats=self.nats.urls,
+            nats_replicas=size,
+            scylla_hosts=",".join(self.cassandra.hosts),
+            scylla_replication=replication(size),
+            cluster_lease="4s",
+            owner_replicas_min=COPIES,
+            owner_replicas_max=COPIES,
+        )
+
+    def start_workers(self, urls):
+        self.workers = [
+            self.start_worker(f"worker{i}", urls[i:] + urls[:i], nodes, nats=self.nats.urls, worker_resync="5s")
+            for i, nodes in enumerate((self.nodes[:2], self.nodes[2:]))
+        ]
+        until(lambda: sum(p["up"] for p in self.pinfold.peers()) == 3, "all nodes are up")
+        self.writer_class = RealWriter
+        self.begin(4)
+
+    def work(self, calls=20):
+        target = self.calls() + calls
+        until(lambda: self.calls() >= target, "the writers get on")
+
+    def pin_with(self, member):
+        """Pins on every shard get done, with at least one copy."""
+        cids = [self.nodes[0].add(f"{time.time()} {i}".encode(), pin=False) for i in range(3)]
+        pins = [member.pin(cid, replicas=1) for cid in cids]
+        until(
+            lambda: all(member.ask("GET", f"/v1/pins/{pin}").json.get("status") == "pinned" for pin in pins),
+            "new pins are pinned",
+        )
+        for pin in pins:
+            member.unpin(pin)
+
+    def nats_carries_messages(self):
+        before = [self.nats.published(stream) for stream in ("PIN_ASSIGN", "PIN_STATUS")]
+        until(
+            lambda: self.nats.published("PIN_ASSIGN") > before[0] and self.nats.published("PIN_STATUS") > before[1],
+            "messages go through NATS",
+            every=0.5,
+        )
+
+    def misplaced(self, wanted):
+        held = [node.pins() - self.foreign for node in self.nodes]
+        return sum(
+            abs(sum(cid in pins for pins in held) - (COPIES if cid in wanted else 0)) for cid in wanted.union(*held)
+        )
+
+    def check_nodes(self, wanted):
+        self.comes_about(
+            lambda: self.misplaced(wanted), f"the nodes hold {COPIES} copies of {len(wanted)} CIDs and no more"
+        )
+
+
+class Crashes(Faults):
+    def test_nothing_is_lost(self):
+        self.start_all(1)
+        self.start_workers([m.url for m in self.members])
+        first, second = self.members
+        self.assertFalse((second.dir / "admin.key").exists())
+        self.nats_carries_messages()
+
+        say("killing and pausing a server")
+        first.kill()
+        self.await_members(1, [second])
+        self.pin_with(second)
+        first.start()
+        self.await_members(2)
+        with paused(second.process):
+            self.await_members(1, [first])
+            self.pin_with(first)
+        self.await_members(2)
+
+        say("killing and pausing a worker")
+        self.workers[0].kill()
+        self.work()
+        self.workers[0].start()
+        with paused(self.workers[1].process):
+            until(lambda: not first.ask("GET", f"/v1/peers/{self.nodes[2].id}").json["up"], "its node counts as down")
+            self.work()
+
+        say("killing and pausing NATS, and deleting its streams")
+        self.nats.run("kill", 1)
+        self.pin_with(first)
+        self.nats.run("boot", 1)
+        self.nats_carries_messages()
+        self.nats.run("pause", 1)
+        self.pin_with(second)
+        self.nats.run("resume", 1)
+        self.nats_carries_messages()
+        self.nats.delete_streams()
+        self.nats_carries_messages()
+
+        self.end()
+        for process in self.workers + self.members:
+            process.stop()
+
+
+class Partitions(Faults):
+    def test_nothing_is_lost_and_a_rolling_restart_fails_no_request(self):
+        self.start_all(3)
+        between = [Proxy(m.port) for m in self.members]
+        for member, link in zip(self.members, between, strict=True):
+            member.stop()
+            member.command += ["--cluster-address", f"http://127.0.0.1:{link.port}"]
+            member.start()
+        uplinks = [Proxy(m.port) for m in self.members]
+        self.start_workers([f"http://127.0.0.1:{link.port}" for link in uplinks])
+        self.nats_carries_messages()
+
+        say("partitioning the servers from each other, then the workers from one server and from both")
+        for links in (between, uplinks[:1], uplinks):
+            with contextlib.ExitStack() as stack:
+                for link in links:
+                    stack.enter_context(link.cut())
+                self.work(100)
+            self.pin_with(self.members[0])
+        say("silencing a node of NATS and of Cassandra")
+        for service in (self.nats, self.cassandra):
+            service.run("pause", 1)
+            self.work(50)
+            service.run("resume", 1)
+        self.nats_carries_messages()
+        self.pause()
+        self.assertEqual(self.failures_in_rolling_restart(), [])
+        self.resume()
+        self.end()
+
+    def failures_in_rolling_restart(self):
+        """A load balancer takes each server out of rotation, lets its requests finish, and restarts it."""
+        serving, lock, done, failures = list(self.members), threading.Lock(), threading.Event(), []
+
+        def client():
+            cid = self.nodes[0].add(b"rolling", pin=False)
+            while not done.is_set():
+                try:
+                    with lock:
+                        pin = random.choice(serving).pin(cid)
+                        random.choice(serving).unpin(pin)
+                except (AssertionError, OSError, http.client.HTTPException) as e:
+                    failures.append(str(e))
+                time.sleep(0.02)
+
+        thread = threading.Thread(target=client, daemon=True)
+        thread.start()
+        for member in self.members:
+            with lock:
+                serving.remove(member)
+            member.stop()
+            member.start()
+            with lock:
+                serving.append(member)
+            self.await_members(2)
+        done.set()
+        thread.join()
+        return failures
+
+
+class WithoutNats(Cluster):
+    """Each worker is attached to one server, so half of the calls are forwarded."""
+
+    def setUp(self):
+        self.home = self.dir / self._testMethodName
+        scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1, "--strict")
+        self.addCleanup(scylla.stop)
+        self.store = {"scylla_hosts": "127.0.0.1", "scylla_port": scylla.port, "scylla_replication": replication(1)}
+        self.start_members(2, **self.store, planner_poll="1s")
+        self.kubos = [self.fake("--id", peer_id(name)) for name in "ab"]
+        for i, (member, kubo) in enumerate(zip(self.members, self.kubos, strict=True)):
+            self.start_worker(f"worker{i}", [member.url], [kubo])
+        until(lambda: all(sum(p["up"] for p in m.peers()) == 2 for m in self.members), "both nodes are up")
+
+    def test_any_server_answers_for_the_whole_cluster(self):
+        first, second = self.members
+        self.assertEqual(
+            [(m["first_shard"], m["shards"], m["self"]) for m in second.members()].count((0, 32, False))
+            + [(m["first_shard"], m["shards"], m["self"]) for m in first.members()].count((0, 32, False)),
+            1,
+        )
+        g = Grpc(second.port, second.key)
+        self.addCleanup(g.close)
+        events = g.start("pinfold.v1.Pins/Watch")
+        self.assertEqual(next(events).type, "ready")
+        pins = {first.pin(cid_of(n), replicas=2) for n in range(16)}
+        waiting = set(pins)
+        while waiting:
+            event = next(events)
+            waiting -= {event.id} if event.status == "pinned" else set()
+        events.cancel()
+        self.assertEqual([len(kubo.pins()) for kubo in self.kubos], [16, 16])
+
+        self.kubos[0].order("pin", arg=cid_of("foreign"))
+        self.assertIn(cid_of("foreign").encode(), second.ask("GET", "/v1/drift/foreign", peer=peer_id("a")).body)
+        second.cli("peer", "verify", peer_id("a"), "--wait")
+        self.assertEqual(first.ask("GET", f"/v1/peers/{peer_id('a')}").json["verification"]["found"], 17)
+        for pin in pins:
+            first.ask("PATCH", f"/v1/pins/{pin}", {"replicas": 1})
+        second.cli("peer", "drain", peer_id("a"), "--wait")
+        self.assertEqual([len(kubo.pins()) for kubo in self.kubos], [1, 16])
+        second.cli("rebalance")
+
+        key = first.ask("POST", "/v1/keys", {"scope": "read"}).json
+        self.assertEqual(second.ask("GET", "/v1/status", key=key["key"]).status, 200)
+        first.ask("DELETE", f"/v1/keys/{key['id']}")
+        until(
+            lambda: second.ask("GET", "/v1/status", key=key["key"]).status == 401, "the key is revoked everywhere", 10
+        )
+        for method in g.methods("pinfold.v1.Members"):
+            self.assertEqual(g.error(method)[0], "UNAUTHENTICATED")
+
+    def test_one_of_two_concurrent_conditional_updates_wins(self):
+        pin = self.pin_through(self.members[0], "contended")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            for n in range(10):
+                etag = self.members[0].ask("GET", f"/v1/pins/{pin}").headers["ETag"]
+                replies = [
+                    pool.submit(
+                        m.ask, "PATCH", f"/v1/pins/{pin}", {"name": f"{m.port} {n}"}, headers={"If-Match": etag}
+                    )
+                    for m in self.members
+                ]
+                self.assertEqual(sorted(r.result().status for r in replies), [200, 412])
+
+    def test_up_waits_while_the_cluster_runs(self):
+        up = servers.Pinfold(self.home / "up", store="scylla", **{k: str(v) for k, v in self.store.items()})
+        self.addCleanup(up.kill)
+        up.start(wait=False)
+        servers.stays(lambda: not up.is_ready(), "it does not serve", 3)
+        self.assertIn("cluster", json.dumps(up.tail()))
+
+
+if __name__ == "__main__":
+    servers.main()
