@@ -17,8 +17,10 @@ GO = str(servers.ROOT / "tools/go")
 PROGRAM = str(servers.ROOT / "build/ipfs-cluster-scylla")
 
 
-def database(directory):
-    host = servers.Cassandra(directory, 1).hosts[0]
+def database(test):
+    cassandra = servers.Cassandra(test.dir, 1)
+    test.addCleanup(cassandra.stop)
+    host = cassandra.hosts[0]
     return {"hosts": [host], "keyspace": "go_peers", "num_conns": 1, "lease": "10s", "connect_timeout": "5s"}
 
 
@@ -39,7 +41,7 @@ class Peer(ipfs_cluster.Peer):
 
 class State(servers.Story):
     def test_go_tests_pass_under_the_race_detector(self):
-        env = os.environ | {"PINFOLD_TEST_SCYLLADB": json.dumps(database(self.dir))}
+        env = os.environ | {"PINFOLD_TEST_SCYLLADB": json.dumps(database(self))}
         self.assertEqual(subprocess.run([GO, "test", "-race", "-count=1", "./state/..."], env=env).returncode, 0)
 
     def test_gofmt_and_vet_find_nothing(self):
@@ -70,7 +72,7 @@ class Peers(servers.Story):
         return acknowledged
 
     def test_from_crdt_to_scylla_to_pinfold(self):
-        db, kubos = database(self.dir), servers.Kubos(self.dir, 3).nodes
+        db, kubos = database(self), servers.Kubos(self.dir, 3).nodes
         settings = self.dir / "scylla.json"
         settings.write_text(json.dumps({"scylladb": db}))
         a, b, c = peers = [Peer(self.dir / f"peer{i}", kubo) for i, kubo in enumerate(kubos)]

@@ -86,7 +86,9 @@ class Faults(Cluster):
             self.nodes = servers.Kubos(self.dir, 3).nodes
             self.foreign = self.nodes[0].pins()  # a new repository pins the empty directory
             self.nats = Nats(self.dir, size)
+            self.addCleanup(self.nats.stop)
             self.cassandra = cassandra.result()
+            self.addCleanup(self.cassandra.stop)
         self.start_members(
             2,
             nats=self.nats.urls,

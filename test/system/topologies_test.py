@@ -14,6 +14,8 @@ from servers import ROOT, cid_of, free_port
 class Topologies(servers.Story):
     def test_the_walk_through(self):
         kubo, scylla = self.fake(), servers.FakeScylla("--nodes", 3, "--replicas", 3)
+        nats = Nats(self.dir)
+        self.addCleanup(nats.stop)
         env = servers.Pinfold(self.dir).env(
             key=False,
             PINFOLD_SERVER=None,
@@ -24,7 +26,7 @@ class Topologies(servers.Story):
             ADDRESS2=f"127.0.0.1:{free_port()}",
             DB="127.0.0.1",
             PINFOLD_STORE_SCYLLA_PORT=str(scylla.port),
-            NATS=Nats(self.dir).urls[0],
+            NATS=nats.urls[0],
         )
         blocks = re.findall(r"^```sh\n(.*?)^```", (ROOT / "docs/operating/distributed.md").read_text(), re.S | re.M)
         self.assertEqual(len(blocks), 2)
