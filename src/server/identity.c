@@ -123,7 +123,7 @@ static bool clean_up(struct identity *id, struct err *err)
 	if (!audit_trim(id->audit, err))
 		return false;
 	do {
-		struct arena *previous = mem; /* holds the position */
+		struct arena *previous UNUSED = mem; /* holds the position */
 		bool ok;
 
 		mem = arena_new();

@@ -57,7 +57,7 @@ struct nats_outgoing nats_create_consumer(enum bus_topic topic, uint32_t key, st
 			"{\"stream_name\":\"%s\",\"config\":{\"durable_name\":\"%s\","
 			"\"filter_subject\":\"%s\",\"ack_policy\":\"explicit\",\"ack_wait\":"
 			"%" PRId64 ",\"max_ack_pending\":4096,\"mem_storage\":true,\"inactive_"
-				   "threshold\":%" PRId64 "}}",
+			"threshold\":%" PRId64 "}}",
 			streams[topic].name, name, filter, 10 * NS_PER_S, 24 * 3600 * NS_PER_S)),
 	};
 }

@@ -145,7 +145,7 @@ static bool export_keys(struct offline *from, const void **rows, size_t n, struc
 
 static enum exit_code copy_table(struct source *s, enum table table)
 {
-	CLEANUP(arena_free) struct arena *previous = NULL; /* holds `after` */
+	CLEANUP(arena_free) struct arena *previous UNUSED = NULL; /* holds `after` */
 	const void *after = NULL, **rows;
 	enum exit_code code = EXIT_DONE;
 	struct err err;

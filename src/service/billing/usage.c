@@ -30,7 +30,7 @@ bool each_owner(const struct documents *docs, owner_fn *fn, void *ctx, struct er
 	size_t n;
 
 	do {
-		CLEANUP(arena_free) struct arena *previous = mem; /* holds `after` */
+		CLEANUP(arena_free) struct arena *previous UNUSED = mem; /* holds `after` */
 
 		mem = arena_new();
 		if (!store_owners(docs->store, after, PAGE, mem, &rows, &n, err))
@@ -52,7 +52,7 @@ bool usage_of_pins(const struct documents *docs, struct slice owner, __int128 by
 
 	bytes[0] = bytes[1] = 0;
 	do {
-		CLEANUP(arena_free) struct arena *previous = mem; /* holds the cursor */
+		CLEANUP(arena_free) struct arena *previous UNUSED = mem; /* holds the cursor */
 
 		mem = arena_new();
 		if (!store_list(docs->store, owner, &(struct pin_filter){ 0 }, page.next, PAGE, mem,
@@ -148,7 +148,7 @@ static bool add_shard(struct store *store, struct event_query query, struct roll
 	size_t n;
 
 	do {
-		CLEANUP(arena_free) struct arena *previous = mem; /* holds the position */
+		CLEANUP(arena_free) struct arena *previous UNUSED = mem; /* holds the position */
 
 		mem = arena_new();
 		if (!store_events(store, &query, mem, &rows, &n, err))

@@ -92,7 +92,11 @@ static struct audit_report verify(struct log *log)
 
 static void write_row(struct log *log, enum write_kind kind, const struct event_row *row)
 {
-	const struct store_write write = { .table = TABLE_EVENT_LOG, .kind = kind, .row = row };
+	/* Each write is newer than all before it, because a tombstone wins a tie. */
+	static uint64_t version = UINT64_C(1) << 52;
+	const struct store_write write = {
+		.table = TABLE_EVENT_LOG, .kind = kind, .version = ++version, .row = row
+	};
 	struct store *store = log->fx->store;
 	struct err err;
 
