@@ -148,7 +148,7 @@ static EVP_PKEY *load_rsa(const struct public_key *key)
 	return from_params("RSA", builder);
 }
 
-/* Importing the point checks that it lies on the curve. */
+/* Importing the point checks that it is on the curve. */
 static EVP_PKEY *load_ec(const struct public_key *key)
 {
 	CLEANUP(OSSL_PARAM_BLD_free) OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();

@@ -110,7 +110,7 @@ static void log_key(struct call *c, const char *order, struct slice id, const ch
 	order_log(c, order, arena_printf(c->mem, "%.*s", SLICE_FMT(id)), "", now);
 }
 
-/* Whoever controls a key has its rights.  So a key that reaches beyond its owner is managed only by
+/* Managing a key gives its rights, so a key with rights beyond its owner is managed only by
  * admins.  *go false: replied to. */
 static bool may_manage(struct call *c, struct slice owner, bool reaches_beyond, bool *go,
 		       struct err *err)
