@@ -5,7 +5,7 @@ load = declare_dependency(
   include_directories: inc, dependencies: base)
 
 # All of the program but main(), for its tests.
-cli_needs = [server, load, dependency('openssl')]
+cli_needs = [server, load, dependency('openssl'), dependency('libsystemd')]
 cli = declare_dependency(
   link_with: static_library('cli',
     'ask.c',
@@ -63,6 +63,7 @@ cli = declare_dependency(
     'offline.c',
     'progress.c',
     'saved_login.c',
+    'service_manager.c',
     'table.c',
     include_directories: inc, dependencies: cli_needs),
   include_directories: inc, dependencies: cli_needs)

@@ -19,6 +19,8 @@ foreach t, seconds : stories
     depends: [pinfold, pinfold_next, fake_kubo_server], env: servers_env, suite: 'system', timeout: seconds,
     priority: seconds >= 600 ? 20 : 15)
 endforeach
+test('system/readiness', find_program('python3'), args: files('readiness_test.py'),
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/slo', find_program('python3'), args: files('slo_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/billing', find_program('python3'), args: files('billing_test.py'),

@@ -5,6 +5,7 @@
 #include "base/dir.h"
 #include "base/log.h"
 #include "cli/commands.h"
+#include "cli/service_manager.h"
 #include "server/auth_server.h"
 
 enum exit_code cmd_auth(struct invocation *in)
@@ -37,8 +38,10 @@ enum exit_code cmd_auth(struct invocation *in)
 	}
 	if (!auth_server_start(config, &server, &err))
 		return failed(&err);
+	service_manager_ready();
 	while (sigwait(&signals, &sig) == 0 && sig == SIGHUP)
 		if (!auth_server_reload(server, &err))
 			log_err(LOG_ERROR, &err, "reload");
+	service_manager_stopping();
 	return EXIT_DONE;
 }

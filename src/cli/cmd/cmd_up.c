@@ -11,6 +11,7 @@
 #include "base/text_input.h"
 #include "cli/commands.h"
 #include "cli/offline.h"
+#include "cli/service_manager.h"
 #include "config/find_kubo.h"
 #include "server/server.h"
 #include "server/server_file.h"
@@ -80,6 +81,7 @@ static void serve(struct server *server, const sigset_t *signals)
 {
 	int sig;
 
+	service_manager_ready();
 	while (sigwait(signals, &sig) == 0 && sig == SIGHUP) {
 		struct err err = { 0 };
 
@@ -88,6 +90,7 @@ static void serve(struct server *server, const sigset_t *signals)
 		else
 			log_err(LOG_ERROR, &err, "reload");
 	}
+	service_manager_stopping();
 	let_signals_end(signals);
 	log_info("stopping after the running requests finish; a second signal exits at once");
 	if (!server_drain(server))
@@ -250,8 +253,10 @@ enum exit_code cmd_worker(struct invocation *in)
 	    !worker_process_start(config, stop_is_pending, &worker, &err))
 		return start_failed(&err);
 	log_info("pinfold %s is connected as a worker", PINFOLD_VERSION);
+	service_manager_ready();
 	while (sigwait(&signals, &sig) == 0 && sig == SIGHUP)
 		continue;
+	service_manager_stopping();
 	let_signals_end(&signals);
 	worker_process_free(worker);
 	log_info("stopped");
