@@ -4,7 +4,6 @@
 #include "cql/token.h"
 
 #define SAMPLES_PER_STRIPE 1024
-#define INSTANCE_LEASE     "instance/"
 #define SKEW_US            (30 * US_PER_MIN) /* between two processes, as start-up allows */
 
 static bool add_pins(void *ctx, const void *row)
@@ -36,22 +35,35 @@ static bool move_past_pin(void *ctx, const void *row)
 	return false;
 }
 
-/* The step starts after the newest pin too, in case that is dated in the future. */
-static bool add_step(const struct spread *s, struct slice owner, unsigned count, int64_t delay_us,
-		     struct err *err)
+/* When a step can start: after the delay, and after the newest pin, in case that is dated in the
+ * future. */
+static bool find_start(const struct spread *s, struct slice owner, int64_t delay_us,
+		       int64_t *from_ms, struct err *err)
 {
 	const struct owner_pin key = { .owner = owner };
 	const struct store_query newest = {
 		.table = TABLE_OWNER_PINS, .equal = &key, .n_equal = 1, .limit = 1
 	};
-	struct stripe_step step = { count,
-				    (clock_wall_us(s->table->clock) + delay_us) / US_PER_MS };
 
-	if (!s->store->ops->read(s->store, &newest, move_past_pin, &step.from_ms, err) ||
+	*from_ms = (clock_wall_us(s->table->clock) + delay_us) / US_PER_MS;
+	return s->store->ops->read(s->store, &newest, move_past_pin, from_ms, err);
+}
+
+static void log_step(struct slice owner, unsigned count, bool delayed)
+{
+	log_info("owner %.*s gets %u stripes%s", SLICE_FMT(owner), count,
+		 delayed ? " once all processes know of them" : "");
+}
+
+static bool add_delayed_step(const struct spread *s, struct slice owner, unsigned count,
+			     struct err *err)
+{
+	struct stripe_step step = { .count = count };
+
+	if (!find_start(s, owner, STRIPE_DELAY_US, &step.from_ms, err) ||
 	    !stripe_table_add(s->table, owner, step, err))
 		return false;
-	log_info("owner %.*s gets %u stripes%s", SLICE_FMT(owner), count,
-		 delay_us > 0 ? " once all processes know of them" : "");
+	log_step(owner, count, true);
 	return true;
 }
 
@@ -89,7 +101,7 @@ void spread_after_writes(const struct spread *s, const struct store_write *write
 		if (!is_sampled(s, &writes[i]))
 			continue;
 		if (!stripes_needed(s, pin->owner, 0, &count, &err) ||
-		    (count > 0 && !add_step(s, pin->owner, count, STRIPE_DELAY_US, &err)))
+		    (count > 0 && !add_delayed_step(s, pin->owner, count, &err)))
 			log_err(LOG_WARN, &err, "cannot update the stripes of an owner");
 		return;
 	}
@@ -110,19 +122,37 @@ static bool count_process(void *ctx, const void *row)
 	return true;
 }
 
-bool spread_expect(const struct spread *s, struct slice owner, uint64_t pins,
-		   struct owner_stripes *out, struct err *err)
+/* The step applies at once if no other process holds a lease; stripe_table.h explains the order. */
+static bool add_earliest_step(const struct spread *s, struct slice owner, unsigned count,
+			      struct err *err)
 {
 	const struct store_query leases = { .table = TABLE_LEASES };
 	struct processes open = { .now_us = clock_wall_us(s->table->clock) };
+	struct stripe_step proposed = { .count = count };
+	int64_t from_ms;
+
+	if (!find_start(s, owner, STRIPE_DELAY_US, &proposed.from_ms, err) ||
+	    !stripe_table_propose(s->table, owner, proposed, err) ||
+	    !s->store->ops->read(s->store, &leases, count_process, &open, err))
+		return false;
+	from_ms = proposed.from_ms;
+	/* The caller holds one of the leases. */
+	if ((open.n <= 1 && !find_start(s, owner, 0, &from_ms, err)) ||
+	    !stripe_table_decide(s->table, owner, proposed, from_ms, err))
+		return false;
+	log_step(owner, count,
+		 stripes_at(s->table->stripes, owner, proposed.from_ms - 1).count < count);
+	return true;
+}
+
+bool spread_expect(const struct spread *s, struct slice owner, uint64_t pins,
+		   struct owner_stripes *out, struct err *err)
+{
 	struct stripe_step step;
 	unsigned count;
 
-	if (!stripes_needed(s, owner, pins, &count, err))
-		return false;
-	/* The caller holds one of the leases. */
-	if (count > 0 && (!s->store->ops->read(s->store, &leases, count_process, &open, err) ||
-			  !add_step(s, owner, count, open.n > 1 ? STRIPE_DELAY_US : 0, err)))
+	if (!stripes_needed(s, owner, pins, &count, err) ||
+	    (count > 0 && !add_earliest_step(s, owner, count, err)))
 		return false;
 	step = stripes_at(s->table->stripes, owner, INT64_MAX);
 	*out = (struct owner_stripes){ step.count, step.from_ms * US_PER_MS };

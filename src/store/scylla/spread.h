@@ -6,6 +6,8 @@
 #include "store/scylla/stripe_table.h"
 #include "store/store_ops.h"
 
+#define INSTANCE_LEASE "instance/" /* the prefix of the lease that each process holds */
+
 struct spread {
 	struct store_backend *store;
 	struct stripe_table *table;

@@ -464,15 +464,23 @@ static bool scylla_write(struct store_backend *b, const struct store_write *writ
 
 /* ---- the rest ---------------------------------------------------------------------------- */
 
+static bool takes_instance(const struct lease *before, const struct lease *after)
+{
+	return slice_starts_with(after->name, INSTANCE_LEASE) &&
+	       (!before || !slice_eq(before->holder, after->holder));
+}
+
 static bool scylla_swap(struct store_backend *b, enum table table, const void *expected,
 			const void *row, bool *done, struct err *err)
 {
 	struct store_scylla *s = scylla_of(b);
+	bool ok = (table == TABLE_LEASES || may_write(s, err)) && prepare_write(s, table, err) &&
+		  swap_row(&s->statements, s->serial, table, expected, row, done, err);
 
-	return answered(
-		(table == TABLE_LEASES || may_write(s, err)) && prepare_write(s, table, err) &&
-			swap_row(&s->statements, s->serial, table, expected, row, done, err),
-		err);
+	/* Until now another process could take itself to be alone, and add stripes at once. */
+	if (table == TABLE_LEASES && row && takes_instance(expected, row))
+		stripe_table_invalidate(&s->stripe_table);
+	return answered(ok, err);
 }
 
 static bool drop_places(struct store_scylla *s, enum table table, struct cql_rows *places,
