@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The store on real nodes of Apache Cassandra.
 
-usage: cassandra_test.py [CLASS...]    Long is what takes minutes
+usage: cassandra_test.py [CLASS...]    Long is what takes minutes; Simulated needs no Cassandra
 """
 import contextlib
 import json
@@ -13,7 +13,7 @@ import time
 
 import released
 import servers
-from servers import Cassandra, Referee, say, until
+from servers import Cassandra, FakeScylla, Referee, say, until
 
 BUILD = pathlib.Path(os.environ.get("BUILD_ROOT", servers.ROOT / "build"))
 
@@ -47,12 +47,18 @@ class Nodes(servers.Story):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.cassandra = Cassandra(cls.dir, cls.nodes, tombstones=str(cls.tombstones), **cls.settings)
-        cls.addClassCleanup(cls.cassandra.stop)
+        cls.host, cls.port = cls.start_nodes()
         cls.replication = f"{{'class': 'SimpleStrategy', 'replication_factor': {cls.nodes}}}"
 
+    @classmethod
+    def start_nodes(cls):
+        """Returns the address and port of the first."""
+        cls.cassandra = Cassandra(cls.dir, cls.nodes, tombstones=str(cls.tombstones), **cls.settings)
+        cls.addClassCleanup(cls.cassandra.stop)
+        return cls.cassandra.hosts[0], 9042
+
     def command(self, keyspace, *args, program=servers.PROGRAM):
-        return [program, *args, "--data", self.dir / "data", "--scylla-hosts", self.cassandra.hosts[0],
+        return [program, *args, "--data", self.dir / "data", "--scylla-hosts", self.host, "--scylla-port", str(self.port),
                 "--scylla-keyspace", keyspace, "--scylla-replication", self.replication]
 
     def pinfold(self, *args, **more):
@@ -67,11 +73,16 @@ class Upgrade(Nodes):
     """Starts from the rows and write times that the first release stored in Cassandra."""
 
     def load(self):
-        self.client = Referee(BUILD / "test/lib/our_client", self.cassandra.hosts)
+        self.client = Referee(BUILD / "test/lib/our_client", [self.host], self.port)
         self.addCleanup(self.client.stop)
         self.pinfold("released", "cql", "DROP KEYSPACE IF EXISTS released")
+        self.replay("")
+
+    def replay(self, *prefixes):
+        """Runs the statements of the first release that start with one of these."""
         for statement in (released.FIXTURES / "keyspace.cql").read_text().split(";\n")[:-1]:
-            self.client.ask(statement)
+            if statement.startswith(prefixes):
+                self.client.ask(statement)
 
     def upgrade(self, *args, code=0):
         """Returns what it printed.  Alice has four pins, and so gets four stripes."""
@@ -104,10 +115,17 @@ class Upgrade(Nodes):
         self.client.ask("UPDATE released.leases SET holder = 'a process', epoch = 7, until = ? WHERE place = 0x01 AND name = ?",
                         int((time.time() + seconds) * 1e6), name)
 
-    def assert_whole(self):
-        p = released.server(self.dir / self._testMethodName, "cql", store="scylla", scylla_hosts=self.cassandra.hosts[0],
-                            scylla_keyspace="released").start()
+    def serve(self, name):
+        p = released.server(self.dir / self._testMethodName / name, "cql", store="scylla", scylla_hosts=self.host,
+                            scylla_port=str(self.port), scylla_keyspace="released").start()
         self.addCleanup(p.stop)
+        return p
+
+    def tables(self):
+        return {name for [name] in self.client.ask("SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'released'")}
+
+    def assert_whole(self):
+        p = self.serve("whole")
         released.assert_same_replies(self, p, "cql")
         return p
 
@@ -147,6 +165,18 @@ class UpgradeFaults(Upgrade):
         self.assertIn("the copy of table pins_by_cid differs", self.upgrade(code=1))
         self.assertEqual(self.version("released"), 4)
         self.assertIn("starting again", self.upgrade())
+
+    def test_version_5_of_a_development_build_is_refused_and_keeps_its_tables(self):
+        self.load()
+        self.client.ask("UPDATE released.schema_version SET version = 5 WHERE id = 1")
+        before = self.tables()
+        for program in (servers.PROGRAM, os.environ["PINFOLD_NEXT"]):
+            for args in (["schema", "upgrade", "--drop-old"], ["schema", "apply"], ["schema", "status"],
+                         ["store", "check", "--store", "scylla"]):
+                run = subprocess.run(self.command("released", *args, program=program), capture_output=True, text=True, timeout=600)
+                self.assertEqual(run.returncode, 1, run.stderr)
+                self.assertIn("from a development build", run.stdout + run.stderr)
+        self.assertEqual(self.tables(), before)
 
 
 class Clients(Nodes):
@@ -359,6 +389,14 @@ class Short(RealNodes, Upgrade):
 
 class Slow(SlowContracts, UpgradeFaults):
     tombstones = 1000
+
+
+class Simulated(UpgradeFaults):
+    @classmethod
+    def start_nodes(cls):
+        cls.scylla = FakeScylla("--nodes", "1", "--replicas", "1")
+        cls.addClassCleanup(cls.scylla.stop)
+        return "127.0.0.1", cls.scylla.port
 
 
 class Foreign(WithOthers):

@@ -64,6 +64,8 @@ enum exit_code cmd_schema_status(struct invocation *in)
 		printf("keyspace %s has schema version %" PRIi64
 		       ", which is compatible with version %d of this Pinfold\n",
 		       keyspace, version, tables_newest);
+	else if (!usable && version > TABLES_OLDEST)
+		printf("%s\n", err.text);
 	else
 		printf("keyspace %s has schema version %" PRIi64
 		       "; this Pinfold requires version %d\n",

@@ -500,15 +500,32 @@ static bool make_versions(struct cql *db, const char *keyspace, const char *repl
 	return execute(db, &text, err) || explain_refusal(db, keyspace, err);
 }
 
+/* Development builds set version 5 on the tables of version 4, and stored no compatible version.
+ * *from is 0 for the versions before that. */
+static bool read_compatible_from(struct cql *db, int64_t version, const char *keyspace,
+				 int64_t *from, struct err *err)
+{
+	*from = 0;
+	if (version <= TABLES_OLDEST)
+		return true;
+	return note_get(db, keyspace, NOTE_COMPATIBLE_FROM, from, err) &&
+	       (*from > 0 ||
+		err_set(err, ERR_INVALID,
+			"keyspace %s has schema version %" PRIi64
+			" from a development build, which cannot be upgraded; run `pinfold store "
+			"export` with that build and `store import` into a new keyspace",
+			keyspace, version));
+}
+
 /* Can this program work with such tables?  If not, what helps. */
 static bool is_known(struct cql *db, int64_t version, const char *keyspace, struct err *err)
 {
-	int64_t compatible_from = 0;
+	int64_t compatible_from;
 
-	if (version > tables_newest &&
-	    !note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &compatible_from, err))
+	if (!read_compatible_from(db, version, keyspace, &compatible_from, err))
 		return false;
-	if (version == tables_newest || (compatible_from > 0 && compatible_from <= tables_newest))
+	if (version == tables_newest ||
+	    (version > tables_newest && compatible_from <= tables_newest))
 		return true;
 	if (version == 0)
 		return err_set(err, ERR_INVALID,
@@ -656,9 +673,10 @@ bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err)
 {
 	const struct step step = { TABLES_COMPATIBLE_FROM, tables_newest, true, tables_newest };
 	bool complete = false;
-	int64_t version;
+	int64_t version, compatible_from;
 
 	if (!tables_version(db, keyspace, &version, err) ||
+	    !read_compatible_from(db, version, keyspace, &compatible_from, err) ||
 	    (version == tables_newest && !are_complete(db, keyspace, &complete, err)))
 		return false;
 	if (version == 0)

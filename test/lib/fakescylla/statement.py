@@ -1,4 +1,5 @@
 """The part of CQL that programs use: text in, what it says out."""
+import json
 import re
 
 import wire
@@ -171,11 +172,15 @@ def select(p):
 def insert(p):
     p.need("INTO")
     table = p.table()
-    p.need("(")
-    names = p.list_of(p.name)
-    p.need("VALUES", "(")
-    return {"do": "insert", "table": table, "set": list(zip(names, p.list_of(p.term))),
-            "if": p.only_if(), "using": p.using(), "where": []}
+    if p.take("JSON"):
+        cells = json.loads(p.term()).items()
+        p.need("DEFAULT", "UNSET")
+    else:
+        p.need("(")
+        names = p.list_of(p.name)
+        p.need("VALUES", "(")
+        cells = zip(names, p.list_of(p.term))
+    return {"do": "insert", "table": table, "set": list(cells), "if": p.only_if(), "using": p.using(), "where": []}
 
 
 def update(p):

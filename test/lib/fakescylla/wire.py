@@ -141,6 +141,8 @@ def encode(kind, v):
         return v
     if kind[0] in INTS:
         return int(v).to_bytes(INTS[kind[0]], "big", signed=True)
+    if kind[0] == "blob" and str(v).startswith("0x"):  # from INSERT JSON
+        return bytes.fromhex(v[2:])
     if kind[0] == "boolean":
         return bytes([v])
     if kind[0] == "double":
