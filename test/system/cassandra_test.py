@@ -166,6 +166,22 @@ class UpgradeFaults(Upgrade):
         self.assertEqual(self.version("released"), 4)
         self.assertIn("starting again", self.upgrade())
 
+    def test_an_upgrade_after_a_rollback_keeps_nothing_of_the_new_version(self):
+        self.load()
+        self.upgrade()
+        p = self.serve("rolled_back")
+        p.pin(servers.cid_of("lost"))
+        p.stop()
+        self.client.ask("INSERT INTO released.documents_v5 (place, kind, scope, doc_key) VALUES (0x01, 'role', '', 'lost')")
+        self.assertNotEqual(self.client.ask("SELECT id FROM released.event_log_v5"), [])
+        self.client.ask("DELETE FROM released.schema_version WHERE id = 1")
+        # An old server starts and stops, and leaves the same leases as before the first upgrade.
+        self.replay("CREATE", "UPDATE", "INSERT INTO released.leases")
+        self.assertIn("starting again", self.upgrade())
+        for table in ("documents_v5", "event_log_v5"):
+            self.assertEqual(self.client.ask(f"SELECT place FROM released.{table}"), [], table)
+        self.assert_whole()
+
     def test_version_5_of_a_development_build_is_refused_and_keeps_its_tables(self):
         self.load()
         self.client.ask("UPDATE released.schema_version SET version = 5 WHERE id = 1")
@@ -397,6 +413,33 @@ class Simulated(UpgradeFaults):
         cls.scylla = FakeScylla("--nodes", "1", "--replicas", "1")
         cls.addClassCleanup(cls.scylla.stop)
         return "127.0.0.1", cls.scylla.port
+
+    def upgrade_until_leases_are_dropped(self, fault):
+        self.load()
+        self.scylla.order(f"fault op=QUERY like=DROP do={fault} code=8704 times=0")
+        self.upgrade(code=1)
+        self.scylla.order("heal")
+        self.assertEqual(self.version("released"), 4)
+
+    def test_the_version_stays_while_an_old_standby_can_take_the_lease(self):
+        self.upgrade_until_leases_are_dropped("error")
+        self.assertIn("leases", self.tables())
+        self.assertIn("starting again", self.upgrade())
+        self.assertNotIn("leases", self.tables())
+        self.assert_whole()
+
+    def test_an_upgrade_that_fails_after_it_dropped_the_leases_only_has_to_switch(self):
+        self.upgrade_until_leases_are_dropped("after")
+        self.assertNotIn("leases", self.tables())
+        self.assertNotIn("copied", self.upgrade())
+        self.assert_whole()
+
+    def test_an_unfinished_copy_is_not_used_when_the_leases_are_missing(self):
+        self.load()
+        self.kill_after_the_first_table()
+        self.pinfold("released", "cql", "DROP TABLE released.leases")
+        self.assertIn("leases", self.upgrade(code=1))
+        self.assertEqual(self.version("released"), 4)
 
 
 class Foreign(WithOthers):

@@ -94,7 +94,8 @@ static bool truncate_table(struct upgrade *u, const char *name, struct err *err)
 	       upgrade_lease_keep(&u->lease, err);
 }
 
-/* No checksum of leases is even, so an upgrade after a rollback copies everything again. */
+/* The copy is complete and verified.  No checksum of leases is even, so once the old program can
+ * have run again, as after a rollback, an upgrade copies everything again. */
 #define SOURCE_USED 2
 
 static bool discard_copy(struct upgrade *u, struct err *err)
@@ -105,8 +106,11 @@ static bool discard_copy(struct upgrade *u, struct err *err)
 	log_info("the earlier copy is out of date; starting again");
 	for (unsigned t = 0; t < OLD_TABLES; t++)
 		if (!note_set(u->db, keyspace, NOTE_UPGRADE_COPIED + t, 0, err) ||
-		    !note_set(u->db, keyspace, NOTE_UPGRADE_VERIFIED + t, 0, err) ||
-		    !truncate_table(u, arena_printf(mem, "%s" LAYOUT_SUFFIX, table_schema(t)->name),
+		    !note_set(u->db, keyspace, NOTE_UPGRADE_VERIFIED + t, 0, err))
+			return false;
+	/* After a rollback the tables that version 4 does not have hold rows too. */
+	for (unsigned t = 0; t < TABLE_COUNT; t++)
+		if (!truncate_table(u, arena_printf(mem, "%s" LAYOUT_SUFFIX, table_schema(t)->name),
 				    err))
 			return false;
 	return true;
@@ -217,30 +221,7 @@ static bool copy_and_verify(struct upgrade *u, struct err *err)
 	return true;
 }
 
-static bool move_rows(struct cql *db, const struct upgrade_options *options, struct err *err)
-{
-	CLEANUP(stripes_free) struct stripes *stripes = stripes_new();
-	struct upgrade u = { .db = db, .options = options };
-
-	clock_init_system(&u.clock);
-	u.lease = (struct upgrade_lease){ .db = db, .options = options, .clock = &u.clock };
-	u.stripes = (struct stripe_table){ .db = db,
-					   .keyspace = options->keyspace,
-					   .serial = options->serial,
-					   .clock = &u.clock,
-					   .stripes = stripes };
-	/* Creating tables can take longer than the lease lasts. */
-	if (!upgrade_lease_is_free(&u.lease, err) || !tables_stage(db, options->keyspace, err) ||
-	    !upgrade_lease_take(&u.lease, err))
-		return false;
-	if (begin(&u, err) && copy_and_verify(&u, err) && upgrade_lease_confirm(&u.lease, err) &&
-	    note_set(db, options->keyspace, NOTE_UPGRADE_SOURCE, SOURCE_USED, err))
-		return tables_switch(db, options->keyspace, err);
-	upgrade_lease_release(&u.lease);
-	return false;
-}
-
-/* ---- afterwards -------------------------------------------------------------------------- */
+/* ---- the switch -------------------------------------------------------------------------- */
 
 /* *found: it existed. */
 static bool old_table(struct cql *db, const char *keyspace, enum table table, bool drop,
@@ -258,16 +239,59 @@ static bool old_table(struct cql *db, const char *keyspace, enum table table, bo
 			   err);
 }
 
+/* Ends by dropping the old leases.  An old standby reads the version only when it starts, so
+ * nothing else keeps it from serving the old tables. */
+static bool move_rows(struct cql *db, const struct upgrade_options *options, struct err *err)
+{
+	CLEANUP(stripes_free) struct stripes *stripes = stripes_new();
+	struct upgrade u = { .db = db, .options = options };
+	bool found;
+
+	clock_init_system(&u.clock);
+	u.lease = (struct upgrade_lease){ .db = db, .options = options, .clock = &u.clock };
+	u.stripes = (struct stripe_table){ .db = db,
+					   .keyspace = options->keyspace,
+					   .serial = options->serial,
+					   .clock = &u.clock,
+					   .stripes = stripes };
+	/* Creating tables can take longer than the lease lasts. */
+	if (!upgrade_lease_is_free(&u.lease, err) || !tables_stage(db, options->keyspace, err) ||
+	    !upgrade_lease_take(&u.lease, err))
+		return false;
+	if (begin(&u, err) && copy_and_verify(&u, err) &&
+	    note_set(db, options->keyspace, NOTE_UPGRADE_SOURCE, SOURCE_USED, err) &&
+	    upgrade_lease_confirm(&u.lease, err) &&
+	    old_table(db, options->keyspace, TABLE_LEASES, true, &found, err))
+		return true;
+	upgrade_lease_release(&u.lease);
+	return false;
+}
+
+/* Whether an earlier run finished move_rows().  The old program cannot have run since, because it
+ * needs the table of leases. */
+static bool are_rows_moved(struct cql *db, const char *keyspace, bool *moved, struct err *err)
+{
+	int64_t source;
+	bool has_leases;
+
+	if (!old_table(db, keyspace, TABLE_LEASES, false, &has_leases, err) ||
+	    !note_get(db, keyspace, NOTE_UPGRADE_SOURCE, &source, err))
+		return false;
+	*moved = !has_leases && source == SOURCE_USED;
+	return true;
+}
+
 bool upgrade_keyspace(struct cql *db, const struct upgrade_options *options, struct err *err)
 {
 	int64_t version;
-	bool found;
+	bool moved;
 
 	if (!tables_version(db, options->keyspace, &version, err))
 		return false;
-	return (version == TABLES_OLDEST ? move_rows(db, options, err)
-					 : tables_upgrade(db, options->keyspace, err)) &&
-	       old_table(db, options->keyspace, TABLE_LEASES, true, &found, err);
+	if (version != TABLES_OLDEST)
+		return tables_upgrade(db, options->keyspace, err);
+	return are_rows_moved(db, options->keyspace, &moved, err) &&
+	       (moved || move_rows(db, options, err)) && tables_switch(db, options->keyspace, err);
 }
 
 bool upgrade_old_tables(struct cql *db, const char *keyspace, bool drop, unsigned *n,

@@ -8,7 +8,8 @@
  *	2. gives large owners their stripes,
  *	3. copies each table with its write times, and stores its position after every page,
  *	4. compares a checksum of each old and new table,
- *	5. sets the version, and drops the old `leases` table so that an old standby exits.
+ *	5. drops the old `leases` table, so that an old standby exits and no old process starts,
+ *	6. sets the version.
  *
  * Until step 5 the old program still works.  If it was used in between, the copy starts again.
  */
