@@ -17,7 +17,7 @@ static struct capacity_load load_of(double pins, double peers, double owners)
 		.pins = pins,
 		.peers = peers,
 		.owners = owners,
-		.largest_owner = 0.1,
+		.largest_owner = owners == 1 ? 1 : 0.1,
 		.replicas = 3,
 		.kept_days = 100,
 		.expiring = 0.2,
@@ -101,6 +101,7 @@ static void what_the_layout_does_not_bear_is_marked(void **state UNUSED)
 		{ 1e6, 10, 1e3, "", "" },
 		{ 1e9, 300, 1e5, "", "" },
 		{ 1e12, 1e4, 1e6, "", "" },
+		{ 1e12, 1e4, 1, "", "" },
 		{ 1e13, 1e5, 1e6, "pins_by_cid placements_by_cid ", "pin_ttl_queue " },
 	};
 
