@@ -5,6 +5,7 @@ test('formatting', find_program('format.py'), args: root, suite: 'style', timeou
 test('headers', find_program('headers.py'), args: [root, meson.project_build_root()],
   depends: pinfold, suite: 'style', timeout: 240)
 test('docs', find_program('docs.py'), args: root, suite: 'style')
+test('diagrams', find_program('../diagrams.py'), args: '--check', suite: 'style')
 if get_option('b_sanitize') == 'none' and not get_option('b_coverage')
   # Sanitizers and coverage put data of their own into the objects.
   test('globals', find_program('globals.py'), args: meson.project_build_root(), depends: pinfold,
