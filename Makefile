@@ -1,6 +1,6 @@
 # The verbs.  Meson and Ninja do the work; tools/builds/ describes the builds.
 .DEFAULT_GOAL := all
-.PHONY: all go run install uninstall check test test-full test-scylla lint soak bench fuzz cov docs format clean \
+.PHONY: all go run install uninstall deb diagrams check test test-full test-scylla lint soak bench fuzz cov docs format clean \
 	setup setup-test setup-rust
 
 SOURCES = $(shell git ls-files -co --exclude-standard '*.[ch]')
@@ -29,6 +29,10 @@ install: setup ## the program, libpinfold, the man page and shell completions, u
 uninstall: ## remove what install has put there; data is never removed
 	@tools/install --remove "$(DESTDIR)$(PREFIX)"
 
+deb: ## the Debian packages, in build-deb/
+	@tools/setup --deb
+	@tools/deb
+
 setup: ## install what the build needs (Debian 12)
 	@tools/setup
 
@@ -46,7 +50,8 @@ test: ## what CI runs: check, simulation, system tests, ASan
 	@tools/setup --test || { echo "0 passed, 1 failed"; exit 1; }
 	@tools/test-run test
 
-test-full: setup-test ## also TSan, ASan over system tests, multi-node faults, foreign clients
+test-full: ## also TSan, ASan over system tests, multi-node faults, foreign clients, packages
+	@tools/setup --full
 	@tools/test-run full
 
 test-scylla: setup-test ## contract and system tests on your own cluster: HOSTS=10.0.0.1,10.0.0.2
@@ -80,9 +85,13 @@ cov: setup-test ## line coverage of src/ by the tests of `make test`
 docs: all ## what the program prints of itself: options, metrics, manual page
 	@tools/lint/printed.py build/pinfold . --write
 
+diagrams: ## render docs/diagrams/ as SVG, and as PNG and PDF in build/diagrams/
+	@tools/setup --diagrams
+	@tools/diagrams.py
+
 format:
 	@tools/setup --check
 	@clang-format -i $(SOURCES)
 
 clean:
-	rm -rf build build-asan build-tsan build-cov build-fuzz
+	rm -rf build build-asan build-tsan build-cov build-fuzz build-deb

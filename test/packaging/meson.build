@@ -1,0 +1,6 @@
+test('packaging/metadata', find_program('python3'), args: files('metadata_test.py'), suite: ['system', 'once'])
+foreach name, story : {'packages': 'Packages', 'make_install': 'MakeInstall'}
+  test('packaging/' + name, find_program('python3'), args: [files('packages_test.py'), story],
+    env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system'},
+    suite: ['system', 'once', 'full'], timeout: 3600)
+endforeach

@@ -1,0 +1,38 @@
+"""Checks of the packaging files that need no package build."""
+
+import re
+import subprocess
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+UNITS = sorted((ROOT / "deploy/systemd").glob("*.service"))
+
+
+def field(path: str, pattern: str) -> str:
+    return re.findall(pattern, (ROOT / path).read_text(), re.M | re.S)[0]
+
+
+class Metadata(unittest.TestCase):
+    def test_the_package_has_the_version_of_the_program(self):
+        self.assertEqual(field("debian/changelog", r"\((.*?)\)"), field("meson.build", r" version: '(.*?)'"))
+
+    def test_the_package_has_the_build_dependencies_of_make(self):
+        essential = {"gcc", "libc6-dev", "make"}
+        for_test_servers = {"ca-certificates", "curl", "python3-venv"}
+        needed = set(field("tools/setup", r'^build="(.*?)"').split()) - essential - for_test_servers
+        declared = set(re.findall(r"^ ([^ ,]+),", field("debian/control", r"^Build-Depends:(.*?)^\S"), re.M))
+        self.assertEqual(needed - declared, set())
+
+    def test_every_unit_is_sandboxed_and_stopped_on_removal(self):
+        self.assertEqual(len(UNITS), 5)
+        for unit in UNITS:
+            with self.subTest(unit.name):
+                self.assertIn(unit.name, (ROOT / "debian/pinfold.prerm").read_text())
+                rated = subprocess.run(["systemd-analyze", "security", "--offline=true", "--threshold=16", unit],
+                                       capture_output=True, text=True)
+                self.assertEqual((rated.returncode, rated.stderr), (0, ""), rated.stdout)
+
+
+if __name__ == "__main__":
+    unittest.main()

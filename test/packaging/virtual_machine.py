@@ -1,0 +1,24 @@
+"""Boots a root directory with its own kernel and systemd in QEMU, under software emulation."""
+
+import shutil
+import subprocess
+from pathlib import Path
+
+from debian_root import DebianRoot
+
+
+def run(root: DebianRoot, script: Path, variables: dict[str, object]) -> str:
+    """Runs the script as a service, powers off, and returns the console's output.  The host is 10.0.2.2."""
+    root.install("linux-image-cloud-amd64 systemd-sysv udev iproute2 socat")
+    shutil.copy(script, root / "/script")
+    disk = root.path.with_suffix(".ext4")
+    subprocess.run(["mkfs.ext4", "-q", "-d", root.path, disk, "2G"], check=True)
+    [kernel], [initrd] = root.path.glob("boot/vmlinuz-*"), root.path.glob("boot/initrd.img-*")
+    options = ["root=/dev/vda rw console=ttyS0 quiet panic=-1 net.ifnames=0",
+               "systemd.run=/script systemd.run_success_action=poweroff systemd.run_failure_action=poweroff",
+               *(f"systemd.setenv={name}={value}" for name, value in variables.items())]
+    return subprocess.check_output(
+        ["qemu-system-x86_64", "-accel", "tcg", "-cpu", "max", "-m", "2G", "-nographic", "-no-reboot",
+         "-kernel", kernel, "-initrd", initrd, "-append", " ".join(options),
+         "-drive", f"file={disk},format=raw,if=virtio,cache=unsafe", "-nic", "user,model=virtio-net-pci"],
+        stdin=subprocess.DEVNULL, text=True, errors="replace", timeout=1800)
