@@ -47,6 +47,8 @@ static const struct {
 	[ACTION_OWNERS_WRITE] = { { "owners:write", MUTATES, WIDE, SENSITIVE } },
 	[ACTION_STORE_READ] = { { "store:read", WIDE, SENSITIVE } },
 	[ACTION_STORE_WRITE] = { { "store:write", MUTATES, WIDE, SENSITIVE } },
+	[ACTION_WEBHOOKS_READ] = { { "webhooks:read" }, OWNER_ADMIN },
+	[ACTION_WEBHOOKS_WRITE] = { { "webhooks:write", MUTATES, SENSITIVE }, OWNER_ADMIN },
 };
 
 static const char *const role_names[USER_ROLES] = {

@@ -1,7 +1,10 @@
+billing_needs = [base, model, json, crypto, auth]
 billing = declare_dependency(
-  link_with: static_library('billing', 'money.c', 'price.c',
-    include_directories: inc, dependencies: [base, model, json, crypto]),
-  include_directories: inc, dependencies: [base, model, json, crypto])
+  link_with: static_library('billing', 'debt.c', 'money.c', 'price.c', 'signature.c', 'stripe_units.c',
+    include_directories: inc, dependencies: billing_needs),
+  include_directories: inc, dependencies: billing_needs)
 
-test('billing/money', executable('money_test', 'money_test.c', dependencies: [billing, cmocka]),
-  suite: 'unit')
+foreach t : ['money']
+  test('billing/' + t, executable('billing_' + t + '_test', t + '_test.c', dependencies: [billing, cmocka]),
+    suite: 'unit')
+endforeach

@@ -1,5 +1,6 @@
 #include "billing/money.h"
 
+#include <ctype.h>
 #include <openssl/bn.h>
 #include <stdlib.h>
 #include <time.h>
@@ -33,6 +34,33 @@ bool decimal_parse(struct slice text, unsigned decimals, __int128 *out)
 		n = n * 10 + (text.ptr[i] - '0');
 	}
 	*out = n * power_of_ten(decimals - (unsigned)fraction.len);
+	return true;
+}
+
+bool signed_decimal_parse(struct slice text, unsigned decimals, __int128 *out)
+{
+	if (!slice_starts_with(text, "-"))
+		return decimal_parse(text, decimals, out);
+	if (!decimal_parse(SLICE_OF(text.ptr + 1, text.len - 1), decimals, out))
+		return false;
+	*out = -*out;
+	return true;
+}
+
+bool quantity_parse(struct slice text, __int128 *out)
+{
+	__int128 n = 0;
+
+	if (text.len < 3 || !slice_starts_with(text, "0x"))
+		return false;
+	for (size_t i = 2; i < text.len; i++) {
+		int c = tolower(text.ptr[i]);
+
+		if (!isxdigit(c) || n >> 116)
+			return false;
+		n = n * 16 + (isdigit(c) ? c - '0' : c - 'a' + 10);
+	}
+	*out = n;
 	return true;
 }
 

@@ -5,12 +5,19 @@
 #include "base/err.h"
 
 #define DECIMALS_MAX 18
+#define GIB_MONTH    (((__int128)1 << 30) * 30 * 86400) /* byte-seconds */
 
 /* Reads a number such as "12.5" as an integer with `decimals` places, below 10^36. */
 bool decimal_parse(struct slice text, unsigned decimals, __int128 *out) MUST_CHECK;
 
+/* The same for a number that may begin with a minus sign. */
+bool signed_decimal_parse(struct slice text, unsigned decimals, __int128 *out) MUST_CHECK;
+
 /* The inverse, with all `decimals` places and a sign if it is negative. */
 const char *decimal_text(__int128 n, unsigned decimals, struct arena *mem);
+
+/* Reads an Ethereum quantity or word, "0x" and hex digits, that is below 2^120. */
+bool quantity_parse(struct slice text, __int128 *out) MUST_CHECK;
 
 /* 10 to the power of `n`, up to 36. */
 __int128 power_of_ten(unsigned n);

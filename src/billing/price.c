@@ -2,8 +2,9 @@
 
 #include <ctype.h>
 
-#define DAY_S     86400
-#define GIB_MONTH (((__int128)1 << 30) * 30 * DAY_S)
+#include "billing/stripe_units.h"
+
+#define DAY_S 86400
 
 static bool is_word(struct slice text, size_t max)
 {
@@ -43,10 +44,55 @@ static bool read_tiers(const json_t *list, struct price *p, struct err *err)
 	return true;
 }
 
+static bool read_fill(const json_t *list, struct price *p, struct err *err)
+{
+	static const struct json_field fields[] = {
+		{ "from_percent", JSON_INT, true,
+		  .offset = offsetof(struct fill_level, from_percent), .max = 100 },
+		{ "multiplier", JSON_STR, true, .offset = offsetof(struct fill_level, text) },
+	};
+	uint64_t given;
+
+	p->n_fill = json_array_size(list);
+	if (p->n_fill > TIERS_MAX)
+		return err_set(err, ERR_INVALID, "fill must have at most %d items", TIERS_MAX);
+	for (size_t i = 0; i < p->n_fill; i++) {
+		struct fill_level *f = &p->fill[i];
+
+		if (!json_fields(json_array_get(list, i), "fill", fields, ARRAY_LEN(fields),
+				 JSON_UNKNOWN_REFUSED, f, &given, err))
+			return false;
+		if (!decimal_parse(f->text, MULTIPLIER_DECIMALS, &f->multiplier) ||
+		    f->multiplier > 100 * power_of_ten(MULTIPLIER_DECIMALS))
+			return err_set(
+				err, ERR_INVALID,
+				"a multiplier must be a number from 0 to 100 with at most %d "
+				"decimal places",
+				MULTIPLIER_DECIMALS);
+		if (i > 0 && f->from_percent <= f[-1].from_percent)
+			return err_set(err, ERR_INVALID, "fill levels must be in rising order");
+	}
+	return true;
+}
+
+static bool check_provider(const struct price *p, struct err *err)
+{
+	unsigned allowed = stripe_units_of(p->currency).max_decimals;
+
+	if (slice_eq_str(p->provider, "stripe") && p->decimals > allowed)
+		return err_set(err, ERR_INVALID,
+			       "Stripe allows %u decimal places for %.*s; set decimals to %u",
+			       allowed, SLICE_FMT(p->currency), allowed);
+	for (struct slice rest = SLICE_LIT(PROVIDER_NAMES); rest.len > 0;)
+		if (slice_eq(slice_cut(&rest, ' '), p->provider))
+			return true;
+	return err_set(err, ERR_INVALID, "provider must be one of: " PROVIDER_NAMES);
+}
+
 struct texts_read {
 	struct price price;
 	struct slice effective, minimum;
-	const json_t *tiers;
+	const json_t *tiers, *fill;
 };
 #define AT(member) .offset = offsetof(struct texts_read, member)
 
@@ -63,14 +109,18 @@ bool price_read(const json_t *value, struct price *out, struct err *err)
 		{ "effective", JSON_STR, true, AT(effective) },
 		{ "minimum", JSON_STR, AT(minimum) },
 		{ "tiers", JSON_LIST, true, AT(tiers) },
+		{ "fill", JSON_LIST, AT(fill) },
+		{ "provider", JSON_STR, AT(price.provider) },
 	};
-	struct texts_read in = { { .decimals = 2, .due_days = 14 }, .minimum = SLICE_LIT("0") };
+	struct texts_read in = { { .decimals = 2, .due_days = 14, .provider = SLICE_LIT("manual") },
+				 .minimum = SLICE_LIT("0") };
 	uint64_t given;
 
 	if (!json_fields(value, "", fields, ARRAY_LEN(fields), JSON_UNKNOWN_REFUSED, &in, &given,
 			 err) ||
 	    !day_parse(in.effective, "effective", &in.price.effective, err) ||
-	    !read_tiers(in.tiers, &in.price, err))
+	    !read_tiers(in.tiers, &in.price, err) || !read_fill(in.fill, &in.price, err) ||
+	    !check_provider(&in.price, err))
 		return false;
 	if (!is_word(in.price.name, 64) || !is_word(in.price.currency, 12))
 		return err_set(err, ERR_INVALID,
@@ -93,6 +143,48 @@ static void add_line(json_t *lines, const struct price *p, const struct priced_s
 					arena_printf(mem, "%s, %s", span->label, what),
 					"arithmetic", arithmetic, "amount",
 					decimal_text(amount, (unsigned)p->decimals, mem)));
+}
+
+void price_add_day(const struct price *p, struct priced_span *span, __int128 byte_seconds,
+		   int64_t fill_percent)
+{
+	size_t level = p->n_fill;
+
+	while (level > 0 && p->fill[level - 1].from_percent > fill_percent)
+		level--;
+	if (level > 0)
+		span->at_fill[level - 1] += byte_seconds;
+	span->byte_seconds += byte_seconds;
+	span->days++;
+}
+
+/* Each fill level adjusts its share of *sum, which is the charge of the tiers. */
+static bool add_fill_lines(const struct price *p, const struct priced_span *span, json_t *lines,
+			   __int128 *sum, struct arena *mem)
+{
+	const __int128 one = power_of_ten(MULTIPLIER_DECIMALS), charge = *sum;
+
+	for (size_t i = 0; i < p->n_fill && charge > 0; i++) {
+		const struct fill_level *f = &p->fill[i];
+		const int sign = f->multiplier < one ? -1 : 1;
+		__int128 amount;
+
+		if (span->at_fill[i] <= 0)
+			continue;
+		if (!rounded_ratio(charge, sign * (f->multiplier - one), span->at_fill[i], one,
+				   span->byte_seconds, &amount))
+			return false;
+		add_line(lines, p, span,
+			 arena_printf(mem, "days with the cluster at least %d %% full",
+				      (int)f->from_percent),
+			 arena_printf(mem, "%s x (%.*s - 1) x %s/%s byte-seconds",
+				      decimal_text(charge, (unsigned)p->decimals, mem),
+				      SLICE_FMT(f->text), decimal_text(span->at_fill[i], 0, mem),
+				      decimal_text(span->byte_seconds, 0, mem)),
+			 sign * amount, mem);
+		*sum += sign * amount;
+	}
+	return true;
 }
 
 bool price_lines(const struct price *p, const struct priced_span *span, json_t *lines,
@@ -121,6 +213,9 @@ bool price_lines(const struct price *p, const struct priced_span *span, json_t *
 		sum += amount;
 		below = top;
 	}
+	if (!add_fill_lines(p, span, lines, &sum, mem))
+		return err_set(err, ERR_INVALID, "%s gives an amount that is too large",
+			       span->label);
 	if (!rounded_ratio(p->minimum, span->days, 1, month.end - month.first, 1, &amount))
 		return err_set(err, ERR_INVALID, "%s has a minimum that is too large", span->label);
 	if (amount > sum)

@@ -54,6 +54,7 @@
 	{                                \
 		"all-owners", NULL, help \
 	}
+#define WEBHOOK_OF_ALL ALL_OWNERS_OPTION("The webhook was added with --all-owners.")
 #define AUDIT_FILTERS                                                            \
 	{ "until", "TIME", "End of the period. Default: now." },                 \
 		{ "subject", "SUBJECT", "Only this caller." },                   \
@@ -324,6 +325,8 @@ const struct command commands[] = {
 		       { "csv", NULL, "Print CSV." } } },
 	{ "usage check", "", "Compare an owner's metered bytes with its pins.", NULL,
 	  cmd_usage_check, TO_SERVER },
+	{ "usage recompute", "", "Rebuild an owner's daily usage from its usage events.", NULL,
+	  cmd_usage_recompute, TO_SERVER },
 	{ "price set", "NAME", "Add a version of a price.", NULL, cmd_price_set, 1, 1, TO_SERVER,
 	  .options = { { "currency", "CODE", "Currency or token, such as USD." },
 		       { "decimals", "N", "Its decimal places. Default: 2." },
@@ -334,6 +337,11 @@ const struct command commands[] = {
 		       { "included", "SIZE", "Storage that is free." },
 		       { "minimum", "AMOUNT", "Minimum charge per month." },
 		       { "per-replica", NULL, "Charge for each pinned copy." },
+		       { "fill", "PERCENT=FACTOR",
+			 "Multiply the charge on days when the nodes are at least this full; may "
+			 "be repeated." },
+		       { "provider", "NAME",
+			 "Who collects payment: manual, stripe, evm, http or grpc. Default: manual." },
 		       { "due-days", "N", "Days until an invoice is due. Default: 14." },
 		       { "effective", "DATE",
 			 "First day on which it applies. Default: today." } } },
@@ -355,6 +363,36 @@ const struct command commands[] = {
 	  TO_SERVER },
 	{ "invoice mark-paid", "NUMBER", "Record that an invoice was paid.", NULL,
 	  cmd_invoice_mark_paid, 1, 1, TO_SERVER },
+	{ "account show", "", "Show an owner's billing details and debt stage.", NULL,
+	  cmd_account_show, TO_SERVER },
+	{ "account set", "", "Change an owner's billing details.", NULL, cmd_account_set, TO_SERVER,
+	  .options = { { "email", "ADDRESS", "Where the payment provider sends invoices." },
+		       { "payer", "ADDRESS", "The 0x address from which the owner pays on an EVM chain." },
+		       { "hold", "yes|no",
+			 "Suspend all action on this owner's debt, for example during a dispute." } } },
+	{ "billing", "", "Run a process that only issues invoices, collects them and delivers webhooks.",
+	  "It needs the same cluster store as the servers. Any number may run.", cmd_billing,
+	  .takes = TAKES_CONFIG },
+
+	{ "webhook add", "URL", "Send signed invoice, debt and pin events to a URL.", NULL,
+	  cmd_webhook_add, 1, 1, TO_SERVER,
+	  .options = { { "events", "LIST",
+			 "invoice, debt, pin, or single types such as pin.failed. Default: all." },
+		       ALL_OWNERS_OPTION("Send the events of every owner.") } },
+	{ "webhook ls", "", "List webhooks.", NULL, cmd_webhook_ls, TO_SERVER,
+	  .options = { ALL_OWNERS_OPTION("List those that receive the events of every owner.") } },
+	{ "webhook test", "ID", "Send a test message to a webhook and show the result.", NULL,
+	  cmd_webhook_test, 1, 1, TO_SERVER, .options = { WEBHOOK_OF_ALL } },
+	{ "webhook log", "ID", "List the delivery attempts of a webhook.", NULL, cmd_webhook_log, 1,
+	  1, TO_SERVER,
+	  .options = { { "since", "TIME", "A time, or a duration such as 2h. Default: 24h." },
+		       WEBHOOK_OF_ALL } },
+	{ "webhook replay", "ID [MESSAGE]", "Send messages from a webhook's log again.", NULL,
+	  cmd_webhook_replay, 1, 2, TO_SERVER,
+	  .options = { { "since", "TIME", "All messages since a time, or a duration such as 2h." },
+		       WEBHOOK_OF_ALL } },
+	{ "webhook rm", "ID", "Remove a webhook, its log and its undelivered messages.", NULL,
+	  cmd_webhook_rm, 1, 1, TO_SERVER, .options = { WEBHOOK_OF_ALL } },
 
 	{ "owner ls", "", "List owners with settings, keys or pins.", NULL, cmd_owner_ls,
 	  TO_SERVER },

@@ -23,8 +23,17 @@ enum exit_code cmd_policy_show(struct invocation *in);
 enum exit_code cmd_policy_set(struct invocation *in);
 enum exit_code cmd_policy_rm(struct invocation *in);
 
-/* cmd_auth.c */
+/* cmd_service.c */
 enum exit_code cmd_auth(struct invocation *in);
+enum exit_code cmd_billing(struct invocation *in);
+
+/* cmd_webhook.c */
+enum exit_code cmd_webhook_add(struct invocation *in);
+enum exit_code cmd_webhook_ls(struct invocation *in);
+enum exit_code cmd_webhook_test(struct invocation *in);
+enum exit_code cmd_webhook_log(struct invocation *in);
+enum exit_code cmd_webhook_replay(struct invocation *in);
+enum exit_code cmd_webhook_rm(struct invocation *in);
 
 /* cmd_audit.c */
 enum exit_code cmd_audit_ls(struct invocation *in);
@@ -35,6 +44,9 @@ enum exit_code cmd_audit_erase(struct invocation *in);
 /* cmd_billing.c */
 enum exit_code cmd_usage(struct invocation *in);
 enum exit_code cmd_usage_check(struct invocation *in);
+enum exit_code cmd_usage_recompute(struct invocation *in);
+enum exit_code cmd_account_show(struct invocation *in);
+enum exit_code cmd_account_set(struct invocation *in);
 enum exit_code cmd_price_set(struct invocation *in);
 enum exit_code cmd_price_ls(struct invocation *in);
 enum exit_code cmd_price_assign(struct invocation *in);

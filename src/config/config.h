@@ -33,6 +33,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "billing/settings.h"
 #include "kubo/kubo.h"
 
 struct texts {
@@ -182,6 +183,15 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		int level; /* enum audit_level */
 		int64_t retention_us, rate;
 	} audit;
+	struct {
+		bool embedded;
+		const char *ca_file;
+		struct billing_settings settings;
+		struct texts evm_tokens;
+	} billing;
+	struct {
+		int64_t retry_us, timeout_us;
+	} webhooks;
 };
 
 enum option_type {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "auth/ethereum.h"
 #include "auth/issuer.h"
 #include "cql/feature.h"
 #include "model/pin.h"
@@ -111,6 +112,22 @@ static bool check_protected_url(const char *text, const char **what)
 	return url_is_protected(text);
 }
 
+static bool check_eth_address(const char *text, const char **what)
+{
+	*what = "an address: 0x and 40 hex digits";
+	return eth_address_parse(slice_str(text), &(struct eth_address){ 0 });
+}
+
+static bool check_token(const char *text, const char **what)
+{
+	const char *value = strchr(text, '=');
+	bool ok = value && (!strcmp(value, "=native") || check_eth_address(value + 1, what));
+
+	*what = "CURRENCY=CONTRACT, with an address of 0x and 40 hex digits, or CURRENCY=native";
+	return ok;
+}
+
+static const char *const unpin_modes[] = { "off", "dry-run", "on", NULL };
 static const char *const audit_levels[] = { "off", "changes", "all", NULL };
 static const char *const levels[] = { "debug", "info", "warn", "error", NULL };
 static const char *const formats[] = { "logfmt", "json", NULL };
@@ -533,6 +550,66 @@ const struct option_row option_rows[] = {
 	INT("audit.rate", audit.rate, "100", "1", "10000",
 	    "Maximum records per second of reads, and of denials. The rest are only counted. "
 	    "Changes have no limit."),
+
+	ROW("billing.embedded", BOOL, billing.embedded, "true",
+	    .help = "Whether a server runs billing and delivers webhooks itself. If false, "
+		    "`pinfold billing` must run."),
+	DURATION("billing.poll", billing.settings.poll_us, "10s", "100ms", "1h",
+		 "How often the store is read for invoices and webhook messages that other "
+		 "processes queued."),
+	DURATION("billing.check", billing.settings.check_us, "15m", "100ms", "12h",
+		 "How often each unpaid invoice is checked with its payment provider."),
+	DURATION("billing.timeout", billing.settings.timeout_us, "20s", "100ms", "5m",
+		 "Timeout of a call to a payment provider. After a crash, an invoice waits ten "
+		 "times as long."),
+	ROW("billing.ca_file", PATH, billing.ca_file, "",
+	    .help = "Certificate authorities for payment providers and webhooks, in place of the "
+		    "system's."),
+	INT("billing.debt.restrict_days", billing.settings.debt.restrict_days, "7", "0", "3650",
+	    "Days from the notice of an overdue invoice until the owner cannot add pins. 0 means "
+	    "never."),
+	ENUM("billing.debt.unpin", billing.settings.debt.unpin, "off", unpin_modes,
+	     "Whether all pins of an owner who does not pay are removed: off, dry-run (only report "
+	     "it) or on."),
+	INT("billing.debt.unpin_days", billing.settings.debt.unpin_days, "45", "7", "3650",
+	    "Days from the ban on new pins until the owner's pins are removed."),
+	ROW("billing.stripe.url", TEXT, billing.settings.stripe.url, "https://api.stripe.com",
+	    .check = check_protected_url, .help = "Base URL of Stripe's API."),
+	ROW("billing.stripe.key", TEXT, billing.settings.stripe.key, "", .secret = true,
+	    .help = "Stripe API key that may write customers and invoices."),
+	ROW("billing.stripe.webhook_secret", TEXT, billing.settings.stripe.webhook_secret, "",
+	    .secret = true,
+	    .help = "Signing secret of the Stripe webhook that calls /v1/payment-webhooks/stripe."),
+	ROW("billing.evm.url", TEXT, billing.settings.evm.url, "", .secret = true,
+	    .check = check_protected_url,
+	    .help = "Ethereum JSON-RPC URL of the chain on which owners pay."),
+	ROW("billing.evm.recipient", TEXT, billing.settings.evm.recipient, "",
+	    .check = check_eth_address,
+	    .help = "Address that receives the payments. Pinfold needs no key for it."),
+	ROW("billing.evm.tokens", LIST, billing.evm_tokens, "", .check = check_token,
+	    .help = "Items CURRENCY=CONTRACT for ERC-20 tokens, and CURRENCY=native for the "
+		    "chain's own coin."),
+	INT("billing.evm.confirmations", billing.settings.evm.confirmations, "64", "1", "100000",
+	    "Blocks, counting the transfer's own, after which a payment is final. Use 900 on "
+	    "Filecoin."),
+	ROW("billing.external.http_url", TEXT, billing.settings.external.http_url, "",
+	    .check = check_protected_url,
+	    .help = "Base URL of your own payment provider, for prices with the provider http."),
+	ROW("billing.external.grpc_url", TEXT, billing.settings.external.grpc_url, "",
+	    .check = check_protected_url,
+	    .help = "URL of your own payment provider, for prices with the provider grpc."),
+	ROW("billing.external.token", TEXT, billing.settings.external.token, "", .secret = true,
+	    .help = "Bearer token that is sent to your own payment provider."),
+	ROW("billing.external.webhook_secret", TEXT, billing.settings.external.webhook_secret, "",
+	    .secret = true,
+	    .help = "Standard Webhooks secret with which your own payment provider signs calls to "
+		    "/v1/payment-webhooks/external."),
+
+	DURATION("webhooks.retry", webhooks.retry_us, "15s", "100ms", "1h",
+		 "Delay before the second attempt to deliver a webhook message. It triples each "
+		 "time, up to 12h."),
+	DURATION("webhooks.timeout", webhooks.timeout_us, "10s", "100ms", "1m",
+		 "Timeout of one attempt to deliver a webhook message."),
 };
 const size_t n_option_rows = ARRAY_LEN(option_rows);
 

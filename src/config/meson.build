@@ -1,7 +1,7 @@
 jansson = dependency('jansson')
 libcurl = dependency('libcurl')
 
-config_needs = [base, model, auth, json, net, kubo, cql, store, store_scylla, jansson, libcurl]
+config_needs = [base, model, auth, billing, json, net, kubo, cql, store, store_scylla, jansson, libcurl]
 config = declare_dependency(
   link_with: static_library('config',
     'config.c',

@@ -53,4 +53,5 @@ test('role/worker/resolve', executable('worker_resolve_test', 'worker/resolve_te
   dependencies: [role, cmocka]), suite: ['unit', 'no-tsan'])
 
 subdir('auth')
+subdir('billing')
 subdir('api')

@@ -1,8 +1,11 @@
-server_needs = [config, api, role_auth, remote, store_mem, store_rocksdb, store_scylla]
+server_needs = [config, api, role_auth, role_billing, remote, store_mem, store_rocksdb, store_scylla]
 server = declare_dependency(
   link_with: static_library('server',
     'added_nodes.c',
     'auth_server.c',
+    'billing_bus.c',
+    'billing_server.c',
+    'billing_threads.c',
     'counting.c',
     'identity.c',
     'membership.c',

@@ -7,6 +7,7 @@
 #include "role/api/api.h"
 #include "role/planner/planner.h"
 #include "role/ttl/ttl.h"
+#include "server/billing_threads.h"
 #include "server/counting.h"
 #include "server/identity.h"
 #include "server/policies.h"
@@ -43,7 +44,8 @@ struct server {
 	struct hub *hub;
 	bool clustered; /* one of several active servers */
 	bool was_last_member;
-	struct role_thread *billing_thread;
+	struct billing_threads *billing;
+	struct cache *accounts; /* whether owners are restricted for debt */
 	struct members *_Atomic members;
 	uint64_t members_version; /* that was followed last */
 	_Atomic uint64_t shards;

@@ -18,7 +18,8 @@
 #include "role/api/node_loan.h"
 #include "server/process.h"
 #include "server/tracing_env.h"
-#include "service/billing/invoices.h"
+#include "service/billing/accounts.h"
+#include "service/billing/usage.h"
 #include "store/metered.h"
 #include "store/rocksdb/store_rocksdb.h"
 
@@ -200,14 +201,6 @@ static bool step_ttl(void *role, int64_t until_us UNUSED, int64_t *due_us, struc
 	return ttl_step(role, due_us, err);
 }
 
-static bool step_billing(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
-{
-	struct server *s = ctx;
-
-	*due_us = clock_mono_us(&s->clock) + US_PER_H;
-	return invoices_close_months(&(struct documents){ s->store, &s->clock }, err);
-}
-
 static bool step_worker(void *ctx, int64_t until_us, int64_t *due_us, struct err *err)
 {
 	struct server *s = ctx;
@@ -259,7 +252,6 @@ static bool start_roles(struct server *s, struct err *err)
 			    &s->reconciler_thread, err) &&
 	       bus_subscribe(s->bus, BUS_PIN_STATUS, 0, role_thread_knock, s->reconciler_thread,
 			     err) &&
-	       start_thread(s, "billing", s, step_billing, NULL, &s->billing_thread, err) &&
 	       start_thread(s, "ttl", s->ttl, step_ttl, NULL, &s->ttl_thread, err) &&
 	       start_thread(s, "fleet", s, step_fleet, NULL, &s->fleet_thread, err) &&
 	       (!s->worker ||
@@ -399,6 +391,38 @@ static void requests_changed(void *ctx, struct slice cid)
 	api_pin_changed(((struct server *)ctx)->api, cid);
 }
 
+static bool in_debt(void *ctx, struct slice owner, bool *out, struct err *err)
+{
+	struct server *s = ctx;
+
+	return accounts_restricted(s->accounts, &(struct documents){ s->store, &s->clock }, owner,
+				   out, err);
+}
+
+static void invoice_changed(void *ctx, const json_t *invoice)
+{
+	billing_invoice_changed(((struct server *)ctx)->billing, invoice);
+}
+
+static void webhooks_queued(void *ctx)
+{
+	billing_webhooks_queued(((struct server *)ctx)->billing);
+}
+
+static bool start_billing(struct server *s, struct err *err)
+{
+	const struct worker_policy *worker = &s->policies.worker;
+
+	return billing_threads_start(
+		&(struct billing_threads_options){ s->config,
+						   { s->store, &s->clock },
+						   s->pins,
+						   worker->origin_nets,
+						   worker->n_origin_nets,
+						   s->config->billing.embedded },
+		&s->billing, err);
+}
+
 static bool make_api(struct server *s, struct err *err)
 {
 	const struct config *c = s->config;
@@ -417,6 +441,7 @@ static bool make_api(struct server *s, struct err *err)
 							s->metrics, s->clustered },
 			    err))
 		return false;
+	s->accounts = cache_new(&s->clock);
 	s->pins = pins_new(&(struct pins_options){ .store = s->store,
 						   .bus = s->bus,
 						   .clock = &s->clock,
@@ -428,7 +453,9 @@ static bool make_api(struct server *s, struct err *err)
 						   .rf_max = (int32_t)c->owner.rf_max,
 						   .bounds = bounds,
 						   .changed = requests_changed,
-						   .changed_ctx = s });
+						   .changed_ctx = s,
+						   .in_debt = in_debt,
+						   .in_debt_ctx = s });
 	api = (struct api_options){ .store = s->store,
 				    .pins = s->pins,
 				    .keys = s->identity.keys,
@@ -450,6 +477,8 @@ static bool make_api(struct server *s, struct err *err)
 				    .max_upload = c->upload.max_size,
 				    .anonymous_owner = c->ipfs_cluster.anonymous_owner,
 				    .events = s->events,
+				    .billing = { &c->billing.settings, s, invoice_changed,
+						 webhooks_queued },
 				    .add_peer_ctx = s,
 				    .orders = { .ctx = s,
 						.rebalance = order_rebalance,
@@ -470,10 +499,14 @@ static void assigned(void *ctx, const struct bus_msg *msg)
 	count_published(&((struct server *)ctx)->counting, msg);
 }
 
-static void status_changed(void *hub, const struct owner_pin *pin, bool removed)
+static void status_changed(void *ctx, const struct owner_pin *pin, bool removed)
 {
-	hub_status_changed(hub, &(struct pin_event){ pin->owner, pin->cid, pin->request_id,
-						     pin->cid_base, pin->status, removed });
+	struct server *s = ctx;
+
+	if (!removed)
+		billing_pin_changed(s->billing, pin);
+	hub_status_changed(s->hub, &(struct pin_event){ pin->owner, pin->cid, pin->request_id,
+							pin->cid_base, pin->status, removed });
 }
 
 static void keys_changed(void *hub)
@@ -507,7 +540,7 @@ static bool start_hub(struct server *s, struct err *err)
 
 	if (!hub_start(&options, &s->hub, err))
 		return false;
-	store_watch_status(s->store, status_changed, s->hub);
+	store_watch_status(s->store, status_changed, s);
 	keys_watch(options.keys, keys_changed, s->hub);
 	return true;
 }
@@ -557,8 +590,8 @@ static bool build(struct server *s, struct err *err)
 	s->counting.worker = s->worker;
 	s->counting.reconciler = s->reconciler;
 	s->counting.keys = s->identity.keys;
-	return counting_start(&s->counting, err) && start_roles(s, err) && listen_http(s, err) &&
-	       (!s->clustered || membership_start(s, err));
+	return counting_start(&s->counting, err) && start_billing(s, err) && start_roles(s, err) &&
+	       listen_http(s, err) && (!s->clustered || membership_start(s, err));
 }
 
 bool server_start(const struct config *config, bool clustered, struct server **out, struct err *err)
@@ -622,6 +655,7 @@ void server_free(struct server *s)
 {
 	if (!s)
 		return;
+	billing_threads_stop(s->billing);
 	membership_leave(s);
 	hub_stop(s->hub);
 	role_thread_stop(s->fleet_thread);
@@ -631,7 +665,6 @@ void server_free(struct server *s)
 	end_notice(s, BUS_PIN_STATUS);
 	counting_stop(&s->counting);
 	role_thread_stop(s->worker_thread);
-	role_thread_stop(s->billing_thread);
 	role_thread_stop(s->ttl_thread);
 	role_thread_stop(s->reconciler_thread);
 	role_thread_stop(s->planner_thread);
@@ -645,7 +678,9 @@ void server_free(struct server *s)
 	reservations_free(s->reservations);
 	throttles_free(s->throttles);
 	api_free(s->api);
+	billing_threads_free(s->billing);
 	pins_free(s->pins);
+	cache_free(s->accounts);
 	identity_stop(&s->identity);
 	/* The store calls back to the bus when writes are durable: it goes first. */
 	if (s->was_last_member)

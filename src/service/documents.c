@@ -26,7 +26,7 @@ static bool decode(const struct document *row, json_t **out, struct err *err)
 	return true;
 }
 
-static struct slice encode(const json_t *body, struct arena *mem)
+struct slice documents_encode(const json_t *body, struct arena *mem)
 {
 	size_t len = json_dumpb(body, NULL, 0, JSON_COMPACT);
 	char *text = arena_alloc(mem, len + 1);
@@ -102,7 +102,7 @@ static bool try_edit(const struct documents *docs, struct doc_name name, doc_edi
 	*done = step == DOC_KEEP || (step == DOC_DELETE && !row);
 	if (*done)
 		return true;
-	next.body = encode(body, mem);
+	next.body = documents_encode(body, mem);
 	next.expires_at = edit.expires_at;
 	return store_swap_row(docs->store, TABLE_DOCUMENTS, row, step == DOC_PUT ? &next : NULL,
 			      done, err);

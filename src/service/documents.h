@@ -23,6 +23,9 @@ struct doc_name {
 	struct slice scope, key; /* UTF-8, not empty */
 };
 
+/* Compact JSON text. */
+struct slice documents_encode(const json_t *body, struct arena *mem);
+
 /* The body, which the caller releases, or NULL if there is no such document. */
 bool documents_get(const struct documents *docs, struct doc_name name, json_t **out,
 		   struct err *err) MUST_CHECK;

@@ -1,6 +1,7 @@
 #include "service/fetch.h"
 
 #include <curl/curl.h>
+#include <netinet/in.h>
 #include <pthread.h>
 
 #include "auth/issuer.h"
@@ -18,6 +19,16 @@ struct fetcher {
 	pthread_mutex_t lock;
 	CURL *idle[IDLE_MAX];
 	size_t n_idle;
+	bool filtered;
+	const struct ip_net *allowed;
+	size_t n_allowed;
+};
+
+struct exchange {
+	const struct fetcher *fetcher;
+	struct buf *body;
+	size_t max_reply;
+	struct err refused; /* by the address filter */
 };
 
 struct fetcher *fetcher_new(const char *ca_file)
@@ -39,6 +50,49 @@ void fetcher_free(struct fetcher *fetcher)
 	pthread_mutex_destroy(&fetcher->lock);
 	xfree(fetcher);
 	curl_global_cleanup();
+}
+
+void fetcher_filter(struct fetcher *fetcher, const struct ip_net *allowed, size_t n)
+{
+	fetcher->filtered = true;
+	fetcher->allowed = allowed;
+	fetcher->n_allowed = n;
+}
+
+bool fetch_check_url(const char *url, const struct ip_net *allowed, size_t n, struct err *err)
+{
+	CURLU *parts = curl_url();
+	char *host = NULL;
+	struct slice text;
+	struct ip ip;
+	bool ok = (!strncmp(url, "http://", 7) || !strncmp(url, "https://", 8)) &&
+		  curl_url_set(parts, CURLUPART_URL, url, 0) == CURLUE_OK &&
+		  curl_url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK;
+
+	curl_url_cleanup(parts);
+	if (!ok)
+		return err_set(err, ERR_INVALID, "url must be an http or https URL");
+	text = *host == '[' ? SLICE_OF(host + 1, strlen(host) - 2) : slice_str(host);
+	ok = !ip_parse(text, &ip, err) || origin_filter_ip(&ip, allowed, n, err);
+	curl_free(host);
+	err->code = ERR_INVALID;
+	return ok;
+}
+
+/* Sees the resolved address, so a name cannot lead around the filter. */
+static curl_socket_t open_filtered(void *ctx, curlsocktype purpose UNUSED, struct curl_sockaddr *to)
+{
+	const void *address = &to->addr;
+	struct exchange *x = ctx;
+	const struct ip ip =
+		to->family == AF_INET
+			? ip_from_v4(
+				  (const uint8_t *)&((const struct sockaddr_in *)address)->sin_addr)
+			: ip_from_v6(((const struct sockaddr_in6 *)address)->sin6_addr.s6_addr);
+
+	if (!origin_filter_ip(&ip, x->fetcher->allowed, x->fetcher->n_allowed, &x->refused))
+		return CURL_SOCKET_BAD;
+	return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
 }
 
 static CURL *take_handle(struct fetcher *fetcher)
@@ -64,11 +118,11 @@ static void return_handle(struct fetcher *fetcher, CURL *curl)
 
 static size_t take_body(char *bytes, size_t size, size_t n, void *ctx)
 {
-	struct buf *body = ctx;
+	struct exchange *x = ctx;
 
-	if (body->len + size * n > BODY_MAX)
+	if (x->body->len + size * n > x->max_reply)
 		return 0;
-	buf_add(body, bytes, size * n);
+	buf_add(x->body, bytes, size * n);
 	return size * n;
 }
 
@@ -84,11 +138,13 @@ static void configure(const struct fetcher *fetcher, const struct fetch_request 
 	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)(timeout_us / US_PER_MS));
 	curl_easy_setopt(curl, CURLOPT_USERAGENT, "pinfold/" PINFOLD_VERSION);
 	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_body);
-	if (url_is_loopback(request->url))
+	if (fetcher->filtered)
+		curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_filtered);
+	if (fetcher->filtered || url_is_loopback(request->url))
 		curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
 	if (fetcher->ca_file)
 		curl_easy_setopt(curl, CURLOPT_CAINFO, fetcher->ca_file);
-	if (request->body.len > 0) {
+	if (request->body.len > 0 || request->post) {
 		curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)request->body.len);
 		curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body.ptr);
 	}
@@ -98,6 +154,8 @@ bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, str
 	       struct fetch_reply *out, struct err *err)
 {
 	CLEANUP(buf_free) struct buf body = { 0 };
+	struct exchange x = { fetcher, &body, request->max_reply ? request->max_reply : BODY_MAX };
+	const char *name = request->name ? request->name : request->url;
 	CURL *curl = take_handle(fetcher);
 	struct curl_slist *headers;
 	CURLcode code;
@@ -107,17 +165,22 @@ bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, str
 	headers = curl_slist_append(NULL, "Expect:");
 	if (request->header)
 		headers = curl_slist_append(headers, request->header);
+	for (const char *const *line = request->headers; line && *line; line++)
+		headers = curl_slist_append(headers, *line);
 	configure(fetcher, request, curl);
 	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-	curl_easy_setopt(curl, CURLOPT_WRITEDATA, &body);
+	curl_easy_setopt(curl, CURLOPT_WRITEDATA, &x);
+	curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &x);
 	code = curl_easy_perform(curl);
 	curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &out->status);
 	return_handle(fetcher, curl);
 	curl_slist_free_all(headers);
+	if (code == CURLE_WRITE_ERROR)
+		return err_set(err, ERR_UNAVAILABLE, "%s: the reply exceeds %zu KiB", name,
+			       x.max_reply / 1024);
 	if (code != CURLE_OK)
-		return err_set(err, ERR_UNAVAILABLE, "%s: %s", request->url,
-			       code == CURLE_WRITE_ERROR ? "the reply exceeds 256 KiB"
-							 : curl_easy_strerror(code));
+		return err_set(err, ERR_UNAVAILABLE, "%s: %s", name,
+			       x.refused.code ? x.refused.text : curl_easy_strerror(code));
 	out->body = arena_copy(mem, buf_slice(&body));
 	return true;
 }
@@ -131,5 +194,6 @@ bool fetch_body(struct fetcher *fetcher, const struct fetch_request *request, st
 		return false;
 	*out = reply.body;
 	return reply.status == 200 ||
-	       err_set(err, ERR_UNAVAILABLE, "%s: HTTP status %ld", request->url, reply.status);
+	       err_set(err, ERR_UNAVAILABLE, "%s: HTTP status %ld",
+		       request->name ? request->name : request->url, reply.status);
 }

@@ -1,13 +1,14 @@
 /*
- * fetch.h -- short, blocking HTTP calls to identity providers, OPA and Vault.
+ * fetch.h -- short, blocking HTTP calls to identity and payment providers, OPA, Vault and webhooks.
  *
- * Redirects are not followed, and replies are limited to 256 KiB.  Connections are reused.  Any
+ * Redirects are not followed, and replies are limited in size.  Connections are reused.  Any
  * thread.
  */
 #pragma once
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "model/origin_filter.h"
 
 struct fetcher;
 
@@ -16,11 +17,23 @@ struct fetcher *fetcher_new(const char *ca_file);
 void fetcher_free(struct fetcher *fetcher); /* NULL is fine */
 DEFINE_CLEANUP(struct fetcher, fetcher_free)
 
+/* From now on it uses no proxy, and connects only to addresses that origin_filter_ip() allows.
+ * `allowed` outlives the fetcher. */
+void fetcher_filter(struct fetcher *fetcher, const struct ip_net *allowed, size_t n);
+
+/* ERR_INVALID unless this is an http or https URL whose host is a name or an allowed address. */
+bool fetch_check_url(const char *url, const struct ip_net *allowed, size_t n,
+		     struct err *err) MUST_CHECK;
+
 struct fetch_request {
 	const char *url;
-	const char *header; /* one extra line, or NULL */
-	struct slice body;  /* not empty: a POST */
-	int64_t timeout_us; /* 0: 5 s */
+	const char *header;         /* one extra line, or NULL */
+	struct slice body;          /* not empty: a POST */
+	int64_t timeout_us;         /* 0: 5 s */
+	bool post;                  /* also with an empty body */
+	const char *const *headers; /* more lines, then NULL; may be NULL */
+	const char *name;           /* replaces the URL in errors, if that may hold a secret */
+	size_t max_reply;           /* bytes; 0: 256 KiB */
 };
 
 struct fetch_reply {

@@ -17,8 +17,11 @@ service = declare_dependency(
     'audit/record.c',
     'audit/search.c',
     'audit/verify.c',
+    'billing/accounts.c',
     'billing/invoices.c',
+    'billing/open_invoices.c',
     'billing/prices.c',
+    'billing/rollups.c',
     'billing/usage.c',
     'bindings.c',
     'cache.c',
@@ -45,6 +48,8 @@ service = declare_dependency(
     'secrets.c',
     'slo.c',
     'slo_tracker.c',
+    'webhooks/endpoints.c',
+    'webhooks/queue.c',
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 

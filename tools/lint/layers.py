@@ -11,8 +11,8 @@ import sys
 VALUES = "base model"
 SERVICE = f"{VALUES} json tracing store bus reconcile auth billing interop"
 PLANNING = f"{SERVICE} service"
-ROLE = f"{PLANNING} service/access service/audit service/billing service/pins planning json net grpc kubo"
-ROLES = "role/api role/auth role/planner role/reconciler role/ttl role/worker role/coordinator"
+ROLE = f"{PLANNING} service/access service/audit service/billing service/pins service/webhooks planning json net grpc kubo"
+ROLES = "role/api role/auth role/billing role/planner role/reconciler role/ttl role/worker role/coordinator"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local bus/nats"
 SERVER = f"{ROLE} {ROLES} {BACK_ENDS} remote remote/hub remote/agent config cql server server/scylla"
 
@@ -35,18 +35,20 @@ BELOW = {  # folder: what it may include besides itself
     "store/mem": f"{VALUES} store store/kv",
     "store/rocksdb": f"{VALUES} store store/kv",
     "store/scylla": f"{VALUES} store store/kv cql",
-    "billing": f"{VALUES} json",
+    "billing": f"{VALUES} json auth",
     "interop": f"{VALUES} json",
     "service": SERVICE,
     "service/access": PLANNING,
     "service/audit": PLANNING,
     "service/billing": PLANNING,
     "service/pins": PLANNING,
+    "service/webhooks": f"{PLANNING} service/billing",
     "planning": PLANNING,
     "migrate": f"{PLANNING} service/pins json kubo",
     "role/coordinator": ROLE,
     "role/worker": f"{ROLE} role/coordinator",
     "role/auth": ROLE,
+    "role/billing": ROLE,
     "role/ttl": ROLE,
     "role/reconciler": ROLE,
     "role/planner": ROLE,
@@ -54,7 +56,7 @@ BELOW = {  # folder: what it may include besides itself
     "remote": f"{ROLE} role/worker role/coordinator",
     "remote/hub": f"{ROLE} role/worker role/coordinator bus/local bus/nats remote",
     "remote/agent": f"{ROLE} role/worker role/coordinator bus/local bus/nats remote",
-    "config": f"{VALUES} auth json net kubo cql store store/scylla bus/nats",
+    "config": f"{VALUES} auth billing json net kubo cql store store/scylla bus/nats",
     "server/scylla": SERVER,
     "server": SERVER,
     "lib": SERVER,

@@ -1,4 +1,6 @@
-/* pinfold usage, price and invoice. */
+/* pinfold usage, price, account and invoice. */
+#include <stdlib.h>
+
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
@@ -63,6 +65,7 @@ static enum exit_code show_check(struct client *client, const json_t *reply)
 {
 	static const struct column columns[] = {
 		{ "CONSISTENT", "consistent" },
+		{ "ROLLUPS CONSISTENT", "rollups_consistent" },
 		{ "METERED BYTES", "metered_bytes" },
 		{ "PINNED BYTES", "pinned_bytes" },
 		{ "METERED WITH REPLICAS", "metered_replica_bytes" },
@@ -70,12 +73,72 @@ static enum exit_code show_check(struct client *client, const json_t *reply)
 	};
 
 	print_object(client, reply, columns, ARRAY_LEN(columns));
-	return json_is_true(json_object_get(reply, "consistent")) ? EXIT_DONE : EXIT_FAILED;
+	return json_is_true(json_object_get(reply, "consistent")) &&
+			       json_is_true(json_object_get(reply, "rollups_consistent"))
+		       ? EXIT_DONE
+		       : EXIT_FAILED;
 }
 
 enum exit_code cmd_usage_check(struct invocation *in)
 {
 	return run(in, "GET", "/v1/usage/check", NULL, show_check);
+}
+
+enum exit_code cmd_usage_recompute(struct invocation *in)
+{
+	return run(in, "POST", "/v1/usage/recompute", NULL, NULL);
+}
+
+static enum exit_code show_account(struct client *client, const json_t *reply)
+{
+	static const struct column columns[] = {
+		{ "OWNER", "owner" },           { "EMAIL", "email" },
+		{ "PAYER", "payer" },           { "STRIPE CUSTOMER", "stripe_customer" },
+		{ "DEBT STAGE", "debt_stage" }, { "DAYS SINCE NOTICE", "debt_days" },
+		{ "ON HOLD", "hold" },
+	};
+
+	print_object(client, reply, columns, ARRAY_LEN(columns));
+	return EXIT_DONE;
+}
+
+enum exit_code cmd_account_show(struct invocation *in)
+{
+	return run(in, "GET", "/v1/account", NULL, show_account);
+}
+
+enum exit_code cmd_account_set(struct invocation *in)
+{
+	static const struct ask_member members[] = { { "email", "email", ASK_TEXT },
+						     { "payer", "payer", ASK_TEXT },
+						     { "hold", "hold", ASK_YES_NO } };
+	CLEANUP(json) json_t *body = json_object();
+	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
+
+	if (!code && json_object_size(body) == 0)
+		return usage_error(in, "give --email, --payer or --hold");
+	return code ? code : run(in, "PATCH", "/v1/account", body, show_account);
+}
+
+static enum exit_code add_fill_levels(struct invocation *in, json_t *body)
+{
+	const struct texts items = given_all(in, "fill");
+	json_t *levels = json_array();
+
+	json_object_set_new(body, "fill", levels);
+	for (size_t i = 0; i < items.n; i++) {
+		char *end;
+		long percent = strtol(items.items[i], &end, 10);
+
+		end += *end == '%';
+		if (end == items.items[i] || *end != '=')
+			return usage_error(in,
+					   "--fill must be PERCENT=MULTIPLIER, such as 80=1.25");
+		json_array_append_new(levels,
+				      json_pack("{sIso?}", "from_percent", (json_int_t)percent,
+						"multiplier", json_string(end + 1)));
+	}
+	return EXIT_DONE;
 }
 
 enum exit_code cmd_price_set(struct invocation *in)
@@ -84,6 +147,7 @@ enum exit_code cmd_price_set(struct invocation *in)
 		{ "currency", "currency", ASK_TEXT },   { "decimals", "decimals", ASK_NUMBER },
 		{ "included", "included", ASK_BYTES },  { "minimum", "minimum", ASK_TEXT },
 		{ "effective", "effective", ASK_TEXT }, { "due-days", "due_days", ASK_NUMBER },
+		{ "provider", "provider", ASK_TEXT },
 	};
 	json_t *tiers = json_array();
 	CLEANUP(json)
@@ -92,7 +156,7 @@ enum exit_code cmd_price_set(struct invocation *in)
 	const struct texts limits = given_all(in, "tier");
 	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
 
-	if (code)
+	if (code || (code = add_fill_levels(in, body)))
 		return code;
 	if (!given(in, "rate") || !given(in, "currency"))
 		return usage_error(in, "--rate and --currency are required");
@@ -118,11 +182,24 @@ static enum exit_code show_prices(struct client *client, const json_t *reply)
 		{ ">VERSION", "version" },
 		{ "!EFFECTIVE", "effective" },
 		{ "CURRENCY", "currency" },
+		{ "RATES", "rates", COLUMN_LIST },
+		{ "PROVIDER", "provider" },
 		{ ">INCLUDED", "included", COLUMN_SIZE },
 		{ ">MINIMUM", "minimum" },
 	};
+	const json_t *prices = json_object_get(reply, "prices");
 
-	print_rows(client, json_object_get(reply, "prices"), columns, ARRAY_LEN(columns));
+	for (size_t i = 0; i < json_array_size(prices) && !client->json; i++) {
+		const json_t *tiers = json_object_get(json_array_get(prices, i), "tiers");
+		json_t *rates = json_array();
+
+		for (size_t k = 0; k < json_array_size(tiers); k++)
+			json_array_append(rates, json_object_get(json_array_get(tiers, k), "rate"));
+		json_object_set_new(json_array_get(prices, i), "rates", rates);
+	}
+	print_rows(client, prices, columns, ARRAY_LEN(columns));
+	if (json_array_size(prices) == 0)
+		say_empty(client, "no prices");
 	return EXIT_DONE;
 }
 
@@ -139,7 +216,15 @@ enum exit_code cmd_price_assign(struct invocation *in)
 static const struct column invoice_columns[] = {
 	{ "!NUMBER", "number" }, { "OWNER", "owner" },       { "KIND", "kind" },
 	{ "STATUS", "status" },  { "DATE", "date" },         { "DUE", "due" },
-	{ "TOTAL", "total" },    { "CURRENCY", "currency" },
+	{ "TOTAL", "total" },    { "CURRENCY", "currency" }, { "PROVIDER", "provider" },
+};
+static const struct column payment_columns[] = {
+	{ "PAYMENT", "status" },
+	{ "REFERENCE", "id" },
+	{ "PAY AT", "url" },
+	{ "PAY FROM", "from" },
+	{ "TRANSACTION", "transaction" },
+	{ "LAST ERROR", "error" },
 };
 static const struct column line_columns[] = {
 	{ "FROM", "from" },
@@ -163,15 +248,24 @@ static void print_html_cell(const json_t *object, const char *name)
 		printf(strchr("<>&\"'", *text) ? "&#%d;" : "%c", *text);
 }
 
+static void print_html_rows(const json_t *object, const struct column *columns, size_t n)
+{
+	for (size_t k = 0; k < n; k++) {
+		if (!json_object_get(object, columns[k].name))
+			continue;
+		printf("\n<tr><th>%s", head_of(&columns[k]));
+		print_html_cell(object, columns[k].name);
+	}
+}
+
 static void print_html(const json_t *invoice, const json_t *lines)
 {
 	puts("<!doctype html><html lang=en><meta charset=utf-8><title>Invoice</title>"
 	     "<style>body{font-family:sans-serif}th,td{text-align:left;padding:.3em "
 	     ".8em}</style><h1>Invoice</h1><table>");
-	for (size_t k = 0; k < ARRAY_LEN(invoice_columns); k++) {
-		printf("\n<tr><th>%s", head_of(&invoice_columns[k]));
-		print_html_cell(invoice, invoice_columns[k].name);
-	}
+	print_html_rows(invoice, invoice_columns, ARRAY_LEN(invoice_columns));
+	print_html_rows(json_object_get(invoice, "payment"), payment_columns,
+			ARRAY_LEN(payment_columns) - 1);
 	puts("</table><hr><table><tr>");
 	for (size_t k = 0; k < ARRAY_LEN(line_columns); k++)
 		printf("<th>%s", head_of(&line_columns[k]));
@@ -192,8 +286,15 @@ static enum exit_code show_invoice(struct client *client, const json_t *invoice)
 		return EXIT_DONE;
 	}
 	print_object(client, invoice, invoice_columns, ARRAY_LEN(invoice_columns));
-	if (!client->json)
-		print_rows(client, lines, line_columns, ARRAY_LEN(line_columns));
+	if (client->json)
+		return EXIT_DONE;
+	putchar('\n');
+	print_rows(client, lines, line_columns, ARRAY_LEN(line_columns));
+	if (json_object_get(invoice, "payment")) {
+		putchar('\n');
+		print_object(client, json_object_get(invoice, "payment"), payment_columns,
+			     ARRAY_LEN(payment_columns));
+	}
 	return EXIT_DONE;
 }
 

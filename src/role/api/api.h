@@ -13,6 +13,7 @@
 #pragma once
 
 #include "base/metrics.h"
+#include "billing/settings.h"
 #include "net/http_server.h"
 #include "planning/held_back.h"
 #include "planning/shortage.h"
@@ -73,6 +74,14 @@ struct api_orders { /* of operators, to roles in this process; any thread, short
 	bool (*lend)(void *ctx, uint32_t peer_no, struct worker_loan *out);
 };
 
+struct api_billing {
+	const struct billing_settings *settings; /* NULL: no payment webhooks, and no callbacks */
+	void *ctx;
+	/* An invoice is due for work.  `invoice` is its new state, or NULL if that has not changed. */
+	void (*invoice_changed)(void *ctx, const json_t *invoice);
+	void (*webhooks_queued)(void *ctx);
+};
+
 struct api_options { /* what they point to outlives the api */
 	struct store *store;
 	struct pins *pins;
@@ -103,6 +112,7 @@ struct api_options { /* what they point to outlives the api */
 	bool hide_node_usage; /* disk use and foreign pins are for operators only */
 
 	struct api_orders orders;
+	struct api_billing billing;
 
 	/* Begins to drive the Kubo at `url` and tells its peer id, in `mem`; NULL: that is not
 	 * possible in this process. */

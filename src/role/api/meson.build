@@ -36,6 +36,8 @@ api = declare_dependency(
     'v1/v1_add.c',
     'v1/v1_audit.c',
     'v1/v1_billing.c',
+    'v1/v1_payment_webhook.c',
+    'v1/v1_webhooks.c',
     'v1/v1_buckets.c',
     'v1/v1_caller.c',
     'v1/v1_bulk.c',

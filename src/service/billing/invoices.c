@@ -1,33 +1,52 @@
 #include "service/billing/invoices.h"
 
-#include "base/log.h"
-
-static struct doc_name invoice_name(struct slice owner, struct slice number)
+struct doc_name invoice_name(struct invoice_ref ref)
 {
-	return (struct doc_name){ "billing_events", owner, number };
+	return (struct doc_name){ "billing_events", ref.owner, ref.number };
 }
 
 static bool has_status(const json_t *invoice, const char *status)
 {
-	return slice_eq_str(doc_text(invoice, "status"), status);
+	return doc_is(invoice, "status", status);
 }
 
-static void mark_past_due(const struct documents *docs, json_t *invoice)
+void invoice_record(json_t *invoice, const char *state, int64_t now_us)
 {
+	if (!json_object_get(invoice, "history"))
+		json_object_set_new(invoice, "history", json_array());
+	json_array_append_new(json_object_get(invoice, "history"),
+			      json_pack("{ssso}", "state", state, "at", doc_time(now_us)));
+}
+
+int64_t invoice_overdue_days(const json_t *invoice, int64_t today)
+{
+	bool sent = doc_is(invoice, "provider", "manual") ||
+		    doc_text(json_object_get(invoice, "payment"), "id").len > 0;
 	struct err err;
 	int64_t due;
 
-	if (has_status(invoice, "issued") && slice_eq_str(doc_text(invoice, "kind"), "invoice") &&
-	    day_parse(doc_text(invoice, "due"), "due", &due, &err) && due < usage_today(docs))
-		json_object_set_new(invoice, "status", json_string("past_due"));
+	if (!sent || !doc_is(invoice, "kind", "invoice") ||
+	    !(has_status(invoice, "issued") || has_status(invoice, "past_due")) ||
+	    !day_parse(doc_text(invoice, "due"), "due", &due, &err))
+		return 0;
+	return today > due ? today - due : 0;
+}
+
+void invoice_present(json_t *invoice, int64_t today)
+{
+	if (invoice_overdue_days(invoice, today) > 0)
+		doc_set_text(invoice, "status", "past_due");
+	json_object_del(invoice, "announced");
+	json_object_del(json_object_get(invoice, "payment"), "scan");
 }
 
 bool invoices_list(const struct documents *docs, struct slice owner, json_t **out, struct err *err)
 {
-	if (!documents_list(docs, invoice_name(owner, SLICE_LIT("")), 100000, out, err))
+	if (!documents_list(docs, invoice_name((struct invoice_ref){ owner, SLICE_LIT("") }),
+			    100000, out, err))
 		return false;
 	for (void *it = json_object_iter(*out); it; it = json_object_iter_next(*out, it))
-		mark_past_due(docs, json_object_iter_value(it));
+		invoice_present(json_object_iter_value(it), usage_today(docs));
 	return true;
 }
 
@@ -36,14 +55,13 @@ static bool subtract(json_t *invoice, const json_t *earlier, __int128 *total, st
 {
 	unsigned decimals = (unsigned)json_integer_value(json_object_get(invoice, "decimals"));
 	struct slice text = doc_text(earlier, "total"), number = doc_text(earlier, "number");
-	bool credit = slice_starts_with(text, "-");
 	__int128 amount;
 
 	if (!slice_eq(doc_text(earlier, "currency"), doc_text(invoice, "currency")) ||
-	    !decimal_parse(SLICE_OF(text.ptr + credit, text.len - credit), decimals, &amount))
+	    !signed_decimal_parse(text, decimals, &amount))
 		return err_set(err, ERR_INVALID, "invoice %.*s is in another currency",
 			       SLICE_FMT(number));
-	amount = credit ? amount : -amount;
+	amount = -amount;
 	*total += amount;
 	json_array_append_new(
 		json_object_get(invoice, "lines"),
@@ -51,6 +69,23 @@ static bool subtract(json_t *invoice, const json_t *earlier, __int128 *total, st
 			  arena_printf(mem, "already billed in %.*s", SLICE_FMT(number)), "amount",
 			  decimal_text(amount, decimals, mem)));
 	return true;
+}
+
+/* The queue entry comes first, and is woken again once there is an invoice to work on. */
+static bool store_invoice(const struct documents *docs, json_t *invoice, bool *created,
+			  struct arena *mem, struct err *err)
+{
+	const struct invoice_ref ref = { doc_text(invoice, "owner"), doc_text(invoice, "number") };
+
+	doc_set_text(invoice, "id",
+		     doc_id_of(docs,
+			       arena_printf(mem, "invoice %.*s %.*s", SLICE_FMT(ref.owner),
+					    SLICE_FMT(ref.number)),
+			       mem));
+	invoice_record(invoice, "issued", clock_wall_us(docs->clock));
+	return open_invoices_add(docs, ref, err) &&
+	       documents_create(docs, invoice_name(ref), invoice, 0, created, err) &&
+	       open_invoices_add(docs, ref, err);
 }
 
 bool invoices_next(const struct documents *docs, struct slice owner, struct month month, bool issue,
@@ -87,9 +122,9 @@ bool invoices_next(const struct documents *docs, struct slice owner, struct mont
 						      (unsigned)json_integer_value(
 							      json_object_get(invoice, "decimals")),
 						      mem)));
-	if (issue && total != 0 &&
-	    !documents_create(docs, invoice_name(owner, slice_str(number)), invoice, 0, &created,
-			      err))
+	if (total < 0) /* the operator refunds it */
+		doc_set_text(invoice, "provider", "manual");
+	if (issue && total != 0 && !store_invoice(docs, invoice, &created, mem, err))
 		return false;
 	if (issue && !created)
 		return err_set(err, ERR_INVALID, "nothing is left to invoice for %s", period);
@@ -97,73 +132,41 @@ bool invoices_next(const struct documents *docs, struct slice owner, struct mont
 	return true;
 }
 
-static bool close_for_owner(const struct documents *docs, struct slice owner, void *month,
-			    struct err *err)
+struct closing {
+	const char *status;
+	int64_t now_us;
+	bool done;
+};
+
+static enum doc_step close_invoice(void *ctx, struct doc_edit *edit)
 {
-	CLEANUP(json_decref) json_t *invoice = NULL;
-	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
+	struct closing *c = ctx;
 
-	if (invoices_next(docs, owner, *(struct month *)month, true, &invoice, err))
-		log_info("issued invoice %.*s", SLICE_FMT(doc_text(invoice, "number")));
-	else if (err->code == ERR_INVALID)
-		log_info("no monthly invoice: %s", err->text);
-	else
-		return false;
-	return true;
-}
-
-static enum doc_step advance(void *ctx, struct doc_edit *edit)
-{
-	const struct month *closed = ctx;
-
-	if (json_integer_value(json_object_get(edit->body, "open_month")) != closed->first)
+	c->done = has_status(edit->body, "issued");
+	if (!c->done)
 		return DOC_KEEP;
-	json_object_set_new(edit->body, "open_month", json_integer(closed->end));
+	doc_set_text(edit->body, "status", c->status);
+	invoice_record(edit->body, c->status, c->now_us);
 	return DOC_PUT;
 }
 
-bool invoices_close_months(const struct documents *docs, struct err *err)
-{
-	CLEANUP(json_decref) json_t *state = NULL;
-	CLEANUP(json_decref) json_t *prices = NULL;
-	struct month month;
-
-	if (!documents_get(docs, metering_name(), &state, err) || !prices_list(docs, &prices, err))
-		return false;
-	month = month_of(json_integer_value(json_object_get(state, "open_month")));
-	for (; state && month.end * US_PER_DAY + US_PER_H <= clock_wall_us(docs->clock);
-	     month = month_of(month.end))
-		if ((json_object_size(prices) > 0 &&
-		     !each_owner(docs, close_for_owner, &month, err)) ||
-		    !documents_edit(docs, metering_name(), advance, &month, err))
-			return false;
-	return true;
-}
-
-static enum doc_step close_invoice(void *status, struct doc_edit *edit)
-{
-	if (!has_status(edit->body, "issued"))
-		return DOC_KEEP;
-	json_object_set_new(edit->body, "status", json_string(*(const char **)status));
-	return DOC_PUT;
-}
-
-bool invoices_get(const struct documents *docs, struct slice owner, struct slice number,
-		  const char *status, json_t **out, struct err *err)
+bool invoices_get(const struct documents *docs, struct invoice_ref ref, const char *status,
+		  json_t **out, struct err *err)
 {
 	CLEANUP(json_decref) json_t *invoice = NULL;
-	const struct doc_name name = invoice_name(owner, number);
+	struct closing closing = { status, clock_wall_us(docs->clock) };
 
 	*out = NULL;
-	if (!owner_valid(number)) /* not short, printable text */
+	if (!owner_valid(ref.number)) /* not short, printable text */
 		return true;
-	if ((status && !documents_edit(docs, name, close_invoice, &status, err)) ||
-	    !documents_get(docs, name, &invoice, err))
+	if ((status && !documents_edit(docs, invoice_name(ref), close_invoice, &closing, err)) ||
+	    (closing.done && !open_invoices_add(docs, ref, err)) ||
+	    !documents_get(docs, invoice_name(ref), &invoice, err))
 		return false;
 	if (invoice && status && !has_status(invoice, status))
-		return err_set(err, ERR_INVALID, "invoice %.*s is already %.*s", SLICE_FMT(number),
-			       SLICE_FMT(doc_text(invoice, "status")));
-	mark_past_due(docs, invoice);
+		return err_set(err, ERR_INVALID, "invoice %.*s is already %s",
+			       SLICE_FMT(ref.number), doc_string(invoice, "status"));
+	invoice_present(invoice, usage_today(docs));
 	*out = TAKE(invoice);
 	return true;
 }

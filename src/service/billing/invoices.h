@@ -1,27 +1,37 @@
 /*
- * invoices.h -- invoices and credit notes.
+ * invoices.h -- invoices and credit notes, which are the rows of `billing_events`.
  *
  * Each bills a month's charges less what earlier ones billed for it.  Its number is the month and
  * the next free position, claimed by compare-and-set, so concurrent callers cannot bill twice.
- * The caller releases *out.
+ * Its "history" keeps every state.  The caller releases *out.
  */
 #pragma once
 
+#include "service/billing/open_invoices.h"
 #include "service/billing/prices.h"
 
-/* Computes the next invoice of a month, and stores it if `issue` is set.  ERR_INVALID if there is
- * nothing to issue. */
+/* Computes the next invoice of a month, and stores and queues it if `issue` is set.  ERR_INVALID if
+ * there is nothing to issue. */
 bool invoices_next(const struct documents *docs, struct slice owner, struct month month, bool issue,
 		   json_t **out, struct err *err) MUST_CHECK;
 
-/* Invoices every owner for each month that ended more than an hour ago, once. */
-bool invoices_close_months(const struct documents *docs, struct err *err) MUST_CHECK;
-
-/* An object of all the owner's invoices by number. */
+/* An object of all the owner's invoices by number, as invoice_present() leaves them. */
 bool invoices_list(const struct documents *docs, struct slice owner, json_t **out,
 		   struct err *err) MUST_CHECK;
 
-/* One invoice, or NULL.  A `status` that is not NULL, "paid" or "void", closes it first; that is
- * ERR_INVALID if it was closed in the other way. */
-bool invoices_get(const struct documents *docs, struct slice owner, struct slice number,
-		  const char *status, json_t **out, struct err *err) MUST_CHECK;
+/* One invoice, likewise, or NULL.  A `status` that is not NULL, "paid" or "void", closes it first;
+ * that is ERR_INVALID if it was closed in the other way. */
+bool invoices_get(const struct documents *docs, struct invoice_ref ref, const char *status,
+		  json_t **out, struct err *err) MUST_CHECK;
+
+/* The document of an invoice. */
+struct doc_name invoice_name(struct invoice_ref ref);
+
+/* Appends a state to the history. */
+void invoice_record(json_t *invoice, const char *state, int64_t now_us);
+
+/* Days since an issued invoice was due; 0 if it is not late, is closed, or was never sent. */
+int64_t invoice_overdue_days(const json_t *invoice, int64_t today);
+
+/* Turns a stored invoice into what users see. */
+void invoice_present(json_t *invoice, int64_t today);

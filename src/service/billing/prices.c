@@ -73,6 +73,42 @@ bool prices_assign(const struct documents *docs, struct slice owner, struct slic
 			     err);
 }
 
+static struct doc_name fill_name(int64_t day, struct arena *mem)
+{
+	return (struct doc_name){ "cluster_fill", SLICE_LIT("all"), slice_str(day_text(day, mem)) };
+}
+
+bool prices_record_fill(const struct documents *docs, bool *done, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *body = json_object();
+	__int128 used = 0, capacity = 0;
+	struct peer_row *peers;
+	size_t n;
+
+	if (!store_peers(docs->store, mem, &peers, &n, err))
+		return false;
+	for (const struct peer_row *peer = peers; peer < peers + n; peer++) {
+		if (peer->measured_at < clock_wall_us(docs->clock) - US_PER_H)
+			continue;
+		used += peer->used_bytes;
+		capacity += peer->capacity_bytes;
+	}
+	*done = capacity > 0;
+	if (!*done)
+		return true;
+	doc_set_int(body, "percent", used < capacity ? (int64_t)(used * 100 / capacity) : 100);
+	return documents_create(docs, fill_name(usage_today(docs), mem), body, 0, &(bool){ false },
+				err);
+}
+
+static int64_t fill_on(const json_t *fills, const char *day)
+{
+	const json_t *record = json_object_get(fills, day);
+
+	return record ? doc_int(record, "percent") : -1;
+}
+
 /* The version in force on a day, or NULL. */
 static const json_t *resolve(const json_t *prices, json_t *assigned, const char *day,
 			     size_t *version)
@@ -101,9 +137,11 @@ bool prices_charge(const struct documents *docs, struct slice owner, struct mont
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(json_decref) json_t *prices = NULL;
 	CLEANUP(json_decref) json_t *assigned = NULL;
+	CLEANUP(json_decref) json_t *fills = NULL;
 	int64_t today = usage_today(docs), last = today < month.end ? today : month.end - 1;
 	struct price price = { 0 }, previous;
 	json_t *lines = json_array();
+	__int128 byte_seconds = 0;
 	struct day_usage *days;
 	size_t version;
 
@@ -113,6 +151,7 @@ bool prices_charge(const struct documents *docs, struct slice owner, struct mont
 		return err_set(err, ERR_INVALID, "that period has not begun");
 	if (!prices_list(docs, &prices, err) ||
 	    !documents_list(docs, assignment_name(owner, SLICE_LIT("")), 100000, &assigned, err) ||
+	    !documents_list(docs, fill_name(month.first - 1, mem), 31, &fills, err) ||
 	    !usage_days(docs, owner, month.first, last, mem, &days, err))
 		return false;
 	for (int64_t day = month.first; day <= last;) {
@@ -134,9 +173,11 @@ bool prices_charge(const struct documents *docs, struct slice owner, struct mont
 		span.label = arena_printf(mem, "%.*s v%zu", SLICE_FMT(price.name), version);
 		for (; day <= last &&
 		       resolve(prices, assigned, day_text(day, mem), &version) == value;
-		     day++, span.days++)
-			span.byte_seconds +=
-				days[day - month.first].byte_seconds[price.per_replica];
+		     day++)
+			price_add_day(&price, &span,
+				      days[day - month.first].byte_seconds[price.per_replica],
+				      fill_on(fills, day_text(day, mem)));
+		byte_seconds += span.byte_seconds;
 		if (!price_lines(&price, &span, lines, total, mem, err))
 			return false;
 	}
@@ -148,5 +189,7 @@ bool prices_charge(const struct documents *docs, struct slice owner, struct mont
 			       json_pack("{ss%sIss}", "currency", price.currency.ptr,
 					 price.currency.len, "decimals", (json_int_t)price.decimals,
 					 "due", day_text(today + price.due_days, mem)));
+	doc_set_text(invoice, "provider", arena_printf(mem, "%.*s", SLICE_FMT(price.provider)));
+	doc_set_text(invoice, "byte_seconds", decimal_text(byte_seconds, 0, mem));
 	return true;
 }

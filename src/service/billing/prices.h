@@ -14,6 +14,11 @@ bool prices_list(const struct documents *docs, json_t **out, struct err *err) MU
 bool prices_assign(const struct documents *docs, struct slice owner, struct slice name, int64_t day,
 		   struct err *err) MUST_CHECK;
 
-/* Prices a month up to today.  Sets "lines", "currency", "decimals" and "due" of `invoice`. */
+/* Records how full the nodes are, unless today has a record.  *done is false if no node has
+ * reported its capacity in the last hour. */
+bool prices_record_fill(const struct documents *docs, bool *done, struct err *err) MUST_CHECK;
+
+/* Prices a month up to today.  Sets "lines", "currency", "decimals", "provider", "byte_seconds" and
+ * "due" of `invoice`. */
 bool prices_charge(const struct documents *docs, struct slice owner, struct month month,
 		   json_t *invoice, __int128 *total, struct err *err) MUST_CHECK;

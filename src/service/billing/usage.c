@@ -99,6 +99,7 @@ bool usage_open(const struct documents *docs, struct err *err)
 
 struct rollup {
 	int64_t from, until_s;
+	struct usage_start *start;
 	struct day_usage *days; /* first the changes within each day */
 	struct usage_event *recent;
 };
@@ -133,6 +134,10 @@ static bool add_event(struct rollup *r, const struct event_row *row, struct err 
 			e.before = last->after;
 		*last = e;
 	}
+	if (row->at / US_PER_DAY > r->start->busy_day)
+		r->start->busy_day = row->at / US_PER_DAY;
+	if (row->at < r->start->day * US_PER_DAY) /* read only to recognise a repeat */
+		return true;
 	add_change(r, row->at,
 		   (__int128[]){ (__int128)e.after.bytes - e.before.bytes,
 				 (__int128)e.after.bytes * e.after.copies -
@@ -162,15 +167,14 @@ static bool add_shard(struct store *store, struct event_query query, struct roll
 	return true;
 }
 
-bool usage_days(const struct documents *docs, struct slice owner, int64_t from, int64_t to,
-		struct arena *mem, struct day_usage **out, struct err *err)
+bool usage_replay(const struct documents *docs, struct slice owner, struct usage_start *start,
+		  int64_t from, int64_t to, struct day_usage *days, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *scratch = arena_new();
 	CLEANUP(json_decref) json_t *opening = NULL;
 	struct event_query query = { usage_stream(owner, scratch),
 				     .until_us = (to + 1) * US_PER_DAY - 1, .limit = PAGE };
-	struct rollup r = { from, clock_wall_us(docs->clock) / US_PER_S,
-			    arena_new_array(mem, struct day_usage, (size_t)(to - from + 1)),
+	struct rollup r = { from, clock_wall_us(docs->clock) / US_PER_S, start, days,
 			    arena_new_array(scratch, struct usage_event, RECENT) };
 	__int128 bytes[2];
 
@@ -182,8 +186,11 @@ bool usage_days(const struct documents *docs, struct slice owner, int64_t from, 
 	if (opening && (!decimal_parse(doc_text(opening, "bytes"), 0, &bytes[0]) ||
 			!decimal_parse(doc_text(opening, "replica_bytes"), 0, &bytes[1])))
 		return err_set(err, ERR_CORRUPT, "an opening balance is malformed");
-	if (opening && query.from_us <= query.until_us)
+	if (opening && start->day == 0 && query.from_us <= query.until_us)
 		add_change(&r, query.from_us, bytes);
+	add_change(&r, 0, start->bytes);
+	if (query.from_us < start->busy_day * US_PER_DAY)
+		query.from_us = start->busy_day * US_PER_DAY;
 	for (; query.shard < USAGE_SHARDS && query.from_us <= query.until_us; query.shard++)
 		if (!add_shard(docs->store, query, &r, err))
 			return false;
@@ -193,6 +200,37 @@ bool usage_days(const struct documents *docs, struct slice owner, int64_t from, 
 			r.days[i].byte_seconds[k] += r.days[i - 1].bytes[k] *
 						     (day_end(&r, from + i) - (from + i) * DAY_S);
 		}
-	*out = r.days;
+	start->day = to + 1;
+	memcpy(start->bytes, days[to - from].bytes, sizeof(start->bytes));
+	return true;
+}
+
+bool usage_days(const struct documents *docs, struct slice owner, int64_t from, int64_t to,
+		struct arena *mem, struct day_usage **out, struct err *err)
+{
+	*out = arena_new_array(mem, struct day_usage, (size_t)(to - from + 1));
+	return usage_replay(docs, owner, &(struct usage_start){ 0 }, from, to, *out, err);
+}
+
+bool usage_first_day(const struct documents *docs, struct slice owner, int64_t *out,
+		     struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *opening = NULL;
+	struct event_query query = { usage_stream(owner, mem),
+				     .until_us = clock_wall_us(docs->clock), .limit = 1 };
+
+	if (!documents_get(docs, opening_name(owner), &opening, err))
+		return false;
+	for (; !opening && query.shard < USAGE_SHARDS; query.shard++) {
+		const struct event_row **rows;
+		size_t n;
+
+		if (!store_events(docs->store, &query, mem, &rows, &n, err))
+			return false;
+		if (n > 0)
+			query.until_us = rows[0]->at;
+	}
+	*out = (opening ? doc_int(opening, "at") : query.until_us) / US_PER_DAY;
 	return true;
 }

@@ -1,7 +1,7 @@
 /* usage.h -- daily storage usage, computed from an owner's events (store/usage_log.h). */
 #pragma once
 
-#include "service/documents.h"
+#include "service/billing/fields.h"
 
 struct day_usage {         /* index 0: logical bytes; 1: bytes of all copies */
 	__int128 bytes[2]; /* at the end of the day, or now */
@@ -18,9 +18,24 @@ struct doc_name metering_name(void);
 /* The current day, in UTC. */
 int64_t usage_today(const struct documents *docs);
 
-/* The days `from` to `to`, which is not after today.  Memory does not grow with the events. */
+struct usage_start { /* where a replay of the events begins; zero: at the first */
+	int64_t day;
+	__int128 bytes[2]; /* at the start of that day */
+	int64_t busy_day;  /* the last day before it with an event, of which a repeat may follow */
+};
+
+/* Computes the days `from` to `to`, which is not after today, and moves *start past them.  Memory
+ * does not grow with the events. */
+bool usage_replay(const struct documents *docs, struct slice owner, struct usage_start *start,
+		  int64_t from, int64_t to, struct day_usage *days, struct err *err) MUST_CHECK;
+
+/* The same from all of the owner's events, into `mem`. */
 bool usage_days(const struct documents *docs, struct slice owner, int64_t from, int64_t to,
 		struct arena *mem, struct day_usage **out, struct err *err) MUST_CHECK;
+
+/* The first day with an opening balance or an event; today if there is none. */
+bool usage_first_day(const struct documents *docs, struct slice owner, int64_t *out,
+		     struct err *err) MUST_CHECK;
 
 /* What the owner's pins hold now, indexed as in struct day_usage. */
 bool usage_of_pins(const struct documents *docs, struct slice owner, __int128 bytes[2],
@@ -29,9 +44,3 @@ bool usage_of_pins(const struct documents *docs, struct slice owner, __int128 by
 /* Calls `fn` for each owner until it fails. */
 typedef bool owner_fn(const struct documents *docs, struct slice owner, void *ctx, struct err *err);
 bool each_owner(const struct documents *docs, owner_fn *fn, void *ctx, struct err *err) MUST_CHECK;
-
-/* A string member of a document; empty if it is absent. */
-static inline struct slice doc_text(const json_t *doc, const char *name)
-{
-	return json_slice(json_object_get(doc, name));
-}

@@ -54,6 +54,19 @@ void verb_check_enabled(struct verb_call *v, struct entry *e)
 		forbid(e, PINS_DISABLED, "this owner is disabled and cannot change pins");
 }
 
+bool verb_check_debt(struct verb_call *v, struct entry *e, struct err *err)
+{
+	const struct pins_options *o = &v->pins->options;
+	bool in_debt = false;
+
+	if (!e->settled && o->in_debt && !o->in_debt(o->in_debt_ctx, v->call->owner, &in_debt, err))
+		return false;
+	if (in_debt)
+		forbid(e, PINS_QUOTA,
+		       "this owner has an overdue invoice and cannot add pins until it is paid");
+	return true;
+}
+
 void verb_check_ask(struct verb_call *v, struct entry *e, const struct pin_ask *ask, bool creating)
 {
 	struct err why = { 0 };

@@ -66,6 +66,8 @@ void verb_check_enabled(struct verb_call *v, struct entry *e);
 /* Takes `ask` over if it is sound. */
 void verb_check_ask(struct verb_call *v, struct entry *e, const struct pin_ask *ask, bool creating);
 bool verb_check_denied(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
+/* Refuses a new request of an owner who is restricted for debt. */
+bool verb_check_debt(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
 
 /* Asks the call's guard about the pin as it would be, and about a pin that would end. */
 bool verb_check_policy(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;

@@ -78,7 +78,8 @@ static bool prepare_create(struct verb_call *v, struct entry *e, struct err *err
 	if (e->made)
 		return true;
 	verb_check_enabled(v, e);
-	return verb_check_denied(v, e, err) && verb_check_policy(v, e, err);
+	return verb_check_debt(v, e, err) && verb_check_denied(v, e, err) &&
+	       verb_check_policy(v, e, err);
 }
 
 bool pins_create(struct pins *pins, const struct pins_call *call, const struct pin_ask *asks,

@@ -54,6 +54,9 @@ struct pins_options { /* what they point to outlives the pins, and the store's c
 	 * returns; NULL: nobody wants to know. */
 	void (*changed)(void *ctx, struct slice cid);
 	void *changed_ctx;
+	/* Whether unpaid invoices bar an owner from creating pins; NULL: never. */
+	bool (*in_debt)(void *ctx, struct slice owner, bool *out, struct err *err);
+	void *in_debt_ctx;
 };
 
 struct pins;

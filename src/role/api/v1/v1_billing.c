@@ -1,10 +1,11 @@
 #include "role/api/v1/v1_billing.h"
 
 #include "role/api/settings.h"
+#include "service/billing/accounts.h"
 #include "service/billing/invoices.h"
+#include "service/billing/rollups.h"
 
 #define DAYS_MAX 3660
-#define DOCS(c)  (&(const struct documents){ (c)->api->options.store, (c)->api->options.clock })
 
 /* An owner's own billing role must not set its prices or settle its invoices.  False: replied to. */
 static bool is_seller(struct call *c)
@@ -17,8 +18,15 @@ static bool is_seller(struct call *c)
 	return go;
 }
 
-/* Takes over `value`. */
-static bool reply_new(struct call *c, json_t *value)
+void call_invoice_changed(const struct call *c, const json_t *invoice)
+{
+	const struct api_billing *billing = &c->api->options.billing;
+
+	if (billing->settings)
+		billing->invoice_changed(billing->ctx, invoice);
+}
+
+bool reply_new(struct call *c, json_t *value)
 {
 	if (c->route->method != METHOD_GET)
 		reply_when_durable(c, store_mark(c->api->options.store));
@@ -52,7 +60,7 @@ bool v1_usage_daily(struct call *c, struct err *err)
 			err, ERR_INVALID,
 			"from must not be after to or today, and the range is limited to %d days",
 			DAYS_MAX);
-	if (!usage_days(DOCS(c), c->owner, from, to, c->mem, &days, err))
+	if (!rollups_days(DOCS(c), c->owner, from, to, c->mem, &days, err))
 		return false;
 	list = json_array();
 	for (; from <= to; from++, days++)
@@ -70,19 +78,28 @@ bool v1_usage_daily(struct call *c, struct err *err)
 bool v1_usage_check(struct call *c, struct err *err)
 {
 	int64_t today = usage_today(DOCS(c));
-	struct day_usage *day;
+	struct day_usage *day, *rolled;
 	__int128 pins[2];
 
 	if (!usage_days(DOCS(c), c->owner, today, today, c->mem, &day, err) ||
+	    !rollups_days(DOCS(c), c->owner, today, today, c->mem, &rolled, err) ||
 	    !usage_of_pins(DOCS(c), c->owner, pins, err))
 		return false;
 	return reply_new(c,
-			 json_pack("{sbssssssss}", "consistent",
+			 json_pack("{sbsbssssssss}", "consistent",
 				   pins[0] == day->bytes[0] && pins[1] == day->bytes[1],
+				   "rollups_consistent",
+				   !memcmp(rolled->bytes, day->bytes, sizeof(day->bytes)),
 				   "metered_bytes", decimal_text(day->bytes[0], 0, c->mem),
 				   "pinned_bytes", decimal_text(pins[0], 0, c->mem),
 				   "metered_replica_bytes", decimal_text(day->bytes[1], 0, c->mem),
 				   "pinned_replica_bytes", decimal_text(pins[1], 0, c->mem)));
+}
+
+bool v1_usage_recompute(struct call *c, struct err *err)
+{
+	return !is_seller(c) ||
+	       (rollups_update(DOCS(c), c->owner, true, err) && reply_new(c, json_object()));
 }
 
 bool v1_list_prices(struct call *c, struct err *err)
@@ -162,6 +179,8 @@ static bool next_invoice(struct call *c, bool issue, struct err *err)
 	if (!invoices_next(DOCS(c), c->owner, month_of(day), issue, &invoice, err))
 		return false;
 	c->target = arena_printf(c->mem, "%.*s", SLICE_FMT(doc_text(invoice, "number")));
+	if (issue)
+		call_invoice_changed(c, invoice);
 	return reply_new(c, invoice);
 }
 
@@ -179,8 +198,12 @@ static bool reply_invoice(struct call *c, const char *status, struct err *err)
 {
 	json_t *invoice;
 
-	return invoices_get(DOCS(c), c->owner, c->params[0], status, &invoice, err) &&
-	       (invoice ? reply_new(c, invoice) : reply_missing(c, "invoice"));
+	if (!invoices_get(DOCS(c), (struct invoice_ref){ c->owner, c->params[0] }, status, &invoice,
+			  err))
+		return false;
+	if (invoice && status)
+		call_invoice_changed(c, invoice);
+	return invoice ? reply_new(c, invoice) : reply_missing(c, "invoice");
 }
 
 bool v1_get_invoice(struct call *c, struct err *err)
@@ -196,4 +219,47 @@ bool v1_void_invoice(struct call *c, struct err *err)
 bool v1_pay_invoice(struct call *c, struct err *err)
 {
 	return !is_seller(c) || reply_invoice(c, "paid", err);
+}
+
+bool v1_get_account(struct call *c, struct err *err)
+{
+	json_t *account;
+	struct debt debt;
+
+	if (!accounts_get(DOCS(c), c->owner, &account, err))
+		return false;
+	debt = account_debt(account);
+	json_object_del(account, "debt");
+	json_object_update_new(account,
+			       json_pack("{ss%sbsssI}", "owner", c->owner.ptr, c->owner.len, "hold",
+					 json_is_true(json_object_get(account, "hold")),
+					 "debt_stage", debt_stage_name(debt.stage), "debt_days",
+					 (json_int_t)debt.days));
+	return reply_new(c, account);
+}
+
+/* Open invoices may have been waiting for these details. */
+static bool wake_invoices(struct call *c, struct err *err)
+{
+	CLEANUP(json_decref) json_t *all = NULL;
+
+	if (!invoices_list(DOCS(c), c->owner, &all, err))
+		return false;
+	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it))
+		if (!open_invoices_wake(DOCS(c),
+					(struct invoice_ref){ c->owner,
+							      slice_str(json_object_iter_key(it)) },
+					err))
+			return false;
+	call_invoice_changed(c, NULL);
+	return true;
+}
+
+bool v1_patch_account(struct call *c, struct err *err)
+{
+	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
+
+	return !is_seller(c) || !(doc = call_json(c)) ||
+	       (accounts_change(DOCS(c), c->owner, json_root(doc), err) && wake_invoices(c, err) &&
+		v1_get_account(c, err));
 }

@@ -1,0 +1,104 @@
+#include "role/billing/calculator.h"
+
+#include "base/log.h"
+#include "service/billing/invoices.h"
+#include "service/billing/rollups.h"
+
+#define STEP_US (10 * US_PER_MIN)
+
+struct run {
+	const struct billing_role *role;
+	struct month month;
+	const char *cursor; /* the member of the metering document that records the progress */
+	int64_t from, to;
+	bool incomplete; /* an owner's data could not be read */
+};
+
+/* One owner with unreadable data does not hold up the others. */
+static bool go_on_after(struct run *run, bool ok, struct err *err)
+{
+	if (!ok && !store_unreadable(err))
+		return false;
+	if (!ok)
+		log_err(LOG_ERROR, err, "cannot compute usage");
+	run->incomplete |= !ok;
+	return !atomic_load(run->role->stopping) || err_set(err, ERR_CANCELED, "shutting down");
+}
+
+static bool invoice_owner(const struct documents *docs, struct slice owner, void *ctx,
+			  struct err *err)
+{
+	CLEANUP(json_decref) json_t *invoice = NULL;
+	struct run *run = ctx;
+	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
+
+	if (invoices_next(docs, owner, run->month, true, &invoice, err)) {
+		log_info("issued invoice %s", doc_string(invoice, "number"));
+		run->role->invoice_changed(run->role->ctx, invoice);
+	} else if (err->code == ERR_INVALID) {
+		log_info("no monthly invoice: %s", err->text);
+	}
+	return go_on_after(run, invoice || err->code == ERR_INVALID, err);
+}
+
+static bool roll_up_owner(const struct documents *docs, struct slice owner, void *run,
+			  struct err *err)
+{
+	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
+
+	return go_on_after(run, rollups_update(docs, owner, false, err), err);
+}
+
+static enum doc_step move_cursor(void *ctx, struct doc_edit *edit)
+{
+	const struct run *run = ctx;
+
+	if (run->incomplete || doc_int(edit->body, run->cursor) != run->from)
+		return DOC_KEEP;
+	doc_set_int(edit->body, run->cursor, run->to);
+	return DOC_PUT;
+}
+
+static bool close_months(const struct billing_role *role, const json_t *state, bool priced,
+			 struct err *err)
+{
+	const struct documents *docs = &role->docs;
+	struct run run = { role, month_of(doc_int(state, "open_month")), "open_month" };
+
+	for (; run.month.end * US_PER_DAY + US_PER_H <= clock_wall_us(docs->clock);
+	     run.month = month_of(run.month.end)) {
+		run.from = run.month.first;
+		run.to = run.month.end;
+		if ((priced && !each_owner(docs, invoice_owner, &run, err)) ||
+		    !documents_edit(docs, metering_name(), move_cursor, &run, err))
+			return false;
+	}
+	return true;
+}
+
+static bool roll_up(const struct billing_role *role, const json_t *state, struct err *err)
+{
+	struct run run = { role, .cursor = "rolled_up_on", .from = doc_int(state, "rolled_up_on"),
+			   .to = usage_today(&role->docs) };
+
+	return run.from == run.to ||
+	       (each_owner(&role->docs, roll_up_owner, &run, err) &&
+		documents_edit(&role->docs, metering_name(), move_cursor, &run, err));
+}
+
+bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct err *err)
+{
+	CLEANUP(json_decref) json_t *state = NULL;
+	CLEANUP(json_decref) json_t *prices = NULL;
+	bool priced, recorded = true;
+
+	if (!documents_get(&role->docs, metering_name(), &state, err) ||
+	    !prices_list(&role->docs, &prices, err))
+		return false;
+	priced = json_object_size(prices) > 0;
+	if (priced && !prices_record_fill(&role->docs, &recorded, err))
+		return false;
+	*wait_us = recorded ? STEP_US : role->providers.settings->poll_us;
+	return !state || (close_months(role, state, priced, err) && roll_up(role, state, err)) ||
+	       err->code == ERR_CANCELED;
+}

@@ -1,0 +1,310 @@
+/*
+ * Payments on an EVM chain, read over Ethereum JSON-RPC.  Nothing is signed or sent.
+ *
+ * Each invoice scans the confirmed blocks since its payment request for one transfer of its exact
+ * amount from the owner's registered address.  An "evm_transfer" document gives a transfer to one
+ * invoice for good.
+ */
+#include <inttypes.h>
+#include <strings.h>
+
+#include "auth/ethereum.h"
+#include "billing/money.h"
+#include "role/billing/provider.h"
+
+#define TRANSFER_TOPIC  "0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef"
+#define DECIMALS_CALL   "0x313ce567"
+#define NATIVE_DECIMALS 18
+#define LOG_BLOCKS      500 /* of one eth_getLogs; nodes limit the range */
+#define FULL_BLOCKS     50  /* read in one call of the provider */
+#define REPLY_MAX       ((size_t)32 << 20)
+
+/* Takes over `params`.  *out is NULL for a Filecoin epoch without blocks. */
+static bool rpc(const struct provider_call *c, const char *method, json_t *params, json_t **out,
+		struct err *err)
+{
+	CLEANUP(json_decref)
+	json_t *request = json_pack("{sssissso}", "jsonrpc", "2.0", "id", 1, "method", method,
+				    "params", params);
+	CLEANUP(json_decref) json_t *reply = NULL;
+	const char *url = c->options->settings->evm.url, *message;
+	json_t *result;
+	long status;
+
+	if (!*url)
+		return err_set(err, ERR_INVALID, "billing.evm.url is not set");
+	if (!provider_fetch(c,
+			    (struct fetch_request){ url, "Content-Type: application/json",
+						    documents_encode(request, c->mem),
+						    .name = "EVM node", .max_reply = REPLY_MAX },
+			    &status, &reply, err))
+		return false;
+	result = json_object_get(reply, "result");
+	message = doc_string(json_object_get(reply, "error"), "message");
+	if ((!result || json_is_null(result)) &&
+	    !(strstr(message, "null round") && !strcmp(method, "eth_getBlockByNumber")))
+		return err_set(err, ERR_UNAVAILABLE, "EVM node: %s: %s", method,
+			       *message ? message : "no result");
+	*out = json_incref(result);
+	return true;
+}
+
+static bool rpc_number(const struct provider_call *c, const char *method, json_t *params,
+		       int64_t *out, struct err *err)
+{
+	CLEANUP(json_decref) json_t *result = NULL;
+	__int128 n;
+
+	if (!rpc(c, method, params, &result, err))
+		return false;
+	if (!quantity_parse(json_slice(result), &n) || n >> 60)
+		return err_set(err, ERR_UNAVAILABLE, "EVM node: %s returned no number", method);
+	*out = (int64_t)n;
+	return true;
+}
+
+static const char *quantity(const struct provider_call *c, int64_t n)
+{
+	return arena_printf(c->mem, "0x%" PRIx64, n);
+}
+
+/* The token's contract, "native", or NULL. */
+static const char *token_of(const struct provider_call *c)
+{
+	for (size_t i = 0; i < c->options->n_evm_tokens; i++) {
+		struct slice item = slice_str(c->options->evm_tokens[i]);
+
+		if (slice_eq(slice_cut(&item, '='), doc_text(c->invoice, "currency")))
+			return (const char *)item.ptr;
+	}
+	return NULL;
+}
+
+static const char *checksummed(const struct provider_call *c, const char *text)
+{
+	struct eth_address address;
+
+	return eth_address_parse(slice_str(text), &address) ? eth_address_text(&address, c->mem)
+							    : "";
+}
+
+static bool amount_of(const struct provider_call *c, const char *token, const char **out,
+		      struct err *err)
+{
+	int64_t decimals = NATIVE_DECIMALS;
+	__int128 amount;
+
+	if (*token &&
+	    !rpc_number(c, "eth_call",
+			json_pack("[{ssss}s]", "to", token, "data", DECIMALS_CALL, "latest"),
+			&decimals, err))
+		return err_wrap(err, "cannot read the token's decimals");
+	if (decimals > 30 ||
+	    !decimal_parse(doc_text(c->invoice, "total"), (unsigned)decimals, &amount))
+		return err_set(err, ERR_INVALID,
+			       "the total does not fit the token, which has %d decimal places",
+			       (int)decimals);
+	*out = decimal_text(amount, 0, c->mem);
+	return true;
+}
+
+/* The payment request is an ERC-681 URL. */
+static bool create_invoice(struct provider_call *c, struct err *err)
+{
+	const char *to = checksummed(c, c->options->settings->evm.recipient);
+	const char *from = checksummed(c, doc_string(c->account, "payer"));
+	const char *token = token_of(c), *amount = NULL;
+	int64_t chain, head;
+
+	if (!*to || !token)
+		return err_set(
+			err, ERR_INVALID,
+			"billing.evm.recipient must be set, and billing.evm.tokens must list %s",
+			doc_string(c->invoice, "currency"));
+	if (!*from)
+		return err_set(err, ERR_INVALID,
+			       "the owner has no payer address; set it with `pinfold account set "
+			       "--payer`");
+	token = checksummed(c, token);
+	if (!rpc_number(c, "eth_chainId", json_array(), &chain, err) ||
+	    !rpc_number(c, "eth_blockNumber", json_array(), &head, err) ||
+	    !amount_of(c, token, &amount, err))
+		return false;
+	json_object_update_new(
+		c->payment,
+		json_pack("{sssIsssssss{sIsIsi}}", "id", doc_string(c->invoice, "id"), "chain",
+			  (json_int_t)chain, "from", from, "to", to, "amount", amount, "scan",
+			  "next", (json_int_t)head + 1, "head", (json_int_t)head, "nonce", -1));
+	doc_set_text(c->payment, "token", token);
+	doc_set_text(c->payment, "url",
+		     *token ? arena_printf(c->mem,
+					   "ethereum:%s@%" PRId64 "/transfer?address=%s&uint256=%s",
+					   token, chain, to, amount)
+			    : arena_printf(c->mem, "ethereum:%s@%" PRId64 "?value=%s", to, chain,
+					   amount));
+	c->state = PAYMENT_OPEN;
+	return true;
+}
+
+static bool has_address(const struct provider_call *c, const json_t *item, const char *theirs,
+			const char *ours)
+{
+	return !strcasecmp(doc_string(item, theirs), doc_string(c->payment, ours));
+}
+
+static bool has_amount(const struct provider_call *c, const json_t *item, const char *name)
+{
+	__int128 amount;
+
+	return quantity_parse(doc_text(item, name), &amount) &&
+	       doc_is(c->payment, "amount", decimal_text(amount, 0, c->mem));
+}
+
+/* Settles the invoice with a transfer, unless that has paid another. */
+static bool consume(struct provider_call *c, const char *hash, const char *index, struct err *err)
+{
+	const struct doc_name name = { "evm_transfer", doc_text(c->payment, "from"),
+				       slice_str(arena_printf(c->mem, "%" PRId64 " %s %s",
+							      doc_int(c->payment, "chain"), hash,
+							      index)) };
+	CLEANUP(json_decref)
+	json_t *ours = json_pack("{ss}", "invoice", doc_string(c->invoice, "id"));
+	CLEANUP(json_decref) json_t *stored = NULL;
+
+	if (!documents_create(c->docs, name, ours, 0, &(bool){ false }, err) ||
+	    !documents_get(c->docs, name, &stored, err))
+		return false;
+	if (json_equal(ours, stored)) {
+		doc_set_text(c->payment, "transaction", hash);
+		c->state = PAYMENT_PAID;
+	}
+	return true;
+}
+
+static const char *topic_of(const struct provider_call *c, const char *name)
+{
+	struct eth_address address = { 0 };
+	bool valid = eth_address_parse(doc_text(c->payment, name), &address);
+
+	return arena_printf(c->mem, "0x%024d%s", 0,
+			    valid ? hex_text(SLICE_OF(address.bytes, ETH_ADDRESS_LEN), c->mem)
+				  : "");
+}
+
+/* A transaction that was reverted has no logs. */
+static bool scan_logs(struct provider_call *c, int64_t first, int64_t last, struct err *err)
+{
+	CLEANUP(json_decref) json_t *logs = NULL;
+
+	if (!rpc(c, "eth_getLogs",
+		 json_pack("[{sssssss[sss]}]", "fromBlock", quantity(c, first), "toBlock",
+			   quantity(c, last), "address", doc_string(c->payment, "token"), "topics",
+			   TRANSFER_TOPIC, topic_of(c, "from"), topic_of(c, "to")),
+		 &logs, err))
+		return false;
+	if (!json_is_array(logs))
+		return err_set(err, ERR_UNAVAILABLE, "EVM node: eth_getLogs returned no list");
+	for (size_t i = 0; i < json_array_size(logs) && c->state != PAYMENT_PAID; i++) {
+		const json_t *log = json_array_get(logs, i);
+
+		if (!json_is_true(json_object_get(log, "removed")) &&
+		    has_address(c, log, "address", "token") && has_amount(c, log, "data") &&
+		    !consume(c, doc_string(log, "transactionHash"), doc_string(log, "logIndex"),
+			     err))
+			return false;
+	}
+	return true;
+}
+
+static bool scan_block(struct provider_call *c, int64_t number, struct err *err)
+{
+	CLEANUP(json_decref) json_t *block = NULL;
+	const json_t *list;
+
+	if (!rpc(c, "eth_getBlockByNumber", json_pack("[sb]", quantity(c, number), true), &block,
+		 err))
+		return false;
+	list = json_object_get(block, "transactions");
+	for (size_t i = 0; i < json_array_size(list) && c->state != PAYMENT_PAID; i++) {
+		const json_t *tx = json_array_get(list, i);
+		CLEANUP(json_decref) json_t *receipt = NULL;
+
+		if (!has_address(c, tx, "from", "from") || !has_address(c, tx, "to", "to") ||
+		    !has_amount(c, tx, "value"))
+			continue;
+		if (!rpc(c, "eth_getTransactionReceipt", json_pack("[s]", doc_string(tx, "hash")),
+			 &receipt, err) ||
+		    (doc_is(receipt, "status", "0x1") &&
+		     !consume(c, doc_string(tx, "hash"), "native", err)))
+			return false;
+	}
+	return true;
+}
+
+/* Native transfers have no logs, so whole blocks are read, but only up to shortly after the payer
+ * was last seen to send anything.  Lowers *last to the block that it reached. */
+static bool scan_native(struct provider_call *c, json_t *scan, int64_t head, int64_t *last,
+			struct err *err)
+{
+	const int64_t first = doc_int(scan, "next");
+	int64_t nonce;
+
+	if (!rpc_number(c, "eth_getTransactionCount",
+			json_pack("[ss]", doc_string(c->payment, "from"), quantity(c, head)),
+			&nonce, err))
+		return false;
+	if (nonce != doc_int(scan, "nonce")) /* a reorganisation may move it to a later block */
+		doc_set_int(scan, "busy_until", head + c->options->settings->evm.confirmations);
+	doc_set_int(scan, "nonce", nonce);
+	if (doc_int(scan, "busy_until") >= first + FULL_BLOCKS && *last >= first + FULL_BLOCKS)
+		*last = first + FULL_BLOCKS - 1;
+	for (int64_t n = first;
+	     n <= *last && n <= doc_int(scan, "busy_until") && c->state != PAYMENT_PAID; n++)
+		if (!scan_block(c, n, err))
+			return false;
+	return true;
+}
+
+static bool get_invoice(struct provider_call *c, struct err *err)
+{
+	json_t *scan = json_object_get(c->payment, "scan");
+	const int64_t first = doc_int(scan, "next");
+	int64_t chain, head, confirmed, last;
+
+	if (!rpc_number(c, "eth_chainId", json_array(), &chain, err) ||
+	    !rpc_number(c, "eth_blockNumber", json_array(), &head, err))
+		return false;
+	if (chain != doc_int(c->payment, "chain"))
+		return err_set(err, ERR_INVALID,
+			       "billing.evm.url is on chain %" PRId64
+			       ", but the invoice is on %" PRId64,
+			       chain, doc_int(c->payment, "chain"));
+	/* A node whose head stands still may be cut off from the chain. */
+	c->state = head > doc_int(scan, "head") ? PAYMENT_OPEN : PAYMENT_UNKNOWN;
+	last = confirmed = head - c->options->settings->evm.confirmations + 1;
+	if (doc_text(c->payment, "token").len == 0) {
+		if (!scan_native(c, scan, head, &last, err))
+			return false;
+	} else {
+		last = last < first + LOG_BLOCKS ? last : first + LOG_BLOCKS - 1;
+		if (first <= last && !scan_logs(c, first, last, err))
+			return false;
+	}
+	if (first <= last)
+		doc_set_int(scan, "next", last + 1);
+	c->more = last < confirmed && c->state != PAYMENT_PAID;
+	if (c->more)
+		c->state = PAYMENT_UNKNOWN;
+	else
+		doc_set_int(scan, "head", head);
+	return true;
+}
+
+/* A transfer cannot be prevented; the invoice only stops looking for it. */
+static bool void_invoice(struct provider_call *c, struct err *err UNUSED)
+{
+	c->state = PAYMENT_VOID;
+	return true;
+}
+
+const struct provider evm_provider = { create_invoice, get_invoice, void_invoice };

@@ -1,0 +1,64 @@
+#include "server/billing_server.h"
+
+#include "base/alloc.h"
+#include "base/log.h"
+#include "bus/local/bus_local.h"
+#include "server/billing_threads.h"
+#include "server/policies.h"
+#include "server/scylla/cluster_store.h"
+
+struct billing_server {
+	struct arena *mem;
+	struct clock clock;
+	struct rand rand;
+	struct cluster_store *cluster;
+	struct bus *bus; /* nobody reads it: planners learn of an unpin from its wake row */
+	struct pins *pins;
+	struct billing_threads *threads;
+};
+
+bool billing_server_start(const struct config *config, struct billing_server **out, struct err *err)
+{
+	CLEANUP(billing_server_free) struct billing_server *s = xcalloc(1, sizeof(*s));
+	const struct cluster_use use = { .create = true, .expiring_us = config->ttl.scan_us };
+	struct policies policies;
+	struct store *store;
+
+	s->mem = arena_new();
+	clock_init_system(&s->clock);
+	rand_init_system(&s->rand);
+	if (!policies_read(config, s->mem, &policies, err) ||
+	    !cluster_store_open(config, &use, &s->clock, &s->rand, &s->cluster, err))
+		return false;
+	store = cluster_store_of(s->cluster);
+	s->bus = bus_local_new(&(struct bus_local_options){ .queue_max = 1 });
+	s->pins = pins_new(&(struct pins_options){ .store = store,
+						   .bus = s->bus,
+						   .clock = &s->clock,
+						   .instance = cluster_store_instance(s->cluster),
+						   .expiring_us = config->ttl.scan_us,
+						   .shared = true });
+	if (!billing_threads_start(&(struct billing_threads_options){ config,
+								      { store, &s->clock },
+								      s->pins,
+								      policies.worker.origin_nets,
+								      policies.worker.n_origin_nets,
+								      true },
+				   &s->threads, err))
+		return false;
+	log_info("running billing and webhooks");
+	*out = TAKE(s);
+	return true;
+}
+
+void billing_server_free(struct billing_server *server)
+{
+	if (!server)
+		return;
+	billing_threads_free(server->threads);
+	pins_free(server->pins);
+	cluster_store_close(server->cluster);
+	bus_close(server->bus);
+	arena_free(server->mem);
+	xfree(server);
+}

@@ -1,0 +1,177 @@
+#include "server/billing_threads.h"
+
+#include "base/alloc.h"
+#include "base/log.h"
+#include "config/config_nats.h"
+#include "role/billing/calculator.h"
+#include "role/billing/courier.h"
+#include "role/billing/pin_notices.h"
+#include "server/billing_bus.h"
+#include "server/role_thread.h"
+
+#define FLUSH_US (200 * US_PER_MS) /* between flushes of pin events while pins keep changing */
+
+/* Other threads wake it through `wakeup`, which outlives the thread. */
+struct task {
+	struct billing_threads *all;
+	bool (*step)(struct billing_threads *all, int64_t *wait_us, struct err *err);
+	struct wakeup wakeup;
+	struct role_thread *thread;
+};
+
+enum { NOTICES, COURIER, EMITTER, CALCULATOR, TASKS };
+
+struct billing_threads {
+	struct billing_role role;
+	struct courier courier;
+	struct pin_notices *notices;
+	struct billing_bus *bus;
+	atomic_bool stopping;
+	struct task tasks[TASKS];
+};
+
+static bool step_notices(struct billing_threads *b, int64_t *wait_us, struct err *err)
+{
+	bool busy, queued = false, ok = pin_notices_flush(b->notices, &busy, &queued, err);
+
+	if (queued)
+		billing_webhooks_queued(b);
+	*wait_us = busy ? FLUSH_US : US_PER_H;
+	return ok;
+}
+
+static bool step_courier(struct billing_threads *b, int64_t *wait_us, struct err *err)
+{
+	return courier_step(&b->courier, wait_us, err);
+}
+
+static bool step_emitter(struct billing_threads *b, int64_t *wait_us, struct err *err)
+{
+	return emitter_step(&b->role, wait_us, err);
+}
+
+static bool step_calculator(struct billing_threads *b, int64_t *wait_us, struct err *err)
+{
+	return calculator_step(&b->role, wait_us, err);
+}
+
+static bool run_task(void *ctx, int64_t until_us, int64_t *due_us, struct err *err)
+{
+	struct task *task = ctx;
+	int64_t wait_us = 0;
+
+	wakeup_wait(&task->wakeup, until_us);
+	if (!atomic_load(&task->all->stopping) && !task->step(task->all, &wait_us, err))
+		return false;
+	*due_us = clock_mono_us(task->all->role.docs.clock) + wait_us;
+	return true;
+}
+
+static void wake_task(void *task)
+{
+	wakeup_knock(&((struct task *)task)->wakeup);
+}
+
+void billing_invoice_changed(void *threads, const json_t *invoice)
+{
+	struct billing_threads *b = threads;
+
+	if (invoice)
+		billing_bus_publish(b->bus, invoice);
+	wake_task(&b->tasks[EMITTER]);
+}
+
+void billing_webhooks_queued(void *threads)
+{
+	wake_task(&((struct billing_threads *)threads)->tasks[COURIER]);
+}
+
+void billing_pin_changed(struct billing_threads *b, const struct owner_pin *pin)
+{
+	if (pin_notices_add(b->notices, pin))
+		wake_task(&b->tasks[NOTICES]);
+}
+
+static struct billing_threads *make(const struct billing_threads_options *o)
+{
+	struct billing_threads *b = xcalloc(1, sizeof(*b));
+	const struct config *c = o->config;
+
+	b->role = (struct billing_role){
+		.docs = o->docs,
+		.providers = { &c->billing.settings, c->billing.evm_tokens.items,
+			       c->billing.evm_tokens.n, c->billing.ca_file },
+		.fetcher = fetcher_new(c->billing.ca_file),
+		.pins = o->pins,
+		.stopping = &b->stopping,
+		.ctx = b,
+		.invoice_changed = billing_invoice_changed,
+		.webhooks_queued = billing_webhooks_queued,
+	};
+	b->courier = (struct courier){ .docs = o->docs,
+				       .fetcher = fetcher_new(c->billing.ca_file),
+				       .poll_us = c->billing.settings.poll_us,
+				       .retry_us = c->webhooks.retry_us,
+				       .timeout_us = c->webhooks.timeout_us,
+				       .stopping = &b->stopping,
+				       .paused = json_object() };
+	fetcher_filter(b->courier.fetcher, o->allowed, o->n_allowed);
+	b->notices = pin_notices_new(&o->docs);
+	b->tasks[NOTICES] = (struct task){ b, step_notices };
+	b->tasks[COURIER] = (struct task){ b, step_courier };
+	b->tasks[EMITTER] = (struct task){ b, step_emitter };
+	b->tasks[CALCULATOR] = (struct task){ b, step_calculator };
+	for (size_t i = 0; i < TASKS; i++)
+		wakeup_init(&b->tasks[i].wakeup);
+	return b;
+}
+
+bool billing_threads_start(const struct billing_threads_options *o, struct billing_threads **out,
+			   struct err *err)
+{
+	static const char *const names[TASKS] = { "pin-events", "webhooks", "invoices", "usage" };
+	struct billing_threads *b = make(o);
+	const struct billing_bus_options bus = { config_nats(o->config),
+						 (unsigned)o->config->nats.replicas, o->docs.clock,
+						 o->work ? wake_task : NULL, &b->tasks[EMITTER] };
+	bool ok = bus.target.n_urls == 0 || billing_bus_start(&bus, &b->bus, err);
+
+	for (size_t i = 0; ok && i < (o->work ? TASKS : NOTICES + 1); i++)
+		ok = role_thread_start(&(struct role_thread_options){ names[i], &b->tasks[i],
+								      run_task, wake_task,
+								      .clock = o->docs.clock },
+				       &b->tasks[i].thread, err);
+	if (ok)
+		*out = b;
+	else
+		billing_threads_free(b);
+	return ok;
+}
+
+void billing_threads_stop(struct billing_threads *b)
+{
+	if (!b)
+		return;
+	atomic_store(&b->stopping, true);
+	for (size_t i = 0; i < TASKS; i++)
+		role_thread_stop(TAKE(b->tasks[i].thread));
+}
+
+void billing_threads_free(struct billing_threads *b)
+{
+	struct err err;
+
+	if (!b)
+		return;
+	billing_threads_stop(b);
+	if (!step_notices(b, &(int64_t){ 0 }, &err))
+		log_err(LOG_WARN, &err, "cannot queue the last pin events for webhooks");
+	billing_bus_free(b->bus);
+	pin_notices_free(b->notices);
+	fetcher_free(b->role.fetcher);
+	fetcher_free(b->courier.fetcher);
+	json_decref(b->courier.paused);
+	for (size_t i = 0; i < TASKS; i++)
+		wakeup_deinit(&b->tasks[i].wakeup);
+	xfree(b);
+}

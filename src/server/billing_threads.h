@@ -1,0 +1,39 @@
+/* billing_threads.h -- runs the billing and webhook roles, in a server or in `pinfold billing`. */
+#pragma once
+
+#include "config/config.h"
+#include "model/origin_filter.h"
+#include "service/documents.h"
+#include "service/pins/pins.h"
+
+struct billing_threads_options { /* what it points to outlives the threads */
+	const struct config *config;
+	struct documents docs;
+	struct pins *pins;
+	const struct ip_net *allowed; /* private networks that webhooks may be in */
+	size_t n_allowed;
+	bool work; /* false: it only queues events for other processes */
+};
+
+struct billing_threads;
+
+/* Starts the threads. */
+bool billing_threads_start(const struct billing_threads_options *options,
+			   struct billing_threads **out, struct err *err) MUST_CHECK;
+
+/* Ends the work that changes pins or calls other services.  NULL is fine. */
+void billing_threads_stop(struct billing_threads *threads);
+
+/* Queues the remaining pin events; no pin changes any more.  NULL is fine. */
+void billing_threads_free(struct billing_threads *threads);
+
+/* The rest is for any thread; `threads` is void so that the functions fit callbacks. */
+
+/* An invoice is due for work.  `invoice` is its new state, or NULL if that has not changed. */
+void billing_invoice_changed(void *threads, const json_t *invoice);
+
+/* A webhook has a new message. */
+void billing_webhooks_queued(void *threads);
+
+/* A pin has a new status. */
+void billing_pin_changed(struct billing_threads *threads, const struct owner_pin *pin);

@@ -1,0 +1,39 @@
+/*
+ * open_invoices.h -- the durable queue of invoices that still need work.
+ *
+ * An entry is written before its invoice, so no invoice is forgotten.  An emitter holds an entry
+ * while it works on it.  That only avoids duplicate calls: each step must be safe to repeat.
+ */
+#pragma once
+
+#include "service/billing/fields.h"
+
+struct invoice_ref {
+	struct slice owner, number;
+};
+
+/* Adds an entry, or makes it due now. */
+bool open_invoices_add(const struct documents *docs, struct invoice_ref ref,
+		       struct err *err) MUST_CHECK;
+
+/* Makes an entry due now if it exists. */
+bool open_invoices_wake(const struct documents *docs, struct invoice_ref ref,
+			struct err *err) MUST_CHECK;
+
+struct open_invoice {
+	struct invoice_ref ref;
+	int64_t woken_at; /* wall */
+	int64_t failures; /* in a row; the visitor updates it */
+	int64_t wait_us;  /* set by the visitor: until the next visit, or -1 to remove the entry */
+};
+
+struct open_invoice_walk {
+	int64_t hold_us, max_wait_us;
+	bool (*visit)(void *ctx, struct open_invoice *entry); /* false ends the walk */
+	void *ctx;
+	int64_t wait_us; /* lowered to the time until the next entry is due */
+};
+
+/* Visits each entry that is due and that no other emitter holds. */
+bool open_invoices_walk(const struct documents *docs, struct open_invoice_walk *walk,
+			struct err *err) MUST_CHECK;

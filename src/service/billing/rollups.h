@@ -1,0 +1,17 @@
+/*
+ * rollups.h -- daily usage that is stored in `storage_usage`, so that reports need few events.
+ *
+ * A day is rolled up one full day after it has ended.  Invoices do not use rollups.  An event that
+ * is dated in a day that was already rolled up shows only after a recomputation.
+ */
+#pragma once
+
+#include "service/billing/usage.h"
+
+/* Stores the days that are due.  With `recompute` it rewrites all days from the events. */
+bool rollups_update(const struct documents *docs, struct slice owner, bool recompute,
+		    struct err *err) MUST_CHECK;
+
+/* As usage_days(), from the rollups and the events after them. */
+bool rollups_days(const struct documents *docs, struct slice owner, int64_t from, int64_t to,
+		  struct arena *mem, struct day_usage **out, struct err *err) MUST_CHECK;

@@ -1,0 +1,112 @@
+#include "service/webhooks/endpoints.h"
+
+#include "billing/signature.h"
+#include "service/fetch.h"
+
+#define URL_MAX 2000
+
+static const char *const event_types[] = {
+	"invoice.issued", "invoice.sent", "invoice.failed", "invoice.past_due", "invoice.paid",
+	"invoice.void",   "debt.none",    "debt.notice",    "debt.restricted",  "debt.dry_run",
+	"debt.unpinning", "pin.pinned",   "pin.failed",     "pin.expiring",
+};
+
+struct doc_name endpoint_name(struct slice id)
+{
+	return (struct doc_name){ "webhook", SLICE_LIT("all"), id };
+}
+
+bool endpoints_list(const struct documents *docs, json_t **out, struct err *err)
+{
+	/* Concurrent callers can pass the limit together. */
+	return documents_list(docs, endpoint_name(SLICE_LIT("")), (size_t)2 * WEBHOOKS_MAX, out,
+			      err);
+}
+
+static bool selects(const json_t *item, const char *type)
+{
+	struct slice rest = slice_str(type);
+
+	return slice_eq(json_slice(item), rest) ||
+	       slice_eq(json_slice(item), slice_cut(&rest, '.'));
+}
+
+bool endpoint_wants(const json_t *endpoint, struct slice owner, const char *type)
+{
+	const json_t *events = json_object_get(endpoint, "events");
+	const struct slice its_owner = doc_text(endpoint, "owner");
+
+	if (its_owner.len > 0 && !slice_eq(its_owner, owner))
+		return false;
+	for (size_t i = 0; i < json_array_size(events); i++)
+		if (selects(json_array_get(events, i), type))
+			return true;
+	return false;
+}
+
+static bool check_events(const json_t *events, struct err *err)
+{
+	if (json_array_size(events) > ARRAY_LEN(event_types))
+		return err_set(err, ERR_INVALID, "events must have at most %zu items",
+			       ARRAY_LEN(event_types));
+	for (size_t i = 0; i < json_array_size(events); i++) {
+		const json_t *item = json_array_get(events, i);
+		char shown[JSON_SHOWN_MAX];
+		bool known = false;
+
+		for (size_t k = 0; k < ARRAY_LEN(event_types); k++)
+			known |= selects(item, event_types[k]);
+		if (!known)
+			return err_set(
+				err, ERR_INVALID,
+				"unknown event %s; use invoice, debt, pin, or one type such as "
+				"pin.failed",
+				json_shown(item, shown));
+	}
+	return true;
+}
+
+static bool check_room(const struct documents *docs, struct slice owner, struct err *err)
+{
+	CLEANUP(json_decref) json_t *all = NULL;
+	size_t n = 0;
+
+	if (!endpoints_list(docs, &all, err))
+		return false;
+	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it))
+		n += slice_eq(doc_text(json_object_iter_value(it), "owner"), owner);
+	if (n >= WEBHOOKS_PER_OWNER || json_object_size(all) >= WEBHOOKS_MAX)
+		return err_set(err, ERR_INVALID,
+			       "too many webhooks: the limits are %d per owner and %d in total",
+			       WEBHOOKS_PER_OWNER, WEBHOOKS_MAX);
+	return true;
+}
+
+bool endpoints_add(const struct documents *docs, const struct endpoint_request *r, json_t **out,
+		   struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *endpoint = NULL;
+	const char *url = (const char *)arena_copy(mem, r->url).ptr, *id;
+	const int64_t now_us = clock_wall_us(docs->clock);
+	struct rand rand;
+
+	if (r->url.len > URL_MAX)
+		return err_set(err, ERR_INVALID, "url is longer than %d bytes", URL_MAX);
+	if (!fetch_check_url(url, r->allowed, r->n_allowed, err) || !check_events(r->events, err) ||
+	    !check_room(docs, r->owner, err))
+		return false;
+	rand_init_system(&rand);
+	id = hex_random(&rand, 8, mem);
+	endpoint = json_pack("{sssssosssosI}", "id", id, "url", url, "events",
+			     json_array_size(r->events) > 0
+				     ? json_deep_copy(r->events)
+				     : json_pack("[sss]", "invoice", "debt", "pin"),
+			     "secret", webhook_secret_new(&rand, mem), "created", doc_time(now_us),
+			     "first_hour", (json_int_t)(now_us / US_PER_H));
+	doc_set_text(endpoint, "owner", (const char *)arena_copy(mem, r->owner).ptr);
+	if (!documents_put(docs, endpoint_name(slice_str(id)), endpoint, 0, err))
+		return false;
+	*out = TAKE(endpoint);
+	return true;
+}

@@ -1,0 +1,34 @@
+/*
+ * endpoints.h -- the URLs that receive an owner's events, or those of all owners.
+ *
+ * An endpoint has "id", "url", "events", "secret", "created", and "owner" unless it is for all
+ * owners.  The caller releases *out.
+ */
+#pragma once
+
+#include "model/origin_filter.h"
+#include "service/billing/fields.h"
+
+#define WEBHOOKS_PER_OWNER 16
+#define WEBHOOKS_MAX       10000
+
+/* The document of an endpoint. */
+struct doc_name endpoint_name(struct slice id);
+
+struct endpoint_request {
+	struct slice owner; /* empty: all owners */
+	struct slice url;
+	const json_t *events; /* types, or groups such as "pin"; NULL or empty: all */
+	const struct ip_net *allowed;
+	size_t n_allowed;
+};
+
+/* Validates and stores a new endpoint. */
+bool endpoints_add(const struct documents *docs, const struct endpoint_request *request,
+		   json_t **out, struct err *err) MUST_CHECK;
+
+/* An object of all endpoints by id. */
+bool endpoints_list(const struct documents *docs, json_t **out, struct err *err) MUST_CHECK;
+
+/* Whether an endpoint receives this type of event about this owner. */
+bool endpoint_wants(const json_t *endpoint, struct slice owner, const char *type);
