@@ -14,11 +14,13 @@ def run(root: DebianRoot, script: Path, variables: dict[str, object]) -> str:
     disk = root.path.with_suffix(".ext4")
     subprocess.run(["mkfs.ext4", "-q", "-d", root.path, disk, "2G"], check=True)
     [kernel], [initrd] = root.path.glob("boot/vmlinuz-*"), root.path.glob("boot/initrd.img-*")
-    options = ["root=/dev/vda rw console=ttyS0 quiet panic=-1 net.ifnames=0",
+    options = ["root=/dev/vda rw console=ttyS0 quiet panic=-1 net.ifnames=0 systemd.default_timeout_start_sec=900",
                "systemd.run=/script systemd.run_success_action=poweroff systemd.run_failure_action=poweroff",
                *(f"systemd.setenv={name}={value}" for name, value in variables.items())]
-    return subprocess.check_output(
-        ["qemu-system-x86_64", "-accel", "tcg", "-cpu", "max", "-m", "2G", "-nographic", "-no-reboot",
-         "-kernel", kernel, "-initrd", initrd, "-append", " ".join(options),
+    console = root.path.with_suffix(".console")
+    subprocess.run(
+        ["qemu-system-x86_64", "-machine", "q35,accel=tcg", "-m", "2G", "-display", "none", "-no-reboot",
+         "-serial", f"file:{console}", "-kernel", kernel, "-initrd", initrd, "-append", " ".join(options),
          "-drive", f"file={disk},format=raw,if=virtio,cache=unsafe", "-nic", "user,model=virtio-net-pci"],
-        stdin=subprocess.DEVNULL, text=True, errors="replace", timeout=1800)
+        stdin=subprocess.DEVNULL, check=True, timeout=1800)
+    return console.read_text(errors="replace")
