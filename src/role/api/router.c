@@ -124,7 +124,7 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/v1/account", ACTION_BILLING_READ, false, v1_get_account },
 	{ METHOD_PATCH, "/v1/account", ACTION_BILLING_WRITE, false, v1_patch_account, REPEAT_SAME },
 	{ METHOD_POST, "/v1/payment-webhooks/{provider}", ACTION_SIGN_IN, false,
-	  v1_payment_webhook },
+	  v1_payment_webhook, REPEAT_NEVER },
 	{ METHOD_GET, "/v1/webhooks", ACTION_WEBHOOKS_READ, false, v1_list_webhooks },
 	{ METHOD_POST, "/v1/webhooks", ACTION_WEBHOOKS_WRITE, false, v1_add_webhook,
 	  REPEAT_SECRET },
