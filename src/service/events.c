@@ -99,6 +99,23 @@ struct event_cursor events_end(struct events *events)
 	return end;
 }
 
+struct event_cursor events_recent(struct events *events, struct slice owner, size_t n)
+{
+	struct event_cursor cursor = events_end(events);
+
+	pthread_mutex_lock(&events->lock);
+	for (uint64_t i = cursor.next; n > 0 && i > events->first; i--) {
+		const struct entry *entry = events->ring[(i - 1) % EVENTS_KEPT];
+
+		if (slice_eq(entry->event.owner, owner)) {
+			cursor = (struct event_cursor){ i - 1, entry->at };
+			n--;
+		}
+	}
+	pthread_mutex_unlock(&events->lock);
+	return cursor;
+}
+
 void events_id(const struct events *events, struct event_cursor cursor, char out[EVENT_ID_MAX])
 {
 	snprintf(out, EVENT_ID_MAX, "%" PRIx64 "-%" PRIx64 "-%" PRIx64, events->process,

@@ -48,6 +48,9 @@ struct event_cursor {
 /* The end of the events. */
 struct event_cursor events_end(struct events *events);
 
+/* The position before the owner's last `n` events, or before as many as are still kept. */
+struct event_cursor events_recent(struct events *events, struct slice owner, size_t n);
+
 /* The position after an event id.  False if it is malformed or too old. */
 bool events_seek(struct events *events, struct slice id, struct event_cursor *out);
 

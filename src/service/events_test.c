@@ -43,6 +43,23 @@ static void another_server_replays_a_little_more(void **state)
 	assert_string_equal(read_all(t, there, &cursor), "bcd");
 }
 
+static void recent_events_are_the_last_of_one_owner(void **state)
+{
+	struct test_store *t = *state;
+	CLEANUP(events_free) struct events *events = events_new(&t->clock, &t->rand.base);
+	struct event_cursor cursor = events_recent(events, SLICE_LIT("ada"), 2);
+
+	assert_string_equal(read_all(t, events, &cursor), "");
+	for (const char *cid = "abc"; *cid; cid++) {
+		add(events, "ada", (char[]){ *cid, 0 });
+		add(events, "bob", "x");
+	}
+	cursor = events_recent(events, SLICE_LIT("ada"), 2);
+	assert_string_equal(read_all(t, events, &cursor), "bc");
+	cursor = events_recent(events, SLICE_LIT("ada"), 20);
+	assert_string_equal(read_all(t, events, &cursor), "abc");
+}
+
 static void an_overflow_or_a_gap_is_reported_once(void **state)
 {
 	struct test_store *t = *state;
@@ -67,6 +84,7 @@ int main(void)
 #define CASE(name) cmocka_unit_test_setup_teardown(name, test_store_set_up, test_store_tear_down)
 	const struct CMUnitTest tests[] = {
 		CASE(another_server_replays_a_little_more),
+		CASE(recent_events_are_the_last_of_one_owner),
 		CASE(an_overflow_or_a_gap_is_reported_once),
 	};
 

@@ -5,8 +5,9 @@
 #include "role/api/pin_json.h"
 #include "role/api/query.h"
 
-#define HEARTBEAT_US (15 * US_PER_S)
-#define PIECE_EVENTS 256
+#define HEARTBEAT_US  (15 * US_PER_S)
+#define PIECE_EVENTS  256
+#define RECENT_EVENTS 20
 
 const char *v1_event_type_name(enum v1_event_type type)
 {
@@ -118,12 +119,15 @@ bool v1_events(struct call *c, struct err *err)
 	static const struct http_stream_ops ops = { .next = next_piece, .close = stop_waiting };
 	const struct slice *last = http_header_get(c->req, "Last-Event-ID");
 	struct watch *s = arena_new_of(c->mem, struct watch);
-	struct slice after;
+	struct slice after, recent;
 
 	if (!c->api->options.events)
 		return reply_error(c, API_NOT_HERE, "this server does not record events");
-	if (!query_one(c->req->query, "after", c->mem, &after, err))
+	if (!query_one(c->req->query, "after", c->mem, &after, err) ||
+	    !query_one(c->req->query, "recent", c->mem, &recent, err))
 		return false;
+	if (recent.ptr && !slice_eq_str(recent, "true") && !slice_eq_str(recent, "false"))
+		return err_set(err, ERR_INVALID, "recent must be true or false");
 	if (last && last->len > 0)
 		after = *last;
 	*s = (struct watch){
@@ -133,7 +137,9 @@ bool v1_events(struct call *c, struct err *err)
 		.ndjson = http_header_has_token(c->req, "Accept", "application/x-ndjson"),
 	};
 	s->missed = after.len > 0 && !events_seek(s->events, after, &s->cursor);
-	if (after.len == 0 || s->missed)
+	if (after.len == 0 && slice_eq_str(recent, "true"))
+		s->cursor = events_recent(s->events, c->owner, RECENT_EVENTS);
+	else if (after.len == 0 || s->missed)
 		s->cursor = events_end(s->events);
 	c->res->status = 200;
 	c->res->content_type = s->ndjson ? "application/x-ndjson" : "text/event-stream";
