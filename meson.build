@@ -32,6 +32,7 @@ threads = dependency('threads')
 # Each folder of src/ is one static library that links only the folders below
 # it; tools/lint/layers.py holds the same picture for the includes.
 subdir('proto')
+subdir('web')
 subdir('src')
 # Here and not in src/bin, so that it lies where people look for it: build/pinfold.
 # The sanitizers bring an allocator of their own.

@@ -249,6 +249,10 @@ const struct command commands[] = {
 	  .options = { { "code", "CODE", "TOTP or recovery code, if TOTP is enabled." },
 		       { "issuer", "NAME", "Name or URL of the issuer. Default: the first." },
 		       { "issuer-ca", "FILE", "Certificates to trust for the issuer." } } },
+	{ "console", "", "Print a one-time link that signs a browser in to the web console.",
+	  "The session has the permissions of this command's key or login. The link works once, "
+	  "within five minutes.",
+	  cmd_console, TO_SERVER },
 	{ "logout", "", "Revoke and forget the saved session.", NULL, cmd_logout, TO_SERVER },
 	{ "auth", "", "Run a server that only authenticates and authorises, for --auth-server.",
 	  "It serves the gRPC service pinfold.v1.Auth and needs the same cluster store as its "

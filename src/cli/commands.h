@@ -57,6 +57,9 @@ enum exit_code cmd_invoice_show(struct invocation *in);
 enum exit_code cmd_invoice_void(struct invocation *in);
 enum exit_code cmd_invoice_mark_paid(struct invocation *in);
 
+/* cmd_console.c */
+enum exit_code cmd_console(struct invocation *in);
+
 /* cmd_login.c */
 enum exit_code cmd_login(struct invocation *in);
 enum exit_code cmd_logout(struct invocation *in);

@@ -47,6 +47,7 @@ static const struct {
 	{ "key revoke", "pinfold key revoke AKdF3xQ9mZ1p" },
 	{ "login", "pinfold login --server https://pins.example.com" },
 	{ "login", "pinfold login --key-file my.key --code 123456" },
+	{ "console", "pinfold console" },
 	{ "logout", "pinfold logout" },
 	{ "auth", "pinfold auth --config /etc/pinfold/config.json --listen 0.0.0.0:9481" },
 	{ "auth whoami", "pinfold auth whoami" },

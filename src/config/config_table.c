@@ -493,9 +493,9 @@ const struct option_row option_rows[] = {
 	    .help = "Namespace of the issuer's subjects, as in oidc:NAME:IDENTITY. If empty, a "
 		    "hash of its URL."),
 	ROW("auth.oidc.client_id", TEXT, auth.oidc.client_id, "",
-	    .help = "Public client that `pinfold login` uses for the device flow."),
+	    .help = "Public client that the web console and `pinfold login` sign in with."),
 	ROW("auth.oidc.scope", TEXT, auth.oidc.scope, "",
-	    .help = "Scopes that `pinfold login` requests. If empty, openid."),
+	    .help = "Scopes that the web console and `pinfold login` request. If empty, openid."),
 	ROW("auth.oidc.identity_claim", TEXT, auth.oidc.identity_claim, "",
 	    .help = "Claim that identifies a user. If empty, sub."),
 	ROW("auth.oidc.owner_claim", TEXT, auth.oidc.owner_claim, "",

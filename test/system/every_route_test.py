@@ -12,6 +12,7 @@ from identity import Issuer
 from servers import Pinfold, until
 
 PUBLIC = {"GET /healthz", "GET /readyz", "GET /v1/openapi.json", "GET /v1/auth/methods", "POST /v1/auth/challenge",
+          "POST /v1/auth/redeem", "GET /", "GET /console/{file}",
           "POST /v1/auth/login", "ipfs-cluster GET /health"}
 SIGNED = {"POST /v1/payment-webhooks/{provider}"}  # only a signature counts, and no credential
 ROLES = ("viewer", "pinner", "owner-admin", "billing", "auditor", "operator")

@@ -32,6 +32,7 @@ foreach t : ['auth_server', 'every_route']
 endforeach
 foreach name, t : {
   'access': ['access_test.py', [], []],
+  'console': ['console_test.py', [], []],
   'oidc': ['oidc_test.py', [], []],
   'wallet': ['wallet_test.py', [], []],
   'audit': ['audit_test.py', ['Audit'], []],

@@ -24,3 +24,6 @@ foreach linter : ['clang-tidy', 'clang-tidy-quick', 'ruff', 'mypy', 'shellcheck'
     depends: pinfold, suite: linter == 'clang-tidy' ? ['style', 'full'] : ['style'], timeout: 1200, priority: 5)
 endforeach
 test('lint/itself', find_program('lint_test.py'), suite: 'style', timeout: 300)
+web_tools = find_program('../web')
+test('lint/tsc', web_tools, args: 'check', suite: 'style', timeout: 300)
+test('lint/eslint', web_tools, args: 'lint', suite: 'style', timeout: 300)

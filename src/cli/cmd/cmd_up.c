@@ -201,6 +201,8 @@ static enum exit_code run_server(struct invocation *in, bool clustered)
 	}
 	log_info("pinfold %s serves %s, data in %s", PINFOLD_VERSION, server_url(server),
 		 result.config.data);
+	log_info("web console at %s/; `pinfold console` prints a sign-in link",
+		 callable_url(server_url(server), in->mem));
 	tell_commands(server, &result.config, lock, in->mem);
 	serve(server, &signals);
 	server_free(server);

@@ -125,7 +125,7 @@ static inline int64_t call_up_since(const struct call *c)
 /* ---- access (credentials.c, admission.c) ------------------------------------------------ */
 
 /* The credential in the Authorization header: a bearer token, or on the ipfs-cluster listener also
- * the password of Basic authentication. */
+ * the password of Basic authentication.  Without one, the console's cookie. */
 bool call_credential(const struct call *c, struct slice *key);
 
 /* Verifies it.  Without one, the caller may be the ipfs-cluster listener's anonymous owner. */
@@ -237,6 +237,7 @@ route_handler v1_migration_pins, v1_migration_peers, v1_migration_accounts, v1_m
 	v1_migration_export;
 route_handler v1_auth_methods, v1_auth_challenge, v1_auth_login, v1_whoami, v1_auth_check;
 route_handler v1_list_sessions, v1_create_session, v1_revoke_session;
+route_handler v1_create_link, v1_redeem_link;
 route_handler v1_enrol_totp, v1_confirm_totp, v1_remove_totp;
 route_handler v1_list_members, v1_patch_member, v1_remove_member, v1_get_policy, v1_put_policy;
 route_handler v1_list_audit, v1_verify_audit, v1_erase_audit;

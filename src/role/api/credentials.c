@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "role/api/call.h"
+#include "role/api/console/console.h"
 
 #define BASIC_MAX 1024 /* characters of base64 */
 
@@ -46,7 +47,7 @@ static bool accepts_ambient_credentials(const struct call *c)
 
 bool call_credential(const struct call *c, struct slice *key)
 {
-	return authorization(c->req, "bearer ", key) ||
+	return authorization(c->req, "bearer ", key) || console_cookie(c, key) ||
 	       (accepts_ambient_credentials(c) && basic_password(c, key));
 }
 

@@ -3,9 +3,11 @@ openapi = custom_target('openapi_json', input: 'openapi.json', output: 'openapi_
 
 api_needs = [role, interop, migrate, json, net, grpc, crypto]
 api = declare_dependency(
-  link_with: static_library('api', openapi,
+  link_with: static_library('api', openapi, console_assets,
     'admission.c',
     'call_audit.c',
+    'console/cookie.c',
+    'console/files.c',
     'credentials.c',
     'delegates.c',
     'errors.c',

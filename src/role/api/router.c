@@ -8,6 +8,7 @@
 #include "model/excerpt.h"
 #include "net/url.h"
 #include "role/api/call.h"
+#include "role/api/console/console.h"
 #include "role/api/ipfs_cluster/ic.h"
 #include "role/api/once.h"
 #include "role/api/v1/v1_billing.h"
@@ -85,6 +86,8 @@ static const struct route routes[] = {
 	{ METHOD_POST, "/v1/auth/challenge", ACTION_SIGN_IN, false, v1_auth_challenge,
 	  REPEAT_NEVER },
 	{ METHOD_POST, "/v1/auth/login", ACTION_SIGN_IN, false, v1_auth_login, REPEAT_NEVER },
+	{ METHOD_POST, "/v1/auth/links", ACTION_SELF_WRITE, false, v1_create_link, REPEAT_NEVER },
+	{ METHOD_POST, "/v1/auth/redeem", ACTION_SIGN_IN, false, v1_redeem_link, REPEAT_NEVER },
 	{ METHOD_GET, "/v1/auth/whoami", ACTION_SELF_READ, false, v1_whoami },
 	{ METHOD_POST, "/v1/auth/check", ACTION_SELF_READ, false, v1_auth_check, REPEAT_NEVER },
 	{ METHOD_POST, "/v1/auth/totp", ACTION_TOTP_WRITE, false, v1_enrol_totp, REPEAT_NEVER },
@@ -147,6 +150,8 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/healthz", ACTION_PUBLIC, false, get_health },
 	{ METHOD_GET, "/readyz", ACTION_PUBLIC, false, get_ready },
 	{ METHOD_GET, "/metrics", ACTION_METRICS_READ, false, get_metrics },
+	{ METHOD_GET, "/", ACTION_PUBLIC, false, console_page },
+	{ METHOD_GET, "/console/{file}", ACTION_PUBLIC, false, console_file },
 };
 
 const struct route *api_routes(size_t *n)
@@ -460,7 +465,7 @@ struct pins_call call_pins(struct call *c)
 
 /* ---- before the handler ----------------------------------------------------------------- */
 
-/* The key is in a header and never in a cookie, so any origin may ask. */
+/* Any origin may ask, but never with the console's cookie: see console/console.h. */
 static const char cors[] =
 	"Access-Control-Allow-Origin: *\r\n"
 	"Access-Control-Expose-Headers: Retry-After, X-RateLimit-Limit, X-RateLimit-Remaining, "

@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#define LINK_US (300 * US_PER_S)
+
 struct stored_session {
 	struct session session;
 	struct digest hash;
@@ -188,4 +190,65 @@ bool sessions_revoke(struct access *access, struct slice owner, struct slice id,
 	cache_forget_document(access->cache, session_name(owner, id));
 	*found = revocation.found;
 	return ok;
+}
+
+/* ---- one-time links --------------------------------------------------------------------- */
+
+/* A link is found by the hash of its token, and holds its creator in the format of a session. */
+static struct doc_name link_name(struct slice token, struct arena *mem)
+{
+	const struct digest hash = digest_of(token);
+
+	return (struct doc_name){ "sign_in_link", slice_str(hex_text(digest_slice(&hash), mem)),
+				  SLICE_LIT("link") };
+}
+
+bool session_link_create(struct access *access, const struct principal *who, struct arena *mem,
+			 const char **token, int64_t *expires_at, struct err *err)
+{
+	const struct session creator = { *who, clock_wall_us(access->options.clock) };
+	CLEANUP(json_decref) json_t *body = NULL;
+	struct doc_name name;
+
+	*token = hex_random(access->options.rand, DIGEST_LEN, mem);
+	*expires_at = creator.created_at + LINK_US;
+	if (who->expires_at > 0 && who->expires_at < *expires_at)
+		*expires_at = who->expires_at;
+	name = link_name(slice_str(*token), mem);
+	body = encode_session(&creator, (const char *)name.scope.ptr);
+	return documents_put(&access->docs, name, body, *expires_at, err);
+}
+
+bool session_link_verify(struct access *access, struct slice token, struct arena *mem,
+			 struct authentication *out, struct err *err)
+{
+	CLEANUP(json_decref) json_t *body = NULL, *session = NULL;
+	struct stored_session link;
+	const struct principal *who = &link.session.who;
+	bool key_active = true;
+
+	out->refused = "the sign-in link is unknown, expired, used or revoked";
+	if (!documents_get(&access->docs, link_name(token, mem), &body, err))
+		return false;
+	if (!body)
+		return true;
+	if (!read_session(body, &link, err))
+		return false;
+	if (*who->key_id &&
+	    !keys_is_active(access->options.keys, slice_str(who->key_id), &key_active, err))
+		return false;
+	if (*who->session_id &&
+	    !documents_get(&access->docs,
+			   session_name(slice_str(who->owner), slice_str(who->session_id)),
+			   &session, err))
+		return false;
+	if (key_active && (session || !*who->session_id))
+		*out = (struct authentication){ .who = *who };
+	return true;
+}
+
+bool session_link_consume(struct access *access, struct slice token, struct arena *mem, bool *first,
+			  struct err *err)
+{
+	return documents_delete(&access->docs, link_name(token, mem), first, err);
 }

@@ -40,3 +40,15 @@ bool sessions_list(struct access *access, struct slice owner, struct slice after
 /* Ends a session of an owner.  Unless `subject` is NULL, only a session of that subject. */
 bool sessions_revoke(struct access *access, struct slice owner, struct slice id,
 		     const char *subject, bool *found, struct err *err) MUST_CHECK;
+
+/* A token that can start one session for `who` within five minutes, on any server. */
+bool session_link_create(struct access *access, const struct principal *who, struct arena *mem,
+			 const char **token, int64_t *expires_at, struct err *err) MUST_CHECK;
+
+/* As access_authenticate().  A link ends with the key or session that created it. */
+bool session_link_verify(struct access *access, struct slice token, struct arena *mem,
+			 struct authentication *out, struct err *err) MUST_CHECK;
+
+/* Uses a link up.  Of concurrent callers exactly one gets *first. */
+bool session_link_consume(struct access *access, struct slice token, struct arena *mem, bool *first,
+			  struct err *err) MUST_CHECK;

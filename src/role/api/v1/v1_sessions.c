@@ -1,4 +1,5 @@
 /* Signing in, and /v1/sessions. */
+#include "role/api/console/console.h"
 #include "role/api/settings.h"
 #include "service/access/oidc.h"
 #include "service/access/second_factor.h"
@@ -85,6 +86,10 @@ static bool start_session(struct call *c, struct err *err)
 	c->target = arena_printf(c->mem, "session %s", session.who.session_id);
 	reply_when_durable(c, store_mark(c->api->options.store));
 	reply_no_store(c);
+	if (console_is_caller(c)) {
+		console_set_cookie(c, token, session.who.expires_at);
+		token = NULL; /* scripts must not see it */
+	}
 	write_session(&w, &session, token);
 	return reply_json(c, 201);
 }
@@ -99,6 +104,59 @@ bool v1_create_session(struct call *c, struct err *err)
 	if (!body_fields(c, fields, ARRAY_LEN(fields), &code, &doc))
 		return true;
 	return check_second_factor(c, code, &go, err) && (!go || start_session(c, err));
+}
+
+/* ---- one-time links --------------------------------------------------------------------- */
+
+bool v1_create_link(struct call *c, struct err *err)
+{
+	struct json_writer w = reply_writer(c);
+	const char *token;
+	int64_t expires_at;
+
+	if (!session_link_create(c->api->options.access, &c->who, c->mem, &token, &expires_at, err))
+		return false;
+	c->target = "sign-in link";
+	reply_when_durable(c, store_mark(c->api->options.store));
+	reply_no_store(c);
+	json_begin_object(&w);
+	json_key_cstr(&w, "token", token);
+	json_key_time(&w, "expires", expires_at);
+	json_end_object(&w);
+	return reply_json(c, 201);
+}
+
+/* The link is used up last, so that a missing or mistyped code does not waste it. */
+bool v1_redeem_link(struct call *c, struct err *err)
+{
+	struct input {
+		struct slice token, code;
+	} in = { 0 };
+	static const struct json_field fields[] = {
+		{ "token", JSON_STR, .required = true, .offset = offsetof(struct input, token) },
+		{ "code", JSON_STR, .offset = offsetof(struct input, code) },
+	};
+	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
+	struct access *access = c->api->options.access;
+	struct authentication auth;
+	bool go, first;
+
+	if (!body_fields(c, fields, ARRAY_LEN(fields), &in, &doc))
+		return true;
+	if (!session_link_verify(access, in.token, c->mem, &auth, err))
+		return false;
+	if (auth.refused)
+		return reply_unauthenticated(c, auth.refused);
+	c->who = auth.who;
+	if (!check_second_factor(c, in.code, &go, err) ||
+	    (go && !call_authorize(c, ACTION_SELF_WRITE, slice_str(c->who.owner), &go, err)))
+		return false;
+	if (!go)
+		return true;
+	if (!session_link_consume(access, in.token, c->mem, &first, err))
+		return false;
+	return first ? start_session(c, err)
+		     : reply_unauthenticated(c, "the sign-in link was used before");
 }
 
 /* ---- wallets ---------------------------------------------------------------------------- */
@@ -261,6 +319,8 @@ bool v1_revoke_session(struct call *c, struct err *err)
 		return false;
 	if (!found)
 		return reply_missing(c, "session");
+	if (current && console_is_caller(c))
+		console_set_cookie(c, "", 0);
 	c->target = arena_printf(c->mem, "session %.*s", SLICE_FMT(id));
 	reply_when_durable(c, store_mark(c->api->options.store));
 	return reply_empty(c, 204);

@@ -1,0 +1,106 @@
+// The client of /v1.  The session is an HttpOnly cookie, which counts only with the Pinfold-Console header.
+
+export class ApiError extends Error {
+  /** @param {number} status @param {string} body */
+  constructor(status, body) {
+    /** @type {Partial<Schemas['Problem']>} */
+    let problem = {};
+    try {
+      problem = JSON.parse(body);
+    } catch {
+      // A proxy's error page is not JSON.
+    }
+    super(problem.detail || problem.title ||
+      (status ? `The server answered with status ${status}.` : 'The server cannot be reached.'));
+    this.status = status;
+    this.code = problem.code;
+  }
+}
+
+/** Set by the application. */
+export const client = {
+  /** The owner to act for; empty for the caller's own. */
+  owner: '',
+  onSessionEnded: () => {},
+  /** Resolves to true after the user has shown a second factor. */
+  onStepUp: async () => false,
+};
+
+/** Leaves out empty values, and repeats the name for a list. @param {string} path @param {Query} [query] */
+export function withQuery(path, query = {}) {
+  const text = Object.entries(query).flatMap(([name, values]) =>
+    [values].flat().filter(Boolean).map((value) => `${name}=${encodeURIComponent(String(value))}`)).join('&');
+  return text ? `${path}?${text}` : path;
+}
+
+/** @param {string} owner @returns {Record<string, string>} */
+const baseHeaders = (owner) => ({ 'Pinfold-Console': '1', ...(owner && { 'Pinfold-Owner': owner }) });
+
+/**
+ * @typedef {object} Options
+ * @property {Query} [query]
+ * @property {unknown} [body] Sent as JSON, or unchanged if it is a string.
+ * @property {Record<string, string>} [headers]
+ * @property {AbortSignal} [signal]
+ * @property {string} [owner] Overrides `client.owner`.
+ * @property {boolean} [signingIn] A 401 is for the caller to handle.
+ */
+
+/** @param {string} method @param {string} path @param {Options} options @returns {Promise<Response>} */
+export async function request(method, path, options) {
+  const { body, signal, signingIn, query } = options;
+  const owner = signingIn || query?.all_owners ? '' : options.owner ?? client.owner;
+  const response = await fetch(withQuery(path, query), {
+    method,
+    signal,
+    cache: 'no-store',
+    body: typeof body === 'object' ? JSON.stringify(body) : /** @type {string | undefined} */ (body),
+    headers: { ...baseHeaders(owner), ...(body ? { 'Content-Type': 'application/json' } : {}), ...options.headers },
+  }).catch(() => {
+    throw new ApiError(0, '{}');
+  });
+  if (response.ok) return response;
+  const error = new ApiError(response.status, await response.text());
+  if (error.status === 401 && !signingIn) {
+    if (error.code !== 'step_up_required') client.onSessionEnded();
+    else if (await client.onStepUp()) return request(method, path, options);
+  }
+  throw error;
+}
+
+/** @param {string} method @param {string} path @param {Options} [options] @returns {Promise<any>} */
+export async function call(method, path, options = {}) {
+  const text = await (await request(method, path, options)).text();
+  return text ? JSON.parse(text) : undefined;
+}
+
+/**
+ * @template {keyof import('./openapi.d.ts').paths} P
+ * @param {P} path @param {AbortSignal} [signal] @param {Query} [query] @returns {Promise<Reply<P>>}
+ */
+export const get = (path, signal, query) => call('GET', path, { signal, query });
+
+/** A template tag that escapes the values in a path. @param {TemplateStringsArray} parts @param {string[]} values */
+export const path = (parts, ...values) => String.raw(parts, ...values.map(encodeURIComponent));
+
+/**
+ * Uploads a file and pins it.  Unlike fetch, XMLHttpRequest reports upload progress.
+ * @param {File} file @param {Query} query @param {(share: number) => void} onProgress @param {AbortSignal} signal
+ * @returns {Promise<Pin>}
+ */
+export function upload(file, query, onProgress, signal) {
+  return new Promise((resolve, reject) => {
+    const xhr = new XMLHttpRequest();
+    const form = new FormData();
+    form.append('file', file, 'file');
+    xhr.open('POST', withQuery('/v1/add', query));
+    for (const [name, value] of Object.entries(baseHeaders(client.owner))) xhr.setRequestHeader(name, value);
+    xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
+    xhr.onloadend = () => {
+      if (xhr.status >= 200 && xhr.status < 300) resolve(JSON.parse(xhr.responseText));
+      else reject(new ApiError(xhr.status, xhr.responseText));
+    };
+    signal.addEventListener('abort', () => xhr.abort());
+    xhr.send(form);
+  });
+}

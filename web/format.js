@@ -1,0 +1,56 @@
+// Formats values for people.
+
+/** @param {number} n */
+export const count = (n) => n.toLocaleString('en');
+
+/** @param {number} n @param {string} one @param {string} [many] */
+export const plural = (n, one, many = `${one}s`) => `${count(n)} ${n === 1 ? one : many}`;
+
+/** @param {number} n */
+export const rounded = (n) => count(Number(n.toPrecision(3)));
+
+/** @param {number} n */
+export function bytes(n) {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'];
+  const power = n < 1024 ? 0 : Math.floor(Math.log2(n) / 10);
+  return `${rounded(n / 1024 ** power)} ${units[power]}`;
+}
+
+const RELATIVE = new Intl.RelativeTimeFormat('en');
+/** @type {[Intl.RelativeTimeFormatUnit, number][]} */
+const UNITS = [['year', 365 * 86400], ['day', 86400], ['hour', 3600], ['minute', 60]];
+
+/** @param {string} time */
+export function relative(time) {
+  const seconds = (Date.parse(time) - Date.now()) / 1000;
+  const unit = UNITS.find(([, size]) => Math.abs(seconds) >= size);
+  if (!unit) return seconds > 2 ? 'within a minute' : 'just now';
+  return RELATIVE.format(Math.round(seconds / unit[1]), unit[0]);
+}
+
+/** @param {string} time */
+export const absolute = (time) => new Date(time).toLocaleString('en', { dateStyle: 'medium', timeStyle: 'medium' });
+
+/** Shortens a CID or peer id. @param {string} id */
+export const abbreviated = (id) => (id.length > 20 ? `${id.slice(0, 10)}…${id.slice(-7)}` : id);
+
+/** @param {string} text */
+export const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** @param {Pin} pin */
+export const pinName = (pin) => pin.name || abbreviated(pin.cid);
+
+/** @param {Peer} peer */
+export const peerName = (peer) => peer.name || `Node ${peer.number}`;
+
+/** @param {{peer: string, peer_name?: string}} copy */
+export const holderName = (copy) => copy.peer_name || abbreviated(copy.peer);
+
+/** @param {Schemas['Replicas']} replicas */
+export function replicaRange({ min, max }) {
+  if (min < 0) return 'all';
+  return min === max ? String(min) : `${min}-${max < 0 ? 'all' : max}`;
+}
+
+/** Splits a comma-separated field. @param {string} text */
+export const commaList = (text) => text.split(',').map((word) => word.trim()).filter(Boolean);

@@ -1,0 +1,29 @@
+// One invoice, or the preview of the next.
+import { call, path } from './api.js';
+import { h } from './dom.js';
+import { capitalized } from './format.js';
+import { panel } from './live.js';
+import { badge, button, card, facts, pageHeader, table } from './widgets.js';
+
+/** Amounts stay decimal strings, because a float cannot hold 18 decimals. @param {Invoice} invoice */
+export const money = (invoice) => `${invoice.total} ${invoice.currency}`;
+
+/** @param {Visit} visit */
+export const invoicePage = ({ arg, signal }) => [
+  h('a', { class: 'back', href: '#/usage' }, '← Usage'),
+  panel(signal, async () => {
+    /** @type {Invoice} */
+    const invoice = await call('GET', path`/v1/invoices/${arg}`, { signal });
+    return [
+      pageHeader([`${capitalized(invoice.kind.replace('_', ' '))} ${invoice.number} `, badge(invoice.status)], undefined,
+        button('Print', () => print())),
+      card('Details', facts({ Owner: invoice.owner, Period: invoice.period, Date: invoice.date, Due: invoice.due })),
+      card('Charges', [
+        table(invoice.lines, [
+          ['Description', (line) => [capitalized(line.description), h('small', { class: 'line' }, line.arithmetic)], 'wide'],
+          ['Days', (line) => (line.from ? `${line.from} to ${line.to}` : '–')],
+          ['Amount', (line) => line.amount, 'number']]),
+        h('p', { class: 'invoice-total' }, 'Total ', h('strong', {}, money(invoice)))]),
+    ];
+  }).element,
+];

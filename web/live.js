@@ -1,0 +1,130 @@
+// Content that loads, refreshes and pages.  Nothing is requested while the tab is hidden.
+import { request } from './api.js';
+import { errorBox } from './dialog.js';
+import { h, update } from './dom.js';
+import { button } from './widgets.js';
+
+/** @param {number} ms */
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+const visibilityChange = () =>
+  new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true }));
+
+/**
+ * An element that shows what `load` returns, with loading and error states.  After a failed refresh
+ * the last content stays below the error.
+ * @param {AbortSignal} signal @param {() => Promise<Child>} load @param {number} [everyMs]
+ */
+export function panel(signal, load, everyMs) {
+  const problem = h('div');
+  const content = h('div', { class: 'stack' }, h('p', { class: 'loading' }, 'Loading…'));
+  let running = false;
+  let again = false;
+  let loaded = false;
+  let timer = 0;
+
+  /** @param {number} ms */
+  function schedule(ms) {
+    timer ||= setTimeout(async () => {
+      if (document.hidden) await visibilityChange();
+      refresh();
+    }, ms);
+  }
+
+  async function refresh() {
+    again = running;
+    if (running || signal.aborted) return;
+    running = true;
+    clearTimeout(timer);
+    timer = 0;
+    try {
+      update(content, await load());
+      update(problem);
+      loaded = true;
+    } catch (error) {
+      if (!loaded) update(content);
+      if (!signal.aborted) update(problem, errorBox(error, button('Try again', refresh, { class: 'small' })));
+    }
+    running = false;
+    if (again) refresh();
+    else if (everyMs) schedule(everyMs);
+  }
+
+  refresh();
+  return { element: h('div', { class: 'stack' }, problem, content), refresh };
+}
+
+/** Calls `action` at most once in `ms`, and always once after the last call. @param {() => void} action @param {number} ms */
+export function throttled(action, ms) {
+  let timer = 0;
+  return () => {
+    timer ||= setTimeout(() => {
+      timer = 0;
+      action();
+    }, ms);
+  };
+}
+
+/**
+ * A panel that shows one page of a list at a time.
+ * @template T
+ * @param {AbortSignal} signal
+ * @param {(cursor?: string) => Promise<[T[], string | undefined]>} fetchPage Rows, and the next cursor.
+ * @param {(rows: T[]) => Child} render
+ */
+export function pagedPanel(signal, fetchPage, render) {
+  /** @type {(string | undefined)[]} */
+  const cursors = [undefined];
+  /** @type {string | undefined} */
+  let next;
+  /** @param {number} page @param {string} [cursor] */
+  const turn = (page, cursor) => {
+    cursors.splice(page - 1, Infinity, cursor);
+    view.refresh();
+    if (view.element.getBoundingClientRect().top < 0) view.element.scrollIntoView();
+  };
+  const view = panel(signal, async () => {
+    const page = cursors.length;
+    let cursor = cursors[page - 1];
+    let rows;
+    // A filtered page can be empty and still have a successor.
+    for (;;) {
+      [rows, next] = await fetchPage(cursor);
+      if (rows.length > 0 || !next) break;
+      cursor = next;
+    }
+    return [render(rows), (page > 1 || next) && h('div', { class: 'pager' },
+      h('span', { class: 'muted' }, `Page ${page}`),
+      button('Previous', () => turn(page - 1, cursors[page - 2]), { disabled: page === 1 }),
+      button('Next', () => turn(page + 1, next), { disabled: !next }))];
+  });
+  return view;
+}
+
+/**
+ * Follows the owner's pin events and reconnects.  Each connection begins with a `ready` event.
+ * @param {AbortSignal} signal @param {(event: Schemas['Event']) => void} onEvent @param {Query} [query]
+ */
+export async function watchEvents(signal, onEvent, query) {
+  while (!signal.aborted) {
+    if (document.hidden) await visibilityChange();
+    // Browsers allow six HTTP/1.1 connections per server, so a hidden tab gives its own up.
+    const hidden = new AbortController();
+    visibilityChange().then(() => hidden.abort());
+    try {
+      const { body } = await request('GET', '/v1/events', {
+        query, signal: AbortSignal.any([signal, hidden.signal]), headers: { Accept: 'application/x-ndjson' },
+      });
+      const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+      let rest = '';
+      for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) {
+        const lines = (rest + piece.value).split('\n');
+        rest = lines.pop() ?? '';
+        for (const line of lines.filter(Boolean)) onEvent(JSON.parse(line));
+      }
+    } catch {
+      // Panels report an outage when they refresh.
+    }
+    await sleep(2000);
+  }
+}

@@ -1,0 +1,92 @@
+// Starts the console and shows the page that the address names: #/PAGE/ARGUMENT?QUERY.
+import { accessPage } from './access.js';
+import { client } from './api.js';
+import { errorBox } from './dialog.js';
+import { focusLike, h } from './dom.js';
+import { capitalized } from './format.js';
+import { invoicePage } from './invoice.js';
+import { nodesPage } from './nodes.js';
+import { overviewPage } from './overview.js';
+import { pinPage } from './pin.js';
+import { pinsPage } from './pins.js';
+import { can, forgetSession, isSignedIn, resumeSession, stepUp } from './session.js';
+import { applyTheme, shell, systemTheme } from './shell.js';
+import { signInPage } from './sign_in.js';
+import { usagePage } from './usage.js';
+import { button, empty, pageHeader } from './widgets.js';
+
+/** @type {{name: string, needs: string, page: (visit: Visit) => Child, detail?: (visit: Visit) => Child}[]} */
+const SECTIONS = [
+  { name: 'overview', needs: 'status:read', page: overviewPage },
+  { name: 'pins', needs: 'pins:read', page: pinsPage, detail: pinPage },
+  { name: 'nodes', needs: 'status:read', page: nodesPage },
+  { name: 'usage', needs: 'usage:read', page: usagePage, detail: invoicePage },
+  { name: 'access', needs: 'self:read', page: accessPage },
+];
+
+const app = document.getElementById('app') ?? document.body;
+let leave = new AbortController();
+
+/** @param {string} name @param {Visit} visit */
+function content(name, visit) {
+  const section = SECTIONS.find((candidate) => candidate.name === name);
+  if (!section) return [pageHeader('Page not found'), empty('There is no page at this address.')];
+  if (!can(section.needs)) {
+    return [pageHeader('No access'), empty(`This page needs the permission ${section.needs}.`, 'Ask an admin for a role that has it.')];
+  }
+  return (visit.arg && section.detail ? section.detail : section.page)(visit);
+}
+
+/** @param {string} [reason] Why the user has to sign in again. */
+function render(reason) {
+  const [, name, arg, search] = /^(?:#\/?)?([^/?]*)\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
+  const query = new URLSearchParams(search);
+  const focused = document.activeElement;
+  leave.abort();
+  leave = new AbortController();
+  applyTheme();
+  for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+
+  if (name === 'sign-in') history.replaceState(null, '', '#/'); // keeps a link's token out of the history
+  if (name === 'sign-in' || !isSignedIn()) {
+    document.title = 'Sign in · Pinfold';
+    app.replaceChildren(signInPage(name === 'sign-in' ? query : new URLSearchParams(), navigate, reason));
+    return;
+  }
+  const current = name || 'overview';
+  const links = SECTIONS.filter(({ needs }) => can(needs)).map((section) =>
+    ({ href: `#/${section.name}`, label: capitalized(section.name), current: section.name === current }));
+  document.title = `${capitalized(current)} · Pinfold`;
+  app.replaceChildren(shell(links, content(current, { arg, query, signal: leave.signal }), (hash) => {
+    if (hash) history.replaceState(null, '', hash);
+    render();
+  }));
+  if (focused?.tagName === 'BUTTON') focusLike(focused, app);
+}
+
+function navigate() {
+  render();
+  scrollTo(0, 0);
+  app.querySelector('h1')?.focus({ preventScroll: true });
+}
+
+client.onStepUp = stepUp;
+client.onSessionEnded = () => {
+  const wasSignedIn = isSignedIn();
+  forgetSession();
+  if (wasSignedIn) render('Your session has ended. Sign in again.');
+};
+applyTheme();
+try {
+  await resumeSession();
+  addEventListener('hashchange', navigate);
+  systemTheme.addEventListener('change', () => render());
+  render();
+} catch (error) {
+  app.replaceChildren(h('main', { class: 'centered' }, errorBox(error, [
+    button('Try again', () => location.reload()),
+    button('Sign in again', () => {
+      forgetSession();
+      location.reload();
+    })])));
+}

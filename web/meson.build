@@ -1,0 +1,41 @@
+# The console's files, compiled into the program.  Chart.js comes from Debian's libjs-chart.js.
+chart_js = '/usr/share/javascript/chart.js/chart.min.js'
+if not import('fs').exists(chart_js)
+  error('Chart.js is missing: install libjs-chart.js, or run tools/setup')
+endif
+
+console_assets = custom_target('console_assets', output: 'console_assets.c',
+  command: [find_program('../tools/embed_assets.py'), '@OUTPUT@', '@INPUT@'],
+  input: files(chart_js,
+    'access.js',
+    'access_audit.js',
+    'access_deny.js',
+    'access_keys.js',
+    'access_members.js',
+    'access_sessions.js',
+    'api.js',
+    'charts.js',
+    'console.css',
+    'dialog.js',
+    'dom.js',
+    'format.js',
+    'heat_map.js',
+    'icon.svg',
+    'index.html',
+    'invoice.js',
+    'live.js',
+    'main.js',
+    'node_actions.js',
+    'nodes.js',
+    'oidc.js',
+    'overview.js',
+    'pin.js',
+    'pin_actions.js',
+    'pin_add.js',
+    'pins.js',
+    'session.js',
+    'shell.js',
+    'sign_in.js',
+    'usage.js',
+    'widgets.js',
+  ))

@@ -1,0 +1,69 @@
+// The Kubo nodes, with their state, space and queue.
+import { get } from './api.js';
+import { h } from './dom.js';
+import { abbreviated, bytes, capitalized, count, peerName, plural } from './format.js';
+import { heatMap } from './heat_map.js';
+import { panel } from './live.js';
+import { addNode, copiesLeft, drainStart, nodeActions } from './node_actions.js';
+import { can } from './session.js';
+import { badge, button, card, chips, empty, facts, notice, pageHeader, progress, when } from './widgets.js';
+
+/** @param {Peer} peer */
+function state(peer) {
+  const wish = peer.wish === 'draining' && peer.copies && copiesLeft(peer) === 0 ? 'drained' : peer.wish;
+  return h('span', { class: 'chips' }, !peer.up && badge('down'), (peer.up || wish !== 'active') && badge(wish));
+}
+
+/** @param {Peer} peer */
+function space(peer) {
+  const { used_bytes: used = 0, free_bytes: free } = peer;
+  return free !== undefined && h('div', { class: 'gauge' }, h('span', {}, 'Space'),
+    h('small', {}, `${bytes(used)} used, ${bytes(free)} free`), progress(`Space used on ${peerName(peer)}`, used, used + free));
+}
+
+/** @param {Peer} peer */
+function drain(peer) {
+  if (peer.wish !== 'draining' || !peer.copies) return null;
+  const [left, total] = [copiesLeft(peer), drainStart(peer)];
+  return h('div', { class: 'gauge warn' }, h('span', {}, 'Drain'),
+    h('small', {}, left ? `${plural(left, 'copy', 'copies')} left` : 'All copies have moved'),
+    progress(`Drain of ${peerName(peer)}`, total ? total - left : 1, total));
+}
+
+/** @param {Peer} peer */
+function verification({ verification: check }) {
+  if (!check) return null;
+  if (check.state !== 'done') return h('small', {}, `Verification: ${check.state}`);
+  return h('small', {}, 'Verified ', when(check.finished),
+    `: ${count(check.found)} found, ${count(check.lost)} lost, ${count(check.repaired)} repaired.`);
+}
+
+/** @param {Peer} peer @param {() => void} onChange */
+const nodeCard = (peer, onChange) => card(peerName(peer), h('div', { class: 'stack' },
+  h('small', {}, h('code', { title: peer.id }, abbreviated(peer.id)), peer.url && ` · ${peer.url}`),
+  peer.down_reason && notice(capitalized(peer.down_reason), 'bad'),
+  facts({
+    Zone: peer.zone || '–', Copies: peer.copies && count(peer.copies.pinned), Queue: peer.copies && count(peer.copies.pending),
+    'Last seen': !peer.up && when(peer.last_seen, 'Never'), Tags: chips(peer.tags),
+  }),
+  space(peer), drain(peer), verification(peer),
+  can('cluster:write') && h('div', { class: 'card-footer' }, nodeActions(peer, onChange))), state(peer));
+
+/** @param {Visit} visit */
+export function nodesPage({ signal }) {
+  const view = panel(signal, async () => {
+    const { peers, unreached_nodes: unreached = [] } = await get('/v1/peers', signal, { copies: can('cluster:read') });
+    return [
+      unreached.map((node) => notice(`${node.url} has not been reached: ${node.down_reason}`, 'bad')),
+      peers.length === 0
+        ? h('div', { class: 'card' }, empty('No nodes yet', 'Pins stay queued until a Kubo node is added.'))
+        : h('div', { class: 'nodes' }, peers.map((peer) => nodeCard(peer, () => view.refresh()))),
+    ];
+  }, 3000);
+  return [
+    pageHeader('Nodes', 'The Kubo nodes that hold the copies.',
+      can('cluster:write') && button('Add node', async () => await addNode() && view.refresh(), { class: 'primary' })),
+    view.element,
+    can('cluster:read') && heatMap(signal),
+  ];
+}

@@ -1,0 +1,58 @@
+// One pin: its settings, its copies, and the nodes that were left out.
+import { call, path } from './api.js';
+import { h } from './dom.js';
+import { bytes, capitalized, holderName, pinName, plural, replicaRange } from './format.js';
+import { panel } from './live.js';
+import { pinActions } from './pin_actions.js';
+import { badge, card, chips, copyable, empty, facts, notice, pageHeader, progress, table, when } from './widgets.js';
+
+/** @param {Schemas['Copy']} copy @param {Pin} pin */
+function copyProgress(copy, pin) {
+  if (copy.state === 'pinning') {
+    const fetched = copy.fetched_bytes ?? 0;
+    return h('div', { class: 'gauge' }, h('small', {}, `${bytes(fetched)}, ${plural(copy.fetched_blocks ?? 0, 'block')}`),
+      progress(`Fetch on ${holderName(copy)}`, pin.size ? fetched : undefined, pin.size));
+  }
+  if (copy.queue_position) return `Position ${copy.queue_position}${copy.queue_at_least ? ' or later' : ''} in the queue`;
+  if (copy.next_retry) return ['Next attempt ', when(copy.next_retry)];
+  if (copy.state === 'pinned') return ['Confirmed ', when(copy.confirmed ?? copy.observed)];
+  return '–';
+}
+
+/** @param {Pin} pin */
+function copies(pin) {
+  if (!pin.copies?.length) return empty('No copies yet', 'No node has been assigned to this pin.');
+  return table(pin.copies, [
+    ['Node', (copy) => [h('strong', {}, holderName(copy)), copy.zone && h('small', { class: 'line' }, copy.zone)]],
+    ['State', (copy) => [badge(copy.desired || copy.state === 'unpinned' ? copy.state : 'unpinning'),
+      copy.peer_up === false && badge('down')]],
+    ['Progress', (copy) => copyProgress(copy, pin)],
+    ['Attempts', (copy) => copy.attempts, 'number'],
+    ['Last error', (copy) => capitalized(copy.error ?? copy.failure ?? '–'), 'wide'],
+  ]);
+}
+
+/** @param {Visit} visit */
+export function pinPage({ arg, signal }) {
+  const view = panel(signal, async () => {
+    /** @type {Pin} */
+    const pin = await call('GET', path`/v1/pins/${arg}`, { signal });
+    return [
+      pageHeader([pinName(pin), ' ', badge(pin.status)], undefined,
+        pinActions(pin, () => view.refresh(), () => location.assign('#/pins'))),
+      Boolean(pin.missing_copies) && notice(`No node is available for ${plural(pin.missing_copies ?? 0, 'copy', 'copies')}.`),
+      card('Details', [copyable(pin.cid, 'CID'), facts({
+        Copies: `${pin.pinned_copies} of ${replicaRange(pin.replicas)}`,
+        Size: pin.size === undefined ? 'Not known yet' : `${pin.size_estimated ? 'About ' : ''}${bytes(pin.size)}`,
+        Created: when(pin.created), Expires: when(pin.expires, 'Never'), Priority: pin.priority, Mode: capitalized(pin.mode),
+        Tags: chips(pin.tags), Zones: chips(pin.zones), 'Node tags': chips(pin.peer_tags),
+        Metadata: chips(Object.entries(pin.meta ?? {}).map(([key, value]) => `${key}=${value}`)),
+      })]),
+      card('Copies', copies(pin)),
+      pin.left_out && pin.left_out.length > 0 && card('Nodes left out', table(pin.left_out, [
+        ['Node', (node) => h('strong', {}, holderName(node))], ['Reason', (node) => capitalized(node.reason)],
+        ['What to do', (node) => capitalized(node.remedy ?? '–'), 'wide']])),
+    ];
+  }, 2000);
+  return [h('a', { class: 'back', href: '#/pins' }, '← All pins'), view.element];
+}

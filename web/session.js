@@ -1,0 +1,77 @@
+// Who is signed in, and what they may do.
+import { ApiError, call, client, get, path } from './api.js';
+import { field, formDialog } from './dialog.js';
+
+// Scripts cannot see the cookie.  This flag saves a request that would be refused.
+const SIGNED_IN = 'pinfold.signedIn';
+const OWNER = 'pinfold.owner';
+
+/** @type {Reply<'/v1/auth/whoami'> | undefined} */
+let current;
+
+export const isSignedIn = () => current !== undefined;
+
+export function me() {
+  if (!current) throw new Error('You are not signed in.');
+  return current;
+}
+
+/** Only hides controls; the server authorises every request. @param {string} action */
+export const can = (action) => current?.actions.includes(action) ?? false;
+
+export const isAdmin = () => me().roles_for_all_owners.includes('admin');
+
+/** Acts for an owner in this tab; an empty name selects the caller's own. @param {string} owner */
+export async function actFor(owner) {
+  current = await call('GET', '/v1/auth/whoami', { owner });
+  client.owner = owner;
+  sessionStorage.setItem(OWNER, owner);
+}
+
+export function forgetSession() {
+  current = undefined;
+  client.owner = '';
+  localStorage.removeItem(SIGNED_IN);
+  sessionStorage.removeItem(OWNER);
+}
+
+/** Continues the session of an earlier page load, if there is one. */
+export async function resumeSession() {
+  if (!localStorage.getItem(SIGNED_IN)) return;
+  try {
+    await actFor(sessionStorage.getItem(OWNER) ?? '');
+  } catch (error) {
+    if (!(error instanceof ApiError && error.status === 401)) throw error;
+  }
+}
+
+/** To be called once the server has set the cookie. @param {string} owner */
+export async function beginSession(owner) {
+  localStorage.setItem(SIGNED_IN, '1');
+  await actFor(owner);
+}
+
+export async function signOut() {
+  await call('DELETE', '/v1/sessions/current', { owner: '' });
+  forgetSession();
+}
+
+export const codeField = () => field('Authentication code', 'code', {
+  required: true, autocomplete: 'one-time-code', hint: 'From your authenticator app, or a recovery code.',
+});
+
+/** Replaces the session with one that has a recent second factor. */
+export async function stepUp() {
+  const { totp, session = '' } = await get('/v1/auth/whoami');
+  if (!totp) throw new Error('This action needs a recent second factor. Sign out and sign in again.');
+  return formDialog({
+    title: 'Confirm your identity',
+    body: codeField(),
+    submit: 'Confirm',
+    async run({ code }) {
+      await call('POST', '/v1/sessions', { body: { code }, signingIn: true });
+      await call('DELETE', path`/v1/sessions/${session}`, { owner: '' });
+      await actFor(client.owner);
+    },
+  });
+}

@@ -1,0 +1,57 @@
+// The frame around every page: navigation, owner, theme and sign-out.
+import { get } from './api.js';
+import { field, formDialog } from './dialog.js';
+import { h } from './dom.js';
+import { actFor, can, me, signOut } from './session.js';
+import { button } from './widgets.js';
+
+const THEME = 'pinfold.theme';
+export const systemTheme = matchMedia('(prefers-color-scheme: dark)');
+
+const theme = () => localStorage.getItem(THEME) ?? (systemTheme.matches ? 'dark' : 'light');
+
+export function applyTheme() {
+  document.documentElement.dataset.theme = theme();
+}
+
+async function switchOwner() {
+  const known = can('owners:read') ? (await get('/v1/owners', undefined, { limit: 1000 })).owners : me().memberships;
+  return formDialog({
+    title: 'Switch owner',
+    body: [field('Owner', 'owner', { list: 'owners', pattern: '[!-~]*', hint: 'Leave it empty for your own.' }),
+      h('datalist', { id: 'owners' }, known.map(({ owner }) => owner && h('option', { value: owner })))],
+    submit: 'Switch',
+    run: ({ owner }) => actFor(owner),
+  });
+}
+
+/**
+ * @param {{href: string, label: string, current: boolean}[]} links @param {Child} page
+ * @param {(hash?: string) => void} redraw
+ */
+export function shell(links, page, redraw) {
+  const { owner, subject, roles, roles_for_all_owners: global, memberships } = me();
+  const other = theme() === 'dark' ? 'light' : 'dark';
+  const main = h('main', { class: 'stack' }, page);
+  const section = links.find((link) => link.current)?.href;
+  return h('div', { class: 'shell' },
+    h('header', {},
+      button('Skip to content', () => main.querySelector('h1')?.focus(), { class: 'skip' }),
+      h('a', { class: 'brand', href: '#/' }, h('img', { src: '/console/icon.svg', alt: '', width: 28, height: 28 }), 'Pinfold'),
+      h('nav', { 'aria-label': 'Main' }, links.map(({ href, label, current }) =>
+        h('a', { href, 'aria-current': current && 'page' }, label))),
+      h('div', { class: 'account' },
+        h('div', { class: 'who' }, h('small', {}, 'Owner'), h('strong', { title: owner }, owner),
+          h('small', { title: subject }, subject), h('small', {}, [...new Set([...global, ...roles])].join(', '))),
+        (global.length > 0 || memberships.length > 0) &&
+          button('Switch owner', async () => await switchOwner() && redraw(section), { class: 'small' }),
+        button(other === 'dark' ? 'Dark theme' : 'Light theme', () => {
+          localStorage.setItem(THEME, other);
+          redraw();
+        }, { class: 'small' }),
+        button('Sign out', async () => {
+          await signOut();
+          redraw('#/');
+        }, { class: 'small' }))),
+    main);
+}

@@ -1,0 +1,90 @@
+// The building blocks of pages.
+import { h } from './dom.js';
+import { messageOf, toast } from './dialog.js';
+import { absolute, capitalized, relative } from './format.js';
+
+/** @param {Child} title @param {Child} [subtitle] @param {Child} [actions] */
+export const pageHeader = (title, subtitle, actions) => h('div', { class: 'page-header' },
+  h('div', {}, h('h1', { tabindex: -1 }, title), subtitle && h('p', { class: 'muted' }, subtitle)),
+  h('div', { class: 'actions' }, actions));
+
+/** @param {string} title @param {Child} body @param {Child} [actions] */
+export const card = (title, body, actions) => h('section', { class: 'card', 'aria-label': title },
+  h('div', { class: 'card-header' }, h('h2', {}, title), actions), body);
+
+/** @param {string} label @param {Child} value @param {Child} [note] @param {Child} [status] */
+export const stat = (label, value, note, status) => h('div', { class: 'card stat' },
+  h('div', { class: 'card-header' }, h('span', { class: 'muted' }, label), status),
+  h('strong', {}, value), h('small', {}, note));
+
+/** @param {string} title @param {Child} [text] */
+export const empty = (title, text) => h('div', { class: 'empty' }, h('strong', {}, title), text && h('p', {}, text));
+
+/** @param {Child} text @param {'warn' | 'bad' | 'info'} [tone] */
+export const notice = (text, tone = 'warn') => h('div', { class: `notice ${tone}` }, h('span', {}, text));
+
+const TONES = Object.entries({
+  good: ['pinned', 'active', 'met', 'paid', 'granted', 'drained'],
+  info: ['pinning', 'issued', 'current'],
+  warn: ['expiring', 'draining', 'paused', 'past_due', 'unpinning'],
+  bad: ['failed', 'error', 'down', 'breached', 'denied', 'revoked'],
+});
+
+/** @param {string} state */
+export const badge = (state) => h('span',
+  { class: `badge ${TONES.find(([, states]) => states.includes(state))?.[0] ?? ''}` },
+  capitalized(state.replace('_', ' ')));
+
+/** @param {string[]} [words] */
+export const chips = (words = []) =>
+  words.length > 0 && h('span', { class: 'chips' }, words.map((word) => h('span', { class: 'chip' }, word)));
+
+/** @param {string | undefined} time @param {string} [otherwise] */
+export const when = (time, otherwise = '–') =>
+  (time ? h('time', { datetime: time, title: absolute(time) }, relative(time)) : otherwise);
+
+/** Without a value, the bar is indeterminate. @param {string} label @param {number} [value] @param {number} [max] */
+export const progress = (label, value, max = 1) => h('progress', { 'aria-label': label, value, max: max || 1 });
+
+/**
+ * A button that reports a failure of its action.
+ * @param {string} label @param {() => unknown} action
+ * @param {{of?: string, class?: string, disabled?: boolean}} [options] `of` names the object for screen readers.
+ */
+export const button = (label, action, { of, ...attributes } = {}) => h('button', {
+  type: 'button',
+  'aria-label': of && `${label} ${of}`,
+  onclick: async () => {
+    try {
+      await action();
+    } catch (error) {
+      toast(messageOf(error), 'bad');
+    }
+  },
+  ...attributes,
+}, label);
+
+/** The clipboard needs https or localhost. @param {string} text @param {string} what */
+export const copyable = (text, what) => h('span', { class: 'copyable' }, h('code', {}, text),
+  isSecureContext && button('Copy', async () => {
+    await navigator.clipboard.writeText(text);
+    toast('Copied.');
+  }, { of: what, class: 'small' }));
+
+/** A list of terms; those without a value are left out. @param {Record<string, Child>} entries */
+export const facts = (entries) => h('dl', {}, Object.entries(entries).map(([term, value]) =>
+  (value || value === 0) && h('div', {}, h('dt', {}, term), h('dd', {}, value))));
+
+/**
+ * A table that becomes a list of cards on a narrow screen.
+ * @template T
+ * @param {T[]} rows
+ * @param {([string, (row: T) => Child, ('number' | 'row-actions' | 'wide')?] | false)[]} allColumns
+ */
+export function table(rows, allColumns) {
+  const columns = allColumns.filter((column) => column !== false);
+  return h('table', {},
+    h('thead', {}, h('tr', {}, columns.map(([name, , kind]) => h('th', { scope: 'col', class: kind }, name)))),
+    h('tbody', {}, rows.map((row) => h('tr', {}, columns.map(([name, cell, kind]) =>
+      h('td', { 'data-label': name, class: kind }, h('div', {}, cell(row))))))));
+}
