@@ -124,6 +124,7 @@ class Packages(InDebianRoot):
         with contextlib.ExitStack() as stack:
             root = self.start_service(stack, services["pinfold"], free_port())
             self.assertEqual(root.run("stat -c %U /var/lib/pinfold/admin.key"), "pinfold\n")
+            self.assertIn("Chart.js", root.run("curl -f $PINFOLD_LISTEN/console/chart.min.js")[:100])
             self.check_pinning(root)
 
     def test_compose_with_the_full_stack(self):

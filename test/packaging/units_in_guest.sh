@@ -25,7 +25,7 @@ END
 systemctl start pinfold-cluster
 test "$(systemctl is-active pinfold)" = inactive
 pinfold key create --scope worker | install -m 640 -g pinfold /dev/stdin /etc/pinfold/worker.key
-units="pinfold-cluster pinfold-worker pinfold-auth"
+units="pinfold-cluster pinfold-worker pinfold-auth pinfold-billing"
 for unit in $units; do
 	systemctl start "$unit"
 done

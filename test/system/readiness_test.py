@@ -36,12 +36,13 @@ class Readiness(servers.Story):
         scylla = servers.FakeScylla("--nodes", 1)
         self.addCleanup(scylla.stop)
         store = ["--store", "scylla", "--scylla-hosts", "127.0.0.1", "--scylla-port", str(scylla.port)]
-        for name in ("cluster", "auth"):
+        for name in ("cluster", "auth", "billing"):
             with self.subTest(name):
                 port = free_port()
                 process, manager = self.start(name, "--listen", f"127.0.0.1:{port}", *store)
                 self.assertEqual(manager.recv(100), b"READY=1")
-                socket.create_connection(("127.0.0.1", port)).close()
+                if name != "billing":  # it has no listener
+                    socket.create_connection(("127.0.0.1", port)).close()
                 self.check_stop(process, manager)
 
     def test_a_worker_is_ready_only_after_a_server_has_answered(self):
