@@ -20,6 +20,7 @@ service = declare_dependency(
     'billing/accounts.c',
     'billing/invoices.c',
     'billing/open_invoices.c',
+    'billing/pin_levels.c',
     'billing/prices.c',
     'billing/rollups.c',
     'billing/usage.c',
@@ -53,7 +54,7 @@ service = declare_dependency(
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
-foreach t : ['events', 'forgotten', 'instance', 'keys', 'members', 'op_log', 'owners', 'peer_copies', 'peers', 'slo']
+foreach t : ['billing/pin_levels', 'events', 'forgotten', 'instance', 'keys', 'members', 'op_log', 'owners', 'peer_copies', 'peers', 'slo']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

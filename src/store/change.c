@@ -273,7 +273,7 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 		derive_pin_writes(how, was, was_tags, live ? &is : NULL);
 	else if (how->cluster) /* what made it may be on its way yet */
 		derive_gone_writes(how, was, key, tags_of_facts(d->is.view, r->create, mem));
-	usage_writes(how, d->is.view, was, live ? &is : NULL, d->now.now_us);
+	usage_writes(how, d->is.view, key, was, live ? &is : NULL, d->now.now_us);
 }
 
 static void derived_writes(struct changing *c, const struct derived *d, struct write_list *out)
@@ -361,6 +361,34 @@ static bool floor_outlived(const struct target *t, int64_t now_us)
 	       now_us > FLOOR_KEPT_US && t->view.floor < (uint64_t)(now_us - FLOOR_KEPT_US);
 }
 
+/* Who has changed the CID before may not have come to his end: one of ours has failed, or a wake
+ * row was still there when it was due. */
+static bool left_undone(const struct changing *c, const struct target *t)
+{
+	const struct cid_change *change = &t->change;
+	int64_t until;
+
+	for (size_t i = 0; i < change->n_woken; i++)
+		if (change->woken[i].due_at <= c->now_us)
+			return true;
+	pthread_mutex_lock(&c->store->mutex);
+	until = c->store->doubted_until[t->bucket % VERSION_STRIPES];
+	pthread_mutex_unlock(&c->store->mutex);
+	return clock_mono_us(c->store->options.clock) < until;
+}
+
+static void restate_usage(struct changing *c, const struct target *t, struct write_list *out)
+{
+	struct folded_view view;
+	struct derive_now now;
+
+	if (!left_undone(c, t))
+		return;
+	view = view_fold(&t->view, t->bucket, c->mem);
+	now = derive_at(c->store, &view, c->now_us, c->mem);
+	usage_restate(&view, &now, out);
+}
+
 /* Of those for which nothing was written derived rows that somebody left wrong are put right. */
 static bool look_only(struct changing *c, struct target **open, size_t n, struct err *err)
 {
@@ -380,8 +408,12 @@ static bool look_only(struct changing *c, struct target **open, size_t n, struct
 		if (!t->change.repaired)
 			seen[n_seen++] = (struct view_wanted){ t->bucket, &t->view };
 	}
-	return views_mend_loose(c->store, seen, n_seen, c->now_us, c->mem, mended, err) &&
-	       write_all(c->store, &out, err);
+	if (!views_mend_loose(c->store, seen, n_seen, c->now_us, c->mem, mended, err))
+		return false;
+	for (size_t i = 0; i < n_seen; i++)
+		if (mended[i].wrong + mended[i].late == 0)
+			restate_usage(c, CONTAINER_OF(seen[i].view, struct target, view), &out);
+	return write_all(c->store, &out, err);
 }
 
 #define DOUBT_US US_PER_H
@@ -395,22 +427,6 @@ static void doubt(struct changing *c)
 	for (size_t i = 0; i < c->n; i++)
 		c->store->doubted_until[c->targets[i].bucket % VERSION_STRIPES] = until;
 	pthread_mutex_unlock(&c->store->mutex);
-}
-
-/* Who has changed the CID before may not have come to his end: one of ours has failed, or a wake
- * row was still there when it was due. */
-static bool left_undone(const struct changing *c, const struct target *t)
-{
-	const struct cid_change *change = &t->change;
-	int64_t until;
-
-	for (size_t i = 0; i < change->n_woken; i++)
-		if (change->woken[i].due_at <= c->now_us)
-			return true;
-	pthread_mutex_lock(&c->store->mutex);
-	until = c->store->doubted_until[t->bucket % VERSION_STRIPES];
-	pthread_mutex_unlock(&c->store->mutex);
-	return clock_mono_us(c->store->options.clock) < until;
 }
 
 /* New requests change little of what others have written, and who is woken sees to that. */

@@ -192,7 +192,8 @@ static void mend_request(struct mending *m, const struct request *r, const struc
 		was);
 	if (!same) {
 		mend_total(m, was, live ? &is : NULL);
-		usage_writes(&m->derivation, m->view->view, was, live ? &is : NULL, m->now.now_us);
+		usage_writes(&m->derivation, m->view->view, &is, was, live ? &is : NULL,
+			     m->now.now_us);
 	}
 	could = joined(is_tags, fact_index_tags(r->revision, m->mem), m->mem);
 	if (was)

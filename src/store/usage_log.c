@@ -55,6 +55,14 @@ struct event_row usage_event_row(struct slice owner, const struct usage_event *e
 	return row;
 }
 
+uint64_t usage_event_version(const struct event_row *row)
+{
+	uint64_t version;
+
+	memcpy(&version, row->id.bytes, sizeof(version));
+	return be64toh(version);
+}
+
 bool usage_event_decode(struct slice bytes, struct usage_event *out)
 {
 	struct body body;
@@ -84,27 +92,47 @@ static uint64_t fingerprint(const struct cid_view *view)
 	return sum;
 }
 
-void usage_writes(const struct derivation *how, const struct cid_view *view,
-		  const struct owner_pin *was, const struct owner_pin *is, int64_t now_us)
+static bool has_reports(const struct cid_view *view)
 {
-	const struct owner_pin *pin = is ? is : was;
-	struct usage_event e = { .before = usage_level_of(was),
-				 .after = usage_level_of(is),
-				 .may_repeat = how->cluster };
-	bool same = e.before.bytes == e.after.bytes && e.before.copies == e.after.copies;
+	for (size_t i = 0; i < view->n_copies; i++)
+		if (view->copies[i].stamp > 0)
+			return true;
+	return false;
+}
+
+void usage_writes(const struct derivation *how, const struct cid_view *view,
+		  const struct owner_pin *key, const struct owner_pin *was,
+		  const struct owner_pin *is, int64_t now_us)
+{
+	const struct usage_event e = { key->request_id, usage_level_of(was), usage_level_of(is),
+				       how->cluster, view->cid };
 	struct event_row *row;
 
-	if (!pin || same)
+	if (usage_event_restates(&e) && !(how->cluster && has_reports(view)))
 		return;
-	e.pin = pin->request_id;
-	e.cid = view->cid;
-	if (was && now_us <= was->changed_at) /* a clock that was set back must not reorder them */
+	if (was && now_us <= was->changed_at) /* the clock was set back */
 		now_us = was->changed_at + 1;
 	row = arena_new_of(how->out->mem, struct event_row);
-	*row = usage_event_row(pin->owner, &e, now_us > 0 ? now_us : 0, fingerprint(view),
-			       how->out->mem);
+	*row = usage_event_row(key->owner, &e, now_us > 0 ? now_us : 0,
+			       how->cluster ? how->version : fingerprint(view), how->out->mem);
 	write_list_add(how->out, (struct store_write){
 					 .table = TABLE_EVENT_LOG, .kind = WRITE_PUT, .row = row });
+}
+
+void usage_restate(const struct folded_view *view, const struct derive_now *now,
+		   struct write_list *out)
+{
+	const struct derivation how = { out, view->version, .cluster = true };
+
+	for (size_t i = 0; i < view->n_requests; i++) {
+		const struct request *r = &view->requests[i];
+		struct owner_pin pin = { .owner = r->create->owner,
+					 .request_id = r->create->request_id };
+
+		if (r->life == REQUEST_LIVE)
+			pin = derive_owner_pin(view, r, now, NULL);
+		usage_writes(&how, view->view, &pin, &pin, &pin, now->now_us);
+	}
 }
 
 bool has_usage_writes(const struct write_list *list)

@@ -466,7 +466,8 @@ static bool check_store(struct sim *sim, struct store *store, struct arena *mem,
 	for (unsigned c = 0; c < SIM_CIDS; c++)
 		if (!check_cid(sim, store, &peers, c, mem, &truths[c], err))
 			return false;
-	return sim->violation[0] || sim_check_lists(sim, store, truths, mem, err);
+	return sim->violation[0] || (sim_check_lists(sim, store, truths, mem, err) &&
+				     sim_check_usage(sim, store, mem, err));
 }
 
 void sim_check(struct sim *sim)

@@ -41,12 +41,14 @@ static bool invoice_owner(const struct documents *docs, struct slice owner, void
 	return go_on_after(run, invoice || err->code == ERR_INVALID, err);
 }
 
-static bool roll_up_owner(const struct documents *docs, struct slice owner, void *run,
+static bool roll_up_owner(const struct documents *docs, struct slice owner, void *ctx,
 			  struct err *err)
 {
+	struct run *run = ctx;
+	bool new_month = month_of(run->from).first != month_of(run->to).first;
 	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
 
-	return go_on_after(run, rollups_update(docs, owner, false, err), err);
+	return go_on_after(run, rollups_update(docs, owner, new_month, err), err);
 }
 
 static enum doc_step move_cursor(void *ctx, struct doc_edit *edit)

@@ -43,7 +43,7 @@ static bool read_cursor(const struct documents *docs, struct slice owner, struct
 
 	if (!documents_get(docs, cursor_name(owner), &doc, err))
 		return false;
-	*out = (struct usage_start){ doc_int(doc, "day"), .busy_day = doc_int(doc, "busy_day") };
+	*out = (struct usage_start){ doc_int(doc, "day"), .read_from = doc_int(doc, "read_from") };
 	return get_pair(doc, bytes_names, out->bytes, err);
 }
 
@@ -99,7 +99,7 @@ bool rollups_update(const struct documents *docs, struct slice owner, bool recom
 			if (!write_day(docs, owner, day, &days[day - from], err))
 				return false;
 		doc_set_int(cursor, "day", start.day);
-		doc_set_int(cursor, "busy_day", start.busy_day);
+		doc_set_int(cursor, "read_from", start.read_from);
 		set_pair(cursor, bytes_names, start.bytes, mem);
 		if (!documents_put(docs, cursor_name(owner), cursor, 0, err))
 			return false;

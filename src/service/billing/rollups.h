@@ -2,7 +2,8 @@
  * rollups.h -- daily usage that is stored in `storage_usage`, so that reports need few events.
  *
  * A day is rolled up one full day after it has ended.  Invoices do not use rollups.  An event that
- * is dated in a day that was already rolled up shows only after a recomputation.
+ * is dated in a day that was already rolled up shows only after a recomputation, which the first
+ * run of each month does.
  */
 #pragma once
 

@@ -1,11 +1,12 @@
 #include "service/billing/usage.h"
 
 #include "billing/money.h"
-#include "store/usage_log.h"
+#include "service/billing/pin_levels.h"
 
 #define PAGE   1000
 #define DAY_S  86400
-#define RECENT 16384 /* slots for recognising repeated events */
+#define REREAD 100000    /* events after which a replay no longer reads the oldest again */
+#define RECENT (1 << 18) /* pins of one shard whose size is remembered */
 
 struct doc_name metering_name(void)
 {
@@ -101,7 +102,7 @@ struct rollup {
 	int64_t from, until_s;
 	struct usage_start *start;
 	struct day_usage *days; /* first the changes within each day */
-	struct usage_event *recent;
+	int64_t events, last_us;
 };
 
 static int64_t day_end(const struct rollup *r, int64_t day)
@@ -122,21 +123,18 @@ static void add_change(struct rollup *r, int64_t at_us, const __int128 change[2]
 	}
 }
 
-static bool add_event(struct rollup *r, const struct event_row *row, struct err *err)
+static bool add_event(struct rollup *r, struct pin_levels *levels, const struct event_row *row,
+		      struct err *err)
 {
-	struct usage_event e, *last;
+	struct usage_event e;
 
 	if (!usage_event_decode(row->body, &e))
 		return err_set(err, ERR_CORRUPT, "a usage event is malformed");
-	if (e.may_repeat) {
-		last = &r->recent[slice_hash(SLICE_OF(e.pin.bytes, sizeof(e.pin))) % RECENT];
-		if (ulid_cmp(&last->pin, &e.pin) == 0)
-			e.before = last->after;
-		*last = e;
-	}
-	if (row->at / US_PER_DAY > r->start->busy_day)
-		r->start->busy_day = row->at / US_PER_DAY;
-	if (row->at < r->start->day * US_PER_DAY) /* read only to recognise a repeat */
+	if (e.may_repeat)
+		pin_levels_apply(levels, row, &e);
+	r->events++;
+	r->last_us = row->at > r->last_us ? row->at : r->last_us;
+	if (row->at < r->start->day * US_PER_DAY) /* read only to learn the pin's size */
 		return true;
 	add_change(r, row->at,
 		   (__int128[]){ (__int128)e.after.bytes - e.before.bytes,
@@ -149,6 +147,7 @@ static bool add_shard(struct store *store, struct event_query query, struct roll
 		      struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(pin_levels_free) struct pin_levels *levels = pin_levels_new(query.from_us, RECENT);
 	const struct event_row **rows;
 	size_t n;
 
@@ -160,7 +159,7 @@ static bool add_shard(struct store *store, struct event_query query, struct roll
 			return false;
 		for (size_t i = 0; i < n; i++) {
 			query.after = rows[i];
-			if (!add_event(r, rows[i], err))
+			if (!add_event(r, levels, rows[i], err))
 				return false;
 		}
 	} while (n == query.limit);
@@ -174,8 +173,7 @@ bool usage_replay(const struct documents *docs, struct slice owner, struct usage
 	CLEANUP(json_decref) json_t *opening = NULL;
 	struct event_query query = { usage_stream(owner, scratch),
 				     .until_us = (to + 1) * US_PER_DAY - 1, .limit = PAGE };
-	struct rollup r = { from, clock_wall_us(docs->clock) / US_PER_S, start, days,
-			    arena_new_array(scratch, struct usage_event, RECENT) };
+	struct rollup r = { from, clock_wall_us(docs->clock) / US_PER_S, start, days };
 	__int128 bytes[2];
 
 	if (r.until_s < to * DAY_S) /* the clock was just set back */
@@ -189,8 +187,8 @@ bool usage_replay(const struct documents *docs, struct slice owner, struct usage
 	if (opening && start->day == 0 && query.from_us <= query.until_us)
 		add_change(&r, query.from_us, bytes);
 	add_change(&r, 0, start->bytes);
-	if (query.from_us < start->busy_day * US_PER_DAY)
-		query.from_us = start->busy_day * US_PER_DAY;
+	if (query.from_us < start->read_from * US_PER_DAY)
+		query.from_us = start->read_from * US_PER_DAY;
 	for (; query.shard < USAGE_SHARDS && query.from_us <= query.until_us; query.shard++)
 		if (!add_shard(docs->store, query, &r, err))
 			return false;
@@ -201,6 +199,8 @@ bool usage_replay(const struct documents *docs, struct slice owner, struct usage
 						     (day_end(&r, from + i) - (from + i) * DAY_S);
 		}
 	start->day = to + 1;
+	if (r.events > REREAD)
+		start->read_from = r.last_us / US_PER_DAY;
 	memcpy(start->bytes, days[to - from].bytes, sizeof(start->bytes));
 	return true;
 }

@@ -21,7 +21,7 @@ int64_t usage_today(const struct documents *docs);
 struct usage_start { /* where a replay of the events begins; zero: at the first */
 	int64_t day;
 	__int128 bytes[2]; /* at the start of that day */
-	int64_t busy_day;  /* the last day before it with an event, of which a repeat may follow */
+	int64_t read_from; /* the first day that is read, to learn the sizes of pins */
 };
 
 /* Computes the days `from` to `to`, which is not after today, and moves *start past them.  Memory
