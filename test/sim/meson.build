@@ -1,9 +1,16 @@
 # The whole system in one thread from one seed; sim.h tells how.
-pinfold_sim = executable('pinfold-sim',
-  'check.c', 'check_lists.c', 'fiber.c', 'main.c', 'operator.c', 'process.c', 'scenarios.c',
-  'sim.c', 'sim_bus.c', 'sim_cluster.c', 'sim_kubo.c', 'users.c', 'world.c',
-  include_directories: test_inc,
-  dependencies: [role, service, store, store_mem, fake_kubo, bus, allocator])
+sim_world = declare_dependency(
+  link_with: static_library('sim_world',
+    'check.c', 'check_lists.c', 'check_usage.c', 'fiber.c', 'operator.c', 'process.c',
+    'sim.c', 'sim_bus.c', 'sim_cluster.c', 'sim_kubo.c', 'users.c', 'world.c',
+    include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus]),
+  include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, allocator])
+pinfold_sim = executable('pinfold-sim', 'main.c', 'scenarios.c', dependencies: sim_world)
+
+test('sim quarter', find_program('quarter_test.py'),
+  args: [executable('sim-quarter', 'quarter.c', dependencies: [sim_world, role_billing]),
+         get_option('b_sanitize') != 'none' ? '1' : '3'],
+  suite: 'sim', timeout: 300)
 
 test('sim goes the same way twice', pinfold_sim, args: ['--count', '3', '--twice'],
   suite: 'sim', timeout: 300)

@@ -268,7 +268,8 @@ static void calm_world(struct sim *sim)
 	sim_trace(sim, "the faults stop");
 	sim->quiet = true;
 	sim->fault = (struct sim_fault){ .delay_us = US_PER_S };
-	sim->wall_off = 0;
+	if (!sim->scenario)
+		sim->wall_off = 0;
 	for (unsigned i = 0; i < SIM_PROCESSES; i++)
 		sim->processes[i].skew = 0;
 	sim_calm_kubos(sim);

@@ -233,6 +233,8 @@ struct truth { /* of one CID */
 /* The listings alone: they tell what the facts and copies of the CIDs, SIM_CIDS, tell. */
 bool sim_check_lists(struct sim *sim, struct store *store, const struct truth *truths,
 		     struct arena *mem, struct err *err);
+/* Metering agrees with the pins. */
+bool sim_check_usage(struct sim *sim, struct store *store, struct arena *mem, struct err *err);
 
 /* ---- what a user does (users.c) ---- */
 struct pins *sim_pins_new(struct process *process);
@@ -242,6 +244,8 @@ void sim_ask(struct sim *sim, struct pins *pins, struct wish *w, struct arena *m
 void sim_end(struct sim *sim, struct pins *pins, struct wish *w, struct arena *mem);
 enum known sim_renew(struct sim *sim, struct pins *pins, struct wish *w, int64_t expires_at,
 		     struct arena *mem);
+void sim_revise(struct sim *sim, struct pins *pins, struct wish *w, const struct wish_set *set,
+		struct arena *mem);
 void sim_expires(struct wish *w, int64_t at, bool certain);
 /* An operator's word for the peer that a node is. */
 bool sim_set_wish(struct process *p, unsigned node, enum peer_wish wish, struct arena *mem,

@@ -311,8 +311,8 @@ static void renew(struct sim *sim, struct pins *pins, struct arena *mem)
 	sim_renew(sim, pins, w, at, mem);
 }
 
-static void revise(struct sim *sim, struct pins *pins, struct wish *w, const struct wish_set *set,
-		   struct arena *mem)
+void sim_revise(struct sim *sim, struct pins *pins, struct wish *w, const struct wish_set *set,
+		struct arena *mem)
 {
 	struct pin_ask ask = ask_for(set, mem);
 	struct user_call c = call_of(sim, pins, mem, w->owner);
@@ -342,7 +342,7 @@ static void change(struct sim *sim, struct pins *pins, struct arena *mem)
 		set.zone = (unsigned)below(sim, 1 + SIM_ZONES);
 	set.priority = (int32_t)below(sim, 3) - 1;
 	set.tag = (unsigned)below(sim, 3);
-	revise(sim, pins, w, &set, mem);
+	sim_revise(sim, pins, w, &set, mem);
 }
 
 static void replace(struct sim *sim, struct pins *pins, struct arena *mem)
