@@ -14,6 +14,7 @@ fuzz_targets = {
   'audit_body': service,
   'auth_wire': role_auth,
   'price': billing,
+  'payment_text': billing,
   'usage_event': store,
   'opa_reply': service,
   'session_token': service,

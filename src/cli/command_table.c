@@ -372,7 +372,7 @@ const struct command commands[] = {
 	{ "account set", "", "Change an owner's billing details.", NULL, cmd_account_set, TO_SERVER,
 	  .options = { { "email", "ADDRESS", "Where the payment provider sends invoices." },
 		       { "payer", "ADDRESS", "The 0x address from which the owner pays on an EVM chain." },
-		       { "hold", "yes|no",
+		       { "hold", "true|false",
 			 "Suspend all action on this owner's debt, for example during a dispute." } } },
 	{ "billing", "", "Run a process that only issues invoices, collects them and delivers webhooks.",
 	  "It needs the same cluster store as the servers. Any number may run.", cmd_billing,

@@ -190,7 +190,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		struct texts evm_tokens;
 	} billing;
 	struct {
-		int64_t retry_us, timeout_us;
+		int64_t expiring_us, retry_us, timeout_us;
 	} webhooks;
 };
 

@@ -605,6 +605,8 @@ const struct option_row option_rows[] = {
 	    .help = "Standard Webhooks secret with which your own payment provider signs calls to "
 		    "/v1/payment-webhooks/external."),
 
+	DURATION("webhooks.expiring", webhooks.expiring_us, "24h", "1s", "30d",
+		 "How long before a pin expires the event pin.expiring is sent."),
 	DURATION("webhooks.retry", webhooks.retry_us, "15s", "100ms", "1h",
 		 "Delay before the second attempt to deliver a webhook message. It triples each "
 		 "time, up to 12h."),

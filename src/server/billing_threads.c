@@ -5,6 +5,7 @@
 #include "config/config_nats.h"
 #include "role/billing/calculator.h"
 #include "role/billing/courier.h"
+#include "role/billing/expiry_notices.h"
 #include "role/billing/pin_notices.h"
 #include "server/billing_bus.h"
 #include "server/role_thread.h"
@@ -19,13 +20,14 @@ struct task {
 	struct role_thread *thread;
 };
 
-enum { NOTICES, COURIER, EMITTER, CALCULATOR, TASKS };
+enum { NOTICES, EXPIRIES, COURIER, EMITTER, CALCULATOR, TASKS };
 
 struct billing_threads {
 	struct billing_role role;
 	struct courier courier;
 	struct pin_notices *notices;
 	struct billing_bus *bus;
+	int64_t expiring_us;
 	atomic_bool stopping;
 	struct task tasks[TASKS];
 };
@@ -37,6 +39,17 @@ static bool step_notices(struct billing_threads *b, int64_t *wait_us, struct err
 	if (queued)
 		billing_webhooks_queued(b);
 	*wait_us = busy ? FLUSH_US : US_PER_H;
+	return ok;
+}
+
+static bool step_expiries(struct billing_threads *b, int64_t *wait_us, struct err *err)
+{
+	bool queued = false, more = false;
+	bool ok = expiry_notices_step(&b->role.docs, b->expiring_us, &queued, &more, err);
+
+	if (queued)
+		billing_webhooks_queued(b);
+	*wait_us = more ? 0 : b->courier.poll_us;
 	return ok;
 }
 
@@ -118,6 +131,8 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 	fetcher_filter(b->courier.fetcher, o->allowed, o->n_allowed);
 	b->notices = pin_notices_new(&o->docs);
 	b->tasks[NOTICES] = (struct task){ b, step_notices };
+	b->expiring_us = c->webhooks.expiring_us;
+	b->tasks[EXPIRIES] = (struct task){ b, step_expiries };
 	b->tasks[COURIER] = (struct task){ b, step_courier };
 	b->tasks[EMITTER] = (struct task){ b, step_emitter };
 	b->tasks[CALCULATOR] = (struct task){ b, step_calculator };
@@ -129,7 +144,8 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 bool billing_threads_start(const struct billing_threads_options *o, struct billing_threads **out,
 			   struct err *err)
 {
-	static const char *const names[TASKS] = { "pin-events", "webhooks", "invoices", "usage" };
+	static const char *const names[TASKS] = { "pin-events", "pin-expiries", "webhooks",
+						  "invoices", "usage" };
 	struct billing_threads *b = make(o);
 	const struct billing_bus_options bus = { config_nats(o->config),
 						 (unsigned)o->config->nats.replicas, o->docs.clock,

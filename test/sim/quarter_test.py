@@ -119,8 +119,8 @@ def charge(price, used, fills, days_in_month):
 
 def invoices(owner, pins, fills):
     found = {}
-    for month, days in itertools.groupby(DAYS, lambda day: str(day)[:7]):
-        days, total = list(days), 0
+    for month, group in itertools.groupby(DAYS, lambda day: str(day)[:7]):
+        days, total = list(group), 0
         for price, span in itertools.groupby(days, lambda day: price_on(owner, day)):
             used = {day: byte_seconds(pins, day)[price.get("per_replica", 0)] for day in span}
             total += Fraction(charge(price, used, fills, len(days)), 10 ** price.get("decimals", 2))

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Usage, prices and invoices of a whole server, whose clock the test moves."""
+
 import concurrent.futures
-import datetime
 import json
 import os
 import pathlib
@@ -11,22 +11,10 @@ import time
 from fractions import Fraction
 
 import servers
+from payments import ask, issue, restart_on
 from servers import Pinfold, cid_of, until
 
-SKEW_CLOCK = os.environ.get("SKEW_CLOCK", str(servers.ROOT / "build/test/lib/libskew_clock.so"))
 GIB_MONTH = 2**30 * 30 * 86400
-
-
-def ask(p, *args, owner="acme"):
-    return [json.loads(line) for line in p.cli(*args, "--owner", owner, "--json").stdout.splitlines()]
-
-
-def restart_on(p, day):
-    p.kill()
-    noon = datetime.datetime.fromisoformat(f"{day}T12:00:00+00:00").timestamp()
-    p.up_env = p.env(key=False, LD_PRELOAD=SKEW_CLOCK, SKEW_S=str(int(noon - time.time())),
-                     ASAN_OPTIONS="verify_asan_link_order=0")
-    p.start()
 
 
 class Billing(servers.Story):
@@ -42,28 +30,69 @@ class Billing(servers.Story):
         self.assertEqual(invoice["status"], "paid")
         self.assertIn(invoice["total"], (self.dir / "invoice.html").read_text())
         self.assertIn("already paid", p.cli("invoice", "void", invoice["number"], "--owner", "acme", code=1).stderr)
-        self.assertIn("&#60;b&#62;", p.cli("invoice", "show", ask(p, "invoice", "issue", owner="<b>")[0]["number"],
-                                           "--owner", "<b>", "--html").stdout)
+        self.assertIn(
+            "&#60;b&#62;",
+            p.cli(
+                "invoice", "show", ask(p, "invoice", "issue", owner="<b>")[0]["number"], "--owner", "<b>", "--html"
+            ).stdout,
+        )
         self.assertIn("decimal number", p.cli("price", "set", "x", "--currency", "USD", "--rate", "1e3", code=1).stderr)
+
+        self.assertIn(
+            "0 decimal places",
+            p.cli("price", "set", "yen", "--currency", "JPY", "--rate", "1", "--provider", "stripe", code=1).stderr,
+        )
+        self.assertRegex(
+            p.cli("usage", "--owner", "acme", "--csv").stdout, r"\Aday,bytes,.*\n(\d{4}-\d\d-\d\d,0,0,0\n)+\Z"
+        )
 
         key = p.owner_key("acme", "read")
         p.cli("role", "add", "key:" + key.split("_")[2], "billing", "--owner", "acme")
         self.assertEqual(p.ask("GET", "/v1/invoices", key=key).status, 200)
-        for route in ("prices", "prices/default/assign", "invoices", "invoices/x/void", "invoices/x/mark-paid"):
+        for route in (
+            "prices",
+            "prices/default/assign",
+            "invoices",
+            "invoices/x/void",
+            "invoices/x/mark-paid",
+            "usage/recompute",
+        ):
             self.assertEqual(p.ask("POST", f"/v1/{route}", key=key).status, 403, route)
+        self.assertEqual(p.ask("PATCH", "/v1/account", {"hold": True}, key=key).status, 403)
+
+    def test_the_spend_dashboard_finds_its_columns(self):
+        p = self.server().start()
+        issue(p, "acme", "manual")
+        key = p.owner_key("grafana", "read")
+        p.cli("role", "add", "key:" + key.split("_")[2], "billing", "--all-owners")
+        panels = json.loads((servers.ROOT / "deploy/grafana/spend.json").read_text())["panels"]
+        self.assertTrue(panels)
+        for [query] in (panel["targets"] for panel in panels):
+            headers = {h["key"]: h["value"].replace("${owner}", "acme") for h in query["url_options"]["headers"]}
+            url = re.sub(r"\${__(from|to):date:YYYY-MM-DD}", time.strftime("%Y-%m-%d", time.gmtime()), query["url"])
+            reply = p.ask("GET", url, key=key, headers=headers).json
+            row = reply[query["root_selector"]][0] if query["root_selector"] else reply
+            self.assertLessEqual({column["selector"] for column in query["columns"]}, set(row), url)
 
     def test_replicas_are_metered_on_a_cluster_store(self):
         scylla = servers.FakeScylla("--nodes", 1)
         self.addCleanup(scylla.stop)
         kubos = [self.fake("--id", servers.peer_id(name)).url for name in "ab"]
-        p = Pinfold(self.dir / "cql", kubos, store="scylla", scylla_hosts="127.0.0.1", scylla_port=str(scylla.port),
-                    scylla_replication="{'class': 'SimpleStrategy', 'replication_factor': 1}").start()
+        p = Pinfold(
+            self.dir / "cql",
+            kubos,
+            store="scylla",
+            scylla_hosts="127.0.0.1",
+            scylla_port=str(scylla.port),
+            scylla_replication="{'class': 'SimpleStrategy', 'replication_factor': 1}",
+        ).start()
         self.addCleanup(p.kill)
 
         def metered(copies):
             check = p.ask("GET", "/v1/usage/check").json
             return check["consistent"] and 0 < int(check["metered_bytes"]) * copies == int(
-                check["metered_replica_bytes"])
+                check["metered_replica_bytes"]
+            )
 
         pin = p.pin(cid_of("copies"))
         until(lambda: metered(1), "one copy is metered", patience=30)
@@ -93,20 +122,25 @@ class Billing(servers.Story):
         self.assertEqual(ask(p, "usage", owner="rival")[0]["byte_seconds"], str(size * 86400))
         self.assertTrue(all(ask(p, "usage", "check", owner=owner)[0]["consistent"] for owner in keys))
 
+        ask(p, "usage", "recompute")
+        self.assertEqual(sum(int(day["byte_seconds"]) for day in ask(p, "usage", "--from", "2030-12-01")), sum(days))
+
         until(lambda: ask(p, "invoice", "ls"), "the monthly run has issued the invoice", patience=30)
         first_tier = 15 * 86400
         charges = [first_tier * 7, (sum(days[:15]) - first_tier) * 3, Fraction(sum(days[15:]), 2)]
         expected = sum(round(Fraction(charge) * 10**18 / GIB_MONTH) for charge in charges)
         p.cli(*token, "--effective", "2031-01-01", "--rate", "0")
 
-        def issue(_):
+        def request(_):
             return p.ask("POST", "/v1/invoices", headers={"Pinfold-Owner": "acme"}, period="2031-01").status
 
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
-            self.assertEqual(sorted(pool.map(issue, range(4))), [200, 400, 400, 400])
+            self.assertEqual(sorted(pool.map(request, range(4))), [200, 400, 400, 400])
         restart_on(p, "2031-03-01")
-        self.assertEqual([(i["kind"], i["status"], Fraction(i["total"]) * 10**18) for i in ask(p, "invoice", "ls")],
-                         [("invoice", "past_due", expected), ("credit_note", "issued", -expected)])
+        self.assertEqual(
+            [(i["kind"], i["status"], Fraction(i["total"]) * 10**18) for i in ask(p, "invoice", "ls")],
+            [("invoice", "past_due", expected), ("credit_note", "issued", -expected)],
+        )
 
 
 if __name__ == "__main__":

@@ -26,6 +26,15 @@ test('system/slo', find_program('python3'), args: files('slo_test.py'),
 test('system/billing', find_program('python3'), args: files('billing_test.py'),
   depends: [pinfold, fake_kubo_server, skew_clock], env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()},
   suite: 'system', timeout: 300)
+foreach name, t : {
+  'webhooks': ['webhooks_test.py', [], []],
+  'payments': ['payments_test.py', ['Stripe', 'OwnProviders', 'Debt'], []],
+  'stripe_mock': ['payments_test.py', ['StripeMock'], ['once', 'full']],
+  'evm': ['evm_test.py', [], ['once', 'full']],
+}
+  test('system/' + name, test_python, args: [files(t[0]), t[1]], depends: [pinfold, fake_kubo_server, skew_clock],
+    env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()}, suite: ['system'] + t[2], timeout: 900)
+endforeach
 foreach t : ['auth_server', 'every_route']
   test('system/' + t, test_python, args: files(t + '_test.py'),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)

@@ -9,16 +9,9 @@
 
 #define WAITING_MAX 200000
 
-struct notice {
-	struct slice owner, cid, name;
-	struct ulid id;
-	int64_t changed_at, expires_at;
-	uint8_t status, cid_base;
-};
-
 struct batch {
 	struct arena *mem;
-	struct notice *at;
+	struct owner_pin *at;
 	size_t n, cap, done;
 };
 
@@ -55,22 +48,21 @@ static void batch_add(struct batch *b, const struct owner_pin *pin)
 	if (!b->mem)
 		b->mem = arena_new();
 	b->at = arena_grow(b->mem, b->at, b->n, &b->cap, sizeof(*b->at));
-	b->at[b->n++] = (struct notice){ arena_copy(b->mem, pin->owner),
-					 arena_copy(b->mem, pin->cid),
-					 arena_copy(b->mem, pin->name),
-					 pin->request_id,
-					 pin->changed_at,
-					 pin->expires_at,
-					 pin->status,
-					 pin->cid_base };
+	b->at[b->n++] = (struct owner_pin){ .owner = arena_copy(b->mem, pin->owner),
+					    .request_id = pin->request_id,
+					    .cid = arena_copy(b->mem, pin->cid),
+					    .cid_base = pin->cid_base,
+					    .status = pin->status,
+					    .name = arena_copy(b->mem, pin->name),
+					    .expires_at = pin->expires_at,
+					    .changed_at = pin->changed_at };
 }
 
 bool pin_notices_add(struct pin_notices *p, const struct owner_pin *pin)
 {
 	bool was_busy;
 
-	if (pin->status != STATUS_PINNED && pin->status != STATUS_FAILED &&
-	    pin->status != STATUS_EXPIRING)
+	if (pin->status != STATUS_PINNED && pin->status != STATUS_FAILED)
 		return false;
 	pthread_mutex_lock(&p->lock);
 	if (p->waiting.n < WAITING_MAX)
@@ -83,37 +75,39 @@ bool pin_notices_add(struct pin_notices *p, const struct owner_pin *pin)
 	return !was_busy;
 }
 
-static bool is_wanted(json_t *endpoints, struct slice owner, const char *type)
+bool pin_notice_publish(const struct documents *docs, json_t *endpoints, const char *type,
+			const struct owner_pin *pin, int64_t at_us, struct err *err)
 {
-	for (void *it = json_object_iter(endpoints); it; it = json_object_iter_next(endpoints, it))
-		if (endpoint_wants(json_object_iter_value(it), owner, type))
-			return true;
-	return false;
-}
-
-static bool publish(const struct documents *docs, json_t *endpoints, const struct notice *n,
-		    bool *queued, struct err *err)
-{
-	const char *status = pin_status_name((enum pin_status)n->status);
-	char type[20], id[ULID_TEXT_MAX], text[CID_TEXT_MAX], cause[60];
+	char id[ULID_TEXT_MAX], text[CID_TEXT_MAX], cause[60];
 	CLEANUP(json_decref) json_t *message = NULL;
 	CLEANUP(json_decref) json_t *data = NULL;
 	struct cid cid;
 
-	snprintf(type, sizeof(type), "pin.%s", status);
-	if (!is_wanted(endpoints, n->owner, type) || !cid_decode(n->cid, &cid, err))
-		return true;
-	ulid_text(&n->id, id);
-	cid_text(&cid, (char)n->cid_base, text);
-	data = json_pack("{ssssssss}", "id", id, "owner", n->owner.ptr, "cid", text, "status",
-			 status);
-	doc_set_text(data, "name", (const char *)n->name.ptr);
-	if (n->expires_at)
-		json_object_set_new(data, "expires", doc_time(n->expires_at));
-	snprintf(cause, sizeof(cause), "%s %" PRId64, id, n->changed_at);
+	if (!cid_decode(pin->cid, &cid, err))
+		return false;
+	ulid_text(&pin->request_id, id);
+	cid_text(&cid, (char)pin->cid_base, text);
+	data = json_pack("{ssss%ssss}", "id", id, "owner", pin->owner.ptr, pin->owner.len, "cid",
+			 text, "status", pin_status_name((enum pin_status)pin->status));
+	if (pin->name.len > 0)
+		json_object_set_new(data, "name",
+				    json_stringn((const char *)pin->name.ptr, pin->name.len));
+	if (pin->expires_at)
+		json_object_set_new(data, "expires", doc_time(pin->expires_at));
+	snprintf(cause, sizeof(cause), "%s %" PRId64, id, at_us);
 	message = webhook_message(docs, type, cause, data);
+	return webhook_publish(docs, endpoints, pin->owner, message, err);
+}
+
+static bool publish(const struct documents *docs, json_t *endpoints, const struct owner_pin *pin,
+		    bool *queued, struct err *err)
+{
+	const char *type = pin->status == STATUS_PINNED ? "pin.pinned" : "pin.failed";
+
+	if (!endpoints_want(endpoints, pin->owner, type))
+		return true;
 	*queued = true;
-	return webhook_publish(docs, endpoints, n->owner, message, err);
+	return pin_notice_publish(docs, endpoints, type, pin, pin->changed_at, err);
 }
 
 bool pin_notices_flush(struct pin_notices *p, bool *busy, bool *queued, struct err *err)

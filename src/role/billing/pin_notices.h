@@ -8,13 +8,17 @@
 
 #include "service/webhooks/queue.h"
 
+/* Queues an event about a pin.  Its message id follows from the type, the pin and `at_us`. */
+bool pin_notice_publish(const struct documents *docs, json_t *endpoints, const char *type,
+			const struct owner_pin *pin, int64_t at_us, struct err *err) MUST_CHECK;
+
 struct pin_notices;
 
 /* `docs` is copied. */
 struct pin_notices *pin_notices_new(const struct documents *docs);
 void pin_notices_free(struct pin_notices *notices); /* NULL is fine */
 
-/* Keeps the change if webhooks know its status.  True if pin_notices_flush() has to be woken.  Any
+/* Keeps the change if the pin is now pinned or failed.  True if pin_notices_flush() has to be woken.  Any
  * thread. */
 bool pin_notices_add(struct pin_notices *notices, const struct owner_pin *pin);
 

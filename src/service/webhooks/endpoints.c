@@ -44,6 +44,14 @@ bool endpoint_wants(const json_t *endpoint, struct slice owner, const char *type
 	return false;
 }
 
+bool endpoints_want(json_t *endpoints, struct slice owner, const char *type)
+{
+	for (void *it = json_object_iter(endpoints); it; it = json_object_iter_next(endpoints, it))
+		if (endpoint_wants(json_object_iter_value(it), owner, type))
+			return true;
+	return false;
+}
+
 static bool check_events(const json_t *events, struct err *err)
 {
 	if (json_array_size(events) > ARRAY_LEN(event_types))

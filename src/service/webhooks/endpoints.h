@@ -32,3 +32,6 @@ bool endpoints_list(const struct documents *docs, json_t **out, struct err *err)
 
 /* Whether an endpoint receives this type of event about this owner. */
 bool endpoint_wants(const json_t *endpoint, struct slice owner, const char *type);
+
+/* Whether any in an object of endpoints does. */
+bool endpoints_want(json_t *endpoints, struct slice owner, const char *type);

@@ -1,0 +1,59 @@
+#include "billing/debt.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+#include "base/attr.h"
+#include "base/rand.h"
+
+/* Reviews come on any day, also on earlier ones, and the debt is now and then paid. */
+static void unpinning_needs_the_whole_grace_and_a_confirmation(void **state UNUSED)
+{
+	unsigned unpinned = 0;
+
+	for (uint64_t seed = 1; seed <= 300; seed++) {
+		const struct debt_policy policy = { (int64_t)seed % 4, 7,
+						    (enum debt_unpin)(seed % 3) };
+		int64_t today = 100, due = 99, days_seen = 0, latest = 0;
+		struct debt debt = { DEBT_NONE };
+		struct rand_seeded rand;
+
+		rand_init_seeded(&rand, seed);
+		for (int i = 0; i < 200; i++) {
+			const bool confirmed = rand_below(&rand.base, 2);
+			const struct debt was = debt;
+
+			today += (int64_t)rand_below(&rand.base, i % 20 ? 4 : 400) - 1;
+			if (rand_below(&rand.base, 60) == 0)
+				due = today;
+			debt = debt_next(&policy, was,
+					 (struct debt_review){ today, today - due, confirmed });
+			days_seen = was.stage == DEBT_NONE ? 0 : days_seen + (today > latest);
+			latest = was.stage == DEBT_NONE || today > latest ? today : latest;
+			assert_int_equal(debt.stage == DEBT_NONE, today <= due);
+			if (debt.stage >= DEBT_RESTRICTED)
+				assert_true(policy.restrict_days > 0 &&
+					    days_seen >= policy.restrict_days);
+			if (debt.stage < DEBT_DRY_RUN)
+				continue;
+			assert_int_equal(policy.unpin,
+					 debt.stage == DEBT_DRY_RUN ? UNPIN_DRY_RUN : UNPIN_ON);
+			assert_true(days_seen >= policy.restrict_days + policy.unpin_days);
+			assert_true(today - due > policy.restrict_days + policy.unpin_days);
+			assert_true(confirmed || was.stage == debt.stage);
+			unpinned += debt.stage == DEBT_UNPINNING;
+		}
+	}
+	assert_true(unpinned > 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(unpinning_needs_the_whole_grace_and_a_confirmation),
+	};
+
+	return cmocka_run_group_tests_name("debt", tests, NULL, NULL);
+}

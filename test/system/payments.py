@@ -1,0 +1,205 @@
+"""What billing tests talk to: a stateful fake of Stripe, a payment provider of one's own, and a webhook receiver."""
+
+import contextlib
+import datetime
+import http.server
+import json
+import os
+import re
+import signal
+import socket
+import subprocess
+import threading
+import time
+import urllib.parse
+
+import servers
+from servers import until
+
+SKEW_CLOCK = os.environ.get("SKEW_CLOCK", str(servers.ROOT / "build/test/lib/libskew_clock.so"))
+FAST = {"billing_poll": "200ms", "billing_check": "300ms", "webhooks_retry": "200ms", "origins_allow": "127.0.0.1/32"}
+
+
+def ask(p, *args, owner="acme"):
+    return [json.loads(line) for line in p.cli(*args, "--owner", owner, "--json").stdout.splitlines()]
+
+
+def restart_on(p, day):
+    p.kill()
+    noon = datetime.datetime.fromisoformat(f"{day}T12:00:00+00:00").timestamp()
+    p.up_env = p.env(
+        key=False,
+        LD_PRELOAD=SKEW_CLOCK,
+        SKEW_S=str(int(noon - time.time())),
+        ASAN_OPTIONS="verify_asan_link_order=0",
+        **getattr(p, "secrets", {}),
+    )
+    p.start()
+
+
+def server(test, kubos=None, secrets=(), **options):
+    """Not started yet.  `secrets` are options that only the environment or a file may give."""
+    p = servers.Pinfold(test.dir / test._testMethodName, kubos or [test.fake().url], **FAST | options)
+    p.secrets = {f"PINFOLD_BILLING_{name.upper()}": value for name, value in dict(secrets).items()}
+    p.up_env = p.env(key=False, **p.secrets)
+    test.addCleanup(p.kill)
+    return p
+
+
+def invoice_of(p, owner, number):
+    return p.ask("GET", f"/v1/invoices/{number}", headers={"Pinfold-Owner": owner}).json
+
+
+def issue(p, owner, provider, currency="USD", *options):
+    """Issues an invoice of a minimum charge, and returns a function that reads it."""
+    name = f"{provider}-{currency}"
+    p.cli(
+        "price", "set", name, "--currency", currency, "--rate", "0", "--minimum", "31", "--provider", provider, *options
+    )
+    p.cli("price", "assign", name, "--owner", owner)
+    number = ask(p, "invoice", "issue", owner=owner)[0]["number"]
+    return lambda: invoice_of(p, owner, number)
+
+
+def await_payment(invoice, status):
+    return until(
+        lambda: (now := invoice()).get("payment", {}).get("status") == status and now, f"the payment is {status}"
+    )
+
+
+def start_tool(name, *args):
+    """(process, port) of a server of tools/payment-server."""
+    tool, port = servers.ROOT / "tools/payment-server", servers.free_port()
+    subprocess.run([tool, "install"], check=True)
+    process = subprocess.Popen([tool, name, str(port), *args], stdout=subprocess.DEVNULL)
+    servers.at_exit(servers.end_process, process, signal.SIGKILL)
+
+    def listens():
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)):
+            return True
+
+    until(listens, f"{name} listens")
+    return process, port
+
+
+class JsonServer:
+    """Subclasses define handle(method, path, headers, body), which gives (status, JSON), or None to hang up."""
+
+    def __init__(self, test):
+        outer = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                with outer.lock:
+                    reply = outer.handle(self.command, self.path, self.headers, body)
+                if reply:
+                    data = json.dumps(reply[1]).encode()
+                    with contextlib.suppress(OSError):
+                        self.send_response(reply[0])
+                        self.send_header("Content-Length", str(len(data)))
+                        self.end_headers()
+                        self.wfile.write(data)
+
+            do_GET = do_POST
+
+            def log_message(self, *_):
+                pass
+
+        self.lock = threading.Lock()
+        self.http = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{self.http.server_port}"
+        threading.Thread(target=self.http.serve_forever, args=(0.05,), daemon=True).start()
+        test.addCleanup(self.http.server_close)
+        test.addCleanup(self.http.shutdown)
+
+
+class Receiver(JsonServer):
+    """Keeps each webhook request in `requests`, as (headers, body, status)."""
+
+    def __init__(self, test):
+        self.requests, self.status = [], 204
+        super().__init__(test)
+
+    def handle(self, method, path, headers, body):
+        self.requests.append((dict(headers), body, self.status))
+        return self.status and (self.status, None)
+
+    def accepted(self):
+        """{id: payload}"""
+        return {head["webhook-id"]: json.loads(body) for head, body, status in list(self.requests) if status == 204}
+
+    def types(self):
+        return [payload["type"] for payload in self.accepted().values()]
+
+
+class OwnProvider(JsonServer):
+    """payments.proto over HTTP.  `invoices` has the requests by id, each with its status."""
+
+    def __init__(self, test):
+        self.invoices, self.down = {}, False
+        super().__init__(test)
+
+    def call(self, method, request):
+        if method == "CreateInvoice":
+            self.invoices.setdefault(request["id"], request | {"status": "open"})
+        invoice = self.invoices.get(request["id"], {"status": "void"})
+        if method == "VoidInvoice" and invoice["status"] != "paid":
+            invoice["status"] = "void"
+        return {"status": invoice["status"], "url": f"https://pay.example.org/{request['id']}"}
+
+    def handle(self, method, path, headers, body):
+        if self.down or headers["Authorization"] != "Bearer token":
+            return 503, {}
+        return 200, self.call(path[1:], json.loads(body))
+
+
+class FakeStripe(JsonServer):
+    """Customers, invoices and idempotency keys.  `hook(name)` follows each call; if it is true, the reply is lost."""
+
+    def __init__(self, test):
+        self.customers, self.invoices, self.keys, self.requests, self.sent = {}, {}, {}, [], []
+        self.hook = lambda name: False
+        super().__init__(test)
+
+    def handle(self, method, path, headers, body):
+        self.requests.append((method, path, dict(headers), body))
+        if headers["Authorization"] != "Bearer sk_test_1":
+            return 401, {"error": {"message": "Invalid API Key provided"}}
+        url, key = urllib.parse.urlsplit(path), headers["Idempotency-Key"]
+        form = dict(urllib.parse.parse_qsl(body.decode() or url.query))
+        invoice = re.search(r"in_\d+", url.path)
+        name = f"{method} {re.sub('in_[0-9]+', 'ID', url.path)}"
+        if key in self.keys:
+            asked, reply = self.keys[key]
+            return (
+                reply if asked == (path, body) else (400, {"error": {"message": "the key was used for another call"}})
+            )
+        reply = json.loads(json.dumps(self.call(name, form, invoice and self.invoices[invoice[0]])))
+        if key:
+            self.keys[key] = (path, body), reply
+        return None if self.hook(name) else reply
+
+    def call(self, name, form, invoice):
+        if name == "POST /v1/customers":
+            made = form | {"id": f"cus_{len(self.customers)}"}
+            return 200, self.customers.setdefault(made["id"], made)
+        if name == "GET /v1/invoices":  # newest first, one per page
+            ids = [i["id"] for i in self.invoices.values() if i["customer"] == form["customer"]][::-1]
+            ids = ids[ids.index(form["starting_after"]) + 1 :] if "starting_after" in form else ids
+            return 200, {"data": [self.invoices[i] for i in ids[:1]], "has_more": len(ids) > 1}
+        if name == "POST /v1/invoices":
+            metadata = {key[9:-1]: value for key, value in form.items() if key.startswith("metadata[")}
+            made = form | {"id": f"in_{len(self.invoices)}", "status": "draft", "subtotal": 0, "metadata": metadata}
+            return 200, self.invoices.setdefault(made["id"], made)
+        if name == "POST /v1/invoiceitems" and self.invoices[form["invoice"]]["status"] == "draft":
+            self.invoices[form["invoice"]]["subtotal"] += int(form["amount"])
+            return 200, {"id": "ii_1"}
+        if name == "POST /v1/invoices/ID/finalize" and invoice["status"] == "draft":
+            invoice |= {"status": "open", "hosted_invoice_url": f"https://invoice.example.org/{invoice['id']}"}
+            self.sent.append(invoice)
+        elif name == "POST /v1/invoices/ID/void" and invoice["status"] == "open":
+            invoice["status"] = "void"
+        elif name != "GET /v1/invoices/ID":
+            return 400, {"error": {"message": f"{name} is not possible now"}}
+        return 200, invoice
