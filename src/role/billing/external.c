@@ -1,7 +1,8 @@
 /* The providers "http" and "grpc": a service of the operator's, as in payments.proto. */
+#include <pinfold/v1/payments.pb-c.h>
+
 #include "grpc/client.h"
 #include "grpc/message_json.h"
-#include "pinfold/v1/payments.pb-c.h"
 #include "role/billing/provider.h"
 
 static bool call_http(const struct provider_call *c, const char *method, const json_t *request,
