@@ -53,6 +53,7 @@ fuzz_targets = {
   'event_id': service,
   'grpc': grpc,
   'http1': http1,
+  'http_cookie': http1,
   'http_list': http1,
   'migration': migrate,
   'multibase': model,

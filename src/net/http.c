@@ -80,6 +80,25 @@ bool http_list_next(struct slice *rest, struct slice *element)
 	return false;
 }
 
+bool http_cookie_get(const struct http_request *req, const char *name, struct slice *value)
+{
+	for (size_t i = 0; i < req->n_headers; i++) {
+		struct slice rest = req->headers[i].value;
+
+		while (http_name_is(req->headers[i].name, "Cookie") && rest.len > 0) {
+			struct slice pair = slice_cut(&rest, ';');
+
+			while (pair.len > 0 && is_blank(pair.ptr[0]))
+				pair = SLICE_OF(pair.ptr + 1, pair.len - 1);
+			if (slice_eq_str(slice_cut(&pair, '='), name)) {
+				*value = pair;
+				return true;
+			}
+		}
+	}
+	return false;
+}
+
 bool http_header_has_token(const struct http_request *req, const char *name, const char *token)
 {
 	for (size_t i = 0; i < req->n_headers; i++) {

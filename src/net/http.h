@@ -92,6 +92,9 @@ const struct slice *http_header_get(const struct http_request *req, const char *
  */
 bool http_list_next(struct slice *rest, struct slice *element);
 
+/* The value of the first cookie of that name in any Cookie header.  HTTP/2 sends several. */
+bool http_cookie_get(const struct http_request *req, const char *name, struct slice *value);
+
 /* Does any header of that name list `token`?  ASCII case does not count. */
 bool http_header_has_token(const struct http_request *req, const char *name, const char *token);
 

@@ -14,23 +14,8 @@ bool console_is_caller(const struct call *c)
 
 bool console_cookie(const struct call *c, struct slice *token)
 {
-	if (!console_is_caller(c))
-		return false;
-	/* HTTP/2 sends each cookie in a header of its own. */
-	for (size_t i = 0; i < c->req->n_headers; i++) {
-		struct slice rest = c->req->headers[i].value;
-
-		while (http_name_is(c->req->headers[i].name, "Cookie") && rest.len > 0) {
-			struct slice value = slice_cut(&rest, ';'), name = slice_cut(&value, '=');
-
-			if ((slice_eq_str(name, COOKIE) || slice_eq_str(name, " " COOKIE)) &&
-			    slice_starts_with(value, SESSION_PREFIX)) {
-				*token = value;
-				return true;
-			}
-		}
-	}
-	return false;
+	return console_is_caller(c) && http_cookie_get(c->req, COOKIE, token) &&
+	       slice_starts_with(*token, SESSION_PREFIX);
 }
 
 void console_set_cookie(struct call *c, const char *token, int64_t expires_at)
