@@ -21,7 +21,7 @@ export function accessPage({ arg, signal }) {
   const tabs = TABS.filter(({ needs }) => can(needs));
   const current = arg ? tabs.find(({ name }) => name === arg) : tabs[0];
   return [
-    pageHeader('Access', `Who can act for ${me().owner}, and what they did.`),
+    pageHeader('Access', ['Who can act for owner ', h('strong', {}, me().owner), ', and what they did.']),
     h('nav', { class: 'tabs', 'aria-label': 'Access' }, tabs.map(({ name, label }) =>
       h('a', { href: `#/access/${name}`, 'aria-current': name === current?.name && 'page' }, label))),
     current ? current.tab(signal) : empty('This list does not exist, or your role cannot read it.'),

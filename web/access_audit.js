@@ -23,7 +23,7 @@ export function auditTab(signal) {
   const filters = h('form', { class: 'filters' },
     field('Subject', 'subject', { placeholder: 'Any' }),
     choice('Since', 'since', { '1h': 'Last hour', '24h': 'Last day', '7d': 'Last week', '30d': 'Last 30 days' }),
-    choice('Show', 'show', { changes: 'Changes and denials', denied: 'Denials', all: 'Everything' }),
+    choice('Show', 'show', { changes: 'Changes', denied: 'Denials', all: 'Everything' }),
     me().roles_for_all_owners.some((role) => ['admin', 'auditor'].includes(role)) &&
       choice('Owners', 'all', { '': 'This owner', true: 'All owners' }));
 

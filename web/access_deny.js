@@ -28,7 +28,7 @@ export function denyTab(signal) {
     return [page.entries, page.next];
   }, (entries) => (entries.length === 0 ? empty('No content is denied') : table(entries, [
     ['CID or digest', (entry) => h('code', {}, entry.cid ?? entry.digest), 'wide'],
-    ['Reason', (entry) => entry.reason || '–'], ['Added', (entry) => when(entry.added)],
+    ['Reason', (entry) => entry.reason || '–', 'wide'], ['Added', (entry) => when(entry.added)],
     can('cluster:write') && ['Actions', (entry) => button('Allow', async () => await allow(entry) && view.refresh(),
       { of: entry.cid ?? entry.digest, class: 'small quiet' }), 'row-actions'],
   ])));

@@ -12,20 +12,29 @@ export function chart(label, signal, className) {
   const element = h('div', { class: `chart ${className}`, hidden: true }, canvas);
   /** @type {import('chart.js').Chart | undefined} */
   let drawn;
-  signal.addEventListener('abort', () => drawn?.destroy());
+  /** @type {any} */
+  let shown;
 
   /** @param {any} config A Chart.js configuration. */
   async function draw(config) {
+    shown = config;
     await import(LIBRARY);
     if (signal.aborted) return;
-    const style = getComputedStyle(element);
-    Object.assign(Chart.defaults, { color: style.color, borderColor: style.borderColor, animation: false, maintainAspectRatio: false });
-    Chart.defaults.font.family = style.fontFamily;
+    const { color, borderColor, fontFamily } = getComputedStyle(element);
+    Object.assign(Chart.defaults, { color, borderColor, animation: false, maintainAspectRatio: false });
+    Chart.defaults.font.family = fontFamily;
     Chart.defaults.plugins.legend.display = false;
     element.hidden = false;
-    drawn ??= new Chart(canvas, config);
-    drawn.data = config.data;
-    drawn.update();
+    // Chart.js copies the default colours of axes when it creates a chart.
+    drawn?.destroy();
+    drawn = new Chart(canvas, { ...config, options: { ...config.options } });
   }
-  return { element, draw };
+
+  signal.addEventListener('abort', () => drawn?.destroy());
+  addEventListener('themechange', () => !element.hidden && draw(shown), { signal });
+  return {
+    element,
+    /** Draws unless the data is unchanged. @param {any} config */
+    show: async (config) => (element.hidden || JSON.stringify(config.data) !== JSON.stringify(shown.data)) && draw(config),
+  };
 }

@@ -15,7 +15,7 @@ export const errorBox = (error, more) =>
 /** @param {string} text @param {'good' | 'bad'} [tone] */
 export function toast(text, tone = 'good') {
   const element = h('div', { class: `toast ${tone}` }, text);
-  document.getElementById('toasts')?.append(element);
+  document.getElementById('toasts')?.replaceChildren(element);
   setTimeout(() => element.remove(), tone === 'bad' ? 10000 : 4000);
 }
 

@@ -7,7 +7,7 @@ export const count = (n) => n.toLocaleString('en');
 export const plural = (n, one, many = `${one}s`) => `${count(n)} ${n === 1 ? one : many}`;
 
 /** @param {number} n */
-export const rounded = (n) => count(Number(n.toPrecision(3)));
+export const rounded = (n) => count(n >= 100 ? Math.round(n) : Number(n.toPrecision(3)));
 
 /** @param {number} n */
 export function bytes(n) {
@@ -24,7 +24,7 @@ const UNITS = [['year', 365 * 86400], ['day', 86400], ['hour', 3600], ['minute',
 export function relative(time) {
   const seconds = (Date.parse(time) - Date.now()) / 1000;
   const unit = UNITS.find(([, size]) => Math.abs(seconds) >= size);
-  if (!unit) return seconds > 2 ? 'within a minute' : 'just now';
+  if (!unit) return seconds > 5 ? 'within a minute' : 'just now'; // allows for clock skew
   return RELATIVE.format(Math.round(seconds / unit[1]), unit[0]);
 }
 
@@ -54,3 +54,11 @@ export function replicaRange({ min, max }) {
 
 /** Splits a comma-separated field. @param {string} text */
 export const commaList = (text) => text.split(',').map((word) => word.trim()).filter(Boolean);
+
+/** Adds amounts exactly.  All have the same number of decimals. @param {string[]} amounts */
+export function decimalSum(amounts) {
+  const decimals = amounts[0].split('.')[1]?.length ?? 0;
+  const sum = amounts.reduce((total, amount) => total + BigInt(amount.replace('.', '')), 0n);
+  const digits = String(sum < 0n ? -sum : sum).padStart(decimals + 1, '0');
+  return (sum < 0n ? '-' : '') + (decimals ? `${digits.slice(0, -decimals)}.${digits.slice(-decimals)}` : digits);
+}

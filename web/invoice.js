@@ -8,6 +8,13 @@ import { badge, button, card, facts, pageHeader, table } from './widgets.js';
 /** Amounts stay decimal strings, because a float cannot hold 18 decimals. @param {Invoice} invoice */
 export const money = (invoice) => `${invoice.total} ${invoice.currency}`;
 
+/** The address comes from a payment provider, so its scheme is checked. @param {Invoice} invoice */
+function payLink({ status, payment }) {
+  const url = payment?.url ?? '';
+  return ['issued', 'past_due'].includes(status) && /^(https|ethereum):/.test(url) &&
+    h('a', { href: url, rel: 'noreferrer', target: '_blank' }, 'Pay this invoice');
+}
+
 /** @param {Visit} visit */
 export const invoicePage = ({ arg, signal }) => [
   h('a', { class: 'back', href: '#/usage' }, '← Usage'),
@@ -16,7 +23,7 @@ export const invoicePage = ({ arg, signal }) => [
     const invoice = await call('GET', path`/v1/invoices/${arg}`, { signal });
     return [
       pageHeader([`${capitalized(invoice.kind.replace('_', ' '))} ${invoice.number} `, badge(invoice.status)], undefined,
-        button('Print', () => print())),
+        [payLink(invoice), button('Print', () => print())]),
       card('Details', facts({ Owner: invoice.owner, Period: invoice.period, Date: invoice.date, Due: invoice.due })),
       card('Charges', [
         table(invoice.lines, [

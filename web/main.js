@@ -9,9 +9,10 @@ import { nodesPage } from './nodes.js';
 import { overviewPage } from './overview.js';
 import { pinPage } from './pin.js';
 import { pinsPage } from './pins.js';
-import { can, forgetSession, isSignedIn, resumeSession, stepUp } from './session.js';
-import { applyTheme, shell, systemTheme } from './shell.js';
+import { can, forgetSession, isSignedIn, resumeSession, signOut, stepUp } from './session.js';
+import { shell } from './shell.js';
 import { signInPage } from './sign_in.js';
+import { initTheme } from './theme.js';
 import { usagePage } from './usage.js';
 import { button, empty, pageHeader } from './widgets.js';
 
@@ -44,7 +45,6 @@ function render(reason) {
   const focused = document.activeElement;
   leave.abort();
   leave = new AbortController();
-  applyTheme();
   for (const dialog of document.querySelectorAll('dialog')) dialog.close();
 
   if (name === 'sign-in') history.replaceState(null, '', '#/'); // keeps a link's token out of the history
@@ -57,9 +57,16 @@ function render(reason) {
   const links = SECTIONS.filter(({ needs }) => can(needs)).map((section) =>
     ({ href: `#/${section.name}`, label: capitalized(section.name), current: section.name === current }));
   document.title = `${capitalized(current)} · Pinfold`;
-  app.replaceChildren(shell(links, content(current, { arg, query, signal: leave.signal }), (hash) => {
-    if (hash) history.replaceState(null, '', hash);
-    render();
+  app.replaceChildren(shell(links, content(current, { arg, query, signal: leave.signal }), leave.signal, {
+    onOwnerChanged() {
+      history.replaceState(null, '', `#/${current}`);
+      render();
+    },
+    async onSignOut() {
+      leave.abort(); // or the server would refuse the page's open requests
+      history.replaceState(null, '', '#/');
+      await signOut().finally(render);
+    },
   }));
   if (focused?.tagName === 'BUTTON') focusLike(focused, app);
 }
@@ -76,11 +83,10 @@ client.onSessionEnded = () => {
   forgetSession();
   if (wasSignedIn) render('Your session has ended. Sign in again.');
 };
-applyTheme();
+initTheme();
 try {
   await resumeSession();
   addEventListener('hashchange', navigate);
-  systemTheme.addEventListener('change', () => render());
   render();
 } catch (error) {
   app.replaceChildren(h('main', { class: 'centered' }, errorBox(error, [

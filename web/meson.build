@@ -36,6 +36,7 @@ console_assets = custom_target('console_assets', output: 'console_assets.c',
     'session.js',
     'shell.js',
     'sign_in.js',
+    'theme.js',
     'usage.js',
     'widgets.js',
   ))

@@ -10,7 +10,7 @@ import { badge, card, empty, facts, notice, pageHeader, progress, stat, table, w
 const POLL_MS = 5000;
 const EVENTS_SHOWN = 8;
 const OBJECTIVES = {
-  pin_latency: 'Request to pinned, p95', assign_latency: 'Assign to pinned, p95', drift: 'Drifted copies', hot_prefix: 'Hottest bucket',
+  pin_latency: 'Request to pinned, p95', assign_latency: 'Assign to pinned, p95', drift: 'Drifted copies', hot_prefix: 'Hot bucket',
 };
 /** @type {Record<string, (value: number) => string>} */
 const UNITS = {
@@ -36,7 +36,8 @@ async function objectives(signal) {
   return h('section', { class: 'tiles', 'aria-label': 'Service level objectives' }, slo.objectives.map((objective) => {
     const show = UNITS[objective.unit];
     return stat(OBJECTIVES[objective.name], objective.value === undefined ? '–' : show(objective.value),
-      `Target: at most ${show(objective.target)}`, badge(objective.status));
+      `Target: at most ${show(objective.target)}`,
+      badge(objective.status === 'no_data' && objective.count > 0 ? 'few_samples' : objective.status));
   }));
 }
 
@@ -51,7 +52,7 @@ function pinsByStatus(signal) {
       ring.element.hidden = true;
       return empty('No pins yet', can('pins:write') && h('a', { href: '#/pins' }, 'Add the first one'));
     }
-    await ring.draw({
+    await ring.show({
       type: 'doughnut',
       data: {
         labels: statuses.map(capitalized),
@@ -97,10 +98,10 @@ async function drift(signal) {
       'Without a node': count(found.unplaced ?? 0), 'Held back': count(found.held_back ?? 0),
     }),
     !found.complete && h('small', {}, 'The check stopped early, so the real numbers may be higher.'),
-    peers.length > 0
-      ? table(peers, [['Node', holderName], ['Missing', (peer) => count(peer.missing), 'number'],
-        ['Surplus', (peer) => count(peer.surplus), 'number']])
-      : empty('No drift', 'Every node holds the copies that are assigned to it.'),
+    Boolean(found.unplaced) && notice(['Some copies have no node that can take them. ', h('a', { href: '#/nodes' }, 'Show nodes')]),
+    peers.length > 0 && table(peers, [['Node', holderName], ['Missing', (peer) => count(peer.missing), 'number'],
+      ['Surplus', (peer) => count(peer.surplus), 'number']]),
+    found.missing + found.surplus === 0 && empty('No drift', 'Every node holds the copies that are assigned to it.'),
   ];
 }
 
@@ -127,7 +128,7 @@ export function overviewPage({ signal }) {
   /** @param {(signal: AbortSignal) => Promise<Child>} load */
   const polled = (load, everyMs = POLL_MS) => panel(signal, () => load(signal), everyMs).element;
   return [
-    pageHeader('Overview', `The state of the service, and the pins of ${me().owner}.`),
+    pageHeader('Overview', ['The state of the service, and the pins of owner ', h('strong', {}, me().owner), '.']),
     polled(warnings),
     can('cluster:read') && polled(objectives),
     h('div', { class: 'columns' },

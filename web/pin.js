@@ -14,7 +14,7 @@ function copyProgress(copy, pin) {
       progress(`Fetch on ${holderName(copy)}`, pin.size ? fetched : undefined, pin.size));
   }
   if (copy.queue_position) return `Position ${copy.queue_position}${copy.queue_at_least ? ' or later' : ''} in the queue`;
-  if (copy.next_retry) return ['Next attempt ', when(copy.next_retry)];
+  if (copy.next_retry) return ['Next attempt ', Date.parse(copy.next_retry) > Date.now() + 5000 ? when(copy.next_retry) : 'is due'];
   if (copy.state === 'pinned') return ['Confirmed ', when(copy.confirmed ?? copy.observed)];
   return '–';
 }
@@ -51,7 +51,7 @@ export function pinPage({ arg, signal }) {
       card('Copies', copies(pin)),
       pin.left_out && pin.left_out.length > 0 && card('Nodes left out', table(pin.left_out, [
         ['Node', (node) => h('strong', {}, holderName(node))], ['Reason', (node) => capitalized(node.reason)],
-        ['What to do', (node) => capitalized(node.remedy ?? '–'), 'wide']])),
+        pin.left_out.some((node) => node.remedy) && ['What to do', (node) => capitalized(node.remedy ?? '–'), 'wide']])),
     ];
   }, 2000);
   return [h('a', { class: 'back', href: '#/pins' }, '← All pins'), view.element];

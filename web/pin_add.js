@@ -80,6 +80,9 @@ export function addPins(dropped = []) {
         let added = await pinLines(area, values, report, signal);
         for (const file of [...files]) {
           const query = { name: file.name, replicas: values.replicas, ttl: values.ttl, tag: commaList(values.tags) };
+          await file.slice(0, 1).arrayBuffer().catch(() => {
+            throw new Error(`${file.name} cannot be read. To upload a folder, use pinfold add.`);
+          });
           await upload(file, query, (share) => report(`Uploading ${file.name}`, share), signal).catch((error) => {
             throw new Error(`Upload of ${file.name} failed. ${messageOf(error)}`);
           });

@@ -20,7 +20,7 @@ const pinTable = (pins, onChange) => table(pins, [
   ['Status', (pin) => badge(pin.status)],
   ['Copies', (pin) => `${pin.pinned_copies} of ${replicaRange(pin.replicas)}`, 'number'],
   ['Size', (pin) => (pin.size === undefined ? '–' : bytes(pin.size)), 'number'],
-  ['Created', (pin) => when(pin.created)],
+  ['Created', (pin) => when(pin.created), 'optional'],
   ['Expires', (pin) => when(pin.expires, 'Never')],
   can('pins:write') && ['Actions', (pin) => pinActions(pin, onChange, onChange, 'small quiet'), 'row-actions'],
 ]);
@@ -37,7 +37,7 @@ const pinUnlessGone = (id, signal) => call('GET', path`/v1/pins/${id}`, { signal
  */
 function results({ search, status, tag }, signal) {
   const query = { status, tag, limit: PAGE_SIZE, ...(CID.test(search) ? { cid: search } : { name: search, match: search && 'ipartial' }) };
-  const scans = Boolean(query.tag || 'name' in query && query.name);
+  const scans = !CID.test(search) && Boolean(search || status || tag);
   /** @type {{cursor?: string, pins: Pin[], next?: string}} */
   let shown = { pins: [] };
   /** The ids on this page that events have named. @type {Map<string, string | undefined>} */
@@ -48,7 +48,7 @@ function results({ search, status, tag }, signal) {
   async function fetchPage(cursor) {
     const events = new Map(changed);
     changed.clear();
-    // A search may read every pin, so events update its rows without repeating it.
+    // A filter may read every pin, so events update its rows without repeating it.
     if (scans && onlyEvents && cursor === shown.cursor) {
       shown.pins = (await Promise.all(shown.pins.map((pin) => {
         if (events.get(pin.id) === 'removed') return [];
@@ -77,7 +77,7 @@ function results({ search, status, tag }, signal) {
   watchEvents(signal, ({ type, id = '', status: now }) => {
     const isShown = shown.pins.some((pin) => pin.id === id);
     if (isShown) changed.set(id, now);
-    if (isShown || (type !== 'heartbeat' && !scans && (type !== 'status' || !shown.cursor))) refresh();
+    if (isShown || type !== 'status' || (!scans && !shown.cursor)) refresh();
   });
   return view;
 }
@@ -92,7 +92,8 @@ export function pinsPage({ query, signal }) {
   const totals = panel(signal, async () => {
     const usage = await get('/v1/usage', signal);
     const pins = Object.values(usage.pins).reduce((sum, n) => sum + n, 0);
-    return h('p', { class: 'muted' }, `${me().owner} has ${plural(pins, 'pin')} with ${bytes(usage.bytes)} stored.`);
+    return h('p', { class: 'muted' }, 'Owner ', h('strong', {}, me().owner),
+      ` has ${plural(pins, 'pin')} with ${bytes(usage.bytes)} stored.`);
   }, 5000);
   let search = new AbortController();
   let timer = 0;

@@ -2,17 +2,10 @@
 import { get } from './api.js';
 import { field, formDialog } from './dialog.js';
 import { h } from './dom.js';
-import { actFor, can, me, signOut } from './session.js';
+import { capitalized } from './format.js';
+import { actFor, can, me } from './session.js';
+import { otherTheme, toggleTheme } from './theme.js';
 import { button } from './widgets.js';
-
-const THEME = 'pinfold.theme';
-export const systemTheme = matchMedia('(prefers-color-scheme: dark)');
-
-const theme = () => localStorage.getItem(THEME) ?? (systemTheme.matches ? 'dark' : 'light');
-
-export function applyTheme() {
-  document.documentElement.dataset.theme = theme();
-}
 
 async function switchOwner() {
   const known = can('owners:read') ? (await get('/v1/owners', undefined, { limit: 1000 })).owners : me().memberships;
@@ -25,15 +18,21 @@ async function switchOwner() {
   });
 }
 
+/** @param {AbortSignal} signal */
+function themeButton(signal) {
+  const label = () => `${capitalized(otherTheme())} theme`;
+  const element = button(label(), toggleTheme, { class: 'small' });
+  addEventListener('themechange', () => element.replaceChildren(label()), { signal });
+  return element;
+}
+
 /**
  * @param {{href: string, label: string, current: boolean}[]} links @param {Child} page
- * @param {(hash?: string) => void} redraw
+ * @param {AbortSignal} signal @param {{onOwnerChanged: () => void, onSignOut: () => Promise<void>}} handlers
  */
-export function shell(links, page, redraw) {
+export function shell(links, page, signal, { onOwnerChanged, onSignOut }) {
   const { owner, subject, roles, roles_for_all_owners: global, memberships } = me();
-  const other = theme() === 'dark' ? 'light' : 'dark';
   const main = h('main', { class: 'stack' }, page);
-  const section = links.find((link) => link.current)?.href;
   return h('div', { class: 'shell' },
     h('header', {},
       button('Skip to content', () => main.querySelector('h1')?.focus(), { class: 'skip' }),
@@ -44,14 +43,8 @@ export function shell(links, page, redraw) {
         h('div', { class: 'who' }, h('small', {}, 'Owner'), h('strong', { title: owner }, owner),
           h('small', { title: subject }, subject), h('small', {}, [...new Set([...global, ...roles])].join(', '))),
         (global.length > 0 || memberships.length > 0) &&
-          button('Switch owner', async () => await switchOwner() && redraw(section), { class: 'small' }),
-        button(other === 'dark' ? 'Dark theme' : 'Light theme', () => {
-          localStorage.setItem(THEME, other);
-          redraw();
-        }, { class: 'small' }),
-        button('Sign out', async () => {
-          await signOut();
-          redraw('#/');
-        }, { class: 'small' }))),
+          button('Switch owner', async () => await switchOwner() && onOwnerChanged(), { class: 'small' }),
+        themeButton(signal),
+        button('Sign out', onSignOut, { class: 'small' }))),
     main);
 }

@@ -88,7 +88,7 @@ export function signInPage(link, onSignedIn, reason) {
       form(field('API key', 'key', { type: 'password', required: true }), 'Sign in',
         ({ key }) => attempt(async () => present(keyProof(key)))),
       others.length > 0 && [h('p', { class: 'divider' }, 'or'), others],
-      h('small', {}, 'On the server, ', h('code', {}, 'pinfold console'), ' prints a one-time sign-in link.'),
+      h('small', {}, 'Run ', h('code', {}, 'pinfold console'), ' for a one-time link.'),
     ]);
   }
 

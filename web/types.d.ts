@@ -13,6 +13,7 @@ declare global {
   interface Invoice {
     number: string; owner: string; period: string; date: string; due: string;
     kind: string; status: string; currency: string; total: string;
+    payment?: { status: string; url?: string };
     lines: { description: string; amount: string; from?: string; to?: string; arithmetic?: string }[];
   }
 

@@ -1,31 +1,47 @@
 // Stored bytes over time, spend and invoices.
 import { ApiError, call, get } from './api.js';
 import { chart } from './charts.js';
-import { choice } from './dialog.js';
+import { choice, messageOf } from './dialog.js';
 import { h } from './dom.js';
-import { bytes, count } from './format.js';
+import { bytes, count, decimalSum } from './format.js';
 import { money } from './invoice.js';
 import { panel } from './live.js';
 import { can, isAdmin, me } from './session.js';
-import { badge, card, empty, pageHeader, stat, table } from './widgets.js';
+import { badge, card, empty, notice, pageHeader, stat, table } from './widgets.js';
 
 const DAY_MS = 86400000;
+const SPEND = 'Spend this month';
+/** @type {Record<string, string>} */
+const DEBT_EFFECTS = {
+  restricted: 'New pins are refused until it is paid.',
+  dry_run: 'New pins are refused until it is paid.',
+  unpinning: 'Pins are being removed until it is paid.',
+};
 
 /** @param {AbortSignal} signal @returns {Promise<Invoice[]>} */
 const invoices = async (signal) => (await call('GET', '/v1/invoices', { signal })).invoices;
 
 /** @param {AbortSignal} signal */
 async function spend(signal) {
-  const unpriced = stat('Not yet invoiced', '–', 'No price applies to this owner.');
+  const unpriced = stat(SPEND, '–', 'No price applies to this owner.');
   if (isAdmin() && (await call('GET', '/v1/prices', { signal })).prices.length === 0) return unpriced;
   try {
     /** @type {Invoice} */
     const draft = await call('GET', '/v1/invoices/preview', { signal });
-    return stat('Not yet invoiced', money(draft), h('a', { href: '#/usage/preview' }, `Preview for ${draft.period}`));
+    const billed = (await invoices(signal)).filter(({ period, status }) => period === draft.period && status !== 'void');
+    const total = decimalSum([draft, ...billed].map((invoice) => invoice.total));
+    return stat(SPEND, money({ ...draft, total }), h('a', { href: '#/usage/preview' }, `${money(draft)} not yet invoiced`));
   } catch (error) {
-    if (error instanceof ApiError && error.status === 400) return stat('Not yet invoiced', '–', error.message);
+    if (error instanceof ApiError && error.status === 400) return stat(SPEND, '–', messageOf(error));
     throw error;
   }
+}
+
+/** @param {AbortSignal} signal */
+async function debt(signal) {
+  const { debt_stage: stage } = await call('GET', '/v1/account', { signal });
+  if (stage === 'none') return null;
+  return notice(`An invoice is past due. ${DEBT_EFFECTS[stage] ?? ''}`, stage === 'notice' ? 'warn' : 'bad');
 }
 
 /** @param {AbortSignal} signal */
@@ -52,7 +68,7 @@ function history(signal) {
       line.element.hidden = true;
       return empty('Nothing was stored in this range');
     }
-    await line.draw({
+    await line.show({
       type: 'line',
       data: {
         labels: days.map(({ day }) => new Date(day).toLocaleDateString('en', { month: 'short', day: 'numeric', timeZone: 'UTC' })),
@@ -65,7 +81,7 @@ function history(signal) {
         interaction: { mode: 'index', intersect: false },
         plugins: { tooltip: { displayColors: false, callbacks: { label: (/** @type {{raw: number}} */ point) => bytes(point.raw) } } },
         scales: {
-          x: { grid: { display: false }, ticks: { maxTicksLimit: 8, maxRotation: 0 } },
+          x: { grid: { display: false }, ticks: { autoSkipPadding: 32, maxRotation: 0 } },
           // A power of two gives round labels in binary units.
           y: { beginAtZero: true, ticks: { stepSize: 2 ** Math.max(0, Math.ceil(Math.log2(peak / 5))), callback: bytes } },
         },
@@ -89,7 +105,8 @@ async function invoiceList(signal) {
 
 /** @param {Visit} visit */
 export const usagePage = ({ signal }) => [
-  pageHeader('Usage', `What ${me().owner} stores${can('billing:read') ? ', and what it costs' : ''}.`),
+  pageHeader('Usage', ['What owner ', h('strong', {}, me().owner), can('billing:read') ? ' stores, and what it costs.' : ' stores.']),
+  can('billing:read') && panel(signal, () => debt(signal)).element,
   panel(signal, () => totals(signal)).element,
   history(signal),
   can('billing:read') && card('Invoices', panel(signal, () => invoiceList(signal)).element),

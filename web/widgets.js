@@ -14,8 +14,7 @@ export const card = (title, body, actions) => h('section', { class: 'card', 'ari
 
 /** @param {string} label @param {Child} value @param {Child} [note] @param {Child} [status] */
 export const stat = (label, value, note, status) => h('div', { class: 'card stat' },
-  h('div', { class: 'card-header' }, h('span', { class: 'muted' }, label), status),
-  h('strong', {}, value), h('small', {}, note));
+  h('span', { class: 'muted' }, label), h('div', {}, h('strong', {}, value), status), h('small', {}, note));
 
 /** @param {string} title @param {Child} [text] */
 export const empty = (title, text) => h('div', { class: 'empty' }, h('strong', {}, title), text && h('p', {}, text));
@@ -33,7 +32,7 @@ const TONES = Object.entries({
 /** @param {string} state */
 export const badge = (state) => h('span',
   { class: `badge ${TONES.find(([, states]) => states.includes(state))?.[0] ?? ''}` },
-  capitalized(state.replace('_', ' ')));
+  capitalized(state.replaceAll('_', ' ')));
 
 /** @param {string[]} [words] */
 export const chips = (words = []) =>
@@ -76,14 +75,14 @@ export const facts = (entries) => h('dl', {}, Object.entries(entries).map(([term
   (value || value === 0) && h('div', {}, h('dt', {}, term), h('dd', {}, value))));
 
 /**
- * A table that becomes a list of cards on a narrow screen.
+ * On a narrow screen, a table with many or wide columns becomes a list of cards without the optional ones.
  * @template T
  * @param {T[]} rows
- * @param {([string, (row: T) => Child, ('number' | 'row-actions' | 'wide')?] | false)[]} allColumns
+ * @param {([string, (row: T) => Child, ('number' | 'optional' | 'row-actions' | 'wide')?] | false)[]} allColumns
  */
 export function table(rows, allColumns) {
   const columns = allColumns.filter((column) => column !== false);
-  return h('table', {},
+  return h('table', { class: (columns.length > 3 || columns.some(([, , kind]) => kind === 'wide')) && 'cards' },
     h('thead', {}, h('tr', {}, columns.map(([name, , kind]) => h('th', { scope: 'col', class: kind }, name)))),
     h('tbody', {}, rows.map((row) => h('tr', {}, columns.map(([name, cell, kind]) =>
       h('td', { 'data-label': name, class: kind }, h('div', {}, cell(row))))))));
