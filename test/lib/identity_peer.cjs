@@ -40,7 +40,10 @@ function restart() {
         response_types: [], id_token_signed_response_alg: 'EdDSA' },
       { client_id: 'cli', token_endpoint_auth_method: 'none', redirect_uris: [], response_types: [],
         grant_types: ['urn:ietf:params:oauth:grant-type:device_code'], id_token_signed_response_alg: 'EdDSA' },
+      ...(state.console ? [{ client_id: 'console', token_endpoint_auth_method: 'none', redirect_uris: [state.console],
+                             id_token_signed_response_alg: 'EdDSA' }] : []),
     ],
+    clientBasedCORS: (_, origin) => `${origin}/` === state.console,
     cookies: { keys: ['test'] },
     extraTokenClaims: () => state.claims,
     features: {
@@ -61,7 +64,7 @@ function restart() {
 const controls = {
   set(changes) {
     Object.assign(state, changes);
-    if (changes.published) restart();
+    if (changes.published || changes.console) restart();
     return state;
   },
   sign({ name, text, alg = key(name).alg, der = false }) {

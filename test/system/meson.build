@@ -51,6 +51,8 @@ foreach name, t : {
   test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + t[2], timeout: 1500)
 endforeach
+test('system/console_browser', test_python, args: files('console_browser_test.py'),
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
 test('system/grpc', test_python, args: files('grpc_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/remote_worker', test_python, args: files('remote_worker_test.py'),
