@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 """The server's side of the web console: files, security headers, the cookie and one-time links."""
 import concurrent.futures
+import contextlib
+import http.client
 import http.cookies
+import json
 import re
 import urllib.parse
 
@@ -91,6 +94,18 @@ class Console(servers.Story):
         headers = self.sign_in() | CONSOLE
         self.assertEqual(cookie_of(self.anonymous("DELETE", "/v1/sessions/current", headers))["max-age"], "0")
         self.assertEqual(self.anonymous("GET", "/v1/status", headers).status, 401)
+
+    def test_an_event_stream_can_begin_with_recent_changes(self):
+        key = self.p.owner_key("watcher")
+        pin = self.p.pin(cid_of("recent"), key)
+        servers.until(lambda: self.p.status(pin, key) == "pinned", "it is pinned")
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.p.port, timeout=60)) as connection:
+            connection.request("GET", "/v1/events?recent=true",
+                               headers={"Authorization": f"Bearer {key}", "Accept": "application/x-ndjson"})
+            stream = connection.getresponse()
+            ready, first = (json.loads(stream.readline()) for _ in range(2))
+        self.assertEqual((ready["type"], first.get("id"), first.get("status")), ("ready", pin, "queued"))
+        self.assertEqual(self.p.ask("GET", "/v1/events", recent="yes").status, 400)
 
     def test_a_link_has_the_permissions_of_its_creator(self):
         token = link_token(self.p, PINFOLD_KEY=self.p.owner_key("acme", "read"))

@@ -223,7 +223,7 @@ bool session_link_verify(struct access *access, struct slice token, struct arena
 			 struct authentication *out, struct err *err)
 {
 	CLEANUP(json_decref) json_t *body = NULL, *session = NULL;
-	struct stored_session link;
+	struct stored_session link = { 0 };
 	const struct principal *who = &link.session.who;
 	bool key_active = true;
 

@@ -126,7 +126,7 @@ bool v1_events(struct call *c, struct err *err)
 	if (!query_one(c->req->query, "after", c->mem, &after, err) ||
 	    !query_one(c->req->query, "recent", c->mem, &recent, err))
 		return false;
-	if (recent.ptr && !slice_eq_str(recent, "true") && !slice_eq_str(recent, "false"))
+	if (recent.len > 0 && !slice_eq_str(recent, "true") && !slice_eq_str(recent, "false"))
 		return err_set(err, ERR_INVALID, "recent must be true or false");
 	if (last && last->len > 0)
 		after = *last;
