@@ -47,5 +47,7 @@ enum pinfold_result call_result(const struct pinfold_call *call, bool ok);
 bool leases_take(struct pinfold_state *state, struct pinfold_call *call) MUST_CHECK;
 /* Stops renewing and returns the instance number.  The shared lease is left to expire. */
 void leases_release(struct pinfold_state *state);
+/* As call_continues(), and fails once a lease is lost, so that a peer stops driving its Kubo. */
+bool leases_allow_read(const struct pinfold_state *state, struct pinfold_call *call) MUST_CHECK;
 /* The store's may_write hook: fails while a lease is expired or lost. */
 bool leases_allow_write(void *state, struct err *err) MUST_CHECK;

@@ -16,7 +16,7 @@ enum pinfold_result pinfold_get(struct pinfold_call *call, struct pinfold_state 
 	struct slice key = { cid, cid_len }, pin;
 	struct cid decoded;
 
-	if (!call_continues(call) || !cid_decode(key, &decoded, &call->err) ||
+	if (!leases_allow_read(s, call) || !cid_decode(key, &decoded, &call->err) ||
 	    !state_get(s->store, s->owner, key, mem, &pin, &call->err))
 		return call_result(call, false);
 	if (pin.ptr)
@@ -50,8 +50,8 @@ enum pinfold_result pinfold_list(struct pinfold_call *call, struct pinfold_state
 				 pinfold_bytes_fn *fn, void *ctx)
 {
 	struct sink sink = { call, fn, ctx, true };
-	bool ok =
-		call_continues(call) && state_list(s->store, s->owner, emit_pin, &sink, &call->err);
+	bool ok = leases_allow_read(s, call) &&
+		  state_list(s->store, s->owner, emit_pin, &sink, &call->err);
 
 	return call_result(call, ok && sink.ok);
 }

@@ -50,7 +50,9 @@ static bool apply(struct pinfold_call *call, struct pinfold_state *s, const stru
 
 	for (size_t i = 0; ok && i < n; i++)
 		ok = cid_decode(changes[i].cid, &decoded, err);
-	if (!ok || !announce(s, changes, n, 2 * s->config.store.scylla.timeout_us, err))
+	/* A caller that gave up during the announcement may already have written something newer. */
+	if (!ok || !announce(s, changes, n, 2 * s->config.store.scylla.timeout_us, err) ||
+	    !call_continues(call))
 		return false;
 	for (const struct change *c = changes; ok && c < changes + n; c++)
 		ok = c->pin.ptr ? state_batch_add(batch, c->cid, c->pin, err)
@@ -67,7 +69,7 @@ enum pinfold_result pinfold_add(struct pinfold_call *call, struct pinfold_state 
 	const struct change change = { { cid, cid_len }, { pin, pin_len } };
 
 	return call_result(call, pin ? apply(call, s, &change, 1)
-				     : err_set(&call->err, ERR_INVALID, "the pin is empty"));
+				     : err_set(&call->err, ERR_INVALID, "the serialized pin has no bytes"));
 }
 
 enum pinfold_result pinfold_remove(struct pinfold_call *call, struct pinfold_state *s,
@@ -97,7 +99,7 @@ enum pinfold_result pinfold_batch_put(struct pinfold_call *call, struct pinfold_
 	if (!call_continues(call) || !cid_decode(change.cid, &decoded, &call->err))
 		return call_result(call, false);
 	if (pin && pin_len == 0)
-		return call_result(call, err_set(&call->err, ERR_INVALID, "the pin is empty"));
+		return call_result(call, err_set(&call->err, ERR_INVALID, "the serialized pin has no bytes"));
 	change.cid = arena_copy(b->mem, change.cid);
 	if (pin)
 		change.pin = arena_copy(b->mem, (struct slice){ pin, pin_len });

@@ -174,11 +174,26 @@ struct state_counts state_batch_counts(const struct state_batch *batch)
 	return batch->counts;
 }
 
+/* A batch reports a refusal only at its commit, when the caller no longer knows the pin. */
+static void name_pin(struct err *err, struct slice bytes)
+{
+	char text[CID_TEXT_MAX];
+	struct err ignored;
+	struct cid cid;
+
+	if (err->code != ERR_INVALID || !cid_decode(bytes, &cid, &ignored))
+		return;
+	cid_text(&cid, 0, text);
+	err_wrap(err, "cannot store pin %s", text);
+}
+
 static void tell(struct state_batch *b, struct slice cid, bool taken, const struct err *err)
 {
 	if (!taken) {
-		if (!b->failed || b->why.code == ERR_INVALID)
+		if (!b->failed || b->why.code == ERR_INVALID) {
 			b->why = *err;
+			name_pin(&b->why, cid);
+		}
 		b->failed = true;
 		b->counts.failed++;
 	}
@@ -407,7 +422,7 @@ static bool check(struct slice cid, struct slice bytes, struct arena *mem, struc
 	struct cid decoded;
 
 	if (bytes.len == 0)
-		return err_set(err, ERR_INVALID, "the pin is empty");
+		return err_set(err, ERR_INVALID, "the serialized pin has no bytes");
 	return cid_decode(cid, &decoded, err) && cid_check_pinnable(&decoded, err) &&
 	       cluster_pin_decode(bytes, mem, pin, err) &&
 	       cluster_pin_facts(pin, mem, &create, &revision, err);
@@ -422,8 +437,7 @@ static bool put_renamed(struct state_batch *b, struct slice cid, struct cluster_
 
 	if (pin->cid.len > 0) {
 		err_set(&why, ERR_INVALID,
-			"an imported entry is filed under a different CID than its pin names; "
-			"using the one it is filed under");
+			"an imported entry's key and the pin inside it have different CIDs; using the CID of the key");
 		tell(b, cid, true, &why);
 	}
 	pin->cid = cid;

@@ -31,11 +31,14 @@ class Peer(ipfs_cluster.Peer):
         return subprocess.run([PROGRAM, "-c", self.dir, *args], input=stdin, capture_output=True, text=True,
                               timeout=servers.PATIENCE, check=False)
 
-    def run(self, *others):
+    def start_daemon(self, *others):
         seeds = [f"--bootstrap=/ip4/127.0.0.1/tcp/{peer.swarm_port}/p2p/{peer.id}" for peer in others]
         with open(self.dir / "log", "ab") as log:
             self.process = subprocess.Popen([PROGRAM, "-c", self.dir, "daemon", *seeds], stdout=log, stderr=log)
         servers._started.callback(self.stop)
+
+    def run(self, *others):
+        self.start_daemon(*others)
         until(lambda: self.metrics() > len(others), f"{self.dir.name} has joined")
 
 
@@ -89,6 +92,7 @@ class Peers(servers.Story):
         self.assertEqual(done.stdout, "Copied 1 pins.\n", done.stderr)
         for peer in (b, c):
             self.assertEqual(peer.ours("state", "migrate", "--scylla-config", settings, "--config-only").returncode, 0)
+        self.assertTrue((c.dir / "scylla-cursor").exists())
         for i, peer in enumerate(peers):
             peer.run(*peers[:i])
         for cid in (new, gone, missed):
@@ -107,7 +111,12 @@ class Peers(servers.Story):
         ctl(a.port, "pin", "rm", "--no-status", missed)
         ctl(a.port, "pin", "add", "--no-status", late)
         self.assertIsNotNone(kubos[2].pinned(missed))
-        c.run(a, b)
+        kubos[2].kill()
+        c.start_daemon(a, b)
+        until(lambda: "cannot follow the pinset" in (c.dir / "log").read_text(), "the peer waits for its Kubo")
+        kubos[2].boot()
+        for other in kubos[:2]:
+            kubos[2].ipfs("swarm", "connect", other.swarm)
         everywhere(missed, pinned=False)
         everywhere(late)
 
@@ -119,6 +128,9 @@ class Peers(servers.Story):
             subprocess.run([*program, "state", "import"], input=exported, text=True, check=True)
             self.assertEqual(len(subprocess.check_output([*program, "state", "export"]).splitlines()), 3)
 
+        single = kubos[1].add(b"6", pin=False)
+        ctl(a.port, "pin", "add", "--no-status", "--replication", "1", "--allocations", b.id, single)
+        until(lambda: kubos[1].pinned(single) is not None, "one node has a pin of its own")
         pinfold = servers.Pinfold(self.dir, [k.url for k in kubos], store="scylla", scylla_hosts=db["hosts"][0],
                                   scylla_keyspace=db["keyspace"], scylla_lease=db["lease"], scylla_connect_timeout="5s")
         pinfold.start(wait=False)
@@ -126,9 +138,18 @@ class Peers(servers.Story):
         self.assertIn("in use by ipfs-cluster peers", pinfold.tail())
         for peer in peers:
             peer.stop()
+        store = ["--store", "scylla", "--scylla-hosts", db["hosts"][0], "--scylla-keyspace", db["keyspace"],
+                 "--data", str(pinfold.dir)]
+        offline = {"key": False, "PINFOLD_SERVER": None}
+        pinfold.cli("store", "import", *store, "--take", *(f"--kubo={k.url}" for k in kubos),
+                    stdin=pinfold.cli("store", "export", *store, **offline).stdout, **offline)
         pinfold.start()
-        until(lambda: {r["pin"]["cid"] for r in pinfold.ask("GET", "/pins").json["results"]} == {old, new, late},
+        until(lambda: {r["pin"]["cid"] for r in pinfold.ask("GET", "/pins").json["results"]} == {old, new, late, single},
               "Pinfold reports the pins as pinned")
+        self.assertEqual([k.has(single) for k in kubos], [False, True, False])
+        pinfold.cli("migrate", "finish")
+        pinfold.cli("pin", "rm", single)
+        everywhere(single, pinned=False)
         self.assertIn("in use by a Pinfold server", a.ours("daemon").stderr)
 
 

@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/cmdutils"
 
+	"pinfold/go/consensus/scylla"
 	"pinfold/go/state/scyllastate"
 )
 
@@ -114,6 +115,9 @@ func migrate(ctx context.Context, f folder, args []string) error {
 	old, err := os.ReadFile(f.path("service.json"))
 	if err == nil {
 		err = os.WriteFile(f.path("service.json."+s.GetConsensus()), old, 0o600)
+	}
+	if err == nil {
+		err = scylla.FollowFromNow(string(f))
 	}
 	if err != nil {
 		return err

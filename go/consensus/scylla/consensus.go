@@ -45,7 +45,7 @@ func New(ctx context.Context, self peer.ID, cfg *Config) (*Consensus, error) {
 		return nil, err
 	}
 	c := &Consensus{self: self, state: st, ready: make(chan struct{})}
-	if c.feed, err = openFeed(st, filepath.Join(cfg.BaseDir, "scylla-cursor"), c.deliver); err != nil {
+	if c.feed, err = openFeed(st, filepath.Join(cfg.BaseDir, cursorFile), c.deliver); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -94,6 +94,13 @@ func (c *Consensus) deliver(ctx context.Context, change scyllastate.Change) erro
 		return nil
 	case err != nil:
 		return err
+	}
+	// The tracker does not retry a failed unpin, so the change waits here until Kubo answers.
+	if method == "Untrack" || pin.IsRemotePin(c.self) {
+		var status api.IPFSPinStatus
+		if err := c.client.CallContext(ctx, "", "IPFSConnector", "PinLsCid", pin, &status); err != nil {
+			return err
+		}
 	}
 	return c.client.CallContext(ctx, "", "PinTracker", method, pin, &struct{}{})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 )
 
 const (
+	cursorFile   = "scylla-cursor"
 	pollInterval = 250 * time.Millisecond
 	// overlap is read again on each poll, because records arrive late and clocks differ.
 	overlap = 3 * time.Second
@@ -28,6 +30,11 @@ type feed struct {
 	deliver   func(context.Context, scyllastate.Change) error
 	at, saved time.Time
 	seen      map[scyllastate.Change]bool
+}
+
+// FollowFromNow makes the peer in dir catch up on all changes after this call, whenever it starts.
+func FollowFromNow(dir string) error {
+	return (&feed{path: filepath.Join(dir, cursorFile), at: time.Now()}).save()
 }
 
 func openFeed(st *scyllastate.ScyllaState, path string, deliver func(context.Context, scyllastate.Change) error) (*feed, error) {

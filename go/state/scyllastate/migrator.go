@@ -2,7 +2,6 @@ package scyllastate
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
@@ -36,7 +35,6 @@ func Each(ctx context.Context, st state.ReadOnly, f func(api.Pin) error) (err er
 			continue
 		}
 		if err = f(pin); err != nil {
-			err = fmt.Errorf("pin %s: %w", pin.Cid, err)
 			cancel()
 		}
 	}

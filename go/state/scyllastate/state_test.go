@@ -178,3 +178,15 @@ func TestConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestBatchNamesTheRefusedPin(t *testing.T) {
+	b := open(t).Batching()
+	b.config.BatchTimeout = Duration(time.Hour)
+	large := fullPin(1)
+	large.Metadata["a"] = strings.Repeat("x", 20000)
+	check(t, b.Add(t.Context(), large))
+	check(t, b.Add(t.Context(), fullPin(2)))
+	if err := b.Commit(t.Context()); err == nil || !strings.Contains(err.Error(), large.Cid.String()) {
+		t.Fatalf("got %v, want an error that names %s", err, large.Cid)
+	}
+}
