@@ -63,14 +63,18 @@ const struct metric_def metric_defs[METRICS] = {
 				  { LABEL("op", ops) },
 				  BUCKETS(assigned_us) },
 	[METRIC_PIN_EVENTS] = { "pin_events_total",
-				"Events by type and by the top 8 bits of the CID's bucket.",
+				"Pin requests, assignments, status changes and expiries, by type "
+				"and by prefix. A prefix is one of 256 equal groups into which "
+				"CIDs are hashed.",
 				METRIC_COUNTER,
 				{ LABEL("type", events), { "mh_prefix", NULL, 256 } } },
 	[METRIC_PIN_DESIRED] = { "cluster_pin_desired",
 				 "Copies that should exist, including those that no node qualifies "
 				 "for.",
 				 METRIC_GAUGE },
-	[METRIC_PIN_ACTUAL] = { "cluster_pin_actual", "Copies confirmed by their node.",
+	[METRIC_PIN_ACTUAL] = { "cluster_pin_actual",
+				"Copies that should exist and that their Kubo node has reported as "
+				"pinned.",
 				METRIC_GAUGE },
 	[METRIC_PIN_DRIFTED] = { "cluster_pin_drifted",
 				 "Copies whose actual state differs from the desired one. Missing "
@@ -78,13 +82,15 @@ const struct metric_def metric_defs[METRICS] = {
 				 METRIC_GAUGE,
 				 { LABEL("reason", drifts) } },
 	[METRIC_PREFIX_DESIRED] = { "cluster_prefix_desired",
-				    "Copies that should exist, by prefix. After a restart this is "
-				    "an estimate until a full sweep completes.",
+				    "Copies that should exist, by prefix (one of 256 groups of "
+				    "CIDs). After a restart this is an estimate until the periodic "
+				    "check of all CIDs completes.",
 				    METRIC_GAUGE,
 				    { { "mh_prefix", NULL, METRIC_PREFIXES } } },
 	[METRIC_PREFIX_DRIFTED] = { "cluster_prefix_drifted",
-				    "Missing and surplus copies, by prefix. Drift from before a "
-				    "restart is included once a full sweep completes.",
+				    "Missing and surplus copies, by prefix (one of 256 groups of "
+				    "CIDs). Drift from before a restart is included once the "
+				    "periodic check of all CIDs completes.",
 				    METRIC_GAUGE,
 				    { { "mh_prefix", NULL, METRIC_PREFIXES } } },
 	[METRIC_UNPINS_HELD_BACK] = { "cluster_unpins_held_back",
@@ -215,8 +221,9 @@ const struct metric_def metric_defs[METRICS] = {
 				      METRIC_COUNTER,
 				      { LABEL("result", access_results) } },
 	[METRIC_AUDIT_RECORDS] = { "audit_records_total",
-				   "Audit records that were written, dropped by the limit on reads "
-				   "and denials, or failed for a change.",
+				   "Audit records by result: written, dropped by the rate limit on "
+				   "records of reads and denials, or not stored because the write "
+				   "failed.",
 				   METRIC_COUNTER,
 				   { LABEL("result", audit_results) } },
 	[METRIC_START_TIME] = { "process_start_time_seconds",

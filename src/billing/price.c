@@ -37,9 +37,9 @@ static bool read_tiers(const json_t *list, struct price *p, struct err *err)
 				       "a rate must be a decimal number such as 0.02, with at most "
 				       "18 digits on each side of the point");
 		if (i + 1 == p->n_tiers ? t->up_to != 0 : t->up_to <= (i ? t[-1].up_to : 0))
-			return err_set(
-				err, ERR_INVALID,
-				"tiers must have rising limits, and only the last must have none");
+			return err_set(err, ERR_INVALID,
+				       "each tier's size limit must be higher than the one before, "
+				       "and the last tier must have no limit");
 	}
 	return true;
 }
@@ -55,7 +55,8 @@ static bool read_fill(const json_t *list, struct price *p, struct err *err)
 
 	p->n_fill = json_array_size(list);
 	if (p->n_fill > TIERS_MAX)
-		return err_set(err, ERR_INVALID, "fill must have at most %d items", TIERS_MAX);
+		return err_set(err, ERR_INVALID, "a price can have at most %d fill levels",
+			       TIERS_MAX);
 	for (size_t i = 0; i < p->n_fill; i++) {
 		struct fill_level *f = &p->fill[i];
 
@@ -204,7 +205,8 @@ bool price_lines(const struct price *p, const struct priced_span *span, json_t *
 			continue;
 		if (!rounded_ratio(top - below, t->rate, power_of_ten(decimals), GIB_MONTH,
 				   power_of_ten(DECIMALS_MAX), &amount))
-			return err_set(err, ERR_INVALID, "%s gives an amount that is too large",
+			return err_set(err, ERR_INVALID,
+				       "the invoice amount under price %s is too large to compute",
 				       span->label);
 		add_line(lines, p, span, arena_printf(mem, "tier %zu", i + 1),
 			 arena_printf(mem, "%s byte-seconds x %.*s / (2^30 x 2592000)",
@@ -214,7 +216,8 @@ bool price_lines(const struct price *p, const struct priced_span *span, json_t *
 		below = top;
 	}
 	if (!add_fill_lines(p, span, lines, &sum, mem))
-		return err_set(err, ERR_INVALID, "%s gives an amount that is too large",
+		return err_set(err, ERR_INVALID,
+			       "the invoice amount under price %s is too large to compute",
 			       span->label);
 	if (!rounded_ratio(p->minimum, span->days, 1, month.end - month.first, 1, &amount))
 		return err_set(err, ERR_INVALID, "%s has a minimum that is too large", span->label);

@@ -54,7 +54,7 @@
 	{                                \
 		"all-owners", NULL, help \
 	}
-#define WEBHOOK_OF_ALL ALL_OWNERS_OPTION("The webhook was added with --all-owners.")
+#define WEBHOOK_OF_ALL ALL_OWNERS_OPTION("Select a webhook that was added with --all-owners.")
 #define AUDIT_FILTERS                                                            \
 	{ "until", "TIME", "End of the period. Default: now." },                 \
 		{ "subject", "SUBJECT", "Only this caller." },                   \
@@ -384,7 +384,7 @@ const struct command commands[] = {
 			 "invoice, debt, pin, or single types such as pin.failed. Default: all." },
 		       ALL_OWNERS_OPTION("Send the events of every owner.") } },
 	{ "webhook ls", "", "List webhooks.", NULL, cmd_webhook_ls, TO_SERVER,
-	  .options = { ALL_OWNERS_OPTION("List those that receive the events of every owner.") } },
+	  .options = { ALL_OWNERS_OPTION("List the webhooks that receive every owner's events.") } },
 	{ "webhook test", "ID", "Send a test message to a webhook and show the result.", NULL,
 	  cmd_webhook_test, 1, 1, TO_SERVER, .options = { WEBHOOK_OF_ALL } },
 	{ "webhook log", "ID", "List the delivery attempts of a webhook.", NULL, cmd_webhook_log, 1,
@@ -440,7 +440,7 @@ const struct command commands[] = {
 	  "If a server has the store open, that server runs the check. The exit code is 1 if "
 	  "errors remain.",
 	  cmd_store_check, .takes = TAKES_CONFIG | TAKES_JSON,
-	  .options = { { "repair", NULL, "Rebuild wrong derived rows." } } },
+	  .options = { { "repair", NULL, "Rebuild the index rows that do not match the pins." } } },
 	{ "store backup", "DIR", "Back up the embedded store into a new directory.",
 	  "If a server has the store open, it makes the backup while it keeps serving. The backup "
 	  "is itself a store.",
@@ -472,8 +472,8 @@ const struct command commands[] = {
 		       { "peer", "PEERID", "Override the preferred nodes; may be repeated." },
 		       PEER_MAP,
 		       { "take", NULL,
-			 "Let Pinfold remove the unnamed Kubo pins that ipfs-cluster made; see "
-			 "migrate finish." } } },
+			 "Take over the Kubo pins that ipfs-cluster made, so that removing a pin "
+			 "later also unpins it. This takes effect after `pinfold migrate finish`." } } },
 
 	{ "migrate", "[FILE|-]",
 	  "Import pins from ipfs-cluster, Kubo, a pinning service or Pinfold.",
@@ -517,11 +517,11 @@ const struct command commands[] = {
 	  "pinfold up --store scylla does this too. It is safe to run concurrently.",
 	  cmd_schema_apply, .takes = TAKES_CONFIG },
 	{ "schema upgrade", "", "Upgrade the keyspace to the current schema version.",
-	  "Run it before you start servers of a new version. From schema version 4 it copies "
-	  "every table: it holds the server lease and refuses to run while a server or an import "
-	  "is active. It verifies the copy before it switches, and keeps the old tables. Later "
-	  "upgrades only add tables, so old servers keep running. If it is interrupted, run it "
-	  "again.",
+	  "Run it before you start servers of a new version. An upgrade that starts at schema "
+	  "version 4 copies every table: it holds the server lease, which keeps servers from "
+	  "starting, and refuses to run while a server or an import is active. It verifies the "
+	  "copy before it switches, and keeps the old tables. Later upgrades only add tables, so "
+	  "old servers keep running. If it is interrupted, run it again.",
 	  cmd_schema_upgrade, .takes = TAKES_CONFIG,
 	  .options = { { "drop-old", NULL, "Also drop the tables of schema version 4." },
 		       { "assume-stopped", NULL,
@@ -535,9 +535,10 @@ const struct command commands[] = {
 	  .options = { { "pins", "N", "Number of further pins to prepare for. Default: 0." } } },
 	{ "model", "", "Estimate table sizes and node counts for a cluster store.",
 	  "Prints each table's partitions, their typical and largest size, the disk space of all "
-	  "replicas before compression, and the nodes needed. A table is flagged as large if a "
-	  "partition exceeds 100000 rows or 100 MB. It is flagged as near if partitions that are "
-	  "stored together would overfill one database node. N may be written as 1e9.",
+	  "replicas before compression, and the nodes needed. A table gets the flag 'large' if a "
+	  "partition exceeds 100000 rows or 100 MB. It gets the flag 'near' if its partitions "
+	  "have such close tokens that one database node would have to store too many. N may be "
+	  "written as 1e9.",
 	  cmd_model, .takes = TAKES_JSON,
 	  .options = { { "pins", "N", "Number of live pins. Default: 1e9." },
 		       { "peers", "N", "Number of Kubo nodes. Default: 300." },
@@ -591,8 +592,9 @@ const struct command commands[] = {
 	{ "status", "", "Show the server's health and the owner's usage.", NULL, cmd_status,
 	  TO_SERVER },
 	{ "slo", "", "Show the service level objectives over the last 30 minutes.",
-	  "The objectives cover pin latency, assignment latency, drift and hot prefixes. The "
-	  "server keeps the history in memory, so a restart clears it. Requires an admin key.",
+	  "The objectives cover pin latency, assignment latency, missing or surplus copies, and "
+	  "load that concentrates on one group of CIDs. The server keeps the history in memory, "
+	  "so a restart clears it. Requires an admin key.",
 	  cmd_slo, TO_SERVER,
 	  .options = { { "check", NULL, "Exit with status 1 if an objective is breached." } } },
 	{ "drift", "", "List missing and surplus copies.",
@@ -609,10 +611,12 @@ const struct command commands[] = {
 	{ "rebalance", "", "Move copies to even out the nodes.", NULL, cmd_rebalance, TO_SERVER,
 	  .options = { { "dry-run", NULL, "Only count the copies that would move." },
 		       { "force", NULL, "Bypass the mass-unpin guard." } } },
-	{ "buckets", "", "Show how evenly CIDs and events are spread, busiest prefix first.",
-	  "Groups by mh_prefix, the first two hex digits of a keyed hash of the CID. CID counts "
-	  "come from the last full sweep and events from the last few minutes, each with its ratio "
-	  "to the mean. NORMAL is false if a count exceeds normal statistical variation.",
+	{ "buckets", "", "Show how evenly CIDs and pin activity are spread over groups of CIDs.",
+	  "A group, or mh_prefix, is the first two hex digits of a keyed hash of the CID. The "
+	  "busiest comes first. CID counts are from the last periodic check of all CIDs. Events "
+	  "are the requests, assignments, status changes and expiries of the last few minutes. "
+	  "Each has its ratio to the mean. NORMAL is false if a count exceeds normal statistical "
+	  "variation.",
 	  cmd_buckets, TO_SERVER,
 	  .options = { { "bits", "8|16",
 			 "Prefix length; 16 bits give 65536 prefixes. Default: 8." },

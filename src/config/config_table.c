@@ -287,7 +287,8 @@ const struct option_row option_rows[] = {
 	    .help = "URL at which the other servers of a cluster reach this one. If empty, that of "
 		    "the listener, with the host name instead of 0.0.0.0."),
 	DURATION("cluster.lease", cluster.lease_us, "10s", "500ms", "1h",
-		 "Time without renewal after which a server counts as dead and its shards move."),
+		 "Time without a lease renewal after which a server counts as dead, and the other "
+		 "servers take over its share of the CIDs."),
 
 	ROW("nats.urls", LIST, nats.urls, "", .check = check_nats_url,
 	    .help = "NATS servers with JetStream that carry bus messages. If empty, gRPC does."),
@@ -375,9 +376,11 @@ const struct option_row option_rows[] = {
 	DURATION("planner.poll", planner.poll_us, "1s", "1ms", "1h",
 		 "Interval at which the planner polls the store for due work."),
 	DURATION("planner.sweep_interval", planner.sweep_us, "6h", "10ms", "30d",
-		 "Time from the end of one full sweep to the start of the next."),
+		 "Pause between two sweeps. A sweep checks every CID in the store and repairs its "
+		 "placement and indexes."),
 	DURATION("planner.sweep_pause", planner.pace_us, "20ms", "0s", "1m",
-		 "Pause between two batches of a sweep, to leave capacity for requests."),
+		 "Pause between two batches of the periodic check of all CIDs, to leave capacity "
+		 "for requests."),
 	INT("planner.batch", planner.batch, "32", "1", "10000",
 	    "CIDs reconciled and written per batch. Larger batches delay other writes."),
 	DURATION("planner.republish", planner.republish_us, "1m", "1ms", "24h",
@@ -392,8 +395,8 @@ const struct option_row option_rows[] = {
 	SIZE("planner.keep_free", planner.keep_free, "1GiB", "0", NULL,
 	     "Space to leave free on every peer."),
 	INT("planner.guard_permille", planner.guard_permille, "10", "0", "1000",
-	    "Mass-unpin guard: maximum unpins without a removal, expiry or drain, per 1,000 CIDs "
-	    "reconciled in a window."),
+	    "Safety limit on unpins that were not caused by a pin's removal or expiry, or by "
+	    "draining a node: at most so many per 1,000 CIDs checked within planner.guard_window."),
 	INT("planner.guard_min", planner.guard_min, "100", "0", "1000000000",
 	    "Mass-unpin guard: number of such unpins that is always allowed per window."),
 	DURATION("planner.guard_window", planner.guard_window_us, "10m", "1ms", "24h",
@@ -501,8 +504,8 @@ const struct option_row option_rows[] = {
 	ROW("auth.oidc.owner_claim", TEXT, auth.oidc.owner_claim, "",
 	    .help = "Claim whose values owner_map translates."),
 	ROW("auth.oidc.default_role", TEXT, auth.oidc.default_role, "",
-	    .help = "Role for its own owner of a user without a mapped one: viewer, pinner, "
-		    "owner-admin, billing or auditor."),
+	    .help = "Role that a user gets for their own owner if role_map gives none: viewer, "
+		    "pinner, owner-admin, billing or auditor."),
 	ROW("auth.oidc.roles_claims", LIST, auth.oidc.roles_claims, "",
 	    .help = "Claims whose values role_map translates, such as realm_access.roles or "
 		    "groups."),
@@ -515,8 +518,8 @@ const struct option_row option_rows[] = {
 	    .help = "Values of acr or amr that prove a second factor. If set, sessions and "
 		    "sensitive actions need one."),
 	ROW("auth.oidc.issuers", TEXT, auth.oidc.issuers, "", .json = true,
-	    .help = "More issuers: a JSON list of objects with the members issuer to step_up "
-		    "above."),
+	    .help = "Further OIDC issuers, as a JSON list. Each object takes the same settings as "
+		    "the auth.oidc options for the first issuer, such as issuer and audience."),
 	DURATION("auth.oidc.refresh", auth.oidc.refresh_us, "10m", "1s", "24h",
 		 "How often the keys of each issuer are fetched."),
 	DURATION("auth.oidc.cooldown", auth.oidc.cooldown_us, "30s", "1s", "1h",
@@ -560,8 +563,8 @@ const struct option_row option_rows[] = {
 	DURATION("billing.check", billing.settings.check_us, "15m", "100ms", "12h",
 		 "How often each unpaid invoice is checked with its payment provider."),
 	DURATION("billing.timeout", billing.settings.timeout_us, "20s", "100ms", "5m",
-		 "Timeout of a call to a payment provider. After a crash, an invoice waits ten "
-		 "times as long."),
+		 "Timeout of a call to a payment provider. If a process crashes while it works on "
+		 "an invoice, that work resumes after ten times this timeout."),
 	ROW("billing.ca_file", PATH, billing.ca_file, "",
 	    .help = "Certificate authorities for payment providers and webhooks, in place of the "
 		    "system's."),

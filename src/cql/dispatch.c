@@ -129,8 +129,10 @@ static bool read_values(struct cql *db, const struct cql_batch_item *item, struc
 				key[k] = value;
 	}
 	if (in.bad || wire_left(&in) > 0)
-		return err_set(err, ERR_INVALID, "the buffer does not hold exactly %u values: %.*s",
-			       item->n_values, SLICE_FMT(s->text));
+		return err_set(
+			err, ERR_INVALID,
+			"the statement's bound values are malformed or are not exactly %u: %.*s",
+			item->n_values, SLICE_FMT(s->text));
 	db->key.len = 0;
 	if (s->told.n_key == 0 || !cql_partition_key(key, s->told.n_key, &db->key))
 		return true;
@@ -162,7 +164,8 @@ static bool read_call(struct cql *db, struct cql_call *call, struct err *err)
 	struct place first = { 0 };
 
 	if (call->timestamp_us < 0)
-		return err_set(err, ERR_INVALID, "timestamp_us is before 1970");
+		return err_set(err, ERR_INVALID,
+			       "the statement's write time (timestamp_us) is before 1970");
 	for (unsigned i = 0; i < count_items(call); i++) {
 		struct cql_batch_item item = item_of(call, i);
 		struct place place = { 0 };

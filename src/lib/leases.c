@@ -91,8 +91,9 @@ void leases_release(struct pinfold_state *s)
 bool leases_allow_read(const struct pinfold_state *s, struct pinfold_call *call)
 {
 	return call_continues(call) &&
-	       (!s->lost || err_set(&call->err, ERR_UNAVAILABLE,
-				    "another process took over the keyspace; stop this ipfs-cluster peer"));
+	       (!s->lost ||
+		err_set(&call->err, ERR_UNAVAILABLE,
+			"another process took over the keyspace; stop this ipfs-cluster peer"));
 }
 
 bool leases_allow_write(void *state, struct err *err)
@@ -102,7 +103,8 @@ bool leases_allow_write(void *state, struct err *err)
 
 	if (s->lost)
 		return err_set(err, ERR_UNAVAILABLE,
-			       "another process took over the keyspace, so this one can no longer write; restart it");
+			       "another process took over the keyspace, so this one can no longer "
+			       "write; restart it");
 	return s->numbered_at == 0 ||
 	       (now - s->leased_at < s->config.store.scylla.lease_us &&
 		now - s->numbered_at < INSTANCE_LEASE_US / 2) ||

@@ -82,7 +82,8 @@ static bool check_owner(const struct owner_row *o, struct err *err)
 		return err_set(err, ERR_INVALID, "The owner has an invalid name.");
 	return ((pin_replicas_ok(o->rf_min, o->rf_max) || (o->rf_min == 0 && o->rf_max == 0)) &&
 		is_time(o->ttl_us) && is_time(o->ttl_max_us) && is_time(o->updated_at)) ||
-	       err_set(err, ERR_INVALID, "The owner has an invalid replica count or time.");
+	       err_set(err, ERR_INVALID,
+		       "An imported owner has an invalid default replica count or time to live.");
 }
 
 static bool check_key(const struct api_key *k, struct err *err)

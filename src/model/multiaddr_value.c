@@ -326,7 +326,8 @@ static bool check_garlic32(struct slice bytes, struct err *err)
 	if (bytes.len == GARLIC32_HASH ||
 	    (bytes.len >= GARLIC32_BLIND && bytes.len <= MULTIBASE_BYTES_MAX))
 		return true;
-	return err_set(err, ERR_INVALID, "the address has %zu bytes; it must have %d, or %d to %d",
+	return err_set(err, ERR_INVALID,
+		       "the address in this multiaddr has %zu bytes; it must have %d, or %d to %d",
 		       bytes.len, GARLIC32_HASH, GARLIC32_BLIND, MULTIBASE_BYTES_MAX);
 }
 

@@ -482,13 +482,13 @@ static bool tell_workers(struct replanner *r, const struct look *looks, size_t n
 static void log_guarded(struct replanner *r)
 {
 	if (!r->guard.told && r->restored)
-		log_warn(
-			"the store was restored, so copies that no request explains are held back; "
-			"list them with `pinfold drift --held-back`");
+		log_warn("the store was restored from a backup, so content on the nodes that has "
+			 "no pin in the store is kept for now; list it with `pinfold drift "
+			 "--held-back`");
 	else if (!r->guard.told)
-		log_warn("the mass-unpin guard holds copies back: removing them exceeds %u "
-			 "permille of "
-			 "the CIDs checked, or %u; list them with `pinfold drift --held-back`",
+		log_warn("the mass-unpin guard holds copies back: removing them would exceed both "
+			 "%u per 1,000 CIDs checked and %u copies; list them with `pinfold drift "
+			 "--held-back`",
 			 r->policy.guard.permille, r->policy.guard.least);
 	r->guard.told = true;
 }

@@ -48,8 +48,9 @@ static void follow(struct server *s, const struct members_view *view)
 	role_thread_knock(s->reconciler_thread);
 	role_thread_knock(s->ttl_thread);
 	if (shards)
-		log_info("the cluster has %u server%s; this one owns shards %d to %d", servers,
-			 servers == 1 ? "" : "s", __builtin_ctzll(shards),
+		log_info("the cluster has %u server%s; the CIDs are divided into 64 shards, and "
+			 "this server handles shards %d to %d",
+			 servers, servers == 1 ? "" : "s", __builtin_ctzll(shards),
 			 63 - __builtin_clzll(shards));
 }
 

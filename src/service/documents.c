@@ -20,7 +20,8 @@ static bool decode(const struct document *row, json_t **out, struct err *err)
 	json_t *body = json_loadb((const char *)row->body.ptr, row->body.len, 0, NULL);
 
 	if (!json_is_object(body))
-		return err_set(err, ERR_CORRUPT, "a stored %.*s document is not a JSON object",
+		return err_set(err, ERR_CORRUPT,
+			       "a %.*s record in the store is damaged: it is not a JSON object",
 			       SLICE_FMT(row->kind));
 	*out = TAKE(body);
 	return true;

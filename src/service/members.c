@@ -212,7 +212,8 @@ static bool release_dead(struct members *m, const struct lease *leases[MEMBERS_M
 		if (!swap(m, no, &leases[no], false, mem, err))
 			return false;
 		if (!leases[no])
-			log_warn("server %.*s did not renew its lease; moving its shards",
+			log_warn("server %.*s did not renew its lease; the other servers take over "
+				 "its CIDs",
 				 SLICE_FMT(address_of(lease)));
 	}
 	return true;

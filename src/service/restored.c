@@ -24,9 +24,9 @@ static bool put(struct store *store, int64_t at_us, struct err *err)
 		if (done)
 			return store_sync(store, store_mark(store), err);
 	}
-	return err_set(
-		err, ERR_UNAVAILABLE,
-		"the store's record of a restore from backup was changed concurrently; retry");
+	return err_set(err, ERR_UNAVAILABLE,
+		       "cannot update the store's restored-from-backup marker, because another "
+		       "process changed it at the same time; retry");
 }
 
 bool restored_mark(struct store *store, int64_t now_us, struct err *err)

@@ -39,7 +39,7 @@ static bool load(const struct secrets_options *o, struct keyring *out, struct er
 		     : !read_vault(o, mem, &text, err))
 		return false;
 	if (!json_parse(text, &(struct json_limits){ 0 }, &doc, &quoting))
-		return err_set(err, ERR_INVALID, "the content is not valid JSON");
+		return err_set(err, ERR_INVALID, "the secrets are not valid JSON");
 	root = json_root(doc);
 	if (!*o->file)
 		root = json_object_get(root, "data");

@@ -17,9 +17,9 @@ bool store_append(struct store *store, const struct event_row *rows, size_t n, s
 	for (size_t i = 0; i < n; i++) {
 		if (rows[i].stream.len == 0 || rows[i].shard >= EVENT_SHARDS || rows[i].at < 0)
 			return err_set(err, ERR_INVALID,
-				       "invalid event log entry: it needs a stream name, a shard "
-				       "below %d and a time from 1970 on (shard %u, time %" PRIi64
-				       ")",
+				       "cannot append an audit, usage or webhook record: it needs "
+				       "a log name, a partition number below %d and a time from "
+				       "1970 on (partition %u, time %" PRIi64 ")",
 				       EVENT_SHARDS, rows[i].shard, rows[i].at);
 		keyed[i] = rows[i];
 		keyed[i].hour = hour_of(rows[i].at);

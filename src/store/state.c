@@ -437,7 +437,8 @@ static bool put_renamed(struct state_batch *b, struct slice cid, struct cluster_
 
 	if (pin->cid.len > 0) {
 		err_set(&why, ERR_INVALID,
-			"an imported entry's key and the pin inside it have different CIDs; using the CID of the key");
+			"an imported entry's key and the pin inside it have different CIDs; using "
+			"the CID of the key");
 		tell(b, cid, true, &why);
 	}
 	pin->cid = cid;

@@ -144,7 +144,8 @@ class Peers(servers.Story):
         pinfold.cli("store", "import", *store, "--take", *(f"--kubo={k.url}" for k in kubos),
                     stdin=pinfold.cli("store", "export", *store, **offline).stdout, **offline)
         pinfold.start()
-        until(lambda: {r["pin"]["cid"] for r in pinfold.ask("GET", "/pins").json["results"]} == {old, new, late, single},
+        kept = {old, new, late, single}
+        until(lambda: {r["pin"]["cid"] for r in pinfold.ask("GET", "/pins").json["results"]} == kept,
               "Pinfold reports the pins as pinned")
         self.assertEqual([k.has(single) for k in kubos], [False, True, False])
         pinfold.cli("migrate", "finish")

@@ -93,7 +93,8 @@ bool nats_republish(struct nats_connection *c, const struct dead_letter *letter,
 
 	if (!nats_parse_subject(letter->subject, &topic, &key) || strpbrk(letter->subject, " \t*>"))
 		return err_set(err, ERR_INVALID,
-			       "dead letter %llu has no subject of Pinfold; drop it",
+			       "dead letter %llu was not published on one of Pinfold's NATS "
+			       "subjects; drop it",
 			       (unsigned long long)letter->number);
 	ack = nats_api_call(c,
 			    &(struct nats_outgoing){ letter->subject, NULL, headers, letter->body },

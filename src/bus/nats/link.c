@@ -299,11 +299,15 @@ static bool deliver(struct nats_link *l, natsMsg *raw, enum bus_topic topic, uin
 	if (!bus_json_read(nats_body(raw), l->mem, &msg, err))
 		return false;
 	if (strcmp(nats_header(raw, NATS_STORE_HEADER), l->options.store_id) != 0)
-		return err_set(err, ERR_INVALID, "the %s header does not name this store",
+		return err_set(err, ERR_INVALID,
+			       "the message is from another Pinfold installation: its %s header "
+			       "has a different store id",
 			       NATS_STORE_HEADER);
 	/* Permissions restrict a worker by subject, so the body must agree with it. */
 	if (msg.topic != topic || strcmp(nats_subject(&msg, key, l->mem), subject) != 0)
-		return err_set(err, ERR_INVALID, "the type or peer does not match the subject");
+		return err_set(err, ERR_INVALID,
+			       "the message's type or node does not match the NATS subject that it "
+			       "was published on");
 	return l->options.deliver(l->options.ctx, &msg, err);
 }
 

@@ -595,7 +595,9 @@ static enum check_result check_stripes(struct checking *c, struct err *err)
 	c->told = "an owner's stripe count is stored and read back";
 	if (stripes.count == 4)
 		return CHECK_OK;
-	err_set(err, ERR_CORRUPT, "4 stripes were stored and %u read", stripes.count);
+	err_set(err, ERR_CORRUPT,
+		"a test row was stored with a stripe count of 4, but %u was read back",
+		stripes.count);
 	return CHECK_FAILED;
 }
 

@@ -185,8 +185,8 @@ static void warn_if_incomplete(const json_t *reply, const char *what)
 	if (json_is_false(json_object_get(reply, "complete")))
 		(void)fprintf(stderr,
 			      "warning: The server started less than planner.guard_window ago, so "
-			      "the %s may be incomplete. A release also removes the held-back "
-			      "copies that are missing from it.\n",
+			      "the %s may be incomplete. `pinfold drift --release` removes all "
+			      "held-back copies, including those that are not shown yet.\n",
 			      what);
 }
 

@@ -244,11 +244,10 @@ enum exit_code cmd_store_restore(struct invocation *in)
 		return offline_failed(&err);
 	print_copied(in, path);
 	fprintf(stderr,
-		"Restored %s from %s. Copies of pins created since the backup are kept until "
-		"`pinfold drift --release` or `pinfold rebalance --force`.\n"
-		"warning: API keys that were revoked or rotated since the backup work again. "
-		"Review "
-		"`pinfold key ls --all-owners` and revoke them again.\n",
+		"Restored %s from %s. Content that was pinned after the backup stays on the nodes "
+		"until you remove it with `pinfold drift --release` or `pinfold rebalance "
+		"--force`.\nwarning: API keys that were revoked or rotated since the backup work "
+		"again. Review `pinfold key ls --all-owners` and revoke them again.\n",
 		path, in->args[0]);
 	return EXIT_DONE;
 }

@@ -184,7 +184,9 @@ static enum exit_code take_results(struct migration *m, const struct flight *f)
 	const char *label = (const char *)f->labels.ptr;
 
 	if (json_array_size(results) != f->n) {
-		fprintf(stderr, "pinfold: The server answered for %zu of %zu pins.\n",
+		fprintf(stderr,
+			"pinfold: The server returned a result for only %zu of %zu pins. Run the "
+			"command again to import the rest.\n",
 			json_array_size(results), f->n);
 		return EXIT_FAILED;
 	}

@@ -157,7 +157,7 @@ static bool deliver(void *agent, const struct bus_msg *msg, struct err *err)
 	struct agent *a = agent;
 
 	if (!bus_topic_per_peer(msg->topic))
-		return err_set(err, ERR_INVALID, "a worker does not take %s",
+		return err_set(err, ERR_INVALID, "a worker cannot handle a bus message of type %s",
 			       bus_topic_name(msg->topic));
 	message_continue_trace(msg, a->options.tracer);
 	bus_local_deliver(a->options.bus, msg, 1);

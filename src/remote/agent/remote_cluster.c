@@ -182,8 +182,9 @@ static bool check_unpins(struct cluster *cluster, uint32_t peer_no, struct unpin
 		return false;
 	if (reply->n_checks != n ||
 	    clock_mono_us(downcast(cluster)->clock) - began > UPLINK_CALL_US)
-		return err_set(err, ERR_TIMEOUT,
-			       "the pre-unpin check came too late or is incomplete");
+		return err_set(
+			err, ERR_TIMEOUT,
+			"the server did not confirm in time that the content may be unpinned");
 	for (size_t i = 0; i < n; i++) {
 		const PbUnpinCheck *result = reply->checks[i];
 

@@ -227,7 +227,9 @@ static bool load_secret(struct hub *hub, struct err *err)
 	    !store_setting(store, fresh.name, mem, &stored, err))
 		return false;
 	if (!stored || stored->value.len != SECRET_LEN)
-		return err_set(err, ERR_CORRUPT, "the setting cluster.secret is damaged");
+		return err_set(err, ERR_CORRUPT,
+			       "the secret that servers use to authenticate each other "
+			       "(cluster.secret in the store's settings table) is damaged");
 	memcpy(hub->secret, stored->value.ptr, SECRET_LEN);
 	return true;
 }

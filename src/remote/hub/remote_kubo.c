@@ -59,7 +59,8 @@ static bool start(struct kubo *kubo, const struct kubo_op *op, uint64_t id, stru
 	};
 	if (!o->call.command) {
 		arena_free(mem);
-		return err_set(err, ERR_INVALID, "%s is not relayed through workers",
+		return err_set(err, ERR_INVALID,
+			       "the Kubo call %s is not supported on nodes of a remote worker",
 			       kubo_kind_name(op->kind));
 	}
 	STAILQ_INSERT_TAIL(&k->operations, o, link);
@@ -154,7 +155,9 @@ static void free_kubo(struct kubo *kubo)
 
 static bool add_node(struct kubo *kubo UNUSED, const struct kubo_node *node UNUSED, struct err *err)
 {
-	return err_set(err, ERR_INVALID, "a client that a worker relays has only one node");
+	return err_set(
+		err, ERR_INVALID,
+		"cannot add a second node to a Kubo connection that goes through a remote worker");
 }
 
 /* A wait ends by itself at its time. */

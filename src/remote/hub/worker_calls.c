@@ -80,7 +80,8 @@ static bool check_report(const PbNodeReport *in, int64_t now_us, struct err *err
 				       "worker's clock");
 	if (strlen(in->url) > TEXT_MAX || strlen(in->agent) > TEXT_MAX ||
 	    strlen(in->down_reason) > TEXT_MAX)
-		return err_set(err, ERR_INVALID, "a text of the report is longer than %d bytes",
+		return err_set(err, ERR_INVALID,
+			       "a text field in the worker's node report is longer than %d bytes",
 			       TEXT_MAX);
 	return check_texts(in->addresses, in->n_addresses, KUBO_ADDRS_MAX, KUBO_ADDR_MAX,
 			   "addresses", err);
@@ -138,7 +139,9 @@ static bool check_page(struct grpc_call *call, const PbPeerQuery *in, struct err
 	if (in->limit == 0 || in->limit > QUERY_LIMIT_MAX)
 		return err_set(err, ERR_INVALID, "limit must be 1 to %d", QUERY_LIMIT_MAX);
 	if (in->bucket > in->last_bucket || in->last_bucket >= PEER_PIN_BUCKETS)
-		return err_set(err, ERR_INVALID, "the buckets must be a range below %d",
+		return err_set(err, ERR_INVALID,
+			       "the worker asked for an invalid range of its pin list; the bounds "
+			       "must be in order and below %d",
 			       PEER_PIN_BUCKETS);
 	return worker_check_peer(call, in->peer, err) &&
 	       (in->cid.len == 0 || check_cid(in->cid, err));
@@ -244,7 +247,7 @@ bool call_owner_limit(struct grpc_call *call, struct err *err)
 	unsigned limit;
 
 	if (!owner_valid(owner))
-		return err_set(err, ERR_INVALID, "the name is not that of an owner");
+		return err_set(err, ERR_INVALID, "the worker sent an invalid owner name");
 	return cluster_owner_bound(cluster_of(call), owner, &limit, err) &&
 	       reply_number(call, limit);
 }

@@ -157,7 +157,8 @@ static bool take_item(struct grpc_call *call, const PbItem *item, struct err *er
 	if (item->kind_case == ITEM_KIND(STATE))
 		return take_state(call, item, err);
 	if (item->kind_case != ITEM_KIND(ANSWER))
-		return err_set(err, ERR_INVALID, "a worker may not send items of kind %d",
+		return err_set(err, ERR_INVALID,
+			       "the worker sent a message of type %d, which only servers may send",
 			       item->kind_case);
 	item->answer->worker = ((const struct worker_caller *)call->caller)->id;
 	if (!hub_take_answer(hub, item->answer) && hub->mesh && item->answer->origin < MEMBERS_MAX)

@@ -427,7 +427,7 @@ static bool repair_all(struct reconciler *r, const struct replan_item *items, si
 		return false;
 	for (size_t i = 0; i < n; i++) {
 		if (wrong[i] > 0)
-			log_warn("sweep repaired %zu derived rows of a CID", wrong[i]);
+			log_warn("the periodic check repaired %zu index rows of a CID", wrong[i]);
 		count_swept(r, wrong[i]);
 	}
 	return true;

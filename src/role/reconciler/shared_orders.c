@@ -44,7 +44,8 @@ static bool swap_orders(struct store *store, const struct orders *orders, bool *
 
 static bool contended(struct err *err)
 {
-	return err_set(err, ERR_UNAVAILABLE, "a sweep was requested concurrently; retry");
+	return err_set(err, ERR_UNAVAILABLE,
+		       "another request to recheck all pins was made at the same time; retry");
 }
 
 bool shared_orders_give(struct store *store, bool rebalance, bool force, struct err *err)

@@ -71,7 +71,9 @@ static bool put(struct sweep_orders *orders, struct slice job, const struct slic
 	if (!store_swap_row(orders->store, TABLE_JOB_CURSOR, old, position ? &row : NULL, &done,
 			    err))
 		return false;
-	return done || err_set(err, ERR_UNAVAILABLE, "a sweep was requested concurrently; retry");
+	return done ||
+	       err_set(err, ERR_UNAVAILABLE,
+		       "another request to recheck all pins was made at the same time; retry");
 }
 
 /* ---- an order -------------------------------------------------------------------- */

@@ -112,7 +112,7 @@ bool dnsaddr_ask(struct slice name, const struct sockaddr_in *server, struct dns
 	struct dnsaddr_query *q;
 
 	if (name.len >= NS_MAXDNAME)
-		return err_set(err, ERR_INVALID, "a name of %zu bytes is too long", name.len);
+		return err_set(err, ERR_INVALID, "a DNS name of %zu bytes is too long", name.len);
 	q = xcalloc(1, sizeof(*q));
 	snprintf(q->name, sizeof(q->name), NAME_PREFIX "%.*s", SLICE_FMT(name));
 	if (server)

@@ -53,7 +53,7 @@ static bool due(const struct node *node)
 
 static void compare_first(struct node *node)
 {
-	log_info("garbage collection on peer %u: checking its pins first", node->peer_no);
+	log_info("garbage collection on peer %s: checking its pins first", node->peer_id);
 	node->gc = GC_COMPARING;
 	node->gc_until = node_mono_us(node) + COMPARING_MAX_US;
 	node->gc_compared_at = 0;
@@ -73,7 +73,7 @@ static bool has_compared(const struct node *node)
 /* Fetches that get something may go on for as long as one without may. */
 static void drain(struct node *node)
 {
-	log_info("garbage collection on peer %u: waiting for its fetches to finish", node->peer_no);
+	log_info("garbage collection on peer %s: waiting for its fetches to finish", node->peer_id);
 	node->gc = GC_DRAINING;
 	node->gc_until = node_mono_us(node) + node->worker->policy.stall_us;
 	node_break_off(node, false);
@@ -81,7 +81,7 @@ static void drain(struct node *node)
 
 static void give_up(struct node *node, const char *why)
 {
-	log_warn("garbage collection on peer %u was skipped: %s", node->peer_no, why);
+	log_warn("garbage collection on peer %s was skipped: %s", node->peer_id, why);
 	node->gc = GC_NONE;
 	node->gc_failed = true;
 	node->gc_at = node_wall_us(node); /* the next one that is due comes later, too */
@@ -140,8 +140,8 @@ void gc_done(struct node *node, const struct kubo_done *done)
 	node->gc_collected = done->outcome == KUBO_OK ? done->collected : 0;
 	node->heartbeat_at = 0; /* its space is news */
 	if (done->outcome == KUBO_OK)
-		log_info("garbage collection on peer %u: %llu blocks removed", node->peer_no,
+		log_info("garbage collection on peer %s: %llu blocks removed", node->peer_id,
 			 (unsigned long long)done->collected);
 	else
-		log_warn("garbage collection on peer %u failed: %s", node->peer_no, done->text);
+		log_warn("garbage collection on peer %s failed: %s", node->peer_id, done->text);
 }

@@ -62,7 +62,7 @@ bool opa_read_reply(struct slice body, struct arena *mem, const char **denied, s
 	const json_t *result, *reason;
 
 	if (!json_parse(body, &(struct json_limits){ 0 }, &doc, err))
-		return err_set(err, ERR_UNAVAILABLE, "its reply is not valid JSON");
+		return err_set(err, ERR_UNAVAILABLE, "OPA's reply is not valid JSON");
 	result = json_object_get(json_root(doc), "result");
 	reason = json_object_get(result, "reason");
 	if (json_is_true(result) || json_is_true(json_object_get(result, "allow")))

@@ -59,7 +59,9 @@ static bool subtract(json_t *invoice, const json_t *earlier, __int128 *total, st
 
 	if (!slice_eq(doc_text(earlier, "currency"), doc_text(invoice, "currency")) ||
 	    !signed_decimal_parse(text, decimals, &amount))
-		return err_set(err, ERR_INVALID, "invoice %.*s is in another currency",
+		return err_set(err, ERR_INVALID,
+			       "cannot subtract the earlier invoice %.*s, because the month's "
+			       "price now has a different currency",
 			       SLICE_FMT(number));
 	amount = -amount;
 	*total += amount;

@@ -183,7 +183,9 @@ bool usage_replay(const struct documents *docs, struct slice owner, struct usage
 	query.from_us = json_integer_value(json_object_get(opening, "at"));
 	if (opening && (!decimal_parse(doc_text(opening, "bytes"), 0, &bytes[0]) ||
 			!decimal_parse(doc_text(opening, "replica_bytes"), 0, &bytes[1])))
-		return err_set(err, ERR_CORRUPT, "an opening balance is malformed");
+		return err_set(err, ERR_CORRUPT,
+			       "the stored record of the owner's usage at the start of metering is "
+			       "damaged");
 	if (opening && start->day == 0 && query.from_us <= query.until_us)
 		add_change(&r, query.from_us, bytes);
 	add_change(&r, 0, start->bytes);

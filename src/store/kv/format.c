@@ -273,19 +273,23 @@ bool format_read_key(enum table table, struct slice key, struct arena *mem, void
 	for (unsigned i = 0; i < schema->n_key; i++)
 		if (!take_key_column(&schema->columns[i], &in, mem, row) ||
 		    !column_allows(&schema->columns[i], row))
-			return err_set(err, ERR_CORRUPT, "key of %s: %s is truncated or malformed",
-				       schema->name, schema->columns[i].name);
+			return err_set(
+				err, ERR_CORRUPT,
+				"damaged row key in table %s: column %s is truncated or malformed",
+				schema->name, schema->columns[i].name);
 	*group = 0;
 	if (schema->n_groups > 1) {
 		if (in.len == 0 || in.ptr[0] < 1 || in.ptr[0] > schema->n_groups)
-			return err_set(err, ERR_CORRUPT, "damaged key of %s: unknown column group",
+			return err_set(err, ERR_CORRUPT,
+				       "damaged row key in table %s: it refers to an unknown part "
+				       "of the row",
 				       schema->name);
 		*group = in.ptr[0];
 		in = SLICE_OF(in.ptr + 1, in.len - 1);
 	}
 	if (in.len > 0)
-		return err_set(err, ERR_CORRUPT, "key of %s: %zu bytes too many", schema->name,
-			       in.len);
+		return err_set(err, ERR_CORRUPT, "damaged row key in table %s: %zu bytes too many",
+			       schema->name, in.len);
 	return true;
 }
 
@@ -541,7 +545,8 @@ bool format_read_value(enum table table, uint8_t group, struct slice value, stru
 	unsigned last = 0;
 
 	if (value.len == 0)
-		return err_set(err, ERR_CORRUPT, "value of %s: empty", schema->name);
+		return err_set(err, ERR_CORRUPT, "damaged row in table %s: its value is empty",
+			       schema->name);
 	if (value.ptr[0] != FORMAT_VALUE_VERSION)
 		return err_set(err, ERR_CORRUPT,
 			       "value of %s: version %u, but this program supports version %u",
@@ -552,10 +557,10 @@ bool format_read_value(enum table table, uint8_t group, struct slice value, stru
 
 		in = SLICE_OF(in.ptr + 1, in.len - 1);
 		if (tag <= last || tag > TAG_MAX || !take_sized(&in, &bytes))
-			return err_set(
-				err, ERR_CORRUPT,
-				"damaged value of %s: truncated or malformed at column tag %u",
-				schema->name, tag);
+			return err_set(err, ERR_CORRUPT,
+				       "damaged row in table %s: truncated or malformed at column "
+				       "number %u",
+				       schema->name, tag);
 		last = tag;
 		while (c < end && c->tag < tag)
 			c++;

@@ -251,7 +251,9 @@ static bool report(enum store_mem_fate fate, struct err *err)
 	case FATE_FAIL:
 		return err_set(err, ERR_UNAVAILABLE, "mem: not enough replicas");
 	case FATE_KILLED:
-		return err_set(err, ERR_CANCELED, "mem: this instance was killed");
+		return err_set(err, ERR_CANCELED,
+			       "the in-memory store refused the call, because a test simulated a "
+			       "crash of this process");
 	}
 	assert(!"a fate");
 	return false;

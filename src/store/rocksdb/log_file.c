@@ -393,7 +393,7 @@ bool log_file_numbers(struct slice file, struct log_numbers *out, struct err *er
 		if (f.there[i] && f.log[i] < oldest)
 			oldest = f.log[i];
 	if (oldest == UINT64_MAX)
-		return err_set(err, ERR_CORRUPT, "the MANIFEST has no records");
+		return err_set(err, ERR_CORRUPT, "RocksDB's MANIFEST file is empty or damaged");
 	*out = (struct log_numbers){ .needed = oldest, .kept = f.kept };
 	return true;
 }

@@ -67,7 +67,8 @@ static bool look(struct statements *s, enum cql_consistency serial, enum table t
 	out->has_turn = !cql_is_null(cells[at]);
 	return cql_get_int(cells[at], &out->turn) ||
 	       err_set(err, ERR_CORRUPT,
-		       "table %s: the compare-and-set token of a row is not a number",
+		       "damaged row in table %s: its version column, used for conditional writes, "
+		       "is not a number",
 		       schema->name);
 }
 

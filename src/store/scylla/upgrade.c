@@ -103,7 +103,8 @@ static bool discard_copy(struct upgrade *u, struct err *err)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const char *keyspace = u->options->keyspace;
 
-	log_info("the earlier copy is out of date; starting again");
+	log_info("the tables that an earlier upgrade attempt copied are out of date; copying them "
+		 "again");
 	for (unsigned t = 0; t < OLD_TABLES; t++)
 		if (!note_set(u->db, keyspace, NOTE_UPGRADE_COPIED + t, 0, err) ||
 		    !note_set(u->db, keyspace, NOTE_UPGRADE_VERIFIED + t, 0, err))

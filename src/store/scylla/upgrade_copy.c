@@ -57,7 +57,8 @@ static bool find_fields(struct scanner *s, struct err *err)
 	if (!tables_columns(scan->db, scan->keyspace, s->schema->name, s->mem, &old, err))
 		return false;
 	if (old.n == 0)
-		return err_set(err, ERR_CORRUPT, "the table does not exist");
+		return err_set(err, ERR_CORRUPT,
+			       "a table that the upgrade must copy does not exist");
 	assert(s->schema->n_columns < COLUMNS_MAX);
 	for (unsigned i = 0; i < s->schema->n_columns; i++) {
 		const struct column *c = &s->schema->columns[i];
@@ -200,7 +201,8 @@ static bool take_row(struct scanner *s, const struct slice *cells, struct err *e
 	int64_t token = 0;
 
 	if (!cql_get_int(*cells++, &token))
-		return err_set(err, ERR_CORRUPT, "a token is not a number");
+		return err_set(err, ERR_CORRUPT,
+			       "the database returned a partition token that is not a number");
 	if (s->rows > 0 && token != s->token)
 		end_partition(s, s->token);
 	s->token = token;

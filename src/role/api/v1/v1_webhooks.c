@@ -168,7 +168,9 @@ bool v1_replay_webhook(struct call *c, struct err *err)
 	if (!read_since(c, &from_us, err) || !query_one(c->req->query, "message", c->mem, &id, err))
 		return false;
 	if (id.len == 0 && from_us == -1)
-		return err_set(err, ERR_INVALID, "give a message id, or since");
+		return err_set(
+			err, ERR_INVALID,
+			"a replay needs the parameter message (one id) or since (a start time)");
 	if (!webhook_replay(DOCS(c), endpoint, id, from_us, &n, err))
 		return false;
 	if (n == 0 && id.len > 0)
