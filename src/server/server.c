@@ -573,8 +573,7 @@ static bool build(struct server *s, struct err *err)
 	s->counting.peer_up_us = c->peer.suspect_us;
 	s->policies.health.spares_majority = s->clustered || !c->worker.embedded;
 	if (!usage_open(&(struct documents){ s->store, &s->clock }, err))
-		log_err(LOG_WARN, err,
-			"cannot record opening balances; the next start tries again");
+		log_err(LOG_WARN, err, "cannot start metering the existing pins; retrying");
 	s->watch = peer_watch_new(&s->policies.health, &s->clock);
 	s->reservations = reservations_new(s->store, &s->clock);
 	s->throttles = throttles_new(s->store, &s->clock);

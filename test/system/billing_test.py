@@ -12,7 +12,7 @@ from fractions import Fraction
 
 import servers
 from payments import ask, issue, restart_on
-from servers import Pinfold, cid_of, until
+from servers import Pinfold, cid_of, stays, until
 
 GIB_MONTH = 2**30 * 30 * 86400
 
@@ -73,6 +73,36 @@ class Billing(servers.Story):
             reply = p.ask("GET", url, key=key, headers=headers).json
             row = reply[query["root_selector"]][0] if query["root_selector"] else reply
             self.assertLessEqual({column["selector"] for column in query["columns"]}, set(row), url)
+
+    def test_an_owner_whose_month_cannot_be_closed_is_retried_alone(self):
+        p = self.server()
+        restart_on(p, "2031-01-10")
+        for owner in ("acme", "rival"):
+            p.ask("PATCH", f"/v1/owners/{owner}", {"max_pins": 5})
+        for name, currency in (("default", "USD"), ("euro", "EUR")):
+            p.cli(
+                "price",
+                "set",
+                name,
+                "--currency",
+                currency,
+                "--rate",
+                "1",
+                "--minimum",
+                "5",
+                "--effective",
+                "2031-01-01",
+            )
+        p.cli("price", "assign", "euro", "--owner", "acme")
+        restart_on(p, "2031-02-02")
+        until(lambda: "the currency changes on 2031-01-10" in p.log.read_text(), "the conflict is logged")
+        [invoice] = until(lambda: ask(p, "invoice", "ls", owner="rival"), "the other owner is invoiced")
+        ask(p, "invoice", "void", invoice["number"], owner="rival")
+        p.cli("price", "assign", "euro", "--owner", "acme", "--effective", "2031-01-01")
+        p.stop()
+        p.start()
+        self.assertEqual(until(lambda: ask(p, "invoice", "ls"), "it is invoiced now")[0]["currency"], "EUR")
+        stays(lambda: len(ask(p, "invoice", "ls", owner="rival")) == 1, "the void invoice is not replaced", 1)
 
     def test_replicas_are_metered_on_a_cluster_store(self):
         scylla = servers.FakeScylla("--nodes", 1)

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Payments on a real EVM node."""
 
+import datetime
 import json
 from fractions import Fraction
 
 import servers
-from payments import ask, await_payment, issue, server, start_tool
+from payments import MINIMUM, ask, await_payment, invoice_of, issue, restart_on, server, start_tool
 from servers import stays, until
 
 TRANSFER = "ddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef"
@@ -32,7 +33,7 @@ class Evm(servers.Story):
         return reply["result"]
 
     def setUp(self):
-        anvil, self.port = start_tool("anvil")
+        anvil, self.port = start_tool("anvil", "--balance", "1000000")
         self.addCleanup(servers.end_process, anvil)
         self.payer, self.stranger = self.rpc("eth_accounts")[:2]
         for token in (TOKEN, OTHER_TOKEN):
@@ -98,6 +99,32 @@ class Evm(servers.Story):
         second = self.transfer(self.payer, amount)
         self.rpc("anvil_mine", "0x2")
         self.assertEqual(await_payment(invoices[0], "paid")["payment"]["transaction"], second)
+
+    def test_a_transfer_goes_to_the_oldest_invoice_even_if_that_was_voided(self):
+        first = self.invoice("acme", "USDC")
+        amount = int(Fraction(first()["total"]) * 10**6)
+        doubled = str(2 * MINIMUM)
+        self.p.cli(
+            "price", "set", "evm-USDC", "--currency", "USDC", "--rate", "0", "--minimum", doubled, "--provider", "evm"
+        )
+        number = ask(self.p, "invoice", "issue")[0]["number"]
+
+        def second():
+            return invoice_of(self.p, "acme", number)
+
+        self.assertEqual(await_payment(second, "open")["payment"]["amount"], str(amount))
+        sent = self.transfer(self.payer, amount)
+        ask(self.p, "invoice", "void", first()["number"])
+        self.assertIn("not yet confirmed", self.p.cli("invoice", "issue", "--owner", "acme", code=1).stderr)
+        self.rpc("anvil_mine", "0x2")
+        self.assertEqual(await_payment(first, "paid")["payment"]["transaction"], sent)
+        self.assertEqual((first()["status"], await_payment(second, "open")["status"]), ("paid", "issued"))
+
+    def test_a_node_that_is_behind_confirms_nothing(self):
+        invoice = self.invoice("acme", "USDC")
+        self.p.stop()
+        restart_on(self.p, datetime.datetime.now(datetime.UTC).date() + datetime.timedelta(2))
+        await_payment(invoice, "unknown")
 
     def test_a_native_transfer_pays_unless_it_was_reverted(self):
         invoice = self.invoice("acme", "ETH")

@@ -17,6 +17,7 @@ import servers
 from servers import until
 
 SKEW_CLOCK = os.environ.get("SKEW_CLOCK", str(servers.ROOT / "build/test/lib/libskew_clock.so"))
+MINIMUM = 377580  # a whole amount for each day of any month
 FAST = {"billing_poll": "200ms", "billing_check": "300ms", "webhooks_retry": "200ms", "origins_allow": "127.0.0.1/32"}
 
 
@@ -54,7 +55,18 @@ def issue(p, owner, provider, currency="USD", *options):
     """Issues an invoice of a minimum charge, and returns a function that reads it."""
     name = f"{provider}-{currency}"
     p.cli(
-        "price", "set", name, "--currency", currency, "--rate", "0", "--minimum", "31", "--provider", provider, *options
+        "price",
+        "set",
+        name,
+        "--currency",
+        currency,
+        "--rate",
+        "0",
+        "--minimum",
+        str(MINIMUM),
+        "--provider",
+        provider,
+        *options,
     )
     p.cli("price", "assign", name, "--owner", owner)
     number = ask(p, "invoice", "issue", owner=owner)[0]["number"]

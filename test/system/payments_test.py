@@ -134,6 +134,18 @@ class Stripe(servers.Story):
         until(lambda: ask(p, "invoice", "ls")[1]["status"] == "paid", "the second is paid")
         self.assertEqual(len(self.stripe.customers), 1)
 
+    def test_an_invoice_that_is_sent_late_gets_its_whole_term(self):
+        p = self.start()
+        restart_on(p, "2031-01-01")
+        invoice, key = issue(p, "acme", "stripe"), p.owner_key("acme", "read")
+        self.assertIn("email", await_payment(invoice, "unknown")["payment"]["error"])
+        p.cli("role", "add", "key:" + key.split("_")[2], "billing", "--owner", "acme")
+        self.assertEqual(p.ask("GET", "/v1/invoices", key=key).json["invoices"][0]["payment"], {"status": "unknown"})
+        restart_on(p, "2031-01-25")
+        set_email(p, "acme")
+        sent = await_payment(invoice, "open")
+        self.assertEqual((sent["status"], sent["due"]), ("issued", "2031-02-08"))
+
     def test_a_void_invoice_is_replaced(self):
         self.void_and_replace()
 

@@ -11,16 +11,17 @@ struct run {
 	struct month month;
 	const char *cursor; /* the member of the metering document that records the progress */
 	int64_t from, to;
-	bool incomplete; /* an owner's data could not be read */
+	bool incomplete; /* an owner failed, and is tried again in the next step */
 };
 
-/* One owner with unreadable data does not hold up the others. */
+/* One owner with unreadable data or conflicting prices does not hold up the others. */
 static bool go_on_after(struct run *run, bool ok, struct err *err)
 {
-	if (!ok && !store_unreadable(err))
+	if (!ok && !store_unreadable(err) && err->code != ERR_INVALID)
 		return false;
 	if (!ok)
-		log_err(LOG_ERROR, err, "cannot compute usage");
+		log_err(LOG_ERROR, err,
+			"cannot compute an owner's usage or monthly invoice; retrying");
 	run->incomplete |= !ok;
 	return !atomic_load(run->role->stopping) || err_set(err, ERR_CANCELED, "shutting down");
 }
@@ -31,14 +32,13 @@ static bool invoice_owner(const struct documents *docs, struct slice owner, void
 	CLEANUP(json_decref) json_t *invoice = NULL;
 	struct run *run = ctx;
 	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
+	bool ok = invoices_close_month(docs, owner, run->month, &invoice, err);
 
-	if (invoices_next(docs, owner, run->month, true, &invoice, err)) {
+	if (invoice) {
 		log_info("issued invoice %s", doc_string(invoice, "number"));
 		run->role->invoice_changed(run->role->ctx, invoice);
-	} else if (err->code == ERR_INVALID) {
-		log_info("no monthly invoice: %s", err->text);
 	}
-	return go_on_after(run, invoice || err->code == ERR_INVALID, err);
+	return go_on_after(run, ok, err);
 }
 
 static bool roll_up_owner(const struct documents *docs, struct slice owner, void *ctx,
@@ -94,13 +94,15 @@ bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct e
 	CLEANUP(json_decref) json_t *prices = NULL;
 	bool priced, recorded = true;
 
-	if (!documents_get(&role->docs, metering_name(), &state, err) ||
+	/* A server that could not open the metering at its start left that to be retried here. */
+	if (!usage_open(&role->docs, err) ||
+	    !documents_get(&role->docs, metering_name(), &state, err) ||
 	    !prices_list(&role->docs, &prices, err))
 		return false;
 	priced = json_object_size(prices) > 0;
 	if (priced && !prices_record_fill(&role->docs, &recorded, err))
 		return false;
 	*wait_us = recorded ? STEP_US : role->providers.settings->poll_us;
-	return !state || (close_months(role, state, priced, err) && roll_up(role, state, err)) ||
+	return (close_months(role, state, priced, err) && roll_up(role, state, err)) ||
 	       err->code == ERR_CANCELED;
 }

@@ -29,14 +29,6 @@ static const struct provider *provider_of(const json_t *invoice)
 	return NULL;
 }
 
-static bool is_closed_at_provider(const json_t *invoice)
-{
-	const json_t *payment = json_object_get(invoice, "payment");
-
-	return !provider_of(invoice) || doc_is(payment, "status", "paid") ||
-	       doc_is(payment, "status", "void");
-}
-
 static void record_once(struct work *w, json_t *invoice, const char *state)
 {
 	const json_t *history = json_object_get(invoice, "history");
@@ -47,6 +39,18 @@ static void record_once(struct work *w, json_t *invoice, const char *state)
 	invoice_record(invoice, state, clock_wall_us(w->role->docs.clock));
 }
 
+/* An invoice that is sent late gives the owner as long to pay as any other. */
+static void restart_term(const struct work *w, json_t *invoice)
+{
+	const int64_t today = usage_today(&w->role->docs);
+	int64_t date, due;
+	struct err err;
+
+	if (day_parse(doc_text(invoice, "date"), "date", &date, &err) && date < today &&
+	    day_parse(doc_text(invoice, "due"), "due", &due, &err))
+		doc_set_text(invoice, "due", day_text(today + due - date, w->call.mem));
+}
+
 /* A payment counts even if the invoice was voided meanwhile, so that the next one subtracts it. */
 static void apply_result(struct work *w, json_t *invoice)
 {
@@ -55,6 +59,9 @@ static void apply_result(struct work *w, json_t *invoice)
 
 	doc_set_text(payment, "status", payment_state_name(state));
 	json_object_del(payment, "error");
+	if (doc_text(json_object_get(invoice, "payment"), "id").len == 0 &&
+	    doc_text(payment, "id").len > 0)
+		restart_term(w, invoice);
 	json_object_set_new(invoice, "payment", payment);
 	if (doc_text(payment, "id").len > 0 && state != PAYMENT_VOID)
 		record_once(w, invoice, "sent");
@@ -80,7 +87,7 @@ static enum doc_step update_invoice(void *ctx, struct doc_edit *edit)
 	CLEANUP(json_decref) json_t *before = json_deep_copy(edit->body);
 	struct work *w = ctx;
 
-	if (!is_closed_at_provider(edit->body))
+	if (!invoice_closed_at_provider(edit->body))
 		(*w->error ? apply_error : apply_result)(w, edit->body);
 	if (invoice_overdue_days(edit->body, usage_today(&w->role->docs)) > 0)
 		record_once(w, edit->body, "past_due");
@@ -136,6 +143,7 @@ static bool announce(struct work *w, struct err *err)
 	CLEANUP(json_decref) json_t *endpoints = NULL;
 
 	invoice_present(w->invoice, usage_today(docs));
+	invoice_hide_error(w->invoice);
 	if (w->changed)
 		w->role->invoice_changed(w->role->ctx, w->invoice);
 	if (next >= (int64_t)json_array_size(history))
@@ -169,7 +177,7 @@ static bool advance(struct work *w, struct open_invoice *entry, struct err *err)
 			entry->wait_us = -1;
 		return true;
 	}
-	if ((!is_closed_at_provider(w->invoice) && !call_provider(w, err)) ||
+	if ((!invoice_closed_at_provider(w->invoice) && !call_provider(w, err)) ||
 	    !documents_edit(docs, invoice_name(w->ref), update_invoice, w, err))
 		return false;
 	is_open = doc_is(w->invoice, "status", "issued") && doc_is(w->invoice, "kind", "invoice");
@@ -178,7 +186,7 @@ static bool advance(struct work *w, struct open_invoice *entry, struct err *err)
 	if (!announce(w, err) ||
 	    !collection_review(w->role, w->ref.owner, checked, &more_to_unpin, err))
 		return false;
-	if (!is_open && is_closed_at_provider(w->invoice))
+	if (!is_open && invoice_closed_at_provider(w->invoice))
 		entry->wait_us = -1;
 	else if (w->call.more || more_to_unpin)
 		entry->wait_us = 0;

@@ -3,7 +3,7 @@
  *
  * Each invoice scans the confirmed blocks since its payment request for one transfer of its exact
  * amount from the owner's registered address.  An "evm_transfer" document gives a transfer to one
- * invoice for good.
+ * invoice for good: the owner's oldest that it fits.
  */
 #include <inttypes.h>
 #include <strings.h>
@@ -11,12 +11,14 @@
 #include "auth/ethereum.h"
 #include "billing/money.h"
 #include "role/billing/provider.h"
+#include "service/billing/invoices.h"
 
 #define TRANSFER_TOPIC  "0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef"
 #define DECIMALS_CALL   "0x313ce567"
 #define NATIVE_DECIMALS 18
-#define LOG_BLOCKS      500 /* of one eth_getLogs; nodes limit the range */
-#define FULL_BLOCKS     50  /* read in one call of the provider */
+#define LOG_BLOCKS      500  /* of one eth_getLogs; nodes limit the range */
+#define FULL_BLOCKS     50   /* read in one call of the provider */
+#define LAG_MAX_S       1800 /* of the newest block; beyond it, the node is behind */
 #define REPLY_MAX       ((size_t)32 << 20)
 
 /* Takes over `params`.  *out is NULL for a Filecoin epoch without blocks. */
@@ -131,10 +133,10 @@ static bool create_invoice(struct provider_call *c, struct err *err)
 	    !amount_of(c, token, &amount, err))
 		return false;
 	json_object_update_new(
-		c->payment,
-		json_pack("{sssIsssssss{sIsIsi}}", "id", doc_string(c->invoice, "id"), "chain",
-			  (json_int_t)chain, "from", from, "to", to, "amount", amount, "scan",
-			  "next", (json_int_t)head + 1, "head", (json_int_t)head, "nonce", -1));
+		c->payment, json_pack("{sssIsssssssIs{sIsi}}", "id", doc_string(c->invoice, "id"),
+				      "chain", (json_int_t)chain, "from", from, "to", to, "amount",
+				      amount, "first_block", (json_int_t)head + 1, "scan", "next",
+				      (json_int_t)head + 1, "nonce", -1));
 	doc_set_text(c->payment, "token", token);
 	doc_set_text(c->payment, "url",
 		     *token ? arena_printf(c->mem,
@@ -160,9 +162,46 @@ static bool has_amount(const struct provider_call *c, const json_t *item, const 
 	       doc_is(c->payment, "amount", decimal_text(amount, 0, c->mem));
 }
 
-/* Settles the invoice with a transfer, unless that has paid another. */
-static bool consume(struct provider_call *c, const char *hash, const char *index, struct err *err)
+static bool awaits_the_same(const struct provider_call *c, const json_t *payment, int64_t block)
 {
+	static const char *const names[] = { "from", "to", "token", "amount" };
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (!doc_is(payment, names[i], doc_string(c->payment, names[i])))
+			return false;
+	return doc_int(payment, "chain") == doc_int(c->payment, "chain") &&
+	       doc_int(payment, "first_block") <= block && !doc_is(payment, "status", "paid") &&
+	       !doc_is(payment, "status", "void");
+}
+
+/* Otherwise an owner who pays on time could still fall into debt for the older invoice. */
+static bool yield_to_older(const struct provider_call *c, int64_t block, struct err *err)
+{
+	struct invoice_ref ref = { doc_text(c->invoice, "owner") };
+	CLEANUP(json_decref) json_t *all = NULL;
+
+	if (!invoices_list(c->docs, ref.owner, &all, err))
+		return false;
+	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it)) {
+		ref.number = slice_str(json_object_iter_key(it));
+		if (slice_cmp(ref.number, doc_text(c->invoice, "number")) < 0 &&
+		    awaits_the_same(c, json_object_get(json_object_iter_value(it), "payment"),
+				    block))
+			return open_invoices_wake(c->docs, ref, err) &&
+			       err_set(err, ERR_UNAVAILABLE,
+				       "a transfer also fits the older invoice %.*s, which is "
+				       "checked first",
+				       SLICE_FMT(ref.number));
+	}
+	return true;
+}
+
+/* Settles the invoice with a transfer, which a log or a receipt describes, unless that has paid
+ * another. */
+static bool consume(struct provider_call *c, const json_t *transfer, const char *index,
+		    struct err *err)
+{
+	const char *hash = doc_string(transfer, "transactionHash");
 	const struct doc_name name = { "evm_transfer", doc_text(c->payment, "from"),
 				       slice_str(arena_printf(c->mem, "%" PRId64 " %s %s",
 							      doc_int(c->payment, "chain"), hash,
@@ -170,9 +209,15 @@ static bool consume(struct provider_call *c, const char *hash, const char *index
 	CLEANUP(json_decref)
 	json_t *ours = json_pack("{ss}", "invoice", doc_string(c->invoice, "id"));
 	CLEANUP(json_decref) json_t *stored = NULL;
+	__int128 block;
 
-	if (!documents_create(c->docs, name, ours, 0, &(bool){ false }, err) ||
-	    !documents_get(c->docs, name, &stored, err))
+	if (!*hash || !quantity_parse(doc_text(transfer, "blockNumber"), &block))
+		return err_set(err, ERR_UNAVAILABLE,
+			       "EVM node: a transfer has no hash or block number");
+	if (!documents_get(c->docs, name, &stored, err) ||
+	    (!stored && !(yield_to_older(c, (int64_t)block, err) &&
+			  documents_create(c->docs, name, ours, 0, &(bool){ false }, err) &&
+			  documents_get(c->docs, name, &stored, err))))
 		return false;
 	if (json_equal(ours, stored)) {
 		doc_set_text(c->payment, "transaction", hash);
@@ -209,8 +254,7 @@ static bool scan_logs(struct provider_call *c, int64_t first, int64_t last, stru
 
 		if (!json_is_true(json_object_get(log, "removed")) &&
 		    has_address(c, log, "address", "token") && has_amount(c, log, "data") &&
-		    !consume(c, doc_string(log, "transactionHash"), doc_string(log, "logIndex"),
-			     err))
+		    !consume(c, log, doc_string(log, "logIndex"), err))
 			return false;
 	}
 	return true;
@@ -234,8 +278,7 @@ static bool scan_block(struct provider_call *c, int64_t number, struct err *err)
 			continue;
 		if (!rpc(c, "eth_getTransactionReceipt", json_pack("[s]", doc_string(tx, "hash")),
 			 &receipt, err) ||
-		    (doc_is(receipt, "status", "0x1") &&
-		     !consume(c, doc_string(tx, "hash"), "native", err)))
+		    (doc_is(receipt, "status", "0x1") && !consume(c, receipt, "native", err)))
 			return false;
 	}
 	return true;
@@ -265,23 +308,38 @@ static bool scan_native(struct provider_call *c, json_t *scan, int64_t head, int
 	return true;
 }
 
-static bool get_invoice(struct provider_call *c, struct err *err)
+/* *current is false if the node is behind. */
+static bool read_head(const struct provider_call *c, int64_t *head, bool *current, struct err *err)
 {
-	json_t *scan = json_object_get(c->payment, "scan");
-	const int64_t first = doc_int(scan, "next");
-	int64_t chain, head, confirmed, last;
+	CLEANUP(json_decref) json_t *block = NULL;
+	__int128 number, time;
+	int64_t chain;
 
 	if (!rpc_number(c, "eth_chainId", json_array(), &chain, err) ||
-	    !rpc_number(c, "eth_blockNumber", json_array(), &head, err))
+	    !rpc(c, "eth_getBlockByNumber", json_pack("[sb]", "latest", false), &block, err))
 		return false;
 	if (chain != doc_int(c->payment, "chain"))
 		return err_set(err, ERR_INVALID,
 			       "billing.evm.url is on chain %" PRId64
 			       ", but the invoice is on %" PRId64,
 			       chain, doc_int(c->payment, "chain"));
-	/* A node whose head stands still may be cut off from the chain. */
-	c->state = head > doc_int(scan, "head") ? PAYMENT_OPEN : PAYMENT_UNKNOWN;
-	last = confirmed = head - c->options->settings->evm.confirmations + 1;
+	if (!quantity_parse(doc_text(block, "number"), &number) || number >> 60 ||
+	    !quantity_parse(doc_text(block, "timestamp"), &time))
+		return err_set(err, ERR_UNAVAILABLE,
+			       "EVM node: the latest block has no number or time");
+	*head = (int64_t)number;
+	*current = time >= clock_wall_us(c->docs->clock) / US_PER_S - LAG_MAX_S;
+	return true;
+}
+
+/* Scans some of the confirmed blocks, but none after `end`. */
+static bool scan_blocks(struct provider_call *c, int64_t head, int64_t end, struct err *err)
+{
+	json_t *scan = json_object_get(c->payment, "scan");
+	const int64_t first = doc_int(scan, "next");
+	int64_t last = head - c->options->settings->evm.confirmations + 1;
+
+	last = end = end < last ? end : last;
 	if (doc_text(c->payment, "token").len == 0) {
 		if (!scan_native(c, scan, head, &last, err))
 			return false;
@@ -292,18 +350,43 @@ static bool get_invoice(struct provider_call *c, struct err *err)
 	}
 	if (first <= last)
 		doc_set_int(scan, "next", last + 1);
-	c->more = last < confirmed && c->state != PAYMENT_PAID;
-	if (c->more)
-		c->state = PAYMENT_UNKNOWN;
-	else
-		doc_set_int(scan, "head", head);
+	c->more = last < end && c->state != PAYMENT_PAID;
 	return true;
 }
 
-/* A transfer cannot be prevented; the invoice only stops looking for it. */
-static bool void_invoice(struct provider_call *c, struct err *err UNUSED)
+static bool get_invoice(struct provider_call *c, struct err *err)
 {
-	c->state = PAYMENT_VOID;
+	bool current = false;
+	int64_t head = 0;
+
+	c->state = PAYMENT_UNKNOWN;
+	if (!read_head(c, &head, &current, err) || !scan_blocks(c, head, head, err))
+		return false;
+	if (c->state != PAYMENT_PAID && current && !c->more)
+		c->state = PAYMENT_OPEN;
+	return true;
+}
+
+/* A transfer that was made before the invoice was closed still belongs to it. */
+static bool void_invoice(struct provider_call *c, struct err *err)
+{
+	json_t *scan = json_object_get(c->payment, "scan");
+	bool current = false;
+	int64_t head = 0;
+
+	c->state = scan ? PAYMENT_UNKNOWN : PAYMENT_VOID;
+	if (!scan)
+		return true;
+	if (!read_head(c, &head, &current, err))
+		return false;
+	if (current && !json_object_get(scan, "end"))
+		doc_set_int(scan, "end", head);
+	if (!json_object_get(scan, "end"))
+		return true;
+	if (!scan_blocks(c, head, doc_int(scan, "end"), err))
+		return false;
+	if (c->state != PAYMENT_PAID && doc_int(scan, "next") > doc_int(scan, "end"))
+		c->state = PAYMENT_VOID;
 	return true;
 }
 

@@ -75,7 +75,7 @@ static bool call_method(struct provider_call *c, const char *method, struct err 
 				       method);
 	if (doc_text(reply, "id").len > 0)
 		doc_set_text(c->payment, "id", doc_string(reply, "id"));
-	else if (doc_text(c->payment, "id").len == 0)
+	else if (doc_text(c->payment, "id").len == 0 && c->state != PAYMENT_UNKNOWN)
 		doc_set_text(c->payment, "id", doc_string(c->invoice, "id"));
 	if (doc_text(reply, "url").len > 0)
 		doc_set_text(c->payment, "url", doc_string(reply, "url"));
@@ -94,7 +94,12 @@ static bool get_invoice(struct provider_call *c, struct err *err)
 
 static bool void_invoice(struct provider_call *c, struct err *err)
 {
-	return call_method(c, "VoidInvoice", err);
+	const struct billing_settings *s = c->options->settings;
+	const char *url = doc_is(c->invoice, "provider", "grpc") ? s->external.grpc_url
+								 : s->external.http_url;
+
+	c->state = PAYMENT_VOID;
+	return (!*url && doc_text(c->payment, "id").len == 0) || call_method(c, "VoidInvoice", err);
 }
 
 const struct provider external_provider = { create_invoice, get_invoice, void_invoice };

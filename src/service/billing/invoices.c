@@ -40,6 +40,19 @@ void invoice_present(json_t *invoice, int64_t today)
 	json_object_del(json_object_get(invoice, "payment"), "scan");
 }
 
+void invoice_hide_error(json_t *invoice)
+{
+	json_object_del(json_object_get(invoice, "payment"), "error");
+}
+
+bool invoice_closed_at_provider(const json_t *invoice)
+{
+	const json_t *payment = json_object_get(invoice, "payment");
+
+	return !json_object_get(invoice, "provider") || doc_is(invoice, "provider", "manual") ||
+	       has_status(payment, "paid") || has_status(payment, "void");
+}
+
 bool invoices_list(const struct documents *docs, struct slice owner, json_t **out, struct err *err)
 {
 	if (!documents_list(docs, invoice_name((struct invoice_ref){ owner, SLICE_LIT("") }),
@@ -90,8 +103,9 @@ static bool store_invoice(const struct documents *docs, json_t *invoice, bool *c
 	       open_invoices_add(docs, ref, err);
 }
 
-bool invoices_next(const struct documents *docs, struct slice owner, struct month month, bool issue,
-		   json_t **out, struct err *err)
+/* *none says that it failed only because there is no price or nothing left to bill. */
+static bool next(const struct documents *docs, struct slice owner, struct month month, bool issue,
+		 bool *none, json_t **out, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(json_decref) json_t *invoice = json_object();
@@ -102,7 +116,7 @@ bool invoices_next(const struct documents *docs, struct slice owner, struct mont
 
 	/* In this order, an invoice that is issued meanwhile takes our number. */
 	if (!invoices_list(docs, owner, &all, err) ||
-	    !prices_charge(docs, owner, month, invoice, &total, err))
+	    !prices_charge(docs, owner, month, invoice, &total, none, err))
 		return false;
 	for (unsigned n = 1;; n++) {
 		const json_t *earlier;
@@ -111,6 +125,12 @@ bool invoices_next(const struct documents *docs, struct slice owner, struct mont
 		earlier = json_object_get(all, number);
 		if (!earlier)
 			break;
+		if (issue && has_status(earlier, "void") && !invoice_closed_at_provider(earlier))
+			return err_set(err, ERR_INVALID,
+				       "the payment provider has not yet confirmed that the voided "
+				       "invoice %s "
+				       "was not paid; retry later",
+				       number);
 		if (!has_status(earlier, "void") && !subtract(invoice, earlier, &total, mem, err))
 			return false;
 	}
@@ -128,10 +148,35 @@ bool invoices_next(const struct documents *docs, struct slice owner, struct mont
 		doc_set_text(invoice, "provider", "manual");
 	if (issue && total != 0 && !store_invoice(docs, invoice, &created, mem, err))
 		return false;
+	*none = total == 0;
 	if (issue && !created)
 		return err_set(err, ERR_INVALID, "nothing is left to invoice for %s", period);
 	*out = TAKE(invoice);
 	return true;
+}
+
+bool invoices_next(const struct documents *docs, struct slice owner, struct month month, bool issue,
+		   json_t **out, struct err *err)
+{
+	return next(docs, owner, month, issue, &(bool){ false }, out, err);
+}
+
+bool invoices_close_month(const struct documents *docs, struct slice owner, struct month month,
+			  json_t **out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct doc_name name = { "closed_month", owner,
+				       slice_str(day_text(month.first, mem)) };
+	CLEANUP(json_decref) json_t *closed = NULL;
+	bool none = false;
+
+	if (!documents_get(docs, name, &closed, err))
+		return false;
+	if (closed)
+		return true;
+	closed = json_object();
+	return (next(docs, owner, month, true, &none, out, err) || none) &&
+	       documents_put(docs, name, closed, 0, err);
 }
 
 struct closing {

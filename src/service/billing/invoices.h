@@ -15,6 +15,11 @@
 bool invoices_next(const struct documents *docs, struct slice owner, struct month month, bool issue,
 		   json_t **out, struct err *err) MUST_CHECK;
 
+/* Issues the owner's invoice for a month that has ended, unless that was done before.  *out starts as
+ * NULL and stays so if none is needed; it may be set after a failure too. */
+bool invoices_close_month(const struct documents *docs, struct slice owner, struct month month,
+			  json_t **out, struct err *err) MUST_CHECK;
+
 /* An object of all the owner's invoices by number, as invoice_present() leaves them. */
 bool invoices_list(const struct documents *docs, struct slice owner, json_t **out,
 		   struct err *err) MUST_CHECK;
@@ -35,3 +40,9 @@ int64_t invoice_overdue_days(const json_t *invoice, int64_t today);
 
 /* Turns a stored invoice into what users see. */
 void invoice_present(json_t *invoice, int64_t today);
+
+/* Removes the provider's last error, which is for the operator only. */
+void invoice_hide_error(json_t *invoice);
+
+/* Whether no provider can still collect it, apart from the operator. */
+bool invoice_closed_at_provider(const json_t *invoice);

@@ -132,7 +132,7 @@ static const json_t *resolve(const json_t *prices, json_t *assigned, const char 
 }
 
 bool prices_charge(const struct documents *docs, struct slice owner, struct month month,
-		   json_t *invoice, __int128 *total, struct err *err)
+		   json_t *invoice, __int128 *total, bool *unpriced, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(json_decref) json_t *prices = NULL;
@@ -181,7 +181,8 @@ bool prices_charge(const struct documents *docs, struct slice owner, struct mont
 		if (!price_lines(&price, &span, lines, total, mem, err))
 			return false;
 	}
-	if (price.name.len == 0)
+	*unpriced = price.name.len == 0;
+	if (*unpriced)
 		return err_set(
 			err, ERR_INVALID,
 			"no price applies to this owner in that period; see pinfold price set");

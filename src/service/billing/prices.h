@@ -19,6 +19,6 @@ bool prices_assign(const struct documents *docs, struct slice owner, struct slic
 bool prices_record_fill(const struct documents *docs, bool *done, struct err *err) MUST_CHECK;
 
 /* Prices a month up to today.  Sets "lines", "currency", "decimals", "provider", "byte_seconds" and
- * "due" of `invoice`. */
+ * "due" of `invoice`.  *unpriced says that it failed because no price applies. */
 bool prices_charge(const struct documents *docs, struct slice owner, struct month month,
-		   json_t *invoice, __int128 *total, struct err *err) MUST_CHECK;
+		   json_t *invoice, __int128 *total, bool *unpriced, struct err *err) MUST_CHECK;

@@ -1,5 +1,6 @@
 #include "service/billing/usage.h"
 
+#include "base/log.h"
 #include "billing/money.h"
 #include "service/billing/pin_levels.h"
 
@@ -76,8 +77,11 @@ static bool open_owner(const struct documents *docs, struct slice owner, void *c
 	CLEANUP(json_decref) json_t *body = NULL;
 	__int128 bytes[2];
 
-	if (!usage_of_pins(docs, owner, bytes, err))
-		return false;
+	if (!usage_of_pins(docs, owner, bytes, err)) {
+		log_error("cannot meter the existing pins of owner %.*s: %s", SLICE_FMT(owner),
+			  err->text);
+		return store_unreadable(err);
+	}
 	body = json_pack("{sssssI}", "bytes", decimal_text(bytes[0], 0, mem), "replica_bytes",
 			 decimal_text(bytes[1], 0, mem), "at",
 			 (json_int_t)clock_wall_us(docs->clock));

@@ -35,6 +35,14 @@ bool reply_new(struct call *c, json_t *value)
 	return true;
 }
 
+static json_t *for_caller(const struct call *c, json_t *invoice)
+{
+	if (!grants_allow((struct grants){ .everywhere = c->decision.grants.everywhere },
+			  ACTION_BILLING_READ))
+		invoice_hide_error(invoice);
+	return invoice;
+}
+
 static bool read_day(struct call *c, const char *name, int64_t *out, struct err *err)
 {
 	struct slice text;
@@ -160,7 +168,7 @@ bool v1_list_invoices(struct call *c, struct err *err)
 		return false;
 	list = json_array();
 	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it))
-		json_array_append(list, json_object_iter_value(it));
+		json_array_append(list, for_caller(c, json_object_iter_value(it)));
 	return reply_new(c, json_pack("{so}", "invoices", list));
 }
 
@@ -203,7 +211,7 @@ static bool reply_invoice(struct call *c, const char *status, struct err *err)
 		return false;
 	if (invoice && status)
 		call_invoice_changed(c, invoice);
-	return invoice ? reply_new(c, invoice) : reply_missing(c, "invoice");
+	return invoice ? reply_new(c, for_caller(c, invoice)) : reply_missing(c, "invoice");
 }
 
 bool v1_get_invoice(struct call *c, struct err *err)
