@@ -59,6 +59,15 @@ void fetcher_filter(struct fetcher *fetcher, const struct ip_net *allowed, size_
 	fetcher->n_allowed = n;
 }
 
+static bool check_address(const struct ip *ip, const struct ip_net *allowed, size_t n,
+			  struct err *err)
+{
+	return origin_filter_ip(ip, allowed, n, err) ||
+	       err_set(err, ERR_INVALID,
+		       "%s is not a public address, and origins.allow does not list it",
+		       ip_text(ip).text);
+}
+
 bool fetch_check_url(const char *url, const struct ip_net *allowed, size_t n, struct err *err)
 {
 	CURLU *parts = curl_url();
@@ -73,9 +82,8 @@ bool fetch_check_url(const char *url, const struct ip_net *allowed, size_t n, st
 	if (!ok)
 		return err_set(err, ERR_INVALID, "url must be an http or https URL");
 	text = *host == '[' ? SLICE_OF(host + 1, strlen(host) - 2) : slice_str(host);
-	ok = !ip_parse(text, &ip, err) || origin_filter_ip(&ip, allowed, n, err);
+	ok = !ip_parse(text, &ip, err) || check_address(&ip, allowed, n, err);
 	curl_free(host);
-	err->code = ERR_INVALID;
 	return ok;
 }
 
@@ -90,7 +98,7 @@ static curl_socket_t open_filtered(void *ctx, curlsocktype purpose UNUSED, struc
 				  (const uint8_t *)&((const struct sockaddr_in *)address)->sin_addr)
 			: ip_from_v6(((const struct sockaddr_in6 *)address)->sin6_addr.s6_addr);
 
-	if (!origin_filter_ip(&ip, x->fetcher->allowed, x->fetcher->n_allowed, &x->refused))
+	if (!check_address(&ip, x->fetcher->allowed, x->fetcher->n_allowed, &x->refused))
 		return CURL_SOCKET_BAD;
 	return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
 }

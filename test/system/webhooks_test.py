@@ -82,7 +82,7 @@ class Webhooks(servers.Story):
         by_name = receiver.url.replace("127.0.0.1", "localhost")
         self.assertIn("unknown event", p.cli("webhook", "add", by_name, "--events", "pins", code=1).stderr)
         hook = ask(p, "webhook", "add", by_name)[0]["id"]
-        self.assertIn("loopback", p.cli("webhook", "test", hook, "--owner", "acme", code=1).stdout)
+        self.assertIn("not a public address", p.cli("webhook", "test", hook, "--owner", "acme", code=1).stdout)
         self.assertEqual(receiver.requests, [])
 
 

@@ -65,11 +65,11 @@ static enum exit_code show_check(struct client *client, const json_t *reply)
 {
 	static const struct column columns[] = {
 		{ "CONSISTENT", "consistent" },
-		{ "ROLLUPS CONSISTENT", "rollups_consistent" },
-		{ "METERED BYTES", "metered_bytes" },
-		{ "PINNED BYTES", "pinned_bytes" },
-		{ "METERED WITH REPLICAS", "metered_replica_bytes" },
-		{ "PINNED WITH REPLICAS", "pinned_replica_bytes" },
+		{ "ROLLUPS OK", "rollups_consistent" },
+		{ "METERED", "metered_bytes" },
+		{ "PINNED", "pinned_bytes" },
+		{ "METERED ALL", "metered_replica_bytes" },
+		{ "PINNED ALL", "pinned_replica_bytes" },
 	};
 
 	print_object(client, reply, columns, ARRAY_LEN(columns));
@@ -93,8 +93,8 @@ static enum exit_code show_account(struct client *client, const json_t *reply)
 {
 	static const struct column columns[] = {
 		{ "OWNER", "owner" },           { "EMAIL", "email" },
-		{ "PAYER", "payer" },           { "STRIPE CUSTOMER", "stripe_customer" },
-		{ "DEBT STAGE", "debt_stage" }, { "DAYS SINCE NOTICE", "debt_days" },
+		{ "PAYER", "payer" },           { "STRIPE ID", "stripe_customer" },
+		{ "DEBT STAGE", "debt_stage" }, { "DEBT DAYS", "debt_days" },
 		{ "ON HOLD", "hold" },
 	};
 
@@ -302,6 +302,8 @@ static enum exit_code show_invoices(struct client *client, const json_t *reply)
 {
 	print_rows(client, json_object_get(reply, "invoices"), invoice_columns,
 		   ARRAY_LEN(invoice_columns));
+	if (json_array_size(json_object_get(reply, "invoices")) == 0)
+		say_empty(client, "no invoices");
 	return EXIT_DONE;
 }
 
