@@ -150,7 +150,7 @@ static bool check_names(const struct issuer *issuer, struct err *err)
 			"name must be at most %d lower-case letters, digits, dots and dashes",
 			NAME_MAX_LEN);
 	if ((issuer->owner_map.n > 0) != (*issuer->owner_claim != '\0'))
-		return err_set(err, ERR_INVALID, "owner_claim and owner_map need each other");
+		return err_set(err, ERR_INVALID, "set both owner_claim and owner_map, or neither");
 	return true;
 }
 

@@ -68,7 +68,8 @@ static bool check_header(const json_t *header, struct err *err)
 
 	for (size_t i = 0; i < ARRAY_LEN(extensions); i++)
 		if (json_object_get(header, extensions[i]))
-			return err_set(err, ERR_INVALID, "the token's header has %s",
+			return err_set(err, ERR_INVALID,
+				       "the token is refused because its header has %s",
 				       extensions[i]);
 	if (!type_is_one_of(json_object_get(header, "typ"), types, ARRAY_LEN(types)))
 		return err_set(err, ERR_INVALID, "the token is not an access token");

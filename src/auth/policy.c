@@ -253,8 +253,8 @@ static bool parse_actions(const json_t *list, struct rule *rule, struct arena *m
 				       excerpt(names.at[i]).text);
 		if (rule->about_pin && action != ACTION_PINS_WRITE && action != ACTION_PINS_DELETE)
 			return err_set(err, ERR_INVALID,
-				       "attributes of a pin apply only to pins:write and "
-				       "pins:delete, not to %s",
+				       "a policy rule's conditions on a pin apply only to the "
+				       "actions pins:write and pins:delete, not to %s",
 				       action_info(action)->name);
 		rule->actions |= UINT64_C(1) << action;
 	}
@@ -282,7 +282,9 @@ static bool parse_rule(const json_t *json, struct rule *rule, struct arena *mem,
 		return err_set(err, ERR_INVALID,
 			       "id must be 1 to %d printable characters without spaces", ID_MAX);
 	if (!in.actions && !in.when && !in.require)
-		return err_set(err, ERR_INVALID, "a rule needs actions, when or require");
+		return err_set(err, ERR_INVALID,
+			       "a policy rule needs at least one of the fields 'actions', 'when' "
+			       "and 'require'");
 	rule->id = (const char *)arena_copy(mem, in.id).ptr;
 	return parse_conditions(in.when, "when", rule, &rule->when, mem, err) &&
 	       parse_conditions(in.require, "require", rule, &rule->require, mem, err) &&

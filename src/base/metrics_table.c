@@ -58,14 +58,15 @@ const struct metric_def metric_defs[METRICS] = {
 			     { LABEL("source", sources), LABEL("op", ops) },
 			     BUCKETS(e2e_us) },
 	[METRIC_PIN_ASSIGNED] = { "pin_assign_to_pinned_seconds",
-				  "Time from publishing an assignment to its final status report.",
+				  "Time from asking a node's worker to pin or unpin a CID until it "
+				  "reports the result.",
 				  METRIC_HISTOGRAM,
 				  { LABEL("op", ops) },
 				  BUCKETS(assigned_us) },
 	[METRIC_PIN_EVENTS] = { "pin_events_total",
-				"Pin requests, assignments, status changes and expiries, by type "
-				"and by prefix. A prefix is one of 256 equal groups into which "
-				"CIDs are hashed.",
+				"Pin requests, pin and unpin commands sent to nodes, status "
+				"changes and expiries, by type and by prefix. A prefix is one of "
+				"256 equal groups into which CIDs are hashed.",
 				METRIC_COUNTER,
 				{ LABEL("type", events), { "mh_prefix", NULL, 256 } } },
 	[METRIC_PIN_DESIRED] = { "cluster_pin_desired",
@@ -77,8 +78,8 @@ const struct metric_def metric_defs[METRICS] = {
 				"pinned.",
 				METRIC_GAUGE },
 	[METRIC_PIN_DRIFTED] = { "cluster_pin_drifted",
-				 "Copies whose actual state differs from the desired one. Missing "
-				 "includes copies that no node qualifies for.",
+				 "Copies whose actual state differs from the desired one. A copy "
+				 "also counts as missing if no node qualifies for it.",
 				 METRIC_GAUGE,
 				 { LABEL("reason", drifts) } },
 	[METRIC_PREFIX_DESIRED] = { "cluster_prefix_desired",
@@ -94,10 +95,11 @@ const struct metric_def metric_defs[METRICS] = {
 				    METRIC_GAUGE,
 				    { { "mh_prefix", NULL, METRIC_PREFIXES } } },
 	[METRIC_UNPINS_HELD_BACK] = { "cluster_unpins_held_back",
-				      "Copies that the mass-unpin guard holds back.",
+				      "Surplus copies that were not unpinned, because a safety "
+				      "limit on the number of unexplained unpins was exceeded.",
 				      METRIC_GAUGE },
 	[METRIC_WORKER_QUEUE] = { "worker_assign_queue_depth",
-				  "Unfinished assignments of a worker.",
+				  "Pins and unpins that a worker has received and not finished.",
 				  METRIC_GAUGE,
 				  { { "worker", NULL, 0 } } },
 	[METRIC_WORKER_FAILURES] = { "worker_failures_total",

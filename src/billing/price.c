@@ -55,7 +55,8 @@ static bool read_fill(const json_t *list, struct price *p, struct err *err)
 
 	p->n_fill = json_array_size(list);
 	if (p->n_fill > TIERS_MAX)
-		return err_set(err, ERR_INVALID, "a price can have at most %d fill levels",
+		return err_set(err, ERR_INVALID,
+			       "a price can have at most %d multipliers for how full the nodes are",
 			       TIERS_MAX);
 	for (size_t i = 0; i < p->n_fill; i++) {
 		struct fill_level *f = &p->fill[i];
@@ -65,13 +66,14 @@ static bool read_fill(const json_t *list, struct price *p, struct err *err)
 			return false;
 		if (!decimal_parse(f->text, MULTIPLIER_DECIMALS, &f->multiplier) ||
 		    f->multiplier > 100 * power_of_ten(MULTIPLIER_DECIMALS))
-			return err_set(
-				err, ERR_INVALID,
-				"a multiplier must be a number from 0 to 100 with at most %d "
-				"decimal places",
-				MULTIPLIER_DECIMALS);
+			return err_set(err, ERR_INVALID,
+				       "a price's multiplier must be a number from 0 to 100 with "
+				       "at most %d decimal places",
+				       MULTIPLIER_DECIMALS);
 		if (i > 0 && f->from_percent <= f[-1].from_percent)
-			return err_set(err, ERR_INVALID, "fill levels must be in rising order");
+			return err_set(err, ERR_INVALID,
+				       "the percentages of a price's fill multipliers must be in "
+				       "rising order");
 	}
 	return true;
 }
@@ -220,7 +222,8 @@ bool price_lines(const struct price *p, const struct priced_span *span, json_t *
 			       "the invoice amount under price %s is too large to compute",
 			       span->label);
 	if (!rounded_ratio(p->minimum, span->days, 1, month.end - month.first, 1, &amount))
-		return err_set(err, ERR_INVALID, "%s has a minimum that is too large", span->label);
+		return err_set(err, ERR_INVALID, "the minimum charge of price %s is too large",
+			       span->label);
 	if (amount > sum)
 		add_line(lines, p, span, "minimum charge",
 			 arena_printf(mem, "%s x %d/%d days - %s",

@@ -278,8 +278,8 @@ bool bus_check_report(const struct bus_msg *msg, int64_t now_us, struct err *err
 
 	if (c->stamp <= c->state_gen)
 		return err_set(err, ERR_INVALID,
-			       "a worker's report must have a higher version (stamp) than the "
-			       "assignment that it answers (gen)");
+			       "a worker's status report is stale: its version (stamp) must be "
+			       "above that of the command that it answers (gen)");
 	if ((int64_t)c->stamp > now_us + BUS_REPORT_AHEAD_US ||
 	    c->observed_at > now_us + BUS_REPORT_AHEAD_US)
 		return err_set(

@@ -44,11 +44,12 @@
 	{                                                                                        \
 		"max-fetches", "N", "Concurrent fetches; default or 0 means worker.max_fetches." \
 	}
-#define PEER_MAP                                                                                  \
-	{                                                                                         \
-		"peer-map", "FILE",                                                               \
-			"Output of ipfs-cluster-ctl --enc=json peers ls, or lines of CLUSTER_ID " \
-			"KUBO_ID."                                                                \
+#define PEER_MAP                                                                      \
+	{                                                                             \
+		"peer-map", "FILE",                                                   \
+			"Maps ipfs-cluster peers to their Kubo nodes: the output of " \
+			"ipfs-cluster-ctl "                                           \
+			"--enc=json peers ls, or lines of CLUSTER_ID KUBO_ID."        \
 	}
 #define ALL_OWNERS_OPTION(help)          \
 	{                                \
@@ -77,9 +78,10 @@ const struct command commands[] = {
 	  "has no admin key. Signals and /readyz are as for `pinfold up`.",
 	  cmd_cluster, .takes = TAKES_CONFIG },
 	{ "worker", "", "Run a worker beside Kubo nodes on another machine.",
-	  "The worker connects to a server and opens no port. The first key or certificate that "
-	  "connects a node is the only one that may serve it, until `pinfold peer unbind`. While "
-	  "no server is reachable, nothing is unpinned.",
+	  "The worker connects to a server and opens no port. A Kubo node is bound to the key or "
+	  "certificate of the first worker that manages it. Workers with other credentials are "
+	  "refused until `pinfold peer unbind`. While no server is reachable, nothing is "
+	  "unpinned.",
 	  cmd_worker, .takes = TAKES_CONFIG,
 	  .options = { { "server", "URL", "Server to connect to; may be repeated for failover." },
 		       { "key-file", "FILE", "File with a key of scope worker." } } },
@@ -169,7 +171,8 @@ const struct command commands[] = {
 	  "It reconnects when the server restarts, and says so if changes may have been missed.",
 	  cmd_watch, 0, 0, TO_SERVER,
 	  .options = { { "after", "EVENT_ID",
-			 "Resume after this event of an earlier --json output." } } },
+			 "Resume after the event with this id, taken from an earlier --json "
+			 "output." } } },
 
 	{ "peer ls", "", "List the nodes with their state, copies and space.",
 	  "COPIES counts pinned copies. IN/OUT counts copies that are still to be pinned and to be "
@@ -182,7 +185,8 @@ const struct command commands[] = {
 		       { "tag", "TAG", "Tag; may be repeated." },
 		       PEER_FETCHES } },
 	{ "peer set", "PEER...", "Change a node's name, zone, tags or fetch concurrency.",
-	  "A new fetch concurrency takes effect within worker.report.", cmd_peer_set, 1, MANY,
+	  "A new fetch concurrency takes effect at the worker's next report (the option "
+	  "worker.report).", cmd_peer_set, 1, MANY,
 	  TO_SERVER,
 	  .options = { { "name", "NAME", "Display name." },
 		       { "zone", "ZONE", "Zone of the node. Copies are spread over zones." },
@@ -214,7 +218,8 @@ const struct command commands[] = {
 	  "one node collects at a time.",
 	  cmd_peer_gc, 1, MANY, TO_SERVER },
 	{ "peer unbind", "PEER...", "Let a worker with another key or certificate serve a node.",
-	  "Stop the old worker first. The next worker that connects the node gets it.",
+	  "Stop the old worker first. The next worker that offers to manage this Kubo node is "
+	  "then accepted.",
 	  cmd_peer_unbind, 1, MANY, TO_SERVER },
 	{ "peer rm", "PEER...", "Remove an empty node.",
 	  "PEER may also be the URL of an added node that never responded.", cmd_peer_rm, 1, MANY,
@@ -277,11 +282,11 @@ const struct command commands[] = {
 	{ "totp disable", "[SUBJECT]", "Remove your second factor, or as an admin another's.", NULL,
 	  cmd_totp_disable, 0, 1, TO_SERVER },
 
-	{ "role add", "SUBJECT ROLE...", "Give a subject roles for an owner.",
+	{ "role add", "SUBJECT ROLE...", "Grant a user or key roles within one owner (tenant).",
 	  "SUBJECT is key:ID, oidc:ISSUER:IDENTITY or a DID. ROLE is viewer, pinner, owner-admin, "
 	  "billing or auditor, or with --all-owners also operator or admin.",
 	  cmd_role_add, 2, MANY, TO_SERVER,
-	  .options = { ALL_OWNERS_OPTION("Give the roles for all owners.") } },
+	  .options = { ALL_OWNERS_OPTION("Grant the roles within every owner instead of one.") } },
 	{ "role ls", "", "List the members of an owner and their roles.", NULL, cmd_role_ls,
 	  TO_SERVER,
 	  .options = { ALL_OWNERS_OPTION("List the subjects with roles for all owners.") } },
@@ -328,23 +333,26 @@ const struct command commands[] = {
 		       { "to", "DATE", "Last day. Default: today." },
 		       { "csv", NULL, "Print CSV." } } },
 	{ "usage check", "", "Compare an owner's metered bytes with its pins.",
-	  "METERED and PINNED are logical bytes; the lines with ALL count every copy.",
+	  "In the output, METERED and PINNED count each pin's size once. METERED ALL and PINNED "
+	  "ALL count every replica.",
 	  cmd_usage_check, TO_SERVER },
 	{ "usage recompute", "", "Rebuild an owner's daily usage from its usage events.", NULL,
 	  cmd_usage_recompute, TO_SERVER },
 	{ "price set", "NAME", "Add a version of a price.", NULL, cmd_price_set, 1, 1, TO_SERVER,
 	  .options = { { "currency", "CODE", "Currency or token, such as USD." },
-		       { "decimals", "N", "Its decimal places. Default: 2." },
-		       { "rate", "AMOUNT", "Price per GiB and 30 days above the last tier." },
-		       { "tier", "SIZE=RATE", "Rate up to this size; may be repeated." },
+		       { "decimals", "N", "Decimal places of the currency. Default: 2." },
+		       { "rate", "AMOUNT", "Price of storing one GiB for 30 days. With --tier, it "
+		                           "applies to storage above the last tier." },
+		       { "tier", "SIZE=RATE", "Price per GiB and 30 days for storage up to a "
+		                              "size, such as 1TiB=0.03; may be repeated." },
 		       { "volume", NULL,
 			 "Charge all storage at the rate of the tier that it reaches." },
 		       { "included", "SIZE", "Storage that is free." },
 		       { "minimum", "AMOUNT", "Minimum charge per month." },
 		       { "per-replica", NULL, "Charge for each pinned copy." },
 		       { "fill", "PERCENT=FACTOR",
-			 "Multiply the charge on days when the nodes are at least this full; may "
-			 "be repeated." },
+			 "Multiply the charge on days when the nodes' disks are at least this "
+			 "full, such as 80=1.25; may be repeated." },
 		       { "provider", "NAME",
 			 "Who collects payment: manual, stripe, evm, http or grpc. Default: manual." },
 		       { "due-days", "N", "Days until an invoice is due. Default: 14." },
@@ -355,7 +363,8 @@ const struct command commands[] = {
 	  cmd_price_assign, 1, 1, TO_SERVER,
 	  .options = { { "effective", "DATE",
 			 "First day on which it applies. Default: today." } } },
-	{ "invoice preview", "", "Show the next invoice of a month and its arithmetic.", NULL,
+	{ "invoice preview", "", "Show what `invoice issue` would bill now, and how it is "
+	                         "calculated.", NULL,
 	  cmd_invoice_preview, TO_SERVER,
 	  .options = { { "period", "MONTH", "A month such as 2027-01. Default: this month." } } },
 	{ "invoice issue", "", "Invoice what a month has not been billed for yet.", NULL,
@@ -368,7 +377,8 @@ const struct command commands[] = {
 	  TO_SERVER },
 	{ "invoice mark-paid", "NUMBER", "Record that an invoice was paid.", NULL,
 	  cmd_invoice_mark_paid, 1, 1, TO_SERVER },
-	{ "account show", "", "Show an owner's billing details and debt stage.", NULL,
+	{ "account show", "", "Show an owner's billing details, and any action taken on overdue "
+	                      "invoices.", NULL,
 	  cmd_account_show, TO_SERVER },
 	{ "account set", "", "Change an owner's billing details.", NULL, cmd_account_set, TO_SERVER,
 	  .options = { { "email", "ADDRESS", "Where the payment provider sends invoices." },
@@ -405,8 +415,8 @@ const struct command commands[] = {
 	  TO_SERVER },
 	{ "owner set", "NAME...", "Set defaults and limits of an owner.",
 	  "A default applies when a request does not set that field, and a request may override "
-	  "it. For limits, 0 means unlimited. For limits and --replicas, default restores the "
-	  "value from the server's configuration.",
+	  "it. For limits, 0 means unlimited. For limits and --replicas, the word 'default' "
+	  "restores the value from the server's configuration.",
 	  cmd_owner_set, 1, MANY, TO_SERVER,
 	  .options = { { "replicas", "N", "Number of copies: 2, a range such as 2-3, or all." },
 		       { "ttl", "DURATION", "Default time to live; 0s means no expiry." },
@@ -494,7 +504,8 @@ const struct command commands[] = {
 		       { "replicas", "N",
 			 "Override the replica count: 2, 2-3 or all. Sources without one default "
 			 "to 1." },
-		       { "take", NULL, "With --from-kubo: take ownership of the node's pins." },
+		       { "take", NULL, "With --from-kubo: let Pinfold unpin the node's existing "
+		                       "pins when you remove them later." },
 		       { "keep-existing", NULL, "Never unpin the Kubo pins that already exist." },
 		       { "skip-missing-nodes", NULL,
 			 "Continue without nodes that are unknown or down, and fetch their content "
@@ -519,21 +530,24 @@ const struct command commands[] = {
 	  cmd_schema_apply, .takes = TAKES_CONFIG },
 	{ "schema upgrade", "", "Upgrade the keyspace to the current schema version.",
 	  "Run it before you start servers of a new version. An upgrade that starts at schema "
-	  "version 4 copies every table: it holds the server lease, which keeps servers from "
-	  "starting, and refuses to run while a server or an import is active. It verifies the "
-	  "copy before it switches, and keeps the old tables. Later upgrades only add tables, so "
-	  "old servers keep running. If it is interrupted, run it again.",
+	  "version 4 copies every table: it locks the keyspace so that no server can start, and "
+	  "refuses to run while a server or an import is active. It verifies the copy before it "
+	  "switches, and keeps the old tables. Later upgrades only add tables, so old servers "
+	  "keep running. If it is interrupted, run it again.",
 	  cmd_schema_upgrade, .takes = TAKES_CONFIG,
 	  .options = { { "drop-old", NULL, "Also drop the tables of schema version 4." },
 		       { "assume-stopped", NULL,
-			 "Ignore the leases of killed processes, which last an hour." } } },
-	{ "schema stripes", "OWNER", "Show or raise the number of stripes of an owner.",
+			 "Proceed although killed processes still count as running, which they do "
+			 "for an hour." } } },
+	{ "schema stripes", "OWNER", "Show or raise over how many token ranges an owner's pins "
+	                             "are spread.",
 	  "A cluster store spreads a large owner over up to 256 token ranges, called stripes. "
 	  "Their number follows the owner's size; raise it ahead of a large migration. New "
 	  "stripes apply at once if no other process uses the store, and otherwise after 35 "
 	  "minutes.",
 	  cmd_schema_stripes, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON,
-	  .options = { { "pins", "N", "Number of further pins to prepare for. Default: 0." } } },
+	  .options = { { "pins", "N", "Add token ranges (stripes) for this many more pins. "
+	                              "Default: 0." } } },
 	{ "model", "", "Estimate table sizes and node counts for a cluster store.",
 	  "Prints each table's partitions, their typical and largest size, the disk space of all "
 	  "replicas before compression, and the nodes needed. A table gets the flag 'large' if a "
@@ -551,8 +565,7 @@ const struct command commands[] = {
 		       { "expiring", "N",
 			 "Share of pins with an expiry, in percent. Default: 20." },
 		       { "rate", "N",
-			 "Peak new pins per second. Default: the rate that replaces expiring "
-			 "pins." },
+			 "Peak new pins per second. Default: as many as expire per second." },
 		       { "replication", "N", "Replication factor of the database. Default: 3." },
 		       { "disk", "SIZE",
 			 "Usable disk per database node; leave a third free for compaction. "
@@ -593,9 +606,9 @@ const struct command commands[] = {
 	{ "status", "", "Show the server's health and the owner's usage.", NULL, cmd_status,
 	  TO_SERVER },
 	{ "slo", "", "Show the service level objectives over the last 30 minutes.",
-	  "The objectives cover pin latency, assignment latency, missing or surplus copies, and "
-	  "load that concentrates on one group of CIDs. The server keeps the history in memory, "
-	  "so a restart clears it. Requires an admin key.",
+	  "The objectives cover the time from request to pinned, the time that nodes take to pin, "
+	  "missing or surplus copies, and how evenly the load is spread over CIDs. The server "
+	  "keeps the history in memory, so a restart clears it. Requires an admin key.",
 	  cmd_slo, TO_SERVER,
 	  .options = { { "check", NULL, "Exit with status 1 if an objective is breached." } } },
 	{ "drift", "", "List missing and surplus copies.",
@@ -607,26 +620,31 @@ const struct command commands[] = {
 		       { "foreign", NULL, "List pins on the nodes that Pinfold did not create." },
 		       { "peer", "PEER", "With --foreign, list only this node." },
 		       { "held-back", NULL,
-			 "List the copies that the mass-unpin guard holds back." },
-		       { "release", NULL, "Remove the held-back copies without rebalancing." } } },
+			 "List the surplus copies that were kept because too many would have been "
+			 "unpinned at once." },
+		       { "release", NULL, "Unpin the surplus copies that the safety limit has "
+		                          "kept, without rebalancing." } } },
 	{ "rebalance", "", "Move copies to even out the nodes.", NULL, cmd_rebalance, TO_SERVER,
 	  .options = { { "dry-run", NULL, "Only count the copies that would move." },
-		       { "force", NULL, "Bypass the mass-unpin guard." } } },
+		       { "force", NULL, "Ignore the safety limit on how many copies may be "
+		                        "unpinned at once." } } },
 	{ "buckets", "", "Show how evenly CIDs and pin activity are spread over groups of CIDs.",
 	  "A group, or mh_prefix, is the first two hex digits of a keyed hash of the CID. The "
 	  "busiest comes first. CID counts are from the last periodic check of all CIDs. Events "
-	  "are the requests, assignments, status changes and expiries of the last few minutes. "
-	  "Each has its ratio to the mean. NORMAL is false if a count exceeds normal statistical "
-	  "variation.",
+	  "are the pin requests, commands to nodes, status changes and expiries of the last few "
+	  "minutes. Each count is also shown as a multiple of the average group's. NORMAL is "
+	  "false if a count exceeds normal statistical variation.",
 	  cmd_buckets, TO_SERVER,
 	  .options = { { "bits", "8|16",
-			 "Prefix length; 16 bits give 65536 prefixes. Default: 8." },
+			 "Bits of the CID's hash to group by: 8 give 256 groups, 16 give 65536. "
+			 "Default: 8." },
 		       { "limit", "N", "Maximum number of rows. Default: 20." } } },
-	{ "throttle add", "PREFIX", "Limit the assignment rate of one prefix for a while.",
-	  "PREFIX is an mh_prefix from `pinfold buckets`. Delayed assignments are sent later. "
-	  "Unpins and other prefixes are not affected.",
+	{ "throttle add", "PREFIX", "Temporarily limit how fast the CIDs of one hash group are "
+	                            "pinned.",
+	  "PREFIX is the group's two hex digits, as `pinfold buckets` shows them. Pins over the "
+	  "limit are delayed, not dropped. Unpins and other groups are not affected.",
 	  cmd_throttle_add, 1, 1, TO_SERVER,
-	  .options = { { "rate", "N", "Maximum new assignments per second." },
+	  .options = { { "rate", "N", "Maximum new copies per second that nodes are asked to pin." },
 		       { "for", "DURATION",
 			 "Duration of the throttle, such as 1h; at most 7d." } } },
 	{ "throttle ls", "", "List the active throttles.", NULL, cmd_throttle_ls, TO_SERVER },

@@ -55,7 +55,7 @@ bool config_issuers(const struct config_oidc *oidc, struct arena *mem, struct is
 	*n = 0;
 	if (!*oidc->issuer && (*oidc->audience || *oidc->default_role || oidc->role_map.n > 0))
 		return err_set(err, ERR_INVALID,
-			       "auth.oidc.issuer: the other options of an issuer need it");
+			       "auth.oidc.issuer must be set when other auth.oidc options are set");
 	if (*oidc->issuer && !parse_options(oidc, mem, &(*out)[(*n)++], err))
 		return false;
 	for (size_t i = 0; i < json_array_size(list); i++)
@@ -106,7 +106,8 @@ bool config_auth_check(const struct config_auth *auth, struct arena *mem, struct
 			       "auth.vault.url and auth.vault.token_file need each other");
 	if (!*auth->wallet.url && (*auth->wallet.register_role || *resolver))
 		return err_set(err, ERR_INVALID,
-			       "auth.wallet.url: register_role and resolver need it");
+			       "auth.wallet.url must be set when auth.wallet.register_role or "
+			       "auth.wallet.resolver is set");
 	if (*resolver && !slice_ends_with(slice_str(resolver), "/"))
 		return err_set(err, ERR_INVALID, "auth.wallet.resolver: the URL must end with /");
 	return config_issuers(&auth->oidc, mem, &issuers, &n, err) &&

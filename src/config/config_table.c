@@ -196,8 +196,9 @@ const struct option_row option_rows[] = {
 	    .help = "Replication map for a new keyspace. The default is lowered on a cluster of "
 		    "fewer than three nodes."),
 	INT("store.scylla.stripe_pins", store.scylla.stripe_pins, "16777216", "1", "1000000000000",
-	    "Pins of an owner per stripe. A larger owner is spread over more token ranges, up to "
-	    "256, and each of its listings reads all of them."),
+	    "Number of an owner's pins that are stored in one token range of the database. A "
+	    "larger owner is spread over more ranges, up to 256, and each of its listings reads "
+	    "all of them."),
 	ROW("store.scylla.local_dc", TEXT, store.scylla.local_dc, "",
 	    .help = "Local data centre. Required if the cluster has several."),
 	ROW("store.scylla.dc_failover", BOOL, store.scylla.dc_failover, "false",
@@ -239,8 +240,8 @@ const struct option_row option_rows[] = {
 	ROW("store.scylla.shard_aware", BOOL, store.scylla.shard_aware, "true",
 	    .help = "Send each statement to the ScyllaDB shard that owns its row."),
 	ROW("store.scylla.without", LIST, store.scylla.without, "", .check = check_without,
-	    .help = "ScyllaDB protocol extensions to disable. This costs speed but not "
-		    "correctness."),
+	    .help = "ScyllaDB protocol extensions to disable, by name; an unknown name makes "
+		    "Pinfold list the valid ones. This costs speed but not correctness."),
 	DURATION("store.scylla.timeout", store.scylla.timeout_us, "30s", "1ms", "1h",
 		 "Timeout of a statement, including retries."),
 	DURATION("store.scylla.connect_timeout", store.scylla.connect_timeout_us, "10s", "1ms",
@@ -280,8 +281,9 @@ const struct option_row option_rows[] = {
 	    .help = "Export the store_ metrics."),
 
 	INT("bus.queue_max", bus.queue_max, "65536", "16", "16777216",
-	    "Capacity of each internal message queue. Dropped messages are recovered from the "
-	    "store. It also limits concurrent pins and unpins, so allow about 300 per Kubo node."),
+	    "Number of messages that each internal queue holds. Dropped messages are recovered "
+	    "from the store. It also limits concurrent pins and unpins, so allow about 300 per "
+	    "Kubo node."),
 
 	ROW("cluster.address", TEXT, cluster.address, "", .check = check_optional_url,
 	    .help = "URL at which the other servers of a cluster reach this one. If empty, that of "
@@ -291,7 +293,8 @@ const struct option_row option_rows[] = {
 		 "servers take over its share of the CIDs."),
 
 	ROW("nats.urls", LIST, nats.urls, "", .check = check_nats_url,
-	    .help = "NATS servers with JetStream that carry bus messages. If empty, gRPC does."),
+	    .help = "NATS servers with JetStream that carry messages between Pinfold's servers and "
+		    "workers. If empty, those messages go over gRPC."),
 	INT("nats.replicas", nats.replicas, "1", "1", "5",
 	    "Replicas of the streams that a server creates. Use 3 with three NATS servers."),
 	ROW("nats.user", TEXT, nats.user, "", .help = "NATS user name."),
@@ -371,10 +374,12 @@ const struct option_row option_rows[] = {
 	INT("owner.requests_per_second", owner.requests_per_second, "0", "0", "1000000",
 	    "Default average request rate per owner; 0 means unlimited."),
 	INT("owner.concurrent_fetches", owner.concurrent_fetches, "0", "0", "1000000",
-	    "Maximum concurrent fetches per owner and node; 0 means only fair scheduling applies."),
+	    "Maximum concurrent fetches per owner and node; 0 means no limit, and owners then take "
+	    "turns."),
 
 	DURATION("planner.poll", planner.poll_us, "1s", "1ms", "1h",
-		 "Interval at which the planner polls the store for due work."),
+		 "How often the store is checked for pins that are waiting to be placed on nodes "
+		 "or retried."),
 	DURATION("planner.sweep_interval", planner.sweep_us, "6h", "10ms", "30d",
 		 "Pause between two sweeps. A sweep checks every CID in the store and repairs its "
 		 "placement and indexes."),
@@ -384,23 +389,28 @@ const struct option_row option_rows[] = {
 	INT("planner.batch", planner.batch, "32", "1", "10000",
 	    "CIDs reconciled and written per batch. Larger batches delay other writes."),
 	DURATION("planner.republish", planner.republish_us, "1m", "1ms", "24h",
-		 "Time after which an assignment without a report is sent again."),
+		 "Time after which a pin or unpin command is sent to a node's worker again if it "
+		 "has not answered."),
 	DURATION("planner.recheck", planner.recheck_us, "5m", "1ms", "24h",
 		 "Initial interval for retrying a placement that cannot be satisfied. It doubles "
 		 "up to a day."),
 	DURATION("planner.forget", planner.forget_us, "24h", "1ms", "365d",
 		 "How long records of ended pins and removed copies are kept."),
 	DURATION("planner.peers_refresh", planner.peers_refresh_us, "5s", "1ms", "1h",
-		 "Maximum age of the planner's cached peer state."),
+		 "How long the cached state of the nodes, such as free space, may be used for "
+		 "placing pins."),
 	SIZE("planner.keep_free", planner.keep_free, "1GiB", "0", NULL,
 	     "Space to leave free on every peer."),
 	INT("planner.guard_permille", planner.guard_permille, "10", "0", "1000",
 	    "Safety limit on unpins that were not caused by a pin's removal or expiry, or by "
-	    "draining a node: at most so many per 1,000 CIDs checked within planner.guard_window."),
+	    "draining a node. Within planner.guard_window, at most this many are allowed per 1,000 "
+	    "CIDs that the server processed; further copies stay pinned."),
 	INT("planner.guard_min", planner.guard_min, "100", "0", "1000000000",
-	    "Mass-unpin guard: number of such unpins that is always allowed per window."),
+	    "Number of unexplained unpins per planner.guard_window that is allowed even if it "
+	    "exceeds the safety limit planner.guard_permille."),
 	DURATION("planner.guard_window", planner.guard_window_us, "10m", "1ms", "24h",
-		 "Mass-unpin guard: length of a window. Each planning thread has its own."),
+		 "Period over which unexplained unpins are counted for the safety limit "
+		 "planner.guard_permille. Each thread that places pins counts separately."),
 
 	DURATION("ttl.scan_interval", ttl.scan_us, "5m", "10ms", "1h",
 		 "Interval between scans for expired pins. A pin shows as `expiring` this long "
@@ -414,13 +424,14 @@ const struct option_row option_rows[] = {
 		 "How long a peer may be down before its copies are replaced."),
 
 	INT("worker.max_fetches", worker.max_fetches, "10", "1", "1000",
-	    "Concurrent fetches per node, unless set with `peer set --max-fetches`. Up to half as "
-	    "many more are started for owners who have none running."),
+	    "Concurrent fetches per node, unless set with `peer set --max-fetches`. Owners with no "
+	    "fetch running may exceed this limit by up to 50 %."),
 	INT("worker.max_patient", worker.max_patient, "64", "0", "10000",
-	    "Additional slow or stalled fetches per node that may continue without occupying a "
-	    "slot."),
+	    "Slow or stalled fetches per node that may continue without counting towards "
+	    "worker.max_fetches."),
 	DURATION("worker.patience", worker.patience_us, "2s", "1ms", "1h",
-		 "Time without a new block after which a fetch releases its slot."),
+		 "Time without a new block after which a fetch keeps running but no longer counts "
+		 "towards worker.max_fetches."),
 	DURATION("worker.stall_timeout", worker.stall_us, "2m", "1ms", "24h",
 		 "Time without progress after which a fetch fails."),
 	DURATION("worker.retry_min", worker.retry_min_us, "5s", "1ms", "24h",
@@ -438,15 +449,15 @@ const struct option_row option_rows[] = {
 	DURATION("worker.compare", worker.compare_us, "1h", "1ms", "30d",
 		 "Interval between inventory checks, which compare a node's pins with the store."),
 	INT("worker.journal_max", worker.journal_max, "100000", "16", "100000000",
-	    "Maximum tasks per node kept in memory. The rest wait in the store."),
+	    "Maximum pending pins and unpins per node kept in memory. The rest wait in the store."),
 	INT("worker.gc_percent", worker.gc_percent, "0", "0", "100",
 	    "Run garbage collection when a repository is this full, in percent; 0 means only on "
 	    "`peer gc`."),
 	DURATION("worker.gc_pause", worker.gc_pause_us, "6h", "1s", "30d",
 		 "Minimum time between two automatic garbage collections on a node."),
 	ENUM("worker.adopted_pins", worker.adopted_pins, "keep", adopted,
-	     "What to do with a pin that existed before Pinfold needed it: keep it when it is no "
-	     "longer wanted, or take it over and remove it."),
+	     "What happens when a pin is removed whose CID was already pinned in Kubo before "
+	     "Pinfold: 'keep' leaves it pinned in Kubo, and 'take' unpins it."),
 	ROW("worker.kubo_auth", TEXT, worker.kubo_auth, "", .secret = true, .check = check_auth,
 	    .help = "Default credentials for the Kubo RPC API."),
 	ROW("worker.kubo_ca_file", PATH, worker.kubo_ca_file, "",
@@ -467,7 +478,8 @@ const struct option_row option_rows[] = {
 		 "messages were lost."),
 
 	ROW("origins.allow", LIST, origins.allow, "", .check = check_network,
-	    .help = "Private networks in which origins may be dialled."),
+	    .help = "Private networks, such as 10.0.0.0/8, that may be contacted when users name "
+		    "them as a pin's origin or as a webhook. Other private addresses are refused."),
 
 	ROW("auth.server", TEXT, auth.server, "", .check = check_protected_url,
 	    .help = "URL of a `pinfold auth` on the same store that authenticates and authorises "
@@ -502,7 +514,8 @@ const struct option_row option_rows[] = {
 	ROW("auth.oidc.identity_claim", TEXT, auth.oidc.identity_claim, "",
 	    .help = "Claim that identifies a user. If empty, sub."),
 	ROW("auth.oidc.owner_claim", TEXT, auth.oidc.owner_claim, "",
-	    .help = "Claim whose values owner_map translates."),
+	    .help = "Token claim that selects the user's owner (tenant), through "
+		    "auth.oidc.owner_map."),
 	ROW("auth.oidc.default_role", TEXT, auth.oidc.default_role, "",
 	    .help = "Role that a user gets for their own owner if role_map gives none: viewer, "
 		    "pinner, owner-admin, billing or auditor."),
@@ -510,10 +523,12 @@ const struct option_row option_rows[] = {
 	    .help = "Claims whose values role_map translates, such as realm_access.roles or "
 		    "groups."),
 	ROW("auth.oidc.role_map", LIST, auth.oidc.role_map, "",
-	    .help = "Items VALUE=ROLE. ROLE@all grants the role for all owners."),
+	    .help = "Items VALUE=ROLE: a user gets ROLE if one of the token claims in roles_claims "
+		    "has this VALUE. ROLE@all grants the role for all owners."),
 	ROW("auth.oidc.owner_map", LIST, auth.oidc.owner_map, "",
-	    .help = "Items VALUE=OWNER. A user without a match gets an owner named after the "
-		    "subject."),
+	    .help = "Items VALUE=OWNER: a user belongs to OWNER if the token claim named by "
+		    "owner_claim has this VALUE. A user without a match gets an owner named after "
+		    "the subject."),
 	ROW("auth.oidc.step_up", LIST, auth.oidc.step_up, "",
 	    .help = "Values of acr or amr that prove a second factor. If set, sessions and "
 		    "sensitive actions need one."),
@@ -536,13 +551,13 @@ const struct option_row option_rows[] = {
 	ROW("auth.wallet.chains", LIST, auth.wallet.chains, "eip155:1",
 	    .help = "CAIP-2 ids of the chains that did:pkh may use."),
 	ROW("auth.opa.url", TEXT, auth.opa.url, "", .check = check_protected_url,
-	    .help = "Decision of an Open Policy Agent that must also allow each request, such as "
+	    .help = "URL of an Open Policy Agent rule that must also allow each request, such as "
 		    "https://HOST/v1/data/pinfold/decision."),
 	DURATION("auth.opa.timeout", auth.opa.timeout_us, "500ms", "1ms", "30s",
 		 "Timeout of a call to OPA."),
 	ROW("auth.vault.url", TEXT, auth.vault.url, "", .check = check_protected_url,
-	    .help = "Vault KV secret with the members of auth.secrets_file, such as "
-		    "https://HOST/v1/secret/data/pinfold."),
+	    .help = "URL of a Vault KV secret that holds the same fields as auth.secrets_file, "
+		    "such as https://HOST/v1/secret/data/pinfold."),
 	ROW("auth.vault.token_file", PATH, auth.vault.token_file, "",
 	    .help = "File with the Vault token. It is read for each reload."),
 

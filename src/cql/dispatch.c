@@ -34,7 +34,7 @@ static void cancel(struct cql_call *call)
 {
 	struct err err = { 0 };
 
-	err_set(&err, ERR_CANCELED, "the session is closed");
+	err_set(&err, ERR_CANCELED, "the database session is closed");
 	cql_finish(call, NULL, &err);
 }
 
@@ -164,8 +164,9 @@ static bool read_call(struct cql *db, struct cql_call *call, struct err *err)
 	struct place first = { 0 };
 
 	if (call->timestamp_us < 0)
-		return err_set(err, ERR_INVALID,
-			       "the statement's write time (timestamp_us) is before 1970");
+		return err_set(
+			err, ERR_INVALID,
+			"a CQL statement's write timestamp (timestamp_us) must not be before 1970");
 	for (unsigned i = 0; i < count_items(call); i++) {
 		struct cql_batch_item item = item_of(call, i);
 		struct place place = { 0 };
@@ -356,7 +357,7 @@ void cql_dispatch_cancel(struct cql *db, struct cql_call *call)
 	struct err err = { 0 };
 
 	stop(db, call);
-	err_set(&err, ERR_CANCELED, "the call was cancelled");
+	err_set(&err, ERR_CANCELED, "the database call was cancelled");
 	cql_finish(call, NULL, &err);
 }
 
@@ -644,7 +645,8 @@ static void prepared_again(struct cql *db, struct cql_conn *conn, struct cql_cal
 	/* The columns may be others too. */
 	__atomic_store_n(&call->unknown->outdated, true, __ATOMIC_RELAXED);
 	err_set(&err, call->maybe_done ? ERR_TIMEOUT : ERR_INVALID,
-		"the table schema has changed: %.*s", SLICE_FMT(call->unknown->text));
+		"a prepared statement no longer fits, because the table schema has changed: %.*s",
+		SLICE_FMT(call->unknown->text));
 	cql_finish(call, NULL, &err);
 }
 

@@ -203,7 +203,7 @@ static void end_connections(struct cql_peer *peer)
 {
 	struct err err = { 0 };
 
-	err_set(&err, ERR_CANCELED, "the session is closed");
+	err_set(&err, ERR_CANCELED, "the database session is closed");
 	for (unsigned c = 0; c < places(peer); c++)
 		if (peer->conns[c])
 			cql_conn_end(peer->conns[c], &err);

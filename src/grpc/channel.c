@@ -41,7 +41,8 @@ static bool wait_for(const struct channel *ch, short events, int64_t until_us, s
 
 	if (n == 0)
 		return err_set(err, ERR_TIMEOUT, "no reply in time");
-	return n < 0 || !fds[1].revents || err_set(err, ERR_CANCELED, "the call was cancelled");
+	return n < 0 || !fds[1].revents ||
+	       err_set(err, ERR_CANCELED, "the gRPC call was cancelled");
 }
 
 /* ---- bytes ---- */
@@ -98,7 +99,7 @@ static bool queue_frames(struct channel *ch, struct err *err)
 	while ((n = nghttp2_session_mem_send(ch->ng, &bytes)) > 0)
 		buf_add(to, bytes, (size_t)n);
 	if (n < 0 || (ch->tls && !tls_write(ch->tls, buf_slice(&ch->plain), &ch->out)))
-		return err_set(err, ERR_UNAVAILABLE, "the connection cannot send any more");
+		return err_set(err, ERR_UNAVAILABLE, "the gRPC connection failed while sending");
 	return true;
 }
 
@@ -306,7 +307,8 @@ bool channel_exchange(struct channel *ch, const nghttp2_nv *headers, size_t n, s
 	ch->body = body;
 	ch->closed = false;
 	if (nghttp2_submit_request(ch->ng, NULL, headers, n, &provider, NULL) < 0)
-		ok = err_set(err, ERR_UNAVAILABLE, "the connection takes no more calls");
+		ok = err_set(err, ERR_UNAVAILABLE,
+			     "the gRPC connection is shutting down and takes no more calls");
 	else
 		ok = run_stream(ch, until_us, err);
 	ch->reply = NULL;

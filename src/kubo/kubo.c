@@ -153,7 +153,10 @@ static bool check_op(const struct kubo *kubo, const struct kubo_op *op, struct e
 	const struct kind *kind = &kinds[op->kind];
 
 	if (op->node >= kubo->n_nodes)
-		return err_set(err, ERR_INVALID, "there is no Kubo node number %u", op->node);
+		return err_set(
+			err, ERR_INVALID,
+			"internal error: this process manages no Kubo node with the index %u",
+			op->node);
 	if (kind->cid && !check_text("cid", op->cid, KUBO_CID_MAX, '!', err))
 		return false;
 	if (kind->to_cid && !check_text("to_cid", op->to_cid, KUBO_CID_MAX, '!', err))

@@ -27,7 +27,7 @@ bool curl_node_new(const struct kubo_node *cfg, struct clock *clock, bool *part_
 	if (!request_base(cfg->url, &node->base, &path, err))
 		return false;
 	if (cfg->secret && strpbrk(cfg->secret, "\r\n"))
-		return err_set(err, ERR_INVALID, "the secret contains a line break");
+		return err_set(err, ERR_INVALID, "the secret for Kubo's API contains a line break");
 	for (size_t i = 0; i < ARRAY_LEN(headers); i++)
 		node->headers = curl_slist_append(node->headers, headers[i]);
 	if (cfg->auth == KUBO_AUTH_BEARER) {

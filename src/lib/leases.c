@@ -108,5 +108,7 @@ bool leases_allow_write(void *state, struct err *err)
 	return s->numbered_at == 0 ||
 	       (now - s->leased_at < s->config.store.scylla.lease_us &&
 		now - s->numbered_at < INSTANCE_LEASE_US / 2) ||
-	       err_set(err, ERR_UNAVAILABLE, "writes are blocked until the lease is renewed");
+	       err_set(err, ERR_UNAVAILABLE,
+		       "writes are blocked until this process can renew its lock on the keyspace "
+		       "in the database");
 }

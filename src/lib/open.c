@@ -21,7 +21,8 @@ static bool load(const char *json, const char *const *env, struct arena *mem, st
 	bool ok = fd >= 0 && dprintf(fd, "%s", json) >= 0;
 
 	if (!ok)
-		err_set(err, ERR_INTERNAL, "cannot copy the configuration into a memory file: %s",
+		err_set(err, ERR_INTERNAL,
+			"cannot create a temporary in-memory file for the configuration: %s",
 			strerror(errno));
 	in.file = arena_printf(mem, "/proc/self/fd/%d", fd);
 	ok = ok && config_load(&in, mem, &result, err);

@@ -68,9 +68,10 @@ enum pinfold_result pinfold_add(struct pinfold_call *call, struct pinfold_state 
 {
 	const struct change change = { { cid, cid_len }, { pin, pin_len } };
 
-	return call_result(call, pin ? apply(call, s, &change, 1)
-				     : err_set(&call->err, ERR_INVALID,
-					       "the serialized pin has no bytes"));
+	return call_result(
+		call, pin ? apply(call, s, &change, 1)
+			  : err_set(&call->err, ERR_INVALID,
+				    "the pin that was passed to libpinfold is zero bytes long"));
 }
 
 enum pinfold_result pinfold_remove(struct pinfold_call *call, struct pinfold_state *s,
@@ -100,8 +101,9 @@ enum pinfold_result pinfold_batch_put(struct pinfold_call *call, struct pinfold_
 	if (!call_continues(call) || !cid_decode(change.cid, &decoded, &call->err))
 		return call_result(call, false);
 	if (pin && pin_len == 0)
-		return call_result(call, err_set(&call->err, ERR_INVALID,
-						 "the serialized pin has no bytes"));
+		return call_result(
+			call, err_set(&call->err, ERR_INVALID,
+				      "the pin that was passed to libpinfold is zero bytes long"));
 	change.cid = arena_copy(b->mem, change.cid);
 	if (pin)
 		change.pin = arena_copy(b->mem, (struct slice){ pin, pin_len });

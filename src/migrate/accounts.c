@@ -94,7 +94,7 @@ static bool check_key(const struct api_key *k, struct err *err)
 		k->scopes != 0 && is_time(k->created_at) && is_time(k->expires_at) &&
 		is_time(k->revoked_at) && is_time(k->prev_until)) ||
 	       err_set(err, ERR_INVALID,
-		       "The key has an invalid id, owner, name, hash, scope or time.");
+		       "An imported API key has an invalid id, owner, name, hash, scope or time.");
 }
 
 bool accounts_read_row(const json_t *object, enum table table, struct arena *mem, const void **out,

@@ -63,7 +63,9 @@ static bool add_peer(struct peer_map *map, const json_t *peer, struct arena *mem
 	const json_t *kubo = json_object_get(json_object_get(peer, "ipfs"), "id");
 
 	if (!json_is_string(id))
-		return err_set(err, ERR_INVALID, "Expected peers with the members id and ipfs.id.");
+		return err_set(err, ERR_INVALID,
+			       "Each peer in the peer map must be a JSON object with the fields id "
+			       "and ipfs.id.");
 	if (json_string_length(kubo) > 0)
 		return add_pair(map, json_slice(id), json_slice(kubo), mem, err);
 	map->offline++;
@@ -189,5 +191,7 @@ bool peer_map_save(struct store *store, const struct peer_map *map, struct err *
 		if (done)
 			return store_sync(store, store_mark(store), err);
 	}
-	return err_set(err, ERR_UNAVAILABLE, "Another migration is changing the peer map.");
+	return err_set(err, ERR_UNAVAILABLE,
+		       "Another migration is changing the mapping of ipfs-cluster peers to Kubo "
+		       "nodes; retry.");
 }

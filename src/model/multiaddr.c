@@ -79,7 +79,8 @@ static bool check_value(const struct protocol *p, struct slice value, struct err
 static bool add(struct multiaddr *addr, const void *bytes, size_t n, struct err *err)
 {
 	if (n > MULTIADDR_MAX - (size_t)addr->len)
-		return err_set(err, ERR_INVALID, "longer than %d bytes", MULTIADDR_MAX);
+		return err_set(err, ERR_INVALID, "the multiaddr is longer than %d bytes",
+			       MULTIADDR_MAX);
 	if (n > 0)
 		memcpy(addr->bytes + addr->len, bytes, n);
 	addr->len = (uint16_t)(addr->len + n);
@@ -107,7 +108,8 @@ static bool take_text(struct slice *rest, struct slice *out, struct err *err)
 	const uint8_t *end;
 
 	if (rest->len == 0 || rest->ptr[0] != '/')
-		return err_set(err, ERR_INVALID, "expected \"/\" and a value");
+		return err_set(err, ERR_INVALID,
+			       "expected \"/\" and a value after the protocol name");
 	*rest = skip(*rest, 1);
 	end = memchr(rest->ptr, '/', rest->len);
 	*out = SLICE_OF(rest->ptr, end ? (size_t)(end - rest->ptr) : rest->len);

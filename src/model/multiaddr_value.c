@@ -24,8 +24,8 @@ static bool is_alnum(uint8_t c)
 static bool parse_bytes(struct slice text, struct value *out, struct err *err)
 {
 	if (text.len > VALUE_MAX)
-		return err_set(err, ERR_INVALID, "%zu bytes; at most %d are allowed", text.len,
-			       VALUE_MAX);
+		return err_set(err, ERR_INVALID, "the value has %zu bytes; at most %d are allowed",
+			       text.len, VALUE_MAX);
 	memcpy(out->bytes, text.ptr, text.len);
 	out->len = text.len;
 	return true;
@@ -240,7 +240,8 @@ static bool parse_http_path(struct slice text, struct value *out, struct err *er
 
 static bool check_http_path(struct slice bytes, struct err *err)
 {
-	return bytes.len > 0 || err_set(err, ERR_INVALID, "expected a path");
+	return bytes.len > 0 ||
+	       err_set(err, ERR_INVALID, "expected a file path after the protocol name");
 }
 
 static void print_http_path(struct slice bytes, struct buf *out)
@@ -267,8 +268,8 @@ static bool check_certhash(struct slice bytes, struct err *err)
 	struct multihash hash;
 
 	if (bytes.len > MULTIBASE_BYTES_MAX)
-		return err_set(err, ERR_INVALID, "%zu bytes; at most %d are allowed", bytes.len,
-			       MULTIBASE_BYTES_MAX);
+		return err_set(err, ERR_INVALID, "the value has %zu bytes; at most %d are allowed",
+			       bytes.len, MULTIBASE_BYTES_MAX);
 	return multihash_decode(bytes, &hash, err);
 }
 

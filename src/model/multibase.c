@@ -215,8 +215,9 @@ bool multibase_decode_digits(char base, struct slice digits, uint8_t out[MULTIBA
 			       "multibase \"%s\" is not one of b B z k K f F v V m u",
 			       excerpt(SLICE_OF(&base, 1)).text);
 	if (digits.len > MULTIBASE_DIGITS_MAX)
-		return err_set(err, ERR_INVALID, "%zu characters; at most %d can be decoded",
-			       digits.len, MULTIBASE_DIGITS_MAX);
+		return err_set(err, ERR_INVALID,
+			       "the text has %zu characters; at most %d can be decoded", digits.len,
+			       MULTIBASE_DIGITS_MAX);
 	digit_values_fill(&value, radix);
 	for (size_t i = 0; i < digits.len; i++) {
 		values[i] = value.of[digits.ptr[i]];

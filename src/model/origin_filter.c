@@ -221,7 +221,8 @@ bool origin_filter_check(const struct multiaddr *addr, const struct ip_net *allo
 		else if (part.code == MULTIADDR_UNIX || part.code == MULTIADDR_IP6ZONE ||
 			 part.code == MULTIADDR_DNS || part.code == MULTIADDR_DNS4 ||
 			 part.code == MULTIADDR_DNS6 || part.code == MULTIADDR_DNSADDR)
-			return err_set(err, ERR_DENIED, "origins cannot be dialled over %s",
+			return err_set(err, ERR_DENIED,
+				       "a pin's origin address cannot use the protocol %s",
 				       part.name);
 		else
 			continue;
@@ -229,7 +230,8 @@ bool origin_filter_check(const struct multiaddr *addr, const struct ip_net *allo
 		if (!origin_filter_ip(&ip, allowed, n, err))
 			return false;
 	}
-	return found || err_set(err, ERR_DENIED, "an origin must have an IP address");
+	return found ||
+	       err_set(err, ERR_DENIED, "a pin's origin multiaddr must contain an IP address");
 }
 
 struct ip_text ip_text(const struct ip *ip)

@@ -226,7 +226,7 @@ static void every_address_of_an_origin_counts(void **state UNUSED)
 		{ "/ip4/1.1.1.1/tcp/4001/dns/a.example", "over dns" },
 		{ "/unix/run/kubo.sock", "unix" },
 		{ "/ip6zone/eth0/ip6/2606:4700::1/tcp/1", "ip6zone" },
-		{ PEER, "must have an IP" },
+		{ PEER, "must contain an IP" },
 	};
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

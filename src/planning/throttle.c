@@ -39,8 +39,8 @@ static bool read_all(struct store *store, int64_t now_us, struct arena *mem,
 		return false;
 	if (*row && (*row)->value.len % ENTRY_LEN != 0)
 		return err_set(err, ERR_CORRUPT,
-			       "the stored throttles are damaged (%zu bytes, not a multiple of "
-			       "%d); set a throttle to replace them",
+			       "the rate limits stored by `pinfold throttle` are damaged (%zu "
+			       "bytes, not a multiple of %d); set a throttle to replace them",
 			       (*row)->value.len, ENTRY_LEN);
 	for (size_t i = 0; *row && i < (*row)->value.len; i += ENTRY_LEN) {
 		const uint8_t *entry = (*row)->value.ptr + i;
@@ -110,7 +110,8 @@ bool throttle_put(struct store *store, const struct throttle *throttle, int64_t 
 		if (done)
 			return true;
 	}
-	return err_set(err, ERR_UNAVAILABLE, "the throttles were changed concurrently; retry");
+	return err_set(err, ERR_UNAVAILABLE,
+		       "another `pinfold throttle` change was made at the same time; retry");
 }
 
 /* ---- the rule ------------------------------------------------------------------------------ */

@@ -126,7 +126,8 @@ bool added_nodes_drop(struct store *store, struct slice url, const struct peer_r
 		if (*dropped)
 			return true;
 	}
-	return err_set(err, ERR_UNAVAILABLE, "the added nodes were changed concurrently; retry");
+	return err_set(err, ERR_UNAVAILABLE,
+		       "another process changed the list of nodes at the same time; retry");
 }
 
 bool node_client_new(struct clock *clock, const struct kubo_node *node, struct kubo **out,

@@ -73,7 +73,9 @@ static bool greet(struct worker_process *p, bool (*stop)(void), struct err *err)
 		if (!logged)
 			log_err(LOG_WARN, err, "waiting for a server");
 		if (stop())
-			return err_set(err, ERR_CANCELED, "stopped while waiting for a server");
+			return err_set(
+				err, ERR_CANCELED,
+				"the worker was stopped while it waited for a server to answer");
 		usleep(RETRY_US);
 	}
 	ahead_us = clock_wall_us(&p->clock) - p->welcome->time;

@@ -39,7 +39,8 @@ static bool check_stored(const struct documents *docs, uint32_t peer_no, const c
 	bound = json_string_value(json_object_get(body, "credential"));
 	if (!bound)
 		return err_set(err, ERR_DENIED,
-			       "peer %u is not bound to this worker; restart the worker to bind it",
+			       "node number %u is not registered to this worker; restart the "
+			       "worker to register it",
 			       peer_no);
 	return strcmp(bound, credential) == 0 ||
 	       err_set(err, ERR_DENIED,

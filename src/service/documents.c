@@ -120,7 +120,8 @@ bool documents_edit(const struct documents *docs, struct doc_name name, doc_edit
 		if (done)
 			return true;
 	}
-	return err_set(err, ERR_UNAVAILABLE, "too many concurrent changes to a %s document",
+	return err_set(err, ERR_UNAVAILABLE,
+		       "too many concurrent changes to the same %s record in the store; retry",
 		       name.kind);
 }
 

@@ -33,5 +33,6 @@ bool forgotten_reach(struct store *store, uint64_t below, uint64_t *reached, str
 		}
 	}
 	return err_set(err, ERR_UNAVAILABLE,
-		       "the cleanup of ended pins ran concurrently elsewhere; it will be retried");
+		       "another server was purging the records of removed pins at the same time; "
+		       "this will be retried");
 }

@@ -28,8 +28,8 @@ bool instance_take(struct store *store, struct rand *rand, struct instance *out,
 			return true;
 	}
 	return err_set(err, ERR_EXHAUSTED,
-		       "too many Pinfold processes use this store: all %d instance numbers belong "
-		       "to running processes or ones killed within the last hour",
+		       "too many Pinfold processes use this store: the limit is %d, counting those "
+		       "killed within the last hour",
 		       INSTANCE_MAX + 1);
 }
 

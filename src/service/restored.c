@@ -25,8 +25,8 @@ static bool put(struct store *store, int64_t at_us, struct err *err)
 			return store_sync(store, store_mark(store), err);
 	}
 	return err_set(err, ERR_UNAVAILABLE,
-		       "cannot update the store's restored-from-backup marker, because another "
-		       "process changed it at the same time; retry");
+		       "another process changed the store's note that it was restored from a "
+		       "backup at the same time; retry");
 }
 
 bool restored_mark(struct store *store, int64_t now_us, struct err *err)

@@ -66,7 +66,7 @@ static bool go_on(struct checking *c, struct err *err)
 		return err_set(
 			err, ERR_UNAVAILABLE,
 			"the disk is full or has failed; run the check again once writes work");
-	return err_set(err, ERR_CANCELED, "the check was cancelled");
+	return err_set(err, ERR_CANCELED, "the store check was cancelled");
 }
 
 /* In a cluster servers write meanwhile, first the truth and then what follows from it: what comes in

@@ -331,8 +331,9 @@ static bool read_cursor(struct store *store, struct slice owner, const struct pi
 	if (!cursor_decode(store->cluster_key, owner, filter, cursor, mem, &place, err))
 		return false;
 	if (place.len != sizeof(below->bytes))
-		return err_set(err, ERR_INVALID,
-			       "the cursor is from another version; start again without it");
+		return err_set(
+			err, ERR_INVALID,
+			"the cursor is from another version of Pinfold; start again without it");
 	memcpy(below->bytes, place.ptr, sizeof(below->bytes));
 	return true;
 }

@@ -82,8 +82,9 @@ static bool place_of(struct slice bytes, struct place *out, struct err *err)
 
 	if (bytes.len < PLACE_HEAD || cid_len > CID_MAX || bytes.len - PLACE_HEAD < cid_len ||
 	    bytes.len - PLACE_HEAD - cid_len > OWNER_MAX)
-		return err_set(err, ERR_INVALID,
-			       "the cursor is from another version; start again without it");
+		return err_set(
+			err, ERR_INVALID,
+			"the cursor is from another version of Pinfold; start again without it");
 	*out = (struct place){
 		.expires_at = (int64_t)get_number(bytes.ptr),
 		.rev = get_number(bytes.ptr + 8),

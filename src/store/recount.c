@@ -236,7 +236,8 @@ static bool step_second_count(struct totals_walk *walk, size_t limit, size_t *me
 
 	*mended = ok ? r->wrong : 0;
 	if (*mended > 0)
-		log_info("corrected the totals of owner %.*s", SLICE_FMT(owner_of(r)));
+		log_info("corrected the stored pin and byte counts of owner %.*s",
+			 SLICE_FMT(owner_of(r)));
 	if (r->done)
 		drop_suspect(walk);
 	return ok;

@@ -56,7 +56,9 @@ bool store_peer_no(struct store *store, struct slice peer_id, uint32_t *out, str
 		}
 	}
 	return err_set(err, ERR_UNAVAILABLE,
-		       "cannot register the node %.*s: no peer number is free", SLICE_FMT(peer_id));
+		       "cannot register the node %.*s, because many others are being registered at "
+		       "the same time; retry",
+		       SLICE_FMT(peer_id));
 }
 
 static bool newer_half(const struct peer_row *stored, const struct peer_row *row, uint8_t group)
@@ -299,7 +301,9 @@ bool store_lease(struct store *store, struct slice name, struct slice holder, in
 			return true;
 		}
 	}
-	return err_set(err, ERR_UNAVAILABLE, "lease %.*s is contended; retry", SLICE_FMT(name));
+	return err_set(err, ERR_UNAVAILABLE,
+		       "too many processes are competing for the lock %.*s in the store; retry",
+		       SLICE_FMT(name));
 }
 
 /* ---- totals -----------------------------------------------------------------------------------

@@ -74,7 +74,7 @@ static bool position_decode(struct slice bytes, struct position *out, struct err
 	memset(out, 0, sizeof(*out));
 	if (cid_len == 0 || bytes.len < 5 + cid_len)
 		return err_set(err, ERR_INVALID,
-			       "the saved position of a store scan is damaged (%zu bytes)",
+			       "the cursor for resuming a scan of the store is damaged (%zu bytes)",
 			       bytes.len);
 	for (int i = 0; i < 4; i++)
 		out->place.bucket = out->place.bucket << 8 | bytes.ptr[i];
@@ -84,7 +84,7 @@ static bool position_decode(struct slice bytes, struct position *out, struct err
 		return true;
 	if (rest <= sizeof(out->id))
 		return err_set(err, ERR_INVALID,
-			       "the saved position of a store scan is damaged (%zu bytes)",
+			       "the cursor for resuming a scan of the store is damaged (%zu bytes)",
 			       bytes.len);
 	memcpy(&out->id, bytes.ptr + 5 + cid_len, sizeof(out->id));
 	out->owner =
@@ -468,8 +468,9 @@ static bool scan_readable(struct store *store, struct readable_scan *scan, uint3
 			return true;
 		if (!find_readable(store, bad, last, &end, err))
 			return false;
-		log_error("skipping the unreadable buckets %" PRIu32 " to %" PRIu32 ": %s", bad,
-			  end, why.text);
+		log_error("skipping an unreadable range of CIDs (hash buckets %" PRIu32
+			  " to %" PRIu32 "): %s",
+			  bad, end, why.text);
 		move_to(scan, (struct place){ end, { NULL, 0 } });
 	}
 	return true;

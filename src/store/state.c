@@ -422,7 +422,8 @@ static bool check(struct slice cid, struct slice bytes, struct arena *mem, struc
 	struct cid decoded;
 
 	if (bytes.len == 0)
-		return err_set(err, ERR_INVALID, "the serialized pin has no bytes");
+		return err_set(err, ERR_INVALID,
+			       "a serialized ipfs-cluster pin is zero bytes long");
 	return cid_decode(cid, &decoded, err) && cid_check_pinnable(&decoded, err) &&
 	       cluster_pin_decode(bytes, mem, pin, err) &&
 	       cluster_pin_facts(pin, mem, &create, &revision, err);
@@ -437,8 +438,8 @@ static bool put_renamed(struct state_batch *b, struct slice cid, struct cluster_
 
 	if (pin->cid.len > 0) {
 		err_set(&why, ERR_INVALID,
-			"an imported entry's key and the pin inside it have different CIDs; using "
-			"the CID of the key");
+			"an imported pin is stored under a datastore key that names a different "
+			"CID; using the CID of the key");
 		tell(b, cid, true, &why);
 	}
 	pin->cid = cid;
@@ -550,8 +551,9 @@ static bool read_all(struct state_batch *batch, state_read_fn *read, void *ctx, 
 		if (!take_entries(batch, &in, &passed, err))
 			return false;
 	} while (n > 0);
-	return in.len == 0 || err_set(err, ERR_INVALID, "byte %llu: the stream is truncated",
-				      (unsigned long long)passed);
+	return in.len == 0 ||
+	       err_set(err, ERR_INVALID, "byte %llu: the imported ipfs-cluster state is truncated",
+		       (unsigned long long)passed);
 }
 
 bool state_unmarshal(struct state_batch *batch, state_read_fn *read, void *ctx, struct err *err)

@@ -156,7 +156,7 @@ class UpgradeFaults(Upgrade):
         self.lease("instance/3", 3600)  # as if an import had run and was killed
         [[place], *_] = self.client.ask("SELECT place FROM released.pins_by_cid_v5")
         self.client.ask("DELETE FROM released.pins_by_cid_v5 WHERE place = ?", place)
-        self.assertIn("starting again", self.upgrade("--assume-stopped"))
+        self.assertIn("copying them again", self.upgrade("--assume-stopped"))
         self.assert_whole().stop()
 
         self.load()
@@ -164,7 +164,7 @@ class UpgradeFaults(Upgrade):
         self.client.ask("DELETE FROM released.pins_by_cid_v5 WHERE place = ?", place)
         self.assertIn("the copy of table pins_by_cid differs", self.upgrade(code=1))
         self.assertEqual(self.version("released"), 4)
-        self.assertIn("starting again", self.upgrade())
+        self.assertIn("copying them again", self.upgrade())
 
     def test_an_upgrade_after_a_rollback_keeps_nothing_of_the_new_version(self):
         self.load()
@@ -177,7 +177,7 @@ class UpgradeFaults(Upgrade):
         self.client.ask("DELETE FROM released.schema_version WHERE id = 1")
         # An old server starts and stops, and leaves the same leases as before the first upgrade.
         self.replay("CREATE", "UPDATE", "INSERT INTO released.leases")
-        self.assertIn("starting again", self.upgrade())
+        self.assertIn("copying them again", self.upgrade())
         for table in ("documents_v5", "event_log_v5"):
             self.assertEqual(self.client.ask(f"SELECT place FROM released.{table}"), [], table)
         self.assert_whole()
@@ -424,7 +424,7 @@ class Simulated(UpgradeFaults):
     def test_the_version_stays_while_an_old_standby_can_take_the_lease(self):
         self.upgrade_until_leases_are_dropped("error")
         self.assertIn("leases", self.tables())
-        self.assertIn("starting again", self.upgrade())
+        self.assertIn("copying them again", self.upgrade())
         self.assertNotIn("leases", self.tables())
         self.assert_whole()
 

@@ -622,7 +622,7 @@ class Bulk(Case):
         said = child.communicate(timeout=60)[1]
         self.assertEqual(child.returncode, -signal.SIGINT)
         self.assertIn("interrupted: 2 pins accepted, 0 refused", said)
-        self.assertIn("Up to 0 more had been sent", said)
+        self.assertIn("Up to 0 more pins had been sent", said)
 
     def test_an_interrupt_that_is_ignored_stops_nothing(self):
         child = subprocess.Popen([PROGRAM, "pin", "add", "-", "--json"], env=self.env, text=True, bufsize=1,

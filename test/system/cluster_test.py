@@ -88,7 +88,7 @@ class Cluster(servers.Story):
         one.start(wait=False)
         until(lambda: one.tail().count("another server holds the leader lease"), "the first one waits")
         self.assertEqual(servers.end_process(one.process), 0)  # it can be told not to
-        self.assertIn("stopped while waiting as a standby", one.tail())
+        self.assertIn("stopped while it waited for the active server", one.tail())
         two.stop()
 
     def begin_pin(self, pinfold, cid, table):
@@ -228,7 +228,7 @@ class Cluster(servers.Story):
         until(lambda: all(pinfold.status(other) == "pinned" for other in others), "others are pinned")
         until(lambda: "skipping an unreadable CID" in pinfold.log.read_text(), "the planner goes on without it")
         until(lambda: self.metrics(pinfold)["cluster_pin_desired"] == len(others), "a sweep has counted all others")
-        self.assertRegex(pinfold.log.read_text(), r"skipping the unreadable buckets (\d+) to \1: .*tombstone_failure_threshold")
+        self.assertRegex(pinfold.log.read_text(), r"skipping an unreadable range of CIDs \(hash buckets (\d+) to \1\): .*tombstone_failure_threshold")
         self.assertIn(f"cid={worn}", pinfold.log.read_text())
         self.assertIn(worn, kubo.pins())
         self.scylla.order("tombstones 100000")

@@ -244,7 +244,7 @@ class FakeNodes(servers.Story):
         self.assertEqual(refusal("Sync", other, peer=no, limit=9)[0], "PERMISSION_DENIED")
         self.assertIn("state is", refusal("Publish", items=as_item(report | {"state": "fine"}))[1])
         self.assertIn("clock", refusal("Publish", items=as_item(report | {"stamp": 1 << 52}))[1])
-        self.assertIn("may not send", refusal("Publish", items=as_item(assigned))[1])
+        self.assertIn("does not accept", refusal("Publish", items=as_item(assigned))[1])
         self.assertNotEqual(p.status(pin), "pinned")
         call("Publish", items=as_item(report))
         until(lambda: p.status(pin) == "pinned", "the report is taken")

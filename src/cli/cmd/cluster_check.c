@@ -326,7 +326,9 @@ static enum check_result check_times(struct checking *c, struct err *err)
 		    !find(c, c->store, TABLE_PINS_BY_PEER, row, (const void **)&found, err))
 			return CHECK_FAILED;
 		if ((found ? found->size : 0) != steps[i].then) {
-			err_set(err, ERR_CORRUPT, "%s had the wrong effect", steps[i].what);
+			err_set(err, ERR_CORRUPT,
+				"the database did not store the expected result of this test: %s",
+				steps[i].what);
 			return CHECK_FAILED;
 		}
 	}
@@ -494,7 +496,8 @@ static enum check_result check_drops(struct checking *c, struct err *err)
 		if (!find(c, c->store, TABLE_WAKE, rows[i], &found, err))
 			return CHECK_FAILED;
 		if (!found != (i == 1 || i == 2)) {
-			err_set(err, ERR_CORRUPT, "after deleting a range of partitions, %s",
+			err_set(err, ERR_CORRUPT,
+				"a test deleted a range of partitions, but afterwards %s",
 				found ? "some rows remain" : "other rows are missing");
 			return CHECK_FAILED;
 		}
@@ -546,7 +549,8 @@ static bool read_parts(struct checking *c, const struct layout_statement *what, 
 		for (unsigned k = 0; k < schema->n_key; k++)
 			if (!layout_get(&schema->columns[k], cells[k], &found, c->mem))
 				return err_set(err, ERR_CORRUPT,
-					       "a key was returned with different bytes");
+					       "the database returned a test row's key with other "
+					       "bytes than were written");
 		if (!row_eq(what->table, &found, &wanted))
 			break;
 	}
@@ -596,7 +600,7 @@ static enum check_result check_stripes(struct checking *c, struct err *err)
 	if (stripes.count == 4)
 		return CHECK_OK;
 	err_set(err, ERR_CORRUPT,
-		"a test row was stored with a stripe count of 4, but %u was read back",
+		"a test wrote the value 4 to the table of owner stripes, but read back %u",
 		stripes.count);
 	return CHECK_FAILED;
 }

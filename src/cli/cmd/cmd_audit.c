@@ -208,8 +208,8 @@ enum exit_code cmd_audit_export(struct invocation *in)
 	if (format && !r.csv && strcmp(format, "ndjson") != 0)
 		return usage_error(in, "--format must be ndjson or csv");
 	if (r.preset->one_owner && is_given(in, "all-owners") && !is_given(in, "subject"))
-		return usage_error(in, "the gdpr preset is about one person; use --owner, or add "
-				       "--subject to --all-owners");
+		return usage_error(in, "the gdpr preset exports one person's records; select them "
+				       "with --owner NAME, or with --all-owners --subject SUBJECT");
 	code = client_open(in, &r.client);
 	if (!code)
 		code = read_pages(&r,

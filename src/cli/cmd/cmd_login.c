@@ -59,9 +59,8 @@ static enum exit_code get_token(struct client *client)
 		return code;
 	if (!flow.client_id) {
 		fprintf(stderr,
-			"pinfold: %s has no such issuer with auth.oidc.client_id. To sign in with "
-			"an "
-			"API key, pass --key-file.\n",
+			"pinfold: %s has no matching OIDC issuer for which auth.oidc.client_id is "
+			"set. To sign in with an API key, pass --key-file.\n",
 			client->base);
 		return EXIT_FAILED;
 	}

@@ -368,7 +368,8 @@ static void print_summary(const struct bulk *b, enum exit_code code)
 			b->bad, progress_seconds(&b->progress));
 	if (b->interrupted)
 		fprintf(stderr,
-			"Up to %" PRIu64 " more had been sent; `pinfold %s` shows which were %s.\n",
+			"Up to %" PRIu64 " more pins had been sent without a reply; `pinfold %s` "
+			"shows which were %s.\n",
 			b->lines - b->done - b->bad, say->list, say->listed);
 }
 

@@ -183,11 +183,12 @@ static enum exit_code list_foreign(struct client *client)
 static void warn_if_incomplete(const json_t *reply, const char *what)
 {
 	if (json_is_false(json_object_get(reply, "complete")))
-		(void)fprintf(stderr,
-			      "warning: The server started less than planner.guard_window ago, so "
-			      "the %s may be incomplete. `pinfold drift --release` removes all "
-			      "held-back copies, including those that are not shown yet.\n",
-			      what);
+		(void)fprintf(
+			stderr,
+			"warning: The server started less than planner.guard_window ago, so the %s "
+			"may be incomplete. `pinfold drift --release` unpins every surplus copy "
+			"that the safety limit has kept, including those that are not shown yet.\n",
+			what);
 }
 
 static enum exit_code list_held_back(struct client *client)

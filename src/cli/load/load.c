@@ -472,9 +472,10 @@ static bool check(struct load_options *o, struct err *err)
 	if (o->mode == LOAD_LIST && o->count == 0)
 		o->count = 1;
 	if (o->seconds == 0 && o->count == 0)
-		return err_set(err, ERR_INVALID, "a duration or a number of pins is required");
+		return err_set(err, ERR_INVALID,
+			       "the load test needs a duration or a number of pins");
 	if ((o->mode == LOAD_BULK || o->mode == LOAD_DROP) && o->count == 0)
-		return err_set(err, ERR_INVALID, "a number of pins is required");
+		return err_set(err, ERR_INVALID, "this load test needs a number of pins");
 	for (uint64_t i = 0; reads && o->ids && i < o->n_ids && !there; i++)
 		there = o->ids[i][0] != 0;
 	if (reads && !there)

@@ -54,7 +54,7 @@ static bool read_peers(struct migration *m, const struct remote *remote, struct 
 	if (m->map.offline > 0)
 		fprintf(stderr,
 			"warning: %zu cluster peers did not report their Kubo node. Add them with "
-			"--peer-map before you export.\n",
+			"--peer-map if you later export pins back to ipfs-cluster.\n",
 			m->map.offline);
 	return true;
 }

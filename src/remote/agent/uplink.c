@@ -89,7 +89,7 @@ void *uplink_call(struct uplink *u, const char *method, const ProtobufCMessage *
 
 	if (clock_mono_us(u->clock) >= u->paused_until)
 		return call_any(u, call, false, mem, err);
-	err_set(err, ERR_UNAVAILABLE, "no server is available");
+	err_set(err, ERR_UNAVAILABLE, "this worker cannot reach any Pinfold server");
 	return NULL;
 }
 

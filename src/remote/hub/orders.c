@@ -123,7 +123,9 @@ bool remote_call_step(struct remote_call *call, struct slice body, bool last, un
 	order.wait_ms = wait_ms;
 	answer = ask(call->hub, &order, mem);
 	if (!answer)
-		return err_set(err, ERR_UNAVAILABLE, "the node's worker does not answer");
+		return err_set(
+			err, ERR_UNAVAILABLE,
+			"the `pinfold worker` process that manages this node does not answer");
 	*lines = grpc_slice(answer->lines);
 	call->sending = answer->sending;
 	call->done = answer->done;

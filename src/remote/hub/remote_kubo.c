@@ -155,9 +155,9 @@ static void free_kubo(struct kubo *kubo)
 
 static bool add_node(struct kubo *kubo UNUSED, const struct kubo_node *node UNUSED, struct err *err)
 {
-	return err_set(
-		err, ERR_INVALID,
-		"cannot add a second node to a Kubo connection that goes through a remote worker");
+	return err_set(err, ERR_INVALID,
+		       "internal error: a Kubo client that is relayed through a remote worker can "
+		       "reach only one node");
 }
 
 /* A wait ends by itself at its time. */

@@ -20,7 +20,7 @@ static bool check_texts(char *const *texts, size_t n, size_t max_n, size_t max_l
 	for (size_t i = 0; ok && i < n; i++)
 		ok = strlen(texts[i]) <= max_len && url_text_ok(slice_str(texts[i]));
 	return ok || err_set(err, ERR_INVALID,
-			     "%s: at most %zu texts of %zu printable bytes each are allowed", what,
+			     "%s: at most %zu items of %zu printable bytes each are allowed", what,
 			     max_n, max_len);
 }
 
@@ -76,8 +76,8 @@ static bool check_report(const PbNodeReport *in, int64_t now_us, struct err *err
 	for (size_t i = 0; i < ARRAY_LEN(times); i++)
 		if (times[i] < 0 || times[i] > now_us + BUS_REPORT_AHEAD_US)
 			return err_set(err, ERR_INVALID,
-				       "the report is dated more than two days ahead; set the "
-				       "worker's clock");
+				       "the worker's status report is dated more than two days "
+				       "ahead; set the worker's clock");
 	if (strlen(in->url) > TEXT_MAX || strlen(in->agent) > TEXT_MAX ||
 	    strlen(in->down_reason) > TEXT_MAX)
 		return err_set(err, ERR_INVALID,
@@ -140,8 +140,8 @@ static bool check_page(struct grpc_call *call, const PbPeerQuery *in, struct err
 		return err_set(err, ERR_INVALID, "limit must be 1 to %d", QUERY_LIMIT_MAX);
 	if (in->bucket > in->last_bucket || in->last_bucket >= PEER_PIN_BUCKETS)
 		return err_set(err, ERR_INVALID,
-			       "the worker asked for an invalid range of its pin list; the bounds "
-			       "must be in order and below %d",
+			       "a worker asked for a page of its node's pins with invalid bounds; "
+			       "they must be in order and below %d",
 			       PEER_PIN_BUCKETS);
 	return worker_check_peer(call, in->peer, err) &&
 	       (in->cid.len == 0 || check_cid(in->cid, err));

@@ -73,9 +73,9 @@ static bool admit(struct grpc_call *call, struct err *err)
 	if (!caller->credential || call->method->handler == hello)
 		return true;
 	if (!slice_eq_str(slice_cut(&started, ':'), store_id(hub->options.store)))
-		return err_set(
-			err, ERR_DENIED,
-			"this server has another store than the one the worker started with");
+		return err_set(err, ERR_DENIED,
+			       "this server belongs to a different Pinfold installation (store id) "
+			       "than the one that the worker first connected to");
 	caller->started = strtoll(grpc_text(started, call->mem), NULL, 10);
 	name = slice_str(
 		arena_printf(call->mem, "%lld %s", (long long)caller->started, caller->credential));
@@ -100,7 +100,8 @@ bool worker_check_peer(struct grpc_call *call, uint32_t peer_no, struct err *err
 	       ((!hub_is_local_peer(hub, peer_no) &&
 		 fleet_may_serve(hub->fleet, caller->id, caller->started, peer_no)) ||
 		err_set(err, ERR_EXHAUSTED,
-			"another worker serves peer %u; this one is its standby", peer_no));
+			"another worker manages node number %u; this worker waits as a standby",
+			peer_no));
 }
 
 /* ---- from the worker ---- */
@@ -113,7 +114,8 @@ static bool take_message(struct grpc_call *call, struct slice json, struct err *
 	if (!bus_json_read(json, call->mem, &msg, err))
 		return false;
 	if (msg.topic != BUS_PIN_STATUS && msg.topic != BUS_PIN_CONFIRM)
-		return err_set(err, ERR_DENIED, "a worker may not send %s",
+		return err_set(err, ERR_DENIED,
+			       "the server does not accept %s messages from a worker",
 			       bus_topic_name(msg.topic));
 	if (!check_binding(call, msg.topic == BUS_PIN_STATUS ? msg.peer_no : msg.confirm.sender,
 			   err) ||
@@ -177,7 +179,9 @@ static bool publish(struct grpc_call *call, struct err *err)
 	for (size_t i = 0; i < batch->n_items; i++)
 		messages += batch->items[i]->kind_case == ITEM_KIND(MESSAGE);
 	if (messages > 0 && bus_room(hub->options.bus, BUS_PIN_STATUS, 0) == 0)
-		return err_set(err, ERR_EXHAUSTED, "the server's queue of reports is full");
+		return err_set(err, ERR_EXHAUSTED,
+			       "the server is overloaded and cannot queue more status reports from "
+			       "workers");
 	for (size_t i = 0; i < batch->n_items; i++) {
 		if (take_item(call, batch->items[i], err))
 			continue;

@@ -519,9 +519,10 @@ static bool run_handler(struct call *c, struct err *err)
 		return handle_once(c, err);
 	case REPEAT_LINES:
 		if (http_header_get(c->req, "Idempotency-Key"))
-			return reply_error(c, API_INVALID,
-					   "bulk calls do not accept Idempotency-Key; give each "
-					   "line its own \"key\"");
+			return reply_error(
+				c, API_INVALID,
+				"bulk calls do not accept Idempotency-Key; put an idempotency key "
+				"into each line of the body, as the field \"key\"");
 		break;
 	case REPEAT_NEVER:
 		if (http_header_get(c->req, "Idempotency-Key"))

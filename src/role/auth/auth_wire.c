@@ -126,8 +126,8 @@ static bool read_principal(const Pinfold__V1__Principal *m, struct principal *ou
 	if (!m || !owner_valid(slice_str(m->subject)) || !owner_valid(slice_str(m->owner)) ||
 	    m->second_factor_at < 0)
 		return err_set(err, ERR_INVALID,
-			       "the principal needs a valid subject and owner, and timestamps that "
-			       "are not negative");
+			       "the caller identity (principal) in the Auth request has an invalid "
+			       "subject, owner or timestamp");
 	*out = (struct principal){ .grants.scopes = (uint8_t)m->key_scopes,
 				   .needs_mfa = m->needs_second_factor,
 				   .mfa_at = m->second_factor_at,

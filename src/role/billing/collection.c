@@ -118,7 +118,9 @@ static bool announce(const struct review *r, struct arena *mem, struct err *err)
 	if (!webhook_publish(docs, endpoints, r->owner, message, err))
 		return false;
 	r->role->webhooks_queued(r->role->ctx);
-	log_info("the debt stage is now %s; the owner has %" PRIu64 " pins", stage, pins);
+	log_info("action on the owner's overdue invoices is now at the stage '%s'; the owner has "
+		 "%" PRIu64 " pins",
+		 stage, pins);
 	return documents_edit(docs, account_name(r->owner), set_announced, &changes, err);
 }
 

@@ -104,7 +104,8 @@ static bool amount_of(const struct provider_call *c, const char *token, const ch
 	if (decimals > 30 ||
 	    !decimal_parse(doc_text(c->invoice, "total"), (unsigned)decimals, &amount))
 		return err_set(err, ERR_INVALID,
-			       "the total does not fit the token, which has %d decimal places",
+			       "the invoice total cannot be expressed in the token, which has %d "
+			       "decimal places",
 			       (int)decimals);
 	*out = decimal_text(amount, 0, c->mem);
 	return true;
@@ -189,8 +190,8 @@ static bool yield_to_older(const struct provider_call *c, int64_t block, struct 
 				    block))
 			return open_invoices_wake(c->docs, ref, err) &&
 			       err_set(err, ERR_UNAVAILABLE,
-				       "a transfer also fits the older invoice %.*s, which is "
-				       "checked first",
+				       "a payment of this amount arrived, but the older unpaid "
+				       "invoice %.*s is for the same amount and gets it first",
 				       SLICE_FMT(ref.number));
 	}
 	return true;

@@ -333,7 +333,8 @@ bool inventory_take(struct node *node, const struct kubo_done *done, struct err 
 	if (!inv || done->id != inv->op)
 		return true; /* given up meanwhile */
 	if (done->outcome != KUBO_OK) {
-		log_warn("inventory check of %s failed: %s", node->peer_id, done->text);
+		log_warn("comparing the pins on %s with the store failed: %s", node->peer_id,
+			 done->text);
 		/* From then on it is known that there are suspects. */
 		end(node, inv->phase > COMPARING ? policy->retry.min_us : policy->compare_us);
 		return true;

@@ -104,7 +104,8 @@ static bool begin(struct resolver *r, unsigned node, unsigned depth, const struc
 
 	if (!resolve_needed(addr) || !first_part(addr, &part, &rest) ||
 	    part.value.len >= sizeof(l->name))
-		return err_set(err, ERR_INVALID, "the address does not start with a host name");
+		return err_set(err, ERR_INVALID,
+			       "the origin multiaddr does not start with a host name");
 	while (l < r->lookups + RESOLVE_MAX && l->running)
 		l++;
 	if (l == r->lookups + RESOLVE_MAX)
@@ -193,7 +194,8 @@ static void give(struct resolver *r, const struct lookup *l, const struct multia
 		if (!resolve_needed(&found[i]))
 			each(ctx, node, &found[i]);
 		else if (depth >= RESOLVE_DEPTH)
-			log_info("origin not dialled: too many nested DNS names");
+			log_info("not connecting to a pin's origin: its dnsaddr records refer to "
+				 "each other too deeply");
 		else if (!begin(r, node, depth, &found[i], &err))
 			log_err(LOG_INFO, &err, "origin not dialled");
 	}

@@ -54,7 +54,8 @@ bool node_dial(struct node *node, const char *addr, struct err *err)
 	uint64_t op;
 
 	if (node->n_dials >= node->worker->policy.max_dials)
-		return err_set(err, ERR_EXHAUSTED, "too many addresses are being dialled");
+		return err_set(err, ERR_EXHAUSTED,
+			       "the worker is already connecting to too many origin addresses");
 	if (!node_call(node, NULL, (struct kubo_op){ .kind = KUBO_SWARM_CONNECT, .addr = addr },
 		       &op, err))
 		return false;

@@ -128,7 +128,7 @@ static bool reach(struct cluster_sites *s, struct arena *mem, struct site ***out
 
 	if (now < s->failed_until)
 		return err_set(err, ERR_UNAVAILABLE,
-			       "unpins are paused, because a data centre failed to "
+			       "unpins are paused, because a data centre of the database failed to "
 			       "respond a moment ago");
 	if (s->read_at == 0 || now - s->read_at >= FRESH_US) {
 		if (!read_sites(s, err))

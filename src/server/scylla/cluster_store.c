@@ -111,7 +111,9 @@ static bool become_server(struct cluster_store *c, struct err *err)
 		if (seen != 0 && c->watch.until != seen && !peer_lease_absent(c->store, err))
 			return false;
 		if (told_to_end())
-			return err_set(err, ERR_CANCELED, "stopped while waiting as a standby");
+			return err_set(err, ERR_CANCELED,
+				       "this server was stopped while it waited for the active "
+				       "server to exit");
 		if (!waits)
 			log_info("another server holds the leader lease; waiting as a standby%s",
 				 c->use.shared ? " until `pinfold up` has stopped" : "");

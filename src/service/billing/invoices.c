@@ -73,8 +73,8 @@ static bool subtract(json_t *invoice, const json_t *earlier, __int128 *total, st
 	if (!slice_eq(doc_text(earlier, "currency"), doc_text(invoice, "currency")) ||
 	    !signed_decimal_parse(text, decimals, &amount))
 		return err_set(err, ERR_INVALID,
-			       "cannot subtract the earlier invoice %.*s, because the month's "
-			       "price now has a different currency",
+			       "cannot bill the rest of the month: its earlier invoice %.*s is in "
+			       "a different currency than its price is now",
 			       SLICE_FMT(number));
 	amount = -amount;
 	*total += amount;

@@ -49,8 +49,8 @@ bool prices_add(const struct documents *docs, json_t *price, struct err *err)
 	return price_read(price, &a.price, err) &&
 	       documents_edit(docs, price_name(a.price.name), add_version, &a, err) &&
 	       (!a.refused || err_set(err, ERR_INVALID,
-				      "a new version cannot change the currency or its decimals; "
-				      "use a new name"));
+				      "a new version of a price cannot change the currency or its "
+				      "decimals; create a price with a new name"));
 }
 
 bool prices_list(const struct documents *docs, json_t **out, struct err *err)
@@ -148,7 +148,7 @@ bool prices_charge(const struct documents *docs, struct slice owner, struct mont
 	*total = 0;
 	json_object_set_new(invoice, "lines", lines);
 	if (last < month.first)
-		return err_set(err, ERR_INVALID, "that period has not begun");
+		return err_set(err, ERR_INVALID, "the requested billing month has not begun");
 	if (!prices_list(docs, &prices, err) ||
 	    !documents_list(docs, assignment_name(owner, SLICE_LIT("")), 100000, &assigned, err) ||
 	    !documents_list(docs, fill_name(month.first - 1, mem), 31, &fills, err) ||

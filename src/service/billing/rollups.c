@@ -30,9 +30,9 @@ static bool get_pair(const json_t *doc, const char *const names[2], __int128 val
 {
 	for (int k = 0; k < 2 && doc; k++)
 		if (!signed_decimal_parse(doc_text(doc, names[k]), 0, &values[k]))
-			return err_set(
-				err, ERR_CORRUPT,
-				"a usage rollup is malformed; run `pinfold usage recompute`");
+			return err_set(err, ERR_CORRUPT,
+				       "a stored daily usage total is damaged; run `pinfold usage "
+				       "recompute`");
 	return true;
 }
 

@@ -292,7 +292,8 @@ static bool give_reserved(struct pin_ask *ask, const struct fact *old, struct er
 			continue;
 		if (ask->given & r->field)
 			return err_set(err, ERR_INVALID,
-				       "meta.%s duplicates another field; set only one of them",
+				       "meta.%s sets the same option as a top-level field of the "
+				       "request; set only one of them",
 				       r->key);
 		ask->given |= r->field;
 	}

@@ -549,7 +549,8 @@ bool format_read_value(enum table table, uint8_t group, struct slice value, stru
 			       schema->name);
 	if (value.ptr[0] != FORMAT_VALUE_VERSION)
 		return err_set(err, ERR_CORRUPT,
-			       "value of %s: version %u, but this program supports version %u",
+			       "a row of table %s has format version %u, but this program supports "
+			       "version %u",
 			       schema->name, value.ptr[0], FORMAT_VALUE_VERSION);
 	in = SLICE_OF(value.ptr + 1, value.len - 1);
 	while (in.len > 0) {
@@ -569,8 +570,8 @@ bool format_read_value(enum table table, uint8_t group, struct slice value, stru
 		if (c->group != group ||
 		    !read_column(c->kind, bytes, mem, (uint8_t *)row + c->offset) ||
 		    !column_allows(c, row))
-			return err_set(err, ERR_CORRUPT, "value of %s: malformed %s", schema->name,
-				       c->name);
+			return err_set(err, ERR_CORRUPT, "damaged row in table %s: malformed %s",
+				       schema->name, c->name);
 	}
 	return true;
 }

@@ -247,9 +247,10 @@ static bool report(enum store_mem_fate fate, struct err *err)
 	case FATE_LAND_UNKNOWN:
 	case FATE_LATE:
 	case FATE_LOST:
-		return err_set(err, ERR_TIMEOUT, "mem: the request timed out");
+		return err_set(err, ERR_TIMEOUT, "the in-memory test store simulated a timeout");
 	case FATE_FAIL:
-		return err_set(err, ERR_UNAVAILABLE, "mem: not enough replicas");
+		return err_set(err, ERR_UNAVAILABLE,
+			       "the in-memory test store simulated too few available replicas");
 	case FATE_KILLED:
 		return err_set(err, ERR_CANCELED,
 			       "the in-memory store refused the call, because a test simulated a "

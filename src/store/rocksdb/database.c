@@ -418,7 +418,7 @@ static bool verify_table(struct database *db, enum table table, bool (*go_on)(vo
 	rocksdb_iter_destroy(it);
 	rocksdb_readoptions_destroy(options);
 	return database_ok(message, table_schema(table)->name, err) &&
-	       (wanted || err_set(err, ERR_CANCELED, "the check was cancelled"));
+	       (wanted || err_set(err, ERR_CANCELED, "the store check was cancelled"));
 }
 
 bool database_verify(struct database *db, bool (*go_on)(void *ctx), void *ctx, struct err *err)

@@ -70,7 +70,8 @@ bool format_decode(struct slice text, unsigned format, unsigned *found, enum dir
 			"Use a newer Pinfold, or restore a backup made before the upgrade",
 			*found, format);
 	return err_set(err, ERR_CORRUPT,
-		       "FORMAT is damaged: restore it, or the whole directory from a backup");
+		       "the file FORMAT is damaged: restore it, or the whole store directory, from "
+		       "a backup");
 }
 
 bool directory_set_format(struct directory *dir, unsigned format, enum directory_state state,

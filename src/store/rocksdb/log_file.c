@@ -100,7 +100,7 @@ enum progress { GO_ON, AT_END, FAILED };
 
 static enum progress damaged(struct reader *r, const char *what)
 {
-	err_set(r->err, ERR_CORRUPT, "damaged at byte %zu: %s", r->at, what);
+	err_set(r->err, ERR_CORRUPT, "the file is damaged at byte %zu: %s", r->at, what);
 	return FAILED;
 }
 
@@ -223,13 +223,15 @@ static bool on_batch(void *ctx, struct slice record, struct err *err)
 	uint32_t count;
 
 	if (record.len < BATCH_START)
-		return err_set(err, ERR_CORRUPT, "a record is too short to hold a write");
+		return err_set(err, ERR_CORRUPT,
+			       "a record in the write-ahead log is too short to be valid");
 	first = get_le64(record.ptr);
 	count = get_le32(record.ptr + 8);
 	if (count == 0) /* RocksDB marks the start of some logs so */
 		return true;
 	if (s->any && first != s->last + 1)
-		return err_set(err, ERR_CORRUPT, "writes %llu to %llu are missing",
+		return err_set(err, ERR_CORRUPT,
+			       "writes %llu to %llu are missing from the write-ahead log",
 			       (unsigned long long)s->last + 1, (unsigned long long)first - 1);
 	if (!s->any)
 		s->first = first;

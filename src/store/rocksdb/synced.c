@@ -58,9 +58,9 @@ static struct synced newest_slot(const uint8_t *bytes)
 bool synced_decode(struct slice file, struct synced *out, struct err *err)
 {
 	if (file.len != FILE_BYTES)
-		return err_set(
-			err, ERR_CORRUPT,
-			"SYNCED is truncated: restore it, or the whole directory from a backup");
+		return err_set(err, ERR_CORRUPT,
+			       "the file SYNCED is truncated: restore it, or the whole store "
+			       "directory, from a backup");
 	*out = newest_slot(file.ptr);
 	return true;
 }

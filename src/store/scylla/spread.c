@@ -51,8 +51,8 @@ static bool find_start(const struct spread *s, struct slice owner, int64_t delay
 
 static void log_step(struct slice owner, unsigned count, bool delayed)
 {
-	log_info("owner %.*s gets %u stripes%s", SLICE_FMT(owner), count,
-		 delayed ? " once all processes know of them" : "");
+	log_info("the pins of owner %.*s will be spread over %u token ranges%s", SLICE_FMT(owner),
+		 count, delayed ? " once all processes know of them" : "");
 }
 
 static bool add_delayed_step(const struct spread *s, struct slice owner, unsigned count,

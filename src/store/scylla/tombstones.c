@@ -109,8 +109,9 @@ static bool take_keys(struct gaps *g, struct cql_rows *rows, struct err *err)
 		for (unsigned i = 0; i < FACT_KEYS; i++)
 			if (!layout_get(&table_schema(TABLE_PINS_BY_CID)->columns[i], cells[i],
 					&row, g->mem))
-				return err_set(err, ERR_CORRUPT,
-					       "a key of pins_by_cid is malformed");
+				return err_set(
+					err, ERR_CORRUPT,
+					"a row of the table pins_by_cid has a malformed key");
 		end_gap(g, &row);
 	}
 	return true;

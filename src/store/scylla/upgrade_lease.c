@@ -51,7 +51,8 @@ static bool take_row(const struct upgrade_lease *l, const struct slice *cells, s
 
 	if (!cql_get_int(cells[EPOCH], epoch) || !cql_get_int(cells[UNTIL], until) ||
 	    !cql_get_int(cells[TURN], &turn))
-		return err_set(err, ERR_CORRUPT, "lease %.*s is malformed", SLICE_FMT(cells[NAME]));
+		return err_set(err, ERR_CORRUPT, "the lock %.*s in the table leases is malformed",
+			       SLICE_FMT(cells[NAME]));
 	if (*until > now && !upgrading && belongs_to_process(l, cells[NAME]))
 		return refuse(cells[NAME], *until - now, err);
 	if (!slice_eq_str(cells[NAME], SERVER))
@@ -144,8 +145,8 @@ static bool write_lease(struct upgrade_lease *l, int64_t until, struct err *err)
 		return false;
 	if (!cql_next_row(&rows, &cell, 1) || !cql_get_bool(cell, &applied) || !applied)
 		return err_set(err, ERR_UNAVAILABLE,
-			       "another process has taken the server lease; stop it and run the "
-			       "upgrade again");
+			       "another process has taken over the upgrade's lock on the keyspace; "
+			       "stop it and run the upgrade again");
 	l->turn = turn;
 	l->has_turn = true;
 	l->renewed_at = began;

@@ -91,11 +91,12 @@ static bool reply_not_found_yet(struct call *c, const struct pin_filter *filter)
 {
 	if (!by_status_alone(filter))
 		return reply_error(c, API_TOO_BROAD, "");
-	return reply_error(c, API_UNAVAILABLE,
-			   "none of the newest pins has the requested status, and the search of "
-			   "older ones is busy or hit its limit. Retry later, ask for more "
-			   "statuses (status=queued,pinning,pinned,failed), skip ahead with "
-			   "before, or page through GET /v1/pins");
+	return reply_error(
+		c, API_UNAVAILABLE,
+		"none of the newest pins has the requested status, and the search of older pins "
+		"was stopped early, by its time limit or by other searches. Retry later, ask for "
+		"more statuses (status=queued,pinning,pinned,failed), skip ahead with before, or "
+		"page through GET /v1/pins");
 }
 
 /* A page that is too long is read again with the limit that suits it, so that it ends as every

@@ -41,11 +41,12 @@ static bool read_search(struct call *c, struct audit_search *s, struct err *err)
 		return false;
 	s->changes = slice_eq_str(changes, "true");
 	if (changes.ptr && !s->changes && !slice_eq_str(changes, "false"))
-		return err_set(err, ERR_INVALID, "changes must be true or false");
+		return err_set(err, ERR_INVALID, "the parameter 'changes' must be true or false");
 	if (s->action.ptr && !action_parse(s->action, &action) &&
 	    !slice_eq_str(s->action, action_info(ACTION_SIGN_IN)->name))
 		return err_set(err, ERR_INVALID,
-			       "action must be one such as pins:write or sign-in");
+			       "the parameter 'action' must name an action, such as pins:write or "
+			       "sign-in");
 	return !s->decision.ptr || slice_eq_str(s->decision, "granted") ||
 	       slice_eq_str(s->decision, "denied") ||
 	       err_set(err, ERR_INVALID, "decision must be granted or denied");

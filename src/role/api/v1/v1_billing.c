@@ -64,10 +64,10 @@ bool v1_usage_daily(struct call *c, struct err *err)
 	if (!read_day(c, "from", &from, err))
 		return false;
 	if (from > to || to - from >= DAYS_MAX)
-		return err_set(
-			err, ERR_INVALID,
-			"from must not be after to or today, and the range is limited to %d days",
-			DAYS_MAX);
+		return err_set(err, ERR_INVALID,
+			       "the date 'from' must not be later than 'to' or than today, and the "
+			       "range is limited to %d days",
+			       DAYS_MAX);
 	if (!rollups_days(DOCS(c), c->owner, from, to, c->mem, &days, err))
 		return false;
 	list = json_array();

@@ -110,7 +110,9 @@ static void read_line(struct bulk *b, struct slice text, struct bulk_item *item)
 		ok = read_delete(b, json_root(item->doc), item, &err);
 	item->key = b->op == BULK_CREATE ? item->ask.key : item->target.key;
 	if (ok && item->key.ptr && item->key.len == 0)
-		ok = err_set(&err, ERR_INVALID, "key is empty; omit it or give it a value");
+		ok = err_set(&err, ERR_INVALID,
+			     "the line's idempotency key is empty; omit the field 'key' or give it "
+			     "a value");
 	if (!ok)
 		item->why = arena_printf(b->mem, "%s", err.text);
 }

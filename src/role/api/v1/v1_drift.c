@@ -142,7 +142,8 @@ bool v1_drift(struct call *c, struct err *err)
 		return true;
 	if (atomic_exchange(&c->api->drifting, true))
 		return reply_error(c, API_CONFLICT,
-				   "another drift query is running; retry when it has finished");
+				   "another scan for missing and surplus copies is running; retry "
+				   "when it has finished");
 	total.left = q.limit;
 	ok = look_all(c, &total, err);
 	atomic_store(&c->api->drifting, false);

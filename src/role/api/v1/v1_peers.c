@@ -188,7 +188,8 @@ static bool read_copies_flag(struct call *c, bool *count)
 	if (!query_one(c->req->query, "copies", c->mem, &text, &why))
 		return reply_error(c, API_INVALID, why.text), false;
 	if (text.ptr && !slice_eq_str(text, "true") && !slice_eq_str(text, "false"))
-		return reply_error(c, API_INVALID, "copies must be true or false."), false;
+		return reply_error(c, API_INVALID, "the parameter 'copies' must be true or false."),
+		       false;
 	*count = slice_eq_str(text, "true") && call_is_operator(c);
 	return true;
 }
@@ -657,7 +658,8 @@ static bool peer_of(struct call *c, const struct peer_in *in, struct slice *id, 
 		return reply_error(c, API_INVALID, "set either id or url"), false;
 	if (in->url.ptr && !o->add_peer)
 		return reply_error(c, API_CONFLICT,
-				   "this process has no worker and cannot add a node by URL"),
+				   "this server does not manage Kubo nodes itself; add the node's "
+				   "URL to a `pinfold worker` instead"),
 		       false;
 	if (in->url.ptr && !o->add_peer(o->add_peer_ctx, in->url, c->mem, id, &why)) {
 		*fault = why.code != ERR_INVALID;
@@ -683,7 +685,9 @@ static bool row_of(struct call *c, uint32_t peer_no, struct peer_row **out, stru
 		if (rows[i].peer_no == peer_no)
 			return true;
 	}
-	return err_set(err, ERR_INTERNAL, "the peer was added but cannot be read back");
+	return err_set(err, ERR_INTERNAL,
+		       "the node was added, but its record is not in the store yet; check `pinfold "
+		       "peer ls`");
 }
 
 bool v1_add_peer(struct call *c, struct err *err)

@@ -55,8 +55,8 @@ static bool read_prefix(struct slice text, uint8_t *out, struct err *err)
 	}
 	if (text.len != 2 || n >= THROTTLE_PREFIXES)
 		return err_set(err, ERR_INVALID,
-			       "prefix is \"%s\"; it must be an mh_prefix of two lower-case "
-			       "hexadecimal digits",
+			       "prefix is \"%s\"; it must be two lower-case hexadecimal digits, as "
+			       "`pinfold buckets` shows them",
 			       excerpt(text).text);
 	*out = (uint8_t)n;
 	return true;
@@ -74,9 +74,10 @@ static bool read_throttle(const json_t *body, int64_t now_us, struct throttle *o
 	    !v1_read_duration(in.how_long, "for", &us, err))
 		return false;
 	if (us == 0 || us > THROTTLE_FOR_MAX_US)
-		return err_set(err, ERR_INVALID,
-			       "for is \"%s\"; it must be more than 0s, and at most 7d",
-			       excerpt(in.how_long).text);
+		return err_set(
+			err, ERR_INVALID,
+			"the duration 'for' is \"%s\"; it must be more than 0s, and at most 7d",
+			excerpt(in.how_long).text);
 	out->per_s = (uint32_t)in.per_s;
 	out->until = now_us + us;
 	return true;
