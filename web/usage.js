@@ -6,7 +6,7 @@ import { h } from './dom.js';
 import { bytes, count, decimalSum } from './format.js';
 import { money } from './invoice.js';
 import { panel } from './live.js';
-import { can, isAdmin, me } from './session.js';
+import { can, me } from './session.js';
 import { badge, card, empty, notice, pageHeader, stat, table } from './widgets.js';
 
 const DAY_MS = 86400000;
@@ -23,8 +23,7 @@ const invoices = async (signal) => (await call('GET', '/v1/invoices', { signal }
 
 /** @param {AbortSignal} signal */
 async function spend(signal) {
-  const unpriced = stat(SPEND, '–', 'No price applies to this owner.');
-  if (isAdmin() && (await call('GET', '/v1/prices', { signal })).prices.length === 0) return unpriced;
+  if (!(await call('GET', '/v1/account', { signal })).price) return stat(SPEND, '–', 'No price applies to this owner.');
   try {
     /** @type {Invoice} */
     const draft = await call('GET', '/v1/invoices/preview', { signal });

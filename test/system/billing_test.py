@@ -94,6 +94,9 @@ class Billing(servers.Story):
                 "2031-01-01",
             )
         p.cli("price", "assign", "euro", "--owner", "acme")
+        self.assertEqual(
+            [ask(p, "account", "show", owner=o)[0]["price"] for o in ("acme", "rival")], ["euro", "default"]
+        )
         restart_on(p, "2031-02-02")
         until(lambda: "the currency changes on 2031-01-10" in p.log.read_text(), "the conflict is logged")
         [invoice] = until(lambda: ask(p, "invoice", "ls", owner="rival"), "the other owner is invoiced")

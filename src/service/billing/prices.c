@@ -131,6 +131,27 @@ static const json_t *resolve(const json_t *prices, json_t *assigned, const char 
 	return NULL;
 }
 
+static bool read_prices(const struct documents *docs, struct slice owner, json_t **prices,
+			json_t **assigned, struct err *err)
+{
+	return prices_list(docs, prices, err) &&
+	       documents_list(docs, assignment_name(owner, SLICE_LIT("")), 100000, assigned, err);
+}
+
+bool prices_current(const struct documents *docs, struct slice owner, struct arena *mem,
+		    const char **out, struct err *err)
+{
+	CLEANUP(json_decref) json_t *prices = NULL;
+	CLEANUP(json_decref) json_t *assigned = NULL;
+	const json_t *price;
+
+	if (!read_prices(docs, owner, &prices, &assigned, err))
+		return false;
+	price = resolve(prices, assigned, day_text(usage_today(docs), mem), &(size_t){ 0 });
+	*out = arena_printf(mem, "%s", doc_string(price, "name"));
+	return true;
+}
+
 bool prices_charge(const struct documents *docs, struct slice owner, struct month month,
 		   json_t *invoice, __int128 *total, bool *unpriced, struct err *err)
 {
@@ -149,8 +170,7 @@ bool prices_charge(const struct documents *docs, struct slice owner, struct mont
 	json_object_set_new(invoice, "lines", lines);
 	if (last < month.first)
 		return err_set(err, ERR_INVALID, "the requested billing month has not begun");
-	if (!prices_list(docs, &prices, err) ||
-	    !documents_list(docs, assignment_name(owner, SLICE_LIT("")), 100000, &assigned, err) ||
+	if (!read_prices(docs, owner, &prices, &assigned, err) ||
 	    !documents_list(docs, fill_name(month.first - 1, mem), 31, &fills, err) ||
 	    !usage_days(docs, owner, month.first, last, mem, &days, err))
 		return false;

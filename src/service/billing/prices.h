@@ -14,6 +14,10 @@ bool prices_list(const struct documents *docs, json_t **out, struct err *err) MU
 bool prices_assign(const struct documents *docs, struct slice owner, struct slice name, int64_t day,
 		   struct err *err) MUST_CHECK;
 
+/* The name of the price that applies to the owner today, in `mem`; "" if none does. */
+bool prices_current(const struct documents *docs, struct slice owner, struct arena *mem,
+		    const char **out, struct err *err) MUST_CHECK;
+
 /* Records how full the nodes are, unless today has a record.  *done is false if no node has
  * reported its capacity in the last hour. */
 bool prices_record_fill(const struct documents *docs, bool *done, struct err *err) MUST_CHECK;

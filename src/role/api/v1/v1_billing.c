@@ -231,13 +231,16 @@ bool v1_pay_invoice(struct call *c, struct err *err)
 
 bool v1_get_account(struct call *c, struct err *err)
 {
+	const char *price;
 	json_t *account;
 	struct debt debt;
 
-	if (!accounts_get(DOCS(c), c->owner, &account, err))
+	if (!prices_current(DOCS(c), c->owner, c->mem, &price, err) ||
+	    !accounts_get(DOCS(c), c->owner, &account, err))
 		return false;
 	debt = account_debt(account);
 	json_object_del(account, "debt");
+	doc_set_text(account, "price", price);
 	json_object_update_new(account,
 			       json_pack("{ss%sbsssI}", "owner", c->owner.ptr, c->owner.len, "hold",
 					 json_is_true(json_object_get(account, "hold")),
