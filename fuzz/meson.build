@@ -48,6 +48,7 @@ fuzz_targets = {
   'dnsaddr': role,
   'duration': model,
   'multiaddr': model,
+  'kubo_http': kubo,
   'kubo_reply': kubo,
   'bus_json': bus,
   'event_id': service,

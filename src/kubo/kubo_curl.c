@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "kubo/local_http.h"
 #include "kubo/transfer.h"
 
 #define EVENTS_AT_ONCE 64
@@ -16,6 +17,7 @@ struct kubo_curl {
 	struct kubo base;
 	struct clock *clock;
 	CURLM *multi;
+	struct local_http *local;
 	int epoll_fd, wake_fd;
 	struct curl_node **nodes;            /* by number */
 	long connections;                    /* kept open at most, all nodes together */
@@ -100,13 +102,19 @@ static void leave_queue(struct transfer **queue, struct transfer ***end, struct 
 		*end = queue;
 }
 
+static void run_with_curl(struct kubo_curl *k, struct transfer *t)
+{
+	if (curl_multi_add_handle(k->multi, t->easy) != CURLM_OK)
+		alloc_failed(sizeof(*t));
+}
+
 static void run(struct kubo_curl *k, struct transfer *t)
 {
 	t->state = TRANSFER_RUNNING;
 	t->heard_us = clock_mono_us(k->clock);
 	check_by(k, t);
-	if (curl_multi_add_handle(k->multi, t->easy) != CURLM_OK)
-		alloc_failed(sizeof(*t));
+	if (!local_http_start(k->local, t))
+		run_with_curl(k, t);
 }
 
 static void run_first(struct kubo_curl *k, struct curl_node *node)
@@ -133,7 +141,9 @@ static void end(struct kubo_curl *k, struct transfer *t)
 		leave_queue(&node->waiting, &node->waiting_end, t);
 	} else {
 		node->running--;
-		curl_multi_remove_handle(k->multi, t->easy);
+		if (t->local)
+			local_http_abort(k->local, t);
+		curl_multi_remove_handle(k->multi, t->easy); /* does nothing if it was not added */
 	}
 	if (t->done.outcome != KUBO_OK)
 		t->reply.pins.len = t->taken = 0;
@@ -154,17 +164,38 @@ static void give_up(struct kubo_curl *k, struct transfer *t, enum kubo_outcome o
 	end(k, t);
 }
 
-static void on_finished(struct kubo_curl *k, CURL *easy, CURLcode result)
+static void finish_request(struct kubo_curl *k, struct transfer *t, long status, CURLcode result)
 {
-	struct transfer *t = NULL;
-
-	curl_easy_getinfo(easy, CURLINFO_PRIVATE, &t);
-	if (transfer_finish(t, result)) {
+	if (transfer_finish(t, status, result)) {
 		end(k, t);
 		return;
 	}
-	curl_multi_remove_handle(k->multi, easy);
+	curl_multi_remove_handle(k->multi, t->easy);
 	run(k, t);
+}
+
+static void on_finished(struct kubo_curl *k, CURL *easy, CURLcode result)
+{
+	struct transfer *t = NULL;
+	long status = 0;
+
+	curl_easy_getinfo(easy, CURLINFO_PRIVATE, &t);
+	curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+	finish_request(k, t, status, result);
+}
+
+/* False if the socket is libcurl's. */
+static bool read_local(struct kubo_curl *k, int fd)
+{
+	struct local_result result;
+
+	if (!local_http_read(k->local, fd, &result))
+		return false;
+	if (result.resend)
+		run_with_curl(k, result.transfer);
+	else if (result.transfer)
+		finish_request(k, result.transfer, result.status, result.code);
+	return true;
 }
 
 static void check_deadlines(struct kubo_curl *k, int64_t now_us)
@@ -231,7 +262,7 @@ static void round_trip(struct kubo_curl *k, int64_t now_us, int64_t until_us)
 
 		if (events[i].data.fd == k->wake_fd)
 			k->woken = read(k->wake_fd, &count, sizeof(count)) > 0;
-		else
+		else if (!read_local(k, events[i].data.fd))
 			curl_multi_socket_action(k->multi, events[i].data.fd, mask, &running);
 	}
 	now_us = clock_mono_us(k->clock);
@@ -402,6 +433,7 @@ static bool curl_add_node(struct kubo *kubo, const struct kubo_node *cfg, struct
 
 	if (!curl_node_new(cfg, k->clock, &k->part_is_there, &node, err))
 		return false;
+	local_http_add_node(node);
 	k->nodes = xrealloc(k->nodes, (n + 1) * sizeof(struct curl_node *));
 	k->nodes[n] = node;
 	k->connections += node->max_running;
@@ -413,6 +445,7 @@ static void curl_free_all(struct kubo *kubo)
 {
 	struct kubo_curl *k = curl_of(kubo);
 
+	local_http_free(k->local);
 	while (k->live) {
 		struct transfer *t = k->live;
 
@@ -458,6 +491,7 @@ bool kubo_curl_new(struct clock *clock, struct kubo **out, struct err *err)
 	curl_global_init(CURL_GLOBAL_DEFAULT);
 	k->multi = curl_multi_init();
 	k->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+	k->local = local_http_new(k->epoll_fd);
 	k->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	event.data.fd = k->wake_fd;
 	if (!k->multi || k->epoll_fd < 0 || k->wake_fd < 0 ||

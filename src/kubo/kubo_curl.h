@@ -8,6 +8,8 @@
  * libcurl sends a request again, once, if a connection that was kept open breaks before a
  * single byte of the answer came: the daemon had closed it.
  *
+ * pin/ls and pin/add to a node on this machine bypass libcurl: see local_http.h.
+ *
  * Host names are looked up by a thread that libcurl starts and ends, once a minute at most
  * for each; addresses need none.
  */

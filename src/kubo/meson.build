@@ -4,9 +4,9 @@ jansson = dependency('jansson')
 kubo = declare_dependency(
   link_with: static_library('kubo',
     'address.c', 'classify.c', 'kubo.c', 'kubo_curl.c', 'lines.c', 'reply.c', 'request.c', 'transfer.c',
-    'exchange.c', 'transfer_trace.c',
-    include_directories: inc, dependencies: [base, model, tracing, curl, jansson]),
-  include_directories: inc, dependencies: [base, model, tracing, curl, jansson])
+    'exchange.c', 'local_http.c', 'transfer_trace.c',
+    include_directories: inc, dependencies: [base, model, tracing, curl, jansson, llhttp]),
+  include_directories: inc, dependencies: [base, model, tracing, curl, jansson, llhttp])
 
 foreach t : ['address', 'classify', 'lines', 'reply', 'request']
   test('kubo/' + t, executable('kubo_' + t + '_test', t + '_test.c', dependencies: [kubo, cmocka]),

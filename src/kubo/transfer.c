@@ -63,6 +63,7 @@ void curl_node_free(struct curl_node *node)
 	}
 	curl_slist_free_all(node->headers);
 	buf_free(&node->base);
+	buf_free(&node->local.headers);
 	xfree(node->socket_path);
 	xfree(node->user_password);
 	xfree(node->ca_file);
@@ -88,6 +89,21 @@ static bool on_line(void *ctx, struct slice line)
 	return true;
 }
 
+bool transfer_take_body(struct transfer *t, long status, struct slice bytes)
+{
+	size_t room = ERROR_MAX_BYTES - t->error_body.len;
+
+	t->received += bytes.len;
+	if (t->op.kind == KUBO_PIN_LIST || t->op.kind == KUBO_DAG_STAT)
+		t->heard_us = clock_mono_us(t->node->clock);
+	if (!is_stream(t) && t->received > ANSWER_MAX_BYTES)
+		return false;
+	if (status == 200)
+		return lines_feed(&t->lines, bytes, on_line, t);
+	buf_add(&t->error_body, bytes.ptr, bytes.len < room ? bytes.len : room);
+	return t->received <= ANSWER_MAX_BYTES;
+}
+
 static size_t on_body(char *bytes, size_t one, size_t n, void *ctx)
 {
 	struct transfer *t = ctx;
@@ -99,20 +115,8 @@ static size_t on_body(char *bytes, size_t one, size_t n, void *ctx)
 		t->wants_taker = *t->node->part_is_there = true;
 		return CURL_WRITEFUNC_PAUSE;
 	}
-	t->received += n;
-	if (t->op.kind == KUBO_PIN_LIST || t->op.kind == KUBO_DAG_STAT)
-		t->heard_us = clock_mono_us(t->node->clock);
-	if (!is_stream(t) && t->received > ANSWER_MAX_BYTES)
-		return 0;
 	curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
-	if (status == 200)
-		return lines_feed(&t->lines, SLICE_OF(bytes, n), on_line, t) ? n : 0;
-	if (t->error_body.len < ERROR_MAX_BYTES)
-		buf_add(&t->error_body, bytes,
-			n < ERROR_MAX_BYTES - t->error_body.len
-				? n
-				: ERROR_MAX_BYTES - t->error_body.len);
-	return t->received > ANSWER_MAX_BYTES ? 0 : n;
+	return transfer_take_body(t, status, SLICE_OF(bytes, n)) ? n : 0;
 }
 
 void transfer_stream_error(struct slice line, char text[KUBO_TEXT_MAX + 1])
@@ -319,11 +323,8 @@ static void judge_stream(struct transfer *t, CURLcode result)
 		fail(t, KUBO_UNKNOWN, "the reply ended without a result");
 }
 
-bool transfer_finish(struct transfer *t, CURLcode result)
+bool transfer_finish(struct transfer *t, long status, CURLcode result)
 {
-	long status = 0;
-
-	curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
 	t->done.http_status = (int)status;
 	if (status == 200) {
 		judge_stream(t, result);

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <curl/curl.h>
+#include <sys/socket.h>
 
 #include "base/buf.h"
 #include "base/clock.h"
@@ -17,6 +18,16 @@
 #include "tracing/tracer.h"
 
 #define TRACEPARENT_PREFIX "traceparent: "
+
+struct local_conn;
+
+struct local_node { /* what local_http.h keeps of a node */
+	struct sockaddr_storage address;
+	socklen_t address_len; /* 0: libcurl runs all of its calls */
+	size_t path_at;        /* the offset of the path in its URLs */
+	struct buf headers;
+	struct local_conn *idle;
+};
 
 struct curl_node {
 	struct buf base;     /* "http://127.0.0.1:5001/api/v0/" */
@@ -29,6 +40,7 @@ struct curl_node {
 	unsigned max_running, running;
 	struct transfer *waiting, **waiting_end; /* for a connection, first come first served */
 	struct transfer *idle;
+	struct local_node local;
 };
 
 /* `clock` and `part_is_there`, which is set when a transfer wants_taker, are borrowed. */
@@ -56,6 +68,7 @@ struct transfer {
 	struct transfer *prev, *after; /* among those that are not idle */
 	struct curl_node *node;
 	CURL *easy;
+	struct local_conn *local; /* not NULL: local_http.h runs it, not libcurl */
 	enum transfer_state state;
 	struct kubo_op op; /* strings in mem */
 	struct kubo_limits limits;
@@ -92,6 +105,9 @@ void transfer_trace_end(struct transfer *transfer);
 /* Sets URL and state for the (next) request of its operation. */
 void transfer_prepare(struct transfer *transfer);
 
-/* libcurl is done with it: sets the outcome.  False: the operation needs one request more,
+/* Takes a part of the body of a reply.  False: the reply is malformed or too long. */
+bool transfer_take_body(struct transfer *transfer, long status, struct slice bytes);
+
+/* The request has ended: sets the outcome.  False: the operation needs one request more,
  * prepared already. */
-bool transfer_finish(struct transfer *transfer, CURLcode result);
+bool transfer_finish(struct transfer *transfer, long status, CURLcode result);

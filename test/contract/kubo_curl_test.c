@@ -148,17 +148,18 @@ static const struct {
 	{ "progress&ms=30&n=10", ADD, KUBO_OK, 200, "" },
 };
 
-static void every_misbehaviour_has_its_outcome(void **state)
+static void check_misbehaviour(struct rig *rig, unsigned node)
 {
-	struct rig *rig = *state;
 	char text[200];
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct kubo_op op = cases[i].op;
 		struct kubo_done done;
 
 		snprintf(text, sizeof(text), "fault?name=%s", cases[i].fault);
 		order(rig, text);
-		done = run(rig, cases[i].op);
+		op.node = node;
+		done = run(rig, op);
 		if (done.outcome != cases[i].want || done.more ||
 		    (cases[i].status && done.http_status != cases[i].status))
 			fail_msg("%s of %s: %s %d (%s)", cases[i].fault,
@@ -171,6 +172,65 @@ static void every_misbehaviour_has_its_outcome(void **state)
 	/* And none of it spoils what comes after. */
 	order(rig, "fault?name=none");
 	assert_int_equal(run(rig, (struct kubo_op)ADD).outcome, KUBO_OK);
+}
+
+static void every_misbehaviour_has_its_outcome(void **state)
+{
+	check_misbehaviour(*state, 0);
+}
+
+/* Basic authentication makes libcurl run every call, as it does for a node on another machine. */
+static void libcurl_gives_the_same_outcomes(void **state)
+{
+	struct rig *rig = *state;
+	const struct kubo_node cfg = { .url = rig->server.url,
+				       .auth = KUBO_AUTH_BASIC,
+				       .secret = "user:pass" };
+	struct err err;
+	unsigned node;
+
+	assert_true(kubo_add_node(rig->kubo, &cfg, &node, &err));
+	check_misbehaviour(rig, node);
+}
+
+static void only_a_reused_connection_that_closes_causes_a_resend(void **state)
+{
+	struct rig *rig = *state;
+	const struct kubo_op add = { .kind = KUBO_PIN_ADD, .cid = CID, .type = KUBO_RECURSIVE };
+
+	order(rig, "fault?name=close&times=1");
+	assert_int_equal(run(rig, add).outcome, KUBO_UNREACHABLE);
+	assert_int_equal(run(rig, add).outcome, KUBO_OK);
+	order(rig, "fault?name=close&times=1");
+	assert_int_equal(run(rig, add).outcome, KUBO_OK);
+	assert_int_equal(run(rig, add).outcome, KUBO_OK);
+	order(rig, "fault?name=cut&times=1"); /* Kubo has begun to answer */
+	assert_int_equal(run(rig, add).outcome, KUBO_UNREACHABLE);
+}
+
+static void pin_calls_survive_a_restart_of_the_node(void **state)
+{
+	struct rig *rig = *state;
+	struct kubo_op ls = { .kind = KUBO_PIN_LS, .cid = CID, .type = KUBO_RECURSIVE };
+	char dir[] = "/tmp/kubo_curl_XXXXXX", path[60], url[70];
+	struct kubo_server server;
+	struct kubo_done done;
+	struct err err;
+
+	assert_non_null(mkdtemp(dir));
+	snprintf(path, sizeof(path), "%s/api", dir);
+	snprintf(url, sizeof(url), "unix:%s", path);
+	assert_true(kubo_add_node(rig->kubo, &(struct kubo_node){ .url = url }, &ls.node, &err));
+	for (int sees_the_close = 0; sees_the_close < 2; sees_the_close++) {
+		kubo_server_start(&server, getenv("FAKE_KUBO_SERVER"), "--unix", path);
+		assert_int_equal(run(rig, ls).outcome, KUBO_NOT_PINNED);
+		kubo_server_stop(&server);
+		unlink(path);
+		if (sees_the_close)
+			assert_false(kubo_next(rig->kubo, 0, &done));
+		assert_int_equal(run(rig, ls).outcome, KUBO_UNREACHABLE);
+	}
+	rmdir(dir);
 }
 
 static void progress_can_be_read_while_it_runs(void **state)
@@ -251,12 +311,17 @@ static void proxies_of_the_environment_are_ignored(void **state)
 
 static enum kubo_outcome version_with(struct rig *rig, struct kubo_node cfg)
 {
+	struct kubo_op add = { .kind = KUBO_PIN_ADD, .cid = CID, .type = KUBO_RECURSIVE };
+	enum kubo_outcome outcome;
 	struct err err = { 0 };
 	unsigned node;
 
 	if (!kubo_add_node(rig->kubo, &cfg, &node, &err))
 		fail_msg("%s", err.text);
-	return run(rig, (struct kubo_op){ .kind = KUBO_VERSION, .node = node }).outcome;
+	outcome = run(rig, (struct kubo_op){ .kind = KUBO_VERSION, .node = node }).outcome;
+	add.node = node; /* which may take another client */
+	assert_int_equal(run(rig, add).outcome, outcome);
+	return outcome;
 }
 
 static void a_server_with_secret(struct rig *rig, const char *header, struct kubo_node good)
@@ -424,6 +489,11 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(every_misbehaviour_has_its_outcome, set_up,
+						tear_down),
+		cmocka_unit_test_setup_teardown(libcurl_gives_the_same_outcomes, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(
+			only_a_reused_connection_that_closes_causes_a_resend, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(pin_calls_survive_a_restart_of_the_node, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(progress_can_be_read_while_it_runs, set_up,
 						tear_down),
