@@ -293,6 +293,20 @@ static void derived_writes(struct changing *c, const struct derived *d, struct w
 
 /* ---- where all others are held off --------------------------------------------------------- */
 
+bool store_is_atomic(const struct store *store)
+{
+	return store_serial(store);
+}
+
+static void event_write(const struct event_row *event, struct write_list *out)
+{
+	struct event_row *row = arena_new_of(out->mem, struct event_row);
+
+	*row = *event;
+	row->hour = hour_of(row->at);
+	write_list_add(out, (struct store_write){ .table = TABLE_EVENT_LOG, .kind = WRITE_PUT, .row = row });
+}
+
 static bool change_serial(struct changing *c, struct err *err)
 {
 	struct write_list out = { .mem = c->mem };
@@ -313,6 +327,8 @@ static bool change_serial(struct changing *c, struct err *err)
 			return false;
 		derived_writes(c, &d, &out);
 		wake_writes(t, t->change.woken, t->change.n_woken, WRITE_DELETE, &out);
+		if (t->change.event)
+			event_write(t->change.event, &out);
 	}
 	return write_all(c->store, &out, err);
 }
@@ -589,6 +605,7 @@ static bool change_round(struct changing *c, struct target **open, size_t n, boo
 
 		if (!decide(c, t, err))
 			return false;
+		assert(!t->change.event);
 		wake_writes(t, t->change.wake, t->change.n_wake, WRITE_PUT, &wakes);
 		wake_writes(t, t->change.woken, t->change.n_woken, WRITE_DELETE, &c->woken);
 		if (change_empty(&t->change))

@@ -145,7 +145,12 @@ struct cid_change {               /* what becomes true of one CID; all zero: not
 	size_t n_bury;
 	bool repaired; /* store_repair() was done just now: an empty change does not look at the
 			  listings again */
+	/* Appended to the event log in the same write; NULL: none.  Only if store_is_atomic(). */
+	const struct event_row *event;
 };
+
+/* Whether a change is decided exactly once, and written entirely or not at all. */
+bool store_is_atomic(const struct store *store);
 
 /* Decides from `view`; what it returns may lie in `mem`.  `now_us` is the wall
  * clock of the handle.  Returning false ends store_change() with *err, or with ERR_TIMEOUT

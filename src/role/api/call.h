@@ -57,6 +57,7 @@ struct call {
 	const char *target;                /* for the audit record; NULL: the path's parameter */
 	struct slice target_owner;         /* likewise, if the target is not of `owner` */
 	bool audited;                      /* its record was written or queued */
+	struct audit_pending record;       /* while a change that carries it is written */
 	struct ulid id;                    /* of the pin that is asked about or was made, if any */
 	const char *refused;               /* code of the error that was replied; NULL: none */
 	struct span *span;                 /* NULL: the request is not traced */

@@ -116,7 +116,27 @@ static bool record_pins(void *ctx, struct slice pins, struct arena *mem, struct 
 	return call_audit_change(ctx, pins, mem, err);
 }
 
+static bool prepare_record(void *ctx, struct slice pins, struct arena *mem,
+			   const struct event_row **row, struct err *err)
+{
+	struct call *c = ctx;
+	const struct audit_event event = event_of(c, pins, mem);
+
+	if (!audit_prepare(c->api->options.audit, &event, mem, &c->record, err))
+		return false;
+	*row = c->record.chain ? &c->record.row : NULL;
+	return true;
+}
+
+static void commit_record(void *ctx, bool written)
+{
+	struct call *c = ctx;
+
+	c->audited |= written;
+	audit_commit(c->api->options.audit, &c->record, written);
+}
+
 struct pins_guard call_guard(struct call *c)
 {
-	return (struct pins_guard){ c, permit_pin, record_pins };
+	return (struct pins_guard){ c, permit_pin, record_pins, prepare_record, commit_record };
 }

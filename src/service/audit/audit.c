@@ -106,10 +106,9 @@ static void write_personal(const struct audit_event *e, struct buf *out)
 	json_end_object(&w);
 }
 
-static bool write_event(struct audit *audit, const struct audit_event *e, int64_t time,
-			struct err *err)
+static bool begin_event(struct audit *audit, const struct audit_event *e, int64_t time,
+			struct arena *mem, struct audit_pending *out, struct err *err)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf text = { 0 };
 	struct json_writer w = json_writer(&text);
 	const char *personal;
@@ -131,18 +130,54 @@ static bool write_event(struct audit *audit, const struct audit_event *e, int64_
 		json_key_cstr(&w, "method", auth_method_name(e->who->method));
 	json_key_cstr(&w, "personal", personal);
 	json_end_object(&w);
-	return chains_append(audit->chains, e->owner, buf_slice(&text), err);
+	out->chain = chains_begin(audit->chains, e->owner, buf_slice(&text), mem, &out->row);
+	return true;
+}
+
+static bool write_event(struct audit *audit, const struct audit_event *e, int64_t time,
+			struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct audit_pending pending;
+	bool ok;
+
+	if (!begin_event(audit, e, time, mem, &pending, err))
+		return false;
+	ok = store_append(audit->options.store, &pending.row, 1, err);
+	chains_end(audit->chains, pending.chain, ok);
+	return ok;
+}
+
+bool audit_prepare(struct audit *audit, const struct audit_event *event, struct arena *mem,
+		   struct audit_pending *out, struct err *err)
+{
+	out->chain = NULL;
+	if (audit->options.level == AUDIT_OFF ||
+	    begin_event(audit, event, clock_wall_us(audit->options.clock), mem, out, err))
+		return true;
+	count(audit, AUDIT_FAILED, 1);
+	return err_wrap(err, "cannot write an audit record");
+}
+
+void audit_commit(struct audit *audit, struct audit_pending *pending, bool written)
+{
+	if (!pending->chain)
+		return;
+	chains_end(audit->chains, TAKE(pending->chain), written);
+	count(audit, written ? AUDIT_WRITTEN : AUDIT_FAILED, 1);
+	activate(audit);
 }
 
 bool audit_append(struct audit *audit, const struct audit_event *event, struct err *err)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct audit_pending pending;
 	bool ok;
 
-	if (audit->options.level == AUDIT_OFF)
-		return true;
-	ok = write_event(audit, event, clock_wall_us(audit->options.clock), err);
-	count(audit, ok ? AUDIT_WRITTEN : AUDIT_FAILED, 1);
-	activate(audit);
+	if (!audit_prepare(audit, event, mem, &pending, err))
+		return false;
+	ok = !pending.chain || store_append(audit->options.store, &pending.row, 1, err);
+	audit_commit(audit, &pending, ok);
 	return ok || err_wrap(err, "cannot write an audit record");
 }
 

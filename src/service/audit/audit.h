@@ -53,6 +53,18 @@ const struct personal_keys *audit_personal_keys(const struct audit *audit);
 /* Writes a record now.  It is durable with the next store_mark(). */
 bool audit_append(struct audit *audit, const struct audit_event *event, struct err *err) MUST_CHECK;
 
+struct audit_pending {
+	struct chain *chain; /* NULL: nothing is to be written */
+	struct event_row row;
+};
+
+/* As audit_append(), but the caller writes out->row, which is in `mem`, together with its change.
+ * audit_commit() must follow a success. */
+bool audit_prepare(struct audit *audit, const struct audit_event *event, struct arena *mem,
+		   struct audit_pending *out, struct err *err) MUST_CHECK;
+/* `written` is false if the row is not stored, or may not be. */
+void audit_commit(struct audit *audit, struct audit_pending *pending, bool written);
+
 /* Queues a record.  Never blocks on the store. */
 void audit_queue(struct audit *audit, const struct audit_event *event);
 

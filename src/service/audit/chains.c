@@ -1,5 +1,6 @@
 #include "service/audit/chains.h"
 
+#include <endian.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 struct chain {
 	struct chain *next; /* in the idle list */
 	char id[17];
+	uint8_t unique[8]; /* the bytes of `id` */
 	uint8_t shard;
 	int64_t seq, at; /* of the last record; seq 0: the next record starts a chain */
 	struct digest hash;
@@ -120,34 +122,47 @@ static void advance(struct chains *chains, struct chain *chain)
 
 		*chain = (struct chain){ .shard = id % AUDIT_SHARDS };
 		snprintf(chain->id, sizeof(chain->id), "%016" PRIx64, id);
+		id = htobe64(id);
+		memcpy(chain->unique, &id, sizeof(id));
 		at = now;
 	}
 	chain->seq++;
 	chain->at = at;
 }
 
-bool chains_append(struct chains *chains, struct slice owner, struct slice object, struct err *err)
+struct chain *chains_begin(struct chains *chains, struct slice owner, struct slice object,
+			   struct arena *mem, struct event_row *row)
 {
 	CLEANUP(buf_free) struct buf body = { 0 };
 	struct chain *chain = take_chain(chains);
-	uint8_t unique[8];
-	struct event_row row;
-	bool ok;
 
 	advance(chains, chain);
-	ok = hex_parse(slice_str(chain->id), unique, sizeof(unique));
-	row = row_at(chain->shard, chain->at, unique);
-	row.subject = owner;
+	*row = row_at(chain->shard, chain->at, chain->unique);
+	row->subject = owner;
 	buf_reserve(&body, object.len + 128);
 	buf_printf(&body, "{\"chain\":\"%s\",\"seq\":%" PRIi64 ",", chain->id, chain->seq);
 	buf_add(&body, object.ptr + 1, object.len - 1);
-	chain->hash = audit_record_hash(&chain->hash, &row, buf_slice(&body));
+	chain->hash = audit_record_hash(&chain->hash, row, buf_slice(&body));
 	buf_add_slice(&body, digest_slice(&chain->hash));
-	row.body = buf_slice(&body);
-	ok = ok && store_append(chains->store, &row, 1, err);
-	if (!ok)
+	row->body = arena_copy(mem, buf_slice(&body));
+	return chain;
+}
+
+void chains_end(struct chains *chains, struct chain *chain, bool written)
+{
+	if (!written)
 		chain->seq = 0;
 	return_chain(chains, chain);
+}
+
+bool chains_append(struct chains *chains, struct slice owner, struct slice object, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct event_row row;
+	struct chain *chain = chains_begin(chains, owner, object, mem, &row);
+	bool ok = store_append(chains->store, &row, 1, err);
+
+	chains_end(chains, chain, ok);
 	return ok;
 }
 

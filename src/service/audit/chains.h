@@ -21,5 +21,14 @@ void chains_free(struct chains *chains); /* NULL is fine */
 bool chains_append(struct chains *chains, struct slice owner, struct slice object,
 		   struct err *err) MUST_CHECK;
 
+struct chain;
+
+/* The two halves of chains_append(), for a caller that writes *row itself.  The row is in `mem`.
+ * The chain is reserved until chains_end(), which must follow. */
+struct chain *chains_begin(struct chains *chains, struct slice owner, struct slice object,
+			   struct arena *mem, struct event_row *row);
+/* `written` is false if the row is not stored, or may not be. */
+void chains_end(struct chains *chains, struct chain *chain, bool written);
+
 /* Records the heads that have moved, so that a truncated or removed chain is noticed. */
 bool chains_checkpoint(struct chains *chains, struct err *err) MUST_CHECK;

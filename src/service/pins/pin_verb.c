@@ -258,6 +258,7 @@ static int compare_entries(const void *a, const void *b)
 }
 
 struct change { /* of one CID */
+	struct verb_call *verb;
 	struct store *store;
 	struct pin_group group;
 };
@@ -301,7 +302,7 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 	/* Bind before the write, because the planner may see the change as soon as it is stored. */
 	if (span_current().tracer && out->n_facts > 0 && starts_work(group, view, mem))
 		span_bind_cid(group->cid);
-	return true;
+	return verb_carry_record(change->verb, out, err);
 }
 
 static void begin_change(struct verb_call *v, struct change *change, struct pin_item **items,
@@ -310,6 +311,7 @@ static void begin_change(struct verb_call *v, struct change *change, struct pin_
 	const struct pins_options *o = &v->pins->options;
 	struct pin_group *group = &change->group;
 
+	change->verb = v;
 	change->store = o->store;
 	*group = (struct pin_group){
 		.mem = v->mem,
@@ -341,6 +343,7 @@ bool verb_change_items(struct verb_call *v, struct pin_item **items, size_t n, s
 		.cause = items[0]->verb == VERB_RETRY ? WAKE_RETRY : WAKE_REQUEST,
 	};
 	size_t n_cids = 0;
+	bool ok;
 
 	for (size_t i = 0; i < n; i++) {
 		if (i == 0 || !slice_eq(items[i]->cid, items[i - 1]->cid)) {
@@ -350,8 +353,11 @@ bool verb_change_items(struct verb_call *v, struct pin_item **items, size_t n, s
 		}
 		changes[n_cids - 1].group.n++;
 	}
-	if (!store_change_waking(v->pins->options.store, cids, ctxs, n_cids, &wake, decide, v->mem,
-				 err)) {
+	ok = store_change_waking(v->pins->options.store, cids, ctxs, n_cids, &wake, decide, v->mem,
+				 err);
+	if (v->carries_record)
+		v->call->guard.commit(v->call->guard.ctx, ok);
+	if (!ok) {
 		/* A back end without batches may have written a part of it; these say that
 		 * nothing was. */
 		v->unsure = err->code != ERR_NO_SPACE && err->code != ERR_UNAVAILABLE;

@@ -50,6 +50,8 @@ struct verb_call {
 	struct bus_msg *hints;
 	size_t n_hints;
 	struct deny_batch deny;
+	bool may_carry_record; /* the verb is one change that creates requests */
+	bool carries_record;   /* the guard's record is in the write of the change */
 };
 
 /* Refuses an entry, or answers it without a change. */
@@ -71,7 +73,10 @@ bool verb_check_debt(struct verb_call *v, struct entry *e, struct err *err) MUST
 
 /* Asks the call's guard about the pin as it would be, and about a pin that would end. */
 bool verb_check_policy(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
-/* Tells the call's guard what was done. */
+/* Adds the guard's record to the decided change of a single new request, if the store can write
+ * both at once.  This saves a write. */
+bool verb_carry_record(struct verb_call *v, struct cid_change *change, struct err *err) MUST_CHECK;
+/* Tells the call's guard what was done, unless the change has carried the record. */
 bool verb_record(struct verb_call *v, struct err *err) MUST_CHECK;
 
 /* Under a key: claims it for this entry, or settles it by what was done before. */

@@ -95,6 +95,7 @@ bool pins_create(struct pins *pins, const struct pins_call *call, const struct p
 		verb_check_ask(&v, &v.entries[i], &asks[i], true);
 		ok = prepare_create(&v, &v.entries[i], err);
 	}
+	v.may_carry_record = true;
 	ok = ok && verb_reserve_batch(&v, err) && verb_change(&v, err);
 	return verb_finish(&v, ok, mark, err);
 }

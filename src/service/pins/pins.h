@@ -150,6 +150,11 @@ struct pins_guard { /* how an API authorises and audits each pin; NULL functions
 		       struct arena *mem, const char **denied, struct err *err);
 	/* Records what was done, before the mark is taken.  `pins` has a line "ID CID" for each. */
 	bool (*record)(void *ctx, struct slice pins, struct arena *mem, struct err *err);
+	/* Replaces `record` where one write can hold the change and its record.  `prepare` sets *row,
+	 * to NULL if there is none, and `commit` follows if it succeeded. */
+	bool (*prepare)(void *ctx, struct slice pins, struct arena *mem,
+			const struct event_row **row, struct err *err);
+	void (*commit)(void *ctx, bool written);
 };
 
 /* What policies see of a pin with this revision at that time. */

@@ -128,6 +128,16 @@ class FailingStore(unittest.TestCase):
         self.assertRegex(metrics, 'access_decisions_total{result="error"} [1-9]')
         self.assertRegex(metrics, 'audit_records_total{result="failed"} [1-9]')
 
+    def test_a_new_pin_is_stored_with_its_audit_record_or_not_at_all(self) -> None:
+        def prepare() -> tuple:
+            return self.request("POST", "/v1/pins", {"cid": cid_of(f"atomic {self.runs}")})
+        for when in ("before", "after"):
+            for _ in self.each_failure(when, prepare):
+                pins = {f"{pin['id']} {pin['cid']}" for pin in self.ask("GET", "/v1/pins").json["pins"]}
+                records = self.ask("GET", "/v1/audit").json["records"]
+                self.assertEqual({r["target"] for r in records
+                                  if (r["operation"], r["outcome"]) == ("POST /v1/pins", "ok")}, pins)
+
     def test_changing_a_pin(self):
         def prepare():
             pin = self.pin(name="old", tags=["x"])
