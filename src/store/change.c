@@ -304,7 +304,8 @@ static void event_write(const struct event_row *event, struct write_list *out)
 
 	*row = *event;
 	row->hour = hour_of(row->at);
-	write_list_add(out, (struct store_write){ .table = TABLE_EVENT_LOG, .kind = WRITE_PUT, .row = row });
+	write_list_add(out, (struct store_write){
+				    .table = TABLE_EVENT_LOG, .kind = WRITE_PUT, .row = row });
 }
 
 static bool change_serial(struct changing *c, struct err *err)
@@ -330,6 +331,8 @@ static bool change_serial(struct changing *c, struct err *err)
 		if (t->change.event)
 			event_write(t->change.event, &out);
 	}
+	if (c->n > 1)
+		write_list_sum_totals(&out);
 	return write_all(c->store, &out, err);
 }
 

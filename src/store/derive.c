@@ -11,6 +11,36 @@ void write_list_add(struct write_list *list, struct store_write write)
 	list->at[list->n++] = write;
 }
 
+void write_list_sum_totals(struct write_list *list)
+{
+	struct owner_total *sums = arena_new_array(list->mem, struct owner_total, list->n);
+	size_t n_sums = 0, n_kept = 0;
+
+	for (size_t i = 0; i < list->n; i++) {
+		struct store_write write = list->at[i];
+		const struct owner_total *more = write.row;
+		size_t k = 0;
+
+		if (write.kind != WRITE_ADD) {
+			list->at[n_kept++] = write;
+			continue;
+		}
+		while (k < n_sums &&
+		       (sums[k].status != more->status || sums[k].writer != more->writer ||
+			!slice_eq(sums[k].owner, more->owner)))
+			k++;
+		if (k < n_sums) {
+			sums[k].pins = (int64_t)((uint64_t)sums[k].pins + (uint64_t)more->pins);
+			sums[k].bytes = (int64_t)((uint64_t)sums[k].bytes + (uint64_t)more->bytes);
+			continue;
+		}
+		sums[n_sums] = *more;
+		write.row = &sums[n_sums++];
+		list->at[n_kept++] = write;
+	}
+	list->n = n_kept;
+}
+
 /* ---- the view ---------------------------------------------------------------------- */
 
 static struct slice first_owner(const struct request *requests, size_t n)

@@ -35,6 +35,9 @@ struct write_list {
 };
 void write_list_add(struct write_list *list, struct store_write write);
 
+/* Replaces the additions to each row of the totals with one addition of their sum. */
+void write_list_sum_totals(struct write_list *list);
+
 /* The highest version of any fact and half, and the floor. */
 uint64_t view_version(const struct cid_view *view);
 
