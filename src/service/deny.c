@@ -52,7 +52,13 @@ bool deny_find_in(struct store *store, struct deny_batch *batch, const struct ci
 		  struct arena *mem, const struct deny **out, struct err *err)
 {
 	const void *found = NULL;
+	bool used;
 
+	*out = NULL;
+	if (!store_deny_list_used(store, &used, err))
+		return false;
+	if (!used)
+		return true;
 	if (!batch->known) {
 		struct number_setting hashed;
 

@@ -322,6 +322,11 @@ static bool metered_expect_pins(struct store_backend *b, struct slice owner, uin
 	return of(b)->inner->ops->expect_pins(of(b)->inner, owner, pins, out, err);
 }
 
+static bool metered_deny_list_used(struct store_backend *b, bool *used, struct err *err)
+{
+	return of(b)->inner->ops->deny_list_used(of(b)->inner, used, err);
+}
+
 static uint64_t metered_mark(struct store_backend *b)
 {
 	return of(b)->inner->ops->mark(of(b)->inner);
@@ -356,6 +361,7 @@ struct store_backend *store_metered(struct store_backend *inner, struct metrics 
 		.close = metered_close,
 		.shard_queues = inner->ops->shard_queues ? metered_shard_queues : NULL,
 		.expect_pins = inner->ops->expect_pins ? metered_expect_pins : NULL,
+		.deny_list_used = inner->ops->deny_list_used ? metered_deny_list_used : NULL,
 		.write = metered_write,
 		.read = metered_read,
 		.order = inner->ops->order,

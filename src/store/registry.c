@@ -354,6 +354,12 @@ bool store_expect_pins(struct store *store, struct slice owner, uint64_t pins,
 	       store->ops->expect_pins(store->backend, owner, pins, out, err);
 }
 
+bool store_deny_list_used(struct store *store, bool *used, struct err *err)
+{
+	*used = true;
+	return !store->ops->deny_list_used || store->ops->deny_list_used(store->backend, used, err);
+}
+
 struct first_owner {
 	struct arena *mem;
 	struct slice name;

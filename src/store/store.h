@@ -363,6 +363,10 @@ struct owner_stripes {
 bool store_expect_pins(struct store *store, struct slice owner, uint64_t pins,
 		       struct owner_stripes *out, struct err *err) MUST_CHECK;
 
+/* Sets *used to false only if a lookup in the deny list would find nothing.  The answer usually
+ * comes from memory. */
+bool store_deny_list_used(struct store *store, bool *used, struct err *err) MUST_CHECK;
+
 /* Up to `limit` owners behind `after` (empty: from the first): whoever has a row, or has ever had a
  * pin; then his row has nothing but the name.  By name; in a cluster in an order that stays the same
  * and says nothing. */

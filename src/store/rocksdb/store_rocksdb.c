@@ -23,6 +23,8 @@
 #define PROBE_BYTES       ((size_t)1 << 20)
 #define FILTER_PREFIX_MAX 8
 
+enum deny_list { DENY_LIST_UNKNOWN, DENY_LIST_EMPTY, DENY_LIST_USED };
+
 struct store_rocksdb {
 	struct kv kv;
 	struct kv_locks locks;
@@ -34,6 +36,7 @@ struct store_rocksdb {
 	uint64_t end_at_failure;     /* 0: there was none */
 	rocksdb_writeoptions_t *write_options;
 	_Atomic uint64_t writes, bytes_written;
+	_Atomic enum deny_list deny_list; /* becomes DENY_LIST_USED before a write to it */
 };
 
 static struct store_rocksdb *store_of(struct store_backend *b)
@@ -108,6 +111,8 @@ static bool write_batch(struct store_rocksdb *s, struct opened *o, const struct 
 	size_t bytes = 0;
 
 	for (size_t i = 0; i < n; i++) {
+		if (changes[i].table == TABLE_DENY_LIST)
+			s->deny_list = DENY_LIST_USED;
 		add_change(o, &changes[i], batch);
 		bytes += changes[i].key.len + changes[i].value.len;
 	}
@@ -223,6 +228,29 @@ static bool get(struct kv *kv, enum table table, struct slice key, kv_record_fn 
 	opened_leave(o);
 	rocksdb_readoptions_destroy(options);
 	return database_ok(message, s->dir.path, err);
+}
+
+static bool note_used(void *ctx, struct slice key UNUSED, struct slice value UNUSED)
+{
+	*(enum deny_list *)ctx = DENY_LIST_USED;
+	return false;
+}
+
+/* A list that cannot be scanned counts as used: each lookup then meets its own damage or none. */
+static bool deny_list_used(struct store_backend *b, bool *used, struct err *err UNUSED)
+{
+	struct store_rocksdb *s = store_of(b);
+	enum deny_list unknown = DENY_LIST_UNKNOWN, found = DENY_LIST_EMPTY;
+	struct err ignored;
+
+	if (s->deny_list == DENY_LIST_UNKNOWN) {
+		if (!scan(&s->kv, TABLE_DENY_LIST, SLICE_LIT(""), SLICE_LIT(""), note_used, &found,
+			  &ignored))
+			found = DENY_LIST_USED;
+		atomic_compare_exchange_strong(&s->deny_list, &unknown, found);
+	}
+	*used = s->deny_list == DENY_LIST_USED;
+	return true;
 }
 
 static const struct kv_engine engine = { .apply = apply, .scan = scan, .get = get };
@@ -432,6 +460,7 @@ static const struct store_ops ops = {
 	.lock = kv_lock,
 	.unlock = kv_unlock,
 	.close = close_store,
+	.deny_list_used = deny_list_used,
 	.write = kv_write,
 	.read = kv_read,
 	.swap = kv_swap,

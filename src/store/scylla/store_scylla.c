@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdlib.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
@@ -90,6 +91,13 @@ static bool may_be_there(struct store_scylla *s, const struct store_query *q, bo
 	else
 		s->deny_unused_until = now + DENIED_US;
 	return true;
+}
+
+static bool scylla_deny_list_used(struct store_backend *b, bool *used, struct err *err)
+{
+	const struct store_query lookup = { .table = TABLE_DENY_LIST, .n_equal = 1 };
+
+	return answered(may_be_there(scylla_of(b), &lookup, used, err), err);
 }
 
 static bool has_stripe_counts(struct store_scylla *s, enum table table, struct err *err)
@@ -383,21 +391,62 @@ static bool totals_in_flight(struct flight *f, struct additions *all, struct err
 	return true;
 }
 
+struct placed_write {
+	const struct store_write *write;
+	int64_t token;
+};
+
+static int compare_placed(const void *a, const void *b)
+{
+	const struct placed_write *x = a, *y = b;
+
+	if (x->write->table != y->write->table)
+		return x->write->table < y->write->table ? -1 : 1;
+	if (x->token != y->token)
+		return x->token < y->token ? -1 : 1;
+	if (x->write->version != y->write->version)
+		return x->write->version < y->write->version ? -1 : 1;
+	return (x->write > y->write) - (x->write < y->write);
+}
+
+/* Reorders writes so that those which can share a batch are adjacent.  Writes to one row at one
+ * version keep their order. */
+static const struct store_write *by_partition(struct flight *f, const struct store_write *writes,
+					      size_t n)
+{
+	struct placed_write *placed = arena_new_array(f->mem, struct placed_write, n);
+	struct store_write *sorted = arena_new_array(f->mem, struct store_write, n);
+
+	for (size_t i = 0; i < n; i++)
+		placed[i] = (struct placed_write){ &writes[i],
+						   stripes_token(f->store->statements.stripes,
+								 writes[i].table, writes[i].row) };
+	qsort(placed, n, sizeof(*placed), compare_placed);
+	for (size_t i = 0; i < n; i++)
+		sorted[i] = *placed[i].write;
+	return sorted;
+}
+
 /* Those from number `from` to before `to`.  Totals are left for the end. */
 static bool writes_in_flight(struct flight *f, const struct store_write *writes, size_t from,
 			     size_t to, struct additions *totals, struct err *err)
 {
+	const size_t n = to - from;
 	size_t done;
 
-	for (size_t i = from; i < to; i += done) {
+	if (n == 0)
+		return true;
+	for (size_t i = from; i < to; i++)
+		if (!prepare_write(f->store, writes[i].table, err))
+			return false;
+	writes = by_partition(f, writes + from, n);
+	for (size_t i = 0; i < n; i += done) {
 		const struct store_write *w = &writes[i];
 
 		done = 1;
-		if (!prepare_write(f->store, w->table, err))
-			return false;
 		if (w->kind == WRITE_ADD)
 			sum_up(totals, w->row, f->mem);
-		else if (!write_in_flight(f, w, to - i,
+		else if (!write_in_flight(f, w, n - i,
 					  w->version ? (int64_t)w->version : date(f->store), &done,
 					  err))
 			return false;
@@ -614,6 +663,7 @@ static const struct store_ops ops = {
 	.close = scylla_close,
 	.shard_queues = scylla_shard_queues,
 	.expect_pins = scylla_expect_pins,
+	.deny_list_used = scylla_deny_list_used,
 	.write = scylla_write,
 	.read = scylla_read,
 	.order = scylla_order,

@@ -662,6 +662,23 @@ static void no_swap_is_lost_to_another(void **state)
 	assert_in_range(((const struct owner_row *)row)->max_pins, 800, 800 + in_doubt);
 }
 
+static void a_deny_list_with_an_entry_counts_as_used(void **state)
+{
+	struct fixture *fx = *state;
+	const struct deny entry = { .digest = SLICE_LIT("digest") };
+	struct err err;
+	bool used, done;
+
+	MUST(store_deny_list_used(fx->store, &used, &err));
+	assert_int_equal(used, fx->backend->ops->deny_list_used == NULL);
+	MUST(store_swap_row(fx->store, TABLE_DENY_LIST, NULL, &entry, &done, &err));
+	MUST(store_deny_list_used(fx->store, &used, &err));
+	assert_true(used);
+	fixture_reopen(fx);
+	MUST(store_deny_list_used(fx->store, &used, &err));
+	assert_true(used);
+}
+
 static void rows_are_paged_in_the_order_of_their_keys(void **state)
 {
 	struct fixture *fx = *state;
@@ -727,6 +744,7 @@ int main(int argc, char **argv)
 		CASE(of_many_who_want_a_lease_one_gets_it),
 		CASE(a_swap_is_done_only_on_what_was_expected),
 		CASE(no_swap_is_lost_to_another),
+		CASE(a_deny_list_with_an_entry_counts_as_used),
 		CASE(rows_are_paged_in_the_order_of_their_keys),
 		CASE(what_was_written_becomes_durable),
 	};
