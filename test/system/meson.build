@@ -21,6 +21,8 @@ foreach t, seconds : stories
 endforeach
 test('system/readiness', find_program('python3'), args: files('readiness_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
+test('system/cql_requests', find_program('python3'), args: files('cql_requests_test.py'),
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 300)
 test('system/slo', find_program('python3'), args: files('slo_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/billing', find_program('python3'), args: files('billing_test.py'),

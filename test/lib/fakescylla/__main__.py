@@ -328,6 +328,12 @@ class Connection:
         await asyncio.sleep(seconds)
         self.cluster.delayed -= seconds > 0
 
+    def count_request(self, said: dict) -> None:
+        """Counts by table.  A batch counts once, for the table of its first statement."""
+        if said.get("table"):
+            verb = "read" if said["do"] == "select" else "write"
+            self.cluster.counts[f"{verb} {said['table'][-1].removesuffix('_v5')}"] += 1
+
     async def serve(self, head, body):
         opcode, stream = head[4], int.from_bytes(head[2:4], "big", signed=True)
         self.cluster.counts[opcode] += 1
@@ -339,6 +345,8 @@ class Connection:
             return
         statements = self.statements(opcode, wire.Reader(body))
         unknown = next((i for i in statements if i not in self.node.known), None)
+        if statements and not unknown:
+            self.count_request(self.cluster.prepared[statements[0]][0])
         if unknown:
             bad = Bad("Prepared query is not known", 0x2500)
             bad.extra = wire.string(unknown)

@@ -1,0 +1,79 @@
+"""Counts the CQL requests that pins cause, on the simulated ScyllaDB with instant Kubo nodes."""
+
+import collections
+import contextlib
+import itertools
+import json
+import pathlib
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import servers
+
+Counts = collections.Counter[str]
+QUIET_S = 0.15
+# Timers cause these, whether or not there are pins.
+POLLED = {"read wake", "read pin_ttl_queue"} | {
+    f"{verb} {table}" for verb in ("read", "write") for table in ("leases", "peers", "job_cursor", "documents")
+}
+
+
+class Cluster:
+    """`pinfold up` on a cluster store, with default settings unless `options` change them."""
+
+    def __init__(self, stack: contextlib.ExitStack, home: pathlib.Path, n_nodes: int, **options: str) -> None:
+        self.scylla = servers.FakeScylla("--nodes", 1)
+        stack.callback(self.scylla.stop)
+        self.kubos = [servers.FakeKubo("--id", servers.peer_id(str(i))) for i in range(n_nodes)]
+        for kubo in self.kubos:
+            stack.callback(kubo.stop)
+        self.server = DefaultPinfold(home, [kubo.url for kubo in self.kubos], **self.store_options(), **options)
+        stack.callback(self.server.start().kill)
+        servers.until(lambda: [peer["up"] for peer in self.server.peers()] == [True] * n_nodes, "the nodes are up")
+        self.cids: Iterator[str] = map(servers.cid_of, itertools.count())
+
+    def store_options(self) -> dict[str, str]:
+        return {
+            "store": "scylla",
+            "scylla_hosts": "127.0.0.1",
+            "scylla_port": str(self.scylla.port),
+            "scylla_replication": "{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}",
+        }
+
+    def counts(self) -> Counts:
+        counts = json.loads(self.scylla.order("count"))
+        return Counts({k: n for k, n in counts.items() if k.startswith(("read ", "write ")) and k not in POLLED})
+
+    def held(self) -> int:
+        return sum(kubo.order("counts").json["pins"] for kubo in self.kubos)
+
+    def measure(self, action: Callable[[], Any], copies: int, at_least: Counts | None = None) -> Counts:
+        """The requests from `action` until Kubo holds `copies` more pins and the reports are stored."""
+        before, goal = self.counts(), self.held() + copies
+        action()
+        servers.until(lambda: self.held() == goal, "Kubo has caught up", every=0.01)
+        give_up = time.monotonic() + 10  # a slow machine may pause for longer than QUIET_S
+        while not self.counts() - before >= (at_least or Counts()) and time.monotonic() < give_up:
+            time.sleep(0.01)
+        while True:
+            after = self.counts()
+            time.sleep(QUIET_S)
+            if self.counts() == after:
+                return after - before
+
+    def new_pin(self, replicas: int) -> dict[str, Any]:
+        cid = next(self.cids)
+        return {"cid": cid, "name": cid, "replicas": {"min": replicas, "max": replicas}}
+
+    def create(self, replicas: int = 1) -> str:
+        return str(self.server.pin(**self.new_pin(replicas)))
+
+    def create_many(self, n: int, replicas: int = 1) -> None:
+        lines = "".join(json.dumps(self.new_pin(replicas)) + "\n" for _ in range(n))
+        reply = self.server.ask("POST", "/v1/bulk/create", raw=lines, headers={"Content-Type": "application/x-ndjson"})
+        assert [line["status"] for line in reply.lines] == [202] * n, reply.body[:300]
+
+
+class DefaultPinfold(servers.Pinfold):
+    WAITS: dict[str, str] = {}
