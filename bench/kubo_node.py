@@ -25,7 +25,7 @@ def real_kubo():
             subprocess.run([tool, "wipe"], env=env, check=False, stdout=subprocess.DEVNULL)
 
 
-def _put(url, bytes_):
+def put_block(url, bytes_):
     c = http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc, timeout=60)
     body = (b"--x\r\nContent-Disposition: form-data; name=\"file\"\r\n\r\n" + bytes_ + b"\r\n--x--\r\n")
     c.request("POST", "/api/v0/block/put?cid-codec=raw", body, {"Content-Type": "multipart/form-data; boundary=x"})
@@ -37,6 +37,6 @@ def _put(url, bytes_):
 def put_blocks(url, n, where):
     """`n` new blocks of 1 KiB on the node; their CIDs, a line each, in the file `where`."""
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        cids = list(pool.map(lambda _: _put(url, os.urandom(1024)), range(n)))
+        cids = list(pool.map(lambda _: put_block(url, os.urandom(1024)), range(n)))
     pathlib.Path(where).write_text("\n".join(cids) + "\n")
     return cids

@@ -10,7 +10,8 @@
  *
  * FILE of --keys has one API key a line: the owners.  CIDs follow from --seed and a pin's
  * number alone, or --cids FILE has one a line.  --ids FILE holds the request id of each pin
- * (26 bytes each), written by post and bulk, read by get, cid and drop.
+ * (26 bytes each), written by post and bulk, read by get, cid and drop.  With
+ * --api ipfs-cluster, post uses the REST API of ipfs-cluster.
  *
  * Writes one JSON object to stdout: done, failed, seconds, rate, p50_us, p99_us, max_us,
  * first_byte_us, bytes, and with --pid the microseconds of CPU the server took.
@@ -131,6 +132,7 @@ int main(int argc, char **argv)
 		.seed = o.seed,
 		.path = o.path,
 		.more = "",
+		.ipfs_cluster = strcmp(o.api, "ipfs-cluster") == 0,
 	};
 	struct load_result result;
 	char header[1024] = "", port[24];

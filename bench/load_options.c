@@ -19,7 +19,7 @@ static void read_option(struct options *o, int which, const char *value)
 		{ 'n', NULL, &o->count },       { 'f', NULL, &o->first },
 		{ 'b', NULL, &o->block },       { 'S', NULL, &o->seed },
 		{ 'P', NULL, &o->pid },         { 's', NULL, &o->seconds },
-		{ 'c', NULL, &o->connections },
+		{ 'c', NULL, &o->connections }, { 'a', &o->api, NULL },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(all); i++) {
@@ -37,15 +37,25 @@ static void read_option(struct options *o, int which, const char *value)
 struct options options_read(int argc, char **argv)
 {
 	static const struct option known[] = {
-		{ "port", 1, NULL, 'p' },    { "keys", 1, NULL, 'k' },
-		{ "ids", 1, NULL, 'i' },     { "connections", 1, NULL, 'c' },
-		{ "seconds", 1, NULL, 's' }, { "count", 1, NULL, 'n' },
-		{ "first", 1, NULL, 'f' },   { "block", 1, NULL, 'b' },
-		{ "seed", 1, NULL, 'S' },    { "pid", 1, NULL, 'P' },
-		{ "path", 1, NULL, 'u' },    { "header", 1, NULL, 'h' },
-		{ "cids", 1, NULL, 'C' },    { 0 },
+		{ "port", 1, NULL, 'p' },
+		{ "keys", 1, NULL, 'k' },
+		{ "ids", 1, NULL, 'i' },
+		{ "connections", 1, NULL, 'c' },
+		{ "seconds", 1, NULL, 's' },
+		{ "count", 1, NULL, 'n' },
+		{ "first", 1, NULL, 'f' },
+		{ "block", 1, NULL, 'b' },
+		{ "seed", 1, NULL, 'S' },
+		{ "pid", 1, NULL, 'P' },
+		{ "path", 1, NULL, 'u' },
+		{ "header", 1, NULL, 'h' },
+		{ "cids", 1, NULL, 'C' },
+		{ "api", 1, NULL, 'a' },
+		{ 0 },
 	};
-	struct options o = { .connections = 1, .path = "/v1/pins", .header = "", .seed = 1 };
+	struct options o = {
+		.connections = 1, .path = "/v1/pins", .header = "", .api = "", .seed = 1
+	};
 	int c;
 
 	if (argc < 2)

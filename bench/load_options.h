@@ -6,7 +6,7 @@
 #include "cli/load/load.h"
 
 struct options {
-	const char *mode, *keys, *ids, *cids, *path, *header;
+	const char *mode, *keys, *ids, *cids, *path, *header, *api;
 	uint64_t port, connections, seconds, count, first, block, seed;
 	uint64_t pid; /* of the server; 0: not looked at */
 };

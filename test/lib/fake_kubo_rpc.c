@@ -265,11 +265,12 @@ static void pin_rm(struct fake_rpc *rpc, struct fake_answer *answer, struct buf 
 
 static void pin_ls(struct fake_rpc *rpc, struct fake_answer *answer, struct buf *out)
 {
+	bool stream = query_is(answer->target, "stream", "true");
 	const struct pin *pin;
 	char json[1000];
 
 	answer->recursive = query_is(answer->target, "type", "recursive");
-	if (query_is(answer->target, "stream", "true")) {
+	if (stream && !*answer->cid) {
 		begin_stream(out);
 		answer->then = THEN_LIST;
 		answer->cursor = 0;
@@ -281,7 +282,9 @@ static void pin_ls(struct fake_rpc *rpc, struct fake_answer *answer, struct buf 
 		answer_failure(out, json);
 		return;
 	}
-	snprintf(json, sizeof(json), "{\"Keys\":{\"%s\":{\"Type\":\"%s\",\"Name\":\"%s\"}}}\n",
+	snprintf(json, sizeof(json),
+		 stream ? "{\"Cid\":\"%s\",\"Type\":\"%s\",\"Name\":\"%s\"}\n"
+			: "{\"Keys\":{\"%s\":{\"Type\":\"%s\",\"Name\":\"%s\"}}}\n",
 		 pin->cid, pin->recursive ? "recursive" : "direct", pin->name);
 	answer_json(out, json);
 }

@@ -37,23 +37,24 @@ def ctl(port, *args, code=0, auth=None):
 
 
 class Peer:
-    """One CRDT peer beside `kubo`. `port` is its REST API."""
+    """One peer beside `kubo`. `port` is its REST API. Unless `quick`, it keeps the default intervals."""
 
-    def __init__(self, directory, kubo):
+    def __init__(self, directory, kubo, consensus="crdt", quick=True):
         assert "PINFOLD_TEST_ISOLATED" in os.environ, "call isolate() first"
         self.dir = pathlib.Path(directory)
         self.port, self.swarm_port, self.process = servers.free_port(), servers.free_port(), None
-        self.service("init", "--consensus", "crdt", "--datastore", "pebble")
+        self.service("init", "--consensus", consensus, "--datastore", "pebble")
         self.id = json.loads((self.dir / "identity.json").read_text())["id"]
         config = json.loads((self.dir / "service.json").read_text())
         config["cluster"] |= {"secret": "00" * 32, "mdns_interval": "0s", "peername": self.dir.name,
-                              "listen_multiaddress": [f"/ip4/127.0.0.1/tcp/{self.swarm_port}"],
-                              "monitor_ping_interval": "1s"}
+                              "listen_multiaddress": [f"/ip4/127.0.0.1/tcp/{self.swarm_port}"]}
         config["api"] = {"restapi": config["api"]["restapi"] | {
             "http_listen_multiaddress": f"/ip4/127.0.0.1/tcp/{self.port}"}}
         config["ipfs_connector"]["ipfshttp"]["node_multiaddress"] = f"/ip4/127.0.0.1/tcp/{kubo.port}"
-        for informer in config["informer"].values():
-            informer["metric_ttl"] = "4s"
+        if quick:
+            config["cluster"]["monitor_ping_interval"] = "1s"
+            for informer in config["informer"].values():
+                informer["metric_ttl"] = "4s"
         (self.dir / "service.json").write_text(json.dumps(config))
 
     def service(self, *args, stdin=None):

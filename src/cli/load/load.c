@@ -128,11 +128,25 @@ static void put_pin(struct load *l, uint64_t pin, struct buf *out)
 	buf_printf(out, "{\"cid\":\"%s\",\"name\":\"pin %" PRIu64 "\"%s}", cid, pin, l->o.more);
 }
 
+static void ask_ipfs_cluster(struct load *l, struct link *c)
+{
+	char cid[PIN_CID_TEXT + 1], path[64 + PIN_CID_TEXT];
+
+	write_cid(l, c->pin, cid);
+	snprintf(path, sizeof(path), "/pins/%s?name=pin%%20%" PRIu64, cid, c->pin);
+	put_head(l, c, "POST", path, key_of(l, c->pin));
+	buf_add_str(&c->out, "Content-Length: 0\r\n\r\n");
+}
+
 static void ask_post(struct load *l, struct link *c)
 {
 	CLEANUP(buf_free) struct buf body = { 0 };
 
 	c->pin = l->o.first + l->next++;
+	if (l->o.ipfs_cluster) {
+		ask_ipfs_cluster(l, c);
+		return;
+	}
 	put_pin(l, c->pin, &body);
 	put_head(l, c, "POST", "/pins", key_of(l, c->pin));
 	buf_printf(&c->out, "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%.*s",
@@ -318,7 +332,8 @@ static bool take_head(struct load *l, struct link *c)
 /* True: the reply is whole. */
 static bool take_reply(struct load *l, struct link *c)
 {
-	unsigned want = l->o.mode == LOAD_POST ? 202 : 200;
+	bool creates = l->o.mode == LOAD_POST && !l->o.ipfs_cluster;
+	unsigned want = creates ? 202 : 200;
 	struct slice id;
 
 	if (!c->head_done && !take_head(l, c))
@@ -333,11 +348,11 @@ static bool take_reply(struct load *l, struct link *c)
 		give_up(l, why);
 		return true;
 	}
-	if (status_of(c) != want || (l->o.mode == LOAD_POST && !has_id(buf_slice(&c->in), &id))) {
+	if (status_of(c) != want || (creates && !has_id(buf_slice(&c->in), &id))) {
 		refused(l, body_of(c));
 	} else {
 		l->out->done++;
-		if (l->o.mode == LOAD_POST)
+		if (creates)
 			keep_id(l, c->pin, id.ptr);
 	}
 	l->last_at = clock_mono_us(&l->clock);

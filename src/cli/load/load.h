@@ -44,6 +44,7 @@ struct load_options {
 	const char *path;   /* of list */
 	const char *header; /* one more for every request, "Name: value\r\n"; or "" */
 	const char *more;   /* members of a new pin, ",\"ttl\":\"1h\""; or "" */
+	bool ipfs_cluster;  /* post: use ipfs-cluster's REST API, POST /pins/<cid> */
 	FILE *cids;         /* one a line, used instead of those of the seed; may be NULL */
 	/* The request id of each pin, zero bytes where there is none: written by post and bulk,
 	 * read by get, cid and drop.  NULL: not kept. */
