@@ -123,12 +123,18 @@ services:
     image: grafana/grafana:11.6.0
     environment:
       GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:?choose a password for Grafana}
+      # For the spend dashboard.
+      GF_PLUGINS_PREINSTALL: yesoreyeram-infinity-datasource
+      PINFOLD_URL: http://server:9480
+      PINFOLD_BILLING_KEY: ${PINFOLD_BILLING_KEY:-}
     ports: ["127.0.0.1:3000:3000"]
     volumes:
       - grafana:/var/lib/grafana
       - ./grafana-datasources.yml:/etc/grafana/provisioning/datasources/pinfold.yml:ro
+      - ../grafana/provisioning/datasources/pinfold-api.yml:/etc/grafana/provisioning/datasources/api.yml:ro
       - ../grafana/provisioning/dashboards:/etc/grafana/provisioning/dashboards:ro
       - ../grafana/pinfold.json:/var/lib/grafana/dashboards/pinfold/pinfold.json:ro
+      - ../grafana/spend.json:/var/lib/grafana/dashboards/pinfold/spend.json:ro
     depends_on: [prometheus]
     restart: unless-stopped
 
