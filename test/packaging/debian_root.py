@@ -50,7 +50,9 @@ class DebianRoot:
     def command(self, *words: str) -> list[str]:
         mounts = "".join(f"mount {shlex.join(arguments)}; " for arguments in self.mounts)
         return ["unshare", "--mount", "--pid", "--kill-child", "sh", "-ec", mounts + 'exec "$@"', "sh",
-                "chroot", f"--userspec={self.user}", str(self.path), "env", "-i", "-C", self.workdir,
+                "chroot", f"--userspec={self.user}", str(self.path),
+                "setpriv", "--pdeathsig=KILL",  # a change of user cancels --kill-child
+                "env", "-i", "-C", self.workdir,
                 *(f"{name}={value}" for name, value in self.env.items()), *words]
 
     @contextlib.contextmanager

@@ -1,6 +1,7 @@
 """Every way of installing Pinfold pins real content in a clean Debian 12 root.  Needs root and a Debian mirror."""
 
 import contextlib
+import os
 import re
 import shutil
 import subprocess
@@ -13,7 +14,7 @@ from debian_root import DebianRoot
 from distributed import Nats
 from servers import ROOT, free_port, until
 
-AS_PINFOLD = ["setpriv", "--reuid=pinfold", "--regid=pinfold", "--clear-groups"]
+AS_PINFOLD = ["setpriv", "--reuid=pinfold", "--regid=pinfold", "--clear-groups", "--pdeathsig=KILL"]
 
 
 def copy_working_tree(target):
@@ -36,7 +37,7 @@ class InDebianRoot(servers.Story):
 
     def check_pinning(self, root, flags=""):
         until(lambda: root.succeeds(f"pinfold peer ls --json {flags} | grep -q '\"up\": *true'"), "the node is up")
-        cid = self.kubo.put_block(self.id().encode())
+        cid = self.kubo.put_block(os.urandom(32))
         self.assertIsNone(self.kubo.pinned(cid))
         root.run(f"pinfold pin add {cid} --wait {flags}")
         self.assertIsNotNone(self.kubo.pinned(cid))
@@ -86,7 +87,7 @@ class Packages(InDebianRoot):
         root, config = self.root_with("pinfold"), "--config /etc/pinfold/config.json"
         for path in ("man/man1/pinfold.1.gz", "bash-completion/completions/pinfold", "zsh/vendor-completions/_pinfold",
                      "fish/vendor_completions.d/pinfold.fish", "doc/pinfold/examples/three-nodes-server.json",
-                     "pinfold/prometheus/alerts.yml", "pinfold/grafana/pinfold.json"):
+                     "pinfold/prometheus/alerts.yml", "pinfold/grafana/pinfold.json", "pinfold/grafana/spend.json"):
             self.assertTrue((root / f"/usr/share/{path}").is_file(), path)
         with self.serving(root, *AS_PINFOLD, "pinfold", "up", *config.split()):
             cid = self.check_pinning(root, config)
@@ -144,8 +145,8 @@ class Packages(InDebianRoot):
             root.run(f'curl -f -H "Authorization: Bearer $(cat /var/lib/pinfold/key)" 127.0.0.1:{port}/metrics')
             root, command = compose.container(self.image, services["worker"], self.dir / "volumes")
             stack.enter_context(root.running(*command))
-            self.check_pinning(server)
-            self.assertGreater(nats.published("PIN_ASSIGN", **login), 0)
+            # Assignments travel over gRPC until both processes have connected to NATS.
+            until(lambda: self.check_pinning(server) and nats.published("PIN_ASSIGN", **login), "a pin uses NATS")
         mounts = [mount for service in services.values() for mount in service["volumes"] if mount["type"] == "bind"]
         self.assertEqual([mount["source"] for mount in mounts if not (ROOT / mount["source"]).exists()], [])
 
