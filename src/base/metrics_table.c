@@ -74,8 +74,7 @@ const struct metric_def metric_defs[METRICS] = {
 				 "for.",
 				 METRIC_GAUGE },
 	[METRIC_PIN_ACTUAL] = { "cluster_pin_actual",
-				"Copies that should exist and that their Kubo node has reported as "
-				"pinned.",
+				"Wanted copies that are pinned, according to their Kubo nodes.",
 				METRIC_GAUGE },
 	[METRIC_PIN_DRIFTED] = { "cluster_pin_drifted",
 				 "Copies whose actual state differs from the desired one. A copy "
@@ -95,16 +94,17 @@ const struct metric_def metric_defs[METRICS] = {
 				    METRIC_GAUGE,
 				    { { "mh_prefix", NULL, METRIC_PREFIXES } } },
 	[METRIC_UNPINS_HELD_BACK] = { "cluster_unpins_held_back",
-				      "Surplus copies that were not unpinned, because a safety "
-				      "limit on the number of unexplained unpins was exceeded.",
+				      "Surplus copies that stay pinned because unpinning them "
+				      "would exceed the safety limit planner.guard_permille.",
 				      METRIC_GAUGE },
 	[METRIC_WORKER_QUEUE] = { "worker_assign_queue_depth",
 				  "Pins and unpins that a worker has received and not finished.",
 				  METRIC_GAUGE,
 				  { { "worker", NULL, 0 } } },
 	[METRIC_WORKER_FAILURES] = { "worker_failures_total",
-				     "Failed attempts to pin or unpin, by cause. nats counts this "
-				     "server's failed connections and publications.",
+				     "Failed attempts to pin or unpin, by cause. The cause 'nats' "
+				     "instead counts this server's failures to connect or publish "
+				     "to NATS.",
 				     METRIC_COUNTER,
 				     { LABEL("kind", failures) } },
 	[METRIC_BUS_LAG] = { "bus_consumer_lag",

@@ -56,8 +56,7 @@ static bool read_fill(const json_t *list, struct price *p, struct err *err)
 	p->n_fill = json_array_size(list);
 	if (p->n_fill > TIERS_MAX)
 		return err_set(err, ERR_INVALID,
-			       "a price can have at most %d multipliers for how full the nodes are",
-			       TIERS_MAX);
+			       "a price can have at most %d fill multipliers (--fill)", TIERS_MAX);
 	for (size_t i = 0; i < p->n_fill; i++) {
 		struct fill_level *f = &p->fill[i];
 
@@ -72,8 +71,8 @@ static bool read_fill(const json_t *list, struct price *p, struct err *err)
 				       MULTIPLIER_DECIMALS);
 		if (i > 0 && f->from_percent <= f[-1].from_percent)
 			return err_set(err, ERR_INVALID,
-				       "the percentages of a price's fill multipliers must be in "
-				       "rising order");
+				       "a price's fill multipliers (--fill PERCENT=FACTOR) must be "
+				       "in rising order of PERCENT");
 	}
 	return true;
 }

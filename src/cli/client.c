@@ -185,8 +185,8 @@ void client_report_copies(const struct client *client)
 	if (client->pending_copies > 0)
 		fprintf(stderr,
 			"warning: %" PRIu64
-			" copies stay pinned in Kubo until you run `pinfold migrate "
-			"finish`.\n",
+			" copies of removed pins were made by ipfs-cluster, and are not unpinned "
+			"from Kubo until you run `pinfold migrate finish`.\n",
 			client->pending_copies);
 }
 

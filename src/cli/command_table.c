@@ -194,7 +194,7 @@ const struct command commands[] = {
 			 "Tag; may be repeated. The given tags replace the old ones." },
 		       PEER_FETCHES } },
 	{ "peer drain", "PEER...", "Move all copies off a node.",
-	  "`pin ls --peer PEER --all-owners` lists the pins that still need it.", cmd_peer_drain, 1,
+	  "`pin ls --peer PEER --all-owners` lists the pins that still depend on the node.", cmd_peer_drain, 1,
 	  MANY, TO_SERVER,
 	  .options = { { "wait", NULL, "Wait until the node is empty, with a progress bar." },
 		       { "timeout", "DURATION",
@@ -206,7 +206,8 @@ const struct command commands[] = {
 	  .options = { { "wait", NULL,
 			 "Wait for the check and its repairs, and print the result." },
 		       { "timeout", "DURATION",
-			 "With --wait: fail after this long. The check continues." } } },
+			 "With --wait: stop waiting and fail after this long. The check itself "
+			 "continues in the background." } } },
 	{ "peer pause", "PEER...",
 	  "Stop placing copies on a node, without moving its existing ones.", NULL, cmd_peer_pause,
 	  1, MANY, TO_SERVER },
@@ -292,7 +293,8 @@ const struct command commands[] = {
 	  .options = { ALL_OWNERS_OPTION("List the subjects with roles for all owners.") } },
 	{ "role rm", "SUBJECT [ROLE...]", "Remove some or all roles of a subject.", NULL,
 	  cmd_role_rm, 1, MANY, TO_SERVER,
-	  .options = { ALL_OWNERS_OPTION("Remove roles that are held for all owners.") } },
+	  .options = { ALL_OWNERS_OPTION("Revoke roles that were granted with --all-owners, which "
+	                                 "apply within every owner.") } },
 	{ "policy set", "FILE",
 	  "Replace an owner's policy with a JSON file; - reads standard input.",
 	  "A policy has caps such as max_replicas, allow lists such as allow_cids, and rules. It "
@@ -333,8 +335,8 @@ const struct command commands[] = {
 		       { "to", "DATE", "Last day. Default: today." },
 		       { "csv", NULL, "Print CSV." } } },
 	{ "usage check", "", "Compare an owner's metered bytes with its pins.",
-	  "In the output, METERED and PINNED count each pin's size once. METERED ALL and PINNED "
-	  "ALL count every replica.",
+	  "METERED is the storage that billing has recorded, and PINNED is what the owner's pins "
+	  "hold now. The lines with ALL count every replica.",
 	  cmd_usage_check, TO_SERVER },
 	{ "usage recompute", "", "Rebuild an owner's daily usage from its usage events.", NULL,
 	  cmd_usage_recompute, TO_SERVER },
@@ -343,10 +345,12 @@ const struct command commands[] = {
 		       { "decimals", "N", "Decimal places of the currency. Default: 2." },
 		       { "rate", "AMOUNT", "Price of storing one GiB for 30 days. With --tier, it "
 		                           "applies to storage above the last tier." },
-		       { "tier", "SIZE=RATE", "Price per GiB and 30 days for storage up to a "
-		                              "size, such as 1TiB=0.03; may be repeated." },
+		       { "tier", "SIZE=RATE", "Price per GiB and 30 days for the part of the "
+		                              "storage up to a size, such as 1TiB=0.03; may be "
+		                              "repeated." },
 		       { "volume", NULL,
-			 "Charge all storage at the rate of the tier that it reaches." },
+			 "Charge all of an owner's storage at the rate of the tier that its total "
+			 "falls in, instead of each part at its own tier's rate." },
 		       { "included", "SIZE", "Storage that is free." },
 		       { "minimum", "AMOUNT", "Minimum charge per month." },
 		       { "per-replica", NULL, "Charge for each pinned copy." },
@@ -384,9 +388,11 @@ const struct command commands[] = {
 	  .options = { { "email", "ADDRESS", "Where the payment provider sends invoices." },
 		       { "payer", "ADDRESS", "The 0x address from which the owner pays on an EVM chain." },
 		       { "hold", "true|false",
-			 "Suspend all action on this owner's debt, for example during a dispute." } } },
+			 "Suspend overdue notices, the ban on new pins and unpinning for this "
+			 "owner, for example during a dispute." } } },
 	{ "billing", "", "Run a process that only issues invoices, collects them and delivers webhooks.",
-	  "It needs the same cluster store as the servers. Any number may run.", cmd_billing,
+	  "It needs the same ScyllaDB or Cassandra keyspace as the servers. You can run any "
+	  "number of these processes.", cmd_billing,
 	  .takes = TAKES_CONFIG },
 
 	{ "webhook add", "URL", "Send signed invoice, debt and pin events to a URL.", NULL,
@@ -433,7 +439,8 @@ const struct command commands[] = {
 		       { "max-fetches", "N",
 			 "Maximum concurrent fetches per node, capped by "
 			 "owner.concurrent_fetches." },
-		       { "disabled", "true|false", "Refuse all changes by this owner." } } },
+		       { "disabled", "true|false", "Refuse to create or change this owner's pins. "
+		                                   "It can still read and remove them." } } },
 
 	{ "deny add", "CID|DIGEST... | -", "Add content to the deny list.",
 	  "Denied content is no longer fetched, and its unfinished pins fail. Existing copies stay "
@@ -480,7 +487,8 @@ const struct command commands[] = {
 			 "Owner of all imported pins. Default: each line's owner, else admin." },
 		       { "replicas", "N",
 			 "Override the number of copies: 2, a range such as 2-3, or all." },
-		       { "peer", "PEERID", "Override the preferred nodes; may be repeated." },
+		       { "peer", "PEERID", "Prefer this Kubo node for the imported pins, instead "
+		                           "of the nodes that the file names; may be repeated." },
 		       PEER_MAP,
 		       { "take", NULL,
 			 "Take over the Kubo pins that ipfs-cluster made, so that removing a pin "
@@ -537,17 +545,18 @@ const struct command commands[] = {
 	  cmd_schema_upgrade, .takes = TAKES_CONFIG,
 	  .options = { { "drop-old", NULL, "Also drop the tables of schema version 4." },
 		       { "assume-stopped", NULL,
-			 "Proceed although killed processes still count as running, which they do "
-			 "for an hour." } } },
-	{ "schema stripes", "OWNER", "Show or raise over how many token ranges an owner's pins "
-	                             "are spread.",
+			 "Declare that no server or import is running. Without this, a process "
+			 "that was killed blocks the upgrade for up to an hour." } } },
+	{ "schema stripes", "OWNER", "Show or raise the number of database partitions (stripes) "
+	                             "that share an owner's pins.",
 	  "A cluster store spreads a large owner over up to 256 token ranges, called stripes. "
 	  "Their number follows the owner's size; raise it ahead of a large migration. New "
 	  "stripes apply at once if no other process uses the store, and otherwise after 35 "
 	  "minutes.",
 	  cmd_schema_stripes, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON,
-	  .options = { { "pins", "N", "Add token ranges (stripes) for this many more pins. "
-	                              "Default: 0." } } },
+	  .options = { { "pins", "N", "Prepare for importing this many more pins, by spreading "
+	                              "the owner's pins over more database partitions. Default: "
+	                              "0." } } },
 	{ "model", "", "Estimate table sizes and node counts for a cluster store.",
 	  "Prints each table's partitions, their typical and largest size, the disk space of all "
 	  "replicas before compression, and the nodes needed. A table gets the flag 'large' if a "
@@ -607,8 +616,9 @@ const struct command commands[] = {
 	  TO_SERVER },
 	{ "slo", "", "Show the service level objectives over the last 30 minutes.",
 	  "The objectives cover the time from request to pinned, the time that nodes take to pin, "
-	  "missing or surplus copies, and how evenly the load is spread over CIDs. The server "
-	  "keeps the history in memory, so a restart clears it. Requires an admin key.",
+	  "missing or surplus copies, and whether one hash range of CIDs gets far more requests "
+	  "than the others. The server keeps the history in memory, so a restart clears it. "
+	  "Requires an admin key.",
 	  cmd_slo, TO_SERVER,
 	  .options = { { "check", NULL, "Exit with status 1 if an objective is breached." } } },
 	{ "drift", "", "List missing and surplus copies.",
@@ -622,8 +632,8 @@ const struct command commands[] = {
 		       { "held-back", NULL,
 			 "List the surplus copies that were kept because too many would have been "
 			 "unpinned at once." },
-		       { "release", NULL, "Unpin the surplus copies that the safety limit has "
-		                          "kept, without rebalancing." } } },
+		       { "release", NULL, "Unpin the surplus copies that `drift --held-back` "
+		                          "lists. No other copy is moved." } } },
 	{ "rebalance", "", "Move copies to even out the nodes.", NULL, cmd_rebalance, TO_SERVER,
 	  .options = { { "dry-run", NULL, "Only count the copies that would move." },
 		       { "force", NULL, "Ignore the safety limit on how many copies may be "
@@ -639,8 +649,8 @@ const struct command commands[] = {
 			 "Bits of the CID's hash to group by: 8 give 256 groups, 16 give 65536. "
 			 "Default: 8." },
 		       { "limit", "N", "Maximum number of rows. Default: 20." } } },
-	{ "throttle add", "PREFIX", "Temporarily limit how fast the CIDs of one hash group are "
-	                            "pinned.",
+	{ "throttle add", "PREFIX", "Temporarily limit the pin rate of one of the CID groups that "
+	                            "`pinfold buckets` lists.",
 	  "PREFIX is the group's two hex digits, as `pinfold buckets` shows them. Pins over the "
 	  "limit are delayed, not dropped. Unpins and other groups are not affected.",
 	  cmd_throttle_add, 1, 1, TO_SERVER,

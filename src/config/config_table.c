@@ -253,10 +253,11 @@ const struct option_row option_rows[] = {
 	DURATION("store.scylla.retry_policy.max_retry_delay", store.scylla.retry_max_us, "10s",
 		 "1ms", "1h", "Maximum retry delay."),
 	INT("store.scylla.batch_size", store.scylla.batch_size, "1000", "0", "100000",
-	    "Pins that `pinfold store import` writes concurrently; 0 means the default. API "
-	    "requests are not batched."),
+	    "Number of pins that `pinfold store import` writes to the database in one batch; 0 "
+	    "lets it choose. API requests are not batched."),
 	DURATION("store.scylla.batch_timeout", store.scylla.batch_us, "1s", "0s", "1h",
-		 "Longest time that an import waits to fill a batch; 0s means the default."),
+		 "Longest time that `pinfold store import` collects pins before it writes a batch "
+		 "that is not full; 0s lets it choose."),
 	DURATION("store.scylla.speculate_after", store.scylla.speculate_us, "1s", "0s", "1h",
 		 "Also send a repeatable statement to another node if it has no reply after this "
 		 "time; 0s disables this."),
@@ -270,8 +271,8 @@ const struct option_row option_rows[] = {
 		    "Traces cost several writes each and are kept for a day, so use it only for "
 		    "debugging."),
 	ENUM("store.scylla.consistency", store.scylla.consistency, "quorum", consistencies,
-	     "Consistency level of reads and writes. The default becomes local_quorum when "
-	     "local_dc is set and no other data centre may answer."),
+	     "Consistency level of reads and writes. If it is not set, it is quorum, or "
+	     "local_quorum when local_dc is set and failover to other data centres is off."),
 	ENUM("store.scylla.serial_consistency", store.scylla.local_serial, "serial", serials,
 	     "Consistency level of the leader lease and other conditional writes. With "
 	     "local_serial, all servers must be in local_dc."),
@@ -282,8 +283,8 @@ const struct option_row option_rows[] = {
 
 	INT("bus.queue_max", bus.queue_max, "65536", "16", "16777216",
 	    "Number of messages that each internal queue holds. Dropped messages are recovered "
-	    "from the store. It also limits concurrent pins and unpins, so allow about 300 per "
-	    "Kubo node."),
+	    "from the store. Each pin or unpin in progress takes one place, so allow about 300 "
+	    "messages per Kubo node."),
 
 	ROW("cluster.address", TEXT, cluster.address, "", .check = check_optional_url,
 	    .help = "URL at which the other servers of a cluster reach this one. If empty, that of "
@@ -311,8 +312,9 @@ const struct option_row option_rows[] = {
 
 	INT("http.loops", http.loops, "1", "1", "64", "Number of event loop threads."),
 	INT("http.workers", http.workers, "0", "0", "1024",
-	    "Number of handler threads. 0 means the number of CPUs plus 2, at least 4, or at least "
-	    "64 with a cluster store. Turning worker.embedded off adds 8."),
+	    "Number of threads that handle HTTP requests. 0 chooses the number of CPUs plus 2, but "
+	    "at least 4 with RocksDB and 64 with ScyllaDB or Cassandra. With RocksDB and "
+	    "worker.embedded off it adds 8, for uploads."),
 	INT("http.backlog", http.backlog, "1024", "1", "65535", "Listen backlog."),
 	SIZE("http.max_head", http.max_head, "16KiB", "1KiB", "1MiB",
 	     "Maximum size of the request line and headers. Larger requests get 414 or 431."),
@@ -365,7 +367,8 @@ const struct option_row option_rows[] = {
 	INT("owner.replicas_min", owner.rf_min, "1", "-1", "100",
 	    "Default number of copies a pin needs to count as pinned; -1 means every peer."),
 	INT("owner.replicas_max", owner.rf_max, "1", "-1", "100",
-	    "Default number of copies to make; -1 in both options means every peer."),
+	    "Default number of copies to make; -1 here and in owner.replicas_min means every "
+	    "peer."),
 	INT("owner.quota_pins", owner.quota_pins, "0", "0", "1000000000000",
 	    "Default maximum number of pins per owner; 0 means unlimited."),
 	SIZE("owner.quota_bytes", owner.quota_bytes, "0", "0", NULL,
@@ -374,8 +377,8 @@ const struct option_row option_rows[] = {
 	INT("owner.requests_per_second", owner.requests_per_second, "0", "0", "1000000",
 	    "Default average request rate per owner; 0 means unlimited."),
 	INT("owner.concurrent_fetches", owner.concurrent_fetches, "0", "0", "1000000",
-	    "Maximum concurrent fetches per owner and node; 0 means no limit, and owners then take "
-	    "turns."),
+	    "Maximum concurrent fetches of one owner on one node; 0 means no limit. Owners always "
+	    "take turns for free fetch slots."),
 
 	DURATION("planner.poll", planner.poll_us, "1s", "1ms", "1h",
 		 "How often the store is checked for pins that are waiting to be placed on nodes "
@@ -402,15 +405,17 @@ const struct option_row option_rows[] = {
 	SIZE("planner.keep_free", planner.keep_free, "1GiB", "0", NULL,
 	     "Space to leave free on every peer."),
 	INT("planner.guard_permille", planner.guard_permille, "10", "0", "1000",
-	    "Safety limit on unpins that were not caused by a pin's removal or expiry, or by "
-	    "draining a node. Within planner.guard_window, at most this many are allowed per 1,000 "
-	    "CIDs that the server processed; further copies stay pinned."),
+	    "Safety limit against mass unpins after a fault. It covers unpins that no removal, "
+	    "expiry or drain asked for: per planner.guard_window, at most this many for every "
+	    "1,000 CIDs whose placement was checked. Further copies stay pinned for now; see "
+	    "`pinfold drift --held-back`."),
 	INT("planner.guard_min", planner.guard_min, "100", "0", "1000000000",
-	    "Number of unexplained unpins per planner.guard_window that is allowed even if it "
-	    "exceeds the safety limit planner.guard_permille."),
+	    "Number of unpins per planner.guard_window that the safety limit against mass unpins "
+	    "(planner.guard_permille) always allows."),
 	DURATION("planner.guard_window", planner.guard_window_us, "10m", "1ms", "24h",
-		 "Period over which unexplained unpins are counted for the safety limit "
-		 "planner.guard_permille. Each thread that places pins counts separately."),
+		 "Length of the period in which the safety limit against mass unpins "
+		 "(planner.guard_permille) counts unpins. Each thread that places pins has its own "
+		 "count."),
 
 	DURATION("ttl.scan_interval", ttl.scan_us, "5m", "10ms", "1h",
 		 "Interval between scans for expired pins. A pin shows as `expiring` this long "
@@ -443,7 +448,7 @@ const struct option_row option_rows[] = {
 	DURATION("worker.heartbeat", worker.heartbeat_us, "5s", "1ms", "1h",
 		 "Interval between heartbeats to each node."),
 	DURATION("worker.heartbeat_timeout", worker.heartbeat_timeout_us, "10s", "1ms", "1h",
-		 "Timeout of a heartbeat."),
+		 "How long a worker waits for its Kubo node to answer the periodic health check."),
 	DURATION("worker.report", worker.report_us, "15s", "1ms", "1h",
 		 "Interval at which a node's unchanged state is written to the store."),
 	DURATION("worker.compare", worker.compare_us, "1h", "1ms", "30d",
@@ -485,7 +490,8 @@ const struct option_row option_rows[] = {
 	    .help = "URL of a `pinfold auth` on the same store that authenticates and authorises "
 		    "requests in place of this process."),
 	ROW("auth.server_key", TEXT, auth.server_key, "", .secret = true,
-	    .help = "API key for auth.server, which must allow auth:check. If empty, admin.key."),
+	    .help = "API key with which this process calls the separate auth server (auth.server). "
+		    "The key must allow the action auth:check. If empty, admin.key is used."),
 	ROW("auth.ca_file", PATH, auth.ca_file, "",
 	    .help = "Certificate authorities for issuers, the DID resolver, OPA, Vault and the "
 		    "auth server. If empty, the system's."),
@@ -493,13 +499,15 @@ const struct option_row option_rows[] = {
 	    .help = "JSON file with versioned secrets: pepper_N, totp_key_N and audit_key_N."),
 	DURATION("auth.secrets_refresh", auth.secrets_refresh_us, "1m", "1s", "24h",
 		 "How often the secrets are reloaded from the file or Vault."),
-	DURATION("auth.session_ttl", auth.session_us, "1h", "1s", "7d", "Lifetime of a session."),
+	DURATION("auth.session_ttl", auth.session_us, "1h", "1s", "7d",
+		 "How long a sign-in lasts, in the web console and after `pinfold login`."),
 	DURATION("auth.step_up_window", auth.step_up_us, "10m", "1s", "24h",
 		 "How long a second factor counts as recent for sensitive actions."),
 	ROW("auth.trusted_proxies", LIST, auth.trusted_proxies, "", .check = check_network,
 	    .help = "Networks of reverse proxies whose X-Forwarded-For header names the client."),
 	ROW("auth.hide_node_usage", BOOL, auth.hide_node_usage, "false",
-	    .help = "Show the disk use and foreign pins of nodes only to operators and admins."),
+	    .help = "Show the nodes' disk use, and Kubo pins that Pinfold did not make, only to "
+		    "operators and admins."),
 	ROW("auth.oidc.issuer", TEXT, auth.oidc.issuer, "", .check = check_protected_url,
 	    .help = "URL of an OpenID Connect issuer whose access tokens are accepted."),
 	ROW("auth.oidc.audience", TEXT, auth.oidc.audience, "",
@@ -517,8 +525,8 @@ const struct option_row option_rows[] = {
 	    .help = "Token claim that selects the user's owner (tenant), through "
 		    "auth.oidc.owner_map."),
 	ROW("auth.oidc.default_role", TEXT, auth.oidc.default_role, "",
-	    .help = "Role that a user gets for their own owner if role_map gives none: viewer, "
-		    "pinner, owner-admin, billing or auditor."),
+	    .help = "Role that an OIDC user gets within the owner (tenant) they belong to if "
+		    "role_map gives none: viewer, pinner, owner-admin, billing or auditor."),
 	ROW("auth.oidc.roles_claims", LIST, auth.oidc.roles_claims, "",
 	    .help = "Claims whose values role_map translates, such as realm_access.roles or "
 		    "groups."),
@@ -530,15 +538,16 @@ const struct option_row option_rows[] = {
 		    "owner_claim has this VALUE. A user without a match gets an owner named after "
 		    "the subject."),
 	ROW("auth.oidc.step_up", LIST, auth.oidc.step_up, "",
-	    .help = "Values of acr or amr that prove a second factor. If set, sessions and "
-		    "sensitive actions need one."),
+	    .help = "Values of acr or amr that prove a second factor. If set, a token must carry "
+		    "one to start a session or for sensitive actions such as creating API keys."),
 	ROW("auth.oidc.issuers", TEXT, auth.oidc.issuers, "", .json = true,
 	    .help = "Further OIDC issuers, as a JSON list. Each object takes the same settings as "
 		    "the auth.oidc options for the first issuer, such as issuer and audience."),
 	DURATION("auth.oidc.refresh", auth.oidc.refresh_us, "10m", "1s", "24h",
 		 "How often the keys of each issuer are fetched."),
 	DURATION("auth.oidc.cooldown", auth.oidc.cooldown_us, "30s", "1s", "1h",
-		 "Minimum time between fetches after a failure or for an unknown key id."),
+		 "Minimum time before an issuer's signing keys (JWKS) are fetched again after a "
+		 "failure or for an unknown key id."),
 	ROW("auth.wallet.url", TEXT, auth.wallet.url, "", .check = check_protected_url,
 	    .help = "Public URL of this service, which signed messages must name. Setting it "
 		    "enables sign-in with DIDs and wallets."),
@@ -566,8 +575,8 @@ const struct option_row option_rows[] = {
 	DURATION("audit.retention", audit.retention_us, "400d", "1h", "36500d",
 		 "How long audit records are kept."),
 	INT("audit.rate", audit.rate, "100", "1", "10000",
-	    "Maximum records per second of reads, and of denials. The rest are only counted. "
-	    "Changes have no limit."),
+	    "Maximum audit records per second for read requests; denied requests have the same "
+	    "limit. Requests beyond it are only counted. Changes are always recorded."),
 
 	ROW("billing.embedded", BOOL, billing.embedded, "true",
 	    .help = "Whether a server runs billing and delivers webhooks itself. If false, "
@@ -590,7 +599,8 @@ const struct option_row option_rows[] = {
 	     "Whether all pins of an owner who does not pay are removed: off, dry-run (only report "
 	     "it) or on."),
 	INT("billing.debt.unpin_days", billing.settings.debt.unpin_days, "45", "7", "3650",
-	    "Days from the ban on new pins until the owner's pins are removed."),
+	    "Days that an owner with an overdue invoice is barred from adding pins before all of "
+	    "its pins are removed."),
 	ROW("billing.stripe.url", TEXT, billing.settings.stripe.url, "https://api.stripe.com",
 	    .check = check_protected_url, .help = "Base URL of Stripe's API."),
 	ROW("billing.stripe.key", TEXT, billing.settings.stripe.key, "", .secret = true,

@@ -129,10 +129,10 @@ static bool read_values(struct cql *db, const struct cql_batch_item *item, struc
 				key[k] = value;
 	}
 	if (in.bad || wire_left(&in) > 0)
-		return err_set(
-			err, ERR_INVALID,
-			"the statement's bound values are malformed or are not exactly %u: %.*s",
-			item->n_values, SLICE_FMT(s->text));
+		return err_set(err, ERR_INVALID,
+			       "a CQL statement needs %u bound values, but got another number or "
+			       "malformed ones: %.*s",
+			       item->n_values, SLICE_FMT(s->text));
 	db->key.len = 0;
 	if (s->told.n_key == 0 || !cql_partition_key(key, s->told.n_key, &db->key))
 		return true;

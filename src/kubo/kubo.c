@@ -108,11 +108,11 @@ bool kubo_check_agent(const char *agent, bool needs_names, struct err *err)
 			"Kubo 0.%u is too old: it has no pin names. Upgrade it to 0.%u or newer.",
 			minor, MINOR_SINGLE_PIN_NAME);
 	if (needs_names && minor < MINOR_SINGLE_PIN_NAME)
-		return err_set(
-			err, ERR_INVALID,
-			"Kubo 0.%u is too old to tell Pinfold's pins from others. Upgrade it to "
-			"0.%u or newer, or set worker.adopted_pins to take.",
-			minor, MINOR_SINGLE_PIN_NAME);
+		return err_set(err, ERR_INVALID,
+			       "Kubo 0.%u is too old to tell Pinfold's pins from others. Upgrade "
+			       "it to 0.%u or newer, or set worker.adopted_pins=take, which lets "
+			       "Pinfold unpin pins that it did not make.",
+			       minor, MINOR_SINGLE_PIN_NAME);
 	return true;
 }
 

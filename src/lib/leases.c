@@ -91,9 +91,9 @@ void leases_release(struct pinfold_state *s)
 bool leases_allow_read(const struct pinfold_state *s, struct pinfold_call *call)
 {
 	return call_continues(call) &&
-	       (!s->lost ||
-		err_set(&call->err, ERR_UNAVAILABLE,
-			"another process took over the keyspace; stop this ipfs-cluster peer"));
+	       (!s->lost || err_set(&call->err, ERR_UNAVAILABLE,
+				    "a Pinfold server or other peers have taken over this "
+				    "keyspace; stop this ipfs-cluster-scylla peer"));
 }
 
 bool leases_allow_write(void *state, struct err *err)

@@ -483,12 +483,12 @@ static void log_guarded(struct replanner *r)
 {
 	if (!r->guard.told && r->restored)
 		log_warn("the store was restored from a backup, so content on the nodes that has "
-			 "no pin in the store is kept for now; list it with `pinfold drift "
-			 "--held-back`");
+			 "no pin in the store is kept until you run `pinfold drift --release`; "
+			 "list it with `pinfold drift --held-back`");
 	else if (!r->guard.told)
-		log_warn("the mass-unpin guard holds copies back: removing them would exceed both "
-			 "%u per 1,000 CIDs checked and %u copies; list them with `pinfold drift "
-			 "--held-back`",
+		log_warn("the mass-unpin guard holds copies back, so they stay pinned: unpinning "
+			 "them would exceed both planner.guard_permille (%u) and planner.guard_min "
+			 "(%u); list them with `pinfold drift --held-back`",
 			 r->policy.guard.permille, r->policy.guard.least);
 	r->guard.told = true;
 }

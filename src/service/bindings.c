@@ -39,8 +39,8 @@ static bool check_stored(const struct documents *docs, uint32_t peer_no, const c
 	bound = json_string_value(json_object_get(body, "credential"));
 	if (!bound)
 		return err_set(err, ERR_DENIED,
-			       "node number %u is not registered to this worker; restart the "
-			       "worker to register it",
+			       "node %u is no longer registered to this worker, for example after "
+			       "`pinfold peer unbind`; restart the worker to register it",
 			       peer_no);
 	return strcmp(bound, credential) == 0 ||
 	       err_set(err, ERR_DENIED,

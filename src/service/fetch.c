@@ -64,7 +64,8 @@ static bool check_address(const struct ip *ip, const struct ip_net *allowed, siz
 {
 	return origin_filter_ip(ip, allowed, n, err) ||
 	       err_set(err, ERR_INVALID,
-		       "%s is not a public address, and origins.allow does not list it",
+		       "the webhook's address %s is not a public address; to allow it, add its "
+		       "network to origins.allow",
 		       ip_text(ip).text);
 }
 

@@ -25,8 +25,8 @@ static bool put(struct store *store, int64_t at_us, struct err *err)
 			return store_sync(store, store_mark(store), err);
 	}
 	return err_set(err, ERR_UNAVAILABLE,
-		       "another process changed the store's note that it was restored from a "
-		       "backup at the same time; retry");
+		       "cannot update the store's restore-from-backup flag, because another "
+		       "process was updating it; retry");
 }
 
 bool restored_mark(struct store *store, int64_t now_us, struct err *err)

@@ -438,8 +438,8 @@ static bool put_renamed(struct state_batch *b, struct slice cid, struct cluster_
 
 	if (pin->cid.len > 0) {
 		err_set(&why, ERR_INVALID,
-			"an imported pin is stored under a datastore key that names a different "
-			"CID; using the CID of the key");
+			"an imported pin names another CID than the datastore key that it is "
+			"stored under; the datastore key's CID is pinned");
 		tell(b, cid, true, &why);
 	}
 	pin->cid = cid;

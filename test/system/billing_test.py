@@ -98,7 +98,7 @@ class Billing(servers.Story):
             [ask(p, "account", "show", owner=o)[0]["price"] for o in ("acme", "rival")], ["euro", "default"]
         )
         restart_on(p, "2031-02-02")
-        until(lambda: "the currency changes on 2031-01-10" in p.log.read_text(), "the conflict is logged")
+        until(lambda: "another currency on 2031-01-10" in p.log.read_text(), "the conflict is logged")
         [invoice] = until(lambda: ask(p, "invoice", "ls", owner="rival"), "the other owner is invoiced")
         ask(p, "invoice", "void", invoice["number"], owner="rival")
         p.cli("price", "assign", "euro", "--owner", "acme", "--effective", "2031-01-01")

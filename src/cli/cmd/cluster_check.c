@@ -327,7 +327,8 @@ static enum check_result check_times(struct checking *c, struct err *err)
 			return CHECK_FAILED;
 		if ((found ? found->size : 0) != steps[i].then) {
 			err_set(err, ERR_CORRUPT,
-				"the database did not store the expected result of this test: %s",
+				"after the test step '%s', reading the row back gave an unexpected "
+				"result",
 				steps[i].what);
 			return CHECK_FAILED;
 		}
@@ -397,11 +398,12 @@ static bool check_applied(struct checking *c, struct err *err)
 			return false;
 		if (applied != steps[i].applied || !found ||
 		    !slice_eq(found->value, number_cell((uint64_t)steps[i].then, c->mem)))
-			return err_set(err, ERR_CORRUPT,
-				       "conditional write: its condition was%s met, the database "
-				       "reports [applied] as %s, and the row is %s",
-				       steps[i].applied ? "" : " not", applied ? "true" : "false",
-				       found ? "there" : "absent");
+			return err_set(
+				err, ERR_CORRUPT,
+				"a conditional write behaved inconsistently: its condition was%s "
+				"met, the database reports [applied] as %s, and the row is %s",
+				steps[i].applied ? "" : " not", applied ? "true" : "false",
+				found ? "there" : "absent");
 	}
 	return true;
 }
@@ -477,7 +479,9 @@ static enum check_result check_pages(struct checking *c, struct err *err)
 	c->told = arena_printf(c->mem, "read %u rows in %u pages, in token order", n, pages);
 	if (n == ROWS)
 		return CHECK_OK;
-	err_set(err, ERR_CORRUPT, "%u rows were written and %u read, in %u pages", ROWS, n, pages);
+	err_set(err, ERR_CORRUPT,
+		"a paged read returned the wrong rows: %u were written and %u read, in %u pages",
+		ROWS, n, pages);
 	return CHECK_FAILED;
 }
 
@@ -600,8 +604,7 @@ static enum check_result check_stripes(struct checking *c, struct err *err)
 	if (stripes.count == 4)
 		return CHECK_OK;
 	err_set(err, ERR_CORRUPT,
-		"a test wrote the value 4 to the table of owner stripes, but read back %u",
-		stripes.count);
+		"a test wrote the value 4 to a table, but the database returned %u", stripes.count);
 	return CHECK_FAILED;
 }
 

@@ -92,9 +92,13 @@ enum exit_code cmd_usage_recompute(struct invocation *in)
 static enum exit_code show_account(struct client *client, const json_t *reply)
 {
 	static const struct column columns[] = {
-		{ "OWNER", "owner" },           { "EMAIL", "email" },
-		{ "PAYER", "payer" },           { "STRIPE ID", "stripe_customer" },
-		{ "DEBT STAGE", "debt_stage" }, { "DEBT DAYS", "debt_days" },
+		{ "OWNER", "owner" },
+		{ "PRICE", "price" },
+		{ "EMAIL", "email" },
+		{ "PAYER", "payer" },
+		{ "STRIPE ID", "stripe_customer" },
+		{ "DEBT STAGE", "debt_stage" },
+		{ "DEBT DAYS", "debt_days" },
 		{ "ON HOLD", "hold" },
 	};
 

@@ -149,7 +149,8 @@ enum exit_code cmd_schema_upgrade(struct invocation *in)
 	    !upgrade_old_tables(db, config.store.scylla.keyspace, drop, &old, &err))
 		return offline_failed(&err);
 	if (drop)
-		fprintf(stderr, "dropped %u old tables\n", old);
+		fprintf(stderr, "dropped %u tables that were left from before the schema upgrade\n",
+			old);
 	else if (old > 0)
 		fprintf(stderr,
 			"%u old tables are kept; free their space with `pinfold schema upgrade "

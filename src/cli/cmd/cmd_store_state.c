@@ -162,8 +162,8 @@ enum exit_code cmd_store_export(struct invocation *in)
 		owners ? "all owners" : owner, progress_seconds(&progress));
 	if (x.lossy)
 		fprintf(stderr,
-			"%" PRIu64 " pins were exported without fields that ipfs-cluster's JSON "
-			"format lacks, such as those of newer versions\n",
+			"%" PRIu64 " pins had settings that ipfs-cluster's JSON format cannot "
+			"hold; they were exported without them\n",
 			x.lossy);
 	state_export_warn(&x);
 	return EXIT_DONE;

@@ -139,9 +139,9 @@ bool handle_once(struct call *c, struct err *err)
 		return run(c, &row, false, err);
 	case OP_TAKEN_OVER:
 		return secret ? reply_error(c, API_CONFLICT,
-					    "a request with this idempotency key may have "
-					    "succeeded; check the list of API keys, then use a new "
-					    "idempotency key")
+					    "an earlier request with this idempotency key may "
+					    "already have created a secret, such as an API key; "
+					    "check for it, then use a new idempotency key")
 			      : run(c, &row, true, err);
 	case OP_REPLAY:
 		return secret ? reply_error(c, API_CONFLICT,

@@ -118,8 +118,8 @@ static bool announce(const struct review *r, struct arena *mem, struct err *err)
 	if (!webhook_publish(docs, endpoints, r->owner, message, err))
 		return false;
 	r->role->webhooks_queued(r->role->ctx);
-	log_info("action on the owner's overdue invoices is now at the stage '%s'; the owner has "
-		 "%" PRIu64 " pins",
+	log_info("debt collection for this owner has reached the stage '%s'; it has %" PRIu64
+		 " pins",
 		 stage, pins);
 	return documents_edit(docs, account_name(r->owner), set_announced, &changes, err);
 }
@@ -144,7 +144,8 @@ static bool unpin_page(const struct review *r, bool *more, struct arena *mem, st
 		if (!cid_decode(page.rows[i].cid, &cid, err))
 			return false;
 		cid_text(&cid, (char)page.rows[i].cid_base, text);
-		log_warn("unpinning %s for debt", text);
+		log_warn("unpinning the CID %s, because its owner has not paid an overdue invoice",
+			 text);
 		targets[i].id = page.rows[i].request_id;
 	}
 	*more = page.n == UNPIN_PAGE;

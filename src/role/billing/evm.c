@@ -190,8 +190,8 @@ static bool yield_to_older(const struct provider_call *c, int64_t block, struct 
 				    block))
 			return open_invoices_wake(c->docs, ref, err) &&
 			       err_set(err, ERR_UNAVAILABLE,
-				       "a payment of this amount arrived, but the older unpaid "
-				       "invoice %.*s is for the same amount and gets it first",
+				       "a payment arrived that is credited to the older unpaid "
+				       "invoice %.*s, which has the same amount",
 				       SLICE_FMT(ref.number));
 	}
 	return true;

@@ -143,7 +143,8 @@ static bool take_result(struct provider_call *c, const json_t *theirs, struct er
 	else if (doc_is(theirs, "status", "open"))
 		c->state = doc_int(theirs, "attempt_count") > 0 ? PAYMENT_FAILED : PAYMENT_OPEN;
 	else
-		return err_set(err, ERR_UNAVAILABLE, "Stripe's invoice has the status \"%s\"",
+		return err_set(err, ERR_UNAVAILABLE,
+			       "Stripe's invoice has the unexpected status \"%s\"",
 			       field(c, theirs, "status"));
 	doc_set_text(c->payment, "id", doc_string(theirs, "id"));
 	doc_set_text(c->payment, "url", doc_string(theirs, "hosted_invoice_url"));

@@ -143,7 +143,8 @@ bool walks_step(struct walks *walks, struct arena *mem, struct err *err)
 	if (w->at.pb < w->at.end_pb)
 		return true;
 	if (w->cids > 0)
-		log_info("rechecked the placement of %zu CIDs after node number %u changed state",
+		log_info("rechecked the placement of %zu CIDs after node %u (see `pinfold peer "
+			 "ls`) changed state",
 			 w->cids, w->peer_no);
 	end(walks, w);
 	return true;

@@ -178,7 +178,9 @@ static size_t take_dnsaddr(struct lookup *l, struct multiaddr out[RESOLVE_ADDRS]
 	size_t n = dnsaddr_end(l->query, SLICE_OF(l->rest.bytes, l->rest.len), out, RESOLVE_ADDRS);
 
 	if (n == 0)
-		log_info("origin not dialled: /dnsaddr/%s has no address for its peer id", l->name);
+		log_info("not connecting to a pin's origin: /dnsaddr/%s lists no address for the "
+			 "origin's peer id",
+			 l->name);
 	return n;
 }
 

@@ -128,8 +128,8 @@ static bool reach(struct cluster_sites *s, struct arena *mem, struct site ***out
 
 	if (now < s->failed_until)
 		return err_set(err, ERR_UNAVAILABLE,
-			       "unpins are paused, because a data centre of the database failed to "
-			       "respond a moment ago");
+			       "unpins are paused until every data centre of the database responds "
+			       "again, since one of them may know of a newer pin");
 	if (s->read_at == 0 || now - s->read_at >= FRESH_US) {
 		if (!read_sites(s, err))
 			return err_wrap(err, "cannot list the data centres");

@@ -16,7 +16,8 @@ static bool decode_key(const json_t *body, struct arena *mem, const void **out, 
 	*out = key;
 	return !body ||
 	       hex_parse(json_slice(json_object_get(body, "key")), key->bytes, DIGEST_LEN) ||
-	       err_set(err, ERR_CORRUPT, "a stored key of the audit log is malformed");
+	       err_set(err, ERR_CORRUPT,
+		       "a stored key for encrypting the audit log's personal fields is malformed");
 }
 
 bool personal_key_find(const struct personal_keys *keys, struct slice owner, struct digest *out,
@@ -59,7 +60,8 @@ bool personal_key_ensure(const struct personal_keys *keys, struct slice owner, s
 		if (!create_key(keys, owner, err) && err->code != ERR_TIMEOUT)
 			return false;
 	}
-	return err_set(err, ERR_UNAVAILABLE, "cannot create a key for the audit log");
+	return err_set(err, ERR_UNAVAILABLE,
+		       "cannot create the key for encrypting the audit log's personal fields");
 }
 
 bool personal_key_destroy(const struct personal_keys *keys, struct slice owner, bool *found,

@@ -126,11 +126,11 @@ static bool next(const struct documents *docs, struct slice owner, struct month 
 		if (!earlier)
 			break;
 		if (issue && has_status(earlier, "void") && !invoice_closed_at_provider(earlier))
-			return err_set(err, ERR_INVALID,
-				       "the payment provider has not yet confirmed that the voided "
-				       "invoice %s "
-				       "was not paid; retry later",
-				       number);
+			return err_set(
+				err, ERR_INVALID,
+				"cannot issue a replacement yet: the payment provider has not yet "
+				"confirmed that it cancelled the voided invoice %s; retry later",
+				number);
 		if (!has_status(earlier, "void") && !subtract(invoice, earlier, &total, mem, err))
 			return false;
 	}

@@ -187,8 +187,9 @@ bool prices_charge(const struct documents *docs, struct slice owner, struct mont
 			return false;
 		if (previous.name.len > 0 && !same_currency(&previous, &price))
 			return err_set(err, ERR_INVALID,
-				       "the currency changes on %s; assign one currency for the "
-				       "whole month",
+				       "the owner's price changes to another currency on %s; an "
+				       "invoice has one currency, so run `pinfold price assign` "
+				       "with --effective on the first of the month",
 				       day_text(day, mem));
 		span.label = arena_printf(mem, "%.*s v%zu", SLICE_FMT(price.name), version);
 		for (; day <= last &&

@@ -188,8 +188,8 @@ bool usage_replay(const struct documents *docs, struct slice owner, struct usage
 	if (opening && (!decimal_parse(doc_text(opening, "bytes"), 0, &bytes[0]) ||
 			!decimal_parse(doc_text(opening, "replica_bytes"), 0, &bytes[1])))
 		return err_set(err, ERR_CORRUPT,
-			       "the stored size of the pins that this owner had before metering "
-			       "began is damaged");
+			       "the record of how much this owner stored when metering began is "
+			       "damaged, so its usage cannot be computed");
 	if (opening && start->day == 0 && query.from_us <= query.until_us)
 		add_change(&r, query.from_us, bytes);
 	add_change(&r, 0, start->bytes);

@@ -367,7 +367,9 @@ static bool on_edit(void *ctx, struct slice record, struct err *err)
 		else if (ok)
 			ok = skip_edit_field(&record, tag);
 		if (!ok)
-			return err_set(err, ERR_CORRUPT, "unsupported MANIFEST record");
+			return err_set(err, ERR_CORRUPT,
+				       "RocksDB's MANIFEST file has a record that this version "
+				       "cannot read");
 		add |= tag == EDIT_FAMILY_ADD;
 		drop |= tag == EDIT_FAMILY_DROP;
 	}

@@ -568,11 +568,12 @@ static bool open_new(struct store_rocksdb *s, struct err *err)
 static bool open_read_only(struct store_rocksdb *s, uint64_t end, struct err *err)
 {
 	s->current.opened = opened_open(&s->settings, DATABASE_READ_ONLY, err);
-	return s->current.opened && (opened_end(s->current.opened) <= end ||
-				     err_set(err, ERR_CORRUPT,
-					     "%s: the log has a gap from a power loss; start the "
-					     "server once to truncate it",
-					     s->dir.path));
+	return s->current.opened &&
+	       (opened_end(s->current.opened) <= end ||
+		err_set(err, ERR_CORRUPT,
+			"%s: the write-ahead log has a gap from a power loss; start the server "
+			"once to drop the unsynced writes after it",
+			s->dir.path));
 }
 
 static bool open_database(struct store_rocksdb *s, struct err *err)

@@ -479,7 +479,8 @@ static bool explain_refusal(struct cql *db, const char *keyspace, struct err *er
 	if (err->code != ERR_INVALID || !keyspace_read(db, keyspace, mem, &found, &ignored) ||
 	    !found.exists)
 		return false;
-	log_error("the database refused the statement; the replication of keyspace %s is %s",
+	log_error("the database may have too few nodes or racks for keyspace %s, whose replication "
+		  "is %s",
 		  keyspace, found.shown);
 	return err_wrap(err,
 			"if the keyspace has more replicas than nodes or racks, run `DROP KEYSPACE "

@@ -123,8 +123,8 @@ static bool apply_clear(json_t *fields, const ProtobufCMessageDescriptor *type, 
 
 		if (!field || json_object_get(fields, name))
 			return err_set(err, ERR_INVALID,
-				       "the field \"%.64s\" is listed in clear, but it does not "
-				       "exist or the request also sets it",
+				       "the field \"%.64s\" is in the request's list 'clear', but "
+				       "it does not exist or the request also sets it",
 				       name);
 		json_object_set_new(fields, name,
 				    strcmp(name, "expires") == 0 ? json_null()

@@ -42,9 +42,13 @@ static bool read_bits(struct call *c, unsigned *bits)
 	if (text.ptr)
 		*bits = v1_bucket_bits(text);
 	if (*bits == 0)
-		return reply_error(c, API_INVALID,
-				   arena_printf(c->mem, "bits is \"%s\"; it must be 8 or 16",
-						excerpt(text).text)),
+		return reply_error(
+			       c, API_INVALID,
+			       arena_printf(
+				       c->mem,
+				       "the parameter 'bits', the length of the hash prefix that "
+				       "CIDs are grouped by, is \"%s\"; it must be 8 or 16",
+				       excerpt(text).text)),
 		       false;
 	return true;
 }

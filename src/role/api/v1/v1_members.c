@@ -103,8 +103,8 @@ bool v1_patch_member(struct call *c, struct err *err)
 		return false;
 	if (add & ROLES_SERVICE_WIDE && !slice_eq(member.owner, ALL_OWNERS))
 		return reply_error(c, API_INVALID,
-				   "operator and admin can only be held for all owners; use "
-				   "--all-owners or all_owners=true");
+				   "the roles operator and admin cannot be limited to one owner; "
+				   "use --all-owners or all_owners=true");
 	/* Only an admin hands out roles for all owners, because those include admin. */
 	if (slice_eq(member.owner, ALL_OWNERS) &&
 	    !call_authorize(c, ACTION_OWNERS_WRITE, ALL_OWNERS, &go, err))

@@ -91,5 +91,6 @@ bool v1_gc_peer(struct call *c, struct err *err)
 		break;
 	}
 	return reply_error(c, API_CONFLICT,
-			   "the peer's node is down, or this server has no RPC URL for it");
+			   "the Kubo node is down, or this server has no RPC URL for it; see "
+			   "`pinfold peer ls`");
 }

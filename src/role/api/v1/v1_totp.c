@@ -78,7 +78,8 @@ bool v1_remove_totp(struct call *c, struct err *err)
 	c->target = (const char *)arena_copy(c->mem, subject).ptr;
 	if (!found)
 		return reply_error(c, API_NOT_FOUND,
-				   arena_printf(c->mem, "%s has no TOTP", c->target));
+				   arena_printf(c->mem, "%s has not set up a TOTP second factor",
+						c->target));
 	reply_when_durable(c, store_mark(c->api->options.store));
 	return reply_empty(c, 204);
 }
