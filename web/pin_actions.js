@@ -42,12 +42,16 @@ async function edit(id) {
   });
 }
 
+/** The suggested time to live, which never shortens the pin's life. @param {Pin} pin */
+const renewal = ({ expires }) =>
+  expires ? `${Math.max(30, Math.ceil((Date.parse(expires) - Date.now()) / 86400000))}d` : '';
+
 /** @param {Pin} pin */
 const renew = (pin) => formDialog({
   title: 'Renew pin',
   body: [
     h('p', {}, `${pinName(pin)} ${pin.expires ? `expires on ${absolute(pin.expires)}` : 'does not expire'}.`),
-    field('Keep for', 'ttl', { value: '30d', hint: 'From now, such as 12h or 90d. Empty keeps it indefinitely.' }),
+    field('Keep for', 'ttl', { value: renewal(pin), hint: 'From now, such as 12h or 90d. Empty keeps it indefinitely.' }),
   ],
   submit: 'Renew',
   async run({ ttl }) {

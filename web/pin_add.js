@@ -14,9 +14,10 @@ const ERRORS_SHOWN = 3;
  * Pins each line, and leaves in the text area those that were refused or not sent.
  * @param {HTMLTextAreaElement} area @param {Record<string, string>} values
  * @param {(text: string, share: number) => void} report @param {AbortSignal} signal
+ * @param {Map<string, string>} keys The idempotency key of each request, so that a retry adds nothing twice.
  */
-async function pinLines(area, { replicas, ttl, tags }, report, signal) {
-  const lines = area.value.split('\n').map((line) => line.trim()).filter(Boolean);
+async function pinLines(area, { replicas, ttl, tags }, report, signal, keys) {
+  const lines = [...new Set(area.value.split('\n').map((line) => line.trim()).filter(Boolean))];
   const common = { replicas: parseReplicas(replicas), ttl: ttl || undefined, tags: commaList(tags) };
   /** @type {{line: string, why?: string}[]} */
   const refused = [];
@@ -27,7 +28,9 @@ async function pinLines(area, { replicas, ttl, tags }, report, signal) {
       const batch = lines.slice(sent, sent + BATCH_LINES);
       const body = batch.map((line) => {
         const [, cid, name] = /^(?:ipfs:\/\/|\/ipfs\/)?([^\s,]*)[\s,]*(.*)$/s.exec(line) ?? [];
-        return `${JSON.stringify({ cid, name: name || undefined, ...common })}\n`;
+        const asked = line + JSON.stringify(common);
+        if (!keys.has(asked)) keys.set(asked, crypto.getRandomValues(new Uint32Array(4)).join('-'));
+        return `${JSON.stringify({ cid, name: name || undefined, ...common, key: keys.get(asked) })}\n`;
       }).join('');
       const reply = await request('POST', '/v1/bulk/create', { body, signal, headers: { 'Content-Type': 'application/x-ndjson' } });
       for (const text of (await reply.text()).split('\n').filter(Boolean)) {
@@ -50,6 +53,8 @@ async function pinLines(area, { replicas, ttl, tags }, report, signal) {
 /** @param {File[]} [dropped] */
 export function addPins(dropped = []) {
   let files = dropped;
+  /** @type {Map<string, string>} */
+  const keys = new Map();
   const area = h('textarea', { rows: 4, spellcheck: 'false', placeholder: 'bafybei… optional name' });
   const picker = h('input', { type: 'file', multiple: true, class: 'unseen' });
   const chosen = h('small');
@@ -77,7 +82,7 @@ export function addPins(dropped = []) {
     async run(values, signal) {
       if (files.length === 0 && !area.value.trim()) throw new Error('Enter a CID or choose a file.');
       try {
-        let added = await pinLines(area, values, report, signal);
+        let added = await pinLines(area, values, report, signal, keys);
         for (const file of [...files]) {
           const query = { name: file.name, replicas: values.replicas, ttl: values.ttl, tag: commaList(values.tags) };
           await file.slice(0, 1).arrayBuffer().catch(() => {

@@ -43,6 +43,8 @@ function results({ search, status, tag }, signal) {
   /** The ids on this page that events have named. @type {Map<string, string | undefined>} */
   const changed = new Map();
   let onlyEvents = false;
+  let connections = 0;
+  let reconnected = false; // events may have been missed
 
   /** @param {string} [cursor] */
   async function fetchPage(cursor) {
@@ -71,11 +73,13 @@ function results({ search, status, tag }, signal) {
     return empty('No pins yet', can('pins:write') && 'Choose Add pins, or drop a file on this page.');
   });
   const refresh = throttled(() => {
-    onlyEvents = true;
+    onlyEvents = !reconnected;
+    reconnected = false;
     view.refresh();
   }, 700);
   watchEvents(signal, ({ type, id = '', status: now }) => {
     const isShown = shown.pins.some((pin) => pin.id === id);
+    if (type === 'ready' && connections++ > 0) reconnected = true;
     if (isShown) changed.set(id, now);
     if (isShown || type !== 'status' || (!scans && !shown.cursor)) refresh();
   });

@@ -11,6 +11,12 @@ let current;
 
 export const isSignedIn = () => current !== undefined;
 
+/** Whether this browser had a session, which may have expired since. */
+export const hadSession = () => localStorage.getItem(SIGNED_IN) !== null;
+
+// All tabs share the cookie, so they follow a sign-in or sign-out in any of them.
+addEventListener('storage', ({ key }) => key === SIGNED_IN && location.reload());
+
 export function me() {
   if (!current) throw new Error('You are not signed in.');
   return current;
@@ -24,7 +30,7 @@ export const isAdmin = () => me().roles_for_all_owners.includes('admin');
 /** Acts for an owner in this tab; an empty name selects the caller's own. @param {string} owner */
 export async function actFor(owner) {
   current = await call('GET', '/v1/auth/whoami', { owner });
-  client.owner = owner;
+  client.owner = current?.owner ?? owner; // always named, because another tab may replace the cookie
   sessionStorage.setItem(OWNER, owner);
 }
 
@@ -47,7 +53,7 @@ export async function resumeSession() {
 
 /** To be called once the server has set the cookie. @param {string} owner */
 export async function beginSession(owner) {
-  localStorage.setItem(SIGNED_IN, '1');
+  localStorage.setItem(SIGNED_IN, String(Date.now()));
   await actFor(owner);
 }
 

@@ -1,9 +1,9 @@
 // The sign-in page: a one-time link, an API key, OIDC or a wallet, and then a second factor.
 import { ApiError, call, get } from './api.js';
-import { errorBox, field, messageOf, valuesOf } from './dialog.js';
+import { confirmDialog, errorBox, field, messageOf, valuesOf } from './dialog.js';
 import { h, update } from './dom.js';
 import { finishOidc, isOidcCallback, startOidc } from './oidc.js';
-import { beginSession, codeField } from './session.js';
+import { beginSession, codeField, hadSession } from './session.js';
 import { button, notice } from './widgets.js';
 
 /** @typedef {{path: string, refusal: string, body?: object, bearer?: string}} Proof */
@@ -96,6 +96,12 @@ export function signInPage(link, onSignedIn, reason) {
     const token = link.get('token');
     await offerMethods();
     if (token) {
+      // Any site can open such a link, and would then receive what the user uploads.
+      const text = 'This link replaces your current sign-in. Continue only if you created it with pinfold console.';
+      if (hadSession() && !await confirmDialog('Sign in with this link', text, 'Continue', async () => {})) {
+        location.replace('/');
+        return;
+      }
       await present({ path: '/v1/auth/redeem', body: { token },
         refusal: 'This link has expired or was already used. Run pinfold console for a new one.' });
     } else if (isOidcCallback()) {

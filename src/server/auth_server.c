@@ -55,7 +55,8 @@ bool auth_server_start(const struct config *config, struct auth_server **out, st
 	if (!cluster_store_open(&s->config, &use, &s->clock, &s->rand, &s->cluster, err) ||
 	    !identity_start(&s->identity,
 			    &(struct identity_options){ &s->config, cluster_store_of(s->cluster),
-							&s->clock, &s->rand, s->metrics },
+							&s->clock, &s->rand, s->metrics,
+							.auth_only = true },
 			    err) ||
 	    !listen_grpc(s, err))
 		return false;

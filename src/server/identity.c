@@ -192,8 +192,9 @@ bool identity_start(struct identity *id, const struct identity_options *options,
 		return false;
 	keys_use_secrets(id->keys, id->secrets);
 	open_audit(id);
-	return (options->clustered ? keys_ensure_first_admin : keys_ensure_admin)(id->keys, c->data,
-										  err) &&
+	return (options->auth_only ||
+		(options->clustered ? keys_ensure_first_admin : keys_ensure_admin)(id->keys,
+										   c->data, err)) &&
 	       open_oidc(id, err) && open_access(id, err) && start_threads(id, err);
 }
 

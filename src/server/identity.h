@@ -12,6 +12,7 @@ struct identity_options { /* what they point to outlives the identity */
 	struct rand *rand;
 	struct metrics *metrics;
 	bool clustered; /* admin.key is written only if the store has no admin key */
+	bool auth_only; /* it never writes admin.key, which belongs to a server */
 };
 
 struct identity {

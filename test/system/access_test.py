@@ -133,7 +133,8 @@ class Access(servers.Story):
         first, second = totp(secret), totp(secret, 1)
         recovery = self.p.cli("totp", "confirm", first, PINFOLD_KEY=boss).stdout.split()
         self.assertEqual(self.ask("GET", "/v1/pins", key=boss).status, 200)
-        for call in (("POST", "/v1/keys", {"scope": "read"}), ("POST", "/v1/sessions"), ("DELETE", "/v1/auth/totp")):
+        for call in (("POST", "/v1/keys", {"scope": "read"}), ("POST", "/v1/sessions"), ("DELETE", "/v1/auth/totp"),
+                     ("DELETE", "/v1/sessions/of-another-member")):
             self.assertEqual(self.ask(*call, key=boss).json["code"], "step_up_required", call)
 
         def sign_in(code):

@@ -24,6 +24,7 @@ class AuthServer(servers.Story):
         self.addCleanup(servers.end_process, auth)
         until(lambda: auth.poll() is not None or p.ask("GET", "/v1/pins").status == 200, "the auth server answers")
         self.assertIsNone(auth.poll(), log.read_text())
+        self.assertFalse((self.dir / "auth/admin.key").exists())
 
         p.cli("policy", "set", "-", "--owner", "acme", stdin=json.dumps({"allow_zones": ["eu"]}))
         key = p.owner_key("acme")

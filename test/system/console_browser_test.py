@@ -72,6 +72,7 @@ class Pages(ConsoleStory):
         self.click("Edit notes 100%.txt")
         self.submit("Save", Name=MARKUP, Tags=MARKUP)
         self.click(f"Renew {MARKUP}")
+        expect(self.dialog.get_by_label("Keep for")).to_have_value("")  # it does not expire, and must not start to
         self.submit("Renew", closes=False, Keep_for="soon")
         expect(self.dialog.get_by_role("alert")).to_contain_text("soon")
         self.expect_refusal(400)
@@ -286,6 +287,20 @@ class SignIn(ConsoleStory):
         self.page.goto(link)
         self.see("already used")
         self.expect_refusal(401)
+
+    def test_a_link_asks_before_it_replaces_a_session_and_other_tabs_follow(self):
+        self.page.goto(self.p.cli("console").stdout.strip())
+        self.see("Pins by status")
+        first = self.page
+        first.goto(f"{self.p.url}/#/pins")
+        self.see("Owner admin")
+        self.page = first.context.new_page()
+        self.page.goto(self.p.cli("console", PINFOLD_KEY=self.p.owner_key("stranger")).stdout.strip())
+        self.see("replaces your current sign-in")
+        self.page.get_by_role("button", name="Continue").click()
+        self.see("Pins by status")
+        self.page = first
+        self.see("Owner stranger")
 
     def test_no_role_is_offered_a_page_that_the_server_refuses(self):
         self.p.cli("price", "set", "default", "--currency", "USD", "--rate", "0.02")

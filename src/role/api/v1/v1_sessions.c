@@ -262,14 +262,14 @@ bool v1_auth_login(struct call *c, struct err *err)
 /* ---- listing and revoking --------------------------------------------------------------- */
 
 /* *out is NULL if the caller may act on the sessions of all members, else its own subject. */
-static bool reach(struct call *c, enum action action, const char **out, struct err *err)
+static bool reach(struct call *c, enum action action, struct decision *decision, const char **out,
+		  struct err *err)
 {
 	const struct access_request request = { action, c->owner, c->address };
-	struct decision decision;
 
-	if (!access_authorize(c->api->options.access, &c->who, &request, c->mem, &decision, err))
+	if (!access_authorize(c->api->options.access, &c->who, &request, c->mem, decision, err))
 		return false;
-	*out = decision.verdict == VERDICT_GRANTED ? NULL : c->who.subject;
+	*out = decision->verdict == VERDICT_GRANTED ? NULL : c->who.subject;
 	return true;
 }
 
@@ -289,7 +289,7 @@ bool v1_list_sessions(struct call *c, struct err *err)
 		return false;
 	if (!go)
 		return true;
-	if (!reach(c, ACTION_MEMBERS_READ, &subject, err) ||
+	if (!reach(c, ACTION_MEMBERS_READ, &(struct decision){ 0 }, &subject, err) ||
 	    !sessions_list(c->api->options.access, c->owner, q.cursor, (size_t)q.limit, c->mem,
 			   &sessions, &n, err))
 		return false;
@@ -310,13 +310,16 @@ bool v1_revoke_session(struct call *c, struct err *err)
 {
 	bool current = slice_eq_str(c->params[0], "current"), found;
 	struct slice id = current ? slice_str(c->who.session_id) : c->params[0];
+	struct decision decision;
 	const char *subject;
 
 	if (current)
 		c->owner = slice_str(c->who.owner);
-	if (!reach(c, ACTION_MEMBERS_WRITE, &subject, err) ||
+	if (!reach(c, ACTION_MEMBERS_WRITE, &decision, &subject, err) ||
 	    !sessions_revoke(c->api->options.access, c->owner, id, subject, &found, err))
 		return false;
+	if (!found && decision.verdict == VERDICT_STEP_UP) /* it may be another member's */
+		return reply_denied(c, decision.verdict, decision.why);
 	if (!found)
 		return reply_missing(c, "session");
 	if (current && console_is_caller(c))
