@@ -159,7 +159,7 @@ static bool unix_address(const char *path, struct local_node *out)
 
 	if (strlen(path) >= sizeof(address.sun_path))
 		return false;
-	strcpy(address.sun_path, path);
+	memcpy(address.sun_path, path, strlen(path) + 1);
 	memcpy(&out->address, &address, sizeof(address));
 	out->address_len = sizeof(address);
 	return true;
