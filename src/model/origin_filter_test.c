@@ -223,7 +223,7 @@ static void every_address_of_an_origin_counts(void **state UNUSED)
 		{ "/ip4/1.1.1.1/tcp/4001" PEER "/p2p-circuit/ip4/10.0.0.1/tcp/1" PEER, "10.0.0.1" },
 		{ "/dns4/localhost/tcp/4001" PEER, "dns4" },
 		{ "/dnsaddr/example.com" PEER, "dnsaddr" },
-		{ "/ip4/1.1.1.1/tcp/4001/dns/a.example", "over dns" },
+		{ "/ip4/1.1.1.1/tcp/4001/dns/a.example", "protocol dns" },
 		{ "/unix/run/kubo.sock", "unix" },
 		{ "/ip6zone/eth0/ip6/2606:4700::1/tcp/1", "ip6zone" },
 		{ PEER, "must contain an IP" },

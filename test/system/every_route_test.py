@@ -13,8 +13,8 @@ from servers import Pinfold, until
 
 PUBLIC = {"GET /healthz", "GET /readyz", "GET /v1/openapi.json", "GET /v1/auth/methods", "POST /v1/auth/challenge",
           "POST /v1/auth/redeem", "GET /", "GET /console/{file}",
-          "POST /v1/auth/login", "ipfs-cluster GET /health"}
-SIGNED = {"POST /v1/payment-webhooks/{provider}"}  # only a signature counts, and no credential
+          "POST /v1/auth/login", "ipfs-cluster GET /health",
+          "POST /v1/payment-webhooks/{provider}"}
 ROLES = ("viewer", "pinner", "owner-admin", "billing", "auditor", "operator")
 
 
@@ -68,7 +68,7 @@ class EveryRoute(servers.Story):
                 self.assertEqual(call(credential), 401, (name, kind))
             if not action.startswith(("self:", "totp:")):  # these concern only the caller
                 for kind, credential in self.foreign.items():
-                    self.assertEqual(call(credential), 401 if name in SIGNED else 403, (name, kind))
+                    self.assertEqual(call(credential), 403, (name, kind))
 
     def test_routes_refuse_each_role_that_lacks_their_action(self):
         refused = set()
@@ -79,10 +79,10 @@ class EveryRoute(servers.Story):
             allowed = self.p.ask("GET", "/v1/auth/whoami", key=key, headers={"Pinfold-Owner": "acme"}).json["actions"]
             for name, action, call in self.routes():
                 if name not in PUBLIC and action not in allowed:
-                    self.assertEqual(call(key), 401 if name in SIGNED else 403, (name, role))
+                    self.assertEqual(call(key), 403, (name, role))
                     refused.add(action)
         never_refused = {action for _, action, _ in self.routes()} - refused
-        self.assertEqual(never_refused, {"public", "self:read", "self:write", "totp:write", "status:read",
+        self.assertEqual(never_refused, {"public", "sign-in", "self:read", "self:write", "totp:write", "status:read",
                                          "usage:read"})
 
     def test_rpcs_refuse_invalid_foreign_and_insufficient_credentials(self):

@@ -114,7 +114,7 @@ class Stripe(servers.Story):
         self.assertEqual(self.notify(p, theirs | {"status": "paid"}), 200)
         self.assertEqual(await_payment(invoice, "failed")["status"], "issued")
         theirs["status"] = "paid"
-        self.assertEqual([self.notify(p, theirs, "wrong"), self.notify(p, theirs, age=400)], [401, 401])
+        self.assertEqual([self.notify(p, theirs, "wrong"), self.notify(p, theirs, age=400)], [400, 400])
         stays(lambda: invoice()["status"] == "issued", "a refused webhook has no effect", 1)
         self.assertEqual(self.notify(p, theirs), 200)
         self.assertEqual(
@@ -230,7 +230,7 @@ class OwnProviders(servers.Story):
                 "webhook-timestamp": str(int(now.timestamp())),
                 "webhook-signature": standardwebhooks.Webhook(secret).sign("1", now, body),
             }
-            for sent, status in ((body + " ", 401), (body, 200)):
+            for sent, status in ((body + " ", 400), (body, 200)):
                 self.assertEqual(
                     p.ask("POST", "/v1/payment-webhooks/external", raw=sent, key="", headers=headers).status, status
                 )
@@ -355,7 +355,7 @@ class Debt(servers.Story):
         stays(lambda: self.p.ask("GET", "/v1/pins", key=self.key).json["pins"], "nothing is unpinned", 1)
         self.provider.down = False
         until(lambda: list(self.kubo.pins()) == [cid_of("of another owner")], "the debtor's pin is gone")
-        self.assertIn(f"unpinning {cid_of('kept')} for debt", self.p.log.read_text())
+        self.assertIn(f"unpinning the CID {cid_of('kept')}", self.p.log.read_text())
         until(lambda: {"debt.dry_run", "debt.unpinning"} <= set(self.receiver.types()), "both were announced")
 
 

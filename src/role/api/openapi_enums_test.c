@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "billing/price.h"
 #include "migrate/accounts.h"
 #include "migrate/writer.h"
 #include "role/api/query.h"
@@ -94,6 +95,18 @@ static const char *slo_status(unsigned i)
 	return i <= SLO_BREACHED ? v1_slo_status_name(i) : NULL;
 }
 
+static const char *provider(unsigned i)
+{
+	static char name[16];
+	struct slice rest = SLICE_LIT(PROVIDER_NAMES), word;
+
+	do
+		word = slice_cut(&rest, ' ');
+	while (i-- > 0);
+	snprintf(name, sizeof(name), "%.*s", SLICE_FMT(word));
+	return *name ? name : NULL;
+}
+
 static const struct source {
 	const char *path_end;
 	value_fn *values;
@@ -114,6 +127,7 @@ static const struct source {
 	{ "/verification/properties/state", verification },
 	{ "/properties/scope", scope },
 	{ "/schemas/Role", role },
+	{ "/properties/provider", provider },
 	{ "/Event/properties/type", event_type },
 	{ "/properties/mode", pin_type },
 	{ "/ForeignPin/properties/type", pin_type },

@@ -38,7 +38,7 @@ bool v1_payment_webhook(struct call *c, struct err *err)
 	const json_t *data;
 
 	if (!is_signed(c, stripe, err))
-		return reply_unauthenticated(c, arena_printf(c->mem, "%s", err->text));
+		return reply_error(c, API_INVALID, err->text);
 	if (!json_parse(c->req->body, &(struct json_limits){ 0 }, &doc, err))
 		return false;
 	data = json_object_get(json_root(doc), "data");
