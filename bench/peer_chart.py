@@ -16,7 +16,7 @@ LABELS = {
 }
 MODES = {"raft": ("Raft", "#1f6feb"), "crdt": ("CRDT", "#9db8d9")}
 WIDTH, LEFT, TOP, ROW, BAR = 760, 270, 62, 46, 16
-PIXELS_PER_DECADE = 220
+PIXELS_PER_DECADE, LABEL_WIDTH = 220, 50
 BOTTOM = TOP + ROW * len(LABELS)
 
 
@@ -61,7 +61,8 @@ def main() -> None:
             parts.append(box(min(LEFT, end), y, abs(end - LEFT), colour))
             if result["goal"]:
                 parts.append(line(x_of(result["goal"]), y - 2, y + BAR + 1, aim))
-                end = max(end, x_of(result["goal"]))
+                if end < x_of(result["goal"]) < end + LABEL_WIDTH:
+                    end = x_of(result["goal"])
             parts.append(text(max(LEFT, end) + 6, y + 13, f"{result['value']:.1f}×"))
     print(
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{BOTTOM + 24}" '
