@@ -206,7 +206,7 @@ void local_http_add_node(struct curl_node *node)
 		return;
 	buf_printf(&local->headers, "Host: %.*s\r\nContent-Length: 0\r\n", SLICE_FMT(authority));
 	for (const struct curl_slist *h = node->headers; h; h = h->next)
-		if (h->data[strlen(h->data) - 1] != ':') /* those only suppress libcurl's own */
+		if (strchr(h->data, ':')[1] != '\0') /* empty ones only suppress libcurl's own */
 			buf_printf(&local->headers, "%s\r\n", h->data);
 }
 

@@ -142,7 +142,7 @@ class Upgrade(Nodes):
         self.assertNotIn("copied pins_by_cid", told)
         self.assertRegex(told, r"(?s)copied owner_pins: 9 rows.*verified pins_by_cid.*17 old tables are kept")
         self.assertEqual(self.client.ask("SELECT stripes FROM released.owner_stripes_v5 WHERE id = 1 AND owner = 'alice'"), [[4]])
-        self.assertIn("dropped 17 old tables", self.upgrade("--drop-old"))
+        self.assertIn("dropped 17 tables", self.upgrade("--drop-old"))
         p = self.assert_whole()
         _alice, bob = (call for call in released.recorded("cql") if call["path"] == "/v1/pins")
         self.assertEqual(released.repeat_call(p, bob["key"]), bob["reply"]["pins"][0]["id"])

@@ -98,7 +98,7 @@ class Operations(WithNodes):
         copies = p.ask("GET", "/v1/pins", copies="true").json["pins"][0]["copies"]
         self.assertIs({copy["peer"]: copy["peer_up"] for copy in copies}[IDS[0]], False)
         self.assertIn("is down", p.cli("peer", "verify", IDS[0], code=1).stderr)
-        until(lambda: "replanned 1 CIDs" in p.log.read_text(), "the re-replication is logged")
+        until(lambda: "rechecked the placement of 1 CIDs" in p.log.read_text(), "the re-replication is logged")
         self.assertRegex(p.log.read_text(), r"level=info.*is dead; re-replicating")
 
     def test_administration_is_logged_and_needs_no_owner(self):

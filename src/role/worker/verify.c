@@ -71,7 +71,7 @@ static void log_repairs(struct node *node)
 {
 	if (node->lost == node->logged_lost || node->inventory || node->n_rescues > 0)
 		return;
-	log_info("peer %u lost %" PRIu64 " pins; %" PRIu64 " repaired so far", node->peer_no,
+	log_info("peer %s lost %" PRIu64 " pins; %" PRIu64 " repaired so far", node->peer_id,
 		 node->lost - node->logged_lost, node->repaired - node->logged_repaired);
 	node->logged_lost = node->lost;
 	node->logged_repaired = node->repaired;

@@ -115,8 +115,8 @@ static bool become_server(struct cluster_store *c, struct err *err)
 				       "this server was stopped while it waited for the active "
 				       "server to exit");
 		if (!waits)
-			log_info("another server is active on this keyspace; this one serves "
-				 "nothing until that one stops%s",
+			log_info("another server is active on this keyspace; this one stays idle "
+				 "until that one stops%s",
 				 c->use.shared ? " until `pinfold up` has stopped" : "");
 		waits = true;
 		usleep(WAIT_US);

@@ -409,8 +409,7 @@ static int compare_placed(const void *a, const void *b)
 	return (x->write > y->write) - (x->write < y->write);
 }
 
-/* Reorders writes so that those which can share a batch are adjacent.  Writes to one row at one
- * version keep their order. */
+/* Reorders writes so that those which can share a batch are adjacent. */
 static const struct store_write *by_partition(struct flight *f, const struct store_write *writes,
 					      size_t n)
 {
