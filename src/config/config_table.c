@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "auth/ethereum.h"
 #include "auth/issuer.h"
 #include "cql/feature.h"
 #include "model/pin.h"
@@ -112,10 +111,12 @@ static bool check_protected_url(const char *text, const char **what)
 	return url_is_protected(text);
 }
 
+/* Not eth_address_parse(), which would make libpinfold depend on libsecp256k1. */
 static bool check_eth_address(const char *text, const char **what)
 {
 	*what = "an address: 0x and 40 hex digits";
-	return eth_address_parse(slice_str(text), &(struct eth_address){ 0 });
+	return strlen(text) == 42 && !strncmp(text, "0x", 2) &&
+	       strspn(text + 2, "0123456789abcdefABCDEF") == 40;
 }
 
 static bool check_token(const char *text, const char **what)
