@@ -89,12 +89,17 @@ class Bus(servers.Story):
         self.start(f"nats://127.0.0.1:{lossy.port}", worker={"worker_resync": "1s"})
         self.pin_until_nats_is_used()
         before = lossy.dropped
-        pins = [self.p.pin(cid_of(n)) for n in range(20)]
-        until(lambda: all(self.p.status(pin) == "pinned" for pin in pins), "all are pinned")
-        for pin in pins:
-            self.p.unpin(pin)
-        until(lambda: not {cid_of(n) for n in range(20)} & set(self.kubo.pins()), "all are unpinned")
-        self.assertGreaterEqual(lossy.dropped - before, 60)
+
+        def round_reaches_enough_drops():
+            pins = [self.p.pin(cid_of(n)) for n in range(20)]
+            until(lambda: all(self.p.status(pin) == "pinned" for pin in pins), "all are pinned")
+            for pin in pins:
+                self.p.unpin(pin)
+            until(lambda: not {cid_of(n) for n in range(20)} & set(self.kubo.pins()), "all are unpinned")
+            return lossy.dropped - before >= 60
+
+        # On a busy machine, polling overtakes some messages and a late acknowledgement diverts others to gRPC.
+        until(round_reaches_enough_drops, "60 messages were dropped")
 
     def test_bad_messages_become_dead_letters(self):
         url = self.start_nats()
