@@ -18,7 +18,7 @@ bool err_set_at(struct err *err, enum err_code code, const char *file, int line,
 	return false;
 }
 
-bool err_wrap(struct err *err, const char *fmt, ...)
+bool(err_wrap)(struct err *err, const char *fmt, ...)
 {
 	char inner[sizeof(err->text)];
 	va_list ap;

@@ -39,12 +39,20 @@ struct err {
 
 /* Raise and wrap return false, so that failing is one statement:
  *	return err_set(err, ERR_INVALID, "cid has %zu bytes", len); */
-#define err_set(err, code, ...) err_set_at((err), (code), __FILE__, __LINE__, __VA_ARGS__)
+#define err_set(err, code, ...) \
+	err_false(err_set_at((err), (code), __FILE__, __LINE__, __VA_ARGS__))
 bool err_set_at(struct err *err, enum err_code code, const char *file, int line, const char *fmt,
 		...) PRINTF(5, 6);
 
 /* Puts "`fmt`: " before the text of an err that is set; code and place stay. */
-bool err_wrap(struct err *err, const char *fmt, ...) PRINTF(2, 3);
+#define err_wrap(err, ...) err_false((err_wrap)((err), __VA_ARGS__))
+bool(err_wrap)(struct err *err, const char *fmt, ...) PRINTF(2, 3);
+
+/* Shows compilers and static analyzers that both macros yield false. */
+static inline bool err_false(bool result UNUSED)
+{
+	return false;
+}
 
 /* "invalid", "no-space", ...; static storage. */
 const char *err_code_name(enum err_code code);
