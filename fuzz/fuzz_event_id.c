@@ -1,6 +1,6 @@
 #include "fuzz_target.h"
 
-#include "service/events.h"
+#include "bus/events.h"
 
 static int64_t standing(struct clock *clock UNUSED)
 {

@@ -51,7 +51,7 @@ fuzz_targets = {
   'kubo_http': kubo,
   'kubo_reply': kubo,
   'bus_json': bus,
-  'event_id': service,
+  'event_id': bus,
   'grpc': grpc,
   'http1': http1,
   'http_cookie': http1,

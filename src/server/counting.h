@@ -18,7 +18,7 @@
 #include "role/worker/worker.h"
 #include "server/role_thread.h"
 #include "service/keys.h"
-#include "service/slo_tracker.h"
+#include "slo/slo_tracker.h"
 
 struct counting { /* all of it outlives the requests for /metrics */
 	struct metrics *metrics;

@@ -33,10 +33,10 @@ struct shard_source membership_shards(struct server *s)
 	return (struct shard_source){ s->clustered ? owned_shards : NULL, s };
 }
 
-static void follow(struct server *s, const struct members_view *view)
+static void follow(struct server *s, const struct roster_view *view)
 {
 	unsigned servers = (unsigned)__builtin_popcountll(view->present);
-	uint64_t shards = members_shards(view->present, view->self);
+	uint64_t shards = roster_shards(view->present, view->self);
 
 	if (view->self != MEMBER_NONE)
 		store_set_member(s->store, view->self);
@@ -57,11 +57,11 @@ static void follow(struct server *s, const struct members_view *view)
 static bool step(void *server, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
 {
 	struct server *s = server;
-	struct members_view view;
+	struct roster_view view;
 
-	if (!members_step(s->members, due_us, err))
+	if (!roster_step(s->members, due_us, err))
 		return false;
-	members_view(s->members, &view);
+	roster_view(s->members, &view);
 	if (view.version != s->members_version)
 		follow(s, &view);
 	s->members_version = view.version;
@@ -73,7 +73,7 @@ bool membership_start(struct server *s, struct err *err)
 	const struct role_thread_options thread = { "members", s, step, .clock = &s->clock };
 	int64_t due_us;
 
-	s->members = members_new(&(struct members_options){
+	s->members = roster_new(&(struct roster_options){
 		s->store, &s->clock, &s->rand, own_address(s), s->config->cluster.lease_us });
 	while (atomic_load(&s->shards) == 0) /* another server may take the same number first */
 		if (!step(s, 0, &due_us, err))
@@ -83,28 +83,28 @@ bool membership_start(struct server *s, struct err *err)
 
 void membership_leave(struct server *s)
 {
-	struct members_view view;
+	struct roster_view view;
 	struct err err;
 
 	if (!s->members_thread)
 		return;
 	role_thread_stop(s->members_thread);
 	s->members_thread = NULL;
-	if (!members_leave(s->members, &err)) {
+	if (!roster_leave(s->members, &err)) {
 		log_err(LOG_WARN, &err,
 			"cannot leave the cluster; the shards move after cluster.lease");
 		return;
 	}
-	members_view(s->members, &view);
+	roster_view(s->members, &view);
 	s->was_last_member = view.present == 0;
 	follow(s, &view);
 }
 
-bool membership_view(void *server, struct members_view *out)
+bool membership_view(void *server, struct roster_view *out)
 {
-	struct members *members = ((struct server *)server)->members;
+	struct roster *members = ((struct server *)server)->members;
 
 	if (members)
-		members_view(members, out);
+		roster_view(members, out);
 	return members != NULL;
 }

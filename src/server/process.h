@@ -46,7 +46,7 @@ struct server {
 	bool was_last_member;
 	struct billing_threads *billing;
 	struct cache *accounts; /* whether owners are restricted for debt */
-	struct members *_Atomic members;
+	struct roster *_Atomic members;
 	uint64_t members_version; /* that was followed last */
 	_Atomic uint64_t shards;
 	struct role_thread *fleet_thread, *members_thread;
@@ -93,4 +93,4 @@ bool membership_start(struct server *s, struct err *err) MUST_CHECK;
 void membership_leave(struct server *s);
 
 /* For api_orders.members. */
-bool membership_view(void *server, struct members_view *out);
+bool membership_view(void *server, struct roster_view *out);

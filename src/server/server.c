@@ -691,7 +691,7 @@ void server_free(struct server *s)
 	store_mem_free(s->store_mem);
 	hub_free(s->hub);
 	worker_free(s->worker);
-	members_free(s->members);
+	roster_free(s->members);
 	events_free(s->events);
 	bus_close(s->bus);
 	bucket_events_free(s->bucket_events);

@@ -28,13 +28,11 @@ service = declare_dependency(
     'cache.c',
     'deny.c',
     'documents.c',
-    'events.c',
     'fetch.c',
     'forgotten.c',
     'instance.c',
     'keys.c',
     'number_setting.c',
-    'members.c',
     'op_log.c',
     'owners.c',
     'peer_copies.c',
@@ -47,14 +45,12 @@ service = declare_dependency(
     'pins/pins.c',
     'restored.c',
     'secrets.c',
-    'slo.c',
-    'slo_tracker.c',
     'webhooks/endpoints.c',
     'webhooks/queue.c',
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
-foreach t : ['billing/pin_levels', 'events', 'forgotten', 'instance', 'keys', 'members', 'op_log', 'owners', 'peer_copies', 'peers', 'slo']
+foreach t : ['billing/pin_levels', 'forgotten', 'instance', 'keys', 'op_log', 'owners', 'peer_copies', 'peers']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

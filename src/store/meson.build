@@ -26,6 +26,7 @@ store = declare_dependency(
     'recount.c',
     'registry.c',
     'requests.c',
+    'roster.c',
     'scan.c',
     'shown.c',
     'state.c',
@@ -44,6 +45,8 @@ foreach t : ['created', 'cursor', 'metered', 'shown', 'siphash']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store, cmocka]), suite: 'unit')
 endforeach
+test('store/roster', executable('store_roster_test', 'roster_test.c',
+  dependencies: [store, store_mem, cmocka, threads]), suite: 'unit')
 test('store/stripes', executable('store_stripes_test', 'scylla/stripes_test.c',
   dependencies: [store, store_scylla, cmocka]), suite: 'unit', timeout: 180)
 test('store/key_spread', executable('store_key_spread_test', 'scylla/key_spread_test.c',

@@ -53,7 +53,7 @@ static const struct replan_policy guarded_policy = REPLAN_POLICY(10, 2);
 
 static struct shard_source shards_of(struct process *p)
 {
-	return p->members ? members_shard_source(p->members) : (struct shard_source){ 0 };
+	return p->members ? roster_shard_source(p->members) : (struct shard_source){ 0 };
 }
 
 static struct replan_options replan_options(struct process *p)
@@ -147,7 +147,7 @@ static bool step_members(struct process *p, int64_t *due, struct err *err)
 	const struct shard_source source = shards_of(p);
 	uint64_t before = shards_owned(&source), shared;
 
-	if (!members_step(p->members, due, err))
+	if (!roster_step(p->members, due, err))
 		return false;
 	if (sim_chance(p->sim, p->sim->fault.stall))
 		*due += (int64_t)rand_below(&p->sim->rand.base, 3 * LEASE_US);
@@ -178,7 +178,7 @@ static void join_cluster(struct process *p)
 {
 	static const char *const addresses[SIM_CORES] = { "http://a", "http://b" };
 
-	p->members = members_new(&(struct members_options){
+	p->members = roster_new(&(struct roster_options){
 		p->store, &p->clock, &p->rand.base, addresses[p->number % SIM_CORES], LEASE_US });
 	add_role(p, "members", run_members);
 }
@@ -322,7 +322,7 @@ void sim_process_bury(struct sim *sim, struct process *p)
 	for (unsigned i = 0; i < p->n_roles; i++)
 		fiber_free(p->roles[i].fiber);
 	p->n_roles = 0;
-	members_free(p->members);
+	roster_free(p->members);
 	cluster_free(p->cluster);
 	peer_watch_free(p->watch);
 	reservations_free(p->reservations);

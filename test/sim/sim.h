@@ -30,9 +30,9 @@
 #include "role/reconciler/reconciler.h"
 #include "role/ttl/ttl.h"
 #include "role/worker/worker.h"
-#include "service/members.h"
 #include "service/pins/pins.h"
 #include "store/mem/store_mem.h"
+#include "store/roster.h"
 
 #define SIM_NODES     4
 #define SIM_CIDS      12
@@ -106,7 +106,7 @@ struct process {
 	struct cluster *cluster;
 	struct peer_watch *watch;
 	struct reservations *reservations;
-	struct members *members; /* of a core in a sharded world; else NULL */
+	struct roster *members; /* of a core in a sharded world; else NULL */
 	struct role_fiber roles[5];
 	unsigned n_roles, n_running;
 };

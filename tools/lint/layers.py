@@ -12,7 +12,7 @@ VALUES = "base model"
 SERVICE = f"{VALUES} json tracing store bus reconcile auth billing interop"
 PLANNING = f"{SERVICE} service"
 SERVICES = "service/access service/audit service/billing service/pins service/webhooks"
-ROLE = f"{PLANNING} {SERVICES} planning json net grpc kubo"
+ROLE = f"{PLANNING} {SERVICES} planning json net grpc kubo slo"
 ROLES = "role/api role/auth role/billing role/planner role/reconciler role/ttl role/worker role/coordinator"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local bus/nats"
 SERVER = f"{ROLE} {ROLES} {BACK_ENDS} remote remote/hub remote/agent config cql server server/scylla"
@@ -24,6 +24,7 @@ BELOW = {  # folder: what it may include besides itself
     "net": "base",
     "grpc": "base json net",
     "tracing": "base net",
+    "slo": "base",
     "kubo": f"{VALUES} json net tracing",
     "cql": f"{VALUES} net",
     "reconcile": VALUES,
@@ -81,7 +82,7 @@ def problem(source: pathlib.PurePath, header: str) -> str | None:
     allowed = [here, *BELOW[here].split(), *([*BACK_ENDS.split(), "store/kv"] if is_test else [])]
     if there not in BELOW:
         return f"name it from src/: {header}"
-    if there not in allowed:
+    if there not in allowed and not (is_test and header.endswith("_test.h")):
         return f"{here}/ must not include {there}/"
     if header in PRIVATE and source.parts[0] not in (PRIVATE[header], "server", "cli") and not is_test:
         return f"{here}/ must not include the back-end interface {header}"

@@ -3,7 +3,7 @@
 
 #include "cli/commands.h"
 #include "cli/listing.h"
-#include "service/slo.h"
+#include "slo/slo.h"
 
 static const struct objective {
 	const char *name, *label;

@@ -1,10 +1,10 @@
 /* `pinfold watch`: follows GET /v1/events. */
 #include <unistd.h>
 
+#include "bus/events.h"
 #include "cli/client.h"
 #include "cli/commands.h"
 #include "cli/table.h"
-#include "service/events.h"
 
 #define RECONNECTS 30 /* a second apart */
 

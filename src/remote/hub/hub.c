@@ -43,7 +43,7 @@ static bool send_to_shard(struct hub *hub, const struct bus_msg *msg, bool may_u
 	if (!hub->mesh)
 		return false;
 	shard = bucket_shard(cid_bucket(hub->shard_key, msg->cid));
-	owner = members_owner(hub->present, shard);
+	owner = roster_owner(hub->present, shard);
 	if (owner == MEMBER_NONE || owner == hub->self)
 		return false;
 	traced = message_with_trace(msg, hub->options.tracer, trace);
@@ -196,7 +196,7 @@ static void announce(void *hub, const PbItem *item)
 	hub_broadcast(hub, item);
 }
 
-void hub_set_members(struct hub *hub, const struct members_view *view)
+void hub_set_members(struct hub *hub, const struct roster_view *view)
 {
 	/* A server that has gone may have had changes that it did not send. */
 	if (hub->present & ~view->present)
@@ -204,7 +204,7 @@ void hub_set_members(struct hub *hub, const struct members_view *view)
 	mesh_update(hub->mesh, view);
 	hub->self = view->self;
 	hub->present = view->present;
-	follow_shards(hub, members_shards(view->present, view->self));
+	follow_shards(hub, roster_shards(view->present, view->self));
 	fleet_announce(hub->fleet, announce, hub);
 	fleet_resync(hub->fleet);
 	bus_local_lose(hub->options.bus, BUS_PIN_REQUEST, 0);

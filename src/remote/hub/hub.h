@@ -11,11 +11,11 @@
  */
 #pragma once
 
+#include "bus/events.h"
 #include "bus/nats/target.h"
 #include "grpc/server.h"
 #include "remote/hub/fleet.h"
 #include "remote/hub/mesh.h"
-#include "service/events.h"
 #include "service/keys.h"
 
 struct hub_options { /* what it points to outlives the hub */
@@ -57,7 +57,7 @@ void hub_free(struct hub *hub);
 void hub_add_services(struct hub *hub, struct grpc_server *server);
 
 /* Follows a change of the cluster's members.  For one thread. */
-void hub_set_members(struct hub *hub, const struct members_view *view);
+void hub_set_members(struct hub *hub, const struct roster_view *view);
 
 /* Records a status change that this server made, and sends it to the others. */
 void hub_status_changed(struct hub *hub, const struct pin_event *event);

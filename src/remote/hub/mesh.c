@@ -170,7 +170,7 @@ void mesh_free(struct mesh *mesh)
 	xfree(mesh);
 }
 
-void mesh_update(struct mesh *mesh, const struct members_view *view)
+void mesh_update(struct mesh *mesh, const struct roster_view *view)
 {
 	pthread_mutex_lock(&mesh->lock);
 	mesh->self = view->self;

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "remote/protocol.h"
-#include "service/members.h"
+#include "store/roster.h"
 
 #define MESH_ALL (MEMBERS_MAX + 1) /* instead of a member number: all the others */
 
@@ -23,7 +23,7 @@ struct mesh *mesh_new(const struct mesh_options *options);
 void mesh_free(struct mesh *mesh); /* sends what waits, for a second at most; NULL is fine */
 
 /* Connects to the members of the view, and forgets all others. */
-void mesh_update(struct mesh *mesh, const struct members_view *view);
+void mesh_update(struct mesh *mesh, const struct roster_view *view);
 
 /* Queue a copy for a member.  It is dropped if there is no such member. */
 void mesh_send(struct mesh *mesh, unsigned member, const PbItem *item);

@@ -14,6 +14,7 @@
 
 #include "base/metrics.h"
 #include "billing/settings.h"
+#include "bus/events.h"
 #include "net/http_server.h"
 #include "planning/held_back.h"
 #include "planning/shortage.h"
@@ -23,11 +24,10 @@
 #include "role/worker/worker.h"
 #include "service/access/access.h"
 #include "service/audit/audit.h"
-#include "service/events.h"
 #include "service/keys.h"
-#include "service/members.h"
 #include "service/pins/pins.h"
-#include "service/slo_tracker.h"
+#include "slo/slo_tracker.h"
+#include "store/roster.h"
 #include "tracing/tracer.h"
 
 struct api_orders { /* of operators, to roles in this process; any thread, short */
@@ -69,7 +69,7 @@ struct api_orders { /* of operators, to roles in this process; any thread, short
 	 * *out: it is not driven here.  NULL: likewise. */
 	bool (*kubo)(void *ctx, uint32_t peer_no, struct kubo **out, struct err *err);
 	/* The active servers; false outside a cluster.  May be NULL. */
-	bool (*members)(void *ctx, struct members_view *out);
+	bool (*members)(void *ctx, struct roster_view *out);
 	/* See worker_lend().  NULL: no worker runs in this process. */
 	bool (*lend)(void *ctx, uint32_t peer_no, struct worker_loan *out);
 };

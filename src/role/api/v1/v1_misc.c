@@ -30,14 +30,14 @@ static const char *scope_of(const struct call *c)
 static void write_servers(struct call *c, struct json_writer *w)
 {
 	const struct api_orders *o = &c->api->options.orders;
-	struct members_view *view = arena_new_of(c->mem, struct members_view);
+	struct roster_view *view = arena_new_of(c->mem, struct roster_view);
 
 	if (!o->members || !o->members(o->ctx, view))
 		return;
 	json_key(w, "servers");
 	json_begin_array(w);
 	for (unsigned i = 0; i < MEMBERS_MAX; i++) {
-		uint64_t shards = members_shards(view->present, i);
+		uint64_t shards = roster_shards(view->present, i);
 
 		if (!shards)
 			continue;

@@ -1,7 +1,7 @@
 /* v1_slo.h -- the words of /v1/slo. */
 #pragma once
 
-#include "service/slo.h"
+#include "slo/slo.h"
 
 /* The values of "name", "unit" and "status" in a reply. */
 const char *v1_slo_name(enum slo_objective objective);

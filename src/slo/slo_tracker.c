@@ -1,4 +1,4 @@
-#include "service/slo_tracker.h"
+#include "slo/slo_tracker.h"
 
 #include <pthread.h>
 

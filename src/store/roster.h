@@ -1,5 +1,5 @@
 /*
- * members.h -- which servers are active on a store, and which shards each of them owns.
+ * roster.h -- which servers are active on a store, and which shards each of them owns.
  *
  * A server holds the lease "NN/member" of its number and renews it three times per lease period.
  * Every server reads all these leases ten times per period.  One that has not changed for a whole
@@ -17,7 +17,7 @@
 #define MEMBER_NONE        MEMBERS_MAX
 #define MEMBER_ADDRESS_MAX 255
 
-struct members_options {
+struct roster_options {
 	struct store *store;
 	struct clock *clock;
 	struct rand *rand;
@@ -25,7 +25,7 @@ struct members_options {
 	int64_t lease_us;
 };
 
-struct members_view {
+struct roster_view {
 	uint64_t version; /* grows with every change */
 	uint64_t present; /* a bit for each member number */
 	unsigned self;    /* MEMBER_NONE: this server has not joined */
@@ -33,26 +33,26 @@ struct members_view {
 };
 
 /* The shards of a member among those present; 0 if it is not present.  Pure. */
-uint64_t members_shards(uint64_t present, unsigned member);
+uint64_t roster_shards(uint64_t present, unsigned member);
 
 /* The owner of a shard; MEMBER_NONE if nobody is present.  Pure. */
-unsigned members_owner(uint64_t present, unsigned shard);
+unsigned roster_owner(uint64_t present, unsigned shard);
 
-struct members;
+struct roster;
 
 /* `options` is copied, but not what it points to. */
-struct members *members_new(const struct members_options *options);
-void members_free(struct members *m); /* NULL is fine */
-DEFINE_CLEANUP(struct members, members_free)
+struct roster *roster_new(const struct roster_options *options);
+void roster_free(struct roster *m); /* NULL is fine */
+DEFINE_CLEANUP(struct roster, roster_free)
 
 /* Joins or renews when that is due, and updates the view.  For one thread. */
-bool members_step(struct members *m, int64_t *due_us, struct err *err) MUST_CHECK;
+bool roster_step(struct roster *m, int64_t *due_us, struct err *err) MUST_CHECK;
 
 /* Releases the lease, so that the others take over at once.  For that thread, or after it. */
-bool members_leave(struct members *m, struct err *err) MUST_CHECK;
+bool roster_leave(struct roster *m, struct err *err) MUST_CHECK;
 
 /* The current view.  Any thread. */
-void members_view(struct members *m, struct members_view *out);
+void roster_view(struct roster *m, struct roster_view *out);
 
 /* The shards of this server, as a source for roles.  Any thread. */
-struct shard_source members_shard_source(struct members *m);
+struct shard_source roster_shard_source(struct roster *m);

@@ -1,4 +1,4 @@
-#include "service/events.h"
+#include "bus/events.h"
 
 #include "service/store_test.h"
 

@@ -1,23 +1,23 @@
-#include "service/members.h"
+#include "store/roster.h"
 
 #include "service/store_test.h"
 
 #define LEASE_US (10 * US_PER_S)
 
-static struct members *server(struct test_store *t, const char *address)
+static struct roster *server(struct test_store *t, const char *address)
 {
-	return members_new(
-		&(struct members_options){ t->store, &t->clock, &t->rand.base, address, LEASE_US });
+	return roster_new(
+		&(struct roster_options){ t->store, &t->clock, &t->rand.base, address, LEASE_US });
 }
 
 /* Returns its shards afterwards. */
-static uint64_t step(struct members *m)
+static uint64_t step(struct roster *m)
 {
-	const struct shard_source source = members_shard_source(m);
+	const struct shard_source source = roster_shard_source(m);
 	struct err err;
 	int64_t due;
 
-	if (!members_step(m, &due, &err))
+	if (!roster_step(m, &due, &err))
 		fail_msg("%s", err.text);
 	return shards_owned(&source);
 }
@@ -34,7 +34,7 @@ static void any_members_divide_the_shards_evenly(void **state)
 		uint64_t all = 0;
 
 		for (unsigned member = 0; member < MEMBERS_MAX; member++) {
-			uint64_t shards = members_shards(present, member);
+			uint64_t shards = roster_shards(present, member);
 
 			assert_int_equal(shards != 0, present >> member & 1);
 			assert_int_equal(shards & all, 0);
@@ -45,8 +45,7 @@ static void any_members_divide_the_shards_evenly(void **state)
 		}
 		assert_int_equal(all, SHARDS_ALL);
 		for (unsigned shard = 0; shard < SHARDS; shard++)
-			assert_true(members_shards(present, members_owner(present, shard)) >>
-					    shard &
+			assert_true(roster_shards(present, roster_owner(present, shard)) >> shard &
 				    1);
 	}
 }
@@ -54,8 +53,8 @@ static void any_members_divide_the_shards_evenly(void **state)
 static void a_silent_member_loses_its_shards_and_can_rejoin(void **state)
 {
 	struct test_store *t = *state;
-	CLEANUP(members_free) struct members *a = server(t, "http://a");
-	CLEANUP(members_free) struct members *b = server(t, "http://b");
+	CLEANUP(roster_free) struct roster *a = server(t, "http://a");
+	CLEANUP(roster_free) struct roster *b = server(t, "http://b");
 
 	assert_int_equal(step(a), SHARDS_ALL);
 	assert_int_equal(step(b), ~(uint64_t)UINT32_MAX);
@@ -70,8 +69,8 @@ static void a_silent_member_loses_its_shards_and_can_rejoin(void **state)
 static void a_jump_of_the_wall_clock_moves_no_shard(void **state)
 {
 	struct test_store *t = *state;
-	CLEANUP(members_free) struct members *a = server(t, "http://a");
-	CLEANUP(members_free) struct members *b = server(t, "http://b");
+	CLEANUP(roster_free) struct roster *a = server(t, "http://a");
+	CLEANUP(roster_free) struct roster *b = server(t, "http://b");
 
 	assert_true(step(a) && step(b) && step(a));
 	t->now += US_PER_DAY;
@@ -82,14 +81,14 @@ static void a_jump_of_the_wall_clock_moves_no_shard(void **state)
 static void leaving_and_restarting_need_no_wait(void **state)
 {
 	struct test_store *t = *state;
-	CLEANUP(members_free) struct members *a = server(t, "http://a");
-	CLEANUP(members_free) struct members *b = server(t, "http://b");
-	CLEANUP(members_free) struct members *restarted = server(t, "http://a");
+	CLEANUP(roster_free) struct roster *a = server(t, "http://a");
+	CLEANUP(roster_free) struct roster *b = server(t, "http://b");
+	CLEANUP(roster_free) struct roster *restarted = server(t, "http://a");
 	struct err err;
 
 	assert_true(step(a) && step(b));
 	assert_int_equal(step(restarted), UINT32_MAX);
-	assert_true(members_leave(b, &err));
+	assert_true(roster_leave(b, &err));
 	assert_int_equal(step(restarted), SHARDS_ALL);
 }
 

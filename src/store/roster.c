@@ -1,4 +1,4 @@
-#include "service/members.h"
+#include "store/roster.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -12,18 +12,18 @@
 #define ID_LEN      17 /* of a holder: 16 hex digits and a space, then its address */
 #define PAGE        1024
 
-struct members {
-	struct members_options options;
+struct roster {
+	struct roster_options options;
 	char holder[ID_LEN + MEMBER_ADDRESS_MAX + 1];
 	bool has_joined;
 	int64_t renew_at; /* mono */
 	struct lease_watch watches[MEMBERS_MAX];
 	_Atomic uint64_t shards;
 	pthread_mutex_t lock; /* of writing `view`, and of reading it on other threads */
-	struct members_view view;
+	struct roster_view view;
 };
 
-uint64_t members_shards(uint64_t present, unsigned member)
+uint64_t roster_shards(uint64_t present, unsigned member)
 {
 	unsigned n = (unsigned)__builtin_popcountll(present), rank, first, end;
 
@@ -35,7 +35,7 @@ uint64_t members_shards(uint64_t present, unsigned member)
 	return SHARDS_ALL >> (SHARDS - (end - first)) << first;
 }
 
-unsigned members_owner(uint64_t present, unsigned shard)
+unsigned roster_owner(uint64_t present, unsigned shard)
 {
 	unsigned n = (unsigned)__builtin_popcountll(present);
 
@@ -46,9 +46,9 @@ unsigned members_owner(uint64_t present, unsigned shard)
 	return (unsigned)__builtin_ctzll(present);
 }
 
-struct members *members_new(const struct members_options *options)
+struct roster *roster_new(const struct roster_options *options)
 {
-	struct members *m = xcalloc(1, sizeof(*m));
+	struct roster *m = xcalloc(1, sizeof(*m));
 
 	m->options = *options;
 	m->view.self = MEMBER_NONE;
@@ -58,7 +58,7 @@ struct members *members_new(const struct members_options *options)
 	return m;
 }
 
-void members_free(struct members *m)
+void roster_free(struct roster *m)
 {
 	if (!m)
 		return;
@@ -66,7 +66,7 @@ void members_free(struct members *m)
 	xfree(m);
 }
 
-void members_view(struct members *m, struct members_view *out)
+void roster_view(struct roster *m, struct roster_view *out)
 {
 	pthread_mutex_lock(&m->lock);
 	*out = m->view;
@@ -75,10 +75,10 @@ void members_view(struct members *m, struct members_view *out)
 
 static uint64_t owned_shards(void *m)
 {
-	return atomic_load(&((struct members *)m)->shards);
+	return atomic_load(&((struct roster *)m)->shards);
 }
 
-struct shard_source members_shard_source(struct members *m)
+struct shard_source roster_shard_source(struct roster *m)
 {
 	return (struct shard_source){ owned_shards, m };
 }
@@ -105,7 +105,7 @@ static struct slice address_of(const struct lease *lease)
 	return address;
 }
 
-static bool read_leases(struct members *m, const struct lease *leases[MEMBERS_MAX],
+static bool read_leases(struct roster *m, const struct lease *leases[MEMBERS_MAX],
 			struct arena *mem, struct err *err)
 {
 	const void *after = NULL, **rows;
@@ -126,7 +126,7 @@ static bool read_leases(struct members *m, const struct lease *leases[MEMBERS_MA
 }
 
 /* Replaces *lease by one of this server, or deletes it.  It stays if it has changed meanwhile. */
-static bool swap(struct members *m, unsigned no, const struct lease **lease, bool take,
+static bool swap(struct roster *m, unsigned no, const struct lease **lease, bool take,
 		 struct arena *mem, struct err *err)
 {
 	struct lease *next = take ? arena_new_of(mem, struct lease) : NULL;
@@ -147,12 +147,12 @@ static bool swap(struct members *m, unsigned no, const struct lease **lease, boo
 	return true;
 }
 
-static bool is_own(const struct members *m, const struct lease *lease)
+static bool is_own(const struct roster *m, const struct lease *lease)
 {
 	return lease && slice_eq_str(lease->holder, m->holder);
 }
 
-static unsigned find_own(const struct members *m, const struct lease *const leases[MEMBERS_MAX])
+static unsigned find_own(const struct roster *m, const struct lease *const leases[MEMBERS_MAX])
 {
 	unsigned no = 0;
 
@@ -162,7 +162,7 @@ static unsigned find_own(const struct members *m, const struct lease *const leas
 }
 
 /* A lease with this server's address belongs to the process that listened there before. */
-static bool join(struct members *m, const struct lease *leases[MEMBERS_MAX], struct arena *mem,
+static bool join(struct roster *m, const struct lease *leases[MEMBERS_MAX], struct arena *mem,
 		 struct err *err)
 {
 	unsigned no = MEMBER_NONE;
@@ -179,7 +179,7 @@ static bool join(struct members *m, const struct lease *leases[MEMBERS_MAX], str
 	return swap(m, no, &leases[no], true, mem, err);
 }
 
-static bool keep_own(struct members *m, const struct lease *leases[MEMBERS_MAX], struct arena *mem,
+static bool keep_own(struct roster *m, const struct lease *leases[MEMBERS_MAX], struct arena *mem,
 		     struct err *err)
 {
 	int64_t now = clock_mono_us(m->options.clock);
@@ -195,8 +195,8 @@ static bool keep_own(struct members *m, const struct lease *leases[MEMBERS_MAX],
 	return true;
 }
 
-static bool release_dead(struct members *m, const struct lease *leases[MEMBERS_MAX],
-			 int64_t read_at, struct arena *mem, struct err *err)
+static bool release_dead(struct roster *m, const struct lease *leases[MEMBERS_MAX], int64_t read_at,
+			 struct arena *mem, struct err *err)
 {
 	for (unsigned no = 0; no < MEMBERS_MAX; no++) {
 		const struct lease *lease = leases[no];
@@ -219,9 +219,9 @@ static bool release_dead(struct members *m, const struct lease *leases[MEMBERS_M
 	return true;
 }
 
-static void update_view(struct members *m, const struct lease *const leases[MEMBERS_MAX])
+static void update_view(struct roster *m, const struct lease *const leases[MEMBERS_MAX])
 {
-	struct members_view *view = &m->view;
+	struct roster_view *view = &m->view;
 	unsigned self = find_own(m, leases);
 	bool changed = self != view->self;
 
@@ -240,10 +240,10 @@ static void update_view(struct members *m, const struct lease *const leases[MEMB
 	}
 	view->version += changed;
 	pthread_mutex_unlock(&m->lock);
-	atomic_store(&m->shards, members_shards(view->present, self));
+	atomic_store(&m->shards, roster_shards(view->present, self));
 }
 
-bool members_step(struct members *m, int64_t *due_us, struct err *err)
+bool roster_step(struct roster *m, int64_t *due_us, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct lease *leases[MEMBERS_MAX] = { 0 };
@@ -260,7 +260,7 @@ bool members_step(struct members *m, int64_t *due_us, struct err *err)
 	return true;
 }
 
-bool members_leave(struct members *m, struct err *err)
+bool roster_leave(struct roster *m, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct lease *leases[MEMBERS_MAX] = { 0 };

@@ -1,4 +1,4 @@
-#include "service/slo.h"
+#include "slo/slo.h"
 
 #include <assert.h>
 

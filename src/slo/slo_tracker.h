@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/arena.h"
-#include "service/slo.h"
+#include "slo/slo.h"
 
 #define SLO_SAMPLE_US (15 * US_PER_S)
 
