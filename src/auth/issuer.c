@@ -5,6 +5,7 @@
 #include "auth/bytes.h"
 #include "auth/jwt.h"
 #include "base/buf.h"
+#include "base/percent.h"
 #include "model/excerpt.h"
 #include "model/origin_filter.h"
 
@@ -233,11 +234,7 @@ static void make_subject(const struct issuer *issuer, struct slice identity, cha
 
 	buf_printf(&text, "oidc:%s:", issuer->name);
 	prefix = text.len;
-	for (size_t i = 0; i < identity.len; i++) {
-		uint8_t c = identity.ptr[i];
-
-		buf_printf(&text, c <= ' ' || c > '~' || c == '%' ? "%%%02X" : "%c", c);
-	}
+	percent_add(&text, identity, PERCENT_KEEP_VISIBLE);
 	if (text.len > SUBJECT_MAX) {
 		text.len = prefix;
 		buf_add_str(&text, "%h");

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/display_control.h"
+#include "base/percent.h"
 #include "cli/table.h"
 #include "kubo/kubo.h"
 #include "model/duration.h"
@@ -23,11 +24,7 @@ void client_close(struct client *client)
 
 const char *client_escape(struct client *client, const char *text)
 {
-	char *escaped = curl_easy_escape(client->curl, text, 0);
-	const char *out = arena_printf(client->in->mem, "%s", escaped ? escaped : "");
-
-	curl_free(escaped);
-	return out;
+	return percent_encode(slice_str(text), client->in->mem);
 }
 
 static void set_trust(struct client *client)

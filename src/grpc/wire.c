@@ -2,6 +2,8 @@
 
 #include <limits.h>
 
+#include "base/percent.h"
+
 #define PREFIX_LEN 5
 
 static const struct {
@@ -148,13 +150,5 @@ bool grpc_parse_timeout(struct slice text, unsigned *ms)
 
 void grpc_escape(struct buf *out, struct slice text)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.ptr[i];
-		bool at_edge = i == 0 || i == text.len - 1; /* a header value has no outer spaces */
-
-		if (c < ' ' || c > '~' || c == '%' || (c == ' ' && at_edge))
-			buf_printf(out, "%%%02X", c);
-		else
-			buf_add_byte(out, c);
-	}
+	percent_add(out, text, PERCENT_KEEP_HEADER);
 }

@@ -3,6 +3,8 @@
 #include <curl/curl.h>
 #include <string.h>
 
+#include "base/percent.h"
+
 static void curlu_free(CURLU *url)
 {
 	curl_url_cleanup(url);
@@ -73,27 +75,10 @@ void request_shown(const char *url, struct buf *out)
 	buf_add_str(out, at);
 }
 
-/* RFC 3986 section 2.3: all but unreserved characters as %XX. */
-static void add_encoded(struct buf *url, const char *text)
-{
-	static const char unreserved[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
-					 "0123456789-._~";
-	size_t plain;
-
-	for (; *text; text += plain) {
-		plain = strspn(text, unreserved);
-		buf_add(url, text, plain);
-		if (plain == 0) {
-			buf_printf(url, "%%%02X", (unsigned char)*text);
-			plain = 1;
-		}
-	}
-}
-
 static void add_arg(struct buf *url, const char *before, const char *text)
 {
 	buf_add_str(url, before);
-	add_encoded(url, text);
+	percent_add(url, slice_str(text), PERCENT_KEEP_UNRESERVED);
 }
 
 void request_command(struct buf *url, const struct kubo_op *op, bool dag)

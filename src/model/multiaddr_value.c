@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <assert.h>
 
+#include "base/percent.h"
 #include "model/excerpt.h"
 #include "model/multibase.h"
 #include "model/multihash.h"
@@ -246,11 +247,7 @@ static bool check_http_path(struct slice bytes, struct err *err)
 
 static void print_http_path(struct slice bytes, struct buf *out)
 {
-	for (size_t i = 0; i < bytes.len; i++)
-		if (is_unreserved(bytes.ptr[i]))
-			buf_add_byte(out, bytes.ptr[i]);
-		else
-			buf_printf(out, "%%%02X", bytes.ptr[i]);
+	percent_add(out, bytes, PERCENT_KEEP_UNRESERVED);
 }
 
 const struct value_kind value_http_path = { VALUE_SIZED, parse_http_path, check_http_path,

@@ -5,6 +5,7 @@
  */
 #include <ctype.h>
 
+#include "base/percent.h"
 #include "billing/money.h"
 #include "billing/stripe_units.h"
 #include "role/billing/provider.h"
@@ -13,15 +14,10 @@
 #define API_VERSION "2026-08-26.dahlia"
 #define REPLY_MAX   ((size_t)4 << 20)
 
+/* Idempotency keys are derived from the encoded form, so its bytes must not change. */
 static const char *escaped(const struct provider_call *c, const char *text)
 {
-	char *out = arena_alloc(c->mem, 3 * strlen(text) + 1);
-
-	for (char *p = out; *text; text++)
-		p += snprintf(p, 4,
-			      isalnum((uint8_t)*text) || strchr("-_.", *text) ? "%c" : "%%%02X",
-			      (uint8_t)*text);
-	return out;
+	return percent_encode_as(slice_str(text), PERCENT_KEEP_FORM, c->mem);
 }
 
 static const char *field(const struct provider_call *c, const json_t *doc, const char *name)
