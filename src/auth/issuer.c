@@ -5,6 +5,7 @@
 #include "auth/bytes.h"
 #include "auth/jwt.h"
 #include "base/buf.h"
+#include "base/loopback.h"
 #include "base/percent.h"
 #include "model/excerpt.h"
 #include "model/origin_filter.h"
@@ -12,40 +13,6 @@
 #define NAME_MAX_LEN 32
 #define LIST_MAX     1000
 #define ALL_OWNERS   "@all"
-
-/* Host and port; empty if the URL is not http or https, or holds credentials. */
-static struct slice authority_of(const char *url)
-{
-	struct slice text = slice_str(url);
-	size_t start = slice_starts_with(text, "https://")  ? strlen("https://")
-		       : slice_starts_with(text, "http://") ? strlen("http://")
-							    : text.len;
-	struct slice authority = SLICE_OF(url + start, strcspn(url + start, "/?#"));
-
-	return slice_count(authority, '@') || strpbrk(url, "\\ \t\r\n") ? SLICE_LIT("") : authority;
-}
-
-bool url_is_loopback(const char *url)
-{
-	struct slice rest = authority_of(url), host;
-	struct ip_net loopback;
-	struct err ignored;
-	struct ip ip;
-
-	if (slice_eq_str(rest, "[::1]") || slice_starts_with(rest, "[::1]:"))
-		return true;
-	host = slice_cut(&rest, ':');
-	return slice_eq_str(host, "localhost") ||
-	       (ip_parse(host, &ip, &ignored) &&
-		ip_net_parse(SLICE_LIT("127.0.0.0/8"), &loopback, &ignored) &&
-		ip_net_has(&loopback, &ip));
-}
-
-bool url_is_protected(const char *url)
-{
-	return authority_of(url).len > 0 &&
-	       (slice_starts_with(slice_str(url), "https://") || url_is_loopback(url));
-}
 
 /* ---- settings --------------------------------------------------------------------------- */
 

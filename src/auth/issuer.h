@@ -30,9 +30,3 @@ bool issuer_parse(const json_t *json, struct arena *mem, struct issuer *out,
 /* Maps the claims of a verified token.  ERR_INVALID if they name no identity. */
 bool issuer_principal(const struct issuer *issuer, const json_t *claims, struct principal *out,
 		      struct err *err) MUST_CHECK;
-
-/* True for an https URL, or an http URL of a loopback host, without credentials. */
-bool url_is_protected(const char *url);
-
-/* True if the host of an http or https URL is a loopback address or localhost. */
-bool url_is_loopback(const char *url);

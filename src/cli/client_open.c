@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/loopback.h"
 #include "cli/client.h"
 #include "cli/saved_login.h"
 #include "cli/table.h"
@@ -45,12 +46,6 @@ static const char *trimmed(const char *url, struct arena *mem)
 	while (n > 0 && url[n - 1] == '/')
 		n--;
 	return arena_printf(mem, "%s%.*s", strstr(url, "://") ? "" : "http://", (int)n, url);
-}
-
-static bool loopback_host(const char *host)
-{
-	return !strcmp(host, "localhost") || !strcmp(host, "[::1]") ||
-	       (!strncmp(host, "127.", 4) && strspn(host, "0123456789.") == strlen(host));
 }
 
 /* Scheme and port. */
@@ -105,7 +100,7 @@ static bool is_own(struct client *client, const char *host, const struct server_
 {
 	struct arena *mem = client->in->mem;
 	const char *at = host_of(own->url, mem);
-	bool by_name = !strcmp(host, "localhost") && loopback_host(at);
+	bool by_name = !strcmp(host, "localhost") && host_is_loopback(slice_str(at));
 
 	if (strcmp(door_of(client->base, mem), door_of(own->url, mem)) != 0 ||
 	    (!by_name && strcmp(host, at) != 0))
@@ -130,7 +125,7 @@ static bool at_named_server(struct client *client, const char *server, const str
 	     curl_url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
 	     curl_url_get(parts, CURLUPART_USER, &user, 0) != CURLUE_OK &&
 	     (!strcmp(scheme, "http") || !strcmp(scheme, "https"));
-	client->local = ok && loopback_host(host);
+	client->local = ok && host_is_loopback(slice_str(host));
 	client->own = client->local && running && is_own(client, host, &own);
 	curl_free(scheme);
 	curl_free(host);

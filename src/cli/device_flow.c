@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "base/loopback.h"
 #include "cli/client.h"
 #include "cli/table.h"
 #include "kubo/exchange.h"

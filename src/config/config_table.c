@@ -1,3 +1,4 @@
+#include "base/loopback.h"
 #include "config/config.h"
 
 #include <arpa/inet.h>

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/loopback.h"
 
 #define READ_BYTES       16384
 #define HEADER_BYTES_MAX 65536 /* of all headers and trailers of a reply */
@@ -178,11 +179,12 @@ static bool loopback_address(struct slice authority, struct local_node *out)
 		return false;
 	*colon = '\0';
 	v4.sin_port = v6.sin6_port = htons((uint16_t)strtoul(colon + 1, NULL, 10));
+	if (!host_is_loopback(slice_str(host)))
+		return false;
 	if (strcmp(host, "[::1]") == 0) {
 		memcpy(&out->address, &v6, sizeof(v6));
 		out->address_len = sizeof(v6);
-	} else if (inet_pton(AF_INET, host, &v4.sin_addr) == 1 &&
-		   ntohl(v4.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET) {
+	} else if (inet_pton(AF_INET, host, &v4.sin_addr) == 1) {
 		memcpy(&out->address, &v4, sizeof(v4));
 		out->address_len = sizeof(v4);
 	}

@@ -3,6 +3,8 @@
 #include <arpa/inet.h>
 #include <strings.h>
 
+#include "base/loopback.h"
+
 const char *http_method_name(enum http_method method)
 {
 	static const char *const names[] = {
@@ -23,9 +25,7 @@ static bool is_ipv4(const struct http_peer *peer)
 
 bool http_peer_is_loopback(const struct http_peer *peer)
 {
-	static const uint8_t one[16] = { [15] = 1 };
-
-	return is_ipv4(peer) ? peer->ip[12] == 127 : memcmp(peer->ip, one, sizeof(one)) == 0;
+	return ip_is_loopback(peer->ip);
 }
 
 const char *http_peer_text(const struct http_peer *peer, char out[HTTP_PEER_TEXT])

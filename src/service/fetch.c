@@ -4,10 +4,10 @@
 #include <netinet/in.h>
 #include <pthread.h>
 
-#include "auth/issuer.h"
 #include "base/alloc.h"
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/loopback.h"
 
 #define BODY_MAX   ((size_t)256 * 1024)
 #define IDLE_MAX   16

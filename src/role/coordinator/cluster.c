@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "base/loopback.h"
 #include "model/version.h"
 #include "planning/wanted.h"
 #include "role/coordinator/cluster_ops.h"
@@ -250,10 +251,10 @@ static struct slice first_parts(struct slice addr, enum parts n)
 
 static bool is_loopback(struct slice host)
 {
-	static const struct slice v4 = SLICE_LIT("/ip4/127.");
+	const size_t from = strlen("/ip4/");
 
-	return slice_eq_str(host, "/ip6/::1") ||
-	       (host.len > v4.len && slice_eq(SLICE_OF(host.ptr, v4.len), v4));
+	return (slice_starts_with(host, "/ip4/") || slice_starts_with(host, "/ip6/")) &&
+	       host_is_loopback(SLICE_OF(host.ptr + from, host.len - from));
 }
 
 /* Adds the first address of each host, or of each transport of it, that `out` does not have from

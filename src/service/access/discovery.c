@@ -1,5 +1,6 @@
 #include "service/access/discovery.h"
 
+#include "base/loopback.h"
 #include "model/excerpt.h"
 
 bool oidc_discover(struct fetcher *fetcher, const char *issuer, struct json_doc **out,
