@@ -1,5 +1,7 @@
 #include "cql/retry.h"
 
+#include "base/backoff.h"
+
 #define PREPARED_AGAIN_MAX 2 /* times each: two statements may push each other out for ever */
 
 enum meaning {
@@ -172,11 +174,7 @@ bool cql_try_maybe_done(const struct cql_try *t)
 
 uint64_t cql_pause_ms(uint32_t min_ms, uint32_t max_ms, unsigned number, struct rand *rand)
 {
-	uint64_t most = 2 * (uint64_t)min_ms;
+	const struct backoff backoff = { 2 * (int64_t)min_ms, max_ms, 2 };
 
-	for (; number > 0 && most < max_ms; number--)
-		most *= 2;
-	if (most > max_ms)
-		most = max_ms;
-	return most > min_ms ? min_ms + rand_below(rand, most - min_ms + 1) : most;
+	return (uint64_t)backoff_jitter(min_ms, backoff_delay(backoff, number), rand_u64(rand));
 }

@@ -1,5 +1,6 @@
 #include <assert.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "reconcile/reconcile.h"
 
@@ -25,10 +26,8 @@ int64_t retry_delay_us(const struct retry_policy *policy, enum copy_failure fail
 	assert((size_t)failure < ARRAY_LEN(factors));
 	if (__builtin_mul_overflow(policy->min_us, factors[failure], &range))
 		range = policy->max_us;
-	for (unsigned i = 1; i < attempts && range < policy->max_us; i++)
-		range = range > policy->max_us / 2 ? policy->max_us : range * 2;
-	if (range > policy->max_us)
-		range = policy->max_us;
+	range = backoff_delay((struct backoff){ range, policy->max_us, 2 },
+			      attempts > 0 ? attempts - 1 : 0);
 	/* Full jitter, but never at once: the shortest delay is min_us. */
-	return policy->min_us + (int64_t)(random % (uint64_t)(range - policy->min_us + 1));
+	return backoff_jitter(policy->min_us, range, random);
 }

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "base/backoff.h"
 #include "base/log.h"
 #include "billing/signature.h"
 
@@ -39,13 +40,13 @@ static bool is_due(const struct turn *t, const json_t *message)
 static enum doc_step claim(void *ctx, struct doc_edit *edit)
 {
 	struct turn *t = ctx;
-	int64_t attempt = doc_int(edit->body, "attempt") + 1, delay = t->courier->retry_us;
+	const struct backoff schedule = { t->courier->retry_us, RETRY_MAX_US, 3 };
+	const int64_t attempt = doc_int(edit->body, "attempt") + 1;
+	const int64_t delay = backoff_delay(schedule, (uint64_t)attempt - 1);
 
 	json_decref(TAKE(t->claimed));
 	if (!edit->exists || !is_due(t, edit->body))
 		return DOC_KEEP;
-	for (int64_t i = 1; i < attempt; i++)
-		delay = 3 * delay < RETRY_MAX_US ? 3 * delay : RETRY_MAX_US;
 	wait_at_most(t, delay);
 	doc_set_int(edit->body, "attempt", attempt);
 	doc_set_int(edit->body, "due", clock_wall_us(t->courier->docs.clock) + delay);
