@@ -12,7 +12,7 @@
 
 #include "auth/issuer.h"
 #include "auth/policy.h"
-#include "service/cache.h"
+#include "service/document_cache.h"
 #include "service/keys.h"
 
 #define ACCESS_CACHE_US (5 * US_PER_S)

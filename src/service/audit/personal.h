@@ -7,7 +7,7 @@
 #pragma once
 
 #include "auth/bytes.h"
-#include "service/cache.h"
+#include "service/document_cache.h"
 
 struct personal_keys {
 	struct documents docs;

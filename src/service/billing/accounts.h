@@ -3,7 +3,7 @@
 
 #include "billing/debt.h"
 #include "service/billing/fields.h"
-#include "service/cache.h"
+#include "service/document_cache.h"
 
 /* The document of an account: "email", "payer", "hold", "stripe_customer" and "debt". */
 struct doc_name account_name(struct slice owner);
