@@ -9,6 +9,7 @@
 #include "base/display_control.h"
 #include "base/percent.h"
 #include "cli/table.h"
+#include "http_client/transport.h"
 #include "kubo/kubo.h"
 #include "model/duration.h"
 
@@ -31,12 +32,8 @@ static void set_trust(struct client *client)
 {
 	CURL *curl = client->curl;
 
-	if (client->local) /* a proxy would be another machine's */
-		curl_easy_setopt(curl, CURLOPT_PROXY, "");
 	if (client->own_at.data)
 		curl_easy_setopt(curl, CURLOPT_CONNECT_TO, &client->own_at);
-	if (client->ca_file)
-		curl_easy_setopt(curl, CURLOPT_CAINFO, client->ca_file);
 	if (!client->pinned_key)
 		return;
 	curl_easy_setopt(curl, CURLOPT_PINNEDPUBLICKEY, client->pinned_key);
@@ -63,18 +60,17 @@ struct curl_slist *client_prepare(struct client *client, const char *method, con
 		headers = curl_slist_append(headers,
 					    arena_printf(mem, "Pinfold-Owner: %s", client->owner));
 	curl_easy_reset(curl);
-	curl_easy_setopt(curl, CURLOPT_URL, arena_printf(mem, "%s%s", client->base, path));
+	transport_setup(curl, &(struct transport_options){
+				      .url = arena_printf(mem, "%s%s", client->base, path),
+				      .direct = client->local,
+				      .ca_file = client->ca_file,
+				      .connect_us = CONNECT_TIMEOUT_S * US_PER_S,
+				      .timeout_us = client->timeout_us,
+			      });
 	curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, method);
 	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-	curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_TIMEOUT_S);
-	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS,
-			 (long)((client->timeout_us + US_PER_MS - 1) / US_PER_MS));
-	curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L);
-	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
 	set_trust(client);
-	curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
 	curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-	curl_easy_setopt(curl, CURLOPT_USERAGENT, "pinfold/" PINFOLD_VERSION);
 	return headers;
 }
 

@@ -5,8 +5,8 @@ kubo = declare_dependency(
   link_with: static_library('kubo',
     'address.c', 'classify.c', 'kubo.c', 'kubo_curl.c', 'lines.c', 'reply.c', 'request.c', 'transfer.c',
     'exchange.c', 'local_http.c', 'transfer_trace.c',
-    include_directories: inc, dependencies: [base, model, tracing, curl, jansson, llhttp]),
-  include_directories: inc, dependencies: [base, model, tracing, curl, jansson, llhttp])
+    include_directories: inc, dependencies: [base, model, tracing, http_client, curl, jansson, llhttp]),
+  include_directories: inc, dependencies: [base, model, tracing, http_client, curl, jansson, llhttp])
 
 foreach t : ['address', 'classify', 'lines', 'reply', 'request']
   test('kubo/' + t, executable('kubo_' + t + '_test', t + '_test.c', dependencies: [kubo, cmocka]),

@@ -6,12 +6,13 @@
 #include <strings.h>
 
 #include "base/alloc.h"
+#include "http_client/transport.h"
 
 #define MAX_RUNNING_DEFAULT 32
 #define ANSWER_MAX_BYTES    ((uint64_t)1 << 20) /* of what is no stream */
 #define ERROR_MAX_BYTES     ((size_t)4096)      /* kept of a page that tells an error */
 #define LIST_PART           512                 /* pins that make a part worth giving out */
-#define CONNECT_TIMEOUT_MS  5000L
+#define CONNECT_TIMEOUT_US  (5 * US_PER_S)
 /* Authorities that were mended are read again after so long; a day else.  A file that could not be
  * read is not kept; no test waits for one that could. */
 #define CA_CACHE_S 60L
@@ -145,21 +146,19 @@ CURL *curl_node_handle(const struct curl_node *node)
 
 	if (!easy)
 		alloc_failed(sizeof(struct transfer));
+	transport_setup(easy, &(struct transport_options){
+				      .direct = true,
+				      .ca_file = node->ca_file,
+				      .connect_us = CONNECT_TIMEOUT_US,
+			      });
 	curl_easy_setopt(easy, CURLOPT_POSTFIELDS, "");
 	curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE, 0L);
 	curl_easy_setopt(easy, CURLOPT_HTTPHEADER, node->headers);
 	curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-	curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
-	curl_easy_setopt(easy, CURLOPT_PROXY, "");
-	curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
-	curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_TIMEOUT_MS);
 	if (node->socket_path)
 		curl_easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH, node->socket_path);
 	if (node->user_password)
 		curl_easy_setopt(easy, CURLOPT_USERPWD, node->user_password);
-	if (node->ca_file)
-		curl_easy_setopt(easy, CURLOPT_CAINFO, node->ca_file);
 	curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, CA_CACHE_S);
 	return easy;
 }

@@ -1,4 +1,4 @@
-service_needs = [base, model, json, bus, store, reconcile, auth, billing, crypto, curl]
+service_needs = [base, model, json, bus, store, reconcile, auth, billing, crypto, http_client]
 service = declare_dependency(
   link_with: static_library('service',
     'access/access.c',
@@ -28,7 +28,6 @@ service = declare_dependency(
     'deny.c',
     'document_cache.c',
     'documents.c',
-    'fetch.c',
     'forgotten.c',
     'instance.c',
     'keys.c',

@@ -8,7 +8,7 @@
 
 #include "auth/keyring.h"
 #include "base/clock.h"
-#include "service/fetch.h"
+#include "http_client/fetch.h"
 
 struct secrets_options {              /* what they point to outlives the secrets */
 	const char *file;             /* exactly one of this and vault_url is not empty */

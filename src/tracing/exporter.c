@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/wakeup.h"
+#include "http_client/transport.h"
 #include "tracing/otlp_encode.h"
 
 #define BATCH_MAX        512
@@ -142,19 +143,17 @@ static void open_connection(struct exporter *e)
 		e->headers = curl_slist_append(
 			e->headers, arena_printf(mem, "%s: %s", config->headers.at[i].key,
 						 config->headers.at[i].value));
-	curl_easy_setopt(e->curl, CURLOPT_URL, config->url);
+	transport_setup(e->curl, &(struct transport_options){
+					 .url = config->url,
+					 .direct = true,
+					 .ca_file = config->ca_file,
+					 .timeout_us = config->timeout_ms * US_PER_MS,
+				 });
 	curl_easy_setopt(e->curl, CURLOPT_HTTPHEADER, e->headers);
-	curl_easy_setopt(e->curl, CURLOPT_USERAGENT, "pinfold/" PINFOLD_VERSION);
-	curl_easy_setopt(e->curl, CURLOPT_PROTOCOLS_STR, "http,https");
-	curl_easy_setopt(e->curl, CURLOPT_PROXY, "");
-	curl_easy_setopt(e->curl, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(e->curl, CURLOPT_TIMEOUT_MS, config->timeout_ms);
 	curl_easy_setopt(e->curl, CURLOPT_WRITEFUNCTION, discard_body);
 	curl_easy_setopt(e->curl, CURLOPT_XFERINFOFUNCTION, abort_if_expired);
 	curl_easy_setopt(e->curl, CURLOPT_XFERINFODATA, e);
 	curl_easy_setopt(e->curl, CURLOPT_NOPROGRESS, 0L);
-	if (config->ca_file)
-		curl_easy_setopt(e->curl, CURLOPT_CAINFO, config->ca_file);
 }
 
 static void release(struct exporter *e)

@@ -3,7 +3,7 @@ otlp_messages = custom_target('otlp_messages', input: 'otlp.proto',
   command: [find_program('protoc-c'), '--proto_path=@CURRENT_SOURCE_DIR@', '--c_out=@OUTDIR@',
             '@INPUT@'])
 
-tracing_needs = [base, http1, dependency('libcurl'), dependency('libprotobuf-c')]
+tracing_needs = [base, http1, http_client, dependency('libprotobuf-c')]
 tracing = declare_dependency(
   link_with: static_library('tracing', otlp_messages,
     'exporter.c',

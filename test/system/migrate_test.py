@@ -374,6 +374,30 @@ class Content(Base):
         self.assertIn("403", self.p.cli("migrate", "-", PINFOLD_KEY=self.p.owner_key("bob"), code=1).stderr)
 
 
+class Transport(Base):
+    def source(self, *faults):
+        """An ipfs-cluster with three pins. Its listing first answers with each of `faults`."""
+        self.start(1)
+        self.listings = 0
+        pins = lines(cluster_pin(cid_of(i)) for i in range(3)).encode()
+
+        def answer(request, _):
+            if request.path == "/peers":
+                return 200, {}, lines([{"id": self.peers[0], "ipfs": {"id": self.ids[0]}}]).encode()
+            self.listings += 1
+            return faults[self.listings - 1] if self.listings <= len(faults) else (200, {}, pins)
+
+        return Http(self, answer).url
+
+    def assert_imports(self, url, **env):
+        self.p.cli("migrate", "--from-ipfs-cluster", url, **env)
+        self.assertEqual(sorted(pin["cid"] for pin in self.listing()), sorted(cid_of(i) for i in range(3)))
+
+    def test_a_loopback_source_is_not_reached_through_a_proxy(self):
+        proxy = Http(self, lambda *_: (403, {}, b""))
+        self.assert_imports(self.source().replace("://", "://user:secret@"), http_proxy=proxy.url, no_proxy="")
+
+
 class Resume(Base):
     """The command is killed when its first batch is stored. The server is killed too, and both run again."""
 

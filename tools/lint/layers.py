@@ -9,7 +9,7 @@ import re
 import sys
 
 VALUES = "base model"
-SERVICE = f"{VALUES} json tracing store bus reconcile auth billing interop"
+SERVICE = f"{VALUES} json http_client tracing store bus reconcile auth billing interop"
 PLANNING = f"{SERVICE} service"
 SERVICES = "service/access service/audit service/billing service/pins service/webhooks"
 ROLE = f"{PLANNING} {SERVICES} planning json net grpc kubo slo"
@@ -23,9 +23,10 @@ BELOW = {  # folder: what it may include besides itself
     "json": "base",
     "net": "base",
     "grpc": "base json net",
-    "tracing": "base net",
+    "http_client": VALUES,
+    "tracing": "base net http_client",
     "slo": "base",
-    "kubo": f"{VALUES} json net tracing",
+    "kubo": f"{VALUES} json net http_client tracing",
     "cql": f"{VALUES} net",
     "reconcile": VALUES,
     "auth": f"{VALUES} json",

@@ -4,8 +4,10 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/text_input.h"
 #include "cli/migrate/temp_file.h"
+#include "http_client/transport.h"
 #include "model/excerpt.h"
 
 #define TEXT_MAX          ((size_t)64 << 20)
@@ -79,11 +81,10 @@ static CURLcode attempt(const struct remote *remote, const char *path, struct tr
 	if (!curl)
 		return CURLE_FAILED_INIT;
 	t->text.len = 0;
-	curl_easy_setopt(curl, CURLOPT_URL, arena_printf(mem, "%s%s", remote->url, path));
-	curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-	curl_easy_setopt(curl, CURLOPT_USERAGENT, "pinfold/" PINFOLD_VERSION);
-	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
+	transport_setup(curl, &(struct transport_options){
+				      .url = arena_printf(mem, "%s%s", remote->url, path),
+				      .connect_us = CONNECT_S * US_PER_S,
+			      });
 	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
 	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
 	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);

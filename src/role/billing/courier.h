@@ -8,7 +8,7 @@
 
 #include <stdatomic.h>
 
-#include "service/fetch.h"
+#include "http_client/fetch.h"
 #include "service/webhooks/queue.h"
 
 struct courier { /* for one thread; what it points to outlives it */

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "auth/issuer.h"
-#include "service/fetch.h"
+#include "http_client/fetch.h"
 
 /* Fetches an issuer's discovery document and checks that it names that issuer. */
 bool oidc_discover(struct fetcher *fetcher, const char *issuer, struct json_doc **out,

@@ -7,8 +7,8 @@
  */
 #pragma once
 
+#include "http_client/fetch.h"
 #include "service/access/access.h"
-#include "service/fetch.h"
 
 struct oidc_options { /* what they point to outlives the verifier */
 	const struct issuer *issuers;

@@ -1,7 +1,7 @@
 #include "service/access/opa.h"
 
+#include "http_client/fetch.h"
 #include "model/cid.h"
-#include "service/fetch.h"
 #include "json/json_writer.h"
 
 static void write_list(struct json_writer *w, const char *name, struct slice_list list)

@@ -3,8 +3,8 @@
 #include <endian.h>
 #include <stdio.h>
 
+#include "http_client/fetch.h"
 #include "service/access/members.h"
-#include "service/fetch.h"
 
 #define SKEW_US     US_PER_MIN
 #define RESOLVED_US (5 * US_PER_MIN)

@@ -1,7 +1,7 @@
 #include "service/webhooks/endpoints.h"
 
 #include "billing/signature.h"
-#include "service/fetch.h"
+#include "http_client/fetch.h"
 
 #define URL_MAX 2000
 

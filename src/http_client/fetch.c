@@ -1,4 +1,4 @@
-#include "service/fetch.h"
+#include "http_client/fetch.h"
 
 #include <curl/curl.h>
 #include <netinet/in.h>
@@ -7,12 +7,12 @@
 #include "base/alloc.h"
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/loopback.h"
+#include "http_client/transport.h"
 
 #define BODY_MAX   ((size_t)256 * 1024)
 #define IDLE_MAX   16
 #define TIMEOUT_US (5 * US_PER_S)
-#define CONNECT_MS 2000L
+#define CONNECT_US (2 * US_PER_S)
 
 struct fetcher {
 	const char *ca_file;
@@ -36,7 +36,7 @@ struct fetcher *fetcher_new(const char *ca_file)
 	struct fetcher *fetcher = xcalloc(1, sizeof(*fetcher));
 
 	curl_global_init(CURL_GLOBAL_DEFAULT);
-	fetcher->ca_file = ca_file && *ca_file ? ca_file : NULL;
+	fetcher->ca_file = ca_file;
 	pthread_mutex_init(&fetcher->lock, NULL);
 	return fetcher;
 }
@@ -138,21 +138,17 @@ static size_t take_body(char *bytes, size_t size, size_t n, void *ctx)
 static void configure(const struct fetcher *fetcher, const struct fetch_request *request,
 		      CURL *curl)
 {
-	int64_t timeout_us = request->timeout_us ? request->timeout_us : TIMEOUT_US;
-
-	curl_easy_setopt(curl, CURLOPT_URL, request->url);
-	curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
-	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)(timeout_us / US_PER_MS));
-	curl_easy_setopt(curl, CURLOPT_USERAGENT, "pinfold/" PINFOLD_VERSION);
+	transport_setup(curl, &(struct transport_options){
+				      .url = request->url,
+				      .direct = fetcher->filtered,
+				      .ca_file = fetcher->ca_file,
+				      .connect_us = CONNECT_US,
+				      .timeout_us = request->timeout_us ? request->timeout_us
+									: TIMEOUT_US,
+			      });
 	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_body);
 	if (fetcher->filtered)
 		curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_filtered);
-	if (fetcher->filtered || url_is_loopback(request->url))
-		curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
-	if (fetcher->ca_file)
-		curl_easy_setopt(curl, CURLOPT_CAINFO, fetcher->ca_file);
 	if (request->body.len > 0 || request->post) {
 		curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)request->body.len);
 		curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body.ptr);

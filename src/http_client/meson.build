@@ -1,0 +1,5 @@
+http_client_needs = [base, model, dependency('libcurl', version: '>=7.87')]
+http_client = declare_dependency(
+  link_with: static_library('http_client', 'fetch.c', 'transport.c',
+    include_directories: inc, dependencies: http_client_needs),
+  include_directories: inc, dependencies: http_client_needs)
