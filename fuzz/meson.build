@@ -34,6 +34,7 @@ fuzz_targets = {
   'import_pin': interop,
   'list_reader': interop,
   'reference': kubo,
+  'retry_after': http_client,
   'text_input': base,
   'log_file': store_rocksdb,
   'pin_name': role,

@@ -14,6 +14,13 @@
 #define TIMEOUT_US (5 * US_PER_S)
 #define CONNECT_US (2 * US_PER_S)
 
+/* The waits are short, because the caller may be a handler thread. */
+static const struct http_retry_policy retry_policy = {
+	.backoff_us = { 100 * US_PER_MS, US_PER_S, 2 },
+	.attempts = 3,
+	.retry_after_max_us = US_PER_S,
+};
+
 struct fetcher {
 	const char *ca_file;
 	pthread_mutex_t lock;
@@ -135,6 +142,17 @@ static size_t take_body(char *bytes, size_t size, size_t n, void *ctx)
 	return size * n;
 }
 
+static bool discard_body(void *body, struct http_attempt failed UNUSED, int64_t wait_us UNUSED)
+{
+	((struct buf *)body)->len = 0;
+	return true;
+}
+
+static int64_t timeout_of(const struct fetch_request *request)
+{
+	return request->timeout_us ? request->timeout_us : TIMEOUT_US;
+}
+
 static void configure(const struct fetcher *fetcher, const struct fetch_request *request,
 		      CURL *curl)
 {
@@ -143,8 +161,7 @@ static void configure(const struct fetcher *fetcher, const struct fetch_request 
 				      .direct = fetcher->filtered,
 				      .ca_file = fetcher->ca_file,
 				      .connect_us = CONNECT_US,
-				      .timeout_us = request->timeout_us ? request->timeout_us
-									: TIMEOUT_US,
+				      .timeout_us = timeout_of(request),
 			      });
 	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_body);
 	if (fetcher->filtered)
@@ -161,9 +178,11 @@ bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, str
 	CLEANUP(buf_free) struct buf body = { 0 };
 	struct exchange x = { fetcher, &body, request->max_reply ? request->max_reply : BODY_MAX };
 	const char *name = request->name ? request->name : request->url;
+	const struct transport_retries retries = { &retry_policy, timeout_of(request), discard_body,
+						   &body };
 	CURL *curl = take_handle(fetcher);
 	struct curl_slist *headers;
-	CURLcode code;
+	struct http_attempt last;
 
 	if (!curl)
 		return err_set(err, ERR_INTERNAL, "cannot create an HTTP client");
@@ -176,16 +195,17 @@ bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, str
 	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
 	curl_easy_setopt(curl, CURLOPT_WRITEDATA, &x);
 	curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &x);
-	code = curl_easy_perform(curl);
-	curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &out->status);
+	last = request->repeatable ? transport_repeat(curl, &retries) : transport_perform(curl);
+	out->status = last.status;
+	out->retry_after_us = last.retry_after_us;
 	return_handle(fetcher, curl);
 	curl_slist_free_all(headers);
-	if (code == CURLE_WRITE_ERROR)
+	if (last.code == CURLE_WRITE_ERROR)
 		return err_set(err, ERR_UNAVAILABLE, "%s: the reply exceeds %zu KiB", name,
 			       x.max_reply / 1024);
-	if (code != CURLE_OK)
+	if (last.code != CURLE_OK)
 		return err_set(err, ERR_UNAVAILABLE, "%s: %s", name,
-			       x.refused.code ? x.refused.text : curl_easy_strerror(code));
+			       x.refused.code ? x.refused.text : curl_easy_strerror(last.code));
 	out->body = arena_copy(mem, buf_slice(&body));
 	return true;
 }

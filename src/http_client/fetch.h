@@ -34,11 +34,13 @@ struct fetch_request {
 	const char *const *headers; /* more lines, then NULL; may be NULL */
 	const char *name;           /* replaces the URL in errors, if that may hold a secret */
 	size_t max_reply;           /* bytes; 0: 256 KiB */
+	bool repeatable; /* up to 3 attempts within the timeout, by the rule of retry.h */
 };
 
 struct fetch_reply {
 	long status;
-	struct slice body; /* in `mem` */
+	struct slice body;      /* in `mem` */
+	int64_t retry_after_us; /* 0: the reply asked for no wait */
 };
 
 /* ERR_UNAVAILABLE if no complete reply arrived. */

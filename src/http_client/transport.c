@@ -1,7 +1,11 @@
 #include "http_client/transport.h"
 
+#include <errno.h>
+#include <time.h>
+
 #include "base/clock.h"
 #include "base/loopback.h"
+#include "base/rand.h"
 
 static long milliseconds(int64_t us)
 {
@@ -22,11 +26,6 @@ static bool leads_to_loopback(const char *url)
 	return loopback;
 }
 
-void transport_set_timeout(CURL *curl, int64_t timeout_us)
-{
-	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, milliseconds(timeout_us));
-}
-
 void transport_setup(CURL *curl, const struct transport_options *options)
 {
 	curl_easy_setopt(curl, CURLOPT_URL, options->url);
@@ -35,9 +34,68 @@ void transport_setup(CURL *curl, const struct transport_options *options)
 	curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L);
 	curl_easy_setopt(curl, CURLOPT_USERAGENT, "pinfold/" PINFOLD_VERSION);
 	curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, milliseconds(options->connect_us));
-	transport_set_timeout(curl, options->timeout_us);
+	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, milliseconds(options->timeout_us));
 	if (options->direct || !options->url || leads_to_loopback(options->url))
 		curl_easy_setopt(curl, CURLOPT_PROXY, "");
 	if (options->ca_file && *options->ca_file)
 		curl_easy_setopt(curl, CURLOPT_CAINFO, options->ca_file);
+}
+
+/* Empty if the reply has no such header.  The text is valid until the next transfer. */
+static const char *reply_header(CURL *curl, const char *name)
+{
+	struct curl_header *header;
+
+	return curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
+		       ? header->value
+		       : "";
+}
+
+struct http_attempt transport_perform(CURL *curl)
+{
+	struct http_attempt attempt = { .code = curl_easy_perform(curl) };
+	struct clock clock;
+
+	clock_init_system(&clock);
+	curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &attempt.status);
+	if (attempt.status >= 400)
+		attempt.retry_after_us =
+			http_retry_after_us(reply_header(curl, "Retry-After"),
+					    reply_header(curl, "Date"), clock_wall_us(&clock));
+	return attempt;
+}
+
+static void sleep_us(int64_t us)
+{
+	struct timespec left = { us / US_PER_S, us % US_PER_S * 1000 };
+
+	while (nanosleep(&left, &left) != 0 && errno == EINTR)
+		continue;
+}
+
+struct http_attempt transport_repeat(CURL *curl, const struct transport_retries *retries)
+{
+	int64_t left_us = retries->timeout_us, deadline_us;
+	struct clock clock;
+	struct rand rand;
+
+	clock_init_system(&clock);
+	rand_init_system(&rand);
+	deadline_us = retries->timeout_us ? clock_mono_us(&clock) + retries->timeout_us : INT64_MAX;
+	for (unsigned made = 1;; made++) {
+		struct http_attempt attempt;
+		int64_t wait_us;
+
+		if (retries->timeout_us) /* 0 would remove the limit */
+			curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS,
+					 milliseconds(left_us > 0 ? left_us : 1));
+		attempt = transport_perform(curl);
+		wait_us = http_retry_next_us(retries->policy, attempt, made,
+					     deadline_us - clock_mono_us(&clock), rand_u64(&rand));
+		if (wait_us == HTTP_RETRY_NEVER ||
+		    !retries->discard(retries->ctx, attempt, wait_us))
+			return attempt;
+		sleep_us(wait_us);
+		left_us = deadline_us - clock_mono_us(&clock);
+	}
 }

@@ -1,14 +1,12 @@
 /*
- * transport.h -- the libcurl settings that all outgoing HTTP calls share.
+ * transport.h -- the libcurl settings that all outgoing HTTP calls share, and their retries.
  *
  * Only http and https are spoken, redirects are not followed, no signal is used, and a loopback
  * host is never reached through a proxy.
  */
 #pragma once
 
-#include <curl/curl.h>
-#include <stdbool.h>
-#include <stdint.h>
+#include "http_client/retry.h"
 
 struct transport_options {
 	const char *url;     /* NULL: the caller sets it later, and no proxy is used */
@@ -21,5 +19,16 @@ struct transport_options {
 /* Applies the shared settings to a handle that is new or has been reset. */
 void transport_setup(CURL *curl, const struct transport_options *options);
 
-/* Limits the next transfers of a handle, rounding up to a millisecond; 0 removes the limit. */
-void transport_set_timeout(CURL *curl, int64_t timeout_us);
+struct transport_retries {
+	const struct http_retry_policy *policy;
+	int64_t timeout_us; /* for all attempts and waits together; 0: no limit */
+	/* Called before each wait, to discard what the attempt received.  False gives up. */
+	bool (*discard)(void *ctx, struct http_attempt failed, int64_t wait_us);
+	void *ctx;
+};
+
+/* Performs the transfer of a handle once. */
+struct http_attempt transport_perform(CURL *curl);
+
+/* Performs a transfer that is safe to repeat, sleeping between attempts.  Returns the last one. */
+struct http_attempt transport_repeat(CURL *curl, const struct transport_retries *retries);

@@ -18,7 +18,7 @@ struct secrets {
 static bool read_vault(const struct secrets_options *o, struct arena *mem, struct slice *out,
 		       struct err *err)
 {
-	struct fetch_request request = { .url = o->vault_url };
+	struct fetch_request request = { .url = o->vault_url, .repeatable = true };
 	const char *token;
 
 	if (!text_read_value(o->vault_token_file, mem, &token, err))

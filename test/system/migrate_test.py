@@ -397,6 +397,22 @@ class Transport(Base):
         proxy = Http(self, lambda *_: (403, {}, b""))
         self.assert_imports(self.source().replace("://", "://user:secret@"), http_proxy=proxy.url, no_proxy="")
 
+    def test_a_bad_gateway_is_retried(self):
+        self.assert_imports(self.source((502, {"Retry-After": "Sun, 06 Nov 1994 08:49:37 GMT"}, b"x" * 9000)))
+        self.assertEqual(self.listings, 2)
+
+    def test_a_download_that_breaks_off_starts_again(self):
+        partial = lines(cluster_pin(cid_of(i)) for i in range(10, 20)).encode()
+        self.assert_imports(self.source((200, {"Content-Length": len(partial) + 1}, partial)))
+        self.assertEqual(self.listings, 2)
+
+    def test_permanent_errors_and_very_long_waits_are_not_retried(self):
+        url = self.source((500, {}, b""), (429, {"Retry-After": "Fri, 31 Dec 9999 23:59:59 GMT"}, b""))
+        for calls, status in enumerate((500, 429), 1):
+            out = self.p.cli("migrate", "--from-ipfs-cluster", url, code=1)
+            self.assertIn(f"HTTP {status}", out.stderr)
+            self.assertEqual(self.listings, calls)
+
 
 class Resume(Base):
     """The command is killed when its first batch is stored. The server is killed too, and both run again."""

@@ -10,13 +10,16 @@
 #include "http_client/transport.h"
 #include "model/excerpt.h"
 
-#define TEXT_MAX          ((size_t)64 << 20)
-#define REFUSAL_MAX       4096
-#define ATTEMPTS_MAX      12
-#define BACKOFF_MAX_S     60
-#define RETRY_AFTER_MAX_S 3600
-#define CONNECT_S         30
-#define SILENCE_S         600
+#define TEXT_MAX    ((size_t)64 << 20)
+#define REFUSAL_MAX 4096
+#define CONNECT_S   30
+#define SILENCE_S   600
+
+static const struct http_retry_policy retry_policy = {
+	.backoff_us = { US_PER_S, US_PER_MIN, 2 },
+	.attempts = 12,
+	.retry_after_max_us = US_PER_H,
+};
 
 bool remote_init(const char *url, const char *token_file, struct arena *mem, struct remote *out,
 		 struct err *err)
@@ -39,12 +42,12 @@ bool remote_init(const char *url, const char *token_file, struct arena *mem, str
 }
 
 struct transfer {
+	const struct remote *remote;
 	CURL *curl;
 	FILE *file; /* NULL: the body goes to `text` */
 	struct buf text;
 	char stream_error[160];
 	long status;
-	curl_off_t retry_after;
 };
 
 static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
@@ -72,15 +75,34 @@ static size_t on_header(char *bytes, size_t size, size_t n, void *ctx)
 	return size * n;
 }
 
-static CURLcode attempt(const struct remote *remote, const char *path, struct transfer *t)
+static bool discard_attempt(void *ctx, struct http_attempt failed, int64_t wait_us)
 {
+	const double wait_s = (double)wait_us / US_PER_S;
+	struct transfer *t = ctx;
+
+	if (t->file && (fseek(t->file, 0, SEEK_SET) != 0 || ftruncate(fileno(t->file), 0) != 0))
+		return false;
+	t->text.len = 0;
+	t->stream_error[0] = '\0';
+	if (failed.status >= 300)
+		fprintf(stderr, "%s answered HTTP %ld. Retrying in %.1f s.\n", t->remote->shown,
+			failed.status, wait_s);
+	else
+		fprintf(stderr, "Cannot read from %s: %s. Retrying in %.1f s.\n", t->remote->shown,
+			curl_easy_strerror(failed.code), wait_s);
+	return true;
+}
+
+static CURLcode download(const struct remote *remote, const char *path, struct transfer *t)
+{
+	const struct transport_retries retries = { &retry_policy, .discard = discard_attempt,
+						   .ctx = t };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CURL *curl = t->curl = curl_easy_init();
-	CURLcode code;
+	struct http_attempt last;
 
 	if (!curl)
 		return CURLE_FAILED_INIT;
-	t->text.len = 0;
 	transport_setup(curl, &(struct transport_options){
 				      .url = arena_printf(mem, "%s%s", remote->url, path),
 				      .connect_us = CONNECT_S * US_PER_S,
@@ -95,11 +117,10 @@ static CURLcode attempt(const struct remote *remote, const char *path, struct tr
 		curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
 		curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, remote->token);
 	}
-	code = curl_easy_perform(curl);
-	curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &t->status);
-	curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &t->retry_after);
+	last = transport_repeat(curl, &retries);
+	t->status = last.status;
 	curl_easy_cleanup(curl);
-	return code;
+	return last.code;
 }
 
 static bool outcome(const struct remote *remote, const struct transfer *t, CURLcode code,
@@ -127,18 +148,8 @@ static bool outcome(const struct remote *remote, const struct transfer *t, CURLc
 
 static bool get(const struct remote *remote, const char *path, struct transfer *t, struct err *err)
 {
-	for (unsigned tries = 1, backoff_s = 1;; tries++) {
-		CURLcode code = attempt(remote, path, t);
-		unsigned wait_s = t->retry_after > 0 ? (unsigned)t->retry_after : backoff_s;
-
-		if ((t->status != 429 && t->status != 503) || tries == ATTEMPTS_MAX ||
-		    t->retry_after > RETRY_AFTER_MAX_S)
-			return outcome(remote, t, code, err);
-		fprintf(stderr, "%s answered HTTP %ld. Retrying in %u s.\n", remote->shown,
-			t->status, wait_s);
-		sleep(wait_s);
-		backoff_s = backoff_s * 2 > BACKOFF_MAX_S ? BACKOFF_MAX_S : backoff_s * 2;
-	}
+	t->remote = remote;
+	return outcome(remote, t, download(remote, path, t), err);
 }
 
 bool fetch_to_file(const struct remote *remote, const char *path, FILE *out, struct err *err)

@@ -16,8 +16,8 @@ struct remote {
 bool remote_init(const char *url, const char *token_file, struct arena *mem, struct remote *out,
 		 struct err *err) MUST_CHECK;
 
-/* Writes the body of `path` to `out`.  Waits and retries after 429 and 503.  A stream that ends with
- * an X-Stream-Error trailer is an error. */
+/* Writes the body of `path` to the empty file `out`.  Transient failures (http_client/retry.h)
+ * restart the download.  A stream that ends with an X-Stream-Error trailer is an error. */
 bool fetch_to_file(const struct remote *remote, const char *path, FILE *out,
 		   struct err *err) MUST_CHECK;
 

@@ -1,6 +1,7 @@
 #include "role/billing/emitter.h"
 
 #include "base/log.h"
+#include "http_client/retry.h"
 #include "role/billing/collection.h"
 #include "service/billing/accounts.h"
 #include "service/billing/invoices.h"
@@ -15,6 +16,7 @@ struct work {
 	struct provider_call call;
 	json_t *invoice;
 	const char *error; /* of the provider; "" if the call succeeded */
+	int64_t retry_after_us;
 	bool changed;
 };
 
@@ -112,6 +114,7 @@ static bool call_provider(struct work *w, struct err *err)
 		return false;
 	w->call.invoice = w->invoice;
 	w->call.account = account;
+	w->call.retry_after_us = &w->retry_after_us;
 	json_object_update_new(w->call.payment,
 			       json_deep_copy(json_object_get(w->invoice, "payment")));
 	if (!doc_is(w->invoice, "status", "issued"))
@@ -193,6 +196,16 @@ static bool advance(struct work *w, struct open_invoice *entry, struct err *err)
 	return true;
 }
 
+/* The jitter is derived from the invoice, so that a simulation stays repeatable. */
+static int64_t retry_wait_us(const struct work *w, uint64_t failures, int64_t max_us)
+{
+	const uint64_t random = (uint64_t)slice_hash(w->ref.owner) * slice_hash(w->ref.number);
+	const int64_t wait_us = http_retry_wait_us((struct backoff){ RETRY_MIN_US, max_us, 2 },
+						   failures, w->retry_after_us, random);
+
+	return wait_us < max_us ? wait_us : max_us;
+}
+
 static bool visit(void *ctx, struct open_invoice *entry)
 {
 	const struct billing_role *role = ctx;
@@ -213,13 +226,10 @@ static bool visit(void *ctx, struct open_invoice *entry)
 	json_decref(w.invoice);
 	if (!ok)
 		log_err(LOG_ERROR, &err, "cannot process an invoice; retrying");
-	if (ok && !*w.error) {
+	if (ok && !*w.error)
 		entry->failures = 0;
-	} else {
-		int64_t backoff = RETRY_MIN_US << (entry->failures < 20 ? entry->failures++ : 20);
-
-		entry->wait_us = backoff < check_us ? backoff : check_us;
-	}
+	else
+		entry->wait_us = retry_wait_us(&w, (uint64_t)entry->failures++, check_us);
 	return !atomic_load(role->stopping);
 }
 

@@ -10,6 +10,8 @@ bool provider_fetch(const struct provider_call *call, struct fetch_request reque
 	request.timeout_us = call->options->settings->timeout_us;
 	if (!fetch_url(call->fetcher, &request, mem, &reply, err))
 		return false;
+	if (call->retry_after_us)
+		*call->retry_after_us = reply.retry_after_us;
 	body = json_loadb((const char *)reply.body.ptr, reply.body.len, 0, NULL);
 	if (!json_is_object(body))
 		return err_set(err, ERR_UNAVAILABLE, "%s: HTTP status %ld without a JSON object",

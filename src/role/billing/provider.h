@@ -36,7 +36,8 @@ struct provider_call {
 	 * optional "url" to pay at, and what else the provider needs in later calls. */
 	json_t *payment;
 	enum payment_state state;
-	bool more; /* call again at once */
+	bool more;               /* call again at once */
+	int64_t *retry_after_us; /* receives the wait that the last reply asked for; may be NULL */
 };
 
 typedef bool provider_fn(struct provider_call *call, struct err *err);

@@ -11,6 +11,7 @@ bool oidc_discover(struct fetcher *fetcher, const char *issuer, struct json_doc 
 	const struct fetch_request request = {
 		.url = arena_printf(mem, "%s%s.well-known/openid-configuration", issuer,
 				    slice_ends_with(slice_str(issuer), "/") ? "" : "/"),
+		.repeatable = true,
 	};
 	struct slice body, named;
 

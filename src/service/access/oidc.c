@@ -72,7 +72,7 @@ static bool download_keys(struct oidc *oidc, const struct issuer *issuer, struct
 {
 	CLEANUP(json_doc_free) struct json_doc *discovery = NULL;
 	struct key_set *set = arena_new_of(entry->mem, struct key_set);
-	struct fetch_request request = { 0 };
+	struct fetch_request request = { .repeatable = true };
 	struct slice body;
 
 	if (!oidc_discover(oidc->options.fetcher, issuer->url, &discovery, err) ||

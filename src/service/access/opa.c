@@ -92,6 +92,7 @@ bool opa_check(struct access *access, const struct principal *who,
 		return false;
 	write_input(who, grants.here | grants.everywhere, request, mem, &input);
 	call.body = buf_slice(&input);
+	call.repeatable = true; /* a query changes nothing */
 	return (fetch_body(o->fetcher, &call, mem, &reply, err) &&
 		opa_read_reply(reply, mem, denied, err)) ||
 	       err_wrap(err, "cannot ask OPA");

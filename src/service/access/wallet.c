@@ -116,6 +116,7 @@ static bool resolve(struct access *access, const char *did, struct cached *entry
 	struct resolved *resolved = arena_new_of(entry->mem, struct resolved);
 	const struct fetch_request request = {
 		.url = arena_printf(mem, "%s%s", access->options.wallet.resolver, did),
+		.repeatable = true,
 	};
 	struct fetch_reply reply;
 	struct err ignored;
