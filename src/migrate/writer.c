@@ -2,7 +2,7 @@
 
 #include "migrate/shards.h"
 #include "service/adoption.h"
-#include "service/deny.h"
+#include "service/pins/gate.h"
 
 #define CHANGE_MAX 256 /* CIDs in one change of the store */
 
@@ -108,10 +108,10 @@ static void refuse(struct migrate_item *item, const char *why, struct arena *mem
 }
 
 /* Returns false only if the store fails. */
-static bool validate(struct store *store, struct deny_batch *denials, struct migrate_item *item,
-		     struct arena *mem, struct err *err)
+static bool validate(struct gate *gate, struct migrate_item *item, struct arena *mem,
+		     struct err *err)
 {
-	const struct deny *denied;
+	struct gate_verdict verdict;
 	struct err why;
 	struct cid cid;
 
@@ -122,10 +122,11 @@ static bool validate(struct store *store, struct deny_batch *denials, struct mig
 		   !make_facts(item, false, mem, &why)) {
 		refuse(item, why.text, mem);
 	} else {
-		if (!deny_find_in(store, denials, &cid, mem, &denied, err))
+		if (!gate_check(gate, &(struct gate_request){ GATE_IMPORT, item->in.pin.cid },
+				&verdict, err))
 			return false;
-		if (denied)
-			refuse(item, "The content is on the deny list.", mem);
+		if (verdict.outcome != PINS_DONE)
+			refuse(item, verdict.why, mem);
 	}
 	return true;
 }
@@ -149,12 +150,11 @@ bool migrate_compare(struct store *store, int64_t now_us, struct migrate_item *i
 {
 	struct cid_view *views = arena_new_array(mem, struct cid_view, n);
 	struct slice *cids = arena_new_array(mem, struct slice, n);
-	struct deny_batch denials = { 0 };
+	struct gate gate = { store, mem };
 	size_t valid = 0;
 
 	for (size_t i = 0; i < n; i++) {
-		if (items[i].outcome != MIGRATE_REFUSED &&
-		    !validate(store, &denials, &items[i], mem, err))
+		if (items[i].outcome != MIGRATE_REFUSED && !validate(&gate, &items[i], mem, err))
 			return false;
 		if (items[i].outcome != MIGRATE_REFUSED)
 			cids[valid++] = items[i].in.pin.cid;

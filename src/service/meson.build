@@ -36,6 +36,7 @@ service = declare_dependency(
     'owners.c',
     'peer_copies.c',
     'peers.c',
+    'pins/gate.c',
     'pins/pin_ask.c',
     'pins/pin_fold.c',
     'pins/pin_guard.c',
@@ -54,7 +55,7 @@ foreach t : ['billing/pin_levels', 'forgotten', 'instance', 'keys', 'op_log', 'o
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach
 
-foreach t : ['pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins']
+foreach t : ['pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

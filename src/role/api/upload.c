@@ -8,6 +8,7 @@
 #include "role/api/node_loan.h"
 #include "role/worker/pin_name.h"
 #include "service/deny.h"
+#include "service/pins/gate.h"
 #include "service/pins/pin_ask.h"
 
 #define IDLE_US (5 * US_PER_MIN)
@@ -314,7 +315,7 @@ static bool check_owner(struct upload *u, struct fact *wanted, bool *go, struct 
 		return false;
 	if (owner->disabled)
 		return reply_error(c, API_DISABLED, "");
-	u->attributes = pins_attributes((struct slice){ 0 }, wanted, now);
+	u->attributes = gate_attributes((struct slice){ 0 }, wanted, now);
 	if (!check_policy(u, u->attributes.cid, &forbidden, err))
 		return false;
 	if (forbidden)

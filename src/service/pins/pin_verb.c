@@ -5,7 +5,6 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
-#include "service/deny.h"
 #include "service/forgotten.h"
 #include "service/pins/pin_ask.h"
 #include "tracing/tracer.h"
@@ -25,6 +24,13 @@ bool verb_begin(struct verb_call *v, struct pins *pins, const struct pins_call *
 	if (!owners_get(pins->owners, call->owner, mem, &v->owner, err))
 		return false;
 	v->now_us = clock_wall_us(pins->options.clock);
+	v->gate = (struct gate){ .store = pins->options.store,
+				 .mem = mem,
+				 .options = &pins->options,
+				 .owners = pins->owners,
+				 .call = call,
+				 .owner = v->owner,
+				 .now_us = v->now_us };
 	v->entries = arena_new_array(mem, struct entry, n);
 	v->hints = arena_new_array(mem, struct bus_msg, n + 2);
 	for (size_t i = 0; i < n; i++) {
@@ -48,22 +54,21 @@ static void forbid(struct entry *e, enum pins_outcome outcome, const char *why)
 	e->item.now_us = op_began_us(&e->op);
 }
 
-void verb_check_enabled(struct verb_call *v, struct entry *e)
+bool verb_admit(struct verb_call *v, struct entry *e, enum gate_operation operation,
+		struct err *err)
 {
-	if (!e->settled && v->owner->disabled)
-		forbid(e, PINS_DISABLED, "this owner is disabled and cannot change pins");
-}
+	const struct gate_request request = { operation, e->item.cid, e->row, &e->item.ask,
+					      e->item.now_us };
+	struct gate_verdict verdict;
 
-bool verb_check_debt(struct verb_call *v, struct entry *e, struct err *err)
-{
-	const struct pins_options *o = &v->pins->options;
-	bool in_debt = false;
-
-	if (!e->settled && o->in_debt && !o->in_debt(o->in_debt_ctx, v->call->owner, &in_debt, err))
+	if (e->settled || e->made)
+		return true;
+	if (!gate_check(&v->gate, &request, &verdict, err))
 		return false;
-	if (in_debt)
-		forbid(e, PINS_QUOTA,
-		       "this owner has an overdue invoice and cannot add pins until it is paid");
+	if (verdict.outcome == PINS_DISABLED || verdict.outcome == PINS_DENIED)
+		forbid(e, verdict.outcome, verdict.why);
+	else if (verdict.outcome != PINS_DONE)
+		verb_settle(e, verdict.outcome, verdict.why);
 	return true;
 }
 
@@ -78,23 +83,6 @@ void verb_check_ask(struct verb_call *v, struct entry *e, const struct pin_ask *
 		e->item.cid = e->item.ask.cid;
 }
 
-bool verb_check_denied(struct verb_call *v, struct entry *e, struct err *err)
-{
-	const struct deny *deny;
-	struct cid cid;
-
-	if (e->settled)
-		return true;
-	if (!cid_decode(e->item.cid, &cid, err) ||
-	    !deny_find_in(v->pins->options.store, &v->deny, &cid, v->mem, &deny, err))
-		return false;
-	if (deny)
-		forbid(e, PINS_DENIED,
-		       arena_printf(v->mem, "this content is on the deny list%s%.*s",
-				    deny->reason.len ? ": " : "", SLICE_FMT(deny->reason)));
-	return true;
-}
-
 bool verb_claim(struct verb_call *v, struct entry *e, struct err *err)
 {
 	/* Not of a removal: it was never in there, and keys outlive an upgrade. */
@@ -103,6 +91,7 @@ bool verb_claim(struct verb_call *v, struct entry *e, struct err *err)
 
 	if (e->settled || e->key.len == 0)
 		return true;
+	assert(!v->call->dry_run);
 	e->op = (struct op_dedup){
 		.owner = v->call->owner,
 		.op_id = slice_str(arena_printf(v->mem, "%.*s %.*s", SLICE_FMT(v->call->route),
@@ -184,64 +173,6 @@ bool verb_locate(struct verb_call *v, struct err *err)
 			continue;
 		entries[i]->row = rows[i];
 		entries[i]->item.cid = rows[i]->cid;
-		if (!verb_check_policy(v, entries[i], err))
-			return false;
-	}
-	return true;
-}
-
-static bool needs_room(const struct entry *e)
-{
-	return !e->settled && !e->made;
-}
-
-bool verb_reserve(struct verb_call *v, size_t pins, struct err *err)
-{
-	enum owners_room room;
-
-	if (!owners_reserve(v->pins->owners, v->owner, pins, &room, err))
-		return false;
-	if (room == OWNERS_ROOM)
-		v->room = pins;
-	for (size_t i = 0; i < v->n && room != OWNERS_ROOM; i++) {
-		if (needs_room(&v->entries[i]))
-			verb_settle(&v->entries[i], PINS_QUOTA,
-				    room == OWNERS_NO_PINS ? "pin quota exceeded; remove some pins "
-							     "or ask for a higher quota"
-							   : "storage quota exceeded; remove some "
-							     "pins or ask for a higher quota");
-	}
-	return true;
-}
-
-/* As many of a batch as there is room for: one by one when it does not fit whole. */
-bool verb_reserve_batch(struct verb_call *v, struct err *err)
-{
-	enum owners_room room;
-	size_t want = 0;
-
-	for (size_t i = 0; i < v->n; i++)
-		want += needs_room(&v->entries[i]);
-	if (want <= 1)
-		return want == 0 || verb_reserve(v, 1, err);
-	if (!owners_reserve(v->pins->owners, v->owner, want, &room, err))
-		return false;
-	if (room == OWNERS_ROOM) {
-		v->room = want;
-		return true;
-	}
-	for (size_t i = 0; i < v->n; i++) {
-		struct entry *e = &v->entries[i];
-
-		if (!needs_room(e))
-			continue;
-		if (!owners_reserve(v->pins->owners, v->owner, 1, &room, err))
-			return false;
-		if (room == OWNERS_ROOM)
-			v->room++;
-		else
-			verb_settle(e, PINS_QUOTA,
-				    "quota exceeded; remove some pins or ask for a higher quota");
 	}
 	return true;
 }
@@ -333,6 +264,20 @@ static void begin_change(struct verb_call *v, struct change *change, struct pin_
 	};
 }
 
+static bool decide_only(struct change *changes, size_t n, struct err *err)
+{
+	for (struct change *change = changes; change < changes + n; change++) {
+		struct verb_call *v = change->verb;
+		struct cid_change unused;
+		struct cid_view view;
+
+		if (!store_view(change->store, change->group.cid, v->mem, &view, err) ||
+		    !pin_fold_decide(&change->group, &view, v->now_us, v->mem, &unused, err))
+			return false;
+	}
+	return true;
+}
+
 bool verb_change_items(struct verb_call *v, struct pin_item **items, size_t n, struct err *err)
 {
 	struct change *changes = arena_new_array(v->mem, struct change, n);
@@ -353,6 +298,8 @@ bool verb_change_items(struct verb_call *v, struct pin_item **items, size_t n, s
 		}
 		changes[n_cids - 1].group.n++;
 	}
+	if (v->call->dry_run)
+		return decide_only(changes, n_cids, err);
 	ok = store_change_waking(v->pins->options.store, cids, ctxs, n_cids, &wake, decide, v->mem,
 				 err);
 	if (v->carries_record)
@@ -434,7 +381,7 @@ static void give_up(struct verb_call *v)
 {
 	struct err ignored = { 0 };
 
-	owners_settle(v->pins->owners, v->call->owner, v->room, 0);
+	owners_settle(v->pins->owners, v->call->owner, v->gate.reserved, 0);
 	for (size_t i = 0; i < v->n && !v->begun && !v->unsure; i++) {
 		struct entry *e = &v->entries[i];
 
@@ -550,7 +497,15 @@ bool verb_finish(struct verb_call *v, bool ok, uint64_t *mark, struct err *err)
 			err->code = ERR_TIMEOUT;
 		return false;
 	}
-	owners_settle(v->pins->owners, v->call->owner, v->room, came(v));
+	if (v->call->dry_run) {
+		if (v->call->reservation)
+			v->call->reservation->pins += v->gate.reserved;
+		else
+			give_up(v);
+		*mark = 0;
+		return true;
+	}
+	owners_settle(v->pins->owners, v->call->owner, v->gate.reserved, came(v));
 	for (size_t i = 0; i < v->n; i++) {
 		if (v->entries[i].claimed)
 			finish_op(v, &v->entries[i]);

@@ -5,16 +5,15 @@
  *	verb_check_ask              an entry that is refused is settled, and the steps after it
  *	                            leave it alone
  *	verb_new_id, verb_claim     the request's id, the idempotency key
- *	verb_check_enabled, _denied is it allowed?  Not asked of what was done or made before
- *	verb_reserve  room in the owner's quota
+ *	verb_admit    the gate; not asked about what was done or made before
  *	verb_change   store_change()
  *	verb_finish   idempotency rows, quota, mark, hints; also after a fault
  */
 #pragma once
 
-#include "service/deny.h"
 #include "service/op_log.h"
 #include "service/owners.h"
+#include "service/pins/gate.h"
 #include "service/pins/pin_fold.h"
 
 struct pins {
@@ -46,10 +45,9 @@ struct verb_call {
 	size_t n;
 	bool begun;  /* a change was made */
 	bool unsure; /* a change failed and may have been made in part */
-	size_t room; /* pins reserved of the quota */
 	struct bus_msg *hints;
 	size_t n_hints;
-	struct deny_batch deny;
+	struct gate gate;
 	bool may_carry_record; /* the verb is one change that creates requests */
 	bool carries_record;   /* the guard's record is in the write of the change */
 };
@@ -62,17 +60,12 @@ bool verb_begin(struct verb_call *v, struct pins *pins, const struct pins_call *
 		struct pins_result *results, size_t n, struct arena *mem,
 		struct err *err) MUST_CHECK;
 
-/* Is the owner allowed to change anything?  Not asked by verbs that leave less work.  What a call
- * before may have changed under the same key is refused only if it has not. */
-void verb_check_enabled(struct verb_call *v, struct entry *e);
 /* Takes `ask` over if it is sound. */
 void verb_check_ask(struct verb_call *v, struct entry *e, const struct pin_ask *ask, bool creating);
-bool verb_check_denied(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
-/* Refuses a new request of an owner who is restricted for debt. */
-bool verb_check_debt(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
+/* Refuses the entry unless the gate allows the operation. */
+bool verb_admit(struct verb_call *v, struct entry *e, enum gate_operation operation,
+		struct err *err) MUST_CHECK;
 
-/* Asks the call's guard about the pin as it would be, and about a pin that would end. */
-bool verb_check_policy(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
 /* Adds the guard's record to the decided change of a single new request, if the store can write
  * both at once.  This saves a write. */
 bool verb_carry_record(struct verb_call *v, struct cid_change *change, struct err *err) MUST_CHECK;
@@ -84,14 +77,8 @@ bool verb_claim(struct verb_call *v, struct entry *e, struct err *err) MUST_CHEC
 /* A new id for an entry that makes a request, and verb_claim(): a take-over gets the id that
  * was claimed first, and `made` tells whether that request is there. */
 bool verb_new_id(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
-/* Finds the CIDs of the requests that entries are about; leaves them empty where there is none.
- * Checks the policy for the others. */
+/* Finds the CIDs of the requests that entries are about; leaves them empty where there is none. */
 bool verb_locate(struct verb_call *v, struct err *err) MUST_CHECK;
-
-/* Room for `pins` more, or all entries that need any are refused. */
-bool verb_reserve(struct verb_call *v, size_t pins, struct err *err) MUST_CHECK;
-/* Room for one more per entry that needs it, for as many as there is. */
-bool verb_reserve_batch(struct verb_call *v, struct err *err) MUST_CHECK;
 
 /* The change for all entries that are not settled; their results follow. */
 bool verb_change(struct verb_call *v, struct err *err) MUST_CHECK;

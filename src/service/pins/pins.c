@@ -70,16 +70,39 @@ bool pins_set_owner(struct pins *pins, const struct owner_row *expected,
 /* ---- the verbs -------------------------------------------------------------------------- */
 
 /* The key comes first: what was done under it stays done, whatever is forbidden since. */
-static bool prepare_create(struct verb_call *v, struct entry *e, struct err *err)
+static bool prepare_create(struct verb_call *v, struct entry *e, enum gate_operation operation,
+			   struct err *err)
 {
 	e->item.verb = VERB_CREATE;
-	if (!verb_new_id(v, e, err))
+	return verb_new_id(v, e, err) && verb_admit(v, e, operation, err);
+}
+
+bool pins_check_create(struct pins *pins, const struct pins_call *call, const struct pin_ask *ask,
+		       struct arena *mem, struct pins_result *result, struct pins_prospect *out,
+		       struct err *err)
+{
+	struct gate_request request = { GATE_CREATE };
+	struct verb_call v;
+	bool ok;
+
+	if (!verb_begin(&v, pins, call, result, 1, mem, err))
 		return false;
-	if (e->made)
-		return true;
-	verb_check_enabled(v, e);
-	return verb_check_debt(v, e, err) && verb_check_denied(v, e, err) &&
-	       verb_check_policy(v, e, err);
+	verb_check_ask(&v, v.entries, ask, false);
+	ok = verb_admit(&v, v.entries, GATE_CREATE, err);
+	owners_settle(pins->owners, call->owner, v.gate.reserved, 0);
+	if (!ok || v.entries->settled)
+		return ok;
+	request.ask = &v.entries->item.ask;
+	request.asked_at = v.now_us;
+	return gate_settings(&v.gate, &request, &out->settings, err) &&
+	       gate_bytes_left(&v.gate, &out->bytes_left, err);
+}
+
+void pins_release(struct pins *pins, struct slice owner, struct pins_reservation *reservation)
+{
+	if (reservation->pins > 0)
+		owners_settle(pins->owners, owner, reservation->pins, 0);
+	reservation->pins = 0;
 }
 
 bool pins_create(struct pins *pins, const struct pins_call *call, const struct pin_ask *asks,
@@ -93,10 +116,10 @@ bool pins_create(struct pins *pins, const struct pins_call *call, const struct p
 		return false;
 	for (size_t i = 0; i < n && ok; i++) {
 		verb_check_ask(&v, &v.entries[i], &asks[i], true);
-		ok = prepare_create(&v, &v.entries[i], err);
+		ok = prepare_create(&v, &v.entries[i], GATE_CREATE, err);
 	}
 	v.may_carry_record = true;
-	ok = ok && verb_reserve_batch(&v, err) && verb_change(&v, err);
+	ok = ok && verb_change(&v, err);
 	return verb_finish(&v, ok, mark, err);
 }
 
@@ -169,7 +192,7 @@ bool pins_replace(struct pins *pins, const struct pins_call *call, struct ulid o
 	verb_check_ask(&v, e, ask, true);
 	ok = store_find(pins->options.store, call->owner, old, mem, &row, err);
 	e->row = row;
-	ok = ok && prepare_create(&v, e, err) && verb_reserve(&v, 0, err);
+	ok = ok && prepare_create(&v, e, GATE_REPLACE, err);
 	if (ok && !e->settled && !row)
 		ok = replaced_before(&v, e, err);
 	else
@@ -183,11 +206,7 @@ static bool prepare(struct verb_call *v, struct entry *e, enum pin_verb verb, st
 {
 	e->item.verb = verb;
 	e->item.id = e->about = id;
-	if (!verb_claim(v, e, err))
-		return false;
-	if (verb != VERB_REMOVE)
-		verb_check_enabled(v, e);
-	return verb_claim_revision(v, e, err);
+	return verb_claim(v, e, err) && verb_claim_revision(v, e, err);
 }
 
 /* A verb on one live request. */
@@ -205,10 +224,9 @@ static bool change_one(struct pins *pins, const struct pins_call *call, enum pin
 	e = &v.entries[0];
 	verb_check_ask(&v, e, ask, false);
 	e->item.if_rev = if_rev;
-	ok = prepare(&v, e, verb, id, err) && verb_locate(&v, err);
-	if (ok && verb == VERB_RETRY && e->item.cid.len > 0) /* else there is no such request */
-		ok = verb_check_denied(&v, e, err);
-	ok = ok && verb_change(&v, err);
+	ok = prepare(&v, e, verb, id, err) && verb_locate(&v, err) &&
+	     verb_admit(&v, e, verb == VERB_RETRY ? GATE_RETRY : GATE_REVISE, err) &&
+	     verb_change(&v, err);
 	return verb_finish(&v, ok, mark, err);
 }
 
@@ -239,6 +257,7 @@ bool pins_remove(struct pins *pins, const struct pins_call *call, const struct p
 	for (size_t i = 0; i < n && ok; i++) {
 		struct entry *e = &v.entries[i];
 
+		ok = verb_admit(&v, e, GATE_REMOVE, err);
 		/* Begun before and not there: gone is what was asked for. */
 		if (!e->settled && e->item.again && e->item.cid.len == 0)
 			verb_settle(e, PINS_DONE, "");

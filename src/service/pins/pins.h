@@ -12,8 +12,7 @@
  *	claim     the idempotency key, if there is one (op_log.h): what was done under it stays
  *	          done, a pin also if who made it died before he could say so; only what is new
  *	          is judged by what follows
- *	allow     is the owner enabled, the deny list, the caller's policy, quotas, the owner's
- *	          bounds
+ *	allow     the guards of gate.h, and the owner's bounds
  *	change    store_change(): the facts, and a wake row due in a minute
  *	finish    the result goes to the idempotency row and the audit log
  * The caller gets the mark to wait for (store_when_durable()) before it tells anybody.
@@ -157,9 +156,10 @@ struct pins_guard { /* how an API authorises and audits each pin; NULL functions
 	void (*commit)(void *ctx, bool written);
 };
 
-/* What policies see of a pin with this revision at that time. */
-struct pin_attributes pins_attributes(struct slice cid, const struct fact *revision,
-				      int64_t now_us);
+/* Room in an owner's pin quota, held between a dry run and the call that follows it. */
+struct pins_reservation {
+	size_t pins;
+};
 
 struct pins_call {
 	struct slice owner;  /* as authenticated */
@@ -167,6 +167,10 @@ struct pins_call {
 	pins_encode *encode; /* NULL: a repetition gets the request_id alone */
 	void *encode_ctx;
 	struct pins_guard guard;
+	/* Decides as usual, but writes, records and announces nothing.  It takes no idempotency key. */
+	bool dry_run;
+	/* A dry run leaves here what it reserves, and a real call uses that first.  May be NULL. */
+	struct pins_reservation *reservation;
 };
 
 /*
@@ -207,6 +211,20 @@ bool pins_remove(struct pins *pins, const struct pins_call *call, const struct p
 bool pins_retry(struct pins *pins, const struct pins_call *call, const struct pin_target *target,
 		struct arena *mem, struct pins_result *result, uint64_t *mark,
 		struct err *err) MUST_CHECK;
+
+struct pins_prospect {
+	struct fact settings; /* of the pin, with the owner's defaults */
+	uint64_t bytes_left;  /* in the owner's quota; UINT64_MAX: it has none */
+};
+
+/* Checks a create whose CID is not known yet, and changes nothing.  *out is set if the outcome is
+ * PINS_DONE. */
+bool pins_check_create(struct pins *pins, const struct pins_call *call, const struct pin_ask *ask,
+		       struct arena *mem, struct pins_result *result, struct pins_prospect *out,
+		       struct err *err) MUST_CHECK;
+
+/* Gives back what no call has used of a reservation. */
+void pins_release(struct pins *pins, struct slice owner, struct pins_reservation *reservation);
 
 /* ---- owners ---------------------------------------------------------------------------- */
 

@@ -3,6 +3,7 @@
 #include "role/api/settings.h"
 #include "role/api/v1/v1_members.h"
 #include "service/access/second_factor.h"
+#include "service/pins/gate.h"
 #include "service/pins/pin_ask.h"
 
 #define MEMBERSHIPS_SHOWN 1000
@@ -66,7 +67,7 @@ static bool read_pin(struct call *c, const json_t *json, struct pin_attributes *
 	    !pin_ask_apply(&checked, NULL, owner, defaults->rf_min, defaults->rf_max, now, now,
 			   &revision, err))
 		return false;
-	*out = pins_attributes(has_cid ? checked.cid : (struct slice){ 0 }, &revision, now);
+	*out = gate_attributes(has_cid ? checked.cid : (struct slice){ 0 }, &revision, now);
 	return true;
 }
 

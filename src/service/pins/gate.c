@@ -1,0 +1,214 @@
+#include "service/pins/gate.h"
+
+#include <assert.h>
+
+#include "service/pins/pin_ask.h"
+
+enum guard { /* in the order in which they are applied */
+	     ENABLED = 1 << 0,
+	     NO_DEBT = 1 << 1,
+	     NOT_DENIED = 1 << 2,
+	     MAY_DELETE = 1 << 3,
+	     MAY_WRITE = 1 << 4,
+	     IN_QUOTA = 1 << 5,
+};
+
+/* Only a policy blocks a removal, so an owner can always lower its usage and its bill. */
+static const unsigned guards_of[GATE_OPERATIONS] = {
+	[GATE_CREATE] = ENABLED | NO_DEBT | NOT_DENIED | MAY_WRITE | IN_QUOTA,
+	[GATE_REPLACE] = ENABLED | NO_DEBT | NOT_DENIED | MAY_DELETE | MAY_WRITE | IN_QUOTA,
+	[GATE_REVISE] = ENABLED | MAY_WRITE,
+	[GATE_RETRY] = ENABLED | NOT_DENIED | MAY_WRITE,
+	[GATE_REMOVE] = MAY_DELETE,
+	[GATE_IMPORT] = NOT_DENIED,
+};
+
+typedef bool guard_fn(struct gate *gate, const struct gate_request *request,
+		      struct gate_verdict *out, struct err *err);
+
+static bool refuse(struct gate_verdict *out, enum pins_outcome outcome, const char *why)
+{
+	*out = (struct gate_verdict){ outcome, why };
+	return true;
+}
+
+static bool check_enabled(struct gate *gate, const struct gate_request *request UNUSED,
+			  struct gate_verdict *out, struct err *err UNUSED)
+{
+	return !gate->owner->disabled ||
+	       refuse(out, PINS_DISABLED, "this owner is disabled and cannot change pins");
+}
+
+static bool check_debt(struct gate *gate, const struct gate_request *request UNUSED,
+		       struct gate_verdict *out, struct err *err)
+{
+	const struct pins_options *o = gate->options;
+	bool in_debt = false;
+
+	if (o->in_debt && !o->in_debt(o->in_debt_ctx, gate->call->owner, &in_debt, err))
+		return false;
+	return !in_debt ||
+	       refuse(out, PINS_QUOTA,
+		      "this owner has an overdue invoice and cannot add pins until it is paid");
+}
+
+static bool check_deny_list(struct gate *gate, const struct gate_request *request,
+			    struct gate_verdict *out, struct err *err)
+{
+	const struct deny *deny;
+	struct cid cid;
+
+	if (request->cid.len == 0)
+		return true;
+	if (!cid_decode(request->cid, &cid, err) ||
+	    !deny_find_in(gate->store, &gate->deny, &cid, gate->mem, &deny, err))
+		return false;
+	return !deny || refuse(out, PINS_DENIED,
+			       arena_printf(gate->mem, "this content is on the deny list%s%.*s",
+					    deny->reason.len ? ": " : "", SLICE_FMT(deny->reason)));
+}
+
+static struct fact settings_of(const struct owner_pin *row)
+{
+	return (struct fact){
+		.kind = FACT_REVISION,
+		.name = row->name,
+		.meta = row->meta,
+		.tags = row->tags,
+		.zones = row->zones,
+		.peer_tags = row->peer_tags,
+		.rf_min = row->rf_min,
+		.rf_max = row->rf_max,
+		.priority = row->priority,
+		.expires_at = row->expires_at,
+	};
+}
+
+static bool makes_request(const struct gate_request *request)
+{
+	return request->operation == GATE_CREATE || request->operation == GATE_REPLACE;
+}
+
+bool gate_settings(const struct gate *gate, const struct gate_request *request, struct fact *out,
+		   struct err *err)
+{
+	const struct fact old = request->old ? settings_of(request->old) : (struct fact){ 0 };
+
+	*out = old;
+	return request->operation == GATE_RETRY ||
+	       pin_ask_apply(request->ask, makes_request(request) ? NULL : &old, gate->owner,
+			     gate->options->rf_min, gate->options->rf_max, request->asked_at,
+			     gate->now_us, out, err);
+}
+
+struct pin_attributes gate_attributes(struct slice cid, const struct fact *settings, int64_t now_us)
+{
+	return (struct pin_attributes){
+		.cid = cid,
+		.name = settings->name,
+		.tags = settings->tags,
+		.zones = settings->zones,
+		.replicas = settings->rf_max == REPLICAS_EVERYWHERE ? POLICY_UNLIMITED
+								    : settings->rf_max,
+		.ttl_us = settings->expires_at ? settings->expires_at - now_us : POLICY_UNLIMITED,
+		.priority = settings->priority,
+	};
+}
+
+static bool ask_policy(struct gate *gate, enum action action, struct slice cid,
+		       const struct fact *settings, struct gate_verdict *out, struct err *err)
+{
+	const struct pins_guard *caller = &gate->call->guard;
+	const struct pin_attributes pin = gate_attributes(cid, settings, gate->now_us);
+	const char *denied;
+
+	if (!caller->permit(caller->ctx, action, &pin, gate->mem, &denied, err))
+		return false;
+	return !denied || refuse(out, PINS_FORBIDDEN, denied);
+}
+
+static bool check_may_delete(struct gate *gate, const struct gate_request *request,
+			     struct gate_verdict *out, struct err *err)
+{
+	struct fact old;
+
+	if (!gate->call->guard.permit || !request->old)
+		return true;
+	old = settings_of(request->old);
+	return ask_policy(gate, ACTION_PINS_DELETE, request->old->cid, &old, out, err);
+}
+
+static bool check_may_write(struct gate *gate, const struct gate_request *request,
+			    struct gate_verdict *out, struct err *err)
+{
+	struct fact next;
+	struct err why;
+
+	if (!gate->call->guard.permit || (!makes_request(request) && !request->old))
+		return true;
+	if (!gate_settings(gate, request, &next, &why))
+		return refuse(out, PINS_INVALID, arena_printf(gate->mem, "%s", why.text));
+	return ask_policy(gate, ACTION_PINS_WRITE, request->cid, &next, out, err);
+}
+
+/* A replacement needs no further pin, and neither does a create that has a reservation. */
+static bool check_quota(struct gate *gate, const struct gate_request *request,
+			struct gate_verdict *out, struct err *err)
+{
+	struct pins_reservation *held = gate->call->reservation;
+	size_t wanted = request->operation == GATE_CREATE;
+	size_t taken = held && held->pins > 0 ? wanted : 0;
+	enum owners_room room;
+
+	if (!owners_reserve(gate->owners, gate->owner, wanted - taken, &room, err))
+		return false;
+	if (room == OWNERS_NO_PINS)
+		return refuse(out, PINS_QUOTA,
+			      "pin quota exceeded; remove some pins or ask for a higher quota");
+	if (room == OWNERS_NO_BYTES)
+		return refuse(out, PINS_QUOTA,
+			      "storage quota exceeded; remove some pins or ask for a higher quota");
+	if (taken)
+		held->pins--;
+	gate->reserved += wanted;
+	return true;
+}
+
+bool gate_check(struct gate *gate, const struct gate_request *request, struct gate_verdict *out,
+		struct err *err)
+{
+	/* The quota comes last, because it reserves. */
+	static const struct {
+		enum guard guard;
+		guard_fn *check;
+	} checks[] = {
+		{ ENABLED, check_enabled },      { NO_DEBT, check_debt },
+		{ NOT_DENIED, check_deny_list }, { MAY_DELETE, check_may_delete },
+		{ MAY_WRITE, check_may_write },  { IN_QUOTA, check_quota },
+	};
+	const unsigned guards = guards_of[request->operation];
+
+	*out = (struct gate_verdict){ PINS_DONE, "" };
+	for (size_t i = 0; i < ARRAY_LEN(checks) && out->outcome == PINS_DONE; i++) {
+		if (!(guards & checks[i].guard))
+			continue;
+		assert(gate->call || checks[i].guard == NOT_DENIED);
+		if (!checks[i].check(gate, request, out, err))
+			return false;
+	}
+	return true;
+}
+
+bool gate_bytes_left(const struct gate *gate, uint64_t *out, struct err *err)
+{
+	uint64_t max = owners_bounds(gate->owners, gate->owner).max_bytes;
+	struct owner_usage usage;
+
+	*out = UINT64_MAX;
+	if (max == 0)
+		return true;
+	if (!store_usage(gate->store, gate->call->owner, &usage, err))
+		return false;
+	*out = usage.bytes < max ? max - usage.bytes : 0;
+	return true;
+}

@@ -1,0 +1,69 @@
+/*
+ * gate.h -- decides whether an operation on a pin is allowed (rule R12).
+ *
+ * Every API, uploads, migration and debt collection ask here before they change anything.  The table
+ * in gate.c says which guards apply to each operation.  Expiry is no operation of a caller: the
+ * reconcile pass ends the request, and no guard applies.
+ *
+ * A gate serves one call of one owner, on one thread.  It is a value that needs no cleanup, apart
+ * from the quota that it has reserved.
+ */
+#pragma once
+
+#include "service/deny.h"
+#include "service/pins/pins.h"
+
+enum gate_operation {
+	GATE_CREATE,
+	GATE_REPLACE,
+	GATE_REVISE,
+	GATE_RETRY,
+	GATE_REMOVE,
+	GATE_IMPORT, /* by `pinfold migrate` */
+	GATE_OPERATIONS
+};
+
+struct gate {
+	struct store *store;
+	struct arena *mem;
+
+	/* GATE_IMPORT needs none of these. */
+	const struct pins_options *options;
+	struct owners *owners;
+	const struct pins_call *call;
+	const struct owner_row *owner;
+	int64_t now_us;
+
+	size_t reserved; /* pins of the owner's quota; the caller passes them to owners_settle() */
+	struct deny_batch deny;
+};
+
+struct gate_request {
+	enum gate_operation operation;
+	struct slice cid; /* empty: an upload has not arrived, or there is no such pin */
+	const struct owner_pin
+		*old;              /* the pin that is changed, replaced or removed, if it exists */
+	const struct pin_ask *ask; /* checked; for a create, a replace and a revise */
+	int64_t asked_at;          /* wall; what a ttl counts from */
+};
+
+struct gate_verdict {
+	enum pins_outcome outcome; /* PINS_DONE: allowed */
+	const char *why;
+};
+
+/* Applies the operation's guards until one refuses.  An allowed create reserves one pin. */
+bool gate_check(struct gate *gate, const struct gate_request *request, struct gate_verdict *out,
+		struct err *err) MUST_CHECK;
+
+/* The settings that the pin would have after the operation, with the owner's defaults.
+ * ERR_INVALID if the owner's bounds do not allow them. */
+bool gate_settings(const struct gate *gate, const struct gate_request *request, struct fact *out,
+		   struct err *err) MUST_CHECK;
+
+/* What policies see of a pin with these settings at that time. */
+struct pin_attributes gate_attributes(struct slice cid, const struct fact *settings,
+				      int64_t now_us);
+
+/* What is left of the owner's storage quota; UINT64_MAX if it has none. */
+bool gate_bytes_left(const struct gate *gate, uint64_t *out, struct err *err) MUST_CHECK;
