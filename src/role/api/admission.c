@@ -4,19 +4,14 @@
 
 #define SIGN_INS_PER_S 20 /* from one address */
 
-static void header(struct call *c, const char *name, const char *value)
-{
-	http_response_header(c->res, name, slice_str(value));
-}
-
 static void rate_headers(struct call *c, const struct rate_answer *rate)
 {
 	int64_t reset = clock_wall_us(c->api->options.clock) + rate->full_us;
 
-	header(c, "X-RateLimit-Limit", arena_printf(c->mem, "%u", rate->limit));
-	header(c, "X-RateLimit-Remaining", arena_printf(c->mem, "%u", rate->remaining));
-	header(c, "X-RateLimit-Reset",
-	       arena_printf(c->mem, "%lld", (long long)((reset + US_PER_S - 1) / US_PER_S)));
+	reply_header(c, "X-RateLimit-Limit", arena_printf(c->mem, "%u", rate->limit));
+	reply_header(c, "X-RateLimit-Remaining", arena_printf(c->mem, "%u", rate->remaining));
+	reply_header(c, "X-RateLimit-Reset",
+		     arena_printf(c->mem, "%lld", (long long)((reset + US_PER_S - 1) / US_PER_S)));
 }
 
 /* By the key's own owner: acting for others does not help. */
@@ -38,9 +33,9 @@ static bool within_rate(struct call *c, bool *within, struct err *err)
 	rate_headers(c, &rate);
 	if (!*within) {
 		reply_error(c, API_RATE, "");
-		header(c, "Retry-After",
-		       arena_printf(c->mem, "%lld",
-				    (long long)((rate.retry_us + US_PER_S - 1) / US_PER_S)));
+		reply_header(c, "Retry-After",
+			     arena_printf(c->mem, "%lld",
+					  (long long)((rate.retry_us + US_PER_S - 1) / US_PER_S)));
 	}
 	return true;
 }
@@ -54,7 +49,7 @@ static bool admit_sign_in(struct call *c)
 		      &rate))
 		return true;
 	reply_error(c, API_RATE, "too many sign-in requests from this address");
-	header(c, "Retry-After", "1");
+	reply_header(c, "Retry-After", "1");
 	return false;
 }
 

@@ -90,6 +90,8 @@ const struct route *api_routes(size_t *n);
 
 /* ---- replies; each returns true, so that a handler can end with it ---------------------- */
 
+void reply_header(struct call *c, const char *name, const char *value);
+
 bool reply_error(struct call *c, enum api_error error, const char *detail);
 /* 404: there is no `what` of the name that the path has; /pins says it in the standard's words. */
 bool reply_missing(struct call *c, const char *what);
