@@ -49,6 +49,7 @@ fuzz_targets = {
   'dnsaddr': role,
   'duration': model,
   'multiaddr': model,
+  'kubo_exchange': kubo,
   'kubo_http': kubo,
   'kubo_reply': kubo,
   'bus_json': bus,
