@@ -3,9 +3,9 @@
 #include <unistd.h>
 
 #include "base/loopback.h"
+#include "base/percent.h"
 #include "cli/client.h"
 #include "cli/table.h"
-#include "kubo/exchange.h"
 #include "service/access/discovery.h"
 
 #define INTERVAL_S     5
@@ -13,7 +13,8 @@
 
 static const char *field(const char *name, const char *value, struct arena *mem)
 {
-	return *value ? arena_printf(mem, "&%s=%s", name, kubo_escape(slice_str(value), mem)) : "";
+	return *value ? arena_printf(mem, "&%s=%s", name, percent_encode(slice_str(value), mem))
+		      : "";
 }
 
 /* `fields` starts with "&".  OAuth errors come back as JSON, whatever the status. */

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "kubo/exchange.h"
+#include "base/percent.h"
 
 static bool cannot_read(const char *path, struct err *err)
 {
@@ -42,7 +42,7 @@ static bool add_child(struct upload_form *form, const char *dir, const char *dir
 		return cannot_read(path, err);
 	return add_entry(form, path,
 			 arena_printf(mem, "%s%%2F%s", dir_name,
-				      kubo_escape(slice_str(child), mem)),
+				      percent_encode(slice_str(child), mem)),
 			 &st, err);
 }
 
@@ -114,6 +114,6 @@ bool upload_form_add(struct upload_form *form, const char *path, struct err *err
 		return cannot_read(path, err);
 	if (!*name || !strcmp(name, ".") || !strcmp(name, ".."))
 		name = strrchr(real, '/') + 1;
-	return add_entry(form, path, kubo_escape(slice_str(*name ? name : "root"), form->mem), &st,
-			 err);
+	return add_entry(form, path, percent_encode(slice_str(*name ? name : "root"), form->mem),
+			 &st, err);
 }

@@ -1,56 +1,52 @@
 /*
- * exchange.h -- one blocking call to Kubo's RPC API, with an optional streamed request body.
+ * exchange.h -- streams calls to one Kubo node over HTTP, in both directions.
  *
- * For API handlers.  The worker uses the asynchronous client in kubo.h.  Kubo's own errors are
- * ERR_INVALID with its message; a node that does not answer is ERR_UNAVAILABLE.
+ * Handlers use nodes/nodes.h, which also reaches the nodes of remote workers, and the worker uses the
+ * asynchronous client of kubo.h.  A connection and its exchanges belong to one thread at a time.
  */
 #pragma once
 
-#include <jansson.h>
-#include <stdatomic.h>
-
-#include "base/arena.h"
-#include "base/slice.h"
+#include "base/buf.h"
 #include "kubo/kubo.h"
 
-/* Receives each JSON object of the reply.  The object is valid during the call. */
-typedef void kubo_object_fn(void *ctx, const json_t *object);
+#define KUBO_PIECE_BYTES ((size_t)128 << 10) /* the node is not read while this much waits */
 
 struct kubo_request {
-	const struct kubo_node *node;
 	const char *command;      /* with its query, escaped: "pin/ls?arg=..." */
 	const char *content_type; /* of the body; NULL: there is none */
-	int64_t idle_us;          /* fail after this long without any byte in either direction */
-	kubo_object_fn *each;     /* may be NULL */
-	void *ctx;
-	const atomic_bool *cancel; /* ends a direct call within a second; may be NULL */
+	int64_t idle_us;          /* fail if the node moves no byte for this long */
 };
 
-/* Carries exchanges to a node that only another process reaches.  The functions mirror those below. */
-struct kubo_relay {
-	void *(*open)(struct kubo_relay *relay, const struct kubo_request *request);
-	bool (*write)(void *call, struct slice bytes, bool last, struct err *err);
-	void (*free)(void *call);
+/*
+ * One step of a call.  It ends when the call is done, when `body` was taken and is not the last part,
+ * when about KUBO_PIECE_BYTES of the reply were read, or after `wait_us`, and it may end earlier.
+ * An error of the command is ERR_INVALID with Kubo's message, and any other failure is
+ * ERR_UNAVAILABLE.  What was read before a failure is still appended.
+ */
+struct kubo_step {
+	struct slice
+		body; /* the next part; afterwards, what was not taken and must be passed again */
+	bool last;    /* the body ends with it; always so without a body */
+	int64_t wait_us;
+	struct buf *reply; /* gets the next bytes */
+	bool done;         /* set when the whole reply was read */
 };
 
+struct kubo_connection;
 struct kubo_exchange;
 
-/* Copies what it needs of `request`.  Nothing is sent before the first write or the finish. */
-bool kubo_exchange_open(const struct kubo_request *request, struct kubo_exchange **out,
+/* Does not connect yet.  ERR_INVALID for a bad URL or secret. */
+bool kubo_connection_new(const struct kubo_node *node, struct kubo_connection **out,
+			 struct err *err) MUST_CHECK;
+void kubo_connection_free(struct kubo_connection *c); /* after its exchanges; NULL is fine */
+DEFINE_CLEANUP(struct kubo_connection, kubo_connection_free)
+
+/* Copies `request`.  A step of any exchange of the connection also advances the others. */
+struct kubo_exchange *kubo_exchange_open(struct kubo_connection *c,
+					 const struct kubo_request *request);
+
+bool kubo_exchange_step(struct kubo_exchange *x, struct kubo_step *step,
 			struct err *err) MUST_CHECK;
 
-/* Sends part of the body, and returns when libcurl has taken all of it. */
-bool kubo_exchange_write(struct kubo_exchange *x, struct slice bytes, struct err *err) MUST_CHECK;
-
-/* Ends the body and reads the rest of the reply. */
-bool kubo_exchange_finish(struct kubo_exchange *x, struct err *err) MUST_CHECK;
-
-/* Aborts a call that has not finished.  NULL is allowed. */
+/* Aborts a call that is not done.  NULL is fine. */
 void kubo_exchange_free(struct kubo_exchange *x);
-DEFINE_CLEANUP(struct kubo_exchange, kubo_exchange_free)
-
-/* A whole call without a body. */
-bool kubo_exchange_call(const struct kubo_request *request, struct err *err) MUST_CHECK;
-
-/* `text` escaped for a query string. */
-const char *kubo_escape(struct slice text, struct arena *mem);

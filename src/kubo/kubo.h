@@ -43,7 +43,6 @@
 #define KUBO_ADDRS_MAX 64   /* addresses kept of one KUBO_ID */
 
 struct kubo;
-struct kubo_relay;
 struct tracer;
 
 enum kubo_kind {
@@ -165,7 +164,6 @@ struct kubo_node {
 	const char *secret;       /* bearer token, or "user:password"; NULL without auth */
 	const char *ca_file;      /* https: trust these certificates; NULL: the system's */
 	unsigned max_connections; /* calls running at once, the rest wait but KUBO_ID; 0: 32 */
-	struct kubo_relay *relay; /* for exchange.h alone: reaches the node instead of `url` */
 };
 
 void kubo_free(struct kubo *kubo); /* NULL is fine; running operations end without a result */

@@ -1,4 +1,4 @@
-remote_needs = [role, grpc, crypto]
+remote_needs = [role, nodes, grpc, crypto]
 remote = declare_dependency(
   link_with: static_library('remote',
     'agent/agent.c',
@@ -10,7 +10,7 @@ remote = declare_dependency(
     'hub/member_service.c',
     'hub/mesh.c',
     'hub/orders.c',
-    'hub/remote_kubo.c',
+    'hub/remote_nodes.c',
     'hub/worker_calls.c',
     'hub/worker_service.c',
     'outbox.c',

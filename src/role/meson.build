@@ -54,4 +54,3 @@ test('role/worker/resolve', executable('worker_resolve_test', 'worker/resolve_te
 
 subdir('auth')
 subdir('billing')
-subdir('api')

@@ -1,78 +1,9 @@
-/* What the API asks about Kubo nodes, of this process's worker or else of a remote one. */
+/* This process's own worker, and the nodes that the API reaches. */
 #include "kubo/kubo_curl.h"
-#include "remote/hub/orders.h"
+#include "nodes/local.h"
+#include "remote/hub/remote_nodes.h"
 #include "server/added_nodes.h"
 #include "server/process.h"
-
-/* A node that is down here may be up for a remote worker. */
-static bool is_remote(const struct server *s, uint32_t peer_no)
-{
-	struct worker_node local, remote;
-
-	return !s->worker || !worker_node_of(s->worker, peer_no, &local) ||
-	       (local.state != NODE_UP && fleet_node(hub_fleet(s->hub), peer_no, &remote));
-}
-
-static bool order_verify(void *server, uint32_t peer_no)
-{
-	struct server *s = server;
-
-	return is_remote(s, peer_no) ? hub_order_verify(s->hub, peer_no)
-				     : worker_order_verify(s->worker, peer_no);
-}
-
-static enum worker_gc order_gc(void *server, uint32_t peer_no)
-{
-	struct server *s = server;
-
-	return is_remote(s, peer_no) ? hub_order_gc(s->hub, peer_no)
-				     : worker_order_gc(s->worker, peer_no);
-}
-
-static bool node_of(void *server, uint32_t peer_no, struct worker_node *out)
-{
-	struct server *s = server;
-
-	return is_remote(s, peer_no) ? fleet_node(hub_fleet(s->hub), peer_no, out)
-				     : worker_node_of(s->worker, peer_no, out);
-}
-
-static bool node_at(void *server, unsigned i, struct worker_node *out)
-{
-	struct server *s = server;
-	unsigned n_local = s->worker ? worker_node_count(s->worker) : 0;
-	bool here;
-
-	return i < n_local ? worker_node_at(s->worker, i, out)
-			   : fleet_node_at(hub_fleet(s->hub), i - n_local, out, &here);
-}
-
-static bool progress(void *server, uint32_t peer_no, struct slice cid, struct kubo_progress *out)
-{
-	struct server *s = server;
-
-	return is_remote(s, peer_no) ? fleet_progress(hub_fleet(s->hub), peer_no, cid, out)
-				     : worker_progress(s->worker, peer_no, cid, out);
-}
-
-static bool lend_node(void *server, uint32_t peer_no, struct worker_loan *out)
-{
-	struct server *s = server;
-
-	return is_remote(s, peer_no) ? hub_lend(s->hub, peer_no, out)
-				     : worker_lend(s->worker, peer_no, out);
-}
-
-static bool make_client(void *server, uint32_t peer_no, struct kubo **out, struct err *err)
-{
-	struct server *s = server;
-	bool remote = is_remote(s, peer_no);
-	struct kubo_node node;
-
-	*out = remote ? hub_kubo(s->hub, peer_no) : NULL;
-	return remote || !worker_kubo_of(s->worker, peer_no, &node) ||
-	       node_client_new(&s->clock, &node, out, err);
-}
 
 /* ---- nodes that are added at run time ---- */
 
@@ -220,13 +151,9 @@ bool nodes_make_worker(struct server *s, struct err *err)
 
 void nodes_offer(const struct server *s, struct api_options *api)
 {
-	api->orders.collect = order_gc;
-	api->orders.verify = order_verify;
-	api->orders.node = node_of;
-	api->orders.node_at = node_at;
-	api->orders.progress = progress;
-	api->orders.kubo = make_client;
-	api->orders.lend = lend_node;
+	struct nodes *remote = hub_nodes(s->hub, s->mem);
+
+	api->nodes = s->worker ? nodes_local_and(s->worker, remote, s->mem) : remote;
 	api->add_peer = s->worker ? add_peer : refuse_url;
 	api->leave_peer = s->worker ? leave_peer : NULL;
 	api->leave_url = s->worker ? leave_url : NULL;

@@ -67,7 +67,7 @@ struct server {
 /* Makes this process's own worker, with the configured nodes and those added at run time. */
 bool nodes_make_worker(struct server *s, struct err *err) MUST_CHECK;
 
-/* Sets the API's callbacks for nodes, whose context is the server. */
+/* Gives the API its nodes, and the callbacks that add and remove them.  The hub has started. */
 void nodes_offer(const struct server *s, struct api_options *api);
 
 /* ---- summaries.c ---- */

@@ -14,8 +14,8 @@
 #include "bus/local/bus_local.h"
 #include "config/config_nats.h"
 #include "config/listen_address.h"
+#include "nodes/pool.h"
 #include "role/api/grpc/gateway.h"
-#include "role/api/node_loan.h"
 #include "server/process.h"
 #include "server/tracing_env.h"
 #include "service/billing/accounts.h"
@@ -423,7 +423,7 @@ static bool start_billing(struct server *s, struct err *err)
 		&s->billing, err);
 }
 
-static bool make_api(struct server *s, struct err *err)
+static void make_api(struct server *s)
 {
 	const struct config *c = s->config;
 	/* `pinfold up` holds the leader lease alone, on any store. */
@@ -436,11 +436,6 @@ static bool make_api(struct server *s, struct err *err)
 	};
 	struct api_options api;
 
-	if (!identity_start(&s->identity,
-			    &(struct identity_options){ c, s->store, &s->clock, &s->rand,
-							s->metrics, s->clustered },
-			    err))
-		return false;
 	s->accounts = cache_new(&s->clock);
 	s->pins = pins_new(&(struct pins_options){ .store = s->store,
 						   .bus = s->bus,
@@ -489,7 +484,6 @@ static bool make_api(struct server *s, struct err *err)
 	nodes_offer(s, &api);
 	summaries_offer(&api.orders);
 	s->api = api_new(&api);
-	return true;
 }
 
 /* ---- other processes -------------------------------------------------------------------------- */
@@ -582,8 +576,13 @@ static bool build(struct server *s, struct err *err)
 	if (s->cluster_store)
 		cluster_look_elsewhere(s->cluster, cluster_store_look, s->cluster_store);
 	if ((!s->clustered && c->worker.embedded && !nodes_make_worker(s, err)) ||
-	    !make_api(s, err) || !start_hub(s, err))
+	    !identity_start(&s->identity,
+			    &(struct identity_options){ c, s->store, &s->clock, &s->rand,
+							s->metrics, s->clustered },
+			    err) ||
+	    !start_hub(s, err))
 		return false;
+	make_api(s);
 	make_deciders(s);
 	s->counting.hub = s->hub;
 	s->counting.worker = s->worker;

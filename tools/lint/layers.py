@@ -15,7 +15,7 @@ SERVICES = "service/access service/audit service/billing service/pins service/we
 ROLE = f"{PLANNING} {SERVICES} planning json net grpc kubo slo"
 ROLES = "role/api role/auth role/billing role/planner role/reconciler role/ttl role/worker role/coordinator"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local bus/nats"
-SERVER = f"{ROLE} {ROLES} {BACK_ENDS} remote remote/hub remote/agent config cql server server/scylla"
+SERVER = f"{ROLE} {ROLES} {BACK_ENDS} nodes remote remote/hub remote/agent config cql server server/scylla"
 
 BELOW = {  # folder: what it may include besides itself
     "base": "",
@@ -55,10 +55,12 @@ BELOW = {  # folder: what it may include besides itself
     "role/ttl": ROLE,
     "role/reconciler": ROLE,
     "role/planner": ROLE,
-    "role/api": f"{ROLE} migrate role/reconciler role/worker",
+    "nodes": f"{ROLE} role/worker",
+    "content": f"{ROLE} role/worker nodes",
+    "role/api": f"{ROLE} nodes content migrate role/reconciler role/worker",
     "remote": f"{ROLE} role/worker role/coordinator",
-    "remote/hub": f"{ROLE} role/worker role/coordinator bus/local bus/nats remote",
-    "remote/agent": f"{ROLE} role/worker role/coordinator bus/local bus/nats remote",
+    "remote/hub": f"{ROLE} role/worker role/coordinator nodes bus/local bus/nats remote",
+    "remote/agent": f"{ROLE} role/worker role/coordinator nodes bus/local bus/nats remote",
     "config": f"{VALUES} auth billing json net kubo cql store store/scylla bus/nats",
     "server/scylla": SERVER,
     "server": SERVER,
@@ -70,7 +72,7 @@ BELOW = {  # folder: what it may include besides itself
     "bin": "base cli",
 }
 # Only the folder of an interface and its back ends see the header that back ends implement.
-PRIVATE = {"store/store_ops.h": "store", "bus/bus_ops.h": "bus"}
+PRIVATE = {"store/store_ops.h": ["store"], "bus/bus_ops.h": ["bus"], "nodes/nodes_ops.h": ["nodes", "remote"]}
 
 
 def folder_of(path: pathlib.PurePath) -> str:
@@ -85,7 +87,7 @@ def problem(source: pathlib.PurePath, header: str) -> str | None:
         return f"name it from src/: {header}"
     if there not in allowed and not (is_test and header.endswith("_test.h")):
         return f"{here}/ must not include {there}/"
-    if header in PRIVATE and source.parts[0] not in (PRIVATE[header], "server", "cli") and not is_test:
+    if header in PRIVATE and source.parts[0] not in (*PRIVATE[header], "server", "cli") and not is_test:
         return f"{here}/ must not include the back-end interface {header}"
     return None
 

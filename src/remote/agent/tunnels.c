@@ -1,13 +1,14 @@
 #include "remote/agent/tunnels.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/queue.h>
 
 #include "base/alloc.h"
-#include "kubo/exchange.h"
+#include "nodes/local.h"
 
-#define REPLY_BYTES (128 * 1024) /* Kubo is not read while this much waits for an order */
+#define STEP_US (100 * US_PER_MS) /* how soon a call passes on a small reply, or notices its end */
 
 struct tunnel { /* a loan or a call */
 	LIST_ENTRY(tunnel) link;
@@ -16,22 +17,22 @@ struct tunnel { /* a loan or a call */
 	uint32_t peer_no;
 	int64_t ordered_at; /* mono */
 	atomic_bool closed;
-	struct worker_loan loan;
+	struct node_link *node;
 
 	bool is_call, ended; /* ended: its thread has finished */
 	pthread_t thread;
-	struct arena *mem;
-	struct kubo_node node;
-	struct kubo_request request;
-	struct buf body, lines;
-	bool sending, last;
+	struct node_call *call;
+	bool raw; /* otherwise the server takes only whole JSON objects */
+	struct buf body, reply;
+	bool has_body, sending, last;
 	struct err failure;
 	PbAnswer answer;   /* to the open order */
 	int64_t answer_at; /* mono; 0: no order is open */
 };
 
 struct tunnels {
-	struct worker *worker;
+	struct arena *mem;
+	struct nodes *nodes;
 	struct clock *clock;
 	tunnel_answer_fn *answer;
 	void *ctx;
@@ -46,28 +47,30 @@ struct tunnels *tunnels_new(struct worker *worker, struct clock *clock, tunnel_a
 {
 	struct tunnels *all = xmalloc(sizeof(*all));
 
-	*all = (struct tunnels){ .worker = worker, .clock = clock, .answer = answer, .ctx = ctx };
+	*all = (struct tunnels){ .mem = arena_new(), .clock = clock, .answer = answer, .ctx = ctx };
+	all->nodes = nodes_local(worker, all->mem);
 	pthread_mutex_init(&all->lock, NULL);
 	pthread_cond_init(&all->changed, NULL);
 	return all;
 }
 
-/* ---- a call; all but run_call() and take_line() hold the lock ---- */
+/* ---- a call ---- */
 
+/* The lock is held. */
 static void answer_if_due(struct tunnel *t)
 {
 	if (t->answer_at == 0 ||
-	    !(t->ended || t->lines.len >= REPLY_BYTES || (!t->last && !t->sending) ||
+	    !(t->ended || t->reply.len >= KUBO_PIECE_BYTES || (!t->last && !t->sending) ||
 	      clock_mono_us(t->all->clock) >= t->answer_at))
 		return;
-	t->answer.lines = grpc_bytes(buf_slice(&t->lines));
+	t->answer.lines = grpc_bytes(buf_slice(&t->reply));
 	t->answer.sending = t->sending;
 	t->answer.done = t->ended;
 	t->answer.refused = t->failure.code == ERR_INVALID;
 	t->answer.error = t->failure.text;
 	t->all->answer(t->all->ctx, &t->answer);
 	t->answer_at = 0;
-	t->lines.len = 0;
+	t->reply.len = 0;
 	if (t->ended)
 		t->closed = true;
 	pthread_cond_broadcast(&t->all->changed);
@@ -79,49 +82,64 @@ static int add_bytes(const char *bytes, size_t n, void *buf)
 	return 0;
 }
 
-static void take_line(void *ctx, const json_t *object)
+static void add_line(void *lines, const json_t *object)
 {
-	struct tunnel *t = ctx;
-
-	pthread_mutex_lock(&t->all->lock);
-	if (!t->closed) {
-		json_dump_callback(object, add_bytes, &t->lines, JSON_COMPACT);
-		buf_add_byte(&t->lines, '\n');
-	}
-	answer_if_due(t);
-	while (t->lines.len >= REPLY_BYTES && !t->closed)
-		pthread_cond_wait(&t->all->changed, &t->all->lock);
-	pthread_mutex_unlock(&t->all->lock);
+	json_dump_callback(object, add_bytes, lines, JSON_COMPACT);
+	buf_add_byte(lines, '\n');
 }
 
-/* Waits for the next part of the body.  False if the tunnel is closed. */
-static bool await_body(struct tunnel *t, bool *has_body)
+/* Waits until there is something to send or room to receive.  False if the tunnel is closed. */
+static bool await_step(struct tunnel *t, struct kubo_step *step)
 {
 	pthread_mutex_lock(&t->all->lock);
-	answer_if_due(t);
-	while (!t->sending && !t->last && !t->closed)
+	while (!t->closed && (t->reply.len >= KUBO_PIECE_BYTES || (!t->sending && !t->last)))
 		pthread_cond_wait(&t->all->changed, &t->all->lock);
-	*has_body = t->sending;
+	if (t->sending && step->body.len == 0)
+		step->body = buf_slice(&t->body);
+	step->last = t->last;
 	pthread_mutex_unlock(&t->all->lock);
 	return !t->closed;
 }
 
+/* `sent`: the step has taken the rest of the order's body. */
+static void pass_on(struct tunnel *t, struct buf *reply, bool sent)
+{
+	pthread_mutex_lock(&t->all->lock);
+	buf_add_slice(&t->reply, buf_slice(reply));
+	if (sent)
+		t->sending = false;
+	answer_if_due(t);
+	pthread_mutex_unlock(&t->all->lock);
+	reply->len = 0;
+}
+
 static void *run_call(void *arg)
 {
-	CLEANUP(kubo_exchange_free) struct kubo_exchange *x = NULL;
+	CLEANUP(buf_free) struct buf bytes = { 0 };
+	CLEANUP(buf_free) struct buf lines = { 0 };
+	struct kubo_step step = { .wait_us = STEP_US, .reply = &bytes };
+	struct kubo_objects objects = { add_line, &lines };
+	struct err err = { 0 }, bad_reply;
 	struct tunnel *t = arg;
-	struct err err = { 0 };
-	bool ok = kubo_exchange_open(&t->request, &x, &err), has_body = true;
+	bool ok = true;
 
-	while (ok && has_body && await_body(t, &has_body)) {
-		ok = has_body ? kubo_exchange_write(x, buf_slice(&t->body), &err)
-			      : kubo_exchange_finish(x, &err);
-		pthread_mutex_lock(&t->all->lock);
-		t->sending = false;
-		pthread_mutex_unlock(&t->all->lock);
+	while (ok && !step.done && await_step(t, &step)) {
+		bool has_body = step.body.len > 0;
+
+		ok = node_call_step(t->call, &step, &err);
+		if (!t->raw)
+			ok &= kubo_objects_feed(&objects, buf_slice(&bytes), step.done,
+						ok ? &err : &bad_reply);
+		pass_on(t, t->raw ? &bytes : &lines, has_body && step.body.len == 0);
+		bytes.len = 0;
 	}
+	kubo_objects_free(&objects);
+	node_call_free(TAKE(t->call));
 	pthread_mutex_lock(&t->all->lock);
-	if (!ok)
+	if (ok && !step.done)
+		err_set(&t->failure, ERR_UNAVAILABLE,
+			"the worker has stopped the call to its node");
+	else if (!ok)
 		t->failure = err;
 	t->ended = true;
 	answer_if_due(t);
@@ -129,27 +147,23 @@ static void *run_call(void *arg)
 	return NULL;
 }
 
-static bool is_allowed(const char *command)
-{
-	static const char *const allowed[] = { "add?",    "dag/import?", "dag/stat?", "block/stat?",
-					       "pin/ls?", "pin/add?",    "resolve?" };
-
-	for (size_t i = 0; i < ARRAY_LEN(allowed); i++)
-		if (slice_starts_with(slice_str(command), allowed[i]))
-			return true;
-	return false;
-}
-
 /* ---- orders; the lock is held ---- */
 
-static struct tunnel *add_tunnel(struct tunnels *all, const PbOrder *order)
+/* NULL if there are too many, or the node cannot be used. */
+static struct tunnel *add_tunnel(struct tunnels *all, const PbOrder *order, enum node_use use)
 {
-	struct tunnel *t = xcalloc(1, sizeof(*t));
+	struct node_link *node =
+		all->n < TUNNELS_MAX ? nodes_link(all->nodes, order->peer, use) : NULL;
+	struct tunnel *t;
 
+	if (!node)
+		return NULL;
+	t = xcalloc(1, sizeof(*t));
 	t->all = all;
 	t->handle = order->handle;
 	t->peer_no = order->peer;
 	t->ordered_at = clock_mono_us(all->clock);
+	t->node = node;
 	LIST_INSERT_HEAD(&all->list, t, link);
 	all->n++;
 	return t;
@@ -157,27 +171,18 @@ static struct tunnel *add_tunnel(struct tunnels *all, const PbOrder *order)
 
 static struct tunnel *start_call(struct tunnels *all, const PbOrder *order)
 {
-	struct kubo_node node;
-	struct tunnel *t;
+	const struct kubo_request request = { order->command,
+					      *order->content_type ? order->content_type : NULL,
+					      order->idle_us };
+	struct tunnel *t = order->idle_us > 0 ? add_tunnel(all, order, NODE_READ) : NULL;
+	struct err refused;
 
-	if (all->n >= TUNNELS_MAX || !is_allowed(order->command) ||
-	    !worker_kubo_of(all->worker, order->peer, &node))
+	if (!t)
 		return NULL;
-	t = add_tunnel(all, order);
-	t->mem = arena_new();
-	t->node = node;
-	t->request = (struct kubo_request){
-		.node = &t->node,
-		.command = arena_printf(t->mem, "%s", order->command),
-		.content_type = *order->content_type
-					? arena_printf(t->mem, "%s", order->content_type)
-					: NULL,
-		.idle_us = order->idle_us,
-		.each = take_line,
-		.ctx = t,
-		.cancel = &t->closed,
-	};
-	t->is_call = pthread_create(&t->thread, NULL, run_call, t) == 0;
+	t->raw = order->raw;
+	t->has_body = request.content_type != NULL;
+	t->is_call = node_call_open(t->node, &request, &t->call, &refused) &&
+		     pthread_create(&t->thread, NULL, run_call, t) == 0;
 	t->closed = !t->is_call;
 	return t->is_call ? t : NULL;
 }
@@ -198,13 +203,17 @@ static void continue_call(struct tunnel *t, const PbOrder *order, const PbAnswer
 
 static void lend(struct tunnels *all, const PbOrder *order, PbAnswer *answer)
 {
-	struct worker_loan loan;
+	const struct tunnel *t = add_tunnel(all, order, NODE_HOLD);
 
-	answer->result = all->n < TUNNELS_MAX && worker_lend(all->worker, order->peer, &loan);
-	if (!answer->result)
-		return;
-	add_tunnel(all, order)->loan = loan;
-	answer->pin_name = grpc_cstr(loan.pin_name);
+	answer->result = t != NULL;
+	if (t)
+		answer->pin_name = grpc_cstr(node_link_pin_name(t->node));
+}
+
+/* A call takes one part of its body at a time, and none after the last. */
+static bool can_continue(const struct tunnel *t, const PbOrder *order)
+{
+	return t->is_call && (order->body.len == 0 || (t->has_body && !t->sending && !t->last));
 }
 
 static struct tunnel *find(struct tunnels *all, const PbOrder *order)
@@ -234,14 +243,14 @@ void tunnels_order(struct tunnels *all, const PbOrder *order)
 	if (!t && order->kind == ORDER_KIND(CALL))
 		t = start_call(all, order);
 	if (order->kind == ORDER_KIND(CLOSE)) {
-		if (t) {
+		if (t)
 			t->closed = true;
-			worker_return(&t->loan);
-		}
+		if (t && !t->is_call)
+			node_link_free(TAKE(t->node));
 	} else if (order->kind == ORDER_KIND(LEND)) {
 		lend(all, order, &answer);
 		all->answer(all->ctx, &answer);
-	} else if (t && t->is_call && !(t->sending && order->body.len > 0)) {
+	} else if (t && can_continue(t, order)) {
 		continue_call(t, order, &answer);
 	} else {
 		answer.error = grpc_cstr("the worker cannot make this call to its node");
@@ -259,10 +268,10 @@ static void free_tunnel(struct tunnel *t)
 	t->all->n--;
 	if (t->is_call)
 		pthread_join(t->thread, NULL);
-	worker_return(&t->loan);
+	node_call_free(t->call);
+	node_link_free(t->node);
 	buf_free(&t->body);
-	buf_free(&t->lines);
-	arena_free(t->mem);
+	buf_free(&t->reply);
 	xfree(t);
 }
 
@@ -301,5 +310,6 @@ void tunnels_free(struct tunnels *all)
 	}
 	pthread_cond_destroy(&all->changed);
 	pthread_mutex_destroy(&all->lock);
+	arena_free(all->mem);
 	xfree(all);
 }

@@ -2,8 +2,8 @@
  * tunnels.h -- carries out the orders of servers on a worker's nodes.
  *
  * A call to Kubo runs on a thread of its own, and holds at most one order's body and a bounded part of
- * the reply.  Only the commands that uploads, listings and migrations need are allowed.  A loan or call
- * that gets no order for TUNNEL_IDLE_US is closed.  Thread-safe.
+ * the reply.  Only the commands of node_command_allowed() are run.  A loan or call that
+ * gets no order for TUNNEL_IDLE_US is closed.  Thread-safe.
  */
 #pragma once
 

@@ -2,9 +2,9 @@
  * api.h -- the HTTP interface for users: /pins, /v1, health and metrics.
  *
  * What it looks like is openapi.json in this folder, which the server serves and tests
- * hold it to.  router.c has the table of routes, and admission.c what happens around a handler
- * (authentication, authorisation, rate, audit); one file for each group of routes has the handlers;
- * errors.c has one table from errors to replies.
+ * hold it to.  routes.c has the table of routes, router.c dispatches, and admission.c does what
+ * happens around a handler (authentication, authorisation, rate, audit); one file for each group of
+ * routes has the handlers; errors.c has one table from errors to replies.
  *
  * A handler runs on a worker of the HTTP server, blocks at most on the store, and
  * holds its reply until what it tells is durable.  Waits and streams are resumed by the
@@ -16,12 +16,12 @@
 #include "billing/settings.h"
 #include "bus/events.h"
 #include "net/http_server.h"
+#include "nodes/nodes.h"
 #include "planning/held_back.h"
 #include "planning/shortage.h"
 #include "planning/unplaced.h"
 #include "role/reconciler/reconciler.h"
 #include "role/reconciler/spread.h"
-#include "role/worker/worker.h"
 #include "service/access/access.h"
 #include "service/audit/audit.h"
 #include "service/keys.h"
@@ -36,10 +36,6 @@ struct api_orders { /* of operators, to roles in this process; any thread, short
 	 * counts, for `for_us` at most.  NULL: no reconciler runs here. */
 	bool (*rebalance)(void *ctx, bool dry_run, bool force, int64_t for_us,
 			  struct rebalance_preview *out, struct err *err);
-	/* A collection on the peer's node.  NULL: no worker runs here. */
-	enum worker_gc (*collect)(void *ctx, uint32_t peer_no);
-	/* Orders an inventory check; false if the node is not up here.  NULL: no worker runs here. */
-	bool (*verify)(void *ctx, uint32_t peer_no);
 	/* Why a request has fewer copies than it asks for.  NULL: nothing is known of that here. */
 	bool (*shortage)(void *ctx, const struct cid_view *view, const struct ulid *id,
 			 struct arena *mem, struct shortage *out, struct err *err);
@@ -58,20 +54,8 @@ struct api_orders { /* of operators, to roles in this process; any thread, short
 	void (*refresh_gauges)(void *ctx);
 	/* CIDs and events by prefix.  NULL: likewise. */
 	void (*spread)(void *ctx, struct spread_counts *out);
-	/* What is known of the peer's node; false if it is not driven here.  NULL: likewise. */
-	bool (*node)(void *ctx, uint32_t peer_no, struct worker_node *out);
-	/* The same of node `i`, from 0, whether a peer is known there or not; false: there are no
-	 * more.  NULL: none is driven here. */
-	bool (*node_at)(void *ctx, unsigned i, struct worker_node *out);
-	/* How far a running fetch has come; false if it is not known here.  NULL: likewise. */
-	bool (*progress)(void *ctx, uint32_t peer_no, struct slice cid, struct kubo_progress *out);
-	/* A client of the peer's node, the caller's own to free, in which that is node 0; NULL in
-	 * *out: it is not driven here.  NULL: likewise. */
-	bool (*kubo)(void *ctx, uint32_t peer_no, struct kubo **out, struct err *err);
 	/* The active servers; false outside a cluster.  May be NULL. */
 	bool (*members)(void *ctx, struct roster_view *out);
-	/* See worker_lend().  NULL: no worker runs in this process. */
-	bool (*lend)(void *ctx, uint32_t peer_no, struct worker_loan *out);
 };
 
 struct api_billing {
@@ -88,6 +72,7 @@ struct api_options { /* what they point to outlives the api */
 	struct keys *keys;
 	struct access *access;
 	struct audit *audit;
+	struct nodes *nodes; /* may be NULL */
 	struct clock *clock;
 	unsigned instance;     /* of `store` */
 	int64_t sole_since_us; /* as of `pins` */

@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "base/log.h"
+#include "nodes/pool.h"
 #include "role/api/api.h"
 #include "role/api/delegates.h"
 #include "role/api/errors.h"
@@ -34,10 +35,10 @@ struct api {
 	struct waiters *waiters;
 	struct delegates *delegates;
 	struct psa_counts *psa_counts;
+	struct node_pool *node_pool;
 	/* Of what reads whole tables, or whole lists of nodes, one runs at a time. */
 	atomic_bool checking, drifting, listing_foreign, searching;
-	pthread_mutex_t lock; /* guards what follows */
-	struct node_loan *node_loans;
+	pthread_mutex_t lock;         /* guards what follows */
 	struct once_running *running; /* calls under a key in this process: once.c */
 };
 
@@ -88,7 +89,7 @@ struct route {
 /* All routes; *n tells how many. */
 const struct route *api_routes(size_t *n);
 
-/* ---- replies; each returns true, so that a handler can end with it ---------------------- */
+/* ---- replies (reply.c); each returns true, so that a handler can end with it ------------ */
 
 void reply_header(struct call *c, const char *name, const char *value);
 

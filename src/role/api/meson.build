@@ -1,7 +1,7 @@
 openapi = custom_target('openapi_json', input: 'openapi.json', output: 'openapi_json.c',
   command: [find_program('../../../tools/embed.py'), 'openapi_json', '@INPUT@', '@OUTPUT@'])
 
-api_needs = [role, interop, migrate, json, net, grpc, slo, crypto]
+api_needs = [role, nodes, content, interop, migrate, json, net, grpc, slo, crypto]
 api = declare_dependency(
   link_with: static_library('api', openapi, console_assets,
     'admission.c',
@@ -22,7 +22,6 @@ api = declare_dependency(
     'ipfs_cluster/ic_query.c',
     'ipfs_cluster/ic_routes.c',
     'ipfs_cluster/ic_view.c',
-    'node_loan.c',
     'once.c',
     'pin_changes.c',
     'pin_json.c',
@@ -37,7 +36,7 @@ api = declare_dependency(
     'router.c',
     'routes.c',
     'settings.c',
-    'upload.c',
+    'upload_stream.c',
     'v1/v1_add.c',
     'v1/v1_audit.c',
     'v1/v1_billing.c',

@@ -59,13 +59,13 @@ static bool look_queues(struct call *c, const struct cid_view *all, struct pin_e
 
 static void look_progress(struct call *c, const struct cid_view *view, struct pin_extra *extra)
 {
-	const struct api_orders *o = &c->api->options.orders;
+	struct nodes *nodes = c->api->options.nodes;
 	struct kubo_progress *progress =
 		arena_new_array(c->mem, struct kubo_progress, view->n_copies);
 
-	for (size_t i = 0; o->progress && i < view->n_copies; i++)
+	for (size_t i = 0; i < view->n_copies; i++)
 		if (copy_state(&view->copies[i]) == COPY_PINNING &&
-		    !o->progress(o->ctx, view->copies[i].peer_no, view->cid, &progress[i]))
+		    !nodes_progress(nodes, view->copies[i].peer_no, view->cid, &progress[i]))
 			progress[i] = (struct kubo_progress){ 0 };
 	extra->progress = progress;
 }

@@ -26,6 +26,7 @@ struct api *api_new(const struct api_options *options)
 	api->rate = rate_new();
 	api->psa_counts = psa_counts_new();
 	api->waiters = waiters_new();
+	api->node_pool = node_pool_new(options->nodes, options->store);
 	api->delegates = delegates_new(options->store, options->clock, api->options.peer_up_us);
 	return api;
 }
@@ -35,6 +36,7 @@ void api_free(struct api *api)
 	if (!api)
 		return;
 	delegates_free(api->delegates);
+	node_pool_free(api->node_pool);
 	waiters_free(api->waiters);
 	rate_free(api->rate);
 	psa_counts_free(api->psa_counts);

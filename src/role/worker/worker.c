@@ -530,12 +530,6 @@ bool worker_kubo_of(struct worker *w, uint32_t peer_no, struct kubo_node *out)
 	return found;
 }
 
-static void give_back(struct worker_loan *loan)
-{
-	atomic_fetch_sub(&loan->node->loans, 1);
-	worker_knock(loan->node->worker);
-}
-
 bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 {
 	*out = (struct worker_loan){ 0 };
@@ -545,8 +539,7 @@ bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 
 		if (shown->peer_no != peer_no || shown->state != NODE_UP || shown->gc != GC_NONE)
 			continue;
-		*out = (struct worker_loan){ w->nodes[i]->options.kubo, w->pin_name, w->nodes[i],
-					     give_back };
+		*out = (struct worker_loan){ w->nodes[i]->options.kubo, w->pin_name, w->nodes[i] };
 		atomic_fetch_add(&out->node->loans, 1);
 	}
 	pthread_mutex_unlock(&w->lock);
@@ -555,8 +548,10 @@ bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 
 void worker_return(struct worker_loan *loan)
 {
-	if (loan->give_back)
-		loan->give_back(loan);
+	if (loan->node) {
+		atomic_fetch_sub(&loan->node->loans, 1);
+		worker_knock(loan->node->worker);
+	}
 	*loan = (struct worker_loan){ 0 };
 }
 

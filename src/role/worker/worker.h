@@ -180,8 +180,7 @@ bool worker_kubo_of(struct worker *w, uint32_t peer_no, struct kubo_node *out);
 struct worker_loan { /* the texts live as long as the worker */
 	struct kubo_node kubo;
 	const char *pin_name; /* the name of Pinfold's pins */
-	struct node *node;
-	void (*give_back)(struct worker_loan *loan); /* NULL: nothing is borrowed */
+	struct node *node;    /* NULL: nothing is borrowed */
 };
 
 /* From any thread: lends that peer's node to the caller.  No garbage collection starts on it until

@@ -4,8 +4,8 @@
 #include <pinfold/v1/pins.pb-c.h>
 
 #include "base/alloc.h"
+#include "base/percent.h"
 #include "grpc/message_json.h"
-#include "kubo/exchange.h"
 
 struct translation {
 	struct http_rewriter rewriter;
@@ -67,9 +67,9 @@ static struct slice dump(const json_t *value, struct arena *mem)
 
 static const char *escaped(const json_t *value, struct arena *mem)
 {
-	return kubo_escape(json_is_string(value) ? slice_str(json_string_value(value))
-						 : dump(value, mem),
-			   mem);
+	return percent_encode(json_is_string(value) ? slice_str(json_string_value(value))
+						    : dump(value, mem),
+			      mem);
 }
 
 /* Moves the field that the pattern names from `fields` into the path. */

@@ -73,12 +73,13 @@ void ic_write_status(const struct call *c, const struct ic_pin *pin, const struc
 /* ---- ic_pins.c --------------------------------------------------------------------------- */
 
 /* Creates the owner's pin of the CID or updates it, durably. */
-bool ic_put_pin(struct call *c, const struct pin_ask *ask, struct pins_result *result,
-		struct err *err) MUST_CHECK;
+bool ic_put_pin(struct call *c, const struct pins_call *call, const struct pin_ask *ask,
+		struct pins_result *result, struct err *err) MUST_CHECK;
 
-/* Asks for the failed copies of a pin to be retried now, if it has any. */
-bool ic_retry(struct call *c, const struct ic_pin *pin, struct arena *mem, bool *retried,
-	      struct err *err) MUST_CHECK;
+/* Asks for the failed copies of a pin to be retried now, if it has any.  The outcome is
+ * PINS_NOT_FOUND if it has none. */
+bool ic_retry(struct call *c, const struct ic_pin *pin, struct arena *mem,
+	      struct pins_result *result, struct err *err) MUST_CHECK;
 
 /* ---- ic_lists.c -------------------------------------------------------------------------- */
 

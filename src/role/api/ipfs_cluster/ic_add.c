@@ -1,6 +1,6 @@
 /* POST /add. */
 #include "role/api/ipfs_cluster/ic.h"
-#include "role/api/upload.h"
+#include "role/api/upload_stream.h"
 
 #define BUFFERED_MAX ((size_t)4 << 20) /* bytes of a reply with stream-channels=false */
 
@@ -106,8 +106,8 @@ bool ic_add(struct call *c, struct err *err)
 	*a = (struct adding){ .c = c,
 			      .streamed = ic_query_get(&q, "stream-channels").len == 0 ||
 					  ic_query_is_true(&q, "stream-channels") };
-	if (!upload_start(c, &options, (struct upload_face){ a, entry, ic_put_pin, done, failed },
-			  err))
+	if (!upload_stream(c, &options, (struct upload_face){ a, entry, ic_put_pin, done, failed },
+			   err))
 		return false;
 	if (a->streamed && !c->refused) {
 		http_response_header(c->res, "X-Chunked-Output", SLICE_LIT("1"));

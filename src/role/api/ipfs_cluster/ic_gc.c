@@ -30,19 +30,18 @@ static void write_result(struct collecting *g, uint64_t removed, const char *err
 /* False: wait. */
 static bool advance(struct collecting *g)
 {
-	const struct api_orders *orders = &g->c->api->options.orders;
+	struct nodes *nodes = g->c->api->options.nodes;
 	uint32_t peer_no = g->peers.at[g->at].peer_no;
 	struct worker_node node;
 
-	if (!orders->collect || !orders->node(orders->ctx, peer_no, &node) ||
-	    node.state != NODE_UP) {
+	if (!nodes_get(nodes, peer_no, &node) || node.state != NODE_UP) {
 		write_result(g, 0, "the node is unreachable");
 	} else if (g->ordered && node.gc_at != g->last_done) {
 		write_result(g, node.gc_failed ? 0 : node.gc_collected,
 			     node.gc_failed ? "garbage collection failed; see the server's log"
 					    : "");
 	} else {
-		if (!g->ordered && orders->collect(orders->ctx, peer_no) == WORKER_GC_ORDERED) {
+		if (!g->ordered && nodes_collect(nodes, peer_no) == WORKER_GC_ORDERED) {
 			order_log(g->c, "gc", arena_printf(g->c->mem, "%u", peer_no), "", "");
 			g->ordered = true;
 			g->last_done = node.gc_at;

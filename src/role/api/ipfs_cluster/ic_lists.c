@@ -40,14 +40,15 @@ void ic_end_stream(struct call *c, const struct err *failure, enum http_next *th
 static bool write_item(struct list *l, struct ic_pin *pin, struct arena *mem, struct buf *out,
 		       struct err *err)
 {
-	bool retried;
+	struct pins_result retry;
 
 	if (l->kind == LIST_RECOVER) {
-		if (!ic_retry(l->c, pin, mem, &retried, err) ||
-		    (retried && !ic_pin_read(l->c, pin->cid, NULL, mem, pin, err)))
+		if (!ic_retry(l->c, pin, mem, &retry, err))
 			return false;
-		if (!retried)
+		if (retry.outcome != PINS_DONE)
 			return true;
+		if (!ic_pin_read(l->c, pin->cid, NULL, mem, pin, err))
+			return false;
 	}
 	if (l->kind == LIST_PINS)
 		ic_write_pin(pin, mem, out);

@@ -1,10 +1,8 @@
 /* The routes that read or change one pin. */
-#include "kubo/exchange.h"
+#include "content/resolve.h"
 #include "role/api/ipfs_cluster/ic.h"
 #include "role/api/kept_copies.h"
-#include "role/api/node_loan.h"
 
-#define RESOLVE_US        (30 * US_PER_S)
 #define PLACEMENT_WAIT_MS 512 /* the longest of a series of doubling waits */
 
 static bool parse_cid(struct slice text, struct arena *mem, struct pin_ask *out, struct err *err)
@@ -17,34 +15,20 @@ static bool parse_cid(struct slice text, struct arena *mem, struct pin_ask *out,
 	return true;
 }
 
-static void take_path(void *ctx, const json_t *object)
-{
-	const char *path = json_string_value(json_object_get(object, "Path"));
-
-	if (path && !strncmp(path, "/ip", 3) && strlen(path) > 6)
-		buf_add_str(ctx, path + 6); /* after /ipfs/ or /ipld/ */
-}
-
 static bool resolve(struct call *c, struct pin_ask *out, struct err *err)
 {
-	CLEANUP(buf_free) struct buf cid = { 0 };
 	struct node_loan loan;
+	struct slice cid;
 	bool ok;
 
-	if (!node_loan_take(c, &(struct node_wish){ 0 }, &loan, err))
+	if (!node_pool_take(c->api->node_pool, c->owner, &(struct node_needs){ 0 }, c->mem, &loan,
+			    err))
 		return false;
-	if (!loan.api)
-		return true;
-	ok = kubo_exchange_call(
-		&(struct kubo_request){ .node = &loan.worker.kubo,
-					.command = arena_printf(c->mem, "resolve?arg=/%s",
-								kubo_escape(c->params[0], c->mem)),
-					.idle_us = RESOLVE_US,
-					.each = take_path,
-					.ctx = &cid },
-		err);
+	if (!loan.link)
+		return reply_error(c, API_UNAVAILABLE, loan.refusal);
+	ok = content_resolve(loan.link, c->params[0], c->mem, &cid, err);
 	node_loan_return(&loan);
-	return ok && parse_cid(buf_slice(&cid), c->mem, out, err);
+	return ok && parse_cid(cid, c->mem, out, err);
 }
 
 /* Reads the CID or IPFS path in the URL, unless it sets c->refused. */
@@ -77,29 +61,28 @@ static void inherit(struct pin_ask *ask, const struct owner_pin *from)
 	ask->rf_max = from->rf_max;
 }
 
-static bool change(struct call *c, const struct owner_pin *old, struct pin_ask ask,
-		   struct pins_result *result, uint64_t *mark, struct err *err)
+static bool change(struct call *c, const struct pins_call *call, const struct owner_pin *old,
+		   struct pin_ask ask, struct pins_result *result, uint64_t *mark, struct err *err)
 {
 	struct pins *pins = c->api->options.pins;
-	struct pins_call call = call_pins(c);
 
 	if (!old)
-		return pins_create(pins, &call, &ask, 1, c->mem, result, mark, err);
+		return pins_create(pins, call, &ask, 1, c->mem, result, mark, err);
 	if (ask.direct && old->mode != PIN_DIRECT)
 		return err_set(
 			err, ERR_INVALID,
 			"the CID is pinned recursively; unpin it before pinning it directly");
 	if (ask.direct != (old->mode == PIN_DIRECT) || ask.origins.n > 0 || ask.allocations.n > 0) {
 		inherit(&ask, old);
-		return pins_replace(pins, &call, old->request_id, &ask, c->mem, result, mark, err);
+		return pins_replace(pins, call, old->request_id, &ask, c->mem, result, mark, err);
 	}
 	if (old->expires_at) /* pinning again without an expiry removes it */
 		ask.given |= ASK_EXPIRY;
-	return pins_revise(pins, &call, old->request_id, 0, &ask, c->mem, result, mark, err);
+	return pins_revise(pins, call, old->request_id, 0, &ask, c->mem, result, mark, err);
 }
 
-bool ic_put_pin(struct call *c, const struct pin_ask *ask, struct pins_result *result,
-		struct err *err)
+bool ic_put_pin(struct call *c, const struct pins_call *call, const struct pin_ask *ask,
+		struct pins_result *result, struct err *err)
 {
 	struct store *store = c->api->options.store;
 	const struct owner_pin *old;
@@ -107,7 +90,7 @@ bool ic_put_pin(struct call *c, const struct pin_ask *ask, struct pins_result *r
 
 	if (!store_find_cid(store, c->owner, ask->cid, c->mem, &old, err))
 		return false;
-	return change(c, old, *ask, result, &mark, err) && store_sync(store, mark, err);
+	return change(c, call, old, *ask, result, &mark, err) && store_sync(store, mark, err);
 }
 
 /* pin-update: the new pin copies an existing one, apart from its name and expiry. */
@@ -166,6 +149,7 @@ static void reply_when_placed(void *arg, struct http_request *req UNUSED, struct
 bool ic_pin(struct call *c, struct err *err)
 {
 	struct placement_wait *wait = arena_new_of(c->mem, struct placement_wait);
+	const struct pins_call call = call_pins(c);
 	struct pins_result result = { 0 };
 	struct ic_query q;
 	struct pin_ask ask;
@@ -179,7 +163,7 @@ bool ic_pin(struct call *c, struct err *err)
 		return false;
 	if (c->refused)
 		return true;
-	if (!ic_put_pin(c, &ask, &result, err))
+	if (!ic_put_pin(c, &call, &ask, &result, err))
 		return false;
 	if (result.outcome != PINS_DONE)
 		return reply_outcome(c, &result);
@@ -251,40 +235,38 @@ bool ic_unpin(struct call *c, struct err *err)
 	return reply_json(c, 200);
 }
 
-bool ic_retry(struct call *c, const struct ic_pin *pin, struct arena *mem, bool *retried,
-	      struct err *err)
+bool ic_retry(struct call *c, const struct ic_pin *pin, struct arena *mem,
+	      struct pins_result *result, struct err *err)
 {
 	struct pins_call call = call_pins(c);
-	struct pins_result result;
+	bool has_failed = false;
 	uint64_t mark;
 
-	*retried = false;
+	*result = (struct pins_result){ PINS_NOT_FOUND, "" };
 	for (size_t i = 0; pin->row && i < pin->copies->n_copies; i++)
-		*retried |= copy_state(&pin->copies->copies[i]) == COPY_ERROR;
-	if (!*retried)
-		return true;
-	if (!pins_retry(c->api->options.pins, &call,
-			&(struct pin_target){ .id = pin->row->request_id }, mem, &result, &mark,
-			err))
-		return false;
-	*retried = result.outcome == PINS_DONE;
-	return store_sync(c->api->options.store, mark, err);
+		has_failed |= copy_state(&pin->copies->copies[i]) == COPY_ERROR;
+	return !has_failed || (pins_retry(c->api->options.pins, &call,
+					  &(struct pin_target){ .id = pin->row->request_id }, mem,
+					  result, &mark, err) &&
+			       store_sync(c->api->options.store, mark, err));
 }
 
 static bool reply_status(struct call *c, bool recover, struct err *err)
 {
+	struct pins_result retry = { PINS_NOT_FOUND };
 	struct ic_peers peers;
 	struct ic_query q;
 	struct ic_pin pin;
-	bool retried = false;
 
 	if (!ic_query_read(c, &q, err) || !read_target(c, &pin, err) ||
 	    !ic_peers_read(c, ic_query_is_true(&q, "local"), &peers, err) ||
-	    (recover && !ic_retry(c, &pin, c->mem, &retried, err)) ||
-	    (retried && !ic_pin_read(c, pin.cid, NULL, c->mem, &pin, err)))
+	    (recover && !ic_retry(c, &pin, c->mem, &retry, err)) ||
+	    (retry.outcome == PINS_DONE && !ic_pin_read(c, pin.cid, NULL, c->mem, &pin, err)))
 		return false;
 	if (c->refused)
 		return true;
+	if (retry.outcome != PINS_DONE && retry.outcome != PINS_NOT_FOUND)
+		return reply_outcome(c, &retry);
 	ic_write_status(c, &pin, &peers, 0, &c->res->body);
 	return reply_json(c, 200);
 }

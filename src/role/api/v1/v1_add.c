@@ -4,7 +4,7 @@
 #include "model/excerpt.h"
 #include "net/url.h"
 #include "role/api/pin_json.h"
-#include "role/api/upload.h"
+#include "role/api/upload_stream.h"
 
 static json_t *text_of(struct slice text)
 {
@@ -85,13 +85,12 @@ static bool read_query(struct call *c, json_t *pin, struct upload_options *o, st
 	return true;
 }
 
-static bool create(struct call *c, const struct pin_ask *ask, struct pins_result *result,
-		   struct err *err)
+static bool create(struct call *c, const struct pins_call *call, const struct pin_ask *ask,
+		   struct pins_result *result, struct err *err)
 {
-	struct pins_call call = call_pins(c);
 	uint64_t mark;
 
-	return pins_create(c->api->options.pins, &call, ask, 1, c->mem, result, &mark, err) &&
+	return pins_create(c->api->options.pins, call, ask, 1, c->mem, result, &mark, err) &&
 	       store_sync(c->api->options.store, mark, err);
 }
 
@@ -139,8 +138,9 @@ bool v1_add(struct call *c, struct err *err)
 
 	keep_texts(&options.ask, c->mem);
 	json_decref(pin);
-	return ok && upload_start(c, &options,
-				  (struct upload_face){
-					  .ctx = c, .pin = create, .done = done, .failed = failed },
-				  err);
+	return ok &&
+	       upload_stream(c, &options,
+			     (struct upload_face){
+				     .ctx = c, .pin = create, .done = done, .failed = failed },
+			     err);
 }

@@ -1,4 +1,5 @@
 /* GET /v1/drift/foreign: pins on the nodes that nobody asked for here, as a stream. */
+#include "nodes/client.h"
 #include "role/api/pin_json.h"
 #include "role/api/query.h"
 #include "role/api/v1/v1_peer_find.h"
@@ -59,8 +60,7 @@ static bool begin_list(struct stream *s, struct err *err)
 	const struct api_options *o = &s->c->api->options;
 	struct foreign_options options = { .store = o->store, .peer_no = s->peers[s->at].peer_no };
 
-	if (!o->orders.kubo(o->orders.ctx, options.peer_no, &options.kubo, err))
-		return false;
+	options.kubo = nodes_client(o->nodes, options.peer_no, o->clock);
 	if (!options.kubo)
 		return err_set(err, ERR_UNAVAILABLE,
 			       "this server has no RPC URL for the peer's node; add it with "
@@ -144,7 +144,7 @@ bool v1_foreign(struct call *c, struct err *err)
 	struct slice word;
 
 	*s = (struct stream){ .c = c, .span = span_current() };
-	if (!c->api->options.orders.kubo)
+	if (!c->api->options.nodes)
 		return reply_error(c, API_UNAVAILABLE, "this server does not manage Kubo nodes");
 	if (!query_one(c->req->query, "peer", c->mem, &word, &why))
 		return reply_error(c, API_INVALID, why.text);

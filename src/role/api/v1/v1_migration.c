@@ -5,6 +5,7 @@
 #include "migrate/shards.h"
 #include "migrate/wire.h"
 #include "migrate/writer.h"
+#include "nodes/client.h"
 #include "role/api/call.h"
 #include "service/adoption.h"
 
@@ -38,10 +39,8 @@ static bool ask_node(struct call *c, const struct peer_row *peer, struct cluster
 		     size_t n, struct err *why)
 {
 	const struct api_options *o = &c->api->options;
-	CLEANUP(kubo_free) struct kubo *kubo = NULL;
+	CLEANUP(kubo_free) struct kubo *kubo = nodes_client(o->nodes, peer->peer_no, o->clock);
 
-	if (o->orders.kubo && !o->orders.kubo(o->orders.ctx, peer->peer_no, &kubo, why))
-		return false;
 	if (!kubo)
 		return err_set(why, ERR_UNAVAILABLE,
 			       "this server has no connection to that Kubo node");

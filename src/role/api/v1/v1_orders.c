@@ -77,9 +77,9 @@ bool v1_gc_peer(struct call *c, struct err *err)
 		return false;
 	if (!row)
 		return true;
-	if (!o->orders.collect)
+	if (!o->nodes)
 		return reply_error(c, API_UNAVAILABLE, "this server does not manage Kubo nodes");
-	switch (o->orders.collect(o->orders.ctx, row->peer_no)) {
+	switch (nodes_collect(o->nodes, row->peer_no)) {
 	case WORKER_GC_ORDERED:
 		order_log(c, "gc", arena_printf(c->mem, "%u", row->peer_no), "", "");
 		return reply_empty(c, 202);

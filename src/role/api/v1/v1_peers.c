@@ -30,11 +30,10 @@ static bool is_up(struct call *c, const struct peer_row *row)
 
 void v1_write_strays(struct call *c, struct json_writer *w, uint32_t peer_no)
 {
-	const struct api_orders *o = &c->api->options.orders;
+	struct nodes *nodes = c->api->options.nodes;
 	struct worker_node node;
 
-	if (!call_sees_node_usage(c) || !o->node || !o->node(o->ctx, peer_no, &node) ||
-	    node.compared_at == 0)
+	if (!call_sees_node_usage(c) || !nodes_get(nodes, peer_no, &node) || node.compared_at == 0)
 		return;
 	json_key_u64(w, "foreign_pins", node.foreign);
 	json_key_u64(w, "lost_pins", node.lost);
@@ -58,13 +57,13 @@ static const struct peer_row *peer_at(const struct peer_row *rows, size_t n, con
 void v1_write_unreached(struct call *c, struct json_writer *w, const struct peer_row *rows,
 			size_t n)
 {
-	const struct api_orders *o = &c->api->options.orders;
+	struct nodes *nodes = c->api->options.nodes;
 	struct worker_node node;
 	bool any = false;
 
-	if (!o->node_at || !call_is_operator(c))
+	if (!call_is_operator(c))
 		return;
-	for (unsigned i = 0; o->node_at(o->ctx, i, &node); i++) {
+	for (unsigned i = 0; nodes_at(nodes, i, &node); i++) {
 		const struct peer_row *peer;
 
 		if (!is_unreached(&node))
@@ -93,11 +92,11 @@ void v1_write_unreached(struct call *c, struct json_writer *w, const struct peer
 
 static void write_verification(struct call *c, struct json_writer *w, uint32_t peer_no)
 {
-	const struct api_orders *o = &c->api->options.orders;
+	struct nodes *nodes = c->api->options.nodes;
 	struct worker_node node;
 	const struct verification *v = &node.verification;
 
-	if (!o->node || !o->node(o->ctx, peer_no, &node) || v->state == VERIFY_NONE)
+	if (!nodes_get(nodes, peer_no, &node) || v->state == VERIFY_NONE)
 		return;
 	json_key(w, "verification");
 	json_begin_object(w);
@@ -362,16 +361,16 @@ bool v1_get_peer(struct call *c, struct err *err)
 
 bool v1_verify_peer(struct call *c, struct err *err)
 {
-	const struct api_orders *o = &c->api->options.orders;
+	struct nodes *nodes = c->api->options.nodes;
 	struct peer_row *row;
 
 	if (!v1_peer_find(c, &row, err))
 		return false;
 	if (!row)
 		return true;
-	if (!o->verify)
+	if (!nodes)
 		return reply_error(c, API_UNAVAILABLE, "This server does not manage Kubo nodes.");
-	if (!o->verify(o->ctx, row->peer_no))
+	if (!nodes_verify(nodes, row->peer_no))
 		return reply_error(
 			c, API_CONFLICT,
 			"The peer's node is down, or this server has no RPC URL for it.");

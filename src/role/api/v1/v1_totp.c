@@ -1,5 +1,5 @@
 /* /v1/auth/totp: the caller's second factor. */
-#include "kubo/exchange.h"
+#include "base/percent.h"
 #include "role/api/settings.h"
 #include "service/access/members.h"
 #include "service/access/second_factor.h"
@@ -20,7 +20,7 @@ bool v1_enrol_totp(struct call *c, struct err *err)
 	json_key_cstr(&w, "secret", secret);
 	json_key_cstr(&w, "uri",
 		      arena_printf(c->mem, "otpauth://totp/Pinfold:%s?secret=%s&issuer=Pinfold",
-				   kubo_escape(subject, c->mem), secret));
+				   percent_encode(subject, c->mem), secret));
 	json_end_object(&w);
 	return reply_json(c, 201);
 }

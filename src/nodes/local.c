@@ -1,0 +1,156 @@
+#include "nodes/local.h"
+
+#include <stdio.h>
+
+#include "base/alloc.h"
+#include "base/log.h"
+#include "nodes/nodes_ops.h"
+
+struct local_nodes {
+	struct nodes base;
+	struct worker *worker;
+	struct nodes *remote; /* may be NULL */
+};
+
+struct local_link {
+	struct node_link base;
+	struct worker_loan loan; /* zeroed unless the node is held */
+	struct kubo_connection *connection;
+};
+
+struct local_call {
+	struct node_call base;
+	struct kubo_exchange *exchange;
+};
+
+static struct node_call *open_call(struct node_link *link, const struct kubo_request *request)
+{
+	struct local_call *call = xmalloc(sizeof(*call));
+
+	call->exchange = kubo_exchange_open(CONTAINER_OF(link, struct local_link, base)->connection,
+					    request);
+	return &call->base;
+}
+
+static bool step_call(struct node_call *call, struct kubo_step *step, struct err *err)
+{
+	return kubo_exchange_step(CONTAINER_OF(call, struct local_call, base)->exchange, step, err);
+}
+
+static void close_call(struct node_call *base)
+{
+	struct local_call *call = CONTAINER_OF(base, struct local_call, base);
+
+	kubo_exchange_free(call->exchange);
+	xfree(call);
+}
+
+static void free_link(struct node_link *base)
+{
+	struct local_link *link = CONTAINER_OF(base, struct local_link, base);
+
+	kubo_connection_free(link->connection);
+	worker_return(&link->loan);
+	xfree(link);
+}
+
+static struct node_link *link_to(struct worker *worker, uint32_t peer_no, enum node_use use)
+{
+	static const struct node_link_ops ops = { free_link, open_call, step_call, close_call };
+	struct local_link *link = xcalloc(1, sizeof(*link));
+	struct kubo_node node;
+	struct err err;
+
+	link->base.ops = &ops;
+	if (use == NODE_HOLD ? worker_lend(worker, peer_no, &link->loan)
+			     : worker_kubo_of(worker, peer_no, &node)) {
+		if (use == NODE_HOLD) {
+			node = link->loan.kubo;
+			snprintf(link->base.pin_name, sizeof(link->base.pin_name), "%s",
+				 link->loan.pin_name);
+		}
+		if (kubo_connection_new(&node, &link->connection, &err))
+			return &link->base;
+		log_err(LOG_WARN, &err, "cannot use the address of a Kubo node");
+	}
+	free_link(&link->base);
+	return NULL;
+}
+
+static struct local_nodes *downcast(struct nodes *nodes)
+{
+	return CONTAINER_OF(nodes, struct local_nodes, base);
+}
+
+/* A node that is down here may be up for a remote worker. */
+static bool is_remote(const struct local_nodes *l, uint32_t peer_no)
+{
+	struct worker_node node;
+
+	return l->remote && (!worker_node_of(l->worker, peer_no, &node) ||
+			     (node.state != NODE_UP && nodes_get(l->remote, peer_no, &node)));
+}
+
+static bool get(struct nodes *nodes, uint32_t peer_no, struct worker_node *out)
+{
+	const struct local_nodes *l = downcast(nodes);
+
+	return is_remote(l, peer_no) ? nodes_get(l->remote, peer_no, out)
+				     : worker_node_of(l->worker, peer_no, out);
+}
+
+static bool at(struct nodes *nodes, unsigned i, struct worker_node *out)
+{
+	const struct local_nodes *l = downcast(nodes);
+	unsigned n_local = worker_node_count(l->worker);
+
+	return i < n_local ? worker_node_at(l->worker, i, out)
+			   : nodes_at(l->remote, i - n_local, out);
+}
+
+static bool progress(struct nodes *nodes, uint32_t peer_no, struct slice cid,
+		     struct kubo_progress *out)
+{
+	const struct local_nodes *l = downcast(nodes);
+
+	return is_remote(l, peer_no) ? nodes_progress(l->remote, peer_no, cid, out)
+				     : worker_progress(l->worker, peer_no, cid, out);
+}
+
+static enum worker_gc collect(struct nodes *nodes, uint32_t peer_no)
+{
+	const struct local_nodes *l = downcast(nodes);
+
+	return is_remote(l, peer_no) ? nodes_collect(l->remote, peer_no)
+				     : worker_order_gc(l->worker, peer_no);
+}
+
+static bool verify(struct nodes *nodes, uint32_t peer_no)
+{
+	const struct local_nodes *l = downcast(nodes);
+
+	return is_remote(l, peer_no) ? nodes_verify(l->remote, peer_no)
+				     : worker_order_verify(l->worker, peer_no);
+}
+
+static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use)
+{
+	const struct local_nodes *l = downcast(nodes);
+
+	return is_remote(l, peer_no) ? nodes_link(l->remote, peer_no, use)
+				     : link_to(l->worker, peer_no, use);
+}
+
+struct nodes *nodes_local_and(struct worker *worker, struct nodes *remote, struct arena *mem)
+{
+	static const struct nodes_ops ops = { get, at, progress, collect, verify, open_link };
+	struct local_nodes *l = arena_new_of(mem, struct local_nodes);
+
+	*l = (struct local_nodes){ { &ops }, worker, remote };
+	return &l->base;
+}
+
+struct nodes *nodes_local(struct worker *worker, struct arena *mem)
+{
+	return nodes_local_and(worker, NULL, mem);
+}

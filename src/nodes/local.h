@@ -1,0 +1,11 @@
+/* local.h -- the back end of nodes.h for the worker of this process. */
+#pragma once
+
+#include "nodes/nodes.h"
+
+/* The result lives in `mem`, and must not be used after the worker. */
+struct nodes *nodes_local(struct worker *worker, struct arena *mem);
+
+/* The worker's nodes and those of `remote`.  A node that both know is reached through the worker,
+ * unless it is down there. */
+struct nodes *nodes_local_and(struct worker *worker, struct nodes *remote, struct arena *mem);

@@ -1,0 +1,41 @@
+/*
+ * nodes_ops.h -- for back ends only; callers use nodes.h.
+ *
+ * A back end embeds each of these structs in its own.  The functions mirror those of nodes.h, which
+ * has checked their arguments.
+ */
+#pragma once
+
+#include "nodes/nodes.h"
+
+struct nodes_ops {
+	bool (*get)(struct nodes *nodes, uint32_t peer_no, struct worker_node *out);
+	bool (*at)(struct nodes *nodes, unsigned i, struct worker_node *out);
+	bool (*progress)(struct nodes *nodes, uint32_t peer_no, struct slice cid,
+			 struct kubo_progress *out);
+	enum worker_gc (*collect)(struct nodes *nodes, uint32_t peer_no);
+	bool (*verify)(struct nodes *nodes, uint32_t peer_no);
+	struct node_link *(*link)(struct nodes *nodes, uint32_t peer_no, enum node_use use);
+};
+
+struct nodes {
+	const struct nodes_ops *ops;
+};
+
+struct node_link_ops {
+	void (*free)(struct node_link *link);
+	struct node_call *(*open)(struct node_link *link, const struct kubo_request *request);
+	bool (*step)(struct node_call *call, struct kubo_step *step, struct err *err);
+	void (*close)(struct node_call *call);
+};
+
+struct node_link {
+	const struct node_link_ops *ops;
+	char pin_name[KUBO_NAME_MAX + 1]; /* empty unless the node is held */
+	unsigned n_calls;
+};
+
+struct node_call { /* nodes.c sets these */
+	struct node_link *link;
+	bool has_body, done, failed;
+};
