@@ -10,3 +10,6 @@ foreach t : ['kubo_contract', 'kubo_curl_test']
     env: {'FAKE_KUBO_SERVER': fake_kubo_server.full_path()}, depends: fake_kubo_server,
     suite: 'contract')
 endforeach
+
+test('http_client_contract', executable('http_client_contract', 'http_client_contract.c',
+  dependencies: [role_billing, store_mem, cmocka, threads]), suite: 'contract')
