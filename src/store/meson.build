@@ -1,6 +1,7 @@
 # The tables and what every back end shares of them; the back ends; what the rows mean.
 store_schema = declare_dependency(
-  link_with: static_library('store_schema', 'locks.c', 'schema.c', 'shard.c', 'siphash.c',
+  link_with: static_library('store_schema', 'document_kinds.c', 'locks.c', 'schema.c',
+    'shard.c', 'siphash.c',
     include_directories: inc, dependencies: [base, model, threads]),
   include_directories: inc, dependencies: [base, model, threads])
 
@@ -37,7 +38,7 @@ store = declare_dependency(
     include_directories: inc, dependencies: [store_schema, tracing, threads]),
   include_directories: inc, dependencies: [store_schema, tracing, threads])
 
-foreach t : ['schema']
+foreach t : ['document_kinds', 'schema']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store_kv, cmocka]), suite: 'unit')
 endforeach

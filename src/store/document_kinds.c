@@ -1,0 +1,475 @@
+#include "store/document_kinds.h"
+
+#include <assert.h>
+
+static const struct document_field no_fields[] = { { NULL } };
+
+static const struct document_field grant_fields[] = {
+	{ "roles", "The names of the roles." },
+	{ NULL },
+};
+
+static const struct document_field policy_fields[] = {
+	{ "rules", "The rules, each with `id`, `actions`, `when` and `require`." },
+	{ "max_replicas", "The highest replica count of a pin." },
+	{ "max_ttl", "The longest lifetime of a pin." },
+	{ "max_priority", "The highest priority of a pin." },
+	{ "allow_cids", "The CIDs that may be pinned." },
+	{ "allow_zones", "The zones that a pin may name." },
+	{ "allow_networks", "The networks from which calls are accepted." },
+	{ NULL },
+};
+
+static const struct document_field session_fields[] = {
+	{ "id", "The session id; in a link, that of the session that created it, if any." },
+	{ "hash", "The SHA-256 of the secret, in hex." },
+	{ "subject", "Who signed in." },
+	{ "owner", "The default owner." },
+	{ "key_id", "The API key that was used to sign in, if any." },
+	{ "method", "How the subject authenticated, as an `enum auth_method`." },
+	{ "roles", "The roles that the credential carried for the default owner, as a bit set." },
+	{ "global_roles", "The roles that it carried for all owners, as a bit set." },
+	{ "scopes", "The scopes of the API key, as a bit set." },
+	{ "needs_mfa", "Whether a second factor is required." },
+	{ "mfa_at", "The time of the last second factor, or 0." },
+	{ "created_at", "The time of creation." },
+	{ "expires_at", "The time at which the credential expires." },
+	{ NULL },
+};
+
+static const struct document_field totp_fields[] = {
+	{ "secret", "The encrypted TOTP secret." },
+	{ "key_version",
+	  "The version of the key that encrypted it; 0 is derived from the store's pepper." },
+	{ "enabled", "True once a code has confirmed the enrolment." },
+	{ "recovery", "An object whose names are the SHA-256 of each unused recovery code." },
+	{ "last_step", "The time step of the last accepted code." },
+	{ "failures", "The number of wrong codes since then." },
+	{ "locked_until", "The time until which all codes are refused." },
+	{ NULL },
+};
+
+static const struct document_field worker_binding_fields[] = {
+	{ "credential", "`key:ID` or `cert:NAME`." },
+	{ NULL },
+};
+
+static const struct document_field audit_key_fields[] = {
+	{ "key", "32 bytes in hex." },
+	{ NULL },
+};
+
+static const struct document_field audit_horizon_fields[] = {
+	{ "at", "The time before which records have been deleted." },
+	{ NULL },
+};
+
+static const struct document_field metering_fields[] = {
+	{ "open_month", "The first day number that the monthly run has not invoiced." },
+	{ "rolled_up_on", "The day number of the last complete daily run." },
+	{ NULL },
+};
+
+static const struct document_field opening_balance_fields[] = {
+	{ "bytes", "The logical bytes, as a decimal string." },
+	{ "replica_bytes", "The bytes of all copies, as a decimal string." },
+	{ "at", "The time of the measurement. Earlier usage events do not count." },
+	{ NULL },
+};
+
+static const struct document_field price_fields[] = {
+	{ "versions", "The versions in the order in which they were added, each as it was set." },
+	{ NULL },
+};
+
+static const struct document_field owner_price_fields[] = {
+	{ "price", "The name of the price." },
+	{ NULL },
+};
+
+static const struct document_field storage_usage_fields[] = {
+	{ "bytes", "The logical bytes at the end of the day." },
+	{ "replica_bytes", "The bytes of all copies at the end of the day." },
+	{ "byte_seconds", "The logical bytes, summed over the seconds of the day." },
+	{ "replica_byte_seconds", "The same for all copies." },
+	{ NULL },
+};
+
+static const struct document_field storage_usage_cursor_fields[] = {
+	{ "day", "The first day number without a rollup." },
+	{ "bytes", "The logical bytes at the start of that day, as a decimal string." },
+	{ "replica_bytes", "The same for all copies." },
+	{ "read_from", "The day number from which usage events are read again." },
+	{ NULL },
+};
+
+static const struct document_field cluster_fill_fields[] = {
+	{ "percent", "The used share of their capacity, from 0 to 100." },
+	{ NULL },
+};
+
+static const struct document_field invoice_fields[] = {
+	{ "id", "An id derived from the store id, the owner and the number." },
+	{ "number", "The month and a counter, such as `2026-03-001`." },
+	{ "owner", "The owner that is billed." },
+	{ "kind", "`invoice` or `credit_note`." },
+	{ "status", "`issued`, `paid` or `void`." },
+	{ "period", "The month that is billed." },
+	{ "date", "The date of issue." },
+	{ "due", "The date by which it must be paid." },
+	{ "currency", "The currency code." },
+	{ "decimals", "The number of decimals of its amounts." },
+	{ "lines", "The items, each with a `description` and an `amount`." },
+	{ "total", "The sum of the lines, as a decimal string." },
+	{ "byte_seconds", "The usage that is billed, as a decimal string." },
+	{ "provider", "The payment provider." },
+	{ "payment", "The provider's `id`, `url`, `status` and last `error`, and what it needs for "
+		     "later calls." },
+	{ "history", "Each `state` that the invoice reached, with an RFC 3339 time in `at`." },
+	{ "announced", "The number of history entries that have been queued for webhooks." },
+	{ NULL },
+};
+
+static const struct document_field open_invoice_fields[] = {
+	{ "due", "The time of the next visit; 0 is at once." },
+	{ "held_until", "The time until which a server works on it." },
+	{ "woken_at", "The time at which it was last made due." },
+	{ "wakes", "How often it was made due, so that a change during a visit is noticed." },
+	{ "failures", "The number of consecutive failed visits." },
+	{ NULL },
+};
+
+static const struct document_field billing_account_fields[] = {
+	{ "email", "The address for invoices." },
+	{ "payer", "The EVM address from which the owner pays." },
+	{ "hold", "True while debt collection is suspended." },
+	{ "stripe_customer", "The id of the customer at Stripe." },
+	{ "debt", "The `stage`, the counted overdue `days`, the `last_day` counted, the number of "
+		  "stage `changes`, and how many were `announced`." },
+	{ NULL },
+};
+
+static const struct document_field evm_transfer_fields[] = {
+	{ "invoice", "The id of the invoice that it paid." },
+	{ NULL },
+};
+
+static const struct document_field webhook_fields[] = {
+	{ "id", "The webhook id." },
+	{ "owner", "The owner whose events it receives; empty for all owners." },
+	{ "url", "Where messages are sent." },
+	{ "events", "The event types and groups that it receives." },
+	{ "secret", "The key that signs its messages." },
+	{ "created", "The time of creation, in RFC 3339." },
+	{ "first_hour", "The hour since 1970 at which its queue starts." },
+	{ NULL },
+};
+
+static const struct document_field webhook_expiry_fields[] = {
+	{ "at", "The time up to which expiries have been announced." },
+	{ NULL },
+};
+
+static const struct document_field webhook_queue_fields[] = {
+	{ "id", "The message id." },
+	{ "type", "The event type." },
+	{ "payload", "The body that is sent." },
+	{ "attempt", "The number of attempts so far." },
+	{ "due", "The time of the next attempt." },
+	{ NULL },
+};
+
+static const struct document_schema schemas[DOCUMENT_KINDS] = {
+	[DOCUMENT_GRANT] = {
+		.name = "grant",
+		.purpose = "The roles of a subject in an owner.",
+		.scope = "subject",
+		.key = "owner, or `all owners`",
+		.fields = grant_fields,
+		.owner = DOC_OWNER_KEY,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_MEMBER] = {
+		.name = "member",
+		.purpose = "An index of `grant` by owner.",
+		.scope = "owner, or `all owners`",
+		.key = "subject",
+		.fields = no_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_POLICY] = {
+		.name = "policy",
+		.purpose = "An access policy, as it was set. Every field is optional.",
+		.scope = "owner, or `all owners`",
+		.key = "`policy`",
+		.fields = policy_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_SESSION] = {
+		.name = "session",
+		.purpose = "A session. The document expires with it.",
+		.scope = "owner",
+		.key = "session id",
+		.fields = session_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_DISCARD,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_SIGN_IN_LINK] = {
+		.name = "sign_in_link",
+		.purpose = "A one-time link to the console. The document expires with it.",
+		.scope = "SHA-256 of the token",
+		.key = "`link`",
+		.fields = session_fields,
+		.owner = DOC_OWNER_BODY,
+		.backup = DOC_BACKUP_DISCARD,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_TOTP] = {
+		.name = "totp",
+		.purpose = "A second factor. The document expires unless the enrolment is confirmed.",
+		.scope = "subject",
+		.key = "`totp`",
+		.fields = totp_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_RESEAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+		.secret = true,
+	},
+	[DOCUMENT_WORKER_BINDING] = {
+		.name = "worker",
+		.purpose = "The credential of the worker that may serve a peer.",
+		.scope = "peer number",
+		.key = "`binding`",
+		.fields = worker_binding_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_RENUMBER,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_NONCE] = {
+		.name = "nonce",
+		.purpose = "Marks a wallet's sign-in nonce as used. The document expires a day after the nonce.",
+		.scope = "nonce",
+		.key = "`used`",
+		.fields = no_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_AUDIT_KEY] = {
+		.name = "audit_key",
+		.purpose = "The key of the personal fields in an owner's audit records. Deleting it erases them.",
+		.scope = "owner, or `no owner`",
+		.key = "`personal`",
+		.fields = audit_key_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_RETAIN,
+		.secret = true,
+	},
+	[DOCUMENT_AUDIT_HORIZON] = {
+		.name = "audit",
+		.purpose = "How far retention has trimmed the audit log.",
+		.scope = "`retention`",
+		.key = "`horizon`",
+		.fields = audit_horizon_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_METERING] = {
+		.name = "metering",
+		.purpose = "The progress of the daily and monthly billing runs.",
+		.scope = "`all`",
+		.key = "`start`",
+		.fields = metering_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_OPENING_BALANCE] = {
+		.name = "opening_balance",
+		.purpose = "An owner's usage when metering began.",
+		.scope = "owner",
+		.key = "`bytes`",
+		.fields = opening_balance_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
+	[DOCUMENT_PRICE] = {
+		.name = "price",
+		.purpose = "A price and its history.",
+		.scope = "`all`",
+		.key = "price name",
+		.fields = price_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_OWNER_PRICE] = {
+		.name = "owner_price",
+		.purpose = "The price that applies to an owner from a date on.",
+		.scope = "owner",
+		.key = "first date",
+		.fields = owner_price_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
+	[DOCUMENT_STORAGE_USAGE] = {
+		.name = "storage_usage",
+		.purpose = "One day of an owner's usage, in decimal strings. A day without usage has no document.",
+		.scope = "owner",
+		.key = "date",
+		.fields = storage_usage_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
+	[DOCUMENT_STORAGE_USAGE_CURSOR] = {
+		.name = "storage_usage_cursor",
+		.purpose = "Where the next rollup of an owner's usage starts.",
+		.scope = "owner",
+		.key = "`next`",
+		.fields = storage_usage_cursor_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
+	[DOCUMENT_CLUSTER_FILL] = {
+		.name = "cluster_fill",
+		.purpose = "How full the nodes were on a day, for prices that depend on it.",
+		.scope = "`all`",
+		.key = "date",
+		.fields = cluster_fill_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_INVOICE] = {
+		.name = "billing_events",
+		.purpose = "An invoice or a credit note.",
+		.scope = "owner",
+		.key = "invoice number",
+		.fields = invoice_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
+	[DOCUMENT_CLOSED_MONTH] = {
+		.name = "closed_month",
+		.purpose = "Marks a month that the monthly run has handled for an owner.",
+		.scope = "owner",
+		.key = "first date of the month",
+		.fields = no_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
+	[DOCUMENT_OPEN_INVOICE] = {
+		.name = "open_invoice",
+		.purpose = "The queue entry of an invoice that still needs work.",
+		.scope = "one hex digit, from the owner's hash",
+		.key = "owner, a space and the invoice number",
+		.fields = open_invoice_fields,
+		.owner = DOC_OWNER_KEY_PREFIX,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_BLOCKS,
+	},
+	[DOCUMENT_BILLING_ACCOUNT] = {
+		.name = "billing_account",
+		.purpose = "An owner's billing details and debt.",
+		.scope = "owner",
+		.key = "`account`",
+		.fields = billing_account_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
+	[DOCUMENT_EVM_TRANSFER] = {
+		.name = "evm_transfer",
+		.purpose = "Marks a transfer as used, so that it pays only one invoice.",
+		.scope = "payer address",
+		.key = "chain id, transaction hash and log index",
+		.fields = evm_transfer_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_WEBHOOK] = {
+		.name = "webhook",
+		.purpose = "A webhook endpoint.",
+		.scope = "`all`",
+		.key = "webhook id",
+		.fields = webhook_fields,
+		.owner = DOC_OWNER_BODY,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_DELETE,
+		.secret = true,
+	},
+	[DOCUMENT_WEBHOOK_EXPIRY] = {
+		.name = "webhook_expiry",
+		.purpose = "The progress of the `pin.expiring` notices.",
+		.scope = "`all`",
+		.key = "`cursor`",
+		.fields = webhook_expiry_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_WEBHOOK_QUEUE] = {
+		.name = "webhook_queue",
+		.purpose = "A message that awaits delivery. Attempts are logged in the stream `webhook/ID`.",
+		.scope = "webhook id, `/` and the hour since 1970",
+		.key = "time and message id",
+		.fields = webhook_queue_fields,
+		.owner = DOC_OWNER_WEBHOOK,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+};
+
+const struct document_schema *document_schema(enum document_kind kind)
+{
+	assert((unsigned)kind < DOCUMENT_KINDS);
+	return &schemas[kind];
+}
+
+const struct document_schema *document_schema_find(struct slice name)
+{
+	for (size_t i = 0; i < DOCUMENT_KINDS; i++)
+		if (slice_eq_str(name, schemas[i].name))
+			return &schemas[i];
+	return NULL;
+}

@@ -1,0 +1,100 @@
+/*
+ * document_kinds.h -- the table of every kind of document (service/documents.h).
+ *
+ * The store writes and deletes only documents of these kinds.  One of another kind was stored by a
+ * newer release: it can be read, and stays as it is.  A tool that moves a store or removes an owner
+ * must report such a document, because it knows no rule for it.
+ *
+ * `make docs` prints the table into docs/reference/formats.md.
+ */
+#pragma once
+
+#include "base/slice.h"
+
+/* Only the names in the table are stored, never these numbers. */
+enum document_kind {
+	DOCUMENT_GRANT,
+	DOCUMENT_MEMBER,
+	DOCUMENT_POLICY,
+	DOCUMENT_SESSION,
+	DOCUMENT_SIGN_IN_LINK,
+	DOCUMENT_TOTP,
+	DOCUMENT_WORKER_BINDING,
+	DOCUMENT_NONCE,
+	DOCUMENT_AUDIT_KEY,
+	DOCUMENT_AUDIT_HORIZON,
+	DOCUMENT_METERING,
+	DOCUMENT_OPENING_BALANCE,
+	DOCUMENT_PRICE,
+	DOCUMENT_OWNER_PRICE,
+	DOCUMENT_STORAGE_USAGE,
+	DOCUMENT_STORAGE_USAGE_CURSOR,
+	DOCUMENT_CLUSTER_FILL,
+	DOCUMENT_INVOICE,
+	DOCUMENT_CLOSED_MONTH,
+	DOCUMENT_OPEN_INVOICE,
+	DOCUMENT_BILLING_ACCOUNT,
+	DOCUMENT_EVM_TRANSFER,
+	DOCUMENT_WEBHOOK,
+	DOCUMENT_WEBHOOK_EXPIRY,
+	DOCUMENT_WEBHOOK_QUEUE,
+	DOCUMENT_KINDS
+};
+
+/* In the next four enums 0 is no value, so that a test finds a row that omits a decision. */
+
+/* Where a document names the owner that it belongs to. */
+enum document_owner {
+	DOC_OWNER_NONE = 1,
+	DOC_OWNER_SCOPE,
+	DOC_OWNER_KEY,
+	DOC_OWNER_KEY_PREFIX, /* the key up to its first space */
+	DOC_OWNER_BODY,       /* the field "owner" */
+	DOC_OWNER_WEBHOOK,    /* that of the webhook whose id starts the scope */
+};
+
+/* A backup holds every kind.  This says how far a restored document can be trusted. */
+enum document_backup {
+	DOC_BACKUP_AS_IS = 1, /* it agrees with the rest of the restored store */
+	DOC_BACKUP_REVIEW,    /* it may undo a later revocation, restriction or erasure */
+	DOC_BACKUP_RECONCILE, /* customers or payment providers may have seen a later state */
+	DOC_BACKUP_DISCARD,   /* a credential that may have been revoked, and is cheap to replace */
+};
+
+/* Every kind moves into an empty store.  This says what else a move must observe. */
+enum document_migration {
+	DOC_MIGRATE_MERGE = 1, /* a different document of the same name is a conflict */
+	DOC_MIGRATE_RESEAL,    /* merge, and encrypt again unless the target has the same key */
+	DOC_MIGRATE_RENUMBER,  /* merge, under the peer's number in the target */
+	DOC_MIGRATE_LEDGER, /* with the owner's usage events, if the target has no ledger for it */
+	DOC_MIGRATE_WHOLE_STORE, /* valid only in the store as a whole; never merged */
+};
+
+/* What the removal of an owner does with the owner's documents. */
+enum document_removal {
+	DOC_REMOVAL_UNAFFECTED = 1, /* the kind has no owner */
+	DOC_REMOVAL_DELETE,         /* a new owner of the same name must not inherit it */
+	DOC_REMOVAL_RETAIN,         /* an accounting or audit record */
+	DOC_REMOVAL_BLOCKS,         /* unfinished business: the owner cannot be removed yet */
+};
+
+struct document_field {
+	const char *name, *description;
+};
+
+struct document_schema {
+	const char *name;                    /* as stored; it never changes */
+	const char *purpose, *scope, *key;   /* Markdown */
+	const struct document_field *fields; /* ends with a NULL name */
+	enum document_owner owner;
+	enum document_backup backup;
+	enum document_migration migration;
+	enum document_removal removal;
+	bool secret; /* the body holds a key, or one that the same store can decrypt */
+};
+
+/* The row of a kind. */
+const struct document_schema *document_schema(enum document_kind kind);
+
+/* The row with this stored name, or NULL if this release does not know it. */
+const struct document_schema *document_schema_find(struct slice name);
