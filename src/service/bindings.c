@@ -24,7 +24,8 @@ struct number_text {
 static struct doc_name name_of(uint32_t peer_no, struct number_text *scope)
 {
 	snprintf(scope->text, sizeof(scope->text), "%u", peer_no);
-	return (struct doc_name){ "worker", slice_str(scope->text), SLICE_LIT("binding") };
+	return (struct doc_name){ DOCUMENT_WORKER_BINDING, slice_str(scope->text),
+				  SLICE_LIT("binding") };
 }
 
 static bool check_stored(const struct documents *docs, uint32_t peer_no, const char *credential,

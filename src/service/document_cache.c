@@ -4,7 +4,7 @@
 
 static struct slice document_key(struct doc_name name, struct buf *key)
 {
-	buf_add(key, name.kind, strlen(name.kind) + 1);
+	buf_add(key, &name.kind, sizeof(name.kind));
 	buf_add_slice(key, name.scope);
 	buf_add_byte(key, 0);
 	buf_add_slice(key, name.key);

@@ -4,7 +4,7 @@
 
 static struct document row_of(struct doc_name name)
 {
-	return (struct document){ .kind = slice_str(name.kind),
+	return (struct document){ .kind = slice_str(document_schema(name.kind)->name),
 				  .scope = name.scope,
 				  .key = name.key };
 }
@@ -122,7 +122,7 @@ bool documents_edit(const struct documents *docs, struct doc_name name, doc_edit
 	}
 	return err_set(err, ERR_UNAVAILABLE,
 		       "too many concurrent changes to the same %s record in the store; retry",
-		       name.kind);
+		       document_schema(name.kind)->name);
 }
 
 struct put {
@@ -184,10 +184,11 @@ bool documents_sweep(const struct documents *docs, size_t limit, struct arena *m
 	if (!store_readable_rows(docs->store, TABLE_DOCUMENTS, *after, limit, mem, &rows, &n, err))
 		return false;
 	for (size_t i = 0; i < n; i++) {
+		const struct document *row = rows[i];
 		bool done;
 
-		if (!is_live(docs, rows[i]) &&
-		    !store_swap_row(docs->store, TABLE_DOCUMENTS, rows[i], NULL, &done, err))
+		if (!is_live(docs, row) && document_schema_find(row->kind) &&
+		    !store_swap_row(docs->store, TABLE_DOCUMENTS, row, NULL, &done, err))
 			return false;
 	}
 	*after = n == limit ? rows[n - 1] : NULL;

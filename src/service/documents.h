@@ -1,13 +1,14 @@
 /*
  * documents.h -- small JSON objects in the store, changed by compare-and-set.
  *
- * A document is named by kind, scope and key.  All documents of one kind and scope share a
- * partition, so they are listed with one read; choose a scope that keeps this set small, such as an
- * owner.  A document that has expired is invisible, and documents_sweep() deletes it.  A write is
- * durable only after store_when_durable().
+ * A document is named by kind (store/document_kinds.h), scope and key.  All documents of one kind
+ * and scope share a partition, so they are listed with one read; choose a scope that keeps this set
+ * small, such as an owner.  A document that has expired is invisible, and documents_sweep() deletes
+ * it.  A write is durable only after store_when_durable().
  */
 #pragma once
 
+#include "store/document_kinds.h"
 #include "store/store.h"
 #include "json/json_reader.h"
 
@@ -19,7 +20,7 @@ struct documents {
 };
 
 struct doc_name {
-	const char *kind;
+	enum document_kind kind;
 	struct slice scope, key; /* UTF-8, not empty */
 };
 
@@ -62,7 +63,7 @@ bool documents_create(const struct documents *docs, struct doc_name name, const 
 bool documents_delete(const struct documents *docs, struct doc_name name, bool *found,
 		      struct err *err) MUST_CHECK;
 
-/* Deletes the expired documents among the next `limit` of all kinds.  *after is the position, in
- * `mem`: NULL at the start and again at the end. */
+/* Deletes the expired documents among the next `limit`, except those of an unknown kind.  *after
+ * is the position, in `mem`: NULL at the start and again at the end. */
 bool documents_sweep(const struct documents *docs, size_t limit, struct arena *mem,
 		     const void **after, struct err *err) MUST_CHECK;

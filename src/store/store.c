@@ -7,8 +7,10 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "model/excerpt.h"
 #include "model/multibase.h"
 #include "model/version.h"
+#include "store/document_kinds.h"
 #include "store/handle.h"
 
 #define SETTING_CLUSTER_KEY "cluster_key"
@@ -273,9 +275,18 @@ bool store_setting(struct store *store, struct slice name, struct arena *mem,
 	return true;
 }
 
+static bool check_document_kind(const struct document *document, struct err *err)
+{
+	return document_schema_find(document->kind) ||
+	       err_set(err, ERR_INVALID, "cannot change a document of the unknown kind \"%s\"",
+		       excerpt(document->kind).text);
+}
+
 bool store_swap_row(struct store *store, enum table table, const void *expected, const void *row,
 		    bool *done, struct err *err)
 {
+	if (table == TABLE_DOCUMENTS && !check_document_kind(row ? row : expected, err))
+		return false;
 	return store->ops->swap(store->backend, table, expected, row, done, err);
 }
 

@@ -234,8 +234,9 @@ static void story(struct role_fiber *rf)
 	for (unsigned owner = 0; owner < SIM_OWNERS; owner++)
 		json_object_set_new(owners, (const char *)SIM_OWNER_NAME(owner).ptr,
 				    report_of(&q, SIM_OWNER_NAME(owner)));
-	check(&q, documents_list(&q.docs, (struct doc_name){ "cluster_fill", SLICE_LIT("all") },
-				 1000, &fills, &q.err));
+	check(&q,
+	      documents_list(&q.docs, (struct doc_name){ DOCUMENT_CLUSTER_FILL, SLICE_LIT("all") },
+			     1000, &fills, &q.err));
 	report = json_pack("{sososo}", "bursts", bursts, "owners", owners, "fills", fills);
 	json_dumpf(report, stdout, JSON_COMPACT);
 	pins_free(q.pins);

@@ -203,7 +203,7 @@ static bool consume(struct provider_call *c, const json_t *transfer, const char 
 		    struct err *err)
 {
 	const char *hash = doc_string(transfer, "transactionHash");
-	const struct doc_name name = { "evm_transfer", doc_text(c->payment, "from"),
+	const struct doc_name name = { DOCUMENT_EVM_TRANSFER, doc_text(c->payment, "from"),
 				       slice_str(arena_printf(c->mem, "%" PRId64 " %s %s",
 							      doc_int(c->payment, "chain"), hash,
 							      index)) };

@@ -7,7 +7,7 @@
 /* The time up to which expiries have been announced. */
 static struct doc_name cursor_name(void)
 {
-	return (struct doc_name){ "webhook_expiry", SLICE_LIT("all"), SLICE_LIT("cursor") };
+	return (struct doc_name){ DOCUMENT_WEBHOOK_EXPIRY, SLICE_LIT("all"), SLICE_LIT("cursor") };
 }
 
 static bool anyone_listens(json_t *endpoints)

@@ -5,12 +5,12 @@
 
 static struct doc_name grant_name(struct slice subject, struct slice owner)
 {
-	return (struct doc_name){ "grant", subject, owner };
+	return (struct doc_name){ DOCUMENT_GRANT, subject, owner };
 }
 
 static struct doc_name index_name(struct slice subject, struct slice owner)
 {
-	return (struct doc_name){ "member", owner, subject };
+	return (struct doc_name){ DOCUMENT_MEMBER, owner, subject };
 }
 
 bool subject_parse(struct slice text, struct arena *mem, struct slice *out, struct err *err)

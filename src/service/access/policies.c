@@ -2,7 +2,7 @@
 
 static struct doc_name policy_name(struct slice owner)
 {
-	return (struct doc_name){ "policy", owner, SLICE_LIT("policy") };
+	return (struct doc_name){ DOCUMENT_POLICY, owner, SLICE_LIT("policy") };
 }
 
 bool policies_get(struct access *access, struct slice owner, json_t **out, struct err *err)

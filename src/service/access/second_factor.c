@@ -20,7 +20,7 @@ struct attempt {
 
 static struct doc_name totp_name(struct slice subject)
 {
-	return (struct doc_name){ "totp", subject, SLICE_LIT("totp") };
+	return (struct doc_name){ DOCUMENT_TOTP, subject, SLICE_LIT("totp") };
 }
 
 static int64_t number(const json_t *body, const char *name)

@@ -11,7 +11,7 @@ struct stored_session {
 
 static struct doc_name session_name(struct slice owner, struct slice id)
 {
-	return (struct doc_name){ "session", owner, id };
+	return (struct doc_name){ DOCUMENT_SESSION, owner, id };
 }
 
 static bool is_id(struct slice text)
@@ -199,7 +199,8 @@ static struct doc_name link_name(struct slice token, struct arena *mem)
 {
 	const struct digest hash = digest_of(token);
 
-	return (struct doc_name){ "sign_in_link", slice_str(hex_text(digest_slice(&hash), mem)),
+	return (struct doc_name){ DOCUMENT_SIGN_IN_LINK,
+				  slice_str(hex_text(digest_slice(&hash), mem)),
 				  SLICE_LIT("link") };
 }
 

@@ -63,7 +63,7 @@ static int64_t nonce_expiry(struct access *access, struct slice text, struct are
 
 static struct doc_name nonce_name(struct slice nonce)
 {
-	return (struct doc_name){ "nonce", nonce, SLICE_LIT("used") };
+	return (struct doc_name){ DOCUMENT_NONCE, nonce, SLICE_LIT("used") };
 }
 
 void wallet_challenge(struct access *access, struct arena *mem, struct sign_in_message *out)

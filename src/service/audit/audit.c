@@ -346,7 +346,8 @@ bool audit_step(struct audit *audit, int64_t *due_us, struct err *err)
 
 static struct doc_name horizon_name(void)
 {
-	return (struct doc_name){ "audit", SLICE_LIT("retention"), SLICE_LIT("horizon") };
+	return (struct doc_name){ DOCUMENT_AUDIT_HORIZON, SLICE_LIT("retention"),
+				  SLICE_LIT("horizon") };
 }
 
 static enum doc_step raise_horizon(void *ctx, struct doc_edit *edit)

@@ -5,7 +5,7 @@
 
 static struct doc_name key_name(struct slice owner)
 {
-	return (struct doc_name){ "audit_key", owner.len > 0 ? owner : SLICE_LIT("no owner"),
+	return (struct doc_name){ DOCUMENT_AUDIT_KEY, owner.len > 0 ? owner : SLICE_LIT("no owner"),
 				  SLICE_LIT("personal") };
 }
 

@@ -6,7 +6,7 @@
 
 struct doc_name account_name(struct slice owner)
 {
-	return (struct doc_name){ "billing_account", owner, SLICE_LIT("account") };
+	return (struct doc_name){ DOCUMENT_BILLING_ACCOUNT, owner, SLICE_LIT("account") };
 }
 
 bool accounts_get(const struct documents *docs, struct slice owner, json_t **out, struct err *err)

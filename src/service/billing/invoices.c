@@ -2,7 +2,7 @@
 
 struct doc_name invoice_name(struct invoice_ref ref)
 {
-	return (struct doc_name){ "billing_events", ref.owner, ref.number };
+	return (struct doc_name){ DOCUMENT_INVOICE, ref.owner, ref.number };
 }
 
 static bool has_status(const json_t *invoice, const char *status)
@@ -165,7 +165,7 @@ bool invoices_close_month(const struct documents *docs, struct slice owner, stru
 			  json_t **out, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const struct doc_name name = { "closed_month", owner,
+	const struct doc_name name = { DOCUMENT_CLOSED_MONTH, owner,
 				       slice_str(day_text(month.first, mem)) };
 	CLEANUP(json_decref) json_t *closed = NULL;
 	bool none = false;

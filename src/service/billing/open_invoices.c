@@ -5,7 +5,8 @@
 
 static struct doc_name shard_start(size_t shard)
 {
-	return (struct doc_name){ "open_invoice", SLICE_OF(&SHARD_NAMES[shard], 1), SLICE_LIT("") };
+	return (struct doc_name){ DOCUMENT_OPEN_INVOICE, SLICE_OF(&SHARD_NAMES[shard], 1),
+				  SLICE_LIT("") };
 }
 
 /* An owner's name has no spaces. */

@@ -5,12 +5,12 @@
 
 static struct doc_name price_name(struct slice name)
 {
-	return (struct doc_name){ "price", SLICE_LIT("all"), name };
+	return (struct doc_name){ DOCUMENT_PRICE, SLICE_LIT("all"), name };
 }
 
 static struct doc_name assignment_name(struct slice owner, struct slice day)
 {
-	return (struct doc_name){ "owner_price", owner, day };
+	return (struct doc_name){ DOCUMENT_OWNER_PRICE, owner, day };
 }
 
 static bool same_currency(const struct price *a, const struct price *b)
@@ -75,7 +75,8 @@ bool prices_assign(const struct documents *docs, struct slice owner, struct slic
 
 static struct doc_name fill_name(int64_t day, struct arena *mem)
 {
-	return (struct doc_name){ "cluster_fill", SLICE_LIT("all"), slice_str(day_text(day, mem)) };
+	return (struct doc_name){ DOCUMENT_CLUSTER_FILL, SLICE_LIT("all"),
+				  slice_str(day_text(day, mem)) };
 }
 
 bool prices_record_fill(const struct documents *docs, bool *done, struct err *err)

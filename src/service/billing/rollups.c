@@ -9,12 +9,12 @@ static const char *const seconds_names[2] = { "byte_seconds", "replica_byte_seco
 
 static struct doc_name day_name(struct slice owner, int64_t day, struct arena *mem)
 {
-	return (struct doc_name){ "storage_usage", owner, slice_str(day_text(day, mem)) };
+	return (struct doc_name){ DOCUMENT_STORAGE_USAGE, owner, slice_str(day_text(day, mem)) };
 }
 
 static struct doc_name cursor_name(struct slice owner)
 {
-	return (struct doc_name){ "storage_usage_cursor", owner, SLICE_LIT("next") };
+	return (struct doc_name){ DOCUMENT_STORAGE_USAGE_CURSOR, owner, SLICE_LIT("next") };
 }
 
 static void set_pair(json_t *doc, const char *const names[2], const __int128 values[2],

@@ -11,12 +11,12 @@
 
 struct doc_name metering_name(void)
 {
-	return (struct doc_name){ "metering", SLICE_LIT("all"), SLICE_LIT("start") };
+	return (struct doc_name){ DOCUMENT_METERING, SLICE_LIT("all"), SLICE_LIT("start") };
 }
 
 static struct doc_name opening_name(struct slice owner)
 {
-	return (struct doc_name){ "opening_balance", owner, SLICE_LIT("bytes") };
+	return (struct doc_name){ DOCUMENT_OPENING_BALANCE, owner, SLICE_LIT("bytes") };
 }
 
 int64_t usage_today(const struct documents *docs)

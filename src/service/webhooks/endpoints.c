@@ -13,7 +13,7 @@ static const char *const event_types[] = {
 
 struct doc_name endpoint_name(struct slice id)
 {
-	return (struct doc_name){ "webhook", SLICE_LIT("all"), id };
+	return (struct doc_name){ DOCUMENT_WEBHOOK, SLICE_LIT("all"), id };
 }
 
 bool endpoints_list(const struct documents *docs, json_t **out, struct err *err)

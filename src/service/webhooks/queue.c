@@ -11,7 +11,7 @@ struct doc_name webhook_queue_name(const json_t *endpoint, int64_t hour, struct 
 {
 	const char *scope = arena_printf(mem, "%s/%" PRId64, doc_string(endpoint, "id"), hour);
 
-	return (struct doc_name){ "webhook_queue", slice_str(scope), SLICE_LIT("") };
+	return (struct doc_name){ DOCUMENT_WEBHOOK_QUEUE, slice_str(scope), SLICE_LIT("") };
 }
 
 json_t *webhook_message(const struct documents *docs, const char *type, const char *cause,
