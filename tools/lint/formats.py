@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Fails if docs/reference/formats.md does not end with the listing that formats_doc prints, gives an enum other
-numbers than its header, or takes another row apart than the encoder makes."""
+numbers than its header, or takes another row apart than the encoder makes.  Also fails if its listing of
+document kinds is stale; with --write as the third argument it rewrites that listing."""
 import pathlib
 import re
 import subprocess
@@ -8,6 +9,15 @@ import sys
 
 doc, program = sys.argv[1:3]
 text = pathlib.Path(doc).read_text()
+kinds = subprocess.run([program, "kinds"], capture_output=True, text=True, check=True).stdout
+before, begin, rest = text.partition("<!-- Generated from src/store/document_kinds.c by `make docs`. -->\n\n")
+listed, end, after = rest.partition("\n<!-- End of the generated listing. -->\n")
+if end and sys.argv[3:] == ["--write"]:
+    pathlib.Path(doc).write_text(before + begin + kinds + end + after)
+elif not end or listed != kinds:
+    print("docs/reference/formats.md: its listing of document kinds is stale or has lost its markers: run `make docs`")
+    sys.exit(1)
+
 want = subprocess.run([program], capture_output=True, text=True, check=True).stdout
 have = text[text.find("\n### ", text.find("\n## The tables")):]
 if have != want:

@@ -3,10 +3,12 @@
  *
  *	formats_doc        the listing of tables, from the schema
  *	formats_doc row    key and value of the row that the page takes apart, in hex, a line each
+ *	formats_doc kinds  the listing of document kinds
  */
 #include <stdio.h>
 #include <string.h>
 
+#include "store/document_kinds.h"
 #include "store/kv/format.h"
 
 static void print_column(const struct table_schema *schema, const struct column *c)
@@ -30,6 +32,60 @@ static void print_tables(void)
 		for (unsigned i = 0; i < schema->n_columns; i++)
 			print_column(schema, &schema->columns[i]);
 	}
+}
+
+static void print_kind_rules(const struct document_schema *kind)
+{
+	static const char *const owners[] = {
+		[DOC_OWNER_NONE] = "none",
+		[DOC_OWNER_SCOPE] = "scope",
+		[DOC_OWNER_KEY] = "key",
+		[DOC_OWNER_KEY_PREFIX] = "start of the key",
+		[DOC_OWNER_BODY] = "field `owner`",
+		[DOC_OWNER_WEBHOOK] = "that of its webhook",
+	};
+	static const char *const backups[] = {
+		[DOC_BACKUP_AS_IS] = "as is",
+		[DOC_BACKUP_REVIEW] = "review",
+		[DOC_BACKUP_RECONCILE] = "reconcile",
+		[DOC_BACKUP_DISCARD] = "discard",
+	};
+	static const char *const migrations[] = {
+		[DOC_MIGRATE_MERGE] = "merge",
+		[DOC_MIGRATE_RESEAL] = "reseal",
+		[DOC_MIGRATE_RENUMBER] = "renumber",
+		[DOC_MIGRATE_LEDGER] = "ledger",
+		[DOC_MIGRATE_WHOLE_STORE] = "whole store",
+	};
+	static const char *const removals[] = {
+		[DOC_REMOVAL_UNAFFECTED] = "unaffected",
+		[DOC_REMOVAL_DELETE] = "delete",
+		[DOC_REMOVAL_RETAIN] = "retain",
+		[DOC_REMOVAL_BLOCKS] = "blocks",
+	};
+
+	printf("| `%s` | %s | %s | %s | %s%s | %s | %s |\n", kind->name, kind->scope, kind->key,
+	       owners[kind->owner], backups[kind->backup], kind->secret ? ", secret" : "",
+	       migrations[kind->migration], removals[kind->removal]);
+}
+
+static void print_kind_fields(const struct document_schema *kind)
+{
+	printf("\n#### `%s`\n\n%s%s\n", kind->name, kind->purpose,
+	       kind->fields->name ? "\n\n| field | meaning |\n|---|---|"
+				  : " The body has no fields.");
+	for (const struct document_field *field = kind->fields; field->name; field++)
+		printf("| `%s` | %s |\n", field->name, field->description);
+}
+
+static void print_kinds(void)
+{
+	puts("| kind | scope | key | owner | backup | migration | owner removal |\n"
+	     "|---|---|---|---|---|---|---|");
+	for (enum document_kind kind = 0; kind < DOCUMENT_KINDS; kind++)
+		print_kind_rules(document_schema(kind));
+	for (enum document_kind kind = 0; kind < DOCUMENT_KINDS; kind++)
+		print_kind_fields(document_schema(kind));
 }
 
 static void print_hex(struct buf *bytes)
@@ -79,6 +135,8 @@ int main(int argc, char **argv)
 {
 	if (argc == 2 && strcmp(argv[1], "row") == 0)
 		print_row();
+	else if (argc == 2 && strcmp(argv[1], "kinds") == 0)
+		print_kinds();
 	else
 		print_tables();
 	return 0;
