@@ -29,6 +29,7 @@ test('system/billing', find_program('python3'), args: files('billing_test.py'),
   depends: [pinfold, fake_kubo_server, skew_clock], env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()},
   suite: 'system', timeout: 300)
 foreach name, t : {
+  'gate': ['gate_test.py', [], []],
   'webhooks': ['webhooks_test.py', [], []],
   'payments': ['payments_test.py', ['Stripe', 'OwnProviders', 'Debt'], []],
   'stripe_mock': ['payments_test.py', ['StripeMock'], ['once', 'full']],

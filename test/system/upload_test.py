@@ -166,9 +166,23 @@ class Upload(servers.Story):
         self.assertEqual(self.begin(key)[0].getresponse().status, 409)
         path = self.file(os.urandom(99))
         self.p.cli("deny", "add", self.kubo_cid(path))
-        self.assertIn("denied", self.p.cli("add", path, code=1, PINFOLD_KEY=key).stderr)
+        self.assertIn("deny list", self.p.cli("add", path, code=1, PINFOLD_KEY=key).stderr)
         self.assertEqual(self.pins_of(key), [])
         self.assertFalse(any(self.kubo_cid(path) in node.pins() for node in self.nodes))
+
+    def test_of_concurrent_uploads_only_the_one_that_fits_the_quota_is_pinned(self):
+        key = self.p.owner_key("racing")
+        self.p.ask("PATCH", "/v1/owners/racing", {"max_pins": 1})
+        uploads = [self.begin(key) for _ in range(3)]
+        for _, first in uploads:
+            until(lambda block=first: any(n.has(block) for n in self.nodes), "a node has a block")
+        for connection, _ in uploads:
+            self.send(connection, END)
+            self.send(connection, b"")
+        statuses = [connection.getresponse().status for connection, _ in uploads]
+        self.assertEqual(sorted(statuses), [202, 409, 409])
+        pinned = [any(n.pinned(first, "indirect") is not None for n in self.nodes) for _, first in uploads]
+        self.assertEqual(pinned, [status == 202 for status in statuses])
 
     def test_bad_requests_name_their_cause(self):
         body = part("f") + b"x" + END

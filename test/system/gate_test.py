@@ -1,0 +1,270 @@
+"""Crosses every route and RPC that creates, changes or removes a pin with every guard of service/pins/gate.h.
+
+The routes come from the OpenAPI file, from the route table of the ipfs-cluster listener and from gRPC reflection.
+One that can change a pin and has no entry in PATHS fails the test.  Each condition has an owner of its own.
+"""
+
+import dataclasses
+import datetime
+import json
+import os
+import re
+
+import payments
+import servers
+from grpc_client import Grpc
+from servers import cid_of, until
+
+import grpc
+
+# The operations that each condition refuses, and the error code.
+REFUSED = {
+    "free": ((), None),
+    "disabled": (("create", "replace", "revise", "retry"), "owner_disabled"),
+    "debtor": (("create", "replace"), "quota_exceeded"),
+    "denied": (("create", "replace", "retry", "import"), "denied"),
+    "no-write": (("create", "replace", "revise", "retry"), "forbidden"),
+    "no-cid": (("create", "replace", "revise", "retry"), "forbidden"),
+    "no-delete": (("replace", "remove"), "forbidden"),
+    "no-pins": (("create",), "quota_exceeded"),
+    "no-bytes": (("create", "replace"), "quota_exceeded"),
+}
+STATUS = {"owner_disabled": 403, "denied": 403, "forbidden": 403, "quota_exceeded": 409}
+FORM = {"Content-Type": "multipart/form-data; boundary=b"}
+FIRST_DAY = datetime.date(2031, 1, 1)
+PATHS = []
+
+
+def path(route, operation, failed_pin=False):
+    """Registers a way to run an operation.  The function gives the error code, an HTTP status, or None."""
+
+    def register(function):
+        PATHS.append((route, operation, failed_pin, function))
+        return function
+
+    return register
+
+
+def form(data):
+    return b'--b\r\nContent-Disposition: form-data; name="file"; filename="f"\r\n\r\n' + data + b"\r\n--b--\r\n"
+
+
+@dataclasses.dataclass
+class Case:
+    """One path for one owner.  `old` is the CID of its pin `id`, and `new` the CID of `data`, which is not pinned."""
+
+    test: "Gate"
+    owner: str
+    key: str
+    old: str
+    id: str
+    data: bytes
+
+    @property
+    def new(self):
+        return cid_of(self.data)
+
+    def is_settled(self):
+        copies = self.test.p.ask("GET", f"/v1/pins/{self.id}", key=self.key).json.get("copies", [])
+        return [copy["state"] for copy in copies] in (["pinned"], ["error"])
+
+    def v1(self, method, target, body=None, **more):
+        reply = self.test.p.ask(method, target, body, self.key, **more)
+        return reply.json["code"] if reply.status >= 300 else None
+
+    def psa(self, method, target, body=None):
+        reply = self.test.p.ask(method, target, body, self.key)
+        reason = reply.json["error"]["reason"].lower() if reply.status >= 300 else None
+        return "quota_exceeded" if reason == "insufficient_funds" else reason
+
+    def bulk(self, target, line):
+        headers = {"Content-Type": "application/x-ndjson"}
+        reply = self.test.p.ask("POST", target, raw=json.dumps(line) + "\n", key=self.key, headers=headers)
+        return reply.lines[0].get("error", {}).get("code")
+
+    def cluster(self, method, target, body=None):
+        headers = {"Authorization": f"Bearer {self.key}", **(FORM if body else {})}
+        status = servers.ask(self.test.cluster_port, method, target, body, headers).status
+        return status if status >= 300 else None
+
+    def rpc(self, method, request):
+        try:
+            self.test.grpc.start(f"pinfold.v1.Pins/{method}", request, self.key)
+        except grpc.RpcError as error:
+            return {"PERMISSION_DENIED": 403, "FAILED_PRECONDITION": 409}.get(error.code().name, error.code().name)
+        return None
+
+
+path("POST /pins", "create")(lambda c: c.psa("POST", "/pins", {"cid": c.new, "name": "n"}))
+path("POST /pins/{requestid}", "replace")(lambda c: c.psa("POST", f"/pins/{c.id}", {"cid": c.new, "name": "n"}))
+path("DELETE /pins/{requestid}", "remove")(lambda c: c.psa("DELETE", f"/pins/{c.id}"))
+path("POST /v1/pins", "create")(lambda c: c.v1("POST", "/v1/pins", {"cid": c.new, "name": "n"}))
+path("PATCH /v1/pins/{id}", "revise")(lambda c: c.v1("PATCH", f"/v1/pins/{c.id}", {"name": "n2"}))
+path("DELETE /v1/pins/{id}", "remove")(lambda c: c.v1("DELETE", f"/v1/pins/{c.id}"))
+path("POST /v1/pins/{id}/retry", "retry", True)(lambda c: c.v1("POST", f"/v1/pins/{c.id}/retry"))
+path("POST /v1/bulk/create", "create")(lambda c: c.bulk("/v1/bulk/create", {"cid": c.new, "name": "n"}))
+path("POST /v1/bulk/delete", "remove")(lambda c: c.bulk("/v1/bulk/delete", {"id": c.id}))
+path("POST /v1/add", "create")(lambda c: c.v1("POST", "/v1/add?name=n&cid-version=1", raw=form(c.data), headers=FORM))
+path("pinfold.v1.Pins/Create", "create")(lambda c: c.rpc("Create", {"cid": c.new, "name": "n"}))
+path("pinfold.v1.Pins/Update", "revise")(lambda c: c.rpc("Update", {"id": c.id, "name": "n2"}))
+path("pinfold.v1.Pins/Delete", "remove")(lambda c: c.rpc("Delete", {"id": c.id}))
+path("cluster POST /add", "create")(lambda c: c.cluster("POST", "/add?name=n&cid-version=1", form(c.data)))
+path("cluster POST /pins/{*path}", "create")(lambda c: c.cluster("POST", f"/pins/{c.new}?name=n"))
+path("cluster POST /pins/{*path}", "revise")(lambda c: c.cluster("POST", f"/pins/{c.old}?name=n2"))
+path("cluster DELETE /pins/{*path}", "remove")(lambda c: c.cluster("DELETE", f"/pins/{c.old}"))
+path("cluster POST /pins/{cid}/recover", "retry", True)(lambda c: c.cluster("POST", f"/pins/{c.old}/recover"))
+
+
+@path("cluster POST /pins/{*path}", "replace")
+def pin_again_on_a_peer(c):
+    return c.cluster("POST", f"/pins/{c.old}?name=n2&user-allocations={c.test.node.id}")
+
+
+@path("cluster POST /pins/recover", "retry", True)
+def recover_all(c):
+    """The reply lists what was retried, and has no place for a refusal."""
+    headers = {"Authorization": f"Bearer {c.key}"}
+    retried = c.old.encode() in servers.ask(c.test.cluster_port, "POST", "/pins/recover", None, headers).body
+    return None if retried else "not listed"
+
+
+@path("POST /v1/migration/pins", "import")
+def migrate(c):
+    export = c.test.dir / "export.ndjson"
+    export.write_text(json.dumps({"cid": c.new, "name": "n", "type": "pin", "mode": "recursive"}) + "\n")
+    out = c.test.p.cli("migrate", str(export), "--owner", c.owner, code=int(c.owner == "denied"))
+    return "denied" if "deny list" in out.stdout + out.stderr else None
+
+
+# These can write to the store, but they leave tenants' pins alone.
+OTHER_WRITES = {"POST /v1/migration/peers", "POST /v1/migration/accounts", "POST /v1/migration/finish"}
+READING_RPCS = {"pinfold.v1.Pins/Get", "pinfold.v1.Pins/List", "pinfold.v1.Pins/Watch"}
+
+
+class Gate(servers.Story):
+    maxDiff = None
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        [cls.node] = servers.Kubos(cls.dir, 1).nodes
+        cls.cluster_port = servers.free_port()
+        # No inventory check runs, because it would remove what a refused call has left on the node.
+        cls.p = servers.Pinfold(
+            cls.dir,
+            [cls.node.url],
+            **payments.FAST,
+            billing_debt_restrict_days="1",
+            ipfs_cluster_listen=f"127.0.0.1:{cls.cluster_port}",
+            worker_compare="1h",
+            worker_retry_min="1h",
+            worker_retry_max="1h",
+        )
+        payments.restart_on(cls.p, FIRST_DAY)
+        cls.keys = {owner: cls.p.owner_key(owner) for owner in REFUSED}
+        cls.cases = {owner: [cls.make_case(owner, failed) for _, _, failed, _ in PATHS] for owner in REFUSED}
+        for key in cls.keys.values():
+            cls.p.pin(cls.put_block(os.urandom(20)), key, name="expiring", expires="2031-01-04T00:00:00Z")
+        for cases in cls.cases.values():
+            for case in cases:
+                until(case.is_settled, "the node has tried the pin")
+        cls.impose_conditions()
+        cls.grpc = Grpc(cls.p.port)
+        cls.addClassCleanup(cls.grpc.close)
+
+    @classmethod
+    def put_block(cls, data, codec="raw"):
+        reply = servers.ask(cls.node.port, "POST", f"/api/v0/block/put?cid-codec={codec}", form(data), FORM)
+        return reply.json["Key"]
+
+    @classmethod
+    def make_case(cls, owner, failed_pin):
+        """Kubo has no decoder for eth-block, so such a pin fails at once."""
+        old = cls.put_block(os.urandom(20), "eth-block" if failed_pin else "raw")
+        return Case(cls, owner, cls.keys[owner], old, cls.p.pin(old, cls.keys[owner], name="n"), os.urandom(20))
+
+    @classmethod
+    def pins(cls, owner):
+        return cls.p.ask("GET", "/v1/pins", key=cls.keys[owner], limit=1000).json["pins"]
+
+    @classmethod
+    def set_rule(cls, owner, action, attr, op, value):
+        rule = {"id": "test", "actions": [action], "when": [{"attr": attr, "op": op, "value": value}]}
+        reply = cls.p.ask("PUT", "/v1/policy", {"rules": [rule]}, headers={"Pinfold-Owner": owner})
+        assert reply.status < 300, reply.body
+
+    @classmethod
+    def impose_conditions(cls):
+        p = cls.p
+
+        def cids(owner):
+            return [pin["cid"] for pin in cls.pins(owner)] + [case.new for case in cls.cases[owner]]
+
+        payments.issue(p, "debtor", "manual", "USD", "--due-days", "0")
+        for days, stage in ((1, "notice"), (2, "restricted")):
+            p.stop()
+            payments.restart_on(p, FIRST_DAY + datetime.timedelta(days))
+            until(lambda s=stage: payments.ask(p, "account", "show", owner="debtor")[0]["debt_stage"] == s, stage)
+        until(lambda: p.peers()[0]["up"] and p.peers()[0].get("foreign_pins") is not None, "the node was checked")
+        p.cli("deny", "add", *cids("denied"))
+        cls.set_rule("no-write", "pins:write", "name", "prefix", "n")
+        cls.set_rule("no-cid", "pins:write", "cid", "in", cids("no-cid"))
+        cls.set_rule("no-delete", "pins:delete", "name", "prefix", ["n", "e"])
+        for owner, change in {
+            "disabled": {"disabled": True},
+            "no-pins": {"max_pins": 1},
+            "no-bytes": {"max_bytes": 1},
+        }.items():
+            assert p.ask("PATCH", f"/v1/owners/{owner}", change).status == 200
+
+    def revisions(self, owner):
+        return {pin["id"]: pin["revision"] for pin in self.pins(owner)}
+
+    def test_each_route_and_rpc_that_changes_pins_has_a_path(self):
+        actions = ("pins:write", "pins:delete", "store:write")
+        found = {
+            f"{method.upper()} {pattern}"
+            for pattern, item in self.p.ask("GET", "/v1/openapi.json").json["paths"].items()
+            for method in set(item) - {"parameters"}
+            if item[method]["x-action"] in actions
+        }
+        table = (servers.ROOT / "src/role/api/ipfs_cluster/ic_routes.c").read_text()
+        rows = re.findall(r'METHOD_(\w+), "(.*?)",\s+ACTION_(\w+)', table)
+        self.assertEqual(len(rows), table.count("METHOD_"))
+        found |= {
+            f"cluster {m} {pattern}" for m, pattern, action in rows if action.lower().replace("_", ":") in actions
+        }
+        found |= self.grpc.methods("pinfold.v1.Pins")
+        self.assertEqual(found - OTHER_WRITES - READING_RPCS, {route for route, *_ in PATHS})
+
+    def test_each_path_meets_each_guard(self):
+        for owner, (refused, code) in REFUSED.items():
+            for (route, operation, _, call), case in zip(PATHS, self.cases[owner], strict=True):
+                with self.subTest(owner=owner, route=route, operation=operation):
+                    until(case.is_settled, "the node has tried the pin")
+                    before = self.revisions(owner)
+                    if operation not in refused and call is not migrate and "add" not in route:
+                        self.put_block(case.data)
+                    error = call(case)
+                    if operation in refused:
+                        self.assertIn(error, (code, STATUS[code], "not listed"))
+                        self.assertEqual(self.revisions(owner), before)
+                        self.assertIsNone(self.node.pinned(case.new))
+                        if owner not in ("denied", "no-cid"):  # only these need the content to decide
+                            self.assertFalse(self.node.has(case.new))
+                    else:
+                        self.assertIsNone(error)
+                        self.assertNotEqual(self.revisions(owner), before)
+
+    def test_no_guard_stops_an_expiry(self):
+        def expiring():
+            return [owner for owner in REFUSED if any(pin["name"] == "expiring" for pin in self.pins(owner))]
+
+        self.assertEqual(expiring(), list(REFUSED))
+        self.p.stop()
+        payments.restart_on(self.p, FIRST_DAY + datetime.timedelta(3))
+        until(lambda: not expiring(), "the pin of each owner has expired")
+
+
+if __name__ == "__main__":
+    servers.main()
