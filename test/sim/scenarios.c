@@ -177,8 +177,8 @@ static void silent_loss(struct role_fiber *rf)
 		expect_copies(&s, CLEAN, 2, US_PER_MIN);
 		pass(&s, 2 * US_PER_MIN);
 		node = first_holder(&s, CLEAN);
-		if (round % 2 == 1)
-			while (!holds(&s, ++node % SIM_NODES, CLEAN))
+		if (round % 2 == 1) /* after a violation there may be no holder */
+			while (++node < SIM_NODES && !holds(&s, node, CLEAN))
 				;
 		sim_lose_pin(s.sim, node % SIM_NODES, CLEAN);
 		give_up(&s, w);
