@@ -48,6 +48,10 @@ SIM = "test/sim/pinfold-sim"
 TEST_S = 120  # what one test may take
 SEED_S = 20   # and one seed; a schedule without end is a failure as well
 
+# Precedes a mutated file, so that it builds with the usual flags and the rest comes from ccache.
+NO_WARNINGS = "".join(f'#pragma GCC diagnostic ignored "-W{name}"\n' for name in [
+    "logical-op", "type-limits", "unused-but-set-variable", "unused-function", "unused-parameter", "unused-variable"])
+
 # name: (what is undone, file, the code, what stands there instead)
 MUTATIONS = {
     "renewal": ("R2: an expiry ends a request although it was renewed meanwhile", "src/model/request.c",
@@ -109,7 +113,7 @@ def mutated(tree, name):
     text = (tree / path).read_text()
     if text.count(old) != 1:
         sys.exit(f"mutations: {path} has {text.count(old)} places of {name!r}, not one")
-    return tree / path, text, text.replace(old, new)
+    return tree / path, text, NO_WARNINGS + text.replace(old, new)
 
 
 def run(command, seconds, env=None):
@@ -127,7 +131,7 @@ def run(command, seconds, env=None):
 
 def build(tree, programs):
     """What keeps them from being built, or None."""
-    done = subprocess.run(["ninja", "-C", "build", *programs], cwd=tree, stdout=subprocess.PIPE,
+    done = subprocess.run(["tools/build", "release", *programs], cwd=tree, stdout=subprocess.PIPE,
                           text=True)
     return done.stdout[-2000:] if done.returncode != 0 else None
 
@@ -168,9 +172,8 @@ def main():
     survived = 0
     with tempfile.TemporaryDirectory(prefix="pinfold-mutations-") as tmp:
         tree = pathlib.Path(tmp) / "tree"
-        shutil.copytree(ROOT, tree, ignore=shutil.ignore_patterns("build*", ".git"))
-        subprocess.run(["meson", "setup", "build", "-Dwerror=false"], cwd=tree, check=True,
-                       stdout=subprocess.DEVNULL)
+        shutil.copytree(ROOT, tree, ignore=lambda folder, names: [
+            name for name in names if folder == str(ROOT) and name.startswith(("build", ".git"))])
         names = args.names or list(MUTATIONS)
         must_pass(tree, names)
         for name in names:
