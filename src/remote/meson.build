@@ -17,3 +17,11 @@ remote = declare_dependency(
     'protocol.c',
     include_directories: inc, dependencies: remote_needs),
   include_directories: inc, dependencies: remote_needs)
+
+foreach t : ['outbox', 'protocol']
+  test('remote/' + t, executable('remote_' + t + '_test', t + '_test.c',
+    dependencies: [remote, cmocka]), suite: ['unit', 'threads'])
+endforeach
+test('remote/fleet', executable('remote_fleet_test', 'hub/fleet_test.c',
+  dependencies: [remote, cmocka],
+  link_args: '-Wl,--wrap=http_token_wake,--wrap=http_token_release'), suite: ['unit', 'threads'])
