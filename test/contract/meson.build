@@ -2,6 +2,7 @@ subdir('api')
 subdir('bus')
 subdir('cql')
 subdir('http')
+subdir('remote')
 subdir('role')
 subdir('store')
 
