@@ -19,8 +19,7 @@ void bucket_locks_init(struct bucket_locks *locks)
 
 void bucket_locks_destroy(struct bucket_locks *locks)
 {
-	for (size_t i = 0; i < LOCK_STRIPES; i++)
-		assert(!locks->held[i]);
+	assert(!memchr(locks->held, true, sizeof(locks->held)));
 	for (size_t i = 0; i < LOCK_GATES; i++) {
 		pthread_cond_destroy(&locks->gates[i].freed);
 		pthread_mutex_destroy(&locks->gates[i].mutex);
