@@ -1,6 +1,7 @@
 #include "grpc/channel.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -9,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "grpc/wire.h"
 
 #define WINDOW (4 * 1024 * 1024)
 
@@ -114,6 +116,15 @@ static bool transfer(struct channel *ch, int64_t until_us, struct err *err)
 
 /* ---- the session ---- */
 
+/* Anything but a number counts as UNKNOWN, so that it cannot be mistaken for success. */
+static int parse_status(const char *text)
+{
+	size_t digits = strspn(text, "0123456789");
+	unsigned long status = strtoul(text, NULL, 10);
+
+	return digits > 0 && !text[digits] && status <= INT_MAX ? (int)status : GRPC_UNKNOWN;
+}
+
 static int on_header(nghttp2_session *ng UNUSED, const nghttp2_frame *frame UNUSED,
 		     const uint8_t *name, size_t name_len, const uint8_t *value, size_t value_len,
 		     uint8_t flags UNUSED, void *ctx)
@@ -127,7 +138,7 @@ static int on_header(nghttp2_session *ng UNUSED, const nghttp2_frame *frame UNUS
 	if (slice_eq_str(field, ":status"))
 		reply->http_status = (unsigned)strtoul((const char *)value, NULL, 10);
 	else if (slice_eq_str(field, "grpc-status"))
-		reply->grpc_status = (int)strtol((const char *)value, NULL, 10);
+		reply->grpc_status = parse_status((const char *)value);
 	else if (slice_eq_str(field, "grpc-message") && reply->message.len == 0)
 		buf_add(&reply->message, value, value_len);
 	return 0;

@@ -187,7 +187,7 @@ static void *decode(const struct grpc_unary *call, const struct channel_reply *r
 		err_set(err, grpc_status_to_err((unsigned)reply->grpc_status), "%.*s",
 			SLICE_FMT(text));
 	} else {
-		if (grpc_next_frame(&rest, &bytes) == GRPC_FRAME_WHOLE)
+		if (grpc_next_frame(&rest, &bytes) == GRPC_FRAME_WHOLE && rest.len == 0)
 			message = grpc_unpack(call->output, bytes, mem);
 		if (!message)
 			err_set(err, ERR_INTERNAL, "the reply is not a valid %s",
