@@ -237,6 +237,24 @@ static const char *topic_of(const struct provider_call *c, const char *name)
 				  : "");
 }
 
+/* Whether a log matches the topics and blocks that the node was asked for. */
+static bool matches_filter(const struct provider_call *c, const json_t *log, int64_t first,
+			   int64_t last)
+{
+	const char *const topics[] = { TRANSFER_TOPIC, topic_of(c, "from"), topic_of(c, "to") };
+	__int128 block;
+
+	for (size_t i = 0; i < ARRAY_LEN(topics); i++) {
+		const char *topic =
+			json_string_value(json_array_get(json_object_get(log, "topics"), i));
+
+		if (!topic || strcasecmp(topic, topics[i]) != 0)
+			return false;
+	}
+	return quantity_parse(doc_text(log, "blockNumber"), &block) && block >= first &&
+	       block <= last;
+}
+
 /* A transaction that was reverted has no logs. */
 static bool scan_logs(struct provider_call *c, int64_t first, int64_t last, struct err *err)
 {
@@ -253,9 +271,13 @@ static bool scan_logs(struct provider_call *c, int64_t first, int64_t last, stru
 	for (size_t i = 0; i < json_array_size(logs) && c->state != PAYMENT_PAID; i++) {
 		const json_t *log = json_array_get(logs, i);
 
-		if (!json_is_true(json_object_get(log, "removed")) &&
-		    has_address(c, log, "address", "token") && has_amount(c, log, "data") &&
-		    !consume(c, log, doc_string(log, "logIndex"), err))
+		if (json_is_true(json_object_get(log, "removed")) ||
+		    !has_address(c, log, "address", "token") || !has_amount(c, log, "data"))
+			continue;
+		if (!matches_filter(c, log, first, last))
+			return err_set(err, ERR_UNAVAILABLE,
+				       "EVM node: eth_getLogs returned a log outside the filter");
+		if (!consume(c, log, doc_string(log, "logIndex"), err))
 			return false;
 	}
 	return true;
@@ -270,6 +292,9 @@ static bool scan_block(struct provider_call *c, int64_t number, struct err *err)
 		 err))
 		return false;
 	list = json_object_get(block, "transactions");
+	if (block && !json_is_null(block) && !json_is_array(list))
+		return err_set(err, ERR_UNAVAILABLE,
+			       "EVM node: block %" PRId64 " has no list of transactions", number);
 	for (size_t i = 0; i < json_array_size(list) && c->state != PAYMENT_PAID; i++) {
 		const json_t *tx = json_array_get(list, i);
 		CLEANUP(json_decref) json_t *receipt = NULL;
@@ -278,8 +303,14 @@ static bool scan_block(struct provider_call *c, int64_t number, struct err *err)
 		    !has_amount(c, tx, "value"))
 			continue;
 		if (!rpc(c, "eth_getTransactionReceipt", json_pack("[s]", doc_string(tx, "hash")),
-			 &receipt, err) ||
-		    (doc_is(receipt, "status", "0x1") && !consume(c, receipt, "native", err)))
+			 &receipt, err))
+			return false;
+		if (doc_is(receipt, "status", "0x0")) /* reverted */
+			continue;
+		if (!doc_is(receipt, "status", "0x1"))
+			return err_set(err, ERR_UNAVAILABLE,
+				       "EVM node: a receipt has no valid status");
+		if (!consume(c, receipt, "native", err))
 			return false;
 	}
 	return true;

@@ -100,6 +100,14 @@ static bool need_customer(const struct provider_call *c, const char **out, struc
 	return **out || err_set(err, ERR_UNAVAILABLE, "Stripe returned a customer without an id");
 }
 
+/* An invoice from Stripe must have an id, and that must be `id` unless it is NULL. */
+static bool check_id(const json_t *invoice, const char *id, struct err *err)
+{
+	return (doc_text(invoice, "id").len > 0 && (!id || doc_is(invoice, "id", id))) ||
+	       err_set(err, ERR_UNAVAILABLE,
+		       "Stripe returned an invoice with a missing or wrong id");
+}
+
 /* Lists instead of searching, because search results lag.  *out stays NULL if there is none. */
 static bool find_invoice(const struct provider_call *c, const char *customer, json_t **out,
 			 struct err *err)
@@ -107,7 +115,8 @@ static bool find_invoice(const struct provider_call *c, const char *customer, js
 	CLEANUP(json_decref) json_t *page = NULL;
 	const char *after = "";
 
-	do {
+	for (;;) {
+		const char *before = after;
 		const json_t *list;
 
 		if (!request(c,
@@ -121,6 +130,8 @@ static bool find_invoice(const struct provider_call *c, const char *customer, js
 		for (size_t i = 0; i < json_array_size(list); i++) {
 			json_t *item = json_array_get(list, i);
 
+			if (!check_id(item, NULL, err))
+				return false;
 			after = arena_printf(c->mem, "&starting_after=%s", field(c, item, "id"));
 			if (doc_is(json_object_get(item, "metadata"), "billing_event_id",
 				   doc_string(c->invoice, "id"))) {
@@ -128,12 +139,19 @@ static bool find_invoice(const struct provider_call *c, const char *customer, js
 				return true;
 			}
 		}
-	} while (json_is_true(json_object_get(page, "has_more")));
-	return true;
+		if (!json_is_true(json_object_get(page, "has_more")))
+			return true;
+		if (strcmp(after, before) == 0)
+			return err_set(
+				err, ERR_UNAVAILABLE,
+				"Stripe's list of invoices does not advance to the next page");
+	}
 }
 
 static bool take_result(struct provider_call *c, const json_t *theirs, struct err *err)
 {
+	if (!check_id(theirs, NULL, err))
+		return false;
 	if (doc_is(theirs, "status", "paid"))
 		c->state = PAYMENT_PAID;
 	else if (doc_is(theirs, "status", "void"))
@@ -206,7 +224,7 @@ static bool create_invoice(struct provider_call *c, struct err *err)
 	const char *customer;
 
 	if (!need_customer(c, &customer, err) || !find_invoice(c, customer, &theirs, err) ||
-	    (!theirs && !create_draft(c, customer, &theirs, err)))
+	    (!theirs && !create_draft(c, customer, &theirs, err)) || !check_id(theirs, NULL, err))
 		return false;
 	if (doc_is(theirs, "status", "draft") &&
 	    ((doc_int(theirs, "subtotal") == 0 && !add_item(c, customer, theirs, err)) ||
@@ -222,7 +240,7 @@ static bool get_invoice(struct provider_call *c, struct err *err)
 
 	return request(c, arena_printf(c->mem, "invoices/%s", field(c, c->payment, "id")), NULL,
 		       &theirs, err) &&
-	       take_result(c, theirs, err);
+	       check_id(theirs, doc_string(c->payment, "id"), err) && take_result(c, theirs, err);
 }
 
 /* A draft is left alone, since Stripe never sends it. */
