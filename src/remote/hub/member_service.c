@@ -41,9 +41,11 @@ static void take_change(struct hub *hub, const PbStatusChange *change)
 				   .cid_base = (uint8_t)change->cid_base,
 				   .status = (uint8_t)change->status,
 				   .removed = change->removed };
+	struct err ignored;
+	struct cid cid;
 
 	if (change->id.len != sizeof(event.id) || change->status >= STATUS_COUNT ||
-	    event.cid.len == 0)
+	    !owner_valid(event.owner) || !cid_decode(event.cid, &cid, &ignored))
 		return;
 	memcpy(&event.id, change->id.data, sizeof(event.id));
 	events_add(hub->options.events, &event);
