@@ -108,6 +108,15 @@ static bool neighbours(struct cluster *cluster, uint32_t peer_no, uint32_t *afte
 
 /* ---- assignments ---- */
 
+static bool read_assignment(ProtobufCBinaryData json, uint32_t peer_no, struct arena *mem,
+			    struct bus_msg *out, struct err *err)
+{
+	return bus_json_read(grpc_slice(json), mem, out, err) &&
+	       ((out->topic == BUS_PIN_ASSIGN && out->peer_no == peer_no) ||
+		err_set(err, ERR_INVALID, "the server's reply is not an assignment for peer %u",
+			peer_no));
+}
+
 static bool sync_page(struct cluster *cluster, uint32_t peer_no, struct slice after, size_t limit,
 		      struct arena *mem, struct bus_msg **out, size_t *n, struct err *err)
 {
@@ -119,7 +128,7 @@ static bool sync_page(struct cluster *cluster, uint32_t peer_no, struct slice af
 	*n = reply->n_messages;
 	*out = arena_new_array(mem, struct bus_msg, *n);
 	for (size_t i = 0; i < *n; i++)
-		if (!bus_json_read(grpc_slice(reply->messages[i]), mem, &(*out)[i], err))
+		if (!read_assignment(reply->messages[i], peer_no, mem, &(*out)[i], err))
 			return false;
 	return true;
 }
@@ -131,7 +140,7 @@ static bool assignment(struct cluster *cluster, struct slice cid, uint32_t peer_
 		CALL("GetAssignment", peer_query(peer_no, cid, 0, mem), assignments);
 
 	*found = reply && reply->n_messages > 0;
-	return reply && (!*found || bus_json_read(grpc_slice(reply->messages[0]), mem, out, err));
+	return reply && (!*found || read_assignment(reply->messages[0], peer_no, mem, out, err));
 }
 
 static bool holdings(struct cluster *cluster, uint32_t peer_no, uint16_t pb, uint16_t last_pb,
@@ -154,6 +163,9 @@ static bool holdings(struct cluster *cluster, uint32_t peer_no, uint16_t pb, uin
 
 		if (!cid_decode(grpc_slice(h->cid), &cid, err))
 			return false;
+		if (h->bucket >= PEER_PIN_BUCKETS || h->state > COPY_UNPINNED)
+			return err_set(err, ERR_INVALID,
+				       "the server listed a pin with an unknown bucket or state");
 		(*out)[i] = (struct peer_pin){ peer_no, (uint16_t)h->bucket, grpc_slice(h->cid),
 					       h->gen,  (uint8_t)h->state,   h->desired,
 					       h->size };
@@ -188,6 +200,9 @@ static bool check_unpins(struct cluster *cluster, uint32_t peer_no, struct unpin
 	for (size_t i = 0; i < n; i++) {
 		const PbUnpinCheck *result = reply->checks[i];
 
+		if (!slice_eq(grpc_slice(result->cid), checks[i].cid))
+			return err_set(err, ERR_INVALID,
+				       "the server's pre-unpin check is about another CID");
 		checks[i].verdict = result->verdict <= UNPIN_REMOVE ? result->verdict : UNPIN_KEEP;
 		checks[i].witnesses = pb_witnesses(result, mem);
 		checks[i].n_witnesses = result->n_witnesses;
