@@ -1,6 +1,25 @@
 # One target a decoder: libFuzzer with -Dfuzz=true (clang; best together with
 # -Db_sanitize=address,undefined), else its corpus is replayed as a test.
 #	ninja -C build-fuzz && build-fuzz/fuzz/fuzz_cid fuzz/corpus/cid
+
+# These functions are replaced by the target's __wrap_NAME.
+wrap = {}
+foreach group, functions : {
+  'connect': ['connect'],
+  'consume': ['http_response_consume'],
+  'fetch': ['fetch_url'],
+  'fetch_body': ['fetch_body'],
+  'invoke': ['grpc_invoke'],
+  'nats_call': ['nats_api_call'],
+  'nats_connection': ['nats_open', 'nats_close', 'nats_publish', 'nats_wait', 'nats_next', 'nats_reply_tag'],
+  'wait': ['http_response_wait', 'http_token_wake', 'http_token_release'],
+}
+  wrap += {group: declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(functions))}
+endforeach
+hub_harness = declare_dependency(sources: 'hub_harness.c', dependencies: [remote, store_mem, wrap['wait']])
+provider_harness = declare_dependency(sources: 'provider_harness.c',
+  dependencies: [role_billing, store_mem, wrap['fetch']])
+
 # name of fuzz_<name>.c and of corpus/<name>/: the library it needs
 fuzz_targets = {
   'api_key': auth,
@@ -12,7 +31,10 @@ fuzz_targets = {
   'policy': auth,
   'sign_in_message': auth,
   'audit_body': service,
+  'account_text': service,
+  'auth_reply': role_auth,
   'auth_wire': role_auth,
+  'oidc_discovery': [service, wrap['fetch_body']],
   'price': billing,
   'payment_text': billing,
   'usage_event': store,
@@ -36,6 +58,7 @@ fuzz_targets = {
   'reference': kubo,
   'text_input': base,
   'log_file': store_rocksdb,
+  'pin_file': declare_dependency(sources: '../src/cli/migrate/pin_file.c', dependencies: interop),
   'pin_name': role,
   'scan_position': [store, store_mem],
   'scylla_row': store_scylla,
@@ -53,6 +76,18 @@ fuzz_targets = {
   'bus_json': bus,
   'event_id': bus,
   'grpc': grpc,
+  'grpc_reflection': [grpc, wrap['consume']],
+  'grpc_reply': [grpc, wrap['connect']],
+  'agent_reply': [remote, fake_kubo, wrap['invoke']],
+  'server_batch': hub_harness,
+  'worker_batch': hub_harness,
+  'nats_message': [bus, wrap['nats_connection']],
+  'nats_reply': [bus, wrap['nats_call']],
+  'evm_reply': provider_harness,
+  'provider_reply': provider_harness,
+  'stripe_reply': provider_harness,
+  'ic_query': api,
+  'http2': grpc,
   'http1': http1,
   'http_cookie': http1,
   'http_list': http1,
