@@ -43,7 +43,8 @@ static void set_text(char text[KUBO_TEXT_MAX + 1], const char *words, size_t len
 	n = len < KUBO_TEXT_MAX ? len : KUBO_TEXT_MAX;
 	while (n < len && n > 0 && ((unsigned char)words[n] & 0xc0) == 0x80)
 		n--; /* not in the middle of a UTF-8 character */
-	memcpy(text, words, n);
+	if (n > 0)   /* an empty body has no pointer */
+		memcpy(text, words, n);
 	text[n] = 0;
 	for (size_t i = 0; i < n; i++) {
 		if ((unsigned char)text[i] < ' ' || text[i] == 0x7f)
