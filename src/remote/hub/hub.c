@@ -178,10 +178,7 @@ static bool start_nats(struct hub *hub, struct err *err)
 		.room = room_for_nats,
 	};
 
-	if (options.target.n_urls > 0 && !nats_link_start(&options, &hub->nats, err))
-		return false;
-	follow_shards(hub, hub->mesh ? 0 : SHARDS_ALL);
-	return true;
+	return options.target.n_urls == 0 || nats_link_start(&options, &hub->nats, err);
 }
 
 uint64_t hub_nats_failures(struct hub *hub)
@@ -254,6 +251,7 @@ bool hub_start(const struct hub_options *options, struct hub **out, struct err *
 		return false;
 	}
 	bus_local_route(options->bus, (struct bus_router){ .ctx = hub, .divert = divert });
+	follow_shards(hub, hub->mesh ? 0 : SHARDS_ALL); /* from here on the link uses the bus */
 	*out = hub;
 	return true;
 }
