@@ -3,6 +3,7 @@ subdir('bus')
 subdir('cql')
 subdir('http')
 subdir('remote')
+subdir('nodes')
 subdir('role')
 subdir('store')
 
