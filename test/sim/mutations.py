@@ -11,6 +11,7 @@ the run.  What is to notice must itself pass first: a test that always fails not
 import argparse
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -46,6 +47,7 @@ HELPERS = {"stream": {"FAKE_KUBO_SERVER": "test/lib/fake_kubo_server"}}
 
 SIM = "test/sim/pinfold-sim"
 TEST_S = 120  # what one test may take
+GATE_S = 900  # and the test of the gate, which starts Kubo
 SEED_S = 20   # and one seed; a schedule without end is a failure as well
 
 # Precedes a mutated file, so that it builds with the usual flags and the rest comes from ccache.
@@ -107,6 +109,21 @@ MUTATIONS = {
 }
 
 
+def gate_mutations():
+    """One for each guard of each operation in the table of the gate."""
+    path = "src/service/pins/gate.c"
+    rows = re.findall(r"(\[GATE_(\w+)\] = ([\w| ]+),)", (ROOT / path).read_text())
+    if not rows:
+        sys.exit(f"mutations: {path} has no table of guards")
+    return {f"gate-{operation}-{guard}".lower(): (f"R12: {operation.lower()} does not check {guard}", path,
+                                                  row, row.replace(guard, "0"))
+            for row, operation, guards in rows for guard in guards.split(" | ")}
+
+
+GATE = gate_mutations()
+MUTATIONS |= GATE
+
+
 def mutated(tree, name):
     """The file that the mutation is in, its text, and that text without the rule."""
     _, path, old, new = MUTATIONS[name]
@@ -125,7 +142,7 @@ def run(command, seconds, env=None):
         return f"no end after {seconds} s"
     if done.returncode == 0:
         return None
-    said = [line for line in done.stdout.splitlines() if "FAILED" in line or line.startswith("seed ")]
+    said = [line for line in done.stdout.splitlines() if "FAILED" in line or line.startswith(("seed ", "FAIL: "))]
     return said[0].strip() if said else f"ended with {done.returncode}"
 
 
@@ -138,11 +155,13 @@ def build(tree, programs):
 
 def judge(tree, name, seeds):
     """What is said by the test, the scenario or the seeds that are to notice the mutation."""
-    program, *args = TESTS.get(name, [SIM])
-    helpers = HELPERS.get(name, {})
+    program, *args = ["pinfold"] if name in GATE else TESTS.get(name, [SIM])
+    helpers = {"SKEW_CLOCK": "test/lib/libskew_clock.so"} if name in GATE else HELPERS.get(name, {})
     wrong = build(tree, [program, *helpers.values()])
     if wrong:
         sys.exit(f"mutations: {name!r} does not build:\n{wrong}")
+    if name in GATE:
+        return run([tree / "tools/test-python", tree / "test/system/gate_test.py", "--failfast"], GATE_S)
     if name in TESTS:
         return run([tree / "build" / program, *args], TEST_S,
                    {variable: str(tree / "build" / path) for variable, path in helpers.items()})
@@ -152,7 +171,7 @@ def judge(tree, name, seeds):
 
 def must_pass(tree, names):
     """Every program passes as it is; of the simulation some seeds."""
-    for name in names:
+    for name in [name for name in names if name not in GATE] + [name for name in names if name in GATE][:1]:
         said = judge(tree, name, 5)
         if said:
             sys.exit(f"mutations: what is to notice {name!r} fails without it: {said}")
