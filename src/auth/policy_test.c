@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "model/cid.h"
+#include "json/json_test.h"
 
 #define CID_V0  "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"
 #define CID_V1  "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
@@ -18,13 +19,10 @@ static const struct principal ada = { .subject = "oidc:corp:ada", .method = AUTH
 static const struct policy *compile(const char *text, struct arena *mem)
 {
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
-	char *json = arena_printf(mem, "%s", text);
 	const struct policy *policy;
 	struct err err;
 
-	for (char *c = json; (c = strchr(c, '\''));)
-		*c = '"';
-	assert_true(json_parse(slice_str(json), &(struct json_limits){ 0 }, &doc, &err));
+	assert_true(json_parse(test_json_text(text, mem), &(struct json_limits){ 0 }, &doc, &err));
 	return policy_parse(json_root(doc), mem, &policy, &err) ? policy : NULL;
 }
 
@@ -126,6 +124,30 @@ static void a_policy_that_could_be_misread_is_refused(void **state UNUSED)
 			fail_msg("accepted %s", bad[i]);
 }
 
+static void the_error_shows_a_limit_of_the_wrong_type(void **state UNUSED)
+{
+	static const struct {
+		const char *policy, *error;
+	} cases[] = {
+		{ "{'max_replicas':null}", "expected a whole number, not null" },
+		{ "{'max_replicas':'2'}", "expected a whole number, not \"2\"" },
+		{ "{'max_priority':{}}", "expected a whole number, not an object" },
+		{ "{'max_ttl':true}", "such as \"30d\", not true" },
+		{ "{'max_ttl':[]}", "such as \"30d\", not an array" },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		json_auto_t *json = test_json(cases[i].policy, mem);
+		const struct policy *policy;
+		struct err err;
+
+		assert_false(policy_parse(json, mem, &policy, &err));
+		if (!slice_ends_with(slice_str(err.text), cases[i].error))
+			fail_msg("%s: %s", cases[i].policy, err.text);
+	}
+}
+
 static void roles_for_one_owner_allow_nothing_service_wide(void **state UNUSED)
 {
 	for (unsigned roles = 0; roles < ROLE_BIT(USER_ROLES); roles++)
@@ -140,6 +162,7 @@ int main(void)
 		cmocka_unit_test(each_comparison_holds_as_documented),
 		cmocka_unit_test(caps_allow_exactly_what_is_within_all_of_them),
 		cmocka_unit_test(a_policy_that_could_be_misread_is_refused),
+		cmocka_unit_test(the_error_shows_a_limit_of_the_wrong_type),
 		cmocka_unit_test(roles_for_one_owner_allow_nothing_service_wide),
 	};
 

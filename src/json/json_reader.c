@@ -129,7 +129,8 @@ const char *json_shown(const json_t *value, char out[JSON_SHOWN_MAX])
 	case JSON_NULL:
 		break;
 	}
-	return fixed[json_typeof(value)];
+	snprintf(out, JSON_SHOWN_MAX, "%s", fixed[json_typeof(value)]);
+	return out;
 }
 
 static bool refuse(const json_t *value, const char *path, const char *name, const char *allowed,

@@ -191,6 +191,7 @@ static void shown_values_are_short_and_printable(void **state UNUSED)
 	assert_memory_equal(shown, "\"??000", 6);
 	assert_string_equal(shown + strlen(shown) - 4, "...\"");
 	assert_string_equal(json_shown(json_array_get(json_root(doc), 1), shown), "an object");
+	assert_string_equal(shown, "an object");
 }
 
 int main(void)
