@@ -11,3 +11,5 @@ test('bus/json', executable('bus_json_test', 'bus_json_test.c', dependencies: [b
   suite: 'unit')
 test('bus/events', executable('bus_events_test', 'events_test.c',
   dependencies: [bus, store, store_mem, cmocka]), suite: 'unit')
+test('bus/nats_link', executable('bus_nats_link_test', 'nats/link_test.c', dependencies: [bus, cmocka]),
+  suite: ['unit', 'no-tsan'])

@@ -264,14 +264,15 @@ static void step_consumer(struct nats_link *l, struct consumer *c)
 
 static void take_consumer_reply(struct nats_link *l, uint64_t number, natsMsg *msg)
 {
-	struct consumer *c = l->consumers, *end = c + l->n_consumers;
+	struct consumer *c = NULL;
 	json_auto_t *created = NULL;
 	struct err err;
 	int code;
 
-	while (c < end && c->request != number)
-		c++;
-	if (c == end)
+	for (size_t i = 0; i < l->n_consumers && !c; i++)
+		if (l->consumers[i].request == number)
+			c = &l->consumers[i];
+	if (!c)
 		return;
 	c->request = 0;
 	if (c->state != CONSUMER_CREATING) {
