@@ -173,11 +173,14 @@ static struct slice_list holders_of(const struct source *s, const struct scanned
 {
 	struct slice_list ids = { arena_new_array(s->mem, struct slice, scanned->n_copies), 0 };
 
-	for (const struct copy *c = scanned->copies; c < scanned->copies + scanned->n_copies; c++)
+	for (size_t k = 0; k < scanned->n_copies; k++) {
+		const struct copy *c = &scanned->copies[k];
+
 		for (size_t i = 0; i < s->n_peers; i++)
 			if (s->peers[i].peer_no == c->peer_no && c->desired &&
 			    c->state == COPY_PINNED)
 				ids.at[ids.n++] = peer_binary_of(s->peers[i].peer_id, s->mem);
+	}
 	return ids;
 }
 
