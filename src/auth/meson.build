@@ -18,7 +18,7 @@ auth = declare_dependency(
     include_directories: inc, dependencies: auth_needs),
   include_directories: inc, dependencies: auth_needs)
 
-foreach t : ['api_key', 'bytes', 'did', 'policy', 'public_key', 'sign_in_message', 'totp']
+foreach t : ['api_key', 'bytes', 'did', 'jwt', 'policy', 'public_key', 'sign_in_message', 'totp']
   test('auth/' + t, executable(t + '_test', t + '_test.c', dependencies: [auth, cmocka]),
     suite: 'unit')
 endforeach
