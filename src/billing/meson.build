@@ -4,7 +4,7 @@ billing = declare_dependency(
     include_directories: inc, dependencies: billing_needs),
   include_directories: inc, dependencies: billing_needs)
 
-foreach t : ['debt', 'money', 'signature']
+foreach t : ['debt', 'money', 'price', 'signature']
   test('billing/' + t, executable('billing_' + t + '_test', t + '_test.c', dependencies: [billing, cmocka]),
     suite: 'unit')
 endforeach
