@@ -10,3 +10,8 @@ migrate = declare_dependency(
     'writer.c',
     include_directories: inc, dependencies: migrate_needs),
   include_directories: inc, dependencies: migrate_needs)
+
+foreach t : ['peer_map', 'wire']
+  test('migrate/' + t, executable('migrate_' + t + '_test', t + '_test.c', dependencies: [migrate, cmocka]),
+    suite: 'unit')
+endforeach

@@ -48,12 +48,13 @@ static bool add_pair(struct peer_map *map, struct slice cluster_text, struct sli
 	if (!peer_id_parse(kubo_text, &kubo, err))
 		return err_wrap(err, "Kubo node");
 	pair = find_pair(map, peer_id_slice(&cluster));
-	if (!pair) {
-		map->at = arena_grow(mem, map->at, map->n, &map->cap, sizeof(*map->at));
-		pair = &map->at[map->n++];
+	if (pair) { /* the newest pair goes last, for peer_map_cluster() */
+		map->n--;
+		memmove(pair, pair + 1, (size_t)(map->at + map->n - pair) * sizeof(*pair));
 	}
-	*pair = (struct peer_pair){ arena_copy(mem, peer_id_slice(&cluster)),
-				    arena_copy(mem, peer_id_slice(&kubo)) };
+	map->at = arena_grow(mem, map->at, map->n, &map->cap, sizeof(*map->at));
+	map->at[map->n++] = (struct peer_pair){ arena_copy(mem, peer_id_slice(&cluster)),
+						arena_copy(mem, peer_id_slice(&kubo)) };
 	return true;
 }
 

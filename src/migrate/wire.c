@@ -20,7 +20,9 @@ bool wire_read_bytes(struct slice text, const char *name, struct arena *mem, str
 	int padding = slice_ends_with(text, "=") + slice_ends_with(text, "==");
 	int n = text.len > 0 ? EVP_DecodeBlock(bytes, text.ptr, (int)text.len) : 0;
 
-	if (n < padding)
+	/* OpenSSL also accepts white space, and padding in any position. */
+	if (n < padding || text.len != (size_t)n / 3 * 4 ||
+	    slice_count(text, '=') != (size_t)padding)
 		return err_set(err, ERR_INVALID, "%s is not valid base64.", name);
 	*out = SLICE_OF(bytes, (size_t)(n - padding));
 	return true;
