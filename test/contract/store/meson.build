@@ -5,7 +5,7 @@ backend_contract = executable('backend_contract', 'backend_contract.c', 'real_no
 test('backend_contract_mem', backend_contract, args: 'mem', suite: 'contract')
 test('backend_contract_rocksdb', backend_contract, args: 'rocksdb', suite: ['contract', 'no-tsan'])
 test('backend_contract_scylla', backend_contract, args: 'scylla', env: fakescylla,
-  suite: ['contract', 'cql', 'once', 'full'], timeout: 300)
+  suite: ['contract', 'cql', 'once'], timeout: 300, priority: 28)
 
 # What store.h promises, over each kind of back end.
 store_fixture = declare_dependency(
@@ -14,6 +14,7 @@ store_fixture = declare_dependency(
   dependencies: [store, store_mem, store_rocksdb, store_scylla, fake_scylla, temp_dir, cmocka])
 
 store_contracts = [backend_contract]
+full_if_sanitized = get_option('b_sanitize') == 'none' ? [] : ['full']
 have_threads = ['change', 'list', 'queue'] # over a cluster the others only wait for answers
 foreach t : ['audit', 'care', 'change', 'documents', 'event_log', 'failure', 'list', 'list_all', 'orphans', 'queue', 'scan', 'state']
   exe = executable('store_' + t + '_contract', 'store_' + t + '_contract.c',
@@ -25,7 +26,7 @@ foreach t : ['audit', 'care', 'change', 'documents', 'event_log', 'failure', 'li
   endforeach
   # system/cassandra and system/cassandra_contracts run these against a real node.
   test('store_' + t + '/scylla', exe, args: 'scylla', timeout: 600, env: fakescylla,
-    suite: ['contract', 'cql', 'full'] + (t in have_threads ? [] : ['no-tsan']))
+    priority: 28, suite: ['contract', 'cql'] + full_if_sanitized + (t in have_threads ? [] : ['no-tsan']))
 endforeach
 
 test('store_loose', executable('store_loose_test', 'store_loose_test.c',
