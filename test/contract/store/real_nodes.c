@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/scylla/notes.h"
 #include "store/scylla/store_scylla.h"
 #include "store/scylla/stripe_table.h"
 #include "store/scylla/tables.h"
@@ -28,6 +29,8 @@ void real_nodes_empty(void)
 		MUST(cql_execute(db, text, &err));
 	}
 	MUST(cql_execute(db, "TRUNCATE " KEYSPACE "." STRIPE_TABLE, &err));
+	/* This note describes the rows of deny_list, but is stored beside the schema version. */
+	MUST(note_set(db, KEYSPACE, NOTE_DENY_LIST_USED, 0, &err));
 }
 
 struct store_backend *real_nodes_attach(struct clock *clock)
