@@ -18,8 +18,9 @@ def b64(data):
     return base64.urlsafe_b64encode(data.encode() if isinstance(data, str) else data).decode().rstrip("=")
 
 
-def totp(secret, steps_ahead=0):
-    mac = hmac.digest(base64.b32decode(secret), (int(time.time()) // 30 + steps_ahead).to_bytes(8, "big"), "sha1")
+def totp(secret, steps_ahead=0, now=None):
+    step = int(now or time.time()) // 30 + steps_ahead
+    mac = hmac.digest(base64.b32decode(secret), step.to_bytes(8, "big"), "sha1")
     return f"{int.from_bytes(mac[mac[-1] & 15:][:4], 'big') % 2**31 % 10**6:06}"
 
 

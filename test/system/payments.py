@@ -25,17 +25,24 @@ def ask(p, *args, owner="acme"):
     return [json.loads(line) for line in p.cli(*args, "--owner", owner, "--json").stdout.splitlines()]
 
 
-def restart_on(p, day):
+def clock_at(moment):
+    """The environment of a process whose wall clock shows `moment` now, in seconds since 1970."""
+    skew = str(int(moment - time.time()))
+    return {"LD_PRELOAD": SKEW_CLOCK, "SKEW_S": skew, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+
+
+def restart_at(p, moment):
     p.kill()
-    noon = datetime.datetime.fromisoformat(f"{day}T12:00:00+00:00").timestamp()
-    p.up_env = p.env(
-        key=False,
-        LD_PRELOAD=SKEW_CLOCK,
-        SKEW_S=str(int(noon - time.time())),
-        ASAN_OPTIONS="verify_asan_link_order=0",
-        **getattr(p, "secrets", {}),
-    )
-    p.start()
+    p.up_env = p.env(key=False, **clock_at(moment), **getattr(p, "secrets", {}))
+    return p.start()
+
+
+def noon(day):
+    return datetime.datetime.fromisoformat(f"{day}T12:00:00+00:00").timestamp()
+
+
+def restart_on(p, day):
+    restart_at(p, noon(day))
 
 
 def server(test, kubos=None, secrets=(), **options):
@@ -97,7 +104,7 @@ def start_tool(name, *args):
 class JsonServer:
     """Subclasses define handle(method, path, headers, body), which gives (status, JSON), or None to hang up."""
 
-    def __init__(self, test):
+    def __init__(self, test, address=("127.0.0.1", 0)):
         outer = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -119,8 +126,8 @@ class JsonServer:
                 pass
 
         self.lock = threading.Lock()
-        self.http = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{self.http.server_port}"
+        self.http = http.server.ThreadingHTTPServer(address, Handler)
+        self.url = f"http://{address[0]}:{self.http.server_port}"
         threading.Thread(target=self.http.serve_forever, args=(0.05,), daemon=True).start()
         test.addCleanup(self.http.server_close)
         test.addCleanup(self.http.shutdown)
@@ -129,9 +136,9 @@ class JsonServer:
 class Receiver(JsonServer):
     """Keeps each webhook request in `requests`, as (headers, body, status)."""
 
-    def __init__(self, test):
+    def __init__(self, test, *address):
         self.requests, self.status = [], 204
-        super().__init__(test)
+        super().__init__(test, *address)
 
     def handle(self, method, path, headers, body):
         self.requests.append((dict(headers), body, self.status))
