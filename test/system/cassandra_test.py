@@ -403,7 +403,11 @@ class Short(RealNodes, Upgrade):
     tombstones = 1000
 
 
-class Slow(SlowContracts, UpgradeFaults):
+class Slow(SlowContracts):
+    tombstones = 1000
+
+
+class SlowUpgrade(UpgradeFaults):
     tombstones = 1000
 
 

@@ -110,6 +110,8 @@ test('system/cassandra', find_program('python3'), args: [files('cassandra_test.p
 test('system/cassandra_contracts', find_program('python3'), args: [files('cassandra_test.py'), 'Slow'],
   depends: [pinfold, our_client, store_rows, store_contracts], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 1200,
   priority: 30)
+test('system/cassandra_upgrade', find_program('python3'), args: [files('cassandra_test.py'), 'SlowUpgrade'],
+  depends: [pinfold, pinfold_next, our_client], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 1200)
 test('system/schema_upgrade', find_program('python3'), args: [files('cassandra_test.py'), 'Simulated'],
   depends: [pinfold, pinfold_next, our_client], env: cassandra_env, suite: ['system', 'once'], timeout: 300)
 test('system/cassandra_bloom', find_program('python3'), args: [files('cassandra_test.py'), 'Bloom'],
