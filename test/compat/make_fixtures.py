@@ -1,32 +1,34 @@
 #!/usr/bin/env python3
-"""Writes test/compat/released/ with the program of a release. The fixtures of commit 3bd99b8 were made by:
+"""Writes test/compat/released/COMMIT/ with the program of a release.
 
-    git worktree add ../released 3bd99b8 && make -C ../released
-    PINFOLD_PROGRAM=../released/build/pinfold PYTHONPATH=test/system \\
-        test/compat/make_fixtures.py ../released/src/cql/cql.h
+    git worktree add ../released COMMIT && make -C ../released && make
+    PINFOLD_PROGRAM=../released/build/pinfold PYTHONPATH=test/system test/compat/make_fixtures.py COMMIT ../released
+
+The fixtures of a release are written once and never changed.
 """
 
 import collections
 import json
 import pathlib
-import re
 import sys
 import tarfile
 import tempfile
 import time
+import unittest
 
+import history
+import payments
 import released
 import servers
+from released import KEYSPACE
 from servers import cid_of, until
 from surface import surface
 
-OUT = pathlib.Path(__file__).resolve().parent / "released"
 PEERS = ["12D3KooWFeU9ZMESo9teSCvNZNrudFi9Tqg5m44JHieGqXu2S1gU", "12D3KooWH1Fa8AtwLCjTY8yyQX7vZeTRUagjgBUb8U1TChPYFPQK"]
-KEYSPACE = "released"
 REPLICATION = "{'class': 'SimpleStrategy', 'replication_factor': 1}"
 
 
-def fill(p):
+def fill(p, imported=0):
     """Stores some of everything. Returns the API keys by owner."""
     until(lambda: [peer["up"] for peer in p.peers()] == [True, True], "both nodes are up")
     for n, peer in enumerate(p.peers()):
@@ -47,32 +49,50 @@ def fill(p):
     p.owner_key("carol", "read")
     [carol] = p.ask("GET", "/v1/keys", headers={"Pinfold-Owner": "carol"}).json["keys"]
     p.cli("key", "revoke", carol["id"], "--owner", "carol")
-    until(lambda: 'cluster_pin_desired 12\n' in p.ask("GET", "/metrics").body.decode()
+    until(lambda: f"cluster_pin_desired {12 + imported}\n" in p.ask("GET", "/metrics").body.decode()
           and not any(p.ask("GET", "/v1/drift").json[kind] for kind in ("missing", "surplus")), "all is settled")
-    time.sleep(6)  # replies use a copy of the peers that is up to 5 s old
     return keys
 
 
-def record(p, keys, name):
-    calls = [("admin", path) for path in ("/v1/owners", "/v1/deny", "/v1/peers")]
-    calls += [(owner, "/v1/keys") for owner in (*keys, "carol")]
-    for owner in ("alice", "bob"):
-        calls += [(owner, path) for path in ("/v1/pins", "/v1/pins?tag=a", "/pins", "/v1/usage")]
-        calls += [(owner, f"/v1/pins/{pin['id']}") for pin in p.ask("GET", "/v1/pins", key=keys[owner]).json["pins"]]
-    replies = []
-    for owner, path in calls:
-        key, headers = (keys["admin"], {"Pinfold-Owner": owner}) if path == "/v1/keys" else (keys[owner], {})
+def pin_calls(p, keys):
+    """Each call is (key, headers, path)."""
+    calls = [(keys["admin"], {}, path) for path in ("/v1/owners", "/v1/deny", "/v1/peers")]
+    calls += [(keys["admin"], {"Pinfold-Owner": owner}, "/v1/keys") for owner in (*keys, "carol")]
+    for key in (keys["alice"], keys["bob"]):
+        calls += [(key, {}, path) for path in ("/v1/pins", "/v1/pins?tag=a", "/pins", "/v1/usage")]
+        calls += [(key, {}, f"/v1/pins/{pin['id']}") for pin in p.ask("GET", "/v1/pins", key=key).json["pins"]]
+    return calls
+
+
+def record(p, calls):
+    for key, headers, path in calls:
         reply = p.ask("GET", path, key=key, headers=headers)
         assert reply.status == 200, (path, reply.body)
-        replies.append({"key": key, "headers": headers, "path": path, "reply": reply.json})
-    (OUT / f"{name}-replies.ndjson").write_text("".join(json.dumps(reply) + "\n" for reply in replies))
+        yield json.dumps({"key": key, "headers": headers, "path": path, "reply": reply.json}) + "\n"
 
 
-def serve(directory, name, **store):
-    p = servers.Pinfold(directory / name, [servers.FakeKubo("--id", peer).url for peer in PEERS],
-                        worker_compare="24h", **store).start()
-    record(p, fill(p), name)
-    return p
+def serve(release, directory, name, move_database=lambda moment: None, **store):
+    """Fills a store, and records the replies of a server that is set up as in the tests.  Returns it stopped."""
+    kubos = [servers.FakeKubo("--id", peer).url for peer in PEERS]
+    p = servers.Pinfold(directory / name, kubos, worker_compare="24h", **store)
+    if release.has_documents:
+        cleanups = unittest.TestCase()
+        state = history.History(cleanups, p, name, move_database).write(fill, store)
+        cleanups.doCleanups()
+    else:
+        state = {"keys": fill(p.start())}
+    p.stop()
+
+    p = released.idle_server(directory / name, state, **store).start()
+    calls = pin_calls(p, state["keys"]) + (history.calls(p, state) if release.has_documents else [])
+    list(record(p, calls))  # a key is rehashed when it is first used
+    (release.dir / f"{name}-replies.ndjson").write_text("".join(record(p, calls)))
+    spec = p.ask("GET", "/v1/openapi.json").json
+    p.stop()
+    if "time" in state:
+        state["time"] = int(released.now(p)) + 2
+    (release.dir / f"{name}-state.json").write_text(json.dumps(state, indent=1) + "\n")
+    return p, spec
 
 
 def dump_table(cql, table):
@@ -92,46 +112,44 @@ def dump_table(cql, table):
             yield f"INSERT INTO {KEYSPACE}.{table} JSON '{text}' DEFAULT UNSET USING TIMESTAMP {at};\n"
 
 
-def settle_last_seen():
-    """A heartbeat may be stored between the recording and the stop, so take last_seen from the dumped rows."""
-    dump = (OUT / "keyspace.cql").read_text()
-    rows = [json.loads(text) for text in re.findall(r"\.peers JSON '(.*)' DEFAULT", dump)]
-    seen = [row["last_seen"] for row in sorted(rows, key=lambda row: row["peer_no"]) if "last_seen" in row]
-    calls = released.recorded("cql")
-    [peers] = [call["reply"]["peers"] for call in calls if call["path"] == "/v1/peers"]
-    for peer, us in zip(peers, seen, strict=True):
-        peer["last_seen"] = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(us // 10**6)) + f".{us % 10**6:06}Z"
-    (OUT / "cql-replies.ndjson").write_text("".join(json.dumps(call) + "\n" for call in calls))
+def write_rocksdb(release, directory, checkout):
+    p, spec = serve(release, directory, "rocksdb")
+    lines = surface(servers.PROGRAM, spec, checkout)
+    (release.dir / "surface.txt").write_text("".join(line + "\n" for line in sorted(lines)))
+    with tarfile.open(release.dir / "rocksdb.tar.gz", "w:gz") as archive:
+        archive.add(p.dir / "store", "store")
+
+
+def write_keyspace(release, directory):
+    cassandra = released.cassandra_at(directory, history.START if release.has_documents else time.time())
+
+    def move_database(moment):
+        cassandra.run("kill", 1)
+        cassandra.run("boot", 1, **payments.clock_at(moment))
+
+    p, _ = serve(release, directory, "cql", move_database, store="scylla", scylla_hosts=cassandra.hosts[0],
+                 scylla_keyspace=KEYSPACE, scylla_replication=REPLICATION)
+    flags = ["--data", str(p.dir), "--scylla-hosts", cassandra.hosts[0], "--scylla-keyspace", KEYSPACE]
+
+    def cql(statement):
+        return [json.loads(line) for line in p.cli("cql", statement, "--json", *flags).stdout.splitlines()]
+
+    schema = p.cli("schema", "print", "--for", "cassandra", "--scylla-replication", REPLICATION, *flags).stdout
+    tables = cql(f"SELECT table_name FROM system_schema.tables WHERE keyspace_name = '{KEYSPACE}'")
+    statements = [line + "\n" for line in schema.splitlines() if line.startswith("CREATE")]
+    for table in sorted(row["table_name"] for row in tables):
+        statements += dump_table(cql, table)
+    (release.dir / "keyspace.cql").write_text("".join(statements))
+    cassandra.stop()
 
 
 def main():
-    OUT.mkdir(exist_ok=True)
+    commit, checkout = sys.argv[1:]
+    release = released.Release(commit)
+    release.dir.mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory() as folder:
-        directory = pathlib.Path(folder)
-        p = serve(directory, "rocksdb")
-        lines = surface(servers.PROGRAM, p.ask("GET", "/v1/openapi.json").json, pathlib.Path(sys.argv[1]).read_text())
-        (OUT / "surface.txt").write_text("".join(line + "\n" for line in sorted(lines)))
-        p.stop()
-        with tarfile.open(OUT / "rocksdb.tar.gz", "w:gz") as archive:
-            archive.add(p.dir / "store", "store")
-
-        cassandra = servers.Cassandra(directory, 1)
-        p = serve(directory, "cql", store="scylla", scylla_hosts=cassandra.hosts[0], scylla_keyspace=KEYSPACE,
-                  scylla_replication=REPLICATION)
-        p.stop()
-        flags = ["--scylla-hosts", cassandra.hosts[0], "--scylla-keyspace", KEYSPACE]
-
-        def cql(statement):
-            return [json.loads(line) for line in p.cli("cql", statement, "--json", *flags).stdout.splitlines()]
-
-        schema = p.cli("schema", "print", "--for", "cassandra", "--scylla-replication", REPLICATION, *flags).stdout
-        tables = cql(f"SELECT table_name FROM system_schema.tables WHERE keyspace_name = '{KEYSPACE}'")
-        statements = [line + "\n" for line in schema.splitlines() if line and not line.startswith("--")]
-        for table in sorted({row["table_name"] for row in tables} - {"schema_version"}):
-            statements += dump_table(cql, table)
-        (OUT / "keyspace.cql").write_text("".join(statements))
-        settle_last_seen()
-        cassandra.stop()
+        write_rocksdb(release, pathlib.Path(folder), pathlib.Path(checkout).resolve())
+        write_keyspace(release, pathlib.Path(folder))
 
 
 if __name__ == "__main__":

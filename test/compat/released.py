@@ -1,13 +1,18 @@
-"""Compares the replies of today's server with those that the released one gave for the same store."""
+"""The fixtures of each release, and the comparison of today's replies with those that it gave for the same store."""
 
 import json
+import os
 import pathlib
+import tarfile
+import time
+import unittest.mock
 
+import payments
 import servers
 
-FIXTURES = pathlib.Path(__file__).resolve().parent / "released"
-# These fields of a peer describe a running node, not what was stored.
-LIVE = {"up", "foreign_pins", "lost_pins"}
+KEYSPACE = "released"
+# These fields of /v1/peers describe running nodes, not what was stored.
+LIVE = {"up", "foreign_pins", "lost_pins", "unreached_nodes"}
 
 
 def differences(old, new, path):
@@ -25,19 +30,6 @@ def differences(old, new, path):
         yield f"{path} was {old!r} and is {new!r}"
 
 
-def recorded(name):
-    return [json.loads(line) for line in (FIXTURES / f"{name}-replies.ndjson").read_text().splitlines()]
-
-
-def server(directory, name, **options):
-    """A server whose only node is unreachable, so that it has no reason to move a copy."""
-    p = servers.Pinfold(directory, [f"http://127.0.0.1:{servers.free_port()}"], peer_grace="24h", **options)
-    p.dir.mkdir(parents=True, mode=0o700)
-    (p.dir / "admin.key").touch(0o600)
-    (p.dir / "admin.key").write_text(recorded(name)[0]["key"] + "\n")
-    return p
-
-
 def repeat_call(p, key):
     """Creates a pin with an idempotency key, or repeats that call. Returns the pin's id."""
     body = {"cid": servers.cid_of(13), "replicas": 1}
@@ -46,12 +38,78 @@ def repeat_call(p, key):
     return reply.json["id"]
 
 
-def assert_same_replies(test, p, name):
-    calls = recorded(name)
-    test.assertGreater(len(calls), 20)
-    found = []
-    for call in calls:
-        reply = p.ask("GET", call["path"], key=call["key"], headers=call["headers"])
-        found += differences(call["reply"], reply.json, call["path"])
-    test.assertEqual(found, [])
-    test.assertEqual(p.ask("POST", "/v1/store/check", {}).json["wrong"], 0)
+def now(p):
+    """The time on the server's clock."""
+    return time.time() + int((p.up_env or {}).get("SKEW_S", 0))
+
+
+def cassandra_at(directory, moment):
+    """One node whose clock starts at `moment`.  A server refuses a database whose clock differs from its own."""
+    with unittest.mock.patch.dict(os.environ, payments.clock_at(moment)):
+        return servers.Cassandra(directory, 1)
+
+
+class Release:
+    """The files of one release.  `store` is "rocksdb" or "cql"."""
+
+    def __init__(self, commit):
+        self.commit = commit
+        self.has_documents = commit != "3bd99b8"
+        self.dir = pathlib.Path(__file__).resolve().parent / "released" / commit
+
+    def recorded(self, store):
+        return [json.loads(line) for line in (self.dir / f"{store}-replies.ndjson").read_text().splitlines()]
+
+    def state(self, store):
+        """What was outside the store: its clock, options and secrets, and the credentials of its users."""
+        return json.loads((self.dir / f"{store}-state.json").read_text())
+
+    def statements(self):
+        """The CQL statements that create and fill the keyspace."""
+        return (self.dir / "keyspace.cql").read_text().split(";\n")[:-1]
+
+    def server(self, directory, store, /, **options):
+        """Not started yet.  If the store depends on the date, the clock continues where the recording ended."""
+        return idle_server(directory, self.state(store), **options)
+
+    def unpack(self, directory, **options):
+        """A server on a copy of the RocksDB store."""
+        p = self.server(directory, "rocksdb", **options)
+        with tarfile.open(self.dir / "rocksdb.tar.gz") as archive:
+            archive.extractall(p.dir)
+        return p
+
+    def assert_same_replies(self, test, p, store):
+        calls = self.recorded(store)
+        test.assertGreater(len(calls), 20)
+        found = []
+        for call in calls:
+            reply = p.ask("GET", call["path"], key=call["key"], headers=call["headers"])
+            found += differences(call["reply"], reply.json, f"{call['headers']} {call['path']}")
+        test.assertEqual(found, [])
+        test.assertEqual(p.ask("POST", "/v1/store/check", {}).json["wrong"], 0)
+
+
+def secrets_option(directory, state):
+    if "secrets" not in state:
+        return {}
+    directory.mkdir(parents=True, exist_ok=True)
+    (directory / "secrets.json").write_text(json.dumps(state["secrets"]))
+    return {"auth_secrets_file": str(directory / "secrets.json")}
+
+
+def idle_server(directory, state, **options):
+    """A server whose only node is unreachable, so that it has no reason to move a copy."""
+    options = {"peer_grace": "24h", **state.get("options", {}), **secrets_option(directory, state), **options}
+    p = servers.Pinfold(directory, [f"http://127.0.0.1:{servers.free_port()}"], **options)
+    p.dir.mkdir(parents=True, mode=0o700, exist_ok=True)
+    (p.dir / "admin.key").touch(0o600)
+    (p.dir / "admin.key").write_text(state["keys"]["admin"] + "\n")
+    if "time" in state:
+        p.up_env = p.env(key=False, **payments.clock_at(state["time"]))
+    return p
+
+
+FIRST = Release("3bd99b8")
+SECOND = Release("430903fe")
+ALL = [FIRST, SECOND]

@@ -1,5 +1,6 @@
 """What a build of Pinfold offers to programs, as a set of lines that can be compared between releases."""
 
+import json
 import re
 import subprocess
 
@@ -70,14 +71,82 @@ def metrics(program):
         yield f"metric {name} {kind} {{{','.join(re.findall(r'`([a-z_]+)`', labels))}}}"
 
 
-def declarations(header):
-    """The function declarations of a C header, without comments and line breaks."""
-    code = re.sub(r"/\*.*?\*/|^#.*?$", "", header, flags=re.S | re.M)
-    for declaration in re.findall(r"^[a-z][\w *]+\bcql_\w+\([^;{]*;", code, re.M):
-        yield "cql.h " + " ".join(declaration.split())
+def without_comments(path):
+    return re.sub(r'("[^"\n]*")|/\*.*?\*/|//[^\n]*', lambda found: found[1] or "", path.read_text(), flags=re.S)
 
 
-def surface(program, spec, cql_header):
+def one_line(code):
+    return " ".join(code.split())
+
+
+def declarations(header, numbered):
+    """The functions, types and macros of a C header.  With `numbered`, enum values are part of the interface."""
+    text = without_comments(header)
+    code = re.sub(r"^#.*?$", "", text, flags=re.M)
+    found = re.findall(rf"^[a-z][\w *]+\b{header.stem}_\w+\([^;{{]*;", code, re.M)
+    found += [f"#define {name}" for name in re.findall(r"^#define (\w+)", text, re.M)]
+    for name, body in re.findall(r"^enum (\w+) \{(.*?)\}", code, re.S | re.M):
+        for n, item in enumerate(body.strip().rstrip(",").split(",")):
+            found.append(f"enum {name} {item}" + (f" at {n}" if numbered else ""))
+    for name, body in re.findall(r"^struct (\w+) \{(.*?)^\}", code, re.S | re.M):
+        found += [f"struct {name} {member}" for member in body.split(";")[:-1]]
+    return [f"{header.name} {one_line(line)}" for line in found]
+
+
+def protobuf(path):
+    """RPCs, and the types and numbers of fields and enum values."""
+    text = without_comments(path)
+    scope = [re.search(r"^package ([\w.]+);", text, re.M)[1]]
+    for statement, end in re.findall(r"([^{};]*)([{};])", text):
+        if end == "{":
+            scope.append(statement.split()[1])
+        elif end == "}":
+            scope.pop()
+        elif len(scope) > 1:
+            yield f"proto {'.'.join(scope)} {one_line(statement)}"
+
+
+def go_api(path):
+    """The exported names of a file in gofmt's layout, with the signatures of functions and the types of fields."""
+    text = without_comments(path)
+    found = [
+        f"func {receiver}{'.' if receiver else ''}{signature}"
+        for receiver, signature in re.findall(r"^func (?:\(\w+ (\*?[A-Z]\w*)\) )?([A-Z].*?) \{(?: .*)?$", text, re.M)
+    ]
+    found += re.findall(r"^(?:const|var) [A-Z]\w*|^type [A-Z]\w* [\w.]+", text, re.M)
+    for kind, group in re.findall(r"^(const|var) \((.*?)^\)", text, re.S | re.M):
+        found += [f"{kind} {name}" for name in re.findall(r"^\t([A-Z]\w*)", group, re.M)]
+    for name, body in re.findall(r"^type ([A-Z]\w*) struct ?\{(.*?)\}$", text, re.S | re.M):
+        found += [f"field {name} {field}" for field in re.findall(r"^\s*((?:\*?\w+\.|\*)?[A-Z].*)", body, re.M)]
+    return [f"go {path.parent.name} {one_line(line)}" for line in found]
+
+
+def ipfs_cluster_routes(root):
+    """This API has no OpenAPI file, so its routes are read from their table."""
+    for path in root.glob("src/role/api/**/*.c"):
+        if re.search(r"\bic_routes =", text := path.read_text()):
+            for method, route in re.findall(r'METHOD_(\w+),\s*"([^"]+)"', text):
+                yield f"ipfs-cluster route {method} {route}"
+
+
+def sources(root):
+    """The part of the surface that is read from a checkout.  Older releases lack some of these files."""
+    yield from declarations(root / "src/cql/cql.h", numbered=False)
+    for header in root.glob("src/lib/pinfold.h"):
+        yield from declarations(header, numbered=True)
+    for path in root.glob("proto/**/*.proto"):
+        yield from protobuf(path)
+    for path in root.glob("proto/bus/*.json"):
+        schema = json.loads(path.read_text())
+        yield from fields(schema, schema, f"bus {path.stem}")
+    for path in root.glob("go/**/*.go"):
+        if not path.name.endswith("_test.go") and "cmd" not in path.relative_to(root).parts:
+            yield from go_api(path)
+    yield from ipfs_cluster_routes(root)
+
+
+def surface(program, spec, root):
+    """`spec` is the OpenAPI file that `program` serves, and `root` is the checkout that it was built from."""
     options = re.findall(r'^{"option":"([^"]+)"', run(program, "config", "show", "--json"), re.M)
-    return {*routes(spec), *commands(program), *metrics(program), *declarations(cql_header),
+    return {*routes(spec), *commands(program), *metrics(program), *sources(root),
             *(f"option {name}" for name in options)}

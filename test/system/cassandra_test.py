@@ -80,7 +80,7 @@ class Upgrade(Nodes):
 
     def replay(self, *prefixes):
         """Runs the statements of the first release that start with one of these."""
-        for statement in (released.FIXTURES / "keyspace.cql").read_text().split(";\n")[:-1]:
+        for statement in released.FIRST.statements():
             if statement.startswith(prefixes):
                 self.client.ask(statement)
 
@@ -116,8 +116,8 @@ class Upgrade(Nodes):
                         int((time.time() + seconds) * 1e6), name)
 
     def serve(self, name):
-        p = released.server(self.dir / self._testMethodName / name, "cql", store="scylla", scylla_hosts=self.host,
-                            scylla_port=str(self.port), scylla_keyspace="released").start()
+        p = released.FIRST.server(self.dir / self._testMethodName / name, "cql", store="scylla", scylla_hosts=self.host,
+                                  scylla_port=str(self.port), scylla_keyspace="released").start()
         self.addCleanup(p.stop)
         return p
 
@@ -126,7 +126,7 @@ class Upgrade(Nodes):
 
     def assert_whole(self):
         p = self.serve("whole")
-        released.assert_same_replies(self, p, "cql")
+        released.FIRST.assert_same_replies(self, p, "cql")
         return p
 
     def test_the_keyspace_of_the_first_release_is_upgraded_and_whole(self):
@@ -144,7 +144,7 @@ class Upgrade(Nodes):
         self.assertEqual(self.client.ask("SELECT stripes FROM released.owner_stripes_v5 WHERE id = 1 AND owner = 'alice'"), [[4]])
         self.assertIn("dropped 17 tables", self.upgrade("--drop-old"))
         p = self.assert_whole()
-        _alice, bob = (call for call in released.recorded("cql") if call["path"] == "/v1/pins")
+        _alice, bob = (call for call in released.FIRST.recorded("cql") if call["path"] == "/v1/pins")
         self.assertEqual(released.repeat_call(p, bob["key"]), bob["reply"]["pins"][0]["id"])
         self.assertEqual(p.ask("POST", "/v1/pins", {"cid": servers.cid_of("denied")}).status, 403)
 
