@@ -1,7 +1,19 @@
-# What the first release stored and offered.  Its CQL keyspace is opened by system/cassandra.
-test('compat', find_program('python3'), args: files('compat_test.py'), depends: pinfold,
-  env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system'},
-  suite: ['contract', 'no-tsan'], timeout: 120)
+# What each release stored and offered.  The keyspace of the first is opened by system/cassandra.
+document_kinds = executable('document_kinds', 'document_kinds.c', dependencies: store_rocksdb)
+compat_env = servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system',
+  'SKEW_CLOCK': skew_clock.full_path(), 'OUR_CLIENT': our_client.full_path(),
+  'DOCUMENT_KINDS': document_kinds.full_path()}
+test('compat', find_program('python3'), args: files('compat_test.py'), depends: [pinfold, skew_clock],
+  env: compat_env, suite: ['contract', 'no-tsan'], timeout: 300)
+foreach name, t : {
+  'rocksdb': ['RocksDb', ['contract', 'no-tsan']],
+  'scylla': ['SimulatedScylla', ['contract', 'cql', 'once']],
+  'cassandra': ['Cassandra', ['system', 'once', 'full']],
+}
+  test('compat/documents_' + name, test_python, args: [files('documents_test.py'), t[0]],
+    depends: [pinfold, fake_kubo_server, skew_clock, our_client, document_kinds], env: compat_env,
+    suite: t[1], timeout: 900, priority: 20)
+endforeach
 test('compat/upgrade_kill',
   executable('upgrade_kill_test', 'upgrade_kill_test.c', dependencies: rocksdb_fixture),
-  args: files('released/rocksdb.tar.gz'), suite: 'fault', timeout: 300)
+  args: files('released/3bd99b8/rocksdb.tar.gz'), suite: 'fault', timeout: 300)
