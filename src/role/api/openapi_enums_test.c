@@ -8,10 +8,10 @@
 #include <cmocka.h>
 
 #include "billing/price.h"
+#include "content/upload.h"
 #include "migrate/accounts.h"
 #include "migrate/writer.h"
 #include "role/api/query.h"
-#include "role/api/upload.h"
 #include "role/api/v1/v1_events.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "role/api/v1/v1_slo.h"
