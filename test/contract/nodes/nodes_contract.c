@@ -32,7 +32,7 @@ struct fixture {
 /* `relayed` asks a server that the worker does not poll. */
 static int start(void **state)
 {
-	const char *kind = getenv("BACK_END");
+	const char *named = getenv("BACK_END"), *kind = named ? named : "local";
 	struct fixture *f = xcalloc(1, sizeof(*f));
 	unsigned server = strcmp(kind, "relayed") == 0;
 
@@ -169,16 +169,16 @@ static void a_failure_never_looks_like_an_end(void **state)
 	static const struct {
 		const char *command;
 		int64_t idle_us;
-		enum err_code code;
 		const char *text;
+		enum err_code code;
 		bool has_bytes;
 	} cases[] = {
-		{ "dag/export?trailer", PATIENT_US, ERR_INVALID, "block was not found", true },
-		{ "dag/export?cut", PATIENT_US, ERR_UNAVAILABLE, "Kubo: ", true },
-		{ "dag/export?proxy", PATIENT_US, ERR_UNAVAILABLE, "502", false },
-		{ "dag/export?silent", STEP_US * 3, ERR_UNAVAILABLE, "in time", false },
-		{ "resolve?arg=x", PATIENT_US, ERR_INVALID, "refused by the script", false },
-		{ "add?refuse", PATIENT_US, ERR_INVALID, "refused by the script", false },
+		{ "dag/export?trailer", PATIENT_US, "block was not found", ERR_INVALID, true },
+		{ "dag/export?cut", PATIENT_US, "Kubo: ", ERR_UNAVAILABLE, true },
+		{ "dag/export?proxy", PATIENT_US, "502", ERR_UNAVAILABLE, false },
+		{ "dag/export?silent", STEP_US * 3, "in time", ERR_UNAVAILABLE, false },
+		{ "resolve?arg=x", PATIENT_US, "refused by the script", ERR_INVALID, false },
+		{ "add?refuse", PATIENT_US, "refused by the script", ERR_INVALID, false },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -391,6 +391,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_worker_checks_the_command_itself),
 	};
 
-	setenv("BACK_END", argc > 1 ? argv[1] : "local", 1);
+	if (argc > 1)
+		setenv("BACK_END", argv[1], 1);
 	return cmocka_run_group_tests(tests, start, stop);
 }
