@@ -33,9 +33,19 @@ bool nodes_verify(struct nodes *nodes, uint32_t peer_no)
 	return nodes && nodes->ops->verify(nodes, peer_no);
 }
 
+void nodes_cancel_calls(struct nodes *nodes)
+{
+	if (nodes)
+		nodes->cancelled = true;
+}
+
 struct node_link *nodes_link(struct nodes *nodes, uint32_t peer_no, enum node_use use)
 {
-	return nodes ? nodes->ops->link(nodes, peer_no, use) : NULL;
+	struct node_link *link = nodes ? nodes->ops->link(nodes, peer_no, use) : NULL;
+
+	if (link)
+		link->nodes = nodes;
+	return link;
 }
 
 void node_link_free(struct node_link *link)
@@ -85,7 +95,9 @@ bool node_call_step(struct node_call *call, struct kubo_step *step, struct err *
 	assert(!call->done && !call->failed);
 	assert(call->has_body || (step->last && step->body.len == 0));
 	step->done = false;
-	call->failed = !call->link->ops->step(call, step, err);
+	call->failed = call->link->nodes->cancelled
+			       ? !err_set(err, ERR_CANCELED, "the server is stopping")
+			       : !call->link->ops->step(call, step, err);
 	call->done = step->done;
 	return !call->failed;
 }

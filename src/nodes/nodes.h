@@ -34,6 +34,10 @@ enum worker_gc nodes_collect(struct nodes *nodes, uint32_t peer_no);
 /* Orders an inventory check; false if the node is not up. */
 bool nodes_verify(struct nodes *nodes, uint32_t peer_no);
 
+/* For a server that stops: the next step of every call fails with ERR_CANCELED, so that no handler
+ * goes on waiting for a node. */
+void nodes_cancel_calls(struct nodes *nodes);
+
 /* ---- links ---- */
 
 struct node_link;

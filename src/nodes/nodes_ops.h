@@ -6,6 +6,8 @@
  */
 #pragma once
 
+#include <stdatomic.h>
+
 #include "nodes/nodes.h"
 
 struct nodes_ops {
@@ -20,6 +22,7 @@ struct nodes_ops {
 
 struct nodes {
 	const struct nodes_ops *ops;
+	atomic_bool cancelled;
 };
 
 struct node_link_ops {
@@ -32,6 +35,7 @@ struct node_link_ops {
 struct node_link {
 	const struct node_link_ops *ops;
 	char pin_name[KUBO_NAME_MAX + 1]; /* empty unless the node is held */
+	struct nodes *nodes;              /* nodes.c sets this and the next */
 	unsigned n_calls;
 };
 

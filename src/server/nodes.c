@@ -149,11 +149,12 @@ bool nodes_make_worker(struct server *s, struct err *err)
 	       drive_added(s, err);
 }
 
-void nodes_offer(const struct server *s, struct api_options *api)
+void nodes_offer(struct server *s, struct api_options *api)
 {
 	struct nodes *remote = hub_nodes(s->hub, s->mem);
 
-	api->nodes = s->worker ? nodes_local_and(s->worker, remote, s->mem) : remote;
+	s->nodes = s->worker ? nodes_local_and(s->worker, remote, s->mem) : remote;
+	api->nodes = s->nodes;
 	api->add_peer = s->worker ? add_peer : refuse_url;
 	api->leave_peer = s->worker ? leave_peer : NULL;
 	api->leave_url = s->worker ? leave_url : NULL;

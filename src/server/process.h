@@ -42,6 +42,7 @@ struct server {
 	struct worker *worker; /* NULL: all workers are remote */
 	struct events *events;
 	struct hub *hub;
+	struct nodes *nodes;
 	bool clustered; /* one of several active servers */
 	bool was_last_member;
 	struct billing_threads *billing;
@@ -68,7 +69,7 @@ struct server {
 bool nodes_make_worker(struct server *s, struct err *err) MUST_CHECK;
 
 /* Gives the API its nodes, and the callbacks that add and remove them.  The hub has started. */
-void nodes_offer(const struct server *s, struct api_options *api);
+void nodes_offer(struct server *s, struct api_options *api);
 
 /* ---- summaries.c ---- */
 

@@ -657,6 +657,7 @@ void server_free(struct server *s)
 	membership_leave(s);
 	hub_stop(s->hub);
 	role_thread_stop(s->fleet_thread);
+	nodes_cancel_calls(s->nodes);
 	http_server_free(s->ipfs_cluster_http);
 	http_server_free(s->http);
 	end_notice(s, BUS_PIN_REQUEST); /* a write that becomes durable late still tells the bus */

@@ -9,6 +9,7 @@ import socket
 import struct
 
 import servers
+from distributed import paused
 from servers import stays, until
 
 FORM = {"Content-Type": "multipart/form-data; boundary=b"}
@@ -192,6 +193,26 @@ class Upload(servers.Story):
                 self.assertIn(cause, self.p.ask("POST", "/v1/add", raw=body, headers=FORM, **query).json["detail"])
         self.assertEqual(self.p.ask("POST", "/v1/add", {}).status, 415)
         self.assertEqual(self.p.ask("POST", "/v1/add", raw=body[:-9], headers=FORM).status, 400)
+
+
+class Stopping(servers.Story):
+    def test_a_stop_does_not_wait_for_a_node_that_hangs(self):
+        kubo = self.fake()
+        p = servers.Pinfold(self.dir, [kubo.url], http_drain_timeout="1s").start()
+        until(lambda: [q["up"] for q in p.peers()] == [True], "the node is up")
+        connection = http.client.HTTPConnection("127.0.0.1", p.port, timeout=servers.PATIENCE)
+        self.addCleanup(connection.close)
+        with paused(kubo.process):
+            connection.putrequest("POST", "/v1/add")
+            body = part("f") + b"x" + END
+            for name, value in {**FORM, "Authorization": f"Bearer {p.key}", "Content-Length": len(body),
+                                "Expect": "100-continue"}.items():
+                connection.putheader(name, value)
+            connection.endheaders()
+            self.assertIn(b" 100 ", connection.sock.recv(100))  # the upload has its node
+            connection.send(body)
+            p.stop()  # kills the server after a minute; the call's own limit is five
+        self.assertIn("http.drain_timeout", p.log.read_text())
 
 
 if __name__ == "__main__":
