@@ -19,6 +19,7 @@ KINDS = set(
 START = noon("2026-09-28")
 OWNERS = ("admin", "alice", "bob", "acme", "debtor", "card", "chain-a", "chain-b", "erased", "imported")
 TOKEN, SHOP, PAYER = (f"0x{digit * 40}" for digit in "789")
+TRANSFER_TOPIC = "0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef"
 # The store holds the URL of its webhook, so the receiver cannot take a free port.
 RECEIVER_HOST = "127.43.9.3"
 RECEIVER_PORTS = {"rocksdb": 31039, "cql": 31040}
@@ -62,6 +63,7 @@ class Chain(payments.JsonServer):
     def log(self, block):
         return {
             "address": TOKEN,
+            "topics": [TRANSFER_TOPIC, *(f"0x{int(address, 16):064x}" for address in (PAYER, SHOP))],
             "blockNumber": hex(block),
             "transactionHash": f"0x{block:064x}",
             "logIndex": "0x0",
