@@ -45,6 +45,7 @@ DEFINE_CLEANUP(struct kubo_connection, kubo_connection_free)
 struct kubo_exchange *kubo_exchange_open(struct kubo_connection *c,
 					 const struct kubo_request *request);
 
+/* Sends and receives as struct kubo_step describes. */
 bool kubo_exchange_step(struct kubo_exchange *x, struct kubo_step *step,
 			struct err *err) MUST_CHECK;
 

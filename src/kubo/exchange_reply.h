@@ -14,7 +14,7 @@ struct exchange_reply {   /* zeroed at first */
 	char trailer[KUBO_TEXT_MAX + 1];
 };
 
-void exchange_reply_free(struct exchange_reply *reply);
+void exchange_reply_free(struct exchange_reply *reply); /* what it holds, not the struct */
 
 /* Takes a header or trailer line. */
 void exchange_reply_header(struct exchange_reply *reply, struct slice line);

@@ -32,6 +32,7 @@ struct scripted_kubo {
 	atomic_uint collections; /* calls of repo/gc */
 };
 
+/* Starts and stops the server, on a free loopback port.  *k is zeroed at first. */
 void scripted_kubo_start(struct scripted_kubo *k);
 void scripted_kubo_stop(struct scripted_kubo *k);
 
