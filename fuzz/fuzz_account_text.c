@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct eth_address address;
 	struct slice first, second;
 	struct err err;
-	int64_t day;
+	int64_t day, again;
 
 	if (subject_parse(text, mem, &first, &err))
 		assert(subject_parse(first, mem, &second, &err) && slice_eq(first, second));
@@ -23,7 +23,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		assert(size == 42 &&
 		       strncasecmp(eth_address_text(&address, mem), (const char *)data, size) == 0);
 	if (day_parse(text, "day", &day, &err))
-		assert(slice_eq_str(text, day_text(day, mem)));
+		assert(day_parse(slice_str(day_text(day, mem)), "day", &again, &err) &&
+		       again == day);
 	if (base64url_parse(text, mem, &first))
 		assert(slice_eq_str(text, base64url_text(first, mem)));
 	return 0;

@@ -38,7 +38,8 @@ static bool take_time(struct slice *rest, const char *label, int64_t *out, struc
 {
 	struct slice value;
 
-	return !take(rest, label, &value) || (time_text_parse(value, out, err) && *out > 0) ||
+	return !take(rest, label, &value) ||
+	       (time_text_parse_strict(value, out, err) && *out > 0) ||
 	       expected("a time in RFC 3339 format", err);
 }
 

@@ -117,12 +117,9 @@ bool rounded_ratio(__int128 a, __int128 b, __int128 c, __int128 d, __int128 e, _
 
 bool day_parse(struct slice text, const char *name, int64_t *out, struct err *err)
 {
-	char time[] = "0000-00-00T00:00:00Z";
 	int64_t us;
 
-	if (text.len == 10)
-		memcpy(time, text.ptr, text.len);
-	if (!time_text_parse(slice_str(time), &us, err) || us < 0)
+	if (!time_text_parse(text, &us, err) || us < 0 || us % US_PER_DAY != 0)
 		return err_set(err, ERR_INVALID,
 			       "%s is \"%s\"; it must be a date from 1970 on, such as 2027-01-31",
 			       name, excerpt(text).text);

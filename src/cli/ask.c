@@ -112,6 +112,10 @@ static json_t *value_of(const struct invocation *in, const struct ask_member *m)
 		return number(text);
 	case ASK_BYTES:
 		return bytes(text);
+	case ASK_LIMIT:
+		return size_is_unlimited(text) ? json_integer(0) : number(text);
+	case ASK_BYTE_LIMIT:
+		return size_is_unlimited(text) ? json_integer(0) : bytes(text);
 	case ASK_YES_NO:
 		return yes_no(text);
 	case ASK_TEXTS:
@@ -132,6 +136,8 @@ static const char *allowed(enum ask_kind kind)
 		[ASK_TEXT] = "valid UTF-8 text",
 		[ASK_NUMBER] = "a number",
 		[ASK_BYTES] = "a size such as 1048576 or 1.5GiB",
+		[ASK_LIMIT] = "a number",
+		[ASK_BYTE_LIMIT] = "a size such as 1048576 or 1.5GiB",
 		[ASK_YES_NO] = "true or false",
 		[ASK_TEXTS] = "valid UTF-8 text values",
 		[ASK_REPLICAS] = "a number up to 100, a range such as 2-3, or all",

@@ -6,14 +6,16 @@
 #include "cli/command.h"
 
 enum ask_kind {
-	ASK_TEXT,     /* as it is */
-	ASK_NUMBER,   /* a decimal number */
-	ASK_BYTES,    /* a size: 1.5GiB */
-	ASK_YES_NO,   /* true or false */
-	ASK_TEXTS,    /* repeated or with commas: an array */
-	ASK_REPLICAS, /* 2, 2-3 or all */
-	ASK_PAIRS,    /* NAME=VALUE, repeated: an object of texts */
-	ASK_EXPIRES,  /* a time of RFC 3339, or never */
+	ASK_TEXT,       /* as it is */
+	ASK_NUMBER,     /* a decimal number */
+	ASK_BYTES,      /* a size: 1.5GiB */
+	ASK_LIMIT,      /* a number, or unlimited for 0 */
+	ASK_BYTE_LIMIT, /* a size, or unlimited for 0 */
+	ASK_YES_NO,     /* true or false */
+	ASK_TEXTS,      /* repeated or with commas: an array */
+	ASK_REPLICAS,   /* 2, 2-3 or all */
+	ASK_PAIRS,      /* NAME=VALUE, repeated: an object of texts */
+	ASK_EXPIRES,    /* a time, or never */
 };
 
 struct ask_member {

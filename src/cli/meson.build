@@ -70,7 +70,7 @@ cli = declare_dependency(
     include_directories: inc, dependencies: cli_needs),
   include_directories: inc, dependencies: cli_needs)
 
-foreach t : ['command', 'table', 'load/histogram']
+foreach t : ['command', 'printed_values', 'table', 'load/histogram']
   test('cli/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [cli, cmocka]), suite: 'unit')
 endforeach

@@ -219,6 +219,7 @@ struct option_row {
 	 * what is allowed. */
 	bool (*check)(const char *text, const char **what);
 	const char *help;
+	const char *unlimited; /* of a SIZE: the value that "unlimited" stands for, if it has one */
 };
 
 extern const struct option_row option_rows[];

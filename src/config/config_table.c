@@ -373,9 +373,9 @@ const struct option_row option_rows[] = {
 	    "peer."),
 	INT("owner.quota_pins", owner.quota_pins, "0", "0", "1000000000000",
 	    "Default maximum number of pins per owner; 0 means unlimited."),
-	SIZE("owner.quota_bytes", owner.quota_bytes, "0", "0", NULL,
-	     "Default maximum size per owner; 0 means unlimited. It is soft, because sizes are "
-	     "known only after the fetch."),
+	ROW("owner.quota_bytes", SIZE, owner.quota_bytes, "0", "0", .unlimited = "0",
+	    .help = "Default maximum size per owner; 0 means unlimited. It is soft, because sizes "
+		    "are known only after the fetch."),
 	INT("owner.requests_per_second", owner.requests_per_second, "0", "0", "1000000",
 	    "Default average request rate per owner; 0 means unlimited."),
 	INT("owner.concurrent_fetches", owner.concurrent_fetches, "0", "0", "1000000",

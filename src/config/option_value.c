@@ -1,83 +1,59 @@
 #include "config/option_value.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text_input.h"
+#include "model/decimal.h"
 #include "model/duration.h"
 
-struct unit {
-	const char *name;
-	uint64_t factor;
-};
-
-static const struct unit sizes[] = {
-	{ "", 1 },
-	{ "B", 1 },
-	{ "KiB", UINT64_C(1) << 10 },
-	{ "MiB", UINT64_C(1) << 20 },
-	{ "GiB", UINT64_C(1) << 30 },
-	{ "TiB", UINT64_C(1) << 40 },
-	{ "KB", UINT64_C(1000) },
-	{ "MB", UINT64_C(1000000) },
-	{ "GB", UINT64_C(1000000000) },
-	{ "TB", UINT64_C(1000000000000) },
-};
-
-/* Digits, and at most six behind a point, as millionths. */
-static bool decimal(const char **text, uint64_t *millionths)
+static bool is_word(struct slice text, const char *word)
 {
-	const char *p = *text;
-	uint64_t whole = 0, part = 0, scale = 100000;
-
-	if (*p < '0' || *p > '9')
-		return false;
-	for (; *p >= '0' && *p <= '9'; p++) {
-		if (whole > UINT64_MAX / 10000000000)
-			return false;
-		whole = 10 * whole + (uint64_t)(*p - '0');
-	}
-	if (*p == '.') {
-		if (*++p < '0' || *p > '9')
-			return false;
-		for (; *p >= '0' && *p <= '9'; p++, scale /= 10)
-			part += scale * (uint64_t)(*p - '0');
-	}
-	if (whole > (UINT64_MAX - part) / 1000000)
-		return false;
-	*millionths = whole * 1000000 + part;
-	*text = p;
-	return true;
+	return text.len == strlen(word) && strncasecmp((const char *)text.ptr, word, text.len) == 0;
 }
 
-static bool times(uint64_t millionths, uint64_t factor, uint64_t *out)
+/* The bytes of a unit; 0 if it is none. */
+static int64_t size_unit(struct slice name)
 {
-	unsigned __int128 product = (unsigned __int128)millionths * factor / 1000000;
+	static const char prefixes[] = "kmgtpe";
+	const char *prefix;
+	int64_t bytes = 1;
+	bool binary;
 
-	*out = (uint64_t)product;
-	return product <= INT64_MAX;
+	if (name.len == 0 || is_word(name, "b") || is_word(name, "byte") || is_word(name, "bytes"))
+		return 1;
+	prefix = strchr(prefixes, tolower(name.ptr[0]));
+	name = SLICE_OF(name.ptr + 1, name.len - 1);
+	binary = is_word(name, "i") || is_word(name, "ib");
+	if (!prefix || !(binary || name.len == 0 || is_word(name, "b")))
+		return 0;
+	for (const char *p = prefixes; p <= prefix; p++)
+		bytes *= binary ? 1024 : 1000;
+	return bytes;
+}
+
+bool size_is_unlimited(const char *text)
+{
+	return is_word(text_trim(slice_str(text)), "unlimited");
 }
 
 bool size_parse(const char *text, uint64_t *out)
 {
-	uint64_t millionths;
-	char *end;
+	struct slice rest = text_trim(slice_str(text));
+	int64_t unit, bytes = SIZE_UNLIMITED;
+	struct decimal count;
 
-	errno = 0; /* plain bytes go beyond what has room for millionths */
-	if (*text >= '0' && *text <= '9') {
-		unsigned long long n = strtoull(text, &end, 10);
-
-		if (!errno && !*end && n <= INT64_MAX) {
-			*out = n;
-			return true;
-		}
+	if (!size_is_unlimited(text)) {
+		if (!decimal_take(&rest, &count))
+			return false;
+		unit = size_unit(text_trim(rest));
+		if (unit == 0 || !decimal_times(count, unit, &bytes))
+			return false;
 	}
-	if (!decimal(&text, &millionths))
-		return false;
-	for (size_t i = 0; i < ARRAY_LEN(sizes); i++)
-		if (!strcmp(text, sizes[i].name))
-			return times(millionths, sizes[i].factor, out);
-	return false;
+	*out = (uint64_t)bytes;
+	return true;
 }
 
 static bool int_parse(const char *text, int64_t *out)
@@ -183,6 +159,8 @@ static bool set_number(const struct option_row *row, const char *text, void *out
 {
 	int64_t n;
 
+	if (row->type == OPTION_SIZE && row->unlimited && size_is_unlimited(text))
+		text = row->unlimited;
 	if (!number(row->type, text, &n) || !in_range(row, n))
 		return false;
 	if (row->type == OPTION_SIZE)

@@ -3,8 +3,14 @@
 
 #include "config/config.h"
 
-/* A decimal number, with one of B, KiB, MiB, GiB, TiB, KB, MB, GB, TB behind it. */
+#define SIZE_UNLIMITED (INT64_C(1) << 60) /* 1 EiB, which sums cannot overflow */
+
+/* A number of bytes with an optional unit in any letter case, or "unlimited".  As in Kubo, G and GB
+ * are powers of 1000, and Gi and GiB powers of 1024. */
 bool size_parse(const char *text, uint64_t *out) MUST_CHECK;
+
+/* True for "unlimited", which some limits store as 0. */
+bool size_is_unlimited(const char *text);
 
 /* Fills the option's member of *config; not for OPTION_KUBO.  False: the text is not
  * allowed. */

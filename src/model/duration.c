@@ -1,56 +1,61 @@
 #include "model/duration.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "base/clock.h"
+#include "base/text_input.h"
+#include "model/decimal.h"
 #include "model/excerpt.h"
 
 static const struct unit {
-	const char *name;
+	const char *names[4]; /* the first is printed, and the last also has a plural */
 	int64_t us;
 } units[] = {
-	{ "d", US_PER_DAY }, { "h", US_PER_H },   { "m", US_PER_MIN },
-	{ "s", US_PER_S },   { "ms", US_PER_MS }, { "us", 1 },
+	{ { "y", "yr", "yrs", "year" }, 365 * US_PER_DAY },
+	{ { "w", "wk", "wks", "week" }, 7 * US_PER_DAY },
+	{ { "d", "d", "d", "day" }, US_PER_DAY },
+	{ { "h", "hr", "hrs", "hour" }, US_PER_H },
+	{ { "m", "min", "mins", "minute" }, US_PER_MIN },
+	{ { "s", "sec", "secs", "second" }, US_PER_S },
+	{ { "ms", "msec", "msecs", "millisecond" }, US_PER_MS },
+	{ { "us", "\xc2\xb5s", "\xce\xbcs", "microsecond" }, 1 },
 };
-#define UNITS (sizeof(units) / sizeof(units[0]))
+#define UNITS         ARRAY_LEN(units)
+#define FIRST_PRINTED 2
 
-static bool is_digit(uint8_t c)
+static bool is_word(struct slice text, const char *word)
 {
-	return c >= '0' && c <= '9';
+	return text.len > 0 && text.len == strlen(word) &&
+	       strncasecmp((const char *)text.ptr, word, text.len) == 0;
 }
 
 static size_t unit_find(struct slice name)
 {
-	size_t i = 0;
+	struct slice singular = SLICE_OF(name.ptr, name.len - slice_ends_with(name, "s"));
 
-	while (i < UNITS && !slice_eq_str(name, units[i].name))
-		i++;
-	return i;
+	for (size_t i = 0; i < UNITS; i++) {
+		for (size_t k = 0; k < ARRAY_LEN(units[i].names); k++)
+			if (is_word(name, units[i].names[k]))
+				return i;
+		if (is_word(singular, units[i].names[3]))
+			return i;
+	}
+	return UNITS;
 }
 
-/* Takes a number without leading zeros, then the letters behind it. */
-static const char *take_part(struct slice *rest, int64_t *count, struct slice *unit)
+static struct slice take_unit(struct slice *rest)
 {
-	size_t digits = 0, n;
+	size_t n = 0;
+	struct slice name;
 
-	*count = 0;
-	for (; digits < rest->len && is_digit(rest->ptr[digits]); digits++) {
-		int digit = rest->ptr[digits] - '0';
-
-		if (__builtin_mul_overflow(*count, 10, count) ||
-		    __builtin_add_overflow(*count, digit, count))
-			return "too long";
-	}
-	if (digits == 0)
-		return "expected a whole number";
-	if (digits > 1 && rest->ptr[0] == '0')
-		return "a number has a leading zero";
-	for (n = digits; n < rest->len && !is_digit(rest->ptr[n]);)
+	while (n < rest->len && !isdigit(rest->ptr[n]))
 		n++;
-	*unit = SLICE_OF(rest->ptr + digits, n - digits);
+	name = text_trim(SLICE_OF(rest->ptr, n));
 	*rest = SLICE_OF(rest->ptr + n, rest->len - n);
-	return NULL;
+	return name;
 }
 
 static const char *parse(struct slice rest, int64_t *us)
@@ -58,25 +63,52 @@ static const char *parse(struct slice rest, int64_t *us)
 	size_t next = 0; /* units before this one were used or passed */
 
 	*us = 0;
+	rest = text_trim(rest);
 	do {
+		struct decimal count;
 		struct slice name;
-		int64_t count;
-		const char *wrong = take_part(&rest, &count, &name);
+		int64_t part;
 		size_t unit;
 
-		if (wrong)
-			return wrong;
+		if (!decimal_take(&rest, &count))
+			return "expected a number";
+		name = take_unit(&rest);
+		if (slice_eq_str(name, "M") || slice_starts_with(name, "mo"))
+			return "a month has no fixed length, so use d for days or m for minutes";
 		unit = unit_find(name);
 		if (unit == UNITS)
-			return "units are d, h, m, s, ms and us";
+			return "units are y, w, d, h, m, s, ms and us";
 		if (unit < next)
 			return "each unit may appear once, the largest first";
 		next = unit + 1;
-		if (__builtin_mul_overflow(count, units[unit].us, &count) ||
-		    __builtin_add_overflow(*us, count, us))
+		if (!decimal_times(count, units[unit].us, &part) ||
+		    __builtin_add_overflow(*us, part, us))
 			return "too long";
+		if (part == 0 && count.billionths > 0) /* zero often means "no limit" */
+			return "shorter than a microsecond";
 	} while (rest.len > 0);
 	return NULL;
+}
+
+bool duration_is_plain(struct slice text)
+{
+	while (text.len > 0) {
+		struct slice number = text, name;
+		struct decimal count;
+		size_t unit;
+
+		if (!decimal_take(&text, &count))
+			return false;
+		number.len -= text.len;
+		name = text;
+		unit = unit_find(take_unit(&text));
+		name.len -= text.len;
+		if (slice_count(number, '.') > 0 || (number.len > 1 && number.ptr[0] == '0') ||
+		    unit < FIRST_PRINTED || unit == UNITS ||
+		    !slice_eq_str(name, units[unit].names[0]))
+			return false;
+	}
+	return true;
 }
 
 bool duration_parse(struct slice text, int64_t *us, struct err *err)
@@ -96,10 +128,10 @@ void duration_text(int64_t us, char out[DURATION_TEXT_MAX])
 	size_t n = 0;
 
 	assert(us >= 0);
-	for (size_t i = 0; i < UNITS; us %= units[i].us, i++)
+	for (size_t i = FIRST_PRINTED; i < UNITS; us %= units[i].us, i++)
 		if (us >= units[i].us)
 			n += (size_t)snprintf(out + n, DURATION_TEXT_MAX - n, "%lld%s",
-					      (long long)(us / units[i].us), units[i].name);
+					      (long long)(us / units[i].us), units[i].names[0]);
 	if (n == 0)
 		memcpy(out, "0s", sizeof("0s"));
 }

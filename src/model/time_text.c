@@ -1,9 +1,12 @@
 #include "model/time_text.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "base/clock.h"
+#include "base/text_input.h"
 #include "model/excerpt.h"
 
 #define DAYS_TO_1970 719468 /* from 0000-03-01 */
@@ -79,25 +82,35 @@ static bool take_one_of(struct slice *text, const char *allowed, char *out)
 	return true;
 }
 
-static bool take_date(struct slice *text, int64_t *days)
+/* Two digits, or one unless `strict`. */
+static bool take_short(struct slice *text, bool strict, int min, int max, int *out)
 {
+	bool two = strict || (text->len > 1 && isdigit(text->ptr[1]));
+
+	return take_number(text, two ? 2 : 1, min, max, out);
+}
+
+static bool take_date(struct slice *text, bool strict, int64_t *days)
+{
+	char separator[2] = "";
 	struct date d;
 
-	if (!take_number(text, 4, 1, 9999, &d.year) || !take_one_of(text, "-", NULL) ||
-	    !take_number(text, 2, 1, 12, &d.month) || !take_one_of(text, "-", NULL) ||
-	    !take_number(text, 2, 1, month_days(d.year, d.month), &d.day))
+	if (!take_number(text, 4, 1, 9999, &d.year) ||
+	    !take_one_of(text, strict ? "-" : "-/", separator) ||
+	    !take_short(text, strict, 1, 12, &d.month) || !take_one_of(text, separator, NULL) ||
+	    !take_short(text, strict, 1, month_days(d.year, d.month), &d.day))
 		return false;
 	*days = days_of(d);
 	return true;
 }
 
-static bool take_fraction(struct slice *text, int64_t *us)
+static bool take_fraction(struct slice *text, bool strict, int64_t *us)
 {
 	int64_t scale = US_PER_S, value = 0;
 	int n = 0;
 
 	*us = 0;
-	if (!take_one_of(text, ".", NULL))
+	if (!take_one_of(text, strict ? "." : ".,", NULL))
 		return true;
 	for (char digit; take_one_of(text, "0123456789", &digit); n++) {
 		scale /= 10; /* 0 from the seventh on */
@@ -107,59 +120,108 @@ static bool take_fraction(struct slice *text, int64_t *us)
 	return n >= 1 && n <= 9;
 }
 
-static bool take_clock(struct slice *text, int64_t *us)
+static bool take_clock(struct slice *text, bool strict, int64_t *us)
 {
-	int hour, minute, second;
-	int64_t fraction;
+	int hour, minute, second = 0;
+	int64_t fraction = 0;
 
-	if (!take_number(text, 2, 0, 23, &hour) || !take_one_of(text, ":", NULL) ||
-	    !take_number(text, 2, 0, 59, &minute) || !take_one_of(text, ":", NULL) ||
-	    !take_number(text, 2, 0, 59, &second) || !take_fraction(text, &fraction))
+	if (!take_short(text, strict, 0, 23, &hour) || !take_one_of(text, ":", NULL) ||
+	    !take_number(text, 2, 0, 59, &minute))
+		return false;
+	if (take_one_of(text, ":", NULL) ? !take_number(text, 2, 0, 59, &second) ||
+						   !take_fraction(text, strict, &fraction)
+					 : strict)
 		return false;
 	*us = hour * US_PER_H + minute * US_PER_MIN + second * US_PER_S + fraction;
 	return true;
 }
 
-static bool take_offset(struct slice *text, int64_t *us)
+static bool names_utc(struct slice text)
 {
-	int hour, minute;
+	return text.len == 3 && (strncasecmp((const char *)text.ptr, "UTC", 3) == 0 ||
+				 strncasecmp((const char *)text.ptr, "GMT", 3) == 0);
+}
+
+/* Go prints the zone's name after the offset, which makes it redundant. */
+static bool is_zone_name(struct slice text)
+{
+	for (size_t i = 1; i < text.len; i++)
+		if (!isupper(text.ptr[i]))
+			return false;
+	return text.len > 3 && text.ptr[0] == ' ';
+}
+
+/* `text` is all that follows the time of day. */
+static bool read_offset(struct slice text, bool strict, int64_t *us)
+{
+	int hour, minute = 0;
+	bool colon;
 	char sign;
 
 	*us = 0;
-	if (take_one_of(text, "Zz", NULL))
+	if (!strict)
+		text = text_trim(text);
+	if (!strict && (text.len == 0 || names_utc(text)))
 		return true;
-	if (!take_one_of(text, "+-", &sign) || !take_number(text, 2, 0, 23, &hour) ||
-	    !take_one_of(text, ":", NULL) || !take_number(text, 2, 0, 59, &minute))
+	if (take_one_of(&text, "Zz", NULL))
+		return text.len == 0;
+	if (!take_one_of(&text, "+-", &sign) || !take_number(&text, 2, 0, 23, &hour))
+		return false;
+	colon = take_one_of(&text, ":", NULL);
+	if (strict && !colon)
+		return false;
+	if ((colon || (text.len > 0 && isdigit(text.ptr[0]))) &&
+	    !take_number(&text, 2, 0, 59, &minute))
 		return false;
 	*us = (hour * US_PER_H + minute * US_PER_MIN) * (sign == '-' ? -1 : 1);
-	return true;
+	return text.len == 0 || (!strict && is_zone_name(text));
 }
 
-bool time_text_parse(struct slice text, int64_t *us, struct err *err)
+/* What is wrong with the text, or NULL. */
+static const char *read_time(struct slice rest, bool strict, int64_t *us)
 {
-	int64_t days, clock, offset, result;
-	struct slice rest = text;
-	const char *what = NULL;
+	int64_t days, clock = 0, offset = 0;
 
-	if (!take_date(&rest, &days))
-		what = "the date must be YYYY-MM-DD with a year from 0001 to 9999";
-	else if (!take_one_of(&rest, "Tt", NULL))
-		what = "the date must be followed by T";
-	else if (!take_clock(&rest, &clock))
-		what = "the time must be HH:MM:SS with at most 9 fractional digits";
-	else if (!take_offset(&rest, &offset) || rest.len > 0)
-		what = "it must end in Z or an offset like +01:00";
+	if (!take_date(&rest, strict, &days))
+		return "the date must be YYYY-MM-DD with a year from 0001 to 9999";
+	if (strict || rest.len > 0) {
+		if (!take_one_of(&rest, strict ? "Tt" : "Tt ", NULL))
+			return strict ? "the date must be followed by T"
+				      : "the date must be followed by T or a space";
+		if (!take_clock(&rest, strict, &clock))
+			return "the time must be HH:MM:SS with at most 9 fractional digits";
+		if (!read_offset(rest, strict, &offset))
+			return "it must end in Z or an offset like +01:00";
+	}
+	*us = days * US_PER_DAY + clock - offset;
+	return NULL;
+}
+
+static bool parse(struct slice text, bool strict, int64_t *us, struct err *err)
+{
+	int64_t result;
+	const char *what = read_time(strict ? text : text_trim(text), strict, &result);
+
 	if (what)
 		return err_set(err, ERR_INVALID,
 			       "time \"%s\": %s; write it like 2027-01-31T12:00:00Z",
 			       excerpt(text).text, what);
-	result = days * US_PER_DAY + clock - offset;
 	if (result < TIME_TEXT_MIN || result >= TIME_TEXT_END)
 		return err_set(err, ERR_INVALID,
 			       "time \"%s\": not in the years 0001 to 9999 in UTC",
 			       excerpt(text).text);
 	*us = result;
 	return true;
+}
+
+bool time_text_parse(struct slice text, int64_t *us, struct err *err)
+{
+	return parse(text, false, us, err);
+}
+
+bool time_text_parse_strict(struct slice text, int64_t *us, struct err *err)
+{
+	return parse(text, true, us, err);
 }
 
 /* `n` digits and the character behind them; the next place. */

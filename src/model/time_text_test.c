@@ -101,11 +101,50 @@ static void what_is_no_time_is_refused(void **state UNUSED)
 		struct err err = { 0 };
 		int64_t us = 99;
 
-		assert_false(time_text_parse(slice_str(bad[i].text), &us, &err));
+		assert_false(time_text_parse_strict(slice_str(bad[i].text), &us, &err));
 		print_message("%s\n", err.text);
 		assert_int_equal(err.code, ERR_INVALID);
 		assert_non_null(strstr(err.text, bad[i].why));
 		assert_true(us == 99);
+	}
+}
+
+static void times_are_read_as_people_type_them(void **state UNUSED)
+{
+	static const struct {
+		const char *text, *utc; /* NULL: refused */
+	} cases[] = {
+		{ "2029-04-30", "2029-04-30T00:00:00.000Z" },
+		{ " 2029/4/3 ", "2029-04-03T00:00:00.000Z" },
+		{ "2029-04-30 9:15", "2029-04-30T09:15:00.000Z" },
+		{ "2029-04-30 09:15:07,25", "2029-04-30T09:15:07.250Z" },
+		{ "2029-04-30T09:15Z", "2029-04-30T09:15:00.000Z" },
+		{ "2029-04-30 09:15:00 UTC", "2029-04-30T09:15:00.000Z" },
+		{ "2029-04-30T09:15:00+0100", "2029-04-30T08:15:00.000Z" },
+		{ "2029-04-30 09:15:00-03", "2029-04-30T12:15:00.000Z" },
+		{ "2029-04-30 09:15 +05:30", "2029-04-30T03:45:00.000Z" },
+		{ "2029-04-30 09:15:00.5 +0200 CEST", "2029-04-30T07:15:00.500Z" },
+		{ "2029-04-30 09:15 CET", NULL },
+		{ "2029-04-30 09:15 PM", NULL },
+		{ "2029-04-30T09:15:00 01:00", NULL }, /* a plus that a query string has lost */
+		{ "2029-04-30T", NULL },
+		{ "2029-02-29", NULL },
+		{ "2029-04/30", NULL },
+		{ "03/04/2029", NULL },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		char text[TIME_TEXT_MAX];
+		struct err err;
+		int64_t us;
+
+		print_message("%s\n", cases[i].text);
+		assert_int_equal(time_text_parse(slice_str(cases[i].text), &us, &err),
+				 cases[i].utc != NULL);
+		if (!cases[i].utc)
+			continue;
+		time_text_ms(us, text);
+		assert_string_equal(text, cases[i].utc);
 	}
 }
 
@@ -135,6 +174,7 @@ int main(void)
 		cmocka_unit_test(times_are_read_and_written),
 		cmocka_unit_test(milliseconds_are_cut_and_not_rounded),
 		cmocka_unit_test(what_is_no_time_is_refused),
+		cmocka_unit_test(times_are_read_as_people_type_them),
 		cmocka_unit_test(every_day_agrees_with_the_c_library),
 	};
 	return cmocka_run_group_tests_name("model/time_text", tests, NULL, NULL);

@@ -90,6 +90,24 @@ class Lists(servers.Story):
         reply = self.p.ask("POST", "/pins", {"cid": A, "name": None, "origins": None, "meta": None})
         self.assertEqual((reply.status, reply.json["pin"]), (202, {"cid": A}))
 
+    def test_values_as_people_type_them(self):
+        self.add(f"cid;expires;ttl\n{A};2091-03-31;\n{B};2091-03-31 10:30 +0100;\n{C};;1.5 weeks\n")
+        listed = self.p.cli("pin", "ls", "--json", "--owner", self.owner, "--after", "2020-01-01").stdout
+        expiry = {pin["cid"]: pin["expires"] for pin in map(json.loads, listed.splitlines())}
+        self.assertEqual((expiry[A], expiry[B]), ("2091-03-31T00:00:00.000Z", "2091-03-31T09:30:00.000Z"))
+        self.assertIn(C, expiry)
+        for typed, stored in (("100G", 10**11), ("10 GiB", 10 << 30), ("unlimited", 0)):
+            owner = json.loads(self.p.cli("owner", "set", "typed", "--max-bytes", typed, "--json").stdout)
+            self.assertEqual(owner.get("max_bytes", 0), stored)
+
+    def test_a_policy_is_stored_with_durations_that_earlier_releases_read(self):
+        file = self.dir / "policy.json"
+        file.write_text('{"max_ttl": "2w"}')
+        self.p.cli("policy", "set", str(file), "--owner", "limited")
+        self.assertIn('"14d"', self.p.cli("policy", "show", "--owner", "limited").stdout)
+        file.write_text('{"max_priority": null}')
+        self.assertIn("not null", self.p.cli("policy", "set", str(file), "--owner", "limited", code=1).stderr)
+
     def test_removal_by_cid(self):
         self.add(f"{A}\n{B}\n{B}\n")
         said = run(self.p, "pin", "rm", "-", "--owner", self.owner, stdin=f"{A}\r\n{B}\r\n{C}\r\n".encode(), code=1)

@@ -152,10 +152,10 @@ enum exit_code cmd_owner_set(struct invocation *in)
 		{ "zone", "zones", ASK_TEXTS },
 		{ "peer-tag", "peer_tags", ASK_TEXTS },
 		{ "priority", "priority", ASK_NUMBER },
-		{ "max-pins", "max_pins", ASK_NUMBER, .or_default = true },
-		{ "max-bytes", "max_bytes", ASK_BYTES, .or_default = true },
-		{ "max-requests", "max_requests_per_second", ASK_NUMBER, .or_default = true },
-		{ "max-fetches", "max_fetches", ASK_NUMBER, .or_default = true },
+		{ "max-pins", "max_pins", ASK_LIMIT, .or_default = true },
+		{ "max-bytes", "max_bytes", ASK_BYTE_LIMIT, .or_default = true },
+		{ "max-requests", "max_requests_per_second", ASK_LIMIT, .or_default = true },
+		{ "max-fetches", "max_fetches", ASK_LIMIT, .or_default = true },
 	};
 	CLEANUP(json) json_t *body = json_object();
 	enum exit_code code = check_owners(in);

@@ -135,11 +135,18 @@ static bool read_status(struct reading *r, struct slice value, struct err *err)
 	return true;
 }
 
+/* The Pinning Service API demands RFC 3339. */
+static bool read_time(const struct reading *r, struct slice value, int64_t *us, struct err *err)
+{
+	return r->kind == QUERY_PSA ? time_text_parse_strict(value, us, err)
+				    : time_text_parse(value, us, err);
+}
+
 static bool read_before(struct reading *r, struct slice value, struct err *err)
 {
 	int64_t *us = &r->query->filter.before;
 
-	if (!time_text_parse(value, us, err))
+	if (!read_time(r, value, us, err))
 		return err_wrap(err, "before");
 	if (*us <= 0) /* 0 is no bound; nothing was created before 1970 */
 		*us = 1;
@@ -150,7 +157,7 @@ static bool read_after(struct reading *r, struct slice value, struct err *err)
 {
 	int64_t *us = &r->query->filter.after;
 
-	if (!time_text_parse(value, us, err))
+	if (!read_time(r, value, us, err))
 		return err_wrap(err, "after");
 	if (*us < 0)
 		*us = 0;
@@ -161,7 +168,7 @@ static bool read_expires_before(struct reading *r, struct slice value, struct er
 {
 	int64_t *us = &r->query->filter.expires_before;
 
-	if (!time_text_parse(value, us, err))
+	if (!read_time(r, value, us, err))
 		return err_wrap(err, "expires_before");
 	if (*us <= 0) /* as above: nothing ends before 1970 */
 		*us = 1;

@@ -1,5 +1,7 @@
 #include "service/access/policies.h"
 
+#include "service/access/policy_durations.h"
+
 static struct doc_name policy_name(struct slice owner)
 {
 	return (struct doc_name){ DOCUMENT_POLICY, owner, SLICE_LIT("policy") };
@@ -17,6 +19,7 @@ bool policies_get(struct access *access, struct slice owner, json_t **out, struc
 bool policies_set(struct access *access, struct slice owner, const json_t *policy, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	json_auto_t *plain = policy_with_plain_durations(policy);
 	const struct policy *compiled;
 	bool ok, found;
 
@@ -24,7 +27,7 @@ bool policies_set(struct access *access, struct slice owner, const json_t *polic
 		return false;
 	ok = policy_is_empty(compiled)
 		     ? documents_delete(&access->docs, policy_name(owner), &found, err)
-		     : documents_put(&access->docs, policy_name(owner), policy, 0, err);
+		     : documents_put(&access->docs, policy_name(owner), plain, 0, err);
 	cache_forget_document(access->cache, policy_name(owner));
 	return ok;
 }
