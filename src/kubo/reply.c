@@ -33,18 +33,34 @@ static const char *keep(struct reply *r, const char *s)
 	return (const char *)arena_copy(r->mem, slice_str(s)).ptr;
 }
 
-/* Words from outside that end up in logs and answers: one line, printable. */
+#define TAIL_BYTES 80
+
+static bool is_continuation(char byte)
+{
+	return ((unsigned char)byte & 0xc0) == 0x80;
+}
+
+/* Words from outside that end up in logs and answers: one line, printable.  A long text loses its
+ * middle, because Kubo's verdict follows the CID: "path 'bafk...' is not pinned". */
 static void set_text(char text[KUBO_TEXT_MAX + 1], const char *words, size_t len)
 {
-	size_t n;
+	size_t head = KUBO_TEXT_MAX - TAIL_BYTES - strlen("..."), tail = TAIL_BYTES, n;
 
 	while (len > 0 && (unsigned char)words[len - 1] <= ' ')
 		len--;
-	n = len < KUBO_TEXT_MAX ? len : KUBO_TEXT_MAX;
-	while (n < len && n > 0 && ((unsigned char)words[n] & 0xc0) == 0x80)
-		n--; /* not in the middle of a UTF-8 character */
-	if (n > 0)   /* an empty body has no pointer */
+	n = len;
+	if (len > KUBO_TEXT_MAX) {
+		while (head > 0 && is_continuation(words[head]))
+			head--;
+		while (tail > 0 && is_continuation(words[len - tail]))
+			tail--;
+		memcpy(text, words, head);
+		memset(text + head, '.', 3);
+		memcpy(text + head + 3, words + len - tail, tail);
+		n = head + 3 + tail;
+	} else if (n > 0) { /* an empty body has no pointer */
 		memcpy(text, words, n);
+	}
 	text[n] = 0;
 	for (size_t i = 0; i < n; i++) {
 		if ((unsigned char)text[i] < ' ' || text[i] == 0x7f)

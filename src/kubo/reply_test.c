@@ -156,7 +156,12 @@ static void error_pages_become_one_printable_line(void **state UNUSED)
 	for (size_t i = 0; i < sizeof(longer) - 1; i += 2)
 		memcpy(longer + i, "\xc3\xa4", 2);
 	reply_error_text(SLICE_OF(longer + 1, sizeof(longer) - 2), text);
+	assert_int_equal(strlen(text), KUBO_TEXT_MAX);
+	reply_error_text(SLICE_OF(longer, sizeof(longer) - 1), text);
 	assert_int_equal(strlen(text), KUBO_TEXT_MAX - 1);
+	strcpy(longer + sizeof(longer) - sizeof(" is not pinned"), " is not pinned");
+	reply_error_text(slice_str(longer), text);
+	assert_int_equal(kubo_classify(500, text), KUBO_NOT_PINNED);
 }
 
 int main(void)
