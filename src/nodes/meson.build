@@ -1,4 +1,6 @@
 nodes = declare_dependency(
-  link_with: static_library('nodes', 'client.c', 'local.c', 'nodes.c', 'pool.c',
+  link_with: static_library('nodes', 'client.c', 'local.c', 'nodes.c', 'pool.c', 'slots.c',
     include_directories: inc, dependencies: role),
   include_directories: inc, dependencies: role)
+
+test('nodes/slots', executable('slots_test', 'slots_test.c', dependencies: [nodes, cmocka]), suite: 'unit')

@@ -1,0 +1,206 @@
+#include "nodes/slots.h"
+
+#include <assert.h>
+#include <pthread.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+
+TAILQ_HEAD(slot_list, slot);
+
+struct slots {
+	struct slot_limits limits;
+	pthread_mutex_t lock; /* of the rest, and of the private members of each slot */
+	struct slot_list held, waiting;
+	unsigned n_held, n_further; /* further: not the first of its owner */
+};
+
+struct slots *slots_new(struct slot_limits limits)
+{
+	struct slots *slots = xcalloc(1, sizeof(*slots));
+
+	slots->limits = limits;
+	pthread_mutex_init(&slots->lock, NULL);
+	TAILQ_INIT(&slots->held);
+	TAILQ_INIT(&slots->waiting);
+	return slots;
+}
+
+void slots_free(struct slots *slots)
+{
+	if (!slots)
+		return;
+	assert(TAILQ_EMPTY(&slots->held) && TAILQ_EMPTY(&slots->waiting));
+	pthread_mutex_destroy(&slots->lock);
+	xfree(slots);
+}
+
+/* ---- the lock is held ---- */
+
+static unsigned count(const struct slot_list *list, struct slice owner)
+{
+	unsigned n = 0;
+
+	for (const struct slot *s = TAILQ_FIRST(list); s; s = TAILQ_NEXT(s, link))
+		n += slice_eq(s->owner, owner);
+	return n;
+}
+
+/* For an owner that holds `own`. */
+static bool has_room(const struct slots *slots, unsigned own)
+{
+	return slots->n_held < slots->limits.held && own < slots->limits.held_per_owner &&
+	       (own == 0 || slots->n_further < slots->limits.held / 2);
+}
+
+static void hold(struct slots *slots, struct slot *slot)
+{
+	slots->n_further += count(&slots->held, slot->owner) > 0;
+	slots->n_held++;
+	slot->state = SLOT_HELD;
+	TAILQ_INSERT_TAIL(&slots->held, slot, link);
+	if (slot->waker)
+		slot->wake(TAKE(slot->waker));
+}
+
+static struct slot *next_in_turn(const struct slots *slots)
+{
+	struct slot *best = NULL;
+	unsigned fewest = 0;
+
+	for (struct slot *s = TAILQ_FIRST(&slots->waiting); s && (!best || fewest > 0);
+	     s = TAILQ_NEXT(s, link)) {
+		unsigned own = count(&slots->held, s->owner);
+
+		if (has_room(slots, own) && (!best || own < fewest)) {
+			best = s;
+			fewest = own;
+		}
+	}
+	return best;
+}
+
+static void move_to_back(struct slots *slots, struct slice owner)
+{
+	unsigned left = count(&slots->waiting, owner);
+
+	for (struct slot *s = TAILQ_FIRST(&slots->waiting), *next; left > 0; s = next) {
+		next = TAILQ_NEXT(s, link);
+		if (!slice_eq(s->owner, owner))
+			continue;
+		TAILQ_REMOVE(&slots->waiting, s, link);
+		TAILQ_INSERT_TAIL(&slots->waiting, s, link);
+		left--;
+	}
+}
+
+static void pass_on(struct slots *slots, struct slot *slot, enum slot_state state)
+{
+	TAILQ_REMOVE(&slots->held, slot, link);
+	slot->state = state;
+	slots->n_held--;
+	slots->n_further -= count(&slots->held, slot->owner) > 0;
+	while (has_room(slots, 0) && (slot = next_in_turn(slots))) {
+		TAILQ_REMOVE(&slots->waiting, slot, link);
+		move_to_back(slots, slot->owner);
+		hold(slots, slot);
+	}
+}
+
+/* Of the stalled holders, one whose owner holds the most. */
+static struct slot *find_stalled(const struct slots *slots, int64_t now_us)
+{
+	struct slot *found = NULL;
+
+	for (struct slot *s = TAILQ_FIRST(&slots->held); s; s = TAILQ_NEXT(s, link)) {
+		if (s->idle && s->awaited_us + now_us - s->idle_since >= SLOT_STALL_US &&
+		    (!found || count(&slots->held, s->owner) > count(&slots->held, found->owner)))
+			found = s;
+	}
+	return found;
+}
+
+/* ---- these take the lock ---- */
+
+enum slot_state slots_ask(struct slots *slots, struct slot *slot)
+{
+	enum slot_state state;
+
+	assert(slot->state == SLOT_NONE);
+	pthread_mutex_lock(&slots->lock);
+	if (has_room(slots, count(&slots->held, slot->owner))) {
+		hold(slots, slot);
+	} else if (count(&slots->waiting, slot->owner) < slots->limits.waiting_per_owner) {
+		slot->state = SLOT_WAITING;
+		TAILQ_INSERT_TAIL(&slots->waiting, slot, link);
+	}
+	state = slot->state;
+	pthread_mutex_unlock(&slots->lock);
+	return state;
+}
+
+void slots_watch(struct slots *slots, struct slot *slot, void *waker)
+{
+	pthread_mutex_lock(&slots->lock);
+	assert(!slot->waker);
+	if (slot->state == SLOT_WAITING)
+		slot->waker = waker;
+	else
+		slot->wake(waker);
+	pthread_mutex_unlock(&slots->lock);
+}
+
+enum slot_state slots_poll(struct slots *slots, struct slot *slot, int64_t now_us, void **unused)
+{
+	enum slot_state state;
+	struct slot *stalled;
+
+	pthread_mutex_lock(&slots->lock);
+	*unused = TAKE(slot->waker);
+	if (slot->state == SLOT_WAITING && count(&slots->held, slot->owner) == 0 &&
+	    (stalled = find_stalled(slots, now_us))) {
+		stalled->evict(stalled->ctx);
+		pass_on(slots, stalled, SLOT_EVICTED);
+	}
+	state = slot->state;
+	pthread_mutex_unlock(&slots->lock);
+	return state;
+}
+
+void slots_idle(struct slots *slots, struct slot *slot, size_t bytes, int64_t now_us)
+{
+	pthread_mutex_lock(&slots->lock);
+	slot->idle = true;
+	slot->idle_since = now_us;
+	slot->bytes += bytes;
+	if (slot->bytes >= SLOT_STALL_BYTES) {
+		slot->bytes = 0;
+		slot->awaited_us = 0;
+	}
+	pthread_mutex_unlock(&slots->lock);
+}
+
+bool slots_resume(struct slots *slots, struct slot *slot, int64_t now_us)
+{
+	bool held;
+
+	pthread_mutex_lock(&slots->lock);
+	if (slot->idle)
+		slot->awaited_us += now_us - slot->idle_since;
+	slot->idle = false;
+	held = slot->state == SLOT_HELD;
+	pthread_mutex_unlock(&slots->lock);
+	return held;
+}
+
+void slots_release(struct slots *slots, struct slot *slot)
+{
+	pthread_mutex_lock(&slots->lock);
+	assert(!slot->waker);
+	if (slot->state == SLOT_HELD)
+		pass_on(slots, slot, SLOT_NONE);
+	else if (slot->state == SLOT_WAITING)
+		TAILQ_REMOVE(&slots->waiting, slot, link);
+	slot->state = SLOT_NONE;
+	pthread_mutex_unlock(&slots->lock);
+}

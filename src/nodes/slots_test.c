@@ -1,0 +1,149 @@
+#include "nodes/slots.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/attr.h"
+#include "base/rand.h"
+
+#define CALLS 40
+
+struct fixture {
+	struct slots *slots;
+	struct slot calls[CALLS];
+	unsigned woken[CALLS], evicted[CALLS];
+};
+
+static void count_up(void *counter)
+{
+	++*(unsigned *)counter;
+}
+
+static enum slot_state ask(struct fixture *f, size_t i, const char *owner)
+{
+	f->calls[i] = (struct slot){ SLICE_OF(owner, 1), count_up, count_up, &f->evicted[i] };
+	return slots_ask(f->slots, &f->calls[i]);
+}
+
+/* One call for each letter of `owners`. */
+static void start(struct fixture *f, struct slot_limits limits, const char *owners)
+{
+	*f = (struct fixture){ slots_new(limits) };
+	for (size_t i = 0; owners[i]; i++)
+		ask(f, i, owners + i);
+}
+
+static void expect(const struct fixture *f, const char *states)
+{
+	char text[CALLS + 1] = "";
+
+	for (size_t i = 0; states[i]; i++)
+		text[i] = "-wHE"[f->calls[i].state];
+	assert_string_equal(text, states);
+}
+
+static enum slot_state poll_at(struct fixture *f, size_t i, int64_t now_us)
+{
+	void *unused;
+
+	return slots_poll(f->slots, &f->calls[i], now_us, &unused);
+}
+
+static void finish(struct fixture *f)
+{
+	for (size_t i = 0; i < CALLS; i++)
+		slots_release(f->slots, &f->calls[i]);
+	slots_free(f->slots);
+}
+
+static void half_is_kept_for_owners_without_a_slot(void **state UNUSED)
+{
+	struct fixture f;
+
+	start(&f, (struct slot_limits){ 6, 3, 1 }, "aaaaabbbcd");
+	expect(&f, "HHHw-HHwHw");
+	slots_watch(f.slots, &f.calls[9], &f.woken[9]);
+	slots_release(f.slots, &f.calls[0]);
+	expect(&f, "-HHw-HHwHH");
+	assert_int_equal(f.woken[9], 1);
+	finish(&f);
+}
+
+static void owners_take_turns(void **state UNUSED)
+{
+	static const size_t order[] = { 0, 1, 4, 6, 2, 5, 3 };
+	struct fixture f;
+
+	start(&f, (struct slot_limits){ 1, 1, 9 }, "aaaabbc");
+	for (size_t i = 0; i < ARRAY_LEN(order); i++) {
+		assert_int_equal(f.calls[order[i]].state, SLOT_HELD);
+		slots_release(f.slots, &f.calls[order[i]]);
+	}
+	finish(&f);
+}
+
+static void only_a_stalled_holder_is_evicted_and_only_for_a_new_owner(void **state UNUSED)
+{
+	struct fixture f;
+
+	start(&f, (struct slot_limits){ 3, 1, 9 }, "abcad"); /* a is busy, b steady, c trickles */
+	for (int64_t now = 0; now < SLOT_STALL_US; now += US_PER_S) {
+		assert_true(slots_resume(f.slots, &f.calls[1], now));
+		assert_true(slots_resume(f.slots, &f.calls[2], now));
+		slots_idle(f.slots, &f.calls[1], SLOT_STALL_BYTES / 4, now);
+		slots_idle(f.slots, &f.calls[2], 1, now);
+		assert_int_equal(poll_at(&f, 4, now), SLOT_WAITING);
+	}
+	poll_at(&f, 3, SLOT_STALL_US);
+	expect(&f, "HHHww");
+	poll_at(&f, 4, SLOT_STALL_US);
+	expect(&f, "HHEwH");
+	assert_int_equal(f.evicted[2], 1);
+	assert_false(slots_resume(f.slots, &f.calls[2], SLOT_STALL_US));
+	finish(&f);
+}
+
+static void limits_hold_and_no_new_owner_waits_beside_a_free_slot(void **state UNUSED)
+{
+	static const char owners[] = "abcdefgh";
+	struct rand_seeded rand;
+	struct fixture f;
+
+	rand_init_seeded(&rand, 1);
+	start(&f, (struct slot_limits){ 7, 3, 4 }, "");
+	for (int round = 0; round < 20000; round++) {
+		size_t i = rand_below(&rand.base, CALLS);
+		unsigned own[UINT8_MAX] = { 0 }, held = 0, further = 0;
+
+		if (f.calls[i].state == SLOT_NONE)
+			ask(&f, i, owners + rand_below(&rand.base, 1 + i % 8));
+		else
+			slots_release(f.slots, &f.calls[i]);
+		for (i = 0; i < CALLS; i++) {
+			if (f.calls[i].state != SLOT_HELD)
+				continue;
+			held++;
+			further += own[*f.calls[i].owner.ptr]++ > 0;
+			assert_true(own[*f.calls[i].owner.ptr] <= 3);
+		}
+		assert_true(held <= 7 && further <= 3);
+		for (i = 0; i < CALLS && held < 7; i++)
+			assert_true(f.calls[i].state != SLOT_WAITING || own[*f.calls[i].owner.ptr]);
+	}
+	finish(&f);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(half_is_kept_for_owners_without_a_slot),
+		cmocka_unit_test(owners_take_turns),
+		cmocka_unit_test(only_a_stalled_holder_is_evicted_and_only_for_a_new_owner),
+		cmocka_unit_test(limits_hold_and_no_new_owner_waits_beside_a_free_slot),
+	};
+	return cmocka_run_group_tests_name("nodes/slots", tests, NULL, NULL);
+}
