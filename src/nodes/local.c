@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "model/cid.h"
 #include "nodes/nodes_ops.h"
 
 struct local_nodes {
@@ -14,6 +15,8 @@ struct local_nodes {
 
 struct local_link {
 	struct node_link base;
+	struct worker *worker;
+	uint32_t peer_no;
 	struct worker_loan loan; /* zeroed unless the node is held */
 	struct kubo_connection *connection;
 };
@@ -21,20 +24,52 @@ struct local_link {
 struct local_call {
 	struct node_call base;
 	struct kubo_exchange *exchange;
+	const struct local_link *link;
+	struct kubo_objects progress; /* of a recursive pin/add; `each` is NULL for other calls */
+	uint64_t bytes;
 };
 
-static struct node_call *open_call(struct node_link *link, const struct kubo_request *request)
+/* The worker learns the size here, because this code also runs in a remote worker. */
+static void take_progress(void *ctx, const json_t *object)
 {
-	struct local_call *call = xmalloc(sizeof(*call));
+	const char *pinned = json_string_value(json_array_get(json_object_get(object, "Pins"), 0));
+	json_int_t bytes = json_integer_value(json_object_get(object, "Bytes"));
+	struct local_call *call = ctx;
+	struct err ignored;
+	struct cid cid;
 
-	call->exchange = kubo_exchange_open(CONTAINER_OF(link, struct local_link, base)->connection,
-					    request);
+	if (bytes > 0)
+		call->bytes = (uint64_t)bytes;
+	if (pinned && call->bytes > 0 && cid_parse(slice_str(pinned), &cid, NULL, &ignored))
+		worker_note_size(call->link->worker, call->link->peer_no, &cid, call->bytes);
+}
+
+static struct node_call *open_call(struct node_link *base, const struct kubo_request *request)
+{
+	const struct local_link *link = CONTAINER_OF(base, struct local_link, base);
+	struct local_call *call = xcalloc(1, sizeof(*call));
+
+	call->exchange = kubo_exchange_open(link->connection, request);
+	call->link = link;
+	if (slice_starts_with(slice_str(request->command), "pin/add?") &&
+	    !strstr(request->command, "recursive="))
+		call->progress = (struct kubo_objects){ take_progress, call };
 	return &call->base;
 }
 
-static bool step_call(struct node_call *call, struct kubo_step *step, struct err *err)
+static bool step_call(struct node_call *base, struct kubo_step *step, struct err *err)
 {
-	return kubo_exchange_step(CONTAINER_OF(call, struct local_call, base)->exchange, step, err);
+	struct local_call *call = CONTAINER_OF(base, struct local_call, base);
+	const struct buf *reply = step->reply;
+	size_t before = reply->len;
+	bool ok = kubo_exchange_step(call->exchange, step, err);
+	struct err ignored; /* the caller reads the same reply */
+
+	if (call->progress.each && reply->len > before &&
+	    !kubo_objects_feed(&call->progress, SLICE_OF(reply->ptr + before, reply->len - before),
+			       false, &ignored))
+		call->progress.each = NULL;
+	return ok;
 }
 
 static void close_call(struct node_call *base)
@@ -42,6 +77,7 @@ static void close_call(struct node_call *base)
 	struct local_call *call = CONTAINER_OF(base, struct local_call, base);
 
 	kubo_exchange_free(call->exchange);
+	kubo_objects_free(&call->progress);
 	xfree(call);
 }
 
@@ -62,6 +98,8 @@ static struct node_link *link_to(struct worker *worker, uint32_t peer_no, enum n
 	struct err err;
 
 	link->base.ops = &ops;
+	link->worker = worker;
+	link->peer_no = peer_no;
 	if (use == NODE_HOLD ? worker_lend(worker, peer_no, &link->loan)
 			     : worker_kubo_of(worker, peer_no, &node)) {
 		if (use == NODE_HOLD) {

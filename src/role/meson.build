@@ -25,6 +25,7 @@ role = declare_dependency(
     'worker/gc.c',
     'worker/identity.c',
     'worker/inventory.c',
+    'worker/known_sizes.c',
     'worker/measure.c',
     'worker/origins.c',
     'worker/owner_bounds.c',

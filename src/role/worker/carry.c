@@ -243,6 +243,8 @@ static bool node_trouble(enum kubo_outcome outcome)
 static bool found(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
 {
 	t->copy.adopted = !ours(node, &done->pin);
+	if (t->copy.mode != PIN_DIRECT && known_size_find(node->worker, &t->cid, &t->copy.size))
+		return settled(node, t, COPY_PINNED, err);
 	if (!size_fits_mode(t) || t->copy.mode == PIN_DIRECT)
 		return size(node, t, err);
 	return finish(node, t, COPY_PINNED, SIZE_STALE, err);

@@ -30,6 +30,7 @@ struct node {
 	char peer_id[128];
 	struct slice_list addresses; /* heap */
 	char agent[96];
+	size_t n_sizes_seen; /* of the worker's n_known_sizes */
 	char down_reason[KUBO_TEXT_MAX + 1];
 
 	/* signs of life */
@@ -106,6 +107,20 @@ struct node {
 
 LIST_HEAD(call_list, call);
 
+#define KNOWN_SIZES 64
+
+struct known_size {
+	struct cid cid;
+	uint32_t peer_no;
+	uint64_t bytes;
+};
+
+/* Sets *bytes if worker_note_size() was recently called for this CID. */
+bool known_size_find(struct worker *w, const struct cid *cid, uint64_t *bytes);
+
+/* Restarts the node's fetches of content that has just been uploaded to it. */
+void known_sizes_step(struct node *node);
+
 struct worker {
 	struct worker_options options;
 	struct worker_policy policy;
@@ -126,6 +141,8 @@ struct worker {
 	pthread_mutex_t lock;      /* of what follows */
 	struct worker_node *shown; /* n_shown of them */
 	unsigned n_shown;
+	struct known_size known_sizes[KNOWN_SIZES]; /* a ring */
+	size_t n_known_sizes;
 	struct worker_node_options *added; /* orders: nodes to begin with */
 	unsigned n_added;
 	struct worker_fetch *fetches; /* running ones that take long */

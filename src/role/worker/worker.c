@@ -416,6 +416,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(take_assignments(node, &more_msgs, &why), &ok, err, &why);
 	expect(sync_assignments(node, &more_sync, &why), &ok, err, &why);
 	sooner(due_us, node_judge_tasks(node));
+	known_sizes_step(node);
 	verify_step(node);
 	/* Slots are taken away before they are given. */
 	expect(compare(node, now, &more_compare, &why), &ok, err, &why);

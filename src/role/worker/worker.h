@@ -188,6 +188,10 @@ struct worker_loan { /* the texts live as long as the worker */
 bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out);
 void worker_return(struct worker_loan *loan); /* a zeroed loan is allowed */
 
+/* From any thread: an upload was pinned on that peer's node with this size, so it needs no measuring. */
+struct cid;
+void worker_note_size(struct worker *w, uint32_t peer_no, const struct cid *cid, uint64_t bytes);
+
 /* From any thread: drives one more node from now on.  The options are copied.  A URL that
  * makes no sense is logged and forgotten; so is a Kubo that another URL already names. */
 void worker_add_node(struct worker *w, const struct worker_node_options *node);
