@@ -3,6 +3,7 @@ csv = meson.get_compiler('c').find_library('csv', has_headers: 'csv.h')
 interop_needs = [base, model, json, csv]
 interop = declare_dependency(
   link_with: static_library('interop',
+    'car_reader.c',
     'car_root.c',
     'cluster_pin_json.c',
     'import_pin.c',
@@ -12,10 +13,12 @@ interop = declare_dependency(
     'list_json.c',
     'list_reader.c',
     'list_text.c',
+    'multipart.c',
+    'upload_body.c',
     include_directories: inc, dependencies: interop_needs),
   include_directories: inc, dependencies: interop_needs)
 
-foreach t : ['cluster_pin_json', 'list_reader']
+foreach t : ['cluster_pin_json', 'list_reader', 'upload_body']
   test('interop/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [interop, cmocka]), suite: 'unit')
 endforeach
