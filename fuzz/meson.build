@@ -44,7 +44,6 @@ fuzz_targets = {
   'pin_json': [api, store],
   'query': [api, store],
   'car_reader': interop,
-  'car_root': interop,
   'upload_body': interop,
   'cid': model,
   'cluster_pin': model,

@@ -143,6 +143,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	} ipfs_cluster;
 	struct {
 		uint64_t max_size;
+		int64_t max_concurrent, max_per_owner, max_queued, queue_us;
 	} upload;
 	struct {
 		int64_t rf_min, rf_max;

@@ -315,8 +315,8 @@ const struct option_row option_rows[] = {
 	INT("http.loops", http.loops, "1", "1", "64", "Number of event loop threads."),
 	INT("http.workers", http.workers, "0", "0", "1024",
 	    "Number of threads that handle HTTP requests. 0 chooses the number of CPUs plus 2, but "
-	    "at least 4 with RocksDB and 64 with ScyllaDB or Cassandra. With RocksDB and "
-	    "worker.embedded off it adds 8, for uploads."),
+	    "at least 4 with RocksDB and 64 with ScyllaDB or Cassandra. With RocksDB it adds "
+	    "upload.max_concurrent, and otherwise it is at least twice that."),
 	INT("http.backlog", http.backlog, "1024", "1", "65535", "Listen backlog."),
 	SIZE("http.max_head", http.max_head, "16KiB", "1KiB", "1MiB",
 	     "Maximum size of the request line and headers. Larger requests get 414 or 431."),
@@ -363,8 +363,19 @@ const struct option_row option_rows[] = {
 	    .help = "Owner for requests to that API that have no credentials. Empty: a key is "
 		    "required."),
 
-	SIZE("upload.max_size", upload.max_size, "10GiB", "1KiB", "16TiB",
-	     "Maximum size of one upload, including its multipart framing."),
+	ROW("upload.max_size", SIZE, upload.max_size, "10GiB", "1KiB", "16TiB",
+	    .unlimited = "16TiB",
+	    .help = "Maximum size of one upload, including its multipart framing."),
+	INT("upload.max_concurrent", upload.max_concurrent, "16", "1", "60",
+	    "Uploads that run at once on this server. Further ones wait. At most half are an "
+	    "owner's "
+	    "second or later upload."),
+	INT("upload.max_per_owner", upload.max_per_owner, "4", "1", "60",
+	    "Uploads of one owner that run at once on this server."),
+	INT("upload.max_queued", upload.max_queued, "64", "0", "1024",
+	    "Uploads of one owner that may wait for their turn. Further ones get 503."),
+	DURATION("upload.queue_timeout", upload.queue_us, "5m", "1s", "8m",
+		 "Time that an upload waits for its turn before it gets 503."),
 
 	INT("owner.replicas_min", owner.rf_min, "1", "-1", "100",
 	    "Default number of copies a pin needs to count as pinned; -1 means every peer."),

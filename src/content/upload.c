@@ -4,26 +4,40 @@
 #include <stdlib.h>
 
 #include "base/percent.h"
-#include "interop/car_root.h"
+#include "content/root_pin.h"
 #include "model/excerpt.h"
-#include "role/worker/pin_name.h"
+#include "service/pins/gate.h"
 
-#define IDLE_US (5 * US_PER_MIN)
+#define SAMPLES_MAX 32
+
+struct root {
+	struct cid cid;
+	struct slice text;
+	struct pin_ask ask;
+	struct pins_reservation reservation;
+	bool incomplete; /* of a partial CAR */
+};
 
 struct upload {
 	struct upload_request request;
 	struct arena *mem;
 	struct upload_status status;
-	struct pins_reservation reservation;
+	struct fact settings; /* of the pins */
 	struct node_loan loan;
 	struct node_call *call;
+	struct upload_body *body; /* NULL: it is passed on verbatim */
 	struct kubo_objects entries;
+	struct gate deny_gate;
+	struct err entry_fault; /* of take_entry() */
 	uint64_t received, quota_left;
-	struct buf car_prefix;
 	struct buf name, cid; /* of the newest entry, which is the root in the end */
 	uint64_t size;
 	size_t n_top_level;
-	const char *listed_name; /* of the root's pin on the node; NULL: none was found */
+	struct root *roots;
+	size_t n_roots, roots_cap;
+	struct cid *samples; /* blocks 1, 2, 4, 8 and so on of the CARs */
+	size_t n_samples;
+	uint64_t n_blocks;
 };
 
 bool upload_option(struct upload_options *o, struct slice name, struct slice value,
@@ -71,6 +85,36 @@ static bool refuse(struct upload *u, enum upload_state state, const char *why)
 	return true;
 }
 
+static bool refuse_as_collected(struct upload *u)
+{
+	return refuse(
+		u, UPLOAD_UNAVAILABLE,
+		"a garbage collection that was started on the Kubo node removed uploaded blocks "
+		"before they were pinned; upload again");
+}
+
+/* The gate's operation for imports applies the deny list and nothing else. */
+static bool check_denied(struct upload *u, const struct cid *cid, struct slice name,
+			 struct err *err)
+{
+	const struct gate_request request = { GATE_IMPORT, cid_slice(cid) };
+	struct gate_verdict verdict;
+	char text[CID_TEXT_MAX];
+
+	if (!is_running(u) || u->request.options.only_hash)
+		return true;
+	arena_reset(u->deny_gate.mem);
+	if (!gate_check(&u->deny_gate, &request, &verdict, err))
+		return false;
+	if (verdict.outcome == PINS_DONE)
+		return true;
+	cid_text(cid, 0, text);
+	u->status.result.outcome = verdict.outcome;
+	return refuse(u, UPLOAD_REFUSED,
+		      arena_printf(u->mem, "%s (%s%s%s)", verdict.why, excerpt(name).text,
+				   name.len > 0 ? ", " : "", text));
+}
+
 static struct upload_entry newest(const struct upload *u)
 {
 	return (struct upload_entry){ buf_slice(&u->name), buf_slice(&u->cid), u->size };
@@ -83,9 +127,16 @@ static void take_entry(void *ctx, const json_t *object)
 	const char *name = json_string_value(json_object_get(object, "Name"));
 	const char *cid = json_string_value(json_object_get(object, "Hash"));
 	const char *size = json_string_value(json_object_get(object, "Size"));
+	struct cid parsed;
+	struct err err;
 
-	if (!name || !cid)
+	if (!name || !cid || u->entry_fault.code != ERR_NONE)
 		return;
+	if (!cid_parse(slice_str(cid), &parsed, NULL, &err) ||
+	    !check_denied(u, &parsed, slice_str(name), &err)) {
+		u->entry_fault = err;
+		return;
+	}
 	if (previous.cid.len > 0 && u->request.entry && is_running(u) &&
 	    !u->request.entry(u->request.ctx, &previous))
 		refuse(u, UPLOAD_TOO_LARGE, "the upload has too many files for a buffered reply");
@@ -94,6 +145,55 @@ static void take_entry(void *ctx, const json_t *object)
 	buf_add_str(&u->cid, cid);
 	u->size = size ? strtoull(size, NULL, 10) : 0;
 	u->n_top_level += !strchr(name, '/');
+}
+
+static struct root *add_root(struct upload *u, const struct cid *cid)
+{
+	char text[CID_TEXT_MAX];
+
+	u->roots = arena_grow(u->mem, u->roots, u->n_roots, &u->roots_cap, sizeof(*u->roots));
+	u->roots[u->n_roots] =
+		(struct root){ *cid, arena_copy(u->mem, SLICE_OF(text, cid_text(cid, 0, text))),
+			       u->request.options.ask };
+	return &u->roots[u->n_roots++];
+}
+
+/* Tools write bafkqaaa where the format demands a root and they have none. */
+static bool is_placeholder(const struct cid *cid)
+{
+	return slice_eq(cid_multihash(cid), SLICE_LIT("\0\0"));
+}
+
+static bool take_car_root(void *ctx, const struct cid *cid, struct slice filename, struct err *err)
+{
+	struct upload *u = ctx;
+	const struct upload_options *o = &u->request.options;
+	struct root *root;
+
+	if (o->root || is_placeholder(cid))
+		return true;
+	for (size_t i = 0; i < u->n_roots; i++)
+		if (cid_eq(&u->roots[i].cid, cid))
+			return true;
+	if (u->n_roots == UPLOAD_ROOTS_MAX)
+		return err_set(err, ERR_INVALID, "an upload may have at most %d roots",
+			       UPLOAD_ROOTS_MAX);
+	root = add_root(u, cid);
+	if (o->name_roots && filename.len > 0) {
+		root->ask.name = arena_copy(u->mem, filename);
+		root->ask.given |= ASK_NAME;
+	}
+	return true;
+}
+
+static bool take_car_block(void *ctx, const struct cid *cid, struct err *err)
+{
+	struct upload *u = ctx;
+
+	u->n_blocks++;
+	if ((u->n_blocks & (u->n_blocks - 1)) == 0 && u->n_samples < SAMPLES_MAX)
+		u->samples[u->n_samples++] = *cid;
+	return check_denied(u, cid, SLICE_LIT(""), err);
 }
 
 /* Refuses the upload unless it may have this many bytes. */
@@ -114,82 +214,70 @@ static bool fits(struct upload *u, uint64_t bytes)
 	return is_running(u);
 }
 
-static bool find_root(struct upload *u, struct pin_ask *ask, struct err *err)
+/* Kubo reports the failures of its node as it does a bad request. */
+static bool blame_node(struct upload *u, const struct err *err)
 {
-	struct cid *root = arena_new_of(u->mem, struct cid);
-	char text[CID_TEXT_MAX];
+	enum kubo_outcome outcome = kubo_classify(500, exchange_error_text(err));
 
-	if (u->request.options.car) {
-		if (!car_root_of_upload(buf_slice(&u->car_prefix), root, err))
-			return false;
-		buf_add(&u->cid, text, cid_text(root, 0, text));
-	} else if (u->cid.len == 0) {
+	if (err->code != ERR_INVALID)
+		return false;
+	if (outcome == KUBO_NOT_LOCAL)
+		return refuse_as_collected(u);
+	if (outcome == KUBO_DISK_FULL)
+		return refuse(u, UPLOAD_UNAVAILABLE, "the disk of the Kubo node is full");
+	return outcome == KUBO_RESTARTING &&
+	       refuse(u, UPLOAD_UNAVAILABLE, "the Kubo node stopped during the upload");
+}
+
+/* ---- after the body --------------------------------------------------------------------- */
+
+static bool find_roots(struct upload *u, struct err *err)
+{
+	const struct upload_options *o = &u->request.options;
+	struct cid cid;
+
+	if (o->root)
+		add_root(u, o->root);
+	if (o->car && u->n_roots == 0)
+		return err_set(err, ERR_INVALID,
+			       "the CAR names no root; name one with root=CID (--root), or send it "
+			       "together with the part that does");
+	if (o->replaced && u->n_roots > 1)
+		return err_set(err, ERR_INVALID,
+			       "%zu roots cannot replace one pin; name one with root=CID (--root)",
+			       u->n_roots);
+	if (o->car)
+		return true;
+	if (u->cid.len == 0)
 		return err_set(err, ERR_INVALID, "the upload contains no file");
-	} else if (u->n_top_level > 1 && !u->request.options.wrap) {
+	if (u->n_top_level > 1 && !o->wrap)
 		return err_set(err, ERR_INVALID,
 			       "the upload has several top-level entries; send one, or set "
 			       "wrap-with-directory=true");
-	}
-	if (!cid_parse(buf_slice(&u->cid), root, &ask->cid_base, err))
+	if (!cid_parse(buf_slice(&u->cid), &cid, NULL, err))
 		return false;
-	ask->cid = cid_slice(root);
+	add_root(u, &cid);
 	return true;
 }
 
-static void take_pin_name(void *ctx, const json_t *object)
+/* The CAR is not to blame if the node lacks a block that it was sent. */
+static bool check_car(struct upload *u, struct root *root, struct err *err)
 {
-	struct upload *u = ctx;
-	const json_t *pin = json_object_getn(json_object_get(object, "Keys"),
-					     (const char *)u->cid.ptr, u->cid.len);
-	const char *name = json_string_value(json_object_get(pin, "Name"));
+	const char *missing;
+	bool has = true;
 
-	if (pin)
-		u->listed_name = arena_printf(u->mem, "%s", name ? name : "");
-}
-
-static bool call_with_root(struct upload *u, const char *command, const char *options,
-			   struct err *err)
-{
-	return node_ask(u->loan.link,
-			arena_printf(u->mem, "%s?arg=%.*s&%s", command,
-				     SLICE_FMT(buf_slice(&u->cid)), options),
-			IDLE_US, take_pin_name, u, err);
-}
-
-/* Sets u->listed_name if the root has a pin of that type. */
-static bool list_pin(struct upload *u, const char *type, struct err *err)
-{
-	return call_with_root(u, "pin/ls", arena_printf(u->mem, "names=true&type=%s", type), err) ||
-	       strstr(err->text, "not pinned");
-}
-
-/* Names the pin as the worker would: a recursive pin stays as it is, and a foreign direct pin is
- * remembered in the new name. */
-static bool pin_on_node(struct upload *u, struct err *err)
-{
-	const char *name = node_link_pin_name(u->loan.link);
-	char over[KUBO_NAME_MAX + 1];
-
-	if (!list_pin(u, "recursive", err))
-		return false;
-	if (u->listed_name)
-		return true;
-	if (!list_pin(u, "direct", err))
-		return false;
-	if (u->listed_name && !pin_name_is_ours(name, u->listed_name)) {
-		pin_name_over(name, u->listed_name, over);
-		name = over;
-	}
-	return call_with_root(
-		u, "pin/add",
-		arena_printf(u->mem, "name=%s", percent_encode(slice_str(name), u->mem)), err);
-}
-
-/* pin/add would wait for missing blocks even with offline=true. */
-static bool check_complete(struct upload *u, struct err *err)
-{
-	return call_with_root(u, "dag/stat", "offline=true&progress=true", err) ||
-	       err_wrap(err, "the uploaded content is incomplete");
+	if (!root_check(u->loan.link, root->text, u->mem, &missing, err))
+		return blame_node(u, err);
+	for (size_t i = 0; missing && has && i < u->n_samples; i++)
+		if (!root_has_block(u->loan.link, &u->samples[i], &has, err))
+			return blame_node(u, err);
+	if (!has)
+		return refuse_as_collected(u);
+	root->incomplete = missing != NULL;
+	return !missing || u->request.options.partial ||
+	       err_set(err, ERR_INVALID,
+		       "the uploaded content is incomplete; send all of its CARs together: %s",
+		       missing);
 }
 
 /* The node that has the content is the first to be asked for a copy. */
@@ -206,43 +294,92 @@ static void prefer_node(const struct upload *u, struct slice_list *allocations)
 	*allocations = (struct slice_list){ peers, allocations->n + 1 };
 }
 
-static bool request_pin(struct upload *u, const struct pin_ask *ask, bool dry_run, struct err *err)
+static bool request_pin(struct upload *u, struct root *root, bool dry_run, struct err *err)
 {
 	struct pins_call call = u->request.call;
 
 	call.dry_run = dry_run;
-	call.reservation = &u->reservation;
-	if (!u->request.pin(u->request.ctx, &call, ask, &u->status.result, err))
+	call.reservation = &root->reservation;
+	if (!u->request.pin(u->request.ctx, &call, &root->ask, &u->status.result, err))
 		return false;
 	if (u->status.result.outcome != PINS_DONE)
 		u->status.state = UPLOAD_REFUSED;
-	else if (!dry_run)
-		u->status.state = UPLOAD_DONE;
 	return true;
+}
+
+static bool admit_root(struct upload *u, struct root *root, struct err *err)
+{
+	root->ask.cid = cid_slice(&root->cid);
+	prefer_node(u, &root->ask.allocations);
+	return (!u->request.options.car || check_car(u, root, err)) &&
+	       (!is_running(u) || request_pin(u, root, true, err));
+}
+
+static bool keep_root(struct upload *u, struct root *root, struct err *err)
+{
+	const char *missing = NULL;
+
+	if (!root->incomplete &&
+	    !root_pin(u->loan.link, root->text, pins_options_of(u->request.pins)->clock, u->mem,
+		      &missing, err))
+		return blame_node(u, err);
+	return missing ? refuse_as_collected(u) : request_pin(u, root, false, err);
+}
+
+/* A client must not take this for a failure without effect, which it would repeat. */
+static bool fail_midway(struct upload *u, size_t n_pinned, bool ok, const struct err *err)
+{
+	const char *why = ok ? u->status.result.why : err_code_name(err->code);
+
+	return refuse(u, UPLOAD_PARTLY_DONE,
+		      arena_printf(u->mem, "only the first %zu of %zu roots were pinned: %s",
+				   n_pinned, u->n_roots, why));
 }
 
 static bool finish(struct upload *u, struct err *err)
 {
-	struct pin_ask ask = u->request.options.ask;
+	const struct upload_options *o = &u->request.options;
+	struct upload_root *roots;
 
-	prefer_node(u, &ask.allocations);
-	if (!find_root(u, &ask, err) || !check_complete(u, err) || !request_pin(u, &ask, true, err))
+	if (!find_roots(u, err))
 		return false;
-	u->status.root = newest(u);
-	return !is_running(u) || (pin_on_node(u, err) && request_pin(u, &ask, false, err));
+	for (size_t i = 0; i < u->n_roots && is_running(u) && !o->only_hash; i++)
+		if (!admit_root(u, &u->roots[i], err))
+			return false;
+	if (!is_running(u))
+		return true;
+	roots = arena_new_array(u->mem, struct upload_root, u->n_roots);
+	for (size_t i = 0; i < u->n_roots; i++) {
+		bool ok = o->only_hash || keep_root(u, &u->roots[i], err);
+
+		if (!ok || !is_running(u))
+			return i == 0 ? ok : fail_midway(u, i, ok, err);
+		roots[i] = (struct upload_root){
+			o->car ? (struct upload_entry){ .cid = u->roots[i].text } : newest(u),
+			u->status.result.pin
+		};
+	}
+	u->status.state = UPLOAD_DONE;
+	u->status.roots = roots;
+	u->status.n_roots = u->n_roots;
+	return true;
 }
 
 bool upload_write(struct upload *u, struct slice bytes, bool last, struct err *err)
 {
-	size_t room = u->request.options.car ? CAR_PREFIX_MAX - u->car_prefix.len : 0;
-
-	assert(is_running(u));
+	assert(is_running(u) && u->call);
 	u->received += bytes.len;
 	if (!fits(u, u->received))
 		return true;
-	buf_add(&u->car_prefix, bytes.ptr, bytes.len < room ? bytes.len : room);
-	return node_call_send(u->call, bytes, last, &u->entries, err) &&
-	       (!last || !is_running(u) || finish(u, err));
+	if (u->body && !upload_body_feed(u->body, bytes, last, &bytes, err))
+		return false;
+	if (is_running(u) && !node_call_send(u->call, bytes, last, &u->entries, err))
+		return !is_running(u) || blame_node(u, err);
+	if (u->entry_fault.code != ERR_NONE) {
+		*err = u->entry_fault;
+		return false;
+	}
+	return !last || !is_running(u) || finish(u, err);
 }
 
 const struct upload_status *upload_status(const struct upload *u)
@@ -252,65 +389,101 @@ const struct upload_status *upload_status(const struct upload *u)
 
 void upload_close(struct upload *u)
 {
-	node_call_free(u->call);
+	node_call_free(TAKE(u->call));
 	node_loan_return(&u->loan);
-	pins_release(u->request.pins, u->request.call.owner, &u->reservation);
+	for (size_t i = 0; i < u->n_roots; i++)
+		pins_release(u->request.pins, u->request.call.owner, &u->roots[i].reservation);
 	kubo_objects_free(&u->entries);
-	buf_free(&u->car_prefix);
+	upload_body_free(TAKE(u->body));
+	arena_free(TAKE(u->deny_gate.mem));
 	buf_free(&u->name);
 	buf_free(&u->cid);
 }
 
 /* ---- before the body -------------------------------------------------------------------- */
 
-static const char *command_of(const struct upload_options *o, struct arena *mem)
+struct upload *upload_new(const struct upload_request *request, struct arena *mem)
 {
-	if (o->car)
-		return "dag/import?pin-roots=false";
-	return arena_printf(mem, "add?pin=false&progress=false&wrap-with-directory=%s%s",
-			    o->wrap ? "true" : "false", o->add_query ? o->add_query : "");
+	struct upload *u = arena_new_of(mem, struct upload);
+
+	*u = (struct upload){
+		.request = *request,
+		.mem = mem,
+		.entries = { take_entry, u },
+		.deny_gate = { pins_options_of(request->pins)->store, arena_new() },
+		.quota_left = UINT64_MAX,
+	};
+	return u;
 }
 
-static bool start(struct upload *u, struct err *err)
+static const char *conflict_in(const struct upload_options *o)
+{
+	if (o->car && o->wrap)
+		return "a CAR cannot be wrapped in a directory";
+	if (o->only_hash && (o->car || o->replaced))
+		return "only-hash cannot be combined with format=car or replace";
+	if (!o->car && (o->root || o->name_roots))
+		return "root and name-roots require format=car";
+	return o->root && is_placeholder(o->root)
+		       ? "root is the placeholder of a CAR without a root"
+		       : NULL;
+}
+
+bool upload_check(struct upload *u, struct err *err)
 {
 	const struct upload_request *r = &u->request;
 	struct pins_prospect prospect;
 
-	if (r->options.car && r->options.wrap)
-		return err_set(err, ERR_INVALID, "a CAR cannot be wrapped in a directory");
-	if (!pins_check_create(r->pins, &r->call, &r->options.ask, u->mem, &u->status.result,
-			       &prospect, err))
-		return false;
-	if (u->status.result.outcome != PINS_DONE)
-		return refuse(u, UPLOAD_REFUSED, u->status.result.why);
-	u->quota_left = prospect.bytes_left;
-	if (!fits(u, r->announced_bytes))
-		return true;
-	if (!node_pool_take(r->pool, r->call.owner,
-			    &(struct node_needs){ .zones = prospect.settings.zones,
-						  .tags = prospect.settings.peer_tags,
-						  .preferred = r->options.ask.allocations,
-						  .bytes = r->announced_bytes + 1 },
-			    u->mem, &u->loan, err))
-		return false;
-	if (!u->loan.link)
-		return refuse(u, UPLOAD_NO_NODE, u->loan.refusal);
-	return node_call_open(u->loan.link,
-			      &(struct kubo_request){ command_of(&r->options, u->mem),
-						      r->content_type, IDLE_US },
-			      &u->call, err);
+	if (conflict_in(&r->options))
+		return err_set(err, ERR_INVALID, "%s", conflict_in(&r->options));
+	if (!r->options.only_hash) {
+		if (!pins_check_create(r->pins, &r->call, r->options.replaced, &r->options.ask,
+				       u->mem, &u->status.result, &prospect, err))
+			return false;
+		if (u->status.result.outcome != PINS_DONE)
+			return refuse(u, UPLOAD_REFUSED, u->status.result.why);
+		u->quota_left = prospect.bytes_left;
+		u->settings = prospect.settings;
+	}
+	fits(u, r->announced_bytes);
+	return true;
 }
 
-bool upload_open(const struct upload_request *request, struct arena *mem, struct upload **out,
-		 struct err *err)
+static const char *command_of(const struct upload_options *o, struct arena *mem)
 {
-	struct upload *u = arena_new_of(mem, struct upload);
+	if (o->car)
+		return "dag/import?pin-roots=false";
+	return arena_printf(mem, "add?pin=false&progress=false&wrap-with-directory=%s%s%s",
+			    o->wrap ? "true" : "false", o->only_hash ? "&only-hash=true" : "",
+			    o->add_query ? o->add_query : "");
+}
 
-	*u = (struct upload){ .request = *request, .mem = mem, .entries = { take_entry, u } };
-	if (!start(u, err)) {
-		upload_close(u);
+bool upload_start(struct upload *u, struct err *err)
+{
+	const struct upload_request *r = &u->request;
+	const struct upload_options *o = &r->options;
+	const struct upload_body_options body = {
+		slice_str(r->content_type), o->names, o->car, u, take_car_root, take_car_block
+	};
+	const struct node_needs needs = { .zones = u->settings.zones,
+					  .tags = u->settings.peer_tags,
+					  .preferred = o->ask.allocations,
+					  .bytes = o->only_hash ? 0 : r->announced_bytes + 1 };
+	struct rand rand;
+
+	assert(is_running(u) && !u->call);
+	rand_init_system(&rand);
+	if (o->car)
+		u->samples = arena_new_array(u->mem, struct cid, SAMPLES_MAX);
+	if (((o->car || !o->verbatim) && !upload_body_new(&body, &rand, &u->body, err)) ||
+	    !node_pool_borrow(r->pool, &needs, u->mem, &u->loan, err))
 		return false;
-	}
-	*out = u;
-	return true;
+	if (!u->loan.link)
+		return refuse(u, UPLOAD_UNAVAILABLE, u->loan.refusal);
+	return node_call_open(u->loan.link,
+			      &(struct kubo_request){ command_of(o, u->mem),
+						      u->body ? upload_body_type(u->body)
+							      : r->content_type,
+						      ROOT_PIN_IDLE_US },
+			      &u->call, err);
 }

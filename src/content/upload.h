@@ -1,12 +1,14 @@
 /*
- * upload.h -- streams a multipart body into one Kubo node, local or remote, and pins the root.
+ * upload.h -- streams files or CARs into one Kubo node, local or remote, and pins their roots.
  *
  *	1. The gate checks all that it can without a CID, and a node is borrowed.
  *	2. Kubo builds the DAG without pinning it, because adding with a pin would rename a pin that
- *	   someone else has on the same CID.  Pinfold starts no garbage collection meanwhile.
- *	3. All blocks are looked up, and a dry run of the request asks the gate again, with the CID.
- *	4. The root is pinned on the node.
- *	5. The request is stored.  It comes last so that the worker does not pin at the same time.
+ *	   someone else has on the same CID.  Pinfold starts no garbage collection meanwhile.  Each
+ *	   entry that Kubo reports, and each block of a CAR, is checked against the deny list.
+ *	3. The blocks of a CAR's roots are looked up, and a dry run of each request asks the gate
+ *	   again, with the CID.
+ *	4. A root is pinned on the node.
+ *	5. Its request is stored.  It comes last so that the worker does not pin at the same time.
  *
  * If step 5 fails, the inventory check finds the pin.  Removing it here would be unsafe, because
  * another request for the same CID may already rely on it.
@@ -15,13 +17,23 @@
  */
 #pragma once
 
+#include "interop/upload_body.h"
 #include "nodes/pool.h"
 #include "service/pins/pins.h"
 
+#define UPLOAD_ROOTS_MAX 1000
+
 struct upload_options {
 	bool car, wrap;
-	const char *add_query; /* further options of Kubo's add, each with a leading '&' */
-	struct pin_ask ask;    /* without the CID */
+	bool only_hash;  /* compute the CID, and store nothing */
+	bool verbatim;   /* Kubo gets a form of files unchanged, so `names` does not apply */
+	bool partial;    /* a CAR may lack blocks, which the worker then fetches */
+	bool name_roots; /* each root's pin is named after the file of its CAR */
+	enum upload_names names;
+	const struct cid *root;      /* of CARs, instead of those in their headers; may be NULL */
+	const struct ulid *replaced; /* the pin that `pin` replaces; may be NULL */
+	const char *add_query;       /* further options of Kubo's add, each with a leading '&' */
+	struct pin_ask ask;          /* without the CID */
 };
 
 /* Takes a parameter that is an option of Kubo's add, or `format`.  *known tells whether it was one.
@@ -42,13 +54,14 @@ struct upload_request { /* what it points to outlives the upload */
 
 	struct pins_call call;
 	struct upload_options options;
-	const char *content_type; /* multipart/form-data, with its boundary */
+	const char
+		*content_type; /* multipart/form-data with its boundary, or any other for one CAR */
 	uint64_t announced_bytes; /* 0: unknown */
 
 	void *ctx;
 	/* For each entry but the root.  False: refuse the upload as too large.  May be NULL. */
 	bool (*entry)(void *ctx, const struct upload_entry *entry);
-	/* Runs the verb that stores the request, durably.  It is called twice, first as a dry run. */
+	/* Runs the verb that stores the request, durably.  For each root, first as a dry run. */
 	bool (*pin)(void *ctx, const struct pins_call *call, const struct pin_ask *ask,
 		    struct pins_result *result, struct err *err);
 };
@@ -58,20 +71,32 @@ enum upload_state {
 	UPLOAD_DONE,
 	UPLOAD_REFUSED, /* `result.outcome` says how */
 	UPLOAD_TOO_LARGE,
-	UPLOAD_NO_NODE,
+	UPLOAD_UNAVAILABLE, /* the node is to blame, so the same upload may succeed later */
+	UPLOAD_PARTLY_DONE, /* some of several roots were pinned */
+};
+
+struct upload_root {
+	struct upload_entry entry;
+	const struct owner_pin *pin; /* NULL with only_hash */
 };
 
 struct upload_status {
 	enum upload_state state;
-	struct pins_result result; /* `why` of every refusal, and `pin` when it is done */
-	struct upload_entry root;  /* when it is done */
+	struct pins_result result;       /* `why` of every refusal */
+	const struct upload_root *roots; /* when it is done: at least one */
+	size_t n_roots;
 };
 
 struct upload;
 
-/* The upload lives in `mem`.  It must be closed unless this fails. */
-bool upload_open(const struct upload_request *request, struct arena *mem, struct upload **out,
-		 struct err *err) MUST_CHECK;
+/* The upload lives in `mem`, and must be closed. */
+struct upload *upload_new(const struct upload_request *request, struct arena *mem);
+
+/* Refuses the upload if its options and announced size show that it cannot succeed. */
+bool upload_check(struct upload *u, struct err *err) MUST_CHECK;
+
+/* Borrows a node for a running upload that was checked. */
+bool upload_start(struct upload *u, struct err *err) MUST_CHECK;
 
 /* Sends the next part of the body of a running upload.  After the last, it is no longer running. */
 bool upload_write(struct upload *u, struct slice bytes, bool last, struct err *err) MUST_CHECK;
@@ -79,5 +104,5 @@ bool upload_write(struct upload *u, struct slice bytes, bool last, struct err *e
 /* Valid until the upload is closed. */
 const struct upload_status *upload_status(const struct upload *u);
 
-/* Aborts an upload that is running, and returns the node. */
+/* Aborts an upload that is running, and returns the node.  It may be called again. */
 void upload_close(struct upload *u);

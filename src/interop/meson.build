@@ -4,7 +4,6 @@ interop_needs = [base, model, json, csv]
 interop = declare_dependency(
   link_with: static_library('interop',
     'car_reader.c',
-    'car_root.c',
     'cluster_pin_json.c',
     'import_pin.c',
     'import_repair.c',

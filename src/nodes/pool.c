@@ -1,23 +1,20 @@
 #include "nodes/pool.h"
 
-#include <assert.h>
-#include <pthread.h>
-
 #include "base/alloc.h"
 
 struct node_pool {
 	struct nodes *nodes;
 	struct store *store;
-	pthread_mutex_t lock; /* of `loans` */
-	struct node_loan *loans;
+	struct slots *uploads, *lookups;
 };
 
-struct node_pool *node_pool_new(struct nodes *nodes, struct store *store)
+struct node_pool *node_pool_new(struct nodes *nodes, struct store *store,
+				struct slot_limits uploads)
 {
+	const struct slot_limits lookups = { .held = 8, .held_per_owner = 3 };
 	struct node_pool *pool = xmalloc(sizeof(*pool));
 
-	*pool = (struct node_pool){ nodes, store };
-	pthread_mutex_init(&pool->lock, NULL);
+	*pool = (struct node_pool){ nodes, store, slots_new(uploads), slots_new(lookups) };
 	return pool;
 }
 
@@ -25,9 +22,14 @@ void node_pool_free(struct node_pool *pool)
 {
 	if (!pool)
 		return;
-	assert(!pool->loans);
-	pthread_mutex_destroy(&pool->lock);
+	slots_free(pool->uploads);
+	slots_free(pool->lookups);
 	xfree(pool);
+}
+
+struct slots *node_pool_uploads(struct node_pool *pool)
+{
+	return pool->uploads;
 }
 
 static bool qualifies(const struct peer_row *peer, const struct node_needs *needs)
@@ -52,7 +54,7 @@ static bool is_better(const struct peer_row *a, const struct peer_row *b,
 }
 
 /* Tries the best peer first, because holding the node of a remote worker costs a round trip. */
-static void borrow_best(struct node_loan *loan, const struct node_needs *needs,
+static void borrow_best(struct nodes *nodes, struct node_loan *loan, const struct node_needs *needs,
 			const struct peer_row *peers, size_t n, struct arena *mem)
 {
 	bool *tried = arena_new_array(mem, bool, n);
@@ -67,31 +69,13 @@ static void borrow_best(struct node_loan *loan, const struct node_needs *needs,
 		if (!best)
 			return;
 		tried[best - peers] = true;
-		loan->link = nodes_link(loan->pool->nodes, best->peer_no, NODE_HOLD);
+		loan->link = nodes_link(nodes, best->peer_no, NODE_HOLD);
 		loan->peer_id = best->peer_id;
 	}
 }
 
-/* Adds the loan to the list unless that would exceed a limit. */
-static bool enlist(struct node_pool *pool, struct slice owner, struct node_loan *loan)
-{
-	unsigned all = 0, own = 0;
-
-	pthread_mutex_lock(&pool->lock);
-	for (const struct node_loan *other = pool->loans; other; other = other->next) {
-		all++;
-		own += slice_eq(other->owner, owner);
-	}
-	if (all < NODE_LOANS_MAX && own < NODE_LOANS_PER_OWNER) {
-		*loan = (struct node_loan){ .pool = pool, .owner = owner, .next = pool->loans };
-		pool->loans = loan;
-	}
-	pthread_mutex_unlock(&pool->lock);
-	return loan->pool != NULL;
-}
-
-bool node_pool_take(struct node_pool *pool, struct slice owner, const struct node_needs *needs,
-		    struct arena *mem, struct node_loan *out, struct err *err)
+bool node_pool_borrow(struct node_pool *pool, const struct node_needs *needs, struct arena *mem,
+		      struct node_loan *out, struct err *err)
 {
 	struct peer_row *peers;
 	size_t n;
@@ -99,30 +83,33 @@ bool node_pool_take(struct node_pool *pool, struct slice owner, const struct nod
 	*out = (struct node_loan){ 0 };
 	if (!store_peers(pool->store, mem, &peers, &n, err))
 		return false;
-	if (!enlist(pool, owner, out)) {
-		out->refusal = "too many concurrent uploads and path lookups; retry shortly";
+	borrow_best(pool->nodes, out, needs, peers, n, mem);
+	if (!out->link)
+		out->refusal =
+			"no Kubo node is available: it must be up and active, have enough free "
+			"space, match the zones and node tags, and not be collecting garbage";
+	return true;
+}
+
+bool node_pool_take(struct node_pool *pool, struct slice owner, const struct node_needs *needs,
+		    struct arena *mem, struct node_loan *out, struct err *err)
+{
+	if (!node_pool_borrow(pool, needs, mem, out, err))
+		return false;
+	if (!out->link)
 		return true;
+	out->slots = pool->lookups;
+	out->slot.owner = owner;
+	if (slots_ask(out->slots, &out->slot) != SLOT_HELD) {
+		node_loan_return(out);
+		out->refusal = "too many concurrent path lookups; retry shortly";
 	}
-	borrow_best(out, needs, peers, n, mem);
-	if (out->link)
-		return true;
-	node_loan_return(out);
-	out->refusal = "no Kubo node is available: it must be up and active, have enough free "
-		       "space, match the zones and node tags, and not be collecting garbage";
 	return true;
 }
 
 void node_loan_return(struct node_loan *loan)
 {
-	struct node_pool *pool = TAKE(loan->pool);
-	struct node_loan **link;
-
-	if (!pool)
-		return;
 	node_link_free(TAKE(loan->link));
-	pthread_mutex_lock(&pool->lock);
-	for (link = &pool->loans; *link != loan; link = &(*link)->next)
-		;
-	*link = loan->next;
-	pthread_mutex_unlock(&pool->lock);
+	if (loan->slots)
+		slots_release(TAKE(loan->slots), &loan->slot);
 }

@@ -2,17 +2,18 @@
 #pragma once
 
 #include "nodes/nodes.h"
+#include "nodes/slots.h"
 #include "store/store.h"
-
-/* At once in a process.  Each can block an HTTP worker, of which there are at least four. */
-#define NODE_LOANS_MAX       8
-#define NODE_LOANS_PER_OWNER 3
 
 struct node_pool;
 
 /* Thread-safe.  `nodes` may be NULL. */
-struct node_pool *node_pool_new(struct nodes *nodes, struct store *store);
+struct node_pool *node_pool_new(struct nodes *nodes, struct store *store,
+				struct slot_limits uploads);
 void node_pool_free(struct node_pool *pool); /* after its loans; NULL is fine */
+
+/* An upload holds one of these before it borrows a node.  Each can block an HTTP worker. */
+struct slots *node_pool_uploads(struct node_pool *pool);
 
 struct node_needs { /* zero: any node */
 	struct slice_list zones, tags;
@@ -25,13 +26,17 @@ struct node_loan {
 	const char *refusal;    /* why not, for the caller */
 	struct slice peer_id;
 
-	struct node_pool *pool; /* private, as is the rest */
-	struct slice owner;
-	struct node_loan *next;
+	struct slots *slots; /* private, as is the rest */
+	struct slot slot;
 };
 
-/* Borrows an active node: a preferred one, else the one with the most free space.  *out, `owner` and
- * `mem` must stay in place until the loan is returned. */
+/* Borrows an active node: a preferred one, else the one with the most free space.  `mem` must stay
+ * until the loan is returned. */
+bool node_pool_borrow(struct node_pool *pool, const struct node_needs *needs, struct arena *mem,
+		      struct node_loan *out, struct err *err) MUST_CHECK;
+
+/* The same for a path lookup, which is refused if too many run.  *out and `owner` must stay in place
+ * too. */
 bool node_pool_take(struct node_pool *pool, struct slice owner, const struct node_needs *needs,
 		    struct arena *mem, struct node_loan *out, struct err *err) MUST_CHECK;
 

@@ -267,11 +267,12 @@ static bool start_roles(struct server *s, struct err *err)
 static unsigned handler_threads(const struct server *s)
 {
 	unsigned n = s->processors + 2;
+	unsigned uploads = (unsigned)s->config->upload.max_concurrent; /* each can block a thread */
 
-	if (s->config->store.kind == STORE_SCYLLA)
-		return n > CLUSTER_THREADS ? n : CLUSTER_THREADS;
-	/* An upload through a remote worker blocks one thread and needs another for its answers. */
-	return (n > 4 ? n : 4) + (s->config->worker.embedded ? 0 : NODE_LOANS_MAX);
+	if (s->config->store.kind != STORE_SCYLLA)
+		return (n > 4 ? n : 4) + uploads;
+	n = n > 2 * uploads ? n : 2 * uploads;
+	return n > CLUSTER_THREADS ? n : CLUSTER_THREADS;
 }
 
 /* With the limits and the certificate of the main listener, whose options `o` holds. */
@@ -470,6 +471,10 @@ static void make_api(struct server *s)
 				    .n_origin_nets = s->policies.worker.n_origin_nets,
 				    .takes_adopted = s->policies.worker.take_adopted,
 				    .max_upload = c->upload.max_size,
+				    .upload_slots = { (unsigned)c->upload.max_concurrent,
+						      (unsigned)c->upload.max_per_owner,
+						      (unsigned)c->upload.max_queued },
+				    .upload_wait_us = c->upload.queue_us,
 				    .anonymous_owner = c->ipfs_cluster.anonymous_owner,
 				    .events = s->events,
 				    .billing = { &c->billing.settings, s, invoice_changed,

@@ -101,10 +101,14 @@ path("DELETE /pins/{requestid}", "remove")(lambda c: c.psa("DELETE", f"/pins/{c.
 path("POST /v1/pins", "create")(lambda c: c.v1("POST", "/v1/pins", {"cid": c.new, "name": "n"}))
 path("PATCH /v1/pins/{id}", "revise")(lambda c: c.v1("PATCH", f"/v1/pins/{c.id}", {"name": "n2"}))
 path("DELETE /v1/pins/{id}", "remove")(lambda c: c.v1("DELETE", f"/v1/pins/{c.id}"))
+path("POST /v1/pins/{id}/replace", "replace")(
+    lambda c: c.v1("POST", f"/v1/pins/{c.id}/replace", {"cid": c.new, "name": "n"}))
 path("POST /v1/pins/{id}/retry", "retry", True)(lambda c: c.v1("POST", f"/v1/pins/{c.id}/retry"))
 path("POST /v1/bulk/create", "create")(lambda c: c.bulk("/v1/bulk/create", {"cid": c.new, "name": "n"}))
 path("POST /v1/bulk/delete", "remove")(lambda c: c.bulk("/v1/bulk/delete", {"id": c.id}))
 path("POST /v1/add", "create")(lambda c: c.v1("POST", "/v1/add?name=n&cid-version=1", raw=form(c.data), headers=FORM))
+path("POST /v1/add", "replace")(
+    lambda c: c.v1("POST", f"/v1/add?name=n&cid-version=1&replace={c.id}", raw=form(c.data), headers=FORM))
 path("pinfold.v1.Pins/Create", "create")(lambda c: c.rpc("Create", {"cid": c.new, "name": "n"}))
 path("pinfold.v1.Pins/Update", "revise")(lambda c: c.rpc("Update", {"id": c.id, "name": "n2"}))
 path("pinfold.v1.Pins/Delete", "remove")(lambda c: c.rpc("Delete", {"id": c.id}))

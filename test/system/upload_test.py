@@ -7,6 +7,7 @@ import json
 import os
 import socket
 import struct
+from concurrent.futures import ThreadPoolExecutor
 
 import servers
 from distributed import paused
@@ -131,12 +132,17 @@ class Upload(servers.Story):
 
     def test_one_owner_cannot_take_all_upload_slots(self):
         key = self.p.owner_key("greedy")
-        for _ in range(3):
-            first = self.begin(key)[1]
+        running = [self.begin(key) for _ in range(4)]
+        for _, first in running:
             until(lambda block=first: any(n.has(block) for n in self.nodes), "a node has a block")
         body = part("f") + b"x" + END
-        self.assertEqual([self.p.ask("POST", "/v1/add", raw=body, headers=FORM, key=k).status for k in (key, None)],
-                         [503, 202])
+        with ThreadPoolExecutor() as pool:
+            fifth = pool.submit(self.p.ask, "POST", "/v1/add", raw=body, headers=FORM, key=key)
+            self.assertEqual(self.p.ask("POST", "/v1/add", raw=body, headers=FORM).status, 202)
+            stays(lambda: not fifth.done(), "the owner's fifth upload waits", 1)
+            self.send(running[0][0], END)
+            self.send(running[0][0], b"")
+            self.assertEqual(fifth.result().status, 202)
 
     def test_collection_waits_for_an_upload(self):
         connection, first = self.begin(self.p.key)

@@ -17,6 +17,7 @@
 #include "bus/events.h"
 #include "net/http_server.h"
 #include "nodes/nodes.h"
+#include "nodes/slots.h"
 #include "planning/held_back.h"
 #include "planning/shortage.h"
 #include "planning/unplaced.h"
@@ -90,6 +91,8 @@ struct api_options { /* what they point to outlives the api */
 
 	bool takes_adopted;  /* workers remove adopted pins whatever their name */
 	uint64_t max_upload; /* bytes */
+	struct slot_limits upload_slots;
+	int64_t upload_wait_us; /* for a slot */
 	/* Of requests without a key on the ipfs-cluster listener; NULL or "": none. */
 	const char *anonymous_owner;
 	const struct ip_net *proxies; /* whose X-Forwarded-For names the client */

@@ -558,5 +558,12 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 		json_end_array(w);
 	}
 	write_shortage(w, extra);
+	if (extra->n_others > 0) {
+		json_key(w, "other_roots");
+		json_begin_array(w);
+		for (size_t i = 0; i < extra->n_others; i++)
+			v1_write_pin(w, extra->others[i], &(struct pin_extra){ 0 });
+		json_end_array(w);
+	}
 	json_end_object(w);
 }

@@ -26,7 +26,7 @@ struct api *api_new(const struct api_options *options)
 	api->rate = rate_new();
 	api->psa_counts = psa_counts_new();
 	api->waiters = waiters_new();
-	api->node_pool = node_pool_new(options->nodes, options->store);
+	api->node_pool = node_pool_new(options->nodes, options->store, options->upload_slots);
 	api->delegates = delegates_new(options->store, options->clock, api->options.peer_up_us);
 	return api;
 }

@@ -118,6 +118,7 @@ static void every_route_that_changes_something_takes_an_idempotency_key(void **s
 		    { METHOD_POST, "/v1/pins" },
 		    { METHOD_PATCH, "/v1/pins/{id}" },
 		    { METHOD_DELETE, "/v1/pins/{id}" },
+		    { METHOD_POST, "/v1/pins/{id}/replace" },
 		    { METHOD_POST, "/v1/pins/{id}/retry" }
 	};
 	size_t n, found = 0;

@@ -14,6 +14,7 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/v1/pins/{id}", ACTION_PINS_READ, false, v1_get_pin },
 	{ METHOD_PATCH, "/v1/pins/{id}", ACTION_PINS_WRITE, false, patch_pin },
 	{ METHOD_DELETE, "/v1/pins/{id}", ACTION_PINS_DELETE, false, delete_pin },
+	{ METHOD_POST, "/v1/pins/{id}/replace", ACTION_PINS_WRITE, false, replace_pin },
 	{ METHOD_POST, "/v1/pins/{id}/retry", ACTION_PINS_WRITE, false, retry_pin },
 	{ METHOD_POST, "/v1/bulk/create", ACTION_PINS_WRITE, true, v1_bulk_create, REPEAT_LINES },
 	{ METHOD_POST, "/v1/bulk/delete", ACTION_PINS_DELETE, true, v1_bulk_delete, REPEAT_LINES },

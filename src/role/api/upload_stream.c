@@ -2,12 +2,17 @@
 
 #include <stdlib.h>
 
+#define POLL_MS 1000 /* while it waits for a slot */
+
 struct stream {
 	struct call *c;
 	struct span_ref span;
 	struct upload_face face;
 	struct upload *upload;
-	struct buf *out; /* of the running chunk() */
+	struct slots *slots;
+	struct slot slot;
+	int64_t wait_until; /* mono */
+	struct buf *out;    /* of the running chunk() */
 };
 
 static bool take_entry(void *ctx, const struct upload_entry *entry)
@@ -24,14 +29,20 @@ static bool store_pin(void *ctx, const struct pins_call *call, const struct pin_
 	struct stream *s = ctx;
 
 	return (!call->dry_run || call_goes_on(s->c, err)) &&
-	       s->face.pin(s->c, call, ask, result, err);
+	       s->face.pin(s->face.ctx, call, ask, result, err);
 }
 
 static enum api_error error_of(const struct upload_status *status)
 {
-	return status->state == UPLOAD_TOO_LARGE ? API_TOO_LARGE
-	       : status->state == UPLOAD_NO_NODE ? API_UNAVAILABLE
-						 : api_error_outcome(status->result.outcome);
+	return status->state == UPLOAD_TOO_LARGE     ? API_TOO_LARGE
+	       : status->state == UPLOAD_UNAVAILABLE ? API_UNAVAILABLE
+	       : status->state == UPLOAD_PARTLY_DONE ? API_INTERNAL
+						     : api_error_outcome(status->result.outcome);
+}
+
+static int64_t now_us(const struct stream *s)
+{
+	return clock_mono_us(s->c->api->options.clock);
 }
 
 static void fail(struct stream *s, enum api_error error, const char *detail)
@@ -48,23 +59,130 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 	SPAN_REF_SCOPE(s->span);
 
 	s->out = out;
-	if (!upload_write(s->upload, bytes, last, &fault)) {
+	if (!slots_resume(s->slots, &s->slot, now_us(s))) {
+		fail(s, API_UNAVAILABLE,
+		     "the upload stalled while all upload slots were taken, and its slot went to "
+		     "another owner; upload again");
+	} else if (!upload_write(s->upload, bytes, last, &fault)) {
 		enum api_error error = api_error_fault(fault.code);
 
 		if (error != API_INVALID)
 			log_err(LOG_WARN, &fault, "upload failed");
 		fail(s, error, api_error_detail(error, &fault));
 	} else if (status->state == UPLOAD_DONE) {
-		s->face.done(s->face.ctx, &status->root, status->result.pin, out);
+		s->face.done(s->face.ctx, status->roots, status->n_roots, out);
 	} else if (status->state != UPLOAD_RUNNING) {
 		fail(s, error_of(status), status->result.why);
+	} else {
+		slots_idle(s->slots, &s->slot, bytes.len, now_us(s));
 	}
 	return true;
 }
 
 static void close_stream(void *arg)
 {
-	upload_close(((struct stream *)arg)->upload);
+	struct stream *s = arg;
+
+	slots_resume(s->slots, &s->slot,
+		     now_us(s)); /* so that no other thread evicts it meanwhile */
+	upload_close(s->upload);
+	slots_release(s->slots, &s->slot);
+}
+
+/* ---- before the body -------------------------------------------------------------------- */
+
+static void evict(void *upload)
+{
+	upload_close(upload);
+}
+
+static void wake(void *token)
+{
+	http_token_wake(token);
+}
+
+static bool turn_away(struct stream *s, enum api_error error, const char *detail)
+{
+	reply_error(s->c, error, detail);
+	close_stream(s);
+	return true;
+}
+
+/* True if it has replied, because the upload was refused. */
+static bool reply_if_refused(struct stream *s)
+{
+	const struct upload_status *status = upload_status(s->upload);
+
+	return status->state != UPLOAD_RUNNING &&
+	       turn_away(s, error_of(status), status->result.why);
+}
+
+static bool begin(struct stream *s, struct err *err)
+{
+	static const struct http_consume_ops ops = { .chunk = chunk, .close = close_stream };
+
+	if (!upload_start(s->upload, err))
+		return false;
+	if (reply_if_refused(s))
+		return true;
+	s->c->res->status = 200;
+	s->c->res->content_type = "application/json";
+	if (s->face.started)
+		s->face.started(s->face.ctx);
+	http_response_consume(s->c->res, &ops, s);
+	slots_idle(s->slots, &s->slot, 0, now_us(s));
+	return true;
+}
+
+static void resume(void *arg, struct http_request *req, struct http_response *res,
+		   enum http_wake why);
+
+static void await_slot(struct stream *s)
+{
+	slots_watch(s->slots, &s->slot, http_response_wait(s->c->res, POLL_MS, resume, s));
+}
+
+static void resume(void *arg, struct http_request *req UNUSED, struct http_response *res,
+		   enum http_wake why UNUSED)
+{
+	struct stream *s = arg;
+	struct err err = { 0 };
+	void *token;
+	bool held = slots_poll(s->slots, &s->slot, now_us(s), &token) == SLOT_HELD;
+	SPAN_REF_SCOPE(s->span);
+
+	if (token)
+		http_token_release(token);
+	if (http_response_unwanted(res)) {
+		turn_away(s, API_UNAVAILABLE, "the server is stopping, or the client has left");
+	} else if (!held && now_us(s) >= s->wait_until) {
+		turn_away(s, API_UNAVAILABLE,
+			  "too many concurrent uploads: none ended in time (upload.queue_timeout)");
+	} else if (!held) {
+		await_slot(s);
+	} else if (!upload_check(s->upload, &err) || (!reply_if_refused(s) && !begin(s, &err))) {
+		reply_fault(s->c, &err);
+		close_stream(s);
+	}
+}
+
+static bool admit(struct stream *s, struct err *err)
+{
+	enum slot_state state;
+
+	if (!upload_check(s->upload, err))
+		return false;
+	if (reply_if_refused(s))
+		return true;
+	state = slots_ask(s->slots, &s->slot);
+	if (state == SLOT_HELD)
+		return begin(s, err);
+	if (state == SLOT_NONE)
+		return turn_away(s, API_UNAVAILABLE,
+				 "too many uploads of this owner are waiting (upload.max_queued)");
+	s->wait_until = now_us(s) + s->c->api->options.upload_wait_us;
+	await_slot(s);
+	return true;
 }
 
 /* Empty if the request has no such header. */
@@ -78,8 +196,6 @@ static const char *header_text(const struct call *c, const char *name)
 bool upload_stream(struct call *c, const struct upload_options *options, struct upload_face face,
 		   struct err *err)
 {
-	static const struct http_consume_ops ops = { .chunk = chunk, .close = close_stream };
-	static const char multipart[] = "multipart/form-data";
 	struct stream *s = arena_new_of(c->mem, struct stream);
 	const struct upload_request request = {
 		.pins = c->api->options.pins,
@@ -93,21 +209,18 @@ bool upload_stream(struct call *c, const struct upload_options *options, struct 
 		.entry = take_entry,
 		.pin = store_pin,
 	};
-	const struct upload_status *status;
 
-	*s = (struct stream){ .c = c, .span = span_current(), .face = face };
-	if (strncasecmp(request.content_type, multipart, strlen(multipart)) != 0)
+	if (!media_type_is(slice_str(request.content_type), "multipart/form-data") &&
+	    (!options->car || options->verbatim))
 		return reply_error(c, API_MEDIA_TYPE, "Content-Type must be multipart/form-data");
-	if (!upload_open(&request, c->mem, &s->upload, err))
-		return false;
-	status = upload_status(s->upload);
-	if (status->state != UPLOAD_RUNNING) {
-		reply_error(c, error_of(status), status->result.why);
-		upload_close(s->upload);
+	*s = (struct stream){ .c = c,
+			      .span = span_current(),
+			      .face = face,
+			      .upload = upload_new(&request, c->mem),
+			      .slots = node_pool_uploads(c->api->node_pool) };
+	s->slot = (struct slot){ c->owner, wake, evict, s->upload };
+	if (admit(s, err))
 		return true;
-	}
-	c->res->status = 200;
-	c->res->content_type = "application/json";
-	http_response_consume(c->res, &ops, s);
-	return true;
+	close_stream(s);
+	return false;
 }

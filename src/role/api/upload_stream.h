@@ -1,4 +1,4 @@
-/* upload_stream.h -- feeds the body of an HTTP request to an upload of content/upload.h. */
+/* upload_stream.h -- queues an HTTP request for an upload of content/upload.h, and feeds it the body. */
 #pragma once
 
 #include "content/upload.h"
@@ -10,14 +10,15 @@ struct upload_face {
 	/* For each entry but the root.  False: refuse the upload as too large.  May be NULL. */
 	bool (*entry)(void *ctx, const struct upload_entry *entry, struct buf *out);
 	/* As upload_request.pin. */
-	bool (*pin)(struct call *c, const struct pins_call *call, const struct pin_ask *ask,
+	bool (*pin)(void *ctx, const struct pins_call *call, const struct pin_ask *ask,
 		    struct pins_result *result, struct err *err);
 	/* One of these is called last. */
-	void (*done)(void *ctx, const struct upload_entry *root, const struct owner_pin *pin,
-		     struct buf *out);
+	void (*done)(void *ctx, const struct upload_root *roots, size_t n, struct buf *out);
 	void (*failed)(void *ctx, enum api_error error, const char *detail, struct buf *out);
+	/* Before the body is read.  May be NULL. */
+	void (*started)(void *ctx);
 };
 
-/* Replies with an error, or starts to consume the body with status 200. */
+/* Replies with an error, waits for a slot, or starts to consume the body with status 200. */
 bool upload_stream(struct call *c, const struct upload_options *options, struct upload_face face,
 		   struct err *err) MUST_CHECK;

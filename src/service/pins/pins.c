@@ -77,18 +77,22 @@ static bool prepare_create(struct verb_call *v, struct entry *e, enum gate_opera
 	return verb_new_id(v, e, err) && verb_admit(v, e, operation, err);
 }
 
-bool pins_check_create(struct pins *pins, const struct pins_call *call, const struct pin_ask *ask,
-		       struct arena *mem, struct pins_result *result, struct pins_prospect *out,
-		       struct err *err)
+bool pins_check_create(struct pins *pins, const struct pins_call *call, const struct ulid *replaced,
+		       const struct pin_ask *ask, struct arena *mem, struct pins_result *result,
+		       struct pins_prospect *out, struct err *err)
 {
-	struct gate_request request = { GATE_CREATE };
+	struct gate_request request = { replaced ? GATE_REPLACE : GATE_CREATE };
 	struct verb_call v;
 	bool ok;
 
-	if (!verb_begin(&v, pins, call, result, 1, mem, err))
+	if (!verb_begin(&v, pins, call, result, 1, mem, err) ||
+	    (replaced &&
+	     !store_find(pins->options.store, call->owner, *replaced, mem, &v.entries->row, err)))
 		return false;
 	verb_check_ask(&v, v.entries, ask, false);
-	ok = verb_admit(&v, v.entries, GATE_CREATE, err);
+	if (replaced && !v.entries->row && !v.entries->settled)
+		verb_settle(v.entries, PINS_NOT_FOUND, "the pin to replace does not exist");
+	ok = verb_admit(&v, v.entries, request.operation, err);
 	owners_settle(pins->owners, call->owner, v.gate.reserved, 0);
 	if (!ok || v.entries->settled)
 		return ok;

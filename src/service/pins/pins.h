@@ -217,11 +217,11 @@ struct pins_prospect {
 	uint64_t bytes_left;  /* in the owner's quota; UINT64_MAX: it has none */
 };
 
-/* Checks a create whose CID is not known yet, and changes nothing.  *out is set if the outcome is
- * PINS_DONE. */
-bool pins_check_create(struct pins *pins, const struct pins_call *call, const struct pin_ask *ask,
-		       struct arena *mem, struct pins_result *result, struct pins_prospect *out,
-		       struct err *err) MUST_CHECK;
+/* Checks a create whose CID is not known yet, or a replace if `replaced` is not NULL, and changes
+ * nothing.  *out is set if the outcome is PINS_DONE. */
+bool pins_check_create(struct pins *pins, const struct pins_call *call, const struct ulid *replaced,
+		       const struct pin_ask *ask, struct arena *mem, struct pins_result *result,
+		       struct pins_prospect *out, struct err *err) MUST_CHECK;
 
 /* Gives back what no call has used of a reservation. */
 void pins_release(struct pins *pins, struct slice owner, struct pins_reservation *reservation);

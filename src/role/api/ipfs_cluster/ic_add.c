@@ -43,20 +43,37 @@ static bool entry(void *ctx, const struct upload_entry *added, struct buf *out)
 	return a->bytes <= BUFFERED_MAX;
 }
 
-static void done(void *ctx, const struct upload_entry *root, const struct owner_pin *row,
-		 struct buf *out)
+static bool put_pin(void *ctx, const struct pins_call *call, const struct pin_ask *ask,
+		    struct pins_result *result, struct err *err)
+{
+	return ic_put_pin(((struct adding *)ctx)->c, call, ask, result, err);
+}
+
+static void done(void *ctx, const struct upload_root *roots, size_t n, struct buf *out)
 {
 	struct adding *a = ctx;
 	struct err ignored; /* the pin is stored; its allocations are optional in the reply */
 	struct ic_pin pin;
 
-	if (!ic_pin_read(a->c, row->cid, row, a->c->mem, &pin, &ignored))
-		pin.allocations.n = 0;
 	buf_add_str(out, a->streamed ? "" : "[");
 	for (size_t i = 0; i < a->n; i++)
 		buf_add_slice(out, a->lines[i]);
-	write_entry(root, pin.allocations, out);
-	buf_add_str(out, a->streamed ? "\n" : "]\n");
+	for (size_t i = 0; i < n; i++) {
+		if (!ic_pin_read(a->c, roots[i].pin->cid, roots[i].pin, a->c->mem, &pin, &ignored))
+			pin.allocations.n = 0;
+		write_entry(&roots[i].entry, pin.allocations, out);
+		buf_add_str(out, a->streamed ? "\n" : i + 1 < n ? "," : "]\n");
+	}
+}
+
+static void started(void *ctx)
+{
+	const struct adding *a = ctx;
+
+	if (!a->streamed)
+		return;
+	http_response_header(a->c->res, "X-Chunked-Output", SLICE_LIT("1"));
+	http_response_header(a->c->res, "Trailer", SLICE_LIT("X-Stream-Error"));
 }
 
 /* Before the first output, an error is a status.  After it, it is a trailer. */
@@ -78,7 +95,7 @@ bool ic_add(struct call *c, struct err *err)
 {
 	static const char *const unsupported[] = { "shard", "nocopy", "no-pin" };
 	struct adding *a = arena_new_of(c->mem, struct adding);
-	struct upload_options options = { 0 };
+	struct upload_options options = { .verbatim = true, .partial = true };
 	struct slice layout;
 	struct ic_query q;
 	bool known;
@@ -106,12 +123,6 @@ bool ic_add(struct call *c, struct err *err)
 	*a = (struct adding){ .c = c,
 			      .streamed = ic_query_get(&q, "stream-channels").len == 0 ||
 					  ic_query_is_true(&q, "stream-channels") };
-	if (!upload_stream(c, &options, (struct upload_face){ a, entry, ic_put_pin, done, failed },
-			   err))
-		return false;
-	if (a->streamed && !c->refused) {
-		http_response_header(c->res, "X-Chunked-Output", SLICE_LIT("1"));
-		http_response_header(c->res, "Trailer", SLICE_LIT("X-Stream-Error"));
-	}
-	return true;
+	return upload_stream(c, &options,
+			     (struct upload_face){ a, entry, put_pin, done, failed, started }, err);
 }

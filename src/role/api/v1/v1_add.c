@@ -1,10 +1,13 @@
 /* POST /v1/add: uploads content and pins it. */
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "model/excerpt.h"
 #include "net/url.h"
 #include "role/api/pin_json.h"
 #include "role/api/upload_stream.h"
+
+#define REPORT_WAIT_US (3 * US_PER_S)
 
 static json_t *text_of(struct slice text)
 {
@@ -66,6 +69,45 @@ static bool take_pin_option(json_t *pin, const char *name, struct slice value, s
 	return true;
 }
 
+static bool read_flag(struct slice name, struct slice value, bool *out, struct err *err)
+{
+	*out = slice_eq_str(value, "true");
+	return *out || slice_eq_str(value, "false") ||
+	       err_set(err, ERR_INVALID, "%.*s must be true or false", SLICE_FMT(name));
+}
+
+/* As upload_option(), for the parameters that ipfs-cluster's API does not have. */
+static bool own_option(struct upload_options *o, struct slice name, struct slice value,
+		       struct arena *mem, bool *known, struct err *err)
+{
+	*known = true;
+	if (slice_eq_str(name, "only-hash"))
+		return read_flag(name, value, &o->only_hash, err);
+	if (slice_eq_str(name, "name-roots"))
+		return read_flag(name, value, &o->name_roots, err);
+	if (slice_eq_str(name, "names")) {
+		o->names = slice_eq_str(value, "literal") ? UPLOAD_NAMES_LITERAL
+							  : UPLOAD_NAMES_ESCAPED;
+		return o->names == UPLOAD_NAMES_LITERAL || slice_eq_str(value, "escaped") ||
+		       err_set(err, ERR_INVALID, "names must be literal or escaped");
+	}
+	if (slice_eq_str(name, "root")) {
+		struct cid *root = arena_new_of(mem, struct cid);
+
+		if (o->root)
+			return err_set(err, ERR_INVALID, "root may be given only once");
+		o->root = root;
+		return cid_parse(value, root, NULL, err) || err_wrap(err, "root");
+	}
+	if (slice_eq_str(name, "replace")) {
+		struct ulid *id = arena_new_of(mem, struct ulid);
+
+		o->replaced = id;
+		return ulid_parse(value, id, err) || err_wrap(err, "replace");
+	}
+	return upload_option(o, name, value, mem, known, err);
+}
+
 static bool read_query(struct call *c, json_t *pin, struct upload_options *o, struct err *err)
 {
 	struct slice rest = c->req->query, name, value;
@@ -74,7 +116,7 @@ static bool read_query(struct call *c, json_t *pin, struct upload_options *o, st
 	bool known;
 
 	while ((next = url_query_next(c->mem, &rest, &name, &value, err)) == URL_PARAM) {
-		if (!upload_option(o, name, value, c->mem, &known, err) ||
+		if (!own_option(o, name, value, c->mem, &known, err) ||
 		    (!known && !take_pin_option(pin, (const char *)arena_copy(c->mem, name).ptr,
 						value, c->mem, err)))
 			return false;
@@ -85,30 +127,82 @@ static bool read_query(struct call *c, json_t *pin, struct upload_options *o, st
 	return true;
 }
 
-static bool create(struct call *c, const struct pins_call *call, const struct pin_ask *ask,
-		   struct pins_result *result, struct err *err)
+struct adding {
+	struct call *c;
+	const struct ulid *replaced; /* may be NULL */
+};
+
+static bool store_pin(void *ctx, const struct pins_call *call, const struct pin_ask *ask,
+		      struct pins_result *result, struct err *err)
 {
+	const struct adding *a = ctx;
+	const struct api_options *o = &a->c->api->options;
 	uint64_t mark;
 
-	return pins_create(c->api->options.pins, call, ask, 1, c->mem, result, &mark, err) &&
-	       store_sync(c->api->options.store, mark, err);
+	return (a->replaced ? pins_replace(o->pins, call, *a->replaced, ask, a->c->mem, result,
+					   &mark, err)
+			    : pins_create(o->pins, call, ask, 1, a->c->mem, result, &mark, err)) &&
+	       store_sync(o->store, mark, err);
 }
 
-static void done(void *ctx, const struct upload_entry *root UNUSED, const struct owner_pin *pin,
-		 struct buf *out)
+/* The node has pinned the content, and its worker reports that within moments.  The pin is stored,
+ * so after a failure or at `until_us` the reply shows the last state that was read. */
+static const struct owner_pin *await_report(struct call *c, const struct owner_pin *pin,
+					    int64_t until_us)
 {
-	struct json_writer w = json_writer(out);
+	const struct api_options *o = &c->api->options;
+	const struct owner_pin *read;
+	struct err ignored;
 
-	((struct call *)ctx)->res->status = 202;
-	v1_write_pin(&w, pin, &(struct pin_extra){ 0 });
+	for (unsigned pause_us = 1000; pin->copies == 0; pause_us += pause_us / 4) {
+		if (!store_find(o->store, c->owner, pin->request_id, c->mem, &read, &ignored) ||
+		    !read)
+			break;
+		pin = read;
+		if (pin->copies > 0 || clock_mono_us(o->clock) >= until_us || !call_wanted(c))
+			break;
+		usleep(pause_us);
+	}
+	return pin;
+}
+
+static void done(void *ctx, const struct upload_root *roots, size_t n, struct buf *out)
+{
+	struct call *c = ((struct adding *)ctx)->c;
+	const int64_t until_us = clock_mono_us(c->api->options.clock) + REPORT_WAIT_US;
+	struct json_writer w = json_writer(out);
+	const struct owner_pin **pins;
+
+	if (!roots->pin) {
+		json_begin_object(&w);
+		json_key_str(&w, "cid", roots->entry.cid);
+		json_end_object(&w);
+		return;
+	}
+	pins = arena_new_array(c->mem, const struct owner_pin *, n);
+	for (size_t i = 0; i < n; i++)
+		pins[i] = await_report(c, roots[i].pin, until_us);
+	c->res->status = 202;
+	v1_write_pin(&w, pins[0], &(struct pin_extra){ .others = pins + 1, .n_others = n - 1 });
 }
 
 static void failed(void *ctx, enum api_error error, const char *detail, struct buf *out)
 {
-	struct http_response *res = ((struct call *)ctx)->res;
+	struct call *c = ((struct adding *)ctx)->c;
 
-	res->status = api_error_status(error);
-	res->content_type = api_error_body(API_SHAPE_PROBLEM, error, res->status, detail, out);
+	c->res->status = api_error_status(error);
+	c->res->content_type =
+		api_error_body(API_SHAPE_PROBLEM, error, c->res->status, detail, out);
+	if (error == API_UNAVAILABLE)
+		reply_header(c, "Retry-After", api_error_retry(error));
+}
+
+static bool has_car_type(const struct call *c)
+{
+	const struct slice *type = http_header_get(c->req, "Content-Type");
+
+	return type && (media_type_is(*type, "application/vnd.ipld.car") ||
+			media_type_is(*type, "application/car"));
 }
 
 /* The texts of `ask` point into a JSON document that does not outlive the handler. */
@@ -132,15 +226,17 @@ static void keep_texts(struct pin_ask *ask, struct arena *mem)
 
 bool v1_add(struct call *c, struct err *err)
 {
-	struct upload_options options = { 0 };
+	struct adding *a = arena_new_of(c->mem, struct adding);
+	struct upload_options options = { .car = has_car_type(c) };
 	json_t *pin = json_object();
 	bool ok = read_query(c, pin, &options, err);
 
 	keep_texts(&options.ask, c->mem);
 	json_decref(pin);
+	*a = (struct adding){ c, options.replaced };
 	return ok &&
 	       upload_stream(c, &options,
 			     (struct upload_face){
-				     .ctx = c, .pin = create, .done = done, .failed = failed },
+				     .ctx = a, .pin = store_pin, .done = done, .failed = failed },
 			     err);
 }
