@@ -316,27 +316,47 @@ static bool exact(const char *word, const char *name)
 
 static const struct given_option help_option = { "help", NULL };
 
+/* The spellings that users of `ipfs add` know.  They apply to a command that has the option. */
+static const struct alias {
+	char letter;
+	const char *word, *option;
+} aliases[] = {
+	{ 'r', "--recursive=true", "recursive" },     { 'H', "--hidden=true", "hidden" },
+	{ 'w', "--wrap-with-directory", "wrap" },     { 'Q', "--quieter=true", "quieter" },
+	{ 'n', "--only-hash=true", "only-hash" },     { 0, "--raw-leaves=true", "raw-leaves" },
+	{ 0, "--raw-leaves=false", "no-raw-leaves" },
+};
+
+/* Takes what getopt refused if it is an alias: a letter, or else a whole word. */
+static bool take_alias(struct parse *p, int letter, const char *word)
+{
+	for (size_t i = 0; i < ARRAY_LEN(aliases); i++) {
+		if (letter ? aliases[i].letter != letter : strcmp(aliases[i].word, word) != 0)
+			continue;
+		for (size_t k = 0; k < p->n; k++) {
+			if (strcmp(p->known[k].name, aliases[i].option) != 0)
+				continue;
+			if (!is_given(p->in, aliases[i].option)) /* -rrr is one word */
+				take_option(p, &p->known[k], NULL);
+			return true;
+		}
+	}
+	return false;
+}
+
 /* argv[0] is the last word of the command. */
 static bool parse_options(struct parse *p, int argc, char **argv, enum exit_code *code)
 {
-	const struct known *recursive = NULL; /* -r is short for it */
 	int c;
 
-	for (size_t i = 0; i < p->n; i++) {
-		if (!strcmp(p->known[i].name, "recursive"))
-			recursive = &p->known[i];
-	}
 	opterr = 0;
 	optind = 0;
-	while ((c = getopt_long(argc, argv, recursive ? ":hr" : ":h", p->options, NULL)) != -1) {
+	while ((c = getopt_long(argc, argv, ":h", p->options, NULL)) != -1) {
 		const char *word = argv[optind - 1];
 		const struct known *known;
 
-		if (c == 'r') {
-			if (!is_given(p->in, "recursive")) /* -rrr is one word */
-				take_option(p, recursive, NULL);
+		if (c == '?' && take_alias(p, optopt <= UCHAR_MAX ? optopt : 0, word))
 			continue;
-		}
 		if (c == 'h') {
 			p->in->given = &help_option;
 			p->in->n_given = 1;
@@ -423,7 +443,7 @@ static enum exit_code run_command(struct invocation *in, int argc, char **argv)
 
 	p.options = arena_new_array(in->mem, struct option, max);
 	p.known = arena_new_array(in->mem, struct known, max);
-	p.given = arena_new_array(in->mem, struct given_option, (size_t)argc + 1);
+	p.given = arena_new_array(in->mem, struct given_option, (size_t)argc + ARRAY_LEN(aliases));
 	p.flags = arena_new_array(in->mem, struct config_flag, (size_t)argc + 1);
 	in->given = p.given;
 	in->flags = p.flags;

@@ -38,7 +38,7 @@
 	}
 #define PIN_EXPIRES                                                                       \
 	{                                                                                 \
-		"expires", "TIME", "Expiry time, such as 2027-01-31T12:00:00Z, or never." \
+		"expires", "TIME", "Expiry time, such as 2027-01-31 or 2027-01-31T12:00Z, or never." \
 	}
 #define PEER_FETCHES                                                                             \
 	{                                                                                        \
@@ -88,13 +88,26 @@ const struct command commands[] = {
 
 	{ "add", "PATH...", "Upload files and pin them.",
 	  "Each PATH becomes one pin, and - reads a file from stdin. The content is streamed to "
-	  "one Kubo node, from which the other copies are fetched.",
+	  "one Kubo node, from which the other copies are fetched. An upload that the server "
+	  "cannot take now is retried, unless it comes from a pipe.",
 	  cmd_add, 1, MANY, TO_SERVER,
 	  .options = { { "recursive", NULL, "Upload directories; -r for short." },
-		       { "hidden", NULL, "Include files whose names start with a dot." },
-		       { "wrap", NULL, "Put all paths into one directory, as one pin." },
-		       { "car", NULL, "Import CAR files, each with one root." },
+		       { "hidden", NULL, "Include files whose names start with a dot; -H for short." },
+		       { "ignore", "RULE",
+			 "Skip what matches a rule in the syntax of .gitignore; may be repeated." },
+		       { "ignore-rules-path", "FILE", "A file of such rules." },
+		       { "wrap", NULL, "Put all paths into one directory, as one pin; -w for short." },
+		       { "car", NULL, "Import all CAR files, then pin each of their roots." },
+		       { "root", "CID", "With --car: pin this CID instead." },
+		       { "replace", "ID|NAME",
+			 "Replace this pin and inherit its settings. Its copies stay until the new "
+			 "ones are pinned." },
+		       { "only-hash", NULL, "Print the CID and store nothing; -n for short." },
+		       { "quieter", NULL, "Print only the CID of each pin; -Q for short." },
 		       { "cid-version", "0|1", "CID version. Default: Kubo's." },
+		       { "raw-leaves", NULL, "Store file data in raw blocks. Default for CIDv1." },
+		       { "no-raw-leaves", NULL, "Store file data in UnixFS blocks." },
+		       { "hash", "NAME", "Hash function, such as blake3. Default: Kubo's." },
 		       { "chunker", "CHUNKER", "Kubo's chunker, such as size-1048576." },
 		       PIN_NAME,
 		       PIN_TAG,
@@ -157,7 +170,10 @@ const struct command commands[] = {
 	  "A given list of tags, zones, peer tags or metadata replaces the whole old list.",
 	  cmd_pin_update, 1, MANY, TO_SERVER,
 	  .options = { PIN_NAME, PIN_TAG, PIN_META, PIN_REPLICAS, PIN_ZONE, PIN_PEER_TAG,
-		       PIN_PRIORITY, PIN_TTL, PIN_EXPIRES } },
+		       PIN_PRIORITY, PIN_TTL, PIN_EXPIRES,
+		       { "cid", "CID",
+			 "Replace the pin with one of this CID, which has a new id. The old copies "
+			 "stay until the new ones are pinned." } } },
 	{ "pin retry", "ID|CID...", "Retry failed copies now.",
 	  "Copies recorded as pinned are verified on their nodes as well.", cmd_pin_retry, 1, MANY,
 	  TO_SERVER },

@@ -10,6 +10,7 @@ static const struct {
 	{ "up", "pinfold up --kubo http://127.0.0.1:5001" },
 	{ "up", "pinfold up --data /var/lib/pinfold --listen 0.0.0.0:9480" },
 	{ "add", "pinfold add -r site --replicas 2 --wait" },
+	{ "add", "pinfold add -rQ site --replace site" },
 	{ "add", "pinfold add --car backup.car" },
 	{ "pin add", "pinfold pin add bafybei... --name site --replicas 2 --wait" },
 	{ "pin add", "pinfold pin add - --ttl 30d < cids.txt" },

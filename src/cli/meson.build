@@ -42,6 +42,7 @@ cli = declare_dependency(
     'cmd/cmd_store.c',
     'cmd/cmd_store_state.c',
     'cmd/cmd_up.c',
+    'cmd/pin_replace.c',
     'cmd/pin_watch.c',
     'command.c',
     'command_table.c',
@@ -50,6 +51,7 @@ cli = declare_dependency(
     'device_flow.c',
     'examples.c',
     'help.c',
+    'ignore_rules.c',
     'listing.c',
     'migrate/extra_pins.c',
     'migrate/fetch.c',
@@ -70,7 +72,7 @@ cli = declare_dependency(
     include_directories: inc, dependencies: cli_needs),
   include_directories: inc, dependencies: cli_needs)
 
-foreach t : ['command', 'printed_values', 'table', 'load/histogram']
+foreach t : ['command', 'ignore_rules', 'printed_values', 'table', 'load/histogram']
   test('cli/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [cli, cmocka]), suite: 'unit')
 endforeach

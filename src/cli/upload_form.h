@@ -2,18 +2,33 @@
 #pragma once
 
 #include <curl/curl.h>
+#include <sys/types.h>
 
-#include "base/arena.h"
 #include "base/attr.h"
 #include "base/err.h"
+#include "cli/ignore_rules.h"
+
+struct upload_skips {
+	uint64_t count; /* a directory counts once */
+	const char *first;
+};
 
 struct upload_form {
 	curl_mime *mime;
 	struct arena *mem;
 	bool recursive; /* directories are allowed */
 	bool hidden;    /* include the entries of directories that start with a dot */
+	const struct ignore_rules *ignore;
+	off_t stdin_at; /* where stdin is read from; -1: it cannot seek */
+
+	/* Results, zeroed at first. */
+	struct upload_skips hidden_skips, ignored_skips;
+	bool one_time;         /* it reads a pipe, so it cannot be sent again */
+	struct err read_error; /* of a pipe, while it is sent */
 };
 
-/* Adds a file, a directory tree or "-" for stdin, under the last part of its path.  Links inside a
- * directory are added as links.  Files are opened only while they are sent. */
-bool upload_form_add(struct upload_form *form, const char *path, struct err *err) MUST_CHECK;
+/* Adds a file, a pipe, a directory tree or "-" for stdin, under `name`, or under the last part of its
+ * path if that is NULL.  Links inside a directory are added as links.  Regular files are opened only
+ * while they are sent. */
+bool upload_form_add(struct upload_form *form, const char *path, const char *name,
+		     struct err *err) MUST_CHECK;

@@ -90,6 +90,15 @@ foreach name, t : {
   test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + t[2], timeout: 1200)
 endforeach
+foreach name, t : {
+  'upload_inputs': [['Inputs'], []],
+  'upload_queue': [['Crowded'], ['once', 'full']],
+  'upload_through_worker': [['ThroughWorker'], ['once', 'full']],
+  'upload_trees': [['Trees'], ['once', 'full']],
+}
+  test('system/' + name, test_python, args: [files('upload_inputs_test.py'), t[0]],
+    depends: pinfold, env: servers_env, suite: ['system'] + t[1], timeout: 600)
+endforeach
 test('system/four_kubos', find_program('python3'), args: [files('four_kubos_test.py'), 'FourKubos'],
   depends: pinfold, env: servers_env, suite: ['system', 'once'], timeout: 900, priority: 20)
 foreach name, story : {'psa_suite': 'PsaSuite', 'psa_suite_in_a_cluster': 'InACluster'}

@@ -5,6 +5,7 @@
 #include "cli/ask.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/pin_replace.h"
 #include "cli/cmd/pin_watch.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
@@ -171,6 +172,8 @@ static void print_pins(struct client *client, json_t *const *pins, size_t n,
 	for (size_t i = 0; i < n; i++) {
 		if (client->json)
 			print_json(pins[i]);
+		else if (is_given(client->in, "quieter"))
+			puts(text_cleaned(member(mem, pins[i], "cid", "?"), mem));
 		else
 			add_pin(table, mem, pins[i]);
 	}
@@ -610,6 +613,32 @@ enum exit_code cmd_pin_rm(struct invocation *in)
 	return worst;
 }
 
+static enum exit_code replace_cid(struct invocation *in, json_t *body)
+{
+	CLEANUP(client_close) struct client client = { 0 };
+	CLEANUP(json) json_t *old = NULL;
+	CLEANUP(json) json_t *pin = NULL;
+	enum exit_code code;
+	const char *path;
+
+	if (in->n_args > 1)
+		return usage_error(in, "--cid replaces one pin at a time");
+	code = client_open(in, &client);
+	if (!code)
+		code = pin_path(&client, in->args[0], "", &path);
+	if (!code)
+		code = client_call(&client, "GET", path, NULL, &old);
+	if (code)
+		return code;
+	pin_replace_inherit(body, old);
+	json_object_set(body, "mode", json_object_get(old, "mode"));
+	json_object_set_new(body, "cid", json_string(plain_cid(given(in, "cid"), in->mem)));
+	code = client_call(&client, "POST", arena_printf(in->mem, "%s/replace", path), body, &pin);
+	if (pin)
+		print_pin(&client, pin);
+	return code;
+}
+
 enum exit_code cmd_pin_update(struct invocation *in)
 {
 	CLEANUP(json) json_t *body = json_object();
@@ -617,6 +646,8 @@ enum exit_code cmd_pin_update(struct invocation *in)
 
 	if (code)
 		return code;
+	if (is_given(in, "cid"))
+		return replace_cid(in, body);
 	if (json_object_size(body) == 0)
 		return usage_error(in, "nothing to change; pass an option such as --name or --ttl");
 	return each(in, "PATCH", "", body);

@@ -1,0 +1,92 @@
+#include "cli/ignore_rules.h"
+
+#include <fnmatch.h>
+
+struct segments {
+	const char **at;
+	size_t n;
+};
+
+struct ignore_rule {
+	struct segments pattern;
+	bool negated, only_directories;
+};
+
+/* With room for one more at each end. */
+static struct segments split(struct slice path, bool at_any_depth, struct arena *mem)
+{
+	struct segments out = { arena_new_array(mem, const char *, slice_count(path, '/') + 3) };
+
+	if (at_any_depth)
+		out.at[out.n++] = "**";
+	while (path.len > 0) {
+		struct slice segment = slice_cut(&path, '/');
+
+		if (segment.len > 0)
+			out.at[out.n++] = (const char *)arena_copy(mem, segment).ptr;
+	}
+	return out;
+}
+
+static void add_rule(struct ignore_rules *rules, struct slice line, struct arena *mem)
+{
+	struct ignore_rule rule = { .negated = slice_starts_with(line, "!") };
+
+	line.len -= slice_ends_with(line, "\r");
+	while (slice_ends_with(line, " ") && !slice_ends_with(line, "\\ "))
+		line.len--;
+	if (line.len == 0 || line.ptr[0] == '#')
+		return;
+	line = SLICE_OF(line.ptr + rule.negated, line.len - rule.negated);
+	rule.only_directories = slice_ends_with(line, "/");
+	line.len -= rule.only_directories;
+	if (line.len == 0)
+		return;
+	rule.pattern = split(line, slice_count(line, '/') == 0, mem);
+	if (slice_ends_with(line, "/**")) /* what is inside, but not the directory */
+		rule.pattern.at[rule.pattern.n++] = "*";
+	rules->at = arena_grow(mem, rules->at, rules->n, &rules->cap, sizeof(*rules->at));
+	rules->at[rules->n++] = rule;
+}
+
+void ignore_rules_add(struct ignore_rules *rules, struct slice text, struct arena *mem)
+{
+	while (text.len > 0)
+		add_rule(rules, slice_cut(&text, '\n'), mem);
+}
+
+/* After a mismatch, the latest "**" takes one more segment. */
+static bool matches(struct segments pattern, struct segments path)
+{
+	size_t p = 0, s = 0, after_stars = 0, resume = 0;
+
+	while (s < path.n) {
+		if (p < pattern.n && !strcmp(pattern.at[p], "**")) {
+			after_stars = ++p;
+			resume = s;
+		} else if (p < pattern.n && fnmatch(pattern.at[p], path.at[s], 0) == 0) {
+			p++;
+			s++;
+		} else if (after_stars > 0) {
+			p = after_stars;
+			s = ++resume;
+		} else {
+			return false;
+		}
+	}
+	return p == pattern.n;
+}
+
+bool ignore_rules_match(const struct ignore_rules *rules, const char *path, bool is_directory)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct segments segments = split(slice_str(path), false, mem);
+
+	for (size_t i = rules->n; i-- > 0;) {
+		const struct ignore_rule *rule = &rules->at[i];
+
+		if ((is_directory || !rule->only_directories) && matches(rule->pattern, segments))
+			return !rule->negated;
+	}
+	return false;
+}
