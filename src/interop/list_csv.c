@@ -6,7 +6,18 @@
 #include "interop/list_parts.h"
 #include "model/excerpt.h"
 
-enum cell_kind { CELL_TARGET, CELL_TEXT, CELL_WORD, CELL_NUMBER, CELL_LIST, CELL_REPLICAS };
+enum cell_kind {
+	CELL_TARGET,
+	CELL_TEXT,
+	CELL_WORD,
+	CELL_NUMBER,
+	CELL_LIST,
+	CELL_REPLICAS,
+	CELL_EXPIRY,
+	CELL_PAIRS,
+	CELL_STATUS,
+	CELL_UNPINNED
+};
 
 struct list_column {
 	const char *header; /* in lower case, letters and digits only */
@@ -36,13 +47,23 @@ static const struct list_column known[] = {
 	{ "id", "id", CELL_TARGET, RM },
 	{ "name", "name", CELL_TEXT, ADD },
 	{ "filename", "name", CELL_TEXT, ADD },
+	{ "pinname", "name", CELL_TEXT, ADD },
+	{ "metadataname", "name", CELL_TEXT, ADD },
+	{ "keyvalues", "meta", CELL_PAIRS, ADD },
+	{ "meta", "meta", CELL_PAIRS, ADD },
+	{ "metadata", "meta", CELL_PAIRS, ADD },
+	{ "status", "status", CELL_STATUS, ADD },
+	{ "dateunpinned", "unpinned", CELL_UNPINNED, ADD },
 	{ "mode", "mode", CELL_WORD, ADD },
 	{ "replicas", "replicas", CELL_REPLICAS, ADD },
 	{ "priority", "priority", CELL_NUMBER, ADD },
 	{ "tags", "tags", CELL_LIST, ADD },
 	{ "zones", "zones", CELL_LIST, ADD },
 	{ "ttl", "ttl", CELL_TEXT, ADD },
-	{ "expires", "expires", CELL_TEXT, ADD },
+	{ "expires", "expires", CELL_EXPIRY, ADD },
+	{ "expiresat", "expires", CELL_EXPIRY, ADD },
+	{ "expireat", "expires", CELL_EXPIRY, ADD },
+	{ "expiry", "expires", CELL_EXPIRY, ADD },
 	{ "reason", "reason", CELL_TEXT, DENY },
 };
 
@@ -111,7 +132,7 @@ static const struct list_column *column_named(enum list_use use, struct slice ce
 	size_t n = 0;
 
 	for (size_t i = 0; i < cell.len && n < sizeof(name) - 1; i++)
-		if (!strchr(" _-", cell.ptr[i]))
+		if (!strchr(" _-.", cell.ptr[i]))
 			name[n++] = (char)tolower(cell.ptr[i]);
 	name[n] = '\0';
 	for (size_t i = 0; i < ARRAY_LEN(known); i++)
@@ -231,9 +252,38 @@ static json_t *value_of(struct list_reader *r, enum cell_kind kind, struct slice
 		return number_of(r, cell);
 	if (kind == CELL_LIST)
 		return list_of(cell);
+	if (kind == CELL_EXPIRY)
+		return strcasecmp(text, "never") ? json_string(text) : json_null();
 	for (char *c = text; kind != CELL_TEXT && *c; c++)
 		*c = (char)tolower((unsigned char)*c);
 	return kind == CELL_REPLICAS ? replicas_of(r, slice_str(text)) : json_string(text);
+}
+
+static void read_pairs(struct list_reader *r, struct slice cell, json_t *fields)
+{
+	json_auto_t *pairs = json_loadb((const char *)cell.ptr, cell.len, 0, NULL);
+
+	if (json_is_object(pairs))
+		json_object_set_new(fields, "meta", list_metadata(r, pairs));
+	else
+		list_note(r, "Ignored metadata that is not a JSON object");
+}
+
+/* A date has a digit, unlike the words that exports write for none. */
+static bool is_unpinned(const struct list_table *t, const struct list_row *row, size_t used)
+{
+	for (size_t i = 0; i < used; i++) {
+		struct slice cell = row->cells[i];
+
+		if (t->columns[i] && t->columns[i]->kind == CELL_STATUS &&
+		    list_is_unpinned_status(cell))
+			return true;
+		for (size_t k = 0;
+		     t->columns[i] && t->columns[i]->kind == CELL_UNPINNED && k < cell.len; k++)
+			if (isdigit(cell.ptr[k]))
+				return true;
+	}
+	return false;
 }
 
 /* Also true for an empty cell.  The bound on the length excludes a damaged pin ID. */
@@ -264,6 +314,8 @@ static void read_row(struct list_reader *r, const struct list_row *row)
 			used, t->n_columns);
 		return;
 	}
+	if (is_unpinned(t, row, used) && list_skips_unpinned(r))
+		return;
 	fields = json_object();
 	for (size_t i = 0; i < used; i++) {
 		const struct list_column *column = t->columns[i];
@@ -272,7 +324,11 @@ static void read_row(struct list_reader *r, const struct list_row *row)
 			continue;
 		if (column->kind == CELL_TARGET)
 			*(strcmp(column->field, "id") == 0 ? &id : &target) = row->cells[i];
-		else
+		else if (column->kind == CELL_PAIRS)
+			read_pairs(r, row->cells[i], fields);
+		else if (column->kind == CELL_STATUS)
+			list_note(r, "Ignored the status that the pins had elsewhere");
+		else if (column->kind != CELL_UNPINNED)
 			json_object_set_new(fields, column->field,
 					    value_of(r, column->kind, row->cells[i]));
 	}

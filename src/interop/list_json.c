@@ -85,7 +85,7 @@ static void read_native(struct list_reader *r, json_t *object)
 }
 
 /* One pin in any of the known shapes. */
-static void read_pin(struct list_reader *r, json_t *value)
+static void read_pin(struct list_reader *r, json_t *value, bool foreign)
 {
 	json_t *psa_pin =
 		json_object_get(value, "requestid") ? json_object_get(value, "pin") : NULL;
@@ -101,30 +101,33 @@ static void read_pin(struct list_reader *r, json_t *value)
 	else if (json_object_get(value, "replication_factor_min") ||
 		 json_object_get(value, "peer_map"))
 		read_cluster(r, value);
+	else if (list_provider_is_pin(value) || (foreign && !psa_pin))
+		list_provider_pin(r, value);
+	else if (json_is_object(psa_pin) &&
+		 list_is_unpinned_status(json_slice(json_object_get(value, "status"))) &&
+		 list_skips_unpinned(r))
+		return;
 	else
 		read_native(r, json_is_object(psa_pin) && r->use != LIST_PIN_RM ? psa_pin : value);
 }
 
-/* A pin, or a whole listing: {"Keys": {...}} of Kubo, or a page of /pins or /v1/pins. */
+/* A pin, or a whole listing: {"Keys": {...}} of Kubo, or a page of any service. */
 static void read_value(struct list_reader *r, json_t *value)
 {
-	json_t *keys = json_object_get(value, "Keys"), *page = json_object_get(value, "results"),
+	bool foreign = false, more = false;
+	json_t *keys = json_object_get(value, "Keys"), *page = list_page(value, &foreign, &more),
 	       *pin;
 	const char *cid;
 	size_t i;
 
-	if (!page)
-		page = json_object_get(value, "pins");
-	if (json_is_object(keys)) {
+	if (json_is_object(keys) && !json_object_get(value, "cid")) {
 		json_object_foreach(keys, cid, pin) read_kubo(r, slice_str(cid), pin);
 	} else if (json_is_array(page)) {
-		json_array_foreach(page, i, pin) read_pin(r, pin);
-		if (json_object_get(value, "next") ||
-		    json_integer_value(json_object_get(value, "count")) >
-			    (json_int_t)json_array_size(page))
+		json_array_foreach(page, i, pin) read_pin(r, pin, foreign);
+		if (more)
 			list_note(r, "Read one page of a longer listing");
 	} else {
-		read_pin(r, value);
+		read_pin(r, page ? page : value, page != NULL);
 	}
 }
 

@@ -90,6 +90,20 @@ bool list_text_line(struct list_reader *r, struct slice line, struct err *err) M
 /* True if any word or cell of the line is a target or a denylist rule. */
 bool list_text_has_entry(const struct list_reader *r, struct slice line);
 
+/* ---- list_providers.c ---- */
+
+/* True for a pin in the shape of another service. */
+bool list_provider_is_pin(const json_t *object);
+void list_provider_pin(struct list_reader *r, const json_t *object);
+/* The array of pins in a page of a listing, or its only pin; NULL if `value` is no page.  An object
+ * with a CID never is.  *foreign: the page is another service's.  *more: further pages exist. */
+json_t *list_page(json_t *value, bool *foreign, bool *more);
+/* Metadata whose values are all strings, as a new reference. */
+json_t *list_metadata(struct list_reader *r, json_t *pairs);
+/* For an entry that is marked as unpinned: true if it is skipped, which is then noted. */
+bool list_skips_unpinned(struct list_reader *r);
+bool list_is_unpinned_status(struct slice status);
+
 /* ---- list_json.c ---- */
 
 void list_json_value(struct list_reader *r, struct slice text);

@@ -151,6 +151,24 @@ static bool read_line(struct list_reader *r, struct slice line, struct err *err)
 	return r->started ? list_text_line(r, trimmed, err) : read_first(r, line, err);
 }
 
+/* A whole listing is often one line, which may then be long. */
+static bool starts_listing(struct slice line)
+{
+	static const char *const keys[] = {
+		"Keys",  "count", "results", "pins",   "rows", "data",
+		"files", "ok",    "value",   "cursor", "size", "before"
+	};
+	struct slice key;
+
+	if (!slice_eq_str(text_trim(slice_cut(&line, '"')), "{"))
+		return false;
+	key = slice_cut(&line, '"');
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++)
+		if (slice_eq_str(key, keys[i]))
+			return true;
+	return false;
+}
+
 enum step { STEP_READ, STEP_NEEDS_MORE, STEP_FAILED };
 
 static enum step step_array(struct list_reader *r, struct slice *rest)
@@ -198,7 +216,7 @@ static enum step step(struct list_reader *r, struct slice *rest, bool end, struc
 		return STEP_NEEDS_MORE;
 	if (!r->table.open && slice_eq_str(text_trim(line), "{"))
 		return step_object(r, rest, end);
-	if (line.len > LIST_LINE_MAX && !slice_starts_with(line, "{\"Keys\""))
+	if (line.len > LIST_LINE_MAX && !starts_listing(line))
 		return STEP_NEEDS_MORE; /* refused by check_rest() */
 	*rest = after;
 	r->lines_read++;
@@ -209,7 +227,7 @@ static enum step step(struct list_reader *r, struct slice *rest, bool end, struc
 static bool check_rest(const struct list_reader *r, bool end, struct err *err)
 {
 	struct slice rest = buf_slice(&r->text);
-	bool listing = r->object.at > 0 || slice_starts_with(rest, "{\"Keys\"");
+	bool listing = r->object.at > 0 || starts_listing(rest);
 	uint64_t line = r->lines_read + 1;
 
 	if (rest.len > (listing ? OBJECT_MAX : LIST_LINE_MAX))
@@ -244,4 +262,46 @@ bool list_reader_feed(struct list_reader *reader, struct slice bytes, bool end, 
 	if (end)
 		list_reader_flush(reader);
 	return check_rest(reader, end, err);
+}
+
+/* ---- telling a list from an export ---- */
+
+static enum list_kind kind_of_value(struct slice text)
+{
+	json_auto_t *value = json_loadb((const char *)text.ptr, text.len,
+					JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+
+	if (!value) /* damaged */
+		return starts_listing(text) ? LIST_KIND_LIST : LIST_KIND_EXPORT;
+	return json_object_get(value, "replication_factor_min") ||
+			       (json_object_get(value, "cid") && !list_provider_is_pin(value))
+		       ? LIST_KIND_EXPORT
+		       : LIST_KIND_LIST;
+}
+
+enum list_kind list_kind_of(struct slice start, bool end)
+{
+	struct json_scan scan = { 0 };
+	size_t len;
+
+	end |= start.len > LIST_LINE_MAX;
+	for (start = text_trim(start); start.len > 0; start = text_trim(start)) {
+		struct slice line;
+
+		if (start.ptr[0] == '[') {
+			start = SLICE_OF(start.ptr + 1, start.len - 1);
+			continue;
+		}
+		if (start.ptr[0] == '{' && json_scan_value(&scan, start, &len))
+			return kind_of_value(SLICE_OF(start.ptr, len));
+		if (start.ptr[0] == '{')
+			return end ? kind_of_value(start) : LIST_KIND_UNKNOWN;
+		/* An export may start with a comment or with a line of a program's log. */
+		line = slice_cut(&start, '\n');
+		if (start.len == 0 && !end)
+			break;
+		if (line.ptr[0] != '#' && !slice_starts_with(text_trim(start), "{"))
+			return LIST_KIND_LIST;
+	}
+	return end ? LIST_KIND_LIST : LIST_KIND_UNKNOWN;
 }

@@ -47,3 +47,13 @@ void list_reader_flush(struct list_reader *reader);
 
 /* The notes so far; returns their number. */
 size_t list_reader_notes(const struct list_reader *reader, const struct list_note **out);
+
+enum list_kind {
+	LIST_KIND_UNKNOWN, /* more text is needed */
+	LIST_KIND_EXPORT,  /* pins of import_pin.h, which have more fields than this reader keeps */
+	LIST_KIND_LIST,
+};
+
+/* What a file is, from the decoded text at its start; `end` marks the whole file.  Little more than
+ * 1 MiB always decides it. */
+enum list_kind list_kind_of(struct slice start, bool end);

@@ -10,6 +10,7 @@ interop = declare_dependency(
     'list_csv.c',
     'list_entry.c',
     'list_json.c',
+    'list_providers.c',
     'list_reader.c',
     'list_text.c',
     'multipart.c',

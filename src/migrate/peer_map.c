@@ -88,41 +88,108 @@ static bool add_value(struct peer_map *map, struct slice text, struct arena *mem
 	return json_is_array(json_root(doc)) || add_peer(map, json_root(doc), mem, err);
 }
 
-static bool add_line(struct peer_map *map, struct slice line, struct arena *mem, struct err *err)
-{
-	size_t end = 0;
+#define SEPARATORS  " \t,;|\"'"
+#define ID_TEXT_MIN 40 /* a longer word is taken for a peer id, even a damaged one */
 
-	while (end < line.len && line.ptr[end] != ' ' && line.ptr[end] != '\t' &&
-	       line.ptr[end] != ',')
-		end++;
-	if (end == line.len)
-		return err_set(err, ERR_INVALID,
-			       "Expected a cluster peer id and a Kubo peer id on each line.");
-	return add_pair(map, SLICE_OF(line.ptr, end),
-			text_trim(SLICE_OF(line.ptr + end + 1, line.len - end - 1)), mem, err);
+struct line_reader {
+	const uint8_t *start; /* of the text */
+	bool has_pairs;
+	bool kubo_first;    /* as the header says */
+	struct slice title; /* the first line above the pairs that holds no id */
+};
+
+static struct slice next_word(struct slice *rest)
+{
+	size_t from = 0, to;
+	struct slice word;
+
+	while (from < rest->len && strchr(SEPARATORS, rest->ptr[from]))
+		from++;
+	for (to = from; to < rest->len && !strchr(SEPARATORS, rest->ptr[to]);)
+		to++;
+	word = SLICE_OF(rest->ptr + from, to - from);
+	*rest = SLICE_OF(rest->ptr + to, rest->len - to);
+	return word;
+}
+
+static bool holds_id(struct slice line)
+{
+	while (line.len > 0)
+		if (next_word(&line).len >= ID_TEXT_MIN)
+			return true;
+	return false;
+}
+
+static bool names_kubo_first(struct slice header, struct arena *mem)
+{
+	const char *text = (const char *)arena_copy(mem, header).ptr;
+	const char *kubo = strcasestr(text, "kubo"), *cluster = strcasestr(text, "cluster");
+	const char *ipfs = strcasestr(text, "ipfs");
+
+	if (!cluster)
+		return false;
+	return (kubo && kubo < cluster) || (ipfs && ipfs + strlen("ipfs-") < cluster);
+}
+
+static bool not_a_pair(struct err *err)
+{
+	return err_set(err, ERR_INVALID,
+		       "Expected a cluster peer id and a Kubo peer id on each line.");
+}
+
+static bool add_line(struct peer_map *map, struct line_reader *r, struct slice line,
+		     struct arena *mem, struct err *err)
+{
+	struct slice rest = text_trim(slice_cut(&line, '#')), whole = rest;
+	struct slice first = next_word(&rest), second = next_word(&rest), more = next_word(&rest);
+
+	if (first.len == 0 || slice_starts_with(first, "//"))
+		return true;
+	if (!r->has_pairs && !holds_id(whole)) {
+		r->title = r->title.ptr ? r->title : whole;
+		r->kubo_first = names_kubo_first(whole, mem);
+		return true;
+	}
+	if (second.len == 0)
+		return not_a_pair(err);
+	if (more.len > 0 && !slice_starts_with(more, "//"))
+		return err_set(err, ERR_INVALID, "Text follows the id of the Kubo node.");
+	r->has_pairs = true;
+	return add_pair(map, r->kubo_first ? second : first, r->kubo_first ? first : second, mem,
+			err);
+}
+
+static bool add_json(struct peer_map *map, struct slice *text, struct arena *mem, struct err *err)
+{
+	struct json_scan scan = { 0 };
+	struct slice value = *text;
+
+	if (!json_scan_value(&scan, *text, &value.len))
+		return err_set(err, ERR_INVALID, "The list of peers ends inside a JSON value.");
+	*text = SLICE_OF(text->ptr + value.len, text->len - value.len);
+	return add_value(map, value, mem, err);
+}
+
+static bool name_line(const struct line_reader *r, const uint8_t *at, struct err *err)
+{
+	return err_wrap(err, "line %zu",
+			1 + slice_count(SLICE_OF(r->start, (size_t)(at - r->start)), '\n'));
 }
 
 bool peer_map_parse(struct slice text, struct arena *mem, struct peer_map *map, struct err *err)
 {
+	struct line_reader r = { text.ptr };
+
 	for (text = text_trim(text); text.len > 0; text = text_trim(text)) {
-		struct json_scan scan = { 0 };
-		size_t len;
+		const uint8_t *at = text.ptr;
+		bool is_json = *at == '{' || *at == '[';
 
-		if (text.ptr[0] != '{' && text.ptr[0] != '[') {
-			struct slice line = text_trim(slice_cut(&text, '\n'));
-
-			if (!slice_starts_with(line, "#") && !add_line(map, line, mem, err))
-				return false;
-			continue;
-		}
-		if (!json_scan_value(&scan, text, &len))
-			return err_set(err, ERR_INVALID,
-				       "The list of peers ends inside a JSON value.");
-		if (!add_value(map, SLICE_OF(text.ptr, len), mem, err))
-			return false;
-		text = SLICE_OF(text.ptr + len, text.len - len);
+		r.has_pairs |= is_json;
+		if (is_json ? !add_json(map, &text, mem, err)
+			    : !add_line(map, &r, slice_cut(&text, '\n'), mem, err))
+			return name_line(&r, at, err);
 	}
-	return true;
+	return r.has_pairs || !r.title.ptr || not_a_pair(err) || name_line(&r, r.title.ptr, err);
 }
 
 struct slice peer_map_text(const struct peer_map *map, struct arena *mem)

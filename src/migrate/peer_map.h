@@ -25,7 +25,7 @@ struct peer_map { /* zeroed, it is empty */
 /*
  * Adds the pairs in `text`, which replace earlier ones of the same cluster peer.  The text is either
  * the output of ipfs-cluster's GET /peers or `ipfs-cluster-ctl --enc=json peers ls`, or lines of
- * "CLUSTER_ID KUBO_ID".
+ * "CLUSTER_ID KUBO_ID" with optional comments and a header.  Errors name the line.
  */
 bool peer_map_parse(struct slice text, struct arena *mem, struct peer_map *map,
 		    struct err *err) MUST_CHECK;

@@ -59,6 +59,8 @@ static void a_malformed_map_is_refused_with_the_reason(void **state UNUSED)
 		const char *text, *error;
 	} cases[] = {
 		{ C1, "on each line" },
+		{ "\n# peers\n" C1 " " K1 "\nnonsense", "line 4: " },
+		{ "only,header", "line 1: " },
 		{ "peer " K1, "cluster peer" },
 		{ C1 " node", "Kubo node" },
 		{ C1 " " K1 " " K2, "Kubo node" },
@@ -116,6 +118,8 @@ static void a_node_belongs_to_the_cluster_peer_that_was_paired_last(void **state
 	} cases[] = {
 		{ BOTH, C1 },
 		{ C2 " " K2, "" },
+		{ "Our peers\nipfs-cluster peer;Kubo node\n" C2 "; " K1 " # rack 1", C2 },
+		{ "// swapped\nkubo_id,cluster_id\n\"" K1 "\",\"" C2 "\"", C2 },
 		{ C1 " " K1 "\n" C2 " " K1, C2 },
 		{ C1 " " K1 "\n" C2 " " K1 "\n" C1 " " K1, C1 },
 		{ C1 " " K2 "\n" C2 " " K1 "\n" C1 " " K1, C1 },

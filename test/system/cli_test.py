@@ -374,7 +374,7 @@ class Pins(Case):
 
     def test_a_duration_or_a_number_that_is_none_is_wrong_usage(self):
         for args, said in ((["pin", "add", CID, "--ttl", "forever"], "--ttl: "), (["key", "create", "--ttl", "1 day"], "--ttl: "),
-                           (["key", "rotate", "0123456789ab", "--overlap", "1.5h"], "--overlap: "),
+                           (["key", "rotate", "0123456789ab", "--overlap", "1,5h"], "--overlap: "),
                            (["throttle", "add", "3f", "--rate", "5", "--for", "long"], "--for: "),
                            (["status", "--request-timeout", "soon"], "--request-timeout: "),
                            (["drift", "--limit", "0"], "from 1 to 1000"), (["buckets", "--limit", "1001"], "from 1 to 1000"),
