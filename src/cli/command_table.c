@@ -512,13 +512,15 @@ const struct command commands[] = {
 
 	{ "migrate", "[FILE|-]",
 	  "Import pins from ipfs-cluster, Kubo, a pinning service or Pinfold.",
-	  "FILE is the output of ipfs-cluster-service state export. Content stays on the nodes "
+	  "FILE is the output of ipfs-cluster-service state export, or any list that `pin add -` "
+	  "reads, such as another service's export. Content stays on the nodes "
 	  "that hold it. Run the command again to resume or to pick up changes. Each import ends "
 	  "with a verification, which lists the differences and exits with status 1 if there is "
 	  "one. Requires an admin key.",
 	  cmd_migrate, .max_args = 1, TO_SERVER,
 	  .options = { { "from-ipfs-cluster", "URL", "The REST API of a running ipfs-cluster." },
 		       { "from-kubo", "URL", "The RPC API of a Kubo node." },
+		       { "mfs", NULL, "With --from-kubo: also pin the files of IPFS Desktop (MFS)." },
 		       { "from-psa", "URL", "A Pinning Service API endpoint." },
 		       { "from-store", "PATH",
 			 "The data directory, store directory or configuration file of another "

@@ -39,7 +39,7 @@ def ctl(port, *args, code=0, auth=None):
 class Peer:
     """One peer beside `kubo`. `port` is its REST API. Unless `quick`, it keeps the default intervals."""
 
-    def __init__(self, directory, kubo, consensus="crdt", quick=True):
+    def __init__(self, directory, kubo, consensus="crdt", quick=True, psa_port=None):
         assert "PINFOLD_TEST_ISOLATED" in os.environ, "call isolate() first"
         self.dir = pathlib.Path(directory)
         self.port, self.swarm_port, self.process = servers.free_port(), servers.free_port(), None
@@ -48,8 +48,9 @@ class Peer:
         config = json.loads((self.dir / "service.json").read_text())
         config["cluster"] |= {"secret": "00" * 32, "mdns_interval": "0s", "peername": self.dir.name,
                               "listen_multiaddress": [f"/ip4/127.0.0.1/tcp/{self.swarm_port}"]}
+        psa = config["api"]["pinsvcapi"] | {"http_listen_multiaddress": f"/ip4/127.0.0.1/tcp/{psa_port}"}
         config["api"] = {"restapi": config["api"]["restapi"] | {
-            "http_listen_multiaddress": f"/ip4/127.0.0.1/tcp/{self.port}"}}
+            "http_listen_multiaddress": f"/ip4/127.0.0.1/tcp/{self.port}"}} | ({"pinsvcapi": psa} if psa_port else {})
         config["ipfs_connector"]["ipfshttp"]["node_multiaddress"] = f"/ip4/127.0.0.1/tcp/{kubo.port}"
         if quick:
             config["cluster"]["monitor_ping_interval"] = "1s"

@@ -58,6 +58,17 @@ class Current(OneNode):
     def test_sizes_are_measured(self):
         self.check_sizes(self.serve())
 
+    def test_mfs_is_migrated_on_request(self):
+        p = self.serve()
+        until(lambda: [q["up"] for q in p.peers()] == [True], "the node is up")
+        self.assertNotIn("MFS", p.cli("migrate", "--from-kubo", self.node.url, "--dry-run").stderr)
+        file = self.node.add(b"kept by IPFS Desktop", pin=False)
+        self.node.ipfs("files", "cp", f"/ipfs/{file}", "/photo")
+        self.assertIn("--mfs", p.cli("migrate", "--from-kubo", self.node.url, "--dry-run").stderr)
+        p.cli("migrate", "--from-kubo", self.node.url, "--mfs")
+        p.cli("pin", "wait", self.node.ipfs("files", "stat", "--hash", "/").strip())
+        self.assertIsNotNone(self.node.pinned(file, "indirect"))
+
     def test_many_addresses_and_no_storage_limit(self):
         addresses = [f"/ip4/127.0.0.{n}/tcp/4001" for n in range(2, 32)]
         self.node.ipfs("config", "--json", "Addresses.AppendAnnounce", json.dumps(addresses))

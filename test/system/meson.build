@@ -78,7 +78,7 @@ foreach name, t : {
   'inputs': ['inputs_test.py', [], []],
   'operations': ['operations_test.py', ['Operations'], []],
   'operations_large': ['operations_test.py', ['Large'], ['once', 'full']],
-  'migrate': ['migrate_test.py', ['Placement', 'Ownership', 'Content', 'Transport'], []],
+  'migrate': ['migrate_test.py', ['Placement', 'Ownership', 'Content', 'Transport', 'Lists', 'PinningServices'], []],
   'migrate_resume': ['migrate_test.py', ['Resume'], ['once']],
   'migrate_cluster': ['migrate_cluster_test.py', [], ['once', 'full']],
   'kubo_current': ['kubo_versions_test.py', ['Current'], ['once']],

@@ -26,6 +26,23 @@ class ThereAndBack(servers.Story):
 
         until(settled, "ipfs-cluster has pinned everything", patience=300, every=1)
 
+    def test_from_its_pinning_service_api(self):
+        """It lists pins unsorted, with times in seconds, and its `before` includes the boundary."""
+        kubos = servers.Kubos(self.dir / "psa", 1)
+        self.addCleanup(kubos.stop)
+        port, pins = servers.free_port(), 1200
+        peer = ipfs_cluster.Peer(self.dir / "psa/peer", kubos.nodes[0], psa_port=port).start()
+        self.addCleanup(peer.stop)
+        for n in range(pins):
+            self.assertEqual(servers.ask(peer.port, "POST", f"/pins/{servers.cid_of(n)}").status, 200)
+        until(lambda: servers.ask(port, "GET", "/pins?status=queued,pinning,pinned,failed").json["count"] == pins,
+              "ipfs-cluster lists every pin", every=1)
+        p = servers.Pinfold(self.dir / "psa", [self.fake().url]).start()
+        self.addCleanup(p.stop)
+        (self.dir / "token").write_text("unused")
+        p.cli("migrate", "--from-psa", f"/ip4/127.0.0.1/tcp/{port}", "--token-file", str(self.dir / "token"))
+        self.assertEqual(len(p.cli("pin", "ls", "--all", "--json").stdout.splitlines()), pins)
+
     def test_there_and_back(self):
         kubos = servers.Kubos(self.dir, 3)
         self.addCleanup(kubos.stop)

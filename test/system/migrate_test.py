@@ -371,7 +371,8 @@ class Content(Base):
             (["--from-store", str(self.p.dir)], 1, "Stop the source's server"),
         ):
             self.assertIn(message, self.p.cli("migrate", *args, code=code).stderr)
-        self.assertIn("403", self.p.cli("migrate", "-", PINFOLD_KEY=self.p.owner_key("bob"), code=1).stderr)
+        export = lines([cluster_pin(cid_of(1))])
+        self.assertIn("403", self.p.cli("migrate", "-", stdin=export, PINFOLD_KEY=self.p.owner_key("bob"), code=1).stderr)
 
 
 class Transport(Base):
@@ -397,6 +398,9 @@ class Transport(Base):
         proxy = Http(self, lambda *_: (403, {}, b""))
         self.assert_imports(self.source().replace("://", "://user:secret@"), http_proxy=proxy.url, no_proxy="")
 
+    def test_a_multiaddr(self):
+        self.assert_imports("/ip4/127.0.0.1/tcp/" + self.source().rsplit(":", 1)[1])
+
     def test_a_bad_gateway_is_retried(self):
         self.assert_imports(self.source((502, {"Retry-After": "Sun, 06 Nov 1994 08:49:37 GMT"}, b"x" * 9000)))
         self.assertEqual(self.listings, 2)
@@ -412,6 +416,94 @@ class Transport(Base):
             out = self.p.cli("migrate", "--from-ipfs-cluster", url, code=1)
             self.assertIn(f"HTTP {status}", out.stderr)
             self.assertEqual(self.listings, calls)
+
+
+class Lists(Base):
+    def test_exports_of_other_services(self):
+        self.start(1)
+        a, b, c, d = (cid_of(n) for n in "abcd")
+        rows = [{"ipfs_pin_hash": a, "metadata": {"name": name, "keyvalues": {"n": 1}}} for name in ("one", "again")]
+        rows += [{"ipfs_pin_hash": cid_of("gone"), "date_unpinned": CREATED, "padding": "x" * 600_000}] * 2
+        out = self.p.cli("migrate", self.file("pinata.json", json.dumps({"count": 4, "rows": rows})))
+        self.assertIn("marked as unpinned (2 entries", out.stderr)
+        self.assertNotIn("migrate finish", out.stderr)
+        table = self.file("a.csv", f"\ufeffMy files\r\nFile name;CID;Expires\r\ntwo;{b};2091-01-02 03:04 +0100\r\n")
+        self.assertEqual([self.migrate(table), self.migrate(table)], [{"read": 1, "added": 1}, {"read": 1, "unchanged": 1}])
+        self.migrate("-", stdin=json.dumps({"ok": True, "value": [{"cid": c, "pin": {"name": "three"}}]}, indent=1))
+        self.migrate("-", stdin=lines([{"root": {"/": d}}]))
+        self.assertEqual({(pin["cid"], pin.get("name"), str(pin.get("meta", ""))) for pin in self.listing()},
+                         {(a, "one", "{'n': '1'}"), (a, "again", "{'n': '1'}"), (b, "two", ""), (c, "three", ""), (d, None, "")})
+        self.assertEqual(self.get(b)["expires"], "2091-01-02T02:04:00.000Z")
+        for empty in "", "\n# nothing\n", "[]":
+            self.assertIn("no pins", self.p.cli("migrate", self.file("empty", empty), code=1).stderr)
+
+    def test_an_export_keeps_its_expiry_and_an_import_without_nodes_warns(self):
+        self.start(1)
+        export = self.file("export", lines([cluster_pin(cid_of(1), expire_at="2091-01-02 03:04:05+0100")]))
+        self.assertEqual(self.migrate(export), {"read": 1, "added": 1})
+        self.assertEqual(self.get(cid_of(1))["expires"], "2091-01-02T02:04:05.000Z")
+        for args, warns in ((), True), (("--peer-map", self.map), False):
+            out = self.p.cli("store", "import", export, "--data", str(self.here / "offline"), *args)
+            self.assertEqual("fetched again" in out.stderr, warns)
+
+
+class PinningServices(Base):
+    START = datetime.datetime(2024, 1, 1, tzinfo=datetime.UTC)
+
+    def service(self, ages, page=25, inclusive=False, shuffled=False, refuse=lambda _: None):
+        """Pin i is `ages[i]` seconds old, and every tenth has failed.  `page` caps the limit; None does not."""
+        self.ages, self.queries = ages, []
+
+        def answer(request, _):
+            query = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(request.path).query))
+            self.queries.append(query)
+            if refusal := refuse(query):
+                return refusal[0], {}, json.dumps({"error": {"reason": "NO", "details": refusal[1]}}).encode()
+            after, before = (datetime.datetime.fromisoformat(query.get(name, f"{year}-01-01T00:00:00Z"))
+                             for name, year in (("after", 1970), ("before", 2200)))
+            found = [{"requestid": f"r{i}", "status": "pinned" if i % 10 else "failed", "created": at.isoformat(),
+                      "pin": {"cid": cid_of(i)}}
+                     for i, at in enumerate(self.START - datetime.timedelta(seconds=age) for age in ages)
+                     if after < at < before or (inclusive and at in (after, before))]
+            found = [pin for pin in found if pin["status"] in query["status"].split(",")]
+            found.sort(key=lambda pin: pin["pin"]["cid"] if shuffled else pin["created"], reverse=True)
+            return 200, {}, json.dumps({"count": len(found), "results": found[:page or int(query["limit"])] or None}).encode()
+
+        return "--from-psa", Http(self, answer).url, "--token-file", self.file("token", "secret")
+
+    def test_imperfect_services(self):
+        def strict(query):
+            return (400, "one status, 100 results") if "," in query["status"] or int(query["limit"]) > 100 else None
+
+        self.start(1)
+        ages = [i // 3 for i in range(200)]
+        for n, options in ((200, {"inclusive": True}), (200, {"shuffled": True}), (200, {"refuse": strict}),
+                           (200, {"inclusive": True, "shuffled": True}),
+                           (2500, {"inclusive": True, "shuffled": True, "page": None})):
+            with self.subTest(options):
+                source = self.service(ages + [7] * (n - 200), **options)
+                out = self.p.cli("migrate", "--json", "--dry-run", *source)
+                self.assertEqual(json.loads(out.stdout)["added"], n)
+                self.assertIn(f"{n // 10} of the pins had failed", out.stderr)
+                self.assertLess(len(self.queries), 100)
+
+    def test_the_services_reason_is_shown(self):
+        self.start(1)
+        for status in 400, 403:
+            reason = "This account has moved to a plan that does not include the pinning service API"
+            source = self.service([], refuse=lambda _, refusal=(status, reason): refusal)
+            self.assertIn(reason, self.p.cli("migrate", *source, code=1).stderr)
+
+    def test_a_run_resumes_where_the_last_one_failed(self):
+        self.start(1)
+        faults = {2: (502, "retried"), 5: (500, "fatal")}
+        source = self.service(list(range(200)), refuse=lambda _: faults.get(len(self.queries)))
+        self.assertIn("fatal", self.p.cli("migrate", *source, code=1).stderr)
+        imported = len(self.listing())
+        self.ages.append(-5)
+        self.assertEqual(self.migrate(*source), {"read": 201, "unchanged": imported, "added": 201 - imported})
+        self.assertEqual(self.queries[5], self.queries[4])
+        self.assertEqual(list(self.here.rglob("migrate-*")), [])
 
 
 class Resume(Base):

@@ -51,6 +51,8 @@ static enum exit_code read_options(struct migration *m, const struct source *sou
 		return usage_error(in, "--take and --keep-existing cannot be combined.");
 	if (take && source->ownership == TAKES_NEVER)
 		return usage_error(in, "--take does not apply to --%s.", source->option);
+	if (is_given(in, "mfs") && source->read != source_kubo)
+		return usage_error(in, "--mfs requires --from-kubo.");
 	if (is_given(in, "dry-run") && is_given(in, "verify"))
 		return usage_error(in, "--dry-run and --verify cannot be combined.");
 	m->take = take || (source->ownership == TAKES_ALWAYS && !keep);

@@ -338,13 +338,13 @@ static enum exit_code run(struct bulk *b)
 	return code;
 }
 
-static void print_notes(const struct bulk *b)
+void print_list_notes(const struct list_reader *reader, struct arena *mem)
 {
 	const struct list_note *notes;
-	size_t n = list_reader_notes(b->reader, &notes);
+	size_t n = list_reader_notes(reader, &notes);
 
 	for (size_t i = 0; i < n; i++) {
-		const char *text = text_cleaned(notes[i].text, b->client.in->mem);
+		const char *text = text_cleaned(notes[i].text, mem);
 
 		if (notes[i].count == 1)
 			fprintf(stderr, "note: %s (line %" PRIu64 ").\n", text,
@@ -360,7 +360,7 @@ static void print_summary(const struct bulk *b, enum exit_code code)
 {
 	const struct bulk_words *say = &words[b->use];
 
-	print_notes(b);
+	print_list_notes(b->reader, b->client.in->mem);
 	client_report_copies(&b->client);
 	if (b->done + b->bad > 0 || (code == EXIT_DONE && !b->broken) || b->interrupted)
 		fprintf(stderr, "%s%" PRIu64 " %s %s, %" PRIu64 " refused in %.1f s\n",

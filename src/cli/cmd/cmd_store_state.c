@@ -416,6 +416,13 @@ static void print_counts(const struct import *m, bool json)
 			"warning: %" PRIu64 " sharded pins were imported as unrelated parts. "
 			"`pinfold migrate` keeps each as one pin.\n",
 			m->sharded);
+	if (m->taken > 0 &&
+	    m->placement.map.n + m->placement.n_nodes + m->overrides.allocations.n == 0)
+		fputs("warning: Without --peer-map or a reachable node in the option kubo, it is "
+		      "unknown "
+		      "which nodes hold these pins, so their content may be fetched again. Use "
+		      "`pinfold migrate` with a running server to keep it in place.\n",
+		      stderr);
 	if (m->take)
 		fputs("When ipfs-cluster has stopped, run `pinfold migrate finish`. Until then, no "
 		      "imported content is unpinned.\n",

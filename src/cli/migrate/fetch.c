@@ -1,13 +1,16 @@
 #include "cli/migrate/fetch.h"
 
 #include <curl/curl.h>
+#include <jansson.h>
 #include <strings.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "base/text_input.h"
 #include "cli/migrate/temp_file.h"
+#include "cli/table.h"
 #include "http_client/transport.h"
+#include "kubo/address.h"
 #include "model/excerpt.h"
 
 #define TEXT_MAX    ((size_t)64 << 20)
@@ -24,12 +27,13 @@ static const struct http_retry_policy retry_policy = {
 bool remote_init(const char *url, const char *token_file, struct arena *mem, struct remote *out,
 		 struct err *err)
 {
-	struct slice base = slice_str(url);
+	struct slice base = slice_str(*url == '/' ? kubo_address_url(slice_str(url), mem) : url);
 	const char *host, *at;
 
 	if (!slice_starts_with(base, "http://") && !slice_starts_with(base, "https://"))
 		return err_set(err, ERR_INVALID,
-			       "The source URL must start with http:// or https://.");
+			       "The source must be a URL that starts with http:// or https://, or "
+			       "a multiaddr such as /ip4/127.0.0.1/tcp/9094.");
 	while (slice_ends_with(base, "/") && !slice_ends_with(base, "://"))
 		base.len--;
 	*out = (struct remote){ .url = (const char *)arena_copy(mem, base).ptr };
@@ -123,17 +127,41 @@ static CURLcode download(const struct remote *remote, const char *path, struct t
 	return last.code;
 }
 
+/* The service's own words: of a Pinning Service API error, of a similar object, or its whole reply. */
+static const char *reason_in(struct slice body, struct arena *mem)
+{
+	static const char *const names[] = { "reason", "error", "message", "details", "detail" };
+	json_auto_t *reply = json_loadb((const char *)body.ptr, body.len, 0, NULL);
+	const json_t *error = json_object_get(reply, "error");
+	const char *reason = "";
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		const char *text = json_string_value(
+			json_object_get(json_is_object(error) ? error : reply, names[i]));
+
+		if (text && *text)
+			reason = arena_printf(mem, "%s%s%s", reason, *reason ? ": " : "", text);
+	}
+	if (!*reason)
+		reason = (const char *)arena_copy(mem, text_trim(body)).ptr;
+	return *reason ? text_cleaned(reason, mem) : "no reason given";
+}
+
 static bool outcome(const struct remote *remote, const struct transfer *t, CURLcode code,
 		    struct err *err)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
 	if (t->status == 401 || t->status == 403)
 		return err_set(err, ERR_DENIED,
-			       "%s refused access (HTTP %ld). Check --token-file or the URL's "
+			       "%s refused access (HTTP %ld): %s. Check --token-file or the URL's "
 			       "USER:PASSWORD.",
-			       remote->shown, t->status);
+			       remote->shown, t->status, reason_in(buf_slice(&t->text), mem));
 	if (t->status != 0 && t->status / 100 != 2)
-		return err_set(err, ERR_INVALID, "%s answered HTTP %ld: %s", remote->shown,
-			       t->status, excerpt(buf_slice(&t->text)).text);
+		return err_set(err,
+			       t->status == 400 || t->status == 422 ? ERR_INVALID : ERR_CORRUPT,
+			       "%s answered HTTP %ld: %s", remote->shown, t->status,
+			       reason_in(buf_slice(&t->text), mem));
 	if (code == CURLE_WRITE_ERROR)
 		return t->file ? temp_file_failed(err)
 			       : err_set(err, ERR_TOO_MUCH, "%s sent more than 64 MiB.",

@@ -12,12 +12,13 @@ struct remote {
 	const char *token; /* sent as a Bearer token; may be NULL */
 };
 
-/* Checks the URL and reads the token from `token_file`, which may be NULL. */
+/* Checks the URL or multiaddr and reads the token from `token_file`, which may be NULL. */
 bool remote_init(const char *url, const char *token_file, struct arena *mem, struct remote *out,
 		 struct err *err) MUST_CHECK;
 
 /* Writes the body of `path` to the empty file `out`.  Transient failures (http_client/retry.h)
- * restart the download.  A stream that ends with an X-Stream-Error trailer is an error. */
+ * restart the download.  A stream that ends with an X-Stream-Error trailer is an error.
+ * ERR_INVALID means that the service refused the parameters. */
 bool fetch_to_file(const struct remote *remote, const char *path, FILE *out,
 		   struct err *err) MUST_CHECK;
 

@@ -124,6 +124,12 @@ static void refuse(struct migration *m, const char *what, const char *why)
 	report(m, stderr, "refused", what, why);
 }
 
+void migration_refuse(struct migration *m, const char *where, const char *why)
+{
+	m->counts.read++;
+	refuse(m, where, why);
+}
+
 /* ---- batches ---- */
 
 enum pass { PASS_WRITE, PASS_COUNT, PASS_VERIFY };
@@ -294,8 +300,7 @@ static enum exit_code flush(struct migration *m)
 	return code;
 }
 
-/* Returns when the server has answered for every pin so far. */
-static enum exit_code drain(struct migration *m)
+enum exit_code migration_drain(struct migration *m)
 {
 	enum exit_code code = flush(m);
 
@@ -311,8 +316,7 @@ bool migration_parse(struct migration *m, struct slice text, const char *where, 
 	struct err why;
 
 	if (!import_pin_repair(text, mem, out, &warning, &why)) {
-		m->counts.read++;
-		refuse(m, where, why.text);
+		migration_refuse(m, where, why.text);
 		return false;
 	}
 	if (!warning && out->from_status && !m->has_replicas)
@@ -392,7 +396,7 @@ static bool read_file(struct file_reader *r, int fd, struct err *err)
 
 	for (ssize_t n = -1; n != 0;) {
 		if (poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, IDLE_MS) == 0 &&
-		    (r->code = drain(r->m)) != EXIT_DONE)
+		    (r->code = migration_drain(r->m)) != EXIT_DONE)
 			return false;
 		n = read(fd, chunk, sizeof(chunk));
 		if (n < 0 && errno == EINTR)
@@ -407,13 +411,13 @@ static bool read_file(struct file_reader *r, int fd, struct err *err)
 	return true;
 }
 
-enum exit_code migration_add_file(struct migration *m, int fd, const char *name,
+enum exit_code migration_add_file(struct migration *m, int fd, struct slice head, const char *name,
 				  migration_prepare *prepare, void *ctx)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct file_reader r = { .m = m, .prepare = prepare, .ctx = ctx, .mem = mem };
 	struct err err;
-	bool ok = read_file(&r, fd, &err);
+	bool ok = pin_file_feed(&r.file, head, false, on_text, &r, &err) && read_file(&r, fd, &err);
 
 	pin_file_free(&r.file);
 	if (ok || r.code)
@@ -449,7 +453,7 @@ static enum exit_code verify_journal(struct migration *m)
 
 enum exit_code migration_end(struct migration *m)
 {
-	enum exit_code code = drain(m);
+	enum exit_code code = migration_drain(m);
 
 	if (code || m->mode == MIGRATION_DRY_RUN)
 		return code;

@@ -75,14 +75,20 @@ bool migration_parse(struct migration *m, struct slice text, const char *where, 
  * the names of the Kubo pins that it would hand over. */
 enum exit_code migration_add(struct migration *m, struct import_pin *pin);
 
-/* Adds each pin of a file after calling `prepare` on it. */
+/* Prints and counts an entry of the source that cannot be read. */
+void migration_refuse(struct migration *m, const char *where, const char *why);
+
+/* Adds each pin of a file, of which `head` was already read, after calling `prepare` on it. */
 typedef void migration_prepare(struct migration *m, struct import_pin *pin, struct arena *mem,
 			       void *ctx);
-enum exit_code migration_add_file(struct migration *m, int fd, const char *name,
+enum exit_code migration_add_file(struct migration *m, int fd, struct slice head, const char *name,
 				  migration_prepare *prepare, void *ctx);
 
 /* Prints and counts a difference between the source and the server. */
 void migration_differs(struct migration *m, const char *what, const char *how);
+
+/* Returns when the server has answered for every pin so far. */
+enum exit_code migration_drain(struct migration *m);
 
 /* Sends the last batch and verifies the import. */
 enum exit_code migration_end(struct migration *m);

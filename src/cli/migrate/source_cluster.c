@@ -1,9 +1,10 @@
-/* Pins of ipfs-cluster, from its REST API or from an export. */
+/* Pins of ipfs-cluster, from its REST API or from an export.  Other files are lists. */
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 
 #include "cli/migrate/fetch.h"
+#include "cli/migrate/source_list.h"
 #include "cli/migrate/sources.h"
 #include "cli/migrate/temp_file.h"
 
@@ -18,12 +19,26 @@ static void prepare(struct migration *m, struct import_pin *pin, struct arena *m
 		migration->holders = peer_map_holders(&m->map, &pin->pin, mem);
 }
 
-static enum exit_code add_all(struct migration *m, int fd, const char *name)
+static enum exit_code add_all(struct migration *m, int fd, struct slice head, const char *name)
 {
 	enum exit_code code = migration_use_map(m);
 
 	m->source = SLICE_LIT(CLUSTER_SOURCE);
-	return code ? code : migration_add_file(m, fd, name, prepare, NULL);
+	return code ? code : migration_add_file(m, fd, head, name, prepare, NULL);
+}
+
+static enum exit_code add_file(struct migration *m, int fd, const char *name)
+{
+	CLEANUP(buf_free) struct buf head = { 0 };
+	enum list_kind kind;
+	struct err err;
+
+	if (!source_list_sniff(fd, &head, &kind, &err)) {
+		err_wrap(&err, "%s", name);
+		return failed(&err);
+	}
+	return kind == LIST_KIND_EXPORT ? add_all(m, fd, buf_slice(&head), name)
+					: source_list(m, fd, buf_slice(&head), name);
 }
 
 enum exit_code source_cluster_export(struct migration *m, const char *from)
@@ -32,13 +47,13 @@ enum exit_code source_cluster_export(struct migration *m, const char *from)
 	int fd;
 
 	if (strcmp(from, "-") == 0)
-		return add_all(m, STDIN_FILENO, "stdin");
+		return add_file(m, STDIN_FILENO, "stdin");
 	fd = open(from, O_RDONLY | O_CLOEXEC);
 	if (fd < 0) {
 		fprintf(stderr, "pinfold: Cannot open %s: %s.\n", from, strerror(errno));
 		return EXIT_FAILED;
 	}
-	code = add_all(m, fd, from);
+	code = add_file(m, fd, from);
 	close(fd);
 	return code;
 }
@@ -72,5 +87,5 @@ enum exit_code source_cluster(struct migration *m, const char *from)
 	    !fetch_to_file(&remote, "/allocations?filter=all", pins, &err) ||
 	    !temp_file_rewind(pins, &err))
 		return failed(&err);
-	return add_all(m, fileno(pins), remote.shown);
+	return add_all(m, fileno(pins), SLICE_LIT(""), remote.shown);
 }

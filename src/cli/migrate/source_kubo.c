@@ -1,9 +1,10 @@
-/* The recursive and direct pins of one Kubo node. */
+/* The recursive and direct pins of one Kubo node, and its MFS on request. */
 #include "base/text_input.h"
 #include "cli/migrate/sources.h"
 #include "cli/migrate/temp_file.h"
 #include "config/config_kubo.h"
 #include "kubo/address.h"
+#include "kubo/exchange.h"
 #include "kubo/kubo_curl.h"
 #include "model/multiaddr.h"
 #include "json/json_writer.h"
@@ -85,6 +86,65 @@ static void prepare(struct migration *m UNUSED, struct import_pin *pin, struct a
 		pin->pin.origins = s->origins;
 }
 
+/* The reply to files/stat for the root of the node's Mutable File System. */
+static bool stat_mfs(const struct kubo_node *node, json_t **out, struct err *err)
+{
+	CLEANUP(kubo_connection_free) struct kubo_connection *connection = NULL;
+	CLEANUP(buf_free) struct buf reply = { 0 };
+	struct kubo_step step = { .last = true, .wait_us = US_PER_S, .reply = &reply };
+	struct kubo_exchange *call;
+	bool ok = true;
+
+	if (!kubo_connection_new(node, &connection, err))
+		return false;
+	call = kubo_exchange_open(connection,
+				  &(struct kubo_request){ "files/stat?arg=%2F", NULL, US_PER_MIN });
+	while (ok && !step.done && reply.len < KUBO_PIECE_BYTES)
+		ok = kubo_exchange_step(call, &step, err);
+	kubo_exchange_free(call);
+	*out = ok ? json_loadb((const char *)reply.ptr, reply.len, 0, NULL) : NULL;
+	return ok && (json_is_string(json_object_get(*out, "Hash")) ||
+		      err_set(err, ERR_CORRUPT, "Kubo's reply names no CID"));
+}
+
+/* Kubo keeps MFS without a pin, so the new pin of its root is Pinfold's own. */
+static enum exit_code add_mfs(struct migration *m, struct source *s, const struct kubo_node *node)
+{
+	CLEANUP(json) json_t *root = NULL;
+	bool wanted = is_given(m->in, "mfs");
+	struct arena *mem = m->in->mem;
+	struct import_pin pin;
+	struct err err;
+
+	if (!stat_mfs(node, &root, &err)) {
+		fprintf(stderr, "%s: Cannot read the node's MFS: %s\n",
+			wanted ? "pinfold" : "warning", err.text);
+		return wanted ? EXIT_FAILED : EXIT_DONE;
+	}
+	if (json_integer_value(json_object_get(root, "Blocks")) == 0) {
+		fputs(wanted ? "note: The node's MFS is empty.\n" : "", stderr);
+		return EXIT_DONE;
+	}
+	if (!wanted) {
+		fprintf(stderr,
+			"note: The node has %s in MFS, where IPFS Desktop keeps its files. They "
+			"are not "
+			"pins and were left out. Pass --mfs to pin them.\n",
+			member_size(mem, root, "CumulativeSize"));
+		return EXIT_DONE;
+	}
+	if (!migration_parse(m,
+			     slice_str(arena_printf(mem, "{\"cid\":\"%s\",\"name\":\"MFS\"}",
+						    client_escape(&m->client,
+								  member(mem, root, "Hash", "")))),
+			     "MFS", mem, &pin))
+		return EXIT_DONE;
+	prepare(m, &pin, mem, s);
+	pin.pin.migration.owned_names.n = 0;
+	pin.pin.migration.source_id = SLICE_LIT("mfs");
+	return migration_add(m, &pin);
+}
+
 /* The list is downloaded first, because some Kubo versions block pinning while it is read. */
 enum exit_code source_kubo(struct migration *m, const char *from)
 {
@@ -94,6 +154,7 @@ enum exit_code source_kubo(struct migration *m, const char *from)
 				  .auth = token_file ? KUBO_AUTH_BEARER : KUBO_AUTH_NONE };
 	CLEANUP(temp_file_close) FILE *pins = NULL;
 	struct source s = { 0 };
+	enum exit_code code;
 	struct err err;
 	unsigned number;
 	bool ok;
@@ -117,5 +178,7 @@ enum exit_code source_kubo(struct migration *m, const char *from)
 		      "To keep it in place, run `pinfold peer add` first.\n",
 		      stderr);
 	m->source = slice_str(arena_printf(mem, "kubo %.*s", SLICE_FMT(peer_text_of(s.id, mem))));
-	return migration_add_file(m, fileno(pins), "pin/ls", prepare, &s);
+	code = add_mfs(m, &s, &node);
+	return code ? code
+		    : migration_add_file(m, fileno(pins), SLICE_LIT(""), "pin/ls", prepare, &s);
 }

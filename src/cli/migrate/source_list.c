@@ -1,0 +1,137 @@
+#include "cli/migrate/source_list.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/text_input.h"
+#include "cli/cmd/cmd_pin.h"
+#include "model/duration.h"
+#include "model/time_text.h"
+
+#define CHUNK ((size_t)64 << 10)
+
+/* Appends the next bytes; none at the end of the file. */
+static bool read_more(int fd, struct buf *out, struct err *err)
+{
+	ssize_t n;
+
+	while ((n = read(fd, buf_reserve(out, CHUNK), CHUNK)) < 0)
+		if (errno != EINTR)
+			return err_set(err, ERR_INVALID, "%s", strerror(errno));
+	out->len += (size_t)n;
+	return true;
+}
+
+bool source_list_sniff(int fd, struct buf *head, enum list_kind *kind, struct err *err)
+{
+	CLEANUP(buf_free) struct buf text = { 0 };
+	struct text_decoder decoder = { 0 };
+
+	do {
+		size_t before = head->len;
+
+		if (!read_more(fd, head, err) ||
+		    !text_decode(&decoder, SLICE_OF(head->ptr + before, head->len - before),
+				 head->len == before, &text, err))
+			return false;
+		*kind = list_kind_of(buf_slice(&text), head->len == before);
+	} while (*kind == LIST_KIND_UNKNOWN);
+	return true;
+}
+
+struct source {
+	struct migration *m;
+	enum exit_code code;
+};
+
+static void on_refused(void *ctx, uint64_t line, const char *why)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct source *s = ctx;
+
+	migration_refuse(s->m, arena_printf(mem, "line %" PRIu64, line), why);
+}
+
+/* An import knows only the time at which a pin expires. */
+static bool resolve_ttl(json_t *entry, struct err *err)
+{
+	const json_t *ttl = json_object_get(entry, "ttl");
+	char text[TIME_TEXT_MAX];
+	struct clock clock;
+	int64_t us, now_us;
+
+	if (!ttl)
+		return true;
+	if (!duration_parse(json_slice(ttl), &us, err))
+		return err_wrap(err, "ttl");
+	clock_init_system(&clock);
+	now_us = clock_wall_us(&clock);
+	if (us == 0 || us >= TIME_TEXT_END - now_us || json_object_get(entry, "expires"))
+		return err_set(
+			err, ERR_INVALID,
+			"ttl must be positive, end before the year 10000, and not be combined "
+			"with expires");
+	time_text_ms(now_us + us, text);
+	json_object_set_new(entry, "expires", json_string(text));
+	return true;
+}
+
+static void on_entry(void *ctx, uint64_t line, json_t *entry)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct source *s = ctx;
+	struct import_pin pin;
+	struct err err;
+	char *text;
+	bool ok;
+
+	if (s->code)
+		return;
+	if (!resolve_ttl(entry, &err)) {
+		on_refused(s, line, err.text);
+		return;
+	}
+	text = json_dumps(entry, JSON_COMPACT);
+	ok = migration_parse(s->m, slice_str(text ? text : ""),
+			     arena_printf(mem, "line %" PRIu64, line), mem, &pin);
+	free(text);
+	if (!ok)
+		return;
+	/* A service may list one CID under several names. */
+	pin.pin.migration.source_id =
+		slice_str(arena_printf(mem, "%08x", slice_hash(pin.pin.name)));
+	pin.pin.migration.owned_names = (struct slice_list){ &pin.pin.name, 1 };
+	s->code = migration_add(s->m, &pin);
+}
+
+enum exit_code source_list(struct migration *m, int fd, struct slice head, const char *name)
+{
+	struct source s = { m };
+	CLEANUP(list_reader_free)
+	struct list_reader *reader =
+		list_reader_new(LIST_PIN_ADD, &(struct list_handler){ &s, on_entry, on_refused });
+	CLEANUP(buf_free) struct buf bytes = { 0 };
+	const struct list_note *notes;
+	struct err err;
+	bool ok;
+
+	m->source = SLICE_LIT("list");
+	m->take = is_given(m->in, "take");
+	ok = list_reader_feed(reader, head, false, &err);
+	for (bool end = false; ok && !end && !s.code; bytes.len = 0) {
+		ok = read_more(fd, &bytes, &err);
+		end = bytes.len == 0;
+		ok = ok && list_reader_feed(reader, buf_slice(&bytes), end, &err);
+	}
+	progress_clear(&m->progress);
+	print_list_notes(reader, m->in->mem);
+	if (ok && !s.code && m->counts.read + list_reader_notes(reader, &notes) == 0)
+		ok = err_set(&err, ERR_INVALID, "It contains no pins.");
+	if (ok || s.code)
+		return s.code;
+	err_wrap(&err, "%s", name);
+	return failed(&err);
+}
