@@ -52,6 +52,7 @@ cli = declare_dependency(
     'examples.c',
     'help.c',
     'ignore_rules.c',
+    'list_notes.c',
     'listing.c',
     'migrate/extra_pins.c',
     'migrate/fetch.c',

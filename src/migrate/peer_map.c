@@ -143,7 +143,7 @@ static bool add_line(struct peer_map *map, struct line_reader *r, struct slice l
 	struct slice rest = text_trim(slice_cut(&line, '#')), whole = rest;
 	struct slice first = next_word(&rest), second = next_word(&rest), more = next_word(&rest);
 
-	if (first.len == 0 || slice_starts_with(first, "//"))
+	if (first.len == 0 || slice_starts_with(first, "//") || slice_starts_with(first, "```"))
 		return true;
 	if (!r->has_pairs && !holds_id(whole)) {
 		r->title = r->title.ptr ? r->title : whole;

@@ -372,7 +372,8 @@ class Content(Base):
         ):
             self.assertIn(message, self.p.cli("migrate", *args, code=code).stderr)
         export = lines([cluster_pin(cid_of(1))])
-        self.assertIn("403", self.p.cli("migrate", "-", stdin=export, PINFOLD_KEY=self.p.owner_key("bob"), code=1).stderr)
+        out = self.p.cli("migrate", "-", stdin=export, PINFOLD_KEY=self.p.owner_key("bob"), code=1)
+        self.assertIn("403", out.stderr)
 
 
 class Transport(Base):
@@ -428,13 +429,17 @@ class Lists(Base):
         self.assertIn("marked as unpinned (2 entries", out.stderr)
         self.assertNotIn("migrate finish", out.stderr)
         table = self.file("a.csv", f"\ufeffMy files\r\nFile name;CID;Expires\r\ntwo;{b};2091-01-02 03:04 +0100\r\n")
-        self.assertEqual([self.migrate(table), self.migrate(table)], [{"read": 1, "added": 1}, {"read": 1, "unchanged": 1}])
+        self.assertEqual(self.migrate(table), {"read": 1, "added": 1})
+        self.assertEqual(self.migrate(table), {"read": 1, "unchanged": 1})
         self.migrate("-", stdin=json.dumps({"ok": True, "value": [{"cid": c, "pin": {"name": "three"}}]}, indent=1))
         self.migrate("-", stdin=lines([{"root": {"/": d}}]))
         self.assertEqual({(pin["cid"], pin.get("name"), str(pin.get("meta", ""))) for pin in self.listing()},
-                         {(a, "one", "{'n': '1'}"), (a, "again", "{'n': '1'}"), (b, "two", ""), (c, "three", ""), (d, None, "")})
+                         {(a, "one", "{'n': '1'}"), (a, "again", "{'n': '1'}"),
+                          (b, "two", ""), (c, "three", ""), (d, None, "")})
         self.assertEqual(self.get(b)["expires"], "2091-01-02T02:04:00.000Z")
-        for empty in "", "\n# nothing\n", "[]":
+        ambiguous = self.p.cli("migrate", "-", stdin=f"cid,expires\n{cid_of('e')},01/02/2091\n", code=1)
+        self.assertEqual(("refused: line 2: expires" in ambiguous.stderr, len(self.listing())), (True, 5))
+        for empty in "", "\n# nothing\n", "[]", "cid,size\n":
             self.assertIn("no pins", self.p.cli("migrate", self.file("empty", empty), code=1).stderr)
 
     def test_an_export_keeps_its_expiry_and_an_import_without_nodes_warns(self):
@@ -467,7 +472,8 @@ class PinningServices(Base):
                      if after < at < before or (inclusive and at in (after, before))]
             found = [pin for pin in found if pin["status"] in query["status"].split(",")]
             found.sort(key=lambda pin: pin["pin"]["cid"] if shuffled else pin["created"], reverse=True)
-            return 200, {}, json.dumps({"count": len(found), "results": found[:page or int(query["limit"])] or None}).encode()
+            results = found[:page or int(query["limit"])] or None
+            return 200, {}, json.dumps({"count": len(found), "results": results}).encode()
 
         return "--from-psa", Http(self, answer).url, "--token-file", self.file("token", "secret")
 

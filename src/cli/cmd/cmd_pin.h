@@ -23,10 +23,6 @@ enum exit_code pin_add_stdin(struct invocation *in);
 enum exit_code pin_rm_stdin(struct invocation *in);
 enum exit_code deny_add_stdin(struct invocation *in, const json_t *defaults);
 
-/* Prints on stderr what the reader of a list has skipped or ignored. */
-struct list_reader;
-void print_list_notes(const struct list_reader *reader, struct arena *mem);
-
 /* When --timeout, counted from now, is over (mono); INT64_MAX without it. */
 int64_t wait_end(const struct invocation *in);
 

@@ -11,6 +11,7 @@
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_watch.h"
+#include "cli/list_notes.h"
 #include "cli/progress.h"
 #include "cli/table.h"
 #include "interop/list_reader.h"
@@ -336,24 +337,6 @@ static enum exit_code run(struct bulk *b)
 	if (b->broken)
 		fprintf(stderr, "pinfold: %s\n", b->broken);
 	return code;
-}
-
-void print_list_notes(const struct list_reader *reader, struct arena *mem)
-{
-	const struct list_note *notes;
-	size_t n = list_reader_notes(reader, &notes);
-
-	for (size_t i = 0; i < n; i++) {
-		const char *text = text_cleaned(notes[i].text, mem);
-
-		if (notes[i].count == 1)
-			fprintf(stderr, "note: %s (line %" PRIu64 ").\n", text,
-				notes[i].first_line);
-		else
-			fprintf(stderr,
-				"note: %s (%" PRIu64 " entries, the first on line %" PRIu64 ").\n",
-				text, notes[i].count, notes[i].first_line);
-	}
 }
 
 static void print_summary(const struct bulk *b, enum exit_code code)

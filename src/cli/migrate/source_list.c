@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "base/text_input.h"
-#include "cli/cmd/cmd_pin.h"
+#include "cli/list_notes.h"
 #include "model/duration.h"
 #include "model/time_text.h"
 
@@ -55,21 +55,24 @@ static void on_refused(void *ctx, uint64_t line, const char *why)
 	migration_refuse(s->m, arena_printf(mem, "line %" PRIu64, line), why);
 }
 
-/* An import knows only the time at which a pin expires. */
-static bool resolve_ttl(json_t *entry, struct err *err)
+/* An import knows only the time at which a pin expires, and would drop one that it cannot read. */
+static bool resolve_expiry(json_t *entry, struct err *err)
 {
-	const json_t *ttl = json_object_get(entry, "ttl");
+	const json_t *ttl = json_object_get(entry, "ttl"),
+		     *expires = json_object_get(entry, "expires");
 	char text[TIME_TEXT_MAX];
 	struct clock clock;
 	int64_t us, now_us;
 
+	if (json_is_string(expires) && !time_text_parse(json_slice(expires), &us, err))
+		return err_wrap(err, "expires");
 	if (!ttl)
 		return true;
 	if (!duration_parse(json_slice(ttl), &us, err))
 		return err_wrap(err, "ttl");
 	clock_init_system(&clock);
 	now_us = clock_wall_us(&clock);
-	if (us == 0 || us >= TIME_TEXT_END - now_us || json_object_get(entry, "expires"))
+	if (us == 0 || us >= TIME_TEXT_END - now_us || expires)
 		return err_set(
 			err, ERR_INVALID,
 			"ttl must be positive, end before the year 10000, and not be combined "
@@ -90,7 +93,7 @@ static void on_entry(void *ctx, uint64_t line, json_t *entry)
 
 	if (s->code)
 		return;
-	if (!resolve_ttl(entry, &err)) {
+	if (!resolve_expiry(entry, &err)) {
 		on_refused(s, line, err.text);
 		return;
 	}
@@ -114,7 +117,6 @@ enum exit_code source_list(struct migration *m, int fd, struct slice head, const
 	struct list_reader *reader =
 		list_reader_new(LIST_PIN_ADD, &(struct list_handler){ &s, on_entry, on_refused });
 	CLEANUP(buf_free) struct buf bytes = { 0 };
-	const struct list_note *notes;
 	struct err err;
 	bool ok;
 
@@ -128,8 +130,8 @@ enum exit_code source_list(struct migration *m, int fd, struct slice head, const
 	}
 	progress_clear(&m->progress);
 	print_list_notes(reader, m->in->mem);
-	if (ok && !s.code && m->counts.read + list_reader_notes(reader, &notes) == 0)
-		ok = err_set(&err, ERR_INVALID, "It contains no pins.");
+	if (ok && !s.code && m->counts.read == 0)
+		ok = err_set(&err, ERR_INVALID, "It contains no pins to import.");
 	if (ok || s.code)
 		return s.code;
 	err_wrap(&err, "%s", name);
