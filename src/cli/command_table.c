@@ -38,7 +38,7 @@
 	}
 #define PIN_EXPIRES                                                                       \
 	{                                                                                 \
-		"expires", "TIME", "Expiry time, such as 2027-01-31 or 2027-01-31T12:00Z, or never." \
+		"expires", "TIME", "Expiry time, such as 2027-01-31T12:00:00Z, or never." \
 	}
 #define PEER_FETCHES                                                                             \
 	{                                                                                        \

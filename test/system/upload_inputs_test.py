@@ -35,7 +35,9 @@ class Block:
     """Random raw data, or a DAG-CBOR list of links to `children`."""
 
     def __init__(self, *children):
-        self.data = bytes([0x80 + len(children)]) + b"".join(link(c.cid) for c in children) if children else os.urandom(40)
+        self.data = (
+            bytes([0x80 + len(children)]) + b"".join(link(c.cid) for c in children) if children else os.urandom(40)
+        )
         self.cid = bytes([1, 0x71 if children else 0x55, 0x12, 0x20]) + hashlib.sha256(self.data).digest()
         self.text = "b" + base64.b32encode(self.cid).decode().lower().rstrip("=")
 
@@ -61,8 +63,9 @@ class Base(servers.Story):
 
     @classmethod
     def serve(cls):
-        cls.p = servers.Pinfold(cls.dir, [cls.node.url], ipfs_cluster_listen=f"127.0.0.1:{cls.cluster_port}",
-                                **cls.options).start()
+        cls.p = servers.Pinfold(
+            cls.dir, [cls.node.url], ipfs_cluster_listen=f"127.0.0.1:{cls.cluster_port}", **cls.options
+        ).start()
         cls.addClassCleanup(cls.p.stop)
 
     def setUp(self):
@@ -86,8 +89,21 @@ class Base(servers.Story):
         return self.p.ask("POST", "/v1/add", raw=body, headers=headers, key=key or self.key, **query)
 
     def curl(self, query, *args):
-        out = subprocess.run(["curl", "-sS", "--noproxy", "*", "-H", f"Authorization: Bearer {self.key}", *args,
-                              f"{self.p.url}/v1/add?{query}"], capture_output=True, check=True, timeout=servers.PATIENCE)
+        out = subprocess.run(
+            [
+                "curl",
+                "-sS",
+                "--noproxy",
+                "*",
+                "-H",
+                f"Authorization: Bearer {self.key}",
+                *args,
+                f"{self.p.url}/v1/add?{query}",
+            ],
+            capture_output=True,
+            check=True,
+            timeout=servers.PATIENCE,
+        )
         return json.loads(out.stdout)
 
     def kubo_cid(self, *args):
@@ -101,8 +117,12 @@ class Base(servers.Story):
         connection = http.client.HTTPConnection("127.0.0.1", self.p.port, timeout=servers.PATIENCE)
         self.addCleanup(connection.close)
         connection.putrequest("POST", f"/v1/add?{query}")
-        for name, value in {**FORM, "Authorization": f"Bearer {key or self.key}", "Transfer-Encoding": "chunked",
-                            "Expect": "100-continue"}.items():
+        for name, value in {
+            **FORM,
+            "Authorization": f"Bearer {key or self.key}",
+            "Transfer-Encoding": "chunked",
+            "Expect": "100-continue",
+        }.items():
             connection.putheader(name, value)
         connection.endheaders()
         self.assertIn(b" 100 ", connection.sock.recv(100))
@@ -121,8 +141,10 @@ class Contents:
         path = self.file("nothing", b"")
         self.assertEqual(self.add("--cid-version", "1", "--wait", path)[0]["cid"], cid_of(b""))
         self.node.ipfs("pin", "rm", cid_of(b""))
-        self.assertEqual(self.add("--car", self.file("empty.car", self.node.rpc("dag/export", arg=cid_of(b"")).body))[0]["cid"],
-                         cid_of(b""))
+        self.assertEqual(
+            self.add("--car", self.file("empty.car", self.node.rpc("dag/export", arg=cid_of(b"")).body))[0]["cid"],
+            cid_of(b""),
+        )
 
     def test_every_root_of_every_car_is_pinned(self):
         a, b, c = Block(), Block(), Block()
@@ -136,10 +158,15 @@ class Contents:
             leaf, other = Block(), Block()
             root = Block(leaf)
             heads = [[root if head == "root" else head] if head else [] for head in (first, second)]
-            files = [self.file("1.car", car(heads[0], root)), self.file("2.car", car(heads[1], leaf)),
-                     self.file("3.car", car([other], other))]
-            self.assertEqual([(pin["cid"], pin["name"]) for pin in self.add("--car", *files)],
-                             [(root.text, files[first is None]), (other.text, files[2])])
+            files = [
+                self.file("1.car", car(heads[0], root)),
+                self.file("2.car", car(heads[1], leaf)),
+                self.file("3.car", car([other], other)),
+            ]
+            self.assertEqual(
+                [(pin["cid"], pin["name"]) for pin in self.add("--car", *files)],
+                [(root.text, files[first is None]), (other.text, files[2])],
+            )
 
     def test_denied_content_is_found_below_the_root(self):
         path, leaf = self.file("d/bad", os.urandom(300_000)), Block()
@@ -154,8 +181,10 @@ class Contents:
         leaves = [Block() for _ in range(5)]
         padding = [Block() for _ in range(100)] * 160  # more than a remote worker is sent at once
         root, data = Block(*leaves), os.urandom(2 << 20)
-        for query, body, first in (("raw-leaves=true&chunker=size-4096", data, cid_of(data[:4096])),
-                                   ("format=car", car([root], *leaves, *padding, root), leaves[0].text)):
+        for query, body, first in (
+            ("raw-leaves=true&chunker=size-4096", data, cid_of(data[:4096])),
+            ("format=car", car([root], *leaves, *padding, root), leaves[0].text),
+        ):
             connection = self.begin(part("f") + body, query=query)
             until(lambda block=first: self.node.has(block), "the node has the first block")
             self.node.ipfs("repo", "gc")
@@ -166,8 +195,10 @@ class Contents:
     def test_the_size_is_exact(self):
         [pin] = self.add(self.file("f", bytes(1 << 20) + os.urandom(300_000)))
         size = self.node.rpc("dag/stat", arg=pin["cid"], progress="false").json["TotalSize"]
-        until(lambda: [(pin.get("size"), "size_estimated" in pin) for pin in self.pins()] == [(size, False)],
-              "the size is known")
+        until(
+            lambda: [(pin.get("size"), "size_estimated" in pin) for pin in self.pins()] == [(size, False)],
+            "the size is known",
+        )
 
 
 class Inputs(Contents, Base):
@@ -175,10 +206,17 @@ class Inputs(Contents, Base):
 
     def test_the_reply_shows_the_stored_copy_and_kubo_reads_it_once(self):
         # The server waits 3 s for the worker's report, which a loaded machine may miss now and then.
-        pin = until(lambda: next((pin for pin in self.add(self.file("f", os.urandom(600_000)))
-                                  if pin["status"] == "pinned"), None), "a reply shows a pinned copy", patience=30)
+        pin = until(
+            lambda: next(
+                (pin for pin in self.add(self.file("f", os.urandom(600_000))) if pin["status"] == "pinned"), None
+            ),
+            "a reply shows a pinned copy",
+            patience=30,
+        )
         self.assertEqual((pin["pinned_copies"], pin["size"] > 600_000, "size_estimated" in pin), (1, True, False))
-        calls = [call["Command"] for call in self.node.rpc("diag/cmds").json if pin["cid"] in "".join(call["Args"] or [])]
+        calls = [
+            call["Command"] for call in self.node.rpc("diag/cmds").json if pin["cid"] in "".join(call["Args"] or [])
+        ]
         self.assertEqual([name for name in calls if name != "pin/ls"], ["pin/add"])
 
     def test_a_car_without_a_root(self):
@@ -202,7 +240,9 @@ class Inputs(Contents, Base):
         self.assertEqual(self.post(part("c") + car([a], a) + END, format="car").status, 202)
 
     def cluster_add(self, query, body):
-        return servers.ask(self.cluster_port, "POST", f"/add?{query}", body, {**FORM, "Authorization": f"Bearer {self.key}"})
+        return servers.ask(
+            self.cluster_port, "POST", f"/add?{query}", body, {**FORM, "Authorization": f"Bearer {self.key}"}
+        )
 
     def test_ipfs_clusters_api_takes_a_partial_car(self):
         leaf = Block()
@@ -215,8 +255,10 @@ class Inputs(Contents, Base):
     def test_file_names(self):
         body = part("a+b %41") + b"x" + END
         for query, name in ({}, "a+b A"), ({"names": "literal"}, "a+b %41"), ({"names": "escaped"}, "a b A"):
-            self.assertEqual(self.post(body, **query, **{"wrap-with-directory": "true"}).json["cid"],
-                             self.kubo_cid("-w", self.file(name, b"x")))
+            self.assertEqual(
+                self.post(body, **query, **{"wrap-with-directory": "true"}).json["cid"],
+                self.kubo_cid("-w", self.file(name, b"x")),
+            )
         self.assertEqual(self.cluster_add("", body).lines[0]["name"], "a b A")
 
     def test_a_text_field_is_not_a_file(self):
@@ -226,15 +268,28 @@ class Inputs(Contents, Base):
     def test_pipes_and_long_paths(self):
         expected = self.kubo_cid(self.file("piped", b"piped"))
         self.assertEqual(self.add("/dev/stdin", stdin="piped")[0]["cid"], expected)
-        out = subprocess.run(["bash", "-c", '"$0" add -Q <(printf piped)', servers.PROGRAM], env=self.p.env(),
-                             capture_output=True, text=True, timeout=servers.PATIENCE, check=True)
+        out = subprocess.run(
+            ["bash", "-c", '"$0" add -Q <(printf piped)', servers.PROGRAM],
+            env=self.p.env(),
+            capture_output=True,
+            text=True,
+            timeout=servers.PATIENCE,
+            check=True,
+        )
         self.assertEqual(out.stdout, expected + "\n")
         self.assertEqual(self.add(self.file("d" * 200 + "/" + "e" * 200 + "/short", b"x"))[0]["name"], "short")
 
     def test_skipped_entries_are_counted(self):
         for name in "index.html", ".well-known/a", "sub/.env", "sub/a,b.log", "sub/keep.log", "tmp/x":
             self.file(f"site/{name}", name.encode())
-        rules = ["--ignore-rules-path", self.file("rules", b"# logs\r\n*.log\r\n"), "--ignore", "!keep.log", "--ignore", "tmp"]
+        rules = [
+            "--ignore-rules-path",
+            self.file("rules", b"# logs\r\n*.log\r\n"),
+            "--ignore",
+            "!keep.log",
+            "--ignore",
+            "tmp",
+        ]
         out = self.cli("add", "-rQ", *rules, self.here / "site")
         self.assertEqual(out.stdout.strip(), self.kubo_cid("-r", *rules, self.here / "site"))
         self.assertRegex(out.stderr, r"Skipped 2 hidden entries, such as .*\.well-known.*\n.*Skipped 2 ignored")
@@ -251,8 +306,21 @@ class Inputs(Contents, Base):
             return [pin.get(name) for name in ("name", "tags", "meta", "expires", "priority", "replicas")]
 
         self.p.cli("owner", "set", self._testMethodName, "--max-pins", "1")
-        [old] = self.add(self.file("v1", b"v1"), "--name", "site", "--tag", "t", "--meta", "k=v", "--ttl", "1w",
-                         "--priority", "3", "--replicas", "1-2")
+        [old] = self.add(
+            self.file("v1", b"v1"),
+            "--name",
+            "site",
+            "--tag",
+            "t",
+            "--meta",
+            "k=v",
+            "--ttl",
+            "1w",
+            "--priority",
+            "3",
+            "--replicas",
+            "1-2",
+        )
         self.assertIn("No pin is named", self.cli("add", self.file("v2", b"v2"), "--replace", "sight", code=1).stderr)
         [new] = self.add(self.here / "v2", "--replace", "site")
         self.assertEqual(([pin["id"] for pin in self.pins()], settings(new)), ([new["id"]], settings(old)))
@@ -286,12 +354,22 @@ class Inputs(Contents, Base):
 
 
 class Crowded(Base):
-    options = {"upload_max_concurrent": "1", "upload_max_queued": "1", "upload_queue_timeout": "2s",
-               "upload_max_size": "1MiB"}
+    options = {
+        "upload_max_concurrent": "1",
+        "upload_max_queued": "1",
+        "upload_queue_timeout": "2s",
+        "upload_max_size": "1MiB",
+    }
 
     def start_cli(self, *args, **more):
-        process = subprocess.Popen([servers.PROGRAM, "add", "-Q", *args], env=self.p.env(PINFOLD_KEY=self.key),
-                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, **more)
+        process = subprocess.Popen(
+            [servers.PROGRAM, "add", "-Q", *args],
+            env=self.p.env(PINFOLD_KEY=self.key),
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+            **more,
+        )
         self.addCleanup(process.communicate)
         self.addCleanup(servers.end_process, process)
         return process
@@ -330,12 +408,35 @@ class ThroughWorker(Contents, Base):
 
 
 class Trees(Base):
-    PIECES = ["a", "B", "+", " ", "%", "%41", "%2F", "\u00e4", "\u65e5", '"', "'", "\\", ";", "=", "&", "?", "#", "\n", ".", "-"]
+    PIECES = [
+        "a",
+        "B",
+        "+",
+        " ",
+        "%",
+        "%41",
+        "%2F",
+        "\u00e4",
+        "\u65e5",
+        '"',
+        "'",
+        "\\",
+        ";",
+        "=",
+        "&",
+        "?",
+        "#",
+        "\n",
+        ".",
+        "-",
+    ]
 
     def grow(self, directory, rng, depth):
         directory.mkdir()
         for n in range(rng.randrange(0 if depth < 2 else 5, 7)):
-            path = directory / ("".join(rng.choices(self.PIECES, k=rng.randrange(1, 5))) + str(n) + rng.choice(self.PIECES))
+            path = directory / (
+                "".join(rng.choices(self.PIECES, k=rng.randrange(1, 5))) + str(n) + rng.choice(self.PIECES)
+            )
             kind = rng.choice(["file", "file", "empty", "link", "directory"])
             if kind == "link":
                 path.symlink_to(rng.choice(["nowhere", "..", "/a b+%41"]))
@@ -362,10 +463,14 @@ class Trees(Base):
                 tree, version = self.here / f"tree+{seed}", str(seed % 2)
                 self.grow(tree, random.Random(seed), 2)
                 flags = ["-r", "--hidden", "--cid-version", version, tree]
-                self.assertEqual([self.add(*flags)[0]["cid"],
-                                  self.curl(f"cid-version={version}", *self.curl_form(tree)).get("cid"),
-                                  ipfs_cluster.ctl(self.cluster_port, "add", "-Q", *flags, auth=f"x:{self.key}").strip()],
-                                 [self.kubo_cid(*flags)] * 3)
+                self.assertEqual(
+                    [
+                        self.add(*flags)[0]["cid"],
+                        self.curl(f"cid-version={version}", *self.curl_form(tree)).get("cid"),
+                        ipfs_cluster.ctl(self.cluster_port, "add", "-Q", *flags, auth=f"x:{self.key}").strip(),
+                    ],
+                    [self.kubo_cid(*flags)] * 3,
+                )
 
 
 if __name__ == "__main__":
