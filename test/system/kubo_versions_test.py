@@ -53,8 +53,18 @@ class OneNode(servers.Story):
         self.assertEqual(p.ask("GET", "/v1/usage").json["bytes"], sum(sizes.values()))
         return dict(zip(sizes, modes, strict=True))
 
+    def check_upload(self, p):
+        """The size comes from pin/add, or from dag/stat where that reports none."""
+        until(lambda: [q["up"] for q in p.peers()] == [True], "the node is up")
+        pin = json.loads(p.cli("add", "-", "--json", stdin=os.urandom(300_000).hex()).stdout)
+        size = self.stored_bytes(pin["cid"], True)
+        until(lambda: p.ask("GET", "/v1/usage").json["bytes"] == size, "the upload is charged")
+
 
 class Current(OneNode):
+    def test_an_upload_is_measured(self):
+        self.check_upload(self.serve())
+
     def test_sizes_are_measured(self):
         self.check_sizes(self.serve())
 
@@ -85,6 +95,9 @@ class Current(OneNode):
 
 class Oldest(OneNode):
     environment = {"KUBO_VERSION": "v0.26.0", "KUBO_EXACT": "1"}
+
+    def test_an_upload_is_measured(self):
+        self.check_upload(self.serve(worker_adopted_pins="take"))
 
     def test_it_is_refused_while_foreign_pins_are_to_be_kept(self):
         p = self.serve()

@@ -385,6 +385,19 @@ class Crowded(Base):
         self.end(running)
         self.assertEqual([process.stdout.read().strip() for process in processes], [self.kubo_cid(path)] * 2)
 
+    def test_a_queue_that_is_full_refuses_and_a_client_that_leaves_frees_its_place(self):
+        def is_full():
+            return "upload.max_queued" in self.post(part("f") + END).json["detail"]
+
+        running = self.begin(part("f"))
+        with ThreadPoolExecutor(2) as pool:
+            until(lambda: any(list(pool.map(lambda _: is_full(), range(2)))), "one of two uploads is refused at once")
+        leaving = http.client.HTTPConnection("127.0.0.1", self.p.port)
+        leaving.request("POST", "/v1/add", part("f") + END, {**FORM, "Authorization": f"Bearer {self.key}"})
+        leaving.close()
+        until(lambda: not is_full(), "another upload may wait")
+        self.assertEqual(self.end(running).status, 202)
+
     def test_a_stalled_upload_gives_its_slot_to_another_owner(self):
         stalled = self.begin(part("f"), self.p.owner_key("stalls"))
         until(lambda: self.post(part("f") + b"x" + END).status == 202, "the other owner gets the slot")

@@ -79,14 +79,17 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 	return true;
 }
 
-static void close_stream(void *arg)
+static void release(struct stream *s)
 {
-	struct stream *s = arg;
-
 	slots_resume(s->slots, &s->slot,
 		     now_us(s)); /* so that no other thread evicts it meanwhile */
 	upload_close(s->upload);
 	slots_release(s->slots, &s->slot);
+}
+
+static void close_stream(void *arg)
+{
+	release(arg);
 }
 
 /* ---- before the body -------------------------------------------------------------------- */
@@ -104,7 +107,7 @@ static void wake(void *token)
 static bool turn_away(struct stream *s, enum api_error error, const char *detail)
 {
 	reply_error(s->c, error, detail);
-	close_stream(s);
+	release(s);
 	return true;
 }
 
@@ -162,7 +165,7 @@ static void resume(void *arg, struct http_request *req UNUSED, struct http_respo
 		await_slot(s);
 	} else if (!upload_check(s->upload, &err) || (!reply_if_refused(s) && !begin(s, &err))) {
 		reply_fault(s->c, &err);
-		close_stream(s);
+		release(s);
 	}
 }
 
@@ -221,6 +224,6 @@ bool upload_stream(struct call *c, const struct upload_options *options, struct 
 	s->slot = (struct slot){ c->owner, wake, evict, s->upload };
 	if (admit(s, err))
 		return true;
-	close_stream(s);
+	release(s);
 	return false;
 }
