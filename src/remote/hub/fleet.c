@@ -395,6 +395,16 @@ static bool lists_peer(const struct remote *w, uint32_t peer_no)
 	return false;
 }
 
+bool fleet_lists_peer(struct fleet *f, uint64_t worker, uint32_t peer_no)
+{
+	bool listed;
+
+	pthread_mutex_lock(&f->lock);
+	listed = lists_peer(find(f, worker, false), peer_no);
+	pthread_mutex_unlock(&f->lock);
+	return listed;
+}
+
 /* A worker that has just joined the peer calls before its state says so. */
 bool fleet_may_serve(struct fleet *f, uint64_t worker, int64_t started, uint32_t peer_no)
 {

@@ -64,6 +64,9 @@ void fleet_end_wait(struct fleet *fleet, uint64_t worker, struct http_token *tok
 
 /* ---- nodes ---- */
 
+/* Whether the worker's latest state has a node that is this peer. */
+bool fleet_lists_peer(struct fleet *fleet, uint64_t worker, uint32_t peer_no);
+
 /* False if another worker holds the peer, so that this one is a standby. */
 bool fleet_may_serve(struct fleet *fleet, uint64_t worker, int64_t started, uint32_t peer_no);
 

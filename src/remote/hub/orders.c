@@ -3,7 +3,8 @@
 #include "base/wakeup.h"
 #include "remote/hub/routing.h"
 
-#define ANSWER_US (10 * US_PER_S) /* beyond the time that the worker may wait */
+#define ANSWER_US (10 * US_PER_S)   /* beyond the time that the worker may wait */
+#define CHECK_US  (100 * US_PER_MS) /* between checks that the worker has not left */
 
 struct open_order {
 	LIST_ENTRY(open_order) link;
@@ -30,6 +31,22 @@ bool hub_take_answer(struct hub *hub, const PbAnswer *answer)
 	return open != NULL;
 }
 
+/* A worker that stops sends its last answers, and then a state without nodes. */
+static void await_answer(struct hub *hub, struct open_order *open, int64_t until)
+{
+	int64_t now = clock_mono_us(hub->options.clock);
+	bool answered = false;
+
+	while (!answered && now < until &&
+	       fleet_lists_peer(hub->fleet, open->order->worker, open->order->peer)) {
+		wakeup_wait(&open->answered, now + CHECK_US < until ? now + CHECK_US : until);
+		pthread_mutex_lock(&hub->lock);
+		answered = open->has_answer;
+		pthread_mutex_unlock(&hub->lock);
+		now = clock_mono_us(hub->options.clock);
+	}
+}
+
 const PbAnswer *hub_ask(struct hub *hub, PbOrder *order, struct arena *mem)
 {
 	int64_t until = clock_mono_us(hub->options.clock) + order->wait_ms * US_PER_MS + ANSWER_US;
@@ -44,7 +61,7 @@ const PbAnswer *hub_ask(struct hub *hub, PbOrder *order, struct arena *mem)
 	LIST_INSERT_HEAD(&hub->open_orders, &open, link);
 	pthread_mutex_unlock(&hub->lock);
 	if (hub_route_order(hub, order))
-		wakeup_wait(&open.answered, until);
+		await_answer(hub, &open, until);
 	pthread_mutex_lock(&hub->lock);
 	LIST_REMOVE(&open, link);
 	pthread_mutex_unlock(&hub->lock);

@@ -10,7 +10,7 @@
 /* An order for the worker that holds the peer. */
 PbOrder hub_order_for(struct hub *hub, Pinfold__V1__Order__Kind kind, uint32_t peer_no);
 
-/* Sends an order and gives its answer in `mem`; NULL if the worker is unknown or does not answer. */
+/* Sends an order and gives its answer in `mem`; NULL if the worker has left or does not answer. */
 const PbAnswer *hub_ask(struct hub *hub, PbOrder *order, struct arena *mem);
 
 /* As worker_order_gc() and worker_order_verify(). */

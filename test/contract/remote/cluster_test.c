@@ -174,6 +174,29 @@ static void a_standby_takes_over_from_a_worker_that_stops(void **state)
 	assert_int_equal(rig_pins_on(r, 0), PINS);
 }
 
+static void *stop_first_worker(void *rig)
+{
+	rig_stop_worker(rig, 0);
+	return NULL;
+}
+
+/* The order may wait for an hour, and a CLOSE has no answer, so only the stop can end the wait. */
+static void orders_fail_when_their_worker_stops(void **state)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct rig *r = start_rig(state, (struct rig_options){ .servers = 2, .nodes = 1 });
+	pthread_t stopper;
+	PbOrder order;
+
+	rig_start_worker(r, 0, 0, 1);
+	order = hub_order_for(r->servers[1].hub, ORDER_KIND(CLOSE), rig_await_peer(r, 0));
+	order.wait_ms = US_PER_H / US_PER_MS;
+	assert_int_equal(pthread_create(&stopper, NULL, stop_first_worker, r), 0);
+	assert_null(hub_ask(r->servers[1].hub, &order, mem));
+	assert_int_equal(pthread_join(stopper, NULL), 0);
+	assert_null(hub_ask(r->servers[0].hub, &order, mem));
+}
+
 /* ---- two servers ---- */
 
 static void pins_and_confirmations_cross_between_servers(void **state)
@@ -336,6 +359,7 @@ int main(int argc, char **argv)
 		TEST(workers_join_pin_and_unpin),
 		TEST(a_worker_reconnects_to_a_restarted_server),
 		TEST(a_standby_takes_over_from_a_worker_that_stops),
+		TEST(orders_fail_when_their_worker_stops),
 		TEST(pins_and_confirmations_cross_between_servers),
 		TEST(full_outboxes_lose_no_pin),
 		TEST(orders_reach_a_worker_from_either_server),
