@@ -55,12 +55,28 @@ static const struct document_field worker_binding_fields[] = {
 };
 
 static const struct document_field audit_key_fields[] = {
+	{ "earlier", "Keys from other stores, whose records were migrated into this one." },
 	{ "key", "32 bytes in hex." },
 	{ NULL },
 };
 
 static const struct document_field audit_horizon_fields[] = {
 	{ "at", "The time before which records have been deleted." },
+	{ "signed_at", "The time of the checkpoint whose `horizon` signs it." },
+	{ "lost_before", "The time up to which a wrong clock deleted records early, or 0." },
+	{ NULL },
+};
+
+static const struct document_field holds_fields[] = {
+	{ "epoch", "The value of the setting `restored` at the last restore, or 0." },
+	{ "cleaned", "The last epoch whose restored sessions and links were deleted." },
+	{ "billing_paused", "True from a restore until `pinfold billing resume`." },
+	{ "checked", "The peers whose inventory was checked in this epoch: a bitmap in hex, "
+		     "lowest number and lowest bit first." },
+	{ "released", "The peers whose strays may be unpinned, in the same form." },
+	{ "seen_at", "The last trusted time." },
+	{ "expiry_seen_at", "The same for expiry, which an independent clock can confirm." },
+	{ "max_gap", "`clock.max_gap` in microseconds." },
 	{ NULL },
 };
 
@@ -292,6 +308,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_WHOLE_STORE,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
+	[DOCUMENT_HOLDS] = {
+		.name = "holds",
+		.purpose = "What waits after a restore, and the last time of day that was trusted.",
+		.scope = "`all`",
+		.key = "`holds`",
+		.fields = holds_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
 	[DOCUMENT_METERING] = {
 		.name = "metering",
 		.purpose = "The progress of the daily and monthly billing runs.",
@@ -472,4 +499,10 @@ const struct document_schema *document_schema_find(struct slice name)
 		if (slice_eq_str(name, schemas[i].name))
 			return &schemas[i];
 	return NULL;
+}
+
+enum document_kind document_kind_of(const struct document_schema *schema)
+{
+	assert(schema >= schemas && schema < schemas + DOCUMENT_KINDS);
+	return (enum document_kind)(schema - schemas);
 }

@@ -23,6 +23,7 @@ enum document_kind {
 	DOCUMENT_NONCE,
 	DOCUMENT_AUDIT_KEY,
 	DOCUMENT_AUDIT_HORIZON,
+	DOCUMENT_HOLDS,
 	DOCUMENT_METERING,
 	DOCUMENT_OPENING_BALANCE,
 	DOCUMENT_PRICE,
@@ -61,13 +62,14 @@ enum document_backup {
 	DOC_BACKUP_DISCARD,   /* a credential that may have been revoked, and is cheap to replace */
 };
 
-/* Every kind moves into an empty store.  This says what else a move must observe. */
+/* Every kind but the last moves into an empty store.  This says what else a move must observe. */
 enum document_migration {
-	DOC_MIGRATE_MERGE = 1, /* a different document of the same name is a conflict */
-	DOC_MIGRATE_RESEAL,    /* merge, and encrypt again unless the target has the same key */
-	DOC_MIGRATE_RENUMBER,  /* merge, under the peer's number in the target */
-	DOC_MIGRATE_LEDGER, /* with the owner's usage events, if the target has no ledger for it */
+	DOC_MIGRATE_MERGE = 1,   /* a different document of the same name is a conflict */
+	DOC_MIGRATE_RESEAL,      /* merge, and encrypt again unless the target has the same key */
+	DOC_MIGRATE_RENUMBER,    /* merge, under the peer's number in the target */
+	DOC_MIGRATE_LEDGER,      /* with the owner's usage events, and only into an empty store */
 	DOC_MIGRATE_WHOLE_STORE, /* valid only in the store as a whole; never merged */
+	DOC_MIGRATE_LOCAL,       /* describes the store that holds it; the target keeps its own */
 };
 
 /* What the removal of an owner does with the owner's documents. */
@@ -98,3 +100,6 @@ const struct document_schema *document_schema(enum document_kind kind);
 
 /* The row with this stored name, or NULL if this release does not know it. */
 const struct document_schema *document_schema_find(struct slice name);
+
+/* The kind of a row. */
+enum document_kind document_kind_of(const struct document_schema *schema);

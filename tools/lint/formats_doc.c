@@ -56,6 +56,7 @@ static void print_kind_rules(const struct document_schema *kind)
 		[DOC_MIGRATE_RENUMBER] = "renumber",
 		[DOC_MIGRATE_LEDGER] = "ledger",
 		[DOC_MIGRATE_WHOLE_STORE] = "whole store",
+		[DOC_MIGRATE_LOCAL] = "local",
 	};
 	static const char *const removals[] = {
 		[DOC_REMOVAL_UNAFFECTED] = "unaffected",
