@@ -70,6 +70,26 @@ bool binding_remove(const struct documents *docs, uint32_t peer_no, bool *found,
 	return documents_delete(docs, name_of(peer_no, &scope), found, err);
 }
 
+bool binding_any(const struct documents *docs, bool *any, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct peer_row *peers;
+	size_t n;
+
+	*any = false;
+	if (!store_peers(docs->store, mem, &peers, &n, err))
+		return false;
+	for (size_t i = 0; i < n && !*any; i++) {
+		CLEANUP(json_decref) json_t *body = NULL;
+		struct number_text scope;
+
+		if (!documents_get(docs, name_of(peers[i].peer_no, &scope), &body, err))
+			return false;
+		*any = body != NULL;
+	}
+	return true;
+}
+
 struct binding_cache *binding_cache_new(struct documents docs)
 {
 	struct binding_cache *cache = xcalloc(1, sizeof(*cache));

@@ -18,6 +18,9 @@ bool binding_remove(const struct documents *docs, uint32_t peer_no, bool *found,
 
 #define BINDING_CACHE_US (10 * US_PER_S)
 
+/* Whether any peer is bound to a remote worker. */
+bool binding_any(const struct documents *docs, bool *any, struct err *err) MUST_CHECK;
+
 struct binding_cache;
 
 struct binding_cache *binding_cache_new(struct documents docs);

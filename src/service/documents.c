@@ -194,3 +194,27 @@ bool documents_sweep(const struct documents *docs, size_t limit, struct arena *m
 	*after = n == limit ? rows[n - 1] : NULL;
 	return true;
 }
+
+bool documents_each(const struct documents *docs, document_fn *fn, void *ctx, struct err *err)
+{
+	const size_t page = 1000;
+	CLEANUP(arena_free) struct arena *mem = NULL;
+	const void *after = NULL, **rows;
+
+	for (size_t n = page; n == page;) {
+		CLEANUP(arena_free) struct arena *previous UNUSED = mem; /* holds `after` */
+
+		mem = arena_new();
+		if (!store_readable_rows(docs->store, TABLE_DOCUMENTS, after, page, mem, &rows, &n,
+					 err))
+			return false;
+		for (size_t i = 0; i < n; i++) {
+			const struct document *row = after = rows[i];
+			const struct document_schema *schema = document_schema_find(row->kind);
+
+			if (schema && !fn(docs, document_kind_of(schema), row, ctx, err))
+				return false;
+		}
+	}
+	return true;
+}

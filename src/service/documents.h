@@ -63,6 +63,13 @@ bool documents_create(const struct documents *docs, struct doc_name name, const 
 bool documents_delete(const struct documents *docs, struct doc_name name, bool *found,
 		      struct err *err) MUST_CHECK;
 
+/* Calls `fn` for every readable document of a known kind, expired or not, until it fails.  This reads
+ * the whole table. */
+typedef bool document_fn(const struct documents *docs, enum document_kind kind,
+			 const struct document *row, void *ctx, struct err *err);
+bool documents_each(const struct documents *docs, document_fn *fn, void *ctx,
+		    struct err *err) MUST_CHECK;
+
 /* Deletes the expired documents among the next `limit`, except those of an unknown kind.  *after
  * is the position, in `mem`: NULL at the start and again at the end. */
 bool documents_sweep(const struct documents *docs, size_t limit, struct arena *mem,

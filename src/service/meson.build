@@ -15,6 +15,7 @@ service = declare_dependency(
     'audit/chains.c',
     'audit/personal.c',
     'audit/record.c',
+    'audit/retention.c',
     'audit/search.c',
     'audit/verify.c',
     'billing/accounts.c',
@@ -29,6 +30,7 @@ service = declare_dependency(
     'document_cache.c',
     'documents.c',
     'forgotten.c',
+    'holds.c',
     'instance.c',
     'keys.c',
     'number_setting.c',
@@ -43,6 +45,7 @@ service = declare_dependency(
     'pins/pin_list.c',
     'pins/pin_verb.c',
     'pins/pins.c',
+    'recovery.c',
     'restored.c',
     'secrets.c',
     'webhooks/endpoints.c',
@@ -50,7 +53,8 @@ service = declare_dependency(
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
-foreach t : ['billing/pin_levels', 'forgotten', 'instance', 'keys', 'op_log', 'owners', 'peer_copies', 'peers']
+foreach t : ['billing/pin_levels', 'forgotten', 'holds', 'instance', 'keys', 'op_log', 'owners', 'peer_copies', 'peers',
+  'recovery']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

@@ -72,6 +72,38 @@ struct debt account_debt(const json_t *account)
 			      doc_int(debt, "last_day") };
 }
 
+struct new_grace {
+	int64_t today;
+	bool in_debt;
+};
+
+static enum doc_step restart_grace(void *ctx, struct doc_edit *edit)
+{
+	const enum debt_stage stage = account_debt(edit->body).stage;
+	json_t *debt = json_object_get(edit->body, "debt");
+	struct new_grace *grace = ctx;
+
+	grace->in_debt = stage != DEBT_NONE;
+	if (!grace->in_debt)
+		return DOC_KEEP;
+	doc_set_text(debt, "stage", debt_stage_name(DEBT_NOTICE));
+	doc_set_int(debt, "days", 0);
+	doc_set_int(debt, "last_day", grace->today);
+	doc_set_int(debt, "changes", doc_int(debt, "changes") + (stage != DEBT_NOTICE));
+	return DOC_PUT;
+}
+
+bool accounts_restart_grace(const struct documents *docs, struct slice owner, bool *in_debt,
+			    struct err *err)
+{
+	struct new_grace grace = { clock_wall_us(docs->clock) / US_PER_DAY };
+
+	if (!documents_edit(docs, account_name(owner), restart_grace, &grace, err))
+		return false;
+	*in_debt = grace.in_debt;
+	return true;
+}
+
 static bool decode_restricted(const json_t *account, struct arena *mem, const void **out,
 			      struct err *err UNUSED)
 {

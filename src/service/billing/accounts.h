@@ -22,3 +22,7 @@ struct debt account_debt(const json_t *account);
 /* Whether debt bars the owner from creating pins, as of at most a second ago. */
 bool accounts_restricted(struct cache *cache, const struct documents *docs, struct slice owner,
 			 bool *out, struct err *err) MUST_CHECK;
+
+/* Puts an owner who is in debt back to the first day of the notice. */
+bool accounts_restart_grace(const struct documents *docs, struct slice owner, bool *in_debt,
+			    struct err *err) MUST_CHECK;

@@ -1,0 +1,257 @@
+#include "service/recovery.h"
+
+#include "base/log.h"
+#include "service/billing/accounts.h"
+#include "service/restored.h"
+
+static struct doc_name holds_name(void)
+{
+	return (struct doc_name){ DOCUMENT_HOLDS, SLICE_LIT("all"), SLICE_LIT("holds") };
+}
+
+/* The mark is read first, because a release writes the document before it clears the mark. */
+bool recovery_read(const struct documents *docs, struct arena *mem, struct holds *out,
+		   struct err *err)
+{
+	CLEANUP(json_decref) json_t *body = NULL;
+	int64_t mark;
+
+	if (!restored_at(docs->store, &mark, err) ||
+	    !documents_get(docs, holds_name(), &body, err) || !holds_decode(body, mem, out, err))
+		return false;
+	holds_see_mark(out, mark);
+	return true;
+}
+
+bool recovery_hold(const struct documents *docs, enum held_work work, enum hold *out,
+		   struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct holds holds;
+
+	if (!recovery_read(docs, mem, &holds, err))
+		return false;
+	*out = holds_reason(&holds, work, clock_wall_us(docs->clock));
+	return true;
+}
+
+/* ---- changes ---- */
+
+struct change {
+	bool (*apply)(struct change *c); /* to `holds`; false if it changed nothing */
+	int64_t now_us, other_us, max_gap_us;
+	uint64_t epoch;
+	uint32_t peer_no;
+	bool has_strays;
+
+	struct holds holds; /* as stored afterwards */
+	bool changed;
+
+	int64_t mark;
+	struct arena *mem;
+	struct err *err;
+	bool damaged;
+};
+
+static enum doc_step edit_holds(void *ctx, struct doc_edit *edit)
+{
+	struct change *c = ctx;
+	uint64_t stored_epoch;
+
+	c->damaged = !holds_decode(edit->body, c->mem, &c->holds, c->err);
+	if (c->damaged)
+		return DOC_KEEP;
+	stored_epoch = c->holds.epoch;
+	holds_see_mark(&c->holds, c->mark);
+	c->changed = c->apply(c) || c->holds.epoch != stored_epoch;
+	holds_encode(&c->holds, edit->body);
+	return c->changed ? DOC_PUT : DOC_KEEP;
+}
+
+static bool change_in(const struct documents *docs, struct change *c, struct arena *mem,
+		      struct err *err)
+{
+	c->now_us = clock_wall_us(docs->clock);
+	c->mem = mem;
+	c->err = err;
+	return restored_at(docs->store, &c->mark, err) &&
+	       documents_edit(docs, holds_name(), edit_holds, c, err) && !c->damaged &&
+	       (!c->changed || store_sync(docs->store, store_mark(docs->store), err));
+}
+
+static bool change(const struct documents *docs, struct change c, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	return change_in(docs, &c, mem, err);
+}
+
+bool recovery_mark_restored(const struct documents *docs, uint64_t known_epoch, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	int64_t now = clock_wall_us(docs->clock), last;
+	struct holds holds;
+
+	if (!recovery_read(docs, mem, &holds, err))
+		return false;
+	last = (int64_t)(holds.epoch > known_epoch ? holds.epoch : known_epoch);
+	return restored_mark(docs->store, now > last ? now : last + 1, err);
+}
+
+static bool release_checked(struct change *c)
+{
+	bool changed = !slice_eq(c->holds.released, c->holds.checked);
+
+	c->holds.released = c->holds.checked;
+	return changed;
+}
+
+bool recovery_release_nodes(const struct documents *docs, struct err *err)
+{
+	return change(docs, (struct change){ release_checked }, err);
+}
+
+static bool note_check(struct change *c)
+{
+	return c->holds.epoch == c->epoch &&
+	       holds_see_check(&c->holds, c->peer_no, c->has_strays, c->mem);
+}
+
+bool recovery_note_check(const struct documents *docs, uint64_t epoch, uint32_t peer_no,
+			 bool has_strays, struct err *err)
+{
+	return change(docs,
+		      (struct change){ note_check, .epoch = epoch, .peer_no = peer_no,
+				       .has_strays = has_strays },
+		      err);
+}
+
+static bool pause_billing(struct change *c)
+{
+	c->holds.billing_paused = true;
+	return true;
+}
+
+bool recovery_pause_billing(const struct documents *docs, struct err *err)
+{
+	return change(docs, (struct change){ pause_billing }, err);
+}
+
+static bool restart_grace(const struct documents *docs, enum document_kind kind,
+			  const struct document *row, void *debtors, struct err *err)
+{
+	bool in_debt = false;
+
+	if (kind == DOCUMENT_BILLING_ACCOUNT &&
+	    !accounts_restart_grace(docs, row->scope, &in_debt, err))
+		return false;
+	*(uint64_t *)debtors += in_debt;
+	return true;
+}
+
+static bool unpause_billing(struct change *c)
+{
+	if (c->holds.epoch != c->epoch)
+		return false;
+	c->holds.billing_paused = false;
+	return true;
+}
+
+bool recovery_resume_billing(const struct documents *docs, uint64_t *debtors, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct holds holds;
+
+	*debtors = 0;
+	if (!recovery_read(docs, mem, &holds, err))
+		return false;
+	return !holds.billing_paused ||
+	       (documents_each(docs, restart_grace, debtors, err) &&
+		change(docs, (struct change){ unpause_billing, .epoch = holds.epoch }, err));
+}
+
+static bool trust_now(struct change *c)
+{
+	c->holds.seen_at = c->holds.expiry_seen_at = c->now_us;
+	return true;
+}
+
+bool recovery_confirm_time(const struct documents *docs, struct err *err)
+{
+	return change(docs, (struct change){ trust_now }, err);
+}
+
+static bool see_other_clock(struct change *c)
+{
+	return holds_see_other_clock(&c->holds, c->now_us, c->other_us);
+}
+
+bool recovery_compare_clock(const struct documents *docs, int64_t other_us, const char *source,
+			    struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct change c = { see_other_clock, .other_us = other_us };
+
+	if (!change_in(docs, &c, mem, err))
+		return false;
+	if (c.changed && !holds_reason(&c.holds, WORK_EXPIRY, c.now_us))
+		log_info("expiry resumes, because the clock of %s confirms the time", source);
+	return true;
+}
+
+/* ---- the periodic part ---- */
+
+/* Earlier releases kept no trusted time, but dated the version of each node's last report. */
+static bool last_report_time(struct store *store, struct arena *mem, int64_t *out, struct err *err)
+{
+	struct peer_row *peers;
+	size_t n;
+
+	if (!store_peers(store, mem, &peers, &n, err))
+		return false;
+	*out = 0;
+	for (size_t i = 0; i < n; i++)
+		if ((int64_t)peers[i].report_version > *out)
+			*out = (int64_t)peers[i].report_version;
+	return true;
+}
+
+static bool see_time(struct change *c)
+{
+	bool first = c->holds.seen_at == 0;
+
+	if (first)
+		c->holds.seen_at = c->holds.expiry_seen_at = c->other_us;
+	return holds_see_time(&c->holds, c->now_us, c->max_gap_us) || first;
+}
+
+static bool discard_credential(const struct documents *docs, enum document_kind kind,
+			       const struct document *row, void *ctx UNUSED, struct err *err)
+{
+	return document_schema(kind)->backup != DOC_BACKUP_DISCARD ||
+	       store_swap_row(docs->store, TABLE_DOCUMENTS, row, NULL, &(bool){ false }, err);
+}
+
+static bool note_cleaned(struct change *c)
+{
+	c->holds.cleaned = c->epoch;
+	return true;
+}
+
+bool recovery_step(const struct documents *docs, int64_t max_gap_us, struct arena *mem,
+		   struct holds *out, struct err *err)
+{
+	struct change c = { see_time, .max_gap_us = max_gap_us };
+
+	if ((out->seen_at == 0 && !last_report_time(docs->store, mem, &c.other_us, err)) ||
+	    !change_in(docs, &c, mem, err))
+		return false;
+	if (c.holds.cleaned != c.holds.epoch) {
+		c = (struct change){ note_cleaned, .epoch = c.holds.epoch };
+		if (!documents_each(docs, discard_credential, NULL, err) ||
+		    !change_in(docs, &c, mem, err))
+			return false;
+	}
+	*out = c.holds;
+	return true;
+}

@@ -1,0 +1,50 @@
+/*
+ * recovery.h -- reads and changes the stored state of holds.h.
+ *
+ * The state is one document and the mark of restored.h.  A restore writes only the mark, which every
+ * store format has and every release obeys.  Each function here derives the rest from it.  Changes
+ * are durable when they return.
+ */
+#pragma once
+
+#include "service/documents.h"
+#include "service/holds.h"
+
+/* The current state, in `mem`. */
+bool recovery_read(const struct documents *docs, struct arena *mem, struct holds *out,
+		   struct err *err) MUST_CHECK;
+
+/* holds_reason() of the current state and time. */
+bool recovery_hold(const struct documents *docs, enum held_work work, enum hold *out,
+		   struct err *err) MUST_CHECK;
+
+/* Turns restore mode on, with an epoch above the store's and above `known_epoch`. */
+bool recovery_mark_restored(const struct documents *docs, uint64_t known_epoch,
+			    struct err *err) MUST_CHECK;
+
+/* Releases the nodes that have been checked.  It must precede restored_clear(). */
+bool recovery_release_nodes(const struct documents *docs, struct err *err) MUST_CHECK;
+
+/* Notes the complete inventory check of a node, unless `epoch` is over. */
+bool recovery_note_check(const struct documents *docs, uint64_t epoch, uint32_t peer_no,
+			 bool has_strays, struct err *err) MUST_CHECK;
+
+/* Pauses billing as a restore does, for a ledger that came from a backup. */
+bool recovery_pause_billing(const struct documents *docs, struct err *err) MUST_CHECK;
+
+/* Gives every debtor a new grace period, and then lets billing go on.  Does nothing unless billing
+ * is paused. */
+bool recovery_resume_billing(const struct documents *docs, uint64_t *debtors,
+			     struct err *err) MUST_CHECK;
+
+/* Trusts the current time, on an operator's word. */
+bool recovery_confirm_time(const struct documents *docs, struct err *err) MUST_CHECK;
+
+/* Lets expiry go on if an independent clock agrees with ours.  `source` names it in the log. */
+bool recovery_compare_clock(const struct documents *docs, int64_t other_us, const char *source,
+			    struct err *err) MUST_CHECK;
+
+/* The periodic part: advances the trusted time, and after a restore deletes the documents that must
+ * not come back.  *out is the result of the previous step, zero at first, and is updated. */
+bool recovery_step(const struct documents *docs, int64_t max_gap_us, struct arena *mem,
+		   struct holds *out, struct err *err) MUST_CHECK;
