@@ -73,9 +73,3 @@ bool audit_flush(struct audit *audit, struct err *err) MUST_CHECK;
 
 /* Writes queued records each second and a checkpoint every ten.  *due_us is monotonic. */
 bool audit_step(struct audit *audit, int64_t *due_us, struct err *err) MUST_CHECK;
-
-/* Drops the hours that are past retention.  Idempotent. */
-bool audit_trim(struct audit *audit, struct err *err) MUST_CHECK;
-
-/* The time before which retention has removed records; 0 if it never ran. */
-bool audit_horizon(struct audit *audit, int64_t *out, struct err *err) MUST_CHECK;

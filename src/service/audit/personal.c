@@ -72,3 +72,35 @@ bool personal_key_destroy(const struct personal_keys *keys, struct slice owner, 
 	cache_forget_document(keys->cache, key_name(owner));
 	return ok;
 }
+
+static void add_earlier(json_t *joined, json_t *key)
+{
+	json_t *earlier = json_object_get(joined, "earlier"), *known;
+	size_t i;
+
+	if (json_equal(key, json_object_get(joined, "key")))
+		return;
+	json_array_foreach(earlier, i, known)
+	{
+		if (json_equal(key, known))
+			return;
+	}
+	if (!earlier)
+		json_object_set_new(joined, "earlier", earlier = json_array());
+	json_array_append(earlier, key);
+}
+
+void personal_keys_join(json_t *body, const json_t *stored)
+{
+	CLEANUP(json_decref) json_t *joined = json_deep_copy(stored);
+	json_t *key;
+	size_t i;
+
+	add_earlier(joined, json_object_get(body, "key"));
+	json_array_foreach(json_object_get(body, "earlier"), i, key)
+	{
+		add_earlier(joined, key);
+	}
+	json_object_clear(body);
+	json_object_update(body, joined);
+}

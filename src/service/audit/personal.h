@@ -23,6 +23,9 @@ bool personal_key_ensure(const struct personal_keys *keys, struct slice owner, s
 bool personal_key_find(const struct personal_keys *keys, struct slice owner, struct digest *out,
 		       bool *found, struct err *err) MUST_CHECK;
 
+/* Makes `body`, the document of a key from another store, one that also keeps `stored` in use. */
+void personal_keys_join(json_t *body, const json_t *stored);
+
 /* Destroys the owner's key.  Other servers forget it within 30 seconds. */
 bool personal_key_destroy(const struct personal_keys *keys, struct slice owner, bool *found,
 			  struct err *err) MUST_CHECK;

@@ -2,6 +2,7 @@
 
 #include "model/time_text.h"
 #include "service/audit/record.h"
+#include "service/audit/retention.h"
 
 #define PAGE_ROWS  128
 #define SCAN_ROWS  50000
@@ -67,13 +68,14 @@ static bool start_merge(struct audit *audit, const struct audit_search *s, struc
 			struct err *err)
 {
 	struct ulid after = { 0 };
+	struct audit_horizon horizon;
 	int64_t since;
 
 	if (s->cursor.len > 0 && !ulid_parse(s->cursor, &after, err))
 		return err_wrap(err, "cursor");
-	if (!audit_horizon(audit, &since, err))
+	if (!audit_horizon(audit, false, &horizon, err))
 		return false;
-	since = s->since > since ? s->since : since;
+	since = s->since > horizon.at ? s->since : horizon.at;
 	for (uint8_t i = 0; i < AUDIT_SHARDS; i++) {
 		struct shard_reader *r = &merge->shards[i];
 		int64_t at = ulid_us(&after);

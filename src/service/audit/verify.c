@@ -6,6 +6,7 @@
 #include "model/excerpt.h"
 #include "model/time_text.h"
 #include "service/audit/record.h"
+#include "service/audit/retention.h"
 
 #define PAGE_ROWS 1000
 #define BUDGET    200000 /* records per call */
@@ -234,27 +235,16 @@ static bool check_hour(struct hour_check *h, struct err *err)
 	return true;
 }
 
-/* The start of the first hour from `from` on that has a row; 0 if there is none. */
-static bool next_hour(struct hour_check *h, int64_t from, int64_t now, int64_t *out,
-		      struct err *err)
+static void check_horizon(struct hour_check *h, const struct audit_horizon *horizon, int64_t since)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-
-	*out = 0;
-	for (uint8_t shard = 0; shard <= AUDIT_CHECKPOINT_SHARD && from <= now; shard++) {
-		const struct event_query query = { .shard = shard,
-						   .from_us = from,
-						   .until_us = now };
-		const struct event_row *row;
-
-		if (!first_row(h, query, mem, &row, err))
-			return false;
-		if (row) {
-			*out = audit_hour_start(row->at);
-			now = *out - 1;
-		}
-	}
-	return true;
+	h->report.horizon = horizon->at;
+	if (!horizon->justified && since <= horizon->at)
+		problem(h, horizon->at,
+			"the retention horizon is later than audit.retention allows, and no "
+			"checkpoint signs it");
+	if (horizon->lost_before > 0 && since <= horizon->at)
+		problem(h, horizon->lost_before,
+			"records up to this time were deleted early, while a clock was ahead");
 }
 
 bool audit_verify(struct audit *audit, int64_t since, struct arena *mem, struct audit_report *out,
@@ -262,14 +252,16 @@ bool audit_verify(struct audit *audit, int64_t since, struct arena *mem, struct 
 {
 	int64_t now = clock_wall_us(audit_options_of(audit)->clock), hour;
 	struct hour_check h = { .audit = audit, .mem = mem };
+	struct audit_horizon horizon;
 
-	if (!audit_horizon(audit, &h.report.horizon, err))
+	if (!audit_horizon(audit, true, &horizon, err))
 		return false;
+	check_horizon(&h, &horizon, since);
 	hour = audit_hour_start(since > h.report.horizon ? since : h.report.horizon);
 	for (uint64_t hours = 0;; hours++, hour += US_PER_H) {
 		const struct audit_report before = h.report;
 
-		if (!next_hour(&h, hour, now, &hour, err))
+		if (!audit_next_hour(audit, hour, now, &hour, err))
 			return false;
 		if (hour == 0 || h.report.records + hours * HOUR_COST >= BUDGET)
 			break;

@@ -1,5 +1,6 @@
 /* The audit log on every back end: what is written verifies, and tampering does not. */
 #include "service/audit/record.h"
+#include "service/audit/retention.h"
 #include "service/audit/search.h"
 #include "service/audit/verify.h"
 #include "store/handle.h"
@@ -205,6 +206,65 @@ static void retention_and_a_clock_set_back_are_no_problems(void **state)
 	assert_int_equal(verify(&log).n_problems, 0);
 }
 
+static void a_clock_far_ahead_moves_the_horizon_by_one_day(void **state)
+{
+	CLEANUP(log_close) struct log log;
+	struct err err;
+
+	log_open(&log, *state);
+	log.now = START + US_PER_DAY + US_PER_MIN;
+	append(&log, "acme");
+	log.now += 700 * US_PER_DAY;
+	MUST(audit_trim(log.audit, &err));
+	assert_int_equal(verify(&log).records, 1);
+	assert_int_equal(verify(&log).horizon, START + US_PER_DAY);
+	log.now -= 700 * US_PER_DAY; /* the horizon is too late now, but it is signed */
+	assert_int_equal(verify(&log).n_problems, 0);
+}
+
+static void set_horizon(struct log *log, int64_t at)
+{
+	const struct doc_name name = { DOCUMENT_AUDIT_HORIZON, SLICE_LIT("retention"),
+				       SLICE_LIT("horizon") };
+	CLEANUP(json_decref) json_t *body = json_pack("{sI}", "at", (json_int_t)at);
+	struct err err;
+
+	MUST(documents_put(&(struct documents){ log->fx->store, &log->clock }, name, body, 0,
+			   &err));
+}
+
+static void a_horizon_that_nothing_signs_is_a_problem(void **state)
+{
+	CLEANUP(log_close) struct log log;
+	struct err err;
+
+	log_open(&log, *state);
+	set_horizon(&log, START + US_PER_H);
+	MUST(audit_trim(log.audit, &err));
+	expect_problem(&log, "no checkpoint signs it");
+}
+
+/* An earlier release left such a horizon behind. */
+static void a_horizon_in_the_future_hides_nothing(void **state)
+{
+	CLEANUP(log_close) struct log log;
+	struct err err;
+
+	log_open(&log, *state);
+	set_horizon(&log, START + 700 * US_PER_DAY);
+	for (int trimmed = 0; trimmed < 2; trimmed++) {
+		const struct audit_search search = { .owner = SLICE_LIT("acme"),
+						     .until = log.now,
+						     .limit = 100 };
+		CLEANUP(json_decref) json_t *page = NULL;
+
+		MUST(audit_search(log.audit, &search, &page, &err));
+		assert_int_equal(json_array_size(json_object_get(page, "records")), RECORDS);
+		expect_problem(&log, "deleted early");
+		MUST(audit_trim(log.audit, &err));
+	}
+}
+
 static void a_search_pages_through_one_owner_and_shows_erasure(void **state)
 {
 	struct audit_search search = { .owner = SLICE_LIT("acme"), .limit = 4 };
@@ -242,6 +302,9 @@ int main(int argc, char **argv)
 		TEST(a_removed_record_is_detected_wherever_it_was),
 		TEST(reordered_records_are_detected),
 		TEST(retention_and_a_clock_set_back_are_no_problems),
+		TEST(a_clock_far_ahead_moves_the_horizon_by_one_day),
+		TEST(a_horizon_that_nothing_signs_is_a_problem),
+		TEST(a_horizon_in_the_future_hides_nothing),
 		TEST(a_search_pages_through_one_owner_and_shows_erasure),
 	};
 
