@@ -9,6 +9,7 @@ planning = declare_dependency(
     'replan.c',
     'replan_trace.c',
     'reservations.c',
+    'restore_hold.c',
     'shortage.c',
     'throttle.c',
     'unplaced.c',

@@ -5,10 +5,11 @@
 #include "model/version.h"
 #include "planning/bury.h"
 #include "planning/replan_trace.h"
+#include "planning/restore_hold.h"
 #include "planning/waits.h"
 #include "planning/wanted.h"
 #include "service/forgotten.h"
-#include "service/restored.h"
+#include "service/recovery.h"
 
 #define FORGET_AHEAD 16 /* parts of the time after which facts go */
 
@@ -18,7 +19,7 @@ struct replanner {
 	struct arena *peers_mem;
 	struct peers peers;
 	int64_t peers_at; /* mono; 0 = never loaded */
-	bool restored;    /* and nobody looked at that yet: see restored.h */
+	struct holds holds; /* read with the peers, and in their arena */
 	bool force;
 	uint64_t forgotten; /* everybody knows that facts below this version may go */
 	struct guard guard;
@@ -36,6 +37,7 @@ struct look {
 	bool changed;    /* anything was written */
 	bool expired;    /* a request came to its end */
 	bool admitted;   /* its assignments were counted and may go: throttle.h */
+	bool restored;   /* a restore holds some of its copies back */
 	unsigned guarded, unplaced;
 	const uint32_t *guarded_peers; /* `guarded` of them */
 	uint32_t *counted;             /* peers whose copies the guard let go, in any round */
@@ -82,17 +84,17 @@ static bool read_peers(struct replanner *r, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct peers peers;
-	int64_t restored;
+	struct holds holds;
 
 	if (!peers_load(r->options.store, r->options.watch, mem, &peers, err) ||
 	    !reservations_count(r->options.reservations, &peers, err) ||
-	    !restored_at(r->options.store, &restored, err) ||
+	    !recovery_read(&(struct documents){ r->options.store, r->options.clock }, mem, &holds,
+			   err) ||
 	    (r->options.throttles && !throttles_refresh(r->options.throttles, err)))
 		return false;
 	reservations_see(r->options.reservations, &peers);
 	r->policy.guard.least = guard_share(r->guard_least, shards_owned(&r->options.shards));
-	r->restored = restored > 0;
-	r->policy.reconcile.ends_from = (uint64_t)restored;
+	r->holds = holds;
 	arena_free(r->peers_mem);
 	r->peers_mem = TAKE(mem);
 	r->peers = peers;
@@ -164,8 +166,8 @@ static bool look_at(struct replanner *r, const struct cid_view *view,
 	take_in_reports(p, view, item, mem);
 	for (size_t i = 0; i < item->n_woken; i++)
 		p->doubted |= item->woken[i].cause == WAKE_RETRY;
-	return wanted_requests(r->options.store, view, now_us, mem, &p->requests, &p->n_requests,
-			       &p->pending, err);
+	return wanted_requests(r->options.store, view, holds_expiry_time(&r->holds, now_us), mem,
+			       &p->requests, &p->n_requests, &p->pending, err);
 }
 
 /* Whoever sees a live request past its expiry ends it, judging the revision seen. */
@@ -211,13 +213,11 @@ static bool is_counted(const struct look *look, uint32_t peer_no)
 
 /* A decision that is made again follows one that was written: what the guard let go then is gone,
  * and is neither counted twice nor given back. */
-static void ask_guard(struct look *look, struct reconcile_plan *plan, int64_t now_us,
-		      struct arena *mem)
+static void ask_guard(struct look *look, struct reconcile_plan *plan, struct arena *mem)
 {
 	struct replanner *r = look->r;
 	uint32_t *counted = arena_new_array(mem, uint32_t, look->n_counted + plan->n_given_up);
 	size_t n = look->n_counted;
-	int64_t again = now_us + r->policy.guard.window_us;
 
 	look->guarded = 0;
 	if (n > 0)
@@ -227,16 +227,34 @@ static void ask_guard(struct look *look, struct reconcile_plan *plan, int64_t no
 			counted[n++] = plan->given_up[i];
 	if (n == look->n_counted || r->force)
 		return;
-	if (!r->restored &&
-	    guard_take(&r->guard, &r->policy.guard, (unsigned)(n - look->n_counted))) {
-		look->counted = counted;
-		look->n_counted = n;
+	/* One by one, so that a CID with more surplus than a pass allows still gets its turn. */
+	look->counted = counted;
+	while (look->n_counted < n && guard_take(&r->guard, &r->policy.guard, 1))
+		look->n_counted++;
+	if (look->n_counted == n)
 		return;
-	}
-	look->guarded = (unsigned)(n - look->n_counted);
-	look->guarded_peers = counted + look->n_counted;
+	plan->given_up = look->guarded_peers = counted + look->n_counted;
+	plan->n_given_up = look->guarded = (unsigned)(n - look->n_counted);
 	guard_strip(plan, mem);
-	if (plan->next_at == 0 || again < plan->next_at)
+}
+
+/* Takes out of the plan what a restore or the guard holds back, and schedules the next pass. */
+static void hold_back(struct look *look, const struct picture *p, struct reconcile_plan *plan,
+		      int64_t now_us, struct arena *mem)
+{
+	int64_t again = now_us + look->r->policy.guard.window_us;
+	uint32_t *peers;
+	size_t n = restore_hold_back(&look->r->holds, p->copies, p->n_copies, plan, mem, &peers);
+
+	ask_guard(look, plan, mem);
+	look->restored = n > 0;
+	if (n > 0) {
+		for (unsigned i = 0; i < look->guarded; i++)
+			peers[n++] = look->guarded_peers[i];
+		look->guarded_peers = peers;
+		look->guarded = (unsigned)n;
+	}
+	if (look->guarded > 0 && (plan->next_at == 0 || again < plan->next_at))
 		plan->next_at = again;
 }
 
@@ -393,8 +411,11 @@ static struct reconcile_plan plan_for(const struct replanner *r, const struct pi
 		.pending_until = p->pending,
 		.doubted = p->doubted,
 	};
+	struct reconcile_plan plan = reconcile_step(&view, policy, mem);
 
-	return reconcile_step(&view, policy, mem);
+	if (holds_reason(&r->holds, WORK_RETENTION, now_us))
+		plan.n_forget = 0;
+	return plan;
 }
 
 /* Drops what has said nothing for long.  Before that everybody has to know that it may have gone; a
@@ -436,10 +457,10 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		return false;
 	/* A worker may be ahead of the store: what is decided now lies above its report too. */
 	next = view->next > p.seen ? view->next : version_next(p.seen, now_us, r->options.instance);
-	end_expired(&p, now_us, next, mem);
+	end_expired(&p, holds_expiry_time(&r->holds, now_us), next, mem);
 	plan = plan_for(r, &p, view->cid, now_us, next, &r->policy.reconcile, mem);
 	look->unplaced = plan.missing;
-	ask_guard(look, &plan, now_us, mem);
+	hold_back(look, &p, &plan, now_us, mem);
 	if (r->options.throttles)
 		throttles_hold(r->options.throttles, store_bucket(r->options.store, view->cid),
 			       &plan, now_us, &look->admitted, mem);
@@ -457,7 +478,7 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		.n_forget = plan.n_forget,
 		.repaired = look->item->swept,
 	};
-	if (look->item->swept)
+	if (look->item->swept && !holds_reason(&r->holds, WORK_RETENTION, now_us))
 		forget(r, view, &p, &plan, now_us, mem, out);
 	wake(look, plan.next_at, now_us, mem, out);
 	if (p.n_ends + plan.n_desired + p.n_reported + plan.n_forget > 0) {
@@ -479,9 +500,9 @@ static bool tell_workers(struct replanner *r, const struct look *looks, size_t n
 	return true;
 }
 
-static void log_guarded(struct replanner *r)
+static void log_guarded(struct replanner *r, bool restored)
 {
-	if (!r->guard.told && r->restored)
+	if (!r->guard.told && restored)
 		log_warn("the store was restored from a backup, so content on the nodes that has "
 			 "no pin in the store is kept until you run `pinfold drift --release`; "
 			 "list it with `pinfold drift --held-back`");
@@ -514,7 +535,7 @@ static void tell_events(struct replanner *r, const struct look *look)
 	if (e->guarded)
 		e->guarded(e->ctx, look->item->cid, look->guarded_peers, look->guarded);
 	if (look->guarded > 0)
-		log_guarded(r);
+		log_guarded(r, look->restored);
 }
 
 static bool look_at_all(struct replanner *r, const struct replan_item *items, size_t n,
@@ -617,7 +638,7 @@ bool replan_is_idle(struct replanner *r, const struct cid_view *view, struct are
 			&r->policy.reconcile, mem);
 	bury(view, p.requests, p.n_requests, ends_are_told(&p, &plan),
 	     (uint64_t)(now_us - r->policy.reconcile.forget_us), mem, &change);
-	end_expired(&p, now_us, 0, mem);
+	end_expired(&p, holds_expiry_time(&r->holds, now_us), 0, mem);
 	*idle = p.n_ends + plan.n_desired + plan.n_publish + plan.n_forget + change.n_bury == 0 &&
 		plan.next_at == 0;
 	return true;

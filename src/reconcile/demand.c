@@ -68,7 +68,7 @@ void demands_read(struct step *s)
 		const struct request *r = v->requests[i].request;
 
 		if (!v->requests[i].wanted) {
-			s->some_ended |= explains(s, r);
+			s->some_ended |= r->end != NULL;
 			continue;
 		}
 		if (!r->create || !r->revision) /* absent: see request_fold() */

@@ -349,7 +349,7 @@ static bool an_end_explains(const struct step *s, const struct spot *spot)
 
 		const struct fact *asked = w->request->revision;
 
-		if (!w->wanted && explains(s, w->request) && asked && spot->peer &&
+		if (!w->wanted && w->request->end && asked && spot->peer &&
 		    zone_allowed(asked->zones, spot->peer->zone) &&
 		    tags_cover(spot->peer->tags, asked->peer_tags))
 			return true;
@@ -379,9 +379,8 @@ static void let_go(struct step *s, const struct spot *spot)
 	bool told = reason == REASON_DRAINED && spot->peer; /* by an operator */
 
 	write_half(s, spot, false, reason);
-	/* Whatever generation it answers: Kubo had it when its worker last told.  Or has it since,
-	 * if that was told to a store that was lost. */
-	if (!ended && !told && (spot->copy->state == COPY_PINNED || s->policy->ends_from > 0))
+	/* Whatever generation it answers: Kubo had it when its worker last told. */
+	if (!ended && !told && spot->copy->state == COPY_PINNED)
 		s->given_up[s->plan.n_given_up++] = spot->peer_no;
 }
 

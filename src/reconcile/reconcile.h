@@ -34,9 +34,6 @@ struct reconcile_policy {
 	int64_t republish_us; /* > 0; an assignment without a report for so long is sent again */
 	int64_t forget_us;    /* > 0; rows of settled copies that are not desired go after this */
 	int64_t recheck_us;   /* > 0; look again at what a peer may soon take that cannot now */
-	/* Versions: ends below it explain no unpin, nor do expiries that a revision below it told
-	 * of; 0 = all do.  What was asked for again or renewed since may have been lost. */
-	uint64_t ends_from;
 	bool rebalance; /* move copies to where a fresh placement would put them */
 };
 
@@ -78,7 +75,7 @@ struct reconcile_plan { /* all lists sorted by peer_no, all memory from the aren
 	size_t n_forget;
 	/* Peers of `desired` whose pinned copy goes for a cause that is neither an end nor an
 	 * expiry, nor an operator's word on the peer.  A copy that is still on its way is not
-	 * counted: to give it up loses nothing, unless `ends_from` says that it may have come. */
+	 * counted: to give it up loses nothing. */
 	const uint32_t *given_up;
 	size_t n_given_up;
 	/* Copies that one request wants and no peer qualifies for, the most; of one that wants

@@ -11,6 +11,7 @@
 #include "role/reconciler/shared_orders.h"
 #include "role/reconciler/walk.h"
 #include "service/op_log.h"
+#include "service/recovery.h"
 
 #define PUT_OFF_LOOK_US (10 * US_PER_MS)
 #define PART            100 /* CIDs of a step that are looked at together */
@@ -136,8 +137,17 @@ void reconciler_note_copies(struct reconciler *r, struct slice cid,
 	sweep_count_note(r->count, cid, change);
 }
 
+static struct documents documents_of(const struct reconciler *r)
+{
+	return (struct documents){ r->options.replan.store, r->options.replan.clock };
+}
+
 bool reconciler_order_sweep(struct reconciler *r, bool rebalance, bool force, struct err *err)
 {
+	const struct documents docs = documents_of(r);
+
+	if (force && !recovery_release_nodes(&docs, err))
+		return false;
 	if (is_shared(r))
 		return shared_orders_give(r->options.replan.store, rebalance, force, err);
 	return sweep_orders_give(r->orders, rebalance, force, err);
@@ -462,7 +472,15 @@ static bool look_at_items(struct reconciler *r, const struct replan_item *items,
 static bool step_keys(struct reconciler *r, struct err *err)
 {
 	struct arena *mem = r->keys_mem[r->keys_page ^ 1];
+	const struct documents docs = documents_of(r);
+	enum hold hold;
 
+	if (!recovery_hold(&docs, WORK_RETENTION, &hold, err))
+		return false;
+	if (hold) {
+		r->sweeping_keys = false;
+		return true;
+	}
 	arena_reset(mem);
 	if (!op_log_sweep(r->options.replan.store, clock_wall_us(r->options.replan.clock),
 			  r->options.batch_max, mem, &r->keys_after, err))

@@ -53,6 +53,9 @@ bool shared_orders_give(struct store *store, bool rebalance, bool force, struct 
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	bool done = false;
 
+	/* First, because another server may begin the sweep at once. */
+	if (force && !restored_clear(store, err))
+		return false;
 	for (int i = 0; i < ATTEMPTS && !done; i++) {
 		struct orders orders;
 
@@ -67,7 +70,7 @@ bool shared_orders_give(struct store *store, bool rebalance, bool force, struct 
 	}
 	if (!done)
 		return contended(err);
-	return store_sync(store, store_mark(store), err) && (!force || restored_clear(store, err));
+	return store_sync(store, store_mark(store), err);
 }
 
 bool shared_orders_poll(struct shared_orders *o, struct err *err)

@@ -4,8 +4,10 @@
 #include "base/log.h"
 #include "planning/batch.h"
 #include "planning/wanted.h"
+#include "service/recovery.h"
 
 #define SHARDS_POLL_US (5 * US_PER_S) /* how soon a gained shard is noticed */
+#define HELD_POLL_US   (2 * US_PER_S) /* how soon a confirmed time is noticed */
 
 enum phase {
 	RESTING,
@@ -23,6 +25,7 @@ struct ttl {
 	int64_t dropped_to; /* hours before this are gone */
 	uint64_t shards;    /* owned at the last step */
 	int64_t saved_to;   /* wall; the cursor that was stored last */
+	int64_t trusted_at; /* wall; the last trusted time, as of the last step */
 	/* what is being read, a page in each step */
 	enum phase phase;
 	bool whole;          /* it ends what a whole scan does */
@@ -224,11 +227,21 @@ bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err)
 {
 	struct clock *clock = t->options.replan.clock;
 	int64_t now = clock_wall_us(clock), mono = clock_mono_us(clock), next;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct holds holds;
 	bool more = false;
 
 	*due_us = mono;
-	if (!follow_shards(t, err))
+	if (!follow_shards(t, err) ||
+	    !recovery_read(&(struct documents){ t->options.replan.store, clock }, mem, &holds, err))
 		return false;
+	if (holds_reason(&holds, WORK_EXPIRY, now)) {
+		*due_us = mono + HELD_POLL_US;
+		return true;
+	}
+	if (holds.expiry_seen_at != t->trusted_at) /* the replanner must not still doubt the time */
+		replanner_forget_peers(t->replanner);
+	t->trusted_at = holds.expiry_seen_at;
 	if (t->phase == RESTING)
 		begin_to_end(t, now, mono);
 	if (t->phase == ENDING) {
@@ -244,7 +257,8 @@ bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err)
 		return true;
 	t->shown_to = t->until;
 	t->phase = RESTING;
-	if (!save_cursor(t, err) || !drop_old(t, now, err) ||
+	if (!save_cursor(t, err) ||
+	    (!holds_reason(&holds, WORK_RETENTION, now) && !drop_old(t, now, err)) ||
 	    !next_expiry(t, t->ended_to, now + t->options.scan_us, &next, err))
 		return false;
 	*due_us = mono + (next - now);

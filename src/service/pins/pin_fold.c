@@ -174,8 +174,8 @@ static void create(struct folding *f, struct pin_item *item, const struct reques
 	}
 	if (too_many_facts(f, item))
 		return;
-	if (!pin_ask_apply(&item->ask, NULL, g->owner_row, g->rf_min, g->rf_max, from_us, f->now_us,
-			   &set, &err)) {
+	if (!pin_ask_apply(&item->ask, NULL, g->owner_row, g->rf_min, g->rf_max, from_us + g->lag_us,
+			   f->now_us, &set, &err)) {
 		refuse(item, PINS_INVALID, arena_printf(g->mem, "%s", err.text));
 		return;
 	}
@@ -235,8 +235,8 @@ static void revise(struct folding *f, struct pin_item *item, const struct reques
 		done(f, item, r);
 		return;
 	}
-	if (!pin_ask_apply(&item->ask, r->revision, g->owner_row, 0, 0, item->now_us, f->now_us,
-			   &set, &err)) {
+	if (!pin_ask_apply(&item->ask, r->revision, g->owner_row, 0, 0, item->now_us + g->lag_us,
+			   f->now_us, &set, &err)) {
 		refuse(item, PINS_INVALID, arena_printf(g->mem, "%s", err.text));
 		return;
 	}

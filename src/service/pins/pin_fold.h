@@ -47,6 +47,7 @@ struct pin_group {         /* the items of one call about one CID */
 	const struct owner_row *owner_row;
 	unsigned instance;
 	int64_t expiring_us; /* as in struct pins_options */
+	int64_t lag_us;      /* likewise: clock_lag() */
 	/* By forgotten.h, read after the view; only where pin_fold_asks_forgotten(). */
 	uint64_t forgotten_below;
 	int32_t rf_min, rf_max;

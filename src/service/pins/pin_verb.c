@@ -250,6 +250,7 @@ static void begin_change(struct verb_call *v, struct change *change, struct pin_
 		.owner_row = v->owner,
 		.instance = o->instance,
 		.expiring_us = o->expiring_us,
+		.lag_us = o->clock_lag ? o->clock_lag(o->clock_lag_ctx, v->now_us) : 0,
 		.rf_min = o->rf_min,
 		.rf_max = o->rf_max,
 		.zones = v->zones,

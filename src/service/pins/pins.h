@@ -56,6 +56,10 @@ struct pins_options { /* what they point to outlives the pins, and the store's c
 	/* Whether unpaid invoices bar an owner from creating pins; NULL: never. */
 	bool (*in_debt)(void *ctx, struct slice owner, bool *out, struct err *err);
 	void *in_debt_ctx;
+	/* How far a clock in doubt is behind the last trusted time, which a time to live then
+	 * counts from; NULL: never. */
+	int64_t (*clock_lag)(void *ctx, int64_t now_us);
+	void *clock_lag_ctx;
 };
 
 struct pins;

@@ -81,6 +81,25 @@ static void each_pass_lets_some_go(void **state UNUSED)
 	assert_int_equal(copies(r), 60);
 }
 
+static void a_cid_with_more_surplus_than_a_pass_allows_loses_it_step_by_step(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = roles_new(&(struct roles_options){ .nodes = 4, .guard_least = 1 });
+	struct pin_ask ask = { .given = ASK_REPLICAS, .rf_min = 4, .rf_max = 4 };
+	struct ulid id;
+
+	roles_run(r, 10 * US_PER_S);
+	id = roles_pin(r, "ada", 1, &ask);
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(copies(r), 4);
+	ask.rf_min = ask.rf_max = 1;
+	roles_revise(r, "ada", id, &ask);
+	roles_run(r, US_PER_MIN);
+	assert_in_range(copies(r), 2, 3);
+	roles_run(r, 3 * US_PER_H);
+	assert_int_equal(copies(r), 1);
+}
+
 static void a_second_order_takes_no_force_from_the_first(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = lopsided(60, 5);
@@ -665,6 +684,7 @@ int main(void)
 		cmocka_unit_test(beyond_the_bound_copies_stay_and_are_told_of),
 		cmocka_unit_test(copies_count_although_others_write_while_they_are_given_up),
 		cmocka_unit_test(each_pass_lets_some_go),
+		cmocka_unit_test(a_cid_with_more_surplus_than_a_pass_allows_loses_it_step_by_step),
 		cmocka_unit_test(a_drain_is_not_held_back),
 		cmocka_unit_test(copies_that_are_not_there_yet_are_given_up_at_once),
 		cmocka_unit_test(a_restored_store_unpins_nothing_it_does_not_know_until_it_is_told),
