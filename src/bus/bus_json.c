@@ -114,6 +114,8 @@ void bus_json_write(const struct bus_msg *msg, struct buf *out)
 		write_confirm(&w, &msg->confirm);
 		break;
 	}
+	if (msg->sender_id.len > 0)
+		json_key_str(&w, "sender_id", msg->sender_id);
 	if (msg->trace.len > 0)
 		json_key_str(&w, "traceparent", msg->trace);
 	json_end_object(&w);
@@ -237,6 +239,8 @@ static void read_message(struct reader *r, struct bus_msg *msg)
 	if (r->failed)
 		return;
 	msg->cid = arena_copy(r->mem, cid_slice(&cid));
+	if (json_object_get(r->object, "sender_id"))
+		msg->sender_id = text(r, "sender_id", 128);
 	if (json_object_get(r->object, "traceparent"))
 		msg->trace = text(r, "traceparent", 128);
 	if (msg->topic != BUS_PIN_REQUEST)
@@ -272,15 +276,16 @@ bool bus_json_read(struct slice json, struct arena *mem, struct bus_msg *out, st
 	return !r.failed;
 }
 
-bool bus_check_report(const struct bus_msg *msg, int64_t now_us, struct err *err)
+bool bus_check_report(const struct bus_msg *msg, int64_t now_us, uint64_t stored, struct err *err)
 {
 	const struct copy *c = &msg->copy;
 
-	if (c->stamp <= c->state_gen)
+	/* They are equal in the report of a stray, which answers no command. */
+	if (c->stamp < c->state_gen)
 		return err_set(err, ERR_INVALID,
-			       "a worker's status report is stale: its version (stamp) must be "
-			       "above that of the command that it answers (gen)");
-	if ((int64_t)c->stamp > now_us + BUS_REPORT_AHEAD_US ||
+			       "a worker's status report is stale: its version (stamp) must not be "
+			       "below that of the command that it answers (gen)");
+	if (((int64_t)c->stamp > now_us + BUS_REPORT_AHEAD_US && c->stamp > stored + US_PER_S) ||
 	    c->observed_at > now_us + BUS_REPORT_AHEAD_US)
 		return err_set(
 			err, ERR_INVALID,

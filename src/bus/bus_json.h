@@ -23,6 +23,8 @@ bool bus_json_read(struct slice json, struct arena *mem, struct bus_msg *out,
 		   struct err *err) MUST_CHECK;
 
 /* Checks a report against the server's clock.  Its stamp becomes a version in the store, so one from
- * the far future would override all later reports. */
-bool bus_check_report(const struct bus_msg *msg, int64_t now_us, struct err *err) MUST_CHECK;
+ * the far future would override all later reports.  `stored` is the copy's version in the store, or
+ * 0; a clock that was ahead may have written it. */
+bool bus_check_report(const struct bus_msg *msg, int64_t now_us, uint64_t stored,
+		      struct err *err) MUST_CHECK;
 #define BUS_REPORT_AHEAD_US (2 * US_PER_DAY)

@@ -4,6 +4,7 @@ resolv = meson.get_compiler('c').find_library('resolv')
 role_needs = [planning, interop, json, kubo, resolv]
 role = declare_dependency(
   link_with: static_library('role',
+    'coordinator/claims.c',
     'coordinator/cluster.c',
     'coordinator/cluster_ops.c',
     'coordinator/peer_cache.c',

@@ -73,7 +73,7 @@ static struct message *message_new(const struct bus_msg *msg)
 	m = xmalloc(sizeof(*m) + n);
 	m->next = NULL;
 	m->msg = *msg;
-	m->msg.trace = (struct slice){ 0 };
+	m->msg.trace = m->msg.sender_id = (struct slice){ 0 };
 	at = m->bytes;
 	if (msg->origins.n > 0) {
 		memcpy(at, msg->origins.at, list);

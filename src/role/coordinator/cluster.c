@@ -4,12 +4,13 @@
 #include "base/log.h"
 #include "base/loopback.h"
 #include "model/version.h"
+#include "planning/restore_hold.h"
 #include "planning/wanted.h"
 #include "role/coordinator/cluster_ops.h"
 #include "role/coordinator/peer_cache.h"
 #include "service/adoption.h"
 #include "service/deny.h"
-#include "service/restored.h"
+#include "service/recovery.h"
 
 struct coordinator {
 	struct cluster base;
@@ -47,8 +48,27 @@ static bool local_join(struct cluster *base, struct slice peer_id, uint32_t *pee
 	return store_peer_no(cluster->store, peer_id, peer_no, err);
 }
 
+/* Takes what a report says about a restore and about the time. */
+static bool update_holds(struct coordinator *c, const struct peer_report *report, uint64_t *epoch,
+			 struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct documents docs = { c->store, c->clock };
+	struct holds holds;
+
+	if (!recovery_read(&docs, mem, &holds, err))
+		return false;
+	*epoch = holds.epoch;
+	if (report->checked_epoch == holds.epoch && !holds_node_is_checked(&holds, report->peer_no) &&
+	    !recovery_note_check(&docs, holds.epoch, report->peer_no, report->has_strays, err))
+		return false;
+	return report->other_clock == 0 ||
+	       !holds_reason(&holds, WORK_EXPIRY, clock_wall_us(c->clock)) ||
+	       recovery_compare_clock(&docs, report->other_clock, "a worker on another machine", err);
+}
+
 static bool local_report(struct cluster *base, const struct peer_report *report,
-			 unsigned *max_fetches, struct err *err)
+			 struct peer_reply *reply, struct err *err)
 {
 	struct coordinator *cluster = downcast(base);
 	CLEANUP(peer_snapshot_release) struct peer_snapshot *peers = NULL;
@@ -78,11 +98,11 @@ static bool local_report(struct cluster *base, const struct peer_report *report,
 	/* Two workers of a dead node remember different times, and a change is a sign of life. */
 	if (old && report->down_reason.len > 0 && old->last_seen > row.last_seen)
 		row.last_seen = old->last_seen;
-	*max_fetches = old ? old->max_fetches : 0;
+	*reply = (struct peer_reply){ old ? old->max_fetches : 0, .version = row.report_version };
 	written = store_peer_report(cluster->store, &row, err);
 	if (written || !row_at_fault(err))
 		peer_watch_told(cluster->watch, written);
-	return written;
+	return written && update_holds(cluster, report, &reply->epoch, err);
 }
 
 static bool local_introduce(struct cluster *base, uint32_t peer_no, struct slice zone,
@@ -387,7 +407,7 @@ struct last_look {
 	uint32_t peer_no;
 	struct peers peers;
 	struct peer_zones zones;
-	uint64_t restored;
+	struct holds holds;
 	uint64_t finished; /* migrations */
 	int64_t now_us;
 	struct arena *mem;
@@ -424,24 +444,30 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 	struct copy *others = arena_new_array(l->mem, struct copy, view->n_copies);
 	struct copy *confirmed = arena_new_array(l->mem, struct copy, view->n_copies);
 	size_t n, n_others = 0, n_confirmed = 0;
+	const struct copy *own = NULL;
 	struct wanted_request *requests;
 
 	check->verdict = UNPIN_KEEP;
 	if (adoption_is_pending(view, l->finished, l->mem))
 		return true;
-	if (!wanted_requests(l->cluster->store, view, l->now_us, l->mem, &requests, &n, NULL, err))
+	if (!wanted_requests(l->cluster->store, view, holds_expiry_time(&l->holds, l->now_us),
+			     l->mem, &requests, &n, NULL, err))
 		return false;
 	for (size_t i = 0; i < view->n_copies; i++) {
 		const struct copy *c = &view->copies[i];
 
-		if (c->peer_no == l->peer_no && (c->desired || c->gen < l->restored))
+		if (c->peer_no == l->peer_no && c->desired)
 			return true;
+		if (c->peer_no == l->peer_no)
+			own = c;
 		if (!c->desired || copy_state(c) != COPY_PINNED || !answers(&l->peers, c->peer_no))
 			continue;
 		others[n_others++] = *c;
 		if (is_confirmed(check, c))
 			confirmed[n_confirmed++] = *c;
 	}
+	if (restore_holds_copy(&l->holds, l->peer_no, own))
+		return true;
 	if (copies_suffice(l, requests, n, confirmed, n_confirmed)) {
 		check->verdict = UNPIN_REMOVE;
 	} else if (copies_suffice(l, requests, n, others, n_others)) {
@@ -465,18 +491,17 @@ static bool local_check_unpins(struct cluster *base, uint32_t peer_no, struct un
 				  .peer_no = peer_no,
 				  .now_us = clock_wall_us(cluster->clock),
 				  .mem = mem };
-	int64_t restored;
 	bool goes = false;
 
 	for (size_t i = 0; i < n; i++)
 		cids[i] = checks[i].cid;
-	if (!restored_at(cluster->store, &restored, err) ||
+	if (!recovery_read(&(struct documents){ cluster->store, cluster->clock }, mem, &look.holds,
+			   err) ||
 	    !adoption_finished(cluster->store, &look.finished, err) ||
 	    !peers_load(cluster->store, cluster->watch, mem, &look.peers, err) ||
 	    !store_views(cluster->store, cids, n, mem, views, err) ||
 	    (cluster->look && !cluster->look(cluster->look_ctx, views, n, mem, err)))
 		return false;
-	look.restored = (uint64_t)restored;
 	look.zones = zones_of(&look.peers, mem);
 	for (size_t i = 0; i < n; i++) {
 		if (!check_unpin(&look, &views[i], &checks[i], err))

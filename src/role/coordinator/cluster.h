@@ -29,7 +29,7 @@ typedef bool cluster_look(void *ctx, struct cid_view *views, size_t n, struct ar
 			  struct err *err);
 void cluster_look_elsewhere(struct cluster *cluster, cluster_look *look, void *ctx);
 
-/* The number of the peer, the same for ever. */
+/* The number of the peer, which only a restore can change. */
 bool cluster_join(struct cluster *cluster, struct slice peer_id, uint32_t *peer_no,
 		  struct err *err) MUST_CHECK;
 
@@ -39,11 +39,24 @@ struct peer_report { /* the worker's half of a peer's row */
 	struct slice url, agent, down_reason;
 	uint64_t free_bytes, used_bytes, capacity_bytes;
 	int64_t measured_at, last_seen, compared_at;
+
+	/* Not stored in the row: */
+	uint64_t checked_epoch; /* in which all the node's pins became known to the store; 0: none */
+	bool has_strays;        /* at that check */
+	struct slice newest_cid; /* of the newest request that was assigned since the last report */
+	int64_t newest_asked_at;
+	int64_t other_clock; /* the time on the worker's machine if that is another one, or 0 */
 };
-/* *max_fetches: how many the operator lets the peer fetch at once; 0: as the worker is configured.
- */
+
+struct peer_reply {
+	unsigned max_fetches; /* the operator's limit; 0: as the worker is configured */
+	uint64_t epoch;       /* of the store (holds.h) */
+	uint64_t version;     /* of the report */
+	bool outdated;        /* the number is no longer this node's, and nothing was stored */
+};
+
 bool cluster_report(struct cluster *cluster, const struct peer_report *report,
-		    unsigned *max_fetches, struct err *err) MUST_CHECK;
+		    struct peer_reply *reply, struct err *err) MUST_CHECK;
 
 /* Says where the node stands, when the operator has not said so yet. */
 bool cluster_introduce(struct cluster *cluster, uint32_t peer_no, struct slice zone,
@@ -110,8 +123,8 @@ struct unpin_check {
 };
 
 /* The pre-unpin check of `n` copies on one peer, answered from durable state (rules R9 and R11).
- * A copy is kept if it is desired again, or if its removal was ordered before a restore that the
- * operator has not reviewed, or if its migration is not finished.  Otherwise
+ * A copy is kept if it is desired again, or if a restore holds it back (planning/restore_hold.h),
+ * or if its migration is not finished.  Otherwise
  * every live request needs its minimum number of other
  * copies that are desired, pinned, on a peer that is up, and confirmed.  Witnesses are allocated
  * in `mem`. */

@@ -12,9 +12,9 @@ bool cluster_join(struct cluster *cluster, struct slice peer_id, uint32_t *peer_
 }
 
 bool cluster_report(struct cluster *cluster, const struct peer_report *report,
-		    unsigned *max_fetches, struct err *err)
+		    struct peer_reply *reply, struct err *err)
 {
-	return cluster->ops->report(cluster, report, max_fetches, err);
+	return cluster->ops->report(cluster, report, reply, err);
 }
 
 bool cluster_introduce(struct cluster *cluster, uint32_t peer_no, struct slice zone,

@@ -8,7 +8,7 @@ struct cluster_ops {
 	bool (*join)(struct cluster *cluster, struct slice peer_id, uint32_t *peer_no,
 		     struct err *err);
 	bool (*report)(struct cluster *cluster, const struct peer_report *report,
-		       unsigned *max_fetches, struct err *err);
+		       struct peer_reply *reply, struct err *err);
 	bool (*introduce)(struct cluster *cluster, uint32_t peer_no, struct slice zone,
 			  struct slice_list tags, struct err *err);
 	bool (*sync)(struct cluster *cluster, uint32_t peer_no, struct slice after, size_t limit,
