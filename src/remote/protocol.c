@@ -136,3 +136,15 @@ void message_continue_trace(const struct bus_msg *msg, struct tracer *tracer)
 		span_bind_cid(msg->cid);
 	}
 }
+
+const char *machine_id(struct arena *mem)
+{
+	FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
+	char id[40] = "";
+
+	if (file && !fgets(id, sizeof(id), file))
+		*id = '\0';
+	if (file)
+		(void)fclose(file);
+	return arena_printf(mem, "%.*s", (int)strcspn(id, "\n"), id);
+}

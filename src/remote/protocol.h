@@ -14,6 +14,7 @@
 typedef Pinfold__V1__Nothing PbNothing;
 typedef Pinfold__V1__Number PbNumber;
 typedef Pinfold__V1__Name PbName;
+typedef Pinfold__V1__PeerClaim PbPeerClaim;
 typedef Pinfold__V1__Welcome PbWelcome;
 typedef Pinfold__V1__Introduction PbIntroduction;
 typedef Pinfold__V1__NodeReport PbNodeReport;
@@ -57,6 +58,9 @@ typedef Pinfold__V1__CidCopies PbCidCopies;
 #define BATCH_BYTES     (1024 * 1024)  /* a batch ends with the item that exceeds this */
 #define REQUEST_MAX     (8 * 1024 * 1024)
 #define QUERY_LIMIT_MAX 65536
+
+/* The kernel's boot id, which processes share exactly if they share a clock; "" if it is unknown. */
+const char *machine_id(struct arena *mem);
 
 /* Lists of strings, in `mem`. */
 char **pb_texts(struct slice_list list, struct arena *mem);

@@ -1,15 +1,26 @@
 #include "remote/agent/remote_cluster.h"
 
+#include <stdio.h>
+
 #include "base/alloc.h"
 #include "bus/bus_json.h"
 #include "role/coordinator/cluster_ops.h"
 
 #define PAGE_US (30 * US_PER_S) /* a cluster may have to skip many tombstones */
 
+struct known_peer {
+	uint32_t peer_no;
+	char peer_id[128];
+	uint64_t epoch, version; /* from the last reply to a report */
+};
+
 struct remote_cluster {
 	struct cluster base;
-	struct uplink *uplink;
+	struct cluster_transport transport;
 	struct clock *clock;
+	char machine[40];
+	struct known_peer *peers; /* that were joined */
+	size_t n_peers;
 };
 
 static struct remote_cluster *downcast(struct cluster *cluster)
@@ -17,16 +28,42 @@ static struct remote_cluster *downcast(struct cluster *cluster)
 	return CONTAINER_OF(cluster, struct remote_cluster, base);
 }
 
-#define CALL_WITHIN(us, method, request, output)                                                   \
-	uplink_call(downcast(cluster)->uplink, method, &(request)->base, PB_TYPE(output), us, mem, \
-		    err)
+#define CALL_WITHIN(us, method, request, output)                                    \
+	downcast(cluster)->transport.call(downcast(cluster)->transport.ctx, method, \
+					  &(request)->base, PB_TYPE(output), us, mem, err)
 #define CALL(...) CALL_WITHIN(UPLINK_CALL_US, __VA_ARGS__)
 
-static PbPeerQuery *peer_query(uint32_t peer_no, struct slice cid, size_t limit, struct arena *mem)
+static struct known_peer *find_peer(struct cluster *cluster, uint32_t peer_no)
+{
+	struct remote_cluster *c = downcast(cluster);
+
+	for (size_t i = 0; i < c->n_peers; i++)
+		if (c->peers[i].peer_no == peer_no)
+			return &c->peers[i];
+	return NULL;
+}
+
+static PbPeerClaim *claim_of(struct cluster *cluster, uint32_t peer_no, struct arena *mem)
+{
+	struct known_peer *known = find_peer(cluster, peer_no);
+	PbPeerClaim *claim;
+
+	if (!known)
+		return NULL;
+	claim = PB_NEW(peer_claim, mem);
+	claim->peer_id = known->peer_id;
+	claim->epoch = known->epoch;
+	claim->version = known->version;
+	return claim;
+}
+
+static PbPeerQuery *peer_query(struct cluster *cluster, uint32_t peer_no, struct slice cid,
+			       size_t limit, struct arena *mem)
 {
 	PbPeerQuery *query = PB_NEW(peer_query, mem);
 
 	query->peer = peer_no;
+	query->claim = claim_of(cluster, peer_no, mem);
 	query->cid = grpc_bytes(cid);
 	query->limit = (uint32_t)limit;
 	return query;
@@ -48,9 +85,36 @@ static bool ask_number(struct cluster *cluster, const char *method, struct slice
 	return reply != NULL;
 }
 
+/* The store gave a number that we know to another node, so it went back.  The server must see the
+ * old claim once, which it examines before it refuses it. */
+static bool present_claim(struct cluster *cluster, uint32_t peer_no, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	PbUnpinChecks *nothing = PB_NEW(unpin_checks, mem);
+
+	nothing->peer = peer_no;
+	nothing->claim = claim_of(cluster, peer_no, mem);
+	return CALL("CheckUnpins", nothing, unpin_checks) || err->code == ERR_DENIED;
+}
+
 static bool join(struct cluster *cluster, struct slice peer_id, uint32_t *peer_no, struct err *err)
 {
-	return ask_number(cluster, "Join", peer_id, peer_no, err);
+	struct remote_cluster *c = downcast(cluster);
+	struct known_peer *known;
+	uint32_t number;
+
+	if (!ask_number(cluster, "Join", peer_id, &number, err))
+		return false;
+	known = find_peer(cluster, number);
+	if (known && !slice_eq_str(peer_id, known->peer_id) && !present_claim(cluster, number, err))
+		return false;
+	if (!known) {
+		c->peers = xrealloc(c->peers, (c->n_peers + 1) * sizeof(*c->peers));
+		known = &c->peers[c->n_peers++];
+	}
+	*known = (struct known_peer){ *peer_no = number };
+	snprintf(known->peer_id, sizeof(known->peer_id), "%.*s", SLICE_FMT(peer_id));
+	return true;
 }
 
 static bool introduce(struct cluster *cluster, uint32_t peer_no, struct slice zone,
@@ -60,17 +124,19 @@ static bool introduce(struct cluster *cluster, uint32_t peer_no, struct slice zo
 	PbIntroduction *request = PB_NEW(introduction, mem);
 
 	request->peer = peer_no;
+	request->claim = claim_of(cluster, peer_no, mem);
 	request->zone = grpc_text(zone, mem);
 	request->tags = pb_texts(tags, mem);
 	request->n_tags = tags.n;
 	return CALL("Introduce", request, nothing) != NULL;
 }
 
-static bool report(struct cluster *cluster, const struct peer_report *node, unsigned *max_fetches,
+static bool report(struct cluster *cluster, const struct peer_report *node, struct peer_reply *out,
 		   struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	PbNodeReport *request = PB_NEW(node_report, mem);
+	struct known_peer *known = find_peer(cluster, node->peer_no);
 	const PbNumber *reply;
 
 	request->peer = node->peer_no;
@@ -85,16 +151,29 @@ static bool report(struct cluster *cluster, const struct peer_report *node, unsi
 	request->measured_at = node->measured_at;
 	request->last_seen = node->last_seen;
 	request->compared_at = node->compared_at;
+	request->claim = claim_of(cluster, node->peer_no, mem);
+	request->checked_epoch = node->checked_epoch;
+	request->has_strays = node->has_strays;
+	request->newest_cid = grpc_bytes(node->newest_cid);
+	request->newest_asked_at = node->newest_asked_at;
+	request->time = clock_wall_us(downcast(cluster)->clock);
+	request->machine = downcast(cluster)->machine;
 	reply = CALL("Report", request, number);
-	if (reply)
-		*max_fetches = (unsigned)reply->number;
-	return reply != NULL;
+	if (!reply)
+		return false;
+	*out = (struct peer_reply){ (unsigned)reply->number, reply->epoch, reply->version,
+				    reply->outdated };
+	if (known && reply->version > 0) {
+		known->epoch = reply->epoch;
+		known->version = reply->version;
+	}
+	return true;
 }
 
 static bool neighbours(struct cluster *cluster, uint32_t peer_no, uint32_t *after,
 		       struct arena *mem, struct slice_list *out, struct err *err)
 {
-	PbPeerQuery *query = peer_query(peer_no, SLICE_LIT(""), 0, mem);
+	PbPeerQuery *query = peer_query(cluster, peer_no, SLICE_LIT(""), 0, mem);
 	const PbNeighbours *reply;
 
 	query->after_peer = *after;
@@ -120,8 +199,8 @@ static bool read_assignment(ProtobufCBinaryData json, uint32_t peer_no, struct a
 static bool sync_page(struct cluster *cluster, uint32_t peer_no, struct slice after, size_t limit,
 		      struct arena *mem, struct bus_msg **out, size_t *n, struct err *err)
 {
-	const PbAssignments *reply =
-		CALL_WITHIN(PAGE_US, "Sync", peer_query(peer_no, after, limit, mem), assignments);
+	const PbAssignments *reply = CALL_WITHIN(
+		PAGE_US, "Sync", peer_query(cluster, peer_no, after, limit, mem), assignments);
 
 	if (!reply)
 		return false;
@@ -137,7 +216,7 @@ static bool assignment(struct cluster *cluster, struct slice cid, uint32_t peer_
 		       struct arena *mem, struct bus_msg *out, bool *found, struct err *err)
 {
 	const PbAssignments *reply =
-		CALL("GetAssignment", peer_query(peer_no, cid, 0, mem), assignments);
+		CALL("GetAssignment", peer_query(cluster, peer_no, cid, 0, mem), assignments);
 
 	*found = reply && reply->n_messages > 0;
 	return reply && (!*found || read_assignment(reply->messages[0], peer_no, mem, out, err));
@@ -147,7 +226,7 @@ static bool holdings(struct cluster *cluster, uint32_t peer_no, uint16_t pb, uin
 		     struct slice after, size_t limit, struct arena *mem, struct peer_pin **out,
 		     size_t *n, struct err *err)
 {
-	PbPeerQuery *query = peer_query(peer_no, after, limit, mem);
+	PbPeerQuery *query = peer_query(cluster, peer_no, after, limit, mem);
 	const PbHoldings *reply;
 
 	query->bucket = pb;
@@ -181,6 +260,7 @@ static bool check_unpins(struct cluster *cluster, uint32_t peer_no, struct unpin
 	const PbUnpinChecks *reply;
 
 	request->peer = peer_no;
+	request->claim = claim_of(cluster, peer_no, mem);
 	request->checks = arena_new_array(mem, PbUnpinCheck *, n);
 	request->n_checks = n;
 	for (size_t i = 0; i < n; i++) {
@@ -261,10 +341,12 @@ static bool owns_pin(struct cluster *cluster, struct slice cid, struct slice pee
 
 static void free_cluster(struct cluster *cluster)
 {
+	xfree(downcast(cluster)->peers);
 	xfree(downcast(cluster));
 }
 
-struct cluster *remote_cluster_new(struct uplink *uplink, struct clock *clock)
+struct cluster *remote_cluster_over(struct cluster_transport transport, struct clock *clock,
+				    const char *machine)
 {
 	static const struct cluster_ops ops = {
 		.free = free_cluster,
@@ -283,6 +365,22 @@ struct cluster *remote_cluster_new(struct uplink *uplink, struct clock *clock)
 	};
 	struct remote_cluster *c = xmalloc(sizeof(*c));
 
-	*c = (struct remote_cluster){ { &ops }, uplink, clock };
+	*c = (struct remote_cluster){ { &ops }, transport, clock };
+	snprintf(c->machine, sizeof(c->machine), "%s", machine);
 	return &c->base;
+}
+
+static void *call_uplink(void *uplink, const char *method, const ProtobufCMessage *request,
+			 const ProtobufCMessageDescriptor *output, int64_t timeout_us,
+			 struct arena *mem, struct err *err)
+{
+	return uplink_call(uplink, method, request, output, timeout_us, mem, err);
+}
+
+struct cluster *remote_cluster_new(struct uplink *uplink, struct clock *clock)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	return remote_cluster_over((struct cluster_transport){ uplink, call_uplink }, clock,
+				   machine_id(mem));
 }

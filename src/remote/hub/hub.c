@@ -4,6 +4,7 @@
 #include "bus/bus_json.h"
 #include "bus/local/bus_local.h"
 #include "remote/hub/routing.h"
+#include "role/coordinator/claims.h"
 
 /* ---- routing ---- */
 
@@ -126,7 +127,8 @@ static bool from_nats(void *ctx, const struct bus_msg *msg, struct err *err)
 	struct hub *hub = ctx;
 
 	if (msg->topic == BUS_PIN_STATUS &&
-	    !bus_check_report(msg, clock_wall_us(hub->options.clock), err))
+	    !claim_check_message(&(struct documents){ hub->options.store, hub->options.clock }, msg,
+				 err))
 		return false;
 	hub_route(hub, msg);
 	return true;

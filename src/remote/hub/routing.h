@@ -6,6 +6,7 @@
 
 #include "bus/nats/link.h"
 #include "remote/hub/hub.h"
+#include "remote/hub/worker_calls.h"
 #include "service/bindings.h"
 
 #define SECRET_LEN 64 /* hex digits */
@@ -16,9 +17,11 @@ struct hub {
 	struct mesh *mesh;      /* NULL: not in a cluster */
 	struct nats_link *nats; /* NULL: none */
 	struct binding_cache *bindings;
-	char secret[SECRET_LEN + 1];        /* by which servers know each other */
-	uint8_t shard_key[SIPHASH_KEY_LEN]; /* a closing store still publishes */
-	_Atomic uint64_t present;           /* members */
+	char secret[SECRET_LEN + 1];                    /* by which servers know each other */
+	uint8_t shard_key[SIPHASH_KEY_LEN];             /* a closing store still publishes */
+	char machine[40];                               /* machine_id() */
+	struct grpc_method methods[WORKER_METHODS + 3]; /* of the service Workers */
+	_Atomic uint64_t present;                       /* members */
 	atomic_uint self;
 	pthread_mutex_t lock; /* of `open_orders` */
 	LIST_HEAD(, open_order) open_orders;
@@ -51,16 +54,8 @@ struct worker_caller { /* grpc_call.caller of the service Workers */
 	int64_t started;
 };
 
-/* ERR_DENIED unless the peer is bound to the caller, and ERR_EXHAUSTED if it is a standby. */
-bool worker_check_peer(struct grpc_call *call, uint32_t peer_no, struct err *err) MUST_CHECK;
-
-/* Replies with a message that has no fields, or one number. */
+/* Replies with a message that has no fields. */
 bool reply_nothing(struct grpc_call *call);
-bool reply_number(struct grpc_call *call, uint64_t number);
-
-grpc_handler call_join, call_introduce, call_report, call_sync, call_assignment, call_holdings,
-	call_neighbours, call_owner_limit, call_denied, call_deny_changes, call_owns_pin,
-	call_check_unpins;
 
 /* The gRPC services Workers and Members. */
 struct grpc_service hub_worker_service(struct hub *hub);

@@ -1,15 +1,29 @@
-/* The calls of role/coordinator/cluster.h for remote workers.  Their arguments are not trusted. */
+#include "remote/hub/worker_calls.h"
+
+#include <assert.h>
+
 #include "bus/bus_json.h"
 #include "model/peer_id.h"
 #include "net/url.h"
-#include "remote/hub/routing.h"
+#include "role/coordinator/claims.h"
+#include "service/recovery.h"
 
 #define TEXT_MAX  1024 /* bytes */
 #define BYTES_MAX (UINT64_C(1) << 60)
+#define TIME_MAX  (INT64_C(1) << 53)
 
-static struct cluster *cluster_of(const struct grpc_call *call)
+static bool reply_with(struct worker_call *call, const ProtobufCMessage *reply)
 {
-	return ((const struct hub *)call->ctx)->options.cluster;
+	call->reply = reply;
+	return true;
+}
+
+static bool reply_number(struct worker_call *call, uint64_t number)
+{
+	PbNumber *reply = PB_NEW(number, call->mem);
+
+	reply->number = number;
+	return reply_with(call, &reply->base);
 }
 
 static bool check_texts(char *const *texts, size_t n, size_t max_n, size_t max_len,
@@ -33,40 +47,67 @@ static bool check_cid(ProtobufCBinaryData bytes, struct err *err)
 
 /* ---- nodes ---- */
 
-bool call_join(struct grpc_call *call, struct err *err)
+static bool is_current(struct worker_call *call, uint32_t peer_no, const PbPeerClaim *claim,
+		       bool *current, struct err *err)
+{
+	*current = true;
+	return !claim ||
+	       claim_is_current(call->docs.store, peer_no, slice_str(claim->peer_id), current, err);
+}
+
+static bool check_peer(struct worker_call *call, uint32_t peer_no, const PbPeerClaim *claim,
+		       enum peer_use use, struct err *err)
+{
+	bool current;
+
+	if (!is_current(call, peer_no, claim, &current, err))
+		return false;
+	if (!current)
+		return claim_refuse(peer_no, err);
+	return call->authorize(call->ctx, peer_no,
+			       !claim && use == PEER_USE_SERVE ? PEER_USE_UNCLAIMED : use, err);
+}
+
+/* It precedes check_peer(), because a restored store may have lost the peer or its binding. */
+static bool detect_restore(struct worker_call *call, const PbPeerClaim *in, struct peer_claim claim,
+			   struct err *err)
+{
+	struct peer_id peer;
+
+	if (!in)
+		return true;
+	if (in->epoch > (uint64_t)TIME_MAX)
+		return err_set(err, ERR_INVALID,
+			       "the worker names an epoch that no store can have");
+	claim.peer_id = slice_str(in->peer_id);
+	claim.epoch = in->epoch;
+	claim.version = in->version;
+	return peer_id_parse(claim.peer_id, &peer, err) &&
+	       claim_detect_restore(&call->docs, &claim, err);
+}
+
+static bool call_join(struct worker_call *call, struct err *err)
 {
 	const struct slice text = slice_str(((const PbName *)call->request)->name);
-	const struct worker_caller *caller = call->caller;
-	struct hub *hub = call->ctx;
 	struct peer_id peer;
 	uint32_t peer_no;
 
-	if (!peer_id_parse(text, &peer, err) ||
-	    !cluster_join(cluster_of(call), text, &peer_no, err))
-		return false;
-	if (hub_is_local_peer(hub, peer_no))
-		return err_set(
-			err, ERR_DENIED,
-			"the server itself manages peer %u; remove that node from its --kubo "
-			"list first",
-			peer_no);
-	return binding_claim(&(struct documents){ hub->options.store, hub->options.clock }, peer_no,
-			     caller->credential, err) &&
+	return peer_id_parse(text, &peer, err) &&
+	       cluster_join(call->cluster, text, &peer_no, err) &&
+	       call->authorize(call->ctx, peer_no, PEER_USE_JOIN, err) &&
 	       reply_number(call, peer_no);
 }
 
-bool call_introduce(struct grpc_call *call, struct err *err)
+static bool call_introduce(struct worker_call *call, struct err *err)
 {
 	const PbIntroduction *in = call->request;
 
-	/* A standby joins too. */
-	return binding_check(((struct hub *)call->ctx)->bindings, in->peer,
-			     ((const struct worker_caller *)call->caller)->credential, err) &&
+	return check_peer(call, in->peer, in->claim, PEER_USE_INTRODUCE, err) &&
 	       check_texts(&in->zone, 1, 1, PIN_TAG_MAX, "zone", err) &&
 	       check_texts(in->tags, in->n_tags, PIN_TAGS_MAX, PIN_TAG_MAX, "tags", err) &&
-	       cluster_introduce(cluster_of(call), in->peer, slice_str(in->zone),
+	       cluster_introduce(call->cluster, in->peer, slice_str(in->zone),
 				 pb_slices(in->tags, in->n_tags, call->mem), err) &&
-	       reply_nothing(call);
+	       reply_with(call, PB_NEW(nothing, call->mem));
 }
 
 static bool check_report(const PbNodeReport *in, int64_t now_us, struct err *err)
@@ -92,10 +133,12 @@ static uint64_t bounded(uint64_t bytes)
 	return bytes < BYTES_MAX ? bytes : BYTES_MAX;
 }
 
-bool call_report(struct grpc_call *call, struct err *err)
+static struct peer_report report_of(struct worker_call *call, const PbNodeReport *in)
 {
-	const PbNodeReport *in = call->request;
-	const struct peer_report report = {
+	const bool elsewhere =
+		*in->machine && *call->machine && strcmp(in->machine, call->machine) != 0;
+
+	return (struct peer_report){
 		.peer_no = in->peer,
 		.addresses = pb_slices(in->addresses, in->n_addresses, call->mem),
 		.url = slice_str(in->url),
@@ -107,34 +150,93 @@ bool call_report(struct grpc_call *call, struct err *err)
 		.measured_at = in->measured_at,
 		.last_seen = in->last_seen,
 		.compared_at = in->compared_at,
+		.checked_epoch = in->checked_epoch,
+		.has_strays = in->has_strays,
+		.other_clock = elsewhere ? in->time : 0,
 	};
-	unsigned max_fetches;
-
-	return worker_check_peer(call, in->peer, err) &&
-	       check_report(in, clock_wall_us(((struct hub *)call->ctx)->options.clock), err) &&
-	       cluster_report(cluster_of(call), &report, &max_fetches, err) &&
-	       reply_number(call, max_fetches);
 }
 
-bool call_neighbours(struct grpc_call *call, struct err *err)
+/* Sets *outdated if the worker must join again before it may report. */
+static bool check_claim(struct worker_call *call, const PbNodeReport *in, bool *outdated,
+			struct err *err)
+{
+	const struct peer_claim seen = { in->peer, .cid = grpc_slice(in->newest_cid),
+					 .asked_at = in->newest_asked_at };
+	struct holds holds;
+	bool current;
+
+	if ((seen.cid.len > 0 && !check_cid(in->newest_cid, err)) ||
+	    !detect_restore(call, in->claim, seen, err) ||
+	    !is_current(call, in->peer, in->claim, &current, err))
+		return false;
+	*outdated = !current;
+	if (!current || check_peer(call, in->peer, in->claim, PEER_USE_SERVE, err))
+		return true;
+	if (err->code != ERR_DENIED || !in->claim ||
+	    !recovery_read(&call->docs, call->mem, &holds, &(struct err){ 0 }))
+		return false;
+	*outdated = holds.epoch != in->claim->epoch; /* the binding is newer than the backup */
+	return *outdated;
+}
+
+/* A worker of an earlier release knows no epoch, so any check after the restore counts. */
+static bool infer_check(struct worker_call *call, struct peer_report *report, struct err *err)
+{
+	struct holds holds;
+
+	if (!recovery_read(&call->docs, call->mem, &holds, err))
+		return false;
+	report->checked_epoch = report->compared_at > (int64_t)holds.epoch ? holds.epoch : 0;
+	report->has_strays = true;
+	return true;
+}
+
+static bool call_report(struct worker_call *call, struct err *err)
+{
+	const PbNodeReport *in = call->request;
+	struct peer_report report = report_of(call, in);
+	PbNumber *out = PB_NEW(number, call->mem);
+	struct store *store = call->docs.store;
+	struct peer_reply reply;
+	bool outdated;
+
+	if (!check_claim(call, in, &outdated, err))
+		return false;
+	out->outdated = outdated;
+	if (outdated)
+		return reply_with(call, &out->base);
+	if (!check_report(in, clock_wall_us(call->docs.clock), err) ||
+	    (!in->claim && !infer_check(call, &report, err)) ||
+	    !cluster_report(call->cluster, &report, &reply, err))
+		return false;
+	out->number = reply.max_fetches;
+	if (!in->claim)
+		return reply_with(call, &out->base);
+	/* Only a durable version can prove later that the store went back. */
+	out->epoch = reply.epoch;
+	out->version = reply.version;
+	return store_sync(store, store_mark(store), err) && reply_with(call, &out->base);
+}
+
+static bool call_neighbours(struct worker_call *call, struct err *err)
 {
 	PbNeighbours *out = PB_NEW(neighbours, call->mem);
 	const PbPeerQuery *in = call->request;
 	struct slice_list addresses;
 
 	out->after_peer = in->after_peer;
-	if (!worker_check_peer(call, in->peer, err) ||
-	    !cluster_neighbours(cluster_of(call), in->peer, &out->after_peer, call->mem, &addresses,
+	if (!check_peer(call, in->peer, in->claim, PEER_USE_SERVE, err) ||
+	    !cluster_neighbours(call->cluster, in->peer, &out->after_peer, call->mem, &addresses,
 				err))
 		return false;
 	out->addresses = pb_texts(addresses, call->mem);
 	out->n_addresses = addresses.n;
-	return grpc_reply(call, &out->base);
+	return reply_with(call, &out->base);
 }
 
 /* ---- assignments ---- */
 
-static bool check_page(struct grpc_call *call, const PbPeerQuery *in, struct err *err)
+static bool check_page(struct worker_call *call, const PbPeerQuery *in, struct err *err)
 {
 	if (in->limit == 0 || in->limit > QUERY_LIMIT_MAX)
 		return err_set(err, ERR_INVALID, "limit must be 1 to %d", QUERY_LIMIT_MAX);
@@ -143,11 +245,11 @@ static bool check_page(struct grpc_call *call, const PbPeerQuery *in, struct err
 			       "a worker asked for a page of its node's pins with invalid bounds; "
 			       "they must be in order and below %d",
 			       PEER_PIN_BUCKETS);
-	return worker_check_peer(call, in->peer, err) &&
+	return check_peer(call, in->peer, in->claim, PEER_USE_SERVE, err) &&
 	       (in->cid.len == 0 || check_cid(in->cid, err));
 }
 
-static bool reply_assignments(struct grpc_call *call, struct bus_msg *msgs, size_t n)
+static bool reply_assignments(struct worker_call *call, struct bus_msg *msgs, size_t n)
 {
 	PbAssignments *out = PB_NEW(assignments, call->mem);
 	struct buf json = { 0 };
@@ -162,41 +264,42 @@ static bool reply_assignments(struct grpc_call *call, struct bus_msg *msgs, size
 		out->messages[i] = grpc_bytes(arena_copy(call->mem, buf_slice(&json)));
 	}
 	buf_free(&json);
-	return grpc_reply(call, &out->base);
+	return reply_with(call, &out->base);
 }
 
-bool call_sync(struct grpc_call *call, struct err *err)
+static bool call_sync(struct worker_call *call, struct err *err)
 {
 	const PbPeerQuery *in = call->request;
 	struct bus_msg *msgs;
 	size_t n;
 
 	return check_page(call, in, err) &&
-	       cluster_sync(cluster_of(call), in->peer, grpc_slice(in->cid), in->limit, call->mem,
+	       cluster_sync(call->cluster, in->peer, grpc_slice(in->cid), in->limit, call->mem,
 			    &msgs, &n, err) &&
 	       reply_assignments(call, msgs, n);
 }
 
-bool call_assignment(struct grpc_call *call, struct err *err)
+static bool call_assignment(struct worker_call *call, struct err *err)
 {
 	const PbPeerQuery *in = call->request;
 	struct bus_msg msg;
 	bool found;
 
-	return worker_check_peer(call, in->peer, err) && check_cid(in->cid, err) &&
-	       cluster_assignment(cluster_of(call), grpc_slice(in->cid), in->peer, call->mem, &msg,
+	return check_peer(call, in->peer, in->claim, PEER_USE_SERVE, err) &&
+	       check_cid(in->cid, err) &&
+	       cluster_assignment(call->cluster, grpc_slice(in->cid), in->peer, call->mem, &msg,
 				  &found, err) &&
 	       reply_assignments(call, &msg, found);
 }
 
-bool call_holdings(struct grpc_call *call, struct err *err)
+static bool call_holdings(struct worker_call *call, struct err *err)
 {
 	PbHoldings *out = PB_NEW(holdings, call->mem);
 	const PbPeerQuery *in = call->request;
 	struct peer_pin *rows;
 
 	if (!check_page(call, in, err) ||
-	    !cluster_holdings(cluster_of(call), in->peer, (uint16_t)in->bucket,
+	    !cluster_holdings(call->cluster, in->peer, (uint16_t)in->bucket,
 			      (uint16_t)in->last_bucket, grpc_slice(in->cid), in->limit, call->mem,
 			      &rows, &out->n_holdings, err))
 		return false;
@@ -211,15 +314,16 @@ bool call_holdings(struct grpc_call *call, struct err *err)
 		h->desired = rows[i].desired;
 		h->size = rows[i].size;
 	}
-	return grpc_reply(call, &out->base);
+	return reply_with(call, &out->base);
 }
 
-bool call_check_unpins(struct grpc_call *call, struct err *err)
+static bool call_check_unpins(struct worker_call *call, struct err *err)
 {
 	const PbUnpinChecks *in = call->request;
 	struct unpin_check *checks = arena_new_array(call->mem, struct unpin_check, in->n_checks);
 
-	if (!worker_check_peer(call, in->peer, err))
+	if (!detect_restore(call, in->claim, (struct peer_claim){ in->peer }, err) ||
+	    !check_peer(call, in->peer, in->claim, PEER_USE_SERVE, err))
 		return false;
 	for (size_t i = 0; i < in->n_checks; i++) {
 		if (!check_cid(in->checks[i]->cid, err))
@@ -229,58 +333,82 @@ bool call_check_unpins(struct grpc_call *call, struct err *err)
 					      .confirmed = pb_witnesses(in->checks[i], call->mem),
 					      .n_confirmed = in->checks[i]->n_witnesses };
 	}
-	if (!cluster_check_unpins(cluster_of(call), in->peer, checks, in->n_checks, call->mem, err))
+	if (!cluster_check_unpins(call->cluster, in->peer, checks, in->n_checks, call->mem, err))
 		return false;
 	for (size_t i = 0; i < in->n_checks; i++) {
 		in->checks[i]->verdict = checks[i].verdict;
 		pb_set_witnesses(in->checks[i], checks[i].witnesses, checks[i].n_witnesses,
 				 call->mem);
 	}
-	return grpc_reply(call, &in->base);
+	return reply_with(call, &in->base);
 }
 
 /* ---- what is not about one peer ---- */
 
-bool call_owner_limit(struct grpc_call *call, struct err *err)
+static bool call_owner_limit(struct worker_call *call, struct err *err)
 {
 	const struct slice owner = slice_str(((const PbName *)call->request)->name);
 	unsigned limit;
 
 	if (!owner_valid(owner))
 		return err_set(err, ERR_INVALID, "the worker sent an invalid owner name");
-	return cluster_owner_bound(cluster_of(call), owner, &limit, err) &&
-	       reply_number(call, limit);
+	return cluster_owner_bound(call->cluster, owner, &limit, err) && reply_number(call, limit);
 }
 
-bool call_denied(struct grpc_call *call, struct err *err)
+static bool call_denied(struct worker_call *call, struct err *err)
 {
 	PbDenial *out = PB_NEW(denial, call->mem);
 	const struct deny *entry;
 	struct cid cid;
 
 	if (!cid_decode(grpc_slice(((const PbPinQuery *)call->request)->cid), &cid, err) ||
-	    !cluster_denied(cluster_of(call), &cid, call->mem, &entry, err))
+	    !cluster_denied(call->cluster, &cid, call->mem, &entry, err))
 		return false;
 	out->denied = entry != NULL;
 	if (entry)
 		out->reason = grpc_text(entry->reason, call->mem);
-	return grpc_reply(call, &out->base);
+	return reply_with(call, &out->base);
 }
 
-bool call_deny_changes(struct grpc_call *call, struct err *err)
+static bool call_deny_changes(struct worker_call *call, struct err *err)
 {
 	uint64_t n;
 
-	return cluster_deny_changes(cluster_of(call), &n, err) && reply_number(call, n);
+	return cluster_deny_changes(call->cluster, &n, err) && reply_number(call, n);
 }
 
-bool call_owns_pin(struct grpc_call *call, struct err *err)
+static bool call_owns_pin(struct worker_call *call, struct err *err)
 {
 	const PbPinQuery *in = call->request;
 	bool owned;
 
 	return check_cid(in->cid, err) &&
-	       cluster_owns_pin(cluster_of(call), grpc_slice(in->cid), grpc_slice(in->peer_id),
+	       cluster_owns_pin(call->cluster, grpc_slice(in->cid), grpc_slice(in->peer_id),
 				slice_str(in->name), &owned, err) &&
 	       reply_number(call, owned);
+}
+
+const struct worker_method worker_methods[WORKER_METHODS] = {
+	{ "Join", PB_TYPE(name), call_join },
+	{ "Introduce", PB_TYPE(introduction), call_introduce },
+	{ "Report", PB_TYPE(node_report), call_report },
+	{ "Sync", PB_TYPE(peer_query), call_sync },
+	{ "GetAssignment", PB_TYPE(peer_query), call_assignment },
+	{ "ListHoldings", PB_TYPE(peer_query), call_holdings },
+	{ "ListNeighbours", PB_TYPE(peer_query), call_neighbours },
+	{ "GetOwnerLimit", PB_TYPE(name), call_owner_limit },
+	{ "CheckDenied", PB_TYPE(pin_query), call_denied },
+	{ "GetDenyChanges", PB_TYPE(nothing), call_deny_changes },
+	{ "OwnsPin", PB_TYPE(pin_query), call_owns_pin },
+	{ "CheckUnpins", PB_TYPE(unpin_checks), call_check_unpins },
+};
+
+const struct worker_method *worker_method(const char *name)
+{
+	size_t i = 0;
+
+	while (i < WORKER_METHODS && strcmp(worker_methods[i].name, name) != 0)
+		i++;
+	assert(i < WORKER_METHODS);
+	return &worker_methods[i];
 }

@@ -1,23 +1,19 @@
 /* The gRPC service Workers: authentication, and the exchange of items.  worker_calls.c has the rest. */
 #include <openssl/sha.h>
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "base/log.h"
 #include "bus/bus_json.h"
 #include "remote/hub/routing.h"
+#include "role/coordinator/claims.h"
+#include "service/recovery.h"
 
 #define NODES_MAX 10000 /* of one worker */
 
 bool reply_nothing(struct grpc_call *call)
 {
 	return grpc_reply(call, PB_NEW(nothing, call->mem));
-}
-
-bool reply_number(struct grpc_call *call, uint64_t number)
-{
-	PbNumber *reply = PB_NEW(number, call->mem);
-
-	reply->number = number;
-	return grpc_reply(call, &reply->base);
 }
 
 /* ---- who calls ---- */
@@ -91,25 +87,87 @@ static bool check_binding(struct grpc_call *call, uint32_t peer_no, struct err *
 	return binding_check(((struct hub *)call->ctx)->bindings, peer_no, caller->credential, err);
 }
 
-bool worker_check_peer(struct grpc_call *call, uint32_t peer_no, struct err *err)
+static struct documents documents_of(const struct grpc_call *call)
+{
+	const struct hub_options *o = &((const struct hub *)call->ctx)->options;
+
+	return (struct documents){ o->store, o->clock };
+}
+
+static bool was_restored(struct grpc_call *call, bool *restored, struct err *err)
+{
+	const struct documents docs = documents_of(call);
+	struct holds holds;
+
+	if (!recovery_read(&docs, call->mem, &holds, err))
+		return false;
+	*restored = holds.epoch > 0;
+	return true;
+}
+
+/* A worker of an earlier release names its peer ids only in its state.  Once the store has been
+ * restored, a number counts only if take_state() has accepted it. */
+static bool check_listed(struct grpc_call *call, uint32_t peer_no, struct err *err)
 {
 	const struct worker_caller *caller = call->caller;
+	bool restored;
+
+	if (fleet_lists_peer(((struct hub *)call->ctx)->fleet, caller->id, peer_no))
+		return true;
+	return was_restored(call, &restored, err) &&
+	       (!restored ||
+		err_set(err, ERR_DENIED,
+			"the store was restored, and number %u is not confirmed for this "
+			"worker; restart the worker if this persists",
+			peer_no));
+}
+
+static bool authorize(void *ctx, uint32_t peer_no, enum peer_use use, struct err *err)
+{
+	struct grpc_call *call = ctx;
+	const struct worker_caller *caller = call->caller;
+	const struct documents docs = documents_of(call);
 	struct hub *hub = call->ctx;
 
-	return check_binding(call, peer_no, err) &&
-	       ((!hub_is_local_peer(hub, peer_no) &&
-		 fleet_may_serve(hub->fleet, caller->id, caller->started, peer_no)) ||
-		err_set(err, ERR_EXHAUSTED,
-			"another worker manages node number %u; this worker waits as a standby",
-			peer_no));
+	if (use == PEER_USE_JOIN && hub_is_local_peer(hub, peer_no))
+		return err_set(
+			err, ERR_DENIED,
+			"the server itself manages peer %u; remove that node from its --kubo "
+			"list first",
+			peer_no);
+	if (use == PEER_USE_JOIN)
+		return binding_claim(&docs, peer_no, caller->credential, err);
+	if (!check_binding(call, peer_no, err) ||
+	    (use == PEER_USE_UNCLAIMED && !check_listed(call, peer_no, err)))
+		return false;
+	return use == PEER_USE_INTRODUCE ||
+	       (!hub_is_local_peer(hub, peer_no) &&
+		fleet_may_serve(hub->fleet, caller->id, caller->started, peer_no)) ||
+	       err_set(err, ERR_EXHAUSTED,
+		       "another worker manages node number %u; this worker waits as a standby",
+		       peer_no);
+}
+
+static bool coordinate(struct grpc_call *call, struct err *err)
+{
+	struct hub *hub = call->ctx;
+	struct worker_call inner = {
+		hub->options.cluster, documents_of(call), hub->machine, authorize, call, call->mem,
+		call->request
+	};
+
+	return worker_method(call->method->name)->handler(&inner, err) &&
+	       grpc_reply(call, inner.reply);
 }
 
 /* ---- from the worker ---- */
 
 static bool take_message(struct grpc_call *call, struct slice json, struct err *err)
 {
+	const struct documents docs = documents_of(call);
 	struct hub *hub = call->ctx;
 	struct bus_msg msg;
+	uint32_t sender;
 
 	if (!bus_json_read(json, call->mem, &msg, err))
 		return false;
@@ -117,16 +175,37 @@ static bool take_message(struct grpc_call *call, struct slice json, struct err *
 		return err_set(err, ERR_DENIED,
 			       "the server does not accept %s messages from a worker",
 			       bus_topic_name(msg.topic));
-	if (!check_binding(call, msg.topic == BUS_PIN_STATUS ? msg.peer_no : msg.confirm.sender,
-			   err) ||
-	    (msg.topic == BUS_PIN_STATUS &&
-	     !bus_check_report(&msg, clock_wall_us(hub->options.clock), err)))
+	sender = msg.topic == BUS_PIN_STATUS ? msg.peer_no : msg.confirm.sender;
+	if (!check_binding(call, sender, err) ||
+	    (msg.sender_id.len == 0 && !check_listed(call, sender, err)) ||
+	    !claim_check_message(&docs, &msg, err))
 		return false;
 	hub_route(hub, &msg);
 	return true;
 }
 
-/* A node whose peer is bound to another credential is left out. */
+/* A number that belongs to another peer id proves a restore, even from a worker that makes no claims. */
+static bool check_node(struct grpc_call *call, const PbNodeState *node, struct err *err)
+{
+	const struct documents docs = documents_of(call);
+	bool current = true, restored;
+
+	if (!check_binding(call, node->peer, err) ||
+	    (*node->peer_id &&
+	     !claim_is_current(docs.store, node->peer, slice_str(node->peer_id), &current, err)))
+		return false;
+	if (current)
+		return true;
+	if (!was_restored(call, &restored, err))
+		return false;
+	if (!restored)
+		log_warn("a worker knows number %u as another node, so the store was restored; "
+			 "entering restore mode",
+			 node->peer);
+	return (restored || recovery_mark_restored(&docs, 0, err)) && claim_refuse(node->peer, err);
+}
+
+/* A node whose number is outdated, or is bound to another credential, is left out. */
 static bool take_state(struct grpc_call *call, const PbItem *item, struct err *err)
 {
 	const struct worker_caller *caller = call->caller;
@@ -137,7 +216,7 @@ static bool take_state(struct grpc_call *call, const PbItem *item, struct err *e
 	if (state->n_nodes > NODES_MAX)
 		return err_set(err, ERR_INVALID, "a worker has at most %d nodes", NODES_MAX);
 	for (size_t i = 0; i < state->n_nodes; i++) {
-		if (state->nodes[i]->peer == 0 || check_binding(call, state->nodes[i]->peer, err))
+		if (state->nodes[i]->peer == 0 || check_node(call, state->nodes[i], err))
 			state->nodes[kept++] = state->nodes[i];
 		else if (err->code != ERR_DENIED)
 			return false;
@@ -236,24 +315,17 @@ static bool poll_items(struct grpc_call *call, struct err *err UNUSED)
 
 struct grpc_service hub_worker_service(struct hub *hub)
 {
-	static const struct grpc_method methods[] = {
-		{ "Poll", PB_TYPE(number), poll_items },
-		{ "Publish", PB_TYPE(batch), publish },
-		{ "Hello", PB_TYPE(nothing), hello },
-		{ "Join", PB_TYPE(name), call_join },
-		{ "Introduce", PB_TYPE(introduction), call_introduce },
-		{ "Report", PB_TYPE(node_report), call_report },
-		{ "Sync", PB_TYPE(peer_query), call_sync },
-		{ "GetAssignment", PB_TYPE(peer_query), call_assignment },
-		{ "ListHoldings", PB_TYPE(peer_query), call_holdings },
-		{ "ListNeighbours", PB_TYPE(peer_query), call_neighbours },
-		{ "GetOwnerLimit", PB_TYPE(name), call_owner_limit },
-		{ "CheckDenied", PB_TYPE(pin_query), call_denied },
-		{ "GetDenyChanges", PB_TYPE(nothing), call_deny_changes },
-		{ "OwnsPin", PB_TYPE(pin_query), call_owns_pin },
-		{ "CheckUnpins", PB_TYPE(unpin_checks), call_check_unpins },
-	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct grpc_method *next = hub->methods;
 
-	return (struct grpc_service){ "pinfold.v1.Workers", methods, ARRAY_LEN(methods), hub, admit,
-				      REQUEST_MAX };
+	snprintf(hub->machine, sizeof(hub->machine), "%s", machine_id(mem));
+	*next++ = (struct grpc_method){ "Poll", PB_TYPE(number), poll_items };
+	*next++ = (struct grpc_method){ "Publish", PB_TYPE(batch), publish };
+	*next++ = (struct grpc_method){ "Hello", PB_TYPE(nothing), hello };
+	for (size_t i = 0; i < WORKER_METHODS; i++)
+		*next++ = (struct grpc_method){ worker_methods[i].name, worker_methods[i].input,
+						coordinate };
+	return (struct grpc_service){
+		"pinfold.v1.Workers", hub->methods, ARRAY_LEN(hub->methods), hub, admit, REQUEST_MAX
+	};
 }

@@ -17,6 +17,7 @@ bool node_report_copy(struct node *node, struct slice cid, const struct copy *ob
 		.cid = cid,
 		.peer_no = node->peer_no,
 		.copy = *observed,
+		.sender_id = slice_str(node->peer_id),
 	};
 
 	return bus_publish(node->worker->options.bus, &msg, 1, err);

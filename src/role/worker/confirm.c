@@ -40,6 +40,7 @@ static bool send_message(struct node *node, uint32_t to, const struct cid *cid,
 	};
 
 	msg.confirm.sender = node->peer_no;
+	msg.sender_id = slice_str(node->peer_id);
 	return bus_publish(node->worker->options.bus, &msg, 1, err);
 }
 

@@ -69,6 +69,9 @@ static void drop_work(struct node *node)
 	node->gc = GC_NONE;
 	node->syncing = node->subscribed = false;
 	node->peer_no = 0;
+	node->knows_epoch = node->checked = false;
+	node->epoch = 0;
+	node->newest_asked_at = node->newest_cid.len = 0;
 	forget_numbers(node);
 	measure_drop_all(node);
 }
@@ -150,6 +153,29 @@ static void meet_neighbours(struct node *node)
 			log_err(LOG_DEBUG, &err, "cannot connect to another node");
 }
 
+/* After a restore its number and its tasks may belong to a state that the store has lost. */
+static void rejoin(struct node *node)
+{
+	log_warn("the store was restored; the node at %s joins again and its pins are checked",
+		 node->options.kubo.url);
+	drop_work(node);
+	node->state = NODE_UNKNOWN;
+	node->heartbeat_at = 0;
+}
+
+static bool take_number(struct node *node, struct err *err)
+{
+	struct worker *w = node->worker;
+
+	if (!cluster_join(w->options.cluster, slice_str(node->peer_id), &node->peer_no, err))
+		return false;
+	for (unsigned i = 0; i < w->n_nodes; i++)
+		if (w->nodes[i]->peer_no == node->peer_no &&
+		    strcmp(w->nodes[i]->peer_id, node->peer_id) != 0)
+			rejoin(w->nodes[i]);
+	return true;
+}
+
 static bool join(struct node *node, const char *peer_id, struct err *err)
 {
 	struct worker *w = node->worker;
@@ -164,7 +190,7 @@ static bool join(struct node *node, const char *peer_id, struct err *err)
 		node->state = NODE_UNKNOWN; /* it is greeted as a new one */
 	}
 	snprintf(node->peer_id, sizeof(node->peer_id), "%s", peer_id);
-	if (!cluster_join(w->options.cluster, slice_str(peer_id), &node->peer_no, err) ||
+	if (!take_number(node, err) ||
 	    !cluster_introduce(w->options.cluster, node->peer_no, node->options.zone,
 			       node->options.tags, err)) {
 		node->peer_no = 0;
@@ -254,10 +280,19 @@ bool node_heartbeat(struct node *node, int64_t now, struct err *err)
 	return ask(node, KUBO_REPO_STAT, &node->repo_op, err);
 }
 
+/* A server refuses times from the future, which a clock that was ahead leaves behind. */
+static int64_t not_after_now(const struct node *node, int64_t at_us)
+{
+	int64_t now = node_wall_us(node);
+
+	return at_us < now ? at_us : now;
+}
+
 bool node_tell_health(struct node *node, int64_t now, struct err *err)
 {
 	struct worker *w = node->worker;
 	struct peer_report report;
+	struct peer_reply reply;
 
 	if (node->peer_no == 0 || node->state == NODE_DUPLICATE ||
 	    (!node->news && now < node->report_at))
@@ -271,12 +306,29 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		.free_bytes = node->free_bytes,
 		.used_bytes = node->used_bytes,
 		.capacity_bytes = node->capacity_bytes,
-		.measured_at = node->measured_at,
-		.last_seen = node->last_seen,
-		.compared_at = node->compared_at,
+		.measured_at = not_after_now(node, node->measured_at),
+		.last_seen = not_after_now(node, node->last_seen),
+		.compared_at = not_after_now(node, node->compared_at),
+		.checked_epoch = node->checked ? node->epoch : 0,
+		.has_strays = node->has_strays,
+		.newest_cid = cid_slice(&node->newest_cid),
+		.newest_asked_at = node->newest_asked_at,
 	};
-	if (!cluster_report(w->options.cluster, &report, &node->max_fetches, err))
+	if (!cluster_report(w->options.cluster, &report, &reply, err))
 		return false;
+	/* A server of an earlier release knows no epoch, and gives no version. */
+	if (reply.outdated || (reply.version > 0 && node->knows_epoch && reply.epoch != node->epoch)) {
+		rejoin(node);
+		return true;
+	}
+	if (reply.version > 0 && !node->knows_epoch) {
+		node->knows_epoch = true;
+		node->epoch = reply.epoch;
+		if (node->epoch > 0)
+			node->compare_at = 0;
+	}
+	node->newest_asked_at = node->newest_cid.len = 0;
+	node->max_fetches = reply.max_fetches;
 	node->news = false;
 	node->report_at = now + w->policy.report_us;
 	if (node->state == NODE_UP)

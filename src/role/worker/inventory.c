@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/buf.h"
 #include "base/log.h"
 #include "planning/wanted.h"
 #include "role/worker/node.h"
@@ -35,11 +36,15 @@ struct inventory {
 	uint32_t *seen; /* hashes of the CIDs listed; sorted before comparing: 4 bytes a pin */
 	uint8_t *held;  /* a bit for each of them: a row told of it */
 	size_t n, cap;
+	struct buf direct; /* sorted hashes of direct pins that may stand for a recursive copy */
 	size_t suspects;
 	size_t room; /* so many of them may yet be reported */
 	bool untold; /* there were more */
 	bool for_gc; /* it began when a collection waited for it */
 	uint64_t foreign, surplus;
+	uint64_t epoch;    /* of the store when it began */
+	bool has_strays;   /* a pin under our name is not desired */
+	bool has_unknown;  /* the store did not know that such a pin is there */
 	unsigned pb;       /* compared up to this bucket, and in it ... */
 	struct cid after;  /* ... up to this CID */
 	bool singly;       /* bucket by bucket: one of them cannot be read */
@@ -52,6 +57,7 @@ void inventory_free(struct inventory *inventory)
 		return;
 	xfree(inventory->seen);
 	xfree(inventory->held);
+	buf_free(&inventory->direct);
 	arena_free(inventory->mem);
 	xfree(inventory);
 }
@@ -148,18 +154,21 @@ bool inventory_start(struct node *node, struct err *err)
 		return false;
 	node->inventory = xcalloc(1, sizeof(*node->inventory));
 	node->inventory->op = op;
+	node->inventory->epoch = node->epoch;
 	node->inventory->for_gc = node->gc == GC_COMPARING;
 	node->inventory->salt = rand_u64(node->worker->options.rand);
 	node->inventory->mem = arena_new();
 	return true;
 }
 
-/* The next one begins after `pause_us`, or soon if a collection waits for one. */
+/* The next one begins after `pause_us`, or soon if a collection or a restore waits for one. */
 static void end(struct node *node, int64_t pause_us)
 {
 	int64_t soon_us = node->worker->policy.retry.min_us;
 
 	if (node->gc == GC_COMPARING && node->gc_compared_at == 0 && pause_us > soon_us)
+		pause_us = soon_us;
+	if (node->epoch > 0 && !node->checked && pause_us > soon_us)
 		pause_us = soon_us;
 	verify_compared(node, false, 0); /* no effect after conclude() */
 	inventory_free(node->inventory);
@@ -197,6 +206,7 @@ static bool report_surplus(struct node *node, const struct cid *cid, struct err 
 	int64_t now = node_wall_us(node);
 
 	inv->surplus++;
+	inv->has_unknown = true;
 	if (inv->room == 0) {
 		inv->untold = true;
 		return true;
@@ -220,17 +230,23 @@ static bool journal_is_full(const struct node *node)
 static bool check_suspect(struct node *node, const struct cid *cid, struct err *err)
 {
 	struct arena *mem = node->inventory->mem;
+	const struct task *task;
 	struct bus_msg msg;
 	bool found;
 
-	if (journal_find(&node->journal, cid_slice(cid)))
+	task = journal_find(&node->journal, cid_slice(cid));
+	if (task) {
+		node->inventory->has_unknown |= !task->copy.desired;
 		return true;
+	}
 	arena_reset(mem);
 	if (!cluster_assignment(node->worker->options.cluster, cid_slice(cid), node->peer_no, mem,
 				&msg, &found, err))
 		return false;
 	if (!found)
 		return report_surplus(node, cid, err);
+	node->inventory->has_strays |= !msg.copy.desired;
+	node->inventory->has_unknown |= !msg.copy.desired && copy_settled(&msg.copy);
 	if (!msg.copy.desired && copy_settled(&msg.copy) && !journal_is_full(node))
 		node_assign(node, &msg);
 	return true;
@@ -244,6 +260,15 @@ static void note_pin(struct inventory *inv, const struct cid *cid, bool ours)
 	}
 	inv->seen[inv->n++] = hash(inv, cid_slice(cid)) | (ours ? UNDER_OUR_NAME : 0);
 	inv->foreign += !ours;
+}
+
+/* A direct pin of ours has the mode that the store knows, unless the store was restored. */
+static void note_direct_pin(struct node *node, const struct cid *cid, bool ours)
+{
+	uint32_t h = hash(node->inventory, cid_slice(cid));
+
+	if (!ours || (node->epoch > 0 && !node->checked))
+		buf_add(&node->inventory->direct, &h, sizeof(h));
 }
 
 static bool take_pin(struct node *node, const struct kubo_pin *pin, struct err *err)
@@ -261,6 +286,8 @@ static bool take_pin(struct node *node, const struct kubo_pin *pin, struct err *
 	ours = pin_name_is_ours(node->worker->pin_name, pin->name);
 	if (first)
 		note_pin(inv, &cid, ours);
+	if (inv->phase == LISTING_DIRECT)
+		note_direct_pin(node, &cid, ours);
 	if (first || !ours || !is_suspect(inv, cid_slice(&cid)) || check_suspect(node, &cid, err))
 		return true;
 	if (!row_at_fault(err))
@@ -286,6 +313,11 @@ static void conclude(struct node *node)
 	node->surplus = inv->surplus;
 	node->compared_at = node_wall_us(node);
 	node->news = true;
+	/* Reports may be lost, so only a check that finds nothing new is complete. */
+	if (!node->checked && inv->epoch == node->epoch && !inv->has_unknown) {
+		node->checked = node->epoch > 0;
+		node->has_strays = inv->has_strays;
+	}
 	verify_compared(node, true, inv->n);
 	if (inv->for_gc && node->gc == GC_COMPARING)
 		node->gc_compared_at = node_mono_us(node);
@@ -306,6 +338,9 @@ static bool next_phase(struct node *node, struct err *err)
 		inv->phase = COMPARING;
 		if (inv->n > 0)
 			qsort(inv->seen, inv->n, sizeof(inv->seen[0]), hash_cmp);
+		if (inv->direct.len > 0)
+			qsort(inv->direct.ptr, inv->direct.len / sizeof(uint32_t), sizeof(uint32_t),
+			      hash_cmp);
 		inv->held = xcalloc(1, inv->n / 8 + 1);
 		return true;
 	case COMPARING:
@@ -345,8 +380,9 @@ bool inventory_take(struct node *node, const struct kubo_done *done, struct err 
 	return done->more || next_phase(node, err) || break_off(node);
 }
 
-/* The store counts it as pinned, the node does not list it: look again, then fetch. */
-bool node_repair_copy(struct node *node, struct slice cid, struct err *err)
+/* The store counts it as pinned in at least this mode, the node does not list it so: look again,
+ * then fetch. */
+static bool repair_copy(struct node *node, struct slice cid, enum pin_mode mode, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = NULL;
 	struct bus_msg msg;
@@ -359,7 +395,8 @@ bool node_repair_copy(struct node *node, struct slice cid, struct err *err)
 	if (!cluster_assignment(node->worker->options.cluster, cid, node->peer_no, mem, &msg,
 				&found, err))
 		return false;
-	if (!found || !msg.copy.desired || copy_state(&msg.copy) != COPY_PINNED)
+	if (!found || !msg.copy.desired || copy_state(&msg.copy) != COPY_PINNED ||
+	    msg.copy.mode < mode)
 		return true;
 	node_assign(node, &msg);
 	task = journal_find(&node->journal, cid);
@@ -368,16 +405,32 @@ bool node_repair_copy(struct node *node, struct slice cid, struct err *err)
 	return true;
 }
 
+bool node_repair_copy(struct node *node, struct slice cid, struct err *err)
+{
+	return repair_copy(node, cid, PIN_DIRECT, err);
+}
+
+static bool is_only_direct(const struct inventory *inv, struct slice cid)
+{
+	uint32_t h = hash(inv, cid);
+
+	return inv->direct.len > 0 &&
+	       bsearch(&h, inv->direct.ptr, inv->direct.len / sizeof(h), sizeof(h), hash_cmp);
+}
+
 static bool is_missing(const struct inventory *inv, const struct peer_pin *row)
 {
-	return row->desired && row->state == COPY_PINNED && !is_listed(inv, row->cid);
+	return row->desired && row->state == COPY_PINNED &&
+	       (!is_listed(inv, row->cid) || is_only_direct(inv, row->cid));
 }
 
 /* Repairs a copy that the node has lost, or queues one whose size is not measured yet. */
 static bool follow_up(struct node *node, const struct peer_pin *row, bool missing, struct err *err)
 {
-	if (missing)
+	if (missing && !is_listed(node->inventory, row->cid))
 		return node_repair_copy(node, row->cid, err);
+	if (missing && !repair_copy(node, row->cid, PIN_RECURSIVE, err))
+		return false;
 	return !row->desired || row->state != COPY_PINNED || row->size > 0 ||
 	       measure_add_stored(node, row->cid, node->inventory->mem, err);
 }
@@ -433,6 +486,7 @@ static bool compare_page(struct node *node, size_t *looked, bool *full, struct e
 		/* What is still to be removed is under way. */
 		if (rows[i].desired || rows[i].state != COPY_UNPINNED)
 			mark_held(inv, rows[i].cid);
+		inv->has_strays |= !rows[i].desired && is_listed(inv, rows[i].cid);
 		inv->pb = rows[i].pb;
 		inv->after.len = (uint8_t)rows[i].cid.len;
 		memcpy(inv->after.bytes, rows[i].cid.ptr, inv->after.len);

@@ -44,6 +44,13 @@ struct node {
 	bool news;            /* report at once */
 	bool troubled;        /* a call broke off: nothing is begun until the next sign of life */
 
+	/* restores */
+	bool knows_epoch;
+	uint64_t epoch;           /* of the store; another one makes the node join again */
+	bool checked, has_strays; /* as in struct peer_report */
+	struct cid newest_cid;    /* likewise */
+	int64_t newest_asked_at;
+
 	/* assignments */
 	bool subscribed;
 	bool syncing; /* reading open copies from the store */

@@ -117,6 +117,10 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 		}
 		t = journal_add(&node->journal, &cid);
 	}
+	if (msg->asked_at > node->newest_asked_at) {
+		node->newest_cid = t->cid;
+		node->newest_asked_at = msg->asked_at;
+	}
 	measure_drop(node, msg->cid);
 	t->was_pinned = t->was_pinned || copy_state(&msg->copy) == COPY_PINNED;
 	task_assign(t, msg);
