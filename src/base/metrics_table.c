@@ -17,6 +17,8 @@ static const char *const classes[] = { "2xx", "3xx", "4xx", "5xx" };
 static const char *const refusals[] = { "limit", "framing", "tls", "deadline" };
 static const char *const access_results[] = { "granted", "denied", "unauthenticated", "error" };
 static const char *const audit_results[] = { "written", "dropped", "failed" };
+static const char *const held_work[] = { "unpin", "expiry", "retention", "billing" };
+static const char *const held_reasons[] = { "restore", "clock" };
 static const char *const span_results[] = { "exported", "queue_full", "export_failed" };
 
 /* The objectives of the specification (60 s, 30 s) are bounds, so that the share of
@@ -97,6 +99,16 @@ const struct metric_def metric_defs[METRICS] = {
 				      "Surplus copies that stay pinned because unpinning them "
 				      "would exceed the safety limit planner.guard_permille.",
 				      METRIC_GAUGE },
+	[METRIC_WORK_HELD] = { "work_held",
+			       "1 while this kind of work waits, because the store was restored or "
+			       "because this server's clock is in doubt.",
+			       METRIC_GAUGE,
+			       { LABEL("work", held_work), LABEL("reason", held_reasons) } },
+	[METRIC_LAST_BACKUP] = { "store_last_backup_timestamp_seconds",
+				 "When the last backup was completed, in seconds since 1970; 0 if "
+				 "there was none. Only the embedded store has this series.",
+				 METRIC_GAUGE,
+				 { { "store", NULL, 0 } } },
 	[METRIC_WORKER_QUEUE] = { "worker_assign_queue_depth",
 				  "Pins and unpins that a worker has received and not finished.",
 				  METRIC_GAUGE,

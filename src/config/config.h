@@ -160,6 +160,9 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		int64_t scan_us;
 	} ttl;
 	struct {
+		int64_t max_gap_us;
+	} clock;
+	struct {
 		int64_t suspect_us, down_us, grace_us;
 	} peer;
 	struct {

@@ -423,6 +423,11 @@ const struct option_row option_rows[] = {
 		 "Interval between scans for expired pins. A pin shows as `expiring` this long "
 		 "before its expiry."),
 
+	DURATION("clock.max_gap", clock.max_gap_us, "7d", "0s", "3650d",
+		 "How far the clock may be from the last time that the store saw. After a larger "
+		 "jump or a longer downtime, expiry, retention and billing wait for `pinfold clock "
+		 "confirm`. 0s turns the check off."),
+
 	DURATION("peer.suspect_after", peer.suspect_us, "30s", "1ms", "24h",
 		 "Time without a heartbeat after which a peer gets no new copies."),
 	DURATION("peer.down_after", peer.down_us, "2m", "1ms", "24h",

@@ -28,6 +28,7 @@ struct pinfold_state {
 	struct rand rand;
 	struct metrics *metrics;
 	struct store *store;
+	const struct store_backend *backend; /* of `store` */
 	const struct cql *session;
 	struct instance instance;
 	uint64_t epoch;                         /* of the leader lease */

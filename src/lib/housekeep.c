@@ -1,6 +1,7 @@
 /* The cleanup that the planner does when Pinfold servers drive the keyspace. */
 #include "lib/handle.h"
 #include "planning/bury.h"
+#include "server/scylla/cluster_store.h"
 #include "service/forgotten.h"
 
 #define WAKES_PAGE 256
@@ -75,7 +76,7 @@ enum pinfold_result pinfold_housekeep(struct pinfold_call *call, struct pinfold_
 	uint64_t epoch;
 	bool held, ok;
 
-	ok = call_continues(call) &&
+	ok = call_continues(call) && cluster_clock_is_right(s->backend, &s->clock, err) &&
 	     store_lease(s->store, SLICE_LIT("ipfs-cluster-housekeeping"), slice_str(holder),
 			 US_PER_DAY, NULL, &held, &epoch, err);
 	if (!ok || !held)

@@ -64,6 +64,7 @@ static bool connect_store(struct pinfold_state *s, struct err *err)
 
 	if (!store_scylla_open(&options, &backend, err))
 		return false;
+	s->backend = backend;
 	s->session = store_scylla_session(backend);
 	return store_open(db->metrics_enabled ? store_metered(backend, s->metrics) : backend,
 			  &store, &s->store, err) &&

@@ -9,6 +9,8 @@
 #include "role/billing/pin_notices.h"
 #include "server/billing_bus.h"
 #include "server/role_thread.h"
+#include "service/bindings.h"
+#include "service/recovery.h"
 
 #define FLUSH_US (200 * US_PER_MS) /* between flushes of pin events while pins keep changing */
 
@@ -28,6 +30,7 @@ struct billing_threads {
 	struct pin_notices *notices;
 	struct billing_bus *bus;
 	int64_t expiring_us;
+	int64_t starts_at; /* mono; of invoicing and debt collection */
 	atomic_bool stopping;
 	struct task tasks[TASKS];
 };
@@ -45,7 +48,9 @@ static bool step_notices(struct billing_threads *b, int64_t *wait_us, struct err
 static bool step_expiries(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
 	bool queued = false, more = false;
-	bool ok = expiry_notices_step(&b->role.docs, b->expiring_us, &queued, &more, err);
+	enum hold hold;
+	bool ok = recovery_hold(&b->role.docs, WORK_EXPIRY, &hold, err) &&
+		  (hold || expiry_notices_step(&b->role.docs, b->expiring_us, &queued, &more, err));
 
 	if (queued)
 		billing_webhooks_queued(b);
@@ -53,19 +58,41 @@ static bool step_expiries(struct billing_threads *b, int64_t *wait_us, struct er
 	return ok;
 }
 
+/* With a wrong clock the courier would take the queued messages for expired. */
 static bool step_courier(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
-	return courier_step(&b->courier, wait_us, err);
+	enum hold hold;
+
+	*wait_us = b->courier.poll_us;
+	return recovery_hold(&b->role.docs, WORK_EXPIRY, &hold, err) &&
+	       (hold || courier_step(&b->courier, wait_us, err));
+}
+
+static bool must_wait(const struct billing_threads *b, int64_t *wait_us)
+{
+	*wait_us = b->starts_at - clock_mono_us(b->role.docs.clock);
+	return *wait_us > 0;
 }
 
 static bool step_emitter(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
-	return emitter_step(&b->role, wait_us, err);
+	return must_wait(b, wait_us) || emitter_step(&b->role, wait_us, err);
 }
 
 static bool step_calculator(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
-	return calculator_step(&b->role, wait_us, err);
+	return must_wait(b, wait_us) || calculator_step(&b->role, wait_us, err);
+}
+
+/* Remote workers get time to report first, because they notice a restore that nobody marked. */
+static bool delay_start(struct billing_threads *b, const struct config *config, struct err *err)
+{
+	bool remote;
+
+	if (!binding_any(&b->role.docs, &remote, err))
+		return false;
+	b->starts_at = clock_mono_us(b->role.docs.clock) + (remote ? config->peer.suspect_us : 0);
+	return true;
 }
 
 static bool run_task(void *ctx, int64_t until_us, int64_t *due_us, struct err *err)
@@ -150,7 +177,8 @@ bool billing_threads_start(const struct billing_threads_options *o, struct billi
 	const struct billing_bus_options bus = { config_nats(o->config),
 						 (unsigned)o->config->nats.replicas, o->docs.clock,
 						 o->work ? wake_task : NULL, &b->tasks[EMITTER] };
-	bool ok = bus.target.n_urls == 0 || billing_bus_start(&bus, &b->bus, err);
+	bool ok = delay_start(b, o->config, err) &&
+		  (bus.target.n_urls == 0 || billing_bus_start(&bus, &b->bus, err));
 
 	for (size_t i = 0; ok && i < (o->work ? TASKS : NOTICES + 1); i++)
 		ok = role_thread_start(&(struct role_thread_options){ names[i], &b->tasks[i],

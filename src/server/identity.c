@@ -5,6 +5,8 @@
 #include "config/config_auth.h"
 #include "role/auth/auth_client.h"
 #include "service/access/oidc.h"
+#include "service/audit/retention.h"
+#include "service/recovery.h"
 
 #define CLEANUP_US       US_PER_H
 #define FIRST_CLEANUP_US US_PER_MIN
@@ -113,8 +115,13 @@ static bool clean_up(struct identity *id, struct err *err)
 	struct slice holder = slice_str(hex_random(id->options.rand, 8, mem));
 	const void *position = NULL;
 	uint64_t epoch;
+	enum hold hold;
 	bool held;
 
+	if (!recovery_hold(&docs, WORK_RETENTION, &hold, err))
+		return false;
+	if (hold)
+		return true;
 	if (!store_lease(docs.store, SLICE_LIT("identity-cleanup"), holder, CLEANUP_US / 2, NULL,
 			 &held, &epoch, err))
 		return false;

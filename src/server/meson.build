@@ -18,6 +18,7 @@ server = declare_dependency(
     'server.c',
     'server_file.c',
     'summaries.c',
+    'timekeeper.c',
     'tracing_env.c',
     'worker_process.c',
     include_directories: inc, dependencies: server_needs),

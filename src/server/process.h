@@ -13,6 +13,7 @@
 #include "server/policies.h"
 #include "server/role_thread.h"
 #include "server/scylla/cluster_store.h"
+#include "server/timekeeper.h"
 #include "store/mem/store_mem.h"
 
 struct server {
@@ -26,6 +27,7 @@ struct server {
 	struct store_mem *store_mem;
 	struct store *store;
 	struct cluster_store *cluster_store; /* that `store` is of; NULL: a store of our own */
+	struct timekeeper *timekeeper;
 	struct bus *bus;
 	struct policies policies;
 	struct planner *planner;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "backup/sender.h"
 #include "base/alloc.h"
 #include "base/dir.h"
 #include "base/log.h"
@@ -72,8 +73,11 @@ static bool open_store(struct server *s, struct err *err)
 
 	if (s->config->store.kind == STORE_SCYLLA)
 		return open_cluster(s, err);
-	return open_backend(s, &backend, err) &&
-	       store_open(store_metered(backend, s->metrics),
+	if (!open_backend(s, &backend, err))
+		return false;
+	if (s->config->store.kind == STORE_ROCKSDB)
+		backup_sender_clean(store_path(s->config, s->mem));
+	return store_open(store_metered(backend, s->metrics),
 			  &(struct store_options){ .instance = instance(s),
 						   .clock = &s->clock,
 						   .rand = &s->rand,
@@ -450,7 +454,9 @@ static void make_api(struct server *s)
 						   .changed = requests_changed,
 						   .changed_ctx = s,
 						   .in_debt = in_debt,
-						   .in_debt_ctx = s });
+						   .in_debt_ctx = s,
+						   .clock_lag = timekeeper_lag,
+						   .clock_lag_ctx = s->timekeeper });
 	api = (struct api_options){ .store = s->store,
 				    .pins = s->pins,
 				    .keys = s->identity.keys,
@@ -469,6 +475,8 @@ static void make_api(struct server *s)
 				    .origin_nets = s->policies.worker.origin_nets,
 				    .n_origin_nets = s->policies.worker.n_origin_nets,
 				    .takes_adopted = s->policies.worker.take_adopted,
+				    .store_dir = c->store.kind == STORE_ROCKSDB ? store_path(c, s->mem)
+										: NULL,
 				    .max_upload = c->upload.max_size,
 				    .anonymous_owner = c->ipfs_cluster.anonymous_owner,
 				    .events = s->events,
@@ -546,7 +554,12 @@ static bool build(struct server *s, struct err *err)
 	const struct config *c = s->config;
 
 	if (!tracing_from_env(s->mem, s->metrics, &s->tracer, err) || !open_store(s, err) ||
-	    !policies_read(c, s->mem, &s->policies, err))
+	    !policies_read(c, s->mem, &s->policies, err) ||
+	    !timekeeper_start(&(struct timekeeper_options){ { s->store, &s->clock },
+							    s->cluster_store,
+							    s->metrics,
+							    c->clock.max_gap_us },
+			      &s->timekeeper, err))
 		return false;
 	s->bus = bus_local_new(&(struct bus_local_options){ .queue_max = (size_t)c->bus.queue_max,
 							    .published = count_published,
@@ -681,6 +694,7 @@ void server_free(struct server *s)
 	pins_free(s->pins);
 	cache_free(s->accounts);
 	identity_stop(&s->identity);
+	timekeeper_free(s->timekeeper);
 	/* The store calls back to the bus when writes are durable: it goes first. */
 	if (s->was_last_member)
 		cluster_store_last_member(s->cluster_store);

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "service/billing/invoices.h"
 #include "service/billing/rollups.h"
+#include "service/recovery.h"
 
 #define STEP_US (10 * US_PER_MIN)
 
@@ -26,13 +27,23 @@ static bool go_on_after(struct run *run, bool ok, struct err *err)
 	return !atomic_load(run->role->stopping) || err_set(err, ERR_CANCELED, "shutting down");
 }
 
+/* ERR_CANCELED while billing must wait.  A clock may jump in the middle of a run. */
+static bool may_bill(const struct documents *docs, struct err *err)
+{
+	enum hold hold;
+
+	return recovery_hold(docs, WORK_BILLING, &hold, err) &&
+	       (!hold || err_set(err, ERR_CANCELED, "billing is paused"));
+}
+
 static bool invoice_owner(const struct documents *docs, struct slice owner, void *ctx,
 			  struct err *err)
 {
 	CLEANUP(json_decref) json_t *invoice = NULL;
 	struct run *run = ctx;
 	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
-	bool ok = invoices_close_month(docs, owner, run->month, &invoice, err);
+	bool ok =
+		may_bill(docs, err) && invoices_close_month(docs, owner, run->month, &invoice, err);
 
 	if (invoice) {
 		log_info("issued invoice %s", doc_string(invoice, "number"));
@@ -71,7 +82,8 @@ static bool close_months(const struct billing_role *role, const json_t *state, b
 	     run.month = month_of(run.month.end)) {
 		run.from = run.month.first;
 		run.to = run.month.end;
-		if ((priced && !each_owner(docs, invoice_owner, &run, err)) ||
+		if (!may_bill(docs, err) ||
+		    (priced && !each_owner(docs, invoice_owner, &run, err)) ||
 		    !documents_edit(docs, metering_name(), move_cursor, &run, err))
 			return false;
 	}
@@ -94,6 +106,9 @@ bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct e
 	CLEANUP(json_decref) json_t *prices = NULL;
 	bool priced, recorded = true;
 
+	*wait_us = role->providers.settings->poll_us;
+	if (!may_bill(&role->docs, err))
+		return err->code == ERR_CANCELED;
 	/* A server that could not open the metering at its start left that to be retried here. */
 	if (!usage_open(&role->docs, err) ||
 	    !documents_get(&role->docs, metering_name(), &state, err) ||
@@ -102,7 +117,9 @@ bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct e
 	priced = json_object_size(prices) > 0;
 	if (priced && !prices_record_fill(&role->docs, &recorded, err))
 		return false;
-	*wait_us = recorded ? STEP_US : role->providers.settings->poll_us;
-	return (close_months(role, state, priced, err) && roll_up(role, state, err)) ||
-	       err->code == ERR_CANCELED;
+	if (!close_months(role, state, priced, err) || !roll_up(role, state, err))
+		return err->code == ERR_CANCELED;
+	if (recorded)
+		*wait_us = STEP_US;
+	return true;
 }

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "service/billing/accounts.h"
 #include "service/billing/invoices.h"
+#include "service/recovery.h"
 #include "service/webhooks/queue.h"
 
 #define UNPIN_PAGE  200
@@ -159,8 +160,11 @@ bool collection_review(const struct billing_role *role, struct slice owner, stru
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct review r = { role, owner, .changed = true };
-	bool ok = true;
+	enum hold hold;
+	bool ok = recovery_hold(&role->docs, WORK_BILLING, &hold, err);
 
+	if (ok && hold) /* since the provider was called */
+		return true;
 	/* Reviews again after each write, in case a payment was recorded meanwhile. */
 	for (int i = 0; ok && r.changed && i < REVIEWS_MAX; i++)
 		ok = read_facts(&r, checked, err) &&

@@ -5,6 +5,7 @@
 #include "role/billing/collection.h"
 #include "service/billing/accounts.h"
 #include "service/billing/invoices.h"
+#include "service/recovery.h"
 #include "service/webhooks/queue.h"
 
 #define CALLS_PER_HOLD 10 /* an entry is held for this many provider timeouts */
@@ -172,7 +173,12 @@ static bool advance(struct work *w, struct open_invoice *entry, struct err *err)
 	const struct documents *docs = &w->role->docs;
 	bool more_to_unpin = false, is_open;
 	struct slice checked = { 0 };
+	enum hold hold;
 
+	if (!recovery_hold(docs, WORK_BILLING, &hold, err))
+		return false;
+	if (hold) /* since the step began */
+		return true;
 	if (!documents_get(docs, invoice_name(w->ref), &w->invoice, err))
 		return false;
 	if (!w->invoice) { /* its issuer has not written it yet, or has crashed */
@@ -238,8 +244,10 @@ bool emitter_step(const struct billing_role *role, int64_t *wait_us, struct err 
 	const struct billing_settings *s = role->providers.settings;
 	struct open_invoice_walk walk = { CALLS_PER_HOLD * s->timeout_us, s->check_us, visit,
 					  (void *)role, s->poll_us };
+	enum hold hold;
 
-	if (!open_invoices_walk(&role->docs, &walk, err))
+	if (!recovery_hold(&role->docs, WORK_BILLING, &hold, err) ||
+	    (!hold && !open_invoices_walk(&role->docs, &walk, err)))
 		return false;
 	*wait_us = walk.wait_us;
 	return true;

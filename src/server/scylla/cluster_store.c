@@ -31,6 +31,7 @@ struct cluster_store {
 	struct clock *clock;
 	struct store *store;
 	const struct cql *session; /* the store's */
+	const struct store_backend *backend; /* likewise */
 	struct cluster_sites *sites;
 	struct instance instance;
 	/* boot_us() when the lease of the number, and of the server, was last prolonged; 0: this
@@ -264,6 +265,7 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 	if (c->use.create || c->use.serve)
 		advice_log(store_scylla_session(backend));
 	c->session = store_scylla_session(backend);
+	c->backend = backend;
 	c->sites = cluster_sites_new(c->config, backend, c->clock, rand);
 	if (c->use.metrics) {
 		backend = store_metered(backend, c->use.metrics);
@@ -330,6 +332,11 @@ bool cluster_store_look(void *cluster_store, struct cid_view *views, size_t n, s
 {
 	return cluster_sites_look(((struct cluster_store *)cluster_store)->sites, views, n, mem,
 				  err);
+}
+
+bool cluster_store_time(struct cluster_store *c, int64_t *wall_us, struct err *err)
+{
+	return store_scylla_clock(c->backend, wall_us, err);
 }
 
 void cluster_store_last_member(struct cluster_store *c)

@@ -55,6 +55,9 @@ void cluster_store_close(struct cluster_store *c);
 bool cluster_clock_is_right(const struct store_backend *backend, struct clock *clock,
 			    struct err *err) MUST_CHECK;
 
+/* The time on the clock of a database node. */
+bool cluster_store_time(struct cluster_store *c, int64_t *wall_us, struct err *err) MUST_CHECK;
+
 /* Says that no other server shares the leader lease, so that closing releases it. */
 void cluster_store_last_member(struct cluster_store *c);
 

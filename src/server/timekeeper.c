@@ -1,0 +1,117 @@
+#include "server/timekeeper.h"
+
+#include <stdatomic.h>
+
+#include "backup/sender.h"
+#include "base/alloc.h"
+#include "base/log.h"
+#include "model/time_text.h"
+#include "server/role_thread.h"
+#include "service/recovery.h"
+
+#define STEP_US (2 * US_PER_S)
+
+struct timekeeper {
+	struct timekeeper_options options;
+	struct role_thread *thread;
+	struct holds holds;              /* after the last step, without its sets */
+	bool clock_held, billing_paused; /* as last logged */
+	_Atomic int64_t expiry_seen_at, backup_at;
+};
+
+static void log_changes(struct timekeeper *k, int64_t now_us)
+{
+	const struct holds clock_only = { .seen_at = k->holds.seen_at,
+					  .max_gap_us = k->holds.max_gap_us };
+	const bool clock_held = holds_reason(&clock_only, WORK_RETENTION, now_us);
+	char seen[TIME_TEXT_MAX];
+
+	time_text_ms(k->holds.seen_at, seen);
+	if (clock_held && !k->clock_held)
+		log_warn("the clock is far from %s, the last time that the store saw, so expiry, "
+			 "retention, webhooks and billing wait; correct the clock, or run `pinfold "
+			 "clock confirm` if it is right",
+			 seen);
+	if (!clock_held && k->clock_held)
+		log_info("the clock is trusted again");
+	if (k->holds.billing_paused && !k->billing_paused)
+		log_warn("the store was restored, so billing is paused until you run `pinfold "
+			 "billing "
+			 "resume`");
+	k->clock_held = clock_held;
+	k->billing_paused = k->holds.billing_paused;
+}
+
+static void publish(struct timekeeper *k, int64_t now_us)
+{
+	log_changes(k, now_us);
+	k->expiry_seen_at = k->holds.expiry_seen_at;
+	for (enum held_work work = 0; work < WORK_KINDS; work++)
+		for (enum hold why = HELD_BY_RESTORE; why <= HELD_BY_CLOCK; why++)
+			metrics_set(k->options.metrics, METRIC_WORK_HELD, work,
+				    why - HELD_BY_RESTORE,
+				    holds_reason(&k->holds, work, now_us) == why);
+}
+
+static bool step(void *keeper, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct timekeeper *k = keeper;
+	const struct timekeeper_options *o = &k->options;
+	int64_t time;
+
+	*due_us = clock_mono_us(o->docs.clock) + STEP_US;
+	if (!recovery_step(&o->docs, o->max_gap_us, mem, &k->holds, err))
+		return false;
+	k->holds.checked = k->holds.released = (struct slice){ 0 };
+	publish(k, clock_wall_us(o->docs.clock));
+	if (o->cluster)
+		return !holds_reason(&k->holds, WORK_EXPIRY, clock_wall_us(o->docs.clock)) ||
+		       (cluster_store_time(o->cluster, &time, err) &&
+			recovery_compare_clock(&o->docs, time, "the database", err));
+	if (!backup_last_time(o->docs.store, &time, err))
+		return false;
+	k->backup_at = time;
+	return true;
+}
+
+static void collect(void *keeper, struct metrics *metrics)
+{
+	const struct timekeeper *k = keeper;
+
+	if (!k->options.cluster)
+		metrics_show(metrics, METRIC_LAST_BACKUP, store_backend_name(k->options.docs.store),
+			     k->backup_at / US_PER_S);
+}
+
+bool timekeeper_start(const struct timekeeper_options *options, struct timekeeper **out,
+		      struct err *err)
+{
+	struct timekeeper *k = *out = xcalloc(1, sizeof(*k));
+	int64_t due_us;
+
+	k->options = *options;
+	metrics_collect(options->metrics, collect, k);
+	return step(k, 0, &due_us, err) &&
+	       role_thread_start(&(struct role_thread_options){ "timekeeper", k, step,
+								.clock = options->docs.clock },
+				 &k->thread, err);
+}
+
+void timekeeper_free(struct timekeeper *k)
+{
+	if (k)
+		role_thread_stop(k->thread);
+	xfree(k);
+}
+
+int64_t timekeeper_lag(void *keeper, int64_t now_us)
+{
+	const struct timekeeper *k = keeper;
+	const struct holds holds = { .expiry_seen_at = k->expiry_seen_at,
+				     .max_gap_us = k->options.max_gap_us };
+
+	return holds_reason(&holds, WORK_EXPIRY, now_us) && now_us < holds.expiry_seen_at
+		       ? holds.expiry_seen_at - now_us
+		       : 0;
+}
