@@ -15,7 +15,7 @@ SERVICES = "service/access service/audit service/billing service/pins service/we
 ROLE = f"{PLANNING} {SERVICES} planning json net grpc kubo slo"
 ROLES = "role/api role/auth role/billing role/planner role/reconciler role/ttl role/worker role/coordinator"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local bus/nats"
-SERVER = f"{ROLE} {ROLES} {BACK_ENDS} nodes remote remote/hub remote/agent config cql server server/scylla"
+SERVER = f"{ROLE} {ROLES} {BACK_ENDS} backup nodes remote remote/hub remote/agent config cql server server/scylla"
 
 BELOW = {  # folder: what it may include besides itself
     "base": "",
@@ -40,13 +40,14 @@ BELOW = {  # folder: what it may include besides itself
     "store/scylla": f"{VALUES} store store/kv cql",
     "billing": f"{VALUES} json auth",
     "interop": f"{VALUES} json",
-    "service": SERVICE,
+    "service": f"{SERVICE} service/billing",
     "service/access": PLANNING,
     "service/audit": PLANNING,
     "service/billing": PLANNING,
     "service/pins": PLANNING,
     "service/webhooks": f"{PLANNING} service/billing",
     "planning": PLANNING,
+    "backup": PLANNING,
     "migrate": f"{PLANNING} service/pins json kubo",
     "role/coordinator": ROLE,
     "role/worker": f"{ROLE} role/coordinator",
@@ -57,7 +58,7 @@ BELOW = {  # folder: what it may include besides itself
     "role/planner": ROLE,
     "nodes": f"{ROLE} role/worker",
     "content": f"{ROLE} role/worker nodes",
-    "role/api": f"{ROLE} nodes content migrate role/reconciler role/worker",
+    "role/api": f"{ROLE} nodes content migrate backup role/reconciler role/worker",
     "remote": f"{ROLE} role/worker role/coordinator",
     "remote/hub": f"{ROLE} role/worker role/coordinator nodes bus/local bus/nats remote",
     "remote/agent": f"{ROLE} role/worker role/coordinator nodes bus/local bus/nats remote",
