@@ -32,6 +32,8 @@ fuzz_targets = {
   'sign_in_message': auth,
   'audit_body': service,
   'account_text': service,
+  'backup_stream': backup,
+  'holds': service,
   'auth_reply': role_auth,
   'auth_wire': role_auth,
   'oidc_discovery': [service, wrap['fetch_body']],

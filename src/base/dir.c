@@ -1,5 +1,6 @@
 #include "base/dir.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -26,6 +27,23 @@ bool dir_sync_parent(const char *path)
 bool dir_make(const char *path)
 {
 	return mkdir(path, 0700) == 0 ? dir_sync_parent(path) : errno == EEXIST;
+}
+
+void dir_remove_flat(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+	struct dirent *entry;
+
+	if (!dir) {
+		if (fd >= 0)
+			close(fd);
+		return;
+	}
+	while ((entry = readdir(dir)))
+		unlinkat(fd, entry->d_name, 0); /* fails for . and .. */
+	closedir(dir);
+	rmdir(path);
 }
 
 const char *dir_absolute(const char *path, struct arena *mem)

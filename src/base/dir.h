@@ -15,6 +15,9 @@
  * fine, and left as it is. */
 bool dir_make(const char *path) MUST_CHECK;
 
+/* Removes a directory and the files in it, as far as it can. */
+void dir_remove_flat(const char *path);
+
 /* `path` from the root, in `mem`; links in it stay.  As it is where that cannot be told. */
 const char *dir_absolute(const char *path, struct arena *mem);
 

@@ -31,6 +31,7 @@ struct store_rocksdb {
 	struct directory dir;
 	struct database_settings settings;
 	size_t whole_bytes;
+	bool keep_format;
 	struct current current;      /* the database that is open */
 	struct committer *committer; /* NULL: opened read-only */
 	uint64_t end_at_failure;     /* 0: there was none */
@@ -113,7 +114,8 @@ static bool write_batch(struct store_rocksdb *s, struct opened *o, const struct 
 	for (size_t i = 0; i < n; i++) {
 		if (changes[i].table == TABLE_DENY_LIST)
 			s->deny_list = DENY_LIST_USED;
-		add_change(o, &changes[i], batch);
+		if (!s->settings.absent[changes[i].table])
+			add_change(o, &changes[i], batch);
 		bytes += changes[i].key.len + changes[i].value.len;
 	}
 	rocksdb_write(o->db.db, s->write_options, batch, &message);
@@ -435,7 +437,7 @@ static bool backup(struct store_backend *b, const char *path, struct err *err)
 	if (ok) {
 		end = opened_end(o);
 		ok = make_checkpoint(o, path, err) &&
-		     directory_seal_backup(path, STORE_ROCKSDB_FORMAT, end, err);
+		     directory_seal_backup(path, s->dir.format, end, err);
 	}
 	opened_leave(o);
 	return ok;
@@ -504,6 +506,7 @@ static struct store_rocksdb *make_store(const struct store_rocksdb_options *o)
 	current_init(&s->current);
 	s->write_options = rocksdb_writeoptions_create();
 	s->dir = DIRECTORY_CLOSED;
+	s->keep_format = o->keep_format;
 	s->settings.cache_bytes = o->cache_bytes ? o->cache_bytes : CACHE_BYTES;
 	s->settings.log_bytes = o->log_bytes ? o->log_bytes : LOG_BYTES;
 	s->whole_bytes = o->whole_bytes ? o->whole_bytes : WHOLE_BYTES;
@@ -593,6 +596,8 @@ static bool open_database(struct store_rocksdb *s, struct err *err)
 		return false;
 	directory_set_synced(&s->dir, opened_end(s->current.opened),
 			     database_kept_log(&s->current.opened->db));
+	if (s->keep_format && s->dir.state == DIRECTORY_READY)
+		return true;
 	return upgrade_run(&s->dir, &s->settings, &s->current.opened->db, err);
 }
 

@@ -36,6 +36,7 @@ struct store_rocksdb_options {
 	const char *path;   /* the directory */
 	bool create;        /* make it if it is not there (its parent is), or empty */
 	bool read_only;     /* change nothing; the log is replayed in memory */
+	bool keep_format;   /* do not upgrade; writes to tables that it lacks are left out */
 	size_t cache_bytes; /* of blocks, indexes and filters; 0: 96 MiB */
 	size_t log_bytes;   /* the log is cut when it is so large: bounds the time of a start,
 			       and the write buffers to about three times as much, twice that
