@@ -4,6 +4,7 @@
 #include "migrate/accounts.h"
 #include "migrate/peer_map.h"
 #include "migrate/wire.h"
+#include "store/schema.h"
 
 static const struct json_limits limits = { .max_depth = 8 };
 
@@ -38,6 +39,26 @@ static void check_transfer(const struct import_pin *pin, struct arena *mem)
 	assert(slice_eq(buf_slice(&first), buf_slice(&second)));
 }
 
+static const enum table moved[] = { TABLE_DOCUMENTS, TABLE_EVENT_LOG, TABLE_DENY_LIST,
+				    TABLE_OP_DEDUP };
+
+static void check_row(const json_t *object, enum table table, struct arena *mem)
+{
+	CLEANUP(buf_free) struct buf text = { 0 };
+	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
+	struct json_writer w = json_writer(&text);
+	void *row, *received;
+	struct err err;
+	bool ok;
+
+	if (!row_json_read(object, table, mem, &row, &err))
+		return;
+	row_json_write(&w, table, row);
+	ok = json_parse(buf_slice(&text), &limits, &doc, &err) &&
+	     row_json_read(json_root(doc), table, mem, &received, &err);
+	assert(ok && row_eq(table, row, received));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -59,5 +80,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		assert(err.code == ERR_INVALID);
 	if (!accounts_read_row(json_root(doc), TABLE_API_KEYS, mem, &row, &err))
 		assert(err.code == ERR_INVALID);
+	for (size_t i = 0; i < ARRAY_LEN(moved); i++)
+		check_row(json_root(doc), moved[i], mem);
 	return 0;
 }

@@ -1,75 +1,8 @@
 #include "migrate/accounts.h"
 
-#include "migrate/wire.h"
 #include "model/time_text.h"
 #include "service/keys.h"
 #include "store/schema.h"
-
-#define LIST_MAX 1000
-
-/* Unsigned 64-bit columns travel as the signed number with the same bits. */
-static int64_t get_number(enum column_kind kind, const void *at)
-{
-	if (kind == COLUMN_BOOL || kind == COLUMN_U8)
-		return *(const uint8_t *)at;
-	if (kind == COLUMN_U32)
-		return *(const uint32_t *)at;
-	return kind == COLUMN_I32 ? *(const int32_t *)at : *(const int64_t *)at;
-}
-
-/* Returns false if the column cannot hold `n`. */
-static bool set_number(enum column_kind kind, void *at, int64_t n)
-{
-	if (kind == COLUMN_BOOL)
-		*(bool *)at = n != 0;
-	else if (kind == COLUMN_U8)
-		*(uint8_t *)at = (uint8_t)n;
-	else if (kind == COLUMN_U32 || kind == COLUMN_I32)
-		*(uint32_t *)at = (uint32_t)n;
-	else
-		*(int64_t *)at = n;
-	return get_number(kind, at) == n;
-}
-
-void accounts_write_row(struct json_writer *w, enum table table, const void *row)
-{
-	const struct table_schema *schema = table_schema(table);
-
-	json_begin_object(w);
-	for (const struct column *c = schema->columns; c < schema->columns + schema->n_columns;
-	     c++) {
-		const void *at = (const char *)row + c->offset;
-
-		if (c->kind == COLUMN_BYTES)
-			wire_write_bytes(w, c->name, *(const struct slice *)at);
-		else if (c->kind == COLUMN_TEXT)
-			json_key_str(w, c->name, *(const struct slice *)at);
-		else if (c->kind == COLUMN_LIST)
-			wire_write_list(w, c->name, *(const struct slice_list *)at);
-		else
-			json_key_i64(w, c->name, get_number(c->kind, at));
-	}
-	json_end_object(w);
-}
-
-static bool read_column(const struct column *c, const json_t *value, void *at, struct arena *mem,
-			struct err *err)
-{
-	struct slice_list *list = at;
-
-	if (c->kind == COLUMN_LIST && json_is_array(value))
-		return json_strings(value, c->name, LIST_MAX, mem, &list->at, &list->n, err);
-	if (c->kind == COLUMN_BYTES && json_is_string(value))
-		return wire_read_bytes(json_slice(value), c->name, mem, at, err);
-	if (c->kind == COLUMN_TEXT && json_is_string(value)) {
-		*(struct slice *)at = json_slice(value);
-		return true;
-	}
-	return (c->kind <= COLUMN_I64 && json_is_integer(value) &&
-		set_number(c->kind, at, json_integer_value(value))) ||
-	       err_set(err, ERR_INVALID, "%s must be a value of type %s.", c->name,
-		       column_kind_name(c->kind));
-}
 
 static bool is_time(int64_t us)
 {
@@ -100,20 +33,12 @@ static bool check_key(const struct api_key *k, struct err *err)
 bool accounts_read_row(const json_t *object, enum table table, struct arena *mem, const void **out,
 		       struct err *err)
 {
-	const struct table_schema *schema = table_schema(table);
-	void *row = arena_alloc(mem, schema->row_size);
+	void *row;
 
-	for (const struct column *c = schema->columns; c < schema->columns + schema->n_columns;
-	     c++) {
-		const json_t *value = json_object_get(object, c->name);
-
-		if (value && !read_column(c, value, (char *)row + c->offset, mem, err))
-			return false;
-	}
-	if (table == TABLE_OWNERS ? !check_owner(row, err) : !check_key(row, err))
+	if (!row_json_read(object, table, mem, &row, err))
 		return false;
-	*out = row_copy(table, row, mem);
-	return true;
+	*out = row;
+	return table == TABLE_OWNERS ? check_owner(row, err) : check_key(row, err);
 }
 
 const char *account_state_name(unsigned state)

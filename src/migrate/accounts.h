@@ -1,19 +1,15 @@
 /*
  * accounts.h -- copies owners and API keys from one Pinfold store to another.
  *
- * Rows travel as JSON objects with one member for each column, and binary columns as base64.  A key
- * keeps working because its hash travels with the pepper of its first store (keys_export()).
+ * Rows travel as in row_json.h.  A key keeps working because its hash travels with the pepper of its
+ * first store (keys_export()).
  */
 #pragma once
 
+#include "migrate/row_json.h"
 #include "store/store.h"
-#include "json/json_reader.h"
-#include "json/json_writer.h"
 
-/* `table` is TABLE_OWNERS or TABLE_API_KEYS. */
-void accounts_write_row(struct json_writer *w, enum table table, const void *row);
-
-/* The row lives in `mem`.  ERR_INVALID names the member that is wrong. */
+/* row_json_read() of TABLE_OWNERS or TABLE_API_KEYS, with a check of the values. */
 bool accounts_read_row(const json_t *object, enum table table, struct arena *mem, const void **out,
 		       struct err *err) MUST_CHECK;
 
