@@ -4,14 +4,19 @@ migrate = declare_dependency(
     'accounts.c',
     'export.c',
     'holders.c',
+    'move.c',
+    'move_documents.c',
+    'move_rows.c',
+    'move_rules.c',
     'peer_map.c',
+    'row_json.c',
     'shards.c',
     'wire.c',
     'writer.c',
     include_directories: inc, dependencies: migrate_needs),
   include_directories: inc, dependencies: migrate_needs)
 
-foreach t : ['peer_map', 'wire']
+foreach t : ['move_rules', 'peer_map', 'wire']
   test('migrate/' + t, executable('migrate_' + t + '_test', t + '_test.c', dependencies: [migrate, cmocka]),
     suite: 'unit')
 endforeach
