@@ -10,12 +10,23 @@
 #include "model/cluster_pin.h"
 #include "json/json_reader.h"
 
+/* What a pin keeps when its whole store moves.  Its id is the `source_id` of its migration. */
+struct pin_original {
+	int64_t created_at; /* 0: the pin gets a new id and time */
+	uint64_t rev;
+	uint8_t cid_base;
+	struct slice_list origins, allocations; /* as they were given */
+	const struct copy *copies;              /* with the peer numbers of the target */
+	size_t n_copies;
+};
+
 struct import_pin {
 	struct cluster_pin pin;
 	struct pin_settings settings;
 	struct slice owner; /* ptr NULL: none is named */
 	bool from_status;   /* status output, which has no replication factors or expiry */
 	struct slice id;    /* of a pin in a Pinfold listing, else empty */
+	struct pin_original original;
 };
 
 /* Reads one JSON object into `mem`.  ERR_INVALID names the member that is wrong. */

@@ -2,6 +2,7 @@
 
 #include <openssl/evp.h>
 
+#include "migrate/row_json.h"
 #include "model/time_text.h"
 
 void wire_write_bytes(struct json_writer *w, const char *name, struct slice bytes)
@@ -39,6 +40,95 @@ void wire_write_list(struct json_writer *w, const char *name, struct slice_list 
 	json_end_array(w);
 }
 
+static void write_original(struct json_writer *w, const struct pin_original *o)
+{
+	json_key(w, "original");
+	json_begin_object(w);
+	json_key_i64(w, "created_us", o->created_at);
+	json_key_u64(w, "revision", o->rev);
+	json_key_u64(w, "cid_base", o->cid_base);
+	wire_write_list(w, "origins", o->origins);
+	wire_write_list(w, "allocations", o->allocations);
+	json_key(w, "copies");
+	json_begin_array(w);
+	for (size_t i = 0; i < o->n_copies; i++)
+		row_json_write(w, TABLE_PLACEMENTS_BY_CID,
+			       &(struct copy_row){ .copy = o->copies[i] });
+	json_end_array(w);
+	json_end_object(w);
+}
+
+static bool is_version(uint64_t version)
+{
+	return version < (uint64_t)TIME_TEXT_END;
+}
+
+static bool read_copies(const json_t *array, struct arena *mem, struct pin_original *out,
+			struct err *err)
+{
+	struct copy *copies = arena_new_array(mem, struct copy, json_array_size(array));
+
+	for (size_t i = 0; i < json_array_size(array); i++) {
+		const struct copy *c = &copies[i];
+		void *row;
+
+		if (!row_json_read(json_array_get(array, i), TABLE_PLACEMENTS_BY_CID, mem, &row,
+				   err))
+			return false;
+		copies[i] = ((const struct copy_row *)row)->copy;
+		if (c->peer_no <= (i > 0 ? c[-1].peer_no : 0) || !c->desired || c->gen == 0 ||
+		    !is_version(c->gen) || !is_version(c->stamp) || c->state_gen > c->gen)
+			return err_set(
+				err, ERR_INVALID,
+				"copies must be desired, in the order of their peers, and have "
+				"valid versions.");
+	}
+	out->copies = copies;
+	out->n_copies = json_array_size(array);
+	return true;
+}
+
+static bool read_texts(const json_t *array, const char *name, struct arena *mem,
+		       struct slice_list *out, struct err *err)
+{
+	if (array && !json_strings(array, name, MIGRATE_BATCH_MAX, mem, &out->at, &out->n, err))
+		return false;
+	for (size_t i = 0; i < out->n; i++)
+		out->at[i] = arena_copy(mem, out->at[i]);
+	return true;
+}
+
+static bool read_original(const json_t *object, struct arena *mem, struct import_pin *pin,
+			  struct err *err)
+{
+	struct members {
+		int64_t created_at, rev, cid_base;
+		const json_t *origins, *allocations, *copies;
+	} m = { 0 };
+#define AT(member) .offset = offsetof(struct members, member)
+	static const struct json_field fields[] = {
+		{ "created_us", JSON_INT, true, AT(created_at), .min = 1,
+		  .max = TIME_TEXT_END - 1 },
+		{ "revision", JSON_INT, true, AT(rev), .min = 1, .max = TIME_TEXT_END - 1 },
+		{ "cid_base", JSON_INT, true, AT(cid_base), .max = UINT8_MAX },
+		{ "origins", JSON_LIST, AT(origins) },
+		{ "allocations", JSON_LIST, AT(allocations) },
+		{ "copies", JSON_LIST, AT(copies) },
+	};
+	struct pin_original *o = &pin->original;
+
+	if (!json_fields(object, "original", fields, ARRAY_LEN(fields), JSON_UNKNOWN_IGNORED, &m,
+			 &(uint64_t){ 0 }, err))
+		return false;
+	if (pin->pin.migration.source_id.len != sizeof(struct ulid))
+		return err_set(err, ERR_INVALID,
+			       "The pin does not have the id that it is to keep.");
+	*o = (struct pin_original){ m.created_at, (uint64_t)m.rev, (uint8_t)m.cid_base };
+	return read_texts(m.origins, "origins", mem, &o->origins, err) &&
+	       read_texts(m.allocations, "allocations", mem, &o->allocations, err) &&
+	       read_copies(m.copies, mem, o, err);
+}
+
 void wire_write_pin(struct json_writer *w, const struct import_pin *pin)
 {
 	CLEANUP(buf_free) struct buf bytes = { 0 };
@@ -59,6 +149,8 @@ void wire_write_pin(struct json_writer *w, const struct import_pin *pin)
 		time_text_us(s->expires_at, expires);
 		json_key_cstr(w, "expires", expires);
 	}
+	if (pin->original.created_at != 0)
+		write_original(w, &pin->original);
 	json_end_object(w);
 }
 
@@ -84,5 +176,7 @@ bool wire_read_pin(const json_t *object, struct arena *mem, struct import_pin *o
 	*out = (struct import_pin){ .owner = arena_copy(mem, m.owner) };
 	return wire_read_bytes(m.pin, "pin", mem, &bytes, err) &&
 	       cluster_pin_decode(bytes, mem, &out->pin, err) &&
-	       import_pin_settings(object, mem, &out->settings, err);
+	       import_pin_settings(object, mem, &out->settings, err) &&
+	       (!json_object_get(object, "original") ||
+		read_original(json_object_get(object, "original"), mem, out, err));
 }

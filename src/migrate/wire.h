@@ -2,7 +2,7 @@
  * wire.h -- a migrated pin as the CLI sends it to the server.  Pure.
  *
  *	{"owner": "alice", "pin": "<base64 of cluster_pin.proto>", "tags": [...], "zones": [...],
- *	 "peer_tags": [...], "priority": 0, "expires": "..."}
+ *	 "peer_tags": [...], "priority": 0, "expires": "...", "original": {...}}
  */
 #pragma once
 

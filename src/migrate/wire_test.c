@@ -160,7 +160,7 @@ static void account_rows_keep_their_members_or_are_refused(void **state UNUSED)
 			fail_msg("%s: %s", cases[i].json, err.text);
 		if (!ok)
 			continue;
-		accounts_write_row(&w, cases[i].table, row);
+		row_json_write(&w, cases[i].table, row);
 		written = json_loadb((const char *)text.ptr, text.len, 0, NULL);
 		for (void *it = json_object_iter(json); it; it = json_object_iter_next(json, it))
 			assert_true(json_equal(json_object_iter_value(it),

@@ -17,6 +17,17 @@ const char *migrate_outcome_name(unsigned outcome)
 	return outcome < ARRAY_LEN(names) ? names[outcome] : NULL;
 }
 
+static bool keeps_id(const struct migrate_item *item)
+{
+	return item->in.original.created_at != 0;
+}
+
+static bool is_same_request(const struct fact *fact, const struct migrate_item *item)
+{
+	return ulid_cmp(&fact->request_id, &item->create.request_id) == 0 &&
+	       slice_eq(fact->owner, item->in.owner);
+}
+
 /* ---- comparing ---- */
 
 /* The records of the request, without its id and the encoded pin.  Peer ids and origins are slow to
@@ -43,6 +54,17 @@ static bool make_facts(struct migrate_item *item, bool for_write, struct arena *
 		return false;
 	if (settings->expires_at != 0)
 		revision->expires_at = settings->expires_at;
+	if (keeps_id(item)) {
+		const struct pin_original *o = &item->in.original;
+
+		memcpy(&item->create.request_id, pin.migration.source_id.ptr, sizeof(struct ulid));
+		item->create.created_at = o->created_at;
+		item->create.cid_base = o->cid_base;
+		item->create.origins = o->origins;
+		if (o->n_copies > 0)
+			item->create.allocations = o->allocations;
+		revision->rev = o->rev;
+	}
 	return true;
 }
 
@@ -121,7 +143,7 @@ static bool validate(struct gate *gate, struct migrate_item *item, struct arena 
 	} else if (!cid_decode(item->in.pin.cid, &cid, &why) || !cid_check_pinnable(&cid, &why) ||
 		   !make_facts(item, false, mem, &why)) {
 		refuse(item, why.text, mem);
-	} else {
+	} else if (!keeps_id(item)) { /* the deny list of its own store does not remove a pin */
 		if (!gate_check(gate, &(struct gate_request){ GATE_IMPORT, item->in.pin.cid },
 				&verdict, err))
 			return false;
@@ -187,6 +209,54 @@ static bool is_edited_only_here(const struct request *r, const struct migrate_it
 	       !same_options(&imported, &now) && same_options(&imported, &item->in.pin);
 }
 
+static bool has_copy_on(const struct cid_view *view, uint32_t peer_no)
+{
+	for (size_t i = 0; i < view->n_copies; i++)
+		if (view->copies[i].peer_no == peer_no)
+			return true;
+	return false;
+}
+
+/* The request keeps its id, and brings the copies that the store does not know.  The planner looks
+ * later, so that it sees all requests of the CID. */
+static void keep_original(const struct migrate_item *item, const struct cid_view *view,
+			  int64_t now_us, struct arena *mem, struct cid_change *out)
+{
+	const struct pin_original *o = &item->in.original;
+	struct copy *desired = arena_new_array(mem, struct copy, o->n_copies);
+	struct copy *observed = arena_new_array(mem, struct copy, o->n_copies);
+	struct fact *facts = arena_new_array(mem, struct fact, 2);
+	struct wake *wake = arena_new_of(mem, struct wake);
+	bool created = false;
+
+	for (size_t i = 0; i < view->n_facts; i++) {
+		if (!is_same_request(&view->facts[i], item))
+			continue;
+		if (view->facts[i].rev >= o->rev) /* it was written, or changed here since */
+			return;
+		created = true;
+	}
+	facts[0] = item->revision;
+	facts[1] = item->create;
+	*wake = (struct wake){ .due_at = now_us + (o->n_copies > 0 ? US_PER_MIN : 0),
+			       .cause = WAKE_REQUEST };
+	*out = (struct cid_change){
+		facts,        created && item->outcome != MIGRATE_MISSING ? 1 : 2,
+		desired,      .observed = observed,
+		.wake = wake, .n_wake = 1
+	};
+	for (size_t i = 0; i < o->n_copies; i++) {
+		struct copy copy = o->copies[i];
+
+		if (has_copy_on(view, copy.peer_no))
+			continue;
+		copy.adopted |= copy.state == COPY_PINNED; /* it has the old store's name in Kubo */
+		desired[out->n_desired++] = copy;
+		if (copy.stamp > 0)
+			observed[out->n_observed++] = copy;
+	}
+}
+
 static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struct arena *mem,
 		   struct cid_change *out, struct err *err UNUSED)
 {
@@ -195,9 +265,12 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 	struct fact *facts = arena_new_array(mem, struct fact, 3);
 	struct wake *wake = arena_new_of(mem, struct wake);
 
+	if (keeps_id(item)) {
+		keep_original(item, view, now_us, mem, out);
+		return true;
+	}
 	for (size_t i = 0; i < view->n_facts; i++) /* a re-read after the write */
-		if (ulid_cmp(&view->facts[i].request_id, &item->create.request_id) == 0 &&
-		    slice_eq(view->facts[i].owner, item->in.owner))
+		if (is_same_request(&view->facts[i], item))
 			return true;
 	if (old && (!differences(old, item, mem) || is_edited_only_here(old, item, mem)))
 		return true;
@@ -227,8 +300,9 @@ static bool complete_facts(struct store *store, struct migrate_item *item, uint6
 	struct cluster_pin pin = item->in.pin;
 
 	if (!make_facts(item, true, mem, err) ||
-	    !store_new_request_id(store, item->in.owner, &item->create.request_id,
-				  &item->create.created_at, err))
+	    (!keeps_id(item) &&
+	     !store_new_request_id(store, item->in.owner, &item->create.request_id,
+				   &item->create.created_at, err)))
 		return false;
 	item->revision.request_id = item->create.request_id;
 	pin.migration.owned_after = pin.migration.owned_names.n > 0 ? finished + 1 : 0;

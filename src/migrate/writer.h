@@ -4,6 +4,9 @@
  * A migrated pin is identified by its owner, CID, source and id at the source.  Importing it again
  * changes nothing unless it differs, in which case it replaces the earlier request.  That is how an
  * interrupted migration resumes.  The deny list applies; quotas do not.
+ *
+ * A pin with an `original` keeps its id, times and copies instead, and a later revision of it is
+ * added to the same request.
  */
 #pragma once
 
