@@ -37,7 +37,7 @@ struct api {
 	struct psa_counts *psa_counts;
 	struct node_pool *node_pool;
 	/* Of what reads whole tables, or whole lists of nodes, one runs at a time. */
-	atomic_bool checking, drifting, listing_foreign, searching;
+	atomic_bool checking, drifting, listing_foreign, searching, sending_backup;
 	pthread_mutex_t lock;         /* guards what follows */
 	struct once_running *running; /* calls under a key in this process: once.c */
 };
@@ -248,5 +248,6 @@ route_handler v1_list_audit, v1_verify_audit, v1_erase_audit;
 route_handler v1_add;
 route_handler v1_slo;
 route_handler v1_events, v1_unbind_peer;
-route_handler v1_store_backup, v1_store_check;
+route_handler v1_store_backup, v1_stream_backup, v1_store_check;
+route_handler v1_mark_restored, v1_confirm_clock, v1_list_open_invoices, v1_resume_billing;
 route_handler v1_status, v1_openapi, get_health, get_ready, get_metrics;

@@ -1,7 +1,7 @@
 openapi = custom_target('openapi_json', input: 'openapi.json', output: 'openapi_json.c',
   command: [find_program('../../../tools/embed.py'), 'openapi_json', '@INPUT@', '@OUTPUT@'])
 
-api_needs = [role, nodes, content, interop, migrate, json, net, grpc, slo, crypto]
+api_needs = [role, nodes, content, interop, migrate, backup, json, net, grpc, slo, crypto]
 api = declare_dependency(
   link_with: static_library('api', openapi, console_assets,
     'admission.c',
@@ -54,12 +54,14 @@ api = declare_dependency(
     'v1/v1_list.c',
     'v1/v1_members.c',
     'v1/v1_migration.c',
+    'v1/v1_move.c',
     'v1/v1_misc.c',
     'v1/v1_orders.c',
     'v1/v1_owners.c',
     'v1/v1_peers.c',
     'v1/v1_pins.c',
     'v1/v1_policy.c',
+    'v1/v1_recovery.c',
     'v1/v1_sessions.c',
     'v1/v1_slo.c',
     'v1/v1_store.c',

@@ -2,6 +2,7 @@
 #include "role/api/call.h"
 #include "role/api/console/console.h"
 #include "role/api/v1/v1_billing.h"
+#include "role/api/v1/v1_move.h"
 
 static const struct route routes[] = {
 	{ METHOD_POST, "/pins", ACTION_PINS_WRITE, false, create_pin },
@@ -52,12 +53,21 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/v1/buckets", ACTION_CLUSTER_READ, false, v1_buckets },
 	{ METHOD_GET, "/v1/slo", ACTION_CLUSTER_READ, false, v1_slo },
 	{ METHOD_POST, "/v1/store/backup", ACTION_STORE_READ, false, v1_store_backup, REPEAT_SAME },
+	{ METHOD_GET, "/v1/store/backup", ACTION_STORE_READ, false, v1_stream_backup },
+	{ METHOD_POST, "/v1/store/restored", ACTION_STORE_WRITE, false, v1_mark_restored,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/clock/confirm", ACTION_STORE_WRITE, false, v1_confirm_clock,
+	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/store/check", ACTION_STORE_READ, false, v1_store_check, REPEAT_SAME },
 	{ METHOD_POST, "/v1/migration/pins", ACTION_STORE_WRITE, false, v1_migration_pins,
 	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/migration/peers", ACTION_STORE_WRITE, false, v1_migration_peers,
 	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/migration/accounts", ACTION_STORE_WRITE, false, v1_migration_accounts,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/migration/source", ACTION_STORE_WRITE, false, v1_migration_source,
+	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/migration/rows", ACTION_STORE_WRITE, false, v1_migration_rows,
 	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/migration/finish", ACTION_STORE_WRITE, false, v1_migration_finish,
 	  REPEAT_SAME },
@@ -114,6 +124,10 @@ static const struct route routes[] = {
 	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/invoices/{number}/mark-paid", ACTION_BILLING_WRITE, false,
 	  v1_pay_invoice, REPEAT_SAME },
+	{ METHOD_GET, "/v1/billing/open-invoices", ACTION_BILLING_READ, false,
+	  v1_list_open_invoices },
+	{ METHOD_POST, "/v1/billing/resume", ACTION_BILLING_WRITE, false, v1_resume_billing,
+	  REPEAT_SAME },
 	{ METHOD_GET, "/v1/account", ACTION_BILLING_READ, false, v1_get_account },
 	{ METHOD_PATCH, "/v1/account", ACTION_BILLING_WRITE, false, v1_patch_account, REPEAT_SAME },
 	{ METHOD_POST, "/v1/payment-webhooks/{provider}", ACTION_SIGN_IN, false, v1_payment_webhook,

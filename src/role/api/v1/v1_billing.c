@@ -4,11 +4,11 @@
 #include "service/billing/accounts.h"
 #include "service/billing/invoices.h"
 #include "service/billing/rollups.h"
+#include "service/recovery.h"
 
 #define DAYS_MAX 3660
 
-/* An owner's own billing role must not set its prices or settle its invoices.  False: replied to. */
-static bool is_seller(struct call *c)
+bool is_seller(struct call *c)
 {
 	struct err err;
 	bool go;
@@ -199,7 +199,22 @@ bool v1_preview_invoice(struct call *c, struct err *err)
 
 bool v1_issue_invoice(struct call *c, struct err *err)
 {
-	return !is_seller(c) || next_invoice(c, true, err);
+	enum hold hold;
+
+	if (!is_seller(c))
+		return true;
+	if (!recovery_hold(DOCS(c), WORK_BILLING, &hold, err))
+		return false;
+	if (hold == HELD_BY_RESTORE)
+		return reply_error(c, API_CONFLICT,
+				   "Billing is paused because the store was restored. Run `pinfold "
+				   "billing resume`.");
+	if (hold)
+		return reply_error(
+			c, API_CONFLICT,
+			"Billing is paused because the server's clock is in doubt. Correct "
+			"it, or run `pinfold clock confirm`.");
+	return next_invoice(c, true, err);
 }
 
 static bool reply_invoice(struct call *c, const char *status, struct err *err)

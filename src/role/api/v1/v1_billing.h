@@ -5,6 +5,9 @@
 
 #define DOCS(c) (&(const struct documents){ (c)->api->options.store, (c)->api->options.clock })
 
+/* An owner's own billing role must not set its prices or settle its invoices.  False: replied to. */
+bool is_seller(struct call *c);
+
 /* 200 with `value`, which it takes over; after a change, once that is durable. */
 bool reply_new(struct call *c, json_t *value);
 

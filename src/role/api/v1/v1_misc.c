@@ -4,7 +4,7 @@
 #include "role/api/call.h"
 #include "role/api/pin_json.h"
 #include "role/api/v1/v1_peer_find.h"
-#include "service/restored.h"
+#include "role/api/v1/v1_recovery.h"
 
 extern const unsigned char openapi_json[];
 extern const unsigned openapi_json_len;
@@ -58,10 +58,10 @@ bool v1_status(struct call *c, struct err *err)
 	struct json_writer w = reply_writer(c);
 	struct store_counters counters;
 	struct peer_row *peers;
-	int64_t restored;
+	struct holds holds;
 	size_t n;
 
-	if (!restored_at(store, &restored, err) || !store_peers(store, c->mem, &peers, &n, err))
+	if (!v1_read_holds(c, &holds, err) || !store_peers(store, c->mem, &peers, &n, err))
 		return false;
 	store_counters(store, &counters);
 	json_begin_object(&w);
@@ -72,11 +72,13 @@ bool v1_status(struct call *c, struct err *err)
 	json_key_str(&w, "owner", c->owner);
 	json_key_cstr(&w, "scope", scope_of(c));
 	json_key_bool(&w, "read_only", counters.read_only);
-	if (restored > 0)
-		json_key_time(&w, "restored", restored);
+	if (holds.restored_at > 0)
+		json_key_time(&w, "restored", holds.restored_at);
 	if (call_is_operator(c)) {
 		v1_write_down(c, &w, peers, n);
 		write_servers(c, &w);
+		v1_write_holds(c, &w, &holds);
+		v1_write_outstanding(&w, &holds, peers, n);
 		if (o->held_back)
 			json_key_u64(&w, "held_back", o->held_back(o->ctx));
 	}

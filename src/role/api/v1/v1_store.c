@@ -1,5 +1,6 @@
 /* v1_store.c -- care of the store while it is in use: a backup, a check. */
-#include "role/api/call.h"
+#include "backup/sender.h"
+#include "role/api/settings.h"
 
 #define FIRST_MAX 240
 
@@ -50,11 +51,73 @@ bool v1_store_backup(struct call *c, struct err *err)
 		*err = why;
 		return false;
 	}
+	backup_note_time(c->api->options.store, clock_wall_us(c->api->options.clock));
 	order_log(c, "backup", (const char *)in.dir.ptr, "", "");
 	json_begin_object(&w);
 	json_key_str(&w, "dir", in.dir);
 	json_end_object(&w);
 	return reply_json(c, 200);
+}
+
+struct backup_stream {
+	struct call *c;
+	struct backup_sender *sender;
+};
+
+static bool next_part(void *arg, struct buf *out, enum http_next *then, struct err *err)
+{
+	struct backup_stream *s = arg;
+	const struct api_options *o = &s->c->api->options;
+	bool done;
+
+	if (!call_goes_on(s->c, err) || !backup_sender_next(s->sender, out, &done, err))
+		return false;
+	*then = done ? HTTP_NEXT_END : HTTP_NEXT_NOW;
+	if (!done)
+		return true;
+	backup_note_time(o->store, clock_wall_us(o->clock));
+	/* Before the last part leaves, so that its receiver can ask for the next backup at once. */
+	backup_sender_free(TAKE(s->sender));
+	atomic_store(&s->c->api->sending_backup, false);
+	return true;
+}
+
+static void close_stream(void *arg)
+{
+	struct backup_stream *s = arg;
+
+	if (!s->sender)
+		return;
+	backup_sender_free(s->sender);
+	atomic_store(&s->c->api->sending_backup, false);
+}
+
+bool v1_stream_backup(struct call *c, struct err *err)
+{
+	static const struct http_stream_ops ops = { next_part, close_stream };
+	struct backup_stream *s = arena_new_of(c->mem, struct backup_stream);
+	const struct api_options *o = &c->api->options;
+
+	if (!o->store_dir)
+		return reply_error(c, API_INVALID,
+				   "This server has no embedded store to back up. For a cluster, run "
+				   "`nodetool snapshot KEYSPACE` on each database node.");
+	if (atomic_exchange(&c->api->sending_backup, true))
+		return reply_error(c, API_CONFLICT,
+				   "Another backup is being sent. Retry when it has finished.");
+	s->c = c;
+	if (!backup_sender_new(o->store, o->store_dir, &s->sender, err)) {
+		atomic_store(&c->api->sending_backup, false);
+		return false;
+	}
+	order_log(c, "backup", "stream", "", "");
+	reply_no_store(c);
+	reply_header(c, "Pinfold-Backup-Size",
+		     arena_printf(c->mem, "%llu", (unsigned long long)backup_sender_size(s->sender)));
+	c->res->status = 200;
+	c->res->content_type = "application/x-tar";
+	http_response_stream(c->res, &ops, s);
+	return true;
 }
 
 static bool is_wanted(void *ctx, double share UNUSED)
