@@ -334,12 +334,24 @@ static enum exit_code lines_outcome(const struct lines *l, CURLcode sent)
 
 enum exit_code client_lines(struct client *client, const char *path, line_fn *each, void *ctx)
 {
+	return client_post_lines(client, path, (struct slice){ 0 }, each, ctx);
+}
+
+/* Without a body it is a GET. */
+enum exit_code client_post_lines(struct client *client, const char *path, struct slice body,
+				 line_fn *each, void *ctx)
+{
 	struct lines l = { .client = client, .each = each, .ctx = ctx };
 	struct curl_slist *headers =
-		client_prepare(client, "GET", path, "application/x-ndjson", NULL);
+		client_prepare(client, body.ptr ? "POST" : "GET", path, "application/x-ndjson",
+			       body.ptr ? "application/x-ndjson" : NULL);
 	enum exit_code code;
 	CURLcode sent;
 
+	if (body.ptr) {
+		curl_easy_setopt(client->curl, CURLOPT_POSTFIELDSIZE, (long)body.len);
+		curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, body.ptr);
+	}
 	/* It may take any time; a server that says nothing for too long is given up. */
 	curl_easy_setopt(client->curl, CURLOPT_TIMEOUT_MS, 0L);
 	clock_init_system(&l.clock);

@@ -87,6 +87,10 @@ enum exit_code client_reach(struct client *client);
 typedef void line_fn(void *ctx, const json_t *line);
 enum exit_code client_lines(struct client *client, const char *path, line_fn *each, void *ctx);
 
+/* The same for the answer to a POST of JSON lines. */
+enum exit_code client_post_lines(struct client *client, const char *path, struct slice body,
+				 line_fn *each, void *ctx);
+
 /* Sets a call up, but for its body and its answer: for streams. */
 struct curl_slist *client_prepare(struct client *client, const char *method, const char *path,
 				  const char *accept, const char *content_type);

@@ -74,53 +74,45 @@ static bool copy_files(DIR *from, int to_dir, struct err *err)
 	return fsync(to_dir) == 0 || sys_failed(err, "sync", "the copy");
 }
 
-static void remove_dir(const char *path, int fd)
+bool build_dir(const char *to, fill_dir_fn *fill, void *ctx, copy_dir_fn *finish, struct err *err)
 {
-	DIR *dir = opendir(path);
-	struct dirent *entry;
-
-	while (dir && (entry = readdir(dir)))
-		if (!is_dot(entry->d_name))
-			unlinkat(fd, entry->d_name, 0);
-	if (dir)
-		closedir(dir);
-	rmdir(path);
-}
-
-static bool copy_into(DIR *from, const char *part, const char *to, copy_dir_fn *finish,
-		      struct err *err)
-{
-	int fd;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	size_t len = strlen(to);
+	const char *part;
+	struct stat st;
 	bool ok;
+	int fd;
 
+	while (len > 1 && to[len - 1] == '/')
+		len--;
+	part = arena_printf(mem, "%.*s.part", (int)len, to);
+	if (lstat(to, &st) == 0)
+		return err_set(err, ERR_INVALID, "%s already exists; move it away first", to);
 	if (mkdir(part, 0700) != 0)
-		return sys_failed(err, "make", part);
+		return sys_failed(err, "cannot create", part);
 	fd = open(part, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	ok = fd >= 0 ? copy_files(from, fd, err) : sys_failed(err, "open", part);
-	ok = ok && finish(part, err);
+	ok = fd >= 0 ? fill(ctx, part, fd, err) : sys_failed(err, "open", part);
+	ok = ok && (!finish || finish(part, err));
 	if (ok && rename(part, to) != 0)
 		ok = sys_failed(err, "rename the copy to", to);
-	if (!ok && fd >= 0)
-		remove_dir(part, fd);
+	if (!ok)
+		dir_remove_flat(part);
 	if (fd >= 0)
 		close(fd);
-	return ok;
+	return ok && (dir_sync_parent(to) || sys_failed(err, "sync the directory of", to));
+}
+
+static bool fill_from_dir(void *from, const char *part UNUSED, int fd, struct err *err)
+{
+	return copy_files(from, fd, err);
 }
 
 bool copy_dir(const char *from, const char *to, copy_dir_fn *finish, struct err *err)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	DIR *dir;
-	bool ok;
+	DIR *dir = opendir(from);
+	bool ok = dir ? build_dir(to, fill_from_dir, dir, finish, err) : sys_failed(err, "open", from);
 
-	if (access(to, F_OK) == 0)
-		return err_set(err, ERR_INVALID, "%s already exists; move it away first", to);
-	dir = opendir(from);
-	if (!dir)
-		return sys_failed(err, "open", from);
-	ok = copy_into(dir, arena_printf(mem, "%s.part", to), to, finish, err);
-	closedir(dir);
-	if (ok && !dir_sync_parent(to))
-		ok = sys_failed(err, "sync the directory of", to);
+	if (dir)
+		closedir(dir);
 	return ok;
 }

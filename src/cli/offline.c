@@ -1,9 +1,12 @@
 #include "cli/offline.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/dir.h"
@@ -35,7 +38,8 @@ bool offline_open(const char *path, enum offline_use use, struct offline *out, s
 {
 	struct store_rocksdb_options where = { .path = path,
 					       .create = use == OFFLINE_CREATE,
-					       .read_only = use == OFFLINE_READ };
+					       .read_only = use == OFFLINE_READ,
+					       .keep_format = use == OFFLINE_CHANGE };
 	struct store_options options = { .clock = &out->clock,
 					 .rand = &out->rand,
 					 .expiring_us = out->expiring_us };
@@ -47,16 +51,84 @@ bool offline_open(const char *path, enum offline_use use, struct offline *out, s
 		return open_cluster(use, out, err);
 	if (use == OFFLINE_CREATE && !offline_make_parent(path, err))
 		return false;
-	return store_rocksdb_open(&where, &backend, err) &&
-	       store_open(backend, &options, &out->store, err);
+	if (!store_rocksdb_open(&where, &backend, err))
+		return false;
+	out->written = use == OFFLINE_READ ? NULL : path;
+	return store_open(backend, &options, &out->store, err);
+}
+
+bool offline_give_back(const char *path, const char *data, struct err *err)
+{
+	struct dirent *entry;
+	struct stat owner;
+	bool ok = true;
+	DIR *dir;
+
+	if (geteuid() != 0 || stat(path, &owner) != 0 ||
+	    (owner.st_uid == 0 && (!data || stat(data, &owner) != 0)) || owner.st_uid == 0)
+		return true;
+	dir = opendir(path);
+	while (dir && ok && (entry = readdir(dir)))
+		ok = strcmp(entry->d_name, "..") == 0 ||
+		     fchownat(dirfd(dir), entry->d_name, owner.st_uid, owner.st_gid,
+			      AT_SYMLINK_NOFOLLOW) == 0;
+	ok = (dir && ok) || err_set(err, ERR_DENIED, "cannot give %s to user %u: %s", path,
+				    (unsigned)owner.st_uid, strerror(errno));
+	if (dir)
+		closedir(dir);
+	return ok;
 }
 
 void offline_close(struct offline *offline)
 {
+	struct err err;
+
 	if (offline->opened)
 		cluster_store_close(offline->opened);
 	else
 		store_close(offline->store);
+	if (offline->written && !offline_give_back(offline->written, offline->data, &err))
+		fprintf(stderr, "warning: %s\n", err.text);
+}
+
+static bool has_env(const struct invocation *in, const char *assignment)
+{
+	size_t n = strlen(assignment);
+
+	for (const char *const *e = in->env; e && *e; e++)
+		if (strncmp(*e, assignment, n) == 0 && (*e)[n])
+			return true;
+	return false;
+}
+
+static bool names_store(const struct invocation *in)
+{
+	return in->n_flags > 0 || is_given(in, "config") || has_env(in, "PINFOLD_DATA=") ||
+	       has_env(in, "PINFOLD_CONFIG=") || has_env(in, "PINFOLD_STORE");
+}
+
+bool offline_means_server(const struct invocation *in)
+{
+	struct config_result result;
+
+	if (is_given(in, "server"))
+		return true;
+	return has_env(in, "PINFOLD_SERVER=") && !names_store(in) &&
+	       command_config(in, NULL, &result, &(struct err){ 0 }) &&
+	       result.config.store.kind == STORE_ROCKSDB &&
+	       access(store_path(&result.config, in->mem), F_OK) != 0;
+}
+
+static void name_store(const struct invocation *in, const struct config *config)
+{
+	if (config->store.kind == STORE_SCYLLA)
+		fprintf(stderr, "Store: keyspace %s\n", config->store.scylla.keyspace);
+	else
+		fprintf(stderr, "Store: %s\n", dir_absolute(store_path(config, in->mem), in->mem));
+	if (has_env(in, "PINFOLD_SERVER=") && !names_store(in))
+		fputs("warning: This is the default store of this machine, not that of PINFOLD_SERVER. "
+		      "Name the one you mean with --data or, for a backup or a check, with --server.\n",
+		      stderr);
 }
 
 const char *offline_path(struct invocation *in, struct offline *out)
@@ -76,6 +148,7 @@ const char *offline_path(struct invocation *in, struct offline *out)
 		*kept = result.config;
 		out->cluster = kept;
 	}
+	name_store(in, &result.config);
 	return store_path(&result.config, in->mem);
 }
 

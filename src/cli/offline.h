@@ -17,13 +17,13 @@ struct offline { /* zeroed, it is closed */
 	const char *data;             /* likewise: the data directory */
 	const struct config *cluster; /* says where the store lies; NULL: in a directory */
 	struct cluster_store *opened; /* there */
+	const char *written;          /* the directory that was opened for writing, or NULL */
 };
 
 enum offline_use {
 	OFFLINE_READ, /* nothing in the directory changes */
-	OFFLINE_CHANGE,
-	OFFLINE_CREATE, /* likewise, and makes the store if there is none, and the directory it is
-			   in */
+	OFFLINE_CHANGE, /* keeps the store's format */
+	OFFLINE_CREATE, /* upgrades the store, or makes it and the directory it is in */
 };
 
 /* The store in the directory `path`, or if out->cluster that one.  ERR_UNAVAILABLE if a server has
@@ -38,8 +38,15 @@ static inline void offline_close_at_scope_end(struct offline *offline)
 }
 
 /* store_path() of the configuration, and what of it offline_open() needs to know; NULL: it makes no
- * sense, and that was said. */
+ * sense, and that was said.  Names the store on stderr. */
 const char *offline_path(struct invocation *in, struct offline *out);
+
+/* Whether the command is meant for a server instead: --server is given, or PINFOLD_SERVER is set
+ * while no store is named and the default one does not exist. */
+bool offline_means_server(const struct invocation *in);
+
+/* As root, gives the store's files to the owner of the store or, if that is root, of `data`. */
+bool offline_give_back(const char *path, const char *data, struct err *err) MUST_CHECK;
 
 /* Keeps servers from the data directory until server_file_remove(); ERR_UNAVAILABLE: one runs.  For
  * who makes a store: a server whose own was moved away still has that one, and has to end before

@@ -1,0 +1,361 @@
+/* `pinfold store backup` and `pinfold store restore`. */
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "backup/receiver.h"
+#include "backup/sender.h"
+#include "base/dir.h"
+#include "cli/cmd/cmd_recovery.h"
+#include "cli/commands.h"
+#include "cli/copy_dir.h"
+#include "cli/offline.h"
+#include "cli/progress.h"
+#include "server/server_file.h"
+#include "service/recovery.h"
+
+#define STALL_S     300 /* a server may need long for its checkpoint */
+#define REFUSAL_MAX 65536
+#define KEEP_MAX    100000
+#define DIGITS_2    "[0-9][0-9]"
+#define DATED       "pinfold-" DIGITS_2 DIGITS_2 DIGITS_2 DIGITS_2 "T" DIGITS_2 DIGITS_2 DIGITS_2 "Z"
+
+struct transfer {
+	struct client client;   /* the source, if it is a server */
+	struct offline offline; /* or a store that no server has open */
+	const char *source;     /* the store's path, or the server's URL */
+	bool to_stdout;
+	struct backup_receiver *receiver;
+	struct progress progress;
+	uint64_t bytes, total;
+	struct buf refusal;
+	struct err err;       /* of the receiver or of stdout */
+	enum exit_code code;  /* of a failure that the client has reported */
+	bool server_is_older; /* it has no route for the stream */
+};
+
+static void transfer_close_at_scope_end(struct transfer *t)
+{
+	client_close(&t->client);
+	offline_close(&t->offline);
+	buf_free(&t->refusal);
+}
+
+static bool take_bytes(struct transfer *t, struct slice bytes, struct err *err)
+{
+	t->bytes += bytes.len;
+	progress_show_bytes(&t->progress, t->bytes, t->total > t->bytes ? t->total : 0);
+	return backup_receiver_add(t->receiver, bytes, err) &&
+	       (!t->to_stdout || fwrite(bytes.ptr, 1, bytes.len, stdout) == bytes.len ||
+		err_set(err, ERR_INVALID, "cannot write to stdout: %s", strerror(errno)));
+}
+
+/* Opens it and reads all of it. */
+static bool check_backup(const char *dir, struct err *err)
+{
+	CLEANUP(offline_close) struct offline o = { 0 };
+	struct store_check found;
+	char first[240];
+
+	return (offline_open(dir, OFFLINE_READ, &o, err) &&
+		store_check(o.store, false, NULL, NULL, &found, first, err)) ||
+	       err_wrap(err, "backup %s", dir);
+}
+
+static void print_result(const struct invocation *in, const char *store, const char *backup)
+{
+	CLEANUP(json)
+	json_t *result = json_pack("{ssss}", "store", store, "backup",
+				   strcmp(backup, "-") ? dir_absolute(backup, in->mem) : backup);
+
+	if (is_given(in, "json"))
+		print_json(result);
+}
+
+/* ---- the two sources of a backup ---- */
+
+static long reply_status(const struct transfer *t)
+{
+	long status = 0;
+
+	curl_easy_getinfo(t->client.curl, CURLINFO_RESPONSE_CODE, &status);
+	return status;
+}
+
+static size_t take_reply(char *bytes, size_t size, size_t n, void *transfer)
+{
+	struct transfer *t = transfer;
+	struct curl_header *header;
+
+	if (reply_status(t) != 200) {
+		buf_add(&t->refusal, bytes, size * n);
+		return t->refusal.len < REFUSAL_MAX ? size * n : 0;
+	}
+	if (t->bytes == 0 && curl_easy_header(t->client.curl, "Pinfold-Backup-Size", 0,
+					      CURLH_HEADER, -1, &header) == CURLHE_OK)
+		t->total = strtoull(header->value, NULL, 10);
+	return take_bytes(t, SLICE_OF(bytes, size * n), &t->err) ? size * n : 0;
+}
+
+static bool download(struct transfer *t, struct err *err)
+{
+	struct curl_slist *headers =
+		client_prepare(&t->client, "GET", "/v1/store/backup", "application/x-tar", NULL);
+	CURL *curl = t->client.curl;
+	CURLcode sent;
+
+	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
+	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
+	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)STALL_S);
+	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_reply);
+	curl_easy_setopt(curl, CURLOPT_WRITEDATA, t);
+	sent = curl_easy_perform(curl);
+	curl_slist_free_all(headers);
+	progress_clear(&t->progress);
+	*err = t->err;
+	if (t->err.code)
+		return false;
+	t->server_is_older = reply_status(t) == 405;
+	if (t->server_is_older)
+		return err_set(
+			err, ERR_INVALID,
+			"this release of the server cannot send a backup; run `pinfold store "
+			"backup DIR` on its machine");
+	t->code = client_outcome(&t->client, sent, buf_slice(&t->refusal));
+	return t->code == EXIT_DONE || err_set(err, ERR_UNAVAILABLE, "the download failed");
+}
+
+static bool read_store(struct transfer *t, struct err *err)
+{
+	CLEANUP(backup_sender_free) struct backup_sender *sender = NULL;
+	CLEANUP(buf_free) struct buf part = { 0 };
+	bool done = false;
+
+	if (!backup_sender_new(t->offline.store, t->source, &sender, err))
+		return false;
+	t->total = backup_sender_size(sender);
+	for (; !done; part.len = 0)
+		if (!backup_sender_next(sender, &part, &done, err) ||
+		    !take_bytes(t, buf_slice(&part), err))
+			return false;
+	return true;
+}
+
+static bool receive_backup(void *transfer, const char *part UNUSED, int fd, struct err *err)
+{
+	CLEANUP(backup_receiver_free) struct backup_receiver *receiver = backup_receiver_new(fd);
+	struct transfer *t = transfer;
+	bool ok;
+
+	t->receiver = receiver;
+	progress_start(&t->progress);
+	ok = (t->offline.store ? read_store(t, err) : download(t, err)) &&
+	     backup_receiver_end(receiver, err);
+	progress_clear(&t->progress);
+	t->receiver = NULL;
+	return ok && (!t->to_stdout || fflush(stdout) == 0 ||
+		      err_set(err, ERR_INVALID, "cannot write to stdout: %s", strerror(errno)));
+}
+
+/* It writes the directory itself, perhaps into a private /tmp or a container. */
+static bool ask_older_server(struct transfer *t, const char *dir, struct err *err)
+{
+	CLEANUP(json) json_t *body = json_pack("{ss}", "dir", dir_absolute(dir, t->client.in->mem));
+
+	t->code = client_call(&t->client, "POST", "/v1/store/backup", body, NULL);
+	if (t->code)
+		return err_set(err, ERR_UNAVAILABLE, "the backup failed");
+	if (access(dir, F_OK) != 0)
+		return err_set(err, ERR_INVALID,
+			       "the server wrote %s where this process cannot see it; choose a "
+			       "directory that both share, such as one in the data directory",
+			       dir);
+	return check_backup(dir, err);
+}
+
+/* Is it the usual directory, while the server was told to have none?  What lies there is from before. */
+static bool is_not_the_servers(const char *path, const char *data, struct arena *mem)
+{
+	struct server_file server;
+
+	return strcmp(path, arena_printf(mem, "%s/store", data)) == 0 &&
+	       server_file_read(data, mem, &server) && !*server.store;
+}
+
+static enum exit_code open_source(struct invocation *in, struct transfer *t)
+{
+	enum exit_code code;
+	struct err err;
+
+	if (offline_means_server(in)) {
+		code = client_open(in, &t->client);
+		t->source = t->client.base;
+		return code;
+	}
+	t->source = offline_path(in, &t->offline);
+	if (!t->source)
+		return EXIT_USAGE;
+	if (is_not_the_servers(t->source, t->offline.data, in->mem))
+		return usage_error(in,
+				   "the server of %s has no embedded store to back up; for a "
+				   "cluster, run `nodetool snapshot KEYSPACE` on each node",
+				   t->offline.data);
+	if (offline_open(t->source, OFFLINE_CHANGE, &t->offline, &err))
+		return EXIT_DONE;
+	if (err.code != ERR_UNAVAILABLE || t->offline.cluster)
+		return offline_failed(&err);
+	return client_open_store(in, t->source, &t->client);
+}
+
+/* ---- a series of backups ---- */
+
+static const char *dated_name(const char *parent, struct arena *mem)
+{
+	const time_t now = time(NULL);
+	char stamp[32] = "";
+	struct tm tm;
+
+	(void)strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+	return arena_printf(mem, "%s/pinfold-%s", parent, stamp);
+}
+
+/* It counts backups instead of days, and keeps the new one, so a wrong clock deletes no more. */
+static void remove_oldest(const char *parent, const char *newest, uint64_t keep, struct arena *mem)
+{
+	CLEANUP(buf_free) struct buf pattern = { 0 };
+	glob_t found;
+	size_t surplus;
+
+	for (const char *c = parent; *c; c++)
+		buf_printf(&pattern, *c == '/' ? "%c" : "\\%c", *c);
+	if (glob(arena_printf(mem, "%.*s/" DATED, SLICE_FMT(buf_slice(&pattern))), GLOB_ONLYDIR,
+		 NULL, &found) != 0)
+		return;
+	surplus = found.gl_pathc > keep ? found.gl_pathc - keep : 0;
+	for (size_t i = 0; surplus > 0; i++) {
+		if (strcmp(strrchr(found.gl_pathv[i], '/'), strrchr(newest, '/')) == 0)
+			continue;
+		surplus--;
+		dir_remove_flat(found.gl_pathv[i]);
+		(void)fprintf(stderr,
+			      access(found.gl_pathv[i], F_OK) ? "Removed the old backup %s.\n"
+							      : "warning: Cannot remove %s.\n",
+			      found.gl_pathv[i]);
+	}
+	globfree(&found);
+}
+
+enum exit_code cmd_store_backup(struct invocation *in)
+{
+	CLEANUP(transfer_close) struct transfer t = { .to_stdout = strcmp(in->args[0], "-") == 0 };
+	const char *target = in->args[0];
+	enum exit_code code;
+	struct err err;
+	uint64_t keep;
+	bool ok;
+
+	if (!given_number(in, "keep", 0, KEEP_MAX, &keep, &code))
+		return code;
+	if (t.to_stdout && (keep || is_given(in, "json") || isatty(STDOUT_FILENO)))
+		return usage_error(in,
+				   "- writes a tar archive to stdout. Redirect it, and use neither "
+				   "--keep nor --json.");
+	code = open_source(in, &t);
+	if (code)
+		return code;
+	if (keep)
+		target = dated_name(target, in->mem);
+	ok = t.to_stdout ? receive_backup(&t, NULL, -1, &err)
+			 : (!keep || offline_make_parent(target, &err)) &&
+				   build_dir(target, receive_backup, &t, check_backup, &err);
+	if (t.server_is_older && t.client.local && !t.to_stdout)
+		ok = ask_older_server(&t, target, &err);
+	if (!ok)
+		return t.code ? t.code : offline_failed(&err);
+	if (t.offline.store)
+		backup_note_time(t.offline.store, clock_wall_us(&t.offline.clock));
+	print_result(in, t.source, target);
+	(void)fprintf(stderr, "Created and verified the backup %s of %s.\n",
+		      t.to_stdout ? "stream" : target, t.source);
+	if (keep)
+		remove_oldest(in->args[0], target, keep, in->mem);
+	return EXIT_DONE;
+}
+
+/* ---- restoring ---- */
+
+static bool mark(const char *path, struct err *err)
+{
+	CLEANUP(offline_close) struct offline o = { 0 };
+
+	return (offline_open(path, OFFLINE_CHANGE, &o, err) &&
+		recovery_mark_restored(&(struct documents){ o.store, &o.clock }, 0, err)) ||
+	       err_wrap(err, "cannot mark %s as restored", path);
+}
+
+static bool unpack(void *file, const char *part, int fd, struct err *err)
+{
+	CLEANUP(backup_receiver_free) struct backup_receiver *receiver = backup_receiver_new(fd);
+	struct transfer t = { .receiver = receiver };
+	uint8_t bytes[1 << 16];
+	bool ok = true;
+	size_t n;
+
+	progress_start(&t.progress);
+	while (ok && (n = fread(bytes, 1, sizeof(bytes), file)) > 0)
+		ok = take_bytes(&t, SLICE_OF(bytes, n), err);
+	progress_clear(&t.progress);
+	if (ok && ferror(file))
+		return err_set(err, ERR_INVALID, "cannot read the archive: %s", strerror(errno));
+	return ok && backup_receiver_end(receiver, err) && check_backup(part, err);
+}
+
+static bool restore(const char *backup, const char *path, struct err *err)
+{
+	const bool from_stdin = strcmp(backup, "-") == 0;
+	struct stat st;
+	FILE *file;
+	bool ok;
+
+	if (!from_stdin && (stat(backup, &st) != 0 || S_ISDIR(st.st_mode)))
+		return check_backup(backup, err) && offline_make_parent(path, err) &&
+		       copy_dir(backup, path, mark, err);
+	file = from_stdin ? stdin : fopen(backup, "re");
+	if (!file)
+		return err_set(err, ERR_INVALID, "cannot open %s: %s", backup, strerror(errno));
+	ok = offline_make_parent(path, err) && build_dir(path, unpack, file, mark, err);
+	if (!from_stdin)
+		(void)fclose(file);
+	return ok || err_wrap(err, "%s", from_stdin ? "stdin" : backup);
+}
+
+enum exit_code cmd_store_restore(struct invocation *in)
+{
+	struct offline like = { 0 };
+	const char *path = offline_path(in, &like);
+	struct err err;
+	bool ok, is_new;
+	int lock;
+
+	if (!path)
+		return EXIT_USAGE;
+	if (like.cluster)
+		return usage_error(in, "a cluster store must be restored from snapshots of its "
+				       "database nodes; then run `pinfold store mark-restored`");
+	is_new = access(like.data, F_OK) != 0;
+	if (!offline_keep_servers_out(like.data, &lock, &err))
+		return offline_failed(&err);
+	ok = restore(in->args[0], path, &err) && offline_give_back(path, like.data, &err);
+	server_file_remove(like.data, lock);
+	if (!ok && is_new)
+		rmdir(like.data);
+	if (!ok)
+		return offline_failed(&err);
+	print_result(in, path, in->args[0]);
+	(void)fprintf(stderr, "Restored %s from %s.\n" RESTORE_ADVICE, path, in->args[0]);
+	return EXIT_DONE;
+}
