@@ -1,0 +1,190 @@
+/* Moves the documents of a store by the rules of their kinds. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "cli/migrate/store_move.h"
+#include "service/access/access.h"
+#include "service/billing/accounts.h"
+
+static json_t *body_of(const struct document *doc)
+{
+	return json_loadb((const char *)doc->body.ptr, doc->body.len, 0, NULL);
+}
+
+/* Empty for a document of no owner, of all owners, or of a webhook. */
+static struct slice owner_of(const struct document_schema *schema, const struct document *doc,
+			     struct arena *mem)
+{
+	CLEANUP(json) json_t *body = schema->owner == DOC_OWNER_BODY ? body_of(doc) : NULL;
+	struct slice key = doc->key, owner = { 0 };
+
+	if (schema->owner == DOC_OWNER_SCOPE)
+		owner = doc->scope;
+	else if (schema->owner == DOC_OWNER_KEY)
+		owner = key;
+	else if (schema->owner == DOC_OWNER_KEY_PREFIX)
+		owner = slice_cut(&key, ' ');
+	else if (body)
+		owner = arena_copy(mem, doc_text(body, "owner"));
+	return slice_eq(owner, ALL_OWNERS) ? (struct slice){ 0 } : owner;
+}
+
+static void hold(json_t *names, struct slice name)
+{
+	json_object_setn_new(names, (const char *)name.ptr, name.len, json_true());
+}
+
+static void stays_behind(struct store_move *s, const struct document *doc, const char *why,
+			 struct arena *mem)
+{
+	const struct document_schema *schema = document_schema_find(doc->kind);
+	const enum document_kind kind = document_kind_of(schema);
+	const char *what = arena_printf(mem, "%s %.*s/%.*s", schema->name, SLICE_FMT(doc->scope),
+					SLICE_FMT(doc->key));
+
+	if (kind == DOCUMENT_WORKER_BINDING) {
+		migration_warns(s->m, what,
+				"the node keeps the worker credential that it has here");
+		return;
+	}
+	migration_differs(s->m, what, why);
+	if (move_restricts(kind))
+		hold(schema->owner == DOC_OWNER_SCOPE ? s->held_owners : s->held_subjects,
+		     doc->scope);
+}
+
+static void on_copied(struct store_move *s, const void *doc, enum row_outcome was,
+		      struct arena *mem)
+{
+	if (was == ROW_DIFFERENT)
+		stays_behind(s, doc, "exists in Pinfold with other contents, which were kept", mem);
+	else if (was == ROW_UNREADABLE)
+		stays_behind(s, doc, "the server cannot decrypt it; give it the source's secrets",
+			     mem);
+	else if (was == ROW_MISSING && s->m->mode == MIGRATION_VERIFY)
+		stays_behind(s, doc, "missing in Pinfold", mem);
+}
+
+static void on_required(struct store_move *s, const void *doc, enum row_outcome was,
+			struct arena *mem)
+{
+	if (was == ROW_MISSING)
+		stays_behind(s, doc,
+			     "not copied, because it would apply to the server's own pins too",
+			     mem);
+	else
+		on_copied(s, doc, was, mem);
+}
+
+static void on_held(struct store_move *s, const void *doc, enum row_outcome was, struct arena *mem)
+{
+	if (was == ROW_MISSING)
+		stays_behind(s, doc, "not copied, because one of its restrictions was not", mem);
+	else
+		on_copied(s, doc, was, mem);
+}
+
+static void leave(struct store_move *s, enum document_kind kind, const struct document *doc)
+{
+	CLEANUP(json) json_t *account = kind == DOCUMENT_BILLING_ACCOUNT ? body_of(doc) : NULL;
+
+	s->left[kind]++;
+	if (account && account_debt(account).stage >= DEBT_RESTRICTED)
+		hold(s->held_owners, doc->scope);
+}
+
+/* False if the server does not have the node. */
+static bool renumber(const struct store_move *s, struct document *doc, struct arena *mem)
+{
+	uint32_t peer_no = store_move_peer_no(
+		s, (uint32_t)strtoul((const char *)arena_copy(mem, doc->scope).ptr, NULL, 10));
+
+	doc->scope = slice_str(arena_printf(mem, "%" PRIu32, peer_no));
+	return peer_no != 0;
+}
+
+static bool is_held_role(const struct store_move *s, enum document_kind kind,
+			 const struct document *doc)
+{
+	if (kind == DOCUMENT_GRANT)
+		return store_move_holds(s, doc->key, doc->scope) ||
+		       (slice_eq(doc->key, ALL_OWNERS) && json_object_size(s->held_owners) > 0);
+	return kind == DOCUMENT_MEMBER &&
+	       (store_move_holds(s, doc->scope, doc->key) ||
+		(slice_eq(doc->scope, ALL_OWNERS) && json_object_size(s->held_owners) > 0));
+}
+
+struct pass {
+	struct store_move *s;
+	enum move_step step;
+	struct row_batch add, replace, require, held;
+};
+
+static enum exit_code on_document(void *ctx, const void *row, struct arena *mem)
+{
+	struct document doc = *(const struct document *)row;
+	const struct document_schema *schema = document_schema_find(doc.kind);
+	struct pass *p = ctx;
+	struct store_move *s = p->s;
+	enum document_kind kind;
+	struct move_rule rule;
+
+	if (!schema && p->step == STEP_LEDGER) {
+		migration_differs(
+			s->m, arena_printf(mem, "%.*s", SLICE_FMT(doc.kind)),
+			"not copied, because only a newer release knows this kind of document");
+		hold(s->held_owners, ALL_OWNERS);
+	}
+	if (!schema || (doc.expires_at != 0 && doc.expires_at <= clock_wall_us(&s->from->clock)))
+		return EXIT_DONE;
+	kind = document_kind_of(schema);
+	rule = move_rule_of(&s->move, kind, owner_of(schema, &doc, mem), s->stale);
+	if (rule.step != p->step || rule.action == MOVE_SKIP ||
+	    (schema->migration == DOC_MIGRATE_RENUMBER && !renumber(s, &doc, mem)))
+		return EXIT_DONE;
+	if (rule.action == MOVE_LEAVE) {
+		leave(s, kind, &doc);
+		return EXIT_DONE;
+	}
+	if (is_held_role(s, kind, &doc))
+		return row_batch_add(&p->held, &doc);
+	return row_batch_add(rule.action == MOVE_REQUIRE   ? &p->require
+			     : rule.action == MOVE_REPLACE ? &p->replace
+							   : &p->add,
+			     &doc);
+}
+
+enum exit_code store_move_documents(struct store_move *s, enum move_step step)
+{
+	struct pass p = { s,
+			  step,
+			  { s, TABLE_DOCUMENTS, true, false, on_copied },
+			  { s, TABLE_DOCUMENTS, true, true, on_copied },
+			  { s, TABLE_DOCUMENTS, false, false, on_required },
+			  { s, TABLE_DOCUMENTS, false, false, on_held } };
+	enum exit_code code = each_source_row(s, TABLE_DOCUMENTS, on_document, &p);
+
+	code = row_batch_end(&p.add, code);
+	code = row_batch_end(&p.replace, code);
+	code = row_batch_end(&p.require, code);
+	return row_batch_end(&p.held, code);
+}
+
+void store_move_report_left(struct store_move *s)
+{
+	struct arena *mem = s->m->in->mem;
+	const char *rest = "";
+
+	if (s->move.whole)
+		return;
+	if (s->left[DOCUMENT_INVOICE] > 0)
+		migration_differs(
+			s->m, arena_printf(mem, "%" PRIu64 " invoices", s->left[DOCUMENT_INVOICE]),
+			"not copied, because a ledger moves only into an empty store");
+	for (enum document_kind kind = 0; kind < DOCUMENT_KINDS; kind++)
+		if (s->left[kind] > 0 && kind != DOCUMENT_INVOICE)
+			rest = arena_printf(mem, "%s, %s (%" PRIu64 ")", rest,
+					    document_schema(kind)->name, s->left[kind]);
+	migration_warns(s->m, "not merged",
+			arena_printf(mem, "the audit log, usage events, webhook logs%s", rest));
+}
