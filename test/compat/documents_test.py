@@ -29,6 +29,8 @@ DOCUMENT_KINDS = os.environ.get("DOCUMENT_KINDS", servers.ROOT / "build/test/com
 class Documents:
     """For a class with `store`, stored_kinds() and load(), which gives a server on a fresh copy of the store."""
 
+    replay_reason = "the nonce was used before"
+
     def setUp(self):
         self.state = SECOND.state(self.store)
         self.acme = self.state["keys"]["acme"]
@@ -63,7 +65,7 @@ class Documents:
         self.assertEqual([reply.status for reply in redeemed], [201, 401])
         replayed = p.ask("POST", "/v1/auth/login", self.state["used_proof"], key="")
         self.assertEqual(replayed.status, 401)
-        self.assertEqual(records(p, "--denied")[-1]["reason"], "the nonce was used before")
+        self.assertEqual(records(p, "--denied")[-1]["reason"], self.replay_reason)
 
         for token in self.state["sessions"]:
             p.pin(cid_of("by a session"), token, replicas=1)
@@ -139,6 +141,7 @@ class Later(Documents):
         p = self.p
         history.connect_providers(self, p)
         self.start_at(noon("2026-12-01"))
+        p.cli("clock", "confirm", "--force")
         for owner in ("alice", "bob"):
             old = self.recorded(owner, "/v1/invoices")["invoices"]
             until(lambda owner=owner, old=old: len(ask(p, "invoice", "ls", owner=owner)) > len(old), "it is invoiced")

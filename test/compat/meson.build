@@ -14,6 +14,15 @@ foreach name, t : {
     depends: [pinfold, fake_kubo_server, skew_clock, our_client, document_kinds], env: compat_env,
     suite: t[1], timeout: 900, priority: 20)
 endforeach
+foreach name, t : {
+  'merge': ['Merge', ['contract', 'no-tsan']],
+  'to_rocksdb': ['ToRocksDb', ['contract', 'once', 'full']],
+  'to_scylla': ['ToSimulatedScylla', ['contract', 'cql', 'once']],
+  'to_cassandra': ['ToCassandra', ['system', 'once', 'full']],
+}
+  test('compat/move_' + name, test_python, args: [files('move_test.py'), t[0]],
+    depends: [pinfold, fake_kubo_server, skew_clock], env: compat_env, suite: t[1], timeout: 1200)
+endforeach
 test('compat/upgrade_kill',
   executable('upgrade_kill_test', 'upgrade_kill_test.c', dependencies: rocksdb_fixture),
   args: files('released/3bd99b8/rocksdb.tar.gz'), suite: 'fault', timeout: 300)

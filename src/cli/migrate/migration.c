@@ -118,6 +118,12 @@ void migration_differs(struct migration *m, const char *what, const char *how)
 	report(m, stdout, "difference", what, how);
 }
 
+void migration_warns(struct migration *m, const char *what, const char *how)
+{
+	m->counts.warnings++;
+	report(m, stderr, "warning", what, how);
+}
+
 static void refuse(struct migration *m, const char *what, const char *why)
 {
 	m->counts.refused++;
@@ -294,8 +300,7 @@ static enum exit_code flush(struct migration *m)
 	return code;
 }
 
-/* Returns when the server has answered for every pin so far. */
-static enum exit_code drain(struct migration *m)
+enum exit_code migration_drain(struct migration *m)
 {
 	enum exit_code code = flush(m);
 
@@ -317,10 +322,8 @@ bool migration_parse(struct migration *m, struct slice text, const char *where, 
 	}
 	if (!warning && out->from_status && !m->has_replicas)
 		warning = "status output has no replication factors; use the output of `pin ls`";
-	if (warning) {
-		m->counts.warnings++;
-		report(m, stderr, "warning", where, warning);
-	}
+	if (warning)
+		migration_warns(m, where, warning);
 	return true;
 }
 
@@ -392,7 +395,7 @@ static bool read_file(struct file_reader *r, int fd, struct err *err)
 
 	for (ssize_t n = -1; n != 0;) {
 		if (poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, IDLE_MS) == 0 &&
-		    (r->code = drain(r->m)) != EXIT_DONE)
+		    (r->code = migration_drain(r->m)) != EXIT_DONE)
 			return false;
 		n = read(fd, chunk, sizeof(chunk));
 		if (n < 0 && errno == EINTR)
@@ -449,7 +452,7 @@ static enum exit_code verify_journal(struct migration *m)
 
 enum exit_code migration_end(struct migration *m)
 {
-	enum exit_code code = drain(m);
+	enum exit_code code = migration_drain(m);
 
 	if (code || m->mode == MIGRATION_DRY_RUN)
 		return code;

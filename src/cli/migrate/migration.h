@@ -84,5 +84,11 @@ enum exit_code migration_add_file(struct migration *m, int fd, const char *name,
 /* Prints and counts a difference between the source and the server. */
 void migration_differs(struct migration *m, const char *what, const char *how);
 
+/* Prints and counts a warning. */
+void migration_warns(struct migration *m, const char *what, const char *how);
+
+/* Returns when the server has answered for every pin so far. */
+enum exit_code migration_drain(struct migration *m);
+
 /* Sends the last batch and verifies the import. */
 enum exit_code migration_end(struct migration *m);

@@ -1,19 +1,18 @@
-/* Another Pinfold store, with its owners, keys and the labels of its nodes. */
+/* Another Pinfold store, with all its state. */
+#include <stdlib.h>
 #include <sys/stat.h>
 
 #include "cli/migrate/sources.h"
-#include "cli/offline.h"
+#include "cli/migrate/store_move.h"
 #include "migrate/accounts.h"
-#include "service/deny.h"
-#include "service/keys.h"
+#include "service/access/members.h"
+#include "service/recovery.h"
+#include "store/schema.h"
 
 #define ROWS_MAX 100 /* owners or keys in one call */
 
 struct source {
-	struct migration *m;
-	struct offline from;
-	struct peer_row *peers;
-	size_t n_peers;
+	struct store_move move;
 	struct slice pin_name; /* of the Kubo pins that the source made */
 	struct arena *mem;     /* reset for each pin */
 	enum exit_code code;
@@ -28,7 +27,8 @@ static bool is_directory(const char *path)
 
 /* `path` is a data directory, a store directory or a configuration file.  The environment describes
  * the destination, so it is not read. */
-static bool open_source(const char *path, struct arena *mem, struct offline *out, struct err *err)
+static bool open_source(const char *path, struct arena *mem, struct offline *out, bool *is_backup,
+			struct err *err)
 {
 	struct config_result *loaded = arena_new_of(mem, struct config_result);
 	const char *inner = arena_printf(mem, "%s/store", path);
@@ -41,6 +41,9 @@ static bool open_source(const char *path, struct arena *mem, struct offline *out
 		if (loaded->config.store.kind == STORE_SCYLLA)
 			out->cluster = &loaded->config;
 		path = store_path(&loaded->config, mem);
+	} else {
+		*is_backup = !slice_ends_with(slice_str(path), "/store") &&
+			     !slice_ends_with(slice_str(path), "/store/");
 	}
 	if (offline_open(path, OFFLINE_READ, out, err))
 		return true;
@@ -66,105 +69,147 @@ static json_t *labels_of(const struct peer_row *peer, const json_t *there)
 	if (peer->name.len > 0 && json_string_length(json_object_get(there, "name")) == 0)
 		json_object_set_new(body, "name",
 				    json_stringn((const char *)peer->name.ptr, peer->name.len));
+	if (peer->max_fetches > 0 && !json_object_get(there, "max_fetches"))
+		json_object_set_new(body, "max_fetches", json_integer(peer->max_fetches));
 	json_decref(tags);
 	return body;
 }
 
-/* Gives a node the zone, tags and name that it had, unless it has its own. */
-static enum exit_code copy_node(struct migration *m, const struct peer_row *peer)
+/* Gives a node the zone, tags and name that it had, unless it has its own.  In a whole move it also
+ * stays paused or draining. */
+static enum exit_code copy_node(struct migration *m, const struct peer_row *peer, bool whole)
 {
 	struct slice id = peer_binary_of(peer->peer_id, m->in->mem);
 	const json_t *there = migration_node(m, id);
 	CLEANUP(json) json_t *body = labels_of(peer, there);
+	const char *path = arena_printf(m->in->mem, "/v1/peers/%.*s", SLICE_FMT(peer->peer_id));
+	enum exit_code code = EXIT_DONE;
 
-	if (peer->wish == PEER_FORGOTTEN || m->mode == MIGRATION_VERIFY)
+	if (peer->wish == PEER_FORGOTTEN || m->mode != MIGRATION_IMPORT || !there)
 		return EXIT_DONE;
-	if (!there)
-		return migration_require_node(m, id);
-	if (json_object_size(body) == 0 || m->mode != MIGRATION_IMPORT)
-		return EXIT_DONE;
-	return client_call(&m->client, "PATCH",
-			   arena_printf(m->in->mem, "/v1/peers/%.*s", SLICE_FMT(peer->peer_id)),
-			   body, NULL);
+	if (json_object_size(body) > 0)
+		code = client_call(&m->client, "PATCH", path, body, NULL);
+	if (code || !whole || peer->wish == PEER_ACTIVE)
+		return code;
+	return client_call(&m->client, "POST",
+			   arena_printf(m->in->mem, "%s/%s", path,
+					peer->wish == PEER_PAUSED ? "pause" : "drain"),
+			   NULL, NULL);
+}
+
+static enum exit_code require_nodes(const struct store_move *s)
+{
+	enum exit_code code = EXIT_DONE;
+
+	for (size_t i = 0; i < s->n_peers && !code && s->m->mode != MIGRATION_VERIFY; i++)
+		if (s->peers[i].wish != PEER_FORGOTTEN)
+			code = migration_require_node(s->m, peer_binary_of(s->peers[i].peer_id,
+									   s->m->in->mem));
+	return code;
 }
 
 /* ---- owners and keys ---- */
 
-static enum exit_code send_rows(struct migration *m, enum table table, const void **rows, size_t n,
-				struct arena *mem)
+struct accounts {
+	struct store_move *s;
+	enum table table;
+	bool held; /* they are only compared */
+	struct arena *mem;
+	const void *rows[ROWS_MAX];
+	size_t n;
+};
+
+static void take_result(struct accounts *a, const void *row, struct slice found)
 {
-	const char *name = table == TABLE_OWNERS ? "owners" : "keys";
+	const struct owner_row *owner = row;
+	struct migration *m = a->s->m;
+	const char *what = a->table == TABLE_OWNERS
+				   ? arena_printf(a->mem, "owner %.*s", SLICE_FMT(owner->owner))
+				   : arena_printf(a->mem, "key %.*s",
+						  SLICE_FMT(((const struct api_key *)row)->key_id));
+
+	if (slice_eq_str(found, "different"))
+		migration_differs(m, what,
+				  "exists in Pinfold with other settings, which were kept");
+	else if (slice_eq_str(found, "missing") && m->mode == MIGRATION_VERIFY)
+		migration_differs(m, what, "missing in Pinfold");
+	else if (slice_eq_str(found, "missing") && a->held)
+		migration_differs(m, what, "not copied, because one of its restrictions was not");
+	if (slice_eq_str(found, "different") && a->table == TABLE_OWNERS)
+		json_object_setn_new(a->s->held_owners, (const char *)owner->owner.ptr,
+				     owner->owner.len, json_true());
+}
+
+static enum exit_code send_accounts(struct accounts *a)
+{
+	const char *name = a->table == TABLE_OWNERS ? "owners" : "keys";
+	struct migration *m = a->s->m;
 	CLEANUP(buf_free) struct buf body = { 0 };
 	CLEANUP(json) json_t *reply = NULL;
 	struct json_writer w = json_writer(&body);
 	enum exit_code code;
 
 	json_begin_object(&w);
-	json_key_bool(&w, "write", m->mode == MIGRATION_IMPORT);
+	json_key_bool(&w, "write", m->mode == MIGRATION_IMPORT && !a->held);
 	json_key(&w, name);
 	json_begin_array(&w);
-	for (size_t i = 0; i < n; i++)
-		accounts_write_row(&w, table, rows[i]);
+	for (size_t i = 0; i < a->n; i++)
+		row_json_write(&w, a->table, a->rows[i]);
 	json_end_array(&w);
 	json_end_object(&w);
 	code = migration_post(&m->client, "/v1/migration/accounts", buf_slice(&body), &reply);
-	for (size_t i = 0; i < n && !code; i++) {
-		struct slice found = json_slice(json_array_get(json_object_get(reply, name), i));
-		const char *what =
-			table == TABLE_OWNERS
-				? arena_printf(
-					  mem, "owner %.*s",
-					  SLICE_FMT(((const struct owner_row *)rows[i])->owner))
-				: arena_printf(
-					  mem, "key %.*s",
-					  SLICE_FMT(((const struct api_key *)rows[i])->key_id));
-
-		if (slice_eq_str(found, "different"))
-			migration_differs(m, what,
-					  "exists in Pinfold with other settings, which were kept");
-		else if (slice_eq_str(found, "missing") && m->mode == MIGRATION_VERIFY)
-			migration_differs(m, what, "missing in Pinfold");
-	}
+	for (size_t i = 0; i < a->n && !code; i++)
+		take_result(a, a->rows[i],
+			    json_slice(json_array_get(json_object_get(reply, name), i)));
+	a->n = 0;
+	arena_reset(a->mem);
 	return code;
 }
 
-static bool export_keys(struct offline *from, const void **rows, size_t n, struct arena *mem,
-			struct err *err)
+static enum exit_code add_account(void *ctx, const void *row, struct arena *mem)
 {
-	CLEANUP(keys_free) struct keys *keys = NULL;
-	struct api_key *exported = arena_new_array(mem, struct api_key, n);
+	struct accounts *a = ctx;
+	struct api_key key;
 
-	if (!keys_open(from->store, &from->clock, &from->rand, &keys, err))
-		return false;
-	for (size_t i = 0; i < n; i++) {
-		exported[i] = keys_export(keys, rows[i], mem);
-		rows[i] = &exported[i];
+	if (a->table == TABLE_API_KEYS) {
+		key = keys_export(a->s->keys, row, mem);
+		row = &key;
+		if (a->held != store_move_holds(a->s, key.owner,
+						slice_str(arena_printf(mem, KEY_SUBJECT "%.*s",
+								       SLICE_FMT(key.key_id)))))
+			return EXIT_DONE;
 	}
-	return true;
+	a->rows[a->n++] = row_copy(a->table, row, a->mem);
+	return a->n < ROWS_MAX ? EXIT_DONE : send_accounts(a);
 }
 
-static enum exit_code copy_table(struct source *s, enum table table)
+static enum exit_code copy_accounts(struct store_move *s, enum table table, bool held)
 {
-	CLEANUP(arena_free) struct arena *previous UNUSED = NULL; /* holds `after` */
-	const void *after = NULL, **rows;
-	enum exit_code code = EXIT_DONE;
-	struct err err;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct accounts a = { s, table, held, mem };
+	enum exit_code code = each_source_row(s, table, add_account, &a);
 
-	for (size_t n = ROWS_MAX; !code && n == ROWS_MAX;) {
-		CLEANUP(arena_free) struct arena *mem = arena_new();
+	return code || a.n == 0 ? code : send_accounts(&a);
+}
 
-		if (!store_rows(s->from.store, table, after, ROWS_MAX, mem, &rows, &n, &err))
-			return offline_failed(&err);
-		if (n == 0)
-			break;
-		if (table == TABLE_API_KEYS && !export_keys(&s->from, rows, n, mem, &err))
-			return offline_failed(&err);
-		code = send_rows(s->m, table, rows, n, mem);
-		after = rows[n - 1];
-		arena_free(previous);
-		previous = TAKE(mem);
-	}
-	return code;
+/* ---- the deny list and idempotency keys ---- */
+
+static enum exit_code add_row(void *ctx, const void *row, struct arena *mem UNUSED)
+{
+	struct row_batch *batch = ctx;
+	const struct op_dedup *op = row;
+
+	if (batch->table == TABLE_OP_DEDUP &&
+	    (op->state != OP_DONE || op->expires_at <= clock_wall_us(&batch->s->from->clock)))
+		return EXIT_DONE;
+	return row_batch_add(batch, row);
+}
+
+static enum exit_code copy_table(struct store_move *s, enum table table)
+{
+	struct row_batch batch = { s, table, true };
+
+	return row_batch_end(&batch, each_source_row(s, table, add_row, &batch));
 }
 
 /* ---- pins ---- */
@@ -176,10 +221,10 @@ static struct slice_list holders_of(const struct source *s, const struct scanned
 	for (size_t k = 0; k < scanned->n_copies; k++) {
 		const struct copy *c = &scanned->copies[k];
 
-		for (size_t i = 0; i < s->n_peers; i++)
-			if (s->peers[i].peer_no == c->peer_no && c->desired &&
+		for (size_t i = 0; i < s->move.n_peers; i++)
+			if (s->move.peers[i].peer_no == c->peer_no && c->desired &&
 			    c->state == COPY_PINNED)
-				ids.at[ids.n++] = peer_binary_of(s->peers[i].peer_id, s->mem);
+				ids.at[ids.n++] = peer_binary_of(s->move.peers[i].peer_id, s->mem);
 	}
 	return ids;
 }
@@ -193,6 +238,36 @@ static struct slice_list owned_names(const struct source *s, struct slice_list i
 		names.at[names.n] = inherited.at[names.n];
 	names.at[names.n++] = s->pin_name;
 	return names;
+}
+
+static int by_peer(const void *a, const void *b)
+{
+	const uint32_t x = ((const struct copy *)a)->peer_no, y = ((const struct copy *)b)->peer_no;
+
+	return (x > y) - (x < y);
+}
+
+static struct pin_original original_of(const struct source *s, const struct scanned_pin *scanned)
+{
+	const struct fact *create = scanned->request->create;
+	struct copy *copies = arena_new_array(s->mem, struct copy, scanned->n_copies);
+	size_t n = 0;
+
+	for (size_t i = 0; i < scanned->n_copies; i++) {
+		copies[n] = scanned->copies[i];
+		copies[n].peer_no = store_move_peer_no(&s->move, copies[n].peer_no);
+		n += copies[n].desired && copies[n].peer_no != 0 &&
+		     copies[n].state_gen <= copies[n].gen;
+	}
+	if (n > 1)
+		qsort(copies, n, sizeof(*copies), by_peer);
+	return (struct pin_original){ create->created_at,
+				      scanned->request->revision->rev,
+				      create->cid_base,
+				      create->origins,
+				      create->allocations,
+				      copies,
+				      n };
 }
 
 static bool on_pin(void *ctx, const struct scanned_pin *scanned, struct slice position)
@@ -211,62 +286,129 @@ static bool on_pin(void *ctx, const struct scanned_pin *scanned, struct slice po
 		.holders = holders_of(s, scanned),
 		.owned_names = owned_names(s, pin.pin.migration.owned_names),
 	};
+	if (s->move.move.whole)
+		pin.original = original_of(s, scanned);
 	for (size_t i = 0; i < STORE_POSITION_BUCKET; i++)
 		bucket = bucket << 8 | position.ptr[i];
-	s->m->share = (double)bucket / (double)(UINT32_C(1) << BUCKET_BITS);
-	s->code = migration_add(s->m, &pin);
+	s->move.m->share = (double)bucket / (double)(UINT32_C(1) << BUCKET_BITS);
+	s->code = migration_add(s->move.m, &pin);
 	return s->code == EXIT_DONE;
 }
 
-static enum exit_code copy_all(struct source *s)
+static enum exit_code copy_pins(struct source *s)
 {
-	struct migration *m = s->m;
-	struct store *store = s->from.store;
-	enum exit_code code;
-	uint64_t denials;
 	struct err err;
 
-	if (!store_peers(store, m->in->mem, &s->peers, &s->n_peers, &err) ||
-	    !peer_map_load(store, m->in->mem, &m->map, &err) ||
-	    !deny_changes(store, &denials, &err))
+	if (!store_scan(s->move.from->store, (struct slice){ 0 }, 0, 1, (struct slice){ 0 }, on_pin,
+			s, &err))
 		return offline_failed(&err);
-	if (denials > 0)
-		fputs("warning: The deny list of the source is not migrated. Copy it with `pinfold "
-		      "deny "
-		      "ls` and `pinfold deny add`.\n",
-		      stderr);
+	return s->code ? s->code : migration_drain(s->move.m);
+}
+
+/* ---- the steps of migrate/move_rules.h ---- */
+
+/* Customers may have paid, and been invoiced, since a backup. */
+static enum exit_code find_billing_in_doubt(struct store_move *s, bool *out)
+{
+	const struct documents docs = { s->from->store, &s->from->clock };
+	CLEANUP(json) json_t *prices = NULL;
+	struct holds holds;
+	struct err err;
+
+	if (!recovery_read(&docs, s->m->in->mem, &holds, &err) ||
+	    !documents_list(&docs, (struct doc_name){ DOCUMENT_PRICE, SLICE_LIT("all") }, 1,
+			    &prices, &err))
+		return offline_failed(&err);
+	*out = (s->stale || holds.billing_paused) && json_object_size(prices) > 0 &&
+	       s->move.whole && s->move.stage == STAGE_BEGUN && s->m->mode == MIGRATION_IMPORT;
+	s->stale |= holds.cleaned != holds.epoch;
+	return EXIT_DONE;
+}
+
+static enum exit_code copy_before_pins(struct store_move *s)
+{
+	bool in_doubt = false;
+	enum exit_code code = find_billing_in_doubt(s, &in_doubt);
+
+	if (!code)
+		code = store_move_history(s);
+	if (!code)
+		code = store_move_documents(s, STEP_LEDGER);
+	if (!code)
+		code = store_move_reach(s, STAGE_LEDGER_MOVED, in_doubt);
+	if (!code && in_doubt)
+		migration_warns(
+			s->m, "billing",
+			"paused, because the source may lack recent payments and invoices; run "
+			"`pinfold billing resume`");
+	if (!code)
+		code = store_move_documents(s, STEP_RESTRICTIONS);
+	return code ? code : copy_accounts(s, TABLE_OWNERS, false);
+}
+
+static enum exit_code copy_after_pins(struct store_move *s)
+{
+	enum exit_code code = copy_table(s, TABLE_DENY_LIST);
+
+	if (!code && s->move.whole && s->move.stage != STAGE_COMPLETE)
+		code = copy_table(s, TABLE_OP_DEDUP);
+	if (!code)
+		code = store_move_documents(s, STEP_QUEUES);
+	if (!code)
+		code = store_move_documents(s, STEP_ROLES);
+	if (!code)
+		code = copy_accounts(s, TABLE_API_KEYS, false);
+	if (!code)
+		code = copy_accounts(s, TABLE_API_KEYS, true);
+	if (!code)
+		store_move_report_left(s);
+	return code ? code : store_move_reach(s, STAGE_COMPLETE, false);
+}
+
+static enum exit_code copy_all(struct source *source)
+{
+	struct store_move *s = &source->move;
+	struct migration *m = s->m;
+	const bool pins_only = m->client.owner != NULL;
+	enum exit_code code;
+	struct err err;
+
+	if (!store_peers(s->from->store, m->in->mem, &s->peers, &s->n_peers, &err) ||
+	    !peer_map_load(s->from->store, m->in->mem, &m->map, &err))
+		return offline_failed(&err);
 	code = migration_use_map(m);
+	if (!code)
+		code = require_nodes(s);
+	if (!code && !pins_only)
+		code = store_move_open(s);
 	for (size_t i = 0; i < s->n_peers && !code; i++)
-		code = copy_node(m, &s->peers[i]);
-	if (!code && !m->client.owner)
-		code = copy_table(s, TABLE_OWNERS);
-	if (!code && !m->client.owner)
-		code = copy_table(s, TABLE_API_KEYS);
-	if (!code &&
-	    !store_scan(store, (struct slice){ 0 }, 0, 1, (struct slice){ 0 }, on_pin, s, &err))
-		return offline_failed(&err);
-	return code ? code : s->code;
+		code = copy_node(m, &s->peers[i], s->move.whole && s->move.stage == STAGE_BEGUN);
+	if (!code && !pins_only)
+		code = copy_before_pins(s);
+	if (!code)
+		code = copy_pins(source);
+	return code || pins_only ? code : copy_after_pins(s);
 }
 
 enum exit_code source_store(struct migration *m, const char *from)
 {
 	CLEANUP(arena_free) struct arena *scratch = arena_new();
-	struct source s = { .m = m, .mem = scratch };
+	CLEANUP(offline_close) struct offline offline = { 0 };
+	struct source s = { { m, &offline }, .mem = scratch };
 	struct arena *mem = m->in->mem;
 	enum exit_code code;
 	const char *id;
 	struct err err;
 
-	if (!open_source(from, mem, &s.from, &err))
+	if (!open_source(from, mem, &offline, &s.move.stale, &err))
 		return offline_failed(&err);
-	id = store_id(s.from.store);
+	id = store_id(offline.store);
 	m->source = slice_str(arena_printf(mem, "store %s", id));
 	s.pin_name = slice_str(arena_printf(mem, "pinfold/%s", id));
 	if (strcmp(id, member(mem, m->status, "store_id", "")) == 0)
-		code = usage_error(m->in, "%s is this server's own store, or a backup of it.",
+		return usage_error(m->in, "%s is this server's own store, or a backup of it.",
 				   from);
-	else
-		code = copy_all(&s);
-	offline_close(&s.from);
+	code = copy_all(&s);
+	store_move_close(&s.move);
 	return code;
 }
