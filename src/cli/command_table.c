@@ -3,6 +3,15 @@
 #define MANY      4000000000u
 #define TO_SERVER .takes = TAKES_CLIENT | TAKES_JSON
 
+/* Options of the store commands that a server on another machine can carry out. */
+#define REMOTE_STORE                                                                          \
+	{ "server", "URL", "Use the store of this server instead of a local one." },          \
+		{ "key", "KEY", "With --server: an admin key. Default: PINFOLD_KEY." },       \
+		{ "key-file", "FILE", "With --server: read the key from a file." },           \
+	{                                                                                     \
+		"ca", "FILE", "With --server: CA certificates to trust. Default: PINFOLD_CA." \
+	}
+
 /* Options of pin add and pin update. */
 #define PIN_NAME                                                         \
 	{                                                                \
@@ -394,6 +403,11 @@ const struct command commands[] = {
 	  "It needs the same ScyllaDB or Cassandra keyspace as the servers. You can run any "
 	  "number of these processes.", cmd_billing,
 	  .takes = TAKES_CONFIG },
+	{ "billing resume", "", "Resume billing after a restore.",
+	  "Lists the open invoices and asks first, because some may have been paid since the "
+	  "backup. Every debtor's grace starts again.",
+	  cmd_billing_resume, TO_SERVER,
+	  .options = { { "yes", NULL, "Do not ask." } } },
 
 	{ "webhook add", "URL", "Send signed invoice, debt and pin events to a URL.", NULL,
 	  cmd_webhook_add, 1, 1, TO_SERVER,
@@ -458,14 +472,29 @@ const struct command commands[] = {
 	  "If a server has the store open, that server runs the check. The exit code is 1 if "
 	  "errors remain.",
 	  cmd_store_check, .takes = TAKES_CONFIG | TAKES_JSON,
-	  .options = { { "repair", NULL, "Rebuild the index rows that do not match the pins." } } },
-	{ "store backup", "DIR", "Back up the embedded store into a new directory.",
-	  "If a server has the store open, it makes the backup while it keeps serving. The backup "
-	  "is itself a store.",
-	  cmd_store_backup, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON },
-	{ "store restore", "DIR", "Restore the embedded store from a backup.",
-	  "Stop the server and move the existing store away first. The whole backup is verified.",
+	  .options = { { "repair", NULL, "Rebuild the index rows that do not match the pins." },
+		       REMOTE_STORE } },
+	{ "store backup", "DIR|-", "Back up the embedded store into a new directory, or as a tar stream.",
+	  "If a server has the store open, it sends the backup while it keeps serving. The backup "
+	  "is verified on arrival. A directory is itself a store; - writes an archive to stdout.",
+	  cmd_store_backup, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON,
+	  .options = { { "keep", "N", "Create a dated backup inside DIR, and then delete all but "
+		                      "the newest N there." },
+		       REMOTE_STORE } },
+	{ "store restore", "DIR|FILE|-", "Restore the embedded store from a backup directory or archive.",
+	  "Stop the server and move the existing store away first. The whole backup is verified. "
+	  "- reads an archive from stdin.",
 	  cmd_store_restore, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON },
+	{ "store mark-restored", "", "Turn restore mode on after restoring a snapshot or a disk image.",
+	  "Run it before you start a server. In restore mode nothing is unpinned, deleted by "
+	  "retention or billed.",
+	  cmd_store_mark_restored, .takes = TAKES_CONFIG },
+	{ "clock confirm", "", "Confirm the server's time after a clock jump or a long downtime.",
+	  "Expiry, retention, webhooks and billing wait while the clock is more than clock.max_gap "
+	  "from the last time that the store saw. The command is refused if the clock of this "
+	  "machine differs from the server's.",
+	  cmd_clock_confirm, TO_SERVER,
+	  .options = { { "force", NULL, "Do not compare the clock of this machine." } } },
 
 	{ "store export", "[FILE]", "Export pins in ipfs-cluster's format.",
 	  "Writes one JSON line per pin to stdout or a new file. Of an owner's pins of one CID, "
@@ -631,7 +660,9 @@ const struct command commands[] = {
 		       { "peer", "PEER", "With --foreign, list only this node." },
 		       { "held-back", NULL,
 			 "List the surplus copies that were kept because too many would have been "
-			 "unpinned at once." },
+			 "unpinned at once, or because the store was restored." },
+		       { "adopt", NULL, "With --held-back and --owner, create a pin for each listed "
+		                        "CID." },
 		       { "release", NULL, "Unpin the surplus copies that `drift --held-back` "
 		                          "lists. No other copy is moved." } } },
 	{ "rebalance", "", "Move copies to even out the nodes.", NULL, cmd_rebalance, TO_SERVER,

@@ -127,8 +127,15 @@ enum exit_code cmd_bus_dlq(struct invocation *in);
 
 /* cmd_store.c */
 enum exit_code cmd_store_check(struct invocation *in);
+enum exit_code cmd_store_mark_restored(struct invocation *in);
+
+/* cmd_backup.c */
 enum exit_code cmd_store_backup(struct invocation *in);
 enum exit_code cmd_store_restore(struct invocation *in);
+
+/* cmd_recovery.c */
+enum exit_code cmd_billing_resume(struct invocation *in);
+enum exit_code cmd_clock_confirm(struct invocation *in);
 
 /* cmd_cql.c */
 enum exit_code cmd_cql(struct invocation *in);

@@ -1,10 +1,12 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/cmd/cmd_recovery.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
 
 #define LIMIT_MAX 1000 /* of a page, as the server has it */
+#define SPARED "their strays stay until you release again"
 
 static void print_usage(struct arena *mem, const json_t *usage)
 {
@@ -99,10 +101,7 @@ enum exit_code cmd_status(struct invocation *in)
 	}
 	printf("%-12s %s\n", "server", client.base);
 	print_object(&client, status, columns, ARRAY_LEN(columns));
-	if (json_object_get(status, "restored"))
-		printf("\nrestored from a backup at %s: copies of pins created since then are kept "
-		       "until `pinfold drift --release` or `pinfold rebalance --force`\n",
-		       member(in->mem, status, "restored", "?"));
+	print_waiting(in->mem, status);
 	print_servers(in->mem, json_object_get(status, "servers"));
 	print_down(in->mem, json_object_get(status, "down_peers"));
 	print_unreached(in->mem, json_object_get(status, "unreached_nodes"));
@@ -204,7 +203,10 @@ static enum exit_code list_held_back(struct client *client)
 
 	if (code)
 		return code;
-	warn_if_incomplete(first, "list");
+	if (!warn_of_outstanding(client->in->mem, first, "their copies may be missing from the list"))
+		warn_if_incomplete(first, "list");
+	if (is_given(client->in, "adopt"))
+		return adopt_held_back(client);
 	return print_pages(client, "/v1/drift/held-back?limit=1000", "copies", columns,
 			   ARRAY_LEN(columns));
 }
@@ -214,6 +216,7 @@ static enum exit_code release_held_back(struct client *client)
 	CLEANUP(json) json_t *reply = NULL;
 	enum exit_code code = client_call(client, "POST", "/v1/drift/release", NULL, &reply);
 
+	warn_of_outstanding(client->in->mem, reply, SPARED);
 	if (!code)
 		warn_if_incomplete(reply, "count");
 	if (!code && client->json)
@@ -251,6 +254,8 @@ enum exit_code cmd_drift(struct invocation *in)
 	if ((held_back || release) && (foreign || is_given(in, "limit")))
 		return usage_error(
 			in, "--held-back and --release cannot be used with --foreign or --limit.");
+	if (is_given(in, "adopt") && (!held_back || release || !is_given(in, "owner")))
+		return usage_error(in, "--adopt needs --held-back and --owner, and excludes --release.");
 	code = client_open(in, &client);
 	if (!code && (held_back || release))
 		return release ? release_held_back(&client) : list_held_back(&client);
@@ -344,6 +349,11 @@ enum exit_code cmd_rebalance(struct invocation *in)
 		code = client_call(&client, "POST", "/v1/rebalance", body, &reply);
 	if (code)
 		return code;
+	if (is_given(in, "force") && !is_given(in, "dry-run")) {
+		CLEANUP(json) json_t *status = client_try_get(&client, "/v1/status");
+
+		warn_of_outstanding(in->mem, status, SPARED);
+	}
 	if (client.json)
 		print_json(reply);
 	else if (!is_given(in, "dry-run"))

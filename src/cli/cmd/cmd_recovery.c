@@ -1,0 +1,250 @@
+/* The commands that follow a restore or a jump of the clock. */
+#include "cli/cmd/cmd_recovery.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "cli/commands.h"
+#include "cli/listing.h"
+#include "cli/progress.h"
+#include "model/time_text.h"
+#include "json/json_reader.h"
+
+/* ---- status ---- */
+
+static const char *work_waiting_for(struct arena *mem, const json_t *status, const char *reason)
+{
+	const json_t *waiting = json_object_get(status, "waiting");
+	const char *list = "";
+
+	for (size_t i = 0; i < json_array_size(waiting); i++)
+		if (strcmp(member(mem, json_array_get(waiting, i), "reason", ""), reason) == 0)
+			list = arena_printf(mem, "%s%s%s", list, *list ? ", " : "",
+					    member(mem, json_array_get(waiting, i), "work", "?"));
+	return list;
+}
+
+static const char *outstanding_nodes(struct arena *mem, const json_t *reply)
+{
+	const json_t *nodes = json_object_get(reply, "outstanding");
+	const char *list = "";
+
+	for (size_t i = 0; i < json_array_size(nodes); i++)
+		list = arena_printf(mem, "%s%s%s", list, i ? ", " : "",
+				    text_cleaned(member_peer(mem, json_array_get(nodes, i)), mem));
+	return list;
+}
+
+void print_waiting(struct arena *mem, const json_t *status)
+{
+	const char *clock = work_waiting_for(mem, status, "clock");
+	const char *nodes = outstanding_nodes(mem, status);
+
+	if (json_object_get(status, "restored"))
+		printf("\nThe store was restored from a backup at %s. No copy is unpinned and no "
+		       "old "
+		       "record is deleted. Review `pinfold drift --held-back`, then run `pinfold "
+		       "drift "
+		       "--release`.\n",
+		       member(mem, status, "restored", "?"));
+	if (*nodes)
+		printf("\nThese nodes have not been checked since the restore: %s\n", nodes);
+	if (strstr(work_waiting_for(mem, status, "restore"), "billing"))
+		puts("\nBilling is paused since the restore: no invoice is issued or sent, and no "
+		     "debt "
+		     "is collected. Run `pinfold billing resume`.");
+	if (*clock)
+		printf("\nThe server's clock is far from %s, the last time that the store saw. "
+		       "This "
+		       "work waits: %s. Correct the clock or, if it is right, run `pinfold clock "
+		       "confirm`.\n",
+		       member(mem, status, "last_trusted_time", "?"), clock);
+}
+
+bool warn_of_outstanding(struct arena *mem, const json_t *reply, const char *consequence)
+{
+	const char *nodes = outstanding_nodes(mem, reply);
+
+	if (*nodes)
+		(void)fprintf(
+			stderr,
+			"warning: These nodes are outstanding: they have not been checked since "
+			"the restore, so %s: %s\n",
+			consequence, nodes);
+	return *nodes;
+}
+
+/* ---- adopting ---- */
+
+struct adoption {
+	struct client *client;
+	json_t *batch; /* the lines that were sent last */
+	uint64_t sent, adopted, refused;
+	struct progress progress;
+};
+
+static void take_result(void *ctx, const json_t *result)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct adoption *a = ctx;
+	const size_t line = (size_t)json_integer_value(json_object_get(result, "line"));
+
+	if (json_integer_value(json_object_get(result, "status")) / 100 == 2) {
+		a->adopted++;
+		return;
+	}
+	a->refused++;
+	progress_clear(&a->progress);
+	(void)fprintf(
+		stderr, "pinfold: %s: %s\n",
+		member(mem, json_array_get(a->batch, line - 1), "cid", "?"),
+		text_cleaned(member(mem, json_object_get(result, "error"), "detail", "refused"),
+			     mem));
+}
+
+/* Asks for as many replicas as there are copies, so that none of them is surplus. */
+static enum exit_code adopt_page(struct adoption *a, const json_t *copies)
+{
+	CLEANUP(buf_free) struct buf body = { 0 };
+	const json_t *previous = NULL;
+
+	json_array_clear(a->batch);
+	for (size_t i = 0; i < json_array_size(copies); i++) {
+		json_t *cid = json_object_get(json_array_get(copies, i), "cid");
+		json_int_t n =
+			json_integer_value(json_object_get(json_array_get(copies, i), "replicas"));
+		json_t *line;
+		char *text;
+
+		if (!cid || json_equal(cid, previous))
+			continue;
+		previous = cid;
+		line = json_pack("{sO s[s] s{si sI}}", "cid", cid, "tags", "adopted", "replicas",
+				 "min", 1, "max", n > 0 ? n : 1);
+		text = json_dumps(line, JSON_COMPACT);
+		buf_printf(&body, "%s\n", text);
+		free(text);
+		json_array_append_new(a->batch, line);
+	}
+	a->sent += json_array_size(a->batch);
+	return body.len == 0 ? EXIT_DONE
+			     : client_post_lines(a->client, "/v1/bulk/create", buf_slice(&body),
+						 take_result, a);
+}
+
+enum exit_code adopt_held_back(struct client *client)
+{
+	CLEANUP(json) json_t *batch = json_array(), *summary = NULL;
+	struct arena *mem = client->in->mem;
+	struct adoption a = { client, batch };
+	enum exit_code code = EXIT_DONE;
+	const char *query = "";
+
+	progress_start(&a.progress);
+	while (query && !code) {
+		CLEANUP(json) json_t *page = NULL;
+		const char *next;
+
+		code = client_call(client, "GET",
+				   arena_printf(mem, "/v1/drift/held-back?limit=1000%s", query),
+				   NULL, &page);
+		if (!code)
+			code = adopt_page(&a, json_object_get(page, "copies"));
+		progress_show(&a.progress, a.adopted, a.refused, -1);
+		next = member(mem, page, "next", NULL);
+		query = next ? arena_printf(mem, "&cursor=%s", client_escape(client, next)) : NULL;
+	}
+	progress_clear(&a.progress);
+	summary = json_pack("{sI sI}", "adopted", (json_int_t)a.adopted, "refused",
+			    (json_int_t)a.refused);
+	if (client->json)
+		print_json(summary);
+	else
+		printf("Created %" PRIu64 " pins for %s, with the tag \"adopted\"; %" PRIu64
+		       " were refused.\n",
+		       a.adopted, client->owner, a.refused);
+	return code ? code : a.adopted < a.sent ? EXIT_FAILED : EXIT_DONE;
+}
+
+/* ---- billing and the clock ---- */
+
+static bool is_confirmed(const struct invocation *in)
+{
+	char answer[16] = "";
+
+	if (is_given(in, "yes"))
+		return true;
+	(void)fflush(stdout);
+	(void)fputs(
+		"Invoices may have been paid since the backup. Record those payments first, with "
+		"`pinfold invoice mark-paid NUMBER --owner OWNER`.\n",
+		stderr);
+	if (isatty(STDIN_FILENO)) {
+		(void)fputs("Resume billing now? [y/N] ", stderr);
+		if (fgets(answer, sizeof(answer), stdin) && (*answer == 'y' || *answer == 'Y'))
+			return true;
+	}
+	(void)fputs("Billing stays paused. To resume it, run this command with --yes.\n", stderr);
+	return false;
+}
+
+enum exit_code cmd_billing_resume(struct invocation *in)
+{
+	static const struct column columns[] = {
+		{ "OWNER", "owner" },
+		{ "!NUMBER", "number" },
+		{ "STATUS", "status", COLUMN_STATE },
+		{ ">TOTAL", "total" },
+		{ "CURRENCY", "currency" },
+		{ "DUE", "due" },
+		{ "PROVIDER", "provider" },
+	};
+	CLEANUP(client_close) struct client client = { 0 };
+	CLEANUP(json) json_t *open = NULL, *reply = NULL;
+	enum exit_code code = client_open(in, &client);
+	const json_t *invoices;
+
+	if (!code)
+		code = client_call(&client, "GET", "/v1/billing/open-invoices", NULL, &open);
+	if (code)
+		return code;
+	if (!json_is_true(json_object_get(open, "paused"))) {
+		(void)fputs("Billing is not paused by a restore.\n", stderr);
+		return EXIT_DONE;
+	}
+	invoices = json_object_get(open, "invoices");
+	print_rows(&client, invoices, columns, ARRAY_LEN(columns));
+	if (json_array_size(invoices) == 0)
+		say_empty(&client, "no open invoices");
+	else if (!is_confirmed(in))
+		return EXIT_FAILED;
+	code = client_call(&client, "POST", "/v1/billing/resume", NULL, &reply);
+	if (!code)
+		(void)fprintf(stderr,
+			      "Billing has resumed. Debtors whose grace starts again: %s.\n",
+			      member(in->mem, reply, "debtors", "?"));
+	return code;
+}
+
+enum exit_code cmd_clock_confirm(struct invocation *in)
+{
+	CLEANUP(client_close) struct client client = { 0 };
+	CLEANUP(json) json_t *body = json_object(), *reply = NULL;
+	enum exit_code code = client_open(in, &client);
+	char now[TIME_TEXT_MAX];
+	struct clock clock;
+
+	clock_init_system(&clock);
+	time_text_ms(clock_wall_us(&clock), now);
+	if (!is_given(in, "force"))
+		json_object_set_new(body, "time", json_string(now));
+	if (!code)
+		code = client_call(&client, "POST", "/v1/clock/confirm", body, &reply);
+	if (!code && client.json)
+		print_json(reply);
+	else if (!code)
+		printf("Confirmed that the time is %s.\n", member(in->mem, reply, "time", "?"));
+	return code;
+}
