@@ -102,3 +102,10 @@ struct fake_kubo_seen { /* what reached a node so far */
 	char last_addr[KUBO_ADDR_MAX + 1]; /* of swarm/connect */
 };
 const struct fake_kubo_seen *fake_kubo_seen(struct fake_kubo *fake, unsigned node);
+
+struct fake_peer_id {
+	char text[48];
+};
+
+/* The peer id of a node, and the one that it has with the knob `replaced`. */
+struct fake_peer_id fake_kubo_peer_id(unsigned node, bool replaced);

@@ -254,6 +254,16 @@ static void run_stat(struct call *call, int64_t now_us)
 	answer_ok(call, now_us);
 }
 
+struct fake_peer_id fake_kubo_peer_id(unsigned node, bool replaced)
+{
+	struct fake_peer_id id = { "QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezf111" };
+
+	id.text[42] = replaced ? 'r' : 'f';
+	for (size_t i = 45; i > 42; i--, node /= 9) /* base58 has no 0 */
+		id.text[i] = (char)('1' + node % 9);
+	return id;
+}
+
 /* Kubo gives its addresses in the order of their texts: loopback comes early. */
 static struct kubo_node_id who(const struct call *call)
 {
@@ -264,9 +274,9 @@ static struct kubo_node_id who(const struct call *call)
 				   .addrs = addrs };
 
 	for (; id.n_addrs < (knobs->host ? 2 : 1); id.n_addrs++)
-		addrs[id.n_addrs] = arena_printf(call->mem, "%s/tcp/%u/p2p/%s%u", hosts[id.n_addrs],
+		addrs[id.n_addrs] = arena_printf(call->mem, "%s/tcp/%u/p2p/%s", hosts[id.n_addrs],
 						 4001 + call->node,
-						 knobs->replaced ? "other" : "fake", call->node);
+						 fake_kubo_peer_id(call->node, knobs->replaced).text);
 	id.peer_id = strrchr(addrs[0], '/') + 1;
 	return id;
 }

@@ -44,3 +44,7 @@ bloom_keys = executable('bloom_keys', 'bloom_keys.c', dependencies: store_scylla
 
 # A program with this has tables of a later version.
 tables_next = files('tables_next.c')
+
+wire = declare_dependency(
+  link_with: static_library('wire', 'wire.c', include_directories: test_inc, dependencies: remote),
+  include_directories: test_inc, dependencies: remote)

@@ -1,8 +1,8 @@
 roles = declare_dependency(
   link_with: static_library('roles', 'roles.c', include_directories: test_inc,
-    dependencies: [role, service, store_mem, failing_store, bus, fake_kubo, cmocka]),
+    dependencies: [role, service, store_mem, failing_store, bus, fake_kubo, wire, cmocka]),
   include_directories: test_inc,
-  dependencies: [role, service, store_mem, failing_store, bus, fake_kubo])
+  dependencies: [role, service, store_mem, failing_store, bus, fake_kubo, wire])
 
 much_in_one_thread = ['reconciler_burials', 'room', 'worker_compare']
 foreach t : ['deny', 'planner', 'reconciler', 'reconciler_burials', 'reconciler_counts',

@@ -169,13 +169,17 @@ static void make_worker(struct roles *r)
 	char urls[ROLES_NODES_MAX][16];
 	struct err err;
 
+	r->wire = (struct wire){ r->cluster, { r->store, &r->clock } };
+	cluster_free(r->remote);
+	r->remote = wire_cluster_new(&r->wire, &r->clock,
+				     r->options.machine ? r->options.machine : "server");
 	r->kubo = fake_kubo_client(r->fake);
 	for (unsigned i = 0; i < r->options.nodes; i++) {
 		snprintf(urls[i], sizeof(urls[i]), "fake:%u", i);
 		nodes[i].kubo.url = urls[i];
 	}
 	if (!worker_new(&(struct worker_options){ .kubo = r->kubo,
-						  .cluster = r->cluster,
+						  .cluster = r->remote,
 						  .bus = r->bus,
 						  .clock = &r->clock,
 						  .rand = &r->rand.base,
@@ -185,6 +189,21 @@ static void make_worker(struct roles *r)
 						  .n_nodes = r->options.nodes },
 			&r->worker, &err))
 		fail_msg("%s", err.text);
+}
+
+/* A message that is malformed or stale is a fault of its sender. */
+static bool send_encoded(void *ctx, const struct bus_msg *msg)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct roles *r = ctx;
+	struct bus_msg received;
+	struct err err;
+
+	if (wire_message(&r->wire, msg, mem, &received, &err))
+		bus_local_deliver(r->bus, &received, 1);
+	else if (err.code == ERR_INVALID)
+		fail_msg("%s", err.text);
+	return true;
 }
 
 struct roles *roles_new(const struct roles_options *options)
@@ -211,6 +230,7 @@ struct roles *roles_new(const struct roles_options *options)
 		fail_msg("%s", err.text);
 	r->bus = bus_local_new(&(struct bus_local_options){
 		.queue_max = options->bus_queue ? options->bus_queue : BUS_QUEUE });
+	bus_local_route(r->bus, (struct bus_router){ .ctx = r, .divert = send_encoded });
 	set_policies(r);
 	r->held_back = held_back_new();
 	r->unplaced = unplaced_new();
@@ -281,6 +301,7 @@ void roles_free(struct roles *r)
 	if (!r)
 		return;
 	worker_free(r->worker);
+	cluster_free(r->remote);
 	fake_kubo_free(r->fake);
 	cluster_free(r->cluster);
 	ttl_free(r->ttl);

@@ -1,6 +1,6 @@
 /*
  * roles.h -- all roles but the API in one thread, over the mem store, the local bus and fake
- * Kubo nodes, with a clock that tests move.
+ * Kubo nodes, with a clock that tests move.  Messages and the worker's calls pass through lib/wire.h.
  *
  * For tests of one rule of one role at a time; test/sim runs everything against everything.
  */
@@ -11,6 +11,7 @@
 #include "bus/local/bus_local.h"
 #include "lib/failing_store.h"
 #include "lib/fake_kubo.h"
+#include "lib/wire.h"
 #include "planning/held_back.h"
 #include "planning/unplaced.h"
 #include "role/planner/planner.h"
@@ -30,6 +31,7 @@ struct roles_options { /* zero means what `roles.c` says */
 	unsigned guard_permille, guard_least;
 	bool take_adopted;
 	int64_t patience_us;
+	const char *machine; /* of the worker; NULL: the server's */
 };
 
 struct roles {
@@ -43,6 +45,8 @@ struct roles {
 	struct bus *bus;
 	struct pins *pins;
 	struct cluster *cluster;
+	struct wire wire;
+	struct cluster *remote; /* the worker's view of `cluster` */
 	struct peer_watch *watch;
 	struct reservations *reservations;
 	struct throttles *throttles;

@@ -1,6 +1,8 @@
 /* What role/worker/ promises of nodes: which ones it drives, and that they know each other. */
 #include "contract/role/worker_roles.h"
 
+#define FAKE_ID "QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezf" /* as in fake_kubo_peer_id() */
+
 /* ---- versions ------------------------------------------------------------------------- */
 
 /* Else our pins would pass for the user's own there, and none would ever be removed. */
@@ -58,11 +60,11 @@ static void nodes_connect_by_addresses_that_lead_to_other_machines(void **state 
 	fake_kubo_knobs(r->fake, 0)->host = "/ip4/192.168.1.10";
 	fake_kubo_knobs(r->fake, 1)->host = "/ip4/192.168.1.11";
 	roles_run(r, 30 * US_PER_S);
-	assert_string_equal(first->last_addr, "/ip4/192.168.1.11/tcp/4002/p2p/fake1");
-	assert_string_equal(second->last_addr, "/ip4/192.168.1.10/tcp/4001/p2p/fake0");
+	assert_string_equal(first->last_addr, "/ip4/192.168.1.11/tcp/4002/p2p/" FAKE_ID "112");
+	assert_string_equal(second->last_addr, "/ip4/192.168.1.10/tcp/4001/p2p/" FAKE_ID "111");
 	fake_kubo_knobs(r->fake, 1)->host = NULL; /* it has no other */
 	roles_run(r, 30 * US_PER_S);
-	assert_string_equal(first->last_addr, "/ip4/127.0.0.1/tcp/4002/p2p/fake1");
+	assert_string_equal(first->last_addr, "/ip4/127.0.0.1/tcp/4002/p2p/" FAKE_ID "112");
 }
 
 static void nodes_that_lost_each_other_connect_again(void **state UNUSED)
@@ -109,12 +111,12 @@ static void of_a_neighbour_each_host_is_told_and_then_other_transports(void **st
 				      .last_seen = r->now };
 	const size_t told[] = { 1, 4, 2 };
 	struct slice_list list;
-	unsigned max_fetches;
+	struct peer_reply reply;
 	struct err err;
 	uint32_t after = PEER;
 
 	assert_true(cluster_join(r->cluster, SLICE_LIT("x"), &report.peer_no, &err));
-	assert_true(cluster_report(r->cluster, &report, &max_fetches, &err));
+	assert_true(cluster_report(r->cluster, &report, &reply, &err));
 	assert_true(cluster_neighbours(r->cluster, PEER, &after, r->mem, &list, &err));
 	assert_int_equal(list.n, ARRAY_LEN(told));
 	for (size_t i = 0; i < list.n; i++)
@@ -137,11 +139,11 @@ static void a_peer_that_was_removed_or_is_silent_for_long_is_no_neighbour(void *
 	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
 	struct slice addr = SLICE_LIT("/ip4/192.0.2.1/tcp/4001/p2p/x");
 	struct peer_report report = { .addresses = { &addr, 1 }, .last_seen = r->now };
-	unsigned max_fetches;
+	struct peer_reply reply;
 	struct err err;
 
 	assert_true(cluster_join(r->cluster, SLICE_LIT("x"), &report.peer_no, &err));
-	assert_true(cluster_report(r->cluster, &report, &max_fetches, &err));
+	assert_true(cluster_report(r->cluster, &report, &reply, &err));
 	assert_int_equal(n_neighbours(r), 1);
 	roles_wish(r, report.peer_no, PEER_FORGOTTEN);
 	assert_int_equal(n_neighbours(r), 0);
