@@ -98,6 +98,7 @@ void sim_removal(struct sim *sim, unsigned node, const char *cid)
 	    has_one_worker(sim, node))
 		sim_violated(sim, "node %u: the user's own pin of cid %d is removed", node, c);
 	sim->own[c][node] = false;
+	sim_check_restore(sim, node, (unsigned)c, sim->probed_at[c][node]);
 	for (unsigned i = 0; i < sim->n_wishes; i++) {
 		const struct wish *w = &sim->wishes[i];
 		int64_t seen = sim->probed_at[c][node] - US_PER_S;

@@ -18,7 +18,7 @@
 struct run { /* what was asked for */
 	uint64_t from, count;
 	unsigned jobs;
-	bool trace, twice, first;
+	bool trace, twice, first, restore;
 	const struct sim_scenario *scenario;
 };
 
@@ -36,18 +36,25 @@ static int usage(FILE *out)
 	      "schedules\n"
 	      "       pinfold-sim --scenarios                 their names\n"
 	      "       --twice   run each a second time: it must go the same way\n"
+	      "       --restore   back the store up and restore it in every seed\n"
 	      "       --first   end with the first seed that fails\n"
 	      "       --jobs N  in so many processes, and tell each minute how far they are\n",
 	      out);
 	return out == stderr ? 2 : 0;
 }
 
+static bool run_seed(const struct run *run, struct sim *sim, uint64_t seed, bool trace)
+{
+	return run->restore ? sim_run_restore(sim, seed, trace)
+			    : sim_run(sim, seed, run->scenario, trace);
+}
+
 /* A seed that fails can be looked at only if it fails again. */
-static bool same_again(struct sim *sim)
+static bool same_again(const struct run *run, struct sim *sim)
 {
 	uint64_t hash = sim->hash, steps = sim->steps;
 
-	if (!sim_run(sim, sim->seed, sim->scenario, false))
+	if (!run_seed(run, sim, sim->seed, false))
 		return false;
 	if (sim->hash != hash || sim->steps != steps)
 		sim_violated(sim, "the second run went another way");
@@ -79,8 +86,7 @@ static void run_seeds(const struct run *run, struct job *job, unsigned number)
 		bool ok;
 
 		job->seed = seed;
-		ok = sim_run(sim, seed, run->scenario, run->trace) &&
-		     (!run->twice || same_again(sim));
+		ok = run_seed(run, sim, seed, run->trace) && (!run->twice || same_again(run, sim));
 		if (!ok) {
 			printf("seed %llu: %s\n", (unsigned long long)seed, sim->violation);
 			fflush(stdout);
@@ -212,6 +218,7 @@ int main(int argc, char **argv)
 		{ "jobs", required_argument, NULL, 'j' },
 		{ "trace", no_argument, NULL, 't' },
 		{ "twice", no_argument, NULL, '2' },
+		{ "restore", no_argument, NULL, 'r' },
 		{ "first", no_argument, NULL, '1' },
 		{ "scenario", required_argument, NULL, 'o' },
 		{ "scenarios", no_argument, NULL, 'l' },
@@ -235,6 +242,8 @@ int main(int argc, char **argv)
 			run.trace = true;
 		else if (c == '2')
 			run.twice = true;
+		else if (c == 'r')
+			run.restore = true;
 		else if (c == '1')
 			run.first = true;
 		else if (c == 'o' && (run.scenario = scenario_of(optarg)))

@@ -1,10 +1,10 @@
 # The whole system in one thread from one seed; sim.h tells how.
 sim_world = declare_dependency(
   link_with: static_library('sim_world',
-    'check.c', 'check_lists.c', 'check_usage.c', 'fiber.c', 'operator.c', 'process.c',
+    'check.c', 'check_lists.c', 'check_usage.c', 'fiber.c', 'operator.c', 'process.c', 'restore.c',
     'sim.c', 'sim_bus.c', 'sim_cluster.c', 'sim_kubo.c', 'users.c', 'world.c',
-    include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus]),
-  include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, allocator])
+    include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, wire, role_billing]),
+  include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, wire, role_billing, allocator])
 pinfold_sim = executable('pinfold-sim', 'main.c', 'scenarios.c', dependencies: sim_world)
 
 test('sim quarter', find_program('quarter_test.py'),
@@ -22,13 +22,15 @@ foreach name : ['two-owners', 'drain', 'silent-loss', 'dead-peer', 'ttl', 'renew
   test('sim scenario ' + name, pinfold_sim, args: ['--scenario', name, '--count', sanitized ? '1' : '5'],
     suite: 'sim', timeout: 300)
 endforeach
-# 1,000 seeds, of which `make test` runs the first half.
-seeds = sanitized ? 10 : 500
-foreach from : [1, 501]
+# 1,000 seeds, of which `make test` runs the first quarter.
+seeds = sanitized ? 5 : 250
+foreach from : [1, 251, 501, 751]
   test('sim from seed @0@'.format(from), pinfold_sim,
     args: ['--from', from.to_string(), '--count', seeds.to_string()],
     suite: from == 1 ? ['sim'] : ['sim', 'full'], timeout: 900, priority: 10)
 endforeach
+test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',
+  timeout: 0, is_parallel: false)
 # 100,000 seeds on two cores.
 test('sim soak', pinfold_sim, args: ['--count', '100000', '--jobs', '2'], suite: 'soak',
   timeout: 0, is_parallel: false)

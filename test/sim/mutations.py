@@ -104,6 +104,12 @@ MUTATIONS = {
                "if (result == CURLE_OK && ends_it)", "if (result == CURLE_OK && (ends_it || true))"),
     "durable": ("R6: what is not synced yet is told as durable", "src/store/rocksdb/committer.c",
                 "*ok = (mark & ((UINT64_C(1) << END_BITS) - 1)) <= c->durable;", "*ok = true;"),
+    "restore": ("R13: a restored store unpins what it does not know", "src/planning/restore_hold.c",
+                "if (holds->restored_at > 0)", "if (holds->restored_at < 0)"),
+    "debt": ("R13: billing goes on after a restore", "src/service/holds.c",
+             "h->billing_paused = true;", "h->billing_paused = false;"),
+    "number": ("a worker's number is not checked against its peer id", "src/role/coordinator/claims.c",
+               "*current = n == 1 && slice_eq(row->peer_id, peer_id);", "*current = true;"),
     "floor": ("derived rows of a larger view are dated no higher", "src/store/derive.c",
               "return top.version == version && top.n == 1;", "return top.version >= version;"),
 }

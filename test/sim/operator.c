@@ -112,18 +112,21 @@ void sim_operator(struct role_fiber *rf)
 	while (!sim->operator_done &&
 	       sim_wait(rf, sim->now + (int64_t)rand_below(&sim->rand.base, 50 * US_PER_S))) {
 		struct err err = { 0 };
-		bool ok;
+		const bool was_quiet = sim->quiet;
+		bool ok, recovered;
 
 		arena_reset(mem);
-		if (sim->quiet)
-			ok = sim->operator_done =
-				resume_peers(p, mem, &err) && allow_all(p, mem, &err);
+		if (!sim_recover(p, &recovered, &err))
+			ok = false;
+		else if (was_quiet)
+			ok = resume_peers(p, mem, &err) && allow_all(p, mem, &err);
 		else if (rand_below(&sim->rand.base, 8) == 0)
 			ok = sim->rebalance = true;
 		else if (rand_below(&sim->rand.base, 2))
 			ok = change_a_peer(p, mem, &err);
 		else
 			ok = change_a_denial(p, mem, &err);
+		sim->operator_done = ok && was_quiet && recovered;
 		if (!ok)
 			sim_trace(sim, "operator: %s", err.text);
 	}

@@ -77,6 +77,8 @@ static int64_t after_failure(struct role_fiber *rf, const struct err *err)
 	if (!rf->process->killed)
 		sim_trace(sim, "%s %u %s: %s", rf->process->kind, rf->process->number, rf->name,
 			  err->text);
+	if (err->code == ERR_DENIED && sim->restore.phase >= RESTORED)
+		return sim->now + US_PER_S; /* a worker's number is outdated */
 	if (err->code != ERR_TIMEOUT && err->code != ERR_UNAVAILABLE && err->code != ERR_CANCELED)
 		sim_violated(sim, "%s: %s fault: %s", rf->name, err_code_name(err->code),
 			     err->text);
@@ -109,11 +111,13 @@ static void run_planner(struct role_fiber *rf)
 /* An operator's word reaches one of the cores. */
 static bool take_order(struct sim *sim, struct reconciler *r, struct err *err)
 {
-	bool ordered = sim->rebalance;
+	bool rebalance = sim->rebalance;
+	bool force = sim->release || (rebalance && rand_below(&sim->rand.base, 4) == 0);
 
-	sim->rebalance = false;
-	return !ordered ||
-	       reconciler_order_sweep(r, true, rand_below(&sim->rand.base, 4) == 0, err);
+	sim->rebalance = sim->release = false;
+	if (force)
+		sim_note_release(sim);
+	return !(rebalance || force) || reconciler_order_sweep(r, rebalance, force, err);
 }
 
 static void run_reconciler(struct role_fiber *rf)
@@ -138,6 +142,13 @@ static void run_ttl(struct role_fiber *rf)
 						       .shards = shards_of(rf->process) });
 
 	STEP_LOOP(rf, ttl_step(t, &due, &err));
+}
+
+static void run_billing(struct role_fiber *rf)
+{
+	CLEANUP(pins_free) struct pins *pins = sim_pins_new(rf->process);
+
+	STEP_LOOP(rf, sim_bill(rf->process, pins, &due, &err));
 }
 
 #define LEASE_US (30 * US_PER_S)
@@ -215,7 +226,7 @@ static struct worker *make_worker(struct process *p, struct worker_site *site)
 	struct err err = { 0 };
 	const struct worker_options options = {
 		.kubo = sim_kubo_attach(p),
-		.cluster = p->cluster,
+		.cluster = p->remote,
 		.bus = p->bus,
 		.clock = &p->clock,
 		.rand = &p->rand.base,
@@ -258,26 +269,43 @@ static void run_worker(struct role_fiber *rf)
 
 /* ---- processes ------------------------------------------------------------------------------ */
 
+bool sim_open_server(struct process *p, struct err *err)
+{
+	if (!store_open(store_mem_attach(p->sim->mem, &p->clock, 0, p),
+			&(struct store_options){ .instance = p->instance,
+						 .clock = &p->clock,
+						 .rand = &p->rand.base,
+						 .expiring_us = SIM_EXPIRING_US,
+						 .write_us = 30 * US_PER_S },
+			&p->store, err))
+		return false;
+	p->watch = peer_watch_new(&health_policy, &p->clock);
+	p->reservations = reservations_new(p->store, &p->clock);
+	p->cluster = p->wire.server = cluster_new(p->store, &p->clock, p->watch, p->instance);
+	p->wire.docs = (struct documents){ p->store, &p->clock };
+	return true;
+}
+
+void sim_close_server(struct process *p)
+{
+	p->wire.server = NULL;
+	cluster_free(TAKE(p->cluster));
+	peer_watch_free(TAKE(p->watch));
+	reservations_free(TAKE(p->reservations));
+	store_close(TAKE(p->store));
+}
+
 static void run_start(struct role_fiber *rf)
 {
 	struct process *p = rf->process;
 	struct sim *sim = p->sim;
 	struct err err = { 0 };
 
-	if (!store_open(store_mem_attach(sim->mem, &p->clock, 0, p),
-			&(struct store_options){ .instance = p->instance,
-						 .clock = &p->clock,
-						 .rand = &p->rand.base,
-						 .expiring_us = SIM_EXPIRING_US,
-						 .write_us = 30 * US_PER_S },
-			&p->store, &err)) {
+	if (!sim_open_server(p, &err)) {
 		after_failure(rf, &err);
 		p->killed = true; /* it starts again later, as under a supervisor */
 		return;
 	}
-	p->watch = peer_watch_new(&health_policy, &p->clock);
-	p->reservations = reservations_new(p->store, &p->clock);
-	p->cluster = cluster_new(p->store, &p->clock, p->watch, p->instance);
 	if (strcmp(p->kind, "api") == 0 && sim->scenario) {
 		if (p->number == 0)
 			add_role(p, "user", sim->scenario->story);
@@ -292,8 +320,10 @@ static void run_start(struct role_fiber *rf)
 		add_role(p, "planner", run_planner);
 		add_role(p, "reconciler", run_reconciler);
 		add_role(p, "ttl", run_ttl);
+		if (sim->shape.restores)
+			add_role(p, "billing", run_billing);
 	} else {
-		p->cluster = sim_cluster_attach(p, p->cluster);
+		p->remote = sim_cluster_attach(p);
 		add_role(p, "worker", run_worker);
 	}
 }
@@ -323,16 +353,10 @@ void sim_process_bury(struct sim *sim, struct process *p)
 		fiber_free(p->roles[i].fiber);
 	p->n_roles = 0;
 	roster_free(p->members);
-	cluster_free(p->cluster);
-	peer_watch_free(p->watch);
-	reservations_free(p->reservations);
-	store_close(p->store);
+	cluster_free(TAKE(p->remote));
+	sim_close_server(p);
 	bus_close(p->bus);
 	p->members = NULL;
-	p->cluster = NULL;
-	p->watch = NULL;
-	p->reservations = NULL;
-	p->store = NULL;
 	p->bus = NULL;
 	p->alive = false;
 	p->start_at = sim->now + (int64_t)rand_below(&sim->rand.base, 40 * US_PER_S);

@@ -21,7 +21,7 @@ void sim_trace(struct sim *sim, const char *fmt, ...)
 
 	if (!sim->trace || sim->judging)
 		return;
-	printf("%10.3f ", (double)(sim->now - 2 * US_PER_DAY) / 1e6);
+	printf("%10.3f ", (double)(sim->now - sim->began) / 1e6);
 	va_start(ap, fmt);
 	vprintf(fmt, ap);
 	va_end(ap);
@@ -89,11 +89,11 @@ static enum store_mem_fate fate(void *ctx, void *instance, enum store_mem_call c
 	struct process *p = instance;
 	const struct sim_fault *f = &sim->fault;
 
-	if (!p)
+	if (!p || sim->frozen)
 		return FATE_LAND; /* the checker's handle */
 	if (!dull(sim, call, write))
 		sim_yield(sim);
-	if (p->killed)
+	if (p->killed || !sim_servers_run(sim))
 		return FATE_KILLED;
 	if (sim_chance(sim, f->fail))
 		return FATE_FAIL;
@@ -161,7 +161,7 @@ static void advance(struct sim *sim, int64_t end)
 	for (unsigned i = 0; i < SIM_PROCESSES; i++) {
 		struct process *p = &sim->processes[i];
 
-		if (!p->alive)
+		if (!p->alive && sim_servers_run(sim))
 			sooner(&next, p->start_at);
 		sooner(&next, sim_kubo_due(p));
 		for (unsigned k = 0; k < p->n_roles; k++)
@@ -198,7 +198,9 @@ static void run_until(struct sim *sim, int64_t end)
 	while (sim->now < end && !sim->violation[0]) {
 		struct role_fiber *rf;
 
-		start_dead(sim);
+		sim_restore_step(sim);
+		if (sim_servers_run(sim))
+			start_dead(sim);
 		if (happens(sim, &next_kill, sim->fault.kill_us))
 			sim_process_kill(
 				sim, &sim->processes[rand_below(&sim->rand.base, SIM_PROCESSES)]);
@@ -261,6 +263,7 @@ static void end_world(struct sim *sim)
 	sim_bus_free(sim->bus);
 	fake_kubo_free(sim->kubos);
 	store_mem_free(sim->mem);
+	store_mem_free(sim->restore.backup);
 }
 
 static void calm_world(struct sim *sim)
@@ -311,6 +314,8 @@ static void busy(struct sim *sim)
 	run_until(sim, sim->now + BUSY_US / 2);
 	sim_provide(sim, SIM_CIDS - 3);
 	run_until(sim, sim->now + BUSY_US / 2);
+	while (sim->shape.restores && sim->restore.phase < RESTORED && !sim->violation[0])
+		run_until(sim, sim->now + US_PER_S);
 }
 
 static void tell_story(struct sim *sim)
@@ -323,7 +328,8 @@ static void tell_story(struct sim *sim)
 		sim_violated(sim, "the story has no end");
 }
 
-bool sim_run(struct sim *sim, uint64_t seed, const struct sim_scenario *scenario, bool trace)
+static bool run(struct sim *sim, uint64_t seed, const struct sim_scenario *scenario, bool restores,
+		bool trace)
 {
 	*sim = (struct sim){
 		.seed = seed, .scenario = scenario, .trace = trace, .now = 2 * US_PER_DAY
@@ -336,6 +342,12 @@ bool sim_run(struct sim *sim, uint64_t seed, const struct sim_scenario *scenario
 		sim->fault = sim_some_faults(sim);
 		sim->shape = sim_some_shape(sim);
 	}
+	sim->shape.restores |= restores;
+	if (sim->shape.restores) {
+		sim->now = 100 * US_PER_DAY; /* leaves room for an old debt */
+		sim->restore.next_at = sim->now + (int64_t)rand_below(&sim->rand.base, BUSY_US / 2);
+	}
+	sim->began = sim->now;
 	/* Whose clock jumps may end what expires within days at once. */
 	sim->wall_high = sim->fault.jump_us ? sim->now + 3 * US_PER_DAY : 0;
 	make_world(sim);
@@ -349,4 +361,14 @@ bool sim_run(struct sim *sim, uint64_t seed, const struct sim_scenario *scenario
 	}
 	end_world(sim);
 	return !sim->violation[0];
+}
+
+bool sim_run(struct sim *sim, uint64_t seed, const struct sim_scenario *scenario, bool trace)
+{
+	return run(sim, seed, scenario, false, trace);
+}
+
+bool sim_run_restore(struct sim *sim, uint64_t seed, bool trace)
+{
+	return run(sim, seed, NULL, true, trace);
 }

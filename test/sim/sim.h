@@ -14,6 +14,9 @@
  * In half of the worlds the cores divide the shards by leases.  A core may stall until its lease
  * expires and still work on its old shards, which then have two owners.  Workers' calls get lost.
  *
+ * Every bus message and worker call passes through its encoder, decoder and checks (lib/wire.h).  In a
+ * quarter of the worlds billing runs, and the store is backed up and later restored (restore.c).
+ *
  * Then the faults stop.  sim_check() (check.c) tells whether actual == desired and every
  * acknowledged request, change and deletion is honoured; the world has come to rest when
  * it finds nothing twice, with a whole sweep and a whole comparison in between, and
@@ -26,6 +29,7 @@
 #include "base/rand.h"
 #include "fiber.h"
 #include "lib/fake_kubo.h"
+#include "lib/wire.h"
 #include "role/planner/planner.h"
 #include "role/reconciler/reconciler.h"
 #include "role/ttl/ttl.h"
@@ -104,10 +108,12 @@ struct process {
 	struct bus *bus;
 	struct kubo *kubo; /* of a worker that runs; else NULL */
 	struct cluster *cluster;
+	struct wire wire;       /* to `cluster`, which stands for a server */
+	struct cluster *remote; /* a worker's view of it */
 	struct peer_watch *watch;
 	struct reservations *reservations;
 	struct roster *members; /* of a core in a sharded world; else NULL */
-	struct role_fiber roles[5];
+	struct role_fiber roles[6];
 	unsigned n_roles, n_running;
 };
 
@@ -129,6 +135,20 @@ struct sim_shape {   /* what kind of world it is */
 	bool take_adopted;
 	bool guarded; /* against many unpins that no end of a request explains */
 	bool sharded; /* the cores hold leases and divide the shards; otherwise each has all */
+	bool restores;
+};
+
+enum restore_phase { BEFORE_BACKUP, BACKED_UP, STOPPING, RESTORED, RELEASED };
+
+struct sim_restore {
+	enum restore_phase phase;
+	int64_t next_at;     /* mono; of the backup, the restore or the release */
+	int64_t restored_at; /* mono */
+	struct store_mem *backup;
+	struct wish wishes[SIM_WISHES]; /* as they were at the backup */
+	unsigned n_wishes;
+	int64_t wanted_until[SIM_CIDS]; /* wall; by acknowledged requests, at the restore */
+	bool billing; /* a core is in the emitter */
 };
 
 struct sim_bus;
@@ -148,6 +168,10 @@ struct sim {
 	bool operator_done; /* at most one peer is not active */
 	bool told;          /* the scenario's story is at its end */
 	bool rebalance;     /* an operator's order that no core has taken yet */
+	bool release;       /* likewise */
+	bool frozen;        /* the scheduler itself uses the store */
+	struct sim_restore restore;
+	int64_t began;      /* mono */
 	unsigned next_key;
 	bool judging; /* sim_check() may find what is not at rest yet */
 	bool quiet;   /* the faults have stopped, users too */
@@ -194,8 +218,11 @@ struct sim_bus *sim_bus_new(struct sim *sim);
 void sim_bus_free(struct sim_bus *bus);
 struct bus *sim_bus_attach(struct sim_bus *bus, struct process *process);
 
-/* A worker's view of `server`, which it takes over, through a network that loses calls. */
-struct cluster *sim_cluster_attach(struct process *process, struct cluster *server);
+/* Drops the reports and confirmations that are on their way. */
+void sim_bus_drop_reports(struct sim_bus *bus);
+
+/* A worker's view of process->wire, through a network that loses calls. */
+struct cluster *sim_cluster_attach(struct process *process);
 
 /* A Kubo client of one process, which it keeps in process->kubo: yields, dies with the process,
  * tells of removals. */
@@ -219,6 +246,8 @@ void sim_probe(struct sim *sim, unsigned node, const char *cid);
 /* Runs one seed from beginning to end; false if a promise was broken (then
  * sim->violation says which).  With a scenario nothing happens by chance but the schedule. */
 bool sim_run(struct sim *sim, uint64_t seed, const struct sim_scenario *scenario, bool trace);
+/* The same in a world that is certain to have a restore. */
+bool sim_run_restore(struct sim *sim, uint64_t seed, bool trace);
 
 /* Compares the users' memories, the store, its listings and the Kubos. */
 void sim_check(struct sim *sim);
@@ -253,6 +282,23 @@ bool sim_set_wish(struct process *p, unsigned node, enum peer_wish wish, struct 
 /* And for a CID. */
 bool sim_deny(struct process *p, unsigned cid, bool deny, struct arena *mem, struct err *err);
 
+/* ---- a backup and its restore (restore.c) ---- */
+/* For the scheduler: does what is due. */
+void sim_restore_step(struct sim *sim);
+/* Whether servers may start. */
+static inline bool sim_servers_run(const struct sim *sim)
+{
+	return sim->restore.phase != STOPPING;
+}
+/* An operator's order to release is about to be given. */
+void sim_note_release(struct sim *sim);
+/* R13: a removal of CID `c`, which was checked at `checked_at` (mono), has begun. */
+void sim_check_restore(struct sim *sim, unsigned node, unsigned c, int64_t checked_at);
+/* The operator's part: releases, and resumes billing.  *done: nothing is left to do. */
+bool sim_recover(struct process *p, bool *done, struct err *err);
+/* One step of a core's invoice processing. */
+bool sim_bill(struct process *p, struct pins *pins, int64_t *due_us, struct err *err);
+
 /* ---- scenarios (scenarios.c): stories that are told again and again ---- */
 struct sim_scenario {
 	const char *name, *what;
@@ -272,6 +318,8 @@ void sim_provide(struct sim *sim, unsigned c);
 void sim_trouble_a_kubo(struct sim *sim);
 void sim_calm_kubos(struct sim *sim);
 void sim_process_start(struct sim *sim, struct process *p);
+bool sim_open_server(struct process *p, struct err *err); /* its store and its coordinator */
+void sim_close_server(struct process *p);
 void sim_process_kill(struct sim *sim, struct process *p);
 void sim_process_bury(struct sim *sim, struct process *p); /* whose fibers have returned */
 void sim_resume(struct sim *sim, struct role_fiber *rf);

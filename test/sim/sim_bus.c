@@ -28,7 +28,7 @@ struct sim_bus_handle {
 	LIST_ENTRY(sim_bus_handle) entry;
 	struct sim_bus *bus;
 	struct process *process;
-	uint32_t peers[2 * SIM_NODES]; /* whose assignments it is told of */
+	uint32_t peers[4 * SIM_NODES]; /* whose assignments it is told of */
 	unsigned n_peers;
 };
 
@@ -52,6 +52,7 @@ static void put(struct sim_bus *b, const struct bus_msg *msg)
 	m->msg.cid = arena_copy(m->mem, msg->cid);
 	m->msg.owner = arena_copy(m->mem, msg->owner);
 	m->msg.copy.error = arena_copy(m->mem, msg->copy.error);
+	m->msg.sender_id = (struct slice){ 0 };
 	m->msg.origins = slice_list_copy(m->mem, msg->origins);
 	m->due = b->sim->now;
 	if (b->sim->fault.delay_us > 0)
@@ -131,6 +132,20 @@ static bool is_for_another(const struct sim_bus_handle *h, const struct bus_msg 
 	       h->bus->queries[slot].asker != h->process;
 }
 
+/* Only a clock that jumps excuses a message that its recipient finds invalid. */
+static void send_encoded(struct sim_bus_handle *h, const struct bus_msg *msg)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct sim *sim = h->bus->sim;
+	struct bus_msg received;
+	struct err err;
+
+	if (wire_message(&h->process->wire, msg, mem, &received, &err))
+		put(h->bus, &received);
+	else if (err.code == ERR_INVALID && !(sim->wall_high && strstr(err.text, "ahead")))
+		sim_violated(sim, "a message is refused: %s", err.text);
+}
+
 static bool sim_publish(struct bus *bus, const struct bus_msg *msgs, size_t n, struct err *err)
 {
 	struct sim_bus_handle *h = downcast(bus);
@@ -143,7 +158,7 @@ static bool sim_publish(struct bus *bus, const struct bus_msg *msgs, size_t n, s
 		if (msgs[i].topic == BUS_PIN_CONFIRM && msgs[i].confirm.kind == CONFIRM_QUERY)
 			note_query(h, msgs[i].confirm.token);
 		if (!sim_chance(sim, sim->fault.drop))
-			put(h->bus, &msgs[i]);
+			send_encoded(h, &msgs[i]);
 		knock_takers(h->bus, &msgs[i]);
 	}
 	return pass(h, err);
@@ -266,6 +281,18 @@ void sim_bus_free(struct sim_bus *b)
 		b->msgs = next;
 	}
 	xfree(b);
+}
+
+void sim_bus_drop_reports(struct sim_bus *b)
+{
+	for (struct sim_msg **at = &b->msgs, *m; (m = *at);) {
+		if (m->msg.topic == BUS_PIN_STATUS || m->msg.topic == BUS_PIN_CONFIRM) {
+			*at = m->next;
+			free_msg(m);
+		} else {
+			at = &m->next;
+		}
+	}
 }
 
 struct bus *sim_bus_attach(struct sim_bus *bus, struct process *process)

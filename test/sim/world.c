@@ -37,6 +37,7 @@ struct sim_shape sim_some_shape(struct sim *sim)
 	shape.take_adopted = rand_below(r, 4) == 0;
 	shape.guarded = rand_below(r, 4) == 0;
 	shape.sharded = rand_below(r, 2);
+	shape.restores = sim->seed % 4 == 0;
 	return shape;
 }
 
@@ -105,13 +106,9 @@ unsigned sim_cid_of(const struct sim *sim, struct slice cid)
 
 unsigned sim_node_of_peer(struct slice peer_id)
 {
-	for (unsigned n = 0; n < SIM_NODES; n++) {
-		char id[16];
-
-		snprintf(id, sizeof(id), "fake%u", n);
-		if (slice_eq_str(peer_id, id))
+	for (unsigned n = 0; n < SIM_NODES; n++)
+		if (slice_eq_str(peer_id, fake_kubo_peer_id(n, false).text))
 			return n;
-	}
 	return SIM_NODES;
 }
 

@@ -255,6 +255,20 @@ void records_init(struct records *records, bool versioned)
 	}
 }
 
+void records_copy(struct records *to, struct records *from)
+{
+	struct record *r;
+
+	for (size_t i = 0; i < from->drops.n; i++)
+		change_queue_add(&to->drops, &from->drops.at[i]);
+	for (enum table t = 0; t < TABLE_COUNT; t++) {
+		RB_FOREACH(r, record_tree, &from->tables[t])
+			land_set(to, &(struct kv_change){ t, KV_PUT, r->version, r->key, r->value });
+		RB_FOREACH(r, record_tree, &from->marks_of_gone[t])
+			land_set(to, &(struct kv_change){ t, KV_DELETE, r->version, r->key });
+	}
+}
+
 void records_free(struct records *records)
 {
 	for (size_t i = 0; i < TABLE_COUNT; i++) {

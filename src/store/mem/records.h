@@ -51,6 +51,8 @@ struct records {
 /* Empty ones, and the end of all that is in them. */
 void records_init(struct records *records, bool versioned);
 void records_free(struct records *records);
+/* Fills the empty `to` with all that `from` has. */
+void records_copy(struct records *to, struct records *from);
 
 /* Carries out one change, of which nothing is kept.  A KV_PUT or KV_DELETE of version 0 is in its
  * turn already, and counts.  ERR_CORRUPT: the sum of a KV_ADD cannot be made. */

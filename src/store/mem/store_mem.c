@@ -417,6 +417,17 @@ struct store_mem *store_mem_new(void)
 	return new_store(false);
 }
 
+struct store_mem *store_mem_snapshot(struct store_mem *mem)
+{
+	struct store_mem *copy = new_store(mem->records.versioned);
+
+	pthread_mutex_lock(&mem->mutex);
+	copy->knobs = mem->knobs;
+	records_copy(&copy->records, &mem->records);
+	pthread_mutex_unlock(&mem->mutex);
+	return copy;
+}
+
 struct store_mem *store_mem_new_loose(const struct store_mem_loose *knobs)
 {
 	struct store_mem *mem = new_store(true);

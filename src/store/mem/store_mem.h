@@ -47,6 +47,8 @@ struct store_mem_loose {
 struct store_mem *store_mem_new(void);
 /* Copies *knobs; NULL: everything lands. */
 struct store_mem *store_mem_new_loose(const struct store_mem_loose *knobs);
+/* A copy of the data as it is now, without the late writes. */
+struct store_mem *store_mem_snapshot(struct store_mem *mem);
 void store_mem_free(struct store_mem *mem); /* NULL is fine; all handles are closed */
 DEFINE_CLEANUP(struct store_mem, store_mem_free)
 

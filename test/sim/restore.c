@@ -1,0 +1,243 @@
+/*
+ * restore.c -- a backup at a random moment, and its restore while the workers keep running.
+ *
+ * The backup holds an overdue invoice whose grace is over, and its owner pays just afterwards.  At the
+ * restore the servers stop, and the store is replaced and marked.  From then until the operator's
+ * release no copy may go that an acknowledged request wanted, whether or not the store knows it.
+ */
+#include "role/billing/emitter.h"
+#include "service/billing/accounts.h"
+#include "service/billing/invoices.h"
+#include "service/recovery.h"
+#include "sim.h"
+
+#define GAP_US     (120 * US_PER_S) /* at most, from backup to restore and from there to release */
+#define MAX_GAP_US (7 * US_PER_DAY)
+#define GRACE_DAYS 7 /* of each stage */
+
+static struct invoice_ref old_invoice(void)
+{
+	return (struct invoice_ref){ SIM_OWNER_NAME(0), SLICE_LIT("1970-01-001") };
+}
+
+static bool open_store(struct sim *sim, struct store **out, struct err *err)
+{
+	return store_open(store_mem_attach(sim->mem, &sim->clock, 0, NULL),
+			  &(struct store_options){ .clock = &sim->clock, .rand = &sim->rand.base },
+			  out, err);
+}
+
+static bool pay(const struct documents *docs, struct err *err)
+{
+	CLEANUP(json_decref) json_t *paid = NULL;
+
+	return invoices_get(docs, old_invoice(), "paid", &paid, err);
+}
+
+static bool back_up(struct sim *sim, struct err *err)
+{
+	CLEANUP(store_close) struct store *store = NULL;
+	CLEANUP(json_decref)
+	json_t *invoice = json_pack("{ssssssssssssss}", "number", "1970-01-001", "kind", "invoice",
+				    "status", "issued", "provider", "manual", "currency", "EUR",
+				    "total", "10.00", "due", "1970-02-14");
+	CLEANUP(json_decref)
+	json_t *account = json_pack("{s{sssi}}", "debt", "stage", "restricted", "days", 30);
+	struct sim_restore *r = &sim->restore;
+	struct documents docs;
+
+	sim_trace(sim, "the store is backed up");
+	if (!open_store(sim, &store, err))
+		return false;
+	docs = (struct documents){ store, &sim->clock };
+	if (!store_swap_row(store, TABLE_OWNERS, NULL, &(struct owner_row){ old_invoice().owner },
+			    &(bool){ false }, err) ||
+	    !documents_put(&docs, invoice_name(old_invoice()), invoice, 0, err) ||
+	    !documents_put(&docs, account_name(old_invoice().owner), account, 0, err) ||
+	    !open_invoices_add(&docs, old_invoice(), err))
+		return false;
+	r->backup = store_mem_snapshot(sim->mem);
+	r->n_wishes = sim->n_wishes;
+	memcpy(r->wishes, sim->wishes, sizeof(r->wishes));
+	return pay(&docs, err);
+}
+
+/* ---- the restore ---- */
+
+static bool is_worker(const struct process *p)
+{
+	return strcmp(p->kind, "worker") == 0;
+}
+
+/* Kills the servers, and says whether nobody uses the store any more. */
+static bool stop_servers(struct sim *sim)
+{
+	bool stopped = true;
+
+	for (struct process *p = sim->processes; p < sim->processes + SIM_PROCESSES; p++) {
+		p->wire.server = NULL;
+		if (!is_worker(p) || !p->remote)
+			sim_process_kill(sim, p);
+		stopped &= !p->alive || (!p->killed && p->wire.running == 0);
+	}
+	return stopped;
+}
+
+static bool is_settled(const struct wish *w)
+{
+	return w->made == KNOWN_YES && w->running == 0 && !w->unsure && w->ended != KNOWN_MAYBE;
+}
+
+/* What a user was told since the backup no longer says what the store has. */
+static void doubt(struct wish *w, const struct wish *then)
+{
+	w->key = 0;
+	if (then && is_settled(then) && is_settled(w) && then->ended == w->ended &&
+	    then->changed_at == w->changed_at)
+		return;
+	w->unsure = true;
+	if (w->made != KNOWN_NO || (then && then->made != KNOWN_NO))
+		w->made = then && then->made == KNOWN_YES ? KNOWN_YES : KNOWN_MAYBE;
+	if (!then)
+		return;
+	if (then->ended != w->ended)
+		w->ended = KNOWN_MAYBE;
+	sim_expires(w, then->soonest_expiry, false);
+	sim_expires(w, then->latest_expiry, false);
+}
+
+static void lose_the_past(struct sim *sim)
+{
+	struct sim_restore *r = &sim->restore;
+
+	for (unsigned i = 0; i < sim->n_wishes; i++) {
+		struct wish *w = &sim->wishes[i];
+
+		if (w->made == KNOWN_YES && w->ended == KNOWN_NO &&
+		    w->soonest_expiry > r->wanted_until[w->cid])
+			r->wanted_until[w->cid] = w->soonest_expiry;
+		doubt(w, i < r->n_wishes ? &r->wishes[i] : NULL);
+	}
+	for (unsigned c = 0; c < SIM_CIDS; c++)
+		sim->denied[c] = KNOWN_MAYBE;
+	sim->rebalance = false;
+}
+
+static bool restore(struct sim *sim, struct err *err)
+{
+	CLEANUP(store_close) struct store *store = NULL;
+
+	sim_trace(sim, "the store is restored");
+	for (unsigned i = 0; i < SIM_PROCESSES; i++)
+		sim_close_server(&sim->processes[i]);
+	store_mem_free(sim->mem);
+	sim->mem = TAKE(sim->restore.backup);
+	sim_bus_drop_reports(sim->bus);
+	lose_the_past(sim);
+	sim->restore.restored_at = sim->now;
+	if (!open_store(sim, &store, err) ||
+	    !recovery_mark_restored(&(struct documents){ store, &sim->clock }, 0, err))
+		return false;
+	for (unsigned i = 0; i < SIM_PROCESSES; i++)
+		if (sim->processes[i].alive && !sim_open_server(&sim->processes[i], err))
+			return false;
+	return true;
+}
+
+void sim_restore_step(struct sim *sim)
+{
+	struct sim_restore *r = &sim->restore;
+	struct err err;
+
+	if (!sim->shape.restores || r->phase >= RESTORED || sim->now < r->next_at)
+		return;
+	if (r->phase == BACKED_UP)
+		r->phase = STOPPING;
+	if (r->phase == STOPPING && !stop_servers(sim))
+		return;
+	sim->frozen = true;
+	if (!(r->phase == BEFORE_BACKUP ? back_up(sim, &err) : restore(sim, &err)))
+		sim_violated(sim, "a backup or restore failed: %s", err.text);
+	sim->frozen = false;
+	r->phase++;
+	r->next_at = sim->now + (int64_t)rand_below(&sim->rand.base, GAP_US);
+	if (r->phase == RESTORED)
+		r->next_at += GAP_US;
+}
+
+/* ---- afterwards ---- */
+
+void sim_note_release(struct sim *sim)
+{
+	if (sim->restore.phase != RESTORED)
+		return;
+	sim_trace(sim, "the operator releases the held-back copies");
+	sim->restore.phase = RELEASED;
+}
+
+void sim_check_restore(struct sim *sim, unsigned node, unsigned c, int64_t checked_at)
+{
+	const struct sim_restore *r = &sim->restore;
+
+	if (r->phase == RESTORED && checked_at > r->restored_at &&
+	    r->wanted_until[c] > sim_wall(sim))
+		sim_violated(sim, "node %u: cid %u is unpinned after a restore, before the release",
+			     node, c);
+}
+
+bool sim_recover(struct process *p, bool *done, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct documents docs = { p->store, &p->clock };
+	struct sim *sim = p->sim;
+	struct peer_row *peers;
+	struct holds holds;
+	uint64_t debtors;
+	size_t n;
+
+	*done = !sim->shape.restores;
+	if (sim->restore.phase < RESTORED || sim->now < sim->restore.next_at)
+		return true;
+	if (!recovery_read(&docs, mem, &holds, err) || !store_peers(p->store, mem, &peers, &n, err))
+		return false;
+	*done = n == SIM_NODES && holds.restored_at == 0;
+	for (size_t i = 0; i < n; i++)
+		*done &= !holds_node_is_spared(&holds, peers[i].peer_no);
+	sim->release |= !*done;
+	/* Half of the operators overlook the payment.  The new grace protects the owner. */
+	return !holds.billing_paused || ((sim->seed / 4 % 2 || pay(&docs, err)) &&
+					 recovery_resume_billing(&docs, &debtors, err));
+}
+
+static void ignore_invoice(void *ctx UNUSED, const json_t *invoice UNUSED)
+{
+}
+
+static void ignore_webhooks(void *ctx UNUSED)
+{
+}
+
+bool sim_bill(struct process *p, struct pins *pins, int64_t *due_us, struct err *err)
+{
+	static const struct billing_settings settings = {
+		20 * US_PER_S, 40 * US_PER_S, US_PER_S, { GRACE_DAYS, GRACE_DAYS, UNPIN_ON }
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct billing_role role = { { p->store, &p->clock },
+					   { &settings },
+					   .pins = pins,
+					   .stopping = &(atomic_bool){ false },
+					   .invoice_changed = ignore_invoice,
+					   .webhooks_queued = ignore_webhooks };
+	int64_t wait_us = US_PER_S;
+	bool ok = recovery_step(&role.docs, MAX_GAP_US, mem, &(struct holds){ 0 }, err);
+
+	/* The emitter's log fields belong to the thread, which all fibers share. */
+	if (ok && !p->sim->restore.billing) {
+		p->sim->restore.billing = true;
+		ok = emitter_step(&role, &wait_us, err);
+		p->sim->restore.billing = false;
+	}
+	*due_us = p->sim->now + wait_us;
+	return ok;
+}
