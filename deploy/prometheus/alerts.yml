@@ -149,6 +149,34 @@ groups:
           description: 'The disk of {{ $labels.instance }} is full, or its store is damaged.'
           runbook_url: docs/operating/runbooks.md#pinfoldstorereadonly
 
+      # The time is 0 until the first backup, so a new installation has a day for it.
+      - alert: PinfoldBackupOld
+        expr: time() - store_last_backup_timestamp_seconds{job=~"pinfold.*"} > 26 * 3600
+        for: 24h
+        labels: {severity: warning}
+        annotations:
+          summary: The store has no recent backup.
+          description: 'The store of {{ $labels.instance }} was not backed up in the last two days.'
+          runbook_url: docs/operating/runbooks.md#pinfoldbackupold
+
+      - alert: PinfoldClockInDoubt
+        expr: max by (job, instance) (work_held{job=~"pinfold.*", reason="clock"}) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Expiry, retention or billing waits for the time to be confirmed.
+          description: 'Correct the clock of {{ $labels.instance }}, or run `pinfold clock confirm` if it is right.'
+          runbook_url: docs/operating/runbooks.md#pinfoldclockindoubt
+
+      - alert: PinfoldRestoreUnfinished
+        expr: max by (job, work) (work_held{job=~"pinfold.*", reason="restore", work=~"unpin|billing"}) == 1
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: Work still waits after a restore.
+          description: 'This work waits for an operator: {{ $labels.work }}.'
+          runbook_url: docs/operating/runbooks.md#pinfoldrestoreunfinished
+
       - alert: PinfoldClusterNodeDown
         expr: max by (job) (cql_nodes{job=~"pinfold.*", state="down"}) > 0
         for: 5m

@@ -25,7 +25,7 @@ class Metadata(unittest.TestCase):
         self.assertEqual(needed - declared, set())
 
     def test_every_unit_is_sandboxed_and_stopped_on_removal(self):
-        self.assertEqual(len(UNITS), 5)
+        self.assertEqual(len(UNITS), 6)
         for unit in UNITS:
             with self.subTest(unit.name):
                 self.assertIn(unit.name, (ROOT / "debian/pinfold.prerm").read_text())

@@ -18,6 +18,16 @@ systemctl reload pinfold
 systemctl restart pinfold
 pinfold pin ls | grep pinned
 
+systemctl enable --now pinfold-backup.timer
+systemctl start pinfold-backup
+pinfold store backup /tmp/backup # the server's /tmp is private
+systemctl stop pinfold
+mv /var/lib/pinfold/store /var/lib/pinfold/store.old
+pinfold store check --rocksdb-path /tmp/backup
+pinfold store restore /var/backups/pinfold/pinfold-*Z
+systemctl start pinfold
+pinfold pin ls | grep pinned
+
 cat >/etc/pinfold/pinfold.env <<END
 PINFOLD_STORE_KIND=scylla
 PINFOLD_STORE_SCYLLA_HOSTS=127.0.0.1
