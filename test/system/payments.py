@@ -42,7 +42,8 @@ def noon(day):
 
 
 def restart_on(p, day):
-    restart_at(p, noon(day))
+    """The operator confirms the new date."""
+    restart_at(p, noon(day)).ask("POST", "/v1/clock/confirm", {})
 
 
 def server(test, kubos=None, secrets=(), **options):

@@ -1,0 +1,209 @@
+"""Restore mode: what a restored store holds back, and how an operator ends that.
+
+usage: restore_test.py Workers|Billing
+"""
+
+import datetime
+import os
+import shutil
+
+import servers
+from distributed import Worker, paused
+from payments import ask, issue, restart_on, server
+from servers import Pinfold, cid_of, peer_id, stays, until
+
+OFFLINE = {"PINFOLD_SERVER": None, "PINFOLD_KEY": None}
+WORKER_PROGRAM = os.environ.get("WORKER_PROGRAM", servers.PROGRAM)  # an earlier release, for trying an upgrade
+
+
+def back_up(p):
+    p.cli("store", "backup", str(p.dir.parent / "backup"), "--data", str(p.dir), **OFFLINE)
+
+
+def restore(p):
+    """The server stays stopped."""
+    p.stop()
+    shutil.rmtree(p.dir / "store")
+    p.cli("store", "restore", str(p.dir.parent / "backup"), "--data", str(p.dir), **OFFLINE)
+
+
+def held_back(p):
+    return p.ask("GET", "/v1/drift/held-back", limit=1000).json
+
+
+def held_cids(p):
+    return {copy["cid"] for copy in held_back(p)["copies"]}
+
+
+def outstanding(p):
+    return {node["peer"] for node in held_back(p)["outstanding"]}
+
+
+class WithWorkers(servers.Story):
+    """Workers check their nodes only hourly, as by default."""
+
+    def start(self, **options):
+        self.home = self.dir / self._testMethodName
+        self.p = Pinfold(self.home, worker_embedded="false", peer_grace="1h", **options).start()
+        self.addCleanup(self.p.kill)
+        self.worker_key = self.p.owner_key("ops", "worker")
+        return self.p
+
+    def node(self, name, compare="1h"):
+        kubo = self.fake("--id", peer_id(name))
+        kubo.worker = Worker(self.home / name, [self.p.url], self.worker_key, [kubo.url], worker_compare=compare)
+        kubo.worker.command[0] = WORKER_PROGRAM
+        self.addCleanup(kubo.worker.start().kill)
+        until(lambda: self.p.ask("GET", f"/v1/peers/{peer_id(name)}").json.get("up"), f"node {name} is up")
+        return kubo
+
+    def pin(self, *names, replicas=1):
+        ids = [self.p.pin(cid_of(name), replicas=replicas) for name in names]
+        until(lambda: all(self.p.status(pin) == "pinned" for pin in ids), "they are pinned")
+        return {cid_of(name) for name in names}
+
+    def assert_kept_until_released(self, kubo, old, new):
+        until(lambda: held_cids(self.p) == new and not outstanding(self.p), "the newer copies are listed")
+        self.assertIn("restored from a backup", self.p.cli("status").stdout)
+        stays(lambda: set(kubo.pins()) == old | new, "they stay", 2)
+        self.p.cli("drift", "--release")
+        until(lambda: set(kubo.pins()) == old, "the release removes them")
+
+
+class Workers(WithWorkers):
+    def test_a_stray_on_a_remote_node_is_removed(self):
+        p = self.start()
+        kubo = self.node("a", compare="2s")
+        kept = self.pin("kept")
+        name = kubo.pins()[cid_of("kept")]
+        servers.ask(kubo.port, "POST", f"/api/v0/pin/add?arg={cid_of('stray')}&name={name}")
+        self.assertEqual(len(kubo.pins()), 2)
+        until(lambda: set(kubo.pins()) == kept, "the stray is gone")
+        p.stop()
+
+    def test_a_running_worker_lists_the_pins_since_the_backup(self):
+        p = self.start()
+        kubo = self.node("a")
+        old = self.pin("old")
+        back_up(p)
+        new = self.pin(*range(10))
+        restore(p)
+        p.start()
+        self.assert_kept_until_released(kubo, old, new)
+
+    def test_a_release_spares_a_node_that_has_not_been_listed(self):
+        p = self.start()
+        a, b = self.node("a"), self.node("b")
+        back_up(p)
+        new = self.pin("new", replicas=2)
+        with paused(b.worker.process):
+            restore(p)
+            p.start()
+            until(lambda: held_cids(p) == new and outstanding(p) == {peer_id("b")}, "only b is outstanding")
+            self.assertIn("outstanding", p.cli("drift", "--held-back").stderr)
+            p.cli("rebalance", "--force")
+            until(lambda: not a.pins(), "the listed copy is removed")
+        self.assertEqual(set(b.pins()), new)
+        until(lambda: [c["peer"] for c in held_back(p)["copies"]] == [peer_id("b")], "the other copy is listed")
+        stays(lambda: set(b.pins()) == new, "it stays", 4)
+        p.cli("drift", "--release")
+        until(lambda: not b.pins(), "a second release removes it")
+
+    def test_a_restored_disk_image_is_noticed_by_a_running_worker(self):
+        p = self.start()
+        kubo = self.node("a")
+        old = self.pin("old")
+        p.stop()
+        shutil.copytree(p.dir / "store", self.home / "image")
+        p.start()
+        new = self.pin("new")
+        p.stop()
+        shutil.rmtree(p.dir / "store")
+        (self.home / "image").rename(p.dir / "store")
+        p.start()
+        self.assert_kept_until_released(kubo, old, new)
+
+    def test_a_worker_does_not_keep_a_number_that_now_belongs_to_another_node(self):
+        p = self.start()
+        back_up(p)
+        a, b = self.node("a"), self.node("b")
+        with paused(a.worker.process):
+            restore(p)
+            b.worker.stop()
+            p.start()
+            b.worker.start()
+            until(lambda: [(n["id"], n["number"], n["up"]) for n in p.peers()] == [(peer_id("b"), 1, True)], "b has 1")
+        until(lambda: sum(n["up"] for n in p.peers()) == 2, "a appears again without a restart")
+        p.cli("peer", "pause", peer_id("a"))
+        new = self.pin(*range(5))
+        self.assertEqual((set(a.pins()), set(b.pins())), (set(), new))
+
+    def test_held_back_copies_are_adopted(self):
+        p = self.start()
+        a, b = self.node("a"), self.node("b")
+        back_up(p)
+        new = self.pin(*range(5), replicas=2)
+        restore(p)
+        p.start()
+        until(lambda: len(held_back(p)["copies"]) == 10, "all copies are listed")
+        self.assertIn("--owner", p.cli("drift", "--held-back", "--adopt", code=2).stderr)
+        p.cli("drift", "--held-back", "--adopt", "--owner", "found")
+        until(lambda: {(r["cid"], r["status"]) for r in ask(p, "pin", "ls", owner="found")} == {(c, "pinned") for c in new}
+              and not held_cids(p), "they have requests")
+        p.cli("drift", "--release")
+        stays(lambda: set(a.pins()) == set(b.pins()) == new, "no copy goes", 3)
+
+
+class Billing(servers.Story):
+    def test_an_owner_who_paid_after_the_backup_keeps_all_pins(self):
+        kubo = self.fake()
+        p = server(self, [kubo.url], billing_debt_restrict_days="1", billing_debt_unpin_days="7")
+        day = datetime.date(2031, 1, 21)
+        restart_on(p, day)
+        key = p.owner_key("acme")
+        p.pin(cid_of("kept"), key)
+        invoice = issue(p, "acme", "manual", "USD", "--due-days", "0")
+
+        def debt():
+            account = ask(p, "account", "show")[0]
+            return account["debt_days"], account["debt_stage"]
+
+        for counted in range(9):
+            p.stop()
+            day += datetime.timedelta(1)
+            restart_on(p, day)
+            until(lambda counted=counted: debt() == (counted, "restricted" if counted else "notice"), f"day {counted}")
+        back_up(p)
+        ask(p, "invoice", "mark-paid", invoice()["number"])
+        restore(p)
+        p.command += ["--billing-debt-unpin", "on"]
+        restart_on(p, "2031-02-02")  # January is due to be invoiced
+
+        def nothing_happens():
+            return (len(ask(p, "pin", "ls")), len(ask(p, "invoice", "ls")), debt()) == (1, 1, (8, "restricted"))
+
+        stays(nothing_happens, "billing waits", 2)
+        self.assertIn("pinfold billing resume", p.cli("status").stdout)
+        self.assertIn("billing resume", p.cli("invoice", "issue", "--owner", "acme", code=1).stderr)
+        p.cli("drift", "--release")
+        until(lambda: "restored" not in p.ask("GET", "/v1/status").json, "restore mode is over")
+        self.assertIn(invoice()["number"], p.cli("billing", "resume", code=1).stdout)
+        stays(nothing_happens, "billing still waits", 2)
+
+        p.cli("billing", "resume", "--yes")
+        self.assertEqual(debt(), (0, "notice"))
+        until(lambda: len(ask(p, "invoice", "ls")) == 2, "January is invoiced")
+        stays(lambda: len(kubo.pins()) == 1 and debt() == (0, "notice"), "the grace has started again", 2)
+        self.assertNotIn("paused", p.cli("status").stdout)
+
+    def test_sessions_of_the_backup_do_not_come_back(self):
+        p = server(self).start()
+        token = p.ask("POST", "/v1/sessions", key=p.owner_key("acme")).json["token"]
+        back_up(p)
+        self.assertEqual(p.ask("GET", "/v1/auth/whoami", key=token).status, 200)
+        restore(p)
+        self.assertEqual(p.start().ask("GET", "/v1/auth/whoami", key=token).status, 401)
+
+
+if __name__ == "__main__":
+    servers.main()
