@@ -8,7 +8,7 @@ import subprocess
 import servers
 from servers import cid_of, until
 
-PAGES = ["api.md", "operating/access.md", "operating/backup.md", "operating/sizing.md"]
+PAGES = ["api.md", "operating/access.md", "operating/sizing.md"]
 
 
 class Manual(servers.Story):
@@ -16,7 +16,7 @@ class Manual(servers.Story):
         p = servers.Pinfold(self.dir, [self.fake().url]).start()
         self.addCleanup(p.stop)
         until(lambda: [peer["up"] for peer in p.peers()] == [True], "the node is up")
-        env = p.env(URL=p.url, KEY=p.owner_key("reader"), CID=cid_of("example"), BACKUP=str(self.dir / "backup"),
+        env = p.env(URL=p.url, KEY=p.owner_key("reader"), CID=cid_of("example"),
                     PINFOLD_DATA=str(p.dir), PATH=f"{os.path.dirname(servers.PROGRAM)}:{os.environ['PATH']}")
         for page in PAGES:
             with self.subTest(page):

@@ -34,9 +34,20 @@ foreach name, t : {
   'payments': ['payments_test.py', ['Stripe', 'OwnProviders', 'Debt'], []],
   'stripe_mock': ['payments_test.py', ['StripeMock'], ['once', 'full']],
   'evm': ['evm_test.py', [], ['once', 'full']],
+  'restore': ['restore_test.py', ['Workers', 'Billing'], []],
+  'wrong_clock': ['wrong_clock_test.py', [], []],
 }
   test('system/' + name, test_python, args: [files(t[0]), t[1]], depends: [pinfold, fake_kubo_server, skew_clock],
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()}, suite: ['system'] + t[2], timeout: 900)
+endforeach
+foreach name, t : {
+  'backup': [['Backups', 'Manual'], []],
+  'backup_as_root': [['AsRoot'], ['once', 'full']],
+  'backup_on_cassandra': [['ManualOnCassandra'], ['once', 'full']],
+}
+  test('system/' + name, test_python, args: [files('backup_test.py'), t[0]], depends: [pinfold, fake_kubo_server],
+    env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/compat'}, suite: ['system'] + t[1],
+    timeout: 900)
 endforeach
 foreach t : ['auth_server', 'every_route']
   test('system/' + t, test_python, args: files(t + '_test.py'),

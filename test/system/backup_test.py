@@ -1,0 +1,215 @@
+"""Taking and restoring backups, with the commands of docs/operating/backup.md.
+
+usage: backup_test.py Backups|AsRoot|Manual|ManualOnCassandra
+"""
+
+import io
+import json
+import os
+import re
+import shutil
+import subprocess
+import tarfile
+import time
+
+import released
+import restore_test
+import servers
+from payments import ask
+from restore_test import OFFLINE, held_cids
+from servers import PROGRAM, ROOT, Pinfold, cid_of, until
+
+
+def pipe(p, *args, stdin=b"", code=0, **env):
+    out = subprocess.run([PROGRAM, *args], env=p.env(**env), input=stdin, capture_output=True, check=False)
+    assert out.returncode == code, out.stderr
+    return out
+
+
+class Backups(servers.Story):
+    def setUp(self):
+        self.home = self.dir / self._testMethodName
+
+    def server(self):
+        p = Pinfold(self.home, [self.fake().url]).start()
+        self.addCleanup(p.kill)
+        p.pin(cid_of("kept"))
+        return p
+
+    def test_offline_commands_keep_the_format(self):
+        p = released.FIRST.unpack(self.home)
+        backup, other = self.home / "backup", self.home / "other"
+        before = (p.dir / "store/FORMAT").read_bytes()
+        for args in (["backup", backup], ["check"], ["check", "--repair"], ["export", "--all-owners", "-"]):
+            p.cli("store", *map(str, args), "--data", str(p.dir), **OFFLINE)
+        p.cli("store", "restore", str(backup), "--data", str(other), **OFFLINE)
+        for store in (p.dir / "store", backup, other / "store"):
+            self.assertEqual((store / "FORMAT").read_bytes(), before, store)
+
+    def test_the_caller_writes_the_backup(self):
+        """A server in a container, or with a private /tmp, shares no directory with the caller."""
+        p = self.server()
+        stream = pipe(p, "store", "backup", "-", "--server", p.url, "--key", p.key, **OFFLINE).stdout
+        self.assertIn("FORMAT", tarfile.open(fileobj=io.BytesIO(stream)).getnames())
+        until(lambda: not list(p.dir.glob("*backup*")), "the server has removed its checkpoint")
+
+        other = Pinfold(self.home / "other", [self.fake().url])
+        self.addCleanup(other.kill)
+        changed = stream.replace(b"rocksdb_version", b"rocksdb_versiom")
+        for wrong in (stream[: len(stream) // 2], changed, b"no archive"):
+            pipe(p, "store", "restore", "-", "--data", other.dir, stdin=wrong, code=1, **OFFLINE)
+            self.assertFalse((other.dir / "store").exists())
+        pipe(p, "store", "restore", "-", "--data", other.dir, stdin=stream, **OFFLINE)
+        self.assertEqual([pin["cid"] for pin in ask(other.start(), "pin", "ls", owner="admin")], [cid_of("kept")])
+
+    def test_a_tenant_gets_no_backup(self):
+        p = self.server()
+        self.assertEqual(p.ask("GET", "/v1/store/backup", key=p.owner_key("acme")).status, 403)
+
+    def test_a_series_keeps_the_newest_and_the_metric_shows_the_last(self):
+        p, series = self.server(), self.home / "series"
+
+        def last():
+            return int(re.search(rb"^store_last_backup_timestamp_seconds\S* (\d+)", p.ask("GET", "/metrics").body, re.M)[1])
+
+        self.assertEqual(last(), 0)
+        for name in ("pinfold-20200101T000000Z", "pinfold-20200102T000000Z", "notes"):
+            (series / name).mkdir(parents=True)
+        started = int(time.time())
+        made = json.loads(p.cli("store", "backup", str(series), "--keep", "2", "--json", "--data", str(p.dir)).stdout)
+        self.assertEqual(sorted(os.listdir(series)), ["notes", "pinfold-20200102T000000Z", os.path.basename(made["backup"])])
+        until(lambda: last() >= started, "the metric has the time")
+
+    def test_offline_commands_name_their_store(self):
+        p = self.server()
+        p.stop()
+        shutil.copytree(p.dir, self.home / ".pinfold")
+        for args in (["check"], ["export", "--all-owners", "-"]):
+            self.assertIn(str(self.home / ".pinfold/store"), p.cli("store", *args).stderr)
+
+
+class AsRoot(servers.Story):
+    def test_offline_commands_leave_the_files_to_the_owner_of_the_data_directory(self):
+        p = Pinfold(self.dir, [self.fake().url]).start()
+        p.stop()
+        subprocess.run(["chown", "-R", "9480:9480", p.dir], check=True)
+
+        def run(*args):
+            p.cli("store", *args, "--data", str(p.dir), **OFFLINE)
+            self.assertEqual({path.stat().st_uid for path in p.dir.rglob("*")}, {9480}, args)
+
+        run("backup", str(self.dir / "backup"))
+        shutil.rmtree(p.dir / "store")
+        run("restore", str(self.dir / "backup"))
+        run("check", "--repair")
+        run("mark-restored")
+
+
+class Pasting(restore_test.WithWorkers):
+    """Runs each line of the manual.  The test plays the service manager and the container engine."""
+
+    def blocks(self, heading):
+        section = (ROOT / "docs/operating/backup.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
+        return re.findall(r"^```sh\n(.*?)^```", section, re.S | re.M)
+
+    def actions(self):
+        unit = (ROOT / "deploy/systemd/pinfold-backup.service").read_text()
+        timer = ROOT / "deploy/systemd/pinfold-backup.timer"
+        return {
+            "sudo systemctl enable --now pinfold-backup.timer": lambda: self.assertTrue(timer.is_file()),
+            "sudo systemctl start pinfold-backup": lambda: self.shell(re.search("ExecStart=/usr/bin/(.*)", unit)[1]),
+            "sudo systemctl stop pinfold": self.p.stop,
+            "sudo systemctl start pinfold": self.p.start,
+            "docker compose stop pinfold": self.p.stop,
+            "docker compose start pinfold": self.p.start,
+        }
+
+    def replacements(self):
+        return {
+            "sudo ": "",
+            "docker compose exec -T pinfold ": "",
+            "docker compose run --rm --entrypoint mv pinfold": "mv",
+            "docker compose run --rm -T pinfold": "pinfold",
+            "/var/lib/pinfold": self.p.dir,
+            "/var/backups/pinfold": self.home / "backups",
+            "/etc/pinfold/config.json": self.home / "config.json",
+        }
+
+    def shell(self, line):
+        for old, new in self.replacements().items():
+            line = line.replace(old, str(new))
+        env = self.p.env(PINFOLD_DATA=str(self.p.dir), PATH=f"{os.path.dirname(PROGRAM)}:{os.environ['PATH']}", **OFFLINE)
+        done = subprocess.run(["bash", "-ec", line], env=env | self.more_env(), cwd=self.home, capture_output=True,
+                              text=True, stdin=subprocess.DEVNULL, check=False)
+        self.assertEqual(done.returncode, 0, line + done.stdout + done.stderr)
+
+    def more_env(self):
+        return {}
+
+    def paste(self, block):
+        for line in block.splitlines():
+            command = line.split("  #")[0].strip()
+            self.actions().get(command, lambda command=command: self.shell(command))()
+
+    def lose_and_recover(self, back_up, restore, config=None):
+        (self.home / "config.json").write_text(json.dumps(config or {}))
+        kubo = self.node("a")
+        old = self.pin("old")
+        self.paste(back_up)
+        new = self.pin("new")
+        restore()
+        until(lambda: held_cids(self.p) == new, "the newer copy is listed")
+        self.paste(*self.blocks("After a restore"))
+        until(lambda: not self.p.ask("GET", "/v1/status").json["waiting"], "nothing waits any more")
+        until(lambda: [pin["status"] for pin in ask(self.p, "pin", "ls", owner="restored")] == ["pinned"], "adopted")
+        self.assertEqual(set(kubo.pins()), old | new)
+
+
+class Manual(Pasting):
+    def follow(self, heading):
+        self.start()
+        back_up, restore = self.blocks(heading)
+        self.lose_and_recover(back_up, lambda: self.paste(restore))
+
+    def test_with_the_package(self):
+        self.follow("With the package")
+
+    def test_in_a_container(self):
+        self.follow("In a container")
+
+
+class ManualOnCassandra(Pasting):
+    def actions(self):
+        return {
+            "sudo systemctl stop cassandra": lambda: self.cassandra.run("stop"),
+            "sudo systemctl start cassandra": lambda: self.cassandra.run("boot", 1),
+        }
+
+    def replacements(self):
+        return super().replacements() | {
+            "nodetool": f"{ROOT}/tools/cassandra nodetool",
+            "/var/lib/cassandra": self.cassandra.dir / "node1/data",
+        }
+
+    def more_env(self):
+        return {name: value for name, value in self.cassandra.env.items() if name.startswith("CASSANDRA")} | {
+            "CASSANDRA_CACHE": os.environ.get("CASSANDRA_CACHE", os.path.expanduser("~/.cache/pinfold/cassandra"))
+        }
+
+    def test_a_real_snapshot(self):
+        self.cassandra = servers.Cassandra(self.dir, 1, jmx_port=str(servers.free_port()))
+        self.addCleanup(self.cassandra.stop)
+        replication = "{'class': 'SimpleStrategy', 'replication_factor': 1}"
+        self.start(store="scylla", scylla_hosts=self.cassandra.hosts[0], scylla_replication=replication)
+        back_up, replace_files, mark = self.blocks("On ScyllaDB or Cassandra")
+
+        def restore():
+            self.p.stop()
+            self.paste(replace_files + mark)
+            self.p.start()
+
+        self.lose_and_recover(back_up, restore, {"store": {"kind": "scylla", "scylla": {"hosts": self.cassandra.hosts}}})
+
+
+if __name__ == "__main__":
+    servers.main()
