@@ -120,6 +120,8 @@ void hub_harness_start(struct hub_harness *h)
 			&(struct store_options){ 1, o->clock, o->rand }, &o->store, &err) &&
 	     keys_open(o->store, o->clock, o->rand, &o->keys, &err);
 	assert(ok);
+	o->access = access_new(&(struct access_options){ o->store, o->clock, o->rand, o->keys });
+	o->audit = audit_new(&(struct audit_options){ o->store, o->clock, o->rand });
 	h->watch = peer_watch_new(&health, o->clock);
 	o->cluster = cluster_new(o->store, o->clock, h->watch, 1);
 	o->bus = bus_local_new(&(struct bus_local_options){ .queue_max = QUEUE_MAX });
@@ -135,6 +137,8 @@ void hub_harness_stop(struct hub_harness *h)
 {
 	cluster_free(h->options.cluster);
 	peer_watch_free(h->watch);
+	audit_free(h->options.audit);
+	access_free(h->options.access);
 	keys_free(h->options.keys);
 	store_close(h->options.store);
 	hub_free(h->hub);

@@ -1,5 +1,5 @@
 // Who is signed in, and what they may do.
-import { ApiError, call, client, get, path } from './api.js';
+import { ApiError, call, client, get } from './api.js';
 import { field, formDialog } from './dialog.js';
 
 // Scripts cannot see the cookie.  This flag saves a request that would be refused.
@@ -68,7 +68,7 @@ export const codeField = () => field('Authentication code', 'code', {
 
 /** Replaces the session with one that has a recent second factor. */
 export async function stepUp() {
-  const { totp, session = '' } = await get('/v1/auth/whoami');
+  const { totp } = await get('/v1/auth/whoami');
   if (!totp) throw new Error('This action needs a recent second factor. Sign out and sign in again.');
   return formDialog({
     title: 'Confirm your identity',
@@ -76,7 +76,6 @@ export async function stepUp() {
     submit: 'Confirm',
     async run({ code }) {
       await call('POST', '/v1/sessions', { body: { code }, signingIn: true });
-      await call('DELETE', path`/v1/sessions/${session}`, { owner: '' });
       await actFor(client.owner);
     },
   });

@@ -114,6 +114,13 @@ bool jwt_time(const json_t *claim, int64_t *us)
 	return true;
 }
 
+int64_t jwt_issued_at(const struct jwt *jwt)
+{
+	int64_t us;
+
+	return jwt_time(json_object_get(json_root(jwt->payload), "iat"), &us) ? us : 0;
+}
+
 static bool check_times(const json_t *claims, int64_t now_us, int64_t *expires_at, struct err *err)
 {
 	static const char *const starts[] = { "nbf", "iat" };

@@ -50,3 +50,6 @@ bool jwt_verify(const struct jwt *jwt, const struct public_key *key,
 
 /* A NumericDate claim in us; false if it is absent, not a number or out of range. */
 bool jwt_time(const json_t *claim, int64_t *us) MUST_CHECK;
+
+/* The claim iat in us, or 0 without one. */
+int64_t jwt_issued_at(const struct jwt *jwt);

@@ -129,7 +129,8 @@ static bool compile_value(struct condition *c, size_t i, struct arena *mem, stru
 		return err_set(err, ERR_INVALID, "unknown role \"%s\"", excerpt(*value).text);
 	if (c->attribute == ATTR_METHOD && !is_method(*value))
 		return err_set(err, ERR_INVALID,
-			       "unknown method \"%s\"; expected key, oidc, wallet or anonymous",
+			       "unknown method \"%s\"; expected key, oidc, wallet, certificate or "
+			       "anonymous",
 			       excerpt(*value).text);
 	if (c->attribute == ATTR_CID) {
 		if (!cid_parse(*value, &cid, NULL, err))
@@ -231,9 +232,11 @@ static bool parse_conditions(const json_t *list, const char *name, struct rule *
 	return true;
 }
 
+/* Workers are subject only to rules that name their action. */
 static uint64_t default_actions(const struct rule *rule)
 {
-	return rule->about_pin ? UINT64_C(1) << ACTION_PINS_WRITE : UINT64_MAX;
+	return rule->about_pin ? UINT64_C(1) << ACTION_PINS_WRITE
+			       : ~(UINT64_C(1) << ACTION_WORKER_CALL);
 }
 
 static bool parse_actions(const json_t *list, struct rule *rule, struct arena *mem, struct err *err)
@@ -351,6 +354,14 @@ bool policy_parse(const json_t *json, struct arena *mem, const struct policy **o
 bool policy_is_empty(const struct policy *policy)
 {
 	return policy->n == 0;
+}
+
+bool policy_concerns_workers(const struct policy *policy)
+{
+	for (size_t i = 0; i < policy->n; i++)
+		if (policy->rules[i].actions >> ACTION_WORKER_CALL & 1)
+			return true;
+	return false;
 }
 
 /* ---- evaluation ------------------------------------------------------------------------- */

@@ -49,6 +49,7 @@ static const struct {
 	[ACTION_STORE_WRITE] = { { "store:write", MUTATES, WIDE, SENSITIVE } },
 	[ACTION_WEBHOOKS_READ] = { { "webhooks:read" }, OWNER_ADMIN },
 	[ACTION_WEBHOOKS_WRITE] = { { "webhooks:write", MUTATES, SENSITIVE }, OWNER_ADMIN },
+	[ACTION_WORKER_CALL] = { { "worker:call", WIDE }, 0, SCOPE_WORKER },
 };
 
 static const char *const role_names[USER_ROLES] = {
@@ -118,14 +119,15 @@ const char *grants_allow(struct grants grants, enum action action)
 	if (!actions[action].info.service_wide)
 		held |= grants.here & ~ROLES_SERVICE_WIDE;
 	held &= actions[action].roles | ROLE_BIT(USER_ADMIN);
-	if (held)
+	if (held && action != ACTION_WORKER_CALL)
 		return role_names[__builtin_ctz(held)];
 	return grants.scopes & actions[action].scope ? key_scope_name(actions[action].scope) : NULL;
 }
 
 const char *auth_method_name(enum auth_method method)
 {
-	static const char *const names[AUTH_METHODS] = { "anonymous", "key", "oidc", "wallet" };
+	static const char *const names[AUTH_METHODS] = { "anonymous", "key", "oidc", "wallet",
+							 "certificate" };
 
 	return names[method];
 }

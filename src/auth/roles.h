@@ -9,6 +9,7 @@
 #include "auth/api_key.h"
 #include "model/pin.h"
 
+/* Idempotency rows store these numbers, so new actions go at the end. */
 enum action {
 	ACTION_PUBLIC,  /* needs no credentials and is not audited */
 	ACTION_SIGN_IN, /* needs no credentials */
@@ -41,6 +42,7 @@ enum action {
 	ACTION_STORE_WRITE,
 	ACTION_WEBHOOKS_READ,
 	ACTION_WEBHOOKS_WRITE,
+	ACTION_WORKER_CALL, /* only the key scope `worker` and client certificates allow it */
 	ACTION_COUNT
 };
 
@@ -96,7 +98,14 @@ struct grants {
 /* The name of a role or key scope that allows the action, or NULL if none does. */
 const char *grants_allow(struct grants grants, enum action action);
 
-enum auth_method { AUTH_ANONYMOUS, AUTH_KEY, AUTH_OIDC, AUTH_WALLET, AUTH_METHODS };
+enum auth_method {
+	AUTH_ANONYMOUS,
+	AUTH_KEY,
+	AUTH_OIDC,
+	AUTH_WALLET,
+	AUTH_CERTIFICATE,
+	AUTH_METHODS
+};
 
 /* "key"; static storage. */
 const char *auth_method_name(enum auth_method method);
@@ -114,6 +123,7 @@ struct principal {
 	bool needs_mfa;                      /* the issuer is configured for step-up */
 	int64_t mfa_at;                      /* us; when a second factor was last shown, or 0 */
 	int64_t expires_at;                  /* us; 0: unknown or never */
+	int64_t issued_at; /* us; of an access token, or 0.  An auth server does not report it */
 };
 
 /* What an API key with `scopes` holds for its owner. */

@@ -65,6 +65,7 @@ enum exit_code cmd_login(struct invocation *in);
 enum exit_code cmd_logout(struct invocation *in);
 enum exit_code cmd_session_ls(struct invocation *in);
 enum exit_code cmd_session_revoke(struct invocation *in);
+enum exit_code cmd_auth_revoke(struct invocation *in);
 enum exit_code cmd_totp_enable(struct invocation *in);
 enum exit_code cmd_totp_confirm(struct invocation *in);
 enum exit_code cmd_totp_disable(struct invocation *in);

@@ -177,6 +177,8 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 	call->ctx = service->ctx;
 	if (run(service, call, &err))
 		return;
+	if (service->failed)
+		service->failed(call, &err);
 	log_err(err.code == ERR_INTERNAL ? LOG_ERROR : LOG_DEBUG, &err, call->method->name);
 	grpc_fail(call, grpc_status_of_err(err.code), err.text);
 }

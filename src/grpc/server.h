@@ -46,6 +46,8 @@ struct grpc_service {
 	/* Runs before the request is decoded, and refuses it with grpc_fail().  May be NULL. */
 	grpc_handler *admit;
 	size_t max_request; /* bytes; 0: the HTTP server's limit */
+	/* Called when admit() or a handler has returned false.  May be NULL. */
+	void (*failed)(struct grpc_call *call, const struct err *err);
 };
 
 struct grpc_server {

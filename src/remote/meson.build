@@ -11,6 +11,7 @@ remote = declare_dependency(
     'hub/mesh.c',
     'hub/orders.c',
     'hub/remote_nodes.c',
+    'hub/worker_access.c',
     'hub/worker_calls.c',
     'hub/worker_service.c',
     'outbox.c',

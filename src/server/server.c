@@ -518,6 +518,8 @@ static bool start_hub(struct server *s, struct err *err)
 		.bus = s->bus,
 		.cluster = s->cluster,
 		.keys = s->identity.keys,
+		.access = s->identity.access,
+		.audit = s->identity.audit,
 		.events = s->events,
 		.tracer = s->tracer,
 		.worker = s->worker,

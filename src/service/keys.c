@@ -347,8 +347,42 @@ static void upgrade_pepper(struct keys *k, struct slot *slot, struct slice secre
 	remember(k, slot, epoch);
 }
 
-bool keys_is_active(struct keys *keys, struct slice id, bool *active, struct err *err)
+/* Never 0. */
+static int64_t fingerprint(const uint8_t hash[API_KEY_HASH_LEN])
 {
+	const struct digest digest = digest_of(SLICE_OF(hash, API_KEY_HASH_LEN));
+	uint64_t bits;
+
+	memcpy(&bits, digest.bytes, sizeof(bits));
+	return (int64_t)(be64toh(bits) >> 12) + 1;
+}
+
+/* Reads the row, because an auth server may have verified a secret that is newer than the cache. */
+bool keys_stamp(struct keys *keys, struct slice text, struct key_stamp *out, struct err *err)
+{
+	uint8_t hash[API_KEY_HASH_LEN];
+	struct slice id, secret;
+	struct slot slot;
+	uint64_t epoch;
+
+	if (!api_key_parse(text, &id, &secret))
+		return err_set(err, ERR_INVALID, "the credential is not an API key");
+	remembered(keys, id, &slot, &epoch);
+	if (!load_slot(keys, id, epoch, &slot, err))
+		return err_wrap(err, "cannot verify an API key");
+	api_key_hash(slot.pepper, secret, hash);
+	out->rotation = api_key_hash_eq(hash, slot.hash) ? slot.prev_until : -1;
+	if (out->rotation < 0)
+		api_key_hash(slot.prev_pepper, secret, hash);
+	out->secret = fingerprint(hash);
+	return true;
+}
+
+/* A new pepper changes the hash of the current secret, so that one is known by its rotation. */
+bool keys_stamp_holds(struct keys *keys, struct slice id, struct key_stamp stamp, int64_t used_at,
+		      bool *holds, struct err *err)
+{
+	const int64_t now_us = clock_wall_us(keys->clock);
 	struct slot slot = { 0 };
 	uint64_t epoch;
 
@@ -356,7 +390,12 @@ bool keys_is_active(struct keys *keys, struct slice id, bool *active, struct err
 	    !(remembered(keys, id, &slot, &epoch) && is_fresh(keys, &slot)) &&
 	    !load_slot(keys, id, epoch, &slot, err))
 		return err_wrap(err, "cannot verify an API key");
-	*active = is_active(&slot, clock_wall_us(keys->clock));
+	if (stamp.secret == 0)
+		*holds = used_at >= slot.prev_until || now_us < slot.prev_until;
+	else
+		*holds = stamp.rotation == slot.prev_until ||
+			 (now_us < slot.prev_until && stamp.secret == fingerprint(slot.prev_hash));
+	*holds = *holds && is_active(&slot, now_us);
 	return true;
 }
 
@@ -545,6 +584,7 @@ bool keys_rotate(struct keys *keys, struct slice owner, struct slice id, int64_t
 		next->hash = hash_secret(keys, text->secret, mem);
 		next->prev_hash = old->hash;
 		next->prev_until = now_us + overlap_us;
+		next->prev_until -= next->prev_until == old->prev_until; /* see struct key_stamp */
 		if (!store_swap_row(keys->store, TABLE_API_KEYS, old, next, &done, err))
 			return false;
 	}

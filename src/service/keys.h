@@ -85,8 +85,20 @@ struct key_identity { /* who a good key speaks for */
 bool keys_verify(struct keys *keys, struct slice text, struct key_identity *out, bool *good,
 		 struct err *err) MUST_CHECK;
 
-/* Whether the key with this id exists and is neither expired nor revoked. */
-bool keys_is_active(struct keys *keys, struct slice id, bool *active, struct err *err) MUST_CHECK;
+struct key_stamp {        /* which of a key's secrets was presented */
+	int64_t rotation; /* the key's prev_until, which each rotation changes; -1 for the old secret */
+	int64_t secret; /* a fingerprint of its stored hash; 0: unknown */
+};
+
+/* The stamp of a key that was verified.  If it has been rotated since, the stamp is valid no longer
+ * than its secret. */
+bool keys_stamp(struct keys *keys, struct slice text, struct key_stamp *out,
+		struct err *err) MUST_CHECK;
+
+/* Whether the key is active and the stamped secret still works.  For an unknown secret, that holds
+ * unless an overlap has ended since `used_at`. */
+bool keys_stamp_holds(struct keys *keys, struct slice id, struct key_stamp stamp, int64_t used_at,
+		      bool *holds, struct err *err) MUST_CHECK;
 
 /* As keys_verify(), from memory alone, for what is told also while the store does not answer: who speaks for
  * whom as this process has seen it last, within a day.  False: it knows no good key like that;

@@ -7,6 +7,7 @@ service = declare_dependency(
     'access/oidc.c',
     'access/opa.c',
     'access/policies.c',
+    'access/revocations.c',
     'access/second_factor.c',
     'access/sessions.c',
     'access/wallet.c',

@@ -64,6 +64,12 @@ bool op_claim(struct store *store, struct op_dedup *row, int64_t now_us, int64_t
 bool op_finish(struct store *store, const struct op_dedup *claimed, uint16_t http_status,
 	       struct slice result, struct err *err)
 {
+	return op_finish_as(store, claimed, claimed->request_id, http_status, result, err);
+}
+
+bool op_finish_as(struct store *store, const struct op_dedup *claimed, struct ulid request_id,
+		  uint16_t http_status, struct slice result, struct err *err)
+{
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct op_dedup *there = claimed;
 	struct op_dedup next = *claimed;
@@ -75,6 +81,7 @@ bool op_finish(struct store *store, const struct op_dedup *claimed, uint16_t htt
 	next.until = 0;
 	next.http_status = http_status;
 	next.result = result;
+	next.request_id = request_id;
 	for (unsigned i = 0; i < CLAIM_TRIES && !done; i++) {
 		if (!store_swap_row(store, TABLE_OP_DEDUP, there, &next, &done, err))
 			return false;

@@ -49,6 +49,9 @@ static inline int64_t op_began_us(const struct op_dedup *claimed)
  * or gave it up because this one had done it: what is known to be done stands. */
 bool op_finish(struct store *store, const struct op_dedup *claimed, uint16_t http_status,
 	       struct slice result, struct err *err) MUST_CHECK;
+/* The same, with another value for the row's request_id. */
+bool op_finish_as(struct store *store, const struct op_dedup *claimed, struct ulid request_id,
+		  uint16_t http_status, struct slice result, struct err *err) MUST_CHECK;
 /* `maybe_done`: somebody may have done what the row is for, so it stays, with its request
  * id, and anybody may take it over at once. */
 bool op_release(struct store *store, const struct op_dedup *claimed, bool maybe_done,

@@ -9,6 +9,11 @@ static const struct document_field grant_fields[] = {
 	{ NULL },
 };
 
+static const struct document_field default_owner_fields[] = {
+	{ "owner", "The owner that a sign-in acts for unless it names one." },
+	{ NULL },
+};
+
 static const struct document_field policy_fields[] = {
 	{ "rules", "The rules, each with `id`, `actions`, `when` and `require`." },
 	{ "max_replicas", "The highest replica count of a pin." },
@@ -34,6 +39,17 @@ static const struct document_field session_fields[] = {
 	{ "mfa_at", "The time of the last second factor, or 0." },
 	{ "created_at", "The time of creation." },
 	{ "expires_at", "The time at which the credential expires." },
+	{ "parent", "The id of the session that it was made from, if any." },
+	{ "issued_at", "The time at which its access token was issued, or its subject signed in." },
+	{ "key_rotation",
+	  "The end of the key's last overlap at that time, or -1 for its old secret." },
+	{ "key_secret", "A fingerprint of the stored hash of the secret that was used." },
+	{ "replaced", "True if it can no longer be used, but its descendants can." },
+	{ NULL },
+};
+
+static const struct document_field revocation_fields[] = {
+	{ "before", "Access tokens and sessions from before this time are refused." },
 	{ NULL },
 };
 
@@ -202,6 +218,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_MERGE,
 		.removal = DOC_REMOVAL_DELETE,
 	},
+	[DOCUMENT_DEFAULT_OWNER] = {
+		.name = "default_owner",
+		.purpose = "The first membership of a DID.",
+		.scope = "subject",
+		.key = "`default`",
+		.fields = default_owner_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
 	[DOCUMENT_POLICY] = {
 		.name = "policy",
 		.purpose = "An access policy, as it was set. Every field is optional.",
@@ -234,6 +261,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.backup = DOC_BACKUP_DISCARD,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
 		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_REVOCATION] = {
+		.name = "revocation",
+		.purpose = "Revokes the earlier access tokens and sessions of a subject.",
+		.scope = "subject",
+		.key = "`tokens`",
+		.fields = revocation_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
 	[DOCUMENT_TOTP] = {
 		.name = "totp",

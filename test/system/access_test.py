@@ -56,10 +56,12 @@ class Access(servers.Story):
         self.assertEqual(self.ask("POST", f"/v1/keys/{made['id']}/rotate", key=boss).status, 200)
         admin = self.p.owner_key(self.owner, "admin").split("_")[2]
         self.p.cli("role", "add", f"key:{made['id']}", "viewer", "--owner", "rival")
+        rotated = self.ask("POST", f"/v1/keys/{made['id']}/rotate", key=boss).json["key"]
+        self.assertEqual(self.p.ask("GET", "/v1/pins", key=rotated, headers={"Pinfold-Owner": "rival"}).status, 403)
         for call in (("POST", "/v1/keys", {"scope": "admin"}), ("POST", "/v1/keys", {"scope": "metrics"}),
                      ("POST", "/v1/keys", {"scope": "read", "owner": "rival"}), ("GET", "/v1/keys?all_owners=true"),
                      ("POST", f"/v1/keys/{admin}/rotate"), ("DELETE", f"/v1/keys/{admin}"),
-                     ("POST", f"/v1/keys/{made['id']}/rotate"), ("GET", "/v1/audit?all_owners=true"),
+                     ("GET", "/v1/audit?all_owners=true"),
                      ("PATCH", f"/v1/members/{subject(boss)}?all_owners=true", {"add": ["admin"]}),
                      ("DELETE", f"/v1/auth/totp?subject=key:{admin}")):
             self.assertEqual(self.ask(*call, key=boss).status, 403, call)

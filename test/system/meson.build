@@ -56,6 +56,10 @@ foreach name, t : {
 endforeach
 test('system/console_browser', test_python, args: files('console_browser_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
+foreach name : ['grants']
+  test('system/' + name, test_python, args: files(name + '_test.py'),
+    depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 600)
+endforeach
 test('system/grpc', test_python, args: files('grpc_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/remote_worker', test_python, args: files('remote_worker_test.py'),

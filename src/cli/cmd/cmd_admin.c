@@ -26,6 +26,8 @@ static const struct column key_columns[] = {
 static enum exit_code print_key(struct client *client, const json_t *reply)
 {
 	const char *key = member(client->in->mem, reply, "key", NULL);
+	const json_t *dropped;
+	size_t i;
 
 	if (client->json) {
 		print_json(reply);
@@ -36,6 +38,12 @@ static enum exit_code print_key(struct client *client, const json_t *reply)
 		return EXIT_FAILED;
 	}
 	puts(key);
+	json_array_foreach(json_object_get(reply, "dropped_memberships"), i, dropped)
+	{
+		fprintf(stderr, "The key has lost its roles for %s, which you cannot grant.\n",
+			text_cleaned(member(client->in->mem, dropped, "owner", "all owners"),
+				     client->in->mem));
+	}
 	return EXIT_DONE;
 }
 

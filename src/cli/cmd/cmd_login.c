@@ -133,6 +133,23 @@ enum exit_code cmd_session_revoke(struct invocation *in)
 	return call_each(in, "DELETE", "/v1/sessions/", "", NULL, NULL, 0);
 }
 
+enum exit_code cmd_auth_revoke(struct invocation *in)
+{
+	static const struct ask_member before = { "before", "before", ASK_TEXT };
+	static const struct column columns[] = { { "SUBJECT", "subject", COLUMN_TEXT },
+						 { "BEFORE", "before", COLUMN_TEXT } };
+	CLEANUP(json) json_t *body = json_pack("{so?}", "subject", json_string(in->args[0]));
+	CLEANUP(client_close) struct client client = { 0 };
+	CLEANUP(json) json_t *reply = NULL;
+	enum exit_code code;
+
+	if ((code = ask_build(in, &before, 1, body)) || (code = client_open(in, &client)) ||
+	    (code = client_call(&client, "POST", "/v1/auth/revocations", body, &reply)))
+		return code;
+	print_object(&client, reply, columns, ARRAY_LEN(columns));
+	return EXIT_DONE;
+}
+
 enum exit_code cmd_totp_enable(struct invocation *in)
 {
 	static const struct column columns[] = { { "SECRET", "secret", COLUMN_TEXT },

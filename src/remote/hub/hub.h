@@ -16,7 +16,8 @@
 #include "grpc/server.h"
 #include "remote/hub/fleet.h"
 #include "remote/hub/mesh.h"
-#include "service/keys.h"
+#include "service/access/access.h"
+#include "service/audit/audit.h"
 
 struct hub_options { /* what it points to outlives the hub */
 	struct store *store;
@@ -25,6 +26,8 @@ struct hub_options { /* what it points to outlives the hub */
 	struct bus *bus; /* a local one */
 	struct cluster *cluster;
 	struct keys *keys;
+	struct access *access;
+	struct audit *audit;
 	struct events *events;
 	struct tracer *tracer;   /* may be NULL */
 	struct worker *worker;   /* of this process; NULL: none */

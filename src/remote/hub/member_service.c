@@ -11,10 +11,13 @@ static bool admit(struct grpc_call *call, struct err *err UNUSED)
 	const struct slice *header = http_header_get(call->req, "authorization");
 	const struct hub *hub = call->ctx;
 	const size_t skip = strlen("Bearer ");
+	const char *why = "the caller is not a server of this cluster";
 
-	return (header && header->len == skip + SECRET_LEN &&
-		CRYPTO_memcmp(header->ptr + skip, hub->secret, SECRET_LEN) == 0) ||
-	       grpc_fail(call, GRPC_UNAUTHENTICATED, "the caller is not a server of this cluster");
+	if (header && header->len == skip + SECRET_LEN &&
+	    CRYPTO_memcmp(header->ptr + skip, hub->secret, SECRET_LEN) == 0)
+		return true;
+	hub_audit_refusal(call, NULL, why);
+	return grpc_fail(call, GRPC_UNAUTHENTICATED, why);
 }
 
 /* It is not sent on, so that different views cannot make it circle. */

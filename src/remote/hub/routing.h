@@ -49,7 +49,19 @@ struct worker_caller { /* grpc_call.caller of the service Workers */
 	const char *credential;
 	uint64_t id;
 	int64_t started;
+	struct principal who;
 };
+
+/* Checks the credential and the rules for workers.  Without caller->credential afterwards, the call
+ * was refused, answered and audited. */
+bool worker_authenticate(struct grpc_call *call, struct worker_caller *caller,
+			 struct err *err) MUST_CHECK;
+
+/* Audits a call that failed with ERR_DENIED. */
+void worker_call_failed(struct grpc_call *call, const struct err *err);
+
+/* Audits a refused call of the service Workers or Members.  `who` may be NULL. */
+void hub_audit_refusal(struct grpc_call *call, const struct principal *who, const char *why);
 
 /* ERR_DENIED unless the peer is bound to the caller, and ERR_EXHAUSTED if it is a standby. */
 bool worker_check_peer(struct grpc_call *call, uint32_t peer_no, struct err *err) MUST_CHECK;

@@ -22,32 +22,6 @@ bool reply_number(struct grpc_call *call, uint64_t number)
 
 /* ---- who calls ---- */
 
-static bool authenticate(struct grpc_call *call, struct worker_caller *caller, struct err *err)
-{
-	const struct slice *header = http_header_get(call->req, "authorization");
-	struct slice key = header ? *header : SLICE_LIT("");
-	const struct hub *hub = call->ctx;
-	struct key_identity who;
-	bool good = false;
-
-	if (!header && call->req->client_name.len > 0) {
-		caller->credential =
-			arena_printf(call->mem, "cert:%.*s", SLICE_FMT(call->req->client_name));
-		return true;
-	}
-	if (http_name_is(slice_cut(&key, ' '), "bearer") &&
-	    !keys_verify(hub->options.keys, key, &who, &good, err))
-		return false;
-	if (!good)
-		return grpc_fail(call, GRPC_UNAUTHENTICATED,
-				 "the worker's key is missing, invalid, expired or revoked");
-	if (!(who.scopes & SCOPE_WORKER))
-		return grpc_fail(call, GRPC_PERMISSION_DENIED,
-				 "a worker needs a key from `pinfold key create --scope worker`");
-	caller->credential = arena_printf(call->mem, "key:%s", who.key_id);
-	return true;
-}
-
 static bool hello(struct grpc_call *call, struct err *err UNUSED)
 {
 	const struct hub_options *o = &((struct hub *)call->ctx)->options;
@@ -68,7 +42,8 @@ static bool admit(struct grpc_call *call, struct err *err)
 	const struct hub *hub = call->ctx;
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 
-	if (!authenticate(call, caller, err))
+	call->caller = caller;
+	if (!worker_authenticate(call, caller, err))
 		return false;
 	if (!caller->credential || call->method->handler == hello)
 		return true;
@@ -80,7 +55,6 @@ static bool admit(struct grpc_call *call, struct err *err)
 	name = slice_str(
 		arena_printf(call->mem, "%lld %s", (long long)caller->started, caller->credential));
 	memcpy(&caller->id, SHA256(name.ptr, name.len, digest), sizeof(caller->id));
-	call->caller = caller;
 	return true;
 }
 
@@ -254,6 +228,8 @@ struct grpc_service hub_worker_service(struct hub *hub)
 		{ "CheckUnpins", PB_TYPE(unpin_checks), call_check_unpins },
 	};
 
-	return (struct grpc_service){ "pinfold.v1.Workers", methods, ARRAY_LEN(methods), hub, admit,
-				      REQUEST_MAX };
+	return (struct grpc_service){
+		"pinfold.v1.Workers", methods,           ARRAY_LEN(methods), hub, admit,
+		REQUEST_MAX,          worker_call_failed
+	};
 }

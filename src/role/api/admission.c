@@ -93,6 +93,7 @@ bool call_authorize(struct call *c, enum action action, struct slice owner, bool
 	if (!access_authorize(c->api->options.access, &c->who, &request, c->mem, &decision, err))
 		return false;
 	c->decision = decision;
+	c->further_actions |= UINT64_C(1) << action;
 	*go = decision.verdict == VERDICT_GRANTED;
 	return *go || reply_denied(c, decision.verdict, decision.why);
 }
@@ -106,6 +107,7 @@ static bool authorize_route(struct call *c, bool *go, struct err *err)
 	c->owner = named && valid ? *named : slice_str(c->who.owner);
 	if (!call_authorize(c, c->route->action, valid ? c->owner : ALL_OWNERS, go, err))
 		return false;
+	c->further_actions = 0;
 	if (!*go || valid)
 		return true;
 	*go = false;

@@ -55,15 +55,16 @@ struct call {
 	struct slice owner;                /* who is acted for */
 	struct ip address;                 /* of the client */
 	struct decision decision;          /* the last that was made about the request */
-	const char *target;                /* for the audit record; NULL: the path's parameter */
-	struct slice target_owner;         /* likewise, if the target is not of `owner` */
-	bool audited;                      /* its record was written or queued */
-	struct audit_pending record;       /* while a change that carries it is written */
-	struct ulid id;                    /* of the pin that is asked about or was made, if any */
-	const char *refused;               /* code of the error that was replied; NULL: none */
-	struct span *span;                 /* NULL: the request is not traced */
-	bool ipfs_cluster;                 /* it came to the listener of ipfs_cluster/ic.h */
-	bool psa;                          /* errors in the shape of /pins */
+	uint64_t further_actions;    /* bits: what the handler has authorised beyond the route */
+	const char *target;          /* for the audit record; NULL: the path's parameter */
+	struct slice target_owner;   /* likewise, if the target is not of `owner` */
+	bool audited;                /* its record was written or queued */
+	struct audit_pending record; /* while a change that carries it is written */
+	struct ulid id;              /* of the pin that is asked about or was made, if any */
+	const char *refused;         /* code of the error that was replied; NULL: none */
+	struct span *span;           /* NULL: the request is not traced */
+	bool ipfs_cluster;           /* it came to the listener of ipfs_cluster/ic.h */
+	bool psa;                    /* errors in the shape of /pins */
 };
 
 /* Returns false with *err after a fault; everything else is replied to. */
@@ -176,6 +177,10 @@ void call_audit(struct call *c);
 bool call_audit_change(struct call *c, struct slice target, struct arena *mem,
 		       struct err *err) MUST_CHECK;
 
+/* Writes a further record now, of a change to `owner`, which may be ALL_OWNERS. */
+bool call_audit_effect(struct call *c, enum action action, struct slice owner, struct slice target,
+		       struct err *err) MUST_CHECK;
+
 /* What authorises and records each pin of a verb. */
 struct pins_guard call_guard(struct call *c);
 
@@ -240,7 +245,7 @@ route_handler v1_list_throttles, v1_add_throttle, v1_remove_throttle;
 route_handler v1_migration_pins, v1_migration_peers, v1_migration_accounts, v1_migration_finish,
 	v1_migration_export;
 route_handler v1_auth_methods, v1_auth_challenge, v1_auth_login, v1_whoami, v1_auth_check;
-route_handler v1_list_sessions, v1_create_session, v1_revoke_session;
+route_handler v1_list_sessions, v1_create_session, v1_revoke_session, v1_revoke_tokens;
 route_handler v1_create_link, v1_redeem_link;
 route_handler v1_enrol_totp, v1_confirm_totp, v1_remove_totp;
 route_handler v1_list_members, v1_patch_member, v1_remove_member, v1_get_policy, v1_put_policy;

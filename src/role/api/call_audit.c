@@ -34,6 +34,16 @@ bool call_audit_change(struct call *c, struct slice target, struct arena *mem, s
 	return audit_append(c->api->options.audit, &event, err);
 }
 
+bool call_audit_effect(struct call *c, enum action action, struct slice owner, struct slice target,
+		       struct err *err)
+{
+	struct audit_event event = event_of(c, target, c->mem);
+
+	event.action = action;
+	event.owner = slice_eq(owner, ALL_OWNERS) ? SLICE_LIT("") : owner;
+	return audit_append(c->api->options.audit, &event, err);
+}
+
 static void count_decision(const struct call *c)
 {
 	enum metric_access result = c->decision.verdict == VERDICT_GRANTED ? ACCESS_GRANTED

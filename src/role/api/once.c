@@ -1,9 +1,11 @@
 #include "role/api/once.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <openssl/sha.h>
 
 #include "base/log.h"
+#include "role/api/query.h"
 #include "service/op_log.h"
 
 /* Of what is asked, as it was sent. */
@@ -21,6 +23,52 @@ static struct slice fingerprint(struct call *c)
 	}
 	SHA256(b.ptr, b.len, digest);
 	return arena_copy(c->mem, SLICE_OF(digest, sizeof(digest)));
+}
+
+/*
+ * These calls create no request, so the row's request_id holds the rights that the handler checked:
+ * a bit for each action, and a mark in the last byte.  Such checks reach beyond the caller's owner,
+ * so a replay needs each action for all owners.
+ */
+#define RIGHTS_MARK 1
+
+static struct ulid rights_of(const struct call *c)
+{
+	const uint64_t bits = htobe64(c->further_actions);
+	struct ulid out = { 0 };
+
+	memcpy(out.bytes, &bits, sizeof(bits));
+	out.bytes[sizeof(out.bytes) - 1] = RIGHTS_MARK;
+	return out;
+}
+
+/* A row of an earlier release has no mark, and needs the most that its handler could have checked. */
+static uint64_t rights_in(const struct call *c, const struct op_dedup *row)
+{
+	struct slice all_owners;
+	struct err ignored;
+	uint64_t bits;
+
+	memcpy(&bits, row->request_id.bytes, sizeof(bits));
+	if (row->request_id.bytes[sizeof(row->request_id.bytes) - 1] == RIGHTS_MARK)
+		return be64toh(bits);
+	if (c->route->action == ACTION_BILLING_WRITE ||
+	    (query_one(c->req->query, "all_owners", c->mem, &all_owners, &ignored) &&
+	     slice_eq_str(all_owners, "true")))
+		return UINT64_C(1) << c->route->action;
+	return 0;
+}
+
+/* *go false: replied to. */
+static bool may_replay(struct call *c, const struct op_dedup *row, bool *go, struct err *err)
+{
+	const uint64_t rights = rights_in(c, row);
+
+	*go = true;
+	for (enum action action = 0; action < ACTION_COUNT && *go; action++)
+		if (rights >> action & 1 && !call_authorize(c, action, ALL_OWNERS, go, err))
+			return false;
+	return true;
 }
 
 static bool reply_again(struct call *c, const struct op_dedup *row)
@@ -96,8 +144,9 @@ static bool run(struct call *c, const struct op_dedup *row, bool again, struct e
 	refused = !ok && (err->code == ERR_NO_SPACE || err->code == ERR_UNAVAILABLE);
 	result = buf_slice(&c->res->body);
 	if (ok && c->res->status < 300)
-		kept = op_finish(store, row, (uint16_t)c->res->status,
-				 c->route->repeat == REPEAT_SECRET ? SLICE_LIT("") : result, &why);
+		kept = op_finish_as(store, row, rights_of(c), (uint16_t)c->res->status,
+				    c->route->repeat == REPEAT_SECRET ? SLICE_LIT("") : result,
+				    &why);
 	else
 		kept = op_release(store, row, again || (!ok && !refused), &why);
 	leave(c->api, &running);
@@ -121,6 +170,7 @@ bool handle_once(struct call *c, struct err *err)
 	struct op_dedup row = { .owner = c->owner };
 	enum op_claim claim;
 	struct slice key;
+	bool go;
 
 	if (!call_key(c, &key))
 		return true;
@@ -144,6 +194,10 @@ bool handle_once(struct call *c, struct err *err)
 					    "check for it, then use a new idempotency key")
 			      : run(c, &row, true, err);
 	case OP_REPLAY:
+		if (!may_replay(c, &row, &go, err))
+			return false;
+		if (!go)
+			return true;
 		return secret ? reply_error(c, API_CONFLICT,
 					    "the request with this idempotency key succeeded, but "
 					    "its reply contained a secret and cannot be replayed")

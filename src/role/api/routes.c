@@ -84,6 +84,8 @@ static const struct route routes[] = {
 	{ METHOD_POST, "/v1/auth/totp/confirm", ACTION_TOTP_WRITE, false, v1_confirm_totp,
 	  REPEAT_NEVER },
 	{ METHOD_DELETE, "/v1/auth/totp", ACTION_TOTP_WRITE, false, v1_remove_totp, REPEAT_NEVER },
+	{ METHOD_POST, "/v1/auth/revocations", ACTION_OWNERS_WRITE, false, v1_revoke_tokens,
+	  REPEAT_SAME },
 	{ METHOD_GET, "/v1/sessions", ACTION_SELF_READ, false, v1_list_sessions },
 	{ METHOD_POST, "/v1/sessions", ACTION_SELF_WRITE, false, v1_create_session, REPEAT_NEVER },
 	{ METHOD_DELETE, "/v1/sessions/{session}", ACTION_SELF_WRITE, false, v1_revoke_session,

@@ -5,6 +5,7 @@
 #include "service/access/oidc.h"
 #include "service/access/opa.h"
 #include "service/access/policies.h"
+#include "service/access/revocations.h"
 #include "service/access/second_factor.h"
 #include "service/access/sessions.h"
 
@@ -58,6 +59,23 @@ static bool authenticate_key(struct access *access, struct slice text, struct ar
 	return true;
 }
 
+static bool authenticate_token(struct access *access, struct slice token, struct arena *mem,
+			       struct authentication *out, struct err *err)
+{
+	bool revoked = false;
+
+	if (!oidc_verify(access->options.oidc, token, mem, out, err) ||
+	    (!out->refused &&
+	     !revocations_cover(access, out->who.subject, out->who.issued_at, &revoked, err)))
+		return false;
+	if (revoked)
+		*out = (struct authentication){
+			.refused =
+				arena_printf(mem, "this token of %s was revoked", out->who.subject)
+		};
+	return true;
+}
+
 bool access_authenticate(struct access *access, struct slice credential, struct arena *mem,
 			 struct authentication *out, struct err *err)
 {
@@ -69,7 +87,7 @@ bool access_authenticate(struct access *access, struct slice credential, struct 
 	if (slice_starts_with(credential, SESSION_PREFIX))
 		return sessions_verify(access, credential, mem, out, err);
 	if (o->oidc && credential.len > 0 && memchr(credential.ptr, '.', credential.len))
-		return oidc_verify(o->oidc, credential, mem, out, err);
+		return authenticate_token(access, credential, mem, out, err);
 	return authenticate_key(access, credential, mem, out, err);
 }
 
@@ -169,5 +187,17 @@ bool access_authorize(struct access *access, const struct principal *who,
 		return false;
 	out->verdict = denied ? VERDICT_DENIED : VERDICT_GRANTED;
 	out->why = denied ? denied : role;
+	return true;
+}
+
+bool access_check_worker(struct access *access, const struct principal *who, struct ip address,
+			 struct arena *mem, const char **denied, struct err *err)
+{
+	const struct access_request request = { ACTION_WORKER_CALL, ALL_OWNERS, address };
+
+	if (!policies_check(access, who, &request, mem, denied, err))
+		return false;
+	if (!*denied)
+		*denied = opa_check_worker(access, who, &request, mem);
 	return true;
 }

@@ -119,6 +119,84 @@ static bool remove_from_index(struct access *access, const struct membership *m,
 	       (roles == 0 || add_to_index(access, m, err));
 }
 
+static struct doc_name default_name(struct slice subject)
+{
+	return (struct doc_name){ DOCUMENT_DEFAULT_OWNER, subject, SLICE_LIT("default") };
+}
+
+struct default_owner {
+	struct slice recorded; /* empty: nothing is */
+	struct slice usable;   /* empty: a sign-in must name its owner */
+	bool is_member;        /* of any owner */
+};
+
+/* Without a record, the result is that of earlier releases: the DID's own owner, else the first by
+ * name. */
+static bool find_default(struct access *access, struct slice did, struct arena *mem,
+			 struct default_owner *out, struct err *err)
+{
+	CLEANUP(json_decref) json_t *body = NULL;
+	unsigned kept = 0, own, everywhere;
+	struct membership_page first;
+
+	if (!documents_get(&access->docs, default_name(did), &body, err))
+		return false;
+	*out = (struct default_owner){ arena_copy(mem,
+						  json_slice(json_object_get(body, "owner"))) };
+	if ((out->recorded.len > 0 && !stored_roles(access, did, out->recorded, &kept, err)) ||
+	    !stored_roles(access, did, did, &own, err) ||
+	    !stored_roles(access, did, ALL_OWNERS, &everywhere, err) ||
+	    !members_of_subject(access, did, SLICE_LIT(""), 1, mem, &first, err))
+		return false;
+	out->is_member = first.n > 0;
+	if (kept)
+		out->usable = out->recorded;
+	else if (own || everywhere || access->options.wallet.register_roles)
+		out->usable = did;
+	else if (!body && first.n > 0 && owner_valid(first.at[0].owner))
+		out->usable = first.at[0].owner;
+	return true;
+}
+
+bool members_default_owner(struct access *access, struct slice did, struct arena *mem,
+			   struct slice *out, struct err *err)
+{
+	struct default_owner found;
+
+	if (!find_default(access, did, mem, &found, err))
+		return false;
+	*out = found.usable;
+	return true;
+}
+
+/* Of concurrent writers that saw the same record, the first wins. */
+static enum doc_step record_default(void *ctx, struct doc_edit *edit)
+{
+	const struct default_owner *next = ctx;
+
+	if (!slice_eq(json_slice(json_object_get(edit->body, "owner")), next->recorded))
+		return DOC_KEEP;
+	json_object_set_new(edit->body, "owner",
+			    json_stringn((const char *)next->usable.ptr, next->usable.len));
+	return DOC_PUT;
+}
+
+bool members_keep_default(struct access *access, struct slice did, struct slice joining,
+			  struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct default_owner next;
+
+	if (!find_default(access, did, mem, &next, err))
+		return false;
+	if (next.is_member && next.recorded.len > 0)
+		return true;
+	if (next.usable.len == 0 && !next.is_member)
+		next.usable = slice_eq(joining, ALL_OWNERS) ? did : joining;
+	return next.usable.len == 0 || slice_eq(next.usable, next.recorded) ||
+	       documents_edit(&access->docs, default_name(did), record_default, &next, err);
+}
+
 bool members_change(struct access *access, struct membership *member, unsigned add, unsigned remove,
 		    unsigned *before, struct err *err)
 {
@@ -126,6 +204,10 @@ bool members_change(struct access *access, struct membership *member, unsigned a
 	struct role_change change = { .add = add, .remove = remove };
 	bool ok;
 
+	if (slice_starts_with(member->subject, "did:") &&
+	    !members_keep_default(access, member->subject, add ? member->owner : SLICE_LIT(""),
+				  err))
+		return false;
 	if (add && !add_to_index(access, member, err))
 		return false;
 	ok = documents_edit(&access->docs, name, change_roles, &change, err);
@@ -165,14 +247,15 @@ bool members_of_owner(struct access *access, struct slice owner, struct slice af
 	return true;
 }
 
-bool members_of_subject(struct access *access, struct slice subject, size_t limit,
-			struct arena *mem, struct membership_page *out, struct err *err)
+bool members_of_subject(struct access *access, struct slice subject, struct slice after,
+			size_t limit, struct arena *mem, struct membership_page *out,
+			struct err *err)
 {
 	CLEANUP(json_decref) json_t *page = NULL;
 	const char *owner;
 	json_t *body;
 
-	if (!documents_list(&access->docs, grant_name(subject, SLICE_LIT("")), limit, &page, err))
+	if (!documents_list(&access->docs, grant_name(subject, after), limit, &page, err))
 		return false;
 	*out = (struct membership_page){ arena_new_array(mem, struct membership,
 							 json_object_size(page)) };
@@ -181,5 +264,7 @@ bool members_of_subject(struct access *access, struct slice subject, size_t limi
 		out->at[out->n++] = (struct membership){ subject, arena_copy(mem, slice_str(owner)),
 							 roles_in(body) };
 	}
+	if (out->n == limit)
+		out->next = out->at[limit - 1].owner;
 	return true;
 }

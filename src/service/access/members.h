@@ -39,6 +39,17 @@ bool members_change(struct access *access, struct membership *member, unsigned a
 bool members_of_owner(struct access *access, struct slice owner, struct slice after, size_t limit,
 		      struct arena *mem, struct membership_page *out, struct err *err) MUST_CHECK;
 
-/* The first `limit` memberships of a subject, by owner. */
-bool members_of_subject(struct access *access, struct slice subject, size_t limit,
-			struct arena *mem, struct membership_page *out, struct err *err) MUST_CHECK;
+/* The owner that a DID acts for if its sign-in names none: that of its first membership while that
+ * lasts, else its own if it may use that.  Otherwise *out is empty. */
+bool members_default_owner(struct access *access, struct slice did, struct arena *mem,
+			   struct slice *out, struct err *err) MUST_CHECK;
+
+/* Records a DID's default, so that later memberships do not change it.  A DID that has none and is
+ * no member gets `joining`, which may be empty.  members_change() calls this first. */
+bool members_keep_default(struct access *access, struct slice did, struct slice joining,
+			  struct err *err) MUST_CHECK;
+
+/* The memberships of a subject after the owner `after`. */
+bool members_of_subject(struct access *access, struct slice subject, struct slice after,
+			size_t limit, struct arena *mem, struct membership_page *out,
+			struct err *err) MUST_CHECK;

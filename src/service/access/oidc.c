@@ -215,6 +215,7 @@ static bool verify_token(struct oidc *oidc, struct slice token, int64_t now_us, 
 	    !issuer_principal(state->issuer, json_root(jwt.payload), out, err))
 		return false;
 	out->expires_at = expires_at;
+	out->issued_at = jwt_issued_at(&jwt);
 	return true;
 }
 

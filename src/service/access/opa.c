@@ -1,5 +1,6 @@
 #include "service/access/opa.h"
 
+#include "base/log.h"
 #include "http_client/fetch.h"
 #include "model/cid.h"
 #include "json/json_writer.h"
@@ -74,9 +75,14 @@ bool opa_read_reply(struct slice body, struct arena *mem, const char **denied, s
 	return true;
 }
 
-bool opa_check(struct access *access, const struct principal *who,
-	       const struct access_request *request, struct arena *mem, const char **denied,
-	       struct err *err)
+static bool is_configured(const struct access *access)
+{
+	return access->options.opa_url && *access->options.opa_url;
+}
+
+static bool ask(struct access *access, const struct principal *who,
+		const struct access_request *request, struct arena *mem, struct slice *reply,
+		struct err *err)
 {
 	const struct access_options *o = &access->options;
 	struct fetch_request call = { .url = o->opa_url,
@@ -84,16 +90,70 @@ bool opa_check(struct access *access, const struct principal *who,
 				      .timeout_us = o->opa_timeout_us };
 	CLEANUP(buf_free) struct buf input = { 0 };
 	struct grants grants;
-	struct slice reply;
 
-	if (!o->opa_url || !*o->opa_url)
-		return true;
 	if (!access_grants(access, who, request->owner, &grants, err))
 		return false;
 	write_input(who, grants.here | grants.everywhere, request, mem, &input);
 	call.body = buf_slice(&input);
 	call.repeatable = true; /* a query changes nothing */
-	return (fetch_body(o->fetcher, &call, mem, &reply, err) &&
-		opa_read_reply(reply, mem, denied, err)) ||
-	       err_wrap(err, "cannot ask OPA");
+	return fetch_body(o->fetcher, &call, mem, reply, err) || err_wrap(err, "cannot ask OPA");
+}
+
+bool opa_check(struct access *access, const struct principal *who,
+	       const struct access_request *request, struct arena *mem, const char **denied,
+	       struct err *err)
+{
+	struct slice reply;
+
+	if (!is_configured(access))
+		return true;
+	return ask(access, who, request, mem, &reply, err) &&
+	       (opa_read_reply(reply, mem, denied, err) || err_wrap(err, "cannot ask OPA"));
+}
+
+struct worker_verdict {
+	const char *denied;
+	int64_t asked_at; /* mono us */
+};
+
+/* A result that does not name the action comes from a rule that was not written for workers. */
+static bool names_workers(struct slice reply)
+{
+	CLEANUP(json_decref) json_t *body = json_loadb((const char *)reply.ptr, reply.len, 0, NULL);
+
+	return slice_eq_str(json_slice(json_object_get(json_object_get(body, "result"), "action")),
+			    action_info(ACTION_WORKER_CALL)->name);
+}
+
+const char *opa_check_worker(struct access *access, const struct principal *who,
+			     const struct access_request *request, struct arena *mem)
+{
+	CLEANUP(cached_release) struct cached *last = NULL, *next = NULL;
+	struct worker_verdict verdict = { 0 }, *kept;
+	struct slice key, reply;
+	const char *denied = NULL;
+	struct err err;
+	uint64_t epoch;
+
+	if (!is_configured(access))
+		return NULL;
+	key = slice_str(
+		arena_printf(mem, "opa %s %s", ip_text(&request->address).text, who->subject));
+	last = cache_get(access->cache, key, &epoch);
+	if (last)
+		verdict = *(const struct worker_verdict *)last->value;
+	if (!last || clock_mono_us(access->options.clock) - verdict.asked_at >= ACCESS_CACHE_US) {
+		if (ask(access, who, request, mem, &reply, &err) &&
+		    opa_read_reply(reply, mem, &denied, &err))
+			verdict.denied = names_workers(reply) ? denied : NULL;
+		else
+			log_err(LOG_WARN, &err, "keeping the last decision about a worker");
+		next = cached_new();
+		next->value = kept = arena_new_of(next->mem, struct worker_verdict);
+		kept->asked_at = clock_mono_us(access->options.clock);
+		kept->denied =
+			verdict.denied ? arena_printf(next->mem, "%s", verdict.denied) : NULL;
+		cache_put(access->cache, key, next, US_PER_DAY, epoch);
+	}
+	return verdict.denied ? arena_printf(mem, "%s", verdict.denied) : NULL;
 }

@@ -1,5 +1,7 @@
 #include "service/access/policies.h"
 
+#include "service/instance.h"
+
 static struct doc_name policy_name(struct slice owner)
 {
 	return (struct doc_name){ DOCUMENT_POLICY, owner, SLICE_LIT("policy") };
@@ -18,10 +20,18 @@ bool policies_set(struct access *access, struct slice owner, const json_t *polic
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct policy *compiled;
-	bool ok, found;
+	bool ok, found, mixed = false;
 
-	if (!policy_parse(policy, mem, &compiled, err))
+	if (!policy_parse(policy, mem, &compiled, err) ||
+	    (policy_concerns_workers(compiled) &&
+	     !instance_earlier_release_runs(access->docs.store, clock_wall_us(access->docs.clock),
+					    &mixed, err)))
 		return false;
+	if (mixed)
+		return err_set(
+			err, ERR_INVALID,
+			"a server of an earlier release uses this store and cannot read a rule "
+			"for worker:call; upgrade it first");
 	ok = policy_is_empty(compiled)
 		     ? documents_delete(&access->docs, policy_name(owner), &found, err)
 		     : documents_put(&access->docs, policy_name(owner), policy, 0, err);
@@ -72,9 +82,10 @@ bool policies_check(struct access *access, const struct principal *who,
 		   action_info(request->action)->service_wide ||
 		   request->action == ACTION_SELF_READ || request->action == ACTION_SELF_WRITE ||
 		   request->action == ACTION_TOTP_WRITE;
+	const struct slice owner = own ? slice_str(who->owner) : request->owner;
 
 	*denied = NULL;
 	return check_policy(access, ALL_OWNERS, who, request, mem, denied, err) &&
-	       (*denied || check_policy(access, own ? slice_str(who->owner) : request->owner, who,
-					request, mem, denied, err));
+	       (*denied || owner.len == 0 ||
+		check_policy(access, owner, who, request, mem, denied, err));
 }

@@ -2,6 +2,9 @@
 
 #include <stdio.h>
 
+#include "auth/jwt.h"
+#include "service/access/revocations.h"
+
 #define LINK_US (300 * US_PER_S)
 
 struct stored_session {
@@ -40,13 +43,17 @@ static json_t *encode_session(const struct session *session, const char *hash)
 {
 	const struct principal *who = &session->who;
 
-	return json_pack("{ss ss ss ss ss si si si si sb sI sI sI}", "id", who->session_id, "hash",
-			 hash, "subject", who->subject, "owner", who->owner, "key_id", who->key_id,
-			 "method", (int)who->method, "roles", (int)who->grants.here, "global_roles",
-			 (int)who->grants.everywhere, "scopes", (int)who->grants.scopes,
-			 "needs_mfa", (int)who->needs_mfa, "mfa_at", (json_int_t)who->mfa_at,
-			 "created_at", (json_int_t)session->created_at, "expires_at",
-			 (json_int_t)who->expires_at);
+	return json_pack("{ss ss ss ss ss si si si si sb sI sI sI ss sI sI sI}", "id",
+			 who->session_id, "hash", hash, "subject", who->subject, "owner",
+			 who->owner, "key_id", who->key_id, "method", (int)who->method, "roles",
+			 (int)who->grants.here, "global_roles", (int)who->grants.everywhere,
+			 "scopes", (int)who->grants.scopes, "needs_mfa", (int)who->needs_mfa,
+			 "mfa_at", (json_int_t)who->mfa_at, "created_at",
+			 (json_int_t)session->created_at, "expires_at", (json_int_t)who->expires_at,
+			 "parent", session->origin.parent, "issued_at",
+			 (json_int_t)session->origin.issued_at, "key_rotation",
+			 (json_int_t)session->origin.key.rotation, "key_secret",
+			 (json_int_t)session->origin.key.secret);
 }
 
 static void copy_text(const json_t *body, const char *name, char *out, size_t size)
@@ -82,6 +89,13 @@ static bool read_session(const json_t *body, struct stored_session *out, struct 
 	copy_text(body, "owner", who->owner, sizeof(who->owner));
 	copy_text(body, "key_id", who->key_id, sizeof(who->key_id));
 	out->session.created_at = number(body, "created_at");
+	out->session.ended = json_is_true(json_object_get(body, "replaced"));
+	out->session.origin = (struct session_origin){
+		.key = { number(body, "key_rotation"), number(body, "key_secret") },
+		.issued_at = number(body, json_object_get(body, "issued_at") ? "issued_at"
+									     : "created_at"),
+	};
+	copy_text(body, "parent", out->session.origin.parent, sizeof(out->session.origin.parent));
 	return true;
 }
 
@@ -93,8 +107,64 @@ static bool decode_session(const json_t *body, struct arena *mem, const void **o
 	return !body || read_session(body, stored, err);
 }
 
-bool sessions_create(struct access *access, const struct principal *who, struct arena *mem,
-		     struct session *out, const char **token, struct err *err)
+/* Follows a session's parents to the sign-in, and checks that.  *depth counts the parents. */
+static bool origin_holds(struct access *access, const struct session *session, bool *holds,
+			 unsigned *depth, struct err *err)
+{
+	const struct principal *who = &session->who;
+	struct session_origin origin = session->origin;
+	bool revoked;
+
+	*holds = false;
+	for (*depth = 0; *origin.parent; ++*depth) {
+		CLEANUP(cached_release) struct cached *entry = NULL;
+
+		if (!cache_document(access->cache, &access->docs,
+				    session_name(slice_str(who->owner), slice_str(origin.parent)),
+				    ACCESS_CACHE_US, decode_session, &entry, err))
+			return false;
+		if (!entry->value || *depth == SESSION_DEPTH_MAX)
+			return true;
+		origin = ((const struct stored_session *)entry->value)->session.origin;
+	}
+	if (!revocations_cover(access, who->subject, origin.issued_at, &revoked, err))
+		return false;
+	*holds = !revoked;
+	return revoked || !*who->key_id ||
+	       keys_stamp_holds(access->options.keys, slice_str(who->key_id), origin.key,
+				origin.issued_at, holds, err);
+}
+
+bool session_origin_of(struct access *access, const struct principal *who, struct slice credential,
+		       struct session_origin *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(jwt_clear) struct jwt jwt = { 0 };
+	unsigned depth;
+	bool holds;
+
+	*out = (struct session_origin){ .issued_at = clock_wall_us(access->options.clock) };
+	memcpy(out->parent, who->session_id, sizeof(out->parent));
+	if (*out->parent)
+		return origin_holds(access, &(struct session){ *who, .origin = *out }, &holds,
+				    &depth, err) &&
+		       (depth < SESSION_DEPTH_MAX ||
+			err_set(err, ERR_INVALID,
+				"at most %d sessions can descend from each other; sign in again",
+				SESSION_DEPTH_MAX));
+	if (who->method == AUTH_KEY)
+		return keys_stamp(access->options.keys, credential, &out->key, err);
+	if (who->method != AUTH_OIDC)
+		return true;
+	if (!jwt_parse(credential, mem, &jwt, err))
+		return false;
+	out->issued_at = jwt_issued_at(&jwt);
+	return true;
+}
+
+bool sessions_create(struct access *access, const struct principal *who,
+		     const struct session_origin *origin, struct arena *mem, struct session *out,
+		     const char **token, struct err *err)
 {
 	const struct access_options *o = &access->options;
 	const char *id = hex_random(o->rand, SESSION_ID_LEN / 2, mem);
@@ -103,7 +173,7 @@ bool sessions_create(struct access *access, const struct principal *who, struct 
 	bool bounded = who->expires_at > 0 && (*who->session_id || who->method == AUTH_KEY);
 	CLEANUP(json_decref) json_t *body = NULL;
 
-	*out = (struct session){ *who, clock_wall_us(o->clock) };
+	*out = (struct session){ *who, clock_wall_us(o->clock), *origin };
 	memcpy(out->who.session_id, id, sizeof(out->who.session_id));
 	if (!bounded || who->expires_at > out->created_at + o->session_us)
 		out->who.expires_at = out->created_at + o->session_us;
@@ -121,7 +191,7 @@ bool sessions_verify(struct access *access, struct slice token, struct arena *me
 	const struct stored_session *stored;
 	struct session_token parts;
 	struct digest hash;
-	bool key_active = true;
+	bool holds;
 
 	out->refused = "the session is unknown, expired or revoked";
 	if (!session_token_parse(token, mem, &parts))
@@ -134,11 +204,9 @@ bool sessions_verify(struct access *access, struct slice token, struct arena *me
 	if (!stored || !secret_eq(digest_slice(&hash), digest_slice(&stored->hash)) ||
 	    clock_wall_us(access->options.clock) >= stored->session.who.expires_at)
 		return true;
-	if (*stored->session.who.key_id &&
-	    !keys_is_active(access->options.keys, slice_str(stored->session.who.key_id),
-			    &key_active, err))
+	if (!origin_holds(access, &stored->session, &holds, &(unsigned){ 0 }, err))
 		return false;
-	if (key_active)
+	if (holds)
 		*out = (struct authentication){ .who = stored->session.who };
 	return true;
 }
@@ -157,12 +225,35 @@ bool sessions_list(struct access *access, struct slice owner, struct slice after
 	json_object_foreach(page, id, body)
 	{
 		struct stored_session stored;
+		bool holds;
 
-		if (!read_session(body, &stored, err))
+		if (!read_session(body, &stored, err) ||
+		    !origin_holds(access, &stored.session, &holds, &(unsigned){ 0 }, err))
 			return false;
+		stored.session.ended |= !holds;
 		(*out)[(*n)++] = stored.session;
 	}
 	return true;
+}
+
+/* No secret has a hash of zeros. */
+static enum doc_step void_token(void *ctx UNUSED, struct doc_edit *edit)
+{
+	if (!edit->exists)
+		return DOC_KEEP;
+	json_object_set_new(edit->body, "hash", json_sprintf("%0*d", 2 * DIGEST_LEN, 0));
+	json_object_set_new(edit->body, "replaced", json_true());
+	return DOC_PUT;
+}
+
+bool sessions_replace(struct access *access, const struct principal *who, struct err *err)
+{
+	const struct doc_name name =
+		session_name(slice_str(who->owner), slice_str(who->session_id));
+	bool ok = documents_edit(&access->docs, name, void_token, NULL, err);
+
+	cache_forget_document(access->cache, name);
+	return ok;
 }
 
 struct revocation {
@@ -204,10 +295,11 @@ static struct doc_name link_name(struct slice token, struct arena *mem)
 				  SLICE_LIT("link") };
 }
 
-bool session_link_create(struct access *access, const struct principal *who, struct arena *mem,
-			 const char **token, int64_t *expires_at, struct err *err)
+bool session_link_create(struct access *access, const struct principal *who,
+			 const struct session_origin *origin, struct arena *mem, const char **token,
+			 int64_t *expires_at, struct err *err)
 {
-	const struct session creator = { *who, clock_wall_us(access->options.clock) };
+	const struct session creator = { *who, clock_wall_us(access->options.clock), *origin };
 	CLEANUP(json_decref) json_t *body = NULL;
 	struct doc_name name;
 
@@ -221,12 +313,12 @@ bool session_link_create(struct access *access, const struct principal *who, str
 }
 
 bool session_link_verify(struct access *access, struct slice token, struct arena *mem,
-			 struct authentication *out, struct err *err)
+			 struct authentication *out, struct session_origin *origin, struct err *err)
 {
-	CLEANUP(json_decref) json_t *body = NULL, *session = NULL;
+	CLEANUP(json_decref) json_t *body = NULL;
 	struct stored_session link = { 0 };
-	const struct principal *who = &link.session.who;
-	bool key_active = true;
+	struct session *creator = &link.session;
+	bool holds;
 
 	out->refused = "the sign-in link is unknown, expired, used or revoked";
 	if (!documents_get(&access->docs, link_name(token, mem), &body, err))
@@ -235,16 +327,13 @@ bool session_link_verify(struct access *access, struct slice token, struct arena
 		return true;
 	if (!read_session(body, &link, err))
 		return false;
-	if (*who->key_id &&
-	    !keys_is_active(access->options.keys, slice_str(who->key_id), &key_active, err))
+	/* The links of earlier releases have no field for it. */
+	memcpy(creator->origin.parent, creator->who.session_id, sizeof(creator->origin.parent));
+	if (!origin_holds(access, creator, &holds, &(unsigned){ 0 }, err))
 		return false;
-	if (*who->session_id &&
-	    !documents_get(&access->docs,
-			   session_name(slice_str(who->owner), slice_str(who->session_id)),
-			   &session, err))
-		return false;
-	if (key_active && (session || !*who->session_id))
-		*out = (struct authentication){ .who = *who };
+	*origin = creator->origin;
+	if (holds)
+		*out = (struct authentication){ .who = creator->who };
 	return true;
 }
 

@@ -3,8 +3,9 @@
  *
  *	pinfold_session_<owner in base64url>.<id>.<256-bit secret>
  *
- * The store holds the principal and a hash of the secret.  A session made from an API key ends with
- * that key.  One made from an OIDC token keeps the roles that the token had.
+ * The store holds the principal and a hash of the secret.  A session ends with the session or the
+ * secret of the API key that it was made from.  One made from an OIDC token keeps the roles that the
+ * token had, and outlives its expiry but not its revocation.
  */
 #pragma once
 
@@ -12,9 +13,19 @@
 
 #define SESSION_PREFIX "pinfold_session_"
 
+#define SESSION_DEPTH_MAX 64 /* sessions in a line of descent */
+
+struct session_origin {                  /* what a session or link was made from */
+	char parent[SESSION_ID_LEN + 1]; /* a session of the same owner, which decides; or empty */
+	struct key_stamp key;
+	int64_t issued_at; /* of the access token, or of the sign-in */
+};
+
 struct session {
 	struct principal who;
 	int64_t created_at;
+	struct session_origin origin;
+	bool ended; /* in a listing: it can no longer be used */
 };
 
 struct session_token {
@@ -25,9 +36,18 @@ struct session_token {
 bool session_token_parse(struct slice text, struct arena *mem,
 			 struct session_token *out) MUST_CHECK;
 
+/* The origin of what `who` makes with the verified `credential`, which is empty for a wallet. */
+bool session_origin_of(struct access *access, const struct principal *who, struct slice credential,
+		       struct session_origin *out, struct err *err) MUST_CHECK;
+
 /* Starts a session for `who`.  If `who` is a session itself, the new one ends no later. */
-bool sessions_create(struct access *access, const struct principal *who, struct arena *mem,
-		     struct session *out, const char **token, struct err *err) MUST_CHECK;
+bool sessions_create(struct access *access, const struct principal *who,
+		     const struct session_origin *origin, struct arena *mem, struct session *out,
+		     const char **token, struct err *err) MUST_CHECK;
+
+/* Voids the token of the caller's session.  Its descendants live on until it is revoked. */
+bool sessions_replace(struct access *access, const struct principal *who,
+		      struct err *err) MUST_CHECK;
 
 /* As access_authenticate(). */
 bool sessions_verify(struct access *access, struct slice token, struct arena *mem,
@@ -42,12 +62,14 @@ bool sessions_revoke(struct access *access, struct slice owner, struct slice id,
 		     const char *subject, bool *found, struct err *err) MUST_CHECK;
 
 /* A token that can start one session for `who` within five minutes, on any server. */
-bool session_link_create(struct access *access, const struct principal *who, struct arena *mem,
-			 const char **token, int64_t *expires_at, struct err *err) MUST_CHECK;
+bool session_link_create(struct access *access, const struct principal *who,
+			 const struct session_origin *origin, struct arena *mem, const char **token,
+			 int64_t *expires_at, struct err *err) MUST_CHECK;
 
 /* As access_authenticate().  A link ends with the key or session that created it. */
 bool session_link_verify(struct access *access, struct slice token, struct arena *mem,
-			 struct authentication *out, struct err *err) MUST_CHECK;
+			 struct authentication *out, struct session_origin *origin,
+			 struct err *err) MUST_CHECK;
 
 /* Uses a link up.  Of concurrent callers exactly one gets *first. */
 bool session_link_consume(struct access *access, struct slice token, struct arena *mem, bool *first,

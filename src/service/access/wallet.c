@@ -162,18 +162,16 @@ static bool choose_owner(struct access *access, const struct wallet_proof *proof
 			 struct slice *out, struct err *err)
 {
 	struct slice did = slice_str(proof->message.did.text);
-	struct slice wanted = proof->owner.len > 0 ? proof->owner : did;
-	struct membership_page first;
+	struct slice wanted = proof->owner;
 	unsigned here, everywhere;
 
+	if (wanted.len == 0)
+		return members_default_owner(access, did, mem, out, err);
 	if (!members_roles(access, did, wanted, &here, err) ||
-	    !members_roles(access, did, ALL_OWNERS, &everywhere, err) ||
-	    !members_of_subject(access, did, 1, mem, &first, err))
+	    !members_roles(access, did, ALL_OWNERS, &everywhere, err))
 		return false;
 	if (here || everywhere || (slice_eq(wanted, did) && access->options.wallet.register_roles))
 		*out = wanted;
-	else if (proof->owner.len == 0 && first.n > 0 && owner_valid(first.at[0].owner))
-		*out = first.at[0].owner;
 	else
 		*out = (struct slice){ 0 };
 	return true;
@@ -197,7 +195,10 @@ bool wallet_verify(struct access *access, const struct wallet_proof *proof, stru
 		out->refused = used ? NONCE_USED
 				    : arena_printf(mem, "%s %s", proof->message.did.text,
 						   owner.len > 0 ? "did not make this signature"
-								 : "is not a member");
+						   : proof->owner.len > 0
+							   ? "is not a member"
+							   : "is not a member of a default owner; "
+							     "the sign-in may name an owner");
 		return true;
 	}
 	out->who.method = AUTH_WALLET;
@@ -221,6 +222,8 @@ bool wallet_commit(struct access *access, const struct wallet_proof *proof, stru
 		return false;
 	if (!first)
 		auth->refused = NONCE_USED;
+	else if (!members_keep_default(access, did, SLICE_LIT(""), err))
+		return false;
 	if (!first || !wanted || !slice_eq_str(did, auth->who.owner))
 		return true;
 	return members_roles(access, did, did, &roles, err) &&

@@ -20,7 +20,7 @@ void wallet_challenge(struct access *access, struct arena *mem, struct sign_in_m
 struct wallet_proof {
 	struct slice text, signature;
 	struct sign_in_message message; /* parsed from `text` */
-	struct slice owner;             /* to act for; empty: the DID's own, else its first */
+	struct slice owner;             /* to act for; empty: the DID's default */
 };
 
 /* Checks the message, the signature and that the DID may sign in.  Changes nothing. */

@@ -17,7 +17,7 @@ enum guard { /* in the order in which they are applied */
 static const unsigned guards_of[GATE_OPERATIONS] = {
 	[GATE_CREATE] = ENABLED | NO_DEBT | NOT_DENIED | MAY_WRITE | IN_QUOTA,
 	[GATE_REPLACE] = ENABLED | NO_DEBT | NOT_DENIED | MAY_DELETE | MAY_WRITE | IN_QUOTA,
-	[GATE_REVISE] = ENABLED | MAY_WRITE,
+	[GATE_REVISE] = ENABLED | MAY_DELETE | MAY_WRITE, /* MAY_DELETE if it ends the pin sooner */
 	[GATE_RETRY] = ENABLED | NOT_DENIED | MAY_WRITE,
 	[GATE_REMOVE] = MAY_DELETE,
 	[GATE_IMPORT] = NOT_DENIED,
@@ -127,12 +127,24 @@ static bool ask_policy(struct gate *gate, enum action action, struct slice cid,
 	return !denied || refuse(out, PINS_FORBIDDEN, denied);
 }
 
+/* Invalid settings are left for the next guard to refuse. */
+static bool ends_sooner(const struct gate *gate, const struct gate_request *request)
+{
+	const int64_t was = request->old->expires_at;
+	struct fact next;
+	struct err ignored;
+
+	return gate_settings(gate, request, &next, &ignored) && next.expires_at != 0 &&
+	       (was == 0 || next.expires_at < was);
+}
+
 static bool check_may_delete(struct gate *gate, const struct gate_request *request,
 			     struct gate_verdict *out, struct err *err)
 {
 	struct fact old;
 
-	if (!gate->call->guard.permit || !request->old)
+	if (!gate->call->guard.permit || !request->old ||
+	    (request->operation == GATE_REVISE && !ends_sooner(gate, request)))
 		return true;
 	old = settings_of(request->old);
 	return ask_policy(gate, ACTION_PINS_DELETE, request->old->cid, &old, out, err);
@@ -147,7 +159,8 @@ static bool check_may_write(struct gate *gate, const struct gate_request *reques
 	if (!gate->call->guard.permit || (!makes_request(request) && !request->old))
 		return true;
 	if (!gate_settings(gate, request, &next, &why))
-		return refuse(out, PINS_INVALID, arena_printf(gate->mem, "%s", why.text));
+		return request->replay ||
+		       refuse(out, PINS_INVALID, arena_printf(gate->mem, "%s", why.text));
 	return ask_policy(gate, ACTION_PINS_WRITE, request->cid, &next, out, err);
 }
 
@@ -186,7 +199,8 @@ bool gate_check(struct gate *gate, const struct gate_request *request, struct ga
 		{ NOT_DENIED, check_deny_list }, { MAY_DELETE, check_may_delete },
 		{ MAY_WRITE, check_may_write },  { IN_QUOTA, check_quota },
 	};
-	const unsigned guards = guards_of[request->operation];
+	const unsigned guards =
+		guards_of[request->operation] & (request->replay ? MAY_DELETE | MAY_WRITE : ~0U);
 
 	*out = (struct gate_verdict){ PINS_DONE, "" };
 	for (size_t i = 0; i < ARRAY_LEN(checks) && out->outcome == PINS_DONE; i++) {

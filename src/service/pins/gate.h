@@ -45,6 +45,7 @@ struct gate_request {
 		*old;              /* the pin that is changed, replaced or removed, if it exists */
 	const struct pin_ask *ask; /* checked; for a create, a replace and a revise */
 	int64_t asked_at;          /* wall; what a ttl counts from */
+	bool replay; /* it was done before under its key, so only the caller's rights count */
 };
 
 struct gate_verdict {

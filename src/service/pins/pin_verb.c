@@ -57,14 +57,16 @@ static void forbid(struct entry *e, enum pins_outcome outcome, const char *why)
 bool verb_admit(struct verb_call *v, struct entry *e, enum gate_operation operation,
 		struct err *err)
 {
-	const struct gate_request request = { operation, e->item.cid, e->row, &e->item.ask,
-					      e->item.now_us };
+	const struct gate_request request = { operation,    e->item.cid,    e->row,
+					      &e->item.ask, e->item.now_us, e->result->replayed };
 	struct gate_verdict verdict;
 
-	if (e->settled || e->made)
+	if ((e->settled && !request.replay) || e->made)
 		return true;
 	if (!gate_check(&v->gate, &request, &verdict, err))
 		return false;
+	if (request.replay && verdict.outcome != PINS_DONE)
+		*e->result = (struct pins_result){ 0 };
 	if (verdict.outcome == PINS_DISABLED || verdict.outcome == PINS_DENIED)
 		forbid(e, verdict.outcome, verdict.why);
 	else if (verdict.outcome != PINS_DONE)
@@ -161,7 +163,7 @@ bool verb_locate(struct verb_call *v, struct err *err)
 	for (size_t i = 0; i < v->n; i++) {
 		struct entry *e = &v->entries[i];
 
-		if (e->settled)
+		if (e->settled && !e->result->replayed)
 			continue;
 		ids[n] = e->about;
 		entries[n++] = e;

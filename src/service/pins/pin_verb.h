@@ -5,7 +5,7 @@
  *	verb_check_ask              an entry that is refused is settled, and the steps after it
  *	                            leave it alone
  *	verb_new_id, verb_claim     the request's id, the idempotency key
- *	verb_admit    the gate; not asked about what was done or made before
+ *	verb_admit    the gate; for a replay only the caller's rights
  *	verb_change   store_change()
  *	verb_finish   idempotency rows, quota, mark, hints; also after a fault
  */

@@ -183,6 +183,8 @@ static void start_hub(struct rig *r, struct rig_server *s)
 					     .bus = s->bus,
 					     .cluster = s->cluster,
 					     .keys = s->keys,
+					     .access = s->access,
+					     .audit = s->audit,
 					     .events = s->events,
 					     .clustered = r->options.servers > 1,
 					     .queue_max = r->options.queue_max,
@@ -239,6 +241,8 @@ void rig_start_server(struct rig *r, unsigned server)
 			     &err) &&
 			  keys_open(s->store, &r->clock, &r->rand, &s->keys, &err),
 		  &err);
+	s->access = access_new(&(struct access_options){ s->store, &r->clock, &r->rand, s->keys });
+	s->audit = audit_new(&(struct audit_options){ s->store, &r->clock, &r->rand });
 	store_set_member(s->store, server);
 	s->bus = bus_local_new(&(struct bus_local_options){ .queue_max = QUEUE_MAX });
 	s->events = events_new(&r->clock, &r->rand);
@@ -282,6 +286,8 @@ void rig_stop_server(struct rig *r, unsigned server)
 	peer_watch_free(TAKE(s->watch));
 	reservations_free(TAKE(s->reservations));
 	pins_free(TAKE(s->pins));
+	audit_free(TAKE(s->audit));
+	access_free(TAKE(s->access));
 	keys_free(TAKE(s->keys));
 	store_close(TAKE(s->store));
 	hub_free(TAKE(s->hub));

@@ -41,6 +41,8 @@ struct rig_server {
 	struct store *store;
 	struct bus *bus;
 	struct keys *keys;
+	struct access *access;
+	struct audit *audit;
 	struct events *events;
 	struct pins *pins;
 	struct peer_watch *watch;

@@ -28,7 +28,8 @@ bool v1_whoami(struct call *c, struct err *err)
 	bool totp;
 
 	if (!access_grants(access, &c->who, c->owner, &grants, err) ||
-	    !members_of_subject(access, subject, MEMBERSHIPS_SHOWN, c->mem, &memberships, err) ||
+	    !members_of_subject(access, subject, SLICE_LIT(""), MEMBERSHIPS_SHOWN, c->mem,
+				&memberships, err) ||
 	    !second_factor_enabled(access, subject, &totp, err))
 		return false;
 	json_begin_object(&w);
@@ -109,6 +110,7 @@ bool v1_auth_check(struct call *c, struct err *err)
 		return false;
 	request.pin = &pin;
 	if (in.pin && decision.verdict == VERDICT_GRANTED &&
+	    (decision.grants.here || decision.grants.everywhere) &&
 	    (!read_pin(c, in.pin, &pin, err) ||
 	     !access_authorize(c->api->options.access, &c->who, &request, c->mem, &decision, err)))
 		return false;

@@ -2,14 +2,15 @@
 #include "model/excerpt.h"
 #include "model/utf8.h"
 #include "role/api/settings.h"
+#include "role/api/v1/v1_members.h"
 #include "service/access/members.h"
 
-#define OVERLAP_MAX_US (30 * US_PER_DAY)
+#define OVERLAP_MAX_US   (30 * US_PER_DAY)
+#define MEMBERSHIPS_PAGE 100
+#define DROPPED_SHOWN    1000
 
-static void write_key(struct json_writer *w, const struct api_key *row,
-		      const struct api_key_text *text)
+static void write_fields(struct json_writer *w, const struct api_key *row)
 {
-	json_begin_object(w);
 	json_key_str(w, "id", row->key_id);
 	json_key_str(w, "owner", row->owner);
 	json_key_str_if(w, "name", row->name);
@@ -19,20 +20,27 @@ static void write_key(struct json_writer *w, const struct api_key *row,
 	json_key_time_if(w, "revoked", row->revoked_at);
 	json_key_time_if(w, "previous_until", row->prev_until);
 	json_key_u64(w, "pepper_version", keys_pepper_version(row->hash));
-	if (text)
-		json_key_cstr(w, "key", text->text);
-	json_end_object(w);
 }
 
 /* A reply with a secret in it is not for caches. */
 static bool reply_secret(struct call *c, const struct api_key *row, const struct api_key_text *text,
-			 unsigned status)
+			 const struct membership_page *dropped, unsigned status)
 {
 	struct json_writer w = reply_writer(c);
 
 	reply_when_durable(c, store_mark(c->api->options.store));
 	reply_no_store(c);
-	write_key(&w, row, text);
+	json_begin_object(&w);
+	write_fields(&w, row);
+	json_key_cstr(&w, "key", text->text);
+	if (dropped && dropped->n > 0) {
+		json_key(&w, "dropped_memberships");
+		json_begin_array(&w);
+		for (size_t i = 0; i < dropped->n; i++)
+			v1_write_membership(&w, &dropped->at[i], c->mem);
+		json_end_array(&w);
+	}
+	json_end_object(&w);
 	return reply_json(c, status);
 }
 
@@ -56,8 +64,11 @@ bool v1_list_keys(struct call *c, struct err *err)
 	json_begin_object(&w);
 	json_key(&w, "keys");
 	json_begin_array(&w);
-	for (size_t i = 0; i < n; i++)
-		write_key(&w, rows[i], NULL);
+	for (size_t i = 0; i < n; i++) {
+		json_begin_object(&w);
+		write_fields(&w, rows[i]);
+		json_end_object(&w);
+	}
 	json_end_array(&w);
 	if (more)
 		json_key_str(&w, "next", rows[n - 1]->key_id);
@@ -110,7 +121,7 @@ static void log_key(struct call *c, const char *order, struct slice id, const ch
 	order_log(c, order, arena_printf(c->mem, "%.*s", SLICE_FMT(id)), "", now);
 }
 
-/* Managing a key gives its rights, so a key with rights beyond its owner is managed only by
+/* Managing a key gives its rights, so a key whose scope reaches beyond its owner is managed only by
  * admins.  *go false: replied to. */
 static bool may_manage(struct call *c, struct slice owner, bool reaches_beyond, bool *go,
 		       struct err *err)
@@ -150,7 +161,7 @@ bool v1_create_key(struct call *c, struct err *err)
 	log_key(c, "key create", row->key_id,
 		arena_printf(c->mem, "owner=%.*s scope=%s", SLICE_FMT(row->owner),
 			     key_scope_name(row->scopes)));
-	return reply_secret(c, row, &text, 201);
+	return reply_secret(c, row, &text, NULL, 201);
 }
 
 static bool names_owner(const struct call *c)
@@ -171,24 +182,12 @@ static bool reply_no_key(struct call *c)
 			     excerpt(c->params[0]).text, owner));
 }
 
-static bool is_member_elsewhere(struct call *c, const struct api_key *key, bool *out,
-				struct err *err)
-{
-	const char *subject = arena_printf(c->mem, KEY_SUBJECT "%.*s", SLICE_FMT(key->key_id));
-	struct membership_page page;
-
-	if (!members_of_subject(c->api->options.access, slice_str(subject), 2, c->mem, &page, err))
-		return false;
-	*out = page.n > 1 || (page.n == 1 && !slice_eq(page.at[0].owner, key->owner));
-	return true;
-}
-
 /* Sets c->target_owner to the owner of the key in the path.  Key ids are unique, so an
  * admin need not name that owner.  *go false: replied to. */
 static bool find_key(struct call *c, bool *go, struct err *err)
 {
 	const struct api_key wanted = { .key_id = c->params[0] }, *key;
-	bool any_owner = !names_owner(c) && c->decision.grants.everywhere, elsewhere;
+	bool any_owner = !names_owner(c) && c->decision.grants.everywhere;
 	const void *row = NULL;
 
 	*go = false;
@@ -198,8 +197,7 @@ static bool find_key(struct call *c, bool *go, struct err *err)
 	key = row;
 	if (!key || (!any_owner && !slice_eq(key->owner, c->owner)))
 		return reply_no_key(c);
-	return is_member_elsewhere(c, key, &elsewhere, err) &&
-	       may_manage(c, key->owner, elsewhere || !is_tenant_scope(key->scopes), go, err);
+	return may_manage(c, key->owner, !is_tenant_scope(key->scopes), go, err);
 }
 
 bool v1_revoke_key(struct call *c, struct err *err)
@@ -244,8 +242,62 @@ static bool read_overlap(struct call *c, int64_t *us)
 	return true;
 }
 
+static bool could_grant(struct call *c, struct slice owner, bool *out, struct err *err)
+{
+	struct access_request request = { ACTION_MEMBERS_WRITE, owner, c->address };
+	struct access *access = c->api->options.access;
+	struct decision decision;
+
+	if (!access_authorize(access, &c->who, &request, c->mem, &decision, err))
+		return false;
+	request.action = ACTION_OWNERS_WRITE;
+	if (decision.verdict == VERDICT_GRANTED && slice_eq(owner, ALL_OWNERS) &&
+	    !access_authorize(access, &c->who, &request, c->mem, &decision, err))
+		return false;
+	*out = decision.verdict == VERDICT_GRANTED;
+	return true;
+}
+
+/* Removes a membership, and records that in the log of its owner. */
+static bool drop_membership(struct call *c, struct membership member, struct err *err)
+{
+	unsigned before;
+
+	return members_change(c->api->options.access, &member, 0, ~0U, &before, err) &&
+	       call_audit_effect(c, ACTION_MEMBERS_WRITE, member.owner,
+				 slice_str(v1_membership_change(&member, before, c->mem)), err);
+}
+
+/* The caller gets the new secret, so the key must not keep roles that the caller could not grant. */
+static bool drop_foreign_roles(struct call *c, struct membership_page *dropped, struct err *err)
+{
+	const char *subject = arena_printf(c->mem, KEY_SUBJECT "%.*s", SLICE_FMT(c->params[0]));
+	struct membership_page page = { .next = SLICE_LIT("") };
+	size_t cap = 0;
+
+	do {
+		if (!members_of_subject(c->api->options.access, slice_str(subject), page.next,
+					MEMBERSHIPS_PAGE, c->mem, &page, err))
+			return false;
+		for (size_t i = 0; i < page.n; i++) {
+			bool keep;
+
+			if (!could_grant(c, page.at[i].owner, &keep, err) ||
+			    (!keep && !drop_membership(c, page.at[i], err)))
+				return false;
+			if (keep || dropped->n == DROPPED_SHOWN)
+				continue;
+			dropped->at = arena_grow(c->mem, dropped->at, dropped->n, &cap,
+						 sizeof(*dropped->at));
+			dropped->at[dropped->n++] = page.at[i];
+		}
+	} while (page.next.len > 0);
+	return true;
+}
+
 bool v1_rotate_key(struct call *c, struct err *err)
 {
+	struct membership_page dropped = { 0 };
 	const struct api_key *row = NULL;
 	struct api_key_text text;
 	int64_t overlap_us;
@@ -257,12 +309,13 @@ bool v1_rotate_key(struct call *c, struct err *err)
 		return false;
 	if (!go)
 		return true;
-	if (!keys_rotate(c->api->options.keys, c->target_owner, c->params[0], overlap_us, c->mem,
+	if (!drop_foreign_roles(c, &dropped, err) ||
+	    !keys_rotate(c->api->options.keys, c->target_owner, c->params[0], overlap_us, c->mem,
 			 &text, &row, err))
 		return false;
 	if (!row)
 		return reply_no_key(c);
 	log_key(c, "key rotate", row->key_id,
 		arena_printf(c->mem, "owner=%.*s", SLICE_FMT(c->target_owner)));
-	return reply_secret(c, row, &text, 200);
+	return reply_secret(c, row, &text, &dropped, 200);
 }

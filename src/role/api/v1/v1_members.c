@@ -67,15 +67,30 @@ static const char *roles_text(unsigned roles, struct arena *mem)
 	return text;
 }
 
+const char *v1_membership_change(const struct membership *member, unsigned before,
+				 struct arena *mem)
+{
+	return arena_printf(mem, "%.*s for %.*s was %s now %s", SLICE_FMT(member->subject),
+			    SLICE_FMT(member->owner), roles_text(before, mem),
+			    roles_text(member->roles, mem));
+}
+
+/* Only an admin changes roles for all owners, because those include admin.  Sets c->refused if the
+ * caller is none. */
 static bool change_member(struct call *c, struct membership *member, unsigned add, unsigned remove,
 			  unsigned *before, struct err *err)
 {
+	bool go = true;
+
+	if (slice_eq(member->owner, ALL_OWNERS) &&
+	    !call_authorize(c, ACTION_OWNERS_WRITE, ALL_OWNERS, &go, err))
+		return false;
+	if (!go)
+		return true;
 	if (!subject_parse(c->params[0], c->mem, &member->subject, err) ||
 	    !members_change(c->api->options.access, member, add, remove, before, err))
 		return false;
-	c->target = arena_printf(c->mem, "%.*s for %.*s was %s now %s", SLICE_FMT(member->subject),
-				 SLICE_FMT(member->owner), roles_text(*before, c->mem),
-				 roles_text(member->roles, c->mem));
+	c->target = v1_membership_change(member, *before, c->mem);
 	reply_when_durable(c, store_mark(c->api->options.store));
 	return true;
 }
@@ -93,7 +108,6 @@ bool v1_patch_member(struct call *c, struct err *err)
 	struct json_writer w = reply_writer(c);
 	struct membership member = { 0 };
 	unsigned add, remove, before;
-	bool go = true;
 
 	if (!owner_or_all(c, &member.owner) ||
 	    !body_fields(c, fields, ARRAY_LEN(fields), &in, &doc))
@@ -105,14 +119,10 @@ bool v1_patch_member(struct call *c, struct err *err)
 		return reply_error(c, API_INVALID,
 				   "the roles operator and admin cannot be limited to one owner; "
 				   "use --all-owners or all_owners=true");
-	/* Only an admin hands out roles for all owners, because those include admin. */
-	if (slice_eq(member.owner, ALL_OWNERS) &&
-	    !call_authorize(c, ACTION_OWNERS_WRITE, ALL_OWNERS, &go, err))
-		return false;
-	if (!go)
-		return true;
 	if (!change_member(c, &member, add, remove, &before, err))
 		return false;
+	if (c->refused)
+		return true;
 	v1_write_membership(&w, &member, c->mem);
 	return reply_json(c, 200);
 }
@@ -120,11 +130,11 @@ bool v1_patch_member(struct call *c, struct err *err)
 bool v1_remove_member(struct call *c, struct err *err)
 {
 	struct membership member = { 0 };
-	unsigned before;
+	unsigned before = 0;
 
 	if (!owner_or_all(c, &member.owner))
 		return true;
 	if (!change_member(c, &member, 0, ~0U, &before, err))
 		return false;
-	return before ? reply_empty(c, 204) : reply_missing(c, "member");
+	return c->refused || (before ? reply_empty(c, 204) : reply_missing(c, "member"));
 }

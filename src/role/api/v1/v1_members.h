@@ -6,3 +6,7 @@
 
 /* Writes one membership as an object. */
 void v1_write_membership(struct json_writer *w, const struct membership *member, struct arena *mem);
+
+/* Describes a change of roles for the audit log. */
+const char *v1_membership_change(const struct membership *member, unsigned before,
+				 struct arena *mem);

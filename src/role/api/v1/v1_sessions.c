@@ -1,7 +1,10 @@
 /* Signing in, and /v1/sessions. */
+#include "model/time_text.h"
 #include "role/api/console/console.h"
 #include "role/api/settings.h"
+#include "service/access/members.h"
 #include "service/access/oidc.h"
+#include "service/access/revocations.h"
 #include "service/access/second_factor.h"
 #include "service/access/sessions.h"
 #include "service/access/wallet.h"
@@ -74,13 +77,22 @@ static bool check_second_factor(struct call *c, struct slice code, bool *go, str
 	return true;
 }
 
-static bool start_session(struct call *c, struct err *err)
+static bool origin_of_caller(struct call *c, struct session_origin *out, struct err *err)
+{
+	struct slice credential = { 0 };
+
+	call_credential(c, &credential);
+	return session_origin_of(c->api->options.access, &c->who, credential, out, err);
+}
+
+static bool start_session(struct call *c, const struct session_origin *origin, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
 	struct session session;
 	const char *token;
 
-	if (!sessions_create(c->api->options.access, &c->who, c->mem, &session, &token, err))
+	if (!sessions_create(c->api->options.access, &c->who, origin, c->mem, &session, &token,
+			     err))
 		return false;
 	c->owner = slice_str(c->who.owner);
 	c->target = arena_printf(c->mem, "session %s", session.who.session_id);
@@ -99,11 +111,16 @@ bool v1_create_session(struct call *c, struct err *err)
 	static const struct json_field fields[] = { { "code", JSON_STR } };
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
 	struct slice code = { 0 };
-	bool go;
+	struct session_origin origin;
+	bool go, replaces = console_is_caller(c) && !http_header_get(c->req, "Authorization");
 
 	if (!body_fields(c, fields, ARRAY_LEN(fields), &code, &doc))
 		return true;
-	return check_second_factor(c, code, &go, err) && (!go || start_session(c, err));
+	if (!origin_of_caller(c, &origin, err) || !check_second_factor(c, code, &go, err))
+		return false;
+	/* The new cookie overwrites the one that authenticated this call. */
+	return !go || ((!replaces || sessions_replace(c->api->options.access, &c->who, err)) &&
+		       start_session(c, &origin, err));
 }
 
 /* ---- one-time links --------------------------------------------------------------------- */
@@ -112,9 +129,12 @@ bool v1_create_link(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
 	const char *token;
+	struct session_origin origin;
 	int64_t expires_at;
 
-	if (!session_link_create(c->api->options.access, &c->who, c->mem, &token, &expires_at, err))
+	if (!origin_of_caller(c, &origin, err) ||
+	    !session_link_create(c->api->options.access, &c->who, &origin, c->mem, &token,
+				 &expires_at, err))
 		return false;
 	c->target = "sign-in link";
 	reply_when_durable(c, store_mark(c->api->options.store));
@@ -139,11 +159,12 @@ bool v1_redeem_link(struct call *c, struct err *err)
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
 	struct access *access = c->api->options.access;
 	struct authentication auth;
+	struct session_origin origin;
 	bool go, first;
 
 	if (!body_fields(c, fields, ARRAY_LEN(fields), &in, &doc))
 		return true;
-	if (!session_link_verify(access, in.token, c->mem, &auth, err))
+	if (!session_link_verify(access, in.token, c->mem, &auth, &origin, err))
 		return false;
 	if (auth.refused)
 		return reply_unauthenticated(c, auth.refused);
@@ -155,7 +176,7 @@ bool v1_redeem_link(struct call *c, struct err *err)
 		return true;
 	if (!session_link_consume(access, in.token, c->mem, &first, err))
 		return false;
-	return first ? start_session(c, err)
+	return first ? start_session(c, &origin, err)
 		     : reply_unauthenticated(c, "the sign-in link was used before");
 }
 
@@ -209,6 +230,7 @@ static bool sign_in(struct call *c, const struct wallet_proof *proof, struct sli
 		    struct err *err)
 {
 	struct access *access = c->api->options.access;
+	struct session_origin origin;
 	struct authentication auth;
 	bool go;
 
@@ -226,7 +248,9 @@ static bool sign_in(struct call *c, const struct wallet_proof *proof, struct sli
 		return false;
 	if (!go)
 		return true;
-	return auth.refused ? reply_unauthenticated(c, auth.refused) : start_session(c, err);
+	if (auth.refused)
+		return reply_unauthenticated(c, auth.refused);
+	return origin_of_caller(c, &origin, err) && start_session(c, &origin, err);
 }
 
 bool v1_auth_login(struct call *c, struct err *err)
@@ -297,7 +321,8 @@ bool v1_list_sessions(struct call *c, struct err *err)
 	json_key(&w, "sessions");
 	json_begin_array(&w);
 	for (size_t i = 0; i < n; i++)
-		if (!subject || strcmp(subject, sessions[i].who.subject) == 0)
+		if (!sessions[i].ended &&
+		    (!subject || strcmp(subject, sessions[i].who.subject) == 0))
 			write_session(&w, &sessions[i], NULL);
 	json_end_array(&w);
 	if (n == (size_t)q.limit)
@@ -327,4 +352,36 @@ bool v1_revoke_session(struct call *c, struct err *err)
 	c->target = arena_printf(c->mem, "session %.*s", SLICE_FMT(id));
 	reply_when_durable(c, store_mark(c->api->options.store));
 	return reply_empty(c, 204);
+}
+
+bool v1_revoke_tokens(struct call *c, struct err *err)
+{
+	struct input {
+		struct slice subject, before;
+	} in = { 0 };
+	static const struct json_field fields[] = {
+		{ "subject", JSON_STR, .required = true,
+		  .offset = offsetof(struct input, subject) },
+		{ "before", JSON_STR, .offset = offsetof(struct input, before) },
+	};
+	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
+	int64_t before = clock_wall_us(c->api->options.clock);
+	struct json_writer w = reply_writer(c);
+	char text[TIME_TEXT_MAX];
+
+	if (!body_fields(c, fields, ARRAY_LEN(fields), &in, &doc))
+		return true;
+	if (in.before.ptr && !time_text_parse(in.before, &before, err))
+		return err_wrap(err, "before");
+	if (!subject_parse(in.subject, c->mem, &in.subject, err) ||
+	    !revocations_add(c->api->options.access, in.subject, &before, err))
+		return false;
+	time_text_us(before, text);
+	c->target = arena_printf(c->mem, "tokens of %.*s before %s", SLICE_FMT(in.subject), text);
+	reply_when_durable(c, store_mark(c->api->options.store));
+	json_begin_object(&w);
+	json_key_str(&w, "subject", in.subject);
+	json_key_cstr(&w, "before", text);
+	json_end_object(&w);
+	return reply_json(c, 200);
 }

@@ -1,0 +1,253 @@
+"""A grant never harms its subject, and a right that was taken away cannot be used by another route."""
+
+import http.server
+import json
+import threading
+import time
+
+import servers
+from grpc_client import Grpc
+from identity import Issuer, totp
+from servers import Pinfold, cid_of, until
+from tenants import WALLET_URL, Tenant, Wallet, audit, grant, key_id, new_key, sign_in, subject
+
+
+class Grants(servers.Story):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.issuer, cls.cluster_port = Issuer(cls.dir), servers.free_port()
+        cls.p = Pinfold(
+            cls.dir,
+            [servers.FakeKubo().url],
+            auth_wallet_url=WALLET_URL,
+            auth_oidc_issuer=cls.issuer.url,
+            auth_oidc_audience="pinfold",
+            auth_oidc_name="corp",
+            auth_oidc_default_role="pinner",
+            ipfs_cluster_listen=f"127.0.0.1:{cls.cluster_port}",
+        ).start()
+
+    def setUp(self):
+        self.a, self.b = (Tenant(self.p, f"{name}-{self._testMethodName}") for name in "ab")
+
+    def works(self, *credentials):
+        return [self.p.ask("GET", "/v1/auth/whoami", key=one).status == 200 for one in credentials]
+
+    def session(self, credential):
+        return self.p.ask("POST", "/v1/sessions", key=credential).json
+
+    def set_policy(self, tenant, *rules):
+        reply = self.p.ask("PUT", "/v1/policy", {"rules": rules}, headers={"Pinfold-Owner": tenant.name})
+        self.assertEqual(reply.status, 200, reply.body)
+
+    def test_an_owner_revokes_its_key_whatever_roles_others_gave_it(self):
+        key = new_key(self.p, self.b.name)
+        self.assertEqual(self.a.ask("PATCH", f"/v1/members/{subject(key)}", {"add": ["viewer"]}).status, 200)
+        self.assertEqual(self.b.ask("DELETE", f"/v1/keys/{key_id(key)}").status, 204)
+        self.assertEqual(self.works(key), [False])
+
+    def test_a_rotation_drops_the_roles_that_the_caller_could_not_grant(self):
+        key, shared = new_key(self.p, self.b.name), "shared-" + self.b.name
+        grant(self.p, subject(self.b.key), "owner-admin", shared)
+        for role, owner in (("viewer", self.a.name), ("auditor", self.b.name), ("pinner", shared), ("operator", None)):
+            grant(self.p, subject(key), role, owner)
+
+        def owners(reply):
+            self.assertEqual(reply.status, 200, reply.body)
+            found = self.p.ask("GET", "/v1/auth/whoami", key=reply.json["key"]).json["memberships"]
+            return {one.get("owner") for one in found}
+
+        by_admin = self.p.ask("POST", f"/v1/keys/{key_id(key)}/rotate")
+        self.assertEqual(owners(by_admin), {self.a.name, self.b.name, shared, None})
+        by_owner = self.b.ask("POST", f"/v1/keys/{key_id(key)}/rotate")
+        self.assertEqual(owners(by_owner), {self.b.name, shared})
+        self.assertEqual({one.get("owner") for one in by_owner.json["dropped_memberships"]}, {self.a.name, None})
+        self.assertIn("was viewer now none", audit(self.p, self.a.key, action="members:write")[-1]["target"])
+
+    def test_the_first_membership_stays_the_default(self):
+        wallet = Wallet(self.issuer, "first")
+        self.b.ask("PATCH", f"/v1/members/{wallet.did}", {"add": ["pinner"]})
+        self.a.ask("PATCH", f"/v1/members/{wallet.did}", {"add": ["pinner"]})
+        self.assertEqual(wallet.login(self.p).json["owner"], self.b.name)
+        grant(self.p, wallet.did, "auditor")
+        self.assertEqual(wallet.login(self.p).json["owner"], self.b.name)
+        self.p.ask("DELETE", f"/v1/members/{wallet.did}?all_owners=true")
+
+        self.b.ask("DELETE", f"/v1/members/{wallet.did}")
+        self.assertEqual(wallet.login(self.p).status, 401, "no other membership inherits the default")
+        self.assertEqual(wallet.login(self.p, owner=self.a.name).json["owner"], self.a.name)
+        self.a.ask("DELETE", f"/v1/members/{wallet.did}")
+        self.a.ask("PATCH", f"/v1/members/{wallet.did}", {"add": ["viewer"]})
+        self.assertEqual(wallet.login(self.p).json["owner"], self.a.name, "a subject without memberships starts anew")
+
+    def test_a_membership_does_not_move_an_oidc_user(self):
+        self.a.ask("PATCH", "/v1/members/oidc:corp:stays", {"add": ["pinner"]})
+        self.assertEqual(self.session(self.issuer.token(sub="stays"))["owner"], "oidc:corp:stays")
+
+    def test_only_an_admin_removes_roles_for_all_owners(self):
+        grant(self.p, subject(self.a.key), "owner-admin")
+        grant(self.p, subject(self.b.key), "admin")
+        path = f"/v1/members/{subject(self.b.key)}?all_owners=true"
+        self.assertEqual(self.a.ask("PATCH", path, {"remove": ["admin"]}).status, 403)
+        self.assertEqual(self.a.ask("DELETE", path).status, 403)
+        self.assertEqual(self.p.ask("DELETE", path).status, 204)
+
+    def test_an_earlier_expiry_needs_the_right_to_delete(self):
+        forever, cid = self.p.pin(cid_of("forever"), self.a.key), cid_of("day")
+        day = self.p.pin(cid, self.a.key, ttl="24h")
+        self.set_policy(self.a, {"id": "keep", "actions": ["pins:delete"]})
+        for pin, change, status in (
+            (forever, {"ttl": "1000h"}, 403),
+            (day, {"ttl": "1s"}, 403),
+            (day, {"name": "renamed"}, 200),
+            (day, {"ttl": "48h"}, 200),
+            (day, {"expires": None}, 200),
+        ):
+            self.assertEqual(self.a.ask("PATCH", f"/v1/pins/{pin}", change).status, status, change)
+        bearer = {"Authorization": f"Bearer {self.a.key}"}
+        self.assertEqual(servers.ask(self.cluster_port, "POST", f"/pins/{cid}?expire-in=1h", "", bearer).status, 403)
+        self.assertEqual(self.a.ask("POST", f"/pins/{day}", {"cid": cid}).status, 403)
+
+    def test_a_session_ends_with_the_session_that_it_came_from(self):
+        root = self.session(self.a.key)
+        middle = self.session(root["token"])
+        leaf = self.session(middle["token"])
+        links = [self.p.ask("POST", "/v1/auth/links", key=leaf["token"]).json for _ in range(2)]
+        linked = sign_in(self.p, "redeem", {"token": links[0]["token"]}).json
+        self.assertEqual(self.a.ask("DELETE", f"/v1/sessions/{middle['id']}").status, 204)
+        self.assertEqual(self.works(*(one["token"] for one in (root, leaf, linked))), [True, False, False])
+        self.assertEqual(sign_in(self.p, "redeem", {"token": links[1]["token"]}).status, 401)
+        self.assertEqual([one["id"] for one in self.a.ask("GET", "/v1/sessions").json["sessions"]], [root["id"]])
+
+    def test_the_console_steps_up_without_leaving_its_old_session_usable(self):
+        first = self.session(self.a.key)
+        secret = self.a.ask("POST", "/v1/auth/totp").json["secret"]
+        codes = self.a.ask("POST", "/v1/auth/totp/confirm", {"code": totp(secret)}).json["recovery_codes"]
+        console = {"Pinfold-Console": "1"}
+        cookie = self.a.ask("POST", "/v1/sessions", {"code": codes[0]}, headers=console).headers["Set-Cookie"]
+        old = console | {"Cookie": cookie.split(";")[0]}
+        old_id = self.p.ask("GET", "/v1/auth/whoami", key="", headers=old).json["session"]
+        cookie = self.p.ask("POST", "/v1/sessions", {"code": codes[1]}, "", old).headers["Set-Cookie"]
+        new = console | {"Cookie": cookie.split(";")[0]}
+
+        def statuses():
+            return [self.p.ask("GET", "/v1/pins", key="", headers=headers).status for headers in (old, new)]
+
+        self.assertEqual(statuses(), [401, 200])
+        self.assertEqual(self.p.ask("DELETE", f"/v1/sessions/{old_id}", key=first["token"]).status, 204)
+        self.assertEqual(statuses(), [401, 401])
+
+    def test_a_session_ends_with_the_secret_that_it_came_from(self):
+        def rotate(key, overlap):
+            return self.a.ask("POST", f"/v1/keys/{key_id(key)}/rotate", {"overlap": overlap}).json["key"]
+
+        first = new_key(self.p, self.a.name)
+        before = self.session(first)["token"]
+        second = rotate(first, "1h")
+        during, fresh = self.session(first)["token"], self.session(second)["token"]
+        self.assertEqual(self.works(before, during, fresh), [True, True, True])
+        third = rotate(second, "0s")
+        newest = self.session(third)["token"]
+        self.assertEqual(self.works(before, during, fresh, newest), [False, False, False, True])
+        rotate(third, "1s")
+        self.assertEqual(self.works(before, during, fresh), [False] * 3, "a later overlap revives none")
+        until(lambda: self.works(newest) == [False], "the overlap has ended")
+
+    def test_an_admin_revokes_the_tokens_of_a_subject(self):
+        now = int(time.time())
+        old, recent = (self.issuer.token(sub="leaked", iat=now - age) for age in (100, 10))
+        undated, other = self.issuer.token(sub="leaked", iat=None), self.issuer.token(sub="other", iat=now - 100)
+        sessions = [self.session(token)["token"] for token in (old, recent)]
+        sessions.append(self.session(sessions[0])["token"])
+        self.assertEqual(self.a.ask("POST", "/v1/auth/revocations", {"subject": "oidc:corp:leaked"}).status, 403)
+        before = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(now - 50))
+        self.p.cli("auth", "revoke", "oidc:corp:leaked", "--before", before)
+        self.assertEqual(self.works(old, recent, undated, other), [False, True, False, True])
+        self.assertEqual(self.works(*sessions), [False, True, False])
+        self.p.cli("auth", "revoke", "oidc:corp:leaked")
+        self.p.cli("auth", "revoke", "oidc:corp:leaked", "--before", before)
+        self.assertEqual(self.works(recent, sessions[1]), [False, False], "an earlier time restores nothing")
+        future = self.p.cli("auth", "revoke", "oidc:corp:leaked", "--before", "2999-01-01T00:00:00Z", code=1)
+        self.assertIn("future", future.stderr)
+
+    def test_a_replay_needs_the_rights_of_the_original_call(self):
+        grant(self.p, subject(self.a.key), "billing", self.a.name)
+        headers = {"Pinfold-Owner": self.a.name, "Idempotency-Key": "k"}
+        call = ("PATCH", "/v1/account", {"email": "a@example.com"})
+        self.assertEqual(self.p.ask(*call, headers=headers).status, 200)
+        self.assertEqual(self.a.ask(*call, headers=headers).status, 403)
+        self.assertEqual(self.p.ask(*call, headers=headers).headers["Idempotency-Replayed"], "true")
+
+        barred, call = new_key(self.p, self.a.name), ("POST", "/v1/pins", {"cid": cid_of("k"), "name": "prod"})
+        when = [{"attr": "subject", "op": "in", "value": subject(barred)}, {"attr": "name", "op": "in", "value": "prod"}]
+        self.set_policy(self.a, {"id": "prod", "when": when})
+        statuses = [self.p.ask(*call, key, headers).status for key in (self.a.key, barred, self.a.key)]
+        self.assertEqual(statuses, [202, 403, 202])
+
+
+class Opa(http.server.BaseHTTPRequestHandler):
+    """Answers workers with the server's `result`, and allows everything else."""
+
+    def do_POST(self):
+        asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["input"]
+        body = json.dumps({"result": self.server.result if asked["action"] == "worker:call" else True}).encode()
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+class Workers(servers.Story):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.opa = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Opa)
+        cls.opa.result = {"allow": False}
+        threading.Thread(target=cls.opa.serve_forever, daemon=True).start()
+        cls.p = Pinfold(cls.dir, [servers.FakeKubo().url], auth_opa_url=f"http://127.0.0.1:{cls.opa.server_port}/").start()
+        cls.grpc = Grpc(cls.p.port)
+        cls.addClassCleanup(cls.grpc.close)
+
+    def hello(self, key):
+        return self.grpc.error("pinfold.v1.Workers/Hello", {}, key)[0]
+
+    def refusals(self):
+        return [(r.get("subject"), r["operation"], r["outcome"]) for r in audit(self.p, action="worker:call")]
+
+    def test_refused_calls_are_audited(self):
+        tenant, worker = new_key(self.p, "acme"), new_key(self.p, "ops", "worker")
+        self.assertEqual([self.hello(key) for key in ("wrong", tenant)], ["UNAUTHENTICATED", "PERMISSION_DENIED"])
+        self.assertEqual(self.grpc.error("pinfold.v1.Workers/Poll", {}, worker)[0], "PERMISSION_DENIED")
+        self.assertEqual(
+            self.refusals()[-3:],
+            [
+                (None, "pinfold.v1.Workers/Hello", "unauthorized"),
+                (subject(tenant), "pinfold.v1.Workers/Hello", "forbidden"),
+                (subject(worker), "pinfold.v1.Workers/Poll", "forbidden"),
+            ],
+        )
+
+    def test_only_rules_that_name_their_action_apply(self):
+        key = new_key(self.p, "fleet", "worker")
+        elsewhere = [{"attr": "network", "op": "in", "value": "192.0.2.0/24"}]
+
+        def set_policy(**policy):
+            self.assertEqual(self.p.ask("PUT", "/v1/policy", policy, headers={"Pinfold-Owner": "fleet"}).status, 200)
+
+        set_policy(allow_networks=["192.0.2.0/24"], rules=[{"id": "all", "require": elsewhere}])
+        self.grpc.start("pinfold.v1.Workers/Hello", {}, key)
+        set_policy(rules=[{"id": "workers", "actions": ["worker:call"], "require": elsewhere}])
+        self.assertEqual(self.hello(key), "PERMISSION_DENIED")
+        self.assertEqual(self.refusals()[-1][0], subject(key))
+
+        self.opa.result = {"allow": False, "action": "worker:call"}
+        self.addCleanup(setattr, self.opa, "result", {"allow": False})
+        self.assertEqual(self.hello(new_key(self.p, "ops", "worker")), "PERMISSION_DENIED")
+
+
+if __name__ == "__main__":
+    servers.main()
