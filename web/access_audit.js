@@ -7,10 +7,16 @@ import { pagedPanel } from './live.js';
 import { me } from './session.js';
 import { badge, card, empty, table } from './widgets.js';
 
+/** @param {Schemas['AuditRecord']} record */
+function absence(record) {
+  if (record.erased) return 'erased';
+  return record.unreadable ? 'unreadable' : '–';
+}
+
 /** @param {Schemas['AuditRecord'][]} records */
 const recordTable = (records) => table(records, [
   ['Time', (record) => h('time', { datetime: record.time }, absolute(record.time))],
-  ['Subject', (record) => [h('code', {}, record.erased ? 'erased' : record.subject ?? '–'), h('small', { class: 'line' }, record.address)]],
+  ['Subject', (record) => [h('code', {}, record.subject ?? absence(record)), h('small', { class: 'line' }, record.address)]],
   ['Action', (record) => [record.action, h('small', { class: 'line' }, record.operation)]],
   ['Target', (record) => [h('span', { class: 'clamp', title: record.target }, record.target || '–'),
     record.decision === 'denied' && h('small', { class: 'line' }, record.reason)], 'wide'],

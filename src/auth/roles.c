@@ -45,7 +45,7 @@ static const struct {
 	[ACTION_CLUSTER_WRITE] = { { "cluster:write", MUTATES, WIDE }, OPERATOR },
 	[ACTION_OWNERS_READ] = { { "owners:read", WIDE }, OPERATOR | AUDITOR },
 	[ACTION_OWNERS_WRITE] = { { "owners:write", MUTATES, WIDE, SENSITIVE } },
-	[ACTION_STORE_READ] = { { "store:read", WIDE, SENSITIVE } },
+	[ACTION_STORE_READ] = { { "store:read", MUTATES, WIDE, SENSITIVE } },
 	[ACTION_STORE_WRITE] = { { "store:write", MUTATES, WIDE, SENSITIVE } },
 	[ACTION_WEBHOOKS_READ] = { { "webhooks:read" }, OWNER_ADMIN },
 	[ACTION_WEBHOOKS_WRITE] = { { "webhooks:write", MUTATES, SENSITIVE }, OWNER_ADMIN },

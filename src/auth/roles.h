@@ -48,7 +48,7 @@ enum action {
 
 struct action_info {
 	const char *name; /* "pins:read" */
-	bool mutates;     /* the reply waits for the audit record */
+	bool mutates;     /* audited as a change: the reply waits for the record */
 	bool service_wide;
 	bool sensitive; /* needs a recent second factor from callers who have one */
 };

@@ -14,6 +14,8 @@ struct billing_server {
 	struct cluster_store *cluster;
 	struct bus *bus; /* nobody reads it: planners learn of an unpin from its wake row */
 	struct pins *pins;
+	struct metrics *metrics; /* nobody reads them */
+	struct identity identity;
 	struct billing_threads *threads;
 };
 
@@ -38,12 +40,18 @@ bool billing_server_start(const struct config *config, struct billing_server **o
 						   .instance = cluster_store_instance(s->cluster),
 						   .expiring_us = config->ttl.scan_us,
 						   .shared = true });
-	if (!billing_threads_start(&(struct billing_threads_options){ config,
+	s->metrics = metrics_new();
+	if (!identity_start(&s->identity,
+			    &(struct identity_options){ config, store, &s->clock, &s->rand,
+							s->metrics, .no_callers = true },
+			    err) ||
+	    !billing_threads_start(&(struct billing_threads_options){ config,
 								      { store, &s->clock },
 								      s->pins,
 								      policies.worker.origin_nets,
 								      policies.worker.n_origin_nets,
-								      true },
+								      true,
+								      &s->identity },
 				   &s->threads, err))
 		return false;
 	log_info("running billing and webhooks");
@@ -57,6 +65,8 @@ void billing_server_free(struct billing_server *server)
 		return;
 	billing_threads_free(server->threads);
 	pins_free(server->pins);
+	identity_stop(&server->identity);
+	metrics_free(server->metrics);
 	cluster_store_close(server->cluster);
 	bus_close(server->bus);
 	arena_free(server->mem);

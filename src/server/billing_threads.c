@@ -120,6 +120,7 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 		.ctx = b,
 		.invoice_changed = billing_invoice_changed,
 		.webhooks_queued = billing_webhooks_queued,
+		.audit = o->identity->audit,
 	};
 	b->courier = (struct courier){ .docs = o->docs,
 				       .fetcher = fetcher_new(c->billing.ca_file),

@@ -3,6 +3,7 @@
 
 #include "config/config.h"
 #include "model/origin_filter.h"
+#include "server/identity.h"
 #include "service/documents.h"
 #include "service/pins/pins.h"
 
@@ -13,6 +14,7 @@ struct billing_threads_options { /* what it points to outlives the threads */
 	const struct ip_net *allowed; /* private networks that webhooks may be in */
 	size_t n_allowed;
 	bool work; /* false: it only queues events for other processes */
+	const struct identity *identity;
 };
 
 struct billing_threads;

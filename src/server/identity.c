@@ -192,6 +192,8 @@ bool identity_start(struct identity *id, const struct identity_options *options,
 		return false;
 	keys_use_secrets(id->keys, id->secrets);
 	open_audit(id);
+	if (options->no_callers)
+		return start_threads(id, err);
 	return (options->auth_only ||
 		(options->clustered ? keys_ensure_first_admin : keys_ensure_admin)(id->keys,
 										   c->data, err)) &&

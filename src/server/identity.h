@@ -11,8 +11,9 @@ struct identity_options { /* what they point to outlives the identity */
 	struct clock *clock;
 	struct rand *rand;
 	struct metrics *metrics;
-	bool clustered; /* admin.key is written only if the store has no admin key */
-	bool auth_only; /* it never writes admin.key, which belongs to a server */
+	bool clustered;  /* admin.key is written only if the store has no admin key */
+	bool auth_only;  /* it never writes admin.key, which belongs to a server */
+	bool no_callers; /* it provides only the secrets, the keys and the audit log */
 };
 
 struct identity {

@@ -413,14 +413,14 @@ static bool start_billing(struct server *s, struct err *err)
 {
 	const struct worker_policy *worker = &s->policies.worker;
 
-	return billing_threads_start(
-		&(struct billing_threads_options){ s->config,
-						   { s->store, &s->clock },
-						   s->pins,
-						   worker->origin_nets,
-						   worker->n_origin_nets,
-						   s->config->billing.embedded },
-		&s->billing, err);
+	return billing_threads_start(&(struct billing_threads_options){ s->config,
+									{ s->store, &s->clock },
+									s->pins,
+									worker->origin_nets,
+									worker->n_origin_nets,
+									s->config->billing.embedded,
+									&s->identity },
+				     &s->billing, err);
 }
 
 static void make_api(struct server *s)
@@ -497,6 +497,7 @@ static void status_changed(void *ctx, const struct owner_pin *pin, bool removed)
 {
 	struct server *s = ctx;
 
+	audit_pin_status(s->identity.audit, pin, removed);
 	if (!removed)
 		billing_pin_changed(s->billing, pin);
 	hub_status_changed(s->hub, &(struct pin_event){ pin->owner, pin->cid, pin->request_id,

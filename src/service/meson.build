@@ -15,6 +15,7 @@ service = declare_dependency(
     'audit/audit.c',
     'audit/chains.c',
     'audit/personal.c',
+    'audit/pin_events.c',
     'audit/record.c',
     'audit/search.c',
     'audit/verify.c',

@@ -319,6 +319,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.removal = DOC_REMOVAL_RETAIN,
 		.secret = true,
 	},
+	[DOCUMENT_AUDIT_ERASURE] = {
+		.name = "audit_erasure",
+		.purpose = "Marks an `audit_key` as destroyed on purpose.",
+		.scope = "owner",
+		.key = "fingerprint of the key",
+		.fields = no_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
 	[DOCUMENT_AUDIT_HORIZON] = {
 		.name = "audit",
 		.purpose = "How far retention has trimmed the audit log.",

@@ -180,7 +180,10 @@ class Grants(servers.Story):
         self.assertEqual(self.p.ask(*call, headers=headers).headers["Idempotency-Replayed"], "true")
 
         barred, call = new_key(self.p, self.a.name), ("POST", "/v1/pins", {"cid": cid_of("k"), "name": "prod"})
-        when = [{"attr": "subject", "op": "in", "value": subject(barred)}, {"attr": "name", "op": "in", "value": "prod"}]
+        when = [
+            {"attr": "subject", "op": "in", "value": subject(barred)},
+            {"attr": "name", "op": "in", "value": "prod"},
+        ]
         self.set_policy(self.a, {"id": "prod", "when": when})
         statuses = [self.p.ask(*call, key, headers).status for key in (self.a.key, barred, self.a.key)]
         self.assertEqual(statuses, [202, 403, 202])
@@ -208,7 +211,9 @@ class Workers(servers.Story):
         cls.opa = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Opa)
         cls.opa.result = {"allow": False}
         threading.Thread(target=cls.opa.serve_forever, daemon=True).start()
-        cls.p = Pinfold(cls.dir, [servers.FakeKubo().url], auth_opa_url=f"http://127.0.0.1:{cls.opa.server_port}/").start()
+        cls.p = Pinfold(
+            cls.dir, [servers.FakeKubo().url], auth_opa_url=f"http://127.0.0.1:{cls.opa.server_port}/"
+        ).start()
         cls.grpc = Grpc(cls.p.port)
         cls.addClassCleanup(cls.grpc.close)
 

@@ -16,6 +16,7 @@ import servers
 import standardwebhooks
 from distributed import Member, Nats, NatsClient, flags
 from google.protobuf import descriptor_pb2, json_format, message_factory
+from identity import records
 from payments import (
     FakeStripe,
     OwnProvider,
@@ -357,6 +358,8 @@ class Debt(servers.Story):
         until(lambda: list(self.kubo.pins()) == [cid_of("of another owner")], "the debtor's pin is gone")
         self.assertIn(f"unpinning the CID {cid_of('kept')}", self.p.log.read_text())
         until(lambda: {"debt.dry_run", "debt.unpinning"} <= set(self.receiver.types()), "both were announced")
+        [removal] = [record for record in records(self.p, "--changes") if record.get("operation") == "debt"]
+        self.assertEqual((removal["owner"], removal["target"].split()[1]), ("acme", cid_of("kept")))
 
 
 if __name__ == "__main__":

@@ -9,14 +9,15 @@
 static const struct preset {
 	const char *name;
 	const char *query;
-	const char *const fields[16];
+	const char *const fields[20];
 	int retention_days; /* that the regulation calls for */
 	bool one_owner;
 } presets[] = {
 	{ "full",
 	  "",
 	  { "id", "time", "owner", "subject", "method", "session", "address", "action", "operation",
-	    "target", "decision", "reason", "outcome", "erased", "dropped", "hash" } },
+	    "target", "decision", "reason", "outcome", "erased", "dropped", "hash",
+	    "unreadable" } },
 	{ "sox",
 	  "&changes=true",
 	  { "id", "time", "owner", "subject", "method", "action", "operation", "target", "decision",
@@ -114,7 +115,9 @@ static void print_table(struct reading *r, const json_t *records, struct arena *
 	for (size_t i = 0; i < json_array_size(records); i++) {
 		const json_t *record = json_array_get(records, i);
 		bool denied = strcmp(member(mem, record, "decision", ""), "denied") == 0;
-		const char *absent = json_object_get(record, "erased") ? "(erased)" : "-";
+		const char *absent = json_object_get(record, "erased")       ? "(erased)"
+				     : json_object_get(record, "unreadable") ? "(unreadable)"
+									     : "-";
 		const char *cells[] = {
 			arena_printf(mem, "%.19sZ", member(mem, record, "time", "")),
 			member(mem, record, "owner", "-"),

@@ -93,6 +93,7 @@ bool call_authorize(struct call *c, enum action action, struct slice owner, bool
 	if (!access_authorize(c->api->options.access, &c->who, &request, c->mem, &decision, err))
 		return false;
 	c->decision = decision;
+	call_note_grants(c, owner, decision.grants);
 	c->further_actions |= UINT64_C(1) << action;
 	*go = decision.verdict == VERDICT_GRANTED;
 	return *go || reply_denied(c, decision.verdict, decision.why);

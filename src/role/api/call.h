@@ -55,10 +55,12 @@ struct call {
 	struct slice owner;                /* who is acted for */
 	struct ip address;                 /* of the client */
 	struct decision decision;          /* the last that was made about the request */
-	uint64_t further_actions;    /* bits: what the handler has authorised beyond the route */
-	const char *target;          /* for the audit record; NULL: the path's parameter */
-	struct slice target_owner;   /* likewise, if the target is not of `owner` */
-	bool audited;                /* its record was written or queued */
+	uint64_t further_actions;  /* bits: what the handler has authorised beyond the route */
+	const char *target;        /* for the audit record; NULL: the path's parameter */
+	struct slice target_owner; /* whose log gets it, if not `owner`; ALL_OWNERS: no tenant's */
+	struct slice role_owner;   /* the last owner for which the caller has shown a role */
+	bool has_wide_role;        /* it has shown one for all owners */
+	bool audited;              /* its record was written or queued */
 	struct audit_pending record; /* while a change that carries it is written */
 	struct ulid id;              /* of the pin that is asked about or was made, if any */
 	const char *refused;         /* code of the error that was replied; NULL: none */
@@ -176,6 +178,18 @@ void call_audit(struct call *c);
 /* Writes a record of a change now; for streams, before each piece is acknowledged. */
 bool call_audit_change(struct call *c, struct slice target, struct arena *mem,
 		       struct err *err) MUST_CHECK;
+
+/* Queues a record of what was refused or has failed.  `targets` has a line for each item. */
+void call_audit_failure(struct call *c, struct slice targets, const char *outcome);
+
+/* The same for a stream that ends, unless it has a record already. */
+void call_audit_stream_end(struct call *c, const char *outcome);
+
+/* Notes the roles that a decision has found, which say whose log the caller may write to. */
+void call_note_grants(struct call *c, struct slice owner, struct grants grants);
+
+/* Sets c->target_owner to the owner that a subject belongs to, if that is known. */
+bool call_affects_subject(struct call *c, struct slice subject, struct err *err) MUST_CHECK;
 
 /* Writes a further record now, of a change to `owner`, which may be ALL_OWNERS. */
 bool call_audit_effect(struct call *c, enum action action, struct slice owner, struct slice target,

@@ -73,6 +73,8 @@ static bool may_replay(struct call *c, const struct op_dedup *row, bool *go, str
 
 static bool reply_again(struct call *c, const struct op_dedup *row)
 {
+	c->target = arena_printf(c->mem, "%.*s%sreplayed", SLICE_FMT(c->params[0]),
+				 c->params[0].len > 0 ? " " : "");
 	http_response_header(c->res, "Idempotency-Replayed", SLICE_LIT("true"));
 	buf_add_slice(&c->res->body, row->result);
 	reply_when_durable(c, store_mark(c->api->options.store));

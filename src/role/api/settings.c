@@ -17,6 +17,8 @@ bool all_owners_allowed(struct call *c, const struct query *q)
 	struct err err;
 	bool go = true;
 
+	if (q->all_owners)
+		c->target_owner = ALL_OWNERS;
 	if (q->all_owners && !call_authorize(c, c->route->action, ALL_OWNERS, &go, &err))
 		return reply_fault(c, &err), false;
 	if (!go)

@@ -37,6 +37,7 @@ static enum api_error error_of(const struct upload_status *status)
 static void fail(struct stream *s, enum api_error error, const char *detail)
 {
 	s->c->res->ends_early = true;
+	call_audit_stream_end(s->c, api_error_code(error));
 	s->face.failed(s->face.ctx, error, detail, s->out);
 }
 
@@ -64,6 +65,7 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 
 static void close_stream(void *arg)
 {
+	call_audit_stream_end(((struct stream *)arg)->c, "client_left");
 	upload_close(((struct stream *)arg)->upload);
 }
 

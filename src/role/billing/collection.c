@@ -127,7 +127,10 @@ static bool announce(const struct review *r, struct arena *mem, struct err *err)
 /* The log names each CID, so that the content can be pinned again. */
 static bool unpin_page(const struct review *r, bool *more, struct arena *mem, struct err *err)
 {
-	const struct pins_call call = { .owner = r->owner, .route = SLICE_LIT("debt") };
+	struct audit_job job = { r->role->audit, r->owner, "debt", "an invoice is overdue" };
+	const struct pins_call call = { .owner = r->owner,
+					.route = SLICE_LIT("debt"),
+					.guard = { &job, .record = audit_job_removed } };
 	struct pins_result *results = arena_new_array(mem, struct pins_result, UNPIN_PAGE);
 	struct pin_target *targets = arena_new_array(mem, struct pin_target, UNPIN_PAGE);
 	struct store *store = r->role->docs.store;

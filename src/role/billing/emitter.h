@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "role/billing/provider.h"
+#include "service/audit/audit.h"
 #include "service/pins/pins.h"
 
 struct billing_role { /* what it points to outlives the role */
@@ -18,6 +19,7 @@ struct billing_role { /* what it points to outlives the role */
 	void *ctx;
 	void (*invoice_changed)(void *ctx, const json_t *invoice);
 	void (*webhooks_queued)(void *ctx);
+	struct audit *audit; /* records the removals for debt */
 };
 
 /* Works on the invoices that are due.  *wait_us is the time until the next step. */

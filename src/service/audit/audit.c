@@ -4,12 +4,14 @@
 
 #include "base/alloc.h"
 #include "service/audit/chains.h"
+#include "service/audit/pin_events.h"
 #include "json/json_writer.h"
 
 #define FLUSH_US      US_PER_S
 #define CHECKPOINT_US (10 * US_PER_S)
-#define BURST_S       10  /* seconds of the rate limit that may be used at once */
-#define TARGET_MAX    512 /* bytes, in queued records */
+#define BURST_S       10 /* seconds of the rate limit that may be used at once */
+#define QUIET_SHARE   8  /* an owner is quiet while it uses less than this part of the rate */
+#define OWNER_SLOTS   1024
 
 enum queue_class { QUEUE_READS, QUEUE_DENIALS, QUEUE_CLASSES };
 
@@ -20,17 +22,23 @@ struct queued {
 	int64_t time;
 };
 
+struct budget { /* each is the mono us at which a bucket is full again */
+	int64_t shared, reserve;
+	int64_t owners[OWNER_SLOTS]; /* by the hash of the caller's owner; dropped records count */
+};
+
 struct audit {
 	struct audit_options options;
 	struct personal_keys personal;
 	struct chains *chains;
+	struct pin_events *pin_events;
 	pthread_mutex_t flushing;        /* held while queued records and checkpoints are written */
 	int64_t flush_at, checkpoint_at; /* mono us; audit_step() alone uses them */
 	atomic_bool active;              /* something was recorded since the last checkpoint */
 	pthread_mutex_t lock;            /* guards what follows */
 	struct queued *first, **last;
 	size_t n_queued[QUEUE_CLASSES];
-	int64_t budget_at[QUEUE_CLASSES]; /* mono us at which the budget is full again */
+	struct budget budgets[QUEUE_CLASSES];
 	uint64_t dropped;
 };
 
@@ -45,6 +53,7 @@ struct audit *audit_new(const struct audit_options *options)
 	audit->chains = chains_new(o->store, o->clock, o->rand, o->secrets);
 	audit->last = &audit->first;
 	pthread_mutex_init(&audit->flushing, NULL);
+	audit->pin_events = pin_events_new();
 	pthread_mutex_init(&audit->lock, NULL);
 	return audit;
 }
@@ -59,6 +68,7 @@ void audit_free(struct audit *audit)
 		audit->first = item->next;
 		arena_free(item->mem);
 	}
+	pin_events_free(audit->pin_events);
 	chains_free(audit->chains);
 	cache_free(audit->personal.cache);
 	pthread_mutex_destroy(&audit->lock);
@@ -99,7 +109,8 @@ static void write_personal(const struct audit_event *e, struct buf *out)
 		json_key_cstr(&w, "subject", e->who->subject);
 	if (e->who && *e->who->session_id)
 		json_key_cstr(&w, "session", e->who->session_id);
-	json_key_cstr(&w, "address", ip_text(&e->address).text);
+	if (e->who || memcmp(&e->address, &(struct ip){ 0 }, sizeof(e->address)) != 0)
+		json_key_cstr(&w, "address", ip_text(&e->address).text);
 	if (e->target.len > 0)
 		json_key_str(&w, "target", e->target);
 	json_key_cstr(&w, "reason", e->reason);
@@ -128,6 +139,7 @@ static bool begin_event(struct audit *audit, const struct audit_event *e, int64_
 	json_key_cstr(&w, "outcome", e->outcome);
 	if (e->who)
 		json_key_cstr(&w, "method", auth_method_name(e->who->method));
+	json_key_cstr(&w, "key", personal_key_name(&key, mem));
 	json_key_cstr(&w, "personal", personal);
 	json_end_object(&w);
 	out->chain = chains_begin(audit->chains, e->owner, buf_slice(&text), mem, &out->row);
@@ -181,6 +193,23 @@ bool audit_append(struct audit *audit, const struct audit_event *event, struct e
 	return ok || err_wrap(err, "cannot write an audit record");
 }
 
+bool audit_job_removed(void *job, struct slice pins, struct arena *mem UNUSED, struct err *err)
+{
+	const struct audit_job *j = job;
+
+	return audit_append(j->audit,
+			    &(struct audit_event){
+				    .action = ACTION_PINS_DELETE,
+				    .operation = slice_str(j->operation),
+				    .owner = j->owner,
+				    .target = pins,
+				    .granted = true,
+				    .reason = j->reason,
+				    .outcome = "ok",
+			    },
+			    err);
+}
+
 /* ---- the queue -------------------------------------------------------------------------- */
 
 /* Failed changes share the budget of denials, so that reads cannot crowd either out. */
@@ -189,17 +218,28 @@ static enum queue_class class_of(const struct audit_event *event)
 	return event->granted && !action_info(event->action)->mutates ? QUEUE_READS : QUEUE_DENIALS;
 }
 
-static bool take_budget(struct audit *audit, enum queue_class class)
+static bool take_token(int64_t *full_at, int64_t now, int64_t cost)
 {
-	int64_t now = clock_mono_us(audit->options.clock), *full_at = &audit->budget_at[class];
-	int64_t cost = US_PER_S / audit->options.rate;
-	bool ok;
+	*full_at = *full_at > now ? *full_at : now;
+	if (*full_at + cost > now + BURST_S * US_PER_S)
+		return false;
+	*full_at += cost;
+	return true;
+}
+
+static bool take_budget(struct audit *audit, enum queue_class class, const struct principal *who)
+{
+	const int64_t now = clock_mono_us(audit->options.clock),
+		      cost = US_PER_S / audit->options.rate;
+	const size_t burst = (size_t)BURST_S * audit->options.rate;
+	struct budget *b = &audit->budgets[class];
+	int64_t *own = &b->owners[slice_hash(slice_str(who ? who->owner : "")) % OWNER_SLOTS];
+	bool quiet, ok;
 
 	pthread_mutex_lock(&audit->lock);
-	*full_at = *full_at > now ? *full_at : now;
-	ok = *full_at + cost <= now + BURST_S * US_PER_S &&
-	     audit->n_queued[class] < (size_t)BURST_S * audit->options.rate;
-	*full_at += ok ? cost : 0;
+	quiet = take_token(own, now, cost * QUIET_SHARE);
+	ok = (audit->n_queued[class] < burst && take_token(&b->shared, now, cost)) ||
+	     (quiet && audit->n_queued[class] < 2 * burst && take_token(&b->reserve, now, cost));
 	audit->n_queued[class] += ok;
 	audit->dropped += !ok;
 	pthread_mutex_unlock(&audit->lock);
@@ -216,7 +256,8 @@ static struct queued *copy_event(const struct audit_event *event, int64_t time)
 	if (event->who)
 		copy->who = memcpy(arena_new_of(mem, struct principal), event->who,
 				   sizeof(*event->who));
-	copy->target.len = copy->target.len < TARGET_MAX ? copy->target.len : TARGET_MAX;
+	copy->target.len =
+		copy->target.len < AUDIT_TARGET_MAX ? copy->target.len : AUDIT_TARGET_MAX;
 	copy->target = arena_copy(mem, copy->target);
 	copy->operation = arena_copy(mem, event->operation);
 	copy->owner = arena_copy(mem, event->owner);
@@ -231,7 +272,7 @@ void audit_queue(struct audit *audit, const struct audit_event *event)
 
 	if (audit->options.level < (class == QUEUE_READS ? AUDIT_ALL : AUDIT_CHANGES))
 		return;
-	if (take_budget(audit, class)) {
+	if (take_budget(audit, class, event->who)) {
 		struct queued *item = copy_event(event, clock_wall_us(audit->options.clock));
 
 		pthread_mutex_lock(&audit->lock);
@@ -239,6 +280,23 @@ void audit_queue(struct audit *audit, const struct audit_event *event)
 		audit->last = &item->next;
 		pthread_mutex_unlock(&audit->lock);
 	} else {
+		count(audit, AUDIT_DROPPED, 1);
+	}
+	activate(audit);
+}
+
+void audit_pin_status(struct audit *audit, const struct owner_pin *pin, bool removed)
+{
+	const bool wanted = removed ? pin->expires_at != 0 &&
+					      pin->expires_at <= clock_wall_us(audit->options.clock)
+				    : pin->status == STATUS_FAILED;
+
+	if (!wanted || audit->options.level == AUDIT_OFF)
+		return;
+	if (!pin_events_add(audit->pin_events, pin, removed)) {
+		pthread_mutex_lock(&audit->lock);
+		audit->dropped++;
+		pthread_mutex_unlock(&audit->lock);
 		count(audit, AUDIT_DROPPED, 1);
 	}
 	activate(audit);
@@ -304,7 +362,8 @@ static bool flush(struct audit *audit, bool checkpoint, struct err *err)
 	bool ok;
 
 	pthread_mutex_lock(&audit->flushing);
-	ok = write_queue(audit, err) && (!checkpoint || chains_checkpoint(audit->chains, err));
+	ok = write_queue(audit, err) && pin_events_write(audit->pin_events, audit, err) &&
+	     (!checkpoint || chains_checkpoint(audit->chains, err));
 	pthread_mutex_unlock(&audit->flushing);
 	return ok || err_wrap(err, "cannot write the audit log");
 }

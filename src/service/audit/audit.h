@@ -3,7 +3,8 @@
  *
  * A change is recorded with audit_append() before its reply, which then waits until the record is
  * durable.  Reads and denials go through audit_queue(), and audit_step() writes them.  Each of the
- * two has a rate limit; what exceeds it is counted in a record of its own.  Any thread.
+ * two has a rate limit; what exceeds it is counted in a record of its own.  Owners that have used
+ * little of it draw on a reserve, so a flood drops only its own records.  Any thread.
  */
 #pragma once
 
@@ -11,6 +12,8 @@
 #include "base/metrics.h"
 #include "service/audit/personal.h"
 #include "service/secrets.h"
+
+#define AUDIT_TARGET_MAX 2048 /* bytes, in queued records */
 
 enum audit_level { AUDIT_OFF, AUDIT_CHANGES, AUDIT_ALL }; /* changes include denials */
 
@@ -67,6 +70,19 @@ void audit_commit(struct audit *audit, struct audit_pending *pending, bool writt
 
 /* Queues a record.  Never blocks on the store. */
 void audit_queue(struct audit *audit, const struct audit_event *event);
+
+/* Takes a change of status, as store_watch_status() reports it, and queues a record if the pin has
+ * expired or has failed because it is on the deny list.  Never blocks on the store. */
+void audit_pin_status(struct audit *audit, const struct owner_pin *pin, bool removed);
+
+struct audit_job { /* work that the service does to an owner's pins without a caller */
+	struct audit *audit;
+	struct slice owner;
+	const char *operation, *reason;
+};
+
+/* Records that a struct audit_job has removed pins.  It fits pins_guard.record. */
+bool audit_job_removed(void *job, struct slice pins, struct arena *mem, struct err *err) MUST_CHECK;
 
 /* Writes what is queued, and a checkpoint. */
 bool audit_flush(struct audit *audit, struct err *err) MUST_CHECK;

@@ -9,6 +9,11 @@ static struct doc_name key_name(struct slice owner)
 				  SLICE_LIT("personal") };
 }
 
+static struct doc_name erasure_name(struct slice owner, struct slice key)
+{
+	return (struct doc_name){ DOCUMENT_AUDIT_ERASURE, key_name(owner).scope, key };
+}
+
 static bool decode_key(const json_t *body, struct arena *mem, const void **out, struct err *err)
 {
 	struct digest *key = body ? arena_new_of(mem, struct digest) : NULL;
@@ -64,11 +69,75 @@ bool personal_key_ensure(const struct personal_keys *keys, struct slice owner, s
 		       "cannot create the key for encrypting the audit log's personal fields");
 }
 
+const char *personal_key_name(const struct digest *key, struct arena *mem)
+{
+	const struct digest hash = digest_of(digest_slice(key));
+
+	return hex_text(SLICE_OF(hash.bytes, 4), mem);
+}
+
+static bool try_open(const struct personal_keys *keys, struct slice owner, struct slice sealed,
+		     struct arena *mem, struct slice *plain, bool *opened, struct err *err)
+{
+	struct digest key;
+
+	if (!personal_key_find(keys, owner, &key, opened, err))
+		return false;
+	*opened = *opened && unseal(&key, sealed, mem, plain);
+	return true;
+}
+
+static bool decode_presence(const json_t *body, struct arena *mem UNUSED, const void **out,
+			    struct err *err UNUSED)
+{
+	*out = body ? "" : NULL;
+	return true;
+}
+
+bool personal_open(const struct personal_keys *keys, struct slice owner, const json_t *record,
+		   struct arena *mem, struct slice *plain, enum personal_state *out,
+		   struct err *err)
+{
+	const struct slice sealed = json_slice(json_object_get(record, "personal"));
+	const struct slice name = json_slice(json_object_get(record, "key"));
+	bool opened;
+
+	/* The second round reads what another server may have changed since it was cached. */
+	for (int round = 0; round < 2; round++) {
+		CLEANUP(cached_release) struct cached *erasure = NULL;
+
+		if (!try_open(keys, owner, sealed, mem, plain, &opened, err))
+			return false;
+		*out = opened ? PERSONAL_READABLE : PERSONAL_ERASED;
+		if (opened || name.len == 0)
+			return true;
+		if (!cache_document(keys->cache, &keys->docs, erasure_name(owner, name), CACHE_US,
+				    decode_presence, &erasure, err))
+			return false;
+		if (erasure->value)
+			return true;
+		cache_forget_document(keys->cache, key_name(owner));
+		cache_forget_document(keys->cache, erasure_name(owner, name));
+	}
+	*out = PERSONAL_UNREADABLE;
+	return true;
+}
+
 bool personal_key_destroy(const struct personal_keys *keys, struct slice owner, bool *found,
 			  struct err *err)
 {
-	bool ok = documents_delete(&keys->docs, key_name(owner), found, err);
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *stored = NULL, *empty = json_object();
+	struct digest key;
+	bool ok;
 
+	if (!documents_get(&keys->docs, key_name(owner), &stored, err) ||
+	    (hex_parse(json_slice(json_object_get(stored, "key")), key.bytes, DIGEST_LEN) &&
+	     !documents_put(&keys->docs,
+			    erasure_name(owner, slice_str(personal_key_name(&key, mem))), empty, 0,
+			    err)))
+		return false;
+	ok = documents_delete(&keys->docs, key_name(owner), found, err);
 	cache_forget_document(keys->cache, key_name(owner));
 	return ok;
 }

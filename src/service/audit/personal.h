@@ -23,6 +23,18 @@ bool personal_key_ensure(const struct personal_keys *keys, struct slice owner, s
 bool personal_key_find(const struct personal_keys *keys, struct slice owner, struct digest *out,
 		       bool *found, struct err *err) MUST_CHECK;
 
-/* Destroys the owner's key.  Other servers forget it within 30 seconds. */
+/* A fingerprint, by which a record names its key. */
+const char *personal_key_name(const struct digest *key, struct arena *mem);
+
+enum personal_state { PERSONAL_READABLE, PERSONAL_ERASED, PERSONAL_UNREADABLE };
+
+/* Decrypts the personal fields of a record into *plain.  One that cannot be decrypted counts as
+ * erased only if the destruction of its key is on record, or if it names no key, as those of earlier
+ * releases do. */
+bool personal_open(const struct personal_keys *keys, struct slice owner, const json_t *record,
+		   struct arena *mem, struct slice *plain, enum personal_state *out,
+		   struct err *err) MUST_CHECK;
+
+/* Destroys the owner's key, and records that.  Other servers forget it within 30 seconds. */
 bool personal_key_destroy(const struct personal_keys *keys, struct slice owner, bool *found,
 			  struct err *err) MUST_CHECK;

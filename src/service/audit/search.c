@@ -93,19 +93,20 @@ static bool start_merge(struct audit *audit, const struct audit_search *s, struc
 static bool add_personal(struct audit *audit, struct slice owner, json_t *record, struct arena *mem,
 			 struct err *err)
 {
-	struct slice sealed = json_slice(json_object_get(record, "personal")), plain;
-	struct digest key;
-	bool found;
+	enum personal_state state;
+	struct slice plain;
 
-	if (sealed.len == 0)
+	if (!json_object_get(record, "personal"))
 		return true;
-	if (!personal_key_find(audit_personal_keys(audit), owner, &key, &found, err))
+	if (!personal_open(audit_personal_keys(audit), owner, record, mem, &plain, &state, err))
 		return false;
-	if (found && unseal(&key, sealed, mem, &plain))
+	if (state == PERSONAL_READABLE)
 		json_object_update_new(record,
 				       json_loadb((const char *)plain.ptr, plain.len, 0, NULL));
 	else
-		json_object_set_new(record, "erased", json_true());
+		json_object_set_new(record, state == PERSONAL_ERASED ? "erased" : "unreadable",
+				    json_true());
+	json_object_del(record, "key");
 	json_object_del(record, "personal");
 	return true;
 }

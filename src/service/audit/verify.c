@@ -137,7 +137,7 @@ static bool contradicts(const json_t *claim, const char *seq_name, const char *h
 }
 
 static bool check_record(struct hour_check *h, const struct event_row *row,
-			 const struct audit_body *body, struct err *err UNUSED)
+			 const struct audit_body *body, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const char *named = json_string_value(json_object_get(json_root(body->json), "chain"));
@@ -145,8 +145,13 @@ static bool check_record(struct hour_check *h, const struct event_row *row,
 	const json_t *tail = json_object_get(h->tails, chain);
 	const json_t *claim = json_object_get(h->claims, chain);
 	int64_t seq = number(json_root(body->json), "seq"), last = number(tail, "seq");
+	enum personal_state personal = PERSONAL_READABLE;
 	struct digest expected = { 0 };
 
+	if (json_object_get(json_root(body->json), "personal") &&
+	    !personal_open(audit_personal_keys(h->audit), row->subject, json_root(body->json), mem,
+			   &(struct slice){ 0 }, &personal, err))
+		return false;
 	if (tail &&
 	    !hex_parse(json_slice(json_object_get(tail, "hash")), expected.bytes, DIGEST_LEN))
 		expected = (struct digest){ 0 };
@@ -164,6 +169,8 @@ static bool check_record(struct hour_check *h, const struct event_row *row,
 	else if (contradicts(claim, "seq", "hash", seq, hash) ||
 		 contradicts(claim, "signed_seq", "signed_hash", seq, hash))
 		chain_problem(h, row->at, chain, seq, "differs from its checkpoint");
+	else if (personal == PERSONAL_UNREADABLE)
+		chain_problem(h, row->at, chain, seq, "cannot be decrypted, and was not erased");
 	json_object_set_new(h->tails, chain,
 			    json_pack("{sI ss}", "seq", (json_int_t)seq, "hash", hash));
 	return true;

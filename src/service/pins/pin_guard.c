@@ -1,24 +1,99 @@
 /* The steps of a verb that write the caller's audit record. */
-#include "base/buf.h"
+#include "model/time_text.h"
 #include "service/pins/pin_verb.h"
+#include "json/json_writer.h"
+
+void pins_add_line(struct buf *out, const struct ulid *id, struct slice cid)
+{
+	char id_text[ULID_TEXT_MAX] = "", text[CID_TEXT_MAX] = "";
+	struct err ignored;
+	struct cid decoded;
+
+	if (id)
+		ulid_text(id, id_text);
+	if (cid.len > 0 && cid_decode(cid, &decoded, &ignored))
+		cid_text(&decoded, cid_version(&decoded) == 0 ? CID_BASE_V0 : 'b', text);
+	buf_printf(out, "%s%s%s%s", out->len > 0 ? "\n" : "", id_text, id && *text ? " " : "",
+		   id || *text ? text : "-");
+}
+
+static bool same_list(struct slice_list a, struct slice_list b)
+{
+	for (size_t i = 0; i < a.n && a.n == b.n; i++)
+		if (!slice_eq(a.at[i], b.at[i]))
+			return false;
+	return a.n == b.n;
+}
+
+static bool same_pairs(struct pair_list a, struct pair_list b)
+{
+	for (size_t i = 0; i < a.n && a.n == b.n; i++)
+		if (!slice_eq(a.at[i].key, b.at[i].key) || !slice_eq(a.at[i].value, b.at[i].value))
+			return false;
+	return a.n == b.n;
+}
+
+static void add_list(struct json_writer *w, const char *name, struct slice_list list,
+		     struct slice_list other)
+{
+	if (same_list(list, other))
+		return;
+	json_key(w, name);
+	json_begin_array(w);
+	for (size_t i = 0; i < list.n; i++)
+		json_str(w, list.at[i]);
+	json_end_array(w);
+}
+
+/* Appends the settings of `pin` that differ from those of `other`, as JSON.  Of the metadata, which
+ * can be large, it gives the keys. */
+static void add_settings(struct buf *out, const struct owner_pin *pin,
+			 const struct owner_pin *other)
+{
+	struct json_writer w = json_writer(out);
+	char expires[TIME_TEXT_MAX] = "never";
+
+	if (pin->expires_at)
+		time_text_us(pin->expires_at, expires);
+	json_begin_object(&w);
+	if (pin->expires_at != other->expires_at)
+		json_key_cstr(&w, "expires", expires);
+	if (!slice_eq(pin->name, other->name))
+		json_key_str(&w, "name", pin->name);
+	if (pin->rf_min != other->rf_min || pin->rf_max != other->rf_max) {
+		json_key_i64(&w, "min_replicas", pin->rf_min);
+		json_key_i64(&w, "max_replicas", pin->rf_max);
+	}
+	if (pin->priority != other->priority)
+		json_key_i64(&w, "priority", pin->priority);
+	add_list(&w, "tags", pin->tags, other->tags);
+	add_list(&w, "zones", pin->zones, other->zones);
+	add_list(&w, "peer_tags", pin->peer_tags, other->peer_tags);
+	if (!same_pairs(pin->meta, other->meta)) {
+		json_key(&w, "meta_keys");
+		json_begin_array(&w);
+		for (size_t i = 0; i < pin->meta.n; i++)
+			json_str(&w, pin->meta.at[i].key);
+		json_end_array(&w);
+	}
+	json_end_object(&w);
+}
 
 static void add_line(struct buf *out, const struct entry *e, const struct ulid *request_id)
 {
-	char id[ULID_TEXT_MAX], text[CID_TEXT_MAX];
-	struct err ignored;
-	struct cid cid;
+	char id[ULID_TEXT_MAX];
 
-	ulid_text(request_id, id);
-	buf_add_str(out, out->len > 0 ? "\n" : "");
-	buf_add_str(out, id);
-	if (e->item.cid.len > 0 && cid_decode(e->item.cid, &cid, &ignored)) {
-		buf_add_byte(out, ' ');
-		buf_add(out, text,
-			cid_text(&cid, cid_version(&cid) == 0 ? CID_BASE_V0 : 'b', text));
-	}
-	if (e->row && e->item.verb == VERB_CREATE) {
+	pins_add_line(out, request_id, e->item.cid);
+	if (e->result->replayed) {
+		buf_add_str(out, " replayed");
+	} else if (e->row && e->item.verb == VERB_CREATE) {
 		ulid_text(&e->about, id);
 		buf_printf(out, " replaces %s", id);
+	} else if (e->row && e->result->pin && e->item.verb == VERB_REVISE) {
+		buf_add_str(out, " was ");
+		add_settings(out, e->row, e->result->pin);
+		buf_add_str(out, " now ");
+		add_settings(out, e->result->pin, e->row);
 	}
 }
 
@@ -46,4 +121,28 @@ bool verb_record(struct verb_call *v, struct err *err)
 		if (v->entries[i].result->outcome == PINS_DONE)
 			add_line(&pins, &v->entries[i], &v->entries[i].result->request_id);
 	return pins.len == 0 || guard->record(guard->ctx, buf_slice(&pins), v->mem, err);
+}
+
+static void record_outcome(struct verb_call *v, enum pins_outcome outcome, const struct err *fault)
+{
+	static const struct ulid none;
+	CLEANUP(buf_free) struct buf pins = { 0 };
+
+	for (const struct entry *e = v->entries; e < v->entries + v->n; e++)
+		if (e->result->outcome == outcome)
+			pins_add_line(&pins, ulid_cmp(&e->about, &none) != 0 ? &e->about : NULL,
+				      e->item.cid.len > 0 ? e->item.cid : e->asked_cid);
+	if (pins.len > 0)
+		v->call->guard.failed(v->call->guard.ctx, buf_slice(&pins), outcome, fault);
+}
+
+void verb_record_failures(struct verb_call *v, const struct err *fault)
+{
+	if (!v->call->guard.failed)
+		return;
+	if (fault)
+		record_outcome(v, PINS_DONE, fault);
+	for (enum pins_outcome outcome = 0; outcome < PINS_OUTCOMES; outcome++)
+		if (outcome != PINS_DONE && outcome != PINS_FORBIDDEN)
+			record_outcome(v, outcome, NULL);
 }

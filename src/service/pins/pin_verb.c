@@ -79,6 +79,7 @@ void verb_check_ask(struct verb_call *v, struct entry *e, const struct pin_ask *
 	struct err why = { 0 };
 
 	e->key = ask->key;
+	e->asked_cid = ask->cid;
 	if (!pin_ask_check(ask, creating, v->mem, &e->item.ask, &why))
 		verb_settle(e, PINS_INVALID, arena_printf(v->mem, "%s", why.text));
 	else
@@ -497,8 +498,10 @@ bool verb_finish(struct verb_call *v, bool ok, uint64_t *mark, struct err *err)
 		/* Of several changes some may have been made: nobody knows. */
 		if (v->begun)
 			err->code = ERR_TIMEOUT;
+		verb_record_failures(v, err);
 		return false;
 	}
+	verb_record_failures(v, NULL);
 	if (v->call->dry_run) {
 		if (v->call->reservation)
 			v->call->reservation->pins += v->gate.reserved;

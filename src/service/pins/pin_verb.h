@@ -24,6 +24,7 @@ struct pins {
 struct entry { /* one item on its way through a verb */
 	struct pin_item item;
 	struct slice key;
+	struct slice asked_cid;      /* for the record of a refusal */
 	struct ulid about;           /* the request named by the caller; zero for a new one */
 	const struct owner_pin *row; /* of that request, once it is located; NULL: there is none */
 	struct op_dedup op;
@@ -71,6 +72,8 @@ bool verb_admit(struct verb_call *v, struct entry *e, enum gate_operation operat
 bool verb_carry_record(struct verb_call *v, struct cid_change *change, struct err *err) MUST_CHECK;
 /* Tells the call's guard what was done, unless the change has carried the record. */
 bool verb_record(struct verb_call *v, struct err *err) MUST_CHECK;
+/* Tells it what was refused, or with a `fault` that nothing is known to be done. */
+void verb_record_failures(struct verb_call *v, const struct err *fault);
 
 /* Under a key: claims it for this entry, or settles it by what was done before. */
 bool verb_claim(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;

@@ -29,6 +29,7 @@
 
 #include "auth/policy.h"
 #include "base/arena.h"
+#include "base/buf.h"
 #include "base/clock.h"
 #include "bus/bus.h"
 #include "service/owners.h"
@@ -154,7 +155,14 @@ struct pins_guard { /* how an API authorises and audits each pin; NULL functions
 	bool (*prepare)(void *ctx, struct slice pins, struct arena *mem,
 			const struct event_row **row, struct err *err);
 	void (*commit)(void *ctx, bool written);
+	/* Records pins that were refused with `outcome`, or that a `fault` has hit.  What `permit` has
+	 * denied is left out. */
+	void (*failed)(void *ctx, struct slice pins, enum pins_outcome outcome,
+		       const struct err *fault);
 };
+
+/* Appends the line of a pin to the text of an audit record.  `id` may be NULL, and `cid` empty. */
+void pins_add_line(struct buf *out, const struct ulid *id, struct slice cid);
 
 /* Room in an owner's pin quota, held between a dry run and the call that follows it. */
 struct pins_reservation {

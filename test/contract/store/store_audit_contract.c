@@ -232,6 +232,30 @@ static void a_search_pages_through_one_owner_and_shows_erasure(void **state)
 	assert_int_equal(verify(&log).n_problems, 0);
 }
 
+static void a_lost_key_is_a_problem_and_no_erasure(void **state)
+{
+	CLEANUP(json_decref) json_t *page = NULL;
+	CLEANUP(log_close) struct log log;
+	struct audit_search search = { .owner = SLICE_LIT("acme"), .limit = 1 };
+	const struct doc_name name = { DOCUMENT_AUDIT_KEY, search.owner, SLICE_LIT("personal") };
+	const struct personal_keys *keys;
+	const json_t *record;
+	struct err err;
+	bool found;
+
+	log_open(&log, *state);
+	keys = audit_personal_keys(log.audit);
+	search.until = log.now;
+	MUST(documents_delete(&keys->docs, name, &found, &err));
+	assert_true(found);
+	cache_clear(keys->cache);
+	MUST(audit_search(log.audit, &search, &page, &err));
+	record = json_array_get(json_object_get(page, "records"), 0);
+	assert_null(json_object_get(record, "erased"));
+	assert_true(json_is_true(json_object_get(record, "unreadable")));
+	assert_int_equal(verify(&log).n_problems, RECORDS);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int main(int argc, char **argv)
@@ -243,6 +267,7 @@ int main(int argc, char **argv)
 		TEST(reordered_records_are_detected),
 		TEST(retention_and_a_clock_set_back_are_no_problems),
 		TEST(a_search_pages_through_one_owner_and_shows_erasure),
+		TEST(a_lost_key_is_a_problem_and_no_erasure),
 	};
 
 	return contract_main(argc, argv, tests, ARRAY_LEN(tests));

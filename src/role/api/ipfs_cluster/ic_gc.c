@@ -78,6 +78,7 @@ bool ic_gc(struct call *c, struct err *err)
 	struct ic_query q;
 
 	*g = (struct collecting){ .c = c };
+	c->target = "gc";
 	return ic_query_read(c, &q, err) &&
 	       ic_peers_read(c, ic_query_is_true(&q, "local"), &g->peers, err) &&
 	       ic_reply_stream(c, &ops, g);

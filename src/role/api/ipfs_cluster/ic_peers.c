@@ -101,6 +101,7 @@ bool ic_add_peer(struct call *c, struct err *err)
 	for (size_t i = 0; id && i < peers.n; i++) {
 		if (!slice_eq_str(peers.at[i].peer_id, id))
 			continue;
+		c->target = arena_printf(c->mem, "%s", id);
 		write_id(c, &peers, &peers.at[i], &c->res->body);
 		return reply_json(c, 200);
 	}

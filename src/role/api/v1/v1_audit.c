@@ -124,6 +124,7 @@ bool v1_erase_audit(struct call *c, struct err *err)
 	if (!audit_flush(audit, err) ||
 	    !personal_key_destroy(audit_personal_keys(audit), owner, &found, err))
 		return false;
+	c->target_owner = found ? arena_copy(c->mem, owner) : ALL_OWNERS;
 	c->target = arena_printf(c->mem, "owner %.*s", SLICE_FMT(owner));
 	if (!found)
 		return reply_error(c, API_NOT_FOUND,

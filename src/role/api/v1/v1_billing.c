@@ -106,6 +106,7 @@ bool v1_usage_check(struct call *c, struct err *err)
 
 bool v1_usage_recompute(struct call *c, struct err *err)
 {
+	c->target = "daily usage";
 	return !is_seller(c) ||
 	       (rollups_update(DOCS(c), c->owner, true, err) && reply_new(c, json_object()));
 }
@@ -115,6 +116,7 @@ bool v1_list_prices(struct call *c, struct err *err)
 	CLEANUP(json_decref) json_t *all = NULL;
 	json_t *list;
 
+	c->target_owner = ALL_OWNERS;
 	if (!is_seller(c))
 		return true;
 	if (!prices_list(DOCS(c), &all, err))
@@ -137,6 +139,7 @@ bool v1_add_price(struct call *c, struct err *err)
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
 	json_t *price;
 
+	c->target_owner = ALL_OWNERS;
 	if (!is_seller(c) || !(doc = call_json(c)))
 		return true;
 	price = json_root_to_change(doc);
@@ -145,7 +148,8 @@ bool v1_add_price(struct call *c, struct err *err)
 				    json_string(day_text(usage_today(DOCS(c)), c->mem)));
 	if (!prices_add(DOCS(c), price, err))
 		return false;
-	c->target = arena_printf(c->mem, "price %.*s", SLICE_FMT(doc_text(price, "name")));
+	c->target = arena_printf(c->mem, "price %.*s now %.*s", SLICE_FMT(doc_text(price, "name")),
+				 SLICE_FMT(documents_encode(price, c->mem)));
 	return reply_new(c, json_incref(price));
 }
 
@@ -153,10 +157,14 @@ bool v1_assign_price(struct call *c, struct err *err)
 {
 	int64_t day = usage_today(DOCS(c));
 
-	return !is_seller(c) ||
-	       (read_day(c, "effective", &day, err) &&
-		prices_assign(DOCS(c), c->owner, c->params[0], day, err) &&
-		reply_new(c, json_pack("{ss}", "effective", day_text(day, c->mem))));
+	if (!is_seller(c))
+		return true;
+	if (!read_day(c, "effective", &day, err) ||
+	    !prices_assign(DOCS(c), c->owner, c->params[0], day, err))
+		return false;
+	c->target = arena_printf(c->mem, "%.*s from %s", SLICE_FMT(c->params[0]),
+				 day_text(day, c->mem));
+	return reply_new(c, json_pack("{ss}", "effective", day_text(day, c->mem)));
 }
 
 bool v1_list_invoices(struct call *c, struct err *err)
@@ -270,7 +278,11 @@ bool v1_patch_account(struct call *c, struct err *err)
 {
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
 
-	return !is_seller(c) || !(doc = call_json(c)) ||
-	       (accounts_change(DOCS(c), c->owner, json_root(doc), err) && wake_invoices(c, err) &&
-		v1_get_account(c, err));
+	if (!is_seller(c) || !(doc = call_json(c)))
+		return true;
+	if (!accounts_change(DOCS(c), c->owner, json_root(doc), err))
+		return false;
+	c->target = arena_printf(c->mem, "account now %.*s",
+				 SLICE_FMT(documents_encode(json_root(doc), c->mem)));
+	return wake_invoices(c, err) && v1_get_account(c, err);
 }

@@ -18,6 +18,7 @@ struct bulk {
 	struct arena *mem;     /* of one batch, within chunk() */
 	uint64_t line;         /* number of the last line that was taken */
 	bool overlong;         /* skipping to the end of a line that is too long */
+	bool ended;            /* the whole body has arrived */
 	enum bulk_op op;
 	uint64_t denied, newly_denied; /* entries written, for the log */
 };
@@ -268,19 +269,48 @@ static bool run_verb(struct bulk *b, struct bulk_item *const *sound, size_t n,
 	return ok;
 }
 
+/* Records the lines that no verb has recorded: unsound ones, and with `failed` the others. */
+static void record_refusals(struct bulk *b, const struct bulk_batch *batch,
+			    const enum api_error *failed)
+{
+	CLEANUP(buf_free) struct buf lines = { 0 };
+
+	for (enum api_error error = 0; error < API_ERRORS; error++) {
+		lines.len = 0;
+		for (const struct bulk_item *item = batch->items; item < batch->items + batch->n;
+		     item++) {
+			const json_t *body = item->doc ? json_root(item->doc) : NULL;
+			const json_t *cid = json_object_get(body, "cid");
+			const struct slice named =
+				json_slice(cid ? cid : json_object_get(body, "id"));
+
+			if (item->why ? item->error != error : !failed || *failed != error)
+				continue;
+			buf_printf(&lines, "%sline %llu", lines.len > 0 ? "\n" : "",
+				   (unsigned long long)item->line);
+			if (owner_valid(named)) /* one short word */
+				buf_printf(&lines, " %.*s", SLICE_FMT(named));
+		}
+		if (lines.len > 0)
+			call_audit_failure(b->c, buf_slice(&lines), api_error_code(error));
+	}
+}
+
 static void run_batch(struct bulk *b, struct bulk_batch *batch, struct buf *out)
 {
 	struct bulk_item **sound = arena_new_array(b->mem, struct bulk_item *, batch->n);
 	struct pins_result *results = arena_new_array(b->mem, struct pins_result, batch->n);
 	enum api_error error = API_INTERNAL;
 	size_t n = 0, next = 0;
-	bool ok;
+	bool ran, ok;
 
 	for (size_t i = 0; i < batch->n; i++) {
 		if (!batch->items[i].why)
 			sound[n++] = &batch->items[i];
 	}
-	ok = n == 0 || (may_go_on(b, &error) && run_verb(b, sound, n, results, &error));
+	ran = n > 0 && may_go_on(b, &error);
+	ok = n == 0 || (ran && run_verb(b, sound, n, results, &error));
+	record_refusals(b, batch, !ok && (!ran || b->op == BULK_DENY) ? &error : NULL);
 	for (size_t i = 0; i < batch->n; i++) {
 		struct bulk_item *item = &batch->items[i];
 
@@ -384,6 +414,7 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 	SPAN_REF_SCOPE(b->span);
 
 	batch->n = 0;
+	b->ended = last;
 	b->mem = arena_new();
 	take_lines(b, batch, bytes, last, out);
 	arena_free(b->mem);
@@ -401,6 +432,7 @@ static void close_bulk(void *arg)
 			  arena_printf(b->c->mem, "%llu entries", (unsigned long long)b->denied),
 			  "",
 			  arena_printf(b->c->mem, "%llu new", (unsigned long long)b->newly_denied));
+	call_audit_stream_end(b->c, b->ended ? "ok" : "client_left");
 	buf_free(&b->rest);
 }
 

@@ -121,6 +121,26 @@ static struct migrate_item *read_items(struct call *c, const json_t *pins)
 	return items;
 }
 
+/* Records the imported pins, one record for each run of the same owner. */
+static bool record_imports(struct call *c, const struct migrate_item *items, size_t n,
+			   struct err *err)
+{
+	CLEANUP(buf_free) struct buf lines = { 0 };
+
+	for (size_t i = 0; i < n; i++) {
+		const struct slice owner = items[i].in.owner;
+
+		if (migrate_needs_write(&items[i]))
+			pins_add_line(&lines, NULL, items[i].in.pin.cid);
+		if (lines.len == 0 || (i + 1 < n && slice_eq(items[i + 1].in.owner, owner)))
+			continue;
+		if (!call_audit_effect(c, ACTION_STORE_WRITE, owner, buf_slice(&lines), err))
+			return false;
+		lines.len = 0;
+	}
+	return true;
+}
+
 bool v1_migration_pins(struct call *c, struct err *err)
 {
 	static const struct json_field fields[] = {
@@ -147,7 +167,9 @@ bool v1_migration_pins(struct call *c, struct err *err)
 		return false;
 	if (problem)
 		return reply_error(c, API_CONFLICT, problem);
-	if ((body.write && !migrate_write(store, items, n, c->mem, err)) ||
+	c->target = arena_printf(c->mem, "%s %zu pins", body.write ? "import" : "compare", n);
+	if ((body.write &&
+	     (!migrate_write(store, items, n, c->mem, err) || !record_imports(c, items, n, err))) ||
 	    (body.complete && !shards_set_incomplete(store, false, err)))
 		return false;
 	return reply_items(c, items, n);
@@ -170,6 +192,7 @@ bool v1_migration_peers(struct call *c, struct err *err)
 		return true;
 	if (!peer_map_parse(body.peer_map, c->mem, &map, &why))
 		return reply_error(c, API_INVALID, why.text);
+	c->target = "peer map";
 	return peer_map_save(c->api->options.store, &map, err) && reply_empty(c, 204);
 }
 
@@ -183,6 +206,19 @@ static bool read_rows(struct call *c, const json_t *array, enum table table, con
 	return true;
 }
 
+static bool record_account(struct call *c, enum table table, const void *row, struct err *err)
+{
+	const struct api_key *key = row;
+
+	if (table == TABLE_OWNERS)
+		return call_audit_effect(c, ACTION_STORE_WRITE,
+					 ((const struct owner_row *)row)->owner, SLICE_LIT("owner"),
+					 err);
+	return call_audit_effect(
+		c, ACTION_STORE_WRITE, key->owner,
+		slice_str(arena_printf(c->mem, "key %.*s", SLICE_FMT(key->key_id))), err);
+}
+
 static bool put_rows(struct call *c, struct json_writer *w, enum table table, const void **rows,
 		     size_t n, bool write, struct err *err)
 {
@@ -192,6 +228,8 @@ static bool put_rows(struct call *c, struct json_writer *w, enum table table, co
 		enum account_state was;
 
 		if (!accounts_put(c->api->options.store, table, rows[i], write, &was, err))
+			return false;
+		if (write && was == ACCOUNT_MISSING && !record_account(c, table, rows[i], err))
 			return false;
 		json_cstr(w, account_state_name(was));
 	}
@@ -219,6 +257,9 @@ bool v1_migration_accounts(struct call *c, struct err *err)
 	if (!read_rows(c, body.owners, TABLE_OWNERS, &owners, &why) ||
 	    !read_rows(c, body.keys, TABLE_API_KEYS, &keys, &why))
 		return reply_error(c, API_INVALID, why.text);
+	c->target = arena_printf(c->mem, "%s %zu owners and %zu keys",
+				 body.write ? "import" : "compare", json_array_size(body.owners),
+				 json_array_size(body.keys));
 	json_begin_object(&w);
 	if (!put_rows(c, &w, TABLE_OWNERS, owners, json_array_size(body.owners), body.write, err) ||
 	    !put_rows(c, &w, TABLE_API_KEYS, keys, json_array_size(body.keys), body.write, err))
@@ -269,6 +310,9 @@ bool v1_migration_export(struct call *c, struct err *err)
 	if (!wire_read_bytes(body.cursor, "cursor", c->mem, &cursor, err) ||
 	    !export_page(c->api->options.store, &options, cursor, c->mem, &page, err))
 		return err->code == ERR_INVALID && reply_error(c, API_INVALID, err->text);
+	c->target = arena_printf(c->mem, "export %llu pins", (unsigned long long)page.pins);
+	if (owner_valid(body.owner))
+		c->target_owner = arena_copy(c->mem, body.owner);
 	json_begin_object(&w);
 	json_key_str(&w, "text", page.text);
 	wire_write_bytes(&w, "cursor", page.cursor);

@@ -37,6 +37,7 @@ bool v1_rebalance(struct call *c, struct err *err)
 			"this server does not run the reconciler, which this call needs");
 	if (!o->orders.rebalance(o->orders.ctx, in.dry_run, in.force, PREVIEW_US, &preview, err))
 		return false;
+	c->target = "rebalance dry run";
 	if (!in.dry_run)
 		order_log(c, "rebalance", "", "", in.force ? "force" : "");
 	json_begin_object(&w);

@@ -206,6 +206,7 @@ bool v1_patch_owner(struct call *c, struct err *err)
 
 	if (!owner_param(c) || !(doc = call_json(c)))
 		return true;
+	c->target_owner = c->params[0];
 	while (!done) { /* somebody else may change it meanwhile: nobody's change is lost */
 		struct owner_row row = { .owner = c->params[0] };
 

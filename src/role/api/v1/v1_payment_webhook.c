@@ -37,8 +37,12 @@ bool v1_payment_webhook(struct call *c, struct err *err)
 	struct invoice_ref ref;
 	const json_t *data;
 
-	if (!is_signed(c, stripe, err))
+	if (!is_signed(c, stripe, err)) {
+		c->decision =
+			(struct decision){ VERDICT_DENIED, arena_printf(c->mem, "%s", err->text) };
 		return reply_error(c, API_INVALID, err->text);
+	}
+	c->decision = (struct decision){ VERDICT_GRANTED, "the provider's signature" };
 	if (!json_parse(c->req->body, &(struct json_limits){ 0 }, &doc, err))
 		return false;
 	data = json_object_get(json_root(doc), "data");
@@ -47,6 +51,9 @@ bool v1_payment_webhook(struct call *c, struct err *err)
 	ref = (struct invoice_ref){ doc_text(data, stripe ? "pinfold_owner" : "owner"),
 				    doc_text(data, stripe ? "pinfold_number" : "number") };
 	if (owner_valid(ref.owner) && owner_valid(ref.number)) {
+		c->target_owner = arena_copy(c->mem, ref.owner);
+		c->target = arena_printf(c->mem, "%.*s invoice %.*s", SLICE_FMT(c->params[0]),
+					 SLICE_FMT(ref.number));
 		if (!open_invoices_wake(DOCS(c), ref, err))
 			return false;
 		call_invoice_changed(c, NULL);

@@ -19,6 +19,7 @@ bool v1_put_policy(struct call *c, struct err *err)
 
 	if (!owner_or_all(c, &owner) || !(doc = call_json(c)))
 		return true;
+	c->target_owner = owner;
 	if (!policies_set(c->api->options.access, owner, json_root(doc), err))
 		return false;
 	reply_when_durable(c, store_mark(c->api->options.store));

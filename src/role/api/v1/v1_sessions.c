@@ -136,6 +136,7 @@ bool v1_create_link(struct call *c, struct err *err)
 	    !session_link_create(c->api->options.access, &c->who, &origin, c->mem, &token,
 				 &expires_at, err))
 		return false;
+	c->owner = slice_str(c->who.owner);
 	c->target = "sign-in link";
 	reply_when_durable(c, store_mark(c->api->options.store));
 	reply_no_store(c);
@@ -293,6 +294,7 @@ static bool reach(struct call *c, enum action action, struct decision *decision,
 
 	if (!access_authorize(c->api->options.access, &c->who, &request, c->mem, decision, err))
 		return false;
+	call_note_grants(c, c->owner, decision->grants);
 	*out = decision->verdict == VERDICT_GRANTED ? NULL : c->who.subject;
 	return true;
 }
@@ -374,6 +376,7 @@ bool v1_revoke_tokens(struct call *c, struct err *err)
 	if (in.before.ptr && !time_text_parse(in.before, &before, err))
 		return err_wrap(err, "before");
 	if (!subject_parse(in.subject, c->mem, &in.subject, err) ||
+	    !call_affects_subject(c, in.subject, err) ||
 	    !revocations_add(c->api->options.access, in.subject, &before, err))
 		return false;
 	time_text_us(before, text);

@@ -72,6 +72,7 @@ bool v1_store_check(struct call *c, struct err *err)
 
 	if (!read_body(c, check_fields, ARRAY_LEN(check_fields), &in))
 		return true;
+	c->target = in.repair ? "check and repair" : "check";
 	if (atomic_exchange(&c->api->checking, true))
 		return reply_error(c, API_CONFLICT,
 				   "another store check is running; retry when it has finished");

@@ -4,9 +4,17 @@
 #include "service/access/members.h"
 #include "service/access/second_factor.h"
 
+/* A second factor belongs to the caller, whichever owner the request names. */
+static struct slice own_subject(struct call *c)
+{
+	c->owner = slice_str(c->who.owner);
+	c->target = c->who.subject;
+	return slice_str(c->who.subject);
+}
+
 bool v1_enrol_totp(struct call *c, struct err *err)
 {
-	struct slice subject = slice_str(c->who.subject);
+	struct slice subject = own_subject(c);
 	struct json_writer w = reply_writer(c);
 	const char *secret;
 
@@ -36,8 +44,8 @@ bool v1_confirm_totp(struct call *c, struct err *err)
 
 	if (!body_fields(c, fields, ARRAY_LEN(fields), &code, &doc))
 		return true;
-	if (!second_factor_confirm(c->api->options.access, slice_str(c->who.subject), code, c->mem,
-				   recovery, &result, err))
+	if (!second_factor_confirm(c->api->options.access, own_subject(c), code, c->mem, recovery,
+				   &result, err))
 		return false;
 	if (result == CODE_NOT_ENABLED)
 		return reply_error(c, API_CONFLICT,
@@ -67,9 +75,10 @@ bool v1_remove_totp(struct call *c, struct err *err)
 	if (!query_one(c->req->query, "subject", c->mem, &subject, err))
 		return false;
 	if (!subject.ptr)
-		subject = slice_str(c->who.subject);
+		subject = own_subject(c);
 	else if (!subject_parse(subject, c->mem, &subject, err) ||
-		 !call_authorize(c, ACTION_OWNERS_WRITE, ALL_OWNERS, &go, err))
+		 !call_authorize(c, ACTION_OWNERS_WRITE, ALL_OWNERS, &go, err) ||
+		 (go && !call_affects_subject(c, subject, err)))
 		return false;
 	if (!go)
 		return true;
