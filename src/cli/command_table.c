@@ -415,6 +415,9 @@ const struct command commands[] = {
 	  cmd_webhook_replay, 1, 2, TO_SERVER,
 	  .options = { { "since", "TIME", "All messages since a time, or a duration such as 2h." },
 		       WEBHOOK_OF_ALL } },
+	{ "webhook rotate", "ID", "Replace the signing secret of a webhook and print the new one.", NULL,
+	  cmd_webhook_rotate, 1, 1, TO_SERVER,
+	  .options = { { "overlap", "DURATION", "How long messages are also signed with the old secret. Default: 24h." }, WEBHOOK_OF_ALL } },
 	{ "webhook rm", "ID", "Remove a webhook, its log and its undelivered messages.", NULL,
 	  cmd_webhook_rm, 1, 1, TO_SERVER, .options = { WEBHOOK_OF_ALL } },
 

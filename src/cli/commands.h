@@ -33,6 +33,7 @@ enum exit_code cmd_webhook_ls(struct invocation *in);
 enum exit_code cmd_webhook_test(struct invocation *in);
 enum exit_code cmd_webhook_log(struct invocation *in);
 enum exit_code cmd_webhook_replay(struct invocation *in);
+enum exit_code cmd_webhook_rotate(struct invocation *in);
 enum exit_code cmd_webhook_rm(struct invocation *in);
 
 /* cmd_audit.c */

@@ -57,7 +57,10 @@ static const char *shown(const struct option_row *row, const char *text, struct 
 					   config_kubo_shown(items.items[i], mem));
 		return all;
 	}
-	return row->secret || row->type == OPTION_KUBO ? "the value" : text;
+	if (row->secret || row->type == OPTION_KUBO)
+		return "the value";
+	/* Any URL may have credentials, which end at its last @. */
+	return strchr(text, '@') ? arena_printf(mem, "...%s", strrchr(text, '@')) : text;
 }
 
 static void refuse(struct load *l, const struct option_row *row, const char *text,
@@ -512,6 +515,17 @@ static void default_consistency(struct load *l)
 		apply(l, row, "local_quorum", FROM_DEFAULT, "store.scylla.local_dc");
 }
 
+/* Earlier releases had one list for origins and webhooks. */
+static void inherit_webhook_networks(struct load *l)
+{
+	struct config *c = &l->out->config;
+
+	if (l->out->origins[find_row("webhooks.allow") - option_rows].source != FROM_DEFAULT)
+		return;
+	c->webhooks.allow = c->origins.allow;
+	c->webhooks.inherits_allow = c->origins.allow.n > 0;
+}
+
 /* What no row can say alone. */
 static void check_together(struct load *l)
 {
@@ -559,6 +573,7 @@ bool config_load(const struct config_input *in, struct arena *mem, struct config
 	load_flags(&l);
 	default_consistency(&l);
 	config_kubo_finish(&out->config);
+	inherit_webhook_networks(&l);
 	check_together(&l);
 	warn_of_scylla(&l);
 	out->warnings = arena_printf(mem, "%.*s", SLICE_FMT(buf_slice(&l.warnings)));

@@ -191,6 +191,8 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	} billing;
 	struct {
 		int64_t expiring_us, retry_us, timeout_us;
+		struct texts allow;
+		bool inherits_allow; /* it was not set, and is origins.allow */
 	} webhooks;
 };
 

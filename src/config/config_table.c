@@ -324,7 +324,9 @@ const struct option_row option_rows[] = {
 	     "Maximum size of a request body, except in bulk calls and uploads. Larger requests "
 	     "get 413."),
 	SIZE("http.max_buffered", http.max_buffered, "256MiB", "1MiB", "1TiB",
-	     "Maximum total size of request bodies being received. Further requests get 503."),
+	     "Maximum total size of request bodies being received and of open HTTP/2 streams. "
+	     "Further "
+	     "requests get 503. Connections with several streams may use half of it."),
 	SIZE("http.max_unsent", http.max_unsent, "256MiB", "1MiB", "1TiB",
 	     "Maximum total size of unsent replies, divided among http.loops. Above it, the "
 	     "connections with most unsent data are closed."),
@@ -486,7 +488,7 @@ const struct option_row option_rows[] = {
 
 	ROW("origins.allow", LIST, origins.allow, "", .check = check_network,
 	    .help = "Private networks, such as 10.0.0.0/8, that may be contacted when users name "
-		    "them as a pin's origin or as a webhook. Other private addresses are refused."),
+		    "them as a pin's origin. Other private addresses are refused."),
 
 	ROW("auth.server", TEXT, auth.server, "", .check = check_protected_url,
 	    .help = "URL of a `pinfold auth` on the same store that authenticates and authorises "
@@ -635,6 +637,10 @@ const struct option_row option_rows[] = {
 	    .help = "Standard Webhooks secret with which your own payment provider signs calls to "
 		    "/v1/payment-webhooks/external."),
 
+	ROW("webhooks.allow", LIST, webhooks.allow, "", .check = check_network,
+	    .help = "Private networks, such as 10.1.0.0/16, that webhooks may be sent to. If it is "
+		    "not set, "
+		    "origins.allow applies, with a warning."),
 	DURATION("webhooks.expiring", webhooks.expiring_us, "24h", "1s", "30d",
 		 "How long before a pin expires the event pin.expiring is sent."),
 	DURATION("webhooks.retry", webhooks.retry_us, "15s", "100ms", "1h",

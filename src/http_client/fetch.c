@@ -3,6 +3,7 @@
 #include <curl/curl.h>
 #include <netinet/in.h>
 #include <pthread.h>
+#include <stdlib.h>
 
 #include "base/alloc.h"
 #include "base/buf.h"
@@ -26,9 +27,8 @@ struct fetcher {
 	pthread_mutex_t lock;
 	CURL *idle[IDLE_MAX];
 	size_t n_idle;
-	bool filtered;
-	const struct ip_net *allowed;
-	size_t n_allowed;
+	fetch_filter_fn *filter; /* NULL: any address */
+	const void *filter_ctx;
 };
 
 struct exchange {
@@ -59,39 +59,32 @@ void fetcher_free(struct fetcher *fetcher)
 	curl_global_cleanup();
 }
 
-void fetcher_filter(struct fetcher *fetcher, const struct ip_net *allowed, size_t n)
+void fetcher_filter(struct fetcher *fetcher, fetch_filter_fn *filter, const void *ctx)
 {
-	fetcher->filtered = true;
-	fetcher->allowed = allowed;
-	fetcher->n_allowed = n;
+	fetcher->filter = filter;
+	fetcher->filter_ctx = ctx;
 }
 
-static bool check_address(const struct ip *ip, const struct ip_net *allowed, size_t n,
-			  struct err *err)
-{
-	return origin_filter_ip(ip, allowed, n, err) ||
-	       err_set(err, ERR_INVALID,
-		       "the webhook's address %s is not a public address; to allow it, add its "
-		       "network to origins.allow",
-		       ip_text(ip).text);
-}
-
-bool fetch_check_url(const char *url, const struct ip_net *allowed, size_t n, struct err *err)
+bool fetch_url_host(const char *url, struct arena *mem, struct host_port *out)
 {
 	CURLU *parts = curl_url();
-	char *host = NULL;
-	struct slice text;
-	struct ip ip;
-	bool ok = (!strncmp(url, "http://", 7) || !strncmp(url, "https://", 8)) &&
-		  curl_url_set(parts, CURLUPART_URL, url, 0) == CURLUE_OK &&
+	char *host = NULL, *port = NULL;
+	bool ok = curl_url_set(parts, CURLUPART_URL, url, CURLU_NON_SUPPORT_SCHEME) == CURLUE_OK &&
 		  curl_url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK;
 
-	curl_url_cleanup(parts);
-	if (!ok)
-		return err_set(err, ERR_INVALID, "url must be an http or https URL");
-	text = *host == '[' ? SLICE_OF(host + 1, strlen(host) - 2) : slice_str(host);
-	ok = !ip_parse(text, &ip, err) || check_address(&ip, allowed, n, err);
+	if (ok) {
+		const int bracket = *host == '[';
+
+		out->host =
+			arena_printf(mem, "%.*s", (int)strlen(host) - 2 * bracket, host + bracket);
+		out->port =
+			curl_url_get(parts, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK
+				? (uint16_t)strtoul(port, NULL, 10)
+				: 0;
+	}
 	curl_free(host);
+	curl_free(port);
+	curl_url_cleanup(parts);
 	return ok;
 }
 
@@ -100,13 +93,16 @@ static curl_socket_t open_filtered(void *ctx, curlsocktype purpose UNUSED, struc
 {
 	const void *address = &to->addr;
 	struct exchange *x = ctx;
+	const in_port_t port = to->family == AF_INET
+				       ? ((const struct sockaddr_in *)address)->sin_port
+				       : ((const struct sockaddr_in6 *)address)->sin6_port;
 	const struct ip ip =
 		to->family == AF_INET
 			? ip_from_v4(
 				  (const uint8_t *)&((const struct sockaddr_in *)address)->sin_addr)
 			: ip_from_v6(((const struct sockaddr_in6 *)address)->sin6_addr.s6_addr);
 
-	if (!check_address(&ip, x->fetcher->allowed, x->fetcher->n_allowed, &x->refused))
+	if (!x->fetcher->filter(x->fetcher->filter_ctx, &ip, ntohs(port), &x->refused))
 		return CURL_SOCKET_BAD;
 	return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
 }
@@ -158,13 +154,13 @@ static void configure(const struct fetcher *fetcher, const struct fetch_request 
 {
 	transport_setup(curl, &(struct transport_options){
 				      .url = request->url,
-				      .direct = fetcher->filtered,
+				      .direct = fetcher->filter != NULL,
 				      .ca_file = fetcher->ca_file,
 				      .connect_us = CONNECT_US,
 				      .timeout_us = timeout_of(request),
 			      });
 	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_body);
-	if (fetcher->filtered)
+	if (fetcher->filter)
 		curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_filtered);
 	if (request->body.len > 0 || request->post) {
 		curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)request->body.len);

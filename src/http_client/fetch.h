@@ -17,13 +17,19 @@ struct fetcher *fetcher_new(const char *ca_file);
 void fetcher_free(struct fetcher *fetcher); /* NULL is fine */
 DEFINE_CLEANUP(struct fetcher, fetcher_free)
 
-/* From now on it uses no proxy, and connects only to addresses that origin_filter_ip() allows.
- * `allowed` outlives the fetcher. */
-void fetcher_filter(struct fetcher *fetcher, const struct ip_net *allowed, size_t n);
+/* Decides whether a resolved address may be dialled. */
+typedef bool fetch_filter_fn(const void *ctx, const struct ip *ip, uint16_t port, struct err *err);
 
-/* ERR_INVALID unless this is an http or https URL whose host is a name or an allowed address. */
-bool fetch_check_url(const char *url, const struct ip_net *allowed, size_t n,
-		     struct err *err) MUST_CHECK;
+/* From now on it uses no proxy, and connects only to addresses that `filter` allows. */
+void fetcher_filter(struct fetcher *fetcher, fetch_filter_fn *filter, const void *ctx);
+
+struct host_port {
+	const char *host; /* an IPv6 address has no brackets */
+	uint16_t port;    /* 0: the URL has none, and its scheme no default */
+};
+
+/* The host and port of a URL of any scheme.  False if it is malformed. */
+bool fetch_url_host(const char *url, struct arena *mem, struct host_port *out) MUST_CHECK;
 
 struct fetch_request {
 	const char *url;

@@ -283,15 +283,19 @@ static void complete(struct conn *c)
 		hand_on(c);
 }
 
+size_t conn_count_buffered(struct exchange *x, size_t bytes)
+{
+	const size_t more = bytes - x->buffered; /* wraps around if it is less */
+
+	x->buffered = bytes;
+	return atomic_fetch_add_explicit(&x->pool->buffered, more, memory_order_relaxed) + more;
+}
+
 bool conn_count_body(struct exchange *x)
 {
-	size_t more = x->in.len - x->buffered, before;
-
-	if (x->req.body_stream || more == 0)
-		return true;
-	before = atomic_fetch_add_explicit(&x->pool->buffered, more, memory_order_relaxed);
-	x->buffered += more;
-	return before + more <= x->loop->server->options.max_buffered;
+	return x->req.body_stream || x->head_held + x->in.len == x->buffered ||
+	       conn_count_buffered(x, x->head_held + x->in.len) <=
+		       x->loop->server->options.max_buffered;
 }
 
 /* Reads requests until one is complete or the bytes are used up. */

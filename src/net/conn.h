@@ -122,6 +122,8 @@ struct exchange *conn_new_exchange(struct conn *c);
 enum http_way conn_choose_way(struct exchange *x);
 /* Counts what came of a whole body; false: all bodies together are too much. */
 bool conn_count_body(struct exchange *x);
+/* Sets what the exchange counts against max_buffered, and returns the server's total. */
+size_t conn_count_buffered(struct exchange *x, size_t bytes);
 /* Hands the request to its handler. */
 void conn_dispatch(struct exchange *x);
 /* Ends the connection's share in the exchange. */

@@ -51,7 +51,7 @@ struct pool {
 	struct worker *workers;
 	unsigned n_workers;
 	atomic_uint live;       /* exchanges that exist */
-	atomic_size_t buffered; /* bytes of whole bodies they hold */
+	atomic_size_t buffered; /* bytes of whole bodies and HTTP/2 streams that they hold */
 	atomic_uint *at_work;   /* threads that run a handler now; NULL: not counted */
 };
 
@@ -111,7 +111,8 @@ struct exchange {
 	uint64_t sent;       /* bytes of its body */
 	bool sent_all;       /* of the answer */
 	uint64_t asked_ns;   /* uv_hrtime() when it was handed on; 0: it was not */
-	size_t buffered;     /* what the pool counts of `in` */
+	size_t buffered;     /* what the pool counts of `in` and the head */
+	size_t head_held;    /* memory of an HTTP/2 stream and its head */
 	uv_timer_t *timer;   /* of a wait or an idle stream */
 	unsigned timed_wait; /* the n_waits it was set for */
 };

@@ -7,6 +7,7 @@
 #define STREAM_WINDOW     (256 * 1024)
 #define CONNECTION_WINDOW (4 * 1024 * 1024)
 #define MAX_RESETS        1000 /* per connection; a client that causes more is disconnected */
+#define STREAM_OVERHEAD   1024 /* bytes; what nghttp2 and this file keep of a stream */
 
 static const struct http_server_options *options_of(const struct http2_stream *s)
 {
@@ -103,6 +104,32 @@ static void free_stream(struct http2_stream *s)
 	xfree(s);
 }
 
+/*
+ * Counts what a stream holds against max_buffered.  A connection's only stream always fits, as an
+ * HTTP/1 request does, and is bounded by the limits on connections.  Further streams may use only half
+ * of the limit, so that they cannot keep other clients from sending bodies.
+ */
+static bool stream_fits(struct http2_stream *s)
+{
+	const bool alone = LIST_FIRST(&s->session->streams) == s && !LIST_NEXT(s, link);
+
+	return conn_count_buffered(s->x, s->x->head_held + s->x->in.len) <=
+		       options_of(s)->max_buffered / 2 ||
+	       alone;
+}
+
+static void count_head(struct http2_stream *s)
+{
+	s->x->head_held = STREAM_OVERHEAD + arena_size(s->x->req.mem);
+	s->no_room |= !stream_fits(s);
+}
+
+static void refuse_for_room(struct http2_stream *s)
+{
+	loop_count(s->session->conn->loop, COUNT_REFUSED, 1);
+	http2_refuse(s, 503, "too many requests are being received; retry later");
+}
+
 /* The stream, if its request is still wanted. */
 static struct http2_stream *open_stream(const struct http2 *h, int32_t id)
 {
@@ -162,7 +189,8 @@ static int on_header(nghttp2_session *ng UNUSED, const nghttp2_frame *frame, con
 	if (!s || !is_request_head(frame))
 		return 0;
 	s->head_bytes += name_len + value_len + 4;
-	if (s->head_bytes > options_of(s)->max_head)
+	count_head(s);
+	if (s->head_bytes > options_of(s)->max_head || s->no_room)
 		return 0;
 	mem = s->x->req.mem;
 	field.value = arena_copy(mem, field.value);
@@ -236,6 +264,11 @@ static void begin_request(struct http2_stream *s)
 {
 	struct exchange *x = s->x;
 
+	count_head(s);
+	if (s->no_room) {
+		refuse_for_room(s);
+		return;
+	}
 	if (!take_head(s))
 		return;
 	x->req.http2 = true;
@@ -261,6 +294,10 @@ static int on_data(nghttp2_session *ng, uint8_t flags UNUSED, int32_t id, const 
 	if (s->x->req.body_stream) {
 		buf_add(&s->x->in, data, len);
 		s->unconsumed += len;
+		if (!stream_fits(s)) {
+			refuse_for_room(s);
+			return 0;
+		}
 		http2_set_timeout(s, &s->phase_due_ms, options_of(s)->body_ms);
 		exchange_poke(s->x);
 		return 0;

@@ -30,6 +30,7 @@ struct http2_stream {
 	struct http_header *headers; /* in the arena of the request */
 	size_t n_headers, cap_headers, head_bytes;
 	struct slice method, target;
+	bool no_room; /* the head was dropped, because max_buffered is used up */
 	size_t max_body;
 	size_t unconsumed; /* bytes of a streamed body that still occupy the stream's window */
 

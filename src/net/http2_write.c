@@ -225,6 +225,7 @@ static void request_next_piece(struct http2_stream *s, const struct news *news)
 		x->chunk_last = x->in_end;
 		nghttp2_session_consume_stream(s->session->ng, s->id, s->unconsumed);
 		s->unconsumed = 0;
+		conn_count_buffered(x, x->head_held);
 	}
 	exchange_claim(x, x->stream ? JOB_NEXT : JOB_CHUNK);
 	loop_queue(x->loop, x);

@@ -4,7 +4,6 @@
 #include "base/log.h"
 #include "bus/local/bus_local.h"
 #include "server/billing_threads.h"
-#include "server/policies.h"
 #include "server/scylla/cluster_store.h"
 
 struct billing_server {
@@ -23,14 +22,12 @@ bool billing_server_start(const struct config *config, struct billing_server **o
 {
 	CLEANUP(billing_server_free) struct billing_server *s = xcalloc(1, sizeof(*s));
 	const struct cluster_use use = { .create = true, .expiring_us = config->ttl.scan_us };
-	struct policies policies;
 	struct store *store;
 
 	s->mem = arena_new();
 	clock_init_system(&s->clock);
 	rand_init_system(&s->rand);
-	if (!policies_read(config, s->mem, &policies, err) ||
-	    !cluster_store_open(config, &use, &s->clock, &s->rand, &s->cluster, err))
+	if (!cluster_store_open(config, &use, &s->clock, &s->rand, &s->cluster, err))
 		return false;
 	store = cluster_store_of(s->cluster);
 	s->bus = bus_local_new(&(struct bus_local_options){ .queue_max = 1 });
@@ -45,14 +42,10 @@ bool billing_server_start(const struct config *config, struct billing_server **o
 			    &(struct identity_options){ config, store, &s->clock, &s->rand,
 							s->metrics, .no_callers = true },
 			    err) ||
-	    !billing_threads_start(&(struct billing_threads_options){ config,
-								      { store, &s->clock },
-								      s->pins,
-								      policies.worker.origin_nets,
-								      policies.worker.n_origin_nets,
-								      true,
-								      &s->identity },
-				   &s->threads, err))
+	    !billing_threads_start(
+		    &(struct billing_threads_options){
+			    config, { store, &s->clock }, s->pins, true, &s->identity },
+		    &s->threads, err))
 		return false;
 	log_info("running billing and webhooks");
 	*out = TAKE(s);

@@ -122,14 +122,21 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 		.webhooks_queued = billing_webhooks_queued,
 		.audit = o->identity->audit,
 	};
-	b->courier = (struct courier){ .docs = o->docs,
-				       .fetcher = fetcher_new(c->billing.ca_file),
-				       .poll_us = c->billing.settings.poll_us,
-				       .retry_us = c->webhooks.retry_us,
-				       .timeout_us = c->webhooks.timeout_us,
-				       .stopping = &b->stopping,
-				       .paused = json_object() };
-	fetcher_filter(b->courier.fetcher, o->allowed, o->n_allowed);
+	b->courier =
+		(struct courier){ .docs = o->docs,
+				  .signing = { o->docs, o->identity->keys, o->identity->secrets,
+					       o->identity->options.rand },
+				  .fetcher = fetcher_new(c->billing.ca_file),
+				  .poll_us = c->billing.settings.poll_us,
+				  .retry_us = c->webhooks.retry_us,
+				  .timeout_us = c->webhooks.timeout_us,
+				  .stopping = &b->stopping,
+				  .wake = billing_webhooks_queued,
+				  .ctx = b };
+	fetcher_filter(b->courier.fetcher, destination_check, &o->identity->webhook_destinations);
+	if (o->work && c->webhooks.inherits_allow)
+		log_warn("webhooks may reach the private networks in origins.allow; set "
+			 "webhooks.allow to choose their networks, or to an empty list for none");
 	b->notices = pin_notices_new(&o->docs);
 	b->tasks[NOTICES] = (struct task){ b, step_notices };
 	b->expiring_us = c->webhooks.expiring_us;
@@ -172,6 +179,7 @@ void billing_threads_stop(struct billing_threads *b)
 	atomic_store(&b->stopping, true);
 	for (size_t i = 0; i < TASKS; i++)
 		role_thread_stop(TAKE(b->tasks[i].thread));
+	courier_finish(&b->courier);
 }
 
 void billing_threads_free(struct billing_threads *b)
@@ -187,7 +195,6 @@ void billing_threads_free(struct billing_threads *b)
 	pin_notices_free(b->notices);
 	fetcher_free(b->role.fetcher);
 	fetcher_free(b->courier.fetcher);
-	json_decref(b->courier.paused);
 	for (size_t i = 0; i < TASKS; i++)
 		wakeup_deinit(&b->tasks[i].wakeup);
 	xfree(b);

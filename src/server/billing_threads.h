@@ -2,7 +2,6 @@
 #pragma once
 
 #include "config/config.h"
-#include "model/origin_filter.h"
 #include "server/identity.h"
 #include "service/documents.h"
 #include "service/pins/pins.h"
@@ -11,8 +10,6 @@ struct billing_threads_options { /* what it points to outlives the threads */
 	const struct config *config;
 	struct documents docs;
 	struct pins *pins;
-	const struct ip_net *allowed; /* private networks that webhooks may be in */
-	size_t n_allowed;
 	bool work; /* false: it only queues events for other processes */
 	const struct identity *identity;
 };

@@ -4,6 +4,7 @@
 #include "base/text_input.h"
 #include "config/config_auth.h"
 #include "role/auth/auth_client.h"
+#include "server/webhook_rules.h"
 #include "service/access/oidc.h"
 
 #define CLEANUP_US       US_PER_H
@@ -187,7 +188,10 @@ bool identity_start(struct identity *id, const struct identity_options *options,
 	id->options = *options;
 	id->mem = arena_new();
 	id->fetcher = fetcher_new(c->auth.ca_file);
-	if (!config_proxies(&c->auth, id->mem, &id->proxies, err) || !open_secrets(id, err) ||
+	id->webhook_destinations = (struct destinations){ .store = options->store,
+							  .cache = cache_new(options->clock) };
+	if (!webhook_rules_read(c, id->mem, &id->webhook_destinations, err) ||
+	    !config_proxies(&c->auth, id->mem, &id->proxies, err) || !open_secrets(id, err) ||
 	    !keys_open(options->store, options->clock, options->rand, &id->keys, err))
 		return false;
 	keys_use_secrets(id->keys, id->secrets);
@@ -214,6 +218,7 @@ void identity_stop(struct identity *id)
 	oidc_free(id->oidc);
 	keys_free(id->keys);
 	secrets_free(id->secrets);
+	cache_free(id->webhook_destinations.cache);
 	fetcher_free(id->fetcher);
 	arena_free(id->mem);
 	*id = (struct identity){ 0 };

@@ -4,6 +4,7 @@
 #include "config/config.h"
 #include "role/auth/auth_service.h"
 #include "server/role_thread.h"
+#include "service/webhooks/destinations.h"
 
 struct identity_options { /* what they point to outlives the identity */
 	const struct config *config;
@@ -22,12 +23,13 @@ struct identity {
 	struct audit *audit;
 	struct ip_net *proxies; /* of auth.trusted_proxies */
 	struct auth_service service;
+	struct destinations webhook_destinations;
+	struct identity_options options;
+	struct secrets *secrets; /* may be NULL */
 
 	/* The rest is private. */
-	struct identity_options options;
 	struct arena *mem;
 	struct fetcher *fetcher;
-	struct secrets *secrets;
 	struct oidc *oidc;
 	struct grpc_client *auth_client;
 	struct role_thread *audit_thread, *upkeep_thread;

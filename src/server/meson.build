@@ -19,6 +19,7 @@ server = declare_dependency(
     'server_file.c',
     'summaries.c',
     'tracing_env.c',
+    'webhook_rules.c',
     'worker_process.c',
     include_directories: inc, dependencies: server_needs),
   include_directories: inc, dependencies: server_needs)

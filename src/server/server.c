@@ -411,13 +411,9 @@ static void webhooks_queued(void *ctx)
 
 static bool start_billing(struct server *s, struct err *err)
 {
-	const struct worker_policy *worker = &s->policies.worker;
-
 	return billing_threads_start(&(struct billing_threads_options){ s->config,
 									{ s->store, &s->clock },
 									s->pins,
-									worker->origin_nets,
-									worker->n_origin_nets,
 									s->config->billing.embedded,
 									&s->identity },
 				     &s->billing, err);
@@ -468,6 +464,7 @@ static void make_api(struct server *s)
 				    .tracer = s->tracer,
 				    .origin_nets = s->policies.worker.origin_nets,
 				    .n_origin_nets = s->policies.worker.n_origin_nets,
+				    .webhook_destinations = s->identity.webhook_destinations,
 				    .takes_adopted = s->policies.worker.take_adopted,
 				    .max_upload = c->upload.max_size,
 				    .anonymous_owner = c->ipfs_cluster.anonymous_owner,

@@ -47,8 +47,10 @@ service = declare_dependency(
     'pins/pins.c',
     'restored.c',
     'secrets.c',
+    'webhooks/destinations.c',
     'webhooks/endpoints.c',
     'webhooks/queue.c',
+    'webhooks/signing.c',
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
@@ -57,7 +59,8 @@ foreach t : ['billing/pin_levels', 'forgotten', 'instance', 'keys', 'op_log', 'o
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach
 
-foreach t : ['pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins']
+foreach t : ['pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
+  'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

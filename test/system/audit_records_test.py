@@ -155,6 +155,7 @@ def login(t):
 route("POST /v1/webhooks", lambda t: Call("webhook ", body={"url": t.receiver.url}))
 route("POST /v1/webhooks/{webhook}/test", lambda t: Call(t.webhook(), t.webhook()))
 route("POST /v1/webhooks/{webhook}/replay", lambda t: Call(t.webhook(), t.webhook(), query="since=1h"))
+route("POST /v1/webhooks/{webhook}/rotate", lambda t: Call(t.webhook(), t.webhook()))
 route("DELETE /v1/webhooks/{webhook}", lambda t: Call(t.webhook(), t.webhook()))
 
 PRICE = {"name": "flat", "currency": "USD", "tiers": [{"rate": "0"}], "minimum": "377580"}

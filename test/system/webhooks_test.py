@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 """Outgoing webhooks, verified by the Standard Webhooks library."""
 
+import json
+import socket
+
 import servers
 import standardwebhooks
 from payments import Receiver, ask, issue, server
@@ -84,6 +87,99 @@ class Webhooks(servers.Story):
         hook = ask(p, "webhook", "add", by_name)[0]["id"]
         self.assertIn("not a public address", p.cli("webhook", "test", hook, "--owner", "acme", code=1).stdout)
         self.assertEqual(receiver.requests, [])
+
+    def test_a_name_is_refused_without_telling_its_address(self):
+        p, receiver = server(self, origins_allow="192.0.2.0/24").start(), Receiver(self)
+        hook = ask(p, "webhook", "add", receiver.url.replace("127.0.0.1", "localhost"))[0]["id"]
+        self.assertNotRegex(p.cli("webhook", "test", hook, "--owner", "acme", code=1).stdout, r"127\.0|::1")
+
+    def test_webhooks_have_their_own_networks(self):
+        receiver = Receiver(self)
+        for allow, code, warns in (
+            (None, 0, True),
+            ("", 1, False),
+            ("192.0.2.0/24", 1, False),
+            ("127.0.0.1/32", 0, False),
+        ):
+            options = {} if allow is None else {"webhooks_allow": allow}
+            p = servers.Pinfold(self.dir / f"allow-{allow}", [self.fake().url], origins_allow="127.0.0.1/32", **options)
+            self.addCleanup(p.kill)
+            p.start().cli("webhook", "add", receiver.url, code=code)
+            self.assertEqual("set webhooks.allow" in p.log.read_text(), warns, allow)
+            p.stop()
+
+    def test_nothing_is_delivered_to_a_node_or_to_the_service_itself(self):
+        kubo, added, cluster_port = self.fake(), self.fake("--id", servers.peer_id("added")), servers.free_port()
+        p = server(self, [kubo.url], ipfs_cluster_listen=f"127.0.0.1:{cluster_port}").start()
+        p.cli("peer", "add", added.url)
+        until(lambda: added.url in [peer.get("url") for peer in p.peers()], "the added node has reported")
+        for port in (kubo.port, added.port, p.port, cluster_port):
+            p.cli("webhook", "add", f"http://127.0.0.1:{port}/api/v0/id", code=1)
+            hook = ask(p, "webhook", "add", f"http://localhost:{port}/api/v0/id")[0]["id"]
+            attempt = json.loads(p.cli("webhook", "test", hook, "--owner", "acme", "--json", code=1).stdout)
+            self.assertEqual(attempt["status"], 0)
+            self.assertIn("belongs to this service", attempt["error"])
+
+    def test_receivers_that_hang_delay_no_others(self):
+        p, healthy = server(self, webhooks_timeout="1m").start(), Receiver(self)
+        silent = socket.create_server(("127.0.0.1", 0), backlog=128)
+        self.addCleanup(silent.close)
+        hanging = []
+
+        def queue_test(owner, url):
+            headers = {"Pinfold-Owner": owner}
+            hook = p.ask("POST", "/v1/webhooks", {"url": url}, headers=headers).json["id"]
+            p.ask("POST", f"/v1/webhooks/{hook}/test", headers=headers)
+            return lambda: p.ask("GET", f"/v1/webhooks/{hook}/log", headers=headers).json["attempts"]
+
+        for owner, n in (("hog", 16), ("other", 16), ("acme", 4)):
+            hanging += [queue_test(owner, f"http://127.0.0.1:{silent.getsockname()[1]}/") for _ in range(n)]
+        queue_test("acme", healthy.url)
+        until(lambda: healthy.requests, "the healthy receiver has its message")
+        self.assertEqual([log() for log in hanging], [[]] * len(hanging), "no attempt has timed out before")
+
+    def test_secrets_are_stored_encrypted_and_rotate_with_an_overlap(self):
+        secrets = self.dir / "secrets.json"
+        secrets.write_text(json.dumps({"totp_key_1": "1" * 32}))
+        p, receiver = server(self, auth_secrets_file=str(secrets)).start(), Receiver(self)
+        [hook] = ask(p, "webhook", "add", receiver.url)
+        stored = b"".join(file.read_bytes() for file in (p.dir / "store").iterdir() if file.is_file())
+        self.assertIn(receiver.url.encode(), stored)
+        self.assertFalse(hook["secret"].encode() in stored)
+
+        def accepted(*candidates):
+            ask(p, "webhook", "test", hook["id"])
+            headers, body, _ = receiver.requests[-1]
+            found = []
+            for secret in candidates:
+                try:
+                    found.append(bool(standardwebhooks.Webhook(secret).verify(body, headers)))
+                except standardwebhooks.WebhookVerificationError:
+                    found.append(False)
+            return found
+
+        first, second = hook["secret"], ask(p, "webhook", "rotate", hook["id"])[0]["secret"]
+        self.assertEqual(accepted(first, second), [True, True])
+        third = ask(p, "webhook", "rotate", hook["id"], "--overlap", "0s")[0]["secret"]
+        self.assertEqual(accepted(first, second, third), [False, False, True])
+        self.assertNotIn("secret", "".join(ask(p, "webhook", "ls")[0]))
+        p.cli("webhook", "rotate", hook["id"], "--owner", "rival", code=1)
+
+        for keys in ({"totp_key_1": "1" * 32, "totp_key_2": "2" * 32}, {"totp_key_2": "2" * 32}):
+            p.stop()
+            secrets.write_text(json.dumps(keys))
+            p.start()
+            self.assertEqual(accepted(third), [True])
+        p.stop()
+        secrets.write_text(json.dumps({"totp_key_3": "3" * 32}))
+        self.assertIn("rotate it", p.start().cli("webhook", "test", hook["id"], "--owner", "acme", code=1).stdout)
+        self.assertEqual(accepted(ask(p, "webhook", "rotate", hook["id"])[0]["secret"]), [True])
+
+    def test_a_refused_url_does_not_show_its_password(self):
+        p = server(self, nats="nats://ann:hunter2@127.0.0.1:1").start(wait=False)
+        self.assertNotEqual(p.process.wait(servers.PATIENCE), 0)
+        self.assertIn("nats.urls", p.log.read_text())
+        self.assertNotIn("hunter2", p.log.read_text())
 
 
 if __name__ == "__main__":

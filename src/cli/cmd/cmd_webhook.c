@@ -36,25 +36,41 @@ static const char *path_of(struct client *client, const char *action)
 	return with_parameter(client, path, "since", given(in, "since"));
 }
 
-enum exit_code cmd_webhook_add(struct invocation *in)
+/* Makes a call that returns a webhook with its secret.  `action` is as in path_of(). */
+static enum exit_code ask_for_secret(struct invocation *in, const char *action,
+				     const struct ask_member *option, json_t *body)
 {
-	static const struct ask_member events = { "events", "events", ASK_TEXTS };
 	static const struct column columns[] = { { "ID", "id" },
 						 { "URL", "url" },
 						 { "EVENTS", "events", COLUMN_LIST },
 						 { "SECRET", "secret" } };
 	CLEANUP(client_close) struct client client = { 0 };
-	CLEANUP(json) json_t *body = json_pack("{so?}", "url", json_string(in->args[0]));
 	CLEANUP(json) json_t *reply = NULL;
 	enum exit_code code;
 
-	if ((code = ask_build(in, &events, 1, body)) || (code = client_open(in, &client)) ||
-	    (code = client_call(&client, "POST", path_of(&client, NULL), body, &reply)))
+	if ((code = ask_build(in, option, 1, body)) || (code = client_open(in, &client)) ||
+	    (code = client_call(&client, "POST", path_of(&client, action), body, &reply)))
 		return code;
 	print_object(&client, reply, columns, ARRAY_LEN(columns));
 	if (!client.json)
 		fputs("Store the secret now; it is not shown again.\n", stderr);
 	return EXIT_DONE;
+}
+
+enum exit_code cmd_webhook_add(struct invocation *in)
+{
+	static const struct ask_member events = { "events", "events", ASK_TEXTS };
+	CLEANUP(json) json_t *body = json_pack("{so?}", "url", json_string(in->args[0]));
+
+	return ask_for_secret(in, NULL, &events, body);
+}
+
+enum exit_code cmd_webhook_rotate(struct invocation *in)
+{
+	static const struct ask_member overlap = { "overlap", "overlap", ASK_TEXT };
+	CLEANUP(json) json_t *body = json_object();
+
+	return ask_for_secret(in, "/rotate", &overlap, body);
 }
 
 enum exit_code cmd_webhook_ls(struct invocation *in)

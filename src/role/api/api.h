@@ -26,6 +26,7 @@
 #include "service/audit/audit.h"
 #include "service/keys.h"
 #include "service/pins/pins.h"
+#include "service/webhooks/destinations.h"
 #include "slo/slo_tracker.h"
 #include "store/roster.h"
 #include "tracing/tracer.h"
@@ -87,6 +88,7 @@ struct api_options { /* what they point to outlives the api */
 
 	const struct ip_net *origin_nets; /* private networks that workers may dial origins in */
 	size_t n_origin_nets;
+	struct destinations webhook_destinations;
 
 	bool takes_adopted;  /* workers remove adopted pins whatever their name */
 	uint64_t max_upload; /* bytes */

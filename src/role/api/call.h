@@ -12,6 +12,7 @@
 #include "role/api/delegates.h"
 #include "role/api/errors.h"
 #include "role/api/psa/psa_count.h"
+#include "role/api/psa/search_slots.h"
 #include "role/api/rate.h"
 #include "role/api/waiters.h"
 #include "json/json_reader.h"
@@ -37,7 +38,8 @@ struct api {
 	struct psa_counts *psa_counts;
 	struct node_pool *node_pool;
 	/* Of what reads whole tables, or whole lists of nodes, one runs at a time. */
-	atomic_bool checking, drifting, listing_foreign, searching;
+	atomic_bool checking, drifting, listing_foreign;
+	struct search_slots searches;
 	pthread_mutex_t lock;         /* guards what follows */
 	struct once_running *running; /* calls under a key in this process: once.c */
 };

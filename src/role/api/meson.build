@@ -28,6 +28,7 @@ api = declare_dependency(
     'pin_reply.c',
     'psa/pins_routes.c',
     'psa/psa_count.c',
+    'psa/search_slots.c',
     'query.c',
     'rate.c',
     'reply.c',
@@ -69,7 +70,7 @@ api = declare_dependency(
     include_directories: inc, dependencies: api_needs),
   include_directories: inc, dependencies: api_needs)
 
-foreach t : ['delegates', 'openapi_enums', 'router']
+foreach t : ['delegates', 'openapi_enums', 'psa/search_slots', 'router']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [api, store_mem, cmocka]), suite: 'unit')
 endforeach

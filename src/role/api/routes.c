@@ -127,6 +127,8 @@ static const struct route routes[] = {
 	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/webhooks/{webhook}/test", ACTION_WEBHOOKS_WRITE, false, v1_test_webhook,
 	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/webhooks/{webhook}/rotate", ACTION_WEBHOOKS_WRITE, false,
+	  v1_rotate_webhook, REPEAT_SECRET },
 	{ METHOD_GET, "/v1/webhooks/{webhook}/log", ACTION_WEBHOOKS_READ, false, v1_webhook_log },
 	{ METHOD_POST, "/v1/webhooks/{webhook}/replay", ACTION_WEBHOOKS_WRITE, false,
 	  v1_replay_webhook, REPEAT_SAME },

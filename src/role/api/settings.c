@@ -4,6 +4,8 @@
 #include "model/time_text.h"
 #include "model/utf8.h"
 
+#define OVERLAP_MAX_US (30 * US_PER_DAY)
+
 bool page_read(struct call *c, struct query *q)
 {
 	struct err why = { 0 };
@@ -115,5 +117,28 @@ bool word_check(struct slice word, const char *name, struct err *err)
 				       "allowed",
 				       name, excerpt(word).text);
 	}
+	return true;
+}
+
+bool overlap_read(struct call *c, int64_t *us)
+{
+	static const struct json_field fields[] = { { "overlap", JSON_STR } };
+	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
+	struct slice overlap = { NULL, 0 };
+	struct err why = { 0 };
+	uint64_t given;
+
+	*us = KEYS_OVERLAP_US;
+	if (c->req->body.len == 0)
+		return true;
+	if (!(doc = call_json(c)))
+		return false;
+	if (!json_fields(json_root(doc), "", fields, 1, JSON_UNKNOWN_REFUSED, &overlap, &given,
+			 &why) ||
+	    (given && !v1_read_duration(overlap, "overlap", us, &why)))
+		return reply_error(c, API_INVALID, why.text), false;
+	if (*us > OVERLAP_MAX_US)
+		return reply_error(c, API_INVALID, "overlap is too long; at most 30d are allowed"),
+		       false;
 	return true;
 }

@@ -34,3 +34,6 @@ bool expiry_read(struct slice ttl, bool has_ttl, struct slice expires, bool has_
 /* A name, zone or tag: at most PIN_TAG_MAX bytes of text without commas and control characters;
  * it may be empty. */
 bool word_check(struct slice word, const char *name, struct err *err) MUST_CHECK;
+
+/* The `overlap` of a rotation, from a body that may be missing.  False: replied to. */
+bool overlap_read(struct call *c, int64_t *us);

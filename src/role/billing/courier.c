@@ -4,7 +4,6 @@
 
 #include "base/backoff.h"
 #include "base/log.h"
-#include "billing/signature.h"
 
 #define ATTEMPTS_MAX 14
 #define RETRY_MAX_US (12 * US_PER_H)
@@ -17,6 +16,8 @@ struct turn {
 	int64_t ends_at; /* mono */
 	int64_t *wait_us;
 	bool over;
+	bool probing; /* it only looks for a due message, and is over at the first */
+	bool no_reply;
 	json_t *claimed;
 };
 
@@ -63,19 +64,26 @@ static long send_message(const struct turn *t, const json_t *message, struct err
 	const struct signed_message m = { doc_text(message, "id"), slice_str(now),
 					  documents_encode(json_object_get(message, "payload"),
 							   mem) };
-	const char *signature = webhook_sign(doc_text(t->endpoint, "secret"), &m, mem);
-	const char *const headers[] = {
+	const char *headers[] = {
 		"Content-Type: application/json",
 		arena_printf(mem, "webhook-id: %s", doc_string(message, "id")),
 		arena_printf(mem, "webhook-timestamp: %s", now),
-		arena_printf(mem, "webhook-signature: %s", signature ? signature : ""),
+		NULL, /* the signature */
 		NULL,
 	};
 	const struct fetch_request request = { doc_string(t->endpoint, "url"), .body = m.body,
 					       .timeout_us = t->courier->timeout_us,
 					       .headers = headers, .name = "no reply" };
 	struct fetch_reply reply;
+	const char *signature;
 
+	if (!signing_header(&t->courier->signing, t->endpoint, &m, mem, &signature, err)) {
+		log_err(LOG_WARN, err, "cannot sign a webhook message");
+		if (err->code != ERR_INVALID) /* its text is for operators */
+			err_set(err, ERR_UNAVAILABLE, "the webhook's secret is not available");
+		return 0;
+	}
+	headers[ARRAY_LEN(headers) - 2] = arena_printf(mem, "webhook-signature: %s", signature);
 	return fetch_url(t->courier->fetcher, &request, mem, &reply, err) ? reply.status : 0;
 }
 
@@ -96,12 +104,8 @@ static bool deliver(struct turn *t, struct doc_name name, struct err *err)
 	status = send_message(t, message, &why);
 	delivered = status >= 200 && status < 300;
 	last = delivered || doc_int(message, "attempt") >= ATTEMPTS_MAX;
-	if (status == 0) {
-		doc_set_int(t->courier->paused, doc_string(t->endpoint, "id"),
-			    clock_mono_us(docs->clock) + t->courier->retry_us);
-		wait_at_most(t, t->courier->retry_us);
-		t->over = true;
-	}
+	if (status == 0)
+		t->over = t->no_reply = true;
 	json_object_del(message, "due");
 	doc_set_int(message, "status", status);
 	doc_set_text(message, "error", why.text);
@@ -117,7 +121,8 @@ static bool deliver_page(struct turn *t, struct doc_name *name, json_t *page, st
 		name->key = slice_str(json_object_iter_key(it));
 		if (!is_due(t, json_object_iter_value(it)))
 			continue;
-		if (!deliver(t, *name, err))
+		t->over = t->probing;
+		if (!t->probing && !deliver(t, *name, err))
 			return false;
 		if (!t->over && (clock_mono_us(t->courier->docs.clock) > t->ends_at ||
 				 atomic_load(t->courier->stopping))) {
@@ -177,31 +182,166 @@ static bool take_turn(struct turn *t, struct err *err)
 		 webhook_log_trim(docs, t->endpoint, (now - kept) * US_PER_H, err)));
 }
 
-bool courier_step(struct courier *c, int64_t *wait_us, struct err *err)
+/* ---- sharing the senders ---------------------------------------------------------------- */
+
+static json_t *state_of(struct courier *c, const json_t *endpoint)
 {
-	CLEANUP(json_decref) json_t *all = NULL;
+	const char *id = doc_string(endpoint, "id");
 
-	*wait_us = c->poll_us;
-	if (!endpoints_list(&c->docs, &all, err))
-		return false;
-	for (void *it = json_object_iter(all); it && !atomic_load(c->stopping);
-	     it = json_object_iter_next(all, it)) {
-		const char *id = json_object_iter_key(it);
-		const int64_t now = clock_mono_us(c->docs.clock),
-			      pause = doc_int(c->paused, id) - now;
-		struct turn t = { c, json_object_iter_value(it), now + TURN_US, wait_us };
-		LOG_FIELD("webhook", "%s", id);
+	if (!json_object_get(c->states, id))
+		json_object_set_new(c->states, id, json_object());
+	return json_object_get(c->states, id);
+}
 
-		if (pause > 0) {
-			wait_at_most(&t, pause);
+static bool is_suspect(struct courier *c, const json_t *endpoint)
+{
+	return doc_int(state_of(c, endpoint), "paused_until") != 0;
+}
+
+static void *run_sender(void *arg)
+{
+	struct courier_sender *sender = arg;
+	struct courier *c = sender->courier;
+	struct turn t = { c, sender->endpoint, clock_mono_us(c->docs.clock) + TURN_US,
+			  &(int64_t){ 0 } };
+	struct err err;
+	LOG_FIELD("webhook", "%s", doc_string(sender->endpoint, "id"));
+
+	pthread_setname_np(pthread_self(), "webhook-sender");
+	sender->failed = !take_turn(&t, &err);
+	if (sender->failed)
+		log_err(LOG_WARN, &err, "cannot deliver to a webhook");
+	sender->failed |= t.no_reply;
+	atomic_store(&sender->done, true);
+	c->wake(c->ctx);
+	return NULL;
+}
+
+static void join_senders(struct courier *c, bool wait)
+{
+	for (struct courier_sender *s = c->senders; s < c->senders + COURIER_SENDERS; s++) {
+		const int64_t now = clock_mono_us(c->docs.clock);
+
+		if (!s->endpoint || (!wait && !atomic_load(&s->done)))
 			continue;
+		pthread_join(s->thread, NULL);
+		doc_set_int(state_of(c, s->endpoint), "served_at", now);
+		doc_set_int(state_of(c, s->endpoint), "paused_until",
+			    s->failed ? now + c->retry_us : 0);
+		json_decref(TAKE(s->endpoint));
+	}
+}
+
+/* How many senders work for endpoints that have the same value in a field. */
+static size_t senders_like(const struct courier *c, const json_t *endpoint, const char *field)
+{
+	size_t n = 0;
+
+	for (const struct courier_sender *s = c->senders; s < c->senders + COURIER_SENDERS; s++)
+		n += s->endpoint &&
+		     slice_eq(doc_text(s->endpoint, field), doc_text(endpoint, field));
+	return n;
+}
+
+/* The index in `waiting` of the endpoint whose turn it is, or its size if none may have one. */
+static size_t choose(struct courier *c, const json_t *waiting)
+{
+	size_t best = json_array_size(waiting), least = COURIER_SENDERS_PER_OWNER, suspects = 0;
+	int64_t oldest = INT64_MIN;
+
+	for (const struct courier_sender *s = c->senders; s < c->senders + COURIER_SENDERS; s++)
+		suspects += s->endpoint && s->suspect;
+	for (size_t i = 0; i < json_array_size(waiting); i++) {
+		const json_t *endpoint = json_array_get(waiting, i);
+		const int64_t served_at = doc_int(state_of(c, endpoint), "served_at");
+		const size_t n = senders_like(c, endpoint, "owner");
+
+		if (n > least || (n == least && served_at >= oldest) ||
+		    (suspects >= COURIER_SENDERS / 2 && is_suspect(c, endpoint)))
+			continue;
+		best = i;
+		least = n;
+		oldest = served_at;
+	}
+	return best;
+}
+
+static bool start_senders(struct courier *c, json_t *waiting, struct err *err)
+{
+	for (struct courier_sender *s = c->senders; s < c->senders + COURIER_SENDERS; s++) {
+		size_t next;
+		int error;
+
+		if (s->endpoint)
+			continue;
+		next = choose(c, waiting);
+		if (next == json_array_size(waiting))
+			break;
+		*s = (struct courier_sender){ c, json_deep_copy(json_array_get(waiting, next)) };
+		s->suspect = is_suspect(c, s->endpoint);
+		json_array_remove(waiting, next);
+		error = pthread_create(&s->thread, NULL, run_sender, s);
+		if (error) {
+			json_decref(TAKE(s->endpoint));
+			return err_set(err, ERR_UNAVAILABLE,
+				       "cannot start a thread for webhooks: %s", strerror(error));
 		}
-		json_object_del(c->paused, id);
-		if (take_turn(&t, err))
-			continue;
-		if (!store_unreadable(err))
-			return false;
-		log_err(LOG_ERROR, err, "cannot read a webhook's queue");
 	}
 	return true;
+}
+
+/* Appends the endpoints that have a due message, no sender and no pause. */
+static bool find_waiting(struct courier *c, json_t *all, json_t *waiting, int64_t *wait_us,
+			 struct err *err)
+{
+	for (void *it = json_object_iter(all); it && !atomic_load(c->stopping);
+	     it = json_object_iter_next(all, it)) {
+		json_t *endpoint = json_object_iter_value(it);
+		const int64_t pause = doc_int(state_of(c, endpoint), "paused_until") -
+				      clock_mono_us(c->docs.clock);
+		struct turn t = { c, endpoint, .wait_us = wait_us, .probing = true };
+		LOG_FIELD("webhook", "%s", json_object_iter_key(it));
+
+		if (pause > 0)
+			wait_at_most(&t, pause);
+		if (pause > 0 || senders_like(c, endpoint, "id") > 0)
+			continue;
+		if (!take_turn(&t, err)) {
+			if (!store_unreadable(err))
+				return false;
+			log_err(LOG_ERROR, err, "cannot read a webhook's queue");
+		} else if (t.over) {
+			json_array_append(waiting, endpoint);
+		}
+	}
+	return true;
+}
+
+bool courier_step(struct courier *c, int64_t *wait_us, struct err *err)
+{
+	CLEANUP(json_decref) json_t *all = NULL, *waiting = json_array();
+	const char *id;
+	json_t *state;
+	void *next;
+
+	*wait_us = c->poll_us;
+	if (!c->states)
+		c->states = json_object();
+	join_senders(c, false);
+	if (!endpoints_list(&c->docs, &all, err))
+		return false;
+	json_object_foreach_safe(c->states, next, id, state)
+	{
+		if (!json_object_get(all, id))
+			json_object_del(c->states, id);
+	}
+	if (!signing_refresh(&c->signing, all, err))
+		log_err(LOG_WARN, err, "cannot encrypt the secrets of webhooks");
+	return find_waiting(c, all, waiting, wait_us, err) && start_senders(c, waiting, err);
+}
+
+void courier_finish(struct courier *c)
+{
+	join_senders(c, true);
+	json_decref(TAKE(c->states));
 }

@@ -1,8 +1,5 @@
 #include "service/webhooks/endpoints.h"
 
-#include "billing/signature.h"
-#include "http_client/fetch.h"
-
 #define URL_MAX 2000
 
 static const char *const event_types[] = {
@@ -90,31 +87,33 @@ static bool check_room(const struct documents *docs, struct slice owner, struct 
 	return true;
 }
 
-bool endpoints_add(const struct documents *docs, const struct endpoint_request *r, json_t **out,
+bool endpoints_add(const struct signing *signing, const struct endpoint_request *r, json_t **out,
 		   struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(json_decref) json_t *endpoint = NULL;
-	const char *url = (const char *)arena_copy(mem, r->url).ptr, *id;
+	const char *url = (const char *)arena_copy(mem, r->url).ptr, *id, *secret;
+	const struct documents *docs = &signing->docs;
 	const int64_t now_us = clock_wall_us(docs->clock);
-	struct rand rand;
 
 	if (r->url.len > URL_MAX)
 		return err_set(err, ERR_INVALID, "url is longer than %d bytes", URL_MAX);
-	if (!fetch_check_url(url, r->allowed, r->n_allowed, err) || !check_events(r->events, err) ||
+	if (!destination_check_url(r->destinations, url, err) || !check_events(r->events, err) ||
 	    !check_room(docs, r->owner, err))
 		return false;
-	rand_init_system(&rand);
-	id = hex_random(&rand, 8, mem);
-	endpoint = json_pack("{sssssosssosI}", "id", id, "url", url, "events",
+	id = hex_random(signing->rand, 8, mem);
+	endpoint = json_pack("{sssssososI}", "id", id, "url", url, "events",
 			     json_array_size(r->events) > 0
 				     ? json_deep_copy(r->events)
 				     : json_pack("[sss]", "invoice", "debt", "pin"),
-			     "secret", webhook_secret_new(&rand, mem), "created", doc_time(now_us),
-			     "first_hour", (json_int_t)(now_us / US_PER_H));
+			     "created", doc_time(now_us), "first_hour",
+			     (json_int_t)(now_us / US_PER_H));
 	doc_set_text(endpoint, "owner", (const char *)arena_copy(mem, r->owner).ptr);
-	if (!documents_put(docs, endpoint_name(slice_str(id)), endpoint, 0, err))
+	if (!signing_init(signing, endpoint, mem, &secret, err) ||
+	    !documents_put(docs, endpoint_name(slice_str(id)), endpoint, 0, err))
 		return false;
+	signing_hide(endpoint);
+	doc_set_text(endpoint, "secret", secret);
 	*out = TAKE(endpoint);
 	return true;
 }

@@ -1,13 +1,13 @@
 /*
  * endpoints.h -- the URLs that receive an owner's events, or those of all owners.
  *
- * An endpoint has "id", "url", "events", "secret", "created", and "owner" unless it is for all
- * owners.  The caller releases *out.
+ * An endpoint has "id", "url", "events", "created", its secrets (signing.h), and "owner" unless it
+ * is for all owners.  The caller releases *out.
  */
 #pragma once
 
-#include "model/origin_filter.h"
-#include "service/billing/fields.h"
+#include "service/webhooks/destinations.h"
+#include "service/webhooks/signing.h"
 
 #define WEBHOOKS_PER_OWNER 16
 #define WEBHOOKS_MAX       10000
@@ -19,12 +19,11 @@ struct endpoint_request {
 	struct slice owner; /* empty: all owners */
 	struct slice url;
 	const json_t *events; /* types, or groups such as "pin"; NULL or empty: all */
-	const struct ip_net *allowed;
-	size_t n_allowed;
+	const struct destinations *destinations;
 };
 
-/* Validates and stores a new endpoint. */
-bool endpoints_add(const struct documents *docs, const struct endpoint_request *request,
+/* Validates and stores a new endpoint.  *out shows its "secret" in clear. */
+bool endpoints_add(const struct signing *signing, const struct endpoint_request *request,
 		   json_t **out, struct err *err) MUST_CHECK;
 
 /* An object of all endpoints by id. */

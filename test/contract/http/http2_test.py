@@ -123,6 +123,34 @@ class Http2(ProbeTest):
         probe.command("fail")
         self.assertEqual({c.wait(n).status for n in held}, {507})
 
+    def test_the_heads_of_streams_count_as_buffered_and_leave_room_for_others(self):
+        probe = self.start(max_buffered=1 << 20)
+        hog = self.connect(probe)
+        heads = [("x-filler", "x" * 3000)] * 5  # sent once, and then as references to the HPACK table
+        opened = [hog.open("/echo", "POST", heads, end=False) for _ in range(200)]
+        self.assertEqual(hog.ask("/hello", headers=heads).status, 503)
+        kept = [n for n in opened if not hog.streams[n].headers]
+        self.assertLess(len(kept) * 15000, 1 << 19)
+        self.assertEqual(self.connect(probe).ask("/echo", "POST", b"x" * 200_000).status, 200)
+        for n in kept:
+            hog.send(n, b"")
+        self.assertEqual({hog.wait(n).status for n in kept}, {200})
+        self.assertEqual([hog.wait(n).status for n in [hog.open("/hello", headers=heads) for _ in range(9)]], [202] * 9)
+
+    def test_streamed_bodies_that_wait_count_as_buffered(self):
+        probe = self.start(max_buffered=1 << 20, workers=1)
+        c = self.connect(probe)
+        probe.command("block")
+        blocked = c.open("/block")
+        uploads = [c.open("/bulk", "POST", end=False) for _ in range(8)]
+        for n in uploads:
+            c.send(n, b"x" * 200_000, end=False)
+        c.ask("/on-loop")
+        refused = [n for n in uploads if c.streams[n].headers.get(":status") == "503"]
+        probe.command("unblock")
+        c.wait(blocked)
+        self.assertGreaterEqual(len(refused), 6)
+
     def test_a_refused_request_leaves_the_connection_usable(self):
         c = self.connect(self.start(max_body=1000, body_ms=200))
         self.assertEqual(c.ask("/echo", "POST", b"x" * 1001).status, 413)

@@ -82,7 +82,7 @@ static bool search(struct call *c, const struct query *q, size_t limit, struct p
 					page, err);
 	} while (ok && page->cut && page->n == 0 && --left > 0 && psa_may_search(c, until, &alone));
 	if (alone)
-		atomic_store(&c->api->searching, false);
+		search_slot_release(&c->api->searches, c->owner);
 	return ok;
 }
 

@@ -50,7 +50,7 @@ void psa_counts_free(struct psa_counts *counts)
 bool psa_may_search(struct call *c, int64_t until, bool *alone)
 {
 	if (!*alone && clock_mono_us(c->api->options.clock) >= until) {
-		*alone = !atomic_exchange(&c->api->searching, true);
+		*alone = search_slot_take(&c->api->searches, c->owner);
 		return *alone;
 	}
 	return call_wanted(c);
@@ -103,7 +103,7 @@ static bool count_rows(struct call *c, const struct query *q, const struct pin_p
 		 psa_may_search(c, began + o->search_us, &alone));
 	out->slow = out->rows < COUNT_AHEAD && clock_mono_us(o->clock) - began >= o->search_us;
 	if (alone)
-		atomic_store(&c->api->searching, false);
+		search_slot_release(&c->api->searches, c->owner);
 	return ok;
 }
 

@@ -24,6 +24,6 @@ struct call;
 bool psa_count(struct call *c, const struct query *q, const struct pin_page *page, size_t *out,
 	       struct err *err) MUST_CHECK;
 
-/* True if a long search may go on.  After `until` (mono) only one call at a time may: *alone is set
- * for it, and it must clear api->searching when it is done. */
+/* True if a long search may go on.  After `until` (mono) it needs a slot of api->searches: *alone is
+ * set then, and the caller releases the slot when it is done. */
 bool psa_may_search(struct call *c, int64_t until, bool *alone);

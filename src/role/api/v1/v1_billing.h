@@ -18,4 +18,4 @@ route_handler v1_list_invoices, v1_preview_invoice, v1_issue_invoice, v1_get_inv
 route_handler v1_get_account, v1_patch_account;
 route_handler v1_payment_webhook;
 route_handler v1_list_webhooks, v1_add_webhook, v1_remove_webhook, v1_test_webhook, v1_webhook_log,
-	v1_replay_webhook;
+	v1_replay_webhook, v1_rotate_webhook;

@@ -5,7 +5,6 @@
 #include "role/api/v1/v1_members.h"
 #include "service/access/members.h"
 
-#define OVERLAP_MAX_US   (30 * US_PER_DAY)
 #define MEMBERSHIPS_PAGE 100
 #define DROPPED_SHOWN    1000
 
@@ -218,30 +217,6 @@ bool v1_revoke_key(struct call *c, struct err *err)
 	return reply_empty(c, 204);
 }
 
-/* The body may be missing. */
-static bool read_overlap(struct call *c, int64_t *us)
-{
-	static const struct json_field fields[] = { { "overlap", JSON_STR } };
-	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
-	struct slice overlap = { NULL, 0 };
-	struct err why = { 0 };
-	uint64_t given;
-
-	*us = KEYS_OVERLAP_US;
-	if (c->req->body.len == 0)
-		return true;
-	if (!(doc = call_json(c)))
-		return false;
-	if (!json_fields(json_root(doc), "", fields, 1, JSON_UNKNOWN_REFUSED, &overlap, &given,
-			 &why) ||
-	    (given && !v1_read_duration(overlap, "overlap", us, &why)))
-		return reply_error(c, API_INVALID, why.text), false;
-	if (*us > OVERLAP_MAX_US)
-		return reply_error(c, API_INVALID, "overlap is too long; at most 30d are allowed"),
-		       false;
-	return true;
-}
-
 static bool could_grant(struct call *c, struct slice owner, bool *out, struct err *err)
 {
 	struct access_request request = { ACTION_MEMBERS_WRITE, owner, c->address };
@@ -303,7 +278,7 @@ bool v1_rotate_key(struct call *c, struct err *err)
 	int64_t overlap_us;
 	bool go;
 
-	if (!read_overlap(c, &overlap_us))
+	if (!overlap_read(c, &overlap_us))
 		return true;
 	if (!find_key(c, &go, err))
 		return false;

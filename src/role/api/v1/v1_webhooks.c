@@ -16,6 +16,23 @@ static bool scope_of(struct call *c, struct slice *out)
 	return true;
 }
 
+static struct signing signing_of(const struct call *c)
+{
+	const struct access_options *o = &c->api->options.access->options;
+
+	return (struct signing){ *DOCS(c), o->keys, o->secrets, o->rand };
+}
+
+static json_t *shown(json_t *endpoint)
+{
+	const int64_t previous_until = doc_int(endpoint, "previous_until");
+
+	json_object_del(endpoint, "first_hour");
+	if (previous_until)
+		json_object_set_new(endpoint, "previous_until", doc_time(previous_until));
+	return endpoint;
+}
+
 /* *out stays NULL if the request was replied to. */
 static bool find_endpoint(struct call *c, json_t **out, struct err *err)
 {
@@ -46,10 +63,9 @@ bool v1_list_webhooks(struct call *c, struct err *err)
 	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it)) {
 		json_t *endpoint = json_object_iter_value(it);
 
-		json_object_del(endpoint, "secret");
-		json_object_del(endpoint, "first_hour");
+		signing_hide(endpoint);
 		if (slice_eq(doc_text(endpoint, "owner"), owner))
-			json_array_append(list, endpoint);
+			json_array_append(list, shown(endpoint));
 	}
 	return reply_new(c, json_pack("{so}", "webhooks", list));
 }
@@ -60,20 +76,42 @@ bool v1_add_webhook(struct call *c, struct err *err)
 		{ "url", JSON_STR, true, .offset = offsetof(struct endpoint_request, url) },
 		{ "events", JSON_LIST, .offset = offsetof(struct endpoint_request, events) },
 	};
-	struct endpoint_request request = { .allowed = c->api->options.origin_nets,
-					    .n_allowed = c->api->options.n_origin_nets };
+	struct endpoint_request request = { .destinations = &c->api->options.webhook_destinations };
+	const struct signing signing = signing_of(c);
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
 	json_t *endpoint;
 
 	if (!scope_of(c, &request.owner) ||
 	    !body_fields(c, fields, ARRAY_LEN(fields), &request, &doc))
 		return true;
-	if (!endpoints_add(DOCS(c), &request, &endpoint, err))
+	if (!endpoints_add(&signing, &request, &endpoint, err))
 		return false;
-	json_object_del(endpoint, "first_hour");
 	c->target = arena_printf(c->mem, "webhook %s", doc_string(endpoint, "id"));
 	reply_no_store(c);
-	return reply_new(c, endpoint);
+	return reply_new(c, shown(endpoint));
+}
+
+bool v1_rotate_webhook(struct call *c, struct err *err)
+{
+	CLEANUP(json_decref) json_t *endpoint = NULL;
+	const struct signing signing = signing_of(c);
+	const char *secret;
+	int64_t until;
+
+	if (!find_endpoint(c, &endpoint, err))
+		return false;
+	if (!endpoint || !overlap_read(c, &until))
+		return true;
+	until += clock_wall_us(c->api->options.clock);
+	if (!signing_rotate(&signing, endpoint_name(c->params[0]), until, c->mem, &secret, err))
+		return false;
+	if (!secret)
+		return reply_missing(c, "webhook");
+	signing_hide(endpoint);
+	doc_set_text(endpoint, "secret", secret);
+	doc_set_int(endpoint, "previous_until", until);
+	reply_no_store(c);
+	return reply_new(c, json_incref(shown(endpoint)));
 }
 
 bool v1_remove_webhook(struct call *c, struct err *err)
@@ -149,6 +187,13 @@ bool v1_webhook_log(struct call *c, struct err *err)
 	if (!read_since(c, &from_us, err) ||
 	    !webhook_log_read(DOCS(c), endpoint, &from_us, LOG_PAGE, &entries, err))
 		return false;
+	for (size_t i = 0; i < json_array_size(entries); i++) {
+		json_t *entry = json_array_get(entries, i);
+
+		doc_set_text(entry, "error",
+			     destination_shown_error(
+				     arena_printf(c->mem, "%s", doc_string(entry, "error"))));
+	}
 	time_text_us(from_us, next);
 	return reply_new(c,
 			 json_pack("{soss*}", "attempts", entries, "next", from_us ? next : NULL));

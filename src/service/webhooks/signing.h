@@ -1,0 +1,38 @@
+/*
+ * signing.h -- the secrets with which an endpoint's messages are signed.
+ *
+ * They are encrypted under the totp_key, or without one under a key from the store's pepper.  While a
+ * process of an earlier release uses the store they stay in clear, which is all that it can read.
+ */
+#pragma once
+
+#include "billing/signature.h"
+#include "service/billing/fields.h"
+#include "service/keys.h"
+
+struct signing { /* what it points to outlives it */
+	struct documents docs;
+	struct keys *keys;
+	struct secrets *secrets; /* may be NULL */
+	struct rand *rand;
+};
+
+/* Gives an endpoint that is about to be stored its first secret. */
+bool signing_init(const struct signing *signing, json_t *endpoint, struct arena *mem,
+		  const char **secret, struct err *err) MUST_CHECK;
+
+/* Replaces the secret of a stored endpoint.  The current one also signs until `previous_until`, and
+ * an older one no longer.  *secret is NULL if there is no such endpoint. */
+bool signing_rotate(const struct signing *signing, struct doc_name endpoint, int64_t previous_until,
+		    struct arena *mem, const char **secret, struct err *err) MUST_CHECK;
+
+/* Encrypts the stored secrets of those of `endpoints` that are in clear or under an old key. */
+bool signing_refresh(const struct signing *signing, json_t *endpoints, struct err *err) MUST_CHECK;
+
+/* The header webhook-signature, with a signature for each secret that is in use. */
+bool signing_header(const struct signing *signing, const json_t *endpoint,
+		    const struct signed_message *message, struct arena *mem, const char **out,
+		    struct err *err) MUST_CHECK;
+
+/* Removes the secrets from an endpoint that is to be shown. */
+void signing_hide(json_t *endpoint);

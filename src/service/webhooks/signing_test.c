@@ -1,0 +1,73 @@
+#include "service/webhooks/endpoints.h"
+
+#include "service/instance.h"
+#include "service/store_test.h"
+
+static const char *stored_header(const struct signing *signing, struct doc_name name,
+				 bool *in_clear, struct arena *mem)
+{
+	const struct signed_message message = { SLICE_LIT("id"), SLICE_LIT("1"), SLICE_LIT("{}") };
+	CLEANUP(json_decref) json_t *endpoint = NULL;
+	const char *header = NULL;
+	struct err err;
+
+	assert_true(documents_get(&signing->docs, name, &endpoint, &err));
+	*in_clear = strstr((const char *)arena_copy(mem, documents_encode(endpoint, mem)).ptr,
+			   "whsec_") != NULL;
+	assert_true(signing_header(signing, endpoint, &message, mem, &header, &err));
+	return header;
+}
+
+static void refresh(const struct signing *signing)
+{
+	CLEANUP(json_decref) json_t *all = NULL;
+	struct err err;
+
+	assert_true(endpoints_list(&signing->docs, &all, &err) &&
+		    signing_refresh(signing, all, &err));
+}
+
+static void secrets_are_encrypted_once_no_earlier_release_runs(void **state UNUSED)
+{
+	const struct instance earlier = { .no = 7, .holder = "0123456789abcdef0123456789abcdef" };
+	const struct endpoint_request request = { SLICE_LIT("acme"),
+						  SLICE_LIT("https://example.org/"),
+						  .destinations = &(struct destinations){ 0 } };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *endpoint = NULL;
+	struct instance current;
+	struct signing signing;
+	struct doc_name name;
+	struct test_store s;
+	const char *header;
+	bool held, in_clear;
+	struct rand rand;
+	struct err err;
+
+	test_store_open(&s, NULL);
+	rand_init_system(&rand);
+	signing = (struct signing){ { s.store, &s.clock }, .rand = &rand };
+	assert_true(keys_open(s.store, &s.clock, &rand, &signing.keys, &err));
+	assert_true(instance_take(s.store, &rand, &current, &err));
+	assert_true(instance_renew(s.store, &earlier, &held, &err));
+	assert_true(endpoints_add(&signing, &request, &endpoint, &err));
+	name = endpoint_name(doc_text(endpoint, "id"));
+	refresh(&signing);
+	header = stored_header(&signing, name, &in_clear, mem);
+	assert_true(in_clear);
+
+	assert_true(instance_give_back(s.store, &earlier, &err));
+	refresh(&signing);
+	assert_string_equal(stored_header(&signing, name, &in_clear, mem), header);
+	assert_false(in_clear);
+	keys_free(signing.keys);
+	test_store_close(&s);
+}
+
+int main(void)
+{
+	static const struct CMUnitTest tests[] = { cmocka_unit_test(
+		secrets_are_encrypted_once_no_earlier_release_runs) };
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
