@@ -16,7 +16,7 @@ static bool needs_empty_store(enum document_kind kind)
 
 static enum move_step step_of(enum document_kind kind)
 {
-	if (kind == DOCUMENT_GRANT || kind == DOCUMENT_MEMBER)
+	if (kind == DOCUMENT_GRANT || kind == DOCUMENT_MEMBER || kind == DOCUMENT_DEFAULT_OWNER)
 		return STEP_ROLES;
 	if (kind == DOCUMENT_WEBHOOK || move_is_work_in_progress(kind))
 		return STEP_QUEUES;

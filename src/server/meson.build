@@ -20,6 +20,7 @@ server = declare_dependency(
     'summaries.c',
     'timekeeper.c',
     'tracing_env.c',
+    'webhook_rules.c',
     'worker_process.c',
     include_directories: inc, dependencies: server_needs),
   include_directories: inc, dependencies: server_needs)

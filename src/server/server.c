@@ -415,16 +415,12 @@ static void webhooks_queued(void *ctx)
 
 static bool start_billing(struct server *s, struct err *err)
 {
-	const struct worker_policy *worker = &s->policies.worker;
-
-	return billing_threads_start(
-		&(struct billing_threads_options){ s->config,
-						   { s->store, &s->clock },
-						   s->pins,
-						   worker->origin_nets,
-						   worker->n_origin_nets,
-						   s->config->billing.embedded },
-		&s->billing, err);
+	return billing_threads_start(&(struct billing_threads_options){ s->config,
+									{ s->store, &s->clock },
+									s->pins,
+									s->config->billing.embedded,
+									&s->identity },
+				     &s->billing, err);
 }
 
 static void make_api(struct server *s)
@@ -474,6 +470,7 @@ static void make_api(struct server *s)
 				    .tracer = s->tracer,
 				    .origin_nets = s->policies.worker.origin_nets,
 				    .n_origin_nets = s->policies.worker.n_origin_nets,
+				    .webhook_destinations = s->identity.webhook_destinations,
 				    .takes_adopted = s->policies.worker.take_adopted,
 				    .store_dir = c->store.kind == STORE_ROCKSDB ? store_path(c, s->mem)
 										: NULL,
@@ -505,6 +502,7 @@ static void status_changed(void *ctx, const struct owner_pin *pin, bool removed)
 {
 	struct server *s = ctx;
 
+	audit_pin_status(s->identity.audit, pin, removed);
 	if (!removed)
 		billing_pin_changed(s->billing, pin);
 	hub_status_changed(s->hub, &(struct pin_event){ pin->owner, pin->cid, pin->request_id,
@@ -526,6 +524,8 @@ static bool start_hub(struct server *s, struct err *err)
 		.bus = s->bus,
 		.cluster = s->cluster,
 		.keys = s->identity.keys,
+		.access = s->identity.access,
+		.audit = s->identity.audit,
 		.events = s->events,
 		.tracer = s->tracer,
 		.worker = s->worker,

@@ -7,6 +7,7 @@ service = declare_dependency(
     'access/oidc.c',
     'access/opa.c',
     'access/policies.c',
+    'access/revocations.c',
     'access/second_factor.c',
     'access/sessions.c',
     'access/wallet.c',
@@ -14,6 +15,7 @@ service = declare_dependency(
     'audit/audit.c',
     'audit/chains.c',
     'audit/personal.c',
+    'audit/pin_events.c',
     'audit/record.c',
     'audit/retention.c',
     'audit/search.c',
@@ -48,8 +50,10 @@ service = declare_dependency(
     'recovery.c',
     'restored.c',
     'secrets.c',
+    'webhooks/destinations.c',
     'webhooks/endpoints.c',
     'webhooks/queue.c',
+    'webhooks/signing.c',
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
@@ -59,7 +63,8 @@ foreach t : ['billing/pin_levels', 'forgotten', 'holds', 'instance', 'keys', 'op
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach
 
-foreach t : ['pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins']
+foreach t : ['pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
+  'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

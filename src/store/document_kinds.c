@@ -9,6 +9,11 @@ static const struct document_field grant_fields[] = {
 	{ NULL },
 };
 
+static const struct document_field default_owner_fields[] = {
+	{ "owner", "The owner that a sign-in acts for unless it names one." },
+	{ NULL },
+};
+
 static const struct document_field policy_fields[] = {
 	{ "rules", "The rules, each with `id`, `actions`, `when` and `require`." },
 	{ "max_replicas", "The highest replica count of a pin." },
@@ -34,6 +39,17 @@ static const struct document_field session_fields[] = {
 	{ "mfa_at", "The time of the last second factor, or 0." },
 	{ "created_at", "The time of creation." },
 	{ "expires_at", "The time at which the credential expires." },
+	{ "parent", "The id of the session that it was made from, if any." },
+	{ "issued_at", "The time at which its access token was issued, or its subject signed in." },
+	{ "key_rotation",
+	  "The end of the key's last overlap at that time, or -1 for its old secret." },
+	{ "key_secret", "A fingerprint of the stored hash of the secret that was used." },
+	{ "replaced", "True if it can no longer be used, but its descendants can." },
+	{ NULL },
+};
+
+static const struct document_field revocation_fields[] = {
+	{ "before", "Access tokens and sessions from before this time are refused." },
 	{ NULL },
 };
 
@@ -175,7 +191,13 @@ static const struct document_field webhook_fields[] = {
 	{ "owner", "The owner whose events it receives; empty for all owners." },
 	{ "url", "Where messages are sent." },
 	{ "events", "The event types and groups that it receives." },
-	{ "secret", "The key that signs its messages." },
+	{ "sealed_secrets",
+	  "The encrypted keys that sign its messages: the current and the previous one." },
+	{ "key_version", "The version of the `totp_key` that encrypted them; 0 is derived from the "
+			 "store's pepper." },
+	{ "secret", "The current key in clear, instead, while an earlier release uses the store." },
+	{ "previous_secret", "Likewise the previous one." },
+	{ "previous_until", "The time until which the previous key signs." },
 	{ "created", "The time of creation, in RFC 3339." },
 	{ "first_hour", "The hour since 1970 at which its queue starts." },
 	{ NULL },
@@ -218,6 +240,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_MERGE,
 		.removal = DOC_REMOVAL_DELETE,
 	},
+	[DOCUMENT_DEFAULT_OWNER] = {
+		.name = "default_owner",
+		.purpose = "The first membership of a DID.",
+		.scope = "subject",
+		.key = "`default`",
+		.fields = default_owner_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
 	[DOCUMENT_POLICY] = {
 		.name = "policy",
 		.purpose = "An access policy, as it was set. Every field is optional.",
@@ -250,6 +283,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.backup = DOC_BACKUP_DISCARD,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
 		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_REVOCATION] = {
+		.name = "revocation",
+		.purpose = "Revokes the earlier access tokens and sessions of a subject.",
+		.scope = "subject",
+		.key = "`tokens`",
+		.fields = revocation_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
 	[DOCUMENT_TOTP] = {
 		.name = "totp",
@@ -296,6 +340,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_WHOLE_STORE,
 		.removal = DOC_REMOVAL_RETAIN,
 		.secret = true,
+	},
+	[DOCUMENT_AUDIT_ERASURE] = {
+		.name = "audit_erasure",
+		.purpose = "Marks an `audit_key` as destroyed on purpose.",
+		.scope = "owner",
+		.key = "fingerprint of the key",
+		.fields = no_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_RETAIN,
 	},
 	[DOCUMENT_AUDIT_HORIZON] = {
 		.name = "audit",
@@ -459,7 +514,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.fields = webhook_fields,
 		.owner = DOC_OWNER_BODY,
 		.backup = DOC_BACKUP_REVIEW,
-		.migration = DOC_MIGRATE_MERGE,
+		.migration = DOC_MIGRATE_RESEAL,
 		.removal = DOC_REMOVAL_DELETE,
 		.secret = true,
 	},
