@@ -8,11 +8,16 @@
 
 #define EVENTS_PAGE 1000
 
+static const enum table tables[] = { TABLE_DOCUMENTS, TABLE_EVENT_LOG, TABLE_DENY_LIST,
+				     TABLE_OP_DEDUP };
+
+const char *move_table_name(unsigned i)
+{
+	return i < ARRAY_LEN(tables) ? table_schema(tables[i])->name : NULL;
+}
+
 bool move_table_named(struct slice name, enum table *out)
 {
-	static const enum table tables[] = { TABLE_DOCUMENTS, TABLE_EVENT_LOG, TABLE_DENY_LIST,
-					     TABLE_OP_DEDUP };
-
 	for (size_t i = 0; i < ARRAY_LEN(tables); i++) {
 		*out = tables[i];
 		if (slice_eq_str(name, table_schema(*out)->name))

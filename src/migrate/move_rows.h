@@ -3,8 +3,10 @@
 
 #include "migrate/move_documents.h"
 
-/* The table of that name, if its rows can move this way: documents, event_log, deny_list and
- * op_dedup. */
+/* The name of the i-th table whose rows can move this way; NULL after the last. */
+const char *move_table_name(unsigned i);
+
+/* The one of them with this name. */
 bool move_table_named(struct slice name, enum table *out);
 
 /* NULL for a number that is no outcome. */

@@ -10,6 +10,7 @@
 #include "billing/price.h"
 #include "content/upload.h"
 #include "migrate/accounts.h"
+#include "migrate/move_rows.h"
 #include "migrate/writer.h"
 #include "role/api/query.h"
 #include "role/api/v1/v1_events.h"
@@ -123,6 +124,8 @@ static const struct source {
 	{ "/results/items/properties/found", migrate_outcome_name },
 	{ "/properties/owners/items", account_state_name },
 	{ "/properties/keys/items", account_state_name },
+	{ "/schema/properties/table", move_table_name },
+	{ "/schema/properties/results/items", row_outcome_name },
 	{ "/properties/wish", wish },
 	{ "/verification/properties/state", verification },
 	{ "/properties/scope", scope },
