@@ -55,6 +55,7 @@ class Backups(servers.Story):
 
         other = Pinfold(self.home / "other", [self.fake().url])
         self.addCleanup(other.kill)
+        other.dir.parent.mkdir()
         changed = stream.replace(b"rocksdb_version", b"rocksdb_versiom")
         for wrong in (stream[: len(stream) // 2], changed, b"no archive"):
             pipe(p, "store", "restore", "-", "--data", other.dir, stdin=wrong, code=1, **OFFLINE)

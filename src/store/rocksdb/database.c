@@ -392,7 +392,8 @@ bool database_flush(struct database *db, struct err *err)
 
 	rocksdb_flushoptions_set_wait(options, 1);
 	for (int i = 0; !message && i < TABLE_COUNT; i++)
-		rocksdb_flush_cf(db->db, options, db->tables[i], &message);
+		if (db->tables[i]) /* an earlier format lacks some */
+			rocksdb_flush_cf(db->db, options, db->tables[i], &message);
 	rocksdb_flushoptions_destroy(options);
 	return database_ok(message, "flush", err);
 }
