@@ -44,7 +44,7 @@ class Released(servers.Story):
                 p.cli("store", "restore", str(backup), "--data", str(p.dir), key=False, PINFOLD_SERVER=None)
                 self.assertEqual({file.name: file.read_bytes() for file in backup.iterdir()}, before)
                 self.addCleanup(p.start().stop)
-                release.assert_same_replies(self, p, "rocksdb")
+                release.assert_same_replies(self, p, "rocksdb", restored=True)
 
 
 if __name__ == "__main__":

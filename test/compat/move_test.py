@@ -75,6 +75,10 @@ class Moved:
             reply = p.ask("GET", call["path"], key=call["key"], headers=call["headers"]).json
             if "keys" in reply:
                 reply["keys"] = [key for key in reply["keys"] if key["id"] != own_key]
+            if "owners" in reply:  # a cluster lists them in an order of its own
+                reply["owners"].sort(key=lambda owner: owner["owner"])
+            if "approximate" in reply:  # it says what kind of store keeps the totals
+                reply["approximate"] = call["reply"]["approximate"]
             where = f"{call['headers']} {call['path']}"
             found += released.differences(without_numbers(call["reply"]), without_numbers(reply), where)
         self.assertEqual(found, [])

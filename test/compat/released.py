@@ -79,8 +79,12 @@ class Release:
             archive.extractall(p.dir)
         return p
 
-    def assert_same_replies(self, test, p, store):
-        calls = self.recorded(store)
+    def assert_same_replies(self, test, p, store, restored=False):
+        """A restore ends all sessions."""
+        calls, ended = self.recorded(store), self.state(store).get("sessions", []) if restored else []
+        for token in ended:
+            test.assertEqual(p.ask("GET", "/v1/auth/whoami", key=token).status, 401)
+        calls = [call for call in calls if call["key"] not in ended and not (ended and call["path"] == "/v1/sessions")]
         test.assertGreater(len(calls), 20)
         found = []
         for call in calls:

@@ -379,11 +379,11 @@ class FailingStore(unittest.TestCase):
                 self.reads(path, psa=True)
 
     def test_a_check_that_cannot_read_says_so(self):
-        faults = 0
-        for reply, again in self.each_failure("before", lambda: self.request("POST", "/v1/store/check", {})):
+        *reads, audit = (reply for reply, _ in self.each_failure("before", lambda: self.request("POST", "/v1/store/check", {})))
+        for reply in reads:
             self.assert_fault(reply, False)
-            faults += 1
-        self.assertGreater(faults, 4)
+        self.assertGreater(len(reads), 4)
+        self.assertEqual(audit.status, 200)  # a store that takes no audit record can still be checked
 
     def test_damage_is_what_a_check_finds(self):
         self.owner = "damaged"

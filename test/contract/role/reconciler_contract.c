@@ -641,15 +641,19 @@ static void some_sweeps_take_away_a_row_whose_truth_is_gone(void **state UNUSED)
 static void a_pin_costs_one_wait_for_the_disk_until_it_is_pinned(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = one_node_with(1);
-	unsigned before = r->failing.syncs;
-	struct ulid id = roles_pin(r, "ada", 1, NULL);
+	unsigned before = r->failing.syncs, idle;
+	struct ulid id;
 	bool found;
 
+	roles_run(r, 20 * US_PER_S);
+	idle = r->failing.syncs - before; /* one for each heartbeat of a remote worker */
+	before = r->failing.syncs;
+	id = roles_pin(r, "ada", 1, NULL);
 	assert_int_equal(r->failing.syncs, before + 1);
 	assert_int_equal(roles_status(r, "ada", id, &found), STATUS_QUEUED);
 	roles_run(r, 20 * US_PER_S);
 	assert_int_equal(roles_status(r, "ada", id, &found), STATUS_PINNED);
-	assert_int_equal(r->failing.syncs, before + 1);
+	assert_int_equal(r->failing.syncs, before + 1 + idle);
 }
 
 /* Else each look at a CID that waits leaves a row that brings one more. */

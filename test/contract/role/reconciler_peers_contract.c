@@ -81,6 +81,11 @@ static void each_pass_lets_some_go(void **state UNUSED)
 	assert_int_equal(copies(r), 60);
 }
 
+static unsigned copies_on_four(struct roles *r)
+{
+	return copies(r) + pins_on(r, 2) + pins_on(r, 3);
+}
+
 static void a_cid_with_more_surplus_than_a_pass_allows_loses_it_step_by_step(void **state UNUSED)
 {
 	CLEANUP(roles_free)
@@ -91,13 +96,13 @@ static void a_cid_with_more_surplus_than_a_pass_allows_loses_it_step_by_step(voi
 	roles_run(r, 10 * US_PER_S);
 	id = roles_pin(r, "ada", 1, &ask);
 	roles_run(r, US_PER_MIN);
-	assert_int_equal(copies(r), 4);
+	assert_int_equal(copies_on_four(r), 4);
 	ask.rf_min = ask.rf_max = 1;
 	roles_revise(r, "ada", id, &ask);
 	roles_run(r, US_PER_MIN);
-	assert_in_range(copies(r), 2, 3);
+	assert_in_range(copies_on_four(r), 2, 3);
 	roles_run(r, 3 * US_PER_H);
-	assert_int_equal(copies(r), 1);
+	assert_int_equal(copies_on_four(r), 1);
 }
 
 static void a_second_order_takes_no_force_from_the_first(void **state UNUSED)
@@ -261,14 +266,14 @@ static void a_restored_store_unpins_nothing_it_does_not_know_until_it_is_told(vo
 		assert_true(on_node(r, i));
 	assert_true(held_back_count(r->held_back) >= 9);
 
-	/* Whatever users do from now on is done. */
+	/* A new removal waits too: a request that the store lost may want that copy. */
 	roles_pin(r, "ada", 21, NULL);
 	id = roles_pin(r, "ada", 22, NULL);
 	roles_run(r, US_PER_MIN);
 	roles_unpin(r, "ada", id);
 	roles_run(r, US_PER_MIN);
 	assert_true(on_node(r, 21));
-	assert_false(on_node(r, 22));
+	assert_true(on_node(r, 22));
 
 	order(r, true, true);
 	roles_run(r, 2 * US_PER_H);
@@ -309,10 +314,10 @@ static void nor_what_expires_by_what_was_known_before_it(void **state UNUSED)
 	roles_status(r, "ada", id, &found);
 	assert_false(found);
 	assert_true(on_node(r, 1));
-	assert_false(on_node(r, 2));
+	assert_true(on_node(r, 2));
 	order(r, true, true);
 	roles_run(r, US_PER_H);
-	assert_false(on_node(r, 1));
+	assert_false(on_node(r, 1) || on_node(r, 2));
 }
 
 /* ---- space ------------------------------------------------------------------------------ */
@@ -593,7 +598,7 @@ static void so_does_one_that_does_not_become_durable(void **state UNUSED)
 		ok = reconciler_order_sweep(r->reconciler, false, true, &err);
 		r->failing.fail_sync_at = 0;
 		if (ok) {
-			assert_int_equal(sync, 3); /* one of the rows, one of the mark */
+			assert_int_equal(sync, 4); /* of the holds, the rows and the mark */
 			break;
 		}
 		assert_true(restored_at(r->store, &at, &err));
