@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	}
 	for (size_t i = 0; i < set.n; i++) {
-		assert(jwks_find(&set, set.keys[i].id));
+		assert(!jwks_find(&set, set.keys[i].id) == (set.keys[i].id.len == 0 && set.n > 1));
 		assert(!public_key_verify(&set.keys[i], SLICE_OF(data, size),
 					  SLICE_OF(signature, sizeof(signature))));
 	}

@@ -41,6 +41,7 @@ fuzz_targets = {
   'opa_reply': service,
   'session_token': service,
   'json': json,
+  'forwarded': [api, store],
   'pin_json': [api, store],
   'query': [api, store],
   'car_root': interop,

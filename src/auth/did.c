@@ -148,7 +148,10 @@ bool did_document_keys(struct slice text, const char *did, struct arena *mem,
 					  &(*keys)[*n]) ||
 		      public_key_from_multibase(
 			      json_slice(json_object_get(method, "publicKeyMultibase")), mem,
-			      &(*keys)[*n]);
+			      &(*keys)[*n]) ||
+		      public_key_from_base58(json_slice(json_object_get(method, "type")),
+					     json_slice(json_object_get(method, "publicKeyBase58")),
+					     mem, &(*keys)[*n]);
 	}
 	return true;
 }

@@ -20,6 +20,7 @@ struct settings {
 	struct slice issuer, audience, name, client_id, scope;
 	struct slice identity_claim, owner_claim, default_role;
 	const json_t *roles_claims, *role_map, *owner_map, *step_up;
+	bool refuse_id_tokens;
 };
 
 static const char *text_or(struct slice text, const char *fallback, struct arena *mem)
@@ -130,12 +131,19 @@ static bool check_names(const struct issuer *issuer, struct err *err)
 bool issuer_parse(const json_t *json, struct arena *mem, struct issuer *out, struct err *err)
 {
 	static const struct json_field fields[] = {
-		SETTING(issuer, JSON_STR),        SETTING(audience, JSON_STR),
-		SETTING(name, JSON_STR),          SETTING(client_id, JSON_STR),
-		SETTING(scope, JSON_STR),         SETTING(identity_claim, JSON_STR),
-		SETTING(owner_claim, JSON_STR),   SETTING(default_role, JSON_STR),
-		SETTING(roles_claims, JSON_LIST), SETTING(role_map, JSON_LIST),
-		SETTING(owner_map, JSON_LIST),    SETTING(step_up, JSON_LIST),
+		SETTING(issuer, JSON_STR),
+		SETTING(audience, JSON_STR),
+		SETTING(name, JSON_STR),
+		SETTING(client_id, JSON_STR),
+		SETTING(scope, JSON_STR),
+		SETTING(identity_claim, JSON_STR),
+		SETTING(owner_claim, JSON_STR),
+		SETTING(default_role, JSON_STR),
+		SETTING(roles_claims, JSON_LIST),
+		SETTING(role_map, JSON_LIST),
+		SETTING(owner_map, JSON_LIST),
+		SETTING(step_up, JSON_LIST),
+		SETTING(refuse_id_tokens, JSON_FLAG),
 	};
 	struct settings in = { 0 };
 	struct digest url_hash;
@@ -153,6 +161,7 @@ bool issuer_parse(const json_t *json, struct arena *mem, struct issuer *out, str
 		.scope = text_or(in.scope, "openid", mem),
 		.identity_claim = text_or(in.identity_claim, "sub", mem),
 		.owner_claim = text_or(in.owner_claim, "", mem),
+		.refuse_id_tokens = in.refuse_id_tokens,
 	};
 	if (!read_list(in.roles_claims, "roles_claims", mem, &out->roles_claims, err) ||
 	    !read_list(in.step_up, "step_up", mem, &out->step_up, err) ||
@@ -168,18 +177,16 @@ bool issuer_parse(const json_t *json, struct arena *mem, struct issuer *out, str
 
 /* ---- claims ----------------------------------------------------------------------------- */
 
-/* A claim by its whole name, which may be a URL, or else by a path with dots. */
+/* A claim by its whole name, which may be a URL, or else by a path of names that are joined with dots
+ * and may contain dots. */
 static const json_t *find_claim(const json_t *claims, struct slice path)
 {
 	const json_t *claim = json_object_getn(claims, (const char *)path.ptr, path.len);
 
-	if (claim || path.len == 0)
-		return claim;
-	for (claim = claims; claim && path.len > 0;) {
-		struct slice name = slice_cut(&path, '.');
-
-		claim = json_object_getn(claim, (const char *)name.ptr, name.len);
-	}
+	for (size_t i = 0; i < path.len && !claim && json_is_object(claims); i++)
+		if (path.ptr[i] == '.')
+			claim = find_claim(json_object_getn(claims, (const char *)path.ptr, i),
+					   SLICE_OF(path.ptr + i + 1, path.len - i - 1));
 	return claim;
 }
 
@@ -189,6 +196,18 @@ static bool claim_has(const json_t *claim, struct slice value)
 		if (slice_eq(json_slice(json_array_get(claim, i)), value))
 			return true;
 	return json_is_string(claim) && slice_eq(json_slice(claim), value);
+}
+
+/* Only scope and scp are lists with spaces.  In any other claim, a space is part of the value. */
+static bool path_has(const json_t *claims, struct slice path, struct slice value)
+{
+	const json_t *claim = find_claim(claims, path);
+	struct slice rest = json_slice(claim);
+
+	while (rest.len > 0 && (slice_eq_str(path, "scope") || slice_eq_str(path, "scp")))
+		if (slice_eq(slice_cut(&rest, ' '), value))
+			return true;
+	return claim_has(claim, value);
 }
 
 /* Distinct identities get distinct subjects: "%" is always followed by two hex digits, except in
@@ -216,10 +235,9 @@ static struct grants mapped_grants(const struct issuer *issuer, const json_t *cl
 	struct grants grants = { 0 };
 
 	for (size_t c = 0; c < issuer->roles_claims.n; c++) {
-		const json_t *claim = find_claim(claims, issuer->roles_claims.at[c]);
-
 		for (size_t i = 0; i < issuer->n_role_map; i++) {
-			if (!claim_has(claim, issuer->role_map[i].value))
+			if (!path_has(claims, issuer->roles_claims.at[c],
+				      issuer->role_map[i].value))
 				continue;
 			grants.here |= issuer->role_map[i].grants.here;
 			grants.everywhere |= issuer->role_map[i].grants.everywhere;
@@ -233,10 +251,8 @@ static struct grants mapped_grants(const struct issuer *issuer, const json_t *cl
 static struct slice mapped_owner(const struct issuer *issuer, const json_t *claims,
 				 const char *subject)
 {
-	const json_t *claim = find_claim(claims, slice_str(issuer->owner_claim));
-
 	for (size_t i = 0; i < issuer->owner_map.n; i++)
-		if (claim_has(claim, issuer->owner_map.at[i].key))
+		if (path_has(claims, slice_str(issuer->owner_claim), issuer->owner_map.at[i].key))
 			return issuer->owner_map.at[i].value;
 	return slice_str(subject);
 }

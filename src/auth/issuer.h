@@ -21,6 +21,7 @@ struct issuer {
 	struct pair_list owner_map; /* claim value to owner; not sorted */
 	unsigned default_roles;
 	struct slice_list step_up; /* acr or amr values that prove a second factor */
+	bool refuse_id_tokens;
 };
 
 /* Reads an object with the members of the auth.oidc options into `mem`. */

@@ -4,6 +4,7 @@
 
 #include "auth/bytes.h"
 #include "base/clock.h"
+#include "model/excerpt.h"
 #include "model/time_text.h"
 
 #define HEADER_MAX 2048
@@ -21,18 +22,25 @@ bool jwks_parse(struct slice text, struct arena *mem, struct jwks *out, struct e
 		return err_set(err, ERR_INVALID, "a key set needs a list of at most %d keys",
 			       JWKS_MAX);
 	*out = (struct jwks){ arena_new_array(mem, struct public_key, json_array_size(keys)), 0 };
+	out->skipped.at = arena_new_array(mem, struct slice, json_array_size(keys));
 	for (size_t i = 0; i < json_array_size(keys); i++) {
+		const json_t *jwk = json_array_get(keys, i), *alg = json_object_get(jwk, "alg");
 		struct public_key *key = &out->keys[out->n];
 
-		if (public_key_from_jwk(json_array_get(keys, i), mem, key) && key->id.len > 0 &&
-		    key->alg != ALG_ES256K)
+		if (public_key_from_jwk(jwk, mem, key) && key->alg != ALG_ES256K)
 			out->n++;
+		else if (jwk_is_for_signatures(jwk))
+			out->skipped.at[out->skipped.n++] = slice_str(arena_printf(
+				mem, "%s (%s)", excerpt(key->id).text,
+				excerpt(json_slice(alg ? alg : json_object_get(jwk, "kty"))).text));
 	}
 	return true;
 }
 
 const struct public_key *jwks_find(const struct jwks *set, struct slice id)
 {
+	if (id.len == 0)
+		return set->n == 1 ? set->keys : NULL;
 	for (size_t i = 0; i < set->n; i++)
 		if (slice_eq(set->keys[i].id, id))
 			return &set->keys[i];
@@ -73,8 +81,8 @@ static bool check_header(const json_t *header, struct err *err)
 				       extensions[i]);
 	if (!type_is_one_of(json_object_get(header, "typ"), types, ARRAY_LEN(types)))
 		return err_set(err, ERR_INVALID, "the token is not an access token");
-	return json_is_string(json_object_get(header, "kid")) ||
-	       err_set(err, ERR_INVALID, "the token has no key id");
+	return !json_object_get(header, "kid") || json_is_string(json_object_get(header, "kid")) ||
+	       err_set(err, ERR_INVALID, "the token has no key id that is a string");
 }
 
 bool jwt_parse(struct slice text, struct arena *mem, struct jwt *out, struct err *err)
@@ -171,4 +179,25 @@ bool jwt_verify(const struct jwt *jwt, const struct public_key *key,
 	    json_object_get(claims, "events"))
 		return err_set(err, ERR_INVALID, "the token is not an access token");
 	return true;
+}
+
+bool jwt_is_id_token(const struct jwt *jwt, const char *client_id)
+{
+	static const char *const access_types[] = { "at+jwt", "application/at+jwt" };
+	static const char *const id_claims[] = { "nonce", "at_hash", "c_hash", "s_hash" };
+	const json_t *claims = json_root(jwt->payload),
+		     *type = json_object_get(json_root(jwt->header), "typ");
+	const json_t *use = json_object_get(claims, "token_use"); /* Amazon Cognito */
+
+	/* jwt_verify() accepts the claim typ only as Keycloak's "Bearer". */
+	if ((type && type_is_one_of(type, access_types, ARRAY_LEN(access_types))) ||
+	    json_object_get(claims, "typ"))
+		return false;
+	if (use)
+		return slice_eq_str(json_slice(use), "id");
+	for (size_t i = 0; i < ARRAY_LEN(id_claims); i++)
+		if (json_object_get(claims, id_claims[i]))
+			return true;
+	return *client_id && has_audience(json_object_get(claims, "aud"), client_id) &&
+	       !json_object_get(claims, "scope") && !json_object_get(claims, "scp");
 }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "auth/public_key.h"
+#include "model/pin.h"
 
 #define JWT_MAX  16384
 #define JWKS_MAX 64
@@ -14,12 +15,13 @@
 struct jwks {
 	struct public_key *keys;
 	size_t n;
+	struct slice_list skipped; /* "KID (ALG)" of each key that is for signatures but unusable */
 };
 
 /* Reads a key set into `mem`, skipping keys that cannot verify tokens. */
 bool jwks_parse(struct slice text, struct arena *mem, struct jwks *out, struct err *err) MUST_CHECK;
 
-/* The key with this id, or NULL. */
+/* The key with this id, or for an empty id the set's only key; else NULL. */
 const struct public_key *jwks_find(const struct jwks *set, struct slice id);
 
 struct jwt {
@@ -53,3 +55,7 @@ bool jwt_time(const json_t *claim, int64_t *us) MUST_CHECK;
 
 /* The claim iat in us, or 0 without one. */
 int64_t jwt_issued_at(const struct jwt *jwt);
+
+/* True if the token is evidently an ID token: nothing marks it as an access token, and it has a claim
+ * that only ID tokens have, or is addressed to the client and has no scope. */
+bool jwt_is_id_token(const struct jwt *jwt, const char *client_id);

@@ -134,7 +134,7 @@ static void the_examples_of_the_rfcs_are_read_and_refused(void **state UNUSED)
 	expect(token, end_us, "expired", mem);
 	expect("eyJ0eXAiOiJKV1QiLA0KICJhbGciOiJIUzI1NiJ9." RFC_CLAIMS
 	       ".dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk",
-	       NOW_US, "no key id", mem);
+	       NOW_US, "algorithm", mem);
 }
 
 static void a_malformed_or_changed_token_is_refused(void **state UNUSED)
@@ -171,8 +171,9 @@ static void a_key_set_keeps_only_keys_that_verify_tokens(void **state UNUSED)
 	struct err err;
 
 	assert_true(jwks_parse(test_json_text(text, mem), mem, &set, &err));
-	assert_int_equal(set.n, 1);
-	assert_ptr_equal(jwks_find(&set, SLICE_LIT("k")), &set.keys[0]);
+	assert_int_equal(set.n, 2);
+	assert_int_equal(set.skipped.n, 2);
+	assert_ptr_equal(jwks_find(&set, SLICE_LIT("k")), &set.keys[1]);
 	assert_null(jwks_find(&set, SLICE_LIT("enc")));
 	assert_null(jwks_find(&set, SLICE_LIT("")));
 	assert_false(jwks_parse(test_json_text("{'keys':{}}", mem), mem, &set, &err));

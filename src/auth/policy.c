@@ -404,11 +404,18 @@ static bool holds(const struct condition *c, const struct evaluation *e)
 	return listed > 0 && (c->op != OP_IN || listed == values.n);
 }
 
-static const struct condition *first_failing(struct conditions list, const struct evaluation *e)
+/* A condition on an unreadable address counts as `in_doubt`. */
+static const struct condition *first_failing(struct conditions list, const struct evaluation *e,
+					     bool in_doubt)
 {
-	for (size_t i = 0; i < list.n; i++)
-		if (!holds(&list.at[i], e))
-			return &list.at[i];
+	for (size_t i = 0; i < list.n; i++) {
+		const struct condition *c = &list.at[i];
+		const bool unknown =
+			c->attribute == ATTR_NETWORK && ip_is_unreadable(&e->request->address);
+
+		if (!(unknown ? in_doubt : holds(c, e)))
+			return c;
+	}
 	return NULL;
 }
 
@@ -418,11 +425,11 @@ static const char *rule_denies(const struct rule *rule, const struct evaluation 
 	const struct condition *failed;
 
 	if (!(rule->actions >> e->request->action & 1) || (rule->about_pin && !e->request->pin) ||
-	    (rule->about_cid && e->texts[ATTR_CID].n == 0) || first_failing(rule->when, e))
+	    (rule->about_cid && e->texts[ATTR_CID].n == 0) || first_failing(rule->when, e, true))
 		return NULL;
 	if (rule->require.n == 0)
 		return arena_printf(mem, "rule %s forbids this request", rule->id);
-	failed = first_failing(rule->require, e);
+	failed = first_failing(rule->require, e, false);
 	return failed ? arena_printf(mem, "rule %s requires %s %s %s", rule->id,
 				     attribute_names[failed->attribute],
 				     comparison_names[failed->op], failed->shown)

@@ -20,6 +20,23 @@ struct pin_attributes {   /* as the pin would be after the change */
 	int64_t replicas, ttl_us, priority;
 };
 
+/* Stands for a client whose address a proxy has not given in a readable form.  It is a multicast
+ * address, so no client has it.  Every rule about networks decides against it. */
+static inline struct ip ip_unreadable(void)
+{
+	struct ip ip;
+
+	memset(ip.bytes, 0xff, sizeof(ip.bytes));
+	return ip;
+}
+
+static inline bool ip_is_unreadable(const struct ip *ip)
+{
+	const struct ip unreadable = ip_unreadable();
+
+	return memcmp(ip, &unreadable, sizeof(unreadable)) == 0;
+}
+
 struct access_request {
 	enum action action;
 	struct slice owner;

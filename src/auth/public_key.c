@@ -11,6 +11,7 @@
 #include "model/multibase.h"
 
 #define FIELD_LEN     ((size_t)32)
+#define P384_LEN      ((size_t)48)
 #define RSA_BYTES_MIN (2048 / 8)
 #define RSA_BYTES_MAX (8192 / 8)
 
@@ -25,9 +26,14 @@ DEFINE_CLEANUP(OSSL_PARAM_BLD, OSSL_PARAM_BLD_free)
 const char *signature_alg_name(enum signature_alg alg)
 {
 	static const char *const names[SIGNATURE_ALGS] = { "RS256", "PS256", "ES256", "ES256K",
-							   "EdDSA" };
+							   "EdDSA", "RS384", "RS512", "ES384" };
 
 	return names[alg];
+}
+
+static size_t field_len(enum signature_alg alg)
+{
+	return alg == ALG_ES384 ? P384_LEN : FIELD_LEN;
 }
 
 /* ---- parsing ---------------------------------------------------------------------------- */
@@ -48,7 +54,10 @@ static bool read_rsa(const json_t *jwk, struct arena *mem, struct public_key *ke
 {
 	struct slice *n = &key->material, *e = &key->exponent;
 
-	key->alg = member_is(jwk, "alg", "PS256") ? ALG_PS256 : ALG_RS256;
+	key->alg = member_is(jwk, "alg", "PS256")   ? ALG_PS256
+		   : member_is(jwk, "alg", "RS384") ? ALG_RS384
+		   : member_is(jwk, "alg", "RS512") ? ALG_RS512
+						    : ALG_RS256;
 	if (!member_bytes(jwk, "n", RSA_BYTES_MIN, RSA_BYTES_MAX + 1, mem, n) ||
 	    !member_bytes(jwk, "e", 1, 8, mem, e))
 		return false;
@@ -60,18 +69,22 @@ static bool read_rsa(const json_t *jwk, struct arena *mem, struct public_key *ke
 
 static bool read_ec(const json_t *jwk, struct arena *mem, struct public_key *key)
 {
-	uint8_t *point = arena_alloc(mem, 1 + 2 * FIELD_LEN);
+	uint8_t *point = arena_alloc(mem, 1 + 2 * P384_LEN);
 	struct slice x, y;
+	size_t len;
 
-	key->alg = member_is(jwk, "crv", "P-256") ? ALG_ES256 : ALG_ES256K;
+	key->alg = member_is(jwk, "crv", "P-256")   ? ALG_ES256
+		   : member_is(jwk, "crv", "P-384") ? ALG_ES384
+						    : ALG_ES256K;
+	len = field_len(key->alg);
 	if ((key->alg == ALG_ES256K && !member_is(jwk, "crv", "secp256k1")) ||
-	    !member_bytes(jwk, "x", FIELD_LEN, FIELD_LEN, mem, &x) ||
-	    !member_bytes(jwk, "y", FIELD_LEN, FIELD_LEN, mem, &y))
+	    !member_bytes(jwk, "x", len, len, mem, &x) ||
+	    !member_bytes(jwk, "y", len, len, mem, &y))
 		return false;
 	point[0] = POINT_CONVERSION_UNCOMPRESSED;
-	memcpy(point + 1, x.ptr, FIELD_LEN);
-	memcpy(point + 1 + FIELD_LEN, y.ptr, FIELD_LEN);
-	key->material = SLICE_OF(point, 1 + 2 * FIELD_LEN);
+	memcpy(point + 1, x.ptr, len);
+	memcpy(point + 1 + len, y.ptr, len);
+	key->material = SLICE_OF(point, 1 + 2 * len);
 	return true;
 }
 
@@ -82,11 +95,21 @@ static bool read_okp(const json_t *jwk, struct arena *mem, struct public_key *ke
 	       member_bytes(jwk, "x", FIELD_LEN, FIELD_LEN, mem, &key->material);
 }
 
+bool jwk_is_for_signatures(const json_t *jwk)
+{
+	const json_t *operations = json_object_get(jwk, "key_ops");
+	bool verifies = !operations;
+
+	for (size_t i = 0; i < json_array_size(operations); i++)
+		verifies |= slice_eq_str(json_slice(json_array_get(operations, i)), "verify");
+	return verifies && (!json_object_get(jwk, "use") || member_is(jwk, "use", "sig"));
+}
+
 bool public_key_from_jwk(const json_t *jwk, struct arena *mem, struct public_key *out)
 {
 	*out = (struct public_key){ .id = arena_copy(mem,
 						     json_slice(json_object_get(jwk, "kid"))) };
-	if (json_object_get(jwk, "use") && !member_is(jwk, "use", "sig"))
+	if (!jwk_is_for_signatures(jwk))
 		return false;
 	if (!(member_is(jwk, "kty", "RSA") && read_rsa(jwk, mem, out)) &&
 	    !(member_is(jwk, "kty", "EC") && read_ec(jwk, mem, out)) &&
@@ -123,6 +146,36 @@ bool public_key_from_multibase(struct slice text, struct arena *mem, struct publ
 	return false;
 }
 
+bool public_key_from_base58(struct slice type, struct slice text, struct arena *mem,
+			    struct public_key *out)
+{
+	static const struct {
+		const char *type;
+		enum signature_alg alg;
+	} kinds[] = {
+		{ "Ed25519VerificationKey2018", ALG_EDDSA },
+		{ "EcdsaSecp256k1VerificationKey2019", ALG_ES256K },
+		{ "Secp256k1VerificationKey2018", ALG_ES256K },
+		{ "EcdsaSecp256r1VerificationKey2019", ALG_ES256 },
+		{ "P256Key2021", ALG_ES256 },
+	};
+	uint8_t bytes[MULTIBASE_BYTES_MAX];
+	struct err ignored;
+	size_t len;
+
+	if (text.len == 0 || !multibase_decode_digits('z', text, bytes, &len, &ignored))
+		return false;
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+		if (!slice_eq_str(type, kinds[i].type))
+			continue;
+		*out = (struct public_key){ .alg = kinds[i].alg,
+					    .material = arena_copy(mem, SLICE_OF(bytes, len)) };
+		return out->alg == ALG_EDDSA ? len == FIELD_LEN
+					     : len == 1 + FIELD_LEN || len == 1 + 2 * FIELD_LEN;
+	}
+	return false;
+}
+
 /* ---- verifying -------------------------------------------------------------------------- */
 
 static EVP_PKEY *from_params(const char *type, OSSL_PARAM_BLD *builder)
@@ -152,7 +205,9 @@ static EVP_PKEY *load_rsa(const struct public_key *key)
 static EVP_PKEY *load_ec(const struct public_key *key)
 {
 	CLEANUP(OSSL_PARAM_BLD_free) OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
-	const char *curve = key->alg == ALG_ES256 ? "P-256" : "secp256k1";
+	const char *curve = key->alg == ALG_ES256   ? "P-256"
+			    : key->alg == ALG_ES384 ? "P-384"
+						    : "secp256k1";
 
 	if (!builder ||
 	    !OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME, curve, 0) ||
@@ -162,6 +217,15 @@ static EVP_PKEY *load_ec(const struct public_key *key)
 	return from_params("EC", builder);
 }
 
+static const EVP_MD *hash_of(enum signature_alg alg)
+{
+	if (alg == ALG_RS384 || alg == ALG_ES384)
+		return EVP_sha384();
+	if (alg == ALG_RS512)
+		return EVP_sha512();
+	return alg == ALG_EDDSA ? NULL : EVP_sha256();
+}
+
 static bool verify_with(EVP_PKEY *loaded, enum signature_alg alg, struct slice message,
 			struct slice signature)
 {
@@ -169,9 +233,7 @@ static bool verify_with(EVP_PKEY *loaded, enum signature_alg alg, struct slice m
 	CLEANUP(EVP_MD_CTX_free) EVP_MD_CTX *ctx = EVP_MD_CTX_new();
 	EVP_PKEY_CTX *options;
 
-	if (!pkey || !ctx ||
-	    EVP_DigestVerifyInit(ctx, &options, alg == ALG_EDDSA ? NULL : EVP_sha256(), NULL,
-				 pkey) != 1)
+	if (!pkey || !ctx || EVP_DigestVerifyInit(ctx, &options, hash_of(alg), NULL, pkey) != 1)
 		return false;
 	if (alg == ALG_PS256 &&
 	    (EVP_PKEY_CTX_set_rsa_padding(options, RSA_PKCS1_PSS_PADDING) != 1 ||
@@ -183,11 +245,12 @@ static bool verify_with(EVP_PKEY *loaded, enum signature_alg alg, struct slice m
 static bool verify_ecdsa(const struct public_key *key, struct slice message, struct slice raw)
 {
 	CLEANUP(ECDSA_SIG_free) ECDSA_SIG *sig = ECDSA_SIG_new();
-	uint8_t der[2 * FIELD_LEN + 16], *end = der;
+	const size_t len = field_len(key->alg);
+	uint8_t der[2 * P384_LEN + 16], *end = der;
 
-	if (!sig || raw.len != 2 * FIELD_LEN ||
-	    !ECDSA_SIG_set0(sig, BN_bin2bn(raw.ptr, FIELD_LEN, NULL),
-			    BN_bin2bn(raw.ptr + FIELD_LEN, FIELD_LEN, NULL)) ||
+	if (!sig || raw.len != 2 * len ||
+	    !ECDSA_SIG_set0(sig, BN_bin2bn(raw.ptr, (int)len, NULL),
+			    BN_bin2bn(raw.ptr + len, (int)len, NULL)) ||
 	    i2d_ECDSA_SIG(sig, &end) <= 0)
 		return false;
 	return verify_with(load_ec(key), key->alg, message, SLICE_OF(der, (size_t)(end - der)));
@@ -201,7 +264,8 @@ bool public_key_verify(const struct public_key *key, struct slice message, struc
 		ok = verify_with(EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL,
 							     key->material.ptr, key->material.len),
 				 key->alg, message, signature);
-	else if (key->alg == ALG_RS256 || key->alg == ALG_PS256)
+	else if (key->alg == ALG_RS256 || key->alg == ALG_RS384 || key->alg == ALG_RS512 ||
+		 key->alg == ALG_PS256)
 		ok = verify_with(load_rsa(key), key->alg, message, signature);
 	else
 		ok = verify_ecdsa(key, message, signature);

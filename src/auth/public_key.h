@@ -3,7 +3,17 @@
 
 #include "json/json_reader.h"
 
-enum signature_alg { ALG_RS256, ALG_PS256, ALG_ES256, ALG_ES256K, ALG_EDDSA, SIGNATURE_ALGS };
+enum signature_alg {
+	ALG_RS256,
+	ALG_PS256,
+	ALG_ES256,
+	ALG_ES256K,
+	ALG_EDDSA,
+	ALG_RS384,
+	ALG_RS512,
+	ALG_ES384,
+	SIGNATURE_ALGS
+};
 
 struct public_key { /* plain bytes, in the arena that it was parsed into */
 	enum signature_alg alg;
@@ -15,6 +25,9 @@ struct public_key { /* plain bytes, in the arena that it was parsed into */
 /* The JOSE name, such as "RS256"; static storage. */
 const char *signature_alg_name(enum signature_alg alg);
 
+/* False if `use` or `key_ops` reserves a JWK for another purpose. */
+bool jwk_is_for_signatures(const json_t *jwk);
+
 /* Reads a JWK (RFC 7517).  False for keys that are malformed, weak, not for signatures or of an
  * unsupported algorithm.  An RSA key without `alg` is bound to RS256. */
 bool public_key_from_jwk(const json_t *jwk, struct arena *mem, struct public_key *out) MUST_CHECK;
@@ -23,6 +36,10 @@ bool public_key_from_jwk(const json_t *jwk, struct arena *mem, struct public_key
 bool public_key_from_multibase(struct slice text, struct arena *mem,
 			       struct public_key *out) MUST_CHECK;
 
-/* Checks a signature.  ECDSA signatures are r and s, 32 bytes each. */
+/* Reads publicKeyBase58 of a DID's verification method, whose `type` gives the curve. */
+bool public_key_from_base58(struct slice type, struct slice text, struct arena *mem,
+			    struct public_key *out) MUST_CHECK;
+
+/* Checks a signature.  ECDSA signatures are r and s, 32 bytes each or 48 for ES384. */
 bool public_key_verify(const struct public_key *key, struct slice message,
 		       struct slice signature) MUST_CHECK;

@@ -132,7 +132,7 @@ static void weak_and_malformed_keys_are_refused(void **state UNUSED)
 		"{" RSA_KEY ",'e':'AQ'}",
 		"{" RSA_KEY ",'e':'AAEAAQ'}",
 		"{" RSA_KEY ",'e':'AQAB','alg':'HS256'}",
-		"{" RSA_KEY ",'e':'AQAB','alg':'RS512'}",
+		"{" RSA_KEY ",'e':'AQAB','alg':'PS512'}",
 		"{" RSA_KEY ",'e':'AQAB','use':'enc'}",
 		"{'kty':'RSA','e':'AQAB','n':'f" MODULUS_TAIL "'}", /* 2047 bits */
 		"{'kty':'RSA','e':'AQAB','n':'n4EP'}",

@@ -17,6 +17,7 @@ static const char *const classes[] = { "2xx", "3xx", "4xx", "5xx" };
 static const char *const refusals[] = { "limit", "framing", "tls", "deadline" };
 static const char *const access_results[] = { "granted", "denied", "unauthenticated", "error" };
 static const char *const audit_results[] = { "written", "dropped", "failed" };
+static const char *const secrets_operations[] = { "reload", "renew_token" };
 static const char *const span_results[] = { "exported", "queue_full", "export_failed" };
 
 /* The objectives of the specification (60 s, 30 s) are bounds, so that the share of
@@ -228,6 +229,11 @@ const struct metric_def metric_defs[METRICS] = {
 				   "failed.",
 				   METRIC_COUNTER,
 				   { LABEL("result", audit_results) } },
+	[METRIC_SECRETS_FAILURES] = { "secrets_failures_total",
+				      "Failed attempts to reload the secrets from their file or "
+				      "from Vault, and to renew the Vault token.",
+				      METRIC_COUNTER,
+				      { LABEL("operation", secrets_operations) } },
 	[METRIC_START_TIME] = { "process_start_time_seconds",
 				"Unix time at which the process started.", METRIC_GAUGE,
 				.micro = true },

@@ -1,5 +1,6 @@
 #include "cli/device_flow.h"
 
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/loopback.h"
@@ -10,6 +11,8 @@
 
 #define INTERVAL_S     5
 #define INTERVAL_MAX_S 60
+#define LIFETIME_S     600 /* of a code, unless the issuer says */
+#define FAILURES_MAX   5   /* polls in a row that get no answer */
 
 static const char *field(const char *name, const char *value, struct arena *mem)
 {
@@ -17,17 +20,36 @@ static const char *field(const char *name, const char *value, struct arena *mem)
 		      : "";
 }
 
-/* `fields` starts with "&".  OAuth errors come back as JSON, whatever the status. */
-static bool post_form(struct fetcher *fetcher, const char *url, const char *fields,
+/* Some issuers send numbers as strings. */
+static json_int_t number_in(const json_t *reply, const char *name, json_int_t absent)
+{
+	const json_t *value = json_object_get(reply, name);
+
+	if (json_is_string(value))
+		return strtoll(json_string_value(value), NULL, 10);
+	return json_is_number(value) && json_number_value(value) < INT32_MAX
+		       ? (json_int_t)json_number_value(value)
+		       : absent;
+}
+
+/* `fields` starts with "&".  OAuth errors come back as JSON, whatever the status.  ERR_UNAVAILABLE:
+ * the issuer has not answered the question. */
+static bool post_form(struct fetcher *fetcher, const char *url, const char *fields, bool repeatable,
 		      struct arena *mem, json_t **out, struct err *err)
 {
-	const struct fetch_request request = { .url = url, .body = slice_str(fields + 1) };
+	const struct fetch_request request = { .url = url,
+					       .body = slice_str(fields + 1),
+					       .repeatable = repeatable };
 	struct fetch_reply reply;
 
 	if (!fetch_url(fetcher, &request, mem, &reply, err))
 		return false;
-	*out = json_loadb((const char *)reply.body.ptr, reply.body.len, 0, NULL);
-	return *out || err_set(err, ERR_UNAVAILABLE, "%s: HTTP status %ld", url, reply.status);
+	*out = reply.status < 500
+		       ? json_loadb((const char *)reply.body.ptr, reply.body.len, 0, NULL)
+		       : NULL;
+	return (*out && (reply.status != 429 ||
+			 strcmp(member(mem, *out, "error", ""), "slow_down") == 0)) ||
+	       err_set(err, ERR_UNAVAILABLE, "%s: HTTP status %ld", url, reply.status);
 }
 
 static bool refused(const json_t *reply, struct arena *mem, struct err *err)
@@ -42,8 +64,9 @@ static bool refused(const json_t *reply, struct arena *mem, struct err *err)
 static bool poll_token(struct fetcher *fetcher, const char *url, const char *fields,
 		       const json_t *grant, struct arena *mem, const char **token, struct err *err)
 {
-	json_int_t interval = json_integer_value(json_object_get(grant, "interval"));
-	json_int_t left = json_integer_value(json_object_get(grant, "expires_in"));
+	json_int_t interval = number_in(grant, "interval", INTERVAL_S);
+	json_int_t left = number_in(grant, "expires_in", LIFETIME_S);
+	unsigned failures = 0;
 
 	if (interval < 1 || interval > INTERVAL_MAX_S)
 		interval = INTERVAL_S;
@@ -52,8 +75,14 @@ static bool poll_token(struct fetcher *fetcher, const char *url, const char *fie
 		const char *error;
 
 		sleep((unsigned)interval);
-		if (!post_form(fetcher, url, fields, mem, &reply, err))
+		failures =
+			post_form(fetcher, url, fields, false, mem, &reply, err) ? 0 : failures + 1;
+		if (failures == FAILURES_MAX)
 			return false;
+		if (failures > 0) {
+			interval++;
+			continue;
+		}
 		*token = member(mem, reply, "access_token", NULL);
 		if (*token)
 			return true;
@@ -84,13 +113,14 @@ bool device_flow_run(const struct device_flow *flow, struct arena *mem, const ch
 		       arena_printf(mem, "%s%s%s%s", client, field("scope", flow->scope, mem),
 				    field("audience", flow->audience, mem),
 				    field("acr_values", flow->acr_values, mem)),
-		       mem, &grant, err))
+		       true, mem, &grant, err))
 		return false;
 	code = member(mem, grant, "device_code", NULL);
 	if (!code)
 		return refused(grant, mem, err);
 	page = member(mem, grant, "verification_uri_complete",
-		      member(mem, grant, "verification_uri", "?"));
+		      member(mem, grant, "verification_uri",
+			     member(mem, grant, "verification_url", "?")));
 	fprintf(stderr, "Open %s\nand confirm the code %s\n", text_cleaned(page, mem),
 		text_cleaned(member(mem, grant, "user_code", "?"), mem));
 	return poll_token(fetcher, token_url,

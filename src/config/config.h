@@ -77,6 +77,7 @@ struct config_oidc { /* one issuer; the members are those of an item of `issuers
 	const char *issuer, *audience, *name, *client_id, *scope;
 	const char *identity_claim, *owner_claim, *default_role;
 	struct texts roles_claims, role_map, owner_map, step_up;
+	bool refuse_id_tokens;
 	const char *issuers; /* JSON */
 	int64_t refresh_us, cooldown_us;
 };
@@ -85,6 +86,7 @@ struct config_auth {
 	const char *server, *server_key, *ca_file, *secrets_file;
 	int64_t secrets_refresh_us, session_us, step_up_us;
 	struct texts trusted_proxies;
+	int proxy_header; /* enum proxy_header */
 	bool hide_node_usage;
 	struct config_oidc oidc;
 	struct {

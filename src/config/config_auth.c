@@ -13,12 +13,13 @@ static bool parse_options(const struct config_oidc *o, struct arena *mem, struct
 			  struct err *err)
 {
 	json_t *object =
-		json_pack("{ss ss ss ss ss ss ss ss so so so so}", "issuer", o->issuer, "audience",
-			  o->audience, "name", o->name, "client_id", o->client_id, "scope",
-			  o->scope, "identity_claim", o->identity_claim, "owner_claim",
+		json_pack("{ss ss ss ss ss ss ss ss so so so so sb}", "issuer", o->issuer,
+			  "audience", o->audience, "name", o->name, "client_id", o->client_id,
+			  "scope", o->scope, "identity_claim", o->identity_claim, "owner_claim",
 			  o->owner_claim, "default_role", o->default_role, "roles_claims",
 			  list_json(o->roles_claims), "role_map", list_json(o->role_map),
-			  "owner_map", list_json(o->owner_map), "step_up", list_json(o->step_up));
+			  "owner_map", list_json(o->owner_map), "step_up", list_json(o->step_up),
+			  "refuse_id_tokens", (int)o->refuse_id_tokens);
 	bool ok = object ? issuer_parse(object, mem, out, err)
 			 : err_set(err, ERR_INVALID, "a value is not valid UTF-8");
 

@@ -130,6 +130,7 @@ static bool check_token(const char *text, const char **what)
 }
 
 static const char *const unpin_modes[] = { "off", "dry-run", "on", NULL };
+static const char *const proxy_headers[] = { "x-forwarded-for", "forwarded", NULL };
 static const char *const audit_levels[] = { "off", "changes", "all", NULL };
 static const char *const levels[] = { "debug", "info", "warn", "error", NULL };
 static const char *const formats[] = { "logfmt", "json", NULL };
@@ -508,7 +509,9 @@ const struct option_row option_rows[] = {
 	DURATION("auth.step_up_window", auth.step_up_us, "10m", "1s", "24h",
 		 "How long a second factor counts as recent for sensitive actions."),
 	ROW("auth.trusted_proxies", LIST, auth.trusted_proxies, "", .check = check_network,
-	    .help = "Networks of reverse proxies whose X-Forwarded-For header names the client."),
+	    .help = "Networks of reverse proxies whose auth.proxy_header names the client."),
+	ENUM("auth.proxy_header", auth.proxy_header, "x-forwarded-for", proxy_headers,
+	     "The header that the trusted proxies append to. The other one is ignored."),
 	ROW("auth.hide_node_usage", BOOL, auth.hide_node_usage, "false",
 	    .help = "Show the nodes' disk use, and Kubo pins that Pinfold did not make, only to "
 		    "operators and admins."),
@@ -544,6 +547,9 @@ const struct option_row option_rows[] = {
 	ROW("auth.oidc.step_up", LIST, auth.oidc.step_up, "",
 	    .help = "Values of acr or amr that prove a second factor. If set, a token must carry "
 		    "one to start a session or for sensitive actions such as creating API keys."),
+	ROW("auth.oidc.refuse_id_tokens", BOOL, auth.oidc.refuse_id_tokens, "false",
+	    .help = "Refuse ID tokens in place of access tokens. Otherwise the first one causes a "
+		    "warning."),
 	ROW("auth.oidc.issuers", TEXT, auth.oidc.issuers, "", .json = true,
 	    .help = "Further OIDC issuers, as a JSON list. Each object takes the same settings as "
 		    "the auth.oidc options for the first issuer, such as issuer and audience."),
@@ -572,7 +578,8 @@ const struct option_row option_rows[] = {
 	    .help = "URL of a Vault KV secret that holds the same fields as auth.secrets_file, "
 		    "such as https://HOST/v1/secret/data/pinfold."),
 	ROW("auth.vault.token_file", PATH, auth.vault.token_file, "",
-	    .help = "File with the Vault token. It is read for each reload."),
+	    .help = "File with the Vault token. It is read for each reload. A renewable token is "
+		    "renewed."),
 
 	ENUM("audit.level", audit.level, "all", audit_levels,
 	     "What the audit log records: off, changes (with denials) or all (also reads)."),

@@ -18,6 +18,7 @@ static bool open_secrets(struct identity *id, struct err *err)
 						 id->fetcher, id->options.clock };
 
 	id->secrets_at = clock_mono_us(id->options.clock) + c->secrets_refresh_us;
+	id->token_at = *c->vault.url ? 0 : INT64_MAX;
 	return (!*c->secrets_file && !*c->vault.url) || secrets_open(&options, &id->secrets, err);
 }
 
@@ -141,16 +142,36 @@ static int64_t earlier(int64_t a, int64_t b)
 	return a < b ? a : b;
 }
 
+/* Renews at each refresh, and three times within the token's lifetime. */
+static void renew_vault_token(struct identity *id, int64_t now)
+{
+	const int64_t refresh_us = id->options.config->auth.secrets_refresh_us;
+	struct err err;
+
+	if (!secrets_renew_token(id->secrets, &id->token_lifetime_us, &err)) {
+		metrics_add(id->options.metrics, METRIC_SECRETS_FAILURES, SECRETS_RENEWAL, 0, 1);
+		log_warn("%s", err.text);
+	}
+	id->token_at = now + (id->token_lifetime_us ? earlier(refresh_us, id->token_lifetime_us / 3)
+						    : refresh_us);
+}
+
 static bool step_upkeep(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
 {
 	struct identity *id = ctx;
 	int64_t now = clock_mono_us(id->options.clock);
 
 	*due_us = id->oidc ? oidc_step(id->oidc) : INT64_MAX;
+	if (now >= id->token_at)
+		renew_vault_token(id, now);
+	*due_us = earlier(*due_us, id->token_at);
 	if (id->secrets && now >= id->secrets_at) {
 		id->secrets_at = now + id->options.config->auth.secrets_refresh_us;
-		if (!secrets_reload(id->secrets, err))
+		if (!secrets_reload(id->secrets, err)) {
+			metrics_add(id->options.metrics, METRIC_SECRETS_FAILURES, SECRETS_RELOAD, 0,
+				    1);
 			return false;
+		}
 	}
 	if (now >= id->cleanup_at) {
 		id->cleanup_at = now + CLEANUP_US;

@@ -33,7 +33,8 @@ struct identity {
 	struct oidc *oidc;
 	struct grpc_client *auth_client;
 	struct role_thread *audit_thread, *upkeep_thread;
-	int64_t secrets_at, cleanup_at; /* mono us */
+	int64_t secrets_at, token_at, cleanup_at; /* mono us */
+	int64_t token_lifetime_us;                /* after the last renewal; 0: unknown */
 };
 
 /* Fills a zeroed struct, which must not move, and writes admin.key if that is needed.  Call

@@ -29,6 +29,10 @@ DEFINE_CLEANUP(struct secrets, secrets_free)
 /* Loads them again. */
 bool secrets_reload(struct secrets *secrets, struct err *err) MUST_CHECK;
 
+/* Renews the Vault token if it is renewable.  *lifetime_us becomes the time that it is then good for,
+ * or 0 if it was not renewed. */
+bool secrets_renew_token(struct secrets *secrets, int64_t *lifetime_us, struct err *err) MUST_CHECK;
+
 /* The current version of a secret; its version is 0 if there is none. */
 struct versioned_key secrets_current(struct secrets *secrets, enum secret_kind kind);
 

@@ -8,6 +8,9 @@ const url = `http://127.0.0.1:${process.argv[2]}`;
 const KINDS = {
   RS256: ['rsa', { modulusLength: 2048 }],
   PS256: ['rsa', { modulusLength: 2048 }],
+  RS384: ['rsa', { modulusLength: 2048 }],
+  RS512: ['rsa', { modulusLength: 2048 }],
+  ES384: ['ec', { namedCurve: 'P-384' }],
   ES256: ['ec', { namedCurve: 'P-256' }],
   ES256K: ['ec', { namedCurve: 'secp256k1' }],
   EdDSA: ['ed25519', {}],
@@ -70,7 +73,7 @@ const controls = {
   sign({ name, text, alg = key(name).alg, der = false }) {
     const options = { key: key(name).privateKey, dsaEncoding: der ? 'der' : 'ieee-p1363' };
     if (alg === 'PS256') Object.assign(options, { padding: crypto.constants.RSA_PKCS1_PSS_PADDING, saltLength: 32 });
-    return crypto.sign(alg === 'EdDSA' ? null : 'sha256', Buffer.from(text), options).toString('base64url');
+    return crypto.sign(alg === 'EdDSA' ? null : `sha${alg.slice(2, 5)}`, Buffer.from(text), options).toString('base64url');
   },
   public({ name }) {
     const { encodeBase58 } = require('ethers/utils');

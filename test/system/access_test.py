@@ -111,6 +111,12 @@ class Access(servers.Story):
         self.p.cli("policy", "rm", "--owner", self.owner)
         self.assertEqual(self.ask("GET", "/v1/pins").status, 200)
 
+    def test_a_block_rule_sees_through_ports_and_fails_closed(self):
+        self.policy(rules=[{"id": "block", "when": [{"attr": "network", "op": "in", "value": "192.0.2.0/24"}]}])
+        for forwarded, status in (("192.0.2.7:50123", 403), ("[2001:db8::1]:443", 200), ("unknown", 403)):
+            headers = {"X-Forwarded-For": forwarded, "Forwarded": "for=203.0.113.1"}
+            self.assertEqual(self.p.ask("GET", "/v1/pins", key=self.key, headers=headers).status, status, forwarded)
+
     def test_node_usage_is_hidden_from_tenants(self):
         peer = self.ask("GET", "/v1/peers").json["peers"][0]
         self.assertFalse({"free_bytes", "used_bytes", "foreign_pins"} & set(peer))

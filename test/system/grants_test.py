@@ -190,12 +190,12 @@ class Grants(servers.Story):
 
 
 class Opa(http.server.BaseHTTPRequestHandler):
-    """Answers workers with the server's `result`, and allows everything else."""
+    """Answers workers with the server's `result`, and allows everything else.  Without a result it fails."""
 
     def do_POST(self):
         asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["input"]
         body = json.dumps({"result": self.server.result if asked["action"] == "worker:call" else True}).encode()
-        self.send_response(200)
+        self.send_response(500 if self.server.result is None else 200)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
@@ -246,12 +246,20 @@ class Workers(servers.Story):
         set_policy(allow_networks=["192.0.2.0/24"], rules=[{"id": "all", "require": elsewhere}])
         self.grpc.start("pinfold.v1.Workers/Hello", {}, key)
         set_policy(rules=[{"id": "workers", "actions": ["worker:call"], "require": elsewhere}])
+        key = new_key(self.p, "fleet", "worker")  # the decision about the first one is cached
         self.assertEqual(self.hello(key), "PERMISSION_DENIED")
         self.assertEqual(self.refusals()[-1][0], subject(key))
 
         self.opa.result = {"allow": False, "action": "worker:call"}
         self.addCleanup(setattr, self.opa, "result", {"allow": False})
         self.assertEqual(self.hello(new_key(self.p, "ops", "worker")), "PERMISSION_DENIED")
+
+    def test_an_outage_of_opa_disconnects_no_worker(self):
+        key = new_key(self.p, "ops", "worker")
+        self.opa.result = None
+        self.addCleanup(setattr, self.opa, "result", {"allow": False})
+        self.grpc.start("pinfold.v1.Workers/Hello", {}, key)
+        self.assertIn("keeping the last decision", self.p.log.read_text())
 
 
 if __name__ == "__main__":

@@ -145,6 +145,35 @@ class Vault(servers.Story):
         p.pin(cid_of(1), p.owner_key("acme"))
         self.assertNotRegex(p.log.read_text(), "-token|2222")
 
+    def test_the_token_is_renewed_and_a_kv_v1_secret_may_have_a_ttl(self):
+        vault = Helper(self.dir / "vault-v1.log", lambda port: [
+            TOOL, "vault", "server", "-dev", "-dev-kv-v1", "-dev-no-store-token", "-dev-root-token-id=test-token",
+            f"-dev-listen-address=127.0.0.1:{port}"], "/v1/sys/health")
+        self.addCleanup(vault.stop)
+
+        def call(path, **body):
+            return ask(vault.port, "POST", f"/v1/{path}", json.dumps(body), {"X-Vault-Token": "test-token"})
+
+        until(lambda: call("secret/pinfold", pepper_1="1" * 32, ttl="1h").status == 204, "the KV engine is mounted")
+        call("sys/policy/pinfold", policy='path "secret/pinfold" { capabilities = ["read"] }')
+        token = call("auth/token/create", policies=["pinfold"], ttl="10m").json["auth"]["client_token"]
+        (self.dir / "renewable").write_text(token)
+        p = Pinfold(self.dir / "v1", [self.fake().url], auth_vault_url=f"{vault.url}/v1/secret/pinfold",
+                    auth_vault_token_file=str(self.dir / "renewable"), auth_secrets_refresh="1s").start()
+        self.addCleanup(p.kill)
+
+        def renewed_at():
+            return call("auth/token/lookup", token=token).json["data"].get("last_renewal_time")
+
+        first = until(renewed_at, "the token is renewed")
+        until(lambda: renewed_at() > first, "it is renewed again")
+        failures = b'secrets_failures_total{operation="renew_token"} '
+        self.assertIn(failures + b"0", p.ask("GET", "/metrics").body)
+        call("auth/token/revoke", token=token)
+        until(lambda: failures + b"0" not in p.ask("GET", "/metrics").body, "the failure is counted")
+        self.assertIn("cannot renew the Vault token", p.log.read_text())
+        self.assertNotIn(token, p.log.read_text())
+
 
 if __name__ == "__main__":
     servers.main()

@@ -56,7 +56,7 @@ foreach name, t : {
 endforeach
 test('system/console_browser', test_python, args: files('console_browser_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
-foreach name : ['audit_records', 'grants']
+foreach name : ['audit_records', 'grants', 'providers']
   test('system/' + name, test_python, args: files(name + '_test.py'),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 600)
 endforeach

@@ -38,6 +38,16 @@ static const char *step_up_values(const json_t *issuer, struct arena *mem)
 	return text;
 }
 
+/* Three parts in base64url, of which the first starts with a brace. */
+static bool is_jwt(const char *token)
+{
+	static const char alphabet[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+
+	return *token == 'e' && !token[strspn(token, alphabet)] &&
+	       slice_count(slice_str(token), '.') == 2;
+}
+
 /* Makes an access token the client's credential. */
 static enum exit_code get_token(struct client *client)
 {
@@ -66,10 +76,13 @@ static enum exit_code get_token(struct client *client)
 	}
 	if (!device_flow_run(&flow, mem, &client->key, &err))
 		return failed(&err);
-	if (client->key[strspn(client->key, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-					    "0123456789-_.")] == '\0')
+	if (is_jwt(client->key))
 		return EXIT_DONE;
-	fputs("pinfold: the issuer's access token is not a JWT\n", stderr);
+	fprintf(stderr,
+		"pinfold: the issuer's access token is opaque, but Pinfold accepts only a signed "
+		"JWT. "
+		"Configure the issuer to issue JWT access tokens for the audience %s.\n",
+		text_cleaned(flow.audience, mem));
 	return EXIT_FAILED;
 }
 

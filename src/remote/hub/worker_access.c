@@ -74,9 +74,8 @@ bool worker_authenticate(struct grpc_call *call, struct worker_caller *caller, s
 	if (!grants_allow(caller->who.grants, ACTION_WORKER_CALL))
 		return refuse(call, &caller->who,
 			      "a worker needs a key from `pinfold key create --scope worker`");
-	if (!access_check_worker(hub->options.access, &caller->who, ip_from_v6(call->req->peer.ip),
-				 call->mem, &denied, err))
-		return false;
+	denied = access_check_worker(hub->options.access, &caller->who,
+				     ip_from_v6(call->req->peer.ip), call->mem);
 	if (denied)
 		return refuse(call, &caller->who, denied);
 	caller->credential = credential;

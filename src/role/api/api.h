@@ -20,6 +20,7 @@
 #include "planning/held_back.h"
 #include "planning/shortage.h"
 #include "planning/unplaced.h"
+#include "role/api/client_address.h"
 #include "role/reconciler/reconciler.h"
 #include "role/reconciler/spread.h"
 #include "service/access/access.h"
@@ -94,8 +95,7 @@ struct api_options { /* what they point to outlives the api */
 	uint64_t max_upload; /* bytes */
 	/* Of requests without a key on the ipfs-cluster listener; NULL or "": none. */
 	const char *anonymous_owner;
-	const struct ip_net *proxies; /* whose X-Forwarded-For names the client */
-	size_t n_proxies;
+	struct proxy_rules proxies;
 	bool hide_node_usage; /* disk use and foreign pins are for operators only */
 
 	struct api_orders orders;

@@ -69,35 +69,7 @@ bool call_identify(const struct call *c, struct arena *mem, struct authenticatio
 	return true;
 }
 
-static bool is_proxy(const struct api_options *o, const struct ip *address)
-{
-	for (size_t i = 0; i < o->n_proxies; i++)
-		if (ip_net_has(&o->proxies[i], address))
-			return true;
-	return false;
-}
-
-/* Each proxy appends its client, so the client is the last entry that is not a trusted proxy.  An
- * entry that is no address counts as the unspecified one, which no allow list has. */
 struct ip call_address(const struct call *c)
 {
-	const struct api_options *o = &c->api->options;
-	struct ip client = ip_from_v6(c->req->peer.ip);
-
-	if (!is_proxy(o, &client))
-		return client;
-	for (size_t i = 0; i < c->req->n_headers; i++) {
-		struct slice rest = c->req->headers[i].value, entry;
-		struct err ignored;
-		struct ip hop;
-
-		while (http_name_is(c->req->headers[i].name, "X-Forwarded-For") &&
-		       http_list_next(&rest, &entry)) {
-			if (!ip_parse(entry, &hop, &ignored))
-				hop = (struct ip){ 0 };
-			if (is_proxy(o, &client) || !is_proxy(o, &hop))
-				client = hop;
-		}
-	}
-	return client;
+	return client_address(c->req, &c->api->options.proxies);
 }

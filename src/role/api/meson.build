@@ -9,6 +9,7 @@ api = declare_dependency(
     'call_audit.c',
     'console/cookie.c',
     'console/files.c',
+    'client_address.c',
     'credentials.c',
     'delegates.c',
     'errors.c',
@@ -70,7 +71,7 @@ api = declare_dependency(
     include_directories: inc, dependencies: api_needs),
   include_directories: inc, dependencies: api_needs)
 
-foreach t : ['delegates', 'openapi_enums', 'psa/search_slots', 'router']
+foreach t : ['client_address', 'delegates', 'openapi_enums', 'psa/search_slots', 'router']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [api, store_mem, cmocka]), suite: 'unit')
 endforeach

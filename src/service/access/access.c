@@ -1,6 +1,7 @@
 #include "service/access/access.h"
 
 #include "base/alloc.h"
+#include "base/log.h"
 #include "service/access/members.h"
 #include "service/access/oidc.h"
 #include "service/access/opa.h"
@@ -190,14 +191,37 @@ bool access_authorize(struct access *access, const struct principal *who,
 	return true;
 }
 
-bool access_check_worker(struct access *access, const struct principal *who, struct ip address,
-			 struct arena *mem, const char **denied, struct err *err)
-{
-	const struct access_request request = { ACTION_WORKER_CALL, ALL_OWNERS, address };
+struct worker_verdict {
+	const char *denied;
+	int64_t decided_at; /* mono us */
+};
 
-	if (!policies_check(access, who, &request, mem, denied, err))
-		return false;
-	if (!*denied)
-		*denied = opa_check_worker(access, who, &request, mem);
-	return true;
+const char *access_check_worker(struct access *access, const struct principal *who,
+				struct ip address, struct arena *mem)
+{
+	const struct slice key =
+		slice_str(arena_printf(mem, "worker %s %s", ip_text(&address).text, who->subject));
+	const struct access_request request = { ACTION_WORKER_CALL, ALL_OWNERS, address };
+	CLEANUP(cached_release) struct cached *last = NULL, *next = NULL;
+	const struct worker_verdict *known;
+	struct worker_verdict *verdict;
+	const char *denied = NULL;
+	struct err err;
+	uint64_t epoch;
+
+	last = cache_get(access->cache, key, &epoch);
+	known = last ? last->value : NULL;
+	if (known && clock_mono_us(access->options.clock) - known->decided_at < ACCESS_CACHE_US)
+		return known->denied ? arena_printf(mem, "%s", known->denied) : NULL;
+	if (!policies_check(access, who, &request, mem, &denied, &err) ||
+	    (!denied && !opa_check_worker(access, who, &request, mem, &denied, &err))) {
+		log_err(LOG_WARN, &err, "keeping the last decision about a worker");
+		denied = known && known->denied ? arena_printf(mem, "%s", known->denied) : NULL;
+	}
+	next = cached_new();
+	next->value = verdict = arena_new_of(next->mem, struct worker_verdict);
+	verdict->denied = denied ? arena_printf(next->mem, "%s", denied) : NULL;
+	verdict->decided_at = clock_mono_us(access->options.clock);
+	cache_put(access->cache, key, next, US_PER_DAY, epoch);
+	return denied;
 }

@@ -86,9 +86,10 @@ bool access_authorize(struct access *access, const struct principal *who,
 		      const struct access_request *request, struct arena *mem, struct decision *out,
 		      struct err *err) MUST_CHECK;
 
-/* Applies the rules that name the action of workers.  *denied is the reason, or NULL. */
-bool access_check_worker(struct access *access, const struct principal *who, struct ip address,
-			 struct arena *mem, const char **denied, struct err *err) MUST_CHECK;
+/* Why a rule that names the action of workers denies a call, or NULL.  A decision is reused for
+ * ACCESS_CACHE_US, and while the store or OPA cannot be asked, so that an outage disconnects nobody. */
+const char *access_check_worker(struct access *access, const struct principal *who,
+				struct ip address, struct arena *mem);
 
 /* All that the caller holds for an owner, from its credential and its memberships. */
 bool access_grants(struct access *access, const struct principal *who, struct slice owner,

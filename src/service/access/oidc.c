@@ -22,6 +22,7 @@ struct issuer_state { /* times are monotonic us */
 	struct cached *keys; /* a struct key_set, or NULL */
 	int64_t fetched_at, refresh_at, cooldown_until;
 	bool fetching;
+	atomic_bool warned_of_id_token;
 	struct timespec join_until;
 };
 
@@ -92,6 +93,17 @@ static bool same_keys(const struct cached *a, const struct cached *b)
 	return slice_eq(digest_slice(&x->source), digest_slice(&y->source));
 }
 
+static void log_skipped(const struct issuer *issuer, const struct cached *keys)
+{
+	const struct slice_list skipped = ((const struct key_set *)keys->value)->jwks.skipped;
+
+	for (size_t i = 0; i < skipped.n; i++)
+		log_warn("tokens that issuer %s signs with the key %.*s are refused: it is "
+			 "malformed, "
+			 "too weak or of an unsupported algorithm",
+			 issuer->url, SLICE_FMT(skipped.at[i]));
+}
+
 /* Called with the lock held, which it releases during the download. */
 static void fetch_keys(struct oidc *oidc, struct issuer_state *state)
 {
@@ -118,6 +130,8 @@ static void fetch_keys(struct oidc *oidc, struct issuer_state *state)
 	if (ok) {
 		if (state->keys && !same_keys(state->keys, entry))
 			cache_clear(oidc->tokens);
+		if (!state->keys || !same_keys(state->keys, entry))
+			log_skipped(state->issuer, entry);
 		cached_release(state->keys);
 		state->keys = TAKE(entry);
 		state->fetched_at = now;
@@ -186,6 +200,19 @@ static struct issuer_state *find_issuer(struct oidc *oidc, struct slice url)
 	return NULL;
 }
 
+static bool check_kind(struct issuer_state *state, const struct jwt *jwt, struct err *err)
+{
+	if (!jwt_is_id_token(jwt, state->issuer->client_id))
+		return true;
+	if (state->issuer->refuse_id_tokens)
+		return err_set(err, ERR_INVALID, "the token is an ID token, not an access token");
+	if (!atomic_exchange(&state->warned_of_id_token, true))
+		log_warn("a client has used an ID token of issuer %s as an access token; to refuse "
+			 "those, set the issuer's refuse_id_tokens",
+			 state->issuer->url);
+	return true;
+}
+
 /* ERR_INVALID: the token is bad. */
 static bool verify_token(struct oidc *oidc, struct slice token, int64_t now_us, struct arena *mem,
 			 struct principal *out, struct err *err)
@@ -207,11 +234,15 @@ static bool verify_token(struct oidc *oidc, struct slice token, int64_t now_us, 
 			       state->issuer->url);
 	key = find_key(keys, jwt.key_id);
 	if (!key)
-		return err_set(err, ERR_INVALID, "the token's key is not in the issuer's key set");
+		return err_set(err, ERR_INVALID,
+			       jwt.key_id.len > 0 ? "the token's key is not in the issuer's key set"
+						  : "the token has no key id, and its issuer does "
+						    "not have exactly one key");
 	if (!jwt_verify(&jwt, key,
 			&(struct jwt_expected){ state->issuer->url, state->issuer->audience,
 						now_us },
 			&expires_at, err) ||
+	    !check_kind(state, &jwt, err) ||
 	    !issuer_principal(state->issuer, json_root(jwt.payload), out, err))
 		return false;
 	out->expires_at = expires_at;

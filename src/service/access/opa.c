@@ -1,6 +1,5 @@
 #include "service/access/opa.h"
 
-#include "base/log.h"
 #include "http_client/fetch.h"
 #include "model/cid.h"
 #include "json/json_writer.h"
@@ -107,14 +106,13 @@ bool opa_check(struct access *access, const struct principal *who,
 
 	if (!is_configured(access))
 		return true;
+	if (ip_is_unreadable(&request->address)) {
+		*denied = "OPA needs the client's address, and the proxy's header has none";
+		return true;
+	}
 	return ask(access, who, request, mem, &reply, err) &&
 	       (opa_read_reply(reply, mem, denied, err) || err_wrap(err, "cannot ask OPA"));
 }
-
-struct worker_verdict {
-	const char *denied;
-	int64_t asked_at; /* mono us */
-};
 
 /* A result that does not name the action comes from a rule that was not written for workers. */
 static bool names_workers(struct slice reply)
@@ -125,35 +123,18 @@ static bool names_workers(struct slice reply)
 			    action_info(ACTION_WORKER_CALL)->name);
 }
 
-const char *opa_check_worker(struct access *access, const struct principal *who,
-			     const struct access_request *request, struct arena *mem)
+bool opa_check_worker(struct access *access, const struct principal *who,
+		      const struct access_request *request, struct arena *mem, const char **denied,
+		      struct err *err)
 {
-	CLEANUP(cached_release) struct cached *last = NULL, *next = NULL;
-	struct worker_verdict verdict = { 0 }, *kept;
-	struct slice key, reply;
-	const char *denied = NULL;
-	struct err err;
-	uint64_t epoch;
+	struct slice reply;
 
 	if (!is_configured(access))
-		return NULL;
-	key = slice_str(
-		arena_printf(mem, "opa %s %s", ip_text(&request->address).text, who->subject));
-	last = cache_get(access->cache, key, &epoch);
-	if (last)
-		verdict = *(const struct worker_verdict *)last->value;
-	if (!last || clock_mono_us(access->options.clock) - verdict.asked_at >= ACCESS_CACHE_US) {
-		if (ask(access, who, request, mem, &reply, &err) &&
-		    opa_read_reply(reply, mem, &denied, &err))
-			verdict.denied = names_workers(reply) ? denied : NULL;
-		else
-			log_err(LOG_WARN, &err, "keeping the last decision about a worker");
-		next = cached_new();
-		next->value = kept = arena_new_of(next->mem, struct worker_verdict);
-		kept->asked_at = clock_mono_us(access->options.clock);
-		kept->denied =
-			verdict.denied ? arena_printf(next->mem, "%s", verdict.denied) : NULL;
-		cache_put(access->cache, key, next, US_PER_DAY, epoch);
-	}
-	return verdict.denied ? arena_printf(mem, "%s", verdict.denied) : NULL;
+		return true;
+	if (!ask(access, who, request, mem, &reply, err) ||
+	    !opa_read_reply(reply, mem, denied, err))
+		return false;
+	if (!names_workers(reply))
+		*denied = NULL;
+	return true;
 }

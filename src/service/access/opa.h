@@ -13,7 +13,7 @@ bool opa_check(struct access *access, const struct principal *who,
 bool opa_read_reply(struct slice body, struct arena *mem, const char **denied,
 		    struct err *err) MUST_CHECK;
 
-/* Why OPA denies a worker's call, or NULL.  Only a result that names the action denies.  A decision
- * is reused for ACCESS_CACHE_US, and for as long as OPA cannot be asked. */
-const char *opa_check_worker(struct access *access, const struct principal *who,
-			     const struct access_request *request, struct arena *mem);
+/* As opa_check(), for a worker's call.  Only a result that names the action denies. */
+bool opa_check_worker(struct access *access, const struct principal *who,
+		      const struct access_request *request, struct arena *mem, const char **denied,
+		      struct err *err) MUST_CHECK;

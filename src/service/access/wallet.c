@@ -109,7 +109,7 @@ static const char *message_problem(struct access *access, const struct sign_in_m
 	return NULL;
 }
 
-/* A DID that the resolver does not know has no keys. */
+/* A DID that is invalid, unknown or deactivated has no keys.  Any other status says nothing of it. */
 static bool resolve(struct access *access, const char *did, struct cached *entry, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -123,7 +123,8 @@ static bool resolve(struct access *access, const char *did, struct cached *entry
 
 	if (!fetch_url(access->options.fetcher, &request, mem, &reply, err))
 		return err_wrap(err, "cannot resolve a DID");
-	if (reply.status >= 500)
+	if (reply.status != 200 && reply.status != 400 && reply.status != 404 &&
+	    reply.status != 410)
 		return err_set(err, ERR_UNAVAILABLE, "the DID resolver answered with status %ld",
 			       reply.status);
 	if (reply.status != 200 || !did_document_keys(reply.body, did, entry->mem, &resolved->keys,

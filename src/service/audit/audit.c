@@ -110,7 +110,9 @@ static void write_personal(const struct audit_event *e, struct buf *out)
 	if (e->who && *e->who->session_id)
 		json_key_cstr(&w, "session", e->who->session_id);
 	if (e->who || memcmp(&e->address, &(struct ip){ 0 }, sizeof(e->address)) != 0)
-		json_key_cstr(&w, "address", ip_text(&e->address).text);
+		json_key_cstr(&w, "address",
+			      ip_is_unreadable(&e->address) ? "unknown"
+							    : ip_text(&e->address).text);
 	if (e->target.len > 0)
 		json_key_str(&w, "target", e->target);
 	json_key_cstr(&w, "reason", e->reason);
