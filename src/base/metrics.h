@@ -31,8 +31,8 @@ enum metric {
 	METRIC_PREFIX_DESIRED, /* gauge: mh_prefix */
 	METRIC_PREFIX_DRIFTED, /* gauge: mh_prefix */
 	METRIC_UNPINS_HELD_BACK,
-	METRIC_WORK_HELD,   /* gauge: work, reason */
-	METRIC_LAST_BACKUP, /* gauge, free: store */
+	METRIC_WORK_HELD,         /* gauge: work, reason */
+	METRIC_LAST_BACKUP,       /* gauge, free: store */
 	METRIC_WORKER_QUEUE,      /* gauge, free: worker */
 	METRIC_WORKER_FAILURES,   /* kind */
 	METRIC_BUS_LAG,           /* gauge: stream */

@@ -58,7 +58,7 @@ struct bus_msg {
 	struct slice_list origins;  /* ASSIGN */
 	int64_t asked_at;           /* ASSIGN: when the newest request for it was made; us */
 	struct bus_confirm confirm; /* CONFIRM */
-	struct slice sender_id;     /* STATUS, CONFIRM: a peer id, only between processes; may be empty */
+	struct slice sender_id;     /* STATUS, CONFIRM between processes: a peer id, or empty */
 	struct slice trace;         /* a W3C traceparent, only between processes; may be empty */
 };
 

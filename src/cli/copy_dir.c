@@ -110,7 +110,8 @@ static bool fill_from_dir(void *from, const char *part UNUSED, int fd, struct er
 bool copy_dir(const char *from, const char *to, copy_dir_fn *finish, struct err *err)
 {
 	DIR *dir = opendir(from);
-	bool ok = dir ? build_dir(to, fill_from_dir, dir, finish, err) : sys_failed(err, "open", from);
+	bool ok = dir ? build_dir(to, fill_from_dir, dir, finish, err)
+		      : sys_failed(err, "open", from);
 
 	if (dir)
 		closedir(dir);

@@ -126,8 +126,10 @@ static void name_store(const struct invocation *in, const struct config *config)
 	else
 		fprintf(stderr, "Store: %s\n", dir_absolute(store_path(config, in->mem), in->mem));
 	if (has_env(in, "PINFOLD_SERVER=") && !names_store(in))
-		fputs("warning: This is the default store of this machine, not that of PINFOLD_SERVER. "
-		      "Name the one you mean with --data or, for a backup or a check, with --server.\n",
+		fputs("warning: This is the default store of this machine, not that of "
+		      "PINFOLD_SERVER. "
+		      "Name the one you mean with --data or, for a backup or a check, with "
+		      "--server.\n",
 		      stderr);
 }
 

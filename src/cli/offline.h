@@ -21,7 +21,7 @@ struct offline { /* zeroed, it is closed */
 };
 
 enum offline_use {
-	OFFLINE_READ, /* nothing in the directory changes */
+	OFFLINE_READ,   /* nothing in the directory changes */
 	OFFLINE_CHANGE, /* keeps the store's format */
 	OFFLINE_CREATE, /* upgrades the store, or makes it and the directory it is in */
 };

@@ -10,6 +10,7 @@
 #include "json/json_reader.h"
 #include "json/json_writer.h"
 
+/* Writes one row as an object. */
 void row_json_write(struct json_writer *w, enum table table, const void *row);
 
 /* The row lives in `mem`, and absent columns are zero.  ERR_INVALID names the wrong member. */

@@ -452,8 +452,8 @@ struct pin_migration cluster_pin_migration(const struct fact *create, struct are
 int64_t cluster_pin_created(const struct fact *create, struct arena *mem)
 {
 	const struct cluster_pin pin = cluster_pin_imported(create, mem);
-	bool kept = slice_eq(pin.migration.source_id,
-			     SLICE_OF(create->request_id.bytes, sizeof(create->request_id.bytes))) &&
+	bool kept = slice_eq(pin.migration.source_id, SLICE_OF(create->request_id.bytes,
+							       sizeof(create->request_id.bytes))) &&
 		    pin.timestamp == (uint64_t)(create->created_at / US_PER_S);
 
 	return kept ? 0 : expiry_of(pin.timestamp);

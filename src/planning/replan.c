@@ -18,7 +18,7 @@ struct replanner {
 	struct replan_policy policy;
 	struct arena *peers_mem;
 	struct peers peers;
-	int64_t peers_at; /* mono; 0 = never loaded */
+	int64_t peers_at;   /* mono; 0 = never loaded */
 	struct holds holds; /* read with the peers, and in their arena */
 	bool force;
 	uint64_t forgotten; /* everybody knows that facts below this version may go */

@@ -772,8 +772,7 @@ int main(void)
 		cmocka_unit_test(a_row_whose_version_lies_ahead_stays_until_then),
 		cmocka_unit_test(each_written_half_says_why),
 		cmocka_unit_test(a_written_half_carries_mode_and_priority),
-		cmocka_unit_test(
-			what_is_on_its_way_is_given_up_for_nothing),
+		cmocka_unit_test(what_is_on_its_way_is_given_up_for_nothing),
 		cmocka_unit_test(removed_peers_are_not_told),
 		cmocka_unit_test(the_plan_says_why_a_peer_gets_nothing),
 		cmocka_unit_test(rebalancing_moves_to_the_fresh_placement),

@@ -30,6 +30,7 @@ class Documents:
     """For a class with `store`, stored_kinds() and load(), which gives a server on a fresh copy of the store."""
 
     replay_reason = "the nonce was used before"
+    unmetered_s = 0  # at most, while the pins moved to this store
 
     def setUp(self):
         self.state = SECOND.state(self.store)
@@ -149,10 +150,10 @@ class Later(Documents):
             self.assertEqual(list(released.differences(old, kept, owner)), [])
             size = int(self.recorded(owner, "/v1/usage/check")["metered_bytes"])
             self.assertGreater(size, 1)
-            self.assertEqual(
-                [line["arithmetic"] for line in invoice_of(p, owner, new["number"])["lines"]],
-                [f"{size * 30 * 86400} byte-seconds x 0.5 / (2^30 x 2592000)"],
-            )
+            [line] = invoice_of(p, owner, new["number"])["lines"]
+            used, rest = line["arithmetic"].split(" ", 1)
+            self.assertEqual(rest, "byte-seconds x 0.5 / (2^30 x 2592000)")
+            self.assertIn(size * 30 * 86400 - int(used), range(size * self.unmetered_s + 1))
 
             # The stored daily totals and those computed from the stored events agree.
             ask(p, "usage", "recompute", owner=owner)

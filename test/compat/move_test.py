@@ -55,14 +55,18 @@ class Moved:
         return restart_at(p, released.now(p))
 
     def migrate(self, p, *options, code=0):
-        out = p.cli("migrate", "--from-store", str(self.source), "--json", *options, code=code, **clock_at(released.now(p)))
+        out = p.cli(
+            "migrate", "--from-store", str(self.source), "--json", *options, code=code, **clock_at(released.now(p))
+        )
         *self.differences, counts = (json.loads(line) for line in out.stdout.splitlines())
         self.said = out.stderr
         return counts
 
     def load(self, directory):
         p = self.empty_server(directory, self.state)
+        started = time.monotonic()
         self.assertEqual(self.migrate(p)["differences"], 0)
+        self.unmetered_s = int(time.monotonic() - started) + 1
         p.stop()
         return p
 
@@ -86,8 +90,10 @@ class Moved:
         report = json.loads(p.cli("audit", "verify", "--json").stdout)
         self.assertEqual(report["problems"], [])
         self.assertGreater(report["records"], 50)
-        self.assertEqual({(peer["name"], peer["zone"]) for peer in p.peers() if peer["id"] in PEERS},
-                         {(f"node-{n}", f"zone-{n}") for n in range(len(PEERS))})
+        self.assertEqual(
+            {(peer["name"], peer["zone"]) for peer in p.peers() if peer["id"] in PEERS},
+            {(f"node-{n}", f"zone-{n}") for n in range(len(PEERS))},
+        )
 
     def test_a_second_run_changes_nothing(self):
         p = self.p.start()
@@ -156,7 +162,9 @@ class Merge(servers.Story):
         self.assertRegex(" ".join(self.listed()), r"\d+ invoices")
         self.assertEqual(p.ask("GET", "/v1/prices").json["prices"], [])
         staff = self.state["totp"][0]
-        self.assertEqual([self.works(p, key) for key in (keys["alice"], keys["acme"], staff["key"])], [True, False, False])
+        self.assertEqual(
+            [self.works(p, key) for key in (keys["alice"], keys["acme"], staff["key"])], [True, False, False]
+        )
 
         p.cli("policy", "set", "-", "--owner", "acme", stdin=json.dumps(history.POLICY))
         self.migrate(p, code=1)

@@ -274,9 +274,10 @@ static struct kubo_node_id who(const struct call *call)
 				   .addrs = addrs };
 
 	for (; id.n_addrs < (knobs->host ? 2 : 1); id.n_addrs++)
-		addrs[id.n_addrs] = arena_printf(call->mem, "%s/tcp/%u/p2p/%s", hosts[id.n_addrs],
-						 4001 + call->node,
-						 fake_kubo_peer_id(call->node, knobs->replaced).text);
+		addrs[id.n_addrs] =
+			arena_printf(call->mem, "%s/tcp/%u/p2p/%s", hosts[id.n_addrs],
+				     4001 + call->node,
+				     fake_kubo_peer_id(call->node, knobs->replaced).text);
 	id.peer_id = strrchr(addrs[0], '/') + 1;
 	return id;
 }

@@ -31,5 +31,6 @@ FILE *fopen(const char *path, const char *mode)
 	FILE *(*next)(const char *, const char *);
 
 	*(void **)&next = dlsym(RTLD_NEXT, sizeof(off_t) == 8 ? "fopen64" : "fopen");
-	return next(other && strcmp(path, "/proc/sys/kernel/random/boot_id") == 0 ? other : path, mode);
+	return next(other && strcmp(path, "/proc/sys/kernel/random/boot_id") == 0 ? other : path,
+		    mode);
 }

@@ -219,6 +219,7 @@ static void ignore_webhooks(void *ctx UNUSED)
 
 bool sim_bill(struct process *p, struct pins *pins, int64_t *due_us, struct err *err)
 {
+	static atomic_bool never;
 	static const struct billing_settings settings = {
 		20 * US_PER_S, 40 * US_PER_S, US_PER_S, { GRACE_DAYS, GRACE_DAYS, UNPIN_ON }
 	};
@@ -226,7 +227,7 @@ bool sim_bill(struct process *p, struct pins *pins, int64_t *due_us, struct err 
 	const struct billing_role role = { { p->store, &p->clock },
 					   { &settings },
 					   .pins = pins,
-					   .stopping = &(atomic_bool){ false },
+					   .stopping = &never,
 					   .invoice_changed = ignore_invoice,
 					   .webhooks_queued = ignore_webhooks };
 	int64_t wait_us = US_PER_S;

@@ -148,7 +148,7 @@ struct sim_restore {
 	struct wish wishes[SIM_WISHES]; /* as they were at the backup */
 	unsigned n_wishes;
 	int64_t wanted_until[SIM_CIDS]; /* wall; by acknowledged requests, at the restore */
-	bool billing; /* a core is in the emitter */
+	bool billing;                   /* a core is in the emitter */
 };
 
 struct sim_bus;
@@ -171,7 +171,7 @@ struct sim {
 	bool release;       /* likewise */
 	bool frozen;        /* the scheduler itself uses the store */
 	struct sim_restore restore;
-	int64_t began;      /* mono */
+	int64_t began; /* mono */
 	unsigned next_key;
 	bool judging; /* sim_check() may find what is not at rest yet */
 	bool quiet;   /* the faults have stopped, users too */

@@ -40,7 +40,12 @@ class Backups(servers.Story):
         p = released.FIRST.unpack(self.home)
         backup, other = self.home / "backup", self.home / "other"
         before = (p.dir / "store/FORMAT").read_bytes()
-        for args in (["backup", backup], ["check"], ["check", "--repair"], ["export", "--all-owners", "-"]):
+        for args in (
+            ["backup", backup],
+            ["check"],
+            ["check", "--repair"],
+            ["export", "--all-owners", str(self.home / "pins.json")],
+        ):
             p.cli("store", *map(str, args), "--data", str(p.dir), **OFFLINE)
         p.cli("store", "restore", str(backup), "--data", str(other), **OFFLINE)
         for store in (p.dir / "store", backup, other / "store"):
@@ -71,21 +76,25 @@ class Backups(servers.Story):
         p, series = self.server(), self.home / "series"
 
         def last():
-            return int(re.search(rb"^store_last_backup_timestamp_seconds\S* (\d+)", p.ask("GET", "/metrics").body, re.M)[1])
+            return int(
+                re.search(rb"^store_last_backup_timestamp_seconds\S* (\d+)", p.ask("GET", "/metrics").body, re.M)[1]
+            )
 
         self.assertEqual(last(), 0)
         for name in ("pinfold-20200101T000000Z", "pinfold-20200102T000000Z", "notes"):
             (series / name).mkdir(parents=True)
         started = int(time.time())
         made = json.loads(p.cli("store", "backup", str(series), "--keep", "2", "--json", "--data", str(p.dir)).stdout)
-        self.assertEqual(sorted(os.listdir(series)), ["notes", "pinfold-20200102T000000Z", os.path.basename(made["backup"])])
+        self.assertEqual(
+            sorted(os.listdir(series)), ["notes", "pinfold-20200102T000000Z", os.path.basename(made["backup"])]
+        )
         until(lambda: last() >= started, "the metric has the time")
 
     def test_offline_commands_name_their_store(self):
         p = self.server()
         p.stop()
         shutil.copytree(p.dir, self.home / ".pinfold")
-        for args in (["check"], ["export", "--all-owners", "-"]):
+        for args in (["check"], ["export", "--all-owners", str(self.home / "pins.json")]):
             self.assertIn(str(self.home / ".pinfold/store"), p.cli("store", *args).stderr)
 
 
@@ -139,9 +148,18 @@ class Pasting(restore_test.WithWorkers):
     def shell(self, line):
         for old, new in self.replacements().items():
             line = line.replace(old, str(new))
-        env = self.p.env(PINFOLD_DATA=str(self.p.dir), PATH=f"{os.path.dirname(PROGRAM)}:{os.environ['PATH']}", **OFFLINE)
-        done = subprocess.run(["bash", "-ec", line], env=env | self.more_env(), cwd=self.home, capture_output=True,
-                              text=True, stdin=subprocess.DEVNULL, check=False)
+        env = self.p.env(
+            PINFOLD_DATA=str(self.p.dir), PATH=f"{os.path.dirname(PROGRAM)}:{os.environ['PATH']}", **OFFLINE
+        )
+        done = subprocess.run(
+            ["bash", "-ec", line],
+            env=env | self.more_env(),
+            cwd=self.home,
+            capture_output=True,
+            text=True,
+            stdin=subprocess.DEVNULL,
+            check=False,
+        )
         self.assertEqual(done.returncode, 0, line + done.stdout + done.stderr)
 
     def more_env(self):
@@ -209,7 +227,9 @@ class ManualOnCassandra(Pasting):
             self.paste(replace_files + mark)
             self.p.start()
 
-        self.lose_and_recover(back_up, restore, {"store": {"kind": "scylla", "scylla": {"hosts": self.cassandra.hosts}}})
+        self.lose_and_recover(
+            back_up, restore, {"store": {"kind": "scylla", "scylla": {"hosts": self.cassandra.hosts}}}
+        )
 
 
 if __name__ == "__main__":

@@ -148,8 +148,13 @@ class Workers(WithWorkers):
         until(lambda: len(held_back(p)["copies"]) == 10, "all copies are listed")
         self.assertIn("--owner", p.cli("drift", "--held-back", "--adopt", code=2).stderr)
         p.cli("drift", "--held-back", "--adopt", "--owner", "found")
-        until(lambda: {(r["cid"], r["status"]) for r in ask(p, "pin", "ls", owner="found")} == {(c, "pinned") for c in new}
-              and not held_cids(p), "they have requests")
+        until(
+            lambda: (
+                {(r["cid"], r["status"]) for r in ask(p, "pin", "ls", owner="found")} == {(c, "pinned") for c in new}
+                and not held_cids(p)
+            ),
+            "they have requests",
+        )
         p.cli("drift", "--release")
         stays(lambda: set(a.pins()) == set(b.pins()) == new, "no copy goes", 3)
 

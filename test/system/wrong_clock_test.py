@@ -70,7 +70,9 @@ class WrongClock(servers.Story):
 
     def test_a_year_ahead_sends_no_invoice_and_no_month_is_lost(self):
         p, receiver = self.start(noon("2031-01-28")), Receiver(self)
-        p.cli("price", "set", "default", "--currency", "USD", "--rate", "0", "--minimum", "5", "--effective", "2031-01-01")
+        p.cli(
+            "price", "set", "default", "--currency", "USD", "--rate", "0", "--minimum", "5", "--effective", "2031-01-01"
+        )
         p.cli("webhook", "add", receiver.url, "--all-owners", "--events", "invoice,pin.expiring")
         self.restart(YEAR)
         stays(lambda: not ask(p, "invoice", "ls") and not receiver.requests, "nothing is sent", 3)
@@ -121,8 +123,12 @@ class WrongClock(servers.Story):
     def test_the_database_confirms_the_time(self):
         scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1)
         self.addCleanup(scylla.stop)
-        p = self.start(store="scylla", scylla_hosts="127.0.0.1", scylla_port=str(scylla.port),
-                       scylla_replication="{'class': 'SimpleStrategy', 'replication_factor': 1}")
+        p = self.start(
+            store="scylla",
+            scylla_hosts="127.0.0.1",
+            scylla_port=str(scylla.port),
+            scylla_replication="{'class': 'SimpleStrategy', 'replication_factor': 1}",
+        )
         p.stop()
         scylla.order(f"clock {40 * DAY}")
         restart_at(p, time.time() + 40 * DAY)

@@ -6,7 +6,7 @@
 #include "cli/listing.h"
 
 #define LIMIT_MAX 1000 /* of a page, as the server has it */
-#define SPARED "their strays stay until you release again"
+#define SPARED    "their strays stay until you release again"
 
 static void print_usage(struct arena *mem, const json_t *usage)
 {
@@ -203,7 +203,8 @@ static enum exit_code list_held_back(struct client *client)
 
 	if (code)
 		return code;
-	if (!warn_of_outstanding(client->in->mem, first, "their copies may be missing from the list"))
+	if (!warn_of_outstanding(client->in->mem, first,
+				 "their copies may be missing from the list"))
 		warn_if_incomplete(first, "list");
 	if (is_given(client->in, "adopt"))
 		return adopt_held_back(client);
@@ -255,7 +256,8 @@ enum exit_code cmd_drift(struct invocation *in)
 		return usage_error(
 			in, "--held-back and --release cannot be used with --foreign or --limit.");
 	if (is_given(in, "adopt") && (!held_back || release || !is_given(in, "owner")))
-		return usage_error(in, "--adopt needs --held-back and --owner, and excludes --release.");
+		return usage_error(
+			in, "--adopt needs --held-back and --owner, and excludes --release.");
 	code = client_open(in, &client);
 	if (!code && (held_back || release))
 		return release ? release_held_back(&client) : list_held_back(&client);

@@ -55,7 +55,8 @@ static enum exit_code ask_server(struct invocation *in, const char *store, const
 				 const json_t *body, json_t **reply)
 {
 	CLEANUP(client_close) struct client client = { 0 };
-	enum exit_code code = store ? client_open_store(in, store, &client) : client_open(in, &client);
+	enum exit_code code =
+		store ? client_open_store(in, store, &client) : client_open(in, &client);
 
 	client.timeout_us = 0;
 	return code ? code : client_call(&client, "POST", path, body, reply);

@@ -91,9 +91,9 @@ struct api_options { /* what they point to outlives the api */
 	size_t n_origin_nets;
 	struct destinations webhook_destinations;
 
-	bool takes_adopted;  /* workers remove adopted pins whatever their name */
+	bool takes_adopted;    /* workers remove adopted pins whatever their name */
 	const char *store_dir; /* of the embedded store; NULL: there is none */
-	uint64_t max_upload; /* bytes */
+	uint64_t max_upload;   /* bytes */
 	/* Of requests without a key on the ipfs-cluster listener; NULL or "": none. */
 	const char *anonymous_owner;
 	struct proxy_rules proxies;

@@ -59,12 +59,14 @@ static bool update_holds(struct coordinator *c, const struct peer_report *report
 	if (!recovery_read(&docs, mem, &holds, err))
 		return false;
 	*epoch = holds.epoch;
-	if (report->checked_epoch == holds.epoch && !holds_node_is_checked(&holds, report->peer_no) &&
+	if (report->checked_epoch == holds.epoch &&
+	    !holds_node_is_checked(&holds, report->peer_no) &&
 	    !recovery_note_check(&docs, holds.epoch, report->peer_no, report->has_strays, err))
 		return false;
 	return report->other_clock == 0 ||
 	       !holds_reason(&holds, WORK_EXPIRY, clock_wall_us(c->clock)) ||
-	       recovery_compare_clock(&docs, report->other_clock, "a worker on another machine", err);
+	       recovery_compare_clock(&docs, report->other_clock, "a worker on another machine",
+				      err);
 }
 
 static bool local_report(struct cluster *base, const struct peer_report *report,

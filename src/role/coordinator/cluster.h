@@ -41,8 +41,9 @@ struct peer_report { /* the worker's half of a peer's row */
 	int64_t measured_at, last_seen, compared_at;
 
 	/* Not stored in the row: */
-	uint64_t checked_epoch; /* in which all the node's pins became known to the store; 0: none */
-	bool has_strays;        /* at that check */
+	uint64_t
+		checked_epoch; /* in which all the node's pins became known to the store; 0: none */
+	bool has_strays;       /* at that check */
 	struct slice newest_cid; /* of the newest request that was assigned since the last report */
 	int64_t newest_asked_at;
 	int64_t other_clock; /* the time on the worker's machine if that is another one, or 0 */
@@ -55,6 +56,7 @@ struct peer_reply {
 	bool outdated;        /* the number is no longer this node's, and nothing was stored */
 };
 
+/* Stores the state of a node. */
 bool cluster_report(struct cluster *cluster, const struct peer_report *report,
 		    struct peer_reply *reply, struct err *err) MUST_CHECK;
 

@@ -317,7 +317,8 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 	if (!cluster_report(w->options.cluster, &report, &reply, err))
 		return false;
 	/* A server of an earlier release knows no epoch, and gives no version. */
-	if (reply.outdated || (reply.version > 0 && node->knows_epoch && reply.epoch != node->epoch)) {
+	if (reply.outdated ||
+	    (reply.version > 0 && node->knows_epoch && reply.epoch != node->epoch)) {
 		rejoin(node);
 		return true;
 	}

@@ -30,7 +30,7 @@ struct cluster_store {
 	struct cluster_use use;
 	struct clock *clock;
 	struct store *store;
-	const struct cql *session; /* the store's */
+	const struct cql *session;           /* the store's */
 	const struct store_backend *backend; /* likewise */
 	struct cluster_sites *sites;
 	struct instance instance;

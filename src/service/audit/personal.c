@@ -30,18 +30,20 @@ static bool decode_keys(const json_t *body, struct arena *mem, const void **out,
 	list->n = 1 + json_array_size(earlier);
 	list->at = arena_new_array(mem, struct digest, list->n);
 	for (size_t i = 0; i < list->n; i++)
-		if (!hex_parse(json_slice(i == 0 ? json_object_get(body, "key") : json_array_get(earlier, i - 1)),
+		if (!hex_parse(json_slice(i == 0 ? json_object_get(body, "key")
+						 : json_array_get(earlier, i - 1)),
 			       list->at[i].bytes, DIGEST_LEN))
 			return err_set(err, ERR_CORRUPT,
-				       "a stored key for encrypting the audit log's personal fields is malformed");
+				       "a stored key for encrypting the audit log's personal "
+				       "fields is malformed");
 	return true;
 }
 
 static bool read_keys(const struct personal_keys *keys, struct slice owner, struct cached **entry,
 		      struct err *err)
 {
-	return cache_document(keys->cache, &keys->docs, key_name(owner), CACHE_US, decode_keys, entry,
-			      err);
+	return cache_document(keys->cache, &keys->docs, key_name(owner), CACHE_US, decode_keys,
+			      entry, err);
 }
 
 bool personal_key_find(const struct personal_keys *keys, struct slice owner, struct digest *out,
@@ -156,10 +158,12 @@ bool personal_key_destroy(const struct personal_keys *keys, struct slice owner, 
 
 	if (!documents_get(&keys->docs, key_name(owner), &stored, err))
 		return false;
-	list = decode_keys(stored, mem, &decoded, err) ? decoded : NULL; /* a damaged key goes too */
+	list = decode_keys(stored, mem, &decoded, err) ? decoded
+						       : NULL; /* a damaged key goes too */
 	for (size_t i = 0; list && i < list->n; i++)
 		if (!documents_put(&keys->docs,
-				   erasure_name(owner, slice_str(personal_key_name(&list->at[i], mem))),
+				   erasure_name(owner,
+						slice_str(personal_key_name(&list->at[i], mem))),
 				   empty, 0, err))
 			return false;
 	ok = documents_delete(&keys->docs, key_name(owner), found, err);

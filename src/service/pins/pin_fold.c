@@ -174,8 +174,8 @@ static void create(struct folding *f, struct pin_item *item, const struct reques
 	}
 	if (too_many_facts(f, item))
 		return;
-	if (!pin_ask_apply(&item->ask, NULL, g->owner_row, g->rf_min, g->rf_max, from_us + g->lag_us,
-			   f->now_us, &set, &err)) {
+	if (!pin_ask_apply(&item->ask, NULL, g->owner_row, g->rf_min, g->rf_max,
+			   from_us + g->lag_us, f->now_us, &set, &err)) {
 		refuse(item, PINS_INVALID, arena_printf(g->mem, "%s", err.text));
 		return;
 	}

@@ -263,9 +263,9 @@ void records_copy(struct records *to, struct records *from)
 		change_queue_add(&to->drops, &from->drops.at[i]);
 	for (enum table t = 0; t < TABLE_COUNT; t++) {
 		RB_FOREACH(r, record_tree, &from->tables[t])
-			land_set(to, &(struct kv_change){ t, KV_PUT, r->version, r->key, r->value });
+		land_set(to, &(struct kv_change){ t, KV_PUT, r->version, r->key, r->value });
 		RB_FOREACH(r, record_tree, &from->marks_of_gone[t])
-			land_set(to, &(struct kv_change){ t, KV_DELETE, r->version, r->key });
+		land_set(to, &(struct kv_change){ t, KV_DELETE, r->version, r->key });
 	}
 }
 

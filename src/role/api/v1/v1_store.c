@@ -99,9 +99,10 @@ bool v1_stream_backup(struct call *c, struct err *err)
 	const struct api_options *o = &c->api->options;
 
 	if (!o->store_dir)
-		return reply_error(c, API_INVALID,
-				   "This server has no embedded store to back up. For a cluster, run "
-				   "`nodetool snapshot KEYSPACE` on each database node.");
+		return reply_error(
+			c, API_INVALID,
+			"This server has no embedded store to back up. For a cluster, run "
+			"`nodetool snapshot KEYSPACE` on each database node.");
 	if (atomic_exchange(&c->api->sending_backup, true))
 		return reply_error(c, API_CONFLICT,
 				   "Another backup is being sent. Retry when it has finished.");
@@ -113,7 +114,8 @@ bool v1_stream_backup(struct call *c, struct err *err)
 	order_log(c, "backup", "stream", "", "");
 	reply_no_store(c);
 	reply_header(c, "Pinfold-Backup-Size",
-		     arena_printf(c->mem, "%llu", (unsigned long long)backup_sender_size(s->sender)));
+		     arena_printf(c->mem, "%llu",
+				  (unsigned long long)backup_sender_size(s->sender)));
 	c->res->status = 200;
 	c->res->content_type = "application/x-tar";
 	http_response_stream(c->res, &ops, s);
