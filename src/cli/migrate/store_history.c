@@ -62,7 +62,8 @@ static bool close_usage(struct reader *r, struct slice owner, struct err *err)
 		if (!store_list(store, owner, &(struct pin_filter){ 0 }, page.next, PAGE, mem,
 				&page, err))
 			return false;
-		for (const struct owner_pin *pin = page.rows; pin < page.rows + page.n; pin++) {
+		for (size_t i = 0; i < page.n; i++) {
+			const struct owner_pin *pin = &page.rows[i];
 			const struct usage_event event = { pin->request_id, usage_level_of(pin),
 							   .may_repeat = !store_is_atomic(store),
 							   .cid = pin->cid };
