@@ -16,8 +16,8 @@ foreach name, t : {
 endforeach
 foreach name, t : {
   'merge': ['Merge', ['contract', 'no-tsan']],
-  'to_rocksdb': ['ToRocksDb', ['contract', 'once', 'full']],
-  'to_scylla': ['ToSimulatedScylla', ['contract', 'cql', 'once']],
+  'to_rocksdb': ['ToRocksDb', ['contract', 'once']],
+  'to_scylla': ['ToSimulatedScylla', ['contract', 'cql', 'once', 'full']],
   'to_cassandra': ['ToCassandra', ['system', 'once', 'full']],
 }
   test('compat/move_' + name, test_python, args: [files('move_test.py'), t[0]],

@@ -121,7 +121,7 @@ test('system/referee_in_rust', find_program('python3'), args: [files('referees_t
 cassandra_env = servers_env + {'BUILD_ROOT': meson.project_build_root(),
                                'PYTHONPATH': meson.project_source_root() / 'test/compat'}
 test('system/cassandra', find_program('python3'), args: [files('cassandra_test.py'), 'Short'],
-  depends: [pinfold, pinfold_next, our_client, store_rows, store_contracts, scylla_deleted], env: cassandra_env, suite: ['system', 'once'], timeout: 900,
+  depends: [pinfold, pinfold_next, our_client, store_rows, store_contracts, scylla_deleted], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 900,
   priority: 30)
 test('system/cassandra_contracts', find_program('python3'), args: [files('cassandra_test.py'), 'Slow'],
   depends: [pinfold, our_client, store_rows, store_contracts], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 1200,

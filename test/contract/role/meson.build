@@ -11,7 +11,7 @@ foreach t : ['deny', 'planner', 'reconciler', 'reconciler_burials', 'reconciler_
   'worker_removals', 'worker_room', 'worker_sizes']
   test('role/' + t + '_contract', executable(t + '_contract', t + '_contract.c',
     dependencies: [roles, cmocka, threads]), timeout: 120,
-    suite: t in much_in_one_thread ? ['contract', 'no-tsan'] : ['contract'])
+    suite: t in much_in_one_thread ? ['contract', 'no-tsan', 'slow'] : ['contract'])
 endforeach
 # It looks a name up: the C library does so on threads that ThreadSanitizer does not know.
 test('role/worker_origins_contract', executable('worker_origins_contract',
