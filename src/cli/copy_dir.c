@@ -87,9 +87,15 @@ bool build_dir(const char *to, fill_dir_fn *fill, void *ctx, copy_dir_fn *finish
 		len--;
 	part = arena_printf(mem, "%.*s.part", (int)len, to);
 	if (lstat(to, &st) == 0)
-		return err_set(err, ERR_INVALID, "%s already exists; move it away first", to);
+		return err_set(err, ERR_INVALID,
+			       "%s already exists; move it away first, or choose a new directory",
+			       to);
 	if (mkdir(part, 0700) != 0)
-		return sys_failed(err, "cannot create", part);
+		return errno != ENOENT ? sys_failed(err, "cannot create", part)
+				       : err_set(err, ERR_INVALID,
+						 "cannot create %s; choose a new directory whose "
+						 "parent exists",
+						 to);
 	fd = open(part, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	ok = fd >= 0 ? fill(ctx, part, fd, err) : sys_failed(err, "open", part);
 	ok = ok && (!finish || finish(part, err));

@@ -106,7 +106,8 @@ class Live(unittest.TestCase):
             self.assertIn(path, problem["detail"])
             self.assertIn("choose a new directory", problem["detail"])
             told = self.run_it("store", "backup", path, code=1).stderr
-            self.assertEqual(told, f"pinfold: {problem['detail']} (invalid, HTTP 400)\n")
+            self.assertIn(path, told)  # the command writes the backup itself
+            self.assertIn("choose a new directory", told)
 
     def test_keys_and_owners_keep_apart(self):
         key = self.run_it("key", "create", "--owner", "alice", "--scope", "write").stdout.strip()

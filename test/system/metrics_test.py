@@ -12,6 +12,7 @@ QUIET = {"store_read_only", "trace_spans_total",  # tracing_test.py feeds the la
 LABELS = {'kind="store"', 'kind="nats"', 'kind="other"', 'source="reconciler",op="pin"', 'code="3xx"', 'code="5xx"', 'reason="limit"', 'reason="tls"', 'reason="deadline"', 'reason="surplus"',
           'status="error"', 'status="timeout"', 'status="unavailable"', 'operation="drop"',
           'access_decisions_total{result="error"}', 'audit_records_total{result="failed"}'}  # failing_store_test.py
+LABELS |= {"work_held{", "secrets_failures_total{"}  # wrong_clock_test.py, identity_servers_test.py
 
 
 class Metrics(Story):
@@ -47,6 +48,7 @@ class Metrics(Story):
         with socket.create_connection(("127.0.0.1", p.port)) as s:
             s.sendall(b"no HTTP\r\n\r\n")
             s.recv(1000)
+        p.cli("store", "backup", str(self.dir / "backup"), "--data", str(p.dir))
         p.pin(cid_of("short"), ttl="1s")
         kubo.fault("fail", on="pin/add", text="context deadline exceeded")
         p.pin(cid_of("unfetchable"))

@@ -128,6 +128,8 @@ class ShortLimits(Monitored):
         cls.monitor(cls.kubo.url, worker_max_fetches="100")
 
     def test_1_an_idle_service_raises_no_alert(self):
+        until(lambda: self.prometheus.query('ALERTS{alertname="PinfoldBackupOld"}'), "the lack of a backup is noticed")
+        self.pinfold.cli("store", "backup", str(self.dir / "backup"), "--data", str(self.pinfold.dir))
         until(lambda: self.prometheus.query("count_over_time(slo:burn_rate[1m]) >= 3"), "the rules have run")
         until(lambda: not self.prometheus.query("ALERTS"), "no alert is pending or firing")
 
