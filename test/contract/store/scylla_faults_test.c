@@ -124,10 +124,10 @@ static bool swap_setting(const struct setting *expected, const struct setting *r
 	return rig.store->ops->swap(rig.store, TABLE_SETTINGS, expected, row, done, err);
 }
 
-/* Once the cluster has executed so many statements. */
-static void *be_faster(void *executed)
+/* While the second try is delayed. */
+static void *be_faster(void *delayed)
 {
-	while (fake_scylla_count(&rig.server, "execute") < *(const unsigned *)executed)
+	while (fake_scylla_count(&rig.server, "delayed") < *(const unsigned *)delayed)
 		usleep(1000);
 	update(TABLE_SETTINGS, "one", "turn = 5");
 	return NULL;
@@ -138,17 +138,23 @@ static void who_was_faster_while_the_outcome_was_not_known_has_won(void **state 
 {
 	const struct setting old = { SLICE_LIT("one"), SLICE_LIT("old") };
 	const struct setting next = { SLICE_LIT("one"), SLICE_LIT("next") };
-	unsigned executed;
+	unsigned delayed;
 	pthread_t thread;
 	struct err err;
 	bool done;
 
 	assert_true(swap_setting(NULL, &old, &done, &err) && done);
-	assert_true(swap_setting(&old, &old, &done, &err) && done); /* all is prepared */
+	/* As when the session has changed to another replica: statements are prepared again. */
+	for (unsigned node = 1; node <= 3; node++) {
+		char order[16];
+
+		snprintf(order, sizeof(order), "forget %u", node);
+		fake_scylla_order(&rig.server, order);
+	}
 	order_fault("error code=4352");
 	order_fault("delay ms=2000");
-	executed = fake_scylla_count(&rig.server, "execute") + 4;
-	assert_int_equal(pthread_create(&thread, NULL, be_faster, &executed), 0);
+	delayed = fake_scylla_count(&rig.server, "delayed") + 1;
+	assert_int_equal(pthread_create(&thread, NULL, be_faster, &delayed), 0);
 	if (!swap_setting(&old, &next, &done, &err))
 		fail_msg("%s", err.text);
 	assert_false(done);
