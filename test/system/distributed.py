@@ -145,21 +145,12 @@ class Nats:
         self.env = {
             **os.environ,
             "NATS_NODES_DIR": str(self.dir),
-            "NATS_PORT": str(self.free_ports()),
+            "NATS_PORT": str(free_port(24)),
             "NATS_EXTRA": str(self.dir / "extra.conf"),
         }
         _started.callback(self.stop)
         say(f"starting {n} NATS servers")
         self.urls = self.run("start", n).split()
-
-    @staticmethod
-    def free_ports():
-        while True:
-            base = free_port()
-            with contextlib.suppress(OSError):
-                for port in range(base, base + 24):
-                    socket.create_server(("127.0.0.1", port)).close()
-                return base
 
     def run(self, *args):
         """tools/nats kill 1, boot 1, pause 1, resume 1."""

@@ -66,13 +66,18 @@ def stays(condition, what, seconds):
         time.sleep(0.2)
 
 
-def free_port():
-    """Below the ephemeral range, so that it is still free after a kill."""
+def free_port(count=1):
+    """The first of `count` ports below the ephemeral range and the simulated ScyllaDB's, so that they are still free
+    after a kill.  Abstract Unix sockets reserve them among concurrent tests until this process exits."""
     while True:
-        port = random.randrange(10000, 30000)
-        with socket.socket() as s, contextlib.suppress(OSError):
-            s.bind(("127.0.0.1", port))
-            return port
+        first = random.SystemRandom().randrange(10000, 20000 - count)
+        with contextlib.suppress(OSError), contextlib.ExitStack() as reserved:
+            for port in range(first, first + count):
+                reserved.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0pinfold-test-port-{port}")
+                with socket.socket() as s:
+                    s.bind(("127.0.0.1", port))
+            _started.enter_context(reserved.pop_all())
+            return first
 
 
 def cid_of(data, codec=0x55):
