@@ -241,9 +241,13 @@ static void keep_original(const struct migrate_item *item, const struct cid_view
 	*wake = (struct wake){ .due_at = now_us + (o->n_copies > 0 ? US_PER_MIN : 0),
 			       .cause = WAKE_REQUEST };
 	*out = (struct cid_change){
-		facts,        created && item->outcome != MIGRATE_MISSING ? 1 : 2,
-		desired,      .observed = observed,
-		.wake = wake, .n_wake = 1
+		facts,
+		created && item->outcome != MIGRATE_MISSING ? 1 : 2,
+		desired,
+		.observed = observed,
+		.wake = wake,
+		.n_wake = 1,
+		.carried_over = true,
 	};
 	for (size_t i = 0; i < o->n_copies; i++) {
 		struct copy copy = o->copies[i];

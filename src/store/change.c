@@ -28,6 +28,7 @@ struct target { /* one CID of a change */
 	uint64_t version;      /* given to the decision */
 	uint64_t top;          /* in a cluster: of this change alone, and above all it has seen */
 	bool settled;          /* in a cluster: nothing is left to decide */
+	bool carried_over;     /* as any of its decisions said */
 };
 
 struct status_change {
@@ -62,6 +63,7 @@ static bool decide(struct changing *c, struct target *t, struct err *err)
 	memset(&t->change, 0, sizeof(t->change));
 	if (!c->decide(t->ctx, &t->view, c->now_us, c->mem, &t->change, err))
 		return false;
+	t->carried_over |= t->change.carried_over;
 	t->after = view_apply(&t->view, &t->change, c->mem);
 	return true;
 }
@@ -268,7 +270,8 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 		was_tags = row_index_tags(was, mem);
 	if (live)
 		is = derive_owner_pin(&d->is, r, &d->now, was);
-	note_status(c, was, live ? &is : NULL);
+	if (!d->target->carried_over)
+		note_status(c, was, live ? &is : NULL);
 	if (live || (was && !d->anew))
 		derive_pin_writes(how, was, was_tags, live ? &is : NULL);
 	else if (how->cluster) /* what made it may be on its way yet */

@@ -145,6 +145,9 @@ struct cid_change {               /* what becomes true of one CID; all zero: not
 	size_t n_bury;
 	bool repaired; /* store_repair() was done just now: an empty change does not look at the
 			  listings again */
+	/* The requests come from another store, which has reported their status already.  The
+	 * function of store_watch_status() is not called. */
+	bool carried_over;
 	/* Appended to the event log in the same write; NULL: none.  Only if store_is_atomic(). */
 	const struct event_row *event;
 };

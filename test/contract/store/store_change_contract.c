@@ -192,6 +192,38 @@ static void another_owner_sees_nothing(void **state)
 	assert_int_equal(n, 0);
 }
 
+static void count_report(void *reports, const struct owner_pin *pin UNUSED, bool removed UNUSED)
+{
+	++*(unsigned *)reports;
+}
+
+static void a_status_that_is_carried_over_is_not_reported(void **state)
+{
+	struct fixture *fx = *state;
+	const struct ulid id = create_pin(fx, CID_A, &(struct wish){ .owner = ME });
+	const struct copy copy = { .peer_no = 1,
+				   .desired = true,
+				   .mode = PIN_RECURSIVE,
+				   .state = COPY_PINNED,
+				   .gen = 1,
+				   .state_gen = 1,
+				   .stamp = 2 };
+	unsigned reports = 0;
+
+	store_watch_status(fx->store, count_report, &reports);
+	change(fx, CID_A,
+	       &(struct cid_change){ .desired = &copy,
+				     .n_desired = 1,
+				     .observed = &copy,
+				     .n_observed = 1,
+				     .carried_over = true });
+	assert_int_equal(find_pin(fx, ME, id)->status, STATUS_PINNED);
+	assert_int_equal(reports, 0);
+	create_pin(fx, CID_A, &(struct wish){ .owner = "bob" });
+	assert_true(reports > 0);
+	store_watch_status(fx->store, NULL, NULL);
+}
+
 static void statuses_follow_the_copies(void **state)
 {
 	struct fixture *fx = *state;
@@ -686,6 +718,7 @@ int main(int argc, char **argv)
 		CASE(an_expiry_that_judged_an_older_revision_is_void),
 		CASE(another_owner_sees_nothing),
 		CASE(statuses_follow_the_copies),
+		CASE(a_status_that_is_carried_over_is_not_reported),
 		CASE(an_empty_change_shows_what_time_has_done),
 		CASE(open_rows_are_exactly_the_unsettled_copies),
 		CASE(the_floor_of_a_cid_outlives_it_by_a_week),
