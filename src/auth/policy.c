@@ -129,7 +129,8 @@ static bool compile_value(struct condition *c, size_t i, struct arena *mem, stru
 		return err_set(err, ERR_INVALID, "unknown role \"%s\"", excerpt(*value).text);
 	if (c->attribute == ATTR_METHOD && !is_method(*value))
 		return err_set(err, ERR_INVALID,
-			       "unknown method \"%s\"; expected key, oidc, wallet or anonymous",
+			       "unknown method \"%s\"; expected key, oidc, wallet, certificate or "
+			       "anonymous",
 			       excerpt(*value).text);
 	if (c->attribute == ATTR_CID) {
 		if (!cid_parse(*value, &cid, NULL, err))
@@ -231,9 +232,11 @@ static bool parse_conditions(const json_t *list, const char *name, struct rule *
 	return true;
 }
 
+/* Workers are subject only to rules that name their action. */
 static uint64_t default_actions(const struct rule *rule)
 {
-	return rule->about_pin ? UINT64_C(1) << ACTION_PINS_WRITE : UINT64_MAX;
+	return rule->about_pin ? UINT64_C(1) << ACTION_PINS_WRITE
+			       : ~(UINT64_C(1) << ACTION_WORKER_CALL);
 }
 
 static bool parse_actions(const json_t *list, struct rule *rule, struct arena *mem, struct err *err)
@@ -353,6 +356,14 @@ bool policy_is_empty(const struct policy *policy)
 	return policy->n == 0;
 }
 
+bool policy_concerns_workers(const struct policy *policy)
+{
+	for (size_t i = 0; i < policy->n; i++)
+		if (policy->rules[i].actions >> ACTION_WORKER_CALL & 1)
+			return true;
+	return false;
+}
+
 /* ---- evaluation ------------------------------------------------------------------------- */
 
 struct evaluation {
@@ -393,11 +404,18 @@ static bool holds(const struct condition *c, const struct evaluation *e)
 	return listed > 0 && (c->op != OP_IN || listed == values.n);
 }
 
-static const struct condition *first_failing(struct conditions list, const struct evaluation *e)
+/* A condition on an unreadable address counts as `in_doubt`. */
+static const struct condition *first_failing(struct conditions list, const struct evaluation *e,
+					     bool in_doubt)
 {
-	for (size_t i = 0; i < list.n; i++)
-		if (!holds(&list.at[i], e))
-			return &list.at[i];
+	for (size_t i = 0; i < list.n; i++) {
+		const struct condition *c = &list.at[i];
+		const bool unknown =
+			c->attribute == ATTR_NETWORK && ip_is_unreadable(&e->request->address);
+
+		if (!(unknown ? in_doubt : holds(c, e)))
+			return c;
+	}
 	return NULL;
 }
 
@@ -407,11 +425,11 @@ static const char *rule_denies(const struct rule *rule, const struct evaluation 
 	const struct condition *failed;
 
 	if (!(rule->actions >> e->request->action & 1) || (rule->about_pin && !e->request->pin) ||
-	    (rule->about_cid && e->texts[ATTR_CID].n == 0) || first_failing(rule->when, e))
+	    (rule->about_cid && e->texts[ATTR_CID].n == 0) || first_failing(rule->when, e, true))
 		return NULL;
 	if (rule->require.n == 0)
 		return arena_printf(mem, "rule %s forbids this request", rule->id);
-	failed = first_failing(rule->require, e);
+	failed = first_failing(rule->require, e, false);
 	return failed ? arena_printf(mem, "rule %s requires %s %s %s", rule->id,
 				     attribute_names[failed->attribute],
 				     comparison_names[failed->op], failed->shown)

@@ -31,6 +31,8 @@ enum metric {
 	METRIC_PREFIX_DESIRED, /* gauge: mh_prefix */
 	METRIC_PREFIX_DRIFTED, /* gauge: mh_prefix */
 	METRIC_UNPINS_HELD_BACK,
+	METRIC_WORK_HELD,         /* gauge: work, reason */
+	METRIC_LAST_BACKUP,       /* gauge, free: store */
 	METRIC_WORKER_QUEUE,      /* gauge, free: worker */
 	METRIC_WORKER_FAILURES,   /* kind */
 	METRIC_BUS_LAG,           /* gauge: stream */
@@ -64,6 +66,7 @@ enum metric {
 	METRIC_TRACE_SPANS,      /* result */
 	METRIC_ACCESS_DECISIONS, /* result */
 	METRIC_AUDIT_RECORDS,    /* result */
+	METRIC_SECRETS_FAILURES, /* operation */
 	METRIC_START_TIME,
 	METRIC_CPU_SECONDS,
 	METRIC_RESIDENT_BYTES,
@@ -99,6 +102,7 @@ enum metric_http_class { CLASS_2XX, CLASS_3XX, CLASS_4XX, CLASS_5XX };
 enum metric_refused { REFUSED_LIMIT, REFUSED_FRAMING, REFUSED_TLS, REFUSED_DEADLINE };
 enum metric_access { ACCESS_GRANTED, ACCESS_DENIED, ACCESS_UNAUTHENTICATED, ACCESS_FAILED };
 enum metric_audit { AUDIT_WRITTEN, AUDIT_DROPPED, AUDIT_FAILED };
+enum metric_secrets { SECRETS_RELOAD, SECRETS_RENEWAL };
 enum metric_span_result { SPANS_EXPORTED, SPANS_QUEUE_FULL, SPANS_EXPORT_FAILED };
 
 #define METRICS_FREE_MAX   1024

@@ -33,6 +33,7 @@ enum exit_code cmd_webhook_ls(struct invocation *in);
 enum exit_code cmd_webhook_test(struct invocation *in);
 enum exit_code cmd_webhook_log(struct invocation *in);
 enum exit_code cmd_webhook_replay(struct invocation *in);
+enum exit_code cmd_webhook_rotate(struct invocation *in);
 enum exit_code cmd_webhook_rm(struct invocation *in);
 
 /* cmd_audit.c */
@@ -65,6 +66,7 @@ enum exit_code cmd_login(struct invocation *in);
 enum exit_code cmd_logout(struct invocation *in);
 enum exit_code cmd_session_ls(struct invocation *in);
 enum exit_code cmd_session_revoke(struct invocation *in);
+enum exit_code cmd_auth_revoke(struct invocation *in);
 enum exit_code cmd_totp_enable(struct invocation *in);
 enum exit_code cmd_totp_confirm(struct invocation *in);
 enum exit_code cmd_totp_disable(struct invocation *in);
@@ -127,8 +129,15 @@ enum exit_code cmd_bus_dlq(struct invocation *in);
 
 /* cmd_store.c */
 enum exit_code cmd_store_check(struct invocation *in);
+enum exit_code cmd_store_mark_restored(struct invocation *in);
+
+/* cmd_backup.c */
 enum exit_code cmd_store_backup(struct invocation *in);
 enum exit_code cmd_store_restore(struct invocation *in);
+
+/* cmd_recovery.c */
+enum exit_code cmd_billing_resume(struct invocation *in);
+enum exit_code cmd_clock_confirm(struct invocation *in);
 
 /* cmd_cql.c */
 enum exit_code cmd_cql(struct invocation *in);

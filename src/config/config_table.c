@@ -130,6 +130,7 @@ static bool check_token(const char *text, const char **what)
 }
 
 static const char *const unpin_modes[] = { "off", "dry-run", "on", NULL };
+static const char *const proxy_headers[] = { "x-forwarded-for", "forwarded", NULL };
 static const char *const audit_levels[] = { "off", "changes", "all", NULL };
 static const char *const levels[] = { "debug", "info", "warn", "error", NULL };
 static const char *const formats[] = { "logfmt", "json", NULL };
@@ -324,7 +325,9 @@ const struct option_row option_rows[] = {
 	     "Maximum size of a request body, except in bulk calls and uploads. Larger requests "
 	     "get 413."),
 	SIZE("http.max_buffered", http.max_buffered, "256MiB", "1MiB", "1TiB",
-	     "Maximum total size of request bodies being received. Further requests get 503."),
+	     "Maximum total size of request bodies being received and of open HTTP/2 streams. "
+	     "Further "
+	     "requests get 503. Connections with several streams may use half of it."),
 	SIZE("http.max_unsent", http.max_unsent, "256MiB", "1MiB", "1TiB",
 	     "Maximum total size of unsent replies, divided among http.loops. Above it, the "
 	     "connections with most unsent data are closed."),
@@ -434,6 +437,11 @@ const struct option_row option_rows[] = {
 		 "Interval between scans for expired pins. A pin shows as `expiring` this long "
 		 "before its expiry."),
 
+	DURATION("clock.max_gap", clock.max_gap_us, "7d", "0s", "3650d",
+		 "How far the clock may be from the last time that the store saw. After a larger "
+		 "jump or a longer downtime, expiry, retention and billing wait for `pinfold clock "
+		 "confirm`. 0s turns the check off."),
+
 	DURATION("peer.suspect_after", peer.suspect_us, "30s", "1ms", "24h",
 		 "Time without a heartbeat after which a peer gets no new copies."),
 	DURATION("peer.down_after", peer.down_us, "2m", "1ms", "24h",
@@ -497,7 +505,7 @@ const struct option_row option_rows[] = {
 
 	ROW("origins.allow", LIST, origins.allow, "", .check = check_network,
 	    .help = "Private networks, such as 10.0.0.0/8, that may be contacted when users name "
-		    "them as a pin's origin or as a webhook. Other private addresses are refused."),
+		    "them as a pin's origin. Other private addresses are refused."),
 
 	ROW("auth.server", TEXT, auth.server, "", .check = check_protected_url,
 	    .help = "URL of a `pinfold auth` on the same store that authenticates and authorises "
@@ -517,7 +525,9 @@ const struct option_row option_rows[] = {
 	DURATION("auth.step_up_window", auth.step_up_us, "10m", "1s", "24h",
 		 "How long a second factor counts as recent for sensitive actions."),
 	ROW("auth.trusted_proxies", LIST, auth.trusted_proxies, "", .check = check_network,
-	    .help = "Networks of reverse proxies whose X-Forwarded-For header names the client."),
+	    .help = "Networks of reverse proxies whose auth.proxy_header names the client."),
+	ENUM("auth.proxy_header", auth.proxy_header, "x-forwarded-for", proxy_headers,
+	     "The header that the trusted proxies append to. The other one is ignored."),
 	ROW("auth.hide_node_usage", BOOL, auth.hide_node_usage, "false",
 	    .help = "Show the nodes' disk use, and Kubo pins that Pinfold did not make, only to "
 		    "operators and admins."),
@@ -553,6 +563,9 @@ const struct option_row option_rows[] = {
 	ROW("auth.oidc.step_up", LIST, auth.oidc.step_up, "",
 	    .help = "Values of acr or amr that prove a second factor. If set, a token must carry "
 		    "one to start a session or for sensitive actions such as creating API keys."),
+	ROW("auth.oidc.refuse_id_tokens", BOOL, auth.oidc.refuse_id_tokens, "false",
+	    .help = "Refuse ID tokens in place of access tokens. Otherwise the first one causes a "
+		    "warning."),
 	ROW("auth.oidc.issuers", TEXT, auth.oidc.issuers, "", .json = true,
 	    .help = "Further OIDC issuers, as a JSON list. Each object takes the same settings as "
 		    "the auth.oidc options for the first issuer, such as issuer and audience."),
@@ -581,7 +594,8 @@ const struct option_row option_rows[] = {
 	    .help = "URL of a Vault KV secret that holds the same fields as auth.secrets_file, "
 		    "such as https://HOST/v1/secret/data/pinfold."),
 	ROW("auth.vault.token_file", PATH, auth.vault.token_file, "",
-	    .help = "File with the Vault token. It is read for each reload."),
+	    .help = "File with the Vault token. It is read for each reload. A renewable token is "
+		    "renewed."),
 
 	ENUM("audit.level", audit.level, "all", audit_levels,
 	     "What the audit log records: off, changes (with denials) or all (also reads)."),
@@ -646,6 +660,10 @@ const struct option_row option_rows[] = {
 	    .help = "Standard Webhooks secret with which your own payment provider signs calls to "
 		    "/v1/payment-webhooks/external."),
 
+	ROW("webhooks.allow", LIST, webhooks.allow, "", .check = check_network,
+	    .help = "Private networks, such as 10.1.0.0/16, that webhooks may be sent to. If it is "
+		    "not set, "
+		    "origins.allow applies, with a warning."),
 	DURATION("webhooks.expiring", webhooks.expiring_us, "24h", "1s", "30d",
 		 "How long before a pin expires the event pin.expiring is sent."),
 	DURATION("webhooks.retry", webhooks.retry_us, "15s", "100ms", "1h",

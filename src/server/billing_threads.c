@@ -9,6 +9,8 @@
 #include "role/billing/pin_notices.h"
 #include "server/billing_bus.h"
 #include "server/role_thread.h"
+#include "service/bindings.h"
+#include "service/recovery.h"
 
 #define FLUSH_US (200 * US_PER_MS) /* between flushes of pin events while pins keep changing */
 
@@ -28,6 +30,7 @@ struct billing_threads {
 	struct pin_notices *notices;
 	struct billing_bus *bus;
 	int64_t expiring_us;
+	int64_t starts_at; /* mono; of invoicing and debt collection */
 	atomic_bool stopping;
 	struct task tasks[TASKS];
 };
@@ -45,7 +48,9 @@ static bool step_notices(struct billing_threads *b, int64_t *wait_us, struct err
 static bool step_expiries(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
 	bool queued = false, more = false;
-	bool ok = expiry_notices_step(&b->role.docs, b->expiring_us, &queued, &more, err);
+	enum hold hold;
+	bool ok = recovery_hold(&b->role.docs, WORK_EXPIRY, &hold, err) &&
+		  (hold || expiry_notices_step(&b->role.docs, b->expiring_us, &queued, &more, err));
 
 	if (queued)
 		billing_webhooks_queued(b);
@@ -53,19 +58,41 @@ static bool step_expiries(struct billing_threads *b, int64_t *wait_us, struct er
 	return ok;
 }
 
+/* With a wrong clock the courier would take the queued messages for expired. */
 static bool step_courier(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
-	return courier_step(&b->courier, wait_us, err);
+	enum hold hold;
+
+	*wait_us = b->courier.poll_us;
+	return recovery_hold(&b->role.docs, WORK_EXPIRY, &hold, err) &&
+	       (hold || courier_step(&b->courier, wait_us, err));
+}
+
+static bool must_wait(const struct billing_threads *b, int64_t *wait_us)
+{
+	*wait_us = b->starts_at - clock_mono_us(b->role.docs.clock);
+	return *wait_us > 0;
 }
 
 static bool step_emitter(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
-	return emitter_step(&b->role, wait_us, err);
+	return must_wait(b, wait_us) || emitter_step(&b->role, wait_us, err);
 }
 
 static bool step_calculator(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
-	return calculator_step(&b->role, wait_us, err);
+	return must_wait(b, wait_us) || calculator_step(&b->role, wait_us, err);
+}
+
+/* Remote workers get time to report first, because they notice a restore that nobody marked. */
+static bool delay_start(struct billing_threads *b, const struct config *config, struct err *err)
+{
+	bool remote;
+
+	if (!binding_any(&b->role.docs, &remote, err))
+		return false;
+	b->starts_at = clock_mono_us(b->role.docs.clock) + (remote ? config->peer.suspect_us : 0);
+	return true;
 }
 
 static bool run_task(void *ctx, int64_t until_us, int64_t *due_us, struct err *err)
@@ -120,15 +147,23 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 		.ctx = b,
 		.invoice_changed = billing_invoice_changed,
 		.webhooks_queued = billing_webhooks_queued,
+		.audit = o->identity->audit,
 	};
-	b->courier = (struct courier){ .docs = o->docs,
-				       .fetcher = fetcher_new(c->billing.ca_file),
-				       .poll_us = c->billing.settings.poll_us,
-				       .retry_us = c->webhooks.retry_us,
-				       .timeout_us = c->webhooks.timeout_us,
-				       .stopping = &b->stopping,
-				       .paused = json_object() };
-	fetcher_filter(b->courier.fetcher, o->allowed, o->n_allowed);
+	b->courier =
+		(struct courier){ .docs = o->docs,
+				  .signing = { o->docs, o->identity->keys, o->identity->secrets,
+					       o->identity->options.rand },
+				  .fetcher = fetcher_new(c->billing.ca_file),
+				  .poll_us = c->billing.settings.poll_us,
+				  .retry_us = c->webhooks.retry_us,
+				  .timeout_us = c->webhooks.timeout_us,
+				  .stopping = &b->stopping,
+				  .wake = billing_webhooks_queued,
+				  .ctx = b };
+	fetcher_filter(b->courier.fetcher, destination_check, &o->identity->webhook_destinations);
+	if (o->work && c->webhooks.inherits_allow)
+		log_warn("webhooks may reach the private networks in origins.allow; set "
+			 "webhooks.allow to choose their networks, or to an empty list for none");
 	b->notices = pin_notices_new(&o->docs);
 	b->tasks[NOTICES] = (struct task){ b, step_notices };
 	b->expiring_us = c->webhooks.expiring_us;
@@ -150,7 +185,8 @@ bool billing_threads_start(const struct billing_threads_options *o, struct billi
 	const struct billing_bus_options bus = { config_nats(o->config),
 						 (unsigned)o->config->nats.replicas, o->docs.clock,
 						 o->work ? wake_task : NULL, &b->tasks[EMITTER] };
-	bool ok = bus.target.n_urls == 0 || billing_bus_start(&bus, &b->bus, err);
+	bool ok = delay_start(b, o->config, err) &&
+		  (bus.target.n_urls == 0 || billing_bus_start(&bus, &b->bus, err));
 
 	for (size_t i = 0; ok && i < (o->work ? TASKS : NOTICES + 1); i++)
 		ok = role_thread_start(&(struct role_thread_options){ names[i], &b->tasks[i],
@@ -171,6 +207,7 @@ void billing_threads_stop(struct billing_threads *b)
 	atomic_store(&b->stopping, true);
 	for (size_t i = 0; i < TASKS; i++)
 		role_thread_stop(TAKE(b->tasks[i].thread));
+	courier_finish(&b->courier);
 }
 
 void billing_threads_free(struct billing_threads *b)
@@ -186,7 +223,6 @@ void billing_threads_free(struct billing_threads *b)
 	pin_notices_free(b->notices);
 	fetcher_free(b->role.fetcher);
 	fetcher_free(b->courier.fetcher);
-	json_decref(b->courier.paused);
 	for (size_t i = 0; i < TASKS; i++)
 		wakeup_deinit(&b->tasks[i].wakeup);
 	xfree(b);

@@ -4,7 +4,10 @@
 #include "base/text_input.h"
 #include "config/config_auth.h"
 #include "role/auth/auth_client.h"
+#include "server/webhook_rules.h"
 #include "service/access/oidc.h"
+#include "service/audit/retention.h"
+#include "service/recovery.h"
 
 #define CLEANUP_US       US_PER_H
 #define FIRST_CLEANUP_US US_PER_MIN
@@ -17,6 +20,7 @@ static bool open_secrets(struct identity *id, struct err *err)
 						 id->fetcher, id->options.clock };
 
 	id->secrets_at = clock_mono_us(id->options.clock) + c->secrets_refresh_us;
+	id->token_at = *c->vault.url ? 0 : INT64_MAX;
 	return (!*c->secrets_file && !*c->vault.url) || secrets_open(&options, &id->secrets, err);
 }
 
@@ -113,8 +117,13 @@ static bool clean_up(struct identity *id, struct err *err)
 	struct slice holder = slice_str(hex_random(id->options.rand, 8, mem));
 	const void *position = NULL;
 	uint64_t epoch;
+	enum hold hold;
 	bool held;
 
+	if (!recovery_hold(&docs, WORK_RETENTION, &hold, err))
+		return false;
+	if (hold)
+		return true;
 	if (!store_lease(docs.store, SLICE_LIT("identity-cleanup"), holder, CLEANUP_US / 2, NULL,
 			 &held, &epoch, err))
 		return false;
@@ -140,16 +149,36 @@ static int64_t earlier(int64_t a, int64_t b)
 	return a < b ? a : b;
 }
 
+/* Renews at each refresh, and three times within the token's lifetime. */
+static void renew_vault_token(struct identity *id, int64_t now)
+{
+	const int64_t refresh_us = id->options.config->auth.secrets_refresh_us;
+	struct err err;
+
+	if (!secrets_renew_token(id->secrets, &id->token_lifetime_us, &err)) {
+		metrics_add(id->options.metrics, METRIC_SECRETS_FAILURES, SECRETS_RENEWAL, 0, 1);
+		log_warn("%s", err.text);
+	}
+	id->token_at = now + (id->token_lifetime_us ? earlier(refresh_us, id->token_lifetime_us / 3)
+						    : refresh_us);
+}
+
 static bool step_upkeep(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
 {
 	struct identity *id = ctx;
 	int64_t now = clock_mono_us(id->options.clock);
 
 	*due_us = id->oidc ? oidc_step(id->oidc) : INT64_MAX;
+	if (now >= id->token_at)
+		renew_vault_token(id, now);
+	*due_us = earlier(*due_us, id->token_at);
 	if (id->secrets && now >= id->secrets_at) {
 		id->secrets_at = now + id->options.config->auth.secrets_refresh_us;
-		if (!secrets_reload(id->secrets, err))
+		if (!secrets_reload(id->secrets, err)) {
+			metrics_add(id->options.metrics, METRIC_SECRETS_FAILURES, SECRETS_RELOAD, 0,
+				    1);
 			return false;
+		}
 	}
 	if (now >= id->cleanup_at) {
 		id->cleanup_at = now + CLEANUP_US;
@@ -187,11 +216,16 @@ bool identity_start(struct identity *id, const struct identity_options *options,
 	id->options = *options;
 	id->mem = arena_new();
 	id->fetcher = fetcher_new(c->auth.ca_file);
-	if (!config_proxies(&c->auth, id->mem, &id->proxies, err) || !open_secrets(id, err) ||
+	id->webhook_destinations = (struct destinations){ .store = options->store,
+							  .cache = cache_new(options->clock) };
+	if (!webhook_rules_read(c, id->mem, &id->webhook_destinations, err) ||
+	    !config_proxies(&c->auth, id->mem, &id->proxies, err) || !open_secrets(id, err) ||
 	    !keys_open(options->store, options->clock, options->rand, &id->keys, err))
 		return false;
 	keys_use_secrets(id->keys, id->secrets);
 	open_audit(id);
+	if (options->no_callers)
+		return start_threads(id, err);
 	return (options->auth_only ||
 		(options->clustered ? keys_ensure_first_admin : keys_ensure_admin)(id->keys,
 										   c->data, err)) &&
@@ -212,6 +246,7 @@ void identity_stop(struct identity *id)
 	oidc_free(id->oidc);
 	keys_free(id->keys);
 	secrets_free(id->secrets);
+	cache_free(id->webhook_destinations.cache);
 	fetcher_free(id->fetcher);
 	arena_free(id->mem);
 	*id = (struct identity){ 0 };

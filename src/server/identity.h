@@ -4,6 +4,7 @@
 #include "config/config.h"
 #include "role/auth/auth_service.h"
 #include "server/role_thread.h"
+#include "service/webhooks/destinations.h"
 
 struct identity_options { /* what they point to outlives the identity */
 	const struct config *config;
@@ -11,8 +12,9 @@ struct identity_options { /* what they point to outlives the identity */
 	struct clock *clock;
 	struct rand *rand;
 	struct metrics *metrics;
-	bool clustered; /* admin.key is written only if the store has no admin key */
-	bool auth_only; /* it never writes admin.key, which belongs to a server */
+	bool clustered;  /* admin.key is written only if the store has no admin key */
+	bool auth_only;  /* it never writes admin.key, which belongs to a server */
+	bool no_callers; /* it provides only the secrets, the keys and the audit log */
 };
 
 struct identity {
@@ -21,16 +23,18 @@ struct identity {
 	struct audit *audit;
 	struct ip_net *proxies; /* of auth.trusted_proxies */
 	struct auth_service service;
+	struct destinations webhook_destinations;
+	struct identity_options options;
+	struct secrets *secrets; /* may be NULL */
 
 	/* The rest is private. */
-	struct identity_options options;
 	struct arena *mem;
 	struct fetcher *fetcher;
-	struct secrets *secrets;
 	struct oidc *oidc;
 	struct grpc_client *auth_client;
 	struct role_thread *audit_thread, *upkeep_thread;
-	int64_t secrets_at, cleanup_at; /* mono us */
+	int64_t secrets_at, token_at, cleanup_at; /* mono us */
+	int64_t token_lifetime_us;                /* after the last renewal; 0: unknown */
 };
 
 /* Fills a zeroed struct, which must not move, and writes admin.key if that is needed.  Call

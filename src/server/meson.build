@@ -18,7 +18,9 @@ server = declare_dependency(
     'server.c',
     'server_file.c',
     'summaries.c',
+    'timekeeper.c',
     'tracing_env.c',
+    'webhook_rules.c',
     'worker_process.c',
     include_directories: inc, dependencies: server_needs),
   include_directories: inc, dependencies: server_needs)

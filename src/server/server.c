@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "backup/sender.h"
 #include "base/alloc.h"
 #include "base/dir.h"
 #include "base/log.h"
@@ -72,8 +73,11 @@ static bool open_store(struct server *s, struct err *err)
 
 	if (s->config->store.kind == STORE_SCYLLA)
 		return open_cluster(s, err);
-	return open_backend(s, &backend, err) &&
-	       store_open(store_metered(backend, s->metrics),
+	if (!open_backend(s, &backend, err))
+		return false;
+	if (s->config->store.kind == STORE_ROCKSDB)
+		backup_sender_clean(store_path(s->config, s->mem));
+	return store_open(store_metered(backend, s->metrics),
 			  &(struct store_options){ .instance = instance(s),
 						   .clock = &s->clock,
 						   .rand = &s->rand,
@@ -412,16 +416,12 @@ static void webhooks_queued(void *ctx)
 
 static bool start_billing(struct server *s, struct err *err)
 {
-	const struct worker_policy *worker = &s->policies.worker;
-
-	return billing_threads_start(
-		&(struct billing_threads_options){ s->config,
-						   { s->store, &s->clock },
-						   s->pins,
-						   worker->origin_nets,
-						   worker->n_origin_nets,
-						   s->config->billing.embedded },
-		&s->billing, err);
+	return billing_threads_start(&(struct billing_threads_options){ s->config,
+									{ s->store, &s->clock },
+									s->pins,
+									s->config->billing.embedded,
+									&s->identity },
+				     &s->billing, err);
 }
 
 static void make_api(struct server *s)
@@ -451,41 +451,44 @@ static void make_api(struct server *s)
 						   .changed = requests_changed,
 						   .changed_ctx = s,
 						   .in_debt = in_debt,
-						   .in_debt_ctx = s });
-	api = (struct api_options){ .store = s->store,
-				    .pins = s->pins,
-				    .keys = s->identity.keys,
-				    .access = s->identity.access,
-				    .audit = s->identity.audit,
-				    .proxies = s->identity.proxies,
-				    .n_proxies = c->auth.trusted_proxies.n,
-				    .hide_node_usage = c->auth.hide_node_usage,
-				    .clock = &s->clock,
-				    .instance = instance(s),
-				    .sole_since_us = sole_since_us,
-				    .peer_up_us = c->peer.suspect_us,
-				    .metrics = s->metrics,
-				    .slo = s->counting.slo,
-				    .tracer = s->tracer,
-				    .origin_nets = s->policies.worker.origin_nets,
-				    .n_origin_nets = s->policies.worker.n_origin_nets,
-				    .takes_adopted = s->policies.worker.take_adopted,
-				    .max_upload = c->upload.max_size,
-				    .upload_slots = { (unsigned)c->upload.max_concurrent,
-						      (unsigned)c->upload.max_per_owner,
-						      (unsigned)c->upload.max_queued },
-				    .upload_wait_us = c->upload.queue_us,
-				    .anonymous_owner = c->ipfs_cluster.anonymous_owner,
-				    .events = s->events,
-				    .billing = { &c->billing.settings, s, invoice_changed,
-						 webhooks_queued },
-				    .add_peer_ctx = s,
-				    .orders = { .ctx = s,
-						.rebalance = order_rebalance,
-						.refresh_gauges = refresh_gauges,
-						.shortage = tell_shortage,
-						.release = order_release,
-						.members = membership_view } };
+						   .in_debt_ctx = s,
+						   .clock_lag = timekeeper_lag,
+						   .clock_lag_ctx = s->timekeeper });
+	api = (struct api_options){
+		.store = s->store,
+		.pins = s->pins,
+		.keys = s->identity.keys,
+		.access = s->identity.access,
+		.audit = s->identity.audit,
+		.proxies = { s->identity.proxies, c->auth.trusted_proxies.n,
+			     (enum proxy_header)c->auth.proxy_header },
+		.hide_node_usage = c->auth.hide_node_usage,
+		.clock = &s->clock,
+		.instance = instance(s),
+		.sole_since_us = sole_since_us,
+		.peer_up_us = c->peer.suspect_us,
+		.metrics = s->metrics,
+		.slo = s->counting.slo,
+		.tracer = s->tracer,
+		.origin_nets = s->policies.worker.origin_nets,
+		.n_origin_nets = s->policies.worker.n_origin_nets,
+		.webhook_destinations = s->identity.webhook_destinations,
+		.takes_adopted = s->policies.worker.take_adopted,
+		.store_dir = c->store.kind == STORE_ROCKSDB ? store_path(c, s->mem) : NULL,
+		.max_upload = c->upload.max_size,
+		.upload_slots = { (unsigned)c->upload.max_concurrent, (unsigned)c->upload.max_per_owner, (unsigned)c->upload.max_queued },
+		.upload_wait_us = c->upload.queue_us,
+		.anonymous_owner = c->ipfs_cluster.anonymous_owner,
+		.events = s->events,
+		.billing = { &c->billing.settings, s, invoice_changed, webhooks_queued },
+		.add_peer_ctx = s,
+		.orders = { .ctx = s,
+			    .rebalance = order_rebalance,
+			    .refresh_gauges = refresh_gauges,
+			    .shortage = tell_shortage,
+			    .release = order_release,
+			    .members = membership_view }
+	};
 	nodes_offer(s, &api);
 	summaries_offer(&api.orders);
 	s->api = api_new(&api);
@@ -502,6 +505,7 @@ static void status_changed(void *ctx, const struct owner_pin *pin, bool removed)
 {
 	struct server *s = ctx;
 
+	audit_pin_status(s->identity.audit, pin, removed);
 	if (!removed)
 		billing_pin_changed(s->billing, pin);
 	hub_status_changed(s->hub, &(struct pin_event){ pin->owner, pin->cid, pin->request_id,
@@ -523,6 +527,8 @@ static bool start_hub(struct server *s, struct err *err)
 		.bus = s->bus,
 		.cluster = s->cluster,
 		.keys = s->identity.keys,
+		.access = s->identity.access,
+		.audit = s->identity.audit,
 		.events = s->events,
 		.tracer = s->tracer,
 		.worker = s->worker,
@@ -551,7 +557,12 @@ static bool build(struct server *s, struct err *err)
 	const struct config *c = s->config;
 
 	if (!tracing_from_env(s->mem, s->metrics, &s->tracer, err) || !open_store(s, err) ||
-	    !policies_read(c, s->mem, &s->policies, err))
+	    !policies_read(c, s->mem, &s->policies, err) ||
+	    !timekeeper_start(&(struct timekeeper_options){ { s->store, &s->clock },
+							    s->cluster_store,
+							    s->metrics,
+							    c->clock.max_gap_us },
+			      &s->timekeeper, err))
 		return false;
 	s->bus = bus_local_new(&(struct bus_local_options){ .queue_max = (size_t)c->bus.queue_max,
 							    .published = count_published,
@@ -686,6 +697,7 @@ void server_free(struct server *s)
 	pins_free(s->pins);
 	cache_free(s->accounts);
 	identity_stop(&s->identity);
+	timekeeper_free(s->timekeeper);
 	/* The store calls back to the bus when writes are durable: it goes first. */
 	if (s->was_last_member)
 		cluster_store_last_member(s->cluster_store);

@@ -8,6 +8,7 @@ service = declare_dependency(
     'access/opa.c',
     'access/policies.c',
     'access/policy_durations.c',
+    'access/revocations.c',
     'access/second_factor.c',
     'access/sessions.c',
     'access/wallet.c',
@@ -15,7 +16,9 @@ service = declare_dependency(
     'audit/audit.c',
     'audit/chains.c',
     'audit/personal.c',
+    'audit/pin_events.c',
     'audit/record.c',
+    'audit/retention.c',
     'audit/search.c',
     'audit/verify.c',
     'billing/accounts.c',
@@ -30,6 +33,7 @@ service = declare_dependency(
     'document_cache.c',
     'documents.c',
     'forgotten.c',
+    'holds.c',
     'instance.c',
     'keys.c',
     'number_setting.c',
@@ -44,19 +48,24 @@ service = declare_dependency(
     'pins/pin_list.c',
     'pins/pin_verb.c',
     'pins/pins.c',
+    'recovery.c',
     'restored.c',
     'secrets.c',
+    'webhooks/destinations.c',
     'webhooks/endpoints.c',
     'webhooks/queue.c',
+    'webhooks/signing.c',
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
-foreach t : ['billing/pin_levels', 'forgotten', 'instance', 'keys', 'op_log', 'owners', 'peer_copies', 'peers']
+foreach t : ['billing/pin_levels', 'forgotten', 'holds', 'instance', 'keys', 'op_log', 'owners', 'peer_copies', 'peers',
+  'recovery']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach
 
-foreach t : ['pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins']
+foreach t : ['pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
+  'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

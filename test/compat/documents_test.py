@@ -29,6 +29,9 @@ DOCUMENT_KINDS = os.environ.get("DOCUMENT_KINDS", servers.ROOT / "build/test/com
 class Documents:
     """For a class with `store`, stored_kinds() and load(), which gives a server on a fresh copy of the store."""
 
+    replay_reason = "the nonce was used before"
+    unmetered_s = 0  # at most, while the pins moved to this store
+
     def setUp(self):
         self.state = SECOND.state(self.store)
         self.acme = self.state["keys"]["acme"]
@@ -63,7 +66,7 @@ class Documents:
         self.assertEqual([reply.status for reply in redeemed], [201, 401])
         replayed = p.ask("POST", "/v1/auth/login", self.state["used_proof"], key="")
         self.assertEqual(replayed.status, 401)
-        self.assertEqual(records(p, "--denied")[-1]["reason"], "the nonce was used before")
+        self.assertEqual(records(p, "--denied")[-1]["reason"], self.replay_reason)
 
         for token in self.state["sessions"]:
             p.pin(cid_of("by a session"), token, replicas=1)
@@ -139,6 +142,7 @@ class Later(Documents):
         p = self.p
         history.connect_providers(self, p)
         self.start_at(noon("2026-12-01"))
+        p.cli("clock", "confirm", "--force")
         for owner in ("alice", "bob"):
             old = self.recorded(owner, "/v1/invoices")["invoices"]
             until(lambda owner=owner, old=old: len(ask(p, "invoice", "ls", owner=owner)) > len(old), "it is invoiced")
@@ -146,10 +150,10 @@ class Later(Documents):
             self.assertEqual(list(released.differences(old, kept, owner)), [])
             size = int(self.recorded(owner, "/v1/usage/check")["metered_bytes"])
             self.assertGreater(size, 1)
-            self.assertEqual(
-                [line["arithmetic"] for line in invoice_of(p, owner, new["number"])["lines"]],
-                [f"{size * 30 * 86400} byte-seconds x 0.5 / (2^30 x 2592000)"],
-            )
+            [line] = invoice_of(p, owner, new["number"])["lines"]
+            used, rest = line["arithmetic"].split(" ", 1)
+            self.assertEqual(rest, "byte-seconds x 0.5 / (2^30 x 2592000)")
+            self.assertIn(size * 30 * 86400 - int(used), range(size * self.unmetered_s + 1))
 
             # The stored daily totals and those computed from the stored events agree.
             ask(p, "usage", "recompute", owner=owner)

@@ -56,10 +56,12 @@ class Access(servers.Story):
         self.assertEqual(self.ask("POST", f"/v1/keys/{made['id']}/rotate", key=boss).status, 200)
         admin = self.p.owner_key(self.owner, "admin").split("_")[2]
         self.p.cli("role", "add", f"key:{made['id']}", "viewer", "--owner", "rival")
+        rotated = self.ask("POST", f"/v1/keys/{made['id']}/rotate", key=boss).json["key"]
+        self.assertEqual(self.p.ask("GET", "/v1/pins", key=rotated, headers={"Pinfold-Owner": "rival"}).status, 403)
         for call in (("POST", "/v1/keys", {"scope": "admin"}), ("POST", "/v1/keys", {"scope": "metrics"}),
                      ("POST", "/v1/keys", {"scope": "read", "owner": "rival"}), ("GET", "/v1/keys?all_owners=true"),
                      ("POST", f"/v1/keys/{admin}/rotate"), ("DELETE", f"/v1/keys/{admin}"),
-                     ("POST", f"/v1/keys/{made['id']}/rotate"), ("GET", "/v1/audit?all_owners=true"),
+                     ("GET", "/v1/audit?all_owners=true"),
                      ("PATCH", f"/v1/members/{subject(boss)}?all_owners=true", {"add": ["admin"]}),
                      ("DELETE", f"/v1/auth/totp?subject=key:{admin}")):
             self.assertEqual(self.ask(*call, key=boss).status, 403, call)
@@ -108,6 +110,12 @@ class Access(servers.Story):
             self.assertEqual(reply.status, status, forwarded)
         self.p.cli("policy", "rm", "--owner", self.owner)
         self.assertEqual(self.ask("GET", "/v1/pins").status, 200)
+
+    def test_a_block_rule_sees_through_ports_and_fails_closed(self):
+        self.policy(rules=[{"id": "block", "when": [{"attr": "network", "op": "in", "value": "192.0.2.0/24"}]}])
+        for forwarded, status in (("192.0.2.7:50123", 403), ("[2001:db8::1]:443", 200), ("unknown", 403)):
+            headers = {"X-Forwarded-For": forwarded, "Forwarded": "for=203.0.113.1"}
+            self.assertEqual(self.p.ask("GET", "/v1/pins", key=self.key, headers=headers).status, status, forwarded)
 
     def test_node_usage_is_hidden_from_tenants(self):
         peer = self.ask("GET", "/v1/peers").json["peers"][0]

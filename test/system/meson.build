@@ -34,9 +34,20 @@ foreach name, t : {
   'payments': ['payments_test.py', ['Stripe', 'OwnProviders', 'Debt'], []],
   'stripe_mock': ['payments_test.py', ['StripeMock'], ['once', 'full']],
   'evm': ['evm_test.py', [], ['once', 'full']],
+  'restore': ['restore_test.py', ['Workers', 'Billing'], []],
+  'wrong_clock': ['wrong_clock_test.py', [], []],
 }
   test('system/' + name, test_python, args: [files(t[0]), t[1]], depends: [pinfold, fake_kubo_server, skew_clock],
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()}, suite: ['system'] + t[2], timeout: 900)
+endforeach
+foreach name, t : {
+  'backup': [['Backups', 'Manual'], []],
+  'backup_as_root': [['AsRoot'], ['once', 'full']],
+  'backup_on_cassandra': [['ManualOnCassandra'], ['once', 'full']],
+}
+  test('system/' + name, test_python, args: [files('backup_test.py'), t[0]], depends: [pinfold, fake_kubo_server],
+    env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/compat'}, suite: ['system'] + t[1],
+    timeout: 900)
 endforeach
 foreach t : ['auth_server', 'every_route']
   test('system/' + t, test_python, args: files(t + '_test.py'),
@@ -56,6 +67,10 @@ foreach name, t : {
 endforeach
 test('system/console_browser', test_python, args: files('console_browser_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
+foreach name, suites : {'audit_records': ['once', 'full'], 'grants': [], 'providers': [], 'tenants': ['once', 'full']}
+  test('system/' + name, test_python, args: files(name + '_test.py'),
+    depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + suites, timeout: 900)
+endforeach
 test('system/grpc', test_python, args: files('grpc_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/remote_worker', test_python, args: files('remote_worker_test.py'),
@@ -115,7 +130,7 @@ test('system/referee_in_rust', find_program('python3'), args: [files('referees_t
 cassandra_env = servers_env + {'BUILD_ROOT': meson.project_build_root(),
                                'PYTHONPATH': meson.project_source_root() / 'test/compat'}
 test('system/cassandra', find_program('python3'), args: [files('cassandra_test.py'), 'Short'],
-  depends: [pinfold, pinfold_next, our_client, store_rows, store_contracts, scylla_deleted], env: cassandra_env, suite: ['system', 'once'], timeout: 900,
+  depends: [pinfold, pinfold_next, our_client, store_rows, store_contracts, scylla_deleted], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 900,
   priority: 30)
 test('system/cassandra_contracts', find_program('python3'), args: [files('cassandra_test.py'), 'Slow'],
   depends: [pinfold, our_client, store_rows, store_contracts], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 1200,

@@ -38,6 +38,16 @@ static const char *step_up_values(const json_t *issuer, struct arena *mem)
 	return text;
 }
 
+/* Three parts in base64url, of which the first starts with a brace. */
+static bool is_jwt(const char *token)
+{
+	static const char alphabet[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+
+	return *token == 'e' && !token[strspn(token, alphabet)] &&
+	       slice_count(slice_str(token), '.') == 2;
+}
+
 /* Makes an access token the client's credential. */
 static enum exit_code get_token(struct client *client)
 {
@@ -66,10 +76,13 @@ static enum exit_code get_token(struct client *client)
 	}
 	if (!device_flow_run(&flow, mem, &client->key, &err))
 		return failed(&err);
-	if (client->key[strspn(client->key, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-					    "0123456789-_.")] == '\0')
+	if (is_jwt(client->key))
 		return EXIT_DONE;
-	fputs("pinfold: the issuer's access token is not a JWT\n", stderr);
+	fprintf(stderr,
+		"pinfold: the issuer's access token is opaque, but Pinfold accepts only a signed "
+		"JWT. "
+		"Configure the issuer to issue JWT access tokens for the audience %s.\n",
+		text_cleaned(flow.audience, mem));
 	return EXIT_FAILED;
 }
 
@@ -131,6 +144,23 @@ enum exit_code cmd_session_ls(struct invocation *in)
 enum exit_code cmd_session_revoke(struct invocation *in)
 {
 	return call_each(in, "DELETE", "/v1/sessions/", "", NULL, NULL, 0);
+}
+
+enum exit_code cmd_auth_revoke(struct invocation *in)
+{
+	static const struct ask_member before = { "before", "before", ASK_TEXT };
+	static const struct column columns[] = { { "SUBJECT", "subject", COLUMN_TEXT },
+						 { "BEFORE", "before", COLUMN_TEXT } };
+	CLEANUP(json) json_t *body = json_pack("{so?}", "subject", json_string(in->args[0]));
+	CLEANUP(client_close) struct client client = { 0 };
+	CLEANUP(json) json_t *reply = NULL;
+	enum exit_code code;
+
+	if ((code = ask_build(in, &before, 1, body)) || (code = client_open(in, &client)) ||
+	    (code = client_call(&client, "POST", "/v1/auth/revocations", body, &reply)))
+		return code;
+	print_object(&client, reply, columns, ARRAY_LEN(columns));
+	return EXIT_DONE;
 }
 
 enum exit_code cmd_totp_enable(struct invocation *in)

@@ -118,6 +118,12 @@ void migration_differs(struct migration *m, const char *what, const char *how)
 	report(m, stdout, "difference", what, how);
 }
 
+void migration_warns(struct migration *m, const char *what, const char *how)
+{
+	m->counts.warnings++;
+	report(m, stderr, "warning", what, how);
+}
+
 static void refuse(struct migration *m, const char *what, const char *why)
 {
 	m->counts.refused++;
@@ -321,10 +327,8 @@ bool migration_parse(struct migration *m, struct slice text, const char *where, 
 	}
 	if (!warning && out->from_status && !m->has_replicas)
 		warning = "status output has no replication factors; use the output of `pin ls`";
-	if (warning) {
-		m->counts.warnings++;
-		report(m, stderr, "warning", where, warning);
-	}
+	if (warning)
+		migration_warns(m, where, warning);
 	return true;
 }
 

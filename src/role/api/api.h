@@ -21,12 +21,14 @@
 #include "planning/held_back.h"
 #include "planning/shortage.h"
 #include "planning/unplaced.h"
+#include "role/api/client_address.h"
 #include "role/reconciler/reconciler.h"
 #include "role/reconciler/spread.h"
 #include "service/access/access.h"
 #include "service/audit/audit.h"
 #include "service/keys.h"
 #include "service/pins/pins.h"
+#include "service/webhooks/destinations.h"
 #include "slo/slo_tracker.h"
 #include "store/roster.h"
 #include "tracing/tracer.h"
@@ -88,15 +90,16 @@ struct api_options { /* what they point to outlives the api */
 
 	const struct ip_net *origin_nets; /* private networks that workers may dial origins in */
 	size_t n_origin_nets;
+	struct destinations webhook_destinations;
 
-	bool takes_adopted;  /* workers remove adopted pins whatever their name */
-	uint64_t max_upload; /* bytes */
+	bool takes_adopted;    /* workers remove adopted pins whatever their name */
+	const char *store_dir; /* of the embedded store; NULL: there is none */
+	uint64_t max_upload;   /* bytes */
 	struct slot_limits upload_slots;
 	int64_t upload_wait_us; /* for a slot */
 	/* Of requests without a key on the ipfs-cluster listener; NULL or "": none. */
 	const char *anonymous_owner;
-	const struct ip_net *proxies; /* whose X-Forwarded-For names the client */
-	size_t n_proxies;
+	struct proxy_rules proxies;
 	bool hide_node_usage; /* disk use and foreign pins are for operators only */
 
 	struct api_orders orders;

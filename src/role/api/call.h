@@ -12,6 +12,7 @@
 #include "role/api/delegates.h"
 #include "role/api/errors.h"
 #include "role/api/psa/psa_count.h"
+#include "role/api/psa/search_slots.h"
 #include "role/api/rate.h"
 #include "role/api/waiters.h"
 #include "json/json_reader.h"
@@ -37,7 +38,8 @@ struct api {
 	struct psa_counts *psa_counts;
 	struct node_pool *node_pool;
 	/* Of what reads whole tables, or whole lists of nodes, one runs at a time. */
-	atomic_bool checking, drifting, listing_foreign, searching;
+	atomic_bool checking, drifting, listing_foreign, sending_backup;
+	struct search_slots searches;
 	pthread_mutex_t lock;         /* guards what follows */
 	struct once_running *running; /* calls under a key in this process: once.c */
 };
@@ -55,15 +57,18 @@ struct call {
 	struct slice owner;                /* who is acted for */
 	struct ip address;                 /* of the client */
 	struct decision decision;          /* the last that was made about the request */
-	const char *target;                /* for the audit record; NULL: the path's parameter */
-	struct slice target_owner;         /* likewise, if the target is not of `owner` */
-	bool audited;                      /* its record was written or queued */
-	struct audit_pending record;       /* while a change that carries it is written */
-	struct ulid id;                    /* of the pin that is asked about or was made, if any */
-	const char *refused;               /* code of the error that was replied; NULL: none */
-	struct span *span;                 /* NULL: the request is not traced */
-	bool ipfs_cluster;                 /* it came to the listener of ipfs_cluster/ic.h */
-	bool psa;                          /* errors in the shape of /pins */
+	uint64_t further_actions;  /* bits: what the handler has authorised beyond the route */
+	const char *target;        /* for the audit record; NULL: the path's parameter */
+	struct slice target_owner; /* whose log gets it, if not `owner`; ALL_OWNERS: no tenant's */
+	struct slice role_owner;   /* the last owner for which the caller has shown a role */
+	bool has_wide_role;        /* it has shown one for all owners */
+	bool audited;              /* its record was written or queued */
+	struct audit_pending record; /* while a change that carries it is written */
+	struct ulid id;              /* of the pin that is asked about or was made, if any */
+	const char *refused;         /* code of the error that was replied; NULL: none */
+	struct span *span;           /* NULL: the request is not traced */
+	bool ipfs_cluster;           /* it came to the listener of ipfs_cluster/ic.h */
+	bool psa;                    /* errors in the shape of /pins */
 };
 
 /* Returns false with *err after a fault; everything else is replied to. */
@@ -176,6 +181,22 @@ void call_audit(struct call *c);
 bool call_audit_change(struct call *c, struct slice target, struct arena *mem,
 		       struct err *err) MUST_CHECK;
 
+/* Queues a record of what was refused or has failed.  `targets` has a line for each item. */
+void call_audit_failure(struct call *c, struct slice targets, const char *outcome);
+
+/* The same for a stream that ends, unless it has a record already. */
+void call_audit_stream_end(struct call *c, const char *outcome);
+
+/* Notes the roles that a decision has found, which say whose log the caller may write to. */
+void call_note_grants(struct call *c, struct slice owner, struct grants grants);
+
+/* Sets c->target_owner to the owner that a subject belongs to, if that is known. */
+bool call_affects_subject(struct call *c, struct slice subject, struct err *err) MUST_CHECK;
+
+/* Writes a further record now, of a change to `owner`, which may be ALL_OWNERS. */
+bool call_audit_effect(struct call *c, enum action action, struct slice owner, struct slice target,
+		       struct err *err) MUST_CHECK;
+
 /* What authorises and records each pin of a verb. */
 struct pins_guard call_guard(struct call *c);
 
@@ -240,7 +261,7 @@ route_handler v1_list_throttles, v1_add_throttle, v1_remove_throttle;
 route_handler v1_migration_pins, v1_migration_peers, v1_migration_accounts, v1_migration_finish,
 	v1_migration_export;
 route_handler v1_auth_methods, v1_auth_challenge, v1_auth_login, v1_whoami, v1_auth_check;
-route_handler v1_list_sessions, v1_create_session, v1_revoke_session;
+route_handler v1_list_sessions, v1_create_session, v1_revoke_session, v1_revoke_tokens;
 route_handler v1_create_link, v1_redeem_link;
 route_handler v1_enrol_totp, v1_confirm_totp, v1_remove_totp;
 route_handler v1_list_members, v1_patch_member, v1_remove_member, v1_get_policy, v1_put_policy;
@@ -248,5 +269,6 @@ route_handler v1_list_audit, v1_verify_audit, v1_erase_audit;
 route_handler v1_add;
 route_handler v1_slo;
 route_handler v1_events, v1_unbind_peer;
-route_handler v1_store_backup, v1_store_check;
+route_handler v1_store_backup, v1_stream_backup, v1_store_check;
+route_handler v1_mark_restored, v1_confirm_clock, v1_list_open_invoices, v1_resume_billing;
 route_handler v1_status, v1_openapi, get_health, get_ready, get_metrics;

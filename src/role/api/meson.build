@@ -1,7 +1,7 @@
 openapi = custom_target('openapi_json', input: 'openapi.json', output: 'openapi_json.c',
   command: [find_program('../../../tools/embed.py'), 'openapi_json', '@INPUT@', '@OUTPUT@'])
 
-api_needs = [role, nodes, content, interop, migrate, json, net, grpc, slo, crypto]
+api_needs = [role, nodes, content, interop, migrate, backup, json, net, grpc, slo, crypto]
 api = declare_dependency(
   link_with: static_library('api', openapi, console_assets,
     'admission.c',
@@ -9,6 +9,7 @@ api = declare_dependency(
     'call_audit.c',
     'console/cookie.c',
     'console/files.c',
+    'client_address.c',
     'credentials.c',
     'delegates.c',
     'errors.c',
@@ -28,6 +29,7 @@ api = declare_dependency(
     'pin_reply.c',
     'psa/pins_routes.c',
     'psa/psa_count.c',
+    'psa/search_slots.c',
     'query.c',
     'rate.c',
     'reply.c',
@@ -54,12 +56,14 @@ api = declare_dependency(
     'v1/v1_list.c',
     'v1/v1_members.c',
     'v1/v1_migration.c',
+    'v1/v1_move.c',
     'v1/v1_misc.c',
     'v1/v1_orders.c',
     'v1/v1_owners.c',
     'v1/v1_peers.c',
     'v1/v1_pins.c',
     'v1/v1_policy.c',
+    'v1/v1_recovery.c',
     'v1/v1_sessions.c',
     'v1/v1_slo.c',
     'v1/v1_store.c',
@@ -69,7 +73,7 @@ api = declare_dependency(
     include_directories: inc, dependencies: api_needs),
   include_directories: inc, dependencies: api_needs)
 
-foreach t : ['delegates', 'openapi_enums', 'router']
+foreach t : ['client_address', 'delegates', 'openapi_enums', 'psa/search_slots', 'router']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [api, store_mem, cmocka]), suite: 'unit')
 endforeach

@@ -48,6 +48,7 @@ static int64_t now_us(const struct stream *s)
 static void fail(struct stream *s, enum api_error error, const char *detail)
 {
 	s->c->res->ends_early = true;
+	call_audit_stream_end(s->c, api_error_code(error));
 	s->face.failed(s->face.ctx, error, detail, s->out);
 }
 
@@ -89,6 +90,7 @@ static void release(struct stream *s)
 
 static void close_stream(void *arg)
 {
+	call_audit_stream_end(((struct stream *)arg)->c, "client_left");
 	release(arg);
 }
 

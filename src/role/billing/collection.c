@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "service/billing/accounts.h"
 #include "service/billing/invoices.h"
+#include "service/recovery.h"
 #include "service/webhooks/queue.h"
 
 #define UNPIN_PAGE  200
@@ -127,7 +128,10 @@ static bool announce(const struct review *r, struct arena *mem, struct err *err)
 /* The log names each CID, so that the content can be pinned again. */
 static bool unpin_page(const struct review *r, bool *more, struct arena *mem, struct err *err)
 {
-	const struct pins_call call = { .owner = r->owner, .route = SLICE_LIT("debt") };
+	struct audit_job job = { r->role->audit, r->owner, "debt", "an invoice is overdue" };
+	const struct pins_call call = { .owner = r->owner,
+					.route = SLICE_LIT("debt"),
+					.guard = { &job, .record = audit_job_removed } };
 	struct pins_result *results = arena_new_array(mem, struct pins_result, UNPIN_PAGE);
 	struct pin_target *targets = arena_new_array(mem, struct pin_target, UNPIN_PAGE);
 	struct store *store = r->role->docs.store;
@@ -159,8 +163,11 @@ bool collection_review(const struct billing_role *role, struct slice owner, stru
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct review r = { role, owner, .changed = true };
-	bool ok = true;
+	enum hold hold;
+	bool ok = recovery_hold(&role->docs, WORK_BILLING, &hold, err);
 
+	if (ok && hold) /* since the provider was called */
+		return true;
 	/* Reviews again after each write, in case a payment was recorded meanwhile. */
 	for (int i = 0; ok && r.changed && i < REVIEWS_MAX; i++)
 		ok = read_facts(&r, checked, err) &&

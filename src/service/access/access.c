@@ -1,10 +1,12 @@
 #include "service/access/access.h"
 
 #include "base/alloc.h"
+#include "base/log.h"
 #include "service/access/members.h"
 #include "service/access/oidc.h"
 #include "service/access/opa.h"
 #include "service/access/policies.h"
+#include "service/access/revocations.h"
 #include "service/access/second_factor.h"
 #include "service/access/sessions.h"
 
@@ -58,6 +60,23 @@ static bool authenticate_key(struct access *access, struct slice text, struct ar
 	return true;
 }
 
+static bool authenticate_token(struct access *access, struct slice token, struct arena *mem,
+			       struct authentication *out, struct err *err)
+{
+	bool revoked = false;
+
+	if (!oidc_verify(access->options.oidc, token, mem, out, err) ||
+	    (!out->refused &&
+	     !revocations_cover(access, out->who.subject, out->who.issued_at, &revoked, err)))
+		return false;
+	if (revoked)
+		*out = (struct authentication){
+			.refused =
+				arena_printf(mem, "this token of %s was revoked", out->who.subject)
+		};
+	return true;
+}
+
 bool access_authenticate(struct access *access, struct slice credential, struct arena *mem,
 			 struct authentication *out, struct err *err)
 {
@@ -69,7 +88,7 @@ bool access_authenticate(struct access *access, struct slice credential, struct 
 	if (slice_starts_with(credential, SESSION_PREFIX))
 		return sessions_verify(access, credential, mem, out, err);
 	if (o->oidc && credential.len > 0 && memchr(credential.ptr, '.', credential.len))
-		return oidc_verify(o->oidc, credential, mem, out, err);
+		return authenticate_token(access, credential, mem, out, err);
 	return authenticate_key(access, credential, mem, out, err);
 }
 
@@ -170,4 +189,39 @@ bool access_authorize(struct access *access, const struct principal *who,
 	out->verdict = denied ? VERDICT_DENIED : VERDICT_GRANTED;
 	out->why = denied ? denied : role;
 	return true;
+}
+
+struct worker_verdict {
+	const char *denied;
+	int64_t decided_at; /* mono us */
+};
+
+const char *access_check_worker(struct access *access, const struct principal *who,
+				struct ip address, struct arena *mem)
+{
+	const struct slice key =
+		slice_str(arena_printf(mem, "worker %s %s", ip_text(&address).text, who->subject));
+	const struct access_request request = { ACTION_WORKER_CALL, ALL_OWNERS, address };
+	CLEANUP(cached_release) struct cached *last = NULL, *next = NULL;
+	const struct worker_verdict *known;
+	struct worker_verdict *verdict;
+	const char *denied = NULL;
+	struct err err;
+	uint64_t epoch;
+
+	last = cache_get(access->cache, key, &epoch);
+	known = last ? last->value : NULL;
+	if (known && clock_mono_us(access->options.clock) - known->decided_at < ACCESS_CACHE_US)
+		return known->denied ? arena_printf(mem, "%s", known->denied) : NULL;
+	if (!policies_check(access, who, &request, mem, &denied, &err) ||
+	    (!denied && !opa_check_worker(access, who, &request, mem, &denied, &err))) {
+		log_err(LOG_WARN, &err, "keeping the last decision about a worker");
+		denied = known && known->denied ? arena_printf(mem, "%s", known->denied) : NULL;
+	}
+	next = cached_new();
+	next->value = verdict = arena_new_of(next->mem, struct worker_verdict);
+	verdict->denied = denied ? arena_printf(next->mem, "%s", denied) : NULL;
+	verdict->decided_at = clock_mono_us(access->options.clock);
+	cache_put(access->cache, key, next, US_PER_DAY, epoch);
+	return denied;
 }

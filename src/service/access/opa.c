@@ -74,9 +74,14 @@ bool opa_read_reply(struct slice body, struct arena *mem, const char **denied, s
 	return true;
 }
 
-bool opa_check(struct access *access, const struct principal *who,
-	       const struct access_request *request, struct arena *mem, const char **denied,
-	       struct err *err)
+static bool is_configured(const struct access *access)
+{
+	return access->options.opa_url && *access->options.opa_url;
+}
+
+static bool ask(struct access *access, const struct principal *who,
+		const struct access_request *request, struct arena *mem, struct slice *reply,
+		struct err *err)
 {
 	const struct access_options *o = &access->options;
 	struct fetch_request call = { .url = o->opa_url,
@@ -84,16 +89,52 @@ bool opa_check(struct access *access, const struct principal *who,
 				      .timeout_us = o->opa_timeout_us };
 	CLEANUP(buf_free) struct buf input = { 0 };
 	struct grants grants;
-	struct slice reply;
 
-	if (!o->opa_url || !*o->opa_url)
-		return true;
 	if (!access_grants(access, who, request->owner, &grants, err))
 		return false;
 	write_input(who, grants.here | grants.everywhere, request, mem, &input);
 	call.body = buf_slice(&input);
 	call.repeatable = true; /* a query changes nothing */
-	return (fetch_body(o->fetcher, &call, mem, &reply, err) &&
-		opa_read_reply(reply, mem, denied, err)) ||
-	       err_wrap(err, "cannot ask OPA");
+	return fetch_body(o->fetcher, &call, mem, reply, err) || err_wrap(err, "cannot ask OPA");
+}
+
+bool opa_check(struct access *access, const struct principal *who,
+	       const struct access_request *request, struct arena *mem, const char **denied,
+	       struct err *err)
+{
+	struct slice reply;
+
+	if (!is_configured(access))
+		return true;
+	if (ip_is_unreadable(&request->address)) {
+		*denied = "OPA needs the client's address, and the proxy's header has none";
+		return true;
+	}
+	return ask(access, who, request, mem, &reply, err) &&
+	       (opa_read_reply(reply, mem, denied, err) || err_wrap(err, "cannot ask OPA"));
+}
+
+/* A result that does not name the action comes from a rule that was not written for workers. */
+static bool names_workers(struct slice reply)
+{
+	CLEANUP(json_decref) json_t *body = json_loadb((const char *)reply.ptr, reply.len, 0, NULL);
+
+	return slice_eq_str(json_slice(json_object_get(json_object_get(body, "result"), "action")),
+			    action_info(ACTION_WORKER_CALL)->name);
+}
+
+bool opa_check_worker(struct access *access, const struct principal *who,
+		      const struct access_request *request, struct arena *mem, const char **denied,
+		      struct err *err)
+{
+	struct slice reply;
+
+	if (!is_configured(access))
+		return true;
+	if (!ask(access, who, request, mem, &reply, err) ||
+	    !opa_read_reply(reply, mem, denied, err))
+		return false;
+	if (!names_workers(reply))
+		*denied = NULL;
+	return true;
 }

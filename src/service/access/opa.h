@@ -12,3 +12,8 @@ bool opa_check(struct access *access, const struct principal *who,
 /* Reads OPA's reply.  Pure. */
 bool opa_read_reply(struct slice body, struct arena *mem, const char **denied,
 		    struct err *err) MUST_CHECK;
+
+/* As opa_check(), for a worker's call.  Only a result that names the action denies. */
+bool opa_check_worker(struct access *access, const struct principal *who,
+		      const struct access_request *request, struct arena *mem, const char **denied,
+		      struct err *err) MUST_CHECK;

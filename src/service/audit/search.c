@@ -2,6 +2,7 @@
 
 #include "model/time_text.h"
 #include "service/audit/record.h"
+#include "service/audit/retention.h"
 
 #define PAGE_ROWS  128
 #define SCAN_ROWS  50000
@@ -67,13 +68,14 @@ static bool start_merge(struct audit *audit, const struct audit_search *s, struc
 			struct err *err)
 {
 	struct ulid after = { 0 };
+	struct audit_horizon horizon;
 	int64_t since;
 
 	if (s->cursor.len > 0 && !ulid_parse(s->cursor, &after, err))
 		return err_wrap(err, "cursor");
-	if (!audit_horizon(audit, &since, err))
+	if (!audit_horizon(audit, false, &horizon, err))
 		return false;
-	since = s->since > since ? s->since : since;
+	since = s->since > horizon.at ? s->since : horizon.at;
 	for (uint8_t i = 0; i < AUDIT_SHARDS; i++) {
 		struct shard_reader *r = &merge->shards[i];
 		int64_t at = ulid_us(&after);
@@ -93,19 +95,20 @@ static bool start_merge(struct audit *audit, const struct audit_search *s, struc
 static bool add_personal(struct audit *audit, struct slice owner, json_t *record, struct arena *mem,
 			 struct err *err)
 {
-	struct slice sealed = json_slice(json_object_get(record, "personal")), plain;
-	struct digest key;
-	bool found;
+	enum personal_state state;
+	struct slice plain;
 
-	if (sealed.len == 0)
+	if (!json_object_get(record, "personal"))
 		return true;
-	if (!personal_key_find(audit_personal_keys(audit), owner, &key, &found, err))
+	if (!personal_open(audit_personal_keys(audit), owner, record, mem, &plain, &state, err))
 		return false;
-	if (found && unseal(&key, sealed, mem, &plain))
+	if (state == PERSONAL_READABLE)
 		json_object_update_new(record,
 				       json_loadb((const char *)plain.ptr, plain.len, 0, NULL));
 	else
-		json_object_set_new(record, "erased", json_true());
+		json_object_set_new(record, state == PERSONAL_ERASED ? "erased" : "unreadable",
+				    json_true());
+	json_object_del(record, "key");
 	json_object_del(record, "personal");
 	return true;
 }

@@ -6,6 +6,7 @@
 #include "model/excerpt.h"
 #include "model/time_text.h"
 #include "service/audit/record.h"
+#include "service/audit/retention.h"
 
 #define PAGE_ROWS 1000
 #define BUDGET    200000 /* records per call */
@@ -137,7 +138,7 @@ static bool contradicts(const json_t *claim, const char *seq_name, const char *h
 }
 
 static bool check_record(struct hour_check *h, const struct event_row *row,
-			 const struct audit_body *body, struct err *err UNUSED)
+			 const struct audit_body *body, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const char *named = json_string_value(json_object_get(json_root(body->json), "chain"));
@@ -145,8 +146,13 @@ static bool check_record(struct hour_check *h, const struct event_row *row,
 	const json_t *tail = json_object_get(h->tails, chain);
 	const json_t *claim = json_object_get(h->claims, chain);
 	int64_t seq = number(json_root(body->json), "seq"), last = number(tail, "seq");
+	enum personal_state personal = PERSONAL_READABLE;
 	struct digest expected = { 0 };
 
+	if (json_object_get(json_root(body->json), "personal") &&
+	    !personal_open(audit_personal_keys(h->audit), row->subject, json_root(body->json), mem,
+			   &(struct slice){ 0 }, &personal, err))
+		return false;
 	if (tail &&
 	    !hex_parse(json_slice(json_object_get(tail, "hash")), expected.bytes, DIGEST_LEN))
 		expected = (struct digest){ 0 };
@@ -164,6 +170,8 @@ static bool check_record(struct hour_check *h, const struct event_row *row,
 	else if (contradicts(claim, "seq", "hash", seq, hash) ||
 		 contradicts(claim, "signed_seq", "signed_hash", seq, hash))
 		chain_problem(h, row->at, chain, seq, "differs from its checkpoint");
+	else if (personal == PERSONAL_UNREADABLE)
+		chain_problem(h, row->at, chain, seq, "cannot be decrypted, and was not erased");
 	json_object_set_new(h->tails, chain,
 			    json_pack("{sI ss}", "seq", (json_int_t)seq, "hash", hash));
 	return true;
@@ -234,27 +242,16 @@ static bool check_hour(struct hour_check *h, struct err *err)
 	return true;
 }
 
-/* The start of the first hour from `from` on that has a row; 0 if there is none. */
-static bool next_hour(struct hour_check *h, int64_t from, int64_t now, int64_t *out,
-		      struct err *err)
+static void check_horizon(struct hour_check *h, const struct audit_horizon *horizon, int64_t since)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-
-	*out = 0;
-	for (uint8_t shard = 0; shard <= AUDIT_CHECKPOINT_SHARD && from <= now; shard++) {
-		const struct event_query query = { .shard = shard,
-						   .from_us = from,
-						   .until_us = now };
-		const struct event_row *row;
-
-		if (!first_row(h, query, mem, &row, err))
-			return false;
-		if (row) {
-			*out = audit_hour_start(row->at);
-			now = *out - 1;
-		}
-	}
-	return true;
+	h->report.horizon = horizon->at;
+	if (!horizon->justified && since <= horizon->at)
+		problem(h, horizon->at,
+			"the retention horizon is later than audit.retention allows, and no "
+			"checkpoint signs it");
+	if (horizon->lost_before > 0 && since <= horizon->at)
+		problem(h, horizon->lost_before,
+			"records up to this time were deleted early, while a clock was ahead");
 }
 
 bool audit_verify(struct audit *audit, int64_t since, struct arena *mem, struct audit_report *out,
@@ -262,14 +259,16 @@ bool audit_verify(struct audit *audit, int64_t since, struct arena *mem, struct 
 {
 	int64_t now = clock_wall_us(audit_options_of(audit)->clock), hour;
 	struct hour_check h = { .audit = audit, .mem = mem };
+	struct audit_horizon horizon;
 
-	if (!audit_horizon(audit, &h.report.horizon, err))
+	if (!audit_horizon(audit, true, &horizon, err))
 		return false;
+	check_horizon(&h, &horizon, since);
 	hour = audit_hour_start(since > h.report.horizon ? since : h.report.horizon);
 	for (uint64_t hours = 0;; hours++, hour += US_PER_H) {
 		const struct audit_report before = h.report;
 
-		if (!next_hour(&h, hour, now, &hour, err))
+		if (!audit_next_hour(audit, hour, now, &hour, err))
 			return false;
 		if (hour == 0 || h.report.records + hours * HOUR_COST >= BUDGET)
 			break;

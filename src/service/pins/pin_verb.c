@@ -57,14 +57,16 @@ static void forbid(struct entry *e, enum pins_outcome outcome, const char *why)
 bool verb_admit(struct verb_call *v, struct entry *e, enum gate_operation operation,
 		struct err *err)
 {
-	const struct gate_request request = { operation, e->item.cid, e->row, &e->item.ask,
-					      e->item.now_us };
+	const struct gate_request request = { operation,    e->item.cid,    e->row,
+					      &e->item.ask, e->item.now_us, e->result->replayed };
 	struct gate_verdict verdict;
 
-	if (e->settled || e->made)
+	if ((e->settled && !request.replay) || e->made)
 		return true;
 	if (!gate_check(&v->gate, &request, &verdict, err))
 		return false;
+	if (request.replay && verdict.outcome != PINS_DONE)
+		*e->result = (struct pins_result){ 0 };
 	if (verdict.outcome == PINS_DISABLED || verdict.outcome == PINS_DENIED)
 		forbid(e, verdict.outcome, verdict.why);
 	else if (verdict.outcome != PINS_DONE)
@@ -77,6 +79,7 @@ void verb_check_ask(struct verb_call *v, struct entry *e, const struct pin_ask *
 	struct err why = { 0 };
 
 	e->key = ask->key;
+	e->asked_cid = ask->cid;
 	if (!pin_ask_check(ask, creating, v->mem, &e->item.ask, &why))
 		verb_settle(e, PINS_INVALID, arena_printf(v->mem, "%s", why.text));
 	else
@@ -161,7 +164,7 @@ bool verb_locate(struct verb_call *v, struct err *err)
 	for (size_t i = 0; i < v->n; i++) {
 		struct entry *e = &v->entries[i];
 
-		if (e->settled)
+		if (e->settled && !e->result->replayed)
 			continue;
 		ids[n] = e->about;
 		entries[n++] = e;
@@ -250,6 +253,7 @@ static void begin_change(struct verb_call *v, struct change *change, struct pin_
 		.owner_row = v->owner,
 		.instance = o->instance,
 		.expiring_us = o->expiring_us,
+		.lag_us = o->clock_lag ? o->clock_lag(o->clock_lag_ctx, v->now_us) : 0,
 		.rf_min = o->rf_min,
 		.rf_max = o->rf_max,
 		.zones = v->zones,
@@ -495,8 +499,10 @@ bool verb_finish(struct verb_call *v, bool ok, uint64_t *mark, struct err *err)
 		/* Of several changes some may have been made: nobody knows. */
 		if (v->begun)
 			err->code = ERR_TIMEOUT;
+		verb_record_failures(v, err);
 		return false;
 	}
+	verb_record_failures(v, NULL);
 	if (v->call->dry_run) {
 		if (v->call->reservation)
 			v->call->reservation->pins += v->gate.reserved;

@@ -29,6 +29,7 @@
 
 #include "auth/policy.h"
 #include "base/arena.h"
+#include "base/buf.h"
 #include "base/clock.h"
 #include "bus/bus.h"
 #include "service/owners.h"
@@ -56,6 +57,10 @@ struct pins_options { /* what they point to outlives the pins, and the store's c
 	/* Whether unpaid invoices bar an owner from creating pins; NULL: never. */
 	bool (*in_debt)(void *ctx, struct slice owner, bool *out, struct err *err);
 	void *in_debt_ctx;
+	/* How far a clock in doubt is behind the last trusted time, which a time to live then
+	 * counts from; NULL: never. */
+	int64_t (*clock_lag)(void *ctx, int64_t now_us);
+	void *clock_lag_ctx;
 };
 
 struct pins;
@@ -154,7 +159,14 @@ struct pins_guard { /* how an API authorises and audits each pin; NULL functions
 	bool (*prepare)(void *ctx, struct slice pins, struct arena *mem,
 			const struct event_row **row, struct err *err);
 	void (*commit)(void *ctx, bool written);
+	/* Records pins that were refused with `outcome`, or that a `fault` has hit.  What `permit` has
+	 * denied is left out. */
+	void (*failed)(void *ctx, struct slice pins, enum pins_outcome outcome,
+		       const struct err *fault);
 };
+
+/* Appends the line of a pin to the text of an audit record.  `id` may be NULL, and `cid` empty. */
+void pins_add_line(struct buf *out, const struct ulid *id, struct slice cid);
 
 /* Room in an owner's pin quota, held between a dry run and the call that follows it. */
 struct pins_reservation {

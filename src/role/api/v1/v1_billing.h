@@ -5,6 +5,9 @@
 
 #define DOCS(c) (&(const struct documents){ (c)->api->options.store, (c)->api->options.clock })
 
+/* An owner's own billing role must not set its prices or settle its invoices.  False: replied to. */
+bool is_seller(struct call *c);
+
 /* 200 with `value`, which it takes over; after a change, once that is durable. */
 bool reply_new(struct call *c, json_t *value);
 
@@ -18,4 +21,4 @@ route_handler v1_list_invoices, v1_preview_invoice, v1_issue_invoice, v1_get_inv
 route_handler v1_get_account, v1_patch_account;
 route_handler v1_payment_webhook;
 route_handler v1_list_webhooks, v1_add_webhook, v1_remove_webhook, v1_test_webhook, v1_webhook_log,
-	v1_replay_webhook;
+	v1_replay_webhook, v1_rotate_webhook;
