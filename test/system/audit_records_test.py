@@ -21,6 +21,7 @@ from tenants import FORM, WALLET_URL, Tenant, Wallet, audit, form, grant, key_id
 SERVICE = None  # the owner of a record about the service
 PROVIDER_SECRET = "whsec_" + base64.b64encode(b"s" * 24).decode()
 CHANGES_NOTHING = {"POST /v1/auth/challenge", "POST /v1/auth/check", "cluster POST /token"}
+SOURCE = "0" * 26  # the id of another store
 ROUTES = {}
 
 
@@ -195,6 +196,11 @@ route("POST /v1/store/check", lambda t: service("repair", body={"repair": True})
 route("POST /v1/migration/pins", lambda t: service("import 0 pins", body={"pins": [], "write": True}))
 route("POST /v1/migration/peers", lambda t: service("peer map", body={"peer_map": ""}))
 route("POST /v1/migration/accounts", lambda t: service("import 0 owners", body={"write": True}))
+route("POST /v1/migration/source", lambda t: service(f"store {SOURCE}", body={"source": SOURCE, "write": True}))
+route(
+    "POST /v1/migration/rows",
+    lambda t: service("import 0 rows", body={"source": SOURCE, "table": "deny_list", "rows": [], "write": True}),
+)
 route("POST /v1/migration/finish", lambda t: service("finish migration"))
 route("POST /v1/migration/export", lambda t: Call("export", body={"owner": "acme"}, refused_owner=SERVICE))
 
@@ -211,6 +217,10 @@ for order, state in (("pause", "paused"), ("resume", "active"), ("drain", "drain
 route("cluster DELETE /peers/{peer}", lambda t: service(SPARE, SPARE))
 route("DELETE /v1/peers/{peer}", lambda t: service("peer ", SPARE))
 route("POST /v1/peers/{peer}/forget", lambda t: service(SPARE, SPARE))
+
+route("POST /v1/clock/confirm", lambda t: service("clock confirm", body={}))
+route("POST /v1/store/restored", lambda t: service("mark-restored"))
+route("POST /v1/billing/resume", lambda t: service("billing resume", refused_owner="acme"))
 
 
 class Records(servers.Story):
@@ -310,18 +320,17 @@ class Records(servers.Story):
 
 class WithoutACall(servers.Story):
     def start(self, **options):
-        p = Pinfold(self.dir / self._testMethodName, [self.fake().url], **options).start()
+        self.kubo = self.fake()
+        p = Pinfold(self.dir / self._testMethodName, [self.kubo.url], **options).start()
         self.addCleanup(p.kill)
         return p, Tenant(p, "acme")
 
     def test_expiries_and_pins_that_the_deny_list_fails_are_recorded(self):
         p, acme = self.start()
-        peer = until(lambda: [peer for peer in p.peers() if peer["up"]], "the node is up")[0]["id"]
-        p.cli("peer", "pause", peer)
+        self.kubo.fault("progress", on="pin/add", ms=50)  # no fetch ends
         expiring, waiting = p.pin(cid_of("a"), acme.key, ttl="1s"), p.pin(cid_of("b"), acme.key)
         p.unpin(p.pin(cid_of("c"), acme.key, ttl="1h"), acme.key)
         p.cli("deny", "add", cid_of("b"))
-        p.cli("peer", "resume", peer)
 
         def found():
             fields = ("operation", "action", "outcome", "target")

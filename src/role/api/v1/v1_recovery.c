@@ -122,6 +122,7 @@ bool v1_resume_billing(struct call *c, struct err *err)
 
 	if (!is_seller(c))
 		return true;
+	c->target_owner = ALL_OWNERS;
 	if (!recovery_resume_billing(DOCS(c), &debtors, err))
 		return false;
 	order_log(c, "billing resume", "", "", "");
