@@ -110,6 +110,7 @@ static bool check_denied(struct upload *u, const struct cid *cid, struct slice n
 		return true;
 	cid_text(cid, 0, text);
 	u->status.result.outcome = verdict.outcome;
+	u->status.denied_cid = arena_printf(u->mem, "%s", text);
 	return refuse(u, UPLOAD_REFUSED,
 		      arena_printf(u->mem, "%s (%s%s%s)", verdict.why, excerpt(name).text,
 				   name.len > 0 ? ", " : "", text));

@@ -83,6 +83,7 @@ struct upload_root {
 struct upload_status {
 	enum upload_state state;
 	struct pins_result result;       /* `why` of every refusal */
+	const char *denied_cid;          /* the part that is on the deny list; NULL: none */
 	const struct upload_root *roots; /* when it is done: at least one */
 	size_t n_roots;
 };

@@ -74,6 +74,7 @@ def service(target, param="", body=None, **more):
 for prefix in ("/pins", "/v1/pins"):
     route(f"POST {prefix}", of_new_cid(lambda cid: Call(cid, body={"cid": cid})))
 route("POST /pins/{requestid}", of_pin(lambda pin, _: Call(f"replaces {pin}", pin, {"cid": fresh()})))
+route("POST /v1/pins/{id}/replace", of_pin(lambda pin, _: Call(f"replaces {pin}", pin, {"cid": fresh()})))
 route("DELETE /pins/{requestid}", of_pin(lambda pin, cid: Call(f"{pin} {cid}", pin)))
 route("DELETE /v1/pins/{id}", of_pin(lambda pin, cid: Call(f"{pin} {cid}", pin)))
 route("POST /v1/pins/{id}/retry", of_pin(lambda pin, cid: Call(f"{pin} {cid}", pin)))

@@ -47,7 +47,11 @@ static int64_t now_us(const struct stream *s)
 
 static void fail(struct stream *s, enum api_error error, const char *detail)
 {
+	const char *denied_cid = upload_status(s->upload)->denied_cid;
+
 	s->c->res->ends_early = true;
+	if (denied_cid)
+		call_audit_failure(s->c, slice_str(denied_cid), api_error_code(error));
 	call_audit_stream_end(s->c, api_error_code(error));
 	s->face.failed(s->face.ctx, error, detail, s->out);
 }
