@@ -426,7 +426,8 @@ const struct command commands[] = {
 	  "Lists the open invoices and asks first, because some may have been paid since the "
 	  "backup. Every debtor's grace starts again.",
 	  cmd_billing_resume, TO_SERVER,
-	  .options = { { "yes", NULL, "Do not ask." } } },
+	  .options = { { "yes", NULL, "Do not ask." },
+		       { "skip-months", NULL, "Do not invoice the months that have ended since the backup." } } },
 
 	{ "webhook add", "URL", "Send signed invoice, debt and pin events to a URL.", NULL,
 	  cmd_webhook_add, 1, 1, TO_SERVER,

@@ -9,10 +9,14 @@
 #define STEP_US  (10 * US_PER_MIN) /* between two writes of a trusted time */
 #define TIME_MAX (INT64_C(1) << 60)
 
+int64_t holds_tolerance_us(const struct holds *h)
+{
+	return h->max_gap_us + 2 * STEP_US;
+}
+
 static bool is_doubtful(const struct holds *h, int64_t seen_at, int64_t now_us)
 {
-	return seen_at > 0 && h->max_gap_us > 0 &&
-	       llabs(now_us - seen_at) > h->max_gap_us + 2 * STEP_US;
+	return seen_at > 0 && h->max_gap_us > 0 && llabs(now_us - seen_at) > holds_tolerance_us(h);
 }
 
 enum hold holds_reason(const struct holds *h, enum held_work work, int64_t now_us)
@@ -66,6 +70,11 @@ bool holds_node_is_checked(const struct holds *h, uint32_t peer_no)
 	return h->epoch == 0 || set_has(h->checked, peer_no);
 }
 
+bool holds_node_is_listed(const struct holds *h, uint32_t peer_no)
+{
+	return h->epoch == 0 || set_has(h->listed, peer_no);
+}
+
 bool holds_node_is_spared(const struct holds *h, uint32_t peer_no)
 {
 	return h->epoch > 0 && !set_has(h->released, peer_no);
@@ -80,7 +89,7 @@ void holds_see_mark(struct holds *h, int64_t restored_at)
 		return;
 	h->epoch = (uint64_t)restored_at;
 	h->billing_paused = true;
-	h->checked = h->released = (struct slice){ 0 };
+	h->checked = h->listed = h->released = (struct slice){ 0 };
 }
 
 static bool advance(const struct holds *h, int64_t *seen_at, int64_t now_us)
@@ -115,9 +124,22 @@ bool holds_see_check(struct holds *h, uint32_t peer_no, bool has_strays, struct 
 {
 	if (h->epoch == 0 || !set_add(&h->checked, peer_no, mem))
 		return false;
+	if (!has_strays)
+		set_add(&h->listed, peer_no, mem);
 	if (!has_strays && h->restored_at == 0)
 		set_add(&h->released, peer_no, mem);
 	return true;
+}
+
+bool holds_see_listing(struct holds *h, const struct holds *then, struct arena *mem)
+{
+	bool changed = false;
+
+	for (uint32_t peer_no = 0; h->epoch == then->epoch && peer_no / 8 < then->checked.len;
+	     peer_no++)
+		if (set_has(then->checked, peer_no))
+			changed |= set_add(&h->listed, peer_no, mem);
+	return changed;
 }
 
 /* ---- the stored document ---- */
@@ -151,6 +173,7 @@ bool holds_decode(const json_t *body, struct arena *mem, struct holds *out, stru
 	    !read_time(body, "expiry_seen_at", &h.expiry_seen_at) ||
 	    !read_time(body, "max_gap", &h.max_gap_us) ||
 	    !read_set(body, "checked", mem, &h.checked) ||
+	    !read_set(body, "listed", mem, &h.listed) ||
 	    !read_set(body, "released", mem, &h.released))
 		return err_set(
 			err, ERR_CORRUPT,
@@ -167,9 +190,10 @@ void holds_encode(const struct holds *h, json_t *body)
 
 	json_object_update_new(
 		body,
-		json_pack("{sI sI sb ss ss sI sI sI}", "epoch", (json_int_t)h->epoch, "cleaned",
+		json_pack("{sI sI sb ss ss ss sI sI sI}", "epoch", (json_int_t)h->epoch, "cleaned",
 			  (json_int_t)h->cleaned, "billing_paused", h->billing_paused, "checked",
-			  hex_text(h->checked, mem), "released", hex_text(h->released, mem),
-			  "seen_at", (json_int_t)h->seen_at, "expiry_seen_at",
-			  (json_int_t)h->expiry_seen_at, "max_gap", (json_int_t)h->max_gap_us));
+			  hex_text(h->checked, mem), "listed", hex_text(h->listed, mem), "released",
+			  hex_text(h->released, mem), "seen_at", (json_int_t)h->seen_at,
+			  "expiry_seen_at", (json_int_t)h->expiry_seen_at, "max_gap",
+			  (json_int_t)h->max_gap_us));
 }

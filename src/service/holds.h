@@ -21,8 +21,9 @@ struct holds {
 	uint64_t cleaned;    /* the last epoch whose restored sessions were deleted */
 	bool billing_paused;
 	/* Sets of peer numbers, as bitmaps, for this epoch.  A node is checked once all its pins are
-	 * known to the store, and released once those that no request explains may be unpinned. */
-	struct slice checked, released;
+	 * known to the store, listed once an operator was shown those that no request explains, and
+	 * released once these may be unpinned. */
+	struct slice checked, listed, released;
 	/* The last trusted time; 0: none yet.  An independent clock advances only the second. */
 	int64_t seen_at, expiry_seen_at;
 	int64_t max_gap_us; /* how far a clock may be from that time; 0: any distance */
@@ -41,6 +42,9 @@ enum hold { NOT_HELD, HELD_BY_RESTORE, HELD_BY_CLOCK };
 /* Why the work must wait at this time of day, if it must. */
 enum hold holds_reason(const struct holds *h, enum held_work work, int64_t now_us);
 
+/* How far from a trusted time a clock comes into doubt, if max_gap_us is set. */
+int64_t holds_tolerance_us(const struct holds *h);
+
 /* The time by which pins may expire: `now_us`, but not later than the last trusted time if the
  * clock is in doubt. */
 int64_t holds_expiry_time(const struct holds *h, int64_t now_us);
@@ -50,6 +54,9 @@ const char *held_work_name(enum held_work work);
 
 /* Whether the pins of a node are known to the store.  True if the store was never restored. */
 bool holds_node_is_checked(const struct holds *h, uint32_t peer_no);
+
+/* Whether a release would cover a node.  True if the store was never restored. */
+bool holds_node_is_listed(const struct holds *h, uint32_t peer_no);
 
 /* Whether a node's strays must stay although restore mode is over. */
 bool holds_node_is_spared(const struct holds *h, uint32_t peer_no);
@@ -65,9 +72,12 @@ bool holds_see_time(struct holds *h, int64_t now_us, int64_t max_gap_us);
 /* Trusts `now_us` for expiry if a clock that is independent of ours shows about the same. */
 bool holds_see_other_clock(struct holds *h, int64_t now_us, int64_t other_us);
 
-/* Notes a node's complete inventory check.  After restore mode, a node without strays needs no
- * release. */
+/* Notes a node's complete inventory check.  A node without strays needs no listing, and after
+ * restore mode no release. */
 bool holds_see_check(struct holds *h, uint32_t peer_no, bool has_strays, struct arena *mem);
+
+/* Notes that the strays of the nodes that were checked in `then` have been listed. */
+bool holds_see_listing(struct holds *h, const struct holds *then, struct arena *mem);
 
 /* ---- the stored document; `restored_at` is not part of it ---- */
 

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "service/billing/accounts.h"
+#include "service/billing/prices.h"
 #include "service/restored.h"
 
 static struct doc_name holds_name(void)
@@ -43,6 +44,7 @@ struct change {
 	uint64_t epoch;
 	uint32_t peer_no;
 	bool has_strays;
+	const struct holds *then;
 
 	struct holds holds; /* as stored afterwards */
 	bool changed;
@@ -98,17 +100,28 @@ bool recovery_mark_restored(const struct documents *docs, uint64_t known_epoch, 
 	return restored_mark(docs->store, now > last ? now : last + 1, err);
 }
 
-static bool release_checked(struct change *c)
+static bool note_listing(struct change *c)
 {
-	bool changed = !slice_eq(c->holds.released, c->holds.checked);
+	return holds_see_listing(&c->holds, c->then, c->mem);
+}
 
-	c->holds.released = c->holds.checked;
+bool recovery_note_listing(const struct documents *docs, const struct holds *then, struct err *err)
+{
+	return slice_eq(then->listed, then->checked) ||
+	       change(docs, (struct change){ note_listing, .then = then }, err);
+}
+
+static bool release_listed(struct change *c)
+{
+	bool changed = !slice_eq(c->holds.released, c->holds.listed);
+
+	c->holds.released = c->holds.listed;
 	return changed;
 }
 
 bool recovery_release_nodes(const struct documents *docs, struct err *err)
 {
-	return change(docs, (struct change){ release_checked }, err);
+	return change(docs, (struct change){ release_listed }, err);
 }
 
 static bool note_check(struct change *c)
@@ -135,6 +148,44 @@ static bool pause_billing(struct change *c)
 bool recovery_pause_billing(const struct documents *docs, struct err *err)
 {
 	return change(docs, (struct change){ pause_billing }, err);
+}
+
+bool recovery_open_months(const struct documents *docs, int64_t *from, int64_t *to, struct err *err)
+{
+	CLEANUP(json_decref) json_t *metering = NULL;
+	CLEANUP(json_decref) json_t *prices = NULL;
+
+	if (!documents_get(docs, metering_name(), &metering, err) ||
+	    !prices_list(docs, &prices, err))
+		return false;
+	*from = *to = month_of(usage_today(docs)).first;
+	if (metering && json_object_size(prices) > 0 && doc_int(metering, "open_month") < *to)
+		*from = month_of(doc_int(metering, "open_month")).first;
+	return true;
+}
+
+static enum doc_step set_open_month(void *day, struct doc_edit *edit)
+{
+	doc_set_int(edit->body, "open_month", *(int64_t *)day);
+	return DOC_PUT;
+}
+
+bool recovery_skip_months(const struct documents *docs, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct holds holds;
+	int64_t from, to;
+
+	if (!recovery_read(docs, mem, &holds, err) || !recovery_open_months(docs, &from, &to, err))
+		return false;
+	if (!holds.billing_paused || from == to)
+		return true;
+	holds.billing_paused = false;
+	if (holds_reason(&holds, WORK_BILLING, clock_wall_us(docs->clock)))
+		return err_set(err, ERR_INVALID,
+			       "months cannot be skipped while the clock is in doubt; correct it, "
+			       "or run `pinfold clock confirm`");
+	return documents_edit(docs, metering_name(), set_open_month, &to, err);
 }
 
 static bool restart_grace(const struct documents *docs, enum document_kind kind,

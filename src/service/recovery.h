@@ -22,7 +22,11 @@ bool recovery_hold(const struct documents *docs, enum held_work work, enum hold 
 bool recovery_mark_restored(const struct documents *docs, uint64_t known_epoch,
 			    struct err *err) MUST_CHECK;
 
-/* Releases the nodes that have been checked.  It must precede restored_clear(). */
+/* Notes that an operator was shown the held-back copies.  `then` was read before the list. */
+bool recovery_note_listing(const struct documents *docs, const struct holds *then,
+			   struct err *err) MUST_CHECK;
+
+/* Releases the nodes that have been listed.  It must precede restored_clear(). */
 bool recovery_release_nodes(const struct documents *docs, struct err *err) MUST_CHECK;
 
 /* Notes the complete inventory check of a node, unless `epoch` is over. */
@@ -31,6 +35,14 @@ bool recovery_note_check(const struct documents *docs, uint64_t epoch, uint32_t 
 
 /* Pauses billing as a restore does, for a ledger that came from a backup. */
 bool recovery_pause_billing(const struct documents *docs, struct err *err) MUST_CHECK;
+
+/* The months that have ended and were not invoiced, as the days [*from, *to).  They may have been
+ * invoiced after the backup.  The range is empty if there is no price. */
+bool recovery_open_months(const struct documents *docs, int64_t *from, int64_t *to,
+			  struct err *err) MUST_CHECK;
+
+/* Counts those months as invoiced.  Does nothing unless billing is paused by a restore. */
+bool recovery_skip_months(const struct documents *docs, struct err *err) MUST_CHECK;
 
 /* Gives every debtor a new grace period, and then lets billing go on.  Does nothing unless billing
  * is paused. */

@@ -102,10 +102,15 @@ static void a_check_counts_only_for_its_epoch(void **state)
 	assert_true(recovery_mark_restored(&f->docs, 0, &f->err));
 	assert_true(recovery_note_check(&f->docs, T0 - 1, 1, true, &f->err));
 	assert_true(recovery_note_check(&f->docs, T0, 2, true, &f->err));
+	assert_true(recovery_note_listing(&f->docs, step(f), &f->err));
+	assert_true(recovery_note_check(&f->docs, T0, 3, true, &f->err));
+	assert_true(recovery_note_check(&f->docs, T0, 4, false, &f->err));
 	assert_true(recovery_release_nodes(&f->docs, &f->err));
 	assert_true(restored_clear(f->docs.store, &f->err));
 	assert_true(holds_node_is_spared(step(f), 1));
 	assert_false(holds_node_is_spared(step(f), 2));
+	assert_true(holds_node_is_spared(step(f), 3)); /* its strays were not listed */
+	assert_false(holds_node_is_spared(step(f), 4));
 }
 
 static void resuming_billing_restarts_the_grace(void **state)

@@ -204,6 +204,8 @@ bool sim_recover(struct process *p, bool *done, struct err *err)
 	for (size_t i = 0; i < n; i++)
 		*done &= !holds_node_is_spared(&holds, peers[i].peer_no);
 	sim->release |= !*done;
+	if (!recovery_note_listing(&docs, &holds, err))
+		return false;
 	/* Half of the operators overlook the payment.  The new grace protects the owner. */
 	return !holds.billing_paused || ((sim->seed / 4 % 2 || pay(&docs, err)) &&
 					 recovery_resume_billing(&docs, &debtors, err));

@@ -50,7 +50,9 @@ void print_waiting(struct arena *mem, const json_t *status)
 		       "--release`.\n",
 		       member(mem, status, "restored", "?"));
 	if (*nodes)
-		printf("\nThese nodes have not been checked since the restore: %s\n", nodes);
+		printf("\nThese nodes have not been checked and listed by `pinfold drift "
+		       "--held-back` since the restore: %s\n",
+		       nodes);
 	if (strstr(work_waiting_for(mem, status, "restore"), "billing"))
 		puts("\nBilling is paused since the restore: no invoice is issued or sent, and no "
 		     "debt "
@@ -68,11 +70,11 @@ bool warn_of_outstanding(struct arena *mem, const json_t *reply, const char *con
 	const char *nodes = outstanding_nodes(mem, reply);
 
 	if (*nodes)
-		(void)fprintf(
-			stderr,
-			"warning: These nodes are outstanding: they have not been checked since "
-			"the restore, so %s: %s\n",
-			consequence, nodes);
+		(void)fprintf(stderr,
+			      "warning: These nodes are outstanding: they have not been checked "
+			      "and listed since "
+			      "the restore, so %s: %s\n",
+			      consequence, nodes);
 	return *nodes;
 }
 
@@ -190,6 +192,23 @@ static bool is_confirmed(const struct invocation *in)
 	return false;
 }
 
+static bool warn_of_months(const struct invocation *in, const json_t *months)
+{
+	const char *list = "";
+
+	for (size_t i = 0; i < json_array_size(months); i++)
+		list = arena_printf(in->mem, "%s%s%.*s", list, i ? ", " : "",
+				    SLICE_FMT(json_slice(json_array_get(months, i))));
+	if (*list)
+		(void)fprintf(stderr,
+			      is_given(in, "skip-months")
+				      ? "These months will count as invoiced: %s.\n"
+				      : "These months will be invoiced now: %s. If they were "
+					"invoiced after the backup, add --skip-months.\n",
+			      list);
+	return *list;
+}
+
 enum exit_code cmd_billing_resume(struct invocation *in)
 {
 	static const struct column columns[] = {
@@ -202,7 +221,8 @@ enum exit_code cmd_billing_resume(struct invocation *in)
 		{ "PROVIDER", "provider" },
 	};
 	CLEANUP(client_close) struct client client = { 0 };
-	CLEANUP(json) json_t *open = NULL, *reply = NULL;
+	CLEANUP(json) json_t *open = NULL, *body = NULL, *reply = NULL;
+	bool confirmed = false;
 	enum exit_code code = client_open(in, &client);
 	const json_t *invoices;
 
@@ -218,9 +238,12 @@ enum exit_code cmd_billing_resume(struct invocation *in)
 	print_rows(&client, invoices, columns, ARRAY_LEN(columns));
 	if (json_array_size(invoices) == 0)
 		say_empty(&client, "no open invoices");
-	else if (!is_confirmed(in))
+	if (!warn_of_months(in, json_object_get(open, "months")) && json_array_size(invoices) == 0)
+		confirmed = true;
+	if (!confirmed && !is_confirmed(in))
 		return EXIT_FAILED;
-	code = client_call(&client, "POST", "/v1/billing/resume", NULL, &reply);
+	body = json_pack("{sb}", "skip_months", is_given(in, "skip-months"));
+	code = client_call(&client, "POST", "/v1/billing/resume", body, &reply);
 	if (!code)
 		(void)fprintf(stderr,
 			      "Billing has resumed. Debtors whose grace starts again: %s.\n",

@@ -6,7 +6,7 @@
 #include "cli/listing.h"
 
 #define LIMIT_MAX 1000 /* of a page, as the server has it */
-#define SPARED    "their strays stay until you release again"
+#define SPARED    "their strays stay until you run `pinfold drift --held-back` and release again"
 
 static void print_usage(struct arena *mem, const json_t *usage)
 {

@@ -92,10 +92,13 @@ static bool store_invoice(const struct documents *docs, json_t *invoice, bool *c
 {
 	const struct invoice_ref ref = { doc_text(invoice, "owner"), doc_text(invoice, "number") };
 
+	/* A restored store uses a number again.  A provider must not take that invoice for an earlier
+	 * one of another amount. */
 	doc_set_text(invoice, "id",
 		     doc_id_of(docs,
-			       arena_printf(mem, "invoice %.*s %.*s", SLICE_FMT(ref.owner),
-					    SLICE_FMT(ref.number)),
+			       arena_printf(mem, "invoice %.*s %.*s %s %s", SLICE_FMT(ref.owner),
+					    SLICE_FMT(ref.number), doc_string(invoice, "total"),
+					    doc_string(invoice, "currency")),
 			       mem));
 	invoice_record(invoice, "issued", clock_wall_us(docs->clock));
 	return open_invoices_add(docs, ref, err) &&

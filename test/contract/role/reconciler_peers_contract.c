@@ -1,6 +1,7 @@
 /* What the reconciler promises of copies that it gives up, and of peers that come, go, fill up and
  * move. */
 #include "contract/role/reconciler_roles.h"
+#include "service/recovery.h"
 
 /* ---- the guard -------------------------------------------------------------------------- */
 
@@ -251,6 +252,17 @@ static bool on_node(struct roles *r, unsigned cid)
 	return fake_kubo_pin(r->fake, 0, roles_text(r, cid)) != NULL;
 }
 
+static void list_held_back(struct roles *r)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct documents docs = { r->store, &r->clock };
+	struct holds holds;
+	struct err err;
+
+	assert_true(recovery_read(&docs, mem, &holds, &err));
+	assert_true(recovery_note_listing(&docs, &holds, &err));
+}
+
 static void a_restored_store_unpins_nothing_it_does_not_know_until_it_is_told(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = one_node_with(10);
@@ -275,6 +287,7 @@ static void a_restored_store_unpins_nothing_it_does_not_know_until_it_is_told(vo
 	assert_true(on_node(r, 21));
 	assert_true(on_node(r, 22));
 
+	list_held_back(r);
 	order(r, true, true);
 	roles_run(r, 2 * US_PER_H);
 	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 11);
@@ -294,6 +307,7 @@ static void nor_does_an_order_to_unpin_from_before_it(void **state UNUSED)
 	mark_restored(r);
 	roles_run(r, US_PER_H);
 	assert_true(on_node(r, 1));
+	list_held_back(r);
 	order(r, true, true);
 	roles_run(r, US_PER_H);
 	assert_false(on_node(r, 1));

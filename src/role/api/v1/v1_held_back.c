@@ -67,6 +67,9 @@ bool v1_list_held_back(struct call *c, struct err *err)
 	for (size_t i = 0; i < page.n; i++)
 		if (!count_replicas(c, &page.at[i], &replicas[i], err))
 			return false;
+	/* A node that is checked later may have strays in the pages that were read before. */
+	if (q.cursor.len == 0 && !recovery_note_listing(&c->api->options.access->docs, &holds, err))
+		return false;
 	json_begin_object(&w);
 	json_key(&w, "copies");
 	json_begin_array(&w);
@@ -75,7 +78,7 @@ bool v1_list_held_back(struct call *c, struct err *err)
 			write_copy(&w, page.at[i].cid, page.at[i].peers[k], replicas[i], peers,
 				   n_peers);
 	json_end_array(&w);
-	outstanding = v1_write_outstanding(&w, &holds, peers, n_peers);
+	outstanding = v1_write_outstanding(&w, &holds, holds_node_is_checked, peers, n_peers);
 	json_key_bool(&w, "complete", outstanding == 0 && o->held_back_complete(o->ctx));
 	if (page.more) {
 		if (!cid_decode(page.at[page.n - 1].cid, &cursor, err))
@@ -106,7 +109,7 @@ bool v1_release_held_back(struct call *c, struct err *err)
 		  arena_printf(c->mem, "%llu held back", (unsigned long long)copies), "");
 	json_begin_object(&w);
 	json_key_u64(&w, "released", copies);
-	v1_write_outstanding(&w, &holds, peers, n_peers);
+	v1_write_outstanding(&w, &holds, holds_node_is_listed, peers, n_peers);
 	json_key_bool(&w, "complete", o->held_back_complete(o->ctx));
 	json_end_object(&w);
 	return reply_json(c, 202);

@@ -78,7 +78,7 @@ bool v1_status(struct call *c, struct err *err)
 		v1_write_down(c, &w, peers, n);
 		write_servers(c, &w);
 		v1_write_holds(c, &w, &holds);
-		v1_write_outstanding(&w, &holds, peers, n);
+		v1_write_outstanding(&w, &holds, holds_node_is_listed, peers, n);
 		if (o->held_back)
 			json_key_u64(&w, "held_back", o->held_back(o->ctx));
 	}

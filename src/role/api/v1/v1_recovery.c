@@ -33,6 +33,7 @@ void v1_write_holds(struct call *c, struct json_writer *w, const struct holds *h
 }
 
 size_t v1_write_outstanding(struct json_writer *w, const struct holds *holds,
+			    bool (*is_done)(const struct holds *, uint32_t peer_no),
 			    const struct peer_row *peers, size_t n)
 {
 	size_t outstanding = 0;
@@ -40,8 +41,7 @@ size_t v1_write_outstanding(struct json_writer *w, const struct holds *holds,
 	json_key(w, "outstanding");
 	json_begin_array(w);
 	for (size_t i = 0; i < n; i++) {
-		if (peers[i].wish == PEER_FORGOTTEN ||
-		    holds_node_is_checked(holds, peers[i].peer_no))
+		if (peers[i].wish == PEER_FORGOTTEN || is_done(holds, peers[i].peer_no))
 			continue;
 		outstanding++;
 		json_begin_object(w);
@@ -108,24 +108,40 @@ static bool add_open_invoice(const struct documents *docs, enum document_kind ki
 bool v1_list_open_invoices(struct call *c, struct err *err)
 {
 	CLEANUP(json_decref) json_t *list = json_array();
+	CLEANUP(json_decref) json_t *months = json_array();
 	struct holds holds;
+	int64_t from, to;
 
-	return !is_seller(c) || (v1_read_holds(c, &holds, err) &&
-				 documents_each(DOCS(c), add_open_invoice, list, err) &&
-				 reply_new(c, json_pack("{sbsO}", "paused", holds.billing_paused,
-							"invoices", list)));
+	if (!is_seller(c))
+		return true;
+	c->target_owner = ALL_OWNERS;
+	if (!v1_read_holds(c, &holds, err) ||
+	    !documents_each(DOCS(c), add_open_invoice, list, err) ||
+	    !recovery_open_months(DOCS(c), &from, &to, err))
+		return false;
+	for (; from < to; from = month_of(from).end)
+		json_array_append_new(months,
+				      json_stringn(day_text(from, c->mem), strlen("2031-01")));
+	return reply_new(c, json_pack("{sbsOsO}", "paused", holds.billing_paused, "invoices", list,
+				      "months", months));
 }
 
 bool v1_resume_billing(struct call *c, struct err *err)
 {
+	static const struct json_field fields[] = { { "skip_months", JSON_FLAG } };
+	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
+	bool skip_months = false;
 	uint64_t debtors;
 
 	if (!is_seller(c))
 		return true;
 	c->target_owner = ALL_OWNERS;
-	if (!recovery_resume_billing(DOCS(c), &debtors, err))
+	if (c->req->body.len > 0 && !body_fields(c, fields, ARRAY_LEN(fields), &skip_months, &doc))
+		return true;
+	if ((skip_months && !recovery_skip_months(DOCS(c), err)) ||
+	    !recovery_resume_billing(DOCS(c), &debtors, err))
 		return false;
-	order_log(c, "billing resume", "", "", "");
+	order_log(c, "billing resume", "", "", skip_months ? "ended months count as invoiced" : "");
 	call_invoice_changed(c, NULL);
 	return reply_new(c, json_pack("{sI}", "debtors", (json_int_t)debtors));
 }

@@ -10,7 +10,8 @@ bool v1_read_holds(struct call *c, struct holds *out, struct err *err) MUST_CHEC
 /* Writes "waiting" and "last_trusted_time". */
 void v1_write_holds(struct call *c, struct json_writer *w, const struct holds *holds);
 
-/* Writes "outstanding": the peers whose pins have not been checked since the restore.  Returns their
+/* Writes "outstanding": the peers for which a step after the restore is not done.  Returns their
  * number. */
 size_t v1_write_outstanding(struct json_writer *w, const struct holds *holds,
+			    bool (*is_done)(const struct holds *, uint32_t peer_no),
 			    const struct peer_row *peers, size_t n);
