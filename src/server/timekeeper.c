@@ -46,6 +46,9 @@ static void publish(struct timekeeper *k, int64_t now_us)
 {
 	log_changes(k, now_us);
 	k->expiry_seen_at = k->holds.expiry_seen_at;
+	store_trust_time(k->options.docs.store, k->holds.seen_at,
+			 k->holds.max_gap_us > 0 ? k->holds.seen_at - holds_tolerance_us(&k->holds)
+						 : 0);
 	for (enum held_work work = 0; work < WORK_KINDS; work++)
 		for (enum hold why = HELD_BY_RESTORE; why <= HELD_BY_CLOCK; why++)
 			metrics_set(k->options.metrics, METRIC_WORK_HELD, work,
@@ -63,7 +66,7 @@ static bool step(void *keeper, int64_t until_us UNUSED, int64_t *due_us, struct 
 	*due_us = clock_mono_us(o->docs.clock) + STEP_US;
 	if (!recovery_step(&o->docs, o->max_gap_us, mem, &k->holds, err))
 		return false;
-	k->holds.checked = k->holds.released = (struct slice){ 0 };
+	k->holds.checked = k->holds.listed = k->holds.released = (struct slice){ 0 };
 	publish(k, clock_wall_us(o->docs.clock));
 	if (o->cluster)
 		return !holds_reason(&k->holds, WORK_EXPIRY, clock_wall_us(o->docs.clock)) ||
@@ -71,7 +74,8 @@ static bool step(void *keeper, int64_t until_us UNUSED, int64_t *due_us, struct 
 			recovery_compare_clock(&o->docs, time, "the database", err));
 	if (!backup_last_time(o->docs.store, &time, err))
 		return false;
-	k->backup_at = time;
+	k->backup_at =
+		time > clock_wall_us(o->docs.clock) + US_PER_DAY ? 0 : time; /* a wrong clock's */
 	return true;
 }
 

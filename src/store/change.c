@@ -245,6 +245,26 @@ void store_watch_status(struct store *store, store_status_fn *fn, void *ctx)
 	store->status_ctx = ctx;
 }
 
+void store_trust_time(struct store *store, int64_t trusted_us, int64_t earliest_us)
+{
+	pthread_mutex_lock(&store->mutex);
+	if (store->trusted_us != trusted_us)
+		store->trusted_mono_us = clock_mono_us(store->options.clock);
+	store->trusted_us = trusted_us;
+	store->earliest_us = earliest_us;
+	pthread_mutex_unlock(&store->mutex);
+}
+
+static int64_t usage_time(struct store *store, int64_t now_us)
+{
+	pthread_mutex_lock(&store->mutex);
+	if (store->earliest_us > 0 && now_us < store->earliest_us)
+		now_us = store->trusted_us + clock_mono_us(store->options.clock) -
+			 store->trusted_mono_us;
+	pthread_mutex_unlock(&store->mutex);
+	return now_us;
+}
+
 static void note_status(struct changing *c, const struct owner_pin *was, const struct owner_pin *is)
 {
 	if (!c->store->status_changed || (was && is ? was->status == is->status : was == is))
@@ -276,7 +296,8 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 		derive_pin_writes(how, was, was_tags, live ? &is : NULL);
 	else if (how->cluster) /* what made it may be on its way yet */
 		derive_gone_writes(how, was, key, tags_of_facts(d->is.view, r->create, mem));
-	usage_writes(how, d->is.view, key, was, live ? &is : NULL, d->now.now_us);
+	usage_writes(how, d->is.view, key, was, live ? &is : NULL,
+		     usage_time(c->store, d->now.now_us));
 }
 
 static void derived_writes(struct changing *c, const struct derived *d, struct write_list *out)

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <inttypes.h>
 
+#include "model/time_text.h"
 #include "store/handle.h"
 
 /* How many key columns select a shard, an hour of it, and a time in that hour. */
@@ -62,6 +63,49 @@ bool store_events(struct store *store, const struct event_query *query, struct a
 	for (size_t i = 0; i < list.n; i++)
 		(*out)[i] = list.at[i];
 	*n = list.n;
+	return true;
+}
+
+#define REDATE_PAGE 500
+
+bool store_redate_events(struct store *store, struct slice stream, uint8_t shard, int64_t from_us,
+			 int64_t to_us, size_t *n, struct err *err)
+{
+	struct event_query query = { stream, shard, from_us, TIME_TEXT_END - 1, NULL, REDATE_PAGE };
+	CLEANUP(arena_free) struct arena *mem = NULL;
+
+	assert(to_us < from_us);
+	for (size_t found = REDATE_PAGE; found == REDATE_PAGE; *n += found) {
+		CLEANUP(arena_free) struct arena *previous UNUSED = mem; /* holds the position */
+		const struct event_row **rows;
+		struct store_write *writes;
+		struct event_row *moved;
+
+		mem = arena_new();
+		if (!store_events(store, &query, mem, &rows, &found, err))
+			return false;
+		moved = arena_new_array(mem, struct event_row, found);
+		writes = arena_new_array(mem, struct store_write, 2 * found);
+		for (size_t i = 0; i < found; i++) {
+			moved[i] = *(query.after = rows[i]);
+			moved[i].at = to_us++;
+			moved[i].hour = hour_of(moved[i].at);
+			writes[i] = (struct store_write){ TABLE_EVENT_LOG, WRITE_PUT,
+							  .row = &moved[i] };
+			/* It must outrank a write by the clock that dated the record. */
+			writes[found + i] = (struct store_write){
+				TABLE_EVENT_LOG, WRITE_DELETE,
+				.version = (uint64_t)(rows[i]->at + US_PER_DAY), .row = rows[i]
+			};
+		}
+		if (found > 0 &&
+		    !(store_serial(store)
+			      ? store->ops->write(store->backend, writes, 2 * found, err)
+			      : store->ops->write(store->backend, writes, found, err) &&
+					store->ops->write(store->backend, writes + found, found,
+							  err)))
+			return false;
+	}
 	return true;
 }
 

@@ -30,6 +30,11 @@ struct event_query {
 bool store_events(struct store *store, const struct event_query *query, struct arena *mem,
 		  const struct event_row ***out, size_t *n, struct err *err) MUST_CHECK;
 
+/* Gives the records of one shard from `from_us` on new times from `to_us` on, which is earlier, and
+ * keeps their order.  *n grows by their number.  On a cluster a crash may leave a record twice. */
+bool store_redate_events(struct store *store, struct slice stream, uint8_t shard, int64_t from_us,
+			 int64_t to_us, size_t *n, struct err *err) MUST_CHECK;
+
 /* Applies retention to all shards of a stream: drops every whole hour that ends at or before
  * `before_us`.  Idempotent. */
 bool store_trim_events(struct store *store, struct slice stream, int64_t before_us,

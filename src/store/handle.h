@@ -33,6 +33,7 @@ struct store {
 	int64_t doubted_until
 		[VERSION_STRIPES]; /* monotonic us; in a cluster: until then what follows
 						   from the CIDs of a stripe may be wrong */
+	int64_t trusted_us, earliest_us, trusted_mono_us; /* see store_trust_time() */
 	struct arena *peers_mem;
 	struct peer_row *peers; /* as they were read last; in peers_mem, as the zones */
 	size_t n_peers;

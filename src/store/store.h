@@ -64,6 +64,9 @@ void store_set_member(struct store *store, unsigned member);
  * or ends it.  A change may be reported twice.  Before the first change. */
 typedef void store_status_fn(void *ctx, const struct owner_pin *pin, bool removed);
 void store_watch_status(struct store *store, store_status_fn *fn, void *ctx);
+/* Names the last trusted time.  While the clock is before `earliest_us`, usage events are dated from
+ * that time on instead, so that they do not count for months in which they did not happen. */
+void store_trust_time(struct store *store, int64_t trusted_us, int64_t earliest_us);
 void store_close(struct store *store); /* NULL is fine */
 DEFINE_CLEANUP(struct store, store_close)
 

@@ -86,6 +86,42 @@ class WrongClock(servers.Story):
         self.restart(60)
         stays(self.is_kept, "it stays", 4)
 
+    def check_changes_under_a_wrong_clock(self, seconds):
+        p, receiver = self.start(noon("2031-01-10")), Receiver(self)
+        p.cli("webhook", "add", receiver.url, "--all-owners", "--events", "pin.pinned")
+        key = p.owner_key("new")
+        self.restart(seconds)
+        p.unpin(self.pin, self.key)
+        pin = p.pin(cid_of("new"), key)
+        until(lambda: p.status(pin, key) == "pinned", "it is pinned")
+        self.assertIn("clock is in doubt", p.ask("POST", "/v1/migration/source", {"source": "0" * 26}).json["detail"])
+        self.restart(3600)
+        until(lambda: cid_of("new") in [m["data"]["cid"] for m in receiver.accepted().values()], "the event arrives")
+
+        def bytes_on(day, owner):
+            query = {"from": day, "to": day}
+            [row] = p.ask("GET", "/v1/usage/daily", headers={"Pinfold-Owner": owner}, **query).json["days"]
+            return int(row["bytes"])
+
+        until(lambda: [bytes_on("2031-01-10", owner) for owner in ("acme", "new")] == [0, 1000], "both are metered")
+        self.assertEqual(bytes_on("2031-01-09", "new"), 0)
+
+    def test_changes_under_a_clock_that_is_ahead_count_from_its_correction(self):
+        self.check_changes_under_a_wrong_clock(YEAR)
+
+    def test_changes_under_a_clock_that_is_behind_count_from_the_last_trusted_time(self):
+        self.check_changes_under_a_wrong_clock(-YEAR)
+
+    def test_events_of_the_time_before_a_confirmation_are_delivered(self):
+        p, receiver = self.start(), Receiver(self)
+        p.cli("webhook", "add", receiver.url, "--all-owners", "--events", "pin.pinned")
+        self.restart(40 * DAY)
+        pin = p.pin(cid_of("new"))
+        until(lambda: p.status(pin) == "pinned", "it is pinned")
+        stays(lambda: not receiver.requests, "nothing is sent", 1)
+        p.cli("clock", "confirm", "--force")
+        until(receiver.accepted, "the event arrives")
+
     def test_one_command_ends_the_wait_after_real_downtime(self):
         p = self.start()
         self.restart(40 * DAY)

@@ -100,15 +100,61 @@ static bool roll_up(const struct billing_role *role, const json_t *state, struct
 		documents_edit(&role->docs, metering_name(), move_cursor, &run, err));
 }
 
+static bool redate_owner(const struct documents *docs, struct slice owner, void *after_us,
+			 struct err *err UNUSED)
+{
+	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
+	struct err why;
+	size_t n;
+
+	if (!rollups_redate(docs, owner, *(int64_t *)after_us, &n, &why))
+		log_err(LOG_ERROR, &why, "cannot correct usage events that lie in the future");
+	else if (n > 0)
+		log_info("moved %zu usage events, which a wrong clock had dated in the future, to "
+			 "the present",
+			 n);
+	return true;
+}
+
+static enum doc_step set_doubted(void *doubted, struct doc_edit *edit)
+{
+	if (!edit->exists ||
+	    json_is_true(json_object_get(edit->body, "clock_doubted")) == *(bool *)doubted)
+		return DOC_KEEP;
+	json_object_set_new(edit->body, "clock_doubted", json_boolean(*(bool *)doubted));
+	return DOC_PUT;
+}
+
+/* A start far in the future looks like real downtime, so events keep the clock's time.  If that proves
+ * wrong, they are corrected at once, and those of other servers with the daily run. */
+static bool redate(const struct documents *docs, const struct holds *holds, const json_t *state,
+		   struct err *err)
+{
+	int64_t after_us = clock_wall_us(docs->clock) + holds_tolerance_us(holds);
+
+	if (holds->max_gap_us == 0 || (!json_is_true(json_object_get(state, "clock_doubted")) &&
+				       doc_int(state, "rolled_up_on") == usage_today(docs)))
+		return true;
+	return each_owner(docs, redate_owner, &after_us, err) &&
+	       documents_edit(docs, metering_name(), set_doubted, &(bool){ false }, err);
+}
+
 bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct err *err)
 {
 	CLEANUP(json_decref) json_t *state = NULL;
 	CLEANUP(json_decref) json_t *prices = NULL;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
 	bool priced, recorded = true;
+	struct holds holds;
+	enum hold hold;
 
 	*wait_us = role->providers.settings->poll_us;
-	if (!may_bill(&role->docs, err))
-		return err->code == ERR_CANCELED;
+	if (!recovery_read(&role->docs, mem, &holds, err))
+		return false;
+	hold = holds_reason(&holds, WORK_BILLING, clock_wall_us(role->docs.clock));
+	if (hold)
+		return hold != HELD_BY_CLOCK || documents_edit(&role->docs, metering_name(),
+							       set_doubted, &(bool){ true }, err);
 	/* A server that could not open the metering at its start left that to be retried here. */
 	if (!usage_open(&role->docs, err) ||
 	    !documents_get(&role->docs, metering_name(), &state, err) ||
@@ -116,6 +162,8 @@ bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct e
 		return false;
 	priced = json_object_size(prices) > 0;
 	if (priced && !prices_record_fill(&role->docs, &recorded, err))
+		return false;
+	if (!redate(&role->docs, &holds, state, err))
 		return false;
 	if (!close_months(role, state, priced, err) || !roll_up(role, state, err))
 		return err->code == ERR_CANCELED;

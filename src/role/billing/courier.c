@@ -169,7 +169,13 @@ static bool take_turn(struct turn *t, struct err *err)
 	const int64_t last = now > first ? now : first + 1;
 	bool empty = true;
 
-	for (int64_t hour = first; hour <= last && !t->over; hour++) {
+	/* After a long downtime it has the messages that were queued until the time was confirmed. */
+	if (stored < first && !deliver_hour(t, stored, &empty, err))
+		return false;
+	if (!empty)
+		first = stored;
+	for (int64_t hour = stored > now - kept ? stored : now - kept; hour <= last && !t->over;
+	     hour++) {
 		if (!deliver_hour(t, hour, &empty, err))
 			return false;
 		if (empty && hour < now - 1)

@@ -1,6 +1,7 @@
 #include "service/billing/rollups.h"
 
 #include "billing/money.h"
+#include "store/usage_log.h"
 
 #define DAYS_AT_ONCE 366
 
@@ -104,6 +105,24 @@ bool rollups_update(const struct documents *docs, struct slice owner, bool recom
 		if (!documents_put(docs, cursor_name(owner), cursor, 0, err))
 			return false;
 	}
+	return true;
+}
+
+bool rollups_redate(const struct documents *docs, struct slice owner, int64_t after_us, size_t *n,
+		    struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct usage_start start;
+
+	*n = 0;
+	if (!read_cursor(docs, owner, &start, err))
+		return false;
+	if (after_us < (start.day + 3) * US_PER_DAY) /* these days were once trusted */
+		after_us = (start.day + 3) * US_PER_DAY;
+	for (uint8_t shard = 0; shard < USAGE_SHARDS; shard++)
+		if (!store_redate_events(docs->store, usage_stream(owner, mem), shard, after_us,
+					 clock_wall_us(docs->clock), n, err))
+			return false;
 	return true;
 }
 

@@ -16,3 +16,7 @@ bool rollups_update(const struct documents *docs, struct slice owner, bool recom
 /* As usage_days(), from the rollups and the events after them. */
 bool rollups_days(const struct documents *docs, struct slice owner, int64_t from, int64_t to,
 		  struct arena *mem, struct day_usage **out, struct err *err) MUST_CHECK;
+
+/* Moves the events that a wrong clock has dated after `after_us` to the present. */
+bool rollups_redate(const struct documents *docs, struct slice owner, int64_t after_us, size_t *n,
+		    struct err *err) MUST_CHECK;

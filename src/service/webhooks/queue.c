@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "service/recovery.h"
 #include "store/event_log.h"
 
 #define PAGE       1000
@@ -30,12 +31,17 @@ bool webhook_enqueue(const struct documents *docs, const json_t *endpoint, const
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const int64_t now_us = clock_wall_us(docs->clock), first = doc_int(endpoint, "first_hour");
-	struct doc_name name = webhook_queue_name(
-		endpoint, now_us / US_PER_H > first ? now_us / US_PER_H : first, mem);
+	const int64_t from_us = now_us > first * US_PER_H ? now_us : first * US_PER_H;
+	enum hold hold = NOT_HELD;
+	struct doc_name name;
 
+	/* While the clock is in doubt, only the first hour is certain to be read soon. */
+	if (from_us / US_PER_H > first + 2 && !recovery_hold(docs, WORK_EXPIRY, &hold, err))
+		return false;
+	name = webhook_queue_name(endpoint, hold ? first : from_us / US_PER_H, mem);
 	name.key = slice_str(
 		arena_printf(mem, "%020" PRId64 " %s", now_us, doc_string(message, "id")));
-	return documents_put(docs, name, message, now_us + WEBHOOK_KEEP_US, err);
+	return documents_put(docs, name, message, from_us + WEBHOOK_KEEP_US, err);
 }
 
 bool webhook_publish(const struct documents *docs, json_t *endpoints, struct slice owner,

@@ -63,6 +63,30 @@ static void a_repeated_append_leaves_one_record(void **state)
 	assert_int_equal(count(fx, USAGE, 0), 1);
 }
 
+static void records_of_a_clock_that_was_ahead_move_to_the_present(void **state)
+{
+	struct fixture *fx = *state;
+	const int64_t now = fx->clock.now_us, ahead = now + 365 * US_PER_DAY;
+	const struct event_query all = { USAGE, 0, 0, INT64_MAX, NULL, 100 };
+	const struct event_row **rows;
+	struct err err;
+	size_t n = 0;
+
+	append(fx, event(USAGE, 0, now - 1, 3));
+	fx->clock.now_us = ahead;
+	append(fx, event(USAGE, 0, ahead, 2));
+	append(fx, event(USAGE, 0, ahead + US_PER_H, 1));
+	fx->clock.now_us = now;
+	fixture_reopen(fx);
+	MUST(store_redate_events(fx->store, USAGE, 0, now + US_PER_DAY, now, &n, &err));
+	assert_int_equal(n, 2);
+	assert_int_equal(read_page(fx, all, &rows), 3);
+	for (int i = 0; i < 3; i++) {
+		assert_int_equal(rows[i]->at, now - 1 + i);
+		assert_int_equal(rows[i]->id.bytes[0], 3 - i);
+	}
+}
+
 static void amounts_keep_all_128_bits_across_a_restart(void **state)
 {
 	struct fixture *fx = *state;
@@ -133,6 +157,7 @@ int main(int argc, char **argv)
 	static const struct CMUnitTest tests[] = {
 		TEST(pages_are_ordered_and_bounded_by_time),
 		TEST(a_repeated_append_leaves_one_record),
+		TEST(records_of_a_clock_that_was_ahead_move_to_the_present),
 		TEST(amounts_keep_all_128_bits_across_a_restart),
 		TEST(retention_drops_whole_hours_of_one_stream),
 		TEST(an_invalid_record_fails_the_whole_append),
