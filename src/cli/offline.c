@@ -119,13 +119,18 @@ bool offline_means_server(const struct invocation *in)
 	       access(store_path(&result.config, in->mem), F_OK) != 0;
 }
 
+bool offline_is_ambiguous(const struct invocation *in)
+{
+	return has_env(in, "PINFOLD_SERVER=") && !names_store(in);
+}
+
 static void name_store(const struct invocation *in, const struct config *config)
 {
 	if (config->store.kind == STORE_SCYLLA)
 		fprintf(stderr, "Store: keyspace %s\n", config->store.scylla.keyspace);
 	else
 		fprintf(stderr, "Store: %s\n", dir_absolute(store_path(config, in->mem), in->mem));
-	if (has_env(in, "PINFOLD_SERVER=") && !names_store(in))
+	if (offline_is_ambiguous(in))
 		fputs("warning: This is the default store of this machine, not that of "
 		      "PINFOLD_SERVER. "
 		      "Name the one you mean with --data or, for a backup or a check, with "

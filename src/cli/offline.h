@@ -45,6 +45,9 @@ const char *offline_path(struct invocation *in, struct offline *out);
  * while no store is named and the default one does not exist. */
 bool offline_means_server(const struct invocation *in);
 
+/* True if PINFOLD_SERVER is set and nothing names a store. */
+bool offline_is_ambiguous(const struct invocation *in);
+
 /* As root, gives the store's files to the owner of the store or, if that is root, of `data`. */
 bool offline_give_back(const char *path, const char *data, struct err *err) MUST_CHECK;
 

@@ -81,12 +81,12 @@ class Backups(servers.Story):
             )
 
         self.assertEqual(last(), 0)
-        for name in ("pinfold-20200101T000000Z", "pinfold-20200102T000000Z", "notes"):
+        for name in ("pinfold-000008-20990101T000000Z", "pinfold-000009-20200102T000000Z", "notes"):
             (series / name).mkdir(parents=True)
         started = int(time.time())
         made = json.loads(p.cli("store", "backup", str(series), "--keep", "2", "--json", "--data", str(p.dir)).stdout)
         self.assertEqual(
-            sorted(os.listdir(series)), ["notes", "pinfold-20200102T000000Z", os.path.basename(made["backup"])]
+            sorted(os.listdir(series)), ["notes", "pinfold-000009-20200102T000000Z", os.path.basename(made["backup"])]
         )
         until(lambda: last() >= started, "the metric has the time")
 
@@ -96,6 +96,7 @@ class Backups(servers.Story):
         shutil.copytree(p.dir, self.home / ".pinfold")
         for args in (["check"], ["export", "--all-owners", str(self.home / "pins.json")]):
             self.assertIn(str(self.home / ".pinfold/store"), p.cli("store", *args).stderr)
+        self.assertIn("--data", p.cli("store", "mark-restored", code=2).stderr)
 
 
 class AsRoot(servers.Story):

@@ -22,7 +22,9 @@
 #define REFUSAL_MAX 65536
 #define KEEP_MAX    100000
 #define DIGITS_2    "[0-9][0-9]"
-#define DATED       "pinfold-" DIGITS_2 DIGITS_2 DIGITS_2 DIGITS_2 "T" DIGITS_2 DIGITS_2 DIGITS_2 "Z"
+#define DATED                                                                         \
+	"pinfold-" DIGITS_2 DIGITS_2 DIGITS_2 "-" DIGITS_2 DIGITS_2 DIGITS_2 DIGITS_2 \
+	"T" DIGITS_2 DIGITS_2 DIGITS_2 "Z"
 
 struct transfer {
 	struct client client;   /* the source, if it is a server */
@@ -63,7 +65,10 @@ static bool check_backup(const char *dir, struct err *err)
 
 	return (offline_open(dir, OFFLINE_READ, &o, err) &&
 		store_check(o.store, false, NULL, NULL, &found, first, err)) ||
-	       err_wrap(err, "backup %s", dir);
+	       err_wrap(err,
+			err->code == ERR_CORRUPT ? "the backup %s is damaged; use another one"
+						 : "backup %s",
+			dir);
 }
 
 static void print_result(const struct invocation *in, const char *store, const char *backup)
@@ -213,27 +218,43 @@ static enum exit_code open_source(struct invocation *in, struct transfer *t)
 
 /* ---- a series of backups ---- */
 
+/* Oldest first.  False if there is none. */
+static bool find_series(const char *parent, struct arena *mem, glob_t *found)
+{
+	CLEANUP(buf_free) struct buf pattern = { 0 };
+
+	for (const char *c = parent; *c; c++)
+		buf_printf(&pattern, *c == '/' ? "%c" : "\\%c", *c);
+	return glob(arena_printf(mem, "%.*s/" DATED, SLICE_FMT(buf_slice(&pattern))), GLOB_ONLYDIR,
+		    NULL, found) == 0;
+}
+
+/* The serial number keeps the order when the clock is wrong. */
 static const char *dated_name(const char *parent, struct arena *mem)
 {
 	const time_t now = time(NULL);
+	unsigned long last = 0;
 	char stamp[32] = "";
+	glob_t found;
 	struct tm tm;
 
+	if (find_series(parent, mem, &found)) {
+		last = strtoul(strrchr(found.gl_pathv[found.gl_pathc - 1], '/') +
+				       strlen("/pinfold-"),
+			       NULL, 10);
+		globfree(&found);
+	}
 	(void)strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
-	return arena_printf(mem, "%s/pinfold-%s", parent, stamp);
+	return arena_printf(mem, "%s/pinfold-%06lu-%s", parent, last + 1, stamp);
 }
 
 /* It counts backups instead of days, and keeps the new one, so a wrong clock deletes no more. */
 static void remove_oldest(const char *parent, const char *newest, uint64_t keep, struct arena *mem)
 {
-	CLEANUP(buf_free) struct buf pattern = { 0 };
 	glob_t found;
 	size_t surplus;
 
-	for (const char *c = parent; *c; c++)
-		buf_printf(&pattern, *c == '/' ? "%c" : "\\%c", *c);
-	if (glob(arena_printf(mem, "%.*s/" DATED, SLICE_FMT(buf_slice(&pattern))), GLOB_ONLYDIR,
-		 NULL, &found) != 0)
+	if (!find_series(parent, mem, &found))
 		return;
 	surplus = found.gl_pathc > keep ? found.gl_pathc - keep : 0;
 	for (size_t i = 0; surplus > 0; i++) {

@@ -144,6 +144,8 @@ enum exit_code cmd_store_mark_restored(struct invocation *in)
 
 	if (!path)
 		return EXIT_USAGE;
+	if (offline_is_ambiguous(in))
+		return usage_error(in, "Name the restored store with --data or --config.");
 	if (!offline_open(path, OFFLINE_CHANGE, &o, &err)) {
 		if (err.code != ERR_UNAVAILABLE || o.cluster)
 			return offline_failed(&err);
