@@ -33,7 +33,7 @@ static bool load(struct store *store, struct arena *mem, struct stored *out, str
 	out->source = (struct move_source){ SLICE_OF(out->row->value.ptr + sizeof(r),
 						     out->row->value.len - sizeof(r)),
 					    be64toh(r.history) };
-	out->move = (struct move){ true, r.stage < STAGE_COMPLETE ? r.stage : STAGE_COMPLETE,
+	out->move = (struct move){ true, r.stage < STAGE_VERIFIED ? r.stage : STAGE_VERIFIED,
 				   (int64_t)be64toh(r.started_at) };
 	return true;
 }
@@ -107,7 +107,8 @@ bool move_begin(const struct documents *docs, const struct move_source *source, 
 	*out = (struct move){ 0 };
 	if (used || (s.row && !slice_eq(s.source.id, source->id)))
 		return true;
-	if (s.row && s.move.stage == STAGE_BEGUN && s.source.history != source->history)
+	if (s.row && (s.move.stage == STAGE_BEGUN || (write && s.move.stage < STAGE_VERIFIED)) &&
+	    s.source.history != source->history)
 		return err_set(err, ERR_INVALID,
 			       "The source has changed since its migration was interrupted. Resume "
 			       "from the same state of the source, or start with a new store.");

@@ -15,7 +15,7 @@ struct move_source {
 };
 
 /* How this source moves.  With `write` a whole move is recorded, durably.  ERR_INVALID if the
- * source has changed since a run that was interrupted while it copied the ledger. */
+ * source has changed since a run that was interrupted or found differences. */
 bool move_begin(const struct documents *docs, const struct move_source *source, bool write,
 		struct move *out, struct err *err) MUST_CHECK;
 

@@ -46,7 +46,7 @@ static enum move_action action_of(const struct move *move, enum document_kind ki
 	if (needs_empty_store(kind) && move->stage <= last)
 		return MOVE_REPLACE;
 	if (kind == DOCUMENT_STORAGE_USAGE_CURSOR ||
-	    (move_is_work_in_progress(kind) && move->stage == STAGE_COMPLETE))
+	    (move_is_work_in_progress(kind) && move->stage >= STAGE_COMPLETE))
 		return MOVE_SKIP;
 	return MOVE_ADD;
 }

@@ -21,6 +21,7 @@ enum move_stage { /* how far an earlier run got */
 		  STAGE_BEGUN,
 		  STAGE_LEDGER_MOVED,
 		  STAGE_COMPLETE,
+		  STAGE_VERIFIED, /* without a difference, so a later run only compares */
 };
 
 struct move {

@@ -104,6 +104,12 @@ class Moved:
         self.assertEqual(p.ask("GET", "/v1/pins", all_owners="true", limit=1000).json, before)
         self.assertNotIn("source_created", p.ask("GET", f"/v1/pins/{self.state['held_pin']}", key=self.acme).json)
 
+    def test_a_second_run_brings_back_nothing_that_was_removed(self):
+        p = self.p.start()
+        ask(p, "webhook", "rm", self.state["webhook"]["id"])
+        self.assertIn("only compared", (self.migrate(p, code=1), self.said)[1])
+        self.assertEqual(ask(p, "webhook", "ls"), [])
+
 
 class ToRocksDb(Moved, documents_test.Later, servers.Story):
     def new_store(self, directory):

@@ -105,9 +105,24 @@ class Workers(WithWorkers):
             until(lambda: not a.pins(), "the listed copy is removed")
         self.assertEqual(set(b.pins()), new)
         until(lambda: [c["peer"] for c in held_back(p)["copies"]] == [peer_id("b")], "the other copy is listed")
+        until(lambda: not outstanding(p), "its check is complete")
         stays(lambda: set(b.pins()) == new, "it stays", 4)
         p.cli("drift", "--release")
         until(lambda: not b.pins(), "a second release removes it")
+
+    def test_a_release_spares_a_node_that_was_checked_after_the_last_listing(self):
+        p = self.start()
+        a, b = self.node("a"), self.node("b")
+        back_up(p)
+        new = self.pin("new", replicas=2)
+        with paused(b.worker.process):
+            restore(p)
+            p.start()
+            until(lambda: held_cids(p) == new and outstanding(p) == {peer_id("b")}, "only b is outstanding")
+        until(lambda: p.ask("GET", "/v1/drift").json.get("held_back") == 2, "both copies are held back")
+        self.assertIn(peer_id("b")[-6:], p.cli("drift", "--release").stderr)
+        until(lambda: not a.pins(), "the listed copy is removed")
+        stays(lambda: set(b.pins()) == new, "the other stays", 4)
 
     def test_a_restored_disk_image_is_noticed_by_a_running_worker(self):
         p = self.start()
@@ -200,6 +215,38 @@ class Billing(servers.Story):
         until(lambda: len(ask(p, "invoice", "ls")) == 2, "January is invoiced")
         stays(lambda: len(kubo.pins()) == 1 and debt() == (0, "notice"), "the grace has started again", 2)
         self.assertNotIn("paused", p.cli("status").stdout)
+
+    def test_a_month_that_was_invoiced_after_the_backup_can_be_skipped(self):
+        p = server(self, [self.fake().url])
+        restart_on(p, "2031-01-28")
+        price = ("--currency", "USD", "--rate", "0", "--minimum", "5", "--effective", "2031-01-01")
+        p.cli("price", "set", "default", *price)
+        p.pin(cid_of("kept"), p.owner_key("acme"))
+        back_up(p)
+        restore(p)
+        restart_on(p, "2031-02-02")
+        self.assertIn("will be invoiced now: 2031-01.", p.cli("billing", "resume", code=1).stderr)
+        p.cli("billing", "resume", "--skip-months", "--yes")
+        for day in ("2031-02-08", "2031-02-14", "2031-02-20", "2031-02-26", "2031-03-02"):
+            p.stop()
+            restart_on(p, day)
+        self.assertEqual([i["period"] for i in until(lambda: ask(p, "invoice", "ls"), "it is invoiced")], ["2031-02"])
+
+    def test_a_move_from_a_backup_is_a_restore(self):
+        kubo = self.fake()
+        old = server(self, [kubo.url]).start()
+        pin = old.pin(cid_of("renewed later"))
+        until(lambda: old.status(pin) == "pinned", "it is pinned")
+        back_up(old)
+        old.stop()
+        p = Pinfold(self.dir / "moved", [kubo.url]).start()
+        self.addCleanup(p.kill)
+        until(p.peers, "the node is known")
+        out = p.cli("migrate", "--from-store", str(old.dir.parent / "backup"))
+        self.assertIn("restore mode", out.stdout + out.stderr)
+        p.cli("migrate", "finish")
+        p.unpin(pin)
+        until(lambda: held_cids(p) == {cid_of("renewed later")}, "its removal is held back")
 
     def test_sessions_of_the_backup_do_not_come_back(self):
         p = server(self).start()

@@ -307,40 +307,51 @@ static enum exit_code copy_pins(struct source *s)
 
 /* ---- the steps of migrate/move_rules.h ---- */
 
-/* Customers may have paid, and been invoiced, since a backup. */
-static enum exit_code find_billing_in_doubt(struct store_move *s, bool *out)
+/* A source that lacks recent changes makes the target wait as after a restore.  Customers may have
+ * renewed pins, paid, and been invoiced since a backup. */
+static enum exit_code find_doubt(struct store_move *s, enum move_doubt *out)
 {
 	const struct documents docs = { s->from->store, &s->from->clock };
-	CLEANUP(json) json_t *prices = NULL;
 	struct holds holds;
 	struct err err;
 
-	if (!recovery_read(&docs, s->m->in->mem, &holds, &err) ||
-	    !documents_list(&docs, (struct doc_name){ DOCUMENT_PRICE, SLICE_LIT("all") }, 1,
-			    &prices, &err))
+	if (!recovery_read(&docs, s->m->in->mem, &holds, &err))
 		return offline_failed(&err);
-	*out = (s->stale || holds.billing_paused) && json_object_size(prices) > 0 &&
-	       s->move.whole && s->move.stage == STAGE_BEGUN && s->m->mode == MIGRATION_IMPORT;
+	*out = s->stale || holds.restored_at > 0 ? DOUBT_RESTORED
+	       : holds.billing_paused            ? DOUBT_BILLING
+						 : DOUBT_NONE;
+	if (s->move.stage > STAGE_BEGUN || s->m->mode != MIGRATION_IMPORT)
+		*out = DOUBT_NONE;
 	s->stale |= holds.cleaned != holds.epoch;
 	return EXIT_DONE;
 }
 
+static void warn_of_doubt(struct store_move *s, enum move_doubt doubt)
+{
+	if (doubt == DOUBT_RESTORED)
+		migration_warns(
+			s->m, "restore mode",
+			"the source may lack recent pins, renewals and payments, so nothing is "
+			"unpinned or invoiced; see `pinfold status`, and `pinfold drift --foreign` "
+			"for pins that were made since the backup");
+	else if (doubt == DOUBT_BILLING && s->move.whole)
+		migration_warns(s->m, "billing",
+				"paused, as in the source; run `pinfold billing resume`");
+}
+
 static enum exit_code copy_before_pins(struct store_move *s)
 {
-	bool in_doubt = false;
-	enum exit_code code = find_billing_in_doubt(s, &in_doubt);
+	enum move_doubt doubt = DOUBT_NONE;
+	enum exit_code code = find_doubt(s, &doubt);
 
 	if (!code)
 		code = store_move_history(s);
 	if (!code)
 		code = store_move_documents(s, STEP_LEDGER);
 	if (!code)
-		code = store_move_reach(s, STAGE_LEDGER_MOVED, in_doubt);
-	if (!code && in_doubt)
-		migration_warns(
-			s->m, "billing",
-			"paused, because the source may lack recent payments and invoices; run "
-			"`pinfold billing resume`");
+		code = store_move_reach(s, STAGE_LEDGER_MOVED, doubt);
+	if (!code)
+		warn_of_doubt(s, doubt);
 	if (!code)
 		code = store_move_documents(s, STEP_RESTRICTIONS);
 	return code ? code : copy_accounts(s, TABLE_OWNERS, false);
@@ -350,7 +361,7 @@ static enum exit_code copy_after_pins(struct store_move *s)
 {
 	enum exit_code code = copy_table(s, TABLE_DENY_LIST);
 
-	if (!code && s->move.whole && s->move.stage != STAGE_COMPLETE)
+	if (!code && s->move.whole && s->move.stage < STAGE_COMPLETE)
 		code = copy_table(s, TABLE_OP_DEDUP);
 	if (!code)
 		code = store_move_documents(s, STEP_QUEUES);
@@ -362,7 +373,12 @@ static enum exit_code copy_after_pins(struct store_move *s)
 		code = copy_accounts(s, TABLE_API_KEYS, true);
 	if (!code)
 		store_move_report_left(s);
-	return code ? code : store_move_reach(s, STAGE_COMPLETE, false);
+	return code ? code
+		    : store_move_reach(s,
+				       s->m->counts.differences + s->m->counts.refused > 0
+					       ? STAGE_COMPLETE
+					       : STAGE_VERIFIED,
+				       DOUBT_NONE);
 }
 
 static enum exit_code copy_all(struct source *source)

@@ -7,17 +7,20 @@
 #include "service/access/access.h"
 #include "store/schema.h"
 
-#define BATCH_BYTES ((size_t)128 << 10) /* with one more row, below the default http.max_body */
-#define PAGE        1000
+#define BATCH_BYTES      ((size_t)128 << 10) /* with one more row, below the default http.max_body */
+#define PAGE             1000
+#define CONDITIONAL_ROWS 25 /* on a cluster each is a transaction of its own */
 
-static enum exit_code tell_source(struct store_move *s, enum move_stage stage, bool pause_billing)
+static enum exit_code tell_source(struct store_move *s, enum move_stage stage,
+				  enum move_doubt doubt)
 {
 	struct migration *m = s->m;
 	CLEANUP(json) json_t *reply = NULL;
 	CLEANUP(json)
-	json_t *body = json_pack("{ss sI si sb sb}", "source", store_id(s->from->store), "history",
-				 (json_int_t)s->history, "stage", stage, "write",
-				 m->mode == MIGRATION_IMPORT, "pause_billing", pause_billing);
+	json_t *body = json_pack("{ss sI si sb sb sb}", "source", store_id(s->from->store),
+				 "history", (json_int_t)s->history, "stage", stage, "write",
+				 m->mode == MIGRATION_IMPORT, "pause_billing",
+				 doubt == DOUBT_BILLING, "restored", doubt == DOUBT_RESTORED);
 	enum exit_code code = client_call(&m->client, "POST", "/v1/migration/source", body, &reply);
 
 	if (!code && stage == STAGE_BEGUN)
@@ -40,13 +43,20 @@ enum exit_code store_move_open(struct store_move *s)
 	s->source_keys = move_source_keys(s->keys);
 	code = store_history_fingerprint(s, &s->history);
 	if (!code)
-		code = tell_source(s, STAGE_BEGUN, false);
+		code = tell_source(s, STAGE_BEGUN, DOUBT_NONE);
 	if (code &&
 	    curl_easy_getinfo(s->m->client.curl, CURLINFO_RESPONSE_CODE, &status) == CURLE_OK &&
 	    status == 404)
 		fputs("pinfold: This server is too old to take over a store with its policies and "
 		      "billing. Upgrade it first.\n",
 		      stderr);
+	if (!code && s->move.stage == STAGE_VERIFIED && s->m->mode == MIGRATION_IMPORT) {
+		fputs("This store has already moved. It is only compared, so that nothing comes "
+		      "back that was removed since.\n",
+		      stderr);
+		s->m->mode = MIGRATION_VERIFY;
+		s->m->matched = TAKE(s->m->journal); /* still empty */
+	}
 	if (code || s->m->mode == MIGRATION_VERIFY)
 		return code;
 	fputs(s->move.whole
@@ -65,10 +75,10 @@ void store_move_close(struct store_move *s)
 	json_decref(s->held_subjects);
 }
 
-enum exit_code store_move_reach(struct store_move *s, enum move_stage stage, bool pause_billing)
+enum exit_code store_move_reach(struct store_move *s, enum move_stage stage, enum move_doubt doubt)
 {
-	return s->m->mode == MIGRATION_IMPORT && s->move.whole
-		       ? tell_source(s, stage, pause_billing)
+	return s->m->mode == MIGRATION_IMPORT && (s->move.whole || doubt == DOUBT_RESTORED)
+		       ? tell_source(s, stage, doubt)
 		       : EXIT_DONE;
 }
 
@@ -155,7 +165,10 @@ enum exit_code row_batch_add(struct row_batch *b, const void *row)
 		buf_add_byte(&b->json, ',');
 	row_json_write(&w, b->table, row);
 	b->rows[b->n++] = row_copy(b->table, row, b->mem);
-	return b->n < MIGRATE_BATCH_MAX && b->json.len < BATCH_BYTES ? EXIT_DONE : send_batch(b);
+	return b->n < (b->table == TABLE_EVENT_LOG ? MIGRATE_BATCH_MAX : CONDITIONAL_ROWS) &&
+			       b->json.len < BATCH_BYTES
+		       ? EXIT_DONE
+		       : send_batch(b);
 }
 
 enum exit_code row_batch_end(struct row_batch *b, enum exit_code code)

@@ -10,6 +10,8 @@
 #include "cli/offline.h"
 #include "migrate/move_rows.h"
 
+enum move_doubt { DOUBT_NONE, DOUBT_BILLING, DOUBT_RESTORED }; /* what the target must wait for */
+
 struct store_move {
 	struct migration *m;
 	struct offline *from;
@@ -34,7 +36,7 @@ enum exit_code store_move_open(struct store_move *s);
 void store_move_close(struct store_move *s);
 
 /* Tells the server that a stage is done. */
-enum exit_code store_move_reach(struct store_move *s, enum move_stage stage, bool pause_billing);
+enum exit_code store_move_reach(struct store_move *s, enum move_stage stage, enum move_doubt doubt);
 
 /* The server's number for a peer of the source; 0 if it does not have that node. */
 uint32_t store_move_peer_no(const struct store_move *s, uint32_t peer_no);

@@ -7,6 +7,7 @@
 #include "migrate/writer.h"
 #include "nodes/client.h"
 #include "role/api/call.h"
+#include "role/api/v1/v1_recovery.h"
 #include "service/adoption.h"
 
 struct body {
@@ -156,13 +157,16 @@ bool v1_migration_pins(struct call *c, struct err *err)
 	size_t n = json_array_size(body.pins);
 	const char *problem = NULL;
 	struct migrate_item *items;
+	struct holds holds;
 
 	if (!doc)
 		return true;
 	if (n > MIGRATE_BATCH_MAX)
 		return reply_error(c, API_INVALID, "pins may have at most 1000 entries.");
 	items = read_items(c, body.pins);
-	if (!migrate_compare(store, clock_wall_us(c->api->options.clock), items, n, c->mem, err) ||
+	if (!v1_read_holds(c, &holds, err) ||
+	    !migrate_compare(store, holds_expiry_time(&holds, clock_wall_us(c->api->options.clock)),
+			     items, n, c->mem, err) ||
 	    (body.write && !find_holders(c, &body, items, &problem, err)))
 		return false;
 	if (problem)

@@ -12,7 +12,7 @@ struct body {
 	struct slice source, table;
 	const json_t *rows, *keys;
 	int64_t history, stage;
-	bool write, replace, pause_billing;
+	bool write, replace, pause_billing, restored;
 };
 
 #define AT(member) .offset = offsetof(struct body, member)
@@ -42,9 +42,10 @@ bool v1_migration_source(struct call *c, struct err *err)
 	static const struct json_field fields[] = {
 		{ "source", JSON_STR, .required = true, AT(source) },
 		{ "history", JSON_INT, AT(history), .max = INT64_MAX },
-		{ "stage", JSON_INT, AT(stage), .max = STAGE_COMPLETE },
+		{ "stage", JSON_INT, AT(stage), .max = STAGE_VERIFIED },
 		{ "write", JSON_FLAG, AT(write) },
 		{ "pause_billing", JSON_FLAG, AT(pause_billing) },
+		{ "restored", JSON_FLAG, AT(restored) },
 	};
 	const struct documents *docs = &c->api->options.access->docs;
 	struct json_writer w = reply_writer(c);
@@ -52,17 +53,25 @@ bool v1_migration_source(struct call *c, struct err *err)
 	CLEANUP(json_doc_free)
 	struct json_doc *doc = read_body(c, fields, ARRAY_LEN(fields), &body);
 	struct move move;
+	enum hold hold;
 
 	if (!doc)
 		return true;
 	c->target = arena_printf(c->mem, "store %.*s", SLICE_FMT(body.source));
+	if (!recovery_hold(docs, WORK_EXPIRY, &hold, err))
+		return false;
+	if (hold)
+		return reply_error(c, API_CONFLICT,
+				   "The server's clock is in doubt. Correct it, or run `pinfold "
+				   "clock confirm`.");
+	if (body.write && ((body.pause_billing && !recovery_pause_billing(docs, err)) ||
+			   (body.restored && !recovery_mark_restored(docs, 0, err))))
+		return false;
 	if ((body.write &&
 	     !move_advance(docs->store, body.source, (enum move_stage)body.stage, err)) ||
 	    !move_begin(docs, &(struct move_source){ body.source, (uint64_t)body.history },
 			body.write, &move, err))
 		return err->code == ERR_INVALID && reply_error(c, API_CONFLICT, err->text);
-	if (body.write && body.pause_billing && !recovery_pause_billing(docs, err))
-		return false;
 	json_begin_object(&w);
 	json_key_bool(&w, "whole", move.whole);
 	json_key_u64(&w, "stage", move.stage);
@@ -140,7 +149,7 @@ bool v1_migration_rows(struct call *c, struct err *err)
 	if (!move_find(c->api->options.store, body.source, &move, err))
 		return false;
 	if (body.write && (body.replace || table == TABLE_EVENT_LOG) &&
-	    (!move.whole || move.stage == STAGE_COMPLETE))
+	    (!move.whole || move.stage >= STAGE_COMPLETE))
 		return reply_error(
 			c, API_CONFLICT,
 			"History can be imported only while a store moves into an empty one.");
