@@ -1,3 +1,5 @@
+#include "kubo/classify.h"
+
 #include <stddef.h>
 #include <string.h>
 
@@ -79,6 +81,15 @@ static const struct {
 	{ 414, KUBO_BAD_REQUEST }, { 431, KUBO_BAD_REQUEST }, { 502, KUBO_RESTARTING },
 	{ 503, KUBO_RESTARTING },  { 504, KUBO_TIMED_OUT },   { 507, KUBO_DISK_FULL },
 };
+
+const char *classify_deciding_words(struct slice message)
+{
+	for (size_t i = 0; i < ARRAY_LEN(texts) && message.len > 0; i++) {
+		if (memmem(message.ptr, message.len, texts[i].words, strlen(texts[i].words)))
+			return texts[i].words;
+	}
+	return NULL;
+}
 
 enum kubo_outcome kubo_classify(int http_status, const char *message)
 {

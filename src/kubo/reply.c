@@ -1,8 +1,11 @@
 #include "kubo/reply.h"
 
+#include <assert.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
+
+#include "kubo/classify.h"
 
 static void json_free(json_t *json)
 {
@@ -40,24 +43,42 @@ static bool is_continuation(char byte)
 	return ((unsigned char)byte & 0xc0) == 0x80;
 }
 
-/* Words from outside that end up in logs and answers: one line, printable.  A long text loses its
- * middle, because Kubo's verdict follows the CID: "path 'bafk...' is not pinned". */
+/* Keeps the start and the end of a long text, with `middle` between them.  Returns the length. */
+static size_t shorten(char text[KUBO_TEXT_MAX + 1], const char *words, size_t len,
+		      const char *middle)
+{
+	size_t gap = strlen(middle), head = KUBO_TEXT_MAX - TAIL_BYTES - gap, tail = TAIL_BYTES;
+
+	assert(len > KUBO_TEXT_MAX && gap <= KUBO_TEXT_MAX - TAIL_BYTES);
+	while (head > 0 && is_continuation(words[head]))
+		head--;
+	while (tail > 0 && is_continuation(words[len - tail]))
+		tail--;
+	memcpy(text, words, head);
+	memcpy(text + head, middle, gap + 1);
+	memcpy(text + head + gap, words + len - tail, tail);
+	return head + gap + tail;
+}
+
+/* Words from outside that end up in logs and answers: one line, printable.  A long text is classified
+ * whole, and its short form keeps the deciding words.  The outcome thus survives wherever only the text
+ * travels, as from a remote worker to its server. */
 static void set_text(char text[KUBO_TEXT_MAX + 1], const char *words, size_t len)
 {
-	size_t head = KUBO_TEXT_MAX - TAIL_BYTES - strlen("..."), tail = TAIL_BYTES, n;
+	size_t n;
 
 	while (len > 0 && (unsigned char)words[len - 1] <= ' ')
 		len--;
 	n = len;
 	if (len > KUBO_TEXT_MAX) {
-		while (head > 0 && is_continuation(words[head]))
-			head--;
-		while (tail > 0 && is_continuation(words[len - tail]))
-			tail--;
-		memcpy(text, words, head);
-		memset(text + head, '.', 3);
-		memcpy(text + head + 3, words + len - tail, tail);
-		n = head + 3 + tail;
+		const char *deciding = classify_deciding_words(SLICE_OF(words, len));
+		char middle[KUBO_TEXT_MAX - TAIL_BYTES + 1];
+
+		n = shorten(text, words, len, "...");
+		if (deciding && !memmem(text, n, deciding, strlen(deciding))) {
+			snprintf(middle, sizeof(middle), "...%s...", deciding);
+			n = shorten(text, words, len, middle);
+		}
 	} else if (n > 0) { /* an empty body has no pointer */
 		memcpy(text, words, n);
 	}

@@ -24,5 +24,5 @@ struct reply {
 bool reply_line(struct reply *reply, struct slice line) MUST_CHECK;
 
 /* The text of an error: "Message" of a JSON body, else the body's first line; cut and
- * made printable, never empty. */
+ * made printable, never empty.  kubo_classify() gives it the outcome of the whole text. */
 void reply_error_text(struct slice body, char text[KUBO_TEXT_MAX + 1]);

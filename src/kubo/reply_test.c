@@ -164,12 +164,35 @@ static void error_pages_become_one_printable_line(void **state UNUSED)
 	assert_int_equal(kubo_classify(500, text), KUBO_NOT_PINNED);
 }
 
+/* The end holds other known words, which must not take over. */
+static void a_shortened_error_has_the_outcome_of_the_whole(void **state UNUSED)
+{
+	for (int before = 0; before < 3 * KUBO_TEXT_MAX; before++) {
+		CLEANUP(arena_free) struct arena *mem = arena_new();
+		const char *whole =
+			arena_printf(mem, "%0*d: no space left on device: %0*d: context canceled",
+				     before, 0, 3 * KUBO_TEXT_MAX - before, 0);
+		const char *line =
+			arena_printf(mem, "{\"Message\":\"%s\",\"Type\":\"error\"}", whole);
+		struct kubo_done done = { .kind = KUBO_PIN_ADD };
+		struct reply r = { .done = &done, .mem = mem };
+		char text[KUBO_TEXT_MAX + 1];
+
+		reply_error_text(slice_str(whole), text);
+		assert_int_equal(kubo_classify(500, text), KUBO_DISK_FULL);
+		assert_true(slice_ends_with(slice_str(text), "context canceled"));
+		assert_true(reply_line(&r, slice_str(line)));
+		assert_string_equal(done.text, text);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(lines_are_decoded_strictly),
 		cmocka_unit_test(progress_never_falls),
 		cmocka_unit_test(error_pages_become_one_printable_line),
+		cmocka_unit_test(a_shortened_error_has_the_outcome_of_the_whole),
 	};
 	return cmocka_run_group_tests_name("kubo/reply", tests, NULL, NULL);
 }
