@@ -137,6 +137,28 @@ static bool not_a_pair(struct err *err)
 		       "Expected a cluster peer id and a Kubo peer id on each line.");
 }
 
+/* Below a header, a table may have further columns, such as a host name. */
+static bool find_two_ids(struct slice line, struct slice *first, struct slice *second)
+{
+	struct slice ids[2];
+	size_t n = 0;
+
+	while (line.len > 0) {
+		struct slice word = next_word(&line);
+
+		if (word.len < ID_TEXT_MIN || slice_count(word, '.') > 0)
+			continue;
+		if (n == ARRAY_LEN(ids))
+			return false;
+		ids[n++] = word;
+	}
+	if (n < ARRAY_LEN(ids))
+		return false;
+	*first = ids[0];
+	*second = ids[1];
+	return true;
+}
+
 static bool add_line(struct peer_map *map, struct line_reader *r, struct slice line,
 		     struct arena *mem, struct err *err)
 {
@@ -152,7 +174,8 @@ static bool add_line(struct peer_map *map, struct line_reader *r, struct slice l
 	}
 	if (second.len == 0)
 		return not_a_pair(err);
-	if (more.len > 0 && !slice_starts_with(more, "//"))
+	if (more.len > 0 && !slice_starts_with(more, "//") &&
+	    !(r->title.ptr && find_two_ids(whole, &first, &second)))
 		return err_set(err, ERR_INVALID, "Text follows the id of the Kubo node.");
 	r->has_pairs = true;
 	return add_pair(map, r->kubo_first ? second : first, r->kubo_first ? first : second, mem,

@@ -37,6 +37,8 @@ static void every_input_format_gives_the_same_pairs(void **state UNUSED)
 		{ "", "" },
 		{ BOTH, BOTH },
 		{ "# peers\r\n\r\n " C1 ", " K1 "\r\n" C2 "\t" K2, BOTH },
+		{ "host,cluster,kubo,note\na," C1 "," K1 ",old rack\n," C2 "," K2 ",", BOTH },
+		{ "kubo;zone;cluster\n" K1 ";eu;" C1 "\n" K2 ";us;" C2, BOTH },
 		{ C1 " " K1_CID, C1 " " K1 "\n" },
 		{ "[" PEER(C1, K1) "," PEER(C2, K2) "]", BOTH },
 		{ PEER(C1, K1) PEER(C2, K2), BOTH },
@@ -64,6 +66,7 @@ static void a_malformed_map_is_refused_with_the_reason(void **state UNUSED)
 		{ "peer " K1, "cluster peer" },
 		{ C1 " node", "Kubo node" },
 		{ C1 " " K1 " " K2, "Kubo node" },
+		{ "cluster,kubo,spare\n" C1 "," K1 "," K2, "line 2: " },
 		{ "[" PEER(C1, K1), "ends inside" },
 		{ "[7]", "must be a JSON object" },
 	};
