@@ -35,6 +35,9 @@ static bool transcribe(enum list_use use, struct slice input, size_t piece, stru
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+	(void)list_kind_of(SLICE_OF(data, size), false);
+	if (list_kind_of(SLICE_OF(data, size), true) == LIST_KIND_UNKNOWN)
+		assert(!"a whole input has a kind");
 	for (int use = LIST_PIN_ADD; use <= LIST_DENY; use++) {
 		CLEANUP(buf_free) struct buf whole = { 0 }, pieces = { 0 };
 		bool ok = transcribe((enum list_use)use, SLICE_OF(data, size), size, &whole);

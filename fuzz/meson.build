@@ -52,6 +52,7 @@ fuzz_targets = {
   'cluster_pin': model,
   'cluster_pin_json': interop,
   'config_file': config,
+  'size': config,
   'cql_handshake': cql,
   'cql_response': cql,
   'cql_ring': cql,
