@@ -205,6 +205,8 @@ class Inputs(Contents, Base):
     options = {"worker_stall_timeout": "1h"}
 
     def test_the_reply_shows_the_stored_copy_and_kubo_reads_it_once(self):
+        # By default Kubo purges finished calls from its log at every tenth one.
+        self.assertEqual(self.node.rpc("diag/cmds/set-time", arg="1h").status, 200)
         # The server waits 3 s for the worker's report, which a loaded machine may miss now and then.
         pin = until(
             lambda: next(
