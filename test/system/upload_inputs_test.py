@@ -303,6 +303,15 @@ class Inputs(Contents, Base):
             self.assertEqual((cid, self.node.has(cid)), (self.kubo_cid(*flags, path), False))
         self.assertEqual(self.pins(), [])
 
+    def test_only_hash_is_audited_as_a_success(self):
+        def results():
+            out = self.p.cli("audit", "ls", "--json", "--owner", self._testMethodName).stdout
+            return [e["outcome"] for e in map(json.loads, out.splitlines()) if e["action"] == "pins:write"]
+
+        self.cli("add", "--only-hash", self.file("f", b"x"))
+        until(results, "the upload is recorded")
+        self.assertEqual(results(), ["ok"])
+
     def test_replacing_a_pin(self):
         def settings(pin):
             return [pin.get(name) for name in ("name", "tags", "meta", "expires", "priority", "replicas")]

@@ -75,6 +75,7 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 			log_err(LOG_WARN, &fault, "upload failed");
 		fail(s, error, api_error_detail(error, &fault));
 	} else if (status->state == UPLOAD_DONE) {
+		call_audit_stream_end(s->c, "ok"); /* only-hash has made no pin to record */
 		s->face.done(s->face.ctx, status->roots, status->n_roots, out);
 	} else if (status->state != UPLOAD_RUNNING) {
 		fail(s, error_of(status), status->result.why);
