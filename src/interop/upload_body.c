@@ -15,6 +15,8 @@ struct upload_body {
 	struct buf filename;    /* of the current part */
 	const char *text_field; /* the name of the first one; NULL: there was none */
 	uint64_t n_parts;
+	struct buf held_head;   /* of a nameless file, until it has content */
+	bool holding, has_sent; /* the current part's head is held; a part was sent on */
 	struct buf out;
 };
 
@@ -46,25 +48,32 @@ static bool is_text_field(const struct multipart_part *part)
 		media_type_is(part->type, "application/json"));
 }
 
-/* Kubo reads a file's mode and time from what follows a '?' in the name of its field. */
-static void write_head(struct upload_body *b, const struct multipart_part *part)
+static bool is_nameless_file(const struct multipart_part *part)
 {
-	buf_printf(&b->out, "--%s\r\nContent-Disposition: form-data; name=\"", b->boundary);
+	return part->filename.ptr && part->filename.len == 0 &&
+	       (part->type.len == 0 || media_type_is(part->type, "application/octet-stream"));
+}
+
+/* Kubo reads a file's mode and time from what follows a '?' in the name of its field. */
+static void write_head(const struct upload_body *b, const struct multipart_part *part,
+		       struct buf *out)
+{
+	buf_printf(out, "--%s\r\nContent-Disposition: form-data; name=\"", b->boundary);
 	for (size_t i = 0; i < part->field.len; i++) {
 		uint8_t c = part->field.ptr[i];
 
-		buf_add_byte(&b->out, c < ' ' || c > '~' || c == '"' || c == '\\' ? '_' : c);
+		buf_add_byte(out, c < ' ' || c > '~' || c == '"' || c == '\\' ? '_' : c);
 	}
-	buf_add_str(&b->out, "\"; filename=\"");
+	buf_add_str(out, "\"; filename=\"");
 	if (b->options
 		    .car) { /* Kubo would take a path for a directory, and a header for an encoding */
-		buf_printf(&b->out, "%" PRIu64 "\"\r\n\r\n", b->n_parts);
+		buf_printf(out, "%" PRIu64 "\"\r\n\r\n", b->n_parts);
 		return;
 	}
-	percent_add(&b->out, buf_slice(&b->filename), PERCENT_KEEP_UNRESERVED);
-	buf_add_str(&b->out, "\"\r\n");
-	buf_add_slice(&b->out, part->headers);
-	buf_add_str(&b->out, "\r\n");
+	percent_add(out, buf_slice(&b->filename), PERCENT_KEEP_UNRESERVED);
+	buf_add_str(out, "\"\r\n");
+	buf_add_slice(out, part->headers);
+	buf_add_str(out, "\r\n");
 }
 
 /* A text field is content only if it is the whole form, as in `curl -F 'file=<notes.txt'`. */
@@ -89,14 +98,26 @@ static bool begin_part(void *ctx, const struct multipart_part *part, struct err 
 						   mem));
 	car_reader_free(&b->car);
 	b->car = (struct car_reader){ b, on_root, on_block };
-	write_head(b, part);
+	b->holding = b->is_form && is_nameless_file(part);
+	b->has_sent |= !b->holding;
+	b->held_head.len = 0;
+	write_head(b, part, b->holding ? &b->held_head : &b->out);
 	return true;
+}
+
+static void send_held_head(struct upload_body *b)
+{
+	buf_add_slice(&b->out, buf_slice(&b->held_head));
+	b->holding = false;
+	b->has_sent = true;
 }
 
 static bool take_data(void *ctx, struct slice bytes, struct err *err)
 {
 	struct upload_body *b = ctx;
 
+	if (b->holding)
+		send_held_head(b);
 	buf_add_slice(&b->out, bytes);
 	return read_car(b, bytes, false, err);
 }
@@ -105,6 +126,8 @@ static bool end_part(void *ctx, struct err *err)
 {
 	struct upload_body *b = ctx;
 
+	if (b->holding) /* a browser sends this for a file input that was left empty */
+		return true;
 	buf_add_str(&b->out, "\r\n");
 	return read_car(b, SLICE_LIT(""), true, err);
 }
@@ -126,6 +149,12 @@ bool upload_body_feed(struct upload_body *body, struct slice bytes, bool last, s
 		return false;
 	if (last && body->n_parts == 0)
 		return err_set(err, ERR_INVALID, "the upload contains no file");
+	if (last &&
+	    !body->has_sent) { /* by itself it is an empty file, as Kubo's clients send one */
+		send_held_head(body);
+		if (!end_part(body, err))
+			return false;
+	}
 	if (last)
 		buf_printf(&body->out, "--%s--\r\n", body->boundary);
 	*out = buf_slice(&body->out);
@@ -164,6 +193,7 @@ void upload_body_free(struct upload_body *body)
 	multipart_free(&body->form);
 	car_reader_free(&body->car);
 	buf_free(&body->filename);
+	buf_free(&body->held_head);
 	buf_free(&body->out);
 	arena_free(body->mem);
 }

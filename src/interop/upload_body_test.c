@@ -116,6 +116,9 @@ static void forms(void **state UNUSED)
 		{ "preamble\r\n" FILE("a") "\r\n--bb\r\n--b-\n\r\n" FILE("b") "2" END "epilogue",
 		  "a=\r\n--bb\r\n--b-\n;b=2;" },
 		{ "--b \ncontent-disposition: form-data; FILENAME=a\n\n1\r\n--b--", "a=1\r;" },
+		{ FILE("\"\"") "\r\n" FILE("a") "1\r\n" FILE("\"\"") END, "a=1;" },
+		{ FILE("\"\"") "1\r\n" FILE("a") END, "=1;a=;" },
+		{ FILE("\"\"") END, "=;" },
 		{ FIELD "--b--", "=x;" },
 		{ FIELD FILE("a") END, "the form field \"title\" is not a file" },
 		{ FILE("a") "\r\n" FIELD "--b--", "the form field \"title\" is not a file" },
@@ -138,6 +141,8 @@ static void cars(void **state UNUSED)
 	expect(raw, SLICE_LIT(V2("\x35", "\x22") "\0\0" CAR_ROOT BLOCK "index"), "root of ;block;");
 	expect(form, SLICE_LIT(FILE("a") CAR_BARE BLOCK "\r\n" FILE("b") CAR_ROOT END),
 	       "block;root of b;");
+	expect(form, SLICE_LIT(FILE("a") CAR_ROOT "\r\n" FILE("\"\"") END), "root of a;");
+	expect(form, SLICE_LIT(FILE("\"\"") END), "the file does not start with a CAR header");
 	expect(form, SLICE_LIT(FILE("a") CAR_ROOT "\x07" CID "x" END), "a: the CAR is truncated");
 	expect(raw, SLICE_LIT(V2("\x33", "\x29") CAR_ROOT BLOCK), "the CAR is truncated");
 	expect(raw, SLICE_LIT(CAR_ROOT "\x02xy"), "the CAR has no valid block at byte 27");

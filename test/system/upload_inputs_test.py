@@ -267,6 +267,12 @@ class Inputs(Contents, Base):
         reply = self.curl("wrap-with-directory=true", "-F", "title=hello", "-F", f"file=@{self.file('f', b'x')}")
         self.assertEqual((reply["status"], '"title"' in reply["detail"], self.pins()), (400, True, []))
 
+    def test_an_unused_file_input_of_a_browser_is_not_a_file(self):
+        path = self.file("f", b"x")
+        form = ["-F", f"first=@{path}", "-F", "second=@/dev/null;filename="]
+        self.assertEqual(self.curl("", *form).get("cid"), self.kubo_cid(path))
+        self.assertEqual(self.curl("wrap-with-directory=true", *form).get("cid"), self.kubo_cid("-w", path))
+
     def test_pipes_and_long_paths(self):
         expected = self.kubo_cid(self.file("piped", b"piped"))
         self.assertEqual(self.add("/dev/stdin", stdin="piped")[0]["cid"], expected)
