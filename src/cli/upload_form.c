@@ -163,20 +163,30 @@ static const char *last_part(const char *path, struct arena *mem)
 	return name.len > 0 ? (const char *)arena_copy(mem, name).ptr : "root";
 }
 
+bool upload_form_is_stdin(const char *path)
+{
+	return !strcmp(path, "-") || !strcmp(path, "/dev/stdin");
+}
+
+const char *upload_form_name(const char *path, struct arena *mem)
+{
+	return upload_form_is_stdin(path) ? "stdin" : last_part(path, mem);
+}
+
 bool upload_form_add(struct upload_form *form, const char *path, const char *name, struct err *err)
 {
 	struct stat st;
 
-	if (!strcmp(path, "-") || !strcmp(path, "/dev/stdin")) {
+	if (!name)
+		name = upload_form_name(path, form->mem);
+	if (upload_form_is_stdin(path)) {
 		form->one_time |=
 			form->stdin_at < 0 || lseek(STDIN_FILENO, form->stdin_at, SEEK_SET) < 0;
-		add_stream(form, "stdin", STDIN_FILENO, name ? name : "stdin");
+		add_stream(form, "stdin", STDIN_FILENO, name);
 		return true;
 	}
 	if (stat(path, &st) != 0)
 		return cannot_read(path, err);
-	if (!name)
-		name = last_part(path, form->mem);
 	if (S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_size > 0))
 		return add_entry(form, path, name, &st, err);
 	/* Files in /proc have content although their size is 0. */

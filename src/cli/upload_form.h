@@ -32,3 +32,9 @@ struct upload_form {
  * while they are sent. */
 bool upload_form_add(struct upload_form *form, const char *path, const char *name,
 		     struct err *err) MUST_CHECK;
+
+/* True for the paths that stand for standard input. */
+bool upload_form_is_stdin(const char *path);
+
+/* The name that a path has in a form by default, and thus in a wrapping directory. */
+const char *upload_form_name(const char *path, struct arena *mem);

@@ -273,6 +273,12 @@ class Inputs(Contents, Base):
         self.assertEqual(self.curl("", *form).get("cid"), self.kubo_cid(path))
         self.assertEqual(self.curl("wrap-with-directory=true", *form).get("cid"), self.kubo_cid("-w", path))
 
+    def test_paths_that_collide_are_named(self):
+        first, second = self.file("a/index.html", b"1"), self.file("b/index.html", b"2")
+        self.assertIn(f"{first} and {second}", self.cli("add", "-w", first, second, code=2).stderr)
+        self.assertIn("only once", self.cli("add", "-", "/dev/stdin", stdin="x", code=2).stderr)
+        self.assertEqual(self.pins(), [])
+
     def test_pipes_and_long_paths(self):
         expected = self.kubo_cid(self.file("piped", b"piped"))
         self.assertEqual(self.add("/dev/stdin", stdin="piped")[0]["cid"], expected)

@@ -324,6 +324,27 @@ static enum exit_code upload_each(const struct adding *a, size_t together)
 
 /* ---- the command ---- */
 
+static enum exit_code check_paths(const struct invocation *in)
+{
+	CLEANUP(json) json_t *path_of_name = json_object();
+	size_t n_stdin = 0;
+
+	for (size_t i = 0; i < in->n_args; i++) {
+		const char *path = in->args[i], *name = upload_form_name(path, in->mem);
+		const char *earlier = json_string_value(json_object_get(path_of_name, name));
+
+		n_stdin += upload_form_is_stdin(path);
+		if (n_stdin > 1)
+			return usage_error(in, "stdin can be uploaded only once");
+		if (earlier && is_given(in, "wrap"))
+			return usage_error(
+				in, "%s and %s would have the same name in the directory of --wrap",
+				text_cleaned(earlier, in->mem), text_cleaned(path, in->mem));
+		json_object_set_new_nocheck(path_of_name, name, json_string_nocheck(path));
+	}
+	return EXIT_DONE;
+}
+
 static enum exit_code check_options(const struct invocation *in, size_t together)
 {
 	static const char *const conflicts[][2] = {
@@ -346,7 +367,7 @@ static enum exit_code check_options(const struct invocation *in, size_t together
 		return usage_error(in, "--root needs --car");
 	if (is_given(in, "replace") && together < in->n_args)
 		return usage_error(in, "--replace takes one path, or several with --wrap or --car");
-	return EXIT_DONE;
+	return check_paths(in);
 }
 
 /* As in `ipfs add`, rules on the command line come after those of the file. */
