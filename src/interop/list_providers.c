@@ -93,12 +93,37 @@ bool list_is_unpinned_status(struct slice status)
 	       strncasecmp((const char *)status.ptr, "unpinned", status.len) == 0;
 }
 
+/* Settings that someone has added to a listing under the names of the bulk API. */
+static void keep_settings(const json_t *object, json_t *fields)
+{
+	static const char *const names[] = { "expires", "ttl",   "replicas", "priority",
+					     "tags",    "zones", "peer_tags" };
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (FIRST_OF(object, names[i]))
+			json_object_set(fields, names[i], FIRST_OF(object, names[i]));
+}
+
+/* `metadata` holds the pairs themselves, unless it has the members of Pinata's older API. */
+static json_t *pairs_in(const json_t *object, const json_t *inner)
+{
+	json_t *pairs = FIRST_OF(object, "keyvalues", "meta");
+	json_t *metadata = FIRST_OF(object, "metadata");
+
+	if (!pairs)
+		pairs = FIRST_OF(inner, "keyvalues", "meta");
+	if (pairs || json_object_get(metadata, "keyvalues") ||
+	    json_object_get(object, "ipfs_pin_hash"))
+		return pairs;
+	return metadata;
+}
+
 void list_provider_pin(struct list_reader *r, const json_t *object)
 {
 	/* Pinata's older API keeps the name and pairs in `metadata`, and NFT.Storage in `pin`. */
 	const json_t *inner = FIRST_OF(object, "pin", "metadata");
-	json_t *name = FIRST_OF(object, "name"), *pairs = FIRST_OF(object, "keyvalues", "meta"),
-	       *fields;
+	json_t *pairs = pairs_in(object, inner), *fields;
+	struct slice name = json_slice(FIRST_OF(object, "name"));
 
 	if ((json_string_length(FIRST_OF(object, "date_unpinned", "deleted")) > 0 ||
 	     list_is_unpinned_status(json_slice(json_object_get(object, "status"))) ||
@@ -107,12 +132,12 @@ void list_provider_pin(struct list_reader *r, const json_t *object)
 		return;
 	fields = json_object();
 	if (r->use == LIST_PIN_ADD) {
-		list_note(r, "Read only the CID, name and metadata of another service's listing");
-		list_set(fields, "name", json_slice(name ? name : FIRST_OF(inner, "name")));
-		if (!pairs)
-			pairs = FIRST_OF(inner, "keyvalues", "meta");
+		list_note(r, "Read only the CID, name, metadata and pin settings of another "
+			     "service's listing");
+		list_set(fields, "name", name.len > 0 ? name : json_slice(FIRST_OF(inner, "name")));
 		if (json_object_size(pairs) > 0)
 			json_object_set_new(fields, "meta", list_metadata(r, pairs));
+		keep_settings(object, fields);
 	}
 	list_emit(r, text_trim(json_slice(cid_in(object))), fields);
 }
