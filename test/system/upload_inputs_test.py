@@ -205,6 +205,8 @@ class Inputs(Contents, Base):
     options = {"worker_stall_timeout": "1h"}
 
     def test_the_reply_shows_the_stored_copy_and_kubo_reads_it_once(self):
+        # By default Kubo purges finished calls from its log at every tenth one.
+        self.assertEqual(self.node.rpc("diag/cmds/set-time", arg="1h").status, 200)
         # The server waits 3 s for the worker's report, which a loaded machine may miss now and then.
         pin = until(
             lambda: next(
@@ -265,6 +267,18 @@ class Inputs(Contents, Base):
         reply = self.curl("wrap-with-directory=true", "-F", "title=hello", "-F", f"file=@{self.file('f', b'x')}")
         self.assertEqual((reply["status"], '"title"' in reply["detail"], self.pins()), (400, True, []))
 
+    def test_an_unused_file_input_of_a_browser_is_not_a_file(self):
+        path = self.file("f", b"x")
+        form = ["-F", f"first=@{path}", "-F", "second=@/dev/null;filename="]
+        self.assertEqual(self.curl("", *form).get("cid"), self.kubo_cid(path))
+        self.assertEqual(self.curl("wrap-with-directory=true", *form).get("cid"), self.kubo_cid("-w", path))
+
+    def test_paths_that_collide_are_named(self):
+        first, second = self.file("a/index.html", b"1"), self.file("b/index.html", b"2")
+        self.assertIn(f"{first} and {second}", self.cli("add", "-w", first, second, code=2).stderr)
+        self.assertIn("only once", self.cli("add", "-", "/dev/stdin", stdin="x", code=2).stderr)
+        self.assertEqual(self.pins(), [])
+
     def test_pipes_and_long_paths(self):
         expected = self.kubo_cid(self.file("piped", b"piped"))
         self.assertEqual(self.add("/dev/stdin", stdin="piped")[0]["cid"], expected)
@@ -300,6 +314,15 @@ class Inputs(Contents, Base):
             cid = self.cli("add", "-Q", "--only-hash", *flags, path).stdout.strip()
             self.assertEqual((cid, self.node.has(cid)), (self.kubo_cid(*flags, path), False))
         self.assertEqual(self.pins(), [])
+
+    def test_only_hash_is_audited_as_a_success(self):
+        def results():
+            out = self.p.cli("audit", "ls", "--json", "--owner", self._testMethodName).stdout
+            return [e["outcome"] for e in map(json.loads, out.splitlines()) if e["action"] == "pins:write"]
+
+        self.cli("add", "--only-hash", self.file("f", b"x"))
+        until(results, "the upload is recorded")
+        self.assertEqual(results(), ["ok"])
 
     def test_replacing_a_pin(self):
         def settings(pin):
