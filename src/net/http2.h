@@ -89,3 +89,6 @@ void http2_reset(struct http2_stream *s, uint32_t code);
 
 /* Frees the unsent reply. */
 void http2_discard(struct http2_stream *s);
+
+/* Resets the stream with the largest unsent reply.  False if at most one stream has any. */
+bool http2_shed(struct http2 *h);

@@ -324,3 +324,20 @@ void http2_flush(struct http2 *h)
 	else if (!nghttp2_session_want_read(h->ng) && !nghttp2_session_want_write(h->ng))
 		conn_finish(c);
 }
+
+bool http2_shed(struct http2 *h)
+{
+	struct http2_stream *largest = NULL;
+	size_t waiting = 0;
+
+	for (struct http2_stream *s = LIST_FIRST(&h->streams); s; s = LIST_NEXT(s, link)) {
+		waiting += s->out.len > 0;
+		if (!largest || s->out.len > largest->out.len)
+			largest = s;
+	}
+	if (waiting < 2)
+		return false;
+	http2_reset(largest, NGHTTP2_ENHANCE_YOUR_CALM);
+	http2_flush(h);
+	return true;
+}

@@ -13,6 +13,7 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "net/conn.h"
+#include "net/http2.h"
 #include "net/loop.h"
 
 #define LINGER_MS       2000
@@ -285,7 +286,7 @@ static void end_loop(struct loop *loop)
 }
 
 /* Too much waits for clients that do not take it: whoever holds most of it is cut, the oldest
- * first, until the rest fits.  One alone may hold more: else that reply could never be had. */
+ * first, until the rest fits.  One reply alone may be larger: else it could never be had. */
 static void make_room(struct loop *loop)
 {
 	const struct http_server_options *o = &loop->server->options;
@@ -296,10 +297,11 @@ static void make_room(struct loop *loop)
 		for (struct conn *c = most; c; c = c->next)
 			if (c->held >= most->held)
 				most = c;
-		if (most->held == loop->held)
+		if (most->held < loop->held)
+			conn_cut(most);
+		else if (!most->http2 || !http2_shed(most->http2))
 			return;
 		loop_count(loop, COUNT_REFUSED, 1);
-		conn_cut(most);
 	}
 }
 

@@ -151,6 +151,19 @@ class Http2(ProbeTest):
         c.wait(blocked)
         self.assertGreaterEqual(len(refused), 6)
 
+    def test_the_unsent_replies_of_one_connection_are_limited(self):
+        probe = self.start(max_unsent=1_000_000)
+        c = self.connect(probe, window=0)
+        streams = [c.open("/big?n=2000000") for _ in range(8)]
+        while sum(c.streams[n].reset is None for n in streams) > 1:
+            self.assertFalse(c.closed)
+            c.receive()
+        [kept] = [n for n in streams if c.streams[n].reset is None]
+        c.h2.increment_flow_control_window(2_000_000)
+        c.h2.increment_flow_control_window(2_000_000, kept)
+        c.flush()
+        self.assertEqual(len(c.wait(kept).body), 2_000_000)
+
     def test_a_refused_request_leaves_the_connection_usable(self):
         c = self.connect(self.start(max_body=1000, body_ms=200))
         self.assertEqual(c.ask("/echo", "POST", b"x" * 1001).status, 413)
