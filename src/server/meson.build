@@ -25,7 +25,7 @@ server = declare_dependency(
     include_directories: inc, dependencies: server_needs),
   include_directories: inc, dependencies: server_needs)
 
-foreach t : ['added_nodes', 'role_thread', 'server_file', 'scylla/cluster_cql']
+foreach t : ['added_nodes', 'role_thread', 'server_file', 'scylla/cluster_cql', 'webhook_rules']
   test('server/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [server, cmocka]), suite: 'unit')
 endforeach

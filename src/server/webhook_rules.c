@@ -2,6 +2,14 @@
 
 #define NATS_PORT 4222
 
+/* The default ports that these servers open beside the configured one. */
+static const uint16_t nats_ports[] = { 6222, 7422, 8222 }; /* routes, leaf nodes, monitoring */
+static const uint16_t database_ports[] = {
+	7000,  7001,         /* between nodes */
+	7199,  9180,  10000, /* JMX, metrics, REST API */
+	19042, 19142,        /* shard-aware CQL */
+};
+
 struct service_list {
 	struct arena *mem;
 	struct host_port *at;
@@ -27,6 +35,16 @@ static void add_address(struct service_list *list, const char *address, uint16_t
 	add_service(list, service);
 }
 
+static void add_server(struct service_list *list, const char *address, uint16_t default_port,
+		       const uint16_t *other_ports, size_t n)
+{
+	const size_t at = list->n;
+
+	add_address(list, address, default_port);
+	for (size_t i = 0; i < n && list->n > at; i++)
+		add_service(list, (struct host_port){ list->at[at].host, other_ports[i] });
+}
+
 bool webhook_rules_read(const struct config *c, struct arena *mem, struct destinations *out,
 			struct err *err)
 {
@@ -43,9 +61,11 @@ bool webhook_rules_read(const struct config *c, struct arena *mem, struct destin
 	for (size_t i = 0; i < c->n_kubo; i++)
 		add_address(&list, c->kubo[i].url, 0);
 	for (size_t i = 0; i < c->nats.urls.n; i++)
-		add_address(&list, c->nats.urls.items[i], NATS_PORT);
+		add_server(&list, c->nats.urls.items[i], NATS_PORT, nats_ports,
+			   ARRAY_LEN(nats_ports));
 	for (size_t i = 0; c->store.kind == STORE_SCYLLA && i < c->store.scylla.hosts.n; i++)
-		add_address(&list, c->store.scylla.hosts.items[i], (uint16_t)c->store.scylla.port);
+		add_server(&list, c->store.scylla.hosts.items[i], (uint16_t)c->store.scylla.port,
+			   database_ports, ARRAY_LEN(database_ports));
 	out->allowed = allowed;
 	out->n_allowed = c->webhooks.allow.n;
 	out->services = list.at;
