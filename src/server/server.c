@@ -424,6 +424,12 @@ static bool start_billing(struct server *s, struct err *err)
 				     &s->billing, err);
 }
 
+static struct proxy_rules proxies_of(const struct server *s)
+{
+	return (struct proxy_rules){ s->identity.proxies, s->config->auth.trusted_proxies.n,
+				     (enum proxy_header)s->config->auth.proxy_header };
+}
+
 static void make_api(struct server *s)
 {
 	const struct config *c = s->config;
@@ -460,8 +466,7 @@ static void make_api(struct server *s)
 		.keys = s->identity.keys,
 		.access = s->identity.access,
 		.audit = s->identity.audit,
-		.proxies = { s->identity.proxies, c->auth.trusted_proxies.n,
-			     (enum proxy_header)c->auth.proxy_header },
+		.proxies = proxies_of(s),
 		.hide_node_usage = c->auth.hide_node_usage,
 		.clock = &s->clock,
 		.instance = instance(s),
@@ -476,7 +481,9 @@ static void make_api(struct server *s)
 		.takes_adopted = s->policies.worker.take_adopted,
 		.store_dir = c->store.kind == STORE_ROCKSDB ? store_path(c, s->mem) : NULL,
 		.max_upload = c->upload.max_size,
-		.upload_slots = { (unsigned)c->upload.max_concurrent, (unsigned)c->upload.max_per_owner, (unsigned)c->upload.max_queued },
+		.upload_slots = { (unsigned)c->upload.max_concurrent,
+				  (unsigned)c->upload.max_per_owner,
+				  (unsigned)c->upload.max_queued },
 		.upload_wait_us = c->upload.queue_us,
 		.anonymous_owner = c->ipfs_cluster.anonymous_owner,
 		.events = s->events,
@@ -517,6 +524,13 @@ static void keys_changed(void *hub)
 	hub_keys_changed(hub);
 }
 
+static struct ip worker_address(void *server, const struct http_request *req)
+{
+	const struct proxy_rules rules = proxies_of(server);
+
+	return client_address(req, &rules);
+}
+
 static bool start_hub(struct server *s, struct err *err)
 {
 	const struct config *c = s->config;
@@ -538,6 +552,7 @@ static bool start_hub(struct server *s, struct err *err)
 		.nats_replicas = (unsigned)c->nats.replicas,
 		.queue_max = (size_t)c->bus.queue_max,
 		.ctx = s,
+		.client_address = worker_address,
 		.assigned = assigned,
 		.changed = requests_changed,
 		.summarize = summaries_answer,

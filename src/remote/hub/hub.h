@@ -38,6 +38,8 @@ struct hub_options { /* what it points to outlives the hub */
 	size_t queue_max;
 
 	void *ctx; /* of the callbacks, which any thread calls */
+	/* The address of a request's client, behind any trusted proxies. */
+	struct ip (*client_address)(void *ctx, const struct http_request *req);
 	/* An assignment has left this process. */
 	void (*assigned)(void *ctx, const struct bus_msg *msg);
 	/* Another server has changed the status of a request for the CID. */

@@ -3,6 +3,13 @@
 
 #include "remote/hub/routing.h"
 
+static struct ip address_of(const struct grpc_call *call)
+{
+	const struct hub *hub = call->ctx;
+
+	return hub->options.client_address(hub->options.ctx, call->req);
+}
+
 void hub_audit_refusal(struct grpc_call *call, const struct principal *who, const char *why)
 {
 	const struct hub *hub = call->ctx;
@@ -13,7 +20,7 @@ void hub_audit_refusal(struct grpc_call *call, const struct principal *who, cons
 						.action = ACTION_WORKER_CALL,
 						.operation = SLICE_OF(path.ptr + 1, path.len - 1),
 						.owner = SLICE_LIT(""),
-						.address = ip_from_v6(call->req->peer.ip),
+						.address = address_of(call),
 						.reason = why,
 						.outcome = who ? "forbidden" : "unauthorized",
 					});
@@ -74,8 +81,8 @@ bool worker_authenticate(struct grpc_call *call, struct worker_caller *caller, s
 	if (!grants_allow(caller->who.grants, ACTION_WORKER_CALL))
 		return refuse(call, &caller->who,
 			      "a worker needs a key from `pinfold key create --scope worker`");
-	denied = access_check_worker(hub->options.access, &caller->who,
-				     ip_from_v6(call->req->peer.ip), call->mem);
+	denied =
+		access_check_worker(hub->options.access, &caller->who, address_of(call), call->mem);
 	if (denied)
 		return refuse(call, &caller->who, denied);
 	caller->credential = credential;

@@ -175,9 +175,15 @@ static void announce_members(struct rig *r, unsigned leaving)
 	}
 }
 
+static struct ip peer_address(void *ctx UNUSED, const struct http_request *req)
+{
+	return ip_from_v6(req->peer.ip);
+}
+
 static void start_hub(struct rig *r, struct rig_server *s)
 {
 	const struct hub_options options = { .store = s->store,
+					     .client_address = peer_address,
 					     .clock = &r->clock,
 					     .rand = &r->rand,
 					     .bus = s->bus,
