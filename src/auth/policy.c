@@ -356,10 +356,21 @@ bool policy_is_empty(const struct policy *policy)
 	return policy->n == 0;
 }
 
+static bool names_certificates(struct conditions list)
+{
+	for (const struct condition *c = list.at; list.n > 0; c++, list.n--)
+		for (size_t i = 0; c->attribute == ATTR_METHOD && i < c->values.n; i++)
+			if (slice_eq_str(c->values.at[i], auth_method_name(AUTH_CERTIFICATE)))
+				return true;
+	return false;
+}
+
 bool policy_concerns_workers(const struct policy *policy)
 {
 	for (size_t i = 0; i < policy->n; i++)
-		if (policy->rules[i].actions >> ACTION_WORKER_CALL & 1)
+		if (policy->rules[i].actions >> ACTION_WORKER_CALL & 1 ||
+		    names_certificates(policy->rules[i].when) ||
+		    names_certificates(policy->rules[i].require))
 			return true;
 	return false;
 }
@@ -404,14 +415,20 @@ static bool holds(const struct condition *c, const struct evaluation *e)
 	return listed > 0 && (c->op != OP_IN || listed == values.n);
 }
 
-/* A condition on an unreadable address counts as `in_doubt`. */
+static bool pin_is_unknown(const struct evaluation *e)
+{
+	return e->request->pin && e->request->pin->unknown;
+}
+
+/* A condition on an unreadable address or an unknown pin counts as `in_doubt`. */
 static const struct condition *first_failing(struct conditions list, const struct evaluation *e,
 					     bool in_doubt)
 {
 	for (size_t i = 0; i < list.n; i++) {
 		const struct condition *c = &list.at[i];
-		const bool unknown =
-			c->attribute == ATTR_NETWORK && ip_is_unreadable(&e->request->address);
+		const bool unknown = c->attribute == ATTR_NETWORK
+					     ? ip_is_unreadable(&e->request->address)
+					     : c->attribute < ATTR_NETWORK && pin_is_unknown(e);
 
 		if (!(unknown ? in_doubt : holds(c, e)))
 			return c;
@@ -425,7 +442,8 @@ static const char *rule_denies(const struct rule *rule, const struct evaluation 
 	const struct condition *failed;
 
 	if (!(rule->actions >> e->request->action & 1) || (rule->about_pin && !e->request->pin) ||
-	    (rule->about_cid && e->texts[ATTR_CID].n == 0) || first_failing(rule->when, e, true))
+	    (rule->about_cid && e->texts[ATTR_CID].n == 0 && !pin_is_unknown(e)) ||
+	    first_failing(rule->when, e, true))
 		return NULL;
 	if (rule->require.n == 0)
 		return arena_printf(mem, "rule %s forbids this request", rule->id);

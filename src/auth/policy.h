@@ -18,6 +18,7 @@ struct pin_attributes {   /* as the pin would be after the change */
 	struct slice name;
 	struct slice_list tags, zones;
 	int64_t replicas, ttl_us, priority;
+	bool unknown; /* the pin is gone, so every rule about pins decides against the caller */
 };
 
 /* Stands for a client whose address a proxy has not given in a readable form.  It is a multicast
@@ -53,7 +54,7 @@ bool policy_parse(const json_t *json, struct arena *mem, const struct policy **o
 /* True if the policy has no rules. */
 bool policy_is_empty(const struct policy *policy);
 
-/* True if a rule names the action of workers. */
+/* True if a rule names the action of workers, or the method `certificate`. */
 bool policy_concerns_workers(const struct policy *policy);
 
 /* NULL if the policy allows the request, else the reason, in `mem`.  `roles` are all that the

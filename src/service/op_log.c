@@ -1,6 +1,9 @@
 #include "service/op_log.h"
 
 #include <assert.h>
+#include <endian.h>
+
+#include "auth/bytes.h"
 
 #include "store/schema.h"
 
@@ -61,14 +64,26 @@ bool op_claim(struct store *store, struct op_dedup *row, int64_t now_us, int64_t
 	return true;
 }
 
-bool op_finish(struct store *store, const struct op_dedup *claimed, uint16_t http_status,
-	       struct slice result, struct err *err)
+/* A finished row has no use for `until`, so it holds this hash.  No release reads it as a time. */
+static int64_t subject_mark(const char *subject)
 {
-	return op_finish_as(store, claimed, claimed->request_id, http_status, result, err);
+	struct digest hash;
+	uint64_t bits;
+
+	if (!subject)
+		return 0;
+	hash = digest_of(slice_str(subject));
+	memcpy(&bits, hash.bytes, sizeof(bits));
+	return (int64_t)(be64toh(bits) >> 1);
 }
 
-bool op_finish_as(struct store *store, const struct op_dedup *claimed, struct ulid request_id,
-		  uint16_t http_status, struct slice result, struct err *err)
+bool op_was_by(const struct op_dedup *finished, const char *subject)
+{
+	return finished->until == subject_mark(subject);
+}
+
+static bool finish(struct store *store, const struct op_dedup *claimed, struct ulid request_id,
+		   const char *subject, uint16_t http_status, struct slice result, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct op_dedup *there = claimed;
@@ -78,7 +93,7 @@ bool op_finish_as(struct store *store, const struct op_dedup *claimed, struct ul
 
 	assert(claimed->state == OP_RUNNING);
 	next.state = OP_DONE;
-	next.until = 0;
+	next.until = subject_mark(subject);
 	next.http_status = http_status;
 	next.result = result;
 	next.request_id = request_id;
@@ -95,6 +110,24 @@ bool op_finish_as(struct store *store, const struct op_dedup *claimed, struct ul
 			break; /* somebody else has finished it, or it has expired */
 	}
 	return true;
+}
+
+bool op_finish(struct store *store, const struct op_dedup *claimed, uint16_t http_status,
+	       struct slice result, struct err *err)
+{
+	return finish(store, claimed, claimed->request_id, NULL, http_status, result, err);
+}
+
+bool op_finish_as(struct store *store, const struct op_dedup *claimed, struct ulid request_id,
+		  uint16_t http_status, struct slice result, struct err *err)
+{
+	return finish(store, claimed, request_id, NULL, http_status, result, err);
+}
+
+bool op_finish_by(struct store *store, const struct op_dedup *claimed, const char *subject,
+		  uint16_t http_status, struct slice result, struct err *err)
+{
+	return finish(store, claimed, claimed->request_id, subject, http_status, result, err);
 }
 
 bool op_release(struct store *store, const struct op_dedup *claimed, bool maybe_done,

@@ -52,6 +52,11 @@ bool op_finish(struct store *store, const struct op_dedup *claimed, uint16_t htt
 /* The same, with another value for the row's request_id. */
 bool op_finish_as(struct store *store, const struct op_dedup *claimed, struct ulid request_id,
 		  uint16_t http_status, struct slice result, struct err *err) MUST_CHECK;
+/* As op_finish(), and remembers the caller's subject, which may be NULL. */
+bool op_finish_by(struct store *store, const struct op_dedup *claimed, const char *subject,
+		  uint16_t http_status, struct slice result, struct err *err) MUST_CHECK;
+/* Whether a finished row is known to be this subject's. */
+bool op_was_by(const struct op_dedup *finished, const char *subject);
 /* `maybe_done`: somebody may have done what the row is for, so it stays, with its request
  * id, and anybody may take it over at once. */
 bool op_release(struct store *store, const struct op_dedup *claimed, bool maybe_done,

@@ -115,11 +115,13 @@ struct pin_attributes gate_attributes(struct slice cid, const struct fact *setti
 	};
 }
 
+/* Without `settings` the pin is unknown. */
 static bool ask_policy(struct gate *gate, enum action action, struct slice cid,
 		       const struct fact *settings, struct gate_verdict *out, struct err *err)
 {
 	const struct pins_guard *caller = &gate->call->guard;
-	const struct pin_attributes pin = gate_attributes(cid, settings, gate->now_us);
+	const struct pin_attributes pin = settings ? gate_attributes(cid, settings, gate->now_us)
+						   : (struct pin_attributes){ .unknown = true };
 	const char *denied;
 
 	if (!caller->permit(caller->ctx, action, &pin, gate->mem, &denied, err))
@@ -127,13 +129,16 @@ static bool ask_policy(struct gate *gate, enum action action, struct slice cid,
 	return !denied || refuse(out, PINS_FORBIDDEN, denied);
 }
 
-/* Invalid settings are left for the next guard to refuse. */
+/* Invalid settings are left for the next guard to refuse.  A replay cannot see the expiry that was
+ * replaced, so for another subject every new expiry counts. */
 static bool ends_sooner(const struct gate *gate, const struct gate_request *request)
 {
 	const int64_t was = request->old->expires_at;
 	struct fact next;
 	struct err ignored;
 
+	if (request->foreign && request->ask->given & ASK_EXPIRY)
+		return !gate_settings(gate, request, &next, &ignored) || next.expires_at != 0;
 	return gate_settings(gate, request, &next, &ignored) && next.expires_at != 0 &&
 	       (was == 0 || next.expires_at < was);
 }
@@ -143,8 +148,13 @@ static bool check_may_delete(struct gate *gate, const struct gate_request *reque
 {
 	struct fact old;
 
-	if (!gate->call->guard.permit || !request->old ||
-	    (request->operation == GATE_REVISE && !ends_sooner(gate, request)))
+	if (!gate->call->guard.permit)
+		return true;
+	if (!request->old)
+		return !request->foreign ||
+		       (request->operation == GATE_REVISE && !(request->ask->given & ASK_EXPIRY)) ||
+		       ask_policy(gate, ACTION_PINS_DELETE, request->cid, NULL, out, err);
+	if (request->operation == GATE_REVISE && !ends_sooner(gate, request))
 		return true;
 	old = settings_of(request->old);
 	return ask_policy(gate, ACTION_PINS_DELETE, request->old->cid, &old, out, err);
@@ -156,8 +166,11 @@ static bool check_may_write(struct gate *gate, const struct gate_request *reques
 	struct fact next;
 	struct err why;
 
-	if (!gate->call->guard.permit || (!makes_request(request) && !request->old))
+	if (!gate->call->guard.permit)
 		return true;
+	if (!makes_request(request) && !request->old)
+		return !request->foreign ||
+		       ask_policy(gate, ACTION_PINS_WRITE, request->cid, NULL, out, err);
 	if (!gate_settings(gate, request, &next, &why))
 		return request->replay ||
 		       refuse(out, PINS_INVALID, arena_printf(gate->mem, "%s", why.text));

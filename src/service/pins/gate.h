@@ -45,7 +45,8 @@ struct gate_request {
 		*old;              /* the pin that is changed, replaced or removed, if it exists */
 	const struct pin_ask *ask; /* checked; for a create, a replace and a revise */
 	int64_t asked_at;          /* wall; what a ttl counts from */
-	bool replay; /* it was done before under its key, so only the caller's rights count */
+	bool replay;  /* it was done before under its key, so only the caller's rights count */
+	bool foreign; /* a replay by another subject, who must have been able to make the change */
 };
 
 struct gate_verdict {

@@ -57,8 +57,10 @@ static void forbid(struct entry *e, enum pins_outcome outcome, const char *why)
 bool verb_admit(struct verb_call *v, struct entry *e, enum gate_operation operation,
 		struct err *err)
 {
+	const bool foreign = e->result->replayed && !op_was_by(&e->op, v->call->guard.subject);
 	const struct gate_request request = { operation,    e->item.cid,    e->row,
-					      &e->item.ask, e->item.now_us, e->result->replayed };
+					      &e->item.ask, e->item.now_us, e->result->replayed,
+					      foreign };
 	struct gate_verdict verdict;
 
 	if ((e->settled && !request.replay) || e->made)
@@ -374,7 +376,8 @@ static void finish_op(struct verb_call *v, struct entry *e)
 	} else {
 		if (v->call->encode)
 			v->call->encode(v->call->encode_ctx, e->result, v->mem, &status, &body);
-		ok = op_finish(v->pins->options.store, &e->op, status, body, &err);
+		ok = op_finish_by(v->pins->options.store, &e->op, v->call->guard.subject, status,
+				  body, &err);
 	}
 	if (!ok)
 		log_err(LOG_WARN, &err, "cannot record the result of an idempotency key");

@@ -163,6 +163,7 @@ struct pins_guard { /* how an API authorises and audits each pin; NULL functions
 	 * denied is left out. */
 	void (*failed)(void *ctx, struct slice pins, enum pins_outcome outcome,
 		       const struct err *fault);
+	const char *subject; /* of the caller; may be NULL */
 };
 
 /* Appends the line of a pin to the text of an audit record.  `id` may be NULL, and `cid` empty. */
