@@ -315,7 +315,8 @@ const struct command commands[] = {
 	  "SUBJECT is key:ID, oidc:ISSUER:IDENTITY or a DID. ROLE is viewer, pinner, owner-admin, "
 	  "billing or auditor, or with --all-owners also operator or admin.",
 	  cmd_role_add, 2, MANY, TO_SERVER,
-	  .options = { ALL_OWNERS_OPTION("Grant the roles within every owner instead of one.") } },
+	  .options = { ALL_OWNERS_OPTION("Grant the roles within every owner instead of one."),
+		       { "default", NULL, "Also make this owner the DID's default. Only an admin may." } } },
 	{ "role ls", "", "List the members of an owner and their roles.", NULL, cmd_role_ls,
 	  TO_SERVER,
 	  .options = { ALL_OWNERS_OPTION("List the subjects with roles for all owners.") } },
@@ -597,6 +598,9 @@ const struct command commands[] = {
 	  "keep running. If it is interrupted, run it again.",
 	  cmd_schema_upgrade, .takes = TAKES_CONFIG,
 	  .options = { { "drop-old", NULL, "Also drop the tables of schema version 4." },
+		       { "finish", NULL,
+			 "Declare that no server or standby of the previous release is left. They "
+			 "then refuse to start, and the features that they cannot read turn on." },
 		       { "assume-stopped", NULL,
 			 "Declare that no server or import is running. Without this, a process "
 			 "that was killed blocks the upgrade for up to an hour." } } },

@@ -3,14 +3,15 @@
 #include "auth/bytes.h"
 #include "service/audit/personal.h"
 #include "service/billing/fields.h"
+#include "service/webhooks/signing.h"
 
 static const struct sealed_field {
 	enum document_kind kind;
 	const char *name, *purpose;
-	bool derived; /* a configured key is not used directly */
+	struct digest (*derive)(const struct digest *configured); /* NULL: that is used directly */
 } sealed_fields[] = {
-	{ DOCUMENT_TOTP, "secret", "totp", false },
-	{ DOCUMENT_WEBHOOK, "sealed_secrets", "webhook", true },
+	{ DOCUMENT_TOTP, "secret", "totp", NULL },
+	{ DOCUMENT_WEBHOOK, "sealed_secrets", SIGNING_PURPOSE, signing_key_from },
 };
 
 json_t *move_source_keys(const struct keys *keys)
@@ -47,8 +48,7 @@ static bool open_secret(const struct move_target *t, const struct sealed_field *
 			    !found.version))
 		return false;
 	if (version > 0)
-		own = field->derived ? digest_keyed(&found.key, slice_str(field->purpose))
-				     : found.key;
+		own = field->derive ? field->derive(&found.key) : found.key;
 	return unseal(&own, doc_text(body, field->name), mem, plain);
 }
 

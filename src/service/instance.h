@@ -37,7 +37,7 @@ bool instance_renew(struct store *store, const struct instance *instance, bool *
 bool instance_give_back(struct store *store, const struct instance *instance,
 			struct err *err) MUST_CHECK;
 
-/* Whether a process of a release without sealed webhook secrets and the action worker:call holds a
- * number.  Nothing that it cannot read may be stored until it has gone. */
+/* Whether a process of the previous release holds a number now.  An idle standby holds none, so use
+ * store_upgrade_finished() to decide what may be stored. */
 bool instance_earlier_release_runs(struct store *store, int64_t now_us, bool *out,
 				   struct err *err) MUST_CHECK;

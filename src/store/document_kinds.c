@@ -195,8 +195,7 @@ static const struct document_field webhook_fields[] = {
 	  "The encrypted keys that sign its messages: the current and the previous one." },
 	{ "key_version", "The version of the `totp_key` that encrypted them; 0 is derived from the "
 			 "store's pepper." },
-	{ "secret", "The current key in clear, instead, while an earlier release uses the store." },
-	{ "previous_secret", "Likewise the previous one." },
+	{ "secret", "The current key in clear, instead, until `schema upgrade --finish`." },
 	{ "previous_until", "The time until which the previous key signs." },
 	{ "created", "The time of creation, in RFC 3339." },
 	{ "first_hour", "The hour since 1970 at which its queue starts." },

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "store/handle.h"
+#include "store/upgrade_state.h"
 
 #define PEERS_US  (5 * US_PER_S) /* other instances' changes are seen after so long */
 #define SWAPS_MAX 1000           /* lost races in a row; each means that another won */
@@ -344,6 +345,11 @@ bool store_usage(struct store *store, struct slice owner, struct owner_usage *ou
 	}
 	*out = usage;
 	return true;
+}
+
+bool store_upgrade_finished(struct store *store)
+{
+	return !store->ops->upgrade_finished || store->ops->upgrade_finished(store->backend);
 }
 
 bool store_expect_pins(struct store *store, struct slice owner, uint64_t pins,

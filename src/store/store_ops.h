@@ -90,6 +90,9 @@ struct store_ops {
 	/* As store_deny_list_used().  NULL: it cannot tell without a read. */
 	bool (*deny_list_used)(struct store_backend *b, bool *used, struct err *err);
 
+	/* As store_upgrade_finished().  NULL: no other process shares the store. */
+	bool (*upgrade_finished)(struct store_backend *b);
+
 	/* All or nothing where lock is there and nothing is shared; else each by itself and in any
 	 * order: after a failure any of them may be there. */
 	bool (*write)(struct store_backend *b, const struct store_write *w, size_t n,

@@ -48,7 +48,7 @@ BELOW = {  # folder: what it may include besides itself
     "service/webhooks": f"{PLANNING} service/billing",
     "planning": PLANNING,
     "backup": PLANNING,
-    "migrate": f"{PLANNING} service/pins service/audit service/billing json kubo",
+    "migrate": f"{PLANNING} service/pins service/audit service/billing json kubo service/webhooks",
     "role/coordinator": ROLE,
     "role/worker": f"{ROLE} role/coordinator",
     "role/auth": ROLE,

@@ -8,8 +8,10 @@
 #include "cli/progress.h"
 #include "model/pin.h"
 #include "server/scylla/cluster_cql.h"
+#include "service/instance.h"
 #include "store/scylla/tables.h"
 #include "store/scylla/upgrade.h"
+#include "store/upgrade_state.h"
 #include "json/json_writer.h"
 
 enum exit_code cmd_schema_print(struct invocation *in)
@@ -27,6 +29,18 @@ enum exit_code cmd_schema_print(struct invocation *in)
 		     strcmp(which, "scylla") == 0, &out);
 	printf("%.*s", SLICE_FMT(buf_slice(&out)));
 	return EXIT_DONE;
+}
+
+static bool report_pending(struct cql *db, const char *keyspace, struct err *err)
+{
+	bool finished;
+
+	if (!tables_finished(db, keyspace, &finished, err))
+		return false;
+	if (!finished)
+		fputs("servers of the previous release may still use it; " UPGRADE_PENDING "\n",
+		      stderr);
+	return true;
 }
 
 enum exit_code cmd_schema_status(struct invocation *in)
@@ -70,6 +84,8 @@ enum exit_code cmd_schema_status(struct invocation *in)
 		printf("keyspace %s has schema version %" PRIi64
 		       "; this Pinfold requires version %d\n",
 		       keyspace, version, tables_newest);
+	if (usable && !is_given(in, "json") && !report_pending(db, keyspace, &err))
+		return offline_failed(&err);
 	return usable ? EXIT_DONE : EXIT_FAILED;
 }
 
@@ -81,7 +97,7 @@ static enum exit_code print_version(struct cql *db, const char *keyspace)
 	if (!tables_version(db, keyspace, &version, &err))
 		return offline_failed(&err);
 	fprintf(stderr, "keyspace %s has schema version %" PRIi64 "\n", keyspace, version);
-	return EXIT_DONE;
+	return report_pending(db, keyspace, &err) ? EXIT_DONE : offline_failed(&err);
 }
 
 enum exit_code cmd_schema_apply(struct invocation *in)
@@ -134,6 +150,31 @@ static bool upgrade(struct invocation *in, struct cql *db, const struct config *
 	return ok;
 }
 
+static bool check_no_old_process(struct offline *o, struct err *err)
+{
+	bool runs;
+
+	return instance_earlier_release_runs(o->store, clock_wall_us(&o->clock), &runs, err) &&
+	       (!runs ||
+		err_set(err, ERR_UNAVAILABLE,
+			"a process of the previous release is using the keyspace. Stop it and "
+			"run this again; if it was killed within the last hour, add "
+			"--assume-stopped"));
+}
+
+/* The second check reports an old process that started just before the switch. */
+static bool finish_upgrade(struct invocation *in, struct cql *db, const struct config *config,
+			   struct err *err)
+{
+	CLEANUP(offline_close) struct offline o = { .cluster = config };
+	const char *keyspace = config->store.scylla.keyspace;
+
+	if (is_given(in, "assume-stopped"))
+		return tables_finish(db, keyspace, err);
+	return offline_open(NULL, OFFLINE_CHANGE, &o, err) && check_no_old_process(&o, err) &&
+	       tables_finish(db, keyspace, err) && check_no_old_process(&o, err);
+}
+
 enum exit_code cmd_schema_upgrade(struct invocation *in)
 {
 	CLEANUP(cql_close) struct cql *db = NULL;
@@ -146,6 +187,7 @@ enum exit_code cmd_schema_upgrade(struct invocation *in)
 	if (code)
 		return code;
 	if (!upgrade(in, db, &config, &err) ||
+	    (is_given(in, "finish") && !finish_upgrade(in, db, &config, &err)) ||
 	    !upgrade_old_tables(db, config.store.scylla.keyspace, drop, &old, &err))
 		return offline_failed(&err);
 	if (drop)

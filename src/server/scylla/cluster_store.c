@@ -20,6 +20,7 @@
 #include "store/metered.h"
 #include "store/scylla/advice.h"
 #include "store/scylla/store_scylla.h"
+#include "store/upgrade_state.h"
 
 #define SERVER  LEADER_LEASE
 #define LOOK_US US_PER_S          /* whether something is to be renewed */
@@ -292,6 +293,9 @@ static bool start(struct cluster_store *c, struct rand *rand, struct err *err)
 		return false;
 	c->renewed_at = boot_us();
 	store_set_instance(c->store, c->instance.no);
+	if (c->use.serve && !store_upgrade_finished(c->store))
+		log_warn("webhook secrets are stored in clear while the previous release may use "
+			 "this keyspace; " UPGRADE_PENDING);
 	return role_thread_start(&thread, &c->thread, err);
 }
 

@@ -1,7 +1,7 @@
 #include "service/access/policies.h"
 
 #include "service/access/policy_durations.h"
-#include "service/instance.h"
+#include "store/upgrade_state.h"
 
 static struct doc_name policy_name(struct slice owner)
 {
@@ -22,18 +22,14 @@ bool policies_set(struct access *access, struct slice owner, const json_t *polic
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	json_auto_t *plain = policy_with_plain_durations(policy);
 	const struct policy *compiled;
-	bool ok, found, mixed = false;
+	bool ok, found;
 
-	if (!policy_parse(policy, mem, &compiled, err) ||
-	    (policy_concerns_workers(compiled) &&
-	     !instance_earlier_release_runs(access->docs.store, clock_wall_us(access->docs.clock),
-					    &mixed, err)))
+	if (!policy_parse(policy, mem, &compiled, err))
 		return false;
-	if (mixed)
-		return err_set(
-			err, ERR_INVALID,
-			"a server of an earlier release uses this store and cannot read a rule "
-			"for worker:call; upgrade it first");
+	if (policy_concerns_workers(compiled) && !store_upgrade_finished(access->docs.store))
+		return err_set(err, ERR_INVALID,
+			       "servers of the previous release cannot read a rule about "
+			       "worker:call or certificates; " UPGRADE_PENDING);
 	ok = policy_is_empty(compiled)
 		     ? documents_delete(&access->docs, policy_name(owner), &found, err)
 		     : documents_put(&access->docs, policy_name(owner), plain, 0, err);

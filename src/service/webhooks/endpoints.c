@@ -109,8 +109,8 @@ bool endpoints_add(const struct signing *signing, const struct endpoint_request 
 			     "created", doc_time(now_us), "first_hour",
 			     (json_int_t)(now_us / US_PER_H));
 	doc_set_text(endpoint, "owner", (const char *)arena_copy(mem, r->owner).ptr);
-	if (!signing_init(signing, endpoint, mem, &secret, err) ||
-	    !documents_put(docs, endpoint_name(slice_str(id)), endpoint, 0, err))
+	secret = signing_init(signing, endpoint, mem);
+	if (!documents_put(docs, endpoint_name(slice_str(id)), endpoint, 0, err))
 		return false;
 	signing_hide(endpoint);
 	doc_set_text(endpoint, "secret", secret);

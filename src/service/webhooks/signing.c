@@ -1,7 +1,7 @@
 #include "service/webhooks/signing.h"
 
-#include "service/instance.h"
 #include "service/webhooks/endpoints.h"
+#include "store/upgrade_state.h"
 
 struct secret_pair {
 	struct slice current, previous; /* empty: none, or its key was retired */
@@ -10,17 +10,20 @@ struct secret_pair {
 struct rewrite {
 	const struct signing *signing;
 	struct arena *mem;
-	bool in_clear;
 	const char *secret; /* the next one; NULL: they stay the same */
 	int64_t previous_until;
 	bool found, failed;
 	struct err *err;
 };
 
+struct digest signing_key_from(const struct digest *totp_key)
+{
+	return digest_keyed(totp_key, SLICE_LIT(SIGNING_PURPOSE));
+}
+
 static struct digest sealing_key(const struct signing *s, const struct versioned_key *key)
 {
-	return key->version ? digest_keyed(&key->key, SLICE_LIT("webhook"))
-			    : keys_derive(s->keys, "webhook");
+	return key->version ? signing_key_from(&key->key) : keys_derive(s->keys, SIGNING_PURPOSE);
 }
 
 static bool load(const struct signing *s, const json_t *endpoint, struct arena *mem,
@@ -31,8 +34,7 @@ static bool load(const struct signing *s, const json_t *endpoint, struct arena *
 	struct digest key;
 	struct slice both;
 
-	*out = (struct secret_pair){ arena_copy(mem, doc_text(endpoint, "secret")),
-				     arena_copy(mem, doc_text(endpoint, "previous_secret")) };
+	*out = (struct secret_pair){ arena_copy(mem, doc_text(endpoint, "secret")), SLICE_LIT("") };
 	if (out->current.len > 0)
 		return true;
 	if (version && !secrets_find(s->secrets, SECRET_TOTP_KEY, version, &found, err))
@@ -47,14 +49,13 @@ static bool load(const struct signing *s, const json_t *endpoint, struct arena *
 
 void signing_hide(json_t *endpoint)
 {
-	static const char *const names[] = { "secret", "previous_secret", "sealed_secrets",
-					     "key_version" };
+	static const char *const names[] = { "secret", "sealed_secrets", "key_version" };
 
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
 		json_object_del(endpoint, names[i]);
 }
 
-static void store(const struct signing *s, json_t *endpoint, struct secret_pair pair, bool in_clear,
+static void store(const struct signing *s, json_t *endpoint, struct secret_pair pair,
 		  struct arena *mem)
 {
 	const struct versioned_key current = secrets_current(s->secrets, SECRET_TOTP_KEY);
@@ -63,32 +64,20 @@ static void store(const struct signing *s, json_t *endpoint, struct secret_pair 
 		arena_printf(mem, "%.*s %.*s", SLICE_FMT(pair.current), SLICE_FMT(pair.previous));
 
 	signing_hide(endpoint);
-	if (in_clear) {
-		doc_set_text(endpoint, "secret", (const char *)arena_copy(mem, pair.current).ptr);
-		doc_set_text(endpoint, "previous_secret",
-			     (const char *)arena_copy(mem, pair.previous).ptr);
-		return;
-	}
 	doc_set_text(endpoint, "sealed_secrets", seal(&key, slice_str(both), s->rand, mem));
 	doc_set_int(endpoint, "key_version", current.version);
 }
 
-static bool must_stay_clear(const struct signing *s, bool *out, struct err *err)
+const char *signing_init(const struct signing *signing, json_t *endpoint, struct arena *mem)
 {
-	return instance_earlier_release_runs(s->docs.store, clock_wall_us(s->docs.clock), out, err);
-}
+	const char *secret = webhook_secret_new(signing->rand, mem);
 
-bool signing_init(const struct signing *signing, json_t *endpoint, struct arena *mem,
-		  const char **secret, struct err *err)
-{
-	bool in_clear;
-
-	if (!must_stay_clear(signing, &in_clear, err))
-		return false;
-	*secret = webhook_secret_new(signing->rand, mem);
-	store(signing, endpoint, (struct secret_pair){ slice_str(*secret), SLICE_LIT("") },
-	      in_clear, mem);
-	return true;
+	if (store_upgrade_finished(signing->docs.store))
+		store(signing, endpoint, (struct secret_pair){ slice_str(secret), SLICE_LIT("") },
+		      mem);
+	else
+		doc_set_text(endpoint, "secret", secret);
+	return secret;
 }
 
 static enum doc_step rewrite_secrets(void *ctx, struct doc_edit *edit)
@@ -104,7 +93,7 @@ static enum doc_step rewrite_secrets(void *ctx, struct doc_edit *edit)
 		pair = (struct secret_pair){ slice_str(r->secret), pair.current };
 		doc_set_int(edit->body, "previous_until", r->previous_until);
 	}
-	store(r->signing, edit->body, pair, r->in_clear, r->mem);
+	store(r->signing, edit->body, pair, r->mem);
 	return DOC_PUT;
 }
 
@@ -114,8 +103,11 @@ bool signing_rotate(const struct signing *signing, struct doc_name endpoint, int
 	struct rewrite r = { signing, mem, .secret = webhook_secret_new(signing->rand, mem),
 			     .previous_until = previous_until, .err = err };
 
-	if (!must_stay_clear(signing, &r.in_clear, err) ||
-	    !documents_edit(&signing->docs, endpoint, rewrite_secrets, &r, err) || r.failed)
+	if (!store_upgrade_finished(signing->docs.store))
+		return err_set(err, ERR_INVALID,
+			       "servers of the previous release cannot sign with a rotated "
+			       "secret; " UPGRADE_PENDING);
+	if (!documents_edit(&signing->docs, endpoint, rewrite_secrets, &r, err) || r.failed)
 		return false;
 	*secret = r.found ? r.secret : NULL;
 	return true;
@@ -130,24 +122,20 @@ static bool is_stale(const struct signing *signing, const json_t *endpoint)
 
 bool signing_refresh(const struct signing *signing, json_t *endpoints, struct err *err)
 {
-	bool checked = false, in_clear = false;
-
-	for (void *it = json_object_iter(endpoints); it && !in_clear;
+	if (!store_upgrade_finished(signing->docs.store))
+		return true;
+	for (void *it = json_object_iter(endpoints); it;
 	     it = json_object_iter_next(endpoints, it)) {
 		CLEANUP(arena_free) struct arena *mem = NULL;
 		struct rewrite r = { signing, .err = err };
 
 		if (!is_stale(signing, json_object_iter_value(it)))
 			continue;
-		if (!checked && !must_stay_clear(signing, &in_clear, err))
-			return false;
-		checked = true;
 		r.mem = mem = arena_new();
-		if (!in_clear &&
-		    (!documents_edit(&signing->docs,
-				     endpoint_name(slice_str(json_object_iter_key(it))),
-				     rewrite_secrets, &r, err) ||
-		     r.failed))
+		if (!documents_edit(&signing->docs,
+				    endpoint_name(slice_str(json_object_iter_key(it))),
+				    rewrite_secrets, &r, err) ||
+		    r.failed)
 			return false;
 	}
 	return true;

@@ -1,8 +1,8 @@
 /*
  * signing.h -- the secrets with which an endpoint's messages are signed.
  *
- * They are encrypted under the totp_key, or without one under a key from the store's pepper.  While a
- * process of an earlier release uses the store they stay in clear, which is all that it can read.
+ * They are encrypted under the totp_key, or without one under a key from the store's pepper.  Until
+ * store_upgrade_finished() they stay in clear and cannot be rotated.
  */
 #pragma once
 
@@ -17,9 +17,14 @@ struct signing { /* what it points to outlives it */
 	struct rand *rand;
 };
 
-/* Gives an endpoint that is about to be stored its first secret. */
-bool signing_init(const struct signing *signing, json_t *endpoint, struct arena *mem,
-		  const char **secret, struct err *err) MUST_CHECK;
+/* The purpose for which the key is derived. */
+#define SIGNING_PURPOSE "webhook"
+
+/* The key that encrypts the secrets, if this totp_key is configured. */
+struct digest signing_key_from(const struct digest *totp_key);
+
+/* Gives an endpoint that is about to be stored its first secret, and returns that. */
+const char *signing_init(const struct signing *signing, json_t *endpoint, struct arena *mem);
 
 /* Replaces the secret of a stored endpoint.  The current one also signs until `previous_until`, and
  * an older one no longer.  *secret is NULL if there is no such endpoint. */

@@ -1,6 +1,5 @@
 #include "service/webhooks/endpoints.h"
 
-#include "service/instance.h"
 #include "service/store_test.h"
 
 static const char *stored_header(const struct signing *signing, struct doc_name name,
@@ -27,20 +26,18 @@ static void refresh(const struct signing *signing)
 		    signing_refresh(signing, all, &err));
 }
 
-static void secrets_are_encrypted_once_no_earlier_release_runs(void **state UNUSED)
+static void a_secret_in_clear_is_encrypted_and_signs_as_before(void **state UNUSED)
 {
-	const struct instance earlier = { .no = 7, .holder = "0123456789abcdef0123456789abcdef" };
 	const struct endpoint_request request = { SLICE_LIT("acme"),
 						  SLICE_LIT("https://example.org/"),
 						  .destinations = &(struct destinations){ 0 } };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(json_decref) json_t *endpoint = NULL;
-	struct instance current;
 	struct signing signing;
 	struct doc_name name;
 	struct test_store s;
 	const char *header;
-	bool held, in_clear;
+	bool in_clear;
 	struct rand rand;
 	struct err err;
 
@@ -48,15 +45,16 @@ static void secrets_are_encrypted_once_no_earlier_release_runs(void **state UNUS
 	rand_init_system(&rand);
 	signing = (struct signing){ { s.store, &s.clock }, .rand = &rand };
 	assert_true(keys_open(s.store, &s.clock, &rand, &signing.keys, &err));
-	assert_true(instance_take(s.store, &rand, &current, &err));
-	assert_true(instance_renew(s.store, &earlier, &held, &err));
 	assert_true(endpoints_add(&signing, &request, &endpoint, &err));
 	name = endpoint_name(doc_text(endpoint, "id"));
-	refresh(&signing);
 	header = stored_header(&signing, name, &in_clear, mem);
+	assert_false(in_clear);
+
+	/* The reply has the form that the previous release stored. */
+	assert_true(documents_put(&signing.docs, name, endpoint, 0, &err));
+	assert_string_equal(stored_header(&signing, name, &in_clear, mem), header);
 	assert_true(in_clear);
 
-	assert_true(instance_give_back(s.store, &earlier, &err));
 	refresh(&signing);
 	assert_string_equal(stored_header(&signing, name, &in_clear, mem), header);
 	assert_false(in_clear);
@@ -67,7 +65,7 @@ static void secrets_are_encrypted_once_no_earlier_release_runs(void **state UNUS
 int main(void)
 {
 	static const struct CMUnitTest tests[] = { cmocka_unit_test(
-		secrets_are_encrypted_once_no_earlier_release_runs) };
+		a_secret_in_clear_is_encrypted_and_signs_as_before) };
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,6 +41,8 @@ struct store_scylla {
 	_Atomic bool deny_used;  /* NOTE_DENY_LIST_USED is set */
 	_Atomic bool deny_noted; /* by this process, so a quorum has it */
 	_Atomic int64_t deny_unused_until; /* monotonic us: until then it counts as not set */
+	_Atomic bool finished;             /* as tables_finished() */
+	_Atomic int64_t pending_until;     /* monotonic us: when that is read again */
 	_Atomic uint64_t writes, bytes;
 	bool (*may_write)(void *ctx, struct err *err);
 	void *may_write_ctx;
@@ -145,6 +147,23 @@ static int scylla_order(enum table table, const void *a, const void *b)
 static void scylla_shard_queues(struct store_backend *b, const uint8_t key[SIPHASH_KEY_LEN])
 {
 	stripes_set_key(scylla_of(b)->statements.stripes, key);
+}
+
+/* If the read fails the upgrade counts as pending, which is always safe. */
+static bool scylla_upgrade_finished(struct store_backend *b)
+{
+	struct store_scylla *s = CONTAINER_OF(b, struct store_scylla, backend);
+	bool finished = s->finished;
+	struct err err;
+
+	if (finished || clock_mono_us(s->clock) < s->pending_until)
+		return finished;
+	s->pending_until = clock_mono_us(s->clock) + US_PER_S;
+	if (!tables_finished(s->db, s->keyspace, &finished, &err))
+		log_err(LOG_DEBUG, &err, "cannot read whether the upgrade is finished");
+	else if (finished)
+		s->finished = true;
+	return s->finished;
 }
 
 static bool scylla_expect_pins(struct store_backend *b, struct slice owner, uint64_t pins,
@@ -663,6 +682,7 @@ static const struct store_ops ops = {
 	.shard_queues = scylla_shard_queues,
 	.expect_pins = scylla_expect_pins,
 	.deny_list_used = scylla_deny_list_used,
+	.upgrade_finished = scylla_upgrade_finished,
 	.write = scylla_write,
 	.read = scylla_read,
 	.order = scylla_order,
@@ -709,6 +729,7 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		       struct err *err)
 {
 	struct store_scylla *s;
+	bool finished;
 
 	assert(store_scylla_keyspace_ok(options->keyspace));
 	s = xcalloc(1, sizeof(*s));
@@ -730,10 +751,11 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		scylla_close(&s->backend);
 		return false;
 	}
-	if (!attach(s, options, err)) {
+	if (!tables_finished(s->db, s->keyspace, &finished, err) || !attach(s, options, err)) {
 		scylla_close(&s->backend);
 		return false;
 	}
+	s->finished = finished;
 	*out = &s->backend;
 	return true;
 }

@@ -203,9 +203,9 @@ void tables_print(const char *keyspace, const char *replication, bool scylla, st
 	}
 	buf_printf(out,
 		   "\n-- the oldest version that can use these tables, and their own\n"
-		   "UPDATE %s.schema_version SET version = %d WHERE id = %d;\n"
+		   "UPDATE %s.schema_version SET version = %d WHERE id = %d IF version = null;\n"
 		   "UPDATE %s.schema_version SET version = %d WHERE id = 1 IF version = null;\n",
-		   keyspace, TABLES_COMPATIBLE_FROM, NOTE_COMPATIBLE_FROM, keyspace, tables_newest);
+		   keyspace, TABLES_FINISHED, NOTE_COMPATIBLE_FROM, keyspace, tables_newest);
 }
 
 /* ---- who makes them ------------------------------------------------------------------------ */
@@ -436,7 +436,18 @@ static bool make_table(struct cql *db, enum table table, const char *keyspace, s
 	return true;
 }
 
-static bool make_all(struct cql *db, const char *keyspace, int64_t holder, struct err *err)
+/* An upgrade never lowers it. */
+static bool raise_compatible_from(struct cql *db, const char *keyspace, int64_t version,
+				  struct err *err)
+{
+	int64_t stored;
+
+	return note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &stored, err) &&
+	       (stored >= version || note_set(db, keyspace, NOTE_COMPATIBLE_FROM, version, err));
+}
+
+static bool make_all(struct cql *db, const char *keyspace, bool is_new, int64_t holder,
+		     struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf text = { 0 };
@@ -451,7 +462,8 @@ static bool make_all(struct cql *db, const char *keyspace, int64_t holder, struc
 			return false;
 	put_stripes(keyspace, target.scylla, &text);
 	return define(db, &text, keyspace, holder, err) &&
-	       note_set(db, keyspace, NOTE_COMPATIBLE_FROM, TABLES_COMPATIBLE_FROM, err);
+	       raise_compatible_from(db, keyspace,
+				     is_new ? TABLES_FINISHED : TABLES_COMPATIBLE_FROM, err);
 }
 
 static bool make_keyspace(struct cql *db, const char *keyspace, const char *replication,
@@ -527,6 +539,7 @@ static bool is_known(struct cql *db, int64_t version, const char *keyspace, stru
 	if (!read_compatible_from(db, version, keyspace, &compatible_from, err))
 		return false;
 	if (version == tables_newest ||
+	    (version == TABLES_COMPATIBLE_FROM && tables_newest == TABLES_FINISHED) ||
 	    (version > tables_newest && compatible_from <= tables_newest))
 		return true;
 	if (version == 0)
@@ -610,7 +623,7 @@ struct step {
 static bool make_as_holder(struct cql *db, const char *keyspace, struct step step, int64_t holder,
 			   struct err *err)
 {
-	if ((!step.creates || make_all(db, keyspace, holder, err)) &&
+	if ((!step.creates || make_all(db, keyspace, step.last == 0, holder, err)) &&
 	    finish(db, keyspace, holder, step.version, err))
 		return true;
 	give_up(db, keyspace, holder);
@@ -684,6 +697,21 @@ bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err)
 	if (version == 0)
 		return is_known(db, version, keyspace, err);
 	return complete || make_from(db, keyspace, step, NULL, err);
+}
+
+bool tables_finished(struct cql *db, const char *keyspace, bool *out, struct err *err)
+{
+	int64_t compatible_from;
+
+	if (!note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &compatible_from, err))
+		return false;
+	*out = compatible_from >= TABLES_FINISHED;
+	return true;
+}
+
+bool tables_finish(struct cql *db, const char *keyspace, struct err *err)
+{
+	return raise_compatible_from(db, keyspace, TABLES_FINISHED, err);
 }
 
 bool tables_stage(struct cql *db, const char *keyspace, struct err *err)

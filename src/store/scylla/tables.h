@@ -27,6 +27,10 @@ extern const int tables_newest;
 /* The first version whose programs can use these tables. */
 #define TABLES_COMPATIBLE_FROM 5
 
+/* Version 6 has the tables of version 5, but rows that its programs cannot read.  Those are written
+ * only in a keyspace that is compatible from this version (store/upgrade_state.h). */
+#define TABLES_FINISHED 6
+
 /* How long what was taken off a queue stays there as a mark. */
 #define TABLES_QUEUE_GRACE_S 3600
 
@@ -46,6 +50,11 @@ bool tables_make(struct cql *db, const char *keyspace, const char *replication, 
 /* Adds the tables and columns that a keyspace from TABLES_COMPATIBLE_FROM on lacks, and raises its
  * version; else as tables_make().  ERR_INVALID: they are incompatible, or there are none. */
 bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
+
+/* Whether programs before TABLES_FINISHED refuse the keyspace. */
+bool tables_finished(struct cql *db, const char *keyspace, bool *out, struct err *err) MUST_CHECK;
+/* Makes them refuse it, for good.  Call it after tables_upgrade(), when none of them runs. */
+bool tables_finish(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
 
 /* For a keyspace of TABLES_OLDEST: creates the newest tables beside the old ones. */
 bool tables_stage(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
