@@ -14,6 +14,7 @@ import re
 import payments
 import servers
 import standardwebhooks
+from grpc_client import Grpc
 from identity import Issuer, totp
 from servers import Pinfold, cid_of, until
 from tenants import FORM, WALLET_URL, Tenant, Wallet, audit, form, grant, key_id, ndjson, new_key, subject
@@ -154,10 +155,10 @@ def login(t):
     return Call("session ", body=proof, key="", refused={"body": proof | {"signature": "0x00"}}, refused_owner=SERVICE)
 
 
-route("POST /v1/webhooks", lambda t: Call("webhook ", body={"url": t.receiver.url}))
+route("POST /v1/webhooks", lambda t: Call("to 127.0.0.1 port", body={"url": t.receiver.url}))
 route("POST /v1/webhooks/{webhook}/test", lambda t: Call(t.webhook(), t.webhook()))
 route("POST /v1/webhooks/{webhook}/replay", lambda t: Call(t.webhook(), t.webhook(), query="since=1h"))
-route("POST /v1/webhooks/{webhook}/rotate", lambda t: Call(t.webhook(), t.webhook()))
+route("POST /v1/webhooks/{webhook}/rotate", lambda t: Call("overlap ", t.webhook()))
 route("DELETE /v1/webhooks/{webhook}", lambda t: Call(t.webhook(), t.webhook()))
 
 PRICE = {"name": "flat", "currency": "USD", "tiers": [{"rate": "0"}], "minimum": "377580"}
@@ -290,6 +291,26 @@ class Records(servers.Story):
                 self.assertIn(call.target, record.get("target", ""))
                 self.assertTrue(record.get("target") or name == "cluster POST /pins/recover")
 
+    def test_rpcs_and_a_streamed_backup_are_recorded(self):
+        grpc, cid = Grpc(self.p.port), fresh()
+        self.addCleanup(grpc.close)
+
+        def check(name, request, key, owner, target):
+            name = f"pinfold.v1.{name}"
+            _, refused = self.recorded(lambda: grpc.error(name, request, self.barred))
+            reply, granted = self.recorded(lambda: grpc.call(name, request, key))
+            found = [(r["decision"], r["outcome"], r.get("owner")) for r in refused + granted]
+            self.assertEqual(found, [("denied", "forbidden", owner), ("granted", "ok", owner)], name)
+            self.assertIn(target, granted[0]["target"], name)
+            return reply
+
+        pin = {"id": check("Pins/Create", {"cid": cid}, self.acme.key, "acme", cid)["id"]}
+        check("Pins/Update", pin | {"name": "renamed"}, self.acme.key, "acme", "renamed")
+        check("Pins/Delete", pin, self.acme.key, "acme", cid)
+        for key, decision in ((self.barred, "denied"), (self.p.key, "granted")):
+            _, [record] = self.recorded(lambda key=key: self.p.ask("GET", "/v1/store/backup", key=key))
+            self.assertEqual((record["decision"], record.get("owner")), (decision, SERVICE))
+
     def outcomes(self, tenant, *args, **more):
         _, records = self.recorded(lambda: tenant.ask(*args, **more))
         self.assertEqual({record["owner"] for record in records}, {tenant.name})
@@ -351,8 +372,13 @@ class WithoutACall(servers.Story):
         operator = new_key(p, "acme", "admin")
         for call in (("PATCH", "/v1/owners/rival", {"max_pins": 7}), ("POST", "/v1/deny", {"cid": cid_of("x")})):
             self.assertLess(p.ask(*call, key=operator).status, 300)
-        for path in ("/v1/owners/rival", "/v1/keys?all_owners=true", "/v1/drift"):
+        for path in ("/v1/owners/rival", "/v1/keys?all_owners=true", "/v1/drift", "/v1/billing/open-invoices"):
             self.assertEqual(p.ask("GET", path, key=operator).status, 200)
+        rotate = f"/v1/keys/{key_id(new_key(p, 'rival'))}/rotate"
+        for call in (("/v1/keys", {"owner": "rival", "scope": "bogus"}), (rotate, {"overlap": "bad"})):
+            self.assertEqual(p.ask("POST", *call, key=operator).status, 400)
+        p.ask("POST", "/v1/auth/revocations", {"subject": "oidc:corp:ada"}, operator)
+        self.assertEqual(audit(p, action="owners:write")[-1].get("owner"), "oidc:corp:ada")
         self.assertEqual(audit(p, acme.key, subject=subject(operator)), [])
 
     def test_a_flood_drops_only_its_own_records(self):

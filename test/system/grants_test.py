@@ -65,6 +65,26 @@ class Grants(servers.Story):
         self.assertEqual({one.get("owner") for one in by_owner.json["dropped_memberships"]}, {self.a.name, None})
         self.assertIn("was viewer now none", audit(self.p, self.a.key, action="members:write")[-1]["target"])
 
+    def test_a_rotation_tells_another_owner_nothing_about_the_caller(self):
+        key = new_key(self.p, self.b.name)
+        grant(self.p, subject(key), "viewer", self.a.name)
+        self.b.ask("POST", f"/v1/keys/{key_id(key)}/rotate")
+        record = audit(self.p, self.a.key, action="members:write")[-1]
+        self.assertIn("was viewer now none", record["target"])
+        self.assertEqual({"subject", "address", "session", "method"} & set(record), set())
+        self.assertIn(f"roles for {self.a.name}", audit(self.p, self.b.key, action="keys:write")[-1]["target"])
+
+    def test_an_admin_sets_the_default_owner_of_a_did(self):
+        wallet = Wallet(self.issuer, "moves")
+        path = f"/v1/members/{wallet.did}"
+        self.a.ask("PATCH", path, {"add": ["pinner"]})
+        self.assertEqual(self.b.ask("PATCH", path, {"add": ["pinner"], "default": True}).status, 403)
+        self.assertEqual(wallet.login(self.p).json["owner"], self.a.name)
+        self.p.cli("role", "add", wallet.did, "pinner", "--owner", self.b.name, "--default")
+        self.assertEqual(wallet.login(self.p).json["owner"], self.b.name)
+        refused = self.p.cli("role", "add", subject(self.a.key), "viewer", "--default", code=1)
+        self.assertIn("only for a DID", refused.stderr)
+
     def test_the_first_membership_stays_the_default(self):
         wallet = Wallet(self.issuer, "first")
         self.b.ask("PATCH", f"/v1/members/{wallet.did}", {"add": ["pinner"]})
@@ -171,6 +191,54 @@ class Grants(servers.Story):
         future = self.p.cli("auth", "revoke", "oidc:corp:leaked", "--before", "2999-01-01T00:00:00Z", code=1)
         self.assertIn("future", future.stderr)
 
+    def test_revoking_the_tokens_of_a_key_says_that_the_key_stays(self):
+        out = self.p.cli("auth", "revoke", subject(self.a.key))
+        self.assertIn(f"pinfold key revoke {key_id(self.a.key)}", out.stderr)
+
+    def test_the_expiry_of_a_token_ends_no_session(self):
+        made = {}
+
+        def sign_in_just_in_time():  # a token is accepted for a minute after its expiry
+            made["token"] = self.issuer.token(sub="expiring", iat=int(time.time()) - 99, exp=int(time.time()) - 57)
+            made["session"] = self.session(made["token"]).get("token")
+            return made["session"]
+
+        until(sign_in_just_in_time, "it has a session")
+        until(lambda: self.works(made["token"]) == [False], "the token has expired")
+        self.assertEqual(self.works(made["session"]), [True])
+
+    def test_keys_have_no_parent(self):
+        token = self.issuer.token(sub="brief", exp=int(time.time()) + 3600)
+        grant(self.p, "oidc:corp:brief", "owner-admin", "oidc:corp:brief")
+        session = self.session(token)
+        key = self.p.ask("POST", "/v1/keys", {"scope": "read"}, session["token"]).json["key"]
+        self.p.cli("auth", "revoke", "oidc:corp:brief")
+        self.assertEqual(self.works(session["token"], key), [False, True])
+
+    def test_a_replay_by_another_subject_needs_the_right_to_end_the_pin(self):
+        barred, colleague = (new_key(self.p, self.a.name) for _ in range(2))
+        first, second, free = (self.p.pin(cid_of(n), self.a.key, name=n) for n in ("prod", "prod2", "test"))
+        when = [
+            {"attr": "subject", "op": "in", "value": subject(barred)},
+            {"attr": "name", "op": "prefix", "value": "prod"},
+        ]
+        self.set_policy(self.a, {"id": "prod", "actions": ["pins:delete"], "when": when})
+        for call, ok in (
+            (("PATCH", f"/v1/pins/{first}", {"ttl": "1h"}), 200),
+            (("POST", f"/pins/{second}", {"cid": cid_of("next")}), 202),
+            (("DELETE", f"/v1/pins/{first}", None), 204),
+        ):
+            keys = (barred, self.a.key, barred, self.a.key, colleague)
+            statuses = [self.p.ask(*call, key, {"Idempotency-Key": "k"}).status for key in keys]
+            self.assertEqual(statuses, [403, ok, 403, ok, ok], call)
+        own = [self.p.ask("DELETE", f"/v1/pins/{free}", None, barred, {"Idempotency-Key": "own"}) for _ in range(2)]
+        self.assertEqual([reply.status for reply in own], [204, 204])
+
+    def test_a_repeated_key_creation_for_a_second_owner_says_that_it_succeeded(self):
+        grant(self.p, subject(self.a.key), "owner-admin", self.b.name)
+        call = ("POST", "/v1/keys", {"owner": self.b.name, "scope": "read"}, self.a.key, {"Idempotency-Key": "k"})
+        self.assertEqual([self.p.ask(*call).status for _ in range(2)], [201, 409])
+
     def test_a_replay_needs_the_rights_of_the_original_call(self):
         grant(self.p, subject(self.a.key), "billing", self.a.name)
         headers = {"Pinfold-Owner": self.a.name, "Idempotency-Key": "k"}
@@ -212,7 +280,10 @@ class Workers(servers.Story):
         cls.opa.result = {"allow": False}
         threading.Thread(target=cls.opa.serve_forever, daemon=True).start()
         cls.p = Pinfold(
-            cls.dir, [servers.FakeKubo().url], auth_opa_url=f"http://127.0.0.1:{cls.opa.server_port}/"
+            cls.dir,
+            [servers.FakeKubo().url],
+            auth_opa_url=f"http://127.0.0.1:{cls.opa.server_port}/",
+            auth_trusted_proxies="127.0.0.1/32",
         ).start()
         cls.grpc = Grpc(cls.p.port)
         cls.addClassCleanup(cls.grpc.close)
@@ -253,6 +324,15 @@ class Workers(servers.Story):
         self.opa.result = {"allow": False, "action": "worker:call"}
         self.addCleanup(setattr, self.opa, "result", {"allow": False})
         self.assertEqual(self.hello(new_key(self.p, "ops", "worker")), "PERMISSION_DENIED")
+
+    def test_rules_and_records_see_the_address_behind_a_proxy(self):
+        key, hello = new_key(self.p, "proxied", "worker"), "pinfold.v1.Workers/Hello"
+        when = [{"attr": "network", "op": "in", "value": "192.0.2.0/24"}]
+        policy = {"rules": [{"id": "block", "actions": ["worker:call"], "when": when}]}
+        self.p.ask("PUT", "/v1/policy", policy, headers={"Pinfold-Owner": "proxied"})
+        self.assertEqual(self.grpc.error(hello, {}, key, x_forwarded_for="192.0.2.7")[0], "PERMISSION_DENIED")
+        self.assertEqual(audit(self.p, action="worker:call")[-1]["address"], "192.0.2.7")
+        self.grpc.start(hello, {}, key, x_forwarded_for="198.51.100.7")
 
     def test_an_outage_of_opa_disconnects_no_worker(self):
         key = new_key(self.p, "ops", "worker")

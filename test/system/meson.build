@@ -67,7 +67,8 @@ foreach name, t : {
 endforeach
 test('system/console_browser', test_python, args: files('console_browser_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
-foreach name, suites : {'audit_records': ['once'], 'grants': [], 'providers': [], 'tenants': ['once', 'full']}
+foreach name, suites : {'audit_records': ['once'], 'grants': [], 'providers': [], 'shared_keyspace': ['once'],
+  'tenants': ['once', 'full']}
   test('system/' + name, test_python, args: files(name + '_test.py'),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + suites, timeout: 900)
 endforeach

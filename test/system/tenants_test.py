@@ -17,7 +17,7 @@ import payments
 import servers
 from identity import Issuer
 from servers import Pinfold, cid_of, until
-from tenants import FORM, WALLET_URL, Tenant, Wallet, form, grant, key_id, ndjson, new_key, subject
+from tenants import FORM, WALLET_URL, Tenant, Wallet, audit, form, grant, key_id, ndjson, new_key, subject
 
 SEED, CALLS = int(os.environ.get("TENANTS_SEED", "1")), int(os.environ.get("TENANTS_CALLS", "400"))
 ROLES = ["viewer", "pinner", "owner-admin", "billing", "auditor", "admin"]
@@ -193,6 +193,8 @@ class Isolation(servers.Story):
                 self.act(b, what)
                 before = self.view(a, b)
         self.assertLessEqual({"/v1/members/{subject}", "/v1/keys", "/v1/pins", "/v1/sessions"}, set(accepted))
+        seen_by_a = {record.get("subject") for record in audit(self.p, a.key)}
+        self.assertEqual(seen_by_a & set(b.names["subject"]), set(), "A learns who acts for B")
         self.assertEqual(b.ask("DELETE", f"/v1/keys/{key_id(b.spare)}").status, 204)
 
 

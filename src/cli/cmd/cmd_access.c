@@ -94,6 +94,8 @@ static enum exit_code change_roles(struct invocation *in, const char *change)
 	for (size_t i = 1; i < in->n_args; i++)
 		json_array_append_new(json_object_get(body, change),
 				      json_string(text_cleaned(in->args[i], in->mem)));
+	if (strcmp(change, "add") == 0 && is_given(in, "default"))
+		json_object_set_new(body, "default", json_true());
 	code = client_call(&client, "PATCH", path, body, &reply);
 	if (!code) {
 		static const struct column owner = { "OWNER", "owner", COLUMN_TEXT };

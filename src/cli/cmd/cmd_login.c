@@ -160,6 +160,11 @@ enum exit_code cmd_auth_revoke(struct invocation *in)
 	    (code = client_call(&client, "POST", "/v1/auth/revocations", body, &reply)))
 		return code;
 	print_object(&client, reply, columns, ARRAY_LEN(columns));
+	if (strncmp(in->args[0], "key:", 4) == 0)
+		fprintf(stderr,
+			"warning: only the key's sessions have ended. To revoke the key itself, "
+			"run `pinfold key revoke %s`.\n",
+			in->args[0] + 4);
 	return EXIT_DONE;
 }
 

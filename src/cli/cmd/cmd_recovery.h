@@ -8,7 +8,7 @@
 	"status`.\nwarning: API keys that were revoked or rotated since the backup work again. " \
 	"Review "                                                                                \
 	"`pinfold key ls --all-owners` and revoke them again. Do the same for roles, policies, " \
-	"second factors and webhooks.\n"
+	"second factors, webhooks and `pinfold auth revoke`.\n"
 
 /* For `pinfold status`: what waits, and the command that ends each wait. */
 void print_waiting(struct arena *mem, const json_t *status);

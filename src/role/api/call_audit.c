@@ -17,7 +17,7 @@ bool call_affects_subject(struct call *c, struct slice subject, struct err *err)
 	struct api_key wanted = { 0 };
 	const void *key = NULL;
 
-	c->target_owner = SLICE_LIT("");
+	c->target_owner = slice_starts_with(subject, "oidc:") ? subject : SLICE_LIT("");
 	if (slice_starts_with(subject, "did:") &&
 	    !members_default_owner(c->api->options.access, subject, c->mem, &c->target_owner, err))
 		return false;
@@ -84,6 +84,12 @@ bool call_audit_effect(struct call *c, enum action action, struct slice owner, s
 
 	event.action = action;
 	event.owner = slice_eq(owner, ALL_OWNERS) ? SLICE_LIT("") : owner;
+	/* Another tenant learns what happened, but not who did it or from where. */
+	if (event.owner.len > 0 && !c->has_wide_role && !slice_eq(owner, c->owner)) {
+		event.who = NULL;
+		event.address = (struct ip){ 0 };
+		event.reason = "an effect of a call for another owner";
+	}
 	return audit_append(c->api->options.audit, &event, err);
 }
 
@@ -235,7 +241,11 @@ static void record_failure(void *ctx, struct slice pins, enum pins_outcome outco
 
 struct pins_guard call_guard(struct call *c)
 {
-	return (struct pins_guard){
-		c, permit_pin, record_pins, prepare_record, commit_record, record_failure
-	};
+	return (struct pins_guard){ c,
+				    permit_pin,
+				    record_pins,
+				    prepare_record,
+				    commit_record,
+				    record_failure,
+				    c->who.subject };
 }

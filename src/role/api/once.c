@@ -196,14 +196,11 @@ bool handle_once(struct call *c, struct err *err)
 					    "check for it, then use a new idempotency key")
 			      : run(c, &row, true, err);
 	case OP_REPLAY:
-		if (!may_replay(c, &row, &go, err))
-			return false;
-		if (!go)
-			return true;
-		return secret ? reply_error(c, API_CONFLICT,
-					    "the request with this idempotency key succeeded, but "
-					    "its reply contained a secret and cannot be replayed")
-			      : reply_again(c, &row);
+		if (secret) /* this reply has no content, so it needs no further right */
+			return reply_error(c, API_CONFLICT,
+					   "the request with this idempotency key succeeded, but "
+					   "its reply contained a secret and cannot be replayed");
+		return may_replay(c, &row, &go, err) && (!go || reply_again(c, &row));
 	case OP_IN_USE:
 		return reply_in_use(c);
 	case OP_REUSED:

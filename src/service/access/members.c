@@ -197,6 +197,15 @@ bool members_keep_default(struct access *access, struct slice did, struct slice 
 	       documents_edit(&access->docs, default_name(did), record_default, &next, err);
 }
 
+bool members_set_default(struct access *access, struct slice did, struct slice owner,
+			 struct err *err)
+{
+	CLEANUP(json_decref)
+	json_t *body = json_pack("{ss%}", "owner", (const char *)owner.ptr, owner.len);
+
+	return documents_put(&access->docs, default_name(did), body, 0, err);
+}
+
 bool members_change(struct access *access, struct membership *member, unsigned add, unsigned remove,
 		    unsigned *before, struct err *err)
 {

@@ -49,6 +49,10 @@ bool members_default_owner(struct access *access, struct slice did, struct arena
 bool members_keep_default(struct access *access, struct slice did, struct slice joining,
 			  struct err *err) MUST_CHECK;
 
+/* Replaces the default owner of a DID that is a member of `owner`. */
+bool members_set_default(struct access *access, struct slice did, struct slice owner,
+			 struct err *err) MUST_CHECK;
+
 /* The memberships of a subject after the owner `after`. */
 bool members_of_subject(struct access *access, struct slice subject, struct slice after,
 			size_t limit, struct arena *mem, struct membership_page *out,

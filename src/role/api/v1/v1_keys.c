@@ -1,4 +1,6 @@
 /* /v1/keys: the API keys of the owner that is acted for; a list may have those of all. */
+#include <unistd.h>
+
 #include "model/excerpt.h"
 #include "model/utf8.h"
 #include "role/api/settings.h"
@@ -7,6 +9,9 @@
 
 #define MEMBERSHIPS_PAGE 100
 #define DROPPED_SHOWN    1000
+#define DROPPED_RECORDED 10
+#define ROLES_STALE_US \
+	(ACCESS_CACHE_US + US_PER_S) /* how long another server may use a dropped role */
 
 static void write_fields(struct json_writer *w, const struct api_key *row)
 {
@@ -97,6 +102,8 @@ static bool read_key(struct call *c, const json_t *body, struct key_wish *wish, 
 		return false;
 	wish->name = in.name;
 	wish->owner = in.owner.ptr ? in.owner : c->owner;
+	if (owner_valid(wish->owner))
+		c->target_owner = arena_copy(c->mem, wish->owner);
 	if (in.name.len > KEYS_NAME_MAX)
 		return err_set(err, ERR_INVALID, "name has %zu bytes; at most %d are allowed",
 			       in.name.len, KEYS_NAME_MAX);
@@ -225,8 +232,8 @@ static bool could_grant(struct call *c, struct slice owner, bool *out, struct er
 
 	if (!access_authorize(access, &c->who, &request, c->mem, &decision, err))
 		return false;
-	request.action = ACTION_OWNERS_WRITE;
-	if (decision.verdict == VERDICT_GRANTED && slice_eq(owner, ALL_OWNERS) &&
+	request.action = v1_action_to_grant(owner);
+	if (decision.verdict == VERDICT_GRANTED && request.action != ACTION_MEMBERS_WRITE &&
 	    !access_authorize(access, &c->who, &request, c->mem, &decision, err))
 		return false;
 	*out = decision.verdict == VERDICT_GRANTED;
@@ -270,27 +277,71 @@ static bool drop_foreign_roles(struct call *c, struct membership_page *dropped, 
 	return true;
 }
 
+struct delayed_secret {
+	struct clock *clock;
+	int64_t due_us; /* monotonic */
+};
+
+/* A client that only stops sending counts as gone, but could still read an early reply. */
+static void release_secret(void *arg, struct http_request *req UNUSED, struct http_response *res,
+			   enum http_wake why)
+{
+	const struct delayed_secret *delayed = arg;
+	const int64_t left_us = delayed->due_us - clock_mono_us(delayed->clock);
+
+	if (left_us > 0 && why == HTTP_GONE) {
+		res->status = 503;
+		res->body.len = 0;
+	} else if (left_us > 0) { /* the server drains */
+		usleep((useconds_t)left_us);
+	}
+}
+
+/*
+ * Other servers accept the new secret at once, but have the key's roles cached.  So the reply, which
+ * is the only copy of the secret, waits until those have expired.  It does so even if this call
+ * dropped no role, because a concurrent one may just have.
+ */
+static void delay_secret(struct call *c)
+{
+	struct delayed_secret *delayed = arena_new_of(c->req->mem, struct delayed_secret);
+	struct clock *clock = c->api->options.clock;
+
+	*delayed = (struct delayed_secret){ clock, clock_mono_us(clock) + ROLES_STALE_US };
+	http_token_release(
+		http_response_wait(c->res, ROLES_STALE_US / US_PER_MS, release_secret, delayed));
+}
+
+static const char *rotation_text(const struct call *c, const struct membership_page *dropped)
+{
+	const char *text = arena_printf(c->mem, "owner=%.*s", SLICE_FMT(c->target_owner));
+
+	for (size_t i = 0; i < dropped->n && i < DROPPED_RECORDED; i++)
+		text = arena_printf(c->mem, "%s%s%.*s", text, i ? ", " : " without its roles for ",
+				    SLICE_FMT(dropped->at[i].owner));
+	return dropped->n > DROPPED_RECORDED ? arena_printf(c->mem, "%s and others", text) : text;
+}
+
 bool v1_rotate_key(struct call *c, struct err *err)
 {
 	struct membership_page dropped = { 0 };
 	const struct api_key *row = NULL;
 	struct api_key_text text;
 	int64_t overlap_us;
-	bool go;
+	bool go, is_admin;
 
-	if (!overlap_read(c, &overlap_us))
-		return true;
 	if (!find_key(c, &go, err))
 		return false;
-	if (!go)
+	if (!go || !overlap_read(c, &overlap_us))
 		return true;
-	if (!drop_foreign_roles(c, &dropped, err) ||
+	if (!could_grant(c, ALL_OWNERS, &is_admin, err) || !drop_foreign_roles(c, &dropped, err) ||
 	    !keys_rotate(c->api->options.keys, c->target_owner, c->params[0], overlap_us, c->mem,
 			 &text, &row, err))
 		return false;
 	if (!row)
 		return reply_no_key(c);
-	log_key(c, "key rotate", row->key_id,
-		arena_printf(c->mem, "owner=%.*s", SLICE_FMT(c->target_owner)));
+	log_key(c, "key rotate", row->key_id, rotation_text(c, &dropped));
+	if (!is_admin && !store_is_atomic(c->api->options.store))
+		delay_secret(c);
 	return reply_secret(c, row, &text, &dropped, 200);
 }

@@ -75,15 +75,20 @@ const char *v1_membership_change(const struct membership *member, unsigned befor
 			    roles_text(member->roles, mem));
 }
 
-/* Only an admin changes roles for all owners, because those include admin.  Sets c->refused if the
- * caller is none. */
+/* Only an admin changes roles for all owners, because those include admin. */
+enum action v1_action_to_grant(struct slice owner)
+{
+	return slice_eq(owner, ALL_OWNERS) ? ACTION_OWNERS_WRITE : ACTION_MEMBERS_WRITE;
+}
+
+/* Sets c->refused if the caller may not make the change. */
 static bool change_member(struct call *c, struct membership *member, unsigned add, unsigned remove,
 			  unsigned *before, struct err *err)
 {
+	const enum action action = v1_action_to_grant(member->owner);
 	bool go = true;
 
-	if (slice_eq(member->owner, ALL_OWNERS) &&
-	    !call_authorize(c, ACTION_OWNERS_WRITE, ALL_OWNERS, &go, err))
+	if (action != c->route->action && !call_authorize(c, action, member->owner, &go, err))
 		return false;
 	if (!go)
 		return true;
@@ -95,19 +100,33 @@ static bool change_member(struct call *c, struct membership *member, unsigned ad
 	return true;
 }
 
+/* A default concerns every owner of the DID, so only an admin sets it.  *go false: replied to. */
+static bool may_set_default(struct call *c, struct slice owner, unsigned add, bool *go,
+			    struct err *err)
+{
+	if (!slice_starts_with(c->params[0], "did:") || slice_eq(owner, ALL_OWNERS) || !add)
+		return err_set(err, ERR_INVALID,
+			       "a default owner can be set only for a DID, while adding a role in "
+			       "one owner");
+	return call_authorize(c, ACTION_OWNERS_WRITE, ALL_OWNERS, go, err);
+}
+
 bool v1_patch_member(struct call *c, struct err *err)
 {
 	struct input {
 		const json_t *add, *remove;
+		bool is_default;
 	} in = { 0 };
 	static const struct json_field fields[] = {
 		{ "add", JSON_LIST, .offset = offsetof(struct input, add) },
 		{ "remove", JSON_LIST, .offset = offsetof(struct input, remove) },
+		{ "default", JSON_FLAG, .offset = offsetof(struct input, is_default) },
 	};
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
 	struct json_writer w = reply_writer(c);
 	struct membership member = { 0 };
 	unsigned add, remove, before;
+	bool go = true;
 
 	if (!owner_or_all(c, &member.owner) ||
 	    !body_fields(c, fields, ARRAY_LEN(fields), &in, &doc))
@@ -119,10 +138,17 @@ bool v1_patch_member(struct call *c, struct err *err)
 		return reply_error(c, API_INVALID,
 				   "the roles operator and admin cannot be limited to one owner; "
 				   "use --all-owners or all_owners=true");
-	if (!change_member(c, &member, add, remove, &before, err))
+	if ((in.is_default && !may_set_default(c, member.owner, add, &go, err)) ||
+	    (go && !change_member(c, &member, add, remove, &before, err)))
 		return false;
 	if (c->refused)
 		return true;
+	if (in.is_default) {
+		if (!members_set_default(c->api->options.access, member.subject, member.owner, err))
+			return false;
+		c->target = arena_printf(c->mem, "%s, as its default owner", c->target);
+		reply_when_durable(c, store_mark(c->api->options.store));
+	}
 	v1_write_membership(&w, &member, c->mem);
 	return reply_json(c, 200);
 }

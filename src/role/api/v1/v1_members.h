@@ -10,3 +10,6 @@ void v1_write_membership(struct json_writer *w, const struct membership *member,
 /* Describes a change of roles for the audit log. */
 const char *v1_membership_change(const struct membership *member, unsigned before,
 				 struct arena *mem);
+
+/* The action that changing the roles for this owner, or for ALL_OWNERS, needs. */
+enum action v1_action_to_grant(struct slice owner);

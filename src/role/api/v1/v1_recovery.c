@@ -110,6 +110,7 @@ bool v1_list_open_invoices(struct call *c, struct err *err)
 	CLEANUP(json_decref) json_t *list = json_array();
 	struct holds holds;
 
+	c->target_owner = ALL_OWNERS;
 	return !is_seller(c) || (v1_read_holds(c, &holds, err) &&
 				 documents_each(DOCS(c), add_open_invoice, list, err) &&
 				 reply_new(c, json_pack("{sbsO}", "paused", holds.billing_paused,

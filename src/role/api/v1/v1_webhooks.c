@@ -70,6 +70,18 @@ bool v1_list_webhooks(struct call *c, struct err *err)
 	return reply_new(c, json_pack("{so}", "webhooks", list));
 }
 
+/* For the audit log.  The rest of the URL may hold a credential. */
+static const char *endpoint_text(const json_t *endpoint, struct arena *mem)
+{
+	struct host_port to;
+
+	if (!fetch_url_host(doc_string(endpoint, "url"), mem, &to))
+		to = (struct host_port){ "an unknown host" };
+	return arena_printf(mem, "webhook %s to %s port %u for %.*s", doc_string(endpoint, "id"),
+			    to.host, to.port,
+			    SLICE_FMT(documents_encode(json_object_get(endpoint, "events"), mem)));
+}
+
 bool v1_add_webhook(struct call *c, struct err *err)
 {
 	static const struct json_field fields[] = {
@@ -86,7 +98,7 @@ bool v1_add_webhook(struct call *c, struct err *err)
 		return true;
 	if (!endpoints_add(&signing, &request, &endpoint, err))
 		return false;
-	c->target = arena_printf(c->mem, "webhook %s", doc_string(endpoint, "id"));
+	c->target = endpoint_text(endpoint, c->mem);
 	reply_no_store(c);
 	return reply_new(c, shown(endpoint));
 }
@@ -102,6 +114,8 @@ bool v1_rotate_webhook(struct call *c, struct err *err)
 		return false;
 	if (!endpoint || !overlap_read(c, &until))
 		return true;
+	c->target = arena_printf(c->mem, "webhook %s overlap %llds", doc_string(endpoint, "id"),
+				 (long long)(until / US_PER_S));
 	until += clock_wall_us(c->api->options.clock);
 	if (!signing_rotate(&signing, endpoint_name(c->params[0]), until, c->mem, &secret, err))
 		return false;
