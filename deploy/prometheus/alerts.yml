@@ -177,6 +177,14 @@ groups:
           description: 'This work waits for an operator: {{ $labels.work }}.'
           runbook_url: docs/operating/runbooks.md#pinfoldrestoreunfinished
 
+      - alert: PinfoldSecretsFailing
+        expr: sum by (job, instance, operation) (increase(secrets_failures_total{job=~"pinfold.*"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A server cannot reload its secrets or renew its Vault token.
+          description: '{{ $labels.operation }} has failed on {{ $labels.instance }}.'
+          runbook_url: docs/operating/runbooks.md#pinfoldsecretsfailing
+
       - alert: PinfoldClusterNodeDown
         expr: max by (job) (cql_nodes{job=~"pinfold.*", state="down"}) > 0
         for: 5m

@@ -148,6 +148,22 @@ tests:
               description: The disk of a is full, or its store is damaged.
               runbook_url: docs/operating/runbooks.md#pinfoldstorereadonly
 
+  - name: the Vault token is not renewed
+    interval: 1m
+    input_series:
+      - series: 'secrets_failures_total{job="pinfold", instance="a", operation="renew_token"}'
+        values: 0x4 1x30
+    alert_rule_test:
+      - alertname: PinfoldSecretsFailing
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {job: pinfold, instance: a, operation: renew_token, severity: warning}
+            exp_annotations:
+              summary: A server cannot reload its secrets or renew its Vault token.
+              description: renew_token has failed on a.
+              runbook_url: docs/operating/runbooks.md#pinfoldsecretsfailing
+      - {alertname: PinfoldSecretsFailing, eval_time: 30m, exp_alerts: []}
+
   - name: database nodes are down
     interval: 1m
     input_series:
