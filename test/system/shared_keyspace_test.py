@@ -56,7 +56,8 @@ class SharedKeyspace(servers.Story):
         self.assertEqual(two.ask("GET", "/v1/owners", key=key).status, 200)
         path = f"/v1/keys/{key_id(key)}/rotate"
         rotated = tenant.ask("POST", path).json["key"]
-        self.assertEqual([two.ask("GET", route, key=rotated).status for route in ("/v1/owners", "/pins")], [403, 200])
+        until(lambda: two.ask("GET", "/pins", key=rotated).status == 200, "the other server accepts the new secret")
+        self.assertEqual(two.ask("GET", "/v1/owners", key=rotated).status, 403)
 
         with socket.create_connection(("127.0.0.1", self.one.port), servers.PATIENCE) as impatient:
             impatient.sendall(f"POST {path} HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {tenant.key}\r\n\r\n".encode())

@@ -138,6 +138,24 @@ class Webhooks(servers.Story):
         until(lambda: healthy.requests, "the healthy receiver has its message")
         self.assertEqual([log() for log in hanging], [[]] * len(hanging), "no attempt has timed out before")
 
+    def test_a_free_sender_goes_to_the_owner_with_the_fewest(self):
+        p, healthy = server(self, webhooks_timeout="1m").start(), Receiver(self)
+        silent = socket.create_server(("127.0.0.1", 0), backlog=256)
+        silent.settimeout(servers.PATIENCE)
+        self.addCleanup(silent.close)
+
+        def queue_test(owner, url):
+            headers = {"Pinfold-Owner": owner}
+            hook = p.ask("POST", "/v1/webhooks", {"url": url}, headers=headers).json["id"]
+            self.assertEqual(p.ask("POST", f"/v1/webhooks/{hook}/test", headers=headers).status, 200)
+
+        for n in range(128):
+            queue_test(f"hog{n % 16}", f"http://127.0.0.1:{silent.getsockname()[1]}/")
+        taken = [self.enterContext(silent.accept()[0]) for _ in range(64)]  # all senders
+        queue_test("acme", healthy.url)
+        taken[0].close()
+        until(lambda: healthy.requests, "the one free sender has served the healthy receiver", 50)
+
     def test_secrets_are_stored_encrypted_and_rotate_with_an_overlap(self):
         secrets = self.dir / "secrets.json"
         secrets.write_text(json.dumps({"totp_key_1": "1" * 32}))
