@@ -131,7 +131,8 @@ bool signing_refresh(const struct signing *signing, json_t *endpoints, struct er
 
 		if (!is_stale(signing, json_object_iter_value(it)))
 			continue;
-		r.mem = mem = arena_new();
+		mem = arena_new();
+		r.mem = mem;
 		if (!documents_edit(&signing->docs,
 				    endpoint_name(slice_str(json_object_iter_key(it))),
 				    rewrite_secrets, &r, err) ||
