@@ -143,6 +143,24 @@ static struct copy *copy_of(struct picture *p, uint32_t peer_no)
 	return &p->copies[i];
 }
 
+/* A row that was removed by a clock that was ahead leaves a tombstone with that time.  A report below it
+ * would never be stored, so the pass would write it again and again. */
+static const struct copy *above_tombstone(const struct copy *report, const struct cid_view *view,
+					  struct arena *mem)
+{
+	struct copy *raised;
+
+	if (report->stamp > view->floor)
+		return report;
+	for (size_t i = 0; i < view->n_copies; i++)
+		if (view->copies[i].peer_no == report->peer_no)
+			return report;
+	raised = arena_new_of(mem, struct copy);
+	*raised = *report;
+	raised->stamp = view->next;
+	return raised;
+}
+
 static void take_in_reports(struct picture *p, const struct cid_view *view,
 			    const struct replan_item *item, struct arena *mem)
 {
@@ -151,9 +169,12 @@ static void take_in_reports(struct picture *p, const struct cid_view *view,
 	p->n_copies = view->n_copies;
 	if (view->n_copies > 0)
 		memcpy(p->copies, view->copies, view->n_copies * sizeof(p->copies[0]));
-	for (size_t i = 0; i < item->n_observed; i++)
-		if (copy_merge(copy_of(p, item->observed[i].peer_no), &item->observed[i]))
-			p->reported[p->n_reported++] = &item->observed[i];
+	for (size_t i = 0; i < item->n_observed; i++) {
+		const struct copy *report = above_tombstone(&item->observed[i], view, mem);
+
+		if (copy_merge(copy_of(p, report->peer_no), report))
+			p->reported[p->n_reported++] = report;
+	}
 	for (size_t i = 0; i < p->n_copies; i++)
 		if (copy_version(&p->copies[i]) > p->seen)
 			p->seen = copy_version(&p->copies[i]);

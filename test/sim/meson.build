@@ -29,6 +29,8 @@ foreach from : [1, 251, 501, 751]
     args: ['--from', from.to_string(), '--count', seeds.to_string()],
     suite: from == 1 ? ['sim'] : ['sim', 'full'], timeout: 900, priority: 10)
 endforeach
+test('sim reports a stray below a tombstone', pinfold_sim, args: ['--restore', '--seed', '287'], suite: 'sim',
+  timeout: 300)
 test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',
   timeout: 0, is_parallel: false)
 # 100,000 seeds on two cores.
