@@ -377,7 +377,7 @@ static struct cluster_pin native(const struct request *r, struct arena *mem)
 		.type = CLUSTER_PIN,
 		.max_depth = c->mode == PIN_DIRECT ? 0 : CLUSTER_RECURSIVE,
 		.allocations = to_peer_ids(c->allocations, mem),
-		.origins = to_multiaddrs(c->origins, mem),
+		.origins = to_multiaddrs(request_origins(r), mem),
 		.rf_min = r->revision->rf_min,
 		.rf_max = r->revision->rf_max,
 		.name = r->revision->name,

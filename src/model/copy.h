@@ -67,6 +67,45 @@ static inline bool copy_settled(const struct copy *c)
 	return copy_state(c) == (c->desired ? COPY_PINNED : COPY_UNPINNED);
 }
 
+/* It was pinned, but its node has been removed or is past its grace.  A planner says so with a new
+ * generation, so the copy counts again only when its worker has answered. */
+static inline bool copy_is_lost(const struct copy *c)
+{
+	return c->reason == REASON_LOST && c->state == COPY_PINNED && c->state_gen < c->gen;
+}
+
+/* It is pinned recursively, and its worker is to keep only the root block. */
+static inline bool copy_is_narrowing(const struct copy *c)
+{
+	return c->desired && c->mode == PIN_DIRECT && c->reason == REASON_CHANGED &&
+	       c->state == COPY_PINNED && c->state_gen < c->gen;
+}
+
+/* What the last check of a copy's blocks has found, if the copy records it.  The result starts the
+ * error text, because earlier releases refuse a new failure code.  A background check of a healthy
+ * copy records nothing. */
+enum copy_check {
+	CHECK_NONE,
+	CHECK_INTACT,
+	CHECK_REPAIRED,
+	CHECK_SKIPPED, /* followed by the reason */
+	CHECK_DAMAGED, /* followed by the damage and, after a semicolon, by why its repair failed */
+};
+enum copy_check copy_check(const struct copy *c);
+const char *copy_check_prefix(enum copy_check check);
+const char *copy_check_name(enum copy_check check); /* "intact", "repaired", "skipped", "damaged" */
+
+static inline bool copy_is_damaged(const struct copy *c)
+{
+	return c->error.len > 0 && copy_check(c) == CHECK_DAMAGED;
+}
+
+/* Its worker has found it on the node and has refused to remove it (rule R11). */
+static inline bool copy_is_survivor(const struct copy *c)
+{
+	return !c->desired && c->gen > 0 && copy_state(c) == COPY_PINNED && !copy_is_damaged(c);
+}
+
 /* True if `size` is what the root's links claim and the DAG has not been measured yet.  A pinned
  * copy has no retry, so its next_at is set only while that measurement is pending. */
 static inline bool copy_size_is_estimate(const struct copy *c)

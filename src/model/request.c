@@ -195,13 +195,18 @@ static uint64_t charged_size(const struct request *r, const struct copy *c)
 	bool raw = cid.len > 1 && cid.ptr[0] == 1 && cid.ptr[1] == CODEC_RAW;
 	bool direct_copy = c->desired && c->mode == PIN_DIRECT;
 
+	if (!raw && direct_copy &&
+	    copy_state(c) != COPY_PINNED) /* it may still be the DAG's size */
+		return 0;
 	return raw || direct_copy == (r->create->mode == PIN_DIRECT) ? copy_measured_size(c) : 0;
 }
 
 struct request_copies request_copies(const struct request *r, const struct copy *copies, size_t n,
 				     struct peer_zones zones, int64_t now_us)
 {
+	const unsigned least = r->revision->rf_min > 1 ? (unsigned)r->revision->rf_min : 1;
 	struct request_copies count = { 0 };
+	unsigned survivors = 0;
 
 	for (size_t i = 0; i < n; i++) {
 		const struct copy *c = &copies[i];
@@ -209,17 +214,32 @@ struct request_copies request_copies(const struct request *r, const struct copy 
 
 		if (charged_size(r, c) > count.size)
 			count.size = charged_size(r, c);
-		if (!c->desired || !request_allows(r, &where))
+		if (!request_allows(r, &where))
 			continue;
+		survivors += copy_is_survivor(c) && c->mode >= r->create->mode;
+		if (!c->desired)
+			continue;
+		if (copy_is_lost(c)) {
+			count.lost++;
+			continue;
+		}
 		count.desired++;
+		count.damaged += copy_is_damaged(c);
 		/* A direct pin lacks what a recursive request asks for. */
-		if (copy_state(c) == COPY_PINNED && c->mode >= r->create->mode)
+		if ((copy_state(c) == COPY_PINNED || copy_is_narrowing(c)) &&
+		    c->mode >= r->create->mode && !copy_is_damaged(c))
 			count.pinned++;
 		else if (copy_failed(r, c, now_us))
 			count.failed++;
 		else if (copy_tried(r, c))
 			count.tried++;
 	}
+	for (; survivors > 0 && count.pinned < least; survivors--) {
+		count.pinned++;
+		count.desired++;
+	}
+	if (request_copies_lost(count))
+		count.size = 0;
 	return count;
 }
 
@@ -235,9 +255,11 @@ enum pin_status request_copies_status(const struct request *r, struct request_co
 		return rev->expires_at != 0 && now_us >= rev->expires_at - expiring_us
 			       ? STATUS_EXPIRING
 			       : STATUS_PINNED;
-	if (count.failed > 0 && count.pinned + count.failed == count.desired)
+	if ((count.failed > 0 || request_copies_lost(count)) &&
+	    count.pinned + count.failed == count.desired)
 		return STATUS_FAILED;
-	return count.pinned + count.failed + count.tried > 0 ? STATUS_PINNING : STATUS_QUEUED;
+	return count.pinned + count.failed + count.tried + count.lost > 0 ? STATUS_PINNING
+									  : STATUS_QUEUED;
 }
 
 enum pin_status request_status(const struct request *r, const struct copy *copies, size_t n,

@@ -50,7 +50,7 @@ struct fact {
 	int64_t created_at;            /* us; what the API shows, unique per owner */
 	uint8_t mode;                  /* enum pin_mode */
 	uint8_t cid_base;              /* multibase character of the text as given; 'Q' for v0 */
-	struct slice_list origins;     /* multiaddrs, text, as given */
+	struct slice_list origins;     /* multiaddrs, text, as given; see request_origins() */
 	struct slice_list allocations; /* peer ids wished, text */
 	struct slice pin_proto;        /* ipfs-cluster's api.pb.Pin it came from, or empty */
 
@@ -116,6 +116,13 @@ struct replacement {
 };
 bool request_wanted(const struct request *r, const struct replacement *replacement, int64_t now_us);
 
+/* The addresses to fetch from: those of the newest revision, if it has any, else those of the
+ * creation. */
+static inline struct slice_list request_origins(const struct request *r)
+{
+	return r->revision->origins.n > 0 ? r->revision->origins : r->create->origins;
+}
+
 /* Where the peers are and what their operators call them; peers that are not listed lie in no
  * zone and have no tags. */
 struct peer_zone {
@@ -151,16 +158,24 @@ bool request_allows(const struct request *r, const struct peer_zone *where);
  * before the request was made, or its owner asked to try again, failed for others: for it
  * the copy is yet to be tried.  While a new order is carried out its copy has not failed, however
  * often it did before; the worker's own retries, whose next_at is set, change nothing until one
- * succeeds. */
+ * succeeds.  A survivor counts as desired and pinned while the request needs it for its minimum. */
 struct request_copies {
 	unsigned desired, pinned;
-	unsigned failed; /* not pinned; failed 5 times, for 24 h, or because the content is denied,
+	unsigned lost;    /* with their nodes; they are not among the desired */
+	unsigned damaged; /* of the desired */
+	unsigned failed;  /* not pinned; failed 5 times, for 24 h, or because the content is denied,
 			  * under the generation that holds */
-	unsigned tried;  /* neither: being fetched, or failed less often */
-	uint64_t size;   /* bytes of the DAG by any copy; 0 = not known */
+	unsigned tried;   /* neither: being fetched, or failed less often */
+	uint64_t size;    /* bytes of the DAG by any copy; 0 = not known */
 };
 struct request_copies request_copies(const struct request *r, const struct copy *copies, size_t n,
 				     struct peer_zones zones, int64_t now_us);
+
+/* The content was stored, and no whole copy is left. */
+static inline bool request_copies_lost(struct request_copies count)
+{
+	return count.pinned == 0 && count.lost + count.damaged > 0;
+}
 
 /*
  * The status of a request that is not absent, by the copies that its own constraints
@@ -168,9 +183,9 @@ struct request_copies request_copies(const struct request *r, const struct copy 
  *
  *	expiring  pinned, as the next line says, and now_us >= expires_at - expiring_us
  *	pinned    rf_min copies (for "everywhere": every desired copy, at least one) are pinned
- *	failed    every desired copy that is not pinned has failed, and there is one; copies
- *	          that no peer could be found for do not hold this up
- *	pinning   some copy is pinned, being fetched or has been tried
+ *	failed    every desired copy that is not pinned has failed, and there is one or the content is
+ *	          lost; copies that no peer could be found for do not hold this up
+ *	pinning   some copy is pinned, being fetched, lost or has been tried
  *	queued    otherwise
  */
 enum pin_status request_status(const struct request *r, const struct copy *copies, size_t n,

@@ -328,20 +328,22 @@ static void copies_of_a_replaced_request_stay_until_the_other_is_settled(void **
 /* One copy in a letter: P pinned, Q queued, F being fetched, E failed once, 5 failed five
  * times, D failed for a day, N denied, n denied once and being fetched again, R five times but
  * assigned anew since, a the same and being fetched, A being retried after five failures, U
- * unpinned but wanted, d pinned directly, x pinned but not desired. */
+ * unpinned but wanted, d pinned directly, x pinned but no longer desired, S the same and
+ * kept by its worker. */
 static struct copy copy_of(char letter, uint32_t peer_no)
 {
 	struct copy c = { .peer_no = peer_no,
 			  .gen = 7,
-			  .state_gen = 7,
+			  .state_gen = letter == 'x' ? 6 : 7,
 			  .stamp = 8,
-			  .desired = letter != 'x',
+			  .desired = letter != 'x' && letter != 'S',
 			  .mode = letter != 'd' };
 
 	switch (letter) {
 	case 'P':
 	case 'd':
 	case 'x':
+	case 'S':
 		c.state = COPY_PINNED;
 		break;
 	case 'F':
@@ -422,6 +424,7 @@ static void status_follows_from_the_copies_a_request_may_count_on(void **state U
 		{ "d", 1, NULL, 0, STATUS_QUEUED },
 		{ "x", 1, NULL, 0, STATUS_QUEUED },
 		{ "Px", 2, NULL, 0, STATUS_PINNING },
+		{ "PS", 2, NULL, 0, STATUS_PINNED },
 		/* everywhere */
 		{ "", -1, NULL, 0, STATUS_QUEUED },
 		{ "P", -1, NULL, 0, STATUS_PINNED },
@@ -592,10 +595,64 @@ static void a_copied_fact_holds_nothing_of_the_first(void **state UNUSED)
 	assert_int_equal(copy.rev, 7);
 }
 
+/* One letter for each copy: P pinned, L lost with its node, d damaged, D damaged and failed, f failed,
+ * q queued, S a survivor, s a direct one. */
+static struct copy copy_of_letter(char letter, uint32_t peer_no)
+{
+	const bool failed = letter == 'f' || letter == 'D',
+		   damaged = letter == 'd' || letter == 'D';
+
+	return (struct copy){ .peer_no = peer_no,
+			      .desired = letter != 'S' && letter != 's',
+			      .mode = letter == 's' ? PIN_DIRECT : PIN_RECURSIVE,
+			      .reason = letter == 'L' ? REASON_LOST : REASON_REPLACED,
+			      .gen = 2,
+			      .state_gen = letter == 'L'   ? 1
+					   : letter == 'q' ? 0
+							   : 2,
+			      .state = failed || damaged ? COPY_ERROR
+				       : letter == 'q'   ? COPY_QUEUED
+							 : COPY_PINNED,
+			      .attempts = failed ? COPY_FAILED_ATTEMPTS : damaged,
+			      .observed_at = 1000,
+			      .failing_since = failed || damaged ? 1000 : 0,
+			      .error = slice_str(damaged ? "damaged: block b is corrupt" : "") };
+}
+
+static void the_status_follows_the_content(void **state UNUSED)
+{
+	static const struct {
+		const char *copies;
+		enum pin_status status;
+		bool lost;
+	} cases[] = {
+		{ "LP", STATUS_PINNED, false }, { "Lq", STATUS_PINNING, true },
+		{ "Lf", STATUS_FAILED, true },  { "L", STATUS_FAILED, true },
+		{ "dP", STATUS_PINNED, false }, { "d", STATUS_PINNING, true },
+		{ "D", STATUS_FAILED, true },   { "f", STATUS_FAILED, false },
+		{ "fS", STATUS_PINNED, false }, { "fs", STATUS_FAILED, false },
+	};
+	const struct fact made = create(), rev = revision(1);
+	const struct request r = { .life = REQUEST_LIVE, .create = &made, .revision = &rev };
+
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		const size_t n = strlen(cases[i].copies);
+		struct request_copies count;
+		struct copy copies[2];
+
+		for (uint32_t k = 0; k < n; k++)
+			copies[k] = copy_of_letter(cases[i].copies[k], k + 1);
+		count = request_copies(&r, copies, n, (struct peer_zones){ 0 }, 2000);
+		assert_int_equal(request_copies_status(&r, count, 2000, 0), cases[i].status);
+		assert_int_equal(request_copies_lost(count), cases[i].lost);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(facts_fold_to_what_holds),
+		cmocka_unit_test(the_status_follows_the_content),
 		cmocka_unit_test(any_order_repetition_and_loss_folds_alike),
 		cmocka_unit_test(what_is_outdone_is_never_missed_whatever_comes_late),
 		cmocka_unit_test(facts_of_many_requests_fold_apart_in_the_order_of_the_store),

@@ -140,7 +140,7 @@ struct owner_pin derive_owner_pin(const struct folded_view *view, const struct r
 		.name = rev->name,
 		.meta = rev->meta,
 		.tags = rev->tags,
-		.origins = create->origins,
+		.origins = request_origins(request),
 		.zones = rev->zones,
 		.peer_tags = rev->peer_tags,
 		.rf_min = rev->rf_min,

@@ -7,7 +7,8 @@ static bool serves(const struct owner_pin *row, const struct copy *c, struct pee
 	const struct peer_zone where = peer_zone(zones, c->peer_no);
 	const struct request r = { .revision = &revision };
 
-	return c->desired && request_allows(&r, &where);
+	return (c->desired || (copy_is_survivor(c) && c->mode >= row->mode)) &&
+	       request_allows(&r, &where);
 }
 
 static int64_t since(int64_t made_at, int64_t at_us)
@@ -21,12 +22,18 @@ static struct copy shown_copy(const struct owner_pin *row, const struct copy *fr
 	struct copy c = *from;
 	bool told = copy_told_since(&c, made_at);
 
+	if (copy_is_narrowing(&c)) {
+		c.state_gen = c.gen;
+		c.size = 0;
+	}
 	if (!told && copy_state(&c) == COPY_ERROR)
 		c.state_gen = 0;
 	if (!told) {
 		c.attempts = 0;
 		c.failure = FAILURE_NONE;
-		c.error = (struct slice){ NULL, 0 };
+		c.error = copy_is_damaged(from)
+				  ? SLICE_LIT("damaged: a block is missing or corrupt")
+				  : (struct slice){ NULL, 0 };
 		c.next_at = copy_size_is_estimate(from) ? c.next_at : 0;
 	} else if (c.attempts > 1 && c.failing_since < made_at) {
 		c.attempts = 1; /* at least; how many there were before is not theirs */
@@ -43,25 +50,38 @@ static size_t wanted(const struct owner_pin *row, size_t n)
 									     : (size_t)row->rf_max;
 }
 
+enum rank { RANK_PINNED, RANK_SURVIVOR, RANK_COMING, RANK_HARMED, RANKS };
+
+static enum rank rank_of(const struct copy *c)
+{
+	if (!c->desired)
+		return RANK_SURVIVOR;
+	if (copy_is_lost(c) || copy_is_damaged(c))
+		return RANK_HARMED;
+	return copy_state(c) == COPY_PINNED || copy_is_narrowing(c) ? RANK_PINNED : RANK_COMING;
+}
+
 const struct cid_view *shown_view(const struct owner_pin *row, const struct cid_view *view,
 				  struct peer_zones zones, struct arena *mem)
 {
 	struct cid_view *out = arena_new_of(mem, struct cid_view);
 	struct copy *copies = arena_new_array(mem, struct copy, view->n_copies);
-	size_t room[2] = { 0 }; /* for what is pinned, and for what is not */
-	size_t pinned = 0, n = 0;
+	size_t room[RANKS] = { 0 }, n = 0;
 
 	for (size_t i = 0; i < view->n_copies; i++) {
 		if (!serves(row, &view->copies[i], zones))
 			continue;
-		pinned += copy_state(&view->copies[i]) == COPY_PINNED;
+		room[rank_of(&view->copies[i])]++;
 		copies[n++] = view->copies[i];
 	}
 	*out = (struct cid_view){ .cid = view->cid, .copies = copies };
-	room[0] = wanted(row, pinned);
-	room[1] = wanted(row, n) - room[0];
+	room[RANK_PINNED] = wanted(row, room[RANK_PINNED]);
+	room[RANK_SURVIVOR] =
+		shown_pinned(row) > room[RANK_PINNED] ? shown_pinned(row) - room[RANK_PINNED] : 0;
+	room[RANK_COMING] = wanted(row, room[RANK_PINNED] + room[RANK_COMING]) - room[RANK_PINNED];
+	room[RANK_HARMED] = wanted(row, room[RANK_PINNED] + room[RANK_HARMED]) - room[RANK_PINNED];
 	for (size_t i = 0; i < n; i++) {
-		size_t *left = &room[copy_state(&copies[i]) != COPY_PINNED];
+		size_t *left = &room[rank_of(&copies[i])];
 
 		if (*left == 0)
 			continue;

@@ -12,7 +12,8 @@
 #include "store/store.h"
 
 /* A view of the copies that `row` is shown, by peer number, in `mem`: desired ones where its
- * zones allow; at most as many as it asks for, pinned ones first.  Times before it was made are 0,
+ * zones allow; at most as many as it asks for, pinned ones first.  A lost or damaged copy is shown beside its
+ * replacement, and a survivor while it counts.  Times before it was made are 0,
  * and a copy that failed before is queued.  `zones` are those of all peers. */
 const struct cid_view *shown_view(const struct owner_pin *row, const struct cid_view *view,
 				  struct peer_zones zones, struct arena *mem);

@@ -264,7 +264,7 @@ static struct pin_original original_of(const struct source *s, const struct scan
 	return (struct pin_original){ create->created_at,
 				      scanned->request->revision->rev,
 				      create->cid_base,
-				      create->origins,
+				      request_origins(scanned->request),
 				      create->allocations,
 				      copies,
 				      n };

@@ -1,0 +1,14 @@
+/* root_block.h -- CIDs that stand for the root block of a DAG alone.  Pure. */
+#pragma once
+
+#include "model/cid.h"
+
+/* The same block as a raw one, which has no links.  A node stores blocks by multihash. */
+struct cid root_block_raw(const struct cid *root);
+
+/* An inline DAG that is only a link to `target`.  False if that is too long. */
+bool root_block_parent(const struct cid *target, struct cid *out);
+
+/* The parent of root_block_raw().  Pinning it protects the root block without touching any pin that
+ * somebody else may have. */
+bool root_block_guard(const struct cid *root, struct cid *out);

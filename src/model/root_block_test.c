@@ -1,0 +1,56 @@
+#include "model/root_block.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/rand.h"
+
+static void the_guard_is_a_valid_inline_cid_that_ends_in_the_link(void **state UNUSED)
+{
+	struct rand_seeded rand;
+
+	rand_init_seeded(&rand, 41);
+	for (uint8_t digest = 1; digest < 127; digest++) {
+		struct cid root = { (uint8_t)(4 + digest), { 1, CODEC_DAG_CBOR, 0, digest } }, raw,
+			   guard, again;
+		struct err err;
+
+		rand_fill(&rand.base, root.bytes + 4, digest);
+		raw = root_block_raw(&root);
+		assert_int_equal(cid_codec(&raw), CODEC_RAW);
+		assert_true(slice_eq(cid_multihash(&raw), cid_multihash(&root)));
+		assert_int_equal(root_block_guard(&root, &guard), digest < 118);
+		if (digest >= 118)
+			continue;
+		assert_true(cid_decode(cid_slice(&guard), &again, &err));
+		assert_memory_equal(guard.bytes + guard.len - raw.len, raw.bytes, raw.len);
+		assert_int_equal(guard.bytes[7], raw.len + 1 < 24 ? 0x41 + raw.len : 0x58);
+	}
+}
+
+static void a_cid_of_version_0_has_a_raw_twin(void **state UNUSED)
+{
+	char text[CID_TEXT_MAX];
+	struct cid root, raw;
+	struct err err;
+
+	assert_true(cid_parse(SLICE_LIT("QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"), &root,
+			      NULL, &err));
+	raw = root_block_raw(&root);
+	cid_text(&raw, 0, text);
+	assert_string_equal(text, "bafkreiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(the_guard_is_a_valid_inline_cid_that_ends_in_the_link),
+		cmocka_unit_test(a_cid_of_version_0_has_a_raw_twin),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
