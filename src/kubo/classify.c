@@ -15,6 +15,9 @@ static const struct {
 	{ "disk quota exceeded", KUBO_DISK_FULL },
 	{ "not enough space", KUBO_DISK_FULL },
 
+	{ "hash mismatch", KUBO_CORRUPT },
+	{ "different hash than requested", KUBO_CORRUPT }, /* with Datastore.HashOnRead */
+
 	{ "not pinned or pinned indirectly", KUBO_NOT_PINNED },    /* pin/rm */
 	{ "is not pinned", KUBO_NOT_PINNED },                      /* pin/ls, js-ipfs' pin/rm */
 	{ "cid was not recursively pinned", KUBO_NOT_PINNED },     /* pin/update from */

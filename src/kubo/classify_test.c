@@ -28,6 +28,8 @@ static const struct {
 	{ 500, "connect 12D3KooW failure: failed to dial: dial to self attempted",
 	  KUBO_BAD_REQUEST },
 	{ 200, "pin: write /repo/blocks/XX/put-1: no space left on device", KUBO_DISK_FULL },
+	{ 200, "hash mismatch.  bafkqaaa (actual) != bafkqaab (expected)", KUBO_CORRUPT },
+	{ 500, "block in storage has different hash than requested", KUBO_CORRUPT },
 	/* The missing block is the consequence, the disk the cause. */
 	{ 500, "could not find bafkqaaa: no space left on device", KUBO_DISK_FULL },
 	{ 500, "connect 12D3KooW failure: failed to dial 12D3KooW: all dials failed",

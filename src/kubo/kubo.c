@@ -12,6 +12,7 @@
 /* The first Kubo 0.x with each feature. */
 #define MINOR_PIN_NAMES          26u
 #define MINOR_SINGLE_PIN_NAME    38u
+#define MINOR_DROP_BLOCKS        39u
 #define MINOR_CONCURRENT_LISTING 41u
 
 static const struct kind {
@@ -33,6 +34,9 @@ static const struct kind {
 	[KUBO_REPO_GC] = { "repo/gc", .limits = { 24 * US_PER_H } },
 	[KUBO_BLOCK_STAT] = { "block/stat", .cid = true, .limits = { 30 * US_PER_S } },
 	[KUBO_DAG_STAT] = { "dag/stat", .cid = true, .limits = { 0, 2 * US_PER_MIN } },
+	[KUBO_DAG_EXPORT] = { "dag/export", .cid = true, .limits = { 0, 2 * US_PER_MIN } },
+	[KUBO_REPO_VERIFY] = { "repo/verify", .limits = { 0, 5 * US_PER_MIN } },
+	[KUBO_BLOCK_PUT] = { "block/put", .limits = { 30 * US_PER_S } },
 };
 
 static const char *const outcome_names[KUBO_N_OUTCOMES] = {
@@ -48,6 +52,7 @@ static const char *const outcome_names[KUBO_N_OUTCOMES] = {
 	[KUBO_DISK_FULL] = "disk-full",
 	[KUBO_RESTARTING] = "restarting",
 	[KUBO_CANCELED] = "canceled",
+	[KUBO_CORRUPT] = "corrupt",
 	[KUBO_UNKNOWN] = "unknown",
 };
 
@@ -121,13 +126,18 @@ bool kubo_listing_blocks_pins(const char *agent)
 	return minor_version(agent) < MINOR_CONCURRENT_LISTING;
 }
 
+bool kubo_can_drop_blocks(const char *agent)
+{
+	return minor_version(agent) >= MINOR_DROP_BLOCKS;
+}
+
 struct kubo_limits kubo_limits_of(const struct kubo_op *op)
 {
 	struct kubo_limits limits = kinds[op->kind].limits;
 
 	if (op->timeout_us > 0)
 		limits.timeout_us = op->timeout_us;
-	if (op->stall_us > 0 && op->kind == KUBO_PIN_ADD)
+	if (op->stall_us > 0 && (op->kind == KUBO_PIN_ADD || op->kind == KUBO_DAG_EXPORT))
 		limits.stall_us = op->stall_us;
 	return limits;
 }
@@ -220,4 +230,9 @@ void kubo_wake(struct kubo *kubo)
 bool kubo_progress(struct kubo *kubo, uint64_t id, struct kubo_progress *out)
 {
 	return kubo->ops->progress(kubo, id, out);
+}
+
+void kubo_set_rate(struct kubo *kubo, uint64_t id, uint64_t bytes_per_s)
+{
+	kubo->ops->set_rate(kubo, id, bytes_per_s);
 }

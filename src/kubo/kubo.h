@@ -59,6 +59,9 @@ enum kubo_kind {
 	KUBO_REPO_GC,       /* done.collected; takes the node's pin lock, so drain it first */
 	KUBO_BLOCK_STAT,    /* cid: size of that one local block: done.size_bytes */
 	KUBO_DAG_STAT,      /* cid: reads its whole local DAG, each block once: done.size_bytes */
+	KUBO_DAG_EXPORT,  /* cid, online, bytes_per_s: checks the hash of each block: done.check */
+	KUBO_REPO_VERIFY, /* reads all blocks and deletes the corrupt ones: done.collected */
+	KUBO_BLOCK_PUT,   /* name: stores a test block that is derived from it */
 	KUBO_N_KINDS
 };
 
@@ -83,6 +86,7 @@ enum kubo_outcome {
 	KUBO_DISK_FULL,      /* free space on the node first */
 	KUBO_RESTARTING,     /* the daemon is going down or coming up: retry soon */
 	KUBO_CANCELED,       /* by kubo_cancel() */
+	KUBO_CORRUPT,        /* a stored block does not match its hash */
 	KUBO_UNKNOWN,        /* anything else, also answers that make no sense: retry slowly */
 	KUBO_N_OUTCOMES
 };
@@ -90,16 +94,18 @@ enum kubo_outcome {
 /* An operation.  Strings are copied by kubo_start(). */
 struct kubo_op {
 	enum kubo_kind kind;
-	unsigned node;       /* from kubo_add_node() */
-	const char *cid;     /* of PIN_LS, PIN_ADD, PIN_RM, PIN_UPDATE, STAT */
-	const char *to_cid;  /* of PIN_UPDATE */
-	enum kubo_type type; /* of PIN_LS, PIN_ADD, PIN_LIST: direct or recursive */
-	const char *name;    /* of PIN_ADD; NULL or "": none */
-	const char *addr;    /* of SWARM_CONNECT: multiaddr ending in /p2p/<peer id> */
-	bool keep_old;       /* of PIN_UPDATE: leave the old pin */
-	int64_t stall_us;    /* of PIN_ADD: give up after so long without progress; 0: 2 min */
-	int64_t timeout_us;  /* for the whole call; 0: the kind's own, none for PIN_ADD */
-	void *ctx;           /* comes back in struct kubo_done */
+	unsigned node;        /* from kubo_add_node() */
+	const char *cid;      /* of PIN_LS, PIN_ADD, PIN_RM, PIN_UPDATE, STAT */
+	const char *to_cid;   /* of PIN_UPDATE */
+	enum kubo_type type;  /* of PIN_LS, PIN_ADD, PIN_LIST: direct or recursive */
+	const char *name;     /* of PIN_ADD; NULL or "": none */
+	const char *addr;     /* of SWARM_CONNECT: multiaddr ending in /p2p/<peer id> */
+	bool keep_old;        /* of PIN_UPDATE: leave the old pin */
+	bool online;          /* of DAG_EXPORT: fetch the blocks that are missing */
+	uint64_t bytes_per_s; /* of DAG_EXPORT; 0: no limit */
+	int64_t stall_us; /* of PIN_ADD, DAG_EXPORT: give up after so long without progress; 0: 2 min */
+	int64_t timeout_us; /* for the whole call; 0: the kind's own, none for PIN_ADD */
+	void *ctx;          /* comes back in struct kubo_done */
 };
 
 struct kubo_progress {
@@ -128,6 +134,11 @@ struct kubo_repo {
 	uint64_t max_bytes; /* Datastore.StorageMax: Kubo does not refuse pins beyond it */
 };
 
+struct kubo_check {
+	uint64_t bytes;    /* that were read */
+	const char *block; /* for KUBO_NOT_LOCAL and KUBO_CORRUPT: its CID */
+};
+
 /* The pointers live until the next call of kubo_next() on the same struct kubo. */
 struct kubo_done {
 	uint64_t id;
@@ -146,7 +157,8 @@ struct kubo_done {
 		struct kubo_progress progress; /* PIN_ADD, also when it failed */
 		uint64_t size_bytes;           /* STAT: with all blocks below the root */
 		struct kubo_repo repo;         /* REPO_STAT */
-		uint64_t collected;            /* REPO_GC: blocks removed */
+		uint64_t collected;            /* REPO_GC, REPO_VERIFY: blocks removed */
+		struct kubo_check check;       /* DAG_EXPORT, also when it failed */
 		struct {                       /* PIN_LIST: 0 to KUBO_LIST_MAX pins */
 			const struct kubo_pin *pins;
 			unsigned n;
@@ -203,6 +215,12 @@ void kubo_wake(struct kubo *kubo);
 
 /* How far a running PIN_ADD has come.  False: no such operation (any more). */
 bool kubo_progress(struct kubo *kubo, uint64_t id, struct kubo_progress *out) MUST_CHECK;
+
+/* Changes the limit of a running DAG_EXPORT. */
+void kubo_set_rate(struct kubo *kubo, uint64_t id, uint64_t bytes_per_s);
+
+/* True from Kubo 0.39 on, whose repo/verify can delete corrupt blocks.  Pure. */
+bool kubo_can_drop_blocks(const char *agent);
 
 /* Checks that the node's version is supported; `agent` is the one KUBO_ID reports.  Kubo before 0.26
  * has no pin names.  Before 0.38 it does not return the name of a single pin, which matters if

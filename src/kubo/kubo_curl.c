@@ -66,14 +66,14 @@ static int on_timer(CURLM *multi UNUSED, long ms, void *ctx)
 
 static int64_t stall_deadline(const struct transfer *t)
 {
-	bool counts = t->state == TRANSFER_RUNNING && t->limits.stall_us > 0;
+	bool counts = t->state == TRANSFER_RUNNING && t->limits.stall_us > 0 && !t->throttled;
 
 	return counts ? t->heard_us + t->limits.stall_us : INT64_MAX;
 }
 
 static int64_t next_deadline(const struct transfer *t)
 {
-	int64_t stall_us = stall_deadline(t);
+	int64_t stall_us = t->throttled ? t->ready_us : stall_deadline(t);
 
 	return t->deadline_us < stall_us ? t->deadline_us : stall_us;
 }
@@ -209,6 +209,11 @@ static void check_deadlines(struct kubo_curl *k, int64_t now_us)
 		after = t->after;
 		if (t->state == TRANSFER_ENDED)
 			continue;
+		if (t->throttled && now_us >= t->ready_us) {
+			t->throttled = false;
+			t->heard_us = now_us;
+			curl_easy_pause(t->easy, CURLPAUSE_CONT);
+		}
 		if (now_us >= t->deadline_us)
 			give_up(k, t, KUBO_TIMED_OUT, "the request timed out");
 		else if (now_us >= stall_deadline(t))
@@ -235,6 +240,8 @@ static void collect(struct kubo_curl *k)
 	while ((msg = curl_multi_info_read(k->multi, &left)))
 		on_finished(k, msg->easy_handle, msg->data.result);
 	for (struct transfer *t = k->part_is_there ? k->live : NULL; t; t = t->after) {
+		if (t->state == TRANSFER_RUNNING && t->throttled)
+			check_by(k, t);
 		if (t->state != TRANSFER_RUNNING || !t->wants_taker)
 			continue;
 		t->state = TRANSFER_PAUSED;
@@ -425,6 +432,14 @@ static bool curl_progress(struct kubo *kubo, uint64_t id, struct kubo_progress *
 	return true;
 }
 
+static void curl_set_rate(struct kubo *kubo, uint64_t id, uint64_t bytes_per_s)
+{
+	struct transfer *t = find(curl_of(kubo), id);
+
+	if (t)
+		t->op.bytes_per_s = bytes_per_s;
+}
+
 static bool curl_add_node(struct kubo *kubo, const struct kubo_node *cfg, struct err *err)
 {
 	struct kubo_curl *k = curl_of(kubo);
@@ -476,6 +491,7 @@ static const struct kubo_ops curl_ops = {
 	.next = curl_next,
 	.wake = curl_wake,
 	.progress = curl_progress,
+	.set_rate = curl_set_rate,
 };
 
 bool kubo_curl_new(struct clock *clock, struct kubo **out, struct err *err)

@@ -18,6 +18,7 @@ struct kubo_ops {
 	bool (*next)(struct kubo *kubo, int64_t until_mono_us, struct kubo_done *out);
 	void (*wake)(struct kubo *kubo);
 	bool (*progress)(struct kubo *kubo, uint64_t id, struct kubo_progress *out);
+	void (*set_rate)(struct kubo *kubo, uint64_t id, uint64_t bytes_per_s);
 };
 
 struct kubo {

@@ -4,6 +4,7 @@ jansson = dependency('jansson')
 kubo = declare_dependency(
   link_with: static_library('kubo',
     'address.c', 'classify.c', 'kubo.c', 'kubo_curl.c', 'lines.c', 'reply.c', 'request.c', 'transfer.c',
+  'transfer_export.c',
     'exchange.c', 'exchange_reply.c', 'local_http.c', 'transfer_trace.c',
     include_directories: inc, dependencies: [base, model, tracing, http_client, curl, jansson, llhttp]),
   include_directories: inc, dependencies: [base, model, tracing, http_client, curl, jansson, llhttp])

@@ -261,6 +261,23 @@ static bool read_gc(struct reply *r, const json_t *obj)
 	return json_is_object(json_object_get(obj, "Key"));
 }
 
+/* A line for each block, and a message for each corrupt one. */
+static bool read_verify(struct reply *r, const json_t *obj)
+{
+	const struct slice message = slice_str(text_of(obj, "Msg"));
+
+	r->done->collected +=
+		slice_starts_with(message, "block ") && slice_ends_with(message, ", removed");
+	r->complete |= slice_starts_with(message, "verify complete");
+	return true;
+}
+
+/* The reply is a CAR, which is never split into lines. */
+static bool read_export(struct reply *r UNUSED, const json_t *obj UNUSED)
+{
+	return false;
+}
+
 static bool (*const read_kind[KUBO_N_KINDS])(struct reply *, const json_t *) = {
 	[KUBO_ID] = read_id,
 	[KUBO_VERSION] = read_version,
@@ -275,6 +292,9 @@ static bool (*const read_kind[KUBO_N_KINDS])(struct reply *, const json_t *) = {
 	[KUBO_REPO_GC] = read_gc,
 	[KUBO_BLOCK_STAT] = read_block_stat,
 	[KUBO_DAG_STAT] = read_dag_stat,
+	[KUBO_DAG_EXPORT] = read_export,
+	[KUBO_REPO_VERIFY] = read_verify,
+	[KUBO_BLOCK_PUT] = read_block_stat,
 };
 
 static json_t *parse(struct slice text, size_t flags)
@@ -308,4 +328,17 @@ void reply_error_text(struct slice body, char text[KUBO_TEXT_MAX + 1])
 	}
 	end = body.len > 0 ? memchr(body.ptr, '\n', body.len) : NULL;
 	set_text(text, (const char *)body.ptr, end ? (size_t)(end - body.ptr) : body.len);
+}
+
+bool reply_failed_link(struct slice error, struct cid *out)
+{
+	static const char words[] = "could not load link \"";
+	struct slice rest = { 0 };
+	const uint8_t *at;
+
+	while (error.len > 0 && (at = memmem(error.ptr, error.len, words, strlen(words)))) {
+		at += strlen(words);
+		rest = error = SLICE_OF(at, error.len - (size_t)(at - error.ptr));
+	}
+	return rest.len > 0 && cid_parse(slice_cut(&rest, '"'), out, NULL, &(struct err){ 0 });
 }

@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/slice.h"
 #include "kubo/kubo.h"
+#include "model/cid.h"
 
 struct reply {
 	struct kubo_done *done; /* kind is set; gets the result, and text if Kubo failed */
@@ -26,3 +27,6 @@ bool reply_line(struct reply *reply, struct slice line) MUST_CHECK;
 /* The text of an error: "Message" of a JSON body, else the body's first line; cut and
  * made printable, never empty.  kubo_classify() gives it the outcome of the whole text. */
 void reply_error_text(struct slice body, char text[KUBO_TEXT_MAX + 1]);
+
+/* The block at which an error of dag/export says that the walk stopped.  False if it names none. */
+bool reply_failed_link(struct slice error, struct cid *out);

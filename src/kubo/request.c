@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/percent.h"
+#include "model/root_block.h"
 
 static void curlu_free(CURLU *url)
 {
@@ -81,6 +82,20 @@ static void add_arg(struct buf *url, const char *before, const char *text)
 	percent_add(url, slice_str(text), PERCENT_KEEP_UNRESERVED);
 }
 
+/* Kubo 0.42 checks the hash of every block but the root, so the walk starts one block above. */
+static void add_export(struct buf *url, const struct kubo_op *op)
+{
+	char text[CID_TEXT_MAX];
+	struct cid root, parent;
+	const bool has_parent = cid_parse(slice_str(op->cid), &root, NULL, &(struct err){ 0 }) &&
+				root_block_parent(&root, &parent);
+
+	if (has_parent)
+		cid_text(&parent, 0, text);
+	add_arg(url, "dag/export?progress=false&arg=", has_parent ? text : op->cid);
+	buf_add_str(url, op->online ? "" : "&offline=true");
+}
+
 void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 {
 	switch (op->kind) {
@@ -130,6 +145,15 @@ void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 		return;
 	case KUBO_DAG_STAT: /* progress lines show that a long walk has not stalled */
 		add_arg(url, "dag/stat?progress=true&offline=true&arg=", op->cid);
+		return;
+	case KUBO_DAG_EXPORT:
+		add_export(url, op);
+		return;
+	case KUBO_REPO_VERIFY:
+		buf_add_str(url, "repo/verify?drop=true");
+		return;
+	case KUBO_BLOCK_PUT:
+		buf_add_str(url, "block/put");
 		return;
 	case KUBO_N_KINDS:
 		break;

@@ -17,6 +17,10 @@
  * read is not kept; no test waits for one that could. */
 #define CA_CACHE_S 60L
 
+#define TEST_BLOCK_BYTES    ((size_t)256 << 10) /* the size of Kubo's chunks */
+#define TEST_BOUNDARY       "pinfold-test-block"
+#define EXPORT_BUFFER_BYTES (256L << 10)
+
 bool curl_node_new(const struct kubo_node *cfg, struct clock *clock, bool *part_is_there,
 		   struct curl_node **out, struct err *err)
 {
@@ -74,7 +78,8 @@ void curl_node_free(struct curl_node *node)
 static bool is_stream(const struct transfer *t)
 {
 	return t->op.kind == KUBO_PIN_ADD || t->op.kind == KUBO_PIN_LIST ||
-	       t->op.kind == KUBO_REPO_GC || t->op.kind == KUBO_DAG_STAT;
+	       t->op.kind == KUBO_REPO_GC || t->op.kind == KUBO_DAG_STAT ||
+	       t->op.kind == KUBO_DAG_EXPORT || t->op.kind == KUBO_REPO_VERIFY;
 }
 
 static bool on_line(void *ctx, struct slice line)
@@ -95,12 +100,12 @@ bool transfer_take_body(struct transfer *t, long status, struct slice bytes)
 	size_t room = ERROR_MAX_BYTES - t->error_body.len;
 
 	t->received += bytes.len;
-	if (t->op.kind == KUBO_PIN_LIST || t->op.kind == KUBO_DAG_STAT)
+	if (t->op.kind != KUBO_PIN_ADD)
 		t->heard_us = clock_mono_us(t->node->clock);
 	if (!is_stream(t) && t->received > ANSWER_MAX_BYTES)
 		return false;
 	if (status == 200)
-		return lines_feed(&t->lines, bytes, on_line, t);
+		return t->op.kind == KUBO_DAG_EXPORT || lines_feed(&t->lines, bytes, on_line, t);
 	buf_add(&t->error_body, bytes.ptr, bytes.len < room ? bytes.len : room);
 	return t->received <= ANSWER_MAX_BYTES;
 }
@@ -116,6 +121,8 @@ static size_t on_body(char *bytes, size_t one, size_t n, void *ctx)
 		t->wants_taker = *t->node->part_is_there = true;
 		return CURL_WRITEFUNC_PAUSE;
 	}
+	if (t->op.kind == KUBO_DAG_EXPORT && !transfer_export_admits(t, n))
+		return CURL_WRITEFUNC_PAUSE;
 	curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
 	return transfer_take_body(t, status, SLICE_OF(bytes, n)) ? n : 0;
 }
@@ -136,7 +143,12 @@ void transfer_stream_error(struct slice line, char text[KUBO_TEXT_MAX + 1])
 /* Comes for headers and, after the body, for trailers. */
 static size_t on_header(char *bytes, size_t one, size_t n, void *ctx)
 {
-	transfer_stream_error(SLICE_OF(bytes, one * n), ((struct transfer *)ctx)->trailer);
+	struct transfer *t = ctx;
+	struct cid link;
+
+	transfer_stream_error(SLICE_OF(bytes, one * n), t->trailer);
+	if (t->op.kind == KUBO_DAG_EXPORT && reply_failed_link(SLICE_OF(bytes, one * n), &link))
+		t->failed_link = link;
 	return one * n;
 }
 
@@ -181,6 +193,31 @@ static const char *keep(struct arena *mem, const char *s)
 	return s ? (const char *)arena_copy(mem, slice_str(s)).ptr : NULL;
 }
 
+/* The bytes cannot be compressed, so that every file system needs room for them. */
+static void set_test_block(struct transfer *t)
+{
+	char *type = arena_printf(t->mem, "Content-Type: multipart/form-data; boundary=" TEST_BOUNDARY);
+	static const char head[] =
+		"--" TEST_BOUNDARY
+		"\r\nContent-Disposition: form-data; name=\"file\"; filename=\"block\"\r\n\r\n";
+	static const char tail[] = "\r\n--" TEST_BOUNDARY "--\r\n";
+	const size_t len = strlen(head) + TEST_BLOCK_BYTES + strlen(tail);
+	uint8_t *body = arena_alloc(t->mem, len), *block = mempcpy(body, head, strlen(head));
+	uint64_t state = slice_hash(slice_str(t->op.name ? t->op.name : "")) | 1;
+
+	for (size_t i = 0; i < TEST_BLOCK_BYTES; i += sizeof(state)) { /* xorshift64 */
+		state ^= state << 13;
+		state ^= state >> 7;
+		state ^= state << 17;
+		memcpy(block + i, &state, sizeof(state));
+	}
+	memcpy(block + TEST_BLOCK_BYTES, tail, sizeof(tail) - 1);
+	t->body_headers = (struct curl_slist){ type, t->node->headers };
+	curl_easy_setopt(t->easy, CURLOPT_HTTPHEADER, &t->body_headers);
+	curl_easy_setopt(t->easy, CURLOPT_POSTFIELDS, body);
+	curl_easy_setopt(t->easy, CURLOPT_POSTFIELDSIZE, (long)len);
+}
+
 struct transfer *transfer_for(struct curl_node *node, const struct kubo_op *op, uint64_t id,
 			      int64_t now_us)
 {
@@ -206,6 +243,11 @@ struct transfer *transfer_for(struct curl_node *node, const struct kubo_op *op, 
 	t->done.kind = op->kind;
 	t->done.node = op->node;
 	t->dag = false;
+	t->ready_us = t->failed_link.len = 0;
+	if (op->kind == KUBO_BLOCK_PUT)
+		set_test_block(t);
+	if (op->kind == KUBO_DAG_EXPORT)
+		curl_easy_setopt(t->easy, CURLOPT_BUFFERSIZE, EXPORT_BUFFER_BYTES);
 	t->started_us = now_us;
 	t->deadline_us = t->limits.timeout_us ? now_us + t->limits.timeout_us : INT64_MAX;
 	transfer_prepare(t);
@@ -215,6 +257,11 @@ struct transfer *transfer_for(struct curl_node *node, const struct kubo_op *op, 
 void transfer_release(struct transfer *t)
 {
 	assert(t->state == TRANSFER_IDLE);
+	if (t->op.kind == KUBO_BLOCK_PUT ||
+	    t->op.kind == KUBO_DAG_EXPORT) { /* its handle has options of its own */
+		transfer_free(t);
+		return;
+	}
 	arena_reset(t->mem);
 	t->next = t->node->idle;
 	t->node->idle = t;
@@ -241,7 +288,7 @@ void transfer_prepare(struct transfer *t)
 	t->error_body.len = 0;
 	t->received = 0;
 	t->taken = 0;
-	t->wants_taker = false;
+	t->wants_taker = t->throttled = false;
 	t->trailer[0] = 0;
 	t->done.text[0] = 0;
 	t->why[0] = 0;
@@ -302,7 +349,8 @@ static void fail_kubo(struct transfer *t, const char *text)
 
 static void judge_stream(struct transfer *t, CURLcode result)
 {
-	bool ends_it = t->op.kind == KUBO_PIN_LIST || t->op.kind == KUBO_REPO_GC;
+	bool ends_it = t->op.kind == KUBO_PIN_LIST || t->op.kind == KUBO_REPO_GC ||
+		       t->op.kind == KUBO_DAG_EXPORT;
 
 	if (result == CURLE_OK && !lines_end(&t->lines, on_line, t))
 		result = CURLE_WRITE_ERROR;
@@ -332,6 +380,10 @@ bool transfer_finish(struct transfer *t, long status, CURLcode result)
 	} else {
 		reply_error_text(buf_slice(&t->error_body), t->done.text);
 		fail_kubo(t, t->done.text);
+	}
+	if (t->op.kind == KUBO_DAG_EXPORT && !transfer_export_judge(t)) {
+		transfer_prepare(t);
+		return false;
 	}
 	/* files/stat knows dag-pb and raw alone. */
 	if (t->op.kind == KUBO_STAT && !t->dag && t->done.http_status == 500 &&

@@ -79,9 +79,14 @@ struct transfer {
 	struct buf url, error_body;
 	uint64_t received; /* bytes of the body */
 	unsigned taken;    /* pins of reply.pins given out already */
-	bool dag;          /* STAT: asks by dag/stat */
-	bool wants_taker;  /* a full part of a list is there */
-	bool queued;       /* among the results */
+	bool dag;          /* STAT: asks by dag/stat; DAG_EXPORT: reads the failed block alone */
+	bool throttled;    /* DAG_EXPORT: libcurl is paused until ready_us */
+	int64_t ready_us;  /* when the bytes so far are within the rate */
+	struct cid failed_link;         /* of DAG_EXPORT; empty: none was named */
+	const char *first_error;        /* of DAG_EXPORT, in mem */
+	struct curl_slist body_headers; /* BLOCK_PUT: the content type, then the node's headers */
+	bool wants_taker;               /* a full part of a list is there */
+	bool queued;                    /* among the results */
 	int64_t started_us, deadline_us;
 	int64_t heard_us;                /* the last news: bytes, or progress of PIN_ADD */
 	char trailer[KUBO_TEXT_MAX + 1]; /* X-Stream-Error */
@@ -101,6 +106,11 @@ void transfer_free(struct transfer *transfer); /* NULL is fine */
 /* If the operation's CID belongs to a trace, starts a span and passes it on to Kubo. */
 void transfer_trace_start(struct transfer *transfer, struct tracer *tracer);
 void transfer_trace_end(struct transfer *transfer);
+
+/* The steps of a DAG_EXPORT (transfer_export.c).  False: the bytes must wait for the rate limit. */
+bool transfer_export_admits(struct transfer *transfer, size_t bytes);
+/* False: the operation needs one request more. */
+bool transfer_export_judge(struct transfer *transfer);
 
 /* Sets URL and state for the (next) request of its operation. */
 void transfer_prepare(struct transfer *transfer);

@@ -180,6 +180,15 @@ static bool client_progress(struct kubo *kubo, uint64_t id, struct kubo_progress
 	return true;
 }
 
+static void client_set_rate(struct kubo *kubo, uint64_t id, uint64_t bytes_per_s)
+{
+	struct call *call = find_call(client_of(kubo), id);
+
+	if (call)
+		call->client->fake->nodes[call->node].seen.rate = call->op.bytes_per_s =
+			bytes_per_s;
+}
+
 static const struct kubo_ops fake_ops = {
 	.name = "fake",
 	.free = client_free,
@@ -189,6 +198,7 @@ static const struct kubo_ops fake_ops = {
 	.next = client_next,
 	.wake = client_wake,
 	.progress = client_progress,
+	.set_rate = client_set_rate,
 };
 
 struct kubo *fake_kubo_client(struct fake_kubo *fake)
@@ -317,6 +327,22 @@ void fake_kubo_lose_repo(struct fake_kubo *fake, unsigned node)
 	fake_node_collect(n, &fake->contents);
 }
 
+void fake_kubo_withdraw(struct fake_kubo *fake, unsigned node, const char *cid)
+{
+	fake_node_item(settled_node(fake, node), cid)->fetch_us = FAKE_KUBO_NEVER;
+}
+
+void fake_kubo_damage(struct fake_kubo *fake, unsigned node, const char *cid,
+		      enum fake_damage damage)
+{
+	fake_node_item(settled_node(fake, node), cid)->damage = damage;
+}
+
+const struct kubo_pin *fake_kubo_guard(struct fake_kubo *fake, unsigned node, const char *cid)
+{
+	return fake_node_guard(settled_node(fake, node), cid);
+}
+
 const struct kubo_pin *fake_kubo_pin(struct fake_kubo *fake, unsigned node, const char *cid)
 {
 	return fake_node_pin(settled_node(fake, node), cid);
@@ -337,7 +363,9 @@ const struct kubo_pin *fake_kubo_pin_at(struct fake_kubo *fake, unsigned node, u
 
 bool fake_kubo_has(struct fake_kubo *fake, unsigned node, const char *cid)
 {
-	return fake_node_item(settled_node(fake, node), cid)->local;
+	const struct item *item = fake_node_item(settled_node(fake, node), cid);
+
+	return item->local && item->damage == FAKE_WHOLE;
 }
 
 const struct fake_kubo_seen *fake_kubo_seen(struct fake_kubo *fake, unsigned node)

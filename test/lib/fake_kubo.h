@@ -87,11 +87,22 @@ void fake_kubo_lose_pin(struct fake_kubo *fake, unsigned node, const char *cid);
  * FAKE_KUBO_LOCAL.  The node's peer id stays. */
 void fake_kubo_lose_repo(struct fake_kubo *fake, unsigned node);
 
+/* Nobody provides the CID from now on.  The blocks that the node has stay. */
+void fake_kubo_withdraw(struct fake_kubo *fake, unsigned node, const char *cid);
+
+/* Damages the root block on the node.  Its pin stays, and only an export notices. */
+enum fake_damage { FAKE_WHOLE, FAKE_MISSING, FAKE_CORRUPT };
+void fake_kubo_damage(struct fake_kubo *fake, unsigned node, const char *cid,
+		      enum fake_damage damage);
+
+/* The pin that protects the root block of a CID while its own pin is replaced; NULL if there is none. */
+const struct kubo_pin *fake_kubo_guard(struct fake_kubo *fake, unsigned node, const char *cid);
+
 /* Looks at a node's pins: NULL if not pinned; valid until they change. */
 const struct kubo_pin *fake_kubo_pin(struct fake_kubo *fake, unsigned node, const char *cid);
 unsigned fake_kubo_n_pins(struct fake_kubo *fake, unsigned node);
 const struct kubo_pin *fake_kubo_pin_at(struct fake_kubo *fake, unsigned node, unsigned i);
-/* All blocks of the DAG are there, pinned or not. */
+/* All blocks of the DAG are there and intact, pinned or not. */
 bool fake_kubo_has(struct fake_kubo *fake, unsigned node, const char *cid);
 
 struct fake_kubo_seen { /* what reached a node so far */
@@ -99,6 +110,7 @@ struct fake_kubo_seen { /* what reached a node so far */
 	uint64_t readds;                   /* pin/add of what was pinned recursively already */
 	unsigned adds;                     /* pin/add running now */
 	unsigned adds_most;                /* and at most at one time */
+	uint64_t rate;                     /* of the last export, as it was set last */
 	char last_addr[KUBO_ADDR_MAX + 1]; /* of swarm/connect */
 };
 const struct fake_kubo_seen *fake_kubo_seen(struct fake_kubo *fake, unsigned node);

@@ -100,10 +100,13 @@ static bool refuse_direct(struct call *call, int64_t now_us)
 static void finish_add(struct call *call, int64_t now_us)
 {
 	struct content c = content_of(&call->client->fake->contents, call->op.cid);
+	struct item *item = fake_node_item(node_of(call), call->op.cid);
 
 	if (refuse_direct(call, now_us))
 		return;
-	fake_node_item(node_of(call), call->op.cid)->local = true;
+	item->local = true;
+	if (item->damage == FAKE_MISSING)
+		item->damage = FAKE_WHOLE;
 	fake_node_put_pin(node_of(call), call->op.cid, call->op.type, call->op.name);
 	call->done.progress = (struct kubo_progress){ c.blocks, c.size_bytes };
 	answer_ok(call, now_us);
@@ -154,7 +157,7 @@ static void run_pin_add(struct call *call, int64_t now_us)
 		if (!node->knobs.readd_is_safe)
 			fake_node_drop_pin(node, call->op.cid);
 	}
-	if (item->local && !node->knobs.hang) {
+	if (item->local && item->damage != FAKE_MISSING && !node->knobs.hang) {
 		finish_add(call, now_us);
 		return;
 	}
@@ -254,6 +257,58 @@ static void run_stat(struct call *call, int64_t now_us)
 	answer_ok(call, now_us);
 }
 
+static void run_export(struct call *call, int64_t now_us)
+{
+	struct item *item = fake_node_block(node_of(call), call->op.cid);
+	const uint64_t size = content_of(&call->client->fake->contents, item->cid).size_bytes;
+	const bool missing = !item->local || item->damage == FAKE_MISSING;
+
+	node_of(call)->seen.rate = call->op.bytes_per_s;
+	call->done.check.block = call->op.cid;
+	if (item->damage == FAKE_CORRUPT) {
+		answer(call, KUBO_CORRUPT, 200, "hash mismatch", now_us);
+	} else if (missing && !call->op.online) {
+		answer(call, KUBO_NOT_LOCAL, 500, "block was not found locally (offline)", now_us);
+	} else if (missing && item->fetch_us < 0) {
+		call->state = CALL_HUNG;
+		call->next_us = INT64_MAX;
+	} else if (missing && node_of(call)->knobs.disk_full) {
+		answer(call, KUBO_DISK_FULL, 500, "no space left on device", now_us);
+	} else {
+		item->local = true;
+		item->damage = FAKE_WHOLE;
+		call->done.check = (struct kubo_check){ size };
+		call->give_up_us = INT64_MAX;
+		answer_ok(call, now_us + (call->op.bytes_per_s ? (int64_t)(size * US_PER_S /
+									   call->op.bytes_per_s)
+							       : 0));
+	}
+}
+
+static void run_repo_verify(struct call *call, int64_t now_us)
+{
+	const struct cid_set *items = &node_of(call)->items;
+
+	for (size_t i = 0; i < items->n; i++) {
+		struct item *item = items->at[i];
+
+		if (item->damage != FAKE_CORRUPT)
+			continue;
+		item->damage = FAKE_MISSING;
+		call->done.collected++;
+	}
+	answer_ok(call, now_us);
+}
+
+static void run_block_put(struct call *call, int64_t now_us)
+{
+	call->op.cid = "test block";
+	if (has_room(call))
+		answer_ok(call, now_us);
+	else
+		answer(call, KUBO_DISK_FULL, 500, "no space left on device", now_us);
+}
+
 struct fake_peer_id fake_kubo_peer_id(unsigned node, bool replaced)
 {
 	struct fake_peer_id id = { "QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezf111" };
@@ -303,13 +358,22 @@ static void run_small(struct call *call, int64_t now_us)
 }
 
 static void (*const run_kind[KUBO_N_KINDS])(struct call *, int64_t) = {
-	[KUBO_ID] = run_small,          [KUBO_VERSION] = run_small,
-	[KUBO_PIN_LS] = run_pin_ls,     [KUBO_PIN_ADD] = run_pin_add,
-	[KUBO_PIN_RM] = run_pin_rm,     [KUBO_PIN_UPDATE] = run_pin_update,
-	[KUBO_PIN_LIST] = run_pin_list, [KUBO_STAT] = run_stat,
-	[KUBO_REPO_STAT] = run_small,   [KUBO_SWARM_CONNECT] = run_small,
-	[KUBO_REPO_GC] = run_small,     [KUBO_BLOCK_STAT] = run_stat,
+	[KUBO_ID] = run_small,
+	[KUBO_VERSION] = run_small,
+	[KUBO_PIN_LS] = run_pin_ls,
+	[KUBO_PIN_ADD] = run_pin_add,
+	[KUBO_PIN_RM] = run_pin_rm,
+	[KUBO_PIN_UPDATE] = run_pin_update,
+	[KUBO_PIN_LIST] = run_pin_list,
+	[KUBO_STAT] = run_stat,
+	[KUBO_REPO_STAT] = run_small,
+	[KUBO_SWARM_CONNECT] = run_small,
+	[KUBO_REPO_GC] = run_small,
+	[KUBO_BLOCK_STAT] = run_stat,
 	[KUBO_DAG_STAT] = run_stat,
+	[KUBO_DAG_EXPORT] = run_export,
+	[KUBO_REPO_VERIFY] = run_repo_verify,
+	[KUBO_BLOCK_PUT] = run_block_put,
 };
 
 static bool cid_breaks(const struct call *call)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "model/root_block.h"
 
 static const char *cid_of(const void *thing)
 {
@@ -100,6 +101,35 @@ struct kubo_pin *fake_node_pin(const struct fake_node *node, const char *cid)
 	return cid_set_find(&node->pins, cid);
 }
 
+struct kubo_pin *fake_node_guard(const struct fake_node *node, const char *cid)
+{
+	char text[CID_TEXT_MAX];
+	struct cid root, guard;
+
+	if (!cid_parse(slice_str(cid), &root, NULL, &(struct err){ 0 }) ||
+	    !root_block_guard(&root, &guard))
+		return NULL;
+	cid_text(&guard, 0, text);
+	return fake_node_pin(node, text);
+}
+
+struct item *fake_node_block(struct fake_node *node, const char *cid)
+{
+	struct cid wanted, other;
+
+	if (cid_set_find(&node->items, cid) ||
+	    !cid_parse(slice_str(cid), &wanted, NULL, &(struct err){ 0 }))
+		return fake_node_item(node, cid);
+	for (size_t i = 0; i < node->items.n; i++) {
+		struct item *item = node->items.at[i];
+
+		if (cid_parse(slice_str(item->cid), &other, NULL, &(struct err){ 0 }) &&
+		    slice_eq(cid_multihash(&other), cid_multihash(&wanted)))
+			return item;
+	}
+	return fake_node_item(node, cid);
+}
+
 void fake_node_put_pin(struct fake_node *node, const char *cid, enum kubo_type type,
 		       const char *name)
 {
@@ -131,8 +161,9 @@ uint64_t fake_node_collect(struct fake_node *node, const struct cid_set *content
 		struct item *item = node->items.at[i];
 
 		if (!item->local || item->fetch_us == FAKE_KUBO_LOCAL ||
-		    fake_node_pin(node, item->cid))
+		    fake_node_pin(node, item->cid) || fake_node_guard(node, item->cid))
 			continue;
+		item->damage = FAKE_WHOLE;
 		item->local = false;
 		blocks += content_of(contents, item->cid).blocks;
 	}

@@ -28,6 +28,7 @@ enum fault {
 	FAULT_PROGRESS,    /* 200 and growing progress: `n` times, then success; 0: for ever */
 	FAULT_SLOW,        /* success after `ms` */
 	FAULT_LOSE,        /* success that is not true: nothing is kept */
+	FAULT_CUT_LATE,    /* one line of progress, then the connection closes */
 	FAULT_GARBAGE,     /* 200 and a line that is no JSON */
 	FAULT_LONG_LINE,   /* 200 and a line without end */
 };
@@ -44,6 +45,7 @@ static const struct {
 	{ "error-line", FAULT_ERROR_LINE },
 	{ "empty", FAULT_EMPTY },
 	{ "cut", FAULT_CUT },
+	{ "cut-late", FAULT_CUT_LATE },
 	{ "close", FAULT_CLOSE },
 	{ "silent", FAULT_SILENT },
 	{ "no-progress", FAULT_NO_PROGRESS },
@@ -329,6 +331,19 @@ static void stat(struct fake_rpc *rpc, struct fake_answer *answer, struct buf *o
 	}
 }
 
+/* Every block is intact. */
+static void dag_export(struct fake_rpc *rpc UNUSED, struct fake_answer *answer UNUSED,
+		       struct buf *out)
+{
+	answer_json(out, "a CAR\n");
+}
+
+static void block_put(struct fake_rpc *rpc UNUSED, struct fake_answer *answer UNUSED,
+		      struct buf *out)
+{
+	answer_json(out, "{\"Key\":\"bafkqaaa\",\"Size\":0}\n");
+}
+
 static void id(struct fake_rpc *rpc, struct fake_answer *answer UNUSED, struct buf *out)
 {
 	char json[400];
@@ -385,6 +400,7 @@ static const struct command {
 	{ "block/stat", stat },       { "id", id },
 	{ "version", version },       { "repo/stat", repo_stat },
 	{ "repo/gc", repo_gc },       { "swarm/connect", swarm_connect },
+	{ "dag/export", dag_export }, { "block/put", block_put },
 };
 
 static void run_command(struct fake_rpc *rpc, struct fake_answer *answer, struct buf *out)
@@ -439,6 +455,11 @@ static bool misbehave(struct fake_rpc *rpc, struct fake_answer *answer, struct b
 	case FAULT_CUT:
 		begin_stream(out);
 		buf_add_str(out, "40\r\n{\"Pins\":[\"baf");
+		answer->then = THEN_CLOSE;
+		return true;
+	case FAULT_CUT_LATE:
+		begin_stream(out);
+		add_chunk(out, "{\"Progress\":1,\"Bytes\":1000}\n");
 		answer->then = THEN_CLOSE;
 		return true;
 	case FAULT_CLOSE:

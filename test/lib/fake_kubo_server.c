@@ -37,6 +37,7 @@
 #include "base/clock.h"
 #include "lib/fake_kubo_rpc.h"
 
+#define BODY_MAX (1 << 20)
 #define HEAD_MAX 16384
 
 struct conn {
@@ -139,7 +140,7 @@ static bool serve(struct server *s, struct conn *c)
 			return c->in.len < HEAD_MAX;
 		whole = head.len + body_length(head);
 		if (whole > c->in.len)
-			return whole < HEAD_MAX;
+			return whole < BODY_MAX;
 		fake_rpc_serve(s->rpc, head, &c->answer, &c->out);
 		buf_drop(&c->in, whole);
 		if (!after_answer(s, c))
