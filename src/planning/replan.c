@@ -431,6 +431,7 @@ static struct reconcile_plan plan_for(const struct replanner *r, const struct pi
 		.usual_size = r->peers.usual_size,
 		.pending_until = p->pending,
 		.doubted = p->doubted,
+		.restored = r->holds.restored_at > 0,
 	};
 	struct reconcile_plan plan = reconcile_step(&view, policy, mem);
 

@@ -107,6 +107,8 @@ static enum place_hold hold_of(const struct step *s, const struct spot *spot)
 		return HOLD_NONE;
 	if (spot->failing)
 		return is_desired(spot) ? HOLD_FAILING : HOLD_FAILED;
+	if (spot->revived)
+		return HOLD_COMING;
 	if (!is_desired(spot))
 		return spot->copy->state == COPY_PINNED ? HOLD_LEFT : HOLD_NONE;
 	/* The fetch outlasts the look that ordered it: later ones must not undo it. */

@@ -65,6 +65,7 @@ struct place_peer { /* all that placement may know of a peer */
 	uint64_t free_bytes; /* 0 and capacity 0: not known, not limited */
 	uint64_t capacity_bytes;
 	struct reserve reserved;
+	bool allow_fewer; /* its drain may leave requests below their minimum: see drain.h */
 };
 
 /* Why a peer was left out; shown to people.  Of two reasons the later one is

@@ -2,6 +2,8 @@
 
 #include "base/attr.h"
 #include "base/clock.h"
+#include "model/cid.h"
+#include "reconcile/drain.h"
 #include "reconcile/reserve.h"
 #include "reconcile/step.h"
 
@@ -90,6 +92,26 @@ static bool leaving(const struct spot *spot)
 	       spot->peer->wish == PLACE_FORGOTTEN;
 }
 
+/* Its copies do not count (rule R14).  A pause suspends the grace. */
+static bool is_absent(const struct spot *spot)
+{
+	return spot->peer &&
+	       (spot->peer->wish == PLACE_FORGOTTEN ||
+		(spot->peer->health == HEALTH_DEAD && spot->peer->wish != PLACE_PAUSED));
+}
+
+static bool is_survivor(const struct spot *spot)
+{
+	return spot->copy && copy_is_survivor(spot->copy) && spot->peer &&
+	       spot->peer->health == HEALTH_UP && !is_absent(spot);
+}
+
+/* One on an active peer becomes desired if it is needed, and counts as any other then. */
+static bool is_resting_survivor(const struct spot *spot)
+{
+	return is_survivor(spot) && spot->peer->wish != PLACE_ACTIVE;
+}
+
 /* Its worker follows a generation that the store does not know (it was restored
  * from a backup): what it has there is as good as desired, until it is told anew. */
 static bool is_ahead(const struct spot *spot)
@@ -109,7 +131,7 @@ static bool holds_nothing(const struct spot *spot)
 {
 	enum copy_state state = copy_state(spot->copy);
 
-	if (is_ahead(spot))
+	if (is_ahead(spot) || copy_is_damaged(spot->copy))
 		return false;
 	return state == COPY_UNPINNED || (state == COPY_ERROR && leaving(spot));
 }
@@ -118,7 +140,7 @@ static bool holds_nothing(const struct spot *spot)
  * nothing about it until its worker reports: it is not read from the state. */
 static bool failed_long(const struct copy *c, int64_t now_us)
 {
-	return c->attempts >= COPY_FAILED_ATTEMPTS ||
+	return c->attempts >= COPY_FAILED_ATTEMPTS || c->failure == FAILURE_NO_SPACE ||
 	       (c->failing_since > 0 && add_us(c->failing_since, COPY_FAILED_US) <= now_us);
 }
 
@@ -157,7 +179,7 @@ static void read_failures(struct step *s)
 	bool obtainable = false;
 
 	for (size_t i = 0; i < s->n_spots; i++)
-		obtainable |= is_good(s, &s->spots[i]);
+		obtainable |= is_good(s, &s->spots[i]) || is_resting_survivor(&s->spots[i]);
 	for (size_t i = 0; i < s->n_spots; i++) {
 		struct spot *spot = &s->spots[i];
 		const struct copy *c = spot->copy;
@@ -170,7 +192,9 @@ static void read_failures(struct step *s)
 				look_again_at(s, add_us(c->failing_since, COPY_FAILED_US));
 			continue;
 		}
-		cure = cure_of(c->failure);
+		/* Another node may complete the content from damaged copies. */
+		cure = copy_is_damaged(c) && c->failure != FAILURE_DENIED ? CURE_OTHER_PEER
+									  : cure_of(c->failure);
 		if (cure == CURE_NONE || (cure == CURE_PERHAPS && !obtainable))
 			continue;
 		spot->failing = cure == CURE_OTHER_PEER;
@@ -187,6 +211,35 @@ static void read_failures(struct step *s)
 		chase[k]->failing = true;
 }
 
+/* A survivor is desired again while a request lacks its minimum, because the repair of the other
+ * copies may never succeed.  The placement sees it as desired already, and so stays as it is. */
+static void revive_survivors(struct step *s)
+{
+	struct spot *const end = s->spots + s->n_spots;
+	bool any = false;
+
+	for (const struct spot *spot = s->spots; spot < end; spot++)
+		any |= is_survivor(spot);
+	for (const struct demand *d = s->demands; any && d < s->demands + s->n_demands; d++) {
+		int32_t pinned = 0;
+
+		for (const struct spot *spot = s->spots; spot < end; spot++)
+			pinned += is_good(s, spot) && demand_allows(d, spot->peer);
+		for (struct spot *spot = s->spots; spot < end && (pinned == 0 || pinned < d->rf_min); spot++)
+			spot->revived |= is_survivor(spot) && spot->peer->wish == PLACE_ACTIVE && demand_allows(d, spot->peer);
+	}
+}
+
+static bool has_good_copy(const void *step, uint32_t peer_no)
+{
+	const struct step *s = step;
+
+	for (size_t i = 0; i < s->n_spots; i++)
+		if (s->spots[i].peer_no == peer_no)
+			return s->spots[i].wanted && is_good(s, &s->spots[i]);
+	return false;
+}
+
 /* May this copy, which has no place any more, go?  The demands that it counts for
  * decide; one that counts for none was of use to some demand before that changed
  * and may be what the others are fetched from: then all decide. */
@@ -200,9 +253,11 @@ static bool may_go(const struct step *s, const struct spot *spot)
 		return true;
 	for (size_t k = 0; k < s->n_demands; k++) {
 		const struct demand *d = &s->demands[k];
-		bool ok = d->satisfied || (leaving(spot) && d->full);
+		bool fewer = drain_allows_fewer(spot->peer, s->view->peers, s->view->n_peers,
+						d->zones, d->tags, has_good_copy, s);
+		bool ok = d->satisfied || (leaving(spot) && d->full) || fewer;
 
-		if (!d->has_minimum) /* the pre-unpin check would refuse (R11) */
+		if (!d->has_minimum && !fewer) /* the pre-unpin check would refuse (R11) */
 			return false;
 		all_ready &= ok;
 		if (demand_allows(d, peer)) {
@@ -272,7 +327,11 @@ static void write_half(struct step *s, const struct spot *spot, bool desired,
 	}
 	c->reason = (uint8_t)reason;
 	c->assigned_at = s->view->now_us;
-	if (!spot->peer || spot->peer->wish == PLACE_FORGOTTEN)
+	/* A copy that did not count as pinned must not begin to. */
+	if (copy_is_narrowing(c) && !(is_desired(spot) && (copy_state(spot->copy) == COPY_PINNED || copy_is_narrowing(spot->copy))))
+		c->reason = REASON_REQUESTED;
+	if (!spot->peer || spot->peer->wish == PLACE_FORGOTTEN ||
+	    (reason == REASON_LOST && is_absent(spot)))
 		return; /* there is nobody to tell */
 	s->publish[s->plan.n_publish++] = c->peer_no;
 	if (reachable(spot))
@@ -309,11 +368,22 @@ static bool retry_asked(const struct step *s, const struct copy *c)
 	       max_us(s->retry_at, s->asked_at) > past(s, c->assigned_at);
 }
 
-/* A recursive pin serves a direct wish, so one that is there is left as it is: to ask for it anew
- * would make it count as missing meanwhile, and bring a replaced recursive request back to life. */
+static bool is_one_block(const struct step *s)
+{
+	const struct slice cid = s->view->requests[0].request->create
+					 ? s->view->requests[0].request->create->cid
+					 : (struct slice){ 0 };
+
+	return cid.len > 1 && cid.ptr[0] == 1 && cid.ptr[1] == CODEC_RAW;
+}
+
+/* A pinned DAG is reduced to its root when only that is wanted (rule R14), unless that frees nothing,
+ * or a restored store may have lost the request for it. */
 static bool other_mode(const struct step *s, const struct copy *c)
 {
-	return c->mode < s->mode || (c->mode > s->mode && copy_state(c) != COPY_PINNED);
+	return c->mode < s->mode ||
+	       (c->mode > s->mode &&
+		(copy_state(c) != COPY_PINNED || (!s->view->restored && !is_one_block(s))));
 }
 
 /* That a rebalance put it there counts until it goes (demand.c). */
@@ -333,7 +403,9 @@ static void keep(struct step *s, const struct spot *spot)
 		return;
 	}
 	state = copy_state(c);
-	if (other_mode(s, c) || (c->priority != s->priority && state != COPY_PINNED))
+	if (state == COPY_PINNED && c->mode > s->mode && other_mode(s, c))
+		write_half(s, spot, true, REASON_CHANGED); /* see copy_is_narrowing() */
+	else if (other_mode(s, c) || (c->priority != s->priority && state != COPY_PINNED))
 		write_half(s, spot, true, reason_to_renew(c, REASON_CHANGED));
 	else if (state == COPY_UNPINNED)
 		write_half(s, spot, true, reason_to_renew(c, REASON_LOST));
@@ -389,7 +461,11 @@ static void hold_on(struct step *s, const struct spot *spot)
 {
 	s->plan.n_held++;
 	look_until_it_fits(s);
-	if (is_desired(spot) && (is_ahead(spot) || (spot->failing && retry_asked(s, spot->copy))))
+	if (is_desired(spot) && is_absent(spot) &&
+	    (copy_state(spot->copy) == COPY_PINNED || copy_is_narrowing(spot->copy)))
+		write_half(s, spot, true, REASON_LOST);
+	else if (is_desired(spot) &&
+		 (is_ahead(spot) || (spot->failing && retry_asked(s, spot->copy))))
 		write_half(s, spot, true, (enum copy_reason)spot->copy->reason);
 }
 
@@ -427,7 +503,7 @@ static void remind(struct step *s, const struct spot *spot)
 			look_again_in(s, s->policy->recheck_us);
 		return;
 	}
-	if (due > now && s->asked_at <= news) {
+	if (due > now && s->asked_at <= news && !copy_is_lost(c)) {
 		look_again_at(s, due);
 		return;
 	}
@@ -455,6 +531,10 @@ static void settle(struct step *s, const struct spot *spot)
 		let_go(s, spot);
 	else if (is_desired(spot) || is_stray(spot))
 		hold_on(s, spot);
+	else if (spot->revived)
+		write_half(s, spot, true, REASON_REPLACED);
+	else if (s->n_demands > 0 && spot->copy && copy_is_survivor(spot->copy) && is_absent(spot))
+		write_half(s, spot, false, REASON_LOST);
 	if (!spot->copy || s->plan.n_desired > written)
 		return;
 	if (spot->over_at > 0)
@@ -475,6 +555,7 @@ struct reconcile_plan reconcile_step(const struct reconcile_view *view,
 	demands_read(&s);
 	read_spots(&s);
 	read_failures(&s);
+	revive_survivors(&s);
 	demands_place(&s);
 	demands_judge(&s);
 	give_up(&s);

@@ -9,7 +9,7 @@
  *    answer, unless no request wants the CID any more.  (Where its worker said that there
  *    is none, nothing is kept: lost and not needed, or failed on a peer that is leaving.)
  *  - No copy is given up while any request has fewer than its minimum, even on a peer
- *    that this request does not allow (rule R11).
+ *    that this request does not allow (rule R11), unless drain.h allows it.
  *  - Shown its own result, it writes nothing and forgets nothing (design rule R9).
  *  - Two planners shown the same view decide alike but for the generation number.
  *
@@ -56,6 +56,7 @@ struct reconcile_view { /* everything a decision may depend on */
 	uint64_t next_gen;     /* version_next() over all versions in the view */
 	uint64_t usual_size;   /* bytes; of copies whose size is not known: see reserve.h */
 	int64_t pending_until; /* us; a replaced request is looked at again by then; 0 = none */
+	bool restored;         /* restore mode is on */
 	bool doubted; /* an owner asked to try again: is what is thought to be pinned there? */
 };
 

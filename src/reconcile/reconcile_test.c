@@ -10,7 +10,8 @@
  *	          U unpinned, N nothing reported; then any of - not desired, d direct, o old,
  *	          ^7 priority, > its worker is ahead, < behind, s stalled, u unreachable, r refused,
  *	          n no space, i invalid (each 5 times), 1 but only once, h but since a day,
- *	          R retried already, m moved there by a rebalance
+ *	          R retried already, m moved there by a rebalance, L lost with its node,
+ *	          x damaged
  *	plan      +3 a copy more, -3 given up, =3 written anew, >3 sent again, x3 row can go;
  *	          !2 pinned ones given up without an end, ?1 missing
  *
@@ -81,7 +82,7 @@ static const struct situation requests[] = {
 	{ "the most replicas count", "1 3", "1 2 3 4", "1P", "+2 +3" },
 	{ "zones of two requests: the union", "1:a 1:b", "1:a 2:b 3:b", "", "+1 +2" },
 	{ "the freer request shares the stricter one's copy", "1 1:b", "1:a 2:b 3:b", "", "+2" },
-	{ "the freer request's wish serves the stricter one too", "1:a 1@1", "1:a 2:a 3:a", "3P-",
+	{ "the freer request's wish serves the stricter one too", "1:a 1@1", "1:a 2:a 3:a", "3P-<",
 	  "+1" },
 	{ "one that is pinned already serves the freer one meanwhile", "1 1:b", "1:a 2:b", "1P",
 	  "+2" },
@@ -89,7 +90,7 @@ static const struct situation requests[] = {
 	{ "recursive wins over direct", "1d 1", "1 2", "1Pd", "=1" },
 	{ "direct when all are", "1d 1d", "1 2", "1Pd", "" },
 	{ "direct again when the recursive one has ended", "1d 1e", "1 2", "1N", "=1" },
-	{ "a recursive pin that is there serves a direct wish", "1d 1e", "1 2", "1P", "" },
+	{ "a recursive pin is made direct when only a direct wish is left", "1d 1e", "1 2", "1P", "=1" },
 	{ "the highest priority counts for what is queued", "1^2 1^7", "1 2", "1Q^2", "=1" },
 	{ "priority does not touch what is pinned", "1^2 1^7", "1 2", "1P^2", "" },
 	{ "an ended request asks for nothing", "2e", "1 2", "", "" },
@@ -117,16 +118,21 @@ static const struct situation moving[] = {
 	{ "suspect: nothing moves", "2", "1? 2 3", "1P 2P", "" },
 	{ "down within the grace: nothing moves", "2", "1v 2 3", "1P 2P", "" },
 	{ "paused: nothing moves, however long", "2", "1px 2 3", "1P 2P", "" },
-	{ "dead: replaced, its copy stays wanted", "2", "1x 2 3", "1P 2P", "+3" },
-	{ "dead: waits for the replacement", "2", "1x 2 3", "1P 2P 3G", "" },
+	{ "dead: replaced, its copy stays wanted but is lost", "2", "1x 2 3", "1P 2P", "+3 =1" },
+	{ "dead: waits for the replacement", "2", "1x 2 3", "1PL 2P 3G", "" },
 	{ "dead: given up once enough are pinned", "2", "1x 2 3", "1P 2P 3P", "-1 !1" },
-	{ "dead and nobody else: its copy stays wanted", "2", "1x 2", "1P 2P", "?1" },
-	{ "all dead: nothing is given up", "2", "1x 2x", "1P 2P", "?2" },
+	{ "dead and nobody else: its copy stays wanted", "2", "1x 2", "1P 2P", "=1 ?1" },
+	{ "all dead: nothing is given up", "2", "1x 2x", "1P 2P", "=1 =2 ?2" },
+	{ "damaged for good: tried elsewhere, and kept", "1", "1 2", "1Ex", "+2" },
+	{ "damaged on a draining peer: kept", "1", "1d 2", "1Ex 2G", "" },
+	{ "damaged and replaced: given up", "1", "1 2", "1Ex 2P", "-1" },
+	{ "a survivor is desired again while the other is missing", "1", "1 2", "1G 2P-", "+2" },
+	{ "but not on a paused peer", "1", "1 2p", "1G 2P-", "" },
 	{ "back before the replacement is pinned: as it was", "2", "1 2 3", "1P 2P 3G", "-3" },
 	{ "back after that: three are pinned, two stay", "2", "1 2 3", "1P 2P 3P", "-3 !1" },
 	{ "back after it was given up: nothing to do but tell it", "2", "1 2 3", "1P-o 2P 3P",
 	  ">1" },
-	{ "pinned on a silent peer is not enough to give up another", "1", "1? 2x", "1P 2P", "" },
+	{ "pinned on a silent peer is not enough to give up another", "1", "1? 2x", "1P 2P", "=2" },
 	{ "of too many the silent one goes", "1", "1? 2", "1P 2P", "-1 !1" },
 
 	{ "draining: replaced", "2", "1d 2 3", "1P 2P", "+3" },
@@ -134,7 +140,7 @@ static const struct situation moving[] = {
 	{ "draining: given up once enough are pinned", "2", "1d 2 3", "1P 2P 3P", "-1" },
 	{ "draining, and too few others: stays below rf_min", "2", "1d 2", "1P 2P", "?1" },
 	{ "draining, and too few others: goes at rf_min", "1-2", "1d 2", "1P 2P", "-1 ?1" },
-	{ "dead, and too few others: stays at rf_min", "1-2", "1x 2", "1P 2P", "?1" },
+	{ "dead, and too few others: stays at rf_min", "1-2", "1x 2", "1P 2P", "=1 ?1" },
 	{ "draining: a copy that its worker does not have goes at once", "1", "1d 2 3", "1E 2G",
 	  "-1" },
 	{ "draining: a copy nobody reported on may be there", "1", "1d 2 3", "1N 2G", "" },
@@ -149,7 +155,8 @@ static const struct situation moving[] = {
 static const struct situation mending[] = {
 	{ "lost: pinned again at the same peer", "2", "1 2 3", "1U 2P", "=1" },
 	{ "lost where it was not needed any more: let go", "2", "1x 2", "1U 2P", "-1 ?1" },
-	{ "failed a few times: waits", "1", "1 2", "1En1", "" },
+	{ "failed a few times: waits", "1", "1 2", "1Er1", "" },
+	{ "no space: tried elsewhere at once", "1", "1 2", "1En1", "+2" },
 	{ "no space for long: tried elsewhere", "1", "1 2", "1En", "+2" },
 	{ "no space for a day: tried elsewhere", "1", "1 2", "1En1h", "+2" },
 	{ "no space while it is tried again: elsewhere too", "1", "1 2", "1Gn", "+2" },
@@ -431,6 +438,14 @@ static void parse_copy(struct scene *s, const char **p, struct arena *mem UNUSED
 		case 'm':
 			c->reason = REASON_REBALANCED;
 			break;
+		case 'L':
+			c->reason = REASON_LOST;
+			c->state_gen = c->gen - 1000;
+			break;
+		case 'x':
+			c->error = SLICE_LIT("damaged: block b is corrupt");
+			fails(c, FAILURE_OTHER);
+			break;
 		default:
 			fail_msg("copy flag %s", *p - 1);
 		}
@@ -648,7 +663,8 @@ static const struct {
 	enum copy_reason reason;
 } reasons[] = {
 	{ { .requests = "1", .peers = "1", .copies = "" }, 1, REASON_REQUESTED },
-	{ { .requests = "1", .peers = "1x 2", .copies = "1P" }, 2, REASON_REPLACED },
+	{ { .requests = "1", .peers = "1x 2", .copies = "1PL" }, 2, REASON_REPLACED },
+	{ { .requests = "1", .peers = "1x", .copies = "1P" }, 1, REASON_LOST },
 	{ { .requests = "*", .peers = "1", .copies = "" }, 1, REASON_EVERYWHERE },
 	{ { .requests = "1e", .peers = "1", .copies = "1P" }, 1, REASON_ENDED },
 	{ { .requests = "1", .peers = "1 2", .copies = "1P 2P" }, 2, REASON_SURPLUS },

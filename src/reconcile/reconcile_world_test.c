@@ -269,10 +269,11 @@ static size_t pinned_for(const struct reconcile_view *v, const struct reconcile_
 	for (size_t i = 0; i < v->n_copies; i++) {
 		const struct copy *c = &v->copies[i];
 		const struct place_peer *peer = peer_of(v, c->peer_no);
+		const struct copy *written = copy_in(plan->desired, plan->n_desired, c->peer_no);
 
-		n += c->desired && copy_state(c) == COPY_PINNED && peer &&
+		n += c->desired && (copy_state(c) == COPY_PINNED || copy_is_narrowing(c)) && peer &&
 		     peer->health == HEALTH_UP && counts_for(v, r, c->peer_no) &&
-		     !copy_in(plan->desired, plan->n_desired, c->peer_no);
+		     (!written || copy_is_narrowing(written));
 	}
 	return n;
 }
@@ -332,7 +333,7 @@ static void check_plan(const struct reconcile_view *v, const struct reconcile_pl
 		assert_int_equal(c->gen, v->next_gen);
 		assert_int_equal(copy_state(c), COPY_QUEUED);
 		assert_int_equal(listed(plan->publish, plan->n_publish, c->peer_no),
-				 peer && peer->wish != PLACE_FORGOTTEN);
+				 peer && peer->wish != PLACE_FORGOTTEN && !(c->reason == REASON_LOST && peer->health == HEALTH_DEAD && peer->wish != PLACE_PAUSED));
 		assert_false(listed(plan->forget, plan->n_forget, c->peer_no));
 		unpins += !c->desired;
 		if (!c->desired && was->desired)

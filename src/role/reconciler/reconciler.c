@@ -8,6 +8,7 @@
 #include "planning/batch.h"
 #include "planning/wanted.h"
 #include "reconcile/reserve.h"
+#include "role/reconciler/replacer.h"
 #include "role/reconciler/shared_orders.h"
 #include "role/reconciler/walk.h"
 #include "service/op_log.h"
@@ -21,7 +22,7 @@ struct known_peer {
 	enum peer_health health;
 	enum place_wish wish;
 	bool unsure; /* it was dead before this process looked */
-	bool full;
+	bool full, allow_fewer;
 	uint32_t place; /* a hash of its zone and tags */
 };
 
@@ -34,6 +35,7 @@ struct reconciler {
 	size_t n_known;
 	int64_t peers_at; /* mono */
 	struct walks *walks;
+	struct replacer *replacer;
 	/* sweep */
 	struct orphan_walk *orphans;
 	uint64_t shards;             /* a contiguous range, or none */
@@ -80,6 +82,8 @@ struct reconciler *reconciler_new(const struct reconciler_options *options)
 	r->options = *options;
 	r->replanner = replanner_new(&options->replan);
 	r->walks = walks_new(options->replan.store, r->replanner, options->batch_max);
+	r->replacer = replacer_new(options->unplaced, r->replanner, options->batch_max,
+				   options->replan.policy->peers_refresh_us);
 	r->orphans = orphan_walk_new(options->replan.store);
 	r->totals = totals_walk_new(options->replan.store);
 	r->orders = sweep_orders_new(options->replan.store);
@@ -97,6 +101,7 @@ void reconciler_free(struct reconciler *r)
 	if (!r)
 		return;
 	walks_free(r->walks);
+	replacer_free(r->replacer);
 	orphan_walk_free(r->orphans);
 	totals_walk_free(r->totals);
 	sweep_orders_free(r->orders);
@@ -190,7 +195,7 @@ static bool take_reports(struct reconciler *r, size_t *n, struct err *err)
 static bool matters(const struct known_peer *before, const struct known_peer *now)
 {
 	return (before->health == HEALTH_DEAD) != (now->health == HEALTH_DEAD) ||
-	       before->wish != now->wish;
+	       before->wish != now->wish || before->allow_fewer != now->allow_fewer;
 }
 
 #define FULL_BELOW 1  /* copies of the usual size that a peer has room for */
@@ -226,6 +231,7 @@ static struct known_peer know(const struct reconciler *r, const struct known_pee
 				    .wish = peer->wish,
 				    .unsure = unsure,
 				    .full = is_full(r, peer, before && before->full),
+				    .allow_fewer = peer->allow_fewer,
 				    .place = place_of(peer) };
 }
 
@@ -260,6 +266,8 @@ static void note_peer(struct reconciler *r, const struct known_peer *before,
 	bool walk = before ? matters(before, now)
 			   : first && (now->health == HEALTH_DEAD || now->wish != PLACE_ACTIVE);
 
+	if (before && before->health != HEALTH_UP && now->health == HEALTH_UP)
+		replacer_start(r->replacer, clock_mono_us(r->options.replan.clock));
 	if (sweep || walk)
 		replanner_forget_peers(r->replanner);
 	if (walk && now->health == HEALTH_DEAD && now->wish == PLACE_ACTIVE)
@@ -669,7 +677,8 @@ bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 		return false;
 	if (!take_reports(r, &n_reports, err) || !look_at_peers(r, err))
 		return false;
-	if (!walks_step(r->walks, r->mem, err))
+	if (!walks_step(r->walks, r->mem, err) ||
+	    !replacer_step(r->replacer, clock_mono_us(clock), err))
 		return false;
 	sweep_count_keep(r->count, r->mem);
 	pthread_mutex_lock(&r->lock);
@@ -680,7 +689,8 @@ bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 	if (!sweep_on(r, n_reports, err))
 		return false;
 	*due_us = r->peers_at;
-	if (n_reports == r->options.batch_max || walks_count(r->walks) > 0)
+	if (n_reports == r->options.batch_max || walks_count(r->walks) > 0 ||
+	    replacer_is_busy(r->replacer))
 		*due_us = clock_mono_us(clock);
 	else if (sweep_runs(r))
 		*due_us = sweep_due(r);

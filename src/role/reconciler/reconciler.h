@@ -21,13 +21,15 @@
 
 #include "base/rand.h"
 #include "planning/replan.h"
+#include "planning/unplaced.h"
 #include "role/reconciler/sweep_count.h"
 
 struct reconciler_options {
 	struct replan_options replan;
-	int64_t peers_us; /* how often the peers are looked at */
-	int64_t sweep_us; /* from the end of one sweep to the start of the next */
-	int64_t pace_us;  /* pause between two batches of a sweep: leaves room for users */
+	struct unplaced *unplaced; /* of this process; may be NULL */
+	int64_t peers_us;          /* how often the peers are looked at */
+	int64_t sweep_us;          /* from the end of one sweep to the start of the next */
+	int64_t pace_us;           /* pause between two batches of a sweep: leaves room for users */
 	/* Whether all processors work for users: a sweep waits then, SWEEP_PUT_OFF_US a batch at
 	 * most; may be NULL. */
 	bool (*must_wait)(void *ctx);
