@@ -34,6 +34,7 @@ fuzz_targets = {
   'account_text': service,
   'backup_stream': backup,
   'holds': service,
+  'scrub_state': service,
   'auth_reply': role_auth,
   'auth_wire': role_auth,
   'oidc_discovery': [service, wrap['fetch_body']],

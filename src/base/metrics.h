@@ -37,6 +37,10 @@ enum metric {
 	METRIC_WORKER_FAILURES,   /* kind */
 	METRIC_BUS_LAG,           /* gauge: stream */
 	METRIC_PEER_UP,           /* gauge, free: peer */
+	METRIC_PEER_DISK_FULL,    /* gauge, free: peer */
+	METRIC_DAMAGED_COPIES,    /* gauge, free: peer */
+	METRIC_SCRUB_BYTES,       /* counter, free: peer */
+	METRIC_SCRUB_DAMAGED,     /* counter, free: peer */
 	METRIC_PEER_FREE,         /* gauge, free: peer */
 	METRIC_PEER_USED,         /* gauge, free: peer */
 	METRIC_STORE_OPS,         /* operation, status */

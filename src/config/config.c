@@ -504,6 +504,30 @@ static void warn_of_scylla(struct load *l)
 					  "store.scylla.tls_enabled is false\n");
 }
 
+/* Each pair is a timer and one that must be longer for the stated thing not to happen. */
+static void warn_of_timers(struct load *l)
+{
+	const struct config *c = &l->out->config;
+	const struct {
+		const char *shorter, *longer;
+		int64_t shorter_us, longer_us;
+		const char *otherwise;
+	} pairs[] = {
+		{ "worker.report", "peer.suspect_after", c->worker.report_us, c->peer.suspect_us,
+		  "healthy nodes are shown as down and get no new copies" },
+		{ "worker.heartbeat", "peer.suspect_after", c->worker.heartbeat_us,
+		  c->peer.suspect_us, "healthy nodes are shown as down and get no new copies" },
+		{ "worker.patience", "worker.stall_timeout", c->worker.patience_us,
+		  c->worker.stall_us,
+		  "a fetch that receives nothing keeps its slot until it fails" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(pairs); i++)
+		if (pairs[i].longer_us <= pairs[i].shorter_us)
+			buf_printf(&l->warnings, "%s: should be longer than %s; otherwise %s\n",
+				   pairs[i].longer, pairs[i].shorter, pairs[i].otherwise);
+}
+
 /* A data centre to stay in has to have a quorum of its own, or the next one is waited for. */
 static void default_consistency(struct load *l)
 {
@@ -576,6 +600,7 @@ bool config_load(const struct config_input *in, struct arena *mem, struct config
 	inherit_webhook_networks(&l);
 	check_together(&l);
 	warn_of_scylla(&l);
+	warn_of_timers(&l);
 	out->warnings = arena_printf(mem, "%.*s", SLICE_FMT(buf_slice(&l.warnings)));
 	buf_free(&l.warnings);
 	return !l.failed;

@@ -148,9 +148,13 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		int64_t max_concurrent, max_per_owner, max_queued, queue_us;
 	} upload;
 	struct {
+		int64_t interval_us;
+		uint64_t rate; /* bytes a second */
+	} scrub;
+	struct {
 		int64_t rf_min, rf_max;
 		int64_t quota_pins; /* 0: no limit; so are the next */
-		uint64_t quota_bytes;
+		uint64_t quota_bytes, max_leftover;
 		int64_t requests_per_second, concurrent_fetches;
 	} owner; /* of owners that have nothing else set */
 	struct {

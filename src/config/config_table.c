@@ -390,6 +390,10 @@ const struct option_row option_rows[] = {
 	ROW("owner.quota_bytes", SIZE, owner.quota_bytes, "0", "0", .unlimited = "0",
 	    .help = "Default maximum size per owner; 0 means unlimited. It is soft, because sizes "
 		    "are known only after the fetch."),
+	ROW("owner.max_leftover", SIZE, owner.max_leftover, "100GiB", "0", .unlimited = "0",
+	    .help = "Bytes that one owner's failed fetches and uploads may leave on the nodes. "
+		    "Beyond that its new pins are refused until a garbage collection; 0 means no "
+		    "limit."),
 	INT("owner.requests_per_second", owner.requests_per_second, "0", "0", "1000000",
 	    "Default average request rate per owner; 0 means unlimited."),
 	INT("owner.concurrent_fetches", owner.concurrent_fetches, "0", "0", "1000000",
@@ -481,6 +485,12 @@ const struct option_row option_rows[] = {
 	    "`peer gc`."),
 	DURATION("worker.gc_pause", worker.gc_pause_us, "6h", "1s", "30d",
 		 "Minimum time between two automatic garbage collections on a node."),
+	DURATION("scrub.interval", scrub.interval_us, "30d", "0s", "3650d",
+		 "Interval between scrubs, which read every block of a node's copies and repair "
+		 "them; 0 turns them off."),
+	ROW("scrub.rate", SIZE, scrub.rate, "20MiB", "0", .unlimited = "0",
+	    .help = "Bytes a second that a scrub reads on one node, and a tenth of that while the "
+		    "node fetches; 0 means no limit."),
 	ENUM("worker.adopted_pins", worker.adopted_pins, "keep", adopted,
 	     "What happens when a pin is removed whose CID was already pinned in Kubo before "
 	     "Pinfold: 'keep' leaves it pinned in Kubo, and 'take' unpins it."),

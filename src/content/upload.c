@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/log.h"
 #include "base/percent.h"
 #include "content/root_pin.h"
 #include "model/excerpt.h"
@@ -29,7 +30,8 @@ struct upload {
 	struct kubo_objects entries;
 	struct gate deny_gate;
 	struct err entry_fault; /* of take_entry() */
-	uint64_t received, quota_left;
+	uint64_t received, sent, quota_left;
+	bool has_unpinned;    /* a root that is not pinned yet */
 	struct buf name, cid; /* of the newest entry, which is the root in the end */
 	uint64_t size;
 	size_t n_top_level;
@@ -275,6 +277,7 @@ static bool check_car(struct upload *u, struct root *root, struct err *err)
 	if (!has)
 		return refuse_as_collected(u);
 	root->incomplete = missing != NULL;
+	u->has_unpinned |= root->incomplete;
 	return !missing || u->request.options.partial ||
 	       err_set(err, ERR_INVALID,
 		       "the uploaded content is incomplete; send all of its CARs together: %s",
@@ -374,6 +377,7 @@ bool upload_write(struct upload *u, struct slice bytes, bool last, struct err *e
 		return true;
 	if (u->body && !upload_body_feed(u->body, bytes, last, &bytes, err))
 		return false;
+	u->sent += is_running(u) ? bytes.len : 0;
 	if (is_running(u) && !node_call_send(u->call, bytes, last, &u->entries, err))
 		return !is_running(u) || blame_node(u, err);
 	if (u->entry_fault.code != ERR_NONE) {
@@ -388,9 +392,27 @@ const struct upload_status *upload_status(const struct upload *u)
 	return &u->status;
 }
 
+/* The node keeps what it was sent until its next garbage collection. */
+static void note_leftover(const struct upload *u)
+{
+	const struct pins_options *o = pins_options_of(u->request.pins);
+	const struct leftover sent = { u->request.call.owner, (int64_t)u->sent };
+	struct err err;
+
+	if (!o->leftovers || u->sent == 0 || u->request.options.only_hash ||
+	    (u->status.state == UPLOAD_DONE && !u->has_unpinned))
+		return;
+	if (!leftovers_add(&(struct documents){ o->store, o->clock }, u->loan.peer_no, false, &sent,
+			   1, &err))
+		log_err(LOG_WARN, &err, "cannot count what a failed upload has left");
+	leftovers_forget(o->leftovers);
+}
+
 void upload_close(struct upload *u)
 {
 	node_call_free(TAKE(u->call));
+	note_leftover(u);
+	u->sent = 0;
 	node_loan_return(&u->loan);
 	for (size_t i = 0; i < u->n_roots; i++)
 		pins_release(u->request.pins, u->request.call.owner, &u->roots[i].reservation);

@@ -32,6 +32,10 @@ service = declare_dependency(
     'deny.c',
     'document_cache.c',
     'documents.c',
+    'drains.c',
+    'leftovers.c',
+    'redundancy.c',
+    'scrub_state.c',
     'forgotten.c',
     'holds.c',
     'instance.c',
@@ -59,7 +63,7 @@ service = declare_dependency(
   include_directories: inc, dependencies: service_needs)
 
 foreach t : ['billing/pin_levels', 'forgotten', 'holds', 'instance', 'keys', 'op_log', 'owners', 'peer_copies', 'peers',
-  'recovery']
+  'recovery', 'redundancy']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include "base/alloc.h"
+#include "service/drains.h"
 
 /* ---- signs of life ---------------------------------------------------------------- */
 
@@ -190,5 +191,5 @@ bool peers_load(struct store *store, struct peer_watch *watch, struct arena *mem
 		};
 	if (watch->policy.spares_majority)
 		spare_during_outage(out);
-	return true;
+	return drains_load(&(struct documents){ store, watch->clock }, out->at, n, err);
 }

@@ -83,6 +83,23 @@ static const struct document_field audit_horizon_fields[] = {
 	{ NULL },
 };
 
+static const struct document_field scrub_fields[] = {
+	{ "started_at", "When the last round began, in microseconds." },
+	{ "running", "Whether that round goes on." },
+	{ "bucket", "The bucket that it has reached." },
+	{ "after", "The last CID that it has checked there." },
+	{ "segment_at", "When it entered the current sixteenth of the buckets." },
+	{ "passed_at", "For each sixteenth, when its last complete pass began." },
+	{ NULL },
+};
+
+static const struct document_field leftovers_fields[] = {
+	{ "owners", "Bytes by owner." },
+	{ NULL },
+};
+
+static const struct document_field drain_fields[] = { { NULL } };
+
 static const struct document_field holds_fields[] = {
 	{ "epoch", "The value of the setting `restored` at the last restore, or 0." },
 	{ "cleaned", "The last epoch whose restored sessions and links were deleted." },
@@ -360,6 +377,39 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_SCRUB] = {
+		.name = "scrub",
+		.purpose = "How far the scrub of a node has come.",
+		.scope = "peer number",
+		.key = "`position`",
+		.fields = scrub_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_LEFTOVERS] = {
+		.name = "leftovers",
+		.purpose = "What failed fetches and uploads have left on a node since its last collection.",
+		.scope = "`all`",
+		.key = "peer number",
+		.fields = leftovers_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_DRAIN] = {
+		.name = "drain",
+		.purpose = "The drain of a node may leave pins with fewer copies.",
+		.scope = "peer number",
+		.key = "`allow_fewer`",
+		.fields = drain_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
 	[DOCUMENT_HOLDS] = {

@@ -184,8 +184,18 @@ static bool check_quota(struct gate *gate, const struct gate_request *request,
 	struct pins_reservation *held = gate->call->reservation;
 	size_t wanted = request->operation == GATE_CREATE;
 	size_t taken = held && held->pins > 0 ? wanted : 0;
+	const uint64_t max_leftover = gate->options->max_leftover;
 	enum owners_room room;
+	uint64_t leftover = 0;
 
+	if (max_leftover > 0 &&
+	    !leftovers_sum(gate->options->leftovers, gate->call->owner, 0, &leftover, err))
+		return false;
+	if (leftover > max_leftover)
+		return refuse(out, PINS_QUOTA,
+			      "this owner's failed fetches and uploads have left more than "
+			      "owner.max_leftover on the nodes; an administrator must run `pinfold "
+			      "peer gc`");
 	if (!owners_reserve(gate->owners, gate->owner, wanted - taken, &room, err))
 		return false;
 	if (room == OWNERS_NO_PINS)

@@ -349,6 +349,10 @@ bool pin_ask_check(const struct pin_ask *ask, bool creating, struct arena *mem, 
 	    (!check_cid(ask, err) || !check_origins(ask->origins, mem, &out->origins, err) ||
 	     !check_allocations(ask->allocations, mem, &out->allocations, err)))
 		return false;
+	if (ask->given & ASK_ORIGINS && ask->origins.n == 0)
+		return err_set(err, ERR_INVALID, "origins is empty; a change needs at least one");
+	if (ask->given & ASK_ORIGINS && !check_origins(ask->origins, mem, &out->origins, err))
+		return false;
 	if (!check_key(ask->key, err) || !check_name(ask->name, err) || !check_numbers(ask, err) ||
 	    !check_words(ask->tags, "tags", PIN_TAGS_MAX, mem, &out->tags, err) ||
 	    !check_words(ask->zones, "zones", ZONES_MAX, mem, &out->zones, err) ||
@@ -433,6 +437,10 @@ bool pin_ask_apply(const struct pin_ask *asked, const struct fact *old,
 	}
 	if (ask->given & ASK_PRIORITY)
 		out->priority = ask->priority;
+	if (ask->given & ASK_ORIGINS && !slice_list_eq(ask->origins, out->origins)) {
+		out->origins = ask->origins;
+		out->retry_at = from_us > out->retry_at ? from_us : out->retry_at;
+	}
 	return apply_expiry(ask, owner, from_us, now_us, out, err);
 }
 
@@ -442,7 +450,8 @@ bool pin_ask_same(const struct fact *a, const struct fact *b)
 	       slice_list_eq(a->tags, b->tags) && slice_list_eq(a->zones, b->zones) &&
 	       slice_list_eq(a->peer_tags, b->peer_tags) && a->rf_min == b->rf_min &&
 	       a->rf_max == b->rf_max && a->priority == b->priority &&
-	       a->expires_at == b->expires_at && a->retry_at == b->retry_at;
+	       a->expires_at == b->expires_at && a->retry_at == b->retry_at &&
+	       slice_list_eq(a->origins, b->origins);
 }
 
 /* ---- fingerprint ------------------------------------------------------------------------ */

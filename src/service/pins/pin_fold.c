@@ -81,7 +81,7 @@ struct owner_pin pin_fold_row(const struct request *r, struct request_copies cou
 		.name = v->name,
 		.meta = v->meta,
 		.tags = v->tags,
-		.origins = c->origins,
+		.origins = request_origins(r),
 		.zones = v->zones,
 		.peer_tags = v->peer_tags,
 		.rf_min = v->rf_min,

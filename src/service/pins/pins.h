@@ -32,6 +32,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "bus/bus.h"
+#include "service/leftovers.h"
 #include "service/owners.h"
 #include "store/store.h"
 
@@ -61,6 +62,8 @@ struct pins_options { /* what they point to outlives the pins, and the store's c
 	 * counts from; NULL: never. */
 	int64_t (*clock_lag)(void *ctx, int64_t now_us);
 	void *clock_lag_ctx;
+	struct leftovers *leftovers; /* may be NULL */
+	uint64_t max_leftover;       /* bytes of one owner; 0: no limit */
 };
 
 struct pins;
@@ -82,6 +85,7 @@ enum ask_field { /* bits of pin_ask.given */
 		 ASK_PRIORITY = 1 << 5,
 		 ASK_EXPIRY = 1 << 6,
 		 ASK_PEER_TAGS = 1 << 7,
+		 ASK_ORIGINS = 1 << 8, /* of a change */
 };
 
 /* Lists and texts may come unsorted and unchecked; they are copied. */

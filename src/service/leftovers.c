@@ -1,0 +1,185 @@
+#include "service/leftovers.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "base/alloc.h"
+
+#define CACHE_US   (5 * US_PER_S)
+#define OWNERS_MAX 2000 /* of one node; beyond that the smallest is forgotten */
+#define NODES_MAX  100000
+#define BYTES_MAX  (INT64_C(1) << 46) /* of one owner on one node, so that no sum overflows */
+
+static struct doc_name name_of(struct slice peer_no)
+{
+	return (struct doc_name){ DOCUMENT_LEFTOVERS, SLICE_LIT("all"), peer_no };
+}
+
+static int64_t within(int64_t n, int64_t least, int64_t most)
+{
+	return n < least ? least : n > most ? most : n;
+}
+
+static int64_t bytes_in(const json_t *owners, struct slice owner)
+{
+	return within(
+		json_integer_value(json_object_getn(owners, (const char *)owner.ptr, owner.len)), 0,
+		BYTES_MAX);
+}
+
+static void forget_smallest(json_t *owners)
+{
+	void *smallest = json_object_iter(owners);
+
+	for (void *it = smallest; it; it = json_object_iter_next(owners, it))
+		if (json_integer_value(json_object_iter_value(it)) <
+		    json_integer_value(json_object_iter_value(smallest)))
+			smallest = it;
+	json_object_del(owners, json_object_iter_key(smallest));
+}
+
+struct addition {
+	bool collected;
+	const struct leftover *changes;
+	size_t n;
+};
+
+static enum doc_step apply(void *ctx, struct doc_edit *edit)
+{
+	const struct addition *a = ctx;
+	json_t *owners;
+
+	if (a->collected || !json_is_object(json_object_get(edit->body, "owners")))
+		json_object_set_new(edit->body, "owners", json_object());
+	owners = json_object_get(edit->body, "owners");
+	for (const struct leftover *c = a->changes; c < a->changes + a->n; c++) {
+		const int64_t bytes =
+			within(bytes_in(owners, c->owner) + within(c->bytes, -BYTES_MAX, BYTES_MAX),
+			       0, BYTES_MAX);
+
+		if (bytes > 0)
+			json_object_setn_new(owners, (const char *)c->owner.ptr, c->owner.len,
+					     json_integer(bytes));
+		else
+			json_object_deln(owners, (const char *)c->owner.ptr, c->owner.len);
+	}
+	while (json_object_size(owners) > OWNERS_MAX)
+		forget_smallest(owners);
+	return json_object_size(owners) > 0 ? DOC_PUT : edit->exists ? DOC_DELETE : DOC_KEEP;
+}
+
+bool leftovers_add(const struct documents *docs, uint32_t peer_no, bool collected,
+		   const struct leftover *changes, size_t n, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	return documents_edit(docs, name_of(slice_str(arena_printf(mem, "%" PRIu32, peer_no))),
+			      apply, &(struct addition){ collected, changes, n }, err);
+}
+
+/* ---- reading ---- */
+
+struct leftovers {
+	struct documents docs;
+	pthread_mutex_t lock; /* guards what follows */
+	json_t *nodes;        /* the documents by peer number */
+	int64_t fresh_until;  /* mono */
+};
+
+struct leftovers *leftovers_new(const struct documents *docs)
+{
+	struct leftovers *l = xcalloc(1, sizeof(*l));
+
+	l->docs = *docs;
+	pthread_mutex_init(&l->lock, NULL);
+	return l;
+}
+
+void leftovers_free(struct leftovers *l)
+{
+	if (!l)
+		return;
+	json_decref(l->nodes);
+	pthread_mutex_destroy(&l->lock);
+	xfree(l);
+}
+
+void leftovers_forget(struct leftovers *l)
+{
+	pthread_mutex_lock(&l->lock);
+	l->fresh_until = 0;
+	pthread_mutex_unlock(&l->lock);
+}
+
+static bool read_members(const struct documents *docs, json_t **out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *nodes = NULL;
+	struct peer_row *peers;
+	size_t n = 0;
+
+	if (!documents_list(docs, name_of(SLICE_LIT("")), NODES_MAX, &nodes, err) ||
+	    (json_object_size(nodes) > 0 && !store_peers(docs->store, mem, &peers, &n, err)))
+		return false;
+	for (size_t i = 0; i < n; i++)
+		if (peers[i].wish == PEER_FORGOTTEN)
+			json_object_del(nodes, arena_printf(mem, "%" PRIu32, peers[i].peer_no));
+	*out = TAKE(nodes);
+	return true;
+}
+
+/* One thread reads, and the others go on with the older numbers. */
+static bool refresh(struct leftovers *l, struct err *err)
+{
+	const int64_t now = clock_mono_us(l->docs.clock);
+	json_t *nodes = NULL;
+	bool due, ok;
+
+	pthread_mutex_lock(&l->lock);
+	due = now >= l->fresh_until;
+	if (due)
+		l->fresh_until = now + CACHE_US;
+	pthread_mutex_unlock(&l->lock);
+	if (!due)
+		return true;
+	ok = read_members(&l->docs, &nodes, err);
+	pthread_mutex_lock(&l->lock);
+	if (ok) {
+		json_decref(l->nodes);
+		l->nodes = nodes;
+	} else {
+		l->fresh_until = 0;
+	}
+	pthread_mutex_unlock(&l->lock);
+	return ok;
+}
+
+static uint64_t sum_of(json_t *owners, struct slice owner)
+{
+	uint64_t sum = 0;
+
+	if (owner.len > 0)
+		return (uint64_t)bytes_in(owners, owner);
+	for (void *it = json_object_iter(owners); it; it = json_object_iter_next(owners, it))
+		sum += (uint64_t)within(json_integer_value(json_object_iter_value(it)), 0,
+					BYTES_MAX);
+	return sum;
+}
+
+bool leftovers_sum(struct leftovers *l, struct slice owner, uint32_t peer_no, uint64_t *out,
+		   struct err *err)
+{
+	*out = 0;
+	if (!l)
+		return true;
+	if (!refresh(l, err))
+		return false;
+	pthread_mutex_lock(&l->lock);
+	for (void *it = json_object_iter(l->nodes); it; it = json_object_iter_next(l->nodes, it))
+		if (peer_no == 0 || strtoul(json_object_iter_key(it), NULL, 10) == peer_no)
+			*out += sum_of(json_object_get(json_object_iter_value(it), "owners"),
+				       owner);
+	pthread_mutex_unlock(&l->lock);
+	return true;
+}

@@ -1,0 +1,47 @@
+/* redundancy.h -- finds the pins that depend on one node. */
+#pragma once
+
+#include "store/store.h"
+
+/* The nodes, and from when on a sign of life means that one is up. */
+struct node_list {
+	const struct peer_row *rows; /* sorted by number */
+	size_t n;
+	int64_t up_since;
+};
+
+enum dependence {
+	DEPENDS_NOT,
+	DEPENDS_TOO_FEW_NODES, /* fewer other nodes are eligible than the pin's minimum */
+	DEPENDS_FAILING,       /* a copy on another node has failed */
+	DEPENDS_WAITING,       /* other copies are on their way, or have no node yet */
+};
+
+/* As /v1 spells it; empty for DEPENDS_NOT. */
+const char *dependence_name(enum dependence why);
+
+/* Why a request cannot do without the copy on a node. */
+struct dependent {
+	const struct request *request;
+	enum dependence why;
+	bool is_last;               /* no other node that is up has a whole copy */
+	unsigned pinned, eligible;  /* other nodes */
+	const struct copy *failing; /* for DEPENDS_FAILING */
+};
+
+/* Pure. */
+struct dependent dependent_of(const struct request *request, const struct cid_view *view,
+			      uint32_t peer_no, struct node_list nodes);
+
+/* True if the request asks for one copy, has one, and another node could take a second.  Pure. */
+bool has_single_copy(const struct request *request, const struct cid_view *view,
+		     struct node_list nodes);
+
+struct single_copies {
+	uint64_t pins;
+	bool estimated; /* from the first few thousand CIDs */
+};
+
+/* Counts those requests, at a bounded cost. */
+bool single_copies_count(struct store *store, struct node_list nodes, struct single_copies *out,
+			 struct err *err) MUST_CHECK;

@@ -1,0 +1,105 @@
+#include "service/redundancy.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+static const struct fact creation = { .kind = FACT_CREATE, .mode = PIN_RECURSIVE };
+
+/* One letter for the copy on each node: P pinned, d damaged, f failing, q queued, - none. */
+static struct cid_view view_of(const char *letters, struct copy *copies)
+{
+	size_t n = 0;
+
+	for (uint32_t i = 0; letters[i]; i++) {
+		const char c = letters[i];
+
+		if (c != '-')
+			copies[n++] = (struct copy){
+				.peer_no = i + 1,
+				.desired = true,
+				.mode = PIN_RECURSIVE,
+				.gen = 1,
+				.state_gen = c != 'q',
+				.state = c == 'P' ? COPY_PINNED : COPY_ERROR,
+				.failure = c == 'f' || c == 'd' ? FAILURE_OTHER : FAILURE_NONE,
+				.error = slice_str(c == 'd' ? "damaged: block b is missing" : "")
+			};
+	}
+	return (struct cid_view){ .copies = copies, .n_copies = n };
+}
+
+static void a_drain_is_told_why_it_waits(void **state UNUSED)
+{
+	static const struct peer_row rows[] = { { .peer_no = 1, .wish = PEER_DRAINING },
+						{ .peer_no = 2 },
+						{ .peer_no = 3 } };
+	static const struct {
+		const char *copies;
+		int32_t replicas;
+		enum dependence why;
+		bool is_last;
+	} cases[] = {
+		{ "PP-", 1, DEPENDS_NOT, false },     { "Pq-", 1, DEPENDS_WAITING, true },
+		{ "Pf-", 1, DEPENDS_FAILING, true },  { "Pd-", 1, DEPENDS_FAILING, true },
+		{ "PPq", 2, DEPENDS_WAITING, false }, { "PPP", 9, DEPENDS_TOO_FEW_NODES, false },
+		{ "q--", 1, DEPENDS_WAITING, false }, { "d--", 1, DEPENDS_WAITING, true },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct fact revision = { .rf_min = cases[i].replicas,
+					       .rf_max = cases[i].replicas };
+		const struct request r = { .life = REQUEST_LIVE,
+					   .create = &creation,
+					   .revision = &revision };
+		struct copy copies[3];
+		const struct cid_view view = view_of(cases[i].copies, copies);
+		const struct dependent d =
+			dependent_of(&r, &view, 1, (struct node_list){ rows, 3 });
+
+		assert_int_equal(d.why, cases[i].why);
+		assert_int_equal(d.is_last, cases[i].is_last);
+	}
+}
+
+static void a_single_copy_counts_only_if_another_node_could_take_one(void **state UNUSED)
+{
+	static const struct {
+		const char *copies;
+		int32_t rf_max;
+		struct peer_row other;
+		bool want;
+	} cases[] = {
+		{ "P-", 1, { .peer_no = 2, .last_seen = 9 }, true },
+		{ "PP", 1, { .peer_no = 2, .last_seen = 9 }, false },
+		{ "P-", 2, { .peer_no = 2, .last_seen = 9 }, false },
+		{ "P-", 1, { .peer_no = 2, .last_seen = 1 }, false },
+		{ "P-", 1, { .peer_no = 2, .last_seen = 9, .wish = PEER_PAUSED }, false },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct peer_row rows[] = { { .peer_no = 1, .last_seen = 9 }, cases[i].other };
+		const struct fact revision = { .rf_min = 1, .rf_max = cases[i].rf_max };
+		const struct request r = { .life = REQUEST_LIVE,
+					   .create = &creation,
+					   .revision = &revision };
+		struct copy copies[2];
+		const struct cid_view view = view_of(cases[i].copies, copies);
+
+		assert_int_equal(has_single_copy(&r, &view, (struct node_list){ rows, 2, 5 }),
+				 cases[i].want);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_drain_is_told_why_it_waits),
+		cmocka_unit_test(a_single_copy_counts_only_if_another_node_could_take_one),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
