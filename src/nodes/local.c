@@ -65,6 +65,9 @@ static bool step_call(struct node_call *base, struct kubo_step *step, struct err
 	bool ok = kubo_exchange_step(call->exchange, step, err);
 	struct err ignored; /* the caller reads the same reply */
 
+	if (!ok && err->code == ERR_INVALID &&
+	    kubo_classify(500, exchange_error_text(err)) == KUBO_DISK_FULL)
+		worker_note_disk_full(call->link->worker, call->link->peer_no);
 	if (call->progress.each && reply->len > before &&
 	    !kubo_objects_feed(&call->progress, SLICE_OF(reply->ptr + before, reply->len - before),
 			       false, &ignored))
@@ -163,12 +166,12 @@ static enum worker_gc collect(struct nodes *nodes, uint32_t peer_no)
 				     : worker_order_gc(l->worker, peer_no);
 }
 
-static bool verify(struct nodes *nodes, uint32_t peer_no)
+static bool verify(struct nodes *nodes, uint32_t peer_no, const struct verify_order *order)
 {
 	const struct local_nodes *l = downcast(nodes);
 
-	return is_remote(l, peer_no) ? nodes_verify(l->remote, peer_no)
-				     : worker_order_verify(l->worker, peer_no);
+	return is_remote(l, peer_no) ? nodes_verify(l->remote, peer_no, order)
+				     : worker_order_verify(l->worker, peer_no, order);
 }
 
 static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use)

@@ -28,9 +28,9 @@ enum worker_gc nodes_collect(struct nodes *nodes, uint32_t peer_no)
 	return nodes ? nodes->ops->collect(nodes, peer_no) : WORKER_GC_NO_PEER;
 }
 
-bool nodes_verify(struct nodes *nodes, uint32_t peer_no)
+bool nodes_verify(struct nodes *nodes, uint32_t peer_no, const struct verify_order *order)
 {
-	return nodes && nodes->ops->verify(nodes, peer_no);
+	return nodes && nodes->ops->verify(nodes, peer_no, order);
 }
 
 void nodes_cancel_calls(struct nodes *nodes)

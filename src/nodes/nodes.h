@@ -31,8 +31,8 @@ bool nodes_progress(struct nodes *nodes, uint32_t peer_no, struct slice cid,
 /* Orders a garbage collection. */
 enum worker_gc nodes_collect(struct nodes *nodes, uint32_t peer_no);
 
-/* Orders an inventory check; false if the node is not up. */
-bool nodes_verify(struct nodes *nodes, uint32_t peer_no);
+/* As worker_order_verify().  Only a worker that `scrubs` may be asked to read blocks. */
+bool nodes_verify(struct nodes *nodes, uint32_t peer_no, const struct verify_order *order);
 
 /* For a server that stops: the next step of every call fails with ERR_CANCELED, so that no handler
  * goes on waiting for a node. */

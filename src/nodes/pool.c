@@ -71,6 +71,7 @@ static void borrow_best(struct nodes *nodes, struct node_loan *loan, const struc
 		tried[best - peers] = true;
 		loan->link = nodes_link(nodes, best->peer_no, NODE_HOLD);
 		loan->peer_id = best->peer_id;
+		loan->peer_no = best->peer_no;
 	}
 }
 

@@ -25,6 +25,7 @@ struct node_loan {
 	struct node_link *link; /* NULL: nothing is borrowed */
 	const char *refusal;    /* why not, for the caller */
 	struct slice peer_id;
+	uint32_t peer_no;
 
 	struct slots *slots; /* private, as is the rest */
 	struct slot slot;

@@ -45,6 +45,24 @@ struct witness *pb_witnesses(const PbUnpinCheck *from, struct arena *mem)
 	return all;
 }
 
+static Pinfold__V1__ScrubCounts *pb_of_counts(const struct scrub_counts *counts, struct arena *mem)
+{
+	Pinfold__V1__ScrubCounts *c = PB_NEW(scrub_counts, mem);
+
+	c->bytes = counts->bytes;
+	c->intact = counts->intact;
+	c->damaged = counts->damaged;
+	c->skipped = counts->skipped;
+	c->repaired = counts->repaired;
+	return c;
+}
+
+static struct scrub_counts pb_to_counts(const Pinfold__V1__ScrubCounts *c)
+{
+	return c ? (struct scrub_counts){ c->bytes, c->intact, c->damaged, c->skipped, c->repaired }
+		 : (struct scrub_counts){ 0 };
+}
+
 PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 {
 	PbNodeState *s = PB_NEW(node_state, mem);
@@ -75,6 +93,13 @@ PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 	s->verify_stray = node->verification.stray;
 	s->verify_lost = node->verification.lost;
 	s->verify_repaired = node->verification.repaired;
+	s->scrubbed = node->scrubs ? pb_of_counts(&node->scrubbed, mem) : NULL;
+	s->verify_scrubbed =
+		node->verification.deep ? pb_of_counts(&node->verification.scrubbed, mem) : NULL;
+	s->verify_permille = node->verification.permille;
+	s->damaged = node->damaged;
+	s->disk_full = node->disk_full;
+	s->unpinned_bytes = node->unpinned_bytes;
 	return s;
 }
 
@@ -105,6 +130,15 @@ struct worker_node pb_to_node(const PbNodeState *state)
 		.verification.stray = state->verify_stray,
 		.verification.lost = state->verify_lost,
 		.verification.repaired = state->verify_repaired,
+		.verification.deep = state->verify_scrubbed != NULL,
+		.verification.permille =
+			state->verify_permille < 1000 ? state->verify_permille : 1000,
+		.verification.scrubbed = pb_to_counts(state->verify_scrubbed),
+		.scrubs = state->scrubbed != NULL,
+		.scrubbed = pb_to_counts(state->scrubbed),
+		.damaged = state->damaged,
+		.disk_full = state->disk_full,
+		.unpinned_bytes = state->unpinned_bytes,
 	};
 
 	snprintf(node.peer_id, sizeof(node.peer_id), "%s", state->peer_id);

@@ -84,6 +84,10 @@ static void show_node(struct metrics *m, const struct worker_node *node, uint64_
 		return;
 	metrics_show(m, METRIC_WORKER_QUEUE, node->peer_id,
 		     node->queued + node->retrying + node->active);
+	metrics_show(m, METRIC_PEER_DISK_FULL, node->peer_id, node->disk_full);
+	metrics_show(m, METRIC_DAMAGED_COPIES, node->peer_id, node->damaged);
+	metrics_show(m, METRIC_SCRUB_BYTES, node->peer_id, (int64_t)node->scrubbed.bytes);
+	metrics_show(m, METRIC_SCRUB_DAMAGED, node->peer_id, (int64_t)node->scrubbed.damaged);
 	metrics_show(m, METRIC_PEER_FREE, node->peer_id, (int64_t)node->free_bytes);
 	metrics_show(m, METRIC_PEER_USED, node->peer_id, (int64_t)node->used_bytes);
 }

@@ -35,6 +35,7 @@ struct server {
 	struct ttl *ttl;
 	struct held_back *held_back;
 	_Atomic int64_t held_back_since; /* mono */
+	struct leftovers *leftovers;
 	struct unplaced *unplaced;
 	struct bucket_events *bucket_events;
 	struct peer_watch *watch;

@@ -177,6 +177,7 @@ static void make_deciders(struct server *s)
 						       .batch_max = (size_t)c->planner.batch });
 	s->reconciler = reconciler_new(
 		&(struct reconciler_options){ .replan = replan,
+					      .unplaced = s->unplaced,
 					      .peers_us = c->planner.peers_refresh_us,
 					      .sweep_us = c->planner.sweep_us,
 					      .pace_us = c->planner.pace_us,
@@ -444,6 +445,7 @@ static void make_api(struct server *s)
 	struct api_options api;
 
 	s->accounts = cache_new(&s->clock);
+	s->leftovers = leftovers_new(&(struct documents){ s->store, &s->clock });
 	s->pins = pins_new(&(struct pins_options){ .store = s->store,
 						   .bus = s->bus,
 						   .clock = &s->clock,
@@ -459,7 +461,9 @@ static void make_api(struct server *s)
 						   .in_debt = in_debt,
 						   .in_debt_ctx = s,
 						   .clock_lag = timekeeper_lag,
-						   .clock_lag_ctx = s->timekeeper });
+						   .clock_lag_ctx = s->timekeeper,
+						   .leftovers = s->leftovers,
+						   .max_leftover = c->owner.max_leftover });
 	api = (struct api_options){
 		.store = s->store,
 		.pins = s->pins,
@@ -576,7 +580,8 @@ static bool build(struct server *s, struct err *err)
 	    !timekeeper_start(&(struct timekeeper_options){ { s->store, &s->clock },
 							    s->cluster_store,
 							    s->metrics,
-							    c->clock.max_gap_us },
+							    c->clock.max_gap_us,
+							    c->peer.suspect_us },
 			      &s->timekeeper, err))
 		return false;
 	s->bus = bus_local_new(&(struct bus_local_options){ .queue_max = (size_t)c->bus.queue_max,
@@ -702,6 +707,7 @@ void server_free(struct server *s)
 	ttl_free(s->ttl);
 	held_back_free(s->held_back);
 	unplaced_free(s->unplaced);
+	leftovers_free(s->leftovers);
 	reconciler_free(s->reconciler);
 	planner_free(s->planner);
 	peer_watch_free(s->watch);

@@ -1,5 +1,6 @@
 #include "server/timekeeper.h"
 
+#include <inttypes.h>
 #include <stdatomic.h>
 
 #include "backup/sender.h"
@@ -8,6 +9,7 @@
 #include "model/time_text.h"
 #include "server/role_thread.h"
 #include "service/recovery.h"
+#include "service/redundancy.h"
 
 #define STEP_US (2 * US_PER_S)
 
@@ -16,6 +18,7 @@ struct timekeeper {
 	struct role_thread *thread;
 	struct holds holds;              /* after the last step, without its sets */
 	bool clock_held, billing_paused; /* as last logged */
+	int64_t advise_at;               /* mono */
 	_Atomic int64_t expiry_seen_at, backup_at;
 };
 
@@ -56,6 +59,31 @@ static void publish(struct timekeeper *k, int64_t now_us)
 				    holds_reason(&k->holds, work, now_us) == why);
 }
 
+/* It is advice, so a failure is not worth a word. */
+static void log_single_copies(struct timekeeper *k)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct documents *docs = &k->options.docs;
+	struct single_copies single;
+	struct peer_row *rows;
+	struct err err;
+	size_t n;
+
+	if (clock_mono_us(docs->clock) < k->advise_at)
+		return;
+	k->advise_at = clock_mono_us(docs->clock) + US_PER_DAY;
+	if (store_peers(docs->store, mem, &rows, &n, &err) &&
+	    single_copies_count(
+		    docs->store,
+		    (struct node_list){ rows, n,
+					clock_wall_us(docs->clock) - k->options.peer_up_us },
+		    &single, &err) &&
+	    single.pins > 0)
+		log_warn("%s%" PRIu64 " pins have a single copy although another node could take "
+			 "one; raise it with `pinfold pin replicate 2 --all-owners`",
+			 single.estimated ? "about " : "", single.pins);
+}
+
 static bool step(void *keeper, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -68,6 +96,7 @@ static bool step(void *keeper, int64_t until_us UNUSED, int64_t *due_us, struct 
 		return false;
 	k->holds.checked = k->holds.listed = k->holds.released = (struct slice){ 0 };
 	publish(k, clock_wall_us(o->docs.clock));
+	log_single_copies(k);
 	if (o->cluster)
 		return !holds_reason(&k->holds, WORK_EXPIRY, clock_wall_us(o->docs.clock)) ||
 		       (cluster_store_time(o->cluster, &time, err) &&
@@ -95,6 +124,9 @@ bool timekeeper_start(const struct timekeeper_options *options, struct timekeepe
 	int64_t due_us;
 
 	k->options = *options;
+	k->advise_at = options->peer_up_us > 0
+			       ? clock_mono_us(options->docs.clock) + options->peer_up_us
+			       : INT64_MAX;
 	metrics_collect(options->metrics, collect, k);
 	return step(k, 0, &due_us, err) &&
 	       role_thread_start(&(struct role_thread_options){ "timekeeper", k, step,

@@ -13,6 +13,7 @@ struct timekeeper_options { /* what they point to outlives it */
 	struct cluster_store *cluster; /* NULL: the store is embedded */
 	struct metrics *metrics;
 	int64_t max_gap_us;
+	int64_t peer_up_us; /* for the daily advice on single copies; 0: none is logged */
 };
 
 struct timekeeper;

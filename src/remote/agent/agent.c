@@ -141,7 +141,10 @@ static void take_order(struct agent *a, const PbOrder *order)
 	if (order->kind == ORDER_KIND(COLLECT)) {
 		answer.result = worker_order_gc(a->options.worker, order->peer);
 	} else if (order->kind == ORDER_KIND(VERIFY)) {
-		answer.result = worker_order_verify(a->options.worker, order->peer);
+		answer.result = worker_order_verify(
+			a->options.worker, order->peer,
+			&(struct verify_order){ order->deep, grpc_slice(order->cid),
+						slice_str(order->owner) });
 	} else {
 		tunnels_order(a->tunnels, order);
 		return;

@@ -158,11 +158,24 @@ static bool report(struct cluster *cluster, const struct peer_report *node, stru
 	request->newest_asked_at = node->newest_asked_at;
 	request->time = clock_wall_us(downcast(cluster)->clock);
 	request->machine = downcast(cluster)->machine;
+	if (node->scrub)
+		request->scrub = grpc_text(scrub_state_text(node->scrub, mem), mem);
+	request->wants_scrub = node->wants_scrub;
+	request->collected = node->collected;
+	request->leftovers = arena_new_array(mem, Pinfold__V1__Leftover *, node->n_leftovers);
+	request->n_leftovers = node->n_leftovers;
+	for (size_t i = 0; i < node->n_leftovers; i++) {
+		request->leftovers[i] = PB_NEW(leftover, mem);
+		request->leftovers[i]->owner = grpc_text(node->leftovers[i].owner, mem);
+		request->leftovers[i]->bytes = node->leftovers[i].bytes;
+	}
 	reply = CALL("Report", request, number);
 	if (!reply)
 		return false;
 	*out = (struct peer_reply){ (unsigned)reply->number, reply->epoch, reply->version,
 				    reply->outdated };
+	if (*reply->scrub && !scrub_state_parse(slice_str(reply->scrub), &out->scrub, err))
+		return false;
 	if (known && reply->version > 0) {
 		known->epoch = reply->epoch;
 		known->version = reply->version;
@@ -266,6 +279,7 @@ static bool check_unpins(struct cluster *cluster, uint32_t peer_no, struct unpin
 	for (size_t i = 0; i < n; i++) {
 		request->checks[i] = PB_NEW(unpin_check, mem);
 		request->checks[i]->cid = grpc_bytes(checks[i].cid);
+		request->checks[i]->narrows = checks[i].narrows;
 		pb_set_witnesses(request->checks[i], checks[i].confirmed, checks[i].n_confirmed,
 				 mem);
 	}

@@ -92,11 +92,15 @@ enum worker_gc hub_order_gc(struct hub *hub, uint32_t peer_no)
 	return answer && answer->result <= WORKER_GC_BUSY ? answer->result : WORKER_GC_NO_PEER;
 }
 
-bool hub_order_verify(struct hub *hub, uint32_t peer_no)
+bool hub_order_verify(struct hub *hub, uint32_t peer_no, const struct verify_order *what)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	PbOrder order = hub_order_for(hub, ORDER_KIND(VERIFY), peer_no);
-	const PbAnswer *answer = hub_ask(hub, &order, mem);
+	const PbAnswer *answer;
 
+	order.deep = what->deep;
+	order.cid = grpc_bytes(what->cid);
+	order.owner = grpc_text(what->owner, mem);
+	answer = hub_ask(hub, &order, mem);
 	return answer && answer->result;
 }

@@ -222,9 +222,9 @@ static enum worker_gc collect(struct nodes *nodes, uint32_t peer_no)
 	return hub_order_gc(hub_of(nodes), peer_no);
 }
 
-static bool verify(struct nodes *nodes, uint32_t peer_no)
+static bool verify(struct nodes *nodes, uint32_t peer_no, const struct verify_order *order)
 {
-	return hub_order_verify(hub_of(nodes), peer_no);
+	return hub_order_verify(hub_of(nodes), peer_no, order);
 }
 
 struct nodes *hub_nodes(struct hub *hub, struct arena *mem)

@@ -191,6 +191,26 @@ static bool infer_check(struct worker_call *call, struct peer_report *report, st
 	return true;
 }
 
+static bool read_blocks_report(struct worker_call *call, const PbNodeReport *in,
+			       struct peer_report *report, struct err *err)
+{
+	struct leftover *leftovers = arena_new_array(call->mem, struct leftover, in->n_leftovers);
+	struct scrub_state *scrub = arena_new_of(call->mem, struct scrub_state);
+
+	for (size_t i = 0; i < in->n_leftovers; i++) {
+		leftovers[i] = (struct leftover){ slice_str(in->leftovers[i]->owner),
+						  in->leftovers[i]->bytes };
+		if (!owner_valid(leftovers[i].owner))
+			return err_set(err, ERR_INVALID, "a leftover has no valid owner");
+	}
+	report->leftovers = leftovers;
+	report->n_leftovers = in->n_leftovers;
+	report->collected = in->collected;
+	report->wants_scrub = in->wants_scrub;
+	report->scrub = *in->scrub ? scrub : NULL;
+	return !report->scrub || scrub_state_parse(slice_str(in->scrub), scrub, err);
+}
+
 static bool call_report(struct worker_call *call, struct err *err)
 {
 	const PbNodeReport *in = call->request;
@@ -207,9 +227,12 @@ static bool call_report(struct worker_call *call, struct err *err)
 		return reply_with(call, &out->base);
 	if (!check_report(in, clock_wall_us(call->docs.clock), err) ||
 	    (!in->claim && !infer_check(call, &report, err)) ||
+	    !read_blocks_report(call, in, &report, err) ||
 	    !cluster_report(call->cluster, &report, &reply, err))
 		return false;
 	out->number = reply.max_fetches;
+	if (in->wants_scrub)
+		out->scrub = grpc_text(scrub_state_text(&reply.scrub, call->mem), call->mem);
 	if (!in->claim)
 		return reply_with(call, &out->base);
 	/* Only a durable version can prove later that the store went back. */
@@ -331,7 +354,8 @@ static bool call_check_unpins(struct worker_call *call, struct err *err)
 		checks[i] =
 			(struct unpin_check){ .cid = grpc_slice(in->checks[i]->cid),
 					      .confirmed = pb_witnesses(in->checks[i], call->mem),
-					      .n_confirmed = in->checks[i]->n_witnesses };
+					      .n_confirmed = in->checks[i]->n_witnesses,
+					      .narrows = in->checks[i]->narrows };
 	}
 	if (!cluster_check_unpins(call->cluster, in->peer, checks, in->n_checks, call->mem, err))
 		return false;

@@ -6,6 +6,7 @@
 #include "model/version.h"
 #include "planning/restore_hold.h"
 #include "planning/wanted.h"
+#include "reconcile/drain.h"
 #include "role/coordinator/cluster_ops.h"
 #include "role/coordinator/peer_cache.h"
 #include "service/adoption.h"
@@ -69,6 +70,20 @@ static bool update_holds(struct coordinator *c, const struct peer_report *report
 				      err);
 }
 
+/* The leftovers come last, so that a report which fails is less likely to add them twice. */
+static bool update_documents(struct coordinator *c, const struct peer_report *report,
+			     struct peer_reply *reply, struct err *err)
+{
+	const struct documents docs = { c->store, c->clock };
+
+	return (!report->wants_scrub ||
+		scrub_state_load(&docs, report->peer_no, &reply->scrub, err)) &&
+	       (!report->scrub || scrub_state_save(&docs, report->peer_no, report->scrub, err)) &&
+	       ((!report->collected && report->n_leftovers == 0) ||
+		leftovers_add(&docs, report->peer_no, report->collected, report->leftovers,
+			      report->n_leftovers, err));
+}
+
 static bool local_report(struct cluster *base, const struct peer_report *report,
 			 struct peer_reply *reply, struct err *err)
 {
@@ -104,7 +119,8 @@ static bool local_report(struct cluster *base, const struct peer_report *report,
 	written = store_peer_report(cluster->store, &row, err);
 	if (written || !row_at_fault(err))
 		peer_watch_told(cluster->watch, written);
-	return written && update_holds(cluster, report, &reply->epoch, err);
+	return written && update_holds(cluster, report, &reply->epoch, err) &&
+	       update_documents(cluster, report, reply, err);
 }
 
 static bool local_introduce(struct cluster *base, uint32_t peer_no, struct slice zone,
@@ -134,7 +150,7 @@ static bool local_introduce(struct cluster *base, uint32_t peer_no, struct slice
 
 static void add_origins(const struct request *r, struct slice_list *out)
 {
-	const struct slice_list *from = &r->create->origins;
+	const struct slice_list origins = request_origins(r), *from = &origins;
 
 	for (size_t k = 0; k < from->n && out->n < PIN_ORIGINS_MAX; k++) {
 		size_t seen = 0;
@@ -415,6 +431,30 @@ struct last_look {
 	struct arena *mem;
 };
 
+struct copies_for {
+	const struct request *request;
+	const struct copy *at;
+	size_t n;
+};
+
+static bool has_copy(const void *ctx, uint32_t peer_no)
+{
+	const struct copies_for *copies = ctx;
+
+	for (size_t i = 0; i < copies->n; i++)
+		if (copies->at[i].peer_no == peer_no)
+			return copies->at[i].mode >= copies->request->create->mode;
+	return false;
+}
+
+static const struct place_peer *own_peer(const struct last_look *l)
+{
+	for (size_t i = 0; i < l->peers.n; i++)
+		if (l->peers.at[i].peer_no == l->peer_no)
+			return &l->peers.at[i];
+	return NULL;
+}
+
 /* True if every live request has its minimum number of pinned copies among `copies`. */
 static bool copies_suffice(const struct last_look *l, const struct wanted_request *requests,
 			   size_t n_requests, const struct copy *copies, size_t n_copies)
@@ -424,10 +464,31 @@ static bool copies_suffice(const struct last_look *l, const struct wanted_reques
 
 		if (requests[i].wanted &&
 		    request_copies(r, copies, n_copies, l->zones, l->now_us).pinned <
-			    (unsigned)(r->revision->rf_min > 1 ? r->revision->rf_min : 1))
+			    (unsigned)(r->revision->rf_min > 1 ? r->revision->rf_min : 1) &&
+		    !drain_allows_fewer(own_peer(l), l->peers.at, l->peers.n, r->revision->zones,
+					r->revision->peer_tags, has_copy,
+					&(struct copies_for){ r, copies, n_copies }))
 			return false;
 	}
 	return true;
+}
+
+/* True if the copy is still to be direct, and no request wants more than its root block. */
+static bool may_narrow(const struct last_look *l, const struct cid_view *view, uint64_t gen,
+		       const struct wanted_request *requests, size_t n_requests)
+{
+	for (size_t i = 0; i < n_requests; i++)
+		if (requests[i].wanted && requests[i].request->create->mode != PIN_DIRECT)
+			return false;
+	for (size_t i = 0; i < view->n_copies; i++) {
+		const struct copy *c = &view->copies[i];
+
+		if (c->peer_no == l->peer_no)
+			return c->desired && c->mode == PIN_DIRECT && c->gen == gen &&
+			       l->holds.restored_at == 0 &&
+			       !holds_node_is_spared(&l->holds, l->peer_no);
+	}
+	return false;
 }
 
 /* A confirmation holds only for the generation that it was requested for. */
@@ -455,6 +516,11 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 	if (!wanted_requests(l->cluster->store, view, holds_expiry_time(&l->holds, l->now_us),
 			     l->mem, &requests, &n, NULL, err))
 		return false;
+	if (check->narrows) {
+		check->verdict = may_narrow(l, view, check->narrows, requests, n) ? UNPIN_REMOVE
+										  : UNPIN_KEEP;
+		return true;
+	}
 	for (size_t i = 0; i < view->n_copies; i++) {
 		const struct copy *c = &view->copies[i];
 
@@ -462,7 +528,8 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 			return true;
 		if (c->peer_no == l->peer_no)
 			own = c;
-		if (!c->desired || copy_state(c) != COPY_PINNED || !answers(&l->peers, c->peer_no))
+		if (!c->desired || copy_state(c) != COPY_PINNED || copy_is_damaged(c) ||
+		    !answers(&l->peers, c->peer_no))
 			continue;
 		others[n_others++] = *c;
 		if (is_confirmed(check, c))

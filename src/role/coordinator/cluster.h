@@ -12,7 +12,9 @@
 #pragma once
 
 #include "bus/bus.h"
+#include "service/leftovers.h"
 #include "service/peers.h"
+#include "service/scrub_state.h"
 #include "store/store.h"
 
 struct cluster;
@@ -47,13 +49,19 @@ struct peer_report { /* the worker's half of a peer's row */
 	struct slice newest_cid; /* of the newest request that was assigned since the last report */
 	int64_t newest_asked_at;
 	int64_t other_clock; /* the time on the worker's machine if that is another one, or 0 */
+	const struct scrub_state *scrub; /* NULL: it has not changed */
+	bool wants_scrub;                /* the reply is to have the stored one */
+	bool collected; /* a garbage collection has succeeded since the last report */
+	const struct leftover *leftovers; /* since then, or since the last report */
+	size_t n_leftovers;
 };
 
 struct peer_reply {
-	unsigned max_fetches; /* the operator's limit; 0: as the worker is configured */
-	uint64_t epoch;       /* of the store (holds.h) */
-	uint64_t version;     /* of the report */
-	bool outdated;        /* the number is no longer this node's, and nothing was stored */
+	unsigned max_fetches;     /* the operator's limit; 0: as the worker is configured */
+	uint64_t epoch;           /* of the store (holds.h) */
+	uint64_t version;         /* of the report */
+	bool outdated;            /* the number is no longer this node's, and nothing was stored */
+	struct scrub_state scrub; /* if it was asked for; zero: none */
 };
 
 /* Stores the state of a node. */
@@ -117,6 +125,8 @@ struct unpin_check {
 	struct slice cid;
 	const struct witness *confirmed; /* by pin/ls, for this removal */
 	size_t n_confirmed;
+	uint64_t
+		narrows; /* not 0: only the blocks below the root go, for this generation of a direct copy */
 
 	/* results */
 	enum unpin_verdict verdict;

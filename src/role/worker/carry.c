@@ -42,13 +42,13 @@ bool node_report(struct node *node, struct task *t, enum copy_state state, struc
 
 /* ---- calls ---------------------------------------------------------------------------- */
 
-static bool start(struct node *node, struct task *t, enum task_step step, struct kubo_op op,
-		  struct err *err)
+bool node_start(struct node *node, struct task *t, enum task_step step, struct kubo_op op,
+		struct err *err)
 {
 	char text[CID_TEXT_MAX];
 
 	cid_text(&t->cid, 0, text);
-	op.cid = text;
+	op.cid = op.cid ? op.cid : text;
 	if (!node_call(node, t, op, &t->op, err))
 		return false;
 	t->step = step;
@@ -63,8 +63,8 @@ static bool start(struct node *node, struct task *t, enum task_step step, struct
 static bool probe(struct node *node, struct task *t, enum kubo_type type, struct err *err)
 {
 	t->probed = type;
-	return start(node, t, TASK_PROBING, (struct kubo_op){ .kind = KUBO_PIN_LS, .type = type },
-		     err);
+	return node_start(node, t, TASK_PROBING,
+			  (struct kubo_op){ .kind = KUBO_PIN_LS, .type = type }, err);
 }
 
 /* How every task begins: what is there is neither added nor, if it is gone, removed.  A recursive
@@ -97,6 +97,8 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 		node_queue(node, t);
 		return true;
 	}
+	if (node->disk_full)
+		return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
 	node_dial_origins(node, t);
 	t->started_at = t->grown_at = node_mono_us(node);
 	t->weigh_at = t->started_at + node->worker->policy.patience_us;
@@ -105,20 +107,20 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 	t->progress = (struct kubo_progress){ 0 };
 	if (t->hidden)
 		pin_name_over(own, t->hidden, over);
-	return start(node, t, TASK_FETCHING,
-		     (struct kubo_op){ .kind = KUBO_PIN_ADD,
-				       .type = t->copy.mode == PIN_DIRECT ? KUBO_DIRECT
-									  : KUBO_RECURSIVE,
-				       .name = t->hidden ? over : own,
-				       .stall_us = node->worker->policy.stall_us },
-		     err);
+	return node_start(node, t, TASK_FETCHING,
+			  (struct kubo_op){ .kind = KUBO_PIN_ADD,
+					    .type = t->copy.mode == PIN_DIRECT ? KUBO_DIRECT
+									       : KUBO_RECURSIVE,
+					    .name = t->hidden ? over : own,
+					    .stall_us = node->worker->policy.stall_us },
+			  err);
 }
 
 static bool size(struct node *node, struct task *t, struct err *err)
 {
 	enum kubo_kind kind = t->copy.mode == PIN_DIRECT ? KUBO_BLOCK_STAT : KUBO_STAT;
 
-	return start(node, t, TASK_SIZING, (struct kubo_op){ .kind = kind }, err);
+	return node_start(node, t, TASK_SIZING, (struct kubo_op){ .kind = kind }, err);
 }
 
 enum size_state {
@@ -135,7 +137,12 @@ static bool finish(struct node *node, struct task *t, enum copy_state state, enu
 
 	c->attempts = 0;
 	c->failure = FAILURE_NONE;
-	task_set_error(t, (struct slice){ 0 });
+	task_set_error(t, slice_str(t->repaired && state == COPY_PINNED
+					    ? copy_check_prefix(CHECK_REPAIRED)
+					    : ""));
+	repair_count(node, t);
+	if (state == COPY_PINNED)
+		space_set_leftover(node, t, 0);
 	c->failing_since = 0;
 	c->next_at = size == SIZE_ESTIMATE ? node_wall_us(node) : 0;
 	if (state == COPY_PINNED)
@@ -200,6 +207,7 @@ static enum copy_failure failure_of(enum kubo_outcome outcome)
 	case KUBO_NOT_PINNED:
 	case KUBO_ALREADY_PINNED:
 	case KUBO_CANCELED:
+	case KUBO_CORRUPT:
 	case KUBO_UNKNOWN:
 	case KUBO_N_OUTCOMES:
 		break;
@@ -207,8 +215,8 @@ static enum copy_failure failure_of(enum kubo_outcome outcome)
 	return FAILURE_OTHER;
 }
 
-static bool failed(struct node *node, struct task *t, enum copy_failure failure, const char *text,
-		   struct err *err)
+bool node_fail(struct node *node, struct task *t, enum copy_failure failure, const char *text,
+	       struct err *err)
 {
 	const struct worker_options *o = &node->worker->options;
 	struct copy *c = &t->copy;
@@ -225,11 +233,18 @@ static bool failed(struct node *node, struct task *t, enum copy_failure failure,
 		c->failing_since = wall;
 	c->next_at = wall + retry_delay_us(&node->worker->policy.retry, failure, c->attempts,
 					   rand_u64(o->rand));
-	task_set_error(t, slice_str(text));
+	repair_set_error(t, text);
 	told = node_report(node, t, COPY_ERROR,
 			   err); /* first: the wait is that of what is reported */
 	node_queue(node, t);
 	return told;
+}
+
+bool node_fail_call(struct node *node, struct task *t, const struct kubo_done *done,
+		    struct err *err)
+{
+	space_see(node, done->outcome);
+	return node_fail(node, t, failure_of(done->outcome), done->text, err);
 }
 
 /* The node is gone or going: nothing was learned of the CID. */
@@ -244,6 +259,12 @@ static bool node_trouble(enum kubo_outcome outcome)
 static bool found(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
 {
 	t->copy.adopted = !ours(node, &done->pin);
+	if (!t->copy.adopted && done->pin.type == KUBO_RECURSIVE && narrow_is_due(t))
+		return narrow_begin(node, t, &done->pin, err);
+	if (t->guarded)
+		return narrow_unguard(node, t, err);
+	if (t->damaged)
+		return repair_begin(node, t, err);
 	if (t->copy.mode != PIN_DIRECT && known_size_find(node->worker, &t->cid, &t->copy.size))
 		return settled(node, t, COPY_PINNED, err);
 	if (!size_fits_mode(t) || t->copy.mode == PIN_DIRECT)
@@ -265,7 +286,7 @@ static bool allowed(struct node *node, struct task *t, struct err *err)
 	c->attempts = 0;
 	c->failure = FAILURE_NONE;
 	c->next_at = c->failing_since = 0;
-	task_set_error(t, (struct slice){ 0 });
+	repair_set_error(t, "");
 	told = node_report(node, t, COPY_QUEUED, err);
 	node_queue(node, t);
 	return told;
@@ -281,7 +302,7 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 	if (done->outcome == KUBO_OK && t->probed >= wish)
 		return found(node, t, done, err);
 	if (done->outcome != KUBO_OK && done->outcome != KUBO_NOT_PINNED)
-		return failed(node, t, failure_of(done->outcome), done->text, err);
+		return node_fail_call(node, t, done, err);
 	/* A recursive pin replaces a direct one, which may be the user's own. */
 	if (t->probed == KUBO_RECURSIVE)
 		return probe(node, t, KUBO_DIRECT, err);
@@ -299,7 +320,7 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 	if (!node_is_denied(node, t, &denied, err))
 		return false;
 	if (denied)
-		return failed(node, t, FAILURE_DENIED, denied, err);
+		return node_fail(node, t, FAILURE_DENIED, denied, err);
 	return t->to_judge ? allowed(node, t, err) : fetch(node, t, err);
 }
 
@@ -308,17 +329,17 @@ static bool removed(struct node *node, struct task *t, struct err *err)
 {
 	if (!t->owed)
 		return settled(node, t, COPY_UNPINNED, err);
-	return start(node, t, TASK_RESTORING,
-		     (struct kubo_op){ .kind = KUBO_PIN_ADD,
-				       .type = KUBO_DIRECT,
-				       .name = t->hidden,
-				       .stall_us = node->worker->policy.stall_us },
-		     err);
+	return node_start(node, t, TASK_RESTORING,
+			  (struct kubo_op){ .kind = KUBO_PIN_ADD,
+					    .type = KUBO_DIRECT,
+					    .name = t->hidden,
+					    .stall_us = node->worker->policy.stall_us },
+			  err);
 }
 
 /* Kubo has it just now: only what is there is looked at a last time, and refusing to remove it
  * tells what Kubo told. */
-static void ask_to_remove(struct node *node, struct task *t, const struct kubo_pin *pin)
+void node_ask_to_remove(struct node *node, struct task *t, const struct kubo_pin *pin)
 {
 	struct arena *mem = node->worker->mem;
 
@@ -339,7 +360,7 @@ static bool remove_pin(struct node *node, struct task *t, bool wanted, struct er
 	}
 	/* From now on, for whatever comes before the answer. */
 	t->owed = t->hidden != NULL;
-	return start(node, t, TASK_REMOVING, (struct kubo_op){ .kind = KUBO_PIN_RM }, err);
+	return node_start(node, t, TASK_REMOVING, (struct kubo_op){ .kind = KUBO_PIN_RM }, err);
 }
 
 static bool after_probe_to_unpin(struct node *node, struct task *t, const struct kubo_done *done,
@@ -362,8 +383,8 @@ static bool after_probe_to_unpin(struct node *node, struct task *t, const struct
 	if (done->outcome == KUBO_NOT_PINNED) /* what a user pins now is not ours to remove */
 		return removed(node, t, err);
 	if (!there)
-		return failed(node, t, failure_of(done->outcome), done->text, err);
-	ask_to_remove(node, t, &done->pin);
+		return node_fail_call(node, t, done, err);
+	node_ask_to_remove(node, t, &done->pin);
 	return true;
 }
 
@@ -371,14 +392,15 @@ static bool after_probe_to_unpin(struct node *node, struct task *t, const struct
 static bool after_cancel(struct node *node, struct task *t, const struct kubo_done *done,
 			 struct err *err)
 {
-	if (t->to_judge) {
+	if (t->to_judge || node->disk_full) {
 		node_queue(node, t);
 		return true;
 	}
-	return failed(node, t, FAILURE_STALLED,
-		      done->progress.nodes > 0 ? "fetch stalled: no more blocks were received"
-					       : "fetch stalled: no provider sent the first block",
-		      err);
+	return node_fail(node, t, FAILURE_STALLED,
+			 done->progress.nodes > 0
+				 ? "fetch stalled: no more blocks were received"
+				 : "fetch stalled: no provider sent the first block",
+			 err);
 }
 
 /* The last progress of a fetch tells the bytes of all blocks, each once, as dag/stat would; only
@@ -386,22 +408,30 @@ static bool after_cancel(struct node *node, struct task *t, const struct kubo_do
 static bool after_fetch(struct node *node, struct task *t, const struct kubo_done *done,
 			struct err *err)
 {
+	/* Kubo does not check the blocks that it has, so a fetch alone proves no repair. */
+	if (done->outcome == KUBO_OK && (t->damaged || t->guarded))
+		return node_begin(node, t, err);
 	if (done->outcome == KUBO_OK && done->progress.bytes > 0) {
 		t->copy.size = done->progress.bytes;
 		return settled(node, t, COPY_PINNED, err);
 	}
+	if (done->outcome == KUBO_ALREADY_PINNED && t->damaged)
+		return node_begin(node, t, err);
 	if (done->outcome == KUBO_OK || done->outcome == KUBO_ALREADY_PINNED)
 		return size(node, t, err);
+	if (done->outcome ==
+	    KUBO_CORRUPT) /* Datastore.HashOnRead has found a block that was there */
+		node->drop_wanted = kubo_can_drop_blocks(node->agent);
 	if (done->outcome == KUBO_CANCELED)
 		return after_cancel(node, t, done, err);
-	return failed(node, t, failure_of(done->outcome), done->text, err);
+	return node_fail_call(node, t, done, err);
 }
 
 static bool after_removal(struct node *node, struct task *t, const struct kubo_done *done,
 			  struct err *err)
 {
 	if (done->outcome != KUBO_OK && done->outcome != KUBO_NOT_PINNED)
-		return failed(node, t, failure_of(done->outcome), done->text, err);
+		return node_fail_call(node, t, done, err);
 	return removed(node, t, err);
 }
 
@@ -410,13 +440,14 @@ static bool after_restoring(struct node *node, struct task *t, const struct kubo
 {
 	if (done->outcome == KUBO_OK || done->outcome == KUBO_ALREADY_PINNED)
 		return settled(node, t, COPY_UNPINNED, err);
-	return failed(node, t, failure_of(done->outcome), done->text, err); /* comes back here */
+	return node_fail_call(node, t, done, err); /* comes back here */
 }
 
 static void give_back(struct node *node, struct task *t)
 {
 	LIST_REMOVE(t, running);
 	node->n_calls--;
+	node->n_repairing -= t->step == TASK_REPAIRING;
 	node->n_patient -= t->patient;
 	node->n_fetching -= t->holds_slot;
 	t->patient = t->holds_slot = false;
@@ -426,12 +457,17 @@ static void give_back(struct node *node, struct task *t)
 /* True if nothing was learned of the CID: the node was not to be had.  A call that breaks off
  * each time while the node answers others (a proxy that will not pass it, a CID that a daemon
  * dies of) has failed like any other.  That the node could say whether it has a pin tells nothing
- * of that, that blocks came does. */
+ * of that, that more blocks came than ever before does. */
 static bool broke_off(struct node *node, struct task *t, const struct kubo_done *done)
 {
 	bool trouble = node_trouble(done->outcome);
+	bool further = t->step == TASK_FETCHING && done->progress.nodes > t->furthest.nodes;
 
-	if (done->progress.nodes > 0 || (t->step != TASK_PROBING && !trouble))
+	if (further) {
+		t->furthest = done->progress;
+		space_set_leftover(node, t, done->outcome == KUBO_OK ? 0 : done->progress.bytes);
+	}
+	if (further || (t->step != TASK_PROBING && !trouble))
 		t->troubles = 0;
 	if (!trouble)
 		return false;
@@ -479,6 +515,12 @@ static bool go_on(struct node *node, struct task *t, const struct kubo_done *don
 		return after_removal(node, t, done, err);
 	case TASK_RESTORING:
 		return after_restoring(node, t, done, err);
+	case TASK_REPAIRING:
+		return repair_done(node, t, done, err);
+	case TASK_GUARDING:
+	case TASK_NARROWING:
+	case TASK_UNGUARDING:
+		return narrow_done(node, t, done, err);
 	case TASK_WAITING:
 	case TASK_CONFIRMING:
 		break;
@@ -495,7 +537,7 @@ static bool put_off(struct node *node, struct task *t, struct err *err)
 	if (row_at_fault(err) && t->turn.place == TURN_RUNNING && !t->op) {
 		why = *err;
 		log_err(LOG_ERROR, &why, "skipping an unreadable CID");
-		if (failed(node, t, FAILURE_OTHER, why.text, err))
+		if (node_fail(node, t, FAILURE_OTHER, why.text, err))
 			return true;
 	}
 	node_put_back(node, t);
@@ -523,6 +565,8 @@ static struct task *leaving(const struct node *node, const struct cid *cid)
 static bool follow_verdict(struct node *node, struct task *t, const struct unpin_check *check,
 			   struct err *err)
 {
+	if (check->narrows)
+		return narrow_decided(node, t, check->verdict == UNPIN_REMOVE, err);
 	if (check->verdict == UNPIN_CONFIRM && !t->confirmation)
 		return confirm_begin(node, t, check->witnesses, check->n_witnesses, err);
 	return remove_pin(node, t, check->verdict != UNPIN_REMOVE || confirm_expired(node, t), err);
@@ -537,7 +581,9 @@ static bool look_last(struct node *node, const struct cid *cids, size_t n, struc
 		const struct task *t = leaving(node, &cids[i]);
 
 		checks[i] = (struct unpin_check){ .cid = cid_slice(&cids[i]) };
-		if (t)
+		if (t && t->copy.desired)
+			checks[i].narrows = t->copy.gen;
+		else if (t)
 			checks[i].n_confirmed = confirm_results(t, &checks[i].confirmed);
 	}
 	if (!cluster_check_unpins(node->worker->options.cluster, node->peer_no, checks, n, mem,

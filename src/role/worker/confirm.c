@@ -187,11 +187,11 @@ static bool take_query(struct node *node, const struct bus_msg *msg, struct err 
 	return node->state != NODE_UP || probe(node, &query, KUBO_RECURSIVE, err);
 }
 
-static bool is_being_removed(const struct node *node, const struct cid *cid)
+static bool cannot_vouch(const struct node *node, const struct cid *cid)
 {
 	const struct task *task = journal_find(&node->journal, cid_slice(cid));
 
-	return task && (!task->copy.desired || task->step == TASK_REMOVING);
+	return task && (!task->copy.desired || task->step == TASK_REMOVING || task->damaged);
 }
 
 bool confirm_probed(struct node *node, const struct confirm_query *query,
@@ -204,7 +204,7 @@ bool confirm_probed(struct node *node, const struct confirm_query *query,
 		return true;
 	if (missing && query->probed == KUBO_RECURSIVE && query->request.mode == PIN_DIRECT)
 		return probe(node, query, KUBO_DIRECT, err);
-	if (!reply(node, query, !missing && !is_being_removed(node, &query->cid), err))
+	if (!reply(node, query, !missing && !cannot_vouch(node, &query->cid), err))
 		return false;
 	return !missing || node_repair_copy(node, cid_slice(&query->cid), err);
 }

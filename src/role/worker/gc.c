@@ -140,6 +140,8 @@ void gc_done(struct node *node, const struct kubo_done *done)
 	node->gc_collected = done->outcome == KUBO_OK ? done->collected : 0;
 	node->heartbeat_at = 0; /* its space is news */
 	if (done->outcome == KUBO_OK)
+		space_collected(node);
+	if (done->outcome == KUBO_OK)
 		log_info("garbage collection on peer %s: %llu blocks removed", node->peer_id,
 			 (unsigned long long)done->collected);
 	else

@@ -30,6 +30,8 @@ void node_deinit(struct node *node)
 	journal_deinit(&node->unmeasured);
 	inventory_free(node->inventory);
 	free_addresses(node);
+	space_clear_leftovers(node);
+	xfree(node->scrub.orders);
 }
 
 /* What was seen of the Kubo at a URL says nothing of another one there. */
@@ -74,6 +76,11 @@ static void drop_work(struct node *node)
 	node->newest_asked_at = node->newest_cid.len = 0;
 	forget_numbers(node);
 	measure_drop_all(node);
+	scrub_drop(&node->scrub);
+	space_clear_leftovers(node);
+	node->n_damaged = node->n_repairing = 0;
+	node->drop_op = node->probe_op = node->unpinned_bytes = 0;
+	node->disk_full = node->drop_wanted = false;
 }
 
 void node_leave(struct node *node)
@@ -303,7 +310,7 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		.url = slice_str(node->options.kubo.url),
 		.agent = slice_str(node->agent),
 		.down_reason = slice_str(node->down_reason),
-		.free_bytes = node->free_bytes,
+		.free_bytes = node->disk_full ? 0 : node->free_bytes,
 		.used_bytes = node->used_bytes,
 		.capacity_bytes = node->capacity_bytes,
 		.measured_at = not_after_now(node, node->measured_at),
@@ -313,6 +320,11 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		.has_strays = node->has_strays,
 		.newest_cid = cid_slice(&node->newest_cid),
 		.newest_asked_at = node->newest_asked_at,
+		.scrub = node->scrub.loaded && node->scrub.changed ? &node->scrub.state : NULL,
+		.wants_scrub = !node->scrub.loaded,
+		.collected = node->collected,
+		.leftovers = node->leftovers,
+		.n_leftovers = node->n_leftovers,
 	};
 	if (!cluster_report(w->options.cluster, &report, &reply, err))
 		return false;
@@ -329,6 +341,11 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 			node->compare_at = 0;
 	}
 	node->newest_asked_at = node->newest_cid.len = 0;
+	if (!node->scrub.loaded && !node->scrub.state.running)
+		node->scrub.state = reply.scrub;
+	node->scrub.loaded = true;
+	node->scrub.changed = false;
+	space_clear_leftovers(node);
 	node->max_fetches = reply.max_fetches;
 	node->news = false;
 	node->report_at = now + w->policy.report_us;
@@ -357,6 +374,16 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 		return inventory_take(node, done, err);
 	if (done->kind == KUBO_DAG_STAT || done->kind == KUBO_BLOCK_STAT)
 		return measure_done(node, done, err);
+	if (done->kind == KUBO_DAG_EXPORT)
+		return scrub_done(node, done, err);
+	if (done->kind == KUBO_REPO_VERIFY) {
+		repair_dropped(node, done);
+		return true;
+	}
+	if (done->kind == KUBO_BLOCK_PUT) {
+		space_probed(node, done);
+		return true;
+	}
 	if (done->kind == KUBO_REPO_STAT) {
 		node->repo_op = 0;
 		if (done->outcome == KUBO_OK)

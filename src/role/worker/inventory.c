@@ -42,6 +42,8 @@ struct inventory {
 	bool untold; /* there were more */
 	bool for_gc; /* it began when a collection waited for it */
 	uint64_t foreign, surplus;
+	uint64_t held_bytes; /* of the rows; blocks that copies share count for each */
+	bool has_unmeasured;
 	uint64_t epoch;    /* of the store when it began */
 	bool has_strays;   /* a pin under our name is not desired */
 	bool has_unknown;  /* the store did not know that such a pin is there */
@@ -311,6 +313,11 @@ static void conclude(struct node *node)
 
 	node->foreign = inv->foreign;
 	node->surplus = inv->surplus;
+	node->unpinned_bytes = inv->foreign + inv->surplus == 0 && !inv->has_unmeasured &&
+					       node->n_calls == 0 &&
+					       node->used_bytes > inv->held_bytes
+				       ? node->used_bytes - inv->held_bytes
+				       : 0;
 	node->compared_at = node_wall_us(node);
 	node->news = true;
 	/* Reports may be lost, so only a check that finds nothing new is complete. */
@@ -486,6 +493,10 @@ static bool compare_page(struct node *node, size_t *looked, bool *full, struct e
 		/* What is still to be removed is under way. */
 		if (rows[i].desired || rows[i].state != COPY_UNPINNED)
 			mark_held(inv, rows[i].cid);
+		if (is_listed(inv, rows[i].cid)) {
+			inv->held_bytes += rows[i].size;
+			inv->has_unmeasured |= rows[i].size == 0;
+		}
 		inv->has_strays |= !rows[i].desired && is_listed(inv, rows[i].cid);
 		inv->pb = rows[i].pb;
 		inv->after.len = (uint8_t)rows[i].cid.len;

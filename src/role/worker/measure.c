@@ -54,7 +54,19 @@ void measure_add(struct node *node, const struct cid *cid, const struct copy *pi
 	entry = journal_add(&node->unmeasured, cid);
 	entry->copy = *pinned;
 	entry->copy.error = (struct slice){ 0 };
+	task_set_error(entry, pinned->error); /* the result of a check */
 	LIST_INSERT_HEAD(&node->measure_waiting, entry, running);
+}
+
+void measure_follow(struct node *node, struct slice cid, const struct copy *reported)
+{
+	struct task *entry = journal_find(&node->unmeasured, cid);
+
+	if (!entry || entry->copy.gen != reported->gen)
+		return;
+	entry->copy.stamp = reported->stamp;
+	entry->copy.observed_at = reported->observed_at;
+	task_set_error(entry, reported->error);
 }
 
 bool measure_add_stored(struct node *node, struct slice cid, struct arena *mem, struct err *err)

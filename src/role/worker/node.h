@@ -4,7 +4,8 @@
  * Internal to role/worker/: worker.c drives nodes, identity.c knows who they are and whether they
  * are there, queue.c takes assignments and gives turns, carry.c carries tasks out, origins.c dials,
  * denied.c refuses some, watch.c looks after running fetches, gc.c collects, inventory.c compares,
- * verify.c runs and reports an ordered comparison, measure.c measures sizes, and
+ * verify.c runs and reports an ordered comparison, measure.c measures sizes, scrub.c checks blocks,
+ * repair.c repairs them, narrow.c makes copies direct, space.c notices a full disk, and
  * confirm.c confirms other copies before a removal.  All of it runs in the worker's thread.
  */
 #pragma once
@@ -14,6 +15,7 @@
 
 #include "role/worker/owner_bounds.h"
 #include "role/worker/resolve.h"
+#include "role/worker/scrub.h"
 #include "role/worker/task.h"
 #include "role/worker/worker.h"
 
@@ -96,6 +98,27 @@ struct node {
 	unsigned n_measuring;    /* running calls, including those of dropped entries */
 	bool measure_overflowed; /* a copy did not fit into the queue */
 	bool measure_progressed; /* a size was reported since the last early refill */
+
+	/* blocks */
+	struct scrub scrub;
+	bool deep_ordered;                   /* under the worker's lock */
+	struct scrub_counts verify_scrubbed; /* the counters when the verification began */
+	unsigned n_damaged, n_repairing;     /* tasks */
+	bool drop_wanted;                    /* a repair has met a corrupt block */
+	bool drop_found;                     /* the last run of repo/verify has deleted some */
+	uint64_t drop_op;
+	int64_t drop_at; /* mono; not before */
+
+	/* space */
+	bool disk_full;
+	bool full_noted; /* under the worker's lock */
+	bool space_doubted;
+	uint64_t probe_op;
+	int64_t probe_at; /* mono */
+	uint64_t unpinned_bytes;
+	bool collected;             /* as in struct peer_report */
+	struct leftover *leftovers; /* likewise; heap, as the owners */
+	size_t n_leftovers;
 
 	/* collection */
 	enum node_gc gc;
@@ -279,6 +302,67 @@ bool node_report_copy(struct node *node, struct slice cid, const struct copy *ob
 bool node_report(struct node *node, struct task *task, enum copy_state state,
 		 struct err *err) MUST_CHECK;
 
+/* Starts a call of the task, on its CID unless `op` names another. */
+bool node_start(struct node *node, struct task *task, enum task_step step, struct kubo_op op,
+		struct err *err) MUST_CHECK;
+/* Reports a failed attempt, and queues the next. */
+bool node_fail(struct node *node, struct task *task, enum copy_failure failure, const char *text,
+	       struct err *err) MUST_CHECK;
+/* The same for the outcome of a call. */
+bool node_fail_call(struct node *node, struct task *task, const struct kubo_done *done,
+		    struct err *err) MUST_CHECK;
+/* Has the pre-unpin check decide about the task after this step's calls. */
+void node_ask_to_remove(struct node *node, struct task *task, const struct kubo_pin *pin);
+
+/* ---- repair.c: damaged copies ---------------------------------------------------------- */
+
+#define REPAIR_CALLS 4 /* concurrent repairs on one node */
+
+/* Reports the pinned copy of an assignment as damaged, as a check has found, and queues its repair. */
+bool repair_add(struct node *node, const struct bus_msg *assignment, const struct kubo_done *check,
+		struct err *err) MUST_CHECK;
+/* Sets the task's error, and keeps the record of its damage.  `text` may be empty. */
+void repair_set_error(struct task *task, const char *text);
+/* Counts the task as damaged or not, as its copy says. */
+void repair_count(struct node *node, struct task *task);
+/* For a task whose pin is there. */
+bool repair_begin(struct node *node, struct task *task, struct err *err) MUST_CHECK;
+bool repair_done(struct node *node, struct task *task, const struct kubo_done *done,
+		 struct err *err) MUST_CHECK;
+/* Tries a damaged task again at once. */
+void repair_hurry(struct node *node, struct task *task);
+/* Has Kubo delete corrupt blocks when that is wanted and due. */
+bool repair_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
+void repair_dropped(struct node *node, const struct kubo_done *done);
+
+/* ---- narrow.c: from a recursive pin to a direct one -------------------------------------- */
+
+/* True if the task wants only the root of the DAG that our pin holds. */
+bool narrow_is_due(const struct task *task);
+bool narrow_begin(struct node *node, struct task *task, const struct kubo_pin *pin,
+		  struct err *err) MUST_CHECK;
+/* The pre-unpin check has answered. */
+bool narrow_decided(struct node *node, struct task *task, bool allowed, struct err *err) MUST_CHECK;
+/* Removes the guard of a task whose own pin is there. */
+bool narrow_unguard(struct node *node, struct task *task, struct err *err) MUST_CHECK;
+/* A call of one of its steps has ended. */
+bool narrow_done(struct node *node, struct task *task, const struct kubo_done *done,
+		 struct err *err) MUST_CHECK;
+
+/* ---- space.c: a full disk, and what failed fetches leave on it ---------------------------- */
+
+/* Learns from the outcome of a call that writes. */
+void space_see(struct node *node, enum kubo_outcome outcome);
+/* Writes a test block when that is due. */
+bool space_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
+void space_probed(struct node *node, const struct kubo_done *done);
+/* The task's fetches have left so many bytes that no pin holds. */
+void space_set_leftover(struct node *node, struct task *task, uint64_t bytes);
+/* Forgets the leftovers that were reported or collected. */
+void space_clear_leftovers(struct node *node);
+/* A garbage collection has succeeded. */
+void space_collected(struct node *node);
+
 /* ---- confirm.c: confirming other copies before a removal (R11) ------------------------ */
 
 /* Asks the workers of `witnesses` to confirm their copies.  The task keeps its turn, and begins
@@ -343,6 +427,8 @@ static inline void node_end_rescue(struct node *node, struct task *task)
 
 /* Queues a copy that was just reported as pinned. */
 void measure_add(struct node *node, const struct cid *cid, const struct copy *pinned);
+/* A check has reported the copy anew.  A measurement that is under way must still win over that. */
+void measure_follow(struct node *node, struct slice cid, const struct copy *reported);
 /* Queues the node's stored copy of `cid` if it is pinned and has no task. */
 bool measure_add_stored(struct node *node, struct slice cid, struct arena *mem,
 			struct err *err) MUST_CHECK;

@@ -21,7 +21,7 @@ static int64_t wait_of(const struct node *node, const struct task *t)
 	const struct worker_policy *policy = &node->worker->policy;
 	int64_t now = node_wall_us(node), grace = 0, retry = 0;
 
-	if (!t->copy.desired)
+	if (!t->copy.desired || copy_is_narrowing(&t->copy))
 		grace = until(t->copy.assigned_at + policy->unpin_grace_us, now,
 			      policy->unpin_grace_us);
 	if (copy_backs_off(&t->copy))
@@ -69,6 +69,7 @@ void node_forget(struct node *node, struct task *t)
 {
 	node_leave_turn(t);
 	node_end_rescue(node, t);
+	node->n_damaged -= t->damaged;
 	journal_remove(&node->journal, t);
 }
 
@@ -124,12 +125,13 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 	measure_drop(node, msg->cid);
 	t->was_pinned = t->was_pinned || copy_state(&msg->copy) == COPY_PINNED;
 	task_assign(t, msg);
+	repair_count(node, t);
 	t->to_judge = false;
 	if (!t->copy.desired)
 		node_end_rescue(node, t);
 	if (t->op) {
 		t->renewed = true; /* what runs ends first, then the new order is looked at */
-		if (t->step == TASK_FETCHING && !t->copy.desired)
+		if ((t->step == TASK_FETCHING || t->step == TASK_REPAIRING) && !t->copy.desired)
 			kubo_cancel(node->worker->options.kubo, t->op);
 		return;
 	}

@@ -136,9 +136,10 @@ void task_set_error(struct task *task, struct slice text)
 void task_assign(struct task *task, const struct bus_msg *msg)
 {
 	struct slice error = task->copy.error;
+	const bool is_newer = msg->copy.stamp >= task->copy.stamp;
 
 	/* The store may have missed reports of ours: keep the newer observed half. */
-	if (msg->copy.stamp >= task->copy.stamp) {
+	if (is_newer) {
 		task->copy = msg->copy;
 	} else {
 		struct copy mine = task->copy;
@@ -151,7 +152,12 @@ void task_assign(struct task *task, const struct bus_msg *msg)
 	if (task->copy.state_gen != task->copy.gen)
 		task->copy.next_at = 0;
 	task->copy.error = error;
-	task_set_error(task, msg->copy.error);
+	if (is_newer) /* the text of another check says nothing of this task */
+		task_set_error(task,
+			       copy_check(&msg->copy) == CHECK_NONE || copy_is_damaged(&msg->copy)
+				       ? msg->copy.error
+				       : (struct slice){ 0 });
+	task->keeps_dag = false;
 	task_set_requests(task, msg);
 }
 

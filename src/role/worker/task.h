@@ -21,6 +21,10 @@ enum task_step {
 	TASK_REMOVING,   /* pin/rm */
 	TASK_RESTORING,  /* pin/add of what our pin hid */
 	TASK_CONFIRMING, /* waiting for other workers to confirm their copies; no call runs */
+	TASK_REPAIRING,  /* dag/export of a damaged copy */
+	TASK_GUARDING,   /* the steps of narrow.c */
+	TASK_NARROWING,
+	TASK_UNGUARDING,
 };
 
 struct task {
@@ -57,6 +61,12 @@ struct task {
 			    * tried */
 	char *hidden;      /* heap; the name of the user's direct pin that ours hides; NULL: none */
 	bool owed;         /* that pin is gone with ours: it is to be put back */
+	struct kubo_progress furthest;     /* of all its fetches */
+	uint64_t left_bytes;               /* that were counted as its owner's leftovers */
+	bool damaged;                      /* it is among the node's n_damaged */
+	bool repaired;                     /* its damage is gone */
+	bool guarded;                      /* narrow.c has pinned its guard */
+	bool keeps_dag;                    /* the copy cannot be made direct */
 	struct confirmation *confirmation; /* of a removal, for its current turn; see confirm.c */
 };
 

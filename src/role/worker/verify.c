@@ -15,33 +15,66 @@ const char *verify_state_name(enum verify_state state)
 	return names[state];
 }
 
-bool worker_order_verify(struct worker *w, uint32_t peer_no)
+bool worker_order_verify(struct worker *w, uint32_t peer_no, const struct verify_order *order)
 {
-	bool found = false;
+	bool taken = false;
 
 	pthread_mutex_lock(&w->lock);
-	for (unsigned i = 0; i < w->n_shown && !found; i++) {
-		found = w->shown[i].peer_no == peer_no && w->shown[i].state == NODE_UP;
-		if (!found)
+	for (unsigned i = 0; i < w->n_shown; i++) {
+		struct node *node = w->nodes[i];
+
+		if (w->shown[i].peer_no != peer_no || w->shown[i].state != NODE_UP)
 			continue;
-		w->nodes[i]->verify_ordered = true;
-		w->shown[i].verification = (struct verification){ .state = VERIFY_QUEUED };
+		taken = order->cid.len == 0 || scrub_order(&node->scrub, order);
+		if (order->cid.len > 0)
+			break;
+		node->verify_ordered = true;
+		node->deep_ordered |= order->deep;
+		w->shown[i].verification =
+			(struct verification){ .state = VERIFY_QUEUED, .deep = node->deep_ordered };
+		break;
 	}
 	pthread_mutex_unlock(&w->lock);
-	if (found)
+	if (taken)
 		worker_knock(w);
-	return found;
+	return taken;
 }
 
-static bool take_order(struct node *node)
+/* A deep check that is under way is not given up for a plain one. */
+static void take_order(struct node *node)
 {
-	bool ordered;
+	bool ordered, deep;
 
 	pthread_mutex_lock(&node->worker->lock);
 	ordered = node->verify_ordered;
-	node->verify_ordered = false;
+	deep = node->deep_ordered;
+	node->verify_ordered = node->deep_ordered = false;
 	pthread_mutex_unlock(&node->worker->lock);
-	return ordered;
+	if (deep) {
+		scrub_restart(node);
+		node->scrub.ordered = true;
+		node->verify_scrubbed = node->scrub.counts;
+	}
+	if (ordered)
+		node->verification = (struct verification){ .state = VERIFY_QUEUED,
+							    .deep = node->scrub.ordered };
+}
+
+/* True while the scrub of a deep check, or the first repair of what it found, goes on. */
+static bool follow_scrub(struct node *node)
+{
+	const struct scrub_counts *now = &node->scrub.counts, *then = &node->verify_scrubbed;
+	struct verification *v = &node->verification;
+
+	if (!v->deep)
+		return false;
+	v->scrubbed =
+		(struct scrub_counts){ now->bytes - then->bytes, now->intact - then->intact,
+				       now->damaged - then->damaged, now->skipped - then->skipped,
+				       now->repaired - then->repaired };
+	v->permille =
+		node->scrub.ordered ? node->scrub.state.bucket * 1000U / PEER_PIN_BUCKETS : 1000;
+	return node->scrub.ordered || node->drop_wanted || node->drop_op;
 }
 
 static void end(struct node *node, enum verify_state state)
@@ -82,8 +115,7 @@ void verify_step(struct node *node)
 	struct verification *v = &node->verification;
 
 	log_repairs(node);
-	if (take_order(node))
-		*v = (struct verification){ .state = VERIFY_QUEUED };
+	take_order(node);
 	if (v->state == VERIFY_NONE || v->state == VERIFY_DONE || v->state == VERIFY_FAILED)
 		return;
 	if (node->state != NODE_UP) {
@@ -102,6 +134,6 @@ void verify_step(struct node *node)
 	}
 	v->lost = node->lost - node->verify_lost;
 	v->repaired = node->repaired - node->verify_repaired;
-	if (v->state == VERIFY_REPAIRING && node->n_rescues == 0)
+	if (!follow_scrub(node) && v->state == VERIFY_REPAIRING && node->n_rescues == 0)
 		end(node, VERIFY_DONE);
 }

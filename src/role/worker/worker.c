@@ -77,7 +77,7 @@ static bool add_node(struct worker *w, const struct worker_node_options *options
 	if (kubo.max_connections == 0)
 		kubo.max_connections = slots_of(WORKER_FETCHES_MAX, true) + w->policy.max_patient +
 				       2 * CALLS_MAX + w->policy.max_dials + OWN_CALLS +
-				       MEASURE_CALLS;
+				       MEASURE_CALLS + SCRUB_READERS + REPAIR_CALLS;
 	if (!kubo_add_node(w->options.kubo, &kubo, &index, err))
 		return false;
 	node = xcalloc(1, sizeof(*node));
@@ -355,9 +355,15 @@ static void show(struct worker *w)
 			.gc_collected = node->gc_collected,
 			.gc_failed = node->gc_failed,
 			.verification = node->verification,
+			.scrubs = true,
+			.scrubbed = node->scrub.counts,
+			.damaged = node->n_damaged,
+			.disk_full = node->disk_full || node->full_noted,
+			.unpinned_bytes = node->unpinned_bytes,
 		};
 		if (node->verify_ordered)
-			s->verification = (struct verification){ .state = VERIFY_QUEUED };
+			s->verification = (struct verification){ .state = VERIFY_QUEUED,
+								 .deep = node->deep_ordered };
 		snprintf(s->peer_id, sizeof(s->peer_id), "%s", node->peer_id);
 		snprintf(s->url, sizeof(s->url), "%s", node->options.kubo.url);
 		snprintf(s->down_reason, sizeof(s->down_reason), "%s", node->down_reason);
@@ -413,6 +419,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	if (node->state == NODE_GONE)
 		return true;
 	expect(node_heartbeat(node, now, &why), &ok, err, &why);
+	expect(space_step(node, due_us, &why), &ok, err, &why);
 	expect(tell_health(node, now, &why), &ok, err, &why);
 	expect(take_assignments(node, &more_msgs, &why), &ok, err, &why);
 	expect(sync_assignments(node, &more_sync, &why), &ok, err, &why);
@@ -426,6 +433,8 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(confirm_step(node, due_us, &why), &ok, err, &why);
 	expect(node_carry(node, &why), &ok, err, &why);
 	expect(measure_step(node, &why), &ok, err, &why);
+	expect(scrub_step(node, due_us, &why), &ok, err, &why);
+	expect(repair_step(node, due_us, &why), &ok, err, &why);
 	verify_step(node);
 	if (more_msgs || more_sync || more_compare ||
 	    (node->verification.state == VERIFY_CHECKING && !node->inventory && ok))
@@ -539,7 +548,8 @@ bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 	for (unsigned i = 0; i < w->n_shown && !out->node; i++) {
 		const struct worker_node *shown = &w->shown[i];
 
-		if (shown->peer_no != peer_no || shown->state != NODE_UP || shown->gc != GC_NONE)
+		if (shown->peer_no != peer_no || shown->state != NODE_UP || shown->gc != GC_NONE ||
+		    shown->disk_full)
 			continue;
 		*out = (struct worker_loan){ w->nodes[i]->options.kubo, w->pin_name, w->nodes[i] };
 		atomic_fetch_add(&out->node->loans, 1);

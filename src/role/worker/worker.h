@@ -37,6 +37,8 @@
  * lost pins are fetched again, pins of ours that nobody knows are reported, foreign
  * ones counted.
  *
+ * The blocks of each copy are checked in the background, and repaired: see scrub.c and repair.c.
+ *
  * Belongs to one thread, but for worker_knock(), worker_node_...() and worker_progress().
  */
 #pragma once
@@ -76,6 +78,8 @@ struct worker_policy {
 	bool take_adopted;    /* remove pins of others when they are no longer wanted */
 	const struct ip_net *origin_nets; /* private nets that tenants' origins may lie in */
 	size_t n_origin_nets;
+	int64_t scrub_us;    /* from the start of one scrub of a node to the next; 0: never */
+	uint64_t scrub_rate; /* bytes per second and node; 0: no limit */
 };
 
 struct worker_node_options {
@@ -137,6 +141,12 @@ enum verify_state {
 };
 const char *verify_state_name(enum verify_state state);
 
+struct scrub_counts {
+	uint64_t bytes;
+	uint64_t intact, damaged, skipped; /* copies */
+	uint64_t repaired;                 /* of the damaged */
+};
+
 /* The last inventory check that an operator ordered. */
 struct verification {
 	enum verify_state state;
@@ -145,6 +155,9 @@ struct verification {
 	uint64_t foreign;                /* of those: not named by this store */
 	uint64_t stray;                  /* of those: named by this store but unknown to it */
 	uint64_t lost, repaired;
+	bool deep;         /* it also reads every block */
+	unsigned permille; /* how far that has come */
+	struct scrub_counts scrubbed;
 };
 
 struct worker_node { /* a copy, for status pages and metrics */
@@ -162,6 +175,11 @@ struct worker_node { /* a copy, for status pages and metrics */
 	uint64_t gc_collected; /* blocks it removed */
 	bool gc_failed;        /* it failed or was abandoned */
 	struct verification verification;
+	bool scrubs;                  /* false: its worker is of an earlier release */
+	struct scrub_counts scrubbed; /* since the start */
+	unsigned damaged;             /* copies that wait for their repair */
+	bool disk_full;
+	uint64_t unpinned_bytes; /* at least so many, at the last comparison; 0: none or unknown */
 };
 
 /* How many nodes worker_node_at() has. */
@@ -209,9 +227,19 @@ enum worker_gc {
  * which is why nothing else runs there. */
 enum worker_gc worker_order_gc(struct worker *w, uint32_t peer_no);
 
-/* From any thread: runs the inventory check of the peer's node now.  False if this worker has no
- * such node that is up. */
-bool worker_order_verify(struct worker *w, uint32_t peer_no);
+struct verify_order { /* zero: the inventory check */
+	bool deep;    /* and a scrub of all copies */
+	struct slice
+		cid; /* instead: a check of the blocks of this copy, whose result is reported */
+	struct slice owner; /* who asks for that */
+};
+
+/* From any thread: runs a check of the peer's node now.  False if this worker has no such node that is
+ * up, or too many copies wait for theirs. */
+bool worker_order_verify(struct worker *w, uint32_t peer_no, const struct verify_order *order);
+
+/* From any thread: a call on that peer's node has failed for lack of space. */
+void worker_note_disk_full(struct worker *w, uint32_t peer_no);
 
 struct worker_fetch {
 	uint32_t peer_no;

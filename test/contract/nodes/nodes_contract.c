@@ -274,12 +274,12 @@ static void state_and_orders_are_by_peer(void **state)
 	assert_true(nodes_at(f->nodes, 0, &node));
 	assert_int_equal(node.peer_no, f->peer);
 	assert_false(nodes_at(f->nodes, 1, &node));
-	assert_true(nodes_verify(f->nodes, f->peer));
+	assert_true(nodes_verify(f->nodes, f->peer, &(struct verify_order){ 0 }));
 	RIG_AWAIT(nodes_get(f->nodes, f->peer, &node) && node.verification.state == VERIFY_DONE);
 	assert_false(nodes_progress(f->nodes, f->peer, SLICE_LIT("none"), &progress));
 
 	assert_false(nodes_get(f->nodes, NO_PEER, &node));
-	assert_false(nodes_verify(f->nodes, NO_PEER));
+	assert_false(nodes_verify(f->nodes, NO_PEER, &(struct verify_order){ 0 }));
 	assert_int_equal(nodes_collect(f->nodes, NO_PEER), WORKER_GC_NO_PEER);
 	assert_null(nodes_link(f->nodes, NO_PEER, NODE_READ));
 	assert_null(nodes_link(f->nodes, NO_PEER, NODE_HOLD));

@@ -84,7 +84,7 @@ static void *operate(void *arg)
 	bool here;
 
 	while (!o->stop) {
-		o->answered += hub_order_verify(o->hub, o->peer_no);
+		o->answered += hub_order_verify(o->hub, o->peer_no, &(struct verify_order){ 0 });
 		for (size_t i = 0; fleet_node_at(hub_fleet(o->hub), i, &node, &here); i++)
 			continue;
 		rig_pause(0, "", __FILE__, __LINE__);
@@ -250,7 +250,7 @@ static void orders_reach_a_worker_from_either_server(void **state)
 	RIG_AWAIT(hub_order_gc(far, peers[0]) == WORKER_GC_ORDERED);
 	RIG_AWAIT(fleet_node(hub_fleet(far), peers[0], &node) && node.gc_at > 0);
 	assert_int_equal(hub_order_gc(far, 99), WORKER_GC_NO_PEER);
-	assert_false(hub_order_verify(far, 99));
+	assert_false(hub_order_verify(far, 99, &(struct verify_order){ 0 }));
 }
 
 static bool accepts_key(struct rig *r, unsigned server, struct key_identity *who)

@@ -126,6 +126,8 @@ static void set_policies(struct roles *r)
 		.report_us = 5 * US_PER_S,
 		.compare_us = or_else(o->compare_us, US_PER_H),
 		.journal_max = 100000,
+		.scrub_us = o->scrub_us,
+		.scrub_rate = o->scrub_rate,
 		.take_adopted = o->take_adopted,
 	};
 }
@@ -157,6 +159,7 @@ static void make_reconciler(struct roles *r)
 {
 	r->reconciler = reconciler_new(
 		&(struct reconciler_options){ .replan = roles_replan(r),
+					      .unplaced = r->unplaced,
 					      .peers_us = 5 * US_PER_S,
 					      .sweep_us = or_else(r->options.sweep_us, US_PER_H),
 					      .pace_us = US_PER_MS,

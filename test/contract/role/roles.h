@@ -31,6 +31,8 @@ struct roles_options { /* zero means what `roles.c` says */
 	unsigned guard_permille, guard_least;
 	bool take_adopted;
 	int64_t patience_us;
+	int64_t scrub_us;
+	uint64_t scrub_rate;
 	const char *machine; /* of the worker; NULL: the server's */
 };
 

@@ -66,6 +66,41 @@ static void a_missing_copy_is_repaired_before_the_removal(void **state UNUSED)
 	assert_int_equal(holders(r), 1);
 }
 
+static void the_survivor_is_desired_again_when_the_repair_hangs(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+	struct shrink s = shrink(r, false);
+	const uint32_t peer_no = r->worker->nodes[1 - s.stays]->peer_no;
+	struct copy survivor;
+
+	fake_kubo_lose_repo(r->fake, s.stays);
+	fake_kubo_fetch(r->fake, s.stays, roles_text(r, 1), 600 * US_PER_MIN);
+	roles_run(r, 5 * US_PER_MIN);
+	survivor = roles_copy(r, 1, peer_no);
+	assert_true(survivor.desired);
+	assert_int_equal(copy_state(&survivor), COPY_PINNED);
+	roles_run(r, 30 * US_PER_MIN);
+	assert_int_equal(roles_copy(r, 1, peer_no).gen, survivor.gen); /* the decision stands */
+}
+
+static void a_survivor_on_a_paused_node_is_kept_but_not_selected(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+	struct shrink s = shrink(r, false);
+	const uint32_t peer_no = r->worker->nodes[1 - s.stays]->peer_no;
+	struct owner_usage usage;
+	struct err err;
+
+	roles_wish(r, peer_no, PEER_PAUSED);
+	fake_kubo_lose_repo(r->fake, s.stays);
+	fake_kubo_fetch(r->fake, s.stays, roles_text(r, 1), FAKE_KUBO_NEVER);
+	roles_run(r, 30 * US_PER_MIN);
+	assert_false(roles_copy(r, 1, peer_no).desired);
+	assert_non_null(fake_kubo_pin(r->fake, 1 - s.stays, roles_text(r, 1)));
+	assert_true(store_usage(r->store, SLICE_LIT("ada"), &usage, &err));
+	assert_int_equal(usage.pins[STATUS_PINNED], 1);
+}
+
 static void discard(void *ctx, const struct bus_msg *msg)
 {
 	*(struct bus_confirm *)ctx = msg->confirm;
@@ -157,6 +192,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_confirmation_changes_no_stored_state),
 		cmocka_unit_test(a_missing_copy_is_repaired_before_the_removal),
+		cmocka_unit_test(the_survivor_is_desired_again_when_the_repair_hangs),
+		cmocka_unit_test(a_survivor_on_a_paused_node_is_kept_but_not_selected),
 		cmocka_unit_test(no_reply_means_no_unpin),
 		cmocka_unit_test(only_the_matching_token_counts),
 		cmocka_unit_test(a_confirmation_expires_after_a_minute),

@@ -48,6 +48,21 @@ static struct roles *start_measuring(void)
 	return r;
 }
 
+static void a_check_of_the_blocks_does_not_undo_a_measurement(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_measuring();
+	struct cid cid;
+	struct err err;
+
+	assert_true(cid_parse(SLICE_LIT(DAG), &cid, NULL, &err));
+	fake_kubo_knobs(r->fake, 0)->latency_us = 0;
+	assert_true(worker_order_verify(r->worker, PEER,
+					&(struct verify_order){ .cid = cid_slice(&cid) }));
+	roles_run(r, 10 * US_PER_S);
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_DAG_EXPORT], 1);
+	assert_int_equal(usage_of(r, "ada").bytes, 5000);
+}
+
 static void an_estimate_is_not_charged_until_it_is_measured(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_measuring();
@@ -111,7 +126,7 @@ static unsigned attempts_during_a_listing(const char *agent)
 	roles_run(r, 5 * US_PER_S);
 	knobs->hang = true;
 	r->worker->nodes[0]->heartbeat_at = r->now + US_PER_S; /* only the listing is to hang */
-	assert_true(worker_order_verify(r->worker, PEER));
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ 0 }));
 	roles_run(r, 100 * US_PER_MS);
 	knobs->hang = false;
 	roles_run(r, r->worker_policy.stall_us + 5 * US_PER_S);
@@ -128,6 +143,7 @@ static void a_stall_behind_a_listing_is_no_failure_on_older_kubo(void **state UN
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_check_of_the_blocks_does_not_undo_a_measurement),
 		cmocka_unit_test(an_estimate_is_not_charged_until_it_is_measured),
 		cmocka_unit_test(a_measurement_resumes_after_a_restart),
 		cmocka_unit_test(the_size_of_a_direct_copy_is_not_taken_for_that_of_the_dag),

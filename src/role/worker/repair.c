@@ -1,0 +1,175 @@
+/*
+ * repair.c -- repairs a copy whose blocks are missing or corrupt, without touching its pin.
+ *
+ * An export with network access fetches what is missing and checks all hashes.  Kubo never replaces a
+ * corrupt block, and deletes a pinned one only in repo/verify, which reads the whole repository.  One
+ * such run serves all copies.  A copy that keeps failing is replaced on another node by the planner.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/log.h"
+#include "role/worker/node.h"
+
+#define DROP_PAUSE 4 /* times as long as the last run took, until the next */
+
+void repair_set_error(struct task *t, const char *text)
+{
+	struct slice rest = t->copy.error;
+	char error[TASK_ERROR_MAX + 1];
+	struct slice damage;
+
+	if (!copy_is_damaged(&t->copy)) {
+		task_set_error(t, slice_str(text));
+		return;
+	}
+	damage = slice_cut(&rest, ';');
+	(void)snprintf(error, sizeof(error), "%.*s%s%s", SLICE_FMT(damage), *text ? "; " : "",
+		       text);
+	task_set_error(t, slice_str(error));
+}
+
+void repair_count(struct node *node, struct task *t)
+{
+	node->n_damaged -= t->damaged;
+	t->damaged = t->copy.desired && copy_is_damaged(&t->copy);
+	node->n_damaged += t->damaged;
+}
+
+/* No collection begins before the next attempt, and an ordered check waits for it. */
+static void await_attempt(struct node *node, struct task *t)
+{
+	node->n_rescues += !t->rescue;
+	t->rescue = true;
+}
+
+bool repair_add(struct node *node, const struct bus_msg *assignment, const struct kubo_done *check,
+		struct err *err)
+{
+	const char *what = check->outcome == KUBO_CORRUPT ? "corrupt" : "missing";
+	char error[TASK_ERROR_MAX + 1], text[CID_TEXT_MAX];
+	struct task *t;
+
+	node_assign(node, assignment);
+	t = journal_find(&node->journal, assignment->cid);
+	cid_text(&t->cid, 0, text);
+	log_warn("the copy of %s on peer %s is damaged: block %s is %s", text, node->peer_id,
+		 check->check.block, what);
+	(void)snprintf(error, sizeof(error), "%sblock %.100s is %s",
+		       copy_check_prefix(CHECK_DAMAGED), check->check.block, what);
+	task_set_error(t, slice_str(error));
+	t->copy.failure = FAILURE_OTHER;
+	t->copy.failing_since = node_wall_us(node);
+	t->copy.next_at = 0;
+	repair_count(node, t);
+	await_attempt(node, t);
+	return node_report(node, t, COPY_ERROR, err);
+}
+
+bool repair_begin(struct node *node, struct task *t, struct err *err)
+{
+	const struct worker_policy *policy = &node->worker->policy;
+	char text[CID_TEXT_MAX];
+	const char *denied;
+
+	if (!node_is_denied(node, t, &denied, err))
+		return false;
+	if (denied)
+		return node_fail(node, t, FAILURE_DENIED, denied, err);
+	if (node->disk_full)
+		return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
+	t->to_judge = false;
+	if (node->n_repairing >= REPAIR_CALLS || node_gc_holds(node)) {
+		node_retry_at(node, t, node_mono_us(node) + policy->retry.min_us);
+		return true;
+	}
+	node_dial_origins(node, t);
+	scrub_target(&t->cid, (enum pin_mode)t->copy.mode, text);
+	if (!node_start(node, t, TASK_REPAIRING,
+			(struct kubo_op){ .kind = KUBO_DAG_EXPORT,
+					  .cid = text,
+					  .online = true,
+					  .stall_us = policy->stall_us },
+			err))
+		return false;
+	node->n_repairing++;
+	return true;
+}
+
+bool repair_done(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
+{
+	char text[CID_TEXT_MAX];
+
+	if (done->outcome == KUBO_OK) {
+		cid_text(&t->cid, 0, text);
+		log_info("the copy of %s on peer %s is repaired", text, node->peer_id);
+		node->scrub.counts.repaired++;
+		t->repaired = true;
+		task_set_error(t, (struct slice){ 0 });
+		repair_count(node, t);
+		return node_begin(node, t, err);
+	}
+	if (done->outcome == KUBO_STALLED)
+		return node_fail(node, t, FAILURE_STALLED, "no provider sends a missing block",
+				 err);
+	if (done->outcome != KUBO_CORRUPT)
+		return node_fail_call(node, t, done, err);
+	if (kubo_can_drop_blocks(node->agent)) {
+		node->drop_wanted = true;
+		return node_fail(node, t, FAILURE_OTHER,
+				 "waiting for Kubo to delete corrupt blocks", err);
+	}
+	if (t->copy.attempts < COPY_FAILED_ATTEMPTS)
+		t->copy.attempts = COPY_FAILED_ATTEMPTS - 1;
+	return node_fail(node, t, FAILURE_OTHER, "this Kubo is too old to delete a corrupt block",
+			 err);
+}
+
+void repair_hurry(struct node *node, struct task *t)
+{
+	if (!t->damaged)
+		return;
+	await_attempt(node, t);
+	if (t->op)
+		return;
+	t->copy.next_at = 0;
+	node_queue(node, t);
+}
+
+bool repair_step(struct node *node, int64_t *due_us, struct err *err)
+{
+	if (!node->drop_wanted || node->drop_op || node->state != NODE_UP || node_gc_holds(node))
+		return true;
+	if (node_mono_us(node) < node->drop_at) {
+		*due_us = node->drop_at < *due_us ? node->drop_at : *due_us;
+		return true;
+	}
+	node->drop_wanted = false;
+	log_info("peer %s reads its repository to delete corrupt blocks", node->peer_id);
+	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_VERIFY }, &node->drop_op,
+			 err);
+}
+
+static void hurry(void *node, struct task *t)
+{
+	repair_hurry(node, t);
+}
+
+void repair_dropped(struct node *node, const struct kubo_done *done)
+{
+	const bool dropped_before = node->drop_found;
+
+	node->drop_op = 0;
+	node->drop_at = node_mono_us(node) + DROP_PAUSE * done->took_us;
+	if (done->outcome != KUBO_OK)
+		log_warn("peer %s cannot delete its corrupt blocks: %s", node->peer_id, done->text);
+	node->drop_found = done->collected > 0;
+	if (node->drop_found)
+		log_info("peer %s has deleted %" PRIu64 " corrupt blocks", node->peer_id,
+			 done->collected);
+	/* A repair that ran beside the run before may have met a block just before it was deleted. */
+	else if (!dropped_before)
+		return;
+	node->drop_wanted = false; /* the repairs ask again if they must */
+	journal_each(&node->journal, hurry, node);
+}

@@ -1,0 +1,387 @@
+#include "role/worker/scrub.h"
+
+#include <stdio.h>
+
+#include "base/alloc.h"
+#include "base/log.h"
+#include "model/root_block.h"
+#include "planning/wanted.h"
+#include "role/worker/node.h"
+
+#define FIRST_ROUND_US   US_PER_H              /* after a node is first seen, at the latest */
+#define COPY_BYTES_MIN   (UINT64_C(256) << 10) /* what a copy counts against the rate */
+#define YIELD_DIVISOR    10
+#define TROUBLES_MAX     3
+#define ORDERS_MAX       1000 /* of one node */
+#define OWNER_ORDERS_MAX 100
+
+void scrub_target(const struct cid *cid, enum pin_mode mode, char out[CID_TEXT_MAX])
+{
+	const struct cid target = mode == PIN_DIRECT ? root_block_raw(cid) : *cid;
+
+	cid_text(&target, 0, out);
+}
+
+/* ---- one copy ---- */
+
+/* *found: the store counts the copy as pinned, and no task works on it. */
+static bool read_copy(struct node *node, const struct cid *cid, struct bus_msg *out, bool *found,
+		      struct err *err)
+{
+	struct worker *w = node->worker;
+
+	*found = false;
+	if (journal_find(&node->journal, cid_slice(cid)))
+		return true;
+	if (!cluster_assignment(w->options.cluster, cid_slice(cid), node->peer_no, w->mem, out,
+				found, err)) {
+		*found = false;
+		return row_at_fault(err);
+	}
+	*found = *found && out->copy.desired && copy_settled(&out->copy);
+	return true;
+}
+
+static uint64_t rate_for(const struct node *node, unsigned readers)
+{
+	const uint64_t rate = node->worker->policy.scrub_rate;
+	const uint64_t share =
+		rate / (node->n_fetching > 0 ? YIELD_DIVISOR : 1) / (readers ? readers : 1);
+
+	return rate > 0 && share == 0 ? 1 : share;
+}
+
+static void share_rate(struct node *node)
+{
+	struct scrub *s = &node->scrub;
+	unsigned n = 0;
+
+	for (size_t i = 0; i < SCRUB_READERS; i++)
+		n += s->readers[i].op != 0;
+	if (s->rate == rate_for(node, n))
+		return;
+	s->rate = rate_for(node, n);
+	for (size_t i = 0; i < SCRUB_READERS; i++)
+		if (s->readers[i].op)
+			kubo_set_rate(node->worker->options.kubo, s->readers[i].op, s->rate);
+}
+
+/* The reader stays free if there is nothing to check. */
+static bool start(struct node *node, struct scrub_reader *reader, const struct scrub_order *of,
+		  struct err *err)
+{
+	char text[CID_TEXT_MAX];
+	struct bus_msg msg;
+	bool found;
+
+	if (!read_copy(node, &of->cid, &msg, &found, err))
+		return false;
+	if (!found)
+		return true;
+	*reader = (struct scrub_reader){ .of = *of,
+					 .gen = msg.copy.gen,
+					 .started_at = node_mono_us(node),
+					 .was_skipped = copy_check(&msg.copy) == CHECK_SKIPPED };
+	scrub_target(&of->cid, (enum pin_mode)msg.copy.mode, text);
+	return node_call(node, NULL,
+			 (struct kubo_op){ .kind = KUBO_DAG_EXPORT,
+					   .cid = text,
+					   .bytes_per_s = node->scrub.rate },
+			 &reader->op, err);
+}
+
+static bool report(struct node *node, struct bus_msg *msg, enum copy_check check, const char *why,
+		   struct err *err)
+{
+	const int64_t now = node_wall_us(node);
+	struct copy *c = &msg->copy;
+	char text[TASK_ERROR_MAX + 1];
+
+	(void)snprintf(text, sizeof(text), "%s%.180s", copy_check_prefix(check), why);
+	c->error = slice_str(text);
+	c->stamp = copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now;
+	c->observed_at = now;
+	measure_follow(node, msg->cid, c);
+	return node_report_copy(node, msg->cid, c, err);
+}
+
+/* The copy may have changed while it was read, so the store is asked again before any report. */
+static bool conclude(struct node *node, const struct scrub_reader *reader, bool ordered,
+		     const struct kubo_done *done, struct err *err)
+{
+	struct scrub_counts *counts = &node->scrub.counts;
+	struct bus_msg msg;
+	bool found;
+
+	counts->intact += done->outcome == KUBO_OK;
+	if (done->outcome == KUBO_OK && !ordered && !reader->was_skipped)
+		return true;
+	if (!read_copy(node, &reader->of.cid, &msg, &found, err))
+		return false;
+	if (!found || msg.copy.gen != reader->gen)
+		return true;
+	if (done->outcome == KUBO_OK)
+		return report(node, &msg, CHECK_INTACT, "", err);
+	if (done->check.block &&
+	    (done->outcome == KUBO_NOT_LOCAL || done->outcome == KUBO_CORRUPT)) {
+		counts->damaged++;
+		return repair_add(node, &msg, done, err);
+	}
+	counts->skipped++;
+	return report(node, &msg, CHECK_SKIPPED, done->text, err);
+}
+
+/* ---- the round ---- */
+
+void scrub_restart(struct node *node)
+{
+	struct scrub *s = &node->scrub;
+
+	if (s->readers[0].op)
+		kubo_cancel(node->worker->options.kubo, s->readers[0].op);
+	s->readers[0].op = 0;
+	s->state.started_at = s->state.segment_at = node_wall_us(node);
+	s->state.running = s->changed = true;
+	s->state.bucket = s->state.after.len = 0;
+	s->next_at = s->n_page = s->page_at = s->troubles = 0;
+}
+
+static bool round_is_due(struct node *node)
+{
+	struct scrub_state *state = &node->scrub.state;
+	const int64_t now = node_wall_us(node);
+	int64_t wait_us = node->worker->policy.scrub_us;
+
+	if (state->started_at == 0 || state->started_at > now) {
+		state->started_at = now;
+		node->scrub.changed = true;
+	}
+	if (state->passed_at[0] == 0 && wait_us > FIRST_ROUND_US)
+		wait_us = FIRST_ROUND_US;
+	return now - state->started_at >= wait_us;
+}
+
+static void end_segment(struct node *node)
+{
+	struct scrub *s = &node->scrub;
+	const unsigned segment = s->state.bucket / SCRUB_SEGMENT_BUCKETS;
+
+	s->state.passed_at[segment] = s->state.segment_at;
+	s->state.segment_at = node_wall_us(node);
+	s->state.bucket = (uint16_t)((segment + 1) % SCRUB_SEGMENTS * SCRUB_SEGMENT_BUCKETS);
+	s->state.after.len = 0;
+	s->changed = true;
+	if (s->state.bucket > 0)
+		return;
+	s->state.running = s->ordered = false;
+	node->news = true;
+}
+
+static bool read_page(struct node *node, struct err *err)
+{
+	struct scrub *s = &node->scrub;
+	struct worker *w = node->worker;
+	struct peer_pin *rows;
+	size_t n;
+
+	s->n_page = s->page_at = 0;
+	if (!cluster_holdings(w->options.cluster, node->peer_no, s->state.bucket,
+			      s->state.bucket | (SCRUB_SEGMENT_BUCKETS - 1),
+			      cid_slice(&s->state.after), SCRUB_PAGE, w->mem, &rows, &n, err)) {
+		if (!row_at_fault(err))
+			return false;
+		log_err(LOG_ERROR, err, "the scrub skips copies whose rows are unreadable");
+		s->state.segment_at = s->state.passed_at[s->state.bucket / SCRUB_SEGMENT_BUCKETS];
+		n = 0;
+	}
+	for (; s->n_page < n; s->n_page++) {
+		s->page[s->n_page].bucket = rows[s->n_page].pb;
+		if (!cid_decode(rows[s->n_page].cid, &s->page[s->n_page].cid, err))
+			return false;
+	}
+	if (n == 0)
+		end_segment(node);
+	return true;
+}
+
+static void pass_copy(struct node *node, int64_t started_at, uint64_t bytes)
+{
+	struct scrub *s = &node->scrub;
+	const uint64_t rate = rate_for(node, 1);
+
+	s->state.bucket = s->page[s->page_at].bucket;
+	s->state.after = s->page[s->page_at++].cid;
+	s->changed = true;
+	s->troubles = 0;
+	s->next_at = started_at;
+	if (rate > 0)
+		s->next_at += (int64_t)((double)(bytes > COPY_BYTES_MIN ? bytes : COPY_BYTES_MIN) *
+					US_PER_S / (double)rate);
+}
+
+static bool advance(struct node *node, int64_t now, struct err *err)
+{
+	struct scrub *s = &node->scrub;
+
+	if (s->page_at == s->n_page) {
+		if (!read_page(node, err))
+			return false;
+		s->next_at = now;
+		return true;
+	}
+	if (!start(node, &s->readers[0], &(struct scrub_order){ s->page[s->page_at].cid }, err))
+		return false;
+	if (!s->readers[0].op)
+		pass_copy(node, now, 0);
+	return true;
+}
+
+static bool step_round(struct node *node, int64_t *due_us, struct err *err)
+{
+	struct scrub *s = &node->scrub;
+	const int64_t now = node_mono_us(node);
+
+	if (!s->ordered && (!s->loaded || node->worker->policy.scrub_us == 0))
+		return true;
+	if (!s->state.running && round_is_due(node))
+		scrub_restart(node);
+	if (!s->state.running || s->readers[0].op)
+		return true;
+	if (now >= s->next_at) {
+		/* It waits after a failure, and while there is no room for the task of a repair. */
+		s->next_at = now + node->worker->policy.retry.min_us;
+		if (node->journal.n < node->worker->policy.journal_max && !advance(node, now, err))
+			return false;
+	}
+	if (s->state.running && !s->readers[0].op && s->next_at < *due_us)
+		*due_us = s->next_at;
+	return true;
+}
+
+/* ---- ordered checks ---- */
+
+bool scrub_order(struct scrub *s, const struct verify_order *order)
+{
+	struct scrub_order wanted = { .owner = slice_hash(order->owner) };
+	unsigned own = 0;
+
+	if (!cid_decode(order->cid, &wanted.cid, &(struct err){ 0 }))
+		return false;
+	for (unsigned i = 0; i < s->n_orders; i++) {
+		if (cid_eq(&s->orders[i].cid, &wanted.cid))
+			return true;
+		own += s->orders[i].owner == wanted.owner;
+	}
+	if (s->n_orders == ORDERS_MAX || own == OWNER_ORDERS_MAX)
+		return false;
+	s->orders = xrealloc(s->orders, (s->n_orders + 1) * sizeof(*s->orders));
+	s->orders[s->n_orders++] = wanted;
+	return true;
+}
+
+static bool is_reading_for(const struct scrub *s, uint64_t owner)
+{
+	for (size_t i = 1; i < SCRUB_READERS; i++)
+		if (s->readers[i].op && s->readers[i].of.owner == owner)
+			return true;
+	return false;
+}
+
+static bool is_reading(const struct scrub *s, const struct cid *cid)
+{
+	for (size_t i = 1; i < SCRUB_READERS; i++)
+		if (s->readers[i].op && cid_eq(&s->readers[i].of.cid, cid))
+			return true;
+	return false;
+}
+
+static bool take_order(struct node *node, struct scrub_order *out)
+{
+	struct scrub *s = &node->scrub;
+	unsigned i = 0;
+	bool found;
+
+	pthread_mutex_lock(&node->worker->lock);
+	while (i < s->n_orders && is_reading_for(s, s->orders[i].owner) &&
+	       !is_reading(s, &s->orders[i].cid))
+		i++;
+	found = i < s->n_orders;
+	if (found) {
+		*out = s->orders[i];
+		memmove(&s->orders[i], &s->orders[i + 1], (--s->n_orders - i) * sizeof(*out));
+	}
+	pthread_mutex_unlock(&node->worker->lock);
+	return found;
+}
+
+static bool step_orders(struct node *node, int64_t *due_us, struct err *err)
+{
+	struct scrub_order order;
+
+	for (size_t i = 1; i < SCRUB_READERS; i++) {
+		struct task *task;
+
+		if (node->scrub.readers[i].op)
+			continue;
+		if (!take_order(node, &order))
+			break;
+		*due_us = node_mono_us(node);
+		if (is_reading(&node->scrub, &order.cid))
+			continue;
+		task = journal_find(&node->journal, cid_slice(&order.cid));
+		if (task)
+			repair_hurry(node, task);
+		else if (!start(node, &node->scrub.readers[i], &order, err))
+			return false;
+	}
+	return true;
+}
+
+/* ---- both ---- */
+
+bool scrub_step(struct node *node, int64_t *due_us, struct err *err)
+{
+	bool ok;
+
+	if (node->state != NODE_UP || node->troubled || node->crowded || node_gc_holds(node))
+		return true;
+	share_rate(node);
+	ok = step_orders(node, due_us, err) && step_round(node, due_us, err);
+	share_rate(node);
+	return ok;
+}
+
+bool scrub_done(struct node *node, const struct kubo_done *done, struct err *err)
+{
+	struct scrub *s = &node->scrub;
+	struct scrub_reader *reader = s->readers;
+	bool in_round;
+
+	while (reader < s->readers + SCRUB_READERS && reader->op != done->id)
+		reader++;
+	if (reader == s->readers + SCRUB_READERS) /* its round was started again */
+		return true;
+	in_round = reader == s->readers;
+	reader->op = 0;
+	s->counts.bytes += done->check.bytes;
+	if (in_round) {
+		/* The same copy is read again after an outage of the node or the store. */
+		s->next_at = node_mono_us(node) + node->worker->policy.retry.min_us;
+		if ((done->outcome == KUBO_UNREACHABLE || done->outcome == KUBO_RESTARTING) &&
+		    ++s->troubles < TROUBLES_MAX)
+			return true;
+	}
+	if (!conclude(node, reader, !in_round, done, err))
+		return false;
+	if (in_round)
+		pass_copy(node, reader->started_at, done->check.bytes);
+	return true;
+}
+
+void scrub_drop(struct scrub *s)
+{
+	memset(s->readers, 0, sizeof(s->readers));
+	s->state = (struct scrub_state){ 0 };
+	s->loaded = s->changed = s->ordered = false;
+	s->n_page = s->page_at = 0;
+}

@@ -1,0 +1,68 @@
+/*
+ * scrub.h -- reads the blocks of a node's copies, to find those that are missing or corrupt.
+ *
+ * Kubo checks the hashes while it exports a DAG, and the worker discards the bytes.  A round reads one
+ * copy at a time in the background.  Checks that somebody has ordered run beside it, one for each
+ * owner.  All share the node's rate, of which they use a tenth while the node fetches.
+ *
+ * Internal to role/worker/.
+ */
+#pragma once
+
+#include "role/worker/worker.h"
+
+#define SCRUB_PAGE    64
+#define SCRUB_READERS 5 /* the first is the round's */
+
+struct scrub_order {
+	struct cid cid;
+	uint64_t owner; /* a hash of its name */
+};
+
+struct scrub_reader {
+	uint64_t op; /* 0: it is free */
+	struct scrub_order of;
+	uint64_t gen;
+	int64_t started_at; /* mono */
+	bool was_skipped;   /* by its last check */
+};
+
+struct scrub {
+	struct scrub_state state;
+	bool loaded,
+		changed; /* the state was read from the store; it differs from the stored one */
+	bool ordered;    /* an operator waits for this round */
+	struct {
+		struct cid cid;
+		uint16_t bucket;
+	} page[SCRUB_PAGE]; /* the next copies of the round */
+	unsigned n_page, page_at;
+	unsigned troubles; /* calls for the current copy that broke off */
+	int64_t next_at;   /* mono; the round pauses until then */
+	uint64_t rate;     /* of each running call */
+	struct scrub_reader readers[SCRUB_READERS];
+	struct scrub_counts counts;
+
+	struct scrub_order *orders; /* waiting; heap, under the worker's lock */
+	unsigned n_orders;
+};
+
+struct node;
+
+/* The CID whose export checks a copy of this mode. */
+void scrub_target(const struct cid *cid, enum pin_mode mode, char out[CID_TEXT_MAX]);
+
+/* Queues the check of one copy.  The caller holds the worker's lock.  False if too many wait. */
+bool scrub_order(struct scrub *scrub, const struct verify_order *order);
+
+/* Starts a round now, from the first copy. */
+void scrub_restart(struct node *node);
+
+/* Starts the calls that are due; lowers *due_us to when it must be called again. */
+bool scrub_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
+
+/* A call of scrub_step() has ended. */
+bool scrub_done(struct node *node, const struct kubo_done *done, struct err *err) MUST_CHECK;
+
+/* Forgets the position and the running calls, which the caller has orphaned. */
+void scrub_drop(struct scrub *scrub);

@@ -1,0 +1,144 @@
+/*
+ * space.c -- notices that a node's disk is full, and counts what failed fetches leave on it.
+ *
+ * Kubo's free space is only the distance to its StorageMax.  A node is full from a write that fails
+ * for lack of space until a test block can be written.  Meanwhile it reports no free space, and its
+ * fetches fail at once, so that the planner moves them.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/alloc.h"
+#include "base/log.h"
+#include "role/worker/node.h"
+
+#define DOUBT_PAUSE_US (10 * US_PER_MIN) /* each test that succeeds leaves a block */
+#define LEFTOVERS_MAX  1000              /* owners in one report */
+
+static void set_full(struct node *node)
+{
+	if (node->disk_full)
+		return;
+	log_warn("the disk of peer %s is full; it gets no new copies until it can be written again",
+		 node->peer_id);
+	node->disk_full = node->news = true;
+	node->probe_at = node_mono_us(node) + node->worker->policy.report_us;
+	node_break_off(node, true);
+}
+
+void space_see(struct node *node, enum kubo_outcome outcome)
+{
+	if (outcome == KUBO_DISK_FULL)
+		set_full(node);
+	/* Kubo hides the cause when it cannot store a block below the root. */
+	node->space_doubted |= outcome == KUBO_UNKNOWN;
+}
+
+void worker_note_disk_full(struct worker *w, uint32_t peer_no)
+{
+	pthread_mutex_lock(&w->lock);
+	for (unsigned i = 0; i < w->n_shown; i++)
+		if (w->shown[i].peer_no == peer_no)
+			w->nodes[i]->full_noted = w->shown[i].disk_full = true;
+	pthread_mutex_unlock(&w->lock);
+	worker_knock(w);
+}
+
+bool space_step(struct node *node, int64_t *due_us, struct err *err)
+{
+	struct worker *w = node->worker;
+	char seed[24];
+	bool noted;
+
+	pthread_mutex_lock(&w->lock);
+	noted = node->full_noted;
+	node->full_noted = false;
+	pthread_mutex_unlock(&w->lock);
+	if (noted)
+		set_full(node);
+	if (!(node->disk_full || node->space_doubted) || node->probe_op || node->state != NODE_UP ||
+	    node_gc_holds(node))
+		return true;
+	if (node_mono_us(node) < node->probe_at) {
+		*due_us = node->probe_at < *due_us ? node->probe_at : *due_us;
+		return true;
+	}
+	node->space_doubted = false;
+	node->probe_at = node_mono_us(node) + w->policy.report_us;
+	(void)snprintf(seed, sizeof(seed), "%016" PRIx64, rand_u64(w->options.rand));
+	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_BLOCK_PUT, .name = seed },
+			 &node->probe_op, err);
+}
+
+static void retry(void *node, struct task *t)
+{
+	if (t->op || t->copy.failure != FAILURE_NO_SPACE || t->turn.place != TURN_RETRY)
+		return;
+	t->copy.next_at = 0;
+	node_queue(node, t);
+}
+
+void space_probed(struct node *node, const struct kubo_done *done)
+{
+	node->probe_op = 0;
+	if (done->outcome == KUBO_DISK_FULL)
+		set_full(node);
+	if (done->outcome == KUBO_OK && node->disk_full) {
+		log_info("the disk of peer %s has space again", node->peer_id);
+		node->disk_full = false;
+		node->news = true;
+		journal_each(&node->journal, retry, node);
+	} else if (!node->disk_full) {
+		node->probe_at = node_mono_us(node) + DOUBT_PAUSE_US;
+	}
+}
+
+/* ---- leftovers ---- */
+
+void space_set_leftover(struct node *node, struct task *t, uint64_t bytes)
+{
+	size_t i = 0;
+
+	if (bytes == t->left_bytes || t->owner.len == 0)
+		return;
+	while (i < node->n_leftovers && !slice_eq(node->leftovers[i].owner, t->owner))
+		i++;
+	if (i == LEFTOVERS_MAX)
+		return;
+	if (i == node->n_leftovers) {
+		uint8_t *owner = xmalloc(t->owner.len);
+
+		memcpy(owner, t->owner.ptr, t->owner.len);
+		node->leftovers = xrealloc(node->leftovers, (i + 1) * sizeof(*node->leftovers));
+		node->leftovers[node->n_leftovers++] =
+			(struct leftover){ SLICE_OF(owner, t->owner.len) };
+	}
+	node->leftovers[i].bytes =
+		(int64_t)((uint64_t)node->leftovers[i].bytes + bytes - t->left_bytes);
+	t->left_bytes = bytes;
+}
+
+void space_clear_leftovers(struct node *node)
+{
+	for (size_t i = 0; i < node->n_leftovers; i++)
+		xfree((void *)node->leftovers[i].owner.ptr);
+	xfree(TAKE(node->leftovers));
+	node->n_leftovers = 0;
+	node->collected = false;
+}
+
+static void forget_leftover(void *ctx UNUSED, struct task *t)
+{
+	t->left_bytes = 0;
+	t->furthest = (struct kubo_progress){ 0 };
+}
+
+void space_collected(struct node *node)
+{
+	space_clear_leftovers(node);
+	journal_each(&node->journal, forget_leftover, NULL);
+	node->collected = node->news = true;
+	node->unpinned_bytes = 0;
+	if (node->disk_full)
+		node->probe_at = 0;
+}

@@ -1,0 +1,192 @@
+/* The scrub: its pace, its position, what it writes, and the repairs that it starts. */
+#include "contract/role/worker_roles.h"
+
+#define MIB (UINT64_C(1) << 20)
+
+static uint64_t exports(struct roles *r)
+{
+	return fake_kubo_seen(r->fake, 0)->calls[KUBO_DAG_EXPORT];
+}
+
+static enum copy_check check_of(struct roles *r, unsigned n)
+{
+	const struct copy copy = roles_copy(r, n, PEER);
+
+	return copy_check(&copy);
+}
+
+/* One node with `n` copies of `bytes` each, which it reads at 1 MiB/s. */
+static struct roles *with_copies(unsigned n, uint64_t bytes, int64_t scrub_us)
+{
+	struct roles *r = start(
+		&(struct roles_options){ .nodes = 1, .scrub_us = scrub_us, .scrub_rate = MIB });
+
+	for (unsigned i = 0; i < n; i++) {
+		fake_kubo_content(r->fake, roles_text(r, i), bytes, 1);
+		roles_pin(r, "ada", i, NULL);
+	}
+	roles_run(r, 30 * US_PER_S);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), n);
+	return r;
+}
+
+static bool order(struct roles *r, const char *owner, unsigned n)
+{
+	return worker_order_verify(r->worker, PEER,
+				   &(struct verify_order){ .cid = roles_cid(r, n),
+							   .owner = slice_str(owner) });
+}
+
+static void a_round_reads_each_copy_once_and_writes_none(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(100, 1000, 2 * US_PER_H);
+	const uint64_t reports = r->reports;
+
+	assert_int_equal(exports(r), 0);
+	roles_run(r, 2 * US_PER_H);
+	assert_int_equal(exports(r), 100);
+	roles_run(r, 90 * US_PER_MIN);
+	assert_int_equal(exports(r), 200);
+	assert_int_equal(r->reports, reports);
+}
+
+static void an_interval_of_zero_turns_the_rounds_off(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(3, 1000, 0);
+
+	roles_run(r, 2 * US_PER_H);
+	assert_int_equal(exports(r), 0);
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ .deep = true }));
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(exports(r), 3);
+}
+
+static void the_rate_holds_and_the_position_survives_a_restart(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(40, 60 * MIB, 30 * US_PER_DAY);
+
+	roles_run(r, US_PER_H + 20 * US_PER_MIN);
+	assert_in_range(exports(r), 19, 22);
+	roles_restart_worker(r);
+	roles_run(r, US_PER_H);
+	assert_in_range(exports(r), 40, 42);
+}
+
+static void a_scrub_yields_to_fetches(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 6000 * MIB, 0);
+
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_S);
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->rate, MIB);
+	fake_kubo_content(r->fake, roles_text(r, 7), 1000000, 1000);
+	fake_kubo_fetch(r->fake, 0, roles_text(r, 7), US_PER_MIN);
+	roles_pin(r, "ada", 7, NULL);
+	roles_run(r, 30 * US_PER_S);
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->rate, MIB / 10);
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->rate, MIB);
+}
+
+static void a_timeout_is_no_damage(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 0);
+	struct copy copy;
+
+	fake_kubo_knobs(r->fake, 0)->hang = true;
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_S);
+	fake_kubo_knobs(r->fake, 0)->hang = false;
+	roles_run(r, 5 * US_PER_MIN);
+	copy = roles_copy(r, 0, PEER);
+	assert_int_equal(copy_check(&copy), CHECK_SKIPPED);
+	assert_int_equal(copy_state(&copy), COPY_PINNED);
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ .deep = true }));
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(check_of(r, 0), CHECK_INTACT);
+}
+
+static void one_run_of_repo_verify_serves_all_corrupt_copies(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(6, 1000, 0);
+
+	for (unsigned i = 0; i < 6; i++)
+		fake_kubo_damage(r->fake, 0, roles_text(r, i), i < 4 ? FAKE_CORRUPT : FAKE_MISSING);
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ .deep = true }));
+	roles_run(r, US_PER_MIN);
+	for (unsigned i = 0; i < 6; i++) {
+		assert_true(fake_kubo_has(r->fake, 0, roles_text(r, i)));
+		assert_int_equal(check_of(r, i), CHECK_REPAIRED);
+	}
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_VERIFY], 1);
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_RM], 0);
+}
+
+static void damage_is_remembered_across_restarts_and_retries(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(0, 0, 0);
+	const struct ulid id = roles_pin(r, "ada", 0, NULL);
+
+	roles_run(r, 10 * US_PER_S);
+	fake_kubo_withdraw(r->fake, 0, roles_text(r, 0));
+	fake_kubo_damage(r->fake, 0, roles_text(r, 0), FAKE_MISSING);
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_S);
+	for (unsigned i = 0; i < 1200; i++) {
+		if (i == 100)
+			roles_restart_worker(r);
+		if (i == 200)
+			roles_retry(r, "ada", id);
+		if (i == 300)
+			roles_pin(r, "bob", 0, NULL);
+		roles_run(r, US_PER_S);
+		assert_int_not_equal(status(r, id), STATUS_PINNED);
+	}
+	assert_int_equal(status(r, id), STATUS_FAILED);
+	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 0)));
+	roles_unpin(r, "ada", id);
+}
+
+static void an_owners_checks_do_not_delay_anothers(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(110, 600 * MIB, 0);
+	unsigned taken = 0;
+
+	fake_kubo_content(r->fake, roles_text(r, 109), 1000, 1);
+	for (unsigned i = 0; i < 109; i++)
+		taken += order(r, "ada", i);
+	assert_int_equal(taken, 100);
+	assert_true(order(r, "bob", 109));
+	roles_run(r, 5 * US_PER_S);
+	assert_int_equal(check_of(r, 109), CHECK_INTACT);
+	assert_int_equal(exports(r), 2);
+}
+
+static void a_clock_that_was_a_year_ahead_does_not_stop_the_rounds(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, US_PER_H);
+
+	r->ahead = 365 * US_PER_DAY;
+	roles_run(r, US_PER_MIN);
+	r->ahead = 0;
+	assert_int_equal(exports(r), 1);
+	roles_run(r, 62 * US_PER_MIN);
+	assert_int_equal(exports(r), 2);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_round_reads_each_copy_once_and_writes_none),
+		cmocka_unit_test(an_interval_of_zero_turns_the_rounds_off),
+		cmocka_unit_test(the_rate_holds_and_the_position_survives_a_restart),
+		cmocka_unit_test(a_scrub_yields_to_fetches),
+		cmocka_unit_test(a_timeout_is_no_damage),
+		cmocka_unit_test(one_run_of_repo_verify_serves_all_corrupt_copies),
+		cmocka_unit_test(damage_is_remembered_across_restarts_and_retries),
+		cmocka_unit_test(an_owners_checks_do_not_delay_anothers),
+		cmocka_unit_test(a_clock_that_was_a_year_ahead_does_not_stop_the_rounds),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
