@@ -11,7 +11,8 @@ import { badge, button, card, chips, empty, facts, notice, pageHeader, progress,
 /** @param {Peer} peer */
 function state(peer) {
   const wish = peer.wish === 'draining' && peer.copies && copiesLeft(peer) === 0 ? 'drained' : peer.wish;
-  return h('span', { class: 'chips' }, !peer.up && badge('down'), (peer.up || wish !== 'active') && badge(wish));
+  return h('span', { class: 'chips' }, !peer.up && badge('down'), peer.disk_full && badge('full'),
+    (peer.up || wish !== 'active') && badge(wish));
 }
 
 /** @param {Peer} peer */

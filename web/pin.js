@@ -19,14 +19,27 @@ function copyProgress(copy, pin) {
   return '–';
 }
 
+/** @param {Schemas['Copy']} copy */
+function copyState(copy) {
+  if (copy.lost) return 'lost';
+  if (copy.scrub?.result === 'damaged') return 'damaged';
+  return copy.desired || copy.state === 'pinned' || copy.state === 'unpinned' ? copy.state : 'unpinning';
+}
+
+/** @param {Schemas['Copy']} copy */
+function lastScrub({ scrub }) {
+  if (!scrub) return 'Not yet';
+  return [scrub.result === 'skipped' ? 'Not checked ' : `${capitalized(scrub.result)} `, when(scrub.time, '')];
+}
+
 /** @param {Pin} pin */
 function copies(pin) {
   if (!pin.copies?.length) return empty('No copies yet', 'No node has been assigned to this pin.');
   return table(pin.copies, [
     ['Node', (copy) => [h('strong', {}, holderName(copy)), copy.zone && h('small', { class: 'line' }, copy.zone)]],
-    ['State', (copy) => [badge(copy.desired || copy.state === 'unpinned' ? copy.state : 'unpinning'),
-      copy.peer_up === false && badge('down')]],
+    ['State', (copy) => [badge(copyState(copy)), copy.peer_up === false && badge('down')]],
     ['Progress', (copy) => copyProgress(copy, pin)],
+    ['Last scrub', lastScrub],
     ['Attempts', (copy) => copy.attempts, 'number'],
     ['Last error', (copy) => capitalized(copy.error ?? copy.failure ?? '–'), 'wide'],
   ]);
@@ -40,6 +53,7 @@ export function pinPage({ arg, signal }) {
     return [
       pageHeader([pinName(pin), ' ', badge(pin.status)], undefined,
         pinActions(pin, () => view.refresh(), () => location.assign('#/pins'))),
+      pin.lost && notice('No whole copy is left. The pin recovers if a node returns or somebody provides the content.'),
       Boolean(pin.missing_copies) && notice(`No node is available for ${plural(pin.missing_copies ?? 0, 'copy', 'copies')}.`),
       card('Details', [copyable(pin.cid, 'CID'), facts({
         Copies: `${pin.pinned_copies} of ${replicaRange(pin.replicas)}`,

@@ -26,7 +26,7 @@ const TONES = Object.entries({
   good: ['pinned', 'active', 'met', 'paid', 'granted', 'drained'],
   info: ['pinning', 'issued', 'current'],
   warn: ['expiring', 'draining', 'paused', 'past_due', 'unpinning'],
-  bad: ['failed', 'error', 'down', 'breached', 'denied', 'revoked'],
+  bad: ['failed', 'error', 'damaged', 'lost', 'full', 'down', 'breached', 'denied', 'revoked'],
 });
 
 /** @param {string} state */

@@ -78,6 +78,7 @@ route("POST /pins/{requestid}", of_pin(lambda pin, _: Call(f"replaces {pin}", pi
 route("POST /v1/pins/{id}/replace", of_pin(lambda pin, _: Call(f"replaces {pin}", pin, {"cid": fresh()})))
 route("DELETE /pins/{requestid}", of_pin(lambda pin, cid: Call(f"{pin} {cid}", pin)))
 route("DELETE /v1/pins/{id}", of_pin(lambda pin, cid: Call(f"{pin} {cid}", pin)))
+route("POST /v1/pins/{id}/verify", of_pin(lambda pin, _: Call(pin, pin)))
 route("POST /v1/pins/{id}/retry", of_pin(lambda pin, cid: Call(f"{pin} {cid}", pin)))
 route(
     "PATCH /v1/pins/{id}",

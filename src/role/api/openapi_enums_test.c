@@ -16,6 +16,7 @@
 #include "role/api/v1/v1_events.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "role/api/v1/v1_slo.h"
+#include "service/redundancy.h"
 
 extern const unsigned char openapi_json[];
 extern const unsigned openapi_json_len;
@@ -54,6 +55,16 @@ static const char *wish(unsigned i)
 static const char *verification(unsigned i)
 {
 	return i + 1 < VERIFY_STATES ? verify_state_name((enum verify_state)(i + 1)) : NULL;
+}
+
+static const char *check_result(unsigned i)
+{
+	return i < CHECK_DAMAGED ? copy_check_name((enum copy_check)(i + 1)) : NULL;
+}
+
+static const char *dependence(unsigned i)
+{
+	return i < DEPENDS_WAITING ? dependence_name((enum dependence)(i + 1)) : NULL;
 }
 
 static const char *scope(unsigned i)
@@ -117,6 +128,8 @@ static const struct source {
 	{ "//pins/get/parameters/status/schema/items", psa_status },
 	{ "/v1/pins/get/parameters/status/schema/items", status },
 	{ "/Copy/properties/state", copy_state_of },
+	{ "/scrub/properties/result", check_result },
+	{ "/pins/items/properties/cause", dependence },
 	{ "/left_out/items/properties/reason", refusal },
 	{ "/objectives/items/properties/name", slo_name },
 	{ "/objectives/items/properties/unit", slo_unit },

@@ -31,9 +31,9 @@ static const struct json_field psa_fields[] = {
 /* A patch has those from V1_CHANGEABLE on, a creation all but the last, a line all. */
 static const struct json_field v1_fields[] = {
 	{ "cid", JSON_STR, .required = true, AT(cid) },
-	{ "origins", JSON_LIST, AT(origins) },
 	{ "allocations", JSON_LIST, AT(allocations) },
 	{ "mode", JSON_STR, AT(mode) },
+	{ "origins", JSON_LIST, AT(origins) },
 	{ "name", JSON_STR, AT(name) },
 	{ "meta", JSON_MAP, AT(meta) },
 	{ "tags", JSON_LIST, AT(tags) },
@@ -45,7 +45,8 @@ static const struct json_field v1_fields[] = {
 	{ "expires", JSON_STR, AT(expires), .nullable = true },
 	{ "key", JSON_STR, AT(key) },
 };
-#define V1_CHANGEABLE 4
+#define V1_CHANGEABLE 3
+#define V1_NAME       4
 #define V1_TTL        11
 #define V1_EXPIRES    12
 #define V1_KEY        13
@@ -188,7 +189,9 @@ bool v1_read_pin(const json_t *body, bool creating, bool line, struct arena *mem
 	if (!json_fields(body, "", v1_fields + first, n, JSON_UNKNOWN_REFUSED, &f, &given, err))
 		return false;
 	given <<= first;
-	read_name(f.name, given >> V1_CHANGEABLE & 1, out);
+	read_name(f.name, given >> V1_NAME & 1, out);
+	if (!creating && f.origins)
+		out->given |= ASK_ORIGINS;
 	out->key = f.key;
 	out->priority = (int32_t)f.priority;
 	if (given >> (V1_TTL - 1) & 1)
@@ -305,6 +308,14 @@ static const struct copy *worst_copy(const struct cid_view *view)
 	return NULL;
 }
 
+static bool is_lost(const struct owner_pin *row, const struct cid_view *view)
+{
+	for (size_t i = 0; view && row->copies == 0 && i < view->n_copies; i++)
+		if (copy_is_lost(&view->copies[i]) || copy_is_damaged(&view->copies[i]))
+			return true;
+	return false;
+}
+
 /* Why a copy failed.  Kubo's words may name paths and addresses of its machine: they are for
  * admins. What a deny list says is for those whom it concerns. */
 struct slice copy_error_shown(const struct copy *c, const struct pin_extra *extra)
@@ -319,6 +330,13 @@ struct slice copy_error_shown(const struct copy *c, const struct pin_extra *extr
 	};
 	bool known;
 
+	if (copy_check(c) != CHECK_NONE && !copy_is_damaged(c))
+		return (struct slice){ 0 };
+	if (copy_is_damaged(c) && !extra->admin) { /* without the node's words about the repair */
+		struct slice rest = c->error;
+
+		return slice_cut(&rest, ';');
+	}
 	if (c->error.len == 0 || extra->admin || c->failure == FAILURE_DENIED)
 		return c->error;
 	known = c->failure < ARRAY_LEN(told) && told[c->failure];
@@ -357,6 +375,8 @@ static void write_details(struct json_writer *w, const struct owner_pin *row,
 		n += snprintf(text + n, sizeof(text) - (size_t)n, "%s %.*s %s", i > 0 ? "," : ":",
 			      SLICE_FMT(extra->shortage.peers[i].peer_id),
 			      place_refusal_text(extra->shortage.peers[i].why));
+	if (is_lost(row, extra->view) && n < DETAILS_FULL)
+		n += snprintf(text + n, sizeof(text) - (size_t)n, "; no whole copy is left");
 	if (failed && row->status != STATUS_PINNED && n < DETAILS_FULL) {
 		const struct slice error = copy_error_shown(failed, extra);
 
@@ -435,6 +455,29 @@ static void write_copy_peer(struct json_writer *w, const struct copy *c,
 	}
 }
 
+/* The newer of what the copy records and of what the node's last round implies. */
+static void write_scrub(struct json_writer *w, const struct copy *c, int64_t round_at, bool admin)
+{
+	enum copy_check check = copy_check(c);
+	int64_t at = c->observed_at;
+
+	if (check == CHECK_NONE && round_at == 0)
+		return;
+	if (check == CHECK_NONE || (check < CHECK_SKIPPED && round_at > at)) {
+		check = CHECK_INTACT;
+		at = round_at;
+	}
+	json_key(w, "scrub");
+	json_begin_object(w);
+	json_key_cstr(w, "result", copy_check_name(check));
+	json_key_time_if(w, "time", at);
+	if (check == CHECK_SKIPPED && admin)
+		json_key_str(w, "reason",
+			     SLICE_OF(c->error.ptr + strlen(copy_check_prefix(check)),
+				      c->error.len - strlen(copy_check_prefix(check))));
+	json_end_object(w);
+}
+
 static void write_copy(struct json_writer *w, const struct owner_pin *row,
 		       const struct pin_extra *extra, size_t i)
 {
@@ -464,6 +507,9 @@ static void write_copy(struct json_writer *w, const struct owner_pin *row,
 	if (peer && state == COPY_PINNED && peer->compared_at > c->observed_at &&
 	    peer->compared_at >= row->created_at)
 		json_key_time(w, "confirmed", peer->compared_at);
+	if (copy_is_lost(c))
+		json_key_bool(w, "lost", true);
+	write_scrub(w, c, extra->scrubbed_at ? extra->scrubbed_at[i] : 0, extra->admin);
 	if (c->adopted)
 		json_key_bool(w, "adopted", true);
 	if (extra->places && extra->places[i].position > 0) {
@@ -550,6 +596,8 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 	write_size(w, row, extra->view);
 	json_key_u64(w, "pinned_copies", shown_pinned(row));
 	json_key_u64_text(w, "revision", row->rev);
+	if (is_lost(row, extra->view))
+		json_key_bool(w, "lost", true);
 	if (extra->view) {
 		json_key(w, "copies");
 		json_begin_array(w);

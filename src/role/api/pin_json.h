@@ -49,11 +49,12 @@ struct pin_extra {
 	const struct peer_row *peers; /* those of the copies at least */
 	int64_t up_since;             /* for peer_is_up() */
 	size_t n_peers;
-	const struct queue_place *places;      /* for each copy of the view, or NULL */
-	const struct kubo_progress *progress;  /* likewise; all 0 where nothing is known */
-	struct shortage shortage;              /* of copies; none where nothing is known */
-	struct slice_list allocations;         /* wished; empty where they were not looked up */
-	int64_t source_created;                /* us; of a migrated pin, else 0 */
+	const struct queue_place *places;     /* for each copy of the view, or NULL */
+	const struct kubo_progress *progress; /* likewise; all 0 where nothing is known */
+	const int64_t *scrubbed_at;    /* likewise: by the last round; 0 if none has checked it */
+	struct shortage shortage;      /* of copies; none where nothing is known */
+	struct slice_list allocations; /* wished; empty where they were not looked up */
+	int64_t source_created;        /* us; of a migrated pin, else 0 */
 	const struct owner_pin *const *others; /* the pins of an upload's further roots */
 	size_t n_others;
 	bool owner; /* name him: they are not all of one */

@@ -1,6 +1,7 @@
 #include "role/api/pin_reply.h"
 
 #include "model/cluster_pin.h"
+#include "service/scrub_state.h"
 #include "store/shown.h"
 
 #define QUEUE_LOOK 256 /* rows of a peer's queue that are read for a position */
@@ -49,8 +50,8 @@ static bool look_queues(struct call *c, const struct cid_view *all, struct pin_e
 	for (size_t i = 0; i < view->n_copies; i++) {
 		const struct copy *copy = copy_of(all, view->copies[i].peer_no);
 
-		if (copy->desired && copy_state(copy) == COPY_QUEUED &&
-		    !find_place(c, copy, &places[i], err))
+		if (copy->desired && copy_state(&view->copies[i]) == COPY_QUEUED &&
+		    !copy_is_lost(copy) && !find_place(c, copy, &places[i], err))
 			return false;
 	}
 	extra->places = places;
@@ -68,6 +69,28 @@ static void look_progress(struct call *c, const struct cid_view *view, struct pi
 		    !nodes_progress(nodes, view->copies[i].peer_no, view->cid, &progress[i]))
 			progress[i] = (struct kubo_progress){ 0 };
 	extra->progress = progress;
+}
+
+/* A round that began before the pin was made would tell that somebody else had the content. */
+static bool look_scrubs(struct call *c, const struct owner_pin *row, const struct cid_view *all,
+			struct pin_extra *extra, struct err *err)
+{
+	const struct documents docs = { c->api->options.store, c->api->options.clock };
+	int64_t *at = arena_new_array(c->mem, int64_t, extra->view->n_copies);
+
+	for (size_t i = 0; i < extra->view->n_copies; i++) {
+		const struct copy *copy = copy_of(all, extra->view->copies[i].peer_no);
+		struct scrub_state state;
+
+		if (copy_state(copy) != COPY_PINNED)
+			continue;
+		if (!scrub_state_load(&docs, copy->peer_no, &state, err))
+			return false;
+		at[i] = scrub_state_checked_at(&state, store_bucket(docs.store, row->cid), copy);
+		at[i] = at[i] < request_made_at(row->created_at, row->rev) ? 0 : at[i];
+	}
+	extra->scrubbed_at = at;
+	return true;
 }
 
 bool pin_reply_delegates(struct call *c, struct pin_extra *extra, struct err *err)
@@ -88,7 +111,7 @@ static bool look_shortage(struct call *c, const struct owner_pin *row, struct pi
 	int32_t n = 0;
 
 	for (size_t i = 0; i < extra->view->n_copies; i++)
-		n += extra->view->copies[i].desired;
+		n += extra->view->copies[i].desired && !copy_is_lost(&extra->view->copies[i]);
 	if (!o->shortage || (row->rf_max != REPLICAS_EVERYWHERE && n >= row->rf_max))
 		return true;
 	return store_view(c->api->options.store, row->cid, c->mem, &all, err) &&
@@ -126,7 +149,9 @@ bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extr
 	extra->admin = call_is_operator(c);
 	extra->view = shown_view(row, &all, store_zones(store, c->mem), c->mem);
 	look_progress(c, extra->view, extra);
-	if (!look_queues(c, &all, extra, err) || !look_shortage(c, row, extra, err))
+	if (!look_queues(c, &all, extra, err) ||
+	    (!c->psa && !look_scrubs(c, row, &all, extra, err)) ||
+	    !look_shortage(c, row, extra, err))
 		return false;
 	if (!c->psa && extra->shortage.n > 0) { /* for the names of the excluded peers */
 		if (!store_peers(store, c->mem, &peers, &extra->n_peers, err))

@@ -24,6 +24,7 @@ struct api *api_new(const struct api_options *options)
 		api->options.peer_up_us = 90 * US_PER_S;
 	pthread_mutex_init(&api->lock, NULL);
 	api->rate = rate_new();
+	api->verify_rate = rate_new();
 	api->psa_counts = psa_counts_new();
 	api->waiters = waiters_new();
 	api->node_pool = node_pool_new(options->nodes, options->store, options->upload_slots);
@@ -39,6 +40,7 @@ void api_free(struct api *api)
 	node_pool_free(api->node_pool);
 	waiters_free(api->waiters);
 	rate_free(api->rate);
+	rate_free(api->verify_rate);
 	psa_counts_free(api->psa_counts);
 	pthread_mutex_destroy(&api->lock);
 	xfree(api);
@@ -47,6 +49,7 @@ void api_free(struct api *api)
 void api_set_servers(struct api *api, unsigned n)
 {
 	rate_set_servers(api->rate, n);
+	rate_set_servers(api->verify_rate, n);
 }
 
 void api_pin_changed(struct api *api, struct slice cid)

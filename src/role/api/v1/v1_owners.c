@@ -232,8 +232,11 @@ bool v1_usage(struct call *c, struct err *err)
 	const struct owner_row *row;
 	struct owner_bounds bounds;
 	struct owner_usage usage;
+	uint64_t leftover;
 
 	if (!store_usage(c->api->options.store, c->owner, &usage, err) ||
+	    !leftovers_sum(pins_options_of(c->api->options.pins)->leftovers, c->owner, 0, &leftover,
+			   err) ||
 	    !pins_owner(c->api->options.pins, c->owner, c->mem, &row, err))
 		return false;
 	json_begin_object(&w);
@@ -245,6 +248,8 @@ bool v1_usage(struct call *c, struct err *err)
 	json_end_object(&w);
 	json_key_u64(&w, "bytes", usage.bytes);
 	json_key_bool(&w, "approximate", usage.approximate);
+	if (leftover)
+		json_key_u64(&w, "leftover_bytes", leftover);
 	bounds = pins_bounds(c->api->options.pins, row);
 	if (bounds.max_pins)
 		json_key_u64(&w, "max_pins", bounds.max_pins);

@@ -33,3 +33,6 @@ static inline const char *v1_drift_op_name(bool desired)
 {
 	return desired ? "pin" : "unpin";
 }
+
+/* As v1_peer_find(), and also a peer that was removed. */
+bool v1_peer_find_any(struct call *c, struct peer_row **out, struct err *err) MUST_CHECK;

@@ -7,6 +7,8 @@
 #include "model/version.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_peer_find.h"
+#include "role/api/v1/v1_risks.h"
+#include "service/drains.h"
 #include "service/peer_copies.h"
 
 #define COPIES_EXACT 100000 /* of one peer; larger counts are extrapolated */
@@ -108,6 +110,18 @@ static void write_verification(struct call *c, struct json_writer *w, uint32_t p
 	json_key_u64(w, "stray", v->stray);
 	json_key_u64(w, "lost", v->lost);
 	json_key_u64(w, "repaired", v->repaired);
+	if (v->deep) {
+		json_key(w, "deep");
+		json_begin_object(w);
+		json_key_u64(w, "permille", v->permille);
+		json_key_u64(w, "bytes", v->scrubbed.bytes);
+		json_key_u64(w, "intact", v->scrubbed.intact);
+		json_key_u64(w, "damaged", v->scrubbed.damaged);
+		json_key_u64(w, "repaired", v->scrubbed.repaired);
+		json_key_u64(w, "skipped", v->scrubbed.skipped);
+		json_key_u64(w, "still_damaged", node.damaged);
+		json_end_object(w);
+	}
 	json_end_object(w);
 }
 
@@ -152,6 +166,8 @@ static void write_peer(struct call *c, struct json_writer *w, const struct peer_
 		json_key_u64(w, "free_bytes", row->free_bytes);
 		json_key_u64(w, "used_bytes", row->used_bytes);
 		json_key_u64(w, "capacity_bytes", row->capacity_bytes);
+		if (peer_disk_is_full(row))
+			json_key_bool(w, "disk_full", true);
 	}
 	json_key_time_if(w, "last_seen", row->last_seen);
 	json_key_time_if(w, "compared", row->compared_at);
@@ -177,19 +193,29 @@ static bool reply_peer(struct call *c, const struct peer_row *row, unsigned stat
 	return reply_json(c, status);
 }
 
-/* Reads the `copies` parameter.  Only admins get the counts, which cover all owners.  False: the
- * request was answered with an error. */
-static bool read_copies_flag(struct call *c, bool *count)
+/* False: the request was answered with an error. */
+static bool read_flag(struct call *c, const char *name, bool *out)
 {
 	struct slice text;
 	struct err why;
 
-	if (!query_one(c->req->query, "copies", c->mem, &text, &why))
+	if (!query_one(c->req->query, name, c->mem, &text, &why))
 		return reply_error(c, API_INVALID, why.text), false;
 	if (text.ptr && !slice_eq_str(text, "true") && !slice_eq_str(text, "false"))
-		return reply_error(c, API_INVALID, "the parameter 'copies' must be true or false."),
+		return reply_error(c, API_INVALID,
+				   arena_printf(c->mem, "the parameter '%s' must be true or false.",
+						name)),
 		       false;
-	*count = slice_eq_str(text, "true") && call_is_operator(c);
+	*out = slice_eq_str(text, "true");
+	return true;
+}
+
+/* Only admins get the counts, which cover all owners. */
+static bool read_copies_flag(struct call *c, bool *count)
+{
+	if (!read_flag(c, "copies", count))
+		return false;
+	*count = *count && call_is_operator(c);
 	return true;
 }
 
@@ -344,6 +370,11 @@ bool v1_peer_find(struct call *c, struct peer_row **out, struct err *err)
 	return find(c, false, out, err);
 }
 
+bool v1_peer_find_any(struct call *c, struct peer_row **out, struct err *err)
+{
+	return find(c, true, out, err);
+}
+
 bool v1_get_peer(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
@@ -362,19 +393,28 @@ bool v1_get_peer(struct call *c, struct err *err)
 bool v1_verify_peer(struct call *c, struct err *err)
 {
 	struct nodes *nodes = c->api->options.nodes;
+	struct verify_order order = { 0 };
+	struct worker_node node;
 	struct peer_row *row;
 
+	if (!read_flag(c, "deep", &order.deep))
+		return true;
 	if (!v1_peer_find(c, &row, err))
 		return false;
 	if (!row)
 		return true;
 	if (!nodes)
 		return reply_error(c, API_UNAVAILABLE, "This server does not manage Kubo nodes.");
-	if (!nodes_verify(nodes, row->peer_no))
+	if (order.deep && nodes_get(nodes, row->peer_no, &node) && !node.scrubs)
+		return reply_error(c, API_CONFLICT,
+				   "The peer's worker is of an earlier release and cannot check "
+				   "blocks. Upgrade it first.");
+	if (!nodes_verify(nodes, row->peer_no, &order))
 		return reply_error(
 			c, API_CONFLICT,
 			"The peer's node is down, or this server has no RPC URL for it.");
-	order_log(c, "verify", arena_printf(c->mem, "%u", row->peer_no), "", "");
+	order_log(c, "verify", arena_printf(c->mem, "%u", row->peer_no), "",
+		  order.deep ? "deep" : "");
 	return reply_peer(c, row, 202);
 }
 
@@ -431,8 +471,10 @@ static bool set_wish(struct call *c, enum peer_wish wish, struct err *err)
 {
 	struct peer_row *row;
 	const char *was;
-	bool done = false;
+	bool done = false, allow_fewer = false;
 
+	if (wish == PEER_DRAINING && !read_flag(c, "allow_fewer", &allow_fewer))
+		return true;
 	while (!done) {
 		/* To send away who is gone is done already. */
 		if (!find(c, wish == PEER_FORGOTTEN, &row, err))
@@ -441,6 +483,10 @@ static bool set_wish(struct call *c, enum peer_wish wish, struct err *err)
 			return true;
 		if (wish != PEER_FORGOTTEN && !is_introduced(row))
 			return reply_missing(c, "peer");
+		if (!drains_allow_fewer(&(struct documents){ c->api->options.store,
+							     c->api->options.clock },
+					row->peer_no, allow_fewer, err))
+			return false;
 		if (row->wish == wish) { /* by a call, maybe, that could not be made durable yet */
 			reply_when_durable(c, store_mark(c->api->options.store));
 			break;
@@ -452,6 +498,9 @@ static bool set_wish(struct call *c, enum peer_wish wish, struct err *err)
 	}
 	if (wish == PEER_FORGOTTEN && !leave(c, row, err))
 		return false;
+	if (allow_fewer)
+		order_log(c, "peer", arena_printf(c->mem, "%u", row->peer_no), "",
+			  "draining allow_fewer");
 	return reply_peer(c, row, 200);
 }
 
