@@ -178,7 +178,7 @@ void client_report_copies(const struct client *client)
 	if (client->pending_copies > 0)
 		fprintf(stderr,
 			"warning: %" PRIu64 " copies of removed pins were taken over in a "
-					    "migration, and are not unpinned "
+			"migration, and are not unpinned "
 			"from Kubo until you run `pinfold migrate finish`.\n",
 			client->pending_copies);
 }

@@ -13,6 +13,10 @@ enum exit_code cmd_pin_update(struct invocation *in);
 enum exit_code cmd_pin_wait(struct invocation *in);
 enum exit_code cmd_pin_retry(struct invocation *in);
 
+/* cmd_pin_care.c */
+enum exit_code cmd_pin_verify(struct invocation *in);
+enum exit_code cmd_pin_replicate(struct invocation *in);
+
 /* cmd_access.c */
 enum exit_code cmd_auth_whoami(struct invocation *in);
 enum exit_code cmd_auth_can_i(struct invocation *in);

@@ -20,6 +20,8 @@ static const struct {
 	{ "pin wait", "pinfold pin wait bafybei... --timeout 10m" },
 	{ "pin update", "pinfold pin update bafybei... --ttl 90d --replicas 3" },
 	{ "pin retry", "pinfold pin retry bafybei..." },
+	{ "pin verify", "pinfold pin verify bafybei... --wait" },
+	{ "pin replicate", "pinfold pin replicate 2 --all-owners" },
 	{ "pin rm", "pinfold pin rm bafybei..." },
 	{ "pin rm", "pinfold pin rm - < cids.txt" },
 	{ "peer ls", "pinfold peer ls --json" },

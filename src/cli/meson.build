@@ -37,6 +37,8 @@ cli = declare_dependency(
     'upload_form.c',
     'cmd/cmd_pin.c',
     'cmd/cmd_pin_bulk.c',
+    'cmd/cmd_pin_care.c',
+    'cmd/peer_dependents.c',
     'cmd/cmd_recovery.c',
     'cmd/cmd_schema.c',
     'cmd/cmd_slo.c',

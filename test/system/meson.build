@@ -35,6 +35,11 @@ foreach name, t : {
   'stripe_mock': ['payments_test.py', ['StripeMock'], ['once', 'full']],
   'evm': ['evm_test.py', [], ['once', 'full']],
   'restore': ['restore_test.py', ['Workers', 'Billing'], []],
+  'losses': ['losses_test.py', [], []],
+  'scrub': ['scrub_test.py', ['Embedded'], ['once']],
+  'scrub_remote': ['scrub_test.py', ['Remote'], ['once', 'full']],
+  'scrub_oldest': ['scrub_test.py', ['Oldest'], ['once', 'full']],
+  'full_disk': ['scrub_test.py', ['FullDisk', 'FullRemoteDisk'], ['once', 'full']],
   'wrong_clock': ['wrong_clock_test.py', [], []],
 }
   test('system/' + name, test_python, args: [files(t[0]), t[1]], depends: [pinfold, fake_kubo_server, skew_clock],

@@ -2,6 +2,7 @@
 
 #include "cli/ask.h"
 #include "cli/cmd/cmd_peer_wait.h"
+#include "cli/cmd/peer_dependents.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/table.h"
@@ -37,7 +38,11 @@ static void name_state(json_t *peer)
 	const json_t *up = json_object_get(peer, "up");
 
 	if (json_is_boolean(up))
-		json_object_set_new(peer, "state", json_string(json_is_true(up) ? "up" : "down"));
+		json_object_set_new(peer, "state",
+				    json_string(!json_is_true(up) ? "down"
+						: json_is_true(json_object_get(peer, "disk_full"))
+							? "full"
+							: "up"));
 	if (!json_object_get(peer, "id")) /* it never told: its URL is all there is */
 		json_object_set(peer, "id", json_object_get(peer, "url"));
 }
@@ -119,6 +124,10 @@ static void print_full(struct arena *mem, const json_t *peers)
 		json_int_t capacity = json_integer_value(json_object_get(peer, "capacity_bytes"));
 		json_int_t used = json_integer_value(json_object_get(peer, "used_bytes"));
 
+		if (json_is_true(json_object_get(peer, "disk_full")))
+			printf("\npeer %s has no space left on its disk, and gets no new copies "
+			       "until it has\n",
+			       member(mem, peer, "number", "?"));
 		if (capacity == 0 || used / FULL_TENTHS < capacity / 10)
 			continue;
 		printf("%speer %s is nearly full\n", any ? "" : "\n",
@@ -209,7 +218,7 @@ enum exit_code cmd_peer_drain(struct invocation *in)
 	enum exit_code code = peer_check_wait(in);
 
 	if (!code)
-		code = wish(in, "/drain");
+		code = wish(in, is_given(in, "allow-fewer") ? "/drain?allow_fewer=true" : "/drain");
 	return code || !is_given(in, "wait") ? code : peer_wait_drained(in);
 }
 
@@ -235,7 +244,20 @@ enum exit_code cmd_peer_unbind(struct invocation *in)
 
 enum exit_code cmd_peer_rm(struct invocation *in)
 {
-	if (is_given(in, "lost"))
-		return wish(in, "/forget");
-	return call_each(in, "DELETE", "/v1/peers/", "", NULL, NULL, 0);
+	CLEANUP(client_close) struct client client = { 0 };
+	const bool dry_run = is_given(in, "dry-run");
+	enum exit_code code;
+
+	if (!is_given(in, "lost"))
+		return dry_run ? usage_error(in, "--dry-run requires --lost.")
+			       : call_each(in, "DELETE", "/v1/peers/", "", NULL, NULL, 0);
+	code = dry_run ? EXIT_DONE : wish(in, "/forget");
+	if (!code)
+		code = client_open(in, &client);
+	for (size_t i = 0; i < in->n_args && !code; i++) {
+		const enum exit_code listed = print_last_copies(&client, in->args[i], dry_run);
+
+		code = dry_run ? listed : EXIT_DONE;
+	}
+	return code;
 }

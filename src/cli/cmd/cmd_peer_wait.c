@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/peer_dependents.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
@@ -74,13 +75,14 @@ static enum exit_code copies_left(struct client *client, const char *path, uint6
 	return EXIT_DONE;
 }
 
-static void print_stuck(const char *peer, uint64_t left)
+static void print_stuck(struct client *client, const char *peer, uint64_t left)
 {
 	(void)fprintf(stderr,
 		      "Peer %s still has %" PRIu64
 		      " copies. The drain continues; `pinfold drift` shows copies "
 		      "that are moving or that no other node can take.\n",
 		      peer, left);
+	print_drain_blockers(client, peer);
 }
 
 static enum exit_code wait_drained(struct client *client, const char *peer, int64_t until_us)
@@ -103,7 +105,7 @@ static enum exit_code wait_drained(struct client *client, const char *peer, int6
 			hint_at = asked_us + STALLED_US;
 		if (asked_us >= hint_at) {
 			progress_clear(&progress);
-			print_stuck(peer, left);
+			print_stuck(client, peer, left);
 			hint_at = INT64_MAX;
 		}
 		before = left;
@@ -115,7 +117,7 @@ static enum exit_code wait_drained(struct client *client, const char *peer, int6
 	if (code)
 		return code;
 	if (left > 0) {
-		print_stuck(peer, left);
+		print_stuck(client, peer, left);
 		return EXIT_FAILED;
 	}
 	(void)fprintf(stderr, "Peer %s is empty. Remove it with `pinfold peer rm %s`.\n", peer,
@@ -141,6 +143,7 @@ static enum exit_code print_verification(struct client *client, const char *name
 {
 	const json_t *report = json_object_get(peer, "verification");
 	uint64_t lost = count(report, "lost"), repaired = count(report, "repaired");
+	const json_t *deep = json_object_get(report, "deep");
 	bool done = member_is(report, "state", "done");
 
 	if (client->json)
@@ -150,6 +153,19 @@ static enum exit_code print_verification(struct client *client, const char *name
 		       " stray), %" PRIu64 " lost, %" PRIu64 " repaired\n",
 		       name, count(report, "found"), count(report, "foreign"),
 		       count(report, "stray"), lost, repaired);
+	if (done && deep && !client->json)
+		printf("peer %s: %s read; %" PRIu64 " copies intact, %" PRIu64 " damaged, %" PRIu64
+		       " repaired, %" PRIu64 " not checked\n",
+		       name, member_size(client->in->mem, deep, "bytes"), count(deep, "intact"),
+		       count(deep, "damaged"), count(deep, "repaired"), count(deep, "skipped"));
+	if (done && count(deep, "still_damaged") > 0) {
+		(void)fprintf(stderr,
+			      "pinfold: peer %s: %" PRIu64
+			      " damaged copies are not repaired yet. They are retried; see "
+			      "`pinfold drift`.\n",
+			      name, count(deep, "still_damaged"));
+		return EXIT_FAILED;
+	}
 	if (done && repaired >= lost)
 		return EXIT_DONE;
 	(void)fprintf(
@@ -165,8 +181,10 @@ static enum exit_code verify(struct client *client, const char *name, int64_t un
 {
 	CLEANUP(json) json_t *peer = NULL;
 	const char *path = peer_path(client, name, "");
+	const char *order = is_given(client->in, "deep") ? "/verify?deep=true" : "/verify";
 	enum exit_code code =
-		client_call(client, "POST", peer_path(client, name, "/verify"), NULL, &peer);
+		client_call(client, "POST", peer_path(client, name, order), NULL, &peer);
+	struct progress progress;
 
 	if (!code && !is_given(client->in, "wait")) {
 		if (client->json)
@@ -176,12 +194,19 @@ static enum exit_code verify(struct client *client, const char *name, int64_t un
 			       name);
 		return EXIT_DONE;
 	}
+	progress_start(&progress);
 	while (!code && is_running(json_object_get(peer, "verification")) && mono_us() < until_us) {
+		const json_t *deep = json_object_get(json_object_get(peer, "verification"), "deep");
+
+		if (deep)
+			progress_show(&progress, count(deep, "intact"), count(deep, "damaged"),
+				      (double)count(deep, "permille") / 1000);
 		poll(NULL, 0, POLL_MS);
 		json_decref(peer);
 		peer = NULL;
 		code = client_call(client, "GET", path, NULL, &peer);
 	}
+	progress_clear(&progress);
 	return code ? code : print_verification(client, name, peer);
 }
 

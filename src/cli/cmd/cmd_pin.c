@@ -12,6 +12,7 @@
 #include "cli/table.h"
 #include "model/cid_ref.h"
 #include "model/duration.h"
+#include "model/pin.h"
 #include "model/time_text.h"
 
 #define PAGE_MAX      1000
@@ -76,20 +77,28 @@ static void add_pin(struct table *table, struct arena *mem, const json_t *pin)
 
 static void print_copies(struct arena *mem, const json_t *pin)
 {
-	static const char *const heads[] = { "~PEER", "!STATE", ">ATTEMPTS", "!RETRY", "ERROR" };
+	static const char *const heads[] = { "~PEER",  "!STATE",    ">ATTEMPTS",
+					     "!RETRY", "!SCRUBBED", "ERROR" };
 	struct table *table = table_new(mem, heads, ARRAY_LEN(heads));
 	const json_t *copy;
 	size_t i;
 
 	json_array_foreach(json_object_get(pin, "copies"), i, copy)
 	{
-		const char *state = member(mem, copy, "state", "?");
+		const json_t *scrub = json_object_get(copy, "scrub");
+		const char *result = member(mem, scrub, "result", "");
+		const char *state = json_is_true(json_object_get(copy, "lost")) ? "lost"
+				    : !strcmp(result, "damaged")                ? result
+								 : member(mem, copy, "state", "?");
 		bool down = json_is_false(json_object_get(copy, "peer_up"));
-		const char *cells[] = { member_peer(mem, copy),
-					down ? arena_printf(mem, "%s (node down)", state) : state,
-					member(mem, copy, "attempts", ""),
-					member_when(mem, copy, "next_retry"),
-					member(mem, copy, "error", "") };
+		const char *cells[] = {
+			member_peer(mem, copy),
+			down ? arena_printf(mem, "%s (node down)", state) : state,
+			member(mem, copy, "attempts", ""),
+			member_when(mem, copy, "next_retry"),
+			!strcmp(result, "skipped") ? "skipped" : member_when(mem, scrub, "time"),
+			member(mem, copy, "error", member(mem, scrub, "reason", ""))
+		};
 
 		table_add(table, cells, 1, down ? TONE_BAD : tone_of(state));
 	}
@@ -153,7 +162,9 @@ static void print_pin(struct client *client, const json_t *pin)
 		if (*member_list(mem, pin, lists[i].name))
 			printf("%-9s %s\n", lists[i].head,
 			       text_cleaned(member_list(mem, pin, lists[i].name), mem));
-	printf("%-9s %s\n%-9s %s\n", "copies", replicas(mem, pin), "size", pin_size(mem, pin));
+	printf("%-9s %s%s\n%-9s %s\n", "copies", replicas(mem, pin),
+	       json_is_true(json_object_get(pin, "lost")) ? " (lost: no whole copy is left)" : "",
+	       "size", pin_size(mem, pin));
 	if (json_array_size(json_object_get(pin, "copies")) > 0) {
 		putchar('\n');
 		print_copies(mem, pin);
@@ -234,8 +245,8 @@ static enum exit_code by_cid(struct client *client, const char *cid, const char 
 	return EXIT_DONE;
 }
 
-static enum exit_code pin_path(struct client *client, const char *what, const char *behind,
-			       const char **path)
+enum exit_code pin_path(struct client *client, const char *what, const char *behind,
+			const char **path)
 {
 	enum exit_code code = is_id(what) ? EXIT_DONE : by_cid(client, what, &what);
 
@@ -436,8 +447,7 @@ static const char *expires_before(const struct invocation *in)
 	return arena_printf(in->mem, "%s", time);
 }
 
-/* The query of a listing but for its cursor. */
-static const char *list_query(struct client *client)
+const char *pin_list_query(struct client *client, size_t first_arg)
 {
 	static const struct {
 		const char *name;
@@ -462,7 +472,7 @@ static const char *list_query(struct client *client)
 		for (size_t k = 0; filters[i].list && k < values.n; k++)
 			joined = k ? arena_printf(in->mem, "%s,%s", joined, values.items[k])
 				   : values.items[k];
-		for (size_t k = 0; i == 0 && k < in->n_args; k++) {
+		for (size_t k = first_arg; i == 0 && k < in->n_args; k++) {
 			const char *cid = plain_cid(in->args[k], in->mem);
 
 			joined = joined ? arena_printf(in->mem, "%s,%s", joined, cid) : cid;
@@ -477,7 +487,7 @@ static const char *list_query(struct client *client)
 static enum exit_code list_pages(struct client *client, size_t left)
 {
 	struct invocation *in = client->in;
-	const char *query = list_query(client), *cursor = "";
+	const char *query = pin_list_query(client, 0), *cursor = "";
 	unsigned widths[TABLE_COLUMNS_MAX] = { 0 };
 	size_t shown = 0;
 
@@ -556,9 +566,41 @@ enum exit_code cmd_pin_get(struct invocation *in)
 	return each(in, "GET", "", NULL);
 }
 
+/* The new origins come first, and the oldest go if there are too many. */
+static enum exit_code add_origins(struct client *client, const char *what)
+{
+	CLEANUP(json) json_t *body = json_object(), *pin = NULL;
+	enum exit_code code = pin_body(client->in, body);
+	json_t *origins = json_object_get(body, "origins"), *old;
+	const char *path;
+	size_t i;
+
+	if (!code)
+		code = pin_path(client, what, "", &path);
+	if (!code)
+		code = client_call(client, "GET", path, NULL, &pin);
+	if (code)
+		return code;
+	json_array_foreach(json_object_get(pin, "origins"), i, old)
+	{
+		size_t k = 0;
+
+		while (k < json_array_size(origins) && !json_equal(json_array_get(origins, k), old))
+			k++;
+		if (k == json_array_size(origins) && k < PIN_ORIGINS_MAX)
+			json_array_append(origins, old);
+	}
+	return client_call(client, "PATCH", path, body, NULL);
+}
+
 enum exit_code cmd_pin_retry(struct invocation *in)
 {
-	return each(in, "POST", "/retry", NULL);
+	CLEANUP(client_close) struct client client = { 0 };
+	enum exit_code code = is_given(in, "origin") ? client_open(in, &client) : EXIT_DONE;
+
+	for (size_t i = 0; is_given(in, "origin") && i < in->n_args && !code; i++)
+		code = add_origins(&client, in->args[i]);
+	return code ? code : each(in, "POST", "/retry", NULL);
 }
 
 /* Until a look finds none: what is removed is listed no longer. */

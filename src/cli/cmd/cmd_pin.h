@@ -14,6 +14,14 @@ struct client;
 enum exit_code pin_report_created(struct client *client, enum exit_code code, int64_t until_us,
 				  json_t **pins, size_t n);
 
+/* The path of the pin with this id, or of the only one of this CID, followed by `behind`. */
+enum exit_code pin_path(struct client *client, const char *what, const char *behind,
+			const char **path);
+
+/* The filters of `pin ls` as a query, each with a leading '&'.  The arguments from `first_arg` on are
+ * CIDs. */
+const char *pin_list_query(struct client *client, size_t first_arg);
+
 /* The CID of a path or URL such as /ipfs/CID.  Text with a path below the CID is returned as it is,
  * for the server to refuse. */
 const char *plain_cid(const char *text, struct arena *mem);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cli/cmd/cmd_recovery.h"
+#include "cli/cmd/peer_dependents.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
 
@@ -18,6 +19,9 @@ static void print_usage(struct arena *mem, const json_t *usage)
 	json_object_foreach(json_object_get(usage, "pins"), name, count)
 		printf("  %-10s %lld\n", name, (long long)json_integer_value(count));
 	printf("  %-10s %s\n", "size", member_size(mem, usage, "bytes"));
+	if (json_object_get(usage, "leftover_bytes"))
+		printf("  %-10s %s of failed fetches and uploads\n", "leftover",
+		       member_size(mem, usage, "leftover_bytes"));
 }
 
 static void print_down(struct arena *mem, const json_t *peers)
@@ -85,7 +89,7 @@ enum exit_code cmd_status(struct invocation *in)
 		{ "read only", "read_only", COLUMN_TEXT },
 	};
 	CLEANUP(client_close) struct client client = { 0 };
-	CLEANUP(json) json_t *status = NULL, *usage = NULL;
+	CLEANUP(json) json_t *status = NULL, *usage = NULL, *risks = NULL;
 	enum exit_code code = client_open(in, &client);
 
 	if (!code)
@@ -94,7 +98,10 @@ enum exit_code cmd_status(struct invocation *in)
 		code = client_call(&client, "GET", "/v1/usage", NULL, &usage);
 	if (code)
 		return code;
+	if (json_object_get(status, "down_peers")) /* the caller is an operator */
+		risks = client_try_get(&client, "/v1/risks");
 	if (client.json) {
+		json_object_set(status, "risks", risks);
 		json_object_set(status, "usage", usage);
 		print_json(status);
 		return EXIT_DONE;
@@ -106,6 +113,7 @@ enum exit_code cmd_status(struct invocation *in)
 	print_down(in->mem, json_object_get(status, "down_peers"));
 	print_unreached(in->mem, json_object_get(status, "unreached_nodes"));
 	print_held_back(in->mem, status);
+	print_risks(in->mem, risks);
 	print_usage(in->mem, usage);
 	return EXIT_DONE;
 }

@@ -1,0 +1,120 @@
+#include "cli/cmd/peer_dependents.h"
+
+#include <inttypes.h>
+
+#include "cli/listing.h"
+#include "cli/progress.h"
+
+#define BLOCKERS_SHOWN 10
+#define PAGES_MAX      100 /* that are read for a number or a few examples */
+#define RECLAIM_MIN    (INT64_C(4) << 20)
+
+/* One page, or NULL if the server has none.  *cursor is "" at first, and NULL after the last. */
+static json_t *next_page(struct client *client, const char *peer, const char **cursor)
+{
+	struct arena *mem = client->in->mem;
+	json_t *page =
+		client_try_get(client, arena_printf(mem, "/v1/peers/%s/dependents?limit=1000%s",
+						    client_escape(client, peer), *cursor));
+	const char *next = member(mem, page, "next", NULL);
+
+	*cursor = next ? arena_printf(mem, "&cursor=%s", client_escape(client, next)) : NULL;
+	return page;
+}
+
+void print_drain_blockers(struct client *client, const char *peer)
+{
+	struct arena *mem = client->in->mem;
+	const char *cursor = "";
+	bool too_few = false;
+	unsigned shown = 0;
+
+	for (unsigned pages = 0; cursor && pages < PAGES_MAX && shown < BLOCKERS_SHOWN; pages++) {
+		CLEANUP(json) json_t *page = next_page(client, peer, &cursor);
+		const json_t *pins = json_object_get(page, "pins");
+
+		for (size_t i = 0; i < json_array_size(pins) && shown < BLOCKERS_SHOWN;
+		     i++, shown++) {
+			const json_t *pin = json_array_get(pins, i);
+
+			too_few |= strcmp(member(mem, pin, "cause", ""), "too_few_nodes") == 0;
+			(void)fprintf(stderr, "  pin %s of %s: %s\n", member(mem, pin, "id", "?"),
+				      text_cleaned(member(mem, pin, "owner", "?"), mem),
+				      text_cleaned(member(mem, pin, "reason", "?"), mem));
+		}
+	}
+	if (too_few)
+		(void)fprintf(stderr,
+			      "Add a node, or run `pinfold peer drain %s --allow-fewer` to finish "
+			      "once every other eligible node, at least one, has a copy.\n",
+			      peer);
+}
+
+enum exit_code print_last_copies(struct client *client, const char *peer, bool list)
+{
+	static const struct column columns[] = {
+		{ "!ID", "id" }, { "OWNER", "owner" }, { "CID", "cid" }, { "NAME", "name" }
+	};
+	const char *cursor = "";
+	uint64_t n = 0;
+
+	for (unsigned pages = 0; cursor && (list || pages < PAGES_MAX); pages++) {
+		CLEANUP(json) json_t *page = next_page(client, peer, &cursor), *last = json_array();
+		json_t *pins = json_object_get(page, "pins");
+
+		if (!page) {
+			(void)fprintf(
+				stderr,
+				"pinfold: The last copies of peer %s cannot be listed: the peer is "
+				"unknown, or the server is too old or does not answer.\n",
+				peer);
+			return EXIT_FAILED;
+		}
+		for (size_t i = 0; i < json_array_size(pins); i++)
+			if (json_is_true(json_object_get(json_array_get(pins, i), "last_copy")))
+				json_array_append(last, json_array_get(pins, i));
+		n += json_array_size(last);
+		if (list)
+			print_rows(client, last, columns, ARRAY_LEN(columns));
+	}
+	(void)fflush(stdout);
+	(void)fprintf(stderr, "Peer %s has the last copy of %s%" PRIu64 " pins.", peer,
+		      cursor ? "at least " : "", n);
+	if (!list && (n > 0 || cursor))
+		(void)fprintf(stderr,
+			      " They fail unless somebody else provides their content. List them "
+			      "with `pinfold peer rm %s --lost --dry-run`.",
+			      peer);
+	(void)fputc('\n', stderr);
+	return EXIT_DONE;
+}
+
+void print_risks(struct arena *mem, const json_t *risks)
+{
+	const json_t *peers = json_object_get(risks, "peers");
+
+	if (json_integer_value(json_object_get(risks, "single_copy_pins")) > 0)
+		printf("\n%s%s pins have a single copy although another node could take one. Raise "
+		       "it with `pinfold pin replicate 2 --all-owners`.\n",
+		       json_is_true(json_object_get(risks, "estimated")) ? "About " : "",
+		       member(mem, risks, "single_copy_pins", "?"));
+	for (size_t i = 0; i < json_array_size(peers); i++) {
+		const json_t *peer = json_array_get(peers, i);
+		const char *name = text_cleaned(
+			member(mem, peer, "peer_name", member(mem, peer, "peer", "?")), mem);
+		const json_int_t reclaimable =
+			json_integer_value(json_object_get(peer, "reclaimable_bytes"));
+
+		if (json_integer_value(json_object_get(peer, "damaged_copies")) > 0)
+			printf("\nPeer %s has %s damaged copies that are not repaired yet. See "
+			       "`pinfold drift`.\n",
+			       name, member(mem, peer, "damaged_copies", "?"));
+		if (json_is_true(json_object_get(peer, "disk_full")))
+			printf("\nThe disk of peer %s is full.\n", name);
+		if (reclaimable >= RECLAIM_MIN &&
+		    reclaimable >= json_integer_value(json_object_get(peer, "used_bytes")) / 10)
+			printf("\nA garbage collection would free about %s. Run `pinfold peer gc "
+			       "%s`.\n",
+			       member_size(mem, peer, "reclaimable_bytes"), name);
+	}
+}

@@ -1,0 +1,299 @@
+"""Missing and corrupt blocks on real Kubo are found and repaired (rule R14).
+
+usage: scrub_test.py Embedded|Remote|Oldest|FullDisk
+"""
+
+import base64
+import json
+import os
+import pathlib
+import subprocess
+from unittest import mock
+
+import servers
+from distributed import Worker
+from servers import stays, until
+
+CHUNK = 1024
+
+
+def base32_cid(data):
+    return "b" + base64.b32encode(data).decode().lower().rstrip("=")
+
+
+def block_file(node, cid):
+    """Where flatfs keeps the block of a CID of version 1."""
+    binary = base64.b32decode(cid[1:].upper() + "=" * (-len(cid[1:]) % 8))
+    key = base64.b32encode(binary[2:]).decode().rstrip("=")
+    return pathlib.Path(node.tool.dir, f"node{node.n}", "blocks", key[-3:-1], key + ".data")
+
+
+def corrupt(node, cid):
+    with open(block_file(node, cid), "r+b") as file:
+        start = file.read(4)
+        file.seek(0)
+        file.write(bytes(byte ^ 0xFF for byte in start))
+
+
+def add(p, data, *flags, code=0, **env):
+    out = subprocess.run(
+        [servers.PROGRAM, "add", "-", "--json", *flags],
+        env=p.env(**env),
+        input=data,
+        capture_output=True,
+        timeout=servers.PATIENCE,
+        check=False,
+    )
+    assert out.returncode == code, out.stderr
+    return json.loads(out.stdout) if code == 0 else out.stderr.decode()
+
+
+class OnKubo(servers.Story):
+    count, remote = 2, False
+    environment: dict[str, str] = {}
+    options: dict[str, str] = {}
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        with mock.patch.dict(os.environ, cls.environment):
+            kubos = servers.Kubos(cls.dir, cls.count)
+        cls.addClassCleanup(kubos.stop)
+        cls.nodes = kubos.nodes
+
+    def serve(self, nodes=None, worker=(), **options):
+        home, urls = self.dir / self._testMethodName, [node.url for node in nodes or self.nodes]
+        worker = {"worker_stall_timeout": "3s", "worker_compare": "1h", **self.options, **dict(worker)}
+        options = {"peer_grace": "1h", "peer_suspect_after": "30s", "peer_down_after": "1m", **options}
+        if self.remote:
+            p = servers.Pinfold(home, worker_embedded="false", **options).start()
+            self.addCleanup(p.stop)
+            self.addCleanup(Worker(home / "worker", [p.url], p.owner_key("ops", "worker"), urls, **worker).start().stop)
+        else:
+            p = servers.Pinfold(home, urls, **options, **worker).start()
+            self.addCleanup(p.stop)
+        until(lambda: [q["up"] for q in p.peers()] == [True] * len(urls), "the nodes are up")
+        self.p = p
+        return p
+
+    def get(self, pin):
+        return self.p.ask("GET", f"/v1/pins/{pin}").json
+
+    def file(self, node=None):
+        """A file of three levels on one node, not pinned: its bytes, its root, an inner block and a leaf."""
+        node, data = node or self.nodes[0], os.urandom(200 * CHUNK)
+        command = node.tool.command(
+            "ipfs", str(node.n), "add", "-Q", "--cid-version=1", "--pin=false", f"--chunker=size-{CHUNK}"
+        )
+        root = (
+            subprocess.run(command, env=node.tool.env, input=data, capture_output=True, check=True)
+            .stdout.decode()
+            .strip()
+        )
+        inner = json.loads(node.rpc("refs", arg=root).body.splitlines()[1])["Ref"]
+        return data, root, inner, json.loads(node.rpc("refs", arg=inner).body.splitlines()[3])["Ref"]
+
+    def pin(self, cid, **fields):
+        pin = self.p.pin(cid, **fields)
+        until(lambda: self.p.status(pin) == "pinned", "it is pinned")
+        return pin
+
+    def assert_whole(self, node, root, data):
+        self.assertEqual(node.rpc("cat", arg=root, offline="true").body, data)
+
+
+class Repairs:
+    def test_a_deep_check_repairs_each_kind_of_damage(self):
+        p, node = self.serve(), self.nodes[1]
+        files = [self.file() for _ in range(4)]
+        pins = [self.pin(root, replicas=2) for _, root, _, _ in files]
+        block_file(node, files[0][3]).unlink()
+        corrupt(node, files[1][3])
+        corrupt(node, files[2][2])
+        self.assertIn(
+            "1 copies intact, 3 damaged, 3 repaired", p.cli("peer", "verify", node.id, "--deep", "--wait").stdout
+        )
+        for data, root, _, _ in files:
+            self.assert_whole(node, root, data)
+        until(lambda: all(self.get(pin)["pinned_copies"] == 2 for pin in pins), "all copies count again")
+        until(
+            lambda: "scrub" in next(c for c in self.get(pins[3])["copies"] if c["peer"] == node.id), "the time is shown"
+        )
+        self.assertIn("repaired", json.dumps(self.get(pins[0])["copies"]))
+        until(
+            lambda: f'scrub_damaged_total{{peer="{node.id}"}} 3' in p.ask("GET", "/metrics").body.decode(),
+            "it is counted",
+        )
+
+    def test_two_damaged_copies_complete_each_other_in_the_background(self):
+        self.serve(worker={"scrub_interval": "2s"})
+        data, root, inner, leaf = self.file()
+        pin = self.pin(root, replicas=2)
+        corrupt(self.nodes[0], leaf)
+        block_file(self.nodes[1], inner).unlink()
+        until(
+            lambda: (
+                [c.get("scrub", {}).get("result") for c in self.get(pin)["copies"]].count("damaged") == 0
+                and all(node.rpc("cat", arg=root, offline="true").body == data for node in self.nodes)
+            ),
+            "both are whole",
+        )
+        until(lambda: self.p.status(pin) == "pinned", "it is pinned again")
+
+    def test_a_single_damaged_copy_is_reported_and_kept(self):
+        node = self.nodes[0]
+        p = self.serve([node], worker={"worker_stall_timeout": "1s", "worker_patience": "500ms"})
+        data, root, _, leaf = self.file()
+        pin = self.pin(root)
+        self.assertIn("intact", p.cli("pin", "verify", root, "--wait").stdout)
+        saved = block_file(node, leaf).read_bytes()
+        corrupt(node, leaf)
+        self.assertIn(f"damaged: block {leaf} is corrupt", p.cli("pin", "verify", pin, "--wait", code=1).stdout)
+        until(lambda: p.status(pin) == "failed", "the pin has failed")
+        self.assertTrue(self.get(pin)["lost"])
+        self.assertIn("damaged", p.cli("pin", "get", pin).stdout)
+        self.assertIn("1 damaged copies", p.cli("status").stdout)
+        self.assertEqual(p.ask("GET", "/v1/usage").json["bytes"], 0)
+        self.assertIsNotNone(node.pinned(root))
+        self.nodes[1].put_block(saved)
+        until(lambda: p.status(pin) == "pinned", "it recovers when somebody provides the block")
+        self.assert_whole(node, root, data)
+
+    def test_a_dag_is_reduced_to_its_root(self):
+        node = self.nodes[0]
+        p = self.serve([node])
+        _, root, inner, _ = self.file()
+        before = node.pins()
+        dag, direct = self.pin(root), self.pin(root, mode="direct")
+        p.unpin(dag)
+        until(lambda: node.pinned(root, "direct") is not None and node.pins() == before, "only the root is pinned")
+        size = node.rpc("block/stat", arg=root).json["Size"]
+        until(lambda: p.ask("GET", "/v1/usage").json["bytes"] == size, "the block is charged")
+        node.ipfs("repo", "gc")
+        self.assertEqual((node.has(root), node.has(inner)), (True, False))
+        self.assertIn("intact", p.cli("pin", "verify", direct, "--wait").stdout)
+
+
+class Embedded(Repairs, OnKubo):
+    def test_a_corrupt_root_is_found(self):
+        node = self.nodes[1]
+        p = self.serve()
+        data, root, _, _ = self.file()
+        block, direct = self.nodes[0].put_block(data), self.file()[1]
+        pins = [self.pin(root, replicas=2), self.pin(block, replicas=2), self.pin(direct, replicas=2, mode="direct")]
+        for cid in (root, block, direct):
+            corrupt(node, cid)
+        self.assertEqual(p.cli("pin", "verify", *pins, "--wait").stdout.count("repaired"), 3)
+        self.assert_whole(node, root, data)
+        self.assert_whole(node, block, data)
+
+    def test_long_inline_cids_are_pinned(self):
+        self.serve(self.nodes[:1])
+        for n in (110, 127):
+            self.pin(base32_cid(bytes([1, 0x55, 0, n]) + os.urandom(n)))
+
+    def test_leftovers_are_shown_bounded_and_collected(self):
+        node = self.nodes[0]
+        p = self.serve(
+            [node], worker={"worker_stall_timeout": "1s", "worker_patience": "500ms"}, owner_max_leftover="4MiB"
+        )
+        ada, bob = p.owner_key("ada"), p.owner_key("bob")
+        whole = self.nodes[1].add(os.urandom(8 << 20), pin=False)
+        pin = p.pin(self.nodes[1].put_node(whole, servers.cid_of("nobody has it")), ada)
+        until(
+            lambda: p.ask("GET", "/v1/usage", key=ada).json.get("leftover_bytes", 0) >= 8 << 20, "the bytes are shown"
+        )
+        p.unpin(pin, ada)
+        refused = p.ask("POST", "/v1/pins", {"cid": "bafkqaaa"}, ada)
+        self.assertIn("owner.max_leftover", refused.body.decode())
+        p.pin("bafkqaaa", bob)
+        self.assertIn("garbage collection would free", p.cli("status").stdout)
+        p.cli("peer", "gc", "1")
+        until(lambda: "leftover_bytes" not in p.ask("GET", "/v1/usage", key=ada).json, "they are collected")
+        p.pin("bafkqaaa", ada)
+
+
+class Remote(Repairs, OnKubo):
+    remote = True
+
+
+class Oldest(OnKubo):
+    """It cannot delete a corrupt block."""
+
+    count = 3
+    environment = {"KUBO_VERSION": "v0.26.0", "KUBO_EXACT": "1"}
+    options = {"worker_adopted_pins": "take"}
+
+    def test_a_missing_block_is_fetched_and_a_corrupt_copy_is_replaced(self):
+        p = self.serve()
+        data, root, _, leaf = self.file()
+        pin = self.pin(root, replicas=2)
+        first, second = (node for node in self.nodes if node.pinned(root) is not None)
+        block_file(first, leaf).unlink()
+        self.assertIn("repaired", p.cli("pin", "verify", pin, "--wait").stdout)
+        self.assert_whole(first, root, data)
+        corrupt(second, leaf)
+        p.cli("pin", "verify", pin)
+        until(lambda: second.pinned(root) is None and p.status(pin) == "pinned", "the copy has moved")
+        for node in self.nodes:
+            if node is not second:
+                self.assert_whole(node, root, data)
+
+
+class FullDisk(OnKubo):
+    """It mounts a small file system, and so needs root."""
+
+    def test_a_full_node_is_avoided_until_it_has_space(self):
+        full, other = self.nodes
+        blocks = pathlib.Path(full.tool.dir, "node1", "blocks")
+        full.kill()
+        blocks.rename(blocks.with_name("before"))
+        blocks.mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", blocks], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", blocks], check=True)
+        subprocess.run(["cp", "-a", f"{blocks.with_name('before')}/.", blocks], check=True)
+        full.boot()
+        p = self.serve()
+        p.cli("peer", "pause", other.id)
+
+        def fill():
+            with self.assertRaises(OSError), open(blocks / "filler", "wb", buffering=0) as file:
+                while True:
+                    file.write(bytes(4096))
+
+        def free():
+            (blocks / "filler").unlink()
+            until(lambda: " full " not in p.cli("peer", "ls").stdout, "the node has space again")
+
+        fill()
+        form = (
+            b'--b\r\nContent-Disposition: form-data; name="file"; filename="f"\r\n\r\n'
+            + os.urandom(600_000)
+            + b"\r\n--b--\r\n"
+        )
+        refused = p.ask("POST", "/v1/add", raw=form, headers={"Content-Type": "multipart/form-data; boundary=b"})
+        self.assertGreaterEqual(refused.status, 500)
+        self.assertIn("full", refused.body.decode())
+        p.cli("peer", "resume", other.id)
+        until(lambda: " full " in p.cli("peer", "ls").stdout, "the node is shown as full")
+        self.assertIn(f'peer_disk_full{{peer="{full.id}"}} 1', p.ask("GET", "/metrics").body.decode())
+        for _ in range(3):
+            self.assertIsNotNone(other.pinned(add(p, os.urandom(600_000))["cid"]))
+        stays(lambda: " full " in p.cli("peer", "ls").stdout, "it stays full", 2)
+        free()
+
+        fill()
+        cids = [other.add(os.urandom(600_000), pin=False) for _ in range(12)]
+        pins = [p.pin(cid) for cid in cids]
+        until(lambda: all(p.status(pin) == "pinned" for pin in pins), "all are pinned", patience=60)
+        self.assertLessEqual(set(cids), other.pins())
+        free()
+        self.pin(other.add(os.urandom(600_000), pin=False), replicas=2)
+
+
+class FullRemoteDisk(FullDisk):
+    remote = True
+
+
+if __name__ == "__main__":
+    servers.main()
