@@ -3,6 +3,7 @@
 
 #include "planning/wanted.h"
 #include "role/worker/pin_name.h"
+#include "service/drains.h"
 #include "sim.h"
 
 static int cid_index(const struct sim *sim, const char *text)
@@ -56,14 +57,17 @@ static bool lost_after_confirmation(const struct sim *sim, int c, unsigned node)
 /* R11: a copy of a wanted CID may go only if enough others really exist. */
 static void removal_for(struct sim *sim, unsigned node, int c, const struct wish *w, bool settled)
 {
-	int32_t need = w->now.rf_min == REPLICAS_EVERYWHERE || !settled ? 1 : w->now.rf_min;
+	int32_t need = w->now.rf_min == REPLICAS_EVERYWHERE || !settled || sim->allowed_fewer[node]
+			       ? 1
+			       : w->now.rf_min;
 	unsigned zone = settled ? w->now.zone : 0; /* else either the old or the new one holds */
 	int32_t have = 0;
 
 	for (unsigned n = 0; n < SIM_NODES; n++) {
 		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
+		const bool guarded = w->direct && fake_kubo_guard(sim->kubos, n, sim->texts[c]);
 
-		have += n != node && (pin || lost_after_confirmation(sim, c, n)) &&
+		have += n != node && (pin || guarded || lost_after_confirmation(sim, c, n)) &&
 			counts(sim, w, zone, n, pin);
 	}
 	if (have < need)
@@ -103,7 +107,9 @@ void sim_removal(struct sim *sim, unsigned node, const char *cid)
 		const struct wish *w = &sim->wishes[i];
 		int64_t seen = sim->probed_at[c][node] - US_PER_S;
 
-		if (w->cid == (unsigned)c && promised(sim, w, seen))
+		/* While a copy is made direct, a guard holds all that a direct request asks for. */
+		if (w->cid == (unsigned)c && promised(sim, w, seen) &&
+		    !(w->direct && fake_kubo_guard(sim->kubos, node, cid)))
 			removal_for(sim, node, c, w,
 				    !w->unsure && w->running == 0 && w->changed_at < seen);
 	}
@@ -111,9 +117,10 @@ void sim_removal(struct sim *sim, unsigned node, const char *cid)
 
 /* ---- the end ---------------------------------------------------------------------- */
 
-struct peers_seen {                  /* by node */
-	uint32_t peer_no[SIM_NODES]; /* 0: not known to the store */
-	enum peer_wish wish[SIM_NODES];
+struct peers_seen {                     /* by node */
+	uint32_t peer_no[SIM_NODES];    /* 0: not known to the store */
+	enum peer_wish wish[SIM_NODES]; /* PEER_FORGOTTEN for each that is dead */
+	bool allow_fewer[SIM_NODES];
 };
 
 static const struct request *find(const struct truth *t, const struct wish *w)
@@ -283,7 +290,7 @@ static void check_request(struct sim *sim, const struct truth *t, const struct r
 		unsigned node = node_of(peers, copy->peer_no);
 
 		have += copy->desired && node < SIM_NODES && in_zone(node, zone_of(r)) &&
-			peers->wish[node] != PEER_DRAINING &&
+			peers->wish[node] != PEER_DRAINING && !sim->dead[node] &&
 			(r->create->mode == PIN_DIRECT || copy->mode == PIN_RECURSIVE);
 	}
 	if (have < need)
@@ -291,11 +298,13 @@ static void check_request(struct sim *sim, const struct truth *t, const struct r
 }
 
 /* May a peer that is drained keep a copy?  Only if a request has nowhere else to go. */
-static bool may_stay(const struct truth *t, const struct peers_seen *peers)
+static bool may_stay(const struct truth *t, unsigned node, const struct peers_seen *peers)
 {
 	for (size_t i = 0; i < t->n; i++) {
 		const struct request *r = t->requests[i].request;
-		int32_t min = r->revision->rf_min == REPLICAS_EVERYWHERE ? 1 : r->revision->rf_min;
+		int32_t min = r->revision->rf_min == REPLICAS_EVERYWHERE || peers->allow_fewer[node]
+				      ? 1
+				      : r->revision->rf_min;
 
 		if (t->requests[i].wanted && active_in(peers, zone_of(r)) < min)
 			return true;
@@ -323,14 +332,14 @@ static void check_copies(struct sim *sim, const struct truth *t, unsigned c,
 		const struct copy *copy = &t->view.copies[i];
 		unsigned node = node_of(peers, copy->peer_no);
 
-		if (!copy->desired)
+		if (!copy->desired || (node < SIM_NODES && sim->dead[node]))
 			continue;
 		desired++;
 		if (!sim->unfetchable[c] && copy_state(copy) != COPY_PINNED)
 			sim_violated(sim, "cid %u on node %u: the store says %s", c, node,
 				     copy_state_name(copy_state(copy)));
 		if (node < SIM_NODES && peers->wish[node] == PEER_DRAINING &&
-		    !sim->unfetchable[c] && !may_stay(t, peers))
+		    !sim->unfetchable[c] && !may_stay(t, node, peers))
 			sim_violated(sim, "cid %u is to stay on node %u, which is drained", c,
 				     node);
 	}
@@ -358,26 +367,68 @@ static bool is_held(const struct truth *t, uint32_t peer_no, const struct peers_
 	return false;
 }
 
-/* R11 forbids any removal while a live request has fewer than its minimum number of copies. */
-static bool below_minimum(const struct truth *t, const struct peers_seen *peers)
+/* R11 forbids any removal while a live request has fewer than its minimum number of copies.  That
+ * excuses only a copy that its worker has confirmed, and that cannot be desired again for the request. */
+static bool is_kept_for_minimum(const struct sim *sim, const struct truth *t, unsigned node,
+				const struct peers_seen *peers)
 {
-	for (size_t i = 0; i < t->n; i++) {
+	const struct copy *kept = NULL;
+
+	for (size_t k = 0; k < t->view.n_copies; k++)
+		if (t->view.copies[k].peer_no == peers->peer_no[node])
+			kept = &t->view.copies[k];
+	for (size_t i = 0; i < t->n && kept && copy_state(kept) == COPY_PINNED; i++) {
 		const struct request *r = t->requests[i].request;
 		int32_t have = 0;
 
-		if (!t->requests[i].wanted)
+		if (!t->requests[i].wanted || (peers->wish[node] == PEER_ACTIVE &&
+					       in_zone(node, zone_of(r)) && !copy_is_damaged(kept)))
 			continue;
 		for (size_t k = 0; k < t->view.n_copies; k++) {
 			const struct copy *copy = &t->view.copies[k];
+			const unsigned n = node_of(peers, copy->peer_no);
 
 			have += copy->desired && copy_state(copy) == COPY_PINNED &&
-				copy->mode >= r->create->mode &&
-				in_zone(node_of(peers, copy->peer_no), zone_of(r));
+				copy->mode >= r->create->mode && n < SIM_NODES && !sim->dead[n] &&
+				in_zone(n, zone_of(r));
 		}
 		if (have < 1 || have < r->revision->rf_min)
 			return true;
 	}
 	return false;
+}
+
+/* R14: a request that is shown as pinned has enough whole copies on nodes that are alive. */
+static void check_whole(struct sim *sim, const struct truth *t, const struct request *r, unsigned c,
+			const struct peers_seen *peers)
+{
+	struct peer_zone zones[SIM_NODES];
+	struct request_copies count;
+	int32_t whole = 0;
+	size_t n_zones = 0;
+
+	for (size_t i = 0; i < t->view.n_copies; i++) {
+		const uint32_t peer_no = t->view.copies[i].peer_no;
+		const unsigned n = node_of(peers, peer_no);
+
+		if (n < SIM_NODES && sim->shape.zoned)
+			zones[n_zones++] =
+				(struct peer_zone){ peer_no, SIM_ZONE_NAME(n % SIM_ZONES) };
+	}
+	for (unsigned n = 0; n < SIM_NODES; n++) {
+		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
+
+		whole += pin && (pin->type == KUBO_RECURSIVE || r->create->mode == PIN_DIRECT) &&
+			 in_zone(n, zone_of(r)) && fake_kubo_has(sim->kubos, n, sim->texts[c]);
+	}
+	count = request_copies(r, t->view.copies, t->view.n_copies,
+			       (struct peer_zones){ zones, n_zones }, sim_wall(sim));
+	if ((int32_t)count.pinned > whole)
+		sim_violated(sim, "cid %u: a request counts %u copies as pinned, and %d are whole",
+			     c, count.pinned, whole);
+	if (request_copies_status(r, count, sim_wall(sim), 0) == STATUS_PINNED &&
+	    (whole == 0 || whole < r->revision->rf_min))
+		sim_violated(sim, "cid %u: a request is pinned with %d whole copies", c, whole);
 }
 
 /* What the Kubos hold, asked of them and not of the store. */
@@ -388,6 +439,8 @@ static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
 		const struct copy *copy = NULL;
 
+		if (sim->dead[n])
+			continue;
 		for (size_t i = 0; i < t->view.n_copies; i++)
 			if (t->view.copies[i].desired &&
 			    t->view.copies[i].peer_no == peers->peer_no[n])
@@ -399,16 +452,25 @@ static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 		if (copy && pin && copy->mode == PIN_RECURSIVE && pin->type != KUBO_RECURSIVE &&
 		    !sim->unfetchable[c])
 			sim_violated(sim, "node %u: only the block of cid %u is pinned", n, c);
-		/* The worker of a drained peer keeps what is nowhere else to be had. */
+		if (copy && pin && !sim->unfetchable[c] &&
+		    !fake_kubo_has(sim->kubos, n, sim->texts[c]))
+			sim_violated(sim, "node %u: cid %u is not repaired", n, c);
+		if (copy && pin && copy->mode == PIN_DIRECT && pin->type == KUBO_RECURSIVE &&
+		    cid_codec(&sim->cids[c]) != CODEC_RAW &&
+		    pin_name_is_ours("pinfold/sim", pin->name))
+			sim_violated(sim,
+				     "node %u: the whole DAG of cid %u is kept for a direct pin", n,
+				     c);
+		if (fake_kubo_guard(sim->kubos, n, sim->texts[c]) && !sim->unfetchable[c])
+			sim_violated(sim, "node %u: the guard of cid %u is left", n, c);
 		if (!copy && pin && pin_name_is_ours("pinfold/sim", pin->name) &&
-		    (peers->wish[n] == PEER_ACTIVE || !may_stay(t, peers)) &&
-		    !is_held(t, peers->peer_no[n], peers) && !below_minimum(t, peers))
+		    !is_held(t, peers->peer_no[n], peers) && !is_kept_for_minimum(sim, t, n, peers))
 			sim_violated(sim, "node %u: cid %u is pinned and not desired", n, c);
 	}
 }
 
-static bool see_peers(struct store *store, struct arena *mem, struct peers_seen *out,
-		      struct err *err)
+static bool see_peers(struct sim *sim, struct store *store, struct arena *mem,
+		      struct peers_seen *out, struct err *err)
 {
 	struct peer_row *rows;
 	size_t n;
@@ -417,12 +479,16 @@ static bool see_peers(struct store *store, struct arena *mem, struct peers_seen 
 	if (!store_peers(store, mem, &rows, &n, err))
 		return false;
 	for (size_t i = 0; i < n; i++) {
+		struct place_peer peer = { .peer_no = rows[i].peer_no, .wish = PLACE_DRAINING };
 		unsigned node = sim_node_of_peer(rows[i].peer_id);
 
 		if (node == SIM_NODES)
 			continue;
 		out->peer_no[node] = rows[i].peer_no;
-		out->wish[node] = (enum peer_wish)rows[i].wish;
+		out->wish[node] = sim->dead[node] ? PEER_FORGOTTEN : (enum peer_wish)rows[i].wish;
+		if (!drains_load(&(struct documents){ store, &sim->clock }, &peer, 1, err))
+			return false;
+		out->allow_fewer[node] = peer.allow_fewer;
 	}
 	return true;
 }
@@ -450,6 +516,9 @@ static bool check_cid(struct sim *sim, struct store *store, const struct peers_s
 	check_origin(sim, t, c);
 	check_copies(sim, t, c, peers);
 	check_kubos(sim, t, c, peers);
+	for (size_t i = 0; i < t->n; i++)
+		if (t->requests[i].request->life == REQUEST_LIVE)
+			check_whole(sim, t, t->requests[i].request, c, peers);
 	if (!store_repair(store, &cid, 1, true, &wrong, err))
 		return false;
 	if (wrong > 0)
@@ -462,7 +531,7 @@ static bool check_store(struct sim *sim, struct store *store, struct arena *mem,
 	struct truth truths[SIM_CIDS];
 	struct peers_seen peers;
 
-	if (!see_peers(store, mem, &peers, err))
+	if (!see_peers(sim, store, mem, &peers, err))
 		return false;
 	for (unsigned c = 0; c < SIM_CIDS; c++)
 		if (!check_cid(sim, store, &peers, c, mem, &truths[c], err))

@@ -18,7 +18,8 @@ test('sim goes the same way twice', pinfold_sim, args: ['--count', '3', '--twice
 sanitized = get_option('b_sanitize') != 'none'
 foreach name : ['two-owners', 'drain', 'silent-loss', 'dead-peer', 'ttl', 'renewal', 'unheard', 'unassigned',
   'repeated', 'lost-row', 'cancel', 'foreign-pins',
-  'unfetchable', 'deny']
+  'unfetchable', 'deny', 'all-damaged', 'damaged-witness', 'old-kubo', 'lost-node', 'survivor', 'allow-fewer',
+  'narrowing']
   test('sim scenario ' + name, pinfold_sim, args: ['--scenario', name, '--count', sanitized ? '1' : '5'],
     suite: 'sim', timeout: 300)
 endforeach

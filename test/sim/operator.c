@@ -1,27 +1,33 @@
 /* operator.c -- an operator who drains, pauses and resumes peers, rebalances and denies CIDs. */
 #include "model/version.h"
 #include "service/deny.h"
+#include "service/drains.h"
 #include "sim.h"
 
 static const char *const wish_names[] = {
 	[PEER_ACTIVE] = "is active",
 	[PEER_PAUSED] = "is paused",
 	[PEER_DRAINING] = "is drained",
+	[PEER_FORGOTTEN] = "is removed as lost",
 };
 
 static bool set_wish(struct process *p, const struct peer_row *peer, enum peer_wish wish,
-		     struct err *err)
+		     bool fewer, struct err *err)
 {
 	struct peer_row row = *peer;
 
+	p->sim->allowed_fewer[sim_node_of_peer(peer->peer_id)] |= fewer;
 	row.wish = (uint8_t)wish;
 	row.wish_version = version_next(peer->wish_version, clock_wall_us(&p->clock), p->instance);
-	sim_trace(p->sim, "node %u %s", sim_node_of_peer(peer->peer_id), wish_names[wish]);
-	return store_peer_wish(p->store, &row, err);
+	sim_trace(p->sim, "node %u %s%s", sim_node_of_peer(peer->peer_id), wish_names[wish],
+		  fewer ? " with --allow-fewer" : "");
+	return drains_allow_fewer(&(struct documents){ p->store, &p->clock }, row.peer_no, fewer,
+				  err) &&
+	       store_peer_wish(p->store, &row, err);
 }
 
-bool sim_set_wish(struct process *p, unsigned node, enum peer_wish wish, struct arena *mem,
-		  struct err *err)
+static bool set_node(struct process *p, unsigned node, enum peer_wish wish, bool fewer,
+		     struct arena *mem, struct err *err)
 {
 	struct peer_row *rows;
 	size_t n;
@@ -30,8 +36,19 @@ bool sim_set_wish(struct process *p, unsigned node, enum peer_wish wish, struct 
 		return false;
 	for (size_t i = 0; i < n; i++)
 		if (sim_node_of_peer(rows[i].peer_id) == node)
-			return set_wish(p, &rows[i], wish, err);
+			return set_wish(p, &rows[i], wish, fewer, err);
 	return err_set(err, ERR_UNAVAILABLE, "node %u is no peer yet", node);
+}
+
+bool sim_set_wish(struct process *p, unsigned node, enum peer_wish wish, struct arena *mem,
+		  struct err *err)
+{
+	return set_node(p, node, wish, false, mem, err);
+}
+
+bool sim_drain_fewer(struct process *p, unsigned node, struct arena *mem, struct err *err)
+{
+	return set_node(p, node, PEER_DRAINING, true, mem, err);
 }
 
 static bool change_a_peer(struct process *p, struct arena *mem, struct err *err)
@@ -48,7 +65,8 @@ static bool change_a_peer(struct process *p, struct arena *mem, struct err *err)
 	row = &rows[rand_below(r, n)];
 	wish = (enum peer_wish)rand_below(r, 3);
 	/* As in /v1: not before its worker introduced it. */
-	return row->wish_version == 0 || set_wish(p, row, wish, err);
+	return row->wish_version == 0 ||
+	       set_wish(p, row, wish, wish == PEER_DRAINING && rand_below(r, 3) == 0, err);
 }
 
 bool sim_deny(struct process *p, unsigned c, bool deny, struct arena *mem, struct err *err)
@@ -87,7 +105,7 @@ static bool allow_all(struct process *p, struct arena *mem, struct err *err)
 	return true;
 }
 
-/* In the end one peer at most is left as it is. */
+/* In the end one peer at most is left as it is.  A dead one is removed, or left to its grace. */
 static bool resume_peers(struct process *p, struct arena *mem, struct err *err)
 {
 	struct peer_row *rows;
@@ -96,10 +114,16 @@ static bool resume_peers(struct process *p, struct arena *mem, struct err *err)
 
 	if (!store_peers(p->store, mem, &rows, &n, err))
 		return false;
-	for (size_t i = 0; i < n; i++)
-		if (rows[i].wish_version > 0 && rows[i].wish != PEER_ACTIVE && left++ > 0 &&
-		    !set_wish(p, &rows[i], PEER_ACTIVE, err))
+	for (size_t i = 0; i < n; i++) {
+		const bool dead = p->sim->dead[sim_node_of_peer(rows[i].peer_id)];
+
+		if (rows[i].wish_version > 0 &&
+		    (dead || (rows[i].wish != PEER_ACTIVE && left++ > 0)) &&
+		    !set_wish(p, &rows[i],
+			      dead && p->sim->seed % 3 == 0 ? PEER_FORGOTTEN : PEER_ACTIVE, false,
+			      err))
 			return false;
+	}
 	return true;
 }
 

@@ -200,9 +200,10 @@ bool sim_recover(struct process *p, bool *done, struct err *err)
 		return true;
 	if (!recovery_read(&docs, mem, &holds, err) || !store_peers(p->store, mem, &peers, &n, err))
 		return false;
-	*done = n == SIM_NODES && holds.restored_at == 0;
+	*done = n + sim->shape.dies >= SIM_NODES && holds.restored_at == 0;
 	for (size_t i = 0; i < n; i++)
-		*done &= !holds_node_is_spared(&holds, peers[i].peer_no);
+		*done &= sim->dead[sim_node_of_peer(peers[i].peer_id)] ||
+			 !holds_node_is_spared(&holds, peers[i].peer_no);
 	sim->release |= !*done;
 	if (!recovery_note_listing(&docs, &holds, err))
 		return false;

@@ -472,6 +472,215 @@ static void deny(struct role_fiber *rf)
 	end(&s);
 }
 
+/* ---- status follows the content (R14) ---------------------------------------------------- */
+
+static void expect_status(struct story *s, const struct wish *w, enum pin_status status,
+			  int64_t within_us)
+{
+	const int64_t until = s->sim->now + within_us;
+	const struct owner_pin *row = NULL;
+	struct err err = { 0 };
+
+	while (store_find(s->rf->process->store, SIM_OWNER_NAME(w->owner), w->id, s->mem, &row,
+			  &err) &&
+	       row && row->status != status && s->sim->now < until && !s->sim->violation[0])
+		pass(s, US_PER_S);
+	if (!row || row->status != status)
+		sim_violated(s->sim, "a pin is %s, not %s",
+			     row ? pin_status_name(row->status) : "gone", pin_status_name(status));
+}
+
+static unsigned last_holder(const struct story *s, unsigned cid)
+{
+	unsigned node = SIM_NODES - 1;
+
+	while (node > 0 && !holds(s, node, cid))
+		node--;
+	return node;
+}
+
+static void provide_again(struct story *s, unsigned cid)
+{
+	s->sim->unfetchable[cid] = false;
+	for (unsigned n = 0; n < SIM_NODES; n++) {
+		const bool had = fake_kubo_has(s->sim->kubos, n, s->sim->texts[cid]);
+
+		fake_kubo_fetch(s->sim->kubos, n, s->sim->texts[cid],
+				had ? FAKE_KUBO_LOCAL : US_PER_S);
+	}
+}
+
+static void all_damaged(struct role_fiber *rf)
+{
+	struct story s = begin(rf);
+	unsigned first, last;
+	struct wish *w;
+
+	everybody(&s);
+	w = ask(&s, 0, CLEAN, 2, 0);
+	expect_status(&s, w, STATUS_PINNED, US_PER_MIN);
+	first = first_holder(&s, CLEAN);
+	last = last_holder(&s, CLEAN);
+	sim_withdraw(s.sim, CLEAN);
+	fake_kubo_damage(s.sim->kubos, first, s.sim->texts[CLEAN], FAKE_CORRUPT);
+	fake_kubo_damage(s.sim->kubos, last, s.sim->texts[CLEAN], FAKE_MISSING);
+	expect_status(&s, w, STATUS_FAILED, US_PER_H);
+	pass(&s, US_PER_H);
+	expect(&s, holds(&s, first, CLEAN) && holds(&s, last, CLEAN), "damaged copies are kept");
+	provide_again(&s, CLEAN);
+	expect_status(&s, w, STATUS_PINNED, 10 * US_PER_MIN);
+	end(&s);
+}
+
+/* Each holder in turn is damaged, and the other copy must not be the one that goes. */
+static void damaged_witness(struct role_fiber *rf)
+{
+	struct story s = begin(rf);
+	struct wish *one;
+
+	everybody(&s);
+	one = ask(&s, 1, CLEAN, 1, 0);
+	for (unsigned round = 0; round < 2; round++) {
+		struct wish *two = ask(&s, 0, CLEAN, 2, 0);
+		unsigned whole, damaged;
+
+		expect_status(&s, two, STATUS_PINNED, 10 * US_PER_MIN);
+		expect_copies(&s, CLEAN, 2, 10 * US_PER_MIN);
+		whole = round ? first_holder(&s, CLEAN) : last_holder(&s, CLEAN);
+		damaged = round ? last_holder(&s, CLEAN) : first_holder(&s, CLEAN);
+		sim_withdraw(s.sim, CLEAN);
+		fake_kubo_damage(s.sim->kubos, damaged, s.sim->texts[CLEAN], FAKE_MISSING);
+		expect_status(&s, two, STATUS_PINNING, 2 * SIM_SWEEP_US);
+		give_up(&s, two);
+		pass(&s, 20 * US_PER_MIN);
+		expect(&s, holds(&s, whole, CLEAN), "a damaged copy vouches for no other");
+		expect_status(&s, one, STATUS_PINNED, 0);
+		provide_again(&s, CLEAN);
+	}
+	end(&s);
+}
+
+static void old_kubo(struct role_fiber *rf)
+{
+	struct story s = begin(rf);
+	struct wish *w;
+	unsigned node;
+
+	for (unsigned n = 0; n < SIM_NODES; n++)
+		fake_kubo_knobs(s.sim->kubos, n)->agent = "kubo/0.38.0/";
+	everybody(&s);
+	w = ask(&s, 0, CLEAN, 2, 0);
+	expect_status(&s, w, STATUS_PINNED, US_PER_MIN);
+	node = first_holder(&s, CLEAN);
+	fake_kubo_damage(s.sim->kubos, node, s.sim->texts[CLEAN], FAKE_CORRUPT);
+	pass(&s, 2 * SIM_SWEEP_US);
+	expect(&s, !holds(&s, node, CLEAN), "a copy that cannot be repaired is replaced");
+	expect_copies(&s, CLEAN, 2, 0);
+	expect_status(&s, w, STATUS_PINNED, 0);
+	end(&s);
+}
+
+static void lost_node(struct role_fiber *rf)
+{
+	struct story s = begin(rf);
+	struct wish *w;
+
+	everybody(&s);
+	w = ask(&s, 0, CLEAN, 1, 0);
+	expect_status(&s, w, STATUS_PINNED, US_PER_MIN);
+	sim_withdraw(s.sim, CLEAN);
+	fake_kubo_restart(s.sim->kubos, first_holder(&s, CLEAN), US_PER_H);
+	expect_status(&s, w, STATUS_PINNING, 3 * US_PER_MIN);
+	expect_status(&s, w, STATUS_FAILED, 50 * US_PER_MIN);
+	expect_status(&s, w, STATUS_PINNED, 62 * US_PER_MIN);
+	expect_copies(&s, CLEAN, 1, 0);
+	end(&s);
+}
+
+/* The copy that was to stay is lost unnoticed, and its repair hangs. */
+static void survivor(struct role_fiber *rf)
+{
+	struct story s = begin(rf);
+	struct wish *one;
+
+	everybody(&s);
+	one = ask(&s, 1, CLEAN, 1, 0);
+	for (unsigned round = 0; round < 2; round++) {
+		struct wish *two = ask(&s, 0, CLEAN, 2, 0);
+		unsigned node;
+
+		expect_status(&s, two, STATUS_PINNED, 10 * US_PER_MIN);
+		expect_copies(&s, CLEAN, 2, 10 * US_PER_MIN);
+		node = round ? first_holder(&s, CLEAN) : last_holder(&s, CLEAN);
+		sim_withdraw(s.sim, CLEAN);
+		sim_lose_pin(s.sim, node, CLEAN);
+		fake_kubo_fetch(s.sim->kubos, node, s.sim->texts[CLEAN], FAKE_KUBO_NEVER);
+		give_up(&s, two);
+		pass(&s, 30 * US_PER_MIN);
+		expect_copies(&s, CLEAN, 1, 0);
+		expect_status(&s, one, STATUS_PINNED, 0);
+		provide_again(&s, CLEAN);
+	}
+	end(&s);
+}
+
+static void allow_fewer(struct role_fiber *rf)
+{
+	struct story s = begin(rf);
+	struct err err = { 0 };
+
+	everybody(&s);
+	fake_kubo_fetch(s.sim->kubos, 3, s.sim->texts[CLEAN], FAKE_KUBO_NEVER);
+	ask(&s, 0, CLEAN, SIM_NODES, 0);
+	expect_copies(&s, CLEAN, SIM_NODES - 1, US_PER_MIN);
+	wish_for(&s, 0, PEER_DRAINING);
+	pass(&s, 10 * US_PER_MIN);
+	expect(&s, holds(&s, 0, CLEAN), "a plain drain waits for the minimum");
+	expect(&s, sim_drain_fewer(rf->process, 0, s.mem, &err), "the flag is taken");
+	pass(&s, 10 * US_PER_MIN);
+	expect(&s, holds(&s, 0, CLEAN), "it waits for every eligible node");
+	fake_kubo_fetch(s.sim->kubos, 3, s.sim->texts[CLEAN], US_PER_S);
+	pass(&s, 5 * US_PER_MIN);
+	expect(&s, !holds(&s, 0, CLEAN), "the drain finishes");
+	expect_copies(&s, CLEAN, SIM_NODES - 1, 0);
+	for (unsigned n = 1; n < SIM_NODES; n++)
+		expect(&s, sim_drain_fewer(rf->process, n, s.mem, &err), "the flag is taken");
+	pass(&s, 10 * US_PER_MIN);
+	expect(&s, copies(&s, CLEAN) > 0, "the last copy stays");
+	for (unsigned n = 1; n < SIM_NODES; n++)
+		wish_for(&s, n, PEER_ACTIVE);
+	end(&s);
+}
+
+static void narrowing(struct role_fiber *rf)
+{
+	struct story s = begin(rf);
+	struct wish *dag, *root = sim_new_wish(s.sim, 1, CLEAN);
+	const struct kubo_pin *pin = NULL;
+	unsigned node;
+
+	everybody(&s);
+	dag = ask(&s, 0, CLEAN, 1, 0);
+	expect_status(&s, dag, STATUS_PINNED, US_PER_MIN);
+	node = first_holder(&s, CLEAN);
+	root->direct = true;
+	root->asked.rf_min = root->asked.rf_max = 1;
+	root->now = root->asked;
+	sim_expires(root, 0, true);
+	sim_ask(s.sim, s.pins, root, s.mem);
+	expect_status(&s, root, STATUS_PINNED, US_PER_MIN);
+	give_up(&s, dag);
+	for (int i = 0; i < 300 && !s.sim->violation[0]; i++) {
+		pass(&s, US_PER_S / 10);
+		expect_status(&s, root, STATUS_PINNED, 0);
+		pin = fake_kubo_pin(s.sim->kubos, node, s.sim->texts[CLEAN]);
+		expect(&s, pin || fake_kubo_guard(s.sim->kubos, node, s.sim->texts[CLEAN]),
+		       "the root is protected");
+	}
+	expect(&s, pin && pin->type == KUBO_DIRECT, "only the root is pinned");
+	end(&s);
+}
+
 const struct sim_scenario sim_scenarios[] = {
 	{ "two-owners", "one copy for two owners goes with the last", { 0 }, two_owners },
 	{ "drain", "a drained peer's copies are elsewhere before they go", { 0 }, drain },
@@ -508,5 +717,27 @@ const struct sim_scenario sim_scenarios[] = {
 	  foreign_pins },
 	{ "deny", "what is denied is not fetched, and goes on when it is allowed", { 0 }, deny },
 	{ "unfetchable", "what nobody has never delays what somebody has", { 0 }, unfetchable },
+	{ "all-damaged",
+	  "damaged copies do not count, and are kept until they are repaired",
+	  { .rots = true },
+	  all_damaged },
+	{ "damaged-witness",
+	  "a whole copy never goes for a damaged one",
+	  { .rots = true },
+	  damaged_witness },
+	{ "old-kubo",
+	  "a corrupt copy that cannot be repaired is replaced",
+	  { .rots = true },
+	  old_kubo },
+	{ "lost-node", "a pin fails with its only node, and recovers with it", { 0 }, lost_node },
+	{ "survivor", "a copy that could not be removed counts", { 0 }, survivor },
+	{ "allow-fewer",
+	  "a drain may go below the minimum only when it is allowed to",
+	  { 0 },
+	  allow_fewer },
+	{ "narrowing",
+	  "a DAG is reduced to its root, which is never unprotected",
+	  { 0 },
+	  narrowing },
 };
 const unsigned sim_n_scenarios = ARRAY_LEN(sim_scenarios);

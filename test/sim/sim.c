@@ -313,7 +313,12 @@ static void busy(struct sim *sim)
 {
 	run_until(sim, sim->now + BUSY_US / 2);
 	sim_provide(sim, SIM_CIDS - 3);
-	run_until(sim, sim->now + BUSY_US / 2);
+	run_until(sim, sim->now + BUSY_US / 4);
+	if (sim->shape.dies)
+		sim_node_dies(sim, (unsigned)rand_below(&sim->rand.base, SIM_NODES));
+	if (sim->shape.rots)
+		sim_withdraw(sim, SIM_CIDS - 3);
+	run_until(sim, sim->now + BUSY_US / 4);
 	while (sim->shape.restores && sim->restore.phase < RESTORED && !sim->violation[0])
 		run_until(sim, sim->now + US_PER_S);
 }

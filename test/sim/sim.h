@@ -11,6 +11,9 @@
  * and started again; Kubos restart, hang, fill up, lose pins and whole repositories; peers
  * are drained, paused and resumed; content appears that nobody had.
  *
+ * In half of the worlds copies rot, and the providers of one CID leave.  In a quarter one node dies for
+ * good.
+ *
  * In half of the worlds the cores divide the shards by leases.  A core may stall until its lease
  * expires and still work on its old shards, which then have two owners.  Workers' calls get lost.
  *
@@ -136,6 +139,8 @@ struct sim_shape {   /* what kind of world it is */
 	bool guarded; /* against many unpins that no end of a request explains */
 	bool sharded; /* the cores hold leases and divide the shards; otherwise each has all */
 	bool restores;
+	bool rots; /* and workers scrub */
+	bool dies; /* one node, for good */
 };
 
 enum restore_phase { BEFORE_BACKUP, BACKED_UP, STOPPING, RESTORED, RELEASED };
@@ -185,6 +190,8 @@ struct sim {
 	bool unfetchable[SIM_CIDS];
 	enum known denied[SIM_CIDS];
 	bool own[SIM_CIDS][SIM_NODES]; /* pins that a user of the node made himself */
+	bool dead[SIM_NODES];
+	bool allowed_fewer[SIM_NODES]; /* it was drained with --allow-fewer at some time */
 	struct wish wishes[SIM_WISHES];
 	unsigned n_wishes;
 	int64_t probed_at[SIM_CIDS][SIM_NODES]; /* mono; the last look before a removal */
@@ -279,6 +286,8 @@ void sim_expires(struct wish *w, int64_t at, bool certain);
 /* An operator's word for the peer that a node is. */
 bool sim_set_wish(struct process *p, unsigned node, enum peer_wish wish, struct arena *mem,
 		  struct err *err);
+/* The same for a drain with --allow-fewer. */
+bool sim_drain_fewer(struct process *p, unsigned node, struct arena *mem, struct err *err);
 /* And for a CID. */
 bool sim_deny(struct process *p, unsigned cid, bool deny, struct arena *mem, struct err *err);
 
@@ -315,6 +324,8 @@ void sim_make_content(struct sim *sim);
 void sim_give_nodes(struct sim *sim); /* to the workers */
 void sim_jump(struct sim *sim);       /* a clock, or all */
 void sim_provide(struct sim *sim, unsigned c);
+void sim_withdraw(struct sim *sim, unsigned c); /* nobody provides it any more */
+void sim_node_dies(struct sim *sim, unsigned node);
 void sim_trouble_a_kubo(struct sim *sim);
 void sim_calm_kubos(struct sim *sim);
 void sim_process_start(struct sim *sim, struct process *p);

@@ -74,6 +74,11 @@ static bool sim_progress(struct kubo *kubo, uint64_t id, struct kubo_progress *o
 	return fake->ops->progress(fake, id, out);
 }
 
+static void sim_set_rate(struct kubo *kubo, uint64_t id, uint64_t bytes_per_s)
+{
+	kubo_set_rate(downcast(kubo)->fake, id, bytes_per_s);
+}
+
 static void sim_free(struct kubo *kubo)
 {
 	struct sim_kubo *k = downcast(kubo);
@@ -92,6 +97,7 @@ static const struct kubo_ops sim_ops = {
 	.next = sim_next,
 	.wake = sim_wake,
 	.progress = sim_progress,
+	.set_rate = sim_set_rate,
 };
 
 struct kubo *sim_kubo_attach(struct process *process)

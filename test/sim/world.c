@@ -38,6 +38,8 @@ struct sim_shape sim_some_shape(struct sim *sim)
 	shape.guarded = rand_below(r, 4) == 0;
 	shape.sharded = rand_below(r, 2);
 	shape.restores = sim->seed % 4 == 0;
+	shape.rots = rand_below(r, 2);
+	shape.dies = rand_below(r, 4) == 0;
 	return shape;
 }
 
@@ -143,12 +145,47 @@ void sim_provide(struct sim *sim, unsigned c)
 				(int64_t)rand_below(&sim->rand.base, 8 * US_PER_S));
 }
 
+void sim_withdraw(struct sim *sim, unsigned c)
+{
+	sim_trace(sim, "cid %u can no longer be fetched", c);
+	sim->unfetchable[c] = true;
+	for (unsigned n = 0; n < SIM_NODES; n++)
+		fake_kubo_withdraw(sim->kubos, n, sim->texts[c]);
+}
+
+void sim_node_dies(struct sim *sim, unsigned node)
+{
+	sim_trace(sim, "kubo %u dies for good", node);
+	sim->dead[node] = true;
+	lose_repository(sim, node);
+	fake_kubo_restart(sim->kubos, node, 10000 * US_PER_DAY);
+}
+
+/* A third of the node's pinned copies. */
+static void rot(struct sim *sim, unsigned node)
+{
+	for (unsigned c = 0; c < SIM_CIDS; c++) {
+		const unsigned luck = (unsigned)rand_below(&sim->rand.base, 6);
+
+		if (luck > 1 || !fake_kubo_pin(sim->kubos, node, sim->texts[c]))
+			continue;
+		sim_trace(sim, "kubo %u: a block of cid %u is %s", node, c,
+			  luck ? "missing" : "corrupt");
+		fake_kubo_damage(sim->kubos, node, sim->texts[c],
+				 luck ? FAKE_MISSING : FAKE_CORRUPT);
+	}
+}
+
 void sim_trouble_a_kubo(struct sim *sim)
 {
 	unsigned n = (unsigned)rand_below(&sim->rand.base, SIM_NODES);
 	unsigned c = (unsigned)rand_below(&sim->rand.base, SIM_CIDS);
 	struct fake_kubo_knobs *knobs = fake_kubo_knobs(sim->kubos, n);
 
+	if (sim->dead[n])
+		return;
+	if (sim->shape.rots)
+		rot(sim, n);
 	switch (rand_below(&sim->rand.base, 9)) {
 	case 0:
 	case 1:
