@@ -10,6 +10,7 @@ services:
     build: {context: ../.., dockerfile: Containerfile}
     environment:
       PINFOLD_KUBO: http://kubo:5001
+      PINFOLD_WORKER_GC_PERCENT: "90"
     ports: ["127.0.0.1:9480:9480"]
     volumes: ["pinfold:/var/lib/pinfold"]
     depends_on: [kubo]

@@ -103,6 +103,33 @@ groups:
           description: 'Node {{ $labels.peer }} has {{ $value | humanize1024 }}B free.'
           runbook_url: docs/operating/runbooks.md#pinfoldnodefull
 
+      - alert: PinfoldDiskFull
+        expr: max by (job, peer) (peer_disk_full{job=~"pinfold.*"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A Kubo node cannot write for lack of space.
+          description: 'The disk of node {{ $labels.peer }} is full.'
+          runbook_url: docs/operating/runbooks.md#pinfolddiskfull
+
+      # Damage that was repaired also tells of a failing disk.
+      - alert: PinfoldBlocksDamaged
+        expr: max by (job, peer) (increase(scrub_damaged_total{job=~"pinfold.*"}[6h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A scrub has found missing or corrupt blocks.
+          description: 'Copies on node {{ $labels.peer }} were found damaged in the last 6 hours.'
+          runbook_url: docs/operating/runbooks.md#pinfoldblocksdamaged
+
+      - alert: PinfoldCopiesDamaged
+        expr: max by (job, peer) (peer_damaged_copies{job=~"pinfold.*"}) > 0
+        for: 1h
+        labels: {severity: critical}
+        annotations:
+          summary: Damaged copies are neither repaired nor replaced.
+          description: 'Node {{ $labels.peer }} has {{ $value }} damaged copies.'
+          runbook_url: docs/operating/runbooks.md#pinfoldcopiesdamaged
+
       - alert: PinfoldCopiesMissing
         expr: max by (job) (cluster_pin_drifted{job=~"pinfold.*", reason="missing"}) > 0
         for: 12h

@@ -75,6 +75,60 @@ tests:
               description: Node small has 512MiB free.
               runbook_url: docs/operating/runbooks.md#pinfoldnodefull
 
+  - name: a disk is full
+    interval: 1m
+    input_series:
+      - series: 'peer_disk_full{job="pinfold", instance="a", peer="bad"}'
+        values: 1x9
+      - series: 'peer_disk_full{job="pinfold", instance="a", peer="good"}'
+        values: 0x90
+    alert_rule_test:
+      - {alertname: PinfoldDiskFull, eval_time: 1m, exp_alerts: []}
+      - alertname: PinfoldDiskFull
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: pinfold, peer: bad, severity: warning}
+            exp_annotations:
+              summary: A Kubo node cannot write for lack of space.
+              description: The disk of node bad is full.
+              runbook_url: docs/operating/runbooks.md#pinfolddiskfull
+
+  - name: a scrub finds damage
+    interval: 1m
+    input_series:
+      - series: 'scrub_damaged_total{job="pinfold", instance="a", peer="bad"}'
+        values: 0x5 1x9
+      - series: 'scrub_damaged_total{job="pinfold", instance="a", peer="good"}'
+        values: 0x90
+    alert_rule_test:
+      - {alertname: PinfoldBlocksDamaged, eval_time: 4m, exp_alerts: []}
+      - alertname: PinfoldBlocksDamaged
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {job: pinfold, peer: bad, severity: warning}
+            exp_annotations:
+              summary: A scrub has found missing or corrupt blocks.
+              description: Copies on node bad were found damaged in the last 6 hours.
+              runbook_url: docs/operating/runbooks.md#pinfoldblocksdamaged
+
+  - name: damage stays
+    interval: 1m
+    input_series:
+      - series: 'peer_damaged_copies{job="pinfold", instance="a", peer="bad"}'
+        values: 2x90
+      - series: 'peer_damaged_copies{job="pinfold", instance="a", peer="good"}'
+        values: 0x90
+    alert_rule_test:
+      - {alertname: PinfoldCopiesDamaged, eval_time: 59m, exp_alerts: []}
+      - alertname: PinfoldCopiesDamaged
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {job: pinfold, peer: bad, severity: critical}
+            exp_annotations:
+              summary: Damaged copies are neither repaired nor replaced.
+              description: Node bad has 2 damaged copies.
+              runbook_url: docs/operating/runbooks.md#pinfoldcopiesdamaged
+
   - name: unpins are held back
     interval: 1m
     input_series:
