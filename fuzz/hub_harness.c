@@ -48,6 +48,11 @@ static int64_t fixed_time(struct clock *clock UNUSED)
 	return HARNESS_NOW_US;
 }
 
+static struct ip no_address(void *ctx UNUSED, const struct http_request *req UNUSED)
+{
+	return (struct ip){ 0 };
+}
+
 static void check_changed(void *ctx UNUSED, struct slice bytes)
 {
 	struct err err;
@@ -115,6 +120,7 @@ void hub_harness_start(struct hub_harness *h)
 				   .clustered = true,
 				   .queue_max = QUEUE_MAX,
 				   .changed = check_changed,
+				   .client_address = no_address,
 				   .summarize = summarize };
 	ok = store_open(store_mem_attach(h->data, NULL, 0, NULL),
 			&(struct store_options){ 1, o->clock, o->rand }, &o->store, &err) &&

@@ -2,7 +2,8 @@
 """Our reading of durations against Go's, on many valid and mutated ones: the same microseconds,
 or a rule below that says where we are stricter, or what only we read.
 
-Our text has no sign, fraction or nanosecond and each unit once, the largest first; it has days,
+This is the plain form, which is stored; src/model/duration_test.c covers the other spellings.
+It has no sign, fraction or nanosecond and each unit once, the largest first; it has days,
 and reaches a thousand times as far, since we count microseconds and Go nanoseconds.
 
 usage: duration_differential.py VERDICTS REFEREE_SOURCE [COUNT [SEED]]

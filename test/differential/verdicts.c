@@ -171,10 +171,13 @@ static void accept_us(int64_t us, const char *text)
 static bool judge_time(char kind UNUSED, struct slice input, struct err *err)
 {
 	char text[TIME_TEXT_MAX];
-	int64_t us;
+	int64_t us, lenient;
 
-	if (!time_text_parse(input, &us, err))
+	/* The referee knows only RFC 3339, which both parsers must read alike. */
+	if (!time_text_parse_strict(input, &us, err))
 		return false;
+	if (!time_text_parse(input, &lenient, err) || lenient != us)
+		return err_set(err, ERR_INTERNAL, "the lenient parser disagrees");
 	time_text_us(us, text);
 	accept_us(us, text);
 	return true;
@@ -187,6 +190,8 @@ static bool judge_duration(char kind UNUSED, struct slice input, struct err *err
 
 	if (!duration_parse(input, &us, err))
 		return false;
+	if (!duration_is_plain(input))
+		return err_set(err, ERR_INVALID, "it is not in the form that is stored");
 	duration_text(us, text);
 	accept_us(us, text);
 	return true;
