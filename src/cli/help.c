@@ -570,6 +570,22 @@ static const char *siblings(const struct command *c, struct arena *mem)
 	return (const char *)arena_copy(mem, buf_slice(&words)).ptr;
 }
 
+/* The condition for a command of one word, such as `add`, which is also the end of `pin add`. */
+static const char *fish_alone(const struct command *c, struct arena *mem)
+{
+	const char *when = arena_printf(mem, "__fish_seen_subcommand_from %s", c->words);
+
+	for (size_t i = 0; i < n_commands; i++) {
+		const char *words = commands[i].words;
+		const size_t n = first_word(words);
+
+		if (n && strcmp(words + n + 1, c->words) == 0)
+			when = arena_printf(mem, "%s; and not __fish_seen_subcommand_from %.*s",
+					    when, (int)n, words);
+	}
+	return when;
+}
+
 static void put_fish(struct buf *out)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -600,7 +616,7 @@ static void put_fish(struct buf *out)
 					"__fish_seen_subcommand_from %.*s; and "
 					"__fish_seen_subcommand_from %s",
 					(int)n, c->words, c->words + n + 1)
-			 : arena_printf(mem, "__fish_seen_subcommand_from %s", c->words);
+			 : fish_alone(c, mem);
 		if (option_choices(c->args, mem))
 			buf_printf(out, "complete -c pinfold -f -n '%s' -a '%s'\n", when,
 				   option_choices(c->args, mem));

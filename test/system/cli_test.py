@@ -373,7 +373,7 @@ class Pins(Case):
         self.run_it("pin", "ls", "--status", "pinned,queued")
 
     def test_a_duration_or_a_number_that_is_none_is_wrong_usage(self):
-        for args, said in ((["pin", "add", CID, "--ttl", "forever"], "--ttl: "), (["key", "create", "--ttl", "1 day"], "--ttl: "),
+        for args, said in ((["pin", "add", CID, "--ttl", "forever"], "--ttl: "), (["key", "create", "--ttl", "1 month"], "--ttl: "),
                            (["key", "rotate", "0123456789ab", "--overlap", "1,5h"], "--overlap: "),
                            (["throttle", "add", "3f", "--rate", "5", "--for", "long"], "--for: "),
                            (["status", "--request-timeout", "soon"], "--request-timeout: "),
