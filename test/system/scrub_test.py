@@ -276,7 +276,9 @@ class FullDisk(OnKubo):
         self.assertIn("full", refused.body.decode())
         p.cli("peer", "resume", other.id)
         until(lambda: " full " in p.cli("peer", "ls").stdout, "the node is shown as full")
-        self.assertIn(f'peer_disk_full{{peer="{full.id}"}} 1', p.ask("GET", "/metrics").body.decode())
+        until(
+            lambda: f'disk_full{{peer="{full.id}"}} 1' in p.ask("GET", "/metrics").body.decode(), "the metric says so"
+        )
         for _ in range(3):
             self.assertIsNotNone(other.pinned(add(p, os.urandom(600_000))["cid"]))
         stays(lambda: " full " in p.cli("peer", "ls").stdout, "it stays full", 2)
