@@ -208,7 +208,7 @@ static struct worker_policy worker_policy(const struct sim *sim)
 		.heartbeat_timeout_us = 5 * US_PER_S,
 		.report_us = 5 * US_PER_S,
 		.compare_us = SIM_SWEEP_US,
-		.scrub_us = sim->shape.rots ? SIM_SWEEP_US : 0,
+		.scrub_us = sim->shape.rots || sim->shape.restores ? SIM_SWEEP_US : 0,
 		.scrub_rate = 1 << 20,
 		.journal_max = 4, /* small, so that sync in parts is tried */
 		.take_adopted = sim->shape.take_adopted,

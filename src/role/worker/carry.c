@@ -299,6 +299,11 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 	const char *denied;
 	bool theirs;
 
+	if (t->doubts_mode && (done->outcome != KUBO_OK || !ours(node, &done->pin))) {
+		node_forget(node, t);
+		return true;
+	}
+	t->doubts_mode = false;
 	if (done->outcome == KUBO_OK && t->probed >= wish)
 		return found(node, t, done, err);
 	if (done->outcome != KUBO_OK && done->outcome != KUBO_NOT_PINNED)

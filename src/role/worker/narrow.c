@@ -24,6 +24,15 @@ bool narrow_is_due(const struct task *t)
 	       (is_inline(&t->cid) || root_block_guard(&t->cid, &guard));
 }
 
+void narrow_if_needed(struct node *node, const struct bus_msg *assignment)
+{
+	struct task *t;
+
+	node_assign(node, assignment);
+	t = journal_find(&node->journal, assignment->cid);
+	t->doubts_mode = true;
+}
+
 static bool call_guard(struct node *node, struct task *t, enum task_step step, struct kubo_op op,
 		       struct err *err)
 {

@@ -341,6 +341,8 @@ void repair_dropped(struct node *node, const struct kubo_done *done);
 bool narrow_is_due(const struct task *task);
 bool narrow_begin(struct node *node, struct task *task, const struct kubo_pin *pin,
 		  struct err *err) MUST_CHECK;
+/* Checks that a settled direct copy is not pinned recursively, as it may be after a restore. */
+void narrow_if_needed(struct node *node, const struct bus_msg *assignment);
 /* The pre-unpin check has answered. */
 bool narrow_decided(struct node *node, struct task *task, bool allowed, struct err *err) MUST_CHECK;
 /* Removes the guard of a task whose own pin is there. */

@@ -81,6 +81,8 @@ static bool start(struct node *node, struct scrub_reader *reader, const struct s
 	*reader = (struct scrub_reader){ .of = *of,
 					 .gen = msg.copy.gen,
 					 .started_at = node_mono_us(node),
+					 .may_be_dag = msg.copy.mode == PIN_DIRECT &&
+						       cid_codec(&of->cid) != CODEC_RAW,
 					 .was_skipped = copy_check(&msg.copy) == CHECK_SKIPPED };
 	scrub_target(&of->cid, (enum pin_mode)msg.copy.mode, text);
 	return node_call(node, NULL,
@@ -110,16 +112,21 @@ static bool conclude(struct node *node, const struct scrub_reader *reader, bool 
 		     const struct kubo_done *done, struct err *err)
 {
 	struct scrub_counts *counts = &node->scrub.counts;
+	const bool quiet = !ordered && !reader->was_skipped;
 	struct bus_msg msg;
 	bool found;
 
 	counts->intact += done->outcome == KUBO_OK;
-	if (done->outcome == KUBO_OK && !ordered && !reader->was_skipped)
+	if (done->outcome == KUBO_OK && quiet && !reader->may_be_dag)
 		return true;
 	if (!read_copy(node, &reader->of.cid, &msg, &found, err))
 		return false;
 	if (!found || msg.copy.gen != reader->gen)
 		return true;
+	if (done->outcome == KUBO_OK && quiet) {
+		narrow_if_needed(node, &msg);
+		return true;
+	}
 	if (done->outcome == KUBO_OK)
 		return report(node, &msg, CHECK_INTACT, "", err);
 	if (done->check.block &&

@@ -24,6 +24,7 @@ struct scrub_reader {
 	struct scrub_order of;
 	uint64_t gen;
 	int64_t started_at; /* mono */
+	bool may_be_dag;    /* it is direct, and its root may have links */
 	bool was_skipped;   /* by its last check */
 };
 

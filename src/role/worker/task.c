@@ -157,7 +157,7 @@ void task_assign(struct task *task, const struct bus_msg *msg)
 			       copy_check(&msg->copy) == CHECK_NONE || copy_is_damaged(&msg->copy)
 				       ? msg->copy.error
 				       : (struct slice){ 0 });
-	task->keeps_dag = false;
+	task->keeps_dag = task->doubts_mode = false;
 	task_set_requests(task, msg);
 }
 

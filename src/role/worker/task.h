@@ -66,6 +66,7 @@ struct task {
 	bool damaged;                      /* it is among the node's n_damaged */
 	bool repaired;                     /* its damage is gone */
 	bool guarded;                      /* narrow.c has pinned its guard */
+	bool doubts_mode; /* it ends without a report unless our pin is recursive */
 	bool keeps_dag;                    /* the copy cannot be made direct */
 	struct confirmation *confirmation; /* of a removal, for its current turn; see confirm.c */
 };

@@ -63,6 +63,24 @@ static void a_check_of_the_blocks_does_not_undo_a_measurement(void **state UNUSE
 	assert_int_equal(usage_of(r, "ada").bytes, 5000);
 }
 
+static void a_scrub_finds_a_dag_behind_a_direct_copy(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = start(&(struct roles_options){ .nodes = 1, .scrub_us = US_PER_MIN });
+	uint64_t reports;
+
+	pin_dag(r, "ada", true);
+	roles_run(r, 10 * US_PER_S);
+	reports = r->reports;
+	roles_run(r, 3 * US_PER_MIN);
+	assert_int_equal(r->reports, reports);
+	fake_kubo_put_pin(r->fake, 0, DAG, KUBO_RECURSIVE,
+			  arena_printf(r->mem, "%s", fake_kubo_pin(r->fake, 0, DAG)->name));
+	roles_run(r, 2 * US_PER_MIN);
+	assert_int_equal(fake_kubo_pin(r->fake, 0, DAG)->type, KUBO_DIRECT);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 1);
+}
+
 static void an_estimate_is_not_charged_until_it_is_measured(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_measuring();
@@ -144,6 +162,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_check_of_the_blocks_does_not_undo_a_measurement),
+		cmocka_unit_test(a_scrub_finds_a_dag_behind_a_direct_copy),
 		cmocka_unit_test(an_estimate_is_not_charged_until_it_is_measured),
 		cmocka_unit_test(a_measurement_resumes_after_a_restart),
 		cmocka_unit_test(the_size_of_a_direct_copy_is_not_taken_for_that_of_the_dag),
