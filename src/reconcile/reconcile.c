@@ -100,18 +100,6 @@ static bool is_absent(const struct spot *spot)
 		(spot->peer->health == HEALTH_DEAD && spot->peer->wish != PLACE_PAUSED));
 }
 
-static bool is_survivor(const struct spot *spot)
-{
-	return spot->copy && copy_is_survivor(spot->copy) && spot->peer &&
-	       spot->peer->health == HEALTH_UP && !is_absent(spot);
-}
-
-/* One on an active peer becomes desired if it is needed, and counts as any other then. */
-static bool is_resting_survivor(const struct spot *spot)
-{
-	return is_survivor(spot) && spot->peer->wish != PLACE_ACTIVE;
-}
-
 /* Its worker follows a generation that the store does not know (it was restored
  * from a backup): what it has there is as good as desired, until it is told anew. */
 static bool is_ahead(const struct spot *spot)
@@ -123,6 +111,21 @@ static bool is_stray(const struct spot *spot)
 {
 	return is_ahead(spot) && !spot->copy->desired && !spot->gone &&
 	       spot->copy->state != COPY_UNPINNED;
+}
+
+/* It is not desired, and its worker has found it on a node that answers. */
+static bool is_survivor(const struct spot *spot)
+{
+	const struct copy *c = spot->copy;
+
+	return c && (copy_is_survivor(c) || (is_stray(spot) && c->state == COPY_PINNED && !copy_is_damaged(c))) &&
+	       spot->peer && spot->peer->health == HEALTH_UP && !is_absent(spot);
+}
+
+/* One on an active peer becomes desired if it is needed, and counts as any other then. */
+static bool is_resting_survivor(const struct spot *spot)
+{
+	return is_survivor(spot) && spot->peer->wish != PLACE_ACTIVE;
 }
 
 /* There is nothing to keep: its worker said, of what was asked of it last, that it
@@ -211,6 +214,12 @@ static void read_failures(struct step *s)
 		chase[k]->failing = true;
 }
 
+/* One whose node is absent is desired again as a lost copy, so that it stops counting. */
+static bool can_revive(const struct spot *spot)
+{
+	return (is_survivor(spot) && spot->peer->wish == PLACE_ACTIVE) || (spot->copy && copy_is_survivor(spot->copy) && is_absent(spot));
+}
+
 /* A survivor is desired again while a request lacks its minimum, because the repair of the other
  * copies may never succeed.  The placement sees it as desired already, and so stays as it is. */
 static void revive_survivors(struct step *s)
@@ -219,14 +228,14 @@ static void revive_survivors(struct step *s)
 	bool any = false;
 
 	for (const struct spot *spot = s->spots; spot < end; spot++)
-		any |= is_survivor(spot);
+		any |= can_revive(spot);
 	for (const struct demand *d = s->demands; any && d < s->demands + s->n_demands; d++) {
 		int32_t pinned = 0;
 
 		for (const struct spot *spot = s->spots; spot < end; spot++)
 			pinned += is_good(s, spot) && demand_allows(d, spot->peer);
 		for (struct spot *spot = s->spots; spot < end && (pinned == 0 || pinned < d->rf_min); spot++)
-			spot->revived |= is_survivor(spot) && spot->peer->wish == PLACE_ACTIVE && demand_allows(d, spot->peer);
+			spot->revived |= can_revive(spot) && demand_allows(d, spot->peer);
 	}
 }
 
@@ -529,12 +538,10 @@ static void settle(struct step *s, const struct spot *spot)
 		keep(s, spot);
 	else if (spot->gone)
 		let_go(s, spot);
+	else if (spot->revived)
+		write_half(s, spot, true, is_absent(spot) ? REASON_LOST : REASON_REPLACED);
 	else if (is_desired(spot) || is_stray(spot))
 		hold_on(s, spot);
-	else if (spot->revived)
-		write_half(s, spot, true, REASON_REPLACED);
-	else if (s->n_demands > 0 && spot->copy && copy_is_survivor(spot->copy) && is_absent(spot))
-		write_half(s, spot, false, REASON_LOST);
 	if (!spot->copy || s->plan.n_desired > written)
 		return;
 	if (spot->over_at > 0)

@@ -127,6 +127,8 @@ static const struct situation moving[] = {
 	{ "damaged on a draining peer: kept", "1", "1d 2", "1Ex 2G", "" },
 	{ "damaged and replaced: given up", "1", "1 2", "1Ex 2P", "-1" },
 	{ "a survivor is desired again while the other is missing", "1", "1 2", "1G 2P-", "+2" },
+	{ "so is a stray", "1", "1 2", "1G 2P->", "+2" },
+	{ "and one on a dead peer, as lost", "1", "1 2x", "1G 2P-", "+2" },
 	{ "but not on a paused peer", "1", "1 2p", "1G 2P-", "" },
 	{ "back before the replacement is pinned: as it was", "2", "1 2 3", "1P 2P 3G", "-3" },
 	{ "back after that: three are pinned, two stay", "2", "1 2 3", "1P 2P 3P", "-3 !1" },

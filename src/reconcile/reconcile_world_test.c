@@ -338,7 +338,7 @@ static void check_plan(const struct reconcile_view *v, const struct reconcile_pl
 		unpins += !c->desired;
 		if (!c->desired && was->desired)
 			check_given_up(v, plan, was);
-		if (c->desired && (!was || !was->desired))
+		if (c->desired && (!was || !was->desired) && !copy_is_lost(c))
 			assert_true(peer && peer->health == HEALTH_UP &&
 				    peer->wish == PLACE_ACTIVE);
 	}
