@@ -31,6 +31,7 @@ struct upload {
 	struct gate deny_gate;
 	struct err entry_fault; /* of take_entry() */
 	uint64_t received, sent, quota_left;
+	bool node_failed;     /* so what is left is not the owner's fault */
 	bool has_unpinned;    /* a root that is not pinned yet */
 	struct buf name, cid; /* of the newest entry, which is the root in the end */
 	uint64_t size;
@@ -226,6 +227,7 @@ static bool blame_node(struct upload *u, const struct err *err)
 		return false;
 	if (outcome == KUBO_NOT_LOCAL)
 		return refuse_as_collected(u);
+	u->node_failed = outcome == KUBO_DISK_FULL || outcome == KUBO_RESTARTING;
 	if (outcome == KUBO_DISK_FULL)
 		return refuse(u, UPLOAD_UNAVAILABLE, "the disk of the Kubo node is full");
 	return outcome == KUBO_RESTARTING &&
@@ -399,7 +401,7 @@ static void note_leftover(const struct upload *u)
 	const struct leftover sent = { u->request.call.owner, (int64_t)u->sent };
 	struct err err;
 
-	if (!o->leftovers || u->sent == 0 || u->request.options.only_hash ||
+	if (!o->leftovers || u->sent == 0 || u->node_failed || u->request.options.only_hash ||
 	    (u->status.state == UPLOAD_DONE && !u->has_unpinned))
 		return;
 	if (!leftovers_add(&(struct documents){ o->store, o->clock }, u->loan.peer_no, false, &sent,

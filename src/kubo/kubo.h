@@ -60,7 +60,7 @@ enum kubo_kind {
 	KUBO_BLOCK_STAT,    /* cid: size of that one local block: done.size_bytes */
 	KUBO_DAG_STAT,      /* cid: reads its whole local DAG, each block once: done.size_bytes */
 	KUBO_DAG_EXPORT,  /* cid, online, bytes_per_s: checks the hash of each block: done.check */
-	KUBO_REPO_VERIFY, /* reads all blocks and deletes the corrupt ones: done.collected */
+	KUBO_REPO_VERIFY, /* drop: reads all blocks: done.verified */
 	KUBO_BLOCK_PUT,   /* name: stores a test block that is derived from it */
 	KUBO_N_KINDS
 };
@@ -101,6 +101,7 @@ struct kubo_op {
 	const char *name;     /* of PIN_ADD; NULL or "": none */
 	const char *addr;     /* of SWARM_CONNECT: multiaddr ending in /p2p/<peer id> */
 	bool keep_old;        /* of PIN_UPDATE: leave the old pin */
+	bool drop; /* of REPO_VERIFY: delete each block that is corrupt or cannot be read */
 	bool online;          /* of DAG_EXPORT: fetch the blocks that are missing */
 	uint64_t bytes_per_s; /* of DAG_EXPORT; 0: no limit */
 	int64_t stall_us; /* of PIN_ADD, DAG_EXPORT: give up after so long without progress; 0: 2 min */
@@ -134,7 +135,12 @@ struct kubo_repo {
 	uint64_t max_bytes; /* Datastore.StorageMax: Kubo does not refuse pins beyond it */
 };
 
+struct kubo_verified {
+	uint64_t corrupt, unreadable; /* blocks */
+};
+
 struct kubo_check {
+	bool unreadable; /* for KUBO_NOT_LOCAL: the block is there, but reading it fails */
 	uint64_t bytes;    /* that were read */
 	const char *block; /* for KUBO_NOT_LOCAL and KUBO_CORRUPT: its CID */
 };
@@ -157,7 +163,8 @@ struct kubo_done {
 		struct kubo_progress progress; /* PIN_ADD, also when it failed */
 		uint64_t size_bytes;           /* STAT: with all blocks below the root */
 		struct kubo_repo repo;         /* REPO_STAT */
-		uint64_t collected;            /* REPO_GC, REPO_VERIFY: blocks removed */
+		uint64_t collected;            /* REPO_GC: blocks removed */
+		struct kubo_verified verified; /* REPO_VERIFY */
 		struct kubo_check check;       /* DAG_EXPORT, also when it failed */
 		struct {                       /* PIN_LIST: 0 to KUBO_LIST_MAX pins */
 			const struct kubo_pin *pins;

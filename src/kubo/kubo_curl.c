@@ -426,9 +426,9 @@ static bool curl_progress(struct kubo *kubo, uint64_t id, struct kubo_progress *
 {
 	struct transfer *t = find(curl_of(kubo), id);
 
-	if (!t || t->op.kind != KUBO_PIN_ADD)
+	if (!t || (t->op.kind != KUBO_PIN_ADD && t->op.kind != KUBO_DAG_EXPORT))
 		return false;
-	*out = t->done.progress;
+	*out = t->op.kind == KUBO_PIN_ADD ? t->done.progress : (struct kubo_progress){ .bytes = t->received };
 	return true;
 }
 

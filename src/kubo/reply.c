@@ -266,8 +266,10 @@ static bool read_verify(struct reply *r, const json_t *obj)
 {
 	const struct slice message = slice_str(text_of(obj, "Msg"));
 
-	r->done->collected +=
-		slice_starts_with(message, "block ") && slice_ends_with(message, ", removed");
+	if (slice_starts_with(message, "block ") && kubo_classify(500, text_of(obj, "Msg")) == KUBO_CORRUPT)
+		r->done->verified.corrupt++;
+	else if (slice_starts_with(message, "block "))
+		r->done->verified.unreadable++;
 	r->complete |= slice_starts_with(message, "verify complete");
 	return true;
 }

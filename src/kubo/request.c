@@ -150,7 +150,7 @@ void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 		add_export(url, op);
 		return;
 	case KUBO_REPO_VERIFY:
-		buf_add_str(url, "repo/verify?drop=true");
+		buf_add_str(url, op->drop ? "repo/verify?drop=true" : "repo/verify");
 		return;
 	case KUBO_BLOCK_PUT:
 		buf_add_str(url, "block/put");

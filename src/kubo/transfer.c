@@ -358,7 +358,9 @@ static void judge_stream(struct transfer *t, CURLcode result)
 		t->reply.complete = true;
 	if (result != CURLE_OK && t->op.kind == KUBO_DAG_STAT) /* the last line was only progress */
 		t->reply.complete = false;
-	if (t->trailer[0])
+	if (t->op.kind == KUBO_REPO_VERIFY && slice_starts_with(slice_str(t->trailer), "verify complete"))
+		t->done.outcome = KUBO_OK; /* it has found bad blocks */
+	else if (t->trailer[0])
 		fail_kubo(t, t->trailer);
 	else if (t->done.text[0])
 		fail_kubo(t, t->done.text);

@@ -43,9 +43,9 @@ bool transfer_export_judge(struct transfer *t)
 		if (done->outcome == KUBO_OK) {
 			done->outcome = KUBO_UNKNOWN;
 			(void)snprintf(done->text, sizeof(done->text), "%s", t->first_error);
-		} else if (done->outcome == KUBO_UNKNOWN &&
-			   strstr(done->text, "input/output error")) {
-			done->outcome = KUBO_CORRUPT;
+		} else if (done->outcome == KUBO_UNKNOWN && is_kubos) {
+			done->outcome = KUBO_NOT_LOCAL;
+			done->check.unreadable = true;
 		}
 		return true;
 	}

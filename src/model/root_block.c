@@ -14,29 +14,38 @@ struct cid root_block_raw(const struct cid *root)
 	return raw;
 }
 
-bool root_block_parent(const struct cid *target, struct cid *out)
+/* `start` opens a DAG-CBOR array, whose last item is the link. */
+static bool link_inline(struct slice start, const struct cid *target, struct cid *out)
 {
-	/* In DAG-CBOR: an array of one item, the tag of links, and a byte string that starts with 0. */
-	uint8_t head[] = { 0x81, 0xd8, 0x2a, 0x58, (uint8_t)(target->len + 1), 0 };
-	size_t head_len = sizeof(head);
+	/* The tag of links, and a byte string that starts with 0. */
+	uint8_t head[] = { 0xd8, 0x2a, 0x58, (uint8_t)(target->len + 1), 0 };
+	size_t head_len = sizeof(head), len;
 
 	if (target->len + 1 < 24) { /* the length must have its shortest form */
-		head[3] = (uint8_t)(0x40 + target->len + 1);
-		head[4] = 0;
+		head[2] = (uint8_t)(0x40 + target->len + 1);
+		head[3] = 0;
 		head_len--;
 	}
-	if (head_len + target->len >= INLINE_MAX)
+	len = start.len + head_len + target->len;
+	if (len >= INLINE_MAX)
 		return false;
-	*out = (struct cid){ (uint8_t)(4 + head_len + target->len),
-			     { 1, CODEC_DAG_CBOR, 0, (uint8_t)(head_len + target->len) } };
-	memcpy(out->bytes + 4, head, head_len);
-	memcpy(out->bytes + 4 + head_len, target->bytes, target->len);
+	*out = (struct cid){ (uint8_t)(4 + len), { 1, CODEC_DAG_CBOR, 0, (uint8_t)len } };
+	memcpy(out->bytes + 4, start.ptr, start.len);
+	memcpy(out->bytes + 4 + start.len, head, head_len);
+	memcpy(out->bytes + 4 + start.len + head_len, target->bytes, target->len);
 	return true;
 }
 
-bool root_block_guard(const struct cid *root, struct cid *out)
+bool root_block_parent(const struct cid *target, struct cid *out)
+{
+	return link_inline(SLICE_LIT("\x81"), target, out);
+}
+
+bool root_block_guard(const struct cid *root, uint64_t nonce, struct cid *out)
 {
 	const struct cid raw = root_block_raw(root);
+	uint8_t start[2 + sizeof(nonce)] = { 0x82, 0x40 + sizeof(nonce) };
 
-	return root_block_parent(&raw, out);
+	memcpy(start + 2, &nonce, sizeof(nonce));
+	return link_inline(SLICE_OF(start, sizeof(start)), &raw, out);
 }

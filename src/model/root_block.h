@@ -9,6 +9,6 @@ struct cid root_block_raw(const struct cid *root);
 /* An inline DAG that is only a link to `target`.  False if that is too long. */
 bool root_block_parent(const struct cid *target, struct cid *out);
 
-/* The parent of root_block_raw().  Pinning it protects the root block without touching any pin that
- * somebody else may have. */
-bool root_block_guard(const struct cid *root, struct cid *out);
+/* The same for root_block_raw(), with a random number, so that nobody else has a pin of it.  Pinning it
+ * protects the root block. */
+bool root_block_guard(const struct cid *root, uint64_t nonce, struct cid *out);

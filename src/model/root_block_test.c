@@ -23,12 +23,12 @@ static void the_guard_is_a_valid_inline_cid_that_ends_in_the_link(void **state U
 		raw = root_block_raw(&root);
 		assert_int_equal(cid_codec(&raw), CODEC_RAW);
 		assert_true(slice_eq(cid_multihash(&raw), cid_multihash(&root)));
-		assert_int_equal(root_block_guard(&root, &guard), digest < 118);
-		if (digest >= 118)
+		assert_int_equal(root_block_guard(&root, digest, &guard), digest < 109);
+		if (digest >= 109)
 			continue;
 		assert_true(cid_decode(cid_slice(&guard), &again, &err));
 		assert_memory_equal(guard.bytes + guard.len - raw.len, raw.bytes, raw.len);
-		assert_int_equal(guard.bytes[7], raw.len + 1 < 24 ? 0x41 + raw.len : 0x58);
+		assert_int_equal(guard.bytes[16], raw.len + 1 < 24 ? 0x41 + raw.len : 0x58);
 	}
 }
 

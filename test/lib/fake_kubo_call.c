@@ -294,8 +294,9 @@ static void run_repo_verify(struct call *call, int64_t now_us)
 
 		if (item->damage != FAKE_CORRUPT)
 			continue;
-		item->damage = FAKE_MISSING;
-		call->done.collected++;
+		if (call->op.drop)
+			item->damage = FAKE_MISSING;
+		call->done.verified.corrupt++;
 	}
 	answer_ok(call, now_us);
 }

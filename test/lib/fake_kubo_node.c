@@ -103,14 +103,21 @@ struct kubo_pin *fake_node_pin(const struct fake_node *node, const char *cid)
 
 struct kubo_pin *fake_node_guard(const struct fake_node *node, const char *cid)
 {
-	char text[CID_TEXT_MAX];
-	struct cid root, guard;
+	static const char inline_cbor[] = "bafyqa";
+	struct cid root, guard, wanted;
+	uint64_t nonce;
 
-	if (!cid_parse(slice_str(cid), &root, NULL, &(struct err){ 0 }) ||
-	    !root_block_guard(&root, &guard))
-		return NULL;
-	cid_text(&guard, 0, text);
-	return fake_node_pin(node, text);
+	for (size_t i = 0; i < node->pins.n; i++) {
+		struct kubo_pin *pin = node->pins.at[i];
+
+		if (!slice_starts_with(slice_str(pin->cid), inline_cbor) || !cid_parse(slice_str(pin->cid), &guard, NULL, &(struct err){ 0 }) ||
+		    !cid_parse(slice_str(cid), &root, NULL, &(struct err){ 0 }))
+			continue;
+		memcpy(&nonce, guard.bytes + 6, sizeof(nonce));
+		if (root_block_guard(&root, nonce, &wanted) && cid_eq(&wanted, &guard))
+			return pin;
+	}
+	return NULL;
 }
 
 struct item *fake_node_block(struct fake_node *node, const char *cid)

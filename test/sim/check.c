@@ -377,7 +377,7 @@ static bool is_kept_for_minimum(const struct sim *sim, const struct truth *t, un
 	for (size_t k = 0; k < t->view.n_copies; k++)
 		if (t->view.copies[k].peer_no == peers->peer_no[node])
 			kept = &t->view.copies[k];
-	for (size_t i = 0; i < t->n && kept && copy_state(kept) == COPY_PINNED; i++) {
+	for (size_t i = 0; i < t->n && kept && kept->state == COPY_PINNED && kept->state_gen >= kept->gen; i++) {
 		const struct request *r = t->requests[i].request;
 		int32_t have = 0;
 
@@ -431,6 +431,14 @@ static void check_whole(struct sim *sim, const struct truth *t, const struct req
 		sim_violated(sim, "cid %u: a request is pinned with %d whole copies", c, whole);
 }
 
+static bool wants_dag(const struct truth *t)
+{
+	for (size_t i = 0; i < t->n; i++)
+		if (t->requests[i].wanted && t->requests[i].request->create->mode == PIN_RECURSIVE)
+			return true;
+	return false;
+}
+
 /* What the Kubos hold, asked of them and not of the store. */
 static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 			const struct peers_seen *peers)
@@ -455,7 +463,8 @@ static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 		if (copy && pin && !sim->unfetchable[c] &&
 		    !fake_kubo_has(sim->kubos, n, sim->texts[c]))
 			sim_violated(sim, "node %u: cid %u is not repaired", n, c);
-		if (copy && pin && copy->mode == PIN_DIRECT && pin->type == KUBO_RECURSIVE &&
+		/* After a restore it may belong to a request that the store has lost (R13). */
+		if (copy && pin && copy->mode == PIN_DIRECT && pin->type == KUBO_RECURSIVE && !sim->shape.restores && !wants_dag(t) &&
 		    cid_codec(&sim->cids[c]) != CODEC_RAW &&
 		    pin_name_is_ours("pinfold/sim", pin->name))
 			sim_violated(sim,

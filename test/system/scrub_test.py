@@ -155,6 +155,8 @@ class Repairs:
         self.assertIn("1 damaged copies", p.cli("status").stdout)
         self.assertEqual(p.ask("GET", "/v1/usage").json["bytes"], 0)
         self.assertIsNotNone(node.pinned(root))
+        ada = p.owner_key("ada")
+        self.assertIn("damaged", p.cli("pin", "verify", p.pin(root, ada), "--wait", code=1, PINFOLD_KEY=ada).stdout)
         self.nodes[1].put_block(saved)
         until(lambda: p.status(pin) == "pinned", "it recovers when somebody provides the block")
         self.assert_whole(node, root, data)
@@ -183,14 +185,48 @@ class Embedded(Repairs, OnKubo):
         pins = [self.pin(root, replicas=2), self.pin(block, replicas=2), self.pin(direct, replicas=2, mode="direct")]
         for cid in (root, block, direct):
             corrupt(node, cid)
-        self.assertEqual(p.cli("pin", "verify", *pins, "--wait").stdout.count("repaired"), 3)
+        p.cli("pin", "verify", *pins, "--wait")
+        self.assertEqual(p.log.read_text().count(" is repaired"), 3)
         self.assert_whole(node, root, data)
         self.assert_whole(node, block, data)
+
+    def test_content_that_quotes_an_error_does_not_make_a_node_full(self):
+        p = self.serve(self.nodes[:1])
+        mallory = {"Pinfold-Owner": "mallory"}
+        twice = b'{"no space left on device":1,"no space left on device":2}'
+        pin = p.pin(base32_cid(bytes([1, 0xA9, 2, 0, len(twice)]) + twice), p.owner_key("mallory"))
+        until(lambda: "no space" in p.ask("GET", f"/v1/pins/{pin}", headers=mallory).body.decode(), "it has failed")
+        stays(lambda: "disk_full" not in p.peers()[0], "the node is not full", 2)
+        self.assertNotIn("is full", p.log.read_text())
+
+    def test_nothing_is_deleted_while_a_block_is_unreadable(self):
+        node = self.nodes[1]
+        p = self.serve()
+        (_, root, _, leaf), (_, other, _, lost) = self.file(), self.file()
+        pins = [self.pin(root, replicas=2), self.pin(other, replicas=2)]
+        path = block_file(node, lost)
+        path.rename(self.dir / "block")
+        path.symlink_to(path)
+        corrupt(node, leaf)
+        self.assertRegex(p.cli("pin", "verify", *pins, "--wait", code=1).stdout, "(?s)is corrupt.*is unreadable")
+        until(lambda: "cannot read 1 blocks" in p.log.read_text(), "the log says why")
+        self.assertTrue(path.is_symlink() and block_file(node, leaf).exists())
+        (self.dir / "block").replace(path)
+        until(lambda: all(p.status(pin) == "pinned" for pin in pins), "both are repaired")
 
     def test_long_inline_cids_are_pinned(self):
         self.serve(self.nodes[:1])
         for n in (110, 127):
             self.pin(base32_cid(bytes([1, 0x55, 0, n]) + os.urandom(n)))
+
+    def test_blocks_that_were_there_are_no_leftovers(self):
+        node = self.nodes[0]
+        whole = node.add(os.urandom(6 << 20))
+        p = self.serve([node], worker={"worker_stall_timeout": "6s", "worker_heartbeat": "200ms"})
+        until(lambda: p.peers()[0].get("used_bytes"), "the node is measured")
+        pin = p.pin(node.put_node(whole, servers.cid_of("nobody has it")))
+        until(lambda: any("error" in copy for copy in self.get(pin)["copies"]), "the fetch has failed")
+        stays(lambda: p.ask("GET", "/v1/usage").json.get("leftover_bytes", 0) < 1 << 20, "it has left nothing", 2)
 
     def test_leftovers_are_shown_bounded_and_collected(self):
         node = self.nodes[0]
@@ -201,7 +237,7 @@ class Embedded(Repairs, OnKubo):
         whole = self.nodes[1].add(os.urandom(8 << 20), pin=False)
         pin = p.pin(self.nodes[1].put_node(whole, servers.cid_of("nobody has it")), ada)
         until(
-            lambda: p.ask("GET", "/v1/usage", key=ada).json.get("leftover_bytes", 0) >= 8 << 20, "the bytes are shown"
+            lambda: p.ask("GET", "/v1/usage", key=ada).json.get("leftover_bytes", 0) >= 7 << 20, "the bytes are shown"
         )
         p.unpin(pin, ada)
         refused = p.ask("POST", "/v1/pins", {"cid": "bafkqaaa"}, ada)
@@ -274,6 +310,7 @@ class FullDisk(OnKubo):
         refused = p.ask("POST", "/v1/add", raw=form, headers={"Content-Type": "multipart/form-data; boundary=b"})
         self.assertGreaterEqual(refused.status, 500)
         self.assertIn("full", refused.body.decode())
+        self.assertNotIn("leftover_bytes", p.ask("GET", "/v1/usage").json)
         p.cli("peer", "resume", other.id)
         until(lambda: " full " in p.cli("peer", "ls").stdout, "the node is shown as full")
         until(

@@ -197,10 +197,10 @@ static enum exit_code verify(struct client *client, const char *name, int64_t un
 	progress_start(&progress);
 	while (!code && is_running(json_object_get(peer, "verification")) && mono_us() < until_us) {
 		const json_t *deep = json_object_get(json_object_get(peer, "verification"), "deep");
+		const uint64_t read = count(deep, "bytes"), used = count(peer, "used_bytes");
 
-		if (deep)
-			progress_show(&progress, count(deep, "intact"), count(deep, "damaged"),
-				      (double)count(deep, "permille") / 1000);
+		if (deep) /* blocks that copies share are read for each */
+			progress_show_bytes(&progress, read, read < used ? used : 0);
 		poll(NULL, 0, POLL_MS);
 		json_decref(peer);
 		peer = NULL;

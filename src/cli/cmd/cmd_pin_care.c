@@ -49,9 +49,10 @@ static const char *result_of(struct arena *mem, const json_t *order, size_t i, c
 	if (strcmp(result, "damaged") != 0)
 		return result;
 	/* A corrupt block is deleted after the first attempt, and fetched in the second. */
-	return json_integer_value(json_object_get(is, "attempts")) < 2
-		       ? NULL
-		       : member(mem, is, "error", result);
+	if (json_integer_value(json_object_get(is, "attempts")) < 2 &&
+	    strcmp(member(mem, json_object_get(was, "scrub"), "result", ""), "damaged") != 0)
+		return NULL;
+	return member(mem, is, "error", result);
 }
 
 static bool all_ended(const json_t *order, const json_t *pin)

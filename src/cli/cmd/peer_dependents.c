@@ -106,7 +106,8 @@ void print_risks(struct arena *mem, const json_t *risks)
 			json_integer_value(json_object_get(peer, "reclaimable_bytes"));
 
 		if (json_integer_value(json_object_get(peer, "damaged_copies")) > 0)
-			printf("\nPeer %s has %s damaged copies that are not repaired yet. See "
+			printf("\nPeer %s has %s damaged copies that are not repaired yet, and may "
+			       "block its garbage collection. See "
 			       "`pinfold drift`.\n",
 			       name, member(mem, peer, "damaged_copies", "?"));
 		if (json_is_true(json_object_get(peer, "disk_full")))

@@ -473,18 +473,25 @@ static bool copies_suffice(const struct last_look *l, const struct wanted_reques
 	return true;
 }
 
-/* True if the copy is still to be direct, and no request wants more than its root block. */
+/* True if the copy is still to be direct, and no request wants more than its root block.  A DAG behind
+ * a copy that was direct in a backup may belong to a request that the restore has lost (rule R13). */
 static bool may_narrow(const struct last_look *l, const struct cid_view *view, uint64_t gen,
 		       const struct wanted_request *requests, size_t n_requests)
 {
-	for (size_t i = 0; i < n_requests; i++)
-		if (requests[i].wanted && requests[i].request->create->mode != PIN_DIRECT)
+	bool in_backup = false;
+
+	for (size_t i = 0; i < n_requests; i++) {
+		const struct fact *create = requests[i].request->create;
+
+		if (requests[i].wanted && create->mode != PIN_DIRECT)
 			return false;
+		in_backup |= requests[i].wanted && (uint64_t)create->created_at < l->holds.epoch;
+	}
 	for (size_t i = 0; i < view->n_copies; i++) {
 		const struct copy *c = &view->copies[i];
 
 		if (c->peer_no == l->peer_no)
-			return c->desired && c->mode == PIN_DIRECT && c->gen == gen &&
+			return c->desired && c->mode == PIN_DIRECT && c->gen == gen && (!in_backup || (copy_is_narrowing(c) && gen > l->holds.epoch)) &&
 			       l->holds.restored_at == 0 &&
 			       !holds_node_is_spared(&l->holds, l->peer_no);
 	}

@@ -100,6 +100,7 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 	if (node->disk_full)
 		return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
 	node_dial_origins(node, t);
+	t->used_before = node->used_bytes;
 	t->started_at = t->grown_at = node_mono_us(node);
 	t->weigh_at = t->started_at + node->worker->policy.patience_us;
 	t->told_pinning = false;
@@ -424,9 +425,6 @@ static bool after_fetch(struct node *node, struct task *t, const struct kubo_don
 		return node_begin(node, t, err);
 	if (done->outcome == KUBO_OK || done->outcome == KUBO_ALREADY_PINNED)
 		return size(node, t, err);
-	if (done->outcome ==
-	    KUBO_CORRUPT) /* Datastore.HashOnRead has found a block that was there */
-		node->drop_wanted = kubo_can_drop_blocks(node->agent);
 	if (done->outcome == KUBO_CANCELED)
 		return after_cancel(node, t, done, err);
 	return node_fail_call(node, t, done, err);
@@ -470,7 +468,7 @@ static bool broke_off(struct node *node, struct task *t, const struct kubo_done 
 
 	if (further) {
 		t->furthest = done->progress;
-		space_set_leftover(node, t, done->outcome == KUBO_OK ? 0 : done->progress.bytes);
+		space_set_leftover(node, t, done->outcome == KUBO_OK ? 0 : space_left_by(node, t, done->progress.bytes));
 	}
 	if (further || (t->step != TASK_PROBING && !trouble))
 		t->troubles = 0;

@@ -145,5 +145,6 @@ void gc_done(struct node *node, const struct kubo_done *done)
 		log_info("garbage collection on peer %s: %llu blocks removed", node->peer_id,
 			 (unsigned long long)done->collected);
 	else
-		log_warn("garbage collection on peer %s failed: %s", node->peer_id, done->text);
+		log_warn("garbage collection on peer %s failed: %s%s", node->peer_id, done->text,
+			 node->n_damaged > 0 ? "; Kubo cannot collect while a damaged pin lacks an inner block, so repair or remove such pins" : "");
 }

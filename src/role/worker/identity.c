@@ -80,7 +80,7 @@ static void drop_work(struct node *node)
 	space_clear_leftovers(node);
 	node->n_damaged = node->n_repairing = 0;
 	node->drop_op = node->probe_op = node->unpinned_bytes = 0;
-	node->disk_full = node->drop_wanted = false;
+	node->disk_full = node->drop_wanted = node->dropping = false;
 }
 
 void node_leave(struct node *node)
@@ -386,8 +386,10 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 	}
 	if (done->kind == KUBO_REPO_STAT) {
 		node->repo_op = 0;
-		if (done->outcome == KUBO_OK)
-			note_repo(node, &done->repo);
+		if (done->outcome != KUBO_OK)
+			return true;
+		node->used_at = node_mono_us(node) - done->took_us;
+		note_repo(node, &done->repo);
 		return true;
 	}
 	if (done->kind == KUBO_SWARM_CONNECT) {

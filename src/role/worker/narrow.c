@@ -21,7 +21,7 @@ bool narrow_is_due(const struct task *t)
 	struct cid guard;
 
 	return t->copy.mode == PIN_DIRECT && !t->keeps_dag && cid_codec(&t->cid) != CODEC_RAW &&
-	       (is_inline(&t->cid) || root_block_guard(&t->cid, &guard));
+	       (is_inline(&t->cid) || root_block_guard(&t->cid, 0, &guard));
 }
 
 void narrow_if_needed(struct node *node, const struct bus_msg *assignment)
@@ -39,7 +39,9 @@ static bool call_guard(struct node *node, struct task *t, enum task_step step, s
 	char text[CID_TEXT_MAX];
 	struct cid guard;
 
-	if (!root_block_guard(&t->cid, &guard))
+	if (t->guard_nonce == 0)
+		t->guard_nonce = rand_u64(node->worker->options.rand);
+	if (!root_block_guard(&t->cid, t->guard_nonce, &guard))
 		return err_set(err, ERR_INTERNAL, "internal error: the CID has no guard");
 	cid_text(&guard, 0, text);
 	op.cid = text;

@@ -106,15 +106,19 @@ struct node {
 	unsigned n_damaged, n_repairing;     /* tasks */
 	bool drop_wanted;                    /* a repair has met a corrupt block */
 	bool drop_found;                     /* the last run of repo/verify has deleted some */
+	bool dropping; /* the run of drop_op deletes */
 	uint64_t drop_op;
 	int64_t drop_at; /* mono; not before */
 
 	/* space */
 	bool disk_full;
 	bool full_noted; /* under the worker's lock */
-	bool space_doubted;
+	bool space_suspected; /* a call has failed for lack of space */
+	bool space_doubted; /* or for no known reason */
+	unsigned false_alarms; /* tests that have succeeded since it was last full */
 	uint64_t probe_op;
-	int64_t probe_at; /* mono */
+	int64_t probed_at; /* mono */
+	int64_t used_at; /* mono; when used_bytes was asked for */
 	uint64_t unpinned_bytes;
 	bool collected;             /* as in struct peer_report */
 	struct leftover *leftovers; /* likewise; heap, as the owners */
@@ -358,6 +362,8 @@ void space_see(struct node *node, enum kubo_outcome outcome);
 /* Writes a test block when that is due. */
 bool space_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 void space_probed(struct node *node, const struct kubo_done *done);
+/* What a task's fetches have left, after one that has walked so many bytes. */
+uint64_t space_left_by(const struct node *node, const struct task *task, uint64_t walked);
 /* The task's fetches have left so many bytes that no pin holds. */
 void space_set_leftover(struct node *node, struct task *task, uint64_t bytes);
 /* Forgets the leftovers that were reported or collected. */

@@ -3,7 +3,8 @@
  *
  * An export with network access fetches what is missing and checks all hashes.  Kubo never replaces a
  * corrupt block, and deletes a pinned one only in repo/verify, which reads the whole repository.  One
- * such run serves all copies.  A copy that keeps failing is replaced on another node by the planner.
+ * such run serves all copies.  It would also delete good blocks that it fails to read, so a run that
+ * deletes nothing comes first.  A copy that keeps failing is replaced on another node by the planner.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -46,7 +47,9 @@ static void await_attempt(struct node *node, struct task *t)
 bool repair_add(struct node *node, const struct bus_msg *assignment, const struct kubo_done *check,
 		struct err *err)
 {
-	const char *what = check->outcome == KUBO_CORRUPT ? "corrupt" : "missing";
+	const char *what = check->outcome == KUBO_CORRUPT ? "corrupt"
+			   : check->check.unreadable      ? "unreadable"
+							  : "missing";
 	char error[TASK_ERROR_MAX + 1], text[CID_TEXT_MAX];
 	struct task *t;
 
@@ -155,21 +158,47 @@ static void hurry(void *node, struct task *t)
 	repair_hurry(node, t);
 }
 
+/* True if the run that deletes has started. */
+static bool follow_dry_run(struct node *node, const struct kubo_verified *found)
+{
+	struct err err;
+
+	if (found->unreadable > 0)
+		log_warn("peer %s cannot read %" PRIu64
+			 " blocks; corrupt blocks are kept, because Kubo would delete both",
+			 node->peer_id, found->unreadable);
+	if (found->unreadable > 0 || found->corrupt == 0)
+		return false;
+	node->dropping =
+		node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_VERIFY, .drop = true },
+			  &node->drop_op, &err);
+	if (!node->dropping)
+		log_err(LOG_WARN, &err, "cannot delete corrupt blocks");
+	return node->dropping;
+}
+
 void repair_dropped(struct node *node, const struct kubo_done *done)
 {
-	const bool dropped_before = node->drop_found;
+	const bool dropped_before = node->drop_found, dropping = node->dropping;
+	const uint64_t deleted = dropping ? done->verified.corrupt + done->verified.unreadable : 0;
 
 	node->drop_op = 0;
+	node->dropping = false;
 	node->drop_at = node_mono_us(node) + DROP_PAUSE * done->took_us;
 	if (done->outcome != KUBO_OK)
 		log_warn("peer %s cannot delete its corrupt blocks: %s", node->peer_id, done->text);
-	node->drop_found = done->collected > 0;
+	else if (!dropping && follow_dry_run(node, &done->verified))
+		return;
+	node->drop_found = deleted > 0;
 	if (node->drop_found)
-		log_info("peer %s has deleted %" PRIu64 " corrupt blocks", node->peer_id,
-			 done->collected);
+		log_info("peer %s has deleted %" PRIu64 " corrupt blocks", node->peer_id, deleted);
 	/* A repair that ran beside the run before may have met a block just before it was deleted. */
 	else if (!dropped_before)
 		return;
+	/* Some belong to copies that have not been checked. */
+	if (deleted > node->n_damaged && !node->scrub.state.running &&
+	    node->worker->policy.scrub_us > 0)
+		scrub_restart(node);
 	node->drop_wanted = false; /* the repairs ask again if they must */
 	journal_each(&node->journal, hurry, node);
 }

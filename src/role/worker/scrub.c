@@ -38,7 +38,8 @@ static bool read_copy(struct node *node, const struct cid *cid, struct bus_msg *
 		*found = false;
 		return row_at_fault(err);
 	}
-	*found = *found && out->copy.desired && copy_settled(&out->copy);
+	*found = *found &&
+		 (out->copy.desired ? copy_settled(&out->copy) : copy_is_survivor(&out->copy));
 	return true;
 }
 
@@ -81,7 +82,8 @@ static bool start(struct node *node, struct scrub_reader *reader, const struct s
 	*reader = (struct scrub_reader){ .of = *of,
 					 .gen = msg.copy.gen,
 					 .started_at = node_mono_us(node),
-					 .may_be_dag = msg.copy.mode == PIN_DIRECT &&
+					 .may_be_dag = msg.copy.desired &&
+						       msg.copy.mode == PIN_DIRECT &&
 						       cid_codec(&of->cid) != CODEC_RAW,
 					 .was_skipped = copy_check(&msg.copy) == CHECK_SKIPPED };
 	scrub_target(&of->cid, (enum pin_mode)msg.copy.mode, text);
@@ -112,6 +114,7 @@ static bool conclude(struct node *node, const struct scrub_reader *reader, bool 
 		     const struct kubo_done *done, struct err *err)
 {
 	struct scrub_counts *counts = &node->scrub.counts;
+	char text[CID_TEXT_MAX];
 	const bool quiet = !ordered && !reader->was_skipped;
 	struct bus_msg msg;
 	bool found;
@@ -132,9 +135,14 @@ static bool conclude(struct node *node, const struct scrub_reader *reader, bool 
 	if (done->check.block &&
 	    (done->outcome == KUBO_NOT_LOCAL || done->outcome == KUBO_CORRUPT)) {
 		counts->damaged++;
-		return repair_add(node, &msg, done, err);
+		/* A survivor stops counting, and is repaired if it is desired again. */
+		return msg.copy.desired ? repair_add(node, &msg, done, err)
+					: report(node, &msg, CHECK_DAMAGED,
+						 "a block is missing or corrupt", err);
 	}
 	counts->skipped++;
+	cid_text(&reader->of.cid, 0, text);
+	log_info("the copy of %s on peer %s is not checked: %s", text, node->peer_id, done->text);
 	return report(node, &msg, CHECK_SKIPPED, done->text, err);
 }
 

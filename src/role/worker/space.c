@@ -1,8 +1,8 @@
 /*
  * space.c -- notices that a node's disk is full, and counts what failed fetches leave on it.
  *
- * Kubo's free space is only the distance to its StorageMax.  A node is full from a write that fails
- * for lack of space until a test block can be written.  Meanwhile it reports no free space, and its
+ * Kubo's free space is only the distance to its StorageMax.  Its errors may quote a tenant's content,
+ * so they only prompt a test: a node is full while a test block cannot be written.  Meanwhile it reports no free space, and its
  * fetches fail at once, so that the planner moves them.
  */
 #include <inttypes.h>
@@ -12,8 +12,8 @@
 #include "base/log.h"
 #include "role/worker/node.h"
 
-#define DOUBT_PAUSE_US (10 * US_PER_MIN) /* each test that succeeds leaves a block */
-#define LEFTOVERS_MAX  1000              /* owners in one report */
+#define DOUBT_PAUSE_US (10 * US_PER_MIN)
+#define LEFTOVERS_MAX  1000 /* owners in one report */
 
 static void set_full(struct node *node)
 {
@@ -22,14 +22,13 @@ static void set_full(struct node *node)
 	log_warn("the disk of peer %s is full; it gets no new copies until it can be written again",
 		 node->peer_id);
 	node->disk_full = node->news = true;
-	node->probe_at = node_mono_us(node) + node->worker->policy.report_us;
+	node->false_alarms = 0;
 	node_break_off(node, true);
 }
 
 void space_see(struct node *node, enum kubo_outcome outcome)
 {
-	if (outcome == KUBO_DISK_FULL)
-		set_full(node);
+	node->space_suspected |= outcome == KUBO_DISK_FULL;
 	/* Kubo hides the cause when it cannot store a block below the root. */
 	node->space_doubted |= outcome == KUBO_UNKNOWN;
 }
@@ -39,9 +38,22 @@ void worker_note_disk_full(struct worker *w, uint32_t peer_no)
 	pthread_mutex_lock(&w->lock);
 	for (unsigned i = 0; i < w->n_shown; i++)
 		if (w->shown[i].peer_no == peer_no)
-			w->nodes[i]->full_noted = w->shown[i].disk_full = true;
+			w->nodes[i]->full_noted = true;
 	pthread_mutex_unlock(&w->lock);
 	worker_knock(w);
+}
+
+/* Each test that succeeds leaves a block, so false alarms lengthen the pause. */
+static int64_t probe_time(const struct node *node)
+{
+	int64_t pause_us = node->worker->policy.report_us;
+
+	if (!node->disk_full && node->false_alarms == 0)
+		return 0;
+	for (unsigned i = 1; i < node->false_alarms && pause_us < DOUBT_PAUSE_US; i++)
+		pause_us *= 2;
+	return node->probed_at +
+	       (node->disk_full || node->space_suspected ? pause_us : DOUBT_PAUSE_US);
 }
 
 bool space_step(struct node *node, int64_t *due_us, struct err *err)
@@ -54,17 +66,16 @@ bool space_step(struct node *node, int64_t *due_us, struct err *err)
 	noted = node->full_noted;
 	node->full_noted = false;
 	pthread_mutex_unlock(&w->lock);
-	if (noted)
-		set_full(node);
-	if (!(node->disk_full || node->space_doubted) || node->probe_op || node->state != NODE_UP ||
-	    node_gc_holds(node))
+	node->space_suspected |= noted;
+	if (!(node->disk_full || node->space_suspected || node->space_doubted) || node->probe_op ||
+	    node->state != NODE_UP || node_gc_holds(node))
 		return true;
-	if (node_mono_us(node) < node->probe_at) {
-		*due_us = node->probe_at < *due_us ? node->probe_at : *due_us;
+	if (node_mono_us(node) < probe_time(node)) {
+		*due_us = probe_time(node) < *due_us ? probe_time(node) : *due_us;
 		return true;
 	}
-	node->space_doubted = false;
-	node->probe_at = node_mono_us(node) + w->policy.report_us;
+	node->space_suspected = node->space_doubted = false;
+	node->probed_at = node_mono_us(node);
 	(void)snprintf(seed, sizeof(seed), "%016" PRIx64, rand_u64(w->options.rand));
 	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_BLOCK_PUT, .name = seed },
 			 &node->probe_op, err);
@@ -89,11 +100,22 @@ void space_probed(struct node *node, const struct kubo_done *done)
 		node->news = true;
 		journal_each(&node->journal, retry, node);
 	} else if (!node->disk_full) {
-		node->probe_at = node_mono_us(node) + DOUBT_PAUSE_US;
+		node->false_alarms++;
 	}
 }
 
 /* ---- leftovers ---- */
+
+/* The walk also counts blocks that were there.  The node's growth is the better bound, if it was
+ * measured after the last block came. */
+uint64_t space_left_by(const struct node *node, const struct task *t, uint64_t walked)
+{
+	const uint64_t grown =
+		node->used_bytes > t->used_before ? node->used_bytes - t->used_before : 0;
+
+	return node->used_at > t->grown_at && t->left_bytes + grown < walked ? t->left_bytes + grown
+									     : walked;
+}
 
 void space_set_leftover(struct node *node, struct task *t, uint64_t bytes)
 {
@@ -140,5 +162,5 @@ void space_collected(struct node *node)
 	node->collected = node->news = true;
 	node->unpinned_bytes = 0;
 	if (node->disk_full)
-		node->probe_at = 0;
+		node->probed_at = 0;
 }

@@ -65,6 +65,7 @@ static bool follow_scrub(struct node *node)
 {
 	const struct scrub_counts *now = &node->scrub.counts, *then = &node->verify_scrubbed;
 	struct verification *v = &node->verification;
+	struct kubo_progress running;
 
 	if (!v->deep)
 		return false;
@@ -72,6 +73,9 @@ static bool follow_scrub(struct node *node)
 		(struct scrub_counts){ now->bytes - then->bytes, now->intact - then->intact,
 				       now->damaged - then->damaged, now->skipped - then->skipped,
 				       now->repaired - then->repaired };
+	if (node->scrub.readers[0].op &&
+	    kubo_progress(node->worker->options.kubo, node->scrub.readers[0].op, &running))
+		v->scrubbed.bytes += running.bytes;
 	v->permille =
 		node->scrub.ordered ? node->scrub.state.bucket * 1000U / PEER_PIN_BUCKETS : 1000;
 	return node->scrub.ordered || node->drop_wanted || node->drop_op;

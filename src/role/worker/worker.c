@@ -358,7 +358,7 @@ static void show(struct worker *w)
 			.scrubs = true,
 			.scrubbed = node->scrub.counts,
 			.damaged = node->n_damaged,
-			.disk_full = node->disk_full || node->full_noted,
+			.disk_full = node->disk_full,
 			.unpinned_bytes = node->unpinned_bytes,
 		};
 		if (node->verify_ordered)

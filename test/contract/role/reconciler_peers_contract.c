@@ -294,6 +294,32 @@ static void a_restored_store_unpins_nothing_it_does_not_know_until_it_is_told(vo
 	assert_true(on_node(r, 21));
 }
 
+/* A recursive request since the backup may have made the pin recursive. */
+static void a_dag_behind_a_restored_direct_pin_stays(void **state UNUSED)
+{
+	static const char dag[] = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354";
+	CLEANUP(roles_free) struct roles *r = one_node_with(0);
+	struct pins_result result;
+	struct err err;
+	struct cid cid;
+	uint64_t mark;
+
+	assert_true(cid_parse(slice_str(dag), &cid, NULL, &err));
+	assert_true(pins_create(r->pins, &(struct pins_call){ .owner = SLICE_LIT("ada") },
+				&(struct pin_ask){ .cid = cid_slice(&cid), .cid_base = 'b', .direct = true }, 1, r->mem, &result, &mark, &err));
+	roles_run(r, US_PER_MIN);
+	fake_kubo_put_pin(r->fake, 0, dag, KUBO_RECURSIVE, r->worker->pin_name);
+	mark_restored(r);
+	roles_run(r, US_PER_H);
+	list_held_back(r);
+	order(r, true, true);
+	roles_run(r, US_PER_H);
+	assert_true(worker_order_verify(r->worker, 1, &(struct verify_order){ .deep = true }));
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_RM], 1); /* of the guard */
+	assert_int_equal(fake_kubo_pin(r->fake, 0, dag)->type, KUBO_RECURSIVE);
+}
+
 static void nor_does_an_order_to_unpin_from_before_it(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = one_node_with(0);
@@ -707,6 +733,7 @@ int main(void)
 		cmocka_unit_test(a_drain_is_not_held_back),
 		cmocka_unit_test(copies_that_are_not_there_yet_are_given_up_at_once),
 		cmocka_unit_test(a_restored_store_unpins_nothing_it_does_not_know_until_it_is_told),
+		cmocka_unit_test(a_dag_behind_a_restored_direct_pin_stays),
 		cmocka_unit_test(nor_does_an_order_to_unpin_from_before_it),
 		cmocka_unit_test(nor_what_expires_by_what_was_known_before_it),
 		cmocka_unit_test(many_adds_at_once_do_not_all_go_to_a_peer_that_is_nearly_full),

@@ -118,8 +118,20 @@ static void one_run_of_repo_verify_serves_all_corrupt_copies(void **state UNUSED
 		assert_true(fake_kubo_has(r->fake, 0, roles_text(r, i)));
 		assert_int_equal(check_of(r, i), CHECK_REPAIRED);
 	}
-	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_VERIFY], 1);
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_VERIFY],
+			 2); /* the first deletes nothing */
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_RM], 0);
+}
+
+static void other_copies_that_lose_a_corrupt_block_are_found(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(2, 1000, 30 * US_PER_DAY);
+
+	for (unsigned i = 0; i < 2; i++)
+		fake_kubo_damage(r->fake, 0, roles_text(r, i), FAKE_CORRUPT);
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(check_of(r, 1), CHECK_REPAIRED);
 }
 
 static void damage_is_remembered_across_restarts_and_retries(void **state UNUSED)
@@ -183,6 +195,7 @@ int main(void)
 		cmocka_unit_test(a_scrub_yields_to_fetches),
 		cmocka_unit_test(a_timeout_is_no_damage),
 		cmocka_unit_test(one_run_of_repo_verify_serves_all_corrupt_copies),
+		cmocka_unit_test(other_copies_that_lose_a_corrupt_block_are_found),
 		cmocka_unit_test(damage_is_remembered_across_restarts_and_retries),
 		cmocka_unit_test(an_owners_checks_do_not_delay_anothers),
 		cmocka_unit_test(a_clock_that_was_a_year_ahead_does_not_stop_the_rounds),
