@@ -94,15 +94,15 @@ enum kubo_outcome {
 /* An operation.  Strings are copied by kubo_start(). */
 struct kubo_op {
 	enum kubo_kind kind;
-	unsigned node;        /* from kubo_add_node() */
-	const char *cid;      /* of PIN_LS, PIN_ADD, PIN_RM, PIN_UPDATE, STAT */
-	const char *to_cid;   /* of PIN_UPDATE */
-	enum kubo_type type;  /* of PIN_LS, PIN_ADD, PIN_LIST: direct or recursive */
-	const char *name;     /* of PIN_ADD; NULL or "": none */
-	const char *addr;     /* of SWARM_CONNECT: multiaddr ending in /p2p/<peer id> */
-	bool keep_old;        /* of PIN_UPDATE: leave the old pin */
-	bool drop; /* of REPO_VERIFY: delete each block that is corrupt or cannot be read */
-	bool online;          /* of DAG_EXPORT: fetch the blocks that are missing */
+	unsigned node;       /* from kubo_add_node() */
+	const char *cid;     /* of PIN_LS, PIN_ADD, PIN_RM, PIN_UPDATE, STAT */
+	const char *to_cid;  /* of PIN_UPDATE */
+	enum kubo_type type; /* of PIN_LS, PIN_ADD, PIN_LIST: direct or recursive */
+	const char *name;    /* of PIN_ADD; NULL or "": none */
+	const char *addr;    /* of SWARM_CONNECT: multiaddr ending in /p2p/<peer id> */
+	bool keep_old;       /* of PIN_UPDATE: leave the old pin */
+	bool drop;   /* of REPO_VERIFY: delete each block that is corrupt or cannot be read */
+	bool online; /* of DAG_EXPORT: fetch the blocks that are missing */
 	uint64_t bytes_per_s; /* of DAG_EXPORT; 0: no limit */
 	int64_t stall_us; /* of PIN_ADD, DAG_EXPORT: give up after so long without progress; 0: 2 min */
 	int64_t timeout_us; /* for the whole call; 0: the kind's own, none for PIN_ADD */
@@ -140,7 +140,7 @@ struct kubo_verified {
 };
 
 struct kubo_check {
-	bool unreadable; /* for KUBO_NOT_LOCAL: the block is there, but reading it fails */
+	bool unreadable;   /* for KUBO_NOT_LOCAL: the block is there, but reading it fails */
 	uint64_t bytes;    /* that were read */
 	const char *block; /* for KUBO_NOT_LOCAL and KUBO_CORRUPT: its CID */
 };

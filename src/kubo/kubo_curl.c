@@ -428,7 +428,8 @@ static bool curl_progress(struct kubo *kubo, uint64_t id, struct kubo_progress *
 
 	if (!t || (t->op.kind != KUBO_PIN_ADD && t->op.kind != KUBO_DAG_EXPORT))
 		return false;
-	*out = t->op.kind == KUBO_PIN_ADD ? t->done.progress : (struct kubo_progress){ .bytes = t->received };
+	*out = t->op.kind == KUBO_PIN_ADD ? t->done.progress
+					  : (struct kubo_progress){ .bytes = t->received };
 	return true;
 }
 

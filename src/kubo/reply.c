@@ -266,7 +266,8 @@ static bool read_verify(struct reply *r, const json_t *obj)
 {
 	const struct slice message = slice_str(text_of(obj, "Msg"));
 
-	if (slice_starts_with(message, "block ") && kubo_classify(500, text_of(obj, "Msg")) == KUBO_CORRUPT)
+	if (slice_starts_with(message, "block ") &&
+	    kubo_classify(500, text_of(obj, "Msg")) == KUBO_CORRUPT)
 		r->done->verified.corrupt++;
 	else if (slice_starts_with(message, "block "))
 		r->done->verified.unreadable++;

@@ -196,7 +196,8 @@ static const char *keep(struct arena *mem, const char *s)
 /* The bytes cannot be compressed, so that every file system needs room for them. */
 static void set_test_block(struct transfer *t)
 {
-	char *type = arena_printf(t->mem, "Content-Type: multipart/form-data; boundary=" TEST_BOUNDARY);
+	char *type =
+		arena_printf(t->mem, "Content-Type: multipart/form-data; boundary=" TEST_BOUNDARY);
 	static const char head[] =
 		"--" TEST_BOUNDARY
 		"\r\nContent-Disposition: form-data; name=\"file\"; filename=\"block\"\r\n\r\n";
@@ -358,7 +359,8 @@ static void judge_stream(struct transfer *t, CURLcode result)
 		t->reply.complete = true;
 	if (result != CURLE_OK && t->op.kind == KUBO_DAG_STAT) /* the last line was only progress */
 		t->reply.complete = false;
-	if (t->op.kind == KUBO_REPO_VERIFY && slice_starts_with(slice_str(t->trailer), "verify complete"))
+	if (t->op.kind == KUBO_REPO_VERIFY &&
+	    slice_starts_with(slice_str(t->trailer), "verify complete"))
 		t->done.outcome = KUBO_OK; /* it has found bad blocks */
 	else if (t->trailer[0])
 		fail_kubo(t, t->trailer);

@@ -118,7 +118,9 @@ static bool is_survivor(const struct spot *spot)
 {
 	const struct copy *c = spot->copy;
 
-	return c && (copy_is_survivor(c) || (is_stray(spot) && c->state == COPY_PINNED && !copy_is_damaged(c))) &&
+	return c &&
+	       (copy_is_survivor(c) ||
+		(is_stray(spot) && c->state == COPY_PINNED && !copy_is_damaged(c))) &&
 	       spot->peer && spot->peer->health == HEALTH_UP && !is_absent(spot);
 }
 
@@ -217,7 +219,8 @@ static void read_failures(struct step *s)
 /* One whose node is absent is desired again as a lost copy, so that it stops counting. */
 static bool can_revive(const struct spot *spot)
 {
-	return (is_survivor(spot) && spot->peer->wish == PLACE_ACTIVE) || (spot->copy && copy_is_survivor(spot->copy) && is_absent(spot));
+	return (is_survivor(spot) && spot->peer->wish == PLACE_ACTIVE) ||
+	       (spot->copy && copy_is_survivor(spot->copy) && is_absent(spot));
 }
 
 /* A survivor is desired again while a request lacks its minimum, because the repair of the other
@@ -234,7 +237,8 @@ static void revive_survivors(struct step *s)
 
 		for (const struct spot *spot = s->spots; spot < end; spot++)
 			pinned += is_good(s, spot) && demand_allows(d, spot->peer);
-		for (struct spot *spot = s->spots; spot < end && (pinned == 0 || pinned < d->rf_min); spot++)
+		for (struct spot *spot = s->spots;
+		     spot < end && (pinned == 0 || pinned < d->rf_min); spot++)
 			spot->revived |= can_revive(spot) && demand_allows(d, spot->peer);
 	}
 }
@@ -337,7 +341,8 @@ static void write_half(struct step *s, const struct spot *spot, bool desired,
 	c->reason = (uint8_t)reason;
 	c->assigned_at = s->view->now_us;
 	/* A copy that did not count as pinned must not begin to. */
-	if (copy_is_narrowing(c) && !(is_desired(spot) && (copy_state(spot->copy) == COPY_PINNED || copy_is_narrowing(spot->copy))))
+	if (copy_is_narrowing(c) && !(is_desired(spot) && (copy_state(spot->copy) == COPY_PINNED ||
+							   copy_is_narrowing(spot->copy))))
 		c->reason = REASON_REQUESTED;
 	if (!spot->peer || spot->peer->wish == PLACE_FORGOTTEN ||
 	    (reason == REASON_LOST && is_absent(spot)))

@@ -333,7 +333,10 @@ static void check_plan(const struct reconcile_view *v, const struct reconcile_pl
 		assert_int_equal(c->gen, v->next_gen);
 		assert_int_equal(copy_state(c), COPY_QUEUED);
 		assert_int_equal(listed(plan->publish, plan->n_publish, c->peer_no),
-				 peer && peer->wish != PLACE_FORGOTTEN && !(c->reason == REASON_LOST && peer->health == HEALTH_DEAD && peer->wish != PLACE_PAUSED));
+				 peer && peer->wish != PLACE_FORGOTTEN &&
+					 !(c->reason == REASON_LOST &&
+					   peer->health == HEALTH_DEAD &&
+					   peer->wish != PLACE_PAUSED));
 		assert_false(listed(plan->forget, plan->n_forget, c->peer_no));
 		unpins += !c->desired;
 		if (!c->desired && was->desired)

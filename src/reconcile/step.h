@@ -29,7 +29,7 @@ struct spot {
 	int64_t over_at;               /* us; its row can go from then on; 0 = not (yet) */
 	bool wanted;                   /* the result: there shall be a copy here */
 	bool gone;                     /* its copy is given up in this step */
-	bool revived; /* its survivor is desired again in this step */
+	bool revived;                  /* its survivor is desired again in this step */
 	bool failing;                  /* for so long that others are better */
 };
 
@@ -121,6 +121,8 @@ static inline bool is_desired(const struct spot *spot)
 /* There now, in the form wanted or recursively, and its peer answers. */
 static inline bool is_good(const struct step *s, const struct spot *spot)
 {
-	return is_desired(spot) && (copy_state(spot->copy) == COPY_PINNED || copy_is_narrowing(spot->copy)) &&
-	       spot->copy->mode >= s->mode && spot->peer && spot->peer->health == HEALTH_UP && spot->peer->wish != PLACE_FORGOTTEN;
+	return is_desired(spot) &&
+	       (copy_state(spot->copy) == COPY_PINNED || copy_is_narrowing(spot->copy)) &&
+	       spot->copy->mode >= s->mode && spot->peer && spot->peer->health == HEALTH_UP &&
+	       spot->peer->wish != PLACE_FORGOTTEN;
 }

@@ -110,7 +110,8 @@ struct kubo_pin *fake_node_guard(const struct fake_node *node, const char *cid)
 	for (size_t i = 0; i < node->pins.n; i++) {
 		struct kubo_pin *pin = node->pins.at[i];
 
-		if (!slice_starts_with(slice_str(pin->cid), inline_cbor) || !cid_parse(slice_str(pin->cid), &guard, NULL, &(struct err){ 0 }) ||
+		if (!slice_starts_with(slice_str(pin->cid), inline_cbor) ||
+		    !cid_parse(slice_str(pin->cid), &guard, NULL, &(struct err){ 0 }) ||
 		    !cid_parse(slice_str(cid), &root, NULL, &(struct err){ 0 }))
 			continue;
 		memcpy(&nonce, guard.bytes + 6, sizeof(nonce));

@@ -377,7 +377,8 @@ static bool is_kept_for_minimum(const struct sim *sim, const struct truth *t, un
 	for (size_t k = 0; k < t->view.n_copies; k++)
 		if (t->view.copies[k].peer_no == peers->peer_no[node])
 			kept = &t->view.copies[k];
-	for (size_t i = 0; i < t->n && kept && kept->state == COPY_PINNED && kept->state_gen >= kept->gen; i++) {
+	for (size_t i = 0;
+	     i < t->n && kept && kept->state == COPY_PINNED && kept->state_gen >= kept->gen; i++) {
 		const struct request *r = t->requests[i].request;
 		int32_t have = 0;
 
@@ -464,7 +465,8 @@ static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 		    !fake_kubo_has(sim->kubos, n, sim->texts[c]))
 			sim_violated(sim, "node %u: cid %u is not repaired", n, c);
 		/* After a restore it may belong to a request that the store has lost (R13). */
-		if (copy && pin && copy->mode == PIN_DIRECT && pin->type == KUBO_RECURSIVE && !sim->shape.restores && !wants_dag(t) &&
+		if (copy && pin && copy->mode == PIN_DIRECT && pin->type == KUBO_RECURSIVE &&
+		    !sim->shape.restores && !wants_dag(t) &&
 		    cid_codec(&sim->cids[c]) != CODEC_RAW &&
 		    pin_name_is_ours("pinfold/sim", pin->name))
 			sim_violated(sim,

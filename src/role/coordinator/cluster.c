@@ -491,7 +491,8 @@ static bool may_narrow(const struct last_look *l, const struct cid_view *view, u
 		const struct copy *c = &view->copies[i];
 
 		if (c->peer_no == l->peer_no)
-			return c->desired && c->mode == PIN_DIRECT && c->gen == gen && (!in_backup || (copy_is_narrowing(c) && gen > l->holds.epoch)) &&
+			return c->desired && c->mode == PIN_DIRECT && c->gen == gen &&
+			       (!in_backup || (copy_is_narrowing(c) && gen > l->holds.epoch)) &&
 			       l->holds.restored_at == 0 &&
 			       !holds_node_is_spared(&l->holds, l->peer_no);
 	}

@@ -468,7 +468,10 @@ static bool broke_off(struct node *node, struct task *t, const struct kubo_done 
 
 	if (further) {
 		t->furthest = done->progress;
-		space_set_leftover(node, t, done->outcome == KUBO_OK ? 0 : space_left_by(node, t, done->progress.bytes));
+		space_set_leftover(node, t,
+				   done->outcome == KUBO_OK
+					   ? 0
+					   : space_left_by(node, t, done->progress.bytes));
 	}
 	if (further || (t->step != TASK_PROBING && !trouble))
 		t->troubles = 0;

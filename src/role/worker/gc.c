@@ -146,5 +146,7 @@ void gc_done(struct node *node, const struct kubo_done *done)
 			 (unsigned long long)done->collected);
 	else
 		log_warn("garbage collection on peer %s failed: %s%s", node->peer_id, done->text,
-			 node->n_damaged > 0 ? "; Kubo cannot collect while a damaged pin lacks an inner block, so repair or remove such pins" : "");
+			 node->n_damaged > 0 ? "; Kubo cannot collect while a damaged pin lacks an "
+					       "inner block, so repair or remove such pins"
+					     : "");
 }

@@ -106,19 +106,19 @@ struct node {
 	unsigned n_damaged, n_repairing;     /* tasks */
 	bool drop_wanted;                    /* a repair has met a corrupt block */
 	bool drop_found;                     /* the last run of repo/verify has deleted some */
-	bool dropping; /* the run of drop_op deletes */
+	bool dropping;                       /* the run of drop_op deletes */
 	uint64_t drop_op;
 	int64_t drop_at; /* mono; not before */
 
 	/* space */
 	bool disk_full;
-	bool full_noted; /* under the worker's lock */
-	bool space_suspected; /* a call has failed for lack of space */
-	bool space_doubted; /* or for no known reason */
+	bool full_noted;       /* under the worker's lock */
+	bool space_suspected;  /* a call has failed for lack of space */
+	bool space_doubted;    /* or for no known reason */
 	unsigned false_alarms; /* tests that have succeeded since it was last full */
 	uint64_t probe_op;
 	int64_t probed_at; /* mono */
-	int64_t used_at; /* mono; when used_bytes was asked for */
+	int64_t used_at;   /* mono; when used_bytes was asked for */
 	uint64_t unpinned_bytes;
 	bool collected;             /* as in struct peer_report */
 	struct leftover *leftovers; /* likewise; heap, as the owners */

@@ -61,15 +61,15 @@ struct task {
 			    * tried */
 	char *hidden;      /* heap; the name of the user's direct pin that ours hides; NULL: none */
 	bool owed;         /* that pin is gone with ours: it is to be put back */
-	struct kubo_progress furthest;     /* of all its fetches */
-	uint64_t used_before; /* by the node, when its fetch began */
-	uint64_t left_bytes;               /* that were counted as its owner's leftovers */
-	bool damaged;                      /* it is among the node's n_damaged */
-	bool repaired;                     /* its damage is gone */
+	struct kubo_progress furthest; /* of all its fetches */
+	uint64_t used_before;          /* by the node, when its fetch began */
+	uint64_t left_bytes;           /* that were counted as its owner's leftovers */
+	bool damaged;                  /* it is among the node's n_damaged */
+	bool repaired;                 /* its damage is gone */
 	uint64_t guard_nonce;
-	bool guarded;                      /* narrow.c has pinned its guard */
+	bool guarded;     /* narrow.c has pinned its guard */
 	bool doubts_mode; /* it ends without a report unless our pin is recursive */
-	bool keeps_dag;                    /* the copy cannot be made direct */
+	bool keeps_dag;   /* the copy cannot be made direct */
 	struct confirmation *confirmation; /* of a removal, for its current turn; see confirm.c */
 };
 

@@ -305,8 +305,10 @@ static void a_dag_behind_a_restored_direct_pin_stays(void **state UNUSED)
 	uint64_t mark;
 
 	assert_true(cid_parse(slice_str(dag), &cid, NULL, &err));
-	assert_true(pins_create(r->pins, &(struct pins_call){ .owner = SLICE_LIT("ada") },
-				&(struct pin_ask){ .cid = cid_slice(&cid), .cid_base = 'b', .direct = true }, 1, r->mem, &result, &mark, &err));
+	assert_true(pins_create(
+		r->pins, &(struct pins_call){ .owner = SLICE_LIT("ada") },
+		&(struct pin_ask){ .cid = cid_slice(&cid), .cid_base = 'b', .direct = true }, 1,
+		r->mem, &result, &mark, &err));
 	roles_run(r, US_PER_MIN);
 	fake_kubo_put_pin(r->fake, 0, dag, KUBO_RECURSIVE, r->worker->pin_name);
 	mark_restored(r);

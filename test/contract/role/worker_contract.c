@@ -602,7 +602,10 @@ static void a_restart_of_the_node_is_no_failure_of_what_runs(void **state UNUSED
 	fake_kubo_fetch(r->fake, 0, NULL, US_PER_MIN);
 	id = roles_pin(r, "ada", 1, NULL);
 	for (int i = 0; i < 5; i++) {
-		roles_run(r, (10 + 10 * i) * US_PER_S); /* Kubo keeps its blocks, so each attempt gets further */
+		roles_run(
+			r,
+			(10 + 10 * i) *
+				US_PER_S); /* Kubo keeps its blocks, so each attempt gets further */
 		fake_kubo_restart(r->fake, 0, 3 * US_PER_S);
 		roles_run(r, 10 * US_PER_MS);
 		assert_int_equal(roles_copy(r, 1, PEER).attempts, 0);
