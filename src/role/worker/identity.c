@@ -287,12 +287,15 @@ bool node_heartbeat(struct node *node, int64_t now, struct err *err)
 	return ask(node, KUBO_REPO_STAT, &node->repo_op, err);
 }
 
-/* A server refuses times from the future, which a clock that was ahead leaves behind. */
-static int64_t not_after_now(const struct node *node, int64_t at_us)
+/* A server refuses times from the future, which a clock that was ahead leaves behind.  Such a time is
+ * corrected once, because one that followed the clock would keep a dead node alive. */
+static int64_t not_after_now(const struct node *node, int64_t *at_us)
 {
 	int64_t now = node_wall_us(node);
 
-	return at_us < now ? at_us : now;
+	if (*at_us > now)
+		*at_us = now;
+	return *at_us;
 }
 
 bool node_tell_health(struct node *node, int64_t now, struct err *err)
@@ -313,9 +316,9 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		.free_bytes = node->disk_full ? 0 : node->free_bytes,
 		.used_bytes = node->used_bytes,
 		.capacity_bytes = node->capacity_bytes,
-		.measured_at = not_after_now(node, node->measured_at),
-		.last_seen = not_after_now(node, node->last_seen),
-		.compared_at = not_after_now(node, node->compared_at),
+		.measured_at = not_after_now(node, &node->measured_at),
+		.last_seen = not_after_now(node, &node->last_seen),
+		.compared_at = not_after_now(node, &node->compared_at),
 		.checked_epoch = node->checked ? node->epoch : 0,
 		.has_strays = node->has_strays,
 		.newest_cid = cid_slice(&node->newest_cid),

@@ -54,6 +54,22 @@ static void pins_made_while_all_nodes_are_suspect_are_planned_when_they_return(v
 	assert_int_equal(status(r, id), STATUS_PINNED);
 }
 
+static void a_node_that_dies_while_the_clock_is_ahead_is_replaced(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+	unsigned holder;
+
+	roles_pin(r, "ada", 1, NULL);
+	roles_run(r, 10 * US_PER_S);
+	holder = fake_kubo_n_pins(r->fake, 1);
+	r->ahead = US_PER_DAY;
+	roles_run(r, 10 * US_PER_S);
+	fake_kubo_restart(r->fake, holder, 100 * US_PER_DAY);
+	r->ahead = 0;
+	roles_run(r, 5 * US_PER_MIN);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 1 - holder), 1);
+}
+
 static void a_fetch_that_is_cut_at_the_same_point_backs_off(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
@@ -98,6 +114,7 @@ int main(void)
 		cmocka_unit_test(a_full_node_loses_its_open_copies_and_gets_new_ones_later),
 		cmocka_unit_test(
 			pins_made_while_all_nodes_are_suspect_are_planned_when_they_return),
+		cmocka_unit_test(a_node_that_dies_while_the_clock_is_ahead_is_replaced),
 		cmocka_unit_test(a_fetch_that_is_cut_at_the_same_point_backs_off),
 		cmocka_unit_test(a_failed_fetch_counts_until_it_succeeds_or_is_collected),
 	};
