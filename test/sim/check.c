@@ -355,14 +355,16 @@ static void check_copies(struct sim *sim, const struct truth *t, unsigned c,
 
 /* A pin that its worker told of when the store knew of no copy there any more stays as others do
  * that have no place: until every request has what it asks for (reconcile.h). */
-static bool is_held(const struct truth *t, bool unfetchable, uint32_t peer_no, const struct peers_seen *peers)
+static bool is_held(const struct truth *t, bool unfetchable, uint32_t peer_no,
+		    const struct peers_seen *peers)
 {
 	for (size_t i = 0; i < t->view.n_copies; i++) {
 		const struct copy *copy = &t->view.copies[i];
 
 		if (copy->peer_no == peer_no && copy->state_gen > copy->gen &&
 		    copy->state == COPY_PINNED)
-			return short_of_peers(t, peers) || (unfetchable && peers->wish[node_of(peers, peer_no)] != PEER_ACTIVE);
+			return short_of_peers(t, peers) ||
+			       (unfetchable && peers->wish[node_of(peers, peer_no)] != PEER_ACTIVE);
 	}
 	return false;
 }
@@ -475,7 +477,8 @@ static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 		if (fake_kubo_guard(sim->kubos, n, sim->texts[c]) && !sim->unfetchable[c])
 			sim_violated(sim, "node %u: the guard of cid %u is left", n, c);
 		if (!copy && pin && pin_name_is_ours("pinfold/sim", pin->name) &&
-		    !is_held(t, sim->unfetchable[c], peers->peer_no[n], peers) && !is_kept_for_minimum(sim, t, n, peers))
+		    !is_held(t, sim->unfetchable[c], peers->peer_no[n], peers) &&
+		    !is_kept_for_minimum(sim, t, n, peers))
 			sim_violated(sim, "node %u: cid %u is pinned and not desired", n, c);
 	}
 }

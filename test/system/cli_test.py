@@ -737,7 +737,7 @@ class People(Case):
             (["rm", "12D3", "--lost"], ("POST", "/v1/peers/12D3/forget", None)),
         ):
             self.run_it("peer", *args)
-            method, path, _, body, _ = self.fake.calls[-1]
+            method, path, _, body, _ = [c for c in self.fake.calls if not c[1].endswith("/dependents")][-1]
             self.assertEqual((method, path, body), call)
 
     def test_a_new_key_is_printed_alone(self):

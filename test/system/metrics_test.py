@@ -13,6 +13,7 @@ LABELS = {'kind="store"', 'kind="nats"', 'kind="other"', 'source="reconciler",op
           'status="error"', 'status="timeout"', 'status="unavailable"', 'operation="drop"',
           'access_decisions_total{result="error"}', 'audit_records_total{result="failed"}'}  # failing_store_test.py
 LABELS |= {"work_held{", "secrets_failures_total{"}  # wrong_clock_test.py, identity_servers_test.py
+LABELS |= {"peer_damaged_copies{", "peer_disk_full{", "scrub_damaged_total{"}  # scrub_test.py
 
 
 class Metrics(Story):
@@ -49,6 +50,7 @@ class Metrics(Story):
             s.sendall(b"no HTTP\r\n\r\n")
             s.recv(1000)
         p.cli("store", "backup", str(self.dir / "backup"), "--data", str(p.dir))
+        p.cli("pin", "verify", pins[-1], "--wait")
         p.pin(cid_of("short"), ttl="1s")
         kubo.fault("fail", on="pin/add", text="context deadline exceeded")
         p.pin(cid_of("unfetchable"))

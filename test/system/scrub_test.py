@@ -153,6 +153,7 @@ class Repairs:
         self.assertTrue(self.get(pin)["lost"])
         self.assertIn("damaged", p.cli("pin", "get", pin).stdout)
         self.assertIn("1 damaged copies", p.cli("status").stdout)
+        self.assertIn(f'peer_damaged_copies{{peer="{node.id}"}} 1', p.ask("GET", "/metrics").body.decode())
         self.assertEqual(p.ask("GET", "/v1/usage").json["bytes"], 0)
         self.assertIsNotNone(node.pinned(root))
         ada = p.owner_key("ada")
