@@ -2,7 +2,7 @@
  * scrub_state.h -- how far the background check of a node's copies has come.
  *
  * A round reads the copies in the order of their buckets.  Nothing is stored for a healthy copy, so
- * the time of its check is known only from the segment of buckets that it lies in.
+ * the time of its check is known only from the segment of buckets that contains it.
  */
 #pragma once
 
