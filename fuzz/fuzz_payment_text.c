@@ -1,8 +1,8 @@
 /* Signature headers and amounts that payment providers send. */
 #include "fuzz_target.h"
 
+#include "auth/signature.h"
 #include "billing/money.h"
-#include "billing/signature.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -14,11 +14,12 @@ auth = declare_dependency(
     'public_key.c',
     'roles.c',
     'sign_in_message.c',
+    'signature.c',
     'totp.c',
     include_directories: inc, dependencies: auth_needs),
   include_directories: inc, dependencies: auth_needs)
 
-foreach t : ['api_key', 'bytes', 'did', 'jwt', 'policy', 'public_key', 'sign_in_message', 'totp']
+foreach t : ['api_key', 'bytes', 'did', 'jwt', 'policy', 'public_key', 'sign_in_message', 'signature', 'totp']
   test('auth/' + t, executable(t + '_test', t + '_test.c', dependencies: [auth, cmocka]),
     suite: 'unit')
 endforeach

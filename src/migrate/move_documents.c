@@ -2,7 +2,7 @@
 
 #include "auth/bytes.h"
 #include "service/audit/personal.h"
-#include "service/billing/fields.h"
+#include "service/fields.h"
 #include "service/webhooks/signing.h"
 
 static const struct sealed_field {

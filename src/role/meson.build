@@ -56,3 +56,4 @@ test('role/worker/resolve', executable('worker_resolve_test', 'worker/resolve_te
 
 subdir('auth')
 subdir('billing')
+subdir('webhooks')

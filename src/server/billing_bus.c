@@ -8,7 +8,7 @@
 #include "billing/money.h"
 #include "bus/nats/streams.h"
 #include "server/role_thread.h"
-#include "service/billing/fields.h"
+#include "service/fields.h"
 
 #define SUBJECT      "billing.event"
 #define WAITING_MAX  10000

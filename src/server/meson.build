@@ -1,4 +1,4 @@
-server_needs = [config, api, role_auth, role_billing, remote, store_mem, store_rocksdb, store_scylla]
+server_needs = [config, api, role_auth, role_billing, role_webhooks, remote, store_mem, store_rocksdb, store_scylla]
 server = declare_dependency(
   link_with: static_library('server',
     'added_nodes.c',

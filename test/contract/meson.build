@@ -14,4 +14,4 @@ foreach t : ['kubo_contract', 'kubo_curl_test']
 endforeach
 
 test('http_client_contract', executable('http_client_contract', 'http_client_contract.c',
-  dependencies: [role_billing, store_mem, cmocka, threads]), suite: 'contract')
+  dependencies: [role_billing, role_webhooks, store_mem, cmocka, threads]), suite: 'contract')

@@ -13,7 +13,8 @@ SERVICE = f"{VALUES} json http_client tracing store bus reconcile auth billing i
 PLANNING = f"{SERVICE} service"
 SERVICES = "service/access service/audit service/billing service/pins service/webhooks"
 ROLE = f"{PLANNING} {SERVICES} planning json net grpc kubo slo"
-ROLES = "role/api role/auth role/billing role/planner role/reconciler role/ttl role/worker role/coordinator"
+ROLES = "role/api role/auth role/billing role/webhooks role/planner role/reconciler role/ttl role/worker"
+ROLES += " role/coordinator"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local bus/nats"
 SERVER = f"{ROLE} {ROLES} {BACK_ENDS} backup nodes remote remote/hub remote/agent config cql server server/scylla"
 
@@ -45,7 +46,7 @@ BELOW = {  # folder: what it may include besides itself
     "service/audit": PLANNING,
     "service/billing": PLANNING,
     "service/pins": PLANNING,
-    "service/webhooks": f"{PLANNING} service/billing",
+    "service/webhooks": PLANNING,
     "planning": PLANNING,
     "backup": PLANNING,
     "migrate": f"{PLANNING} service/pins service/audit service/billing json kubo service/webhooks",
@@ -53,6 +54,7 @@ BELOW = {  # folder: what it may include besides itself
     "role/worker": f"{ROLE} role/coordinator",
     "role/auth": ROLE,
     "role/billing": ROLE,
+    "role/webhooks": ROLE,
     "role/ttl": ROLE,
     "role/reconciler": ROLE,
     "role/planner": ROLE,

@@ -8,7 +8,7 @@
 
 #include "billing/settings.h"
 #include "http_client/fetch.h"
-#include "service/billing/fields.h"
+#include "service/fields.h"
 
 enum payment_state {
 	PAYMENT_UNKNOWN, /* the provider is behind; no error, but nothing may be concluded */

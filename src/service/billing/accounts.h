@@ -2,8 +2,8 @@
 #pragma once
 
 #include "billing/debt.h"
-#include "service/billing/fields.h"
 #include "service/document_cache.h"
+#include "service/fields.h"
 
 /* The document of an account: "email", "payer", "hold", "stripe_customer" and "debt". */
 struct doc_name account_name(struct slice owner);

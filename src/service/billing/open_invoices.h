@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "service/billing/fields.h"
+#include "service/fields.h"
 
 struct invoice_ref {
 	struct slice owner, number;

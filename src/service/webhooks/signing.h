@@ -6,8 +6,8 @@
  */
 #pragma once
 
-#include "billing/signature.h"
-#include "service/billing/fields.h"
+#include "auth/signature.h"
+#include "service/fields.h"
 #include "service/keys.h"
 
 struct signing { /* what it points to outlives it */

@@ -2,7 +2,7 @@
  * Webhooks from payment providers.  A message only wakes the invoice that it names, and the emitter
  * then asks the provider.  So repeated, late and reordered messages are harmless.
  */
-#include "billing/signature.h"
+#include "auth/signature.h"
 #include "role/api/v1/v1_billing.h"
 #include "service/billing/open_invoices.h"
 

@@ -1,4 +1,4 @@
-#include "billing/signature.h"
+#include "auth/signature.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
-#include "role/billing/expiry_notices.h"
+#include "role/webhooks/expiry_notices.h"
 
-#include "role/billing/pin_notices.h"
+#include "role/webhooks/pin_notices.h"
 
 #define PAGE 500
 

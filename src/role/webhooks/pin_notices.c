@@ -1,4 +1,4 @@
-#include "role/billing/pin_notices.h"
+#include "role/webhooks/pin_notices.h"
 
 #include <inttypes.h>
 #include <pthread.h>

@@ -1,4 +1,4 @@
-#include "billing/signature.h"
+#include "auth/signature.h"
 
 #include <openssl/evp.h>
 #include <openssl/hmac.h>

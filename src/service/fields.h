@@ -1,4 +1,4 @@
-/* fields.h -- reads and sets the members of billing documents. */
+/* fields.h -- reads and sets the members of JSON objects. */
 #pragma once
 
 #include "auth/bytes.h"

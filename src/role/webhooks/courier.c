@@ -1,4 +1,4 @@
-#include "role/billing/courier.h"
+#include "role/webhooks/courier.h"
 
 #include <inttypes.h>
 
