@@ -196,6 +196,10 @@ bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, str
 	out->retry_after_us = last.retry_after_us;
 	return_handle(fetcher, curl);
 	curl_slist_free_all(headers);
+	if (request->ignore_body && last.status >= 200) {
+		out->body = (struct slice){ 0 };
+		return true;
+	}
 	if (last.code == CURLE_WRITE_ERROR)
 		return err_set(err, ERR_UNAVAILABLE, "%s: the reply exceeds %zu KiB", name,
 			       x.max_reply / 1024);

@@ -40,7 +40,8 @@ struct fetch_request {
 	const char *const *headers; /* more lines, then NULL; may be NULL */
 	const char *name;           /* replaces the URL in errors, if that may hold a secret */
 	size_t max_reply;           /* bytes; 0: 256 KiB */
-	bool repeatable; /* up to 3 attempts within the timeout, by the rule of retry.h */
+	bool ignore_body; /* only the status matters: the body may be of any size, or cut */
+	bool repeatable;  /* up to 3 attempts within the timeout, by the rule of retry.h */
 };
 
 struct fetch_reply {

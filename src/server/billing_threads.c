@@ -1,11 +1,14 @@
 #include "server/billing_threads.h"
 
+#include <inttypes.h>
+
 #include "base/alloc.h"
 #include "base/log.h"
 #include "config/config_nats.h"
 #include "role/billing/calculator.h"
 #include "role/webhooks/courier.h"
 #include "role/webhooks/expiry_notices.h"
+#include "role/webhooks/missed_notices.h"
 #include "role/webhooks/pin_notices.h"
 #include "server/billing_bus.h"
 #include "server/role_thread.h"
@@ -29,6 +32,7 @@ struct billing_threads {
 	struct courier courier;
 	struct pin_notices *notices;
 	struct billing_bus *bus;
+	char id[17]; /* of this process's mark */
 	int64_t expiring_us;
 	int64_t starts_at; /* mono; of invoicing and debt collection */
 	atomic_bool stopping;
@@ -41,7 +45,7 @@ static bool step_notices(struct billing_threads *b, int64_t *wait_us, struct err
 
 	if (queued)
 		billing_webhooks_queued(b);
-	*wait_us = busy ? FLUSH_US : US_PER_H;
+	*wait_us = busy ? FLUSH_US : NOTICE_MARK_BEAT_US;
 	return ok;
 }
 
@@ -49,8 +53,10 @@ static bool step_expiries(struct billing_threads *b, int64_t *wait_us, struct er
 {
 	bool queued = false, more = false;
 	enum hold hold;
-	bool ok = recovery_hold(&b->role.docs, WORK_EXPIRY, &hold, err) &&
-		  (hold || expiry_notices_step(&b->role.docs, b->expiring_us, &queued, &more, err));
+	bool ok =
+		recovery_hold(&b->role.docs, WORK_EXPIRY, &hold, err) &&
+		(hold || (expiry_notices_step(&b->role.docs, b->expiring_us, &queued, &more, err) &&
+			  missed_notices_step(&b->role.docs, b->id, &b->stopping, &queued, err)));
 
 	if (queued)
 		billing_webhooks_queued(b);
@@ -164,7 +170,8 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 	if (o->work && c->webhooks.inherits_allow)
 		log_warn("webhooks may reach the private networks in origins.allow; set "
 			 "webhooks.allow to choose their networks, or to an empty list for none");
-	b->notices = pin_notices_new(&o->docs);
+	snprintf(b->id, sizeof(b->id), "%016" PRIx64, rand_u64(o->identity->options.rand));
+	b->notices = pin_notices_new(&o->docs, b->id);
 	b->tasks[NOTICES] = (struct task){ b, step_notices };
 	b->expiring_us = c->webhooks.expiring_us;
 	b->tasks[EXPIRIES] = (struct task){ b, step_expiries };
@@ -187,7 +194,10 @@ bool billing_threads_start(const struct billing_threads_options *o, struct billi
 						 o->work ? wake_task : NULL, &b->tasks[EMITTER] };
 	bool ok = delay_start(b, o->config, err) &&
 		  (bus.target.n_urls == 0 || billing_bus_start(&bus, &b->bus, err));
+	struct err why;
 
+	if (!step_notices(b, &(int64_t){ 0 }, &why)) /* the mark precedes the first change */
+		log_err(LOG_WARN, &why, "cannot prepare the queuing of pin events; retrying");
 	for (size_t i = 0; ok && i < (o->work ? TASKS : NOTICES + 1); i++)
 		ok = role_thread_start(&(struct role_thread_options){ names[i], &b->tasks[i],
 								      run_task, wake_task,
@@ -217,7 +227,8 @@ void billing_threads_free(struct billing_threads *b)
 	if (!b)
 		return;
 	billing_threads_stop(b);
-	if (!step_notices(b, &(int64_t){ 0 }, &err))
+	if (!step_notices(b, &(int64_t){ 0 }, &err) ||
+	    !notice_mark_delete(&b->role.docs, b->id, &err))
 		log_err(LOG_WARN, &err, "cannot queue the last pin events for webhooks");
 	billing_bus_free(b->bus);
 	pin_notices_free(b->notices);

@@ -186,6 +186,12 @@ static const struct document_field evm_transfer_fields[] = {
 	{ NULL },
 };
 
+static const struct document_field webhook_mark_fields[] = {
+	{ "since", "The time from which changes of pins may be missing." },
+	{ "at", "The time of the last renewal." },
+	{ NULL },
+};
+
 static const struct document_field webhook_fields[] = {
 	{ "id", "The webhook id." },
 	{ "owner", "The owner whose events it receives; empty for all owners." },
@@ -198,6 +204,7 @@ static const struct document_field webhook_fields[] = {
 	{ "secret", "The current key in clear, instead, until `schema upgrade --finish`." },
 	{ "previous_until", "The time until which the previous key signs." },
 	{ "created", "The time of creation, in RFC 3339." },
+	{ "disabled", "True once the receiver has answered 410." },
 	{ "first_hour", "The hour since 1970 at which its queue starts." },
 	{ NULL },
 };
@@ -526,6 +533,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_WEBHOOK_MARK] = {
+		.name = "webhook_mark",
+		.purpose = "Marks a process that may hold pin events that are not yet queued.",
+		.scope = "`all`",
+		.key = "a random id",
+		.fields = webhook_mark_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
 	[DOCUMENT_WEBHOOK_QUEUE] = {

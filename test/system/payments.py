@@ -117,6 +117,8 @@ class JsonServer:
                     data = json.dumps(reply[1]).encode()
                     with contextlib.suppress(OSError):
                         self.send_response(reply[0])
+                        for name, value in outer.reply_headers.items():
+                            self.send_header(name, value)
                         self.send_header("Content-Length", str(len(data)))
                         self.end_headers()
                         self.wfile.write(data)
@@ -126,7 +128,7 @@ class JsonServer:
             def log_message(self, *_):
                 pass
 
-        self.lock = threading.Lock()
+        self.lock, self.reply_headers = threading.Lock(), {}
         self.http = http.server.ThreadingHTTPServer(address, Handler)
         self.url = f"http://{address[0]}:{self.http.server_port}"
         threading.Thread(target=self.http.serve_forever, args=(0.05,), daemon=True).start()
@@ -138,12 +140,12 @@ class Receiver(JsonServer):
     """Keeps each webhook request in `requests`, as (headers, body, status)."""
 
     def __init__(self, test, *address):
-        self.requests, self.status = [], 204
+        self.requests, self.status, self.reply = [], 204, None
         super().__init__(test, *address)
 
     def handle(self, method, path, headers, body):
         self.requests.append((dict(headers), body, self.status))
-        return self.status and (self.status, None)
+        return self.status and (self.status, self.reply)
 
     def accepted(self):
         """{id: payload}"""

@@ -50,6 +50,44 @@ class Webhooks(servers.Story):
         ask(p, "webhook", "rm", hook["id"])
         self.assertEqual(ask(p, "webhook", "ls"), [])
 
+    def test_a_large_reply_retry_after_and_410_are_obeyed(self):
+        p, receiver = server(self).start(), Receiver(self)
+        hook = ask(p, "webhook", "add", receiver.url)[0]["id"]
+
+        def attempt(status):
+            receiver.status, before = status, len(ask(p, "webhook", "log", hook))
+            p.ask("POST", f"/v1/webhooks/{hook}/test", headers={"Pinfold-Owner": "acme"})
+            return until(lambda: ask(p, "webhook", "log", hook)[before:], "it was attempted")[0]["result"]
+
+        receiver.reply = "x" * 2**20
+        self.assertEqual(attempt(200), "delivered")
+        receiver.reply = None
+        self.assertEqual(attempt(410), "abandoned")
+        self.assertTrue(ask(p, "webhook", "ls")[0]["disabled"])
+        issue(p, "acme", "manual")
+        stays(lambda: len(receiver.requests) == 2, "a disabled webhook gets nothing", 1)
+        ask(p, "webhook", "rm", hook)
+        hook = ask(p, "webhook", "add", receiver.url, "--events", "pin")[0]["id"]
+        receiver.reply_headers = {"Retry-After": "3600"}
+        self.assertEqual(attempt(503), "retrying")
+        p.stop()
+        p.start()
+        stays(lambda: len(receiver.requests) == 3, "it waits as long as it was asked to", 1.5)
+
+    def test_pin_events_survive_a_kill(self):
+        kubo, receiver = self.fake(), Receiver(self)
+        p = server(self, [kubo.url]).start()
+        ask(p, "webhook", "add", receiver.url, "--events", "pin.pinned")
+        key, pins = p.owner_key("acme"), set()
+        for n in range(3):
+            for k in range(2):  # the second comes while the queuing pauses after the first
+                pin = p.pin(cid_of(f"{n} {k}"), key)
+                until(lambda pin=pin: p.status(pin, key) == "pinned", "it is pinned", every=0.005)
+                pins.add(pin)
+            p.kill()
+            p.start()
+        until(lambda: {m["data"]["id"] for m in receiver.accepted().values()} == pins, "each pin was announced")
+
     def test_delivery_survives_failures_and_a_kill_and_can_be_replayed(self):
         p, receiver = server(self).start(), Receiver(self)
         hook = ask(p, "webhook", "add", receiver.url)[0]["id"]

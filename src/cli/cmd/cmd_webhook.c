@@ -78,7 +78,8 @@ enum exit_code cmd_webhook_ls(struct invocation *in)
 	static const struct column columns[] = { { "!ID", "id" },
 						 { "URL", "url" },
 						 { "EVENTS", "events", COLUMN_LIST },
-						 { "CREATED", "created", COLUMN_WHEN } };
+						 { "CREATED", "created", COLUMN_WHEN },
+						 { "DISABLED", "disabled" } };
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code code = client_open(in, &client);
 

@@ -18,6 +18,7 @@ struct turn {
 	bool over;
 	bool probing; /* it only looks for a due message, and is over at the first */
 	bool no_reply;
+	int64_t pause_us; /* that the endpoint has asked for */
 	json_t *claimed;
 };
 
@@ -56,7 +57,7 @@ static enum doc_step claim(void *ctx, struct doc_edit *edit)
 }
 
 /* The HTTP status, or 0 with *err. */
-static long send_message(const struct turn *t, const json_t *message, struct err *err)
+static long send_message(struct turn *t, const json_t *message, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const char *now =
@@ -71,9 +72,12 @@ static long send_message(const struct turn *t, const json_t *message, struct err
 		NULL, /* the signature */
 		NULL,
 	};
-	const struct fetch_request request = { doc_string(t->endpoint, "url"), .body = m.body,
+	const struct fetch_request request = { doc_string(t->endpoint, "url"),
+					       .body = m.body,
 					       .timeout_us = t->courier->timeout_us,
-					       .headers = headers, .name = "no reply" };
+					       .headers = headers,
+					       .name = "no reply",
+					       .ignore_body = true };
 	struct fetch_reply reply;
 	const char *signature;
 
@@ -84,7 +88,23 @@ static long send_message(const struct turn *t, const json_t *message, struct err
 		return 0;
 	}
 	headers[ARRAY_LEN(headers) - 2] = arena_printf(mem, "webhook-signature: %s", signature);
-	return fetch_url(t->courier->fetcher, &request, mem, &reply, err) ? reply.status : 0;
+	if (!fetch_url(t->courier->fetcher, &request, mem, &reply, err))
+		return 0;
+	if (reply.status >= 300)
+		t->pause_us =
+			reply.retry_after_us < RETRY_MAX_US ? reply.retry_after_us : RETRY_MAX_US;
+	if (t->pause_us == 0 && (reply.status == 429 || reply.status == 502 || reply.status == 504))
+		t->pause_us = t->courier->retry_us; /* the receiver is overloaded */
+	return reply.status;
+}
+
+/* The pause of an endpoint is kept per process, but this holds for all. */
+static enum doc_step postpone(void *until_us, struct doc_edit *edit)
+{
+	if (!edit->exists || doc_int(edit->body, "due") >= *(int64_t *)until_us)
+		return DOC_KEEP;
+	doc_set_int(edit->body, "due", *(int64_t *)until_us);
+	return DOC_PUT;
 }
 
 static bool deliver(struct turn *t, struct doc_name name, struct err *err)
@@ -103,9 +123,16 @@ static bool deliver(struct turn *t, struct doc_name name, struct err *err)
 		return false;
 	status = send_message(t, message, &why);
 	delivered = status >= 200 && status < 300;
-	last = delivered || doc_int(message, "attempt") >= ATTEMPTS_MAX;
+	last = delivered || status == 410 || doc_int(message, "attempt") >= ATTEMPTS_MAX;
 	if (status == 0)
 		t->over = t->no_reply = true;
+	t->over |= status == 410 || t->pause_us > 0;
+	if (status == 410 && !endpoints_set_disabled(docs, t->endpoint, true, err))
+		return false;
+	if (t->pause_us > 0 &&
+	    !documents_edit(docs, name, postpone,
+			    &(int64_t){ clock_wall_us(docs->clock) + t->pause_us }, err))
+		return false;
 	json_object_del(message, "due");
 	doc_set_int(message, "status", status);
 	doc_set_text(message, "error", why.text);
@@ -218,6 +245,7 @@ static void *run_sender(void *arg)
 	if (sender->failed)
 		log_err(LOG_WARN, &err, "cannot deliver to a webhook");
 	sender->failed |= t.no_reply;
+	sender->pause_us = t.pause_us;
 	atomic_store(&sender->done, true);
 	c->wake(c->ctx);
 	return NULL;
@@ -233,7 +261,9 @@ static void join_senders(struct courier *c, bool wait)
 		pthread_join(s->thread, NULL);
 		doc_set_int(state_of(c, s->endpoint), "served_at", now);
 		doc_set_int(state_of(c, s->endpoint), "paused_until",
-			    s->failed ? now + c->retry_us : 0);
+			    s->pause_us > 0 ? now + s->pause_us
+			    : s->failed     ? now + c->retry_us
+					    : 0);
 		json_decref(TAKE(s->endpoint));
 	}
 }
@@ -310,7 +340,8 @@ static bool find_waiting(struct courier *c, json_t *all, json_t *waiting, int64_
 
 		if (pause > 0)
 			wait_at_most(&t, pause);
-		if (pause > 0 || senders_like(c, endpoint, "id") > 0)
+		if (pause > 0 || endpoint_is_disabled(endpoint) ||
+		    senders_like(c, endpoint, "id") > 0)
 			continue;
 		if (!take_turn(&t, err)) {
 			if (!store_unreadable(err))

@@ -23,8 +23,9 @@ struct courier_sender { /* private */
 	struct courier *courier;
 	json_t *endpoint; /* NULL: the slot is free */
 	pthread_t thread;
-	bool suspect; /* its endpoint did not reply in the turn before */
-	bool failed;  /* the same of this turn */
+	bool suspect;     /* its endpoint did not reply in the turn before */
+	bool failed;      /* the same of this turn */
+	int64_t pause_us; /* that the endpoint has asked for */
 	atomic_bool done;
 };
 

@@ -2,33 +2,39 @@
 
 #include <inttypes.h>
 #include <pthread.h>
+#include <stdlib.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
 #include "model/cid.h"
+#include "role/webhooks/missed_notices.h"
 
 #define WAITING_MAX 200000
 
 struct batch {
 	struct arena *mem;
 	struct owner_pin *at;
-	size_t n, cap, done;
+	size_t n, cap, done, dropped;
+	int64_t taken_at; /* wall */
 };
 
 struct pin_notices {
 	struct documents docs;
+	const char *id;
+	int64_t marked_at;    /* wall: what the mark says is queued */
+	bool stale_mark;      /* events were queued since then */
 	struct batch taken;   /* of the flushing thread */
 	pthread_mutex_t lock; /* guards what follows */
 	struct batch waiting;
-	size_t dropped;
 	bool busy;
 };
 
-struct pin_notices *pin_notices_new(const struct documents *docs)
+struct pin_notices *pin_notices_new(const struct documents *docs, const char *id)
 {
 	struct pin_notices *p = xcalloc(1, sizeof(*p));
 
 	p->docs = *docs;
+	p->id = id;
 	pthread_mutex_init(&p->lock, NULL);
 	return p;
 }
@@ -68,7 +74,7 @@ bool pin_notices_add(struct pin_notices *p, const struct owner_pin *pin)
 	if (p->waiting.n < WAITING_MAX)
 		batch_add(&p->waiting, pin);
 	else
-		p->dropped++;
+		p->waiting.dropped++;
 	was_busy = p->busy;
 	p->busy = true;
 	pthread_mutex_unlock(&p->lock);
@@ -99,42 +105,67 @@ bool pin_notice_publish(const struct documents *docs, json_t *endpoints, const c
 	return webhook_publish(docs, endpoints, pin->owner, message, err);
 }
 
-static bool publish(const struct documents *docs, json_t *endpoints, const struct owner_pin *pin,
-		    bool *queued, struct err *err)
+bool pin_status_publish(const struct documents *docs, json_t *endpoints,
+			const struct owner_pin *pin, bool *queued, struct err *err)
 {
 	const char *type = pin->status == STATUS_PINNED ? "pin.pinned" : "pin.failed";
 
-	if (!endpoints_want(endpoints, pin->owner, type))
+	if ((pin->status != STATUS_PINNED && pin->status != STATUS_FAILED) ||
+	    !endpoints_want(endpoints, pin->owner, type))
 		return true;
 	*queued = true;
 	return pin_notice_publish(docs, endpoints, type, pin, pin->changed_at, err);
+}
+
+/* A mark that nobody renews makes missed_notices_step() find the dropped events. */
+static bool mark_overflow(struct pin_notices *p, struct err *err)
+{
+	char id[80];
+
+	log_warn("more than %d pin events were waiting, so %zu will reach webhooks late",
+		 WAITING_MAX, p->taken.dropped);
+	snprintf(id, sizeof(id), "%s %" PRId64, p->id, p->marked_at);
+	return notice_mark_put(&p->docs, id, p->marked_at, err);
+}
+
+/* An idle embedded store is not written to. */
+static bool renew_mark(struct pin_notices *p, int64_t queued_us, struct err *err)
+{
+	if (p->marked_at && (llabs(queued_us - p->marked_at) < NOTICE_MARK_BEAT_US ||
+			     (!p->stale_mark && store_is_atomic(p->docs.store))))
+		return true;
+	if (!notice_mark_put(&p->docs, p->id, queued_us, err))
+		return false;
+	p->marked_at = queued_us;
+	p->stale_mark = false;
+	return true;
 }
 
 bool pin_notices_flush(struct pin_notices *p, bool *busy, bool *queued, struct err *err)
 {
 	CLEANUP(json_decref) json_t *endpoints = NULL;
 	struct batch *b = &p->taken;
-	size_t dropped;
+	int64_t taken_at;
 
 	pthread_mutex_lock(&p->lock);
 	if (b->n == 0) { /* otherwise the last flush failed */
 		*b = p->waiting;
+		b->taken_at = clock_wall_us(p->docs.clock);
 		p->waiting = (struct batch){ 0 };
 	}
 	*busy = p->busy = b->n > 0;
-	dropped = p->dropped;
-	p->dropped = 0;
 	pthread_mutex_unlock(&p->lock);
-	if (dropped > 0)
-		log_warn("%zu pin events were not sent to webhooks, because more than %d were "
-			 "waiting",
-			 dropped, WAITING_MAX);
 	if (b->n > 0 && !endpoints_list(&p->docs, &endpoints, err))
 		return false;
+	if (b->dropped > 0 && json_object_size(endpoints) > 0 && !mark_overflow(p, err))
+		return false;
 	for (; b->done < b->n && json_object_size(endpoints) > 0; b->done++)
-		if (!publish(&p->docs, endpoints, &b->at[b->done], queued, err))
+		if (!pin_status_publish(&p->docs, endpoints, &b->at[b->done], queued, err))
 			return false;
+	p->stale_mark |= b->n > 0;
+	taken_at = b->taken_at;
 	arena_free(b->mem);
 	*b = (struct batch){ 0 };
-	return !*queued || store_sync(p->docs.store, store_mark(p->docs.store), err);
+	return (!*queued || store_sync(p->docs.store, store_mark(p->docs.store), err)) &&
+	       renew_mark(p, taken_at, err);
 }

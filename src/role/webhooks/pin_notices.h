@@ -2,7 +2,7 @@
  * pin_notices.h -- moves status changes of pins into the queues of webhooks.
  *
  * The store reports a change while it holds locks, so changes wait in memory for another thread.
- * Those of the last moment before a crash are lost.
+ * missed_notices.h recovers those that a crash or an overflow loses.
  */
 #pragma once
 
@@ -12,10 +12,14 @@
 bool pin_notice_publish(const struct documents *docs, json_t *endpoints, const char *type,
 			const struct owner_pin *pin, int64_t at_us, struct err *err) MUST_CHECK;
 
+/* Queues pin.pinned or pin.failed if the pin has that status.  Sets *queued if a webhook wanted it. */
+bool pin_status_publish(const struct documents *docs, json_t *endpoints,
+			const struct owner_pin *pin, bool *queued, struct err *err) MUST_CHECK;
+
 struct pin_notices;
 
-/* `docs` is copied. */
-struct pin_notices *pin_notices_new(const struct documents *docs);
+/* `docs` is copied.  `id` names the mark of this process, and outlives the result. */
+struct pin_notices *pin_notices_new(const struct documents *docs, const char *id);
 void pin_notices_free(struct pin_notices *notices); /* NULL is fine */
 
 /* Keeps the change if the pin is now pinned or failed.  True if pin_notices_flush() has to be woken.  Any
@@ -23,6 +27,6 @@ void pin_notices_free(struct pin_notices *notices); /* NULL is fine */
 bool pin_notices_add(struct pin_notices *notices, const struct owner_pin *pin);
 
 /* Queues what was added, and sets *queued if a webhook wanted any.  After *busy, the caller calls
- * again shortly without being woken. */
+ * again shortly without being woken, and otherwise within NOTICE_MARK_BEAT_US. */
 bool pin_notices_flush(struct pin_notices *notices, bool *busy, bool *queued,
 		       struct err *err) MUST_CHECK;

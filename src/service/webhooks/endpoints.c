@@ -20,6 +20,29 @@ bool endpoints_list(const struct documents *docs, json_t **out, struct err *err)
 			      err);
 }
 
+bool endpoint_is_disabled(const json_t *endpoint)
+{
+	return json_is_true(json_object_get(endpoint, "disabled"));
+}
+
+static enum doc_step set_disabled(void *disabled, struct doc_edit *edit)
+{
+	if (!edit->exists || endpoint_is_disabled(edit->body) == *(bool *)disabled)
+		return DOC_KEEP;
+	if (*(bool *)disabled)
+		json_object_set_new(edit->body, "disabled", json_true());
+	else
+		json_object_del(edit->body, "disabled");
+	return DOC_PUT;
+}
+
+bool endpoints_set_disabled(const struct documents *docs, const json_t *endpoint, bool disabled,
+			    struct err *err)
+{
+	return documents_edit(docs, endpoint_name(doc_text(endpoint, "id")), set_disabled,
+			      &disabled, err);
+}
+
 static bool selects(const json_t *item, const char *type)
 {
 	struct slice rest = slice_str(type);
@@ -33,7 +56,7 @@ bool endpoint_wants(const json_t *endpoint, struct slice owner, const char *type
 	const json_t *events = json_object_get(endpoint, "events");
 	const struct slice its_owner = doc_text(endpoint, "owner");
 
-	if (its_owner.len > 0 && !slice_eq(its_owner, owner))
+	if (endpoint_is_disabled(endpoint) || (its_owner.len > 0 && !slice_eq(its_owner, owner)))
 		return false;
 	for (size_t i = 0; i < json_array_size(events); i++)
 		if (selects(json_array_get(events, i), type))

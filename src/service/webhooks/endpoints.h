@@ -26,6 +26,13 @@ struct endpoint_request {
 bool endpoints_add(const struct signing *signing, const struct endpoint_request *request,
 		   json_t **out, struct err *err) MUST_CHECK;
 
+/* A disabled endpoint gets no new messages, and its queue waits. */
+bool endpoints_set_disabled(const struct documents *docs, const json_t *endpoint, bool disabled,
+			    struct err *err) MUST_CHECK;
+
+/* Whether it is disabled. */
+bool endpoint_is_disabled(const json_t *endpoint);
+
 /* An object of all endpoints by id. */
 bool endpoints_list(const struct documents *docs, json_t **out, struct err *err) MUST_CHECK;
 

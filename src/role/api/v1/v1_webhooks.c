@@ -165,7 +165,8 @@ bool v1_test_webhook(struct call *c, struct err *err)
 				  arena_printf(c->mem, "%s %lld", doc_string(endpoint, "id"),
 					       (long long)now_us),
 				  data);
-	return webhook_enqueue(DOCS(c), endpoint, message, err) &&
+	return endpoints_set_disabled(DOCS(c), endpoint, false, err) &&
+	       webhook_enqueue(DOCS(c), endpoint, message, err) &&
 	       reply_queued(c, json_incref(message));
 }
 
@@ -230,7 +231,8 @@ bool v1_replay_webhook(struct call *c, struct err *err)
 		return err_set(
 			err, ERR_INVALID,
 			"a replay needs the parameter message (one id) or since (a start time)");
-	if (!webhook_replay(DOCS(c), endpoint, id, from_us, &n, err))
+	if (!endpoints_set_disabled(DOCS(c), endpoint, false, err) ||
+	    !webhook_replay(DOCS(c), endpoint, id, from_us, &n, err))
 		return false;
 	if (n == 0 && id.len > 0)
 		return reply_error(c, API_NOT_FOUND,
