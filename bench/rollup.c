@@ -64,7 +64,8 @@ static bool measure(const char *path, int64_t n, struct err *err)
 		return false;
 	before = peak_mib();
 	began = clock_mono_us(&clock);
-	if (!rollups_update(&(struct documents){ store, &clock }, SLICE_LIT("acme"), false, err))
+	if (!rollups_update(&(struct documents){ store, &clock }, SLICE_LIT("acme"),
+			    ROLLUP_NEW_DAYS, err))
 		return false;
 	printf("%.2f %.1f\n", (double)(clock_mono_us(&clock) - began) / US_PER_S,
 	       peak_mib() - before);

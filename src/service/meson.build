@@ -22,6 +22,7 @@ service = declare_dependency(
     'audit/search.c',
     'audit/verify.c',
     'billing/accounts.c',
+    'billing/balances.c',
     'billing/invoices.c',
     'billing/open_invoices.c',
     'billing/pin_levels.c',

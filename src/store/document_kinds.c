@@ -192,6 +192,14 @@ static const struct document_field webhook_mark_fields[] = {
 	{ NULL },
 };
 
+static const struct document_field usage_balance_fields[] = {
+	{ "bytes", "The logical bytes, as a decimal string." },
+	{ "replica_bytes", "The same for all copies." },
+	{ "unmetered", "The owner's pin totals less its metered bytes, when this was stored." },
+	{ "read_from", "The day number from which usage events are read again." },
+	{ NULL },
+};
+
 static const struct document_field webhook_fields[] = {
 	{ "id", "The webhook id." },
 	{ "owner", "The owner whose events it receives; empty for all owners." },
@@ -446,6 +454,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_LEDGER,
 		.removal = DOC_REMOVAL_RETAIN,
 	},
+	[DOCUMENT_USAGE_BALANCE] = {
+		.name = "usage_balance",
+		.purpose = "What an owner stored at the start of a month.",
+		.scope = "owner",
+		.key = "first date of the month",
+		.fields = usage_balance_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
 	[DOCUMENT_CLUSTER_FILL] = {
 		.name = "cluster_fill",
 		.purpose = "How full the nodes were on a day, for prices that depend on it.",
@@ -478,6 +497,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_LEDGER,
 		.removal = DOC_REMOVAL_RETAIN,
+	},
+	[DOCUMENT_UNCLOSED_MONTH] = {
+		.name = "unclosed_month",
+		.purpose = "Marks a month whose invoice failed for an owner, and is retried.",
+		.scope = "`all`",
+		.key = "owner, a space and the first date of the month",
+		.fields = no_fields,
+		.owner = DOC_OWNER_KEY_PREFIX,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_BLOCKS,
 	},
 	[DOCUMENT_OPEN_INVOICE] = {
 		.name = "open_invoice",

@@ -100,6 +100,11 @@ static bool has_reports(const struct cid_view *view)
 	return false;
 }
 
+bool usage_has_expired(const struct owner_pin *pin, int64_t now_us)
+{
+	return pin->expires_at > (int64_t)pin->rev && pin->expires_at < now_us;
+}
+
 void usage_writes(const struct derivation *how, const struct cid_view *view,
 		  const struct owner_pin *key, const struct owner_pin *was,
 		  const struct owner_pin *is, int64_t now_us)
@@ -110,7 +115,9 @@ void usage_writes(const struct derivation *how, const struct cid_view *view,
 
 	if (usage_event_restates(&e) && !(how->cluster && has_reports(view)))
 		return;
-	if (was && now_us <= was->changed_at) /* the clock was set back */
+	if (was && usage_has_expired(was, now_us) && (!is || is->expires_at == was->expires_at))
+		now_us = was->expires_at;
+	else if (was && now_us <= was->changed_at) /* the clock was set back */
 		now_us = was->changed_at + 1;
 	row = arena_new_of(how->out->mem, struct event_row);
 	*row = usage_event_row(key->owner, &e, now_us > 0 ? now_us : 0,

@@ -37,6 +37,10 @@ static inline bool usage_event_restates(const struct usage_event *e)
 /* The billable size of a pin; zero for NULL. */
 struct usage_level usage_level_of(const struct owner_pin *pin);
 
+/* Whether the pin's events are dated at its expiry by now, so that it costs nothing more.  An expiry
+ * that was already past when it was set does not count. */
+bool usage_has_expired(const struct owner_pin *pin, int64_t now_us);
+
 /* The name of an owner's stream. */
 struct slice usage_stream(struct slice owner, struct arena *mem);
 

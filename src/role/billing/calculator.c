@@ -1,19 +1,63 @@
 #include "role/billing/calculator.h"
 
 #include "base/log.h"
+#include "service/billing/balances.h"
 #include "service/billing/invoices.h"
 #include "service/billing/rollups.h"
 #include "service/recovery.h"
 
 #define STEP_US (10 * US_PER_MIN)
+#define PAGE    1000
 
 struct run {
 	const struct billing_role *role;
+	json_t *expiring; /* as keys: the owners with a pin whose expiry is not yet metered */
 	struct month month;
 	const char *cursor; /* the member of the metering document that records the progress */
 	int64_t from, to;
-	bool incomplete; /* an owner failed, and is tried again in the next step */
 };
+
+/* After downtime, expired pins end a moment later, with events that are dated at their expiry.
+ * *many: there are too many to tell whose they are. */
+static bool find_expiring(const struct documents *docs, int64_t from_day, json_t *owners,
+			  bool *many, struct err *err)
+{
+	const int64_t until_us = usage_today(docs) * US_PER_DAY - 1;
+	CLEANUP(arena_free) struct arena *mem = NULL;
+	const struct ttl_row *after = NULL;
+	size_t n = PAGE, live = 0;
+
+	while (n == PAGE && live < PAGE && from_day * US_PER_DAY <= until_us) {
+		CLEANUP(arena_free) struct arena *previous UNUSED = mem; /* holds `after` */
+		struct ttl_row *rows;
+
+		mem = arena_new();
+		if (!store_expiries(docs->store, from_day * US_PER_DAY, until_us, after, PAGE, mem,
+				    &rows, &n, err))
+			return false;
+		for (size_t i = 0; i < n; i++) {
+			const struct owner_pin *pin = NULL;
+
+			after = &rows[i];
+			if (!store_find(docs->store, after->owner, after->request_id, mem, &pin,
+					err) &&
+			    !store_unreadable(err))
+				return false;
+			if (!pin || pin->expires_at != after->expires_at)
+				continue;
+			live++;
+			json_object_setn_new(owners, (const char *)pin->owner.ptr, pin->owner.len,
+					     json_true());
+		}
+	}
+	*many = live >= PAGE;
+	return true;
+}
+
+static bool is_expiring(const struct run *run, struct slice owner)
+{
+	return json_object_getn(run->expiring, (const char *)owner.ptr, owner.len) != NULL;
+}
 
 /* One owner with unreadable data or conflicting prices does not hold up the others. */
 static bool go_on_after(struct run *run, bool ok, struct err *err)
@@ -23,7 +67,6 @@ static bool go_on_after(struct run *run, bool ok, struct err *err)
 	if (!ok)
 		log_err(LOG_ERROR, err,
 			"cannot compute an owner's usage or monthly invoice; retrying");
-	run->incomplete |= !ok;
 	return !atomic_load(run->role->stopping) || err_set(err, ERR_CANCELED, "shutting down");
 }
 
@@ -36,49 +79,104 @@ static bool may_bill(const struct documents *docs, struct err *err)
 	       (!hold || err_set(err, ERR_CANCELED, "billing is paused"));
 }
 
-static bool invoice_owner(const struct documents *docs, struct slice owner, void *ctx,
-			  struct err *err)
+static struct doc_name unclosed_name(const char *key)
 {
-	CLEANUP(json_decref) json_t *invoice = NULL;
-	struct run *run = ctx;
-	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
-	bool ok =
-		may_bill(docs, err) && invoices_close_month(docs, owner, run->month, &invoice, err);
+	return (struct doc_name){ DOCUMENT_UNCLOSED_MONTH, SLICE_LIT("all"), slice_str(key) };
+}
 
+static bool close_month(struct run *run, struct slice owner, bool *closed, struct err *err)
+{
+	const struct documents *docs = &run->role->docs;
+	CLEANUP(json_decref) json_t *invoice = NULL;
+	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
+
+	*closed = false;
+	if (is_expiring(run, owner))
+		return true;
+	*closed = may_bill(docs, err) && balances_close(docs, owner, run->month, err) &&
+		  invoices_close_month(docs, owner, run->month, &invoice, err);
 	if (invoice) {
 		log_info("issued invoice %s", doc_string(invoice, "number"));
 		run->role->invoice_changed(run->role->ctx, invoice);
 	}
-	return go_on_after(run, ok, err);
+	return go_on_after(run, *closed, err);
 }
 
+static bool invoice_owner(const struct documents *docs, struct slice owner, void *ctx,
+			  struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *empty = json_object();
+	struct run *run = ctx;
+	const char *key =
+		arena_printf(mem, "%.*s %s", SLICE_FMT(owner), day_text(run->month.first, mem));
+	bool closed;
+
+	return close_month(run, owner, &closed, err) &&
+	       (closed || documents_put(docs, unclosed_name(key), empty, 0, err));
+}
+
+static bool retry_unclosed(struct run run, struct err *err)
+{
+	const struct documents *docs = &run.role->docs;
+	CLEANUP(json_decref) json_t *all = NULL;
+
+	if (!documents_list(docs, unclosed_name(""), 1000000, &all, err))
+		return false;
+	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it)) {
+		const struct doc_name name = unclosed_name(json_object_iter_key(it));
+		struct slice date = name.key, owner = slice_cut(&date, ' ');
+		int64_t day;
+		bool closed;
+
+		if (!day_parse(date, "month", &day, err))
+			return false;
+		run.month = month_of(day);
+		if (!close_month(&run, owner, &closed, err) ||
+		    (closed && !documents_delete(docs, name, &(bool){ false }, err)))
+			return false;
+	}
+	return true;
+}
+
+/* An owner that fails catches up on the next day. */
 static bool roll_up_owner(const struct documents *docs, struct slice owner, void *ctx,
 			  struct err *err)
 {
 	struct run *run = ctx;
-	bool new_month = month_of(run->from).first != month_of(run->to).first;
+	const bool new_month = run->from < run->month.end;
 	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
 
-	return go_on_after(run, rollups_update(docs, owner, new_month, err), err);
+	return go_on_after(run,
+			   (!new_month || balances_close(docs, owner, run->month, err)) &&
+				   rollups_update(docs, owner,
+						  new_month ? ROLLUP_LAST_MONTH : ROLLUP_NEW_DAYS,
+						  err),
+			   err);
 }
 
 static enum doc_step move_cursor(void *ctx, struct doc_edit *edit)
 {
 	const struct run *run = ctx;
 
-	if (run->incomplete || doc_int(edit->body, run->cursor) != run->from)
+	if (doc_int(edit->body, run->cursor) != run->from)
 		return DOC_KEEP;
 	doc_set_int(edit->body, run->cursor, run->to);
 	return DOC_PUT;
 }
 
-static bool close_months(const struct billing_role *role, const json_t *state, bool priced,
-			 struct err *err)
+/* Writes that are under way at midnight get an hour to arrive. */
+static bool has_begun(const struct documents *docs, int64_t day)
 {
-	const struct documents *docs = &role->docs;
-	struct run run = { role, month_of(doc_int(state, "open_month")), "open_month" };
+	return day * US_PER_DAY + US_PER_H <= clock_wall_us(docs->clock);
+}
 
-	for (; run.month.end * US_PER_DAY + US_PER_H <= clock_wall_us(docs->clock);
+static bool close_months(struct run run, const json_t *state, bool priced, struct err *err)
+{
+	const struct documents *docs = &run.role->docs;
+
+	run.cursor = "open_month";
+	for (run.month = month_of(doc_int(state, "open_month")); has_begun(docs, run.month.end);
 	     run.month = month_of(run.month.end)) {
 		run.from = run.month.first;
 		run.to = run.month.end;
@@ -90,14 +188,17 @@ static bool close_months(const struct billing_role *role, const json_t *state, b
 	return true;
 }
 
-static bool roll_up(const struct billing_role *role, const json_t *state, struct err *err)
+static bool roll_up(struct run run, const json_t *state, struct err *err)
 {
-	struct run run = { role, .cursor = "rolled_up_on", .from = doc_int(state, "rolled_up_on"),
-			   .to = usage_today(&role->docs) };
+	const struct documents *docs = &run.role->docs;
 
-	return run.from == run.to ||
-	       (each_owner(&role->docs, roll_up_owner, &run, err) &&
-		documents_edit(&role->docs, metering_name(), move_cursor, &run, err));
+	run.cursor = "rolled_up_on";
+	run.from = doc_int(state, "rolled_up_on");
+	run.to = usage_today(docs);
+	run.month = month_of(month_of(run.to).first - 1);
+	return run.from == run.to || !has_begun(docs, run.month.end) ||
+	       (each_owner(docs, roll_up_owner, &run, err) &&
+		documents_edit(docs, metering_name(), move_cursor, &run, err));
 }
 
 static bool redate_owner(const struct documents *docs, struct slice owner, void *after_us,
@@ -139,12 +240,22 @@ static bool redate(const struct documents *docs, const struct holds *holds, cons
 	       documents_edit(docs, metering_name(), set_doubted, &(bool){ false }, err);
 }
 
+/* Expiries before this day have been metered. */
+static int64_t last_run(const json_t *state)
+{
+	const int64_t day = doc_int(state, "rolled_up_on");
+
+	return day > 0 ? day : doc_int(state, "open_month");
+}
+
 bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct err *err)
 {
 	CLEANUP(json_decref) json_t *state = NULL;
 	CLEANUP(json_decref) json_t *prices = NULL;
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	bool priced, recorded = true;
+	CLEANUP(json_decref) json_t *expiring = json_object();
+	const struct run run = { role, expiring };
+	bool priced, many, recorded = true;
 	struct holds holds;
 	enum hold hold;
 
@@ -163,11 +274,15 @@ bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct e
 	priced = json_object_size(prices) > 0;
 	if (priced && !prices_record_fill(&role->docs, &recorded, err))
 		return false;
-	if (!redate(&role->docs, &holds, state, err))
+	if (!redate(&role->docs, &holds, state, err) ||
+	    !find_expiring(&role->docs, last_run(state), expiring, &many, err))
 		return false;
-	if (!close_months(role, state, priced, err) || !roll_up(role, state, err))
+	if (many)
+		return true;
+	if (!retry_unclosed(run, err) || !close_months(run, state, priced, err) ||
+	    (json_object_size(expiring) == 0 && !roll_up(run, state, err)))
 		return err->code == ERR_CANCELED;
-	if (recorded)
+	if (recorded && json_object_size(expiring) == 0)
 		*wait_us = STEP_US;
 	return true;
 }

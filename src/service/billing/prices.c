@@ -2,6 +2,7 @@
 
 #include "billing/price.h"
 #include "model/excerpt.h"
+#include "service/billing/balances.h"
 
 static struct doc_name price_name(struct slice name)
 {
@@ -173,7 +174,7 @@ bool prices_charge(const struct documents *docs, struct slice owner, struct mont
 		return err_set(err, ERR_INVALID, "the requested billing month has not begun");
 	if (!read_prices(docs, owner, &prices, &assigned, err) ||
 	    !documents_list(docs, fill_name(month.first - 1, mem), 31, &fills, err) ||
-	    !usage_days(docs, owner, month.first, last, mem, &days, err))
+	    !balances_days(docs, owner, month, last, mem, &days, err))
 		return false;
 	for (int64_t day = month.first; day <= last;) {
 		const json_t *value = resolve(prices, assigned, day_text(day, mem), &version);

@@ -1,6 +1,7 @@
 #include "service/billing/rollups.h"
 
 #include "billing/money.h"
+#include "service/billing/balances.h"
 #include "store/usage_log.h"
 
 #define DAYS_AT_ONCE 366
@@ -76,14 +77,19 @@ static bool write_day(const struct documents *docs, struct slice owner, int64_t 
 			      err);
 }
 
-bool rollups_update(const struct documents *docs, struct slice owner, bool recompute,
+bool rollups_update(const struct documents *docs, struct slice owner, enum rollup_scope scope,
 		    struct err *err)
 {
 	const int64_t last = usage_today(docs) - 2;
+	const struct month last_month = month_of(month_of(usage_today(docs)).first - 1);
 	struct usage_start start = { 0 };
 	int64_t from;
 
-	if (!recompute && !read_cursor(docs, owner, &start, err))
+	if (scope == ROLLUP_ALL ? !balances_discard(docs, owner, err)
+				: !read_cursor(docs, owner, &start, err))
+		return false;
+	if (scope == ROLLUP_LAST_MONTH && start.day > last_month.first &&
+	    !balances_start(docs, owner, last_month, &start, err))
 		return false;
 	from = start.day;
 	if (from == 0 && !usage_first_day(docs, owner, &from, err))

@@ -2,15 +2,17 @@
  * rollups.h -- daily usage that is stored in `storage_usage`, so that reports need few events.
  *
  * A day is rolled up one full day after it has ended.  Invoices do not use rollups.  An event that
- * is dated in a day that was already rolled up shows only after a recomputation, which the first
- * run of each month does.
+ * is dated in a day that was already rolled up shows only after a recomputation.  The first run
+ * of each month does that for the month before.
  */
 #pragma once
 
 #include "service/billing/usage.h"
 
-/* Stores the days that are due.  With `recompute` it rewrites all days from the events. */
-bool rollups_update(const struct documents *docs, struct slice owner, bool recompute,
+enum rollup_scope { ROLLUP_NEW_DAYS, ROLLUP_LAST_MONTH, ROLLUP_ALL };
+
+/* Stores the days that are due, and rewrites those in `scope` from the events. */
+bool rollups_update(const struct documents *docs, struct slice owner, enum rollup_scope scope,
 		    struct err *err) MUST_CHECK;
 
 /* As usage_days(), from the rollups and the events after them. */

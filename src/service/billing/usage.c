@@ -46,8 +46,9 @@ bool each_owner(const struct documents *docs, owner_fn *fn, void *ctx, struct er
 	return true;
 }
 
-bool usage_of_pins(const struct documents *docs, struct slice owner, __int128 bytes[2],
-		   struct err *err)
+/* Leaves out the pins whose later events are dated before `at_us`, because they have expired. */
+static bool sum_pins(const struct documents *docs, struct slice owner, int64_t at_us,
+		     __int128 bytes[2], struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct pin_page page = { 0 };
@@ -63,6 +64,8 @@ bool usage_of_pins(const struct documents *docs, struct slice owner, __int128 by
 		for (size_t i = 0; i < page.n; i++) {
 			struct usage_level level = usage_level_of(&page.rows[i]);
 
+			if (usage_has_expired(&page.rows[i], at_us))
+				continue;
 			bytes[0] += level.bytes;
 			bytes[1] += (__int128)level.bytes * level.copies;
 		}
@@ -70,21 +73,27 @@ bool usage_of_pins(const struct documents *docs, struct slice owner, __int128 by
 	return true;
 }
 
+bool usage_of_pins(const struct documents *docs, struct slice owner, __int128 bytes[2],
+		   struct err *err)
+{
+	return sum_pins(docs, owner, 0, bytes, err);
+}
+
 static bool open_owner(const struct documents *docs, struct slice owner, void *ctx UNUSED,
 		       struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(json_decref) json_t *body = NULL;
+	const int64_t now_us = clock_wall_us(docs->clock);
 	__int128 bytes[2];
 
-	if (!usage_of_pins(docs, owner, bytes, err)) {
+	if (!sum_pins(docs, owner, now_us, bytes, err)) {
 		log_error("cannot meter the existing pins of owner %.*s: %s", SLICE_FMT(owner),
 			  err->text);
 		return store_unreadable(err);
 	}
 	body = json_pack("{sssssI}", "bytes", decimal_text(bytes[0], 0, mem), "replica_bytes",
-			 decimal_text(bytes[1], 0, mem), "at",
-			 (json_int_t)clock_wall_us(docs->clock));
+			 decimal_text(bytes[1], 0, mem), "at", (json_int_t)now_us);
 	/* Of servers that start together the first wins: it read the pins before any of them ran. */
 	return documents_create(docs, opening_name(owner), body, 0, &(bool){ false }, err);
 }
@@ -107,6 +116,7 @@ struct rollup {
 	struct usage_start *start;
 	struct day_usage *days; /* first the changes within each day */
 	int64_t events, last_us;
+	bool repeats; /* an event was a cluster's */
 };
 
 static int64_t day_end(const struct rollup *r, int64_t day)
@@ -137,6 +147,7 @@ static bool add_event(struct rollup *r, struct pin_levels *levels, const struct 
 	if (e.may_repeat)
 		pin_levels_apply(levels, row, &e);
 	r->events++;
+	r->repeats |= e.may_repeat;
 	r->last_us = row->at > r->last_us ? row->at : r->last_us;
 	if (row->at < r->start->day * US_PER_DAY) /* read only to learn the pin's size */
 		return true;
@@ -190,7 +201,7 @@ bool usage_replay(const struct documents *docs, struct slice owner, struct usage
 		return err_set(err, ERR_CORRUPT,
 			       "the record of how much this owner stored when metering began is "
 			       "damaged, so its usage cannot be computed");
-	if (opening && start->day == 0 && query.from_us <= query.until_us)
+	if (opening && query.from_us >= start->day * US_PER_DAY && query.from_us <= query.until_us)
 		add_change(&r, query.from_us, bytes);
 	add_change(&r, 0, start->bytes);
 	if (query.from_us < start->read_from * US_PER_DAY)
@@ -205,7 +216,9 @@ bool usage_replay(const struct documents *docs, struct slice owner, struct usage
 						     (day_end(&r, from + i) - (from + i) * DAY_S);
 		}
 	start->day = to + 1;
-	if (r.events > REREAD)
+	if (r.events > 0 && !r.repeats) /* such events need no earlier ones */
+		start->read_from = to + 1;
+	else if (r.events > REREAD)
 		start->read_from = r.last_us / US_PER_DAY;
 	memcpy(start->bytes, days[to - from].bytes, sizeof(start->bytes));
 	return true;

@@ -1,6 +1,7 @@
 /* usage.h -- daily storage usage, computed from an owner's events (store/usage_log.h). */
 #pragma once
 
+#include "billing/money.h"
 #include "service/fields.h"
 
 struct day_usage {         /* index 0: logical bytes; 1: bytes of all copies */

@@ -108,7 +108,7 @@ bool v1_usage_recompute(struct call *c, struct err *err)
 {
 	c->target = "daily usage";
 	return !is_seller(c) ||
-	       (rollups_update(DOCS(c), c->owner, true, err) && reply_new(c, json_object()));
+	       (rollups_update(DOCS(c), c->owner, ROLLUP_ALL, err) && reply_new(c, json_object()));
 }
 
 bool v1_list_prices(struct call *c, struct err *err)
