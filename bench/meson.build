@@ -11,6 +11,7 @@ if allocator.length() > 0 # which counts what is allocated
   cql_load = executable('cql_load', 'cql_load.c', dependencies: [cql, load, allocator])
   test('cql_null', find_program('python3'), args: [files('cql_null_test.py'), cql_load, cql_null], suite: ['contract', 'cql'])
 endif
+executable('month_close', 'month_close.c', dependencies: [role_billing, store_rocksdb])
 executable('rollup', 'rollup.c', dependencies: [service, store_rocksdb])
 executable('pinfold_unmetered', bin_main, 'unmetered.c', link_args: '-Wl,--wrap=usage_writes',
   dependencies: [cli, allocator], build_by_default: false)

@@ -8,6 +8,8 @@
 
 #include "billing/money.h"
 #include "provider_harness.h"
+#include "role/billing/evm_scan.h"
+#include "service/billing/invoices.h"
 
 #define FIRST_BLOCK 16
 #define PAYER       "1111111111111111111111111111111111111111"
@@ -64,27 +66,33 @@ static void exchange(const struct fetch_request *request, struct slice bytes)
 	}
 }
 
-static void check(const struct provider_call *call, enum provider_verb verb)
+static void check(const struct provider_call *call)
 {
-	int64_t next = doc_int(json_object_get(call->payment, "scan"), "next");
+	const struct payment_request *r = &call->report.request;
+	struct provider_call reader = *call;
+	struct evm_scan scan;
+	struct ledger ledger;
+	struct err err;
+	bool ok = invoices_read(call->docs, SLICE_LIT("acme"), call->mem, &ledger, &err) &&
+		  evm_scan_read(&reader, 1, &scan, &err);
 
-	assert(!seen.unreadable);
-	assert(call->state != PAYMENT_PAID ||
-	       (seen.transfer && !call->more && doc_text(call->payment, "transaction").len > 0));
-	if (verb == VERB_CREATE)
-		assert(call->state == PAYMENT_OPEN && next > 0 &&
-		       slice_starts_with(doc_text(call->payment, "url"), "ethereum:0x"));
+	assert(ok && !seen.unreadable);
+	assert(ledger.at[0].n_payments == 0 ||
+	       (seen.transfer && *ledger.at[0].request.transaction));
+	if (call->report.verb == VERB_SEND)
+		assert(r->state == REQUEST_OPEN && r->first_block > 0 &&
+		       slice_starts_with(slice_str(r->url), "ethereum:0x"));
 	else
-		assert(next >= FIRST_BLOCK + call->more);
+		assert(scan.next >= FIRST_BLOCK + call->more);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const struct provider_script scripts[] = {
-		{ &evm_provider, "USDC",
+		{ PROVIDER_EVM, "USDC",
 		  PAYMENT("\"token\":\"0x7777777777777777777777777777777777777777\","), exchange,
 		  check },
-		{ &evm_provider, "ETH", PAYMENT(""), exchange, check },
+		{ PROVIDER_EVM, "ETH", PAYMENT(""), exchange, check },
 	};
 
 	seen = (struct seen){ 0 };

@@ -11,15 +11,15 @@ static void exchange(const struct fetch_request *request UNUSED, struct slice re
 	last_reply = json_loadb((const char *)reply.ptr, reply.len, 0, NULL);
 }
 
-static void check(const struct provider_call *call, enum provider_verb verb UNUSED)
+static void check(const struct provider_call *call)
 {
-	assert(doc_is(last_reply, "status", payment_state_name(call->state)));
-	assert(call->state == PAYMENT_UNKNOWN || doc_text(call->payment, "id").len > 0);
+	assert(doc_is(last_reply, "status", request_state_name(call->report.request.state)));
+	assert(call->report.request.state == REQUEST_UNKNOWN || *call->report.request.id);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const struct provider_script script = { &external_provider, "USD", "{\"id\":\"1\"}",
+	static const struct provider_script script = { PROVIDER_HTTP, "USD", "{\"id\":\"1\"}",
 						       exchange, check };
 
 	provider_harness_run(&script, SLICE_OF(data, size));

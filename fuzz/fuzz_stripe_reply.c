@@ -5,7 +5,7 @@
 #include "provider_harness.h"
 
 static struct buf last_url;
-static json_t *last_reply;
+static json_t *last_reply; /* about an invoice */
 
 /* Ids from replies go into URLs and forms.  A repeated URL means that paging does not advance. */
 static void exchange(const struct fetch_request *request, struct slice reply)
@@ -19,22 +19,27 @@ static void exchange(const struct fetch_request *request, struct slice reply)
 	assert(!slice_eq(url, buf_slice(&last_url)));
 	last_url.len = 0;
 	buf_add_slice(&last_url, url);
+	if (!strstr(path, "/invoices"))
+		return;
 	json_decref(last_reply);
 	last_reply = json_loadb((const char *)reply.ptr, reply.len, 0, NULL);
 }
 
-static void check(const struct provider_call *call, enum provider_verb verb)
+static void check(const struct provider_call *call)
 {
-	assert(call->state != PAYMENT_UNKNOWN && doc_text(call->payment, "id").len > 0);
-	if (verb != VERB_GET)
+	const struct provider_report *r = &call->report;
+
+	assert(r->request.state > REQUEST_UNKNOWN && *r->request.id);
+	if (r->verb != VERB_ASK)
 		return;
-	assert(doc_is(call->payment, "id", "in_1") && doc_is(last_reply, "id", "in_1"));
-	assert((call->state == PAYMENT_PAID) == doc_is(last_reply, "status", "paid"));
+	assert(strcmp(r->request.id, "in_1") == 0 && doc_is(last_reply, "id", "in_1"));
+	assert((r->request.state == REQUEST_PAID || r->request.state == REQUEST_DEFERRED) ==
+	       doc_is(last_reply, "status", "paid"));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const struct provider_script script = { &stripe_provider, "USD", "{\"id\":\"in_1\"}",
+	static const struct provider_script script = { PROVIDER_STRIPE, "USD", "{\"id\":\"in_1\"}",
 						       exchange, check };
 
 	provider_harness_run(&script, SLICE_OF(data, size));

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "service/billing/invoices.h"
 #include "store/mem/store_mem.h"
 
 static const struct provider_script *running;
@@ -39,26 +40,35 @@ static void call_provider(const struct documents *docs, uint8_t choice)
 	static const char *const tokens[] = { "USDC=0x7777777777777777777777777777777777777777",
 					      "ETH=native" };
 	const struct provider_options options = { &settings, tokens, ARRAY_LEN(tokens), "" };
-	const struct provider *provider = running->provider;
-	provider_fn *const verbs[] = { provider->create_invoice, provider->get_invoice,
-				       provider->void_invoice };
-	const enum provider_verb verb = choice % VERBS;
+	static const enum provider_verb verbs[] = { VERB_SEND,  VERB_ASK,    VERB_CANCEL,
+						    VERB_WATCH, VERB_SETTLE, VERB_WRITE_OFF };
+	const enum provider_verb verb = verbs[choice % 3 + (choice >= 128 ? 3 : 0)];
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	json_auto_t *invoice =
-		json_pack("{ssssssssssssss}", "id", "ours", "owner", "acme", "number", "2027-01",
-			  "date", "2027-01-01", "due", "2027-01-15", "total", "5.00", "currency",
-			  running->currency);
-	json_auto_t *account = json_pack("{ssssss}", "email", "ap@example.org", "payer",
+	json_auto_t *body =
+		json_pack("{ssssssssssssssssssso}", "id", "ours", "owner", "acme", "number",
+			  "2027-01", "date", "2027-01-01", "due", "2027-01-15", "total", "5.00",
+			  "currency", running->currency, "provider",
+			  provider_name(running->provider), "status",
+			  verb == VERB_CANCEL ? "void" : "issued", "payment",
+			  json_loads(verb == VERB_SEND ? "{}" : running->payment, 0, NULL));
+	const struct account account = { "ap@example.org",
 					 "0x1111111111111111111111111111111111111111",
-					 "stripe_customer", verb == VERB_CREATE ? "" : "cus_1");
-	json_auto_t *payment = json_loads(verb == VERB_CREATE ? "{}" : running->payment, 0, NULL);
-	struct provider_call call = { &options, docs, NULL, mem, invoice, account, payment };
-	struct err err = { 0 };
+					 verb == VERB_SEND ? "" : "cus_1" };
+	struct invoice invoice;
+	struct ledger ledger = { &invoice, 1 };
+	struct provider_call call = { &options, docs, NULL, mem, &ledger, &invoice, &account };
+	struct err err;
+	bool ok = invoice_decode(body, mem, &invoice, &err) &&
+		  invoices_create(docs, &invoice, &(bool){ false }, &err);
 
-	if (verbs[verb](&call, &err))
-		running->check(&call, verb);
-	else
-		assert(*err.text && call.state != PAYMENT_PAID);
+	assert(ok);
+	ledger_settle(&ledger);
+	call.report = (struct provider_report){ verb, invoice.request };
+	provider_run(&call);
+	if (!*call.report.request.error)
+		running->check(&call);
+	invoice_observe(&invoice, &call.report, HARNESS_NOW_S * US_PER_S, mem);
+	assert(!*call.report.request.error || invoice.n_payments == 0);
 }
 
 void provider_harness_run(const struct provider_script *script, struct slice input)

@@ -10,16 +10,14 @@
 
 #define HARNESS_NOW_S 1800000000
 
-enum provider_verb { VERB_CREATE, VERB_GET, VERB_VOID, VERBS };
-
 struct provider_script {
-	const struct provider *provider;
+	enum provider_kind provider;
 	const char *currency;
 	const char *payment; /* JSON: what creating the invoice has left */
 	/* Sees each request, and the body of the reply that it gets. */
 	void (*exchange)(const struct fetch_request *request, struct slice reply);
 	/* Sees the call if it succeeded. */
-	void (*check)(const struct provider_call *call, enum provider_verb verb);
+	void (*check)(const struct provider_call *call);
 };
 
 void provider_harness_run(const struct provider_script *script, struct slice input);

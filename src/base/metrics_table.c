@@ -20,6 +20,9 @@ static const char *const audit_results[] = { "written", "dropped", "failed" };
 static const char *const held_work[] = { "unpin", "expiry", "retention", "billing" };
 static const char *const held_reasons[] = { "restore", "clock" };
 static const char *const secrets_operations[] = { "reload", "renew_token" };
+static const char *const open_statuses[] = { "issued", "past_due" };
+static const char *const blocked_reasons[] = { "provider", "not_issued" };
+static const char *const debt_stages[] = { "notice", "restricted", "dry_run", "unpinning" };
 static const char *const span_results[] = { "exported", "queue_full", "export_failed" };
 
 /* The objectives of the specification (60 s, 30 s) are bounds, so that the share of
@@ -246,6 +249,22 @@ const struct metric_def metric_defs[METRICS] = {
 				      "from Vault, and to renew the Vault token.",
 				      METRIC_COUNTER,
 				      { LABEL("operation", secrets_operations) } },
+	[METRIC_INVOICES_OPEN] = { "billing_invoices_open",
+				   "Unpaid invoices of all owners.",
+				   METRIC_GAUGE,
+				   { LABEL("status", open_statuses) } },
+	[METRIC_INVOICES_BLOCKED] = { "billing_invoices_blocked",
+				      "Invoices that need the operator, because their provider "
+				      "refuses them or the monthly run cannot issue them.",
+				      METRIC_GAUGE,
+				      { LABEL("reason", blocked_reasons) } },
+	[METRIC_DEBTORS] = { "billing_debtors",
+			     "Owners with an overdue invoice.",
+			     METRIC_GAUGE,
+			     { LABEL("stage", debt_stages) } },
+	[METRIC_UNMATCHED_TRANSFERS] = { "billing_unmatched_transfers_total",
+					 "Transfers on an EVM chain that belonged to no owner.",
+					 METRIC_COUNTER },
 	[METRIC_START_TIME] = { "process_start_time_seconds",
 				"Unix time at which the process started.", METRIC_GAUGE,
 				.micro = true },

@@ -9,17 +9,24 @@ const char *debt_stage_name(enum debt_stage stage)
 	return names[stage];
 }
 
-enum debt_stage debt_stage_of(struct slice name)
+/* `left` is the number of days of grace that remain. */
+static void give_final_notice(struct debt *is, struct debt was, struct debt_review review,
+			      int64_t left)
 {
-	for (enum debt_stage stage = DEBT_NOTICE; stage <= DEBT_UNPINNING; stage++)
-		if (slice_eq_str(name, names[stage]))
-			return stage;
-	return DEBT_NONE;
+	if (was.removal_day && was.stage >= DEBT_RESTRICTED && was.payments == review.payments) {
+		is->removal_day = was.removal_day;
+		is->final_days = was.final_days + (review.today > was.last_day);
+	} else {
+		is->removal_day =
+			review.today + (left > FINAL_NOTICE_DAYS ? left : FINAL_NOTICE_DAYS);
+	}
+	is->payments = review.payments;
 }
 
-struct debt debt_next(const struct debt_policy *policy, struct debt was, struct debt_review review)
+struct debt debt_step(const struct debt_policy *policy, struct debt was, struct debt_review review)
 {
 	struct debt is = { DEBT_NOTICE, 0, review.today };
+	int64_t left;
 
 	if (review.overdue_days <= 0)
 		return (struct debt){ DEBT_NONE };
@@ -34,11 +41,24 @@ struct debt debt_next(const struct debt_policy *policy, struct debt was, struct 
 	if (policy->restrict_days == 0 || is.days < policy->restrict_days)
 		return is;
 	is.stage = DEBT_RESTRICTED;
-	if (policy->unpin == UNPIN_OFF || is.days < policy->restrict_days + policy->unpin_days ||
-	    was.stage == DEBT_NOTICE)
+	left = policy->restrict_days + policy->unpin_days -
+	       (is.days < review.large_days ? is.days : review.large_days - 1);
+	if (policy->unpin == UNPIN_OFF || review.large_days <= 0 || left > FINAL_NOTICE_DAYS)
+		return is;
+	if (policy->unpin == UNPIN_ON)
+		give_final_notice(&is, was, review, left);
+	if (left > 0 || was.stage == DEBT_NOTICE)
+		return is;
+	if (policy->unpin == UNPIN_ON &&
+	    (is.final_days < FINAL_NOTICE_DAYS || review.today < is.removal_day))
 		return is;
 	is.stage = policy->unpin == UNPIN_ON ? DEBT_UNPINNING : DEBT_DRY_RUN;
-	if (!review.confirmed && is.stage > was.stage)
+	if ((!review.confirmed || review.paying) && is.stage > was.stage)
 		is.stage = was.stage;
 	return is;
+}
+
+bool debt_allows_removal(struct debt is, struct debt_review review)
+{
+	return is.stage == DEBT_UNPINNING && review.confirmed && !review.paying;
 }

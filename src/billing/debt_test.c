@@ -2,6 +2,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stddef.h>
 
 #include <cmocka.h>
 
@@ -28,8 +29,9 @@ static void unpinning_needs_the_whole_grace_and_a_confirmation(void **state UNUS
 			today += (int64_t)rand_below(&rand.base, i % 20 ? 4 : 400) - 1;
 			if (rand_below(&rand.base, 60) == 0)
 				due = today;
-			debt = debt_next(&policy, was,
-					 (struct debt_review){ today, today - due, confirmed });
+			debt = debt_step(&policy, was,
+					 (struct debt_review){ today, today - due, today - due,
+							       .confirmed = confirmed });
 			days_seen = was.stage == DEBT_NONE ? 0 : days_seen + (today > latest);
 			latest = was.stage == DEBT_NONE || today > latest ? today : latest;
 			assert_int_equal(debt.stage == DEBT_NONE, today <= due);
@@ -49,10 +51,47 @@ static void unpinning_needs_the_whole_grace_and_a_confirmation(void **state UNUS
 	assert_true(unpinned > 0);
 }
 
+static void removal_needs_a_final_notice_a_large_debt_and_no_payment(void **state UNUSED)
+{
+	static const struct debt_policy policy = { 7, 45, UNPIN_ON };
+	static const struct {
+		struct debt was;
+		struct debt_review review;
+		int64_t removal_day;
+		bool removes;
+	} cases[] = {
+		{ { DEBT_RESTRICTED, 43, 99 }, { 100, 99, 99, 0, false, true } },
+		{ { DEBT_RESTRICTED, 44, 99 }, { 100, 99, 99, 0, false, true }, 107 },
+		{ { DEBT_RESTRICTED, 90, 99 },
+		  { 100, 99, 99, 0, false, true },
+		  107 }, /* just turned on */
+		{ { DEBT_UNPINNING, 90, 99 },
+		  { 100, 99, 99, 0, false, true },
+		  107 }, /* an earlier release's */
+		{ { DEBT_RESTRICTED, 90, 99, 100, 6 }, { 100, 99, 99, 0, false, true }, 100, true },
+		{ { DEBT_RESTRICTED, 90, 60, 67, 0 },
+		  { 100, 99, 99, 0, false, true },
+		  67 }, /* downtime */
+		{ { DEBT_RESTRICTED, 90, 99, 100, 6 }, { 100, 99, 99, 0, false, false }, 100 },
+		{ { DEBT_UNPINNING, 90, 99, 100, 7 }, { 100, 99, 99, 0, true, true }, 100 },
+		{ { DEBT_UNPINNING, 90, 99, 100, 7 }, { 100, 99, 99, 1, false, true }, 107 },
+		{ { DEBT_RESTRICTED, 90, 99, 100, 6 }, { 100, 99, 0, 0, false, true } },
+		{ { DEBT_RESTRICTED, 90, 99, 100, 6 }, { 100, 99, 20, 0, false, true } },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct debt is = debt_step(&policy, cases[i].was, cases[i].review);
+
+		assert_int_equal(is.removal_day, cases[i].removal_day);
+		assert_int_equal(debt_allows_removal(is, cases[i].review), cases[i].removes);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(unpinning_needs_the_whole_grace_and_a_confirmation),
+		cmocka_unit_test(removal_needs_a_final_notice_a_large_debt_and_no_payment),
 	};
 
 	return cmocka_run_group_tests_name("debt", tests, NULL, NULL);

@@ -1,10 +1,11 @@
 billing_needs = [base, model, json, crypto, auth]
 billing = declare_dependency(
-  link_with: static_library('billing', 'debt.c', 'money.c', 'price.c', 'stripe_units.c',
+  link_with: static_library('billing', 'amount.c', 'codec.c', 'debt.c', 'field_table.c', 'invoice.c', 'ledger.c',
+    'money.c', 'price.c', 'price_history.c', 'stripe_units.c', 'transfer.c',
     include_directories: inc, dependencies: billing_needs),
   include_directories: inc, dependencies: billing_needs)
 
-foreach t : ['debt', 'money', 'price']
+foreach t : ['debt', 'ledger', 'money', 'price']
   test('billing/' + t, executable('billing_' + t + '_test', t + '_test.c', dependencies: [billing, cmocka]),
     suite: 'unit')
 endforeach

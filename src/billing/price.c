@@ -1,5 +1,6 @@
 #include "billing/price.h"
 
+#include <assert.h>
 #include <ctype.h>
 
 #include "billing/stripe_units.h"
@@ -136,15 +137,37 @@ bool price_read(const json_t *value, struct price *out, struct err *err)
 	return true;
 }
 
-static void add_line(json_t *lines, const struct price *p, const struct priced_span *span,
-		     const char *what, const char *arithmetic, __int128 amount, struct arena *mem)
+bool price_same_currency(const struct price *a, const struct price *b)
 {
-	json_array_append_new(lines,
-			      json_pack("{ssssssssss}", "from", day_text(span->first, mem), "to",
-					day_text(span->first + span->days - 1, mem), "description",
-					arena_printf(mem, "%s, %s", span->label, what),
-					"arithmetic", arithmetic, "amount",
-					decimal_text(amount, (unsigned)p->decimals, mem)));
+	return slice_eq(a->currency, b->currency) && a->decimals == b->decimals;
+}
+
+/* The amount of `line` is in minor units.  False if it is too large. */
+static bool add_line(struct invoice *invoice, const struct priced_span *span,
+		     struct invoice_line line, struct arena *mem)
+{
+	line.from = span->first;
+	line.to = span->first + span->days - 1;
+	line.price = span->label;
+	if (!amount_from_units(line.amount, (unsigned)invoice->decimals, invoice->decimals,
+			       &line.amount))
+		return false;
+	invoice_add_line(invoice, line, mem);
+	return true;
+}
+
+/* With four decimal places, or more if it would show fewer than four digits. */
+static const char *gib_months_text(__int128 byte_seconds, struct arena *mem)
+{
+	unsigned places = 4;
+	__int128 n = 0;
+
+	while (rounded_ratio(byte_seconds, power_of_ten(places), 1, GIB_MONTH, 1, &n) && n < 1000 &&
+	       places < DECIMALS_MAX)
+		places++;
+	for (; places > 0 && n % 10 == 0; places--)
+		n /= 10;
+	return decimal_text(n, places, mem);
 }
 
 void price_add_day(const struct price *p, struct priced_span *span, __int128 byte_seconds,
@@ -161,8 +184,8 @@ void price_add_day(const struct price *p, struct priced_span *span, __int128 byt
 }
 
 /* Each fill level adjusts its share of *sum, which is the charge of the tiers. */
-static bool add_fill_lines(const struct price *p, const struct priced_span *span, json_t *lines,
-			   __int128 *sum, struct arena *mem)
+static bool add_fill_lines(const struct price *p, const struct priced_span *span,
+			   struct invoice *invoice, __int128 *sum, struct arena *mem)
 {
 	const __int128 one = power_of_ten(MULTIPLIER_DECIMALS), charge = *sum;
 
@@ -176,60 +199,85 @@ static bool add_fill_lines(const struct price *p, const struct priced_span *span
 		if (!rounded_ratio(charge, sign * (f->multiplier - one), span->at_fill[i], one,
 				   span->byte_seconds, &amount))
 			return false;
-		add_line(lines, p, span,
-			 arena_printf(mem, "days with the cluster at least %d %% full",
-				      (int)f->from_percent),
-			 arena_printf(mem, "%s x (%.*s - 1) x %s/%s byte-seconds",
-				      decimal_text(charge, (unsigned)p->decimals, mem),
-				      SLICE_FMT(f->text), decimal_text(span->at_fill[i], 0, mem),
-				      decimal_text(span->byte_seconds, 0, mem)),
-			 sign * amount, mem);
+		const struct invoice_line line = {
+			.description = arena_printf(
+				mem, "%s, days with the cluster at least %d %% full",
+				sign < 0 ? "Discount" : "Surcharge", (int)f->from_percent),
+			.arithmetic = arena_printf(mem, "%s x (%.*s - 1) x %s/%s byte-seconds",
+						   decimal_text(charge, (unsigned)p->decimals, mem),
+						   SLICE_FMT(f->text),
+						   decimal_text(span->at_fill[i], 0, mem),
+						   decimal_text(span->byte_seconds, 0, mem)),
+			.amount = sign * amount,
+		};
+
+		if (!add_line(invoice, span, line, mem))
+			return false;
 		*sum += sign * amount;
 	}
 	return true;
 }
 
-bool price_lines(const struct price *p, const struct priced_span *span, json_t *lines,
-		 __int128 *total, struct arena *mem, struct err *err)
+static bool add_tier_lines(const struct price *p, const struct priced_span *span,
+			   struct invoice *invoice, __int128 *sum, struct arena *mem)
 {
-	const struct month month = month_of(span->first);
-	const unsigned decimals = (unsigned)p->decimals;
-	__int128 seconds = (__int128)span->days * DAY_S, below = 0, sum = 0, amount;
-	__int128 billable = span->byte_seconds - p->included * seconds;
+	const __int128 seconds = (__int128)span->days * DAY_S,
+		       billable = span->byte_seconds - p->included * seconds;
+	__int128 below = 0;
 
 	for (size_t i = 0; i < p->n_tiers && below < billable; i++) {
 		const struct tier *t = &p->tiers[i];
 		__int128 top =
 			t->up_to && t->up_to * seconds < billable ? t->up_to * seconds : billable;
+		struct invoice_line line = {
+			.description =
+				arena_printf(mem, "Storage, %s GiB-months at %.*s",
+					     gib_months_text(top - below, mem), SLICE_FMT(t->text)),
+			.arithmetic =
+				arena_printf(mem, "%s byte-seconds x %.*s / (2^30 x 2592000)",
+					     decimal_text(top - below, 0, mem), SLICE_FMT(t->text)),
+		};
 
 		if (p->volume && top < billable)
 			continue;
-		if (!rounded_ratio(top - below, t->rate, power_of_ten(decimals), GIB_MONTH,
-				   power_of_ten(DECIMALS_MAX), &amount))
-			return err_set(err, ERR_INVALID,
-				       "the invoice amount under price %s is too large to compute",
-				       span->label);
-		add_line(lines, p, span, arena_printf(mem, "tier %zu", i + 1),
-			 arena_printf(mem, "%s byte-seconds x %.*s / (2^30 x 2592000)",
-				      decimal_text(top - below, 0, mem), SLICE_FMT(t->text)),
-			 amount, mem);
-		sum += amount;
+		if (!rounded_ratio(top - below, t->rate, power_of_ten((unsigned)p->decimals),
+				   GIB_MONTH, power_of_ten(DECIMALS_MAX), &line.amount) ||
+		    !add_line(invoice, span, line, mem))
+			return false;
+		*sum += line.amount;
 		below = top;
 	}
-	if (!add_fill_lines(p, span, lines, &sum, mem))
-		return err_set(err, ERR_INVALID,
-			       "the invoice amount under price %s is too large to compute",
-			       span->label);
-	if (!rounded_ratio(p->minimum, span->days, 1, month.end - month.first, 1, &amount))
-		return err_set(err, ERR_INVALID, "the minimum charge of price %s is too large",
-			       span->label);
-	if (amount > sum)
-		add_line(lines, p, span, "minimum charge",
-			 arena_printf(mem, "%s x %d/%d days - %s",
-				      decimal_text(p->minimum, decimals, mem), (int)span->days,
-				      (int)(month.end - month.first),
-				      decimal_text(sum, decimals, mem)),
-			 amount - sum, mem);
-	*total += amount > sum ? amount : sum;
 	return true;
+}
+
+static bool add_minimum_line(const struct price *p, const struct priced_span *span,
+			     struct invoice *invoice, __int128 sum, struct arena *mem)
+{
+	const struct month month = month_of(span->first);
+	const unsigned decimals = (unsigned)p->decimals;
+	struct invoice_line line = {
+		.description = sum > 0 ? "Difference to the minimum charge" : "Minimum charge",
+		.arithmetic = arena_printf(mem, "%s x %d/%d days - %s",
+					   decimal_text(p->minimum, decimals, mem), (int)span->days,
+					   (int)(month.end - month.first),
+					   decimal_text(sum, decimals, mem)),
+	};
+
+	if (!rounded_ratio(p->minimum, span->days, 1, month.end - month.first, 1, &line.amount))
+		return false;
+	line.amount -= sum;
+	return line.amount <= 0 || add_line(invoice, span, line, mem);
+}
+
+bool price_lines(const struct price *p, const struct priced_span *span, struct invoice *invoice,
+		 struct arena *mem, struct err *err)
+{
+	__int128 sum = 0;
+
+	assert(invoice->decimals == p->decimals);
+	return (add_tier_lines(p, span, invoice, &sum, mem) &&
+		add_fill_lines(p, span, invoice, &sum, mem) &&
+		add_minimum_line(p, span, invoice, sum, mem)) ||
+	       err_set(err, ERR_INVALID,
+		       "the invoice amount under price %s is too large to compute", span->label);
 }

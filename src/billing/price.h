@@ -1,7 +1,7 @@
 /* price.h -- pricing policies, and the invoice lines that follow from them.  Pure. */
 #pragma once
 
-#include "billing/money.h"
+#include "billing/invoice.h"
 #include "json/json_reader.h"
 
 #define TIERS_MAX           16
@@ -31,6 +31,9 @@ struct price { /* points into the JSON that it was read from */
 /* ERR_INVALID names the field and what is allowed. */
 bool price_read(const json_t *value, struct price *out, struct err *err) MUST_CHECK;
 
+/* Whether two prices can share an invoice. */
+bool price_same_currency(const struct price *a, const struct price *b);
+
 struct priced_span { /* consecutive days of one month under one price */
 	const char *label;
 	int64_t first, days;
@@ -42,6 +45,6 @@ struct priced_span { /* consecutive days of one month under one price */
 void price_add_day(const struct price *price, struct priced_span *span, __int128 byte_seconds,
 		   int64_t fill_percent);
 
-/* Appends the span's lines to an array, and adds their amounts to *total, in minor units. */
-bool price_lines(const struct price *price, const struct priced_span *span, json_t *lines,
-		 __int128 *total, struct arena *mem, struct err *err) MUST_CHECK;
+/* Appends the span's lines to an invoice that has the price's decimals. */
+bool price_lines(const struct price *price, const struct priced_span *span, struct invoice *invoice,
+		 struct arena *mem, struct err *err) MUST_CHECK;

@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "billing/price_history.h"
 #include "json/json_test.h"
 
 #define GIB ((int64_t)1 << 30)
@@ -34,10 +35,10 @@ struct usage {
 /* The amounts of the lines and their total, such as "35.00 6.50 = 41.50". */
 static const char *charge(const char *members, struct usage usage, struct arena *mem)
 {
-	json_auto_t *json = price_with(members, mem), *lines = json_array();
+	json_auto_t *json = price_with(members, mem);
+	struct invoice invoice = invoice_blank();
 	struct priced_span span = { .label = "p" };
 	const char *text = "";
-	__int128 total = 0;
 	struct price price;
 	struct err err;
 
@@ -46,14 +47,13 @@ static const char *charge(const char *members, struct usage usage, struct arena 
 	for (int64_t day = 0; day < usage.days; day++)
 		price_add_day(&price, &span, (__int128)usage.gib * GIB * 86400,
 			      usage.fill[day % 2]);
-	if (!price_lines(&price, &span, lines, &total, mem, &err))
+	invoice.decimals = price.decimals;
+	if (!price_lines(&price, &span, &invoice, mem, &err))
 		return arena_printf(mem, "%s", err.text);
-	for (size_t i = 0; i < json_array_size(lines); i++)
-		text = arena_printf(
-			mem, "%s%s ", text,
-			json_string_value(json_object_get(json_array_get(lines, i), "amount")));
-	return arena_printf(mem, "%s= %s", text,
-			    decimal_text(total, (unsigned)price.decimals, mem));
+	for (size_t i = 0; i < invoice.n_lines; i++)
+		text = arena_printf(mem, "%s%s ", text,
+				    amount_text(invoice.lines[i].amount, price.decimals, mem));
+	return arena_printf(mem, "%s= %s", text, amount_text(invoice.net, price.decimals, mem));
 }
 
 static void usage_is_charged_as_the_price_says(void **state UNUSED)
@@ -141,10 +141,35 @@ static void an_invalid_price_is_refused_with_the_reason(void **state UNUSED)
 	}
 }
 
+static void the_effective_date_decides_from_the_upgrade_on(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	json_auto_t *doc =
+		json_pack("{s[oo]}", "versions", price_with("'effective':'1970-01-21'", mem),
+			  price_with("'effective':'1970-01-11'", mem));
+	json_auto_t *earlier = price_with("'effective':'1970-01-06'", mem);
+	json_auto_t *yen = price_with("'effective':'1970-03-01','currency':'JPY'", mem);
+	json_auto_t *midway = price_with("'effective':'1970-04-02'", mem);
+	static const size_t expected[][2] = { { 4, 0 },  { 5, 3 },  { 10, 2 },
+					      { 29, 2 }, { 30, 1 }, { 59, 4 } };
+	struct err err;
+
+	assert_true(price_history_add(doc, earlier, true, &err));
+	assert_true(price_history_add(doc, yen, true, &err));
+	assert_int_equal(json_integer_value(json_object_get(yen, "decimals")), 0);
+	for (size_t i = 0; i < ARRAY_LEN(expected); i++)
+		assert_int_equal(price_history_at(doc, (int64_t)expected[i][0], 30),
+				 expected[i][1]);
+	assert_true(price_history_remove(doc, 1, &err));
+	assert_int_equal(price_history_at(doc, 30, 30), 2);
+	assert_false(price_history_add(doc, midway, true, &err));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(usage_is_charged_as_the_price_says),
+		cmocka_unit_test(the_effective_date_decides_from_the_upgrade_on),
 		cmocka_unit_test(an_invalid_price_is_refused_with_the_reason),
 	};
 

@@ -16,8 +16,10 @@ struct billing_settings { /* "" is a text that is not set */
 	struct {
 		const char *url, *recipient;
 		int64_t confirmations;
+		bool finalized;
 	} evm;
 	struct {
 		const char *http_url, *grpc_url, *token, *webhook_secret;
 	} external;
+	int64_t review_days;
 };

@@ -42,12 +42,18 @@ enum exit_code cmd_audit_export(struct invocation *in);
 enum exit_code cmd_audit_verify(struct invocation *in);
 enum exit_code cmd_audit_erase(struct invocation *in);
 
-/* cmd_billing.c */
+/* cmd_billing.c, cmd_account.c and cmd_invoice.c */
 enum exit_code cmd_usage(struct invocation *in);
 enum exit_code cmd_usage_check(struct invocation *in);
 enum exit_code cmd_usage_recompute(struct invocation *in);
 enum exit_code cmd_account_show(struct invocation *in);
 enum exit_code cmd_account_set(struct invocation *in);
+enum exit_code cmd_account_ls(struct invocation *in);
+enum exit_code cmd_account_removed_pins(struct invocation *in);
+enum exit_code cmd_seller_show(struct invocation *in);
+enum exit_code cmd_seller_set(struct invocation *in);
+enum exit_code cmd_price_update(struct invocation *in);
+enum exit_code cmd_price_rm(struct invocation *in);
 enum exit_code cmd_price_set(struct invocation *in);
 enum exit_code cmd_price_ls(struct invocation *in);
 enum exit_code cmd_price_assign(struct invocation *in);
@@ -56,6 +62,9 @@ enum exit_code cmd_invoice_issue(struct invocation *in);
 enum exit_code cmd_invoice_ls(struct invocation *in);
 enum exit_code cmd_invoice_show(struct invocation *in);
 enum exit_code cmd_invoice_void(struct invocation *in);
+enum exit_code cmd_invoice_write_off(struct invocation *in);
+enum exit_code cmd_invoice_undo(struct invocation *in);
+enum exit_code cmd_invoice_reconcile(struct invocation *in);
 enum exit_code cmd_invoice_mark_paid(struct invocation *in);
 
 /* cmd_console.c */
@@ -99,6 +108,7 @@ enum exit_code cmd_key_revoke(struct invocation *in);
 enum exit_code cmd_key_rotate(struct invocation *in);
 enum exit_code cmd_owner_ls(struct invocation *in);
 enum exit_code cmd_owner_show(struct invocation *in);
+enum exit_code cmd_owner_rm(struct invocation *in);
 enum exit_code cmd_owner_set(struct invocation *in);
 enum exit_code cmd_deny_add(struct invocation *in);
 enum exit_code cmd_deny_ls(struct invocation *in);

@@ -136,3 +136,32 @@ enum exit_code call_each(struct invocation *in, const char *method, const char *
 	}
 	return worst;
 }
+
+/* A leading apostrophe keeps spreadsheets from running a cell as a formula. */
+void print_csv_cell(const char *text, bool first)
+{
+	printf("%s\"%s", first ? "" : ",", *text && strchr("=+-@\t\r", *text) ? "'" : "");
+	for (; *text; text++) {
+		if (*text == '"')
+			putchar('"');
+		putchar(*text);
+	}
+	putchar('"');
+}
+
+bool owner_is_new(struct client *client, const char *owner)
+{
+	CLEANUP(json) json_t *reply = NULL;
+
+	if (owner)
+		reply = client_try_get(client, arena_printf(client->in->mem, "/v1/owners/%s",
+							    client_escape(client, owner)));
+	return json_is_true(json_object_get(reply, "unused"));
+}
+
+void say_new_owner(struct client *client, const char *owner)
+{
+	if (!owner_is_new(client, owner))
+		fprintf(stderr, "Created owner %s. If that is a mistake, see `pinfold owner rm`.\n",
+			text_cleaned(owner, client->in->mem));
+}

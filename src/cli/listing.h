@@ -41,3 +41,12 @@ enum exit_code print_pages(struct client *client, const char *path, const char *
 enum exit_code call_each(struct invocation *in, const char *method, const char *path,
 			 const char *behind, const json_t *body, const struct column *columns,
 			 size_t n);
+
+/* One quoted cell of a CSV row. */
+void print_csv_cell(const char *text, bool first);
+
+/* Whether the server knows that no such owner exists yet.  `owner` may be NULL. */
+bool owner_is_new(struct client *client, const char *owner);
+
+/* Says on stderr that an owner that was new has been created, if it exists now. */
+void say_new_owner(struct client *client, const char *owner);

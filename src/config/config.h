@@ -193,7 +193,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		bool embedded;
 		const char *ca_file;
 		struct billing_settings settings;
-		struct texts evm_tokens;
+		struct texts evm_tokens, unpin_minimums;
 	} billing;
 	struct {
 		int64_t expiring_us, retry_us, timeout_us;

@@ -1,3 +1,4 @@
+#include "billing/money.h"
 #include "base/loopback.h"
 #include "config/config.h"
 
@@ -127,6 +128,14 @@ static bool check_token(const char *text, const char **what)
 
 	*what = "CURRENCY=CONTRACT, with an address of 0x and 40 hex digits, or CURRENCY=native";
 	return ok;
+}
+
+static bool check_minimum(const char *text, const char **what)
+{
+	const char *equals = strchr(text, '=');
+
+	*what = "an amount such as 5, or CURRENCY=AMOUNT";
+	return equals != text && decimal_parse(slice_str(equals ? equals + 1 : text), DECIMALS_MAX, &(__int128){ 0 });
 }
 
 static const char *const unpin_modes[] = { "off", "dry-run", "on", NULL };
@@ -619,6 +628,8 @@ const struct option_row option_rows[] = {
 	ROW("billing.ca_file", PATH, billing.ca_file, "",
 	    .help = "Certificate authorities for payment providers and webhooks, in place of the "
 		    "system's."),
+	INT("billing.review_days", billing.settings.review_days, "0", "0", "25",
+	    "Days after a month's end during which its invoices are drafts."),
 	INT("billing.debt.restrict_days", billing.settings.debt.restrict_days, "7", "0", "3650",
 	    "Days from the notice of an overdue invoice until the owner cannot add pins. 0 means "
 	    "never."),
@@ -628,10 +639,13 @@ const struct option_row option_rows[] = {
 	INT("billing.debt.unpin_days", billing.settings.debt.unpin_days, "45", "7", "3650",
 	    "Days that an owner with an overdue invoice is barred from adding pins before all of "
 	    "its pins are removed."),
+	ROW("billing.debt.unpin_minimum", LIST, billing.unpin_minimums, "5", .check = check_minimum,
+	    .help = "The smallest overdue amount for which pins are removed. Items are "
+		    "CURRENCY=AMOUNT, or an AMOUNT for all other currencies."),
 	ROW("billing.stripe.url", TEXT, billing.settings.stripe.url, "https://api.stripe.com",
 	    .check = check_protected_url, .help = "Base URL of Stripe's API."),
 	ROW("billing.stripe.key", TEXT, billing.settings.stripe.key, "", .secret = true,
-	    .help = "Stripe API key that may write customers and invoices."),
+	    .help = "Stripe API key that may write customers and invoices, and read payment intents and refunds."),
 	ROW("billing.stripe.webhook_secret", TEXT, billing.settings.stripe.webhook_secret, "",
 	    .secret = true,
 	    .help = "Signing secret of the Stripe webhook that calls /v1/payment-webhooks/stripe."),
@@ -647,6 +661,9 @@ const struct option_row option_rows[] = {
 	INT("billing.evm.confirmations", billing.settings.evm.confirmations, "64", "1", "100000",
 	    "Blocks, counting the transfer's own, after which a payment is final. Use 900 on "
 	    "Filecoin."),
+	ROW("billing.evm.finalized", BOOL, billing.settings.evm.finalized, "false",
+	    .help = "Whether the node's finalized block decides when a payment is final, instead of "
+		    "billing.evm.confirmations."),
 	ROW("billing.external.http_url", TEXT, billing.settings.external.http_url, "",
 	    .check = check_protected_url,
 	    .help = "Base URL of your own payment provider, for prices with the provider http."),

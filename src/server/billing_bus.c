@@ -156,7 +156,7 @@ bool billing_bus_start(const struct billing_bus_options *options, struct billing
 	return true;
 }
 
-void billing_bus_publish(struct billing_bus *b, const json_t *invoice)
+void billing_bus_publish(struct billing_bus *b, const struct invoice *invoice)
 {
 	CLEANUP(arena_free) struct arena *mem = NULL;
 	__int128 used;
@@ -164,20 +164,20 @@ void billing_bus_publish(struct billing_bus *b, const json_t *invoice)
 	if (!b)
 		return;
 	mem = arena_new();
-	if (!decimal_parse(doc_text(invoice, "byte_seconds"), 0, &used) ||
+	if (!decimal_parse(slice_str(invoice->byte_seconds), 0, &used) ||
 	    !rounded_ratio(used, 1000000, 1, GIB_MONTH, 1, &used))
 		used = 0;
 	pthread_mutex_lock(&b->lock);
 	if (json_array_size(b->waiting) < WAITING_MAX)
 		json_array_append_new(
 			b->waiting,
-			json_pack("{sissssssssssssssss}", "v", 1, "invoice_id",
-				  doc_string(invoice, "id"), "owner", doc_string(invoice, "owner"),
-				  "number", doc_string(invoice, "number"), "period",
-				  doc_string(invoice, "period"), "gib_months",
-				  decimal_text(used, 6, mem), "cost", doc_string(invoice, "total"),
-				  "currency", doc_string(invoice, "currency"), "status",
-				  doc_string(invoice, "status")));
+			json_pack("{sissssssssssssssss}", "v", 1, "invoice_id", invoice->id,
+				  "owner", invoice->owner, "number", invoice->number, "period",
+				  invoice->period, "gib_months", decimal_text(used, 6, mem), "cost",
+				  amount_text(invoice->total, invoice->decimals, mem), "currency",
+				  invoice->currency, "status",
+				  invoice_status_name(invoice_shown_status(
+					  invoice, clock_wall_us(b->options.clock) / US_PER_DAY))));
 	pthread_mutex_unlock(&b->lock);
 	knock(b);
 }

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "billing/invoice.h"
 #include "bus/nats/target.h"
 
 struct billing_bus_options { /* what it points to outlives the bus */
@@ -27,6 +28,6 @@ bool billing_bus_start(const struct billing_bus_options *options, struct billing
 		       struct err *err) MUST_CHECK;
 
 /* Queues the event for an invoice.  Any thread; a NULL bus does nothing. */
-void billing_bus_publish(struct billing_bus *bus, const json_t *invoice);
+void billing_bus_publish(struct billing_bus *bus, const struct invoice *invoice);
 
 void billing_bus_free(struct billing_bus *bus); /* NULL is fine */

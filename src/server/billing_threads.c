@@ -11,11 +11,13 @@
 #include "role/webhooks/missed_notices.h"
 #include "role/webhooks/pin_notices.h"
 #include "server/billing_bus.h"
+#include "server/billing_metrics.h"
 #include "server/role_thread.h"
 #include "service/bindings.h"
 #include "service/recovery.h"
 
-#define FLUSH_US (200 * US_PER_MS) /* between flushes of pin events while pins keep changing */
+#define POLLS_PER_COUNT 6
+#define FLUSH_US        (200 * US_PER_MS) /* between flushes of pin events while pins keep changing */
 
 /* Other threads wake it through `wakeup`, which outlives the thread. */
 struct task {
@@ -25,13 +27,14 @@ struct task {
 	struct role_thread *thread;
 };
 
-enum { NOTICES, EXPIRIES, COURIER, EMITTER, CALCULATOR, TASKS };
+enum { NOTICES, GAUGES, EXPIRIES, COURIER, EMITTER, CALCULATOR, TASKS };
 
 struct billing_threads {
 	struct billing_role role;
 	struct courier courier;
 	struct pin_notices *notices;
 	struct billing_bus *bus;
+	struct metrics *metrics;
 	char id[17]; /* of this process's mark */
 	int64_t expiring_us;
 	int64_t starts_at; /* mono; of invoicing and debt collection */
@@ -47,6 +50,12 @@ static bool step_notices(struct billing_threads *b, int64_t *wait_us, struct err
 		billing_webhooks_queued(b);
 	*wait_us = busy ? FLUSH_US : NOTICE_MARK_BEAT_US;
 	return ok;
+}
+
+static bool step_gauges(struct billing_threads *b, int64_t *wait_us, struct err *err)
+{
+	*wait_us = POLLS_PER_COUNT * b->courier.poll_us;
+	return !b->metrics || billing_metrics_update(&b->role.docs, b->metrics, err);
 }
 
 static bool step_expiries(struct billing_threads *b, int64_t *wait_us, struct err *err)
@@ -118,7 +127,7 @@ static void wake_task(void *task)
 	wakeup_knock(&((struct task *)task)->wakeup);
 }
 
-void billing_invoice_changed(void *threads, const json_t *invoice)
+void billing_invoice_changed(void *threads, const struct invoice *invoice)
 {
 	struct billing_threads *b = threads;
 
@@ -154,6 +163,8 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 		.invoice_changed = billing_invoice_changed,
 		.webhooks_queued = billing_webhooks_queued,
 		.audit = o->identity->audit,
+		.unpin_minimums = c->billing.unpin_minimums.items,
+		.n_unpin_minimums = c->billing.unpin_minimums.n,
 	};
 	b->courier =
 		(struct courier){ .docs = o->docs,
@@ -173,6 +184,8 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 	snprintf(b->id, sizeof(b->id), "%016" PRIx64, rand_u64(o->identity->options.rand));
 	b->notices = pin_notices_new(&o->docs, b->id);
 	b->tasks[NOTICES] = (struct task){ b, step_notices };
+	b->metrics = o->metrics;
+	b->tasks[GAUGES] = (struct task){ b, step_gauges };
 	b->expiring_us = c->webhooks.expiring_us;
 	b->tasks[EXPIRIES] = (struct task){ b, step_expiries };
 	b->tasks[COURIER] = (struct task){ b, step_courier };
@@ -186,8 +199,8 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 bool billing_threads_start(const struct billing_threads_options *o, struct billing_threads **out,
 			   struct err *err)
 {
-	static const char *const names[TASKS] = { "pin-events", "pin-expiries", "webhooks",
-						  "invoices", "usage" };
+	static const char *const names[TASKS] = { "pin-events", "billing-gauges", "pin-expiries",
+						  "webhooks",   "invoices",       "usage" };
 	struct billing_threads *b = make(o);
 	const struct billing_bus_options bus = { config_nats(o->config),
 						 (unsigned)o->config->nats.replicas, o->docs.clock,
@@ -198,7 +211,7 @@ bool billing_threads_start(const struct billing_threads_options *o, struct billi
 
 	if (!step_notices(b, &(int64_t){ 0 }, &why)) /* the mark precedes the first change */
 		log_err(LOG_WARN, &why, "cannot prepare the queuing of pin events; retrying");
-	for (size_t i = 0; ok && i < (o->work ? TASKS : NOTICES + 1); i++)
+	for (size_t i = 0; ok && i < (o->work ? TASKS : GAUGES + 1); i++)
 		ok = role_thread_start(&(struct role_thread_options){ names[i], &b->tasks[i],
 								      run_task, wake_task,
 								      .clock = o->docs.clock },

@@ -1,6 +1,7 @@
 /* billing_threads.h -- runs the billing and webhook roles, in a server or in `pinfold billing`. */
 #pragma once
 
+#include "billing/invoice.h"
 #include "config/config.h"
 #include "server/identity.h"
 #include "service/documents.h"
@@ -12,6 +13,7 @@ struct billing_threads_options { /* what it points to outlives the threads */
 	struct pins *pins;
 	bool work; /* false: it only queues events for other processes */
 	const struct identity *identity;
+	struct metrics *metrics; /* may be NULL */
 };
 
 struct billing_threads;
@@ -29,7 +31,7 @@ void billing_threads_free(struct billing_threads *threads);
 /* The rest is for any thread; `threads` is void so that the functions fit callbacks. */
 
 /* An invoice is due for work.  `invoice` is its new state, or NULL if that has not changed. */
-void billing_invoice_changed(void *threads, const json_t *invoice);
+void billing_invoice_changed(void *threads, const struct invoice *invoice);
 
 /* A webhook has a new message. */
 void billing_webhooks_queued(void *threads);

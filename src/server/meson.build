@@ -4,6 +4,7 @@ server = declare_dependency(
     'added_nodes.c',
     'auth_server.c',
     'billing_bus.c',
+    'billing_metrics.c',
     'billing_server.c',
     'billing_threads.c',
     'counting.c',

@@ -404,7 +404,7 @@ static bool in_debt(void *ctx, struct slice owner, bool *out, struct err *err)
 				   out, err);
 }
 
-static void invoice_changed(void *ctx, const json_t *invoice)
+static void invoice_changed(void *ctx, const struct invoice *invoice)
 {
 	billing_invoice_changed(((struct server *)ctx)->billing, invoice);
 }
@@ -420,7 +420,8 @@ static bool start_billing(struct server *s, struct err *err)
 									{ s->store, &s->clock },
 									s->pins,
 									s->config->billing.embedded,
-									&s->identity },
+									&s->identity,
+									s->metrics },
 				     &s->billing, err);
 }
 

@@ -455,7 +455,7 @@ bool keys_read_again(struct keys *keys, struct err *err)
 /* Gives an owner a row if he has none: who has a key is listed. */
 static bool enter_owner(struct keys *k, struct slice owner, struct err *err)
 {
-	const struct owner_row row = { .owner = owner };
+	const struct owner_row row = { .owner = owner, .updated_at = clock_wall_us(k->clock) };
 	bool ignored;
 
 	return store_swap_row(k->store, TABLE_OWNERS, NULL, &row, &ignored, err);

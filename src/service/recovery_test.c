@@ -119,6 +119,8 @@ static void resuming_billing_restarts_the_grace(void **state)
 	const struct owner_row owner = { .owner = SLICE_LIT("ada") };
 	CLEANUP(json_decref) json_t *account = NULL;
 	uint64_t debtors;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct account stored;
 	struct debt debt;
 
 	account = json_pack("{s{sssi}}", "debt", "stage", "unpinning", "days", 60);
@@ -132,9 +134,8 @@ static void resuming_billing_restarts_the_grace(void **state)
 	assert_true(recovery_resume_billing(&f->docs, &debtors, &f->err));
 	assert_int_equal(debtors, 1);
 	assert_int_equal(hold(f, WORK_BILLING), NOT_HELD);
-	json_decref(account);
-	assert_true(accounts_get(&f->docs, owner.owner, &account, &f->err));
-	debt = account_debt(account);
+	assert_true(accounts_get(&f->docs, owner.owner, mem, &stored, &f->err));
+	debt = stored.debt;
 	assert_true(debt.stage == DEBT_NOTICE && debt.days == 0 &&
 		    debt.last_day == T0 / US_PER_DAY);
 }

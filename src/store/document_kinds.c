@@ -99,6 +99,9 @@ static const struct document_field holds_fields[] = {
 static const struct document_field metering_fields[] = {
 	{ "open_month", "The first day number that the monthly run has not invoiced." },
 	{ "rolled_up_on", "The day number of the last complete daily run." },
+	{ "clock_doubted", "True if usage events may lie in the future." },
+	{ "prices_dated_from", "The day number from which the effective date also decides among an "
+			       "earlier release's versions." },
 	{ NULL },
 };
 
@@ -111,6 +114,8 @@ static const struct document_field opening_balance_fields[] = {
 
 static const struct document_field price_fields[] = {
 	{ "versions", "The versions in the order in which they were added, each as it was set." },
+	{ "undated", "How many of them an earlier release added; all if absent." },
+	{ "removed", "The numbers of the versions that were removed." },
 	{ NULL },
 };
 
@@ -141,18 +146,37 @@ static const struct document_field cluster_fill_fields[] = {
 };
 
 static const struct document_field invoice_fields[] = {
-	{ "id", "An id derived from the store id, the owner and the number." },
+	{ "id", "An id derived from the store id, the owner, the number and the total." },
+	{ "serial", "The service-wide serial number. Invoices of earlier releases have none." },
+	{ "needs_serial", "True until it has been given one." },
+	{ "credits", "The number of the invoice that a credit note belongs to." },
+	{ "seller", "The `name`, `address` and `tax_id` at the time of issue." },
+	{ "buyer", "The same for the owner." },
 	{ "number", "The month and a counter, such as `2026-03-001`." },
 	{ "owner", "The owner that is billed." },
 	{ "kind", "`invoice` or `credit_note`." },
-	{ "status", "`issued`, `paid` or `void`." },
+	{ "status", "`issued`, `paid`, `void`, `credited`, `deferred`, `written_off` or "
+		    "`refunded`, as last recorded." },
+	{ "settled", "True if `payments` explain the status `paid`; otherwise that implies a "
+		     "payment of the total." },
+	{ "written_off", "True after a write-off." },
+	{ "recovered", "True if it was rebuilt from Stripe after a restore." },
 	{ "period", "The month that is billed." },
 	{ "date", "The date of issue." },
 	{ "due", "The date by which it must be paid." },
 	{ "currency", "The currency code." },
 	{ "decimals", "The number of decimals of its amounts." },
 	{ "lines", "The items, each with a `description` and an `amount`." },
-	{ "total", "The sum of the lines, as a decimal string." },
+	{ "net", "The sum of the lines, as a decimal string; the total if absent." },
+	{ "tax_rate", "The percentage of tax." },
+	{ "tax", "Its amount." },
+	{ "tax_note", "A note on it." },
+	{ "total", "The net amount and the tax." },
+	{ "payment_instructions", "How to pay, for the provider `manual`." },
+	{ "payments", "Each with `source`, `amount`, `date`, `recorded` and `reference`, and "
+		      "perhaps `undone` or `duplicate_of`." },
+	{ "noted", "The number of payments that the history covers." },
+	{ "refunded", "What the provider has paid back." },
 	{ "byte_seconds", "The usage that is billed, as a decimal string." },
 	{ "provider", "The payment provider." },
 	{ "payment", "The provider's `id`, `url`, `status` and last `error`, and what it needs for "
@@ -168,6 +192,10 @@ static const struct document_field open_invoice_fields[] = {
 	{ "woken_at", "The time at which it was last made due." },
 	{ "wakes", "How often it was made due, so that a change during a visit is noticed." },
 	{ "failures", "The number of consecutive failed visits." },
+	{ "owed", "1 if the invoice was unpaid at the last visit." },
+	{ "overdue", "1 if it was past due." },
+	{ "failing", "1 if its provider had a permanent error." },
+	{ "stage", "Its owner's debt stage, as an `enum debt_stage`." },
 	{ NULL },
 };
 
@@ -175,14 +203,27 @@ static const struct document_field billing_account_fields[] = {
 	{ "email", "The address for invoices." },
 	{ "payer", "The EVM address from which the owner pays." },
 	{ "hold", "True while debt collection is suspended." },
+	{ "name", "The legal name." },
+	{ "address", "The postal address." },
+	{ "tax_id", "The tax id." },
+	{ "tax_rate", "The percentage of tax." },
+	{ "tax_note", "A note on it." },
+	{ "exemption", "`yes` or `no`, if the operator has decided." },
+	{ "start", "The first date that is charged." },
+	{ "end", "The last." },
+	{ "opened", "The date since which the owner is known to exist." },
+	{ "closed", "True after `pinfold owner rm`." },
 	{ "stripe_customer", "The id of the customer at Stripe." },
 	{ "debt", "The `stage`, the counted overdue `days`, the `last_day` counted, the number of "
-		  "stage `changes`, and how many were `announced`." },
+		  "stage `changes`, and how many were `announced`. A final notice adds "
+		  "`removal_date`, `removal_announced`, the counted `final_days` and the number of "
+		  "`payments` until then." },
 	{ NULL },
 };
 
 static const struct document_field evm_transfer_fields[] = {
 	{ "invoice", "The id of the invoice that it paid." },
+	{ "fit", "Why, as an `enum transfer_fit`." },
 	{ NULL },
 };
 
@@ -197,6 +238,63 @@ static const struct document_field usage_balance_fields[] = {
 	{ "replica_bytes", "The same for all copies." },
 	{ "unmetered", "The owner's pin totals less its metered bytes, when this was stored." },
 	{ "read_from", "The day number from which usage events are read again." },
+	{ NULL },
+};
+
+static const struct document_field serial_counter_fields[] = {
+	{ "last", "The serial number." },
+	{ "owner", "The owner of the invoice that has it." },
+	{ "number", "The number of that invoice." },
+	{ NULL },
+};
+
+static const struct document_field serial_fields[] = {
+	{ "owner", "The owner of the invoice." },
+	{ "number", "Its number." },
+	{ NULL },
+};
+
+static const struct document_field seller_fields[] = {
+	{ "name", "The legal name." },
+	{ "address", "The postal address." },
+	{ "tax_id", "The tax id." },
+	{ "payment_instructions", "How to pay an invoice of the provider `manual`." },
+	{ NULL },
+};
+
+static const struct document_field removed_pin_fields[] = {
+	{ "removed", "The time of the removal, in RFC 3339." },
+	{ "pin", "A request that creates it again." },
+	{ NULL },
+};
+
+static const struct document_field reconciliation_fields[] = {
+	{ "phase", "What is being compared, or `done` or `failed`." },
+	{ "epoch", "The restore that it belongs to." },
+	{ "revision", "The number of writes." },
+	{ "checked", "The number of invoices so far." },
+	{ "cursor", "The position within the phase." },
+	{ "error", "Why it failed." },
+	{ "findings", "Each with `owner`, `number` and `finding`." },
+	{ NULL },
+};
+
+static const struct document_field evm_scan_fields[] = {
+	{ "watches", "Each with a recipient `to`, a `token` and its decimal `places`." },
+	{ "next", "The next block of the current pass." },
+	{ "reached", "The first block that no pass has read." },
+	{ "span", "The number of blocks in one `eth_getLogs`." },
+	{ "generation", "Grows when the scan has to look back." },
+	{ "passed_at", "The time at which the last pass ended." },
+	{ "current", "Whether the node was up to date then." },
+	{ "pending", "The senders of transfers that were not yet final." },
+	{ "error", "Why the last pass failed." },
+	{ "permanent", "Whether that needs the operator." },
+	{ "mark", "The balances and nonces of the recipients of native coins." },
+	{ "busy_until", "The last block that may hold such a transfer." },
+	{ "unmatched", "The number of transfers that belonged to no owner." },
+	{ "floor", "After a restore, the block of the backup." },
+	{ "floor_until", "The date of that restore." },
 	{ NULL },
 };
 
@@ -487,6 +585,28 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_LEDGER,
 		.removal = DOC_REMOVAL_RETAIN,
 	},
+	[DOCUMENT_SERIAL_COUNTER] = {
+		.name = "serial_counter",
+		.purpose = "The last serial number of an invoice.",
+		.scope = "`all`",
+		.key = "`counter`",
+		.fields = serial_counter_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_SERIAL] = {
+		.name = "serial",
+		.purpose = "An index of invoices by serial number.",
+		.scope = "the serial number divided by 10,000",
+		.key = "serial number",
+		.fields = serial_fields,
+		.owner = DOC_OWNER_BODY,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
 	[DOCUMENT_CLOSED_MONTH] = {
 		.name = "closed_month",
 		.purpose = "Marks a month that the monthly run has handled for an owner.",
@@ -531,6 +651,39 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_LEDGER,
 		.removal = DOC_REMOVAL_RETAIN,
 	},
+	[DOCUMENT_SELLER] = {
+		.name = "seller",
+		.purpose = "The seller's details for new invoices.",
+		.scope = "`all`",
+		.key = "`seller`",
+		.fields = seller_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_REMOVED_PIN] = {
+		.name = "removed_pin",
+		.purpose = "A pin that was removed for debt.",
+		.scope = "owner",
+		.key = "pin id",
+		.fields = removed_pin_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
+	[DOCUMENT_RECONCILIATION] = {
+		.name = "reconciliation",
+		.purpose = "The progress of `pinfold invoice reconcile`.",
+		.scope = "`all`",
+		.key = "`state`",
+		.fields = reconciliation_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
 	[DOCUMENT_EVM_TRANSFER] = {
 		.name = "evm_transfer",
 		.purpose = "Marks a transfer as used, so that it pays only one invoice.",
@@ -540,6 +693,28 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_EVM_PAYER] = {
+		.name = "evm_payer",
+		.purpose = "An index of the owners that were asked to pay from an address.",
+		.scope = "payer address",
+		.key = "owner",
+		.fields = no_fields,
+		.owner = DOC_OWNER_KEY,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
+	},
+	[DOCUMENT_EVM_SCAN] = {
+		.name = "evm_scan",
+		.purpose = "The scan of a chain for payments.",
+		.scope = "`all`",
+		.key = "chain id",
+		.fields = evm_scan_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
 	[DOCUMENT_WEBHOOK] = {

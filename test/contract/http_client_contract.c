@@ -128,7 +128,7 @@ static void oidc_discovery_survives_a_bad_gateway(void **state UNUSED)
 	stop(&s);
 }
 
-static void ignore_invoice(void *ctx UNUSED, const json_t *invoice UNUSED)
+static void ignore_invoice(void *ctx UNUSED, const struct invoice *invoice UNUSED)
 {
 }
 
@@ -139,8 +139,8 @@ static int64_t emitter_wait_us(const char *reply)
 					     .external.token = "" };
 	const struct invoice_ref ref = { SLICE_LIT("acme"), SLICE_LIT("2027-01-001") };
 	CLEANUP(json_decref)
-	json_t *invoice =
-		json_pack("{ssssss}", "kind", "invoice", "status", "issued", "provider", "http");
+	json_t *invoice = json_pack("{ssssssss}", "kind", "invoice", "status", "issued", "provider",
+				    "http", "total", "5.00");
 	const char *const replies[] = { reply, NULL };
 	const atomic_bool stopping = false;
 	struct billing_role role = { .providers = { &settings },

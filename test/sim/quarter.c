@@ -1,7 +1,7 @@
 /*
  * sim-quarter SEED -- three months of billing in the simulated world, for quarter_test.py.
  *
- * Reads a JSON array of {price, owner} from stdin, and prints one JSON object: what the users had
+ * Reads a JSON array of {price, owner} and {account, owner} from stdin, and prints one JSON object: what the users had
  * asked for at the end of each burst of activity, the raw usage events, and the invoices.  In a burst
  * the bus loses, repeats and reorders messages, the store fails, and processes are killed.  Between
  * bursts the clock steps ahead by days, and within some it steps back.
@@ -11,7 +11,9 @@
 
 #include "base/log.h"
 #include "role/billing/calculator.h"
+#include "service/billing/accounts.h"
 #include "service/billing/invoices.h"
+#include "service/billing/prices.h"
 #include "service/billing/rollups.h"
 #include "sim.h"
 #include "store/usage_log.h"
@@ -135,7 +137,7 @@ static json_t *burst(struct quarter *q)
 			 "pins", pins);
 }
 
-static void ignore_invoice(void *ctx UNUSED, const json_t *invoice UNUSED)
+static void ignore_invoice(void *ctx UNUSED, const struct invoice *invoice UNUSED)
 {
 }
 
@@ -160,14 +162,21 @@ static void set_prices(struct quarter *q)
 
 	for (size_t i = 0; i < json_array_size(items); i++) {
 		json_t *item = json_array_get(items, i), *price = json_object_get(item, "price");
+		struct price_change change = { price };
 		int64_t day;
 
+		if (!price) {
+			check(q, accounts_change(&q->docs, doc_text(item, "owner"),
+						 json_object_get(item, "account"), &q->err));
+			continue;
+		}
 		check(q,
-		      prices_add(&q->docs, price, &q->err) &&
+		      prices_add(&q->docs, &change, &q->err) &&
 			      day_parse(doc_text(price, "effective"), "effective", &day, &q->err) &&
 			      (doc_text(item, "owner").len == 0 ||
 			       prices_assign(&q->docs, doc_text(item, "owner"),
 					     doc_text(price, "name"), day, &q->err)));
+		json_decref(change.previous);
 	}
 }
 
@@ -192,18 +201,44 @@ static json_t *events_of(struct quarter *q, struct slice owner)
 
 static json_t *report_of(struct quarter *q, struct slice owner)
 {
-	json_t *invoices, *rollups = json_array();
+	json_t *invoices = json_object(), *rollups = json_array();
+	struct ledger ledger;
 	struct day_usage *days;
 
-	check(q, invoices_list(&q->docs, owner, &invoices, &q->err) &&
+	check(q, invoices_read(&q->docs, owner, q->mem, &ledger, &q->err) &&
 			 rollups_days(&q->docs, owner, FIRST_DAY, FIRST_DAY + DAYS - 1, q->mem,
 				      &days, &q->err));
+	for (size_t i = 0; i < ledger.n; i++)
+		json_object_set_new(invoices, ledger.at[i].number,
+				    invoice_view(&ledger.at[i], usage_today(&q->docs), true));
 	for (int i = 0; i < DAYS; i++)
 		json_array_append_new(
 			rollups, json_pack("[ss]", decimal_text(days[i].byte_seconds[0], 0, q->mem),
 					   decimal_text(days[i].byte_seconds[1], 0, q->mem)));
 	return json_pack("{sososo}", "events", events_of(q, owner), "invoices", invoices, "rollups",
 			 rollups);
+}
+
+/* Pays a part of the oldest open invoice, or too much, and appends [owner, amount] to `payments`. */
+static void pay(struct quarter *q, struct slice owner, json_t *payments)
+{
+	struct manual_entry entry = { ENTRY_PAY, .reference = "" };
+	struct invoice *invoice;
+	struct ledger ledger;
+	size_t i = 0;
+
+	check(q, invoices_read(&q->docs, owner, q->mem, &ledger, &q->err));
+	while (i < ledger.n && ledger.at[i].standing.balance == 0)
+		i++;
+	if (i == ledger.n)
+		return;
+	invoice = &ledger.at[i];
+	entry.amount = amount_text(amount_round_up(invoice->total / 8 * (1 + below(q, 3)) + 1,
+						   invoice->decimals),
+				   invoice->decimals, q->mem);
+	check(q,
+	      invoices_enter(&q->docs, invoice_ref_of(invoice), &entry, q->mem, &invoice, &q->err));
+	json_array_append_new(payments, json_pack("[ss]", invoice->owner, entry.amount));
 }
 
 static void story(struct role_fiber *rf)
@@ -214,7 +249,7 @@ static void story(struct role_fiber *rf)
 			     { rf->process->store, &rf->process->clock },
 			     sim_pins_new(rf->process),
 			     arena_new() };
-	json_t *bursts = json_array(), *owners = json_object(), *fills;
+	json_t *bursts = json_array(), *owners = json_object(), *payments = json_array(), *fills;
 	CLEANUP(json_decref) json_t *report = NULL;
 
 	sim->wall_off = FIRST_DAY * US_PER_DAY + 3 * US_PER_H - sim->now;
@@ -228,6 +263,8 @@ static void story(struct role_fiber *rf)
 	while (usage_today(&q.docs) < FIRST_DAY + DAYS + 3) {
 		json_array_append_new(bursts, burst(&q));
 		calculate(&q);
+		for (unsigned owner = 0; owner < SIM_OWNERS; owner++)
+			pay(&q, SIM_OWNER_NAME(owner), payments);
 		sim->wall_off += 3 * US_PER_H + below(&q, 8 * US_PER_DAY);
 	}
 	calculate(&q);
@@ -237,7 +274,8 @@ static void story(struct role_fiber *rf)
 	check(&q,
 	      documents_list(&q.docs, (struct doc_name){ DOCUMENT_CLUSTER_FILL, SLICE_LIT("all") },
 			     1000, &fills, &q.err));
-	report = json_pack("{sososo}", "bursts", bursts, "owners", owners, "fills", fills);
+	report = json_pack("{sosososo}", "payments", payments, "bursts", bursts, "owners", owners,
+			   "fills", fills);
 	json_dumpf(report, stdout, JSON_COMPACT);
 	pins_free(q.pins);
 	arena_free(q.mem);

@@ -54,6 +54,8 @@ PRICES = [
         }
     },
 ]
+TAX = {"ada": "8.875", "bob": "19", "eve": "0"}
+ACCOUNTS = [{"owner": owner, "account": {"start": "2031-01-01", "tax_rate": rate}} for owner, rate in TAX.items()]
 
 
 def histories(events):
@@ -125,7 +127,8 @@ def invoices(owner, pins, fills):
             used = {day: byte_seconds(pins, day)[price.get("per_replica", 0)] for day in span}
             total += Fraction(charge(price, used, fills, len(days)), 10 ** price.get("decimals", 2))
         if total:
-            found[f"{month}-001"] = total
+            unit = 10 ** price.get("decimals", 2)
+            found[f"{month}-001"] = total + Fraction(round(total * Fraction(TAX[owner]) / 100 * unit), unit)
     return found
 
 
@@ -138,14 +141,23 @@ class Quarter(unittest.TestCase):
             self.assertEqual(held_at(pins, burst["end"]), asked)
             previous = asked
 
+    def check_balances(self, theirs, totals, paid):
+        """Payments cover the oldest invoices first."""
+        for number, total in totals.items():
+            self.assertEqual(Fraction(theirs[number]["balance"]), max(0, total - paid))
+            self.assertEqual(theirs[number]["status"] == "paid", paid >= total)
+            paid = max(0, paid - total)
+        self.assertEqual(sum(Fraction(i.get("unused_credit", 0)) for i in theirs.values()), paid)
+
     def test_invoices_and_rollups_are_exact(self):
         for seed in range(1, int(sys.argv[2]) + 1):
-            out = subprocess.run(
-                [sys.argv[1], str(seed)], input=json.dumps(PRICES), text=True, stdout=subprocess.PIPE, check=True
-            )
+            given = json.dumps(PRICES + ACCOUNTS)
+            out = subprocess.run([sys.argv[1], str(seed)], input=given, text=True, stdout=subprocess.PIPE, check=True)
             run = json.loads(out.stdout)
             fills = {day: record["percent"] for day, record in run["fills"].items()}
-            self.assertTrue(fills)
+            self.assertTrue(fills and run["payments"])
+            serials = sorted(i["serial"] for theirs in run["owners"].values() for i in theirs["invoices"].values())
+            self.assertEqual(serials, list(range(1, len(serials) + 1)))
             self.assertIn(2**60, {pin[1] for burst in run["bursts"] for pin in burst["pins"].values()})
             for owner, theirs in run["owners"].items():
                 with self.subTest(seed=seed, owner=owner):
@@ -158,6 +170,8 @@ class Quarter(unittest.TestCase):
                         {number: Fraction(i["total"]) for number, i in theirs["invoices"].items()},
                         invoices(owner, pins, fills),
                     )
+                    paid = sum(Fraction(amount) for payer, amount in run["payments"] if payer == owner)
+                    self.check_balances(theirs["invoices"], invoices(owner, pins, fills), paid)
 
 
 if __name__ == "__main__":

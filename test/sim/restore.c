@@ -1,7 +1,7 @@
 /*
  * restore.c -- a backup at a random moment, and its restore while the workers keep running.
  *
- * The backup holds an overdue invoice whose grace is over, and its owner pays just afterwards.  At the
+ * The backup holds an overdue invoice whose grace and final notice are over, and its owner pays just afterwards.  At the
  * restore the servers stop, and the store is replaced and marked.  From then until the operator's
  * release no copy may go that an acknowledged request wanted, whether or not the store knows it.
  */
@@ -29,9 +29,11 @@ static bool open_store(struct sim *sim, struct store **out, struct err *err)
 
 static bool pay(const struct documents *docs, struct err *err)
 {
-	CLEANUP(json_decref) json_t *paid = NULL;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct invoice *paid;
 
-	return invoices_get(docs, old_invoice(), "paid", &paid, err);
+	return invoices_enter(docs, old_invoice(), &(struct manual_entry){ ENTRY_PAY, "", "" }, mem,
+			      &paid, err);
 }
 
 static bool back_up(struct sim *sim, struct err *err)
@@ -42,7 +44,8 @@ static bool back_up(struct sim *sim, struct err *err)
 				    "status", "issued", "provider", "manual", "currency", "EUR",
 				    "total", "10.00", "due", "1970-02-14");
 	CLEANUP(json_decref)
-	json_t *account = json_pack("{s{sssi}}", "debt", "stage", "restricted", "days", 30);
+	json_t *account = json_pack("{s{sssisssi}}", "debt", "stage", "restricted", "days", 30,
+				    "removal_date", "1970-02-15", "final_days", GRACE_DAYS);
 	struct sim_restore *r = &sim->restore;
 	struct documents docs;
 
@@ -211,7 +214,7 @@ bool sim_recover(struct process *p, bool *done, struct err *err)
 					 recovery_resume_billing(&docs, &debtors, err));
 }
 
-static void ignore_invoice(void *ctx UNUSED, const json_t *invoice UNUSED)
+static void ignore_invoice(void *ctx UNUSED, const struct invoice *invoice UNUSED)
 {
 }
 

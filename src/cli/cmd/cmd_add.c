@@ -9,6 +9,7 @@
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_replace.h"
 #include "cli/commands.h"
+#include "cli/listing.h"
 #include "cli/progress.h"
 #include "cli/table.h"
 #include "cli/upload_form.h"
@@ -406,7 +407,11 @@ enum exit_code cmd_add(struct invocation *in)
 		code = pin_replace_find(&client, given(in, "replace"), options, &a.replaced);
 	if (code)
 		return code;
+	const bool is_new = owner_is_new(&client, client.owner);
+
 	code = upload_each(&a, together);
+	if (is_new)
+		say_new_owner(&client, client.owner);
 	pins = arena_new_array(in->mem, json_t *, json_array_size(made) + 1);
 	for (size_t i = 0; i < json_array_size(made); i++)
 		pins[i] = json_incref(json_array_get(made, i));

@@ -54,12 +54,15 @@ static enum exit_code ask_key(struct invocation *in, const char *path, const cha
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *reply = NULL;
 	enum exit_code code = client_open(in, &client);
+	bool is_new = !code && !in->n_args && owner_is_new(&client, client.owner);
 
 	if (!code && in->n_args)
 		path = arena_printf(in->mem, "%s/%s%s", path, client_escape(&client, in->args[0]),
 				    behind);
 	if (!code)
 		code = client_call(&client, "POST", path, body, &reply);
+	if (!code && is_new)
+		say_new_owner(&client, client.owner);
 	return code ? code : print_key(&client, reply);
 }
 
@@ -166,6 +169,8 @@ enum exit_code cmd_owner_set(struct invocation *in)
 		{ "max-fetches", "max_fetches", ASK_LIMIT, .or_default = true },
 	};
 	CLEANUP(json) json_t *body = json_object();
+	CLEANUP(client_close) struct client client = { 0 };
+	bool *is_new = arena_new_array(in->mem, bool, in->n_args);
 	enum exit_code code = check_owners(in);
 
 	if (!code)
@@ -175,8 +180,26 @@ enum exit_code cmd_owner_set(struct invocation *in)
 	if (json_object_size(body) == 0)
 		return usage_error(
 			in, "nothing to set; pass an option such as --replicas or --max-pins");
-	return call_each(in, "PATCH", "/v1/owners/", "", body, owner_columns,
+	code = client_open(in, &client);
+	if (code)
+		return code;
+	for (size_t i = 0; i < in->n_args; i++)
+		is_new[i] = owner_is_new(&client, in->args[i]);
+	code = call_each(in, "PATCH", "/v1/owners/", "", body, owner_columns,
 			 ARRAY_LEN(owner_columns));
+	for (size_t i = 0; i < in->n_args; i++)
+		if (is_new[i])
+			say_new_owner(&client, in->args[i]);
+	return code;
+}
+
+enum exit_code cmd_owner_rm(struct invocation *in)
+{
+	static const struct column columns[] = { { "OWNER", "owner" }, { "RESULT", "result" } };
+	enum exit_code code = check_owners(in);
+
+	return code ? code
+		    : call_each(in, "DELETE", "/v1/owners/", "", NULL, columns, ARRAY_LEN(columns));
 }
 
 /* ---- deny list --------------------------------------------------------------------------- */

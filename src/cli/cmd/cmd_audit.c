@@ -155,18 +155,6 @@ enum exit_code cmd_audit_ls(struct invocation *in)
 
 /* ---- export ----------------------------------------------------------------------------- */
 
-/* A leading apostrophe keeps spreadsheets from running a cell as a formula. */
-static void print_csv_cell(const char *text, bool first)
-{
-	printf("%s\"%s", first ? "" : ",", *text && strchr("=+-@\t\r", *text) ? "'" : "");
-	for (; *text; text++) {
-		if (*text == '"')
-			putchar('"');
-		putchar(*text);
-	}
-	putchar('"');
-}
-
 /* `record` NULL: the header. */
 static void print_csv_row(const struct preset *preset, const json_t *record, struct arena *mem)
 {

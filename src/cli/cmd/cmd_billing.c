@@ -1,35 +1,15 @@
-/* pinfold usage, price, account and invoice. */
+/* pinfold usage and price. */
 #include <stdlib.h>
 
 #include "cli/ask.h"
+#include "cli/cmd/billing_call.h"
 #include "cli/commands.h"
-#include "cli/listing.h"
 #include "config/option_value.h"
 
-typedef enum exit_code show_fn(struct client *client, const json_t *reply);
-
-/* One call.  "{}" in `path` is the first argument, and the options for dates become its query. */
 static enum exit_code run(struct invocation *in, const char *method, const char *path,
 			  const json_t *body, show_fn *show)
 {
-	static const char *const dates[] = { "from", "to", "period", "effective" };
-	CLEANUP(client_close) struct client client = { 0 };
-	CLEANUP(json) json_t *reply = NULL;
-	enum exit_code code = client_open(in, &client);
-	const char *hole = strstr(path, "{}");
-
-	if (code)
-		return code;
-	if (hole)
-		path = arena_printf(in->mem, "%.*s%s%s", (int)(hole - path), path,
-				    client_escape(&client, in->args[0]), hole + 2);
-	for (size_t i = 0; i < ARRAY_LEN(dates) && !body; i++)
-		if (given(in, dates[i]))
-			path = arena_printf(in->mem, "%s%c%s=%s", path,
-					    strchr(path, '?') ? '&' : '?', dates[i],
-					    client_escape(&client, given(in, dates[i])));
-	code = client_call(&client, method, path, body, &reply);
-	return code || !show ? code : show(&client, reply);
+	return billing_call(in, (struct billing_call){ method, path, body, show });
 }
 
 static enum exit_code show_days(struct client *client, const json_t *reply)
@@ -56,8 +36,27 @@ static enum exit_code show_days(struct client *client, const json_t *reply)
 	return EXIT_DONE;
 }
 
+static enum exit_code show_owners(struct client *client, const json_t *reply)
+{
+	static const struct column columns[] = { { "!OWNER", "owner" },
+						 { ">STORED", "bytes", COLUMN_SIZE },
+						 { ">GIB-MONTHS", "gib_months" },
+						 { ">BYTE-SECONDS", "byte_seconds" },
+						 { ">WITH REPLICAS", "replica_byte_seconds" } };
+	static const char *const csv[] = {
+		"owner", "bytes", "gib_months", "byte_seconds", "replica_byte_seconds", NULL
+	};
+
+	print_list(client, json_object_get(reply, "owners"), columns, ARRAY_LEN(columns), csv,
+		   "no owners");
+	return EXIT_DONE;
+}
+
 enum exit_code cmd_usage(struct invocation *in)
 {
+	if (is_given(in, "all-owners"))
+		return billing_call(in, (struct billing_call){ "GET", "/v1/usage/daily", NULL,
+							       show_owners, "owners" });
 	return run(in, "GET", "/v1/usage/daily", NULL, show_days);
 }
 
@@ -89,48 +88,13 @@ enum exit_code cmd_usage_recompute(struct invocation *in)
 	return run(in, "POST", "/v1/usage/recompute", NULL, NULL);
 }
 
-static enum exit_code show_account(struct client *client, const json_t *reply)
-{
-	static const struct column columns[] = {
-		{ "OWNER", "owner" },
-		{ "PRICE", "price" },
-		{ "EMAIL", "email" },
-		{ "PAYER", "payer" },
-		{ "STRIPE ID", "stripe_customer" },
-		{ "DEBT STAGE", "debt_stage" },
-		{ "DEBT DAYS", "debt_days" },
-		{ "ON HOLD", "hold" },
-	};
-
-	print_object(client, reply, columns, ARRAY_LEN(columns));
-	return EXIT_DONE;
-}
-
-enum exit_code cmd_account_show(struct invocation *in)
-{
-	return run(in, "GET", "/v1/account", NULL, show_account);
-}
-
-enum exit_code cmd_account_set(struct invocation *in)
-{
-	static const struct ask_member members[] = { { "email", "email", ASK_TEXT },
-						     { "payer", "payer", ASK_TEXT },
-						     { "hold", "hold", ASK_YES_NO } };
-	CLEANUP(json) json_t *body = json_object();
-	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
-
-	if (!code && json_object_size(body) == 0)
-		return usage_error(in, "give --email, --payer or --hold");
-	return code ? code : run(in, "PATCH", "/v1/account", body, show_account);
-}
-
 static enum exit_code add_fill_levels(struct invocation *in, json_t *body)
 {
 	const struct texts items = given_all(in, "fill");
 	json_t *levels = json_array();
 
 	json_object_set_new(body, "fill", levels);
-	for (size_t i = 0; i < items.n; i++) {
+	for (size_t i = 0; i < items.n && strcmp(items.items[i], "none") != 0; i++) {
 		char *end;
 		long percent = strtol(items.items[i], &end, 10);
 
@@ -145,26 +109,82 @@ static enum exit_code add_fill_levels(struct invocation *in, json_t *body)
 	return EXIT_DONE;
 }
 
-enum exit_code cmd_price_set(struct invocation *in)
+static const char *list_text(const json_t *list, struct arena *mem)
 {
-	static const struct ask_member members[] = {
-		{ "currency", "currency", ASK_TEXT },   { "decimals", "decimals", ASK_NUMBER },
-		{ "included", "included", ASK_BYTES },  { "minimum", "minimum", ASK_TEXT },
-		{ "effective", "effective", ASK_TEXT }, { "due-days", "due_days", ASK_NUMBER },
-		{ "provider", "provider", ASK_TEXT },
-	};
-	json_t *tiers = json_array();
-	CLEANUP(json)
-	json_t *body = json_pack("{sosbsb}", "tiers", tiers, "volume", is_given(in, "volume"),
-				 "per_replica", is_given(in, "per-replica"));
-	const struct texts limits = given_all(in, "tier");
-	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
+	const char *text = "";
 
-	if (code || (code = add_fill_levels(in, body)))
-		return code;
-	if (!given(in, "rate") || !given(in, "currency"))
-		return usage_error(in, "--rate and --currency are required");
-	json_object_set_new(body, "name", json_string(in->args[0]));
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *item = json_array_get(list, i);
+		const char *limit = json_object_get(item, "up_to")
+					    ? member_size(mem, item, "up_to")
+					    : member(mem, item, "from_percent", "");
+
+		text = arena_printf(mem, "%s%s%s%s%s", text, i ? ", " : "", limit,
+				    *limit ? "=" : "",
+				    member(mem, item, "rate", member(mem, item, "multiplier", "")));
+	}
+	return *text ? text : "none";
+}
+
+/* `setting` has the name, the member and its default. */
+static const char *setting_text(const json_t *price, const char *const setting[3],
+				struct arena *mem)
+{
+	const json_t *value = json_object_get(price, setting[1]);
+
+	if (json_is_array(value))
+		return list_text(value, mem);
+	return value && !strcmp(setting[1], "included")
+		       ? member_size(mem, price, setting[1])
+		       : member(mem, price, setting[1], setting[2]);
+}
+
+static enum exit_code show_changes(struct client *client, const json_t *price)
+{
+	static const char *const settings[][3] = {
+		{ "currency", "currency", "" },
+		{ "decimals", "decimals", "2" },
+		{ "rates", "tiers", "" },
+		{ "volume", "volume", NULL },
+		{ "included", "included", "0 B" },
+		{ "minimum", "minimum", "0" },
+		{ "per-replica", "per_replica", NULL },
+		{ "fill", "fill", "none" },
+		{ "provider", "provider", "manual" },
+		{ "due-days", "due_days", "14" },
+	};
+	CLEANUP(json) json_t *off = json_pack("{sb}", "flag", false);
+	const json_t *previous = json_object_get(price, "previous");
+	struct arena *mem = client->in->mem;
+
+	if (client->json) {
+		print_json(price);
+		return EXIT_DONE;
+	}
+	printf("Version %s of price %s applies from %s.\n", member(mem, price, "version", "?"),
+	       member(mem, price, "name", "?"), member(mem, price, "effective", "?"));
+	for (size_t i = 0; i < ARRAY_LEN(settings); i++) {
+		const char *const setting[3] = { settings[i][0], settings[i][1],
+						 settings[i][2] ? settings[i][2]
+								: member(mem, off, "flag", "") };
+		const char *was = setting_text(previous, setting, mem),
+			   *is = setting_text(price, setting, mem);
+
+		if (strcmp(was, is) != 0)
+			printf("  %-12s %s%s%s\n", setting[0], previous ? was : "",
+			       previous ? " -> " : "", is);
+	}
+	return EXIT_DONE;
+}
+
+static enum exit_code add_tiers(struct invocation *in, json_t *body)
+{
+	const struct texts limits = given_all(in, "tier");
+	json_t *tiers = json_array();
+
+	json_object_set_new(body, "tiers", tiers);
+	if (!given(in, "rate"))
+		return usage_error(in, "--tier needs --rate, for the storage above the last tier");
 	for (size_t i = 0; i < limits.n; i++) {
 		const char *item = limits.items[i], *rate = strchr(item, '=');
 		uint64_t size;
@@ -176,7 +196,51 @@ enum exit_code cmd_price_set(struct invocation *in)
 						       json_string(rate + 1)));
 	}
 	json_array_append_new(tiers, json_pack("{so?}", "rate", json_string(given(in, "rate"))));
-	return run(in, "POST", "/v1/prices", body, NULL);
+	return EXIT_DONE;
+}
+
+/* What the options of `price set` and `price update` have in common. */
+static enum exit_code add_terms(struct invocation *in, json_t *body)
+{
+	static const struct ask_member members[] = {
+		{ "currency", "currency", ASK_TEXT },   { "decimals", "decimals", ASK_NUMBER },
+		{ "included", "included", ASK_BYTES },  { "minimum", "minimum", ASK_TEXT },
+		{ "effective", "effective", ASK_TEXT }, { "due-days", "due_days", ASK_NUMBER },
+		{ "provider", "provider", ASK_TEXT },
+	};
+	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
+
+	if (!code && given(in, "fill"))
+		code = add_fill_levels(in, body);
+	return !code && (given(in, "rate") || given(in, "tier")) ? add_tiers(in, body) : code;
+}
+
+enum exit_code cmd_price_set(struct invocation *in)
+{
+	CLEANUP(json)
+	json_t *body = json_pack("{sbsbs[]}", "volume", is_given(in, "volume"), "per_replica",
+				 is_given(in, "per-replica"), "fill");
+	enum exit_code code;
+
+	if (!given(in, "rate") || !given(in, "currency"))
+		return usage_error(in, "--rate and --currency are required");
+	json_object_set_new(body, "name", json_string(in->args[0]));
+	code = add_terms(in, body);
+	return code ? code : run(in, "POST", "/v1/prices", body, show_changes);
+}
+
+enum exit_code cmd_price_update(struct invocation *in)
+{
+	static const struct ask_member flags[] = { { "volume", "volume", ASK_YES_NO },
+						   { "per-replica", "per_replica", ASK_YES_NO } };
+	CLEANUP(json) json_t *body = json_object();
+	enum exit_code code = ask_build(in, flags, ARRAY_LEN(flags), body);
+
+	if (code || (code = add_terms(in, body)))
+		return code;
+	if (json_object_size(body) == (size_t)is_given(in, "effective"))
+		return usage_error(in, "nothing to change; pass an option such as --rate");
+	return run(in, "PATCH", "/v1/prices/{}", body, show_changes);
 }
 
 static enum exit_code show_prices(struct client *client, const json_t *reply)
@@ -190,6 +254,7 @@ static enum exit_code show_prices(struct client *client, const json_t *reply)
 		{ "PROVIDER", "provider" },
 		{ ">INCLUDED", "included", COLUMN_SIZE },
 		{ ">MINIMUM", "minimum" },
+		{ "CURRENT", "current" },
 	};
 	const json_t *prices = json_object_get(reply, "prices");
 
@@ -214,129 +279,11 @@ enum exit_code cmd_price_ls(struct invocation *in)
 
 enum exit_code cmd_price_assign(struct invocation *in)
 {
-	return run(in, "POST", "/v1/prices/{}/assign", NULL, NULL);
+	return billing_call(in, (struct billing_call){ "POST", "/v1/prices/{}/assign",
+						       .creates_owner = true });
 }
 
-static const struct column invoice_columns[] = {
-	{ "!NUMBER", "number" }, { "OWNER", "owner" },       { "KIND", "kind" },
-	{ "STATUS", "status" },  { "DATE", "date" },         { "DUE", "due" },
-	{ "TOTAL", "total" },    { "CURRENCY", "currency" }, { "PROVIDER", "provider" },
-};
-static const struct column payment_columns[] = {
-	{ "PAYMENT", "status" },
-	{ "REFERENCE", "id" },
-	{ "PAY AT", "url" },
-	{ "PAY FROM", "from" },
-	{ "TRANSACTION", "transaction" },
-	{ "LAST ERROR", "error" },
-};
-static const struct column line_columns[] = {
-	{ "FROM", "from" },
-	{ "TO", "to" },
-	{ "DESCRIPTION", "description" },
-	{ "ARITHMETIC", "arithmetic" },
-	{ ">AMOUNT", "amount" },
-};
-
-static const char *head_of(const struct column *column)
+enum exit_code cmd_price_rm(struct invocation *in)
 {
-	return column->head + strspn(column->head, "!>");
-}
-
-static void print_html_cell(const json_t *object, const char *name)
-{
-	const char *text = json_string_value(json_object_get(object, name));
-
-	fputs("<td>", stdout);
-	for (; text && *text; text++)
-		printf(strchr("<>&\"'", *text) ? "&#%d;" : "%c", *text);
-}
-
-static void print_html_rows(const json_t *object, const struct column *columns, size_t n)
-{
-	for (size_t k = 0; k < n; k++) {
-		if (!json_object_get(object, columns[k].name))
-			continue;
-		printf("\n<tr><th>%s", head_of(&columns[k]));
-		print_html_cell(object, columns[k].name);
-	}
-}
-
-static void print_html(const json_t *invoice, const json_t *lines)
-{
-	puts("<!doctype html><html lang=en><meta charset=utf-8><title>Invoice</title>"
-	     "<style>body{font-family:sans-serif}th,td{text-align:left;padding:.3em "
-	     ".8em}</style><h1>Invoice</h1><table>");
-	print_html_rows(invoice, invoice_columns, ARRAY_LEN(invoice_columns));
-	print_html_rows(json_object_get(invoice, "payment"), payment_columns,
-			ARRAY_LEN(payment_columns) - 1);
-	puts("</table><hr><table><tr>");
-	for (size_t k = 0; k < ARRAY_LEN(line_columns); k++)
-		printf("<th>%s", head_of(&line_columns[k]));
-	for (size_t i = 0; i < json_array_size(lines); i++) {
-		fputs("\n<tr>", stdout);
-		for (size_t k = 0; k < ARRAY_LEN(line_columns); k++)
-			print_html_cell(json_array_get(lines, i), line_columns[k].name);
-	}
-	puts("</table></html>");
-}
-
-static enum exit_code show_invoice(struct client *client, const json_t *invoice)
-{
-	const json_t *lines = json_object_get(invoice, "lines");
-
-	if (is_given(client->in, "html")) {
-		print_html(invoice, lines);
-		return EXIT_DONE;
-	}
-	print_object(client, invoice, invoice_columns, ARRAY_LEN(invoice_columns));
-	if (client->json)
-		return EXIT_DONE;
-	putchar('\n');
-	print_rows(client, lines, line_columns, ARRAY_LEN(line_columns));
-	if (json_object_get(invoice, "payment")) {
-		putchar('\n');
-		print_object(client, json_object_get(invoice, "payment"), payment_columns,
-			     ARRAY_LEN(payment_columns));
-	}
-	return EXIT_DONE;
-}
-
-static enum exit_code show_invoices(struct client *client, const json_t *reply)
-{
-	print_rows(client, json_object_get(reply, "invoices"), invoice_columns,
-		   ARRAY_LEN(invoice_columns));
-	if (json_array_size(json_object_get(reply, "invoices")) == 0)
-		say_empty(client, "no invoices");
-	return EXIT_DONE;
-}
-
-enum exit_code cmd_invoice_ls(struct invocation *in)
-{
-	return run(in, "GET", "/v1/invoices", NULL, show_invoices);
-}
-
-enum exit_code cmd_invoice_preview(struct invocation *in)
-{
-	return run(in, "GET", "/v1/invoices/preview", NULL, show_invoice);
-}
-
-enum exit_code cmd_invoice_issue(struct invocation *in)
-{
-	return run(in, "POST", "/v1/invoices", NULL, show_invoice);
-}
-
-enum exit_code cmd_invoice_show(struct invocation *in)
-{
-	return run(in, "GET", "/v1/invoices/{}", NULL, show_invoice);
-}
-
-enum exit_code cmd_invoice_void(struct invocation *in)
-{
-	return run(in, "POST", "/v1/invoices/{}/void", NULL, show_invoice);
-}
-
-enum exit_code cmd_invoice_mark_paid(struct invocation *in)
-{
-	return run(in, "POST", "/v1/invoices/{}/mark-paid", NULL, show_invoice);
+	return run(in, "DELETE", "/v1/prices/{}", NULL, NULL);
 }

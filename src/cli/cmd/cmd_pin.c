@@ -407,6 +407,7 @@ enum exit_code cmd_pin_add(struct invocation *in)
 	int64_t until_us = wait_end(in);
 	enum exit_code code;
 	size_t n = 0;
+	bool is_new;
 
 	code = check_add(in);
 	if (!code && !strcmp(in->args[0], "-"))
@@ -415,7 +416,10 @@ enum exit_code cmd_pin_add(struct invocation *in)
 		code = client_open(in, &client);
 	if (code)
 		return code;
+	is_new = owner_is_new(&client, client.owner);
 	code = create_all(&client, pins, &n);
+	if (is_new)
+		say_new_owner(&client, client.owner);
 	return pin_report_created(&client, code, until_us, pins, n);
 }
 

@@ -12,6 +12,7 @@
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_watch.h"
 #include "cli/list_notes.h"
+#include "cli/listing.h"
 #include "cli/progress.h"
 #include "cli/table.h"
 #include "interop/list_reader.h"
@@ -366,6 +367,9 @@ static enum exit_code stream(struct invocation *in, enum list_use use, const jso
 
 	if (code)
 		return code;
+	if (use == LIST_PIN_ADD && owner_is_new(&b.client, b.client.owner))
+		fprintf(stderr, "Owner %s is new, and its first pin creates it.\n",
+			text_cleaned(b.client.owner, in->mem));
 	b.reader = list_reader_new(use, &(struct list_handler){ &b, on_entry, on_refused });
 	if (fstat(STDIN_FILENO, &st) == 0 && S_ISREG(st.st_mode))
 		b.total_bytes = (uint64_t)st.st_size;

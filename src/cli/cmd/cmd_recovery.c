@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
@@ -56,7 +57,8 @@ void print_waiting(struct arena *mem, const json_t *status)
 	if (strstr(work_waiting_for(mem, status, "restore"), "billing"))
 		puts("\nBilling is paused since the restore: no invoice is issued or sent, and no "
 		     "debt "
-		     "is collected. Run `pinfold billing resume`.");
+		     "is collected. Run `pinfold invoice reconcile`, and then `pinfold billing "
+		     "resume`.");
 	if (*clock)
 		printf("\nThe server's clock is far from %s, the last time that the store saw. "
 		       "This "
@@ -180,7 +182,7 @@ static bool is_confirmed(const struct invocation *in)
 		return true;
 	(void)fflush(stdout);
 	(void)fputs(
-		"Invoices may have been paid since the backup. Record those payments first, with "
+		"Invoices may have been paid since the backup. Record manual payments first, with "
 		"`pinfold invoice mark-paid NUMBER --owner OWNER`.\n",
 		stderr);
 	if (isatty(STDIN_FILENO)) {
@@ -242,7 +244,12 @@ enum exit_code cmd_billing_resume(struct invocation *in)
 		confirmed = true;
 	if (!confirmed && !is_confirmed(in))
 		return EXIT_FAILED;
-	body = json_pack("{sb}", "skip_months", is_given(in, "skip-months"));
+	body = json_pack("{sbsb}", "skip_months", is_given(in, "skip-months"), "force",
+			 is_given(in, "force"));
+	code = ask_build(in, &(struct ask_member){ "last-serial", "last_serial", ASK_NUMBER }, 1,
+			 body);
+	if (code)
+		return code;
 	code = client_call(&client, "POST", "/v1/billing/resume", body, &reply);
 	if (!code)
 		(void)fprintf(stderr,

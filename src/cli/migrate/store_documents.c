@@ -5,6 +5,7 @@
 #include "cli/migrate/store_move.h"
 #include "service/access/access.h"
 #include "service/billing/accounts.h"
+#include "service/fields.h"
 
 static json_t *body_of(const struct document *doc)
 {
@@ -86,10 +87,14 @@ static void on_held(struct store_move *s, const void *doc, enum row_outcome was,
 
 static void leave(struct store_move *s, enum document_kind kind, const struct document *doc)
 {
-	CLEANUP(json) json_t *account = kind == DOCUMENT_BILLING_ACCOUNT ? body_of(doc) : NULL;
+	CLEANUP(json) json_t *body = kind == DOCUMENT_BILLING_ACCOUNT ? body_of(doc) : NULL;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct account account;
+	struct err ignored;
 
 	s->left[kind]++;
-	if (account && account_debt(account).stage >= DEBT_RESTRICTED)
+	if (body && (!account_decode(body, mem, &account, &ignored) ||
+		     account.debt.stage >= DEBT_RESTRICTED))
 		hold(s->held_owners, doc->scope);
 }
 

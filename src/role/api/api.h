@@ -61,11 +61,13 @@ struct api_orders { /* of operators, to roles in this process; any thread, short
 	bool (*members)(void *ctx, struct roster_view *out);
 };
 
+struct invoice;
+
 struct api_billing {
 	const struct billing_settings *settings; /* NULL: no payment webhooks, and no callbacks */
 	void *ctx;
 	/* An invoice is due for work.  `invoice` is its new state, or NULL if that has not changed. */
-	void (*invoice_changed)(void *ctx, const json_t *invoice);
+	void (*invoice_changed)(void *ctx, const struct invoice *invoice);
 	void (*webhooks_queued)(void *ctx);
 };
 

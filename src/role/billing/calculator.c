@@ -1,10 +1,13 @@
 #include "role/billing/calculator.h"
 
 #include "base/log.h"
+#include "service/billing/accounts.h"
 #include "service/billing/balances.h"
-#include "service/billing/invoices.h"
+#include "service/billing/issuing.h"
+#include "service/billing/prices.h"
 #include "service/billing/rollups.h"
 #include "service/recovery.h"
+#include "store/upgrade_state.h"
 
 #define STEP_US (10 * US_PER_MIN)
 #define PAGE    1000
@@ -12,6 +15,7 @@
 struct run {
 	const struct billing_role *role;
 	json_t *expiring; /* as keys: the owners with a pin whose expiry is not yet metered */
+	bool priced;
 	struct month month;
 	const char *cursor; /* the member of the metering document that records the progress */
 	int64_t from, to;
@@ -87,17 +91,18 @@ static struct doc_name unclosed_name(const char *key)
 static bool close_month(struct run *run, struct slice owner, bool *closed, struct err *err)
 {
 	const struct documents *docs = &run->role->docs;
-	CLEANUP(json_decref) json_t *invoice = NULL;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct issuing is = { owner, run->month, ISSUE_AT_CLOSE };
 	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
 
 	*closed = false;
 	if (is_expiring(run, owner))
 		return true;
 	*closed = may_bill(docs, err) && balances_close(docs, owner, run->month, err) &&
-		  invoices_close_month(docs, owner, run->month, &invoice, err);
-	if (invoice) {
-		log_info("issued invoice %s", doc_string(invoice, "number"));
-		run->role->invoice_changed(run->role->ctx, invoice);
+		  issuing_next(docs, &is, mem, err);
+	if (is.invoice) {
+		log_info("issued invoice %s", is.invoice->number);
+		run->role->invoice_changed(run->role->ctx, is.invoice);
 	}
 	return go_on_after(run, *closed, err);
 }
@@ -144,11 +149,14 @@ static bool roll_up_owner(const struct documents *docs, struct slice owner, void
 			  struct err *err)
 {
 	struct run *run = ctx;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct account account;
 	const bool new_month = run->from < run->month.end;
 	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
 
 	return go_on_after(run,
-			   (!new_month || balances_close(docs, owner, run->month, err)) &&
+			   (!run->priced || accounts_open(docs, owner, true, mem, &account, err)) &&
+				   (!new_month || balances_close(docs, owner, run->month, err)) &&
 				   rollups_update(docs, owner,
 						  new_month ? ROLLUP_LAST_MONTH : ROLLUP_NEW_DAYS,
 						  err),
@@ -171,17 +179,18 @@ static bool has_begun(const struct documents *docs, int64_t day)
 	return day * US_PER_DAY + US_PER_H <= clock_wall_us(docs->clock);
 }
 
-static bool close_months(struct run run, const json_t *state, bool priced, struct err *err)
+static bool close_months(struct run run, const json_t *state, struct err *err)
 {
 	const struct documents *docs = &run.role->docs;
 
 	run.cursor = "open_month";
-	for (run.month = month_of(doc_int(state, "open_month")); has_begun(docs, run.month.end);
+	for (run.month = month_of(doc_int(state, "open_month"));
+	     has_begun(docs, run.month.end + run.role->providers.settings->review_days);
 	     run.month = month_of(run.month.end)) {
 		run.from = run.month.first;
 		run.to = run.month.end;
 		if (!may_bill(docs, err) ||
-		    (priced && !each_owner(docs, invoice_owner, &run, err)) ||
+		    (run.priced && !each_owner(docs, invoice_owner, &run, err)) ||
 		    !documents_edit(docs, metering_name(), move_cursor, &run, err))
 			return false;
 	}
@@ -240,12 +249,13 @@ static bool redate(const struct documents *docs, const struct holds *holds, cons
 	       documents_edit(docs, metering_name(), set_doubted, &(bool){ false }, err);
 }
 
-/* Expiries before this day have been metered. */
-static int64_t last_run(const json_t *state)
+/* From this day on the effective date decides among the versions that an earlier release added. */
+static enum doc_step date_prices(void *today, struct doc_edit *edit)
 {
-	const int64_t day = doc_int(state, "rolled_up_on");
-
-	return day > 0 ? day : doc_int(state, "open_month");
+	if (!edit->exists || json_object_get(edit->body, "prices_dated_from"))
+		return DOC_KEEP;
+	doc_set_int(edit->body, "prices_dated_from", *(int64_t *)today);
+	return DOC_PUT;
 }
 
 bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct err *err)
@@ -254,8 +264,8 @@ bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct e
 	CLEANUP(json_decref) json_t *prices = NULL;
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(json_decref) json_t *expiring = json_object();
-	const struct run run = { role, expiring };
-	bool priced, many, recorded = true;
+	struct run run = { role, expiring };
+	bool many, recorded = true;
 	struct holds holds;
 	enum hold hold;
 
@@ -271,15 +281,19 @@ bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct e
 	    !documents_get(&role->docs, metering_name(), &state, err) ||
 	    !prices_list(&role->docs, &prices, err))
 		return false;
-	priced = json_object_size(prices) > 0;
-	if (priced && !prices_record_fill(&role->docs, &recorded, err))
+	run.priced = json_object_size(prices) > 0;
+	if (run.priced && store_upgrade_finished(role->docs.store) &&
+	    !documents_edit(&role->docs, metering_name(), date_prices,
+			    &(int64_t){ usage_today(&role->docs) }, err))
+		return false;
+	if (run.priced && !prices_record_fill(&role->docs, &recorded, err))
 		return false;
 	if (!redate(&role->docs, &holds, state, err) ||
-	    !find_expiring(&role->docs, last_run(state), expiring, &many, err))
+	    !find_expiring(&role->docs, metering_last_run(state), expiring, &many, err))
 		return false;
 	if (many)
 		return true;
-	if (!retry_unclosed(run, err) || !close_months(run, state, priced, err) ||
+	if (!retry_unclosed(run, err) || !close_months(run, state, err) ||
 	    (json_object_size(expiring) == 0 && !roll_up(run, state, err)))
 		return err->code == ERR_CANCELED;
 	if (recorded && json_object_size(expiring) == 0)

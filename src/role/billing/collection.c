@@ -3,8 +3,10 @@
 #include <inttypes.h>
 
 #include "base/log.h"
+#include "role/billing/follow.h"
 #include "service/billing/accounts.h"
-#include "service/billing/invoices.h"
+#include "service/billing/removed_pins.h"
+#include "service/billing/usage.h"
 #include "service/recovery.h"
 #include "service/webhooks/queue.h"
 
@@ -13,168 +15,227 @@
 
 struct review {
 	const struct billing_role *role;
-	struct slice owner;
+	struct collection *c;
+	struct arena *mem;
+	struct ledger ledger;
 	struct debt_review facts;
-	json_t *debt; /* as stored afterwards */
+	struct account account; /* as stored afterwards */
 	bool changed;
+	uint64_t pins, bytes;
 };
 
-/* Whether overdue invoices in this currency exceed the credit notes that were not refunded. */
-static bool owes(json_t *invoices, struct slice currency, int64_t today)
+static struct debt_policy policy_of(const struct review *r)
 {
-	__int128 balance = 0, amount;
+	const struct billing_settings *s = r->role->providers.settings;
 
-	for (void *it = json_object_iter(invoices); it; it = json_object_iter_next(invoices, it)) {
-		const json_t *invoice = json_object_iter_value(it);
-		bool credit = doc_is(invoice, "kind", "credit_note") &&
-			      doc_is(invoice, "status", "issued");
-
-		if (slice_eq(doc_text(invoice, "currency"), currency) &&
-		    (credit || invoice_overdue_days(invoice, today) > 0) &&
-		    signed_decimal_parse(doc_text(invoice, "total"), DECIMALS_MAX, &amount))
-			balance += amount;
-	}
-	return balance > 0;
+	return (struct debt_policy){ s->debt.restrict_days, s->debt.unpin_days,
+				     (enum debt_unpin)s->debt.unpin };
 }
 
-static bool read_facts(struct review *r, struct slice checked, struct err *err)
+static bool apply_facts(void *ctx, struct account *account, struct arena *mem UNUSED,
+			struct err *err UNUSED)
 {
-	CLEANUP(json_decref) json_t *all = NULL;
-	bool unknown = false;
+	struct review *r = ctx;
+	const struct debt_policy policy = policy_of(r);
+	const struct debt was = account->debt;
+	const struct debt is = account->hold || account->exempt == EXEMPT_YES
+				       ? (struct debt){ DEBT_NONE }
+				       : debt_step(&policy, was, r->facts);
 
-	r->facts = (struct debt_review){ usage_today(&r->role->docs) };
-	if (!invoices_list(&r->role->docs, r->owner, &all, err))
-		return false;
-	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it)) {
-		const json_t *invoice = json_object_iter_value(it);
-		int64_t days = invoice_overdue_days(invoice, r->facts.today);
-
-		if (days == 0 || !owes(all, doc_text(invoice, "currency"), r->facts.today))
-			continue;
-		unknown |= doc_is(json_object_get(invoice, "payment"), "status", "unknown");
-		if (days > r->facts.overdue_days) { /* the oldest decides the stage */
-			r->facts.overdue_days = days;
-			r->facts.confirmed = slice_eq(doc_text(invoice, "number"), checked);
-		}
-	}
-	r->facts.confirmed &= !unknown;
+	r->changed = is.stage != was.stage || is.days != was.days || is.last_day != was.last_day ||
+		     is.removal_day != was.removal_day;
+	account->debt = is;
+	account->debt_changes += is.stage != was.stage;
+	if (is.removal_day == 0)
+		account->removal_announced = 0;
 	return true;
 }
 
-static enum doc_step apply_facts(void *ctx, struct doc_edit *edit)
+static bool count_pins(struct review *r, struct err *err)
 {
-	struct review *r = ctx;
-	const struct billing_settings *s = r->role->providers.settings;
-	const struct debt_policy policy = { s->debt.restrict_days, s->debt.unpin_days,
-					    (enum debt_unpin)s->debt.unpin };
-	const struct debt was = account_debt(edit->body);
-	const struct debt is = json_is_true(json_object_get(edit->body, "hold"))
-				       ? (struct debt){ DEBT_NONE }
-				       : debt_next(&policy, was, r->facts);
+	struct owner_usage usage;
 
-	json_decref(r->debt);
-	r->debt = json_object();
-	json_object_update(r->debt, json_object_get(edit->body, "debt"));
-	r->changed = is.stage != was.stage || is.days != was.days || is.last_day != was.last_day;
-	if (!r->changed)
-		return DOC_KEEP;
-	doc_set_text(r->debt, "stage", debt_stage_name(is.stage));
-	doc_set_int(r->debt, "days", is.days);
-	doc_set_int(r->debt, "last_day", is.last_day);
-	doc_set_int(r->debt, "changes", doc_int(r->debt, "changes") + (is.stage != was.stage));
-	json_object_set(edit->body, "debt", r->debt);
-	return DOC_PUT;
+	if (!store_usage(r->role->docs.store, r->c->owner, &usage, err))
+		return false;
+	r->pins = 0;
+	r->bytes = usage.bytes;
+	for (size_t i = 0; i < STATUS_COUNT; i++)
+		r->pins += usage.pins[i];
+	return true;
 }
 
-static enum doc_step set_announced(void *changes, struct doc_edit *edit)
-{
-	doc_set_int(json_object_get(edit->body, "debt"), "announced", *(int64_t *)changes);
-	return DOC_PUT;
-}
-
-static bool announce(const struct review *r, struct arena *mem, struct err *err)
+static bool publish(const struct review *r, const char *event, const char *cause, struct err *err)
 {
 	const struct documents *docs = &r->role->docs;
-	const char *stage = doc_string(r->debt, "stage");
-	int64_t changes = doc_int(r->debt, "changes");
+	const struct debt *debt = &r->account.debt;
+	CLEANUP(json_decref)
+	json_t *data = json_pack("{ss%sssIsIsIss*}", "owner", r->c->owner.ptr, r->c->owner.len,
+				 "stage", debt_stage_name(debt->stage), "overdue_days",
+				 (json_int_t)r->facts.overdue_days, "pins", (json_int_t)r->pins,
+				 "bytes", (json_int_t)r->bytes, "removal_date",
+				 debt->removal_day ? day_text(debt->removal_day, r->mem) : NULL);
+	CLEANUP(json_decref)
+	json_t *message =
+		webhook_message(docs, arena_printf(r->mem, "debt.%s", event),
+				arena_printf(r->mem, "%.*s %s", SLICE_FMT(r->c->owner), cause),
+				data);
 	CLEANUP(json_decref) json_t *endpoints = NULL;
-	CLEANUP(json_decref) json_t *message = NULL;
-	CLEANUP(json_decref) json_t *data = NULL;
-	struct owner_usage usage;
-	uint64_t pins = 0;
 
-	if (changes == doc_int(r->debt, "announced"))
-		return true;
-	if (!store_usage(docs->store, r->owner, &usage, err) ||
-	    !endpoints_list(docs, &endpoints, err))
-		return false;
-	for (size_t i = 0; i < STATUS_COUNT; i++)
-		pins += usage.pins[i];
-	data = json_pack("{ss%sssIsIsI}", "owner", r->owner.ptr, r->owner.len, "stage", stage,
-			 "overdue_days", (json_int_t)r->facts.overdue_days, "pins",
-			 (json_int_t)pins, "bytes", (json_int_t)usage.bytes);
-	message = webhook_message(docs, arena_printf(mem, "debt.%s", stage),
-				  arena_printf(mem, "%.*s %" PRId64, SLICE_FMT(r->owner), changes),
-				  data);
-	if (!webhook_publish(docs, endpoints, r->owner, message, err))
+	if (!endpoints_list(docs, &endpoints, err) ||
+	    !webhook_publish(docs, endpoints, r->c->owner, message, err))
 		return false;
 	r->role->webhooks_queued(r->role->ctx);
-	log_info("debt collection for this owner has reached the stage '%s'; it has %" PRIu64
-		 " pins",
-		 stage, pins);
-	return documents_edit(docs, account_name(r->owner), set_announced, &changes, err);
+	return true;
 }
 
-/* The log names each CID, so that the content can be pinned again. */
-static bool unpin_page(const struct review *r, bool *more, struct arena *mem, struct err *err)
+static bool set_announced(void *announced, struct account *account, struct arena *mem UNUSED,
+			  struct err *err UNUSED)
 {
-	struct audit_job job = { r->role->audit, r->owner, "debt", "an invoice is overdue" };
-	const struct pins_call call = { .owner = r->owner,
+	account->debt_announced = ((const struct account *)announced)->debt_changes;
+	account->removal_announced = ((const struct account *)announced)->debt.removal_day;
+	return true;
+}
+
+static bool announce(struct review *r, struct err *err)
+{
+	const struct account *a = &r->account;
+	const char *stage = debt_stage_name(a->debt.stage),
+		   *date = day_text(a->debt.removal_day, r->mem);
+	const bool new_stage = a->debt_changes != a->debt_announced,
+		   new_date = a->debt.removal_day != a->removal_announced;
+
+	if (!new_stage && !new_date)
+		return true;
+	if (!count_pins(r, err) ||
+	    (new_stage &&
+	     !publish(r, stage, arena_printf(r->mem, "%" PRId64, a->debt_changes), err)) ||
+	    (new_date && !publish(r, "final_notice", date, err)))
+		return false;
+	if (new_stage)
+		log_info(
+			"debt collection for this owner has reached the stage '%s'; it has %" PRIu64
+			" pins",
+			stage, r->pins);
+	if (new_date)
+		log_warn("final notice: this owner's %" PRIu64
+			 " pins will be removed on or after %s unless it pays",
+			 r->pins, date);
+	return accounts_edit(&r->role->docs, r->c->owner, set_announced, &r->account, r->mem, NULL,
+			     err);
+}
+
+/* Reviews again after each write, in case a payment was recorded meanwhile. */
+static bool review(struct review *r, bool confirmed, struct err *err)
+{
+	const struct billing_role *role = r->role;
+
+	r->changed = true;
+	for (int i = 0; r->changed && i < REVIEWS_MAX; i++) {
+		if (!invoices_read(&role->docs, r->c->owner, r->mem, &r->ledger, err))
+			return false;
+		r->facts = ledger_debt(&r->ledger, usage_today(&role->docs), role->unpin_minimums,
+				       role->n_unpin_minimums);
+		r->facts.confirmed = confirmed;
+		if (!accounts_edit(&role->docs, r->c->owner, apply_facts, r, r->mem, &r->account,
+				   err) ||
+		    !announce(r, err))
+			return false;
+	}
+	r->c->stage = r->account.debt.stage;
+	return true;
+}
+
+/* A payment on any open invoice counts.  One that was never sent can have none. */
+static bool confirm_unpaid(const struct review *r, bool *confirmed, struct err *err)
+{
+	*confirmed = true;
+	for (size_t i = 0; i < r->ledger.n && *confirmed; i++) {
+		const struct invoice_ref ref = invoice_ref_of(&r->ledger.at[i]);
+		struct following f = { { ref, .visiting = true }, .only_ask = true, .fresh = true };
+
+		if (invoice_verb(&r->ledger.at[i], clock_wall_us(r->role->docs.clock)) != VERB_ASK)
+			continue;
+		if (!follow_invoice(r->role, &f, r->mem, err))
+			return false;
+		*confirmed = f.change.invoice && f.change.invoice->request.state != REQUEST_UNKNOWN;
+		if (*confirmed && f.change.invoice->n_history != r->ledger.at[i].n_history &&
+		    !open_invoices_add(&r->role->docs, ref, err))
+			return false;
+	}
+	return true;
+}
+
+static bool unpin_page(const struct review *r, struct err *err)
+{
+	struct audit_job job = { r->role->audit, r->c->owner, "debt", "an invoice is overdue" };
+	const struct pins_call call = { .owner = r->c->owner,
 					.route = SLICE_LIT("debt"),
 					.guard = { &job, .record = audit_job_removed } };
-	struct pins_result *results = arena_new_array(mem, struct pins_result, UNPIN_PAGE);
-	struct pin_target *targets = arena_new_array(mem, struct pin_target, UNPIN_PAGE);
+	struct pins_result *results = arena_new_array(r->mem, struct pins_result, UNPIN_PAGE);
+	struct pin_target *targets = arena_new_array(r->mem, struct pin_target, UNPIN_PAGE);
 	struct store *store = r->role->docs.store;
 	struct pin_page page;
 	uint64_t mark;
 
-	if (!store_list(store, r->owner, &(struct pin_filter){ 0 }, (struct slice){ 0 }, UNPIN_PAGE,
-			mem, &page, err))
+	if (!store_list(store, r->c->owner, &(struct pin_filter){ 0 }, (struct slice){ 0 },
+			UNPIN_PAGE, r->mem, &page, err))
 		return false;
 	for (size_t i = 0; i < page.n; i++) {
 		char text[CID_TEXT_MAX];
 		struct cid cid;
 
-		if (!cid_decode(page.rows[i].cid, &cid, err))
+		if (!cid_decode(page.rows[i].cid, &cid, err) ||
+		    !removed_pins_add(&r->role->docs, &page.rows[i], err))
 			return false;
 		cid_text(&cid, (char)page.rows[i].cid_base, text);
 		log_warn("unpinning the CID %s, because its owner has not paid an overdue invoice",
 			 text);
 		targets[i].id = page.rows[i].request_id;
 	}
-	*more = page.n == UNPIN_PAGE;
+	r->c->more = page.n == UNPIN_PAGE;
 	return page.n == 0 ||
-	       (pins_remove(r->role->pins, &call, targets, page.n, mem, results, &mark, err) &&
+	       (store_sync(store, store_mark(store), err) &&
+		pins_remove(r->role->pins, &call, targets, page.n, r->mem, results, &mark, err) &&
 		store_sync(store, mark, err));
 }
 
-bool collection_review(const struct billing_role *role, struct slice owner, struct slice checked,
-		       bool *more, struct err *err)
+/* Whether the providers' word would begin a later stage, or remove a pin. */
+static bool needs_confirmation(struct review *r, bool *out, struct err *err)
+{
+	const struct debt_policy policy = policy_of(r);
+	const struct debt now = r->account.debt;
+	struct debt_review facts = r->facts;
+	struct pin_page page = { 0 };
+
+	facts.confirmed = true;
+	facts.paying = false;
+	if (now.stage == DEBT_UNPINNING &&
+	    !store_list(r->role->docs.store, r->c->owner, &(struct pin_filter){ 0 }, page.next, 1,
+			r->mem, &page, err))
+		return false;
+	*out = page.n > 0 ||
+	       (now.stage >= DEBT_RESTRICTED && debt_step(&policy, now, facts).stage > now.stage);
+	return true;
+}
+
+bool collection_review(const struct billing_role *role, struct collection *c, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct review r = { role, owner, .changed = true };
+	struct review r = { role, c, mem };
+	bool needed, confirmed;
 	enum hold hold;
-	bool ok = recovery_hold(&role->docs, WORK_BILLING, &hold, err);
 
-	if (ok && hold) /* since the provider was called */
+	if (!recovery_hold(&role->docs, WORK_BILLING, &hold, err))
+		return false;
+	if (hold) /* since the provider was called */
 		return true;
-	/* Reviews again after each write, in case a payment was recorded meanwhile. */
-	for (int i = 0; ok && r.changed && i < REVIEWS_MAX; i++)
-		ok = read_facts(&r, checked, err) &&
-		     documents_edit(&role->docs, account_name(owner), apply_facts, &r, err) &&
-		     announce(&r, mem, err);
-	if (ok && r.facts.confirmed && debt_stage_of(doc_text(r.debt, "stage")) == DEBT_UNPINNING)
-		ok = unpin_page(&r, more, mem, err);
-	json_decref(r.debt);
-	return ok;
+	if (!review(&r, false, err) || !needs_confirmation(&r, &needed, err))
+		return false;
+	if (!needed)
+		return true;
+	if (!confirm_unpaid(&r, &confirmed, err) ||
+	    !recovery_hold(&role->docs, WORK_BILLING, &hold, err))
+		return false;
+	return hold || (review(&r, confirmed, err) &&
+			(!debt_allows_removal(r.account.debt, r.facts) || unpin_page(&r, err)));
 }

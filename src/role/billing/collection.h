@@ -1,9 +1,17 @@
 /* collection.h -- moves an owner through the debt stages of billing/debt.h, and unpins at the last. */
 #pragma once
 
+#include "billing/debt.h"
 #include "role/billing/emitter.h"
 
-/* `checked` is the number of an invoice whose provider has just answered, or empty.  Pins are removed
- * only if that invoice is overdue, and then a page at a time: *more says that some are left. */
-bool collection_review(const struct billing_role *role, struct slice owner, struct slice checked,
-		       bool *more, struct err *err) MUST_CHECK;
+struct collection {
+	struct slice owner;
+
+	/* Results. */
+	enum debt_stage stage;
+	bool more; /* pins are removed a page at a time, and some are left */
+};
+
+/* Before each page is removed, the provider of every open invoice is asked again. */
+bool collection_review(const struct billing_role *role, struct collection *collection,
+		       struct err *err) MUST_CHECK;

@@ -3,211 +3,127 @@
 #include "base/log.h"
 #include "http_client/retry.h"
 #include "role/billing/collection.h"
-#include "service/billing/accounts.h"
-#include "service/billing/invoices.h"
+#include "role/billing/evm_scan.h"
+#include "role/billing/follow.h"
+#include "role/billing/matching.h"
 #include "service/recovery.h"
 #include "service/webhooks/queue.h"
 
-#define CALLS_PER_HOLD 10 /* an entry is held for this many provider timeouts */
-#define RETRY_MIN_US   US_PER_S
+#define CALLS_PER_HOLD   10 /* an entry is held for this many provider timeouts */
+#define RETRY_MIN_US     US_PER_S
+#define CHECKS_PER_WATCH 96 /* a day, by default */
 
-struct work {
-	const struct billing_role *role;
-	struct invoice_ref ref;
-	struct provider_call call;
-	json_t *invoice;
-	const char *error; /* of the provider; "" if the call succeeded */
-	int64_t retry_after_us;
-	bool changed;
-};
-
-static const struct provider *provider_of(const json_t *invoice)
+static int64_t watch_us(const struct billing_settings *s)
 {
-	if (doc_is(invoice, "provider", "stripe"))
-		return &stripe_provider;
-	if (doc_is(invoice, "provider", "evm"))
-		return &evm_provider;
-	if (doc_is(invoice, "provider", "http") || doc_is(invoice, "provider", "grpc"))
-		return &external_provider;
-	return NULL;
+	return s->check_us < US_PER_DAY / CHECKS_PER_WATCH ? CHECKS_PER_WATCH * s->check_us
+							   : US_PER_DAY;
 }
 
-static void record_once(struct work *w, json_t *invoice, const char *state)
+static bool set_announced(const void *count, struct invoice *invoice, int64_t now_us UNUSED,
+			  struct arena *mem UNUSED, struct err *err UNUSED)
 {
-	const json_t *history = json_object_get(invoice, "history");
-
-	for (size_t i = 0; i < json_array_size(history); i++)
-		if (doc_is(json_array_get(history, i), "state", state))
-			return;
-	invoice_record(invoice, state, clock_wall_us(w->role->docs.clock));
-}
-
-/* An invoice that is sent late gives the owner as long to pay as any other. */
-static void restart_term(const struct work *w, json_t *invoice)
-{
-	const int64_t today = usage_today(&w->role->docs);
-	int64_t date, due;
-	struct err err;
-
-	if (day_parse(doc_text(invoice, "date"), "date", &date, &err) && date < today &&
-	    day_parse(doc_text(invoice, "due"), "due", &due, &err))
-		doc_set_text(invoice, "due", day_text(today + due - date, w->call.mem));
-}
-
-/* A payment counts even if the invoice was voided meanwhile, so that the next one subtracts it. */
-static void apply_result(struct work *w, json_t *invoice)
-{
-	const enum payment_state state = w->call.state;
-	json_t *payment = json_deep_copy(w->call.payment);
-
-	doc_set_text(payment, "status", payment_state_name(state));
-	json_object_del(payment, "error");
-	if (doc_text(json_object_get(invoice, "payment"), "id").len == 0 &&
-	    doc_text(payment, "id").len > 0)
-		restart_term(w, invoice);
-	json_object_set_new(invoice, "payment", payment);
-	if (doc_text(payment, "id").len > 0 && state != PAYMENT_VOID)
-		record_once(w, invoice, "sent");
-	if (state == PAYMENT_FAILED)
-		record_once(w, invoice, "failed");
-	if (state == PAYMENT_PAID ||
-	    (state == PAYMENT_VOID && doc_is(invoice, "status", "issued"))) {
-		doc_set_text(invoice, "status", payment_state_name(state));
-		record_once(w, invoice, payment_state_name(state));
-	}
-}
-
-static void apply_error(struct work *w, json_t *invoice)
-{
-	if (!json_object_get(invoice, "payment"))
-		json_object_set_new(invoice, "payment", json_object());
-	doc_set_text(json_object_get(invoice, "payment"), "status", "unknown");
-	doc_set_text(json_object_get(invoice, "payment"), "error", w->error);
-}
-
-static enum doc_step update_invoice(void *ctx, struct doc_edit *edit)
-{
-	CLEANUP(json_decref) json_t *before = json_deep_copy(edit->body);
-	struct work *w = ctx;
-
-	if (!invoice_closed_at_provider(edit->body))
-		(*w->error ? apply_error : apply_result)(w, edit->body);
-	if (invoice_overdue_days(edit->body, usage_today(&w->role->docs)) > 0)
-		record_once(w, edit->body, "past_due");
-	w->changed = !json_equal(json_object_get(before, "history"),
-				 json_object_get(edit->body, "history"));
-	json_decref(w->invoice);
-	w->invoice = json_deep_copy(edit->body);
-	return json_equal(before, edit->body) ? DOC_KEEP : DOC_PUT;
-}
-
-/* The invoice is durable before its provider hears of it.  A provider's failure is no fault. */
-static bool call_provider(struct work *w, struct err *err)
-{
-	const struct documents *docs = &w->role->docs;
-	const struct provider *provider = provider_of(w->invoice);
-	CLEANUP(json_decref) json_t *account = NULL;
-	provider_fn *fn;
-	struct err why;
-
-	if (!accounts_get(docs, w->ref.owner, &account, err) ||
-	    !store_sync(docs->store, store_mark(docs->store), err))
-		return false;
-	w->call.invoice = w->invoice;
-	w->call.account = account;
-	w->call.retry_after_us = &w->retry_after_us;
-	json_object_update_new(w->call.payment,
-			       json_deep_copy(json_object_get(w->invoice, "payment")));
-	if (!doc_is(w->invoice, "status", "issued"))
-		fn = provider->void_invoice;
-	else if (doc_text(w->call.payment, "id").len > 0)
-		fn = provider->get_invoice;
-	else
-		fn = provider->create_invoice;
-	if (fn(&w->call, &why))
-		return true;
-	w->error = arena_printf(w->call.mem, "%s", why.text);
-	if (!doc_is(w->call.payment, "error", w->error))
-		log_err(LOG_WARN, &why, "the payment provider failed; retrying");
+	invoice->announced = (int64_t) * (const size_t *)count;
 	return true;
 }
 
-static enum doc_step set_announced(void *count, struct doc_edit *edit)
+/* A state that recurs needs a message id of its own. */
+static const char *cause_of(const struct invoice *inv, size_t event, struct arena *mem)
 {
-	doc_set_int(edit->body, "announced", *(int64_t *)count);
-	return DOC_PUT;
+	for (size_t i = 0; i < event; i++)
+		if (strcmp(inv->history[i].state, inv->history[event].state) == 0)
+			return arena_printf(mem, "%s %zu", inv->id, event);
+	return inv->id;
 }
 
 /* Queues a webhook message for each state that has none yet. */
-static bool announce(struct work *w, struct err *err)
+static bool announce(const struct billing_role *role, const struct invoice *inv, struct arena *mem,
+		     struct err *err)
 {
-	const struct documents *docs = &w->role->docs;
-	const json_t *history = json_object_get(w->invoice, "history");
-	int64_t next = doc_int(w->invoice, "announced");
-	CLEANUP(json_decref) json_t *endpoints = NULL;
+	const struct documents *docs = &role->docs;
+	CLEANUP(json_decref) json_t *endpoints = NULL, *view = NULL;
 
-	invoice_present(w->invoice, usage_today(docs));
-	invoice_hide_error(w->invoice);
-	if (w->changed)
-		w->role->invoice_changed(w->role->ctx, w->invoice);
-	if (next >= (int64_t)json_array_size(history))
+	if (inv->announced >= (int64_t)inv->n_history)
 		return true;
+	view = invoice_view(inv, clock_wall_us(docs->clock) / US_PER_DAY, false);
+	if (inv->n_history > 1) /* its issuer has published the first state */
+		role->invoice_changed(role->ctx, inv);
 	if (!endpoints_list(docs, &endpoints, err))
 		return false;
-	for (; next < (int64_t)json_array_size(history); next++) {
-		const char *state = doc_string(json_array_get(history, (size_t)next), "state");
+	for (size_t i = (size_t)inv->announced; i < inv->n_history; i++) {
 		CLEANUP(json_decref)
 		json_t *message =
-			webhook_message(docs, arena_printf(w->call.mem, "invoice.%s", state),
-					doc_string(w->invoice, "id"), w->invoice);
+			webhook_message(docs,
+					arena_printf(mem, "invoice.%s", inv->history[i].state),
+					cause_of(inv, i, mem), view);
 
-		if (!webhook_publish(docs, endpoints, w->ref.owner, message, err))
+		if (!webhook_publish(docs, endpoints, slice_str(inv->owner), message, err))
 			return false;
 	}
-	w->role->webhooks_queued(w->role->ctx);
-	return documents_edit(docs, invoice_name(w->ref), set_announced, &next, err);
+	role->webhooks_queued(role->ctx);
+	return invoices_change(docs,
+			       &(struct invoice_change){ invoice_ref_of(inv), set_announced,
+							 &inv->n_history, true },
+			       mem, err);
 }
 
-static bool advance(struct work *w, struct open_invoice *entry, struct err *err)
+/* The time until the next visit, or -1 if none is needed. */
+static int64_t next_visit_us(const struct billing_role *role, const struct following *f)
 {
-	const struct documents *docs = &w->role->docs;
-	bool more_to_unpin = false, is_open;
-	struct slice checked = { 0 };
+	const struct invoice *inv = f->change.invoice;
+	const enum provider_verb next = invoice_verb(inv, clock_wall_us(role->docs.clock));
+	const bool owed = inv->kind == KIND_INVOICE && inv->standing.status == INVOICE_ISSUED;
+
+	if (f->call.more || (next != f->call.report.verb && next != VERB_NONE && next != VERB_ASK &&
+			     next != VERB_WATCH))
+		return 0;
+	if (next == VERB_WATCH)
+		return watch_us(role->providers.settings);
+	return next != VERB_NONE || owed ? role->providers.settings->check_us : -1;
+}
+
+static struct open_invoice_summary summary_of(const struct invoice *inv, int64_t today,
+					      enum debt_stage stage)
+{
+	const bool owed = inv->kind == KIND_INVOICE && inv->standing.status == INVOICE_ISSUED;
+
+	return (struct open_invoice_summary){ owed, invoice_overdue_days(inv, today) > 0,
+					      inv->request.permanent, stage };
+}
+
+static bool advance(const struct billing_role *role, struct following *f,
+		    struct open_invoice *entry, struct arena *mem, struct err *err)
+{
+	const struct documents *docs = &role->docs;
+	struct collection collection = { entry->ref.owner };
 	enum hold hold;
 
 	if (!recovery_hold(docs, WORK_BILLING, &hold, err))
 		return false;
 	if (hold) /* since the step began */
 		return true;
-	if (!documents_get(docs, invoice_name(w->ref), &w->invoice, err))
+	if (!follow_invoice(role, f, mem, err))
 		return false;
-	if (!w->invoice) { /* its issuer has not written it yet, or has crashed */
+	if (!f->change.invoice) { /* its issuer has not written it yet, or has crashed */
 		if (entry->woken_at < clock_wall_us(docs->clock) - US_PER_DAY)
 			entry->wait_us = -1;
 		return true;
 	}
-	if ((!invoice_closed_at_provider(w->invoice) && !call_provider(w, err)) ||
-	    !documents_edit(docs, invoice_name(w->ref), update_invoice, w, err))
+	if (!announce(role, f->change.invoice, mem, err) ||
+	    !collection_review(role, &collection, err))
 		return false;
-	is_open = doc_is(w->invoice, "status", "issued") && doc_is(w->invoice, "kind", "invoice");
-	if (is_open && !*w->error)
-		checked = w->ref.number;
-	if (!announce(w, err) ||
-	    !collection_review(w->role, w->ref.owner, checked, &more_to_unpin, err))
-		return false;
-	if (!is_open && invoice_closed_at_provider(w->invoice))
-		entry->wait_us = -1;
-	else if (w->call.more || more_to_unpin)
-		entry->wait_us = 0;
+	entry->wait_us = collection.more ? 0 : next_visit_us(role, f);
+	entry->summary = summary_of(f->change.invoice, clock_wall_us(docs->clock) / US_PER_DAY,
+				    collection.stage);
 	return true;
 }
 
 /* The jitter is derived from the invoice, so that a simulation stays repeatable. */
-static int64_t retry_wait_us(const struct work *w, uint64_t failures, int64_t max_us)
+static int64_t retry_wait_us(const struct following *f, uint64_t failures, int64_t max_us)
 {
-	const uint64_t random = (uint64_t)slice_hash(w->ref.owner) * slice_hash(w->ref.number);
+	const uint64_t random =
+		(uint64_t)slice_hash(f->change.ref.owner) * slice_hash(f->change.ref.number);
 	const int64_t wait_us = http_retry_wait_us((struct backoff){ RETRY_MIN_US, max_us, 2 },
-						   failures, w->retry_after_us, random);
+						   failures, f->call.retry_after_us, random);
 
 	return wait_us < max_us ? wait_us : max_us;
 }
@@ -216,11 +132,8 @@ static bool visit(void *ctx, struct open_invoice *entry)
 {
 	const struct billing_role *role = ctx;
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	CLEANUP(json_decref) json_t *payment = json_object();
-	struct work w = { role,
-			  entry->ref,
-			  { &role->providers, &role->docs, role->fetcher, mem, .payment = payment },
-			  .error = "" };
+	struct following f = { { entry->ref, .visiting = true },
+			       .call = follow_blank_call(role, mem) };
 	const int64_t check_us = role->providers.settings->check_us;
 	struct err err;
 	bool ok;
@@ -228,27 +141,35 @@ static bool visit(void *ctx, struct open_invoice *entry)
 	LOG_FIELD("invoice", "%.*s", SLICE_FMT(entry->ref.number));
 
 	entry->wait_us = check_us;
-	ok = advance(&w, entry, &err);
-	json_decref(w.invoice);
+	ok = advance(role, &f, entry, mem, &err);
 	if (!ok)
 		log_err(LOG_ERROR, &err, "cannot process an invoice; retrying");
-	if (ok && !*w.error)
+	if (ok && (!*f.call.report.request.error || f.call.report.verb == VERB_WATCH))
 		entry->failures = 0;
 	else
-		entry->wait_us = retry_wait_us(&w, (uint64_t)entry->failures++, check_us);
+		entry->wait_us = retry_wait_us(&f, (uint64_t)entry->failures++, check_us);
 	return !atomic_load(role->stopping);
 }
 
 bool emitter_step(const struct billing_role *role, int64_t *wait_us, struct err *err)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct billing_settings *s = role->providers.settings;
-	struct open_invoice_walk walk = { CALLS_PER_HOLD * s->timeout_us, s->check_us, visit,
-					  (void *)role, s->poll_us };
+	struct open_invoice_walk walk = { CALLS_PER_HOLD * s->timeout_us,
+					  s->check_us,
+					  watch_us(s),
+					  visit,
+					  (void *)role,
+					  s->poll_us };
+	struct provider_call scan = follow_blank_call(role, mem);
 	enum hold hold;
 
 	if (!recovery_hold(&role->docs, WORK_BILLING, &hold, err) ||
-	    (!hold && !open_invoices_walk(&role->docs, &walk, err)))
+	    (hold && !matching_step(role, &scan.more, err)))
 		return false;
-	*wait_us = walk.wait_us;
+	if (!hold && ((s->evm.url && *s->evm.url && !evm_scan_all(&scan, s->check_us, err)) ||
+		      !open_invoices_walk(&role->docs, &walk, err)))
+		return false;
+	*wait_us = scan.more ? 0 : walk.wait_us;
 	return true;
 }

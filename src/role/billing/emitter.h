@@ -17,9 +17,11 @@ struct billing_role { /* what it points to outlives the role */
 	struct pins *pins;
 	const atomic_bool *stopping; /* ends a long step early */
 	void *ctx;
-	void (*invoice_changed)(void *ctx, const json_t *invoice);
+	void (*invoice_changed)(void *ctx, const struct invoice *invoice);
 	void (*webhooks_queued)(void *ctx);
-	struct audit *audit; /* records the removals for debt */
+	struct audit *audit;               /* records the removals for debt */
+	const char *const *unpin_minimums; /* see ledger_debt() */
+	size_t n_unpin_minimums;
 };
 
 /* Works on the invoices that are due.  *wait_us is the time until the next step. */

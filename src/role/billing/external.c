@@ -5,7 +5,7 @@
 #include "grpc/message_json.h"
 #include "role/billing/provider.h"
 
-static bool call_http(const struct provider_call *c, const char *method, const json_t *request,
+static bool call_http(struct provider_call *c, const char *method, const json_t *request,
 		      json_t **out, struct err *err)
 {
 	const struct billing_settings *s = c->options->settings;
@@ -25,10 +25,14 @@ static bool call_http(const struct provider_call *c, const char *method, const j
 						      .name = "payment provider" },
 			      &status, out, err) &&
 	       (status == 200 ||
-		err_set(err, ERR_UNAVAILABLE, "payment provider: HTTP status %ld", status));
+		err_set(err,
+			status >= 500 || status == 408 || status == 409 || status == 429
+				? ERR_UNAVAILABLE
+				: ERR_INVALID,
+			"payment provider: HTTP status %ld", status));
 }
 
-static bool call_grpc(const struct provider_call *c, const char *method, const json_t *request,
+static bool call_grpc(struct provider_call *c, const char *method, const json_t *request,
 		      json_t **out, struct err *err)
 {
 	const struct billing_settings *s = c->options->settings;
@@ -56,29 +60,36 @@ static bool call_grpc(const struct provider_call *c, const char *method, const j
 
 static bool call_method(struct provider_call *c, const char *method, struct err *err)
 {
-	static const char *const names[] = { "id",  "owner", "number",  "period",
-					     "due", "total", "currency" };
+	const struct invoice *inv = c->invoice;
+	struct payment_request *r = &c->report.request;
 	CLEANUP(json_decref) json_t *request = json_object();
 	CLEANUP(json_decref) json_t *reply = NULL;
 
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		doc_set_text(request, names[i], doc_string(c->invoice, names[i]));
-	doc_set_text(request, "email", doc_string(c->account, "email"));
-	if (!(doc_is(c->invoice, "provider", "grpc") ? call_grpc : call_http)(c, method, request,
-									      &reply, err))
+	doc_set_text(request, "id", inv->id);
+	doc_set_text(request, "owner", inv->owner);
+	doc_set_text(request, "number", inv->number);
+	doc_set_text(request, "period", inv->period);
+	doc_set_text(request, "due", day_text(inv->due, c->mem));
+	doc_set_text(request, "total", amount_text(invoice_asked(inv), inv->decimals, c->mem));
+	doc_set_text(request, "currency", inv->currency);
+	doc_set_text(request, "email", c->account->email);
+	if (!(inv->provider == PROVIDER_GRPC ? call_grpc : call_http)(c, method, request, &reply,
+								      err))
 		return false;
-	for (c->state = PAYMENT_UNKNOWN; !doc_is(reply, "status", payment_state_name(c->state));
-	     c->state++)
-		if (c->state == PAYMENT_VOID)
+	for (r->state = REQUEST_UNKNOWN; !doc_is(reply, "status", request_state_name(r->state));
+	     r->state++)
+		if (r->state == REQUEST_VOID)
 			return err_set(err, ERR_UNAVAILABLE,
 				       "the payment provider's reply to %s has no valid status",
 				       method);
 	if (doc_text(reply, "id").len > 0)
-		doc_set_text(c->payment, "id", doc_string(reply, "id"));
-	else if (doc_text(c->payment, "id").len == 0 && c->state != PAYMENT_UNKNOWN)
-		doc_set_text(c->payment, "id", doc_string(c->invoice, "id"));
+		r->id = arena_printf(c->mem, "%s", doc_string(reply, "id"));
+	else if (!*r->id && r->state != REQUEST_UNKNOWN)
+		r->id = inv->id;
 	if (doc_text(reply, "url").len > 0)
-		doc_set_text(c->payment, "url", doc_string(reply, "url"));
+		r->url = arena_printf(c->mem, "%s", doc_string(reply, "url"));
+	if (r->state == REQUEST_PAID)
+		c->report.received = invoice_asked(inv);
 	return true;
 }
 
@@ -95,11 +106,11 @@ static bool get_invoice(struct provider_call *c, struct err *err)
 static bool void_invoice(struct provider_call *c, struct err *err)
 {
 	const struct billing_settings *s = c->options->settings;
-	const char *url = doc_is(c->invoice, "provider", "grpc") ? s->external.grpc_url
-								 : s->external.http_url;
+	const char *url =
+		c->invoice->provider == PROVIDER_GRPC ? s->external.grpc_url : s->external.http_url;
 
-	c->state = PAYMENT_VOID;
-	return (!*url && doc_text(c->payment, "id").len == 0) || call_method(c, "VoidInvoice", err);
+	c->report.request.state = REQUEST_VOID;
+	return (!*url && !*c->invoice->request.id) || call_method(c, "VoidInvoice", err);
 }
 
 const struct provider external_provider = { create_invoice, get_invoice, void_invoice };

@@ -1,222 +1,155 @@
 #include "service/billing/invoices.h"
 
+#include "store/upgrade_state.h"
+
+#define INVOICES_MAX    100000
+#define CHANGE_ATTEMPTS 100
+
 struct doc_name invoice_name(struct invoice_ref ref)
 {
 	return (struct doc_name){ DOCUMENT_INVOICE, ref.owner, ref.number };
 }
 
-static bool has_status(const json_t *invoice, const char *status)
+struct invoice_ref invoice_ref_of(const struct invoice *invoice)
 {
-	return doc_is(invoice, "status", status);
+	return (struct invoice_ref){ slice_str(invoice->owner), slice_str(invoice->number) };
 }
 
-void invoice_record(json_t *invoice, const char *state, int64_t now_us)
+const char *invoice_id_of(const struct documents *docs, const struct invoice *inv,
+			  struct arena *mem)
 {
-	if (!json_object_get(invoice, "history"))
-		json_object_set_new(invoice, "history", json_array());
-	json_array_append_new(json_object_get(invoice, "history"),
-			      json_pack("{ssso}", "state", state, "at", doc_time(now_us)));
+	return doc_id_of(docs,
+			 arena_printf(mem, "invoice %s %s %s %s", inv->owner, inv->number,
+				      amount_text(inv->total, inv->decimals, mem), inv->currency),
+			 mem);
 }
 
-int64_t invoice_overdue_days(const json_t *invoice, int64_t today)
-{
-	bool sent = doc_is(invoice, "provider", "manual") ||
-		    doc_text(json_object_get(invoice, "payment"), "id").len > 0;
-	struct err err;
-	int64_t due;
-
-	if (!sent || !doc_is(invoice, "kind", "invoice") ||
-	    !(has_status(invoice, "issued") || has_status(invoice, "past_due")) ||
-	    !day_parse(doc_text(invoice, "due"), "due", &due, &err))
-		return 0;
-	return today > due ? today - due : 0;
-}
-
-void invoice_present(json_t *invoice, int64_t today)
-{
-	if (invoice_overdue_days(invoice, today) > 0)
-		doc_set_text(invoice, "status", "past_due");
-	json_object_del(invoice, "announced");
-	json_object_del(json_object_get(invoice, "payment"), "scan");
-}
-
-void invoice_hide_error(json_t *invoice)
-{
-	json_object_del(json_object_get(invoice, "payment"), "error");
-}
-
-bool invoice_closed_at_provider(const json_t *invoice)
-{
-	const json_t *payment = json_object_get(invoice, "payment");
-
-	return !json_object_get(invoice, "provider") || doc_is(invoice, "provider", "manual") ||
-	       has_status(payment, "paid") || has_status(payment, "void");
-}
-
-bool invoices_list(const struct documents *docs, struct slice owner, json_t **out, struct err *err)
+/* *bodies has the documents by number. */
+static bool read_all(const struct documents *docs, struct slice owner, struct arena *mem,
+		     json_t **bodies, struct ledger *out, struct err *err)
 {
 	if (!documents_list(docs, invoice_name((struct invoice_ref){ owner, SLICE_LIT("") }),
-			    100000, out, err))
+			    INVOICES_MAX, bodies, err))
 		return false;
-	for (void *it = json_object_iter(*out); it; it = json_object_iter_next(*out, it))
-		invoice_present(json_object_iter_value(it), usage_today(docs));
+	*out = (struct ledger){ arena_new_array(mem, struct invoice,
+						json_object_size(*bodies) + 1) };
+	for (void *it = json_object_iter(*bodies); it; it = json_object_iter_next(*bodies, it)) {
+		struct invoice *inv = &out->at[out->n++];
+
+		if (!invoice_decode(json_object_iter_value(it), mem, inv, err))
+			return false;
+		inv->owner = (const char *)arena_copy(mem, owner).ptr;
+		inv->number = arena_printf(mem, "%s", json_object_iter_key(it));
+	}
+	ledger_settle(out);
 	return true;
 }
 
-static bool subtract(json_t *invoice, const json_t *earlier, __int128 *total, struct arena *mem,
-		     struct err *err)
+bool invoices_read(const struct documents *docs, struct slice owner, struct arena *mem,
+		   struct ledger *out, struct err *err)
 {
-	unsigned decimals = (unsigned)json_integer_value(json_object_get(invoice, "decimals"));
-	struct slice text = doc_text(earlier, "total"), number = doc_text(earlier, "number");
-	__int128 amount;
+	CLEANUP(json_decref) json_t *bodies = NULL;
 
-	if (!slice_eq(doc_text(earlier, "currency"), doc_text(invoice, "currency")) ||
-	    !signed_decimal_parse(text, decimals, &amount))
-		return err_set(err, ERR_INVALID,
-			       "cannot bill the rest of the month: its earlier invoice %.*s is in "
-			       "a different currency than its price is now",
-			       SLICE_FMT(number));
-	amount = -amount;
-	*total += amount;
-	json_array_append_new(
-		json_object_get(invoice, "lines"),
-		json_pack("{ssss}", "description",
-			  arena_printf(mem, "already billed in %.*s", SLICE_FMT(number)), "amount",
-			  decimal_text(amount, decimals, mem)));
-	return true;
+	return read_all(docs, owner, mem, &bodies, out, err);
 }
 
 /* The queue entry comes first, and is woken again once there is an invoice to work on. */
-static bool store_invoice(const struct documents *docs, json_t *invoice, bool *created,
-			  struct arena *mem, struct err *err)
+bool invoices_create(const struct documents *docs, const struct invoice *invoice, bool *created,
+		     struct err *err)
 {
-	const struct invoice_ref ref = { doc_text(invoice, "owner"), doc_text(invoice, "number") };
+	CLEANUP(json_decref) json_t *body = json_object();
+	const struct invoice_ref ref = invoice_ref_of(invoice);
 
-	/* A restored store uses a number again.  A provider must not take that invoice for an earlier
-	 * one of another amount. */
-	doc_set_text(invoice, "id",
-		     doc_id_of(docs,
-			       arena_printf(mem, "invoice %.*s %.*s %s %s", SLICE_FMT(ref.owner),
-					    SLICE_FMT(ref.number), doc_string(invoice, "total"),
-					    doc_string(invoice, "currency")),
-			       mem));
-	invoice_record(invoice, "issued", clock_wall_us(docs->clock));
+	invoice_encode(invoice, body);
 	return open_invoices_add(docs, ref, err) &&
-	       documents_create(docs, invoice_name(ref), invoice, 0, created, err) &&
+	       documents_create(docs, invoice_name(ref), body, 0, created, err) &&
 	       open_invoices_add(docs, ref, err);
 }
 
-/* *none says that it failed only because there is no price or nothing left to bill. */
-static bool next(const struct documents *docs, struct slice owner, struct month month, bool issue,
-		 bool *none, json_t **out, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	CLEANUP(json_decref) json_t *invoice = json_object();
-	CLEANUP(json_decref) json_t *all = NULL;
-	const char *period = arena_printf(mem, "%.7s", day_text(month.first, mem)), *number;
-	bool created = false;
-	__int128 total;
-
-	/* In this order, an invoice that is issued meanwhile takes our number. */
-	if (!invoices_list(docs, owner, &all, err) ||
-	    !prices_charge(docs, owner, month, invoice, &total, none, err))
-		return false;
-	for (unsigned n = 1;; n++) {
-		const json_t *earlier;
-
-		number = arena_printf(mem, "%s-%03u", period, n);
-		earlier = json_object_get(all, number);
-		if (!earlier)
-			break;
-		if (issue && has_status(earlier, "void") && !invoice_closed_at_provider(earlier))
-			return err_set(
-				err, ERR_INVALID,
-				"cannot issue a replacement yet: the payment provider has not yet "
-				"confirmed that it cancelled the voided invoice %s; retry later",
-				number);
-		if (!has_status(earlier, "void") && !subtract(invoice, earlier, &total, mem, err))
-			return false;
-	}
-	json_object_update_new(invoice,
-			       json_pack("{ssss%ssssssssss}", "number", number, "owner", owner.ptr,
-					 owner.len, "period", period, "date",
-					 day_text(usage_today(docs), mem), "kind",
-					 total < 0 ? "credit_note" : "invoice", "status",
-					 issue ? "issued" : "draft", "total",
-					 decimal_text(total,
-						      (unsigned)json_integer_value(
-							      json_object_get(invoice, "decimals")),
-						      mem)));
-	if (total < 0) /* the operator refunds it */
-		doc_set_text(invoice, "provider", "manual");
-	if (issue && total != 0 && !store_invoice(docs, invoice, &created, mem, err))
-		return false;
-	*none = total == 0;
-	if (issue && !created)
-		return err_set(err, ERR_INVALID, "nothing is left to invoice for %s", period);
-	*out = TAKE(invoice);
-	return true;
-}
-
-bool invoices_next(const struct documents *docs, struct slice owner, struct month month, bool issue,
-		   json_t **out, struct err *err)
-{
-	return next(docs, owner, month, issue, &(bool){ false }, out, err);
-}
-
-bool invoices_close_month(const struct documents *docs, struct slice owner, struct month month,
-			  json_t **out, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const struct doc_name name = { DOCUMENT_CLOSED_MONTH, owner,
-				       slice_str(day_text(month.first, mem)) };
-	CLEANUP(json_decref) json_t *closed = NULL;
-	bool none = false;
-
-	if (!documents_get(docs, name, &closed, err))
-		return false;
-	if (closed)
-		return true;
-	closed = json_object();
-	return (next(docs, owner, month, true, &none, out, err) || none) &&
-	       documents_put(docs, name, closed, 0, err);
-}
-
-struct closing {
-	const char *status;
-	int64_t now_us;
+struct swap {
+	const json_t *expected;
+	const struct invoice *invoice;
 	bool done;
 };
 
-static enum doc_step close_invoice(void *ctx, struct doc_edit *edit)
+static enum doc_step swap_invoice(void *ctx, struct doc_edit *edit)
 {
-	struct closing *c = ctx;
+	struct swap *s = ctx;
 
-	c->done = has_status(edit->body, "issued");
-	if (!c->done)
-		return DOC_KEEP;
-	doc_set_text(edit->body, "status", c->status);
-	invoice_record(edit->body, c->status, c->now_us);
-	return DOC_PUT;
+	s->done = json_equal(edit->body, s->expected);
+	invoice_encode(s->invoice, edit->body);
+	return s->done ? DOC_PUT : DOC_KEEP;
 }
 
-bool invoices_get(const struct documents *docs, struct invoice_ref ref, const char *status,
-		  json_t **out, struct err *err)
+static bool try_change(const struct documents *docs, struct invoice_change *c, struct arena *mem,
+		       bool *done, struct err *err)
 {
-	CLEANUP(json_decref) json_t *invoice = NULL;
-	struct closing closing = { status, clock_wall_us(docs->clock) };
+	CLEANUP(json_decref) json_t *bodies = NULL, *before = json_object(), *after = json_object();
+	const int64_t now_us = clock_wall_us(docs->clock);
+	struct swap swap;
 
-	*out = NULL;
-	if (!owner_valid(ref.number)) /* not short, printable text */
-		return true;
-	if ((status && !documents_edit(docs, invoice_name(ref), close_invoice, &closing, err)) ||
-	    (closing.done && !open_invoices_add(docs, ref, err)) ||
-	    !documents_get(docs, invoice_name(ref), &invoice, err))
+	*done = true;
+	if (!read_all(docs, c->ref.owner, mem, &bodies, &c->ledger, err))
 		return false;
-	if (invoice && status && !has_status(invoice, status))
-		return err_set(err, ERR_INVALID, "invoice %.*s is already %s",
-			       SLICE_FMT(ref.number), doc_string(invoice, "status"));
-	invoice_present(invoice, usage_today(docs));
-	*out = TAKE(invoice);
+	c->invoice = ledger_find(&c->ledger, c->ref.number);
+	if (!c->invoice)
+		return true;
+	invoice_encode(c->invoice, before);
+	if (c->apply && !c->apply(c->ctx, c->invoice, now_us, mem, err))
+		return false;
+	ledger_settle(&c->ledger);
+	invoice_step(c->invoice, now_us, mem);
+	invoice_encode(c->invoice, after);
+	if (json_equal(before, after))
+		return true;
+	swap = (struct swap){ json_object_get(bodies, c->invoice->number), c->invoice };
+	if ((!c->visiting && !open_invoices_add(docs, c->ref, err)) ||
+	    !documents_edit(docs, invoice_name(c->ref), swap_invoice, &swap, err))
+		return false;
+	*done = swap.done;
+	return c->visiting || open_invoices_add(docs, c->ref, err);
+}
+
+bool invoices_change(const struct documents *docs, struct invoice_change *c, struct arena *mem,
+		     struct err *err)
+{
+	bool done = false;
+
+	for (int i = 0; i < CHANGE_ATTEMPTS && !done; i++)
+		if (!try_change(docs, c, mem, &done, err))
+			return false;
+	if (!done)
+		return err_set(err, ERR_UNAVAILABLE,
+			       "too many concurrent changes to an invoice; retry");
+	for (size_t i = 0; i < c->ledger.n; i++) {
+		const struct invoice *other = &c->ledger.at[i];
+
+		if (other->status != other->standing.status &&
+		    !open_invoices_add(docs, invoice_ref_of(other), err))
+			return false;
+	}
+	return true;
+}
+
+static bool apply_entry(const void *entry, struct invoice *invoice, int64_t now_us,
+			struct arena *mem, struct err *err)
+{
+	return invoice_enter(invoice, entry, now_us, mem, err);
+}
+
+bool invoices_enter(const struct documents *docs, struct invoice_ref ref,
+		    const struct manual_entry *entry, struct arena *mem, struct invoice **out,
+		    struct err *err)
+{
+	struct invoice_change change = { ref, apply_entry, entry };
+
+	if ((*entry->amount || entry->kind == ENTRY_WRITE_OFF) &&
+	    !store_upgrade_finished(docs->store))
+		return err_set(err, ERR_INVALID,
+			       "earlier servers would ignore a partial payment or a "
+			       "write-off; " UPGRADE_PENDING);
+	if (!invoices_change(docs, &change, mem, err))
+		return false;
+	*out = change.invoice;
 	return true;
 }

@@ -54,6 +54,25 @@ bool open_invoices_wake(const struct documents *docs, struct invoice_ref ref, st
 	return wake(docs, ref, false, err);
 }
 
+static struct open_invoice_summary read_summary(const json_t *body)
+{
+	const int64_t stage = doc_int(body, "stage");
+
+	return (struct open_invoice_summary){
+		doc_int(body, "owed") != 0, doc_int(body, "overdue") != 0,
+		doc_int(body, "failing") != 0,
+		stage > DEBT_NONE && stage <= DEBT_UNPINNING ? (enum debt_stage)stage : DEBT_NONE
+	};
+}
+
+static void write_summary(const struct open_invoice_summary *s, json_t *body)
+{
+	doc_set_int(body, "owed", s->owed);
+	doc_set_int(body, "overdue", s->overdue);
+	doc_set_int(body, "failing", s->failing);
+	doc_set_int(body, "stage", s->stage);
+}
+
 struct visit {
 	const struct documents *docs;
 	struct open_invoice_walk *walk;
@@ -65,9 +84,11 @@ struct visit {
 static bool is_due(const struct visit *v, const json_t *body)
 {
 	const int64_t now = clock_wall_us(v->docs->clock);
+	const int64_t longest =
+		read_summary(body).owed ? v->walk->max_wait_us : v->walk->max_closed_wait_us;
 	int64_t due = doc_int(body, "due") - now, held = doc_int(body, "held_until") - now;
 
-	due = due > v->walk->max_wait_us + US_PER_MIN ? 0 : due;
+	due = due > longest + US_PER_MIN ? 0 : due;
 	held = held > v->walk->hold_us + US_PER_MIN ? 0 : held;
 	due = held > due ? held : due;
 	if (due > 0 && due < v->walk->wait_us)
@@ -86,6 +107,7 @@ static enum doc_step hold(void *ctx, struct doc_edit *edit)
 	v->wakes = doc_int(edit->body, "wakes");
 	v->entry.woken_at = doc_int(edit->body, "woken_at");
 	v->entry.failures = doc_int(edit->body, "failures");
+	v->entry.summary = read_summary(edit->body);
 	doc_set_int(edit->body, "held_until", v->held_until);
 	return DOC_PUT;
 }
@@ -104,37 +126,16 @@ static enum doc_step release(void *ctx, struct doc_edit *edit)
 	json_object_del(edit->body, "held_until");
 	doc_set_int(edit->body, "due", clock_wall_us(v->docs->clock) + wait_us);
 	doc_set_int(edit->body, "failures", v->entry.failures);
+	write_summary(&v->entry.summary, edit->body);
 	return DOC_PUT;
 }
 
-/* Moves name->key to the last entry of the page. */
-static bool visit_page(struct visit *v, struct doc_name *name, json_t *page, bool *go_on,
-		       struct err *err)
-{
-	const char *key;
-	json_t *body;
+/* Calls `fn` for each document of the queue, until it fails or clears *go_on. */
+typedef bool entry_fn(void *ctx, struct doc_name name, const json_t *body, bool *go_on,
+		      struct err *err);
 
-	json_object_foreach(page, key, body)
-	{
-		name->key = v->entry.ref.number = slice_str(key);
-		v->entry.ref.owner = slice_cut(&v->entry.ref.number, ' ');
-		if (!*go_on || !is_due(v, body))
-			continue;
-		if (!documents_edit(v->docs, *name, hold, v, err))
-			return false;
-		if (!v->held_until)
-			continue;
-		*go_on = v->walk->visit(v->walk->ctx, &v->entry);
-		if (!documents_edit(v->docs, *name, release, v, err))
-			return false;
-	}
-	return true;
-}
-
-bool open_invoices_walk(const struct documents *docs, struct open_invoice_walk *walk,
-			struct err *err)
+static bool each_entry(const struct documents *docs, entry_fn *fn, void *ctx, struct err *err)
 {
-	struct visit v = { docs, walk };
 	bool go_on = true;
 
 	for (size_t shard = 0; shard < strlen(SHARD_NAMES) && go_on; shard++) {
@@ -145,10 +146,65 @@ bool open_invoices_walk(const struct documents *docs, struct open_invoice_walk *
 			CLEANUP(json_decref)
 			json_t *previous UNUSED = TAKE(page); /* holds the key */
 
-			if (!documents_list(docs, name, PAGE, &page, err) ||
-			    !visit_page(&v, &name, page, &go_on, err))
+			if (!documents_list(docs, name, PAGE, &page, err))
 				return false;
+			for (void *it = json_object_iter(page); it && go_on;
+			     it = json_object_iter_next(page, it)) {
+				name.key = slice_str(json_object_iter_key(it));
+				if (!fn(ctx, name, json_object_iter_value(it), &go_on, err))
+					return false;
+			}
 		} while (go_on && json_object_size(page) == PAGE);
 	}
 	return true;
+}
+
+static struct invoice_ref ref_of(struct slice key)
+{
+	const struct slice owner = slice_cut(&key, ' ');
+
+	return (struct invoice_ref){ owner, key };
+}
+
+static bool visit_entry(void *ctx, struct doc_name name, const json_t *body, bool *go_on,
+			struct err *err)
+{
+	struct visit *v = ctx;
+
+	v->entry.ref = ref_of(name.key);
+	if (!is_due(v, body))
+		return true;
+	if (!documents_edit(v->docs, name, hold, v, err))
+		return false;
+	if (!v->held_until)
+		return true;
+	*go_on = v->walk->visit(v->walk->ctx, &v->entry);
+	return documents_edit(v->docs, name, release, v, err);
+}
+
+bool open_invoices_walk(const struct documents *docs, struct open_invoice_walk *walk,
+			struct err *err)
+{
+	return each_entry(docs, visit_entry, &(struct visit){ docs, walk }, err);
+}
+
+struct reading {
+	open_invoice_fn *fn;
+	void *ctx;
+};
+
+static bool read_entry(void *ctx, struct doc_name name, const json_t *body, bool *go_on UNUSED,
+		       struct err *err)
+{
+	const struct reading *r = ctx;
+
+	return r->fn(r->ctx,
+		     &(struct open_invoice){ ref_of(name.key), .summary = read_summary(body) },
+		     err);
+}
+
+bool open_invoices_each(const struct documents *docs, open_invoice_fn *fn, void *ctx,
+			struct err *err)
+{
+	return each_entry(docs, read_entry, &(struct reading){ fn, ctx }, err);
 }

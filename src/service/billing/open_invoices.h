@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "billing/debt.h"
 #include "service/fields.h"
 
 struct invoice_ref {
@@ -20,15 +21,22 @@ bool open_invoices_add(const struct documents *docs, struct invoice_ref ref,
 bool open_invoices_wake(const struct documents *docs, struct invoice_ref ref,
 			struct err *err) MUST_CHECK;
 
+struct open_invoice_summary { /* as of the last visit, for metrics */
+	bool owed, overdue, failing;
+	enum debt_stage stage; /* of its owner */
+};
+
 struct open_invoice {
 	struct invoice_ref ref;
 	int64_t woken_at; /* wall */
 	int64_t failures; /* in a row; the visitor updates it */
 	int64_t wait_us;  /* set by the visitor: until the next visit, or -1 to remove the entry */
+	struct open_invoice_summary summary; /* the visitor updates it */
 };
 
 struct open_invoice_walk {
 	int64_t hold_us, max_wait_us;
+	int64_t max_closed_wait_us;                           /* for an invoice that is not owed */
 	bool (*visit)(void *ctx, struct open_invoice *entry); /* false ends the walk */
 	void *ctx;
 	int64_t wait_us; /* lowered to the time until the next entry is due */
@@ -36,4 +44,9 @@ struct open_invoice_walk {
 
 /* Visits each entry that is due and that no other emitter holds. */
 bool open_invoices_walk(const struct documents *docs, struct open_invoice_walk *walk,
+			struct err *err) MUST_CHECK;
+
+/* Calls `fn` for every entry, without holding it, until it fails.  An owner's entries are adjacent. */
+typedef bool open_invoice_fn(void *ctx, const struct open_invoice *entry, struct err *err);
+bool open_invoices_each(const struct documents *docs, open_invoice_fn *fn, void *ctx,
 			struct err *err) MUST_CHECK;

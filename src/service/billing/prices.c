@@ -1,8 +1,11 @@
 #include "service/billing/prices.h"
 
-#include "billing/price.h"
+#include "billing/codec.h"
+#include "billing/price_history.h"
 #include "model/excerpt.h"
+#include "service/billing/accounts.h"
 #include "service/billing/balances.h"
+#include "store/upgrade_state.h"
 
 static struct doc_name price_name(struct slice name)
 {
@@ -14,44 +17,192 @@ static struct doc_name assignment_name(struct slice owner, struct slice day)
 	return (struct doc_name){ DOCUMENT_OWNER_PRICE, owner, day };
 }
 
-static bool same_currency(const struct price *a, const struct price *b)
+struct milestones {
+	int64_t upgraded_on, open_month;
+};
+
+static bool read_milestones(const struct documents *docs, struct milestones *out, struct err *err)
 {
-	return slice_eq(a->currency, b->currency) && a->decimals == b->decimals;
+	CLEANUP(json_decref) json_t *metering = NULL;
+
+	if (!documents_get(docs, metering_name(), &metering, err))
+		return false;
+	*out = (struct milestones){ doc_int(metering, "prices_dated_from"),
+				    doc_int(metering, "open_month") };
+	if (out->upgraded_on == 0)
+		out->upgraded_on = NEVER_UPGRADED;
+	return true;
 }
 
 struct adding {
-	json_t *value;
-	struct price price;
-	bool refused;
+	struct price_change *change;
+	int64_t day, upgraded_on;
+	bool upgraded, ok;
+	json_t *stored;
+	struct err *err;
 };
+
+/* Before a price's first day, a change builds on its last version. */
+static const json_t *replaced_version(const json_t *doc, const struct adding *a)
+{
+	const size_t number = price_history_at(doc, a->day, a->upgraded_on);
+
+	return price_history_version(doc, number || !a->change->update
+						  ? number
+						  : price_history_at(doc, INT64_MAX - 1, 0));
+}
 
 static enum doc_step add_version(void *ctx, struct doc_edit *edit)
 {
-	json_t *versions = json_object_get(edit->body, "versions");
 	struct adding *a = ctx;
-	struct price first;
-	struct err err;
+	struct price_change *c = a->change;
 
-	a->refused = versions && !(price_read(json_array_get(versions, 0), &first, &err) &&
-				   same_currency(&first, &a->price));
-	if (a->refused)
-		return DOC_KEEP;
-	if (versions)
-		json_array_append(versions, a->value);
-	else
-		json_object_set_new(edit->body, "versions", json_pack("[O]", a->value));
-	return DOC_PUT;
+	json_decref(c->previous);
+	json_decref(a->stored);
+	c->previous = json_deep_copy(replaced_version(edit->body, a));
+	a->stored = c->update && c->previous ? json_deep_copy(c->previous) : json_object();
+	if (json_object_get(c->version, "currency"))
+		json_object_del(a->stored, "decimals");
+	json_object_update(a->stored, c->version);
+	a->ok = (!c->update || c->previous ||
+		 err_set(a->err, ERR_INVALID,
+			 "price not found; create it with `pinfold price set`")) &&
+		price_history_add(edit->body, a->stored, a->upgraded, a->err);
+	c->number = price_history_length(edit->body);
+	return a->ok ? DOC_PUT : DOC_KEEP;
 }
 
-bool prices_add(const struct documents *docs, json_t *price, struct err *err)
+bool prices_add(const struct documents *docs, struct price_change *c, struct err *err)
 {
-	struct adding a = { price };
+	struct adding a = { c, .upgraded = store_upgrade_finished(docs->store), .err = err };
+	const struct slice name = doc_text(c->version, "name");
+	struct milestones milestones;
+	bool ok;
 
-	return price_read(price, &a.price, err) &&
-	       documents_edit(docs, price_name(a.price.name), add_version, &a, err) &&
-	       (!a.refused || err_set(err, ERR_INVALID,
-				      "a new version of a price cannot change the currency or its "
-				      "decimals; create a price with a new name"));
+	c->previous = NULL;
+	if (name.len == 0 || name.len > 64)
+		return err_set(err, ERR_INVALID, "name must be a text of 1 to 64 characters");
+	if (!day_parse(doc_text(c->version, "effective"), "effective", &a.day, err) ||
+	    !read_milestones(docs, &milestones, err))
+		return false;
+	a.upgraded_on = milestones.upgraded_on;
+	ok = documents_edit(docs, price_name(name), add_version, &a, err) && a.ok;
+	if (ok)
+		json_object_update_missing(c->version, a.stored);
+	else
+		json_decref(TAKE(c->previous));
+	json_decref(a.stored);
+	return ok;
+}
+
+struct removing {
+	struct slice name;
+	size_t version;
+	int64_t open_month;
+	const char *user; /* an owner that was given the price, or NULL */
+	struct arena *mem;
+	struct err *err;
+	bool ok;
+};
+
+static bool find_user(const struct documents *docs UNUSED, enum document_kind kind,
+		      const struct document *row, void *ctx, struct err *err UNUSED)
+{
+	CLEANUP(json_decref)
+	json_t *body = kind == DOCUMENT_OWNER_PRICE
+			       ? json_loadb((const char *)row->body.ptr, row->body.len, 0, NULL)
+			       : NULL;
+	struct removing *r = ctx;
+
+	if (body && slice_eq(doc_text(body, "price"), r->name))
+		r->user = (const char *)arena_copy(r->mem, row->scope).ptr;
+	return true;
+}
+
+static bool remove_versions(const struct removing *r, json_t *doc, bool *empty, struct err *err)
+{
+	const size_t invoiced = r->user || slice_eq_str(r->name, "default")
+					? price_history_at(doc, r->open_month - 1, 0)
+					: 0;
+	int64_t day;
+
+	if (price_history_length(doc) == 0)
+		return err_set(err, ERR_INVALID, "price \"%s\" not found", excerpt(r->name).text);
+	if (invoiced && (r->version == 0 ||
+			 (day_parse(doc_text(price_history_version(doc, r->version), "effective"),
+				    "effective", &day, err) &&
+			  day < r->open_month)))
+		return err_set(err, ERR_INVALID,
+			       "it applies to a month that has been invoiced; replace it with "
+			       "`pinfold price update`");
+	if (r->version && !price_history_remove(doc, r->version, err))
+		return false;
+	*empty = r->version == 0 || price_history_at(doc, INT64_MAX - 1, 0) == 0;
+	return !*empty || !r->user ||
+	       err_set(err, ERR_INVALID, "the price is or was assigned to owner %s", r->user);
+}
+
+static enum doc_step remove_price(void *ctx, struct doc_edit *edit)
+{
+	struct removing *r = ctx;
+	bool empty = false;
+
+	r->ok = remove_versions(r, edit->body, &empty, r->err);
+	return !r->ok ? DOC_KEEP : empty ? DOC_DELETE : DOC_PUT;
+}
+
+bool prices_remove(const struct documents *docs, struct slice name, size_t version, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct removing r = { name, version, .mem = mem, .err = err };
+	struct milestones milestones;
+
+	if (!owner_valid(name)) /* not short, printable text */
+		return err_set(err, ERR_INVALID, "price not found");
+	if (version && !store_upgrade_finished(docs->store))
+		return err_set(err, ERR_INVALID,
+			       "earlier servers would still use that version; " UPGRADE_PENDING);
+	if (!read_milestones(docs, &milestones, err) || !documents_each(docs, find_user, &r, err))
+		return false;
+	r.open_month = milestones.open_month;
+	return documents_edit(docs, price_name(name), remove_price, &r, err) && r.ok;
+}
+
+bool prices_versions(const struct documents *docs, json_t **out, struct err *err)
+{
+	CLEANUP(json_decref) json_t *all = NULL;
+	struct milestones milestones;
+
+	if (!prices_list(docs, &all, err) || !read_milestones(docs, &milestones, err))
+		return false;
+	*out = json_array();
+	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it)) {
+		const json_t *doc = json_object_iter_value(it);
+		const size_t current =
+			price_history_at(doc, usage_today(docs), milestones.upgraded_on);
+
+		for (size_t number = 1; number <= price_history_length(doc); number++) {
+			json_t *version = price_history_version(doc, number);
+
+			doc_set_int(version, "version", (int64_t)number);
+			json_object_set_new(version, "current", json_boolean(number == current));
+			json_array_append(*out, version);
+		}
+	}
+	return true;
+}
+
+bool prices_use(const struct documents *docs, enum provider_kind provider, bool *out,
+		struct err *err)
+{
+	CLEANUP(json_decref) json_t *versions = NULL;
+
+	if (!prices_versions(docs, &versions, err))
+		return false;
+	*out = false;
+	for (size_t i = 0; i < json_array_size(versions); i++)
+		*out |= doc_is(json_array_get(versions, i), "provider", provider_name(provider));
+	return true;
 }
 
 bool prices_list(const struct documents *docs, json_t **out, struct err *err)
@@ -70,7 +221,8 @@ bool prices_assign(const struct documents *docs, struct slice owner, struct slic
 		return false;
 	if (!price)
 		return err_set(err, ERR_INVALID, "price \"%s\" not found", excerpt(name).text);
-	return documents_put(docs, assignment_name(owner, slice_str(day_text(day, mem))), body, 0,
+	return accounts_enter_owner(docs, owner, err) &&
+	       documents_put(docs, assignment_name(owner, slice_str(day_text(day, mem))), body, 0,
 			     err);
 }
 
@@ -111,75 +263,90 @@ static int64_t fill_on(const json_t *fills, const char *day)
 	return record ? doc_int(record, "percent") : -1;
 }
 
-/* The version in force on a day, or NULL. */
-static const json_t *resolve(const json_t *prices, json_t *assigned, const char *day,
-			     size_t *version)
-{
-	const char *name = "default", *from;
-	const json_t *versions;
-	json_t *item;
+struct tariff { /* all that decides an owner's price */
+	json_t *prices, *assigned;
+	struct milestones milestones;
+};
 
-	json_object_foreach(assigned, from, item)
-	{
-		if (strcmp(from, day) <= 0)
-			name = json_string_value(json_object_get(item, "price"));
-	}
-	versions = json_object_get(json_object_get(prices, name), "versions");
-	for (*version = json_array_size(versions); *version > 0; --*version) {
-		item = json_array_get(versions, *version - 1);
-		if (slice_cmp(doc_text(item, "effective"), slice_str(day)) <= 0)
-			return item;
-	}
-	return NULL;
+static void tariff_at_scope_end(struct tariff *t)
+{
+	json_decref(t->prices);
+	json_decref(t->assigned);
 }
 
-static bool read_prices(const struct documents *docs, struct slice owner, json_t **prices,
-			json_t **assigned, struct err *err)
+static bool read_tariff(const struct documents *docs, struct slice owner, struct tariff *t,
+			struct err *err)
 {
-	return prices_list(docs, prices, err) &&
-	       documents_list(docs, assignment_name(owner, SLICE_LIT("")), 100000, assigned, err);
+	return prices_list(docs, &t->prices, err) && read_milestones(docs, &t->milestones, err) &&
+	       documents_list(docs, assignment_name(owner, SLICE_LIT("")), 100000, &t->assigned,
+			      err);
+}
+
+/* The version in force on a day, or NULL. */
+static const json_t *resolve(const struct tariff *t, int64_t day, size_t *version,
+			     struct arena *mem)
+{
+	const char *name = "default", *date = day_text(day, mem), *from;
+	json_t *item;
+
+	json_object_foreach(t->assigned, from, item)
+	{
+		if (strcmp(from, date) <= 0)
+			name = doc_string(item, "price");
+	}
+	item = json_object_get(t->prices, name);
+	*version = price_history_at(item, day, t->milestones.upgraded_on);
+	return price_history_version(item, *version);
 }
 
 bool prices_current(const struct documents *docs, struct slice owner, struct arena *mem,
 		    const char **out, struct err *err)
 {
-	CLEANUP(json_decref) json_t *prices = NULL;
-	CLEANUP(json_decref) json_t *assigned = NULL;
-	const json_t *price;
+	CLEANUP(tariff) struct tariff tariff = { 0 };
 
-	if (!read_prices(docs, owner, &prices, &assigned, err))
+	if (!read_tariff(docs, owner, &tariff, err))
 		return false;
-	price = resolve(prices, assigned, day_text(usage_today(docs), mem), &(size_t){ 0 });
-	*out = arena_printf(mem, "%s", doc_string(price, "name"));
+	*out = arena_printf(mem, "%s",
+			    doc_string(resolve(&tariff, usage_today(docs), &(size_t){ 0 }, mem),
+				       "name"));
 	return true;
 }
 
-bool prices_charge(const struct documents *docs, struct slice owner, struct month month,
-		   json_t *invoice, __int128 *total, bool *unpriced, struct err *err)
+static void take_terms(const struct price *price, struct invoice *inv, struct arena *mem)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	CLEANUP(json_decref) json_t *prices = NULL;
-	CLEANUP(json_decref) json_t *assigned = NULL;
+	inv->currency = (const char *)arena_copy(mem, price->currency).ptr;
+	inv->decimals = price->decimals;
+	inv->due = inv->date + price->due_days;
+	for (unsigned kind = 0; provider_name(kind); kind++)
+		if (slice_eq_str(price->provider, provider_name(kind)))
+			inv->provider = (enum provider_kind)kind;
+}
+
+bool prices_charge(const struct documents *docs, struct month month, const struct account *account,
+		   struct invoice *inv, bool *priced, struct arena *mem, struct err *err)
+{
+	const struct slice owner = slice_str(inv->owner);
+	const int64_t start = account->start ? account->start : account->opened;
+	const int64_t newest = inv->date < month.end ? inv->date : month.end - 1;
+	const int64_t last = account->end && account->end < newest ? account->end : newest;
+	CLEANUP(tariff) struct tariff tariff = { 0 };
 	CLEANUP(json_decref) json_t *fills = NULL;
-	int64_t today = usage_today(docs), last = today < month.end ? today : month.end - 1;
 	struct price price = { 0 }, previous;
-	json_t *lines = json_array();
 	__int128 byte_seconds = 0;
 	struct day_usage *days;
+	const json_t *value;
 	size_t version;
 
-	*total = 0;
-	json_object_set_new(invoice, "lines", lines);
-	if (last < month.first)
+	if (newest < month.first)
 		return err_set(err, ERR_INVALID, "the requested billing month has not begun");
-	if (!read_prices(docs, owner, &prices, &assigned, err) ||
+	if (!read_tariff(docs, owner, &tariff, err) ||
 	    !documents_list(docs, fill_name(month.first - 1, mem), 31, &fills, err) ||
-	    !balances_days(docs, owner, month, last, mem, &days, err))
+	    !balances_days(docs, owner, month, newest, mem, &days, err))
 		return false;
-	for (int64_t day = month.first; day <= last;) {
-		const json_t *value = resolve(prices, assigned, day_text(day, mem), &version);
+	for (int64_t day = start > month.first ? start : month.first; day <= last;) {
 		struct priced_span span = { .first = day };
 
+		value = resolve(&tariff, day, &version, mem);
 		if (!value) {
 			day++;
 			continue;
@@ -187,33 +354,29 @@ bool prices_charge(const struct documents *docs, struct slice owner, struct mont
 		previous = price;
 		if (!price_read(value, &price, err))
 			return false;
-		if (previous.name.len > 0 && !same_currency(&previous, &price))
+		if (previous.name.len > 0 && !price_same_currency(&previous, &price))
 			return err_set(err, ERR_INVALID,
 				       "the owner's price changes to another currency on %s; an "
 				       "invoice has one currency, so run `pinfold price assign` "
 				       "with --effective on the first of the month",
 				       day_text(day, mem));
+		take_terms(&price, inv, mem);
 		span.label = arena_printf(mem, "%.*s v%zu", SLICE_FMT(price.name), version);
-		for (; day <= last &&
-		       resolve(prices, assigned, day_text(day, mem), &version) == value;
-		     day++)
+		for (; day <= last && resolve(&tariff, day, &version, mem) == value; day++)
 			price_add_day(&price, &span,
 				      days[day - month.first].byte_seconds[price.per_replica],
 				      fill_on(fills, day_text(day, mem)));
 		byte_seconds += span.byte_seconds;
-		if (!price_lines(&price, &span, lines, total, mem, err))
+		if (!price_lines(&price, &span, inv, mem, err))
 			return false;
 	}
-	*unpriced = price.name.len == 0;
-	if (*unpriced)
-		return err_set(
-			err, ERR_INVALID,
-			"no price applies to this owner in that period; see pinfold price set");
-	json_object_update_new(invoice,
-			       json_pack("{ss%sIss}", "currency", price.currency.ptr,
-					 price.currency.len, "decimals", (json_int_t)price.decimals,
-					 "due", day_text(today + price.due_days, mem)));
-	doc_set_text(invoice, "provider", arena_printf(mem, "%.*s", SLICE_FMT(price.provider)));
-	doc_set_text(invoice, "byte_seconds", decimal_text(byte_seconds, 0, mem));
+	/* With no day to charge, earlier invoices may still have to be credited. */
+	value = price.name.len > 0 ? NULL : resolve(&tariff, newest, &version, mem);
+	if (value && !price_read(value, &price, err))
+		return false;
+	*priced = price.name.len > 0;
+	if (*priced)
+		take_terms(&price, inv, mem);
+	inv->byte_seconds = decimal_text(byte_seconds, 0, mem);
 	return true;
 }

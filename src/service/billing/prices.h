@@ -1,11 +1,32 @@
 /* prices.h -- versioned prices, their assignment to owners, and the charges for a month. */
 #pragma once
 
-#include "billing/money.h"
+#include "billing/account.h"
 #include "service/billing/usage.h"
 
-/* Adds a version of a price.  All versions of a name have the same currency and decimals. */
-bool prices_add(const struct documents *docs, json_t *price, struct err *err) MUST_CHECK;
+struct price_change {
+	json_t *version; /* as given; it receives the values that it keeps or gets by default */
+	bool update;     /* it keeps what it does not name from the version that it replaces */
+
+	/* Results. */
+	size_t number;
+	json_t *previous; /* the version that it replaces, or NULL; the caller releases it */
+};
+
+/* Adds a version of a price. */
+bool prices_add(const struct documents *docs, struct price_change *change,
+		struct err *err) MUST_CHECK;
+
+/* Removes one version, or all if `version` is 0.  ERR_INVALID if invoices or owners depend on it. */
+bool prices_remove(const struct documents *docs, struct slice name, size_t version,
+		   struct err *err) MUST_CHECK;
+
+/* An array of all versions, each with its "version" and whether it is "current".  The caller releases it. */
+bool prices_versions(const struct documents *docs, json_t **out, struct err *err) MUST_CHECK;
+
+/* Whether any version names this provider. */
+bool prices_use(const struct documents *docs, enum provider_kind provider, bool *out,
+		struct err *err) MUST_CHECK;
 
 /* An object of {"versions": [...]} by name, which the caller releases. */
 bool prices_list(const struct documents *docs, json_t **out, struct err *err) MUST_CHECK;
@@ -22,7 +43,8 @@ bool prices_current(const struct documents *docs, struct slice owner, struct are
  * reported its capacity in the last hour. */
 bool prices_record_fill(const struct documents *docs, bool *done, struct err *err) MUST_CHECK;
 
-/* Prices a month up to today.  Sets "lines", "currency", "decimals", "provider", "byte_seconds" and
- * "due" of `invoice`.  *unpriced says that it failed because no price applies. */
-bool prices_charge(const struct documents *docs, struct slice owner, struct month month,
-		   json_t *invoice, __int128 *total, bool *unpriced, struct err *err) MUST_CHECK;
+/* Prices the account's days of a month, up to today, for the invoice's owner.  Sets its lines,
+ * currency, provider, usage and due date, unless no price applies. */
+bool prices_charge(const struct documents *docs, struct month month, const struct account *account,
+		   struct invoice *invoice, bool *priced, struct arena *mem,
+		   struct err *err) MUST_CHECK;

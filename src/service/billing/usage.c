@@ -14,6 +14,13 @@ struct doc_name metering_name(void)
 	return (struct doc_name){ DOCUMENT_METERING, SLICE_LIT("all"), SLICE_LIT("start") };
 }
 
+int64_t metering_last_run(const json_t *metering)
+{
+	const int64_t day = doc_int(metering, "rolled_up_on");
+
+	return day > 0 ? day : doc_int(metering, "open_month");
+}
+
 static struct doc_name opening_name(struct slice owner)
 {
 	return (struct doc_name){ DOCUMENT_OPENING_BALANCE, owner, SLICE_LIT("bytes") };
@@ -251,5 +258,21 @@ bool usage_first_day(const struct documents *docs, struct slice owner, int64_t *
 			query.until_us = rows[0]->at;
 	}
 	*out = (opening ? doc_int(opening, "at") : query.until_us) / US_PER_DAY;
+	return true;
+}
+
+bool usage_any(const struct documents *docs, struct slice owner, bool *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct event_query query = { usage_stream(owner, mem),
+				     .until_us = clock_wall_us(docs->clock) + US_PER_DAY,
+				     .limit = 1 };
+	const struct event_row **rows;
+	size_t n = 0;
+
+	for (; n == 0 && query.shard < USAGE_SHARDS; query.shard++)
+		if (!store_events(docs->store, &query, mem, &rows, &n, err))
+			return false;
+	*out = n > 0;
 	return true;
 }

@@ -16,6 +16,13 @@ bool usage_open(const struct documents *docs, struct err *err) MUST_CHECK;
 /* The document that usage_open() leaves.  "open_month" is the first day that is not invoiced. */
 struct doc_name metering_name(void);
 
+/* The day of the last daily run in that document.  Earlier expiries have been metered. */
+int64_t metering_last_run(const json_t *metering);
+
+/* Whether the owner has any usage event. */
+bool usage_any(const struct documents *docs, struct slice owner, bool *out,
+	       struct err *err) MUST_CHECK;
+
 /* The current day, in UTC. */
 int64_t usage_today(const struct documents *docs);
 

@@ -3,9 +3,12 @@
 #define URL_MAX 2000
 
 static const char *const event_types[] = {
-	"invoice.issued", "invoice.sent", "invoice.failed", "invoice.past_due", "invoice.paid",
-	"invoice.void",   "debt.none",    "debt.notice",    "debt.restricted",  "debt.dry_run",
-	"debt.unpinning", "pin.pinned",   "pin.failed",     "pin.expiring",
+	"invoice.issued",   "invoice.sent",     "invoice.failed",   "invoice.past_due",
+	"invoice.paid",     "invoice.void",     "invoice.payment",  "invoice.undone",
+	"invoice.reopened", "invoice.credited", "invoice.deferred", "invoice.written_off",
+	"invoice.refund",   "invoice.refunded", "invoice.error",    "debt.final_notice",
+	"debt.none",        "debt.notice",      "debt.restricted",  "debt.dry_run",
+	"debt.unpinning",   "pin.pinned",       "pin.failed",       "pin.expiring",
 };
 
 struct doc_name endpoint_name(struct slice id)

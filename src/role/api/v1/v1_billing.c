@@ -2,11 +2,11 @@
 
 #include "role/api/settings.h"
 #include "service/billing/accounts.h"
-#include "service/billing/invoices.h"
+#include "service/billing/prices.h"
 #include "service/billing/rollups.h"
-#include "service/recovery.h"
 
-#define DAYS_MAX 3660
+#define DAYS_MAX   3660
+#define OWNER_PAGE 200
 
 bool is_seller(struct call *c)
 {
@@ -18,7 +18,7 @@ bool is_seller(struct call *c)
 	return go;
 }
 
-void call_invoice_changed(const struct call *c, const json_t *invoice)
+void call_invoice_changed(const struct call *c, const struct invoice *invoice)
 {
 	const struct api_billing *billing = &c->api->options.billing;
 
@@ -35,12 +35,54 @@ bool reply_new(struct call *c, json_t *value)
 	return true;
 }
 
-static json_t *for_caller(const struct call *c, json_t *invoice)
+static bool note_invoiced(const struct documents *docs UNUSED, enum document_kind kind,
+			  const struct document *row, void *owners, struct err *err UNUSED)
 {
-	if (!grants_allow((struct grants){ .everywhere = c->decision.grants.everywhere },
-			  ACTION_BILLING_READ))
-		invoice_hide_error(invoice);
-	return invoice;
+	if (kind == DOCUMENT_INVOICE)
+		json_object_setn_new(owners, (const char *)row->scope.ptr, row->scope.len,
+				     json_true());
+	return true;
+}
+
+/* Release 430903fe issued invoices to owners that the store does not list. */
+static bool for_unlisted_owners(const struct documents *docs, owner_fn *fn, void *ctx,
+				struct err *err)
+{
+	CLEANUP(json_decref) json_t *owners = json_object();
+
+	if (!documents_each(docs, note_invoiced, owners, err))
+		return false;
+	for (void *it = json_object_iter(owners); it; it = json_object_iter_next(owners, it)) {
+		const struct slice owner = slice_str(json_object_iter_key(it));
+		bool listed;
+
+		if (!accounts_owner_exists(docs, owner, &listed, err) ||
+		    (!listed && !fn(docs, owner, ctx, err)))
+			return false;
+	}
+	return true;
+}
+
+bool for_page_of_owners(struct call *c, bool unlisted, owner_fn *fn, void *ctx, json_t *reply,
+			struct err *err)
+{
+	struct owner_row *rows;
+	struct slice cursor;
+	size_t n;
+
+	if (!query_one(c->req->query, "cursor", c->mem, &cursor, err))
+		return false;
+	if (cursor.len > 0 && !owner_valid(cursor))
+		return err_set(err, ERR_INVALID, "cursor is not one of this list");
+	if (!store_owners(c->api->options.store, cursor, OWNER_PAGE, c->mem, &rows, &n, err))
+		return false;
+	for (size_t i = 0; i < n; i++)
+		if (!fn(DOCS(c), rows[i].owner, ctx, err))
+			return err_wrap(err, "owner %.*s", SLICE_FMT(rows[i].owner));
+	if (n == OWNER_PAGE)
+		doc_set_text(reply, "next",
+			     (const char *)arena_copy(c->mem, rows[n - 1].owner).ptr);
+	return n == OWNER_PAGE || !unlisted || for_unlisted_owners(DOCS(c), fn, ctx, err);
 }
 
 static bool read_day(struct call *c, const char *name, int64_t *out, struct err *err)
@@ -51,12 +93,56 @@ static bool read_day(struct call *c, const char *name, int64_t *out, struct err 
 	       (!text.ptr || day_parse(text, name, out, err));
 }
 
+struct period_usage {
+	int64_t from, to;
+	json_t *owners;
+};
+
+static bool add_owner_usage(const struct documents *docs, struct slice owner, void *ctx,
+			    struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct period_usage *u = ctx;
+	__int128 sums[2] = { 0 }, bytes, gib_months = 0;
+	struct day_usage *days;
+
+	if (!rollups_days(docs, owner, u->from, u->to, mem, &days, err))
+		return false;
+	for (int64_t i = 0; i <= u->to - u->from; i++)
+		for (int k = 0; k < 2; k++)
+			sums[k] += days[i].byte_seconds[k];
+	bytes = days[u->to - u->from].bytes[0];
+	if (sums[0] > 0 && !rounded_ratio(sums[0], 10000, 1, GIB_MONTH, 1, &gib_months))
+		return err_set(err, ERR_CORRUPT, "an owner's usage is too large to be true");
+	json_array_append_new(u->owners,
+			      json_pack("{ss%sIssssss}", "owner", owner.ptr, owner.len, "bytes",
+					(json_int_t)(bytes < INT64_MAX ? bytes : INT64_MAX),
+					"gib_months", decimal_text(gib_months, 4, mem),
+					"byte_seconds", decimal_text(sums[0], 0, mem),
+					"replica_byte_seconds", decimal_text(sums[1], 0, mem)));
+	return true;
+}
+
+static bool reply_usage_of_all(struct call *c, int64_t from, int64_t to, struct err *err)
+{
+	CLEANUP(json_decref) json_t *reply = json_pack("{s[]}", "owners");
+
+	return for_page_of_owners(c, false, add_owner_usage,
+				  &(struct period_usage){ from, to,
+							  json_object_get(reply, "owners") },
+				  reply, err) &&
+	       reply_new(c, TAKE(reply));
+}
+
 bool v1_usage_daily(struct call *c, struct err *err)
 {
 	int64_t today = usage_today(DOCS(c)), to = today, from;
 	struct day_usage *days;
+	struct slice owner;
 	json_t *list;
 
+	if (!owner_or_all(c, &owner))
+		return true;
 	if (!read_day(c, "to", &to, err))
 		return false;
 	to = to < today ? to : today;
@@ -68,6 +154,8 @@ bool v1_usage_daily(struct call *c, struct err *err)
 			       "the date 'from' must not be later than 'to' or than today, and the "
 			       "range is limited to %d days",
 			       DAYS_MAX);
+	if (slice_eq(owner, ALL_OWNERS))
+		return reply_usage_of_all(c, from, to, err);
 	if (!rollups_days(DOCS(c), c->owner, from, to, c->mem, &days, err))
 		return false;
 	list = json_array();
@@ -113,44 +201,64 @@ bool v1_usage_recompute(struct call *c, struct err *err)
 
 bool v1_list_prices(struct call *c, struct err *err)
 {
-	CLEANUP(json_decref) json_t *all = NULL;
 	json_t *list;
 
 	c->target_owner = ALL_OWNERS;
-	if (!is_seller(c))
-		return true;
-	if (!prices_list(DOCS(c), &all, err))
-		return false;
-	list = json_array();
-	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it)) {
-		const json_t *versions = json_object_get(json_object_iter_value(it), "versions");
-
-		for (size_t i = 0; i < json_array_size(versions); i++) {
-			json_object_set_new(json_array_get(versions, i), "version",
-					    json_integer((json_int_t)i + 1));
-			json_array_append(list, json_array_get(versions, i));
-		}
-	}
-	return reply_new(c, json_pack("{so}", "prices", list));
+	return !is_seller(c) || (prices_versions(DOCS(c), &list, err) &&
+				 reply_new(c, json_pack("{so}", "prices", list)));
 }
 
-bool v1_add_price(struct call *c, struct err *err)
+static bool change_price(struct call *c, bool update, struct err *err)
 {
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
+	struct price_change change = { .update = update };
 	json_t *price;
 
 	c->target_owner = ALL_OWNERS;
 	if (!is_seller(c) || !(doc = call_json(c)))
 		return true;
-	price = json_root_to_change(doc);
+	price = change.version = json_root_to_change(doc);
+	if (update)
+		doc_set_text(price, "name", (const char *)arena_copy(c->mem, c->params[0]).ptr);
 	if (!json_object_get(price, "effective"))
-		json_object_set_new(price, "effective",
-				    json_string(day_text(usage_today(DOCS(c)), c->mem)));
-	if (!prices_add(DOCS(c), price, err))
+		doc_set_text(price, "effective", day_text(usage_today(DOCS(c)), c->mem));
+	if (!prices_add(DOCS(c), &change, err))
 		return false;
 	c->target = arena_printf(c->mem, "price %.*s now %.*s", SLICE_FMT(doc_text(price, "name")),
 				 SLICE_FMT(documents_encode(price, c->mem)));
+	doc_set_int(price, "version", (int64_t)change.number);
+	if (change.previous)
+		json_object_set_new(price, "previous", change.previous);
 	return reply_new(c, json_incref(price));
+}
+
+bool v1_add_price(struct call *c, struct err *err)
+{
+	return change_price(c, false, err);
+}
+
+bool v1_update_price(struct call *c, struct err *err)
+{
+	return change_price(c, true, err);
+}
+
+bool v1_remove_price(struct call *c, struct err *err)
+{
+	__int128 version = 0;
+	struct slice text;
+
+	c->target_owner = ALL_OWNERS;
+	if (!is_seller(c))
+		return true;
+	if (!query_one(c->req->query, "version", c->mem, &text, err))
+		return false;
+	if (text.ptr && (!decimal_parse(text, 0, &version) || version < 1 || version > INT32_MAX))
+		return err_set(err, ERR_INVALID, "version must be a number from 1 on");
+	if (!prices_remove(DOCS(c), c->params[0], (size_t)version, err))
+		return false;
+	c->target = arena_printf(c->mem, "price %.*s%s%.*s", SLICE_FMT(c->params[0]),
+				 version ? " version " : "", SLICE_FMT(text));
+	return reply_new(c, json_object());
 }
 
 bool v1_assign_price(struct call *c, struct err *err)
@@ -165,139 +273,4 @@ bool v1_assign_price(struct call *c, struct err *err)
 	c->target = arena_printf(c->mem, "%.*s from %s", SLICE_FMT(c->params[0]),
 				 day_text(day, c->mem));
 	return reply_new(c, json_pack("{ss}", "effective", day_text(day, c->mem)));
-}
-
-bool v1_list_invoices(struct call *c, struct err *err)
-{
-	CLEANUP(json_decref) json_t *all = NULL;
-	json_t *list;
-
-	if (!invoices_list(DOCS(c), c->owner, &all, err))
-		return false;
-	list = json_array();
-	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it))
-		json_array_append(list, for_caller(c, json_object_iter_value(it)));
-	return reply_new(c, json_pack("{so}", "invoices", list));
-}
-
-static bool next_invoice(struct call *c, bool issue, struct err *err)
-{
-	int64_t day = usage_today(DOCS(c));
-	struct slice text;
-	json_t *invoice;
-
-	if (!query_one(c->req->query, "period", c->mem, &text, err))
-		return false;
-	if (text.ptr && (text.len != 7 ||
-			 !day_parse(slice_str(arena_printf(c->mem, "%.*s-01", SLICE_FMT(text))),
-				    "period", &day, err)))
-		return err_set(err, ERR_INVALID, "period must be a month such as 2027-01");
-	if (!invoices_next(DOCS(c), c->owner, month_of(day), issue, &invoice, err))
-		return false;
-	c->target = arena_printf(c->mem, "%.*s", SLICE_FMT(doc_text(invoice, "number")));
-	if (issue)
-		call_invoice_changed(c, invoice);
-	return reply_new(c, invoice);
-}
-
-bool v1_preview_invoice(struct call *c, struct err *err)
-{
-	return next_invoice(c, false, err);
-}
-
-bool v1_issue_invoice(struct call *c, struct err *err)
-{
-	enum hold hold;
-
-	if (!is_seller(c))
-		return true;
-	if (!recovery_hold(DOCS(c), WORK_BILLING, &hold, err))
-		return false;
-	if (hold == HELD_BY_RESTORE)
-		return reply_error(c, API_CONFLICT,
-				   "Billing is paused because the store was restored. Run `pinfold "
-				   "billing resume`.");
-	if (hold)
-		return reply_error(
-			c, API_CONFLICT,
-			"Billing is paused because the server's clock is in doubt. Correct "
-			"it, or run `pinfold clock confirm`.");
-	return next_invoice(c, true, err);
-}
-
-static bool reply_invoice(struct call *c, const char *status, struct err *err)
-{
-	json_t *invoice;
-
-	if (!invoices_get(DOCS(c), (struct invoice_ref){ c->owner, c->params[0] }, status, &invoice,
-			  err))
-		return false;
-	if (invoice && status)
-		call_invoice_changed(c, invoice);
-	return invoice ? reply_new(c, for_caller(c, invoice)) : reply_missing(c, "invoice");
-}
-
-bool v1_get_invoice(struct call *c, struct err *err)
-{
-	return reply_invoice(c, NULL, err);
-}
-
-bool v1_void_invoice(struct call *c, struct err *err)
-{
-	return !is_seller(c) || reply_invoice(c, "void", err);
-}
-
-bool v1_pay_invoice(struct call *c, struct err *err)
-{
-	return !is_seller(c) || reply_invoice(c, "paid", err);
-}
-
-bool v1_get_account(struct call *c, struct err *err)
-{
-	const char *price;
-	json_t *account;
-	struct debt debt;
-
-	if (!prices_current(DOCS(c), c->owner, c->mem, &price, err) ||
-	    !accounts_get(DOCS(c), c->owner, &account, err))
-		return false;
-	debt = account_debt(account);
-	json_object_del(account, "debt");
-	doc_set_text(account, "price", price);
-	json_object_update_new(account,
-			       json_pack("{ss%sbsssI}", "owner", c->owner.ptr, c->owner.len, "hold",
-					 json_is_true(json_object_get(account, "hold")),
-					 "debt_stage", debt_stage_name(debt.stage), "debt_days",
-					 (json_int_t)debt.days));
-	return reply_new(c, account);
-}
-
-/* Open invoices may have been waiting for these details. */
-static bool wake_invoices(struct call *c, struct err *err)
-{
-	CLEANUP(json_decref) json_t *all = NULL;
-
-	if (!invoices_list(DOCS(c), c->owner, &all, err))
-		return false;
-	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it))
-		if (!open_invoices_wake(DOCS(c),
-					(struct invoice_ref){ c->owner,
-							      slice_str(json_object_iter_key(it)) },
-					err))
-			return false;
-	call_invoice_changed(c, NULL);
-	return true;
-}
-
-bool v1_patch_account(struct call *c, struct err *err)
-{
-	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
-
-	if (!is_seller(c) || !(doc = call_json(c)))
-		return true;
-	if (!accounts_change(DOCS(c), c->owner, json_root(doc), err))
-		return false;
-	c->target = arena_printf(c->mem, "account now %.*s",
-				 SLICE_FMT(documents_encode(json_root(doc), c->mem)));
-	return wake_invoices(c, err) && v1_get_account(c, err);
 }

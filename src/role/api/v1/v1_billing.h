@@ -2,6 +2,7 @@
 #pragma once
 
 #include "role/api/call.h"
+#include "service/billing/usage.h"
 
 #define DOCS(c) (&(const struct documents){ (c)->api->options.store, (c)->api->options.clock })
 
@@ -12,13 +13,19 @@ bool is_seller(struct call *c);
 bool reply_new(struct call *c, json_t *value);
 
 /* Wakes the emitter; see api_billing.invoice_changed. */
-void call_invoice_changed(const struct call *c, const json_t *invoice);
+void call_invoice_changed(const struct call *c, const struct invoice *invoice);
+
+/* Calls `fn` for the page of owners after the parameter `cursor`, and sets "next" in `reply` if more
+ * follow.  With `unlisted`, the last page adds the owners that have nothing but invoices. */
+bool for_page_of_owners(struct call *c, bool unlisted, owner_fn *fn, void *ctx, json_t *reply,
+			struct err *err) MUST_CHECK;
 
 route_handler v1_usage_daily, v1_usage_check, v1_usage_recompute;
-route_handler v1_list_prices, v1_add_price, v1_assign_price;
+route_handler v1_list_prices, v1_add_price, v1_update_price, v1_remove_price, v1_assign_price;
 route_handler v1_list_invoices, v1_preview_invoice, v1_issue_invoice, v1_get_invoice,
-	v1_void_invoice, v1_pay_invoice;
-route_handler v1_get_account, v1_patch_account;
+	v1_void_invoice, v1_pay_invoice, v1_write_off_invoice, v1_undo_invoice_entry;
+route_handler v1_get_account, v1_patch_account, v1_list_accounts, v1_list_removed_pins, v1_seller;
+route_handler v1_reconcile, v1_remove_owner;
 route_handler v1_payment_webhook;
 route_handler v1_list_webhooks, v1_add_webhook, v1_remove_webhook, v1_test_webhook, v1_webhook_log,
 	v1_replay_webhook, v1_rotate_webhook;

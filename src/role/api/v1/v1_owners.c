@@ -1,6 +1,8 @@
 /* /v1/owners: what owners are given by default and may have; /v1/usage. */
 #include "model/duration.h"
 #include "role/api/settings.h"
+#include "role/api/v1/v1_billing.h"
+#include "service/billing/accounts.h"
 
 #define TTL_MAX_US (36600 * US_PER_DAY)
 
@@ -54,7 +56,8 @@ static void key_duration_if(struct json_writer *w, const char *name, int64_t us)
 	json_key_cstr(w, name, text);
 }
 
-static void write_owner(struct call *c, struct json_writer *w, const struct owner_row *row)
+static void write_owner(struct call *c, struct json_writer *w, const struct owner_row *row,
+			bool exists)
 {
 	const struct owner_bounds bounds = pins_bounds(c->api->options.pins, row);
 
@@ -75,6 +78,8 @@ static void write_owner(struct call *c, struct json_writer *w, const struct owne
 	json_key_u64(w, "max_requests_per_second", bounds.max_requests_per_s);
 	json_key_u64(w, "max_fetches", bounds.max_fetches);
 	json_key_time_if(w, "updated", row->updated_at);
+	if (!exists)
+		json_key_bool(w, "unused", true);
 	json_end_object(w);
 }
 
@@ -93,7 +98,7 @@ bool v1_list_owners(struct call *c, struct err *err)
 	json_key(&w, "owners");
 	json_begin_array(&w);
 	for (size_t i = 0; i < n; i++)
-		write_owner(c, &w, &rows[i]);
+		write_owner(c, &w, &rows[i], true);
 	json_end_array(&w);
 	if (n == (size_t)q.limit)
 		json_key_str(&w, "next", rows[n - 1].owner);
@@ -106,11 +111,11 @@ static bool owner_param(struct call *c)
 	return owner_valid(c->params[0]) || (reply_missing(c, "owner"), false);
 }
 
-static bool reply_owner(struct call *c, const struct owner_row *row)
+static bool reply_owner(struct call *c, const struct owner_row *row, bool exists)
 {
 	struct json_writer w = reply_writer(c);
 
-	write_owner(c, &w, row);
+	write_owner(c, &w, row, exists);
 	return reply_json(c, 200);
 }
 
@@ -118,11 +123,13 @@ static bool reply_owner(struct call *c, const struct owner_row *row)
 bool v1_get_owner(struct call *c, struct err *err)
 {
 	const struct owner_row *row;
+	bool exists;
 
 	if (!owner_param(c))
 		return true;
 	return pins_owner(c->api->options.pins, c->params[0], c->mem, &row, err) &&
-	       reply_owner(c, row);
+	       accounts_owner_exists(DOCS(c), c->params[0], &exists, err) &&
+	       reply_owner(c, row, exists);
 }
 
 static bool read_ttl(struct slice text, const char *name, int64_t *us, struct err *err)
@@ -209,6 +216,7 @@ bool v1_patch_owner(struct call *c, struct err *err)
 	c->target_owner = c->params[0];
 	while (!done) { /* somebody else may change it meanwhile: nobody's change is lost */
 		struct owner_row row = { .owner = c->params[0] };
+		struct account account = { 0 };
 
 		if (!store_row(c->api->options.store, TABLE_OWNERS, &row, c->mem, &old, err))
 			return false;
@@ -216,6 +224,12 @@ bool v1_patch_owner(struct call *c, struct err *err)
 			row = *(const struct owner_row *)old;
 		if (!change_owner(c, json_root(doc), &row, &why))
 			return reply_error(c, API_INVALID, why.text);
+		if (!row.disabled && !accounts_get(DOCS(c), row.owner, c->mem, &account, err))
+			return false;
+		if (account.closed)
+			return reply_error(c, API_CONFLICT,
+					   "This owner was removed. Open its account first, with "
+					   "`pinfold account set --start DATE --end ''`.");
 		if (!pins_set_owner(pins, old, &row, &done, err))
 			return false;
 	}
@@ -223,7 +237,7 @@ bool v1_patch_owner(struct call *c, struct err *err)
 	if (!pins_owner(pins, c->params[0], c->mem, &shown, err))
 		return false;
 	reply_when_durable(c, store_mark(c->api->options.store));
-	return reply_owner(c, shown);
+	return reply_owner(c, shown, true);
 }
 
 bool v1_usage(struct call *c, struct err *err)

@@ -6,6 +6,8 @@
 #include "role/api/settings.h"
 #include "role/api/v1/v1_billing.h"
 #include "service/billing/invoices.h"
+#include "service/billing/reconciliation.h"
+#include "service/billing/serials.h"
 
 bool v1_read_holds(struct call *c, struct holds *out, struct err *err)
 {
@@ -89,19 +91,24 @@ bool v1_confirm_clock(struct call *c, struct err *err)
 	return reply_new(c, json_pack("{ss}", "time", shown));
 }
 
-/* An owner without pins can have invoices, but is not among the store's owners. */
-static bool add_open_invoice(const struct documents *docs, enum document_kind kind,
-			     const struct document *row, void *list, struct err *err)
-{
-	CLEANUP(json_decref) json_t *invoice = NULL;
+struct open_list {
+	const struct documents *docs;
+	json_t *invoices;
+};
 
-	if (kind != DOCUMENT_INVOICE)
-		return true;
-	if (!invoices_get(docs, (struct invoice_ref){ row->scope, row->key }, NULL, &invoice, err))
+static bool add_open_invoice(void *ctx, const struct open_invoice *entry, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct open_list *list = ctx;
+	const struct invoice *invoice;
+	struct ledger ledger;
+
+	if (!invoices_read(list->docs, entry->ref.owner, mem, &ledger, err))
 		return false;
-	if (doc_is(invoice, "kind", "invoice") &&
-	    (doc_is(invoice, "status", "issued") || doc_is(invoice, "status", "past_due")))
-		json_array_append(list, invoice);
+	invoice = ledger_find(&ledger, entry->ref.number);
+	if (invoice && invoice->kind == KIND_INVOICE && invoice->standing.status == INVOICE_ISSUED)
+		json_array_append_new(list->invoices,
+				      invoice_view(invoice, usage_today(list->docs), true));
 	return true;
 }
 
@@ -116,7 +123,8 @@ bool v1_list_open_invoices(struct call *c, struct err *err)
 		return true;
 	c->target_owner = ALL_OWNERS;
 	if (!v1_read_holds(c, &holds, err) ||
-	    !documents_each(DOCS(c), add_open_invoice, list, err) ||
+	    !open_invoices_each(DOCS(c), add_open_invoice, &(struct open_list){ DOCS(c), list },
+				err) ||
 	    !recovery_open_months(DOCS(c), &from, &to, err))
 		return false;
 	for (; from < to; from = month_of(from).end)
@@ -126,22 +134,55 @@ bool v1_list_open_invoices(struct call *c, struct err *err)
 				      "months", months));
 }
 
+bool v1_reconcile(struct call *c, struct err *err)
+{
+	struct reconciliation state;
+	int64_t last_serial;
+	json_t *view;
+
+	if (!is_seller(c))
+		return true;
+	c->target_owner = ALL_OWNERS;
+	if (c->route->method == METHOD_POST) {
+		if (!reconciliation_start(DOCS(c), err))
+			return false;
+		order_log(c, "invoice reconcile", "", "", "");
+		call_invoice_changed(c, NULL);
+	}
+	if (!reconciliation_read(DOCS(c), c->mem, &state, err) ||
+	    !serials_last(DOCS(c), &last_serial, err))
+		return false;
+	view = reconciliation_view(&state);
+	doc_set_int(view, "last_serial", last_serial);
+	return reply_new(c, view);
+}
+
 bool v1_resume_billing(struct call *c, struct err *err)
 {
-	static const struct json_field fields[] = { { "skip_months", JSON_FLAG } };
+	struct given {
+		bool skip_months, force;
+		int64_t last_serial;
+	} in = { .last_serial = -1 };
+	static const struct json_field fields[] = {
+		{ "skip_months", JSON_FLAG, .offset = offsetof(struct given, skip_months) },
+		{ "force", JSON_FLAG, .offset = offsetof(struct given, force) },
+		{ "last_serial", JSON_INT, .offset = offsetof(struct given, last_serial),
+		  .max = SERIAL_MAX / 2 },
+	};
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
-	bool skip_months = false;
 	uint64_t debtors;
 
 	if (!is_seller(c))
 		return true;
 	c->target_owner = ALL_OWNERS;
-	if (c->req->body.len > 0 && !body_fields(c, fields, ARRAY_LEN(fields), &skip_months, &doc))
+	if (!body_fields(c, fields, ARRAY_LEN(fields), &in, &doc))
 		return true;
-	if ((skip_months && !recovery_skip_months(DOCS(c), err)) ||
-	    !recovery_resume_billing(DOCS(c), &debtors, err))
+	if (!reconciliation_confirm(DOCS(c), in.last_serial, in.force, err) ||
+	    (in.skip_months && !recovery_skip_months(DOCS(c), err)) ||
+	    !recovery_resume_billing(DOCS(c), &debtors, err) || !reconciliation_end(DOCS(c), err))
 		return false;
-	order_log(c, "billing resume", "", "", skip_months ? "ended months count as invoiced" : "");
+	order_log(c, "billing resume", "", "",
+		  doc ? (const char *)documents_encode(json_root(doc), c->mem).ptr : "");
 	call_invoice_changed(c, NULL);
 	return reply_new(c, json_pack("{sI}", "debtors", (json_int_t)debtors));
 }

@@ -1,0 +1,24 @@
+/* account.h -- an owner's billing details.  Pure.  Texts are never NULL, and a date of 0 is none. */
+#pragma once
+
+#include "billing/debt.h"
+#include "billing/invoice.h"
+
+struct account {
+	const char *email, *payer, *stripe_customer;
+	struct party buyer;
+	const char *tax_rate, *tax_note;
+	bool hold;
+	enum exemption { EXEMPT_BY_DEFAULT, EXEMPT_NO, EXEMPT_YES } exempt;
+	int64_t start, end; /* the first and last day that are charged, as the operator set them */
+	int64_t opened;     /* the day since which the owner is known to exist; the default start */
+	bool closed;        /* by `pinfold owner rm` */
+	struct debt debt;
+	int64_t debt_changes, debt_announced; /* changes of the stage, and how many were queued */
+	int64_t removal_announced; /* the date in the last final notice that was queued */
+};
+
+struct seller {
+	struct party party;
+	const char *instructions; /* for invoices of the provider manual */
+};

@@ -1,0 +1,183 @@
+/*
+ * invoice.h -- an invoice or credit note, and the steps of its life.  Pure.
+ *
+ * An invoice stores facts: what was billed, each payment, and the provider's last answer.  What it
+ * still owes follows from the facts of all the owner's invoices (ledger.h), and its status from that.
+ *
+ * Texts are never NULL, dates are days since 1970 (0: none), and sums are amounts (amount.h).
+ */
+#pragma once
+
+#include "billing/amount.h"
+
+enum invoice_kind { KIND_INVOICE, KIND_CREDIT_NOTE };
+
+enum invoice_status {
+	INVOICE_ISSUED,
+	INVOICE_PAID,
+	INVOICE_VOID,
+	INVOICE_CREDITED, /* credit notes cover it; a credit note that is used up */
+	INVOICE_DEFERRED, /* the provider will collect it with the next invoice */
+	INVOICE_WRITTEN_OFF,
+	INVOICE_REFUNDED,
+	INVOICE_DRAFT, /* this and the next are only shown, never stored */
+	INVOICE_PAST_DUE,
+	INVOICE_STATUSES
+};
+
+enum provider_kind { PROVIDER_MANUAL, PROVIDER_STRIPE, PROVIDER_EVM, PROVIDER_HTTP, PROVIDER_GRPC };
+
+enum request_state {
+	REQUEST_UNSENT,
+	REQUEST_UNKNOWN, /* the provider failed or is behind, so nothing may be concluded */
+	REQUEST_OPEN,
+	REQUEST_FAILED,  /* an attempt to pay failed; it is still open */
+	REQUEST_PENDING, /* money is on its way */
+	REQUEST_PAID,
+	REQUEST_VOID,
+	REQUEST_DEFERRED,
+	REQUEST_UNCOLLECTIBLE, /* it can still be paid */
+};
+
+struct party {
+	const char *name, *address, *tax_id;
+};
+
+struct invoice_line {
+	int64_t from, to;
+	const char *description, *price, *arithmetic;
+	__int128 amount;
+};
+
+struct payment { /* on a credit note, a refund.  Its id is its position, from 1. */
+	enum provider_kind source;
+	__int128 amount; /* negative: a surplus was paid back */
+	int64_t date, at_us;
+	const char *reference;
+	bool undone;
+	int64_t duplicate_of; /* the id of a manual entry for the same money; it counts if that is undone */
+};
+
+struct payment_request { /* the invoice as its provider has it */
+	enum request_state state;
+	const char *id, *url; /* `id` is empty until it has been sent */
+	const char *error;    /* of the last call */
+	bool permanent;       /* that error needs the operator */
+	int64_t attempt;      /* grows with each refusal, to renew idempotency keys */
+	__int128 asked;       /* the total less credit; 0: the total */
+
+	/* On an EVM chain. */
+	int64_t chain, first_block;
+	const char *from, *to, *token, *units, *transaction;
+	struct evm_position {
+		int64_t next, nonce; /* only for servers of release 430903fe */
+		int64_t end;         /* the newest block when the invoice was voided */
+		int64_t places;      /* of the token */
+		bool watched;        /* the chain's scan looks for its payments */
+	} scan;
+};
+
+struct invoice_event {
+	const char *state;
+	int64_t at_us;
+};
+
+struct standing { /* derived by ledger_settle() */
+	enum invoice_status status;
+	__int128 paid;        /* its own payments */
+	__int128 credited;    /* by credit notes of its month */
+	__int128 from_credit; /* by the owner's credit */
+	__int128 balance;     /* still owed */
+	__int128 spare;       /* what it adds to the owner's credit */
+};
+
+struct invoice {
+	const char *id, *owner, *number, *period, *currency;
+	int64_t serial;    /* 0: none */
+	bool needs_serial; /* it is yet to get one */
+	bool recovered;    /* from the provider, after a restore */
+	enum invoice_kind kind;
+	const char *credits; /* of a credit note: the number of its invoice */
+	int64_t date, due, decimals;
+	struct party seller, buyer;
+	const char *tax_rate, *tax_note, *instructions, *byte_seconds;
+	struct invoice_line *lines;
+	size_t n_lines;
+	__int128 net, tax, total;
+
+	enum provider_kind provider;
+	struct payment_request request;
+	struct payment *payments;
+	size_t n_payments;
+	__int128 refunded; /* at the provider */
+	bool written_off;
+
+	enum invoice_status status; /* as last recorded */
+	struct invoice_event *history;
+	size_t n_history;
+	int64_t noted;     /* payments that the history covers */
+	int64_t announced; /* history entries that were queued for webhooks */
+
+	struct standing standing;
+};
+
+/* An invoice with empty texts. */
+struct invoice invoice_blank(void);
+
+/* Appends a line, and adds it to `net`. */
+void invoice_add_line(struct invoice *invoice, struct invoice_line line, struct arena *mem);
+
+/* Appends a state to the history. */
+void invoice_record(struct invoice *invoice, const char *state, int64_t now_us, struct arena *mem);
+
+/* Appends a payment.  One that a provider collected before it confirmed a void makes the invoice
+ * valid again, so that no replacement is issued. */
+void invoice_add_payment(struct invoice *invoice, struct payment payment, struct arena *mem);
+
+/* Whether a payment counts towards the invoice. */
+bool payment_counts(const struct invoice *invoice, const struct payment *payment);
+
+/* The sum of the payments that count: all, or only those through the provider. */
+__int128 invoice_paid(const struct invoice *invoice, bool only_provider);
+
+/* What the provider is to collect. */
+__int128 invoice_asked(const struct invoice *invoice);
+
+/* Whether no provider can still collect it. */
+bool invoice_closed_at_provider(const struct invoice *invoice);
+
+/* Days since it was due; 0 if it is not late, is closed, or was never sent. */
+int64_t invoice_overdue_days(const struct invoice *invoice, int64_t today);
+
+/* The status that users see. */
+enum invoice_status invoice_shown_status(const struct invoice *invoice, int64_t today);
+
+/* "issued", "past_due" and so on. */
+const char *invoice_status_name(enum invoice_status status);
+
+/* Records in the status and history what its standing has become. */
+void invoice_step(struct invoice *invoice, int64_t now_us, struct arena *mem);
+
+enum provider_verb {
+	VERB_NONE,
+	VERB_SEND,
+	VERB_ASK,
+	VERB_WATCH, /* ask rarely: for a refund, or a payment that is no longer expected */
+	VERB_CANCEL,
+	VERB_SETTLE, /* it was paid in another way */
+	VERB_WRITE_OFF,
+};
+
+/* What the provider has to be asked or told next. */
+enum provider_verb invoice_verb(const struct invoice *invoice, int64_t now_us);
+
+struct provider_report {
+	enum provider_verb verb;
+	struct payment_request request; /* after an error only that and `attempt` count */
+	__int128 received, refunded;    /* so far; an EVM chain's scan records payments itself */
+	bool settled_elsewhere;         /* the provider was told earlier that it is paid */
+};
+
+/* Takes in the outcome of a call to the provider. */
+void invoice_observe(struct invoice *invoice, const struct provider_report *report, int64_t now_us,
+		     struct arena *mem);

@@ -1,0 +1,348 @@
+#include "billing/ledger.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+
+static bool same_money(const struct invoice *a, const struct invoice *b)
+{
+	return strcmp(a->currency, b->currency) == 0 &&
+	       amount_scale(a->decimals) == amount_scale(b->decimals);
+}
+
+static bool same_month(const struct invoice *a, const struct invoice *b)
+{
+	return strcmp(a->period, b->period) == 0 && same_money(a, b);
+}
+
+static bool is_void(const struct invoice *inv)
+{
+	return inv->standing.status == INVOICE_VOID;
+}
+
+struct invoice *ledger_find(const struct ledger *l, struct slice number)
+{
+	for (size_t i = 0; i < l->n; i++)
+		if (slice_eq_str(number, l->at[i].number))
+			return &l->at[i];
+	return NULL;
+}
+
+/* A credit note falls with its invoice, and never credits more than was billed. */
+static bool is_orphan(const struct ledger *l, const struct invoice *note)
+{
+	__int128 billed = note->net;
+
+	for (const struct invoice *inv = l->at; inv < note; inv++) {
+		if (is_void(inv) && strcmp(inv->number, note->credits) == 0)
+			return true;
+		if (!is_void(inv) && same_month(inv, note))
+			billed = amount_add(billed, inv->net);
+	}
+	return billed < 0;
+}
+
+/* Takes as much as both have, and returns that. */
+static __int128 offset(__int128 *a, __int128 *b)
+{
+	const __int128 amount = *a < *b ? *a : *b;
+
+	assert(amount >= 0);
+	*a -= amount;
+	*b -= amount;
+	return amount;
+}
+
+static void settle_alone(const struct ledger *l, struct invoice *inv)
+{
+	const bool note = inv->kind == KIND_CREDIT_NOTE;
+	const bool voided = inv->status == INVOICE_VOID || (note && is_orphan(l, inv));
+	const __int128 paid = invoice_paid(inv, false);
+	const __int128 owed = (voided ? 0 : inv->total) + (note ? paid : -paid);
+
+	inv->standing = (struct standing){ voided ? INVOICE_VOID : INVOICE_ISSUED, paid,
+					   .balance = owed > 0 && !note && !voided ? owed : 0,
+					   .spare = owed < 0 ? -owed : 0 };
+}
+
+static void apply_note(const struct ledger *l, struct invoice *note)
+{
+	for (size_t i = (size_t)(note - l->at); i-- > 0;)
+		if (same_month(&l->at[i], note))
+			l->at[i].standing.credited +=
+				offset(&l->at[i].standing.balance, &note->standing.spare);
+}
+
+/* A refund at the provider pays out a surplus or a credit note.  Beyond that it is a gift, and never
+ * a new debt. */
+static void apply_refund(const struct ledger *l, struct invoice *inv)
+{
+	__int128 left = inv->refunded > 0 ? inv->refunded : 0;
+
+	(void)offset(&left, &inv->standing.spare);
+	for (struct invoice *note = inv + 1; note < l->at + l->n && left > 0; note++)
+		if (note->kind == KIND_CREDIT_NOTE && same_month(inv, note))
+			note->standing.paid += offset(&left, &note->standing.spare);
+}
+
+static void apply_credit(const struct ledger *l, struct invoice *inv)
+{
+	for (size_t i = 0; i < l->n && inv->standing.balance > 0 && !inv->written_off; i++)
+		if (same_money(&l->at[i], inv))
+			inv->standing.from_credit +=
+				offset(&inv->standing.balance, &l->at[i].standing.spare);
+}
+
+static enum invoice_status status_of(const struct invoice *inv)
+{
+	const struct standing *s = &inv->standing;
+
+	if (is_void(inv))
+		return INVOICE_VOID;
+	if (inv->kind == KIND_CREDIT_NOTE)
+		return s->spare > 0  ? INVOICE_ISSUED
+		       : s->paid > 0 ? INVOICE_PAID
+				     : INVOICE_CREDITED;
+	if (s->balance > 0 && inv->written_off)
+		return INVOICE_WRITTEN_OFF;
+	if (s->balance > 0)
+		return inv->request.state == REQUEST_DEFERRED ? INVOICE_DEFERRED : INVOICE_ISSUED;
+	if (inv->refunded > 0 && inv->refunded >= s->paid)
+		return INVOICE_REFUNDED;
+	return s->credited > 0 && s->credited >= inv->total ? INVOICE_CREDITED : INVOICE_PAID;
+}
+
+void ledger_settle(struct ledger *l)
+{
+	for (size_t i = 0; i < l->n; i++)
+		settle_alone(l, &l->at[i]);
+	for (size_t i = 0; i < l->n; i++)
+		if (l->at[i].kind == KIND_CREDIT_NOTE)
+			apply_note(l, &l->at[i]);
+	for (size_t i = 0; i < l->n; i++)
+		apply_refund(l, &l->at[i]);
+	for (size_t i = 0; i < l->n; i++)
+		apply_credit(l, &l->at[i]);
+	for (size_t i = 0; i < l->n; i++)
+		l->at[i].standing.status = status_of(&l->at[i]);
+}
+
+struct invoice *ledger_insert(struct ledger *l, const struct invoice *invoice, struct arena *mem)
+{
+	struct invoice *all = arena_new_array(mem, struct invoice, l->n + 1);
+	size_t place = 0;
+
+	while (place < l->n && strcmp(l->at[place].number, invoice->number) < 0)
+		place++;
+	for (size_t i = 0; i < l->n; i++)
+		all[i + (i >= place)] = l->at[i];
+	all[place] = *invoice;
+	*l = (struct ledger){ all, l->n + 1 };
+	ledger_settle(l);
+	return &all[place];
+}
+
+bool ledger_complete(const struct ledger *l, struct invoice *next, struct arena *mem,
+		     struct err *err)
+{
+	const struct invoice *newest = NULL;
+	const __int128 charges = next->net;
+	__int128 rate, billed_tax = 0;
+	unsigned long position = 0;
+
+	for (size_t i = 0; i < l->n; i++) {
+		const struct invoice *inv = &l->at[i];
+		const char *dash = strrchr(inv->number, '-');
+
+		if (strcmp(inv->period, next->period) != 0)
+			continue;
+		if (dash && strtoul(dash + 1, NULL, 10) > position)
+			position = strtoul(dash + 1, NULL, 10);
+		if (is_void(inv))
+			continue;
+		if (!same_money(inv, next) || inv->decimals > next->decimals)
+			return err_set(err, ERR_INVALID,
+				       "cannot bill the rest of the month: its earlier invoice %s "
+				       "is in a different currency than its price is now",
+				       inv->number);
+		invoice_add_line(next,
+				 (struct invoice_line){
+					 .description = arena_printf(mem, "Already billed in %s",
+								     inv->number),
+					 .price = "",
+					 .arithmetic = "",
+					 .amount = -inv->net },
+				 mem);
+		billed_tax = amount_add(billed_tax, inv->tax);
+		newest = inv->kind == KIND_INVOICE ? inv : newest;
+	}
+	next->number = arena_printf(mem, "%s-%03lu", next->period, position + 1);
+	if (next->net < 0 &&
+	    newest) { /* it takes back tax that was charged, and the operator refunds it */
+		next->kind = KIND_CREDIT_NOTE;
+		next->credits = newest->number;
+		next->provider = PROVIDER_MANUAL;
+		next->tax_rate = newest->tax_rate;
+		next->tax_note = newest->tax_note;
+	}
+	if (!tax_rate_parse(next->tax_rate, &rate))
+		return err_set(err, ERR_INVALID, "the account's tax rate is not a percentage");
+	next->tax = charges == 0 && next->net < 0 ? -billed_tax
+						  : amount_tax(next->net, rate, next->decimals);
+	next->total = next->net + next->tax;
+	return next->total < power_of_ten(36) ||
+	       err_set(err, ERR_INVALID, "the invoice's total is too large");
+}
+
+/* Without a readable minimum, nothing is removed. */
+static bool reaches_minimum(const struct invoice *inv, __int128 owed, const char *const *minimums,
+			    size_t n)
+{
+	struct slice chosen = { 0 };
+	__int128 minimum, least;
+	bool named = false;
+
+	for (size_t i = 0; i < n && !named; i++) {
+		struct slice rest = slice_str(minimums[i]), first = slice_cut(&rest, '=');
+
+		named = rest.len > 0 && slice_eq_str(first, inv->currency);
+		chosen = named ? rest : rest.len == 0 ? first : chosen;
+	}
+	return n == 0 ||
+	       (decimal_parse(chosen, DECIMALS_MAX, &minimum) &&
+		amount_from_units(minimum, DECIMALS_MAX, inv->decimals, &least) && owed >= least);
+}
+
+struct debt_review ledger_debt(const struct ledger *l, int64_t today, const char *const *minimums,
+			       size_t n_minimums)
+{
+	struct debt_review review = { today };
+
+	for (size_t i = 0; i < l->n; i++) {
+		const struct invoice *inv = &l->at[i];
+		const int64_t days = invoice_overdue_days(inv, today);
+		__int128 owed = 0; /* for at least that long */
+
+		review.payments += (int64_t)inv->n_payments;
+		review.paying |= inv->request.state == REQUEST_PENDING;
+		for (size_t k = 0; k < l->n && days > 0; k++)
+			if (same_money(inv, &l->at[k]) &&
+			    invoice_overdue_days(&l->at[k], today) >= days)
+				owed = amount_add(owed, l->at[k].standing.balance);
+		if (days > review.overdue_days)
+			review.overdue_days = days;
+		if (days > review.large_days && reaches_minimum(inv, owed, minimums, n_minimums))
+			review.large_days = days;
+	}
+	return review;
+}
+
+/* ---- the operator's entries ---- */
+
+static bool refuse(const struct invoice *inv, struct err *err)
+{
+	return err_set(err, ERR_INVALID, "%s %s is already %s",
+		       inv->kind == KIND_CREDIT_NOTE ? "credit note" : "invoice", inv->number,
+		       invoice_status_name(inv->standing.status));
+}
+
+/* A transfer's reference is its hash, a space and its position. */
+static const struct payment *find_reference(const struct invoice *inv, const char *reference)
+{
+	for (size_t i = 0; i < inv->n_payments && *reference; i++) {
+		const struct payment *p = &inv->payments[i];
+		struct slice theirs = slice_str(p->reference);
+
+		if (p->source == PROVIDER_EVM)
+			theirs = slice_cut(&theirs, ' ');
+		if (!p->undone && slice_eq_str(theirs, reference))
+			return p;
+	}
+	return NULL;
+}
+
+static bool pay(struct invoice *inv, const struct manual_entry *e, int64_t now_us,
+		struct arena *mem, struct err *err)
+{
+	const struct payment *earlier = find_reference(inv, e->reference);
+	const struct standing *s = &inv->standing;
+	const bool note = inv->kind == KIND_CREDIT_NOTE;
+	const int64_t today = now_us / US_PER_DAY;
+	__int128 amount = note ? s->spare : s->balance;
+
+	if (*e->amount &&
+	    (!amount_parse(slice_str(e->amount), inv->decimals, &amount) || amount == 0))
+		return err_set(err, ERR_INVALID,
+			       "amount must be a decimal number other than 0, such as 12.50");
+	if (e->date > today + 1) /* the operator's time zone may be ahead */
+		return err_set(err, ERR_INVALID, "the date of a payment cannot be in the future");
+	if (earlier)
+		return !*e->amount || earlier->amount == amount ||
+		       err_set(err, ERR_INVALID,
+			       "a payment of %s with this reference is already recorded",
+			       amount_text(earlier->amount, inv->decimals, mem));
+	if (amount == 0)
+		return s->status == INVOICE_PAID || refuse(inv, err);
+	if (is_void(inv) && amount > 0)
+		return refuse(inv, err);
+	if (note ? amount < 0 || amount > s->spare : -amount > s->spare)
+		return err_set(err, ERR_INVALID, "at most %s %s of %s can be paid back",
+			       amount_text(s->spare, inv->decimals, mem), inv->currency,
+			       inv->number);
+	invoice_add_payment(inv,
+			    (struct payment){ PROVIDER_MANUAL, amount, e->date ? e->date : today,
+					      now_us, e->reference },
+			    mem);
+	return true;
+}
+
+static bool undo(struct invoice *inv, int64_t id, int64_t now_us, struct arena *mem,
+		 struct err *err)
+{
+	if (id == 0 && inv->standing.status == INVOICE_WRITTEN_OFF) {
+		inv->written_off = false;
+		return true;
+	}
+	for (size_t i = inv->n_payments; i-- > 0;) {
+		struct payment *p = &inv->payments[i];
+
+		if (p->source != PROVIDER_MANUAL || (id ? id != (int64_t)i + 1 : p->undone))
+			continue;
+		if (!p->undone)
+			invoice_record(inv, "undone", now_us, mem);
+		p->undone = true;
+		return true;
+	}
+	return err_set(err, ERR_INVALID, "%s has no %smanual entry to undo", inv->number,
+		       id ? "such " : "");
+}
+
+bool invoice_enter(struct invoice *inv, const struct manual_entry *e, int64_t now_us,
+		   struct arena *mem, struct err *err)
+{
+	const enum invoice_status status = inv->standing.status;
+
+	switch (e->kind) {
+	case ENTRY_PAY:
+		return pay(inv, e, now_us, mem, err);
+	case ENTRY_UNDO:
+		return undo(inv, e->payment, now_us, mem, err);
+	case ENTRY_WRITE_OFF:
+		if (inv->kind == KIND_CREDIT_NOTE)
+			return err_set(err, ERR_INVALID, "a credit note cannot be written off");
+		if (inv->standing.balance == 0)
+			return refuse(inv, err);
+		inv->written_off = true;
+		return true;
+	case ENTRY_VOID:
+		if (status == INVOICE_DEFERRED || status == INVOICE_REFUNDED ||
+		    (status == INVOICE_PAID && inv->standing.paid > 0))
+			return refuse(inv, err);
+		if (inv->status != INVOICE_VOID)
+			invoice_record(inv, "void", now_us, mem);
+		inv->status = INVOICE_VOID;
+		return true;
+	}
+	return true;
+}

@@ -1,0 +1,49 @@
+/*
+ * ledger.h -- what an owner's invoices add up to, and what an operator may do to them.  Pure.
+ *
+ * A credit note reduces the invoices of its month.  What is left of it, and whatever was paid too
+ * much, is the owner's credit, which covers the oldest open invoices in that currency.  None of this
+ * is stored, so each payment is written once, to one document, and credit cannot be spent twice.
+ */
+#pragma once
+
+#include "billing/debt.h"
+#include "billing/invoice.h"
+
+struct ledger {
+	struct invoice *at; /* ordered by number */
+	size_t n;
+};
+
+/* Sets the standing of every invoice. */
+void ledger_settle(struct ledger *ledger);
+
+/* The invoice with this number, or NULL. */
+struct invoice *ledger_find(const struct ledger *ledger, struct slice number);
+
+/* Turns a month's charges, which are the lines of `next`, into what is left to bill: subtracts the
+ * earlier invoices, and sets the number, kind, tax and total. */
+bool ledger_complete(const struct ledger *ledger, struct invoice *next, struct arena *mem,
+		     struct err *err) MUST_CHECK;
+
+/* Inserts an invoice and settles the ledger.  Returns the copy. */
+struct invoice *ledger_insert(struct ledger *ledger, const struct invoice *invoice,
+			      struct arena *mem);
+
+/* The facts about debt, without `confirmed`.  `minimums` has items AMOUNT or CURRENCY=AMOUNT. */
+struct debt_review ledger_debt(const struct ledger *ledger, int64_t today,
+			       const char *const *minimums, size_t n_minimums);
+
+enum entry_kind { ENTRY_PAY, ENTRY_VOID, ENTRY_WRITE_OFF, ENTRY_UNDO };
+
+struct manual_entry {
+	enum entry_kind kind;
+	const char *amount, *reference; /* of a payment; "": what is owed, and none */
+	int64_t date;                   /* 0: today */
+	int64_t payment;                /* the id to undo; 0: the write-off, or else the last */
+};
+
+/* Applies an operator's entry to a settled invoice.  A repeat changes nothing.  ERR_INVALID says why
+ * it is not possible. */
+bool invoice_enter(struct invoice *invoice, const struct manual_entry *entry, int64_t now_us,
+		   struct arena *mem, struct err *err) MUST_CHECK;

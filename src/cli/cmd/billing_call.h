@@ -1,0 +1,21 @@
+/* billing_call.h -- what the commands for usage, prices, accounts and invoices share. */
+#pragma once
+
+#include "cli/listing.h"
+
+typedef enum exit_code show_fn(struct client *client, const json_t *reply);
+
+struct billing_call {
+	const char *method, *path; /* "{}" in the path is the first argument */
+	const json_t *body; /* without one, the options for dates and filters become the query */
+	show_fn *show;      /* may be NULL */
+	const char *list;   /* the member whose pages are joined, or NULL */
+	bool creates_owner;
+};
+
+/* Makes the call, and shows its reply. */
+enum exit_code billing_call(struct invocation *in, struct billing_call call);
+
+/* Prints a list as a table, as JSON, or with --csv as `csv`. */
+void print_list(struct client *client, const json_t *rows, const struct column *table,
+		size_t n_table, const char *const *csv, const char *if_empty);

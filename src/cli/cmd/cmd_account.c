@@ -1,0 +1,179 @@
+/* pinfold account and seller. */
+#include "cli/ask.h"
+#include "cli/cmd/billing_call.h"
+#include "cli/commands.h"
+
+/* One row for each currency in which the account has a balance, and at least one. */
+static void add_rows(json_t *rows, const json_t *account)
+{
+	const json_t *balances = json_object_get(account, "balances");
+
+	for (size_t i = 0; i == 0 || i < json_array_size(balances); i++) {
+		json_t *row = json_deep_copy(account);
+
+		json_object_update(row, json_array_get(balances, i));
+		json_array_append_new(rows, row);
+	}
+}
+
+static enum exit_code show_account(struct client *client, const json_t *reply)
+{
+	static const struct column columns[] = {
+		{ "OWNER", "owner" },
+		{ "STATUS", "status" },
+		{ "PRICE", "price" },
+		{ "NAME", "name" },
+		{ "ADDRESS", "address" },
+		{ "TAX ID", "tax_id" },
+		{ "TAX RATE", "tax_rate" },
+		{ "TAX NOTE", "tax_note" },
+		{ "EMAIL", "email" },
+		{ "PAYER", "payer" },
+		{ "STRIPE ID", "stripe_customer" },
+		{ "OPENED", "opened" },
+		{ "START", "start" },
+		{ "END", "end" },
+		{ "EXEMPT", "exempt" },
+		{ "DEBT STAGE", "debt_stage" },
+		{ "DEBT DAYS", "debt_days" },
+		{ "REMOVAL ON", "removal_date" },
+		{ "ON HOLD", "hold" },
+	};
+	static const struct column balances[] = { { "CURRENCY", "currency" },
+						  { ">OWED", "owed" },
+						  { ">OVERDUE", "overdue" },
+						  { ">CREDIT", "credit" } };
+
+	print_object(client, reply, columns, ARRAY_LEN(columns));
+	if (!client->json && json_array_size(json_object_get(reply, "balances")) > 0) {
+		putchar('\n');
+		print_rows(client, json_object_get(reply, "balances"), balances,
+			   ARRAY_LEN(balances));
+	}
+	return EXIT_DONE;
+}
+
+static enum exit_code show_accounts(struct client *client, const json_t *reply)
+{
+	static const struct column columns[] = {
+		{ "!OWNER", "owner" },
+		{ "STATUS", "status" },
+		{ "PRICE", "price" },
+		{ ">OWED", "owed" },
+		{ ">OVERDUE", "overdue" },
+		{ ">CREDIT", "credit" },
+		{ "CURRENCY", "currency" },
+		{ "DEBT STAGE", "debt_stage" },
+		{ "REMOVAL ON", "removal_date" },
+	};
+	static const char *const csv[] = { "owner",  "name",       "email",        "status",
+					   "price",  "currency",   "owed",         "overdue",
+					   "credit", "debt_stage", "removal_date", NULL };
+	const json_t *accounts = json_object_get(reply, "accounts");
+	CLEANUP(json) json_t *rows = json_array();
+
+	for (size_t i = 0; i < json_array_size(accounts); i++)
+		add_rows(rows, json_array_get(accounts, i));
+	print_list(client, client->json && !is_given(client->in, "csv") ? accounts : rows, columns,
+		   ARRAY_LEN(columns), csv, "no accounts");
+	return EXIT_DONE;
+}
+
+enum exit_code cmd_account_ls(struct invocation *in)
+{
+	return billing_call(in, (struct billing_call){ "GET", "/v1/accounts", NULL, show_accounts,
+						       "accounts" });
+}
+
+enum exit_code cmd_account_show(struct invocation *in)
+{
+	return billing_call(in, (struct billing_call){ "GET", "/v1/account", NULL, show_account });
+}
+
+/* An option that is repeated gives a line each. */
+static void set_lines(struct invocation *in, const char *option, const char *name, json_t *body)
+{
+	const char *text = NULL;
+
+	for (size_t i = 0; i < in->n_given; i++)
+		if (strcmp(in->given[i].name, option) == 0)
+			text = text ? arena_printf(in->mem, "%s\n%s", text, in->given[i].value)
+				    : in->given[i].value;
+	if (text) /* the server refuses null, which stands for text that is not UTF-8 */
+		json_object_update_new(body, json_pack("{so?}", name, json_string(text)));
+}
+
+static enum exit_code change(struct invocation *in, struct billing_call call)
+{
+	static const struct ask_member members[] = {
+		{ "name", "name", ASK_TEXT },
+		{ "tax-id", "tax_id", ASK_TEXT },
+		{ "tax-rate", "tax_rate", ASK_TEXT },
+		{ "tax-note", "tax_note", ASK_TEXT },
+		{ "email", "email", ASK_TEXT },
+		{ "payer", "payer", ASK_TEXT },
+		{ "stripe-customer", "stripe_customer", ASK_TEXT },
+		{ "start", "start", ASK_TEXT },
+		{ "end", "end", ASK_TEXT },
+		{ "exempt", "exempt", ASK_YES_NO },
+		{ "hold", "hold", ASK_YES_NO },
+	};
+	CLEANUP(json) json_t *body = json_object();
+	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
+
+	set_lines(in, "address", "address", body);
+	set_lines(in, "payment-instructions", "payment_instructions", body);
+	if (!code && json_object_size(body) == 0)
+		return usage_error(in,
+				   "nothing to set; pass an option such as --name or --address");
+	call.body = body;
+	return code ? code : billing_call(in, call);
+}
+
+enum exit_code cmd_account_set(struct invocation *in)
+{
+	return change(in, (struct billing_call){ "PATCH", "/v1/account", NULL, show_account,
+						 .creates_owner = true });
+}
+
+static enum exit_code show_removed(struct client *client, const json_t *reply)
+{
+	const json_t *pins = json_object_get(reply, "pins");
+
+	for (size_t i = 0; i < json_array_size(pins); i++)
+		print_json(json_object_get(json_array_get(pins, i), "pin"));
+	if (json_array_size(pins) == 0)
+		say_empty(client, "no pins were removed for debt");
+	return EXIT_DONE;
+}
+
+enum exit_code cmd_account_removed_pins(struct invocation *in)
+{
+	return billing_call(in, (struct billing_call){ "GET", "/v1/account/removed-pins", NULL,
+						       show_removed, "pins" });
+}
+
+static enum exit_code show_seller(struct client *client, const json_t *reply)
+{
+	static const struct column columns[] = { { "NAME", "name" },
+						 { "ADDRESS", "address" },
+						 { "TAX ID", "tax_id" },
+						 { "HOW TO PAY", "payment_instructions" } };
+
+	print_object(client, reply, columns, ARRAY_LEN(columns));
+	if (json_object_size(reply) == 0)
+		say_empty(client, "no details; set them with `pinfold seller set`");
+	return EXIT_DONE;
+}
+
+enum exit_code cmd_seller_show(struct invocation *in)
+{
+	return billing_call(in, (struct billing_call){ "GET", "/v1/billing/seller", NULL,
+						       show_seller });
+}
+
+enum exit_code cmd_seller_set(struct invocation *in)
+{
+	return change(in,
+		      (struct billing_call){ "PATCH", "/v1/billing/seller", NULL, show_seller });
+}

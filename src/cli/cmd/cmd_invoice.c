@@ -1,0 +1,245 @@
+/* pinfold invoice. */
+#include <unistd.h>
+
+#include "cli/ask.h"
+#include "cli/cmd/billing_call.h"
+#include "cli/commands.h"
+#include "cli/invoice_page.h"
+
+#define POLL_US     200000
+#define QUIET_POLLS 300 /* without progress, until it says what may be wrong */
+
+static void print_part(struct client *client, const json_t *part, const struct column *columns,
+		       size_t n)
+{
+	if (json_array_size(part) == 0 && json_object_size(part) == 0)
+		return;
+	putchar('\n');
+	if (json_is_array(part))
+		print_rows(client, part, columns, n);
+	else
+		print_object(client, part, columns, n);
+}
+
+static enum exit_code show_invoice(struct client *client, const json_t *invoice)
+{
+	static const struct column facts[] = {
+		{ "NUMBER", "number" },
+		{ "SERIAL", "serial" },
+		{ "OWNER", "owner" },
+		{ "KIND", "kind" },
+		{ "CORRECTS", "credits" },
+		{ "STATUS", "status" },
+		{ "DATE", "date" },
+		{ "DUE", "due" },
+		{ "NET", "net" },
+		{ "TAX RATE", "tax_rate" },
+		{ "TAX", "tax" },
+		{ "TOTAL", "total" },
+		{ "PAID", "paid" },
+		{ "CREDITED", "credited" },
+		{ "FROM CREDIT", "paid_from_credit" },
+		{ "REFUNDED", "refunded" },
+		{ "BALANCE", "balance" },
+		{ "CREDIT LEFT", "unused_credit" },
+		{ "CURRENCY", "currency" },
+		{ "PROVIDER", "provider" },
+	};
+	static const struct column lines[] = {
+		{ "FROM", "from" },
+		{ "TO", "to" },
+		{ "DESCRIPTION", "description" },
+		{ "PRICE", "price" },
+		{ "ARITHMETIC", "arithmetic" },
+		{ ">AMOUNT", "amount" },
+	};
+	static const struct column request[] = {
+		{ "PAYMENT", "status" },
+		{ "REFERENCE", "id" },
+		{ "PAY AT", "url" },
+		{ "PAY FROM", "from" },
+		{ "TRANSACTION", "transaction" },
+		{ "LAST ERROR", "error" },
+	};
+	static const struct column payments[] = {
+		{ "!PAYMENT", "id" },          { "DATE", "date" },           { "SOURCE", "source" },
+		{ ">AMOUNT", "amount" },       { "REFERENCE", "reference" }, { "UNDONE", "undone" },
+		{ "SAME AS", "duplicate_of" },
+	};
+
+	if (is_given(client->in, "html")) {
+		invoice_page_print(invoice);
+		return EXIT_DONE;
+	}
+	print_object(client, invoice, facts, ARRAY_LEN(facts));
+	if (client->json)
+		return EXIT_DONE;
+	print_part(client, json_object_get(invoice, "lines"), lines, ARRAY_LEN(lines));
+	print_part(client, json_object_get(invoice, "payment"), request, ARRAY_LEN(request));
+	print_part(client, json_object_get(invoice, "payments"), payments, ARRAY_LEN(payments));
+	return EXIT_DONE;
+}
+
+static enum exit_code show_invoices(struct client *client, const json_t *reply)
+{
+	static const struct column columns[] = {
+		{ "!NUMBER", "number" },   { "OWNER", "owner" },       { "KIND", "kind" },
+		{ "STATUS", "status" },    { "DATE", "date" },         { "DUE", "due" },
+		{ "TOTAL", "total" },      { "CURRENCY", "currency" }, { "PROVIDER", "provider" },
+		{ ">BALANCE", "balance" }, { ">SERIAL", "serial" },
+	};
+	static const char *const csv[] = { "serial",  "number",   "owner", "kind",  "credits",
+					   "status",  "period",   "date",  "due",   "currency",
+					   "net",     "tax_rate", "tax",   "total", "paid",
+					   "balance", "provider", NULL };
+	const json_t *failures = json_object_get(reply, "failures");
+	struct arena *mem = client->in->mem;
+
+	print_list(client, json_object_get(reply, "invoices"), columns, ARRAY_LEN(columns), csv,
+		   "no invoices");
+	for (size_t i = 0; i < json_array_size(failures); i++)
+		fprintf(stderr, "pinfold: owner %s: %s\n",
+			text_cleaned(member(client->in->mem, json_array_get(failures, i), "owner",
+					    ""),
+				     mem),
+			text_cleaned(member(client->in->mem, json_array_get(failures, i), "error",
+					    ""),
+				     mem));
+	return json_array_size(failures) > 0 ? EXIT_FAILED : EXIT_DONE;
+}
+
+enum exit_code cmd_invoice_ls(struct invocation *in)
+{
+	return billing_call(in, (struct billing_call){ "GET", "/v1/invoices", NULL, show_invoices,
+						       "invoices" });
+}
+
+enum exit_code cmd_invoice_preview(struct invocation *in)
+{
+	return billing_call(in, (struct billing_call){ "GET", "/v1/invoices/preview", NULL,
+						       show_invoice });
+}
+
+enum exit_code cmd_invoice_issue(struct invocation *in)
+{
+	if (is_given(in, "all-owners"))
+		return billing_call(in, (struct billing_call){ "POST", "/v1/invoices", NULL,
+							       show_invoices, "invoices" });
+	return billing_call(in, (struct billing_call){ "POST", "/v1/invoices", NULL, show_invoice,
+						       .creates_owner = true });
+}
+
+enum exit_code cmd_invoice_show(struct invocation *in)
+{
+	return billing_call(in,
+			    (struct billing_call){ "GET", "/v1/invoices/{}", NULL, show_invoice });
+}
+
+static enum exit_code enter(struct invocation *in, const char *path)
+{
+	static const struct ask_member members[] = { { "amount", "amount", ASK_TEXT },
+						     { "date", "date", ASK_TEXT },
+						     { "reference", "reference", ASK_TEXT },
+						     { "payment", "payment", ASK_NUMBER } };
+	CLEANUP(json) json_t *body = json_object();
+	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
+
+	return code ? code
+		    : billing_call(in,
+				   (struct billing_call){ "POST", path,
+							  json_object_size(body) > 0 ? body : NULL,
+							  show_invoice });
+}
+
+enum exit_code cmd_invoice_void(struct invocation *in)
+{
+	return enter(in, "/v1/invoices/{}/void");
+}
+
+enum exit_code cmd_invoice_mark_paid(struct invocation *in)
+{
+	return enter(in, "/v1/invoices/{}/mark-paid");
+}
+
+enum exit_code cmd_invoice_write_off(struct invocation *in)
+{
+	return enter(in, "/v1/invoices/{}/write-off");
+}
+
+enum exit_code cmd_invoice_undo(struct invocation *in)
+{
+	return enter(in, "/v1/invoices/{}/undo");
+}
+
+static bool is_phase(const json_t *state, const char *name)
+{
+	const char *phase = json_string_value(json_object_get(state, "phase"));
+
+	return phase && strcmp(phase, name) == 0;
+}
+
+static enum exit_code show_reconciled(struct client *client, const json_t *state)
+{
+	static const struct column columns[] = { { "OWNER", "owner" },
+						 { "!NUMBER", "number" },
+						 { "FINDING", "finding" } };
+	struct arena *mem = client->in->mem;
+
+	if (client->json)
+		print_json(state);
+	else
+		print_rows(client, json_object_get(state, "findings"), columns, ARRAY_LEN(columns));
+	(void)fflush(stdout);
+	if (is_phase(state, "failed")) {
+		fprintf(stderr, "pinfold: the comparison is incomplete: %s\n",
+			text_cleaned(member(client->in->mem, state, "error", ""), mem));
+		return EXIT_FAILED;
+	}
+	fprintf(stderr,
+		"The store agrees with the payment providers now. The last serial number that it "
+		"knows is %s.\n"
+		"Invoices of other providers than Stripe may have been issued after the backup. "
+		"Check your "
+		"records, then run `pinfold billing resume --last-serial N`.\n",
+		member(mem, state, "last_serial", "0"));
+	return EXIT_DONE;
+}
+
+static enum exit_code await_reconciled(struct client *client, const json_t *started UNUSED)
+{
+	const char *said = "";
+
+	for (int quiet = 0;; quiet++, usleep(POLL_US)) {
+		CLEANUP(json) json_t *state = NULL;
+		enum exit_code code =
+			client_call(client, "GET", "/v1/billing/reconcile", NULL, &state);
+		char progress[120];
+
+		if (code)
+			return code;
+		if (is_phase(state, "done") || is_phase(state, "failed"))
+			return show_reconciled(client, state);
+		if (is_phase(state, "not_started"))
+			return fputs("pinfold: billing was resumed or restored meanwhile\n",
+				     stderr),
+			       EXIT_FAILED;
+		snprintf(progress, sizeof(progress), "Comparing (%s): %s invoices so far.",
+			 member(client->in->mem, state, "phase", ""),
+			 member(client->in->mem, state, "checked", "0"));
+		if (strcmp(progress, said) != 0) {
+			said = arena_printf(client->in->mem, "%s", progress);
+			fprintf(stderr, "%s\n", text_cleaned(said, client->in->mem));
+			quiet = 0;
+		}
+		if (quiet == QUIET_POLLS)
+			fputs("Still waiting. If billing.embedded is false, `pinfold billing` must "
+			      "run.\n",
+			      stderr);
+	}
+}
+
+enum exit_code cmd_invoice_reconcile(struct invocation *in)
+{
+	return billing_call(in, (struct billing_call){ "POST", "/v1/billing/reconcile", NULL,
+						       await_reconciled });
+}

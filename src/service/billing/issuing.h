@@ -1,0 +1,35 @@
+/*
+ * issuing.h -- makes the invoices of a month.
+ *
+ * Each bills the month's charges less what earlier ones billed for it.  Its number is the month and
+ * the next free position, claimed by compare-and-set, so concurrent callers cannot bill twice.  A
+ * draft is never stored, so it follows each correction of a price or an account.
+ */
+#pragma once
+
+#include "service/billing/invoices.h"
+
+enum issue_mode {
+	ISSUE_PREVIEW,
+	ISSUE_NOW,
+	ISSUE_AT_CLOSE, /* once per owner and month */
+};
+
+struct issuing {
+	struct slice owner;
+	struct month month;
+	enum issue_mode mode;
+
+	/* Results. */
+	struct invoice *invoice; /* in `mem`; NULL if none is needed */
+	const char *why_not;     /* in that case */
+};
+
+/* Computes the next invoice, and stores and queues it unless this is a preview. */
+bool issuing_next(const struct documents *docs, struct issuing *issuing, struct arena *mem,
+		  struct err *err) MUST_CHECK;
+
+/* Appends a draft for each month that has ended, is not closed, and has something to bill.  The
+ * ledger is then only good for showing. */
+bool issuing_add_drafts(const struct documents *docs, struct slice owner, struct ledger *ledger,
+			struct arena *mem, struct err *err) MUST_CHECK;
