@@ -15,6 +15,17 @@ function payLink({ status, payment }) {
     h('a', { href: url, rel: 'noreferrer', target: '_blank' }, 'Pay this invoice');
 }
 
+/** @param {Party} [party] */
+const partyText = (party) => [party?.name, party?.address?.replaceAll('\n', ', '), party?.tax_id].filter(Boolean).join(', ');
+
+/** Leaves out what the invoice does not have. @param {Invoice} invoice */
+const details = (invoice) => Object.fromEntries(Object.entries({
+  'Serial number': invoice.serial, From: partyText(invoice.seller), To: partyText(invoice.buyer), Owner: invoice.owner,
+  Period: invoice.period, Date: invoice.date, Due: invoice.due, Net: invoice.tax_rate && invoice.net,
+  Tax: invoice.tax_rate && `${invoice.tax} (${invoice.tax_rate} %)`, 'Tax note': invoice.tax_note,
+  'Amount due': invoice.balance !== invoice.total && invoice.balance, 'How to pay': invoice.payment_instructions,
+}).filter(([, value]) => value));
+
 /** @param {Visit} visit */
 export const invoicePage = ({ arg, signal }) => [
   h('a', { class: 'back', href: '#/usage' }, '← Usage'),
@@ -24,7 +35,7 @@ export const invoicePage = ({ arg, signal }) => [
     return [
       pageHeader([`${capitalized(invoice.kind.replace('_', ' '))} ${invoice.number} `, badge(invoice.status)], undefined,
         [payLink(invoice), button('Print', () => print())]),
-      card('Details', facts({ Owner: invoice.owner, Period: invoice.period, Date: invoice.date, Due: invoice.due })),
+      card('Details', facts(details(invoice))),
       card('Charges', [
         table(invoice.lines, [
           ['Description', (line) => [capitalized(line.description), h('small', { class: 'line' }, line.arithmetic)], 'wide'],

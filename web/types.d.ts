@@ -10,9 +10,13 @@ declare global {
   type Reply<P extends keyof paths> =
     paths[P] extends { get: { responses: { 200: { content: { 'application/json': infer T } } } } } ? T : never;
 
+  interface Party { name?: string; address?: string; tax_id?: string }
+
   interface Invoice {
     number: string; owner: string; period: string; date: string; due: string;
     kind: string; status: string; currency: string; total: string;
+    serial?: number; net: string; tax: string; balance: string; tax_rate?: string; tax_note?: string;
+    payment_instructions?: string; seller?: Party; buyer?: Party;
     payment?: { status: string; url?: string };
     lines: { description: string; amount: string; from?: string; to?: string; arithmetic?: string }[];
   }

@@ -38,9 +38,10 @@ async function spend(signal) {
 
 /** @param {AbortSignal} signal */
 async function debt(signal) {
-  const { debt_stage: stage } = await call('GET', '/v1/account', { signal });
+  const { debt_stage: stage, removal_date: date } = await call('GET', '/v1/account', { signal });
   if (stage === 'none') return null;
-  return notice(`An invoice is past due. ${DEBT_EFFECTS[stage] ?? ''}`, stage === 'notice' ? 'warn' : 'bad');
+  const removal = date && stage !== 'unpinning' ? ` All pins will be removed on ${date}.` : '';
+  return notice(`An invoice is past due. ${DEBT_EFFECTS[stage] ?? ''}${removal}`, stage === 'notice' ? 'warn' : 'bad');
 }
 
 /** @param {AbortSignal} signal */

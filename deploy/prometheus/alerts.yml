@@ -177,6 +177,15 @@ groups:
           description: 'This work waits for an operator: {{ $labels.work }}.'
           runbook_url: docs/operating/runbooks.md#pinfoldrestoreunfinished
 
+      - alert: PinfoldInvoicesBlocked
+        expr: max by (job, reason) (billing_invoices_blocked{job=~"pinfold.*"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Invoices cannot be issued or collected.
+          description: '{{ $value }} invoices are blocked: {{ $labels.reason }}.'
+          runbook_url: docs/operating/runbooks.md#pinfoldinvoicesblocked
+
       - alert: PinfoldSecretsFailing
         expr: sum by (job, instance, operation) (increase(secrets_failures_total{job=~"pinfold.*"}[15m])) > 0
         labels: {severity: warning}

@@ -48,3 +48,19 @@ tests:
               summary: Work still waits after a restore.
               description: 'This work waits for an operator: billing.'
               runbook_url: docs/operating/runbooks.md#pinfoldrestoreunfinished
+
+  - name: a payment provider refuses two invoices
+    interval: 5m
+    input_series:
+      - series: 'billing_invoices_blocked{job="pinfold", instance="a", reason="provider"}'
+        values: 2x12
+    alert_rule_test:
+      - {alertname: PinfoldInvoicesBlocked, eval_time: 20m, exp_alerts: []}
+      - alertname: PinfoldInvoicesBlocked
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {job: pinfold, reason: provider, severity: warning}
+            exp_annotations:
+              summary: Invoices cannot be issued or collected.
+              description: '2 invoices are blocked: provider.'
+              runbook_url: docs/operating/runbooks.md#pinfoldinvoicesblocked
