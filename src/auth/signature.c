@@ -6,7 +6,6 @@
 
 #include "auth/bytes.h"
 #include "base/buf.h"
-#include "billing/money.h"
 
 #define SECRET_PREFIX "whsec_"
 #define SECRET_MAX    128
@@ -59,18 +58,33 @@ const char *webhook_sign(struct slice secret, const struct signed_message *m, st
 	return arena_printf(mem, "v1,%s", base64_text(digest_slice(&digest), mem));
 }
 
+/* -1 unless the text is a number of at most 18 digits. */
+static int64_t seconds_of(struct slice text)
+{
+	int64_t n = 0;
+
+	if (text.len == 0 || text.len > 18)
+		return -1;
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.ptr[i] < '0' || text.ptr[i] > '9')
+			return -1;
+		n = n * 10 + (text.ptr[i] - '0');
+	}
+	return n;
+}
+
 /* Whether one item of the list is the expected signature, and the timestamp is recent. */
 static bool accept(struct slice list, uint8_t separator, const char *expected,
 		   struct slice timestamp, int64_t now_s, struct err *err)
 {
 	bool found = false;
-	__int128 seconds;
+	const int64_t seconds = seconds_of(timestamp);
 
 	while (expected && list.len > 0)
 		found |= secret_eq(slice_cut(&list, separator), slice_str(expected));
 	if (!found)
 		return err_set(err, ERR_DENIED, "the signature is missing or wrong");
-	if (!decimal_parse(timestamp, 0, &seconds) || seconds < now_s - SIGNATURE_TOLERANCE_S ||
+	if (seconds < 0 || seconds < now_s - SIGNATURE_TOLERANCE_S ||
 	    seconds > now_s + SIGNATURE_TOLERANCE_S)
 		return err_set(err, ERR_DENIED,
 			       "the signed timestamp is more than %d s from this server's clock",
