@@ -187,7 +187,7 @@ class Merge(servers.Story):
         self.migrate(p)
         self.assertIn("Billing is paused", p.cli("status").stdout)
         self.assertFalse(self.works(p, self.state["sessions"][1]))
-        self.assertIn("debtor", p.cli("billing", "resume", "--yes").stdout)
+        self.assertIn("debtor", p.cli("billing", "resume", "--yes", "--force", "--last-serial", "0").stdout)
 
     def test_a_call_that_is_repeated_after_the_move_creates_no_second_pin(self):
         p, key = self.empty_server(self.home, self.state), self.state["keys"]["alice"]

@@ -176,6 +176,29 @@ def mark_paid(t):
     return Call(number, number)
 
 
+@route("POST /v1/invoices/{number}/undo")
+def undo(t):
+    number = payments.ask(t.p, "invoice", "ls")[-1]["number"]
+    return Call(f"{number} now issued", number)
+
+
+@route("POST /v1/invoices/{number}/write-off")
+def write_off(t):
+    number = payments.ask(t.p, "invoice", "ls")[-1]["number"]
+    return Call(f"{number} now written_off", number)
+
+
+route("PATCH /v1/billing/seller", lambda t: service('"name":"Shop"', body={"name": "Shop"}, refused_owner="acme"))
+route("PATCH /v1/prices/{price}", lambda t: service('"due_days":3', "flat", body={"due_days": 3}, refused_owner="acme"))
+route("DELETE /v1/prices/{price}", lambda t: service("flat version 2", "flat", query="version=2", refused_owner="acme"))
+
+
+@route("DELETE /v1/owners/{owner}")
+def remove_owner(t):
+    t.p.owner_key("typo")
+    return Call("owner rm", "typo", owner="typo", refused_owner="acme")
+
+
 @route("POST /v1/payment-webhooks/{provider}")
 def payment(t):
     body, now = json.dumps({"data": {"owner": "acme", "number": t.invoice()}}), datetime.datetime.now(datetime.UTC)
@@ -222,7 +245,9 @@ route("POST /v1/peers/{peer}/forget", lambda t: service(SPARE, SPARE))
 
 route("POST /v1/clock/confirm", lambda t: service("clock confirm", body={}))
 route("POST /v1/store/restored", lambda t: service("mark-restored"))
-route("POST /v1/billing/resume", lambda t: service("billing resume", refused_owner="acme"))
+route("POST /v1/billing/reconcile", lambda t: service("invoice reconcile", refused_owner="acme"))
+RESUME = {"force": True, "last_serial": 100}
+route("POST /v1/billing/resume", lambda t: service("billing resume", body=RESUME, refused_owner="acme"))
 
 
 class Records(servers.Story):

@@ -28,6 +28,7 @@ class Billing(servers.Story):
         subprocess.run(["sh", "-ec", script], env=p.env(PATH=path), cwd=self.dir, check=True)
         [invoice] = ask(p, "invoice", "ls")
         self.assertEqual(invoice["status"], "paid")
+        self.assertEqual(Fraction(invoice["tax"]), Fraction(round(Fraction(invoice["net"]) * 19), 100))
         self.assertIn(invoice["total"], (self.dir / "invoice.html").read_text())
         self.assertIn("already paid", p.cli("invoice", "void", invoice["number"], "--owner", "acme", code=1).stderr)
         self.assertIn(
@@ -38,9 +39,10 @@ class Billing(servers.Story):
         )
         self.assertIn("decimal number", p.cli("price", "set", "x", "--currency", "USD", "--rate", "1e3", code=1).stderr)
 
+        yen = ("price", "set", "yen", "--currency", "JPY", "--rate", "1", "--provider", "stripe")
         self.assertIn(
             "0 decimal places",
-            p.cli("price", "set", "yen", "--currency", "JPY", "--rate", "1", "--provider", "stripe", code=1).stderr,
+            p.cli(*yen, "--decimals", "2", code=1).stderr,
         )
         self.assertRegex(
             p.cli("usage", "--owner", "acme", "--csv").stdout, r"\Aday,bytes,.*\n(\d{4}-\d\d-\d\d,0,0,0\n)+\Z"
@@ -78,7 +80,7 @@ class Billing(servers.Story):
         p = self.server()
         restart_on(p, "2031-01-10")
         for owner in ("acme", "rival"):
-            p.ask("PATCH", f"/v1/owners/{owner}", {"max_pins": 5})
+            ask(p, "account", "set", "--start", "2031-01-01", owner=owner)
         for name, currency in (("default", "USD"), ("euro", "EUR")):
             p.cli(
                 "price",
@@ -141,6 +143,7 @@ class Billing(servers.Story):
         pins = {owner: p.pin(cid_of("shared"), key) for owner, key in keys.items()}
         for owner in keys:
             until(lambda owner=owner: ask(p, "usage", owner=owner)[-1]["bytes"], "the pin is metered")
+        ask(p, "account", "set", "--start", "2031-01-01")
         size = p.ask("GET", "/v1/usage", key=keys["acme"]).json["bytes"]
         token = ("price", "set", "default", "--currency", "FIL", "--decimals", "18")
         p.cli(*token, "--effective", "2031-01-01", "--tier", "1=7", "--rate", "3")
@@ -162,7 +165,8 @@ class Billing(servers.Story):
         first_tier = 15 * 86400
         charges = [first_tier * 7, (sum(days[:15]) - first_tier) * 3, Fraction(sum(days[15:]), 2)]
         expected = sum(round(Fraction(charge) * 10**18 / GIB_MONTH) for charge in charges)
-        p.cli(*token, "--effective", "2031-01-01", "--rate", "0")
+        for day in ("2031-01-01", "2031-01-16"):
+            p.cli(*token, "--effective", day, "--rate", "0")
 
         def request(_):
             return p.ask("POST", "/v1/invoices", headers={"Pinfold-Owner": "acme"}, period="2031-01").status
@@ -172,7 +176,7 @@ class Billing(servers.Story):
         restart_on(p, "2031-03-01")
         self.assertEqual(
             [(i["kind"], i["status"], Fraction(i["total"]) * 10**18) for i in ask(p, "invoice", "ls")],
-            [("invoice", "past_due", expected), ("credit_note", "issued", -expected)],
+            [("invoice", "credited", expected), ("credit_note", "credited", -expected)],
         )
 
 

@@ -78,7 +78,7 @@ class Evm(servers.Story):
             invoices[0]()["payment"]["url"], f"ethereum:{TOKEN}@31337/transfer?address={SHOP}&uint256={amount}"
         )
         self.transfer(self.payer, amount, balance=0)
-        self.transfer(self.payer, amount - 1)
+        self.transfer(self.payer, 0)
         self.transfer(self.payer, amount, token=OTHER_TOKEN)
         self.transfer(self.payer, amount, to=self.stranger)
         self.transfer(self.stranger, amount)

@@ -1,4 +1,4 @@
-"""What billing tests talk to: a stateful fake of Stripe, a payment provider of one's own, and a webhook receiver."""
+"""What billing tests talk to: fakes of Stripe and an EVM node, a provider of one's own, and a webhook receiver."""
 
 import contextlib
 import datetime
@@ -18,6 +18,8 @@ from servers import until
 
 SKEW_CLOCK = os.environ.get("SKEW_CLOCK", str(servers.ROOT / "build/test/lib/libskew_clock.so"))
 MINIMUM = 377580  # a whole amount for each day of any month
+PAYER, SHOP, TOKEN = (f"0x{digit * 40}" for digit in "197")
+TRANSFER = "0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef"
 FAST = {"billing_poll": "200ms", "billing_check": "300ms", "webhooks_retry": "200ms", "origins_allow": "127.0.0.1/32"}
 
 
@@ -177,12 +179,33 @@ class OwnProvider(JsonServer):
 
 
 class FakeStripe(JsonServer):
-    """Customers, invoices and idempotency keys.  `hook(name)` follows each call; if it is true, the reply is lost."""
+    """Customers, invoices and idempotency keys.  `hook(name)` follows each call; if it is true, the reply is lost.
+
+    `errors` maps a call to "before" or "after": its next request fails there with a 500, which its key then replays.
+    """
+
+    MINIMUM = 50
 
     def __init__(self, test):
         self.customers, self.invoices, self.keys, self.requests, self.sent = {}, {}, {}, [], []
+        self.errors, self.hidden, self.balances = {}, set(), {}
         self.hook = lambda name: False
         super().__init__(test)
+
+    def go_live(self):
+        """The live key sees nothing of test mode."""
+        with self.lock:
+            self.hidden, self.keys = {*self.customers, *self.invoices}, {}
+
+    def attempt(self, invoice, status, error=None):
+        intent = {"id": invoice["id"].replace("in", "pi"), "status": status, "last_payment_error": error}
+        invoice |= {"intent": intent, "attempt_count": 1}
+
+    def pay(self, invoice):
+        with self.lock:
+            if invoice["status"] in ("open", "uncollectible"):
+                self.attempt(invoice, "succeeded")
+                invoice |= {"status": "paid", "amount_paid": invoice["amount_due"]}
 
     def handle(self, method, path, headers, body):
         self.requests.append((method, path, dict(headers), body))
@@ -197,31 +220,129 @@ class FakeStripe(JsonServer):
             return (
                 reply if asked == (path, body) else (400, {"error": {"message": "the key was used for another call"}})
             )
-        reply = json.loads(json.dumps(self.call(name, form, invoice and self.invoices[invoice[0]])))
+        if {invoice and invoice[0], form.get("customer")} & self.hidden:
+            return 404 if invoice else 400, {"error": {"code": "resource_missing", "message": "No such object"}}
+        error = self.errors.pop(name, None)
+        reply = error != "before" and json.loads(
+            json.dumps(self.call(name, form, invoice and self.invoices[invoice[0]]))
+        )
+        if error:
+            reply = 500, {"error": {"message": "An unknown error occurred"}}
         if key:
             self.keys[key] = (path, body), reply
         return None if self.hook(name) else reply
 
-    def call(self, name, form, invoice):
-        if name == "POST /v1/customers":
-            made = form | {"id": f"cus_{len(self.customers)}"}
-            return 200, self.customers.setdefault(made["id"], made)
+    def read(self, name, form):
+        if name == "GET /v1/customers":
+            return {"data": [c for c in self.customers.values() if c["id"] not in self.hidden]}
         if name == "GET /v1/invoices":  # newest first, one per page
-            ids = [i["id"] for i in self.invoices.values() if i["customer"] == form["customer"]][::-1]
+            ids = [i["id"] for i in self.invoices.values() if form.get("customer") in (None, i["customer"])][::-1]
             ids = ids[ids.index(form["starting_after"]) + 1 :] if "starting_after" in form else ids
-            return 200, {"data": [self.invoices[i] for i in ids[:1]], "has_more": len(ids) > 1}
+            return {"data": [self.invoices[i] for i in ids[:1]], "has_more": len(ids) > 1}
+        if name == "GET /v1/refunds":
+            return {"data": self.invoices[form["payment_intent"].replace("pi", "in")].get("refunds", [])}
+        invoice = self.invoices[form["invoice"]]
+        payment = {"id": "inpay_1", "status": "open", "payment": {"payment_intent": invoice.get("intent")}}
+        if invoice.get("amount_paid"):
+            payment |= {"status": "paid", "amount_paid": invoice["amount_paid"]}
+        return {"data": [payment]}
+
+    def finalize(self, invoice):
+        carried = self.balances.pop(invoice["customer"], 0)
+        due = invoice["total"] + carried
+        invoice |= {"status": "open", "hosted_invoice_url": f"https://invoice.example.org/{invoice['id']}"}
+        invoice |= {"amount_due": due, "starting_balance": carried, "ending_balance": 0}
+        invoice["due_date"] = int(noon(invoice["metadata"].get("pinfold_date", "2031-01-01")))
+        if due < self.MINIMUM:
+            self.balances[invoice["customer"]] = due
+            invoice |= {"status": "paid", "amount_due": 0, "ending_balance": due}
+        self.sent.append(invoice)
+
+    def call(self, name, form, invoice):
+        metadata = {key[9:-1]: value for key, value in form.items() if key.startswith("metadata[")}
+        action = name.removeprefix("POST /v1/invoices/ID/")
+        if name.startswith("GET"):
+            return 200, invoice or self.read(name, form)
+        if name == "POST /v1/customers":
+            made = form | {"id": f"cus_{len(self.customers)}", "metadata": metadata}
+            return 200, self.customers.setdefault(made["id"], made)
         if name == "POST /v1/invoices":
-            metadata = {key[9:-1]: value for key, value in form.items() if key.startswith("metadata[")}
-            made = form | {"id": f"in_{len(self.invoices)}", "status": "draft", "subtotal": 0, "metadata": metadata}
-            return 200, self.invoices.setdefault(made["id"], made)
+            made = form | {"id": f"in_{len(self.invoices)}", "status": "draft", "metadata": metadata}
+            return 200, self.invoices.setdefault(made["id"], made | {"subtotal": 0, "total": 0})
         if name == "POST /v1/invoiceitems" and self.invoices[form["invoice"]]["status"] == "draft":
-            self.invoices[form["invoice"]]["subtotal"] += int(form["amount"])
+            for total in ("subtotal", "total"):
+                self.invoices[form["invoice"]][total] += int(form["amount"])
             return 200, {"id": "ii_1"}
-        if name == "POST /v1/invoices/ID/finalize" and invoice["status"] == "draft":
-            invoice |= {"status": "open", "hosted_invoice_url": f"https://invoice.example.org/{invoice['id']}"}
-            self.sent.append(invoice)
-        elif name == "POST /v1/invoices/ID/void" and invoice["status"] == "open":
-            invoice["status"] = "void"
-        elif name != "GET /v1/invoices/ID":
+        if name == "POST /v1/invoices/ID":
+            invoice["metadata"] |= metadata
+        elif action == "add_lines" and invoice["status"] == "draft":
+            amounts = {key: int(value) for key, value in form.items() if key.endswith("[amount]")}
+            invoice["subtotal"] += sum(amount for key, amount in amounts.items() if "tax" not in key)
+            invoice["total"] += sum(amounts.values())
+        elif action == "finalize" and invoice["status"] == "draft":
+            self.finalize(invoice)
+        elif action in ("void", "pay", "mark_uncollectible") and invoice["status"] in ("open", "uncollectible"):
+            invoice |= form | {"status": {"void": "void", "pay": "paid"}.get(action, "uncollectible")}
+        else:
             return 400, {"error": {"message": f"{name} is not possible now"}}
         return 200, invoice
+
+
+class FakeChain(JsonServer):
+    """An EVM node with one token of 6 decimals.  `transfers` has (block, amount), each from PAYER to SHOP."""
+
+    def __init__(self, test):
+        self.times, self.transfers, self.offset = [0] * 100, [], 0
+        self.max_range, self.hide_once, self.down = 500, False, False
+        super().__init__(test)
+
+    def set_day(self, day):
+        self.offset = noon(day) - time.time()
+
+    def mine(self, blocks):
+        self.times += [int(time.time() + self.offset) - 60] * blocks
+
+    def transfer(self, amount, blocks=1):
+        with self.lock:
+            self.transfers.append((len(self.times), amount))
+            self.mine(blocks)
+
+    def logs(self, first, last):
+        topics = [TRANSFER, *(f"0x{address[2:]:0>64}" for address in (PAYER, SHOP))]
+        found = [
+            {"address": TOKEN, "topics": topics, "blockNumber": hex(block), "data": hex(amount)}
+            | {"transactionHash": f"0x{block:064x}", "logIndex": "0x0"}
+            for block, amount in self.transfers
+            if first <= block <= last
+        ]
+        if found and self.hide_once:
+            self.hide_once = False
+            return []
+        return found
+
+    def handle(self, method, path, headers, body):
+        call, head = json.loads(body), len(self.times) - 1
+        if self.down:
+            return 503, {}
+        if call["method"] == "eth_getLogs":
+            first, last = (int(call["params"][0][name], 16) for name in ("fromBlock", "toBlock"))
+            if last - first >= self.max_range:
+                return 200, {"error": {"code": -32005, "message": "the block range is too large"}}
+            return 200, {"result": self.logs(first, last)}
+        if call["method"] == "eth_getBlockByNumber":
+            tag = call["params"][0]
+            number = {"latest": head, "finalized": head - 2}.get(tag) or int(tag, 16)
+            at = int(time.time() + self.offset) if tag == "latest" else self.times[number]
+            return 200, {"result": {"number": hex(number), "timestamp": hex(at)}}
+        return 200, {"result": hex({"eth_chainId": 1, "eth_blockNumber": head, "eth_call": 6}[call["method"]])}
+
+
+class Providers:
+    def __init__(self, test):
+        self.test, self.stripe, self.chain = test, FakeStripe(test), FakeChain(test)
+
+    def server(self, kubos, **options):
+        """Not started yet."""
+        evm = {"billing_evm_recipient": SHOP, "billing_evm_tokens": f"USDC={TOKEN}", "billing_evm_confirmations": "3"}
+        secrets = {"stripe_key": "sk_test_1", "evm_url": self.chain.url}
+        return server(self.test, kubos, secrets, billing_stripe_url=self.stripe.url, **evm | options)

@@ -111,7 +111,7 @@ class Stripe(servers.Story):
         self.assertEqual((theirs["metadata"]["pinfold_owner"], theirs["currency"]), ("a&b=c", "jpy"))
         self.assertEqual(self.stripe.customers["cus_0"]["email"], "pay+1@example.org")
 
-        theirs["attempt_count"] = 1
+        self.stripe.attempt(theirs, "requires_payment_method", {"code": "card_declined"})
         self.assertEqual(self.notify(p, theirs | {"status": "paid"}), 200)
         self.assertEqual(await_payment(invoice, "failed")["status"], "issued")
         theirs["status"] = "paid"
@@ -123,7 +123,7 @@ class Stripe(servers.Story):
         )
 
     def void_and_replace(self):
-        p = self.start()
+        self.p = p = self.start()
         set_email(p, "acme")
         first = issue(p, "acme", "stripe")
         theirs = self.assert_sent_once(first)
@@ -157,6 +157,15 @@ class StripeMock(servers.Story):
     def test_every_request_passes_stripe_mock(self):
         _, port = start_tool("stripe-mock")
         Stripe.void_and_replace(self)
+        ask(self.p, "account", "set", "--tax-rate", "19", "--tax-id", "DE1", "--tax-note", "n", owner="taxed")
+        set_email(self.p, "taxed")
+        taxed = issue(self.p, "taxed", "stripe")
+        theirs = self.stripe.invoices[await_payment(taxed, "open")["payment"]["id"]]
+        self.stripe.attempt(theirs, "processing")
+        await_payment(taxed, "pending")
+        for verb, status in (("write-off", "uncollectible"), ("mark-paid", "paid")):
+            ask(self.p, "invoice", verb, taxed()["number"], owner="taxed")
+            await_payment(taxed, status)
         self.stripe.requests.append(
             ("GET", "/v1/invoices?customer=cus_0&limit=50&starting_after=in_1", *self.stripe.requests[1][2:])
         )
@@ -349,9 +358,12 @@ class Debt(servers.Story):
             self.advance(1, counted, "restricted")
         self.p.command += ["--billing-debt-unpin", "dry-run"]
         self.advance(0, 8, "dry_run")
-        self.provider.down = True
         self.p.command[-1] = "on"
-        self.advance(1, 9, "dry_run")
+        for counted in range(9, 16):  # the final notice
+            self.advance(1, counted, "restricted")
+        self.assertEqual(self.account()["removal_date"], str(self.day + datetime.timedelta(1)))
+        self.provider.down = True
+        self.advance(1, 16, "restricted")
         await_payment(self.invoice, "unknown")
         stays(lambda: self.p.ask("GET", "/v1/pins", key=self.key).json["pins"], "nothing is unpinned", 1)
         self.provider.down = False

@@ -210,7 +210,8 @@ class Billing(servers.Story):
         self.assertIn(invoice()["number"], p.cli("billing", "resume", code=1).stdout)
         stays(nothing_happens, "billing still waits", 2)
 
-        p.cli("billing", "resume", "--yes")
+        p.cli("invoice", "reconcile")
+        p.cli("billing", "resume", "--yes", "--last-serial", "1")
         self.assertEqual(debt(), (0, "notice"))
         until(lambda: len(ask(p, "invoice", "ls")) == 2, "January is invoiced")
         stays(lambda: len(kubo.pins()) == 1 and debt() == (0, "notice"), "the grace has started again", 2)
@@ -226,7 +227,8 @@ class Billing(servers.Story):
         restore(p)
         restart_on(p, "2031-02-02")
         self.assertIn("will be invoiced now: 2031-01.", p.cli("billing", "resume", code=1).stderr)
-        p.cli("billing", "resume", "--skip-months", "--yes")
+        p.cli("invoice", "reconcile")
+        p.cli("billing", "resume", "--skip-months", "--yes", "--last-serial", "0")
         for day in ("2031-02-08", "2031-02-14", "2031-02-20", "2031-02-26", "2031-03-02"):
             p.stop()
             restart_on(p, day)
