@@ -63,7 +63,8 @@ service = declare_dependency(
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
-foreach t : ['billing/pin_levels', 'forgotten', 'holds', 'instance', 'keys', 'op_log', 'owners', 'peer_copies', 'peers',
+foreach t : ['billing/balances', 'billing/pin_levels',
+  'forgotten', 'holds', 'instance', 'keys', 'op_log', 'owners', 'peer_copies', 'peers',
   'recovery']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')

@@ -196,7 +196,7 @@ route("DELETE /v1/prices/{price}", lambda t: service("flat version 2", "flat", q
 @route("DELETE /v1/owners/{owner}")
 def remove_owner(t):
     t.p.owner_key("typo")
-    return Call("owner rm", "typo", owner="typo", refused_owner="acme")
+    return Call("owner rm", "typo", owner="typo", refused_owner=SERVICE)
 
 
 @route("POST /v1/payment-webhooks/{provider}")

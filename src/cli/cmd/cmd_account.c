@@ -16,6 +16,30 @@ static void add_rows(json_t *rows, const json_t *account)
 	}
 }
 
+/* As print_object(), with the lines of an address side by side. */
+static void print_details(struct client *client, const json_t *details,
+			  const struct column *columns, size_t n)
+{
+	CLEANUP(json) json_t *shown = json_deep_copy(details);
+
+	for (size_t k = 0; k < n && !client->json; k++) {
+		struct slice rest =
+			slice_str(member(client->in->mem, details, columns[k].name, ""));
+		const char *text = "";
+
+		if (slice_count(rest, '\n') == 0)
+			continue;
+		while (rest.len > 0) {
+			const struct slice line = slice_cut(&rest, '\n');
+
+			text = arena_printf(client->in->mem, "%s%s%.*s", text, *text ? ", " : "",
+					    SLICE_FMT(line));
+		}
+		json_object_set_new(shown, columns[k].name, json_string(text));
+	}
+	print_object(client, shown, columns, n);
+}
+
 static enum exit_code show_account(struct client *client, const json_t *reply)
 {
 	static const struct column columns[] = {
@@ -44,7 +68,7 @@ static enum exit_code show_account(struct client *client, const json_t *reply)
 						  { ">OVERDUE", "overdue" },
 						  { ">CREDIT", "credit" } };
 
-	print_object(client, reply, columns, ARRAY_LEN(columns));
+	print_details(client, reply, columns, ARRAY_LEN(columns));
 	if (!client->json && json_array_size(json_object_get(reply, "balances")) > 0) {
 		putchar('\n');
 		print_rows(client, json_object_get(reply, "balances"), balances,
@@ -160,7 +184,7 @@ static enum exit_code show_seller(struct client *client, const json_t *reply)
 						 { "TAX ID", "tax_id" },
 						 { "HOW TO PAY", "payment_instructions" } };
 
-	print_object(client, reply, columns, ARRAY_LEN(columns));
+	print_details(client, reply, columns, ARRAY_LEN(columns));
 	if (json_object_size(reply) == 0)
 		say_empty(client, "no details; set them with `pinfold seller set`");
 	return EXIT_DONE;
