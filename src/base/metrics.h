@@ -67,9 +67,9 @@ enum metric {
 	METRIC_ACCESS_DECISIONS, /* result */
 	METRIC_AUDIT_RECORDS,    /* result */
 	METRIC_SECRETS_FAILURES, /* operation */
-	METRIC_INVOICES_OPEN, /* gauge: status */
+	METRIC_INVOICES_OPEN,    /* gauge: status */
 	METRIC_INVOICES_BLOCKED, /* gauge: reason */
-	METRIC_DEBTORS, /* gauge: stage */
+	METRIC_DEBTORS,          /* gauge: stage */
 	METRIC_UNMATCHED_TRANSFERS,
 	METRIC_START_TIME,
 	METRIC_CPU_SECONDS,

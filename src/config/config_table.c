@@ -1,5 +1,5 @@
-#include "billing/money.h"
 #include "base/loopback.h"
+#include "billing/money.h"
 #include "config/config.h"
 
 #include <arpa/inet.h>
@@ -135,7 +135,8 @@ static bool check_minimum(const char *text, const char **what)
 	const char *equals = strchr(text, '=');
 
 	*what = "an amount such as 5, or CURRENCY=AMOUNT";
-	return equals != text && decimal_parse(slice_str(equals ? equals + 1 : text), DECIMALS_MAX, &(__int128){ 0 });
+	return equals != text &&
+	       decimal_parse(slice_str(equals ? equals + 1 : text), DECIMALS_MAX, &(__int128){ 0 });
 }
 
 static const char *const unpin_modes[] = { "off", "dry-run", "on", NULL };
@@ -645,7 +646,8 @@ const struct option_row option_rows[] = {
 	ROW("billing.stripe.url", TEXT, billing.settings.stripe.url, "https://api.stripe.com",
 	    .check = check_protected_url, .help = "Base URL of Stripe's API."),
 	ROW("billing.stripe.key", TEXT, billing.settings.stripe.key, "", .secret = true,
-	    .help = "Stripe API key that may write customers and invoices, and read payment intents and refunds."),
+	    .help = "Stripe API key that may write customers and invoices, and read payment "
+		    "intents and refunds."),
 	ROW("billing.stripe.webhook_secret", TEXT, billing.settings.stripe.webhook_secret, "",
 	    .secret = true,
 	    .help = "Signing secret of the Stripe webhook that calls /v1/payment-webhooks/stripe."),
@@ -662,7 +664,8 @@ const struct option_row option_rows[] = {
 	    "Blocks, counting the transfer's own, after which a payment is final. Use 900 on "
 	    "Filecoin."),
 	ROW("billing.evm.finalized", BOOL, billing.settings.evm.finalized, "false",
-	    .help = "Whether the node's finalized block decides when a payment is final, instead of "
+	    .help = "Whether the node's finalized block decides when a payment is final, instead "
+		    "of "
 		    "billing.evm.confirmations."),
 	ROW("billing.external.http_url", TEXT, billing.settings.external.http_url, "",
 	    .check = check_protected_url,
