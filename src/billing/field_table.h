@@ -21,6 +21,7 @@ enum field_flag {
 	FIELD_SELLER = 4,  /* shown only to the operator */
 };
 
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): tables give these in this order */
 struct field { /* a table ends with a NULL name */
 	const char *name;
 	enum field_kind kind;

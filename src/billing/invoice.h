@@ -96,6 +96,7 @@ struct invoice {
 	int64_t serial;    /* 0: none */
 	bool needs_serial; /* it is yet to get one */
 	bool recovered;    /* from the provider, after a restore */
+	bool written_off;
 	enum invoice_kind kind;
 	const char *credits; /* of a credit note: the number of its invoice */
 	int64_t date, due, decimals;
@@ -105,14 +106,13 @@ struct invoice {
 	size_t n_lines;
 	__int128 net, tax, total;
 
+	enum invoice_status status; /* as last recorded */
 	enum provider_kind provider;
 	struct payment_request request;
 	struct payment *payments;
 	size_t n_payments;
 	__int128 refunded; /* at the provider */
-	bool written_off;
 
-	enum invoice_status status; /* as last recorded */
 	struct invoice_event *history;
 	size_t n_history;
 	int64_t noted;     /* payments that the history covers */
