@@ -126,8 +126,9 @@ class Caller:
         """Every route once in each round.  Those that a tenant may use to change something come more often."""
         tenants = ("pins:", "keys:", "members:", "webhooks:", "self:")
         frequent = [r for r in self.routes if r[1] != "GET" and r[3].get("x-action", "").startswith(tenants)]
+        mostly_refused = [r for r in frequent if r[1] == "PATCH" or r[2] == "/v1/keys"]
         while True:
-            routes = self.routes + frequent * 4 + [r for r in frequent if r[1] == "PATCH"] * 12
+            routes = self.routes + frequent * 4 + mostly_refused * 12
             self.random.shuffle(routes)
             yield from routes
 
