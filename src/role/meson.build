@@ -61,3 +61,4 @@ test('role/worker/resolve', executable('worker_resolve_test', 'worker/resolve_te
 
 subdir('auth')
 subdir('billing')
+subdir('webhooks')

@@ -1,18 +1,23 @@
 #include "server/billing_threads.h"
 
+#include <inttypes.h>
+
 #include "base/alloc.h"
 #include "base/log.h"
 #include "config/config_nats.h"
 #include "role/billing/calculator.h"
-#include "role/billing/courier.h"
-#include "role/billing/expiry_notices.h"
-#include "role/billing/pin_notices.h"
+#include "role/webhooks/courier.h"
+#include "role/webhooks/expiry_notices.h"
+#include "role/webhooks/missed_notices.h"
+#include "role/webhooks/pin_notices.h"
 #include "server/billing_bus.h"
+#include "server/billing_metrics.h"
 #include "server/role_thread.h"
 #include "service/bindings.h"
 #include "service/recovery.h"
 
-#define FLUSH_US (200 * US_PER_MS) /* between flushes of pin events while pins keep changing */
+#define POLLS_PER_COUNT 6
+#define FLUSH_US        (200 * US_PER_MS) /* between flushes of pin events while pins keep changing */
 
 /* Other threads wake it through `wakeup`, which outlives the thread. */
 struct task {
@@ -22,13 +27,15 @@ struct task {
 	struct role_thread *thread;
 };
 
-enum { NOTICES, EXPIRIES, COURIER, EMITTER, CALCULATOR, TASKS };
+enum { NOTICES, GAUGES, EXPIRIES, COURIER, EMITTER, CALCULATOR, TASKS };
 
 struct billing_threads {
 	struct billing_role role;
 	struct courier courier;
 	struct pin_notices *notices;
 	struct billing_bus *bus;
+	struct metrics *metrics;
+	char id[17]; /* of this process's mark */
 	int64_t expiring_us;
 	int64_t starts_at; /* mono; of invoicing and debt collection */
 	atomic_bool stopping;
@@ -41,16 +48,24 @@ static bool step_notices(struct billing_threads *b, int64_t *wait_us, struct err
 
 	if (queued)
 		billing_webhooks_queued(b);
-	*wait_us = busy ? FLUSH_US : US_PER_H;
+	*wait_us = busy ? FLUSH_US : NOTICE_MARK_BEAT_US;
 	return ok;
+}
+
+static bool step_gauges(struct billing_threads *b, int64_t *wait_us, struct err *err)
+{
+	*wait_us = POLLS_PER_COUNT * b->courier.poll_us;
+	return !b->metrics || billing_metrics_update(&b->role.docs, b->metrics, err);
 }
 
 static bool step_expiries(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
 	bool queued = false, more = false;
 	enum hold hold;
-	bool ok = recovery_hold(&b->role.docs, WORK_EXPIRY, &hold, err) &&
-		  (hold || expiry_notices_step(&b->role.docs, b->expiring_us, &queued, &more, err));
+	bool ok =
+		recovery_hold(&b->role.docs, WORK_EXPIRY, &hold, err) &&
+		(hold || (expiry_notices_step(&b->role.docs, b->expiring_us, &queued, &more, err) &&
+			  missed_notices_step(&b->role.docs, b->id, &b->stopping, &queued, err)));
 
 	if (queued)
 		billing_webhooks_queued(b);
@@ -112,7 +127,7 @@ static void wake_task(void *task)
 	wakeup_knock(&((struct task *)task)->wakeup);
 }
 
-void billing_invoice_changed(void *threads, const json_t *invoice)
+void billing_invoice_changed(void *threads, const struct invoice *invoice)
 {
 	struct billing_threads *b = threads;
 
@@ -148,6 +163,8 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 		.invoice_changed = billing_invoice_changed,
 		.webhooks_queued = billing_webhooks_queued,
 		.audit = o->identity->audit,
+		.unpin_minimums = c->billing.unpin_minimums.items,
+		.n_unpin_minimums = c->billing.unpin_minimums.n,
 	};
 	b->courier =
 		(struct courier){ .docs = o->docs,
@@ -164,8 +181,11 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 	if (o->work && c->webhooks.inherits_allow)
 		log_warn("webhooks may reach the private networks in origins.allow; set "
 			 "webhooks.allow to choose their networks, or to an empty list for none");
-	b->notices = pin_notices_new(&o->docs);
+	snprintf(b->id, sizeof(b->id), "%016" PRIx64, rand_u64(o->identity->options.rand));
+	b->notices = pin_notices_new(&o->docs, b->id);
 	b->tasks[NOTICES] = (struct task){ b, step_notices };
+	b->metrics = o->metrics;
+	b->tasks[GAUGES] = (struct task){ b, step_gauges };
 	b->expiring_us = c->webhooks.expiring_us;
 	b->tasks[EXPIRIES] = (struct task){ b, step_expiries };
 	b->tasks[COURIER] = (struct task){ b, step_courier };
@@ -179,16 +199,19 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 bool billing_threads_start(const struct billing_threads_options *o, struct billing_threads **out,
 			   struct err *err)
 {
-	static const char *const names[TASKS] = { "pin-events", "pin-expiries", "webhooks",
-						  "invoices", "usage" };
+	static const char *const names[TASKS] = { "pin-events", "billing-gauges", "pin-expiries",
+						  "webhooks",   "invoices",       "usage" };
 	struct billing_threads *b = make(o);
 	const struct billing_bus_options bus = { config_nats(o->config),
 						 (unsigned)o->config->nats.replicas, o->docs.clock,
 						 o->work ? wake_task : NULL, &b->tasks[EMITTER] };
 	bool ok = delay_start(b, o->config, err) &&
 		  (bus.target.n_urls == 0 || billing_bus_start(&bus, &b->bus, err));
+	struct err why;
 
-	for (size_t i = 0; ok && i < (o->work ? TASKS : NOTICES + 1); i++)
+	if (!step_notices(b, &(int64_t){ 0 }, &why)) /* the mark precedes the first change */
+		log_err(LOG_WARN, &why, "cannot prepare the queuing of pin events; retrying");
+	for (size_t i = 0; ok && i < (o->work ? TASKS : GAUGES + 1); i++)
 		ok = role_thread_start(&(struct role_thread_options){ names[i], &b->tasks[i],
 								      run_task, wake_task,
 								      .clock = o->docs.clock },
@@ -217,7 +240,8 @@ void billing_threads_free(struct billing_threads *b)
 	if (!b)
 		return;
 	billing_threads_stop(b);
-	if (!step_notices(b, &(int64_t){ 0 }, &err))
+	if (!step_notices(b, &(int64_t){ 0 }, &err) ||
+	    !notice_mark_delete(&b->role.docs, b->id, &err))
 		log_err(LOG_WARN, &err, "cannot queue the last pin events for webhooks");
 	billing_bus_free(b->bus);
 	pin_notices_free(b->notices);

@@ -22,11 +22,16 @@ service = declare_dependency(
     'audit/search.c',
     'audit/verify.c',
     'billing/accounts.c',
+    'billing/balances.c',
     'billing/invoices.c',
+    'billing/issuing.c',
     'billing/open_invoices.c',
     'billing/pin_levels.c',
     'billing/prices.c',
+    'billing/reconciliation.c',
+    'billing/removed_pins.c',
     'billing/rollups.c',
+    'billing/serials.c',
     'billing/usage.c',
     'bindings.c',
     'deny.c',
@@ -62,8 +67,8 @@ service = declare_dependency(
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
-foreach t : ['billing/pin_levels', 'forgotten', 'holds', 'instance', 'keys', 'op_log', 'owners', 'peer_copies', 'peers',
-  'recovery', 'redundancy']
+foreach t : ['billing/balances', 'billing/pin_levels', 'forgotten', 'holds', 'instance', 'keys', 'op_log', 'owners',
+  'peer_copies', 'peers', 'recovery', 'redundancy']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach
