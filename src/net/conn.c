@@ -8,7 +8,14 @@
 #include "base/alloc.h"
 #include "net/http2.h"
 
+#define JUST_OPENED_MS 1000
+
 /* ---- states --------------------------------------------------------------------------- */
+
+bool conn_must_end(const struct conn *c)
+{
+	return c->loop->stop > (c->lasting ? STOP_CLIENTS : STOP_NO);
+}
 
 void conn_move(struct conn *c, enum conn_state to)
 {
@@ -24,6 +31,8 @@ void conn_move(struct conn *c, enum conn_state to)
 	c->body_came = false;
 	if (to == CONN_CLOSED)
 		deadline_clear(&c->due);
+	else if ((to == CONN_NEW || to == CONN_HTTP2) && conn_must_end(c))
+		loop_deadline(c->loop, PHASE_LINGER, &c->due);
 	else
 		loop_deadline(c->loop, phases[to], &c->due);
 }
@@ -76,7 +85,8 @@ void conn_close(struct conn *c)
 		c->next->prev = c->prev;
 	loop->n_conns--;
 	loop->held -= c->held;
-	atomic_fetch_sub_explicit(&loop->server->open, 1, memory_order_relaxed);
+	atomic_fetch_sub(&loop->server->lasting, c->lasting);
+	atomic_fetch_sub(&loop->server->open, 1);
 	if (c->counted)
 		peer_table_leave(loop->server->peers, &c->peer);
 	uv_close((uv_handle_t *)&c->tcp, on_closed);
@@ -142,7 +152,7 @@ void conn_detach(struct conn *c)
 
 void conn_mail(struct exchange *x)
 {
-	bool ready, waits;
+	bool ready, waits, lasting;
 	unsigned ms, nth;
 
 	pthread_mutex_lock(&x->lock);
@@ -151,7 +161,12 @@ void conn_mail(struct exchange *x)
 	waits = x->waiting && !x->busy;
 	ms = x->wait_ms;
 	nth = x->n_waits;
+	lasting = x->lasting;
 	pthread_mutex_unlock(&x->lock);
+	if (lasting && x->http2 && !x->conn->lasting && !conn_must_end(x->conn)) {
+		x->conn->lasting = true;
+		atomic_fetch_add(&x->loop->server->lasting, 1);
+	}
 	if (!x->conn) {
 		drop(x);
 	} else if (ready) {
@@ -201,6 +216,10 @@ enum http_way conn_choose_way(struct exchange *x)
 	x->on_loop = way == HTTP_ON_LOOP;
 	if (way == HTTP_AT_ONCE)
 		x->lane = &x->pool->lanes[LANE_AT_ONCE];
+	else if (way == HTTP_STREAM)
+		x->lane = &x->pool->lanes[LANE_STREAM];
+	else if (way == HTTP_RELAY)
+		x->lane = &x->pool->lanes[LANE_RELAY];
 	return way;
 }
 
@@ -584,9 +603,19 @@ void conn_timed_out(struct conn *c)
 	}
 }
 
+static bool awaits_first_request(const struct conn *c)
+{
+	return (c->state == CONN_NEW || (c->state == CONN_HTTP2 && !http2_was_used(c->http2))) &&
+	       uv_now(&c->loop->uv) - c->opened_ms < JUST_OPENED_MS;
+}
+
 void conn_drain(struct conn *c)
 {
-	if ((c->state == CONN_IDLE || c->state == CONN_NEW) && c->tail.len == 0)
+	if (!conn_must_end(c))
+		return;
+	if (c->loop->stop == STOP_CLIENTS && awaits_first_request(c))
+		conn_move(c, c->state);
+	else if ((c->state == CONN_IDLE || c->state == CONN_NEW) && c->tail.len == 0)
 		conn_finish(c);
 	else if (c->state == CONN_HTTP2)
 		http2_drain(c->http2);
@@ -601,6 +630,7 @@ void conn_open(struct loop *loop, int fd, const struct http_peer *peer, bool cou
 	c->loop = loop;
 	c->peer = *peer;
 	c->counted = counted;
+	c->opened_ms = uv_now(&loop->uv);
 	uv_tcp_init(&loop->uv, &c->tcp);
 	c->tcp.data = c;
 	http1_init(&c->h1, loop->server->options.max_head);

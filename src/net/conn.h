@@ -40,6 +40,8 @@ struct conn {
 	struct buf tail; /* received, not yet parsed: from tail_at on */
 	size_t tail_at;
 	struct http_peer peer;
+	uint64_t opened_ms; /* loop time */
+	bool lasting;       /* see http_response_keep_connection() */
 	bool eof, reading, counted;
 	bool continue_due; /* the client waits for 100 Continue */
 	bool whole;        /* of the request: its body has come */
@@ -59,8 +61,12 @@ void conn_close(struct conn *c);
 /* Closes so that the client notices that it has not got all. */
 void conn_cut(struct conn *c);
 
-/* Closes if nothing is in work; else after the answer. */
+/* Closes if nothing is in work; else after the answer.  A connection that was just opened may still
+ * send its first request, which a proxy could not repeat elsewhere. */
 void conn_drain(struct conn *c);
+
+/* Whether the server stops, and this connection must end. */
+bool conn_must_end(const struct conn *c);
 
 /* A worker or a token has news of this exchange. */
 void conn_mail(struct exchange *x);

@@ -292,7 +292,8 @@ static void *work(void *arg)
 
 		if (x) {
 			unlink_locked(x);
-			x->lane = &pool->lanes[LANE_USUAL]; /* from now on */
+			if (lane == &pool->lanes[LANE_AT_ONCE])
+				x->lane = &pool->lanes[LANE_USUAL]; /* from now on */
 			pthread_mutex_unlock(&pool->lock);
 			count_at_work(pool, 1);
 			run(x, pool->app);
@@ -321,26 +322,49 @@ static void wake_all(struct worker *workers)
 	}
 }
 
+/* The lock is held. */
+static bool add_worker(struct lane *lane)
+{
+	struct pool *pool = lane->pool;
+	struct worker *w = &pool->workers[pool->n_workers];
+
+	w->lane = lane;
+	sem_init(&w->wake, 0, 0);
+	if (pthread_create(&w->thread, NULL, work, w) != 0) {
+		sem_destroy(&w->wake);
+		return false;
+	}
+	pool->n_workers++;
+	lane->unstarted--;
+	return true;
+}
+
 void pool_start(struct pool *pool, const struct http_server_options *options)
 {
-	const unsigned n_workers = options->workers + 1;
+	const unsigned sizes[LANES] = { [LANE_USUAL] = options->workers,
+					[LANE_AT_ONCE] = 1,
+					[LANE_STREAM] = options->stream_workers,
+					[LANE_RELAY] = options->workers };
+	unsigned total = 0;
 
-	*pool = (struct pool){ .app = &options->app,
-			       .n_workers = n_workers,
-			       .at_work = options->at_work };
+	*pool = (struct pool){ .app = &options->app, .at_work = options->at_work };
 	pthread_mutex_init(&pool->lock, NULL);
 	for (unsigned i = 0; i < LANES; i++)
-		pool->lanes[i].pool = pool;
-	pool->workers = xcalloc(n_workers, sizeof(*pool->workers));
-	for (unsigned i = 0; i < n_workers; i++) {
-		struct worker *w = &pool->workers[i];
-		int e;
+		total += sizes[i];
+	pool->workers = xcalloc(total, sizeof(*pool->workers));
+	pthread_mutex_lock(&pool->lock);
+	for (unsigned i = 0; i < LANES; i++) {
+		struct lane *lane = &pool->lanes[i];
 
-		w->lane = &pool->lanes[i == 0 ? LANE_AT_ONCE : LANE_USUAL];
-		sem_init(&w->wake, 0, 0);
-		e = pthread_create(&w->thread, NULL, work, w);
-		assert(e == 0);
+		lane->pool = pool;
+		lane->unstarted = sizes[i];
+		do {
+			bool started = add_worker(lane);
+
+			assert(started);
+		} while (i == LANE_USUAL && lane->unstarted > 0);
 	}
+	pthread_mutex_unlock(&pool->lock);
 }
 
 void pool_stop(struct pool *pool)
@@ -378,6 +402,8 @@ void pool_push(struct pool *pool, struct exchange *first)
 
 		next = x->next;
 		append_locked(x->lane, x);
+		if (!w && x->lane->unstarted > 0 && !pool->stop)
+			(void)add_worker(x->lane); /* otherwise it waits for one that runs */
 		if (!w)
 			continue;
 		x->lane->idle = w->next;
@@ -404,6 +430,15 @@ bool http_response_unwanted(struct http_response *res)
 	left = x->left;
 	pthread_mutex_unlock(&x->lock);
 	return left || atomic_load(&x->loop->server->stop) != STOP_NO;
+}
+
+void http_response_keep_connection(struct http_response *res)
+{
+	struct exchange *x = of(res);
+
+	pthread_mutex_lock(&x->lock);
+	x->lasting = true;
+	pthread_mutex_unlock(&x->lock);
 }
 
 /* From the one callback that runs: the arena is its own. */
@@ -457,6 +492,7 @@ void http_response_stream(struct http_response *res, const struct http_stream_op
 	struct exchange *x = of(res);
 
 	assert(!x->stream && !x->consume);
+	x->lane = &x->pool->lanes[LANE_STREAM];
 	x->stream = ops;
 	x->stream_arg = arg;
 }

@@ -27,7 +27,7 @@ struct loop;
 
 enum job { JOB_HANDLER, JOB_RESUME, JOB_NEXT, JOB_CHUNK, JOB_CLOSE };
 
-enum lane_kind { LANE_USUAL, LANE_AT_ONCE, LANES };
+enum lane_kind { LANE_USUAL, LANE_AT_ONCE, LANE_STREAM, LANE_RELAY, LANES };
 
 struct worker {
 	struct lane *lane;
@@ -41,6 +41,7 @@ struct lane { /* workers, and what waits for them */
 	struct exchange *first, *last;
 	atomic_uint queued;  /* how many; written under the pool's lock */
 	struct worker *idle; /* the one that worked last comes first: its caches are warm */
+	unsigned unstarted;  /* threads that are started when they are needed */
 };
 
 struct pool {
@@ -86,6 +87,7 @@ struct exchange {
 	bool idle;        /* next() had nothing */
 	bool end, failed; /* of the stream */
 	bool closed;      /* close() was called */
+	bool lasting;     /* http_response_keep_connection() was called */
 	unsigned holds;
 	unsigned wait_ms, n_waits;
 	void (*resume)(void *arg, struct http_request *req, struct http_response *res,

@@ -6,7 +6,8 @@
 
 #define STREAM_WINDOW     (256 * 1024)
 #define CONNECTION_WINDOW (4 * 1024 * 1024)
-#define MAX_RESETS        1000 /* per connection; a client that causes more is disconnected */
+#define MAX_RESETS        1000 /* in a burst; a client that causes more is disconnected */
+#define RESETS_PER_S      100  /* that are forgotten */
 #define STREAM_OVERHEAD   1024 /* bytes; what nghttp2 and this file keep of a stream */
 
 static const struct http_server_options *options_of(const struct http2_stream *s)
@@ -246,13 +247,22 @@ static bool take_head(struct http2_stream *s)
 	return true;
 }
 
+static bool lane_is_full(const struct exchange *x)
+{
+	if (x->on_loop || x->lane == &x->pool->lanes[LANE_AT_ONCE])
+		return false;
+	return x->lane == &x->pool->lanes[LANE_USUAL]
+		       ? loop_queue_is_full(x->loop)
+		       : x->lane->queued > x->loop->server->options.max_queued;
+}
+
 /* Streams share a socket, so an overloaded server cannot leave one of them unread. */
 static void dispatch(struct http2_stream *s)
 {
 	struct loop *loop = s->session->conn->loop;
 	struct exchange *x = s->x;
 
-	if (x->lane == &x->pool->lanes[LANE_USUAL] && !x->on_loop && loop_queue_is_full(loop)) {
+	if (lane_is_full(x)) {
 		loop_count(loop, COUNT_REFUSED, 1);
 		http2_refuse(s, 503, "the server is overloaded");
 		return;
@@ -348,6 +358,17 @@ static int on_frame_received(nghttp2_session *ng UNUSED, const nghttp2_frame *fr
 	return 0;
 }
 
+/* Counts a reset.  False if the client causes them too fast. */
+static bool allow_reset(struct http2 *h)
+{
+	const uint64_t now = uv_now(&h->conn->loop->uv), each_ms = 1000 / RESETS_PER_S;
+
+	if (h->resets_forgotten_ms < now)
+		h->resets_forgotten_ms = now;
+	h->resets_forgotten_ms += each_ms;
+	return h->resets_forgotten_ms - now < MAX_RESETS * each_ms;
+}
+
 static int on_frame_sent(nghttp2_session *ng, const nghttp2_frame *frame, void *ctx)
 {
 	struct http2 *h = ctx;
@@ -358,7 +379,7 @@ static int on_frame_sent(nghttp2_session *ng, const nghttp2_frame *frame, void *
 		nghttp2_submit_rst_stream(ng, 0, frame->hd.stream_id, NGHTTP2_NO_ERROR);
 	/* Resets that a client provokes bypass the limit on those that it sends. */
 	if (frame->hd.type == NGHTTP2_RST_STREAM &&
-	    frame->rst_stream.error_code != NGHTTP2_NO_ERROR && ++h->resets == MAX_RESETS)
+	    frame->rst_stream.error_code != NGHTTP2_NO_ERROR && !allow_reset(h))
 		nghttp2_session_terminate_session(ng, NGHTTP2_ENHANCE_YOUR_CALM);
 	return 0;
 }
@@ -381,7 +402,7 @@ static nghttp2_session *new_session(struct http2 *h)
 	nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);
 	nghttp2_option_set_no_auto_window_update(option, 1);
 	nghttp2_option_set_no_closed_streams(option, 1);
-	nghttp2_option_set_stream_reset_rate_limit(option, MAX_RESETS, 100);
+	nghttp2_option_set_stream_reset_rate_limit(option, MAX_RESETS, RESETS_PER_S);
 	nghttp2_option_set_max_continuations(option, 16);
 	if (nghttp2_session_server_new2(&ng, callbacks, h, option) != 0)
 		alloc_failed(sizeof(*h));
@@ -411,14 +432,24 @@ void http2_start(struct conn *c)
 	conn_move(c, CONN_HTTP2);
 }
 
+bool http2_was_used(const struct http2 *h)
+{
+	return nghttp2_session_get_last_proc_stream_id(h->ng) > 0;
+}
+
 void http2_input(struct http2 *h, struct slice in)
 {
+	const bool was_used = http2_was_used(h);
+
 	if (nghttp2_session_mem_recv(h->ng, in.ptr, in.len) < 0) {
 		loop_count(h->conn->loop, COUNT_PARSE_ERRORS, 1);
 		conn_close(h->conn);
 		return;
 	}
-	http2_flush(h);
+	if (!was_used && http2_was_used(h) && conn_must_end(h->conn))
+		http2_drain(h);
+	else
+		http2_flush(h);
 }
 
 void http2_drain(struct http2 *h)

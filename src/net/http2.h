@@ -49,7 +49,7 @@ struct http2 {
 	LIST_HEAD(, http2_stream) streams;
 	uv_timer_t *timer; /* for the earliest timeout of any stream */
 	uint64_t timer_due_ms;
-	unsigned resets; /* sent by the server for the client's errors */
+	uint64_t resets_forgotten_ms; /* loop time; of those sent for the client's errors */
 };
 
 /* ---- http2.c ---- */
@@ -62,6 +62,9 @@ void http2_input(struct http2 *h, struct slice in);
 
 /* Sends GOAWAY and ends waits.  The connection closes after its last stream. */
 void http2_drain(struct http2 *h);
+
+/* Whether a request has begun on the connection. */
+bool http2_was_used(const struct http2 *h);
 
 /* The connection is closing: detaches every exchange. */
 void http2_detach_all(struct http2 *h);

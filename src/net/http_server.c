@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <linux/filter.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <signal.h>
@@ -20,6 +21,7 @@
 #define ACCEPT_PAUSE_MS 100
 #define ACCEPTS_AT_ONCE 64
 #define PUT_OFF_LOOK_MS 10
+#define HANDSHAKE_MS    100 /* that a connection may need to reach the backlog */
 
 /* ---- deadlines ------------------------------------------------------------------------ */
 
@@ -206,11 +208,9 @@ static void pause_accepting(struct loop *loop, int e)
 	uv_timer_start(&loop->accept_pause, on_accept_again, ACCEPT_PAUSE_MS, 0);
 }
 
-static void on_acceptable(uv_poll_t *poll, int status UNUSED, int events UNUSED)
+static void accept_some(struct loop *loop, unsigned most)
 {
-	struct loop *loop = poll->data;
-
-	for (int i = 0; i < ACCEPTS_AT_ONCE; i++) {
+	for (unsigned i = 0; i < most; i++) {
 		struct sockaddr_storage addr = { 0 };
 		socklen_t n = sizeof(addr);
 		int fd = accept4(loop->listen_fd, (struct sockaddr *)&addr, &n,
@@ -228,6 +228,11 @@ static void on_acceptable(uv_poll_t *poll, int status UNUSED, int events UNUSED)
 		peer = peer_of(&addr);
 		take(loop, fd, &peer);
 	}
+}
+
+static void on_acceptable(uv_poll_t *poll, int status UNUSED, int events UNUSED)
+{
+	accept_some(poll->data, ACCEPTS_AT_ONCE);
 }
 
 /* ---- the loop's thread ---------------------------------------------------------------- */
@@ -254,9 +259,13 @@ static void stop_listening(struct loop *loop)
 
 static void carry_out_stop(struct loop *loop, enum stop stop)
 {
+	if (stop == STOP_CLIENTS) /* closing the listener resets what is in its backlog */
+		accept_some(loop, loop->server->options.backlog + 1);
 	if (loop->stop == STOP_NO)
 		stop_listening(loop);
 	loop->stop = stop;
+	if (stop == STOP_CLIENTS)
+		atomic_fetch_add(&loop->server->n_released, 1);
 	for (struct conn *c = loop->conns, *next; c; c = next) {
 		next = c->next;
 		if (stop == STOP_CUT)
@@ -321,7 +330,7 @@ static void on_prepare(uv_prepare_t *prepare)
 		loop->n_pending = 0;
 		pool_push(&loop->server->pool, first);
 	}
-	if (loop->stop == STOP_NO || loop->n_conns > 0)
+	if (loop->stop < STOP_DRAIN || loop->n_conns > 0)
 		return;
 	if (!loop->reported)
 		report_empty(loop);
@@ -399,6 +408,7 @@ static void fill_defaults(struct http_server_options *o)
 	DEFAULT(host, "127.0.0.1");
 	DEFAULT(loops, 1);
 	DEFAULT(workers, 8);
+	DEFAULT(stream_workers, o->workers);
 	DEFAULT(backlog, 1024);
 	DEFAULT(max_head, 16 * 1024);
 	DEFAULT(max_body, 256 * 1024);
@@ -531,13 +541,46 @@ static struct timespec after_ms(unsigned ms)
 	return t;
 }
 
+/* Drops new SYN segments, so that no handshake is half done when the listener closes.  Their senders
+ * are refused when they retransmit.  If the kernel has no filters, only that short gap remains. */
+static void finish_handshakes(int listen_fd)
+{
+	enum { FLAGS_AT = 13, SYN = 2 }; /* in the TCP header */
+	struct sock_filter code[] = {
+		BPF_STMT(BPF_LD | BPF_B | BPF_ABS, FLAGS_AT),
+		BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, SYN, 0, 1),
+		BPF_STMT(BPF_RET | BPF_K, 0),
+		BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+	};
+	const struct sock_fprog filter = { ARRAY_LEN(code), code };
+
+	if (setsockopt(listen_fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) == 0)
+		usleep(HANDSHAKE_MS * 1000);
+}
+
+void http_server_release_clients(struct http_server *server)
+{
+	if (atomic_load(&server->stop) != STOP_NO)
+		return;
+	finish_handshakes(server->loops[0].listen_fd);
+	tell_loops(server, STOP_CLIENTS);
+}
+
+bool http_server_has_clients(struct http_server *server)
+{
+	const bool listens = atomic_load(&server->n_released) < server->options.loops;
+	const unsigned open = atomic_load(&server->open);
+
+	return listens || open > atomic_load(&server->lasting);
+}
+
 bool http_server_drain(struct http_server *server, unsigned ms)
 {
 	struct timespec until = after_ms(ms);
 	bool cut;
 
 	pthread_mutex_lock(&server->lock);
-	if (atomic_load(&server->stop) == STOP_NO)
+	if (atomic_load(&server->stop) < STOP_DRAIN)
 		tell_loops(server, STOP_DRAIN);
 	while (server->n_empty < server->options.loops &&
 	       pthread_cond_timedwait(&server->changed, &server->lock, &until) == 0)

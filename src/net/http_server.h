@@ -19,6 +19,9 @@
  *	consume  http_response_consume(): the body of the request is taken chunk by chunk,
  *	         and pieces of the response may be written meanwhile
  *
+ * Streamed requests and replies run on threads of their own, so they never keep an ordinary request
+ * waiting.
+ *
  * For one request only one callback runs at any time, though not always on the
  * same thread; it may use req and res, and nothing else may.  Requests of one
  * connection are handled one after another, in order; what a client pipelines
@@ -65,6 +68,7 @@ enum http_way {
 	HTTP_AT_ONCE, /* as usual, but it waits for nothing */
 	HTTP_ON_LOOP, /* the same in next to no time: a loop runs the handler, so it does not even
 			 wait for that worker */
+	HTTP_RELAY,   /* as usual, but other handlers may wait for it, so it has its own threads */
 };
 
 struct http_answer { /* to one request, so far */
@@ -120,6 +124,7 @@ struct http_server_options {
 	uint16_t port;             /* 0: any free one, see http_server_port() */
 	unsigned loops;            /* threads that own sockets; 1 */
 	unsigned workers;          /* threads that run handlers; 8 */
+	unsigned stream_workers;   /* threads for streamed requests and replies; as `workers` */
 	atomic_uint *at_work;      /* how many of them do so at the moment; NULL: not wanted */
 	unsigned backlog;          /* of listen(); 1024 */
 	const char *tls_cert;      /* PEM file, leaf first; NULL: no TLS */
@@ -165,6 +170,19 @@ bool http_server_start(const struct http_server_options *options, struct http_se
 
 /* The one it listens on, chosen by the system if options.port was 0. */
 uint16_t http_server_port(const struct http_server *server);
+
+/*
+ * An optional step before http_server_drain(), for a server whose clients can go elsewhere.  It drains
+ * all connections but those of http_response_keep_connection(), and does not wait for them.  A
+ * connection is either refused or gets its first request answered, so a proxy loses none.
+ */
+void http_server_release_clients(struct http_server *server);
+
+/* After that: whether any of the drained connections is still open. */
+bool http_server_has_clients(struct http_server *server);
+
+/* From a handler: its HTTP/2 connection is needed to finish other requests. */
+void http_response_keep_connection(struct http_response *res);
 
 /*
  * Stops listening, closes idle connections, wakes waits, and lets requests in work

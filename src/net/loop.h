@@ -33,7 +33,7 @@ enum phase {
 	N_PHASES
 };
 
-enum stop { STOP_NO, STOP_DRAIN, STOP_CUT };
+enum stop { STOP_NO, STOP_CLIENTS, STOP_DRAIN, STOP_CUT };
 
 enum counter {
 	COUNT_ACCEPTED,
@@ -84,6 +84,8 @@ struct http_server {
 	struct loop *loops;
 	unsigned n_started;
 	atomic_uint open;            /* connections of all loops */
+	atomic_uint lasting;         /* those of them that STOP_CLIENTS leaves open */
+	atomic_uint n_released;      /* loops that have carried that out */
 	atomic_int stop;             /* enum stop */
 	atomic_bool told_of_address; /* the log: that one has met its limit */
 	pthread_mutex_t lock;        /* guards the next group */

@@ -2,6 +2,8 @@
 import contextlib
 import random
 import socket
+import subprocess
+import time
 
 import h2.connection
 import h2.errors
@@ -141,11 +143,12 @@ class Http2(ProbeTest):
         probe = self.start(max_buffered=1 << 20, workers=1)
         c = self.connect(probe)
         probe.command("block")
-        blocked = c.open("/block")
+        blocked = c.open("/bulk/block", "POST")
         uploads = [c.open("/bulk", "POST", end=False) for _ in range(8)]
         for n in uploads:
             c.send(n, b"x" * 200_000, end=False)
         c.ask("/on-loop")
+        self.assertEqual(self.connect(probe).ask("/hello").status, 202)  # streams have threads of their own
         refused = [n for n in uploads if c.streams[n].headers.get(":status") == "503"]
         probe.command("unblock")
         c.wait(blocked)
@@ -222,6 +225,14 @@ class Http2(ProbeTest):
         with contextlib.suppress(OSError):
             c.flush()
         self.assertIn(b"\x07\x00\x00\x00\x00\x00", c.until_closed())
+
+    def test_resets_of_the_server_are_forgotten_with_time(self):
+        c = self.connect(self.start(stderr=subprocess.DEVNULL))
+        for burst in (700, 400):
+            for _ in range(burst):
+                self.assertEqual(c.ask("/stream?n=5&size=10&fail=2").reset, h2.errors.ErrorCodes.INTERNAL_ERROR)
+            time.sleep(2)
+        self.assertEqual(c.ask("/hello").status, 202)
 
     def test_draining_finishes_running_requests(self):
         probe = self.start()

@@ -1,0 +1,28 @@
+#include "net/readiness.h"
+
+#include <stddef.h>
+#include <unistd.h>
+
+#define START_STEP_US 10000
+
+const char *readiness_problem(const struct readiness *readiness)
+{
+	if (!readiness)
+		return NULL;
+	return readiness->stopping      ? "the server is stopping"
+	       : readiness->no_database ? READINESS_NO_DATABASE
+	       : readiness->starting    ? "the server is joining the cluster"
+					: NULL;
+}
+
+bool readiness_refuses(const struct readiness *readiness)
+{
+	return readiness && readiness->no_database;
+}
+
+bool readiness_admit(const struct readiness *readiness)
+{
+	while (readiness && readiness->starting && !readiness->no_database)
+		usleep(START_STEP_US);
+	return !readiness_refuses(readiness);
+}
