@@ -2,14 +2,13 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <netdb.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "grpc/connect.h"
 #include "grpc/wire.h"
 
 #define WINDOW (4 * 1024 * 1024)
@@ -199,36 +198,16 @@ static void start_session(struct channel *ch)
 
 /* ---- connecting ---- */
 
-static bool connect_to(struct channel *ch, const struct addrinfo *address, int64_t until_us,
-		       struct err *err)
-{
-	socklen_t len = sizeof(int);
-	int one = 1, e = 0;
-
-	if (ch->fd >= 0)
-		close(ch->fd);
-	ch->fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (ch->fd < 0 ||
-	    (connect(ch->fd, address->ai_addr, address->ai_addrlen) != 0 && errno != EINPROGRESS))
-		return err_set(err, ERR_UNAVAILABLE, "%s", strerror(errno));
-	if (!wait_for(ch, POLLOUT, until_us, err))
-		return false;
-	getsockopt(ch->fd, SOL_SOCKET, SO_ERROR, &e, &len);
-	setsockopt(ch->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-	return e == 0 || err_set(err, ERR_UNAVAILABLE, "%s", strerror(e));
-}
-
 static bool connect_any(struct channel *ch, const struct channel_target *target, int64_t until_us,
 			struct err *err)
 {
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found;
 	int e = getaddrinfo(target->host, target->port, &hints, &found);
-	bool ok = false;
+	bool ok;
 
 	if (e != 0)
 		return err_set(err, ERR_UNAVAILABLE, "%s", gai_strerror(e));
-	for (const struct addrinfo *a = found; a && !ok; a = a->ai_next)
-		ok = connect_to(ch, a, until_us, err);
+	ok = connect_first(found, ch->cancel_fd, until_us, &ch->fd, err);
 	freeaddrinfo(found);
 	return ok;
 }

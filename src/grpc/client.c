@@ -11,7 +11,8 @@
 #include "grpc/channel.h"
 #include "net/url.h"
 
-#define IDLE_MAX 8 /* connections that are kept */
+#define IDLE_MAX  8 /* connections that are kept */
+#define TOO_LARGE "a proxy refused the request as too large (HTTP status 413); raise its body limit"
 
 struct grpc_client {
 	struct arena *mem;
@@ -178,7 +179,9 @@ static void *decode(const struct grpc_unary *call, const struct channel_reply *r
 	struct slice rest = buf_slice(&reply->body), text = buf_slice(&reply->message), bytes;
 	void *message = NULL;
 
-	if (reply->grpc_status < 0) {
+	if (reply->http_status == 413) {
+		err_set(err, ERR_INVALID, TOO_LARGE);
+	} else if (reply->grpc_status < 0) {
 		err_set(err, ERR_UNAVAILABLE, "the reply is not gRPC (HTTP status %u)",
 			reply->http_status);
 	} else if (reply->grpc_status != GRPC_OK) {
@@ -204,7 +207,8 @@ void *grpc_invoke(struct grpc_client *client, const struct grpc_unary *call, str
 	void *message = NULL;
 
 	grpc_add_frame(&body, call->request);
-	if (exchange(client, call, buf_slice(&body), mem, &reply, err))
+	/* A proxy may reset the stream after it has refused the body. */
+	if (exchange(client, call, buf_slice(&body), mem, &reply, err) || reply.http_status == 413)
 		message = decode(call, &reply, mem, err);
 	else
 		err_wrap(err, "cannot reach %s", client->url);
@@ -212,4 +216,9 @@ void *grpc_invoke(struct grpc_client *client, const struct grpc_unary *call, str
 	buf_free(&reply.body);
 	buf_free(&reply.message);
 	return message;
+}
+
+bool grpc_was_too_large(const struct err *err)
+{
+	return err->code == ERR_INVALID && strstr(err->text, TOO_LARGE);
 }

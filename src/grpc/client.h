@@ -39,3 +39,6 @@ struct grpc_unary {
  * ERR_TIMEOUT: no reply in time.  A status from the server is converted by grpc_status_to_err(). */
 void *grpc_invoke(struct grpc_client *client, const struct grpc_unary *call, struct arena *mem,
 		  struct err *err) MUST_CHECK;
+
+/* Whether a call failed because a proxy refused the size of its request. */
+bool grpc_was_too_large(const struct err *err);

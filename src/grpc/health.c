@@ -17,7 +17,7 @@ static Response health_of(const struct grpc_call *call)
 		known |= strcmp(server->services[i].name, request->service) == 0;
 	if (!known)
 		response.status = STATUS(SERVICE_UNKNOWN);
-	else if (http_response_unwanted(call->res) ||
+	else if (http_response_unwanted(call->res) || readiness_problem(server->readiness) ||
 		 (server->ready && !server->ready(server->ready_ctx)))
 		response.status = STATUS(NOT_SERVING);
 	else
@@ -65,10 +65,11 @@ static bool watch(struct grpc_call *call, struct err *err UNUSED)
 struct grpc_service grpc_health_service(struct grpc_server *server)
 {
 	static const struct grpc_method methods[] = {
-		{ "Check", &grpc__health__v1__health_check_request__descriptor, check },
+		{ "Check", &grpc__health__v1__health_check_request__descriptor, check,
+		  .way = HTTP_AT_ONCE },
 		{ "Watch", &grpc__health__v1__health_check_request__descriptor, watch },
 	};
 
-	return (struct grpc_service){ "grpc.health.v1.Health", methods, ARRAY_LEN(methods),
-				      server };
+	return (struct grpc_service){ "grpc.health.v1.Health", methods, ARRAY_LEN(methods), server,
+				      .while_unready = true };
 }

@@ -150,5 +150,6 @@ struct grpc_service grpc_reflection_service(struct grpc_server *server, const ch
 {
 	static const struct grpc_method methods[] = { { "ServerReflectionInfo", NULL, reflect } };
 
-	return (struct grpc_service){ name, methods, ARRAY_LEN(methods), server };
+	return (struct grpc_service){ name, methods, ARRAY_LEN(methods), server,
+				      .while_unready = true };
 }

@@ -120,7 +120,11 @@ static enum http_way way(void *ctx, struct http_request *req)
 	if (!method) /* its client may stream, and never end the request */
 		return HTTP_STREAM;
 	req->max_body = service->max_request;
-	return method->input ? HTTP_USUAL : HTTP_STREAM;
+	if (!method->input)
+		return HTTP_STREAM;
+	/* The usual threads may all be waiting for the database. */
+	return !service->while_unready && readiness_refuses(server->readiness) ? HTTP_AT_ONCE
+									       : method->way;
 }
 
 static void decode(struct grpc_call *call)
@@ -172,6 +176,10 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 	call->method = find_method(server, req->path, &service);
 	if (!call->method) {
 		grpc_fail(call, GRPC_UNIMPLEMENTED, "this server has no such method");
+		return;
+	}
+	if (!service->while_unready && !readiness_admit(server->readiness)) {
+		grpc_fail(call, GRPC_UNAVAILABLE, READINESS_NO_DATABASE);
 		return;
 	}
 	call->ctx = service->ctx;

@@ -11,6 +11,7 @@
 
 #include "grpc/wire.h"
 #include "net/http_server.h"
+#include "net/readiness.h"
 
 #define GRPC_SERVICES_MAX 12
 
@@ -36,6 +37,7 @@ struct grpc_method {
 	grpc_handler *handler;
 	/* Set if the handler replies through the other application.  Its hooks then see the call. */
 	const struct http_rewriter *rewriter;
+	enum http_way way; /* of a method with an input */
 };
 
 struct grpc_service {
@@ -48,6 +50,7 @@ struct grpc_service {
 	size_t max_request; /* bytes; 0: the HTTP server's limit */
 	/* Called when admit() or a handler has returned false.  May be NULL. */
 	void (*failed)(struct grpc_call *call, const struct err *err);
+	bool while_unready; /* it is served while the server starts or has no database */
 };
 
 struct grpc_server {
@@ -55,6 +58,7 @@ struct grpc_server {
 	/* The answer to health checks.  Must not block.  NULL: always ready. */
 	bool (*ready)(void *ctx);
 	void *ready_ctx;
+	const struct readiness *readiness; /* may be NULL */
 	struct grpc_service services[GRPC_SERVICES_MAX];
 	size_t n_services;
 };
