@@ -1,5 +1,7 @@
 #include "remote/outbox.h"
 
+#include <assert.h>
+
 #include "bus/bus_json.h"
 
 #define BATCH_ITEMS 4096
@@ -30,29 +32,52 @@ void outbox_add_message(struct outbox *box, const struct bus_msg *msg)
 	buf_free(&json);
 }
 
-PbBatch *outbox_take(struct outbox *box, struct arena *mem)
+/* The item at *at, which moves past it. */
+static struct slice next_item(const struct outbox *box, size_t *at)
 {
-	size_t most = box->n < BATCH_ITEMS ? box->n : BATCH_ITEMS, start = box->head;
+	struct slice rest = SLICE_OF(box->frames.ptr + *at, box->frames.len - *at), bytes = { 0 };
+
+	(void)grpc_next_frame(&rest, &bytes);
+	*at = box->frames.len - rest.len;
+	return bytes;
+}
+
+PbBatch *outbox_peek(const struct outbox *box, size_t max_bytes, struct arena *mem)
+{
+	size_t most = box->n < BATCH_ITEMS ? box->n : BATCH_ITEMS, at = box->head;
 	PbBatch *batch = PB_NEW(batch, mem);
 
 	batch->items = arena_new_array(mem, PbItem *, most);
 	batch->lost = box->lost;
-	box->lost = false;
-	while (batch->n_items < most && box->head - start < BATCH_BYTES) {
-		struct slice rest =
-			SLICE_OF(box->frames.ptr + box->head, box->frames.len - box->head);
-		struct slice bytes = { 0 };
+	while (batch->n_items < most) {
+		const struct slice bytes = next_item(box, &at);
 
-		(void)grpc_next_frame(&rest, &bytes);
+		if (batch->n_items > 0 && at - box->head > max_bytes)
+			break;
 		batch->items[batch->n_items++] = grpc_unpack(PB_TYPE(item), bytes, mem);
-		box->head = box->frames.len - rest.len;
-		box->n--;
 	}
+	return batch;
+}
+
+void outbox_drop(struct outbox *box, const PbBatch *batch)
+{
+	assert(batch->n_items <= box->n);
+	for (size_t i = 0; i < batch->n_items; i++)
+		(void)next_item(box, &box->head);
+	box->n -= batch->n_items;
+	box->lost &= !batch->lost;
 	if (box->n == 0) {
 		outbox_free(box);
 	} else if (box->head > box->frames.len / 2) {
 		buf_drop(&box->frames, box->head);
 		box->head = 0;
 	}
+}
+
+PbBatch *outbox_take(struct outbox *box, struct arena *mem)
+{
+	PbBatch *batch = outbox_peek(box, BATCH_BYTES, mem);
+
+	outbox_drop(box, batch);
 	return batch;
 }

@@ -27,5 +27,11 @@ static inline bool outbox_has_news(const struct outbox *box)
 	return box->n > 0 || box->lost;
 }
 
-/* Removes the oldest items, up to BATCH_BYTES, and returns them in `mem`. */
+/* The oldest items that fit into `max_bytes`, but at least one, in `mem`.  They stay in the outbox. */
+PbBatch *outbox_peek(const struct outbox *box, size_t max_bytes, struct arena *mem);
+
+/* Removes the items of a batch that outbox_peek() has returned. */
+void outbox_drop(struct outbox *box, const PbBatch *batch);
+
+/* Both of these, for BATCH_BYTES. */
 PbBatch *outbox_take(struct outbox *box, struct arena *mem);

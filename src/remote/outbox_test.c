@@ -47,17 +47,19 @@ static void items_keep_their_order_across_batches(void **state UNUSED)
 	assert_null(box.frames.ptr);
 }
 
-static void a_batch_ends_with_the_item_that_exceeds_its_size(void **state UNUSED)
+static void a_batch_exceeds_its_size_only_with_a_single_item(void **state UNUSED)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct outbox box = { .max = 10 };
 
 	for (int i = 0; i < 3; i++)
-		add_bytes(&box, (size_t)BATCH_BYTES * 2 / 3, mem);
+		add_bytes(&box, (size_t)BATCH_BYTES * 2 / 5, mem);
 	add_bytes(&box, (size_t)BATCH_BYTES * 2, mem);
 	add_bytes(&box, 1, mem);
+	assert_int_equal(outbox_peek(&box, BATCH_BYTES / 2, mem)->n_items, 1);
 	assert_int_equal(outbox_take(&box, mem)->n_items, 2);
-	assert_int_equal(outbox_take(&box, mem)->n_items, 2);
+	assert_int_equal(outbox_take(&box, mem)->n_items, 1);
+	assert_int_equal(outbox_take(&box, mem)->items[0]->message.len, BATCH_BYTES * 2);
 	assert_int_equal(outbox_take(&box, mem)->items[0]->message.len, 1);
 	assert_false(outbox_has_news(&box));
 }
@@ -117,7 +119,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(items_keep_their_order_across_batches),
-		cmocka_unit_test(a_batch_ends_with_the_item_that_exceeds_its_size),
+		cmocka_unit_test(a_batch_exceeds_its_size_only_with_a_single_item),
 		cmocka_unit_test(messages_are_dropped_before_other_items),
 		cmocka_unit_test(a_loss_alone_is_reported_once),
 		cmocka_unit_test(a_bus_message_travels_as_json),

@@ -147,6 +147,17 @@ struct worker_node pb_to_node(const PbNodeState *state)
 	return node;
 }
 
+size_t pb_trim_state(PbWorkerState *state)
+{
+	size_t size = protobuf_c_message_get_packed_size(&state->base);
+
+	while (size > STATE_BYTES && state->n_fetches > 0) {
+		state->n_fetches = state->n_fetches * 3 / 4;
+		size = protobuf_c_message_get_packed_size(&state->base);
+	}
+	return size;
+}
+
 struct bus_msg message_with_trace(const struct bus_msg *msg, struct tracer *tracer,
 				  char text[TRACEPARENT_LEN + 1])
 {

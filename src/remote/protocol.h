@@ -54,8 +54,10 @@ typedef Pinfold__V1__CidCopies PbCidCopies;
 
 #define WORKER_HEADER   "pinfold-worker"
 #define POLL_WAIT_US    (3 * US_PER_S)
-#define STATE_PERIOD_US (3 * US_PER_S) /* a worker sends its state at least this often */
-#define BATCH_BYTES     (1024 * 1024)  /* a batch ends with the item that exceeds this */
+#define STATE_PERIOD_US (3 * US_PER_S)      /* a worker sends its state at least this often */
+#define BATCH_BYTES     ((size_t)768 << 10) /* below the 1 MiB that proxies allow by default */
+#define STATE_BYTES     ((size_t)256 << 10) /* the progress of fetches is left out beyond this */
+#define STATE_BYTES_MAX ((size_t)2 << 20)
 #define REQUEST_MAX     (8 * 1024 * 1024)
 #define QUERY_LIMIT_MAX 65536
 
@@ -74,6 +76,9 @@ struct witness *pb_witnesses(const PbUnpinCheck *from, struct arena *mem);
 /* The state of a node.  Unknown enum values become the first one. */
 PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem);
 struct worker_node pb_to_node(const PbNodeState *state);
+
+/* Leaves out the fetches that exceed STATE_BYTES, and returns the size of the rest. */
+size_t pb_trim_state(PbWorkerState *state);
 
 /* A copy of a message with the trace context of its CID, which is written into `text`. */
 struct bus_msg message_with_trace(const struct bus_msg *msg, struct tracer *tracer,

@@ -11,9 +11,10 @@
 #include "remote/agent/tunnels.h"
 #include "remote/outbox.h"
 
-#define TICK_US    (100 * US_PER_MS)
-#define CHANGED_US (500 * US_PER_MS) /* between two states that differ only in their counts */
-#define GOODBYE_US US_PER_S
+#define TICK_US     (100 * US_PER_MS)
+#define CHANGED_US  (500 * US_PER_MS) /* between two states that differ only in their counts */
+#define GOODBYE_US  US_PER_S
+#define OVERLOAD_US (500 * US_PER_MS) /* until reports are offered to a full server again */
 
 struct agent {
 	struct agent_options options;
@@ -23,16 +24,19 @@ struct agent {
 	bool poll_failed; /* the receiver's */
 
 	pthread_mutex_t lock; /* of the next group */
-	struct outbox outbox;
+	struct outbox reports;
+	struct outbox control; /* states and answers, which must not wait for room for reports */
+	struct buf standby;    /* the numbers of the peers that another worker holds */
 	uint64_t version;
 	struct buf sent_state; /* packed, without its version */
 	uint64_t sent_nodes;   /* a hash of the peers and whether they are up */
-	int64_t state_at;      /* mono; when it was queued */
+	bool send_failed;
+	int64_t state_at; /* mono; when it was queued */
 
 	/* The sender's. */
-	struct arena *mem;
-	const PbBatch *unsent; /* in `mem`: it failed and is sent again */
-	int64_t tick_at, resync_at;
+	size_t batch_bytes;
+	bool overloaded; /* the server had no room for the last reports */
+	int64_t tick_at, resync_at, reports_at;
 };
 
 static int64_t now_us(const struct agent *a)
@@ -43,7 +47,7 @@ static int64_t now_us(const struct agent *a)
 static void queue_item(struct agent *a, const PbItem *item)
 {
 	pthread_mutex_lock(&a->lock);
-	outbox_add(&a->outbox, item);
+	outbox_add(&a->control, item);
 	pthread_mutex_unlock(&a->lock);
 	wakeup_knock(&a->sender);
 }
@@ -58,7 +62,7 @@ static void queue_message(void *agent, const struct bus_msg *msg)
 	struct agent *a = agent;
 
 	pthread_mutex_lock(&a->lock);
-	outbox_add_message(&a->outbox, msg);
+	outbox_add_message(&a->reports, msg);
 	pthread_mutex_unlock(&a->lock);
 	wakeup_knock(&a->sender);
 }
@@ -74,6 +78,14 @@ static void resync(struct agent *a)
 
 /* ---- the worker's state ---- */
 
+static bool stands_by(const struct agent *a, uint32_t peer_no)
+{
+	for (size_t at = 0; at < a->standby.len; at += sizeof(peer_no))
+		if (memcmp(a->standby.ptr + at, &peer_no, sizeof(peer_no)) == 0)
+			return true;
+	return false;
+}
+
 static PbWorkerState *read_state(struct agent *a, uint64_t *nodes_hash, struct arena *mem)
 {
 	PbWorkerState *state = PB_NEW(worker_state, mem);
@@ -87,7 +99,7 @@ static PbWorkerState *read_state(struct agent *a, uint64_t *nodes_hash, struct a
 		state->nodes = arena_grow(mem, state->nodes, i, &cap, sizeof(PbNodeState *));
 		state->nodes[state->n_nodes++] = pb_of_node(&node, mem);
 		*nodes_hash = (*nodes_hash * 1000003 + node.peer_no) * 8 + node.state;
-		if (node.peer_no > 0)
+		if (node.peer_no > 0 && !stands_by(a, node.peer_no))
 			buf_add(&peers, &node.peer_no, sizeof(node.peer_no));
 	}
 	nats_link_follow(a->nats, BUS_PIN_ASSIGN, (const uint32_t *)(const void *)peers.ptr,
@@ -103,6 +115,7 @@ static PbWorkerState *read_state(struct agent *a, uint64_t *nodes_hash, struct a
 		fetch->blocks = fetches[i].progress.nodes;
 		fetch->bytes = fetches[i].progress.bytes;
 	}
+	(void)pb_trim_state(state);
 	return state;
 }
 
@@ -114,19 +127,21 @@ static void queue_state(struct agent *a, bool at_once)
 	PbWorkerState *state;
 	struct slice packed;
 	int64_t age;
+	bool is_due;
 
 	pthread_mutex_lock(&a->lock);
 	state = read_state(a, &nodes, mem);
 	packed = grpc_pack(&state->base, mem);
 	age = now_us(a) - a->state_at;
-	if (at_once || nodes != a->sent_nodes || age >= STATE_PERIOD_US ||
-	    (age >= CHANGED_US && !slice_eq(packed, buf_slice(&a->sent_state)))) {
+	is_due = nodes != a->sent_nodes || age >= STATE_PERIOD_US ||
+		 (age >= CHANGED_US && !slice_eq(packed, buf_slice(&a->sent_state)));
+	if (at_once || (is_due && !a->send_failed)) { /* states do not pile up during an outage */
 		a->sent_state.len = 0;
 		buf_add_slice(&a->sent_state, packed);
 		a->sent_nodes = nodes;
 		a->state_at = now_us(a);
 		state->version = ++a->version;
-		outbox_add(&a->outbox, ITEM(STATE, state, state));
+		outbox_add(&a->control, ITEM(STATE, state, state));
 	}
 	pthread_mutex_unlock(&a->lock);
 }
@@ -182,6 +197,11 @@ bool agent_receive(void *agent, int64_t until_us, int64_t *due_us, struct err *e
 	}
 	if (a->poll_failed)
 		log_info("connected to a server again");
+	pthread_mutex_lock(&a->lock);
+	a->standby.len = 0;
+	if (batch->n_standby > 0)
+		buf_add(&a->standby, batch->standby, batch->n_standby * sizeof(*batch->standby));
+	pthread_mutex_unlock(&a->lock);
 	if (batch->lost || a->poll_failed) {
 		resync(a);
 		queue_state(a, true); /* the server may be new */
@@ -230,32 +250,76 @@ static size_t status_room(void *agent)
 	size_t room;
 
 	pthread_mutex_lock(&a->lock);
-	room = a->outbox.n < a->outbox.max ? a->outbox.max - a->outbox.n : 0;
+	room = a->reports.n < a->reports.max ? a->reports.max - a->reports.n : 0;
 	pthread_mutex_unlock(&a->lock);
 	return room;
 }
 
-static bool send_batch(struct agent *a, int64_t timeout_us, bool *more, struct err *err)
+/* Sends a batch of `box`, and removes it unless it must be sent again. */
+static bool publish(struct agent *a, struct outbox *box, const PbBatch *batch, int64_t timeout_us,
+		    struct arena *mem, struct err *err)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
 	bool sent;
 
-	pthread_mutex_lock(&a->lock);
-	if (!a->unsent && outbox_has_news(&a->outbox)) {
-		arena_reset(a->mem);
-		a->unsent = outbox_take(&a->outbox, a->mem);
-	}
-	*more = outbox_has_news(&a->outbox);
-	pthread_mutex_unlock(&a->lock);
-	if (!a->unsent)
+	if (batch->n_items == 0 && !batch->lost)
 		return true;
-	sent = uplink_call(a->options.uplink, "Publish", &a->unsent->base, PB_TYPE(nothing),
-			   timeout_us, mem, err);
-	if (sent && a->unsent->lost)
+	for (size_t i = 0; i < batch->n_items; i++)
+		if (batch->items[i]->kind_case == ITEM_KIND(STATE))
+			batch->items[i]->state->time = clock_wall_us(a->options.clock);
+	sent = uplink_call(a->options.uplink, "Publish", &batch->base, PB_TYPE(nothing), timeout_us,
+			   mem, err);
+	if (!sent && grpc_was_too_large(err) && batch->n_items > 1) {
+		a->batch_bytes = protobuf_c_message_get_packed_size(&batch->base) / 2;
+		log_warn("%s. Sending at most %zu bytes at a time", err->text, a->batch_bytes);
+		return true;
+	}
+	if (!sent && err->code != ERR_INVALID && err->code != ERR_DENIED)
+		return false;
+	pthread_mutex_lock(&a->lock);
+	outbox_drop(box, batch);
+	pthread_mutex_unlock(&a->lock);
+	if (batch->lost)
 		resync(a);
-	if (sent || err->code == ERR_INVALID || err->code == ERR_DENIED)
-		a->unsent = NULL;
 	return sent;
+}
+
+static bool publish_reports(struct agent *a, const PbBatch *batch, int64_t timeout_us,
+			    struct arena *mem, struct err *err)
+{
+	const bool was_overloaded = a->overloaded;
+	bool sent = publish(a, &a->reports, batch, timeout_us, mem, err);
+
+	a->overloaded = !sent && err->code == ERR_EXHAUSTED;
+	if (a->overloaded)
+		a->reports_at = now_us(a) + OVERLOAD_US;
+	if (a->overloaded && !was_overloaded)
+		log_err(LOG_WARN, err, "holding back status reports");
+	if (!sent && (err->code == ERR_INVALID || err->code == ERR_DENIED)) {
+		log_err(LOG_WARN, err, "a status report was refused");
+		return true;
+	}
+	return sent || a->overloaded;
+}
+
+/* Reports go first, so that a state shows no work as done whose reports are still here. */
+static bool send_batches(struct agent *a, int64_t timeout_us, bool *more, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const PbBatch *reports = NULL, *control;
+	bool ok;
+
+	pthread_mutex_lock(&a->lock);
+	if (now_us(a) >= a->reports_at)
+		reports = outbox_peek(&a->reports, a->batch_bytes, mem);
+	control = outbox_peek(&a->control, a->batch_bytes, mem);
+	pthread_mutex_unlock(&a->lock);
+	ok = (!reports || publish_reports(a, reports, timeout_us, mem, err)) &&
+	     publish(a, &a->control, control, timeout_us, mem, err);
+	pthread_mutex_lock(&a->lock);
+	a->send_failed = !ok && a->control.n > 0;
+	*more = outbox_has_news(&a->control) || (!a->overloaded && outbox_has_news(&a->reports));
+	pthread_mutex_unlock(&a->lock);
+	return ok;
 }
 
 bool agent_send(void *agent, int64_t until_us, int64_t *due_us, struct err *err)
@@ -267,14 +331,13 @@ bool agent_send(void *agent, int64_t until_us, int64_t *due_us, struct err *err)
 	if (now_us(a) >= a->tick_at) {
 		a->tick_at = now_us(a) + TICK_US;
 		tunnels_tick(a->tunnels);
-		if (!a->unsent) /* states do not pile up during an outage */
-			queue_state(a, false);
+		queue_state(a, false);
 	}
 	if (now_us(a) >= a->resync_at) {
 		a->resync_at = now_us(a) + a->options.resync_us;
 		resync(a);
 	}
-	if (!send_batch(a, POLL_WAIT_US, &more, err))
+	if (!send_batches(a, POLL_WAIT_US, &more, err))
 		return false;
 	*due_us = more ? 0 : a->tick_at;
 	return true;
@@ -300,9 +363,10 @@ static size_t room_for_nats(void *agent, enum bus_topic topic, uint32_t peer_no)
 static void release(struct agent *a)
 {
 	nats_link_free(a->nats);
-	outbox_free(&a->outbox);
+	outbox_free(&a->reports);
+	outbox_free(&a->control);
+	buf_free(&a->standby);
 	buf_free(&a->sent_state);
-	arena_free(a->mem);
 	wakeup_deinit(&a->receiver);
 	wakeup_deinit(&a->sender);
 	pthread_mutex_destroy(&a->lock);
@@ -321,8 +385,9 @@ bool agent_new(const struct agent_options *options, struct agent **out, struct e
 						.room = room_for_nats };
 
 	a->options = *options;
-	a->outbox.max = options->queue_max;
-	a->mem = arena_new();
+	a->reports.max = options->queue_max;
+	a->control.max = options->queue_max + TUNNELS_MAX;
+	a->batch_bytes = BATCH_BYTES;
 	wakeup_init(&a->receiver);
 	wakeup_init(&a->sender);
 	pthread_mutex_init(&a->lock, NULL);
@@ -348,7 +413,7 @@ void agent_free(struct agent *a)
 	tunnels_free(a->tunnels);
 	gone.version = ++a->version;
 	queue_item(a, ITEM(STATE, state, &gone));
-	while (more && send_batch(a, GOODBYE_US, &more, &ignored))
+	while (more && send_batches(a, GOODBYE_US, &more, &ignored))
 		continue;
 	release(a);
 }

@@ -1,5 +1,6 @@
 #include "remote/hub/fleet.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdlib.h>
 
@@ -12,10 +13,13 @@
 
 struct remote {
 	uint64_t id;
-	int64_t heard_at; /* mono; of its latest state, or of its first mention */
+	int64_t heard_at; /* mono; of its latest state or poll */
+	int64_t here_at;  /* mono; of its latest poll of this server; 0: none */
+	int64_t skew_us;  /* how far its clock is ahead of this server's */
 	struct arena *mem;
 	PbWorkerState *state; /* in `mem`; NULL: none has come */
 	unsigned member;
+	bool hands_over; /* that member passes items on */
 	uint64_t poll;
 	int64_t announce_at, resync_at; /* mono; 0: none */
 	struct outbox outbox;
@@ -29,8 +33,7 @@ struct listed { /* a node of a worker */
 };
 
 struct fleet {
-	struct clock *clock;
-	size_t outbox_max;
+	struct fleet_options options;
 	pthread_mutex_t lock;
 	struct remote **workers; /* by id */
 	size_t n_workers;
@@ -38,12 +41,11 @@ struct fleet {
 	size_t n_nodes;
 };
 
-struct fleet *fleet_new(struct clock *clock, size_t outbox_max)
+struct fleet *fleet_new(const struct fleet_options *options)
 {
 	struct fleet *f = xcalloc(1, sizeof(*f));
 
-	f->clock = clock;
-	f->outbox_max = outbox_max;
+	f->options = *options;
 	pthread_mutex_init(&f->lock, NULL);
 	return f;
 }
@@ -96,19 +98,49 @@ static struct remote *find(struct fleet *f, uint64_t id, bool create)
 		(f->n_workers++ - low) * sizeof(struct remote *));
 	f->workers[low] = xmalloc(sizeof(struct remote));
 	*f->workers[low] = (struct remote){ .id = id,
-					    .heard_at = clock_mono_us(f->clock),
+					    .heard_at = clock_mono_us(f->options.clock),
 					    .member = FLEET_NOWHERE,
-					    .outbox.max = f->outbox_max };
+					    .outbox.max = f->options.outbox_max };
 	return f->workers[low];
+}
+
+static void hand_over(struct fleet *f, struct remote *w)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const PbBatch *batch = outbox_take(&w->outbox, mem);
+	PbItem lost = *ITEM(RESYNC, resync, w->id);
+
+	lost.poll = w->poll;
+	if (batch->lost)
+		f->options.forward(f->options.ctx, w->member, &lost);
+	for (size_t i = 0; i < batch->n_items; i++) {
+		batch->items[i]->poll = w->poll;
+		f->options.forward(f->options.ctx, w->member, batch->items[i]);
+	}
+}
+
+/* Gets what is queued on its way to the worker. */
+static void dispatch(struct fleet *f, struct remote *w)
+{
+	assert(w->member != FLEET_NOWHERE);
+	while (w->member != FLEET_HERE && outbox_has_news(&w->outbox))
+		hand_over(f, w);
+	wake(w);
+}
+
+static bool was_here_lately(const struct fleet *f, const struct remote *w)
+{
+	return w->member == FLEET_HERE ||
+	       (w->here_at && clock_mono_us(f->options.clock) - w->here_at < FLEET_EXPIRY_US);
 }
 
 static void resync(struct fleet *f, struct remote *w)
 {
-	if (w->member != FLEET_HERE)
+	if (!was_here_lately(f, w))
 		return;
 	w->outbox.lost = true;
-	w->resync_at = clock_mono_us(f->clock) + RESYNC_AGAIN_US;
-	wake(w);
+	w->resync_at = clock_mono_us(f->options.clock) + RESYNC_AGAIN_US;
+	dispatch(f, w);
 }
 
 /* ---- holders ---- */
@@ -169,8 +201,11 @@ static void choose_holders(struct fleet *f)
 	for (size_t i = 0; i < all.len / sizeof(*nodes); i++) {
 		const struct listed *before = holder_of(f, nodes[i].peer_no);
 
-		if (nodes[i].peer_no > 0 && n > 0 && nodes[n - 1].peer_no == nodes[i].peer_no)
+		if (nodes[i].peer_no > 0 && n > 0 && nodes[n - 1].peer_no == nodes[i].peer_no) {
+			if (before && before->worker == nodes[i].worker)
+				resync(f, nodes[i].worker); /* the reply says that it stands by */
 			continue;
+		}
 		if (nodes[i].peer_no > 0 && (!before || before->worker != nodes[i].worker))
 			resync(f, nodes[i].worker);
 		nodes[n++] = nodes[i];
@@ -191,6 +226,12 @@ static bool same_nodes(const PbWorkerState *a, const PbWorkerState *b)
 	return true;
 }
 
+/* 0 if the worker does not say its time. */
+static int64_t skew_of(const PbWorkerState *state, int64_t now_us)
+{
+	return state->time > 0 && state->time < INT64_MAX / 2 ? state->time - now_us : 0;
+}
+
 void fleet_set_state(struct fleet *f, const PbWorkerState *state)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -205,31 +246,45 @@ void fleet_set_state(struct fleet *f, const PbWorkerState *state)
 		arena_free(w->mem);
 		w->mem = TAKE(mem);
 		w->state = copy;
-		w->heard_at = clock_mono_us(f->clock);
+		w->skew_us = skew_of(copy, clock_wall_us(f->options.clock));
+		w->heard_at = clock_mono_us(f->options.clock);
 		if (!same)
 			choose_holders(f);
 	}
 	pthread_mutex_unlock(&f->lock);
 }
 
-bool fleet_attach(struct fleet *f, uint64_t worker, uint64_t poll, unsigned member)
+/* Whether items that were sent to the worker's previous server will still come here. */
+static bool items_follow(const struct fleet *f, const struct remote *w)
 {
-	int64_t now = clock_mono_us(f->clock);
-	bool announce = false;
+	return w->member == FLEET_HERE || (w->member != FLEET_NOWHERE && w->hands_over &&
+					   f->options.reaches(f->options.ctx, w->member));
+}
+
+bool fleet_attach(struct fleet *f, const PbAttachment *attachment, unsigned member)
+{
+	int64_t now = clock_mono_us(f->options.clock);
+	bool announce = false, repeated;
 	struct remote *w;
 
 	pthread_mutex_lock(&f->lock);
-	w = find(f, worker, true);
-	if (poll > w->poll) {
-		bool moved = w->member != member;
+	w = find(f, attachment->worker, true);
+	/* A load balancer repeats a poll whose reply it did not get. */
+	repeated = member == FLEET_HERE && attachment->poll == w->poll;
+	if (attachment->poll > w->poll || repeated) {
+		const bool lost = member == FLEET_HERE && (repeated || !items_follow(f, w));
 
-		w->poll = poll;
+		announce = w->member != member || now >= w->announce_at;
+		w->poll = attachment->poll;
 		w->member = member;
-		if (moved) {
-			outbox_free(&w->outbox);
+		w->hands_over = attachment->hands_over;
+		w->heard_at = now;
+		if (member == FLEET_HERE)
+			w->here_at = now;
+		if (lost)
 			resync(f, w);
-		}
-		announce = moved || now >= w->announce_at;
+		else
+			dispatch(f, w);
 	}
 	if (announce)
 		w->announce_at = now + ANNOUNCE_US;
@@ -237,9 +292,20 @@ bool fleet_attach(struct fleet *f, uint64_t worker, uint64_t poll, unsigned memb
 	return announce;
 }
 
+bool fleet_is_polled(struct fleet *f)
+{
+	bool polled = false;
+
+	pthread_mutex_lock(&f->lock);
+	for (size_t i = 0; i < f->n_workers; i++)
+		polled |= f->workers[i]->member == FLEET_HERE;
+	pthread_mutex_unlock(&f->lock);
+	return polled;
+}
+
 void fleet_tick(struct fleet *f)
 {
-	int64_t now = clock_mono_us(f->clock);
+	int64_t now = clock_mono_us(f->options.clock);
 	size_t kept = 0;
 
 	pthread_mutex_lock(&f->lock);
@@ -278,12 +344,12 @@ void fleet_announce(struct fleet *f, void (*each)(void *ctx, const PbItem *item)
 		const struct remote *w = f->workers[i];
 		PbAttachment attachment = PINFOLD__V1__ATTACHMENT__INIT;
 
-		if (w->member != FLEET_HERE)
-			continue;
 		attachment.worker = w->id;
 		attachment.poll = w->poll;
-		each(ctx, ITEM(ATTACHMENT, attachment, &attachment));
-		if (w->state)
+		attachment.hands_over = true;
+		if (w->member == FLEET_HERE)
+			each(ctx, ITEM(ATTACHMENT, attachment, &attachment));
+		if (w->state && was_here_lately(f, w))
 			each(ctx, ITEM(STATE, state, w->state));
 	}
 	pthread_mutex_unlock(&f->lock);
@@ -326,12 +392,16 @@ static void queue(struct fleet *f, uint64_t worker, const PbItem *item, const st
 
 	pthread_mutex_lock(&f->lock);
 	w = find(f, worker, false);
-	if (w && w->member == FLEET_HERE) {
-		if (item)
-			outbox_add(&w->outbox, item);
-		else
+	/* An item only moves towards later polls, so it cannot circle. */
+	if (w && w->member != FLEET_NOWHERE &&
+	    (w->member == FLEET_HERE || !item || w->poll > item->poll)) {
+		if (!item)
 			outbox_add_message(&w->outbox, msg);
-		wake(w);
+		else if (item->kind_case == ITEM_KIND(RESYNC))
+			w->outbox.lost = true;
+		else
+			outbox_add(&w->outbox, item);
+		dispatch(f, w);
 	}
 	pthread_mutex_unlock(&f->lock);
 }
@@ -405,6 +475,25 @@ bool fleet_lists_peer(struct fleet *f, uint64_t worker, uint32_t peer_no)
 	return listed;
 }
 
+void fleet_list_standby(struct fleet *f, uint64_t worker, PbBatch *batch, struct arena *mem)
+{
+	const struct remote *w;
+	size_t cap = 0;
+
+	pthread_mutex_lock(&f->lock);
+	w = find(f, worker, false);
+	for (size_t i = 0; w && w->state && i < w->state->n_nodes; i++) {
+		const struct listed *holder = holder_of(f, w->state->nodes[i]->peer);
+
+		if (!holder || holder->worker == w)
+			continue;
+		batch->standby =
+			arena_grow(mem, batch->standby, batch->n_standby, &cap, sizeof(uint32_t));
+		batch->standby[batch->n_standby++] = holder->peer_no;
+	}
+	pthread_mutex_unlock(&f->lock);
+}
+
 /* A worker that has just joined the peer calls before its state says so. */
 bool fleet_may_serve(struct fleet *f, uint64_t worker, int64_t started, uint32_t peer_no)
 {
@@ -420,6 +509,14 @@ bool fleet_may_serve(struct fleet *f, uint64_t worker, int64_t started, uint32_t
 	return may;
 }
 
+static struct worker_node view_of(const struct listed *listed)
+{
+	struct worker_node node = pb_to_node(node_of(listed));
+
+	node.clock_skew_us = listed->worker->skew_us;
+	return node;
+}
+
 bool fleet_node(struct fleet *f, uint32_t peer_no, struct worker_node *out)
 {
 	const struct listed *holder;
@@ -427,7 +524,7 @@ bool fleet_node(struct fleet *f, uint32_t peer_no, struct worker_node *out)
 	pthread_mutex_lock(&f->lock);
 	holder = holder_of(f, peer_no);
 	if (holder)
-		*out = pb_to_node(node_of(holder));
+		*out = view_of(holder);
 	pthread_mutex_unlock(&f->lock);
 	return holder != NULL;
 }
@@ -439,7 +536,7 @@ bool fleet_node_at(struct fleet *f, size_t i, struct worker_node *out, bool *her
 	pthread_mutex_lock(&f->lock);
 	found = i < f->n_nodes;
 	if (found) {
-		*out = pb_to_node(node_of(&f->nodes[i]));
+		*out = view_of(&f->nodes[i]);
 		*here = f->nodes[i].worker->member == FLEET_HERE;
 	}
 	pthread_mutex_unlock(&f->lock);

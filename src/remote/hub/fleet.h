@@ -2,7 +2,8 @@
  * fleet.h -- the remote workers of a cluster, as one server knows them.
  *
  * Every server has every worker's latest state, and knows which server the worker polls.  Items for
- * a worker that polls this server wait here.  A worker whose state stops coming is forgotten.
+ * a worker that polls this server wait here.  A load balancer may send each poll to another server,
+ * so waiting items follow the worker.  A worker that neither polls nor sends its state is forgotten.
  *
  * One worker at a time holds a peer: among those that list it, one whose node is up, and then the
  * one that started last.  The others are standbys.  Thread-safe.
@@ -18,23 +19,36 @@
 
 struct fleet;
 
-struct fleet *fleet_new(struct clock *clock, size_t outbox_max);
+struct fleet_options {
+	struct clock *clock;
+	size_t outbox_max;
+	void *ctx; /* of the callbacks, which run under the fleet's lock */
+	/* Sends an item to another server. */
+	void (*forward)(void *ctx, unsigned member, const PbItem *item);
+	/* Whether another server is known to be running. */
+	bool (*reaches)(void *ctx, unsigned member);
+};
+
+struct fleet *fleet_new(const struct fleet_options *options);
 void fleet_free(struct fleet *fleet); /* NULL is fine; no poll is waiting */
 
 /* Takes a worker's state, unless a newer one is known. */
 void fleet_set_state(struct fleet *fleet, const PbWorkerState *state);
 
-/* Notes that a worker's poll number `poll` went to `member`.  Returns whether the other servers have
- * to learn of that now. */
-bool fleet_attach(struct fleet *fleet, uint64_t worker, uint64_t poll, unsigned member);
+/* Notes that a worker's poll went to `member`.  Returns whether the other servers have to learn of
+ * that now. */
+bool fleet_attach(struct fleet *fleet, const PbAttachment *attachment, unsigned member);
+
+/* Whether the latest poll of any worker went to this server. */
+bool fleet_is_polled(struct fleet *fleet);
 
 /* Forgets silent workers, and repeats recent requests to resynchronise.  Call it every second. */
 void fleet_tick(struct fleet *fleet);
 
-/* Makes every worker that polls this server read its assignments from the store. */
+/* Makes every worker that has polled this server lately read its assignments from the store. */
 void fleet_resync(struct fleet *fleet);
 
-/* Calls `each`, under the lock, with the states and attachments of the workers that poll here. */
+/* Calls `each`, under the lock, with the states and attachments of those workers. */
 void fleet_announce(struct fleet *fleet, void (*each)(void *ctx, const PbItem *item), void *ctx);
 
 /* ---- items for workers ---- */
@@ -49,7 +63,7 @@ struct fleet_route {
 struct fleet_route fleet_route_of_peer(struct fleet *fleet, uint32_t peer_no);
 struct fleet_route fleet_route_of_worker(struct fleet *fleet, uint64_t worker);
 
-/* Queue something for a worker that polls here, and end its wait. */
+/* Queue something for a worker and end its wait, or send it to the server that the worker polls now. */
 void fleet_send(struct fleet *fleet, uint64_t worker, const PbItem *item);
 void fleet_send_message(struct fleet *fleet, uint64_t worker, const struct bus_msg *msg);
 
@@ -66,6 +80,9 @@ void fleet_end_wait(struct fleet *fleet, uint64_t worker, struct http_token *tok
 
 /* Whether the worker's latest state has a node that is this peer. */
 bool fleet_lists_peer(struct fleet *fleet, uint64_t worker, uint32_t peer_no);
+
+/* Sets batch->standby, in `mem`. */
+void fleet_list_standby(struct fleet *fleet, uint64_t worker, PbBatch *batch, struct arena *mem);
 
 /* False if another worker holds the peer, so that this one is a standby. */
 bool fleet_may_serve(struct fleet *fleet, uint64_t worker, int64_t started, uint32_t peer_no);

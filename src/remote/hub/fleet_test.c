@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "base/alloc.h"
+#include "remote/outbox.h"
 
 #define PEER 5
 
@@ -35,7 +36,23 @@ struct fixture {
 	_Atomic int64_t now;
 	struct fleet *fleet;
 	struct arena *mem;
+	struct outbox forwarded;
+	unsigned forwarded_to;
+	bool others_are_dead;
 };
+
+static void forward(void *fixture, unsigned member, const PbItem *item)
+{
+	struct fixture *f = fixture;
+
+	f->forwarded_to = member;
+	outbox_add(&f->forwarded, item);
+}
+
+static bool reaches(void *fixture, unsigned member UNUSED)
+{
+	return !((struct fixture *)fixture)->others_are_dead;
+}
 
 static int64_t read_clock(struct clock *clock)
 {
@@ -48,7 +65,8 @@ static int set_up(void **state)
 
 	f->clock = (struct clock){ read_clock, read_clock };
 	f->now = US_PER_H;
-	f->fleet = fleet_new(&f->clock, 100000);
+	f->fleet = fleet_new(&(struct fleet_options){ &f->clock, 100000, f, forward, reaches });
+	f->forwarded.max = 100;
 	f->mem = arena_new();
 	return 0;
 }
@@ -58,6 +76,7 @@ static int tear_down(void **state)
 	struct fixture *f = *state;
 
 	fleet_free(f->fleet);
+	outbox_free(&f->forwarded);
 	arena_free(f->mem);
 	xfree(f);
 	return 0;
@@ -104,9 +123,16 @@ static bool must_resync(struct fixture *f, uint64_t worker)
 	return batch && batch->lost;
 }
 
+static bool attach(struct fixture *f, uint64_t worker, uint64_t poll, unsigned member)
+{
+	return fleet_attach(f->fleet,
+			    &(PbAttachment){ .worker = worker, .poll = poll, .hands_over = true },
+			    member);
+}
+
 static void attach_here(struct fixture *f, uint64_t worker)
 {
-	assert_true(fleet_attach(f->fleet, worker, 1, FLEET_HERE));
+	assert_true(attach(f, worker, 1, FLEET_HERE));
 	assert_true(must_resync(f, worker));
 }
 
@@ -192,20 +218,87 @@ static void the_latest_poll_decides_where_a_worker_is(void **state)
 	struct fixture *f = *state;
 
 	attach_here(f, 1);
-	assert_false(fleet_attach(f->fleet, 1, 2, FLEET_HERE));
+	assert_false(attach(f, 1, 2, FLEET_HERE));
 	f->now += 2 * US_PER_S;
-	assert_true(fleet_attach(f->fleet, 1, 3, FLEET_HERE));
-	assert_false(fleet_attach(f->fleet, 1, 2, 7));
+	assert_true(attach(f, 1, 3, FLEET_HERE));
+	assert_false(attach(f, 1, 2, 7));
 	assert_int_equal(fleet_route_of_worker(f->fleet, 1).member, FLEET_HERE);
-
-	send_order(f, 1, 1);
-	assert_true(fleet_attach(f->fleet, 1, 4, 7));
+	assert_true(fleet_is_polled(f->fleet));
+	assert_true(attach(f, 1, 4, 7));
 	assert_int_equal(fleet_route_of_worker(f->fleet, 1).member, 7);
+	assert_false(fleet_is_polled(f->fleet));
+}
+
+static void items_follow_a_worker_to_the_server_of_its_next_poll(void **state)
+{
+	struct fixture *f = *state;
+	const PbBatch *batch;
+
+	attach_here(f, 1);
+	send_order(f, 1, 1);
+	assert_true(attach(f, 1, 2, 7));
 	send_order(f, 1, 2);
 	fleet_resync(f->fleet);
 	assert_null(fleet_take(f->fleet, 1, f->mem));
-	assert_true(fleet_attach(f->fleet, 1, 5, FLEET_HERE));
+	batch = outbox_take(&f->forwarded, f->mem);
+	assert_int_equal(f->forwarded_to, 7);
+	assert_int_equal(batch->n_items, 3);
+	assert_int_equal(batch->items[0]->order->id, 1);
+	assert_int_equal(batch->items[1]->order->id, 2);
+	assert_int_equal(batch->items[2]->resync, 1);
+
+	fleet_send(f->fleet, 1, batch->items[0]); /* back from a server that knows no later poll */
+	assert_false(outbox_has_news(&f->forwarded));
+	assert_true(attach(f, 1, 3, FLEET_HERE));
+	assert_false(must_resync(f, 1));
+	fleet_send(f->fleet, 1, batch->items[2]);
 	assert_true(must_resync(f, 1));
+}
+
+static void a_worker_resynchronises_if_its_items_may_not_follow(void **state)
+{
+	struct fixture *f = *state;
+
+	attach_here(f, 1);
+	assert_true(fleet_attach(f->fleet, &(PbAttachment){ .worker = 1, .poll = 2 }, 7));
+	assert_true(attach(f, 1, 3, FLEET_HERE)); /* from a server of an earlier release */
+	assert_true(must_resync(f, 1));
+	assert_true(attach(f, 1, 4, 7));
+	assert_true(attach(f, 1, 4, FLEET_HERE)); /* repeated by a load balancer */
+	assert_true(must_resync(f, 1));
+	assert_true(attach(f, 1, 5, 7));
+	f->others_are_dead = true;
+	assert_true(attach(f, 1, 6, FLEET_HERE));
+	assert_true(must_resync(f, 1));
+}
+
+static void a_worker_that_polls_is_not_forgotten(void **state)
+{
+	struct fixture *f = *state;
+
+	set_state(f, 1, 1, NODE_UP);
+	for (uint64_t poll = 1; poll < 10; poll++) {
+		f->now += POLL_WAIT_US;
+		(void)attach(f, 1, poll, poll % 2 ? FLEET_HERE : 7);
+		fleet_tick(f->fleet);
+		assert_int_equal(holder(f), 1);
+	}
+}
+
+static void a_displaced_holder_learns_that_it_stands_by(void **state)
+{
+	struct fixture *f = *state;
+	PbBatch old = { 0 }, new = { 0 };
+
+	set_state(f, 1, 1, NODE_UP);
+	attach_here(f, 1);
+	set_state(f, 2, 1, NODE_UP);
+	assert_non_null(fleet_take(f->fleet, 1, f->mem));
+	fleet_list_standby(f->fleet, 1, &old, f->mem);
+	fleet_list_standby(f->fleet, 2, &new, f->mem);
+	assert_int_equal(old.n_standby, 1);
+	assert_int_equal(old.standby[0], PEER);
+	assert_int_equal(new.n_standby, 0);
 }
 
 static void count_item(void *counts, const PbItem *item)
@@ -222,7 +315,7 @@ static void only_workers_that_poll_here_are_announced(void **state)
 	attach_here(f, 2);
 	set_state(f, 2, 1, NODE_UP);
 	set_state(f, 3, 1, NODE_UP);
-	assert_true(fleet_attach(f->fleet, 3, 1, 7));
+	assert_true(attach(f, 3, 1, 7));
 	fleet_announce(f->fleet, count_item, counts);
 	assert_int_equal(counts[ITEM_KIND(ATTACHMENT)], 2);
 	assert_int_equal(counts[ITEM_KIND(STATE)], 1);
@@ -311,6 +404,10 @@ int main(void)
 		TEST(a_silent_holder_is_replaced_and_its_successor_resynchronises),
 		TEST(a_resync_is_repeated_once),
 		TEST(the_latest_poll_decides_where_a_worker_is),
+		TEST(items_follow_a_worker_to_the_server_of_its_next_poll),
+		TEST(a_worker_resynchronises_if_its_items_may_not_follow),
+		TEST(a_worker_that_polls_is_not_forgotten),
+		TEST(a_displaced_holder_learns_that_it_stands_by),
 		TEST(only_workers_that_poll_here_are_announced),
 		TEST(every_token_is_given_back_once),
 		TEST(concurrent_senders_lose_and_reorder_nothing),

@@ -118,6 +118,8 @@ void hub_keys_changed(struct hub *hub)
 	PbNothing nothing = PINFOLD__V1__NOTHING__INIT;
 
 	hub_broadcast(hub, ITEM(KEYS_CHANGED, keys_changed, &nothing));
+	if (hub->mesh)
+		mesh_flush(hub->mesh);
 }
 
 /* ---- NATS ---- */
@@ -190,9 +192,56 @@ uint64_t hub_nats_failures(struct hub *hub)
 
 /* ---- members ---- */
 
-static void announce(void *hub, const PbItem *item)
+struct greeting {
+	struct mesh *mesh;
+	unsigned member;
+};
+
+static void announce(void *ctx, const PbItem *item)
 {
-	hub_broadcast(hub, item);
+	const struct greeting *to = ctx;
+
+	mesh_send(to->mesh, to->member, item);
+}
+
+void hub_greet(struct hub *hub, unsigned member)
+{
+	PbNothing nothing = PINFOLD__V1__NOTHING__INIT;
+
+	fleet_announce(hub->fleet, announce, &(struct greeting){ hub->mesh, member });
+	mesh_send(hub->mesh, member, ITEM(GREETING, greeting, &nothing));
+}
+
+bool hub_is_greeted(struct hub *hub)
+{
+	for (unsigned i = 0; i < MEMBERS_MAX; i++)
+		if (mesh_reaches(hub->mesh, i) && !(hub->greeted >> i & 1))
+			return false;
+	return true;
+}
+
+bool hub_has_others(struct hub *hub)
+{
+	for (unsigned i = 0; hub->mesh && i < MEMBERS_MAX; i++)
+		if (mesh_reaches(hub->mesh, i))
+			return true;
+	return false;
+}
+
+static void forward(void *hub, unsigned member, const PbItem *item)
+{
+	mesh_send(((struct hub *)hub)->mesh, member, item);
+}
+
+static bool reaches(void *hub, unsigned member)
+{
+	return mesh_reaches(((struct hub *)hub)->mesh, member);
+}
+
+/* The server may have died with items for workers that have come here since. */
+static void member_failed(void *hub)
+{
+	fleet_resync(((struct hub *)hub)->fleet);
 }
 
 void hub_set_members(struct hub *hub, const struct roster_view *view)
@@ -204,7 +253,7 @@ void hub_set_members(struct hub *hub, const struct roster_view *view)
 	hub->self = view->self;
 	hub->present = view->present;
 	follow_shards(hub, roster_shards(view->present, view->self));
-	fleet_announce(hub->fleet, announce, hub);
+	hub_greet(hub, MESH_ALL);
 	fleet_resync(hub->fleet);
 	bus_local_lose(hub->options.bus, BUS_PIN_REQUEST, 0);
 }
@@ -242,12 +291,13 @@ bool hub_start(const struct hub_options *options, struct hub **out, struct err *
 	hub->options = *options;
 	hub->self = MEMBER_NONE;
 	memcpy(hub->shard_key, store_cluster_key(options->store), sizeof(hub->shard_key));
-	hub->fleet = fleet_new(options->clock, options->queue_max);
+	hub->fleet = fleet_new(&(struct fleet_options){ options->clock, options->queue_max, hub,
+							forward, reaches });
 	hub->bindings = binding_cache_new((struct documents){ options->store, options->clock });
 	pthread_mutex_init(&hub->lock, NULL);
 	if (options->clustered)
-		hub->mesh = mesh_new(&(struct mesh_options){ hub->secret, options->ca_file,
-							     options->queue_max });
+		hub->mesh = mesh_new(&(struct mesh_options){
+			hub->secret, options->ca_file, options->queue_max, hub, member_failed });
 	if ((options->clustered && !load_secret(hub, err)) || !start_nats(hub, err)) {
 		hub_free(hub);
 		return false;

@@ -64,10 +64,16 @@ void hub_add_services(struct hub *hub, struct grpc_server *server);
 /* Follows a change of the cluster's members.  For one thread. */
 void hub_set_members(struct hub *hub, const struct roster_view *view);
 
+/* Whether every server that can be reached has announced its workers to this one. */
+bool hub_is_greeted(struct hub *hub);
+
+/* Whether any other server can be reached. */
+bool hub_has_others(struct hub *hub);
+
 /* Records a status change that this server made, and sends it to the others. */
 void hub_status_changed(struct hub *hub, const struct pin_event *event);
 
-/* Makes the other servers forget their cached keys. */
+/* Makes the other servers forget their cached keys, and waits briefly until they have. */
 void hub_keys_changed(struct hub *hub);
 
 /* The parts of a hub.  The mesh is NULL outside a cluster. */

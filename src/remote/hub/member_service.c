@@ -14,23 +14,25 @@ static bool admit(struct grpc_call *call, struct err *err UNUSED)
 	const char *why = "the caller is not a server of this cluster";
 
 	if (header && header->len == skip + SECRET_LEN &&
-	    CRYPTO_memcmp(header->ptr + skip, hub->secret, SECRET_LEN) == 0)
+	    CRYPTO_memcmp(header->ptr + skip, hub->secret, SECRET_LEN) == 0) {
+		/* It carries the answers that running uploads need. */
+		http_response_keep_connection(call->res);
 		return true;
+	}
 	hub_audit_refusal(call, NULL, why);
 	return grpc_fail(call, GRPC_UNAUTHENTICATED, why);
 }
 
-/* It is not sent on, so that different views cannot make it circle. */
-static void take_message(struct hub *hub, struct slice json, struct arena *mem)
+/* One for a shard is not sent on, so that different views cannot make it circle. */
+static void take_message(struct hub *hub, const PbItem *item, struct arena *mem)
 {
 	struct bus_msg msg;
 	struct err err;
 
-	if (!bus_json_read(json, mem, &msg, &err)) {
+	if (!bus_json_read(grpc_slice(item->message), mem, &msg, &err)) {
 		log_err(LOG_WARN, &err, "ignoring a message from another server");
 	} else if (bus_topic_per_peer(msg.topic)) {
-		fleet_send_message(hub->fleet, fleet_route_of_peer(hub->fleet, msg.peer_no).worker,
-				   &msg);
+		fleet_send(hub->fleet, fleet_route_of_peer(hub->fleet, msg.peer_no).worker, item);
 	} else {
 		message_continue_trace(&msg, hub->options.tracer);
 		bus_local_deliver(hub->options.bus, &msg, 1);
@@ -58,7 +60,7 @@ static void take_change(struct hub *hub, const PbStatusChange *change)
 static void take_item(struct hub *hub, const PbItem *item, unsigned sender, struct arena *mem)
 {
 	if (item->kind_case == ITEM_KIND(MESSAGE))
-		take_message(hub, grpc_slice(item->message), mem);
+		take_message(hub, item, mem);
 	else if (item->kind_case == ITEM_KIND(ORDER))
 		fleet_send(hub->fleet, item->order->worker, item);
 	else if (item->kind_case == ITEM_KIND(ANSWER))
@@ -66,8 +68,11 @@ static void take_item(struct hub *hub, const PbItem *item, unsigned sender, stru
 	else if (item->kind_case == ITEM_KIND(STATE))
 		fleet_set_state(hub->fleet, item->state);
 	else if (item->kind_case == ITEM_KIND(ATTACHMENT) && sender < MEMBERS_MAX)
-		(void)fleet_attach(hub->fleet, item->attachment->worker, item->attachment->poll,
-				   sender);
+		(void)fleet_attach(hub->fleet, item->attachment, sender);
+	else if (item->kind_case == ITEM_KIND(RESYNC))
+		fleet_send(hub->fleet, item->resync, item);
+	else if (item->kind_case == ITEM_KIND(GREETING) && sender < MEMBERS_MAX)
+		hub->greeted |= UINT64_C(1) << sender;
 	else if (item->kind_case == ITEM_KIND(CHANGE))
 		take_change(hub, item->change);
 	else if (item->kind_case == ITEM_KIND(KEYS_CHANGED))
@@ -84,6 +89,8 @@ static bool deliver(struct grpc_call *call, struct err *err UNUSED)
 		fleet_resync(hub->fleet);
 		events_gap(hub->options.events);
 		keys_forget_cached(hub->options.keys);
+		if (batch->sender < MEMBERS_MAX) /* it may have restarted */
+			hub_greet(hub, batch->sender);
 	}
 	for (size_t i = 0; i < batch->n_items; i++)
 		take_item(hub, batch->items[i], batch->sender, call->mem);
@@ -102,10 +109,12 @@ static bool summarize(struct grpc_call *call, struct err *err UNUSED)
 struct grpc_service hub_member_service(struct hub *hub)
 {
 	static const struct grpc_method methods[] = {
-		{ "Deliver", PB_TYPE(batch), deliver },
+		{ "Deliver", PB_TYPE(batch), deliver, .way = HTTP_AT_ONCE },
 		{ "Summarize", PB_TYPE(summary_query), summarize },
 	};
 
-	return (struct grpc_service){ "pinfold.v1.Members", methods, ARRAY_LEN(methods), hub, admit,
-				      REQUEST_MAX };
+	return (struct grpc_service){
+		"pinfold.v1.Members", methods, ARRAY_LEN(methods), hub, admit, REQUEST_MAX,
+		.while_unready = true
+	};
 }

@@ -20,6 +20,7 @@ struct link {
 	atomic_uint refs;
 	char address[MEMBER_ADDRESS_MAX + 1];
 	struct grpc_client *client;
+	struct grpc_client *queries; /* apart, because a stopping server takes no new connection */
 	pthread_t thread;
 	/* Under the mesh's lock. */
 	pthread_cond_t changed;
@@ -70,12 +71,17 @@ static void *run_link(void *arg)
 		if (!ok && !was_failing && err.code != ERR_CANCELED)
 			log_err(LOG_WARN, &err,
 				"cannot send to another server (its cluster.address)");
-		if (!ok && err.code != ERR_CANCELED)
-			usleep(RETRY_US);
 		pthread_mutex_lock(lock);
 		link->sending = false;
 		link->failing = !ok;
 		link->outbox.lost |= !ok;
+		if (ok || err.code == ERR_CANCELED)
+			continue;
+		pthread_mutex_unlock(lock);
+		if (!was_failing)
+			link->mesh->options.failed(link->mesh->options.ctx);
+		usleep(RETRY_US);
+		pthread_mutex_lock(lock);
 	}
 	pthread_mutex_unlock(lock);
 	return NULL;
@@ -86,6 +92,7 @@ static void release(struct link *link)
 	if (atomic_fetch_sub(&link->refs, 1) > 1)
 		return;
 	grpc_client_free(link->client);
+	grpc_client_free(link->queries);
 	outbox_free(&link->outbox);
 	pthread_cond_destroy(&link->changed);
 	xfree(link);
@@ -106,6 +113,7 @@ static void open_link(struct mesh *mesh, unsigned member, const char *address)
 	memcpy(link->address, address, sizeof(link->address));
 	pthread_cond_init(&link->changed, NULL);
 	if (!grpc_client_new(&options, &link->client, &err) ||
+	    !grpc_client_new(&options, &link->queries, &err) ||
 	    pthread_create(&link->thread, NULL, run_link, link) != 0) {
 		log_error("cannot connect to the server %s: %s", address, err.text);
 		release(link);
@@ -128,6 +136,7 @@ static void close_link(struct mesh *mesh, unsigned member)
 	pthread_cond_signal(&link->changed);
 	pthread_mutex_unlock(&mesh->lock);
 	grpc_client_cancel(link->client);
+	grpc_client_cancel(link->queries);
 	pthread_join(link->thread, NULL);
 	release(link);
 }
@@ -158,12 +167,27 @@ static bool is_flushed(struct mesh *mesh)
 	return flushed;
 }
 
+void mesh_flush(struct mesh *mesh)
+{
+	for (int64_t us = 0; us < FLUSH_US && !is_flushed(mesh); us += FLUSH_STEP_US)
+		usleep(FLUSH_STEP_US);
+}
+
+bool mesh_reaches(struct mesh *mesh, unsigned member)
+{
+	bool reaches;
+
+	pthread_mutex_lock(&mesh->lock);
+	reaches = member < MEMBERS_MAX && mesh->links[member] && !mesh->links[member]->failing;
+	pthread_mutex_unlock(&mesh->lock);
+	return reaches;
+}
+
 void mesh_free(struct mesh *mesh)
 {
 	if (!mesh)
 		return;
-	for (int64_t us = 0; us < FLUSH_US && !is_flushed(mesh); us += FLUSH_STEP_US)
-		usleep(FLUSH_STEP_US);
+	mesh_flush(mesh);
 	for (unsigned i = 0; i < MEMBERS_MAX; i++)
 		close_link(mesh, i);
 	pthread_mutex_destroy(&mesh->lock);
@@ -229,7 +253,7 @@ size_t mesh_summarize(struct mesh *mesh, const PbSummaryQuery *query, struct are
 		pthread_mutex_unlock(&mesh->lock);
 		if (!link)
 			continue;
-		out[n] = failing ? NULL : grpc_invoke(link->client, &call, mem, &ignored);
+		out[n] = failing ? NULL : grpc_invoke(link->queries, &call, mem, &ignored);
 		*complete &= out[n] != NULL;
 		n += out[n] != NULL;
 		release(link);

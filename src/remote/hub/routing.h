@@ -22,6 +22,7 @@ struct hub {
 	char machine[40];                               /* machine_id() */
 	struct grpc_method methods[WORKER_METHODS + 3]; /* of the service Workers */
 	_Atomic uint64_t present;                       /* members */
+	_Atomic uint64_t greeted; /* members that have announced their workers to this one */
 	atomic_uint self;
 	pthread_mutex_t lock; /* of `open_orders` */
 	LIST_HEAD(, open_order) open_orders;
@@ -37,6 +38,9 @@ bool hub_route_order(struct hub *hub, PbOrder *order);
 
 /* Sends an item to all other servers, if there are any. */
 void hub_broadcast(struct hub *hub, const PbItem *item);
+
+/* Announces this server's workers to a member, or to MESH_ALL. */
+void hub_greet(struct hub *hub, unsigned member);
 
 /* Whether this process's own worker has that peer's node, and it is up. */
 bool hub_is_local_peer(struct hub *hub, uint32_t peer_no);

@@ -133,6 +133,16 @@ static uint64_t bounded(uint64_t bytes)
 	return bytes < BYTES_MAX ? bytes : BYTES_MAX;
 }
 
+/* By this server's clock, because the worker's may be wrong.  0 keeps the stored time of a node that
+ * is down.  A worker of an earlier release does not say its time. */
+static int64_t last_seen_of(const PbNodeReport *in, int64_t now_us)
+{
+	const int64_t age =
+		in->last_seen > 0 && in->time > in->last_seen ? in->time - in->last_seen : 0;
+
+	return *in->down_reason || in->last_seen == 0 || age >= now_us ? 0 : now_us - age;
+}
+
 static struct peer_report report_of(struct worker_call *call, const PbNodeReport *in)
 {
 	const bool elsewhere =
@@ -148,7 +158,7 @@ static struct peer_report report_of(struct worker_call *call, const PbNodeReport
 		.used_bytes = bounded(in->used_bytes),
 		.capacity_bytes = bounded(in->capacity_bytes),
 		.measured_at = in->measured_at,
-		.last_seen = in->last_seen,
+		.last_seen = last_seen_of(in, clock_wall_us(call->docs.clock)),
 		.compared_at = in->compared_at,
 		.checked_epoch = in->checked_epoch,
 		.has_strays = in->has_strays,

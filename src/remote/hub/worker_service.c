@@ -189,6 +189,9 @@ static bool take_state(struct grpc_call *call, const PbItem *item, struct err *e
 
 	if (state->n_nodes > NODES_MAX)
 		return err_set(err, ERR_INVALID, "a worker has at most %d nodes", NODES_MAX);
+	if (pb_trim_state(state) > STATE_BYTES_MAX)
+		return err_set(err, ERR_INVALID, "a worker's state may have at most %zu bytes",
+			       STATE_BYTES_MAX);
 	for (size_t i = 0; i < state->n_nodes; i++) {
 		if (state->nodes[i]->peer == 0 || check_node(call, state->nodes[i], err))
 			state->nodes[kept++] = state->nodes[i];
@@ -226,22 +229,25 @@ static bool publish(struct grpc_call *call, struct err *err)
 {
 	const PbBatch *batch = call->request;
 	const struct hub *hub = call->ctx;
+	const bool is_full = bus_room(hub->options.bus, BUS_PIN_STATUS, 0) == 0;
 	struct err refusal = { 0 };
-	size_t messages = 0;
+	bool skipped = false;
 
-	for (size_t i = 0; i < batch->n_items; i++)
-		messages += batch->items[i]->kind_case == ITEM_KIND(MESSAGE);
-	if (messages > 0 && bus_room(hub->options.bus, BUS_PIN_STATUS, 0) == 0)
-		return err_set(err, ERR_EXHAUSTED,
-			       "the server is overloaded and cannot queue more status reports from "
-			       "workers");
 	for (size_t i = 0; i < batch->n_items; i++) {
+		if (is_full && batch->items[i]->kind_case == ITEM_KIND(MESSAGE)) {
+			skipped = true;
+			continue;
+		}
 		if (take_item(call, batch->items[i], err))
 			continue;
 		if (err->code != ERR_INVALID && err->code != ERR_DENIED)
 			return false;
 		refusal = *err;
 	}
+	if (skipped)
+		return err_set(err, ERR_EXHAUSTED,
+			       "the server is overloaded and cannot queue more status reports from "
+			       "workers");
 	*err = refusal;
 	return refusal.code == ERR_NONE && reply_nothing(call);
 }
@@ -253,6 +259,16 @@ struct poll_wait {
 	struct http_token *token;
 };
 
+/* `batch` may be NULL. */
+static bool reply_to_poll(struct grpc_call *call, PbBatch *batch)
+{
+	if (!batch)
+		batch = PB_NEW(batch, call->mem);
+	fleet_list_standby(((struct hub *)call->ctx)->fleet,
+			   ((const struct worker_caller *)call->caller)->id, batch, call->mem);
+	return grpc_reply(call, &batch->base);
+}
+
 static void resume_poll(void *arg, struct http_request *req UNUSED,
 			struct http_response *res UNUSED, enum http_wake why)
 {
@@ -260,11 +276,9 @@ static void resume_poll(void *arg, struct http_request *req UNUSED,
 	struct grpc_call *call = wait->call;
 	uint64_t worker = ((const struct worker_caller *)call->caller)->id;
 	struct fleet *fleet = ((struct hub *)call->ctx)->fleet;
-	PbBatch *batch;
 
 	fleet_end_wait(fleet, worker, wait->token);
-	batch = why == HTTP_GONE ? NULL : fleet_take(fleet, worker, call->mem);
-	grpc_reply(call, batch ? &batch->base : PB_NEW(batch, call->mem));
+	reply_to_poll(call, why == HTTP_GONE ? NULL : fleet_take(fleet, worker, call->mem));
 }
 
 static bool poll_items(struct grpc_call *call, struct err *err UNUSED)
@@ -276,11 +290,12 @@ static bool poll_items(struct grpc_call *call, struct err *err UNUSED)
 
 	attachment->worker = ((const struct worker_caller *)call->caller)->id;
 	attachment->poll = ((const PbNumber *)call->request)->number;
-	if (fleet_attach(hub->fleet, attachment->worker, attachment->poll, FLEET_HERE))
+	attachment->hands_over = true;
+	if (fleet_attach(hub->fleet, attachment, FLEET_HERE))
 		hub_broadcast(hub, ITEM(ATTACHMENT, attachment, attachment));
 	batch = fleet_take(hub->fleet, attachment->worker, call->mem);
 	if (batch)
-		return grpc_reply(call, &batch->base);
+		return reply_to_poll(call, batch);
 	wait->call = call;
 	wait->token = http_response_wait(call->res, POLL_WAIT_US / US_PER_MS, resume_poll, wait);
 	fleet_wait(hub->fleet, attachment->worker, wait->token);
@@ -293,8 +308,8 @@ struct grpc_service hub_worker_service(struct hub *hub)
 	struct grpc_method *next = hub->methods;
 
 	snprintf(hub->machine, sizeof(hub->machine), "%s", machine_id(mem));
-	*next++ = (struct grpc_method){ "Poll", PB_TYPE(number), poll_items };
-	*next++ = (struct grpc_method){ "Publish", PB_TYPE(batch), publish };
+	*next++ = (struct grpc_method){ "Poll", PB_TYPE(number), poll_items, .way = HTTP_RELAY };
+	*next++ = (struct grpc_method){ "Publish", PB_TYPE(batch), publish, .way = HTTP_RELAY };
 	*next++ = (struct grpc_method){ "Hello", PB_TYPE(nothing), hello };
 	for (size_t i = 0; i < WORKER_METHODS; i++)
 		*next++ = (struct grpc_method){ worker_methods[i].name, worker_methods[i].input,

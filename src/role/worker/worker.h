@@ -180,6 +180,7 @@ struct worker_node { /* a copy, for status pages and metrics */
 	unsigned damaged;             /* copies that wait for their repair */
 	bool disk_full;
 	uint64_t unpinned_bytes; /* at least so many, at the last comparison; 0: none or unknown */
+	int64_t clock_skew_us;   /* how far a remote worker's clock is ahead of the server's */
 };
 
 /* How many nodes worker_node_at() has. */

@@ -253,6 +253,21 @@ static void orders_reach_a_worker_from_either_server(void **state)
 	assert_false(hub_order_verify(far, 99, &(struct verify_order){ 0 }));
 }
 
+static void no_order_is_lost_while_each_poll_goes_to_another_server(void **state)
+{
+	struct rig *r = start_rig(state, (struct rig_options){ 3, 1 });
+	struct client client;
+	uint32_t peer_no;
+
+	rig_start_worker(r, 0, 0, RIG_BALANCER);
+	peer_no = rig_await_peer(r, 0);
+	start_client(&client, &r->servers[0], 0, 1);
+	for (unsigned i = 0; i < 60; i++)
+		assert_true(hub_order_verify(r->servers[i % 3].hub, peer_no,
+					     &(struct verify_order){ 0 }));
+	await_pinned(&client, &r->servers[1]);
+}
+
 static bool accepts_key(struct rig *r, unsigned server, struct key_identity *who)
 {
 	struct err err;
@@ -363,6 +378,7 @@ int main(int argc, char **argv)
 		TEST(pins_and_confirmations_cross_between_servers),
 		TEST(full_outboxes_lose_no_pin),
 		TEST(orders_reach_a_worker_from_either_server),
+		TEST(no_order_is_lost_while_each_poll_goes_to_another_server),
 		TEST(a_revoked_key_is_refused_by_the_other_server),
 		TEST(summaries_survive_a_member_that_comes_and_goes),
 		TEST(workers_fail_over_while_servers_and_workers_stop_under_load),

@@ -308,6 +308,31 @@ static bool step_worker(void *worker, int64_t until_us, int64_t *due_us, struct 
 	return worker_step(worker, until_us, due_us, err);
 }
 
+static enum http_way balanced_way(void *rig, struct http_request *req)
+{
+	const struct http_app app = grpc_server_app(&((struct rig *)rig)->servers[0].grpc);
+
+	return app.way(app.ctx, req);
+}
+
+static void balance(void *rig, struct http_request *req, struct http_response *res)
+{
+	struct rig *r = rig;
+	const struct http_app app =
+		grpc_server_app(&r->servers[rand_below(&r->rand, r->options.servers)].grpc);
+
+	app.handler(app.ctx, req, res);
+}
+
+static const char *balancer_url(struct rig *r, struct arena *mem)
+{
+	const struct http_server_options options = { { r, balance, balanced_way } };
+	struct err err;
+
+	rig_check(r->balancer || http_server_start(&options, &r->balancer, &err), &err);
+	return arena_printf(mem, "http://127.0.0.1:%u", http_server_port(r->balancer));
+}
+
 static const PbWelcome *open_uplink(struct rig *r, struct rig_worker *w, unsigned servers)
 {
 	const char *urls[RIG_MAX];
@@ -319,6 +344,8 @@ static const PbWelcome *open_uplink(struct rig *r, struct rig_worker *w, unsigne
 	for (unsigned i = 0; i < r->options.servers; i++)
 		if (servers >> i & 1)
 			urls[options.n_urls++] = r->servers[i].url;
+	if (servers == RIG_BALANCER)
+		urls[options.n_urls++] = balancer_url(r, w->mem);
 	rig_check(uplink_new(&options, &w->uplink, &err), &err);
 	RIG_AWAIT(welcome = uplink_hello(w->uplink, w->mem, &err));
 	return welcome;
@@ -499,6 +526,7 @@ void rig_free(struct rig *r)
 		return;
 	for (unsigned i = 0; i < RIG_MAX; i++)
 		rig_stop_worker(r, i);
+	http_server_free(r->balancer);
 	for (unsigned i = 0; i < r->options.servers; i++)
 		rig_stop_server(r, i);
 	for (unsigned i = 0; i < r->options.servers; i++)

@@ -23,6 +23,8 @@
 
 #define RIG_MAX   4 /* servers, workers and nodes */
 #define RIG_OWNER "alice"
+#define RIG_BALANCER \
+	0 /* instead of a set of servers: each call goes to any one, so none may stop */
 
 struct rig_options {
 	unsigned servers; /* more than one make a cluster; all are started */
@@ -79,6 +81,7 @@ struct rig {
 	struct rig_server servers[RIG_MAX];
 	struct rig_worker workers[RIG_MAX];
 	struct kubo_server nodes[RIG_MAX];
+	struct http_server *balancer; /* NULL until a worker uses it */
 };
 
 struct rig *rig_new(const struct rig_options *options);
