@@ -1,12 +1,14 @@
 #include "service/owners.h"
 
 #include <pthread.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "store/schema.h"
 
 #define BUCKETS  1024
 #define FRESH_US US_PER_S
+#define NEAR_PINS 100000 /* more than one owner can add in that time */
 
 /* What is known of one owner; another's once it is of no use to this one. */
 struct entry {
@@ -224,6 +226,27 @@ static enum owners_room look(const struct entry *e, const struct owner_bounds *b
 	if (bounds->max_pins && n > 0 && used + (int64_t)n > (int64_t)bounds->max_pins)
 		return OWNERS_NO_PINS;
 	return OWNERS_ROOM;
+}
+
+bool owners_refresh(struct owners *owners, const struct owner_row *row, struct err *err)
+{
+	const struct owner_bounds bounds = { owners_bounds(owners, row).max_pins };
+	struct entry *e;
+	bool ok = true;
+
+	if (bounds.max_pins == 0)
+		return true;
+	pthread_mutex_lock(&owners->lock);
+	e = entry_of(owners, row->owner);
+	if (look(e, &bounds, NEAR_PINS) != OWNERS_ROOM)
+		ok = read_usage(owners, e, err);
+	pthread_mutex_unlock(&owners->lock);
+	return ok;
+}
+
+void owners_outwait_caches(void)
+{
+	usleep(FRESH_US);
 }
 
 bool owners_reserve(struct owners *owners, const struct owner_row *row, size_t n,

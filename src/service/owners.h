@@ -3,8 +3,8 @@
  *
  * A small cache over the owners table and store_usage(): an answer is at most a second
  * old, and what this instance has in flight counts on top.  So a quota of pins holds for all
- * callers of one instance; several instances may pass it together by what they start within that
- * second, and so may callers that remove and create at the same time.  Bytes are a soft bound:
+ * callers of one instance, unless they remove and create at the same time.  With owners_refresh(),
+ * several instances can exceed it only by the calls that they run at the same time.  Bytes are a soft bound:
  * sizes are known when content was fetched.
  *
  * Any thread; no lock is held across a call of the store.
@@ -45,6 +45,13 @@ enum owners_room {
 	OWNERS_NO_PINS,  /* row->max_pins would be exceeded */
 	OWNERS_NO_BYTES, /* row->max_bytes is used up */
 };
+
+/* For instances that share a store, before the reservations of a call: reads the usage again unless
+ * the pin quota is further away than the others can get while it is cached. */
+bool owners_refresh(struct owners *owners, const struct owner_row *row, struct err *err) MUST_CHECK;
+
+/* Waits until no instance has a row cached that was replaced before this call. */
+void owners_outwait_caches(void);
 
 /* Asks for `n` more pins (0: bytes alone are looked at).  With OWNERS_ROOM they count as
  * there until owners_settle() tells how many really came (or went: negative).  `row` is

@@ -196,6 +196,11 @@ static bool check_quota(struct gate *gate, const struct gate_request *request,
 			      "this owner's failed fetches and uploads have left more than "
 			      "owner.max_leftover on the nodes; an administrator must run `pinfold "
 			      "peer gc`");
+	if (gate->options->shared && wanted > taken && !gate->usage_is_fresh) {
+		if (!owners_refresh(gate->owners, gate->owner, err))
+			return false;
+		gate->usage_is_fresh = true;
+	}
 	if (!owners_reserve(gate->owners, gate->owner, wanted - taken, &room, err))
 		return false;
 	if (room == OWNERS_NO_PINS)

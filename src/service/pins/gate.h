@@ -35,6 +35,7 @@ struct gate {
 	int64_t now_us;
 
 	size_t reserved; /* pins of the owner's quota; the caller passes them to owners_settle() */
+	bool usage_is_fresh;
 	struct deny_batch deny;
 };
 

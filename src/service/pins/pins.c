@@ -58,13 +58,24 @@ struct owner_bounds pins_bounds(const struct pins *pins, const struct owner_row 
 	return owners_bounds(pins->owners, row);
 }
 
+static bool limits_differ(const struct owner_row *a, const struct owner_row *b)
+{
+	return a->disabled != b->disabled || a->max_pins != b->max_pins ||
+	       a->max_bytes != b->max_bytes;
+}
+
 bool pins_set_owner(struct pins *pins, const struct owner_row *expected,
 		    const struct owner_row *row, bool *done, struct err *err)
 {
 	struct owner_row stamped = *row;
 
 	stamped.updated_at = clock_wall_us(pins->options.clock);
-	return owners_set(pins->owners, expected, &stamped, done, err);
+	if (!owners_set(pins->owners, expected, &stamped, done, err))
+		return false;
+	if (*done && pins->options.shared &&
+	    limits_differ(expected ? expected : &(struct owner_row){ 0 }, row))
+		owners_outwait_caches();
+	return true;
 }
 
 /* ---- the verbs -------------------------------------------------------------------------- */

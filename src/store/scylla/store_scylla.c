@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
@@ -112,8 +113,11 @@ static bool prepare_write(struct store_scylla *s, enum table table, struct err *
 {
 	if (table != TABLE_DENY_LIST)
 		return has_stripe_counts(s, table, err);
-	if (!s->deny_noted && !note_set(s->db, s->keyspace, NOTE_DENY_LIST_USED, 1, err))
+	if (s->deny_noted)
+		return true;
+	if (!note_set(s->db, s->keyspace, NOTE_DENY_LIST_USED, 1, err))
 		return false;
+	usleep(DENIED_US); /* until no other process believes that the list is unused */
 	s->deny_noted = s->deny_used = true;
 	return true;
 }
