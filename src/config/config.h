@@ -138,7 +138,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		int64_t max_connections, max_per_address, max_queued;
 		uint64_t min_rate; /* bytes a second */
 		int64_t head_us, body_us, idle_us, write_us, queue_us;
-		int64_t drain_us;
+		int64_t drain_delay_us, drain_us;
 	} http;
 	struct {
 		const char *listen, *anonymous_owner;

@@ -11,7 +11,7 @@ struct node_pool {
 struct node_pool *node_pool_new(struct nodes *nodes, struct store *store,
 				struct slot_limits uploads)
 {
-	const struct slot_limits lookups = { .held = 8, .held_per_owner = 3 };
+	const struct slot_limits lookups = { .held = NODE_LOOKUPS_MAX, .held_per_owner = 3 };
 	struct node_pool *pool = xmalloc(sizeof(*pool));
 
 	*pool = (struct node_pool){ nodes, store, slots_new(uploads), slots_new(lookups) };

@@ -5,6 +5,8 @@
 #include "nodes/slots.h"
 #include "store/store.h"
 
+#define NODE_LOOKUPS_MAX 8 /* at once; each blocks a handler thread */
+
 struct node_pool;
 
 /* Thread-safe.  `nodes` may be NULL. */
@@ -12,7 +14,7 @@ struct node_pool *node_pool_new(struct nodes *nodes, struct store *store,
 				struct slot_limits uploads);
 void node_pool_free(struct node_pool *pool); /* after its loans; NULL is fine */
 
-/* An upload holds one of these before it borrows a node.  Each can block an HTTP worker. */
+/* An upload holds one of these before it borrows a node.  Each can block a thread for streams. */
 struct slots *node_pool_uploads(struct node_pool *pool);
 
 struct node_needs { /* zero: any node */

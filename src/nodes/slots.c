@@ -35,6 +35,16 @@ void slots_free(struct slots *slots)
 	xfree(slots);
 }
 
+unsigned slots_held(struct slots *slots)
+{
+	unsigned n;
+
+	pthread_mutex_lock(&slots->lock);
+	n = slots->n_held;
+	pthread_mutex_unlock(&slots->lock);
+	return n;
+}
+
 /* ---- the lock is held ---- */
 
 static unsigned count(const struct slot_list *list, struct slice owner)

@@ -64,5 +64,8 @@ void slots_idle(struct slots *slots, struct slot *slot, size_t bytes, int64_t no
 /* The holder goes on, and is not evicted until it is idle again.  False: it was evicted. */
 bool slots_resume(struct slots *slots, struct slot *slot, int64_t now_us);
 
+/* How many slots are held. */
+unsigned slots_held(struct slots *slots);
+
 /* Gives up a slot in any state. */
 void slots_release(struct slots *slots, struct slot *slot);

@@ -1,5 +1,7 @@
 #include "server/auth_server.h"
 
+#include <unistd.h>
+
 #include "base/alloc.h"
 #include "base/log.h"
 #include "config/listen_address.h"
@@ -16,6 +18,7 @@ struct auth_server {
 	struct metrics *metrics;
 	struct cluster_store *cluster;
 	struct identity identity;
+	struct readiness readiness;
 	struct grpc_server grpc;
 	struct http_server *http;
 };
@@ -31,6 +34,7 @@ static bool listen_grpc(struct auth_server *s, struct err *err)
 	};
 
 	grpc_server_init(&s->grpc, NULL);
+	s->grpc.readiness = &s->readiness;
 	grpc_server_add(&s->grpc, auth_service_methods(&s->identity.service));
 	o.app = grpc_server_app(&s->grpc);
 	if (!listen_address(c->listen, s->mem, &o.host, &o.port, err) ||
@@ -44,7 +48,9 @@ static bool listen_grpc(struct auth_server *s, struct err *err)
 bool auth_server_start(const struct config *config, struct auth_server **out, struct err *err)
 {
 	CLEANUP(auth_server_free) struct auth_server *s = xcalloc(1, sizeof(*s));
-	const struct cluster_use use = { .create = true, .expiring_us = config->ttl.scan_us };
+	const struct cluster_use use = { .create = true,
+					 .expiring_us = config->ttl.scan_us,
+					 .readiness = &s->readiness };
 
 	s->config = *config;
 	s->config.auth.server = ""; /* it may share a configuration file with its clients */
@@ -73,9 +79,12 @@ void auth_server_free(struct auth_server *server)
 {
 	if (!server)
 		return;
-	if (server->http)
+	if (server->http) {
+		server->readiness.stopping = true;
+		usleep((useconds_t)server->config.http.drain_delay_us);
 		http_server_drain(server->http,
 				  (unsigned)(server->config.http.drain_us / US_PER_MS));
+	}
 	http_server_free(server->http);
 	identity_stop(&server->identity);
 	cluster_store_close(server->cluster);

@@ -68,6 +68,17 @@ static bool step(void *server, int64_t until_us UNUSED, int64_t *due_us, struct 
 	return true;
 }
 
+/* Until the others have read the roster, they cannot pass on what workers send for this server.  They
+ * read it ten times per lease.  A server of an earlier release never greets. */
+static void await_greetings(struct server *s)
+{
+	const int64_t until_us =
+		clock_mono_us(&s->clock) + s->config->cluster.lease_us / 5 + US_PER_S;
+
+	while (!hub_is_greeted(s->hub) && clock_mono_us(&s->clock) < until_us)
+		usleep(10 * US_PER_MS);
+}
+
 bool membership_start(struct server *s, struct err *err)
 {
 	const struct role_thread_options thread = { "members", s, step, .clock = &s->clock };
@@ -78,7 +89,10 @@ bool membership_start(struct server *s, struct err *err)
 	while (atomic_load(&s->shards) == 0) /* another server may take the same number first */
 		if (!step(s, 0, &due_us, err))
 			return false;
-	return role_thread_start(&thread, &s->members_thread, err);
+	if (!role_thread_start(&thread, &s->members_thread, err))
+		return false;
+	await_greetings(s);
+	return true;
 }
 
 void membership_leave(struct server *s)

@@ -18,6 +18,7 @@ server = declare_dependency(
     'scylla/cluster_store.c',
     'server.c',
     'server_file.c',
+    'stopping.c',
     'summaries.c',
     'timekeeper.c',
     'tracing_env.c',

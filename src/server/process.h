@@ -58,6 +58,7 @@ struct server {
 	struct pins *pins;
 	struct identity identity;
 	struct api *api;
+	struct readiness readiness;
 	struct grpc_server grpc;
 	struct http_server *http;
 	struct http_server *ipfs_cluster_http; /* NULL: off */
@@ -90,7 +91,7 @@ void summaries_keep_shards(struct server *s, uint64_t shards);
 /* The shards of this server; all if it is not clustered. */
 struct shard_source membership_shards(struct server *s);
 
-/* Joins the cluster, once the server listens. */
+/* Joins the cluster, once the server listens, and waits briefly until the others have noticed. */
 bool membership_start(struct server *s, struct err *err) MUST_CHECK;
 
 /* Hands the shards over to the others.  Does nothing if it has not joined, or has left. */

@@ -53,6 +53,7 @@ static bool open_cluster(struct server *s, struct err *err)
 		.create = true,
 		.expiring_us = s->config->ttl.scan_us,
 		.metrics = s->config->store.scylla.metrics_enabled ? s->metrics : NULL,
+		.readiness = &s->readiness,
 	};
 
 	if (!cluster_store_open(s->config, &use, &s->clock, &s->rand, &s->cluster_store, err))
@@ -271,13 +272,13 @@ static bool start_roles(struct server *s, struct err *err)
  * nearly all of a handler's time is waiting. */
 static unsigned handler_threads(const struct server *s)
 {
-	unsigned n = s->processors + 2;
-	unsigned uploads = (unsigned)s->config->upload.max_concurrent; /* each can block a thread */
+	const unsigned n = s->processors + 2;
+	const unsigned least = s->config->store.kind == STORE_SCYLLA ? CLUSTER_THREADS : 4;
 
-	if (s->config->store.kind != STORE_SCYLLA)
-		return (n > 4 ? n : 4) + uploads;
-	n = n > 2 * uploads ? n : 2 * uploads;
-	return n > CLUSTER_THREADS ? n : CLUSTER_THREADS;
+	if (s->config->http.workers > 0)
+		return (unsigned)s->config->http.workers;
+	/* A path lookup waits for its node. */
+	return (n > least ? n : least) + (s->config->store.kind == STORE_SCYLLA ? 0 : NODE_LOOKUPS_MAX);
 }
 
 /* With the limits and the certificate of the main listener, whose options `o` holds. */
@@ -314,6 +315,7 @@ static struct http_app main_app(struct server *s)
 	grpc_server_init(&s->grpc, &rest);
 	s->grpc.ready = is_ready;
 	s->grpc.ready_ctx = s;
+	s->grpc.readiness = &s->readiness;
 	gateway_add_services(&s->grpc);
 	grpc_server_add(&s->grpc, auth_service_methods(&s->identity.service));
 	hub_add_services(s->hub, &s->grpc);
@@ -325,7 +327,8 @@ static bool listen_http(struct server *s, struct err *err)
 	const struct config *c = s->config;
 	struct http_server_options o = {
 		.loops = (unsigned)c->http.loops,
-		.workers = c->http.workers > 0 ? (unsigned)c->http.workers : handler_threads(s),
+		.workers = handler_threads(s),
+		.stream_workers = handler_threads(s) + (unsigned)c->upload.max_concurrent,
 		.at_work = &s->at_work,
 		.backlog = (unsigned)c->http.backlog,
 		.tls_cert = *c->tls.cert_file ? c->tls.cert_file : NULL,
@@ -477,6 +480,8 @@ static void make_api(struct server *s)
 		.instance = instance(s),
 		.sole_since_us = sole_since_us,
 		.peer_up_us = c->peer.suspect_us,
+		.peer_watch = s->watch,
+		.readiness = &s->readiness,
 		.metrics = s->metrics,
 		.slo = s->counting.slo,
 		.tracer = s->tracer,
@@ -632,7 +637,9 @@ static bool build(struct server *s, struct err *err)
 bool server_start(const struct config *config, bool clustered, struct server **out, struct err *err)
 {
 	struct server *s = xcalloc(1, sizeof(*s));
+	bool built;
 
+	s->readiness.starting = clustered;
 	s->config = config;
 	s->clustered = clustered;
 	s->processors = (unsigned)sysconf(_SC_NPROCESSORS_ONLN);
@@ -640,7 +647,9 @@ bool server_start(const struct config *config, bool clustered, struct server **o
 	s->metrics = metrics_new();
 	clock_init_system(&s->clock);
 	rand_init_system(&s->rand);
-	if (!build(s, err)) {
+	built = build(s, err);
+	s->readiness.starting = false;
+	if (!built) {
 		server_free(s);
 		return false;
 	}
@@ -651,22 +660,6 @@ bool server_start(const struct config *config, bool clustered, struct server **o
 const char *server_url(const struct server *server)
 {
 	return server->url;
-}
-
-bool server_drain(struct server *server)
-{
-	int64_t end = clock_mono_us(&server->clock) + server->config->http.drain_us, left;
-	bool whole;
-
-	membership_leave(server);
-	whole = http_server_drain(server->http,
-				  (unsigned)(server->config->http.drain_us / US_PER_MS));
-	if (!server->ipfs_cluster_http)
-		return whole;
-	left = end - clock_mono_us(&server->clock);
-	return http_server_drain(server->ipfs_cluster_http,
-				 left > 0 ? (unsigned)(left / US_PER_MS) : 0) &&
-	       whole;
 }
 
 bool server_reload(struct server *server, struct err *err)

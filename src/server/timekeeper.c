@@ -75,8 +75,8 @@ static void log_single_copies(struct timekeeper *k)
 	if (store_peers(docs->store, mem, &rows, &n, &err) &&
 	    single_copies_count(
 		    docs->store,
-		    (struct node_list){ rows, n,
-					clock_wall_us(docs->clock) - k->options.peer_up_us },
+		    (struct node_list){
+			    rows, n, { clock_wall_us(docs->clock) - k->options.peer_up_us } },
 		    &single, &err) &&
 	    single.pins > 0)
 		log_warn("%s%" PRIu64 " pins have a single copy although another node could take "

@@ -131,6 +131,28 @@ bool peer_watch_expects_nothing(struct peer_watch *watch, const struct peer_row 
 	return health_of(watch, row, &unsure) == HEALTH_DEAD || unsure;
 }
 
+bool peer_is_up(const struct peer_row *row, struct liveness liveness)
+{
+	struct peer_watch *watch = liveness.watch;
+	bool up = row->last_seen > liveness.since;
+	const struct sighting *seen;
+	int64_t now;
+
+	if (row->down_reason.len > 0 || row->last_seen == 0)
+		return false;
+	if (!watch)
+		return up;
+	now = clock_mono_us(watch->clock);
+	pthread_mutex_lock(&watch->lock);
+	seen = find_sighting(watch, row->peer_no);
+	if (seen && seen->last_seen != row->last_seen) /* it arrived since the last look */
+		up |= now - watch->looked_at < watch->policy.suspect_us;
+	else if (seen && seen->live)
+		up = peer_health(seen->noticed_at, now, &watch->policy) == HEALTH_UP;
+	pthread_mutex_unlock(&watch->lock);
+	return up;
+}
+
 /* ---- all that placement may know --------------------------------------------------- */
 
 static enum place_wish wish_of(uint8_t wish)

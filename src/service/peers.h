@@ -32,6 +32,15 @@ void peer_watch_told(struct peer_watch *watch, bool written);
  * for giving it up: see peers.unsure. */
 bool peer_watch_expects_nothing(struct peer_watch *watch, const struct peer_row *row);
 
+/* What decides whether a peer is shown as up. */
+struct liveness {
+	int64_t since; /* wall; an older heartbeat does not count, unless the watch saw it arrive */
+	struct peer_watch *watch; /* may be NULL */
+};
+
+/* Heartbeats are dated by the server that took them, so this process's own observation comes first. */
+bool peer_is_up(const struct peer_row *row, struct liveness liveness);
+
 struct peers {
 	struct place_peer *at; /* sorted by peer_no */
 	bool *unsure; /* of each: its row tells that it was dead before this process looked */

@@ -24,8 +24,7 @@ static bool allows(const struct request *r, const struct peer_row *node)
 
 static bool is_up(const struct peer_row *node, struct node_list nodes)
 {
-	return node->wish != PEER_FORGOTTEN && node->down_reason.len == 0 &&
-	       node->last_seen >= nodes.up_since;
+	return node->wish != PEER_FORGOTTEN && peer_is_up(node, nodes.liveness);
 }
 
 struct dependent dependent_of(const struct request *r, const struct cid_view *view,

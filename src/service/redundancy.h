@@ -1,13 +1,14 @@
 /* redundancy.h -- finds the pins that depend on one node. */
 #pragma once
 
+#include "service/peers.h"
 #include "store/store.h"
 
-/* The nodes, and from when on a sign of life means that one is up. */
+/* The nodes, and what decides whether one is up. */
 struct node_list {
 	const struct peer_row *rows; /* sorted by number */
 	size_t n;
-	int64_t up_since;
+	struct liveness liveness;
 };
 
 enum dependence {

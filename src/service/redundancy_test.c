@@ -34,9 +34,11 @@ static struct cid_view view_of(const char *letters, struct copy *copies)
 
 static void a_drain_is_told_why_it_waits(void **state UNUSED)
 {
-	static const struct peer_row rows[] = { { .peer_no = 1, .wish = PEER_DRAINING },
-						{ .peer_no = 2 },
-						{ .peer_no = 3 } };
+	static const struct peer_row rows[] = {
+		{ .peer_no = 1, .wish = PEER_DRAINING, .last_seen = 9 },
+		{ .peer_no = 2, .last_seen = 9 },
+		{ .peer_no = 3, .last_seen = 9 }
+	};
 	static const struct {
 		const char *copies;
 		int32_t replicas;
@@ -89,7 +91,7 @@ static void a_single_copy_counts_only_if_another_node_could_take_one(void **stat
 		struct copy copies[2];
 		const struct cid_view view = view_of(cases[i].copies, copies);
 
-		assert_int_equal(has_single_copy(&r, &view, (struct node_list){ rows, 2, 5 }),
+		assert_int_equal(has_single_copy(&r, &view, (struct node_list){ rows, 2, { 5 } }),
 				 cases[i].want);
 	}
 }

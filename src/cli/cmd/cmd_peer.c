@@ -22,6 +22,7 @@ static const struct column peer_columns[] = {
 	{ ">FREE", "free_bytes", COLUMN_SIZE },
 	{ ">USED", "used_bytes", COLUMN_SIZE },
 	{ "!SEEN", "last_seen", COLUMN_WHEN },
+	{ ">SKEW", "skew", COLUMN_TEXT },
 	{ ">FETCHES", "max_fetches", COLUMN_TEXT },
 };
 
@@ -36,7 +37,10 @@ static const struct ask_member peer_members[] = {
 static void name_state(json_t *peer)
 {
 	const json_t *up = json_object_get(peer, "up");
+	const json_int_t skew = json_integer_value(json_object_get(peer, "clock_skew_seconds"));
 
+	if (skew != 0)
+		json_object_set_new(peer, "skew", json_sprintf("%+llds", (long long)skew));
 	if (json_is_boolean(up))
 		json_object_set_new(peer, "state",
 				    json_string(!json_is_true(up) ? "down"

@@ -16,6 +16,7 @@
 #include "billing/settings.h"
 #include "bus/events.h"
 #include "net/http_server.h"
+#include "net/readiness.h"
 #include "nodes/nodes.h"
 #include "nodes/slots.h"
 #include "planning/held_back.h"
@@ -27,6 +28,7 @@
 #include "service/access/access.h"
 #include "service/audit/audit.h"
 #include "service/keys.h"
+#include "service/peers.h"
 #include "service/pins/pins.h"
 #include "service/webhooks/destinations.h"
 #include "slo/slo_tracker.h"
@@ -87,6 +89,8 @@ struct api_options { /* what they point to outlives the api */
 				    does; 0: 500 ms */
 	struct metrics *metrics; /* answers are counted in it; what /metrics shows */
 	struct slo_tracker *slo; /* for /v1/slo; may be NULL */
+	struct peer_watch *peer_watch; /* may be NULL */
+	const struct readiness *readiness; /* may be NULL */
 	struct tracer *tracer;   /* may be NULL */
 	struct events *events;   /* for /v1/events; may be NULL */
 
@@ -135,6 +139,12 @@ void api_ipfs_cluster_app(struct api *api, struct http_app *out);
 
 /* Says how many servers share the rate limits.  Any thread. */
 void api_set_servers(struct api *api, unsigned n);
+
+/* Starts no further upload, because the server stops.  Any thread. */
+void api_refuse_uploads(struct api *api);
+
+/* Whether an upload is running.  Any thread. */
+bool api_has_uploads(struct api *api);
 
 /* Something about `cid` has changed: answers who waits for it.  Any thread. */
 void api_pin_changed(struct api *api, struct slice cid);

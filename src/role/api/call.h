@@ -36,6 +36,7 @@ struct api {
 	struct waiters *waiters;
 	struct delegates *delegates;
 	struct psa_counts *psa_counts;
+	atomic_bool refuses_uploads;
 	struct node_pool *node_pool;
 	/* Of what reads whole tables, or whole lists of nodes, one runs at a time. */
 	atomic_bool checking, drifting, listing_foreign, sending_backup;
@@ -126,9 +127,11 @@ static inline bool call_wanted(struct call *c)
 }
 
 /* A peer that was last seen before this time (wall) counts as down. */
-static inline int64_t call_up_since(const struct call *c)
+static inline struct liveness call_liveness(const struct call *c)
 {
-	return clock_wall_us(c->api->options.clock) - c->api->options.peer_up_us;
+	const struct api_options *o = &c->api->options;
+
+	return (struct liveness){ clock_wall_us(o->clock) - o->peer_up_us, o->peer_watch };
 }
 
 /* ---- access (credentials.c, admission.c) ------------------------------------------------ */

@@ -22,6 +22,7 @@ struct delegates {
 	struct store *store;
 	struct clock *clock;
 	int64_t up_us;
+	struct peer_watch *watch;
 	pthread_mutex_t lock; /* of what follows, and of its use */
 	struct arena *mem, *scratch;
 	struct known *known;
@@ -41,6 +42,11 @@ struct delegates *delegates_new(struct store *store, struct clock *clock, int64_
 	d->scratch = arena_new();
 	pthread_mutex_init(&d->lock, NULL);
 	return d;
+}
+
+void delegates_follow(struct delegates *delegates, struct peer_watch *watch)
+{
+	delegates->watch = watch;
 }
 
 void delegates_free(struct delegates *delegates)
@@ -95,7 +101,8 @@ bool delegates_refresh(struct delegates *delegates, struct err *err)
 	up = arena_new_array(mem, struct place_peer, n);
 	for (size_t i = 0; i < n; i++) {
 		known[i].peer_no = rows[i].peer_no;
-		known[i].up = rows[i].wish == PEER_ACTIVE && rows[i].last_seen >= since;
+		known[i].up = rows[i].wish == PEER_ACTIVE && 
+			      peer_is_up(&rows[i], (struct liveness){ since, d->watch });
 		keep_addresses(&known[i], &rows[i]);
 		if (known[i].up)
 			up[n_up++] = (struct place_peer){

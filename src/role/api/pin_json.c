@@ -449,7 +449,7 @@ static void write_copy_peer(struct json_writer *w, const struct copy *c,
 	if (peer) {
 		json_key_peer(w, peer);
 		json_key_str_if(w, "zone", peer->zone);
-		json_key_bool(w, "peer_up", peer_is_up(peer, extra->up_since));
+		json_key_bool(w, "peer_up", peer_is_up(peer, extra->liveness));
 	} else { /* its row has not been read yet */
 		json_key_u64_text(w, "peer", c->peer_no);
 	}

@@ -37,17 +37,11 @@ struct queue_place {
 };
 
 /* What is shown of a pin beside its row. */
-/* True if the peer's node answers and was last seen after `since` (wall). */
-static inline bool peer_is_up(const struct peer_row *row, int64_t since)
-{
-	return row->down_reason.len == 0 && row->last_seen && row->last_seen > since;
-}
-
 struct pin_extra {
 	struct delegates *delegates;  /* of /pins alone; refreshed */
 	const struct cid_view *view;  /* shown_view(); NULL: not looked at */
 	const struct peer_row *peers; /* those of the copies at least */
-	int64_t up_since;             /* for peer_is_up() */
+	struct liveness liveness;     /* of the peers */
 	size_t n_peers;
 	const struct queue_place *places;     /* for each copy of the view, or NULL */
 	const struct kubo_progress *progress; /* likewise; all 0 where nothing is known */

@@ -145,7 +145,7 @@ bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extr
 			!look_wishes(c, row, extra, err)))
 		return false;
 	extra->peers = peers;
-	extra->up_since = call_up_since(c);
+	extra->liveness = call_liveness(c);
 	extra->admin = call_is_operator(c);
 	extra->view = shown_view(row, &all, store_zones(store, c->mem), c->mem);
 	look_progress(c, extra->view, extra);

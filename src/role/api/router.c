@@ -29,6 +29,7 @@ struct api *api_new(const struct api_options *options)
 	api->waiters = waiters_new();
 	api->node_pool = node_pool_new(options->nodes, options->store, options->upload_slots);
 	api->delegates = delegates_new(options->store, options->clock, api->options.peer_up_us);
+	delegates_follow(api->delegates, options->peer_watch);
 	return api;
 }
 
@@ -50,6 +51,16 @@ void api_set_servers(struct api *api, unsigned n)
 {
 	rate_set_servers(api->rate, n);
 	rate_set_servers(api->verify_rate, n);
+}
+
+void api_refuse_uploads(struct api *api)
+{
+	api->refuses_uploads = true;
+}
+
+bool api_has_uploads(struct api *api)
+{
+	return slots_held(node_pool_uploads(api->node_pool)) > 0;
 }
 
 void api_pin_changed(struct api *api, struct slice cid)
@@ -230,6 +241,8 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 		reply_header(c, "Allow", allow_text(c, allowed));
 	} else if (!c->route) {
 		reply_error(c, API_NOT_FOUND, "");
+	} else if (!call_is_at_once(c) && !readiness_admit(l->api->options.readiness)) {
+		reply_error(c, API_UNAVAILABLE, READINESS_NO_DATABASE "; nothing was changed");
 	} else {
 		answer(c);
 	}
@@ -246,7 +259,11 @@ static enum http_way way(void *ctx, struct http_request *req)
 		return HTTP_USUAL;
 	if (c.route->handler == get_health) /* whoever waits for it in vain ends the server */
 		return HTTP_ON_LOOP;
-	return c.route->stream ? HTTP_STREAM : call_is_at_once(&c) ? HTTP_AT_ONCE : HTTP_USUAL;
+	if (c.route->stream)
+		return HTTP_STREAM;
+	/* Without a database it is refused, and the usual threads may all be waiting. */
+	return call_is_at_once(&c) || readiness_refuses(l->api->options.readiness) ? HTTP_AT_ONCE
+										   : HTTP_USUAL;
 }
 
 static void error_body(void *ctx, unsigned status, const char *why, struct slice path,

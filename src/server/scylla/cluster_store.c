@@ -19,6 +19,7 @@
 #include "service/instance.h"
 #include "store/metered.h"
 #include "store/scylla/advice.h"
+#include "store/scylla/quorum_probe.h"
 #include "store/scylla/store_scylla.h"
 #include "store/upgrade_state.h"
 
@@ -41,7 +42,9 @@ struct cluster_store {
 	uint64_t epoch;            /* of the server's lease */
 	pthread_mutex_t renewing;  /* held while they are prolonged */
 	_Atomic unsigned failures; /* of that */
-	struct role_thread *thread;
+	struct role_thread *thread, *probe_thread;
+	struct quorum_probe *probe;
+	int64_t probe_at; /* mono */
 	struct lease_watch watch; /* of the server before this one */
 	const char *holder;       /* who has the place of the server: see name_holder() */
 	struct arena *mem;        /* of that */
@@ -216,6 +219,40 @@ static bool may_write(void *ctx, struct err *err)
 		       "the leader lease has expired; writes are blocked until it is renewed");
 }
 
+/* ---- readiness ----------------------------------------------------------------------------- */
+
+/* It looks more often than it probes, so that the end of an outage shows at once. */
+static bool step_probe(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err *err UNUSED)
+{
+	struct cluster_store *c = ctx;
+	const int64_t now = clock_mono_us(c->clock);
+	bool lost;
+
+	if (now >= c->probe_at) {
+		c->probe_at = now + QUORUM_PROBE_TICK_US;
+		quorum_probe_tick(c->probe);
+	}
+	lost = quorum_probe_is_lost(c->probe);
+	*due_us = lost ? now + QUORUM_PROBE_TICK_US / 10 : c->probe_at;
+	if (atomic_exchange(&c->use.readiness->no_database, lost) == lost)
+		return true;
+	if (lost)
+		log_error(READINESS_NO_DATABASE "; refusing requests until it answers");
+	else
+		log_info("the database answers again");
+	return true;
+}
+
+static bool start_probe(struct cluster_store *c, struct err *err)
+{
+	const struct role_thread_options thread = { "probe", c, step_probe, .clock = c->clock };
+
+	return !c->use.readiness ||
+	       (quorum_probe_new(store_scylla_session(c->backend), c->config->store.scylla.keyspace,
+				 &c->probe, err) &&
+		role_thread_start(&thread, &c->probe_thread, err));
+}
+
 /* ---- opening ------------------------------------------------------------------------------- */
 
 static void collect(void *ctx, struct metrics *metrics)
@@ -296,7 +333,7 @@ static bool start(struct cluster_store *c, struct rand *rand, struct err *err)
 	if (c->use.serve && !store_upgrade_finished(c->store))
 		log_warn("webhook secrets are stored in clear while the previous release may use "
 			 "this keyspace; " UPGRADE_PENDING);
-	return role_thread_start(&thread, &c->thread, err);
+	return role_thread_start(&thread, &c->thread, err) && start_probe(c, err);
 }
 
 bool cluster_store_open(const struct config *config, const struct cluster_use *use,
@@ -321,6 +358,8 @@ void cluster_store_close(struct cluster_store *c)
 {
 	if (!c)
 		return;
+	role_thread_stop(c->probe_thread);
+	quorum_probe_free(c->probe);
 	role_thread_stop(c->thread);
 	cluster_sites_free(c->sites);
 	if (c->store)

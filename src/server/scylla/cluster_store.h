@@ -31,6 +31,7 @@
 
 #include "base/metrics.h"
 #include "config/config.h"
+#include "net/readiness.h"
 #include "store/store.h"
 
 struct cluster_store;
@@ -41,6 +42,7 @@ struct cluster_use {
 	bool create;             /* the tables, if they are not there */
 	int64_t expiring_us;     /* for store_options */
 	struct metrics *metrics; /* of store and cluster, shown until it is closed; NULL: none */
+	struct readiness *readiness; /* gets `no_database` until it is closed; NULL: none */
 };
 
 /* `clock` and `rand` outlive it, `config` too.  ERR_INVALID: a clock is wrong, there are no tables, or such as this

@@ -6,6 +6,7 @@ store_scylla = declare_dependency(
     'layout.c',
     'merge.c',
     'notes.c',
+    'quorum_probe.c',
     'raw.c',
     'reading.c',
     'spread.c',

@@ -14,6 +14,7 @@ enum note {
 	NOTE_UPGRADE_SOURCE = 4,     /* identifies the state of the old tables */
 	NOTE_UPGRADE_COPIED = 100,   /* plus the table: the token up to which it is copied */
 	NOTE_UPGRADE_VERIFIED = 200, /* plus the table: 1 when it is verified */
+	NOTE_PROBED = 1000,          /* and the next few: never written, read by quorum_probe.h */
 };
 
 /* Reads a note; *value is 0 if it was never written. */

@@ -36,7 +36,7 @@ static void write_id(struct call *c, const struct ic_peers *peers, const struct 
 	json_key_str(&w, "id", peer->peer_id);
 	json_key_strings(&w, "addresses", peer->addresses);
 	json_key_cstr(&w, "error",
-		      peer_is_up(peer, call_up_since(c)) ? "" : "the node is unreachable");
+		      peer_is_up(peer, call_liveness(c)) ? "" : "the node is unreachable");
 	json_end_object(&w);
 	json_key_str(&w, "peername", ic_peer_name(peer));
 	json_end_object(&w);
@@ -179,7 +179,7 @@ static void write_graph_map(struct call *c, struct json_writer *w, const struct 
 		}
 		json_begin_array(w); /* the local peer reaches the nodes that are up */
 		for (size_t k = 1; map == GRAPH_LINKS && i == 0 && k < peers->n; k++) {
-			if (peer_is_up(&peers->at[k], call_up_since(c)))
+			if (peer_is_up(&peers->at[k], call_liveness(c)))
 				json_str(w, peers->at[k].peer_id);
 		}
 		json_end_array(w);
@@ -251,7 +251,7 @@ static bool reply_metrics(struct call *c, struct slice name, bool alerts, struct
 		return false;
 	json_begin_array(&w);
 	for (size_t i = 0; i < peers.n; i++) {
-		if (peer_is_up(&peers.at[i], call_up_since(c)) != alerts)
+		if (peer_is_up(&peers.at[i], call_liveness(c)) != alerts)
 			write_metric(c, &w, &peers.at[i], name, alerts);
 	}
 	json_end_array(&w);

@@ -18,7 +18,7 @@ bool ic_peers_read(struct call *c, bool local, struct ic_peers *out, struct err 
 		if (row.wish == PEER_FORGOTTEN)
 			continue;
 		rows[n] = row;
-		if (peer_is_up(&row, call_up_since(c)) && !peer_is_up(&rows[0], call_up_since(c))) {
+		if (peer_is_up(&row, call_liveness(c)) && !peer_is_up(&rows[0], call_liveness(c))) {
 			rows[n] = rows[0];
 			rows[0] = row;
 		}
@@ -170,7 +170,7 @@ static enum tracker_status status_on(const struct call *c, const struct ic_pin *
 		return pin->copies->n_copies < (size_t)(pin->row->rf_min > 1 ? pin->row->rf_min : 1)
 			       ? PIN_QUEUED
 			       : REMOTE;
-	if (!peer_is_up(peer, call_up_since(c)))
+	if (!peer_is_up(peer, call_liveness(c)))
 		return CLUSTER_ERROR;
 	switch (copy_state(copy)) {
 	case COPY_PINNED:

@@ -94,7 +94,7 @@ static bool reply_page(struct call *c, const struct query *q, struct err *err)
 	if (q->copies && !store_peers(c->api->options.store, c->mem, &peers, &extra.n_peers, err))
 		return false;
 	extra.peers = peers;
-	extra.up_since = call_up_since(c);
+	extra.liveness = call_liveness(c);
 	zones = store_zones(c->api->options.store, c->mem);
 	for (size_t limit = (size_t)q->limit, fit; c->res->status == 0; limit = fit) {
 		if (!write_page(c, q, zones, &extra, limit, &fit, err))
@@ -130,7 +130,7 @@ static struct pin_extra stream_extra(const struct stream *s)
 {
 	return (struct pin_extra){ .peers = s->peers,
 				   .n_peers = s->n_peers,
-				   .up_since = call_up_since(s->c),
+				   .liveness = call_liveness(s->c),
 				   .owner = s->q.all_owners,
 				   .admin = call_is_operator(s->c) };
 }

@@ -102,8 +102,11 @@ bool get_health(struct call *c, struct err *err UNUSED)
 
 bool get_ready(struct call *c, struct err *err UNUSED)
 {
+	const char *problem = readiness_problem(c->api->options.readiness);
 	struct store_counters counters;
 
+	if (problem)
+		return reply_text(c, 503, arena_printf(c->mem, "%s\n", problem));
 	store_counters(c->api->options.store, &counters);
 	if (!counters.read_only)
 		return reply_text(c, 200, "ready\n");

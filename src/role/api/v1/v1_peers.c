@@ -27,7 +27,7 @@ const char *v1_wish_name(enum peer_wish wish)
 
 static bool is_up(struct call *c, const struct peer_row *row)
 {
-	return peer_is_up(row, call_up_since(c));
+	return peer_is_up(row, call_liveness(c));
 }
 
 void v1_write_strays(struct call *c, struct json_writer *w, uint32_t peer_no)
@@ -125,6 +125,17 @@ static void write_verification(struct call *c, struct json_writer *w, uint32_t p
 	json_end_object(w);
 }
 
+/* A smaller difference may be the delay of the message. */
+static void write_skew(struct call *c, struct json_writer *w, uint32_t peer_no)
+{
+	struct worker_node node;
+
+	if (nodes_get(c->api->options.nodes, peer_no, &node) &&
+	    llabs(node.clock_skew_us) >= 3 * US_PER_S)
+		json_key_i64(w, "clock_skew_seconds",
+			     (node.clock_skew_us + (node.clock_skew_us < 0 ? -US_PER_S : US_PER_S) / 2) / US_PER_S);
+}
+
 static void write_copies(struct json_writer *w, const struct peer_copies *copies)
 {
 	json_key(w, "copies");
@@ -158,6 +169,7 @@ static void write_peer(struct call *c, struct json_writer *w, const struct peer_
 		json_key_str_if(w, "url", row->url);
 		json_key_str_if(w, "down_reason", row->down_reason);
 		write_verification(c, w, row->peer_no);
+		write_skew(c, w, row->peer_no);
 	}
 	if (copies)
 		write_copies(w, copies);

@@ -13,7 +13,7 @@ static bool read_nodes(struct call *c, struct node_list *out, struct err *err)
 {
 	struct peer_row *rows;
 
-	*out = (struct node_list){ .up_since = call_up_since(c) };
+	*out = (struct node_list){ .liveness = call_liveness(c) };
 	if (!store_peers(c->api->options.store, c->mem, &rows, &out->n, err))
 		return false;
 	out->rows = rows;

@@ -1,0 +1,71 @@
+/* The order in which a server stops taking requests, so that none of them fails. */
+#include <unistd.h>
+
+#include "server/process.h"
+#include "server/server.h"
+
+#define STEP_US      (10 * US_PER_MS)
+#define HAND_OVER_US US_PER_S /* for the workers to poll another server */
+
+static bool has_clients(struct server *s)
+{
+	return http_server_has_clients(s->http) ||
+	       (s->ipfs_cluster_http && http_server_has_clients(s->ipfs_cluster_http));
+}
+
+static bool is_polled(struct server *s)
+{
+	return fleet_is_polled(hub_fleet(s->hub));
+}
+
+static bool has_uploads(struct server *s)
+{
+	return api_has_uploads(s->api);
+}
+
+static void wait_while(bool (*busy)(struct server *), struct server *s, int64_t until_us)
+{
+	while (busy(s) && clock_mono_us(&s->clock) < until_us)
+		usleep(STEP_US);
+}
+
+/* Clients and workers go to the other servers, which relay what the running uploads need. */
+static void release_clients(struct server *s, int64_t until_us)
+{
+	http_server_release_clients(s->http);
+	if (s->ipfs_cluster_http)
+		http_server_release_clients(s->ipfs_cluster_http);
+	wait_while(has_clients, s, until_us);
+	wait_while(is_polled, s, clock_mono_us(&s->clock) + HAND_OVER_US);
+}
+
+/* The only server keeps listening, because its uploads need the calls of workers. */
+static void finish_uploads(struct server *s, int64_t until_us)
+{
+	api_refuse_uploads(s->api);
+	wait_while(has_uploads, s, until_us);
+}
+
+static bool drain(struct server *s, struct http_server *http, int64_t until_us)
+{
+	const int64_t left = until_us - clock_mono_us(&s->clock);
+
+	return !http || http_server_drain(http, left > 0 ? (unsigned)(left / US_PER_MS) : 0);
+}
+
+bool server_drain(struct server *server)
+{
+	int64_t until_us;
+	bool whole;
+
+	server->readiness.stopping = true;
+	usleep((useconds_t)server->config->http.drain_delay_us);
+	until_us = clock_mono_us(&server->clock) + server->config->http.drain_us;
+	if (hub_has_others(server->hub))
+		release_clients(server, until_us);
+	else
+		finish_uploads(server, until_us);
+	membership_leave(server);
+	whole = drain(server, server->http, until_us);
+	return drain(server, server->ipfs_cluster_http, until_us) && whole;
+}
