@@ -4,14 +4,17 @@ import concurrent.futures
 import contextlib
 import http.client
 import json
+import os
 import random
 import threading
 import time
 
 import servers
 import writers
+from balancers import Nginx, certificate, curl_upload, failures_in_rolling_restart
 from distributed import Member, Nats, Proxy, Worker, paused
 from grpc_client import Grpc
+from payments import clock_at
 from servers import cid_of, peer_id, say, until
 
 COPIES = 2
@@ -19,6 +22,10 @@ COPIES = 2
 
 def replication(n):
     return f"{{'class': 'NetworkTopologyStrategy', 'replication_factor': {n}}}"
+
+
+def is_paused(process):
+    return servers.pathlib.Path(f"/proc/{process.pid}/stat").read_text().split()[2] == "T"
 
 
 class Balancer:
@@ -47,10 +54,15 @@ class RealWriter(writers.Writer):
 
 
 class Cluster(writers.Story):
+    skews = (0, 0)  # of the servers' clocks, in seconds
+
     def start_members(self, n, **options):
         self.members = []
         for i in range(n):
-            self.members.append(Member(self.home / f"server{i}", self.members[0] if i else None, **options).start())
+            member = Member(self.home / f"server{i}", self.members[0] if i else None, **options)
+            if self.skews[i]:
+                member.up_env = member.env(key=False, **clock_at(time.time() + self.skews[i]))
+            self.members.append(member.start())
             self.addCleanup(self.members[-1].kill)
         self.pinfold = Balancer(self.members)
         self.await_members(n)
@@ -79,7 +91,7 @@ class Cluster(writers.Story):
 class Faults(Cluster):
     """Real Cassandra, NATS and Kubo."""
 
-    def start_all(self, size):
+    def start_all(self, size, **options):
         self.home = self.dir
         with concurrent.futures.ThreadPoolExecutor() as pool:
             cassandra = pool.submit(servers.Cassandra, self.dir, size)
@@ -98,11 +110,14 @@ class Faults(Cluster):
             cluster_lease="4s",
             owner_replicas_min=COPIES,
             owner_replicas_max=COPIES,
+            **options,
         )
 
-    def start_workers(self, urls):
+    def start_workers(self, urls, **options):
         self.workers = [
-            self.start_worker(f"worker{i}", urls[i:] + urls[:i], nodes, nats=self.nats.urls, worker_resync="5s")
+            self.start_worker(
+                f"worker{i}", urls[i:] + urls[:i], nodes, nats=self.nats.urls, worker_resync="5s", **options
+            )
             for i, nodes in enumerate((self.nodes[:2], self.nodes[2:]))
         ]
         until(lambda: sum(p["up"] for p in self.pinfold.peers()) == 3, "all nodes are up")
@@ -145,9 +160,15 @@ class Faults(Cluster):
 
 
 class Crashes(Faults):
-    def test_nothing_is_lost(self):
+    def start(self):
         self.start_all(1)
         self.start_workers([m.url for m in self.members])
+
+    def before_the_end(self):
+        pass
+
+    def test_nothing_is_lost(self):
+        self.start()
         first, second = self.members
         self.assertFalse((second.dir / "admin.key").exists())
         self.nats_carries_messages()
@@ -183,9 +204,36 @@ class Crashes(Faults):
         self.nats.delete_streams()
         self.nats_carries_messages()
 
+        self.before_the_end()
         self.end()
         for process in self.workers + self.members:
             process.stop()
+
+
+class CrashesBehindNginx(Crashes):
+    """Writers and workers reach the servers only through nginx, and the servers' clocks differ by a minute."""
+
+    skews = (0, -60)
+
+    def start(self):
+        self.start_all(1, http_drain_timeout="50s")
+        tls = certificate(self.dir)
+        self.pinfold = Nginx(self.dir, self.members, tls, {"grpcs://": "grpc://"}).start()
+        self.start_workers([self.pinfold.url], tls_ca_file=tls[0])
+
+    def pin_with(self, member):
+        """A paused server keeps half of the calls waiting, so uploads are tried only while it is gone or back."""
+        super().pin_with(member)
+        if all(m.process.poll() is not None or not is_paused(m.process) for m in self.members):
+            self.pinfold.unpin(curl_upload(self.pinfold, os.urandom(1 << 20))[-1]["id"])
+
+    def before_the_end(self):
+        say("restarting the servers in turn")
+        self.work()
+        refused = self.refused.copy()
+        cid = self.nodes[0].add(b"rolling", pin=False)
+        self.assertEqual(failures_in_rolling_restart(self.pinfold, self.members, cid), [])
+        self.assertEqual(self.refused, refused)
 
 
 class Partitions(Faults):

@@ -43,6 +43,9 @@ foreach name, t : {
   'scrub_remote': ['scrub_test.py', ['Remote'], ['once', 'full']],
   'scrub_oldest': ['scrub_test.py', ['Oldest'], ['once', 'full']],
   'full_disk': ['scrub_test.py', ['FullDisk', 'FullRemoteDisk'], ['once', 'full']],
+  'nginx': ['balancers_test.py', ['BehindNginx', 'SmallBodyLimit'], []],
+  'haproxy': ['balancers_test.py', ['BehindHaproxy'], ['once', 'full']],
+  'several_machines': ['several_machines_test.py', ['Readiness', 'Limits', 'Clocks', 'Workers'], []],
   'wrong_clock': ['wrong_clock_test.py', [], []],
 }
   test('system/' + name, test_python, args: [files(t[0]), t[1]], depends: [pinfold, fake_kubo_server, skew_clock],
@@ -87,9 +90,11 @@ test('system/remote_worker', test_python, args: files('remote_worker_test.py'),
 test('system/nats', test_python, args: files('nats_test.py'), depends: [pinfold, fake_kubo_server, bus_contract],
   env: servers_env + {'BUS_CONTRACT': bus_contract.full_path()}, suite: 'system', timeout: 600)
 foreach name, t : {'many_servers': ['WithoutNats', []], 'crashes': ['Crashes', ['once']],
+                   'crashes_behind_nginx': ['CrashesBehindNginx', ['once', 'full']],
                    'partitions': ['Partitions', ['once', 'full']]}
-  test('system/' + name, test_python, args: [files('many_servers_test.py'), t[0]], depends: [pinfold, fake_kubo_server],
-    env: servers_env, suite: ['system'] + t[1], timeout: 1200, priority: name == 'partitions' ? -1 : 25,
+  test('system/' + name, test_python, args: [files('many_servers_test.py'), t[0]],
+    depends: [pinfold, fake_kubo_server, skew_clock], env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()},
+    suite: ['system'] + t[1], timeout: 1200, priority: name == 'partitions' ? -1 : 25,
     is_parallel: name != 'partitions')
 endforeach
 test('system/tracing', test_python, args: files('tracing_test.py'),

@@ -24,7 +24,7 @@ SEED = int(os.environ.get("WRITERS_SEED", random.randrange(1 << 32)))
 
 def is_for_later(status, body):
     """Starting, or without a store; nobody knows whether it was done; whoever had the key may be at it."""
-    return status in (503, 504) or (status == 409 and b"idempotency_key_in_use" in body)
+    return status in (502, 503, 504) or (status == 409 and b"idempotency_key_in_use" in body)
 
 
 class Writer(threading.Thread):
