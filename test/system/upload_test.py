@@ -43,11 +43,11 @@ class Upload(servers.Story):
     def kubo_cid(self, *args):
         return self.nodes[0].ipfs("add", "-Q", "--only-hash", *args).strip()
 
-    def begin(self, key):
+    def begin(self, key, query="?raw-leaves=true&chunker=size-1024"):
         """A chunked upload that has sent one megabyte, in blocks so small that Kubo has stored the first."""
         connection = http.client.HTTPConnection("127.0.0.1", self.p.port, timeout=servers.PATIENCE)
         self.addCleanup(connection.close)
-        connection.putrequest("POST", "/v1/add?raw-leaves=true&chunker=size-1024")
+        connection.putrequest("POST", "/v1/add" + query)
         for name, value in {**FORM, "Authorization": f"Bearer {key}", "Transfer-Encoding": "chunked"}.items():
             connection.putheader(name, value)
         connection.endheaders()
@@ -143,6 +143,15 @@ class Upload(servers.Story):
             self.send(running[0][0], END)
             self.send(running[0][0], b"")
             self.assertEqual(fifth.result().status, 202)
+
+    def test_eight_idle_uploads_leave_room_for_another_owner(self):
+        for owner in range(4):
+            key = self.p.owner_key(f"idle{owner}")
+            for _ in range(2):
+                self.begin(key, "")
+        until(lambda: sum(c["Active"] and c["Command"] == "add" for n in self.nodes
+                          for c in n.rpc("diag/cmds").json) >= 8, "all eight run")
+        self.assertEqual(self.p.ask("POST", "/v1/add", raw=part("f") + b"y" + END, headers=FORM).status, 202)
 
     def test_collection_waits_for_an_upload(self):
         connection, first = self.begin(self.p.key)
