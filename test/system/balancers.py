@@ -34,16 +34,6 @@ class TlsMember(Member):
         super().__init__(directory, first, tls_cert_file=tls[0], tls_key_file=tls[1], tls_ca_file=tls[0], **options)
         self.context = ssl.create_default_context(cafile=tls[0])
 
-    def is_ready(self):
-        connection = http.client.HTTPSConnection("127.0.0.1", self.port, context=self.context)
-        try:
-            connection.request("GET", "/readyz")
-            return connection.getresponse().status == 200
-        except (OSError, http.client.HTTPException):
-            return False
-        finally:
-            connection.close()
-
 
 class Balancer(servers.Pinfold):
     """Is called like a server.  `url` has TLS, and `port` is a further listener without it."""

@@ -11,7 +11,7 @@ import time
 
 import servers
 import writers
-from balancers import Nginx, certificate, curl_upload, failures_in_rolling_restart
+from balancers import Nginx, TlsMember, certificate, curl_upload, failures_in_rolling_restart
 from distributed import Member, Nats, Proxy, Worker, paused
 from grpc_client import Grpc
 from payments import clock_at
@@ -22,10 +22,6 @@ COPIES = 2
 
 def replication(n):
     return f"{{'class': 'NetworkTopologyStrategy', 'replication_factor': {n}}}"
-
-
-def is_paused(process):
-    return servers.pathlib.Path(f"/proc/{process.pid}/stat").read_text().split()[2] == "T"
 
 
 class Balancer:
@@ -55,11 +51,12 @@ class RealWriter(writers.Writer):
 
 class Cluster(writers.Story):
     skews = (0, 0)  # of the servers' clocks, in seconds
+    member_class = Member
 
     def start_members(self, n, **options):
         self.members = []
         for i in range(n):
-            member = Member(self.home / f"server{i}", self.members[0] if i else None, **options)
+            member = self.member_class(self.home / f"server{i}", self.members[0] if i else None, **options)
             if self.skews[i]:
                 member.up_env = member.env(key=False, **clock_at(time.time() + self.skews[i]))
             self.members.append(member.start())
@@ -214,18 +211,17 @@ class CrashesBehindNginx(Crashes):
     """Writers and workers reach the servers only through nginx, and the servers' clocks differ by a minute."""
 
     skews = (0, -60)
+    member_class = TlsMember
 
     def start(self):
-        self.start_all(1, http_drain_timeout="50s")
         tls = certificate(self.dir)
-        self.pinfold = Nginx(self.dir, self.members, tls, {"grpcs://": "grpc://"}).start()
+        self.start_all(1, tls=tls, http_drain_timeout="50s")
+        self.pinfold = Nginx(self.dir, self.members, tls).start()
         self.start_workers([self.pinfold.url], tls_ca_file=tls[0])
 
     def pin_with(self, member):
-        """A paused server keeps half of the calls waiting, so uploads are tried only while it is gone or back."""
         super().pin_with(member)
-        if all(m.process.poll() is not None or not is_paused(m.process) for m in self.members):
-            self.pinfold.unpin(curl_upload(self.pinfold, os.urandom(1 << 20))[-1]["id"])
+        self.pinfold.unpin(curl_upload(self.pinfold, os.urandom(1 << 20))[-1]["id"])
 
     def before_the_end(self):
         say("restarting the servers in turn")

@@ -135,8 +135,9 @@ class Reply:
         return [json.loads(line) for line in self.body.splitlines() if line]
 
 
-def ask(port, method, path, body=None, headers=None, timeout=60):
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
+def ask(port, method, path, body=None, headers=None, timeout=60, tls=None):
+    connection = (http.client.HTTPSConnection("127.0.0.1", port, timeout=timeout, context=tls) if tls else
+                  http.client.HTTPConnection("127.0.0.1", port, timeout=timeout))
     try:
         connection.request(method, path, body, headers or {})
         return Reply(connection.getresponse())
@@ -155,6 +156,8 @@ class Pinfold:
         "worker-compare": "3s", "worker-unpin-grace": "500ms", "worker-retry-min": "500ms",
         "worker-retry-max": "2s", "ttl-scan-interval": "2s", "http-drain-timeout": "5s",
     }
+
+    context = None  # for a server with TLS
 
     def __init__(self, directory, kubos=(), env=None, **options):
         self.dir = pathlib.Path(directory, "pinfold")
@@ -185,7 +188,7 @@ class Pinfold:
 
     def is_ready(self):
         with contextlib.suppress(OSError, http.client.HTTPException):
-            return ask(self.port, "GET", "/readyz").status == 200
+            return ask(self.port, "GET", "/readyz", tls=self.context).status == 200
         return False
 
     def wait_ready(self):
@@ -243,7 +246,7 @@ class Pinfold:
         if body is not None:
             raw = json.dumps(body)
             h["Content-Type"] = "application/json"
-        return ask(self.port, method, path, raw, {**h, **(headers or {})})
+        return ask(self.port, method, path, raw, {**h, **(headers or {})}, tls=self.context)
 
     def pin(self, cid, key=None, **fields):
         """POST /v1/pins; the pin's id."""
