@@ -89,7 +89,8 @@ static void attach_other_worker(struct hub_harness *h)
 	state->nodes = &node;
 	state->n_nodes = 1;
 	fleet_set_state(hub_fleet(h->hub), state);
-	(void)fleet_attach(hub_fleet(h->hub), OTHER_WORKER, 1, FLEET_HERE);
+	(void)fleet_attach(hub_fleet(h->hub), &(PbAttachment){ .worker = OTHER_WORKER, .poll = 1 },
+			   FLEET_HERE);
 }
 
 /* All inputs share one ring, which is too large to make for each. */
