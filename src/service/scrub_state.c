@@ -13,9 +13,10 @@ static json_t *encode(const struct scrub_state *s)
 		json_array_append_new(passed, json_integer(s->passed_at[i]));
 	if (s->after.len > 0)
 		cid_text(&s->after, 0, after);
-	return json_pack("{sI sb si ss sI so}", "started_at", (json_int_t)s->started_at, "running",
-			 s->running, "bucket", (int)s->bucket, "after", after, "segment_at",
-			 (json_int_t)s->segment_at, "passed_at", passed);
+	return json_pack("{sI sb si ss sI so sb sb}", "started_at", (json_int_t)s->started_at,
+			 "running", s->running, "bucket", (int)s->bucket, "after", after,
+			 "segment_at", (json_int_t)s->segment_at, "passed_at", passed, "again",
+			 s->again, "has_corrupt", s->has_corrupt);
 }
 
 static bool read_time(const json_t *value, int64_t *out)
@@ -27,7 +28,10 @@ static bool read_time(const json_t *value, int64_t *out)
 static bool decode(const json_t *body, struct scrub_state *out, struct err *err)
 {
 	const struct slice after = json_slice(json_object_get(body, "after"));
-	struct scrub_state s = { .running = json_is_true(json_object_get(body, "running")) };
+	struct scrub_state s = { .running = json_is_true(json_object_get(body, "running")),
+				 .again = json_is_true(json_object_get(body, "again")),
+				 .has_corrupt =
+					 json_is_true(json_object_get(body, "has_corrupt")) };
 	int64_t bucket;
 	bool ok = read_time(json_object_get(body, "started_at"), &s.started_at) &&
 		  read_time(json_object_get(body, "segment_at"), &s.segment_at) &&

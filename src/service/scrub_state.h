@@ -19,6 +19,8 @@ struct scrub_state {
 	struct cid after;                  /* after this CID */
 	int64_t segment_at;                /* when it entered the segment of that bucket */
 	int64_t passed_at[SCRUB_SEGMENTS]; /* when the last complete pass of each began; 0: none */
+	bool again;                        /* another round follows the running one at once */
+	bool has_corrupt; /* the node has corrupt blocks that were not deleted, pinned or not */
 };
 
 /* JSON text, as it is stored and sent. */

@@ -103,7 +103,7 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 	t->used_before = node->used_bytes;
 	t->started_at = t->grown_at = node_mono_us(node);
 	t->weigh_at = t->started_at + node->worker->policy.patience_us;
-	t->told_pinning = false;
+	t->told_pinning = t->checked = false;
 	t->grows = true; /* until a look tells otherwise */
 	t->progress = (struct kubo_progress){ 0 };
 	if (t->hidden)
@@ -224,6 +224,8 @@ bool node_fail(struct node *node, struct task *t, enum copy_failure failure, con
 	int64_t wall = node_wall_us(node);
 	bool told;
 
+	if (t->lost && c->desired && failure == FAILURE_STALLED && !t->damaged)
+		repair_mark(node, t, "the node has lost the pin and its blocks");
 	t->to_judge = false;
 	node_end_rescue(node, t);
 	node->failed += failure != FAILURE_DENIED;
@@ -264,7 +266,7 @@ static bool found(struct node *node, struct task *t, const struct kubo_done *don
 		return narrow_begin(node, t, &done->pin, err);
 	if (t->guarded)
 		return narrow_unguard(node, t, err);
-	if (t->damaged)
+	if (repair_is_due(node, t))
 		return repair_begin(node, t, err);
 	if (t->copy.mode != PIN_DIRECT && known_size_find(node->worker, &t->cid, &t->copy.size))
 		return settled(node, t, COPY_PINNED, err);
@@ -415,13 +417,13 @@ static bool after_fetch(struct node *node, struct task *t, const struct kubo_don
 			struct err *err)
 {
 	/* Kubo does not check the blocks that it has, so a fetch alone proves no repair. */
-	if (done->outcome == KUBO_OK && (t->damaged || t->guarded))
+	if (done->outcome == KUBO_OK && (repair_is_due(node, t) || t->guarded))
 		return node_begin(node, t, err);
 	if (done->outcome == KUBO_OK && done->progress.bytes > 0) {
 		t->copy.size = done->progress.bytes;
 		return settled(node, t, COPY_PINNED, err);
 	}
-	if (done->outcome == KUBO_ALREADY_PINNED && t->damaged)
+	if (done->outcome == KUBO_ALREADY_PINNED && repair_is_due(node, t))
 		return node_begin(node, t, err);
 	if (done->outcome == KUBO_OK || done->outcome == KUBO_ALREADY_PINNED)
 		return size(node, t, err);

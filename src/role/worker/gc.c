@@ -141,6 +141,9 @@ void gc_done(struct node *node, const struct kubo_done *done)
 	node->heartbeat_at = 0; /* its space is news */
 	if (done->outcome == KUBO_OK)
 		space_collected(node);
+	if (done->outcome == KUBO_OK && node->n_damaged == 0 && !node->scrub.state.again &&
+	    !node->scrub.state.running)
+		scrub_note_corrupt(node, false); /* no pin is known to hold one */
 	if (done->outcome == KUBO_OK)
 		log_info("garbage collection on peer %s: %llu blocks removed", node->peer_id,
 			 (unsigned long long)done->collected);

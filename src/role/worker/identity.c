@@ -346,6 +346,8 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 	node->newest_asked_at = node->newest_cid.len = 0;
 	if (!node->scrub.loaded && !node->scrub.state.running)
 		node->scrub.state = reply.scrub;
+	if (!node->scrub.loaded)
+		node->scrub.state.has_corrupt |= reply.scrub.has_corrupt;
 	node->scrub.loaded = true;
 	node->scrub.changed = false;
 	space_clear_leftovers(node);

@@ -329,6 +329,10 @@ bool repair_add(struct node *node, const struct bus_msg *assignment, const struc
 void repair_set_error(struct task *task, const char *text);
 /* Counts the task as damaged or not, as its copy says. */
 void repair_count(struct node *node, struct task *task);
+/* Makes the copy a damaged one; the caller reports it. */
+void repair_mark(struct node *node, struct task *task, const char *damage);
+/* Whether a copy that Kubo has pinned must be read before it counts. */
+bool repair_is_due(const struct node *node, const struct task *task);
 /* For a task whose pin is there. */
 bool repair_begin(struct node *node, struct task *task, struct err *err) MUST_CHECK;
 bool repair_done(struct node *node, struct task *task, const struct kubo_done *done,

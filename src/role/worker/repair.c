@@ -12,7 +12,8 @@
 #include "base/log.h"
 #include "role/worker/node.h"
 
-#define DROP_PAUSE 4 /* times as long as the last run took, until the next */
+#define DROP_PAUSE       4                 /* times as long as the last run took, until the next */
+#define REFUSED_PAUSE_US (10 * US_PER_MIN) /* at least, after a run has found unreadable blocks */
 
 void repair_set_error(struct task *t, const char *text)
 {
@@ -44,42 +45,59 @@ static void await_attempt(struct node *node, struct task *t)
 	t->rescue = true;
 }
 
-bool repair_add(struct node *node, const struct bus_msg *assignment, const struct kubo_done *check,
-		struct err *err)
+void repair_mark(struct node *node, struct task *t, const char *damage)
+{
+	char error[TASK_ERROR_MAX + 1], text[CID_TEXT_MAX];
+
+	cid_text(&t->cid, 0, text);
+	log_warn("the copy of %s on peer %s is damaged: %s", text, node->peer_id, damage);
+	(void)snprintf(error, sizeof(error), "%s%s", copy_check_prefix(CHECK_DAMAGED), damage);
+	task_set_error(t, slice_str(error));
+	repair_count(node, t);
+}
+
+static void mark_block(struct node *node, struct task *t, const struct kubo_done *check)
 {
 	const char *what = check->outcome == KUBO_CORRUPT ? "corrupt"
 			   : check->check.unreadable      ? "unreadable"
 							  : "missing";
-	char error[TASK_ERROR_MAX + 1], text[CID_TEXT_MAX];
+
+	repair_mark(node, t,
+		    arena_printf(node->worker->mem, "block %.100s is %s", check->check.block,
+				 what));
+}
+
+bool repair_add(struct node *node, const struct bus_msg *assignment, const struct kubo_done *check,
+		struct err *err)
+{
 	struct task *t;
 
 	node_assign(node, assignment);
 	t = journal_find(&node->journal, assignment->cid);
-	cid_text(&t->cid, 0, text);
-	log_warn("the copy of %s on peer %s is damaged: block %s is %s", text, node->peer_id,
-		 check->check.block, what);
-	(void)snprintf(error, sizeof(error), "%sblock %.100s is %s",
-		       copy_check_prefix(CHECK_DAMAGED), check->check.block, what);
-	task_set_error(t, slice_str(error));
+	mark_block(node, t, check);
 	t->copy.failure = FAILURE_OTHER;
 	t->copy.failing_since = node_wall_us(node);
 	t->copy.next_at = 0;
-	repair_count(node, t);
 	await_attempt(node, t);
 	return node_report(node, t, COPY_ERROR, err);
+}
+
+bool repair_is_due(const struct node *node, const struct task *t)
+{
+	return t->damaged || (node->scrub.state.has_corrupt && !t->checked);
 }
 
 bool repair_begin(struct node *node, struct task *t, struct err *err)
 {
 	const struct worker_policy *policy = &node->worker->policy;
 	char text[CID_TEXT_MAX];
-	const char *denied;
+	const char *denied = NULL;
 
-	if (!node_is_denied(node, t, &denied, err))
+	if (t->damaged && !node_is_denied(node, t, &denied, err))
 		return false;
 	if (denied)
 		return node_fail(node, t, FAILURE_DENIED, denied, err);
-	if (node->disk_full)
+	if (t->damaged && node->disk_full)
 		return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
 	t->to_judge = false;
 	if (node->n_repairing >= REPAIR_CALLS || node_gc_holds(node)) {
@@ -91,7 +109,7 @@ bool repair_begin(struct node *node, struct task *t, struct err *err)
 	if (!node_start(node, t, TASK_REPAIRING,
 			(struct kubo_op){ .kind = KUBO_DAG_EXPORT,
 					  .cid = text,
-					  .online = true,
+					  .online = t->damaged,
 					  .stall_us = policy->stall_us },
 			err))
 		return false;
@@ -103,6 +121,17 @@ bool repair_done(struct node *node, struct task *t, const struct kubo_done *done
 {
 	char text[CID_TEXT_MAX];
 
+	/* Content that Kubo cannot export is not checked, as in a scrub. */
+	t->checked = done->outcome == KUBO_OK ||
+		     (!t->damaged && !done->check.block && done->outcome != KUBO_CANCELED);
+	if (t->checked && !t->damaged)
+		return node_begin(node, t, err);
+	if (!t->damaged && done->check.block)
+		mark_block(node, t, done);
+	if (done->outcome == KUBO_CORRUPT)
+		scrub_note_corrupt(node, true);
+	if (done->outcome != KUBO_OK && t->copy.attempts + 1 == COPY_FAILED_ATTEMPTS)
+		scrub_soon(node);
 	if (done->outcome == KUBO_OK) {
 		cid_text(&t->cid, 0, text);
 		log_info("the copy of %s on peer %s is repaired", text, node->peer_id);
@@ -122,8 +151,10 @@ bool repair_done(struct node *node, struct task *t, const struct kubo_done *done
 		return node_fail(node, t, FAILURE_OTHER,
 				 "waiting for Kubo to delete corrupt blocks", err);
 	}
-	if (t->copy.attempts < COPY_FAILED_ATTEMPTS)
+	if (t->copy.attempts < COPY_FAILED_ATTEMPTS) {
 		t->copy.attempts = COPY_FAILED_ATTEMPTS - 1;
+		scrub_soon(node);
+	}
 	return node_fail(node, t, FAILURE_OTHER, "this Kubo is too old to delete a corrupt block",
 			 err);
 }
@@ -163,10 +194,13 @@ static bool follow_dry_run(struct node *node, const struct kubo_verified *found)
 {
 	struct err err;
 
-	if (found->unreadable > 0)
+	if (found->unreadable > 0) {
 		log_warn("peer %s cannot read %" PRIu64
 			 " blocks; corrupt blocks are kept, because Kubo would delete both",
 			 node->peer_id, found->unreadable);
+		if (node->drop_at < node_mono_us(node) + REFUSED_PAUSE_US)
+			node->drop_at = node_mono_us(node) + REFUSED_PAUSE_US;
+	}
 	if (found->unreadable > 0 || found->corrupt == 0)
 		return false;
 	node->dropping =
@@ -189,16 +223,16 @@ void repair_dropped(struct node *node, const struct kubo_done *done)
 		log_warn("peer %s cannot delete its corrupt blocks: %s", node->peer_id, done->text);
 	else if (!dropping && follow_dry_run(node, &done->verified))
 		return;
+	else if (dropping || done->verified.corrupt + done->verified.unreadable == 0)
+		scrub_note_corrupt(node, false);
 	node->drop_found = deleted > 0;
 	if (node->drop_found)
 		log_info("peer %s has deleted %" PRIu64 " corrupt blocks", node->peer_id, deleted);
 	/* A repair that ran beside the run before may have met a block just before it was deleted. */
 	else if (!dropped_before)
 		return;
-	/* Some belong to copies that have not been checked. */
-	if (deleted > node->n_damaged && !node->scrub.state.running &&
-	    node->worker->policy.scrub_us > 0)
-		scrub_restart(node);
+	if (deleted > 0)
+		scrub_soon(node);
 	node->drop_wanted = false; /* the repairs ask again if they must */
 	journal_each(&node->journal, hurry, node);
 }

@@ -119,6 +119,8 @@ static bool conclude(struct node *node, const struct scrub_reader *reader, bool 
 	struct bus_msg msg;
 	bool found;
 
+	if (done->outcome == KUBO_CORRUPT || done->check.unreadable)
+		scrub_note_corrupt(node, true);
 	counts->intact += done->outcome == KUBO_OK;
 	if (done->outcome == KUBO_OK && quiet && !reader->may_be_dag)
 		return true;
@@ -157,8 +159,23 @@ void scrub_restart(struct node *node)
 	s->readers[0].op = 0;
 	s->state.started_at = s->state.segment_at = node_wall_us(node);
 	s->state.running = s->changed = true;
+	s->state.again = false;
 	s->state.bucket = s->state.after.len = 0;
 	s->next_at = s->n_page = s->page_at = s->troubles = 0;
+}
+
+void scrub_soon(struct node *node)
+{
+	if (node->worker->policy.scrub_us > 0)
+		node->scrub.state.again = node->scrub.changed = true;
+}
+
+void scrub_note_corrupt(struct node *node, bool has_corrupt)
+{
+	if (node->scrub.state.has_corrupt == has_corrupt)
+		return;
+	node->scrub.state.has_corrupt = has_corrupt;
+	node->scrub.changed = node->news = true;
 }
 
 static bool round_is_due(struct node *node)
@@ -173,7 +190,7 @@ static bool round_is_due(struct node *node)
 	}
 	if (state->passed_at[0] == 0 && wait_us > FIRST_ROUND_US)
 		wait_us = FIRST_ROUND_US;
-	return now - state->started_at >= wait_us;
+	return state->again || now - state->started_at >= wait_us;
 }
 
 static void end_segment(struct node *node)

@@ -59,6 +59,13 @@ bool scrub_order(struct scrub *scrub, const struct verify_order *order);
 /* Starts a round now, from the first copy. */
 void scrub_restart(struct node *node);
 
+/* Has every copy checked from now on, unless rounds are turned off.  A block can belong to many. */
+void scrub_soon(struct node *node);
+
+/* Records whether the node has corrupt blocks.  While it has, a copy is read before it counts as
+ * pinned, because Kubo does not check the blocks that it already has. */
+void scrub_note_corrupt(struct node *node, bool has_corrupt);
+
 /* Starts the calls that are due; lowers *due_us to when it must be called again. */
 bool scrub_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 

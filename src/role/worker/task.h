@@ -66,6 +66,7 @@ struct task {
 	uint64_t left_bytes;           /* that were counted as its owner's leftovers */
 	bool damaged;                  /* it is among the node's n_damaged */
 	bool repaired;                 /* its damage is gone */
+	bool checked;                  /* its blocks were read after the fetch */
 	uint64_t guard_nonce;
 	bool guarded;     /* narrow.c has pinned its guard */
 	bool doubts_mode; /* it ends without a report unless our pin is recursive */

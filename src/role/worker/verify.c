@@ -78,7 +78,8 @@ static bool follow_scrub(struct node *node)
 		v->scrubbed.bytes += running.bytes;
 	v->permille =
 		node->scrub.ordered ? node->scrub.state.bucket * 1000U / PEER_PIN_BUCKETS : 1000;
-	return node->scrub.ordered || node->drop_wanted || node->drop_op;
+	return node->scrub.ordered || node->drop_op ||
+	       (node->drop_wanted && node->drop_at - node_mono_us(node) < US_PER_MIN);
 }
 
 static void end(struct node *node, enum verify_state state)

@@ -159,6 +159,59 @@ static void damage_is_remembered_across_restarts_and_retries(void **state UNUSED
 	roles_unpin(r, "ada", id);
 }
 
+static void corrupt_blocks_that_stay_behind_do_not_count_as_a_new_copy(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(0, 0, 0);
+	struct ulid id = roles_pin(r, "ada", 0, NULL);
+
+	fake_kubo_knobs(r->fake, 0)->agent = "kubo/0.38.0/";
+	roles_restart_worker(r);
+	roles_run(r, 10 * US_PER_S);
+	fake_kubo_damage(r->fake, 0, roles_text(r, 0), FAKE_CORRUPT);
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_MIN);
+	roles_unpin(r, "ada", id);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 0)));
+	roles_restart_worker(r);
+	id = roles_pin(r, "bob", 0, NULL);
+	roles_pin(r, "bob", 1, NULL);
+	for (unsigned i = 0; i < 60; i++) {
+		roles_run(r, US_PER_S);
+		assert_int_not_equal(roles_copy(r, 0, PEER).state, COPY_PINNED);
+	}
+	assert_int_equal(check_of(r, 0), CHECK_DAMAGED);
+	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_PINNED);
+	assert_int_equal(check_of(r, 1), CHECK_NONE);
+}
+
+static void a_deleted_block_has_all_copies_checked(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(2, 1000, 30 * US_PER_DAY);
+
+	fake_kubo_damage(r->fake, 0, roles_text(r, 0), FAKE_CORRUPT);
+	fake_kubo_damage(r->fake, 0, roles_text(r, 1), FAKE_MISSING); /* as if it were that block */
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(check_of(r, 1), CHECK_REPAIRED);
+}
+
+static void a_pin_that_is_gone_with_its_blocks_is_lost_and_not_charged(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 0);
+	struct owner_usage usage;
+	struct err err;
+
+	fake_kubo_withdraw(r->fake, 0, roles_text(r, 0));
+	fake_kubo_lose_pin(r->fake, 0, roles_text(r, 0));
+	fake_kubo_damage(r->fake, 0, roles_text(r, 0), FAKE_MISSING);
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ 0 }));
+	roles_run(r, US_PER_H);
+	assert_int_equal(check_of(r, 0), CHECK_DAMAGED);
+	assert_true(store_usage(r->store, SLICE_LIT("ada"), &usage, &err));
+	assert_int_equal(usage.bytes, 0);
+}
+
 static void an_owners_checks_do_not_delay_anothers(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(110, 600 * MIB, 0);
@@ -197,6 +250,9 @@ int main(void)
 		cmocka_unit_test(one_run_of_repo_verify_serves_all_corrupt_copies),
 		cmocka_unit_test(other_copies_that_lose_a_corrupt_block_are_found),
 		cmocka_unit_test(damage_is_remembered_across_restarts_and_retries),
+		cmocka_unit_test(corrupt_blocks_that_stay_behind_do_not_count_as_a_new_copy),
+		cmocka_unit_test(a_deleted_block_has_all_copies_checked),
+		cmocka_unit_test(a_pin_that_is_gone_with_its_blocks_is_lost_and_not_charged),
 		cmocka_unit_test(an_owners_checks_do_not_delay_anothers),
 		cmocka_unit_test(a_clock_that_was_a_year_ahead_does_not_stop_the_rounds),
 	};
