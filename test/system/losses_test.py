@@ -45,6 +45,7 @@ class Losses(servers.Story):
         pin, safe = self.pin("single"), self.pin("double", replicas={"min": 1, "max": 2})
         until(lambda: self.get(safe)["pinned_copies"] == 2, "the other has two copies")
         holder = self.get(pin)["copies"][0]["peer"]
+        self.assertIn("all of them down", p.cli("peer", "rm", *self.kubos, "--lost", "--dry-run", code=2).stderr)
         self.withdraw()
         self.kubos[holder].stop()
         until(lambda: not p.ask("GET", f"/v1/peers/{holder}").json["up"], "the node is down")

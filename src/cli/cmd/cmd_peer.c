@@ -246,6 +246,21 @@ enum exit_code cmd_peer_unbind(struct invocation *in)
 	return call_each(in, "POST", "/v1/peers/", "/unbind", NULL, NULL, 0);
 }
 
+static bool any_is_up(struct client *client)
+{
+	const struct invocation *in = client->in;
+	bool up = false;
+
+	for (size_t i = 0; i < in->n_args; i++) {
+		json_t *peer = client_try_get(
+			client, arena_printf(in->mem, "/v1/peers/%s", client_escape(client, in->args[i])));
+
+		up |= json_is_true(json_object_get(peer, "up"));
+		json_decref(peer);
+	}
+	return up;
+}
+
 enum exit_code cmd_peer_rm(struct invocation *in)
 {
 	CLEANUP(client_close) struct client client = { 0 };
@@ -258,6 +273,9 @@ enum exit_code cmd_peer_rm(struct invocation *in)
 	code = dry_run ? EXIT_DONE : wish(in, "/forget");
 	if (!code)
 		code = client_open(in, &client);
+	if (!code && dry_run && in->n_args > 1 && any_is_up(&client))
+		return usage_error(in, "With several peers, --dry-run needs all of them down, because "
+				       "a copy on one that is up would count as surviving.");
 	for (size_t i = 0; i < in->n_args && !code; i++) {
 		const enum exit_code listed = print_last_copies(&client, in->args[i], dry_run);
 

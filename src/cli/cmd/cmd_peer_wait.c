@@ -120,8 +120,11 @@ static enum exit_code wait_drained(struct client *client, const char *peer, int6
 		print_stuck(client, peer, left);
 		return EXIT_FAILED;
 	}
-	(void)fprintf(stderr, "Peer %s is empty. Remove it with `pinfold peer rm %s`.\n", peer,
-		      peer);
+	(void)fprintf(stderr,
+		      "Peer %s is empty. Remove it with `pinfold peer rm %s`.\nBefore you erase "
+		      "it, `pinfold peer verify --deep` on the other nodes shows that their copies "
+		      "are whole.\n",
+		      peer, peer);
 	return EXIT_DONE;
 }
 
@@ -158,6 +161,14 @@ static enum exit_code print_verification(struct client *client, const char *name
 		       " repaired, %" PRIu64 " not checked\n",
 		       name, member_size(client->in->mem, deep, "bytes"), count(deep, "intact"),
 		       count(deep, "damaged"), count(deep, "repaired"), count(deep, "skipped"));
+	if (done && !deep && is_given(client->in, "deep")) {
+		(void)fprintf(
+			stderr,
+			"pinfold: peer %s: No blocks were read, because the server is too old "
+			"for --deep.\n",
+			name);
+		return EXIT_FAILED;
+	}
 	if (done && count(deep, "still_damaged") > 0) {
 		(void)fprintf(stderr,
 			      "pinfold: peer %s: %" PRIu64

@@ -43,7 +43,7 @@ void print_drain_blockers(struct client *client, const char *peer)
 				      text_cleaned(member(mem, pin, "reason", "?"), mem));
 		}
 	}
-	if (too_few)
+	if (too_few && !is_given(client->in, "allow-fewer"))
 		(void)fprintf(stderr,
 			      "Add a node, or run `pinfold peer drain %s --allow-fewer` to finish "
 			      "once every other eligible node, at least one, has a copy.\n",

@@ -79,12 +79,12 @@ static const char *reason_of(struct call *c, const struct dependent *d)
 
 	if (d->why == DEPENDS_TOO_FEW_NODES && d->eligible == 0)
 		return "no other node may hold it";
-	if (d->why == DEPENDS_TOO_FEW_NODES)
+	if (d->why == DEPENDS_TOO_FEW_NODES && !d->failing)
 		return arena_printf(c->mem,
 				    "it needs %" PRId32
 				    " copies, and only %u other nodes may hold it",
 				    rf_min, d->eligible);
-	if (d->why == DEPENDS_FAILING)
+	if (d->failing)
 		return arena_printf(c->mem, "its copy on peer %" PRIu32 " has failed: %.*s",
 				    d->failing->peer_no, SLICE_FMT(d->failing->error));
 	return arena_printf(c->mem, "only %u other copies are pinned so far", d->pinned);
