@@ -1,6 +1,7 @@
 #include "tracing/exporter.h"
 
 #include <curl/curl.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -8,11 +9,12 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/rand.h"
 #include "base/wakeup.h"
 #include "http_client/transport.h"
 #include "tracing/otlp_encode.h"
 
-#define BATCH_MAX        512
+#define REPLY_MAX        (64 << 10) /* bytes that are kept of a reply */
 #define FLUSH_US         (2 * US_PER_S)
 #define WARN_INTERVAL_US US_PER_MIN
 
@@ -20,7 +22,10 @@ struct exporter {
 	const struct trace_config *config;
 	struct metrics *metrics;
 	struct clock clock;
+	struct rand rand;
 	CURL *curl;
+	struct buf reply;
+	char curl_error[CURL_ERROR_SIZE];
 	struct curl_slist *headers;
 	pthread_t thread;
 	struct wakeup wakeup;
@@ -46,24 +51,94 @@ static int abort_if_expired(void *ctx, curl_off_t down_total UNUSED, curl_off_t 
 	return flush_expired(ctx);
 }
 
-static size_t discard_body(char *bytes UNUSED, size_t size, size_t n, void *ctx UNUSED)
+static size_t keep_reply(char *bytes, size_t size, size_t n, void *ctx)
 {
+	struct buf *reply = ctx;
+	const size_t room = REPLY_MAX - reply->len;
+
+	buf_add(reply, bytes, size * n < room ? size * n : room);
 	return size * n;
+}
+
+static bool is_stopping(struct exporter *e)
+{
+	return atomic_load(&e->stop_by_us) != 0;
+}
+
+/* OTLP retries what retry.h calls transient, and also a collector that cannot be reached. */
+static int64_t retry_wait_us(struct exporter *e, struct http_attempt last, unsigned made,
+			     int64_t left_us)
+{
+	static const struct http_retry_policy policy = { .backoff_us = { 500 * US_PER_MS,
+									 5 * US_PER_S, 2 },
+							 .attempts = UINT_MAX,
+							 .retry_after_max_us = INT64_MAX };
+
+	if (last.code == CURLE_COULDNT_CONNECT || last.code == CURLE_COULDNT_RESOLVE_HOST)
+		last.code = CURLE_SEND_ERROR;
+	return http_retry_next_us(&policy, last, made, left_us, rand_u64(&e->rand));
+}
+
+/* A stop cuts a wait short, and the attempt that follows is the last. */
+static struct http_attempt perform_with_retries(struct exporter *e)
+{
+	const int64_t deadline_us = clock_mono_us(&e->clock) + e->config->timeout_ms * US_PER_MS;
+
+	for (unsigned made = 1;; made++) {
+		const long left_ms = (long)((deadline_us - clock_mono_us(&e->clock)) / US_PER_MS);
+		struct http_attempt attempt;
+		int64_t now_us, wait_us;
+
+		e->reply.len = 0;
+		curl_easy_setopt(e->curl, CURLOPT_TIMEOUT_MS, left_ms > 0 ? left_ms : 1L);
+		attempt = transport_perform(e->curl);
+		now_us = clock_mono_us(&e->clock);
+		wait_us = retry_wait_us(e, attempt, made, deadline_us - now_us);
+		if (wait_us == HTTP_RETRY_NEVER || is_stopping(e))
+			return attempt;
+		while (!is_stopping(e) && clock_mono_us(&e->clock) < now_us + wait_us)
+			wakeup_wait(&e->wakeup, now_us + wait_us);
+	}
 }
 
 static bool post(struct exporter *e, struct slice body, struct err *err)
 {
-	long status = 0;
-	CURLcode code;
+	struct http_attempt last;
 
 	curl_easy_setopt(e->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)body.len);
 	curl_easy_setopt(e->curl, CURLOPT_POSTFIELDS, body.ptr);
-	code = curl_easy_perform(e->curl);
-	if (code != CURLE_OK)
-		return err_set(err, ERR_UNAVAILABLE, "%s", curl_easy_strerror(code));
-	curl_easy_getinfo(e->curl, CURLINFO_RESPONSE_CODE, &status);
-	return status / 100 == 2 ||
-	       err_set(err, ERR_UNAVAILABLE, "the collector returned HTTP %ld", status);
+	last = perform_with_retries(e);
+	if (last.code != CURLE_OK)
+		return err_set(err, ERR_UNAVAILABLE, "%s",
+			       *e->curl_error ? e->curl_error : curl_easy_strerror(last.code));
+	return last.status / 100 == 2 ||
+	       err_set(err, ERR_UNAVAILABLE, "the collector returned HTTP %ld", last.status);
+}
+
+static bool may_warn(struct exporter *e)
+{
+	if (clock_mono_us(&e->clock) < e->next_warning_us)
+		return false;
+	e->next_warning_us = clock_mono_us(&e->clock) + WARN_INTERVAL_US;
+	return true;
+}
+
+static void export_spans(struct exporter *e, struct slice body, size_t n, struct arena *mem)
+{
+	struct otlp_outcome outcome = { .rejected = n };
+	struct err err;
+
+	if (post(e, body, &err)) {
+		outcome = otlp_read_reply(buf_slice(&e->reply), n, mem);
+		if ((outcome.rejected > 0 || *outcome.message) && may_warn(e))
+			log_warn("the OTLP collector rejected %zu of %zu spans: %s",
+				 outcome.rejected, n,
+				 *outcome.message ? outcome.message : "it gave no reason");
+	} else if (may_warn(e)) {
+		log_err(LOG_WARN, &err, "dropping spans because the OTLP export failed");
+	}
+	metrics_add(e->metrics, METRIC_TRACE_SPANS, SPANS_EXPORTED, 0, n - outcome.rejected);
+	metrics_add(e->metrics, METRIC_TRACE_SPANS, SPANS_EXPORT_FAILED, 0, outcome.rejected);
 }
 
 /* Removes up to `max` spans from the queue and exports them.  Returns how many it removed. */
@@ -72,8 +147,6 @@ static size_t export_batch(struct exporter *e, size_t max)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	size_t n = max < e->batch_size ? max : e->batch_size;
 	struct slice body;
-	struct err err;
-	bool ok;
 
 	if (n > e->capacity - e->head) /* only this thread changes head */
 		n = e->capacity - e->head;
@@ -83,14 +156,18 @@ static size_t export_batch(struct exporter *e, size_t max)
 	e->queued -= n;
 	pthread_mutex_unlock(&e->lock);
 
-	ok = post(e, body, &err);
-	metrics_add(e->metrics, METRIC_TRACE_SPANS, ok ? SPANS_EXPORTED : SPANS_EXPORT_FAILED, 0,
-		    n);
-	if (!ok && clock_mono_us(&e->clock) >= e->next_warning_us) {
-		log_err(LOG_WARN, &err, "dropping spans because the OTLP export failed");
-		e->next_warning_us = clock_mono_us(&e->clock) + WARN_INTERVAL_US;
-	}
+	export_spans(e, body, n, mem);
 	return n;
+}
+
+static size_t queue_length(struct exporter *e)
+{
+	size_t queued;
+
+	pthread_mutex_lock(&e->lock);
+	queued = e->queued;
+	pthread_mutex_unlock(&e->lock);
+	return queued;
 }
 
 static void *run(void *ctx)
@@ -101,11 +178,12 @@ static void *run(void *ctx)
 	while (!stopping) {
 		size_t queued;
 
-		wakeup_wait(&e->wakeup, clock_mono_us(&e->clock) + e->config->delay_ms * US_PER_MS);
-		stopping = atomic_load(&e->stop_by_us) != 0;
-		pthread_mutex_lock(&e->lock);
-		queued = e->queued;
-		pthread_mutex_unlock(&e->lock);
+		/* The wait before a retry may have taken the knock for either of these. */
+		if (!is_stopping(e) && queue_length(e) < e->batch_size)
+			wakeup_wait(&e->wakeup,
+				    clock_mono_us(&e->clock) + e->config->delay_ms * US_PER_MS);
+		stopping = is_stopping(e);
+		queued = queue_length(e);
 		while (queued > 0 && !flush_expired(e))
 			queued -= export_batch(e, queued);
 	}
@@ -147,10 +225,13 @@ static void open_connection(struct exporter *e)
 					 .url = config->url,
 					 .direct = true,
 					 .ca_file = config->ca_file,
-					 .timeout_us = config->timeout_ms * US_PER_MS,
 				 });
 	curl_easy_setopt(e->curl, CURLOPT_HTTPHEADER, e->headers);
-	curl_easy_setopt(e->curl, CURLOPT_WRITEFUNCTION, discard_body);
+	curl_easy_setopt(e->curl, CURLOPT_SSLCERT, config->cert_file);
+	curl_easy_setopt(e->curl, CURLOPT_SSLKEY, config->key_file);
+	curl_easy_setopt(e->curl, CURLOPT_ERRORBUFFER, e->curl_error);
+	curl_easy_setopt(e->curl, CURLOPT_WRITEFUNCTION, keep_reply);
+	curl_easy_setopt(e->curl, CURLOPT_WRITEDATA, &e->reply);
 	curl_easy_setopt(e->curl, CURLOPT_XFERINFOFUNCTION, abort_if_expired);
 	curl_easy_setopt(e->curl, CURLOPT_XFERINFODATA, e);
 	curl_easy_setopt(e->curl, CURLOPT_NOPROGRESS, 0L);
@@ -163,6 +244,7 @@ static void release(struct exporter *e)
 	curl_global_cleanup();
 	wakeup_deinit(&e->wakeup);
 	pthread_mutex_destroy(&e->lock);
+	buf_free(&e->reply);
 	xfree(e->ring);
 	xfree(e);
 }
@@ -176,9 +258,11 @@ bool exporter_start(const struct trace_config *config, struct metrics *metrics,
 	e->config = config;
 	e->metrics = metrics;
 	e->capacity = (size_t)config->queue_size;
-	e->batch_size = e->capacity < BATCH_MAX ? e->capacity : BATCH_MAX;
+	e->batch_size = (size_t)(config->queue_size < config->batch_size ? config->queue_size
+									 : config->batch_size);
 	e->ring = xcalloc(e->capacity, sizeof(*e->ring));
 	clock_init_system(&e->clock);
+	rand_init_system(&e->rand);
 	wakeup_init(&e->wakeup);
 	pthread_mutex_init(&e->lock, NULL);
 	open_connection(e);

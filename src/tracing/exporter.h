@@ -1,8 +1,8 @@
 /*
  * exporter.h -- sends finished spans to an OTLP/HTTP collector from a background thread.
  *
- * The queue is bounded and a failed export is not retried, so a slow or dead collector costs spans
- * and never delays the threads that produce them.  trace_spans_total counts every span.
+ * An export is retried until its timeout.  The queue is bounded, so a slow or dead collector costs
+ * spans and never delays the threads that produce them.  trace_spans_total counts every span.
  */
 #pragma once
 

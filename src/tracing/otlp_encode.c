@@ -89,3 +89,23 @@ struct slice otlp_encode(const struct trace_pairs *resource, const struct span_d
 	bytes = arena_alloc(mem, otlp__export_request__get_packed_size(&request));
 	return SLICE_OF(bytes, otlp__export_request__pack(&request, bytes));
 }
+
+struct otlp_outcome otlp_read_reply(struct slice body, size_t sent, struct arena *mem)
+{
+	Otlp__ExportResponse *reply =
+		body.len ? otlp__export_response__unpack(NULL, body.len, body.ptr) : NULL;
+	struct otlp_outcome outcome = { .message = "" };
+
+	if (!reply)
+		return outcome;
+	if (reply->partial_success) {
+		const int64_t rejected = reply->partial_success->rejected_spans;
+
+		if (rejected > 0)
+			outcome.rejected = (uint64_t)rejected < sent ? (size_t)rejected : sent;
+		outcome.message =
+			arena_printf(mem, "%.200s", reply->partial_success->error_message);
+	}
+	otlp__export_response__free_unpacked(reply, NULL);
+	return outcome;
+}

@@ -182,12 +182,27 @@ static bool read_resource(const char *const *env, struct arena *mem, struct trac
 	return true;
 }
 
+static bool read_client_certificate(const char *const *env, struct arena *mem,
+				    struct trace_config *out, struct err *err)
+{
+	const struct variable cert = lookup_otlp(env, "CLIENT_CERTIFICATE", mem);
+	const struct variable key = lookup_otlp(env, "CLIENT_KEY", mem);
+
+	out->cert_file = cert.value;
+	out->key_file = key.value;
+	return !cert.value == !key.value ||
+	       err_set(err, ERR_INVALID, "%s is set, but %s is not",
+		       cert.value ? cert.name : key.name, cert.value ? key.name : cert.name);
+}
+
 bool trace_config_read(const char *const *env, struct arena *mem, struct trace_config *out,
 		       struct err *err)
 {
 	const struct variable endpoint = lookup_otlp(env, "ENDPOINT", mem);
 	const struct variable exporter = lookup(env, "OTEL_TRACES_EXPORTER");
-	struct trace_config c = { .timeout_ms = 10000, .delay_ms = 5000, .queue_size = 2048 };
+	struct trace_config c = {
+		.timeout_ms = 10000, .delay_ms = 5000, .queue_size = 2048, .batch_size = 512
+	};
 
 	if (!endpoint.value || equals(exporter, "none") ||
 	    equals(lookup(env, "OTEL_SDK_DISABLED"), "true")) {
@@ -195,16 +210,105 @@ bool trace_config_read(const char *const *env, struct arena *mem, struct trace_c
 		return true;
 	}
 	c.ca_file = lookup_otlp(env, "CERTIFICATE", mem).value;
-	if (!read_url(endpoint, mem, &c.url, err) || !check_choice(exporter, "otlp", err) ||
+	if (!read_client_certificate(env, mem, &c, err) || !read_url(endpoint, mem, &c.url, err) ||
+	    !check_choice(exporter, "otlp", err) ||
 	    !check_choice(lookup_otlp(env, "PROTOCOL", mem), "http/protobuf", err) ||
 	    !read_pairs(lookup_otlp(env, "HEADERS", mem), mem, &c.headers, err) ||
 	    !read_number(lookup_otlp(env, "TIMEOUT", mem), &c.timeout_ms, err) ||
 	    !read_number(lookup(env, "OTEL_BSP_SCHEDULE_DELAY"), &c.delay_ms, err) ||
 	    !read_number(lookup(env, "OTEL_BSP_MAX_QUEUE_SIZE"), &c.queue_size, err) ||
+	    !read_number(lookup(env, "OTEL_BSP_MAX_EXPORT_BATCH_SIZE"), &c.batch_size, err) ||
 	    !read_sampler(env, &c.sampler, err) || !read_resource(env, mem, &c.resource, err))
 		return false;
 	*out = c;
 	return true;
+}
+
+void trace_config_name_instance(struct trace_config *config, const uint8_t random[16],
+				struct arena *mem)
+{
+	static const char key[] = "service.instance.id";
+	struct trace_pair *at = arena_new_array(mem, struct trace_pair, config->resource.n + 1);
+	uint8_t bytes[16];
+	char hex[2 * sizeof(bytes) + 1];
+
+	for (size_t i = 0; i < config->resource.n; i++) {
+		at[i] = config->resource.at[i];
+		if (strcmp(at[i].key, key) == 0)
+			return;
+	}
+	memcpy(bytes, random, sizeof(bytes));
+	bytes[6] = (bytes[6] & 0x0f) | 0x40; /* the version */
+	bytes[8] = (bytes[8] & 0x3f) | 0x80; /* the variant */
+	trace_id_format(bytes, sizeof(bytes), hex);
+	config->resource.at = at;
+	set_pair(&config->resource, key,
+		 arena_printf(mem, "%.8s-%.4s-%.4s-%.4s-%s", hex, hex + 8, hex + 12, hex + 16,
+			      hex + 20));
+}
+
+static bool is_listed(const char *name, const char *const *list, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (strcmp(name, list[i]) == 0)
+			return true;
+	return false;
+}
+
+static bool is_honoured(const char *const *env, struct variable v, struct arena *mem)
+{
+	static const char *const general[] = {
+		"OTEL_SDK_DISABLED",
+		"OTEL_SERVICE_NAME",
+		"OTEL_RESOURCE_ATTRIBUTES",
+		"OTEL_TRACES_EXPORTER",
+		"OTEL_TRACES_SAMPLER",
+		"OTEL_TRACES_SAMPLER_ARG",
+		"OTEL_BSP_SCHEDULE_DELAY",
+		"OTEL_BSP_MAX_QUEUE_SIZE",
+		"OTEL_BSP_MAX_EXPORT_BATCH_SIZE",
+	};
+	static const char *const of_exporter[] = { "ENDPOINT",  "PROTOCOL",    "HEADERS",
+						   "TIMEOUT",   "CERTIFICATE", "CLIENT_CERTIFICATE",
+						   "CLIENT_KEY" };
+	static const char *const prefixes[] = { "OTEL_EXPORTER_OTLP_TRACES_",
+						"OTEL_EXPORTER_OTLP_" };
+
+	for (size_t i = 0; i < ARRAY_LEN(prefixes); i++) {
+		if (strncmp(v.name, prefixes[i], strlen(prefixes[i])) != 0)
+			continue;
+		if (strcmp(v.name + strlen(prefixes[i]), "COMPRESSION") == 0)
+			return equals(v, "none") ||
+			       equals(lookup_otlp(env, "COMPRESSION", mem), "none");
+		return is_listed(v.name + strlen(prefixes[i]), of_exporter, ARRAY_LEN(of_exporter));
+	}
+	if (strcmp(v.name, "OTEL_PROPAGATORS") == 0)
+		return equals(v, "tracecontext");
+	return is_listed(v.name, general, ARRAY_LEN(general));
+}
+
+static bool is_for_other_signals(const char *name)
+{
+	return strstr(name, "_METRIC") || strstr(name, "_LOGS_") || strstr(name, "_LOGRECORD_") ||
+	       strstr(name, "_BLRP_");
+}
+
+const char *trace_config_unsupported(const char *const *env, struct arena *mem)
+{
+	const char *names = "";
+
+	for (const char *const *entry = env; entry && *entry; entry++) {
+		const char *sign = strchr(*entry, '=');
+		struct variable v;
+
+		if (strncmp(*entry, "OTEL_", 5) != 0 || !sign || !sign[1])
+			continue;
+		v = (struct variable){ arena_printf(mem, "%.*s", (int)(sign - *entry), *entry),
+				       sign + 1 };
+		if (!is_for_other_signals(v.name) && !is_honoured(env, v, mem))
+			names = arena_printf(mem, "%s%s%s", names, *names ? ", " : "", v.name);
+	}
+	return names;
 }
 
 bool trace_sampler_accepts(const struct trace_sampler *sampler,

@@ -52,6 +52,38 @@ static void lists_are_decoded(void **state UNUSED)
 	assert_string_equal(config.resource.at[0].value, "wins");
 }
 
+static void variables_without_effect_are_listed(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	assert_string_equal(trace_config_unsupported(
+				    ENV(ENDPOINT, "PATH=/bin", "OTEL_PROPAGATORS=tracecontext",
+					"OTEL_LOG_LEVEL=", "OTEL_EXPORTER_OTLP_METRICS_HEADERS=a=b",
+					"OTEL_EXPORTER_OTLP_COMPRESSION=gzip",
+					"OTEL_EXPORTER_OTLP_TRACES_COMPRESSION=none"),
+				    mem),
+			    "");
+	assert_string_equal(trace_config_unsupported(ENV("OTEL_EXPORTER_OTLP_COMPRESSION=gzip",
+							 ENDPOINT, "OTEL_PROPAGATORS=b3"),
+						     mem),
+			    "OTEL_EXPORTER_OTLP_COMPRESSION, OTEL_PROPAGATORS");
+}
+
+static void the_instance_id_is_a_uuid_unless_it_is_set(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct trace_config plain = read_ok(ENV(ENDPOINT), mem);
+	struct trace_config named =
+		read_ok(ENV(ENDPOINT, "OTEL_RESOURCE_ATTRIBUTES=service.instance.id=a"), mem);
+	const uint8_t random[16] = { 0xab };
+
+	trace_config_name_instance(&plain, random, mem);
+	trace_config_name_instance(&named, random, mem);
+	assert_string_equal(plain.resource.at[2].value, "ab000000-0000-4000-8000-000000000000");
+	assert_int_equal(named.resource.n, 3);
+	assert_string_equal(named.resource.at[2].value, "a");
+}
+
 static void errors_name_the_variable(void **state UNUSED)
 {
 	static const char *const bad[] = {
@@ -62,6 +94,9 @@ static void errors_name_the_variable(void **state UNUSED)
 		"OTEL_EXPORTER_OTLP_HEADERS=a=secret%0d%0ab:c",
 		"OTEL_EXPORTER_OTLP_TIMEOUT=10s",
 		"OTEL_BSP_MAX_QUEUE_SIZE=0",
+		"OTEL_BSP_MAX_EXPORT_BATCH_SIZE=0",
+		"OTEL_EXPORTER_OTLP_CLIENT_KEY=key.pem",
+		"OTEL_EXPORTER_OTLP_TRACES_CLIENT_CERTIFICATE=cert.pem",
 		"OTEL_TRACES_EXPORTER=zipkin",
 		"OTEL_TRACES_SAMPLER=parentbased_",
 		"OTEL_TRACES_SAMPLER_ARG=1.5",
@@ -125,6 +160,8 @@ static void samplers_accept_their_share(void **state UNUSED)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(variables_without_effect_are_listed),
+		cmocka_unit_test(the_instance_id_is_a_uuid_unless_it_is_set),
 		cmocka_unit_test(endpoint_turns_tracing_on),
 		cmocka_unit_test(lists_are_decoded),
 		cmocka_unit_test(errors_name_the_variable),

@@ -18,7 +18,8 @@ static struct tracer *start(struct metrics *metrics)
 					     .sampler = { .parent_based = true, .ratio = 1 },
 					     .timeout_ms = 1000,
 					     .delay_ms = 1,
-					     .queue_size = 7 };
+					     .queue_size = 7,
+					     .batch_size = 512 };
 	struct tracer *tracer = NULL;
 	struct err err;
 

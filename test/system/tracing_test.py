@@ -1,12 +1,17 @@
 """Spans of a running server, decoded by a receiver built on the official OTLP messages."""
 import http.server
 import re
+import ssl
 import threading
 import time
+import uuid
 
-from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
+from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
+    ExportTraceServiceRequest,
+    ExportTraceServiceResponse,
+)
 from opentelemetry.proto.trace.v1.trace_pb2 import Span, Status
-from servers import Pinfold, Story, cid_of, free_port, main, until
+from servers import Pinfold, Story, cid_of, free_port, main, self_signed, until
 
 TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736"
 CALLER_ID = "00f067aa0ba902b7"
@@ -28,16 +33,24 @@ class Collector(http.server.ThreadingHTTPServer):
             request = ExportTraceServiceRequest.FromString(self.rfile.read(int(self.headers["Content-Length"])))
             self.server.requests.append((self.path, self.headers, request))
             self.server.responsive.wait()
-            self.send_response(self.server.status)
-            self.send_header("Content-Length", "0")
+            self.server.times.append(time.monotonic())
+            status, headers, body = self.server.script.pop(0) if self.server.script else (self.server.status, {}, b"")
+            self.send_response(status)
+            for name, value in {"Content-Length": len(body), **headers}.items():
+                self.send_header(name, str(value))
             self.end_headers()
+            self.wfile.write(body)
 
         def log_message(self, *_):
             pass
 
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), self.Handler)
-        self.url = f"http://127.0.0.1:{self.server_port}"
+    def __init__(self, port=0, tls=None):
+        super().__init__(("127.0.0.1", port), self.Handler)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.url = f"http{'s' if tls else ''}://127.0.0.1:{self.server_port}"
+        self.script = []  # (status, headers, body) of the next responses
+        self.times = []
         self.requests = []
         self.status = 200
         self.responsive = threading.Event()
@@ -55,8 +68,9 @@ class Collector(http.server.ThreadingHTTPServer):
 
 
 class Tracing(Story):
-    def start(self, **variables):
-        self.collector = Collector()
+    def start(self, script=(), tls=None, **variables):
+        self.collector = Collector(tls=tls)
+        self.collector.script = list(script)
         self.addCleanup(self.collector.close)
         self.kubo = self.fake()
         # No periodic calls, so that the fake's last request is the one for the pin.
@@ -212,18 +226,73 @@ class Tracing(Story):
         self.pinfold.stop()
 
     def test_a_dead_collector_is_counted_and_logged(self):
-        self.start(OTEL_EXPORTER_OTLP_ENDPOINT=f"http://127.0.0.1:{free_port()}")
+        self.start(OTEL_EXPORTER_OTLP_ENDPOINT=f"http://127.0.0.1:{free_port()}", OTEL_EXPORTER_OTLP_TIMEOUT="1000")
         self.pin("dead")
         until(lambda: "dropping spans" in self.pinfold.log.read_text(), "the failure is logged")
         self.assertGreater(self.counted("export_failed"), 0)
         self.assertEqual(self.counted("exported"), 0)
 
     def test_a_rejected_export_is_counted_and_logged(self):
-        self.start()
+        self.start(OTEL_EXPORTER_OTLP_TIMEOUT="1000")
         self.collector.status = 503
         self.pin("rejected")
         until(lambda: "the collector returned HTTP 503" in self.pinfold.log.read_text(), "the failure is logged")
         self.assertGreater(self.counted("export_failed"), 0)
+
+    def test_a_transient_failure_is_retried_and_a_final_one_is_not(self):
+        self.start([(502, {}, b""), (429, {"Retry-After": 1}, b""), (400, {}, b"")],
+                   OTEL_EXPORTER_OTLP_TIMEOUT="600000")
+        until(lambda: self.pinfold.peers() and len(self.collector.requests) >= 4, "a second batch is sent")
+        first, second, third, fourth = (request for _, _, request in self.collector.requests[:4])
+        self.assertTrue(first == second == third != fourth)
+        self.assertGreaterEqual(self.collector.times[2] - self.collector.times[1], 1)
+        self.assertEqual(self.counted("export_failed"), len(first.resource_spans[0].scope_spans[0].spans))
+
+    def test_spans_wait_for_a_collector_that_starts_late(self):
+        port = free_port()
+        self.start(OTEL_EXPORTER_OTLP_ENDPOINT=f"http://127.0.0.1:{port}", OTEL_EXPORTER_OTLP_TIMEOUT="600000")
+        self.pin("early")
+        late = Collector(port)
+        self.addCleanup(late.close)
+        until(lambda: late.spans("POST /pins"), "the span arrives")
+        self.assertEqual(self.counted("export_failed"), 0)
+
+    def test_a_stop_does_not_wait_for_a_retry(self):
+        self.start([(503, {"Retry-After": 900}, b"")], OTEL_EXPORTER_OTLP_TIMEOUT="1000000")
+        until(lambda: self.collector.times, "the first export is refused")
+        self.pinfold.stop()
+        self.assertEqual(self.collector.requests[0][2], self.collector.requests[1][2])
+
+    def test_partially_rejected_spans_are_counted_and_logged(self):
+        reply = ExportTraceServiceResponse(partial_success={"rejected_spans": 1, "error_message": "too old"})
+        self.start([(200, {}, reply.SerializeToString()), (200, {}, b"\xff not protobuf")])
+        until(lambda: self.pinfold.peers() and len(self.collector.requests) >= 3, "three batches are sent")
+        self.assertEqual(self.counted("export_failed"), 1)
+        self.assertRegex(self.pinfold.log.read_text(), r"rejected 1 of \d+ spans: too old")
+
+    def test_each_run_has_its_own_instance_id(self):
+        self.start()
+        self.pinfold.stop()
+        self.pinfold.start().peers()
+        self.pinfold.stop()
+        ids = {attributes(request.resource_spans[0].resource).get("service.instance.id")
+               for _, _, request in self.collector.requests}
+        self.assertEqual([text and uuid.UUID(text).version for text in ids], [4, 4])
+
+    def test_the_client_certificate_is_presented(self):
+        cert, key = self_signed(self.dir)
+        tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=cert)
+        tls.load_cert_chain(cert, key)
+        tls.verify_mode = ssl.CERT_REQUIRED
+        self.start(tls=tls, OTEL_EXPORTER_OTLP_CERTIFICATE=str(cert), OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE=str(cert),
+                   OTEL_EXPORTER_OTLP_TRACES_CLIENT_KEY=str(key))
+        until(lambda: self.counted("exported") + self.counted("export_failed"), "an export has ended")
+        self.assertTrue(self.collector.spans())
+
+    def test_an_unsupported_variable_is_named_and_tracing_goes_on(self):
+        self.start(OTEL_EXPORTER_OTLP_COMPRESSION="gzip")
+        self.assertIn("have no effect: OTEL_EXPORTER_OTLP_COMPRESSION", self.pinfold.log.read_text())
+        until(self.collector.spans, "spans are exported")
 
     def test_tracing_is_off_by_default(self):
         self.start(OTEL_EXPORTER_OTLP_ENDPOINT=None)
