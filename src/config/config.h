@@ -131,6 +131,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		struct texts urls;
 		const char *user, *password, *credentials_file, *ca_file, *cert_file, *key_file;
 		int64_t replicas;
+		uint64_t stream_size; /* 0: not set */
 	} nats;
 	struct {
 		int64_t loops, workers, backlog;

@@ -14,5 +14,6 @@ static inline struct nats_target config_nats(const struct config *c)
 				     .credentials_file = c->nats.credentials_file,
 				     .ca_file = c->nats.ca_file,
 				     .cert_file = c->nats.cert_file,
-				     .key_file = c->nats.key_file };
+				     .key_file = c->nats.key_file,
+				     .stream_size = c->nats.stream_size };
 }

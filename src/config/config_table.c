@@ -310,7 +310,12 @@ const struct option_row option_rows[] = {
 	    .help = "NATS servers with JetStream that carry messages between Pinfold's servers and "
 		    "workers. If empty, those messages go over gRPC."),
 	INT("nats.replicas", nats.replicas, "1", "1", "5",
-	    "Replicas of the streams that a server creates. Use 3 with three NATS servers."),
+	    "Replicas of each NATS stream. Use 3 with three NATS servers. Existing streams with "
+	    "fewer replicas are raised to this number."),
+	SIZE("nats.stream_size", nats.stream_size, "0", "0", "1TiB",
+	     "Storage that each of the four pin streams reserves in NATS, at least 1MiB. Existing "
+	     "streams are resized. With 0, new streams get 256MiB and existing ones keep their "
+	     "size."),
 	ROW("nats.user", TEXT, nats.user, "", .help = "NATS user name."),
 	ROW("nats.password", TEXT, nats.password, "", .secret = true, .help = "NATS password."),
 	ROW("nats.credentials_file", PATH, nats.credentials_file, "",

@@ -11,6 +11,7 @@
 #include "service/fields.h"
 
 #define SUBJECT      "billing.event"
+#define STREAM_SIZE  (UINT64_C(64) << 20) /* or nats.stream_size, if that is less */
 #define WAITING_MAX  10000
 #define PULL_US      (20 * US_PER_S)
 #define RECONNECT_US (5 * US_PER_S)
@@ -37,17 +38,40 @@ static bool create(struct billing_bus *b, const char *subject, const char *body,
 	return result || code == NATS_STREAM_EXISTS;
 }
 
+/* NATS refuses to repeat a creation unless it has room for a second copy, so this looks first. */
+static bool ensure_stream(struct billing_bus *b, struct arena *mem, struct err *err)
+{
+	const uint64_t size = b->options.target.stream_size;
+	const struct nats_stream_settings settings = { b->options.replicas,
+						       size && size < STREAM_SIZE ? size
+										  : STREAM_SIZE };
+	const struct nats_outgoing inspect = { .subject = "$JS.API.STREAM.INFO.BILLING" };
+	const struct nats_outgoing creation = {
+		.subject = "$JS.API.STREAM.CREATE.BILLING",
+		.body = slice_str(
+			arena_printf(mem,
+				     "{\"name\":\"BILLING\",\"subjects\":[\"" SUBJECT "\"],"
+				     "\"storage\":\"file\",\"max_age\":%lld,\"max_bytes\":%llu,"
+				     "\"num_replicas\":%u}",
+				     35LL * US_PER_DAY * 1000, (unsigned long long)settings.size,
+				     settings.replicas)),
+	};
+	int code;
+	CLEANUP(json_decref) json_t *result = nats_api_call(b->connection, &inspect, &code, err);
+
+	if (result || code != NATS_NO_STREAM)
+		return result != NULL;
+	result = nats_api_call(b->connection, &creation, &code, err);
+	if (result || code == NATS_STREAM_EXISTS)
+		return true;
+	nats_explain_refusal("BILLING", settings, code, err);
+	return false;
+}
+
 static bool connect_and_create(struct billing_bus *b, struct arena *mem, struct err *err)
 {
 	b->pull_at = 0;
-	return nats_open(&b->options.target, &b->connection, err) &&
-	       create(b, "$JS.API.STREAM.CREATE.BILLING",
-		      arena_printf(mem,
-				   "{\"name\":\"BILLING\",\"subjects\":[\"" SUBJECT "\"],"
-				   "\"storage\":\"file\",\"max_age\":%lld,\"max_bytes\":%d,"
-				   "\"num_replicas\":%u}",
-				   35LL * US_PER_DAY * 1000, 64 << 20, b->options.replicas),
-		      err) &&
+	return nats_open(&b->options.target, &b->connection, err) && ensure_stream(b, mem, err) &&
 	       (!b->options.wake ||
 		create(b, "$JS.API.CONSUMER.CREATE.BILLING.emitters." SUBJECT,
 		       "{\"stream_name\":\"BILLING\",\"config\":{\"durable_name\":\"emitters\","

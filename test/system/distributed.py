@@ -138,7 +138,7 @@ class Nats:
 
     STREAMS = ("PIN_ASSIGN", "PIN_DLQ", "PIN_REQ", "PIN_STATUS")
 
-    def __init__(self, directory, n=1, extra=""):
+    def __init__(self, directory, n=1, extra="", recent=False):
         self.dir = pathlib.Path(directory, "nats")
         self.dir.mkdir(parents=True)
         (self.dir / "extra.conf").write_text(extra)
@@ -147,6 +147,7 @@ class Nats:
             "NATS_NODES_DIR": str(self.dir),
             "NATS_PORT": str(free_port(24)),
             "NATS_EXTRA": str(self.dir / "extra.conf"),
+            "NATS_RECENT": "1" if recent else "",
         }
         _started.callback(self.stop)
         say(f"starting {n} NATS servers")
@@ -159,7 +160,7 @@ class Nats:
             env=self.env,
             capture_output=True,
             text=True,
-            timeout=300,
+            timeout=900,  # the first start of a recent release builds it
             check=False,
         )
         if out.returncode != 0:

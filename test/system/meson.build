@@ -84,8 +84,10 @@ test('system/grpc', test_python, args: files('grpc_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/remote_worker', test_python, args: files('remote_worker_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 600)
-test('system/nats', test_python, args: files('nats_test.py'), depends: [pinfold, fake_kubo_server, bus_contract],
+test('system/nats', test_python, args: [files('nats_test.py'), 'Bus'], depends: [pinfold, fake_kubo_server, bus_contract],
   env: servers_env + {'BUS_CONTRACT': bus_contract.full_path()}, suite: 'system', timeout: 600)
+test('system/nats_recent', test_python, args: [files('nats_test.py'), 'RecentServer'], depends: [pinfold, fake_kubo_server],
+  env: servers_env, suite: ['system', 'once', 'full'], timeout: 1200)
 foreach name, t : {'many_servers': ['WithoutNats', []], 'crashes': ['Crashes', ['once']],
                    'partitions': ['Partitions', ['once', 'full']]}
   test('system/' + name, test_python, args: [files('many_servers_test.py'), t[0]], depends: [pinfold, fake_kubo_server],

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 
 import jsonschema
@@ -12,10 +13,12 @@ from servers import ROOT, Pinfold, cid_of, peer_id, until
 TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736"
 
 
-class Bus(servers.Story):
+class WithNats(servers.Story):
+    recent = False
+
     def start_nats(self, extra=""):
         self.home = self.dir / self._testMethodName
-        self.nats = Nats(self.home, extra=extra)
+        self.nats = Nats(self.home, extra=extra, recent=self.recent)
         self.addCleanup(self.nats.stop)
         return self.nats.urls[0]
 
@@ -52,6 +55,42 @@ class Bus(servers.Story):
             lambda: self.pin() and all(self.nats.published(s, **connect) for s in ("PIN_ASSIGN", "PIN_STATUS")),
             "NATS carries messages",
         )
+
+    def start_with_the_example_users(self, extra=""):
+        users = (ROOT / "deploy/examples/nats-users.conf").read_text()
+        url = self.start_nats(extra + "PINFOLD_SERVER_PASSWORD: s\nPINFOLD_WORKER1_PASSWORD: w\n" + users)
+        for password in "sw":
+            (self.home / password).write_text(password)
+        self.start(
+            url,
+            {"nats_user": "server", "nats_password_file": str(self.home / "s")},
+            {"nats_user": "worker1", "nats_password_file": self.home / "w"},
+        )
+        self.pin_until_nats_is_used(**{"user": "server", "pass": "s"})
+        return url
+
+
+class Bus(WithNats):
+    def test_a_small_server_is_named_as_the_cause_and_smaller_streams_fit(self):
+        limit = "accounts { A { jetstream { max_file: 600MB }, users: [{user: a, password: a}] } }\nno_auth_user: a\n"
+        url = self.start_nats(limit)
+        self.start(url)
+        cause = r"cannot set up the stream PIN_\w+ \(256 MiB, 1 replica\): .*lower nats.stream_size"
+        until(lambda: re.search(cause, self.p.log.read_text()), "the log names the option")
+        self.pin()
+        self.assertNotIn("through NATS", self.p.log.read_text())
+        self.p.stop()
+        self.p.command += ["--nats-stream-size", "128MiB"]
+        self.p.start()
+        self.pin_until_nats_is_used()
+        sizes = [self.nats.api(f"STREAM.INFO.{stream}")["config"]["max_bytes"] for stream in Nats.STREAMS]
+        self.assertEqual(sizes, [128 << 20] * 4)
+
+    def test_replicas_without_a_cluster_are_named_as_the_cause(self):
+        self.start(self.start_nats(), {"nats_replicas": "3"})
+        cause = r"PIN_REQ .*set nats.replicas to 1"
+        until(lambda: re.search(cause, self.p.log.read_text()), "the log names the option")
+        self.pin()
 
     def test_the_bus_contract(self):
         program = os.environ.get("BUS_CONTRACT", ROOT / "build/test/contract/bus/bus_contract")
@@ -124,16 +163,7 @@ class Bus(servers.Story):
         self.pin()
 
     def test_a_worker_may_use_only_the_subjects_of_its_peers(self):
-        users = (ROOT / "deploy/examples/nats-users.conf").read_text()
-        url = self.start_nats("PINFOLD_SERVER_PASSWORD: s\nPINFOLD_WORKER1_PASSWORD: w\n" + users)
-        for password in "sw":
-            (self.home / password).write_text(password)
-        self.start(
-            url,
-            {"nats_user": "server", "nats_password_file": str(self.home / "s")},
-            {"nats_user": "worker1", "nats_password_file": self.home / "w"},
-        )
-        self.pin_until_nats_is_used(**{"user": "server", "pass": "s"})
+        url = self.start_with_the_example_users()
         self.assertNotIn("Violation", (self.nats.dir / "node1/log").read_text())
         for subject in (
             "pin.status.0.2",
@@ -172,6 +202,32 @@ class Bus(servers.Story):
         until(lambda: all(self.p.status(pin) == "pinned" for pin in pins), "all are pinned")
         self.assertGreater(taken(), 300)
         self.p.cli("bus", "status", "--nats", url, code=3)
+
+
+class RecentServer(WithNats):
+    """Features that Debian's nats-server lacks."""
+
+    recent = True
+
+    def test_the_example_users_may_acknowledge_in_the_second_format(self):
+        self.start_with_the_example_users("feature_flags { js_ack_fc_v2: true }\n")
+
+        def acknowledged():
+            self.assertNotIn("Violation", (self.nats.dir / "node1/log").read_text())
+            info = self.nats.api("CONSUMER.INFO.PIN_ASSIGN.peer-1", **{"user": "server", "pass": "s"})
+            return info["ack_floor"]["consumer_seq"]
+
+        until(acknowledged, "the worker has acknowledged an assignment")
+
+    def test_handshake_first_is_named_as_the_cause_and_auto_works(self):
+        cert, key = servers.self_signed(self.dir, san="DNS:localhost,IP:127.0.0.1")
+        for value, code in (("true", 3), ('"auto"', 0)):
+            tls = f'tls {{cert_file: "{cert}", key_file: "{key}", handshake_first: {value}}}\n'
+            nats = Nats(self.dir / f"handshake{code}", extra=tls, recent=True)
+            self.addCleanup(nats.stop)
+            command = [servers.PROGRAM, "bus", "status", "--nats", nats.urls[0], "--nats-ca-file", cert]
+            run = subprocess.run([*command, "--data", self.dir], capture_output=True, text=True, check=False)
+            self.assertEqual((run.returncode, "handshake_first" in run.stderr), (code, code != 0), run.stderr)
 
 
 if __name__ == "__main__":

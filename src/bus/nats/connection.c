@@ -57,6 +57,12 @@ static bool failed(enum err_code code, natsStatus status, struct err *err)
 {
 	const char *text = nats_GetLastError(NULL), *words = text ? strstr(text, "): ") : NULL;
 
+	/* Such a server waits for a TLS handshake, while libnats 3.4 waits for its greeting. */
+	if (status == NATS_CONNECTION_CLOSED || status == NATS_TIMEOUT)
+		return err_set(err, code,
+			       "NATS sent no greeting (%s); if its TLS settings have "
+			       "handshake_first: true, change that to \"auto\"",
+			       natsStatus_GetText(status));
 	return err_set(err, code, "NATS: %s", words ? words + 3 : natsStatus_GetText(status));
 }
 

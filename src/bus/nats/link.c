@@ -52,7 +52,7 @@ struct nats_link {
 	int wake_fd;
 	atomic_bool stopping, up;
 	atomic_uint n_outgoing;
-	_Atomic uint64_t failures;
+	_Atomic uint64_t failures, dead_letters;
 
 	pthread_mutex_t lock; /* of the next group */
 	struct outgoing_list queued;
@@ -66,6 +66,8 @@ struct nats_link {
 	struct consumer *consumers;
 	size_t n_consumers;
 	uint64_t requests;
+	unsigned streams_found;   /* a bit for each stream that exists */
+	unsigned streams_updated; /* likewise, once the options were applied on this connection */
 	int64_t heard_at, streams_at, failed_at;
 	char said[sizeof(((struct err *)0)->text)]; /* the last problem that was logged */
 };
@@ -351,16 +353,70 @@ static void take_message(struct nats_link *l, natsMsg *raw)
 	}
 }
 
-static void take_stream_reply(struct nats_link *l, natsMsg *msg)
+/* ---- streams ---- */
+
+#define ALL_STREAMS ((1U << NATS_STREAMS) - 1)
+
+static struct nats_stream_settings settings_of(const struct nats_link *l)
 {
+	return (struct nats_stream_settings){ l->options.replicas, l->options.target.stream_size };
+}
+
+/* These tags have the stream's index instead of a request number. */
+static void request_stream(struct nats_link *l, char kind, unsigned stream,
+			   struct nats_outgoing out)
+{
+	out.reply_tag = arena_printf(l->mem, "%c%u", kind, stream);
+	nats_publish(l->conn, &out);
+}
+
+/* The options are applied once, so that servers whose options differ do not take turns. */
+static void found_stream(struct nats_link *l, unsigned stream, const json_t *info)
+{
+	const json_t *messages = json_object_get(json_object_get(info, "state"), "messages");
+	struct nats_outgoing update;
+
+	l->streams_found |= 1U << stream;
+	if (stream == NATS_DLQ)
+		l->dead_letters = (uint64_t)json_integer_value(messages);
+	if (!(l->streams_updated >> stream & 1) &&
+	    nats_update_stream(stream, info, settings_of(l), l->mem, &update))
+		request_stream(l, 'u', stream, update);
+	l->streams_updated |= 1U << stream;
+}
+
+/* `kind` is 'i' for an inspection, 's' for a creation and 'u' for an update.  Only a missing stream is
+ * created, because NATS refuses even to repeat a creation unless it has room for a second copy. */
+static void take_stream_reply(struct nats_link *l, char kind, uint64_t number, natsMsg *msg)
+{
+	const unsigned stream = (unsigned)number;
 	json_auto_t *result = NULL;
 	struct err err;
 	int code;
 
+	if (number >= NATS_STREAMS || l->options.replicas == 0)
+		return;
 	result = nats_api_result(msg, &code, &err);
-	if (!result && code != NATS_STREAM_EXISTS) /* an operator's settings stay */
+	if (result) {
+		found_stream(l, stream, result);
+	} else if (kind == 'i' && code == NATS_NO_STREAM) {
+		l->streams_found &= ~(1U << stream);
+		request_stream(l, 's', stream, nats_create_stream(stream, settings_of(l), l->mem));
+	} else if (kind == 'i') {
 		complain(l, &err);
+	} else if (code != NATS_STREAM_EXISTS) { /* another server was faster */
+		/* One message for all missing streams, so that it is not logged again and again. */
+		const bool first = (unsigned)__builtin_ctz(~l->streams_found) == stream;
+
+		nats_explain_refusal(nats_stream_name(stream), settings_of(l), code, &err);
+		if (kind == 'u')
+			log_err(LOG_WARN, &err, "a NATS stream keeps its old settings");
+		else if (first)
+			complain(l, &err);
+	}
 }
+
+/* ---- the thread ---- */
 
 static void take_all(struct nats_link *l)
 {
@@ -375,11 +431,10 @@ static void take_all(struct nats_link *l)
 		else if (*tag == 'c')
 			take_consumer_reply(l, strtoull(tag + 1, NULL, 10), msg);
 		else
-			take_stream_reply(l, msg);
+			take_stream_reply(l, *tag,
+					  *tag ? strtoull(tag + 1, NULL, 10) : NATS_STREAMS, msg);
 	}
 }
-
-/* ---- the thread ---- */
 
 static void make_requests(struct nats_link *l)
 {
@@ -387,9 +442,10 @@ static void make_requests(struct nats_link *l)
 
 	if (l->options.replicas > 0 && now_us(l) >= l->streams_at) {
 		for (unsigned i = 0; i < NATS_STREAMS; i++)
-			request(l, 's', nats_create_stream(i, l->options.replicas, l->mem));
+			request_stream(l, 'i', i, nats_inspect_stream(i, l->mem));
 		l->streams_at = now_us(l) + STREAMS_US;
 	}
+	ready &= l->options.replicas == 0 || l->streams_found == ALL_STREAMS;
 	update_consumers(l);
 	for (size_t i = 0; i < l->n_consumers; i++) {
 		step_consumer(l, &l->consumers[i]);
@@ -409,6 +465,7 @@ static bool connect_link(struct nats_link *l, struct err *err)
 	l->heard_at = now_us(l);
 	l->failed_at = l->heard_at - RETRY_US; /* up with the first reply */
 	l->streams_at = 0;
+	l->streams_found = l->streams_updated = 0;
 	for (size_t i = 0; i < l->n_consumers; i++)
 		move(l, &l->consumers[i], CONSUMER_MISSING, 0);
 	return true;
@@ -463,9 +520,15 @@ static void *run(void *arg)
 bool nats_link_start(const struct nats_link_options *options, struct nats_link **out,
 		     struct err *err)
 {
-	struct nats_link *l = xcalloc(1, sizeof(*l));
+	const uint64_t size = options->target.stream_size;
+	struct nats_link *l;
 	bool ok;
 
+	if (size > 0 && size < NATS_STREAM_SIZE_MIN)
+		return err_set(err, ERR_INVALID,
+			       "nats.stream_size is %llu bytes; it must be 0 or at least 1MiB",
+			       (unsigned long long)size);
+	l = xcalloc(1, sizeof(*l));
 	l->options = *options;
 	l->mem = arena_new();
 	clock_init_system(&l->clock);
@@ -523,4 +586,9 @@ bool nats_link_is_up(struct nats_link *l)
 uint64_t nats_link_failures(struct nats_link *l)
 {
 	return l ? l->failures : 0;
+}
+
+uint64_t nats_link_dead_letters(struct nats_link *l)
+{
+	return l ? l->dead_letters : 0;
 }

@@ -29,7 +29,7 @@ struct nats_link_options { /* what it points to outlives the link */
 
 struct nats_link;
 
-/* Fails only for a bad URL or file.  A server that cannot be reached is retried. */
+/* Fails only for a bad URL, file or size.  A server that cannot be reached is retried. */
 bool nats_link_start(const struct nats_link_options *options, struct nats_link **out,
 		     struct err *err) MUST_CHECK;
 
@@ -50,3 +50,6 @@ bool nats_link_send(struct nats_link *link, const struct bus_msg *msg, unsigned 
 
 /* Failed connections and publications so far. */
 uint64_t nats_link_failures(struct nats_link *link);
+
+/* Messages in the dead-letter stream at the last check; 0 if this process does not create streams. */
+uint64_t nats_link_dead_letters(struct nats_link *link);

@@ -24,7 +24,8 @@ const char *nats_stream_name(unsigned stream)
 	return streams[stream].name;
 }
 
-struct nats_outgoing nats_create_stream(unsigned stream, unsigned replicas, struct arena *mem)
+struct nats_outgoing nats_create_stream(unsigned stream, struct nats_stream_settings settings,
+					struct arena *mem)
 {
 	bool dead = stream == NATS_DLQ;
 
@@ -34,12 +35,75 @@ struct nats_outgoing nats_create_stream(unsigned stream, unsigned replicas, stru
 			mem,
 			"{\"name\":\"%s\",\"subjects\":[\"%s>\"],\"retention\":\"%s\","
 			"\"discard\":\"%s\",\"storage\":\"file\",\"max_age\":%" PRId64 ","
-			"\"max_bytes\":%d,\"max_msg_size\":%d,\"duplicate_window\":%" PRId64 ","
+			"\"max_bytes\":%" PRIu64
+			",\"max_msg_size\":%d,\"duplicate_window\":%" PRId64 ","
 			"\"num_replicas\":%u}",
 			streams[stream].name, streams[stream].prefix, dead ? "limits" : "workqueue",
-			dead ? "old" : "new", (dead ? 14 * 24 : 1) * 3600 * NS_PER_S, 256 << 20,
-			(dead ? 2 : 1) * BUS_JSON_MAX, 120 * NS_PER_S, replicas)),
+			dead ? "old" : "new", (dead ? 14 * 24 : 1) * 3600 * NS_PER_S,
+			settings.size ? settings.size : NATS_STREAM_SIZE,
+			(dead ? 2 : 1) * BUS_JSON_MAX, 120 * NS_PER_S, settings.replicas)),
 	};
+}
+
+struct nats_outgoing nats_inspect_stream(unsigned stream, struct arena *mem)
+{
+	return (struct nats_outgoing){ .subject = arena_printf(mem, "$JS.API.STREAM.INFO.%s",
+							       streams[stream].name) };
+}
+
+/* An update replaces the whole configuration, so the other settings are sent back as they are. */
+bool nats_update_stream(unsigned stream, const json_t *info, struct nats_stream_settings settings,
+			struct arena *mem, struct nats_outgoing *out)
+{
+	const json_t *old = json_object_get(info, "config");
+	json_auto_t *config = json_is_object(old) ? json_deep_copy(old) : NULL;
+	size_t len;
+	char *text;
+
+	if (!config)
+		return false;
+	if (settings.size)
+		json_object_set_new(config, "max_bytes", json_integer((json_int_t)settings.size));
+	if (json_integer_value(json_object_get(old, "num_replicas")) < settings.replicas)
+		json_object_set_new(config, "num_replicas", json_integer(settings.replicas));
+	if (json_equal(config, old))
+		return false;
+	len = json_dumpb(config, NULL, 0, JSON_COMPACT);
+	text = arena_alloc(mem, len);
+	*out = (struct nats_outgoing){
+		.subject = arena_printf(mem, "$JS.API.STREAM.UPDATE.%s", streams[stream].name),
+		.body = SLICE_OF(text, json_dumpb(config, text, len, JSON_COMPACT)),
+	};
+	return true;
+}
+
+static const char *remedy(int code)
+{
+	switch (code) {
+	case 10002: /* the account's limits */
+	case 10023: /* the cluster's resources */
+	case 10047: /* the server's storage */
+	case 10122: /* the account's limit for one stream */
+		return "; lower nats.stream_size, or raise JetStream's storage limit";
+	case 10005: /* no suitable peers */
+		return "; nats.replicas NATS servers must be up, each with room for "
+		       "nats.stream_size";
+	case 10074: /* replicas without a cluster */
+		return "; set nats.replicas to 1, or run a NATS cluster";
+	default:
+		return "";
+	}
+}
+
+void nats_explain_refusal(const char *stream, struct nats_stream_settings settings, int code,
+			  struct err *err)
+{
+	const struct err cause = *err;
+
+	err_set(err, cause.code,
+		"cannot set up the stream %s (%" PRIu64 " MiB, %u replica%s): %s%s", stream,
+		(settings.size ? settings.size : NATS_STREAM_SIZE) >> 20, settings.replicas,
+		settings.replicas == 1 ? "" : "s", cause.text, remedy(code));
 }
 
 /* The filter is part of the subject, so that permissions can restrict it. */

@@ -26,12 +26,33 @@
 #define NATS_NO_STREAM     10059
 #define NATS_NO_MESSAGE    10037
 
+#define NATS_STREAM_SIZE     (UINT64_C(256) << 20) /* unless nats.stream_size is set */
+#define NATS_STREAM_SIZE_MIN (UINT64_C(1) << 20)
+
+struct nats_stream_settings {
+	unsigned replicas;
+	uint64_t size; /* bytes; 0: NATS_STREAM_SIZE for a new stream, and no change to others */
+};
+
 /* "PIN_REQ" and so on. */
 const char *nats_stream_name(unsigned stream);
 
 /* The idempotent requests that create a stream, and the consumer of a shard or peer. */
-struct nats_outgoing nats_create_stream(unsigned stream, unsigned replicas, struct arena *mem);
+struct nats_outgoing nats_create_stream(unsigned stream, struct nats_stream_settings settings,
+					struct arena *mem);
 struct nats_outgoing nats_create_consumer(enum bus_topic topic, uint32_t key, struct arena *mem);
+
+/* The request for a stream's settings and state. */
+struct nats_outgoing nats_inspect_stream(unsigned stream, struct arena *mem);
+
+/* The request that gives an existing stream the size, and at least the replicas, of `settings`.
+ * `info` is the reply to nats_inspect_stream().  False if nothing has to change. */
+bool nats_update_stream(unsigned stream, const json_t *info, struct nats_stream_settings settings,
+			struct arena *mem, struct nats_outgoing *out);
+
+/* Adds to *err, which NATS returned with `code`, the stream and the option to change. */
+void nats_explain_refusal(const char *stream, struct nats_stream_settings settings, int code,
+			  struct err *err);
 
 /* A request for up to `batch` messages that stays open for `ms`. */
 struct nats_outgoing nats_pull(enum bus_topic topic, uint32_t key, unsigned batch, unsigned ms,
