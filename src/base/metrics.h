@@ -31,11 +31,20 @@ enum metric {
 	METRIC_PREFIX_DESIRED, /* gauge: mh_prefix */
 	METRIC_PREFIX_DRIFTED, /* gauge: mh_prefix */
 	METRIC_UNPINS_HELD_BACK,
+	METRIC_SERVERS,           /* gauge */
+	METRIC_SHARDS_OWNED,      /* gauge */
 	METRIC_WORK_HELD,         /* gauge: work, reason */
 	METRIC_LAST_BACKUP,       /* gauge, free: store */
 	METRIC_WORKER_QUEUE,      /* gauge, free: worker */
 	METRIC_WORKER_FAILURES,   /* kind */
+	METRIC_WORKER_CONNECTED,  /* gauge */
+	METRIC_WORKER_NODES,      /* gauge: state */
+	METRIC_WORKER_TASKS,      /* gauge: state */
+	METRIC_WORKER_ATTEMPTS,   /* result */
 	METRIC_BUS_LAG,           /* gauge: stream */
+	METRIC_NATS_CONFIGURED,   /* gauge */
+	METRIC_NATS_UP,           /* gauge */
+	METRIC_DEAD_LETTERS,      /* gauge */
 	METRIC_PEER_UP,           /* gauge, free: peer */
 	METRIC_PEER_DISK_FULL,    /* gauge, free: peer */
 	METRIC_DAMAGED_COPIES,    /* gauge, free: peer */
@@ -93,6 +102,8 @@ enum metric_failure {
 	METRIC_FAILURE_STORE, /* a round of the role that the store ended */
 	METRIC_FAILURE_OTHER, /* any other */
 };
+enum metric_task { METRIC_TASK_QUEUED, METRIC_TASK_RETRYING, METRIC_TASK_ACTIVE };
+enum metric_attempt { METRIC_ATTEMPT_PINNED, METRIC_ATTEMPT_UNPINNED, METRIC_ATTEMPT_FAILED };
 enum metric_stream { STREAM_REQUEST, STREAM_ASSIGN, STREAM_STATUS };
 enum metric_store_op {
 	STORE_OP_GET,   /* one row by its key */
@@ -122,6 +133,8 @@ struct metrics;
 
 /* All series at 0. */
 struct metrics *metrics_new(void);
+/* The same for `pinfold worker`, whose exposition has only the metrics of workers. */
+struct metrics *metrics_new_for_worker(void);
 void metrics_free(struct metrics *m); /* NULL is fine */
 DEFINE_CLEANUP(struct metrics, metrics_free)
 

@@ -87,7 +87,7 @@ const struct command commands[] = {
 	  "has no admin key. Signals and /readyz are as for `pinfold up`.",
 	  cmd_cluster, .takes = TAKES_CONFIG },
 	{ "worker", "", "Run a worker beside Kubo nodes on another machine.",
-	  "The worker connects to a server and opens no port. A Kubo node is bound to the key or "
+	  "The worker connects to a server and opens no port unless worker.metrics_listen is set. A Kubo node is bound to the key or "
 	  "certificate of the first worker that manages it. Workers with other credentials are "
 	  "refused until `pinfold peer unbind`. While no server is reachable, nothing is "
 	  "unpinned.",

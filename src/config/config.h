@@ -184,6 +184,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		bool embedded;
 		struct texts servers;
 		const char *key;
+		const char *metrics_listen; /* "" = off */
 		int64_t resync_us;
 	} worker;
 	struct {

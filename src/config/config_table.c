@@ -523,6 +523,10 @@ const struct option_row option_rows[] = {
 	ROW("worker.key", TEXT, worker.key, "", .secret = true,
 	    .help = "API key of `pinfold worker`, with scope worker. Without one, the worker "
 		    "presents tls.cert_file as its client certificate."),
+	ROW("worker.metrics_listen", TEXT, worker.metrics_listen, "",
+	    .check = check_optional_listen,
+	    .help = "HOST:PORT on which `pinfold worker` serves /metrics and /healthz, without TLS "
+		    "or a key. Empty: off."),
 	DURATION("worker.resync", worker.resync_us, "1m", "100ms", "24h",
 		 "Interval at which a remote worker reads its open assignments from the store, in "
 		 "case "

@@ -1,9 +1,6 @@
 #include "server/counting.h"
 
-#include <dirent.h>
-#include <stdio.h>
-#include <sys/resource.h>
-#include <unistd.h>
+#include "server/process_metrics.h"
 
 /* ---- events ---------------------------------------------------------------------------- */
 
@@ -49,13 +46,7 @@ void count_published(void *counting, const struct bus_msg *msg)
 
 void count_worker_failed(struct counting *c, const struct err *why)
 {
-	static const enum err_code others[] = { ERR_INTERNAL, ERR_INVALID, ERR_EXHAUSTED };
-	enum metric_failure kind = METRIC_FAILURE_STORE;
-
-	for (size_t i = 0; i < ARRAY_LEN(others); i++)
-		if (why->code == others[i])
-			kind = METRIC_FAILURE_OTHER;
-	metrics_add(c->metrics, METRIC_WORKER_FAILURES, kind, 0, 1);
+	process_metrics_round_failed(c->metrics, why);
 }
 
 uint64_t count_held_back(struct counting *c)
@@ -76,9 +67,8 @@ static void show_peer_up(struct metrics *m, const struct worker_node *node)
 		metrics_show(m, METRIC_PEER_UP, node->url, 0);
 }
 
-static void show_node(struct metrics *m, const struct worker_node *node, uint64_t *failures)
+static void show_node(struct metrics *m, const struct worker_node *node)
 {
-	*failures += node->failed;
 	show_peer_up(m, node);
 	if (node->peer_no == 0)
 		return;
@@ -90,6 +80,46 @@ static void show_node(struct metrics *m, const struct worker_node *node, uint64_
 	metrics_show(m, METRIC_SCRUB_DAMAGED, node->peer_id, (int64_t)node->scrubbed.damaged);
 	metrics_show(m, METRIC_PEER_FREE, node->peer_id, (int64_t)node->free_bytes);
 	metrics_show(m, METRIC_PEER_USED, node->peer_id, (int64_t)node->used_bytes);
+}
+
+/* Every server knows every remote node.  One exports them, whichever server their workers poll. */
+static bool exports_nodes(struct counting *c)
+{
+	return shards_owned(&c->shards) & 1;
+}
+
+/* Iterates over the remote nodes that this process's own worker does not serve. */
+static bool next_remote_node(struct counting *c, size_t *i, struct worker_node *out)
+{
+	struct worker_node local;
+	bool here;
+
+	while (fleet_node_at(hub_fleet(c->hub), (*i)++, out, &here))
+		if (!(c->worker && worker_node_of(c->worker, out->peer_no, &local)))
+			return true;
+	return false;
+}
+
+/* Returns the failures of remote nodes that this server has counted. */
+static uint64_t tally_failures(struct counting *c)
+{
+	enum tally_mode mode = TALLY_ALL;
+	struct worker_node node;
+	uint64_t total;
+
+	if (!exports_nodes(c))
+		mode = TALLY_FOLLOW;
+	else if (clock_mono_us(c->clock) - c->started_at < FLEET_EXPIRY_US)
+		mode = TALLY_STARTING;
+	pthread_mutex_lock(&c->lock);
+	for (size_t i = 0; next_remote_node(c, &i, &node);)
+		if (node.peer_no != 0)
+			failure_tally_note(&c->failures,
+					   (struct failure_count){ node.peer_no, node.failed },
+					   mode);
+	total = c->failures.total;
+	pthread_mutex_unlock(&c->lock);
+	return total;
 }
 
 static bool is_served(struct counting *c, const struct peer_row *peer)
@@ -111,7 +141,7 @@ static bool find_unserved(struct counting *c, struct err *err)
 	struct buf ids = { 0 };
 	size_t n = 0;
 
-	if ((shards_owned(&c->shards) & 1) && !store_peers(c->store, mem, &peers, &n, err))
+	if (exports_nodes(c) && !store_peers(c->store, mem, &peers, &n, err))
 		return false;
 	for (size_t i = 0; i < n; i++)
 		if (peers[i].wish != PEER_FORGOTTEN && peers[i].last_seen > 0 &&
@@ -124,35 +154,38 @@ static bool find_unserved(struct counting *c, struct err *err)
 	return true;
 }
 
-/* Each remote node is shown by the server that its worker polls. */
 static void collect_worker(void *ctx, struct metrics *m)
 {
 	struct counting *c = ctx;
-	struct worker_node node, local;
-	uint64_t failures = 0;
-	bool here;
+	uint64_t failures = tally_failures(c);
+	struct worker_node node;
 
-	for (unsigned i = 0; c->worker && worker_node_at(c->worker, i, &node); i++)
-		show_node(m, &node, &failures);
-	for (size_t i = 0; fleet_node_at(hub_fleet(c->hub), i, &node, &here); i++)
-		if (here && !(c->worker && worker_node_of(c->worker, node.peer_no, &local)))
-			show_node(m, &node, &failures);
+	for (unsigned i = 0; c->worker && worker_node_at(c->worker, i, &node); i++) {
+		failures += node.failed;
+		show_node(m, &node);
+	}
+	for (size_t i = 0; exports_nodes(c) && next_remote_node(c, &i, &node);)
+		show_node(m, &node);
 	pthread_mutex_lock(&c->lock);
 	for (struct slice rest = buf_slice(&c->unserved); rest.len > 0;)
 		metrics_show(m, METRIC_PEER_UP, (const char *)slice_cut(&rest, 0).ptr, 0);
 	pthread_mutex_unlock(&c->lock);
 	metrics_set(m, METRIC_WORKER_FAILURES, METRIC_FAILURE_IPFS, 0, (int64_t)failures);
-	metrics_set(m, METRIC_WORKER_FAILURES, METRIC_FAILURE_NATS, 0,
-		    (int64_t)hub_nats_failures(c->hub));
 }
 
 static void collect_bus(void *ctx, struct metrics *m)
 {
-	struct bus_counters counters;
+	struct counting *c = ctx;
 
-	bus_counters(((struct counting *)ctx)->bus, &counters);
-	for (unsigned i = 0; i < BUS_TOPICS; i++)
-		metrics_set(m, METRIC_BUS_LAG, i, 0, (int64_t)counters.waiting[i]);
+	process_metrics_bus(m, c->bus, hub_nats(c->hub));
+}
+
+static void collect_members(void *ctx, struct metrics *m)
+{
+	struct counting *c = ctx;
+
+	metrics_set(m, METRIC_SERVERS, 0, 0, c->servers);
+	metrics_set(m, METRIC_SHARDS_OWNED, 0, 0, __builtin_popcountll(shards_owned(&c->shards)));
 }
 
 void count_copies(struct counting *c)
@@ -189,13 +222,18 @@ static void count_prefixes(struct counting *c)
 	}
 }
 
-static bool sample_objectives(void *ctx, int64_t until_us UNUSED, int64_t *due_us,
-			      struct err *err UNUSED)
+#define TALLY_US \
+	US_PER_S /* short, so that a worker that exits takes few uncounted failures along */
+
+static bool sample(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err *err UNUSED)
 {
 	struct counting *c = ctx;
 
 	count_copies(c);
 	*due_us = slo_tracker_step(c->slo);
+	(void)tally_failures(c);
+	if (*due_us > clock_mono_us(c->clock) + TALLY_US)
+		*due_us = clock_mono_us(c->clock) + TALLY_US;
 	return true;
 }
 
@@ -221,45 +259,6 @@ static void collect_http(void *ctx, struct metrics *m)
 	metrics_set(m, METRIC_HTTP_REFUSED, REFUSED_FRAMING, 0, (int64_t)stats.parse_errors);
 	metrics_set(m, METRIC_HTTP_REFUSED, REFUSED_TLS, 0, (int64_t)stats.tls_errors);
 	metrics_set(m, METRIC_HTTP_REFUSED, REFUSED_DEADLINE, 0, (int64_t)stats.late);
-}
-
-/* proc(5): the second number of statm is what is resident, in pages. */
-static int64_t resident_bytes(void)
-{
-	FILE *f = fopen("/proc/self/statm", "re");
-	long pages = 0;
-
-	if (!f)
-		return 0;
-	if (fscanf(f, "%*s %ld", &pages) != 1)
-		pages = 0;
-	fclose(f);
-	return (int64_t)pages * sysconf(_SC_PAGESIZE);
-}
-
-static int64_t open_fds(void)
-{
-	DIR *dir = opendir("/proc/self/fd");
-	int64_t n = 0;
-
-	if (!dir)
-		return 0;
-	for (struct dirent *e; (e = readdir(dir));)
-		n += e->d_name[0] != '.';
-	closedir(dir);
-	return n - 1; /* but for the one that looks */
-}
-
-static void collect_process(void *ctx UNUSED, struct metrics *m)
-{
-	struct rusage used;
-
-	getrusage(RUSAGE_SELF, &used);
-	metrics_set(m, METRIC_CPU_SECONDS, 0, 0,
-		    (used.ru_utime.tv_sec + used.ru_stime.tv_sec) * US_PER_S +
-			    used.ru_utime.tv_usec + used.ru_stime.tv_usec);
-	metrics_set(m, METRIC_RESIDENT_BYTES, 0, 0, resident_bytes());
-	metrics_set(m, METRIC_OPEN_FDS, 0, 0, open_fds());
 }
 
 /* ---- what the store knows ---------------------------------------------------------------- */
@@ -325,12 +324,12 @@ bool counting_start(struct counting *c, struct err *err)
 {
 	static metrics_collect_fn *const collectors[] = { collect_store, collect_worker,
 							  collect_bus,   collect_copies,
-							  collect_http,  collect_process };
+							  collect_http,  collect_members };
 	const struct role_thread_options thread = {
 		.name = "metrics", .role = c, .step = ask_store, .clock = c->clock
 	};
 	const struct role_thread_options sampler = {
-		.name = "slo", .role = c, .step = sample_objectives, .clock = c->clock
+		.name = "slo", .role = c, .step = sample, .clock = c->clock
 	};
 
 	pthread_mutex_init(&c->lock, NULL);
@@ -339,7 +338,8 @@ bool counting_start(struct counting *c, struct err *err)
 		wakeup_deinit(&c->answered);
 		return false;
 	}
-	metrics_set(c->metrics, METRIC_START_TIME, 0, 0, clock_wall_us(c->clock));
+	c->started_at = clock_mono_us(c->clock);
+	process_metrics_start(c->metrics, c->clock);
 	for (size_t i = 0; i < ARRAY_LEN(collectors); i++)
 		metrics_collect(c->metrics, collectors[i], c);
 	return role_thread_start(&sampler, &c->slo_thread, err);
@@ -352,5 +352,6 @@ void counting_stop(struct counting *c)
 	role_thread_stop(c->slo_thread);
 	role_thread_stop(c->asking);
 	buf_free(&c->unserved);
+	failure_tally_free(&c->failures);
 	wakeup_deinit(&c->answered);
 }

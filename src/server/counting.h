@@ -16,6 +16,7 @@
 #include "role/reconciler/bucket_events.h"
 #include "role/reconciler/reconciler.h"
 #include "role/worker/worker.h"
+#include "server/failure_tally.h"
 #include "server/role_thread.h"
 #include "service/keys.h"
 #include "slo/slo_tracker.h"
@@ -30,8 +31,11 @@ struct counting { /* all of it outlives the requests for /metrics */
 	struct hub *hub;
 	struct shard_source shards;
 	int64_t peer_up_us;
-	pthread_mutex_t lock; /* of the next */
-	struct buf unserved;  /* ids of peers that no worker serves, each with a NUL */
+	int64_t started_at;            /* mono */
+	pthread_mutex_t lock;          /* of the next */
+	struct buf unserved;           /* ids of peers that no worker serves, each with a NUL */
+	struct failure_tally failures; /* of remote nodes; also under the lock */
+	atomic_uint servers;           /* active ones; 0 outside a cluster */
 	struct reconciler *reconciler;
 	struct held_back *held_back;
 	struct unplaced *unplaced;

@@ -41,6 +41,7 @@ static void follow(struct server *s, const struct roster_view *view)
 	if (view->self != MEMBER_NONE)
 		store_set_member(s->store, view->self);
 	api_set_servers(s->api, servers);
+	s->counting.servers = servers;
 	reservations_set_servers(s->reservations, servers);
 	if (atomic_exchange(&s->shards, shards) != shards)
 		summaries_keep_shards(s, shards);

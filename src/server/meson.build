@@ -8,10 +8,12 @@ server = declare_dependency(
     'billing_server.c',
     'billing_threads.c',
     'counting.c',
+    'failure_tally.c',
     'identity.c',
     'membership.c',
     'nodes.c',
     'policies.c',
+    'process_metrics.c',
     'role_thread.c',
     'scylla/cluster_cql.c',
     'scylla/cluster_sites.c',
@@ -22,11 +24,12 @@ server = declare_dependency(
     'timekeeper.c',
     'tracing_env.c',
     'webhook_rules.c',
+    'worker_metrics.c',
     'worker_process.c',
     include_directories: inc, dependencies: server_needs),
   include_directories: inc, dependencies: server_needs)
 
-foreach t : ['added_nodes', 'role_thread', 'server_file', 'scylla/cluster_cql', 'webhook_rules']
+foreach t : ['added_nodes', 'failure_tally', 'role_thread', 'server_file', 'scylla/cluster_cql', 'webhook_rules']
   test('server/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [server, cmocka]), suite: 'unit')
 endforeach

@@ -11,8 +11,10 @@
 #include "remote/agent/agent.h"
 #include "remote/agent/remote_cluster.h"
 #include "server/policies.h"
+#include "server/process_metrics.h"
 #include "server/role_thread.h"
 #include "server/tracing_env.h"
+#include "server/worker_metrics.h"
 
 #define RETRY_US (600 * US_PER_MS)
 
@@ -21,7 +23,8 @@ struct worker_process {
 	struct arena *mem;
 	struct clock clock;
 	struct rand rand;
-	struct metrics *metrics; /* for the tracer */
+	struct metrics *metrics;
+	struct worker_metrics *listener; /* NULL: off */
 	struct tracer *tracer;
 	struct policies policies;
 	struct uplink *uplink;
@@ -119,20 +122,46 @@ static bool make_worker(struct worker_process *p, struct err *err)
 			 &p->agent, err);
 }
 
-static bool step_worker(void *worker, int64_t until_us, int64_t *due_us, struct err *err)
+static bool step_worker(void *process, int64_t until_us, int64_t *due_us, struct err *err)
 {
-	return worker_step(worker, until_us, due_us, err);
+	struct worker_process *p = process;
+
+	if (worker_step(p->worker, until_us, due_us, err))
+		return true;
+	process_metrics_round_failed(p->metrics, err);
+	return false;
+}
+
+static void knock_worker(void *process)
+{
+	worker_knock(((struct worker_process *)process)->worker);
+}
+
+static bool step_receiver(void *process, int64_t until_us, int64_t *due_us, struct err *err)
+{
+	struct worker_process *p = process;
+	const bool ok = agent_receive(p->agent, until_us, due_us, err);
+
+	metrics_set(p->metrics, METRIC_WORKER_CONNECTED, 0, 0, ok);
+	return ok;
+}
+
+static void stop_receiver(void *process)
+{
+	agent_stop_receiving(((struct worker_process *)process)->agent);
 }
 
 static bool start_threads(struct worker_process *p, struct err *err)
 {
-	const struct role_thread_options receiver = { "receiver", p->agent, agent_receive,
-						      agent_stop_receiving, .clock = &p->clock },
+	const struct role_thread_options receiver = { "receiver", p, step_receiver, stop_receiver,
+						      .clock = &p->clock },
 					 sender = { "sender", p->agent, agent_send,
 						    agent_knock_sender, .clock = &p->clock },
-					 worker = { "worker", p->worker, step_worker, worker_knock,
+					 worker = { "worker", p, step_worker, knock_worker,
 						    .clock = &p->clock };
 
+	metrics_set(p->metrics, METRIC_WORKER_CONNECTED, 0, 0, 1);
+	worker_metrics_watch(p->listener, (struct worker_parts){ p->worker, p->bus, p->agent });
 	return role_thread_start(&receiver, &p->receiver, err) &&
 	       role_thread_start(&sender, &p->sender, err) &&
 	       role_thread_start(&worker, &p->worker_thread, err);
@@ -145,10 +174,12 @@ bool worker_process_start(const struct config *config, bool (*stop)(void),
 
 	p->config = config;
 	p->mem = arena_new();
-	p->metrics = metrics_new();
+	p->metrics = metrics_new_for_worker();
 	clock_init_system(&p->clock);
 	rand_init_system(&p->rand);
 	if (!policies_read(config, p->mem, &p->policies, err) || !open_uplink(p, err) ||
+	    !worker_metrics_start(config->worker.metrics_listen, p->metrics, &p->clock,
+				  &p->listener, err) ||
 	    !greet(p, stop, err) || !tracing_from_env(p->mem, p->metrics, &p->tracer, err) ||
 	    !make_worker(p, err) || !start_threads(p, err)) {
 		worker_process_free(p);
@@ -162,6 +193,7 @@ void worker_process_free(struct worker_process *p)
 {
 	if (!p)
 		return;
+	worker_metrics_free(p->listener);
 	role_thread_stop(p->worker_thread);
 	role_thread_stop(p->receiver);
 	role_thread_stop(p->sender);

@@ -2,24 +2,27 @@
 import re
 import socket
 
-from servers import FakeKubo, Pinfold, Story, cid_of, main, until
+from distributed import Nats, NatsClient, Worker
+from servers import FakeKubo, Pinfold, Story, ask, cid_of, free_port, main, until
 
 # What stays 0 while all is well: the unit tests of what feeds them see them move.
 QUIET = {"store_read_only", "trace_spans_total",  # tracing_test.py feeds the latter
          "cluster_unpins_held_back", "bus_consumer_lag", "store_timeouts_total", "store_unavailable_total",
          "store_connections_active", "store_connection_errors_total"}  # and cql_, which cluster_test.py feeds
+QUIET |= {"cluster_servers", "nats_configured", "nats_up", "nats_dead_letters"}  # prometheus_test.py, and see below
 # Fed, but not by this run.
 LABELS = {'kind="store"', 'kind="nats"', 'kind="other"', 'source="reconciler",op="pin"', 'code="3xx"', 'code="5xx"', 'reason="limit"', 'reason="tls"', 'reason="deadline"', 'reason="surplus"',
           'status="error"', 'status="timeout"', 'status="unavailable"', 'operation="drop"',
           'access_decisions_total{result="error"}', 'audit_records_total{result="failed"}'}  # failing_store_test.py
 LABELS |= {"work_held{", "secrets_failures_total{"}  # wrong_clock_test.py, identity_servers_test.py
 LABELS |= {"peer_damaged_copies{", "peer_disk_full{", "scrub_damaged_total{"}  # scrub_test.py
+LABELS |= {"billing_"}  # this run has no invoices; charging_test.py has
 
 
 class Metrics(Story):
-    def series(self):
+    def series(self, port=None):
         """{name{labels}: value}; of histograms the counts, of events the sums over all prefixes."""
-        reply = self.pinfold.ask("GET", "/metrics")
+        reply = ask(port, "GET", "/metrics") if port else self.pinfold.ask("GET", "/metrics")
         self.assertEqual(reply.status, 200)
         self.names = set(re.findall(r"^# TYPE (\S+)", reply.body.decode(), re.M))
         found = {}
@@ -73,6 +76,39 @@ class Metrics(Story):
         self.assertEqual(now["cluster_pin_actual"], 15)
         self.assertEqual(now["cluster_pin_desired"], now["cluster_pin_actual"] + now['cluster_pin_drifted{reason="missing"}'])
         p.stop()
+
+    def test_the_metrics_of_a_remote_worker_and_of_nats_move(self):
+        nats, kubo, port = Nats(self.dir), FakeKubo(), free_port()
+        self.addCleanup(nats.stop)
+        self.pinfold = p = Pinfold(self.dir / "server", worker_embedded="false", nats=nats.urls[0]).start()
+        self.addCleanup(p.kill)
+        worker = Worker(self.dir / "worker", [p.url], p.owner_key("ops", "worker"),
+                        [kubo.url, f"http://127.0.0.1:{free_port()}"], nats.urls,
+                        worker_metrics_listen=f"127.0.0.1:{port}").start()
+        self.addCleanup(worker.kill)
+
+        def moves(*names, at=port):
+            until(lambda: all(map(self.series(at).get, names)), f"{names} move")
+
+        pin = p.pin(cid_of("pinned"))
+        until(lambda: p.status(pin) == "pinned", "it is pinned")
+        p.unpin(pin)
+        moves("worker_connected", 'worker_nodes{state="up"}', 'worker_nodes{state="down"}', "nats_configured", "nats_up",
+              'worker_attempts_total{result="pinned"}', 'worker_attempts_total{result="unpinned"}', "process_open_fds")
+        self.assertEqual([name for name in self.names if name.startswith(("cluster_", "store_", "peer_"))], [])
+        self.assertEqual([ask(port, method, path).status for method, path in
+                          (("GET", "/healthz"), ("GET", "/v1/pins"), ("POST", "/metrics"))], [200, 404, 405])
+        kubo.fault("fail", on="pin/add", text="broken")
+        p.pin(cid_of("fails"))
+        moves('worker_attempts_total{result="failed"}', 'worker_tasks{state="retrying"}')
+        with NatsClient(nats.urls[0]) as client:
+            client.request("pin.status.3.1", b"{broken")
+        moves("nats_configured", "nats_up", "nats_dead_letters", 'worker_failures_total{kind="ipfs"}', at=None)
+        nats.run("kill", 1)
+        p.stop()
+        moves('worker_failures_total{kind="nats"}')
+        until(lambda: not any(map(self.series(port).get, ("worker_connected", "nats_up"))), "both links are down")
+        worker.stop()
 
 
 main()

@@ -287,6 +287,11 @@ void agent_knock_sender(void *agent)
 
 /* ---- the agent ---- */
 
+struct nats_link *agent_nats(struct agent *a)
+{
+	return a->nats;
+}
+
 static void lost_in_nats(void *agent, enum bus_topic topic, uint32_t peer_no)
 {
 	bus_local_lose(((struct agent *)agent)->options.bus, topic, peer_no);

@@ -35,6 +35,9 @@ void agent_free(struct agent *agent);
 bool agent_receive(void *agent, int64_t until_us, int64_t *due_us, struct err *err) MUST_CHECK;
 bool agent_send(void *agent, int64_t until_us, int64_t *due_us, struct err *err) MUST_CHECK;
 
+/* The link to NATS; NULL if NATS is not configured. */
+struct nats_link *agent_nats(struct agent *agent);
+
 /* Ends the poll for good. */
 void agent_stop_receiving(void *agent);
 void agent_knock_sender(void *agent);

@@ -183,9 +183,9 @@ static bool start_nats(struct hub *hub, struct err *err)
 	return options.target.n_urls == 0 || nats_link_start(&options, &hub->nats, err);
 }
 
-uint64_t hub_nats_failures(struct hub *hub)
+struct nats_link *hub_nats(struct hub *hub)
 {
-	return nats_link_failures(hub->nats);
+	return hub->nats;
 }
 
 /* ---- members ---- */

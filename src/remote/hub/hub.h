@@ -74,5 +74,5 @@ void hub_keys_changed(struct hub *hub);
 struct fleet *hub_fleet(struct hub *hub);
 struct mesh *hub_mesh(struct hub *hub);
 
-/* Failures of the connection to NATS so far. */
-uint64_t hub_nats_failures(struct hub *hub);
+/* The link to NATS; NULL if NATS is not configured. */
+struct nats_link *hub_nats(struct hub *hub);
