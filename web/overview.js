@@ -38,7 +38,7 @@ async function objectives(signal) {
     return stat(OBJECTIVES[objective.name], objective.value === undefined ? '–' : show(objective.value),
       `Target: at most ${show(objective.target)}`,
       badge(objective.status === 'no_data' && objective.count > 0 ? 'few_samples' : objective.status));
-  }));
+  }), slo.complete === false && stat('Servers included', String(slo.servers), 'A server did not answer, so these figures are incomplete.'));
 }
 
 /** @param {AbortSignal} signal */

@@ -3,6 +3,8 @@
 
 #include "server/process.h"
 
+typedef Pinfold__V1__SloSample PbSloSample;
+
 struct gathered {
 	const PbSummary *at[MEMBERS_MAX];
 	size_t n;
@@ -149,7 +151,88 @@ static void spread(void *server, struct spread_counts *out)
 	}
 }
 
+/* ---- service level objectives ---- */
+
+/* False if the other server has different buckets.  *out has this server's bounds already. */
+static bool read_histogram(const uint64_t *counts, size_t n, struct metric_histogram *out)
+{
+	if (n != out->n_bounds + 1)
+		return false;
+	memcpy(out->counts, counts, n * sizeof(*counts));
+	return true;
+}
+
+/* False if the server is of a release that sends no samples, or others than ours. */
+static bool read_history(struct server *s, const PbSummary *from, struct arena *mem,
+			 struct slo_history *out)
+{
+	struct slo_sample *samples = arena_new_array(mem, struct slo_sample, from->n_slo_samples);
+
+	for (size_t i = 0; i < from->n_slo_samples; i++) {
+		const PbSloSample *pb = from->slo_samples[i];
+		struct slo_sample *sample = &samples[i];
+
+		if (pb->age_us < 0 || pb->n_events_by_prefix != METRIC_PREFIXES)
+			return false;
+		*sample = (struct slo_sample){
+			.mono_us = -pb->age_us,
+			.pin_latency = metrics_histogram(s->metrics, METRIC_PIN_E2E, 0, 0),
+			.assign_latency = metrics_histogram(s->metrics, METRIC_PIN_ASSIGNED, 0, 0),
+			.desired = pb->desired,
+			.drifted = pb->drifted,
+		};
+		memcpy(sample->events, pb->events_by_prefix, sizeof(sample->events));
+		if (!read_histogram(pb->pin_latency, pb->n_pin_latency, &sample->pin_latency) ||
+		    !read_histogram(pb->assign_latency, pb->n_assign_latency,
+				    &sample->assign_latency))
+			return false;
+	}
+	*out = (struct slo_history){ samples, from->n_slo_samples };
+	return out->n > 0;
+}
+
+static struct slo_others slo_others(void *server, struct arena *mem)
+{
+	PbSummaryQuery *query = PB_NEW(summary_query, mem);
+	struct slo_history *histories;
+	struct gathered others;
+	size_t n = 0;
+
+	query->slo = true;
+	others = ask_others(server, query, mem);
+	histories = arena_new_array(mem, struct slo_history, others.n);
+	for (size_t i = 0; i < others.n; i++)
+		n += read_history(server, others.at[i], mem, &histories[n]);
+	return (struct slo_others){ histories, n, !others.complete || n < others.n };
+}
+
 /* ---- this server's part ---- */
+
+static void summarize_slo(struct server *s, PbSummary *out, struct arena *mem)
+{
+	struct slo_history history;
+
+	count_copies(&s->counting);
+	history = slo_tracker_history(s->counting.slo, mem);
+	out->slo_samples = arena_new_array(mem, PbSloSample *, history.n);
+	out->n_slo_samples = history.n;
+	for (size_t i = 0; i < history.n; i++) {
+		/* protobuf-c declares its inputs without const, but packing only reads them. */
+		struct slo_sample *sample = (struct slo_sample *)(uintptr_t)&history.samples[i];
+		PbSloSample *pb = PB_NEW(slo_sample, mem);
+
+		pb->age_us = history.samples[history.n - 1].mono_us - sample->mono_us;
+		pb->pin_latency = sample->pin_latency.counts;
+		pb->n_pin_latency = sample->pin_latency.n_bounds + 1;
+		pb->assign_latency = sample->assign_latency.counts;
+		pb->n_assign_latency = sample->assign_latency.n_bounds + 1;
+		pb->desired = sample->desired;
+		pb->drifted = sample->drifted;
+		pb->events_by_prefix = sample->events;
+		pb->n_events_by_prefix = METRIC_PREFIXES;
+		out->slo_samples[i] = pb;
+	}
+}
 
 static PbCidCopies *entry_of(struct slice cid, struct arena *mem)
 {
@@ -193,6 +276,8 @@ void summaries_answer(void *server, const PbSummaryQuery *query, PbSummary *out,
 		out->unplaced_cids[i] = entry_of(seen.at[i].cid, mem);
 		out->unplaced_cids[i]->missing = seen.at[i].copies;
 	}
+	if (query->slo)
+		summarize_slo(s, out, mem);
 	if (query->spread) {
 		struct spread_counts *counts = arena_new_of(mem, struct spread_counts);
 
@@ -226,5 +311,6 @@ void summaries_offer(struct api_orders *orders)
 	orders->list_held_back = list_held_back;
 	orders->held_back_complete = held_back_complete;
 	orders->unplaced = unplaced;
+	orders->slo_others = slo_others;
 	orders->spread = spread;
 }

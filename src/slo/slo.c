@@ -153,3 +153,55 @@ struct slo_report slo_evaluate(const struct slo_sample *samples, size_t n)
 	report.results[SLO_HOT_PREFIX] = hot_prefix(samples, first, last);
 	return report;
 }
+
+static int64_t age_of(const struct slo_history *history, size_t i)
+{
+	return history->samples[history->n - 1].mono_us - history->samples[i].mono_us;
+}
+
+static void add_histogram(struct metric_histogram *to, const struct metric_histogram *more)
+{
+	assert(to->n_bounds == more->n_bounds);
+	for (unsigned i = 0; i <= to->n_bounds; i++)
+		to->counts[i] += more->counts[i];
+}
+
+/* Adds to each of `sums` the latest sample of `history` that is at least as old.  Before its first
+ * sample, a server has no copies and its counters stand still. */
+static void add_history(struct slo_sample *sums, const struct slo_history *grid,
+			const struct slo_history *history)
+{
+	for (size_t i = 0, at = 0; i < grid->n; i++) {
+		const struct slo_sample *sample;
+
+		while (at + 1 < history->n && age_of(history, at + 1) >= age_of(grid, i))
+			at++;
+		sample = &history->samples[at];
+		add_histogram(&sums[i].pin_latency, &sample->pin_latency);
+		add_histogram(&sums[i].assign_latency, &sample->assign_latency);
+		for (unsigned k = 0; k < METRIC_PREFIXES; k++)
+			sums[i].events[k] += sample->events[k];
+		if (age_of(history, at) >= age_of(grid, i)) {
+			sums[i].desired += sample->desired;
+			sums[i].drifted += sample->drifted;
+		}
+	}
+}
+
+struct slo_history slo_merge(const struct slo_history *histories, size_t n, struct arena *mem)
+{
+	const struct slo_history *longest = histories;
+	struct slo_sample *sums;
+
+	assert(n > 0);
+	for (size_t i = 1; i < n; i++)
+		if (age_of(&histories[i], 0) > age_of(longest, 0))
+			longest = &histories[i];
+	sums = arena_new_array(mem, struct slo_sample, longest->n);
+	for (size_t i = 0; i < longest->n; i++)
+		sums[i] = longest->samples[i];
+	for (size_t i = 0; i < n; i++)
+		if (&histories[i] != longest)
+			add_history(sums, longest, &histories[i]);
+	return (struct slo_history){ sums, longest->n };
+}

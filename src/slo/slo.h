@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "base/arena.h"
 #include "base/clock.h"
 #include "base/metrics.h"
 
@@ -41,3 +42,12 @@ struct slo_report {
 /* Evaluates the window that ends at the last of `n` > 0 samples, which are in time order.  Samples
  * from before the window provide the history for its first minutes. */
 struct slo_report slo_evaluate(const struct slo_sample *samples, size_t n);
+
+struct slo_history {                      /* of one server */
+	const struct slo_sample *samples; /* in time order; the last one is of now */
+	size_t n;                         /* > 0 */
+};
+
+/* Sums the histories of `n` > 0 servers at the sample times of the longest one.  The clocks may
+ * differ, because samples are matched by their age. */
+struct slo_history slo_merge(const struct slo_history *histories, size_t n, struct arena *mem);

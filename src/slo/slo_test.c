@@ -61,7 +61,7 @@ static struct slo_result result(struct fixture *f, enum slo_objective objective)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
-	return slo_tracker_report(f->tracker, mem).results[objective];
+	return slo_tracker_report(f->tracker, NULL, mem).results[objective];
 }
 
 static void observe_pins(struct fixture *f, int n, int64_t seconds)
@@ -182,9 +182,63 @@ static void random_traffic_is_never_hot(void **state)
 	}
 }
 
+/* One server has all the drift and the slow pins, and it started later on a different clock. */
+static void the_report_covers_all_servers(void **state)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct fixture *f = *state, *other;
+	struct slo_history history;
+	struct slo_report report;
+
+	metrics_set(f->metrics, METRIC_PIN_DESIRED, 0, 0, 1000);
+	wait_minutes(f, 45);
+	setup((void **)&other);
+	other->now_us += 7 * US_PER_S;
+	metrics_set(other->metrics, METRIC_PIN_DESIRED, 0, 0, 1000);
+	metrics_set(other->metrics, METRIC_PIN_DRIFTED, DRIFT_MISSING, 0, 9);
+	wait_minutes(other, 35);
+	for (int i = 0; i < 15; i++) {
+		metrics_observe(f->metrics, METRIC_PIN_E2E, METRIC_SOURCE_API, METRIC_OP_PIN,
+				US_PER_S);
+		metrics_observe(other->metrics, METRIC_PIN_E2E, METRIC_SOURCE_API, METRIC_OP_PIN,
+				100 * US_PER_S);
+	}
+	assert_int_equal(result(other, SLO_DRIFT).status, SLO_BREACHED);
+	history = slo_tracker_history(other->tracker, mem);
+	report = slo_tracker_report(f->tracker, &(struct slo_others){ &history, 1 }, mem);
+	assert_int_equal(report.results[SLO_DRIFT].status, SLO_MET);
+	assert_int_equal(report.results[SLO_DRIFT].count, 2000);
+	assert_float_equal(report.results[SLO_DRIFT].value, 0.0045, 1e-6);
+	assert_int_equal(report.results[SLO_PIN_LATENCY].count, 30);
+	assert_int_equal(report.results[SLO_PIN_LATENCY].status, SLO_BREACHED);
+	teardown((void **)&other);
+}
+
+static void a_new_server_reports_the_history_of_the_others(void **state)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct fixture *f = *state, *fresh;
+	struct slo_history history;
+	struct slo_report report;
+
+	metrics_observe(f->metrics, METRIC_PIN_E2E, METRIC_SOURCE_API, METRIC_OP_PIN, US_PER_S);
+	wait_minutes(f, 10);
+	setup((void **)&fresh);
+	fresh->now_us += US_PER_S;
+	metrics_observe(fresh->metrics, METRIC_PIN_E2E, METRIC_SOURCE_API, METRIC_OP_PIN, US_PER_S);
+	history = slo_tracker_history(f->tracker, mem);
+	report = slo_tracker_report(fresh->tracker, &(struct slo_others){ &history, 1 }, mem);
+	assert_int_equal(report.covered_us, 10 * US_PER_MIN);
+	assert_int_equal(report.results[SLO_PIN_LATENCY].count, 2);
+	teardown((void **)&fresh);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(the_report_covers_all_servers, setup, teardown),
+		cmocka_unit_test_setup_teardown(a_new_server_reports_the_history_of_the_others,
+						setup, teardown),
 		cmocka_unit_test_setup_teardown(idle_service_has_no_data, setup, teardown),
 		cmocka_unit_test_setup_teardown(latency_is_interpolated_and_expires, setup,
 						teardown),

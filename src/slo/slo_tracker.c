@@ -68,7 +68,7 @@ int64_t slo_tracker_step(struct slo_tracker *tracker)
 	return due_us;
 }
 
-struct slo_report slo_tracker_report(struct slo_tracker *tracker, struct arena *mem)
+struct slo_history slo_tracker_history(struct slo_tracker *tracker, struct arena *mem)
 {
 	struct slo_sample *samples = arena_new_array(mem, struct slo_sample, CAPACITY + 1);
 	size_t n = 0;
@@ -79,5 +79,18 @@ struct slo_report slo_tracker_report(struct slo_tracker *tracker, struct arena *
 		samples[n++] = tracker->ring[i % CAPACITY];
 	take_sample(tracker, &samples[n++]);
 	pthread_mutex_unlock(&tracker->lock);
-	return slo_evaluate(samples, n);
+	return (struct slo_history){ samples, n };
+}
+
+struct slo_report slo_tracker_report(struct slo_tracker *tracker, const struct slo_others *others,
+				     struct arena *mem)
+{
+	const size_t n = others ? others->n : 0;
+	struct slo_history *all = arena_new_array(mem, struct slo_history, n + 1), merged;
+
+	for (size_t i = 0; i < n; i++)
+		all[i] = others->histories[i];
+	all[n] = slo_tracker_history(tracker, mem);
+	merged = slo_merge(all, n + 1, mem);
+	return slo_evaluate(merged.samples, merged.n);
 }

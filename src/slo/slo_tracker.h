@@ -21,5 +21,15 @@ DEFINE_CLEANUP(struct slo_tracker, slo_tracker_free)
  * caller refreshes the cluster_pin_* gauges first. */
 int64_t slo_tracker_step(struct slo_tracker *tracker);
 
-/* Evaluates the objectives up to now.  Uses `mem` for a copy of the history. */
-struct slo_report slo_tracker_report(struct slo_tracker *tracker, struct arena *mem);
+/* A copy of the stored samples, followed by one of now. */
+struct slo_history slo_tracker_history(struct slo_tracker *tracker, struct arena *mem);
+
+struct slo_others { /* the other servers of a cluster */
+	const struct slo_history *histories;
+	size_t n;
+	bool incomplete; /* a server did not send its history */
+};
+
+/* Evaluates the objectives of this server and `others` up to now.  `others` may be NULL. */
+struct slo_report slo_tracker_report(struct slo_tracker *tracker, const struct slo_others *others,
+				     struct arena *mem);

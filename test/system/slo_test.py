@@ -2,7 +2,8 @@
 import json
 import re
 
-from servers import Pinfold, Story, cid_of, free_port, main, until
+from distributed import Member, Worker
+from servers import FakeScylla, Pinfold, Story, cid_of, free_port, main, until
 
 
 def series(pinfold, name):
@@ -58,6 +59,65 @@ class Objectives(Story):
             pinfold.pin(cid_of(n))
         until(lambda: set(statuses().values()) == {"met"} and "25 pins" in pinfold.cli("slo").stdout, "all are met")
         self.assertRegex(pinfold.cli("slo", "--check").stdout, r"Request to pinned, p95 +met +[\d.]+ s +60 s +25 pins")
+
+
+class TwoServers(Story):
+    def setUp(self):
+        self.home = self.dir / self._testMethodName
+        scylla = FakeScylla("--nodes", 1, "--replicas", 1, "--strict")
+        self.addCleanup(scylla.stop)
+        self.members = []
+        for i in range(2):
+            member = Member(self.home / f"server{i}", self.members[0] if i else None, scylla_hosts="127.0.0.1",
+                            scylla_port=scylla.port, planner_poll="1s", planner_sweep_interval="1h",
+                            ttl_scan_interval="1m", peer_suspect_after="5m", peer_down_after="10m",
+                            scylla_replication="{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}")
+            self.members.append(member.start())
+            self.addCleanup(member.kill)
+        until(lambda: all(len(member.members()) == 2 for member in self.members), "the servers know each other")
+        self.kubo = self.fake()
+        self.key = self.members[0].owner_key("ops", "worker")
+
+    def start_worker(self, member):
+        worker = Worker(self.home / "worker", [member.url], self.key, [self.kubo.url], worker_compare="1h").start()
+        self.addCleanup(worker.kill)
+        until(lambda: any(peer["up"] for peer in member.peers()), "the node is up")
+        return worker
+
+    def test_every_server_reports_the_objectives_of_all(self):
+        self.start_worker(self.members[0])
+        pins = [self.members[0].pin(cid_of(n)) for n in range(16)]
+        until(lambda: all(self.members[0].status(pin) == "pinned" for pin in pins), "all are pinned")
+
+        def counts(member):
+            return [o["count"] for o in member.ask("GET", "/v1/slo").json["objectives"][:3]]
+
+        until(lambda: [counts(member) for member in self.members] == [[16] * 3] * 2, "both count every pin")
+        report = self.members[1].ask("GET", "/v1/slo").json
+        self.assertEqual((report["servers"], report["complete"]), (2, True))
+        self.members[1].kill()
+        self.assertIn("These figures are incomplete", self.members[0].cli("slo").stdout)
+
+    def test_node_metrics_do_not_follow_the_worker_to_another_server(self):
+        def exporters():
+            return [bool(series(member, "peer_used_bytes")) for member in self.members]
+
+        def failures():
+            return [series(member, "worker_failures_total")["ipfs"] for member in self.members]
+
+        worker = self.start_worker(self.members[0])
+        before = until(lambda: sum(exporters()) == 1 and exporters(), "one server exports the node")
+        self.kubo.fault("fail", on="pin/add", text="broken")
+        pin = self.members[0].pin(cid_of("fails"))
+        until(lambda: sum(failures()) >= 2, "failures are counted")
+        counted = failures()
+        worker.stop()
+        self.kubo.fault("none")
+        self.start_worker(self.members[1])
+        self.members[0].ask("POST", f"/v1/pins/{pin}/retry")
+        until(lambda: self.members[0].status(pin) == "pinned", "the new worker pins it")
+        self.assertTrue(all(now >= old for now, old in zip(failures(), counted, strict=True)), (counted, failures()))
+        until(lambda: exporters() == before, "the same server exports the node")
 
 
 main()

@@ -66,6 +66,7 @@ static void print_report(struct arena *mem, const json_t *report)
 	struct table *table = table_new(mem, heads, ARRAY_LEN(heads));
 	long long covered = json_integer_value(json_object_get(report, "covered_seconds"));
 	long long window = json_integer_value(json_object_get(report, "window_seconds"));
+	long long servers = json_integer_value(json_object_get(report, "servers"));
 	const char *advice = "";
 	const json_t *result;
 	bool too_few = false;
@@ -99,9 +100,12 @@ static void print_report(struct arena *mem, const json_t *report)
 	if (window - covered < 60)
 		printf("Last %lld minutes:\n\n", window / 60);
 	else
-		printf("Since the server started %lldm%02llds ago:\n\n", covered / 60,
-		       covered % 60);
+		printf("Since the %s started %lldm%02llds ago:\n\n",
+		       servers > 1 ? "oldest server" : "server", covered / 60, covered % 60);
 	table_print(table);
+	if (json_is_false(json_object_get(report, "complete")))
+		printf("\nThese figures are incomplete: a server did not answer or runs an older "
+		       "release. See `pinfold status`.\n");
 	if (too_few)
 		printf("\nA latency objective needs at least %d observations.\n", SLO_MIN_PINS);
 	if (*advice)

@@ -55,6 +55,8 @@ struct api_orders { /* of operators, to roles in this process; any thread, short
 	struct unplaced_seen (*unplaced)(void *ctx, size_t max, struct arena *mem);
 	/* Updates the cluster_pin_* gauges.  NULL: likewise. */
 	void (*refresh_gauges)(void *ctx);
+	/* The samples of the other servers, in `mem`.  NULL: there are no others. */
+	struct slo_others (*slo_others)(void *ctx, struct arena *mem);
 	/* CIDs and events by prefix.  NULL: likewise. */
 	void (*spread)(void *ctx, struct spread_counts *out);
 	/* The active servers; false outside a cluster.  May be NULL. */

@@ -43,6 +43,7 @@ bool v1_slo(struct call *c, struct err *err UNUSED)
 {
 	const struct api_options *options = &c->api->options;
 	struct json_writer w = reply_writer(c);
+	struct slo_others others = { 0 };
 	struct slo_report report;
 
 	if (!options->slo)
@@ -51,10 +52,14 @@ bool v1_slo(struct call *c, struct err *err UNUSED)
 			"Tracking of service level objectives is not enabled in this server.");
 	if (options->orders.refresh_gauges)
 		options->orders.refresh_gauges(options->orders.ctx);
-	report = slo_tracker_report(options->slo, c->mem);
+	if (options->orders.slo_others)
+		others = options->orders.slo_others(options->orders.ctx, c->mem);
+	report = slo_tracker_report(options->slo, &others, c->mem);
 	json_begin_object(&w);
 	json_key_i64(&w, "window_seconds", SLO_WINDOW_US / US_PER_S);
 	json_key_i64(&w, "covered_seconds", report.covered_us / US_PER_S);
+	json_key_u64(&w, "servers", others.n + 1);
+	json_key_bool(&w, "complete", !others.incomplete);
 	json_key(&w, "objectives");
 	json_begin_array(&w);
 	for (unsigned i = 0; i < SLO_OBJECTIVES; i++) {
