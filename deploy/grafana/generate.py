@@ -7,7 +7,8 @@ from typing import Any
 Json = dict[str, Any]
 
 DATASOURCE = {"type": "prometheus", "uid": "${datasource}"}
-JOB = 'job="$job"'
+JOB = 'job="$job"'  # for what describes the whole service
+PROCESSES = 'job="$job", instance=~"$instance"'
 SLO = 'job="$job", window="$window"'
 GRID_WIDTH = 24
 PANEL_HEIGHT = 8
@@ -18,7 +19,7 @@ def query(expr: str, legend: str = "", **more: Any) -> Json:
     return {"datasource": DATASOURCE, "expr": expr, "legendFormat": legend, **more}
 
 
-def rate(metric: str, by: str, selector: str = JOB) -> str:
+def rate(metric: str, by: str, selector: str = PROCESSES) -> str:
     return f"sum by ({by}) (rate({metric}{{{selector}}}[$__rate_interval]))"
 
 
@@ -123,7 +124,7 @@ def objectives() -> list[Json]:
             "Assignment queue",
             "Assignments that are waiting, running or due for a retry on each node.",
             "short",
-            query(f"sum by (worker) (worker_assign_queue_depth{{{JOB}}})", "{{worker}}"),
+            query(f"max by (worker) (worker_assign_queue_depth{{{JOB}}})", "{{worker}}"),
             field={"min": 0, **thresholds("green", 1000, "orange")},
             options={"reduceOptions": LAST_VALUE},
         ),
@@ -181,22 +182,64 @@ def nodes() -> list[Json]:
             "Copies",
             "Desired, confirmed and drifted copies, and removals that the guard holds back.",
             "short",
-            query(f"max(cluster_pin_desired{{{JOB}}})", "desired"),
-            query(f"max(cluster_pin_actual{{{JOB}}})", "confirmed"),
-            query(f"max by (reason) (cluster_pin_drifted{{{JOB}}})", "{{reason}}"),
-            query(f"max(cluster_unpins_held_back{{{JOB}}})", "held back"),
+            query(f"sum(cluster_pin_desired{{{JOB}}})", "desired"),
+            query(f"sum(cluster_pin_actual{{{JOB}}})", "confirmed"),
+            query(f"sum by (reason) (cluster_pin_drifted{{{JOB}}})", "{{reason}}"),
+            query(f"sum(cluster_unpins_held_back{{{JOB}}})", "held back"),
         ),
         graph(
             "Worker failures",
             "Failed attempts by the component that failed.",
             "ops",
-            query(rate("worker_failures_total", "kind"), "{{kind}}"),
+            query(rate("worker_failures_total", "kind", JOB), "{{kind}}"),
         ),
         graph(
             "Bus lag",
             "Messages that were published and not yet consumed.",
             "short",
-            query(f"max by (stream) (bus_consumer_lag{{{JOB}}})", "{{stream}}"),
+            query(f"sum by (stream) (bus_consumer_lag{{{PROCESSES}}})", "{{stream}}"),
+        ),
+    ]
+
+
+def processes() -> list[Json]:
+    return [
+        graph(
+            "Processes up",
+            "1 while Prometheus can scrape a server or worker. A standby of `pinfold up` shows 0.",
+            "short",
+            query(f"up{{{PROCESSES}}}", "{{instance}} {{role}}"),
+        ),
+        graph(
+            "Shards",
+            "Shards that each server owns. The totals on this dashboard are right while they add up to 64.",
+            "short",
+            query(f"cluster_shards_owned{{{PROCESSES}}}", "{{instance}}"),
+        ),
+        graph(
+            "NATS",
+            "Processes that have NATS configured and cannot use it, and refused messages.",
+            "short",
+            query(f"nats_configured{{{PROCESSES}}} - nats_up{{{PROCESSES}}}", "{{instance}} on gRPC"),
+            query(f"max(nats_dead_letters{{{JOB}}})", "dead letters"),
+        ),
+        graph(
+            "Remote workers",
+            "1 while a worker reaches a server. It needs worker.metrics_listen.",
+            "short",
+            query(f"worker_connected{{{PROCESSES}}}", "{{instance}}"),
+        ),
+        graph(
+            "CPU",
+            "Processor cores that each process uses.",
+            "short",
+            query(rate("process_cpu_seconds_total", "instance"), "{{instance}}"),
+        ),
+        graph(
+            "Memory",
+            "Resident memory of each process.",
+            "bytes",
+            query(f"process_resident_memory_bytes{{{PROCESSES}}}", "{{instance}}"),
         ),
     ]
 
@@ -219,8 +262,8 @@ def store() -> list[Json]:
             "Store health",
             "Whether the store refuses writes, and the state of the ScyllaDB or Cassandra nodes.",
             "short",
-            query(f"max(store_read_only{{{JOB}}})", "read-only"),
-            query(f"max by (state) (cql_nodes{{{JOB}}})", "database nodes {{state}}"),
+            query(f"max(store_read_only{{{PROCESSES}}})", "read-only"),
+            query(f"max by (state) (cql_nodes{{{PROCESSES}}})", "database nodes {{state}}"),
         ),
     ]
 
@@ -274,6 +317,18 @@ def dashboard() -> Json:
             "refresh": 2,  # when the time range changes
         },
         {
+            "type": "query",
+            "name": "instance",
+            "label": "Instance",
+            "datasource": DATASOURCE,
+            "query": f"label_values(up{{{JOB}}}, instance)",
+            "refresh": 2,
+            "multi": True,
+            "includeAll": True,
+            "allValue": ".*",
+            "current": {"text": "All", "value": "$__all"},
+        },
+        {
             "type": "custom",
             "name": "window",
             "label": "Window",
@@ -286,6 +341,7 @@ def dashboard() -> Json:
         "Objectives": objectives(),
         "Error budget": error_budget(),
         "Nodes": nodes(),
+        "Processes": processes(),
         "Store": store(),
         "HTTP": http(),
     }

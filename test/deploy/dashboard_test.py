@@ -1,6 +1,7 @@
 """Validates the dashboard against the models that Grafana generates from its schema."""
 import enum
 import json
+import re
 import subprocess
 import sys
 import unittest
@@ -69,6 +70,17 @@ class Dashboard(unittest.TestCase):
                 self.assertEqual(user["datasource"]["uid"], "${datasource}")
             for target in panel["targets"]:
                 self.assertIn('job="$job"', target["expr"])
+
+    def test_the_instance_variable_narrows_only_what_one_process_measures(self):
+        self.assertIn("instance", [variable["name"] for variable in DASHBOARD["templating"]["list"]])
+        narrowed = [t["expr"] for panel in PANELS for t in panel["targets"] if "$instance" in t["expr"]]
+        self.assertTrue(any("http_requests_total" in expr for expr in narrowed))
+        self.assertEqual([expr for expr in narrowed if re.search("slo:|cluster_pin_|peer_", expr)], [])
+
+    def test_the_spend_dashboard_uses_a_data_source_variable(self):
+        spend = json.loads((GRAFANA / "spend.json").read_text())
+        self.assertEqual(spend["templating"]["list"][0]["type"], "datasource")
+        self.assertEqual({uid for path, uid in leaves(spend) if path[-2:] == ("datasource", "uid")}, {"${datasource}"})
 
     def test_panels_do_not_overlap(self):
         cells = [(p["x"] + x, p["y"] + y) for p in (panel["gridPos"] for panel in DASHBOARD["panels"])

@@ -79,6 +79,7 @@ class Prometheus:
 def panel_queries():
     dashboard = json.loads((DEPLOY / "grafana/pinfold.json").read_text())
     return {target["expr"].replace("$job", "pinfold").replace("$window", window).replace("$__rate_interval", "4s")
+            .replace("$instance", ".*")
             for panel in dashboard["panels"] for target in panel.get("targets", []) for window in ("5m", "30m")}
 
 
@@ -134,7 +135,7 @@ class ShortLimits(Monitored):
         until(lambda: not self.prometheus.query("ALERTS"), "no alert is pending or firing")
 
     def test_2_every_rule_and_panel_query_returns_data(self):
-        empty = panel_queries()
+        empty = {expr for expr in panel_queries() if "worker_connected" not in expr}  # SeveralServers has a worker
         for rule in self.prometheus.rules():
             if rule["type"] == "recording":
                 labels = ",".join(f'{k}="{v}"' for k, v in rule.get("labels", {}).items())
