@@ -131,7 +131,7 @@ groups:
           runbook_url: docs/operating/runbooks.md#pinfoldcopiesdamaged
 
       - alert: PinfoldCopiesMissing
-        expr: max by (job) (cluster_pin_drifted{job=~"pinfold.*", reason="missing"}) > 0
+        expr: sum by (job) (cluster_pin_drifted{job=~"pinfold.*", reason="missing"}) > 0
         for: 12h
         labels: {severity: info}
         annotations:
@@ -140,7 +140,7 @@ groups:
           runbook_url: docs/operating/runbooks.md#pinfoldcopiesmissing
 
       - alert: PinfoldUnpinsHeldBack
-        expr: max by (job) (cluster_unpins_held_back{job=~"pinfold.*"}) > 0
+        expr: sum by (job) (cluster_unpins_held_back{job=~"pinfold.*"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -230,20 +230,79 @@ groups:
           description: 'Pinfold cannot connect to {{ $value }} database nodes.'
           runbook_url: docs/operating/runbooks.md#pinfoldclusternodedown
 
+      # Standbys exist only with `pinfold up`, where cluster_servers is 0.
+      - alert: PinfoldServerDown
+        expr: up{job=~"pinfold.*", role!="worker"} == 0 and on (job) max by (job) (cluster_servers) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: One server of a cluster is down.
+          description: 'Prometheus cannot scrape the server {{ $labels.instance }}.'
+          runbook_url: docs/operating/runbooks.md#pinfoldserverdown
+
+      # Servers of older releases do not report their shards, and a dead server has its own alert.
+      - alert: PinfoldShardsUncovered
+        expr: |
+          sum by (job) (cluster_shards_owned{job=~"pinfold.*"}) != 64
+          and count by (job) (cluster_shards_owned) == count by (job) (up{role!="worker"})
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The totals of copies and drift are wrong.
+          description: 'The scraped servers own {{ $value }} shards instead of 64.'
+          runbook_url: docs/operating/runbooks.md#pinfoldshardsuncovered
+
+      - alert: PinfoldWorkerDown
+        expr: up{job=~"pinfold.*", role="worker"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A worker is down.
+          description: 'Prometheus cannot scrape the worker {{ $labels.instance }}.'
+          runbook_url: docs/operating/runbooks.md#pinfoldworkerdown
+
+      - alert: PinfoldWorkerDisconnected
+        expr: worker_connected{job=~"pinfold.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A worker reaches no server.
+          description: 'The worker {{ $labels.instance }} receives no assignments.'
+          runbook_url: docs/operating/runbooks.md#pinfoldworkerdisconnected
+
+      # The average also catches a connection that fails again soon after each recovery.
+      - alert: PinfoldNatsDown
+        expr: avg_over_time(nats_up{job=~"pinfold.*"}[5m]) < 0.5 and nats_configured == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A process cannot use NATS.
+          description: '{{ $labels.instance }} sends its bus messages over gRPC.'
+          runbook_url: docs/operating/runbooks.md#pinfoldnatsdown
+
+      - alert: PinfoldDeadLetters
+        expr: max by (job) (nats_dead_letters{job=~"pinfold.*"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Bus messages were refused.
+          description: '{{ $value }} messages are in the dead-letter stream.'
+          runbook_url: docs/operating/runbooks.md#pinfolddeadletters
+
       # A standby server does not listen, so one failing target is not an outage.
       - alert: PinfoldDown
-        expr: max by (job) (up{job=~"pinfold.*"}) == 0
+        expr: max by (job) (up{job=~"pinfold.*", role!="worker"}) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: Prometheus cannot scrape any Pinfold server.
-          description: 'All targets of job {{ $labels.job }} are down.'
+          description: 'All servers of job {{ $labels.job }} are down.'
           runbook_url: docs/operating/runbooks.md#pinfolddown
 
       - alert: PinfoldMetricsAbsent
         expr: |
-          absent(up{job=~"pinfold.*"})
-          or (max by (job) (up{job=~"pinfold.*"}) == 1 unless on (job) slo:persistent_drift_ratio)
+          absent(up{job=~"pinfold.*", role!="worker"})
+          or (max by (job) (up{job=~"pinfold.*", role!="worker"}) == 1 unless on (job) slo:persistent_drift_ratio)
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -1,9 +1,23 @@
 # Recording rules for Pinfold's service level objectives. See docs/operating/monitoring.md.
 #
-# A scrape job is one deployment, and its name must start with "pinfold". Counters are summed over
-# the job's processes. Gauges that describe the whole deployment use max, because every process
-# that reports one reports the same copies.
+# The job label names one deployment and must start with "pinfold". Each server reports the copies of
+# its own shards, so those gauges are summed like counters. docs/reference/metrics.md says how each
+# metric aggregates.
 groups:
+  - name: pinfold-totals
+    interval: 30s
+    rules:
+      - record: job:cluster_pin_desired:sum
+        expr: sum by (job) (cluster_pin_desired{job=~"pinfold.*"})
+      - record: job:cluster_pin_actual:sum
+        expr: sum by (job) (cluster_pin_actual{job=~"pinfold.*"})
+      - record: job_reason:cluster_pin_drifted:sum
+        expr: sum by (job, reason) (cluster_pin_drifted{job=~"pinfold.*"})
+      - record: job:cluster_unpins_held_back:sum
+        expr: sum by (job) (cluster_unpins_held_back{job=~"pinfold.*"})
+      - record: job:store_pins:max
+        expr: max by (job) (store_pins{job=~"pinfold.*"})
+
   - name: pinfold-objectives
     interval: 30s
     rules:
@@ -41,13 +55,15 @@ groups:
 
       # Objective 3: share of copies that are missing or surplus. Every new pin is missing for a
       # moment, so only the drift that has persisted for two minutes counts.
+      # A server that has gone counts no longer, because the others take over its shards.
       - record: slo:persistent_drift_ratio
         expr: |
           clamp_max(
-            max by (job) (sum without (reason) (
-              (min_over_time(cluster_pin_drifted{job=~"pinfold.*"}[2m]) and cluster_pin_drifted offset 2m)
-              or 0 * cluster_pin_drifted{job=~"pinfold.*"}))
-            / clamp_min(max by (job) (cluster_pin_desired{job=~"pinfold.*"}), 1),
+            sum by (job) (
+              (min_over_time(cluster_pin_drifted{job=~"pinfold.*"}[2m])
+                and cluster_pin_drifted offset 2m and cluster_pin_drifted)
+              or 0 * cluster_pin_drifted{job=~"pinfold.*"})
+            / clamp_min(sum by (job) (cluster_pin_desired{job=~"pinfold.*"}), 1),
           1)
       - record: slo:global_drift_ratio
         labels: {window: 5m}
@@ -60,15 +76,15 @@ groups:
         labels: {window: 5m}
         expr: |
           clamp_max(
-            max by (job, mh_prefix) (avg_over_time(cluster_prefix_drifted{job=~"pinfold.*"}[5m]))
-            / clamp_min(max by (job, mh_prefix) (avg_over_time(cluster_prefix_desired{job=~"pinfold.*"}[5m])), 1),
+            sum by (job, mh_prefix) (avg_over_time(cluster_prefix_drifted{job=~"pinfold.*"}[5m]))
+            / clamp_min(sum by (job, mh_prefix) (avg_over_time(cluster_prefix_desired{job=~"pinfold.*"}[5m])), 1),
           1)
       - record: slo:drift_ratio_by_bucket
         labels: {window: 30m}
         expr: |
           clamp_max(
-            max by (job, mh_prefix) (avg_over_time(cluster_prefix_drifted{job=~"pinfold.*"}[30m]))
-            / clamp_min(max by (job, mh_prefix) (avg_over_time(cluster_prefix_desired{job=~"pinfold.*"}[30m])), 1),
+            sum by (job, mh_prefix) (avg_over_time(cluster_prefix_drifted{job=~"pinfold.*"}[30m]))
+            / clamp_min(sum by (job, mh_prefix) (avg_over_time(cluster_prefix_desired{job=~"pinfold.*"}[30m])), 1),
           1)
 
       # Objective 4: event rates of the ten busiest prefixes, and their ratio to the mean of all 256.

@@ -133,9 +133,9 @@ tests:
     interval: 1m
     input_series:
       - series: 'cluster_unpins_held_back{job="pinfold", instance="a"}'
-        values: 45x10 0x10
+        values: 25x10 0x10
       - series: 'cluster_unpins_held_back{job="pinfold", instance="b"}'
-        values: 45x10 0x10
+        values: 20x10 0x10
     alert_rule_test:
       - alertname: PinfoldUnpinsHeldBack
         eval_time: 6m
@@ -258,7 +258,7 @@ tests:
           - exp_labels: {job: pinfold, severity: critical}
             exp_annotations:
               summary: Prometheus cannot scrape any Pinfold server.
-              description: All targets of job pinfold are down.
+              description: All servers of job pinfold are down.
               runbook_url: docs/operating/runbooks.md#pinfolddown
 
   - name: no job matches

@@ -1,11 +1,12 @@
 """Runs promtool over the rules, with a firing and a quiet case for each alert."""
 import pathlib
+import re
 import subprocess
 import tempfile
 import unittest
 
 import yaml
-from shipped import ALERTS, PROMETHEUS
+from shipped import ALERTS, PANELS, PROMETHEUS, ROOT
 
 HERE = pathlib.Path(__file__).resolve().parent
 CASES = sorted(HERE.glob("*.test.yml"))
@@ -25,6 +26,17 @@ class Rules(unittest.TestCase):
 
     def test_cases(self):
         self.promtool("test", "rules", *CASES)
+
+    def test_queries_aggregate_as_the_reference_says(self):
+        reference = (ROOT / "docs/reference/metrics.md").read_text()
+        rule_of = dict(re.findall(r"^\| `(\w+)` \|.* \| ([a-z ]+) \|$", reference, re.M))
+        allowed = {"sum": {"sum"}, "sum of shards": {"sum", "count"}, "max": {"max"}, "max by node": {"max", "min"}}
+        queries = [target["expr"] for panel in PANELS for target in panel["targets"]]
+        queries += [(PROMETHEUS / name).read_text() for name in ("rules.yml", "alerts.yml")]
+        uses = re.findall(r"\b(sum|max|min|avg|count)(?: by \([^)]*\) )?\(\s*(?:\w*\(\s*)*(\w+)", "\n".join(queries))
+        uses = [(op, name) for op, name in uses if name in rule_of]
+        self.assertIn(("sum", "cluster_pin_desired"), uses)
+        self.assertEqual([(op, name) for op, name in uses if op not in allowed.get(rule_of[name], ())], [])
 
     def test_no_prefix_is_hot_by_chance(self):
         """One prefix has 8 times the mean on little traffic, and twice the mean on much."""

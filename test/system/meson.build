@@ -98,6 +98,8 @@ test('system/tracing', test_python, args: files('tracing_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/prometheus', test_python, args: [files('prometheus_test.py'), 'ShortLimits'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 600)
+test('system/prometheus_cluster', test_python, args: [files('prometheus_test.py'), 'SeveralServers'],
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
 test('system/prometheus_real_limits', test_python, args: [files('prometheus_test.py'), 'RealLimits', 'RealKubo'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
 foreach name, t : {

@@ -11,7 +11,22 @@ import subprocess
 import urllib.parse
 
 import yaml
-from servers import ROOT, FakeKubo, Kubos, Pinfold, Story, ask, cid_of, end_process, free_port, main, until
+from distributed import Member, Nats, NatsClient, Worker
+from servers import (
+    ROOT,
+    FakeKubo,
+    FakeScylla,
+    Kubos,
+    Pinfold,
+    Story,
+    ask,
+    cid_of,
+    end_process,
+    free_port,
+    main,
+    peer_id,
+    until,
+)
 
 DEPLOY = ROOT / "deploy"
 INTERVAL = "500ms"
@@ -36,11 +51,12 @@ def shortened(path, limits):
 class Prometheus:
     """Runs the example configuration with the target's address and shortened rules."""
 
-    def __init__(self, directory, pinfold, limits):
+    def __init__(self, directory, pinfold, limits, other_ports=(), worker_ports=(), interval=INTERVAL):
         directory.mkdir()
         config = yaml.safe_load((DEPLOY / "prometheus/prometheus.yml").read_text())
-        config["global"]["scrape_interval"] = INTERVAL
-        config["scrape_configs"][0]["static_configs"][0]["targets"] = [f"127.0.0.1:{pinfold.port}"]
+        config["global"]["scrape_interval"] = interval
+        for job, ports in zip(config["scrape_configs"], ([pinfold.port, *other_ports], worker_ports), strict=True):
+            job["static_configs"][0]["targets"] = [f"127.0.0.1:{port}" for port in ports]
         (directory / "prometheus.yml").write_text(yaml.safe_dump(config))
         (directory / "pinfold.key").write_text(pinfold.cli("key", "create", "--scope", "metrics").stdout)
         for name in config["rule_files"]:
@@ -206,6 +222,123 @@ class RealKubo(Monitored):
         self.wait_until_firing(*alerts)
         kubo.boot()
         self.wait_until_resolved(*alerts)
+
+
+# The simulated database is slow, and no node may count as down because the machine is busy.
+GENTLE = {"planner_poll": "1s", "planner_sweep_interval": "20s", "planner_recheck": "5s", "ttl_scan_interval": "1m",
+          "peer_suspect_after": "5m", "peer_down_after": "10m"}
+
+
+class SeveralServers(Monitored):
+    """Two servers, a worker with two nodes, and NATS."""
+
+    PINS = 24
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        scylla = FakeScylla("--nodes", 1, "--replicas", 1, "--strict")
+        cls.addClassCleanup(scylla.stop)
+        cls.nats = Nats(cls.dir)
+        cls.members = []
+        for i in range(2):
+            member = Member(cls.dir / f"server{i}", cls.members[0] if i else None, cls.nats.urls,
+                            scylla_hosts="127.0.0.1", scylla_port=scylla.port, **GENTLE,
+                            scylla_replication="{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}")
+            cls.members.append(member.start())
+            cls.addClassCleanup(member.kill)
+        cls.pinfold = cls.members[0]
+        until(lambda: all(len(member.members()) == 2 for member in cls.members), "the servers know each other")
+        cls.kubos = [FakeKubo("--id", peer_id(name), "--room", str(2**40)) for name in "ab"]
+        cls.worker_port = free_port()
+        cls.worker = Worker(cls.dir / "worker", [member.url for member in cls.members],
+                            cls.pinfold.owner_key("ops", "worker"), [kubo.url for kubo in cls.kubos], cls.nats.urls,
+                            worker_metrics_listen=f"127.0.0.1:{cls.worker_port}", worker_compare="1h",
+                            worker_heartbeat_timeout="20s").start()
+        cls.addClassCleanup(cls.worker.kill)
+        cls.prometheus = Prometheus(cls.dir / "prometheus", cls.pinfold, {}, [cls.members[1].port], [cls.worker_port],
+                                    interval="1500ms")  # also the timeout, and a scrape may wait 500 ms for the store
+        cls.addClassCleanup(cls.prometheus.stop)
+        until(cls.prometheus.is_scraping, "Prometheus scrapes")
+        until(lambda: sum(peer["up"] for peer in cls.pinfold.peers()) == 2, "both nodes are up")
+
+    def value(self, expr):
+        found = self.prometheus.query(expr)
+        return float(found[0]["value"][1]) if len(found) == 1 else None
+
+    def totals_equal_those_of(self, member):
+        desired = 2 * self.PINS + 3
+        expected = {
+            "job:cluster_pin_desired:sum": desired,
+            "job:cluster_pin_actual:sum": desired - 1,
+            'job_reason:cluster_pin_drifted:sum{reason="missing"}': 1,
+            'job_reason:cluster_pin_drifted:sum{reason="surplus"}': 0,
+            "job:cluster_unpins_held_back:sum": 0,
+            "job:store_pins:max": self.PINS + 1,
+            "slo:persistent_drift_ratio": 1 / desired,
+            "sum(cluster_prefix_desired)": desired,
+            "sum(cluster_shards_owned)": 64,
+            "count(peer_up == 1)": 2,
+        }
+        recorded = {rule["name"] for rule in self.prometheus.rules() if rule["name"].startswith("job")}
+        self.assertLessEqual(recorded, {expr.split("{")[0] for expr in expected})
+
+        def from_the_api():
+            drift = member.ask("GET", "/v1/drift").json
+            peers = member.ask("GET", "/v1/peers?copies=true").json["peers"]
+            pinned = sum(peer["copies"]["pinned"] for peer in peers)
+            wanted = pinned + drift["missing"]
+            return [wanted, pinned, drift["missing"], drift["surplus"], drift["held_back"],
+                    len(member.ask("GET", "/v1/pins?limit=1000").json["pins"]), drift["missing"] / wanted, wanted,
+                    sum(server["shards"] for server in member.members()), sum(peer["up"] for peer in peers)]
+
+        for source in (lambda: [self.value(expr) for expr in expected], from_the_api):
+            try:
+                until(lambda read=source: read() == list(expected.values()), "the totals are right", every=1)
+            except AssertionError:
+                self.assertEqual(dict(zip(expected, source(), strict=True)), expected)
+
+    def test_1_the_totals_describe_the_whole_service(self):
+        until(lambda: self.value("count(up == 1)") == 3, "all three are scraped")
+        for n in range(self.PINS):
+            self.members[n % 2].pin(cid_of(n), replicas=2)
+        self.pinfold.pin(cid_of("no node for the third copy"), replicas={"min": 3, "max": 3})
+        for member in self.members:
+            self.totals_equal_those_of(member)
+        self.assertEqual(self.value(f"count(cluster_pin_desired > 0 < {2 * self.PINS})"), 2)
+        self.assertGreaterEqual(self.value('worker_attempts_total{job="pinfold", role="worker", result="pinned"}'),
+                                2 * self.PINS + 2)  # an assignment may be repeated
+        (panel,) = {expr for expr in panel_queries() if "worker_connected" in expr}
+        self.assertEqual(self.value(panel), 1)
+        cluster_alerts = "Pinfold(Server|Worker|Nats|Node)Down", "PinfoldShardsUncovered", "PinfoldWorkerDisconnected"
+        self.wait_until_resolved(*cluster_alerts, "PinfoldDeadLetters", "PinfoldDown")
+
+    def test_2_a_refused_message_and_a_dead_nats_fire_their_alerts(self):
+        with NatsClient(self.nats.urls[0]) as client:
+            client.request("pin.status.3.1", b"{broken")
+        self.wait_until_firing("PinfoldDeadLetters")
+        self.pinfold.cli("bus", "dlq", "drop", "--all", "--nats", self.nats.urls[0])
+        self.wait_until_resolved("PinfoldDeadLetters")
+        self.nats.run("kill", 1)
+        until(lambda: self.value('count(ALERTS{alertname="PinfoldNatsDown", alertstate="firing"})') == 3,
+              "the alert fires for each process")
+        self.nats.run("boot", 1)
+        self.wait_until_resolved("PinfoldNatsDown")
+
+    def test_3_one_dead_server_fires_its_alert_and_the_totals_stay(self):
+        dead, survivor = self.members
+        dead.kill()
+        fired = self.wait_until_firing("PinfoldServerDown")
+        self.assertEqual(fired["PinfoldServerDown"]["labels"]["instance"], f"127.0.0.1:{dead.port}")
+        self.assertNotIn("PinfoldDown", fired)
+        self.totals_equal_those_of(survivor)
+
+    def test_4_a_worker_without_servers_and_a_dead_worker_fire_their_alerts(self):
+        for member in self.members:
+            member.kill()
+        self.wait_until_firing("PinfoldWorkerDisconnected", "PinfoldDown")
+        self.worker.stop()
+        self.wait_until_firing("PinfoldWorkerDown")
 
 
 main()
