@@ -87,8 +87,10 @@ test('system/grpc', test_python, args: files('grpc_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/remote_worker', test_python, args: files('remote_worker_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 600)
-test('system/nats', test_python, args: files('nats_test.py'), depends: [pinfold, fake_kubo_server, bus_contract],
+test('system/nats', test_python, args: [files('nats_test.py'), 'Bus'], depends: [pinfold, fake_kubo_server, bus_contract],
   env: servers_env + {'BUS_CONTRACT': bus_contract.full_path()}, suite: 'system', timeout: 600)
+test('system/nats_recent', test_python, args: [files('nats_test.py'), 'RecentServer'], depends: [pinfold, fake_kubo_server],
+  env: servers_env, suite: ['system', 'once', 'full'], timeout: 1200)
 foreach name, t : {'many_servers': ['WithoutNats', []], 'crashes': ['Crashes', ['once']],
                    'crashes_behind_nginx': ['CrashesBehindNginx', ['once', 'full']],
                    'partitions': ['Partitions', ['once', 'full']]}
@@ -101,6 +103,8 @@ test('system/tracing', test_python, args: files('tracing_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/prometheus', test_python, args: [files('prometheus_test.py'), 'ShortLimits'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 600)
+test('system/prometheus_cluster', test_python, args: [files('prometheus_test.py'), 'SeveralServers'],
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
 test('system/prometheus_real_limits', test_python, args: [files('prometheus_test.py'), 'RealLimits', 'RealKubo'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
 foreach name, t : {
