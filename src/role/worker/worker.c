@@ -384,7 +384,7 @@ static void expect(bool done, bool *ok, struct err *err, const struct err *why)
 		return;
 	if (*ok)
 		*err = *why;
-	else
+	else if (strcmp(why->text, err->text) != 0) /* an outage fails every part alike */
 		log_err(LOG_WARN, why, "a worker step failed");
 	*ok = false;
 }
