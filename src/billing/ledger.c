@@ -86,12 +86,27 @@ static void apply_refund(const struct ledger *l, struct invoice *inv)
 			note->standing.paid += offset(&left, &note->standing.spare);
 }
 
-static void apply_credit(const struct ledger *l, struct invoice *inv)
+/* The part of the balance that the owner was told not to pay, because credit covered it. */
+static __int128 promised_credit(const struct invoice *inv)
 {
-	for (size_t i = 0; i < l->n && inv->standing.balance > 0 && !inv->written_off; i++)
-		if (same_money(&l->at[i], inv))
-			inv->standing.from_credit +=
-				offset(&inv->standing.balance, &l->at[i].standing.spare);
+	const __int128 balance = inv->standing.balance;
+	const __int128 requested =
+		invoice_asked(inv) - invoice_paid(inv, inv->provider != PROVIDER_MANUAL);
+
+	if (inv->status == INVOICE_PAID || requested <= 0)
+		return balance;
+	return balance > requested ? balance - requested : 0;
+}
+
+static void apply_credit(const struct ledger *l, struct invoice *inv, __int128 limit)
+{
+	for (size_t i = 0; i < l->n && limit > 0 && !inv->written_off; i++) {
+		const __int128 amount =
+			same_money(&l->at[i], inv) ? offset(&limit, &l->at[i].standing.spare) : 0;
+
+		inv->standing.from_credit += amount;
+		inv->standing.balance -= amount;
+	}
 }
 
 static enum invoice_status status_of(const struct invoice *inv)
@@ -123,7 +138,9 @@ void ledger_settle(struct ledger *l)
 	for (size_t i = 0; i < l->n; i++)
 		apply_refund(l, &l->at[i]);
 	for (size_t i = 0; i < l->n; i++)
-		apply_credit(l, &l->at[i]);
+		apply_credit(l, &l->at[i], promised_credit(&l->at[i]));
+	for (size_t i = 0; i < l->n; i++)
+		apply_credit(l, &l->at[i], l->at[i].standing.balance);
 	for (size_t i = 0; i < l->n; i++)
 		l->at[i].standing.status = status_of(&l->at[i]);
 }

@@ -2,8 +2,9 @@
  * ledger.h -- what an owner's invoices add up to, and what an operator may do to them.  Pure.
  *
  * A credit note reduces the invoices of its month.  What is left of it, and whatever was paid too
- * much, is the owner's credit, which covers the oldest open invoices in that currency.  None of this
- * is stored, so each payment is written once, to one document, and credit cannot be spent twice.
+ * much, is the owner's credit.  It stays with the invoices that have used it, and then covers the
+ * oldest open ones in that currency.  None of this is stored, so each payment is written once, to one
+ * document, and credit cannot be spent twice.
  */
 #pragma once
 

@@ -22,6 +22,8 @@
 	BILL(month, n, total, ",'kind':'credit_note','credits':'2031-" month "-001'" more)
 #define PAID(amount)        ",'payments':[{'amount':'" amount "','recorded':'2031-03-01T00:00:00Z'}]"
 #define AT(provider, state) ",'provider':'" provider "','payment':{'id':'x','status':'" state "'}"
+#define ASKED(amount)       ",'provider':'http','payment':{'id':'x','status':'open','asked':'" amount "'}"
+#define COLLECTED(amount)   ASKED(amount) ",'payments':[{'source':'http','amount':'" amount "'}]"
 #define ON_CHAIN \
 	",'provider':'evm','payment':{'id':'x','status':'open','chain':1,'from':'a','to':'b'}"
 
@@ -90,6 +92,16 @@ static void balances_follow_from_the_facts(void **state UNUSED)
 									  PAID("10.3")),
 		  "paid, paid" },
 		{ BILL("01", 1, "10", ",'provider':'stripe'"), "issued 10.00" },
+		/* A late invoice for January does not take the credit that February's has used. */
+		{ BILL("01", 1, "10", PAID("18")) "," BILL("01", 2, "8", "") "," BILL("02", 1, "20",
+										      ASKED("12")),
+		  "paid, issued 8.00, issued 12.00", 33, 33 },
+		{ BILL("01", 1, "10", PAID("18")) "," BILL("01", 2, "8", "") "," BILL(
+			  "02", 1, "20", COLLECTED("12")),
+		  "paid, issued 8.00, paid", 33, 33 },
+		{ BILL("01", 1, "10", PAID("18")) "," BILL("01", 2, "8", "") "," BILL(
+			  "02", 1, "5", ",'status':'paid','settled':true"),
+		  "paid, issued 5.00, paid", 33, 33 },
 	};
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
