@@ -231,6 +231,12 @@ static bool reaches_minimum(const struct invoice *inv, __int128 owed, const char
 		amount_from_units(minimum, DECIMALS_MAX, inv->decimals, &least) && owed >= least);
 }
 
+/* If the provider has collected all that it was asked for, the owner cannot pay the rest there. */
+static bool is_paid_as_asked(const struct invoice *inv)
+{
+	return inv->provider != PROVIDER_MANUAL && invoice_paid(inv, true) >= invoice_asked(inv);
+}
+
 struct debt_review ledger_debt(const struct ledger *l, int64_t today, const char *const *minimums,
 			       size_t n_minimums)
 {
@@ -244,12 +250,13 @@ struct debt_review ledger_debt(const struct ledger *l, int64_t today, const char
 		review.payments += (int64_t)inv->n_payments;
 		review.paying |= inv->request.state == REQUEST_PENDING;
 		for (size_t k = 0; k < l->n && days > 0; k++)
-			if (same_money(inv, &l->at[k]) &&
+			if (same_money(inv, &l->at[k]) && !is_paid_as_asked(&l->at[k]) &&
 			    invoice_overdue_days(&l->at[k], today) >= days)
 				owed = amount_add(owed, l->at[k].standing.balance);
 		if (days > review.overdue_days)
 			review.overdue_days = days;
-		if (days > review.large_days && reaches_minimum(inv, owed, minimums, n_minimums))
+		if (days > review.large_days && owed > 0 &&
+		    reaches_minimum(inv, owed, minimums, n_minimums))
 			review.large_days = days;
 	}
 	return review;

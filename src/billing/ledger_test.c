@@ -92,6 +92,8 @@ static void balances_follow_from_the_facts(void **state UNUSED)
 									  PAID("10.3")),
 		  "paid, paid" },
 		{ BILL("01", 1, "10", ",'provider':'stripe'"), "issued 10.00" },
+		/* The credit is gone, as after a restore, but the owner has paid what was asked. */
+		{ BILL("01", 1, "20", COLLECTED("12")), "issued 8.00", 33, 0 },
 		/* A late invoice for January does not take the credit that February's has used. */
 		{ BILL("01", 1, "10", PAID("18")) "," BILL("01", 2, "8", "") "," BILL("02", 1, "20",
 										      ASKED("12")),
