@@ -312,6 +312,15 @@ class Restored(Shop):
         until(lambda: "is for 0.05" in invoice()["payment"].get("error", ""), "the difference is reported")
         self.assertEqual(invoice()["status"], "issued")
 
+    def test_only_what_stripe_has_asked_for_counts_as_received(self):
+        """Release 430903fe may have adopted an open invoice of another amount."""
+        self.start()
+        invoice = self.issue(310, "stripe")
+        theirs = self.stripe.invoices[await_payment(invoice, "open")["payment"]["id"]]
+        theirs.update(total=2000, amount_due=2000)
+        self.stripe.pay(theirs)
+        self.assertEqual([await_payment(invoice, "paid")[name] for name in ("paid", "balance")], ["20.00", "290.00"])
+
     def test_a_transfer_for_a_lost_invoice_pays_its_replacement(self):
         p = self.start()
         self.price(10, "evm")

@@ -395,9 +395,11 @@ static bool take_result(struct provider_call *c, const json_t *theirs, struct er
 		return false;
 	r->id = arena_printf(c->mem, "%s", doc_string(theirs, "id"));
 	r->url = arena_printf(c->mem, "%s", doc_string(theirs, "hosted_invoice_url"));
+	if (amount_in(c->invoice, theirs, "total") > 0) /* see check_amount() */
+		r->asked = amount_in(c->invoice, theirs, "total");
 	if (doc_is(theirs, "status", "paid"))
 		return take_paid(c, theirs, err);
-	if (doc_is(theirs, "status", "open"))
+	if (counts_as_open(c, theirs))
 		return take_open(c, theirs, err);
 	r->state = doc_is(theirs, "status", "void") ? REQUEST_VOID : REQUEST_UNCOLLECTIBLE;
 	return r->state == REQUEST_VOID || doc_is(theirs, "status", "uncollectible") ||
