@@ -223,13 +223,6 @@ class OnChain(Shop):
         self.chain.transfer(10**6, blocks=3)
         until(lambda: Fraction(invoice()["paid"]) == 5, "a payment without an open invoice is recorded")
 
-    def test_an_empty_reply_of_a_lagging_node_loses_nothing(self):
-        self.start()
-        invoice = self.issue(10, "evm")
-        self.chain.hide_once = True
-        self.chain.transfer(10**7, blocks=3)
-        self.await_status(invoice, "paid")
-
 
 class Removal(Shop):
     def start(self):

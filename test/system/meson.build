@@ -35,6 +35,7 @@ foreach name, t : {
   'stripe_mock': ['payments_test.py', ['StripeMock'], ['once', 'full']],
   'charging': ['charging_test.py', ['Operator'], []],
   'collecting': ['charging_test.py', ['AtStripe', 'OnChain', 'Removal', 'Restored'], ['once', 'full']],
+  'billing_faults': ['billing_faults_test.py', ['Removal', 'Charges', 'Collection'], ['once', 'full']],
   'billing_mix': ['billing_mix_test.py', ['Mix'], ['once', 'full']],
   'evm': ['evm_test.py', [], ['once', 'full']],
   'restore': ['restore_test.py', ['Workers', 'Billing'], []],

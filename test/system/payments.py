@@ -289,10 +289,10 @@ class FakeStripe(JsonServer):
 
 
 class FakeChain(JsonServer):
-    """An EVM node with one token of 6 decimals.  `transfers` has (block, amount), each from PAYER to SHOP."""
+    """An EVM node with one token of 6 decimals.  `transfers` has (block, amount), each to SHOP."""
 
     def __init__(self, test):
-        self.times, self.transfers, self.offset = [0] * 100, [], 0
+        self.times, self.transfers, self.payers, self.offset = [0] * 100, [], {}, 0
         self.max_range, self.hide_once, self.down = 500, False, False
         super().__init__(test)
 
@@ -302,18 +302,21 @@ class FakeChain(JsonServer):
     def mine(self, blocks):
         self.times += [int(time.time() + self.offset) - 60] * blocks
 
-    def transfer(self, amount, blocks=1):
+    def transfer(self, amount, blocks=1, payer=PAYER):
         with self.lock:
+            self.payers[len(self.times)] = payer
             self.transfers.append((len(self.times), amount))
             self.mine(blocks)
 
-    def logs(self, first, last):
-        topics = [TRANSFER, *(f"0x{address[2:]:0>64}" for address in (PAYER, SHOP))]
+    def topics(self, block):
+        return [TRANSFER, *(f"0x{address[2:]:0>64}" for address in (self.payers[block], SHOP))]
+
+    def logs(self, first, last, sender):
         found = [
-            {"address": TOKEN, "topics": topics, "blockNumber": hex(block), "data": hex(amount)}
+            {"address": TOKEN, "topics": self.topics(block), "blockNumber": hex(block), "data": hex(amount)}
             | {"transactionHash": f"0x{block:064x}", "logIndex": "0x0"}
             for block, amount in self.transfers
-            if first <= block <= last
+            if first <= block <= last and sender in (None, self.topics(block)[1])
         ]
         if found and self.hide_once:
             self.hide_once = False
@@ -328,7 +331,7 @@ class FakeChain(JsonServer):
             first, last = (int(call["params"][0][name], 16) for name in ("fromBlock", "toBlock"))
             if last - first >= self.max_range:
                 return 200, {"error": {"code": -32005, "message": "the block range is too large"}}
-            return 200, {"result": self.logs(first, last)}
+            return 200, {"result": self.logs(first, last, call["params"][0]["topics"][1])}
         if call["method"] == "eth_getBlockByNumber":
             tag = call["params"][0]
             number = {"latest": head, "finalized": head - 2}.get(tag) or int(tag, 16)
