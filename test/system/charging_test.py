@@ -54,6 +54,11 @@ class Shop(servers.Story):
     def await_status(self, invoice, status):
         return until(lambda: (now := invoice())["status"] == status and now, f"it is {status}")
 
+    def await_calls(self):
+        """Waits until the only open invoice was read from Stripe, and the answer was stored."""
+        before = len(self.stripe.requests)
+        until(lambda: len(self.stripe.requests) >= before + 4, "Stripe was asked again")
+
     def account(self, owner="acme"):
         return self.p.ask("GET", "/v1/account", headers={"Pinfold-Owner": owner}).json
 
@@ -188,6 +193,19 @@ class AtStripe(Shop):
         theirs["refunds"] = [{"id": "re_1", "status": "succeeded", "amount": 1030}]
         ask(self.p, "account", "set", "--hold", "false")
         self.await_status(large, "refunded")
+
+    def test_an_undone_write_off_survives_an_error_and_shows_a_debit(self):
+        self.start(billing_check="100ms")
+        invoice = self.issue(10, "stripe")
+        theirs = self.theirs(invoice)
+        self.enter("write-off", invoice)
+        await_payment(invoice, "uncollectible")
+        self.enter("undo", invoice)
+        self.stripe.errors = {"GET /v1/invoices/ID": "before"}
+        self.await_calls()
+        self.assertEqual(invoice()["status"], "issued")
+        self.stripe.attempt(theirs, "processing")
+        await_payment(invoice, "pending")
 
     def test_a_stored_error_and_a_new_key_block_nothing(self):
         p, receiver = self.start(), Receiver(self)

@@ -37,6 +37,7 @@ foreach name, t : {
   'collecting': ['charging_test.py', ['AtStripe', 'OnChain', 'Removal', 'Restored'], ['once', 'full']],
   'billing_faults': ['billing_faults_test.py', ['Removal', 'Charges', 'Collection'], ['once', 'full']],
   'billing_mix': ['billing_mix_test.py', ['Mix'], ['once', 'full']],
+  'billing_cluster': ['billing_cluster_test.py', ['TwoServers', 'Upgrading', 'Removal'], ['once', 'full']],
   'evm': ['evm_test.py', [], ['once', 'full']],
   'restore': ['restore_test.py', ['Workers', 'Billing'], []],
   'losses': ['losses_test.py', [], []],

@@ -14,6 +14,7 @@
 #include "billing/stripe_units.h"
 #include "service/billing/accounts.h"
 #include "service/billing/serials.h"
+#include "store/upgrade_state.h"
 
 #define API_VERSION "2026-08-26.dahlia"
 #define REPLY_MAX   ((size_t)8 << 20)
@@ -385,6 +386,20 @@ static bool take_open(struct provider_call *c, const json_t *theirs, struct err 
 					     : REQUEST_OPEN;
 	c->report.received = amount_in(c->invoice, theirs, "amount_paid");
 	return true;
+}
+
+/* Stripe cannot reopen an uncollectible invoice, so after an undo that status only means payable.  A
+ * server of release 430903fe would void an invoice that is written off. */
+static bool counts_as_open(const struct provider_call *c, const json_t *theirs)
+{
+	const struct invoice *inv = c->invoice;
+
+	if (!doc_is(theirs, "status", "uncollectible"))
+		return doc_is(theirs, "status", "open");
+	for (size_t i = 0; i < inv->n_history && !inv->written_off; i++)
+		if (strcmp(inv->history[i].state, invoice_status_name(INVOICE_WRITTEN_OFF)) == 0)
+			return true;
+	return !inv->written_off && !store_upgrade_finished(c->docs->store);
 }
 
 static bool take_result(struct provider_call *c, const json_t *theirs, struct err *err)

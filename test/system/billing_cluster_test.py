@@ -1,0 +1,139 @@
+#!/usr/bin/env python3
+"""Billing on the cluster store: with two servers, and before `schema upgrade --finish`.
+
+usage: billing_cluster_test.py TwoServers|Upgrading|Removal
+"""
+
+import concurrent.futures
+import time
+
+import charging_test
+import servers
+from charging_test import Shop
+from payments import ask, await_payment, noon
+from servers import stays, until
+
+REPLICATION = "{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}"
+
+
+class OnCluster(Shop):
+    def start(self, day="2031-01-31", **options):
+        self.database = servers.FakeScylla("--nodes", 1, "--replicas", 1)
+        self.addCleanup(self.database.stop)
+        self.store = {"store": "scylla", "scylla_hosts": "127.0.0.1", "scylla_port": str(self.database.port)}
+        return super().start(day, **self.store, scylla_replication=REPLICATION, **options)
+
+    def move_to(self, day):
+        if self.p.process and self.p.process.poll() is None:
+            self.p.stop()
+        self.database.order(f"clock {int(noon(day) - time.time())}")
+        super().move_to(day)
+
+
+class TwoServers(OnCluster):
+    def start_two(self):
+        """Both are `pinfold cluster`, and both do the billing."""
+        one = self.start()
+        one.stop()
+        kubo = one.command.index("--kubo")
+        one.command[kubo : kubo + 2], one.command[1] = [], "cluster"
+        two = servers.Pinfold(one.dir.parent / "two")
+        two.command, two.secrets = [*two.command[:1], "cluster", *two.command[2:6], *one.command[6:]], one.secrets
+        self.addCleanup(two.kill)
+        two.dir.mkdir(parents=True, mode=0o700)
+        (two.dir / "admin.key").touch(0o600)
+        (two.dir / "admin.key").write_text(one.key)
+        self.move_to(self.day)
+        two.up_env = one.up_env
+        return one, two.start()
+
+    def test_serials_have_no_gaps_and_each_payment_counts_once(self):
+        both, owners = self.start_two(), [f"owner-{n}" for n in range(6)]
+        self.price(10, "stripe")
+        for owner in owners:
+            ask(self.p, "account", "set", "--email", "a@example.org", "--tax-rate", "19", owner=owner)
+
+        def post(path, body=None):
+            """Sends the same call for each owner to both servers at once."""
+            with concurrent.futures.ThreadPoolExecutor(12) as pool:
+                calls = [(p.ask, "POST", path, body, None, {"Pinfold-Owner": o}) for o in owners for p in both]
+                return sorted(reply.result().status for reply in [pool.submit(*call) for call in calls])
+
+        def invoices():
+            return self.p.ask("GET", "/v1/invoices", all_owners="true").json["invoices"]
+
+        self.assertEqual(post("/v1/invoices"), [200] * 6 + [400] * 6)
+        self.assertEqual(sorted(invoice["serial"] for invoice in invoices()), [1, 2, 3, 4, 5, 6])
+        until(lambda: {i.get("payment", {}).get("status") for i in invoices()} == {"open"}, "all were sent")
+        self.assertEqual((len(self.stripe.customers), len(self.stripe.invoices)), (6, 6))
+        self.assertEqual(post("/v1/invoices/2031-01-001/mark-paid", {"amount": "1", "reference": "r"}), [200] * 12)
+        for theirs in self.stripe.sent:
+            self.stripe.pay(theirs)
+        until(lambda: {invoice["status"] for invoice in invoices()} == {"paid"}, "all are paid")
+        self.assertEqual({invoice["paid"] for invoice in invoices()}, {"12.90"})
+
+        self.p.cli("price", "set", "coin", "--currency", "USDC", "--rate", "0", "--minimum", "310", "--provider", "evm")
+        self.p.cli("price", "assign", "coin", "--owner", "wallet")
+        on_chain = self.issue(10, owner="wallet")
+        await_payment(on_chain, "open")
+        for amount in (4, 7):
+            self.chain.transfer(amount * 10**6, blocks=3)
+        self.await_status(on_chain, "paid")
+        stays(lambda: self.chain.mine(1) or on_chain()["paid"] == "11.00", "each transfer counts once", 1)
+
+
+class Upgrading(OnCluster):
+    def offline(self, *args):
+        where = [text for name, value in self.store.items() for text in (f"--{name.replace('_', '-')}", value)]
+        return self.p.cli(*args, *where, **{k: v for k, v in self.p.up_env.items() if not k.startswith("PINFOLD")})
+
+    def start(self):
+        p = super().start()
+        p.stop()
+        for row in (1, 2):  # what the previous release creates
+            self.offline("cql", f"UPDATE ipfs_pins.schema_version SET version = 5 WHERE id = {row}")
+        self.move_to(self.day)
+        return p
+
+    def finish(self):
+        self.offline("schema", "upgrade", "--finish")
+
+    def test_what_earlier_servers_would_ignore_is_refused(self):
+        p = self.start()
+        number = self.issue(10)()["number"]
+        p.cli("price", "update", "default", "--rate", "2", "--effective", "2031-03-01")
+        p.owner_key("typo")
+        commands = [
+            ("account", "set", "--owner", "acme", "--tax-rate", "19"),
+            ("account", "set", "--owner", "acme", "--start", "2031-01-01"),
+            ("account", "set", "--owner", "acme", "--end", "2032-01-01"),
+            ("account", "set", "--owner", "acme", "--exempt", "true"),
+            ("invoice", "mark-paid", number, "--owner", "acme", "--amount", "4"),
+            ("invoice", "write-off", number, "--owner", "acme"),
+            ("price", "rm", "default", "--version", "2"),
+            ("owner", "rm", "typo"),
+        ]
+        for command in commands:
+            self.assertIn("schema upgrade --finish", p.cli(*command, code=1).stderr)
+        self.finish()
+        until(lambda: p.ask("PATCH", "/v1/account", {"tax_rate": "7"}).status == 200, "the server has noticed")
+        for command in commands:
+            p.cli(*command)
+
+    def test_an_uncollectible_invoice_stays_open(self):
+        """An earlier server would take any other status for a reason to void it at Stripe."""
+        self.start()
+        invoice = self.issue(10, "stripe")
+        self.stripe.invoices[await_payment(invoice, "open")["payment"]["id"]]["status"] = "uncollectible"
+        self.await_calls()
+        self.assertEqual(invoice()["status"], "issued")
+        self.finish()
+        self.await_status(invoice, "written_off")
+
+
+class Removal(charging_test.Removal, OnCluster):
+    """The tests of the embedded store, with a database whose clock follows the server's."""
+
+
+if __name__ == "__main__":
+    servers.main()
