@@ -174,6 +174,8 @@ class AtStripe(Shop):
         self.assertEqual(self.theirs(first)["paid_out_of_band"], "true")
         second = self.issue(20, "stripe")
         self.assertEqual(self.theirs(second)["total"], 880)
+        said = self.p.cli("invoice", "mark-paid", "2", "--amount", "1").stderr
+        self.assertRegex(said, "stripe is not told of this payment.*remaining 7.80 USD")
         self.enter("write-off", second)
         until(lambda: self.theirs(second)["status"] == "uncollectible", "Stripe knows of the write-off")
 

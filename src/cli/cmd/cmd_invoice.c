@@ -135,7 +135,31 @@ enum exit_code cmd_invoice_show(struct invocation *in)
 			    (struct billing_call){ "GET", "/v1/invoices/{}", NULL, show_invoice });
 }
 
-static enum exit_code enter(struct invocation *in, const char *path)
+static enum exit_code show_payment(struct client *client, const json_t *invoice)
+{
+	struct arena *mem = client->in->mem;
+	const char *state = member(mem, json_object_get(invoice, "payment"), "status", "");
+	const enum exit_code code = show_invoice(client, invoice);
+
+	(void)fflush(stdout);
+	if (strpbrk(member(mem, invoice, "balance", ""), "123456789") && *state &&
+	    strcmp(state, "paid") != 0 && strcmp(state, "void") != 0)
+		fprintf(stderr, "%s\n",
+			text_cleaned(
+				arena_printf(
+					mem,
+					"The provider %s is not told of this payment. To ask only "
+					"for the remaining %s %s, void the invoice and issue it "
+					"again. Otherwise any surplus becomes credit.",
+					member(mem, invoice, "provider", ""),
+					member(mem, invoice, "balance", ""),
+					member(mem, invoice, "currency", "")),
+				mem));
+	return code;
+}
+
+static enum exit_code enter(struct invocation *in, const char *path,
+			    enum exit_code (*show)(struct client *, const json_t *))
 {
 	static const struct ask_member members[] = { { "amount", "amount", ASK_TEXT },
 						     { "date", "date", ASK_TEXT },
@@ -145,30 +169,29 @@ static enum exit_code enter(struct invocation *in, const char *path)
 	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
 
 	return code ? code
-		    : billing_call(in,
-				   (struct billing_call){ "POST", path,
-							  json_object_size(body) > 0 ? body : NULL,
-							  show_invoice });
+		    : billing_call(in, (struct billing_call){
+					       "POST", path,
+					       json_object_size(body) > 0 ? body : NULL, show });
 }
 
 enum exit_code cmd_invoice_void(struct invocation *in)
 {
-	return enter(in, "/v1/invoices/{}/void");
+	return enter(in, "/v1/invoices/{}/void", show_invoice);
 }
 
 enum exit_code cmd_invoice_mark_paid(struct invocation *in)
 {
-	return enter(in, "/v1/invoices/{}/mark-paid");
+	return enter(in, "/v1/invoices/{}/mark-paid", show_payment);
 }
 
 enum exit_code cmd_invoice_write_off(struct invocation *in)
 {
-	return enter(in, "/v1/invoices/{}/write-off");
+	return enter(in, "/v1/invoices/{}/write-off", show_invoice);
 }
 
 enum exit_code cmd_invoice_undo(struct invocation *in)
 {
-	return enter(in, "/v1/invoices/{}/undo");
+	return enter(in, "/v1/invoices/{}/undo", show_invoice);
 }
 
 static bool is_phase(const json_t *state, const char *name)
