@@ -503,7 +503,10 @@ const struct command commands[] = {
 			 "Suspend overdue notices, the ban on new pins and unpinning for this "
 			 "owner, for example during a dispute." } } },
 	{ "account removed-pins", "", "Print the pins that were removed for debt.",
-	  "Pipe the list into `pin add -` to restore them.", cmd_account_removed_pins, TO_SERVER },
+	  "Pipe the list into `pin add -` to restore them.", cmd_account_removed_pins, TO_SERVER,
+	  .options = { { "since", "DATE",
+			 "List the pins removed on or after this day. Default: those of the latest "
+			 "removal." } } },
 	{ "seller show", "", "Show your own details on invoices.", NULL, cmd_seller_show, TO_SERVER },
 	{ "seller set", "", "Change your own details on new invoices.", NULL, cmd_seller_set,
 	  TO_SERVER,

@@ -292,6 +292,32 @@ class Removal(Shop):
         self.p.cli("pin", "add", "-", "--owner", "debtor", stdin=removed)
         self.assertEqual(self.pins("debtor"), before)
 
+    def test_the_list_has_only_the_latest_removal(self):
+        """Otherwise a restore would create and charge pins twice, and bring back those that the owner has deleted."""
+        self.start()
+        key = self.p.owner_key("debtor")
+        for amount in (10, 20):
+            self.p.pin(cid_of(amount), key)
+            invoice = self.issue(amount, owner="debtor")
+            for counted in range(9):
+                self.move_to(self.day + datetime.timedelta(1))
+                until(
+                    lambda n=counted: (a := self.account("debtor"))["debt_days"] == n and a["debt_stage"] != "none",
+                    f"day {counted}",
+                )
+            until(lambda: not self.pins("debtor"), "the pin is gone")
+            self.enter("mark-paid", invoice)
+            until(lambda: self.account("debtor")["debt_stage"] == "none", "it is free")
+            self.move_to(self.day)
+
+        def listed(*options):
+            out = self.p.cli("account", "removed-pins", "--owner", "debtor", *options)
+            return [json.loads(line)["cid"] for line in out.stdout.splitlines()], out.stderr
+
+        self.assertEqual(listed()[0], [cid_of(20)])
+        self.assertIn("--since 2031-01-10", listed()[1])
+        self.assertEqual(listed("--since", "2031-01-10"), ([cid_of(10), cid_of(20)], ""))
+
 
 class Restored(Shop):
     def restore_and_resume(self, last_serial):

@@ -1,4 +1,6 @@
 /* pinfold account and seller. */
+#include "billing/debt.h"
+#include "billing/money.h"
 #include "cli/ask.h"
 #include "cli/cmd/billing_call.h"
 #include "cli/commands.h"
@@ -160,14 +162,57 @@ enum exit_code cmd_account_set(struct invocation *in)
 						 .creates_owner = true });
 }
 
+static int64_t removal_day(const json_t *entry, struct arena *mem)
+{
+	struct err ignored;
+	int64_t day;
+
+	return day_parse(slice_str(arena_printf(mem, "%.10s", member(mem, entry, "removed", ""))),
+			 "removed", &day, &ignored)
+		       ? day
+		       : 0;
+}
+
+/* The first day of the latest removal.  Each removal has its own final notice. */
+static int64_t latest_removal(const json_t *pins, struct arena *mem)
+{
+	int64_t last = 0;
+
+	for (size_t i = 0; i < json_array_size(pins); i++) {
+		const int64_t day = removal_day(json_array_get(pins, i), mem);
+
+		last = day > last ? day : last;
+	}
+	return last - FINAL_NOTICE_DAYS + 1;
+}
+
 static enum exit_code show_removed(struct client *client, const json_t *reply)
 {
 	const json_t *pins = json_object_get(reply, "pins");
+	const char *given_day = given(client->in, "since");
+	struct arena *mem = client->in->mem;
+	int64_t since = latest_removal(pins, mem), first = INT64_MAX;
+	size_t left_out = 0;
+	struct err err;
 
-	for (size_t i = 0; i < json_array_size(pins); i++)
-		print_json(json_object_get(json_array_get(pins, i), "pin"));
+	if (given_day && !day_parse(slice_str(given_day), "--since", &since, &err))
+		return usage_error(client->in, "%s", err.text);
+	for (size_t i = 0; i < json_array_size(pins); i++) {
+		const int64_t day = removal_day(json_array_get(pins, i), mem);
+
+		first = day < first ? day : first;
+		if (day < since)
+			left_out++;
+		else
+			print_json(json_object_get(json_array_get(pins, i), "pin"));
+	}
 	if (json_array_size(pins) == 0)
 		say_empty(client, "no pins were removed for debt");
+	if (left_out > 0)
+		fprintf(stderr,
+			"Pins that were removed earlier and are not listed: %zu. Add --since %s to "
+			"list all.\n",
+			left_out, day_text(first, mem));
 	return EXIT_DONE;
 }
 
