@@ -282,6 +282,8 @@ class FakeStripe(JsonServer):
         elif action == "finalize" and invoice["status"] == "draft":
             self.finalize(invoice)
         elif action in ("void", "pay", "mark_uncollectible") and invoice["status"] in ("open", "uncollectible"):
+            if action == "void" and (carried := invoice["starting_balance"]):
+                self.balances[invoice["customer"]] = self.balances.get(invoice["customer"], 0) + carried
             invoice |= form | {"status": {"void": "void", "pay": "paid"}.get(action, "uncollectible")}
         else:
             return 400, {"error": {"message": f"{name} is not possible now"}}
