@@ -170,6 +170,8 @@ class Charges(OneDayBills):
         self.move_to("2031-03-02")
         until(lambda: list(self.totals("zeta")) == ["2031-01", "2031-02"], "both months are invoiced")
         self.assertNotIn("2031-01", self.totals("mixed"))
+        with self.subTest("the failure is counted"):
+            self.await_metric('billing_invoices_blocked{reason="not_issued"} 1')
         p.cli("owner", "set", "late", "--max-pins", "9")
         p.ask("PATCH", "/v1/account", {"start": "2031-01-01"}, headers={"Pinfold-Owner": "late"})
         p.cli("price", "assign", "default", "--owner", "mixed", "--effective", "2031-01-31")

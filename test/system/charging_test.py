@@ -59,6 +59,9 @@ class Shop(servers.Story):
         before = len(self.stripe.requests)
         until(lambda: len(self.stripe.requests) >= before + 4, "Stripe was asked again")
 
+    def await_metric(self, line):
+        until(lambda: f"\n{line}\n".encode() in self.p.ask("GET", "/metrics").body, f"the metrics have {line}")
+
     def account(self, owner="acme"):
         return self.p.ask("GET", "/v1/account", headers={"Pinfold-Owner": owner}).json
 
@@ -242,6 +245,8 @@ class OnChain(Shop):
         self.await_status(invoice, "paid")
         self.chain.transfer(10**6, blocks=3)
         until(lambda: Fraction(invoice()["paid"]) == 5, "a payment without an open invoice is recorded")
+        self.chain.transfer(10**6, blocks=3, payer=f"0x{'2' * 40}")
+        self.await_metric("billing_unmatched_transfers_total 1")
 
 
 class Removal(Shop):
@@ -281,6 +286,9 @@ class Removal(Shop):
             )
         until(lambda: not self.pins("debtor"), "the debtor's pin is gone")
         stays(lambda: all(self.pins(owner) for owner in (*owners[1:], "credited")), "the others keep theirs", 2)
+        self.await_metric('billing_debtors{stage="unpinning"} 1')
+        self.await_metric('billing_debtors{stage="restricted"} 3')
+        self.await_metric('billing_invoices_open{status="past_due"} 4')
         notices = [m for m in self.receiver.accepted().values() if m["type"] == "debt.final_notice"]
         [notice] = [m for m in notices if m["data"]["owner"] == "debtor"]
         self.assertEqual((notice["timestamp"][:10], notice["data"]["removal_date"]), ("2031-01-03", "2031-01-10"))
