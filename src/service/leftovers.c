@@ -53,7 +53,8 @@ static enum doc_step apply(void *ctx, struct doc_edit *edit)
 	if (a->collected || !json_is_object(json_object_get(edit->body, "owners")))
 		json_object_set_new(edit->body, "owners", json_object());
 	owners = json_object_get(edit->body, "owners");
-	for (const struct leftover *c = a->changes; c < a->changes + a->n; c++) {
+	for (size_t i = 0; i < a->n; i++) {
+		const struct leftover *c = &a->changes[i];
 		const int64_t bytes =
 			within(bytes_in(owners, c->owner) + within(c->bytes, -BYTES_MAX, BYTES_MAX),
 			       0, BYTES_MAX);
