@@ -40,6 +40,10 @@ class Losses(servers.Story):
     def usage(self):
         return self.p.ask("GET", "/v1/usage").json
 
+    def invoiced_bytes(self):
+        """By the usage events, from which invoices are computed."""
+        return int(self.p.ask("GET", "/v1/usage/check").json["metered_bytes"])
+
     def test_a_pin_fails_with_a_node_that_is_removed(self):
         p = self.serve(2)
         pin, safe = self.pin("single"), self.pin("double", replicas={"min": 1, "max": 2})
@@ -66,10 +70,12 @@ class Losses(servers.Story):
         holder.fault("close")
         until(lambda: p.status(pin) == "failed", "the pin has failed")
         self.assertEqual(self.usage()["bytes"], 0)
+        self.assertEqual(self.invoiced_bytes(), 0)
         holder.fault("none")
         until(lambda: p.status(pin) == "pinned", "it has recovered")
         self.assertNotIn("lost", self.get(pin))
         until(lambda: self.usage()["bytes"] > 0, "it is charged again")
+        self.assertEqual(self.invoiced_bytes(), self.get(pin)["size"])
 
     def test_single_copies_are_counted_and_raised(self):
         p = self.serve(2, peer_suspect_after="5s")
