@@ -96,6 +96,17 @@ static bool store(const struct documents *docs, struct issuing *is, struct invoi
 	return true;
 }
 
+/* An earlier attempt may have failed between storing its invoice and numbering it. */
+static bool assign_missing_serials(const struct documents *docs, const struct ledger *ledger,
+				   struct err *err)
+{
+	for (size_t i = 0; i < ledger->n; i++)
+		if (ledger->at[i].needs_serial &&
+		    !serials_assign(docs, invoice_ref_of(&ledger->at[i]), err))
+			return false;
+	return true;
+}
+
 static bool next(const struct documents *docs, struct issuing *is, struct arena *mem,
 		 struct err *err)
 {
@@ -113,7 +124,7 @@ static bool next(const struct documents *docs, struct issuing *is, struct arena 
 		is->invoice->status = INVOICE_DRAFT;
 		return true;
 	}
-	if (!check_voids(&ledger, inv.period, err))
+	if (!assign_missing_serials(docs, &ledger, err) || !check_voids(&ledger, inv.period, err))
 		return false;
 	if (inv.net == 0 ||
 	    (inv.net < 0 && is->mode == ISSUE_AT_CLOSE && has_recovered(&ledger, inv.period))) {
