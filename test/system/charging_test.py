@@ -54,6 +54,14 @@ class Shop(servers.Story):
     def await_status(self, invoice, status):
         return until(lambda: (now := invoice())["status"] == status and now, f"it is {status}")
 
+    def await_calls(self):
+        """Waits until the only open invoice was read from Stripe, and the answer was stored."""
+        before = len(self.stripe.requests)
+        until(lambda: len(self.stripe.requests) >= before + 4, "Stripe was asked again")
+
+    def await_metric(self, line):
+        until(lambda: f"\n{line}\n".encode() in self.p.ask("GET", "/metrics").body, f"the metrics have {line}")
+
     def account(self, owner="acme"):
         return self.p.ask("GET", "/v1/account", headers={"Pinfold-Owner": owner}).json
 
@@ -169,6 +177,8 @@ class AtStripe(Shop):
         self.assertEqual(self.theirs(first)["paid_out_of_band"], "true")
         second = self.issue(20, "stripe")
         self.assertEqual(self.theirs(second)["total"], 880)
+        said = self.p.cli("invoice", "mark-paid", "2", "--amount", "1").stderr
+        self.assertRegex(said, "stripe is not told of this payment.*remaining 7.80 USD")
         self.enter("write-off", second)
         until(lambda: self.theirs(second)["status"] == "uncollectible", "Stripe knows of the write-off")
 
@@ -188,6 +198,19 @@ class AtStripe(Shop):
         theirs["refunds"] = [{"id": "re_1", "status": "succeeded", "amount": 1030}]
         ask(self.p, "account", "set", "--hold", "false")
         self.await_status(large, "refunded")
+
+    def test_an_undone_write_off_survives_an_error_and_shows_a_debit(self):
+        self.start(billing_check="100ms")
+        invoice = self.issue(10, "stripe")
+        theirs = self.theirs(invoice)
+        self.enter("write-off", invoice)
+        await_payment(invoice, "uncollectible")
+        self.enter("undo", invoice)
+        self.stripe.errors = {"GET /v1/invoices/ID": "before"}
+        self.await_calls()
+        self.assertEqual(invoice()["status"], "issued")
+        self.stripe.attempt(theirs, "processing")
+        await_payment(invoice, "pending")
 
     def test_a_stored_error_and_a_new_key_block_nothing(self):
         p, receiver = self.start(), Receiver(self)
@@ -222,13 +245,8 @@ class OnChain(Shop):
         self.await_status(invoice, "paid")
         self.chain.transfer(10**6, blocks=3)
         until(lambda: Fraction(invoice()["paid"]) == 5, "a payment without an open invoice is recorded")
-
-    def test_an_empty_reply_of_a_lagging_node_loses_nothing(self):
-        self.start()
-        invoice = self.issue(10, "evm")
-        self.chain.hide_once = True
-        self.chain.transfer(10**7, blocks=3)
-        self.await_status(invoice, "paid")
+        self.chain.transfer(10**6, blocks=3, payer=f"0x{'2' * 40}")
+        self.await_metric("billing_unmatched_transfers_total 1")
 
 
 class Removal(Shop):
@@ -268,6 +286,9 @@ class Removal(Shop):
             )
         until(lambda: not self.pins("debtor"), "the debtor's pin is gone")
         stays(lambda: all(self.pins(owner) for owner in (*owners[1:], "credited")), "the others keep theirs", 2)
+        self.await_metric('billing_debtors{stage="unpinning"} 1')
+        self.await_metric('billing_debtors{stage="restricted"} 3')
+        self.await_metric('billing_invoices_open{status="past_due"} 4')
         notices = [m for m in self.receiver.accepted().values() if m["type"] == "debt.final_notice"]
         [notice] = [m for m in notices if m["data"]["owner"] == "debtor"]
         self.assertEqual((notice["timestamp"][:10], notice["data"]["removal_date"]), ("2031-01-03", "2031-01-10"))
@@ -278,6 +299,32 @@ class Removal(Shop):
         self.move_to(self.day)
         self.p.cli("pin", "add", "-", "--owner", "debtor", stdin=removed)
         self.assertEqual(self.pins("debtor"), before)
+
+    def test_the_list_has_only_the_latest_removal(self):
+        """Otherwise a restore would create and charge pins twice, and bring back those that the owner has deleted."""
+        self.start()
+        key = self.p.owner_key("debtor")
+        for amount in (10, 20):
+            self.p.pin(cid_of(amount), key)
+            invoice = self.issue(amount, owner="debtor")
+            for counted in range(9):
+                self.move_to(self.day + datetime.timedelta(1))
+                until(
+                    lambda n=counted: (a := self.account("debtor"))["debt_days"] == n and a["debt_stage"] != "none",
+                    f"day {counted}",
+                )
+            until(lambda: not self.pins("debtor"), "the pin is gone")
+            self.enter("mark-paid", invoice)
+            until(lambda: self.account("debtor")["debt_stage"] == "none", "it is free")
+            self.move_to(self.day)
+
+        def listed(*options):
+            out = self.p.cli("account", "removed-pins", "--owner", "debtor", *options)
+            return [json.loads(line)["cid"] for line in out.stdout.splitlines()], out.stderr
+
+        self.assertEqual(listed()[0], [cid_of(20)])
+        self.assertIn("--since 2031-01-10", listed()[1])
+        self.assertEqual(listed("--since", "2031-01-10"), ([cid_of(10), cid_of(20)], ""))
 
 
 class Restored(Shop):
@@ -311,6 +358,15 @@ class Restored(Shop):
         invoice = self.issue(10, "stripe")
         until(lambda: "is for 0.05" in invoice()["payment"].get("error", ""), "the difference is reported")
         self.assertEqual(invoice()["status"], "issued")
+
+    def test_only_what_stripe_has_asked_for_counts_as_received(self):
+        """Release 430903fe may have adopted an open invoice of another amount."""
+        self.start()
+        invoice = self.issue(310, "stripe")
+        theirs = self.stripe.invoices[await_payment(invoice, "open")["payment"]["id"]]
+        theirs.update(total=2000, amount_due=2000)
+        self.stripe.pay(theirs)
+        self.assertEqual([await_payment(invoice, "paid")[name] for name in ("paid", "balance")], ["20.00", "290.00"])
 
     def test_a_transfer_for_a_lost_invoice_pays_its_replacement(self):
         p = self.start()

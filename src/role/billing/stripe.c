@@ -14,6 +14,7 @@
 #include "billing/stripe_units.h"
 #include "service/billing/accounts.h"
 #include "service/billing/serials.h"
+#include "store/upgrade_state.h"
 
 #define API_VERSION "2026-08-26.dahlia"
 #define REPLY_MAX   ((size_t)8 << 20)
@@ -387,6 +388,20 @@ static bool take_open(struct provider_call *c, const json_t *theirs, struct err 
 	return true;
 }
 
+/* Stripe cannot reopen an uncollectible invoice, so after an undo that status only means payable.  A
+ * server of release 430903fe would void an invoice that is written off. */
+static bool counts_as_open(const struct provider_call *c, const json_t *theirs)
+{
+	const struct invoice *inv = c->invoice;
+
+	if (!doc_is(theirs, "status", "uncollectible"))
+		return doc_is(theirs, "status", "open");
+	for (size_t i = 0; i < inv->n_history && !inv->written_off; i++)
+		if (strcmp(inv->history[i].state, invoice_status_name(INVOICE_WRITTEN_OFF)) == 0)
+			return true;
+	return !inv->written_off && !store_upgrade_finished(c->docs->store);
+}
+
 static bool take_result(struct provider_call *c, const json_t *theirs, struct err *err)
 {
 	struct payment_request *r = &c->report.request;
@@ -395,9 +410,11 @@ static bool take_result(struct provider_call *c, const json_t *theirs, struct er
 		return false;
 	r->id = arena_printf(c->mem, "%s", doc_string(theirs, "id"));
 	r->url = arena_printf(c->mem, "%s", doc_string(theirs, "hosted_invoice_url"));
+	if (amount_in(c->invoice, theirs, "total") > 0) /* see check_amount() */
+		r->asked = amount_in(c->invoice, theirs, "total");
 	if (doc_is(theirs, "status", "paid"))
 		return take_paid(c, theirs, err);
-	if (doc_is(theirs, "status", "open"))
+	if (counts_as_open(c, theirs))
 		return take_open(c, theirs, err);
 	r->state = doc_is(theirs, "status", "void") ? REQUEST_VOID : REQUEST_UNCOLLECTIBLE;
 	return r->state == REQUEST_VOID || doc_is(theirs, "status", "uncollectible") ||
