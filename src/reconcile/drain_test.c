@@ -15,7 +15,7 @@ static bool is_among(const void *holders, uint32_t peer_no)
 static void fewer_copies_need_the_flag_and_every_eligible_peer(void **state UNUSED)
 {
 	static const struct {
-		bool flag;
+		unsigned flag;
 		enum place_wish wish; /* of peer 2 */
 		enum peer_health health;
 		unsigned holders;

@@ -71,15 +71,15 @@ static void a_single_copy_counts_only_if_another_node_could_take_one(void **stat
 {
 	static const struct {
 		const char *copies;
-		int32_t rf_max;
 		struct peer_row other;
+		int32_t rf_max;
 		bool want;
 	} cases[] = {
-		{ "P-", 1, { .peer_no = 2, .last_seen = 9 }, true },
-		{ "PP", 1, { .peer_no = 2, .last_seen = 9 }, false },
-		{ "P-", 2, { .peer_no = 2, .last_seen = 9 }, false },
-		{ "P-", 1, { .peer_no = 2, .last_seen = 1 }, false },
-		{ "P-", 1, { .peer_no = 2, .last_seen = 9, .wish = PEER_PAUSED }, false },
+		{ "P-", { .peer_no = 2, .last_seen = 9 }, 1, true },
+		{ "PP", { .peer_no = 2, .last_seen = 9 }, 1, false },
+		{ "P-", { .peer_no = 2, .last_seen = 9 }, 2, false },
+		{ "P-", { .peer_no = 2, .last_seen = 1 }, 1, false },
+		{ "P-", { .peer_no = 2, .last_seen = 9, .wish = PEER_PAUSED }, 1, false },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

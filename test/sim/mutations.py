@@ -113,7 +113,7 @@ MUTATIONS = {
     "lost": ("R14: a copy on a dead node still counts", "src/reconcile/reconcile.c",
              "(spot->peer->health == HEALTH_DEAD && spot->peer->wish != PLACE_PAUSED));", "false);"),
     "damaged": ("R14: a pin that Kubo lists ends the damage", "src/role/worker/carry.c",
-                "\tif (t->damaged)\n\t\treturn repair_begin(", "\tif (!t)\n\t\treturn repair_begin("),
+                "\tif (repair_is_due(node, t))\n\t\treturn repair_begin(", "\tif (!t)\n\t\treturn repair_begin("),
     "floor": ("derived rows of a larger view are dated no higher", "src/store/derive.c",
               "return top.version == version && top.n == 1;", "return top.version >= version;"),
 }

@@ -94,11 +94,11 @@ static bool start(struct node *node, struct scrub_reader *reader, const struct s
 			 &reader->op, err);
 }
 
-static bool report(struct node *node, struct bus_msg *msg, enum copy_check check, const char *why,
-		   struct err *err)
+static bool report(struct node *node, const struct bus_msg *msg, enum copy_check check,
+		   const char *why, struct err *err)
 {
 	const int64_t now = node_wall_us(node);
-	struct copy *c = &msg->copy;
+	struct copy copy = msg->copy, *c = &copy;
 	char text[TASK_ERROR_MAX + 1];
 
 	(void)snprintf(text, sizeof(text), "%s%.180s", copy_check_prefix(check), why);

@@ -323,11 +323,11 @@ static const struct {
 	const char *path;
 	void (*run)(struct probe *probe, struct http_request *req, struct http_response *res);
 } routes[] = {
-	{ "/hello", hello },       { "/echo", echo },      { "/empty", empty },
-	{ "/silent", silent },     { "/slow", slow },      { "/big", big },
-	{ "/block", block },       { "/hold", hold },      { "/wait", wait },
-	{ "/stream", stream },     { "/bulk", bulk },      { "*", empty },
-	{ "/tireless", tireless }, { "/at-once", prompt }, { "/at-once/block", block },
+	{ "/hello", hello },       { "/echo", echo },        { "/empty", empty },
+	{ "/silent", silent },     { "/slow", slow },        { "/big", big },
+	{ "/block", block },       { "/hold", hold },        { "/wait", wait },
+	{ "/stream", stream },     { "/bulk", bulk },        { "*", empty },
+	{ "/tireless", tireless }, { "/at-once", prompt },   { "/at-once/block", block },
 	{ "/on-loop", prompt },    { "/bulk/block", block },
 };
 
@@ -346,7 +346,7 @@ static enum http_way way(void *ctx UNUSED, struct http_request *req)
 {
 	struct slice path = req->path;
 
-	return slice_starts_with(path, "/bulk")          ? HTTP_STREAM
+	return slice_starts_with(path, "/bulk")       ? HTTP_STREAM
 	       : slice_eq_str(path, "/on-loop")       ? HTTP_ON_LOOP
 	       : slice_eq_str(path, "/at-once")       ? HTTP_AT_ONCE
 	       : slice_eq_str(path, "/at-once/block") ? HTTP_AT_ONCE

@@ -162,7 +162,7 @@ static void damage_is_remembered_across_restarts_and_retries(void **state UNUSED
 static void corrupt_blocks_that_stay_behind_do_not_count_as_a_new_copy(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(0, 0, 0);
-	struct ulid id = roles_pin(r, "ada", 0, NULL);
+	const struct ulid id = roles_pin(r, "ada", 0, NULL);
 
 	fake_kubo_knobs(r->fake, 0)->agent = "kubo/0.38.0/";
 	roles_restart_worker(r);
@@ -174,7 +174,7 @@ static void corrupt_blocks_that_stay_behind_do_not_count_as_a_new_copy(void **st
 	roles_run(r, 10 * US_PER_MIN);
 	assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 0)));
 	roles_restart_worker(r);
-	id = roles_pin(r, "bob", 0, NULL);
+	roles_pin(r, "bob", 0, NULL);
 	roles_pin(r, "bob", 1, NULL);
 	for (unsigned i = 0; i < 60; i++) {
 		roles_run(r, US_PER_S);
