@@ -240,6 +240,15 @@ groups:
           description: 'Prometheus cannot scrape the server {{ $labels.instance }}.'
           runbook_url: docs/operating/runbooks.md#pinfoldserverdown
 
+      - alert: PinfoldServerCutOff
+        expr: cluster_shards_owned{job=~"pinfold.*"} == 0 and cluster_servers > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A server of a cluster cannot reach the database.
+          description: 'The server {{ $labels.instance }} refuses all requests.'
+          runbook_url: docs/operating/runbooks.md#pinfoldservercutoff
+
       # Servers of older releases do not report their shards, and a dead server has its own alert.
       - alert: PinfoldShardsUncovered
         expr: |

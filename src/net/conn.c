@@ -214,6 +214,7 @@ enum http_way conn_choose_way(struct exchange *x)
 
 	x->req.body_stream = way == HTTP_STREAM;
 	x->on_loop = way == HTTP_ON_LOOP;
+	x->at_once = way == HTTP_AT_ONCE;
 	if (way == HTTP_AT_ONCE)
 		x->lane = &x->pool->lanes[LANE_AT_ONCE];
 	else if (way == HTTP_STREAM)

@@ -72,6 +72,7 @@ struct exchange {
 	struct mailbox *box; /* of the loop */
 	struct mail mail;
 	struct lane *lane;
+	bool at_once;                 /* its handler must not block */
 	bool on_loop;                 /* its handler runs there */
 	struct exchange *prev, *next; /* in its list */
 	bool in_queue;                /* under the pool's lock */

@@ -10,6 +10,8 @@
 
 #define READINESS_NO_DATABASE "the database is unreachable or has no quorum"
 
+struct http_response;
+
 struct readiness {
 	atomic_bool starting;    /* requests wait until this ends */
 	atomic_bool stopping;    /* requests are still served */
@@ -22,5 +24,6 @@ const char *readiness_problem(const struct readiness *readiness);
 /* Whether requests that need the store are refused now.  Does not block. */
 bool readiness_refuses(const struct readiness *readiness);
 
-/* Waits until the server has started.  False if the request must be refused. */
-bool readiness_admit(const struct readiness *readiness);
+/* Waits until the server has started.  False if the request must be refused, which it also must if it
+ * came by HTTP_AT_ONCE because of readiness_refuses(). */
+bool readiness_admit(const struct readiness *readiness, struct http_response *res);

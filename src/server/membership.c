@@ -25,7 +25,10 @@ static const char *own_address(struct server *s)
 
 static uint64_t owned_shards(void *server)
 {
-	return atomic_load(&((struct server *)server)->shards);
+	struct server *s = server;
+
+	/* It cannot learn that the others have taken them over. */
+	return s->readiness.no_database ? 0 : atomic_load(&s->shards);
 }
 
 struct shard_source membership_shards(struct server *s)

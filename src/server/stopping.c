@@ -1,6 +1,8 @@
 /* The order in which a server stops taking requests, so that none of them fails. */
+#include <stdlib.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "server/process.h"
 #include "server/server.h"
 
@@ -23,6 +25,11 @@ static bool has_uploads(struct server *s)
 	return api_has_uploads(s->api);
 }
 
+static bool others_upload(struct server *s)
+{
+	return hub_others_upload(s->hub);
+}
+
 static void wait_while(bool (*busy)(struct server *), struct server *s, int64_t until_us)
 {
 	while (busy(s) && clock_mono_us(&s->clock) < until_us)
@@ -36,14 +43,17 @@ static void release_clients(struct server *s, int64_t until_us)
 	if (s->ipfs_cluster_http)
 		http_server_release_clients(s->ipfs_cluster_http);
 	wait_while(has_clients, s, until_us);
+	hub_announce_stop(s->hub, false);
 	wait_while(is_polled, s, clock_mono_us(&s->clock) + HAND_OVER_US);
 }
 
-/* The only server keeps listening, because its uploads need the calls of workers. */
+/* The last servers keep listening, because all uploads need the calls of workers. */
 static void finish_uploads(struct server *s, int64_t until_us)
 {
 	api_refuse_uploads(s->api);
 	wait_while(has_uploads, s, until_us);
+	hub_announce_stop(s->hub, false);
+	wait_while(others_upload, s, until_us);
 }
 
 static bool drain(struct server *s, struct http_server *http, int64_t until_us)
@@ -51,6 +61,15 @@ static bool drain(struct server *s, struct http_server *http, int64_t until_us)
 	const int64_t left = until_us - clock_mono_us(&s->clock);
 
 	return !http || http_server_drain(http, left > 0 ? (unsigned)(left / US_PER_MS) : 0);
+}
+
+/* Each role would wait for a timeout in turn, and nothing that was acknowledged is only here. */
+static void exit_without_database(struct server *s, int64_t until_us)
+{
+	(void)drain(s, s->http, until_us);
+	(void)drain(s, s->ipfs_cluster_http, until_us);
+	log_warn("stopped without releasing its leases, because " READINESS_NO_DATABASE);
+	_exit(EXIT_SUCCESS);
 }
 
 bool server_drain(struct server *server)
@@ -61,10 +80,13 @@ bool server_drain(struct server *server)
 	server->readiness.stopping = true;
 	usleep((useconds_t)server->config->http.drain_delay_us);
 	until_us = clock_mono_us(&server->clock) + server->config->http.drain_us;
-	if (hub_has_others(server->hub))
+	hub_announce_stop(server->hub, true);
+	if (hub_others_serve(server->hub))
 		release_clients(server, until_us);
 	else
 		finish_uploads(server, until_us);
+	if (server->readiness.no_database)
+		exit_without_database(server, until_us);
 	membership_leave(server);
 	whole = drain(server, server->http, until_us);
 	return drain(server, server->ipfs_cluster_http, until_us) && whole;

@@ -70,6 +70,24 @@ tests:
       - {alertname: PinfoldShardsUncovered, eval_time: 20m, exp_alerts: []}
       - {alertname: PinfoldServerDown, eval_time: 24m, exp_alerts: []}
 
+  - name: one server loses the database
+    interval: 1m
+    input_series:
+      - series: 'cluster_servers{job="pinfold", instance="b"}'
+        values: 2x10
+      - series: 'cluster_shards_owned{job="pinfold", instance="b"}'
+        values: 32x3 0x7
+    alert_rule_test:
+      - {alertname: PinfoldServerCutOff, eval_time: 5m, exp_alerts: []}
+      - alertname: PinfoldServerCutOff
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: pinfold, instance: b, severity: warning}
+            exp_annotations:
+              summary: A server of a cluster cannot reach the database.
+              description: The server b refuses all requests.
+              runbook_url: docs/operating/runbooks.md#pinfoldservercutoff
+
   - name: a standby is no dead server
     interval: 1m
     input_series:

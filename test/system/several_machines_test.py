@@ -61,6 +61,7 @@ class Readiness(Machines):
         g = self.grpc(p)
         self.assertEqual(g.call("pinfold.v1.Pins/List").get("pins", []), [])
         self.assertEqual(health(g), "SERVING")
+        self.assertIn(b"\ncluster_shards_owned 64", p.ask("GET", "/metrics").body)
         self.scylla.order("down 3")
         stays(p.is_ready, "one dead node of three changes nothing", 9)
         self.scylla.order("fault node=0 op=EXECUTE do=drop times=1000000")
@@ -73,11 +74,19 @@ class Readiness(Machines):
                 self.assertEqual((reply.status, b"quorum" in reply.body), (503, True))
             self.assertEqual(g.error("pinfold.v1.Pins/List")[0], "UNAVAILABLE")
             self.assertEqual(p.ask("GET", "/healthz").status, 200)
+            self.assertIn(b"\ncluster_shards_owned 0", p.ask("GET", "/metrics").body)
             self.assertFalse(all(request.done() for request in hanging))
             for order in ("heal", "down 1", "down 2", "up 1", "up 2"):
                 self.scylla.order(order)
         until(p.is_ready, "it is ready again")
         until(lambda: p.ask("POST", "/v1/pins", {"cid": cid_of(1)}).status == 202, "it takes pins")
+
+    def test_a_server_without_a_database_stops_without_waiting_for_it(self):
+        [p] = self.members(1, scylla_timeout="10m")
+        self.scylla.order("fault node=0 op=EXECUTE do=drop times=1000000")
+        until(lambda: not p.is_ready(), "it is unready")
+        p.stop()
+        self.assertIn("without releasing its leases", p.tail())
 
     def test_a_stopping_server_is_unready_and_still_serves(self):
         p = self.started(Pinfold(self.home, worker_embedded="false", http_drain_delay="5m"))
@@ -88,23 +97,30 @@ class Readiness(Machines):
         p.pin(cid_of("late"))
 
     def test_an_upload_through_a_worker_outlasts_the_signal_to_stop(self):
-        node = servers.Kubos(self.home, 1).nodes[0]
+        self.stop_during_upload([self.started(Pinfold(self.home, worker_embedded="false", http_drain_timeout="2m"))])
+
+    def test_an_upload_outlasts_the_stop_of_all_servers(self):
+        self.stop_during_upload(self.members(2, http_drain_timeout="2m"))
+
+    def stop_during_upload(self, members):
+        p, node = members[0], servers.Kubos(self.home, 1).nodes[0]
         self.addCleanup(node.tool.stop)
-        p = self.started(Pinfold(self.home, worker_embedded="false", http_drain_timeout="2m"))
-        self.worker(p, node)
+        self.started(Worker(self.home / "worker", [m.url for m in members], p.owner_key("ops", "worker"), [node.url]))
         until(lambda: [peer["up"] for peer in p.peers()] == [True], "the node is up")
+        until(lambda: p.ask("POST", "/v1/peers/1/verify").status == 202, "the worker takes orders")
         data = os.urandom(4 << 20)
 
         def body():
             yield HEAD + data[: 2 << 20]
             until(lambda: "add" in [call["Command"] for call in node.rpc("diag/cmds").json], "the upload runs")
-            p.process.send_signal(signal.SIGTERM)
-            until(lambda: not p.is_ready(), "the server stops")
+            for member in members:
+                member.process.send_signal(signal.SIGTERM)
+                until(lambda m=member: not m.is_ready(), "the server stops")
             yield data[2 << 20 :] + TAIL
 
         pin = p.ask("POST", "/v1/add", raw=body(), headers=FORM).lines[-1]
         self.assertEqual(node.rpc("cat", arg=pin["cid"]).body, data)
-        self.assertEqual(p.process.wait(servers.PATIENCE), 0)
+        self.assertEqual({member.process.wait(servers.PATIENCE) for member in members}, {0})
 
 
 class Limits(Machines):

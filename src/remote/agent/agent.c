@@ -335,6 +335,7 @@ bool agent_send(void *agent, int64_t until_us, int64_t *due_us, struct err *err)
 	}
 	if (now_us(a) >= a->resync_at) {
 		a->resync_at = now_us(a) + a->options.resync_us;
+		a->batch_bytes = BATCH_BYTES; /* a proxy's limit may have been raised */
 		resync(a);
 	}
 	if (!send_batches(a, POLL_WAIT_US, &more, err))

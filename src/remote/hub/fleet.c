@@ -349,8 +349,12 @@ void fleet_announce(struct fleet *f, void (*each)(void *ctx, const PbItem *item)
 		attachment.hands_over = true;
 		if (w->member == FLEET_HERE)
 			each(ctx, ITEM(ATTACHMENT, attachment, &attachment));
-		if (w->state && was_here_lately(f, w))
-			each(ctx, ITEM(STATE, state, w->state));
+		if (w->state && was_here_lately(f, w)) {
+			PbWorkerState state = *w->state;
+
+			state.time = 0; /* its age would look like skew */
+			each(ctx, ITEM(STATE, state, &state));
+		}
 	}
 	pthread_mutex_unlock(&f->lock);
 }

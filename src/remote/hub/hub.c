@@ -209,23 +209,39 @@ void hub_greet(struct hub *hub, unsigned member)
 	PbNothing nothing = PINFOLD__V1__NOTHING__INIT;
 
 	fleet_announce(hub->fleet, announce, &(struct greeting){ hub->mesh, member });
-	mesh_send(hub->mesh, member, ITEM(GREETING, greeting, &nothing));
+	if (!hub->stops) /* a greeting also says that the sender serves */
+		mesh_send(hub->mesh, member, ITEM(GREETING, greeting, &nothing));
+}
+
+static bool reaches_any(struct hub *hub, uint64_t members)
+{
+	for (unsigned i = 0; hub->mesh && i < MEMBERS_MAX; i++)
+		if ((members >> i & 1) && mesh_reaches(hub->mesh, i))
+			return true;
+	return false;
 }
 
 bool hub_is_greeted(struct hub *hub)
 {
-	for (unsigned i = 0; i < MEMBERS_MAX; i++)
-		if (mesh_reaches(hub->mesh, i) && !(hub->greeted >> i & 1))
-			return false;
-	return true;
+	return !reaches_any(hub, ~hub->greeted);
 }
 
-bool hub_has_others(struct hub *hub)
+void hub_announce_stop(struct hub *hub, bool has_uploads)
 {
-	for (unsigned i = 0; hub->mesh && i < MEMBERS_MAX; i++)
-		if (mesh_reaches(hub->mesh, i))
-			return true;
-	return false;
+	hub->stops = true;
+	hub_broadcast(hub, ITEM(STOPPING, stopping, has_uploads));
+	if (hub->mesh)
+		mesh_flush(hub->mesh);
+}
+
+bool hub_others_serve(struct hub *hub)
+{
+	return reaches_any(hub, ~hub->stopping);
+}
+
+bool hub_others_upload(struct hub *hub)
+{
+	return reaches_any(hub, hub->uploading);
 }
 
 static void forward(void *hub, unsigned member, const PbItem *item)

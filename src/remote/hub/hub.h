@@ -67,8 +67,14 @@ void hub_set_members(struct hub *hub, const struct roster_view *view);
 /* Whether every server that can be reached has announced its workers to this one. */
 bool hub_is_greeted(struct hub *hub);
 
-/* Whether any other server can be reached. */
-bool hub_has_others(struct hub *hub);
+/* Tells the other servers that this one stops, and whether its uploads still need them. */
+void hub_announce_stop(struct hub *hub, bool has_uploads);
+
+/* Whether another server can be reached that is not stopping. */
+bool hub_others_serve(struct hub *hub);
+
+/* Whether another server that is stopping still has uploads. */
+bool hub_others_upload(struct hub *hub);
 
 /* Records a status change that this server made, and sends it to the others. */
 void hub_status_changed(struct hub *hub, const struct pin_event *event);

@@ -57,6 +57,21 @@ static void take_change(struct hub *hub, const PbStatusChange *change)
 	hub->options.changed(hub->options.ctx, event.cid);
 }
 
+static void take_phase(struct hub *hub, const PbItem *item, uint64_t sender_bit)
+{
+	const bool stops = item->kind_case == ITEM_KIND(STOPPING);
+
+	hub->greeted |= sender_bit;
+	if (stops && item->stopping)
+		hub->uploading |= sender_bit;
+	else
+		hub->uploading &= ~sender_bit;
+	if (stops)
+		hub->stopping |= sender_bit;
+	else
+		hub->stopping &= ~sender_bit;
+}
+
 static void take_item(struct hub *hub, const PbItem *item, unsigned sender, struct arena *mem)
 {
 	if (item->kind_case == ITEM_KIND(MESSAGE))
@@ -71,8 +86,10 @@ static void take_item(struct hub *hub, const PbItem *item, unsigned sender, stru
 		(void)fleet_attach(hub->fleet, item->attachment, sender);
 	else if (item->kind_case == ITEM_KIND(RESYNC))
 		fleet_send(hub->fleet, item->resync, item);
-	else if (item->kind_case == ITEM_KIND(GREETING) && sender < MEMBERS_MAX)
-		hub->greeted |= UINT64_C(1) << sender;
+	else if ((item->kind_case == ITEM_KIND(GREETING) ||
+		  item->kind_case == ITEM_KIND(STOPPING)) &&
+		 sender < MEMBERS_MAX)
+		take_phase(hub, item, UINT64_C(1) << sender);
 	else if (item->kind_case == ITEM_KIND(CHANGE))
 		take_change(hub, item->change);
 	else if (item->kind_case == ITEM_KIND(KEYS_CHANGED))
@@ -109,7 +126,7 @@ static bool summarize(struct grpc_call *call, struct err *err UNUSED)
 struct grpc_service hub_member_service(struct hub *hub)
 {
 	static const struct grpc_method methods[] = {
-		{ "Deliver", PB_TYPE(batch), deliver, .way = HTTP_AT_ONCE },
+		{ "Deliver", PB_TYPE(batch), deliver, .way = HTTP_RELAY },
 		{ "Summarize", PB_TYPE(summary_query), summarize },
 	};
 

@@ -23,6 +23,8 @@ struct hub {
 	struct grpc_method methods[WORKER_METHODS + 3]; /* of the service Workers */
 	_Atomic uint64_t present;                       /* members */
 	_Atomic uint64_t greeted; /* members that have announced their workers to this one */
+	_Atomic uint64_t stopping, uploading; /* members that stop; those of them with uploads */
+	atomic_bool stops;
 	atomic_uint self;
 	pthread_mutex_t lock; /* of `open_orders` */
 	LIST_HEAD(, open_order) open_orders;

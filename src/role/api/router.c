@@ -241,7 +241,7 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 		reply_header(c, "Allow", allow_text(c, allowed));
 	} else if (!c->route) {
 		reply_error(c, API_NOT_FOUND, "");
-	} else if (!call_is_at_once(c) && !readiness_admit(l->api->options.readiness)) {
+	} else if (!call_is_at_once(c) && !readiness_admit(l->api->options.readiness, res)) {
 		reply_error(c, API_UNAVAILABLE, READINESS_NO_DATABASE "; nothing was changed");
 	} else {
 		answer(c);
