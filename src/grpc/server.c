@@ -178,6 +178,10 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 		grpc_fail(call, GRPC_UNIMPLEMENTED, "this server has no such method");
 		return;
 	}
+	if (service->callers_retry && server->readiness && server->readiness->starting) {
+		grpc_fail(call, GRPC_UNAVAILABLE, "the server is joining the cluster");
+		return;
+	}
 	if (!service->while_unready && !readiness_admit(server->readiness, res)) {
 		grpc_fail(call, GRPC_UNAVAILABLE, READINESS_NO_DATABASE);
 		return;

@@ -2,6 +2,7 @@ remote_needs = [role, nodes, grpc, crypto]
 remote = declare_dependency(
   link_with: static_library('remote',
     'agent/agent.c',
+    'agent/order_log.c',
     'agent/remote_cluster.c',
     'agent/tunnels.c',
     'agent/uplink.c',
@@ -19,8 +20,8 @@ remote = declare_dependency(
     include_directories: inc, dependencies: remote_needs),
   include_directories: inc, dependencies: remote_needs)
 
-foreach t : ['outbox', 'protocol']
-  test('remote/' + t, executable('remote_' + t + '_test', t + '_test.c',
+foreach t : ['agent/order_log', 'outbox', 'protocol']
+  test('remote/' + t, executable('remote_' + t.underscorify() + '_test', t + '_test.c',
     dependencies: [remote, cmocka]), suite: ['unit', 'threads'])
 endforeach
 test('remote/fleet', executable('remote_fleet_test', 'hub/fleet_test.c',

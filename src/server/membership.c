@@ -72,12 +72,11 @@ static bool step(void *server, int64_t until_us UNUSED, int64_t *due_us, struct 
 	return true;
 }
 
-/* Until the others have read the roster, they cannot pass on what workers send for this server.  They
- * read it ten times per lease.  A server of an earlier release never greets. */
+/* Until the others have read the roster, they cannot pass on what workers send for this server.  One
+ * that does not read it for a whole lease is dropped from it. */
 static void await_greetings(struct server *s)
 {
-	const int64_t until_us =
-		clock_mono_us(&s->clock) + s->config->cluster.lease_us / 5 + US_PER_S;
+	const int64_t until_us = clock_mono_us(&s->clock) + 2 * s->config->cluster.lease_us;
 
 	while (!hub_is_greeted(s->hub) && clock_mono_us(&s->clock) < until_us)
 		usleep(10 * US_PER_MS);

@@ -8,6 +8,7 @@
 #include "bus/bus_json.h"
 #include "bus/local/bus_local.h"
 #include "bus/nats/link.h"
+#include "remote/agent/order_log.h"
 #include "remote/agent/tunnels.h"
 #include "remote/outbox.h"
 
@@ -26,7 +27,8 @@ struct agent {
 	pthread_mutex_t lock; /* of the next group */
 	struct outbox reports;
 	struct outbox control; /* states and answers, which must not wait for room for reports */
-	struct buf standby;    /* the numbers of the peers that another worker holds */
+	struct order_log orders;
+	struct buf standby; /* the numbers of the peers that another worker holds */
 	uint64_t version;
 	struct buf sent_state; /* packed, without its version */
 	uint64_t sent_nodes;   /* a hash of the peers and whether they are up */
@@ -54,7 +56,12 @@ static void queue_item(struct agent *a, const PbItem *item)
 
 static void queue_answer(void *agent, PbAnswer *answer)
 {
-	queue_item(agent, ITEM(ANSWER, answer, answer));
+	struct agent *a = agent;
+
+	pthread_mutex_lock(&a->lock);
+	order_log_answer(&a->orders, answer);
+	pthread_mutex_unlock(&a->lock);
+	queue_item(a, ITEM(ANSWER, answer, answer));
 }
 
 static void queue_message(void *agent, const struct bus_msg *msg)
@@ -105,6 +112,7 @@ static PbWorkerState *read_state(struct agent *a, uint64_t *nodes_hash, struct a
 	nats_link_follow(a->nats, BUS_PIN_ASSIGN, (const uint32_t *)(const void *)peers.ptr,
 			 peers.len / sizeof(uint32_t));
 	buf_free(&peers);
+	state->takes_repeats = true;
 	state->uses_nats = nats_link_is_up(a->nats);
 	state->fetches = arena_new_array(mem, PbFetch *, state->n_fetches);
 	for (size_t i = 0; i < state->n_fetches; i++) {
@@ -148,11 +156,27 @@ static void queue_state(struct agent *a, bool at_once)
 
 /* ---- receiving ---- */
 
+static bool is_repeated(struct agent *a, const PbOrder *order)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	PbAnswer *answer;
+	bool is_new;
+
+	pthread_mutex_lock(&a->lock);
+	is_new = order_log_take(&a->orders, order, now_us(a), mem, &answer);
+	pthread_mutex_unlock(&a->lock);
+	if (answer)
+		queue_item(a, ITEM(ANSWER, answer, answer));
+	return !is_new;
+}
+
 /* The state goes first, so that the API shows the effect as soon as it has the answer. */
 static void take_order(struct agent *a, const PbOrder *order)
 {
 	PbAnswer answer = PINFOLD__V1__ANSWER__INIT;
 
+	if (is_repeated(a, order))
+		return;
 	if (order->kind == ORDER_KIND(COLLECT)) {
 		answer.result = worker_order_gc(a->options.worker, order->peer);
 	} else if (order->kind == ORDER_KIND(VERIFY)) {
@@ -331,6 +355,9 @@ bool agent_send(void *agent, int64_t until_us, int64_t *due_us, struct err *err)
 	if (now_us(a) >= a->tick_at) {
 		a->tick_at = now_us(a) + TICK_US;
 		tunnels_tick(a->tunnels);
+		pthread_mutex_lock(&a->lock);
+		order_log_expire(&a->orders, now_us(a));
+		pthread_mutex_unlock(&a->lock);
 		queue_state(a, false);
 	}
 	if (now_us(a) >= a->resync_at) {
@@ -371,6 +398,7 @@ static void release(struct agent *a)
 	nats_link_free(a->nats);
 	outbox_free(&a->reports);
 	outbox_free(&a->control);
+	order_log_free(&a->orders);
 	buf_free(&a->standby);
 	buf_free(&a->sent_state);
 	wakeup_deinit(&a->receiver);

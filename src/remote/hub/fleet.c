@@ -365,7 +365,8 @@ static struct fleet_route route_to(const struct remote *w)
 {
 	if (!w)
 		return (struct fleet_route){ .member = FLEET_NOWHERE };
-	return (struct fleet_route){ w->id, w->member, w->state && w->state->uses_nats };
+	return (struct fleet_route){ w->id, w->member, w->state && w->state->uses_nats,
+				     w->state && w->state->takes_repeats };
 }
 
 struct fleet_route fleet_route_of_peer(struct fleet *f, uint32_t peer_no)

@@ -57,6 +57,7 @@ struct fleet_route {
 	uint64_t worker; /* 0: none holds the peer */
 	unsigned member; /* that it polls */
 	bool uses_nats;
+	bool takes_repeats; /* of orders */
 };
 
 /* The way to the holder of a peer, and to a worker. */

@@ -209,8 +209,9 @@ void hub_greet(struct hub *hub, unsigned member)
 	PbNothing nothing = PINFOLD__V1__NOTHING__INIT;
 
 	fleet_announce(hub->fleet, announce, &(struct greeting){ hub->mesh, member });
-	if (!hub->stops) /* a greeting also says that the sender serves */
-		mesh_send(hub->mesh, member, ITEM(GREETING, greeting, &nothing));
+	mesh_send(hub->mesh, member,
+		  hub->stops ? ITEM(STOPPING, stopping, hub->uploads)
+			     : ITEM(GREETING, greeting, &nothing));
 }
 
 static bool reaches_any(struct hub *hub, uint64_t members)
@@ -228,6 +229,7 @@ bool hub_is_greeted(struct hub *hub)
 
 void hub_announce_stop(struct hub *hub, bool has_uploads)
 {
+	hub->uploads = has_uploads;
 	hub->stops = true;
 	hub_broadcast(hub, ITEM(STOPPING, stopping, has_uploads));
 	if (hub->mesh)

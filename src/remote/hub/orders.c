@@ -3,12 +3,13 @@
 #include "base/wakeup.h"
 #include "remote/hub/routing.h"
 
-#define ANSWER_US (10 * US_PER_S)   /* beyond the time that the worker may wait */
+#define ANSWER_US (20 * US_PER_S)   /* beyond the time that the worker may wait */
+#define REPEAT_US (2 * US_PER_S)    /* likewise, until an order is sent again */
 #define CHECK_US  (100 * US_PER_MS) /* between checks that the worker has not left */
 
 struct open_order {
 	LIST_ENTRY(open_order) link;
-	const PbOrder *order;
+	PbOrder *order;
 	struct wakeup answered;
 	struct buf answer; /* packed; under the hub's lock */
 	bool has_answer;
@@ -35,10 +36,16 @@ bool hub_take_answer(struct hub *hub, const PbAnswer *answer)
 static void await_answer(struct hub *hub, struct open_order *open, int64_t until)
 {
 	int64_t now = clock_mono_us(hub->options.clock);
+	int64_t repeat_at = now + open->order->wait_ms * US_PER_MS + REPEAT_US;
 	bool answered = false;
 
 	while (!answered && now < until &&
 	       fleet_lists_peer(hub->fleet, open->order->worker, open->order->peer)) {
+		if (now >= repeat_at &&
+		    fleet_route_of_worker(hub->fleet, open->order->worker).takes_repeats) {
+			(void)hub_route_order(hub, open->order);
+			repeat_at = now + REPEAT_US;
+		}
 		wakeup_wait(&open->answered, now + CHECK_US < until ? now + CHECK_US : until);
 		pthread_mutex_lock(&hub->lock);
 		answered = open->has_answer;

@@ -1,7 +1,8 @@
 /*
  * orders.h -- what the API asks of a remote worker, wherever that is attached.
  *
- * An order and its answer are items that travel like bus messages.  The calling thread waits.
+ * An order and its answer are items that travel like bus messages.  The calling thread waits, and
+ * repeats the order, because a server that relays it may die.
  */
 #pragma once
 

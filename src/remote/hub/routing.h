@@ -24,7 +24,7 @@ struct hub {
 	_Atomic uint64_t present;                       /* members */
 	_Atomic uint64_t greeted; /* members that have announced their workers to this one */
 	_Atomic uint64_t stopping, uploading; /* members that stop; those of them with uploads */
-	atomic_bool stops;
+	atomic_bool stops, uploads;           /* the same of this one */
 	atomic_uint self;
 	pthread_mutex_t lock; /* of `open_orders` */
 	LIST_HEAD(, open_order) open_orders;

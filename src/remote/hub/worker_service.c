@@ -315,7 +315,7 @@ struct grpc_service hub_worker_service(struct hub *hub)
 		*next++ = (struct grpc_method){ worker_methods[i].name, worker_methods[i].input,
 						coordinate };
 	return (struct grpc_service){
-		"pinfold.v1.Workers", hub->methods,      ARRAY_LEN(hub->methods), hub, admit,
-		REQUEST_MAX,          worker_call_failed
+		"pinfold.v1.Workers", hub->methods,       ARRAY_LEN(hub->methods), hub, admit,
+		REQUEST_MAX,          worker_call_failed, .callers_retry = true
 	};
 }

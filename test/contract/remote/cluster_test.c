@@ -266,6 +266,8 @@ static void no_order_is_lost_while_each_poll_goes_to_another_server(void **state
 		assert_true(hub_order_verify(r->servers[i % 3].hub, peer_no,
 					     &(struct verify_order){ 0 }));
 	await_pinned(&client, &r->servers[1]);
+	r->publications_to_lose = 2; /* with the answer, or with a state before it */
+	assert_true(hub_order_verify(r->servers[0].hub, peer_no, &(struct verify_order){ 0 }));
 }
 
 static bool accepts_key(struct rig *r, unsigned server, struct key_identity *who)

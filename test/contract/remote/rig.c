@@ -321,6 +321,12 @@ static void balance(void *rig, struct http_request *req, struct http_response *r
 	const struct http_app app =
 		grpc_server_app(&r->servers[rand_below(&r->rand, r->options.servers)].grpc);
 
+	if (slice_ends_with(req->path, "/Publish") && r->publications_to_lose > 0) {
+		r->publications_to_lose--;
+		grpc_reply(&(struct grpc_call){ .req = req, .res = res, .mem = req->mem },
+			   PB_NEW(nothing, req->mem));
+		return;
+	}
 	app.handler(app.ctx, req, res);
 }
 

@@ -81,7 +81,8 @@ struct rig {
 	struct rig_server servers[RIG_MAX];
 	struct rig_worker workers[RIG_MAX];
 	struct kubo_server nodes[RIG_MAX];
-	struct http_server *balancer; /* NULL until a worker uses it */
+	struct http_server *balancer;     /* NULL until a worker uses it */
+	atomic_uint publications_to_lose; /* the balancer accepts so many, and passes none on */
 };
 
 struct rig *rig_new(const struct rig_options *options);
