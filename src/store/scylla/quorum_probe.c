@@ -33,7 +33,7 @@ bool quorum_probe_new(struct cql *db, const char *keyspace, struct quorum_probe 
 	struct cql_statement *statement;
 
 	if (!cql_prepare(db,
-			 arena_printf(mem, "SELECT id FROM %s.schema_version WHERE id = ?",
+			 arena_printf(mem, "SELECT version FROM %s.schema_version WHERE id = ?",
 				      keyspace),
 			 &statement, err))
 		return false;
