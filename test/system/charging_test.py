@@ -262,7 +262,8 @@ class Removal(Shop):
         return self.issue(amount, provider, owner=owner)
 
     def pins(self, owner):
-        return [(pin["cid"], pin["name"], pin["tags"], pin["meta"]) for pin in ask(self.p, "pin", "ls", owner=owner)]
+        pins = ask(self.p, "pin", "ls", owner=owner)
+        return [(pin["cid"], pin.get("name"), pin.get("tags"), pin.get("meta")) for pin in pins]
 
     def test_only_a_large_debt_without_money_on_its_way_costs_the_pins(self):
         self.start()
