@@ -104,7 +104,8 @@ class OnKubo(servers.Story):
 
 class Repairs:
     def test_a_deep_check_repairs_each_kind_of_damage(self):
-        p, node = self.serve(), self.nodes[1]
+        # Without rounds, because one would follow the repair and show the copies as intact.
+        p, node = self.serve(worker={"scrub_interval": "0s"}), self.nodes[1]
         files = [self.file() for _ in range(4)]
         pins = [self.pin(root, replicas=2) for _, root, _, _ in files]
         block_file(node, files[0][3]).unlink()
