@@ -108,7 +108,8 @@ struct node {
 	bool drop_found;                     /* the last run of repo/verify has deleted some */
 	bool dropping;                       /* the run of drop_op deletes */
 	uint64_t drop_op;
-	int64_t drop_at; /* mono; not before */
+	int64_t drop_at;       /* mono; not before */
+	int64_t drop_pause_us; /* added to that; it grows while runs find unreadable blocks */
 
 	/* space */
 	bool disk_full;

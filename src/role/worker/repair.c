@@ -13,7 +13,7 @@
 #include "role/worker/node.h"
 
 #define DROP_PAUSE       4                 /* times as long as the last run took, until the next */
-#define REFUSED_PAUSE_US (10 * US_PER_MIN) /* at least, after a run has found unreadable blocks */
+#define REFUSED_PAUSE_US (10 * US_PER_MIN) /* at most, of drop_pause_us */
 
 void repair_set_error(struct task *t, const char *text)
 {
@@ -198,8 +198,12 @@ static bool follow_dry_run(struct node *node, const struct kubo_verified *found)
 		log_warn("peer %s cannot read %" PRIu64
 			 " blocks; corrupt blocks are kept, because Kubo would delete both",
 			 node->peer_id, found->unreadable);
-		if (node->drop_at < node_mono_us(node) + REFUSED_PAUSE_US)
-			node->drop_at = node_mono_us(node) + REFUSED_PAUSE_US;
+		node->drop_pause_us = 2 * node->drop_pause_us + node->worker->policy.retry.min_us;
+		if (node->drop_pause_us > REFUSED_PAUSE_US)
+			node->drop_pause_us = REFUSED_PAUSE_US;
+		node->drop_at += node->drop_pause_us;
+	} else {
+		node->drop_pause_us = 0;
 	}
 	if (found->unreadable > 0 || found->corrupt == 0)
 		return false;
