@@ -22,6 +22,11 @@ struct http_token *__wrap_http_response_wait(struct http_response *res, unsigned
 					     resume_fn *resume, void *arg);
 void __wrap_http_token_wake(struct http_token *token);
 void __wrap_http_token_release(struct http_token *token);
+void __wrap_http_response_keep_connection(struct http_response *res);
+
+void __wrap_http_response_keep_connection(struct http_response *res UNUSED)
+{
+}
 
 struct http_token *__wrap_http_response_wait(struct http_response *res, unsigned ms UNUSED,
 					     resume_fn *resume, void *arg)
