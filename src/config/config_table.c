@@ -331,7 +331,8 @@ const struct option_row option_rows[] = {
 	INT("http.loops", http.loops, "1", "1", "64", "Number of event loop threads."),
 	INT("http.workers", http.workers, "0", "0", "1024",
 	    "Number of threads that handle HTTP requests. 0 chooses the number of CPUs plus 2, but "
-	    "at least 64 with ScyllaDB or Cassandra. RocksDB gets 8 more, for path lookups. Uploads, other "
+	    "at least 64 with ScyllaDB or Cassandra. RocksDB gets 8 more, for path lookups. "
+	    "Uploads, other "
 	    "streams and the polls of workers have threads of their own."),
 	INT("http.backlog", http.backlog, "1024", "1", "65535", "Listen backlog."),
 	SIZE("http.max_head", http.max_head, "16KiB", "1KiB", "1MiB",
@@ -371,7 +372,8 @@ const struct option_row option_rows[] = {
 	DURATION("http.queue_timeout", http.queue_us, "10s", "10ms", "1h",
 		 "Longest wait for a handler thread. A request that waits longer gets 503."),
 	DURATION("http.drain_delay", http.drain_delay_us, "0s", "0s", "10m",
-		 "Time for which a stopping server fails its health checks but still serves, so that "
+		 "Time for which a stopping server fails its health checks but still serves, so "
+		 "that "
 		 "a load balancer can drop it."),
 	DURATION("http.drain_timeout", http.drain_us, "30s", "0s", "1h",
 		 "Time that running requests and uploads get to finish at shutdown, after "

@@ -278,7 +278,8 @@ static unsigned handler_threads(const struct server *s)
 	if (s->config->http.workers > 0)
 		return (unsigned)s->config->http.workers;
 	/* A path lookup waits for its node. */
-	return (n > least ? n : least) + (s->config->store.kind == STORE_SCYLLA ? 0 : NODE_LOOKUPS_MAX);
+	return (n > least ? n : least) +
+	       (s->config->store.kind == STORE_SCYLLA ? 0 : NODE_LOOKUPS_MAX);
 }
 
 /* With the limits and the certificate of the main listener, whose options `o` holds. */

@@ -6,8 +6,8 @@
 #include "base/alloc.h"
 #include "store/schema.h"
 
-#define BUCKETS  1024
-#define FRESH_US US_PER_S
+#define BUCKETS   1024
+#define FRESH_US  US_PER_S
 #define NEAR_PINS 100000 /* more than one owner can add in that time */
 
 /* What is known of one owner; another's once it is of no use to this one. */

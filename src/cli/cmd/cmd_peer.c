@@ -252,8 +252,9 @@ static bool any_is_up(struct client *client)
 	bool up = false;
 
 	for (size_t i = 0; i < in->n_args; i++) {
-		json_t *peer = client_try_get(
-			client, arena_printf(in->mem, "/v1/peers/%s", client_escape(client, in->args[i])));
+		json_t *peer =
+			client_try_get(client, arena_printf(in->mem, "/v1/peers/%s",
+							    client_escape(client, in->args[i])));
 
 		up |= json_is_true(json_object_get(peer, "up"));
 		json_decref(peer);
@@ -274,8 +275,9 @@ enum exit_code cmd_peer_rm(struct invocation *in)
 	if (!code)
 		code = client_open(in, &client);
 	if (!code && dry_run && in->n_args > 1 && any_is_up(&client))
-		return usage_error(in, "With several peers, --dry-run needs all of them down, because "
-				       "a copy on one that is up would count as surviving.");
+		return usage_error(in,
+				   "With several peers, --dry-run needs all of them down, because "
+				   "a copy on one that is up would count as surviving.");
 	for (size_t i = 0; i < in->n_args && !code; i++) {
 		const enum exit_code listed = print_last_copies(&client, in->args[i], dry_run);
 

@@ -595,7 +595,9 @@ static enum exit_code add_origins(struct client *client, const char *what)
 			json_array_append(origins, old);
 		else if (k == json_array_size(origins))
 			fprintf(stderr, "A pin has at most %d origins, so %s is dropped.\n",
-				PIN_ORIGINS_MAX, text_cleaned(json_is_string(old) ? json_string_value(old) : "one", client->in->mem));
+				PIN_ORIGINS_MAX,
+				text_cleaned(json_is_string(old) ? json_string_value(old) : "one",
+					     client->in->mem));
 	}
 	return client_call(client, "PATCH", path, body, NULL);
 }

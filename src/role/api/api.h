@@ -91,10 +91,10 @@ struct api_options { /* what they point to outlives the api */
 				    does; 0: 500 ms */
 	struct metrics *metrics; /* answers are counted in it; what /metrics shows */
 	struct slo_tracker *slo; /* for /v1/slo; may be NULL */
-	struct peer_watch *peer_watch; /* may be NULL */
+	struct peer_watch *peer_watch;     /* may be NULL */
 	const struct readiness *readiness; /* may be NULL */
-	struct tracer *tracer;   /* may be NULL */
-	struct events *events;   /* for /v1/events; may be NULL */
+	struct tracer *tracer;             /* may be NULL */
+	struct events *events;             /* for /v1/events; may be NULL */
 
 	const struct ip_net *origin_nets; /* private networks that workers may dial origins in */
 	size_t n_origin_nets;

@@ -101,7 +101,7 @@ bool delegates_refresh(struct delegates *delegates, struct err *err)
 	up = arena_new_array(mem, struct place_peer, n);
 	for (size_t i = 0; i < n; i++) {
 		known[i].peer_no = rows[i].peer_no;
-		known[i].up = rows[i].wish == PEER_ACTIVE && 
+		known[i].up = rows[i].wish == PEER_ACTIVE &&
 			      peer_is_up(&rows[i], (struct liveness){ since, d->watch });
 		keep_addresses(&known[i], &rows[i]);
 		if (known[i].up)

@@ -44,7 +44,7 @@ struct cluster_store {
 	_Atomic unsigned failures; /* of that */
 	struct role_thread *thread, *probe_thread;
 	struct quorum_probe *probe;
-	int64_t probe_at; /* mono */
+	int64_t probe_at;         /* mono */
 	struct lease_watch watch; /* of the server before this one */
 	const char *holder;       /* who has the place of the server: see name_holder() */
 	struct arena *mem;        /* of that */

@@ -132,8 +132,10 @@ static void write_skew(struct call *c, struct json_writer *w, uint32_t peer_no)
 
 	if (nodes_get(c->api->options.nodes, peer_no, &node) &&
 	    llabs(node.clock_skew_us) >= 3 * US_PER_S)
-		json_key_i64(w, "clock_skew_seconds",
-			     (node.clock_skew_us + (node.clock_skew_us < 0 ? -US_PER_S : US_PER_S) / 2) / US_PER_S);
+		json_key_i64(
+			w, "clock_skew_seconds",
+			(node.clock_skew_us + (node.clock_skew_us < 0 ? -US_PER_S : US_PER_S) / 2) /
+				US_PER_S);
 }
 
 static void write_copies(struct json_writer *w, const struct peer_copies *copies)
