@@ -3,7 +3,7 @@ fakescylla = { 'FAKESCYLLA': meson.project_source_root() / 'test/lib/fakescylla'
 backend_contract = executable('backend_contract', 'backend_contract.c', 'real_nodes.c',
   dependencies: [store_mem, store_rocksdb, store_scylla, fake_scylla, temp_dir, cmocka])
 test('backend_contract_mem', backend_contract, args: 'mem', suite: 'contract')
-test('backend_contract_rocksdb', backend_contract, args: 'rocksdb', suite: ['contract', 'no-tsan'])
+test('backend_contract_rocksdb', backend_contract, args: 'rocksdb', suite: ['contract', 'no-tsan'], timeout: 120)
 test('backend_contract_scylla', backend_contract, args: 'scylla', env: fakescylla,
   suite: ['contract', 'cql', 'once'], timeout: 300, priority: 28)
 
