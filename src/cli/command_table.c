@@ -410,7 +410,7 @@ const struct command commands[] = {
 			 "Multiply the charge on days when the nodes' disks are at least this "
 			 "full, such as 80=1.25; may be repeated." },
 		       { "provider", "NAME",
-			 "Who collects payment: manual, stripe, evm, http or grpc. Default: manual." },
+			 "Payment provider: manual, stripe, evm, http or grpc. Default: manual." },
 		       { "due-days", "N", "Days until an invoice is due. Default: 14." },
 		       { "effective", "DATE",
 			 "First day on which it applies. Default: today." } } },
@@ -427,7 +427,7 @@ const struct command commands[] = {
 		       { "minimum", "AMOUNT", "Minimum charge per month." },
 		       { "per-replica", "true|false", "Charge for each pinned copy." },
 		       { "fill", "PERCENT=FACTOR", "Multiplier for full disks, or none; may be repeated." },
-		       { "provider", "NAME", "Who collects payment." },
+		       { "provider", "NAME", "Payment provider." },
 		       { "due-days", "N", "Days until an invoice is due." },
 		       { "effective", "DATE", "First day on which it applies. Default: today." } } },
 	{ "price rm", "NAME", "Remove a price, or one of its versions.",

@@ -18,7 +18,7 @@ static void add_rows(json_t *rows, const json_t *account)
 	}
 }
 
-/* As print_object(), with the lines of an address side by side. */
+/* As print_object(), with each address joined into one line. */
 static void print_details(struct client *client, const json_t *details,
 			  const struct column *columns, size_t n)
 {

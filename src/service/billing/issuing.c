@@ -72,7 +72,7 @@ static bool compute(const struct documents *docs, struct issuing *is, const stru
 	return true;
 }
 
-/* Whoever visits the invoice next gives it a serial if that fails here. */
+/* If this fails, the next pass over the invoice assigns its serial. */
 static bool store(const struct documents *docs, struct issuing *is, struct invoice *inv,
 		  struct arena *mem, struct err *err)
 {

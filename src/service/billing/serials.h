@@ -2,7 +2,7 @@
  * serials.h -- the service-wide serial numbers of invoices, which have no gaps.
  *
  * One counter names the last serial and the invoice that it went to.  That invoice is stored first,
- * and whoever takes the next serial first writes the last one into it, so a crash loses none.
+ * and the writer of the next serial first stores the last one in it, so a crash loses none.
  */
 #pragma once
 
