@@ -361,6 +361,9 @@ void node_ask_to_remove(struct node *node, struct task *t, const struct kubo_pin
 static bool remove_pin(struct node *node, struct task *t, bool wanted, struct err *err)
 {
 	if (wanted) { /* said, so that a planner looks again (R9) */
+		if (t->probed == KUBO_DIRECT && t->copy.mode != PIN_DIRECT &&
+		    !copy_is_damaged(&t->copy))
+			repair_mark(node, t, "only the root block is pinned");
 		if (!node_report(node, t, COPY_PINNED, err))
 			return false;
 		node_forget(node, t);

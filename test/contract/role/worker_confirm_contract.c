@@ -101,6 +101,25 @@ static void a_survivor_on_a_paused_node_is_kept_but_not_selected(void **state UN
 	assert_int_equal(usage.pins[STATUS_PINNED], 1);
 }
 
+static void a_survivor_with_only_its_root_block_does_not_count(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+	struct shrink s = shrink(r, false);
+	const uint32_t peer_no = r->worker->nodes[1 - s.stays]->peer_no;
+	struct owner_usage usage;
+	struct err err;
+
+	roles_wish(r, peer_no, PEER_PAUSED);
+	fake_kubo_lose_pin(r->fake, 1 - s.stays, roles_text(r, 1));
+	fake_kubo_put_pin(r->fake, 1 - s.stays, roles_text(r, 1), KUBO_DIRECT, "pinfold/test");
+	fake_kubo_lose_repo(r->fake, s.stays);
+	fake_kubo_fetch(r->fake, s.stays, roles_text(r, 1), FAKE_KUBO_NEVER);
+	roles_run(r, 30 * US_PER_MIN);
+	assert_non_null(fake_kubo_pin(r->fake, 1 - s.stays, roles_text(r, 1)));
+	assert_true(store_usage(r->store, SLICE_LIT("ada"), &usage, &err));
+	assert_int_equal(usage.pins[STATUS_PINNED], 0);
+}
+
 static void discard(void *ctx, const struct bus_msg *msg)
 {
 	*(struct bus_confirm *)ctx = msg->confirm;
@@ -194,6 +213,7 @@ int main(void)
 		cmocka_unit_test(a_missing_copy_is_repaired_before_the_removal),
 		cmocka_unit_test(the_survivor_is_desired_again_when_the_repair_hangs),
 		cmocka_unit_test(a_survivor_on_a_paused_node_is_kept_but_not_selected),
+		cmocka_unit_test(a_survivor_with_only_its_root_block_does_not_count),
 		cmocka_unit_test(no_reply_means_no_unpin),
 		cmocka_unit_test(only_the_matching_token_counts),
 		cmocka_unit_test(a_confirmation_expires_after_a_minute),
