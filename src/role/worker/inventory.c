@@ -202,10 +202,12 @@ size_t inventory_owes(const struct inventory *inventory)
 
 /* A pin under our name that nobody knows of: a planner decides.  What is told is ahead of all
  * that is stored, the marks of rows that were removed included. */
-static bool report_surplus(struct node *node, const struct cid *cid, struct err *err)
+static bool report_surplus(struct node *node, const struct cid *cid, uint64_t stored_version,
+			   struct err *err)
 {
 	struct inventory *inv = node->inventory;
 	int64_t now = node_wall_us(node);
+	const uint64_t stamp = stored_version < (uint64_t)now ? (uint64_t)now : stored_version + 1;
 
 	inv->surplus++;
 	inv->has_unknown = true;
@@ -215,9 +217,9 @@ static bool report_surplus(struct node *node, const struct cid *cid, struct err 
 	}
 	inv->room--;
 	return node_report_copy(node, cid_slice(cid),
-				&(struct copy){ .stamp = (uint64_t)now,
+				&(struct copy){ .stamp = stamp,
 						.state = COPY_PINNED,
-						.state_gen = (uint64_t)now,
+						.state_gen = stamp,
 						.observed_at = now },
 				err);
 }
@@ -246,7 +248,11 @@ static bool check_suspect(struct node *node, const struct cid *cid, struct err *
 				&msg, &found, err))
 		return false;
 	if (!found)
-		return report_surplus(node, cid, err);
+		return report_surplus(node, cid, 0, err);
+	/* Planners send no reminder for a copy that they never ordered.  If the report of its
+	 * completed fetch was lost, only this check can tell them that the copy is there. */
+	if (msg.copy.gen == 0 && msg.copy.state != COPY_PINNED && !copy_is_damaged(&msg.copy))
+		return report_surplus(node, cid, copy_version(&msg.copy), err);
 	node->inventory->has_strays |= !msg.copy.desired;
 	node->inventory->has_unknown |= !msg.copy.desired && copy_settled(&msg.copy);
 	if (!msg.copy.desired && copy_settled(&msg.copy) && !journal_is_full(node))

@@ -231,6 +231,26 @@ static void what_was_removed_and_is_there_again_is_removed_again(void **state UN
 	assert_int_equal(r->worker->nodes[0]->surplus, 0); /* its row is known */
 }
 
+static void a_stray_whose_last_report_was_lost_is_reported_as_pinned(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	const uint64_t ahead = (uint64_t)(r->now + US_PER_DAY);
+	struct err err;
+
+	roles_wish(r, PEER, PEER_PAUSED);
+	roles_run(r, 10 * US_PER_S);
+	roles_pin(r, "ada", 1, NULL);
+	assert_true(node_report_copy(
+		r->worker->nodes[0], roles_cid(r, 1),
+		&(struct copy){ .stamp = ahead, .state = COPY_PINNING, .state_gen = 1 }, &err));
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, OURS);
+	roles_run(r, 10 * US_PER_S);
+	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_PINNING);
+	r->worker->nodes[0]->compare_at = 0;
+	roles_run(r, 20 * US_PER_S);
+	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_PINNED);
+}
+
 static void what_is_still_to_be_removed_is_no_stray(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
@@ -336,6 +356,7 @@ int main(void)
 		cmocka_unit_test(a_pin_under_our_name_that_nobody_asked_for_goes),
 		cmocka_unit_test(so_does_a_direct_one),
 		cmocka_unit_test(what_was_removed_and_is_there_again_is_removed_again),
+		cmocka_unit_test(a_stray_whose_last_report_was_lost_is_reported_as_pinned),
 		cmocka_unit_test(what_is_still_to_be_removed_is_no_stray),
 		cmocka_unit_test(a_comparison_whose_second_list_breaks_off_begins_anew_soon),
 		cmocka_unit_test(more_strays_than_the_bus_has_room_for_are_told_bit_by_bit),
