@@ -217,7 +217,7 @@ enum http_way conn_choose_way(struct exchange *x)
 	x->at_once = way == HTTP_AT_ONCE;
 	if (way == HTTP_AT_ONCE)
 		x->lane = &x->pool->lanes[LANE_AT_ONCE];
-	else if (way == HTTP_STREAM)
+	else if (way == HTTP_STREAM || way == HTTP_SLOW)
 		x->lane = &x->pool->lanes[LANE_STREAM];
 	else if (way == HTTP_RELAY)
 		x->lane = &x->pool->lanes[LANE_RELAY];

@@ -426,17 +426,17 @@ static void send_piece(struct conn *c, struct slice piece)
 static void send_stream_head(struct conn *c)
 {
 	struct exchange *x = c->x;
+	enum framing framing = x->sized ? FRAME_LENGTH : c->h1.old ? FRAME_CLOSE : FRAME_CHUNKED;
 	struct slice head;
 
 	conn_tell_answered(c, c->x, x->res.status);
-	c->chunked = !c->h1.old && x->req.method != METHOD_HEAD;
-	c->close_after = must_close(c, x->consume != NULL) || c->h1.old;
+	c->chunked = framing == FRAME_CHUNKED && x->req.method != METHOD_HEAD;
+	c->close_after = must_close(c, x->consume != NULL) || framing == FRAME_CLOSE;
 	c->loop->head.len = 0;
-	put_head(c->loop, &x->res, c->h1.old ? FRAME_CLOSE : FRAME_CHUNKED, 0, connection_header(c),
-		 &c->loop->head);
+	put_head(c->loop, &x->res, framing, x->length, connection_header(c), &c->loop->head);
 	head = buf_slice(&c->loop->head);
 	x->head_sent = true;
-	c->ends_by_close = c->h1.old && x->req.method != METHOD_HEAD;
+	c->ends_by_close = framing == FRAME_CLOSE && x->req.method != METHOD_HEAD;
 	conn_send(c, &head, 1);
 }
 

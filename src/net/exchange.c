@@ -199,6 +199,17 @@ static void close_stream(struct exchange *x)
 		(x->stream ? x->stream->close : x->consume->close)(x->stream_arg);
 }
 
+/* Drops a piece that breaks the announced length, so that the reply cannot look whole. */
+static bool keeps_length(struct exchange *x, bool end, struct err *err)
+{
+	x->made += x->piece.len;
+	if (!x->sized || (end ? x->made == x->length : x->made <= x->length))
+		return true;
+	x->piece.len = 0;
+	return err_set(err, ERR_CORRUPT, "the body has %llu bytes, but %llu were announced",
+		       (unsigned long long)x->made, (unsigned long long)x->length);
+}
+
 static void run_piece(struct exchange *x, enum job job)
 {
 	enum http_next then = HTTP_NEXT_NOW;
@@ -208,6 +219,7 @@ static void run_piece(struct exchange *x, enum job job)
 	if (job == JOB_NEXT) {
 		ok = x->stream->next(x->stream_arg, &x->piece, &then, &err);
 		end = then == HTTP_NEXT_END;
+		ok = ok && keeps_length(x, end, &err);
 	} else {
 		ok = x->consume->chunk(x->stream_arg, buf_slice(&x->chunk), x->chunk_last,
 				       &x->piece, &err);
@@ -495,6 +507,15 @@ void http_response_stream(struct http_response *res, const struct http_stream_op
 	x->lane = &x->pool->lanes[LANE_STREAM];
 	x->stream = ops;
 	x->stream_arg = arg;
+}
+
+void http_response_stream_length(struct http_response *res, uint64_t length)
+{
+	struct exchange *x = of(res);
+
+	assert(x->stream);
+	x->sized = true;
+	x->length = length;
 }
 
 void http_response_consume(struct http_response *res, const struct http_consume_ops *ops, void *arg)

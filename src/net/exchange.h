@@ -97,12 +97,15 @@ struct exchange {
 	const struct http_stream_ops *stream;
 	const struct http_consume_ops *consume;
 	void *stream_arg;
+	bool sized; /* the stream has announced `length` */
+	uint64_t length;
 	struct http_response *instead; /* http_token_reply() */
 	struct buf out;                /* made, not yet taken by the loop */
 
 	/* The worker's while busy, else the loop's. */
 	struct buf piece, chunk;
 	bool chunk_last;
+	uint64_t made; /* bytes of a sized stream so far */
 
 	/* The loop's alone. */
 	struct conn *conn;          /* NULL: it is gone */

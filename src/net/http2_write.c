@@ -238,9 +238,12 @@ static void reply_pieces(struct http2_stream *s, struct news *news)
 
 	/* A stream's head goes at once, a consumer's with its first piece. */
 	if (!x->head_sent && (x->stream || news->out.len > 0 || news->end) && !news->failed) {
+		char length[24];
+
 		note_status(s, x->res.status);
+		snprintf(length, sizeof(length), "%llu", (unsigned long long)x->length);
 		submit_head(s, &x->res, rewriter ? rewriter->content_type : x->res.content_type,
-			    NULL, x->req.method != METHOD_HEAD);
+			    x->sized && !rewriter ? length : NULL, x->req.method != METHOD_HEAD);
 	}
 	if (x->head_sent && x->req.method == METHOD_HEAD) {
 		finish(s);

@@ -158,12 +158,14 @@ static void turn_away(struct loop *loop, int fd, unsigned status, const char *wh
 /* Once: it may be a proxy, whose clients then are all turned away. */
 static void tell_of_address(struct http_server *server, const struct http_peer *peer)
 {
+	const char *advice = server->options.per_address_advice;
 	char text[HTTP_PEER_TEXT];
 
 	if (!atomic_exchange(&server->told_of_address, true))
-		log_warn("%s has %u connections, so further ones get 429. If it is a proxy, raise "
-			 "http.max_per_address. This is logged once",
-			 http_peer_text(peer, text), server->options.max_per_address);
+		log_warn("%s has %u connections, so further ones get 429. If it is a proxy, %s. "
+			 "This is logged once",
+			 http_peer_text(peer, text), server->options.max_per_address,
+			 advice ? advice : "raise http.max_per_address");
 }
 
 static void take(struct loop *loop, int fd, const struct http_peer *peer)

@@ -69,6 +69,7 @@ enum http_way {
 	HTTP_ON_LOOP, /* the same in next to no time: a loop runs the handler, so it does not even
 			 wait for that worker */
 	HTTP_RELAY,   /* as usual, but other handlers may wait for it, so it has its own threads */
+	HTTP_SLOW, /* as usual, but it may block for long, so it runs on the threads for streams */
 };
 
 struct http_answer { /* to one request, so far */
@@ -142,6 +143,7 @@ struct http_server_options {
 	unsigned max_connections; /* beyond: 503; 16,384 */
 	unsigned max_per_address; /* per IPv4 address or IPv6 /64, beyond: 429; 0: no limit */
 	bool spare_loopback;      /* that limit is not for loopback addresses */
+	const char *per_address_advice; /* for the log, when a proxy meets that limit */
 	unsigned max_queued; /* requests waiting for a worker before others are put off; 1024 */
 
 	/* Deadlines in ms.  Those of a head, of a whole body, between requests and in the queue
@@ -284,6 +286,9 @@ struct http_stream_ops {
 
 /* The reply is res->status, its headers, and what next() makes; res->body stays empty. */
 void http_response_stream(struct http_response *res, const struct http_stream_ops *ops, void *arg);
+
+/* After that: sends Content-Length.  A stream that makes more or fewer bytes is cut. */
+void http_response_stream_length(struct http_response *res, uint64_t length);
 
 /* From next(): a token that ends the pause of HTTP_NEXT_LATER early.  It allocates nothing. */
 struct http_token *http_response_waker(struct http_response *res);

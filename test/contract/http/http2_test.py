@@ -183,6 +183,12 @@ class Http2(ProbeTest):
         self.assertEqual(c.ask("/bulk", "POST", (b"x" * 999 + b"\n") * 3000).body, b"999\n" * 3000 + b"end\n")
         probe.until(closed=2)
 
+    def test_a_stream_of_known_length_announces_and_keeps_it(self):
+        c = self.connect(self.start())
+        whole = c.ask("/stream?n=4&size=10&length=40")
+        self.assertEqual((whole.headers["content-length"], whole.body), ("40", b"s" * 40))
+        self.assertEqual([c.ask(f"/stream?n=4&size=10&length={n}").ended for n in (35, 45)], [False, False])
+
     def test_a_stream_that_fails_is_reset(self):
         failed = self.connect(self.start()).ask("/stream?n=5&size=10&fail=2")
         self.assertEqual((failed.ended, failed.reset), (False, h2.errors.ErrorCodes.INTERNAL_ERROR))

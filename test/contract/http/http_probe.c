@@ -284,6 +284,8 @@ static void stream(struct probe *probe, struct http_request *req, struct http_re
 	res->status = 200;
 	res->content_type = "application/x-ndjson";
 	http_response_stream(res, &ops, count);
+	if (param(req, "length", 0))
+		http_response_stream_length(res, param(req, "length", 0));
 }
 
 /* Answers each line with its length. */

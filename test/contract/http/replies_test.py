@@ -291,6 +291,18 @@ class Streams(ProbeTest):
                 c.answer()
         probe.until(open=0, closed=1)
 
+    def test_a_stream_of_known_length_announces_and_keeps_it(self):
+        probe = self.start()
+        with probe.connect() as c:
+            for _ in range(2):
+                c.request("/stream?n=4&size=10&length=40")
+                whole = c.answer()
+                self.assertEqual((whole.headers["content-length"], whole.body), ("40", b"s" * 40))
+        for length in (35, 45):
+            with probe.connect() as c, self.assertRaises((EOFError, ConnectionResetError)):
+                c.request(f"/stream?n=4&size=10&length={length}")
+                c.answer()
+
     def test_a_body_is_consumed_while_it_comes(self):
         probe = self.start()
         with probe.connect() as c:
