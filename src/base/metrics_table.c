@@ -17,6 +17,8 @@ static const char *const statements[] = { "get", "range", "batch", "fsync" };
 static const char *const apis[] = { "pins", "v1", "ops" };
 static const char *const classes[] = { "2xx", "3xx", "4xx", "5xx" };
 static const char *const refusals[] = { "limit", "framing", "tls", "deadline" };
+static const char *const vias[] = { "download", "gateway" };
+static const char *const gateway_refusals[] = { "not_pinned", "denied", "rate", "busy" };
 static const char *const access_results[] = { "granted", "denied", "unauthenticated", "error" };
 static const char *const audit_results[] = { "written", "dropped", "failed" };
 static const char *const held_work[] = { "unpin", "expiry", "retention", "billing" };
@@ -301,6 +303,30 @@ const struct metric_def metric_defs[METRICS] = {
 				  "handler, by reason.",
 				  METRIC_COUNTER,
 				  { LABEL("reason", refusals) } },
+	[METRIC_CONTENT_BYTES] = { "content_sent_bytes_total",
+				   "Bytes of content that were read from nodes for clients.",
+				   METRIC_COUNTER,
+				   { LABEL("via", vias) } },
+	[METRIC_CONTENT_ACTIVE] = { "content_transfers_active",
+				    "Downloads and gateway requests that hold a slot.",
+				    METRIC_GAUGE,
+				    { LABEL("via", vias) } },
+	[METRIC_CONTENT_FAILURES] = { "content_node_failures_total",
+				      "Times that a node failed to serve a copy that it holds.",
+				      METRIC_COUNTER,
+				      { LABEL("via", vias) } },
+	[METRIC_GATEWAY_REQUESTS] = { "gateway_requests_total",
+				      "Requests that the gateway answered, by status.",
+				      METRIC_COUNTER,
+				      { LABEL("code", classes) } },
+	[METRIC_GATEWAY_REFUSED] = { "gateway_refused_total",
+				     "Requests that the gateway refused, by reason.",
+				     METRIC_COUNTER,
+				     { LABEL("reason", gateway_refusals) } },
+	[METRIC_GATEWAY_SECONDS] = { "gateway_first_byte_seconds",
+				     "Time from a request to the gateway to the first byte of its "
+				     "reply.",
+				     METRIC_HISTOGRAM, BUCKETS(quick_us) },
 	[METRIC_TRACE_SPANS] = { "trace_spans_total",
 				 "Sampled spans that were exported, or dropped because the queue "
 				 "was full or the export failed or was rejected.",

@@ -48,6 +48,7 @@ struct config_kubo { /* one node; the peer's number comes from its peer id */
 	const char *ca_file; /* NULL: the system's authorities */
 	const char *zone;    /* "" if none */
 	struct texts tags;
+	const char *gateway_url; /* NULL: as the node's configuration says */
 };
 
 enum scylla_consistency { SCYLLA_QUORUM, SCYLLA_LOCAL_QUORUM, SCYLLA_ALL };
@@ -148,6 +149,13 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		uint64_t max_size;
 		int64_t max_concurrent, max_per_owner, max_queued, queue_us;
 	} upload;
+	struct {
+		int64_t max_concurrent, max_per_owner;
+	} download;
+	struct {
+		const char *listen, *domain, *public_url;
+		int64_t max_concurrent, max_per_client, requests_per_second;
+	} gateway;
 	struct {
 		int64_t interval_us;
 		uint64_t rate; /* bytes a second */

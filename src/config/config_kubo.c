@@ -92,7 +92,8 @@ static bool set_tags(struct config_kubo *node, const json_t *value, struct arena
 static bool set_member(struct config_kubo *node, const char *at, const char *key,
 		       const json_t *value, struct arena *mem, struct err *err)
 {
-	static const char *const keys[] = { "url", "auth", "auth_file", "ca_file", "zone", "tags" };
+	static const char *const keys[] = { "url",  "auth", "auth_file",  "ca_file",
+					    "zone", "tags", "gateway_url" };
 	const char *text =
 		json_is_string(value) ? arena_printf(mem, "%s", json_string_value(value)) : NULL;
 	const char *near;
@@ -106,6 +107,12 @@ static bool set_member(struct config_kubo *node, const char *at, const char *key
 					config_kubo_shown(text, mem));
 		node->url = text;
 		return true;
+	}
+	if (!strcmp(key, "gateway_url")) {
+		node->gateway_url = text ? kubo_address_url(slice_str(text), mem) : NULL;
+		return (text && good_url(node->gateway_url, err)) ||
+		       err_set(err, ERR_INVALID,
+			       "%s.gateway_url: must be a URL such as http://127.0.0.1:8080", at);
 	}
 	if (!strcmp(key, "auth_file")) {
 		text = text ? config_secret_file(text, mem, err) : NULL;

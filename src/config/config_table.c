@@ -44,6 +44,21 @@ static bool check_optional_url(const char *text, const char **what)
 	return !*text || check_url(text, what);
 }
 
+static bool check_optional_base_url(const char *text, const char **what)
+{
+	bool good = check_optional_url(text, what) && !strpbrk(text, "?#@ \t\"<>");
+
+	*what = "a URL without a query or credentials, such as https://gateway.example.org";
+	return good;
+}
+
+static bool check_optional_domain(const char *text, const char **what)
+{
+	*what = "a domain in lower case and without a port, such as gateway.example.org";
+	return *text != '.' && !slice_ends_with(slice_str(text), ".") && strlen(text) < 180 &&
+	       !text[strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789.-")];
+}
+
 static bool check_nats_url(const char *text, const char **what)
 {
 	*what = "nats://HOST:PORT or tls://HOST:PORT; credentials go into nats.user and "
@@ -331,7 +346,8 @@ const struct option_row option_rows[] = {
 	INT("http.loops", http.loops, "1", "1", "64", "Number of event loop threads."),
 	INT("http.workers", http.workers, "0", "0", "1024",
 	    "Number of threads that handle HTTP requests. 0 chooses the number of CPUs plus 2, but "
-	    "at least 64 with ScyllaDB or Cassandra. RocksDB gets 8 more, for path lookups. Uploads, other "
+	    "at least 64 with ScyllaDB or Cassandra. RocksDB gets 8 more, for path lookups. "
+	    "Uploads, other "
 	    "streams and the polls of workers have threads of their own."),
 	INT("http.backlog", http.backlog, "1024", "1", "65535", "Listen backlog."),
 	SIZE("http.max_head", http.max_head, "16KiB", "1KiB", "1MiB",
@@ -371,7 +387,8 @@ const struct option_row option_rows[] = {
 	DURATION("http.queue_timeout", http.queue_us, "10s", "10ms", "1h",
 		 "Longest wait for a handler thread. A request that waits longer gets 503."),
 	DURATION("http.drain_delay", http.drain_delay_us, "0s", "0s", "10m",
-		 "Time for which a stopping server fails its health checks but still serves, so that "
+		 "Time for which a stopping server fails its health checks but still serves, so "
+		 "that "
 		 "a load balancer can drop it."),
 	DURATION("http.drain_timeout", http.drain_us, "30s", "0s", "1h",
 		 "Time that running requests and uploads get to finish at shutdown, after "
@@ -398,6 +415,29 @@ const struct option_row option_rows[] = {
 	    "Uploads of one owner that may wait for their turn. Further ones get 503."),
 	DURATION("upload.queue_timeout", upload.queue_us, "5m", "1s", "8m",
 		 "Time that an upload waits for its turn before it gets 503."),
+
+	INT("download.max_concurrent", download.max_concurrent, "64", "1", "256",
+	    "Downloads that run at once on this server. Further ones wait. At most half are an "
+	    "owner's second or later download."),
+	INT("download.max_per_owner", download.max_per_owner, "8", "1", "256",
+	    "Downloads of one owner that run at once on this server."),
+
+	ROW("gateway.listen", TEXT, gateway.listen, "", .check = check_optional_listen,
+	    .help = "HOST:PORT on which to serve pinned content to anyone, such as 0.0.0.0:9488. "
+		    "Empty: off."),
+	ROW("gateway.domain", TEXT, gateway.domain, "", .check = check_optional_domain,
+	    .help = "Domain below which each CID has its own origin, CID.ipfs.DOMAIN. Empty: only "
+		    "paths are served."),
+	ROW("gateway.public_url", TEXT, gateway.public_url, "", .check = check_optional_base_url,
+	    .help = "URL of this gateway or of another one, from which the `url` of each pin is "
+		    "made. Empty: pins have none."),
+	INT("gateway.max_concurrent", gateway.max_concurrent, "256", "1", "1024",
+	    "Gateway requests that run at once on this server. Further ones wait. At most half are "
+	    "a client's second or later request."),
+	INT("gateway.max_per_client", gateway.max_per_client, "64", "1", "1024",
+	    "Connections, and running requests, of one IPv4 address or IPv6 /64 on this server."),
+	INT("gateway.requests_per_second", gateway.requests_per_second, "200", "0", "1000000",
+	    "Rate limit of one such client on this server, with a burst of two seconds. 0: none."),
 
 	INT("owner.replicas_min", owner.rf_min, "1", "-1", "100",
 	    "Default number of copies a pin needs to count as pinned; -1 means every peer."),

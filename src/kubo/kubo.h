@@ -183,6 +183,7 @@ struct kubo_node {
 	const char *secret;       /* bearer token, or "user:password"; NULL without auth */
 	const char *ca_file;      /* https: trust these certificates; NULL: the system's */
 	unsigned max_connections; /* calls running at once, the rest wait but KUBO_ID; 0: 32 */
+	const char *gateway_url;  /* of its HTTP gateway; NULL: as its configuration says */
 };
 
 void kubo_free(struct kubo *kubo); /* NULL is fine; running operations end without a result */

@@ -85,7 +85,8 @@ struct worker_node_options *policies_nodes(const struct config *c, struct arena 
 			.kubo = { .url = k->url,
 				  .auth = k->auth,
 				  .secret = k->secret,
-				  .ca_file = k->ca_file },
+				  .ca_file = k->ca_file,
+				  .gateway_url = k->gateway_url },
 			.zone = slice_str(k->zone ? k->zone : ""),
 			.tags = { .at = tags, .n = k->tags.n },
 		};
