@@ -3,17 +3,23 @@
 #include <assert.h>
 
 #include "base/alloc.h"
+#include "http_client/transport.h"
 #include "kubo/exchange_reply.h"
+#include "kubo/gateway_call.h"
 #include "kubo/transfer.h"
 
-#define SEND_BUFFER (512L * 1024)
-#define POLL_MAX_US US_PER_S
+#define SEND_BUFFER      (512L * 1024)
+#define POLL_MAX_US      US_PER_S
+#define CONNECT_US       (5 * US_PER_S)
+#define CONFIG_BYTES_MAX ((size_t)64 << 10)
 
 struct kubo_connection {
 	struct clock clock;
 	struct curl_node *node;
 	CURLM *multi;
 	unsigned n_exchanges;
+	bool failed;
+	char *url, *gateway_url; /* the latter is NULL until it is known */
 };
 
 struct kubo_exchange {
@@ -27,6 +33,9 @@ struct kubo_exchange {
 	bool last, done;
 	CURLcode result;
 	struct exchange_reply reply;
+
+	char *unsent_gateway_call; /* its first step sends it */
+	bool to_gateway, has_head;
 };
 
 bool kubo_connection_new(const struct kubo_node *node, struct kubo_connection **out,
@@ -37,6 +46,8 @@ bool kubo_connection_new(const struct kubo_node *node, struct kubo_connection **
 	clock_init_system(&c->clock);
 	if (!curl_node_new(node, &c->clock, NULL, &c->node, err))
 		return false;
+	c->url = xstrdup(node->url);
+	c->gateway_url = node->gateway_url ? xstrdup(node->gateway_url) : NULL;
 	c->multi = curl_multi_init();
 	if (!c->multi)
 		alloc_failed(sizeof(*c));
@@ -51,7 +62,14 @@ void kubo_connection_free(struct kubo_connection *c)
 	assert(c->n_exchanges == 0);
 	curl_multi_cleanup(c->multi);
 	curl_node_free(c->node);
+	xfree(c->url);
+	xfree(c->gateway_url);
 	xfree(c);
+}
+
+bool kubo_connection_failed(const struct kubo_connection *c)
+{
+	return c->failed;
 }
 
 static size_t on_read(char *into, size_t size, size_t n, void *ctx)
@@ -82,13 +100,22 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
 	x->moved_at = clock_mono_us(&x->c->clock);
 	if (x->reply.bytes.len >= KUBO_PIECE_BYTES)
 		return CURL_WRITEFUNC_PAUSE;
-	return exchange_reply_body(&x->reply, status_of(x), SLICE_OF(bytes, size * n)) ? size * n
-										       : 0;
+	if (x->to_gateway)
+		buf_add(&x->reply.bytes, bytes, size * n);
+	else if (!exchange_reply_body(&x->reply, status_of(x), SLICE_OF(bytes, size * n)))
+		return 0;
+	return size * n;
 }
 
 static size_t on_header(char *bytes, size_t size, size_t n, void *ctx)
 {
-	exchange_reply_header(&((struct kubo_exchange *)ctx)->reply, SLICE_OF(bytes, size * n));
+	struct kubo_exchange *x = ctx;
+
+	exchange_reply_header(&x->reply, SLICE_OF(bytes, size * n));
+	if (x->to_gateway && !x->has_head && status_of(x) >= 200) {
+		buf_add(&x->reply.bytes, bytes, size * n);
+		x->has_head = *bytes == '\r' || *bytes == '\n';
+	}
 	return size * n;
 }
 
@@ -108,29 +135,52 @@ static void stream_body(struct kubo_exchange *x, const char *type, struct arena 
 	curl_easy_setopt(x->easy, CURLOPT_FRESH_CONNECT, 1L);
 }
 
-struct kubo_exchange *kubo_exchange_open(struct kubo_connection *c,
-					 const struct kubo_request *request)
+static void start(struct kubo_exchange *x)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct kubo_exchange *x = xmalloc(sizeof(*x));
-
-	*x = (struct kubo_exchange){ .c = c,
-				     .easy = curl_node_handle(c->node),
-				     .idle_us = request->idle_us,
-				     .waits_for_caller = true };
-	curl_easy_setopt(x->easy, CURLOPT_URL,
-			 arena_printf(mem, "%.*s%s", SLICE_FMT(buf_slice(&c->node->base)),
-				      request->command));
-	if (request->content_type)
-		stream_body(x, request->content_type, mem);
+	curl_easy_setopt(x->easy, CURLOPT_BUFFERSIZE, (long)KUBO_PIECE_BYTES);
 	curl_easy_setopt(x->easy, CURLOPT_WRITEFUNCTION, on_body);
 	curl_easy_setopt(x->easy, CURLOPT_WRITEDATA, x);
 	curl_easy_setopt(x->easy, CURLOPT_HEADERFUNCTION, on_header);
 	curl_easy_setopt(x->easy, CURLOPT_HEADERDATA, x);
 	curl_easy_setopt(x->easy, CURLOPT_PRIVATE, x);
-	if (curl_multi_add_handle(c->multi, x->easy) != CURLM_OK)
+	if (curl_multi_add_handle(x->c->multi, x->easy) != CURLM_OK)
 		alloc_failed(sizeof(*x));
+}
+
+static struct kubo_exchange *exchange_new(struct kubo_connection *c, int64_t idle_us)
+{
+	struct kubo_exchange *x = xmalloc(sizeof(*x));
+
+	*x = (struct kubo_exchange){ .c = c, .idle_us = idle_us, .waits_for_caller = true };
 	c->n_exchanges++;
+	return x;
+}
+
+static struct kubo_exchange *open_rpc(struct kubo_connection *c, const struct kubo_request *request)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct kubo_exchange *x = exchange_new(c, request->idle_us);
+
+	x->easy = curl_node_handle(c->node);
+	curl_easy_setopt(x->easy, CURLOPT_URL,
+			 arena_printf(mem, "%.*s%s", SLICE_FMT(buf_slice(&c->node->base)),
+				      request->command));
+	if (request->content_type)
+		stream_body(x, request->content_type, mem);
+	start(x);
+	return x;
+}
+
+struct kubo_exchange *kubo_exchange_open(struct kubo_connection *c,
+					 const struct kubo_request *request)
+{
+	struct kubo_exchange *x;
+
+	if (!gateway_call_is(request->command))
+		return open_rpc(c, request);
+	x = exchange_new(c, request->idle_us);
+	x->to_gateway = true;
+	x->unsent_gateway_call = xstrdup(request->command);
 	return x;
 }
 
@@ -175,7 +225,20 @@ static bool run_until(struct kubo_exchange *x, int64_t until_us, struct err *err
 	return true;
 }
 
-bool kubo_exchange_step(struct kubo_exchange *x, struct kubo_step *step, struct err *err)
+void kubo_bytes_move(struct buf *to, struct buf *from)
+{
+	struct buf empty = *to;
+
+	if (to->len == 0) {
+		*to = *from;
+		*from = empty;
+		return;
+	}
+	buf_add_slice(to, buf_slice(from));
+	from->len = 0;
+}
+
+static bool step_started(struct kubo_exchange *x, struct kubo_step *step, struct err *err)
 {
 	int64_t now = clock_mono_us(&x->c->clock);
 	bool ok;
@@ -191,20 +254,90 @@ bool kubo_exchange_step(struct kubo_exchange *x, struct kubo_step *step, struct 
 	step->body = x->unsent;
 	x->last = step->last && step->body.len == 0;
 	x->unsent = SLICE_LIT("");
-	buf_add_slice(step->reply, buf_slice(&x->reply.bytes));
-	x->reply.bytes.len = 0;
+	kubo_bytes_move(step->reply, &x->reply.bytes);
 	if (!ok || !x->done)
 		return ok;
-	step->done = exchange_reply_end(&x->reply, status_of(x),
+	/* Every status of a gateway is part of its reply. */
+	step->done = exchange_reply_end(&x->reply, x->to_gateway ? 200 : status_of(x),
 					x->result ? curl_easy_strerror(x->result) : NULL, err);
 	return step->done;
+}
+
+/* ---- the node's gateway ---- */
+
+static bool find_gateway(struct kubo_connection *c, struct arena *mem, struct err *err)
+{
+	CLEANUP(buf_free) struct buf reply = { 0 };
+	struct kubo_exchange *x = open_rpc(
+		c, &(struct kubo_request){ "config?arg=Addresses.Gateway", NULL, CONNECT_US });
+	struct kubo_step step = { .last = true, .wait_us = CONNECT_US, .reply = &reply };
+	const char *url;
+	bool ok = true;
+
+	while (ok && !step.done && reply.len < CONFIG_BYTES_MAX)
+		ok = step_started(x, &step, err);
+	kubo_exchange_free(x);
+	if (!ok || !gateway_call_address(buf_slice(&reply), c->url, mem, &url, err)) {
+		err->code = ERR_UNAVAILABLE;
+		return err_wrap(err, "cannot find the node's gateway (set gateway_url)");
+	}
+	c->gateway_url = xstrdup(url);
+	return true;
+}
+
+/* The handle gets none of the credentials of the RPC API. */
+static bool send_to_gateway(struct kubo_exchange *x, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct slice rest = slice_str(x->unsent_gateway_call), target = slice_cut(&rest, '\n');
+	struct slice method = slice_cut(&target, ' '), base;
+
+	if (!x->c->gateway_url && !find_gateway(x->c, mem, err))
+		return false;
+	x->easy = curl_easy_init();
+	if (!x->easy)
+		alloc_failed(sizeof(*x));
+	transport_setup(x->easy, &(struct transport_options){ .direct = true,
+							      .ca_file = x->c->node->ca_file,
+							      .connect_us = CONNECT_US });
+	base = slice_str(x->c->gateway_url);
+	if (slice_starts_with(base, "unix:")) {
+		curl_easy_setopt(x->easy, CURLOPT_UNIX_SOCKET_PATH,
+				 x->c->gateway_url + strlen("unix:"));
+		base = SLICE_LIT("http://127.0.0.1");
+	}
+	base.len -= slice_ends_with(base, "/");
+	x->headers = curl_slist_append(NULL, "Accept:");
+	while (rest.len > 0)
+		x->headers = curl_slist_append(
+			x->headers, (const char *)arena_copy(mem, slice_cut(&rest, '\n')).ptr);
+	curl_easy_setopt(x->easy, CURLOPT_URL,
+			 arena_printf(mem, "%.*s%.*s", SLICE_FMT(base), SLICE_FMT(target)));
+	curl_easy_setopt(x->easy, CURLOPT_PATH_AS_IS, 1L);
+	curl_easy_setopt(x->easy, CURLOPT_NOBODY, (long)slice_eq_str(method, "HEAD"));
+	curl_easy_setopt(x->easy, CURLOPT_HTTPHEADER, x->headers);
+	curl_easy_setopt(x->easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	xfree(TAKE(x->unsent_gateway_call));
+	start(x);
+	return true;
+}
+
+bool kubo_exchange_step(struct kubo_exchange *x, struct kubo_step *step, struct err *err)
+{
+	bool ok =
+		(!x->unsent_gateway_call || send_to_gateway(x, err)) && step_started(x, step, err);
+
+	x->c->failed |= !ok && err->code == ERR_UNAVAILABLE;
+	return ok;
 }
 
 void kubo_exchange_free(struct kubo_exchange *x)
 {
 	if (!x)
 		return;
-	curl_multi_remove_handle(x->c->multi, x->easy);
+	if (x->easy)
+		curl_multi_remove_handle(x->c->multi, x->easy);
+	xfree(x->unsent_gateway_call);
 	curl_easy_cleanup(x->easy);
 	curl_slist_free_all(x->headers);
 	exchange_reply_free(&x->reply);

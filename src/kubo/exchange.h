@@ -12,7 +12,7 @@
 #define KUBO_PIECE_BYTES ((size_t)128 << 10) /* the node is not read while this much waits */
 
 struct kubo_request {
-	const char *command;      /* with its query, escaped: "pin/ls?arg=..." */
+	const char *command; /* with its query, escaped: "pin/ls?arg=..."; or see gateway_call.h */
 	const char *content_type; /* of the body; NULL: there is none */
 	int64_t idle_us;          /* fail if the node moves no byte for this long */
 };
@@ -32,6 +32,9 @@ struct kubo_step {
 	bool done;         /* set when the whole reply was read */
 };
 
+/* Moves a piece to the end of `to`, without copying it if that is empty. */
+void kubo_bytes_move(struct buf *to, struct buf *from);
+
 struct kubo_connection;
 struct kubo_exchange;
 
@@ -40,6 +43,9 @@ bool kubo_connection_new(const struct kubo_node *node, struct kubo_connection **
 			 struct err *err) MUST_CHECK;
 void kubo_connection_free(struct kubo_connection *c); /* after its exchanges; NULL is fine */
 DEFINE_CLEANUP(struct kubo_connection, kubo_connection_free)
+
+/* True once a call has failed to reach the node.  What it knows of the node may be stale then. */
+bool kubo_connection_failed(const struct kubo_connection *c);
 
 /* Copies `request`.  A step of any exchange of the connection also advances the others. */
 struct kubo_exchange *kubo_exchange_open(struct kubo_connection *c,
