@@ -5,12 +5,14 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "model/cid.h"
+#include "nodes/idle.h"
 #include "nodes/nodes_ops.h"
 
 struct local_nodes {
 	struct nodes base;
 	struct worker *worker;
 	struct nodes *remote; /* may be NULL */
+	struct idle_connections idle;
 };
 
 struct local_link {
@@ -19,6 +21,8 @@ struct local_link {
 	uint32_t peer_no;
 	struct worker_loan loan; /* zeroed unless the node is held */
 	struct kubo_connection *connection;
+	struct idle_connections *idle; /* where the connection goes afterwards; NULL: nowhere */
+	const char *url;
 };
 
 struct local_call {
@@ -88,15 +92,19 @@ static void free_link(struct node_link *base)
 {
 	struct local_link *link = CONTAINER_OF(base, struct local_link, base);
 
-	kubo_connection_free(link->connection);
+	if (link->idle && link->connection)
+		idle_put(link->idle, link->url, link->connection);
+	else
+		kubo_connection_free(link->connection);
 	worker_return(&link->loan);
 	xfree(link);
 }
 
-static struct node_link *link_to(struct worker *worker, uint32_t peer_no, enum node_use use)
+static struct node_link *link_to(struct local_nodes *l, uint32_t peer_no, enum node_use use)
 {
 	static const struct node_link_ops ops = { free_link, open_call, step_call, close_call };
 	struct local_link *link = xcalloc(1, sizeof(*link));
+	struct worker *worker = l->worker;
 	struct kubo_node node;
 	struct err err;
 
@@ -110,7 +118,12 @@ static struct node_link *link_to(struct worker *worker, uint32_t peer_no, enum n
 			snprintf(link->base.pin_name, sizeof(link->base.pin_name), "%s",
 				 link->loan.pin_name);
 		}
-		if (kubo_connection_new(&node, &link->connection, &err))
+		if (use == NODE_SERVE) {
+			link->idle = &l->idle;
+			link->url = node.url;
+			link->connection = idle_take(&l->idle, node.url);
+		}
+		if (link->connection || kubo_connection_new(&node, &link->connection, &err))
 			return &link->base;
 		log_err(LOG_WARN, &err, "cannot use the address of a Kubo node");
 	}
@@ -176,10 +189,10 @@ static bool verify(struct nodes *nodes, uint32_t peer_no, const struct verify_or
 
 static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use)
 {
-	const struct local_nodes *l = downcast(nodes);
+	struct local_nodes *l = downcast(nodes);
 
 	return is_remote(l, peer_no) ? nodes_link(l->remote, peer_no, use)
-				     : link_to(l->worker, peer_no, use);
+				     : link_to(l, peer_no, use);
 }
 
 struct nodes *nodes_local_and(struct worker *worker, struct nodes *remote, struct arena *mem)
@@ -187,8 +200,14 @@ struct nodes *nodes_local_and(struct worker *worker, struct nodes *remote, struc
 	static const struct nodes_ops ops = { get, at, progress, collect, verify, open_link };
 	struct local_nodes *l = arena_new_of(mem, struct local_nodes);
 
-	*l = (struct local_nodes){ { &ops }, worker, remote };
+	*l = (struct local_nodes){ { &ops }, worker, remote, IDLE_CONNECTIONS_INIT };
 	return &l->base;
+}
+
+void nodes_local_close(struct nodes *nodes)
+{
+	if (nodes)
+		idle_close_all(&downcast(nodes)->idle);
 }
 
 struct nodes *nodes_local(struct worker *worker, struct arena *mem)

@@ -9,3 +9,6 @@ struct nodes *nodes_local(struct worker *worker, struct arena *mem);
 /* The worker's nodes and those of `remote`.  A node that both know is reached through the worker,
  * unless it is down there. */
 struct nodes *nodes_local_and(struct worker *worker, struct nodes *remote, struct arena *mem);
+
+/* Closes the connections that links of NODE_SERVE have left open.  NULL is fine. */
+void nodes_local_close(struct nodes *nodes);

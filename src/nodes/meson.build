@@ -1,5 +1,5 @@
 nodes = declare_dependency(
-  link_with: static_library('nodes', 'client.c', 'local.c', 'nodes.c', 'pool.c', 'slots.c',
+  link_with: static_library('nodes', 'client.c', 'idle.c', 'local.c', 'nodes.c', 'pool.c', 'slots.c',
     include_directories: inc, dependencies: role),
   include_directories: inc, dependencies: role)
 

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "kubo/gateway_call.h"
 #include "model/excerpt.h"
 #include "nodes/nodes_ops.h"
 
@@ -61,6 +62,20 @@ const char *node_link_pin_name(const struct node_link *link)
 	return link->pin_name;
 }
 
+bool node_command_serves(const char *command)
+{
+	static const char *const serving[] = {
+		"block/get?offline=true&",  "cat?offline=true&",
+		"dag/export?offline=true&", "files/stat?offline=true&arg=/ipfs/",
+		"ls?offline=true&",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(serving); i++)
+		if (slice_starts_with(slice_str(command), serving[i]))
+			return true;
+	return gateway_call_is(command);
+}
+
 bool node_command_allowed(const char *command)
 {
 	static const char *const allowed[] = {
@@ -71,7 +86,7 @@ bool node_command_allowed(const char *command)
 	for (size_t i = 0; i < ARRAY_LEN(allowed); i++)
 		if (slice_starts_with(slice_str(command), allowed[i]))
 			return true;
-	return false;
+	return node_command_serves(command);
 }
 
 bool node_call_open(struct node_link *link, const struct kubo_request *request,

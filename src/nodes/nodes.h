@@ -43,8 +43,9 @@ void nodes_cancel_calls(struct nodes *nodes);
 struct node_link;
 
 enum node_use {
-	NODE_READ, /* for calls that store nothing */
-	NODE_HOLD, /* the worker starts no garbage collection while the link is open */
+	NODE_READ,  /* for calls that store nothing */
+	NODE_HOLD,  /* the worker starts no garbage collection while the link is open */
+	NODE_SERVE, /* as NODE_READ, on a connection that is kept for the next link */
 };
 
 /* NULL if no worker manages the peer.  For NODE_HOLD, also if the node is not up or is collecting. */
@@ -84,3 +85,6 @@ bool node_ask(struct node_link *link, const char *command, int64_t idle_us, kubo
 /* True for the commands that a server may run on a node.  None of them removes content, or reads or
  * changes the node's configuration.  A remote worker checks this again.  Pure. */
 bool node_command_allowed(const char *command);
+
+/* True for those of them that read content for a client, over a link of NODE_SERVE.  Pure. */
+bool node_command_serves(const char *command);

@@ -18,6 +18,7 @@ struct tunnel { /* a loan or a call */
 	int64_t ordered_at; /* mono */
 	atomic_bool closed;
 	struct node_link *node;
+	bool serves;
 
 	bool is_call, ended; /* ended: its thread has finished */
 	pthread_t thread;
@@ -39,7 +40,7 @@ struct tunnels {
 	pthread_mutex_t lock; /* of all tunnels */
 	pthread_cond_t changed;
 	LIST_HEAD(, tunnel) list;
-	unsigned n;
+	unsigned n[2]; /* by tunnel.serves */
 };
 
 struct tunnels *tunnels_new(struct worker *worker, struct clock *clock, tunnel_answer_fn *answer,
@@ -152,8 +153,9 @@ static void *run_call(void *arg)
 /* NULL if there are too many, or the node cannot be used. */
 static struct tunnel *add_tunnel(struct tunnels *all, const PbOrder *order, enum node_use use)
 {
-	struct node_link *node =
-		all->n < TUNNELS_MAX ? nodes_link(all->nodes, order->peer, use) : NULL;
+	const bool serves = use == NODE_SERVE;
+	const bool has_room = all->n[serves] < (serves ? TUNNELS_SERVING_MAX : TUNNELS_MAX);
+	struct node_link *node = has_room ? nodes_link(all->nodes, order->peer, use) : NULL;
 	struct tunnel *t;
 
 	if (!node)
@@ -165,7 +167,8 @@ static struct tunnel *add_tunnel(struct tunnels *all, const PbOrder *order, enum
 	t->ordered_at = clock_mono_us(all->clock);
 	t->node = node;
 	LIST_INSERT_HEAD(&all->list, t, link);
-	all->n++;
+	t->serves = serves;
+	all->n[serves]++;
 	return t;
 }
 
@@ -174,7 +177,8 @@ static struct tunnel *start_call(struct tunnels *all, const PbOrder *order)
 	const struct kubo_request request = { order->command,
 					      *order->content_type ? order->content_type : NULL,
 					      order->idle_us };
-	struct tunnel *t = order->idle_us > 0 ? add_tunnel(all, order, NODE_READ) : NULL;
+	const enum node_use use = node_command_serves(order->command) ? NODE_SERVE : NODE_READ;
+	struct tunnel *t = order->idle_us > 0 ? add_tunnel(all, order, use) : NULL;
 	struct err refused;
 
 	if (!t)
@@ -265,7 +269,7 @@ void tunnels_order(struct tunnels *all, const PbOrder *order)
 static void free_tunnel(struct tunnel *t)
 {
 	LIST_REMOVE(t, link);
-	t->all->n--;
+	t->all->n[t->serves]--;
 	if (t->is_call)
 		pthread_join(t->thread, NULL);
 	node_call_free(t->call);
@@ -308,6 +312,7 @@ void tunnels_free(struct tunnels *all)
 		next = LIST_NEXT(at, link);
 		free_tunnel(at);
 	}
+	nodes_local_close(all->nodes);
 	pthread_cond_destroy(&all->changed);
 	pthread_mutex_destroy(&all->lock);
 	arena_free(all->mem);

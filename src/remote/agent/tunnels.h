@@ -11,6 +11,8 @@
 
 #define TUNNEL_IDLE_US (10 * US_PER_MIN)
 #define TUNNELS_MAX    128
+/* Downloads and gateway requests are counted apart, so that they cannot keep an upload out. */
+#define TUNNELS_SERVING_MAX 2048
 
 /* Sends an answer.  It must not call the tunnels. */
 typedef void tunnel_answer_fn(void *ctx, PbAnswer *answer);

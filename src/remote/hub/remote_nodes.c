@@ -191,7 +191,7 @@ static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum n
 		return NULL;
 	link = xmalloc(sizeof(*link));
 	*link = (struct remote_link){ { &ops }, hub, worker, peer_no };
-	if (use == NODE_READ || hold(link))
+	if (use != NODE_HOLD || hold(link))
 		return &link->base;
 	free_link(&link->base);
 	return NULL;

@@ -1,0 +1,49 @@
+#include "nodes/idle.h"
+
+/* The lock is held. */
+static struct kubo_connection *remove_at(struct idle_connections *idle, size_t i)
+{
+	struct kubo_connection *connection = idle->at[i].connection;
+
+	idle->n--;
+	memmove(&idle->at[i], &idle->at[i + 1], (idle->n - i) * sizeof(*idle->at));
+	return connection;
+}
+
+struct kubo_connection *idle_take(struct idle_connections *idle, const char *url)
+{
+	struct kubo_connection *found = NULL;
+
+	pthread_mutex_lock(&idle->lock);
+	for (size_t i = idle->n; i > 0 && !found; i--)
+		if (idle->at[i - 1].url == url)
+			found = remove_at(idle, i - 1);
+	pthread_mutex_unlock(&idle->lock);
+	return found;
+}
+
+void idle_put(struct idle_connections *idle, const char *url, struct kubo_connection *connection)
+{
+	struct kubo_connection *oldest = NULL;
+
+	if (kubo_connection_failed(connection)) {
+		do
+			kubo_connection_free(connection);
+		while ((connection = idle_take(idle, url)));
+		return;
+	}
+	pthread_mutex_lock(&idle->lock);
+	if (idle->n == IDLE_MAX)
+		oldest = remove_at(idle, 0);
+	idle->at[idle->n++] = (struct idle_connection){ url, connection };
+	pthread_mutex_unlock(&idle->lock);
+	kubo_connection_free(oldest);
+}
+
+void idle_close_all(struct idle_connections *idle)
+{
+	pthread_mutex_lock(&idle->lock);
+	while (idle->n > 0)
+		kubo_connection_free(remove_at(idle, idle->n - 1));
+	pthread_mutex_unlock(&idle->lock);
+}
