@@ -1,3 +1,6 @@
 content = declare_dependency(
-  link_with: static_library('content', 'resolve.c', 'root_pin.c', 'upload.c', include_directories: inc, dependencies: nodes),
+  link_with: static_library('content', 'dag_path.c', 'holders.c',
+    'resolve.c', 'root_pin.c', 'upload.c', include_directories: inc, dependencies: nodes),
   include_directories: inc, dependencies: nodes)
+
+test('content/holders', executable('holders_test', 'holders_test.c', dependencies: [content, cmocka]), suite: 'unit')

@@ -1,0 +1,158 @@
+#include "content/holders.h"
+
+#include <stdatomic.h>
+
+#include "base/alloc.h"
+#include "base/log.h"
+
+#define LOAD_SLOTS  1024 /* peers that share one are only balanced less well */
+#define RANK_FAILED (UINT64_C(1) << 32)
+#define RANK_DOWN   (UINT64_C(1) << 33)
+
+/* A copy that waits for a new generation, as after a change of priority, is still on its node. */
+static bool can_serve(const struct copy *copy, const struct request *request)
+{
+	const bool stored = copy->desired ? copy->state == COPY_PINNED && !copy_is_lost(copy)
+					  : copy_is_survivor(copy);
+
+	return stored && !copy_is_damaged(copy) &&
+	       (copy->mode != PIN_DIRECT || request->create->mode == PIN_DIRECT);
+}
+
+static bool has_peer(const struct holders *holders, uint32_t peer_no)
+{
+	for (size_t i = 0; i < holders->n; i++)
+		if (holders->peers[i] == peer_no)
+			return true;
+	return false;
+}
+
+void holders_add(struct holders *holders, const struct request *request,
+		 const struct cid_view *view, struct peer_zones zones, struct arena *mem)
+{
+	for (size_t i = 0; i < view->n_copies; i++) {
+		const struct copy *copy = &view->copies[i];
+		const struct peer_zone where = peer_zone(zones, copy->peer_no);
+
+		if (!can_serve(copy, request) || !request_allows(request, &where) ||
+		    has_peer(holders, copy->peer_no))
+			continue;
+		holders->peers = arena_grow(mem, holders->peers, holders->n, &holders->cap,
+					    sizeof(*holders->peers));
+		holders->peers[holders->n++] = copy->peer_no;
+	}
+}
+
+struct node_load {
+	atomic_uint transfers;
+	_Atomic int64_t avoid_until; /* mono */
+};
+
+struct node_loads {
+	struct nodes *nodes;
+	struct clock *clock;
+	struct metrics *metrics;
+	atomic_uint turn; /* equal nodes take turns */
+	struct node_load at[LOAD_SLOTS];
+};
+
+struct node_loads *node_loads_new(struct nodes *nodes, struct clock *clock, struct metrics *metrics)
+{
+	struct node_loads *loads = xcalloc(1, sizeof(*loads));
+
+	loads->nodes = nodes;
+	loads->clock = clock;
+	loads->metrics = metrics;
+	return loads;
+}
+
+void node_loads_free(struct node_loads *loads)
+{
+	xfree(loads);
+}
+
+static struct node_load *load_of(struct node_loads *loads, uint32_t peer_no)
+{
+	return &loads->at[peer_no % LOAD_SLOTS];
+}
+
+/* Lower is better. */
+static uint64_t rank(struct node_loads *loads, uint32_t peer_no)
+{
+	const struct node_load *load = load_of(loads, peer_no);
+	struct worker_node node;
+
+	if (!nodes_get(loads->nodes, peer_no, &node) || node.state != NODE_UP)
+		return RANK_DOWN;
+	return load->transfers +
+	       (clock_mono_us(loads->clock) < load->avoid_until ? RANK_FAILED : 0);
+}
+
+static uint32_t take_best(struct node_loads *loads, struct holders *left)
+{
+	const size_t first = atomic_fetch_add(&loads->turn, 1) % left->n;
+	uint64_t lowest = UINT64_MAX;
+	size_t best = first;
+	uint32_t peer_no;
+
+	for (size_t k = 0; left->n > 1 && k < left->n; k++) {
+		const size_t i = (first + k) % left->n;
+		const uint64_t value = rank(loads, left->peers[i]);
+
+		if (value < lowest) {
+			lowest = value;
+			best = i;
+		}
+	}
+	peer_no = left->peers[best];
+	left->peers[best] = left->peers[--left->n];
+	return peer_no;
+}
+
+bool failover_next(struct failover *f)
+{
+	failover_release(f);
+	while (!f->link && f->left.n > 0) {
+		f->peer_no = take_best(f->loads, &f->left);
+		f->link = nodes_link(f->loads->nodes, f->peer_no, NODE_SERVE);
+	}
+	if (f->link)
+		load_of(f->loads, f->peer_no)->transfers++;
+	return f->link != NULL;
+}
+
+/* It logs once per penalty, because anybody can repeat a request to the gateway. */
+void failover_blame(struct failover *f, const struct err *why)
+{
+	struct node_load *load = load_of(f->loads, f->peer_no);
+	const int64_t now = clock_mono_us(f->loads->clock);
+	struct worker_node node;
+	const bool known = nodes_get(f->loads->nodes, f->peer_no, &node);
+	const bool is_old = known && node.state == NODE_UP && !node.scrubs;
+
+	f->met_old_worker |= is_old;
+	if (why->code == ERR_CANCELED)
+		return;
+	metrics_add(f->loads->metrics, METRIC_CONTENT_FAILURES, f->via, 0, 1);
+	if (now < load->avoid_until)
+		return;
+	load->avoid_until = now + HOLDER_PENALTY_US;
+	log_warn("node %s cannot serve content: %s", known ? node.peer_id : "(unknown)",
+		 is_old ? "its worker is of an earlier release; upgrade it" : why->text);
+}
+
+const char *failover_reason(const struct failover *f)
+{
+	return f->met_old_worker
+		       ? "no node with a copy can serve it: a `pinfold worker` of an "
+			 "earlier release must be upgraded"
+		       : "no node with a copy can serve it now; the server log has the cause";
+}
+
+void failover_release(struct failover *f)
+{
+	if (!f->link)
+		return;
+	load_of(f->loads, f->peer_no)->transfers--;
+	node_link_free(TAKE(f->link));
+}

@@ -1,0 +1,45 @@
+/* holders.h -- which nodes can serve a pin, and in which order they are tried. */
+#pragma once
+
+#include "base/metrics.h"
+#include "nodes/nodes.h"
+#include "store/store.h"
+
+#define HOLDER_PENALTY_US (10 * US_PER_S) /* a node that has failed is tried last for this long */
+
+struct holders { /* zeroed at first */
+	uint32_t *peers;
+	size_t n, cap;
+};
+
+/* Adds the peers with an undamaged copy that counts for `request`, each once.  Pure. */
+void holders_add(struct holders *holders, const struct request *request,
+		 const struct cid_view *view, struct peer_zones zones, struct arena *mem);
+
+/* How many transfers of this process each node serves, and when it last failed.  Thread-safe.  The
+ * arguments outlive it, and `nodes` may be NULL. */
+struct node_loads *node_loads_new(struct nodes *nodes, struct clock *clock,
+				  struct metrics *metrics);
+void node_loads_free(struct node_loads *loads); /* NULL is fine */
+
+struct failover { /* tries each holder once */
+	struct node_loads *loads;
+	enum metric_via via;
+	struct holders left;    /* it changes the array */
+	struct node_link *link; /* to the current holder, or NULL */
+	uint32_t peer_no;
+	bool met_old_worker;
+};
+
+/* Releases the current holder and links to the best one left: one that is up, has not failed lately,
+ * and serves the fewest transfers.  False if none is left. */
+bool failover_next(struct failover *f);
+
+/* Notes that the current holder has failed. */
+void failover_blame(struct failover *f, const struct err *why);
+
+/* Why no holder is left, in words for a tenant. */
+const char *failover_reason(const struct failover *f);
+
+/* Releases the current holder, if there is one, after its calls were freed. */
+void failover_release(struct failover *f);
