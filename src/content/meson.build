@@ -1,5 +1,5 @@
 content = declare_dependency(
-  link_with: static_library('content', 'dag_path.c', 'download.c', 'holders.c',
+  link_with: static_library('content', 'dag_path.c', 'download.c', 'forward.c', 'holders.c', 'published.c',
     'resolve.c', 'root_pin.c', 'upload.c', include_directories: inc, dependencies: nodes),
   include_directories: inc, dependencies: nodes)
 

@@ -514,6 +514,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_LOCAL,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
+	[DOCUMENT_GATEWAY_OPT_OUT] = {
+		.name = "gateway_opt_out",
+		.purpose = "The gateway does not serve this owner's pins.",
+		.scope = "owner",
+		.key = "`gateway`",
+		.fields = no_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
 	[DOCUMENT_DRAIN] = {
 		.name = "drain",
 		.purpose = "The drain of a node may leave pins with fewer copies.",

@@ -7,6 +7,7 @@
 #include "model/duration.h"
 #include "model/excerpt.h"
 #include "model/multiaddr.h"
+#include "model/pin_meta.h"
 #include "model/time_text.h"
 #include "model/utf8.h"
 
@@ -225,6 +226,12 @@ static bool meta_priority(struct slice value, struct pin_ask *out, struct arena 
 	return parse_small(value, &out->priority) && abs(out->priority) <= PRIORITY_MAX;
 }
 
+static bool meta_gateway(struct slice value, struct pin_ask *out UNUSED, struct arena *mem UNUSED,
+			 struct err *err UNUSED)
+{
+	return slice_eq_str(value, "on") || slice_eq_str(value, "off");
+}
+
 static const struct reserved {
 	const char *key;
 	enum ask_field field;
@@ -236,6 +243,7 @@ static const struct reserved {
 	{ RESERVED "ttl", ASK_EXPIRY, meta_ttl, "a duration such as \"30d\", or \"never\"" },
 	{ RESERVED "tags", ASK_TAGS, meta_tags, "up to 32 comma-separated tags of 1 to 64 bytes" },
 	{ RESERVED "priority", ASK_PRIORITY, meta_priority, "a number from -100 to 100" },
+	{ PIN_META_GATEWAY, 0, meta_gateway, "\"on\" or \"off\"" },
 };
 
 /* What a field says beside its key stays: pin_ask_apply() tells whether both may stand there. */
@@ -257,7 +265,7 @@ static bool read_reserved(const struct pair *pair, struct pin_ask *out, struct a
 	}
 	return err_set(err, ERR_INVALID,
 		       "meta.%s is unknown; the reserved keys are " RESERVED
-		       " followed by replicas, ttl, tags or priority",
+		       " followed by replicas, ttl, tags, priority or gateway",
 		       excerpt(pair->key).text);
 }
 
@@ -409,13 +417,30 @@ static void apply_defaults(const struct owner_row *owner, int32_t rf_min, int32_
 	out->expires_at = ttl ? from_us + ttl : 0;
 }
 
+bool pin_meta_opts_out(struct pair_list meta)
+{
+	const struct slice *value = pair_list_get(meta, SLICE_LIT(PIN_META_GATEWAY));
+
+	return value && slice_eq_str(*value, "off");
+}
+
+/* Meta is replaced whole, which must not publish a pin by accident. */
+static bool keeps_opt_out(const struct pin_ask *ask, const struct fact *old, struct err *err)
+{
+	return !old || !(ask->given & ASK_META) || !pin_meta_opts_out(old->meta) ||
+	       pair_list_get(ask->meta, SLICE_LIT(PIN_META_GATEWAY)) ||
+	       err_set(err, ERR_INVALID,
+		       "this pin has opted out of the gateway, so its new meta must "
+		       "set " PIN_META_GATEWAY " to \"off\" or \"on\"");
+}
+
 bool pin_ask_apply(const struct pin_ask *asked, const struct fact *old,
 		   const struct owner_row *owner, int32_t rf_min, int32_t rf_max, int64_t from_us,
 		   int64_t now_us, struct fact *out, struct err *err)
 {
 	struct pin_ask all = *asked, *ask = &all;
 
-	if (!give_reserved(ask, old, err))
+	if (!give_reserved(ask, old, err) || !keeps_opt_out(ask, old, err))
 		return false;
 	*out = old ? *old : (struct fact){ 0 };
 	out->kind = FACT_REVISION;

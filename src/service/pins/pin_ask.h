@@ -8,6 +8,7 @@
  *	pinfold.ttl        "30d", "12h": from now on; "never"
  *	pinfold.tags       "red,blue"
  *	pinfold.priority   "-100" to "100", higher first
+ *	pinfold.gateway    "on", or "off": the gateway does not serve this pin
  *
  * In a change they count where they say something else than before: who sends the whole map back
  * with one more key changes nothing beside.  A field of the same meaning may stand beside a key
@@ -19,6 +20,9 @@
 #pragma once
 
 #include "service/pins/pins.h"
+
+/* Whether a pin with this meta has opted out of the gateway. */
+bool pin_meta_opts_out(struct pair_list meta);
 
 /* Checks every field of `ask` and copies it into `mem` in canonical form: lists that are
  * sets sorted and unique, reserved meta keys read into the fields they name.  `creating`: of a new

@@ -1,0 +1,128 @@
+#include "content/forward.h"
+
+#include "base/percent.h"
+#include "content/dag_path.h"
+#include "json/json_reader.h"
+
+#define IDLE_US (20 * US_PER_S)
+#define STEP_US (250 * US_PER_MS)
+
+static bool step_call(struct forward *f, struct err *err)
+{
+	struct kubo_step step = { .last = true, .wait_us = STEP_US, .reply = &f->body };
+	const bool ok = node_call_step(f->call, &step, err);
+
+	f->end = step.done;
+	return ok;
+}
+
+/* Kubo treats the subdomains of localhost as origins by default, but without a port it serves only
+ * blocks and CARs there.  It would look any other host name up as a DNSLink, which an address in
+ * X-Forwarded-Host prevents. */
+static const char *command_of(const struct forward_request *r, bool own_origin, bool guarded,
+			      struct arena *mem)
+{
+	const char *method = r->head ? "HEAD" : "GET";
+	const char *guard = guarded ? "\nCache-Control: only-if-cached" : "";
+
+	if (own_origin)
+		return arena_printf(mem, "%s %.*s\nHost: %s.ipfs.localhost:8080%s%.*s", method,
+				    SLICE_FMT(r->path), r->root, guard, SLICE_FMT(r->headers));
+	return arena_printf(mem, "%s /ipfs/%s%.*s\nX-Forwarded-Host: 127.0.0.1%s%.*s", method,
+			    r->root, SLICE_FMT(r->path), guard, SLICE_FMT(r->headers));
+}
+
+static bool ask(struct forward *f, const char *command, struct arena *mem, struct err *err)
+{
+	node_call_free(TAKE(f->call));
+	f->body.len = 0;
+	f->head = (struct gateway_head){ 0 };
+	if (!node_call_open(f->failover.link, &(struct kubo_request){ command, NULL, IDLE_US },
+			    &f->call, err))
+		return false;
+	while (f->head.status == 0) {
+		if (!step_call(f, err) ||
+		    !gateway_head_parse(buf_slice(&f->body), mem, &f->head, err))
+			return false;
+		if (f->end && f->head.status == 0)
+			return err_set(err, ERR_UNAVAILABLE, "its gateway sent no whole reply");
+	}
+	buf_drop(&f->body, f->head.len);
+	return true;
+}
+
+static void take_key(void *cid, const json_t *object)
+{
+	struct err ignored;
+
+	(void)cid_parse(json_slice(json_object_get(object, "Key")), cid, NULL, &ignored);
+}
+
+bool forward_resolve(struct forward *f, const char *root, struct slice dag_path, struct arena *mem,
+		     struct cid *out, struct err *err)
+{
+	out->len = 0;
+	return node_ask(f->failover.link,
+			arena_printf(mem, "block/stat?offline=true&arg=/ipfs/%s%s", root,
+				     percent_encode(dag_path, mem)),
+			IDLE_US, take_key, out, err) ||
+	       dag_path_is_absent(err);
+}
+
+static bool ask_holder(struct forward *f, const struct forward_request *r, struct arena *mem,
+		       struct err *err)
+{
+	struct cid found;
+
+	if (!ask(f, command_of(r, r->own_origin, true, mem), mem, err))
+		return false;
+	if (r->only_if_cached)
+		return true;
+	if (r->head && f->head.status == 200 &&
+	    !ask(f, command_of(r, r->own_origin, false, mem), mem, err))
+		return false;
+	/* On an origin of its own, Kubo would apply the site's _redirects to a missing path, and a
+	 * rule there can name any other CID. */
+	if (f->head.status == 412 && (!forward_resolve(f, r->root, r->dag_path, mem, &found, err) ||
+				      !ask(f, command_of(r, false, false, mem), mem, err)))
+		return false;
+	return r->head || f->head.status / 100 != 2 || gateway_head_get(&f->head, "X-Ipfs-Path") ||
+	       err_set(err, ERR_UNAVAILABLE, "the server at its gateway's address is not Kubo");
+}
+
+static bool may_differ_elsewhere(unsigned status)
+{
+	return status == 429 || (status >= 500 && status != 501);
+}
+
+/* A client can provoke a server error, so that is not held against the node. */
+bool forward_start(struct forward *f, const struct forward_request *request, struct arena *mem,
+		   struct err *err)
+{
+	while (failover_next(&f->failover)) {
+		if (!ask_holder(f, request, mem, err))
+			failover_blame(&f->failover, err);
+		else if (f->failover.left.n == 0 || !may_differ_elsewhere(f->head.status))
+			return true;
+		node_call_free(TAKE(f->call));
+	}
+	return err_set(err, ERR_UNAVAILABLE, "%s", failover_reason(&f->failover));
+}
+
+bool forward_read(struct forward *f, struct buf *out, bool *end, struct err *err)
+{
+	if (f->body.len == 0 && !f->end && !step_call(f, err)) {
+		failover_blame(&f->failover, err);
+		return false;
+	}
+	kubo_bytes_move(out, &f->body);
+	*end = f->end;
+	return true;
+}
+
+void forward_close(struct forward *f)
+{
+	node_call_free(TAKE(f->call));
+	failover_release(&f->failover);
+	buf_free(&f->body);
+}

@@ -1,0 +1,45 @@
+/*
+ * forward.h -- sends a request to the HTTP gateway of a holder, and fails over until its reply begins.
+ *
+ * A request goes out with "Cache-Control: only-if-cached".  Kubo then answers a HEAD without its
+ * headers, and gives 412 both for a lost block and for a path that does not exist.  So in these cases
+ * the request is repeated without that header, once the node has shown offline that it need not fetch.
+ */
+#pragma once
+
+#include "content/holders.h"
+#include "kubo/gateway_call.h"
+
+struct forward_request {
+	bool head;
+	bool only_if_cached;   /* the client has asked for that itself */
+	const char *root;      /* a CID */
+	bool own_origin;       /* the client used a subdomain; `root` is a DNS label */
+	struct slice path;     /* below the root, escaped; with the query */
+	struct slice dag_path; /* the same of dag_path_clean() */
+	struct slice headers;  /* each as "\nName: value" */
+};
+
+struct forward { /* zeroed at first, but for `failover` */
+	struct failover failover;
+	struct gateway_head head;
+	bool end;        /* `body` is all that is left */
+	struct buf body; /* read and not yet taken */
+	struct node_call *call;
+};
+
+/* Fills f->head.  If all holders answer with a server error, it is the last one's.  ERR_UNAVAILABLE
+ * has a text for the client. */
+bool forward_start(struct forward *f, const struct forward_request *request, struct arena *mem,
+		   struct err *err) MUST_CHECK;
+
+/* The CID at a path below the root, as the holder that has answered finds it offline.  out->len is 0
+ * if there is none. */
+bool forward_resolve(struct forward *f, const char *root, struct slice dag_path, struct arena *mem,
+		     struct cid *out, struct err *err) MUST_CHECK;
+
+/* Appends the next piece of the body, which may be empty. */
+bool forward_read(struct forward *f, struct buf *out, bool *end, struct err *err) MUST_CHECK;
+
+/* Releases what it holds.  It may be called again. */
+void forward_close(struct forward *f);

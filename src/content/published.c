@@ -1,0 +1,175 @@
+#include "content/published.h"
+
+#include "base/alloc.h"
+#include "service/document_cache.h"
+#include "service/pins/pin_ask.h"
+
+#define V0_LEN 34
+
+struct published {
+	struct documents docs;
+	struct slice public_url;
+	struct cache *owners, *roots;
+};
+
+struct published *published_new(struct documents docs, const char *public_url)
+{
+	struct published *p = xmalloc(sizeof(*p));
+
+	*p = (struct published){ docs, slice_str(public_url ? public_url : ""),
+				 cache_new(docs.clock), cache_new(docs.clock) };
+	while (slice_ends_with(p->public_url, "/"))
+		p->public_url.len--;
+	return p;
+}
+
+void published_free(struct published *p)
+{
+	if (!p)
+		return;
+	cache_free(p->owners);
+	cache_free(p->roots);
+	xfree(p);
+}
+
+/* ---- owners and pins ---- */
+
+static struct doc_name opt_out_of(struct slice owner)
+{
+	return (struct doc_name){ DOCUMENT_GATEWAY_OPT_OUT, owner, SLICE_LIT("gateway") };
+}
+
+static bool decode_opt_out(const json_t *body, struct arena *mem UNUSED, const void **out,
+			   struct err *err UNUSED)
+{
+	*out = body ? "opted out" : NULL;
+	return true;
+}
+
+bool published_owner(struct published *p, struct slice owner, bool *served, struct err *err)
+{
+	CLEANUP(cached_release) struct cached *entry = NULL;
+
+	if (!cache_document(p->owners, &p->docs, opt_out_of(owner), PUBLISHED_CACHE_US,
+			    decode_opt_out, &entry, err))
+		return false;
+	*served = !entry->value;
+	return true;
+}
+
+bool published_set_owner(struct published *p, struct slice owner, bool served, struct err *err)
+{
+	CLEANUP(json_decref) json_t *body = json_object();
+	bool found, ok = served ? documents_delete(&p->docs, opt_out_of(owner), &found, err)
+				: documents_put(&p->docs, opt_out_of(owner), body, 0, err);
+
+	cache_forget_document(p->owners, opt_out_of(owner));
+	cache_clear(p->roots);
+	return ok;
+}
+
+void published_url(struct published *p, const struct owner_pin *pin, struct buf *out)
+{
+	char text[CID_TEXT_MAX];
+	struct err ignored;
+	struct cid cid;
+	bool served;
+
+	if (p->public_url.len == 0 || pin_meta_opts_out(pin->meta) ||
+	    !published_owner(p, pin->owner, &served, &ignored) || !served ||
+	    !cid_decode(pin->cid, &cid, &ignored))
+		return;
+	cid_text(&cid, 0, text);
+	buf_printf(out, "%.*s/ipfs/%s%s", SLICE_FMT(p->public_url), text,
+		   pin->mode == PIN_DIRECT && cid_codec(&cid) != CODEC_RAW ? "?format=raw" : "");
+}
+
+/* ---- roots ---- */
+
+struct cid cid_as_v1(const struct cid *cid)
+{
+	struct cid v1 = { 2 + V0_LEN, { 1, CODEC_DAG_PB } };
+
+	if (cid_version(cid) == 1)
+		return *cid;
+	memcpy(v1.bytes + 2, cid->bytes, V0_LEN);
+	return v1;
+}
+
+static bool add_holders(struct published *p, struct slice cid, struct holders *whole,
+			struct holders *direct, struct arena *mem, struct err *err)
+{
+	struct request *requests;
+	struct peer_zones zones;
+	struct cid_view view;
+	size_t n;
+
+	if (!store_view(p->docs.store, cid, mem, &view, err))
+		return false;
+	if (view.n_copies == 0)
+		return true;
+	zones = store_zones(p->docs.store, mem);
+	n = requests_fold(view.facts, view.n_facts, mem, &requests);
+	for (size_t i = 0; i < n && whole->n < view.n_copies; i++) {
+		const struct request *r = &requests[i];
+		bool served;
+
+		if (r->life != REQUEST_LIVE || pin_meta_opts_out(r->revision->meta))
+			continue;
+		if (!published_owner(p, r->create->owner, &served, err))
+			return false;
+		if (served)
+			holders_add(r->create->mode == PIN_DIRECT ? direct : whole, r, &view, zones,
+				    mem);
+	}
+	return true;
+}
+
+static struct publication copy_of(struct publication from, struct arena *mem)
+{
+	const size_t size = from.holders.n * sizeof(*from.holders.peers);
+
+	if (size > 0)
+		from.holders.peers = memcpy(arena_alloc(mem, size), from.holders.peers, size);
+	from.holders.cap = from.holders.n;
+	return from;
+}
+
+static bool look_up(struct published *p, const struct cid *v1, struct arena *keep,
+		    struct publication *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct holders whole = { 0 }, direct = { 0 };
+	struct err no_v0;
+	struct cid v0;
+
+	if (!add_holders(p, cid_slice(v1), &whole, &direct, mem, err))
+		return false;
+	if (cid_codec(v1) == CODEC_DAG_PB && cid_decode(cid_multihash(v1), &v0, &no_v0) &&
+	    cid_version(&v0) == 0 && !add_holders(p, cid_slice(&v0), &whole, &direct, mem, err))
+		return false;
+	*out = copy_of((struct publication){ whole.n > 0 ? whole : direct, whole.n == 0 }, keep);
+	return true;
+}
+
+/* A miss is not cached, so that a new pin is served at once. */
+bool published_find(struct published *p, const struct cid *root, struct arena *mem,
+		    struct publication *out, struct err *err)
+{
+	const struct cid v1 = cid_as_v1(root);
+	uint64_t epoch;
+	CLEANUP(cached_release) struct cached *entry = cache_get(p->roots, cid_slice(&v1), &epoch);
+
+	if (!entry) {
+		struct publication *found;
+
+		entry = cached_new();
+		entry->value = found = arena_new_of(entry->mem, struct publication);
+		if (!look_up(p, &v1, entry->mem, found, err))
+			return false;
+		if (found->holders.n > 0)
+			cache_put(p->roots, cid_slice(&v1), entry, PUBLISHED_CACHE_US, epoch);
+	}
+	*out = copy_of(*(const struct publication *)entry->value, mem);
+	return true;
+}

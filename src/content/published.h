@@ -1,0 +1,37 @@
+/*
+ * published.h -- what the gateway may serve: the pins that have not opted out, of the owners that
+ * have not.  An answer is at most PUBLISHED_CACHE_US old.  Thread-safe.
+ */
+#pragma once
+
+#include "content/holders.h"
+#include "service/documents.h"
+
+#define PUBLISHED_CACHE_US US_PER_S
+
+struct published;
+
+/* `public_url` is NULL or empty if pins have no URL.  The arguments outlive it. */
+struct published *published_new(struct documents docs, const char *public_url);
+void published_free(struct published *p); /* NULL is fine */
+
+/* Whether the gateway serves an owner's pins, which it does by default. */
+bool published_owner(struct published *p, struct slice owner, bool *served,
+		     struct err *err) MUST_CHECK;
+bool published_set_owner(struct published *p, struct slice owner, bool served,
+			 struct err *err) MUST_CHECK;
+
+/* Appends a pin's URL, unless it has none or that cannot be read now. */
+void published_url(struct published *p, const struct owner_pin *pin, struct buf *out);
+
+struct publication {
+	struct holders holders; /* none: it is not served */
+	bool root_only;         /* only direct pins publish it */
+};
+
+/* Looks up a root under both versions of its CID.  The result is the caller's own, in `mem`. */
+bool published_find(struct published *p, const struct cid *root, struct arena *mem,
+		    struct publication *out, struct err *err) MUST_CHECK;
+
+/* The same content as a CID of version 1.  Pure. */
+struct cid cid_as_v1(const struct cid *cid);
