@@ -283,6 +283,47 @@ bool sessions_revoke(struct access *access, struct slice owner, struct slice id,
 	return ok;
 }
 
+/* ---- sealed tokens ---------------------------------------------------------------------- */
+
+const char *session_seal(struct access *access, const char *purpose, const struct principal *who,
+			 const struct session_origin *origin, const json_t *claims,
+			 struct arena *mem)
+{
+	const struct digest key = keys_derive(access->options.keys, purpose);
+	const struct session creator = { *who, clock_wall_us(access->options.clock), *origin };
+	CLEANUP(json_decref) json_t *body = encode_session(&creator, "");
+
+	json_object_set_new(body, "claims", json_deep_copy(claims));
+	return seal(&key, documents_encode(body, mem), access->options.rand, mem);
+}
+
+bool session_unseal(struct access *access, const char *purpose, struct slice token,
+		    struct arena *mem, struct authentication *out, json_t **claims, struct err *err)
+{
+	const struct digest key = keys_derive(access->options.keys, purpose);
+	CLEANUP(json_decref) json_t *body = NULL;
+	struct stored_session stored = { 0 };
+	const struct principal *who = &stored.session.who;
+	struct slice text;
+	bool holds;
+
+	*claims = NULL;
+	*out = (struct authentication){ .refused = "the link is malformed, expired or revoked" };
+	if (!unseal(&key, token, mem, &text))
+		return true;
+	body = json_loadb((const char *)text.ptr, text.len, 0, NULL);
+	json_object_set_new(body, "hash", json_sprintf("%0*d", 2 * DIGEST_LEN, 0));
+	if (!read_session(body, &stored, err) ||
+	    !origin_holds(access, &stored.session, &holds, &(unsigned){ 0 }, err))
+		return false;
+	if (!holds ||
+	    (who->expires_at > 0 && clock_wall_us(access->options.clock) >= who->expires_at))
+		return true;
+	*out = (struct authentication){ .who = *who };
+	*claims = json_incref(json_object_get(body, "claims"));
+	return true;
+}
+
 /* ---- one-time links --------------------------------------------------------------------- */
 
 /* A link is found by the hash of its token, and holds its creator in the format of a session. */

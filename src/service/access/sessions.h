@@ -40,6 +40,18 @@ bool session_token_parse(struct slice text, struct arena *mem,
 bool session_origin_of(struct access *access, const struct principal *who, struct slice credential,
 		       struct session_origin *out, struct err *err) MUST_CHECK;
 
+/* Encrypts `who`, its origin and the object `claims` into a token for one `purpose`.  Nothing is
+ * stored, and every server can read it. */
+const char *session_seal(struct access *access, const char *purpose, const struct principal *who,
+			 const struct session_origin *origin, const json_t *claims,
+			 struct arena *mem);
+
+/* As access_authenticate().  The token ends with the key or session that made it.  The caller
+ * releases *claims, which is NULL if it is refused. */
+bool session_unseal(struct access *access, const char *purpose, struct slice token,
+		    struct arena *mem, struct authentication *out, json_t **claims,
+		    struct err *err) MUST_CHECK;
+
 /* Starts a session for `who`.  If `who` is a session itself, the new one ends no later. */
 bool sessions_create(struct access *access, const struct principal *who,
 		     const struct session_origin *origin, struct arena *mem, struct session *out,
