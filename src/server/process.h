@@ -62,6 +62,7 @@ struct server {
 	struct grpc_server grpc;
 	struct http_server *http;
 	struct http_server *ipfs_cluster_http; /* NULL: off */
+	struct http_server *gateway_http;      /* NULL: off */
 	atomic_uint at_work;                   /* threads that run a handler */
 	unsigned processors;
 	char url[300];

@@ -12,7 +12,8 @@
 static bool has_clients(struct server *s)
 {
 	return http_server_has_clients(s->http) ||
-	       (s->ipfs_cluster_http && http_server_has_clients(s->ipfs_cluster_http));
+	       (s->ipfs_cluster_http && http_server_has_clients(s->ipfs_cluster_http)) ||
+	       (s->gateway_http && http_server_has_clients(s->gateway_http));
 }
 
 static bool is_polled(struct server *s)
@@ -20,9 +21,9 @@ static bool is_polled(struct server *s)
 	return fleet_is_polled(hub_fleet(s->hub));
 }
 
-static bool has_uploads(struct server *s)
+static bool has_transfers(struct server *s)
 {
-	return api_has_uploads(s->api);
+	return api_has_transfers(s->api);
 }
 
 static bool others_upload(struct server *s)
@@ -36,22 +37,24 @@ static void wait_while(bool (*busy)(struct server *), struct server *s, int64_t 
 		usleep(STEP_US);
 }
 
-/* Clients and workers go to the other servers, which relay what the running uploads need. */
+/* Clients and workers go to the other servers, which relay what the running transfers need. */
 static void release_clients(struct server *s, int64_t until_us)
 {
 	http_server_release_clients(s->http);
 	if (s->ipfs_cluster_http)
 		http_server_release_clients(s->ipfs_cluster_http);
+	if (s->gateway_http)
+		http_server_release_clients(s->gateway_http);
 	wait_while(has_clients, s, until_us);
 	hub_announce_stop(s->hub, false);
 	wait_while(is_polled, s, clock_mono_us(&s->clock) + HAND_OVER_US);
 }
 
-/* The last servers keep listening, because all uploads need the calls of workers. */
-static void finish_uploads(struct server *s, int64_t until_us)
+/* The last servers keep listening, because uploads and downloads need the calls of workers. */
+static void finish_transfers(struct server *s, int64_t until_us)
 {
-	api_refuse_uploads(s->api);
-	wait_while(has_uploads, s, until_us);
+	api_refuse_transfers(s->api);
+	wait_while(has_transfers, s, until_us);
 	hub_announce_stop(s->hub, false);
 	wait_while(others_upload, s, until_us);
 }
@@ -68,6 +71,7 @@ static void exit_without_database(struct server *s, int64_t until_us)
 {
 	(void)drain(s, s->http, until_us);
 	(void)drain(s, s->ipfs_cluster_http, until_us);
+	(void)drain(s, s->gateway_http, until_us);
 	log_warn("stopped without releasing its leases, because " READINESS_NO_DATABASE);
 	_exit(EXIT_SUCCESS);
 }
@@ -84,10 +88,11 @@ bool server_drain(struct server *server)
 	if (hub_others_serve(server->hub))
 		release_clients(server, until_us);
 	else
-		finish_uploads(server, until_us);
+		finish_transfers(server, until_us);
 	if (server->readiness.no_database)
 		exit_without_database(server, until_us);
 	membership_leave(server);
-	whole = drain(server, server->http, until_us);
+	whole = drain(server, server->gateway_http, until_us);
+	whole &= drain(server, server->http, until_us);
 	return drain(server, server->ipfs_cluster_http, until_us) && whole;
 }

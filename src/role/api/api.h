@@ -75,6 +75,12 @@ struct api_billing {
 	void (*webhooks_queued)(void *ctx);
 };
 
+struct api_gateway {
+	const char *domain, *public_url; /* "": none */
+	struct slot_limits slots;        /* by client */
+	uint32_t requests_per_s;         /* of one client; 0: no limit */
+};
+
 struct api_options { /* what they point to outlives the api */
 	struct store *store;
 	struct pins *pins;
@@ -105,6 +111,8 @@ struct api_options { /* what they point to outlives the api */
 	uint64_t max_upload;   /* bytes */
 	struct slot_limits upload_slots;
 	int64_t upload_wait_us; /* for a slot */
+	struct slot_limits download_slots;
+	struct api_gateway gateway;
 	/* Of requests without a key on the ipfs-cluster listener; NULL or "": none. */
 	const char *anonymous_owner;
 	struct proxy_rules proxies;
@@ -139,14 +147,17 @@ void api_app(struct api *api, struct http_app *out);
 /* The same for the listener that serves ipfs-cluster's REST API. */
 void api_ipfs_cluster_app(struct api *api, struct http_app *out);
 
+/* The same for the listener of the IPFS gateway. */
+void api_gateway_app(struct api *api, struct http_app *out);
+
 /* Says how many servers share the rate limits.  Any thread. */
 void api_set_servers(struct api *api, unsigned n);
 
-/* Starts no further upload, because the server stops.  Any thread. */
-void api_refuse_uploads(struct api *api);
+/* Starts no further upload, download or gateway request, because the server stops.  Any thread. */
+void api_refuse_transfers(struct api *api);
 
-/* Whether an upload is running.  Any thread. */
-bool api_has_uploads(struct api *api);
+/* Whether one of them is running.  Any thread. */
+bool api_has_transfers(struct api *api);
 
 /* Something about `cid` has changed: answers who waits for it.  Any thread. */
 void api_pin_changed(struct api *api, struct slice cid);

@@ -36,8 +36,12 @@ struct api {
 	struct waiters *waiters;
 	struct delegates *delegates;
 	struct psa_counts *psa_counts;
-	atomic_bool refuses_uploads;
+	atomic_bool refuses_transfers;
 	struct node_pool *node_pool;
+	struct slots *download_slots, *gateway_slots;
+	struct rate *gateway_rate;
+	struct node_loads *node_loads;
+	struct published *published;
 	/* Of what reads whole tables, or whole lists of nodes, one runs at a time. */
 	atomic_bool checking, drifting, listing_foreign, sending_backup;
 	struct search_slots searches;
@@ -143,6 +147,10 @@ bool call_credential(const struct call *c, struct slice *key);
 /* Verifies it.  Without one, the caller may be the ipfs-cluster listener's anonymous owner. */
 bool call_identify(const struct call *c, struct arena *mem, struct authentication *out,
 		   struct err *err) MUST_CHECK;
+
+/* The origin of a session or link that the caller makes. */
+struct session_origin;
+bool call_origin(const struct call *c, struct session_origin *out, struct err *err) MUST_CHECK;
 
 /* The peer's address, or the one that trusted proxies report. */
 struct ip call_address(const struct call *c);
@@ -252,6 +260,7 @@ unsigned v1_bucket_bits(struct slice text);
 route_handler create_pin, replace_pin, patch_pin, delete_pin, retry_pin; /* in both shapes */
 route_handler psa_list, psa_get;
 route_handler v1_list_pins, v1_get_pin;
+route_handler v1_pin_content, v1_pin_stat, v1_pin_entries, v1_create_download_link, v1_download;
 route_handler v1_bulk_create, v1_bulk_delete, v1_bulk_deny;
 route_handler v1_list_peers, v1_add_peer, v1_get_peer, v1_patch_peer, v1_remove_peer, v1_drain_peer,
 	v1_pause_peer, v1_resume_peer, v1_forget_peer, v1_gc_peer, v1_rebalance, v1_drift,

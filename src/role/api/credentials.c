@@ -4,6 +4,7 @@
 
 #include "role/api/call.h"
 #include "role/api/console/console.h"
+#include "service/access/sessions.h"
 
 #define BASIC_MAX 1024 /* characters of base64 */
 
@@ -67,6 +68,14 @@ bool call_identify(const struct call *c, struct arena *mem, struct authenticatio
 		snprintf(out->who.owner, sizeof(out->who.owner), "%s", anonymous);
 	}
 	return true;
+}
+
+bool call_origin(const struct call *c, struct session_origin *out, struct err *err)
+{
+	struct slice credential = { 0 };
+
+	call_credential(c, &credential);
+	return session_origin_of(c->api->options.access, &c->who, credential, out, err);
 }
 
 struct ip call_address(const struct call *c)

@@ -5,6 +5,7 @@ api_needs = [role, nodes, content, interop, migrate, backup, json, net, grpc, sl
 api = declare_dependency(
   link_with: static_library('api', openapi, console_assets,
     'admission.c',
+    'byte_range.c',
     'call.c',
     'call_audit.c',
     'console/cookie.c',
@@ -32,6 +33,7 @@ api = declare_dependency(
     'psa/search_slots.c',
     'query.c',
     'rate.c',
+    'relay.c',
     'reply.c',
     'request_log.c',
     'request_trace.c',
@@ -77,7 +79,7 @@ api = declare_dependency(
     include_directories: inc, dependencies: api_needs),
   include_directories: inc, dependencies: api_needs)
 
-foreach t : ['client_address', 'delegates', 'openapi_enums', 'psa/search_slots', 'router']
+foreach t : ['byte_range', 'client_address', 'delegates', 'openapi_enums', 'psa/search_slots', 'router']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [api, store_mem, cmocka]), suite: 'unit')
 endforeach

@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "content/published.h"
 #include "net/url.h"
 #include "role/api/call.h"
 #include "role/api/ipfs_cluster/ic.h"
@@ -28,6 +29,12 @@ struct api *api_new(const struct api_options *options)
 	api->psa_counts = psa_counts_new();
 	api->waiters = waiters_new();
 	api->node_pool = node_pool_new(options->nodes, options->store, options->upload_slots);
+	api->node_loads = node_loads_new(options->nodes, options->clock, options->metrics);
+	api->download_slots = slots_new(options->download_slots);
+	api->gateway_slots = slots_new(options->gateway.slots);
+	api->gateway_rate = rate_new();
+	api->published = published_new((struct documents){ options->store, options->clock },
+				       options->gateway.public_url);
 	api->delegates = delegates_new(options->store, options->clock, api->options.peer_up_us);
 	delegates_follow(api->delegates, options->peer_watch);
 	return api;
@@ -39,6 +46,11 @@ void api_free(struct api *api)
 		return;
 	delegates_free(api->delegates);
 	node_pool_free(api->node_pool);
+	node_loads_free(api->node_loads);
+	slots_free(api->download_slots);
+	slots_free(api->gateway_slots);
+	rate_free(api->gateway_rate);
+	published_free(api->published);
 	waiters_free(api->waiters);
 	rate_free(api->rate);
 	rate_free(api->verify_rate);
@@ -53,14 +65,15 @@ void api_set_servers(struct api *api, unsigned n)
 	rate_set_servers(api->verify_rate, n);
 }
 
-void api_refuse_uploads(struct api *api)
+void api_refuse_transfers(struct api *api)
 {
-	api->refuses_uploads = true;
+	api->refuses_transfers = true;
 }
 
-bool api_has_uploads(struct api *api)
+bool api_has_transfers(struct api *api)
 {
-	return slots_held(node_pool_uploads(api->node_pool)) > 0;
+	return slots_held(node_pool_uploads(api->node_pool)) > 0 ||
+	       slots_held(api->download_slots) > 0 || slots_held(api->gateway_slots) > 0;
 }
 
 void api_pin_changed(struct api *api, struct slice cid)

@@ -163,7 +163,7 @@ static void resume(void *arg, struct http_request *req UNUSED, struct http_respo
 
 	if (token)
 		http_token_release(token);
-	if (http_response_unwanted(res) || s->c->api->refuses_uploads) {
+	if (http_response_unwanted(res) || s->c->api->refuses_transfers) {
 		turn_away(s, API_UNAVAILABLE, "the server is stopping, or the client has left");
 	} else if (!held && now_us(s) >= s->wait_until) {
 		turn_away(s, API_UNAVAILABLE,
@@ -185,7 +185,7 @@ static bool admit(struct stream *s, struct err *err)
 	if (reply_if_refused(s))
 		return true;
 	state = slots_ask(s->slots, &s->slot);
-	if (s->c->api->refuses_uploads)
+	if (s->c->api->refuses_transfers)
 		return turn_away(s, API_UNAVAILABLE, "the server is stopping");
 	if (state == SLOT_HELD)
 		return begin(s, err);

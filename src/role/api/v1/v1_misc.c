@@ -3,6 +3,7 @@
 #include "model/time_text.h"
 #include "role/api/call.h"
 #include "role/api/pin_json.h"
+#include "role/api/relay.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "role/api/v1/v1_recovery.h"
 
@@ -126,6 +127,7 @@ bool get_metrics(struct call *c, struct err *err UNUSED)
 	const struct slice *accept = http_header_get(c->req, "Accept");
 	enum metrics_format format = metrics_negotiate(accept ? *accept : (struct slice){ 0 });
 
+	relay_count_active(c->api);
 	metrics_write(c->api->options.metrics, format, &c->res->body);
 	c->res->status = 200;
 	c->res->content_type = metrics_content_type(format);

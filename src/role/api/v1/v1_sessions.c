@@ -77,14 +77,6 @@ static bool check_second_factor(struct call *c, struct slice code, bool *go, str
 	return true;
 }
 
-static bool origin_of_caller(struct call *c, struct session_origin *out, struct err *err)
-{
-	struct slice credential = { 0 };
-
-	call_credential(c, &credential);
-	return session_origin_of(c->api->options.access, &c->who, credential, out, err);
-}
-
 static bool start_session(struct call *c, const struct session_origin *origin, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
@@ -116,7 +108,7 @@ bool v1_create_session(struct call *c, struct err *err)
 
 	if (!body_fields(c, fields, ARRAY_LEN(fields), &code, &doc))
 		return true;
-	if (!origin_of_caller(c, &origin, err) || !check_second_factor(c, code, &go, err))
+	if (!call_origin(c, &origin, err) || !check_second_factor(c, code, &go, err))
 		return false;
 	/* The new cookie overwrites the one that authenticated this call. */
 	return !go || ((!replaces || sessions_replace(c->api->options.access, &c->who, err)) &&
@@ -132,7 +124,7 @@ bool v1_create_link(struct call *c, struct err *err)
 	struct session_origin origin;
 	int64_t expires_at;
 
-	if (!origin_of_caller(c, &origin, err) ||
+	if (!call_origin(c, &origin, err) ||
 	    !session_link_create(c->api->options.access, &c->who, &origin, c->mem, &token,
 				 &expires_at, err))
 		return false;
@@ -251,7 +243,7 @@ static bool sign_in(struct call *c, const struct wallet_proof *proof, struct sli
 		return true;
 	if (auth.refused)
 		return reply_unauthenticated(c, auth.refused);
-	return origin_of_caller(c, &origin, err) && start_session(c, &origin, err);
+	return call_origin(c, &origin, err) && start_session(c, &origin, err);
 }
 
 bool v1_auth_login(struct call *c, struct err *err)
