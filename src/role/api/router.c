@@ -261,6 +261,12 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 	}
 }
 
+static bool waits_for_node(const struct route *route)
+{
+	return route->handler == v1_pin_content || route->handler == v1_pin_stat ||
+	       route->handler == v1_pin_entries || route->handler == v1_download;
+}
+
 static enum http_way way(void *ctx, struct http_request *req)
 {
 	const struct api_listener *l = ctx;
@@ -274,6 +280,8 @@ static enum http_way way(void *ctx, struct http_request *req)
 		return HTTP_ON_LOOP;
 	if (c.route->stream)
 		return HTTP_STREAM;
+	if (waits_for_node(c.route))
+		return HTTP_SLOW;
 	/* Without a database it is refused, and the usual threads may all be waiting. */
 	return call_is_at_once(&c) || readiness_refuses(l->api->options.readiness) ? HTTP_AT_ONCE
 										   : HTTP_USUAL;
