@@ -46,6 +46,7 @@ fuzz_targets = {
   'session_token': service,
   'json': json,
   'forwarded': [api, store],
+  'gateway': [api, store],
   'pin_json': [api, store],
   'query': [api, store],
   'car_reader': interop,

@@ -25,6 +25,7 @@ api = declare_dependency(
     'ipfs_cluster/ic_query.c',
     'ipfs_cluster/ic_routes.c',
     'ipfs_cluster/ic_view.c',
+    'ipfs_gateway/target.c',
     'once.c',
     'pin_changes.c',
     'pin_json.c',
@@ -81,7 +82,7 @@ api = declare_dependency(
     include_directories: inc, dependencies: api_needs),
   include_directories: inc, dependencies: api_needs)
 
-foreach t : ['byte_range', 'client_address', 'delegates', 'openapi_enums', 'psa/search_slots', 'router']
+foreach t : ['byte_range', 'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'router']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [api, store_mem, cmocka]), suite: 'unit')
 endforeach

@@ -1,0 +1,87 @@
+#include "role/api/ipfs_gateway/target.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+static void finds_the_root_and_its_path(void **state UNUSED)
+{
+	static const char *const hosts[] = { "other", "domain", "subdomain" };
+	static const struct {
+		const char *host, *path, *found;
+	} rows[] = {
+		{ "10.0.0.1:80", "/ipfs/Qm", "other ipfs Qm [] []" },
+		{ "[::1]:80", "/ipfs/Qm//a%20b/", "other ipfs Qm [//a%20b/] [/a b]" },
+		{ "GW.test.:80", "/ipns/a.org/x", "domain ipns a.org [/x] [/x]" },
+		{ "BAFY.ipfs.gw.test", "/ipfs/Qm", "subdomain ipfs bafy [/ipfs/Qm] [/ipfs/Qm]" },
+		{ "my--site-org.ipns.gw.test", "/", "subdomain ipns my-site.org [/] []" },
+		{ "bafy.ipfs.gw.test.example", "/", "none" },
+		{ "a.bafy.ipfs.gw.test", "/", "none" },
+		{ "bafy.ipfs.gw.test", "/../Qm", "none" },
+		{ "bafy.ipfs.gw.test", "*", "none" },
+		{ "", "/ipfs/Qm/a/..%2f..%2FQm", "none" },
+		{ "", "/ipfs/Qm/%2E", "none" },
+		{ "", "/ipfs//Qm", "none" },
+		{ "", "/ipld/Qm", "none" },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		const char *found = "none";
+		struct gateway_target t;
+
+		if (gateway_target_parse(slice_str(rows[i].host), slice_str(rows[i].path),
+					 "gw.test", mem, &t))
+			found = arena_printf(mem, "%s %s %.*s [%.*s] [%.*s]", hosts[t.host],
+					     t.is_name ? "ipns" : "ipfs", SLICE_FMT(t.root),
+					     SLICE_FMT(t.path), SLICE_FMT(t.dag_path));
+		assert_string_equal(found, rows[i].found);
+	}
+}
+
+static void makes_labels(void **state UNUSED)
+{
+	const struct cid sha512 = { 68, { 1, CODEC_RAW, 0x13, 64 } };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct err err;
+	struct cid cid;
+
+	assert_true(cid_parse(SLICE_LIT("QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"), &cid,
+			      NULL, &err));
+	assert_string_equal(gateway_cid_label(&cid, mem),
+			    "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354");
+	assert_null(gateway_cid_label(&sha512, mem));
+	assert_string_equal(gateway_name_label(SLICE_LIT("my-site.org"), mem), "my--site-org");
+	assert_null(gateway_name_label(SLICE_LIT("12D3KooW"), mem));
+}
+
+static void a_reply_for_a_name_stays_below_it_and_expires(void **state UNUSED)
+{
+	const struct gateway_target name = { .is_name = true, .root = SLICE_LIT("a.org") };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct http_response res = { 0 };
+	struct gateway_head head;
+	struct err err;
+
+	assert_true(
+		gateway_head_parse(SLICE_LIT("HTTP/1.1 301 Moved\r\nLocation: /ipfs/Qm/a/\r\n"
+					     "Cache-Control: immutable\r\nSet-Cookie: a\r\n\r\n"),
+				   mem, &head, &err));
+	gateway_reply_head(&head, &name, "Qm", mem, &res);
+	assert_int_equal(res.status, 301);
+	assert_string_equal(arena_copy(mem, buf_slice(&res.headers)).ptr,
+			    "Location: /ipns/a.org/a/\r\nCache-Control: public, max-age=60\r\n");
+	http_response_clear(&res);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(finds_the_root_and_its_path),
+		cmocka_unit_test(makes_labels),
+		cmocka_unit_test(a_reply_for_a_name_stays_below_it_and_expires),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
