@@ -15,6 +15,7 @@
 #include "bus/local/bus_local.h"
 #include "config/config_nats.h"
 #include "config/listen_address.h"
+#include "nodes/local.h"
 #include "nodes/pool.h"
 #include "role/api/grpc/gateway.h"
 #include "server/process.h"
@@ -299,6 +300,46 @@ static bool listen_ipfs_cluster(struct server *s, struct http_server_options o, 
 	return true;
 }
 
+#define GATEWAY_SPARE_THREADS 16  /* for requests that are refused */
+#define WAITING_PER_OWNER     256 /* downloads, or gateway requests of a client */
+
+/* A site must never have the origin of the API, whatever address either listens on. */
+static bool is_api_port(const struct server *s, uint16_t port)
+{
+	return port == http_server_port(s->http) ||
+	       (s->ipfs_cluster_http && port == http_server_port(s->ipfs_cluster_http));
+}
+
+/* Like listen_ipfs_cluster().  Behind a proxy all connections have the proxy's address. */
+static bool listen_gateway(struct server *s, struct http_server_options o, struct err *err)
+{
+	const struct config *c = s->config;
+
+	if (!*c->gateway.listen)
+		return !*c->gateway.domain ||
+		       err_set(err, ERR_INVALID, "gateway.domain needs gateway.listen");
+	api_gateway_app(s->api, &o.app);
+	o.workers = 1;
+	o.stream_workers = (unsigned)c->gateway.max_concurrent + GATEWAY_SPARE_THREADS;
+	o.at_work = NULL;
+	o.tls_client_ca = NULL;
+	o.max_body = 1024; /* no request needs one */
+	o.max_per_address = c->auth.trusted_proxies.n ? 0 : (unsigned)c->gateway.max_per_client;
+	o.spare_loopback = false;
+	o.per_address_advice = "add it to auth.trusted_proxies";
+	if (!listen_address(c->gateway.listen, s->mem, &o.host, &o.port, err))
+		return false;
+	if (is_api_port(s, o.port))
+		return err_set(err, ERR_INVALID,
+			       "gateway.listen %s: the gateway must not share a port with an API",
+			       c->gateway.listen);
+	if (!http_server_start(&o, &s->gateway_http, err))
+		return err_wrap(err, "gateway.listen %s", c->gateway.listen);
+	log_info("serving the IPFS gateway on %s port %u", o.host,
+		 http_server_port(s->gateway_http));
+	return true;
+}
+
 static bool is_ready(void *ctx)
 {
 	struct store_counters counters;
@@ -328,7 +369,8 @@ static bool listen_http(struct server *s, struct err *err)
 	struct http_server_options o = {
 		.loops = (unsigned)c->http.loops,
 		.workers = handler_threads(s),
-		.stream_workers = handler_threads(s) + (unsigned)c->upload.max_concurrent,
+		.stream_workers = handler_threads(s) + (unsigned)c->upload.max_concurrent +
+				  (unsigned)c->download.max_concurrent,
 		.at_work = &s->at_work,
 		.backlog = (unsigned)c->http.backlog,
 		.tls_cert = *c->tls.cert_file ? c->tls.cert_file : NULL,
@@ -360,7 +402,7 @@ static bool listen_http(struct server *s, struct err *err)
 	atomic_store(&s->counting.http, s->http);
 	snprintf(s->url, sizeof(s->url), strchr(o.host, ':') ? "%s://[%s]:%u" : "%s://%s:%u",
 		 o.tls_cert ? "https" : "http", o.host, http_server_port(s->http));
-	return listen_ipfs_cluster(s, o, err);
+	return listen_ipfs_cluster(s, o, err) && listen_gateway(s, o, err);
 }
 
 static bool order_rebalance(void *ctx, bool dry_run, bool force, int64_t for_us,
@@ -495,6 +537,13 @@ static void make_api(struct server *s)
 				  (unsigned)c->upload.max_per_owner,
 				  (unsigned)c->upload.max_queued },
 		.upload_wait_us = c->upload.queue_us,
+		.download_slots = { (unsigned)c->download.max_concurrent,
+				    (unsigned)c->download.max_per_owner, WAITING_PER_OWNER },
+		.gateway = { c->gateway.domain,
+			     c->gateway.public_url,
+			     { (unsigned)c->gateway.max_concurrent,
+			       (unsigned)c->gateway.max_per_client, WAITING_PER_OWNER },
+			     (uint32_t)c->gateway.requests_per_second },
 		.anonymous_owner = c->ipfs_cluster.anonymous_owner,
 		.events = s->events,
 		.billing = { &c->billing.settings, s, invoice_changed, webhooks_queued },
@@ -667,7 +716,8 @@ bool server_reload(struct server *server, struct err *err)
 	return !*server->config->tls.cert_file ||
 	       (http_server_reload_tls(server->http, err) &&
 		(!server->ipfs_cluster_http ||
-		 http_server_reload_tls(server->ipfs_cluster_http, err)));
+		 http_server_reload_tls(server->ipfs_cluster_http, err)) &&
+		(!server->gateway_http || http_server_reload_tls(server->gateway_http, err)));
 }
 
 /* Whoever was told of messages of `topic` is not told any more, and may be freed. */
@@ -688,8 +738,10 @@ void server_free(struct server *s)
 	hub_stop(s->hub);
 	role_thread_stop(s->fleet_thread);
 	nodes_cancel_calls(s->nodes);
+	http_server_free(s->gateway_http);
 	http_server_free(s->ipfs_cluster_http);
 	http_server_free(s->http);
+	nodes_local_close(s->worker ? s->nodes : NULL);
 	end_notice(s, BUS_PIN_REQUEST); /* a write that becomes durable late still tells the bus */
 	end_notice(s, BUS_PIN_STATUS);
 	counting_stop(&s->counting);

@@ -25,6 +25,7 @@ api = declare_dependency(
     'ipfs_cluster/ic_query.c',
     'ipfs_cluster/ic_routes.c',
     'ipfs_cluster/ic_view.c',
+    'ipfs_gateway/serve.c',
     'ipfs_gateway/target.c',
     'once.c',
     'pin_changes.c',

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "content/published.h"
 #include "model/cid.h"
 #include "model/duration.h"
 #include "model/time_text.h"
@@ -572,6 +573,16 @@ static void write_size(struct json_writer *w, const struct owner_pin *row,
 	json_key_bool(w, "size_estimated", true);
 }
 
+static void write_url(struct json_writer *w, const struct owner_pin *row,
+		      struct published *published)
+{
+	CLEANUP(buf_free) struct buf url = { 0 };
+
+	if (published)
+		published_url(published, row, &url);
+	json_key_str_if(w, "url", buf_slice(&url));
+}
+
 void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const struct pin_extra *extra)
 {
 	json_begin_object(w);
@@ -583,6 +594,7 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 	json_key_cstr(w, "mode", row->mode == PIN_DIRECT ? "direct" : "recursive");
 	json_key_str_if(w, "name", row->name);
 	key_strings_if(w, "tags", row->tags);
+	write_url(w, row, extra->published);
 	key_meta_if(w, row->meta);
 	key_strings_if(w, "zones", row->zones);
 	key_strings_if(w, "peer_tags", row->peer_tags);
@@ -610,7 +622,8 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 		json_key(w, "other_roots");
 		json_begin_array(w);
 		for (size_t i = 0; i < extra->n_others; i++)
-			v1_write_pin(w, extra->others[i], &(struct pin_extra){ 0 });
+			v1_write_pin(w, extra->others[i],
+				     &(struct pin_extra){ .published = extra->published });
 		json_end_array(w);
 	}
 	json_end_object(w);

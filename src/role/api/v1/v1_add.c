@@ -183,7 +183,10 @@ static void done(void *ctx, const struct upload_root *roots, size_t n, struct bu
 	for (size_t i = 0; i < n; i++)
 		pins[i] = await_report(c, roots[i].pin, until_us);
 	c->res->status = 202;
-	v1_write_pin(&w, pins[0], &(struct pin_extra){ .others = pins + 1, .n_others = n - 1 });
+	v1_write_pin(&w, pins[0],
+		     &(struct pin_extra){ .others = pins + 1,
+					  .n_others = n - 1,
+					  .published = ((struct adding *)ctx)->c->api->published });
 }
 
 static void failed(void *ctx, enum api_error error, const char *detail, struct buf *out)

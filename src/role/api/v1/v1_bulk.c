@@ -156,7 +156,7 @@ static void write_result(const struct bulk *b, const struct bulk_item *item,
 			 const struct pins_result *result, struct buf *out)
 {
 	struct json_writer w = json_writer(out);
-	struct pin_extra extra = { .view = NULL };
+	struct pin_extra extra = { .published = b->c->api->published };
 
 	if (result->outcome != PINS_DONE) {
 		write_error(item, api_error_outcome(result->outcome), result->why, out);
@@ -175,10 +175,10 @@ static void write_result(const struct bulk *b, const struct bulk_item *item,
 }
 
 /* What a repetition under the line's key gets. */
-static void encode(void *ctx UNUSED, const struct pins_result *result, struct arena *mem,
+static void encode(void *ctx, const struct pins_result *result, struct arena *mem,
 		   uint16_t *http_status, struct slice *body)
 {
-	struct pin_extra extra = { .view = NULL };
+	struct pin_extra extra = { .published = ((struct call *)ctx)->api->published };
 	struct buf text = { 0 };
 	struct json_writer w = json_writer(&text);
 
@@ -443,6 +443,7 @@ static bool reply_bulk(struct call *c, enum bulk_op op)
 
 	*b = (struct bulk){ .c = c, .span = span_current(), .call = call_pins(c), .op = op };
 	b->call.encode = encode;
+	b->call.encode_ctx = c;
 	c->res->status = 200;
 	c->res->content_type = "application/x-ndjson";
 	http_response_consume(c->res, &ops, b);

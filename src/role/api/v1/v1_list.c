@@ -87,7 +87,9 @@ static bool write_page(struct call *c, const struct query *q, struct peer_zones 
 /* A page that is too long is read again with the limit that suits it: `next` is of its end. */
 static bool reply_page(struct call *c, const struct query *q, struct err *err)
 {
-	struct pin_extra extra = { .owner = q->all_owners, .admin = call_is_operator(c) };
+	struct pin_extra extra = { .owner = q->all_owners,
+				   .admin = call_is_operator(c),
+				   .published = c->api->published };
 	struct peer_row *peers = NULL;
 	struct peer_zones zones;
 
@@ -132,7 +134,8 @@ static struct pin_extra stream_extra(const struct stream *s)
 				   .n_peers = s->n_peers,
 				   .liveness = call_liveness(s->c),
 				   .owner = s->q.all_owners,
-				   .admin = call_is_operator(s->c) };
+				   .admin = call_is_operator(s->c),
+				   .published = s->c->api->published };
 }
 
 /* A piece that would be too long is read again with fewer pins. */

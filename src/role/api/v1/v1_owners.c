@@ -1,4 +1,5 @@
 /* /v1/owners: what owners are given by default and may have; /v1/usage. */
+#include "content/published.h"
 #include "model/duration.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_billing.h"
@@ -7,7 +8,7 @@
 #define TTL_MAX_US (36600 * US_PER_DAY)
 
 struct owner_in {
-	bool disabled;
+	bool disabled, gateway;
 	const json_t *replicas, *zones, *peer_tags;
 	struct slice ttl, max_ttl;
 	int64_t priority, max_pins, max_bytes, per_s, fetches;
@@ -17,6 +18,7 @@ struct owner_in {
 
 enum {
 	F_DISABLED,
+	F_GATEWAY,
 	F_REPLICAS,
 	F_TTL,
 	F_MAX_TTL,
@@ -30,6 +32,7 @@ enum {
 };
 static const struct json_field owner_fields[] = {
 	[F_DISABLED] = { "disabled", JSON_FLAG, AT(disabled) },
+	[F_GATEWAY] = { "gateway", JSON_FLAG, AT(gateway) },
 	[F_REPLICAS] = { "replicas", JSON_OTHER, AT(replicas), .nullable = true },
 	[F_TTL] = { "ttl", JSON_STR, AT(ttl) },
 	[F_MAX_TTL] = { "max_ttl", JSON_STR, AT(max_ttl) },
@@ -56,14 +59,18 @@ static void key_duration_if(struct json_writer *w, const char *name, int64_t us)
 	json_key_cstr(w, name, text);
 }
 
-static void write_owner(struct call *c, struct json_writer *w, const struct owner_row *row,
-			bool exists)
+static bool write_owner(struct call *c, struct json_writer *w, const struct owner_row *row,
+			bool exists, struct err *err)
 {
 	const struct owner_bounds bounds = pins_bounds(c->api->options.pins, row);
+	bool served;
 
+	if (!published_owner(c->api->published, row->owner, &served, err))
+		return false;
 	json_begin_object(w);
 	json_key_str(w, "owner", row->owner);
 	json_key_bool(w, "disabled", row->disabled);
+	json_key_bool(w, "gateway", served);
 	if (row->rf_min)
 		json_key_replicas(w, row->rf_min, row->rf_max);
 	key_duration_if(w, "ttl", row->ttl_us);
@@ -81,6 +88,7 @@ static void write_owner(struct call *c, struct json_writer *w, const struct owne
 	if (!exists)
 		json_key_bool(w, "unused", true);
 	json_end_object(w);
+	return true;
 }
 
 bool v1_list_owners(struct call *c, struct err *err)
@@ -98,7 +106,8 @@ bool v1_list_owners(struct call *c, struct err *err)
 	json_key(&w, "owners");
 	json_begin_array(&w);
 	for (size_t i = 0; i < n; i++)
-		write_owner(c, &w, &rows[i], true);
+		if (!write_owner(c, &w, &rows[i], true, err))
+			return false;
 	json_end_array(&w);
 	if (n == (size_t)q.limit)
 		json_key_str(&w, "next", rows[n - 1].owner);
@@ -111,12 +120,11 @@ static bool owner_param(struct call *c)
 	return owner_valid(c->params[0]) || (reply_missing(c, "owner"), false);
 }
 
-static bool reply_owner(struct call *c, const struct owner_row *row, bool exists)
+static bool reply_owner(struct call *c, const struct owner_row *row, bool exists, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
 
-	write_owner(c, &w, row, exists);
-	return reply_json(c, 200);
+	return write_owner(c, &w, row, exists, err) && reply_json(c, 200);
 }
 
 /* Every valid name is an owner: one without settings has the defaults. */
@@ -129,7 +137,7 @@ bool v1_get_owner(struct call *c, struct err *err)
 		return true;
 	return pins_owner(c->api->options.pins, c->params[0], c->mem, &row, err) &&
 	       accounts_owner_exists(DOCS(c), c->params[0], &exists, err) &&
-	       reply_owner(c, row, exists);
+	       reply_owner(c, row, exists, err);
 }
 
 static bool read_ttl(struct slice text, const char *name, int64_t *us, struct err *err)
@@ -207,6 +215,7 @@ bool v1_patch_owner(struct call *c, struct err *err)
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
 	struct pins *pins = c->api->options.pins;
 	const struct owner_row *shown;
+	const json_t *gateway;
 	struct err why = { 0 };
 	const void *old;
 	bool done = false;
@@ -233,11 +242,15 @@ bool v1_patch_owner(struct call *c, struct err *err)
 		if (!pins_set_owner(pins, old, &row, &done, err))
 			return false;
 	}
+	gateway = json_object_get(json_root(doc), "gateway");
+	if (gateway &&
+	    !published_set_owner(c->api->published, c->params[0], json_is_true(gateway), err))
+		return false;
 	log_change(c, json_root(doc));
 	if (!pins_owner(pins, c->params[0], c->mem, &shown, err))
 		return false;
 	reply_when_durable(c, store_mark(c->api->options.store));
-	return reply_owner(c, shown, true);
+	return reply_owner(c, shown, true, err);
 }
 
 bool v1_usage(struct call *c, struct err *err)

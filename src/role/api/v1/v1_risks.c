@@ -195,7 +195,7 @@ static const char *order_check(struct call *c, const struct owner_pin *pin, cons
 bool v1_verify_pin(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
-	struct pin_extra extra = { 0 };
+	struct pin_extra extra = { .published = c->api->published };
 	const struct owner_pin *pin;
 	struct rate_answer rate;
 	struct ulid id;
