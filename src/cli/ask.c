@@ -122,6 +122,8 @@ static json_t *value_of(const struct invocation *in, const struct ask_member *m)
 		return array(given_all(in, m->option));
 	case ASK_REPLICAS:
 		return replicas(text);
+	case ASK_ON_OFF:
+		return json_boolean(!strcmp(text, "on"));
 	case ASK_PAIRS:
 		return pairs(in, m->option);
 	case ASK_EXPIRES:
@@ -141,6 +143,7 @@ static const char *allowed(enum ask_kind kind)
 		[ASK_YES_NO] = "true or false",
 		[ASK_TEXTS] = "valid UTF-8 text values",
 		[ASK_REPLICAS] = "a number up to 100, a range such as 2-3, or all",
+		[ASK_ON_OFF] = "on or off",
 		[ASK_PAIRS] = "NAME=VALUE in UTF-8",
 		[ASK_EXPIRES] = "a time such as 2027-01-31T12:00:00Z, or never",
 	};

@@ -12,6 +12,7 @@ enum ask_kind {
 	ASK_LIMIT,      /* a number, or unlimited for 0 */
 	ASK_BYTE_LIMIT, /* a size, or unlimited for 0 */
 	ASK_YES_NO,     /* true or false */
+	ASK_ON_OFF,     /* the same as on or off, which the command's table has checked */
 	ASK_TEXTS,      /* repeated or with commas: an array */
 	ASK_REPLICAS,   /* 2, 2-3 or all */
 	ASK_PAIRS,      /* NAME=VALUE, repeated: an object of texts */

@@ -50,6 +50,7 @@ cli = declare_dependency(
     'cmd/cmd_store.c',
     'cmd/cmd_store_state.c',
     'cmd/cmd_up.c',
+    'cmd/pin_ref.c',
     'cmd/pin_replace.c',
     'cmd/pin_watch.c',
     'command.c',

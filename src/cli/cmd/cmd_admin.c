@@ -125,6 +125,7 @@ static const struct column owner_columns[] = {
 	{ ">MAX BYTES", "max_bytes", COLUMN_SIZE_LIMIT },
 	{ ">REQUESTS/S", "max_requests_per_second", COLUMN_LIMIT },
 	{ ">FETCHES", "max_fetches", COLUMN_LIMIT },
+	{ "GATEWAY", "gateway", COLUMN_TEXT },
 };
 
 enum exit_code cmd_owner_ls(struct invocation *in)
@@ -157,6 +158,7 @@ enum exit_code cmd_owner_set(struct invocation *in)
 {
 	static const struct ask_member members[] = {
 		{ "disabled", "disabled", ASK_YES_NO },
+		{ "gateway", "gateway", ASK_ON_OFF },
 		{ "replicas", "replicas", ASK_REPLICAS, .or_default = true },
 		{ "ttl", "ttl", ASK_TEXT },
 		{ "max-ttl", "max_ttl", ASK_TEXT },

@@ -5,6 +5,7 @@
 #include "cli/ask.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/pin_ref.h"
 #include "cli/cmd/pin_replace.h"
 #include "cli/cmd/pin_watch.h"
 #include "cli/commands.h"
@@ -13,10 +14,10 @@
 #include "model/cid_ref.h"
 #include "model/duration.h"
 #include "model/pin.h"
+#include "model/pin_meta.h"
 #include "model/time_text.h"
 
 #define PAGE_MAX      1000
-#define IDS_MAX       10             /* told of a CID that is pinned often */
 #define WAIT_ROUND_US US_PER_MIN     /* one long poll */
 #define LOOK_US       (2 * US_PER_S) /* the same where somebody looks on */
 
@@ -31,7 +32,15 @@ static const struct ask_member pin_members[] = {
 
 enum exit_code pin_body(const struct invocation *in, json_t *body)
 {
-	return ask_build(in, pin_members, ARRAY_LEN(pin_members), body);
+	enum exit_code code = ask_build(in, pin_members, ARRAY_LEN(pin_members), body);
+
+	if (code || !is_given(in, "gateway"))
+		return code;
+	if (!json_object_get(body, "meta"))
+		json_object_set_new(body, "meta", json_object());
+	json_object_set_new(json_object_get(body, "meta"), PIN_META_GATEWAY,
+			    json_string(given(in, "gateway")));
+	return EXIT_DONE;
 }
 
 /* ---- printing -------------------------------------------------------------------------- */
@@ -138,9 +147,10 @@ static void print_shortage(struct arena *mem, const json_t *pin)
 /* One pin with everything about it. */
 static void print_pin(struct client *client, const json_t *pin)
 {
-	static const char *const texts[] = { "id",       "cid",     "status",         "mode",
-					     "name",     "created", "source_created", "expires",
-					     "priority", "revision" };
+	static const char *const texts[] = {
+		"id",      "cid",      "status",   "mode", "name", "created", "source_created",
+		"expires", "priority", "revision", "url"
+	};
 	static const struct {
 		const char *name, *head;
 	} lists[] = {
@@ -191,14 +201,19 @@ static void print_pins(struct client *client, json_t *const *pins, size_t n,
 	table_print(table);
 }
 
-/* ---- one pin by its id or CID ------------------------------------------------------------- */
-
-/* 26 characters of Crockford's alphabet: no CID looks like that. */
-static bool is_id(const char *text)
+/* Below the table, so that its columns stay as scripts know them. */
+static void print_urls(const struct client *client, json_t *const *pins, size_t n)
 {
-	return strlen(text) == 26 && text[0] >= '0' && text[0] <= '7' &&
-	       strspn(text, "0123456789ABCDEFGHJKMNPQRSTVWXYZ") == 26;
+	struct arena *mem = client->in->mem;
+
+	fflush(stdout);
+	for (size_t i = 0; i < n && !client->json && !is_given(client->in, "quieter"); i++)
+		if (json_object_get(pins[i], "url"))
+			fprintf(stderr, "Link: %s\n",
+				text_cleaned(member(mem, pins[i], "url", ""), mem));
 }
+
+/* ---- one pin by its id, CID or name ------------------------------------------------------- */
 
 const char *plain_cid(const char *text, struct arena *mem)
 {
@@ -207,49 +222,13 @@ const char *plain_cid(const char *text, struct arena *mem)
 	return ref.path.len > 0 ? text : (const char *)arena_copy(mem, ref.cid).ptr;
 }
 
-static void tell_ids(struct client *client, const char *cid, const json_t *pins, bool more)
-{
-	struct arena *mem = client->in->mem;
-	json_t *pin;
-	size_t i;
-
-	fprintf(stderr, "pinfold: %s has several pins; choose one by its id:\n", cid);
-	json_array_foreach(pins, i, pin)
-		fprintf(stderr, "  %s  %s  %s\n", member(mem, pin, "id", "?"),
-			member(mem, pin, "status", "?"),
-			text_cleaned(member(mem, pin, "name", ""), mem));
-	if (more)
-		fprintf(stderr, "  and more: pinfold pin ls --cid %s --all\n", cid);
-}
-
-static enum exit_code by_cid(struct client *client, const char *cid, const char **id)
-{
-	struct invocation *in = client->in;
-	CLEANUP(json) json_t *page = NULL;
-	const char *path = arena_printf(in->mem, "/v1/pins?cid=%s&limit=%d",
-					client_escape(client, plain_cid(cid, in->mem)), IDS_MAX);
-	enum exit_code code = client_call(client, "GET", path, NULL, &page);
-	const json_t *pins = json_object_get(page, "pins");
-
-	if (code)
-		return code;
-	if (json_array_size(pins) == 0) {
-		fprintf(stderr, "pinfold: %s is not pinned for this owner\n", cid);
-		return EXIT_FAILED;
-	}
-	if (json_array_size(pins) > 1) {
-		tell_ids(client, cid, pins, json_object_get(page, "next"));
-		return EXIT_FAILED;
-	}
-	*id = member(in->mem, json_array_get(pins, 0), "id", "");
-	return EXIT_DONE;
-}
-
 enum exit_code pin_path(struct client *client, const char *what, const char *behind,
 			const char **path)
 {
-	enum exit_code code = is_id(what) ? EXIT_DONE : by_cid(client, what, &what);
+	enum exit_code code = pin_ref_id(client, what, &what);
 
+	if (code)
+		return code;
 	*path = arena_printf(client->in->mem, "/v1/pins/%s%s", client_escape(client, what), behind);
 	return code;
 }
@@ -406,6 +385,7 @@ enum exit_code pin_report_created(struct client *client, enum exit_code code, in
 	if (is_given(client->in, "wait") && code != EXIT_UNREACHABLE)
 		waited = wait_all(client, until_us, pins, n);
 	print_pins(client, pins, n, widths);
+	print_urls(client, pins, n);
 	for (size_t i = 0; i < n; i++)
 		json_decref(pins[i]);
 	return code ? code : waited;
@@ -652,7 +632,7 @@ enum exit_code cmd_pin_rm(struct invocation *in)
 	for (size_t i = 0; i < in->n_args && worst != EXIT_UNREACHABLE; i++) {
 		enum exit_code code;
 
-		if (is_id(in->args[i]))
+		if (pin_ref_is_id(in->args[i]))
 			return usage_error(in, "--all applies to CIDs, but \"%s\" is a pin id",
 					   in->args[i]);
 		code = remove_all(&client, in->args[i]);
@@ -688,6 +668,41 @@ static enum exit_code replace_cid(struct invocation *in, json_t *body)
 	return code;
 }
 
+/* The server replaces meta whole, so each pin's own is sent back with the one key changed. */
+static enum exit_code set_gateway(struct client *client, const char *what, const json_t *body)
+{
+	CLEANUP(json) json_t *change = json_deep_copy(body);
+	CLEANUP(json) json_t *old = NULL;
+	CLEANUP(json) json_t *pin = NULL;
+	const char *path;
+	enum exit_code code = pin_path(client, what, "", &path);
+
+	if (!code)
+		code = client_call(client, "GET", path, NULL, &old);
+	if (code)
+		return code;
+	json_object_update_missing(json_object_get(change, "meta"), json_object_get(old, "meta"));
+	code = client_call(client, "PATCH", path, change, &pin);
+	if (pin)
+		print_pin(client, pin);
+	return code;
+}
+
+static enum exit_code set_gateway_of_each(struct invocation *in, const json_t *body)
+{
+	CLEANUP(client_close) struct client client = { 0 };
+	enum exit_code worst = client_open(in, &client);
+
+	if (worst)
+		return worst;
+	for (size_t i = 0; i < in->n_args && worst != EXIT_UNREACHABLE; i++) {
+		enum exit_code code = set_gateway(&client, in->args[i], body);
+
+		worst = code ? code : worst;
+	}
+	return worst;
+}
+
 enum exit_code cmd_pin_update(struct invocation *in)
 {
 	CLEANUP(json) json_t *body = json_object();
@@ -699,6 +714,8 @@ enum exit_code cmd_pin_update(struct invocation *in)
 		return replace_cid(in, body);
 	if (json_object_size(body) == 0)
 		return usage_error(in, "nothing to change; pass an option such as --name or --ttl");
+	if (is_given(in, "gateway") && !is_given(in, "meta"))
+		return set_gateway_of_each(in, body);
 	return each(in, "PATCH", "", body);
 }
 
@@ -714,7 +731,7 @@ enum exit_code cmd_pin_wait(struct invocation *in)
 	for (size_t i = 0; i < in->n_args && worst != EXIT_UNREACHABLE; i++) {
 		CLEANUP(json) json_t *pin = NULL;
 		const char *id = in->args[i];
-		enum exit_code code = is_id(id) ? EXIT_DONE : by_cid(&client, id, &id);
+		enum exit_code code = pin_ref_id(&client, id, &id);
 
 		if (!code)
 			code = wait_for(&client, id, until_us, &pin);

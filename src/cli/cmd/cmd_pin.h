@@ -14,7 +14,7 @@ struct client;
 enum exit_code pin_report_created(struct client *client, enum exit_code code, int64_t until_us,
 				  json_t **pins, size_t n);
 
-/* The path of the pin with this id, or of the only one of this CID, followed by `behind`. */
+/* The path of the pin that pin_ref_id() finds, followed by `behind`. */
 enum exit_code pin_path(struct client *client, const char *what, const char *behind,
 			const char **path);
 

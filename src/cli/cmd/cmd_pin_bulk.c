@@ -16,6 +16,7 @@
 #include "cli/progress.h"
 #include "cli/table.h"
 #include "interop/list_reader.h"
+#include "model/pin_meta.h"
 #include "json/json_writer.h"
 
 #define READ_SIZE (64 << 10)
@@ -82,7 +83,11 @@ static void on_refused(void *ctx, uint64_t line, const char *why)
 static void add_defaults(json_t *entry, const json_t *defaults)
 {
 	bool ttl = json_object_get(entry, "ttl"), expires = json_object_get(entry, "expires");
+	json_t *gateway = json_object_get(json_object_get(defaults, "meta"), PIN_META_GATEWAY);
+	json_t *meta = json_object_get(entry, "meta");
 
+	if (gateway && meta && !json_object_get(meta, PIN_META_GATEWAY))
+		json_object_set(meta, PIN_META_GATEWAY, gateway);
 	json_object_update_missing(entry, (json_t *)defaults);
 	if (ttl != expires)
 		json_object_del(entry, ttl ? "expires" : "ttl");

@@ -1,6 +1,8 @@
 #include "cli/cmd/pin_replace.h"
 
+#include "cli/cmd/pin_ref.h"
 #include "cli/table.h"
+#include "model/pin_meta.h"
 #include "model/ulid.h"
 
 /* A reserved key would contradict the member that it has set, which is inherited instead. */
@@ -14,6 +16,7 @@ static void inherit_meta(json_t *body, json_t *old)
 		if (!slice_starts_with(slice_str(key), "pinfold."))
 			json_object_set(meta, key, value);
 	}
+	json_object_update(meta, json_object_get(body, "meta"));
 	json_object_set_new(body, "meta", meta);
 }
 
@@ -21,37 +24,19 @@ void pin_replace_inherit(json_t *body, const json_t *old)
 {
 	static const char *const kept[] = { "name",      "tags",     "zones",
 					    "peer_tags", "replicas", "priority" };
-	json_t *expires = json_object_get(old, "expires");
+	json_t *expires = json_object_get(old, "expires"), *meta = json_object_get(body, "meta");
+	json_t *gateway = json_object_get(json_object_get(old, "meta"), PIN_META_GATEWAY);
 
 	for (size_t i = 0; i < ARRAY_LEN(kept); i++)
 		if (!json_object_get(body, kept[i]) && json_object_get(old, kept[i]))
 			json_object_set(body, kept[i], json_object_get(old, kept[i]));
-	if (!json_object_get(body, "meta"))
+	if (!meta || (json_object_size(meta) == 1 && json_object_get(meta, PIN_META_GATEWAY)))
 		inherit_meta(body, json_object_get(old, "meta"));
+	meta = json_object_get(body, "meta");
+	if (gateway && !json_object_get(meta, PIN_META_GATEWAY)) /* new meta does not publish it */
+		json_object_set(meta, PIN_META_GATEWAY, gateway);
 	if (!json_object_get(body, "ttl") && !json_object_get(body, "expires"))
 		json_object_set(body, "expires", expires ? expires : json_null());
-}
-
-/* A page may be empty and still have a successor. */
-static enum exit_code list_named(struct client *client, const char *name, json_t *found)
-{
-	struct arena *mem = client->in->mem;
-	const char *cursor = "";
-
-	do {
-		CLEANUP(json) json_t *page = NULL;
-		enum exit_code code = client_call(client, "GET",
-						  arena_printf(mem, "/v1/pins?limit=2&name=%s%s%s",
-							       client_escape(client, name),
-							       *cursor ? "&cursor=" : "", cursor),
-						  NULL, &page);
-
-		if (code)
-			return code;
-		json_array_extend(found, json_object_get(page, "pins"));
-		cursor = client_escape(client, member(mem, page, "next", ""));
-	} while (*cursor && json_array_size(found) < 2);
-	return EXIT_DONE;
 }
 
 enum exit_code pin_replace_find(struct client *client, const char *what, json_t *body,
@@ -69,7 +54,7 @@ enum exit_code pin_replace_find(struct client *client, const char *what, json_t 
 				   &pin);
 		json_array_append_new(found, pin);
 	} else {
-		code = list_named(client, what, found);
+		code = pin_ref_list_named(client, what, found);
 	}
 	if (code)
 		return code;

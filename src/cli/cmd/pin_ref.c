@@ -1,0 +1,186 @@
+#include "cli/cmd/pin_ref.h"
+
+#include "cli/cmd/cmd_pin.h"
+#include "cli/table.h"
+#include "model/cid.h"
+#include "model/cid_ref.h"
+#include "model/pin.h"
+#include "model/utf8.h"
+
+#define IDS_MAX 10 /* that are listed to choose from */
+
+/* 26 characters of Crockford's alphabet: no CID looks like that. */
+bool pin_ref_is_id(const char *text)
+{
+	return strlen(text) == 26 && text[0] >= '0' && text[0] <= '7' &&
+	       strspn(text, "0123456789ABCDEFGHJKMNPQRSTVWXYZ") == 26;
+}
+
+static bool is_cid(struct slice text)
+{
+	struct err ignored;
+	struct cid cid;
+
+	return cid_parse(text, &cid, NULL, &ignored);
+}
+
+static bool can_be_name(const char *text)
+{
+	struct err ignored;
+	size_t points;
+
+	return utf8_check(slice_str(text), &points, &ignored) && points > 0 &&
+	       points <= PIN_NAME_MAX;
+}
+
+/* A page may be empty and still have a successor. */
+enum exit_code pin_ref_list_named(struct client *client, const char *name, json_t *found)
+{
+	struct arena *mem = client->in->mem;
+	const char *cursor = "";
+
+	do {
+		CLEANUP(json) json_t *page = NULL;
+		enum exit_code code = client_call(client, "GET",
+						  arena_printf(mem, "/v1/pins?limit=%d&name=%s%s%s",
+							       IDS_MAX, client_escape(client, name),
+							       *cursor ? "&cursor=" : "", cursor),
+						  NULL, &page);
+
+		if (code)
+			return code;
+		json_array_extend(found, json_object_get(page, "pins"));
+		cursor = client_escape(client, member(mem, page, "next", ""));
+	} while (*cursor && json_array_size(found) < 2);
+	return EXIT_DONE;
+}
+
+/* `pins` is not empty. */
+static enum exit_code only_one(struct client *client, const char *ref, const json_t *pins,
+			       const char **id)
+{
+	struct arena *mem = client->in->mem;
+	json_t *pin;
+	size_t i;
+
+	*id = member(mem, json_array_get(pins, 0), "id", "");
+	if (json_array_size(pins) == 1)
+		return EXIT_DONE;
+	fprintf(stderr, "pinfold: %s has several pins; choose one by its id:\n",
+		text_cleaned(ref, mem));
+	json_array_foreach(pins, i, pin)
+		fprintf(stderr, "  %s  %s  %s\n", member(mem, pin, "id", "?"),
+			member(mem, pin, "status", "?"),
+			text_cleaned(member(mem, pin, "name", ""), mem));
+	return EXIT_FAILED;
+}
+
+/* A recursive pin that has a copy is best. */
+static const char *most_readable(const json_t *pins, struct arena *mem)
+{
+	const json_t *best = NULL, *pin;
+	int highest = -1;
+	size_t i;
+
+	json_array_foreach(pins, i, pin)
+	{
+		const int rank = 2 * (strcmp(member(mem, pin, "mode", ""), "direct") != 0) +
+				 (json_integer_value(json_object_get(pin, "pinned_copies")) > 0);
+
+		if (rank > highest) {
+			highest = rank;
+			best = pin;
+		}
+	}
+	return member(mem, best, "id", "");
+}
+
+static enum exit_code by_cid(struct client *client, const char *cid, bool any, const char **id)
+{
+	struct arena *mem = client->in->mem;
+	CLEANUP(json) json_t *page = NULL;
+	const char *path = arena_printf(mem, "/v1/pins?cid=%s&limit=%d",
+					client_escape(client, plain_cid(cid, mem)), IDS_MAX);
+	enum exit_code code = client_call(client, "GET", path, NULL, &page);
+	const json_t *pins = json_object_get(page, "pins");
+
+	if (code)
+		return code;
+	if (json_array_size(pins) == 0) {
+		fprintf(stderr, "pinfold: %s is not pinned for this owner\n", cid);
+		return EXIT_FAILED;
+	}
+	if (any) {
+		*id = most_readable(pins, mem);
+		return EXIT_DONE;
+	}
+	code = only_one(client, cid, pins, id);
+	if (code && json_object_get(page, "next"))
+		fprintf(stderr, "  and more: pinfold pin ls --cid %s --all\n", cid);
+	return code;
+}
+
+/* *id is NULL if no pin has that name. */
+static enum exit_code by_name(struct client *client, const char *name, const char **id)
+{
+	CLEANUP(json) json_t *pins = json_array();
+	enum exit_code code =
+		can_be_name(name) ? pin_ref_list_named(client, name, pins) : EXIT_DONE;
+
+	*id = NULL;
+	return code || json_array_size(pins) == 0 ? code : only_one(client, name, pins, id);
+}
+
+/* It may be a mistyped CID, so the reason why it is none is shown too. */
+static enum exit_code not_found(struct client *client, const char *ref)
+{
+	struct arena *mem = client->in->mem;
+	struct err why = { 0 };
+	struct cid cid;
+
+	(void)cid_parse(cid_ref_split(slice_str(ref)).cid, &cid, NULL, &why);
+	fprintf(stderr, "pinfold: no pin is named \"%s\", and it is not a pin id or a CID: %s\n",
+		text_cleaned(ref, mem), text_cleaned(why.text, mem));
+	return EXIT_FAILED;
+}
+
+enum exit_code pin_ref_id(struct client *client, const char *ref, const char **id)
+{
+	enum exit_code code;
+
+	*id = ref;
+	if (pin_ref_is_id(ref))
+		return EXIT_DONE;
+	if (is_cid(cid_ref_split(slice_str(ref)).cid))
+		return by_cid(client, ref, false, id);
+	code = by_name(client, ref, id);
+	return code || *id ? code : not_found(client, ref);
+}
+
+enum exit_code pin_ref_with_path(struct client *client, const char *text, const char **id,
+				 const char **path)
+{
+	struct arena *mem = client->in->mem;
+	const struct cid_ref ref = cid_ref_split(slice_str(text));
+	size_t len = strcspn(text, "/");
+
+	*id = arena_printf(mem, "%.*s", (int)len, text);
+	*path = text + len;
+	if (pin_ref_is_id(*id))
+		return EXIT_DONE;
+	if (is_cid(ref.cid)) {
+		*path = (const char *)arena_copy(mem, ref.path).ptr;
+		return by_cid(client, (const char *)arena_copy(mem, ref.cid).ptr, true, id);
+	}
+	for (len = strlen(text); len > 0; len--) {
+		enum exit_code code;
+
+		if (text[len] && text[len] != '/' && text[len - 1] != '/')
+			continue;
+		code = by_name(client, arena_printf(mem, "%.*s", (int)len, text), id);
+		*path = text + len;
+		if (code || *id)
+			return code;
+	}
+	return not_found(client, text);
+}
