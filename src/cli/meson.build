@@ -81,6 +81,8 @@ cli = declare_dependency(
     'migrate/temp_file.c',
     'offline.c',
     'progress.c',
+    'receive.c',
+    'save_tree.c',
     'saved_login.c',
     'service_manager.c',
     'table.c',

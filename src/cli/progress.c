@@ -91,7 +91,7 @@ void progress_show(struct progress *p, uint64_t done, uint64_t bad, double share
 	fprintf(stderr, "\r\x1b[K%s", line);
 }
 
-void progress_show_bytes(struct progress *p, uint64_t sent, uint64_t total)
+static void show_transfer(struct progress *p, const char *verb, uint64_t sent, uint64_t total)
 {
 	const double mib = 1 << 20;
 	int64_t now = p->shown ? now_us() : 0;
@@ -100,12 +100,22 @@ void progress_show_bytes(struct progress *p, uint64_t sent, uint64_t total)
 	if (!p->shown || sent == 0 || now - p->drawn_us < EVERY_US)
 		return;
 	p->drawn_us = now;
-	fprintf(stderr, "\r\x1b[K%.1f MiB sent  %.1f MiB/s", (double)sent / mib,
+	fprintf(stderr, "\r\x1b[K%.1f MiB %s  %.1f MiB/s", (double)sent / mib, verb,
 		(double)sent / mib / progress_seconds(p));
 	if (total < sent)
 		return;
 	time_left(left, sizeof(left), progress_seconds(p) * (double)(total - sent) / (double)sent);
 	fprintf(stderr, "  %3.0f %%  %s", 100 * (double)sent / (double)total, left);
+}
+
+void progress_show_bytes(struct progress *p, uint64_t sent, uint64_t total)
+{
+	show_transfer(p, "sent", sent, total);
+}
+
+void progress_show_received(struct progress *p, uint64_t received, uint64_t total)
+{
+	show_transfer(p, "received", received, total);
 }
 
 void progress_clear(struct progress *p)
