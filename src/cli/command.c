@@ -344,19 +344,36 @@ static bool take_alias(struct parse *p, int letter, const char *word)
 	return false;
 }
 
+static const struct known *find_known(const struct parse *p, const char *name)
+{
+	for (size_t k = 0; k < p->n; k++)
+		if (p->known[k].name && !strcmp(p->known[k].name, name))
+			return &p->known[k];
+	return NULL;
+}
+
 /* argv[0] is the last word of the command. */
 static bool parse_options(struct parse *p, int argc, char **argv, enum exit_code *code)
 {
+	const struct known *output = find_known(p, "output"); /* -o, as in `ipfs get` */
 	int c;
 
 	opterr = 0;
 	optind = 0;
-	while ((c = getopt_long(argc, argv, ":h", p->options, NULL)) != -1) {
+	while ((c = getopt_long(argc, argv, output ? ":ho:" : ":h", p->options, NULL)) != -1) {
 		const char *word = argv[optind - 1];
 		const struct known *known;
 
 		if (c == '?' && take_alias(p, optopt <= UCHAR_MAX ? optopt : 0, word))
 			continue;
+		if (c == 'o' && output) {
+			take_option(p, output, optarg);
+			continue;
+		}
+		if (c == ':' && optopt == 'o') {
+			*code = usage_error(p->in, "-o requires a value");
+			return false;
+		}
 		if (c == 'h') {
 			p->in->given = &help_option;
 			p->in->n_given = 1;

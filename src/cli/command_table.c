@@ -49,6 +49,10 @@
 	{                                                                                 \
 		"expires", "TIME", "Expiry time, such as 2027-01-31T12:00:00Z, or never." \
 	}
+#define PIN_GATEWAY                                                                        \
+	{                                                                                  \
+		"gateway", "on|off", "Whether the gateway may serve the pin. Default: on." \
+	}
 #define PEER_FETCHES                                                                             \
 	{                                                                                        \
 		"max-fetches", "N", "Concurrent fetches; default or 0 means worker.max_fetches." \
@@ -127,8 +131,30 @@ const struct command commands[] = {
 		       PIN_PRIORITY,
 		       PIN_TTL,
 		       PIN_EXPIRES,
+		       PIN_GATEWAY,
 		       { "wait", NULL, "Wait until every pin is pinned or has failed." },
 		       { "timeout", "DURATION", "Total time limit for --wait." } } },
+	{ "cat", "REF[/PATH]", "Write a pinned file to stdout.",
+	  "REF is a pin's id, CID or unique name. The exit code is 0 only if the whole file was "
+	  "written.",
+	  cmd_cat, 1, 1, .takes = TAKES_CLIENT },
+	{ "get", "REF[/PATH]", "Download a pinned file or directory.",
+	  "REF is a pin's id, CID or unique name. Nothing is overwritten, and a file appears under "
+	  "its name only when it is whole.",
+	  cmd_get, 1, 1, TO_SERVER,
+	  .options = { { "output", "DEST",
+			 "Where to save it, or - for stdout; -o for short. Default: the last "
+			 "segment of PATH, or the CID." },
+		       { "car", NULL, "Download the whole DAG as a CAR file." } } },
+	{ "ls", "REF[/PATH]", "List a pinned directory.",
+	  "REF is a pin's id, CID or unique name. `pinfold pin ls` lists the pins themselves.",
+	  cmd_ls, 1, 1, TO_SERVER },
+	{ "link", "REF[/PATH]", "Print a short-lived link that downloads without a key.",
+	  "A directory is downloaded as a CAR file. The link ends early if its pin is removed, or "
+	  "the key or session that made it is revoked.",
+	  cmd_link, 1, 1, TO_SERVER,
+	  .options = { { "car", NULL, "Link to the whole DAG as a CAR file." },
+		       { "ttl", "DURATION", "Lifetime of the link, up to 1h. Default: 5m." } } },
 	{ "pin add", "CID... | -", "Pin one or more CIDs.",
 	  "With -, stdin is a list: CIDs or gateway URLs, CSV with a cid column, JSON, or the "
 	  "output of ipfs pin ls or ipfs-cluster-ctl pin ls. Options are defaults for entries that "
@@ -144,6 +170,7 @@ const struct command commands[] = {
 		       PIN_PRIORITY,
 		       PIN_TTL,
 		       PIN_EXPIRES,
+		       PIN_GATEWAY,
 		       { "origin", "MULTIADDR",
 			 "Address of a node that has the content; may be repeated." },
 		       { "peer", "PEERID", "Preferred node; may be repeated." },
@@ -170,25 +197,25 @@ const struct command commands[] = {
 			 "List the pins of all owners. Requires an admin key." },
 		       { "limit", "N", "Maximum number of rows. Default: 100." },
 		       { "all", NULL, "List all matching pins." } } },
-	{ "pin get", "ID|CID...", "Show a pin and each of its copies.", NULL, cmd_pin_get, 1, MANY,
+	{ "pin get", "ID|CID|NAME...", "Show a pin and each of its copies.", NULL, cmd_pin_get, 1, MANY,
 	  TO_SERVER },
-	{ "pin wait", "ID|CID...", "Wait until pins are pinned or have failed.",
+	{ "pin wait", "ID|CID|NAME...", "Wait until pins are pinned or have failed.",
 	  "The exit code is 1 if any pin fails or the timeout is reached.", cmd_pin_wait, 1, MANY,
 	  TO_SERVER, .options = { { "timeout", "DURATION", "Total time limit." } } },
-	{ "pin update", "ID|CID...", "Change a pin's name, tags, metadata, expiry or placement.",
+	{ "pin update", "ID|CID|NAME...", "Change a pin's name, tags, metadata, expiry or placement.",
 	  "A given list of tags, zones, peer tags, origins or metadata replaces the whole old list.",
 	  cmd_pin_update, 1, MANY, TO_SERVER,
 	  .options = { PIN_NAME, PIN_TAG, PIN_META, PIN_REPLICAS, PIN_ZONE, PIN_PEER_TAG,
-		       PIN_PRIORITY, PIN_TTL, PIN_EXPIRES,
+		       PIN_PRIORITY, PIN_TTL, PIN_EXPIRES, PIN_GATEWAY,
 		       { "origin", "MULTIADDR", "An address to fetch from. Failed copies are tried again. Repeatable." },
 		       { "cid", "CID",
 			 "Replace the pin with one of this CID, which has a new id. The old copies "
 			 "stay until the new ones are pinned." } } },
-	{ "pin retry", "ID|CID...", "Retry failed copies now.",
+	{ "pin retry", "ID|CID|NAME...", "Retry failed copies now.",
 	  "Copies recorded as pinned are verified on their nodes as well.", cmd_pin_retry, 1, MANY,
 	  TO_SERVER,
 	  .options = { { "origin", "MULTIADDR", "Add an address to fetch from first. Repeatable." } } },
-	{ "pin verify", "ID|CID...", "Check every block of a pin's copies now, and repair them.",
+	{ "pin verify", "ID|CID|NAME...", "Check every block of a pin's copies now, and repair them.",
 	  "With --wait, exits with 1 unless each copy is intact or was repaired.", cmd_pin_verify, 1, MANY, TO_SERVER,
 	  .options = { { "wait", NULL, "Wait for the check and its repairs, and print the result." },
 		       { "timeout", "DURATION", "With --wait: fail after this long. The check continues." } } },
@@ -202,7 +229,7 @@ const struct command commands[] = {
 		       { "peer", "PEER", "Only pins with a copy on this node." },
 		       { "all-owners", NULL, "The pins of all owners. Requires an admin key." },
 		       { "dry-run", NULL, "Only count them." } } },
-	{ "pin rm", "ID|CID...|-", "Remove pins.",
+	{ "pin rm", "ID|CID|NAME...|-", "Remove pins.",
 	  "Copies are removed when no owner has a pin of the content. With -, stdin is a list of "
 	  "pin IDs or CIDs in any format that `pin add -` reads.",
 	  cmd_pin_rm, 1, MANY, TO_SERVER,
@@ -579,6 +606,7 @@ const struct command commands[] = {
 		       { "max-fetches", "N",
 			 "Maximum concurrent fetches per node, capped by "
 			 "owner.concurrent_fetches." },
+		       { "gateway", "on|off", "Whether the gateway may serve this owner's pins." },
 		       { "disabled", "true|false", "Refuse to create or change this owner's pins. "
 		                                   "It can still read and remove them." } } },
 

@@ -5,6 +5,10 @@
 
 /* cmd_pin.c */
 enum exit_code cmd_add(struct invocation *in);
+enum exit_code cmd_cat(struct invocation *in);
+enum exit_code cmd_get(struct invocation *in);
+enum exit_code cmd_ls(struct invocation *in);
+enum exit_code cmd_link(struct invocation *in);
 enum exit_code cmd_pin_add(struct invocation *in);
 enum exit_code cmd_pin_ls(struct invocation *in);
 enum exit_code cmd_pin_get(struct invocation *in);

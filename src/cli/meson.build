@@ -29,6 +29,7 @@ cli = declare_dependency(
     'cmd/cmd_config.c',
     'cmd/cmd_config_import.c',
     'cmd/cmd_console.c',
+    'cmd/cmd_content.c',
     'cmd/cmd_cql.c',
     'cmd/cmd_cql_check.c',
     'cmd/cmd_help.c',

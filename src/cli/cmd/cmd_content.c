@@ -1,0 +1,205 @@
+/* pinfold cat, get, ls and link: the content of a pin. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cli/cmd/pin_ref.h"
+#include "cli/commands.h"
+#include "cli/save_tree.h"
+#include "cli/table.h"
+
+struct source {
+	struct client client;
+	const char *id, *path;
+	json_t *stat; /* of that path */
+};
+
+static void source_at_scope_end(struct source *s)
+{
+	json_decref(s->stat);
+	client_close(&s->client);
+}
+
+static enum exit_code source_find(struct invocation *in, struct source *s)
+{
+	enum exit_code code = client_open(in, &s->client);
+
+	return code ? code : pin_ref_with_path(&s->client, in->args[0], &s->id, &s->path);
+}
+
+static enum exit_code source_stat(struct invocation *in, struct source *s)
+{
+	CLEANUP(buf_free) struct buf text = { 0 };
+	enum exit_code code = source_find(in, s);
+
+	if (!code)
+		code = receive_to_buf(&(struct receiver){ &s->client },
+				      content_route(&s->client, s->id, "stat", s->path), &text);
+	if (!code)
+		s->stat = json_loadb((const char *)text.ptr, text.len, 0, NULL);
+	return code;
+}
+
+/* The last segment of the path, else the CID. */
+static const char *source_name(const struct source *s, struct arena *mem)
+{
+	struct slice rest = slice_str(s->path), name = { 0 };
+
+	while (slice_ends_with(rest, "/"))
+		rest.len--;
+	while (rest.len > 0)
+		name = slice_cut(&rest, '/');
+	return name.len > 0 ? (const char *)arena_copy(mem, name).ptr
+			    : member(mem, s->stat, "cid", "download");
+}
+
+static enum exit_code write_out(struct source *s, bool car)
+{
+	return receive_to_fd(&(struct receiver){ &s->client },
+			     content_route(&s->client, s->id,
+					   car ? "content?format=car" : "content", s->path),
+			     !car, STDOUT_FILENO, "to stdout");
+}
+
+enum exit_code cmd_cat(struct invocation *in)
+{
+	CLEANUP(source) struct source s = { 0 };
+	enum exit_code code = source_find(in, &s);
+
+	return code ? code : write_out(&s, false);
+}
+
+static void report_saved(struct saving *saving, const char *dest)
+{
+	const struct client *client = saving->receiver.client;
+	struct arena *mem = client->in->mem;
+	CLEANUP(json) json_t *result = json_object();
+
+	json_object_set_new(result, "path", json_string(dest));
+	json_object_set_new(result, "files", json_integer((json_int_t)saving->files));
+	json_object_set_new(result, "bytes", json_integer((json_int_t)saving->receiver.bytes));
+	if (client->json)
+		print_json(result);
+	else
+		printf("Saved %s (%" PRIu64 " file%s, %s).\n", text_cleaned(dest, mem),
+		       saving->files, saving->files == 1 ? "" : "s",
+		       size_text((double)saving->receiver.bytes, mem));
+}
+
+enum exit_code cmd_get(struct invocation *in)
+{
+	CLEANUP(source) struct source s = { 0 };
+	const char *dest = given(in, "output"), *type;
+	const bool car = is_given(in, "car");
+	enum exit_code code = source_stat(in, &s);
+	struct saving saving = { { &s.client }, s.id };
+
+	if (code)
+		return code;
+	if (dest && !strcmp(dest, "-"))
+		return write_out(&s, car);
+	if (!dest)
+		dest = arena_printf(in->mem, "%s%s", source_name(&s, in->mem), car ? ".car" : "");
+	type = car ? "car" : member(in->mem, s.stat, "type", "");
+	if (!strcmp(type, "file"))
+		saving.receiver.total =
+			(uint64_t)json_integer_value(json_object_get(s.stat, "size"));
+	progress_start(&saving.receiver.progress);
+	code = save_tree(&saving, s.path, type, dest);
+	progress_clear(&saving.receiver.progress);
+	if (!code)
+		report_saved(&saving, dest);
+	return code;
+}
+
+/* ---- ls ---- */
+
+struct listing {
+	struct arena *mem;
+	bool json;
+	struct row {
+		const char *cells[4];
+	} * rows;
+	size_t n, cap;
+};
+
+static enum exit_code add_row(void *ctx, const json_t *entry)
+{
+	struct listing *l = ctx;
+	const char *name, *target;
+
+	if (l->json) {
+		print_json(entry);
+		return EXIT_DONE;
+	}
+	name = member(l->mem, entry, "name", "");
+	target = member(l->mem, entry, "target", NULL);
+	l->rows = arena_grow(l->mem, l->rows, l->n, &l->cap, sizeof(*l->rows));
+	l->rows[l->n++] = (struct row){ {
+		target ? arena_printf(l->mem, "%s -> %s", name, target) : name,
+		member(l->mem, entry, "type", "?"),
+		member_size(l->mem, entry, "size"),
+		member(l->mem, entry, "cid", "?"),
+	} };
+	return EXIT_DONE;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+	return strcmp(((const struct row *)a)->cells[0], ((const struct row *)b)->cells[0]);
+}
+
+enum exit_code cmd_ls(struct invocation *in)
+{
+	static const char *const heads[] = { "NAME", "!TYPE", ">SIZE", "~CID" };
+	struct table *table = table_new(in->mem, heads, ARRAY_LEN(heads));
+	CLEANUP(source) struct source s = { 0 };
+	enum exit_code code = source_stat(in, &s);
+	struct listing l = { in->mem, s.client.json };
+
+	if (code)
+		return code;
+	if (!strcmp(member(in->mem, s.stat, "type", ""), "directory")) {
+		code = content_entries(&(struct receiver){ &s.client }, s.id, s.path, add_row, &l);
+	} else {
+		json_object_set_new(s.stat, "name", json_string(source_name(&s, in->mem)));
+		code = add_row(&l, s.stat);
+	}
+	if (l.n > 0)
+		qsort(l.rows, l.n, sizeof(*l.rows), compare_names);
+	for (size_t i = 0; i < l.n; i++)
+		table_add(table, l.rows[i].cells, 0, TONE_PLAIN);
+	table_print(table);
+	return code;
+}
+
+/* ---- link ---- */
+
+enum exit_code cmd_link(struct invocation *in)
+{
+	CLEANUP(source) struct source s = { 0 };
+	CLEANUP(json) json_t *body = json_object();
+	CLEANUP(json) json_t *link = NULL;
+	enum exit_code code = source_stat(in, &s);
+	const char *type = member(in->mem, s.stat, "type", ""), *url;
+
+	if (code)
+		return code;
+	if (json_object_set_new(body, "path", json_string(s.path)) != 0)
+		return usage_error(in, "the path of a link must be UTF-8");
+	if (is_given(in, "car") || !strcmp(type, "directory") || !strcmp(type, "block"))
+		json_object_set_new(body, "format", json_string("car"));
+	if (is_given(in, "ttl"))
+		json_object_set_new(body, "ttl", json_string(given(in, "ttl")));
+	code = client_call(&s.client, "POST", arena_printf(in->mem, "/v1/pins/%s/links", s.id),
+			   body, &link);
+	if (code)
+		return code;
+	url = arena_printf(in->mem, "%s%s", s.client.base, member(in->mem, link, "path", ""));
+	json_object_set_new(link, "url", json_string(url));
+	if (s.client.json)
+		print_json(link);
+	else
+		puts(text_cleaned(url, in->mem));
+	return EXIT_DONE;
+}
