@@ -363,6 +363,10 @@ class Kubo:
         path = f"/api/v0/{command}" + ("?" + urllib.parse.urlencode(query) if query else "")
         return ask(self.port, "POST", path)
 
+    @property
+    def gateway_port(self):
+        return int(pathlib.Path(self.tool.dir, f"node{self.n}/gateway-port").read_text())
+
     def pinned(self, cid, how="recursive"):
         """The name of the pin, or None; also None while the node does not answer."""
         try:
@@ -422,11 +426,11 @@ class Kubo:
 class Kubos:
     """N real nodes on loopback, connected with each other: `nodes`."""
 
-    def __init__(self, directory, n):
+    def __init__(self, directory, n, gateways=False):
         # The path of a unix socket has 108 bytes at most: a directory of its own.
         self.dir = tempfile.mkdtemp(prefix="kubo-")
         self.kept = pathlib.Path(directory)
-        self.env = {**os.environ, "KUBO_NODES_DIR": self.dir}
+        self.env = {**os.environ, "KUBO_NODES_DIR": self.dir, **({"KUBO_GATEWAY": "1"} if gateways else {})}
         _started.callback(self.stop)
         say(f"starting {n} Kubo nodes")
         self.nodes = [Kubo(self, json.loads(line)) for line in self.run("start", str(n)).splitlines()]
