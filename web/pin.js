@@ -3,8 +3,8 @@ import { call, path } from './api.js';
 import { h } from './dom.js';
 import { bytes, capitalized, holderName, pinName, plural, replicaRange } from './format.js';
 import { panel } from './live.js';
-import { pinActions } from './pin_actions.js';
-import { badge, card, chips, copyable, empty, facts, notice, pageHeader, progress, table, when } from './widgets.js';
+import { download, pinActions } from './pin_actions.js';
+import { badge, button, card, chips, copyable, empty, facts, notice, pageHeader, progress, table, when } from './widgets.js';
 
 /** @param {Schemas['Copy']} copy @param {Pin} pin */
 function copyProgress(copy, pin) {
@@ -52,7 +52,8 @@ export function pinPage({ arg, signal }) {
     const pin = await call('GET', path`/v1/pins/${arg}`, { signal });
     return [
       pageHeader([pinName(pin), ' ', badge(pin.status)], undefined,
-        pinActions(pin, () => view.refresh(), () => location.assign('#/pins'))),
+        [pin.pinned_copies > 0 && button('Download', () => download(pin), { of: pinName(pin) }),
+          pinActions(pin, () => view.refresh(), () => location.assign('#/pins'))]),
       pin.lost && notice('No whole copy is left. The pin recovers if a node returns or somebody provides the content.'),
       Boolean(pin.missing_copies) && notice(`No node is available for ${plural(pin.missing_copies ?? 0, 'copy', 'copies')}.`),
       card('Details', [copyable(pin.cid, 'CID'), facts({
@@ -60,6 +61,7 @@ export function pinPage({ arg, signal }) {
         Size: pin.size === undefined ? 'Not known yet' : `${pin.size_estimated ? 'About ' : ''}${bytes(pin.size)}`,
         Created: when(pin.created), Expires: when(pin.expires, 'Never'), Priority: pin.priority, Mode: capitalized(pin.mode),
         Tags: chips(pin.tags), Zones: chips(pin.zones), 'Node tags': chips(pin.peer_tags),
+        Gateway: pin.url && h('a', { href: pin.url, target: '_blank', rel: 'noopener noreferrer' }, 'Open on the gateway'),
         Metadata: chips(Object.entries(pin.meta ?? {}).map(([key, value]) => `${key}=${value}`)),
       })]),
       card('Copies', copies(pin)),

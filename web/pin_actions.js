@@ -67,6 +67,14 @@ async function retry(pin) {
   return true;
 }
 
+/** A file is downloaded as it is, and anything else as a CAR. @param {Pin} pin */
+export async function download(pin) {
+  const { type } = await call('GET', path`/v1/pins/${pin.id}/stat`);
+  const format = pin.mode === 'direct' ? 'raw' : type === 'file' ? undefined : 'car';
+  const link = await call('POST', path`/v1/pins/${pin.id}/links`, { body: { format } });
+  location.assign(link.path);
+}
+
 /** @param {Pin} pin */
 const remove = (pin) => confirmDialog('Remove pin',
   `Remove ${pinName(pin)}? Its content is unpinned unless another pin needs it.`, 'Remove', async () => {
