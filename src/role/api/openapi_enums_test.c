@@ -12,6 +12,7 @@
 #include "migrate/accounts.h"
 #include "migrate/move_rows.h"
 #include "migrate/writer.h"
+#include "role/api/download_reply.h"
 #include "role/api/query.h"
 #include "role/api/v1/v1_events.h"
 #include "role/api/v1/v1_peer_find.h"
@@ -215,6 +216,19 @@ static void check_upload_formats(const json_t *listed, struct arena *mem)
 	}
 }
 
+static void check_download_formats(const json_t *listed, struct arena *mem)
+{
+	assert_int_equal(json_array_size(listed), 2);
+	for (size_t i = 0; i < 2; i++) {
+		struct download_ask ask = { 0 };
+		struct err err;
+
+		assert_true(download_ask_set(&ask, SLICE_LIT(""),
+					     json_slice(json_array_get(listed, i)), mem, &err));
+		assert_int_equal(ask.format, i == 0 ? DOWNLOAD_CAR : DOWNLOAD_BLOCK);
+	}
+}
+
 static void check_enum(const char *path, const json_t *listed, struct arena *mem)
 {
 	for (size_t i = 0; i < ARRAY_LEN(sources); i++) {
@@ -229,6 +243,9 @@ static void check_enum(const char *path, const json_t *listed, struct arena *mem
 		check_parameter("order", listed, 2, mem);
 	else if (slice_ends_with(slice_str(path), "/bits/schema"))
 		check_bits(listed, mem);
+	else if (slice_ends_with(slice_str(path), "/content/get/parameters/format/schema") ||
+		 slice_ends_with(slice_str(path), "/schema/properties/format"))
+		check_download_formats(listed, mem);
 	else if (slice_ends_with(slice_str(path), "/format/schema"))
 		check_upload_formats(listed, mem);
 	else

@@ -51,7 +51,8 @@ struct pin_extra {
 	int64_t source_created;        /* us; of a migrated pin, else 0 */
 	const struct owner_pin *const *others; /* the pins of an upload's further roots */
 	size_t n_others;
-	struct published *published; /* for its `url`; NULL: it has none */
+	/* For its `url`; NULL: it has none. */
+	struct published *published;
 	bool owner; /* name him: they are not all of one */
 	bool admin; /* who asks may see the nodes' own words, which tell of their insides */
 };
