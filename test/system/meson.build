@@ -134,6 +134,16 @@ foreach name, t : {
   test('system/' + name, test_python, args: [files('upload_inputs_test.py'), t[0]],
     depends: pinfold, env: servers_env, suite: ['system'] + t[1], timeout: 600)
 endforeach
+foreach name, t : {
+  'download': ['download_test.py', ['Basics'], ['once']],
+  'download_faults': ['download_test.py', ['Faults'], ['once', 'full']],
+  'gateway': ['gateway_test.py', ['Serving', 'Configured'], ['once']],
+  'gateway_faults': ['gateway_test.py', ['Faults'], ['once', 'full']],
+  'gateway_browser': ['gateway_browser_test.py', [], ['once', 'full']],
+}
+  test('system/' + name, test_python, args: [files(t[0]), t[1]],
+    depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + t[2], timeout: 900)
+endforeach
 test('system/four_kubos', find_program('python3'), args: [files('four_kubos_test.py'), 'FourKubos'],
   depends: pinfold, env: servers_env, suite: ['system', 'once'], timeout: 900, priority: 20)
 foreach name, story : {'psa_suite': 'PsaSuite', 'psa_suite_in_a_cluster': 'InACluster'}

@@ -1,0 +1,307 @@
+#!/usr/bin/env python3
+"""The IPFS gateway, with real Kubo nodes."""
+
+import contextlib
+import http.client
+import http.server
+import json
+import os
+import signal
+import socket
+import subprocess
+import threading
+
+import servers
+from servers import until
+
+from content import BIG, ContentStory
+
+NOT_COMPARED = {"date", "connection", "transfer-encoding", "content-length"}
+
+
+class Gateway(ContentStory):
+    def ask(self, path, method="GET", **headers):
+        return servers.ask(self.gateway, method, path, None, {k.replace("_", "-"): v for k, v in headers.items()})
+
+    def v1(self, cid):
+        return self.local.ipfs("cid", "base32", cid).strip()
+
+
+def summary(reply):
+    """What two gateways must agree on.  The parts of a multipart reply are separated by a random text."""
+    boundary = reply.headers.get_param("boundary") or "\0none"
+    headers = sorted((k.lower(), v.replace(boundary, "")) for k, v in reply.headers.items())
+    return reply.status, [h for h in headers if h[0] not in NOT_COMPARED], reply.body.replace(boundary.encode(), b"")
+
+
+class Serving(Gateway):
+    options = {"gateway_domain": "gw.test", "gateway_requests_per_second": "0"}
+
+    def requests(self, cid):
+        root = f"/ipfs/{cid}"
+        data, css = f"{root}/docs/data.bin", f"{root}/style.css"
+        etag = self.ask(css).headers["Etag"]
+        paths = [
+            root,
+            f"{root}/",
+            f"{root}/index.html",
+            css,
+            data,
+            f"{root}/docs",
+            f"{root}/docs/",
+            f"{root}/docs/empty/",
+            f"{root}/docs/zero",
+            f"{root}/docs/link",
+            f"{root}/docs/a%20b+c%25%C3%A4.txt",
+            f"{root}/missing",
+            f"{css}/below",
+            f"{root}//style.css",
+            f"/ipfs/{self.v1(cid)}/style.css",
+            f"{root}?format=car",
+            f"{root}?format=raw",
+            f"{data}?format=car&entity-bytes=0:99",
+            f"{root}/docs?format=car&dag-scope=block",
+            f"{css}?format=raw",
+            f"{root}?format=nonsense",
+            f"{root}/missing?format=car",
+            f"{css}?filename=x.txt&download=true",
+        ]
+        yield from (("GET", path, {}) for path in paths)
+        yield from (
+            ("HEAD", path, {})
+            for path in (f"{root}/", f"{root}/docs/", css, data, f"{root}/missing", f"{root}?format=raw")
+        )
+        for ranges in ("0-9", "300000-", "-5", "0-1,5-6", "900000-"):
+            yield "GET", data, {"Range": f"bytes={ranges}"}
+        for headers in (
+            {"If-None-Match": etag},
+            {"If-None-Match": '"other"'},
+            {"If-Match": '"other"'},
+            {"Range": "bytes=0-1", "If-Range": etag},
+            {"Range": "bytes=0-1", "If-Range": '"other"'},
+            {"Accept": "application/vnd.ipld.raw"},
+            {"Accept": "application/vnd.ipld.car"},
+            {"Cache-Control": "only-if-cached"},
+        ):
+            yield "GET", css, headers
+        yield "HEAD", css, {"If-None-Match": etag}
+        yield "GET", f"{root}/missing", {"Cache-Control": "only-if-cached"}
+
+    def test_replies_equal_those_of_the_node_through_either_worker(self):
+        for node, zone in zip(self.nodes, ("local", "remote"), strict=True):
+            pin = self.add(self.site, "--zone", zone, "--chunker", f"size-{100_000 + node.n}")
+            self.assertEqual(pin["url"], f"http://127.0.0.1:{self.gateway}/ipfs/{pin['cid']}")
+            table = list(self.requests(pin["cid"]))
+            self.assertGreaterEqual(len(table), 40)
+            for method, path, headers in table:
+                with self.subTest(zone=zone, method=method, path=path, **headers):
+                    ours, theirs = (
+                        servers.ask(p, method, path, None, headers) for p in (self.gateway, node.gateway_port)
+                    )
+                    self.assertEqual(summary(ours), summary(theirs))
+                    if "Content-Length" in theirs.headers:
+                        self.assertEqual(ours.headers["Content-Length"], theirs.headers["Content-Length"])
+
+    def test_anything_else_is_404_and_is_not_fetched(self):
+        pin = self.add(self.site, "--zone", "local")
+        root, other = f"/ipfs/{pin['cid']}", self.remote.add(b"not pinned here")
+        child = self.ask(f"{root}/style.css").headers["Etag"].strip('"')
+        for path in (
+            f"/ipfs/{other}",
+            f"/ipfs/{child}",
+            f"{root}/../{other}",
+            f"{root}/%2e%2e/{other}",
+            f"{root}/..%2F{other}",
+            f"{root}/docs/../../{other}",
+            "/ipns/example.org",
+            "/ipfs/",
+            "/ipfs/x",
+            "/",
+            "/v1/pins",
+            "/metrics",
+            "/api/v0/id",
+            f"/routing/v1/providers/{other}",
+        ):
+            self.assertEqual(self.ask(path).status, 404, path)
+        self.assertEqual((self.ask(root, "POST").status, self.ask(root, "OPTIONS").status), (405, 204))
+        site = self.fresh()
+        site.mkdir()
+        (site / "_redirects").write_text(f"/* /../{other} 200\n")
+        host = f"{self.v1(self.add(site, '--zone', 'local')['cid'])}.ipfs.gw.test"
+        self.assertEqual(self.ask("/missing", Host=host).status, 404)
+        self.assertFalse(self.local.has(other))
+        self.assertEqual(self.ask("/readyz").status, 200)
+
+    def test_either_version_of_a_cid_works(self):
+        pin = self.add(self.file(b"as v1"), "--cid-version", "1", "--no-raw-leaves")
+        v0 = self.local.ipfs("cid", "format", "-v", "0", "-b", "base58btc", pin["cid"]).strip()
+        self.assertEqual([self.ask(f"/ipfs/{cid}").body for cid in (v0, pin["cid"])], [b"as v1"] * 2)
+
+    def test_a_direct_pin_publishes_only_its_block(self):
+        cid = self.local.ipfs("add", "-rQ", "--pin=false", "--chunker=size-99999", str(self.site)).strip()
+        pin = json.loads(
+            self.p.cli("pin", "add", cid, "--mode", "direct", "--zone", "local", "--wait", "--json").stdout
+        )
+        self.assertTrue(pin["url"].endswith("?format=raw"))
+        block = self.ask(f"/ipfs/{cid}?format=raw", Accept="application/vnd.ipld.car")
+        self.assertEqual(block.body, self.local.rpc("block/get", arg=cid).body)
+        for rest in ("/", "/style.css", "?format=car", "/style.css?format=raw"):
+            self.assertEqual(self.ask(f"/ipfs/{cid}{rest}").status, 404, rest)
+
+    def test_denied_content_is_gone_at_any_place_in_a_path(self):
+        cid = self.add(self.site, "--zone", "remote", "--cid-version", "1")["cid"]
+        for name, paths in (
+            ("style.css", ["/style.css", "/style.css?format=raw", "/style.css?format=car"]),
+            ("index.html", ["/", "/index.html"]),
+            ("docs", ["/docs/", "/docs/zero"]),
+            ("", ["", "/missing"]),
+        ):
+            for path in paths[:2] if name else ["?format=raw"]:
+                self.assertEqual(self.ask(f"/ipfs/{cid}{path}").status, 200, path)
+            self.deny(self.remote.ipfs("resolve", f"/ipfs/{cid}/{name}").strip().removeprefix("/ipfs/"))
+            for path in paths:
+                for method in ("GET", "HEAD"):
+                    self.assertEqual(self.ask(f"/ipfs/{cid}{path}", method).status, 410, (method, path))
+
+    def test_a_pin_or_an_owner_opts_out(self):
+        env = {"PINFOLD_KEY": self.p.owner_key("carol")}
+        file = self.file(b"private")
+        pin = self.add(file, "--gateway", "off", "--meta", "k=v", **env)
+        path = f"/ipfs/{pin['cid']}"
+        self.assertEqual((self.ask(path).status, "url" in pin), (404, False))
+        self.assertIn("opted out", self.p.cli("pin", "update", pin["id"], "--meta", "a=b", code=1, **env).stderr)
+        pin = self.add(file, "--replace", pin["id"], "--meta", "k=w", **env)
+        self.assertEqual(self.ask(path).status, 404)
+        changed = json.loads(self.p.cli("pin", "update", pin["id"], "--gateway", "on", "--json", **env).stdout)
+        self.assertEqual((self.ask(path).body, changed["meta"]["k"]), (b"private", "w"))
+        self.assertIn(changed["url"], self.p.cli("pin", "get", pin["id"], **env).stdout)
+        self.p.cli("owner", "set", "carol", "--gateway", "off")
+        self.assertEqual(self.ask(path).status, 404)
+        self.assertNotIn("url", json.loads(self.p.cli("pin", "ls", "--json", **env).stdout))
+        self.assertEqual(self.p.cli("cat", pin["id"], **env).stdout, "private")
+        public = self.add(file)
+        self.assertEqual(self.ask(path).status, 200)
+        self.p.unpin(public["id"])
+        until(lambda: self.ask(path).status == 404, "it is no longer served")
+
+    def test_each_site_has_its_own_origin(self):
+        cid = self.add(self.site, "--zone", "remote")["cid"]
+        host = f"{self.v1(cid)}.ipfs.gw.test:81"
+        moved = self.ask(f"/ipfs/{cid}/docs/?a=b", Host="gw.test:81")
+        self.assertEqual((moved.status, moved.headers["Location"]), (301, f"//{host}/docs/?a=b"))
+        self.assertEqual(self.ask("/", Host=host.upper()).body, (self.site / "index.html").read_bytes())
+        self.assertEqual(self.ask("/docs", Host=host).headers["Location"], "/docs/")
+        self.assertIn(b'href="/docs/data.bin"', self.ask("/docs/", Host=host).body)
+        self.assertEqual(self.ask("/style.css", "HEAD", Host=host).headers["Content-Length"], "19")
+        self.assertEqual(self.ask(f"/ipfs/{cid}/style.css", Host=host).status, 404)
+        self.assertEqual(self.ask("/", Host=f"{servers.cid_of('none')}.ipfs.gw.test").status, 404)
+
+    def test_it_refuses_the_port_of_the_api(self):
+        other = servers.Pinfold(self.fresh(), [self.local.url])
+        other.dir.parent.mkdir()
+        other.command += ["--gateway-listen", f"127.0.0.2:{other.port}"]
+        ended = subprocess.run(other.command, env=other.env(key=False), capture_output=True, text=True, timeout=120)
+        self.assertIn("must not share a port", ended.stderr)
+
+
+class Faults(Gateway):
+    options = {"gateway_requests_per_second": "0", "gateway_max_per_client": "8"}
+
+    def test_another_holder_answers_for_a_dead_one(self):
+        path = f"/ipfs/{self.add(self.file(b'twice'), '--replicas', '2')['cid']}"
+        for node in self.nodes:
+            node.kill()
+            self.assertEqual([self.ask(path).body for _ in range(4)], [b"twice"] * 4)
+            self.revive(node)
+
+    def test_a_reply_that_is_cut_does_not_look_whole(self):
+        path = f"/ipfs/{self.add(self.file(os.urandom(BIG)), '--zone', 'remote')['cid']}"
+        replies = [self.open(self.gateway, path + query) for query in ("", "?format=car")]
+        self.addCleanup(self.revive, self.remote)
+        self.remote.kill()
+        for reply in replies:
+            self.assertRaises((http.client.IncompleteRead, ConnectionResetError), reply.read)
+        self.assertEqual(self.ask(path).status, 502)
+
+    def test_a_stop_finishes_a_reply_through_a_remote_worker(self):
+        data = os.urandom(BIG)
+        path = f"/ipfs/{self.add(self.file(data), '--zone', 'remote')['cid']}"
+        reply = self.open(self.gateway, path)
+        self.p.process.send_signal(signal.SIGTERM)
+        until(lambda: self.ask(path, "HEAD").status == 503, "new requests are refused")
+        self.assertEqual(self.ask("/readyz").status, 503)
+        self.assertTrue(reply.read() == data)
+        self.assertEqual(self.p.process.wait(servers.PATIENCE), 0)
+        self.p.start()
+        self.await_nodes()
+
+    def test_a_client_has_few_connections_and_slows_no_other(self):
+        path = f"/ipfs/{self.add(self.file(os.urandom(BIG)), '--zone', 'local')['cid']}"
+        with contextlib.ExitStack() as stack:
+
+            def status_line():
+                client = stack.enter_context(
+                    socket.create_connection(("127.0.0.1", self.gateway), 120, ("127.0.0.9", 0))
+                )
+                client.sendall(f"GET {path} HTTP/1.1\r\nHost: a\r\n\r\n".encode())
+                return client.recv(12)
+
+            self.assertEqual([status_line() for _ in range(9)], [b"HTTP/1.1 200"] * 8 + [b"HTTP/1.1 429"])
+            self.assertEqual(len(self.ask(path).body), BIG)
+        until(lambda: self.metric('content_transfers_active{via="gateway"}') == 0, "the slots are free")
+
+
+class Recorder(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.seen.append(self.headers)
+        self.send_response(200)
+        for name, value in (("X-Ipfs-Path", self.path), ("Set-Cookie", "a=b"), ("Content-Length", "0")):
+            self.send_header(name, value)
+        self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+
+class Configured(servers.Story):
+    def test_gateway_urls_fail_over_get_no_credential_and_are_rate_limited(self):
+        recorder = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Recorder)
+        recorder.seen = []
+        threading.Thread(target=recorder.serve_forever).start()
+        self.addCleanup(recorder.server_close)
+        self.addCleanup(recorder.shutdown)
+        node = {
+            "url": self.fake().url,
+            "auth": "bearer:secret",
+            "gateway_url": f"http://127.0.0.1:{recorder.server_port}",
+        }
+        config, port = self.dir / "config.json", servers.free_port()
+        broken = {"url": self.fake("--id", servers.peer_id("broken")).url, "gateway_url": f"http://127.0.0.1:{servers.free_port()}"}
+        config.write_text(json.dumps({"kubo": [node, broken]}))
+        p = servers.Pinfold(
+            self.dir,
+            config=str(config),
+            gateway_listen=f"127.0.0.1:{port}",
+            gateway_requests_per_second="1",
+            auth_trusted_proxies="127.0.0.1/32",
+        ).start()
+        self.addCleanup(p.stop)
+        cid = servers.cid_of("recorded")
+        p.cli("pin", "add", cid, "--replicas", "2", "--wait")
+
+        def ask(client):
+            secrets = {"Authorization": f"Bearer {p.key}", "Cookie": "a=b", "Referer": "http://a/"}
+            return servers.ask(
+                port, "GET", f"/ipfs/{cid}", None, {"X-Forwarded-For": client, "Range": "bytes=0-", **secrets}
+            )
+
+        reply = ask("192.0.2.1")
+        self.assertEqual((reply.status, reply.headers["Set-Cookie"]), (200, None))
+        self.assertEqual(set(recorder.seen[0]), {"Host", "User-Agent", "X-Forwarded-Host", "Cache-Control", "Range"})
+        until(lambda: ask("192.0.2.1").status == 429, "the client is limited", every=0)
+        self.assertEqual([ask(f"192.0.2.{n}").status for n in range(2, 6)], [200] * 4)
+        self.assertRegex(p.ask("GET", "/metrics").body, rb'content_node_failures_total{via="gateway"} [1-9]')
+
+
+if __name__ == "__main__":
+    servers.main()
