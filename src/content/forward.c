@@ -69,8 +69,8 @@ bool forward_resolve(struct forward *f, const char *root, struct slice dag_path,
 	       dag_path_is_absent(err);
 }
 
-static bool ask_holder(struct forward *f, const struct forward_request *r, struct arena *mem,
-		       struct err *err)
+static bool ask_guarded(struct forward *f, const struct forward_request *r, struct arena *mem,
+			struct err *err)
 {
 	struct cid found;
 
@@ -78,13 +78,25 @@ static bool ask_holder(struct forward *f, const struct forward_request *r, struc
 		return false;
 	if (r->only_if_cached)
 		return true;
-	if (r->head && f->head.status == 200 &&
-	    !ask(f, command_of(r, r->own_origin, false, mem), mem, err))
-		return false;
+	if (f->head.status / 100 == 2 || f->head.status == 304)
+		failover_note_seen(&f->failover, r->root, r->dag_path);
+	if (r->head && f->head.status == 200)
+		return ask(f, command_of(r, r->own_origin, false, mem), mem, err);
 	/* On an origin of its own, Kubo would apply the site's _redirects to a missing path, and a
 	 * rule there can name any other CID. */
-	if (f->head.status == 412 && (!forward_resolve(f, r->root, r->dag_path, mem, &found, err) ||
-				      !ask(f, command_of(r, false, false, mem), mem, err)))
+	return f->head.status != 412 ||
+	       (forward_resolve(f, r->root, r->dag_path, mem, &found, err) &&
+		ask(f, command_of(r, false, false, mem), mem, err));
+}
+
+static bool ask_holder(struct forward *f, const struct forward_request *r, struct arena *mem,
+		       struct err *err)
+{
+	const bool seen =
+		!r->only_if_cached && failover_has_seen(&f->failover, r->root, r->dag_path);
+
+	if (seen ? !ask(f, command_of(r, r->own_origin, false, mem), mem, err)
+		 : !ask_guarded(f, r, mem, err))
 		return false;
 	return r->head || f->head.status / 100 != 2 || gateway_head_get(&f->head, "X-Ipfs-Path") ||
 	       err_set(err, ERR_UNAVAILABLE, "the server at its gateway's address is not Kubo");

@@ -4,6 +4,8 @@
  * A request goes out with "Cache-Control: only-if-cached".  Kubo then answers a HEAD without its
  * headers, and gives 412 both for a lost block and for a path that does not exist.  So in these cases
  * the request is repeated without that header, once the node has shown offline that it need not fetch.
+ * The header also makes Kubo resolve the path twice, so it is left out for a path that the node has
+ * just served.
  */
 #pragma once
 

@@ -2,10 +2,12 @@
 
 #include <stdatomic.h>
 
+#include "auth/bytes.h"
 #include "base/alloc.h"
 #include "base/log.h"
 
 #define LOAD_SLOTS  1024 /* peers that share one are only balanced less well */
+#define SEEN_SLOTS  65536
 #define RANK_FAILED (UINT64_C(1) << 32)
 #define RANK_DOWN   (UINT64_C(1) << 33)
 
@@ -54,6 +56,7 @@ struct node_loads {
 	struct metrics *metrics;
 	atomic_uint turn; /* equal nodes take turns */
 	struct node_load at[LOAD_SLOTS];
+	_Atomic uint64_t seen[SEEN_SLOTS]; /* tags of seen_key() */
 };
 
 struct node_loads *node_loads_new(struct nodes *nodes, struct clock *clock, struct metrics *metrics)
@@ -139,6 +142,37 @@ void failover_blame(struct failover *f, const struct err *why)
 	load->avoid_until = now + HOLDER_PENALTY_US;
 	log_warn("node %s cannot serve content: %s", known ? node.peer_id : "(unknown)",
 		 is_old ? "its worker is of an earlier release; upgrade it" : why->text);
+}
+
+struct seen_key {
+	uint64_t slot, tag;
+};
+
+/* Clients choose the path, so the hash must resist collisions.  The period ends all entries. */
+static struct seen_key seen_key(const struct failover *f, const char *root, struct slice path)
+{
+	const int64_t numbers[] = { f->peer_no, clock_mono_us(f->loads->clock) / HOLDER_SEEN_US };
+	const struct slice parts[] = { SLICE_OF(numbers, sizeof(numbers)), slice_str(root), path };
+	const struct digest digest = digest_of_parts(parts, ARRAY_LEN(parts));
+	struct seen_key key;
+
+	memcpy(&key, digest.bytes, sizeof(key));
+	key.slot %= SEEN_SLOTS;
+	return key;
+}
+
+void failover_note_seen(struct failover *f, const char *root, struct slice path)
+{
+	const struct seen_key key = seen_key(f, root, path);
+
+	f->loads->seen[key.slot] = key.tag;
+}
+
+bool failover_has_seen(const struct failover *f, const char *root, struct slice path)
+{
+	const struct seen_key key = seen_key(f, root, path);
+
+	return f->loads->seen[key.slot] == key.tag;
 }
 
 const char *failover_reason(const struct failover *f)

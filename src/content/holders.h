@@ -6,6 +6,7 @@
 #include "store/store.h"
 
 #define HOLDER_PENALTY_US (10 * US_PER_S) /* a node that has failed is tried last for this long */
+#define HOLDER_SEEN_US    US_PER_MIN
 
 struct holders { /* zeroed at first */
 	uint32_t *peers;
@@ -37,6 +38,10 @@ bool failover_next(struct failover *f);
 
 /* Notes that the current holder has failed. */
 void failover_blame(struct failover *f, const struct err *why);
+
+/* Remembers, for at most HOLDER_SEEN_US, that the current holder has the block at a path. */
+void failover_note_seen(struct failover *f, const char *root, struct slice path);
+bool failover_has_seen(const struct failover *f, const char *root, struct slice path);
 
 /* Why no holder is left, in words for a tenant. */
 const char *failover_reason(const struct failover *f);

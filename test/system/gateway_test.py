@@ -128,7 +128,7 @@ class Serving(Gateway):
         site.mkdir()
         (site / "_redirects").write_text(f"/* /../{other} 200\n")
         host = f"{self.v1(self.add(site, '--zone', 'local')['cid'])}.ipfs.gw.test"
-        self.assertEqual(self.ask("/missing", Host=host).status, 404)
+        self.assertEqual([self.ask(path, Host=host).status for path in ("/", "/missing", "/missing")], [200, 404, 404])
         self.assertFalse(self.local.has(other))
         self.assertEqual(self.ask("/readyz").status, 200)
 
@@ -300,6 +300,7 @@ class Configured(servers.Story):
         self.assertEqual(set(recorder.seen[0]), {"Host", "User-Agent", "X-Forwarded-Host", "Cache-Control", "Range"})
         until(lambda: ask("192.0.2.1").status == 429, "the client is limited", every=0)
         self.assertEqual([ask(f"192.0.2.{n}").status for n in range(2, 6)], [200] * 4)
+        self.assertTrue(any("Cache-Control" not in headers for headers in recorder.seen))  # it was just served
         self.assertRegex(p.ask("GET", "/metrics").body, rb'content_node_failures_total{via="gateway"} [1-9]')
 
 
