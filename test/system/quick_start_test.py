@@ -28,6 +28,7 @@ class QuickStart(unittest.TestCase):
             self.listen = f"127.0.0.1:{s.getsockname()[1]}"
         cache = os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache"))
         self.env = {"PATH": os.environ["PATH"], "HOME": self.home.name, "PINFOLD_LISTEN": self.listen,
+                    "TMPDIR": self.home.name,
                     "KUBO_CACHE": os.environ.get("KUBO_CACHE", f"{cache}/pinfold/kubo")}
 
     def start(self):
@@ -61,6 +62,7 @@ class QuickStart(unittest.TestCase):
                              timeout=300)
         self.assertEqual(out.returncode, 0, out.stdout + out.stderr)
         self.assertRegex(out.stdout, r"\n\S+ +Qm\S+ +pinned +1/1 ")
+        self.assertRegex(out.stdout, r"\nSaved \S+README.md \(1 file, ")
         self.assertRegex(out.stdout, r"Qm\S+\s+(pinned|queued|pinning)\s+readme\n$")
         self.stop(server)
         self.assertEqual(server.returncode, 0)
