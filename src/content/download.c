@@ -171,7 +171,7 @@ static EVP_MD_CTX *hash_new(void)
 	EVP_MD_CTX *hash = EVP_MD_CTX_new();
 
 	if (!hash || !EVP_DigestInit_ex(hash, EVP_sha256(), NULL))
-		alloc_failed(sizeof(hash));
+		alloc_failed(EVP_MAX_MD_SIZE);
 	return hash;
 }
 
@@ -180,7 +180,7 @@ static void hash_value(const EVP_MD_CTX *hash, uint8_t out[EVP_MAX_MD_SIZE])
 	EVP_MD_CTX *copy = EVP_MD_CTX_new();
 
 	if (!copy || !EVP_MD_CTX_copy_ex(copy, hash) || !EVP_DigestFinal_ex(copy, out, NULL))
-		alloc_failed(sizeof(copy));
+		alloc_failed(EVP_MAX_MD_SIZE);
 	EVP_MD_CTX_free(copy);
 }
 
