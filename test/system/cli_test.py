@@ -110,7 +110,7 @@ class Usage(Case):
             (["pin", "ls", "--all=yes"], "--all takes no value"),
             (["pin", "ls", "--limit", "x"], "a number"),
             (["peer", "ls", "extra"], 'unexpected argument "extra"'),
-            (["pin", "get"], "wants ID|CID..."),
+            (["pin", "get"], "wants ID|CID|NAME..."),
             (["pin", "add", CID, "--replicas", "3-2"], "a range such as 2-3"),
             (["pin", "add", CID, "--meta", "novalue", "--meta", "a=b"], 'invalid value "novalue"; expected NAME=VALUE'),
             (["pin", "add", CID, "--meta", b"a=\xff"], "in UTF-8"),

@@ -134,6 +134,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if fake.empty_page and "cursor" not in query:  # a look at many rows without a hit
             return self.answer(200, {"pins": [], "next": "0"})
         pins = [p for p in fake.pins if query.get("cid", p["cid"]) == p["cid"]]
+        pins = [p for p in pins if "match" in query or query.get("name", p.get("name")) == p.get("name")]
         start, limit = int(query.get("cursor", 0)), int(query.get("limit", 100))
         page = {"pins": pins[start:start + limit]}
         if start + limit < len(pins):

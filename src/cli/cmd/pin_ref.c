@@ -154,7 +154,13 @@ enum exit_code pin_ref_id(struct client *client, const char *ref, const char **i
 	if (is_cid(cid_ref_split(slice_str(ref)).cid))
 		return by_cid(client, ref, false, id);
 	code = by_name(client, ref, id);
-	return code || *id ? code : not_found(client, ref);
+	if (code || *id)
+		return code;
+	code = by_cid(client, ref, false, id); /* the server says why it is no CID */
+	if (code == EXIT_FAILED)
+		fprintf(stderr, "No pin is named \"%s\" either.\n",
+			text_cleaned(ref, client->in->mem));
+	return code;
 }
 
 enum exit_code pin_ref_with_path(struct client *client, const char *text, const char **id,
