@@ -198,7 +198,7 @@ static bool within_rate(const struct serving *s, struct slice client)
 			 clock_mono_us(o->clock), &answer);
 }
 
-/* Sets s->root.  A name stands for no CID. */
+/* Sets s->root.  No name is resolved here, so /ipns is not found. */
 static bool find_root(struct serving *s, bool *found, struct err *err UNUSED)
 {
 	struct err ignored;
