@@ -5,6 +5,7 @@ api_needs = [role, nodes, content, interop, migrate, backup, json, net, grpc, sl
 api = declare_dependency(
   link_with: static_library('api', openapi, console_assets,
     'admission.c',
+    'byte_range.c',
     'call.c',
     'call_audit.c',
     'console/cookie.c',
@@ -12,6 +13,7 @@ api = declare_dependency(
     'client_address.c',
     'credentials.c',
     'delegates.c',
+    'download_reply.c',
     'errors.c',
     'grpc/gateway.c',
     'kept_copies.c',
@@ -23,6 +25,8 @@ api = declare_dependency(
     'ipfs_cluster/ic_query.c',
     'ipfs_cluster/ic_routes.c',
     'ipfs_cluster/ic_view.c',
+    'ipfs_gateway/serve.c',
+    'ipfs_gateway/target.c',
     'once.c',
     'pin_changes.c',
     'pin_json.c',
@@ -32,6 +36,7 @@ api = declare_dependency(
     'psa/search_slots.c',
     'query.c',
     'rate.c',
+    'relay.c',
     'reply.c',
     'request_log.c',
     'request_trace.c',
@@ -50,6 +55,7 @@ api = declare_dependency(
     'v1/v1_buckets.c',
     'v1/v1_caller.c',
     'v1/v1_bulk.c',
+    'v1/v1_content.c',
     'v1/v1_deny.c',
     'v1/v1_drift.c',
     'v1/v1_events.c',
@@ -77,7 +83,7 @@ api = declare_dependency(
     include_directories: inc, dependencies: api_needs),
   include_directories: inc, dependencies: api_needs)
 
-foreach t : ['client_address', 'delegates', 'openapi_enums', 'psa/search_slots', 'router']
+foreach t : ['byte_range', 'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'router']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [api, store_mem, cmocka]), suite: 'unit')
 endforeach
