@@ -7,6 +7,10 @@
 #include "model/multihash.h"
 #include "model/varint.h"
 
+#define IS_A_NAME                                                                                \
+	"this is an IPNS name, not a CID; use `pinfold follow add`, or pin the result of `ipfs " \
+	"name resolve`"
+
 #define V0_LEN      34
 #define V0_TEXT_LEN 46
 
@@ -109,6 +113,9 @@ bool cid_parse(struct slice text, struct cid *out, char *base, struct err *err)
 		return err_set(err, ERR_INVALID,
 			       "cid \"%s\": %zu characters; at most %d are allowed",
 			       excerpt(text).text, text.len, CID_TEXT_MAX - 1);
+	if (slice_starts_with(text, "ipns://") || slice_starts_with(text, "ipns/") ||
+	    (text.ptr[0] != 'm' && memmem(text.ptr, text.len, "/ipns/", strlen("/ipns/"))))
+		return err_set(err, ERR_INVALID, "cid \"%s\": " IS_A_NAME, excerpt(text).text);
 	/* A slash is a digit of base64 alone. */
 	if (text.ptr[0] == '/' || memchr(text.ptr, ':', text.len) ||
 	    (text.ptr[0] != 'm' && memchr(text.ptr, '/', text.len)))
@@ -173,8 +180,7 @@ bool cid_check_pinnable(const struct cid *cid, struct err *err)
 	if (!multihash_decode(cid_multihash(cid), &hash, err))
 		return false;
 	if (cid_codec(cid) == CODEC_LIBP2P_KEY)
-		err_set(err, ERR_INVALID,
-			"this is an IPNS name, not a CID; pass the result of `ipfs name resolve`");
+		err_set(err, ERR_INVALID, IS_A_NAME);
 	else if (multihash_check_verifiable(&hash, err))
 		return true;
 	cid_text(cid, 0, text);
