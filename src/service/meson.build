@@ -38,6 +38,7 @@ service = declare_dependency(
     'document_cache.c',
     'documents.c',
     'drains.c',
+    'follows/follow.c',
     'leftovers.c',
     'redundancy.c',
     'scrub_state.c',
@@ -73,7 +74,7 @@ foreach t : ['billing/balances', 'billing/pin_levels', 'forgotten', 'holds', 'in
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach
 
-foreach t : ['pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
+foreach t : ['follows/follow', 'pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
   'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')

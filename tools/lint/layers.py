@@ -11,10 +11,10 @@ import sys
 VALUES = "base model"
 SERVICE = f"{VALUES} json http_client tracing store bus reconcile auth billing interop"
 PLANNING = f"{SERVICE} service"
-SERVICES = "service/access service/audit service/billing service/pins service/webhooks"
+SERVICES = "service/access service/audit service/billing service/follows service/pins service/webhooks"
 ROLE = f"{PLANNING} {SERVICES} planning json net grpc kubo slo"
 ROLES = "role/api role/auth role/billing role/webhooks role/planner role/reconciler role/ttl role/worker"
-ROLES += " role/coordinator"
+ROLES += " role/coordinator role/follows"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local bus/nats"
 SERVER = f"{ROLE} {ROLES} {BACK_ENDS} backup nodes remote remote/hub remote/agent config cql server server/scylla"
 
@@ -45,11 +45,12 @@ BELOW = {  # folder: what it may include besides itself
     "service/access": PLANNING,
     "service/audit": PLANNING,
     "service/billing": PLANNING,
+    "service/follows": f"{PLANNING} service/access service/audit service/pins",
     "service/pins": PLANNING,
     "service/webhooks": PLANNING,
     "planning": PLANNING,
     "backup": PLANNING,
-    "migrate": f"{PLANNING} service/pins service/audit service/billing json kubo service/webhooks",
+    "migrate": f"{PLANNING} service/pins service/audit service/billing json kubo service/webhooks service/follows",
     "role/coordinator": ROLE,
     "role/worker": f"{ROLE} role/coordinator",
     "role/auth": ROLE,
@@ -60,6 +61,7 @@ BELOW = {  # folder: what it may include besides itself
     "role/planner": ROLE,
     "nodes": f"{ROLE} role/worker",
     "content": f"{ROLE} role/worker nodes",
+    "role/follows": f"{ROLE} role/worker nodes content",
     "role/api": f"{ROLE} nodes content migrate backup role/reconciler role/worker",
     "remote": f"{ROLE} role/worker role/coordinator",
     "remote/hub": f"{ROLE} role/worker role/coordinator nodes bus/local bus/nats remote",

@@ -1,0 +1,198 @@
+#include "service/follows/follow.h"
+
+#include <assert.h>
+
+#define RETRY_US     (15 * US_PER_S) /* after a failed check; it doubles */
+#define WATCH_MIN_US US_PER_S        /* between visits while a version is fetched */
+#define WATCH_MAX_US US_PER_MIN
+#define SKEW_US      US_PER_MIN /* between the clocks of servers */
+
+struct pin_ask follow_pin_ask(const struct follow *f)
+{
+	struct pin_ask ask = f->pin;
+
+	if (!(ask.given & ASK_NAME))
+		ask.name = slice_str(f->name.text);
+	ask.given |= ASK_NAME;
+	return ask;
+}
+
+bool follow_see_target(struct follow *f, const struct follow_target *target)
+{
+	const bool known =
+		f->n_versions > 0 && cid_eq(&f->versions[f->n_versions - 1].cid, &target->cid);
+
+	/* A republished record is newer than its copy on another node, but has the same target. */
+	if (ipns_records_cmp(&target->records, &f->records) < 0)
+		return known;
+	ipns_records_merge(&f->records, &target->records);
+	if (!known && f->wanted.len == 0) {
+		f->wanted = target->cid;
+		f->serial++;
+	}
+	return true;
+}
+
+static const struct follow_version *find(const struct follow *f, const struct ulid *pin)
+{
+	for (size_t i = 0; i < f->n_versions; i++)
+		if (ulid_cmp(&f->versions[i].pin, pin) == 0)
+			return &f->versions[i];
+	return NULL;
+}
+
+bool follow_add_version(struct follow *f, int64_t serial, struct ulid pin, int64_t now_us)
+{
+	if (find(f, &pin))
+		return true;
+	if (f->wanted.len == 0 || f->serial != serial || f->n_versions == FOLLOW_VERSIONS_MAX)
+		return false;
+	f->versions[f->n_versions++] = (struct follow_version){ pin, f->wanted, now_us };
+	f->wanted.len = 0;
+	return true;
+}
+
+void follow_see_states(struct follow *f, const struct follow *seen)
+{
+	size_t kept = 0;
+
+	assert(f != seen);
+	for (size_t i = 0; i < f->n_versions; i++) {
+		struct follow_version version = f->versions[i];
+		const struct follow_version *same = find(seen, &version.pin);
+
+		version.state = same ? same->state : VERSION_FETCHING;
+		version.was_pinned |= version.state == VERSION_PINNED;
+		if (version.state != VERSION_GONE)
+			f->versions[kept++] = version;
+	}
+	f->n_versions = kept;
+}
+
+enum version_state version_state_of(const struct owner_pin *pin)
+{
+	if (!pin)
+		return VERSION_GONE;
+	if (pin->status == STATUS_PINNED || pin->status == STATUS_EXPIRING)
+		return VERSION_PINNED;
+	return pin->status == STATUS_FAILED ? VERSION_FAILED : VERSION_FETCHING;
+}
+
+const struct follow_version *follow_newest_pinned(const struct follow *f)
+{
+	for (size_t i = f->n_versions; i-- > 0;)
+		if (f->versions[i].state == VERSION_PINNED)
+			return &f->versions[i];
+	return NULL;
+}
+
+/* Whether a newer pinned version has the same content. */
+static bool is_repeated(const struct follow *f, size_t index)
+{
+	for (size_t i = index + 1; i < f->n_versions; i++)
+		if (f->versions[i].state == VERSION_PINNED &&
+		    cid_eq(&f->versions[i].cid, &f->versions[index].cid))
+			return true;
+	return false;
+}
+
+/* Of the versions that were never pinned, the newest stays.  So does the oldest running fetch, or a
+ * name that changes faster than its content arrives would never get a version. */
+static bool is_abandoned(const struct follow *f, size_t index)
+{
+	if (index + 1 == f->n_versions)
+		return false;
+	if (f->versions[index].state == VERSION_FAILED)
+		return true;
+	for (size_t i = index; i-- > 0 && f->versions[i].state != VERSION_PINNED;)
+		if (!f->versions[i].was_pinned && f->versions[i].state == VERSION_FETCHING)
+			return true;
+	return false;
+}
+
+bool follow_is_surplus(const struct follow *f, size_t index)
+{
+	const struct follow_version *version = &f->versions[index];
+	int64_t newer = 0;
+
+	assert(index < f->n_versions && f->keep >= 1);
+	for (size_t i = index + 1; i < f->n_versions; i++)
+		newer += f->versions[i].state == VERSION_PINNED && !is_repeated(f, i);
+	if (version->was_pinned || version->state == VERSION_PINNED)
+		return newer >= f->keep || is_repeated(f, index);
+	return newer > 0 || is_abandoned(f, index);
+}
+
+bool follow_has_surplus(const struct follow *f)
+{
+	for (size_t i = 0; i < f->n_versions; i++)
+		if (follow_is_surplus(f, i))
+			return true;
+	return false;
+}
+
+int64_t follow_check_at(int64_t every_us, const struct follow_schedule *s, int64_t now_us)
+{
+	const int64_t retry_us =
+		s->failures > 0 && s->failures < 20 ? RETRY_US << (s->failures - 1) : every_us;
+	const int64_t at = s->checked_at + (retry_us < every_us ? retry_us : every_us);
+
+	return s->checked_at == 0 || at < now_us || now_us < s->checked_at - SKEW_US ? now_us : at;
+}
+
+int64_t follow_visit_at(const struct follow *f, int64_t check_at, int64_t now_us)
+{
+	const struct follow_version *last = f->n_versions ? &f->versions[f->n_versions - 1] : NULL;
+	int64_t wait_us;
+
+	if (!last || last->state == VERSION_PINNED)
+		return check_at;
+	wait_us = (now_us - last->found_at) / 4;
+	wait_us = wait_us < WATCH_MIN_US ? WATCH_MIN_US : wait_us;
+	wait_us = wait_us > WATCH_MAX_US ? WATCH_MAX_US : wait_us;
+	return now_us + wait_us < check_at ? now_us + wait_us : check_at;
+}
+
+bool follow_is_due(const struct follow_schedule *s, int64_t now_us)
+{
+	return s->due_at <= now_us || now_us < s->written_at - SKEW_US;
+}
+
+int64_t follow_rank(const struct follow_listing *own, const struct follow_listing *top, bool fresh)
+{
+	int order;
+
+	if (!top || cid_eq(&own->cid, &top->cid))
+		return own->rank;
+	order = ipns_records_cmp(&own->records, &top->records);
+	if (order < 0)
+		return own->rank < top->rank || top->rank == 0 ? own->rank : top->rank - 1;
+	return (order > 0 || fresh) && own->rank <= top->rank ? top->rank + 1 : own->rank;
+}
+
+enum follow_status follow_status_of(const struct follow *f, enum follow_problem problem,
+				    bool visits_held, bool removals_held)
+{
+	const enum version_state newest =
+		f->n_versions > 0 ? f->versions[f->n_versions - 1].state : VERSION_GONE;
+
+	if (visits_held)
+		return FOLLOW_IS_HELD;
+	if (problem == FOLLOW_REFUSED)
+		return FOLLOW_IS_REFUSED;
+	if (problem != FOLLOW_OK)
+		return problem == FOLLOW_UNRESOLVED ? FOLLOW_IS_UNRESOLVED : FOLLOW_IS_OLDER_RECORD;
+	if (newest == VERSION_GONE)
+		return FOLLOW_IS_RESOLVING;
+	if (newest != VERSION_PINNED)
+		return newest == VERSION_FAILED ? FOLLOW_IS_FAILED : FOLLOW_IS_PINNING;
+	return removals_held && follow_has_surplus(f) ? FOLLOW_IS_HELD : FOLLOW_IS_PINNED;
+}
+
+const char *follow_status_name(unsigned status)
+{
+	static const char *const names[] = { "resolving",  "pinning",      "pinned",  "failed",
+					     "unresolved", "older_record", "refused", "held" };
+
+	return status < ARRAY_LEN(names) ? names[status] : NULL;
+}

@@ -1,0 +1,126 @@
+/*
+ * follow.h -- the records of a followed name, and the decisions about them.  Pure.
+ *
+ * A follow lists its versions, oldest first.  Each is an ordinary pin.  Versions are only appended,
+ * and one is removed only for the sake of a newer one, so two servers that visit a follow at the same
+ * time cannot remove each other's last version.
+ */
+#pragma once
+
+#include "model/cid.h"
+#include "model/ipns.h"
+#include "service/pins/pins.h"
+
+#define FOLLOW_KEEP_MAX     100
+#define FOLLOW_VERSIONS_MAX 128 /* including those that could not be removed yet */
+#define FOLLOW_EVERY_US     (10 * US_PER_MIN)
+#define FOLLOW_EVERY_MAX_US (30 * US_PER_DAY)
+
+enum version_state { VERSION_FETCHING, VERSION_PINNED, VERSION_FAILED, VERSION_GONE };
+
+struct follow_version {
+	struct ulid pin;
+	struct cid cid;
+	int64_t found_at;
+	bool was_pinned;          /* at some time */
+	enum version_state state; /* of its pin; not stored */
+};
+
+struct follow_author { /* the caller who added the follow, or changed it last */
+	struct principal who;
+	struct ip address;
+};
+
+struct follow {
+	struct slice owner;
+	struct ipns_name name;
+	int64_t id, created_at;
+	int64_t every_us, keep;
+	struct pin_ask pin; /* without a CID */
+	struct follow_author author;
+	struct ipns_records records; /* the newest that were seen */
+	struct cid wanted;           /* a target without a pin; its length is 0 if there is none */
+	int64_t serial;              /* of that target */
+	struct follow_version versions[FOLLOW_VERSIONS_MAX];
+	size_t n_versions;
+};
+
+/* In the order of the label of METRIC_FOLLOW_CHECKS. */
+enum follow_problem { FOLLOW_OK, FOLLOW_UNRESOLVED, FOLLOW_OLDER_RECORD, FOLLOW_REFUSED };
+
+struct follow_schedule {
+	int64_t due_at, written_at, turn;
+	int64_t checked_at, resolved_at, failures;
+	enum follow_problem problem;
+	const char *error;  /* for the owner */
+	const char *detail; /* for operators */
+	const char *listed; /* the key of its listing, or "" */
+};
+
+struct follow_listing { /* offers a follow's newest pinned version to readers of the name */
+	struct slice owner;
+	int64_t follow_id, rank;
+	struct ulid pin;
+	struct cid cid;
+	struct ipns_records records;
+};
+
+struct follow_target { /* what a name resolved to */
+	struct cid cid;
+	struct ipns_records records;
+};
+
+/* The options of a version's pin, which is named after the follow unless they name it. */
+struct pin_ask follow_pin_ask(const struct follow *f);
+
+/* Takes in a resolution, and sets `wanted` if it needs a new version.  False if it must be ignored
+ * because it came from an older record. */
+bool follow_see_target(struct follow *f, const struct follow_target *target);
+
+/* Appends the pin that was made for the target `serial`, unless it is listed already.  False if the
+ * follow has no use for that pin. */
+bool follow_add_version(struct follow *f, int64_t serial, struct ulid pin, int64_t now_us);
+
+/* Copies the states of the versions that `seen` also has, and drops those that are gone. */
+void follow_see_states(struct follow *f, const struct follow *seen);
+
+/* The state of a version with this pin, which is NULL if it does not exist. */
+enum version_state version_state_of(const struct owner_pin *pin);
+
+/* The newest version that is pinned, or NULL. */
+const struct follow_version *follow_newest_pinned(const struct follow *f);
+
+/* Whether the version at this index is to be removed, and whether any is. */
+bool follow_is_surplus(const struct follow *f, size_t index);
+bool follow_has_surplus(const struct follow *f);
+
+/* When the name must be resolved again; `now_us` if it is overdue. */
+int64_t follow_check_at(int64_t every_us, const struct follow_schedule *s, int64_t now_us);
+
+/* When the follow needs its next visit: for a check, or to see whether a fetch has ended. */
+int64_t follow_visit_at(const struct follow *f, int64_t check_at, int64_t now_us);
+
+/* Whether a visit is due.  It is also due if the clock was set back since it was scheduled. */
+bool follow_is_due(const struct follow_schedule *s, int64_t now_us);
+
+/* The rank for a listing, whose own `rank` is the time at which its target was last seen.  `top` is the
+ * highest listing of the name, or NULL.  `fresh` means that the name has just resolved to it. */
+int64_t follow_rank(const struct follow_listing *own, const struct follow_listing *top, bool fresh);
+
+enum follow_status {
+	FOLLOW_IS_RESOLVING,
+	FOLLOW_IS_PINNING,
+	FOLLOW_IS_PINNED,
+	FOLLOW_IS_FAILED,
+	FOLLOW_IS_UNRESOLVED,
+	FOLLOW_IS_OLDER_RECORD,
+	FOLLOW_IS_REFUSED,
+	FOLLOW_IS_HELD,
+};
+
+/* What the owner is shown, by whether visits and removals must wait (rule R13). */
+enum follow_status follow_status_of(const struct follow *f, enum follow_problem problem,
+				    bool visits_held, bool removals_held);
+
+/* "resolving", ...; NULL after the last. */
+const char *follow_status_name(unsigned status);
