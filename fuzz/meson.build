@@ -34,6 +34,7 @@ fuzz_targets = {
   'account_text': service,
   'backup_stream': backup,
   'holds': service,
+  'follow': service,
   'scrub_state': service,
   'auth_reply': role_auth,
   'auth_wire': role_auth,

@@ -38,6 +38,7 @@ service = declare_dependency(
     'document_cache.c',
     'documents.c',
     'drains.c',
+    'follows/codec.c',
     'follows/follow.c',
     'leftovers.c',
     'redundancy.c',

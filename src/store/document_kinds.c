@@ -100,6 +100,46 @@ static const struct document_field leftovers_fields[] = {
 
 static const struct document_field drain_fields[] = { { NULL } };
 
+static const struct document_field follow_fields[] = {
+	{ "id", "A random id that tells it from an earlier follow of the same name." },
+	{ "created_at", "The time of creation." },
+	{ "every", "The interval between checks, in microseconds." },
+	{ "keep", "The number of pinned versions that are kept." },
+	{ "pin", "The options of each version's pin." },
+	{ "author",
+	  "Whose rights apply: the `subject`, its credential's roles, and its `address`." },
+	{ "records",
+	  "The newest IPNS records seen, each with `key`, `sequence` and `valid_until`." },
+	{ "wanted", "The CID of a target that has no pin yet." },
+	{ "serial", "Counts the targets; it is part of the idempotency key of their pins." },
+	{ "versions", "Oldest first, each with `pin`, `cid`, `found_at` and `was_pinned`." },
+	{ NULL },
+};
+
+static const struct document_field follow_schedule_fields[] = {
+	{ "due_at", "The time of the next visit, or the end of a server's lease; 0 is at once." },
+	{ "written_at", "The time at which `due_at` was set." },
+	{ "turn", "Counts leases and changes, so that a change during a visit is noticed." },
+	{ "checked_at", "The time of the last check of the name; 0 asks for one." },
+	{ "resolved_at", "The time of the last check that succeeded." },
+	{ "failures", "The number of consecutive checks that had a problem." },
+	{ "problem", "`unresolved`, `older_record` or `refused`." },
+	{ "error", "The problem in words." },
+	{ "detail", "The node's own message, which only operators see." },
+	{ "listed", "The key of its `followed_name` document." },
+	{ NULL },
+};
+
+static const struct document_field followed_name_fields[] = {
+	{ "owner", "The owner of the follow." },
+	{ "follow", "The id of the follow." },
+	{ "pin", "The id of its newest pinned version." },
+	{ "cid", "The CID of that version." },
+	{ "rank", "Orders the versions of different owners; the highest is served." },
+	{ "records", "The IPNS records that led to it, as in `follow`." },
+	{ NULL },
+};
+
 static const struct document_field holds_fields[] = {
 	{ "epoch", "The value of the setting `restored` at the last restore, or 0." },
 	{ "cleaned", "The last epoch whose restored sessions and links were deleted." },
@@ -535,6 +575,39 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,
 		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_FOLLOW] = {
+		.name = "follow",
+		.purpose = "An IPNS or DNSLink name that is followed, and its versions.",
+		.scope = "owner",
+		.key = "name",
+		.fields = follow_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_FOLLOW_SCHEDULE] = {
+		.name = "follow_schedule",
+		.purpose = "When a follow is due, and how its last check went.",
+		.scope = "a bucket from 0 to 15",
+		.key = "owner, a space and the name",
+		.fields = follow_schedule_fields,
+		.owner = DOC_OWNER_KEY_PREFIX,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_FOLLOWED_NAME] = {
+		.name = "followed_name",
+		.purpose = "An index from a name to each follower's newest pinned version.",
+		.scope = "name",
+		.key = "the inverted rank in hex, a space and the owner",
+		.fields = followed_name_fields,
+		.owner = DOC_OWNER_BODY,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_DELETE,
 	},
 	[DOCUMENT_METERING] = {
 		.name = "metering",

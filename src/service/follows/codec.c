@@ -1,0 +1,362 @@
+#include "service/follows/codec.h"
+
+#include <assert.h>
+
+#include "billing/field_table.h"
+#include "model/time_text.h"
+
+#define NUMBER_MAX (INT64_C(1) << 62) /* so that sums of two do not overflow */
+
+/* ---- members ---- */
+
+struct reader { /* after a malformed member it gives zeros, and remembers the first one */
+	struct arena *mem;
+	const char *malformed;
+};
+
+static bool expect(struct reader *r, bool good, const char *name)
+{
+	if (!good && !r->malformed)
+		r->malformed = name;
+	return good;
+}
+
+static bool finish(const struct reader *r, struct err *err)
+{
+	return !r->malformed ||
+	       err_set(err, ERR_CORRUPT, "a stored follow has a malformed %s", r->malformed);
+}
+
+static int64_t read_int(struct reader *r, const json_t *object, const char *name, int64_t min,
+			int64_t max)
+{
+	const json_t *value = json_object_get(object, name);
+	const int64_t n = json_integer_value(value);
+
+	return expect(r, (!value || json_is_integer(value)) && n >= min && n <= max, name) ? n : 0;
+}
+
+static int64_t read_count(struct reader *r, const json_t *object, const char *name)
+{
+	return read_int(r, object, name, 0, NUMBER_MAX - 1);
+}
+
+static int64_t read_time(struct reader *r, const json_t *object, const char *name)
+{
+	return read_int(r, object, name, 0, TIME_TEXT_END - 1);
+}
+
+static struct slice read_text(struct reader *r, const json_t *object, const char *name)
+{
+	const json_t *value = json_object_get(object, name);
+
+	expect(r, !value || json_is_string(value), name);
+	return arena_copy(r->mem, json_slice(value));
+}
+
+static void read_chars(struct reader *r, const json_t *object, const char *name, char *out,
+		       size_t size)
+{
+	const struct slice text = read_text(r, object, name);
+
+	if (expect(r, text.len < size, name))
+		memcpy(out, text.ptr, text.len + 1);
+}
+
+static struct cid read_cid(struct reader *r, const json_t *object, const char *name)
+{
+	struct cid cid = { 0 };
+	struct err ignored;
+
+	expect(r, cid_parse(read_text(r, object, name), &cid, NULL, &ignored), name);
+	return cid;
+}
+
+static struct ulid read_ulid(struct reader *r, const json_t *object, const char *name)
+{
+	struct ulid id = { 0 };
+	struct err ignored;
+
+	expect(r, ulid_parse(read_text(r, object, name), &id, &ignored), name);
+	return id;
+}
+
+static struct slice_list read_list(struct reader *r, const json_t *object, const char *name)
+{
+	const json_t *array = json_object_get(object, name);
+	const size_t n = json_array_size(array);
+	struct slice_list list = { arena_new_array(r->mem, struct slice, n), n };
+
+	expect(r, !array || json_is_array(array), name);
+	for (size_t i = 0; i < n; i++) {
+		expect(r, json_is_string(json_array_get(array, i)), name);
+		list.at[i] = arena_copy(r->mem, json_slice(json_array_get(array, i)));
+	}
+	return list;
+}
+
+static json_t *text_json(struct slice text)
+{
+	return json_stringn(text.len ? (const char *)text.ptr : "", text.len);
+}
+
+static json_t *list_json(struct slice_list list)
+{
+	json_t *array = list.n ? json_array() : NULL;
+
+	for (size_t i = 0; i < list.n; i++)
+		json_array_append_new(array, text_json(list.at[i]));
+	return array;
+}
+
+static json_t *cid_json(const struct cid *cid)
+{
+	char text[CID_TEXT_MAX];
+
+	return json_stringn(text, cid_text(cid, 0, text));
+}
+
+static json_t *ulid_json(const struct ulid *id)
+{
+	char text[ULID_TEXT_MAX];
+
+	ulid_text(id, text);
+	return json_string(text);
+}
+
+/* Takes over `members`. */
+static void set_members(json_t *body, json_t *members)
+{
+	assert(members); /* all text was checked to be UTF-8 */
+	json_object_update_new(body, members);
+}
+
+/* ---- parts ---- */
+
+static void read_records(struct reader *r, const json_t *body, struct ipns_records *out)
+{
+	const json_t *array = json_object_get(body, "records");
+	struct err ignored;
+
+	out->n = expect(r, json_array_size(array) <= IPNS_RECORDS_MAX, "records")
+			 ? json_array_size(array)
+			 : 0;
+	for (size_t i = 0; i < out->n; i++) {
+		const json_t *item = json_array_get(array, i);
+
+		expect(r, ipns_name_parse(read_text(r, item, "key"), &out->at[i].key, &ignored),
+		       "key");
+		out->at[i].sequence = read_int(r, item, "sequence", 0, INT64_MAX);
+		out->at[i].valid_until = read_time(r, item, "valid_until");
+	}
+}
+
+static json_t *records_json(const struct ipns_records *records)
+{
+	json_t *array = json_array();
+
+	for (const struct ipns_record *at = records->at; at < records->at + records->n; at++)
+		json_array_append_new(array, json_pack("{ss sI sI}", "key", at->key.text,
+						       "sequence", (json_int_t)at->sequence,
+						       "valid_until", (json_int_t)at->valid_until));
+	return array;
+}
+
+static struct pair_list read_meta(struct reader *r, const json_t *pin)
+{
+	const struct slice_list flat = read_list(r, pin, "meta");
+	struct pair_list meta = { arena_new_array(r->mem, struct pair, flat.n / 2), flat.n / 2 };
+
+	expect(r, flat.n % 2 == 0, "meta");
+	for (size_t i = 0; i < meta.n; i++)
+		meta.at[i] = (struct pair){ flat.at[2 * i], flat.at[2 * i + 1] };
+	return meta;
+}
+
+static struct pin_ask read_pin(struct reader *r, const json_t *pin)
+{
+	return (struct pin_ask){
+		.given = (unsigned)read_int(r, pin, "given", 0, UINT16_MAX),
+		.direct = json_is_true(json_object_get(pin, "direct")),
+		.origins = read_list(r, pin, "origins"),
+		.allocations = read_list(r, pin, "allocations"),
+		.name = read_text(r, pin, "name"),
+		.meta = read_meta(r, pin),
+		.tags = read_list(r, pin, "tags"),
+		.zones = read_list(r, pin, "zones"),
+		.peer_tags = read_list(r, pin, "peer_tags"),
+		.rf_min = (int32_t)read_int(r, pin, "min_replicas", -1, PIN_REPLICAS_MAX),
+		.rf_max = (int32_t)read_int(r, pin, "max_replicas", -1, PIN_REPLICAS_MAX),
+		.priority = (int32_t)read_int(r, pin, "priority", INT16_MIN, INT16_MAX),
+		.ttl_us = read_time(r, pin, "ttl"),
+		.expires_at = read_time(r, pin, "expires_at"),
+	};
+}
+
+static json_t *pin_json(const struct pin_ask *ask)
+{
+	json_t *meta = ask->meta.n ? json_array() : NULL;
+
+	for (size_t i = 0; i < ask->meta.n; i++) {
+		json_array_append_new(meta, text_json(ask->meta.at[i].key));
+		json_array_append_new(meta, text_json(ask->meta.at[i].value));
+	}
+	return json_pack("{si sb so* so* so so* so* so* so* si si si sI sI}", "given",
+			 (int)ask->given, "direct", (int)ask->direct, "origins",
+			 list_json(ask->origins), "allocations", list_json(ask->allocations),
+			 "name", text_json(ask->name), "meta", meta, "tags", list_json(ask->tags),
+			 "zones", list_json(ask->zones), "peer_tags", list_json(ask->peer_tags),
+			 "min_replicas", ask->rf_min, "max_replicas", ask->rf_max, "priority",
+			 ask->priority, "ttl", (json_int_t)ask->ttl_us, "expires_at",
+			 (json_int_t)ask->expires_at);
+}
+
+static void read_author(struct reader *r, const json_t *author, struct follow_author *out)
+{
+	struct principal *who = &out->who;
+	struct err ignored;
+
+	*who = (struct principal){
+		.method =
+			(enum auth_method)read_int(r, author, "method", AUTH_KEY, AUTH_METHODS - 1),
+		.grants = { (unsigned)read_int(r, author, "roles", 0, UINT16_MAX),
+			    (unsigned)read_int(r, author, "global_roles", 0, UINT16_MAX),
+			    (uint8_t)read_int(r, author, "scopes", 0, UINT8_MAX) },
+		.needs_mfa = json_is_true(json_object_get(author, "needs_mfa")),
+		.mfa_at = read_time(r, author, "mfa_at"),
+		.issued_at = read_time(r, author, "issued_at"),
+	};
+	read_chars(r, author, "subject", who->subject, sizeof(who->subject));
+	read_chars(r, author, "owner", who->owner, sizeof(who->owner));
+	read_chars(r, author, "key_id", who->key_id, sizeof(who->key_id));
+	expect(r, ip_parse(read_text(r, author, "address"), &out->address, &ignored), "address");
+}
+
+static json_t *author_json(const struct follow_author *author)
+{
+	const struct principal *who = &author->who;
+
+	return json_pack("{ss ss ss si si si si sb sI sI ss}", "subject", who->subject, "owner",
+			 who->owner, "key_id", who->key_id, "method", (int)who->method, "roles",
+			 (int)who->grants.here, "global_roles", (int)who->grants.everywhere,
+			 "scopes", (int)who->grants.scopes, "needs_mfa", (int)who->needs_mfa,
+			 "mfa_at", (json_int_t)who->mfa_at, "issued_at", (json_int_t)who->issued_at,
+			 "address", ip_text(&author->address).text);
+}
+
+/* ---- records ---- */
+
+bool follow_decode(const json_t *body, struct arena *mem, struct follow *out, struct err *err)
+{
+	const json_t *versions = json_object_get(body, "versions");
+	struct reader r = { mem };
+
+	out->id = read_count(&r, body, "id");
+	out->created_at = read_time(&r, body, "created_at");
+	out->every_us = read_int(&r, body, "every", 1, FOLLOW_EVERY_MAX_US);
+	out->keep = read_int(&r, body, "keep", 1, FOLLOW_KEEP_MAX);
+	out->pin = read_pin(&r, json_object_get(body, "pin"));
+	read_author(&r, json_object_get(body, "author"), &out->author);
+	read_records(&r, body, &out->records);
+	out->wanted =
+		json_object_get(body, "wanted") ? read_cid(&r, body, "wanted") : (struct cid){ 0 };
+	out->serial = read_count(&r, body, "serial");
+	out->n_versions = 0;
+	expect(&r, json_is_array(versions) && json_array_size(versions) <= FOLLOW_VERSIONS_MAX,
+	       "versions");
+	for (size_t i = 0; i < json_array_size(versions) && !r.malformed; i++) {
+		const json_t *item = json_array_get(versions, i);
+
+		out->versions[out->n_versions++] = (struct follow_version){
+			.pin = read_ulid(&r, item, "pin"),
+			.cid = read_cid(&r, item, "cid"),
+			.found_at = read_time(&r, item, "found_at"),
+			.was_pinned = json_is_true(json_object_get(item, "was_pinned")),
+		};
+	}
+	return finish(&r, err);
+}
+
+void follow_encode(const struct follow *f, json_t *body)
+{
+	json_t *versions = json_array();
+
+	for (const struct follow_version *v = f->versions; v < f->versions + f->n_versions; v++)
+		json_array_append_new(
+			versions, json_pack("{so so sI sb}", "pin", ulid_json(&v->pin), "cid",
+					    cid_json(&v->cid), "found_at", (json_int_t)v->found_at,
+					    "was_pinned", (int)v->was_pinned));
+	json_object_del(body, "wanted");
+	set_members(body, json_pack("{sI sI sI sI so so so so* sI so}", "id", (json_int_t)f->id,
+				    "created_at", (json_int_t)f->created_at, "every",
+				    (json_int_t)f->every_us, "keep", (json_int_t)f->keep, "pin",
+				    pin_json(&f->pin), "author", author_json(&f->author), "records",
+				    records_json(&f->records), "wanted",
+				    f->wanted.len ? cid_json(&f->wanted) : NULL, "serial",
+				    (json_int_t)f->serial, "versions", versions));
+}
+
+static const char *problem_name(unsigned problem)
+{
+	static const char *const names[] = { "ok", "unresolved", "older_record", "refused" };
+
+	return problem < ARRAY_LEN(names) ? names[problem] : NULL;
+}
+
+#define AT(member) offsetof(struct follow_schedule, member)
+
+static const struct field schedule_fields[] = {
+	{ "due_at", FIELD_INT, AT(due_at) },
+	{ "written_at", FIELD_INT, AT(written_at) },
+	{ "turn", FIELD_INT, AT(turn) },
+	{ "checked_at", FIELD_INT, AT(checked_at) },
+	{ "resolved_at", FIELD_INT, AT(resolved_at) },
+	{ "failures", FIELD_INT, AT(failures) },
+	{ "problem", FIELD_ENUM, AT(problem), .name_of = problem_name },
+	{ "error", FIELD_TEXT, AT(error) },
+	{ "detail", FIELD_TEXT, AT(detail) },
+	{ "listed", FIELD_TEXT, AT(listed) },
+	{ NULL },
+};
+
+struct follow_schedule follow_schedule_decode(const json_t *body, struct arena *mem)
+{
+	const struct follow_schedule empty = { .error = "", .detail = "", .listed = "" };
+	struct follow_schedule s = empty;
+	struct err ignored;
+
+	return fields_read(&(struct field_context){ mem }, schedule_fields, body, &s, &ignored) &&
+			       s.due_at < TIME_TEXT_END && s.checked_at < TIME_TEXT_END &&
+			       s.resolved_at < TIME_TEXT_END
+		       ? s
+		       : empty;
+}
+
+void follow_schedule_encode(const struct follow_schedule *s, json_t *body)
+{
+	fields_write(&(struct field_context){ 0 }, schedule_fields, s, body);
+}
+
+bool follow_listing_decode(const json_t *body, struct arena *mem, struct follow_listing *out,
+			   struct err *err)
+{
+	struct reader r = { mem };
+
+	out->owner = read_text(&r, body, "owner");
+	expect(&r, owner_valid(out->owner), "owner");
+	out->follow_id = read_count(&r, body, "follow");
+	out->rank = read_count(&r, body, "rank");
+	out->pin = read_ulid(&r, body, "pin");
+	out->cid = read_cid(&r, body, "cid");
+	read_records(&r, body, &out->records);
+	return finish(&r, err);
+}
+
+void follow_listing_encode(const struct follow_listing *listing, json_t *body)
+{
+	set_members(body,
+		    json_pack("{so sI sI so so so}", "owner", text_json(listing->owner), "follow",
+			      (json_int_t)listing->follow_id, "rank", (json_int_t)listing->rank,
+			      "pin", ulid_json(&listing->pin), "cid", cid_json(&listing->cid),
+			      "records", records_json(&listing->records)));
+}
