@@ -40,6 +40,8 @@ service = declare_dependency(
     'drains.c',
     'follows/codec.c',
     'follows/follow.c',
+    'follows/follows.c',
+    'follows/schedule.c',
     'leftovers.c',
     'redundancy.c',
     'scrub_state.c',
