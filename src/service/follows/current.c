@@ -1,0 +1,191 @@
+#include "service/follows/current.h"
+
+#include <inttypes.h>
+
+#include "service/follows/codec.h"
+
+#define PAGE 4
+
+static struct doc_name listing_name(struct slice name, const char *key)
+{
+	return (struct doc_name){ DOCUMENT_FOLLOWED_NAME, name, slice_str(key) };
+}
+
+/* ---- reading ---- */
+
+struct search {
+	const struct documents *docs;
+	struct slice name;
+	follow_filter *filter;
+	void *ctx;
+	struct arena *mem;
+	const struct owner_pin *found;
+	const struct owner_pin *fallback; /* an older version, in case no listed one is left */
+};
+
+static bool servable(struct search *s, struct slice owner, struct ulid id,
+		     const struct owner_pin **out, struct err *err)
+{
+	const struct owner_pin *pin;
+	bool allowed;
+
+	if (!store_find(s->docs->store, owner, id, s->mem, &pin, err))
+		return false;
+	allowed = version_state_of(pin) == VERSION_PINNED && pin->mode != PIN_DIRECT;
+	if (allowed && s->filter && !s->filter(s->ctx, pin, &allowed, err))
+		return false;
+	*out = allowed ? pin : NULL;
+	return true;
+}
+
+/* A damaged record of one owner must not hide the others. */
+static bool try_listing(struct search *s, const json_t *body, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct follow_listing listing;
+	struct err ignored;
+	struct follow *f;
+
+	if (!follow_listing_decode(body, mem, &listing, &ignored))
+		return true;
+	if (!follows_get(s->docs, (struct follow_ref){ listing.owner, s->name }, mem, &f, err))
+		return err->code == ERR_CORRUPT;
+	if (!f || f->id != listing.follow_id)
+		return true;
+	if (!servable(s, f->owner, listing.pin, &s->found, err))
+		return false;
+	for (size_t i = f->n_versions; !s->found && !s->fallback && i-- > 0;)
+		if (ulid_cmp(&f->versions[i].pin, &listing.pin) != 0 &&
+		    !servable(s, f->owner, f->versions[i].pin, &s->fallback, err))
+			return false;
+	return true;
+}
+
+bool follows_current_pin(const struct documents *docs, struct slice name, follow_filter *filter,
+			 void *ctx, struct arena *mem, const struct owner_pin **out,
+			 struct err *err)
+{
+	struct search s = { docs, .filter = filter, .ctx = ctx, .mem = mem };
+	struct ipns_name parsed;
+	const char *after = "";
+	struct err ignored;
+
+	*out = NULL;
+	if (!ipns_name_parse(name, &parsed, &ignored))
+		return true;
+	s.name = slice_str(parsed.text);
+	for (size_t n = PAGE; n == PAGE && !s.found;) {
+		CLEANUP(json_decref) json_t *page = NULL;
+
+		if (!documents_list(docs, listing_name(s.name, after), PAGE, &page, err))
+			return false;
+		for (void *it = json_object_iter(page); it && !s.found;
+		     it = json_object_iter_next(page, it)) {
+			if (!try_listing(&s, json_object_iter_value(it), err))
+				return false;
+			after = arena_printf(mem, "%s", json_object_iter_key(it));
+		}
+		n = json_object_size(page);
+	}
+	*out = s.found ? s.found : s.fallback;
+	return true;
+}
+
+bool follows_current(const struct documents *docs, struct slice name, struct cid *out, bool *found,
+		     struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct owner_pin *pin;
+
+	if (!follows_current_pin(docs, name, NULL, NULL, mem, &pin, err) ||
+	    (pin && !cid_decode(pin->cid, out, err)))
+		return false;
+	*found = pin != NULL;
+	return true;
+}
+
+/* ---- writing ---- */
+
+bool follows_withdraw(const struct documents *docs, struct slice name, struct follow_schedule *s,
+		      struct err *err)
+{
+	if (*s->listed &&
+	    !documents_delete(docs, listing_name(name, s->listed), &(bool){ false }, err))
+		return false;
+	s->listed = "";
+	return true;
+}
+
+static const struct follow_listing *decoded(const json_t *body, struct arena *mem)
+{
+	struct follow_listing *listing = arena_new_of(mem, struct follow_listing);
+	struct err ignored;
+
+	return body && follow_listing_decode(body, mem, listing, &ignored) ? listing : NULL;
+}
+
+/* The highest listing of another owner, or NULL.  The follow's own listings above it that the schedule
+ * does not know were left by a crash, and are deleted. */
+static bool find_rival(const struct documents *docs, const struct follow *f, const char *listed,
+		       struct arena *mem, const struct follow_listing **out, struct err *err)
+{
+	const struct slice name = slice_str(f->name.text);
+	CLEANUP(json_decref) json_t *page = NULL;
+	const char *key;
+	json_t *body;
+
+	if (!documents_list(docs, listing_name(name, ""), PAGE, &page, err))
+		return false;
+	json_object_foreach(page, key, body)
+	{
+		*out = decoded(body, mem);
+		if (*out && !slice_eq((*out)->owner, f->owner))
+			return true;
+		if (strcmp(key, listed) != 0 &&
+		    !documents_delete(docs, listing_name(name, key), &(bool){ false }, err))
+			return false;
+	}
+	*out = NULL;
+	return true;
+}
+
+bool follows_publish(const struct documents *docs, const struct follow *f,
+		     const struct follow_target *seen, struct follow_schedule *s, struct arena *mem,
+		     struct err *err)
+{
+	const struct follow_version *version = follow_newest_pinned(f);
+	const struct slice name = slice_str(f->name.text);
+	CLEANUP(json_decref) json_t *old_body = NULL;
+	CLEANUP(json_decref) json_t *body = json_object();
+	const struct follow_listing *old, *rival;
+	struct follow_listing own;
+	const char *key;
+	bool same, fresh;
+
+	if (!version) /* a listing stays, because its pin may recover before the next visit */
+		return true;
+	if (!find_rival(docs, f, s->listed, mem, &rival, err) ||
+	    (*s->listed && !documents_get(docs, listing_name(name, s->listed), &old_body, err)))
+		return false;
+	old = decoded(old_body, mem);
+	same = old && old->follow_id == f->id && ulid_cmp(&old->pin, &version->pin) == 0;
+	fresh = seen && cid_eq(&seen->cid, &version->cid);
+	own = same ? *old
+		   : (struct follow_listing){ f->owner, f->id, version->found_at, version->pin,
+					      version->cid };
+	if (fresh)
+		own.records = seen->records;
+	else if (!same && version == &f->versions[f->n_versions - 1])
+		own.records = f->records;
+	own.rank = follow_rank(&own, rival, fresh);
+	if (same && own.rank == old->rank && ipns_records_cmp(&own.records, &old->records) <= 0)
+		return true;
+	key = arena_printf(mem, "%016" PRIx64 " %.*s", (uint64_t)(INT64_MAX - own.rank),
+			   SLICE_FMT(f->owner));
+	follow_listing_encode(&own, body);
+	if (!documents_put(docs, listing_name(name, key), body, 0, err) ||
+	    (strcmp(key, s->listed) != 0 && !follows_withdraw(docs, name, s, err)))
+		return false;
+	s->listed = key;
+	return true;
+}

@@ -1,0 +1,37 @@
+/*
+ * current.h -- the newest pinned version of a followed name, among all owners.
+ *
+ * Each follow lists its newest pinned version under the name, and the listings are ordered by how
+ * recent they are.  Every listed CID is one that a node resolved the name to, so no owner can put
+ * other content under a name.  A listing counts only while its follow and its pin exist, and one that
+ * does not count hides no other.  An owner therefore cannot make a name serve anything older than
+ * another owner's own newest version (rule R15).
+ *
+ * A lookup takes three reads, and two more for each listing that it passes over.
+ */
+#pragma once
+
+#include "service/follows/follows.h"
+
+/* `name` is any spelling that ipns_name_parse() accepts; for other text nothing is found.  Direct pins
+ * do not count, because they lack the content. */
+bool follows_current(const struct documents *docs, struct slice name, struct cid *out, bool *found,
+		     struct err *err) MUST_CHECK;
+
+/* Decides whether a pin may be served.  One that may not is passed over. */
+typedef bool follow_filter(void *ctx, const struct owner_pin *pin, bool *allowed, struct err *err);
+
+/* The same, with a filter that may be NULL.  *out is the pin, in `mem`, or NULL. */
+bool follows_current_pin(const struct documents *docs, struct slice name, follow_filter *filter,
+			 void *ctx, struct arena *mem, const struct owner_pin **out,
+			 struct err *err) MUST_CHECK;
+
+/* Lists the newest pinned version of `f`, and updates s->listed.  `seen` is what the name has just
+ * resolved to, or NULL. */
+bool follows_publish(const struct documents *docs, const struct follow *f,
+		     const struct follow_target *seen, struct follow_schedule *s, struct arena *mem,
+		     struct err *err) MUST_CHECK;
+
+/* Deletes the listing s->listed, if there is one. */
+bool follows_withdraw(const struct documents *docs, struct slice name, struct follow_schedule *s,
+		      struct err *err) MUST_CHECK;
