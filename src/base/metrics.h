@@ -77,6 +77,7 @@ enum metric {
 	METRIC_HTTP_CONNECTIONS,
 	METRIC_HTTP_REFUSED,     /* why */
 	METRIC_TRACE_SPANS,      /* result */
+	METRIC_FOLLOW_CHECKS,    /* result */
 	METRIC_ACCESS_DECISIONS, /* result */
 	METRIC_AUDIT_RECORDS,    /* result */
 	METRIC_SECRETS_FAILURES, /* operation */

@@ -18,6 +18,7 @@ static const char *const apis[] = { "pins", "v1", "ops" };
 static const char *const classes[] = { "2xx", "3xx", "4xx", "5xx" };
 static const char *const refusals[] = { "limit", "framing", "tls", "deadline" };
 static const char *const access_results[] = { "granted", "denied", "unauthenticated", "error" };
+static const char *const follow_results[] = { "ok", "unresolved", "older_record", "refused" };
 static const char *const audit_results[] = { "written", "dropped", "failed" };
 static const char *const held_work[] = { "unpin", "expiry", "retention", "billing" };
 static const char *const held_reasons[] = { "restore", "clock" };
@@ -307,6 +308,10 @@ const struct metric_def metric_defs[METRICS] = {
 				 METRIC_COUNTER,
 				 { LABEL("result", span_results) },
 				 .by = BY_BOTH },
+	[METRIC_FOLLOW_CHECKS] = { "follow_checks_total",
+				   "Checks of followed names by result.",
+				   METRIC_COUNTER,
+				   { LABEL("result", follow_results) } },
 	[METRIC_ACCESS_DECISIONS] = { "access_decisions_total",
 				      "Requests by the result of authentication and authorisation.",
 				      METRIC_COUNTER,

@@ -44,6 +44,7 @@ service = declare_dependency(
     'follows/follow.c',
     'follows/follows.c',
     'follows/schedule.c',
+    'follows/visit.c',
     'leftovers.c',
     'redundancy.c',
     'scrub_state.c',
@@ -79,7 +80,7 @@ foreach t : ['billing/balances', 'billing/pin_levels', 'forgotten', 'holds', 'in
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach
 
-foreach t : ['follows/follow', 'pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
+foreach t : ['follows/follow', 'follows/visit', 'pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
   'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')

@@ -1,0 +1,124 @@
+/* rig_test.h -- for tests: follows on a store in memory, with a name that the test controls. */
+#pragma once
+
+#include "base/alloc.h"
+#include "bus/local/bus_local.h"
+#include "service/follows/current.h"
+#include "service/follows/visit.h"
+#include "service/store_test.h"
+
+#define NAME "a.example"
+#define KEY  "k51qzi5uqu5dlsr7wl94359tbhaxhacz9ninrkj99zhhs2jdcmoqhujz0n27rh"
+#define MUST(call)                                \
+	do {                                      \
+		struct err err = { 0 };           \
+		if (!(call))                      \
+			fail_msg("%s", err.text); \
+	} while (0)
+
+struct rig {
+	struct test_store s;
+	struct bus *bus;
+	struct keys *keys;
+	struct follow_visitor by;
+	struct resolution answer;
+	unsigned lookups, reads;
+	void (*during_lookup)(struct rig *r, const struct ipns_name *name); /* may be NULL */
+	unsigned dies_in; /* calls of the store until it fails for good; 0: never */
+	bool dead;
+	int64_t follows;
+};
+
+/* Counts reads, and kills the process on demand. */
+static inline enum store_mem_fate rig_fate(void *ctx, void *instance UNUSED,
+					   enum store_mem_call call,
+					   const struct store_write *write UNUSED)
+{
+	struct rig *r = ctx;
+
+	r->reads += call == STORE_MEM_READ;
+	r->dead |= r->dies_in > 0 && --r->dies_in == 0;
+	return r->dead ? FATE_KILLED : FATE_LAND;
+}
+
+/* The follow_resolver. */
+static inline bool rig_resolve(void *ctx, const struct ipns_name *name, struct arena *mem UNUSED,
+			       struct resolution *out, struct err *err UNUSED)
+{
+	struct rig *r = ctx;
+
+	r->lookups++;
+	*out = r->answer;
+	if (r->during_lookup)
+		r->during_lookup(r, name);
+	return true;
+}
+
+/* The state of a test is the struct rig. */
+static inline int rig_set_up(void **state)
+{
+	struct rig *r = *state = xcalloc(1, sizeof(*r));
+	struct test_store *s = &r->s;
+
+	test_store_open(s, &(struct store_mem_loose){ .fate = rig_fate, .ctx = r });
+	r->bus = bus_local_new(&(struct bus_local_options){ .queue_max = 1000 });
+	MUST(keys_open(s->store, &s->clock, &s->ids, &r->keys, &err));
+	r->by = (struct follow_visitor){
+		.docs = { s->store, &s->clock },
+		.pins = pins_new(&(struct pins_options){ s->store, r->bus, &s->clock, 1 }),
+		.access = access_new(
+			&(struct access_options){ s->store, &s->clock, &s->ids, r->keys }),
+		.audit = audit_new(&(struct audit_options){ s->store, &s->clock, &s->ids }),
+		.lease_us = US_PER_MIN,
+		.resolve = rig_resolve,
+		.ctx = r,
+	};
+	return 0;
+}
+
+static inline int rig_tear_down(void **state)
+{
+	struct rig *r = *state;
+
+	audit_free(r->by.audit);
+	access_free(r->by.access);
+	pins_free(r->by.pins);
+	keys_free(r->keys);
+	bus_close(r->bus);
+	test_store_close(&r->s);
+	xfree(r);
+	return 0;
+}
+
+/* The content of a version is one letter. */
+static inline struct cid rig_cid(char content)
+{
+	return (struct cid){ 5, { 1, CODEC_RAW, 0, 1, (uint8_t)content } };
+}
+
+/* Sets what every name resolves to.  Sequence 0 is a plain DNSLink. */
+static inline void rig_publish(struct rig *r, char content, int64_t sequence)
+{
+	r->answer = (struct resolution){ { rig_cid(content),
+					   { { { { true, KEY }, sequence } }, sequence > 0 } } };
+}
+
+/* Adds a follow of an owner, who may have three. */
+static inline enum follow_put rig_follow(struct rig *r, const char *owner, const char *name,
+					 int64_t keep)
+{
+	struct follow *f = arena_new_of(r->s.mem, struct follow);
+	struct principal who = { "oidc:x:y", .method = AUTH_OIDC,
+				 .grants = { ROLE_BIT(USER_PINNER) } };
+	enum follow_put outcome = FOLLOW_TOO_MANY;
+
+	memcpy(who.owner, owner, strlen(owner) + 1);
+	f->owner = slice_str(owner);
+	f->id = ++r->follows;
+	f->every_us = FOLLOW_EVERY_US;
+	f->keep = keep;
+	f->author = follow_author_of(&who, (struct ip){ 0 }, r->s.now);
+	MUST(ipns_name_parse(slice_str(name), &f->name, &err) &&
+	     follows_put(&r->by.docs, f, 3, &outcome, &err));
+	return outcome;
+}

@@ -1,0 +1,297 @@
+#include "service/follows/visit.h"
+
+#include <inttypes.h>
+
+#include "model/utf8.h"
+#include "service/follows/current.h"
+#include "service/recovery.h"
+
+#define AFTER_FAULT_US (5 * US_PER_S)
+
+struct visit {
+	const struct follow_visitor *by;
+	const struct documents *docs;
+	struct arena *mem;
+	struct follow *f;
+	struct follow_schedule schedule;
+	bool exists;  /* the follow was not removed in the meantime */
+	bool checked; /* this visit has checked the name */
+	const struct follow_target *seen;
+};
+
+/* A text that was cut to a length may end inside a character. */
+static const char *valid_text(const char *text, struct arena *mem)
+{
+	struct slice valid = slice_str(text ? text : "");
+	struct err ignored;
+
+	while (!utf8_check(valid, NULL, &ignored))
+		valid.len--;
+	return (const char *)arena_copy(mem, valid).ptr;
+}
+
+/* The first problem since the start of the last check is the one that is shown. */
+static bool note_problem(struct visit *v, enum follow_problem problem, const char *error,
+			 const char *detail)
+{
+	if (v->schedule.problem == FOLLOW_OK) {
+		v->schedule.problem = problem;
+		v->schedule.error = valid_text(error, v->mem);
+		v->schedule.detail = valid_text(detail, v->mem);
+	}
+	return true;
+}
+
+static bool note_refusal(struct visit *v, const char *verb, const struct cid *cid, const char *why)
+{
+	char text[CID_TEXT_MAX];
+
+	cid_text(cid, 0, text);
+	return note_problem(v, FOLLOW_REFUSED,
+			    arena_printf(v->mem, "cannot %s %s: %s", verb, text, why), NULL);
+}
+
+static int64_t now_of(const struct visit *v)
+{
+	return clock_wall_us(v->docs->clock);
+}
+
+static bool change(struct visit *v, follow_change_fn *fn, void *ctx, struct err *err)
+{
+	return follows_change(v->docs, v->f, fn, ctx, v->mem, &v->exists, err);
+}
+
+static bool remove_pin(struct visit *v, struct ulid pin, struct pins_result *result,
+		       struct err *err)
+{
+	struct author_call author = { v->by->access, v->by->audit, v->f, ACTION_PINS_DELETE };
+	const struct pins_call call = author_pins_call(&author);
+
+	return pins_remove(v->by->pins, &call, &(struct pin_target){ pin }, 1, v->mem, result,
+			   &(uint64_t){ 0 }, err);
+}
+
+/* ---- pinning a target ---- */
+
+struct made {
+	int64_t serial, now_us;
+	const struct pins_result *result;
+	bool used;
+};
+
+static void record_pin(void *ctx, struct follow *f)
+{
+	struct made *m = ctx;
+
+	m->used = m->result->outcome == PINS_DONE &&
+		  follow_add_version(f, m->serial, m->result->request_id, m->now_us);
+	if (f->serial == m->serial)
+		f->wanted.len = 0;
+}
+
+static bool create_pin(struct visit *v, struct pins_result *result, struct err *err)
+{
+	struct author_call author = { v->by->access, v->by->audit, v->f, ACTION_PINS_WRITE };
+	const struct pins_call call = author_pins_call(&author);
+	struct pin_ask ask = follow_pin_ask(v->f);
+
+	if (v->f->n_versions == FOLLOW_VERSIONS_MAX) {
+		*result = (struct pins_result){ PINS_QUOTA,
+						"too many old versions could not be removed" };
+		return true;
+	}
+	ask.cid = cid_slice(&v->f->wanted);
+	ask.key = slice_str(arena_printf(v->mem, "%" PRId64 " %" PRId64, v->f->id, v->f->serial));
+	return pins_create(v->by->pins, &call, &ask, 1, v->mem, result, &(uint64_t){ 0 }, err);
+}
+
+static bool pin_wanted(struct visit *v, struct err *err)
+{
+	struct pins_result result, removal;
+	struct made made = { v->f->serial, now_of(v), &result };
+
+	if (!v->exists || v->f->wanted.len == 0)
+		return true;
+	if (!create_pin(v, &result, err))
+		return false;
+	if (result.outcome == PINS_KEY_IN_USE) /* by another server, or by one that has died */
+		return true;
+	if (result.outcome != PINS_DONE)
+		note_refusal(v, "pin", &v->f->wanted, result.why);
+	if (!change(v, record_pin, &made, err))
+		return false;
+	/* A new pin that no follow lists would stay for ever. */
+	return result.outcome != PINS_DONE || result.replayed || made.used ||
+	       remove_pin(v, result.request_id, &removal, err);
+}
+
+/* Nobody watches a follow, so a failed fetch is tried again for as long as the name points to it. */
+static bool retry_newest(struct visit *v, struct err *err)
+{
+	struct author_call author = { v->by->access, v->by->audit, v->f, ACTION_PINS_WRITE };
+	const struct pins_call call = author_pins_call(&author);
+	const struct follow_version *newest =
+		v->f->n_versions > 0 ? &v->f->versions[v->f->n_versions - 1] : NULL;
+	struct pins_result result;
+
+	if (!v->exists || !newest || newest->state != VERSION_FAILED ||
+	    !cid_eq(&newest->cid, &v->seen->cid))
+		return true;
+	return pins_retry(v->by->pins, &call, &(struct pin_target){ newest->pin }, v->mem, &result,
+			  &(uint64_t){ 0 }, err) &&
+	       (result.outcome == PINS_DONE || result.outcome == PINS_NOT_FOUND ||
+		note_refusal(v, "fetch", &newest->cid, result.why));
+}
+
+/* ---- checking the name ---- */
+
+struct sighting {
+	const struct follow_target *target;
+	bool accepted;
+};
+
+static void record_target(void *ctx, struct follow *f)
+{
+	struct sighting *s = ctx;
+
+	s->accepted = follow_see_target(f, s->target);
+}
+
+static bool take_resolution(struct visit *v, const struct resolution *r, struct err *err)
+{
+	struct sighting sighting = { &r->target };
+
+	if (r->error)
+		return note_problem(v, r->refused ? FOLLOW_REFUSED : FOLLOW_UNRESOLVED, r->error,
+				    r->detail);
+	if (!change(v, record_target, &sighting, err))
+		return false;
+	if (!v->exists)
+		return true;
+	if (!sighting.accepted)
+		return note_problem(v, FOLLOW_OLDER_RECORD,
+				    "the node found an older IPNS record than before, which was "
+				    "ignored",
+				    NULL);
+	v->seen = &r->target;
+	v->schedule.resolved_at = now_of(v);
+	return pin_wanted(v, err) && retry_newest(v, err);
+}
+
+static int64_t check_at(const struct visit *v, int64_t now_us)
+{
+	const int64_t least_us = v->by->min_interval_us;
+
+	return follow_check_at(v->f->every_us > least_us ? v->f->every_us : least_us, &v->schedule,
+			       now_us);
+}
+
+static bool check_name(struct visit *v, struct err *err)
+{
+	struct resolution *r = arena_new_of(v->mem, struct resolution);
+	const int64_t now_us = now_of(v);
+
+	if (!v->exists || v->f->wanted.len > 0 || check_at(v, now_us) > now_us)
+		return true;
+	if (!author_has_ended(v->by->access, &v->f->author, &r->error, err))
+		return false;
+	r->refused = r->error != NULL;
+	if (!r->error && !v->by->resolve(v->by->ctx, &v->f->name, v->mem, r, err))
+		return false;
+	v->schedule.problem = FOLLOW_OK;
+	v->schedule.error = v->schedule.detail = "";
+	if (!take_resolution(v, r, err))
+		return false;
+	v->checked = true;
+	v->schedule.checked_at = now_of(v);
+	return true;
+}
+
+/* ---- removing versions ---- */
+
+static bool remove_surplus(struct visit *v, struct err *err)
+{
+	enum hold hold;
+
+	if (!v->exists || !follow_has_surplus(v->f) ||
+	    (v->schedule.problem == FOLLOW_REFUSED && !v->checked))
+		return true;
+	if (!recovery_hold(v->docs, WORK_RETENTION, &hold, err))
+		return false;
+	for (size_t i = 0; i < v->f->n_versions && !hold; i++) {
+		struct follow_version *version = &v->f->versions[i];
+		struct pins_result result;
+
+		if (!follow_is_surplus(v->f, i))
+			continue;
+		if (!remove_pin(v, version->pin, &result, err))
+			return false;
+		if (result.outcome == PINS_DONE || result.outcome == PINS_NOT_FOUND)
+			version->state = VERSION_GONE;
+		else
+			note_refusal(v, "remove", &version->cid, result.why);
+	}
+	return change(v, NULL, NULL, err);
+}
+
+/* ---- the whole ---- */
+
+static bool read_states(struct visit *v, struct err *err)
+{
+	return !v->exists || (follows_read_states(v->docs, v->f, v->mem, NULL, err) &&
+			      change(v, NULL, NULL, err));
+}
+
+/* A check can take minutes, so the states are read again after it (rule R11). */
+static bool update(struct visit *v, struct err *err)
+{
+	return read_states(v, err) && pin_wanted(v, err) && check_name(v, err) &&
+	       (!v->checked || read_states(v, err)) &&
+	       (!v->exists || follows_publish(v->docs, v->f, v->seen, &v->schedule, v->mem, err)) &&
+	       remove_surplus(v, err);
+}
+
+static void plan_next(struct visit *v)
+{
+	const int64_t now_us = now_of(v);
+
+	if (v->checked) {
+		v->schedule.failures = v->schedule.problem ? v->schedule.failures + 1 : 0;
+		if (v->by->metrics)
+			metrics_add(v->by->metrics, METRIC_FOLLOW_CHECKS, v->schedule.problem, 0,
+				    1);
+	}
+	v->schedule.due_at = v->f->wanted.len > 0
+				     ? now_us + AFTER_FAULT_US
+				     : follow_visit_at(v->f, check_at(v, now_us), now_us);
+}
+
+bool follow_visit(const struct follow_visitor *visitor, struct follow_ref ref, int64_t *next_at,
+		  struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct visit v = { visitor, &visitor->docs, mem };
+	struct err later;
+	enum hold hold;
+	bool taken = false, ok;
+
+	*next_at = 0;
+	if (!recovery_hold(v.docs, WORK_EXPIRY, &hold, err) ||
+	    (!hold &&
+	     !schedule_take(v.docs, ref, visitor->lease_us, mem, &v.schedule, &taken, err)))
+		return false;
+	if (!taken)
+		return true;
+	ok = follows_get(v.docs, ref, mem, &v.f, err);
+	v.exists = v.f != NULL;
+	ok = ok && (!v.exists || update(&v, err));
+	if (ok && !v.exists)
+		return follows_withdraw(v.docs, ref.name, &v.schedule, err) &&
+		       schedule_finish(v.docs, ref, &v.schedule, true, err);
+	if (ok)
+		plan_next(&v);
+	else if (err->code != ERR_CORRUPT) /* a damaged follow waits for the end of the lease */
+		v.schedule.due_at = now_of(&v) + (err->code == ERR_CANCELED ? 0 : AFTER_FAULT_US);
+	*next_at = v.schedule.due_at;
+	return schedule_finish(v.docs, ref, &v.schedule, false, ok ? err : &later) && ok;
+}
