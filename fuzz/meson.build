@@ -35,6 +35,7 @@ fuzz_targets = {
   'backup_stream': backup,
   'holds': service,
   'follow': service,
+  'ipns': content,
   'scrub_state': service,
   'auth_reply': role_auth,
   'auth_wire': role_auth,

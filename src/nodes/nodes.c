@@ -64,8 +64,18 @@ const char *node_link_pin_name(const struct node_link *link)
 bool node_command_allowed(const char *command)
 {
 	static const char *const allowed[] = {
-		"add?",      "block/stat?", "dag/export?", "dag/import?",
-		"dag/stat?", "pin/add?",    "pin/ls?",     "resolve?",
+		"add?",
+		"block/stat?",
+		"dag/export?",
+		"dag/import?",
+		"dag/stat?",
+		"pin/add?",
+		"pin/ls?",
+		"resolve?",
+		/* to follow names */
+		"name/inspect?",
+		"name/resolve?",
+		"routing/get?",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(allowed); i++)

@@ -1,0 +1,25 @@
+/* Names, the values of their records, and Kubo's description of a record. */
+#include "fuzz_target.h"
+
+#include "content/names.h"
+#include "service/documents.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	CLEANUP(json_decref) json_t *reply = json_loadb((const char *)data, size, 0, NULL);
+	struct slice text = SLICE_OF(data, size);
+	struct ipns_name name, same;
+	struct ipns_record record;
+	struct name_value value;
+	struct err err;
+
+	if (ipns_name_parse(text, &name, &err)) {
+		assert(ipns_name_parse(slice_str(name.text), &same, &err));
+		assert(same.is_key == name.is_key && strcmp(same.text, name.text) == 0);
+	}
+	if (name_record_decode(reply, &record, &text, &err))
+		assert(record.sequence >= 0 && record.valid_until >= 0);
+	if (name_value_parse(text, &value, &err))
+		assert(value.path.len == 0 || value.path.ptr[0] == '/');
+	return 0;
+}
