@@ -1,0 +1,19 @@
+/* resolver.h -- chooses the nodes that resolve followed names. */
+#pragma once
+
+#include <stdatomic.h>
+
+#include "nodes/nodes.h"
+#include "service/follows/visit.h"
+
+struct name_resolver { /* for any thread */
+	struct documents docs;
+	struct nodes *nodes;
+	int64_t timeout_us; /* for one name, on all nodes together */
+	const atomic_bool *stopping;
+	atomic_uint turn; /* each lookup starts at the next node */
+};
+
+/* A follow_resolver.  If a node fails, it asks up to two others. */
+bool name_resolver_resolve(void *resolver, const struct ipns_name *name, struct arena *mem,
+			   struct resolution *out, struct err *err) MUST_CHECK;
