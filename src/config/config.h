@@ -156,7 +156,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		int64_t rf_min, rf_max;
 		int64_t quota_pins; /* 0: no limit; so are the next */
 		uint64_t quota_bytes, max_leftover;
-		int64_t requests_per_second, concurrent_fetches;
+		int64_t requests_per_second, concurrent_fetches, max_follows;
 	} owner; /* of owners that have nothing else set */
 	struct {
 		int64_t poll_us, sweep_us, pace_us, batch;
@@ -167,6 +167,9 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	struct {
 		int64_t scan_us;
 	} ttl;
+	struct {
+		int64_t min_interval_us, timeout_us, poll_us, concurrency;
+	} follows;
 	struct {
 		int64_t max_gap_us;
 	} clock;

@@ -331,7 +331,8 @@ const struct option_row option_rows[] = {
 	INT("http.loops", http.loops, "1", "1", "64", "Number of event loop threads."),
 	INT("http.workers", http.workers, "0", "0", "1024",
 	    "Number of threads that handle HTTP requests. 0 chooses the number of CPUs plus 2, but "
-	    "at least 64 with ScyllaDB or Cassandra. RocksDB gets 8 more, for path lookups. Uploads, other "
+	    "at least 64 with ScyllaDB or Cassandra. RocksDB gets 8 more, for path lookups. "
+	    "Uploads, other "
 	    "streams and the polls of workers have threads of their own."),
 	INT("http.backlog", http.backlog, "1024", "1", "65535", "Listen backlog."),
 	SIZE("http.max_head", http.max_head, "16KiB", "1KiB", "1MiB",
@@ -371,7 +372,8 @@ const struct option_row option_rows[] = {
 	DURATION("http.queue_timeout", http.queue_us, "10s", "10ms", "1h",
 		 "Longest wait for a handler thread. A request that waits longer gets 503."),
 	DURATION("http.drain_delay", http.drain_delay_us, "0s", "0s", "10m",
-		 "Time for which a stopping server fails its health checks but still serves, so that "
+		 "Time for which a stopping server fails its health checks but still serves, so "
+		 "that "
 		 "a load balancer can drop it."),
 	DURATION("http.drain_timeout", http.drain_us, "30s", "0s", "1h",
 		 "Time that running requests and uploads get to finish at shutdown, after "
@@ -418,6 +420,19 @@ const struct option_row option_rows[] = {
 	INT("owner.concurrent_fetches", owner.concurrent_fetches, "0", "0", "1000000",
 	    "Maximum concurrent fetches of one owner on one node; 0 means no limit. Owners always "
 	    "take turns for free fetch slots."),
+	INT("owner.max_follows", owner.max_follows, "20", "0", "1000",
+	    "Maximum number of names that one owner follows; 0 refuses all new follows."),
+
+	DURATION("follows.min_interval", follows.min_interval_us, "1m", "100ms", "1d",
+		 "Shortest interval at which a followed name is checked."),
+	DURATION("follows.timeout", follows.timeout_us, "2m", "1s", "10m",
+		 "Time limit for resolving a followed name."),
+	DURATION(
+		"follows.poll", follows.poll_us, "10s", "100ms", "1h",
+		"How often the store is read for follows that other servers added or left behind."),
+	INT("follows.concurrency", follows.concurrency, "4", "1", "64",
+	    "Names that one server resolves at once. One owner gets at most a quarter of them, and "
+	    "at least one."),
 
 	DURATION("planner.poll", planner.poll_us, "1s", "1ms", "1h",
 		 "How often the store is checked for pins that are waiting to be placed on nodes "

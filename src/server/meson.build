@@ -1,4 +1,4 @@
-server_needs = [config, api, role_auth, role_billing, role_webhooks, remote, store_mem, store_rocksdb, store_scylla]
+server_needs = [config, api, role_auth, role_billing, role_follows, role_webhooks, remote, store_mem, store_rocksdb, store_scylla]
 server = declare_dependency(
   link_with: static_library('server',
     'added_nodes.c',
@@ -9,6 +9,7 @@ server = declare_dependency(
     'billing_threads.c',
     'counting.c',
     'failure_tally.c',
+    'follow_threads.c',
     'identity.c',
     'membership.c',
     'nodes.c',

@@ -9,6 +9,7 @@
 #include "role/ttl/ttl.h"
 #include "server/billing_threads.h"
 #include "server/counting.h"
+#include "server/follow_threads.h"
 #include "server/identity.h"
 #include "server/policies.h"
 #include "server/role_thread.h"
@@ -49,6 +50,7 @@ struct server {
 	bool clustered; /* one of several active servers */
 	bool was_last_member;
 	struct billing_threads *billing;
+	struct follow_threads *follows;
 	struct cache *accounts; /* whether owners are restricted for debt */
 	struct roster *_Atomic members;
 	uint64_t members_version; /* that was followed last */

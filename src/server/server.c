@@ -418,6 +418,11 @@ static void webhooks_queued(void *ctx)
 	billing_webhooks_queued(((struct server *)ctx)->billing);
 }
 
+static void follow_changed(void *ctx)
+{
+	follow_threads_knock(((struct server *)ctx)->follows);
+}
+
 static bool start_billing(struct server *s, struct err *err)
 {
 	return billing_threads_start(&(struct billing_threads_options){ s->config,
@@ -498,6 +503,8 @@ static void make_api(struct server *s)
 		.anonymous_owner = c->ipfs_cluster.anonymous_owner,
 		.events = s->events,
 		.billing = { &c->billing.settings, s, invoice_changed, webhooks_queued },
+		.follows = { (size_t)c->owner.max_follows, c->follows.min_interval_us,
+			     follow_changed, s },
 		.add_peer_ctx = s,
 		.orders = { .ctx = s,
 			    .rebalance = order_rebalance,
@@ -631,7 +638,8 @@ static bool build(struct server *s, struct err *err)
 	s->counting.reconciler = s->reconciler;
 	s->counting.keys = s->identity.keys;
 	return counting_start(&s->counting, err) && start_billing(s, err) && start_roles(s, err) &&
-	       listen_http(s, err) && (!s->clustered || membership_start(s, err));
+	       follow_threads_start(s, &s->follows, err) && listen_http(s, err) &&
+	       (!s->clustered || membership_start(s, err));
 }
 
 bool server_start(const struct config *config, bool clustered, struct server **out, struct err *err)
@@ -683,6 +691,7 @@ void server_free(struct server *s)
 {
 	if (!s)
 		return;
+	follow_threads_stop(s->follows);
 	billing_threads_stop(s->billing);
 	membership_leave(s);
 	hub_stop(s->hub);
@@ -708,6 +717,7 @@ void server_free(struct server *s)
 	reservations_free(s->reservations);
 	throttles_free(s->throttles);
 	api_free(s->api);
+	follow_threads_free(s->follows);
 	billing_threads_free(s->billing);
 	pins_free(s->pins);
 	cache_free(s->accounts);

@@ -75,6 +75,13 @@ struct api_billing {
 	void (*webhooks_queued)(void *ctx);
 };
 
+struct api_follows {
+	size_t max; /* of one owner */
+	int64_t min_interval_us;
+	void (*changed)(void *ctx); /* a follow is due; may be NULL */
+	void *ctx;
+};
+
 struct api_options { /* what they point to outlives the api */
 	struct store *store;
 	struct pins *pins;
@@ -112,6 +119,7 @@ struct api_options { /* what they point to outlives the api */
 
 	struct api_orders orders;
 	struct api_billing billing;
+	struct api_follows follows;
 
 	/* Begins to drive the Kubo at `url` and tells its peer id, in `mem`; NULL: that is not
 	 * possible in this process. */
