@@ -3,6 +3,7 @@
 #include "auth/bytes.h"
 #include "service/audit/personal.h"
 #include "service/fields.h"
+#include "service/follows/schedule.h"
 #include "service/webhooks/signing.h"
 
 static const struct sealed_field {
@@ -117,6 +118,8 @@ bool move_document(const struct move_target *target, const struct document *doc,
 	CLEANUP(json_decref)
 	json_t *body = json_loadb((const char *)doc->body.ptr, doc->body.len, 0, NULL);
 	struct edit e = { target, .body = body, .expires_at = doc->expires_at, .mem = mem };
+	const struct follow_ref follow = { doc->scope, doc->key };
+	bool schedules;
 
 	if (!schema)
 		return err_set(
@@ -127,8 +130,12 @@ bool move_document(const struct move_target *target, const struct document *doc,
 		return err_set(err, ERR_INVALID, "A document of the kind %s cannot be imported.",
 			       schema->name);
 	e.kind = document_kind_of(schema);
-	if (!documents_edit(&target->docs, (struct doc_name){ e.kind, doc->scope, doc->key },
-			    merge_document, &e, err))
+	/* The schedule is the target's own, and a follow without an entry is never visited. */
+	schedules = e.kind == DOCUMENT_FOLLOW && target->write;
+	if ((schedules && !schedule_announce(&target->docs, follow, err)) ||
+	    !documents_edit(&target->docs, (struct doc_name){ e.kind, doc->scope, doc->key },
+			    merge_document, &e, err) ||
+	    (schedules && e.was == ROW_MISSING && !schedule_wake(&target->docs, follow, err)))
 		return false;
 	*was = e.was;
 	return true;

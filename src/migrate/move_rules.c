@@ -5,7 +5,7 @@ bool move_is_work_in_progress(enum document_kind kind)
 	return kind == DOCUMENT_OPEN_INVOICE || kind == DOCUMENT_METERING ||
 	       kind == DOCUMENT_UNCLOSED_MONTH || kind == DOCUMENT_EVM_SCAN ||
 	       kind == DOCUMENT_WEBHOOK_QUEUE || kind == DOCUMENT_WEBHOOK_EXPIRY ||
-	       document_schema(kind)->backup == DOC_BACKUP_DISCARD;
+	       kind == DOCUMENT_FOLLOW || document_schema(kind)->backup == DOC_BACKUP_DISCARD;
 }
 
 static bool needs_empty_store(enum document_kind kind)

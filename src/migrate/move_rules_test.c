@@ -67,6 +67,7 @@ static void each_step_is_safe_without_the_next(void **state UNUSED)
 	assert_true(step(DOCUMENT_CLOSED_MONTH) < step(DOCUMENT_METERING));
 	assert_true(step(DOCUMENT_POLICY) < step(DOCUMENT_SESSION));
 	assert_true(step(DOCUMENT_TOTP) < step(DOCUMENT_GRANT));
+	assert_int_equal(step(DOCUMENT_FOLLOW), STEP_QUEUES); /* after the pins of its versions */
 	assert_true(move_restricts(DOCUMENT_POLICY) && move_restricts(DOCUMENT_TOTP) &&
 		    move_restricts(DOCUMENT_GRANT));
 }

@@ -82,7 +82,10 @@ static bool belongs_to(const struct document_schema *schema, const struct docume
 	json_t *body = schema->owner == DOC_OWNER_BODY
 			       ? json_loadb((const char *)row->body.ptr, row->body.len, 0, NULL)
 			       : NULL;
+	struct slice key = row->key;
 
+	if (schema->owner == DOC_OWNER_KEY_PREFIX)
+		return slice_eq(owner, slice_cut(&key, ' '));
 	return slice_eq(owner, schema->owner == DOC_OWNER_SCOPE ? row->scope
 			       : schema->owner == DOC_OWNER_KEY ? row->key
 								: doc_text(body, "owner"));
