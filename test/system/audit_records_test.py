@@ -23,6 +23,7 @@ SERVICE = None  # the owner of a record about the service
 PROVIDER_SECRET = "whsec_" + base64.b64encode(b"s" * 24).decode()
 CHANGES_NOTHING = {"POST /v1/auth/challenge", "POST /v1/auth/check", "cluster POST /token"}
 SOURCE = "0" * 26  # the id of another store
+FOLLOWED = "k51qzi5uqu5dlsr7wl94359tbhaxhacz9ninrkj99zhhs2jdcmoqhujz0n27rh"
 ROUTES = {}
 
 
@@ -89,6 +90,8 @@ route(
 route("POST /v1/bulk/create", of_new_cid(lambda cid: Call(cid, raw=ndjson({"cid": cid}))))
 route("POST /v1/bulk/delete", of_pin(lambda pin, cid: Call(f"{pin} {cid}", raw=ndjson({"id": pin}))))
 route("POST /v1/add", upload)
+route("POST /v1/follows", lambda t: Call(f"{FOLLOWED} every 10m keep 1", body={"name": FOLLOWED}))
+route("DELETE /v1/follows/{name}", lambda t: Call(FOLLOWED, FOLLOWED))
 route("cluster POST /add", upload)
 route("cluster POST /pins/{*path}", of_new_cid(lambda cid: Call(cid, cid)))
 route("cluster DELETE /pins/{*path}", of_pin(lambda pin, cid: Call(f"{pin} {cid}", cid)))

@@ -132,6 +132,25 @@ def recover_all(c):
     return None if retried else "not listed"
 
 
+@path("POST /v1/follows", "create")
+def follow(c):
+    """What depends on the CID is refused later, when the name has been resolved."""
+
+    def settled():
+        shown = c.test.p.ask("GET", f"/v1/follows/new.{c.owner}.example", key=c.key).json
+        return shown["status"] in ("pinned", "refused") and shown
+
+    if code := c.v1("POST", "/v1/follows", {"name": f"new.{c.owner}.example", "pin": {"name": "n"}}):
+        return code
+    error = until(settled, "the follow has tried its target").get("error")
+    return error and ("denied" if "deny list" in error else "forbidden" if "policy" in error else error)
+
+
+@path("DELETE /v1/follows/{name}", "remove")
+def unfollow(c):
+    return c.v1("DELETE", f"/v1/follows/old.{c.owner}.example?unpin=true")
+
+
 @path("POST /v1/migration/pins", "import")
 def migrate(c):
     export = c.test.dir / "export.ndjson"
@@ -153,6 +172,8 @@ class Gate(servers.Story):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
+        names = [f"{age}.{owner}.example" for age in ("old", "new") for owner in REFUSED]
+        os.environ["IPFS_NS_MAP"] = ",".join(f"{name}:/ipfs/{cid_of(name)}" for name in names)
         [cls.node] = servers.Kubos(cls.dir, 1).nodes
         cls.cluster_port = servers.free_port()
         # No inventory check runs, because it would remove what a refused call has left on the node.
@@ -174,6 +195,7 @@ class Gate(servers.Story):
         for cases in cls.cases.values():
             for case in cases:
                 until(case.is_settled, "the node has tried the pin")
+        cls.prepare_follows()
         cls.impose_conditions()
         cls.grpc = Grpc(cls.p.port)
         cls.addClassCleanup(cls.grpc.close)
@@ -188,6 +210,14 @@ class Gate(servers.Story):
         """Kubo has no decoder for eth-block, so such a pin fails at once."""
         old = cls.put_block(os.urandom(20), "eth-block" if failed_pin else "raw")
         return Case(cls, owner, cls.keys[owner], old, cls.p.pin(old, cls.keys[owner], name="n"), os.urandom(20))
+
+    @classmethod
+    def prepare_follows(cls):
+        """Each name resolves to the block that contains it."""
+        for owner, key in cls.keys.items():
+            cls.cases[owner][[call for *_, call in PATHS].index(follow)].data = f"new.{owner}.example".encode()
+            cls.put_block(f"old.{owner}.example".encode())
+            cls.p.cli("follow", "add", f"old.{owner}.example", "--name", "n", "--wait", PINFOLD_KEY=key)
 
     @classmethod
     def pins(cls, owner):

@@ -21,7 +21,7 @@ from tenants import FORM, WALLET_URL, Tenant, Wallet, audit, form, grant, key_id
 
 SEED, CALLS = int(os.environ.get("TENANTS_SEED", "1")), int(os.environ.get("TENANTS_CALLS", "400"))
 ROLES = ["viewer", "pinner", "owner-admin", "billing", "auditor", "admin"]
-READS = "pins keys members sessions webhooks policy usage invoices account".split()
+READS = "pins follows keys members sessions webhooks policy usage invoices account".split()
 
 
 class Party(Tenant):
@@ -39,6 +39,9 @@ class Party(Tenant):
         pins = [p.pin(cid, self.key, name=name) for cid in cids]
         until(lambda: all(p.status(pin, self.key) == "pinned" for pin in pins), "its pins are pinned")
         hook = self.ask("POST", "/v1/webhooks", {"url": test.receiver.url, "events": ["debt"]}).json["id"]
+        follows = [f"{name}.example", "shared.example"]
+        for followed in follows:
+            self.ask("POST", "/v1/follows", {"name": followed, "keep": 2})
         number = payments.issue(p, name, "manual")()["number"]
         self.credentials = [self.key, self.spare, session["token"], self.token, self.wallet.login(p).json["token"]]
         self.names = {
@@ -49,6 +52,7 @@ class Party(Tenant):
             "session": [session["id"]],
             "webhook": [hook],
             "number": [number],
+            "name": follows,
             **dict.fromkeys(("id", "requestid"), pins),
             **dict.fromkeys(("cid", "*path", "digest"), cids),
         }
@@ -164,6 +168,7 @@ class Isolation(servers.Story):
         """What B reads.  A membership in A's owner is an offer that B sees, and uses only by naming that owner."""
         found = {path: self.read(path, b.key) for path in READS}
         found |= {n: self.read("auth/whoami", one) for n, one in enumerate(b.credentials)}
+        found["follows"] = [(one["name"], one["keep"], one["pin"]) for one in found["follows"]["follows"]]
         for reply in found.values():
             if "memberships" in reply:
                 reply["memberships"] = [one for one in reply["memberships"] if one.get("owner") != a.name]

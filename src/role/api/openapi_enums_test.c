@@ -16,6 +16,7 @@
 #include "role/api/v1/v1_events.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "role/api/v1/v1_slo.h"
+#include "service/follows/follow.h"
 #include "service/redundancy.h"
 
 extern const unsigned char openapi_json[];
@@ -123,6 +124,7 @@ static const struct source {
 	const char *path_end;
 	value_fn *values;
 } sources[] = {
+	{ "/Follow/properties/status", follow_status_name },
 	{ "/PinStatus/properties/status", psa_status },
 	{ "/Pin/properties/status", status },
 	{ "//pins/get/parameters/status/schema/items", psa_status },

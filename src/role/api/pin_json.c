@@ -256,7 +256,7 @@ static void key_strings_if(struct json_writer *w, const char *name, struct slice
 		json_key_strings(w, name, list);
 }
 
-static void key_meta_if(struct json_writer *w, struct pair_list meta)
+void json_key_meta_if(struct json_writer *w, struct pair_list meta)
 {
 	if (meta.n == 0)
 		return;
@@ -420,7 +420,7 @@ void psa_write_status(struct json_writer *w, const struct owner_pin *row,
 	json_key_cid(w, row->cid, (char)row->cid_base);
 	json_key_str_if(w, "name", row->name);
 	key_strings_if(w, "origins", row->origins);
-	key_meta_if(w, row->meta);
+	json_key_meta_if(w, row->meta);
 	json_end_object(w);
 	json_key(w, "delegates");
 	delegates_write(extra->delegates, row, extra->view, w);
@@ -583,7 +583,7 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 	json_key_cstr(w, "mode", row->mode == PIN_DIRECT ? "direct" : "recursive");
 	json_key_str_if(w, "name", row->name);
 	key_strings_if(w, "tags", row->tags);
-	key_meta_if(w, row->meta);
+	json_key_meta_if(w, row->meta);
 	key_strings_if(w, "zones", row->zones);
 	key_strings_if(w, "peer_tags", row->peer_tags);
 	key_strings_if(w, "origins", row->origins);

@@ -75,5 +75,6 @@ void json_key_time(struct json_writer *w, const char *name, int64_t us);
 /* Left out where it has no value. */
 void json_key_time_if(struct json_writer *w, const char *name, int64_t us);
 void json_key_str_if(struct json_writer *w, const char *name, struct slice text);
+void json_key_meta_if(struct json_writer *w, struct pair_list meta);
 void json_key_strings(struct json_writer *w, const char *name, struct slice_list list);
 void json_key_replicas(struct json_writer *w, int32_t min, int32_t max);

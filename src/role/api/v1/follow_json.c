@@ -1,0 +1,225 @@
+#include "role/api/v1/follow_json.h"
+
+#include "model/duration.h"
+#include "role/api/pin_reply.h"
+#include "role/api/v1/v1_billing.h"
+#include "service/pins/pin_ask.h"
+#include "service/recovery.h"
+
+/* ---- reading ---- */
+
+/* The options are those of a PinCreate, so they are read as one, for the empty block. */
+static bool read_pin(const json_t *options, struct arena *mem, struct pin_ask *out, struct err *err)
+{
+	CLEANUP(json_decref) json_t *create = options ? json_deep_copy(options) : json_object();
+	struct pin_ask ask;
+
+	if (json_object_get(create, "cid"))
+		return err_set(err, ERR_INVALID, "pin.cid cannot be set; the name decides it");
+	json_object_set_new(create, "cid", json_string("bafkqaaa"));
+	if (!v1_read_pin(create, true, false, mem, &ask, err) ||
+	    !pin_ask_check(&ask, true, mem, out, err))
+		return err_wrap(err, "pin");
+	out->cid = SLICE_LIT("");
+	return true;
+}
+
+static bool read_every(struct slice text, int64_t least_us, int64_t *out, struct err *err)
+{
+	char least[DURATION_TEXT_MAX];
+
+	*out = FOLLOW_EVERY_US > least_us ? FOLLOW_EVERY_US : least_us;
+	if (text.ptr && !v1_read_duration(text, "every", out, err))
+		return false;
+	duration_text(least_us, least);
+	return (*out > 0 && *out >= least_us && *out <= FOLLOW_EVERY_MAX_US) ||
+	       err_set(err, ERR_INVALID, "every must be from %s (follows.min_interval) to 30d",
+		       least);
+}
+
+bool follow_read(const json_t *body, int64_t min_interval_us, struct arena *mem, struct follow *out,
+		 struct err *err)
+{
+	struct members {
+		struct slice name, every;
+		int64_t keep;
+		const json_t *pin;
+	} m = { .keep = 1 };
+	static const struct json_field fields[] = {
+		{ "name", JSON_STR, .required = true, .offset = offsetof(struct members, name) },
+		{ "every", JSON_STR, .offset = offsetof(struct members, every) },
+		{ "keep", JSON_INT, .offset = offsetof(struct members, keep), .min = 1,
+		  .max = FOLLOW_KEEP_MAX },
+		{ "pin", JSON_MAP, .offset = offsetof(struct members, pin) },
+	};
+
+	if (!json_fields(body, "", fields, ARRAY_LEN(fields), JSON_UNKNOWN_REFUSED, &m,
+			 &(uint64_t){ 0 }, err))
+		return false;
+	out->keep = m.keep;
+	return ipns_name_parse(m.name, &out->name, err) &&
+	       read_every(m.every, min_interval_us, &out->every_us, err) &&
+	       read_pin(m.pin, mem, &out->pin, err);
+}
+
+/* ---- writing ---- */
+
+static void key_duration(struct json_writer *w, const char *name, int64_t us)
+{
+	char text[DURATION_TEXT_MAX];
+
+	duration_text(us, text);
+	json_key_cstr(w, name, text);
+}
+
+static void write_expiry(struct json_writer *w, const struct pin_ask *ask)
+{
+	if (ask->ttl_us) {
+		key_duration(w, "ttl", ask->ttl_us);
+	} else if (ask->expires_at) {
+		json_key_time(w, "expires", ask->expires_at);
+	} else {
+		json_key(w, "expires");
+		json_null_value(w);
+	}
+}
+
+static void write_options(struct json_writer *w, const struct pin_ask *ask)
+{
+	const struct {
+		const char *name;
+		bool given;
+		struct slice_list list;
+	} lists[] = {
+		{ "tags", ask->given & ASK_TAGS, ask->tags },
+		{ "zones", ask->given & ASK_ZONES, ask->zones },
+		{ "peer_tags", ask->given & ASK_PEER_TAGS, ask->peer_tags },
+		{ "origins", ask->origins.n > 0, ask->origins },
+		{ "allocations", ask->allocations.n > 0, ask->allocations },
+	};
+
+	json_key(w, "pin");
+	json_begin_object(w);
+	if (ask->given & ASK_NAME)
+		json_key_str(w, "name", ask->name);
+	if (ask->direct)
+		json_key_cstr(w, "mode", "direct");
+	for (size_t i = 0; i < ARRAY_LEN(lists); i++)
+		if (lists[i].given)
+			json_key_strings(w, lists[i].name, lists[i].list);
+	json_key_meta_if(w, ask->meta);
+	if (ask->given & ASK_REPLICAS)
+		json_key_replicas(w, ask->rf_min, ask->rf_max);
+	if (ask->given & ASK_PRIORITY)
+		json_key_i64(w, "priority", ask->priority);
+	if (ask->given & ASK_EXPIRY)
+		write_expiry(w, ask);
+	json_end_object(w);
+}
+
+static void write_versions(struct json_writer *w, const struct follow *f,
+			   const struct owner_pin *const *pins)
+{
+	json_key(w, "versions");
+	json_begin_array(w);
+	for (size_t i = f->n_versions; i-- > 0;) {
+		char id[ULID_TEXT_MAX];
+
+		if (!pins[i])
+			continue;
+		ulid_text(&pins[i]->request_id, id);
+		json_begin_object(w);
+		json_key_cstr(w, "id", id);
+		json_key_cid(w, pins[i]->cid, 0);
+		json_key_cstr(w, "status", pin_status_name((enum pin_status)pins[i]->status));
+		json_key_time(w, "found", f->versions[i].found_at);
+		json_end_object(w);
+	}
+	json_end_array(w);
+}
+
+struct status {
+	const char *name, *error;
+};
+
+/* Why the last attempt to fetch a pin failed; "" if none has. */
+static bool fetch_error(struct call *c, const struct owner_pin *pin, const char **out,
+			struct err *err)
+{
+	struct pin_extra extra = { 0 };
+
+	if (!pin_reply_look(c, pin, &extra, err))
+		return false;
+	*out = extra.shortage.missing > 0 ? "too few nodes can take the newest version" : "";
+	for (size_t i = 0; extra.view && i < extra.view->n_copies; i++) {
+		const struct copy *copy = &extra.view->copies[i];
+		const struct slice error = copy_error_shown(copy, &extra);
+
+		if (copy->desired && error.len > 0)
+			*out = arena_printf(c->mem, "cannot fetch the newest version: %.*s",
+					    SLICE_FMT(error));
+	}
+	return true;
+}
+
+static bool status_of(struct call *c, const struct follow *f, const struct follow_schedule *s,
+		      const struct owner_pin *newest, struct arena *mem, struct status *out,
+		      struct err *err)
+{
+	const int64_t now_us = clock_wall_us(c->api->options.clock);
+	enum follow_status status;
+	struct holds holds;
+	bool clock_held;
+
+	if (!recovery_read(DOCS(c), mem, &holds, err))
+		return false;
+	clock_held = holds_reason(&holds, WORK_EXPIRY, now_us);
+	status = follow_status_of(f, s->problem, clock_held,
+				  holds_reason(&holds, WORK_RETENTION, now_us));
+	*out = (struct status){ follow_status_name(status), s->error };
+	if (status == FOLLOW_IS_HELD)
+		out->error = clock_held ? "the server's clock is in doubt; see `pinfold status`"
+					: "old versions stay for now; see `pinfold status`";
+	return (status != FOLLOW_IS_PINNING && status != FOLLOW_IS_FAILED) ||
+	       fetch_error(c, newest, &out->error, err);
+}
+
+bool follow_write(struct call *c, struct json_writer *w, struct follow_ref ref, bool *found,
+		  struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct owner_pin *pins[FOLLOW_VERSIONS_MAX] = { 0 };
+	const struct follow_version *current;
+	struct follow_schedule s;
+	struct status status;
+	struct follow *f;
+
+	if (!follows_get(DOCS(c), ref, mem, &f, err))
+		return false;
+	*found = f != NULL;
+	if (!f)
+		return true;
+	if (!follows_read_states(DOCS(c), f, mem, pins, err) ||
+	    !schedule_get(DOCS(c), ref, mem, &s, err) ||
+	    !status_of(c, f, &s, pins[f->n_versions > 0 ? f->n_versions - 1 : 0], mem, &status,
+		       err))
+		return false;
+	current = follow_newest_pinned(f);
+	json_begin_object(w);
+	json_key_cstr(w, "name", f->name.text);
+	json_key_cstr(w, "status", status.name);
+	json_key_str_if(w, "error", slice_str(status.error));
+	if (call_is_operator(c))
+		json_key_str_if(w, "error_detail", slice_str(s.detail));
+	if (current)
+		json_key_cid(w, cid_slice(&current->cid), 0);
+	key_duration(w, "every", f->every_us);
+	json_key_i64(w, "keep", f->keep);
+	json_key_time(w, "created", f->created_at);
+	json_key_time_if(w, "checked", s.checked_at);
+	json_key_time_if(w, "resolved", s.resolved_at);
+	write_options(w, &f->pin);
+	write_versions(w, f, pins);
+	json_end_object(w);
+	return true;
+}
