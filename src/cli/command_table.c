@@ -208,6 +208,33 @@ const struct command commands[] = {
 	  cmd_pin_rm, 1, MANY, TO_SERVER,
 	  .options = { { "all", NULL, "Remove all of the owner's pins of each CID." } } },
 
+	{ "follow add", "NAME", "Keep the target of an IPNS or DNSLink name pinned.",
+	  "Each new target becomes a pin with these options and your rights. The oldest version is "
+	  "removed only after the new one is pinned. Adding a name again replaces all its settings "
+	  "and checks it at once.",
+	  cmd_follow_add, 1, 1, TO_SERVER,
+	  .options = { { "every", "DURATION", "Interval between checks of the name. Default: 10m." },
+		       { "keep", "N", "Number of pinned versions to keep, up to 100. Default: 1." },
+		       { "name", "NAME", "Name of the pins. Default: the followed name." },
+		       PIN_TAG,
+		       PIN_META,
+		       PIN_REPLICAS,
+		       PIN_ZONE,
+		       PIN_PEER_TAG,
+		       PIN_PRIORITY,
+		       PIN_TTL,
+		       PIN_EXPIRES,
+		       { "origin", "MULTIADDR",
+			 "Address of a node that has the content; may be repeated." },
+		       { "peer", "PEERID", "Preferred node; may be repeated." },
+		       { "mode", "recursive|direct",
+			 "Pin the whole DAG, or only its root block. Default: recursive." },
+		       { "wait", NULL, "Wait until the current target is pinned or has failed." },
+		       { "timeout", "DURATION", "Time limit of --wait." } } },
+	{ "follow ls", "[NAME]", "List followed names, or show one with its versions.", NULL,
+	  cmd_follow_ls, 0, 1, TO_SERVER },
+	{ "follow rm", "NAME", "Stop following a name.", NULL, cmd_follow_rm, 1, 1, TO_SERVER,
+	  .options = { { "unpin", NULL, "Also remove the pins of its versions." } } },
 	{ "watch", "", "Print status changes of pins as they happen.",
 	  "It reconnects when the server restarts, and says so if changes may have been missed.",
 	  cmd_watch, 0, 0, TO_SERVER,
@@ -556,7 +583,7 @@ const struct command commands[] = {
 	{ "owner show", "NAME...", "Show the settings of an owner.", NULL, cmd_owner_show, 1, MANY,
 	  TO_SERVER },
 	{ "owner rm", "NAME...", "Close an owner that has no pins and no open invoices.",
-	  "Its keys, members, policy and webhooks go, and its charges end today. An owner with past "
+	  "Its keys, members, policy, follows and webhooks go, and its charges end today. An owner with past "
 	  "usage or invoices stays listed as disabled.",
 	  cmd_owner_rm, 1, MANY, TO_SERVER },
 	{ "owner set", "NAME...", "Set defaults and limits of an owner.",
@@ -616,7 +643,7 @@ const struct command commands[] = {
 	  "retention or billed.",
 	  cmd_store_mark_restored, .takes = TAKES_CONFIG },
 	{ "clock confirm", "", "Confirm the server's time after a clock jump or a long downtime.",
-	  "Expiry, retention, webhooks and billing wait while the clock is more than clock.max_gap "
+	  "Expiry, retention, follows, webhooks and billing wait while the clock is more than clock.max_gap "
 	  "from the last time that the store saw. The command is refused if the clock of this "
 	  "machine differs from the server's.",
 	  cmd_clock_confirm, TO_SERVER,

@@ -31,6 +31,11 @@ enum exit_code cmd_policy_rm(struct invocation *in);
 enum exit_code cmd_auth(struct invocation *in);
 enum exit_code cmd_billing(struct invocation *in);
 
+/* cmd_follow.c */
+enum exit_code cmd_follow_add(struct invocation *in);
+enum exit_code cmd_follow_ls(struct invocation *in);
+enum exit_code cmd_follow_rm(struct invocation *in);
+
 /* cmd_webhook.c */
 enum exit_code cmd_webhook_add(struct invocation *in);
 enum exit_code cmd_webhook_ls(struct invocation *in);

@@ -31,6 +31,7 @@ cli = declare_dependency(
     'cmd/cmd_console.c',
     'cmd/cmd_cql.c',
     'cmd/cmd_cql_check.c',
+    'cmd/cmd_follow.c',
     'cmd/cmd_help.c',
     'cmd/cmd_login.c',
     'cmd/cmd_migrate.c',

@@ -1,0 +1,250 @@
+"""Following names on real Kubo nodes.  IPNS records come from a DHT on loopback, and DNSLink from IPFS_NS_MAP."""
+
+import base64
+import itertools
+import os
+import time
+
+import payments
+import servers
+from distributed import Worker
+from restore_test import back_up, restore
+from servers import Pinfold, cid_of, until
+from tenants import FORM, audit, form, key_id, subject
+
+FAST = {"follows_min_interval": "100ms", "follows_poll": "1s"}
+SITE, NEXT_SITE = b"the site", b"the next site"
+
+
+class Following(servers.Story):
+    """One node, whose DNS has site.example and what `dns` adds."""
+
+    serial = itertools.count()
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.kubos = servers.Kubos(cls.dir, 1)
+        [cls.node] = cls.kubos.nodes
+        cls.node.ipfs("config", "Routing.Type", "dhtserver")
+        cls.set_dns({"site.example": f"/ipfs/{cls.put(SITE)}"})
+
+    @classmethod
+    def set_dns(cls, records):
+        cls.kubos.env["IPFS_NS_MAP"] = ",".join(f"{name}:{value}" for name, value in records.items())
+        cls.node.kill()
+        cls.node.boot()
+
+    @classmethod
+    def put(cls, data=None):
+        return servers.ask(cls.node.port, "POST", "/api/v0/block/put", form(data or os.urandom(20)), FORM).json["Key"]
+
+    def new_name(self):
+        return self.node.rpc("key/gen", arg=f"key{next(self.serial)}").json["Id"]
+
+    def publish(self, name, value=None):
+        value = value or self.put()
+        reply = self.node.rpc("name/publish", arg=value, key=name, resolve="false", **{"allow-offline": "true"})
+        self.assertEqual(reply.status, 200, reply.body)
+        return value
+
+    def server(self, name="", embedded=True, **options):
+        options |= FAST | ({} if embedded else {"worker_embedded": "false"})
+        kubos = [self.node.url] if embedded else []  # a server without a worker refuses --kubo
+        p = Pinfold(self.dir / (self._testMethodName + name), kubos, **options).start()
+        self.addCleanup(p.kill)
+        if embedded:
+            until(lambda: any(peer["up"] for peer in p.peers()), "the node is up")
+        return p
+
+    def follow(self, p, name, *options, key=None, code=0):
+        return p.cli("follow", "add", name, "--every", "300ms", *options, code=code, PINFOLD_KEY=key or p.key)
+
+    def shown(self, p, name, key=None):
+        return p.ask("GET", f"/v1/follows/{name}", key=key).json
+
+    def await_status(self, p, name, status, key=None, error=""):
+        def matching():
+            follow = self.shown(p, name, key)
+            return follow if follow["status"] == status and error in follow.get("error", "") else None
+
+        return until(matching, f"{name} is {status} {error}")
+
+    def pins(self, p, key=None):
+        return [(pin["cid"], pin["status"]) for pin in p.ask("GET", "/v1/pins", key=key).json["pins"]]
+
+    def await_pins(self, p, *cids, key=None):
+        """Newest first."""
+        until(lambda: self.pins(p, key) == [(cid, "pinned") for cid in cids], f"the pins are {cids}")
+
+    def await_checks(self, p, name, key=None):
+        """Until a whole visit has begun and ended."""
+        for _ in range(2):
+            last = self.shown(p, name, key).get("checked")
+            until(lambda last=last: self.shown(p, name, key).get("checked") != last, "it was checked again")
+
+
+class Names(Following):
+    def test_three_versions_with_restarts_end_with_the_right_pins(self):
+        p, name = self.server(follows_timeout="10s"), self.new_name()
+        key, first = p.owner_key("acme"), self.publish(name)
+        out = self.follow(p, f"/ipns/{name}", "--keep", "2", "--tag", "web", "--meta", "a=b", "--wait", key=key)
+        self.assertIn(first, out.stdout)
+        p.stop()
+        second = self.publish(name)
+        self.await_pins(p.start(), second, first, key=key)
+        p.kill()
+        third = self.publish(name)
+        self.await_pins(p.start(), third, second, key=key)
+        until(lambda: self.node.pinned(first) is None, "the node has unpinned the first version")
+        self.assertLessEqual({second, third}, self.node.pins())
+
+        pins, follow = p.ask("GET", "/v1/pins", key=key).json["pins"], self.await_status(p, name, "pinned", key)
+        self.assertEqual([(pin["name"], pin["tags"], pin["meta"]) for pin in pins], [(name, ["web"], {"a": "b"})] * 2)
+        self.assertEqual((follow["cid"], [v["id"] for v in follow["versions"]]), (third, [pin["id"] for pin in pins]))
+        self.assertRegex(p.cli("follow", "ls", PINFOLD_KEY=key).stdout, rf"{name} +pinned +{third}")
+        records = [r for r in audit(p) if r["operation"] == f"follow {name}"]
+        self.assertEqual({(r["subject"], r["owner"]) for r in records}, {(subject(key), "acme")})
+        changes = {(r["action"], r["target"].split()[1]) for r in records}
+        self.assertLessEqual({("pins:write", first), ("pins:write", third), ("pins:delete", first)}, changes)
+        self.assertRegex(p.ask("GET", "/metrics").body.decode(), r'follow_checks_total{result="ok"} [1-9]')
+
+        p.cli("follow", "rm", name, "--unpin", PINFOLD_KEY=key)
+        self.assertEqual((self.pins(p, key), p.ask("GET", "/v1/follows", key=key).json), ([], {"follows": []}))
+        p.stop()
+
+    def test_dnslink_through_a_remote_worker(self):
+        p, name = self.server(embedded=False), self.new_name()
+        self.follow(p, "Site.Example")
+        self.await_status(p, "site.example", "unresolved", error="no node")
+        self.addCleanup(Worker(p.dir.parent / "w", [p.url], p.owner_key("ops", "worker"), [self.node.url]).start().kill)
+        self.await_pins(p, cid_of(SITE))
+
+        # The domain now leads through an IPNS name and a path.
+        self.publish(name, "/ipfs/" + self.node.put_node(cid_of(SITE), self.put(NEXT_SITE)))
+        self.addCleanup(self.set_dns, {"site.example": f"/ipfs/{cid_of(SITE)}"})
+        self.set_dns({"site.example": f"/ipns/{name}/1"})
+        self.await_pins(p, cid_of(NEXT_SITE))
+        self.assertIn("stay", p.cli("follow", "rm", "site.example").stderr)
+        self.assertEqual(self.pins(p), [(cid_of(NEXT_SITE), "pinned")])
+
+    def test_problems_remove_nothing_and_show_why(self):
+        p, name = self.server(), self.new_name()
+        key = p.owner_key("acme")
+        self.assertIn("no valid IPNS record", self.follow(p, name, "--wait", key=key, code=1).stderr)
+        self.assertNotIn("error_detail", self.shown(p, name, key))
+        detail = p.ask("GET", f"/v1/follows/{name}", headers={"Pinfold-Owner": "acme"}).json["error_detail"]
+        self.assertIn("not found", detail)
+        good = self.publish(name)
+        self.await_pins(p, good, key=key)
+
+        p.cli("deny", "add", denied := self.put())
+        self.publish(name, denied)
+        self.await_status(p, name, "refused", key, "deny list")
+        self.publish(name, f"/ipfs/{denied}/a")
+        self.await_status(p, name, "refused", key, "points into content")
+        self.publish(name, f"/ipns/{name}")
+        self.await_status(p, name, "unresolved", key, "more than 8 names")
+        p.cli("owner", "set", "acme", "--max-pins", "1")
+        self.publish(name)
+        self.await_status(p, name, "refused", key, "quota")
+        self.assertEqual(self.pins(p, key), [(good, "pinned")])
+
+        reply = servers.ask(self.node.port, "POST", "/api/v0/block/put?cid-codec=eth-block", form(b"x"), FORM)
+        self.publish(name, reply.json["Key"])  # Kubo has no decoder for it
+        self.await_checks(p, name, key)
+        p.cli("owner", "set", "acme", "--max-pins", "0")
+        self.assertEqual(self.await_status(p, name, "failed", key, "cannot fetch")["cid"], good)
+        self.assertIsNotNone(self.node.pinned(good))
+
+        other = p.owner_key("acme")
+        p.cli("key", "revoke", key_id(key), "--owner", "acme")
+        self.await_status(p, name, "refused", other, "revoked")
+        last = self.publish(name)
+        self.follow(p, name, "--wait", key=other)
+        self.await_pins(p, last, key=other)
+
+    def test_bad_requests_name_their_cause(self):
+        p = self.server(owner_max_follows="1")
+        for body, cause in (
+            ({"name": "bafkqaaa"}, "pin add"),
+            ({"name": "a.example", "every": "1ms"}, "follows.min_interval"),
+            ({"name": "a.example", "keep": 0}, "keep"),
+            ({"name": "a.example", "pin": {"cid": "bafkqaaa"}}, "pin.cid"),
+            ({"name": "a.example", "pin": {"origins": ["x"]}}, "origins"),
+            ({"name": "a.example", "pin": {"expires": "2001-01-01T00:00:00Z"}}, "in the past"),
+        ):
+            reply = p.ask("POST", "/v1/follows", body)
+            self.assertEqual(reply.status, 400, body)
+            self.assertIn(cause, reply.json["detail"])
+        pin = {"name": "n", "mode": "direct", "zones": ["z"], "replicas": {"min": 1, "max": 2}, "ttl": "1h"}
+        replies = [p.ask("POST", "/v1/follows", {"name": "site.example", "pin": pin}) for _ in range(2)]
+        self.assertEqual([(r.status, r.json["pin"]) for r in replies], [(201, pin), (200, pin)])
+        self.assertIn("owner.max_follows", self.follow(p, self.new_name(), code=1).stderr)
+        self.assertIn("pinfold follow add", p.cli("pin", "add", "/ipns/site.example", code=1).stderr)
+        self.assertEqual(p.ask("DELETE", "/v1/follows/site.example", key=p.owner_key("rival")).status, 404)
+
+
+class Crossings(Following):
+    def test_an_older_record_is_ignored(self):
+        """A second node, which has the first record only, takes the place of the first."""
+        p, name = self.server(), self.new_name()
+        old = self.publish(name)
+        record = self.node.rpc("routing/get", arg=f"/ipns/{name}").json["Extra"]
+        self.follow(p, name, "--wait")
+        new = self.publish(name)
+        self.await_pins(p, new)
+        p.stop()
+        [stale] = (kubos := servers.Kubos(self.dir / "stale", 1)).nodes
+        self.addCleanup(kubos.stop)
+        stale.ipfs("config", "Routing.Type", "dhtserver")
+        stale.kill()
+        stale.boot()
+        path = f"/api/v0/routing/put?allow-offline=true&offline=true&arg=/ipns/{name}"
+        reply = servers.ask(stale.port, "POST", path, form(base64.b64decode(record)), FORM)
+        self.assertEqual(reply.status, 200, reply.body)
+        p.command[p.command.index(self.node.url)] = stale.url
+        self.await_status(p.start(), name, "older_record")
+        self.assertEqual([cid for cid, _ in self.pins(p)], [new], old)
+
+    def test_a_restore_holds_removals_and_a_move_carries_the_follow(self):
+        p, name = self.server(), self.new_name()
+        first = self.publish(name)
+        self.follow(p, name, "--wait")
+        back_up(p)
+        restore(p)
+        second = self.publish(name)
+        self.await_status(p.start(), name, "held")
+        self.await_checks(p, name)
+        self.await_pins(p, second, first)
+        until(lambda: "outstanding" not in p.cli("drift", "--held-back").stderr, "the node was checked")
+        p.cli("drift", "--release")
+        self.await_pins(p, second)
+        [version] = self.shown(p, name)["versions"]
+        p.stop()
+
+        moved = self.server("-moved")
+        moved.cli("migrate", "--from-store", str(p.dir))
+        self.await_checks(moved, name)
+        self.assertEqual(self.await_status(moved, name, "pinned")["versions"], [version])
+        self.await_pins(moved, self.publish(name))
+
+    def test_a_wrong_clock_holds_the_follow_until_it_is_corrected(self):
+        p, name = self.server(follows_timeout="10s"), self.new_name()
+        first = self.publish(name)
+        self.follow(p, name, "--wait")
+        p.stop()
+        second = self.publish(name)
+        self.await_status(payments.restart_at(p, time.time() + 365 * 86400), name, "held", error="clock")
+        servers.stays(lambda: [cid for cid, _ in self.pins(p)] == [first], "nothing changes", 2)
+        self.await_pins(payments.restart_at(p, time.time()), second)
+
+    def test_removing_an_owner_removes_its_follows(self):
+        p, name = self.server(), self.new_name()
+        self.follow(p, name, key=p.owner_key("acme"))
+        p.cli("owner", "rm", "acme")
+        self.assertEqual(p.ask("GET", "/v1/follows", key=p.owner_key("acme")).json, {"follows": []})
+
+
+if __name__ == "__main__":
+    servers.main()
