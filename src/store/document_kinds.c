@@ -111,8 +111,10 @@ static const struct document_field follow_fields[] = {
 	{ "records",
 	  "The newest IPNS records seen, each with `key`, `sequence` and `valid_until`." },
 	{ "wanted", "The CID of a target that has no pin yet." },
+	{ "wanted_record", "The IPNS record that led to it, if any." },
 	{ "serial", "Counts the targets; it is part of the idempotency key of their pins." },
-	{ "versions", "Oldest first, each with `pin`, `cid`, `found_at` and `was_pinned`." },
+	{ "versions",
+	  "Oldest first, each with `pin`, `cid`, `found_at`, `was_pinned` and `record`." },
 	{ NULL },
 };
 

@@ -133,32 +133,45 @@ static void set_members(json_t *body, json_t *members)
 
 /* ---- parts ---- */
 
+/* Without a key if `item` is NULL. */
+static struct ipns_record read_record(struct reader *r, const json_t *item)
+{
+	struct ipns_record record = { 0 };
+	struct err ignored;
+
+	expect(r, !item || ipns_name_parse(read_text(r, item, "key"), &record.key, &ignored),
+	       "key");
+	record.sequence = read_int(r, item, "sequence", 0, INT64_MAX);
+	record.valid_until = read_time(r, item, "valid_until");
+	return record;
+}
+
+static json_t *record_json(const struct ipns_record *record)
+{
+	if (!*record->key.text)
+		return NULL;
+	return json_pack("{ss sI sI}", "key", record->key.text, "sequence",
+			 (json_int_t)record->sequence, "valid_until",
+			 (json_int_t)record->valid_until);
+}
+
 static void read_records(struct reader *r, const json_t *body, struct ipns_records *out)
 {
 	const json_t *array = json_object_get(body, "records");
-	struct err ignored;
 
 	out->n = expect(r, json_array_size(array) <= IPNS_RECORDS_MAX, "records")
 			 ? json_array_size(array)
 			 : 0;
-	for (size_t i = 0; i < out->n; i++) {
-		const json_t *item = json_array_get(array, i);
-
-		expect(r, ipns_name_parse(read_text(r, item, "key"), &out->at[i].key, &ignored),
-		       "key");
-		out->at[i].sequence = read_int(r, item, "sequence", 0, INT64_MAX);
-		out->at[i].valid_until = read_time(r, item, "valid_until");
-	}
+	for (size_t i = 0; i < out->n; i++)
+		out->at[i] = read_record(r, json_array_get(array, i));
 }
 
 static json_t *records_json(const struct ipns_records *records)
 {
 	json_t *array = json_array();
 
-	for (const struct ipns_record *at = records->at; at < records->at + records->n; at++)
-		json_array_append_new(array, json_pack("{ss sI sI}", "key", at->key.text,
-						       "sequence", (json_int_t)at->sequence,
-						       "valid_until", (json_int_t)at->valid_until));
+	for (size_t i = 0; i < records->n; i++)
+		json_array_append_new(array, record_json(&records->at[i]));
 	return array;
 }
 
@@ -260,6 +273,7 @@ bool follow_decode(const json_t *body, struct arena *mem, struct follow *out, st
 	read_records(&r, body, &out->records);
 	out->wanted =
 		json_object_get(body, "wanted") ? read_cid(&r, body, "wanted") : (struct cid){ 0 };
+	out->wanted_record = read_record(&r, json_object_get(body, "wanted_record"));
 	out->serial = read_count(&r, body, "serial");
 	out->n_versions = 0;
 	expect(&r, json_is_array(versions) && json_array_size(versions) <= FOLLOW_VERSIONS_MAX,
@@ -272,6 +286,7 @@ bool follow_decode(const json_t *body, struct arena *mem, struct follow *out, st
 			.cid = read_cid(&r, item, "cid"),
 			.found_at = read_time(&r, item, "found_at"),
 			.was_pinned = json_is_true(json_object_get(item, "was_pinned")),
+			.record = read_record(&r, json_object_get(item, "record")),
 		};
 	}
 	return finish(&r, err);
@@ -283,16 +298,19 @@ void follow_encode(const struct follow *f, json_t *body)
 
 	for (const struct follow_version *v = f->versions; v < f->versions + f->n_versions; v++)
 		json_array_append_new(
-			versions, json_pack("{so so sI sb}", "pin", ulid_json(&v->pin), "cid",
+			versions, json_pack("{so so sI sb so*}", "pin", ulid_json(&v->pin), "cid",
 					    cid_json(&v->cid), "found_at", (json_int_t)v->found_at,
-					    "was_pinned", (int)v->was_pinned));
+					    "was_pinned", (int)v->was_pinned, "record",
+					    record_json(&v->record)));
 	json_object_del(body, "wanted");
-	set_members(body, json_pack("{sI sI sI sI so so so so* sI so}", "id", (json_int_t)f->id,
+	json_object_del(body, "wanted_record");
+	set_members(body, json_pack("{sI sI sI sI so so so so* so* sI so}", "id", (json_int_t)f->id,
 				    "created_at", (json_int_t)f->created_at, "every",
 				    (json_int_t)f->every_us, "keep", (json_int_t)f->keep, "pin",
 				    pin_json(&f->pin), "author", author_json(&f->author), "records",
 				    records_json(&f->records), "wanted",
-				    f->wanted.len ? cid_json(&f->wanted) : NULL, "serial",
+				    f->wanted.len ? cid_json(&f->wanted) : NULL, "wanted_record",
+				    f->wanted.len ? record_json(&f->wanted_record) : NULL, "serial",
 				    (json_int_t)f->serial, "versions", versions));
 }
 

@@ -173,10 +173,10 @@ bool follows_publish(const struct documents *docs, const struct follow *f,
 	own = same ? *old
 		   : (struct follow_listing){ f->owner, f->id, version->found_at, version->pin,
 					      version->cid };
+	if (!same && *version->record.key.text)
+		own.records.at[own.records.n++] = version->record;
 	if (fresh)
-		own.records = seen->records;
-	else if (!same && version == &f->versions[f->n_versions - 1])
-		own.records = f->records;
+		ipns_records_merge(&own.records, &seen->records);
 	own.rank = follow_rank(&own, rival, fresh);
 	if (same && own.rank == old->rank && ipns_records_cmp(&own.records, &old->records) <= 0)
 		return true;

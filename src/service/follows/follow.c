@@ -28,6 +28,8 @@ bool follow_see_target(struct follow *f, const struct follow_target *target)
 	ipns_records_merge(&f->records, &target->records);
 	if (!known && f->wanted.len == 0) {
 		f->wanted = target->cid;
+		f->wanted_record = target->records.n > 0 ? target->records.at[target->records.n - 1]
+							 : (struct ipns_record){ 0 };
 		f->serial++;
 	}
 	return true;
@@ -47,7 +49,8 @@ bool follow_add_version(struct follow *f, int64_t serial, struct ulid pin, int64
 		return true;
 	if (f->wanted.len == 0 || f->serial != serial || f->n_versions == FOLLOW_VERSIONS_MAX)
 		return false;
-	f->versions[f->n_versions++] = (struct follow_version){ pin, f->wanted, now_us };
+	f->versions[f->n_versions++] =
+		(struct follow_version){ pin, f->wanted, now_us, .record = f->wanted_record };
 	f->wanted.len = 0;
 	return true;
 }

@@ -22,8 +22,9 @@ struct follow_version {
 	struct ulid pin;
 	struct cid cid;
 	int64_t found_at;
-	bool was_pinned;          /* at some time */
-	enum version_state state; /* of its pin; not stored */
+	bool was_pinned;           /* at some time */
+	enum version_state state;  /* of its pin; not stored */
+	struct ipns_record record; /* the last on the way to it; without a key if there was none */
 };
 
 struct follow_author { /* the caller who added the follow, or changed it last */
@@ -41,6 +42,7 @@ struct follow {
 	struct ipns_records records; /* the newest that were seen */
 	struct cid wanted;           /* a target without a pin; its length is 0 if there is none */
 	int64_t serial;              /* of that target */
+	struct ipns_record wanted_record; /* likewise */
 	struct follow_version versions[FOLLOW_VERSIONS_MAX];
 	size_t n_versions;
 };

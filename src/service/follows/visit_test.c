@@ -357,6 +357,27 @@ static void no_owner_makes_a_name_older_than_another_has_it(void **state)
 	assert_int_equal(served(r), 'b'); /* not bob's remaining version */
 }
 
+/* Bob has seen the newest record, but could not pin its target. */
+static void a_version_is_ranked_by_its_own_record(void **state)
+{
+	struct rig *r = *state;
+	const struct owner_row full = { SLICE_LIT("bob"), .max_pins = 1 };
+
+	MUST(pins_set_owner(r->by.pins, NULL, &full, &(bool){ false }, &err));
+	rig_follow(r, "alice", NAME, 1);
+	rig_follow(r, "bob", NAME, 1);
+	rig_publish(r, 'a', 1);
+	check(r, "bob");
+	rig_publish(r, 'b', 2);
+	catch_up(r, "alice");
+	rig_publish(r, 'c', 3);
+	check(r, "bob");
+	fetch(r, 'a');
+	check(r, "bob");
+	assert_string_equal(pins_of(r, "bob"), "a");
+	assert_int_equal(served(r), 'b');
+}
+
 static void a_domain_that_returns_to_a_version_serves_it_again(void **state)
 {
 	struct rig *r = *state;
@@ -411,6 +432,7 @@ int main(void)
 		TEST(a_deleted_version_is_pinned_again),
 		TEST(follows_are_limited_by_owner),
 		TEST(no_owner_makes_a_name_older_than_another_has_it),
+		TEST(a_version_is_ranked_by_its_own_record),
 		TEST(a_domain_that_returns_to_a_version_serves_it_again),
 		TEST(a_lookup_costs_the_same_for_many_followers),
 	};
