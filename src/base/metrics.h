@@ -83,6 +83,7 @@ enum metric {
 	METRIC_GATEWAY_REFUSED,  /* reason */
 	METRIC_GATEWAY_SECONDS,
 	METRIC_TRACE_SPANS,      /* result */
+	METRIC_FOLLOW_CHECKS,    /* result */
 	METRIC_ACCESS_DECISIONS, /* result */
 	METRIC_AUDIT_RECORDS,    /* result */
 	METRIC_SECRETS_FAILURES, /* operation */

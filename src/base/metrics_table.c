@@ -20,6 +20,7 @@ static const char *const refusals[] = { "limit", "framing", "tls", "deadline" };
 static const char *const vias[] = { "download", "gateway" };
 static const char *const gateway_refusals[] = { "not_pinned", "denied", "rate", "busy" };
 static const char *const access_results[] = { "granted", "denied", "unauthenticated", "error" };
+static const char *const follow_results[] = { "ok", "unresolved", "older_record", "refused" };
 static const char *const audit_results[] = { "written", "dropped", "failed" };
 static const char *const held_work[] = { "unpin", "expiry", "retention", "billing" };
 static const char *const held_reasons[] = { "restore", "clock" };
@@ -333,6 +334,10 @@ const struct metric_def metric_defs[METRICS] = {
 				 METRIC_COUNTER,
 				 { LABEL("result", span_results) },
 				 .by = BY_BOTH },
+	[METRIC_FOLLOW_CHECKS] = { "follow_checks_total",
+				   "Checks of followed names by result.",
+				   METRIC_COUNTER,
+				   { LABEL("result", follow_results) } },
 	[METRIC_ACCESS_DECISIONS] = { "access_decisions_total",
 				      "Requests by the result of authentication and authorisation.",
 				      METRIC_COUNTER,

@@ -458,6 +458,19 @@ const struct option_row option_rows[] = {
 	INT("owner.concurrent_fetches", owner.concurrent_fetches, "0", "0", "1000000",
 	    "Maximum concurrent fetches of one owner on one node; 0 means no limit. Owners always "
 	    "take turns for free fetch slots."),
+	INT("owner.max_follows", owner.max_follows, "20", "0", "1000",
+	    "Maximum number of names that one owner follows; 0 refuses all new follows."),
+
+	DURATION("follows.min_interval", follows.min_interval_us, "1m", "100ms", "1d",
+		 "Shortest interval at which a followed name is checked."),
+	DURATION("follows.timeout", follows.timeout_us, "2m", "1s", "10m",
+		 "Time limit for resolving a followed name."),
+	DURATION(
+		"follows.poll", follows.poll_us, "10s", "100ms", "1h",
+		"How often the store is read for follows that other servers added or left behind."),
+	INT("follows.concurrency", follows.concurrency, "4", "1", "64",
+	    "Names that one server resolves at once. One owner gets at most a quarter of them, and "
+	    "at least one."),
 
 	DURATION("planner.poll", planner.poll_us, "1s", "1ms", "1h",
 		 "How often the store is checked for pins that are waiting to be placed on nodes "

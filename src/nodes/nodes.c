@@ -79,8 +79,18 @@ bool node_command_serves(const char *command)
 bool node_command_allowed(const char *command)
 {
 	static const char *const allowed[] = {
-		"add?",      "block/stat?", "dag/export?", "dag/import?",
-		"dag/stat?", "pin/add?",    "pin/ls?",     "resolve?",
+		"add?",
+		"block/stat?",
+		"dag/export?",
+		"dag/import?",
+		"dag/stat?",
+		"pin/add?",
+		"pin/ls?",
+		"resolve?",
+		/* to follow names */
+		"name/inspect?",
+		"name/resolve?",
+		"routing/get?",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(allowed); i++)
