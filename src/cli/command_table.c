@@ -251,6 +251,7 @@ const struct command commands[] = {
 		       PIN_PRIORITY,
 		       PIN_TTL,
 		       PIN_EXPIRES,
+		       PIN_GATEWAY,
 		       { "origin", "MULTIADDR",
 			 "Address of a node that has the content; may be repeated." },
 		       { "peer", "PEERID", "Preferred node; may be repeated." },

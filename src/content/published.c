@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "service/document_cache.h"
+#include "service/follows/current.h"
 #include "service/pins/pin_ask.h"
 
 #define V0_LEN 34
@@ -9,7 +10,7 @@
 struct published {
 	struct documents docs;
 	struct slice public_url;
-	struct cache *owners, *roots;
+	struct cache *owners, *roots, *names;
 };
 
 struct published *published_new(struct documents docs, const char *public_url)
@@ -17,7 +18,8 @@ struct published *published_new(struct documents docs, const char *public_url)
 	struct published *p = xmalloc(sizeof(*p));
 
 	*p = (struct published){ docs, slice_str(public_url ? public_url : ""),
-				 cache_new(docs.clock), cache_new(docs.clock) };
+				 cache_new(docs.clock), cache_new(docs.clock),
+				 cache_new(docs.clock) };
 	while (slice_ends_with(p->public_url, "/"))
 		p->public_url.len--;
 	return p;
@@ -29,6 +31,7 @@ void published_free(struct published *p)
 		return;
 	cache_free(p->owners);
 	cache_free(p->roots);
+	cache_free(p->names);
 	xfree(p);
 }
 
@@ -65,6 +68,7 @@ bool published_set_owner(struct published *p, struct slice owner, bool served, s
 
 	cache_forget_document(p->owners, opt_out_of(owner));
 	cache_clear(p->roots);
+	cache_clear(p->names);
 	return ok;
 }
 
@@ -171,5 +175,41 @@ bool published_find(struct published *p, const struct cid *root, struct arena *m
 			cache_put(p->roots, cid_slice(&v1), entry, PUBLISHED_CACHE_US, epoch);
 	}
 	*out = copy_of(*(const struct publication *)entry->value, mem);
+	return true;
+}
+
+/* ---- names ---- */
+
+static bool is_served(void *published, const struct owner_pin *pin, bool *served, struct err *err)
+{
+	*served = false;
+	return pin_meta_opts_out(pin->meta) || published_owner(published, pin->owner, served, err);
+}
+
+bool published_name(struct published *p, const struct ipns_name *name, struct cid *out, bool *found,
+		    struct err *err)
+{
+	const struct slice key = slice_str(name->text);
+	uint64_t epoch;
+	CLEANUP(cached_release) struct cached *entry = cache_get(p->names, key, &epoch);
+
+	*found = false;
+	if (!entry) {
+		CLEANUP(arena_free) struct arena *mem = arena_new();
+		const struct owner_pin *pin;
+		struct cid *root;
+
+		if (!follows_current_pin(&p->docs, key, is_served, p, mem, &pin, err))
+			return false;
+		if (!pin)
+			return true;
+		entry = cached_new();
+		entry->value = root = arena_new_of(entry->mem, struct cid);
+		if (!cid_decode(pin->cid, root, err))
+			return false;
+		cache_put(p->names, key, entry, PUBLISHED_CACHE_US, epoch);
+	}
+	*out = *(const struct cid *)entry->value;
+	*found = true;
 	return true;
 }

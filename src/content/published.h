@@ -5,6 +5,7 @@
 #pragma once
 
 #include "content/holders.h"
+#include "model/ipns.h"
 #include "service/documents.h"
 
 #define PUBLISHED_CACHE_US US_PER_S
@@ -32,6 +33,10 @@ struct publication {
 /* Looks up a root under both versions of its CID.  The result is the caller's own, in `mem`. */
 bool published_find(struct published *p, const struct cid *root, struct arena *mem,
 		    struct publication *out, struct err *err) MUST_CHECK;
+
+/* The newest pinned version of a followed name, among those that may be served. */
+bool published_name(struct published *p, const struct ipns_name *name, struct cid *out, bool *found,
+		    struct err *err) MUST_CHECK;
 
 /* The same content as a CID of version 1.  Pure. */
 struct cid cid_as_v1(const struct cid *cid);

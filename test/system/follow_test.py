@@ -24,7 +24,7 @@ class Following(servers.Story):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.kubos = servers.Kubos(cls.dir, 1)
+        cls.kubos = servers.Kubos(cls.dir, 1, gateways=True)
         [cls.node] = cls.kubos.nodes
         cls.node.ipfs("config", "Routing.Type", "dhtserver")
         cls.set_dns({"site.example": f"/ipfs/{cls.put(SITE)}"})
@@ -112,6 +112,36 @@ class Names(Following):
         p.cli("follow", "rm", name, "--unpin", PINFOLD_KEY=key)
         self.assertEqual((self.pins(p, key), p.ask("GET", "/v1/follows", key=key).json), ([], {"follows": []}))
         p.stop()
+
+    def test_the_gateway_serves_the_newest_pinned_version(self):
+        port, name = servers.free_port(), self.new_name()
+        p = self.server(gateway_listen=f"127.0.0.1:{port}", gateway_domain="gw.test")
+
+        def get(path, host="127.0.0.1"):
+            return servers.ask(port, "GET", path, None, {"Host": host})
+
+        self.assertEqual(get("/ipns/site.example").status, 404, "the node could resolve it, but nobody follows it")
+        self.follow(p, "site.example", "--wait")
+        until(lambda: get("/ipns/Site.Example").body == SITE, "the domain is served")
+        self.assertEqual(get("/ipns/site.example", "gw.test").headers["Location"], "//site-example.ipns.gw.test/")
+        self.assertEqual(get("/", "site-example.ipns.gw.test").body, SITE)
+
+        self.publish(name, self.put(b"first"))
+        self.follow(p, name, "--wait")
+        until(lambda: get(f"/ipns/{name}").body == b"first", "the first version is served")
+        self.assertEqual(get(f"/ipns/{name}").headers["Cache-Control"], "public, max-age=60")
+        self.publish(name, cid_of(b"nobody has it"))
+        self.await_status(p, name, "pinning")
+        self.assertEqual(get(f"/ipns/{name}").body, b"first")
+        second = self.publish(name, self.put(b"second"))
+        until(lambda: get("/", f"{name}.ipns.gw.test").body == b"second", "the second version is served")
+        p.cli("deny", "add", second)
+        self.assertEqual(get(f"/ipns/{name}").status, 410)
+
+        self.publish(hidden := self.new_name())
+        self.follow(p, hidden, "--gateway", "off", "--wait")
+        self.await_checks(p, hidden)
+        self.assertEqual(get(f"/ipns/{hidden}").status, 404)
 
     def test_dnslink_through_a_remote_worker(self):
         p, name = self.server(embedded=False), self.new_name()

@@ -91,19 +91,6 @@ bool follows_current_pin(const struct documents *docs, struct slice name, follow
 	return true;
 }
 
-bool follows_current(const struct documents *docs, struct slice name, struct cid *out, bool *found,
-		     struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const struct owner_pin *pin;
-
-	if (!follows_current_pin(docs, name, NULL, NULL, mem, &pin, err) ||
-	    (pin && !cid_decode(pin->cid, out, err)))
-		return false;
-	*found = pin != NULL;
-	return true;
-}
-
 /* ---- writing ---- */
 
 bool follows_withdraw(const struct documents *docs, struct slice name, struct follow_schedule *s,

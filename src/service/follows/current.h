@@ -13,15 +13,11 @@
 
 #include "service/follows/follows.h"
 
-/* `name` is any spelling that ipns_name_parse() accepts; for other text nothing is found.  Direct pins
- * do not count, because they lack the content. */
-bool follows_current(const struct documents *docs, struct slice name, struct cid *out, bool *found,
-		     struct err *err) MUST_CHECK;
-
 /* Decides whether a pin may be served.  One that may not is passed over. */
 typedef bool follow_filter(void *ctx, const struct owner_pin *pin, bool *allowed, struct err *err);
 
-/* The same, with a filter that may be NULL.  *out is the pin, in `mem`, or NULL. */
+/* `name` is any spelling that ipns_name_parse() accepts; for other text nothing is found.  Direct pins
+ * do not count, because they lack the content.  `filter` may be NULL.  *out is in `mem`, or NULL. */
 bool follows_current_pin(const struct documents *docs, struct slice name, follow_filter *filter,
 			 void *ctx, struct arena *mem, const struct owner_pin **out,
 			 struct err *err) MUST_CHECK;

@@ -91,11 +91,11 @@ static void unfollow(struct rig *r, const char *owner)
 
 static int served(struct rig *r)
 {
-	struct cid cid = { 0 };
-	bool found = false;
+	const struct owner_pin *pin = NULL;
 
-	MUST(follows_current(&r->by.docs, SLICE_LIT("A.Example"), &cid, &found, &err));
-	return found ? cid.bytes[4] : 0;
+	MUST(follows_current_pin(&r->by.docs, SLICE_LIT("A.Example"), NULL, NULL, r->s.mem, &pin,
+				 &err));
+	return pin ? pin->cid.ptr[4] : 0;
 }
 
 static struct follow_schedule schedule_of(struct rig *r, const char *owner)

@@ -14,6 +14,7 @@ struct serving { /* in the arena of its request */
 	struct http_response *res;
 	struct slice host;
 	struct gateway_target target;
+	struct ipns_name name; /* if the target is one */
 	struct cid root;
 	struct forward_request request;
 	struct forward forward;
@@ -198,13 +199,17 @@ static bool within_rate(const struct serving *s, struct slice client)
 			 clock_mono_us(o->clock), &answer);
 }
 
-/* Sets s->root.  No name is resolved here, so /ipns is not found. */
-static bool find_root(struct serving *s, bool *found, struct err *err UNUSED)
+/* Sets s->root.  A name is never resolved here: it leads to what its follows have pinned. */
+static bool find_root(struct serving *s, bool *found, struct err *err)
 {
 	struct err ignored;
 
-	*found = !s->target.is_name && cid_parse(s->target.root, &s->root, NULL, &ignored);
-	return true;
+	if (!s->target.is_name) {
+		*found = cid_parse(s->target.root, &s->root, NULL, &ignored);
+		return true;
+	}
+	*found = ipns_name_parse(s->target.root, &s->name, &ignored);
+	return !*found || published_name(s->api->published, &s->name, &s->root, found, err);
 }
 
 /* All that a direct pin holds. */
@@ -273,7 +278,7 @@ static bool serve_target(struct serving *s, struct slice client, struct err *err
 	label = s->target.host == HOST_OTHER ? NULL : gateway_cid_label(&s->root, mem);
 	make_request(s, label, publication.root_only);
 	if (s->target.is_name)
-		label = gateway_name_label(s->target.root, mem);
+		label = gateway_name_label(slice_str(s->name.text), mem);
 	if (s->target.host == HOST_DOMAIN && label)
 		return reply_subdomain(s, label);
 	s->forward.failover =
