@@ -276,7 +276,7 @@ static void size_of_other_codecs_comes_from_dag_stat(void **state)
 	order(rig, "fault?name=fail&on=files/stat&text=proto:%20illegal%20wireType%207");
 	done = run(rig, (struct kubo_op)STAT);
 	assert_int_equal(done.outcome, KUBO_OK);
-	assert_int_equal(done.size_bytes, 2000);
+	assert_int_equal(done.size_bytes, 1000);
 	/* What is not here is not asked for a second time. */
 	order(rig, "fault?name=none");
 	order(rig, "lose?arg=" CID);

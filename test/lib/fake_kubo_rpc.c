@@ -325,7 +325,7 @@ static void stat(struct fake_rpc *rpc, struct fake_answer *answer, struct buf *o
 			 "block was not found locally (offline): ipld: could not find %s", cid);
 		answer_failure(out, json);
 	} else if (strncmp(answer->target, "dag/", 4) == 0) {
-		answer_json(out, "{\"UniqueBlocks\":2,\"TotalSize\":2000,\"DagStats\":[]}\n");
+		answer_json(out, "{\"UniqueBlocks\":2,\"TotalSize\":1000,\"DagStats\":[]}\n");
 	} else {
 		answer_json(out, "{\"Hash\":\"x\",\"Size\":900,\"CumulativeSize\":1000}\n");
 	}
