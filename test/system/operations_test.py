@@ -94,7 +94,7 @@ class Operations(WithNodes):
         pin = lines(p.cli("pin", "add", cid_of("both"), "--replicas", "2", "--wait", "--json"))[0]
         self.assertEqual([copy["peer_up"] for copy in pin["copies"]], [True, True])
         self.nodes[0].stop()
-        until(lambda: "pinned (node down)" in p.cli("pin", "get", pin["id"]).stdout, "the copy is marked")
+        until(lambda: "lost (node down)" in p.cli("pin", "get", pin["id"]).stdout, "the copy is marked")
         copies = p.ask("GET", "/v1/pins", copies="true").json["pins"][0]["copies"]
         self.assertIs({copy["peer"]: copy["peer_up"] for copy in copies}[IDS[0]], False)
         self.assertIn("is down", p.cli("peer", "verify", IDS[0], code=1).stderr)
