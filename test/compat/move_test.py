@@ -47,10 +47,12 @@ class Moved:
         self.addCleanup(p.kill)
         (p.dir / "admin.key").unlink()
         idle, nodes = list(p.command), [self.fake("--id", peer) for peer in (history.REMOTE_PEER, *reversed(PEERS))]
-        p.command += [text for node in nodes for text in ("--kubo", node.url)]
-        p.start()
-        until(lambda: len(p.peers()) == len(nodes), "the nodes are known")
-        p.stop()
+        # A pin that needs one of two copies shows the one on the lower number, so those two keep their order.
+        for known in (nodes[:2], nodes):
+            p.command = idle + [text for node in known for text in ("--kubo", node.url)]
+            p.start()
+            until(lambda known=known: len(p.peers()) == len(known), "the nodes are known")
+            p.stop()
         p.command = idle
         return restart_at(p, released.now(p))
 
