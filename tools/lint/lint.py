@@ -15,15 +15,21 @@ import re
 import subprocess
 import sys
 
+from tidy_cache import TidyCache
+
 HERE = pathlib.Path(__file__).resolve().parent
 PINNED = HERE.parent / "pinned/lint.txt"
 SKIPPED_FOLDERS = re.compile(r"build(-.*)?|\.git|\..*cache|node_modules|corpus|target")
 
 
+def tools_home() -> pathlib.Path:
+    cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "pinfold"
+    return pathlib.Path(os.environ.get("PINFOLD_TOOLS") or cache)
+
+
 def python_tool(name: str) -> str:
     """The path of ruff or mypy, which are installed into the cache on first use."""
-    cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "pinfold"
-    home = pathlib.Path(os.environ.get("PINFOLD_TOOLS") or cache)
+    home = tools_home()
     venv = home / f"lint-{hashlib.sha256(PINNED.read_bytes()).hexdigest()[:12]}"
     home.mkdir(parents=True, exist_ok=True)
     with open(home / ".lint.lock", "w") as lock:
@@ -81,10 +87,14 @@ def commands(linter: str, build: pathlib.Path) -> list[list[str]]:
     sys.exit(__doc__)
 
 
-def fails(command: list[str]) -> bool:
+def fails(command: list[str], passed: pathlib.Path | None) -> bool:
+    if passed and passed.exists():
+        return False
     done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if done.returncode != 0:
         print(done.stdout, flush=True)
+    elif passed:
+        passed.touch()
     return done.returncode != 0
 
 
@@ -96,8 +106,10 @@ def main() -> bool:
         sys.exit(__doc__)
     build = pathlib.Path(sys.argv[3]).resolve()
     os.chdir(sys.argv[2])
+    runs = commands(sys.argv[1], build)
+    cache = TidyCache(tools_home() / "clang-tidy", build) if sys.argv[1].startswith("clang-tidy") else None
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        results = list(pool.map(fails, commands(sys.argv[1], build)))
+        results = list(pool.map(fails, runs, [cache.mark(run) if cache else None for run in runs]))
     print(f"{sys.argv[1]}: {len(results)} runs, {sum(results)} with findings")
     return any(results)
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Each linter fails on an error in a new file and skips the same error in an exempt file."""
 
+import os
 import pathlib
 import subprocess
 import sys
@@ -27,6 +28,28 @@ def lint(linter, path, text):
             (root / name).write_text(content)
         command = [sys.executable, HERE / "lint.py", linter, root, root / "build"]
         return subprocess.run(command, capture_output=True, text=True)
+
+
+class Cache(unittest.TestCase):
+    def test_a_clean_result_is_kept_until_an_included_file_changes(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (root / ".clang-tidy").write_text((HERE.parents[1] / ".clang-tidy").read_text())
+        (root / "meson.build").write_text("project('p', 'c')\nstatic_library('p', 'new.c')\n")
+        (root / "new.c").write_text('#include "new.h"\nint f(void)\n{\n\treturn 1 / DIVISOR;\n}\n')
+        (root / "new.h").write_text("#define DIVISOR 1\n")
+        subprocess.run(["meson", "setup", root / "build", root], check=True, capture_output=True)
+        subprocess.run(["ninja", "-C", root / "build"], check=True, capture_output=True)
+
+        def result():
+            command = [sys.executable, HERE / "lint.py", "clang-tidy", root, root / "build"]
+            done = subprocess.run(
+                command, capture_output=True, env=os.environ | {"PINFOLD_TOOLS": str(root / ".cache")}
+            )
+            return done.returncode, len(list((root / ".cache/clang-tidy").iterdir()))
+
+        self.assertEqual([result(), result()], [(0, 1)] * 2)
+        (root / "new.h").write_text("#define DIVISOR 0\n")
+        self.assertEqual([result(), result()], [(1, 1)] * 2)
 
 
 class Lint(unittest.TestCase):

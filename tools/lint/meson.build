@@ -21,7 +21,8 @@ test('formats', find_program('formats.py'),
 
 foreach linter : ['clang-tidy', 'clang-tidy-quick', 'ruff', 'mypy', 'shellcheck']
   test('lint/' + linter, find_program('lint.py'), args: [linter, root, meson.project_build_root()],
-    depends: pinfold, suite: linter == 'clang-tidy' ? ['style', 'full'] : ['style'], timeout: 1200, priority: 5)
+    depends: pinfold, suite: linter == 'clang-tidy' ? ['style', 'full'] : ['style'],
+    timeout: linter == 'clang-tidy' ? 3000 : 1200, priority: 5, env: {'PYTHONDONTWRITEBYTECODE': '1'})
 endforeach
 test('lint/itself', find_program('lint_test.py'), suite: 'style', timeout: 300)
 web_tools = find_program('../web')
