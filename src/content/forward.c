@@ -89,6 +89,24 @@ static bool ask_guarded(struct forward *f, const struct forward_request *r, stru
 		ask(f, command_of(r, false, false, mem), mem, err));
 }
 
+/* Kubo takes the root from the path if it does not treat the Host header as a subdomain. */
+static bool check_root(const struct forward *f, const struct forward_request *r, struct err *err)
+{
+	const struct slice *served = gateway_head_get(&f->head, "X-Ipfs-Path");
+	struct slice rest;
+
+	if (!served)
+		return r->head || f->head.status / 100 != 2 ||
+		       err_set(err, ERR_UNAVAILABLE,
+			       "the server at its gateway's address is not Kubo");
+	rest = *served;
+	return (slice_cut(&rest, '/').len == 0 && slice_eq_str(slice_cut(&rest, '/'), "ipfs") &&
+		slice_eq_str(slice_cut(&rest, '/'), r->root)) ||
+	       err_set(err, ERR_UNAVAILABLE,
+		       "its gateway answered for another root; it must get the Host header "
+		       "unchanged, and have localhost in Gateway.PublicGateways");
+}
+
 static bool ask_holder(struct forward *f, const struct forward_request *r, struct arena *mem,
 		       struct err *err)
 {
@@ -98,8 +116,7 @@ static bool ask_holder(struct forward *f, const struct forward_request *r, struc
 	if (seen ? !ask(f, command_of(r, r->own_origin, false, mem), mem, err)
 		 : !ask_guarded(f, r, mem, err))
 		return false;
-	return r->head || f->head.status / 100 != 2 || gateway_head_get(&f->head, "X-Ipfs-Path") ||
-	       err_set(err, ERR_UNAVAILABLE, "the server at its gateway's address is not Kubo");
+	return check_root(f, r, err);
 }
 
 static bool may_differ_elsewhere(unsigned status)

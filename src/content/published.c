@@ -103,6 +103,7 @@ struct cid cid_as_v1(const struct cid *cid)
 static bool add_holders(struct published *p, struct slice cid, struct holders *whole,
 			struct holders *direct, struct arena *mem, struct err *err)
 {
+	const size_t before = whole->n; /* holders of the other version */
 	struct request *requests;
 	struct peer_zones zones;
 	struct cid_view view;
@@ -114,7 +115,7 @@ static bool add_holders(struct published *p, struct slice cid, struct holders *w
 		return true;
 	zones = store_zones(p->docs.store, mem);
 	n = requests_fold(view.facts, view.n_facts, mem, &requests);
-	for (size_t i = 0; i < n && whole->n < view.n_copies; i++) {
+	for (size_t i = 0; i < n && whole->n - before < view.n_copies; i++) {
 		const struct request *r = &requests[i];
 		bool served;
 

@@ -205,7 +205,7 @@ class Serving(Gateway):
 
 
 class Faults(Gateway):
-    options = {"gateway_requests_per_second": "0", "gateway_max_per_client": "8"}
+    options = {"gateway_requests_per_second": "0", "gateway_max_per_client": "8", "gateway_domain": "gw.test"}
 
     def test_another_holder_answers_for_a_dead_one(self):
         path = f"/ipfs/{self.add(self.file(b'twice'), '--replicas', '2')['cid']}"
@@ -213,6 +213,29 @@ class Faults(Gateway):
             node.kill()
             self.assertEqual([self.ask(path).body for _ in range(4)], [b"twice"] * 4)
             self.revive(node)
+
+    def test_the_holder_of_the_other_version_of_a_cid_answers(self):
+        v0 = self.add(self.file(b"two versions"), "--zone", "remote")["cid"]
+        self.p.cli("pin", "add", self.v1(v0), "--zone", "local", "--wait")
+        self.addCleanup(self.revive, self.local)
+        self.local.kill()
+        self.assertEqual(self.ask(f"/ipfs/{v0}").body, b"two versions")
+
+    def test_a_node_that_ignores_the_subdomain_serves_no_other_root(self):
+        """So does a node behind a proxy that replaces Host."""
+        hidden = self.add(self.file(b"opted out"), "--zone", "local", "--gateway", "off")["cid"]
+        host = f"{self.v1(self.add(self.file(b'public'), '--zone', 'local')['cid'])}.ipfs.gw.test"
+
+        def configure(gateways):
+            self.local.ipfs("config", "--json", "Gateway.NoDNSLink", "true")
+            self.local.ipfs("config", "--json", "Gateway.PublicGateways", gateways)
+            self.local.kill()
+            self.revive(self.local)
+
+        self.addCleanup(configure, "null")
+        configure('{"localhost": null}')
+        for method in ("GET", "HEAD", "GET"):
+            self.assertEqual(self.ask(f"/ipfs/{hidden}", method, Host=host).status, 502)
 
     def test_a_reply_that_is_cut_does_not_look_whole(self):
         path = f"/ipfs/{self.add(self.file(os.urandom(BIG)), '--zone', 'remote')['cid']}"
@@ -276,7 +299,10 @@ class Configured(servers.Story):
             "gateway_url": f"http://127.0.0.1:{recorder.server_port}",
         }
         config, port = self.dir / "config.json", servers.free_port()
-        broken = {"url": self.fake("--id", servers.peer_id("broken")).url, "gateway_url": f"http://127.0.0.1:{servers.free_port()}"}
+        broken = {
+            "url": self.fake("--id", servers.peer_id("broken")).url,
+            "gateway_url": f"http://127.0.0.1:{servers.free_port()}",
+        }
         config.write_text(json.dumps({"kubo": [node, broken]}))
         p = servers.Pinfold(
             self.dir,
