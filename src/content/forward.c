@@ -69,6 +69,26 @@ bool forward_resolve(struct forward *f, const char *root, struct slice dag_path,
 	       dag_path_is_absent(err);
 }
 
+bool forward_roots(struct forward *f, const struct forward_request *request, struct arena *mem,
+		   const struct slice **out, struct err *err)
+{
+	struct forward probe = { f->failover };
+	struct forward_request block = { .head = true, .root = request->root };
+	struct slice path = request->path;
+	bool ok;
+
+	*out = gateway_head_get(&f->head, "X-Ipfs-Roots");
+	if (*out)
+		return true;
+	path = slice_cut(&path, '?');
+	block.path = slice_str(arena_printf(mem, "%.*s?format=raw", SLICE_FMT(path)));
+	ok = ask(&probe, command_of(&block, false, false, mem), mem, err);
+	*out = gateway_head_get(&probe.head, "X-Ipfs-Roots");
+	node_call_free(probe.call);
+	buf_free(&probe.body);
+	return ok;
+}
+
 static bool ask_guarded(struct forward *f, const struct forward_request *r, struct arena *mem,
 			struct err *err)
 {

@@ -40,6 +40,11 @@ bool forward_start(struct forward *f, const struct forward_request *request, str
 bool forward_resolve(struct forward *f, const char *root, struct slice dag_path, struct arena *mem,
 		     struct cid *out, struct err *err) MUST_CHECK;
 
+/* The CIDs along the path, as X-Ipfs-Roots lists them.  A 304 lacks that header, so the holder is then
+ * asked for it.  *out is NULL if it does not say. */
+bool forward_roots(struct forward *f, const struct forward_request *request, struct arena *mem,
+		   const struct slice **out, struct err *err) MUST_CHECK;
+
 /* Appends the next piece of the body, which may be empty. */
 bool forward_read(struct forward *f, struct buf *out, bool *end, struct err *err) MUST_CHECK;
 

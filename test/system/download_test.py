@@ -240,6 +240,12 @@ class Faults(Downloads):
         self.assertEqual(list(dest.iterdir()), [])
         self.p.cli("pin", "rm", pin["id"])
 
+    def test_a_car_does_not_bring_denied_content(self):
+        pin = self.add(self.site, "--zone", "local")
+        self.deny(self.p.ask("GET", f"/v1/pins/{pin['id']}/stat?path=style.css").json["cid"])
+        self.assertRaises((http.client.IncompleteRead, ConnectionResetError), self.content, pin, format="car")
+        self.assertEqual(self.content(pin, path="docs", format="car").status, 200)
+
     def test_stalled_downloads_keep_no_other_owner_waiting(self):
         key = self.p.owner_key("slow")
         _, pin = self.big("--zone", "local", PINFOLD_KEY=key)

@@ -14,7 +14,7 @@ import threading
 import servers
 from servers import until
 
-from content import BIG, ContentStory
+from content import BIG, ContentStory, make_site
 
 NOT_COMPARED = {"date", "connection", "transfer-encoding", "content-length"}
 
@@ -236,6 +236,40 @@ class Faults(Gateway):
         configure('{"localhost": null}')
         for method in ("GET", "HEAD", "GET"):
             self.assertEqual(self.ask(f"/ipfs/{hidden}", method, Host=host).status, 502)
+
+    def site_with(self, denied):
+        """The path of a new site, after one of its entries was denied."""
+        site = make_site(self.fresh())
+        for name in ("index.html", "docs/zero", "style.css"):
+            (site / name).write_text(os.urandom(8).hex())
+        root = f"/ipfs/{self.add(site, '--zone', 'remote')['cid']}"
+        self.deny(self.remote.ipfs("resolve", f"{root}/{denied}").strip().removeprefix("/ipfs/"))
+        return root
+
+    def test_a_cache_cannot_revalidate_denied_content(self):
+        for denied, path in (("style.css", "/style.css"), ("docs", "/docs/zero"), ("index.html", "/")):
+            root = self.site_with(denied)
+            allowed = "/docs/zero" if denied != "docs" else "/style.css"
+            for rest, status in ((path, 410), (allowed, 304)):
+                etag = servers.ask(self.remote.gateway_port, "GET", root + rest).headers["Etag"]
+                self.assertEqual(self.ask(root + rest, If_None_Match=etag).status, status, (denied, rest))
+
+    def test_a_denied_index_is_gone_under_any_file_name(self):
+        root = self.site_with("index.html")
+        for query in ("/?filename=a.png", "/?filename=a.car", "?go-get=1&filename=a.png"):
+            self.assertEqual(self.ask(root + query).status, 410, query)
+        for query in ("/style.css?filename=a.car", "?format=raw&filename=a"):
+            self.assertEqual(self.ask(root + query).status, 200, query)
+
+    def test_an_archive_does_not_bring_denied_content(self):
+        root = self.site_with("style.css")
+        with contextlib.suppress(http.client.IncompleteRead, ConnectionResetError):
+            self.assertEqual(self.ask(f"{root}?format=car").status, 410)
+        self.assertEqual(self.ask(f"{root}?format=tar").status, 406)
+        for query in ("/docs?format=car", "?format=car&dag-scope=block"):
+            self.assertTrue(
+                self.ask(root + query).body == servers.ask(self.remote.gateway_port, "GET", root + query).body
+            )
 
     def test_a_reply_that_is_cut_does_not_look_whole(self):
         path = f"/ipfs/{self.add(self.file(os.urandom(BIG)), '--zone', 'remote')['cid']}"

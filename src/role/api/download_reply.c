@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/percent.h"
+#include "content/car_screen.h"
 #include "content/dag_path.h"
 #include "model/excerpt.h"
 #include "model/utf8.h"
@@ -19,6 +20,7 @@ struct downloading {
 	const struct owner_pin *pin;
 	struct cid root;
 	struct download *download;
+	struct car_screen screen;
 	struct relay relay;
 	int64_t recheck_at; /* mono */
 };
@@ -188,6 +190,9 @@ static bool reply_content(struct downloading *d, struct err *err)
 		return reply_error(c, API_INVALID, wrong);
 	if (d->ask.format == DOWNLOAD_FILE)
 		return reply_file(d, &node, err) || reply_unserved(c, err);
+	if (d->ask.format == DOWNLOAD_CAR &&
+	    !car_screen_start(&d->screen, c->api->options.store, err))
+		return false;
 	if (!start(d, (struct byte_range){ 0 }, err))
 		return reply_unserved(c, err);
 	set_head(d, 200, text_of(&node.cid, c->mem));
@@ -221,12 +226,15 @@ static bool read_piece(void *ctx, struct buf *out, bool *end, struct err *err)
 		if (!call_goes_on(d->c, err))
 			return false;
 	}
-	return download_read(d->download, out, end, err);
+	return download_read(d->download, out, end, err) && car_screen_check(&d->screen, out, err);
 }
 
 static void close_download(void *ctx)
 {
-	download_close(((struct downloading *)ctx)->download);
+	struct downloading *d = ctx;
+
+	download_close(d->download);
+	car_screen_close(&d->screen);
 }
 
 /* ---- the pin ---- */

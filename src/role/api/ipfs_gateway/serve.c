@@ -1,4 +1,5 @@
 /* The listener of the IPFS gateway: decides what may be served, and forwards it to a holder. */
+#include "content/car_screen.h"
 #include "content/forward.h"
 #include "content/published.h"
 #include "role/api/ipfs_gateway/target.h"
@@ -18,6 +19,7 @@ struct serving { /* in the arena of its request */
 	struct cid root;
 	struct forward_request request;
 	struct forward forward;
+	struct car_screen screen;
 	struct relay relay;
 };
 
@@ -98,32 +100,58 @@ static bool note_denied(struct serving *s, const struct cid *cid, bool *denied, 
 	return true;
 }
 
-/* X-Ipfs-Roots has the CID of each segment of the path, but not that of a directory's index.html. */
-static bool path_is_denied(struct serving *s, bool *denied, struct err *err)
+static bool note_denied_at(struct serving *s, const char *suffix, bool *denied, struct err *err)
 {
-	const struct slice *roots = gateway_head_get(&s->forward.head, "X-Ipfs-Roots");
-	const struct slice *type = gateway_head_get(&s->forward.head, "Content-Type");
-	struct slice rest = roots ? *roots : SLICE_LIT(""), text, path = s->target.dag_path;
 	struct arena *mem = s->req->mem;
+	const char *path = arena_printf(mem, "%.*s%s", SLICE_FMT(s->target.dag_path), suffix);
 	struct cid cid;
-	bool used;
 
-	*denied = false;
-	if (!store_deny_list_used(s->api->options.store, &used, err))
+	return forward_resolve(&s->forward, s->request.root, slice_str(path), mem, &cid, err) &&
+	       (cid.len == 0 || note_denied(s, &cid, denied, err));
+}
+
+static bool note_denied_path(struct serving *s, bool *denied, struct err *err)
+{
+	const struct slice *roots;
+	struct slice rest, text;
+	struct cid cid;
+
+	if (!forward_roots(&s->forward, &s->request, s->req->mem, &roots, err))
 		return false;
-	if (!used || s->forward.head.status / 100 != 2)
-		return true;
-	while (http_list_next(&rest, &text))
+	if (!roots)
+		return note_denied_at(s, "", denied, err);
+	for (rest = *roots; http_list_next(&rest, &text);)
 		if (!cid_parse(text, &cid, NULL, err) || !note_denied(s, &cid, denied, err))
 			return false;
-	if (type &&
-	    (slice_starts_with(*type, "text/html") || slice_starts_with(*type, "multipart/")) &&
-	    roots)
-		path = slice_str(arena_printf(mem, "%.*s/index.html", SLICE_FMT(path)));
-	else if (roots)
+	return true;
+}
+
+enum screening { SCREEN_PASSED, SCREEN_DENIED, SCREEN_IMPOSSIBLE };
+
+/* Applies the deny list to the node's reply.  A 304 counts, because it lets a cache go on serving. */
+static bool screen_reply(struct serving *s, enum screening *out, struct err *err)
+{
+	struct store *store = s->api->options.store;
+	struct forward *f = &s->forward;
+	enum reply_form form;
+	bool used, denied = false;
+
+	*out = SCREEN_PASSED;
+	if (!store_deny_list_used(store, &used, err))
+		return false;
+	if (!used || (f->head.status / 100 != 2 && f->head.status != 304))
 		return true;
-	return forward_resolve(&s->forward, s->request.root, path, mem, &cid, err) &&
-	       (cid.len == 0 || note_denied(s, &cid, denied, err));
+	form = gateway_reply_form(&f->head);
+	if (!note_denied_path(s, &denied, err) ||
+	    (form == REPLY_MAY_BE_INDEX && !note_denied_at(s, "/index.html", &denied, err)) ||
+	    (form == REPLY_CAR && !car_screen_start(&s->screen, store, err)) ||
+	    (f->end && !car_screen_check(&s->screen, &f->body, err) && !s->screen.denied))
+		return false;
+	if (denied || s->screen.denied)
+		*out = SCREEN_DENIED;
+	else if (form == REPLY_TAR)
+		*out = SCREEN_IMPOSSIBLE;
+	return true;
 }
 
 static void pass_reply(struct serving *s)
@@ -146,15 +174,19 @@ static void pass_reply(struct serving *s)
 static void begin(void *ctx)
 {
 	struct serving *s = ctx;
+	enum screening screening;
 	struct err err = { 0 };
-	bool denied;
 
 	if (!forward_start(&s->forward, &s->request, s->req->mem, &err))
 		reply_text(s, 502, arena_printf(s->req->mem, "Bad gateway: %s.", err.text));
-	else if (!path_is_denied(s, &denied, &err))
+	else if (!screen_reply(s, &screening, &err))
 		reply_failure(s, &err);
-	else if (denied)
+	else if (screening == SCREEN_DENIED)
 		reply_gone(s);
+	else if (screening == SCREEN_IMPOSSIBLE)
+		reply_text(s, 406,
+			   "This gateway has a deny list, which it cannot apply to a tar. Use "
+			   "format=car.");
 	else
 		pass_reply(s);
 }
@@ -169,12 +201,17 @@ static void refuse(void *ctx, bool own_fault, const char *why)
 
 static bool read_piece(void *ctx, struct buf *out, bool *end, struct err *err)
 {
-	return forward_read(&((struct serving *)ctx)->forward, out, end, err);
+	struct serving *s = ctx;
+
+	return forward_read(&s->forward, out, end, err) && car_screen_check(&s->screen, out, err);
 }
 
 static void close_forward(void *ctx)
 {
-	forward_close(&((struct serving *)ctx)->forward);
+	struct serving *s = ctx;
+
+	forward_close(&s->forward);
+	car_screen_close(&s->screen);
 }
 
 /* ---- the request ---- */

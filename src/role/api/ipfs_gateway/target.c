@@ -154,6 +154,28 @@ void gateway_request_headers(const struct http_request *req, struct buf *out)
 	}
 }
 
+/* Kubo ends the Etag with the format.  Content-Type is no proof, because ?filename= changes it; the
+ * reply then has a Content-Disposition. */
+enum reply_form gateway_reply_form(const struct gateway_head *head)
+{
+	const struct slice *etag = gateway_head_get(head, "Etag");
+	const struct slice *type = gateway_head_get(head, "Content-Type");
+	struct slice format = etag ? *etag : SLICE_LIT("");
+
+	slice_cut(&format, '.');
+	if (slice_starts_with(format, "car"))
+		return REPLY_CAR;
+	if (slice_starts_with(format, "x-tar"))
+		return REPLY_TAR;
+	if (slice_starts_with(format, "raw"))
+		return REPLY_PLAIN;
+	return !type || slice_starts_with(*type, "text/html") ||
+			       slice_starts_with(*type, "multipart/") ||
+			       gateway_head_get(head, "Content-Disposition")
+		       ? REPLY_MAY_BE_INDEX
+		       : REPLY_PLAIN;
+}
+
 static struct slice below_name(struct slice value, const char *root, struct slice name,
 			       struct arena *mem)
 {
@@ -188,5 +210,8 @@ void gateway_reply_head(const struct gateway_head *head, const struct gateway_ta
 		http_response_header(res, (const char *)arena_copy(mem, name).ptr, value);
 	}
 	if (target->is_name)
-		http_response_header(res, "Cache-Control", SLICE_LIT(NAME_CACHE_CONTROL));
+		http_response_header(res, "Cache-Control",
+				     head->status >= 500 || head->status == 429
+					     ? SLICE_LIT("no-store")
+					     : SLICE_LIT(NAME_CACHE_CONTROL));
 }

@@ -37,6 +37,16 @@ void gateway_add_escaped(struct buf *out, struct slice text);
 /* Appends "\nName: value" for each header that a node needs.  None of them identifies the client. */
 void gateway_request_headers(const struct http_request *req, struct buf *out);
 
+enum reply_form {
+	REPLY_PLAIN,
+	REPLY_MAY_BE_INDEX, /* of a directory; its CID is not among those of the path */
+	REPLY_CAR,
+	REPLY_TAR,
+};
+
+/* What a node's reply of status 2xx or 304 holds. */
+enum reply_form gateway_reply_form(const struct gateway_head *head);
+
 /* Copies the status and the end-to-end headers of a node's reply.  `root` is the CID that it was
  * asked for: for a name, redirects stay below the name and the reply is cached only briefly. */
 void gateway_reply_head(const struct gateway_head *head, const struct gateway_target *target,
