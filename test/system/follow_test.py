@@ -269,6 +269,26 @@ class Crossings(Following):
         servers.stays(lambda: [cid for cid, _ in self.pins(p)] == [first], "nothing changes", 2)
         self.await_pins(payments.restart_at(p, time.time()), second)
 
+    def test_an_opt_out_covers_existing_versions_and_outlasts_a_change(self):
+        port, name = servers.free_port(), self.new_name()
+        p, first = self.server(gateway_listen=f"127.0.0.1:{port}"), self.publish(name)
+
+        def statuses(*paths):
+            return {servers.ask(port, "GET", path).status for path in (f"/ipns/{name}", *paths)}
+
+        self.follow(p, name, "--meta", "a=b", "--wait")
+        until(lambda: statuses(f"/ipfs/{first}") == {200}, "the name is served")
+        self.follow(p, name, "--gateway", "off")
+        [pin] = p.ask("GET", "/v1/pins").json["pins"]
+        self.assertEqual(pin["meta"], {"a": "b", "pinfold.gateway": "off"})
+        until(lambda: statuses(f"/ipfs/{first}") == {404}, "the name is not served")
+        self.follow(p, name, "--keep", "2")
+        self.await_pins(p, second := self.publish(name), first)
+        self.await_checks(p, name)
+        self.assertEqual(statuses(f"/ipfs/{first}", f"/ipfs/{second}"), {404})
+        self.follow(p, name, "--keep", "2", "--gateway", "on")
+        self.assertEqual(statuses(f"/ipfs/{first}", f"/ipfs/{second}"), {200})
+
     def test_removing_an_owner_removes_its_follows(self):
         p, name = self.server(), self.new_name()
         self.follow(p, name, key=p.owner_key("acme"))

@@ -271,6 +271,15 @@ class Faults(Gateway):
                 self.ask(root + query).body == servers.ask(self.remote.gateway_port, "GET", root + query).body
             )
 
+    def test_a_replacement_through_any_api_stays_opted_out(self):
+        for route in ("/pins/{}", "/v1/pins/{}/replace"):
+            for meta, status in (({"a": "b"}, 404), ({"pinfold.gateway": "on"}, 200)):
+                old = self.add(self.file(os.urandom(8)), "--zone", "local", "--gateway", "off")
+                cid = self.local.add(os.urandom(8), pin=False)
+                new = self.p.ask("POST", route.format(old["id"]), {"cid": cid, "meta": meta}).json
+                self.p.cli("pin", "wait", new.get("id") or new["requestid"])
+                self.assertEqual(self.ask(f"/ipfs/{cid}").status, status, (route, meta))
+
     def test_a_reply_that_is_cut_does_not_look_whole(self):
         path = f"/ipfs/{self.add(self.file(os.urandom(BIG)), '--zone', 'remote')['cid']}"
         replies = [self.open(self.gateway, path + query) for query in ("", "?format=car")]

@@ -1,6 +1,7 @@
 #include "service/follows/follows.h"
 
 #include "service/follows/codec.h"
+#include "service/pins/pin_ask.h"
 
 static struct doc_name name_of(struct follow_ref ref)
 {
@@ -61,7 +62,8 @@ struct put {
 	const struct follow *given;
 	struct follow *stored;
 	struct arena *mem;
-	bool has_room;
+	struct err *err;
+	bool has_room, valid;
 	enum follow_put outcome;
 };
 
@@ -69,16 +71,21 @@ struct put {
 static enum doc_step put_follow(void *ctx, struct doc_edit *edit)
 {
 	struct put *p = ctx;
+	struct pin_ask pin = p->given->pin;
 	struct err ignored;
 
+	p->valid = true;
 	p->outcome = edit->exists ? FOLLOW_CHANGED : p->has_room ? FOLLOW_CREATED : FOLLOW_TOO_MANY;
 	if (p->outcome == FOLLOW_TOO_MANY)
 		return DOC_KEEP;
 	if (!edit->exists || !follow_decode(edit->body, p->mem, p->stored, &ignored))
 		*p->stored = *p->given;
+	p->valid = pin_ask_keep_opt_out(&pin, p->stored->pin.meta, p->mem, p->err);
+	if (!p->valid)
+		return DOC_KEEP;
 	p->stored->every_us = p->given->every_us;
 	p->stored->keep = p->given->keep;
-	p->stored->pin = p->given->pin;
+	p->stored->pin = pin;
 	p->stored->author = p->given->author;
 	follow_encode(p->stored, edit->body);
 	return DOC_PUT;
@@ -89,14 +96,14 @@ bool follows_put(const struct documents *docs, const struct follow *f, size_t ma
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct follow_ref ref = follow_ref_of(f), first = { f->owner, SLICE_LIT("") };
-	struct put put = { f, arena_new_of(mem, struct follow), mem };
+	struct put put = { f, arena_new_of(mem, struct follow), mem, err };
 	struct slice_list names;
 
 	if (!follows_list(docs, first, max + 1, mem, &names, err))
 		return false;
 	put.has_room = names.n < max;
 	if ((put.has_room && !schedule_announce(docs, ref, err)) ||
-	    !documents_edit(docs, name_of(ref), put_follow, &put, err))
+	    !documents_edit(docs, name_of(ref), put_follow, &put, err) || !put.valid)
 		return false;
 	*out = put.outcome;
 	/* Concurrent calls may all have seen room for one more (rule R9). */

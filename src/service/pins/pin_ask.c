@@ -424,6 +424,27 @@ bool pin_meta_opts_out(struct pair_list meta)
 	return value && slice_eq_str(*value, "off");
 }
 
+bool pin_ask_set_gateway(struct pin_ask *ask, struct slice value, struct arena *mem,
+			 struct err *err)
+{
+	struct pair_list meta = { arena_new_array(mem, struct pair, ask->meta.n + 1), 0 };
+
+	for (size_t i = 0; i < ask->meta.n; i++)
+		if (!slice_eq_str(ask->meta.at[i].key, PIN_META_GATEWAY))
+			meta.at[meta.n++] = ask->meta.at[i];
+	meta.at[meta.n++] = (struct pair){ SLICE_LIT(PIN_META_GATEWAY), value };
+	ask->given |= ASK_META;
+	return check_meta(meta, mem, &ask->meta, err) || err_wrap(err, "with " PIN_META_GATEWAY);
+}
+
+bool pin_ask_keep_opt_out(struct pin_ask *ask, struct pair_list old_meta, struct arena *mem,
+			  struct err *err)
+{
+	return !pin_meta_opts_out(old_meta) ||
+	       pair_list_get(ask->meta, SLICE_LIT(PIN_META_GATEWAY)) ||
+	       pin_ask_set_gateway(ask, SLICE_LIT("off"), mem, err);
+}
+
 /* Meta is replaced whole, which must not publish a pin by accident. */
 static bool keeps_opt_out(const struct pin_ask *ask, const struct fact *old, struct err *err)
 {

@@ -24,6 +24,16 @@
 /* Whether a pin with this meta has opted out of the gateway. */
 bool pin_meta_opts_out(struct pair_list meta);
 
+/* Sets pinfold.gateway in the meta of `ask`, which is in canonical form.  ERR_INVALID if the meta has no
+ * room for it. */
+bool pin_ask_set_gateway(struct pin_ask *ask, struct slice value, struct arena *mem,
+			 struct err *err) MUST_CHECK;
+
+/* For an ask that takes the place of one with `old_meta`: keeps an opt-out, unless `ask` sets
+ * pinfold.gateway itself.  It fails as above. */
+bool pin_ask_keep_opt_out(struct pin_ask *ask, struct pair_list old_meta, struct arena *mem,
+			  struct err *err) MUST_CHECK;
+
 /* Checks every field of `ask` and copies it into `mem` in canonical form: lists that are
  * sets sorted and unique, reserved meta keys read into the fields they name.  `creating`: of a new
  * request, whose CID and origins are looked at too.  ERR_INVALID names field, value and

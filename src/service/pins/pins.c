@@ -1,6 +1,7 @@
 #include "service/pins/pins.h"
 
 #include "base/alloc.h"
+#include "service/pins/pin_ask.h"
 #include "service/pins/pin_verb.h"
 
 struct pins *pins_new(const struct pins_options *options)
@@ -88,6 +89,17 @@ static bool prepare_create(struct verb_call *v, struct entry *e, enum gate_opera
 	return verb_new_id(v, e, err) && verb_admit(v, e, operation, err);
 }
 
+/* A replacement must not publish content by accident.  This follows the claim of the idempotency key,
+ * whose fingerprint must not depend on the old pin. */
+static void keep_opt_out(struct verb_call *v, struct entry *e)
+{
+	struct err why = { 0 };
+
+	if (e->row && !e->settled &&
+	    !pin_ask_keep_opt_out(&e->item.ask, e->row->meta, v->mem, &why))
+		verb_settle(e, PINS_INVALID, arena_printf(v->mem, "%s", why.text));
+}
+
 bool pins_check_create(struct pins *pins, const struct pins_call *call, const struct ulid *replaced,
 		       const struct pin_ask *ask, struct arena *mem, struct pins_result *result,
 		       struct pins_prospect *out, struct err *err)
@@ -103,6 +115,7 @@ bool pins_check_create(struct pins *pins, const struct pins_call *call, const st
 	verb_check_ask(&v, v.entries, ask, false);
 	if (replaced && !v.entries->row && !v.entries->settled)
 		verb_settle(v.entries, PINS_NOT_FOUND, "the pin to replace does not exist");
+	keep_opt_out(&v, v.entries);
 	ok = verb_admit(&v, v.entries, request.operation, err);
 	owners_settle(pins->owners, call->owner, v.gate.reserved, 0);
 	if (!ok || v.entries->settled)
@@ -208,6 +221,7 @@ bool pins_replace(struct pins *pins, const struct pins_call *call, struct ulid o
 	ok = store_find(pins->options.store, call->owner, old, mem, &row, err);
 	e->row = row;
 	ok = ok && prepare_create(&v, e, GATE_REPLACE, err);
+	keep_opt_out(&v, e);
 	if (ok && !e->settled && !row)
 		ok = replaced_before(&v, e, err);
 	else

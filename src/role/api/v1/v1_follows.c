@@ -2,10 +2,12 @@
 #include <inttypes.h>
 
 #include "model/duration.h"
+#include "model/pin_meta.h"
 #include "role/api/settings.h"
 #include "role/api/v1/follow_json.h"
 #include "role/api/v1/v1_billing.h"
 #include "service/follows/author.h"
+#include "service/pins/pin_ask.h"
 
 #define PAGE_MAX 100
 
@@ -100,6 +102,42 @@ static bool record(struct call *c, struct err *err)
 	return false;
 }
 
+/* *go false: replied to. */
+static bool set_gateway(struct call *c, const struct owner_pin *pin, struct slice value, bool *go,
+			struct err *err)
+{
+	const struct pins_call call = call_pins(c);
+	struct pin_ask ask = { .meta = pin->meta };
+	struct pins_result result;
+
+	if (!pin_ask_set_gateway(&ask, value, c->mem, err) ||
+	    !pins_revise(c->api->options.pins, &call, pin->request_id, pin->rev, &ask, c->mem,
+			 &result, &(uint64_t){ 0 }, err))
+		return false;
+	if (result.outcome != PINS_DONE && result.outcome != PINS_NOT_FOUND)
+		*go = !reply_outcome(c, &result);
+	return true;
+}
+
+/* Unlike the other pin options, pinfold.gateway also applies to the versions that exist.  Otherwise
+ * the gateway would go on serving the name from them.  *go false: replied to. */
+static bool set_gateway_of_versions(struct call *c, const struct follow *asked, bool *go,
+				    struct err *err)
+{
+	const struct slice *value = pair_list_get(asked->pin.meta, SLICE_LIT(PIN_META_GATEWAY));
+	const struct owner_pin *pins[FOLLOW_VERSIONS_MAX];
+	struct follow *f = NULL;
+
+	if ((value && !follows_get(DOCS(c), follow_ref_of(asked), c->mem, &f, err)) ||
+	    (f && !follows_read_states(DOCS(c), f, c->mem, pins, err)))
+		return false;
+	for (size_t i = 0; f && i < f->n_versions && *go; i++)
+		if (pins[i] && pin_meta_opts_out(pins[i]->meta) != slice_eq_str(*value, "off") &&
+		    !set_gateway(c, pins[i], *value, go, err))
+			return false;
+	return true;
+}
+
 bool v1_add_follow(struct call *c, struct err *err)
 {
 	const struct api_options *o = &c->api->options;
@@ -130,8 +168,8 @@ bool v1_add_follow(struct call *c, struct err *err)
 						"an owner can follow at most %zu names "
 						"(owner.max_follows); remove one first",
 						o->follows.max));
-	if (!record(c, err) ||
-	    !reply_follow(c, follow_ref_of(f), outcome == FOLLOW_CREATED ? 201 : 200, err))
+	if (!record(c, err) || !set_gateway_of_versions(c, f, &go, err) ||
+	    (go && !reply_follow(c, follow_ref_of(f), outcome == FOLLOW_CREATED ? 201 : 200, err)))
 		return false;
 	reply_when_durable(c, store_mark(o->store));
 	wake_follower(c);
