@@ -289,6 +289,14 @@ class Crossings(Following):
         self.follow(p, name, "--keep", "2", "--gateway", "on")
         self.assertEqual(statuses(f"/ipfs/{first}", f"/ipfs/{second}"), {200})
 
+    def test_a_version_is_found_by_the_name_of_its_follow(self):
+        p, name = self.server(), self.new_name()
+        cid = self.publish(name, self.put(b"by name"))
+        self.assertIn("IPNS name", p.cli("cat", name, code=1).stderr)
+        self.follow(p, name, "--wait")
+        self.assertEqual(p.cli("cat", name).stdout, "by name")
+        self.assertIn(cid, p.cli("pin", "get", name).stdout)
+
     def test_removing_an_owner_removes_its_follows(self):
         p, name = self.server(), self.new_name()
         self.follow(p, name, key=p.owner_key("acme"))

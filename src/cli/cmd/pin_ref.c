@@ -16,12 +16,13 @@ bool pin_ref_is_id(const char *text)
 	       strspn(text, "0123456789ABCDEFGHJKMNPQRSTVWXYZ") == 26;
 }
 
+/* An IPNS key has the form of a CID, but it is the name of a follow's pins. */
 static bool is_cid(struct slice text)
 {
 	struct err ignored;
 	struct cid cid;
 
-	return cid_parse(text, &cid, NULL, &ignored);
+	return cid_parse(text, &cid, NULL, &ignored) && cid_codec(&cid) != CODEC_LIBP2P_KEY;
 }
 
 static bool can_be_name(const char *text)
@@ -138,7 +139,8 @@ static enum exit_code not_found(struct client *client, const char *ref)
 	struct err why = { 0 };
 	struct cid cid;
 
-	(void)cid_parse(cid_ref_split(slice_str(ref)).cid, &cid, NULL, &why);
+	(void)(cid_parse(cid_ref_split(slice_str(ref)).cid, &cid, NULL, &why) &&
+	       cid_check_pinnable(&cid, &why));
 	fprintf(stderr, "pinfold: no pin is named \"%s\", and it is not a pin id or a CID: %s\n",
 		text_cleaned(ref, mem), text_cleaned(why.text, mem));
 	return EXIT_FAILED;
