@@ -130,6 +130,21 @@ static struct slot *find_stalled(const struct slots *slots, int64_t now_us)
 	return found;
 }
 
+/* The stalled holder that must make room for a waiting slot, or NULL.  The waiting owner has no slot,
+ * or will have no more than the holder's owner keeps. */
+static struct slot *find_victim(const struct slots *slots, const struct slot *slot, int64_t now_us)
+{
+	const unsigned own = count(&slots->held, slot->owner);
+	struct slot *stalled;
+
+	if (own >= slots->limits.held_per_owner)
+		return NULL;
+	stalled = find_stalled(slots, now_us);
+	if (stalled && own > 0 && count(&slots->held, stalled->owner) < own + 2)
+		return NULL;
+	return stalled;
+}
+
 /* ---- these take the lock ---- */
 
 enum slot_state slots_ask(struct slots *slots, struct slot *slot)
@@ -167,8 +182,7 @@ enum slot_state slots_poll(struct slots *slots, struct slot *slot, int64_t now_u
 
 	pthread_mutex_lock(&slots->lock);
 	*unused = TAKE(slot->waker);
-	if (slot->state == SLOT_WAITING && count(&slots->held, slot->owner) == 0 &&
-	    (stalled = find_stalled(slots, now_us))) {
+	if (slot->state == SLOT_WAITING && (stalled = find_victim(slots, slot, now_us))) {
 		stalled->evict(stalled->ctx);
 		pass_on(slots, stalled, SLOT_EVICTED);
 	}

@@ -4,8 +4,8 @@
  *	- A free slot goes to the waiting owner that holds the fewest, and equal owners take turns.
  *	- At most half of the slots are an owner's second or later one, so a few busy or idle owners
  *	  cannot keep another from starting.
- *	- If all slots are taken while an owner without one waits, a holder whose client has stalled
- *	  is evicted.
+ *	- A holder whose client has stalled is evicted for a waiting owner that has no slot, or at
+ *	  least two fewer than the holder's owner.
  *
  * Thread-safe.  Times are monotonic microseconds.
  */

@@ -107,6 +107,22 @@ static void only_a_stalled_holder_is_evicted_and_only_for_a_new_owner(void **sta
 	finish(&f);
 }
 
+static void stalled_holders_do_not_keep_others_at_one_slot(void **state UNUSED)
+{
+	struct fixture f;
+
+	start(&f, (struct slot_limits){ 6, 4, 9 }, "aaaabbb");
+	for (size_t i = 0; i < 4; i++)
+		slots_idle(f.slots, &f.calls[i], 0, 0);
+	poll_at(&f, 5, SLOT_STALL_US - 1);
+	expect(&f, "HHHHHww");
+	poll_at(&f, 5, SLOT_STALL_US);
+	expect(&f, "EHHHHHw");
+	poll_at(&f, 6, SLOT_STALL_US); /* three to two is fair */
+	expect(&f, "EHHHHHw");
+	finish(&f);
+}
+
 static void limits_hold_and_no_new_owner_waits_beside_a_free_slot(void **state UNUSED)
 {
 	static const char owners[] = "abcdefgh";
@@ -143,6 +159,7 @@ int main(void)
 		cmocka_unit_test(half_is_kept_for_owners_without_a_slot),
 		cmocka_unit_test(owners_take_turns),
 		cmocka_unit_test(only_a_stalled_holder_is_evicted_and_only_for_a_new_owner),
+		cmocka_unit_test(stalled_holders_do_not_keep_others_at_one_slot),
 		cmocka_unit_test(limits_hold_and_no_new_owner_waits_beside_a_free_slot),
 	};
 	return cmocka_run_group_tests_name("nodes/slots", tests, NULL, NULL);

@@ -28,7 +28,7 @@ static bool next(void *arg, struct buf *out, enum http_next *then, struct err *e
 
 	if (!slots_resume(slots_of(r), &r->slot, now_us(r)))
 		return err_set(err, ERR_EXHAUSTED,
-			       "the client stalled while all slots were taken, and lost its own");
+			       "the client stalled while others were waiting, and lost its slot");
 	if (!r->ops->read(r->ctx, out, &end, err))
 		return false;
 	metrics_add(r->api->options.metrics, METRIC_CONTENT_BYTES, r->via, 0, out->len);

@@ -66,7 +66,7 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 	s->out = out;
 	if (!slots_resume(s->slots, &s->slot, now_us(s))) {
 		fail(s, API_UNAVAILABLE,
-		     "the upload stalled while all upload slots were taken, and its slot went to "
+		     "the upload stalled while other uploads were waiting, and its slot went to "
 		     "another owner; upload again");
 	} else if (!upload_write(s->upload, bytes, last, &fault)) {
 		enum api_error error = api_error_fault(fault.code);
