@@ -69,6 +69,26 @@ bool forward_resolve(struct forward *f, const char *root, struct slice dag_path,
 	       dag_path_is_absent(err);
 }
 
+bool forward_roots(struct forward *f, const struct forward_request *request, struct arena *mem,
+		   const struct slice **out, struct err *err)
+{
+	struct forward probe = { f->failover };
+	struct forward_request block = { .head = true, .root = request->root };
+	struct slice path = request->path;
+	bool ok;
+
+	*out = gateway_head_get(&f->head, "X-Ipfs-Roots");
+	if (*out)
+		return true;
+	path = slice_cut(&path, '?');
+	block.path = slice_str(arena_printf(mem, "%.*s?format=raw", SLICE_FMT(path)));
+	ok = ask(&probe, command_of(&block, false, false, mem), mem, err);
+	*out = gateway_head_get(&probe.head, "X-Ipfs-Roots");
+	node_call_free(probe.call);
+	buf_free(&probe.body);
+	return ok;
+}
+
 static bool ask_guarded(struct forward *f, const struct forward_request *r, struct arena *mem,
 			struct err *err)
 {
@@ -89,6 +109,24 @@ static bool ask_guarded(struct forward *f, const struct forward_request *r, stru
 		ask(f, command_of(r, false, false, mem), mem, err));
 }
 
+/* Kubo takes the root from the path if it does not treat the Host header as a subdomain. */
+static bool check_root(const struct forward *f, const struct forward_request *r, struct err *err)
+{
+	const struct slice *served = gateway_head_get(&f->head, "X-Ipfs-Path");
+	struct slice rest;
+
+	if (!served)
+		return r->head || f->head.status / 100 != 2 ||
+		       err_set(err, ERR_UNAVAILABLE,
+			       "the server at its gateway's address is not Kubo");
+	rest = *served;
+	return (slice_cut(&rest, '/').len == 0 && slice_eq_str(slice_cut(&rest, '/'), "ipfs") &&
+		slice_eq_str(slice_cut(&rest, '/'), r->root)) ||
+	       err_set(err, ERR_UNAVAILABLE,
+		       "its gateway answered for another root; it must get the Host header "
+		       "unchanged, and have localhost in Gateway.PublicGateways");
+}
+
 static bool ask_holder(struct forward *f, const struct forward_request *r, struct arena *mem,
 		       struct err *err)
 {
@@ -98,8 +136,7 @@ static bool ask_holder(struct forward *f, const struct forward_request *r, struc
 	if (seen ? !ask(f, command_of(r, r->own_origin, false, mem), mem, err)
 		 : !ask_guarded(f, r, mem, err))
 		return false;
-	return r->head || f->head.status / 100 != 2 || gateway_head_get(&f->head, "X-Ipfs-Path") ||
-	       err_set(err, ERR_UNAVAILABLE, "the server at its gateway's address is not Kubo");
+	return check_root(f, r, err);
 }
 
 static bool may_differ_elsewhere(unsigned status)

@@ -14,7 +14,7 @@ import threading
 import servers
 from servers import until
 
-from content import BIG, ContentStory
+from content import BIG, ContentStory, make_site
 
 NOT_COMPARED = {"date", "connection", "transfer-encoding", "content-length"}
 
@@ -205,7 +205,7 @@ class Serving(Gateway):
 
 
 class Faults(Gateway):
-    options = {"gateway_requests_per_second": "0", "gateway_max_per_client": "8"}
+    options = {"gateway_requests_per_second": "0", "gateway_max_per_client": "8", "gateway_domain": "gw.test"}
 
     def test_another_holder_answers_for_a_dead_one(self):
         path = f"/ipfs/{self.add(self.file(b'twice'), '--replicas', '2')['cid']}"
@@ -213,6 +213,72 @@ class Faults(Gateway):
             node.kill()
             self.assertEqual([self.ask(path).body for _ in range(4)], [b"twice"] * 4)
             self.revive(node)
+
+    def test_the_holder_of_the_other_version_of_a_cid_answers(self):
+        v0 = self.add(self.file(b"two versions"), "--zone", "remote")["cid"]
+        self.p.cli("pin", "add", self.v1(v0), "--zone", "local", "--wait")
+        self.addCleanup(self.revive, self.local)
+        self.local.kill()
+        self.assertEqual(self.ask(f"/ipfs/{v0}").body, b"two versions")
+
+    def test_a_node_that_ignores_the_subdomain_serves_no_other_root(self):
+        """So does a node behind a proxy that replaces Host."""
+        hidden = self.add(self.file(b"opted out"), "--zone", "local", "--gateway", "off")["cid"]
+        host = f"{self.v1(self.add(self.file(b'public'), '--zone', 'local')['cid'])}.ipfs.gw.test"
+
+        def configure(gateways):
+            self.local.ipfs("config", "--json", "Gateway.NoDNSLink", "true")
+            self.local.ipfs("config", "--json", "Gateway.PublicGateways", gateways)
+            self.local.kill()
+            self.revive(self.local)
+
+        self.addCleanup(configure, "null")
+        configure('{"localhost": null}')
+        for method in ("GET", "HEAD", "GET"):
+            self.assertEqual(self.ask(f"/ipfs/{hidden}", method, Host=host).status, 502)
+
+    def site_with(self, denied):
+        """The path of a new site, after one of its entries was denied."""
+        site = make_site(self.fresh())
+        for name in ("index.html", "docs/zero", "style.css"):
+            (site / name).write_text(os.urandom(8).hex())
+        root = f"/ipfs/{self.add(site, '--zone', 'remote')['cid']}"
+        self.deny(self.remote.ipfs("resolve", f"{root}/{denied}").strip().removeprefix("/ipfs/"))
+        return root
+
+    def test_a_cache_cannot_revalidate_denied_content(self):
+        for denied, path in (("style.css", "/style.css"), ("docs", "/docs/zero"), ("index.html", "/")):
+            root = self.site_with(denied)
+            allowed = "/docs/zero" if denied != "docs" else "/style.css"
+            for rest, status in ((path, 410), (allowed, 304)):
+                etag = servers.ask(self.remote.gateway_port, "GET", root + rest).headers["Etag"]
+                self.assertEqual(self.ask(root + rest, If_None_Match=etag).status, status, (denied, rest))
+
+    def test_a_denied_index_is_gone_under_any_file_name(self):
+        root = self.site_with("index.html")
+        for query in ("/?filename=a.png", "/?filename=a.car", "?go-get=1&filename=a.png"):
+            self.assertEqual(self.ask(root + query).status, 410, query)
+        for query in ("/style.css?filename=a.car", "?format=raw&filename=a"):
+            self.assertEqual(self.ask(root + query).status, 200, query)
+
+    def test_an_archive_does_not_bring_denied_content(self):
+        root = self.site_with("style.css")
+        with contextlib.suppress(http.client.IncompleteRead, ConnectionResetError):
+            self.assertEqual(self.ask(f"{root}?format=car").status, 410)
+        self.assertEqual(self.ask(f"{root}?format=tar").status, 406)
+        for query in ("/docs?format=car", "?format=car&dag-scope=block"):
+            self.assertTrue(
+                self.ask(root + query).body == servers.ask(self.remote.gateway_port, "GET", root + query).body
+            )
+
+    def test_a_replacement_through_any_api_stays_opted_out(self):
+        for route in ("/pins/{}", "/v1/pins/{}/replace"):
+            for meta, status in (({"a": "b"}, 404), ({"pinfold.gateway": "on"}, 200)):
+                old = self.add(self.file(os.urandom(8)), "--zone", "local", "--gateway", "off")
+                cid = self.local.add(os.urandom(8), pin=False)
+                new = self.p.ask("POST", route.format(old["id"]), {"cid": cid, "meta": meta}).json
+                self.p.cli("pin", "wait", new.get("id") or new["requestid"])
+                self.assertEqual(self.ask(f"/ipfs/{cid}").status, status, (route, meta))
 
     def test_a_reply_that_is_cut_does_not_look_whole(self):
         path = f"/ipfs/{self.add(self.file(os.urandom(BIG)), '--zone', 'remote')['cid']}"
@@ -276,7 +342,10 @@ class Configured(servers.Story):
             "gateway_url": f"http://127.0.0.1:{recorder.server_port}",
         }
         config, port = self.dir / "config.json", servers.free_port()
-        broken = {"url": self.fake("--id", servers.peer_id("broken")).url, "gateway_url": f"http://127.0.0.1:{servers.free_port()}"}
+        broken = {
+            "url": self.fake("--id", servers.peer_id("broken")).url,
+            "gateway_url": f"http://127.0.0.1:{servers.free_port()}",
+        }
         config.write_text(json.dumps({"kubo": [node, broken]}))
         p = servers.Pinfold(
             self.dir,
