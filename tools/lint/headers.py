@@ -32,7 +32,8 @@ def include_flags():
             elif arg.startswith(("-I", "-isystem")):
                 name = "-isystem" if arg.startswith("-isystem") else "-I"
                 flags[name + str((build / arg.removeprefix(name)).resolve())] = None
-    return list(flags)
+    # Most are the private folders of targets, and the compiler would try each for every #include.
+    return [f for f in flags if not f.endswith(".p") or any(pathlib.Path(f[2:]).glob("*.h"))]
 
 
 def compiles(path, flags):

@@ -65,10 +65,12 @@ static inline int rig_set_up(void **state)
 	MUST(keys_open(s->store, &s->clock, &s->ids, &r->keys, &err));
 	r->by = (struct follow_visitor){
 		.docs = { s->store, &s->clock },
-		.pins = pins_new(&(struct pins_options){ s->store, r->bus, &s->clock, 1 }),
-		.access = access_new(
-			&(struct access_options){ s->store, &s->clock, &s->ids, r->keys }),
-		.audit = audit_new(&(struct audit_options){ s->store, &s->clock, &s->ids }),
+		.pins = pins_new(&(struct pins_options){
+			.store = s->store, .bus = r->bus, .clock = &s->clock, .instance = 1 }),
+		.access = access_new(&(struct access_options){
+			.store = s->store, .clock = &s->clock, .rand = &s->ids, .keys = r->keys }),
+		.audit = audit_new(&(struct audit_options){
+			.store = s->store, .clock = &s->clock, .rand = &s->ids }),
 		.lease_us = US_PER_MIN,
 		.resolve = rig_resolve,
 		.ctx = r,
@@ -99,8 +101,10 @@ static inline struct cid rig_cid(char content)
 /* Sets what every name resolves to.  Sequence 0 is a plain DNSLink. */
 static inline void rig_publish(struct rig *r, char content, int64_t sequence)
 {
-	r->answer = (struct resolution){ { rig_cid(content),
-					   { { { { true, KEY }, sequence } }, sequence > 0 } } };
+	r->answer = (struct resolution){ .target.cid = rig_cid(content) };
+	r->answer.target.records.at[0] =
+		(struct ipns_record){ .key = { true, KEY }, .sequence = sequence };
+	r->answer.target.records.n = sequence > 0;
 }
 
 /* Adds a follow of an owner, who may have three. */
