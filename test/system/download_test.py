@@ -212,6 +212,9 @@ class Faults(Downloads):
                 victim.kill()
                 self.assertTrue(first + reply.read() == whole, (command, victim.n))
                 self.revive(victim)
+        self.await_counted(
+            self.p, 'content_node_failures_total{via="download"}', 'content_sent_bytes_total{via="download"}'
+        )
 
     def test_a_download_that_is_cut_is_an_error(self):
         _, pin = self.big("--zone", "local")

@@ -107,7 +107,7 @@ class Names(Following):
         self.assertEqual({(r["subject"], r["owner"]) for r in records}, {(subject(key), "acme")})
         changes = {(r["action"], r["target"].split()[1]) for r in records}
         self.assertLessEqual({("pins:write", first), ("pins:write", third), ("pins:delete", first)}, changes)
-        self.assertRegex(p.ask("GET", "/metrics").body.decode(), r'follow_checks_total{result="ok"} [1-9]')
+        self.await_counted(p, 'follow_checks_total{result="ok"}')
 
         p.cli("follow", "rm", name, "--unpin", PINFOLD_KEY=key)
         self.assertEqual((self.pins(p, key), p.ask("GET", "/v1/follows", key=key).json), ([], {"follows": []}))
@@ -193,6 +193,7 @@ class Names(Following):
         last = self.publish(name)
         self.follow(p, name, "--wait", key=other)
         self.await_pins(p, last, key=other)
+        self.await_counted(p, 'follow_checks_total{result="refused"}', 'follow_checks_total{result="unresolved"}')
 
     def test_bad_requests_name_their_cause(self):
         p = self.server(owner_max_follows="1")
@@ -236,6 +237,7 @@ class Crossings(Following):
         p.command[p.command.index(self.node.url)] = stale.url
         self.await_status(p.start(), name, "older_record")
         self.assertEqual([cid for cid, _ in self.pins(p)], [new], old)
+        self.await_counted(p, 'follow_checks_total{result="older_record"}')
 
     def test_a_restore_holds_removals_and_a_move_carries_the_follow(self):
         p, name = self.server(), self.new_name()

@@ -131,6 +131,7 @@ class Serving(Gateway):
         self.assertEqual([self.ask(path, Host=host).status for path in ("/", "/missing", "/missing")], [200, 404, 404])
         self.assertFalse(self.local.has(other))
         self.assertEqual(self.ask("/readyz").status, 200)
+        self.await_counted(self.p, 'gateway_refused_total{reason="not_pinned"}', 'gateway_requests_total{code="4xx"}')
 
     def test_either_version_of_a_cid_works(self):
         pin = self.add(self.file(b"as v1"), "--cid-version", "1", "--no-raw-leaves")
@@ -162,6 +163,7 @@ class Serving(Gateway):
             for path in paths:
                 for method in ("GET", "HEAD"):
                     self.assertEqual(self.ask(f"/ipfs/{cid}{path}", method).status, 410, (method, path))
+        self.await_counted(self.p, 'gateway_refused_total{reason="denied"}')
 
     def test_a_pin_or_an_owner_opts_out(self):
         env = {"PINFOLD_KEY": self.p.owner_key("carol")}
@@ -314,6 +316,14 @@ class Faults(Gateway):
 
             self.assertEqual([status_line() for _ in range(9)], [b"HTTP/1.1 200"] * 8 + [b"HTTP/1.1 429"])
             self.assertEqual(len(self.ask(path).body), BIG)
+            self.await_counted(
+                self.p,
+                'content_transfers_active{via="gateway"}',
+                'content_sent_bytes_total{via="gateway"}',
+                'gateway_refused_total{reason="busy"}',
+                'gateway_requests_total{code="2xx"}',
+                "gateway_first_byte_seconds_count",
+            )
         until(lambda: self.metric('content_transfers_active{via="gateway"}') == 0, "the slots are free")
 
 
@@ -370,7 +380,7 @@ class Configured(servers.Story):
         until(lambda: ask("192.0.2.1").status == 429, "the client is limited", every=0)
         self.assertEqual([ask(f"192.0.2.{n}").status for n in range(2, 6)], [200] * 4)
         self.assertTrue(any("Cache-Control" not in headers for headers in recorder.seen))  # it was just served
-        self.assertRegex(p.ask("GET", "/metrics").body, rb'content_node_failures_total{via="gateway"} [1-9]')
+        self.await_counted(p, 'content_node_failures_total{via="gateway"}', 'gateway_refused_total{reason="rate"}')
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import socket
@@ -505,6 +506,11 @@ class Story(unittest.TestCase):
         kubo = FakeKubo(*args)
         self.addCleanup(kubo.stop)
         return kubo
+
+    def await_counted(self, pinfold, *series):
+        """Waits until each series of /metrics is above 0."""
+        for name in series:
+            until(lambda: re.search(rf"^{re.escape(name)} (?!0$)", pinfold.ask("GET", "/metrics").body.decode(), re.M), f"{name} moves")
 
     def run(self, result=None):
         say(f"-- {self._testMethodName}")
