@@ -25,4 +25,4 @@ foreach name, t : {
 endforeach
 test('compat/upgrade_kill',
   executable('upgrade_kill_test', 'upgrade_kill_test.c', dependencies: rocksdb_fixture),
-  args: files('released/3bd99b8/rocksdb.tar.gz'), suite: 'fault', timeout: 300)
+  args: files('released/3bd99b8/rocksdb.tar.gz'), suite: ['fault', 'full'], timeout: 300)

@@ -16,7 +16,8 @@ servers_env = {'PINFOLD_PROGRAM': pinfold.full_path(), 'PYTHONDONTWRITEBYTECODE'
                'FAKE_KUBO_SERVER': fake_kubo_server.full_path(), 'PINFOLD_NEXT': pinfold_next.full_path()}
 foreach t, seconds : stories
   test('system/' + t, find_program('python3'), args: files(t + '_test.py'),
-    depends: [pinfold, pinfold_next, fake_kubo_server], env: servers_env, suite: 'system', timeout: seconds,
+    depends: [pinfold, pinfold_next, fake_kubo_server], env: servers_env,
+    suite: t == 'hostile' ? ['system', 'full'] : ['system'], timeout: seconds,
     priority: seconds >= 600 ? 20 : 15)
 endforeach
 test('system/readiness', find_program('python3'), args: files('readiness_test.py'),
