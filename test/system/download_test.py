@@ -183,6 +183,15 @@ class Faults(Downloads):
         data = os.urandom(BIG)
         return data, self.add(self.file(data), *args, **env)
 
+    def test_generated_requests_get_the_replies_that_the_description_allows(self):
+        ids = [self.add(path)["id"] for path in (self.site, self.file(b"a file"))]
+        spec = self.p.ask("GET", "/v1/openapi.json").json
+        spec["components"]["parameters"]["id"]["schema"] = {"type": "string", "enum": ids}
+        only = ["--include-path-regex", r"^/v1/pins/\{id\}/(content|stat|entries|links)$"]
+        command = [servers.ROOT / "tools/st-openapi", self.file(json.dumps(spec).encode()), self.p.url, self.p.key]
+        out = subprocess.run(command + only, capture_output=True, text=True, env=os.environ | {"ST_EXAMPLES": "20"})
+        self.assertRegex(out.stdout, r"st-openapi: \d{2,} passed, 0 failed\n$", out.stderr)
+
     def test_a_sharded_directory_comes_back_while_a_holder_is_dead(self):
         tree = self.fresh()
         tree.mkdir()

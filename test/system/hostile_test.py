@@ -301,6 +301,7 @@ class Hostile(servers.Story):
                               "--request-timeout", "45",  # an example waits for 30 s
                               "--exclude-path", "/v1/events",  # the response never ends
                               "--exclude-path", "/v1/add",  # the fake Kubo cannot add; see upload_test.py
+                              *(f"--exclude-path=/v1/pins/{{id}}/{part}" for part in ("content", "stat", "entries")),  # see download_test.py
                               "--exclude-path", "/v1/store/backup"],  # it writes where it is told to
                              capture_output=True, text=True, timeout=600, env={**os.environ, "ST_EXAMPLES": "10"})
         if out.returncode != 0:
