@@ -320,11 +320,20 @@ class Faults(Gateway):
                 self.p,
                 'content_transfers_active{via="gateway"}',
                 'content_sent_bytes_total{via="gateway"}',
-                'gateway_refused_total{reason="busy"}',
                 'gateway_requests_total{code="2xx"}',
                 "gateway_first_byte_seconds_count",
             )
         until(lambda: self.metric('content_transfers_active{via="gateway"}') == 0, "the slots are free")
+
+
+class Busy(Gateway):
+    options = {"gateway_max_concurrent": "1"}
+
+    def test_a_request_that_gets_no_slot_is_told_to_retry(self):
+        path = f"/ipfs/{self.add(self.file(os.urandom(BIG)), '--zone', 'local')['cid']}"
+        stalled, second = self.open(self.gateway, path), self.ask(path)
+        self.assertEqual((stalled.status, second.status, second.headers["Retry-After"]), (200, 503, "1"))
+        self.await_counted(self.p, 'gateway_refused_total{reason="busy"}')
 
 
 class Recorder(http.server.BaseHTTPRequestHandler):

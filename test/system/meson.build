@@ -141,7 +141,7 @@ foreach name, t : {
   'download': ['download_test.py', ['Basics'], ['once']],
   'download_faults': ['download_test.py', ['Faults'], ['once', 'full']],
   'gateway': ['gateway_test.py', ['Serving', 'Configured'], ['once']],
-  'gateway_faults': ['gateway_test.py', ['Faults'], ['once', 'full']],
+  'gateway_faults': ['gateway_test.py', ['Faults', 'Busy'], ['once', 'full']],
   'gateway_browser': ['gateway_browser_test.py', [], ['once', 'full']],
 }
   test('system/' + name, test_python, args: [files(t[0]), t[1]],
