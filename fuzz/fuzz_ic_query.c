@@ -33,9 +33,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct ic_query query;
 	struct pin_ask ask;
 
-	if (ic_query_read(&call, &query, &err) && ic_query_pin(&query, mem, &ask, &err))
+	if (ic_query_read(&call, &query, &err) && ic_query_pin(&query, mem, &ask, &err)) {
+		ic_complete_replicas(&ask, 2, 4);
 		check_ask(&query, &ask);
-	else
+	} else {
 		assert(err.code == ERR_INVALID && *err.text);
+	}
 	return 0;
 }

@@ -65,6 +65,38 @@ class Api(servers.Story):
         self.assertEqual([self.ask("DELETE", f"/pins/{cid}").status for _ in range(2)], [200, 404])
         self.assertEqual([len(self.p.ask("GET", "/v1/pins", key=k).json["pins"]) for k in (self.key, other)], [0, 1])
 
+    def test_a_lone_replication_bound_keeps_the_other_default(self):
+        self.p.cli("owner", "set", self._testMethodName, "--replicas", "2-4")
+        cases = {"replication-min=1": (1, 4), "replication-max=3": (2, 3), "replication-min=5": (5, 5),
+                 "replication-max=1": (1, 1), "replication-min=-1": (-1, -1), "replication=3": (3, 3), "": (2, 4)}
+        for query, expected in cases.items():
+            with self.subTest(query):
+                pin = self.ask("POST", f"/pins/{cid_of(query)}?{query}").json
+                self.assertEqual((pin["replication_factor_min"], pin["replication_factor_max"]), expected)
+
+    def test_allocations_may_name_cluster_peers(self):
+        cluster_id = servers.peer_id("cluster peer")
+        self.assertEqual(self.p.ask("POST", "/v1/migration/peers", {"peer_map": f"{cluster_id} {IDS[1]}"}).status, 204)
+        cids = [cid_of(f"allocated {n}") for n in range(12)]
+        for cid in cids:
+            self.assertEqual(self.ask("POST", f"/pins/{cid}?user-allocations={cluster_id}").status, 200)
+        until(lambda: all("pinned" in self.statuses(cid) for cid in cids), "all are pinned")
+        self.assertEqual([pin["allocations"] for pin in self.ask("GET", "/allocations").lines], [[IDS[1]]] * len(cids))
+
+    def test_a_refusal_says_unauthorized(self):
+        self.assertIn("unauthorized", self.ask("GET", "/id", "wrong").json["message"])
+
+    def test_browsers_get_cors_headers(self):
+        origin = {"Origin": "https://page.example"}
+        preflight = servers.ask(self.port, "OPTIONS", f"/pins/{cid_of(b'cors')}", headers=origin)
+        self.assertIn("Authorization", preflight.headers["Access-Control-Allow-Headers"])
+        reply = servers.ask(self.port, "GET", "/id", headers=origin | {"Authorization": f"Bearer {self.key}"})
+        self.assertEqual([(r.status, r.headers["Access-Control-Allow-Origin"]) for r in (preflight, reply)],
+                         [(204, "*"), (200, "*")])
+        self.assertIn("X-Stream-Error", reply.headers["Access-Control-Expose-Headers"])
+        self.assertIsNone(reply.headers["Access-Control-Allow-Credentials"])
+        self.assertEqual(servers.ask(self.port, "GET", "/id").headers["Vary"], "Origin")
+
     def test_bad_options_pin_nothing(self):
         for query in ("replication=x", "replication-min=3&replication-max=2", "expire-in=1ms", "mode=deep",
                       "expire-at=2001-01-01T00:00:00Z", "origins=/ip4/1.2.3.4", "pin-update=x"):

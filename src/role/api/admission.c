@@ -63,7 +63,9 @@ bool reply_denied(struct call *c, enum verdict verdict, const char *why)
 bool reply_unauthenticated(struct call *c, const char *why)
 {
 	c->decision = (struct decision){ VERDICT_DENIED, why };
-	return reply_error(c, API_UNAUTHORIZED, "");
+	/* Clients of ipfs-cluster look for the first word. */
+	return reply_error(c, API_UNAUTHORIZED,
+			   c->ipfs_cluster ? "unauthorized: the key is missing or invalid" : "");
 }
 
 bool call_is_at_once(struct call *c)

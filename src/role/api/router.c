@@ -156,6 +156,13 @@ static const char cors[] =
 	"Access-Control-Expose-Headers: Retry-After, X-RateLimit-Limit, X-RateLimit-Remaining, "
 	"X-RateLimit-Reset, Link, ETag, Idempotency-Replayed\r\n";
 
+/* A request with an Origin needs a bearer token here: see credentials.c.  Vary keeps a page from
+ * reading, out of the browser's cache, the reply to a request that had no Origin. */
+static const char ipfs_cluster_cors[] =
+	"Vary: Origin\r\n"
+	"Access-Control-Allow-Origin: *\r\n"
+	"Access-Control-Expose-Headers: Retry-After, X-Chunked-Output, X-Stream-Error\r\n";
+
 /* Which methods a path has: for Allow. */
 static const char *allow_text(struct call *c, unsigned allowed)
 {
@@ -350,5 +357,5 @@ void api_ipfs_cluster_app(struct api *api, struct http_app *out)
 {
 	api_app(api, out);
 	out->ctx = &api->ipfs_cluster;
-	out->headers = NULL;
+	out->headers = ipfs_cluster_cors;
 }

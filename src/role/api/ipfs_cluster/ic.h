@@ -30,9 +30,11 @@ bool ic_query_read(struct call *c, struct ic_query *out, struct err *err) MUST_C
 /* Empty if it is not there. */
 struct slice ic_query_get(const struct ic_query *q, const char *name);
 bool ic_query_is_true(const struct ic_query *q, const char *name);
-/* The pin options, without the CID. */
+/* The pin options, without the CID.  A replication bound that is not given is 0. */
 bool ic_query_pin(const struct ic_query *q, struct arena *mem, struct pin_ask *out,
 		  struct err *err) MUST_CHECK;
+/* If only one bound is given, the other is its default, or the same if the default contradicts it. */
+void ic_complete_replicas(struct pin_ask *ask, int32_t default_min, int32_t default_max);
 
 /* ---- ic_view.c: pins and peers in ipfs-cluster's shapes ---------------------------------- */
 
@@ -71,6 +73,11 @@ void ic_write_status(const struct call *c, const struct ic_pin *pin, const struc
 		     unsigned filter, struct buf *out);
 
 /* ---- ic_pins.c --------------------------------------------------------------------------- */
+
+/* As ic_query_pin(), with the owner's default for a missing replication bound, and with the peers of
+ * a migrated cluster translated to their Kubo nodes. */
+bool ic_pin_options(struct call *c, const struct ic_query *q, struct pin_ask *out,
+		    struct err *err) MUST_CHECK;
 
 /* Creates the owner's pin of the CID or updates it, durably. */
 bool ic_put_pin(struct call *c, const struct pins_call *call, const struct pin_ask *ask,

@@ -100,7 +100,7 @@ bool ic_add(struct call *c, struct err *err)
 	struct ic_query q;
 	bool known;
 
-	if (!ic_query_read(c, &q, err) || !ic_query_pin(&q, c->mem, &options.ask, err))
+	if (!ic_query_read(c, &q, err) || !ic_pin_options(c, &q, &options.ask, err))
 		return false;
 	options.ask.direct = false;
 	for (size_t i = 0; i < ARRAY_LEN(unsupported); i++) {

@@ -1,5 +1,6 @@
 /* The routes that read or change one pin. */
 #include "content/resolve.h"
+#include "migrate/peer_map.h"
 #include "role/api/ipfs_cluster/ic.h"
 #include "role/api/kept_copies.h"
 
@@ -44,6 +45,38 @@ static bool read_path(struct call *c, struct pin_ask *out, struct err *err)
 		return parse_cid(path, c->mem, out, err);
 	return memchr(rest.ptr, '/', rest.len) ? resolve(c, out, err)
 					       : parse_cid(rest, c->mem, out, err);
+}
+
+static bool translate_allocations(struct call *c, struct slice_list ids, struct err *err)
+{
+	struct peer_map map = { 0 };
+
+	if (ids.n > PIN_REPLICAS_MAX) /* the verb refuses them */
+		return true;
+	if (ids.n > 0 && !peer_map_load(c->api->options.store, c->mem, &map, err))
+		return false;
+	for (size_t i = 0; i < ids.n && map.n > 0; i++) {
+		struct slice id = peer_binary_of(ids.at[i], c->mem);
+		const struct cluster_pin pin = { .allocations = { &id, 1 } };
+		const struct slice_list nodes = peer_map_holders(&map, &pin, c->mem);
+
+		if (nodes.n > 0)
+			ids.at[i] = peer_text_of(nodes.at[0], c->mem);
+	}
+	return true;
+}
+
+bool ic_pin_options(struct call *c, const struct ic_query *q, struct pin_ask *out, struct err *err)
+{
+	struct pins *pins = c->api->options.pins;
+	const struct pins_options *defaults = pins_options_of(pins);
+	const struct owner_row *owner;
+
+	if (!ic_query_pin(q, c->mem, out, err) || !pins_owner(pins, c->owner, c->mem, &owner, err))
+		return false;
+	ic_complete_replicas(out, owner->rf_min ? owner->rf_min : defaults->rf_min,
+			     owner->rf_max ? owner->rf_max : defaults->rf_max);
+	return translate_allocations(c, out->allocations, err);
 }
 
 /* What ipfs-cluster has no word for stays as it is. */
@@ -155,7 +188,7 @@ bool ic_pin(struct call *c, struct err *err)
 	struct pin_ask ask;
 	struct slice from;
 
-	if (!ic_query_read(c, &q, err) || !ic_query_pin(&q, c->mem, &ask, err) ||
+	if (!ic_query_read(c, &q, err) || !ic_pin_options(c, &q, &ask, err) ||
 	    !read_path(c, &ask, err))
 		return false;
 	from = ic_query_get(&q, "pin-update");

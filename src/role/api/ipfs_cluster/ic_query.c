@@ -63,7 +63,7 @@ static bool read_factor(const struct ic_query *q, const char *name, struct arena
 	return true;
 }
 
-/* 0 means the default.  If only one bound is given, the other is the same. */
+/* 0 means the default. */
 static bool read_replicas(const struct ic_query *q, struct arena *mem, struct pin_ask *out,
 			  struct err *err)
 {
@@ -72,11 +72,17 @@ static bool read_replicas(const struct ic_query *q, struct arena *mem, struct pi
 	    !read_factor(q, "replication", mem, &out->rf_min, err) ||
 	    !read_factor(q, "replication", mem, &out->rf_max, err))
 		return false;
-	out->rf_min = out->rf_min ? out->rf_min : out->rf_max;
-	out->rf_max = out->rf_max ? out->rf_max : out->rf_min;
-	if (out->rf_min)
+	if (out->rf_min || out->rf_max)
 		out->given |= ASK_REPLICAS;
 	return true;
+}
+
+void ic_complete_replicas(struct pin_ask *ask, int32_t default_min, int32_t default_max)
+{
+	if (ask->rf_min && !ask->rf_max)
+		ask->rf_max = pin_replicas_ok(ask->rf_min, default_max) ? default_max : ask->rf_min;
+	if (ask->rf_max && !ask->rf_min)
+		ask->rf_min = pin_replicas_ok(default_min, ask->rf_max) ? default_min : ask->rf_max;
 }
 
 static bool read_expiry(const struct ic_query *q, struct pin_ask *out, struct err *err)
