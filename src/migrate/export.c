@@ -25,14 +25,34 @@ static struct slice cluster_id(const struct exporter *x, uint32_t peer_no)
 	return (struct slice){ 0 };
 }
 
+/* For a pin that has no copy and was neither imported nor uploaded.  It has nothing to lose, so any
+ * peers will do. */
+static bool allocate_unplaced(const struct exporter *x, struct cluster_pin *pin)
+{
+	struct slice_list ids = { arena_new_array(x->scratch, struct slice, x->n_peers), 0 };
+
+	for (size_t i = 0; i < x->n_peers && ids.n < (size_t)pin->rf_max; i++) {
+		const size_t at = (x->page.pins + i) % x->n_peers;
+
+		if (x->cluster_ids[at].len > 0 && x->peers[at].wish == PEER_ACTIVE)
+			ids.at[ids.n++] = x->cluster_ids[at];
+	}
+	if (ids.n > 0)
+		pin->allocations = ids;
+	return ids.n > 0;
+}
+
 /* Returns false if ipfs-cluster would unpin a copy or leave the pin unallocated. */
-static bool allocate(const struct exporter *x, const struct cid_view *view, struct cluster_pin *pin)
+static bool allocate(const struct exporter *x, const struct cid_view *view,
+		     const struct fact *create, struct cluster_pin *pin)
 {
 	struct slice_list ids = { arena_new_array(x->scratch, struct slice, view->n_copies), 0 };
 	size_t copies = 0;
 
 	if (pin->rf_max == REPLICAS_EVERYWHERE || pin->type == CLUSTER_META)
 		return true;
+	if (view->n_copies == 0 && create->pin_proto.len == 0 && create->allocations.n == 0)
+		return allocate_unplaced(x, pin);
 	for (size_t i = 0; i < view->n_copies; i++) {
 		struct slice id = cluster_id(x, view->copies[i].peer_no);
 
@@ -79,7 +99,7 @@ static void write_pin(struct exporter *x, const struct cid_view *view, const str
 	for (size_t i = 0; i < n && x->map.n > 0; i++) /* a map means that it is for ipfs-cluster */
 		if (&all[i] != r && is_exported(x, &all[i]))
 			cover(&pin, &all[i]);
-	x->page.unmapped += !allocate(x, view, &pin);
+	x->page.unmapped += !allocate(x, view, r->create, &pin);
 	x->page.lossy += !cluster_pin_json_write(&pin, owner, &x->text);
 	x->page.pins++;
 }

@@ -315,6 +315,43 @@ class Content(Base):
         self.assertEqual([(pin["expire_at"][:4], pin["mode"], pin["replication_factor_min"])
                           for pin in map(json.loads, export.stdout.splitlines())], [("0001", "recursive", 2)] * 2)
 
+    def exported(self):
+        export = self.p.cli("store", "export", "--data", str(self.p.dir), "--all-owners", "--peer-map", self.map)
+        self.assertNotIn("WARNING", export.stderr)
+        return {pin["cid"]: pin for pin in map(json.loads, export.stdout.splitlines())}
+
+    def test_export_does_not_wait_for_pins_that_no_node_has(self):
+        self.start(3)
+        for node in self.nodes:
+            node.fault("fail", on="pin/add", text="context deadline exceeded")
+        self.p.pin(cid_of("unfetchable"))
+        self.p.pin(cid_of("unplaced"), zones=["nowhere"], replicas={"min": 2, "max": 2})
+        until(lambda: self.get(cid_of("unfetchable"))["copies"], "one is assigned")
+        pins = self.exported()
+        for name, copies in {"unfetchable": 1, "unplaced": 2}.items():
+            self.assertEqual(len(set(pins[cid_of(name)]["allocations"]) & set(self.peers)), copies, name)
+
+    def test_export_keeps_a_copy_whose_replacement_is_not_pinned(self):
+        self.start(2)
+        self.hold(0, cid_of(0))
+        self.migrate("-", "--peer-map", self.map, stdin=lines([cluster_pin(cid_of(0), self.peers[:1])]))
+        self.await_pinned(1)
+        self.nodes[1].fault("fail", on="pin/add", text="context deadline exceeded")
+        self.assertLess(self.p.ask("POST", f"/v1/peers/{self.ids[0]}/drain").status, 300)
+        until(lambda: self.p.ask("GET", "/v1/drift").json["missing"], "the replacement is assigned")
+        self.assertIn(self.peers[0], self.exported()[cid_of(0)]["allocations"])
+
+    def test_export_keeps_a_copy_outside_the_zone_until_it_is_replaced(self):
+        self.start(2)
+        self.hold(0, cid_of(0))
+        self.migrate("-", "--peer-map", self.map, stdin=lines([cluster_pin(cid_of(0), self.peers[:1])]))
+        self.await_pinned(1)
+        self.nodes[1].fault("fail", on="pin/add", text="context deadline exceeded")
+        self.assertEqual(self.p.ask("PATCH", f"/v1/peers/{self.ids[1]}", {"zone": "b"}).status, 200)
+        self.assertLess(self.p.ask("PATCH", f"/v1/pins/{self.get(cid_of(0))['id']}", {"zones": ["b"]}).status, 300)
+        until(lambda: self.p.ask("GET", "/v1/drift").json["missing"], "the replacement is assigned")
+        self.assertIn(self.peers[0], self.exported()[cid_of(0)]["allocations"])
+
     def test_export_allocates_pins_to_their_holders(self):
         self.start(3)
         self.p.pin(cid_of("native"), replicas=2)
