@@ -254,7 +254,7 @@ RESUME = {"force": True, "last_serial": 100}
 route("POST /v1/billing/resume", lambda t: service("billing resume", body=RESUME, refused_owner="acme"))
 
 
-class Records(servers.Story):
+class Audited(servers.Story):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
@@ -269,16 +269,20 @@ class Records(servers.Story):
         rule = {"id": "barred", "when": [{"attr": "subject", "op": "in", "value": subject(cls.barred)}]}
         cls.p.ask("PUT", "/v1/policy", {"rules": [rule]}, headers={"Pinfold-Owner": "acme"})
 
+    def recorded(self, call):
+        """What `call` returns, and the records that it has added."""
+        old = {record["id"] for record in audit(self.p)}
+        return call(), [record for record in audit(self.p) if record["id"] not in old]
+
+
+class Routes(Audited):
+    """On a server of its own: the garbage collection that it orders keeps the node from taking uploads."""
+
     def webhook(self):
         return self.acme.ask("GET", "/v1/webhooks").json["webhooks"][0]["id"]
 
     def invoice(self):
         return self.acme.ask("GET", "/v1/invoices").json["invoices"][0]["number"]
-
-    def recorded(self, call):
-        """What `call` returns, and the records that it has added."""
-        old = {record["id"] for record in audit(self.p)}
-        return call(), [record for record in audit(self.p) if record["id"] not in old]
 
     def send(self, name, call):
         *listener, method, pattern = name.split()
@@ -320,6 +324,8 @@ class Records(servers.Story):
                 self.assertIn(call.target, record.get("target", ""))
                 self.assertTrue(record.get("target") or name == "cluster POST /pins/recover")
 
+
+class Records(Audited):
     def test_rpcs_and_a_streamed_backup_are_recorded(self):
         grpc, cid = Grpc(self.p.port), fresh()
         self.addCleanup(grpc.close)
