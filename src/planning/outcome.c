@@ -15,6 +15,28 @@ void copy_counts_add(struct copy_counts *counts, const struct copy *copies, size
 	}
 }
 
+void copy_counts_combine(struct copy_counts *counts, const struct copy_counts *more, int times)
+{
+	counts->desired += times * more->desired;
+	counts->actual += times * more->actual;
+	counts->missing += times * more->missing;
+	counts->surplus += times * more->surplus;
+}
+
+struct copy_tally copy_tally_of(const struct copy *copies, size_t n)
+{
+	struct copy_tally tally = { 0 };
+
+	copy_counts_add(&tally.counts, copies, n, 1);
+	for (size_t i = 0; i < n; i++) {
+		if (copies[i].gen > tally.version)
+			tally.version = copies[i].gen;
+		if (copies[i].stamp > tally.version)
+			tally.version = copies[i].stamp;
+	}
+	return tally;
+}
+
 static const struct copy *find(const struct copy *copies, size_t n, uint32_t peer_no)
 {
 	for (size_t i = 0; i < n; i++)
@@ -200,10 +222,10 @@ static void note_gone(const struct outcome_view *v, struct outcome *o)
 
 struct outcome outcome_of(const struct outcome_view *v, struct arena *mem)
 {
-	struct outcome o = { 0 };
+	struct outcome o = { .result = copy_tally_of(v->then, v->n_then) };
 
+	o.change = o.result.counts;
 	copy_counts_add(&o.change, v->before, v->n_before, -1);
-	copy_counts_add(&o.change, v->then, v->n_then, 1);
 	if (v->n_reported == 0)
 		return o;
 	o.settled = arena_new_array(mem, struct settled, v->n_reported);
@@ -231,8 +253,6 @@ void outcome_add(struct outcome *to, struct outcome more, struct arena *mem)
 		settled[to->n_settled++] = more.settled[i];
 	to->finished = finished;
 	to->settled = settled;
-	to->change.desired += more.change.desired;
-	to->change.actual += more.change.actual;
-	to->change.missing += more.change.missing;
-	to->change.surplus += more.change.surplus;
+	copy_counts_combine(&to->change, &more.change, 1);
+	to->result = more.result;
 }

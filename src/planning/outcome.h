@@ -17,6 +17,16 @@ struct copy_counts {     /* or how they changed */
 /* Adds `times` (1 or -1) what these copies count. */
 void copy_counts_add(struct copy_counts *counts, const struct copy *copies, size_t n, int times);
 
+/* Adds `times` (1 or -1) the counts of `more`. */
+void copy_counts_combine(struct copy_counts *counts, const struct copy_counts *more, int times);
+
+struct copy_tally { /* what the copies of one CID count at one moment */
+	struct copy_counts counts;
+	uint64_t version; /* the highest of the copies, which orders the tallies of a CID */
+};
+
+struct copy_tally copy_tally_of(const struct copy *copies, size_t n);
+
 enum outcome_source {                    /* who began what came to its end */
 		      SOURCE_API,        /* an owner asked, or took it back */
 		      SOURCE_RECONCILER, /* a copy was lost, replaced or moved; an expiry passed */
@@ -35,6 +45,7 @@ struct outcome {
 	} * settled;
 	size_t n_settled;
 	struct copy_counts change;
+	struct copy_tally result; /* after the change */
 };
 
 struct outcome_view {

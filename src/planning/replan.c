@@ -551,7 +551,7 @@ static void tell_events(struct replanner *r, const struct look *look)
 	for (size_t i = 0; e->settled && i < o->n_settled; i++)
 		e->settled(e->ctx, o->settled[i].desired, o->settled[i].after_us);
 	if (e->copies && look->changed)
-		e->copies(e->ctx, look->item->cid, &o->change);
+		e->copies(e->ctx, look->item->cid, &o->change, &o->result);
 	if (e->unplaced)
 		e->unplaced(e->ctx, look->item->cid, look->unplaced);
 	if (e->guarded)

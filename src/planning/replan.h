@@ -38,8 +38,9 @@ struct replan_events { /* told after the write; every function may be NULL */
 	void (*finished)(void *ctx, enum outcome_source source, bool desired, int64_t after_us);
 	/* A copy became pinned (or unpinned) this long after its assignment. */
 	void (*settled)(void *ctx, bool desired, int64_t after_us);
-	/* So the copies of the CID changed. */
-	void (*copies)(void *ctx, struct slice cid, const struct copy_counts *change);
+	/* So the copies of the CID changed, with this result. */
+	void (*copies)(void *ctx, struct slice cid, const struct copy_counts *change,
+		       const struct copy_tally *result);
 	/* So many copies of the CID have no peer, as plan.missing; told of each look. */
 	void (*unplaced)(void *ctx, struct slice cid, unsigned copies);
 	/* The guard holds back the CID's copies on these `n` peers; called after every pass. */

@@ -11,6 +11,7 @@ role = declare_dependency(
     'planner/planner.c',
     'reconciler/bucket_events.c',
     'reconciler/prefix_counts.c',
+    'reconciler/recount.c',
     'reconciler/reconciler.c',
     'reconciler/replacer.c',
     'reconciler/shared_orders.c',
@@ -46,7 +47,7 @@ role = declare_dependency(
     include_directories: inc, dependencies: role_needs),
   include_directories: inc, dependencies: role_needs)
 
-foreach t : ['coordinator/cluster', 'reconciler/shared_orders', 'reconciler/spread', 'reconciler/sweep_orders']
+foreach t : ['coordinator/cluster', 'reconciler/recount', 'reconciler/shared_orders', 'reconciler/spread', 'reconciler/sweep_orders']
   test('role/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [role, store_mem, cmocka]), suite: 'unit')
 endforeach

@@ -124,9 +124,10 @@ static void settled(void *ctx, bool desired, int64_t after_us)
 	count_settled(&((struct server *)ctx)->counting, desired, after_us);
 }
 
-static void copies_changed(void *ctx, struct slice cid, const struct copy_counts *change)
+static void copies_changed(void *ctx, struct slice cid, const struct copy_counts *change,
+			   const struct copy_tally *result)
 {
-	reconciler_note_copies(((struct server *)ctx)->reconciler, cid, change);
+	reconciler_note_copies(((struct server *)ctx)->reconciler, cid, change, result);
 }
 
 static void note_unplaced(void *ctx, struct slice cid, unsigned copies)

@@ -92,13 +92,7 @@ class TwoServers(Story):
         def counts(member):
             return [o["count"] for o in member.ask("GET", "/v1/slo").json["objectives"][:3]]
 
-        def reports_all(member):
-            """The node's arrival starts a sweep, during which the gauge of copies is an estimate."""
-            copies = sum(series(server, "cluster_pin_desired")[""] for server in self.members)
-            pinned, assigned, most_copies = counts(member)
-            return (pinned, assigned) == (16, 16) and most_copies >= copies > 0
-
-        until(lambda: all(map(reports_all, self.members)), "both count every pin")
+        until(lambda: [counts(member) for member in self.members] == [[16] * 3] * 2, "both count every pin")
         report = self.members[1].ask("GET", "/v1/slo").json
         self.assertEqual((report["servers"], report["complete"]), (2, True))
         self.members[1].kill()

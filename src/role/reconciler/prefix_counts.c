@@ -24,14 +24,6 @@ void prefix_counts_apply(struct prefix_counts *totals, uint32_t bucket,
 	clamp(totals, prefix_of_bucket(bucket));
 }
 
-void prefix_counts_add(struct prefix_counts *counts, const struct prefix_counts *more)
-{
-	for (unsigned i = 0; i < METRIC_PREFIXES; i++) {
-		counts->desired[i] += more->desired[i];
-		counts->drifted[i] += more->drifted[i];
-	}
-}
-
 void prefix_counts_clamp(struct prefix_counts *counts)
 {
 	for (unsigned i = 0; i < METRIC_PREFIXES; i++)

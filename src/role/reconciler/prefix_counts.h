@@ -27,9 +27,6 @@ void prefix_counts_note(struct prefix_counts *counts, uint32_t bucket,
 void prefix_counts_apply(struct prefix_counts *totals, uint32_t bucket,
 			 const struct copy_counts *change);
 
-/* Adds `more` to `counts`, prefix by prefix. */
-void prefix_counts_add(struct prefix_counts *counts, const struct prefix_counts *more);
-
 /* Raises negative counts to zero. */
 void prefix_counts_clamp(struct prefix_counts *counts);
 

@@ -137,9 +137,9 @@ void reconciler_count_cids(struct reconciler *r, struct spread_counts *out)
 }
 
 void reconciler_note_copies(struct reconciler *r, struct slice cid,
-			    const struct copy_counts *change)
+			    const struct copy_counts *change, const struct copy_tally *result)
 {
-	sweep_count_note(r->count, cid, change);
+	sweep_count_note(r->count, cid, change, result);
 }
 
 static struct documents documents_of(const struct reconciler *r)
@@ -410,7 +410,7 @@ static bool sweep_cid(void *ctx, const struct cid_view *view, struct slice posit
 	} else {
 		batch_set_swept(s->batch, batch_add(s->batch, view->cid));
 	}
-	sweep_count_meet(s->r->count, position, view->copies, view->n_copies);
+	sweep_count_meet(s->r->count, position, view);
 	s->position.len = 0;
 	buf_add_slice(&s->position, position);
 	s->n++;
@@ -572,12 +572,12 @@ static bool step_sweep(struct reconciler *r, struct err *err)
 	bool ok, ends, busy = false;
 	size_t n;
 
+	sweep_count_read_begin(r->count);
 	ok = store_scan_readable(r->options.replan.store, buf_slice(&r->position), sweep_cid, &s,
 				 err);
-	if (ok) {
-		sweep_count_met(r->count, s.more ? buf_slice(&s.position) : (struct slice){ 0 });
+	sweep_count_read_end(r->count, ok && !s.more);
+	if (ok)
 		judge_idle(&s);
-	}
 	items = batch_items(s.batch, &n);
 	ok = ok && look_at_items(r, items, n, err);
 	ends = !s.more || is_behind(&s.position, &r->stop);

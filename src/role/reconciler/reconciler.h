@@ -68,7 +68,7 @@ void reconciler_count_cids(struct reconciler *r, struct spread_counts *out);
 
 /* From any thread: the copies of a CID changed so (replan_events.copies). */
 void reconciler_note_copies(struct reconciler *r, struct slice cid,
-			    const struct copy_counts *change);
+			    const struct copy_counts *change, const struct copy_tally *result);
 
 /* From any thread: sweep now; with `rebalance` move copies to where a fresh placement would put
  * them; with `force` without the guard, and a restored store is one like others again

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/buf.h"
 #include "base/log.h"
+#include "role/reconciler/recount.h"
 #include "role/reconciler/sweep_orders.h"
 
 #define KEEP_US US_PER_MIN /* between two times that the totals are kept */
@@ -16,9 +17,6 @@ struct sweep_count {
 	struct clock *clock;
 	uint64_t shards; /* that are counted */
 	/* of the running sweep */
-	bool whole;
-	struct sweep_totals swept; /* pages that are done */
-	struct sweep_totals page;  /* the one that it is at */
 	uint32_t swept_cids[SPREAD_SLOTS];
 	struct buf page_slots; /* of the CIDs of the page, 16 bits each */
 	int64_t keep_at;       /* mono */
@@ -26,16 +24,13 @@ struct sweep_count {
 	pthread_mutex_t lock;
 	struct sweep_totals totals;
 	int64_t swept_at;
-	struct copy_counts behind; /* what changed where the running sweep has counted before */
-	uint64_t counted;          /* buckets below this it has counted */
-	struct copy_counts behind_page; /* the same of the page that it is at: that is read again */
-	uint64_t counting;              /* if it fails; up to this bucket */
+	struct recount recount;         /* of the last whole sweep */
+	uint64_t recounted;             /* its shards; 0 if the last sweep was not whole */
+	bool recount_ended;             /* the totals are its result */
 	bool changed;                   /* totals that are not kept yet */
 	uint32_t cids[SPREAD_SLOTS];    /* of the last whole sweep */
 	int64_t cids_at;                /* wall */
-	struct {
-		struct prefix_counts swept, page, totals, behind, behind_page;
-	} by_prefix; /* breakdown of the fields with the same names */
+	struct prefix_counts by_prefix; /* breakdown of the totals */
 };
 
 struct sweep_count *sweep_count_new(struct store *store, struct clock *clock)
@@ -53,6 +48,7 @@ void sweep_count_free(struct sweep_count *count)
 	if (!count)
 		return;
 	buf_free(&count->page_slots);
+	recount_reset(&count->recount);
 	pthread_mutex_destroy(&count->lock);
 	xfree(count);
 }
@@ -76,7 +72,7 @@ void sweep_count_cids(struct sweep_count *count, struct spread_counts *out)
 void sweep_count_prefixes(struct sweep_count *count, struct prefix_counts *out)
 {
 	pthread_mutex_lock(&count->lock);
-	*out = count->by_prefix.totals;
+	*out = count->by_prefix;
 	pthread_mutex_unlock(&count->lock);
 }
 
@@ -94,37 +90,22 @@ static void change_totals(struct sweep_totals *totals, const struct copy_counts 
 	totals->surplus = changed_by(totals->surplus, by->surplus);
 }
 
-static void add_totals(struct sweep_totals *to, const struct sweep_totals *more)
+void sweep_count_note(struct sweep_count *count, struct slice cid, const struct copy_counts *change,
+		      const struct copy_tally *result)
 {
-	to->desired += more->desired;
-	to->actual += more->actual;
-	to->missing += more->missing;
-	to->surplus += more->surplus;
-}
-
-static void add_counts(struct copy_counts *to, const struct copy_counts *more)
-{
-	to->desired += more->desired;
-	to->actual += more->actual;
-	to->missing += more->missing;
-	to->surplus += more->surplus;
-}
-
-void sweep_count_note(struct sweep_count *count, struct slice cid, const struct copy_counts *change)
-{
-	uint32_t bucket = store_bucket(count->store, cid);
+	const struct recount_key key = { store_bucket(count->store, cid), slice_hash(cid) };
+	struct copy_counts by = *change;
 
 	pthread_mutex_lock(&count->lock);
-	change_totals(&count->totals, change);
-	count->changed = true;
-	prefix_counts_apply(&count->by_prefix.totals, bucket, change);
-	if (bucket < count->counted) {
-		add_counts(&count->behind, change);
-		prefix_counts_note(&count->by_prefix.behind, bucket, change);
-	} else if (bucket < count->counting) {
-		add_counts(&count->behind_page, change);
-		prefix_counts_note(&count->by_prefix.behind_page, bucket, change);
+	if (count->recounted >> bucket_shard(key.bucket) & 1) {
+		const struct copy_counts added = recount_note(&count->recount, key, change, result);
+
+		if (count->recount_ended) /* the sweep may have seen the change */
+			by = added;
 	}
+	change_totals(&count->totals, &by);
+	prefix_counts_apply(&count->by_prefix, key.bucket, &by);
+	count->changed = true;
 	pthread_mutex_unlock(&count->lock);
 }
 
@@ -185,10 +166,10 @@ bool sweep_count_resume(struct sweep_count *count, uint64_t shards, struct arena
 		.surplus = for_own_shards(count, numbers[3]),
 	};
 	count->swept_at = (int64_t)be64toh(numbers[4]);
-	prefix_counts_estimate(&count->by_prefix.totals, be64toh(numbers[0]));
+	prefix_counts_estimate(&count->by_prefix, be64toh(numbers[0]));
 	for (unsigned i = 0; i < METRIC_PREFIXES; i++)
 		if (!(shards >> (i * SHARDS / METRIC_PREFIXES) & 1))
-			count->by_prefix.totals.desired[i] = 0;
+			count->by_prefix.desired[i] = 0;
 	pthread_mutex_unlock(&count->lock);
 	return true;
 }
@@ -224,25 +205,37 @@ void sweep_count_keep(struct sweep_count *count, struct arena *mem)
 
 void sweep_count_begin(struct sweep_count *count, bool whole)
 {
-	count->whole = whole;
-	count->swept = (struct sweep_totals){ 0 };
 	memset(count->swept_cids, 0, sizeof(count->swept_cids));
 	pthread_mutex_lock(&count->lock);
-	count->behind = (struct copy_counts){ 0 };
-	count->by_prefix.swept = count->by_prefix.behind = (struct prefix_counts){ 0 };
-	count->counted = count->counting = 0;
+	recount_reset(&count->recount);
+	count->recounted = whole ? count->shards : 0;
+	count->recount_ended = false;
 	pthread_mutex_unlock(&count->lock);
 }
 
-void sweep_count_meet(struct sweep_count *count, struct slice at, const struct copy *copies,
-		      size_t n)
+void sweep_count_read_begin(struct sweep_count *count)
 {
-	const uint16_t slot = (uint16_t)spread_slot(sweep_position_bucket(at));
-	struct copy_counts counts = { 0 };
+	pthread_mutex_lock(&count->lock);
+	recount_read_begin(&count->recount);
+	pthread_mutex_unlock(&count->lock);
+}
 
-	copy_counts_add(&counts, copies, n, 1);
-	change_totals(&count->page, &counts);
-	prefix_counts_note(&count->by_prefix.page, sweep_position_bucket(at), &counts);
+void sweep_count_read_end(struct sweep_count *count, bool last)
+{
+	pthread_mutex_lock(&count->lock);
+	recount_read_end(&count->recount, last);
+	pthread_mutex_unlock(&count->lock);
+}
+
+void sweep_count_meet(struct sweep_count *count, struct slice at, const struct cid_view *view)
+{
+	const struct recount_key key = { sweep_position_bucket(at), slice_hash(view->cid) };
+	const struct copy_tally seen = copy_tally_of(view->copies, view->n_copies);
+	const uint16_t slot = (uint16_t)spread_slot(key.bucket);
+
+	pthread_mutex_lock(&count->lock);
+	recount_meet(&count->recount, key, &seen);
+	pthread_mutex_unlock(&count->lock);
 	buf_add(&count->page_slots, &slot, sizeof(slot));
 }
 
@@ -257,51 +250,26 @@ static void add_slots(struct sweep_count *count)
 	}
 }
 
-void sweep_count_met(struct sweep_count *count, struct slice to)
-{
-	uint64_t counting = to.len > 0 ? 1 + (uint64_t)sweep_position_bucket(to) : UINT64_MAX;
-
-	pthread_mutex_lock(&count->lock);
-	count->counting = counting;
-	pthread_mutex_unlock(&count->lock);
-}
-
 void sweep_count_page(struct sweep_count *count, bool done)
 {
-	if (done) {
-		add_totals(&count->swept, &count->page);
+	if (done)
 		add_slots(count);
-	}
-	count->page = (struct sweep_totals){ 0 };
 	count->page_slots.len = 0;
-	pthread_mutex_lock(&count->lock);
-	if (done) {
-		add_counts(&count->behind, &count->behind_page);
-		prefix_counts_add(&count->by_prefix.swept, &count->by_prefix.page);
-		prefix_counts_add(&count->by_prefix.behind, &count->by_prefix.behind_page);
-		count->counted = count->counting;
-	}
-	count->counting = count->counted;
-	count->behind_page = (struct copy_counts){ 0 };
-	count->by_prefix.page = count->by_prefix.behind_page = (struct prefix_counts){ 0 };
-	pthread_mutex_unlock(&count->lock);
 }
 
 void sweep_count_end(struct sweep_count *count)
 {
 	pthread_mutex_lock(&count->lock);
 	count->swept_at = clock_wall_us(count->clock);
-	if (count->whole) {
-		count->totals = count->swept;
+	if (count->recounted) {
 		memcpy(count->cids, count->swept_cids, sizeof(count->cids));
 		count->cids_at = count->swept_at;
-		change_totals(&count->totals, &count->behind);
-		count->by_prefix.totals = count->by_prefix.swept;
-		prefix_counts_add(&count->by_prefix.totals, &count->by_prefix.behind);
-		prefix_counts_clamp(&count->by_prefix.totals);
-		count->changed = true;
+		count->totals = (struct sweep_totals){ 0 };
+		change_totals(&count->totals, &count->recount.sum);
+		count->by_prefix = count->recount.by_prefix;
+		prefix_counts_clamp(&count->by_prefix);
+		count->recount_ended = count->changed = true;
 	}
-	count->counted = count->counting = 0;
 	pthread_mutex_unlock(&count->lock);
 	count->keep_at = 0;
 }

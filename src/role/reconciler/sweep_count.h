@@ -2,11 +2,8 @@
  * sweep_count.h -- how many copies there are, as gauges show it.
  *
  * A whole sweep counts them: what it meets, before it mends that.  Between two sweeps changes are
- * added as they are made.  What changes while a sweep counts is counted once: at a CID that it has
- * still to come to it meets the change itself, at one behind it the change is added at its end.
- *
- * A sweep goes by pages.  A page that fails is read again, and may have been mended in part: of the
- * first time nothing counts, neither what it met nor what changed meanwhile.
+ * added as they are made.  What changes while a sweep counts is counted once (recount.h), also if a
+ * page fails and is read again.
  *
  * A sweep of very many pins takes hours: until the first one of a process is over, its gauges
  * show what the process before it knew, and not that all pins are gone.  That is kept in the store,
@@ -51,8 +48,8 @@ void sweep_count_cids(struct sweep_count *count, struct spread_counts *out);
 void sweep_count_prefixes(struct sweep_count *count, struct prefix_counts *out);
 
 /* From any thread: the copies of a CID changed so. */
-void sweep_count_note(struct sweep_count *count, struct slice cid,
-		      const struct copy_counts *change);
+void sweep_count_note(struct sweep_count *count, struct slice cid, const struct copy_counts *change,
+		      const struct copy_tally *result);
 
 /* ---- for the thread that sweeps ------------------------------------------------ */
 
@@ -69,13 +66,12 @@ void sweep_count_keep(struct sweep_count *count, struct arena *mem);
  * goes on where another process was does not begin: it is not whole. */
 void sweep_count_begin(struct sweep_count *count, bool whole);
 
-/* A CID of the page is met, at this position of the scan, with these copies. */
-void sweep_count_meet(struct sweep_count *count, struct slice at, const struct copy *copies,
-		      size_t n);
+/* Surround the read of a page.  `last`: it succeeded, and no CID lies behind it. */
+void sweep_count_read_begin(struct sweep_count *count);
+void sweep_count_read_end(struct sweep_count *count, bool last);
 
-/* All of the page are met: up to the position of a scan, empty: to the last CID.  From now on what
- * changes there is not met any more, unless the page fails. */
-void sweep_count_met(struct sweep_count *count, struct slice to);
+/* A CID of the page is met, at this position of the scan. */
+void sweep_count_meet(struct sweep_count *count, struct slice at, const struct cid_view *view);
 
 /* The page is over; `done`: else it is read again.  Once it is done, more calls say nothing. */
 void sweep_count_page(struct sweep_count *count, bool done);

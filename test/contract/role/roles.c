@@ -68,9 +68,10 @@ static void note_finished(void *ctx, enum outcome_source source, bool desired, i
 	r->finished_us = after_us;
 }
 
-static void note_copies(void *ctx, struct slice cid, const struct copy_counts *change)
+static void note_copies(void *ctx, struct slice cid, const struct copy_counts *change,
+			const struct copy_tally *result)
 {
-	reconciler_note_copies(((struct roles *)ctx)->reconciler, cid, change);
+	reconciler_note_copies(((struct roles *)ctx)->reconciler, cid, change, result);
 }
 
 static void note_unplaced(void *ctx, struct slice cid, unsigned copies)
