@@ -25,6 +25,7 @@ struct copy_tally { /* what the copies of one CID count at one moment */
 	uint64_t version; /* the highest of the copies, which orders the tallies of a CID */
 };
 
+/* The tally of all copies of one CID. */
 struct copy_tally copy_tally_of(const struct copy *copies, size_t n);
 
 enum outcome_source {                    /* who began what came to its end */
