@@ -21,6 +21,8 @@ struct download {
 	struct dag_node node;
 	enum download_format format;
 	uint64_t offset, length;
+	const char *path;    /* that was found, from its root on */
+	const char *options; /* NULL unless the reply is Kubo's own */
 
 	struct node_call *call;
 	struct kubo_objects entries;
@@ -127,6 +129,7 @@ bool download_find(struct download *d, const struct cid *root, struct slice path
 	while (next_holder(d, err)) {
 		if (stat_path(d, arg, err)) {
 			*out = d->node;
+			d->path = arg;
 			return true;
 		}
 		failover_blame(&d->failover, err);
@@ -191,9 +194,12 @@ static bool open_call(struct download *d, struct err *err)
 		[DOWNLOAD_CAR] = "dag/export?offline=true",
 		[DOWNLOAD_BLOCK] = "block/get?offline=true",
 		[DOWNLOAD_ENTRIES] = "ls?offline=true&stream=true",
+		[DOWNLOAD_KUBO_GET] = "get?offline=true",
+		[DOWNLOAD_KUBO_LS] = "ls?offline=true",
 	};
-	const char *command = arena_printf(d->mem, "%s&arg=%s", commands[d->format],
-					   text_of(&d->node.cid, d->mem));
+	const char *command = arena_printf(d->mem, "%s&arg=%s%s", commands[d->format],
+					   d->options ? d->path : text_of(&d->node.cid, d->mem),
+					   d->options ? d->options : "");
 
 	if (d->format == DOWNLOAD_FILE)
 		command = arena_printf(d->mem, "%s&offset=%" PRIu64 "&length=%" PRIu64, command,
@@ -255,6 +261,8 @@ static bool fill_piece(struct download *d, struct err *err)
 		failover_blame(&d->failover, err);
 		if (d->format == DOWNLOAD_ENTRIES && d->made > 0)
 			return err_set(err, ERR_UNAVAILABLE, "the node failed during a listing");
+		if (d->options && d->made > 0)
+			return err_set(err, ERR_UNAVAILABLE, "the node failed during its reply");
 		if (!next_holder(d, err))
 			return false;
 	}
@@ -274,6 +282,13 @@ bool download_start(struct download *d, enum download_format format, uint64_t of
 		if (!fill_piece(d, err))
 			return false;
 	return true;
+}
+
+bool download_start_kubo(struct download *d, enum download_format format, const char *options,
+			 struct err *err)
+{
+	d->options = options;
+	return download_start(d, format, 0, 0, err);
 }
 
 bool download_read(struct download *d, struct buf *out, bool *end, struct err *err)

@@ -24,6 +24,9 @@ enum download_format {
 	DOWNLOAD_CAR,
 	DOWNLOAD_BLOCK,
 	DOWNLOAD_ENTRIES, /* a line of JSON for each */
+	/* Kubo's own reply to that command.  These fail over only before their first byte. */
+	DOWNLOAD_KUBO_GET,
+	DOWNLOAD_KUBO_LS,
 };
 
 struct download;
@@ -41,6 +44,10 @@ bool download_find(struct download *d, const struct cid *root, struct slice path
 /* Starts to read what was found, and waits for its first bytes.  Only a file has a range. */
 bool download_start(struct download *d, enum download_format format, uint64_t offset,
 		    uint64_t length, struct err *err) MUST_CHECK;
+
+/* The same for a reply of Kubo.  `options` are further parameters, each with a leading '&'. */
+bool download_start_kubo(struct download *d, enum download_format format, const char *options,
+			 struct err *err) MUST_CHECK;
 
 /* Appends the next piece, which may be empty. */
 bool download_read(struct download *d, struct buf *out, bool *end, struct err *err) MUST_CHECK;

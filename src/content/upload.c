@@ -16,6 +16,7 @@ struct root {
 	struct slice text;
 	struct pin_ask ask;
 	struct pins_reservation reservation;
+	struct upload_entry entry;
 	bool incomplete; /* of a partial CAR */
 };
 
@@ -124,33 +125,6 @@ static struct upload_entry newest(const struct upload *u)
 	return (struct upload_entry){ buf_slice(&u->name), buf_slice(&u->cid), u->size };
 }
 
-static void take_entry(void *ctx, const json_t *object)
-{
-	struct upload *u = ctx;
-	const struct upload_entry previous = newest(u);
-	const char *name = json_string_value(json_object_get(object, "Name"));
-	const char *cid = json_string_value(json_object_get(object, "Hash"));
-	const char *size = json_string_value(json_object_get(object, "Size"));
-	struct cid parsed;
-	struct err err;
-
-	if (!name || !cid || u->entry_fault.code != ERR_NONE)
-		return;
-	if (!cid_parse(slice_str(cid), &parsed, NULL, &err) ||
-	    !check_denied(u, &parsed, slice_str(name), &err)) {
-		u->entry_fault = err;
-		return;
-	}
-	if (previous.cid.len > 0 && u->request.entry && is_running(u) &&
-	    !u->request.entry(u->request.ctx, &previous))
-		refuse(u, UPLOAD_TOO_LARGE, "the upload has too many files for a buffered reply");
-	u->name.len = u->cid.len = 0;
-	buf_add_str(&u->name, name);
-	buf_add_str(&u->cid, cid);
-	u->size = size ? strtoull(size, NULL, 10) : 0;
-	u->n_top_level += !strchr(name, '/');
-}
-
 static struct root *add_root(struct upload *u, const struct cid *cid)
 {
 	char text[CID_TEXT_MAX];
@@ -159,7 +133,79 @@ static struct root *add_root(struct upload *u, const struct cid *cid)
 	u->roots[u->n_roots] =
 		(struct root){ *cid, arena_copy(u->mem, SLICE_OF(text, cid_text(cid, 0, text))),
 			       u->request.options.ask };
+	u->roots[u->n_roots].entry.cid = u->roots[u->n_roots].text;
 	return &u->roots[u->n_roots++];
+}
+
+static bool has_room_for_root(const struct upload *u, struct err *err)
+{
+	return u->n_roots < UPLOAD_ROOTS_MAX ||
+	       err_set(err, ERR_INVALID, "an upload may have at most %d roots", UPLOAD_ROOTS_MAX);
+}
+
+static void add_entry_root(struct upload *u, const struct cid *cid, struct upload_entry entry)
+{
+	add_root(u, cid)->entry =
+		(struct upload_entry){ arena_copy(u->mem, entry.name),
+				       arena_copy(u->mem, entry.cid), entry.size };
+}
+
+/* False if `object` is not an entry of Kubo's reply to the upload's command. */
+static bool read_entry(enum upload_kind kind, const json_t *object, struct upload_entry *out)
+{
+	const json_t *name = json_object_get(object, "Name"),
+		     *size = json_object_get(object, "Size");
+	const json_t *cid = kind == UPLOAD_FILES ? json_object_get(object, "Hash")
+			    : kind == UPLOAD_BLOCKS
+				    ? json_object_get(object, "Key")
+				    : json_object_get(json_object_get(object, "Cid"), "/");
+
+	*out = (struct upload_entry){ json_is_string(name) ? json_slice(name) : SLICE_LIT(""),
+				      json_slice(cid),
+				      json_is_string(size)
+					      ? strtoull(json_string_value(size), NULL, 10)
+					      : (uint64_t)json_integer_value(size) };
+	return json_is_string(cid) && (kind != UPLOAD_FILES || json_is_string(name));
+}
+
+static void report_entry(struct upload *u, const struct upload_entry *entry)
+{
+	if (entry->cid.len > 0 && u->request.entry && is_running(u) &&
+	    !u->request.entry(u->request.ctx, entry))
+		refuse(u, UPLOAD_TOO_LARGE, "the upload has too many files for a buffered reply");
+}
+
+static void take_entry(void *ctx, const json_t *object)
+{
+	struct upload *u = ctx;
+	const struct upload_options *o = &u->request.options;
+	const struct upload_entry previous = newest(u);
+	struct upload_entry entry;
+	struct cid parsed;
+	struct err err;
+	bool top_level;
+
+	if (!read_entry(o->kind, object, &entry) || u->entry_fault.code != ERR_NONE)
+		return;
+	if (!cid_parse(entry.cid, &parsed, NULL, &err) ||
+	    !check_denied(u, &parsed, entry.name, &err)) {
+		u->entry_fault = err;
+		return;
+	}
+	top_level = !memchr(entry.name.ptr, '/', entry.name.len);
+	if (o->several_roots && !o->wrap) {
+		if (!top_level)
+			report_entry(u, &entry);
+		else if (has_room_for_root(u, &u->entry_fault))
+			add_entry_root(u, &parsed, entry);
+		return;
+	}
+	report_entry(u, &previous);
+	u->name.len = u->cid.len = 0;
+	buf_add_slice(&u->name, entry.name);
+	buf_add_slice(&u->cid, entry.cid);
+	u->size = entry.size;
+	u->n_top_level += top_level;
 }
 
 /* Tools write bafkqaaa where the format demands a root and they have none. */
@@ -179,9 +225,8 @@ static bool take_car_root(void *ctx, const struct cid *cid, struct slice filenam
 	for (size_t i = 0; i < u->n_roots; i++)
 		if (cid_eq(&u->roots[i].cid, cid))
 			return true;
-	if (u->n_roots == UPLOAD_ROOTS_MAX)
-		return err_set(err, ERR_INVALID, "an upload may have at most %d roots",
-			       UPLOAD_ROOTS_MAX);
+	if (!has_room_for_root(u, err))
+		return false;
 	root = add_root(u, cid);
 	if (o->name_roots && filename.len > 0) {
 		root->ask.name = arena_copy(u->mem, filename);
@@ -251,7 +296,7 @@ static bool find_roots(struct upload *u, struct err *err)
 		return err_set(err, ERR_INVALID,
 			       "%zu roots cannot replace one pin; name one with root=CID (--root)",
 			       u->n_roots);
-	if (o->car)
+	if (u->n_roots > 0)
 		return true;
 	if (u->cid.len == 0)
 		return err_set(err, ERR_INVALID, "the upload contains no file");
@@ -261,7 +306,7 @@ static bool find_roots(struct upload *u, struct err *err)
 			       "wrap-with-directory=true");
 	if (!cid_parse(buf_slice(&u->cid), &cid, NULL, err))
 		return false;
-	add_root(u, &cid);
+	add_entry_root(u, &cid, newest(u));
 	return true;
 }
 
@@ -315,9 +360,11 @@ static bool request_pin(struct upload *u, struct root *root, bool dry_run, struc
 
 static bool admit_root(struct upload *u, struct root *root, struct err *err)
 {
+	const struct upload_options *o = &u->request.options;
+
 	root->ask.cid = cid_slice(&root->cid);
 	prefer_node(u, &root->ask.allocations);
-	return (!u->request.options.car || check_car(u, root, err)) &&
+	return ((!o->car && o->kind == UPLOAD_FILES) || check_car(u, root, err)) &&
 	       (!is_running(u) || request_pin(u, root, true, err));
 }
 
@@ -360,10 +407,7 @@ static bool finish(struct upload *u, struct err *err)
 
 		if (!ok || !is_running(u))
 			return i == 0 ? ok : fail_midway(u, i, ok, err);
-		roots[i] = (struct upload_root){
-			o->car ? (struct upload_entry){ .cid = u->roots[i].text } : newest(u),
-			u->status.result.pin
-		};
+		roots[i] = (struct upload_root){ u->roots[i].entry, u->status.result.pin };
 	}
 	u->status.state = UPLOAD_DONE;
 	u->status.roots = roots;
@@ -478,6 +522,10 @@ static const char *command_of(const struct upload_options *o, struct arena *mem)
 {
 	if (o->car)
 		return "dag/import?pin-roots=false";
+	if (o->kind != UPLOAD_FILES)
+		return arena_printf(mem, "%s/put?pin=false%s",
+				    o->kind == UPLOAD_BLOCKS ? "block" : "dag",
+				    o->add_query ? o->add_query : "");
 	return arena_printf(mem, "add?pin=false&progress=false&wrap-with-directory=%s%s%s",
 			    o->wrap ? "true" : "false", o->only_hash ? "&only-hash=true" : "",
 			    o->add_query ? o->add_query : "");

@@ -23,17 +23,25 @@
 
 #define UPLOAD_ROOTS_MAX 1000
 
+enum upload_kind { /* of what is not a CAR */
+		   UPLOAD_FILES,
+		   UPLOAD_BLOCKS,    /* by Kubo's block/put; each part is a root */
+		   UPLOAD_DAG_NODES, /* by its dag/put; likewise */
+};
+
 struct upload_options {
+	enum upload_kind kind;
+	bool several_roots; /* without `wrap`, each top-level entry gets a pin */
 	bool car, wrap;
-	bool only_hash;  /* compute the CID, and store nothing */
-	bool verbatim;   /* Kubo gets a form of files unchanged, so `names` does not apply */
-	bool partial;    /* a CAR may lack blocks, which the worker then fetches */
+	bool only_hash; /* compute the CID, and store nothing */
+	bool verbatim;  /* Kubo gets a form of files unchanged, so `names` does not apply */
+	bool partial; /* a CAR, block or node may link to missing blocks, which the worker then fetches */
 	bool name_roots; /* each root's pin is named after the file of its CAR */
 	enum upload_names names;
 	const struct cid *root;      /* of CARs, instead of those in their headers; may be NULL */
 	const struct ulid *replaced; /* the pin that `pin` replaces; may be NULL */
-	const char *add_query;       /* further options of Kubo's add, each with a leading '&' */
-	struct pin_ask ask;          /* without the CID */
+	const char *add_query; /* further options of Kubo's command, each with a leading '&' */
+	struct pin_ask ask;    /* without the CID */
 };
 
 /* Takes a parameter that is an option of Kubo's add, or `format`.  *known tells whether it was one.

@@ -67,7 +67,7 @@ bool node_command_serves(const char *command)
 	static const char *const serving[] = {
 		"block/get?offline=true&",  "cat?offline=true&",
 		"dag/export?offline=true&", "files/stat?offline=true&arg=/ipfs/",
-		"ls?offline=true&",
+		"get?offline=true&",        "ls?offline=true&",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(serving); i++)
@@ -80,9 +80,11 @@ bool node_command_allowed(const char *command)
 {
 	static const char *const allowed[] = {
 		"add?",
+		"block/put?pin=false",
 		"block/stat?",
 		"dag/export?",
 		"dag/import?",
+		"dag/put?pin=false",
 		"dag/stat?",
 		"pin/add?",
 		"pin/ls?",

@@ -72,6 +72,8 @@ static void set_head(const struct downloading *d, unsigned status, const char *c
 		[DOWNLOAD_CAR] = "application/vnd.ipld.car; version=1",
 		[DOWNLOAD_BLOCK] = "application/vnd.ipld.raw",
 		[DOWNLOAD_ENTRIES] = "application/x-ndjson",
+		[DOWNLOAD_KUBO_GET] = "application/x-tar",
+		[DOWNLOAD_KUBO_LS] = "application/json",
 	};
 	struct call *c = d->c;
 
@@ -153,6 +155,8 @@ static const char *mismatch(enum download_format format, enum dag_type type)
 {
 	if (format == DOWNLOAD_ENTRIES)
 		return type == DAG_DIRECTORY ? NULL : "this is not a directory";
+	if (format == DOWNLOAD_KUBO_GET || format == DOWNLOAD_KUBO_LS)
+		return type == DAG_BLOCK ? "this is not a UnixFS file or directory" : NULL;
 	if (format != DOWNLOAD_FILE || type == DAG_FILE || type == DAG_SYMLINK)
 		return NULL;
 	return type == DAG_DIRECTORY
@@ -164,6 +168,44 @@ static const char *mismatch(enum download_format format, enum dag_type type)
 static bool reply_unserved(struct call *c, const struct err *why)
 {
 	return reply_error(c, API_UNAVAILABLE, why->text);
+}
+
+/* The entries of an archive have no CIDs that could be checked against the deny list. */
+static bool refuse_archive(struct call *c, bool *refused, struct err *err)
+{
+	return store_deny_list_used(c->api->options.store, refused, err) &&
+	       (!*refused || reply_error(c, API_FORBIDDEN,
+					 "directories are not served as archives while the deny "
+					 "list is in use; get each file, or download a CAR"));
+}
+
+static bool reply_as_kubo(struct downloading *d, const struct dag_node *node, struct err *err)
+{
+	const struct download_ask *ask = &d->ask;
+	const uint64_t offset = ask->offset < node->size ? ask->offset : node->size;
+	const uint64_t length =
+		ask->length < node->size - offset ? ask->length : node->size - offset;
+	const bool is_file = ask->format == DOWNLOAD_FILE;
+	struct call *c = d->c;
+	bool refused = false;
+
+	if (ask->format == DOWNLOAD_KUBO_GET && node->type == DAG_DIRECTORY &&
+	    !refuse_archive(c, &refused, err))
+		return false;
+	if (refused)
+		return true;
+	if (!(is_file ? download_start(d->download, DOWNLOAD_FILE, offset, length, err)
+		      : download_start_kubo(d->download, ask->format, ask->options, err)))
+		return reply_unserved(c, err);
+	set_head(d, 200, text_of(&node->cid, c->mem));
+	if (ask->format != DOWNLOAD_KUBO_LS) {
+		c->res->content_type = "text/plain"; /* Kubo's clients expect this of any bytes */
+		reply_header(c, "X-Stream-Output", "1");
+		reply_header(c, "X-Content-Length",
+			     arena_printf(c->mem, "%" PRIu64, is_file ? length : node->size));
+	}
+	relay_stream(&d->relay, is_file ? &length : NULL);
+	return true;
 }
 
 static bool reply_content(struct downloading *d, struct err *err)
@@ -188,6 +230,8 @@ static bool reply_content(struct downloading *d, struct err *err)
 	wrong = mismatch(d->ask.format, node.type);
 	if (wrong)
 		return reply_error(c, API_INVALID, wrong);
+	if (d->ask.as_kubo)
+		return reply_as_kubo(d, &node, err);
 	if (d->ask.format == DOWNLOAD_FILE)
 		return reply_file(d, &node, err) || reply_unserved(c, err);
 	if (d->ask.format == DOWNLOAD_CAR &&

@@ -10,6 +10,10 @@ struct download_ask {
 	enum download_format format;
 	bool stat;    /* only describe what is at the path */
 	bool by_link; /* the request has no credential that could be checked again */
+
+	bool as_kubo;            /* reply as Kubo's RPC API does */
+	uint64_t offset, length; /* then: of a file, which may end sooner */
+	const char *options;     /* then: of download_start_kubo() */
 };
 
 /* Sets the path and the format, which is empty, "car" or "raw".  ERR_INVALID. */
