@@ -23,6 +23,7 @@ provider_harness = declare_dependency(sources: 'provider_harness.c',
 # name of fuzz_<name>.c and of corpus/<name>/: the library it needs
 fuzz_targets = {
   'api_key': auth,
+  'password_user': auth,
   'did_document': auth,
   'issuer': auth,
   'jwks': auth,

@@ -1,6 +1,7 @@
 crypto = dependency('libcrypto', version: '>=3')
 
-auth_needs = [base, model, json, crypto, dependency('nettle'), dependency('libsecp256k1', version: '>=0.2')]
+auth_needs = [base, model, json, crypto, dependency('nettle'), dependency('libargon2'),
+  dependency('libsecp256k1', version: '>=0.2')]
 auth = declare_dependency(
   link_with: static_library('auth',
     'api_key.c',
@@ -10,6 +11,7 @@ auth = declare_dependency(
     'issuer.c',
     'jwt.c',
     'keyring.c',
+    'password.c',
     'policy.c',
     'public_key.c',
     'roles.c',
@@ -19,7 +21,7 @@ auth = declare_dependency(
     include_directories: inc, dependencies: auth_needs),
   include_directories: inc, dependencies: auth_needs)
 
-foreach t : ['api_key', 'bytes', 'did', 'jwt', 'policy', 'public_key', 'sign_in_message', 'signature', 'totp']
+foreach t : ['api_key', 'bytes', 'did', 'jwt', 'password', 'policy', 'public_key', 'sign_in_message', 'signature', 'totp']
   test('auth/' + t, executable(t + '_test', t + '_test.c', dependencies: [auth, cmocka]),
     suite: 'unit')
 endforeach
