@@ -1,6 +1,7 @@
 #include "migrate/export.h"
 
 #include "interop/cluster_pin_json.h"
+#include "migrate/shards.h"
 #include "store/store.h"
 
 #define PAGE_BYTES ((size_t)1 << 20)
@@ -9,6 +10,8 @@
 struct exporter {
 	const struct export_options *options;
 	struct peer_map map;
+	struct sharded_pins sharded; /* empty unless the parts go back to ipfs-cluster */
+	struct sharded_pins met;     /* those whose cluster DAG is on this page, unsorted */
 	struct peer_row *peers;
 	struct slice *cluster_ids; /* one for each of `peers`; empty if it is not in the map */
 	size_t n_peers, n_cids;
@@ -90,6 +93,53 @@ static void cover(struct cluster_pin *pin, const struct request *other)
 	pin->rf_max = more_replicas(pin->rf_max, other->revision->rf_max);
 }
 
+/* ipfs-cluster removes the parts of a sharded pin only through a meta-pin of its root. */
+static void restore_sharding(struct exporter *x, struct cluster_pin *pin)
+{
+	const struct sharded_pin *sharded = shards_find(&x->sharded, pin->cid);
+
+	if (sharded && pin->type == CLUSTER_PIN) {
+		pin->type = CLUSTER_META;
+		pin->reference = sharded->dag;
+		pin->allocations.n = 0;
+	}
+	if (pin->type != CLUSTER_DAG || !shards_find(&x->sharded, pin->reference))
+		return;
+	x->met.at = arena_grow(x->mem, x->met.at, x->met.n, &x->met.cap, sizeof(*x->met.at));
+	x->met.at[x->met.n++] = (struct sharded_pin){ arena_copy(x->mem, pin->reference),
+						      arena_copy(x->mem, pin->cid) };
+}
+
+/* A root that was removed here is exported as expired, so that ipfs-cluster removes its parts.  One
+ * that was never imported stays until the operator removes it. */
+static bool write_missing_root(struct exporter *x, struct store *store,
+			       const struct sharded_pin *sharded, struct err *err)
+{
+	struct cluster_pin pin = { .cid = sharded->root,
+				   .type = CLUSTER_META,
+				   .max_depth = CLUSTER_RECURSIVE,
+				   .reference = sharded->dag,
+				   .rf_min = 1,
+				   .rf_max = 1 };
+	struct request *requests;
+	struct cid_view view;
+	size_t n;
+
+	arena_reset(x->scratch);
+	if (!store_view(store, sharded->root, x->scratch, &view, err))
+		return false;
+	n = requests_fold(view.facts, view.n_facts, x->scratch, &requests);
+	for (size_t i = 0; i < n; i++) {
+		if (is_exported(x, &requests[i]))
+			return true;
+		if (requests[i].end && requests[i].create && requests[i].create->pin_proto.len > 0)
+			pin.expire_at = 1;
+	}
+	x->page.lossy += !cluster_pin_json_write(&pin, SLICE_LIT(SHARDS_OWNER), &x->text);
+	x->page.pins++;
+	return true;
+}
+
 static void write_pin(struct exporter *x, const struct cid_view *view, const struct request *r,
 		      const struct request *all, size_t n)
 {
@@ -99,6 +149,7 @@ static void write_pin(struct exporter *x, const struct cid_view *view, const str
 	for (size_t i = 0; i < n && x->map.n > 0; i++) /* a map means that it is for ipfs-cluster */
 		if (&all[i] != r && is_exported(x, &all[i]))
 			cover(&pin, &all[i]);
+	restore_sharding(x, &pin);
 	x->page.unmapped += !allocate(x, view, r->create, &pin);
 	x->page.lossy += !cluster_pin_json_write(&pin, owner, &x->text);
 	x->page.pins++;
@@ -158,11 +209,16 @@ bool export_page(struct store *store, const struct export_options *options, stru
 	    !peer_map_parse(options->peer_map, mem, &x.map, err) ||
 	    !store_peers(store, mem, &x.peers, &x.n_peers, err))
 		return false;
+	if (x.map.n > 0 && options->owner.len == 0 && options->source.len == 0 &&
+	    !shards_list(store, mem, &x.sharded, err))
+		return false;
 	x.cluster_ids = arena_new_array(mem, struct slice, x.n_peers);
 	for (size_t i = 0; i < x.n_peers; i++)
 		x.cluster_ids[i] =
 			peer_map_cluster(&x.map, peer_binary_of(x.peers[i].peer_id, mem));
 	ok = store_scan_cids(store, 0, 1, cursor, on_cid, &x, err);
+	for (size_t i = 0; ok && i < x.met.n; i++)
+		ok = write_missing_root(&x, store, &x.met.at[i], err);
 	x.page.text = arena_copy(mem, buf_slice(&x.text));
 	buf_free(&x.text);
 	if (ok)

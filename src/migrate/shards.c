@@ -1,5 +1,7 @@
 #include "migrate/shards.h"
 
+#include <stdlib.h>
+
 #include "service/number_setting.h"
 
 #define INCOMPLETE SLICE_LIT("migration.incomplete")
@@ -27,15 +29,81 @@ bool shards_set_incomplete(struct store *store, bool incomplete, struct err *err
 		number_setting_swap(store, INCOMPLETE, &was, incomplete, &done, err));
 }
 
-/* A root is safe if a recursive copy is pinned, or if all its requests have ended. */
+static bool add_if_dag(struct store *store, const struct owner_pin *part, struct arena *scratch,
+		       struct arena *mem, struct sharded_pins *out, struct err *err)
+{
+	const struct fact *create;
+	struct cluster_pin pin;
+
+	if (!store_creation(store, part, scratch, &create, err))
+		return false;
+	pin = create ? cluster_pin_imported(create, scratch) : (struct cluster_pin){ 0 };
+	if (pin.type != CLUSTER_DAG || pin.reference.len == 0)
+		return true;
+	out->at = arena_grow(mem, out->at, out->n, &out->cap, sizeof(*out->at));
+	out->at[out->n++] =
+		(struct sharded_pin){ arena_copy(mem, pin.reference), arena_copy(mem, part->cid) };
+	return true;
+}
+
+static int by_root(const void *a, const void *b)
+{
+	return slice_cmp(((const struct sharded_pin *)a)->root,
+			 ((const struct sharded_pin *)b)->root);
+}
+
+static bool next_parts(struct store *store, struct buf *cursor, struct arena *mem,
+		       struct pin_page *page, struct err *err)
+{
+	if (!store_list(store, OWNER, &(struct pin_filter){ 0 }, buf_slice(cursor), PAGE, mem, page,
+			err))
+		return false;
+	cursor->len = 0;
+	buf_add_slice(cursor, page->next);
+	return true;
+}
+
+bool shards_list(struct store *store, struct arena *mem, struct sharded_pins *out, struct err *err)
+{
+	CLEANUP(buf_free) struct buf cursor = { 0 };
+
+	*out = (struct sharded_pins){ 0 };
+	do {
+		CLEANUP(arena_free) struct arena *scratch = arena_new();
+		struct pin_page page;
+
+		if (!next_parts(store, &cursor, scratch, &page, err))
+			return false;
+		for (size_t i = 0; i < page.n; i++)
+			if (!add_if_dag(store, &page.rows[i], scratch, mem, out, err))
+				return false;
+	} while (cursor.len > 0);
+	if (out->n > 0)
+		qsort(out->at, out->n, sizeof(*out->at), by_root);
+	return true;
+}
+
+const struct sharded_pin *shards_find(const struct sharded_pins *pins, struct slice root)
+{
+	const struct sharded_pin key = { .root = root };
+
+	return pins->n > 0 ? bsearch(&key, pins->at, pins->n, sizeof(key), by_root) : NULL;
+}
+
+/* A root is safe if its recursive requests are pinned, or if the imported one has ended. */
 static bool is_safe(const struct cid_view *root, struct arena *mem)
 {
 	struct request *requests;
 	size_t n = requests_fold(root->facts, root->n_facts, mem, &requests);
+	bool known = false;
 
 	for (size_t i = 0; i < n; i++) {
+		const struct fact *create = requests[i].create;
 		enum pin_status status;
 
+		if (create && create->mode == PIN_DIRECT)
+			continue;
+		known |= !create || create->pin_proto.len > 0 || requests[i].life == REQUEST_LIVE;
 		if (requests[i].life != REQUEST_LIVE)
 			continue;
 		status = request_status(&requests[i], root->copies, root->n_copies,
@@ -43,25 +111,20 @@ static bool is_safe(const struct cid_view *root, struct arena *mem)
 		if (status != STATUS_PINNED && status != STATUS_EXPIRING)
 			return false;
 	}
-	return n > 0;
+	return known;
 }
 
-static bool count_root(struct store *store, const struct owner_pin *part, struct arena *mem,
-		       uint64_t *waiting, struct err *err)
+static bool count_waiting(struct store *store, const struct sharded_pins *sharded,
+			  uint64_t *waiting, struct err *err)
 {
-	const struct fact *create;
-	struct cluster_pin pin;
-	struct cid_view root;
-	struct err ignored;
+	for (size_t i = 0; i < sharded->n; i++) {
+		CLEANUP(arena_free) struct arena *mem = arena_new();
+		struct cid_view root;
 
-	if (!store_creation(store, part, mem, &create, err))
-		return false;
-	if (!create || !cluster_pin_decode(create->pin_proto, mem, &pin, &ignored) ||
-	    pin.type != CLUSTER_DAG || pin.reference.len == 0)
-		return true;
-	if (!store_view(store, pin.reference, mem, &root, err))
-		return false;
-	*waiting += !is_safe(&root, mem);
+		if (!store_view(store, sharded->at[i].root, mem, &root, err))
+			return false;
+		*waiting += !is_safe(&root, mem);
+	}
 	return true;
 }
 
@@ -79,9 +142,8 @@ static bool remove_parts(struct pins *pins, const struct pin_page *page, struct 
 	return page->n == 0 || pins_remove(pins, &call, targets, page->n, mem, results, &mark, err);
 }
 
-/* Removes the parts if `pins` is given, and otherwise counts the roots that are not safe. */
-static bool walk_parts(struct store *store, struct pins *pins, struct shards_retired *out,
-		       struct err *err)
+static bool remove_all_parts(struct store *store, struct pins *pins, uint64_t *removed,
+			     struct err *err)
 {
 	CLEANUP(buf_free) struct buf cursor = { 0 };
 
@@ -89,15 +151,9 @@ static bool walk_parts(struct store *store, struct pins *pins, struct shards_ret
 		CLEANUP(arena_free) struct arena *mem = arena_new();
 		struct pin_page page;
 
-		if (!store_list(store, OWNER, &(struct pin_filter){ 0 }, buf_slice(&cursor), PAGE,
-				mem, &page, err) ||
-		    (pins && !remove_parts(pins, &page, mem, &out->removed, err)))
+		if (!next_parts(store, &cursor, mem, &page, err) ||
+		    !remove_parts(pins, &page, mem, removed, err))
 			return false;
-		for (size_t i = 0; i < page.n && !pins; i++)
-			if (!count_root(store, &page.rows[i], mem, &out->roots_waiting, err))
-				return false;
-		cursor.len = 0;
-		buf_add_slice(&cursor, page.next);
 	} while (cursor.len > 0);
 	return true;
 }
@@ -107,11 +163,14 @@ bool shards_retire(struct store *store, struct pins *pins, struct shards_retired
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct number_setting incomplete;
+	struct sharded_pins sharded;
 
 	*out = (struct shards_retired){ 0 };
 	if (!number_setting_read(store, INCOMPLETE, mem, &incomplete, err) ||
-	    !walk_parts(store, NULL, out, err))
+	    !shards_list(store, mem, &sharded, err) ||
+	    !count_waiting(store, &sharded, &out->roots_waiting, err))
 		return false;
 	out->incomplete = incomplete.n != 0;
-	return out->incomplete || out->roots_waiting > 0 || walk_parts(store, pins, out, err);
+	return out->incomplete || out->roots_waiting > 0 ||
+	       remove_all_parts(store, pins, &out->removed, err);
 }

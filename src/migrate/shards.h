@@ -19,6 +19,22 @@ void shards_convert(struct import_pin *pin);
 /* Records whether parts were imported whose roots may not have been imported yet. */
 bool shards_set_incomplete(struct store *store, bool incomplete, struct err *err) MUST_CHECK;
 
+struct sharded_pin {
+	struct slice root, dag; /* binary CIDs */
+};
+
+struct sharded_pins { /* sorted by root */
+	struct sharded_pin *at;
+	size_t n, cap;
+};
+
+/* The sharded pins whose parts are not retired yet.  The result lives in `mem`. */
+bool shards_list(struct store *store, struct arena *mem, struct sharded_pins *out,
+		 struct err *err) MUST_CHECK;
+
+/* NULL if `root` is not the root of one of them. */
+const struct sharded_pin *shards_find(const struct sharded_pins *pins, struct slice root);
+
 struct shards_retired {
 	uint64_t removed;       /* parts */
 	uint64_t roots_waiting; /* not pinned yet, so no part was removed */

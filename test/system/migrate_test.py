@@ -258,6 +258,43 @@ class Ownership(Base):
         until(lambda: [cid for pins in self.held() for cid in pins] == [root], "the root replaces its parts")
         self.migrate("-", "--verify", stdin=whole)
 
+    def sharded(self, name):
+        """The shard, cluster DAG and root of a sharded pin whose parts the first node holds."""
+        root, dag, shard = (cid_of(f"{name} {part}") for part in ("root", "dag", "shard"))
+        self.hold(0, shard)
+        self.hold(0, dag, recursive="false")
+        return [
+            cluster_pin(shard, self.peers[:1], type="shard-pin", max_depth=1),
+            cluster_pin(dag, self.peers[:1], type="clusterdag-pin", max_depth=0, reference=root),
+            cluster_pin(root, self.peers[:1], type="meta-pin", max_depth=0, reference=dag),
+        ]
+
+    def test_a_direct_pin_of_a_root_does_not_replace_its_shards(self):
+        self.start(1)
+        *parts, root = self.sharded("a")
+        self.migrate("-", "--peer-map", self.map, stdin=lines(parts))
+        self.p.pin(root["cid"], mode="direct")
+        self.await_pinned(1)
+        self.assertIn("1 of these pins are not pinned", self.p.cli("migrate", "finish", code=1).stderr)
+
+    def test_shards_go_back_with_a_root_that_can_remove_them(self):
+        self.start(1)
+        kept, removed, rootless = (self.sharded(name) for name in "abc")
+        self.migrate("-", "--peer-map", self.map, stdin=lines(kept + removed + rootless[:2]))
+        self.await_pinned(2)
+        self.p.pin(rootless[2]["cid"])  # another pin of the root says nothing about the sharded one
+        self.p.cli("pin", "rm", removed[2]["cid"], rootless[2]["cid"])
+        export = self.p.cli("store", "export", "--all-owners", "--data", str(self.p.dir))
+        exported = [json.loads(line) for line in export.stdout.splitlines()]
+        everything = kept + removed + rootless
+
+        def structure(pins):
+            return sorted((pin["cid"], pin["type"], pin.get("reference")) for pin in pins)
+
+        self.assertEqual(structure(exported), structure(everything))
+        expired = [pin["cid"] for pin in exported if "1970" < pin["expire_at"] < "2000"]
+        self.assertEqual(expired, [removed[2]["cid"]])
+
 
 class Content(Base):
     def test_bad_side_fields_are_warnings(self):
