@@ -143,7 +143,8 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		int64_t drain_delay_us, drain_us;
 	} http;
 	struct {
-		const char *listen, *anonymous_owner;
+		const char *listen, *proxy_listen, *anonymous_owner, *users_owner;
+		struct texts users;
 	} ipfs_cluster;
 	struct {
 		uint64_t max_size;

@@ -17,6 +17,8 @@
 #include "server/timekeeper.h"
 #include "store/mem/store_mem.h"
 
+enum side_listener { SIDE_GATEWAY, SIDE_IPFS_CLUSTER, SIDE_IPFS_PROXY, SIDE_LISTENERS };
+
 struct server {
 	const struct config *config;
 	struct arena *mem; /* what options point to */
@@ -63,9 +65,8 @@ struct server {
 	struct readiness readiness;
 	struct grpc_server grpc;
 	struct http_server *http;
-	struct http_server *ipfs_cluster_http; /* NULL: off */
-	struct http_server *gateway_http;      /* NULL: off */
-	atomic_uint at_work;                   /* threads that run a handler */
+	struct http_server *side_http[SIDE_LISTENERS]; /* NULL: off */
+	atomic_uint at_work;                           /* threads that run a handler */
 	unsigned processors;
 	char url[300];
 };

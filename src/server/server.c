@@ -284,22 +284,35 @@ static unsigned handler_threads(const struct server *s)
 	       (s->config->store.kind == STORE_SCYLLA ? 0 : NODE_LOOKUPS_MAX);
 }
 
+static bool listen_side(struct server *s, struct http_server_options o, enum side_listener which,
+			const char *option, const char *address, const char *what, struct err *err)
+{
+	if (!*address)
+		return true;
+	if (!listen_address(address, s->mem, &o.host, &o.port, err) ||
+	    !http_server_start(&o, &s->side_http[which], err))
+		return err_wrap(err, "%s %s", option, address);
+	log_info("serving %s on %s port %u", what, o.host, http_server_port(s->side_http[which]));
+	return true;
+}
+
 /* With the limits and the certificate of the main listener, whose options `o` holds. */
 static bool listen_ipfs_cluster(struct server *s, struct http_server_options o, struct err *err)
 {
 	const struct config *c = s->config;
 
-	if (!*c->ipfs_cluster.listen)
-		return !*c->ipfs_cluster.anonymous_owner ||
-		       err_set(err, ERR_INVALID,
-			       "ipfs_cluster.anonymous_owner needs ipfs_cluster.listen");
+	if (*c->ipfs_cluster.anonymous_owner && !*c->ipfs_cluster.listen &&
+	    !*c->ipfs_cluster.proxy_listen)
+		return err_set(err, ERR_INVALID,
+			       "ipfs_cluster.anonymous_owner needs ipfs_cluster.listen or "
+			       "ipfs_cluster.proxy_listen");
 	api_ipfs_cluster_app(s->api, &o.app);
-	if (!listen_address(c->ipfs_cluster.listen, s->mem, &o.host, &o.port, err) ||
-	    !http_server_start(&o, &s->ipfs_cluster_http, err))
-		return err_wrap(err, "ipfs_cluster.listen %s", c->ipfs_cluster.listen);
-	log_info("serving the ipfs-cluster API on %s port %u", o.host,
-		 http_server_port(s->ipfs_cluster_http));
-	return true;
+	if (!listen_side(s, o, SIDE_IPFS_CLUSTER, "ipfs_cluster.listen", c->ipfs_cluster.listen,
+			 "the ipfs-cluster API", err))
+		return false;
+	api_ipfs_proxy_app(s->api, &o.app);
+	return listen_side(s, o, SIDE_IPFS_PROXY, "ipfs_cluster.proxy_listen",
+			   c->ipfs_cluster.proxy_listen, "the IPFS proxy", err);
 }
 
 #define GATEWAY_SPARE_THREADS 16  /* for requests that are refused */
@@ -308,8 +321,10 @@ static bool listen_ipfs_cluster(struct server *s, struct http_server_options o, 
 /* A site must never have the origin of the API, whatever address either listens on. */
 static bool is_api_port(const struct server *s, uint16_t port)
 {
-	return port == http_server_port(s->http) ||
-	       (s->ipfs_cluster_http && port == http_server_port(s->ipfs_cluster_http));
+	for (size_t i = SIDE_IPFS_CLUSTER; i <= SIDE_IPFS_PROXY; i++)
+		if (s->side_http[i] && port == http_server_port(s->side_http[i]))
+			return true;
+	return port == http_server_port(s->http);
 }
 
 /* Like listen_ipfs_cluster().  Behind a proxy all connections have the proxy's address. */
@@ -335,11 +350,8 @@ static bool listen_gateway(struct server *s, struct http_server_options o, struc
 		return err_set(err, ERR_INVALID,
 			       "gateway.listen %s: the gateway must not share a port with an API",
 			       c->gateway.listen);
-	if (!http_server_start(&o, &s->gateway_http, err))
-		return err_wrap(err, "gateway.listen %s", c->gateway.listen);
-	log_info("serving the IPFS gateway on %s port %u", o.host,
-		 http_server_port(s->gateway_http));
-	return true;
+	return listen_side(s, o, SIDE_GATEWAY, "gateway.listen", c->gateway.listen,
+			   "the IPFS gateway", err);
 }
 
 static bool is_ready(void *ctx)
@@ -723,11 +735,14 @@ const char *server_url(const struct server *server)
 
 bool server_reload(struct server *server, struct err *err)
 {
-	return !*server->config->tls.cert_file ||
-	       (http_server_reload_tls(server->http, err) &&
-		(!server->ipfs_cluster_http ||
-		 http_server_reload_tls(server->ipfs_cluster_http, err)) &&
-		(!server->gateway_http || http_server_reload_tls(server->gateway_http, err)));
+	if (!*server->config->tls.cert_file)
+		return true;
+	if (!http_server_reload_tls(server->http, err))
+		return false;
+	for (size_t i = 0; i < SIDE_LISTENERS; i++)
+		if (server->side_http[i] && !http_server_reload_tls(server->side_http[i], err))
+			return false;
+	return true;
 }
 
 /* Whoever was told of messages of `topic` is not told any more, and may be freed. */
@@ -749,8 +764,8 @@ void server_free(struct server *s)
 	hub_stop(s->hub);
 	role_thread_stop(s->fleet_thread);
 	nodes_cancel_calls(s->nodes);
-	http_server_free(s->gateway_http);
-	http_server_free(s->ipfs_cluster_http);
+	for (size_t i = 0; i < SIDE_LISTENERS; i++)
+		http_server_free(s->side_http[i]);
 	http_server_free(s->http);
 	nodes_local_close(s->worker ? s->nodes : NULL);
 	end_notice(s, BUS_PIN_REQUEST); /* a write that becomes durable late still tells the bus */

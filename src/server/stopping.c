@@ -11,9 +11,10 @@
 
 static bool has_clients(struct server *s)
 {
-	return http_server_has_clients(s->http) ||
-	       (s->ipfs_cluster_http && http_server_has_clients(s->ipfs_cluster_http)) ||
-	       (s->gateway_http && http_server_has_clients(s->gateway_http));
+	for (size_t i = 0; i < SIDE_LISTENERS; i++)
+		if (s->side_http[i] && http_server_has_clients(s->side_http[i]))
+			return true;
+	return http_server_has_clients(s->http);
 }
 
 static bool is_polled(struct server *s)
@@ -41,10 +42,9 @@ static void wait_while(bool (*busy)(struct server *), struct server *s, int64_t 
 static void release_clients(struct server *s, int64_t until_us)
 {
 	http_server_release_clients(s->http);
-	if (s->ipfs_cluster_http)
-		http_server_release_clients(s->ipfs_cluster_http);
-	if (s->gateway_http)
-		http_server_release_clients(s->gateway_http);
+	for (size_t i = 0; i < SIDE_LISTENERS; i++)
+		if (s->side_http[i])
+			http_server_release_clients(s->side_http[i]);
 	wait_while(has_clients, s, until_us);
 	hub_announce_stop(s->hub, false);
 	wait_while(is_polled, s, clock_mono_us(&s->clock) + HAND_OVER_US);
@@ -66,12 +66,20 @@ static bool drain(struct server *s, struct http_server *http, int64_t until_us)
 	return !http || http_server_drain(http, left > 0 ? (unsigned)(left / US_PER_MS) : 0);
 }
 
+/* The main listener comes last, because the transfers of the others need the calls of workers. */
+static bool drain_all(struct server *s, int64_t until_us)
+{
+	bool whole = true;
+
+	for (size_t i = 0; i < SIDE_LISTENERS; i++)
+		whole &= drain(s, s->side_http[i], until_us);
+	return drain(s, s->http, until_us) && whole;
+}
+
 /* Each role would wait for a timeout in turn, and nothing that was acknowledged is only here. */
 static void exit_without_database(struct server *s, int64_t until_us)
 {
-	(void)drain(s, s->http, until_us);
-	(void)drain(s, s->ipfs_cluster_http, until_us);
-	(void)drain(s, s->gateway_http, until_us);
+	(void)drain_all(s, until_us);
 	log_warn("stopped without releasing its leases, because " READINESS_NO_DATABASE);
 	_exit(EXIT_SUCCESS);
 }
@@ -79,7 +87,6 @@ static void exit_without_database(struct server *s, int64_t until_us)
 bool server_drain(struct server *server)
 {
 	int64_t until_us;
-	bool whole;
 
 	server->readiness.stopping = true;
 	usleep((useconds_t)server->config->http.drain_delay_us);
@@ -92,7 +99,5 @@ bool server_drain(struct server *server)
 	if (server->readiness.no_database)
 		exit_without_database(server, until_us);
 	membership_leave(server);
-	whole = drain(server, server->gateway_http, until_us);
-	whole &= drain(server, server->http, until_us);
-	return drain(server, server->ipfs_cluster_http, until_us) && whole;
+	return drain_all(server, until_us);
 }

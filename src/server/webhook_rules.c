@@ -48,8 +48,11 @@ static void add_server(struct service_list *list, const char *address, uint16_t 
 bool webhook_rules_read(const struct config *c, struct arena *mem, struct destinations *out,
 			struct err *err)
 {
-	const char *const own[] = { c->listen,      c->ipfs_cluster.listen, c->cluster.address,
-				    c->auth.server, c->auth.opa.url,        c->auth.vault.url };
+	const char *const own[] = {
+		c->listen,          c->ipfs_cluster.listen, c->ipfs_cluster.proxy_listen,
+		c->cluster.address, c->auth.server,         c->auth.opa.url,
+		c->auth.vault.url
+	};
 	struct ip_net *allowed = arena_new_array(mem, struct ip_net, c->webhooks.allow.n);
 	struct service_list list = { mem };
 

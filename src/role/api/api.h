@@ -155,6 +155,9 @@ void api_app(struct api *api, struct http_app *out);
 /* The same for the listener that serves ipfs-cluster's REST API. */
 void api_ipfs_cluster_app(struct api *api, struct http_app *out);
 
+/* The same for the listener that serves its IPFS proxy. */
+void api_ipfs_proxy_app(struct api *api, struct http_app *out);
+
 /* The same for the listener of the IPFS gateway. */
 void api_gateway_app(struct api *api, struct http_app *out);
 

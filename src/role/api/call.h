@@ -26,7 +26,7 @@ struct route_table {
 struct api_listener { /* the context of an http_app */
 	struct api *api;
 	struct route_table table;
-	bool ipfs_cluster;
+	bool ipfs_cluster, ipfs_proxy; /* as in struct call */
 };
 
 struct api {
@@ -72,7 +72,8 @@ struct call {
 	struct ulid id;              /* of the pin that is asked about or was made, if any */
 	const char *refused;         /* code of the error that was replied; NULL: none */
 	struct span *span;           /* NULL: the request is not traced */
-	bool ipfs_cluster;           /* it came to the listener of ipfs_cluster/ic.h */
+	bool ipfs_cluster;           /* it came to one of the two listeners of ipfs_cluster/ */
+	bool ipfs_proxy;             /* to the one of proxy.h */
 	bool psa;                    /* errors in the shape of /pins */
 };
 

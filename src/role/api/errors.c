@@ -169,6 +169,11 @@ const char *api_error_body(enum api_shape shape, enum api_error error, unsigned 
 		json_key_u64(&w, "code", status);
 		json_key_cstr(&w, "message", detail);
 	}
+	if (shape == API_SHAPE_KUBO) {
+		json_key_cstr(&w, "Message", *detail ? detail : row->title);
+		json_key_u64(&w, "Code", 0);
+		json_key_cstr(&w, "Type", "error");
+	}
 	if (shape == API_SHAPE_PSA || shape == API_SHAPE_BOTH)
 		write_psa(&w, row, detail);
 	if (shape == API_SHAPE_PROBLEM || shape == API_SHAPE_BOTH)

@@ -63,6 +63,7 @@ enum api_shape {
 	API_SHAPE_PSA,
 	API_SHAPE_PROBLEM,
 	API_SHAPE_IPFS_CLUSTER,
+	API_SHAPE_KUBO,
 	API_SHAPE_BOTH, /* where the path is not known */
 };
 

@@ -9,14 +9,16 @@ void reply_header(struct call *c, const char *name, const char *value)
 
 bool reply_error(struct call *c, enum api_error error, const char *detail)
 {
-	enum api_shape shape = c->ipfs_cluster ? API_SHAPE_IPFS_CLUSTER
-			       : c->psa        ? API_SHAPE_PSA
-					       : API_SHAPE_PROBLEM;
+	enum api_shape shape = c->ipfs_proxy     ? API_SHAPE_KUBO
+			       : c->ipfs_cluster ? API_SHAPE_IPFS_CLUSTER
+			       : c->psa          ? API_SHAPE_PSA
+						 : API_SHAPE_PROBLEM;
 	const char *retry = api_error_retry(error);
 
 	c->refused = api_error_code(error);
 	c->res->body.len = 0;
-	c->res->status = api_error_status(error);
+	/* Kubo's clients take every 404 for an unknown command, and drop its text. */
+	c->res->status = c->ipfs_proxy && error == API_NOT_FOUND ? 400 : api_error_status(error);
 	c->res->content_type = api_error_body(shape, error, c->res->status, detail, &c->res->body);
 	if (retry && error != API_RATE)
 		reply_header(c, "Retry-After", retry);
@@ -104,11 +106,20 @@ static void durable_ipfs_cluster(void *ctx, const struct err *failed)
 		http_token_release(ctx);
 }
 
+static void durable_ipfs_proxy(void *ctx, const struct err *failed)
+{
+	if (failed)
+		not_durable(ctx, API_SHAPE_KUBO, failed);
+	else
+		http_token_release(ctx);
+}
+
 void reply_when_durable(struct call *c, uint64_t mark)
 {
 	store_when_durable(c->api->options.store, mark,
-			   c->ipfs_cluster ? durable_ipfs_cluster
-			   : c->psa        ? durable_psa
-					   : durable_v1,
+			   c->ipfs_proxy     ? durable_ipfs_proxy
+			   : c->ipfs_cluster ? durable_ipfs_cluster
+			   : c->psa          ? durable_psa
+					     : durable_v1,
 			   http_response_hold(c->res));
 }

@@ -8,7 +8,7 @@
 #include "content/published.h"
 #include "net/url.h"
 #include "role/api/call.h"
-#include "role/api/ipfs_cluster/ic.h"
+#include "role/api/ipfs_cluster/proxy.h"
 #include "role/api/once.h"
 
 struct api *api_new(const struct api_options *options)
@@ -19,6 +19,7 @@ struct api *api_new(const struct api_options *options)
 	api->main.api = api;
 	api->main.table.routes = api_routes(&api->main.table.n);
 	api->ipfs_cluster = (struct api_listener){ api, ic_routes, true };
+	api->ipfs_proxy = (struct api_listener){ api, proxy_routes, true, true };
 	if (api->options.search_us == 0)
 		api->options.search_us = 500 * US_PER_MS;
 	if (api->options.peer_up_us == 0)
@@ -142,7 +143,7 @@ static bool begins(struct slice path, const char *prefix)
 static enum api_shape shape_of(const struct api_listener *l, struct slice path)
 {
 	if (l->ipfs_cluster)
-		return API_SHAPE_IPFS_CLUSTER;
+		return l->ipfs_proxy ? API_SHAPE_KUBO : API_SHAPE_IPFS_CLUSTER;
 	if (path.len == 0)
 		return API_SHAPE_BOTH;
 	return begins(path, "/pins") ? API_SHAPE_PSA : API_SHAPE_PROBLEM;
@@ -161,7 +162,8 @@ static const char cors[] =
 static const char ipfs_cluster_cors[] =
 	"Vary: Origin\r\n"
 	"Access-Control-Allow-Origin: *\r\n"
-	"Access-Control-Expose-Headers: Retry-After, X-Chunked-Output, X-Stream-Error\r\n";
+	"Access-Control-Expose-Headers: Retry-After, X-Chunked-Output, X-Stream-Error, "
+	"X-Stream-Output, X-Content-Length\r\n";
 
 /* Which methods a path has: for Allow. */
 static const char *allow_text(struct call *c, unsigned allowed)
@@ -252,6 +254,7 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 	*c = (struct call){ .api = l->api, .req = req, .res = res, .mem = req->mem };
 	req->call = c;
 	c->ipfs_cluster = l->ipfs_cluster;
+	c->ipfs_proxy = l->ipfs_proxy;
 	c->psa = shape_of(l, req->path) == API_SHAPE_PSA;
 	c->route = find_route(l, req->method, req->path, c->params, &allowed);
 	if (!c->route && allowed && req->method == METHOD_OPTIONS) {
@@ -259,6 +262,8 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 	} else if (!c->route && allowed) {
 		reply_error(c, API_METHOD, "");
 		reply_header(c, "Allow", allow_text(c, allowed));
+	} else if (!c->route && l->ipfs_proxy) {
+		reply_error(c, API_FORBIDDEN, PROXY_REFUSAL);
 	} else if (!c->route) {
 		reply_error(c, API_NOT_FOUND, "");
 	} else if (!call_is_at_once(c) && !readiness_admit(l->api->options.readiness, res)) {
@@ -271,7 +276,9 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 static bool waits_for_node(const struct route *route)
 {
 	return route->handler == v1_pin_content || route->handler == v1_pin_stat ||
-	       route->handler == v1_pin_entries || route->handler == v1_download;
+	       route->handler == v1_pin_entries || route->handler == v1_download ||
+	       route->handler == proxy_cat || route->handler == proxy_get ||
+	       route->handler == proxy_ls;
 }
 
 static enum http_way way(void *ctx, struct http_request *req)
@@ -358,4 +365,10 @@ void api_ipfs_cluster_app(struct api *api, struct http_app *out)
 	api_app(api, out);
 	out->ctx = &api->ipfs_cluster;
 	out->headers = ipfs_cluster_cors;
+}
+
+void api_ipfs_proxy_app(struct api *api, struct http_app *out)
+{
+	api_ipfs_cluster_app(api, out);
+	out->ctx = &api->ipfs_proxy;
 }

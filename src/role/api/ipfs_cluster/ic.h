@@ -79,6 +79,17 @@ void ic_write_status(const struct call *c, const struct ic_pin *pin, const struc
 bool ic_pin_options(struct call *c, const struct ic_query *q, struct pin_ask *out,
 		    struct err *err) MUST_CHECK;
 
+/* Sets the CID from a CID or an IPFS path without its first slash, unless it sets c->refused. */
+bool ic_read_path(struct call *c, struct slice path, struct pin_ask *out,
+		  struct err *err) MUST_CHECK;
+
+/* For an update: the new pin copies an existing one, apart from a given name and expiry. */
+void ic_copy_options(const struct ic_pin *from, struct pin_ask *ask);
+
+/* Removes all of the owner's pins of a CID.  The result is the first refusal, if there is one. */
+bool ic_remove_pins(struct call *c, const struct pins_call *call, struct slice cid,
+		    struct pins_result *result, uint64_t *mark, struct err *err) MUST_CHECK;
+
 /* Creates the owner's pin of the CID or updates it, durably. */
 bool ic_put_pin(struct call *c, const struct pins_call *call, const struct pin_ask *ask,
 		struct pins_result *result, struct err *err) MUST_CHECK;

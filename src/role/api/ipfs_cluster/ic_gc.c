@@ -1,4 +1,4 @@
-/* POST /ipfs/gc: collects garbage on one node after another, and replies as each finishes. */
+/* POST /ipfs/gc, and repo/gc of the proxy: collects garbage on one node after another, and replies as each finishes. */
 #include "role/api/ipfs_cluster/ic.h"
 
 struct collecting {
@@ -8,6 +8,7 @@ struct collecting {
 	bool ordered;      /* for peers.at[at] */
 	int64_t last_done; /* its gc_at before the order */
 	struct json_writer w;
+	const char *failure; /* the last one, for the proxy */
 };
 
 /* The removed blocks are counted, not listed. */
@@ -16,6 +17,12 @@ static void write_result(struct collecting *g, uint64_t removed, const char *err
 	const struct peer_row *peer = &g->peers.at[g->at++];
 
 	g->ordered = false;
+	if (g->c->ipfs_proxy) {
+		if (*error)
+			g->failure = arena_printf(g->c->mem, "%.*s: %s", SLICE_FMT(peer->peer_id),
+						  error);
+		return;
+	}
 	json_key_slice(&g->w, peer->peer_id);
 	json_begin_object(&g->w);
 	json_key_str(&g->w, "peer", peer->peer_id);
@@ -71,9 +78,27 @@ static bool next(void *arg, struct buf *out, enum http_next *then, struct err *e
 	return true;
 }
 
+/* Kubo lists the removed blocks, which are not known here, so only a failure gives output. */
+static bool next_for_proxy(void *arg, struct buf *out, enum http_next *then, struct err *err UNUSED)
+{
+	struct collecting *g = arg;
+
+	if (g->at < g->peers.n) {
+		*then = advance(g) ? HTTP_NEXT_NOW : HTTP_NEXT_LATER;
+		return true;
+	}
+	if (g->failure)
+		api_error_body(API_SHAPE_KUBO, API_UNAVAILABLE, 0, g->failure, out);
+	http_response_trailer(g->c->res, "X-Stream-Error", slice_str(g->failure ? g->failure : ""));
+	*then = HTTP_NEXT_END;
+	return true;
+}
+
 bool ic_gc(struct call *c, struct err *err)
 {
 	static const struct http_stream_ops ops = { .next = next, .close = ic_close_nothing };
+	static const struct http_stream_ops proxy_ops = { .next = next_for_proxy,
+							  .close = ic_close_nothing };
 	struct collecting *g = arena_new_of(c->mem, struct collecting);
 	struct ic_query q;
 
@@ -81,5 +106,5 @@ bool ic_gc(struct call *c, struct err *err)
 	c->target = "gc";
 	return ic_query_read(c, &q, err) &&
 	       ic_peers_read(c, ic_query_is_true(&q, "local"), &g->peers, err) &&
-	       ic_reply_stream(c, &ops, g);
+	       ic_reply_stream(c, c->ipfs_proxy ? &proxy_ops : &ops, g);
 }

@@ -16,7 +16,7 @@ static bool parse_cid(struct slice text, struct arena *mem, struct pin_ask *out,
 	return true;
 }
 
-static bool resolve(struct call *c, struct pin_ask *out, struct err *err)
+static bool resolve(struct call *c, struct slice path, struct pin_ask *out, struct err *err)
 {
 	struct node_loan loan;
 	struct slice cid;
@@ -27,23 +27,22 @@ static bool resolve(struct call *c, struct pin_ask *out, struct err *err)
 		return false;
 	if (!loan.link)
 		return reply_error(c, API_UNAVAILABLE, loan.refusal);
-	ok = content_resolve(loan.link, c->params[0], c->mem, &cid, err);
+	ok = content_resolve(loan.link, path, c->mem, &cid, err);
 	node_loan_return(&loan);
 	return ok && parse_cid(cid, c->mem, out, err);
 }
 
-/* Reads the CID or IPFS path in the URL, unless it sets c->refused. */
-static bool read_path(struct call *c, struct pin_ask *out, struct err *err)
+bool ic_read_path(struct call *c, struct slice path, struct pin_ask *out, struct err *err)
 {
-	struct slice path = c->params[0], space = SLICE_OF(path.ptr, path.len > 5 ? 5 : 0);
+	struct slice space = SLICE_OF(path.ptr, path.len > 5 ? 5 : 0);
 	struct slice rest = SLICE_OF(path.ptr + space.len, path.len - space.len);
 
 	out->cid = SLICE_LIT("");
 	if (slice_eq_str(space, "ipns/"))
-		return resolve(c, out, err);
+		return resolve(c, path, out, err);
 	if (!slice_eq_str(space, "ipfs/") && !slice_eq_str(space, "ipld/"))
 		return parse_cid(path, c->mem, out, err);
-	return memchr(rest.ptr, '/', rest.len) ? resolve(c, out, err)
+	return memchr(rest.ptr, '/', rest.len) ? resolve(c, path, out, err)
 					       : parse_cid(rest, c->mem, out, err);
 }
 
@@ -87,6 +86,11 @@ static void inherit(struct pin_ask *ask, const struct owner_pin *from)
 	ask->zones = from->zones;
 	ask->peer_tags = from->peer_tags;
 	ask->priority = from->priority;
+	if (!(ask->given & ASK_NAME))
+		ask->name = from->name;
+	if (!(ask->given & ASK_META))
+		ask->meta = from->meta;
+	ask->given |= ASK_NAME | ASK_META;
 	if (ask->given & ASK_REPLICAS)
 		return;
 	ask->given |= ASK_REPLICAS;
@@ -126,7 +130,21 @@ bool ic_put_pin(struct call *c, const struct pins_call *call, const struct pin_a
 	return change(c, call, old, *ask, result, &mark, err) && store_sync(store, mark, err);
 }
 
-/* pin-update: the new pin copies an existing one, apart from its name and expiry. */
+void ic_copy_options(const struct ic_pin *from, struct pin_ask *ask)
+{
+	ask->given &= ~(unsigned)ASK_REPLICAS;
+	inherit(ask, from->row);
+	ask->meta = from->row->meta;
+	ask->direct = from->row->mode == PIN_DIRECT;
+	ask->allocations = from->allocations;
+	if (ask->name.len == 0)
+		ask->name = from->row->name;
+	if (!(ask->given & ASK_EXPIRY) && from->row->expires_at) {
+		ask->given |= ASK_EXPIRY;
+		ask->expires_at = from->row->expires_at;
+	}
+}
+
 static bool copy_options(struct call *c, struct slice from, struct pin_ask *ask, struct err *err)
 {
 	struct pin_ask source;
@@ -138,17 +156,7 @@ static bool copy_options(struct call *c, struct slice from, struct pin_ask *ask,
 		return false;
 	if (!pin.row)
 		return reply_error(c, API_NOT_FOUND, IC_NOT_FOUND);
-	ask->given &= ~(unsigned)ASK_REPLICAS;
-	inherit(ask, pin.row);
-	ask->meta = pin.row->meta;
-	ask->direct = pin.row->mode == PIN_DIRECT;
-	ask->allocations = pin.allocations;
-	if (ask->name.len == 0)
-		ask->name = pin.row->name;
-	if (!(ask->given & ASK_EXPIRY) && pin.row->expires_at) {
-		ask->given |= ASK_EXPIRY;
-		ask->expires_at = pin.row->expires_at;
-	}
+	ic_copy_options(&pin, ask);
 	return true;
 }
 
@@ -189,7 +197,7 @@ bool ic_pin(struct call *c, struct err *err)
 	struct slice from;
 
 	if (!ic_query_read(c, &q, err) || !ic_pin_options(c, &q, &ask, err) ||
-	    !read_path(c, &ask, err))
+	    !ic_read_path(c, c->params[0], &ask, err))
 		return false;
 	from = ic_query_get(&q, "pin-update");
 	if (!c->refused && from.len > 0 && !copy_options(c, from, &ask, err))
@@ -212,7 +220,7 @@ static bool read_target(struct call *c, struct ic_pin *pin, struct err *err)
 	struct pin_ask target;
 
 	*pin = (struct ic_pin){ 0 };
-	return read_path(c, &target, err) &&
+	return ic_read_path(c, c->params[0], &target, err) &&
 	       (c->refused || ic_pin_read(c, target.cid, NULL, c->mem, pin, err));
 }
 
@@ -233,36 +241,51 @@ bool ic_allocation(struct call *c, struct err *err)
 	return reply_json(c, 200);
 }
 
-bool ic_unpin(struct call *c, struct err *err)
+bool ic_remove_pins(struct call *c, const struct pins_call *call, struct slice cid,
+		    struct pins_result *result, uint64_t *mark, struct err *err)
 {
-	struct pins_call call = call_pins(c);
 	struct pins_result *results;
 	struct pin_target *targets;
 	struct pin_page page;
+
+	*result = (struct pins_result){ PINS_NOT_FOUND, IC_NOT_FOUND };
+	if (!store_list(c->api->options.store, c->owner,
+			&(struct pin_filter){ .cids = &cid, .n_cids = 1 }, SLICE_LIT(""),
+			REQUESTS_PER_CID, c->mem, &page, err))
+		return false;
+	if (page.n == 0)
+		return true;
+	targets = arena_new_array(c->mem, struct pin_target, page.n);
+	results = arena_new_array(c->mem, struct pins_result, page.n);
+	for (size_t i = 0; i < page.n; i++)
+		targets[i] = (struct pin_target){ .id = page.rows[i].request_id };
+	if (!pins_remove(c->api->options.pins, call, targets, page.n, c->mem, results, mark, err))
+		return false;
+	for (size_t i = 0; i < page.n; i++) {
+		*result = results[i];
+		if (result->outcome != PINS_DONE && result->outcome != PINS_NOT_FOUND)
+			return true;
+	}
+	result->outcome = PINS_DONE; /* also if another call has removed one meanwhile */
+	return true;
+}
+
+bool ic_unpin(struct call *c, struct err *err)
+{
+	const struct pins_call call = call_pins(c);
+	struct pins_result result;
 	struct ic_pin pin;
-	uint64_t mark;
+	uint64_t mark = 0;
 
 	if (!read_target(c, &pin, err))
 		return false;
 	if (!pin.row)
 		return reply_no_pin(c);
-	if (!store_list(c->api->options.store, c->owner,
-			&(struct pin_filter){ .cids = &pin.cid, .n_cids = 1 }, SLICE_LIT(""),
-			REQUESTS_PER_CID, c->mem, &page, err))
+	if (!ic_remove_pins(c, &call, pin.cid, &result, &mark, err))
 		return false;
-	if (page.n == 0)
-		return reply_no_pin(c);
-	targets = arena_new_array(c->mem, struct pin_target, page.n);
-	results = arena_new_array(c->mem, struct pins_result, page.n);
-	for (size_t i = 0; i < page.n; i++)
-		targets[i] = (struct pin_target){ .id = page.rows[i].request_id };
-	if (!pins_remove(c->api->options.pins, &call, targets, page.n, c->mem, results, &mark, err))
-		return false;
-	for (size_t i = 0; i < page.n; i++) {
-		if (results[i].outcome != PINS_DONE && results[i].outcome != PINS_NOT_FOUND)
-			return reply_outcome(c, &results[i]);
-	}
-	kept_copies_headers(c, &results[page.n - 1]);
+	if (result.outcome != PINS_DONE)
+		return reply_outcome(c, &result);
+	kept_copies_headers(c, &result);
 	ic_write_pin(&pin, c->mem, &c->res->body);
 	reply_when_durable(c, mark);
 	return reply_json(c, 200);

@@ -1,0 +1,39 @@
+/*
+ * proxy.h -- the IPFS proxy of ipfs-cluster: a part of Kubo's RPC API, served on its own listener.
+ *
+ * Its commands act on the caller's pins, as those of ic.h do.  No request is forwarded to a node,
+ * and every command that is not in the route table is refused.
+ */
+#pragma once
+
+#include "role/api/ipfs_cluster/ic.h"
+
+#define PROXY_REFUSAL                                                                          \
+	"this command is not available; Pinfold's IPFS proxy serves add, block/put, dag/put, " \
+	"cat, get, ls, pin/add, pin/rm, pin/ls, pin/update, repo/stat, repo/gc, id and version"
+
+extern const struct route_table proxy_routes;
+
+route_handler proxy_pin_add, proxy_pin_rm, proxy_pin_update, proxy_pin_ls;
+route_handler proxy_add, proxy_block_put, proxy_dag_put;
+route_handler proxy_cat, proxy_get, proxy_ls;
+route_handler proxy_id, proxy_version, proxy_repo_stat;
+
+/* ---- proxy_routes.c: parameters ---------------------------------------------------------- */
+
+/* The arguments of a command, each without its first slash.  ERR_INVALID if there are fewer than
+ * `least` or more than `most`. */
+bool proxy_args(const struct call *c, const struct ic_query *q, size_t least, size_t most,
+		struct slice_list *out, struct err *err) MUST_CHECK;
+
+/* Reads a Boolean option as Kubo does.  `alias` is its short name, or NULL.  *out keeps its value if
+ * the option is not given. */
+bool proxy_flag(const struct ic_query *q, const char *name, const char *alias, bool *out,
+		struct err *err) MUST_CHECK;
+
+/* Those of the options in `names`, which ends with NULL, that are given, each with a leading '&'. */
+const char *proxy_pass_options(const struct ic_query *q, const char *const *names,
+			       struct arena *mem);
+
+/* A binary CID that is known to be valid, as Kubo prints it. */
+const char *proxy_cid_text(struct slice cid, struct arena *mem);

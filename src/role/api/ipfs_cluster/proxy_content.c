@@ -1,0 +1,92 @@
+/* cat, get and ls of the IPFS proxy, for paths that begin at one of the caller's pins. */
+#include <stdlib.h>
+
+#include "content/dag_path.h"
+#include "model/excerpt.h"
+#include "role/api/download_reply.h"
+#include "role/api/ipfs_cluster/proxy.h"
+
+static bool serve(struct call *c, const struct ic_query *q, struct download_ask ask,
+		  struct err *err)
+{
+	const struct owner_pin *pin;
+	struct slice_list args;
+	struct slice path, root;
+	struct cid cid;
+
+	if (!proxy_args(c, q, 1, 1, &args, err))
+		return false;
+	path = args.at[0];
+	root = slice_cut(&path, '/');
+	if (slice_eq_str(root, "ipns"))
+		return err_set(err, ERR_INVALID,
+			       "the IPFS proxy does not resolve names here; begin the path with "
+			       "the CID of a pin");
+	if (slice_eq_str(root, "ipfs"))
+		root = slice_cut(&path, '/');
+	if (!cid_parse(root, &cid, NULL, err) || !dag_path_clean(path, c->mem, &ask.path, err) ||
+	    !store_find_cid(c->api->options.store, c->owner, cid_slice(&cid), c->mem, &pin, err))
+		return false;
+	c->target = proxy_cid_text(cid_slice(&cid), c->mem);
+	if (!pin)
+		return reply_error(
+			c, API_NOT_FOUND,
+			arena_printf(
+				c->mem,
+				"%s is not pinned; begin the path with the CID of one of your pins",
+				c->target));
+	ask.id = pin->request_id;
+	ask.as_kubo = true;
+	return download_reply(c, &ask, err);
+}
+
+/* *out keeps its value if the option is not given. */
+static bool read_bytes(struct call *c, const struct ic_query *q, const char *name,
+		       const char *alias, uint64_t *out, struct err *err)
+{
+	const struct slice given = ic_query_get(q, name);
+	const struct slice text = given.len > 0 ? given : ic_query_get(q, alias);
+	const char *digits = (const char *)arena_copy(c->mem, text).ptr;
+
+	if (text.len > 0)
+		*out = strtoull(digits, NULL, 10); /* saturates */
+	return strspn(digits, "0123456789") == text.len ||
+	       err_set(err, ERR_INVALID, "%s is \"%s\"; it must be a number of bytes", name,
+		       excerpt(text).text);
+}
+
+bool proxy_cat(struct call *c, struct err *err)
+{
+	struct download_ask ask = { .format = DOWNLOAD_FILE, .length = UINT64_MAX };
+	struct ic_query q;
+
+	return ic_query_read(c, &q, err) && read_bytes(c, &q, "offset", "o", &ask.offset, err) &&
+	       read_bytes(c, &q, "length", "l", &ask.length, err) && serve(c, &q, ask, err);
+}
+
+static bool relay(struct call *c, enum download_format format, const char *const *passed,
+		  struct err *err)
+{
+	struct ic_query q;
+
+	return ic_query_read(c, &q, err) &&
+	       serve(c, &q,
+		     (struct download_ask){ .format = format,
+					    .options = proxy_pass_options(&q, passed, c->mem) },
+		     err);
+}
+
+bool proxy_get(struct call *c, struct err *err)
+{
+	static const char *const passed[] = { "archive",           "a", "compress", "C",
+					      "compression-level", "l", NULL };
+
+	return relay(c, DOWNLOAD_KUBO_GET, passed, err);
+}
+
+bool proxy_ls(struct call *c, struct err *err)
+{
+	static const char *const passed[] = { "resolve-type", "size", "stream", "s", NULL };
+
+	return relay(c, DOWNLOAD_KUBO_LS, passed, err);
+}
