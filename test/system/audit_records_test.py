@@ -11,6 +11,7 @@ import json
 import os
 import re
 
+import ipfs_cluster
 import payments
 import servers
 import standardwebhooks
@@ -22,6 +23,9 @@ from tenants import FORM, WALLET_URL, Tenant, Wallet, audit, form, grant, key_id
 SERVICE = None  # the owner of a record about the service
 PROVIDER_SECRET = "whsec_" + base64.b64encode(b"s" * 24).decode()
 CHANGES_NOTHING = {"POST /v1/auth/challenge", "POST /v1/auth/check", "POST /v1/pins/{id}/links", "cluster POST /token"}
+PROXY = "cluster POST /api/v0"
+CHANGES_NOTHING |= {f"{PROXY}/{c}" for c in ("pin/ls", "pin/ls/{arg}", "cat", "get", "ls")}
+CHANGES_NOTHING |= {f"{PROXY}/{c}" for c in ("repo/stat", "id", "version")}
 SOURCE = "0" * 26  # the id of another store
 FOLLOWED = "k51qzi5uqu5dlsr7wl94359tbhaxhacz9ninrkj99zhhs2jdcmoqhujz0n27rh"
 ROUTES = {}
@@ -64,9 +68,9 @@ def of_pin(make):
     return lambda t: make(t.p.pin(cid := fresh(), t.acme.key), cid)
 
 
-def upload(t):
+def upload(t, query="cid-version=1"):
     data = os.urandom(8)
-    return Call(cid_of(data), raw=form(data), query="cid-version=1", headers=FORM)
+    return Call(cid_of(data), raw=form(data), query=query, headers=FORM)
 
 
 def service(target, param="", body=None, **more):
@@ -97,6 +101,14 @@ route("cluster POST /pins/{*path}", of_new_cid(lambda cid: Call(cid, cid)))
 route("cluster DELETE /pins/{*path}", of_pin(lambda pin, cid: Call(f"{pin} {cid}", cid)))
 route("cluster POST /pins/{cid}/recover", of_pin(lambda _, cid: Call(cid, cid)))
 route("cluster POST /pins/recover", lambda t: Call(""))
+route(f"{PROXY}/add", upload)
+route(f"{PROXY}/block/put", lambda t: upload(t, "pin=true"))
+route(f"{PROXY}/dag/put", lambda t: upload(t, "pin=true&input-codec=raw&store-codec=raw"))
+route(f"{PROXY}/pin/add", of_new_cid(lambda cid: Call(cid, query=f"arg={cid}")))
+route(f"{PROXY}/pin/add/{{arg}}", of_new_cid(lambda cid: Call(cid, cid)))
+route(f"{PROXY}/pin/rm", of_pin(lambda pin, cid: Call(f"{pin} {cid}", query=f"arg={cid}")))
+route(f"{PROXY}/pin/rm/{{arg}}", of_pin(lambda pin, cid: Call(f"{pin} {cid}", cid)))
+route(f"{PROXY}/pin/update", of_pin(lambda pin, cid: Call(f"replaces {pin}", query=f"arg={cid}&arg={fresh()}")))
 
 route(
     "POST /v1/keys",
@@ -235,6 +247,7 @@ route("POST /v1/migration/export", lambda t: Call("export", body={"owner": "acme
 
 route("POST /v1/peers/{peer}/gc", lambda t: service("gc", t.node.id))
 route("cluster POST /ipfs/gc", lambda t: service("gc"))
+route(f"{PROXY}/repo/gc", lambda t: service("gc"))
 route("POST /v1/peers/{peer}/verify", lambda t: service("verify", t.node.id))
 route("POST /v1/peers/{peer}/unbind", lambda t: service(t.node.id, t.node.id))
 route("POST /v1/peers", lambda t: service("now active", body={"url": t.spare.url}))
@@ -261,6 +274,8 @@ class Audited(servers.Story):
         [cls.node], cls.issuer = servers.Kubos(cls.dir, 1).nodes, Issuer(cls.dir)
         cls.cluster_port, cls.spare = servers.free_port(), servers.FakeKubo("--id", SPARE)
         options = {"auth_wallet_url": WALLET_URL, "ipfs_cluster_listen": f"127.0.0.1:{cls.cluster_port}"}
+        cls.proxy_port = servers.free_port()
+        options["ipfs_cluster_proxy_listen"] = f"127.0.0.1:{cls.proxy_port}"
         cls.p = Pinfold(cls.dir, [cls.node.url], audit_level="changes", **options, **payments.FAST)
         cls.p.up_env = cls.p.env(key=False, PINFOLD_BILLING_EXTERNAL_WEBHOOK_SECRET=PROVIDER_SECRET)
         cls.p.start()
@@ -291,14 +306,14 @@ class Routes(Audited):
         headers |= {"Authorization": f"Bearer {call.key or self.p.key}"} if call.key != "" else {}
         path = re.sub("{.*}", call.param, pattern) + "?" + call.query
         body = call.raw if call.body is None else json.dumps(call.body)
-        port = self.cluster_port if listener else self.p.port
+        port = self.proxy_port if name.startswith(PROXY) else self.cluster_port if listener else self.p.port
         reply, records = self.recorded(lambda: servers.ask(port, method, path, body, headers | call.headers))
         return reply, [record for record in records if record["operation"] == f"{method} {pattern}"]
 
     def test_each_mutating_route_has_an_entry(self):
         paths = self.p.ask("GET", "/v1/openapi.json").json["paths"]
         found = {f"{method.upper()} {path}" for path in paths for method in set(paths[path]) - {"parameters", "get"}}
-        table = (servers.ROOT / "src/role/api/ipfs_cluster/ic_routes.c").read_text()
+        table = ipfs_cluster.route_tables()
         found |= {f"cluster {m} {path}" for m, path in re.findall(r'METHOD_(\w+), "(.*?)"', table) if m != "GET"}
         self.assertEqual(found - CHANGES_NOTHING, set(ROUTES))
 

@@ -6,6 +6,7 @@ ipfs-cluster listener, and from gRPC reflection.
 import re
 import time
 
+import ipfs_cluster
 import servers
 from grpc_client import Grpc
 from identity import Issuer
@@ -23,8 +24,10 @@ class EveryRoute(servers.Story):
     def setUpClass(cls):
         super().setUpClass()
         issuer, kubo, cls.cluster_port = Issuer(cls.dir), servers.FakeKubo(), servers.free_port()
+        cls.proxy_port = servers.free_port()
         cls.p = p = Pinfold(cls.dir, [kubo.url], auth_oidc_issuer=issuer.url, auth_oidc_audience="pinfold",
                             auth_oidc_default_role="owner-admin", auth_session_ttl="1s",
+                            ipfs_cluster_proxy_listen=f"127.0.0.1:{cls.proxy_port}",
                             ipfs_cluster_listen=f"127.0.0.1:{cls.cluster_port}").start()
         other = Pinfold(cls.dir / "other", [kubo.url]).start()
         revoked = p.ask("POST", "/v1/keys", {"scope": "admin"}).json
@@ -51,11 +54,12 @@ class EveryRoute(servers.Story):
         found = [(f"{method.upper()} {path}", item[method]["x-action"], caller(self.p.port, method.upper(), path))
                  for path, item in self.p.ask("GET", "/v1/openapi.json", key="").json["paths"].items()
                  for method in set(item) - {"parameters"}]
-        table = (servers.ROOT / "src/role/api/ipfs_cluster/ic_routes.c").read_text()
+        table = ipfs_cluster.route_tables()
         rows = re.findall(r'METHOD_(\w+), "(.*?)",\s+ACTION_(\w+)', table)
         self.assertEqual(len(rows), table.count("METHOD_"))
         return found + [(f"ipfs-cluster {method} {path}", action.lower().replace("_", ":"),
-                         caller(self.cluster_port, method, path)) for method, path, action in rows]
+                         caller(self.proxy_port if path.startswith("/api/v0/") else self.cluster_port, method, path))
+                        for method, path, action in rows]
 
     def test_only_the_listed_routes_are_public(self):
         self.assertEqual({name for name, _, call in self.routes() if call("") not in (401, 403)}, PUBLIC)

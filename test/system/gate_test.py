@@ -10,6 +10,7 @@ import json
 import os
 import re
 
+import ipfs_cluster
 import payments
 import servers
 from grpc_client import Grpc
@@ -87,6 +88,11 @@ class Case:
         status = servers.ask(self.test.cluster_port, method, target, body, headers).status
         return status if status >= 300 else None
 
+    def proxy(self, command, body=None):
+        headers = {"Authorization": f"Bearer {self.key}", **(FORM if body else {})}
+        status = servers.ask(self.test.proxy_port, "POST", f"/api/v0/{command}", body, headers).status
+        return status if status >= 300 else None
+
     def rpc(self, method, request):
         try:
             self.test.grpc.start(f"pinfold.v1.Pins/{method}", request, self.key)
@@ -117,6 +123,17 @@ path("cluster POST /pins/{*path}", "create")(lambda c: c.cluster("POST", f"/pins
 path("cluster POST /pins/{*path}", "revise")(lambda c: c.cluster("POST", f"/pins/{c.old}?name=n2"))
 path("cluster DELETE /pins/{*path}", "remove")(lambda c: c.cluster("DELETE", f"/pins/{c.old}"))
 path("cluster POST /pins/{cid}/recover", "retry", True)(lambda c: c.cluster("POST", f"/pins/{c.old}/recover"))
+PROXY = "cluster POST /api/v0"
+path(f"{PROXY}/pin/add", "create")(lambda c: c.proxy(f"pin/add?arg={c.new}&name=n"))
+path(f"{PROXY}/pin/add/{{arg}}", "revise")(lambda c: c.proxy(f"pin/add/{c.old}?name=n2"))
+path(f"{PROXY}/pin/rm", "remove")(lambda c: c.proxy(f"pin/rm?arg={c.old}"))
+path(f"{PROXY}/pin/rm/{{arg}}", "remove")(lambda c: c.proxy(f"pin/rm/{c.old}"))
+path(f"{PROXY}/pin/update", "replace")(lambda c: c.proxy(f"pin/update?arg={c.old}&arg={c.new}"))
+path(f"{PROXY}/pin/update", "create")(lambda c: c.proxy(f"pin/update?arg={c.old}&arg={c.new}&unpin=false"))
+path(f"{PROXY}/add", "create")(lambda c: c.proxy("add?pin-name=n&cid-version=1", form(c.data)))
+path(f"{PROXY}/block/put", "create")(lambda c: c.proxy("block/put?pin=true&pin-name=n", form(c.data)))
+path(f"{PROXY}/dag/put", "create")(
+    lambda c: c.proxy("dag/put?pin=true&pin-name=n&input-codec=raw&store-codec=raw", form(c.data)))
 
 
 @path("cluster POST /pins/{*path}", "replace")
@@ -175,7 +192,7 @@ class Gate(servers.Story):
         names = [f"{age}.{owner}.example" for age in ("old", "new") for owner in REFUSED]
         os.environ["IPFS_NS_MAP"] = ",".join(f"{name}:/ipfs/{cid_of(name)}" for name in names)
         [cls.node] = servers.Kubos(cls.dir, 1).nodes
-        cls.cluster_port = servers.free_port()
+        cls.cluster_port, cls.proxy_port = servers.free_port(), servers.free_port()
         # No inventory check runs, because it would remove what a refused call has left on the node.
         cls.p = servers.Pinfold(
             cls.dir,
@@ -183,6 +200,7 @@ class Gate(servers.Story):
             **payments.FAST,
             billing_debt_restrict_days="1",
             ipfs_cluster_listen=f"127.0.0.1:{cls.cluster_port}",
+            ipfs_cluster_proxy_listen=f"127.0.0.1:{cls.proxy_port}",
             worker_compare="1h",
             worker_retry_min="1h",
             worker_retry_max="1h",
@@ -264,7 +282,7 @@ class Gate(servers.Story):
             for method in set(item) - {"parameters"}
             if item[method]["x-action"] in actions
         }
-        table = (servers.ROOT / "src/role/api/ipfs_cluster/ic_routes.c").read_text()
+        table = ipfs_cluster.route_tables()
         rows = re.findall(r'METHOD_(\w+), "(.*?)",\s+ACTION_(\w+)', table)
         self.assertEqual(len(rows), table.count("METHOD_"))
         found |= {
@@ -279,7 +297,7 @@ class Gate(servers.Story):
                 with self.subTest(owner=owner, route=route, operation=operation):
                     until(case.is_settled, "the node has tried the pin")
                     before = self.revisions(owner)
-                    if operation not in refused and call is not migrate and "add" not in route:
+                    if operation not in refused and call is not migrate and not re.search(r"(?<!pin)/add|/put", route):
                         self.put_block(case.data)
                     error = call(case)
                     if operation in refused:

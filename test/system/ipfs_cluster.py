@@ -14,6 +14,12 @@ from servers import until
 TOOL = str(servers.ROOT / "tools/ipfs-cluster")
 
 
+def route_tables():
+    """The source of the route tables of Pinfold's two ipfs-cluster listeners."""
+    folder = servers.ROOT / "src/role/api/ipfs_cluster"
+    return (folder / "ic_routes.c").read_text() + (folder / "proxy_routes.c").read_text()
+
+
 def isolate():
     """Runs this program again in a network namespace that has only a loopback interface."""
     if "PINFOLD_TEST_ISOLATED" in os.environ:
@@ -39,7 +45,7 @@ def ctl(port, *args, code=0, auth=None):
 class Peer:
     """One peer beside `kubo`. `port` is its REST API. Unless `quick`, it keeps the default intervals."""
 
-    def __init__(self, directory, kubo, consensus="crdt", quick=True, psa_port=None):
+    def __init__(self, directory, kubo, consensus="crdt", quick=True, psa_port=None, proxy_port=None):
         assert "PINFOLD_TEST_ISOLATED" in os.environ, "call isolate() first"
         self.dir = pathlib.Path(directory)
         self.port, self.swarm_port, self.process = servers.free_port(), servers.free_port(), None
@@ -49,8 +55,11 @@ class Peer:
         config["cluster"] |= {"secret": "00" * 32, "mdns_interval": "0s", "peername": self.dir.name,
                               "listen_multiaddress": [f"/ip4/127.0.0.1/tcp/{self.swarm_port}"]}
         psa = config["api"]["pinsvcapi"] | {"http_listen_multiaddress": f"/ip4/127.0.0.1/tcp/{psa_port}"}
+        proxy = config["api"]["ipfsproxy"] | {"listen_multiaddress": f"/ip4/127.0.0.1/tcp/{proxy_port}",
+                                              "node_multiaddress": f"/ip4/127.0.0.1/tcp/{kubo.port}"}
         config["api"] = {"restapi": config["api"]["restapi"] | {
             "http_listen_multiaddress": f"/ip4/127.0.0.1/tcp/{self.port}"}} | ({"pinsvcapi": psa} if psa_port else {})
+        config["api"] |= {"ipfsproxy": proxy} if proxy_port else {}
         config["ipfs_connector"]["ipfshttp"]["node_multiaddress"] = f"/ip4/127.0.0.1/tcp/{kubo.port}"
         if quick:
             config["cluster"]["monitor_ping_interval"] = "1s"

@@ -123,6 +123,8 @@ foreach name, t : {
   'kubo_oldest': ['kubo_versions_test.py', ['Oldest'], ['once', 'full']],
   'go_state': ['go_peer_test.py', ['State'], ['once', 'full']],
   'go_peers': ['go_peer_test.py', ['Peers'], ['once', 'full']],
+  'ipfs_proxy': ['ipfs_proxy_test.py', ['Commands', 'Content'], ['full']],
+  'ipfs_proxy_original': ['ipfs_proxy_test.py', ['BesideTheOriginal'], ['once', 'full']],
   'ipfs_cluster_ctl': ['ipfs_cluster_ctl_test.py', ['Ctl'], ['once', 'full']],
 }
   test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],

@@ -1,0 +1,260 @@
+#!/usr/bin/env python3
+"""The IPFS proxy, used by Kubo's command line and by kubo-rpc-client, on real Kubo nodes."""
+
+import base64
+import io
+import json
+import os
+import subprocess
+import sys
+import tarfile
+
+import ipfs_cluster
+import servers
+from servers import cid_of, until
+
+CLIENT = str(servers.ROOT / "tools/kubo-client")
+FORM = {"Content-Type": "multipart/form-data; boundary=b"}
+SERVED = {"add", "block/put", "dag/put", "cat", "get", "ls", "repo/stat", "repo/gc", "id", "version"}
+SERVED |= {"pin/add", "pin/rm", "pin/ls", "pin/update"}
+
+
+def form(*files):
+    head = b'--b\r\nContent-Disposition: form-data; name="file"; filename="f%d"\r\n\r\n'
+    return b"".join(head % i + data + b"\r\n" for i, data in enumerate(files)) + b"--b--\r\n"
+
+
+class Base(servers.Story):
+    maxDiff = None
+
+    @classmethod
+    def start(cls, node, **options):
+        cls.node, cls.port = node, servers.free_port()
+        cls.p = servers.Pinfold(cls.dir, [node.url], ipfs_cluster_proxy_listen=f"127.0.0.1:{cls.port}", **options)
+        cls.addClassCleanup(cls.p.start().stop)
+        until(lambda: any(peer["up"] and "foreign_pins" in peer for peer in cls.p.peers()), "the node is up")
+        cls.program = subprocess.check_output([servers.KUBO_TOOL, "install"], text=True).split()[-1]
+        (cls.dir / "site/sub").mkdir(parents=True)
+        (cls.dir / "site/index.html").write_text("<p>hello</p>")
+        (cls.dir / "site/sub/big").write_bytes(bytes(range(256)) * 4000)
+
+    def setUp(self):
+        self.key = self.p.owner_key(self._testMethodName)
+
+    def ipfs(self, *args, port=None, code=0, stdin=b""):
+        done = subprocess.run(
+            [self.program, "--api", f"/ip4/127.0.0.1/tcp/{port or self.port}", f"--api-auth=basic:x:{self.key}", *args],
+            env=os.environ | {"IPFS_PATH": str(self.dir / "no-repo")},
+            cwd=self.dir,
+            input=stdin,
+            capture_output=True,
+            timeout=servers.PATIENCE,
+            check=False,
+        )
+        self.assertEqual(done.returncode, code, (args, done.stderr))
+        return (done.stderr if code else done.stdout).decode("latin-1").strip()
+
+    def rpc(self, command, body=None, key=None):
+        headers = {"Authorization": f"Bearer {key or self.key}", **(FORM if body else {})}
+        return servers.ask(self.port, "POST", f"/api/v0/{command}", body, headers)
+
+    def pins(self):
+        return {pin["cid"]: pin for pin in self.p.ask("GET", "/v1/pins", key=self.key, limit=1000).json["pins"]}
+
+    def add(self, *args, stdin=b""):
+        cid = self.ipfs("add", "-Q", *args, stdin=stdin)
+        until(lambda: self.pins()[cid]["status"] == "pinned", "the upload is pinned")
+        return cid
+
+
+class Commands(Base):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.start(servers.Kubos(cls.dir, 1).nodes[0], auth_hide_node_usage="true")
+
+    def test_each_command_of_kubo_is_served_or_refused(self):
+        def walk(command, path):
+            for sub in command["Subcommands"]:
+                yield f"{path}{sub['Name']}"
+                yield from walk(sub, f"{path}{sub['Name']}/")
+
+        commands = set(walk(self.node.rpc("commands").json, ""))
+        self.assertGreater(len(commands), 100)
+        replies = {command: self.rpc(command, key=self.p.key) for command in commands}
+        refused = {c for c, reply in replies.items() if reply.status == 403 and b"not available" in reply.body}
+        self.assertEqual(commands - refused, SERVED)
+        self.assertIn("not available", self.ipfs("config", "show", code=1))
+        self.assertEqual(servers.ask(self.port, "GET", f"/api/v0/pin/add?arg={cid_of(0)}").status, 405)
+        self.add(stdin=b"the node is running, and its collection has ended")
+
+    def test_pins_are_added_listed_and_removed(self):
+        a, b = cid_of("a"), cid_of("b")
+        self.assertEqual(self.ipfs("pin", "ls"), "")
+        self.ipfs("pin", "add", "--name", "both", a, f"/ipfs/{b}")
+        self.ipfs("pin", "add", "--recursive=false", c := cid_of("c"))
+        self.assertEqual(self.ipfs("pin", "ls", "--type=direct"), f"{c} direct")
+        for flags in (["--stream"], []):
+            listed = self.ipfs("pin", "ls", "--name", "ot", *flags).splitlines()
+            self.assertEqual(sorted(listed), sorted(f"{cid} recursive both" for cid in (a, b)))
+        self.assertIn("not part of the pinset", self.ipfs("pin", "rm", a, cid_of("absent"), code=1))
+        self.assertIn("pinned recursively", self.ipfs("pin", "rm", "--recursive=false", a, code=1))
+        self.assertEqual(set(self.pins()), {a, b, c})
+        self.ipfs("pin", "rm", a, c)
+        self.assertIn("is not pinned", self.ipfs("pin", "ls", a, code=1))
+        self.assertEqual(self.rpc(f"pin/ls/{b}").json, {"Keys": {b: {"Type": "recursive"}}})
+
+    def test_a_long_list_has_each_cid_once(self):
+        cids = [cid_of(i) for i in range(120)]
+        self.p.cli("pin", "add", *cids, PINFOLD_KEY=self.key)
+        self.p.pin(cids[0], self.key, name="again")
+        for flags in (["--stream"], []):
+            self.assertEqual(sorted(self.ipfs("pin", "ls", "-q", *flags).split()), sorted(cids))
+        self.p.cli("pin", "rm", *cids[1:], PINFOLD_KEY=self.key)
+
+    def test_pinning_again_and_updating_keep_the_options(self):
+        old, new, third = (self.node.put_block(os.urandom(9)) for _ in range(3))
+        options = {"name": "site", "meta": {"k": "v"}, "tags": ["t"]}
+        self.p.pin(old, self.key, mode="direct", **options)
+        self.ipfs("pin", "add", old)
+        self.ipfs("pin", "update", old, old)
+        self.ipfs("pin", "update", old, new)
+        self.ipfs("pin", "update", "--unpin=false", new, third)
+        found = {cid: {key: pin[key] for key in (*options, "mode")} for cid, pin in self.pins().items()}
+        self.assertEqual(found, dict.fromkeys((new, third), options | {"mode": "recursive"}))
+        self.ipfs("pin", "update", new, third)
+        self.assertEqual(self.ipfs("pin", "ls", "-q"), third)
+
+    def test_uploads_give_the_cids_that_kubo_gives(self):
+        for args in (
+            ["add", "-r", "site"],
+            ["add", "-w", "--cid-version=1", "--chunker=size-1000", "site/index.html", "site/sub/big"],
+            ["add", "--trickle", "--inline", "site/index.html", "site/sub/big"],
+            ["block", "put", "--pin", "--mhtype=blake3", "site/index.html"],
+            ["dag", "put", "--pin", "--store-codec=dag-json"],
+        ):
+            with self.subTest(args):
+                before, theirs = self.pins(), self.node.pins()
+                ours = self.ipfs(*args, stdin=b'{"n":1}')
+                self.assertEqual(set(self.pins()) - set(before), self.node.pins() - theirs)
+                direct = self.ipfs(*args, port=self.node.port, stdin=b'{"n":1}')
+                self.assertEqual(sorted(ours.splitlines()), sorted(direct.splitlines()))
+        self.assertEqual(len(self.pins()), 6)
+
+    def test_nothing_is_stored_without_a_pin(self):
+        data = os.urandom(9)
+        for command in ("add?pin=false", "add?pin=0", "block/put", "dag/put", "add?nocopy", "add?to-files=/x", "add?n"):
+            self.assertEqual(self.rpc(command, form(data)).status, 400, command)
+        self.assertFalse(self.node.has(cid_of(data)))
+
+    def test_a_denied_entry_refuses_the_whole_upload(self):
+        files = os.urandom(9), os.urandom(9)
+        self.p.cli("deny", "add", cid_of(files[1]))
+        for command in ("add?cid-version=1", "block/put?pin=true"):
+            reply = self.rpc(command, form(*files))
+            self.assertEqual((reply.status, reply.json["Type"]), (403, "error"))
+        self.assertEqual(self.pins(), {})
+        self.assertIn("deny list", self.ipfs("get", self.add("-r", "--cid-version=1", "site/sub"), code=1))
+
+    def test_nodes_are_not_for_tenants(self):
+        self.assertEqual([self.rpc(command).status for command in ("repo/gc", "repo/stat")], [403, 403])
+        self.assertEqual(self.rpc(f"id?arg={self.node.id}").status, 400)
+        self.assertEqual(self.ipfs("id", "-f", "<id>"), self.node.id)
+        self.assertEqual(self.rpc("version").json["Version"], self.node.rpc("version").json["Version"])
+        self.assertGreater(self.rpc("repo/stat", key=self.p.key).json["StorageMax"], 0)
+        garbage, self.key = self.node.put_block(os.urandom(9)), self.p.key
+        self.ipfs("repo", "gc")
+        self.assertFalse(self.node.has(garbage))
+
+
+class Content(Base):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.start(servers.Kubos(cls.dir, 1).nodes[0])
+
+    def test_content_reads_as_from_kubo(self):
+        root = self.add("-r", "site")
+        for args in (
+            ["cat", f"/ipfs/{root}/sub/big"],
+            ["cat", "--offset=3", "--length=5", f"{root}/index.html"],
+            ["cat", "--offset=99", f"{root}/index.html"],
+            ["ls", root],
+            ["ls", "--stream", f"{root}/sub"],
+        ):
+            self.assertEqual(self.ipfs(*args), self.ipfs(*args, port=self.node.port), args)
+        self.ipfs("get", "-o", "copy", root)
+        self.assertEqual((self.dir / "copy/sub/big").read_bytes(), (self.dir / "site/sub/big").read_bytes())
+        with tarfile.open(fileobj=io.BytesIO(self.rpc(f"get?archive=true&arg={root}/sub").body)) as archive:
+            self.assertEqual(archive.getnames(), ["sub", "sub/big"])
+        self.assertIn("not found in this pin", self.ipfs("cat", f"{root}/absent", code=1))
+
+    def test_only_the_callers_pins_are_served(self):
+        secret = self.add("-w", "--stdin-name=secret", stdin=os.urandom(9))
+        self.key = self.p.owner_key("another")
+        own = self.add("-w", "--stdin-name=own", stdin=b"own")
+        self.assertEqual(self.ipfs("pin", "ls", "-q"), own)
+        for path in (f"{secret}/secret", f"{own}/../{secret}/secret", "/ipns/x.test"):
+            for command in ("cat", "get", "ls", "pin/ls", "pin/rm"):
+                if not (command.startswith("pin") and "ipns" in path):
+                    self.assertEqual(self.rpc(f"{command}?arg={path}").status, 400, (command, path))
+        self.ipfs("pin", "add", "--recursive=false", secret)
+        for command in ("cat", "get", "ls"):
+            self.assertIn("direct pin", self.rpc(f"{command}?arg={secret}").json["Message"])
+
+
+class BesideTheOriginal(Base):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.nodes, cls.original = servers.Kubos(cls.dir, 2).nodes, servers.free_port()
+        cls.start(cls.nodes[0])
+        cls.real = ipfs_cluster.Peer(cls.dir / "real", cls.nodes[1], proxy_port=cls.original).start()
+
+    def setUp(self):
+        super().setUp()
+        [self.block] = {node.put_block(self._testMethodName.encode()) for node in self.nodes}
+        for cid in self.ipfs("pin", "ls", "-q", port=self.original).split():
+            self.ipfs("pin", "rm", cid, port=self.original)
+
+    def run_commands(self, port):
+        results = []
+
+        def run(*args, code=0):
+            out = self.ipfs(*args, port=port, code=code, stdin=b"{}")
+            listed = sorted(self.ipfs("pin", "ls", port=port).splitlines())
+            results.append((args, None if code else sorted(out.splitlines()), listed))
+            return out
+
+        root = run("add", "-Q", "-r", "site")
+        run("add", "--cid-version=1", "site/index.html")
+        run("dag", "put", "--pin")
+        run("pin", "add", f"/ipfs/{root}/sub")
+        run("pin", "ls", "--stream")
+        run("pin", "ls", root)
+        run("pin", "update", root, self.block)
+        run("pin", "ls", root, code=1)
+        run("pin", "rm", self.block)
+        run("pin", "rm", self.block, code=1)
+        return results
+
+    def test_kubos_command_line_gets_the_same_results(self):
+        self.assertEqual(self.run_commands(self.port), self.run_commands(self.original))
+
+    def test_kubo_rpc_client_gets_the_same_results(self):
+        def run(port):
+            login = "Basic " + base64.b64encode(f"x:{self.key}".encode()).decode()
+            script = servers.ROOT / "test/lib/kubo_client.mjs"
+            command = [CLIENT, script, f"http://127.0.0.1:{port}", login, self.block]
+            return json.loads(subprocess.check_output(command, timeout=servers.PATIENCE))
+
+        ours = run(self.port)
+        self.assertEqual(ours, run(self.original))
+        self.assertEqual(len(ours[-1][2]), 4)
+
+
+if __name__ == "__main__":
+    if "BesideTheOriginal" in sys.argv:
+        subprocess.run([CLIENT, "install"], check=True)
+        ipfs_cluster.isolate()
+    servers.main()
