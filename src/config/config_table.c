@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "auth/issuer.h"
+#include "auth/password.h"
 #include "cql/feature.h"
 #include "model/pin.h"
 #include "store/scylla/store_scylla.h"
@@ -70,6 +71,19 @@ static bool check_optional_owner(const char *text, const char **what)
 {
 	*what = "an owner's name: printable ASCII characters without spaces";
 	return !*text || owner_valid(slice_str(text));
+}
+
+static bool check_owner(const char *text, const char **what)
+{
+	return check_optional_owner(text, what) && *text;
+}
+
+static bool check_user(const char *text, const char **what)
+{
+	struct password_user user;
+
+	*what = "a user with a password hash, as `pinfold config import` writes it";
+	return password_user_parse(slice_str(text), &user);
 }
 
 static bool check_network(const char *text, const char **what)
@@ -397,10 +411,21 @@ const struct option_row option_rows[] = {
 	ROW("ipfs_cluster.listen", TEXT, ipfs_cluster.listen, "", .check = check_optional_listen,
 	    .help = "HOST:PORT on which to serve the REST API of ipfs-cluster, such as "
 		    "127.0.0.1:9094. Empty: off."),
+	ROW("ipfs_cluster.proxy_listen", TEXT, ipfs_cluster.proxy_listen, "",
+	    .check = check_optional_listen,
+	    .help = "HOST:PORT on which to serve the IPFS proxy of ipfs-cluster, such as "
+		    "127.0.0.1:9095. Empty: off."),
 	ROW("ipfs_cluster.anonymous_owner", TEXT, ipfs_cluster.anonymous_owner, "",
 	    .check = check_optional_owner,
-	    .help = "Owner for requests to that API that have no credentials. Empty: a key is "
+	    .help = "Owner for requests to those two ports that have no credentials. Empty: a key "
+		    "is "
 		    "required."),
+	ROW("ipfs_cluster.users", LIST, ipfs_cluster.users, "", .check = check_user, .secret = true,
+	    .help = "Users who may use those two ports with a password. `pinfold config import` "
+		    "writes "
+		    "their names and password hashes."),
+	ROW("ipfs_cluster.users_owner", TEXT, ipfs_cluster.users_owner, "admin",
+	    .check = check_owner, .help = "Owner whose pins those users read and write."),
 
 	ROW("upload.max_size", SIZE, upload.max_size, "10GiB", "1KiB", "16TiB",
 	    .unlimited = "16TiB",

@@ -2,10 +2,12 @@
 
 #include <string.h>
 
+#include "auth/password.h"
 #include "config/config_ipfs_cluster.h"
 #include "config/config_kubo.h"
 #include "config/option_value.h"
 #include "kubo/address.h"
+#include "json/json_reader.h"
 
 static const struct conversion {
 	const char *from, *to;
@@ -17,27 +19,43 @@ static const struct conversion {
 	{ "cluster.pin_recover_interval", "worker.compare", AS_IS },
 	{ "api.pinsvcapi.http_listen_multiaddress", "listen", AS_LISTEN },
 	{ "api.restapi.http_listen_multiaddress", "ipfs_cluster.listen", AS_LISTEN },
+	{ "api.ipfsproxy.listen_multiaddress", "ipfs_cluster.proxy_listen", AS_LISTEN },
 	{ "api.restapi.ssl_cert_file", "tls.cert_file", AS_PATH },
 	{ "api.restapi.ssl_key_file", "tls.key_file", AS_PATH },
 	{ "ipfs_connector.ipfshttp.pin_timeout", "worker.stall_timeout", AS_IS },
 	{ "pin_tracker.stateless.concurrent_pins", "worker.max_fetches", AS_IS },
 };
 
-/* A setting or a whole section. */
-static const struct {
-	const char *path, *reason;
-} reasons[] = {
+struct reason {
+	const char *path, *text; /* a setting or a whole section */
+};
+
+/* Unless such a setting is false or empty, users would notice that it is gone. */
+static const struct reason warnings[] = {
 	{ "source", "Download the remote configuration and convert that." },
+	{ "ipfs_connector.ipfshttp.unpin_disable",
+	  "Pinfold unpins content whose pins are removed. To forbid that, deny pins:delete in a "
+	  "policy." },
+	{ "cluster.follower_mode", "Followers and collaborative clusters cannot move to Pinfold." },
+	{ "cluster.disable_repinning",
+	  "Pinfold replaces the copies of a lost node after peer.grace." },
+	{ "cluster.pin_only_on_trusted_peers",
+	  "Pinfold places copies on all of its nodes. Add only the trusted ones." },
+	{ "cluster.pin_only_on_untrusted_peers",
+	  "Pinfold places copies on all of its nodes. Add only those that should store content." },
+	{ "api.pinsvcapi.basic_auth_credentials",
+	  "Clients of the Pinning Service API need a key from `pinfold key create`." },
+	{ "api.pinsvcapi.ssl_cert_file", "All ports use tls.cert_file." },
+	{ "api.restapi.libp2p_listen_multiaddress",
+	  "Pinfold serves the REST API only over HTTP and HTTPS." },
+};
+
+static const struct reason reasons[] = {
 	{ "consensus", "Pinfold keeps its state in a store and needs no consensus." },
 	{ "datastore", "Pinfold has its own store. Use `pinfold migrate` for the pins." },
 	{ "monitor", "Pinfold probes the nodes itself; see the peer.* options." },
 	{ "observations", "Pinfold serves /metrics and reads the OTEL_* variables." },
-	{ "api.ipfsproxy", "Pinfold has no IPFS proxy." },
-	{ "api.restapi.basic_auth_credentials", "Create API keys with `pinfold key create`." },
-	{ "api.pinsvcapi.basic_auth_credentials", "Create API keys with `pinfold key create`." },
 	{ "allocator", "Pinfold spreads copies over zones and skips full nodes." },
-	{ "cluster.disable_repinning",
-	  "Pinfold replaces the copies of a lost node after peer.grace." },
 	{ "cluster.peername", "Name the node with `pinfold peer set --name`." },
 };
 
@@ -73,9 +91,34 @@ static json_t *take(struct converter *c, const char *path)
 	return value;
 }
 
+static void report(struct converter *c, const char *path, const char *reason, bool important)
+{
+	json_array_append_new(c->left, json_pack("{sssssb}", "setting", path, "reason", reason,
+						 "important", important));
+}
+
 static void leave(struct converter *c, const char *path, const char *reason)
 {
-	json_array_append_new(c->left, json_pack("{ssss}", "setting", path, "reason", reason));
+	report(c, path, reason, false);
+}
+
+static void warn(struct converter *c, const char *path, const char *reason)
+{
+	report(c, path, reason, true);
+}
+
+static bool is_set(const json_t *value)
+{
+	return json_is_true(value) || json_string_length(value) > 0 || json_array_size(value) > 0 ||
+	       json_object_size(value) > 0;
+}
+
+static json_t *peek(struct converter *c, const char *path)
+{
+	const char *name;
+	json_t *parent = parent_of(c, c->service, path, false, &name);
+
+	return json_object_get(parent, name);
 }
 
 static const struct option_row *find_option(const char *name)
@@ -108,7 +151,7 @@ static void convert(struct converter *c, const struct conversion *rule, json_t *
 	json_t *parent;
 
 	if (json_array_size(value) > 1)
-		leave(c, rule->from, "Only the first address was converted.");
+		warn(c, rule->from, "Only the first address was converted.");
 	if (json_is_array(value))
 		value = json_array_get(value, 0);
 	if (!value || json_is_null(value) ||
@@ -116,8 +159,8 @@ static void convert(struct converter *c, const struct conversion *rule, json_t *
 		return;
 	text = text_of(c, rule, value);
 	if (!row || !text || !option_set(row, text, c->mem, arena_new_of(c->mem, struct config))) {
-		leave(c, rule->from,
-		      arena_printf(c->mem, "%s does not accept this value.", rule->to));
+		warn(c, rule->from,
+		     arena_printf(c->mem, "%s does not accept this value.", rule->to));
 		return;
 	}
 	parent = parent_of(c, c->config, rule->to, true, &name);
@@ -167,7 +210,7 @@ static void convert_node(struct converter *c)
 	if (config_kubo_objects(nodes, c->mem, arena_new_of(c->mem, struct config), &why))
 		json_object_set(c->config, "kubo", nodes);
 	else
-		leave(c, path, "kubo does not accept this address or the tags of the node.");
+		warn(c, path, "kubo does not accept this address or the tags of the node.");
 	json_decref(nodes);
 	json_decref(address);
 }
@@ -187,6 +230,52 @@ static void convert_state(struct converter *c)
 		leave(c, "state.scylladb",
 		      (const char *)arena_copy(c->mem, slice_cut(&rest, '\n')).ptr);
 	json_decref(root);
+}
+
+#define OPEN_PORT                                                         \
+	"This port needed no credentials. Give its clients keys, or set " \
+	"ipfs_cluster.anonymous_owner to admin."
+
+static void warn_of_open_ports(struct converter *c)
+{
+	if (is_set(peek(c, "api.restapi")) &&
+	    !is_set(peek(c, "api.restapi.basic_auth_credentials")))
+		warn(c, "api.restapi", OPEN_PORT);
+	if (is_set(peek(c, "api.ipfsproxy")))
+		warn(c, "api.ipfsproxy", OPEN_PORT " Only pin and content commands are served.");
+	if (is_set(peek(c, "api.pinsvcapi")) &&
+	    !is_set(peek(c, "api.pinsvcapi.basic_auth_credentials")))
+		warn(c, "api.pinsvcapi",
+		     "This port needed no credentials. Its clients need a key from `pinfold key "
+		     "create`.");
+}
+
+static void convert_users(struct converter *c, struct rand *rand)
+{
+	static const char path[] = "api.restapi.basic_auth_credentials";
+	json_t *logins = take(c, path), *users = json_array(), *password, *parent;
+	const char *name;
+
+	json_object_foreach(logins, name, password)
+	{
+		const char *text = json_string_length(password) > 0 && !strchr(name, ':')
+					   ? password_user_text(slice_str(name),
+								json_slice(password), rand, c->mem)
+					   : NULL;
+
+		if (text)
+			json_array_append_new(users, json_string(text));
+	}
+	if (json_array_size(users) < json_object_size(logins))
+		warn(c, path,
+		     "A user with an empty password, or with an empty, very long or invalid name, "
+		     "was left out.");
+	if (json_array_size(users) > 0) {
+		parent = parent_of(c, c->config, "ipfs_cluster.users", true, &name);
+		json_object_set(parent, name, users);
+	}
+	json_decref(users);
+	json_decref(logins);
 }
 
 /* Lists the members of each section, and of each component within it. */
@@ -209,7 +298,8 @@ static void leave_rest(struct converter *c)
 	}
 }
 
-bool service_json_convert(json_t *service, const char *dir, json_t **out, struct err *err)
+bool service_json_convert(json_t *service, const char *dir, struct rand *rand, json_t **out,
+			  struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct converter c = { .service = service, .dir = dir, .mem = mem };
@@ -221,6 +311,8 @@ bool service_json_convert(json_t *service, const char *dir, json_t **out, struct
 			       "section.");
 	c.config = json_object();
 	c.left = json_array();
+	warn_of_open_ports(&c);
+	convert_users(&c, rand);
 	convert_node(&c);
 	convert_state(&c);
 	for (size_t i = 0; i < ARRAY_LEN(conversions); i++) {
@@ -229,11 +321,17 @@ bool service_json_convert(json_t *service, const char *dir, json_t **out, struct
 		convert(&c, &conversions[i], value);
 		json_decref(value);
 	}
+	for (size_t i = 0; i < ARRAY_LEN(warnings); i++) {
+		if (!is_set(peek(&c, warnings[i].path)))
+			continue;
+		warn(&c, warnings[i].path, warnings[i].text);
+		json_decref(take(&c, warnings[i].path));
+	}
 	for (size_t i = 0; i < ARRAY_LEN(reasons); i++) {
 		json_t *value = take(&c, reasons[i].path);
 
 		if (value && !json_is_null(value))
-			leave(&c, reasons[i].path, reasons[i].reason);
+			leave(&c, reasons[i].path, reasons[i].text);
 		json_decref(value);
 	}
 	leave_rest(&c);

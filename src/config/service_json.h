@@ -4,12 +4,14 @@
 #include <jansson.h>
 
 #include "base/err.h"
+#include "base/rand.h"
 
 /*
- * Returns {"config": the configuration, "not_converted": [{"setting", "reason"}...]}, which the
- * caller releases.  Every setting of the input is either converted or listed; values are not listed,
+ * Returns {"config": the configuration, "not_converted": [{"setting", "reason", "important"}...]},
+ * which the caller releases.  `rand` gives the salts of passwords.
+ *  Every setting of the input is either converted or listed; values are not listed,
  * because some are secret.  Relative paths are resolved against `dir`.  `service` is consumed: the
  * converted settings are removed from it.
  */
-bool service_json_convert(json_t *service, const char *dir, json_t **out,
+bool service_json_convert(json_t *service, const char *dir, struct rand *rand, json_t **out,
 			  struct err *err) MUST_CHECK;

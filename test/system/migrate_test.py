@@ -429,6 +429,50 @@ class Content(Base):
         p.cli("config", "check", "--config", self.file("config.json", out.stdout))
         self.assertIn("not a service.json", p.cli("config", "import", self.file("other", "{}"), code=1).stderr)
 
+    def test_config_import_carries_passwords_and_warns_of_what_matters(self):
+        self.start(1)
+        rest, proxy = servers.free_port(), servers.free_port()
+        users = {"alice": "pass:w\u00f6rd", "b, ob": "hunter2"}
+        service = {
+            "cluster": {"follower_mode": False, "peername": "a", "dial_peer_timeout": "3s"},
+            "api": {
+                "restapi": {"http_listen_multiaddress": f"/ip4/127.0.0.1/tcp/{rest}", "basic_auth_credentials": users},
+                "ipfsproxy": {"listen_multiaddress": f"/ip4/127.0.0.1/tcp/{proxy}"},
+            },
+            "ipfs_connector": {"ipfshttp": {"unpin_disable": True}},
+        }
+
+        def convert():
+            out = self.p.cli("config", "import", self.file("service.json", json.dumps(service)))
+            self.assertNotIn("hunter2", out.stdout + out.stderr)
+            return out.stdout, [line.split()[0] for line in out.stderr.split("\n\n")[0].splitlines()[1:]]
+
+        config, important = convert()
+        self.assertEqual(important, ["api.ipfsproxy", "ipfs_connector.ipfshttp.unpin_disable"])
+        p = self.serve("imported", config=self.file("config.json", config))
+        pin_path = f"/pins/{cid_of(0)}"
+
+        def ask(login, method="POST", path=pin_path, port=rest, **headers):
+            headers["Authorization"] = "Basic " + base64.b64encode(login.encode()).decode()
+            return servers.ask(port, method, path, headers=headers).status
+
+        def answer(*args, **more):
+            return until(lambda: (status := ask(*args, **more)) != 429 and status, "no guess was made lately")
+
+        for user, password in users.items():
+            self.assertEqual([answer(f"{user}:{guess}") for guess in ("no", password, "no")], [401, 200, 401])
+        alice = f"alice:{users['alice']}"
+        self.assertEqual([pin["cid"] for pin in p.ask("GET", "/v1/pins").json["pins"]], [cid_of(0)])
+        self.assertEqual(answer(alice, path="/api/v0/pin/ls", port=proxy), 200)
+        self.assertEqual(answer(f"alice:{p.key}"), 200)
+        self.assertEqual([answer("alice:hunter2"), answer("eve:hunter2"), answer(alice, Origin="null")], [401] * 3)
+        self.assertEqual([answer(alice, path="/ipfs/gc"), answer(alice, path="/token")], [403, 400])
+        self.assertEqual(answer(alice, "GET", "/v1/pins", p.port), 401)
+        until(lambda: [ask("alice:no") for _ in range(50)][-1] == ask(alice) == 429, "guessing is slowed down")
+
+        del service["api"]["restapi"]["basic_auth_credentials"]
+        self.assertIn("api.restapi", convert()[1])
+
     def test_bad_input(self):
         self.start(1)
         broken = Http(self, lambda *_: (200, {"X-Stream-Error": "datastore closed"}, b""))

@@ -3,6 +3,7 @@
 #include "role/api/call.h"
 
 #define SIGN_INS_PER_S 20 /* from one address */
+#define GUESSES_PER_S  2  /* wrong passwords from one address */
 
 static void rate_headers(struct call *c, const struct rate_answer *rate)
 {
@@ -121,10 +122,37 @@ static bool authorize_route(struct call *c, bool *go, struct err *err)
 					excerpt(*named).text, OWNER_MAX));
 }
 
+/* Sets c->who, unless it replies.  After too many wrong passwords from an address, the right one is
+ * refused too, or the reply would still tell them apart. */
+static bool authenticate(struct call *c, struct err *err)
+{
+	const bool has_password = call_user(c, c->mem) != NULL;
+	const struct slice from =
+		has_password ? slice_str(arena_printf(c->mem, "%s", ip_text(&c->address).text))
+			     : SLICE_LIT("");
+	const int64_t now = clock_mono_us(c->api->options.clock);
+	struct authentication auth;
+	struct rate_answer rate;
+
+	if (has_password && !rate_allows(c->api->guess_rate, from, GUESSES_PER_S, now)) {
+		c->decision = (struct decision){ VERDICT_DENIED,
+						 "too many wrong passwords from this address" };
+		reply_error(c, API_RATE, c->decision.why);
+		reply_header(c, "Retry-After", "1");
+		return true;
+	}
+	if (!call_identify(c, c->mem, &auth, err))
+		return false;
+	if (auth.refused && has_password)
+		rate_take(c->api->guess_rate, from, GUESSES_PER_S, now, &rate);
+	if (auth.refused)
+		return reply_unauthenticated(c, auth.refused);
+	c->who = auth.who;
+	return true;
+}
+
 bool call_admit(struct call *c, bool *go, struct err *err)
 {
-	struct authentication auth;
-
 	c->address = call_address(c);
 	*go = call_is_at_once(c);
 	if (*go)
@@ -133,11 +161,10 @@ bool call_admit(struct call *c, bool *go, struct err *err)
 		*go = admit_sign_in(c);
 		return true;
 	}
-	if (!call_identify(c, c->mem, &auth, err))
+	if (!authenticate(c, err))
 		return false;
-	if (auth.refused)
-		return reply_unauthenticated(c, auth.refused);
-	c->who = auth.who;
+	if (c->refused)
+		return true;
 	return authorize_route(c, go, err) && (!*go || within_rate(c, go, err));
 }
 

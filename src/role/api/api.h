@@ -122,6 +122,9 @@ struct api_options { /* what they point to outlives the api */
 	struct api_gateway gateway;
 	/* Of requests without a key on the ipfs-cluster listener; NULL or "": none. */
 	const char *anonymous_owner;
+	const char *const *users; /* who may send a password there, as in users.h */
+	size_t n_users;
+	const char *users_owner;
 	struct proxy_rules proxies;
 	bool hide_node_usage; /* disk use and foreign pins are for operators only */
 

@@ -14,6 +14,7 @@
 #include "role/api/psa/psa_count.h"
 #include "role/api/psa/search_slots.h"
 #include "role/api/rate.h"
+#include "role/api/users.h"
 #include "role/api/waiters.h"
 #include "json/json_reader.h"
 #include "json/json_writer.h"
@@ -31,8 +32,9 @@ struct api_listener { /* the context of an http_app */
 
 struct api {
 	struct api_options options;
-	struct api_listener main, ipfs_cluster;
-	struct rate *rate, *verify_rate;
+	struct api_listener main, ipfs_cluster, ipfs_proxy;
+	struct rate *rate, *verify_rate, *guess_rate;
+	struct users *users;
 	struct waiters *waiters;
 	struct delegates *delegates;
 	struct psa_counts *psa_counts;
@@ -144,6 +146,9 @@ static inline struct liveness call_liveness(const struct call *c)
 /* The credential in the Authorization header: a bearer token, or on the ipfs-cluster listener also
  * the password of Basic authentication.  Without one, the console's cookie. */
 bool call_credential(const struct call *c, struct slice *key);
+
+/* The user of ipfs_cluster.users as whom the request signs in with a password, or NULL. */
+const char *call_user(const struct call *c, struct arena *mem);
 
 /* Verifies it.  Without one, the caller may be the ipfs-cluster listener's anonymous owner. */
 bool call_identify(const struct call *c, struct arena *mem, struct authentication *out,

@@ -2,6 +2,8 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
+#include "auth/api_key.h"
+#include "base/percent.h"
 #include "role/api/call.h"
 #include "role/api/console/console.h"
 #include "service/access/sessions.h"
@@ -22,7 +24,8 @@ static bool authorization(const struct http_request *req, const char *scheme, st
 	return true;
 }
 
-static bool basic_password(const struct call *c, struct slice *out)
+static bool basic_login(const struct call *c, struct arena *mem, struct slice *name,
+			struct slice *out)
 {
 	struct slice encoded;
 	const char *colon;
@@ -30,14 +33,16 @@ static bool basic_password(const struct call *c, struct slice *out)
 
 	if (!authorization(c->req, "basic ", &encoded) || encoded.len > BASIC_MAX)
 		return false;
-	text = arena_alloc(c->mem, encoded.len + 1);
+	text = arena_alloc(mem, encoded.len + 1);
 	memset(text, 0, encoded.len + 1);
 	if (EVP_DecodeBlock((unsigned char *)text, encoded.ptr, (int)encoded.len) < 0)
 		return false;
 	colon = strchr(text, ':');
-	if (colon)
-		*out = slice_str(colon + 1);
-	return colon != NULL;
+	if (!colon)
+		return false;
+	*name = SLICE_OF(text, (size_t)(colon - text));
+	*out = slice_str(colon + 1);
+	return true;
 }
 
 /* Any web page can make a browser send a POST, with cached Basic credentials or with none. */
@@ -48,8 +53,42 @@ static bool accepts_ambient_credentials(const struct call *c)
 
 bool call_credential(const struct call *c, struct slice *key)
 {
+	struct slice name;
+
 	return authorization(c->req, "bearer ", key) || console_cookie(c, key) ||
-	       (accepts_ambient_credentials(c) && basic_password(c, key));
+	       (accepts_ambient_credentials(c) && basic_login(c, c->mem, &name, key));
+}
+
+/* An API key is accepted with any name, also a user's. */
+static const char *user_login(const struct call *c, struct arena *mem, struct slice *password)
+{
+	struct slice name, key_id, secret;
+	const char *encoded;
+
+	if (!accepts_ambient_credentials(c) || !basic_login(c, mem, &name, password) ||
+	    api_key_parse(*password, &key_id, &secret))
+		return NULL;
+	encoded = percent_encode(name, mem);
+	return users_has(c->api->users, slice_str(encoded)) ? encoded : NULL;
+}
+
+const char *call_user(const struct call *c, struct arena *mem)
+{
+	struct slice password;
+
+	return user_login(c, mem, &password);
+}
+
+static struct authentication check_password(const struct call *c, const char *user,
+					    struct slice password)
+{
+	struct authentication auth = { .who.grants = grants_of_key(SCOPE_WRITE) };
+
+	if (!users_check(c->api->users, slice_str(user), password))
+		return (struct authentication){ .refused = "the password is wrong" };
+	snprintf(auth.who.subject, sizeof(auth.who.subject), "user:%s", user);
+	snprintf(auth.who.owner, sizeof(auth.who.owner), "%s", c->api->options.users_owner);
+	return auth;
 }
 
 bool call_identify(const struct call *c, struct arena *mem, struct authentication *out,
@@ -57,7 +96,12 @@ bool call_identify(const struct call *c, struct arena *mem, struct authenticatio
 {
 	const char *anonymous = c->api->options.anonymous_owner;
 	struct slice credential;
+	const char *user = user_login(c, mem, &credential);
 
+	if (user) {
+		*out = check_password(c, user, credential);
+		return true;
+	}
 	if (call_credential(c, &credential))
 		return access_authenticate(c->api->options.access, credential, mem, out, err);
 	*out = (struct authentication){ .refused = "the request has no bearer credential" };

@@ -87,6 +87,7 @@ api = declare_dependency(
     'v1/v1_store.c',
     'v1/v1_throttles.c',
     'v1/v1_totp.c',
+    'users.c',
     'waiters.c',
     include_directories: inc, dependencies: api_needs),
   include_directories: inc, dependencies: api_needs)

@@ -59,8 +59,8 @@ void rate_set_servers(struct rate *rate, unsigned n)
 	atomic_store(&rate->servers, n);
 }
 
-bool rate_take(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us,
-	       struct rate_answer *out)
+static bool ask(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us,
+		bool take, struct rate_answer *out)
 {
 	unsigned servers = atomic_load(&rate->servers);
 	uint32_t per_s = servers > 1 ? (all_per_s - 1) / servers + 1 : all_per_s;
@@ -77,7 +77,7 @@ bool rate_take(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_
 		b->level_us = full_us;
 	b->at_us = mono_us;
 	taken = b->level_us >= token_us;
-	if (taken)
+	if (taken && take)
 		b->level_us -= token_us;
 	*out = (struct rate_answer){
 		.limit = BURST_S * per_s,
@@ -87,4 +87,17 @@ bool rate_take(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_
 	};
 	pthread_mutex_unlock(&rate->lock);
 	return taken;
+}
+
+bool rate_allows(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us)
+{
+	struct rate_answer ignored;
+
+	return ask(rate, owner, all_per_s, mono_us, false, &ignored);
+}
+
+bool rate_take(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us,
+	       struct rate_answer *out)
+{
+	return ask(rate, owner, all_per_s, mono_us, true, out);
 }

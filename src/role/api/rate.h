@@ -26,6 +26,9 @@ struct rate_answer {        /* for the X-RateLimit headers */
 /* Divides every limit among `n` servers, rounding up. */
 void rate_set_servers(struct rate *rate, unsigned n);
 
+/* Whether rate_take() would succeed now. */
+bool rate_allows(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us);
+
 /* Takes one of `all_per_s` (> 0) requests a second of `owner`; false: none is left. */
 bool rate_take(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us,
 	       struct rate_answer *out);

@@ -27,6 +27,8 @@ struct api *api_new(const struct api_options *options)
 	pthread_mutex_init(&api->lock, NULL);
 	api->rate = rate_new();
 	api->verify_rate = rate_new();
+	api->guess_rate = rate_new();
+	api->users = users_new(options->users, options->n_users);
 	api->psa_counts = psa_counts_new();
 	api->waiters = waiters_new();
 	api->node_pool = node_pool_new(options->nodes, options->store, options->upload_slots);
@@ -55,6 +57,8 @@ void api_free(struct api *api)
 	waiters_free(api->waiters);
 	rate_free(api->rate);
 	rate_free(api->verify_rate);
+	rate_free(api->guess_rate);
+	users_free(api->users);
 	psa_counts_free(api->psa_counts);
 	pthread_mutex_destroy(&api->lock);
 	xfree(api);

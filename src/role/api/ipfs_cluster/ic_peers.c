@@ -149,6 +149,9 @@ bool ic_token(struct call *c, struct err *err UNUSED)
 	struct json_writer w = reply_writer(c);
 	struct slice key;
 
+	if (call_user(c, c->mem))
+		return reply_error(c, API_INVALID,
+				   "a password gives no token; use an API key as the bearer token");
 	if (!call_credential(c, &key))
 		return reply_error(c, API_UNAUTHORIZED, "");
 	json_begin_object(&w);
