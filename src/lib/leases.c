@@ -112,3 +112,12 @@ bool leases_allow_write(void *state, struct err *err)
 		       "writes are blocked until this process can renew its lock on the keyspace "
 		       "in the database");
 }
+
+enum pinfold_lease pinfold_lease_state(struct pinfold_state *s)
+{
+	struct err ignored;
+
+	if (leases_allow_write(s, &ignored))
+		return PINFOLD_LEASE_HELD;
+	return s->lost ? PINFOLD_LEASE_LOST : PINFOLD_LEASE_EXPIRED;
+}

@@ -23,6 +23,17 @@ enum pinfold_result {
 	PINFOLD_FAILED,
 };
 
+enum pinfold_lease {
+	PINFOLD_LEASE_HELD,
+	PINFOLD_LEASE_EXPIRED, /* writes fail until the database is reachable again */
+	PINFOLD_LEASE_LOST,    /* another process took over the keyspace; close the state */
+};
+
+enum pinfold_flag {
+	PINFOLD_QUIET = 1,      /* pinfold_changes() does not report the changes */
+	PINFOLD_UNPINNABLE = 2, /* accept CIDs that Kubo cannot pin, such as IPNS names */
+};
+
 struct pinfold_state;
 struct pinfold_batch;
 struct pinfold_call;
@@ -54,7 +65,12 @@ enum pinfold_result pinfold_open(struct pinfold_call *call, const char *json,
 				 struct pinfold_state **out);
 /* Closes a state that has no running calls and no batches; NULL is allowed. */
 void pinfold_close(struct pinfold_state *state);
+/* Returns the state of the lease that keeps Pinfold servers out of the keyspace.  Does not block. */
+enum pinfold_lease pinfold_lease_state(struct pinfold_state *state);
 
+/* Returns PINFOLD_INVALID if a batch with these flags would refuse the pin.  Needs no database. */
+enum pinfold_result pinfold_check_pin(struct pinfold_call *call, const void *cid, size_t cid_len,
+				      const void *pin, size_t pin_len, unsigned flags);
 /* Durably adds or replaces a pin. */
 enum pinfold_result pinfold_add(struct pinfold_call *call, struct pinfold_state *state,
 				const void *cid, size_t cid_len, const void *pin, size_t pin_len);
@@ -64,6 +80,14 @@ enum pinfold_result pinfold_remove(struct pinfold_call *call, struct pinfold_sta
 /* Passes the pin to `fn`, or returns PINFOLD_NOT_FOUND. */
 enum pinfold_result pinfold_get(struct pinfold_call *call, struct pinfold_state *state,
 				const void *cid, size_t cid_len, pinfold_bytes_fn *fn, void *ctx);
+/* The same, and sets *version, also for PINFOLD_NOT_FOUND, to a number that identifies the change
+ * that wrote or removed the pin.  It is 0 if the CID is unknown or its removal has been purged. */
+enum pinfold_result pinfold_get_version(struct pinfold_call *call, struct pinfold_state *state,
+					const void *cid, size_t cid_len, pinfold_bytes_fn *fn,
+					void *ctx, uint64_t *version);
+/* Reads the running total of pins.  Crashes and concurrent writes of one CID can make it inexact. */
+enum pinfold_result pinfold_count(struct pinfold_call *call, struct pinfold_state *state,
+				  uint64_t *out);
 /* Returns PINFOLD_OK if the pin exists and PINFOLD_NOT_FOUND if it does not. */
 enum pinfold_result pinfold_has(struct pinfold_call *call, struct pinfold_state *state,
 				const void *cid, size_t cid_len);
@@ -73,6 +97,8 @@ enum pinfold_result pinfold_list(struct pinfold_call *call, struct pinfold_state
 
 /* Creates a batch.  It writes whenever it holds `batch_size` changes and is not a transaction. */
 struct pinfold_batch *pinfold_batch_new(struct pinfold_state *state);
+/* Sets the flags (enum pinfold_flag) of the batch's later writes. */
+void pinfold_batch_set_flags(struct pinfold_batch *batch, unsigned flags);
 /* Queues a pin, or a removal if `pin` is NULL.  The last change of a CID wins. */
 enum pinfold_result pinfold_batch_put(struct pinfold_call *call, struct pinfold_batch *batch,
 				      const void *cid, size_t cid_len, const void *pin,
@@ -97,6 +123,8 @@ enum pinfold_result pinfold_unmarshal(struct pinfold_call *call, struct pinfold_
 enum pinfold_result pinfold_changes(struct pinfold_call *call, struct pinfold_state *state,
 				    int64_t from_us, int64_t until_us, pinfold_change_fn *fn,
 				    void *ctx);
+/* How much later the second report of a change that this state writes is dated. */
+int64_t pinfold_change_delay_us(const struct pinfold_state *state);
 /* Purges old changes, work-queue rows and removed pins.  Call it hourly; it does the work about
  * once a day for the whole keyspace. */
 enum pinfold_result pinfold_housekeep(struct pinfold_call *call, struct pinfold_state *state);

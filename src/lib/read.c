@@ -9,20 +9,41 @@ struct sink {
 	bool ok;
 };
 
-enum pinfold_result pinfold_get(struct pinfold_call *call, struct pinfold_state *s, const void *cid,
-				size_t cid_len, pinfold_bytes_fn *fn, void *ctx)
+enum pinfold_result pinfold_get_version(struct pinfold_call *call, struct pinfold_state *s,
+					const void *cid, size_t cid_len, pinfold_bytes_fn *fn,
+					void *ctx, uint64_t *version)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct slice key = { cid, cid_len }, pin;
 	struct cid decoded;
 
 	if (!leases_allow_read(s, call) || !cid_decode(key, &decoded, &call->err) ||
-	    !state_get(s->store, s->owner, key, mem, &pin, &call->err))
+	    !state_get_version(s->store, s->owner, key, mem, &pin, version, &call->err))
 		return call_result(call, false);
 	if (pin.ptr)
 		return call_result(call, !fn || call_accepts(call, fn(ctx, pin.ptr, pin.len)));
 	err_set(&call->err, ERR_INVALID, "pin is not part of the pinset");
 	return PINFOLD_NOT_FOUND;
+}
+
+enum pinfold_result pinfold_get(struct pinfold_call *call, struct pinfold_state *s, const void *cid,
+				size_t cid_len, pinfold_bytes_fn *fn, void *ctx)
+{
+	uint64_t version;
+
+	return pinfold_get_version(call, s, cid, cid_len, fn, ctx, &version);
+}
+
+enum pinfold_result pinfold_count(struct pinfold_call *call, struct pinfold_state *s, uint64_t *out)
+{
+	struct owner_usage usage;
+
+	if (!leases_allow_read(s, call) || !store_usage(s->store, s->owner, &usage, &call->err))
+		return call_result(call, false);
+	*out = 0;
+	for (size_t i = 0; i < ARRAY_LEN(usage.pins); i++)
+		*out += usage.pins[i];
+	return PINFOLD_OK;
 }
 
 enum pinfold_result pinfold_has(struct pinfold_call *call, struct pinfold_state *s, const void *cid,
@@ -61,8 +82,9 @@ enum pinfold_result pinfold_marshal(struct pinfold_call *call, struct pinfold_st
 {
 	struct sink sink = { call, fn, ctx, true };
 
-	return call_result(call, call_continues(call) && state_marshal(s->store, s->owner, emit,
-								       &sink, &call->err));
+	return call_result(call,
+			   leases_allow_read(s, call) &&
+				   state_marshal(s->store, s->owner, emit, &sink, &call->err));
 }
 
 static bool shard_changes(struct pinfold_call *call, struct pinfold_state *s,

@@ -1,3 +1,5 @@
+#include <assert.h>
+
 #include "base/alloc.h"
 #include "base/log.h"
 #include "lib/handle.h"
@@ -13,54 +15,102 @@ struct pinfold_batch {
 	struct arena *mem;
 	struct change *changes;
 	size_t n, cap, bytes;
+	unsigned flags;
 };
 
-static bool announce(struct pinfold_state *s, const struct change *changes, size_t n,
-		     int64_t delay_us, struct err *err)
+struct writing {
+	struct pinfold_call *call;
+	struct pinfold_state *state;
+	bool announced;
+};
+
+int64_t pinfold_change_delay_us(const struct pinfold_state *s)
+{
+	return 2 * s->config.store.scylla.timeout_us;
+}
+
+static struct event_row announcement(struct pinfold_state *s, struct slice cid, bool removal,
+				     int64_t at_us)
+{
+	struct event_row row = {
+		.stream = CHANGES_STREAM,
+		.shard = (uint8_t)(store_shard(s->store, cid) % CHANGES_SHARDS),
+		.at = at_us,
+		.subject = s->owner,
+		.amount = removal ? -1 : 1,
+		.body = cid,
+	};
+
+	rand_fill(&s->rand, &row.id, sizeof(row.id));
+	return row;
+}
+
+/* The first announcement is dated after the write must be over, so that it covers a crash (R10). */
+static struct event_row announce_before(void *ctx, struct slice cid, bool removal)
+{
+	struct writing *w = ctx;
+	struct pinfold_state *s = w->state;
+
+	w->announced = true;
+	return announcement(s, cid, removal, clock_wall_us(&s->clock) + pinfold_change_delay_us(s));
+}
+
+/* The second makes the change known at once. */
+static void announce_after(struct pinfold_state *s, const struct change *changes, size_t n)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct event_row *rows = arena_new_array(mem, struct event_row, n);
-	int64_t at = clock_wall_us(&s->clock) + delay_us;
+	int64_t now = clock_wall_us(&s->clock);
+	struct err err;
 
-	for (size_t i = 0; i < n; i++) {
-		rows[i] = (struct event_row){
-			.stream = CHANGES_STREAM,
-			.shard = (uint8_t)(store_shard(s->store, changes[i].cid) % CHANGES_SHARDS),
-			.at = at,
-			.subject = s->owner,
-			.amount = changes[i].pin.ptr ? 1 : -1,
-			.body = changes[i].cid,
-		};
-		rand_fill(&s->rand, &rows[i].id, sizeof(rows[i].id));
-	}
-	return store_append(s->store, rows, n, err);
+	for (size_t i = 0; i < n; i++)
+		rows[i] = announcement(s, changes[i].cid, !changes[i].pin.ptr, now);
+	if (!store_append(s->store, rows, n, &err))
+		log_err(LOG_WARN, &err, "other peers will learn of a change late");
 }
 
-/* The first announcement is dated after the write must be over, so that it covers a crash (R10).
- * The second makes the change known at once. */
-static bool apply(struct pinfold_call *call, struct pinfold_state *s, const struct change *changes,
-		  size_t n)
+/* A caller that gave up during the read may already have written something newer. */
+static bool proceed(void *ctx, struct err *err)
 {
+	struct pinfold_call *call = ((struct writing *)ctx)->call;
+
+	assert(err == &call->err);
+	return call_continues(call);
+}
+
+static bool apply(struct pinfold_call *call, struct pinfold_state *s, const struct change *changes,
+		  size_t n, unsigned flags)
+{
+	struct writing writing = { call, s, false };
+	const struct state_batch_options options = {
+		.size = n,
+		.announce = flags & PINFOLD_QUIET ? NULL : announce_before,
+		.proceed = proceed,
+		.unpinnable = (flags & PINFOLD_UNPINNABLE) != 0,
+		.ctx = &writing,
+	};
 	CLEANUP(state_batch_free)
-	struct state_batch *batch =
-		state_batch_new(s->store, s->owner, &(struct state_batch_options){ .size = n });
-	struct err *err = &call->err, ignored;
+	struct state_batch *batch = state_batch_new(s->store, s->owner, &options);
+	struct err *err = &call->err;
 	struct cid decoded;
 	bool ok = call_continues(call);
 
 	for (size_t i = 0; ok && i < n; i++)
 		ok = cid_decode(changes[i].cid, &decoded, err);
-	/* A caller that gave up during the announcement may already have written something newer. */
-	if (!ok || !announce(s, changes, n, 2 * s->config.store.scylla.timeout_us, err) ||
-	    !call_continues(call))
-		return false;
 	for (const struct change *c = changes; ok && c < changes + n; c++)
 		ok = c->pin.ptr ? state_batch_add(batch, c->cid, c->pin, err)
 				: state_batch_rm(batch, c->cid, err);
 	ok = ok && state_batch_commit(batch, err);
-	if (!announce(s, changes, n, 0, &ignored))
-		log_err(LOG_WARN, &ignored, "other peers will learn of a change late");
+	if (writing.announced)
+		announce_after(s, changes, n);
 	return ok;
+}
+
+enum pinfold_result pinfold_check_pin(struct pinfold_call *call, const void *cid, size_t cid_len,
+				      const void *pin, size_t pin_len, unsigned flags)
+{
+	return call_result(call, state_check_pin(SLICE_OF(cid, cid_len), SLICE_OF(pin, pin_len),
+						 (flags & PINFOLD_UNPINNABLE) != 0, &call->err));
 }
 
 enum pinfold_result pinfold_add(struct pinfold_call *call, struct pinfold_state *s, const void *cid,
@@ -69,7 +119,7 @@ enum pinfold_result pinfold_add(struct pinfold_call *call, struct pinfold_state 
 	const struct change change = { { cid, cid_len }, { pin, pin_len } };
 
 	return call_result(
-		call, pin ? apply(call, s, &change, 1)
+		call, pin ? apply(call, s, &change, 1, 0)
 			  : err_set(&call->err, ERR_INVALID,
 				    "the pin that was passed to libpinfold is zero bytes long"));
 }
@@ -77,7 +127,7 @@ enum pinfold_result pinfold_add(struct pinfold_call *call, struct pinfold_state 
 enum pinfold_result pinfold_remove(struct pinfold_call *call, struct pinfold_state *s,
 				   const void *cid, size_t cid_len)
 {
-	return call_result(call, apply(call, s, &(struct change){ .cid = { cid, cid_len } }, 1));
+	return call_result(call, apply(call, s, &(struct change){ .cid = { cid, cid_len } }, 1, 0));
 }
 
 struct pinfold_batch *pinfold_batch_new(struct pinfold_state *s)
@@ -89,6 +139,11 @@ struct pinfold_batch *pinfold_batch_new(struct pinfold_state *s)
 	b->cap = (size_t)s->config.store.scylla.batch_size;
 	b->changes = xcalloc(b->cap, sizeof(*b->changes));
 	return b;
+}
+
+void pinfold_batch_set_flags(struct pinfold_batch *b, unsigned flags)
+{
+	b->flags = flags;
 }
 
 enum pinfold_result pinfold_batch_put(struct pinfold_call *call, struct pinfold_batch *b,
@@ -114,7 +169,7 @@ enum pinfold_result pinfold_batch_put(struct pinfold_call *call, struct pinfold_
 
 enum pinfold_result pinfold_batch_commit(struct pinfold_call *call, struct pinfold_batch *b)
 {
-	bool ok = b->n == 0 || apply(call, b->state, b->changes, b->n);
+	bool ok = b->n == 0 || apply(call, b->state, b->changes, b->n, b->flags);
 
 	b->n = b->bytes = 0;
 	arena_reset(b->mem);

@@ -22,7 +22,8 @@ struct target { /* one CID of a change */
 	struct slice cid;
 	uint32_t bucket;
 	void *ctx;
-	struct cid_view view; /* as read */
+	const struct event_row *announcement; /* or NULL */
+	struct cid_view view;                 /* as read */
 	struct cid_change change;
 	struct cid_view after; /* what it becomes */
 	uint64_t version;      /* given to the decision */
@@ -354,6 +355,8 @@ static bool change_serial(struct changing *c, struct err *err)
 		wake_writes(t, t->change.woken, t->change.n_woken, WRITE_DELETE, &out);
 		if (t->change.event)
 			event_write(t->change.event, &out);
+		if (t->announcement)
+			event_write(t->announcement, &out);
 	}
 	if (c->n > 1)
 		write_list_sum_totals(&out);
@@ -613,6 +616,8 @@ static bool read_targets(struct changing *c, struct target **open, size_t n, boo
 		wanted[i] = (struct view_wanted){ open[i]->bucket, &open[i]->view };
 		if (first && c->first)
 			wake_writes(open[i], c->first, 1, WRITE_PUT, &wakes);
+		if (first && open[i]->announcement)
+			event_write(open[i]->announcement, &wakes);
 	}
 	return views_read(c->store, wanted, n, &wakes, c->mem, err);
 }
@@ -710,9 +715,9 @@ static bool change(struct changing *c, struct err *err)
 	return ok;
 }
 
-bool store_change_waking(struct store *store, const struct slice *cids, void *const *ctxs, size_t n,
-			 const struct wake *first, store_decide *decide_fn, struct arena *mem,
-			 struct err *err)
+bool store_change_announced(struct store *store, const struct slice *cids, void *const *ctxs,
+			    size_t n, const struct wake *first, const struct event_row *events,
+			    store_decide *decide_fn, struct arena *mem, struct err *err)
 {
 	struct target *targets = arena_new_array(mem, struct target, n);
 	/* Who is woken sees to those that were made before one failed. */
@@ -722,7 +727,8 @@ bool store_change_waking(struct store *store, const struct slice *cids, void *co
 	for (size_t i = 0; i < n; i++)
 		targets[i] = (struct target){ .cid = cids[i],
 					      .bucket = store_bucket(store, cids[i]),
-					      .ctx = ctxs[i] };
+					      .ctx = ctxs[i],
+					      .announcement = events ? &events[i] : NULL };
 	for (size_t i = 0; i < n && ok; i += most) {
 		struct changing c = { .store = store,
 				      .targets = targets + i,
@@ -738,6 +744,13 @@ bool store_change_waking(struct store *store, const struct slice *cids, void *co
 	if (!ok && written && err->code != ERR_CORRUPT && err->code != ERR_INTERNAL)
 		err->code = ERR_TIMEOUT;
 	return ok;
+}
+
+bool store_change_waking(struct store *store, const struct slice *cids, void *const *ctxs, size_t n,
+			 const struct wake *first, store_decide *decide_fn, struct arena *mem,
+			 struct err *err)
+{
+	return store_change_announced(store, cids, ctxs, n, first, NULL, decide_fn, mem, err);
 }
 
 bool store_change(struct store *store, const struct slice *cids, void *const *ctxs, size_t n,

@@ -12,6 +12,7 @@
 #define CHANGE_CIDS  256               /* CIDs of one change of the store */
 #define BATCH_BYTES  ((size_t)4 << 20) /* of pins; memory is bounded whatever a pin holds */
 #define STREAM_BYTES 65536
+#define LATE_WAKE_US US_PER_MIN
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
@@ -29,8 +30,19 @@ static const struct request *newest(struct slice owner, const struct cid_view *v
 	return found;
 }
 
-bool state_get(struct store *store, struct slice owner, struct slice cid, struct arena *mem,
-	       struct slice *out, struct err *err)
+/* The version of the owner's latest end record, or 0. */
+static uint64_t last_end(struct slice owner, const struct cid_view *view)
+{
+	uint64_t version = 0;
+
+	for (const struct fact *f = view->facts; f < view->facts + view->n_facts; f++)
+		if (f->kind == FACT_END && f->rev > version && slice_eq(f->owner, owner))
+			version = f->rev;
+	return version;
+}
+
+bool state_get_version(struct store *store, struct slice owner, struct slice cid, struct arena *mem,
+		       struct slice *out, uint64_t *version, struct err *err)
 {
 	const struct request *r;
 	struct cid_view view;
@@ -39,7 +51,16 @@ bool state_get(struct store *store, struct slice owner, struct slice cid, struct
 		return false;
 	r = newest(owner, &view, mem);
 	*out = r ? cluster_pin_bytes(r, mem) : (struct slice){ NULL, 0 };
+	*version = r ? r->revision->rev : last_end(owner, &view);
 	return true;
+}
+
+bool state_get(struct store *store, struct slice owner, struct slice cid, struct arena *mem,
+	       struct slice *out, struct err *err)
+{
+	uint64_t version;
+
+	return state_get_version(store, owner, cid, mem, out, &version, err);
 }
 
 struct listing {
@@ -112,6 +133,7 @@ struct order {
 	int64_t created_at;
 	struct slice owner;
 	struct pin_settings settings;
+	const struct state_batch_options *options;
 	size_t no;
 	bool changed;
 };
@@ -268,7 +290,7 @@ static bool ends(const struct order *o, const struct request *r, struct arena *m
 }
 
 static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struct arena *mem,
-		   struct cid_change *out, struct err *err UNUSED)
+		   struct cid_change *out, struct err *err)
 {
 	struct order *o = ctx;
 	struct wake *wake = arena_new_of(mem, struct wake);
@@ -298,9 +320,13 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 	}
 	if (n_facts == 0)
 		return true;
+	if (!o->changed && o->options->proceed && !o->options->proceed(o->options->ctx, err))
+		return false;
 	o->changed = true;
 	*wake = (struct wake){ .due_at = now_us, .cause = WAKE_REQUEST };
-	*out = (struct cid_change){ .facts = facts, .n_facts = n_facts, .wake = wake, .n_wake = 1 };
+	*out = (struct cid_change){
+		.facts = facts, .n_facts = n_facts, .wake = wake, .n_wake = !o->options->announce
+	};
 	return true;
 }
 
@@ -342,6 +368,21 @@ static size_t together(const struct state_batch *b, size_t at)
 	return n;
 }
 
+static bool change_announced(struct state_batch *b, const struct slice *cids, void *const *orders,
+			     size_t n, struct arena *mem, struct err *err)
+{
+	struct event_row *events = arena_new_array(mem, struct event_row, n);
+	const struct wake wake = { .due_at = clock_wall_us(b->store->options.clock) + LATE_WAKE_US,
+				   .cause = WAKE_REQUEST };
+
+	for (size_t i = 0; i < n; i++) {
+		const struct order *o = orders[i];
+
+		events[i] = b->options.announce(b->options.ctx, o->cid, !o->pin.ptr);
+	}
+	return store_change_announced(b->store, cids, orders, n, &wake, events, decide, mem, err);
+}
+
 static bool change(struct state_batch *b, struct order *orders, size_t n, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -356,6 +397,8 @@ static bool change(struct state_batch *b, struct order *orders, size_t n, struct
 					  &orders[i].created_at, err))
 			return false;
 	}
+	if (b->options.announce)
+		return change_announced(b, cids, ctxs, n, mem, err);
 	return store_change(b->store, cids, ctxs, n, decide, mem, err);
 }
 
@@ -397,6 +440,7 @@ static bool put(struct state_batch *b, struct slice cid, struct slice pin, struc
 		b->oldest_us = clock_mono_us(b->store->options.clock);
 	b->orders[b->n] = (struct order){ .cid = arena_copy(b->mem, cid),
 					  .owner = arena_copy(b->mem, buf_slice(&b->owner)),
+					  .options = &b->options,
 					  .no = b->n };
 	if (pin.ptr)
 		b->orders[b->n].pin = arena_copy(b->mem, pin);
@@ -415,8 +459,8 @@ static bool put(struct state_batch *b, struct slice cid, struct slice pin, struc
 }
 
 /* Whether it can become a request. */
-static bool check(struct slice cid, struct slice bytes, struct arena *mem, struct cluster_pin *pin,
-		  struct err *err)
+static bool check(struct slice cid, struct slice bytes, bool unpinnable, struct arena *mem,
+		  struct cluster_pin *pin, struct err *err)
 {
 	struct fact create = { .kind = FACT_CREATE }, revision = { .kind = FACT_REVISION };
 	struct cid decoded;
@@ -424,9 +468,18 @@ static bool check(struct slice cid, struct slice bytes, struct arena *mem, struc
 	if (bytes.len == 0)
 		return err_set(err, ERR_INVALID,
 			       "a serialized ipfs-cluster pin is zero bytes long");
-	return cid_decode(cid, &decoded, err) && cid_check_pinnable(&decoded, err) &&
+	return cid_decode(cid, &decoded, err) &&
+	       (unpinnable || cid_check_pinnable(&decoded, err)) &&
 	       cluster_pin_decode(bytes, mem, pin, err) &&
 	       cluster_pin_facts(pin, mem, &create, &revision, err);
+}
+
+bool state_check_pin(struct slice cid, struct slice pin, bool unpinnable, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cluster_pin decoded;
+
+	return check(cid, pin, unpinnable, mem, &decoded, err);
 }
 
 /* With the CID of its key in it, as it will be read: so the same pin again is known for it. */
@@ -454,7 +507,7 @@ bool state_batch_add(struct state_batch *batch, struct slice cid, struct slice b
 	struct cluster_pin pin;
 	struct err why;
 
-	if (!check(cid, bytes, mem, &pin, &why)) {
+	if (!check(cid, bytes, batch->options.unpinnable, mem, &pin, &why)) {
 		tell(batch, cid, false, &why);
 		return true;
 	}

@@ -26,6 +26,11 @@
 bool state_get(struct store *store, struct slice owner, struct slice cid, struct arena *mem,
 	       struct slice *out, struct err *err) MUST_CHECK;
 
+/* The same, with a number that identifies the change that wrote or removed the pin.  *version is 0
+ * if the owner has no record of the CID. */
+bool state_get_version(struct store *store, struct slice owner, struct slice cid, struct arena *mem,
+		       struct slice *out, uint64_t *version, struct err *err) MUST_CHECK;
+
 /* Calls `each` for every pin in store order until it returns false; what is passed is valid
  * during the call.  With no owner (its ptr is NULL) every owner's pins are listed. */
 typedef bool state_pin_fn(void *ctx, const struct request *request);
@@ -37,12 +42,27 @@ bool state_list(struct store *store, struct slice owner, state_pin_fn *each, voi
 /* Told of each pin that was not written, or (`taken`) that was, although it is odd. */
 typedef void state_tell_fn(void *ctx, struct slice cid, bool taken, const struct err *err);
 
+/* Returns the event that announces a change of `cid`.  It is logged before the change is written. */
+typedef struct event_row state_announce_fn(void *ctx, struct slice cid, bool removal);
+
+/* Called between reading a CID and writing to it.  Returning false fails the change with *err. */
+typedef bool state_proceed_fn(void *ctx, struct err *err);
+
 struct state_batch_options {
 	size_t size;        /* sent when so many orders, or 4 MiB, are collected; 0: 1,000 */
 	int64_t timeout_us; /* or when the oldest is so old: state_batch_left_us(); 0: 1 s */
 	state_tell_fn *tell;
+	/* Optional.  The readers of the events drive Kubo, so a planner is woken only after a minute,
+	 * which saves the re-read of a new pin. */
+	state_announce_fn *announce;
+	state_proceed_fn *proceed; /* optional */
+	bool unpinnable;           /* accept CIDs that Kubo cannot pin, such as IPNS names */
 	void *ctx;
 };
+
+/* Whether state_batch_add() accepts the pin, given the option `unpinnable`.  ERR_INVALID if not. */
+bool state_check_pin(struct slice cid, struct slice pin, bool unpinnable,
+		     struct err *err) MUST_CHECK;
 
 /* Not thread-safe; `store` outlives it. */
 struct state_batch;

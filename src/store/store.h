@@ -179,6 +179,12 @@ bool store_change_waking(struct store *store, const struct slice *cids, void *co
 			 const struct wake *first, store_decide *decide, struct arena *mem,
 			 struct err *err) MUST_CHECK;
 
+/* The same, and appends `events[i]` to the event log with the first wake row of `cids[i]`, also if
+ * the change turns out to be empty. */
+bool store_change_announced(struct store *store, const struct slice *cids, void *const *ctxs,
+			    size_t n, const struct wake *first, const struct event_row *events,
+			    store_decide *decide, struct arena *mem, struct err *err) MUST_CHECK;
+
 /* Rewrites every derived row of distinct CIDs from their facts and copies; counts the rows that were
  * wrong, of each CID.  After a failure some may be repaired, and nothing is counted.  The sweep and
  * `store check --repair` are made of it. */

@@ -17,6 +17,7 @@ import (
 // finds BatchSize changes queued or the oldest one BatchTimeout old. Reads see only what was sent.
 type ScyllaBatchingState struct {
 	*ScyllaState
+	flags   C.unsigned
 	queueMu sync.Mutex
 	queue   []entry
 	oldest  time.Time
@@ -28,6 +29,37 @@ type entry struct{ key, value []byte } // a nil value is a removal
 
 // Batching returns a batching view that shares the connection of s.
 func (s *ScyllaState) Batching() *ScyllaBatchingState { return &ScyllaBatchingState{ScyllaState: s} }
+
+// LoadOptions says which pins a bulk load accepts.
+type LoadOptions struct {
+	// Unpinnable accepts CIDs that Kubo cannot pin, such as IPNS names.
+	Unpinnable bool
+}
+
+func (o LoadOptions) flags() C.unsigned {
+	if o.Unpinnable {
+		return C.PINFOLD_QUIET | C.PINFOLD_UNPINNABLE
+	}
+	return C.PINFOLD_QUIET
+}
+
+// Check returns the reason why a bulk load would refuse pin, or nil. It needs no database.
+func (o LoadOptions) Check(pin api.Pin) error {
+	value, err := pin.ProtoMarshal()
+	if err != nil {
+		return err
+	}
+	key := pin.Cid.Bytes()
+	return invoke(context.Background(), func(c call) result {
+		return C.pinfold_check_pin(c, pointer(key), C.size_t(len(key)), pointer(value), C.size_t(len(value)), o.flags())
+	})
+}
+
+// Loading is Batching for a bulk load of pins that the peers already hold. Changes does not report
+// its writes.
+func (s *ScyllaState) Loading(o LoadOptions) *ScyllaBatchingState {
+	return &ScyllaBatchingState{ScyllaState: s, flags: o.flags()}
+}
 
 // Add queues a pin.
 func (b *ScyllaBatchingState) Add(ctx context.Context, pin api.Pin) error {
@@ -71,6 +103,7 @@ func (b *ScyllaBatchingState) flush(ctx context.Context) error {
 	return b.stream(ctx, &callback{}, func(c call, _ unsafe.Pointer) result {
 		batch := C.pinfold_batch_new(b.handle)
 		defer C.pinfold_batch_free(batch)
+		C.pinfold_batch_set_flags(batch, b.flags)
 		var r result
 		for _, e := range b.queue {
 			r = C.pinfold_batch_put(c, batch, pointer(e.key), C.size_t(len(e.key)), pointer(e.value), C.size_t(len(e.value)))

@@ -28,6 +28,10 @@ var (
 	ErrUnknownOutcome = errors.New("outcome unknown")
 	// ErrClosed is returned by a state after Close.
 	ErrClosed = errors.New("the state is closed")
+	// ErrLeaseExpired means that writes fail until the database is reachable again.
+	ErrLeaseExpired = errors.New("the lease on the keyspace has expired")
+	// ErrLeaseLost means that the state is unusable and must be closed.
+	ErrLeaseLost = errors.New("the lease on the keyspace was lost to another process")
 
 	bytesFn  = (*C.pinfold_bytes_fn)(C.goBytes)
 	changeFn = (*C.pinfold_change_fn)(C.goChange)

@@ -25,6 +25,7 @@ const ChangeRetention = C.PINFOLD_CHANGES_DAYS * 24 * time.Hour
 type ScyllaState struct {
 	handle *C.struct_pinfold_state
 	config Config
+	delay  time.Duration
 	closed context.Context
 	cancel context.CancelFunc
 	mu     sync.Mutex // orders calls.Add before calls.Wait
@@ -59,7 +60,7 @@ func New(ctx context.Context, cfg *Config) (*ScyllaState, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &ScyllaState{handle: handle, config: *cfg}
+	s := &ScyllaState{handle: handle, config: *cfg, delay: time.Duration(C.pinfold_change_delay_us(handle)) * time.Microsecond}
 	s.closed, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }
@@ -132,16 +133,53 @@ func (s *ScyllaState) Rm(ctx context.Context, cid api.Cid) error {
 
 // Get returns a pin, or state.ErrNotFound.
 func (s *ScyllaState) Get(ctx context.Context, cid api.Cid) (api.Pin, error) {
+	pin, _, err := s.GetVersion(ctx, cid)
+	return pin, err
+}
+
+// GetVersion is Get with a number that identifies the change that wrote or removed the pin. The
+// number is 0 if the CID is unknown or its removal has been purged.
+func (s *ScyllaState) GetVersion(ctx context.Context, cid api.Cid) (api.Pin, uint64, error) {
 	var pin api.Pin
+	var version C.uint64_t
 	key := cid.Bytes()
 	err := s.do(ctx, &callback{bytes: pin.ProtoUnmarshal}, func(c call, p unsafe.Pointer) result {
-		return C.pinfold_get(c, s.handle, pointer(key), C.size_t(len(key)), bytesFn, p)
+		return C.pinfold_get_version(c, s.handle, pointer(key), C.size_t(len(key)), bytesFn, p, &version)
 	})
-	if err != nil {
-		return api.Pin{}, err
+	if err != nil && !errors.Is(err, state.ErrNotFound) {
+		return api.Pin{}, 0, err
 	}
-	return pin, nil
+	return pin, uint64(version), err
 }
+
+// Count returns the running total of pins. Crashes and concurrent writes of one CID can make it inexact.
+func (s *ScyllaState) Count(ctx context.Context) (uint64, error) {
+	var n C.uint64_t
+	if err := s.do(ctx, &callback{}, func(c call, _ unsafe.Pointer) result { return C.pinfold_count(c, s.handle, &n) }); err != nil {
+		return 0, err
+	}
+	return uint64(n), nil
+}
+
+// Lease returns nil while the state holds its lease, and otherwise ErrLeaseExpired, ErrLeaseLost or
+// ErrClosed. It does not contact the database.
+func (s *ScyllaState) Lease() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed.Err() != nil {
+		return ErrClosed
+	}
+	switch C.pinfold_lease_state(s.handle) {
+	case C.PINFOLD_LEASE_EXPIRED:
+		return ErrLeaseExpired
+	case C.PINFOLD_LEASE_LOST:
+		return ErrLeaseLost
+	}
+	return nil
+}
+
+// ChangeDelay is how much later Changes dates the second report of a change that s writes.
+func (s *ScyllaState) ChangeDelay() time.Duration { return s.delay }
 
 // Has reports whether a pin exists.
 func (s *ScyllaState) Has(ctx context.Context, cid api.Cid) (bool, error) {

@@ -190,3 +190,28 @@ func TestBatchNamesTheRefusedPin(t *testing.T) {
 		t.Fatalf("got %v, want an error that names %s", err, large.Cid)
 	}
 }
+
+func TestVersionIdentifiesAChange(t *testing.T) {
+	s, ctx := open(t), t.Context()
+	seen := map[uint64]bool{}
+	step := func(change error, isNew bool, count uint64) {
+		t.Helper()
+		check(t, change)
+		_, version, err := s.GetVersion(ctx, cidOf(1))
+		if (err == nil) != (count == 1) || seen[version] == isNew {
+			t.Fatalf("got version %d (%v) after %v", version, err, seen)
+		}
+		seen[version] = true
+		if n, err := s.Count(ctx); n != count {
+			t.Fatalf("counted %d pins (%v), want %d", n, err, count)
+		}
+	}
+	step(nil, true, 0)
+	for range 2 {
+		step(s.Add(ctx, fullPin(1)), true, 1)
+		step(s.Add(ctx, fullPin(1)), false, 1)
+		step(s.Add(ctx, api.PinCid(cidOf(1))), true, 1)
+		step(s.Rm(ctx, cidOf(1)), true, 0)
+		step(s.Rm(ctx, cidOf(1)), false, 0)
+	}
+}
