@@ -5,7 +5,6 @@ package scylla
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -34,6 +33,8 @@ type Consensus struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 	loops    sync.WaitGroup
+	stopOnce sync.Once
+	lost     chan struct{}
 }
 
 var _ ipfscluster.Consensus = (*Consensus)(nil)
@@ -44,8 +45,8 @@ func New(ctx context.Context, self peer.ID, cfg *Config) (*Consensus, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Consensus{self: self, state: st, ready: make(chan struct{})}
-	if c.feed, err = openFeed(st, filepath.Join(cfg.BaseDir, cursorFile), c.deliver); err != nil {
+	c := &Consensus{self: self, state: st, ready: make(chan struct{}), lost: make(chan struct{})}
+	if c.feed, err = openFeed(st, cfg.BaseDir, c.deliver); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -64,6 +65,8 @@ func (c *Consensus) SetClient(client *rpc.Client) {
 	close(c.ready)
 	c.every(pollInterval, "cannot follow the pinset", c.feed.poll)
 	c.every(time.Hour, "housekeeping failed", c.state.Housekeep)
+	c.every(countInterval, "cannot count the pins", c.recordCount)
+	c.loops.Go(c.watchLease)
 }
 
 func (c *Consensus) every(interval time.Duration, failure string, step func(context.Context) error) {
@@ -83,32 +86,16 @@ func (c *Consensus) every(interval time.Duration, failure string, step func(cont
 	})
 }
 
-// deliver tells the tracker the current state of a CID, so order and duplicates do not matter.
-func (c *Consensus) deliver(ctx context.Context, change scyllastate.Change) error {
-	method := "Track"
-	pin, err := c.state.Get(ctx, change.Cid)
-	switch {
-	case errors.Is(err, state.ErrNotFound) && change.Removal:
-		method, pin = "Untrack", api.PinCid(change.Cid)
-	case errors.Is(err, state.ErrNotFound):
-		return nil
-	case err != nil:
-		return err
-	}
-	// The tracker does not retry a failed unpin, so the change waits here until Kubo answers.
-	if method == "Untrack" || pin.IsRemotePin(c.self) {
-		var status api.IPFSPinStatus
-		if err := c.client.CallContext(ctx, "", "IPFSConnector", "PinLsCid", pin, &status); err != nil {
-			return err
-		}
-	}
-	return c.client.CallContext(ctx, "", "PinTracker", method, pin, &struct{}{})
-}
-
 // Shutdown stops following changes and closes the state.
 func (c *Consensus) Shutdown(context.Context) error {
-	c.cancel()
-	c.loops.Wait()
+	c.stopOnce.Do(func() {
+		c.cancel()
+		c.loops.Wait()
+		// An error here would abort the shutdown of the other components.
+		if err := c.feed.close(); err != nil {
+			logger.Errorf("cannot save the feed position: %s", err)
+		}
+	})
 	return c.state.Close()
 }
 
@@ -122,7 +109,7 @@ func (c *Consensus) LogPin(ctx context.Context, pin api.Pin) error { return c.st
 func (c *Consensus) LogUnpin(ctx context.Context, pin api.Pin) error { return c.state.Rm(ctx, pin.Cid) }
 
 // State returns the shared pinset.
-func (c *Consensus) State(context.Context) (state.ReadOnly, error) { return c.state, nil }
+func (c *Consensus) State(context.Context) (state.ReadOnly, error) { return watchedState{c.state}, nil }
 
 // Peers returns this peer and those with a valid ping metric, sorted.
 func (c *Consensus) Peers(ctx context.Context) ([]peer.ID, error) {

@@ -1,0 +1,275 @@
+package scylla
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"pinfold/go/state/scyllastate"
+)
+
+// These tests run on the fake clock of synctest.
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func cidOf(n int) api.Cid {
+	cid, _ := api.CastCid(fmt.Appendf([]byte{1, 0x55, 0x12, 32}, "%032d", n))
+	return cid
+}
+
+// fakeCluster is a pinset with its change records, and one peer that follows it.
+type fakeCluster struct {
+	t    *testing.T
+	dir  string
+	stop func(clean bool)
+
+	mu        sync.Mutex
+	records   []scyllastate.Change
+	pins      map[api.Cid]delivery
+	lease     error
+	kubo      func(context.Context, api.Pin, bool) error // runs before a delivery is counted
+	delivered []string
+}
+
+func withCluster(t *testing.T, test func(*fakeCluster)) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		c := &fakeCluster{t: t, dir: dir, pins: map[api.Cid]delivery{}}
+		c.start()
+		defer func() { c.stop(true) }()
+		test(c)
+	})
+}
+
+func (c *fakeCluster) locked(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+}
+
+func (c *fakeCluster) Changes(_ context.Context, from, until time.Time, each func(scyllastate.Change) error) error {
+	var records []scyllastate.Change
+	c.locked(func() { records = slices.Clone(c.records) })
+	for _, r := range records {
+		if r.At.Before(from) || r.At.After(until) {
+			continue
+		}
+		if err := each(r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *fakeCluster) GetVersion(_ context.Context, cid api.Cid) (api.Pin, uint64, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	d := c.pins[cid]
+	if d.removal || d.version == 0 {
+		return api.Pin{}, d.version, state.ErrNotFound
+	}
+	return api.PinCid(cid), d.version, nil
+}
+
+func (c *fakeCluster) ChangeDelay() time.Duration { return time.Minute }
+
+func (c *fakeCluster) Lease() (err error) {
+	c.locked(func() { err = c.lease })
+	return err
+}
+
+func (c *fakeCluster) announce(n int, removal bool, delay time.Duration) {
+	c.records = append(c.records, scyllastate.Change{Cid: cidOf(n), At: time.Now().Add(delay).Round(0), Removal: removal})
+}
+
+// write makes a change. A writer that crashes makes only the late announcement.
+func (c *fakeCluster) write(n int, removal, crash bool) {
+	time.Sleep(time.Microsecond)
+	c.locked(func() {
+		c.announce(n, removal, c.ChangeDelay())
+		c.pins[cidOf(n)] = delivery{version: uint64(len(c.records)), removal: removal}
+		if !crash {
+			c.announce(n, removal, 0)
+		}
+	})
+}
+
+func (c *fakeCluster) add(n int)    { c.write(n, false, false) }
+func (c *fakeCluster) remove(n int) { c.write(n, true, false) }
+
+func (c *fakeCluster) deliver(ctx context.Context, pin api.Pin, removal bool) error {
+	var kubo func(context.Context, api.Pin, bool) error
+	c.locked(func() { kubo = c.kubo })
+	if kubo != nil {
+		if err := kubo(ctx, pin, removal); err != nil {
+			return err
+		}
+	}
+	var n int
+	fmt.Sscanf(string(pin.Cid.Bytes()[4:]), "%d", &n)
+	c.locked(func() { c.delivered = append(c.delivered, fmt.Sprint(map[bool]string{false: "+", true: "-"}[removal], n)) })
+	return nil
+}
+
+func (c *fakeCluster) start() {
+	f, err := openFeed(c, c.dir, c.deliver)
+	check(c.t, err)
+	ctx, cancel := context.WithCancel(context.Background())
+	var loop sync.WaitGroup
+	loop.Go(func() {
+		for sleep(ctx, pollInterval) {
+			if err := f.poll(ctx); err != nil && ctx.Err() == nil {
+				c.t.Error(err)
+			}
+		}
+	})
+	c.stop = func(clean bool) {
+		cancel()
+		loop.Wait()
+		if clean {
+			check(c.t, f.close())
+			return
+		}
+		f.workers.Wait()
+		check(c.t, f.journal.close())
+	}
+}
+
+// expect lets time pass, and checks the deliveries since its last call.
+func (c *fakeCluster) expect(after time.Duration, want ...string) {
+	c.t.Helper()
+	time.Sleep(after)
+	synctest.Wait()
+	var got []string
+	c.locked(func() { got, c.delivered = c.delivered, nil })
+	if !slices.Equal(got, want) {
+		c.t.Fatalf("delivered %v, want %v", got, want)
+	}
+}
+
+func TestAChangeIsDeliveredOnce(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.add(1)
+		c.expect(time.Second, "+1")
+		c.remove(1)
+		c.expect(time.Second, "-1")
+		for _, clean := range []bool{false, true, false} {
+			c.stop(clean)
+			c.start()
+			c.expect(25 * time.Second)
+		}
+		c.add(1)
+		c.remove(1)
+		c.expect(2*minMemory, "-1")
+		if text, err := os.ReadFile(filepath.Join(c.dir, journalFile)); err != nil || len(text) > 0 {
+			t.Errorf("the journal still holds %q (%v)", text, err)
+		}
+	})
+}
+
+func TestALongDowntimeRepeatsNothing(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.remove(1)
+		c.expect(time.Second, "-1")
+		c.stop(true)
+		c.remove(2)
+		time.Sleep(20 * 24 * time.Hour)
+		c.add(2)
+		c.remove(2)
+		delete(c.pins, cidOf(1)) // purged by housekeeping
+		c.start()
+		c.expect(5*time.Minute, "-2")
+	})
+}
+
+func TestATornJournalLineIsIgnored(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.remove(1)
+		c.expect(time.Second, "-1")
+		c.stop(false)
+		path := filepath.Join(c.dir, journalFile)
+		text, err := os.ReadFile(path)
+		check(t, errors.Join(err, os.WriteFile(path, append(text, text[:len(text)-5]...), 0o600)))
+		c.start()
+		c.expect(2 * time.Minute)
+	})
+}
+
+func TestTheLateRecordCoversACrashedWriter(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.write(1, true, true)
+		c.locked(func() { c.announce(2, false, time.Minute) }) // crashed before it wrote
+		c.expect(2*time.Minute, "-1")
+	})
+}
+
+func TestAFailedDeliverySurvivesARestartAndDelaysNoOther(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.locked(func() {
+			c.kubo = func(_ context.Context, pin api.Pin, _ bool) error {
+				return map[api.Cid]error{cidOf(1): errors.New("refused")}[pin.Cid]
+			}
+		})
+		c.remove(1)
+		c.remove(2)
+		c.expect(2*minMemory, "-2")
+		c.stop(true)
+		c.kubo = nil
+		c.start()
+		c.expect(time.Minute, "-1")
+	})
+}
+
+func TestDeliveryIsConcurrentAndOrderedPerCid(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		release, blocked := make(chan struct{}), 0
+		c.locked(func() {
+			c.kubo = func(_ context.Context, _ api.Pin, removal bool) error {
+				if removal {
+					c.locked(func() { blocked++ })
+					<-release
+				}
+				return nil
+			}
+		})
+		for n := range concurrency {
+			c.remove(n)
+		}
+		c.expect(time.Second)
+		c.add(0)
+		c.add(100)
+		c.expect(time.Second, "+100")
+		close(release)
+		synctest.Wait()
+		c.locked(func() {
+			if at := slices.Index(c.delivered, "-0"); blocked != concurrency || at < 0 || at > slices.Index(c.delivered, "+0") {
+				t.Errorf("%d were in flight, and the order was %v", blocked, c.delivered)
+			}
+		})
+	})
+}
+
+func TestNothingIsDeliveredWithoutTheLease(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.locked(func() { c.lease = scyllastate.ErrLeaseExpired })
+		c.remove(1)
+		c.expect(time.Minute)
+		c.locked(func() { c.lease = nil })
+		c.expect(time.Minute, "-1")
+	})
+}
