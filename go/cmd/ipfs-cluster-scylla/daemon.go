@@ -2,14 +2,15 @@ package main
 
 import (
 	"context"
-	"flag"
+	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
+	systemd "github.com/coreos/go-systemd/v22/daemon"
 	ipfscluster "github.com/ipfs-cluster/ipfs-cluster"
 	"github.com/ipfs-cluster/ipfs-cluster/allocator/balanced"
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/api/ipfsproxy"
 	"github.com/ipfs-cluster/ipfs-cluster/api/pinsvcapi"
 	"github.com/ipfs-cluster/ipfs-cluster/api/rest"
@@ -25,9 +26,12 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/monitor/pubsubmon"
 	"github.com/ipfs-cluster/ipfs-cluster/observations"
 	"github.com/ipfs-cluster/ipfs-cluster/pintracker/stateless"
-	"github.com/multiformats/go-multiaddr"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/urfave/cli"
+	"go.opencensus.io/tag"
 
 	"pinfold/go/consensus/scylla"
+	"pinfold/go/state/scyllastate"
 )
 
 // must ends the process if a component cannot be built.
@@ -71,31 +75,63 @@ func (s *settings) has(section config.SectionType, component config.ComponentCon
 	return s.Manager().IsLoadedFromJSON(section, component.ConfigKey())
 }
 
-func daemon(ctx context.Context, f folder, args []string) error {
-	var seeds []multiaddr.Multiaddr
-	flags := flag.NewFlagSet("daemon", flag.ExitOnError)
-	flags.Func("bootstrap", "comma-separated `multiaddresses` of peers to join", func(list string) error {
-		for text := range strings.SplitSeq(list, ",") {
-			seed, err := multiaddr.NewMultiaddr(text)
-			if err != nil {
-				return err
-			}
-			seeds = append(seeds, seed)
+// applyFlags applies the flags of daemon, given its bootstrap peers.
+func (s *settings) applyFlags(flags *cli.Context, seeds []peer.ID) {
+	c := s.Configs()
+	s.SetupTracing(flags.Bool("tracing"))
+	c.Metrics.EnableStats = c.Metrics.EnableStats || flags.Bool("stats")
+	c.Cluster.LeaveOnShutdown = c.Cluster.LeaveOnShutdown || flags.Bool("leave")
+	if !s.has(config.Allocator, c.BalancedAlloc) {
+		c.BalancedAlloc.AllocateBy = []string{"freespace"}
+	}
+	if flags.Bool("no-trust") {
+		return
+	}
+	c.Crdt.TrustedPeers = append(c.Crdt.TrustedPeers, seeds...)
+	if s.scylla != nil {
+		s.scylla.TrustedPeers = append(s.scylla.TrustedPeers, api.PeersToStrings(seeds)...)
+	}
+}
+
+// components are the parts of a peer that depend on its consensus.
+type components struct {
+	consensus ipfscluster.Consensus
+	apis      []ipfscluster.API
+	tracker   ipfscluster.PinTracker
+	monitor   ipfscluster.PeerMonitor
+	lost      <-chan struct{}       // nil with crdt and raft
+	leave     func(context.Context) // nil unless the monitor must leave before the shutdown
+}
+
+// dependOnDatabase makes the components report when the peer cannot use the database.
+func (p *components) dependOnDatabase(consensus *scylla.Consensus, cfg *ipfscluster.Config) error {
+	monitor := scylla.NewMonitor(p.monitor, consensus.Health)
+	p.tracker, p.monitor, p.lost = scylla.Tracker{PinTracker: p.tracker}, monitor, consensus.Lost()
+	if cfg.LeaveOnShutdown { // membership consists of metrics, so the consensus has nothing to remove
+		cfg.LeaveOnShutdown, p.leave = false, monitor.Leave
+	}
+	for _, api := range p.apis {
+		if err := guard(api, consensus.Health); err != nil {
+			return err
 		}
-		return nil
-	})
-	flags.Parse(args)
+	}
+	return observations.PromRegistry.Register(consensus.Collector())
+}
+
+func daemon(ctx context.Context, f folder, flags *cli.Context) error {
+	seeds, err := parseAddresses(flags.StringSlice("bootstrap")...)
+	if err != nil {
+		return err
+	}
 	s := must(f.load())
 	if err := f.lock(); err != nil {
 		return err
 	}
-	c, running := s.Configs(), context.WithoutCancel(ctx) // components outlive the signal until Shutdown
-	s.SetupTracing(false)
+	s.applyFlags(flags, ipfscluster.PeersFromMultiaddrs(seeds))
+	// The components outlive the signal until Shutdown.
+	c, running := s.Configs(), must(tag.New(context.WithoutCancel(ctx), tag.Upsert(observations.HostKey, s.Identity().ID.String())))
 	if err := observations.SetupMetrics(c.Metrics); err != nil {
 		return err
-	}
-	if !s.has(config.Allocator, c.BalancedAlloc) {
-		c.BalancedAlloc.AllocateBy = []string{"freespace"}
 	}
 	store := inmem.New()
 	if s.scylla == nil {
@@ -109,26 +145,29 @@ func daemon(ctx context.Context, f folder, args []string) error {
 	defer host.Close()
 	defer dht.Close()
 
-	var consensus ipfscluster.Consensus
+	var p components
 	var members pubsubmon.PeersFunc
 	ipfscluster.ReadyTimeout = 24 * time.Hour // crdt may first have to upgrade its datastore
 	switch {
 	case s.scylla != nil:
-		consensus = must(scylla.New(ctx, host.ID(), s.scylla))
+		p.consensus = must(scylla.New(ctx, host.ID(), s.scylla))
 	case s.GetConsensus() == "crdt":
-		consensus = must(crdt.New(host, dht, pubsub, c.Crdt, store))
+		p.consensus = must(crdt.New(host, dht, pubsub, c.Crdt, store))
 	default:
-		consensus = must(raft.NewConsensus(host, c.Raft, store, len(seeds) > 0))
-		members, ipfscluster.ReadyTimeout = consensus.Peers, 2*c.Raft.WaitForLeaderTimeout
+		p.consensus = must(raft.NewConsensus(host, c.Raft, store, len(seeds) > 0))
+		members, ipfscluster.ReadyTimeout = p.consensus.Peers, 2*c.Raft.WaitForLeaderTimeout
 	}
-	cluster := must(ipfscluster.NewCluster(running, host, bandwidth, dht, c.Cluster, store, consensus,
-		s.apis(running),
-		must(ipfshttp.NewConnector(c.Ipfshttp)),
-		stateless.New(c.Statelesstracker, host.ID(), c.Cluster.Peername, consensus.State),
-		must(pubsubmon.New(running, c.Pubsubmon, pubsub, members)),
-		must(balanced.New(c.BalancedAlloc)),
-		s.informers(),
-		must(observations.SetupTracing(c.Tracing))))
+	p.apis = s.apis(running)
+	p.tracker = stateless.New(c.Statelesstracker, host.ID(), c.Cluster.Peername, p.consensus.State)
+	p.monitor = must(pubsubmon.New(running, c.Pubsubmon, pubsub, members))
+	if consensus, ok := p.consensus.(*scylla.Consensus); ok {
+		if err := p.dependOnDatabase(consensus, c.Cluster); err != nil {
+			return err
+		}
+	}
+	cluster := must(ipfscluster.NewCluster(running, host, bandwidth, dht, c.Cluster, store, p.consensus, p.apis,
+		must(ipfshttp.NewConnector(c.Ipfshttp)), p.tracker, p.monitor, must(balanced.New(c.BalancedAlloc)),
+		s.informers(), must(observations.SetupTracing(c.Tracing))))
 	go func() {
 		for _, seed := range seeds {
 			if err := cluster.Join(ctx, seed); err != nil {
@@ -136,10 +175,26 @@ func daemon(ctx context.Context, f folder, args []string) error {
 			}
 		}
 	}()
-	select {
-	case <-ctx.Done():
-		return cluster.Shutdown(running)
-	case <-cluster.Done():
-		return nil
+	return p.wait(ctx, cluster)
+}
+
+// wait returns when the peer has stopped.
+func (p *components) wait(signaled context.Context, cluster *ipfscluster.Cluster) error {
+	ctx := context.WithoutCancel(signaled)
+	for ready := cluster.Ready(); ; {
+		select {
+		case <-ready:
+			ready = nil
+			systemd.SdNotify(false, systemd.SdNotifyReady)
+		case <-signaled.Done():
+			if p.leave != nil {
+				p.leave(ctx)
+			}
+			return cluster.Shutdown(ctx)
+		case <-p.lost:
+			return errors.Join(fmt.Errorf("%w; exiting", scyllastate.ErrLeaseLost), cluster.Shutdown(ctx))
+		case <-cluster.Done():
+			return nil
+		}
 	}
 }

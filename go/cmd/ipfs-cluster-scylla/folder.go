@@ -1,9 +1,8 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
-	"flag"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -40,14 +39,19 @@ func (f folder) load() (*settings, error) {
 	return s, nil
 }
 
+var errLocked = errors.New("stop the peer that uses it")
+
 // lock takes the lock that ipfs-cluster-service also takes, until the process ends.
 func (f folder) lock() error {
 	fd, err := syscall.Open(f.path("cluster.lock"), syscall.O_CREAT|syscall.O_RDWR|syscall.O_CLOEXEC, 0o600)
 	if err == nil {
 		err = syscall.FcntlFlock(uintptr(fd), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_WRLCK})
 	}
+	if errors.Is(err, syscall.EAGAIN) {
+		err = errLocked
+	}
 	if err != nil {
-		return fmt.Errorf("cannot lock %s; stop the peer that uses it: %w", f, err)
+		return fmt.Errorf("cannot lock %s: %w", f, err)
 	}
 	return nil
 }
@@ -94,38 +98,4 @@ func readScyllaConfig(path string) (*scylla.Config, error) {
 		return nil, err
 	}
 	return cfg, cfg.Config.LoadJSON(raw)
-}
-
-func initialize(_ context.Context, f folder, args []string) error {
-	flags := flag.NewFlagSet("init", flag.ExitOnError)
-	kind := flags.String("consensus", "scylla", "scylla, crdt or raft")
-	file := flags.String("scylla-config", "", "JSON `file` with the database settings")
-	datastore := flags.String("datastore", "pebble", "datastore of crdt: pebble, badger, badger3 or leveldb")
-	flags.Parse(args)
-	base, ok := map[string]string{"scylla": "crdt", "crdt": "crdt", "raft": "raft"}[*kind]
-	if !ok {
-		return fmt.Errorf("unknown consensus %q; expected scylla, crdt or raft", *kind)
-	}
-	if _, err := os.Stat(f.path("service.json")); err == nil {
-		return fmt.Errorf("%s already exists", f.path("service.json"))
-	}
-	cfg, err := readScyllaConfig(*file)
-	if err != nil {
-		return err
-	}
-	h := cmdutils.NewConfigHelper(f.path("service.json"), f.path("identity.json"), base, *datastore)
-	steps := []func() error{h.Manager().Default, h.Manager().ApplyEnvVars, h.SaveConfigToDisk}
-	if _, err := os.Stat(f.path("identity.json")); err != nil {
-		steps = append(steps, h.Identity().Default, h.Identity().ApplyEnvVars, h.SaveIdentityToDisk)
-	}
-	if *kind == "scylla" {
-		steps = append(steps, func() error { return f.useScylla(cfg) })
-	}
-	for _, step := range steps {
-		if err := step(); err != nil {
-			return err
-		}
-	}
-	fmt.Fprintf(os.Stderr, "Created a %s peer in %s.\n", *kind, f)
-	return nil
 }

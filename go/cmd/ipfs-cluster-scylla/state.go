@@ -5,13 +5,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/cmdutils"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/mattn/go-isatty"
+	"github.com/urfave/cli"
 
 	"pinfold/go/consensus/scylla"
 	"pinfold/go/state/scyllastate"
@@ -46,103 +49,126 @@ func (f folder) withState(ctx context.Context, shared func(*scyllastate.ScyllaSt
 	return shared(st)
 }
 
-func export(ctx context.Context, f folder, args []string) error {
-	if len(args) > 0 {
-		return errors.New("state export takes no arguments; redirect its output")
+// writeOutput writes to stdout if path is empty. Otherwise a failure leaves an earlier file as it was.
+func writeOutput(path string, write func(io.Writer) error) (err error) {
+	file := os.Stdout
+	if path != "" {
+		target := path + ".new"
+		if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
+			target = path // such as /dev/stdout or a named pipe
+		}
+		if file, err = os.Create(target); err != nil {
+			return err
+		}
+		defer func() {
+			if err = errors.Join(err, file.Close()); target == path {
+				return
+			}
+			if err == nil {
+				err = os.Rename(target, path)
+			}
+			if err != nil {
+				os.Remove(target)
+			}
+		}()
 	}
-	out := bufio.NewWriter(os.Stdout)
-	err := f.withState(ctx, func(st *scyllastate.ScyllaState) error {
-		return scyllastate.Each(ctx, st, func(pin api.Pin) error { return json.NewEncoder(out).Encode(pin) })
-	}, func(m cmdutils.StateManager) error { return m.ExportState(out) })
-	return errors.Join(err, out.Flush())
+	out := bufio.NewWriter(file)
+	return errors.Join(write(out), out.Flush())
 }
 
-func importPins(ctx context.Context, f folder, args []string) (err error) {
+func export(ctx context.Context, f folder, c *cli.Context) error {
+	if c.NArg() > 0 {
+		return errors.New("state export takes no arguments; use --file FILE")
+	}
+	return writeOutput(c.String("file"), func(out io.Writer) error {
+		return f.withState(ctx, func(st *scyllastate.ScyllaState) error {
+			return scyllastate.Each(ctx, st, func(pin api.Pin) error { return json.NewEncoder(out).Encode(pin) })
+		}, func(m cmdutils.StateManager) error { return m.ExportState(out) })
+	})
+}
+
+func decodePins(decoder *json.Decoder, each func(api.Pin) error) error {
+	for n := 1; ; n++ {
+		var pin api.Pin
+		err := decoder.Decode(&pin)
+		if err == io.EOF {
+			return nil
+		}
+		if err == nil {
+			err = each(pin)
+		}
+		if err != nil {
+			return fmt.Errorf("stopped at pin %d: %w", n, err)
+		}
+	}
+}
+
+func importOverrides(c *cli.Context) (api.PinOptions, error) {
+	o := api.PinOptions{ReplicationFactorMin: c.Int("replication-min"), ReplicationFactorMax: c.Int("replication-max")}
+	for text := range strings.FieldsFuncSeq(c.String("allocations"), func(r rune) bool { return r == ',' }) {
+		id, err := peer.Decode(strings.TrimSpace(text))
+		if err != nil {
+			return o, usageError{fmt.Errorf("--allocations: %q: %w", text, err)}
+		}
+		o.UserAllocations = append(o.UserAllocations, id)
+	}
+	return o, nil
+}
+
+func override(pin api.Pin, with api.PinOptions) api.Pin {
+	if with.ReplicationFactorMin > 0 {
+		pin.ReplicationFactorMin = with.ReplicationFactorMin
+	}
+	if with.ReplicationFactorMax > 0 {
+		pin.ReplicationFactorMax = with.ReplicationFactorMax
+	}
+	if len(with.UserAllocations) > 0 {
+		pin.Allocations = with.UserAllocations
+	}
+	return pin
+}
+
+func importPins(ctx context.Context, f folder, c *cli.Context) error {
+	overrides, err := importOverrides(c)
+	if err != nil {
+		return err
+	}
 	in := os.Stdin
-	if len(args) > 0 {
-		if in, err = os.Open(args[0]); err != nil {
+	if c.NArg() > 0 {
+		if in, err = os.Open(c.Args().First()); err != nil {
 			return err
 		}
 		defer in.Close()
 	}
 	return f.withState(ctx, func(st *scyllastate.ScyllaState) error {
-		batch, decoder := st.Batching(), json.NewDecoder(in)
-		for n := 1; ; n++ {
-			var pin api.Pin
-			err := decoder.Decode(&pin)
-			if err == io.EOF {
-				return batch.Commit(ctx)
-			}
-			if err == nil {
-				err = batch.Add(ctx, pin)
-			}
-			if err != nil {
-				return fmt.Errorf("import stopped at pin %d: %w", n, err)
-			}
+		batch := st.Batching()
+		if err := decodePins(json.NewDecoder(in), func(pin api.Pin) error { return batch.Add(ctx, override(pin, overrides)) }); err != nil {
+			return fmt.Errorf("import %w", err)
 		}
-	}, func(m cmdutils.StateManager) error { return m.ImportState(in, api.PinOptions{}) })
+		return batch.Commit(ctx)
+	}, func(m cmdutils.StateManager) error {
+		// Scripts pipe the export in without --force, so only a person is asked.
+		if isatty.IsTerminal(os.Stdin.Fd()) && !confirmed(c, "The pinset of this peer will be replaced.") {
+			return nil
+		}
+		return m.ImportState(in, overrides)
+	})
 }
 
-func migrate(ctx context.Context, f folder, args []string) error {
-	flags := flag.NewFlagSet("state migrate", flag.ExitOnError)
-	file := flags.String("scylla-config", "", "JSON `file` with the database settings")
-	configOnly := flags.Bool("config-only", false, "copy no pins, because another peer already did")
-	flags.Parse(args)
-	if *file == "" {
-		return errors.New("state migrate needs --scylla-config FILE")
-	}
-	cfg, err := readScyllaConfig(*file)
-	if err != nil {
-		return err
-	}
+func cleanup(_ context.Context, f folder, c *cli.Context) error {
 	s, err := f.load()
 	if err != nil {
 		return err
 	}
-	if s.scylla != nil {
-		return fmt.Errorf("%s already uses scylla", f)
+	if s.scylla == nil {
+		manager, err := f.local(s)
+		if err != nil || !confirmed(c, "The pinset of this peer will be removed.") {
+			return err
+		}
+		return manager.Clean()
 	}
-	manager, err := f.local(s)
-	if err == nil && !*configOnly {
-		err = copyPins(ctx, manager, &cfg.Config)
-	}
-	if err != nil {
+	if err := f.lock(); err != nil || !confirmed(c, "This peer will miss the unpins made since it stopped. The pinset stays.") {
 		return err
 	}
-	if crdt := s.Configs().Crdt; s.GetConsensus() == "crdt" && !crdt.TrustAll {
-		cfg.TrustedPeers = api.PeersToStrings(crdt.TrustedPeers)
-	}
-	old, err := os.ReadFile(f.path("service.json"))
-	if err == nil {
-		err = os.WriteFile(f.path("service.json."+s.GetConsensus()), old, 0o600)
-	}
-	if err == nil {
-		err = scylla.FollowFromNow(string(f))
-	}
-	if err != nil {
-		return err
-	}
-	return f.useScylla(cfg)
-}
-
-func copyPins(ctx context.Context, manager cmdutils.StateManager, cfg *scyllastate.Config) error {
-	store, err := manager.GetStore()
-	if err != nil {
-		return err
-	}
-	defer store.Close()
-	from, err := manager.GetOfflineState(store)
-	if err != nil {
-		return err
-	}
-	to, err := scyllastate.New(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	defer to.Close()
-	n, err := scyllastate.Migrator{From: from, To: to.Batching()}.Migrate(ctx)
-	if err == nil {
-		fmt.Printf("Copied %d pins.\n", n)
-	}
-	return err
+	return scylla.ForgetPosition(string(f))
 }

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	ipfslite "github.com/hsanjuan/ipfs-lite"
+	"github.com/ipfs-cluster/ipfs-cluster/consensus/crdt"
+	"github.com/ipfs/go-datastore"
+	"github.com/ipfs/go-datastore/namespace"
+	dscrdt "github.com/ipfs/go-ds-crdt"
+	"github.com/urfave/cli"
+)
+
+// withCrdt runs a command on the CRDT datastore of a stopped peer.
+func withCrdt(run func(context.Context, *dscrdt.Datastore, *cli.Context) error) action {
+	return func(ctx context.Context, f folder, c *cli.Context) error {
+		s, err := f.load()
+		if err != nil {
+			return err
+		}
+		if s.scylla != nil || s.GetConsensus() != "crdt" {
+			return fmt.Errorf("%s does not use the crdt consensus", f)
+		}
+		manager, err := f.local(s)
+		if err != nil {
+			return err
+		}
+		store, err := manager.GetStore()
+		if err != nil {
+			return err
+		}
+		defer store.Close()
+		batching, ok := store.(datastore.Batching)
+		if !ok {
+			return errors.New("the datastore does not support batches")
+		}
+		root := datastore.NewKey(s.Configs().Crdt.DatastoreNamespace)
+		blocks := namespace.Wrap(batching, root.ChildString(crdt.BlocksNs))
+		dag, err := ipfslite.New(ctx, blocks, nil, nil, nil, &ipfslite.Config{Offline: true})
+		if err != nil {
+			return err
+		}
+		options := dscrdt.DefaultOptions()
+		options.RepairInterval = 0
+		set, err := dscrdt.New(batching, root, dag, nil, options)
+		if err != nil {
+			return err
+		}
+		defer set.Close()
+		return run(ctx, set, c)
+	}
+}
+
+func crdtInfo(ctx context.Context, set *dscrdt.Datastore, _ *cli.Context) error {
+	stats := set.InternalStats(ctx)
+	_, err := fmt.Printf("Number of heads: %d. Current max-height: %d. Dirty: %t\nHeads: %s\n",
+		len(stats.Heads), stats.MaxHeight, set.IsDirty(ctx), stats.Heads)
+	return err
+}
+
+func crdtDot(ctx context.Context, set *dscrdt.Datastore, c *cli.Context) error {
+	return writeOutput(c.String("file"), func(w io.Writer) error { return set.DotDAG(ctx, w) })
+}
+
+func crdtMarkDirty(ctx context.Context, set *dscrdt.Datastore, _ *cli.Context) error {
+	set.MarkDirty(ctx)
+	return nil
+}
+
+func crdtMarkClean(ctx context.Context, set *dscrdt.Datastore, _ *cli.Context) error {
+	set.MarkClean(ctx)
+	return nil
+}

@@ -1,0 +1,232 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/api/rest"
+	"github.com/ipfs-cluster/ipfs-cluster/cmdutils"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/urfave/cli"
+
+	"pinfold/go/consensus/scylla"
+	"pinfold/go/state/scyllastate"
+)
+
+// pinSource calls each for every pin of a pinset.
+type pinSource func(each func(api.Pin) error) error
+
+func pinsOf(ctx context.Context, st state.ReadOnly) pinSource {
+	return func(each func(api.Pin) error) error { return scyllastate.Each(ctx, st, each) }
+}
+
+// migration holds the flags of state migrate that concern the pins.
+type migration struct {
+	load                         scyllastate.LoadOptions
+	skipRefused, resume, replace bool
+}
+
+func migrate(ctx context.Context, f folder, c *cli.Context) error {
+	m := migration{scyllastate.LoadOptions{Unpinnable: c.Bool("carry-unpinnable")}, c.Bool("skip-refused"), c.Bool("resume"), c.Bool("replace")}
+	if m.resume && m.replace {
+		return usageError{errors.New("--resume cannot be combined with --replace")}
+	}
+	if c.String("scylla-config") == "" && !c.Bool("dry-run") {
+		return errors.New("state migrate needs --scylla-config FILE")
+	}
+	cfg, err := readScyllaConfig(c.String("scylla-config"))
+	if err != nil {
+		return err
+	}
+	s, err := f.load()
+	switch {
+	case err != nil:
+		return err
+	case s.scylla != nil:
+		return fmt.Errorf("%s already uses scylla", f)
+	case s.Manager().Source != "":
+		return fmt.Errorf("%s loads its configuration from %s; save that as service.json first", f, s.Manager().Source)
+	case c.Bool("dry-run"):
+		return m.dryRun(ctx, f, s)
+	}
+	manager, err := f.local(s)
+	if err == nil && !c.Bool("config-only") {
+		err = withOfflineState(manager, func(from state.ReadOnly) error { return m.copyPins(ctx, from, &cfg.Config) })
+	}
+	if err != nil {
+		return err
+	}
+	if crdt := s.Configs().Crdt; s.GetConsensus() == "crdt" && !crdt.TrustAll {
+		cfg.TrustedPeers = api.PeersToStrings(crdt.TrustedPeers)
+	}
+	old, err := os.ReadFile(f.path("service.json"))
+	if err == nil {
+		err = os.WriteFile(f.path("service.json."+s.GetConsensus()), old, 0o600)
+	}
+	if err == nil {
+		err = scylla.FollowFromNow(string(f))
+	}
+	if err != nil {
+		return err
+	}
+	return f.useScylla(cfg)
+}
+
+func withOfflineState(manager cmdutils.StateManager, use func(state.ReadOnly) error) error {
+	store, err := manager.GetStore()
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	st, err := manager.GetOfflineState(store)
+	if err != nil {
+		return err
+	}
+	return use(st)
+}
+
+// check prints every pin that would be refused, and returns the number of the others.
+func (m migration) check(pins pinSource) (accepted int, err error) {
+	refused := 0
+	err = pins(func(pin api.Pin) error {
+		if why := m.load.Check(pin); why != nil {
+			refused++
+			fmt.Printf("Refused %s: %s\n", pin.Cid, why)
+		} else {
+			accepted++
+		}
+		return nil
+	})
+	if err == nil && refused > 0 && !m.skipRefused {
+		err = fmt.Errorf("%d of %d pins would be refused, so nothing was changed; remove them, leave them out with "+
+			"--skip-refused, or keep those that only Kubo cannot pin with --carry-unpinnable", refused, accepted+refused)
+	}
+	return accepted, err
+}
+
+func (m migration) dryRun(ctx context.Context, f folder, s *settings) error {
+	report := func(pins pinSource) error {
+		n, err := m.check(pins)
+		if err == nil {
+			fmt.Printf("Would copy %d pins.\n", n)
+		}
+		return err
+	}
+	manager, err := f.local(s)
+	if errors.Is(err, errLocked) {
+		return report(func(each func(api.Pin) error) error {
+			if err := listRunningPeer(ctx, s.Configs().Restapi, each); err != nil {
+				return fmt.Errorf("cannot list the pins of the running peer: %w", err)
+			}
+			return nil
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return withOfflineState(manager, func(from state.ReadOnly) error { return report(pinsOf(ctx, from)) })
+}
+
+// listRunningPeer reads the pinset from the peer's own REST API.
+func listRunningPeer(ctx context.Context, cfg *rest.Config, each func(api.Pin) error) error {
+	if len(cfg.HTTPListenAddr) == 0 {
+		return errors.New("its REST API has no HTTP address")
+	}
+	network, address, err := manet.DialArgs(cfg.HTTPListenAddr[0])
+	if err != nil {
+		return err
+	}
+	dial := (&net.Dialer{}).DialContext
+	if cfg.TLS != nil {
+		dial = (&tls.Dialer{Config: trustOnly(cfg.TLS.Certificates[0])}).DialContext
+	}
+	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx, network, address) }}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost/allocations?filter=all", nil)
+	if err != nil {
+		return err
+	}
+	for user, password := range cfg.BasicAuthCredentials { // every user has the same rights
+		request.SetBasicAuth(user, password)
+	}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode/100 != 2 {
+		return errors.New(response.Status)
+	}
+	if err := decodePins(json.NewDecoder(response.Body), each); err != nil {
+		return err
+	}
+	if failure := response.Trailer.Get("X-Stream-Error"); failure != "" {
+		return errors.New(failure)
+	}
+	return nil
+}
+
+// trustOnly accepts exactly that certificate, which need not name the listen address.
+func trustOnly(certificate tls.Certificate) *tls.Config {
+	return &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(c tls.ConnectionState) error {
+		if !bytes.Equal(c.PeerCertificates[0].Raw, certificate.Certificate[0]) {
+			return errors.New("its certificate differs from ssl_cert_file")
+		}
+		return nil
+	}}
+}
+
+// copyPins announces nothing, because the peers' Kubo nodes already hold the pins.
+func (m migration) copyPins(ctx context.Context, from state.ReadOnly, cfg *scyllastate.Config) error {
+	n, err := m.check(pinsOf(ctx, from))
+	if err != nil {
+		return err
+	}
+	to, err := scyllastate.New(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	defer to.Close()
+	batch, removed := to.Loading(m.load), 0
+	if !m.resume {
+		err = scyllastate.Each(ctx, to, func(pin api.Pin) error {
+			if !m.replace {
+				return errors.New("the database already holds a pinset; pass --resume to complete an interrupted migration, " +
+					"--replace to migrate again after going back, or --config-only if another peer has copied the pins")
+			}
+			if has, err := from.Has(ctx, pin.Cid); has || err != nil {
+				return err
+			}
+			removed++
+			return batch.Rm(ctx, pin.Cid)
+		})
+	}
+	if err != nil {
+		return err
+	}
+	err = scyllastate.Each(ctx, from, func(pin api.Pin) error {
+		if m.load.Check(pin) != nil {
+			return nil
+		}
+		return batch.Add(ctx, pin)
+	})
+	if err == nil {
+		err = batch.Commit(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; run the command again with --resume, or with --replace if it was given", err)
+	}
+	fmt.Printf("Copied %d pins.\n", n)
+	if m.replace {
+		fmt.Printf("Removed %d pins.\n", removed)
+	}
+	return nil
+}
