@@ -704,6 +704,15 @@ const struct command commands[] = {
 		       { "take", NULL,
 			 "Take over the Kubo pins that ipfs-cluster made, so that removing a pin "
 			 "later also unpins it. This takes effect after `pinfold migrate finish`." } } },
+	{ "store adopt", "", "Take over the pins that ipfs-cluster-scylla peers left in the store.",
+	  "Stop all peers first. Records which Kubo nodes hold each pin, takes over their Kubo "
+	  "pins, and turns each sharded pin into one recursive pin. It covers all owners, moves no "
+	  "content and can be repeated. Then run `pinfold up` and `pinfold migrate finish`.",
+	  cmd_store_adopt, .takes = TAKES_CONFIG | TAKES_JSON,
+	  .options = { PEER_MAP,
+		       { "skip-unreachable", NULL,
+			 "Continue without the nodes that do not answer. Their content may be "
+			 "fetched again." } } },
 
 	{ "migrate", "[FILE|-]",
 	  "Import pins from ipfs-cluster, Kubo, a pinning service or Pinfold.",

@@ -178,6 +178,9 @@ enum exit_code cmd_schema_stripes(struct invocation *in);
 /* cmd_model.c */
 enum exit_code cmd_model(struct invocation *in);
 
+/* cmd_store_adopt.c */
+enum exit_code cmd_store_adopt(struct invocation *in);
+
 /* cmd_store_state.c */
 enum exit_code cmd_store_export(struct invocation *in);
 enum exit_code cmd_store_import(struct invocation *in);

@@ -50,6 +50,7 @@ cli = declare_dependency(
     'cmd/cmd_slo.c',
     'cmd/cmd_status.c',
     'cmd/cmd_store.c',
+    'cmd/cmd_store_adopt.c',
     'cmd/cmd_store_state.c',
     'cmd/cmd_up.c',
     'cmd/pin_ref.c',

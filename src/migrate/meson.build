@@ -2,6 +2,7 @@ migrate_needs = [service, interop, json, kubo, crypto]
 migrate = declare_dependency(
   link_with: static_library('migrate',
     'accounts.c',
+    'adopt.c',
     'export.c',
     'holders.c',
     'move.c',
