@@ -1,20 +1,31 @@
 """libpinfold and the Go peer against real Cassandra, Kubo and ipfs-cluster."""
 
+import collections
 import concurrent.futures
 import contextlib
+import ctypes
+import datetime
 import http.client
 import json
 import os
+import re
+import signal
 import subprocess
 import sys
+import time
 
 import ipfs_cluster
 import servers
+from distributed import Proxy
 from ipfs_cluster import ctl
 from servers import until
 
 GO = str(servers.ROOT / "tools/go")
 PROGRAM = str(servers.ROOT / "build/ipfs-cluster-scylla")
+LIBRARY = str(servers.ROOT / "build/src/lib/libpinfold.so")
+CACHED = ("read owners", "read schema_version")  # for a second, so not part of any one call
+IPNS_NAME = servers.cid_of("a key", codec=0x72)
+TIMEOUT_S = 15  # of a statement; the second record of a change is dated twice as much later
 
 
 def database(test):
@@ -24,6 +35,31 @@ def database(test):
     return {"hosts": [host], "keyspace": "go_peers", "num_conns": 1, "lease": "10s", "connect_timeout": "5s"}
 
 
+def simulated_database(test):
+    scylla = servers.FakeScylla("--nodes", 1)
+    test.addCleanup(scylla.stop)
+    return scylla, {"hosts": ["127.0.0.1"], "port": scylla.port, "keyspace": "go_peers", "lease": "10s",
+                    "connect_timeout": "5s", "timeout": f"{TIMEOUT_S}s",
+                    "replication": "{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}"}
+
+
+def store_options(db):
+    """The options of a Pinfold server for the keyspace of the peers."""
+    shared = ("keyspace", "lease", "connect_timeout", "port", "replication")
+    return {"store": "scylla", "scylla_hosts": db["hosts"][0]} | {f"scylla_{k}": str(db[k]) for k in shared if k in db}
+
+
+def adopt(pinfold, db, urls, *flags, code=0):
+    store = [f"--{name.replace('_', '-')}={value}" for name, value in store_options(db).items()]
+    return pinfold.cli("store", "adopt", *store, "--data", str(pinfold.dir), *(f"--kubo={url}" for url in urls),
+                       *flags, code=code, key=False, PINFOLD_SERVER=None)
+
+
+def pin_lines(*cids, **fields):
+    pin = {"type": "pin", "max_depth": -1, "replication_factor_min": -1, "replication_factor_max": -1}
+    return "".join(json.dumps(pin | {"cid": cid} | fields) + "\n" for cid in cids)
+
+
 class Peer(ipfs_cluster.Peer):
     """A peer that stock ipfs-cluster-service initialised, and that either program can run."""
 
@@ -31,21 +67,51 @@ class Peer(ipfs_cluster.Peer):
         return subprocess.run([PROGRAM, "-c", self.dir, *args], input=stdin, capture_output=True, text=True,
                               timeout=servers.PATIENCE, check=False)
 
-    def start_daemon(self, *others):
+    def must(self, *args, stdin="", code=0):
+        done = self.ours(*args, stdin=stdin)
+        if done.returncode != code:
+            raise AssertionError(f"{args} ended with {done.returncode}, not {code}: {done.stdout}{done.stderr}")
+        return done
+
+    def migrate(self, db, *flags, code=0):
+        (self.dir / "scylla.json").write_text(json.dumps({"scylladb": db}))
+        return self.must("state", "migrate", "--scylla-config", self.dir / "scylla.json", *flags, code=code)
+
+    def exported(self):
+        return {pin["cid"]: pin for pin in map(json.loads, self.must("state", "export").stdout.splitlines())}
+
+    @contextlib.contextmanager
+    def config(self):
+        config = json.loads((self.dir / "service.json").read_text())
+        yield config
+        (self.dir / "service.json").write_text(json.dumps(config))
+
+    def health(self):
+        return servers.ask(self.port, "GET", "/health").status
+
+    def await_all_records(self, before=None):
+        """Waits until the peer has handled both records of every change made before that time, or so far."""
+        goal = (before or time.time()) + 2 * TIMEOUT_S + 1
+        cursor = self.dir / "scylla-cursor"
+        until(lambda: datetime.datetime.fromisoformat(cursor.read_text().strip()).timestamp() > goal,
+              f"{self.dir.name} has read all records", patience=2 * servers.PATIENCE)
+
+    def start_daemon(self, *others, flags=()):
         seeds = [f"--bootstrap=/ip4/127.0.0.1/tcp/{peer.swarm_port}/p2p/{peer.id}" for peer in others]
         with open(self.dir / "log", "ab") as log:
-            self.process = subprocess.Popen([PROGRAM, "-c", self.dir, "daemon", *seeds], stdout=log, stderr=log)
+            self.process = subprocess.Popen([PROGRAM, "-c", self.dir, "daemon", *seeds, *flags],
+                                            stdout=log, stderr=log)
         servers._started.callback(self.stop)
 
-    def run(self, *others):
-        self.start_daemon(*others)
+    def run(self, *others, flags=()):
+        self.start_daemon(*others, flags=flags)
         until(lambda: self.metrics() > len(others), f"{self.dir.name} has joined")
 
 
 class State(servers.Story):
     def test_go_tests_pass_under_the_race_detector(self):
         env = os.environ | {"PINFOLD_TEST_SCYLLADB": json.dumps(database(self))}
-        self.assertEqual(subprocess.run([GO, "test", "-race", "-count=1", "./state/..."], env=env).returncode, 0)
+        self.assertEqual(subprocess.run([GO, "test", "-race", "-count=1", "./..."], env=env).returncode, 0)
 
     def test_gofmt_and_vet_find_nothing(self):
         goroot = subprocess.check_output([GO, "env", "GOROOT"], text=True).strip()
@@ -131,18 +197,13 @@ class Peers(servers.Story):
         single = kubos[1].add(b"6", pin=False)
         ctl(a.port, "pin", "add", "--no-status", "--replication", "1", "--allocations", b.id, single)
         until(lambda: kubos[1].pinned(single) is not None, "one node has a pin of its own")
-        pinfold = servers.Pinfold(self.dir, [k.url for k in kubos], store="scylla", scylla_hosts=db["hosts"][0],
-                                  scylla_keyspace=db["keyspace"], scylla_lease=db["lease"], scylla_connect_timeout="5s")
+        pinfold = servers.Pinfold(self.dir, [k.url for k in kubos], **store_options(db))
         pinfold.start(wait=False)
         self.assertNotEqual(pinfold.process.wait(servers.PATIENCE), 0)
         self.assertIn("in use by ipfs-cluster peers", pinfold.tail())
         for peer in peers:
             peer.stop()
-        store = ["--store", "scylla", "--scylla-hosts", db["hosts"][0], "--scylla-keyspace", db["keyspace"],
-                 "--data", str(pinfold.dir)]
-        offline = {"key": False, "PINFOLD_SERVER": None}
-        pinfold.cli("store", "import", *store, "--take", *(f"--kubo={k.url}" for k in kubos),
-                    stdin=pinfold.cli("store", "export", *store, **offline).stdout, **offline)
+        self.assertIn("Adopted 4 pins", adopt(pinfold, db, [k.url for k in kubos]).stdout)
         pinfold.start()
         kept = {old, new, late, single}
         until(lambda: {r["pin"]["cid"] for r in pinfold.ask("GET", "/pins").json["results"]} == kept,
@@ -154,10 +215,391 @@ class Peers(servers.Story):
         self.assertIn("in use by a Pinfold server", a.ours("daemon").stderr)
 
 
+class Outages(servers.Story):
+    def test_three_peers_with_a_cut_link_and_restarts(self):
+        db, kubos = database(self) | {"timeout": f"{TIMEOUT_S}s"}, servers.Kubos(self.dir, 3).nodes
+        link = Proxy(9042, db["hosts"][0])
+        a, b, c = peers = [Peer(self.dir / f"peer{i}", kubo) for i, kubo in enumerate(kubos)]
+        a.migrate(db)
+        b.migrate(db, "--config-only")
+        c.migrate(db | {"hosts": ["127.0.0.1"], "port": link.port}, "--config-only")
+        for i, peer in enumerate(peers):
+            peer.run(*peers[:i])
+        until(lambda: a.metrics() == 3, "all peers take pins")
+        foreign, removed, shared, *singles = (kubos[0].put_block(bytes([i])) for i in range(9))
+
+        def holders(cid):
+            return {peer.id for peer, kubo in zip(peers, kubos, strict=True) if kubo.pinned(cid) is not None}
+
+        everyone = {peer.id for peer in peers}
+        for cid in (foreign, removed):
+            ctl(a.port, "pin", "add", "--no-status", cid)
+            until(lambda cid=cid: holders(cid) == everyone, "all nodes have the pin")
+        ctl(a.port, "pin", "rm", "--no-status", foreign)
+        until(lambda: not holders(foreign), "no node has the pin")
+        for kubo in kubos:
+            kubo.ipfs("pin", "add", foreign)
+
+        with link.cut():
+            until(lambda: c.health() == 503, "the peer fails its health check")
+            until(lambda: any(alert["peer"] == c.id for alert in servers.ask(a.port, "GET", "/health/alerts").json),
+                  "another peer raises an alert")
+            until(lambda: {m["peer"] for m in servers.ask(a.port, "GET", "/monitor/metrics/freespace").json}
+                  == {a.id, b.id}, "only the other peers take pins")
+            for cid in singles:
+                ctl(a.port, "pin", "add", "--no-status", "--replication", "1", "--allocations", c.id, cid)
+            ctl(a.port, "pin", "add", "--no-status", shared)
+            ctl(a.port, "pin", "rm", "--no-status", removed)
+            until(lambda: all(map(holders, singles)), "every acknowledged pin is on a node")
+        until(lambda: c.health() == 204 and a.metrics() == 3, "the peer is back")
+
+        for peer, how in zip(peers, (signal.SIGTERM, signal.SIGKILL, signal.SIGKILL), strict=True):
+            servers.end_process(peer.process, how)
+            peer.run(*(other for other in peers if other is not peer))
+        restarted = time.time()
+        for peer in peers:
+            peer.await_all_records(restarted)
+        pins = servers.ask(b.port, "GET", "/allocations").lines
+        self.assertEqual({pin["cid"] for pin in pins}, {shared, *singles})
+        until(lambda: all(holders(pin["cid"]) == set(pin["allocations"] or everyone) for pin in pins),
+              "every pin is on its nodes")
+        self.assertEqual(holders(removed), set())
+        self.assertEqual(holders(foreign), everyone)
+
+
+class Simulated(servers.Story):
+    """Each test has its own simulated ScyllaDB, and all share one real Kubo node."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.kubo = servers.Kubos(cls.dir, 1).nodes[0]
+
+    def setUp(self):
+        self.home = self.dir / self._testMethodName
+        self.home.mkdir()
+        self.scylla, self.db = simulated_database(self)
+
+    def peer(self, name="peer", migrated=True, **options):
+        peer = Peer(self.home / name, self.kubo, **options)
+        self.addCleanup(peer.stop)
+        if migrated:
+            peer.migrate(self.db, "--config-only")
+        return peer
+
+    def content(self, name):
+        return self.kubo.put_block(f"{self.id()} {name}".encode())
+
+    def await_pinned(self, cid, pinned=True):
+        until(lambda: (self.kubo.pinned(cid) is not None) == pinned, f"{cid} pinned: {pinned}")
+
+    def pinfold(self):
+        pinfold = servers.Pinfold(self.home, [self.kubo.url], **store_options(self.db))
+        self.addCleanup(pinfold.kill)
+        return pinfold
+
+
+class Faults(Simulated):
+    def test_a_delivered_unpin_is_not_repeated(self):
+        peer, removed, remote = self.peer(), self.content("removed"), self.content("remote")
+        peer.run()
+        for cid in (removed, remote):
+            ctl(peer.port, "pin", "add", "--no-status", cid)
+            self.await_pinned(cid)
+        ctl(peer.port, "pin", "rm", "--no-status", removed)
+        peer.must("state", "import", stdin=pin_lines(remote, replication_factor_min=1, replication_factor_max=1,
+                                                     allocations=[servers.peer_id("another peer")]))
+        for cid in (removed, remote):
+            self.await_pinned(cid, False)
+            self.kubo.ipfs("pin", "add", cid)
+        peer.await_all_records()
+        self.assertLessEqual({removed, remote}, self.kubo.pins())
+        servers.end_process(peer.process, signal.SIGKILL)
+        peer.run()
+        peer.await_all_records()
+        self.assertLessEqual({removed, remote}, self.kubo.pins())
+
+    def test_a_disabled_unpin_does_not_hold_the_feed(self):
+        peer, cid = self.peer(), self.content("kept")
+        with peer.config() as config:
+            config["ipfs_connector"]["ipfshttp"]["unpin_disable"] = True
+        peer.run()
+        ctl(peer.port, "pin", "add", "--no-status", cid)
+        self.await_pinned(cid)
+        ctl(peer.port, "pin", "rm", "--no-status", cid)
+        peer.await_all_records()
+        self.assertIn(cid, self.kubo.pins())
+
+    def test_an_unreadable_pinset_is_an_error(self):
+        psa, proxy, cid = servers.free_port(), servers.free_port(), self.content("pin")
+        peer = self.peer(psa_port=psa)
+        with peer.config() as config:
+            config["api"]["ipfsproxy"] = {"listen_multiaddress": f"/ip4/127.0.0.1/tcp/{proxy}",
+                                          "node_multiaddress": f"/ip4/127.0.0.1/tcp/{self.kubo.port}"}
+        peer.run()
+        ctl(peer.port, "pin", "add", "--no-status", cid)
+        self.await_pinned(cid)
+        self.assertEqual(servers.ask(psa, "GET", "/pins").json["count"], 1)
+        self.assertEqual(servers.ask(proxy, "POST", f"/api/v0/pin/ls?arg={cid}").status, 200)
+        self.scylla.order("down 1")
+        commands = (["status"], ["status", "--local"], ["recover"], ["recover", "--local"], ["pin", "ls"])
+        with concurrent.futures.ThreadPoolExecutor(len(commands) + 2) as pool:
+            listing = pool.submit(servers.ask, psa, "GET", "/pins")
+            proxied = pool.submit(servers.ask, proxy, "POST", f"/api/v0/pin/ls?arg={cid}")
+            for output in pool.map(lambda command: ctl(peer.port, *command, code=2), commands):
+                self.assertIn("cannot read the pinset", output)
+        self.assertEqual(listing.result().status, 503)
+        self.assertIn("cannot read the pinset", proxied.result().json["Message"])
+        until(lambda: peer.health() == servers.ask(psa, "GET", "/health").status == 503, "the health checks fail")
+        self.scylla.order("up 1")
+        until(lambda: peer.health() == 204, "the peer is healthy")
+        self.assertIn(cid, ctl(peer.port, "status"))
+
+    def test_a_peer_that_lost_its_lease_exits(self):
+        peer = self.peer()
+        peer.run()
+        peer.process.send_signal(signal.SIGSTOP)
+        try:
+            self.pinfold().start()
+        finally:
+            peer.process.send_signal(signal.SIGCONT)
+        self.assertEqual(peer.process.wait(servers.PATIENCE), 1)
+        self.assertIn("lost to another process", (peer.dir / "log").read_text())
+
+
+class Commands(Simulated):
+    def test_a_migration_announces_nothing(self):
+        peer, cids = self.peer(migrated=False), [servers.cid_of(i) for i in range(50)]
+        peer.must("state", "import", stdin=pin_lines(*cids))
+        peer.migrate(self.db)
+        self.assertEqual(self.scylla.count("write event_log"), 0)
+        self.assertEqual(set(peer.exported()), set(cids))
+
+    def test_migrating_again_needs_a_decision(self):
+        kept, removed, added = map(servers.cid_of, range(3))
+        peer = self.peer(migrated=False)
+
+        def go_back():
+            (peer.dir / "service.json.crdt").rename(peer.dir / "service.json")
+
+        peer.must("state", "import", stdin=pin_lines(kept, removed))
+        peer.migrate(self.db)
+        go_back()
+        peer.must("state", "import", stdin=pin_lines(kept, added))
+        self.assertIn("already holds a pinset", peer.migrate(self.db, code=1).stderr)
+        peer.migrate(self.db, "--resume")
+        self.assertEqual(set(peer.exported()), {kept, removed, added})
+        go_back()
+        self.assertEqual(peer.migrate(self.db, "--replace").stdout, "Copied 2 pins.\nRemoved 1 pins.\n")
+        self.assertEqual(set(peer.exported()), {kept, added})
+        self.assertEqual(self.scylla.count("write event_log"), 0)
+
+    def test_refused_pins_are_listed_and_carried_or_skipped(self):
+        peer, good, large = self.peer(migrated=False), self.content("good"), self.content("large")
+        peer.must("state", "import", stdin=pin_lines(good, IPNS_NAME) + pin_lines(large, metadata={"a": "x" * 20000}))
+
+        def refused(*flags, code=1):
+            return set(re.findall(r"^Refused (\w+):", peer.migrate(self.db, *flags, code=code).stdout, re.M))
+
+        self.assertEqual(refused("--dry-run"), {IPNS_NAME, large})
+        peer.start()
+        self.assertEqual(refused("--dry-run"), {IPNS_NAME, large})
+        peer.stop()
+        certificate, key = servers.self_signed(peer.dir)
+        with peer.config() as config:
+            config["api"]["restapi"] |= {"ssl_cert_file": str(certificate), "ssl_key_file": str(key),
+                                         "basic_auth_credentials": {"user": "secret"}}
+        (peer.dir / "log").unlink()
+        peer.start_daemon()
+        until(lambda: "Cluster is READY" in (peer.dir / "log").read_text(), "the peer runs with TLS and a password")
+        self.assertEqual(refused("--dry-run", "--carry-unpinnable"), {large})
+        peer.stop()
+        self.assertEqual(refused(), {IPNS_NAME, large})
+        self.assertEqual(self.scylla.count("write pins_by_cid"), 0)
+        self.assertEqual(refused("--skip-refused", code=0), {IPNS_NAME, large})
+        self.assertEqual(set(peer.exported()), {good})
+        (peer.dir / "service.json.crdt").rename(peer.dir / "service.json")
+        self.assertEqual(refused("--resume", "--skip-refused", "--carry-unpinnable", code=0), {large})
+        self.assertEqual(set(peer.exported()), {good, IPNS_NAME})
+        done = adopt(self.pinfold(), self.db, [self.kubo.url], code=1)
+        self.assertIn(f"Pin {IPNS_NAME} of admin was not adopted", done.stderr)
+        self.assertEqual(set(peer.exported()), {good, IPNS_NAME})
+
+    def test_it_has_the_commands_and_flags_of_ipfs_cluster_service(self):
+        peer = self.peer(migrated=False)
+
+        def listed(text, heading):
+            section = re.search(rf"^(?:GLOBAL )?{heading}:\n((?: .*\n)*)", text, re.M)
+            names = (re.split(r"\s{2,}", line.strip())[0] for line in (section[1] if section else "").splitlines())
+            return {name.split()[0] for group in names for name in group.split(", ") if name} - {"help", "h"}
+
+        def compare(*path):
+            theirs, ours = peer.service(*path, "--help"), peer.must(*path, "--help").stdout
+            self.assertLessEqual(listed(theirs, "OPTIONS"), listed(ours, "OPTIONS"), path)
+            return len(listed(theirs, "OPTIONS")) + sum(compare(*path, name) for name in listed(theirs, "COMMANDS"))
+
+        self.assertEqual(peer.must("version").stdout, "1.1.6\n")
+        self.assertIn("version 1.1.6", peer.must("--version").stdout)
+        self.assertGreater(compare(), 40)
+        for wrong in ([], ["nonsense"], ["state"], ["state", "nonsense"], ["--nonsense"], ["daemon", "--nonsense"]):
+            peer.must(*wrong, code=2)
+
+        peer.must("state", "import", "-f", stdin=pin_lines(servers.cid_of(1)))
+        peer.must("state", "crdt", "mark-dirty")
+        self.assertIn("Dirty: true", peer.must("state", "crdt", "info").stdout)
+        peer.must("state", "crdt", "mark-clean")
+        self.assertEqual(peer.must("state", "crdt", "info").stdout.strip(), peer.service("state", "crdt", "info"))
+        self.assertIn("digraph", peer.must("state", "crdt", "dot").stdout)
+        peer.must("state", "cleanup", stdin="n\n")
+        self.assertEqual(len(peer.exported()), 1)
+        peer.must("state", "cleanup", stdin="y\n")
+        self.assertEqual(peer.exported(), {})
+
+        other = servers.peer_id("other")
+        peer.must("init", code=1)
+        peer.must("init", "-f", "-s", "--randomports", "--peers", f"/ip4/127.0.0.1/tcp/1/p2p/{other}", stdin="ab" * 32)
+        with peer.config() as config:
+            self.assertEqual(config["cluster"]["secret"], "ab" * 32)
+            self.assertEqual(config["consensus"]["scylla"]["trusted_peers"], [other])
+            self.assertNotIn("/9094", config["api"]["restapi"]["http_listen_multiaddress"])
+        self.assertIn(other, (peer.dir / "peerstore").read_text())
+
+    def test_import_and_cleanup_remove_no_pin(self):
+        peer, first, second = self.peer(), servers.cid_of(1), servers.cid_of(2)
+        peer.must("state", "import", "-f", stdin=pin_lines(first))
+        peer.must("state", "import", "-f", "--rmin", "1", "--rmax", "2", "--allocs", peer.id, stdin=pin_lines(second))
+        peer.must("state", "cleanup", "-f")
+        self.assertFalse((peer.dir / "scylla-cursor").exists())
+        peer.must("state", "export", "-f", self.home / "pins")
+        pins = {pin["cid"]: pin for pin in map(json.loads, (self.home / "pins").read_text().splitlines())}
+        self.assertEqual(set(pins), {first, second})
+        self.assertEqual([pins[second][k] for k in ("replication_factor_min", "replication_factor_max", "allocations")],
+                         [1, 2, [peer.id]])
+        self.scylla.order("down 1")
+        peer.must("state", "export", "-f", self.home / "pins", code=1)
+        self.assertEqual(len((self.home / "pins").read_text().splitlines()), 2)
+
+    def test_metrics_and_leaving(self):
+        stays, leaves, port, cid = self.peer("stays"), self.peer("leaves"), servers.free_port(), self.content("pin")
+        with stays.config() as config:
+            config["observations"]["metrics"]["prometheus_endpoint"] = f"/ip4/127.0.0.1/tcp/{port}"
+        with leaves.config() as config:
+            config["cluster"]["monitor_ping_interval"] = "1h"  # so that only leaving ends its membership
+        stays.run(flags=["--stats", "--upgrade"])
+        leaves.run(stays, flags=["--leave"])
+        ctl(leaves.port, "pin", "add", "--no-status", cid)
+
+        def metrics():
+            return servers.ask(port, "GET", "/metrics").body.decode()
+
+        until(lambda: re.search(r"^ipfscluster_pins(\{.*\})? 1$", metrics(), re.M), "the gauge counts the other's pin")
+        self.assertRegex(metrics(), r"(?m)^store_operation_duration_seconds_bucket\{")
+        self.assertRegex(metrics(), r"(?m)^cql_nodes")
+        self.assertEqual(servers.end_process(leaves.process), 0)
+        until(lambda: servers.ask(stays.port, "GET", "/id").json["cluster_peers"] == [stays.id], "the peer has left")
+        self.assertEqual(set(stays.exported()), {cid})
+
+    def test_log_levels(self):
+        peer = self.peer(migrated=False)
+        self.assertIn("Saving configuration", peer.must("init", "-f").stderr)
+        self.assertNotIn("Saving configuration", peer.must("--loglevel", "error", "init", "-f").stderr)
+        self.assertIn("Saving configuration", peer.must("-l", "error,config:info", "init", "-f").stderr)
+
+    def test_adopt_takes_other_owners_and_sharded_pins(self):
+        self.db["owner"] = "alice"
+        peer, pinfold, plain = self.peer(), self.pinfold(), self.content("plain")
+        peer.run()
+        ctl(peer.port, "pin", "add", "--no-status", plain)
+        # Sharded adding fails in ipfs-cluster 1.1.6, so these are the pins that earlier versions made.
+        blocks = [self.content(i) for i in range(2)]
+        root, shards = self.kubo.put_node(*blocks), [self.kubo.put_node(block) for block in blocks]
+        dag = self.kubo.put_node(*shards)
+        parts = {dag, *shards}
+        peer.must("state", "import", stdin=pin_lines(*shards, type="shard-pin", max_depth=1)
+                  + pin_lines(dag, type="clusterdag-pin", max_depth=0, reference=root)
+                  + pin_lines(root, type="meta-pin", max_depth=0, reference=dag))
+
+        def held():
+            return self.kubo.pins() | set(self.kubo.rpc("pin/ls", type="direct").json.get("Keys", {}))
+
+        until(lambda: parts | {plain} <= held(), "Kubo has all parts")
+        self.assertIn("in use by ipfs-cluster peers", adopt(pinfold, self.db, [self.kubo.url], code=1).stderr)
+        peer.stop()
+        dead = f"http://127.0.0.1:{servers.free_port()}"
+        self.assertIn("1 of 2 configured Kubo", adopt(pinfold, self.db, [self.kubo.url, dead], code=1).stderr)
+
+        # This run fails after it has written some of the new requests, and the next one completes it.
+        self.scylla.order("fault of=owner_pins like=INSERT|UPDATE do=error code=8704")
+        adopt(pinfold, self.db, [self.kubo.url], code=1)
+        self.scylla.order("heal")
+        self.assertNotIn("warning", adopt(pinfold, self.db, [self.kubo.url]).stderr)
+        self.assertEqual(json.loads(adopt(pinfold, self.db, [self.kubo.url], "--json").stdout),
+                         {"adopted": 0, "sharded": 0, "already_adopted": 2, "refused": 0})
+
+        pinfold.start()
+        self.assertIn("in use by a Pinfold server", adopt(pinfold, self.db, [self.kubo.url], code=1).stderr)
+        key = pinfold.owner_key("alice")
+
+        def pins(status):
+            results = pinfold.ask("GET", "/pins", key=key, status=status).json["results"]
+            return {result["pin"]["cid"]: result["requestid"] for result in results}
+
+        until(lambda: set(pins("pinned")) == {plain, root}, "Pinfold reports both pins as pinned")
+        self.assertEqual(pins("queued,pinning,failed"), {})
+        self.assertLessEqual(parts | {root}, held())
+        self.assertIn(root, self.kubo.pins())
+        pinfold.cli("migrate", "finish")
+        for request in pins("pinned").values():
+            pinfold.unpin(request, key)
+        until(lambda: not held() & (parts | {plain, root}), "Kubo has none of the pins")
+
+
+class Requests(servers.Story):
+    def test_an_add_takes_9_requests_in_4_round_trips(self):
+        scylla, db = simulated_database(self)
+        library, state = ctypes.CDLL(LIBRARY), ctypes.c_void_p()
+        library.pinfold_call_new.restype = ctypes.c_void_p
+        call = ctypes.c_void_p(library.pinfold_call_new())
+        config = json.dumps({"scylladb": db | {"lease": "1h", "timeout": "10m"}}).encode()
+        self.assertEqual(library.pinfold_open(call, config, None, None, ctypes.byref(state)), 0)
+        self.addCleanup(library.pinfold_close, state)
+        self.addCleanup(scylla.order, "heal")
+
+        def add(n):
+            cid = bytes([1, 0x55, 0x12, 32]) + b"%032d" % n
+            pin = b"\x0a\x24" + cid + b"\x10\x01\x32\x06\x1a\x04name"  # api.pb.Pin with a name
+            return library.pinfold_add(call, state, cid, ctypes.c_size_t(len(cid)), pin, ctypes.c_size_t(len(pin)))
+
+        def counts():
+            return collections.Counter({k: n for k, n in json.loads(scylla.order("count")).items()
+                                        if k.startswith(("read ", "write ")) and k not in CACHED})
+
+        def measure(n):
+            """Answers are held until no more requests arrive.  A slow machine can only add round trips."""
+            before, released, round_trips = counts(), scylla.count("held"), 0
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                result = pool.submit(add, n)
+                while not result.done():
+                    held = scylla.count("held")
+                    time.sleep(0.1)
+                    if scylla.count("held") == held > released:
+                        scylla.order(f"release {held - released}")
+                        released, round_trips = held, round_trips + 1
+            self.assertEqual(result.result(), 0)
+            requests = counts() - before
+            self.assertEqual(requests["write event_log"], 2)
+            return requests.total(), round_trips
+
+        self.assertEqual(add(0), 0)  # prepares the statements
+        scylla.order("fault do=hold times=1000000 like=^(?!.*(schema_version|owners))")
+        requests, round_trips = min(map(measure, range(1, 9)))
+        self.assertTrue(requests <= 9 and round_trips <= 4, f"{requests} requests in {round_trips} round trips")
+
+
 if __name__ == "__main__":
     if "PINFOLD_TEST_ISOLATED" not in os.environ:  # downloads need the network
         subprocess.run([servers.ROOT / "tools/cassandra", "install"], check=True)
         subprocess.run(["make", "-C", servers.ROOT, "go"], check=True)
-    if "Peers" in sys.argv or len(sys.argv) == 1:
+    if sys.argv[1:] != ["State"]:
         ipfs_cluster.isolate()
     servers.main()

@@ -123,6 +123,10 @@ foreach name, t : {
   'kubo_oldest': ['kubo_versions_test.py', ['Oldest'], ['once', 'full']],
   'go_state': ['go_peer_test.py', ['State'], ['once', 'full']],
   'go_peers': ['go_peer_test.py', ['Peers'], ['once', 'full']],
+  'go_outages': ['go_peer_test.py', ['Outages'], ['once', 'full']],
+  'go_faults': ['go_peer_test.py', ['Faults'], ['once', 'full']],
+  'go_commands': ['go_peer_test.py', ['Commands'], ['once', 'full']],
+  'go_requests': ['go_peer_test.py', ['Requests'], ['once', 'full']],
   'ipfs_cluster_ctl': ['ipfs_cluster_ctl_test.py', ['Ctl'], ['once', 'full']],
 }
   test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],
