@@ -122,7 +122,9 @@ func (c *fakeCluster) deliver(ctx context.Context, pin api.Pin, removal bool) er
 	}
 	var n int
 	fmt.Sscanf(string(pin.Cid.Bytes()[4:]), "%d", &n)
-	c.locked(func() { c.delivered = append(c.delivered, fmt.Sprint(map[bool]string{false: "+", true: "-"}[removal], n)) })
+	c.locked(func() {
+		c.delivered = append(c.delivered, fmt.Sprint(map[bool]string{false: "+", true: "-"}[removal], n))
+	})
 	return nil
 }
 
