@@ -125,6 +125,10 @@ foreach name, t : {
   'go_peers': ['go_peer_test.py', ['Peers'], ['once', 'full']],
   'ipfs_proxy': ['ipfs_proxy_test.py', ['Commands', 'Content'], ['full']],
   'ipfs_proxy_original': ['ipfs_proxy_test.py', ['BesideTheOriginal'], ['once', 'full']],
+  'go_outages': ['go_peer_test.py', ['Outages'], ['once', 'full']],
+  'go_faults': ['go_peer_test.py', ['Faults'], ['once', 'full']],
+  'go_commands': ['go_peer_test.py', ['Commands'], ['once', 'full']],
+  'go_requests': ['go_peer_test.py', ['Requests'], ['once', 'full']],
   'ipfs_cluster_ctl': ['ipfs_cluster_ctl_test.py', ['Ctl'], ['once', 'full']],
 }
   test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],
