@@ -81,6 +81,30 @@ enum action v1_action_to_grant(struct slice owner)
 	return slice_eq(owner, ALL_OWNERS) ? ACTION_OWNERS_WRITE : ACTION_MEMBERS_WRITE;
 }
 
+/* Sets c->refused if the subject names a key that does not exist or was revoked. */
+static bool check_key(struct call *c, struct slice subject, struct err *err)
+{
+	const size_t prefix = strlen(KEY_SUBJECT);
+	const struct api_key *key;
+	const void *row = NULL;
+	struct api_key wanted;
+
+	if (!slice_starts_with(subject, KEY_SUBJECT))
+		return true;
+	wanted = (struct api_key){ .key_id = SLICE_OF(subject.ptr + prefix, subject.len - prefix) };
+	if (wanted.key_id.len == API_KEY_ID_LEN &&
+	    !store_row(c->api->options.store, TABLE_API_KEYS, &wanted, c->mem, &row, err))
+		return false;
+	key = row;
+	return (key && !key->revoked_at) ||
+	       reply_error(
+		       c, API_NOT_FOUND,
+		       arena_printf(
+			       c->mem,
+			       "No active key \"%s\" was found. List keys with `pinfold key ls`.",
+			       excerpt(wanted.key_id).text));
+}
+
 /* Sets c->refused if the caller may not make the change. */
 static bool change_member(struct call *c, struct membership *member, unsigned add, unsigned remove,
 			  unsigned *before, struct err *err)
@@ -93,7 +117,11 @@ static bool change_member(struct call *c, struct membership *member, unsigned ad
 	if (!go)
 		return true;
 	if (!subject_parse(c->params[0], c->mem, &member->subject, err) ||
-	    !members_change(c->api->options.access, member, add, remove, before, err))
+	    (add && !check_key(c, member->subject, err)))
+		return false;
+	if (c->refused)
+		return true;
+	if (!members_change(c->api->options.access, member, add, remove, before, err))
 		return false;
 	c->target = v1_membership_change(member, *before, c->mem);
 	reply_when_durable(c, store_mark(c->api->options.store));

@@ -3,7 +3,9 @@
 #include "model/excerpt.h"
 #include "role/api/pin_reply.h"
 #include "role/api/query.h"
+#include "role/api/settings.h"
 
+#define OWNER_PAGE  200
 #define WAIT_MAX_US (5 * US_PER_MIN)
 #define POLL_US     (5 * US_PER_S) /* in case the notice of another server's change is lost */
 
@@ -15,9 +17,9 @@ static bool settled(const struct owner_pin *row)
 	       row->status == STATUS_EXPIRING;
 }
 
-static bool reply_pin(struct call *c, const struct owner_pin *row, struct err *err)
+static bool reply_pin(struct call *c, const struct owner_pin *row, bool with_owner, struct err *err)
 {
-	struct pin_reply reply = { .call = c };
+	struct pin_reply reply = { .call = c, .extra.owner = with_owner };
 
 	if (!row)
 		return reply_missing(c, "pin");
@@ -54,7 +56,7 @@ static bool reply_or_wait(struct waiting *w, bool may_wait, struct err *err)
 	if (!store_find(api->options.store, w->c->owner, w->id, look, &row, err))
 		return false;
 	if (!row || settled(row) || !may_wait || left_us <= 0)
-		return reply_pin(w->c, row, err);
+		return reply_pin(w->c, row, false, err);
 	if (left_us > POLL_US)
 		left_us = POLL_US;
 	token = http_response_wait(w->c->res, (unsigned)(left_us / US_PER_MS) + 1, resume, w);
@@ -102,16 +104,46 @@ static bool read_wait(struct call *c, int64_t *us, struct err *err)
 	return true;
 }
 
+/* No index leads from an id to its owner, so each owner is asked in turn. */
+static bool reply_pin_of_any_owner(struct call *c, struct ulid id, struct err *err)
+{
+	struct store *store = c->api->options.store;
+	struct slice after = { 0 };
+
+	for (size_t n = OWNER_PAGE; n == OWNER_PAGE && call_wanted(c);) {
+		CLEANUP(arena_free) struct arena *mem = arena_new();
+		const struct owner_pin *pin;
+		struct owner_row *owners;
+
+		if (!store_owners(store, after, OWNER_PAGE, mem, &owners, &n, err))
+			return false;
+		for (size_t i = 0; i < n; i++) {
+			if (!store_find(store, owners[i].owner, id, mem, &pin, err))
+				return false;
+			if (pin)
+				return reply_pin(c, pin, true, err);
+		}
+		if (n > 0)
+			after = arena_copy(c->mem, owners[n - 1].owner);
+	}
+	return reply_missing(c, "pin");
+}
+
 bool v1_get_pin(struct call *c, struct err *err)
 {
 	struct waiting *w = arena_new_of(c->mem, struct waiting);
 	struct err why = { 0 };
+	struct slice owner;
 	int64_t wait_us;
 
-	if (!call_ulid(c, &w->id))
+	if (!owner_or_all(c, &owner) || !call_ulid(c, &w->id))
 		return true;
 	if (!read_wait(c, &wait_us, &why))
 		return reply_error(c, API_INVALID, why.text);
+	if (slice_eq(owner, ALL_OWNERS))
+		return wait_us > 0 ? reply_error(c, API_INVALID,
+						 "wait cannot be combined with all_owners=true")
+				   : reply_pin_of_any_owner(c, w->id, err);
 	w->c = c;
 	w->span = span_current();
 	w->until_us = clock_mono_us(c->api->options.clock) + wait_us;
