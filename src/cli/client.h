@@ -69,6 +69,14 @@ enum exit_code client_call(struct client *client, const char *method, const char
 enum exit_code client_call_text(struct client *client, const char *method, const char *path,
 				const char *text, json_t **reply);
 
+/* Adds the copies that one line of a bulk removal left in Kubo. */
+static inline void client_count_copies(struct client *client, const json_t *result)
+{
+	client->kept_copies += (uint64_t)json_integer_value(json_object_get(result, "copies_kept"));
+	client->pending_copies +=
+		(uint64_t)json_integer_value(json_object_get(result, "copies_pending"));
+}
+
 /* Warns about the copies that removals left in Kubo. */
 void client_report_copies(const struct client *client);
 

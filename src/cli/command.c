@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "cli/outcome.h"
 #include "config/nearest.h"
 #include "model/duration.h"
 
@@ -176,6 +177,11 @@ bool command_config(const struct invocation *in, struct buf *problems, struct co
 
 /* ---- which command ------------------------------------------------------------------- */
 
+const char *command_word(const char *word)
+{
+	return strcmp(word, "node") == 0 ? "peer" : word;
+}
+
 /* Does `words` begin with the first `n` of argv?  Sets *whole if that is all of it. */
 static bool begins(const char *words, char **argv, size_t n, bool *whole)
 {
@@ -255,7 +261,7 @@ static void add_option(struct parse *p, const char *name, bool takes_arg, struct
 {
 	p->options[p->n] = (struct option){ name, takes_arg ? required_argument : no_argument, NULL,
 					    (int)p->n + 256 };
-	known.name = name;
+	known.name = known.name ? known.name : name;
 	p->known[p->n++] = known;
 }
 
@@ -263,8 +269,12 @@ static void add_options(struct parse *p, const struct command *command)
 {
 	const struct command_option *o;
 
-	for (size_t i = 0; (o = command_option_at(command, i)); i++)
+	for (size_t i = 0; (o = command_option_at(command, i)); i++) {
 		add_option(p, o->name, o->arg, (struct known){ 0 });
+		if (strncmp(o->name, "peer", 4) == 0) /* also as --node and --node-tag */
+			add_option(p, arena_printf(p->in->mem, "node%s", o->name + 4), o->arg,
+				   (struct known){ .name = o->name });
+	}
 	add_option(p, "help", false, (struct known){ 0 });
 	if (!(command->takes & TAKES_CONFIG))
 		return;
@@ -391,7 +401,8 @@ static bool parse_options(struct parse *p, int argc, char **argv, enum exit_code
 		known = &p->known[c - 256];
 		if (p->options[c - 256].has_arg && word == optarg)
 			word = argv[optind - 2];
-		if (!exact(word, known->name)) { /* getopt would take --ow for --owner */
+		if (!exact(word,
+			   p->options[c - 256].name)) { /* getopt would take --ow for --owner */
 			*code = bad_option(p, word, '?');
 			return false;
 		}
@@ -481,7 +492,11 @@ static enum exit_code run_command(struct invocation *in, int argc, char **argv)
 		return usage_error(in, "%s: unexpected argument \"%s\"", command->words,
 				   in->args[command->max_args]);
 	code = check_values(in);
-	return code ? code : command->run(in);
+	if (!code)
+		code = command->run(in);
+	if (!code)
+		say_outcome(in);
+	return code;
 }
 
 /* Asked for it goes to stdout, instead of a command to stderr. */
@@ -489,7 +504,7 @@ static enum exit_code overview(const char *words, bool asked)
 {
 	CLEANUP(buf_free) struct buf out = { 0 };
 
-	help_overview(&out, words);
+	help_overview(&out, words, false);
 	fwrite(out.ptr, 1, out.len, asked ? stdout : stderr);
 	return asked ? EXIT_DONE : EXIT_USAGE;
 }
@@ -511,6 +526,7 @@ static enum exit_code run_any(int argc, char **argv, const char *const *env)
 		argv[0] += 2;
 	if (argc == 0 || asks_help(argv[0]))
 		return overview("", argc > 0);
+	argv[0] = arena_printf(mem, "%s", command_word(argv[0]));
 	in.command = find_command(argc, argv, &used, &prefix);
 	if (in.command)
 		return run_command(&in, argc - used + 1, argv + used - 1);

@@ -104,8 +104,12 @@ const struct command_option *command_option_at(const struct command *command, si
  * others may. */
 const char *option_choices(const char *arg, struct arena *mem);
 
-/* Appends the help of all commands, of those that begin with `words`, or of one. */
-void help_overview(struct buf *out, const char *words);
+/* The first word of a command, with the alias "node" replaced by "peer". */
+const char *command_word(const char *word);
+
+/* Appends the help of all commands, of those that begin with `words`, or of one.  The help of all
+ * has one line for most groups, unless `every_command`. */
+void help_overview(struct buf *out, const char *words, bool every_command);
 void help_command(struct buf *out, const struct command *command);
 
 /* Appends man/pinfold.1 in roff. */

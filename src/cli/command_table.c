@@ -53,6 +53,22 @@
 	{                                                                                  \
 		"gateway", "on|off", "Whether the gateway may serve the pin. Default: on." \
 	}
+/* Options of pin ls and pin rm. */
+#define PIN_FILTERS                                                                                \
+	{ "cid", "CID", "Only pins of this CID; may be repeated." },                               \
+		{ "status", "queued|pinning|pinned|failed|expiring",                               \
+		  "Only pins with this status; may be repeated." },                                \
+		{ "name", "NAME", "Only pins with this name; see --match." },                      \
+		{ "match", "exact|iexact|partial|ipartial",                                        \
+		  "How --name is compared; i ignores case. Default: exact." },                     \
+		{ "tag", "TAG", "Only pins with this tag; if repeated, with all of them." },       \
+		{ "before", "TIME", "Only pins created before this time." },                       \
+		{ "after", "TIME", "Only pins created after this time." },                         \
+		{ "expires-before", "TIME|DURATION",                                               \
+		  "Only pins that expire before this time or within this duration, such as 7d." }, \
+	{                                                                                          \
+		"peer", "PEER", "Only pins with a current or planned copy on this node."           \
+	}
 #define PEER_FETCHES                                                                             \
 	{                                                                                        \
 		"max-fetches", "N", "Concurrent fetches; default or 0 means worker.max_fetches." \
@@ -180,19 +196,7 @@ const struct command commands[] = {
 		       { "timeout", "DURATION", "Total time limit of --wait." },
 		       { "verbose", NULL, "With -, print the id and CID of every pin." } } },
 	{ "pin ls", "[CID...]", "List pins, newest first.", NULL, cmd_pin_ls, 0, MANY, TO_SERVER,
-	  .options = { { "cid", "CID", "Only pins of this CID; may be repeated." },
-		       { "status", "queued|pinning|pinned|failed|expiring",
-			 "Only pins with this status; may be repeated." },
-		       { "name", "NAME", "Only pins with this name; see --match." },
-		       { "match", "exact|iexact|partial|ipartial",
-			 "How --name is compared; i ignores case. Default: exact." },
-		       { "tag", "TAG", "Only pins with this tag; if repeated, with all of them." },
-		       { "before", "TIME", "Only pins created before this time." },
-		       { "after", "TIME", "Only pins created after this time." },
-		       { "expires-before", "TIME|DURATION",
-			 "Only pins that expire before this time or within this duration, such as "
-			 "7d." },
-		       { "peer", "PEER", "Only pins with a current or planned copy on this node." },
+	  .options = { PIN_FILTERS,
 		       { "all-owners", NULL,
 			 "List the pins of all owners. Requires an admin key." },
 		       { "limit", "N", "Maximum number of rows. Default: 100." },
@@ -229,11 +233,16 @@ const struct command commands[] = {
 		       { "peer", "PEER", "Only pins with a copy on this node." },
 		       { "all-owners", NULL, "The pins of all owners. Requires an admin key." },
 		       { "dry-run", NULL, "Only count them." } } },
-	{ "pin rm", "ID|CID|NAME...|-", "Remove pins.",
+	{ "pin rm", "[ID|CID|NAME...|-]", "Remove pins, by reference or by filter.",
 	  "Copies are removed when no owner has a pin of the content. With -, stdin is a list of "
-	  "pin IDs or CIDs in any format that `pin add -` reads.",
-	  cmd_pin_rm, 1, MANY, TO_SERVER,
-	  .options = { { "all", NULL, "Remove all of the owner's pins of each CID." } } },
+	  "pin IDs or CIDs in any format that `pin add -` reads. Without arguments it "
+	  "removes every pin that matches the filters, and needs at least one filter and --yes.",
+	  cmd_pin_rm, 0, MANY, TO_SERVER,
+	  .options = { { "all", NULL, "Remove all of the owner's pins of each CID argument." },
+		       PIN_FILTERS,
+		       ALL_OWNERS_OPTION("Apply the filters to all owners. Requires an admin key."),
+		       { "dry-run", NULL, "List the pins that match the filters, and remove none." },
+		       { "yes", NULL, "Confirm the removal of all pins that match the filters." } } },
 
 	{ "follow add", "NAME", "Keep the target of an IPNS or DNSLink name pinned.",
 	  "Each new target becomes a pin with these options and your rights. The oldest version is "
@@ -327,11 +336,17 @@ const struct command commands[] = {
  { "dry-run", NULL, "With --lost: only list the pins whose last copy is on the node." } } },
 
 	{ "key create", "", "Create an API key and print it.",
-	  "The key is shown only once. Use --owner NAME to create it for another owner.",
+	  "The key is shown only once. Use --owner NAME to create it for another owner, which "
+	  "is created if it is new. With --role owner-admin, the key can also manage the owner's "
+	  "keys and read its invoices.",
 	  cmd_key_create, TO_SERVER,
 	  .options = { { "scope", "read|write|admin|metrics|worker",
 			 "Key scope: read, write (includes read), admin, metrics or worker. "
-			 "Default: write." },
+			 "Default: write, or read if no --role changes pins." },
+		       { "role", "viewer|pinner|owner-admin|billing|auditor",
+			 "Also grant this role within the owner; may be repeated." },
+		       { "max-pins", "N", "With --owner: also set the owner's maximum number of pins." },
+		       { "max-bytes", "SIZE", "With --owner: also set the owner's size limit, such as 100GiB." },
 		       { "name", "NAME", "Display name." },
 		       { "ttl", "DURATION", "Lifetime of the key, such as 12h or 30d." },
 		       { "expires", "TIME", "Expiry time of the key, or never." } } },
@@ -433,7 +448,9 @@ const struct command commands[] = {
 	  cmd_audit_erase, 1, 1, TO_SERVER,
 	  .options = { { "yes", NULL, "Confirm the erasure, which cannot be undone." } } },
 
-	{ "usage", "", "Show an owner's storage usage by day.", NULL, cmd_usage, TO_SERVER,
+	{ "usage", "", "Show an owner's storage usage by day.",
+	  "USAGE is size multiplied by time: 1 GiB that is stored for a day is 1 GiB-day. In a "
+	  "pipe, the table also has the exact byte-seconds.", cmd_usage, TO_SERVER,
 	  .options = { { "from", "DATE", "First day. Default: the first of the month." },
 		       { "to", "DATE", "Last day. Default: today." },
 		       ALL_OWNERS_OPTION("Show one line for each owner, summed over the days."),
@@ -892,7 +909,8 @@ const struct command commands[] = {
 	  cmd_completion, 1, 1 },
 	{ "doc", "man|metrics|config", "Print the man page, or the metric or option reference.",
 	  NULL, cmd_doc, 1, 1 },
-	{ "help", "[COMMAND]", "Show help for a command.", NULL, cmd_help, .max_args = 2 },
+	{ "help", "[COMMAND]", "Show help for a command.", NULL, cmd_help, .max_args = 2,
+	  .options = { { "all", NULL, "List every command." } } },
 	{ "version", "", "Print the version.", NULL, cmd_version, .takes = TAKES_JSON },
 };
 /* clang-format on */

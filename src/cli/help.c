@@ -3,6 +3,7 @@
 
 #include "cli/command.h"
 #include "cli/examples.h"
+#include "cli/help_sections.h"
 #include "cli/table.h"
 
 #define HELP_COLUMN 34
@@ -64,29 +65,73 @@ static size_t first_word(const char *words)
 	return strchr(words, ' ') ? strcspn(words, " ") : 0;
 }
 
-/* Commands of one first word, and of a single one. */
-static bool stand_together(const char *a, const char *b)
+static bool is_of_topic(const struct command *c, const char *word)
 {
-	size_t n = strcspn(a, " ");
-
-	return (!a[n] && !strchr(b, ' ')) || (strcspn(b, " ") == n && !strncmp(a, b, n));
+	return strcspn(c->words, " ") == strlen(word) && starts_with(c->words, word);
 }
 
-void help_overview(struct buf *out, const char *words)
+static void put_command(struct buf *out, const struct command *c, struct arena *mem)
+{
+	put_padded(out, arena_printf(mem, "%s %s", c->words, c->args), c->help);
+}
+
+/* Marks the commands that it covers in `listed`. */
+static void put_topic(struct buf *out, const struct help_topic *topic, bool every_command,
+		      bool *listed, struct arena *mem)
+{
+	const char *line = topic->summary, *separator = ": ";
+
+	for (size_t i = 0; i < n_commands; i++) {
+		const char *second = strchr(commands[i].words, ' ');
+
+		if (!is_of_topic(&commands[i], topic->word))
+			continue;
+		listed[i] = true;
+		if (every_command || !line) {
+			put_command(out, &commands[i], mem);
+		} else if (second) {
+			line = arena_printf(mem, "%s%s%s", line, separator, second + 1);
+			separator = ", ";
+		} else {
+			separator = "; also ";
+		}
+	}
+	if (line && !every_command)
+		put_padded(out, topic->word, arena_printf(mem, "%s.", line));
+}
+
+static void put_sections(struct buf *out, bool every_command, struct arena *mem)
+{
+	bool *listed = arena_new_array(mem, bool, n_commands);
+	const char *heading = "\nOther:\n";
+
+	for (size_t i = 0; i < n_help_sections; i++) {
+		buf_printf(out, "\n%s:\n", help_sections[i].title);
+		for (const struct help_topic *topic = help_sections[i].topics; topic->word; topic++)
+			put_topic(out, topic, every_command, listed, mem);
+	}
+	for (size_t i = 0; i < n_commands; i++) {
+		if (listed[i])
+			continue;
+		buf_add_str(out, heading);
+		heading = "";
+		put_command(out, &commands[i], mem);
+	}
+}
+
+void help_overview(struct buf *out, const char *words, bool every_command)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
-	buf_add_str(out, "Usage: pinfold COMMAND [ARGUMENTS] [OPTIONS]\n\n");
-	for (size_t i = 0; i < n_commands; i++) {
-		const struct command *c = &commands[i];
-
-		if (!starts_with(c->words, words))
-			continue;
-		if (i > 0 && !*words && !stand_together(commands[i - 1].words, c->words))
-			buf_add_byte(out, '\n');
-		put_padded(out, arena_printf(mem, "%s %s", c->words, c->args), c->help);
-	}
+	buf_printf(out, "Usage: pinfold COMMAND [ARGUMENTS] [OPTIONS]\n%s", *words ? "\n" : "");
+	if (!*words)
+		put_sections(out, every_command, mem);
+	for (size_t i = 0; *words && i < n_commands; i++)
+		if (starts_with(commands[i].words, words))
+			put_command(out, &commands[i], mem);
 	buf_add_str(out, "\nRun `pinfold COMMAND --help` for details.\n");
+	if (!*words && !every_command)
+		buf_add_str(out, "`pinfold help --all` lists every command.\n");
 	put_words_of(out,
 		     "Exit codes: 0 success, 1 failure, 2 invalid usage, 3 server unreachable.", 0,
 		     0, help_width());
@@ -153,8 +198,6 @@ static bool shown_in_help(const struct command *c, const struct option_row *opti
 	static const char *const locating[] = { "data", "store.kind", "store.rocksdb.path",
 						"store.scylla.hosts", "store.scylla.keyspace" };
 
-	if (strcmp(c->words, "up") == 0 || strcmp(c->words, "cluster") == 0)
-		return true;
 	if (strcmp(c->words, "auth") == 0 && strcmp(option->name, "listen") == 0)
 		return true;
 	if (starts_with(c->words, "bus "))
@@ -168,20 +211,81 @@ static bool shown_in_help(const struct command *c, const struct option_row *opti
 	return false;
 }
 
+static bool is_server(const struct command *c)
+{
+	return strcmp(c->words, "up") == 0 || strcmp(c->words, "cluster") == 0;
+}
+
+/* The options that most installations set. */
+static bool is_common(const struct option_row *row)
+{
+	static const char *const names[] = {
+		"data",
+		"listen",
+		"kubo",
+		"tls.cert_file",
+		"tls.key_file",
+		"log.level",
+		"store.kind",
+		"gateway.listen",
+		"store.scylla.hosts",
+		"owner.replicas_min",
+		"owner.replicas_max",
+		"worker.gc_percent",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (strcmp(row->name, names[i]) == 0)
+			return true;
+	return false;
+}
+
+static void put_row(struct buf *out, const struct option_row *row, struct arena *mem)
+{
+	put_padded(out,
+		   arena_printf(mem, "%s%s %s", option_flag(row, mem), row->secret ? "-file" : "",
+				row_arg(row, mem)),
+		   row_help(row, mem));
+}
+
+/* The common options, and then the others under the first part of their names. */
+static void put_server_options(struct buf *out, struct arena *mem)
+{
+	bool *listed = arena_new_array(mem, bool, n_option_rows);
+
+	for (size_t i = 0; i < n_option_rows; i++) {
+		listed[i] = is_common(&option_rows[i]);
+		if (listed[i])
+			put_row(out, &option_rows[i], mem);
+	}
+	for (size_t i = 0; i < n_option_rows; i++) {
+		const char *name = option_rows[i].name;
+		const size_t len = strcspn(name, ".");
+
+		if (listed[i])
+			continue;
+		buf_printf(out, "\nOptions of %.*s:\n", (int)len, name);
+		for (size_t k = i; k < n_option_rows; k++) {
+			if (listed[k] || strncmp(option_rows[k].name, name, len + 1) != 0)
+				continue;
+			listed[k] = true;
+			put_row(out, &option_rows[k], mem);
+		}
+	}
+}
+
 static void put_config_options(struct buf *out, const struct command *c, struct arena *mem)
 {
+	if (is_server(c)) {
+		put_server_options(out, mem);
+		return;
+	}
 	buf_add_byte(out, '\n');
 	put_words_of(out, "Configuration options (`pinfold config doc` lists all):", 0, 0,
 		     help_width());
-	for (size_t i = 0; i < n_option_rows; i++) {
-		const struct option_row *row = &option_rows[i];
-
-		if (shown_in_help(c, row))
-			put_padded(out,
-				   arena_printf(mem, "%s%s %s", option_flag(row, mem),
-						row->secret ? "-file" : "", row_arg(row, mem)),
-				   row_help(row, mem));
-	}
+	for (size_t i = 0; i < n_option_rows; i++)
+		if (shown_in_help(c, &option_rows[i]))
+			put_row(out, &option_rows[i], mem);
 }
 
 void help_command(struct buf *out, const struct command *c)

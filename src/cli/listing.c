@@ -1,6 +1,9 @@
 #include "cli/listing.h"
 
+#include <stdlib.h>
 #include <string.h>
+
+#include "cli/outcome.h"
 
 static bool is_zero(const json_t *object, const char *name)
 {
@@ -23,6 +26,10 @@ static const char *cell(struct arena *mem, const json_t *object, const struct co
 		return is_zero(object, c->name) ? "unlimited" : member(mem, object, c->name, "");
 	case COLUMN_SIZE_LIMIT:
 		return is_zero(object, c->name) ? "unlimited" : member_size(mem, object, c->name);
+	case COLUMN_BYTE_SECONDS:
+		return arena_printf(
+			mem, "%s-days",
+			size_text(strtod(member(mem, object, c->name, "0"), NULL) / 86400, mem));
 	case COLUMN_WHEN:
 		return member_when(mem, object, c->name);
 	case COLUMN_LIST:
@@ -132,6 +139,8 @@ enum exit_code call_each(struct invocation *in, const char *method, const char *
 			putchar('\n');
 		if (reply)
 			print_object(&client, reply, columns, n);
+		if (!code)
+			say_outcome_for(in, in->args[i]);
 		worst = code ? code : worst;
 	}
 	return worst;

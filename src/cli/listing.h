@@ -11,9 +11,10 @@ enum column_kind {
 	COLUMN_LIST,
 	COLUMN_RANGE,
 	COLUMN_STATE,
-	COLUMN_PEER,       /* see member_peer() */
-	COLUMN_LIMIT,      /* a number; 0 means unlimited */
-	COLUMN_SIZE_LIMIT, /* the same in bytes */
+	COLUMN_PEER,         /* see member_peer() */
+	COLUMN_LIMIT,        /* a number; 0 means unlimited */
+	COLUMN_SIZE_LIMIT,   /* the same in bytes */
+	COLUMN_BYTE_SECONDS, /* shown as "1.5 GiB-days" */
 };
 
 struct column {

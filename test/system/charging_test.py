@@ -121,7 +121,7 @@ class Operator(Shop):
         self.price(1)
         for owner in ("acme", "gone", "typo", "=friend"):
             self.assertIn(f"Created owner {owner}", p.cli("key", "create", "--owner", owner).stderr)
-        self.assertEqual(p.cli("key", "create", "--owner", "acme").stderr, "")
+        self.assertRegex(p.cli("key", "create", "--owner", "acme").stderr, r"\ACreated key \w+ for owner acme.\n\Z")
         ask(p, "account", "set", "--exempt", "true", owner="=friend")
         pin = p.pin(cid_of("a"), key := p.owner_key("gone"))
         until(lambda: p.status(pin, key) == "pinned", "it is pinned")

@@ -229,7 +229,7 @@ class Usage(Case):
         self.assertEqual(pathlib.Path(self.home.name, "done").read_text().split(), ["pinfold", "pin", "update", "--replicas"])
 
     def test_help_breaks_between_words_and_tells_values_and_defaults(self):
-        for args in (["help"], ["up", "--help"], ["pin", "add", "-h"], ["store", "import", "-h"]):
+        for args in (["help"], ["help", "--all"], ["up", "--help"], ["pin", "add", "-h"], ["store", "import", "-h"]):
             for columns, text in ((80, self.run_it(*args).stdout), (60, self.on_terminal(*args)), (48, self.on_terminal(*args, columns=48))):
                 for line in text.splitlines():
                     if not line.startswith(("  -", "Usage:")):  # what is typed stays in one piece
@@ -242,7 +242,7 @@ class Usage(Case):
 
     def test_every_command_of_the_help_has_help_and_stands_in_the_manual_page(self):
         man = self.run_it("doc", "man").stdout.replace("\\-", "-").replace("\\&", "")
-        lines = re.findall(r"^  ((?:[a-z][a-z-]* ?)+)", self.run_it("help").stdout, re.M)
+        lines = re.findall(r"^  ((?:[a-z][a-z-]* ?)+)", self.run_it("help", "--all").stdout, re.M)
         self.assertGreater(len(lines), 25)
         for words in (line.strip() for line in lines):
             text = self.run_it(*words.split(), "--help").stdout

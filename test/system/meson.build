@@ -71,6 +71,7 @@ foreach t : ['auth_server', 'every_route']
 endforeach
 foreach name, t : {
   'access': ['access_test.py', [], []],
+  'cli_tasks': ['cli_tasks_test.py', [], ['once']],
   'console': ['console_test.py', [], []],
   'oidc': ['oidc_test.py', [], []],
   'wallet': ['wallet_test.py', [], []],

@@ -179,7 +179,7 @@ class Ownership(Base):
         self.p.cli("pin", "rm", named)
         stays(lambda: self.holders(cid_of(0)) == 2, "nothing is unpinned", 3)
         self.p.cli("migrate", "finish")
-        self.assertEqual(self.p.cli("pin", "rm", cid_of(1)).stderr, "")
+        self.assertEqual(self.p.cli("pin", "rm", cid_of(1)).stderr, f"Removed pin {cid_of(1)}.\n")
         until(
             lambda: self.p.ask("GET", "/v1/drift").json["surplus"] == 0 and not any(self.held()[1:]), "it is unpinned"
         )

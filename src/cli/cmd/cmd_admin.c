@@ -2,8 +2,10 @@
 
 #include "cli/ask.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/key_grant.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
+#include "cli/outcome.h"
 #include "cli/table.h"
 #include "model/deny_key.h"
 #include "model/pin.h"
@@ -59,10 +61,14 @@ static enum exit_code ask_key(struct invocation *in, const char *path, const cha
 	if (!code && in->n_args)
 		path = arena_printf(in->mem, "%s/%s%s", path, client_escape(&client, in->args[0]),
 				    behind);
+	if (!code && !in->n_args)
+		code = key_set_quota(&client);
 	if (!code)
 		code = client_call(&client, "POST", path, body, &reply);
-	if (!code && is_new)
+	if (is_new && code != EXIT_UNREACHABLE)
 		say_new_owner(&client, client.owner);
+	if (!code && !in->n_args)
+		code = key_grant_roles(&client, reply);
 	return code ? code : print_key(&client, reply);
 }
 
@@ -74,7 +80,7 @@ enum exit_code cmd_key_create(struct invocation *in)
 		{ "ttl", "ttl", ASK_TEXT },
 		{ "expires", "expires", ASK_EXPIRES },
 	};
-	CLEANUP(json) json_t *body = json_pack("{s:s}", "scope", "write");
+	CLEANUP(json) json_t *body = json_pack("{s:s}", "scope", key_default_scope(in));
 	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
 
 	return code ? code : ask_key(in, "/v1/keys", "", body);
@@ -243,6 +249,8 @@ enum exit_code cmd_deny_add(struct invocation *in)
 		code = client_call(&client, "POST", "/v1/deny", body, &reply);
 		if (reply)
 			print_object(&client, reply, deny_columns, ARRAY_LEN(deny_columns));
+		if (!code)
+			say_outcome_for(in, in->args[i]);
 		worst = code ? code : worst;
 	}
 	return worst;

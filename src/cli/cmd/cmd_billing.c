@@ -1,5 +1,6 @@
 /* pinfold usage and price. */
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "cli/ask.h"
 #include "cli/cmd/billing_call.h"
@@ -12,43 +13,49 @@ static enum exit_code run(struct invocation *in, const char *method, const char 
 	return billing_call(in, (struct billing_call){ method, path, body, show });
 }
 
+/* Completes the `n` leading columns of a usage table.  Scripts read the byte-seconds from a pipe. */
+static size_t add_usage_columns(struct column columns[TABLE_COLUMNS_MAX], size_t n)
+{
+	if (!isatty(STDOUT_FILENO)) {
+		columns[n++] = (struct column){ ">BYTE-SECONDS", "byte_seconds" };
+		columns[n++] = (struct column){ ">WITH REPLICAS", "replica_byte_seconds" };
+	}
+	columns[n++] = (struct column){ ">USAGE", "byte_seconds", COLUMN_BYTE_SECONDS };
+	columns[n++] =
+		(struct column){ ">ALL COPIES", "replica_byte_seconds", COLUMN_BYTE_SECONDS };
+	return n;
+}
+
 static enum exit_code show_days(struct client *client, const json_t *reply)
 {
-	static const struct column columns[] = {
-		{ "!DAY", "day" },
-		{ ">STORED", "bytes", COLUMN_SIZE },
-		{ ">BYTE-SECONDS", "byte_seconds" },
-		{ ">WITH REPLICAS", "replica_byte_seconds" },
-	};
+	static const char *const csv[] = { "day", "bytes", "byte_seconds", "replica_byte_seconds" };
+	struct column columns[TABLE_COLUMNS_MAX] = { { "!DAY", "day" },
+						     { ">STORED", "bytes", COLUMN_SIZE } };
 	const json_t *days = json_object_get(reply, "days");
 
 	if (!is_given(client->in, "csv")) {
-		print_rows(client, days, columns, ARRAY_LEN(columns));
+		print_rows(client, days, columns, add_usage_columns(columns, 2));
 		return EXIT_DONE;
 	}
 	puts("day,bytes,byte_seconds,replica_byte_seconds");
 	for (size_t i = 0; i < json_array_size(days); i++)
-		for (size_t k = 0; k < ARRAY_LEN(columns); k++)
-			printf("%s%c",
-			       member(client->in->mem, json_array_get(days, i), columns[k].name,
-				      ""),
-			       k + 1 < ARRAY_LEN(columns) ? ',' : '\n');
+		for (size_t k = 0; k < ARRAY_LEN(csv); k++)
+			printf("%s%c", member(client->in->mem, json_array_get(days, i), csv[k], ""),
+			       k + 1 < ARRAY_LEN(csv) ? ',' : '\n');
 	return EXIT_DONE;
 }
 
 static enum exit_code show_owners(struct client *client, const json_t *reply)
 {
-	static const struct column columns[] = { { "!OWNER", "owner" },
-						 { ">STORED", "bytes", COLUMN_SIZE },
-						 { ">GIB-MONTHS", "gib_months" },
-						 { ">BYTE-SECONDS", "byte_seconds" },
-						 { ">WITH REPLICAS", "replica_byte_seconds" } };
+	struct column columns[TABLE_COLUMNS_MAX] = { { "!OWNER", "owner" },
+						     { ">STORED", "bytes", COLUMN_SIZE },
+						     { ">GIB-MONTHS", "gib_months" } };
 	static const char *const csv[] = {
 		"owner", "bytes", "gib_months", "byte_seconds", "replica_byte_seconds", NULL
 	};
 
-	print_list(client, json_object_get(reply, "owners"), columns, ARRAY_LEN(columns), csv,
-		   "no owners");
+	print_list(client, json_object_get(reply, "owners"), columns, add_usage_columns(columns, 3),
+		   csv, "no owners");
 	return EXIT_DONE;
 }
 

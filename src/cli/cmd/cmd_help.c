@@ -12,13 +12,13 @@ static enum exit_code print(const struct buf *out)
 enum exit_code cmd_help(struct invocation *in)
 {
 	CLEANUP(buf_free) struct buf out = { 0 };
-	const char *words = in->n_args ? in->args[0] : "";
+	const char *words = in->n_args ? command_word(in->args[0]) : "";
 
 	bool group = false;
 	size_t n;
 
 	if (in->n_args == 2)
-		words = arena_printf(in->mem, "%s %s", in->args[0], in->args[1]);
+		words = arena_printf(in->mem, "%s %s", words, in->args[1]);
 	n = strlen(words);
 	for (size_t i = 0; i < n_commands; i++) {
 		if (!strcmp(commands[i].words, words)) {
@@ -30,7 +30,7 @@ enum exit_code cmd_help(struct invocation *in)
 	}
 	if (*words && !group)
 		return unknown_command(in->mem, words);
-	help_overview(&out, words);
+	help_overview(&out, words, is_given(in, "all"));
 	return print(&out);
 }
 

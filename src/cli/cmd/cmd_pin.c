@@ -7,9 +7,11 @@
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_ref.h"
 #include "cli/cmd/pin_replace.h"
+#include "cli/cmd/pin_rm_matching.h"
 #include "cli/cmd/pin_watch.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
+#include "cli/outcome.h"
 #include "cli/table.h"
 #include "model/cid_ref.h"
 #include "model/duration.h"
@@ -168,6 +170,8 @@ static void print_pin(struct client *client, const json_t *pin)
 		if (*member(mem, pin, texts[i], ""))
 			printf("%-9s %s\n", texts[i],
 			       text_cleaned(member(mem, pin, texts[i], ""), mem));
+	if (client->owner)
+		printf("%-9s %s\n", "owner", text_cleaned(client->owner, mem));
 	for (size_t i = 0; i < ARRAY_LEN(lists); i++)
 		if (*member_list(mem, pin, lists[i].name))
 			printf("%-9s %s\n", lists[i].head,
@@ -199,6 +203,16 @@ static void print_pins(struct client *client, json_t *const *pins, size_t n,
 			add_pin(table, mem, pins[i]);
 	}
 	table_print(table);
+}
+
+void print_pin_page(struct client *client, const json_t *pins, unsigned widths[TABLE_COLUMNS_MAX])
+{
+	const size_t n = json_array_size(pins);
+	json_t **rows = arena_new_array(client->in->mem, json_t *, n + 1);
+
+	for (size_t i = 0; i < n; i++)
+		rows[i] = json_array_get(pins, i);
+	print_pins(client, rows, n, widths);
 }
 
 /* Below the table, so that its columns stay as scripts know them. */
@@ -385,6 +399,8 @@ enum exit_code pin_report_created(struct client *client, enum exit_code code, in
 	if (is_given(client->in, "wait") && code != EXIT_UNREACHABLE)
 		waited = wait_all(client, until_us, pins, n);
 	print_pins(client, pins, n, widths);
+	if (n > 0)
+		say_done(client->in, "Added %zu pin%s.", n, n == 1 ? "" : "s");
 	print_urls(client, pins, n);
 	for (size_t i = 0; i < n; i++)
 		json_decref(pins[i]);
@@ -468,6 +484,28 @@ const char *pin_list_query(struct client *client, size_t first_arg)
 	return query;
 }
 
+enum exit_code pin_each_page(struct client *client, size_t first_arg, pin_page_fn *each, void *ctx)
+{
+	struct arena *mem = client->in->mem;
+	const char *query = pin_list_query(client, first_arg), *cursor = "";
+	enum exit_code code = EXIT_DONE;
+
+	while (cursor && !code) {
+		CLEANUP(json) json_t *page = NULL;
+		const char *next;
+
+		code = client_call(client, "GET",
+				   arena_printf(mem, "/v1/pins?limit=%d%s%s", PAGE_MAX, query,
+						cursor),
+				   NULL, &page);
+		if (!code)
+			code = each(ctx, json_object_get(page, "pins"));
+		next = member(mem, page, "next", NULL);
+		cursor = next ? arena_printf(mem, "&cursor=%s", client_escape(client, next)) : NULL;
+	}
+	return code;
+}
+
 static enum exit_code list_pages(struct client *client, size_t left)
 {
 	struct invocation *in = client->in;
@@ -481,8 +519,7 @@ static enum exit_code list_pages(struct client *client, size_t left)
 		const char *path = arena_printf(in->mem, "/v1/pins?limit=%zu%s%s%s", limit, query,
 						*cursor ? "&cursor=" : "", cursor);
 		enum exit_code code = client_call(client, "GET", path, NULL, &page);
-		json_t *pins = json_object_get(page, "pins"), *pin, **row;
-		size_t i;
+		json_t *pins = json_object_get(page, "pins");
 
 		if (code)
 			return code;
@@ -493,9 +530,7 @@ static enum exit_code list_pages(struct client *client, size_t left)
 			say_empty(client, *query && strcmp(query, "&all_owners=true") != 0
 						  ? "no matching pins"
 						  : "no pins");
-		row = arena_new_array(in->mem, json_t *, n + 1);
-		json_array_foreach(pins, i, pin) row[i] = pin;
-		print_pins(client, row, n, widths);
+		print_pin_page(client, pins, widths);
 		if (!*cursor)
 			return EXIT_DONE;
 		left -= n < left ? n : left;
@@ -539,6 +574,10 @@ static enum exit_code each(struct invocation *in, const char *method, const char
 			putchar('\n');
 		if (pin)
 			print_pin(&client, pin);
+		if (!code)
+			say_outcome_for(in, in->args[i]);
+		if (code == EXIT_FAILED && strcmp(method, "GET") == 0)
+			pin_ref_say_owners(&client, in->args[i]);
 		worst = code ? code : worst;
 	}
 	client_report_copies(&client);
@@ -599,14 +638,18 @@ static enum exit_code remove_all(struct client *client, const char *cid)
 	const char *path =
 		arena_printf(mem, "/v1/pins?cid=%s", client_escape(client, plain_cid(cid, mem)));
 
-	for (;;) {
+	for (size_t removed = 0;;) {
 		CLEANUP(json) json_t *page = NULL;
 		enum exit_code code = client_call(client, "GET", path, NULL, &page);
 		const json_t *pins = json_object_get(page, "pins"), *pin;
 		size_t i;
 
+		if (!code && json_array_size(pins) == 0)
+			say_done(client->in, "Removed %zu pin%s of %s.", removed,
+				 removed == 1 ? "" : "s", text_cleaned(cid, mem));
 		if (code || json_array_size(pins) == 0)
 			return code;
+		removed += json_array_size(pins);
 		json_array_foreach(pins, i, pin)
 		{
 			const char *id = client_escape(client, member(mem, pin, "id", ""));
@@ -624,6 +667,8 @@ enum exit_code cmd_pin_rm(struct invocation *in)
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code worst;
 
+	if (pin_rm_is_by_filter(in))
+		return pin_rm_matching(in);
 	if (in->n_args == 1 && !strcmp(in->args[0], "-"))
 		return pin_rm_stdin(in);
 	if (!is_given(in, "all"))
@@ -667,6 +712,9 @@ static enum exit_code replace_cid(struct invocation *in, json_t *body)
 	code = client_call(&client, "POST", arena_printf(in->mem, "%s/replace", path), body, &pin);
 	if (pin)
 		print_pin(&client, pin);
+	if (!code)
+		say_done(in, "Replaced pin %s with %s.", member(in->mem, old, "id", "?"),
+			 member(in->mem, pin, "id", "?"));
 	return code;
 }
 
@@ -687,6 +735,8 @@ static enum exit_code set_gateway(struct client *client, const char *what, const
 	code = client_call(client, "PATCH", path, change, &pin);
 	if (pin)
 		print_pin(client, pin);
+	if (!code)
+		say_outcome_for(client->in, what);
 	return code;
 }
 

@@ -4,6 +4,7 @@
 #include <jansson.h>
 
 #include "cli/command.h"
+#include "cli/table.h"
 
 /* The options of pin add and pin update as members of a PinCreate or PinPatch. */
 enum exit_code pin_body(const struct invocation *in, json_t *body);
@@ -21,6 +22,13 @@ enum exit_code pin_path(struct client *client, const char *what, const char *beh
 /* The filters of `pin ls` as a query, each with a leading '&'.  The arguments from `first_arg` on are
  * CIDs. */
 const char *pin_list_query(struct client *client, size_t first_arg);
+
+/* Calls `each` with every page of the pins that match those filters, until it fails. */
+typedef enum exit_code pin_page_fn(void *ctx, json_t *pins);
+enum exit_code pin_each_page(struct client *client, size_t first_arg, pin_page_fn *each, void *ctx);
+
+/* Prints a page as `pin ls` does.  `widths` is that of table_piece(). */
+void print_pin_page(struct client *client, const json_t *pins, unsigned widths[TABLE_COLUMNS_MAX]);
 
 /* The CID of a path or URL such as /ipfs/CID.  Text with a path below the CID is returned as it is,
  * for the server to refuse. */

@@ -162,10 +162,7 @@ static void take_result(struct bulk *b, const json_t *result)
 	const json_t *error = json_object_get(result, "error"),
 		     *pin = json_object_get(result, "pin");
 
-	b->client.kept_copies +=
-		(uint64_t)json_integer_value(json_object_get(result, "copies_kept"));
-	b->client.pending_copies +=
-		(uint64_t)json_integer_value(json_object_get(result, "copies_pending"));
+	client_count_copies(&b->client, result);
 	b->done += status / 100 == 2;
 	b->bad += status / 100 != 2;
 	if (status == NO_SPACE && !b->broken) {

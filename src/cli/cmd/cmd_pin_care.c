@@ -211,27 +211,12 @@ static enum exit_code raise_one(struct replication *r, const json_t *pin)
 	return code == EXIT_UNREACHABLE ? code : EXIT_DONE;
 }
 
-static enum exit_code raise_all(struct replication *r)
+static enum exit_code raise_page(void *replication, json_t *pins)
 {
-	struct client *client = r->client;
-	const char *query = pin_list_query(client, 1), *cursor = "";
 	enum exit_code code = EXIT_DONE;
 
-	while (cursor && !code) {
-		CLEANUP(json) json_t *page = NULL;
-		const char *next;
-
-		code = client_call(client, "GET",
-				   arena_printf(client->in->mem, "/v1/pins?limit=1000%s%s", query,
-						cursor),
-				   NULL, &page);
-		for (size_t i = 0; i < json_array_size(json_object_get(page, "pins")) && !code; i++)
-			code = raise_one(r, json_array_get(json_object_get(page, "pins"), i));
-		next = member(client->in->mem, page, "next", NULL);
-		cursor = next ? arena_printf(client->in->mem, "&cursor=%s",
-					     client_escape(client, next))
-			      : NULL;
-	}
+	for (size_t i = 0; i < json_array_size(pins) && !code; i++)
+		code = raise_one(replication, json_array_get(pins, i));
 	return code;
 }
 
@@ -250,7 +235,7 @@ enum exit_code cmd_pin_replicate(struct invocation *in)
 	if (code)
 		return code;
 	progress_start(&r.progress);
-	code = raise_all(&r);
+	code = pin_each_page(&client, 1, raise_page, &r);
 	progress_clear(&r.progress);
 	summary = json_pack("{sI sI sI}", "raised", (json_int_t)r.raised, "unchanged",
 			    (json_int_t)r.enough, "refused", (json_int_t)r.refused);

@@ -192,3 +192,42 @@ enum exit_code pin_ref_with_path(struct client *client, const char *text, const 
 	}
 	return not_found(client, text);
 }
+
+static json_t *pins_of_all_owners(struct client *client, const char *ref)
+{
+	struct arena *mem = client->in->mem;
+	CLEANUP(json) json_t *page = NULL;
+
+	if (pin_ref_is_id(ref))
+		return json_pack(
+			"[o*]",
+			client_try_get(client,
+				       arena_printf(mem, "/v1/pins/%s?all_owners=true", ref)));
+	page = client_try_get(client,
+			      arena_printf(mem, "/v1/pins?all_owners=true&cid=%s&limit=%d",
+					   client_escape(client, plain_cid(ref, mem)), IDS_MAX));
+	return json_incref(json_object_get(page, "pins"));
+}
+
+/* The scope is checked first, so that a tenant's typo leaves no denial in the audit log. */
+void pin_ref_say_owners(struct client *client, const char *ref)
+{
+	struct arena *mem = client->in->mem;
+	CLEANUP(json) json_t *status = NULL;
+	CLEANUP(json) json_t *pins = NULL;
+
+	if (client->owner || (!pin_ref_is_id(ref) && !is_cid(cid_ref_split(slice_str(ref)).cid)))
+		return;
+	status = client_try_get(client, "/v1/status");
+	if (strcmp(member(mem, status, "scope", ""), "admin") == 0)
+		pins = pins_of_all_owners(client, ref);
+	for (size_t i = 0; i < json_array_size(pins); i++) {
+		const json_t *pin = json_array_get(pins, i);
+		const char *owner = text_cleaned(member(mem, pin, "owner", ""), mem);
+
+		if (*owner && strcmp(owner, member(mem, status, "owner", "")) != 0)
+			(void)fprintf(stderr,
+				      "Pin %s belongs to owner %s. Add --owner %s to show it.\n",
+				      member(mem, pin, "id", "?"), owner, owner);
+	}
+}

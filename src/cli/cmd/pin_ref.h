@@ -16,3 +16,6 @@ enum exit_code pin_ref_with_path(struct client *client, const char *text, const 
 
 /* Appends pins of that name to the array `found`; at least two if there are several. */
 enum exit_code pin_ref_list_named(struct client *client, const char *name, json_t *found);
+
+/* Tells an admin who gave no --owner which other owners have a pin of this id or CID. */
+void pin_ref_say_owners(struct client *client, const char *ref);
