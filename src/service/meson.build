@@ -46,6 +46,7 @@ service = declare_dependency(
     'follows/schedule.c',
     'follows/visit.c',
     'leftovers.c',
+    'endangered.c',
     'redundancy.c',
     'scrub_state.c',
     'forgotten.c',

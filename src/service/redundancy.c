@@ -9,7 +9,7 @@ const char *dependence_name(enum dependence why)
 	return names[why];
 }
 
-static const struct peer_row *find_node(struct node_list nodes, uint32_t peer_no)
+const struct peer_row *node_list_find(struct node_list nodes, uint32_t peer_no)
 {
 	for (size_t i = 0; i < nodes.n; i++)
 		if (nodes.rows[i].peer_no == peer_no)
@@ -22,9 +22,14 @@ static bool allows(const struct request *r, const struct peer_row *node)
 	return request_allows(r, &(struct peer_zone){ node->peer_no, node->zone, node->tags });
 }
 
-static bool is_up(const struct peer_row *node, struct node_list nodes)
+bool node_list_is_up(const struct peer_row *node, struct node_list nodes)
 {
 	return node->wish != PEER_FORGOTTEN && peer_is_up(node, nodes.liveness);
+}
+
+bool copy_is_whole_for(const struct copy *c, const struct request *r)
+{
+	return copy_state(c) == COPY_PINNED && c->mode >= r->create->mode && !copy_is_damaged(c);
 }
 
 struct dependent dependent_of(const struct request *r, const struct cid_view *view,
@@ -39,16 +44,15 @@ struct dependent dependent_of(const struct request *r, const struct cid_view *vi
 		d.eligible += nodes.rows[i].peer_no != peer_no &&
 			      nodes.rows[i].wish == PEER_ACTIVE && allows(r, &nodes.rows[i]);
 	for (const struct copy *c = view->copies; c < view->copies + view->n_copies; c++) {
-		const struct peer_row *node = find_node(nodes, c->peer_no);
-		const bool whole = copy_state(c) == COPY_PINNED && c->mode >= r->create->mode &&
-				   !copy_is_damaged(c);
+		const struct peer_row *node = node_list_find(nodes, c->peer_no);
+		const bool whole = copy_is_whole_for(c, r);
 
 		if (c->peer_no == peer_no) {
 			has_own = c->state == COPY_PINNED || copy_is_damaged(c);
 		} else if (node && c->desired) {
-			has_other |= whole && is_up(node, nodes);
-			d.pinned += whole && is_up(node, nodes) && node->wish != PEER_DRAINING &&
-				    allows(r, node);
+			has_other |= whole && node_list_is_up(node, nodes);
+			d.pinned += whole && node_list_is_up(node, nodes) &&
+				    node->wish != PEER_DRAINING && allows(r, node);
 			if (copy_state(c) != COPY_PINNED && c->failure != FAILURE_NONE)
 				d.failing = c;
 		}
@@ -78,8 +82,8 @@ bool has_single_copy(const struct request *r, const struct cid_view *view, struc
 	}
 	for (const struct peer_row *node = nodes.rows; holder > 0 && node < nodes.rows + nodes.n;
 	     node++)
-		if (node->peer_no != holder && node->wish == PEER_ACTIVE && is_up(node, nodes) &&
-		    allows(r, node))
+		if (node->peer_no != holder && node->wish == PEER_ACTIVE &&
+		    node_list_is_up(node, nodes) && allows(r, node))
 			return true;
 	return false;
 }

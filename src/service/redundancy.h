@@ -11,6 +11,15 @@ struct node_list {
 	struct liveness liveness;
 };
 
+/* NULL if there is no node of that number. */
+const struct peer_row *node_list_find(struct node_list nodes, uint32_t peer_no);
+
+/* True if the node is a member and answers. */
+bool node_list_is_up(const struct peer_row *node, struct node_list nodes);
+
+/* True if the copy is pinned, undamaged, and has all the blocks that the request wants. */
+bool copy_is_whole_for(const struct copy *copy, const struct request *request);
+
 enum dependence {
 	DEPENDS_NOT,
 	DEPENDS_TOO_FEW_NODES, /* fewer other nodes are eligible than the pin's minimum */

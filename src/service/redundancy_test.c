@@ -7,6 +7,8 @@
 
 #include <cmocka.h>
 
+#include "service/endangered.h"
+
 static const struct fact creation = { .kind = FACT_CREATE, .mode = PIN_RECURSIVE };
 
 /* One letter for the copy on each node: P pinned, d damaged, f failing, q queued, - none. */
@@ -96,10 +98,38 @@ static void a_single_copy_counts_only_if_another_node_could_take_one(void **stat
 	}
 }
 
+static void the_worst_danger_of_a_pin_is_named(void **state UNUSED)
+{
+	static const struct peer_row rows[] = { { .peer_no = 1, .last_seen = 9 },
+						{ .peer_no = 2, .last_seen = 9 },
+						{ .peer_no = 3, .last_seen = 1 } }; /* down */
+	static const struct {
+		const char *copies;
+		enum danger danger;
+	} cases[] = {
+		{ "---", DANGER_NONE },        { "qf-", DANGER_NONE },
+		{ "P-P", DANGER_NONE },        { "--P", DANGER_UNAVAILABLE },
+		{ "q-P", DANGER_UNAVAILABLE }, { "d-P", DANGER_UNAVAILABLE },
+		{ "dP-", DANGER_DAMAGED },     { "d--", DANGER_LOST },
+		{ "df-", DANGER_LOST },
+	};
+	const struct node_list nodes = { rows, ARRAY_LEN(rows), { 5 } };
+	const struct request request = { .create = &creation };
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct copy copies[3];
+		const struct cid_view view = view_of(cases[i].copies, copies);
+
+		assert_string_equal(danger_name(danger_of(&request, &view, nodes)),
+				    danger_name(cases[i].danger));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_drain_is_told_why_it_waits),
+		cmocka_unit_test(the_worst_danger_of_a_pin_is_named),
 		cmocka_unit_test(a_single_copy_counts_only_if_another_node_could_take_one),
 	};
 

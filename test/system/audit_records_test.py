@@ -22,6 +22,7 @@ from tenants import FORM, WALLET_URL, Tenant, Wallet, audit, form, grant, key_id
 SERVICE = None  # the owner of a record about the service
 PROVIDER_SECRET = "whsec_" + base64.b64encode(b"s" * 24).decode()
 CHANGES_NOTHING = {"POST /v1/auth/challenge", "POST /v1/auth/check", "POST /v1/pins/{id}/links", "cluster POST /token"}
+CHANGES_NOTHING |= {"POST /v1/bulk/parse"}
 SOURCE = "0" * 26  # the id of another store
 FOLLOWED = "k51qzi5uqu5dlsr7wl94359tbhaxhacz9ninrkj99zhhs2jdcmoqhujz0n27rh"
 ROUTES = {}

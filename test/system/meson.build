@@ -72,6 +72,7 @@ endforeach
 foreach name, t : {
   'access': ['access_test.py', [], []],
   'cli_tasks': ['cli_tasks_test.py', [], ['once']],
+  'console_routes': ['console_routes_test.py', [], ['once']],
   'console': ['console_test.py', [], []],
   'oidc': ['oidc_test.py', [], []],
   'wallet': ['wallet_test.py', [], []],

@@ -76,6 +76,8 @@ api = declare_dependency(
     'v1/v1_policy.c',
     'v1/v1_recovery.c',
     'v1/v1_risks.c',
+    'v1/v1_summary.c',
+    'v1/v1_bulk_parse.c',
     'v1/v1_sessions.c',
     'v1/v1_slo.c',
     'v1/v1_store.c',

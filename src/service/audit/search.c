@@ -4,9 +4,10 @@
 #include "service/audit/record.h"
 #include "service/audit/retention.h"
 
-#define PAGE_ROWS  128
-#define SCAN_ROWS  50000
-#define PAGE_BYTES ((size_t)4 << 20)
+#define PAGE_ROWS   128
+#define SCAN_ROWS   50000
+#define WINDOW_ROWS 1000
+#define PAGE_BYTES  ((size_t)4 << 20)
 
 struct shard_reader {
 	struct event_query query;
@@ -171,35 +172,137 @@ static bool matches(const struct audit_search *s, const json_t *record)
 	       field_matches(record, "decision", s->decision);
 }
 
-bool audit_search(struct audit *audit, const struct audit_search *search, json_t **out,
-		  struct err *err)
+struct page {
+	json_t *records;
+	size_t scanned, bytes;
+	struct ulid last; /* of the rows that were looked at */
+	bool has_last;
+};
+
+static bool add_row(struct audit *audit, const struct audit_search *search,
+		    const struct event_row *row, struct page *page, struct err *err)
 {
-	CLEANUP(json_decref) json_t *page = json_pack("{s[]}", "records");
-	json_t *records = json_object_get(page, "records");
+	CLEANUP(json_decref) json_t *record = NULL;
+
+	page->last = row->id;
+	page->has_last = true;
+	if (search->owner.len > 0 && !slice_eq(row->subject, search->owner))
+		return true;
+	record = json_object();
+	if (!describe(audit, row, record, err))
+		return false;
+	if (matches(search, record)) {
+		json_array_append(page->records, record);
+		page->bytes += row->body.len;
+	}
+	return true;
+}
+
+static bool is_full(const struct audit_search *search, const struct page *page)
+{
+	return page->has_last && (page->scanned >= SCAN_ROWS || page->bytes >= PAGE_BYTES ||
+				  json_array_size(page->records) >= search->limit);
+}
+
+static bool read_oldest_first(struct audit *audit, const struct audit_search *search,
+			      struct page *page, struct err *err)
+{
 	CLEANUP(merge_clear) struct merge merge = { 0 };
-	const struct event_row *row = NULL;
-	size_t scanned = 0, bytes = 0;
+	const struct event_row *row;
 
 	if (!start_merge(audit, search, &merge, err))
 		return false;
-	do {
-		CLEANUP(json_decref) json_t *record = NULL;
-
+	for (; !is_full(search, page); page->scanned++) {
 		if (!next_row(audit_options_of(audit)->store, &merge, &row, err))
 			return false;
-		if (!row || (search->owner.len > 0 && !slice_eq(row->subject, search->owner)))
-			continue;
-		record = json_object();
-		if (!describe(audit, row, record, err))
+		if (!row)
+			break;
+		if (!add_row(audit, search, row, page, err))
 			return false;
-		if (matches(search, record)) {
-			json_array_append(records, record);
-			bytes += row->body.len;
+	}
+	return true;
+}
+
+/* The rows of a range of time, oldest first. */
+struct window {
+	int64_t since, until;
+	struct event_row *rows;
+	size_t n;
+	bool overflows; /* it has too many rows to hold, and can be narrowed */
+};
+
+static bool read_window(struct audit *audit, struct window *w, struct arena *mem, struct err *err)
+{
+	CLEANUP(merge_clear) struct merge merge = { 0 };
+	const struct event_row *row;
+	size_t cap = 0, bytes = 0;
+
+	if (!start_merge(audit, &(struct audit_search){ w->since, w->until }, &merge, err))
+		return false;
+	while (!w->overflows) {
+		if (!next_row(audit_options_of(audit)->store, &merge, &row, err))
+			return false;
+		if (!row)
+			break;
+		w->rows = arena_grow(mem, w->rows, w->n, &cap, sizeof(*w->rows));
+		w->rows[w->n++] = (struct event_row){ .at = row->at,
+						      .id = row->id,
+						      .subject = arena_copy(mem, row->subject),
+						      .body = arena_copy(mem, row->body) };
+		bytes += row->body.len;
+		w->overflows = w->since < w->until && (w->n > WINDOW_ROWS || bytes > PAGE_BYTES);
+	}
+	return true;
+}
+
+/* The store reads a shard only forwards.  So this steps back through windows of time, which widen
+ * where the log is sparse and narrow where it is dense, and reverses each. */
+static bool read_newest_first(struct audit *audit, const struct audit_search *search,
+			      struct page *page, struct err *err)
+{
+	int64_t until = search->until, width = US_PER_S, since;
+	struct audit_horizon horizon;
+	struct ulid before = { 0 };
+
+	if (search->cursor.len > 0 && !ulid_parse(search->cursor, &before, err))
+		return err_wrap(err, "cursor");
+	if (search->cursor.len > 0 && ulid_us(&before) < until)
+		until = ulid_us(&before);
+	if (!audit_horizon(audit, false, &horizon, err))
+		return false;
+	since = search->since > horizon.at ? search->since : horizon.at;
+	while (until >= since && !is_full(search, page)) {
+		CLEANUP(arena_free) struct arena *mem = arena_new();
+		struct window w = { until - since < width ? since : until - width + 1, until };
+
+		if (!read_window(audit, &w, mem, err))
+			return false;
+		if (w.overflows) {
+			page->scanned += w.n;
+			width = (w.until - w.since) / 8 + 1;
+			continue;
 		}
-	} while (row && ++scanned < SCAN_ROWS && bytes < PAGE_BYTES &&
-		 json_array_size(records) < search->limit);
-	if (row)
-		json_object_set_new(page, "next", id_json(&row->id));
-	*out = TAKE(page);
+		for (size_t i = w.n; i-- > 0 && !is_full(search, page); page->scanned++)
+			if ((search->cursor.len == 0 || ulid_cmp(&w.rows[i].id, &before) < 0) &&
+			    !add_row(audit, search, &w.rows[i], page, err))
+				return false;
+		until = w.since - 1;
+		width *= w.n < WINDOW_ROWS / 4 ? 4 : 1;
+	}
+	return true;
+}
+
+bool audit_search(struct audit *audit, const struct audit_search *search, json_t **out,
+		  struct err *err)
+{
+	CLEANUP(json_decref) json_t *reply = json_pack("{s[]}", "records");
+	struct page page = { json_object_get(reply, "records") };
+
+	if (!(search->newest_first ? read_newest_first : read_oldest_first)(audit, search, &page,
+									    err))
+		return false;
+	if (is_full(search, &page))
+		json_object_set_new(reply, "next", id_json(&page.last));
+	*out = TAKE(reply);
 	return true;
 }

@@ -7,6 +7,7 @@ struct audit_search {         /* an empty slice matches everything */
 	int64_t since, until; /* us, inclusive; by the time at which a record was written */
 	struct slice owner, subject, action, decision;
 	bool changes; /* leaves out reads that were granted */
+	bool newest_first;
 	struct slice cursor;
 	size_t limit;
 };

@@ -29,7 +29,7 @@ static bool read_time(struct call *c, const char *name, int64_t *out, struct err
 
 static bool read_search(struct call *c, struct audit_search *s, struct err *err)
 {
-	struct slice query = c->req->query, changes;
+	struct slice query = c->req->query, changes, order;
 	enum action action;
 
 	s->until = clock_wall_us(c->api->options.clock);
@@ -37,8 +37,12 @@ static bool read_search(struct call *c, struct audit_search *s, struct err *err)
 	    !query_one(query, "subject", c->mem, &s->subject, err) ||
 	    !query_one(query, "action", c->mem, &s->action, err) ||
 	    !query_one(query, "decision", c->mem, &s->decision, err) ||
+	    !query_one(query, "order", c->mem, &order, err) ||
 	    !query_one(query, "changes", c->mem, &changes, err))
 		return false;
+	s->newest_first = slice_eq_str(order, "newest");
+	if (order.ptr && !s->newest_first && !slice_eq_str(order, "oldest"))
+		return err_set(err, ERR_INVALID, "order must be oldest or newest");
 	s->changes = slice_eq_str(changes, "true");
 	if (changes.ptr && !s->changes && !slice_eq_str(changes, "false"))
 		return err_set(err, ERR_INVALID, "the parameter 'changes' must be true or false");

@@ -3,6 +3,8 @@
 #include "model/duration.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_billing.h"
+#include "role/api/v1/v1_peer_find.h"
+#include "role/api/v1/v1_risks.h"
 #include "service/billing/accounts.h"
 
 #define TTL_MAX_US (36600 * US_PER_DAY)
@@ -60,12 +62,14 @@ static void key_duration_if(struct json_writer *w, const char *name, int64_t us)
 }
 
 static bool write_owner(struct call *c, struct json_writer *w, const struct owner_row *row,
-			bool exists, struct err *err)
+			bool exists, bool with_usage, struct err *err)
 {
 	const struct owner_bounds bounds = pins_bounds(c->api->options.pins, row);
+	struct owner_usage usage;
 	bool served;
 
-	if (!published_owner(c->api->published, row->owner, &served, err))
+	if (!published_owner(c->api->published, row->owner, &served, err) ||
+	    (with_usage && !store_usage(c->api->options.store, row->owner, &usage, err)))
 		return false;
 	json_begin_object(w);
 	json_key_str(w, "owner", row->owner);
@@ -85,6 +89,8 @@ static bool write_owner(struct call *c, struct json_writer *w, const struct owne
 	json_key_u64(w, "max_requests_per_second", bounds.max_requests_per_s);
 	json_key_u64(w, "max_fetches", bounds.max_fetches);
 	json_key_time_if(w, "updated", row->updated_at);
+	if (with_usage)
+		v1_write_totals(w, &usage);
 	if (!exists)
 		json_key_bool(w, "unused", true);
 	json_end_object(w);
@@ -96,9 +102,10 @@ bool v1_list_owners(struct call *c, struct err *err)
 	struct json_writer w = reply_writer(c);
 	struct owner_row *rows;
 	struct query q;
+	bool with_usage;
 	size_t n;
 
-	if (!page_read(c, &q))
+	if (!page_read(c, &q) || !v1_read_flag(c, "usage", &with_usage))
 		return true;
 	if (!store_owners(c->api->options.store, q.cursor, (size_t)q.limit, c->mem, &rows, &n, err))
 		return false;
@@ -106,7 +113,7 @@ bool v1_list_owners(struct call *c, struct err *err)
 	json_key(&w, "owners");
 	json_begin_array(&w);
 	for (size_t i = 0; i < n; i++)
-		if (!write_owner(c, &w, &rows[i], true, err))
+		if (!write_owner(c, &w, &rows[i], true, with_usage, err))
 			return false;
 	json_end_array(&w);
 	if (n == (size_t)q.limit)
@@ -124,7 +131,7 @@ static bool reply_owner(struct call *c, const struct owner_row *row, bool exists
 {
 	struct json_writer w = reply_writer(c);
 
-	return write_owner(c, &w, row, exists, err) && reply_json(c, 200);
+	return write_owner(c, &w, row, exists, false, err) && reply_json(c, 200);
 }
 
 /* Every valid name is an owner: one without settings has the defaults. */
@@ -268,12 +275,7 @@ bool v1_usage(struct call *c, struct err *err)
 		return false;
 	json_begin_object(&w);
 	json_key_str(&w, "owner", c->owner);
-	json_key(&w, "pins");
-	json_begin_object(&w);
-	for (unsigned i = 0; i < STATUS_COUNT; i++)
-		json_key_u64(&w, pin_status_name((enum pin_status)i), usage.pins[i]);
-	json_end_object(&w);
-	json_key_u64(&w, "bytes", usage.bytes);
+	v1_write_totals(&w, &usage);
 	json_key_bool(&w, "approximate", usage.approximate);
 	if (leftover)
 		json_key_u64(&w, "leftover_bytes", leftover);

@@ -208,7 +208,7 @@ static bool reply_peer(struct call *c, const struct peer_row *row, unsigned stat
 }
 
 /* False: the request was answered with an error. */
-static bool read_flag(struct call *c, const char *name, bool *out)
+bool v1_read_flag(struct call *c, const char *name, bool *out)
 {
 	struct slice text;
 	struct err why;
@@ -227,7 +227,7 @@ static bool read_flag(struct call *c, const char *name, bool *out)
 /* Only admins get the counts, which cover all owners. */
 static bool read_copies_flag(struct call *c, bool *count)
 {
-	if (!read_flag(c, "copies", count))
+	if (!v1_read_flag(c, "copies", count))
 		return false;
 	*count = *count && call_is_operator(c);
 	return true;
@@ -245,25 +245,71 @@ static bool write_counted_peer(struct call *c, struct json_writer *w, const stru
 	return true;
 }
 
+struct peer_page {
+	uint32_t after; /* a peer's number */
+	size_t limit;
+	const char *search;
+};
+
+/* Without `limit` the list is whole, as released clients expect. */
+static bool read_peer_page(struct call *c, const struct query *q, struct peer_page *out,
+			   struct err *err)
+{
+	const char *cursor = (const char *)arena_copy(c->mem, q->cursor).ptr;
+	struct slice search;
+
+	if (q->cursor.len > 9 || strspn(cursor, "0123456789") != q->cursor.len)
+		return err_set(err, ERR_INVALID,
+			       "The cursor is not valid. Use \"next\" from the previous page.");
+	if (!query_one(c->req->query, "search", c->mem, &search, err))
+		return false;
+	*out = (struct peer_page){ (uint32_t)strtoul(cursor, NULL, 10),
+				   q->limited ? (size_t)q->limit : SIZE_MAX,
+				   (const char *)arena_copy(c->mem, search).ptr };
+	return true;
+}
+
+static bool is_listed(struct call *c, const struct peer_row *row, const struct peer_page *page)
+{
+	const struct slice texts[] = { row->peer_id, row->name, row->zone };
+
+	if (row->wish == PEER_FORGOTTEN || row->peer_no <= page->after)
+		return false;
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+		if (strcasestr((const char *)arena_copy(c->mem, texts[i]).ptr, page->search))
+			return true;
+	return false;
+}
+
 bool v1_list_peers(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
+	size_t n, listed = 0, i;
+	struct peer_page page;
 	struct peer_row *rows;
+	struct query q;
 	bool count;
-	size_t n;
 
-	if (!read_copies_flag(c, &count))
+	if (!read_copies_flag(c, &count) || !page_read(c, &q))
 		return true;
-	if (!store_peers(c->api->options.store, c->mem, &rows, &n, err))
+	if (!read_peer_page(c, &q, &page, err) ||
+	    !store_peers(c->api->options.store, c->mem, &rows, &n, err))
 		return false;
 	json_begin_object(&w);
 	json_key(&w, "peers");
 	json_begin_array(&w);
-	for (size_t i = 0; i < n; i++)
-		if (rows[i].wish != PEER_FORGOTTEN &&
-		    !write_counted_peer(c, &w, &rows[i], count, PEER_COPIES_SAMPLE, err))
+	for (i = 0; i < n; i++) {
+		if (!is_listed(c, &rows[i], &page))
+			continue;
+		if (listed++ == page.limit)
+			break;
+		if (!write_counted_peer(c, &w, &rows[i], count, PEER_COPIES_SAMPLE, err))
 			return false;
+		page.after = rows[i].peer_no;
+	}
 	json_end_array(&w);
+	if (i < n)
+		json_key_u64_text(&w, "next", page.after);
 	v1_write_unreached(c, &w, rows, n);
 	json_end_object(&w);
 	return reply_json(c, 200);
@@ -411,7 +457,7 @@ bool v1_verify_peer(struct call *c, struct err *err)
 	struct worker_node node;
 	struct peer_row *row;
 
-	if (!read_flag(c, "deep", &order.deep))
+	if (!v1_read_flag(c, "deep", &order.deep))
 		return true;
 	if (!v1_peer_find(c, &row, err))
 		return false;
@@ -487,7 +533,7 @@ static bool set_wish(struct call *c, enum peer_wish wish, struct err *err)
 	const char *was;
 	bool done = false, allow_fewer = false;
 
-	if (wish == PEER_DRAINING && !read_flag(c, "allow_fewer", &allow_fewer))
+	if (wish == PEER_DRAINING && !v1_read_flag(c, "allow_fewer", &allow_fewer))
 		return true;
 	while (!done) {
 		/* To send away who is gone is done already. */

@@ -9,7 +9,7 @@
 
 #define VERIFIES_PER_S 5 /* of one tenant */
 
-static bool read_nodes(struct call *c, struct node_list *out, struct err *err)
+bool v1_read_nodes(struct call *c, struct node_list *out, struct err *err)
 {
 	struct peer_row *rows;
 
@@ -40,7 +40,7 @@ bool v1_risks(struct call *c, struct err *err)
 	struct single_copies single;
 	struct node_list nodes;
 
-	if (!read_nodes(c, &nodes, err) ||
+	if (!v1_read_nodes(c, &nodes, err) ||
 	    !single_copies_count(c->api->options.store, nodes, &single, err))
 		return false;
 	json_begin_object(&w);
@@ -140,7 +140,7 @@ bool v1_peer_dependents(struct call *c, struct err *err)
 		return false;
 	if (!peer)
 		return true;
-	if (!read_nodes(c, &nodes, err) ||
+	if (!v1_read_nodes(c, &nodes, err) ||
 	    !store_peer_pins(
 		    store, peer->peer_no,
 		    cursor.len > 0 ? (uint16_t)((uint64_t)store_bucket(store, cid_slice(&cursor)) *

@@ -1,7 +1,8 @@
-/* v1_risks.h -- what the replies about peers share with /v1/risks. */
+/* v1_risks.h -- what other replies share with /v1/risks and /v1/summary. */
 #pragma once
 
 #include "role/api/call.h"
+#include "service/redundancy.h"
 
 /* A worker reports no free space below the node's limit only if its writes fail. */
 static inline bool peer_disk_is_full(const struct peer_row *row)
@@ -11,3 +12,8 @@ static inline bool peer_disk_is_full(const struct peer_row *row)
 
 /* An estimate of the bytes that a garbage collection would free on a node. */
 bool v1_reclaimable(struct call *c, uint32_t peer_no, uint64_t *out, struct err *err) MUST_CHECK;
+
+bool v1_read_nodes(struct call *c, struct node_list *out, struct err *err) MUST_CHECK;
+
+/* Writes the members "pins", by status, and "bytes". */
+void v1_write_totals(struct json_writer *w, const struct owner_usage *usage);
