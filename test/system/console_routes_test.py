@@ -85,9 +85,9 @@ class Routes(servers.Story):
             oldest = ids(**query, limit=1000)
             self.assertTrue(oldest)
             for limit in (1 if len(oldest) < 10 else 97, 1000):
-                self.assertEqual(ids(**query, limit=limit, order="newest"), oldest[::-1])
-        self.assertEqual(p.ask("GET", "/v1/audit", order="random").status, 400)
-        self.assertEqual(p.ask("GET", "/v1/audit", order="newest", cursor="x").status, 400)
+                self.assertEqual(ids(**query, limit=limit, newest_first="true"), oldest[::-1])
+        self.assertEqual(p.ask("GET", "/v1/audit", newest_first="yes").status, 400)
+        self.assertEqual(p.ask("GET", "/v1/audit", newest_first="true", cursor="x").status, 400)
 
     def test_nodes_are_paged_and_searched(self) -> None:
         p = self.serve()

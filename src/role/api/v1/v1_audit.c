@@ -2,6 +2,7 @@
 #include "model/duration.h"
 #include "model/time_text.h"
 #include "role/api/settings.h"
+#include "role/api/v1/v1_peer_find.h"
 #include "service/audit/search.h"
 #include "service/audit/verify.h"
 
@@ -29,7 +30,7 @@ static bool read_time(struct call *c, const char *name, int64_t *out, struct err
 
 static bool read_search(struct call *c, struct audit_search *s, struct err *err)
 {
-	struct slice query = c->req->query, changes, order;
+	struct slice query = c->req->query, changes;
 	enum action action;
 
 	s->until = clock_wall_us(c->api->options.clock);
@@ -37,12 +38,8 @@ static bool read_search(struct call *c, struct audit_search *s, struct err *err)
 	    !query_one(query, "subject", c->mem, &s->subject, err) ||
 	    !query_one(query, "action", c->mem, &s->action, err) ||
 	    !query_one(query, "decision", c->mem, &s->decision, err) ||
-	    !query_one(query, "order", c->mem, &order, err) ||
 	    !query_one(query, "changes", c->mem, &changes, err))
 		return false;
-	s->newest_first = slice_eq_str(order, "newest");
-	if (order.ptr && !s->newest_first && !slice_eq_str(order, "oldest"))
-		return err_set(err, ERR_INVALID, "order must be oldest or newest");
 	s->changes = slice_eq_str(changes, "true");
 	if (changes.ptr && !s->changes && !slice_eq_str(changes, "false"))
 		return err_set(err, ERR_INVALID, "the parameter 'changes' must be true or false");
@@ -72,7 +69,8 @@ bool v1_list_audit(struct call *c, struct err *err)
 	struct audit_search search = { 0 };
 	struct query q;
 
-	if (!page_read(c, &q) || !owner_or_all(c, &search.owner))
+	if (!page_read(c, &q) || !owner_or_all(c, &search.owner) ||
+	    !v1_read_flag(c, "newest_first", &search.newest_first))
 		return true;
 	if (slice_eq(search.owner, ALL_OWNERS))
 		search.owner.len = 0;
