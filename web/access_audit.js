@@ -37,7 +37,7 @@ export function auditTab(signal) {
     const { subject, since, show, all } = valuesOf(filters);
     const query = { subject, since, all_owners: all, changes: show === 'changes', decision: show === 'denied' && show, limit: 50 };
     list.replaceChildren(pagedPanel(signal, async (cursor) => {
-      const page = await get('/v1/audit', signal, { ...query, cursor });
+      const page = await get('/v1/audit', signal, { ...query, newest_first: true, cursor });
       return [page.records, page.next];
     }, (records) => (records.length > 0 ? recordTable(records) : empty('No records match', 'Try a longer range.'))).element);
   }
@@ -45,5 +45,5 @@ export function auditTab(signal) {
   filters.onsubmit = (event) => event.preventDefault();
   filters.onchange = applyFilters;
   applyFilters();
-  return card('Audit log', h('div', { class: 'stack' }, filters, list), h('small', {}, 'Oldest first'));
+  return card('Audit log', h('div', { class: 'stack' }, filters, list), h('small', {}, 'Newest first'));
 }

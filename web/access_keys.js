@@ -2,7 +2,8 @@
 import { call, get, path } from './api.js';
 import { choice, confirmDialog, field, formDialog } from './dialog.js';
 import { h } from './dom.js';
-import { absolute } from './format.js';
+import { absolute, shown } from './format.js';
+import { clientSetup } from './getting_started.js';
 import { pagedPanel } from './live.js';
 import { can, isAdmin } from './session.js';
 import { badge, button, card, copyable, empty, table, when } from './widgets.js';
@@ -13,8 +14,12 @@ const SCOPES = { write: 'write: read and change pins', read: 'read: read pins' }
 const ADMIN_SCOPES = { admin: 'admin: everything, for every owner', metrics: 'metrics: only /metrics', worker: 'worker: a remote worker' };
 
 /** @param {Key} key */
+const keyName = (key) => shown(key.name, key.id);
+
+/** @param {Key} key */
 const secret = (key) => [
   h('p', {}, 'Copy the key now. It is not shown again.'), copyable(key.key ?? '', 'key'),
+  ['read', 'write'].includes(key.scope) && clientSetup(key.key ?? ''),
   key.previous_until && h('small', {}, `The old secret works until ${absolute(key.previous_until)}.`),
 ];
 
@@ -30,14 +35,14 @@ const create = () => formDialog({
 /** @param {Key} key */
 const rotate = (key) => formDialog({
   title: 'Rotate key',
-  body: h('p', {}, `Give ${key.name || key.id} a new secret? The old one keeps working for a while.`),
+  body: h('p', {}, `Give ${keyName(key)} a new secret? The old one keeps working for a while.`),
   submit: 'Rotate',
   run: async () => secret(await call('POST', path`/v1/keys/${key.id}/rotate`, { body: {} })),
 });
 
 /** @param {Key} key */
 const revoke = (key) => confirmDialog('Revoke key',
-  `Revoke ${key.name || key.id}? It stops working at once, and so do the sessions that were made from it.`, 'Revoke',
+  `Revoke ${keyName(key)}? It stops working at once, and so do the sessions that were made from it.`, 'Revoke',
   () => call('DELETE', path`/v1/keys/${key.id}`));
 
 /** @param {Key} key */
@@ -53,12 +58,12 @@ export function keysTab(signal) {
     const page = await get('/v1/keys', signal, { cursor, limit: 50 });
     return [page.keys, page.next];
   }, (keys) => (keys.length === 0 ? empty('No keys yet', 'Scripts and pinning clients authenticate with a key.') : table(keys, [
-    ['Name', (key) => [h('strong', {}, key.name || 'Unnamed'), h('small', { class: 'line' }, h('code', {}, key.id))], 'wide'],
+    ['Name', (key) => [h('strong', {}, shown(key.name, 'Unnamed')), h('small', { class: 'line' }, h('code', {}, key.id))], 'wide'],
     ['Scope', (key) => key.scope], ['State', (key) => badge(state(key))],
     ['Created', (key) => when(key.created)], ['Expires', (key) => when(key.expires, 'Never')],
     can('keys:write') && ['Actions', (key) => state(key) === 'active' && [
-      button('Rotate', async () => await rotate(key) && view.refresh(), { of: key.name || key.id, class: 'small quiet' }),
-      button('Revoke', async () => await revoke(key) && view.refresh(), { of: key.name || key.id, class: 'small quiet caution' }),
+      button('Rotate', async () => await rotate(key) && view.refresh(), { of: keyName(key), class: 'small quiet' }),
+      button('Revoke', async () => await revoke(key) && view.refresh(), { of: keyName(key), class: 'small quiet caution' }),
     ], 'row-actions'],
   ])));
   return card('Keys', view.element,

@@ -26,10 +26,10 @@ export const client = {
   onStepUp: async () => false,
 };
 
-/** Leaves out empty values, and repeats the name for a list. @param {string} path @param {Query} [query] */
+/** Leaves out empty values outside a list, and repeats the name for a list. @param {string} path @param {Query} [query] */
 export function withQuery(path, query = {}) {
   const text = Object.entries(query).flatMap(([name, values]) =>
-    [values].flat().filter(Boolean).map((value) => `${name}=${encodeURIComponent(String(value))}`)).join('&');
+    (Array.isArray(values) ? values : [values].filter(Boolean)).map((value) => `${name}=${encodeURIComponent(String(value))}`)).join('&');
   return text ? `${path}?${text}` : path;
 }
 
@@ -84,23 +84,56 @@ export const get = (path, signal, query) => call('GET', path, { signal, query })
 export const path = (parts, ...values) => String.raw(parts, ...values.map(encodeURIComponent));
 
 /**
- * Uploads a file and pins it.  Unlike fetch, XMLHttpRequest reports upload progress.
- * @param {File} file @param {Query} query @param {(share: number) => void} onProgress @param {AbortSignal} signal
+ * Calls a route of one pin, for its owner if the pin names one.
+ * @param {string} method @param {{id: string, owner?: string}} pin @param {string} [route] @param {Options} [options]
+ */
+export const callPin = (method, { id, owner }, route = '', options = {}) =>
+  call(method, path`/v1/pins/${id}` + route, { ...options, owner });
+
+/** crypto.randomUUID() would need https. */
+export const idempotencyKey = () => crypto.getRandomValues(new Uint32Array(4)).join('-');
+
+/** The objects of a reply with one per line, as they arrive.  Leaving the loop ends the request. @param {Response} response */
+export async function* jsonLines({ body }) {
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = '';
+  try {
+    for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) {
+      const lines = (rest + piece.value).split('\n');
+      rest = lines.pop() ?? '';
+      for (const line of lines.filter(Boolean)) yield JSON.parse(line);
+    }
+  } finally {
+    reader?.cancel().catch(() => {});
+  }
+}
+
+/** A bulk call, which has one result for each line. @param {string} route @param {object[]} lines @param {AbortSignal} signal */
+export async function postLines(route, lines, signal) {
+  const body = lines.map((line) => `${JSON.stringify(line)}\n`).join('');
+  /** @type {Schemas['BulkResult'][]} */
+  const results = [];
+  const response = await request('POST', route, { body, signal, headers: { 'Content-Type': 'application/x-ndjson' } });
+  for await (const result of jsonLines(response)) results.push(result);
+  return results;
+}
+
+/**
+ * Uploads a file or a folder and pins it.  Unlike fetch, XMLHttpRequest reports upload progress.
+ * @param {FormData} form @param {Options} options @param {(share: number) => void} onProgress
  * @returns {Promise<Pin>}
  */
-export function upload(file, query, onProgress, signal) {
+export function upload(form, { query, signal, owner }, onProgress) {
   return new Promise((resolve, reject) => {
     const xhr = new XMLHttpRequest();
-    const form = new FormData();
-    form.append('file', file, 'file');
     xhr.open('POST', withQuery('/v1/add', query));
-    for (const [name, value] of Object.entries(baseHeaders(client.owner))) xhr.setRequestHeader(name, value);
+    for (const [name, value] of Object.entries(baseHeaders(owner ?? client.owner))) xhr.setRequestHeader(name, value);
     xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
     xhr.onloadend = () => {
       if (xhr.status >= 200 && xhr.status < 300) resolve(JSON.parse(xhr.responseText));
       else reject(new ApiError(xhr.status, xhr.responseText));
     };
-    signal.addEventListener('abort', () => xhr.abort());
+    signal?.addEventListener('abort', () => xhr.abort());
     xhr.send(form);
   });
 }

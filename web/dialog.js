@@ -39,14 +39,17 @@ export const choice = (label, name, choices, value) =>
   labelled(label, h('select', { name }, Object.entries(choices).map(([key, text]) =>
     h('option', { value: key, selected: key === value }, text))));
 
+/** @param {string} label @param {string} name @param {boolean} [checked] */
+export const checkbox = (label, name, checked) => h('label', { class: 'check' }, h('input', { type: 'checkbox', name, checked }), label);
+
 /** The text fields of a form. @param {HTMLFormElement} form @returns {Record<string, string>} */
 export const valuesOf = (form) => Object.fromEntries([...new FormData(form)].flatMap(
   ([name, value]) => (typeof value === 'string' ? [[name, value.trim()]] : [])));
 
 /**
  * Shows a form until `run` succeeds or the user cancels, and resolves to true in the first case.
- * If `run` returns content, the dialog shows it until it is closed.
- * @param {{title: string, body: Child, submit: string, danger?: boolean,
+ * If `run` returns content, the dialog shows it until it is closed.  If it returns false, the form stays open.
+ * @param {{title: string, body: Child, submit: Child, danger?: boolean,
  *          run: (values: Record<string, string>, signal: AbortSignal) => Promise<Child | void>}} options
  * @returns {Promise<boolean>}
  */
@@ -67,6 +70,10 @@ export function formDialog({ title, body, submit, danger, run }) {
     update(problem);
     try {
       const result = await run(valuesOf(form), closed.signal);
+      if (result === false) {
+        confirm.disabled = false;
+        return confirm.focus();
+      }
       done = true;
       if (!result) return dialog.close();
       const close = closer('Close');

@@ -1,10 +1,15 @@
 // Builds and updates elements.  Strings always become text nodes, never markup.
 
+const DIRECTION_CONTROLS = /[\u202a-\u202e\u2066-\u2069]/g;
+
+/** Shows the controls that would reorder the text around them as escapes, as the command line does. @param {string} text */
+const visible = (text) => text.replace(DIRECTION_CONTROLS, (control) => `\\u${control.charCodeAt(0).toString(16)}`);
+
 /** @param {Child} child @returns {Node[]} */
 function nodesOf(child) {
   if (Array.isArray(child)) return child.flatMap(nodesOf);
   if (child === null || child === undefined || child === false || child === '') return [];
-  return [child instanceof Node ? child : document.createTextNode(String(child))];
+  return [child instanceof Node ? child : document.createTextNode(visible(String(child)))];
 }
 
 /**

@@ -1,5 +1,7 @@
 // Formats values for people.
 
+export const GIB = 2 ** 30;
+
 /** @param {number} n */
 export const count = (n) => n.toLocaleString('en');
 
@@ -37,14 +39,41 @@ export const abbreviated = (id) => (id.length > 20 ? `${id.slice(0, 10)}…${id.
 /** @param {string} text */
 export const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** @param {Pin} pin */
-export const pinName = (pin) => pin.name || abbreviated(pin.cid);
+const BLANK = /^[\s\p{Cc}\p{Default_Ignorable_Code_Point}\u2800]*$/u;
+
+/**
+ * A user's text for a heading, link or sentence: shortened, or `otherwise` if nothing of it would be visible.
+ * @param {string | undefined} text @param {string} otherwise
+ */
+export function shown(text, otherwise, most = 60) {
+  if (BLANK.test(text ?? '')) return otherwise;
+  const characters = [...(text ?? '').replace(/\s+/g, ' ').trim()];
+  return characters.length > most ? `${characters.slice(0, most - 13).join('')}…${characters.slice(-12).join('')}` : characters.join('');
+}
+
+/** @param {{name?: string, cid: string}} pin */
+export const pinName = (pin) => shown(pin.name, abbreviated(pin.cid));
+
+/** @param {Record<string, number>} [byStatus] */
+export const pinTotal = (byStatus = {}) => Object.values(byStatus).reduce((sum, n) => sum + n, 0);
+
+const CID_FORMS = [
+  /^(?:(?:https?:\/\/[^/]+)?\/ipfs\/|ipfs:\/\/)(\w{8,})([/?#].*)?$/,
+  /^https?:\/\/(\w{40,})\.ipfs\.[^/?#]+([/?#].*)?$/,
+  /^(Qm[1-9A-HJ-NP-Za-km-z]{44}|ba[a-z2-7]{50,})(\/.*)?$/,
+];
+
+/** The CID in a path, URL or gateway link.  With `isRoot`, a path below the CID does not count. @param {string} text */
+export function cidIn(text, isRoot = false) {
+  const [, cid, rest = ''] = CID_FORMS.map((form) => form.exec(text)).find(Boolean) ?? [];
+  return isRoot && /^\/[^?#]/.test(rest) ? undefined : cid;
+}
 
 /** @param {Peer} peer */
-export const peerName = (peer) => peer.name || `Node ${peer.number}`;
+export const peerName = (peer) => shown(peer.name, `Node ${peer.number}`);
 
 /** @param {{peer: string, peer_name?: string}} copy */
-export const holderName = (copy) => copy.peer_name || abbreviated(copy.peer);
+export const holderName = (copy) => shown(copy.peer_name, abbreviated(copy.peer));
 
 /** @param {Schemas['Replicas']} replicas */
 export function replicaRange({ min, max }) {

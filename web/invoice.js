@@ -27,11 +27,11 @@ const details = (invoice) => Object.fromEntries(Object.entries({
 }).filter(([, value]) => value));
 
 /** @param {Visit} visit */
-export const invoicePage = ({ arg, signal }) => [
-  h('a', { class: 'back', href: '#/usage' }, '← Usage'),
+export const invoicePage = ({ arg, query, signal }) => [
+  query.has('owner') ? h('a', { class: 'back', href: '#/billing' }, '← Billing') : h('a', { class: 'back', href: '#/usage' }, '← Usage'),
   panel(signal, async () => {
     /** @type {Invoice} */
-    const invoice = await call('GET', path`/v1/invoices/${arg}`, { signal });
+    const invoice = await call('GET', path`/v1/invoices/${arg}`, { signal, owner: query.get('owner') ?? undefined });
     return [
       pageHeader([`${capitalized(invoice.kind.replace('_', ' '))} ${invoice.number} `, badge(invoice.status)], undefined,
         [payLink(invoice), button('Print', () => print())]),

@@ -1,8 +1,11 @@
 // Content that loads, refreshes and pages.  Nothing is requested while the tab is hidden.
-import { request } from './api.js';
+import { jsonLines, request } from './api.js';
 import { errorBox } from './dialog.js';
 import { h, update } from './dom.js';
-import { button } from './widgets.js';
+import { button, empty } from './widgets.js';
+
+const EMPTY_PAGES_MAX = 10; // that are skipped before the user has to ask for more
+const SLICE_ROWS = 50;
 
 /** @param {number} ms */
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -65,21 +68,50 @@ export function throttled(action, ms) {
   };
 }
 
+/** Shares one result of `load` for `ms`. @template T @param {() => Promise<T>} load @param {number} ms */
+export function cached(load, ms) {
+  /** @type {Promise<T> | undefined} */
+  let result;
+  return () => {
+    if (!result) {
+      result = load();
+      result.then(() => sleep(ms), () => {}).then(() => {
+        result = undefined;
+      });
+    }
+    return result;
+  };
+}
+
+/**
+ * Cuts the pages of a route that has no limit of rows into short ones, for pagedPanel().
+ * @template T
+ * @param {(cursor?: string) => Promise<[T[], string | undefined]>} fetchPage
+ * @returns {(cursor?: string) => Promise<[T[], string | undefined]>}
+ */
+export const slices = (fetchPage) => async (position = '[0]') => {
+  const [offset, cursor] = JSON.parse(position);
+  const [rows, next] = await fetchPage(cursor ?? undefined);
+  const end = offset + SLICE_ROWS;
+  return [rows.slice(offset, end), end < rows.length ? JSON.stringify([end, cursor]) : next && JSON.stringify([0, next])];
+};
+
 /**
  * A panel that shows one page of a list at a time.
  * @template T
  * @param {AbortSignal} signal
  * @param {(cursor?: string) => Promise<[T[], string | undefined]>} fetchPage Rows, and the next cursor.
  * @param {(rows: T[]) => Child} render
+ * @param {{everyMs?: number, cursors?: (string | undefined)[], onTurn?: () => void}} [options]
+ *   `cursors` has one for each page up to the current one, and is kept up to date.
  */
-export function pagedPanel(signal, fetchPage, render) {
-  /** @type {(string | undefined)[]} */
-  const cursors = [undefined];
+export function pagedPanel(signal, fetchPage, render, { everyMs, cursors = [undefined], onTurn } = {}) {
   /** @type {string | undefined} */
   let next;
   /** @param {number} page @param {string} [cursor] */
   const turn = (page, cursor) => {
     cursors.splice(page - 1, Infinity, cursor);
+    onTurn?.();
     view.refresh();
     if (view.element.getBoundingClientRect().top < 0) view.element.scrollIntoView();
   };
@@ -88,16 +120,18 @@ export function pagedPanel(signal, fetchPage, render) {
     let cursor = cursors[page - 1];
     let rows;
     // A filtered page can be empty and still have a successor.
-    for (;;) {
+    for (let skipped = 0; ; skipped++) {
       [rows, next] = await fetchPage(cursor);
-      if (rows.length > 0 || !next) break;
+      if (rows.length > 0 || !next || skipped === EMPTY_PAGES_MAX) break;
       cursor = next;
     }
-    return [render(rows), (page > 1 || next) && h('div', { class: 'pager' },
+    const content = render(rows);
+    const unfinished = rows.length === 0 && next && empty('No match so far', 'Choose Next to search further.');
+    return [unfinished || content, (page > 1 || next) && h('div', { class: 'pager' },
       h('span', { class: 'muted' }, `Page ${page}`),
       button('Previous', () => turn(page - 1, cursors[page - 2]), { disabled: page === 1 }),
       button('Next', () => turn(page + 1, next), { disabled: !next }))];
-  });
+  }, everyMs);
   return view;
 }
 
@@ -112,16 +146,10 @@ export async function watchEvents(signal, onEvent, query) {
     const hidden = new AbortController();
     visibilityChange().then(() => hidden.abort());
     try {
-      const { body } = await request('GET', '/v1/events', {
+      const response = await request('GET', '/v1/events', {
         query, signal: AbortSignal.any([signal, hidden.signal]), headers: { Accept: 'application/x-ndjson' },
       });
-      const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
-      let rest = '';
-      for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) {
-        const lines = (rest + piece.value).split('\n');
-        rest = lines.pop() ?? '';
-        for (const line of lines.filter(Boolean)) onEvent(JSON.parse(line));
-      }
+      for await (const event of jsonLines(response)) onEvent(event);
     } catch {
       // Panels report an outage when they refresh.
     }

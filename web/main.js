@@ -1,29 +1,38 @@
 // Starts the console and shows the page that the address names: #/PAGE/ARGUMENT?QUERY.
 import { accessPage } from './access.js';
 import { client } from './api.js';
+import { billingPage } from './billing.js';
 import { errorBox } from './dialog.js';
 import { focusLike, h } from './dom.js';
+import { followsPage } from './follows.js';
 import { capitalized } from './format.js';
 import { invoicePage } from './invoice.js';
 import { nodesPage } from './nodes.js';
 import { overviewPage } from './overview.js';
+import { ownerPage, ownersPage } from './owners.js';
 import { pinPage } from './pin.js';
 import { pinsPage } from './pins.js';
-import { can, forgetSession, isSignedIn, resumeSession, signOut, stepUp } from './session.js';
+import { can, forgetSession, isSeller, isSignedIn, resumeSession, signOut, stepUp } from './session.js';
 import { shell } from './shell.js';
 import { signInPage } from './sign_in.js';
 import { initTheme } from './theme.js';
 import { usagePage } from './usage.js';
 import { button, empty, pageHeader } from './widgets.js';
 
-/** @type {{name: string, needs: string, page: (visit: Visit) => Child, detail?: (visit: Visit) => Child}[]} */
+/** @type {{name: string, needs: string, when?: () => boolean, page: (visit: Visit) => Child, detail?: (visit: Visit) => Child}[]} */
 const SECTIONS = [
   { name: 'overview', needs: 'status:read', page: overviewPage },
   { name: 'pins', needs: 'pins:read', page: pinsPage, detail: pinPage },
+  { name: 'names', needs: 'pins:read', page: followsPage },
   { name: 'nodes', needs: 'status:read', page: nodesPage },
+  { name: 'owners', needs: 'owners:read', page: ownersPage, detail: ownerPage },
+  { name: 'billing', needs: 'billing:write', when: isSeller, page: billingPage },
   { name: 'usage', needs: 'usage:read', page: usagePage, detail: invoicePage },
   { name: 'access', needs: 'self:read', page: accessPage },
 ];
+
+/** @param {typeof SECTIONS[number]} section */
+const isOffered = ({ needs, when }) => can(needs) && (when?.() ?? true);
 
 const app = document.getElementById('app') ?? document.body;
 let leave = new AbortController();
@@ -32,8 +41,9 @@ let leave = new AbortController();
 function content(name, visit) {
   const section = SECTIONS.find((candidate) => candidate.name === name);
   if (!section) return [pageHeader('Page not found'), empty('There is no page at this address.')];
-  if (!can(section.needs)) {
-    return [pageHeader('No access'), empty(`This page needs the permission ${section.needs}.`, 'Ask an admin for a role that has it.')];
+  if (!isOffered(section)) {
+    return [pageHeader('No access'), empty(`This page needs the permission ${section.needs}${section.when ? ' for all owners' : ''}.`,
+      'Ask an admin for a role that has it.')];
   }
   return (visit.arg && section.detail ? section.detail : section.page)(visit);
 }
@@ -54,7 +64,7 @@ function render(reason) {
     return;
   }
   const current = name || 'overview';
-  const links = SECTIONS.filter(({ needs }) => can(needs)).map((section) =>
+  const links = SECTIONS.filter(isOffered).map((section) =>
     ({ href: `#/${section.name}`, label: capitalized(section.name), current: section.name === current }));
   document.title = `${capitalized(current)} · Pinfold`;
   app.replaceChildren(shell(links, content(current, { arg, query, signal: leave.signal }), leave.signal, {

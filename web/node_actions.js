@@ -1,9 +1,9 @@
 // Adding a node, and the operator commands for one.
 import { call, path } from './api.js';
-import { confirmDialog, field, formDialog, toast } from './dialog.js';
+import { checkbox, confirmDialog, field, formDialog, toast } from './dialog.js';
 import { h } from './dom.js';
-import { commaList, peerName } from './format.js';
-import { button } from './widgets.js';
+import { commaList, peerName, plural } from './format.js';
+import { button, notice } from './widgets.js';
 
 /** @param {Peer} peer */
 const drainKey = (peer) => `pinfold.drain.${peer.id}`;
@@ -46,6 +46,31 @@ const edit = (peer) => formDialog({
   },
 });
 
+/** @param {Peer} peer */
+async function remove(peer) {
+  /** @type {Schemas['DependentList']} */
+  const { pins, next } = await call('GET', path`/v1/peers/${peer.id}/dependents`, { query: { limit: 1000 } });
+  const last = pins.filter((pin) => pin.last_copy).length;
+  return formDialog({
+    title: 'Remove node',
+    body: [
+      h('p', {}, `Remove ${peerName(peer)}? A node that has copies must be drained first, unless it is gone for good.`),
+      (last > 0 || next) && notice(`It has the last copy of ${next ? 'at least ' : ''}${plural(last, 'pin')}.`, 'bad'),
+      !peer.up && checkbox('The node is gone for good: give up its copies', 'lost'),
+    ],
+    submit: 'Remove',
+    danger: true,
+    async run({ lost }) {
+      await (lost ? call('POST', path`/v1/peers/${peer.id}/forget`) : call('DELETE', path`/v1/peers/${peer.id}`));
+      toast('Node removed.');
+    },
+  });
+}
+
+/** @param {string} url Of a node that has never answered. */
+export const removeUnreached = (url) => confirmDialog('Remove node', `Stop trying to reach ${url}?`, 'Remove',
+  () => call('DELETE', path`/v1/peers/${url}`));
+
 /** @param {Peer} peer @param {() => void} onChange */
 export function nodeActions(peer, onChange) {
   const name = peerName(peer);
@@ -72,5 +97,6 @@ export function nodeActions(peer, onChange) {
     offer('Verify', () => send('verify', `Verification is scheduled on ${name}.`)),
     offer('GC', collect),
     offer('Edit', () => edit(peer)),
+    offer('Remove', () => remove(peer)),
   ];
 }

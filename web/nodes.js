@@ -1,12 +1,15 @@
 // The Kubo nodes, with their state, space and queue.
-import { get } from './api.js';
+import { get, withQuery } from './api.js';
+import { field, valuesOf } from './dialog.js';
 import { h } from './dom.js';
 import { abbreviated, bytes, capitalized, count, peerName, plural } from './format.js';
 import { heatMap } from './heat_map.js';
-import { panel } from './live.js';
-import { addNode, copiesLeft, drainStart, nodeActions } from './node_actions.js';
+import { pagedPanel, throttled } from './live.js';
+import { addNode, copiesLeft, drainStart, nodeActions, removeUnreached } from './node_actions.js';
 import { can } from './session.js';
 import { badge, button, card, chips, empty, facts, notice, pageHeader, progress, when } from './widgets.js';
+
+const PAGE_SIZE = 24;
 
 /** @param {Peer} peer */
 function state(peer) {
@@ -50,21 +53,47 @@ const nodeCard = (peer, onChange) => card(peerName(peer), h('div', { class: 'sta
   space(peer), drain(peer), verification(peer),
   can('cluster:write') && h('div', { class: 'card-footer' }, nodeActions(peer, onChange))), state(peer));
 
+/** @param {string} search @param {AbortSignal} signal */
+function nodeList(search, signal) {
+  /** @type {Schemas['UnreachedNode'][]} */
+  let unreached = [];
+  /** @type {Panel} */
+  const view = pagedPanel(signal, async (cursor) => {
+    const page = await get('/v1/peers', signal, { copies: can('cluster:read'), search, cursor, limit: PAGE_SIZE });
+    unreached = (page.unreached_nodes ?? []).filter(({ peer }) => !peer);
+    return [page.peers, page.next];
+  }, (peers) => [
+    unreached.map(({ url, down_reason: reason }) => notice([`${url} has not been reached: ${reason} `, can('cluster:write') &&
+      button('Remove', async () => await removeUnreached(url) && view.refresh(), { of: url, class: 'small' })], 'bad')),
+    peers.length > 0 ? h('div', { class: 'nodes' }, peers.map((peer) => nodeCard(peer, () => view.refresh())))
+      : h('div', { class: 'card' },
+        search ? empty('No nodes match') : empty('No nodes yet', 'Pins stay queued until a Kubo node is added.')),
+  ], { everyMs: 3000 });
+  return view;
+}
+
 /** @param {Visit} visit */
-export function nodesPage({ signal }) {
-  const view = panel(signal, async () => {
-    const { peers, unreached_nodes: unreached = [] } = await get('/v1/peers', signal, { copies: can('cluster:read') });
-    return [
-      unreached.map((node) => notice(`${node.url} has not been reached: ${node.down_reason}`, 'bad')),
-      peers.length === 0
-        ? h('div', { class: 'card' }, empty('No nodes yet', 'Pins stay queued until a Kubo node is added.'))
-        : h('div', { class: 'nodes' }, peers.map((peer) => nodeCard(peer, () => view.refresh()))),
-    ];
-  }, 3000);
+export function nodesPage({ query, signal }) {
+  const list = h('div');
+  const filters = h('form', { class: 'filters', role: 'search' },
+    field('Search', 'search', { type: 'search', placeholder: 'Name, zone or peer id', value: query.get('search') ?? '' }));
+  let search = new AbortController();
+
+  function applyFilter() {
+    if (signal.aborted) return;
+    search.abort();
+    search = new AbortController();
+    history.replaceState(null, '', withQuery('#/nodes', valuesOf(filters)));
+    list.replaceChildren(nodeList(valuesOf(filters).search, AbortSignal.any([signal, search.signal])).element);
+  }
+
+  filters.onsubmit = (event) => event.preventDefault();
+  filters.oninput = throttled(applyFilter, 250);
+  applyFilter();
   return [
     pageHeader('Nodes', 'The Kubo nodes that hold the copies.',
-      can('cluster:write') && button('Add node', async () => await addNode() && view.refresh(), { class: 'primary' })),
-    view.element,
+      can('cluster:write') && button('Add node', async () => await addNode() && applyFilter(), { class: 'primary' })),
+    filters, list,
     can('cluster:read') && heatMap(signal),
   ];
 }

@@ -1,13 +1,17 @@
 // The overview: objectives, pins by status, capacity, drift and recent events.
 import { get, withQuery } from './api.js';
+import { attention } from './attention.js';
 import { chart } from './charts.js';
 import { h } from './dom.js';
-import { abbreviated, bytes, capitalized, count, holderName, peerName, plural, rounded } from './format.js';
-import { panel, throttled, watchEvents } from './live.js';
-import { can, me } from './session.js';
+import { bytes, capitalized, count, holderName, peerName, pinName, rounded } from './format.js';
+import { firstSteps } from './getting_started.js';
+import { cached, panel, throttled, watchEvents } from './live.js';
+import { pinLink } from './pin_view.js';
+import { can, isSeller, me, seesAllPins } from './session.js';
 import { badge, card, empty, facts, notice, pageHeader, progress, stat, table, when } from './widgets.js';
 
 const POLL_MS = 5000;
+const SUMMARY_MS = 10000;
 const EVENTS_SHOWN = 8;
 const OBJECTIVES = {
   pin_latency: 'Request to pinned, p95', assign_latency: 'Assign to pinned, p95', drift: 'Drifted copies', hot_prefix: 'Hot bucket',
@@ -20,15 +24,9 @@ const UNITS = {
 };
 const STATUS_COLOURS = { pinned: '#5C7CFA', pinning: '#6941C6', queued: '#667085', expiring: '#F79009', failed: '#D92D20' };
 
-/** @param {AbortSignal} signal */
-async function warnings(signal) {
-  const status = await get('/v1/status', signal);
-  const down = (status.down_peers?.length ?? 0) + (status.unreached_nodes?.length ?? 0);
-  return [
-    status.read_only && notice('The store is read-only, so changes are refused. Check the server’s disk.', 'bad'),
-    down > 0 && notice([`${plural(down, 'node is', 'nodes are')} down. `, h('a', { href: '#/nodes' }, 'Show nodes')]),
-  ];
-}
+/** For those who do not get the list of what needs attention. @param {AbortSignal} signal */
+const warnings = async (signal) => (await get('/v1/status', signal)).read_only &&
+  notice('The store is read-only, so changes are refused. Check the server’s disk.', 'bad');
 
 /** @param {AbortSignal} signal */
 async function objectives(signal) {
@@ -41,16 +39,19 @@ async function objectives(signal) {
   }), slo.complete === false && stat('Servers included', String(slo.servers), 'A server did not answer, so these figures are incomplete.'));
 }
 
-/** @param {AbortSignal} signal */
-function pinsByStatus(signal) {
+/**
+ * @param {AbortSignal} signal @param {() => Promise<{pins: Record<string, number>, bytes: number}>} totals
+ * @param {() => Promise<Peer[]>} peers @param {boolean} all Whether the totals are of all owners.
+ */
+function pinsByStatus(signal, totals, peers, all) {
   const ring = chart('Pins by status', signal, 'ring');
   const legend = panel(signal, async () => {
-    const usage = await get('/v1/usage', signal);
+    const usage = await totals();
     const statuses = Object.keys(STATUS_COLOURS).filter((status) => status in usage.pins);
     const counts = statuses.map((status) => usage.pins[status]);
     if (!counts.some(Boolean)) {
       ring.element.hidden = true;
-      return empty('No pins yet', can('pins:write') && h('a', { href: '#/pins' }, 'Add the first one'));
+      return firstSteps(can('cluster:write') && (await peers()).length === 0);
     }
     await ring.show({
       type: 'doughnut',
@@ -62,16 +63,16 @@ function pinsByStatus(signal) {
       options: { cutout: '70%' },
     });
     return h('ul', { class: 'legend' }, statuses.map((status, i) => h('li', { class: status },
-      can('pins:read') ? h('a', { href: withQuery('#/pins', { status }) }, capitalized(status)) : capitalized(status),
+      (all ? seesAllPins() : can('pins:read'))
+        ? h('a', { href: withQuery('#/pins', { status, all }) }, capitalized(status)) : capitalized(status),
       h('strong', {}, count(counts[i])))),
     h('li', { class: 'total' }, 'Stored', h('strong', {}, bytes(usage.bytes))));
   }, POLL_MS);
   return h('div', { class: 'beside' }, ring.element, legend.element);
 }
 
-/** @param {AbortSignal} signal */
-async function capacity(signal) {
-  const { peers } = await get('/v1/peers', signal);
+/** @param {Peer[]} peers */
+function capacity(peers) {
   const up = peers.filter((peer) => peer.up);
   if (peers.length === 0) return empty('No nodes yet', h('a', { href: '#/nodes' }, 'Show nodes'));
   const nodes = up.flatMap((peer) => (peer.free_bytes === undefined ? []
@@ -109,12 +110,22 @@ async function drift(signal) {
 function recentEvents(signal) {
   /** @type {Schemas['Event'][]} */
   let events = [];
-  const view = panel(signal, async () => (events.length === 0
-    ? empty('No recent events', 'Status changes of pins appear here as they happen.')
-    : h('ul', { class: 'events' }, events.map(({ id, cid = '', status = '', time }) => h('li', {},
-      status === 'removed' ? h('code', {}, abbreviated(cid)) : h('a', { href: `#/pins/${id}` }, h('code', {}, abbreviated(cid))),
-      badge(status), h('small', {}, when(time)))))), 30000);
-  const redraw = throttled(view.refresh, 200);
+  /** Events carry no names.  A pin that is removed keeps the one that was seen. @type {Map<string, string | undefined>} */
+  let names = new Map();
+  const view = panel(signal, async () => {
+    const listed = events.map(({ id = '', cid = '', status = '', time }) => ({ id, cid, status, time }));
+    if (listed.length === 0) return empty('No recent events', 'Status changes of pins appear here as they happen.');
+    const cid = [...new Set(listed.filter(({ id }) => !names.has(id)).map((event) => event.cid))].join(',');
+    const { pins } = cid ? await get('/v1/pins', signal, { cid, limit: 100 }) : { pins: [] };
+    names = new Map(listed.map(({ id }) => [id, names.get(id) ?? pins.find((pin) => pin.id === id)?.name]));
+    const removed = new Set(listed.filter(({ status }) => status === 'removed').map(({ id }) => id));
+    return h('ul', { class: 'events' }, listed.map((event) => {
+      const pin = { ...event, name: names.get(event.id) };
+      return h('li', {}, removed.has(pin.id) ? h('bdi', {}, pinName(pin)) : pinLink(pin), badge(pin.status),
+        h('small', {}, when(pin.time)));
+    }));
+  }, 30000);
+  const redraw = throttled(view.refresh, 500);
   watchEvents(signal, (event) => {
     if (event.type === 'ready') events = [];
     if (event.type === 'status') events = [event, ...events.slice(0, EVENTS_SHOWN - 1)];
@@ -127,14 +138,19 @@ function recentEvents(signal) {
 export function overviewPage({ signal }) {
   /** @param {(signal: AbortSignal) => Promise<Child>} load */
   const polled = (load, everyMs = POLL_MS) => panel(signal, () => load(signal), everyMs).element;
+  const all = can('cluster:read');
+  const summary = cached(() => get('/v1/summary', signal), SUMMARY_MS);
+  const peers = cached(async () => (await get('/v1/peers', signal)).peers, POLL_MS / 2);
+  const owner = h('strong', {}, me().owner);
   return [
-    pageHeader('Overview', ['The state of the service, and the pins of owner ', h('strong', {}, me().owner), '.']),
-    polled(warnings),
-    can('cluster:read') && polled(objectives),
+    pageHeader('Overview', all ? 'The state of the whole service.' : ['The state of the service, and the pins of owner ', owner, '.']),
+    all || isSeller() ? card('Needs attention', polled(attention(signal, summary, peers))) : polled(warnings),
+    all && polled(objectives),
     h('div', { class: 'columns' },
-      card('Pins by status', pinsByStatus(signal)),
-      card('Capacity', polled(capacity)),
-      can('cluster:read') && card('Drift', polled(drift, 30000)),
-      can('pins:read') && card('Recent events', recentEvents(signal))),
+      card('Pins by status', pinsByStatus(signal, all ? summary : () => get('/v1/usage', signal), peers, all),
+        all && h('small', {}, 'All owners')),
+      card('Capacity', polled(async () => capacity(await peers()))),
+      all && card('Drift', polled(drift, 30000)),
+      can('pins:read') && card('Recent events', recentEvents(signal), all && h('small', {}, 'Owner ', owner))),
   ];
 }

@@ -1,10 +1,16 @@
 // One pin: its settings, its copies, and the nodes that were left out.
-import { call, path } from './api.js';
+import { callPin } from './api.js';
 import { h } from './dom.js';
-import { bytes, capitalized, holderName, pinName, plural, replicaRange } from './format.js';
+import { bytes, capitalized, holderName, pinName, plural } from './format.js';
 import { panel } from './live.js';
-import { download, pinActions } from './pin_actions.js';
-import { badge, button, card, chips, copyable, empty, facts, notice, pageHeader, progress, table, when } from './widgets.js';
+import { pinActions } from './pin_actions.js';
+import { contentActions } from './pin_change.js';
+import { contentPage } from './pin_content.js';
+import { lastPosition } from './pin_search.js';
+import { shareActions } from './pin_share.js';
+import { copyCount, pinAddress, pinStatus } from './pin_view.js';
+import { me } from './session.js';
+import { badge, card, chips, copyable, empty, facts, notice, pageHeader, progress, table, when } from './widgets.js';
 
 /** @param {Schemas['Copy']} copy @param {Pin} pin */
 function copyProgress(copy, pin) {
@@ -46,29 +52,36 @@ function copies(pin) {
 }
 
 /** @param {Visit} visit */
-export function pinPage({ arg, signal }) {
+export function pinPage({ arg, query, signal }) {
+  const ref = { id: arg, owner: query.get('owner') ?? undefined };
+  const list = lastPosition(me().owner)?.address ?? '#/pins';
+  if (query.has('path')) return contentPage(ref, query.get('path') ?? '/', signal);
+  /** @type {Child} */
+  let last;
   const view = panel(signal, async () => {
+    if (last && document.querySelector('dialog')) return last; // the dialog may replace or remove the pin
     /** @type {Pin} */
-    const pin = await call('GET', path`/v1/pins/${arg}`, { signal });
-    return [
-      pageHeader([pinName(pin), ' ', badge(pin.status)], undefined,
-        [pin.pinned_copies > 0 && button('Download', () => download(pin), { of: pinName(pin) }),
-          pinActions(pin, () => view.refresh(), () => location.assign('#/pins'))]),
+    const pin = { ...await callPin('GET', ref, '', { signal }), ...ref };
+    last = [
+      pageHeader([h('bdi', {}, pinName(pin)), ' ', pinStatus(pin)], undefined,
+        [shareActions(pin), contentActions(pin, () => view.refresh()), pinActions(pin, () => view.refresh(), () => location.assign(list))]),
       pin.lost && notice('No whole copy is left. The pin recovers if a node returns or somebody provides the content.'),
       Boolean(pin.missing_copies) && notice(`No node is available for ${plural(pin.missing_copies ?? 0, 'copy', 'copies')}.`),
       card('Details', [copyable(pin.cid, 'CID'), facts({
-        Copies: `${pin.pinned_copies} of ${replicaRange(pin.replicas)}`,
+        Owner: pin.owner, Id: h('code', {}, pin.id), Copies: copyCount(pin),
         Size: pin.size === undefined ? 'Not known yet' : `${pin.size_estimated ? 'About ' : ''}${bytes(pin.size)}`,
         Created: when(pin.created), Expires: when(pin.expires, 'Never'), Priority: pin.priority, Mode: capitalized(pin.mode),
         Tags: chips(pin.tags), Zones: chips(pin.zones), 'Node tags': chips(pin.peer_tags),
         Gateway: pin.url && h('a', { href: pin.url, target: '_blank', rel: 'noopener noreferrer' }, 'Open on the gateway'),
+        Origins: chips(pin.origins), 'Full name': pin.name?.trim() !== pinName(pin) && pin.name?.trim(),
         Metadata: chips(Object.entries(pin.meta ?? {}).map(([key, value]) => `${key}=${value}`)),
-      })]),
+      })], pin.pinned_copies > 0 && pin.mode !== 'direct' && h('a', { href: pinAddress(pin, '/') }, 'Browse content')),
       card('Copies', copies(pin)),
       pin.left_out && pin.left_out.length > 0 && card('Nodes left out', table(pin.left_out, [
         ['Node', (node) => h('strong', {}, holderName(node))], ['Reason', (node) => capitalized(node.reason)],
         pin.left_out.some((node) => node.remedy) && ['What to do', (node) => capitalized(node.remedy ?? '–'), 'wide']])),
     ];
+    return last;
   }, 2000);
-  return [h('a', { class: 'back', href: '#/pins' }, '← All pins'), view.element];
+  return [h('a', { class: 'back', href: list }, '← All pins'), view.element];
 }

@@ -1,14 +1,14 @@
 // Editing, renewing, retrying and removing a pin.
-import { call, path } from './api.js';
+import { callPin } from './api.js';
 import { confirmDialog, field, formDialog, toast } from './dialog.js';
 import { h } from './dom.js';
 import { absolute, commaList, pinName, replicaRange } from './format.js';
 import { can } from './session.js';
 import { button } from './widgets.js';
 
-/** @param {string} [value] */
-export const replicasField = (value) => field('Copies', 'replicas', {
-  value, pattern: 'all|[0-9]+(-([0-9]+|all))?', hint: 'A number, a range such as 2-3, or all.',
+/** @param {string} [value] @param {boolean} [required] */
+export const replicasField = (value, required) => field('Copies', 'replicas', {
+  value, required, pattern: 'all|[0-9]+(-([0-9]+|all))?', hint: 'A number, a range such as 2-3, or all.',
 });
 
 /** @param {string} text As replicasField accepts it. */
@@ -18,10 +18,10 @@ export function parseReplicas(text) {
   return { min, max };
 }
 
-/** @param {string} id */
-async function edit(id) {
+/** @param {Pin} listed */
+async function edit(listed) {
   /** @type {Pin} */
-  const pin = await call('GET', path`/v1/pins/${id}`);
+  const pin = await callPin('GET', listed);
   return formDialog({
     title: 'Edit pin',
     body: [
@@ -33,7 +33,7 @@ async function edit(id) {
     ],
     submit: 'Save',
     async run({ name, tags, replicas, priority, zones }) {
-      await call('PATCH', path`/v1/pins/${id}`, {
+      await callPin('PATCH', listed, '', {
         headers: { 'If-Match': `"${pin.revision}"` },
         body: { name, tags: commaList(tags), replicas: parseReplicas(replicas), priority: Number(priority), zones: commaList(zones) },
       });
@@ -55,30 +55,22 @@ const renew = (pin) => formDialog({
   ],
   submit: 'Renew',
   async run({ ttl }) {
-    await call('PATCH', path`/v1/pins/${pin.id}`, { body: ttl ? { ttl } : { expires: null } });
+    await callPin('PATCH', pin, '', { body: ttl ? { ttl } : { expires: null } });
     toast('Pin renewed.');
   },
 });
 
 /** @param {Pin} pin */
 async function retry(pin) {
-  await call('POST', path`/v1/pins/${pin.id}/retry`);
+  await callPin('POST', pin, '/retry');
   toast('Failed copies are being retried.');
   return true;
-}
-
-/** A file is downloaded as it is, and anything else as a CAR. @param {Pin} pin */
-export async function download(pin) {
-  const { type } = await call('GET', path`/v1/pins/${pin.id}/stat`);
-  const format = pin.mode === 'direct' ? 'raw' : type === 'file' ? undefined : 'car';
-  const link = await call('POST', path`/v1/pins/${pin.id}/links`, { body: { format } });
-  location.assign(link.path);
 }
 
 /** @param {Pin} pin */
 const remove = (pin) => confirmDialog('Remove pin',
   `Remove ${pinName(pin)}? Its content is unpinned unless another pin needs it.`, 'Remove', async () => {
-    await call('DELETE', path`/v1/pins/${pin.id}`);
+    await callPin('DELETE', pin);
     toast('Pin removed.');
   });
 
@@ -92,7 +84,7 @@ export function pinActions(pin, onChange, onRemoved, style = '') {
   return [
     can('pins:write') && [
       stuck && button('Retry', async () => await retry(pin) && onChange(), options),
-      button('Edit', async () => await edit(pin.id) && onChange(), options),
+      button('Edit', async () => await edit(pin) && onChange(), options),
       button('Renew', async () => await renew(pin) && onChange(), options)],
     can('pins:delete') && button('Remove', async () => await remove(pin) && onRemoved(), { ...options, class: `${style} caution` }),
   ];

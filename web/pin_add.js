@@ -1,102 +1,129 @@
-// The dialog that adds pins from CIDs or from files.
-import { request, upload } from './api.js';
+// The dialog that adds pins from a list, from files or from folders.
+import { ApiError, call, idempotencyKey, postLines } from './api.js';
 import { field, formDialog, labelled, messageOf, toast } from './dialog.js';
 import { h, update } from './dom.js';
-import { bytes, commaList, count, plural } from './format.js';
+import { filePicker } from './files.js';
+import { abbreviated, commaList, count, plural, shown } from './format.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
-import { progress } from './widgets.js';
+import { notice, someOf, table } from './widgets.js';
+
+/** @typedef {Schemas['ParsedList']} List */
 
 // A browser reads no reply while it sends, so the results of a batch must fit the server's buffer.
 const BATCH_LINES = 100;
-const ERRORS_SHOWN = 3;
+const ENTRIES_SHOWN = 5;
 
-/**
- * Pins each line, and leaves in the text area those that were refused or not sent.
- * @param {HTMLTextAreaElement} area @param {Record<string, string>} values
- * @param {(text: string, share: number) => void} report @param {AbortSignal} signal
- * @param {Map<string, string>} keys The idempotency key of each request, so that a retry adds nothing twice.
- */
-async function pinLines(area, { replicas, ttl, tags }, report, signal, keys) {
-  const lines = [...new Set(area.value.split('\n').map((line) => line.trim()).filter(Boolean))];
-  const common = { replicas: parseReplicas(replicas), ttl: ttl || undefined, tags: commaList(tags) };
-  /** @type {{line: string, why?: string}[]} */
-  const refused = [];
-  let sent = 0;
-  try {
-    for (; sent < lines.length; sent += BATCH_LINES) {
-      report(`Pinning ${count(sent)} of ${count(lines.length)}`, sent / lines.length);
-      const batch = lines.slice(sent, sent + BATCH_LINES);
-      const body = batch.map((line) => {
-        const [, cid, name] = /^(?:ipfs:\/\/|\/ipfs\/)?([^\s,]*)[\s,]*(.*)$/s.exec(line) ?? [];
-        const asked = line + JSON.stringify(common);
-        if (!keys.has(asked)) keys.set(asked, crypto.getRandomValues(new Uint32Array(4)).join('-'));
-        return `${JSON.stringify({ cid, name: name || undefined, ...common, key: keys.get(asked) })}\n`;
-      }).join('');
-      const reply = await request('POST', '/v1/bulk/create', { body, signal, headers: { 'Content-Type': 'application/x-ndjson' } });
-      for (const text of (await reply.text()).split('\n').filter(Boolean)) {
-        /** @type {Schemas['BulkResult']} */
-        const { line, error } = JSON.parse(text);
-        if (error) refused.push({ line: batch[line - 1], why: error.detail ?? error.code });
-      }
-    }
-  } finally {
-    area.value = [...refused.map(({ line }) => line), ...lines.slice(sent)].join('\n');
-  }
-  if (refused.length > 0) {
-    const reasons = [...new Set(refused.map(({ why }) => why))].slice(0, ERRORS_SHOWN).join('\n');
-    const added = plural(lines.length - refused.length, 'pin');
-    throw new Error(`${added} added. The ${plural(refused.length, 'line')} left above failed:\n${reasons}`);
-  }
-  return lines.length;
+/** Has the server read the list, and drops exact repeats. @param {string} text @param {AbortSignal} signal */
+async function readList(text, signal) {
+  /** @type {List} */
+  const list = await call('POST', '/v1/bulk/parse', { body: text, signal, headers: { 'Content-Type': 'text/plain' } }).catch((error) => {
+    if (!(error instanceof ApiError && [400, 413].includes(error.status))) throw error;
+    throw new Error(error.status === 413 ? 'The list is too long for the console. Split it, or use pinfold pin add -.'
+      : `${messageOf(error)}\nIn a plain list, put one CID on each line.`);
+  });
+  const firstLines = new Map(list.entries.toReversed().map(({ line, pin }) => [JSON.stringify(pin), { line, pin }]));
+  const entries = [...firstLines.values()].sort((a, b) => a.line - b.line);
+  return { ...list, entries, repeats: list.entries.length - entries.length };
 }
 
-/** @param {File[]} [dropped] */
-export function addPins(dropped = []) {
-  let files = dropped;
+/** @param {List & {repeats: number}} list */
+const understood = ({ entries, refused, notes, repeats }) => h('section', { class: 'stack', 'aria-label': 'Review' },
+  h('strong', { role: 'status' }, `${plural(entries.length, 'pin')} found`),
+  entries.length > 0 && table(entries.slice(0, ENTRIES_SHOWN), [
+    ['CID', ({ pin }) => h('code', {}, abbreviated(String(pin.cid)))],
+    ['Name', ({ pin }) => shown(String(pin.name ?? ''), '–')],
+    ['Also sets', ({ pin }) => Object.keys(pin).filter((key) => !['cid', 'name'].includes(key)).join(', ') || '–']]),
+  entries.length > ENTRIES_SHOWN && h('small', {}, `And ${count(entries.length - ENTRIES_SHOWN)} more.`),
+  refused.length > 0 && notice(`${plural(refused.length, 'line')} cannot be read and will be skipped:\n${
+    someOf(refused.map(({ line, detail }) => `Line ${line}: ${detail}`), '\n')}`),
+  repeats > 0 && h('small', {}, `${plural(repeats, 'repeated entry is', 'repeated entries are')} left out.`),
+  notes.map((note) => h('small', {}, `Note: ${note.detail} (${plural(note.count, 'entry', 'entries')}, from line ${note.line}).`)));
+
+/** Pins lists.  It remembers what it has sent, so that a retry or a corrected list adds nothing twice. */
+function listPinner() {
   /** @type {Map<string, string>} */
   const keys = new Map();
-  const area = h('textarea', { rows: 4, spellcheck: 'false', placeholder: 'bafybei… optional name' });
-  const picker = h('input', { type: 'file', multiple: true, class: 'unseen' });
-  const chosen = h('small');
-  const zone = h('label', { class: 'drop-zone' }, picker, h('span', {}, 'Drop files here, or choose files'), chosen);
-  const status = h('div', { class: 'gauge' });
-  /** @param {string} text @param {number} share */
-  const report = (text, share) => update(status, h('span', {}, text), progress('Progress', share));
-  /** @param {Iterable<File>} list */
-  const choose = (list) => {
-    files = [...list];
-    update(chosen, files.map((file) => `${file.name} (${bytes(file.size)})`).join(', '));
-  };
-  choose(files);
-  picker.onchange = () => choose(picker.files ?? []);
-  zone.ondrop = (event) => choose(event.dataTransfer?.files ?? []);
+  /** @type {Set<string>} */
+  const done = new Set();
 
+  /** @param {List['entries'][number]['pin']} pin @param {Record<string, string>} values */
+  function requestOf(pin, { replicas, ttl, tags }) {
+    const request = { replicas: parseReplicas(replicas), ttl: (!('expires' in pin) && ttl) || undefined, tags: commaList(tags), ...pin };
+    const text = JSON.stringify(request);
+    if (!keys.has(text)) keys.set(text, idempotencyKey());
+    return { key: keys.get(text), ...request };
+  }
+
+  /**
+   * @param {List} list @param {Record<string, string>} values
+   * @param {(text: string, share: number) => void} report @param {AbortSignal} signal
+   */
+  return async (list, values, report, signal) => {
+    const entries = list.entries.filter(({ pin }) => !done.has(JSON.stringify(pin)));
+    /** @type {string[]} */
+    const failures = [];
+    for (let sent = 0; sent < entries.length; sent += BATCH_LINES) {
+      report(`Pinning ${count(sent)} of ${count(entries.length)}`, sent / entries.length);
+      const batch = entries.slice(sent, sent + BATCH_LINES);
+      const results = await postLines('/v1/bulk/create', batch.map(({ pin }) => requestOf(pin, values)), signal);
+      batch.forEach(({ line, pin }, i) => {
+        const error = results[i] ? results[i].error : { code: 'The server did not answer.', detail: undefined };
+        if (error) failures.push(`Line ${line}: ${error.detail ?? error.code}`);
+        else done.add(JSON.stringify(pin));
+      });
+    }
+    if (failures.length > 0) {
+      throw new Error(`${plural(done.size, 'pin')} added, and ${plural(failures.length, 'line')} failed:\n${someOf(failures, '\n')}`);
+    }
+    return done.size;
+  };
+}
+
+/** @param {import('./files.js').Upload[]} [dropped] */
+export function addPins(dropped) {
+  const area = h('textarea', { rows: 4, spellcheck: 'false', placeholder: 'bafybei… optional name' });
+  const picker = filePicker(dropped);
+  const review = h('div');
+  const submit = h('span', {}, 'Add');
+  const pinList = listPinner();
+  /** The list that the user has seen. @type {List | undefined} */
+  let reviewed;
+
+  area.oninput = () => {
+    reviewed = undefined;
+    update(review);
+    update(submit, area.value.trim() ? 'Review' : 'Add');
+  };
   return formDialog({
     title: 'Add pins',
     body: [
-      labelled('CIDs', area, 'One per line, optionally followed by a name.'), zone,
+      labelled('CIDs', area, 'One CID or link per line, optionally followed by a name; or CSV, JSON or the output of ipfs pin ls.'),
+      review, picker.element,
       h('div', { class: 'pair' }, replicasField(), field('Keep for', 'ttl', { hint: 'Such as 12h or 30d.' })),
-      field('Tags', 'tags', { hint: 'Separated by commas. Empty fields use the owner’s defaults.' }), status,
+      field('Tags', 'tags', { hint: 'Separated by commas. Empty fields use the owner’s defaults.' }), picker.status,
     ],
-    submit: 'Add',
+    submit,
     async run(values, signal) {
-      if (files.length === 0 && !area.value.trim()) throw new Error('Enter a CID or choose a file.');
+      const text = area.value;
+      if (text.trim() && !reviewed) {
+        const list = await readList(text, signal);
+        if (text !== area.value) return false;
+        reviewed = list;
+        update(review, understood(list));
+        update(submit, 'Add');
+        return false;
+      }
+      if (picker.count() === 0 && !reviewed?.entries.length) throw new Error('Enter a CID or choose a file.');
       try {
-        let added = await pinLines(area, values, report, signal, keys);
-        for (const file of [...files]) {
-          const query = { name: file.name, replicas: values.replicas, ttl: values.ttl, tag: commaList(values.tags) };
-          await file.slice(0, 1).arrayBuffer().catch(() => {
-            throw new Error(`${file.name} cannot be read. To upload a folder, use pinfold add.`);
-          });
-          await upload(file, query, (share) => report(`Uploading ${file.name}`, share), signal).catch((error) => {
-            throw new Error(`Upload of ${file.name} failed. ${messageOf(error)}`);
-          });
-          choose(files.slice(1));
-          added++;
-        }
-        toast(`${plural(added, 'pin')} added.`);
+        const listed = reviewed ? await pinList(reviewed, values, picker.report, signal) : 0;
+        const uploaded = await picker.uploadAll((name) =>
+          ({ name, replicas: values.replicas, ttl: values.ttl, tag: commaList(values.tags) }), signal);
+        toast(`${plural(listed + uploaded.length, 'pin')} added.`);
+      } catch (error) {
+        if (signal.aborted) toast('Cancelled. Pins that were already added stay.');
+        throw error;
       } finally {
-        update(status);
+        update(picker.status);
       }
     },
   });

@@ -1,117 +1,166 @@
 // The list of pins.  It holds one page at a time, so its cost does not depend on the number of pins.
 import { ApiError, call, get, path, withQuery } from './api.js';
-import { choice, field, valuesOf } from './dialog.js';
+import { choice, field, messageOf, toast, valuesOf } from './dialog.js';
 import { h, update } from './dom.js';
-import { abbreviated, bytes, pinName, plural, replicaRange } from './format.js';
+import { droppedUploads } from './files.js';
+import { abbreviated, bytes, pinName, pinTotal, plural } from './format.js';
+import { firstSteps } from './getting_started.js';
 import { pagedPanel, panel, throttled, watchEvents } from './live.js';
 import { pinActions } from './pin_actions.js';
 import { addPins } from './pin_add.js';
-import { can, me } from './session.js';
-import { badge, button, chips, empty, pageHeader, table, when } from './widgets.js';
+import { isShortened, lastPosition, savePosition, searchOf, unshortened } from './pin_search.js';
+import { pinSelection } from './pin_selection.js';
+import { shareActions } from './pin_share.js';
+import { copyCount, pinLink, pinStatus } from './pin_view.js';
+import { can, me, seesAllPins } from './session.js';
+import { button, chips, copyText, empty, pageHeader, table, when } from './widgets.js';
 
 const PAGE_SIZE = 50;
+const POLL_MS = 10000; // no event tells that a node has gone down
 const STATUSES = { '': 'Any', queued: 'Queued', pinning: 'Pinning', pinned: 'Pinned', expiring: 'Expiring', failed: 'Failed' };
-const CID = /^(Qm[1-9A-HJ-NP-Za-km-z]{44}|ba[a-z2-7]{50,})$/;
 
-/** @param {Pin[]} pins @param {() => void} onChange */
-const pinTable = (pins, onChange) => table(pins, [
-  ['Name', (pin) => [h('a', { href: `#/pins/${pin.id}` }, pinName(pin)), chips(pin.tags),
-    pin.name && h('small', { class: 'line' }, h('code', { title: pin.cid }, abbreviated(pin.cid)))], 'wide'],
-  ['Status', (pin) => badge(pin.status)],
-  ['Copies', (pin) => `${pin.pinned_copies} of ${replicaRange(pin.replicas)}`, 'number'],
+/** @param {Pin} pin @param {Child} checkbox */
+const nameCell = (pin, checkbox) => h('div', { class: 'pin-name' }, checkbox, h('div', {}, pinLink(pin), chips(pin.tags),
+  h('small', { class: 'share' }, pinName(pin) !== abbreviated(pin.cid) && h('code', { title: pin.cid }, abbreviated(pin.cid)),
+    button('Copy CID', () => copyText(pin.cid), { of: pinName(pin), class: 'small quiet' }), shareActions(pin, 'small quiet'))));
+
+/** @param {Pin[]} pins @param {(pin: Pin) => Child} checkbox @param {() => void} onChange */
+const pinTable = (pins, checkbox, onChange) => table(pins, [
+  ['Name', (pin) => nameCell(pin, checkbox(pin)), 'wide'],
+  pins.some((pin) => pin.owner) && ['Owner', (pin) => h('span', { class: 'owner', title: pin.owner }, pin.owner)],
+  ['Status', pinStatus],
+  ['Copies', copyCount, 'number'],
   ['Size', (pin) => (pin.size === undefined ? '–' : bytes(pin.size)), 'number'],
-  ['Created', (pin) => when(pin.created), 'optional'],
+  !pins.some((pin) => pin.owner) && ['Created', (pin) => when(pin.created), 'optional'],
   ['Expires', (pin) => when(pin.expires, 'Never')],
   can('pins:write') && ['Actions', (pin) => pinActions(pin, onChange, onChange, 'small quiet'), 'row-actions'],
 ]);
 
-/** @param {string} id @param {AbortSignal} signal @returns {Promise<Pin[]>} */
-const pinUnlessGone = (id, signal) => call('GET', path`/v1/pins/${id}`, { signal }).then((pin) => [pin], (error) => {
+/** @param {string} id @param {AbortSignal} signal @param {Query} [query] @returns {Promise<Pin[]>} */
+const pinUnlessGone = (id, signal, query) => call('GET', path`/v1/pins/${id}`, { signal, query }).then((pin) => [pin], (error) => {
   if (error instanceof ApiError && error.status === 404) return [];
   throw error;
 });
 
+/** @param {Record<string, string>} filter @param {boolean} isFirstPage */
+function noPins({ search, status, tag, all }, isFirstPage) {
+  if (isShortened(search)) return empty('No pins match', 'A shortened CID is found only on the page that shows it.');
+  if (search || status || tag) return empty('No pins match', 'Change the search or the filters.');
+  return all || !isFirstPage ? empty('No more pins') : firstSteps();
+}
+
 /**
  * The pins that match a filter, kept current by events.
  * @param {Record<string, string>} filter @param {AbortSignal} signal
+ * @param {{cursors: (string | undefined)[], onTurn: () => void, onPage: (pins: Pin[]) => void}} paging
  */
-function results({ search, status, tag }, signal) {
-  const query = { status, tag, limit: PAGE_SIZE, ...(CID.test(search) ? { cid: search } : { name: search, match: search && 'ipartial' }) };
-  const scans = !CID.test(search) && Boolean(search || status || tag);
-  /** @type {{cursor?: string, pins: Pin[], next?: string}} */
+function results(filter, signal, { cursors, onTurn, onPage }) {
+  const { search, status, tag, all } = filter;
+  const { id: wanted, cid, name } = searchOf(search);
+  const query = { status, tag, cid, name, match: name && 'ipartial', all_owners: all, copies: true, limit: PAGE_SIZE };
+  const scans = Boolean(wanted ? all : !cid && (search || status || tag));
+  const selection = pinSelection(() => view.refresh());
+  /** @type {{cursor?: string, pins: Pin[]}} */
   let shown = { pins: [] };
+  /** @type {string | undefined} */
+  let next;
+  /** The page's first cursor, which comes before `shown.cursor` if empty pages were skipped. */
+  let start = cursors.at(-1);
   /** The ids on this page that events have named. @type {Map<string, string | undefined>} */
   const changed = new Map();
   let onlyEvents = false;
   let connections = 0;
   let reconnected = false; // events may have been missed
 
-  /** @param {string} [cursor] */
+  /** @param {string} [cursor] @returns {Promise<[Pin[], string | undefined]>} */
   async function fetchPage(cursor) {
     const events = new Map(changed);
+    const isSamePage = cursors.at(-1) === start;
+    start = cursors.at(-1);
     changed.clear();
     // A filter may read every pin, so events update its rows without repeating it.
-    if (scans && onlyEvents && cursor === shown.cursor) {
+    if (scans && onlyEvents && isSamePage) {
       shown.pins = (await Promise.all(shown.pins.map((pin) => {
         if (events.get(pin.id) === 'removed') return [];
         return events.has(pin.id) ? pinUnlessGone(pin.id, signal) : [pin];
       }))).flat();
+    } else if (wanted) {
+      shown = { pins: events.get(wanted) === 'removed' ? [] : await pinUnlessGone(wanted, signal, { all_owners: all }) };
     } else {
-      shown = { cursor, pins: [], next: cursor };
-      do {
-        const page = await get('/v1/pins', signal, { ...query, cursor: shown.next });
-        shown = { cursor, pins: page.pins, next: page.next };
-      } while (shown.pins.length === 0 && shown.next);
+      const page = await get('/v1/pins', signal, { ...query, cursor });
+      [shown, next] = [{ cursor, pins: page.pins }, page.next];
     }
     onlyEvents = false;
-    return /** @type {[Pin[], string | undefined]} */ ([shown.pins, shown.next]);
+    return [shown.pins, next];
   }
 
   const view = pagedPanel(signal, fetchPage, (pins) => {
-    if (pins.length > 0) return pinTable(pins, () => view.refresh());
-    if (search || status || tag) return empty('No pins match', 'Change the search or the filters.');
-    return empty('No pins yet', can('pins:write') && 'Choose Add pins, or drop a file on this page.');
+    onPage(pins);
+    selection.setPage(pins);
+    if (pins.length === 0) return noPins(filter, cursors.length === 1);
+    return pinTable(pins, (pin) => can('pins:write') && selection.checkbox(pin), () => view.refresh());
+  }, {
+    cursors,
+    everyMs: scans ? undefined : POLL_MS,
+    onTurn,
   });
   const refresh = throttled(() => {
-    onlyEvents = !reconnected;
+    onlyEvents = !reconnected && shown.pins.length > 0;
+    if (onlyEvents || reconnected || !scans) view.refresh();
     reconnected = false;
-    view.refresh();
   }, 700);
-  watchEvents(signal, ({ type, id = '', status: now }) => {
-    const isShown = shown.pins.some((pin) => pin.id === id);
-    if (type === 'ready' && connections++ > 0) reconnected = true;
-    if (isShown) changed.set(id, now);
-    if (isShown || type !== 'status' || (!scans && !shown.cursor)) refresh();
-  });
-  return view;
+  if (!all) { // events are of one owner
+    watchEvents(signal, ({ type, id = '', status: now }) => {
+      const isShown = shown.pins.some((pin) => pin.id === id);
+      if (type === 'ready' && connections++ > 0) reconnected = true;
+      if (isShown) changed.set(id, now);
+      if (isShown || type !== 'status' || (!scans && !shown.cursor)) refresh();
+    });
+  }
+  return [can('pins:write') && selection.bar, view.element];
 }
 
 /** @param {Visit} visit */
 export function pinsPage({ query, signal }) {
-  const list = h('div');
+  const list = h('div', { class: 'stack' });
   const filters = h('form', { class: 'filters', role: 'search' },
-    field('Search', 'search', { type: 'search', placeholder: 'Name or CID', value: query.get('search') ?? '' }),
+    field('Search', 'search', { type: 'search', placeholder: 'Name, CID, link or id', value: query.get('search') ?? '' }),
     choice('Status', 'status', STATUSES, query.get('status') ?? ''),
-    field('Tag', 'tag', { value: query.get('tag') ?? '' }));
+    field('Tag', 'tag', { value: query.get('tag') ?? '' }),
+    seesAllPins() && choice('Owners', 'all', { '': 'This owner', true: 'All owners' }, query.get('all') ?? ''));
   const totals = panel(signal, async () => {
     const usage = await get('/v1/usage', signal);
-    const pins = Object.values(usage.pins).reduce((sum, n) => sum + n, 0);
     return h('p', { class: 'muted' }, 'Owner ', h('strong', {}, me().owner),
-      ` has ${plural(pins, 'pin')} with ${bytes(usage.bytes)} stored.`);
+      ` has ${plural(pinTotal(usage.pins), 'pin')} with ${bytes(usage.bytes)} stored.`);
   }, 5000);
   let search = new AbortController();
   let timer = 0;
+  /** The last page that had any pins. @type {Pin[]} */
+  let seen = [];
 
-  function applyFilters() {
+  /** @param {(string | undefined)[]} [cursors] */
+  function applyFilters(cursors = [undefined]) {
     if (signal.aborted) return;
     search.abort();
     search = new AbortController();
-    history.replaceState(null, '', withQuery('#/pins', valuesOf(filters)));
+    const input = filters.querySelector('input');
+    if (input) input.value = unshortened(input.value.trim(), seen) ?? input.value;
+    const filter = valuesOf(filters);
+    const onTurn = () => {
+      const address = withQuery('#/pins', { ...filter, page: cursors.length > 1 && cursors.length });
+      history.replaceState(null, '', address);
+      savePosition({ owner: me().owner, address, cursors });
+    };
+    /** @param {Pin[]} pins */
+    const onPage = (pins) => {
+      seen = pins.length > 0 ? pins : seen;
+    };
+    onTurn();
     update(list);
-    update(list, results(valuesOf(filters), AbortSignal.any([signal, search.signal])).element);
+    update(list, results(filter, AbortSignal.any([signal, search.signal]), { cursors, onTurn, onPage }));
   }
 
-  /** @param {File[]} [files] */
+  /** @param {import('./files.js').Upload[]} [files] */
   async function add(files) {
     await addPins(files);
     applyFilters();
@@ -121,18 +170,19 @@ export function pinsPage({ query, signal }) {
   filters.onsubmit = (event) => event.preventDefault();
   filters.oninput = () => {
     clearTimeout(timer);
-    timer = setTimeout(applyFilters, 250);
+    timer = setTimeout(() => applyFilters(), 250);
   };
   if (can('pins:write')) {
     addEventListener('dragover', (event) => event.preventDefault(), { signal });
     addEventListener('drop', (event) => {
-      const files = [...event.dataTransfer?.files ?? []];
-      if (files.length === 0) return;
+      if (!event.dataTransfer?.types.includes('Files')) return;
       event.preventDefault();
-      if (!document.querySelector('dialog')) add(files);
+      if (document.querySelector('dialog')) return;
+      droppedUploads(event.dataTransfer).then(add, (error) => toast(`The dropped files cannot be read. ${messageOf(error)}`, 'bad'));
     }, { signal });
   }
-  applyFilters();
+  const last = lastPosition(me().owner);
+  applyFilters(last?.address === location.hash ? last.cursors : undefined);
   const header = pageHeader('Pins', undefined, can('pins:write') && button('Add pins', add, { class: 'primary' }));
   header.firstChild?.appendChild(totals.element);
   return [header, h('div', { class: 'card stack' }, filters, list)];

@@ -27,6 +27,13 @@ export const can = (action) => current?.actions.includes(action) ?? false;
 
 export const isAdmin = () => me().roles_for_all_owners.includes('admin');
 
+/** @param {string[]} roles */
+const hasForAllOwners = (...roles) => me().roles_for_all_owners.some((role) => roles.includes(role));
+
+export const isSeller = () => hasForAllOwners('admin', 'billing');
+
+export const seesAllPins = () => hasForAllOwners('admin', 'owner-admin', 'pinner', 'viewer');
+
 /** Acts for an owner in this tab; an empty name selects the caller's own. @param {string} owner */
 export async function actFor(owner) {
   current = await call('GET', '/v1/auth/whoami', { owner });

@@ -3,7 +3,7 @@ import { ApiError, call, get } from './api.js';
 import { chart } from './charts.js';
 import { choice, messageOf } from './dialog.js';
 import { h } from './dom.js';
-import { bytes, count, decimalSum } from './format.js';
+import { bytes, count, decimalSum, pinTotal } from './format.js';
 import { money } from './invoice.js';
 import { panel } from './live.js';
 import { can, me } from './session.js';
@@ -47,7 +47,7 @@ async function debt(signal) {
 /** @param {AbortSignal} signal */
 async function totals(signal) {
   const usage = await get('/v1/usage', signal);
-  const pins = Object.values(usage.pins).reduce((sum, n) => sum + n, 0);
+  const pins = pinTotal(usage.pins);
   return h('div', { class: 'tiles' },
     stat('Stored', bytes(usage.bytes), usage.max_bytes ? `Quota: ${bytes(usage.max_bytes)}` : 'No quota'),
     stat('Pins', count(pins), usage.max_pins ? `Quota: ${count(usage.max_pins)}` : 'No quota'),

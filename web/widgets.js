@@ -1,11 +1,11 @@
 // The building blocks of pages.
 import { h } from './dom.js';
 import { messageOf, toast } from './dialog.js';
-import { absolute, capitalized, relative } from './format.js';
+import { absolute, capitalized, count, relative } from './format.js';
 
 /** @param {Child} title @param {Child} [subtitle] @param {Child} [actions] */
 export const pageHeader = (title, subtitle, actions) => h('div', { class: 'page-header' },
-  h('div', {}, h('h1', { tabindex: -1 }, title), subtitle && h('p', { class: 'muted' }, subtitle)),
+  h('div', {}, h('h1', { tabindex: -1 }, title), subtitle && h('div', { class: 'muted' }, subtitle)),
   h('div', { class: 'actions' }, actions));
 
 /** @param {string} title @param {Child} body @param {Child} [actions] */
@@ -23,10 +23,11 @@ export const empty = (title, text) => h('div', { class: 'empty' }, h('strong', {
 export const notice = (text, tone = 'warn') => h('div', { class: `notice ${tone}` }, h('span', {}, text));
 
 const TONES = Object.entries({
-  good: ['pinned', 'active', 'met', 'paid', 'granted', 'drained'],
+  good: ['pinned', 'active', 'met', 'paid', 'granted', 'drained', 'delivered'],
   info: ['pinning', 'issued', 'current'],
   warn: ['expiring', 'draining', 'paused', 'past_due', 'unpinning'],
-  bad: ['failed', 'error', 'damaged', 'lost', 'full', 'down', 'breached', 'denied', 'revoked'],
+  bad: ['failed', 'error', 'damaged', 'lost', 'unavailable', 'overdue', 'unresolved', 'refused', 'full', 'down', 'breached', 'denied',
+    'revoked'],
 });
 
 /** @param {string} state */
@@ -63,12 +64,34 @@ export const button = (label, action, { of, ...attributes } = {}) => h('button',
   ...attributes,
 }, label);
 
-/** The clipboard needs https or localhost. @param {string} text @param {string} what */
+/** The clipboard needs https or localhost; elsewhere the user copies from a prompt. @param {string} text */
+export async function copyText(text, message = 'Copied.') {
+  const copied = await navigator.clipboard?.writeText(text).then(() => true, () => false);
+  if (copied) toast(message);
+  else prompt('Copy this text:', text);
+}
+
+/** @param {string} text @param {string} what */
 export const copyable = (text, what) => h('span', { class: 'copyable' }, h('code', {}, text),
-  isSecureContext && button('Copy', async () => {
-    await navigator.clipboard.writeText(text);
-    toast('Copied.');
-  }, { of: what, class: 'small' }));
+  isSecureContext && button('Copy', () => copyText(text), { of: what, class: 'small' }));
+
+/** The first few items, and how many more there are. @param {string[]} items */
+export const someOf = (items, separator = ', ', most = 3) =>
+  [...items.slice(0, most), ...(items.length > most ? [`and ${count(items.length - most)} more`] : [])].join(separator);
+
+/**
+ * The tabs of a page, and the content of the one that the address names.
+ * @param {string} title @param {Visit} visit
+ * @param {{name: string, label: string, tab: (signal: AbortSignal, query: URLSearchParams) => Child}[]} all
+ */
+export function tabs(title, { arg, query, signal }, all) {
+  const current = arg ? all.find(({ name }) => name === arg) : all[0];
+  return [
+    h('nav', { class: 'tabs', 'aria-label': title }, all.map(({ name, label }) =>
+      h('a', { href: `#/${title.toLowerCase()}/${name}`, 'aria-current': name === current?.name && 'page' }, label))),
+    current ? current.tab(signal, query) : empty('This list does not exist, or your role cannot read it.'),
+  ];
+}
 
 /** A list of terms; those without a value are left out. @param {Record<string, Child>} entries */
 export const facts = (entries) => h('dl', {}, Object.entries(entries).map(([term, value]) =>

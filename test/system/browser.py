@@ -2,6 +2,7 @@
 
 Environment: CHROMIUM (default: chromium on PATH), SCREENSHOTS (a directory for a picture of every checked page).
 """
+import json
 import os
 import pathlib
 import shutil
@@ -104,3 +105,24 @@ class BrowserStory(servers.Story):
     def set_theme(self, theme):
         self.page.emulate_media(color_scheme=theme)
         expect(self.page.locator("html")).to_have_attribute("data-theme", theme)
+
+
+class ConsoleStory(BrowserStory):
+    """`p` is the server."""
+
+    def open(self, section, owner="admin"):
+        self.page.goto(self.p.cli("console", "--owner", owner).stdout.strip())
+        self.follow(section)
+        expect(self.page.get_by_role("heading", level=1)).to_have_text(section)
+
+    def sign_in(self, key):
+        self.page.goto(self.p.url)
+        self.page.get_by_label("API key").fill(key)
+        self.page.keyboard.press("Enter")
+
+    def pins(self, owner, **query):
+        return self.p.ask("GET", "/v1/pins", headers={"Pinfold-Owner": owner}, **query).json["pins"]
+
+    def bulk(self, owner, pins):
+        lines = "".join(json.dumps(pin) + "\n" for pin in pins)
+        self.p.cli("pin", "add", "-", "--owner", owner, stdin=lines, patience=10 * servers.PATIENCE)

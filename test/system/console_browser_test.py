@@ -4,23 +4,11 @@ import json
 import re
 
 import servers
-from browser import BrowserStory, expect
+from browser import ConsoleStory, expect
 from identity import Issuer, totp
 from servers import Pinfold, cid_of, until
 
 MARKUP = "<img src=x onerror=alert(1)>"
-
-
-class ConsoleStory(BrowserStory):
-    def open(self, section, owner="admin"):
-        self.page.goto(self.p.cli("console", "--owner", owner).stdout.strip())
-        self.follow(section)
-        expect(self.page.get_by_role("heading", level=1)).to_have_text(section)
-
-    def sign_in(self, key):
-        self.page.goto(self.p.url)
-        self.page.get_by_label("API key").fill(key)
-        self.page.keyboard.press("Enter")
 
 
 class Pages(ConsoleStory):
@@ -32,9 +20,6 @@ class Pages(ConsoleStory):
         until(lambda: sum(peer["up"] for peer in cls.p.peers()) == 2, "both nodes are up")
         for kubo, name, zone in zip(cls.kubos, ("ams-1", "fra-1"), ("eu-west", "eu-central"), strict=False):
             cls.p.ask("PATCH", f"/v1/peers/{kubo.id}", {"name": name, "zone": zone})
-
-    def pins(self, owner, **query):
-        return self.p.ask("GET", "/v1/pins", headers={"Pinfold-Owner": owner}, **query).json["pins"]
 
     def pinned(self, owner, content, **fields):
         key, cid = self.p.owner_key(owner), self.kubos[0].add(content, pin=False)
@@ -48,7 +33,8 @@ class Pages(ConsoleStory):
         expect(self.card("Service level objectives").locator(".stat")).to_have_count(4)
         self.see("Nodes up", self.card("Capacity"))
         self.see("Missing", self.card("Drift"))
-        expect(self.card("Pins by status").get_by_role("listitem").first).to_have_text("Pinned1")
+        pinned = self.p.ask("GET", "/v1/summary").json["pins"]["pinned"]
+        expect(self.card("Pins by status").get_by_role("listitem").first).to_have_text(f"Pinned{pinned}")
         expect(self.card("Pins by status").get_by_role("img")).to_be_visible()
         self.see(cid[-7:], self.card("Recent events"))
         self.see(self.pinned("overview", b"while the page is open")[-7:], self.card("Recent events"))
@@ -92,9 +78,9 @@ class Pages(ConsoleStory):
         self.click("Add pins")
         self.dialog.get_by_label("Drop files here").set_input_files(
             {"name": "chosen.txt", "mimeType": "text/plain", "buffer": b"chosen"})
-        self.submit("Add", closes=False, CIDs=f"{cid_of('arrives later')} late block\n\nnot-a-cid")
-        self.see("1 pin added. The 1 line left above failed")
-        expect(self.dialog.get_by_label("CIDs")).to_have_value("not-a-cid")
+        self.submit("Review", closes=False, CIDs=f"{cid_of('arrives later')} late block\n\nnot-a-cid")
+        self.submit("Add", closes=False)
+        self.see("1 pin added, and 1 line failed:\nLine 3")
         self.submit("Add", CIDs="")
         expect(self.row("chosen.txt")).to_contain_text("Pinned")
         self.page.get_by_label("Search").fill("LATE")
@@ -190,7 +176,7 @@ class Pages(ConsoleStory):
         self.open("Access", "team")
         self.click("Create key")
         self.submit("Create", closes=False, Name="deploy")
-        key = self.dialog.locator("code").inner_text()
+        key = self.dialog.locator("code").first.inner_text()
         self.assertEqual(self.p.ask("GET", "/v1/usage", key=key).json["owner"], "team")
         self.page.keyboard.press("Escape")
         self.see("deploy")
@@ -222,7 +208,7 @@ class Pages(ConsoleStory):
         self.follow("Keys")
         self.click("Rotate deploy")
         self.submit("Rotate", closes=False)
-        key = self.dialog.locator("code").inner_text()
+        key = self.dialog.locator("code").first.inner_text()
         self.click("Close")
         self.assertEqual(self.p.ask("GET", "/v1/usage", key=key).status, 200)
         self.click("Revoke deploy")
@@ -243,7 +229,8 @@ class Pages(ConsoleStory):
             self.see(shown, self.page.get_by_role("main"))
             expect(self.page.locator(".loading")).to_have_count(0)
             expect(self.page.get_by_text(hidden)).to_have_count(0)
-            expect(self.page.get_by_role("main").get_by_role("button")).to_have_count(0)
+            buttons = self.page.get_by_role("main").get_by_role("button")
+            expect(buttons).to_have_text(["Copy CID", "Copy link", "Download"] if section == "Pins" else [])
 
     def test_keyboard_theme_and_owner(self):
         self.open("Pins")
@@ -304,8 +291,9 @@ class SignIn(ConsoleStory):
 
     def test_no_role_is_offered_a_page_that_the_server_refuses(self):
         self.p.cli("price", "set", "default", "--currency", "USD", "--rate", "0.02")
-        for role, scope, links in (("owner-admin", "--owner=staff", 9), ("billing", "--owner=staff", 5),
-                                   ("auditor", "--all-owners", 8), ("operator", "--all-owners", 6)):
+        for role, scope, links in (("owner-admin", "--owner=staff", 12), ("billing", "--owner=staff", 6),
+                                   ("auditor", "--all-owners", 10), ("operator", "--all-owners", 8),
+                                   ("billing", "--all-owners", 7)):
             key = self.p.owner_key("staff", "metrics")
             self.p.cli("role", "add", "key:" + key.split("_")[2], role, scope)
             self.sign_in(key)

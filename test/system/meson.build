@@ -83,8 +83,10 @@ foreach name, t : {
   test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + t[2], timeout: 1500)
 endforeach
-test('system/console_browser', test_python, args: files('console_browser_test.py'),
-  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
+foreach t : ['console_browser', 'console_tenant', 'console_operator', 'console_scale']
+  test('system/' + t, test_python, args: files(t + '_test.py'), depends: [pinfold, fake_kubo_server, skew_clock],
+    env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()}, suite: ['system', 'once', 'full'], timeout: 1800)
+endforeach
 foreach name, suites : {'audit_records': ['once'], 'grants': [], 'providers': [], 'shared_keyspace': ['once'],
   'tenants': ['once', 'full']}
   test('system/' + name, test_python, args: files(name + '_test.py'),

@@ -1,0 +1,61 @@
+// IPNS and DNSLink names whose target is kept pinned.
+import { call, get, path } from './api.js';
+import { checkbox, field, formDialog, toast } from './dialog.js';
+import { h } from './dom.js';
+import { abbreviated, capitalized, commaList, shown } from './format.js';
+import { pagedPanel } from './live.js';
+import { parseReplicas, replicasField } from './pin_actions.js';
+import { pinAddress } from './pin_view.js';
+import { can } from './session.js';
+import { badge, button, empty, pageHeader, table, when } from './widgets.js';
+
+/** @typedef {Schemas['Follow']} Follow */
+
+const follow = () => formDialog({
+  title: 'Follow a name',
+  body: [
+    field('Name', 'name', { required: true, placeholder: 'example.org or k51…', hint: 'Following a name again replaces its settings.' }),
+    h('div', { class: 'pair' }, field('Check every', 'every', { placeholder: '10m' }),
+      field('Versions to keep', 'keep', { type: 'number', min: 1, max: 100, value: 1, required: true })),
+    h('div', { class: 'pair' }, replicasField(), field('Tags', 'tags', { hint: 'Separated by commas.' })),
+  ],
+  submit: 'Follow',
+  async run({ name, every, keep, replicas, tags }) {
+    await call('POST', '/v1/follows',
+      { body: { name, every: every || undefined, keep: Number(keep), pin: { replicas: parseReplicas(replicas), tags: commaList(tags) } } });
+    toast('The name is followed.');
+  },
+});
+
+/** @param {Follow} entry */
+const stop = ({ name }) => formDialog({
+  title: 'Stop following',
+  body: [h('p', {}, `Stop following ${name}?`), checkbox('Also remove the pins of its versions', 'unpin')],
+  submit: 'Stop',
+  danger: true,
+  run: async ({ unpin }) => void await call('DELETE', path`/v1/follows/${name}`, { query: { unpin: Boolean(unpin) } }),
+});
+
+/** @param {Visit} visit */
+export function followsPage({ signal }) {
+  /** @type {Panel} */
+  const view = pagedPanel(signal, async (cursor) => {
+    const page = await get('/v1/follows', signal, { cursor });
+    return [page.follows, page.next];
+  }, (follows) => (follows.length === 0 ? empty('No names are followed', 'Each new target of a followed name is pinned.') : table(follows, [
+    ['Name', (entry) => [h('strong', {}, shown(entry.name, '–', 70)),
+      entry.error && h('small', { class: 'line' }, capitalized(entry.error))], 'wide'],
+    ['Status', (entry) => badge(entry.status)],
+    ['Newest version', ({ versions: [newest] }) =>
+      (newest ? h('a', { href: pinAddress(newest) }, h('code', {}, abbreviated(newest.cid))) : '–')],
+    ['Versions', (entry) => `${entry.versions.length} of ${entry.keep}`, 'number'],
+    ['Checked', (entry) => [when(entry.checked, 'Not yet'), h('small', { class: 'line' }, `every ${entry.every}`)]],
+    can('pins:delete') && ['Actions', (entry) => button('Stop', async () => await stop(entry) && view.refresh(),
+      { of: entry.name, class: 'small quiet caution' }), 'row-actions'],
+  ])), { everyMs: 3000 });
+  return [
+    pageHeader('Names', 'IPNS and DNSLink names whose target stays pinned.',
+      can('pins:write') && button('Follow a name', async () => await follow() && view.refresh(), { class: 'primary' })),
+    h('div', { class: 'card' }, view.element),
+  ];
+}

@@ -1,0 +1,19 @@
+// What a new user needs: the first steps, and how to connect a client.
+import { h } from './dom.js';
+import { can } from './session.js';
+import { copyable } from './widgets.js';
+
+/** @param {string} key */
+export const clientSetup = (key) => [
+  h('p', {}, 'The Pinning Service API endpoint:'), copyable(location.origin, 'endpoint'),
+  h('p', {}, 'To pin from Kubo:'), copyable(`ipfs pin remote service add pinfold ${location.origin} ${key}`, 'command'),
+];
+
+/** @param {boolean} [needsNode] */
+export const firstSteps = (needsNode) => h('div', { class: 'empty' }, h('strong', {}, 'No pins yet'),
+  can('pins:write') && h('ol', { class: 'steps' },
+    needsNode && h('li', {}, h('a', { href: '#/nodes' }, 'Add a Kubo node'), ' to hold the copies.'),
+    h('li', {}, 'Drop a file or a folder on the ', h('a', { href: '#/pins' }, 'list of pins'),
+      ', or choose Add pins there and paste a CID.'),
+    can('keys:write') ? h('li', {}, h('a', { href: '#/access/keys' }, 'Create a key'), ' to pin from Kubo or a script.')
+      : h('li', {}, 'Or pin from Kubo: ', h('code', {}, `ipfs pin remote service add pinfold ${location.origin} YOUR_KEY`))));

@@ -1,0 +1,85 @@
+// Changes to a pin's content: replacing it, adding an origin, and checking its blocks.
+import { callPin, idempotencyKey } from './api.js';
+import { field, formDialog, toast } from './dialog.js';
+import { h, update } from './dom.js';
+import { filePicker } from './files.js';
+import { cidIn, pinName, plural, replicaRange } from './format.js';
+import { pinAddress } from './pin_view.js';
+import { can } from './session.js';
+import { button } from './widgets.js';
+
+const GATEWAY = 'pinfold.gateway';
+
+/** The server gives a replacement no settings of the old pin, so they are sent again. @param {Pin} pin */
+function inherited({ name, tags, zones, peer_tags, replicas, priority, expires, meta = {} }) {
+  const kept = Object.entries(meta).filter(([key]) => key === GATEWAY || !key.startsWith('pinfold.'));
+  return { name, tags, zones, peer_tags, replicas, priority, expires: expires ?? null, meta: Object.fromEntries(kept) };
+}
+
+/** @param {Pin} pin @param {ReturnType<typeof filePicker>} picker @param {AbortSignal} signal */
+async function replaceByUpload(pin, picker, signal) {
+  const { meta, replicas, tags: tag, zones: zone, peer_tags: peerTags, ...rest } = inherited(pin);
+  const [made] = await picker.uploadAll(() => ({
+    ...rest, replace: pin.id, replicas: replicaRange(replicas), tag, zone, peer_tag: peerTags, priority: String(pin.priority),
+    expires: pin.expires ?? 'never', ...Object.fromEntries(Object.entries(meta).map(([key, value]) => [`meta-${key}`, [value]])),
+  }), signal, pin.owner);
+  return made;
+}
+
+/** @param {Pin} shown */
+async function replace(shown) {
+  const picker = filePicker();
+  const headers = { 'Idempotency-Key': idempotencyKey() };
+  let id = '';
+  const replaced = await formDialog({
+    title: 'Replace content',
+    body: [h('p', {}, 'The pin gets a new id and keeps its settings. The old content stays until the new one is pinned.'),
+      field('New CID', 'cid', { hint: 'Or upload a file or a folder.' }), picker.element, picker.status],
+    submit: 'Replace',
+    async run({ cid }, signal) {
+      if (picker.count() + Number(Boolean(cid)) !== 1) throw new Error('Enter a CID, or choose one file or folder.');
+      /** @type {Pin} */
+      const pin = { ...await callPin('GET', shown), owner: shown.owner };
+      try {
+        ({ id } = cid
+          ? await callPin('POST', pin, '/replace', { headers, body: { ...inherited(pin), mode: pin.mode, cid: cidIn(cid, true) ?? cid } })
+          : await replaceByUpload(pin, picker, signal));
+      } finally {
+        update(picker.status);
+      }
+      toast('Content replaced.');
+    },
+  });
+  if (replaced) location.replace(pinAddress({ id, owner: shown.owner }));
+}
+
+/** @param {Pin} shown */
+const addOrigin = (shown) => formDialog({
+  title: 'Add origin',
+  body: field('Address', 'origin', { required: true, placeholder: '/dns4/…/tcp/4001/p2p/12D3Koo…', hint: 'A node that has the content.' }),
+  submit: 'Add',
+  async run({ origin }) {
+    /** @type {Pin} */
+    const { origins = [], revision } = await callPin('GET', shown);
+    await callPin('PATCH', shown, '', { headers: { 'If-Match': `"${revision}"` }, body: { origins: [...new Set([origin, ...origins])] } });
+    toast('Origin added. Failed copies are tried again.');
+  },
+});
+
+/** @param {Pin} pin */
+async function verify(pin) {
+  /** @type {Schemas['PinChecks']} */
+  const { checks } = await callPin('POST', pin, '/verify');
+  const skipped = checks.filter(({ started }) => !started);
+  const reasons = [...new Set(skipped.map(({ reason }) => reason))].join('; ');
+  toast(`Checking ${plural(checks.length - skipped.length, 'copy', 'copies')}. ${skipped.length > 0
+    ? `${plural(skipped.length, 'copy was', 'copies were')} skipped: ${reasons}.` : 'The result appears under Last scrub.'}`,
+  skipped.length > 0 ? 'bad' : 'good');
+}
+
+/** @param {Pin} pin @param {() => void} onChange */
+export const contentActions = (pin, onChange) => can('pins:write') && [
+  pin.pinned_copies > 0 && button('Verify', () => verify(pin), { of: pinName(pin) }),
+  button('Add origin', async () => await addOrigin(pin) && onChange()),
+  can('pins:delete') && button('Replace', () => replace(pin), { of: pinName(pin) }),
+];

@@ -1,0 +1,116 @@
+// Browses inside a pin.  Content is only ever decoded into pixels or text, so it cannot run.
+import { callPin, jsonLines, path as escaped, request } from './api.js';
+import { h } from './dom.js';
+import { abbreviated, bytes, capitalized, pinName, shown } from './format.js';
+import { pagedPanel, panel } from './live.js';
+import { download } from './pin_share.js';
+import { pinAddress } from './pin_view.js';
+import { button, card, copyable, empty, pageHeader, table } from './widgets.js';
+
+/** @typedef {Schemas['Entry']} Entry */
+
+const PAGE_SIZE = 100;
+const TEXT_BYTES = 64 * 1024;
+const IMAGE_BYTES = 16 * 1024 * 1024;
+const IMAGE_PIXELS = 1600; // of the longer side
+const IMAGE_START = /^(\x89PNG|\xff\xd8\xff|GIF8[79]a|RIFF.{4}WEBP|.{4}ftypavif)/s;
+
+/**
+ * Reads a page of a directory's stream, and drops the rest.
+ * @param {Pin} pin @param {string} path @param {number} skip @param {AbortSignal} signal
+ */
+async function readEntries(pin, path, skip, signal) {
+  /** @type {Entry[]} */
+  const entries = [];
+  let seen = 0;
+  const response = await request('GET', escaped`/v1/pins/${pin.id}/entries`, { query: { path }, owner: pin.owner, signal });
+  for await (const entry of jsonLines(response)) {
+    if (entries.length === PAGE_SIZE) return { entries, next: String(seen) };
+    if (seen++ >= skip) entries.push(entry);
+  }
+  return { entries };
+}
+
+/** @param {Pin} pin @param {string} path @param {AbortSignal} signal */
+function directory(pin, path, signal) {
+  /** Such names cannot be part of a path. @param {string} name */
+  const isReachable = (name) => !/^\.{0,2}$|\//.test(name);
+  return pagedPanel(signal, async (cursor) => {
+    const { entries, next } = await readEntries(pin, path, Number(cursor ?? 0), signal);
+    return [entries, next];
+  }, (entries) => (entries.length === 0 ? empty('This directory is empty') : table(entries, [
+    ['Name', ({ name = '', cid }) => h(isReachable(name) ? 'a' : 'span',
+      { href: isReachable(name) && pinAddress(pin, `${path.replace(/\/$/, '')}/${name}`) }, shown(name, abbreviated(cid))), 'wide'],
+    ['Type', ({ type }) => capitalized(type)],
+    ['Size', ({ size }) => (size === undefined ? '–' : bytes(size)), 'number'],
+    ['CID', ({ cid }) => h('code', { title: cid }, abbreviated(cid)), 'optional'],
+  ]))).element;
+}
+
+/** @param {Blob} data */
+async function picture(data) {
+  const bitmap = await createImageBitmap(data).catch(() => undefined);
+  if (!bitmap) return empty('No preview', 'The image cannot be decoded.');
+  const scale = Math.min(1, IMAGE_PIXELS / Math.max(bitmap.width, bitmap.height));
+  const canvas = h('canvas', { class: 'preview', role: 'img', 'aria-label': `Image of ${bitmap.width} by ${bitmap.height} pixels`,
+    width: Math.ceil(bitmap.width * scale), height: Math.ceil(bitmap.height * scale) }, 'Image');
+  canvas.getContext('2d')?.drawImage(bitmap, 0, 0, canvas.width, canvas.height);
+  bitmap.close();
+  return canvas;
+}
+
+/** @param {Uint8Array} data @param {boolean} isCut It may end within a character. */
+function textOf(data, isCut) {
+  try {
+    return data.includes(0) ? undefined : new TextDecoder('utf-8', { fatal: true }).decode(data, { stream: isCut });
+  } catch {
+    return undefined;
+  }
+}
+
+/** @param {Pin} pin @param {string} path @param {number} size @param {AbortSignal} signal */
+async function preview(pin, path, size, signal) {
+  /** @param {number} length */
+  const read = async (length) => (await request('GET', escaped`/v1/pins/${pin.id}/content`,
+    { query: { path }, owner: pin.owner, signal, headers: { Range: `bytes=0-${length - 1}` } })).blob();
+  if (size === 0) return empty('This file is empty');
+  const start = await read(TEXT_BYTES);
+  const data = new Uint8Array(await start.arrayBuffer());
+  const isCut = size > TEXT_BYTES;
+  if (IMAGE_START.test(String.fromCharCode(...data.subarray(0, 12)))) {
+    return size > IMAGE_BYTES ? empty('No preview', `The image is larger than ${bytes(IMAGE_BYTES)}.`)
+      : picture(isCut ? await read(size) : start);
+  }
+  const text = textOf(data, isCut);
+  if (text === undefined) return empty('No preview', 'The file is neither an image nor UTF-8 text.');
+  return [h('pre', { class: 'preview', tabindex: 0 }, text),
+    isCut && h('small', {}, `This is the first ${bytes(TEXT_BYTES)} of ${bytes(size)}.`)];
+}
+
+/** @param {Pin} pin @param {string[]} names */
+const breadcrumbs = (pin, names) => h('nav', { 'aria-label': 'Path' }, ['', ...names].map((name, depth) => [
+  depth > 0 && ' / ',
+  h('a', { href: pinAddress(pin, `/${names.slice(0, depth).join('/')}`) }, depth > 0 ? shown(name, '…') : pinName(pin))]));
+
+/** @param {{id: string, owner?: string}} ref @param {string} path @param {AbortSignal} signal */
+export const contentPage = (ref, path, signal) => [
+  h('a', { class: 'back', href: pinAddress(ref) }, '← Pin details'),
+  panel(signal, async () => {
+    /** @type {[Pin, Entry]} */
+    const [found,
+      entry] = await Promise.all([callPin('GET', ref, '', { signal }), callPin('GET', ref, '/stat', { signal, query: { path } })]);
+    const pin = { ...found, ...ref };
+    const names = path.split('/').filter(Boolean);
+    const views = {
+      directory: () => directory(pin, path, signal),
+      file: () => panel(signal, () => preview(pin, path, entry.size ?? 0, signal)).element,
+      symlink: () => h('p', {}, 'A symbolic link to ', h('code', {}, entry.target)),
+    };
+    return [
+      pageHeader(shown(names.at(-1), pinName(pin)), breadcrumbs(pin, names),
+        button(entry.type === 'file' ? 'Download' : 'Download as CAR', () => download(pin, path))),
+      card('Content', [copyable(entry.cid, 'CID'),
+        views[/** @type {keyof typeof views} */ (entry.type)]?.() ?? empty('No preview', 'This content is not a file or a directory.')]),
+    ];
+  }).element,
+];

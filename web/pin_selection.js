@@ -1,0 +1,139 @@
+// Selecting many pins, and changing them together.
+import { ApiError, callPin } from './api.js';
+import { field, formDialog, messageOf, toast } from './dialog.js';
+import { h, update } from './dom.js';
+import { commaList, count, pinName, plural } from './format.js';
+import { parseReplicas, replicasField } from './pin_actions.js';
+import { can } from './session.js';
+import { button, progress, someOf } from './widgets.js';
+
+const RATE_LIMIT_RETRIES = 5;
+
+/**
+ * @typedef {object} Change
+ * @property {string} label @property {string} done @property {boolean} [removes]
+ * @property {() => Child} body
+ * @property {(pin: Pin, values: Record<string, string>) => Promise<unknown>} apply
+ */
+
+/** @type {Change[]} */
+const CHANGES = [{
+  label: 'Renew',
+  done: 'renewed',
+  body: () => field('Keep for', 'ttl',
+    { hint: 'From now, such as 12h or 90d, even if that is sooner than a pin’s expiry. Empty keeps them indefinitely.' }),
+  apply: (pin, { ttl }) => callPin('PATCH', pin, '', { body: ttl ? { ttl } : { expires: null } }),
+}, {
+  label: 'Tag',
+  done: 'tagged',
+  body: () => [field('Add tags', 'add', { hint: 'Separated by commas.' }), field('Remove tags', 'remove')],
+  async apply(pin, { add, remove }) {
+    /** @type {Pin} */
+    const { tags = [], revision } = await callPin('GET', pin);
+    const kept = [...new Set([...tags, ...commaList(add)])].filter((tag) => !commaList(remove).includes(tag));
+    return callPin('PATCH', pin, '', { headers: { 'If-Match': `"${revision}"` }, body: { tags: kept } });
+  },
+}, {
+  label: 'Set copies',
+  done: 'changed',
+  body: () => replicasField(undefined, true),
+  apply: (pin, { replicas }) => callPin('PATCH', pin, '', { body: { replicas: parseReplicas(replicas) } }),
+}, {
+  label: 'Remove',
+  done: 'removed',
+  removes: true,
+  body: () => h('p', {}, 'Their content is unpinned unless another pin needs it.'),
+  apply: (pin) => callPin('DELETE', pin),
+}];
+
+/** A refusal by the rate limit has changed nothing, so the call is repeated. @param {() => Promise<unknown>} action */
+async function withinRateLimit(action) {
+  for (let retries = 0; ; retries++) {
+    try {
+      return await action();
+    } catch (error) {
+      if (!(error instanceof ApiError && error.status === 429) || retries === RATE_LIMIT_RETRIES) throw error;
+      await new Promise((resolve) => setTimeout(resolve, 1000));
+    }
+  }
+}
+
+/** Pins that were changed leave the selection, so a retry covers only the others. @param {Change} change @param {Map<string, Pin>} pins */
+function applyDialog({ label, done, removes, body, apply }, pins) {
+  const status = h('div', { class: 'gauge' });
+  let changed = 0;
+  return formDialog({
+    title: `${label}: ${plural(pins.size, 'pin')}`,
+    body: [h('small', {}, someOf([...pins.values()].map(pinName))), body(), status],
+    submit: label,
+    danger: removes,
+    async run(values, signal) {
+      const all = [...pins.values()];
+      /** @type {string[]} */
+      const failures = [];
+      for (const [i, pin] of all.entries()) {
+        if (signal.aborted) break;
+        update(status, h('span', {}, `${count(i)} of ${count(all.length)}`), progress('Progress', i, all.length));
+        try {
+          await withinRateLimit(() => apply(pin, values));
+          pins.delete(pin.id);
+          changed++;
+        } catch (error) {
+          failures.push(`${pinName(pin)}: ${messageOf(error)}`);
+        }
+      }
+      update(status);
+      const summary = `${plural(changed, 'pin')} ${done}`;
+      if (failures.length > 0) throw new Error(`${summary}, and ${count(failures.length)} failed:\n${someOf(failures, '\n')}`);
+      toast(`${summary}.`);
+    },
+  });
+}
+
+/** A selection that lasts across the pages of one list. @param {() => void} onChange */
+export function pinSelection(onChange) {
+  /** @type {Map<string, Pin>} */
+  const pins = new Map();
+  /** @type {Pin[]} */
+  let page = [];
+  const bar = h('div', { class: 'selection' });
+
+  function draw() {
+    for (const box of document.querySelectorAll('input[data-pin]')) {
+      if (box instanceof HTMLInputElement) box.checked = pins.has(box.dataset.pin ?? '');
+    }
+    update(bar, page.length > 0 && button('Select page', () => select(page, true), { class: 'small' }), pins.size > 0 && [
+      button('Clear selection', () => select([...pins.values()], false), { class: 'small' }),
+      h('strong', { role: 'status' }, `${count(pins.size)} selected`),
+      CHANGES.filter(({ removes }) => can(removes ? 'pins:delete' : 'pins:write')).map((change) => button(change.label, async () => {
+        await applyDialog(change, pins);
+        draw();
+        onChange();
+      }, { of: 'selected', class: change.removes ? 'small caution' : 'small' }))]);
+  }
+
+  /** @param {Pin[]} some @param {boolean} selected */
+  function select(some, selected) {
+    for (const pin of some) {
+      if (selected) pins.set(pin.id, pin);
+      else pins.delete(pin.id);
+    }
+    draw();
+  }
+
+  return {
+    bar,
+    /** @param {Pin[]} shown */
+    setPage(shown) {
+      page = shown;
+      draw();
+    },
+    /** @param {Pin} pin */
+    checkbox(pin) {
+      const box = h('input', { type: 'checkbox', 'data-pin': pin.id, 'aria-label': `Select ${pinName(pin)}` });
+      box.checked = pins.has(pin.id);
+      box.onchange = () => select([pin], box.checked);
+      return box;
+    },
+  };
+}

@@ -1,0 +1,24 @@
+// Downloading a pin's content, and copying its CID or link.
+import { callPin } from './api.js';
+import { pinName } from './format.js';
+import { button, copyText } from './widgets.js';
+
+/** A file is served as it is, and anything else as a CAR. @param {Pin} pin @param {string} [path] @param {string} [ttl] */
+async function downloadLink(pin, path, ttl) {
+  const { type } = await callPin('GET', pin, '/stat', { query: { path } });
+  const format = pin.mode === 'direct' ? 'raw' : type === 'file' ? undefined : 'car';
+  return location.origin + (await callPin('POST', pin, '/links', { body: { path, format, ttl } })).path;
+}
+
+/** @param {Pin} pin @param {string} [path] */
+export const download = async (pin, path) => location.assign(await downloadLink(pin, path));
+
+/** @param {Pin} pin */
+const copyLink = async (pin) => (pin.url ? copyText(pin.url, 'Gateway link copied.')
+  : copyText(await downloadLink(pin, undefined, '1h'), 'Download link copied. It works for up to an hour, without a key.'));
+
+/** @param {Pin} pin @param {string} [style] */
+export function shareActions(pin, style) {
+  const options = { of: pinName(pin), class: style };
+  return pin.pinned_copies > 0 && [button('Copy link', () => copyLink(pin), options), button('Download', () => download(pin), options)];
+}

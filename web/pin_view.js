@@ -1,0 +1,31 @@
+// How a pin is shown and linked to on every page.
+import { withQuery } from './api.js';
+import { h } from './dom.js';
+import { count, pinName, replicaRange } from './format.js';
+import { badge } from './widgets.js';
+
+/** @param {{id: string, owner?: string}} pin @param {string} [path] A path inside its content. */
+export const pinAddress = ({ id, owner }, path) => withQuery(`#/pins/${id}`, { owner, path });
+
+/** @param {{id: string, cid: string, name?: string, owner?: string}} pin */
+export const pinLink = (pin) => h('a', { href: pinAddress(pin) }, h('bdi', {}, pinName(pin)));
+
+/** The server counts a copy until its node's grace has passed, although nobody can read it. @param {Pin} pin */
+function reach({ copies = [], pinned_copies: counted }) {
+  const pinned = copies.filter((copy) => copy.state === 'pinned' && !copy.lost);
+  const down = pinned.filter((copy) => copy.peer_up === false).length;
+  return { down, up: down > 0 ? Math.min(counted, pinned.length - down) : counted };
+}
+
+/** @param {Pin} pin */
+export function copyCount(pin) {
+  const { up, down } = reach(pin);
+  return [`${up} of ${replicaRange(pin.replicas)}`, down > 0 && h('small', { class: 'line' }, `${count(down)} offline`)];
+}
+
+/** @param {Pin} pin */
+export function pinStatus(pin) {
+  const { up, down } = reach(pin);
+  return [badge(pin.status), pin.lost ? badge('lost') : up === 0 && down > 0 && badge('unavailable'),
+    pin.copies?.some((copy) => copy.scrub?.result === 'damaged') && badge('damaged')];
+}
