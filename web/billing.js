@@ -38,7 +38,7 @@ const cancel = (invoice) =>
 
 /** @param {Invoice[]} invoices @param {() => void} onChange */
 const invoiceTable = (invoices, onChange) => table(invoices, [
-  ['Owner', ({ owner }) => h('strong', {}, owner), 'wide'],
+  ['Owner', ({ owner }) => h('strong', {}, owner)],
   ['Number', ({ number, owner }) => h('a', { href: withQuery(path`#/usage/${number}`, { owner }) }, number)],
   ['Status', ({ status }) => badge(status)], ['Due', ({ due }) => due], ['Total', money, 'number'],
     ['Balance', ({ balance }) => balance, 'number'],

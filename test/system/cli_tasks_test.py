@@ -32,7 +32,9 @@ class Tasks(servers.Story):
             headings = re.findall(r"^(\w[\w ,]+):$", text, re.M)
             self.assertEqual(headings[:2], ["Content and pins", "Nodes and health"])
             self.assertNotIn("Other", headings)  # every command has been given a section
-        commands = re.findall(r'^\.SS "([a-z -]+?)(?: [^a-z]| \S*\||")', self.p.cli("doc", "man").stdout.replace("\\", ""), re.M)
+        commands = re.findall(
+            r'^\.SS "([a-z -]+?)(?: [^a-z]| \S*\||")', self.p.cli("doc", "man").stdout.replace("\\", ""), re.M
+        )
         self.assertGreater(len(commands), 100)
         for words in commands:
             self.assertRegex(full, rf"(?m)^  {words}\b")

@@ -10,7 +10,7 @@ from payments import ask, restart_on
 from scrub_test import corrupt
 from servers import Pinfold, until
 
-PATIENT = {"peer_grace": "1h", "peer_suspect_after": "30s", "peer_down_after": "1h"}
+WAITS = {"peer_grace": "1h", "peer_suspect_after": "30s", "peer_down_after": "1h", "worker_stall_timeout": "5s"}
 
 
 class Operator(ConsoleStory):
@@ -21,7 +21,7 @@ class Operator(ConsoleStory):
 
     def setUp(self) -> None:
         """The overview covers the whole service, so each test has its own server."""
-        self.p = Pinfold(self.dir / self._testMethodName, [kubo.url for kubo in self.kubos], **PATIENT)
+        self.p = Pinfold(self.dir / self._testMethodName, [kubo.url for kubo in self.kubos], **WAITS)
         self.addCleanup(self.p.kill)
         super().setUp()
 
@@ -91,7 +91,10 @@ class Operator(ConsoleStory):
         self.needs_attention("1 pin has a damaged copy: rotten (acme)")
         self.p.cli("node", "drain", "ams-1")
         self.needs_attention("The drain of ams-1 is stalled on a pin of acme")
+        self.click("Sign out")  # a restore ends all sessions
+        self.see("Sign in to Pinfold")
         self.assertEqual(self.p.ask("POST", "/v1/store/restored").status, 200)
+        self.open("Overview")
         self.needs_attention("The service is in restore mode")
         self.check("attention-drain")
 

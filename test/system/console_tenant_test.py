@@ -169,7 +169,11 @@ class Tenant(ConsoleStory):
         changed = [(sorted(pin["tags"]), pin["replicas"]["min"], "expires" in pin) for pin in self.pins(self.owner)]
         self.assertEqual(changed, [(["kept", "new"], 2, True)] * 2 + [(["kept", "old"], 1, False)] * 51)
 
-        rule = {"id": "keep", "actions": ["pins:delete"], "when": [{"attr": "name", "op": "prefix", "value": "file-52"}]}
+        rule = {
+            "id": "keep",
+            "actions": ["pins:delete"],
+            "when": [{"attr": "name", "op": "prefix", "value": "file-52"}],
+        }
         self.p.cli("policy", "set", "-", "--owner", self.owner, stdin=json.dumps({"rules": [rule]}))
         select()
         self.click("Next")
