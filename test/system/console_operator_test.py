@@ -76,7 +76,7 @@ class Operator(ConsoleStory):
         self.follow("only on fra")
         self.see("No whole copy is left")
 
-    def test_damage_a_stalled_drain_and_restore_mode_are_shown(self) -> None:
+    def test_damage_and_a_stalled_drain_are_shown(self) -> None:
         self.start()
         self.pinned("acme", "twice", replicas=2)
         rotten = self.pinned("acme", "rotten", replicas=2)
@@ -91,12 +91,17 @@ class Operator(ConsoleStory):
         self.needs_attention("1 pin has a damaged copy: rotten (acme)")
         self.p.cli("node", "drain", "ams-1")
         self.needs_attention("The drain of ams-1 is stalled on a pin of acme")
-        self.click("Sign out")  # a restore ends all sessions
-        self.see("Sign in to Pinfold")
-        self.assertEqual(self.p.ask("POST", "/v1/store/restored").status, 200)
+        self.check("attention-drain")
+
+    def test_restore_mode_is_shown(self) -> None:
+        self.start()
+        session = self.p.ask("POST", "/v1/sessions").json["token"]
+        self.p.stop()
+        self.p.cli("store", "mark-restored", "--data", str(self.p.dir), PINFOLD_SERVER=None)
+        self.p.start()
+        until(lambda: self.p.ask("GET", "/v1/status", key=session).status == 401, "the restore has ended all sessions")
         self.open("Overview")
         self.needs_attention("The service is in restore mode")
-        self.check("attention-drain")
 
     def test_a_full_node_is_added_shown_and_removed(self) -> None:
         kubos = servers.Kubos(self.dir / "small", 1)
