@@ -23,6 +23,7 @@ from tenants import FORM, WALLET_URL, Tenant, Wallet, audit, form, grant, key_id
 SERVICE = None  # the owner of a record about the service
 PROVIDER_SECRET = "whsec_" + base64.b64encode(b"s" * 24).decode()
 CHANGES_NOTHING = {"POST /v1/auth/challenge", "POST /v1/auth/check", "POST /v1/pins/{id}/links", "cluster POST /token"}
+CHANGES_NOTHING |= {"POST /v1/bulk/parse"}
 PROXY = "cluster POST /api/v0"
 CHANGES_NOTHING |= {f"{PROXY}/{c}" for c in ("pin/ls", "pin/ls/{arg}", "cat", "get", "ls")}
 CHANGES_NOTHING |= {f"{PROXY}/{c}" for c in ("repo/stat", "id", "version")}

@@ -2,6 +2,7 @@
 #include "model/duration.h"
 #include "model/time_text.h"
 #include "role/api/settings.h"
+#include "role/api/v1/v1_peer_find.h"
 #include "service/audit/search.h"
 #include "service/audit/verify.h"
 
@@ -68,7 +69,8 @@ bool v1_list_audit(struct call *c, struct err *err)
 	struct audit_search search = { 0 };
 	struct query q;
 
-	if (!page_read(c, &q) || !owner_or_all(c, &search.owner))
+	if (!page_read(c, &q) || !owner_or_all(c, &search.owner) ||
+	    !v1_read_flag(c, "newest_first", &search.newest_first))
 		return true;
 	if (slice_eq(search.owner, ALL_OWNERS))
 		search.owner.len = 0;
