@@ -110,8 +110,8 @@ static void restore_sharding(struct exporter *x, struct cluster_pin *pin)
 						      arena_copy(x->mem, pin->cid) };
 }
 
-/* A root that was removed here is exported as expired, so that ipfs-cluster removes its parts.  One
- * that was never imported stays until the operator removes it. */
+/* Parts whose root was removed here, or never imported, get a root through which the operator can
+ * remove them.  It must not expire: ipfs-cluster would also remove shards that other pins share. */
 static bool write_missing_root(struct exporter *x, struct store *store,
 			       const struct sharded_pin *sharded, struct err *err)
 {
@@ -133,7 +133,7 @@ static bool write_missing_root(struct exporter *x, struct store *store,
 		if (is_exported(x, &requests[i]))
 			return true;
 		if (requests[i].end && requests[i].create && requests[i].create->pin_proto.len > 0)
-			pin.expire_at = 1;
+			pin.name = SLICE_LIT("removed in Pinfold");
 	}
 	x->page.lossy += !cluster_pin_json_write(&pin, SLICE_LIT(SHARDS_OWNER), &x->text);
 	x->page.pins++;

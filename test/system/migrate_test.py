@@ -292,8 +292,8 @@ class Ownership(Base):
             return sorted((pin["cid"], pin["type"], pin.get("reference")) for pin in pins)
 
         self.assertEqual(structure(exported), structure(everything))
-        expired = [pin["cid"] for pin in exported if "1970" < pin["expire_at"] < "2000"]
-        self.assertEqual(expired, [removed[2]["cid"]])
+        self.assertEqual([pin for pin in exported if pin["expire_at"] > "1970"], [])  # shards may be shared
+        self.assertEqual([pin["cid"] for pin in exported if pin["name"] == "removed in Pinfold"], [removed[2]["cid"]])
 
 
 class Content(Base):
