@@ -449,7 +449,9 @@ class Content(Base):
 
         config, important = convert()
         self.assertEqual(important, ["api.ipfsproxy", "ipfs_connector.ipfshttp.unpin_disable"])
-        p = self.serve("imported", config=self.file("config.json", config))
+        p = self.serve("imported", config=self.file("config.json", config), ipfs_cluster_anonymous_owner="admin")
+        anonymous = [servers.ask(rest, "GET", "/pins"), servers.ask(proxy, "POST", "/api/v0/pin/ls")]
+        self.assertEqual([reply.status for reply in anonymous], [401, 200])
         pin_path = f"/pins/{cid_of(0)}"
 
         def ask(login, method="POST", path=pin_path, port=rest, **headers):

@@ -105,8 +105,9 @@ bool call_identify(const struct call *c, struct arena *mem, struct authenticatio
 	if (call_credential(c, &credential))
 		return access_authenticate(c->api->options.access, credential, mem, out, err);
 	*out = (struct authentication){ .refused = "the request has no bearer credential" };
-	if (anonymous && *anonymous && accepts_ambient_credentials(c) &&
-	    !http_header_get(c->req, "Authorization")) {
+	/* As in ipfs-cluster, passwords close the REST port and leave the proxy as it is. */
+	if (anonymous && *anonymous && (c->ipfs_proxy || c->api->options.n_users == 0) &&
+	    accepts_ambient_credentials(c) && !http_header_get(c->req, "Authorization")) {
 		*out = (struct authentication){ .who = { .subject = "anonymous",
 							 .grants = grants_of_key(SCOPE_WRITE) } };
 		snprintf(out->who.owner, sizeof(out->who.owner), "%s", anonymous);
