@@ -141,6 +141,18 @@ class Commands(Base):
                 self.assertEqual(sorted(ours.splitlines()), sorted(direct.splitlines()))
         self.assertEqual(len(self.pins()), 6)
 
+    def test_add_takes_the_options_of_ipfs_cluster(self):
+        query = "name=foo&meta-k=v&expire-in=1h&replication-min=1&replication-max=2"
+        cid = self.rpc(f"add?{query}", form(os.urandom(9))).json["Hash"]
+        pin = self.pins()[cid]
+        self.assertEqual((pin["name"], pin["meta"], pin["replicas"]["max"]), ("foo", {"k": "v"}, 2))
+        self.ipfs("pin", "update", self.add(stdin=os.urandom(9)), cid)
+        self.assertEqual(self.pins()[cid]["expires"], pin["expires"])
+        block = self.node.put_block(os.urandom(9))
+        car = self.node.rpc("dag/export", arg=block).body
+        self.assertEqual(self.rpc("add?format=car", form(car)).json["Hash"], block)
+        self.assertEqual(self.rpc("add?shard=true", form(b"x")).status, 400)
+
     def test_nothing_is_stored_without_a_pin(self):
         data = os.urandom(9)
         for command in ("add?pin=false", "add?pin=0", "block/put", "dag/put", "add?nocopy", "add?to-files=/x", "add?n"):
@@ -188,6 +200,9 @@ class Content(Base):
         with tarfile.open(fileobj=io.BytesIO(self.rpc(f"get?archive=true&arg={root}/sub").body)) as archive:
             self.assertEqual(archive.getnames(), ["sub", "sub/big"])
         self.assertIn("not found in this pin", self.ipfs("cat", f"{root}/absent", code=1))
+        for command in ("ls?size=maybe", "get?compress=true&compression-level=77"):
+            self.assertEqual(self.rpc(f"{command}&arg={root}").status, 400, command)
+        self.assertEqual(self.ipfs("pin", "add", f"{root}/sub"), self.ipfs("pin", "add", f"/ipfs/{root}/sub"))
 
     def test_only_the_callers_pins_are_served(self):
         secret = self.add("-w", "--stdin-name=secret", stdin=os.urandom(9))
@@ -195,9 +210,9 @@ class Content(Base):
         own = self.add("-w", "--stdin-name=own", stdin=b"own")
         self.assertEqual(self.ipfs("pin", "ls", "-q"), own)
         for path in (f"{secret}/secret", f"{own}/../{secret}/secret", "/ipns/x.test"):
-            for command in ("cat", "get", "ls", "pin/ls", "pin/rm"):
-                if not (command.startswith("pin") and "ipns" in path):
-                    self.assertEqual(self.rpc(f"{command}?arg={path}").status, 400, (command, path))
+            for command in ("cat", "get", "ls"):
+                self.assertEqual(self.rpc(f"{command}?arg={path}").status, 400, (command, path))
+        self.assertEqual([self.rpc(f"pin/{command}?arg={secret}").status for command in ("ls", "rm")], [400, 400])
         self.ipfs("pin", "add", "--recursive=false", secret)
         for command in ("cat", "get", "ls"):
             self.assertIn("direct pin", self.rpc(f"{command}?arg={secret}").json["Message"])

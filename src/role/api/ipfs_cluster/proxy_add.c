@@ -98,6 +98,27 @@ static void failed(void *ctx, enum api_error error, const char *detail, struct b
 	api_error_body(API_SHAPE_KUBO, error, res->status, detail, out);
 }
 
+/* Those of ipfs-cluster, except `mode`, which is a file mode here.  What is not given stays as it is in
+ * an existing pin. */
+static bool read_pin_options(struct call *c, const struct ic_query *q, struct pin_ask *out,
+			     struct err *err)
+{
+	struct ic_query rest = { { arena_new_array(c->mem, struct pair, q->all.n), 0 } };
+
+	for (size_t i = 0; i < q->all.n; i++)
+		if (!slice_eq_str(q->all.at[i].key, "mode"))
+			rest.all.at[rest.all.n++] = q->all.at[i];
+	if (!ic_pin_options(c, &rest, out, err))
+		return false;
+	if (out->name.len == 0)
+		out->name = ic_query_get(q, "pin-name");
+	if (out->name.len == 0)
+		out->given &= ~(unsigned)ASK_NAME;
+	if (out->meta.n == 0)
+		out->given &= ~(unsigned)ASK_META;
+	return true;
+}
+
 /* `passed`: the options that shape the DAG, which the node gets. */
 static bool upload(struct call *c, const struct ic_query *q, struct upload_options o,
 		   const char *const *passed, struct err *err)
@@ -112,8 +133,10 @@ static bool upload(struct call *c, const struct ic_query *q, struct upload_optio
 			       "Pinfold stores only pinned content; set pin=true (--pin)");
 	o.verbatim = o.several_roots = o.partial = true;
 	o.add_query = proxy_pass_options(q, passed, c->mem);
-	o.ask.name = ic_query_get(q, "pin-name");
-	o.ask.given = o.ask.name.len > 0 ? ASK_NAME : 0;
+	if (slice_eq_str(ic_query_get(q, "layout"), "trickle"))
+		o.add_query = arena_printf(c->mem, "%s&trickle=true", o.add_query);
+	if (!read_pin_options(c, q, &o.ask, err))
+		return false;
 	*p = (struct putting){ .c = c, .kind = o.kind };
 	return upload_stream(c, &o,
 			     (struct upload_face){ p, entry, put_pin, done, failed, started }, err);
@@ -141,11 +164,12 @@ bool proxy_add(struct call *c, struct err *err)
 					      "s",
 					      "t",
 					      NULL };
-	static const char *const unsupported[][2] = { { "only-hash", "n" },
-						      { "nocopy" },
-						      { "fscache" } };
+	static const char *const unsupported[][2] = {
+		{ "only-hash", "n" }, { "nocopy" }, { "fscache" }, { "shard" }, { "no-pin" }
+	};
 	struct upload_options o = { .kind = UPLOAD_FILES };
 	struct ic_query q;
+	bool known;
 
 	if (!ic_query_read(c, &q, err) || !proxy_flag(&q, "wrap-with-directory", "w", &o.wrap, err))
 		return false;
@@ -160,7 +184,9 @@ bool proxy_add(struct call *c, struct err *err)
 	}
 	if (ic_query_get(&q, "to-files").len > 0)
 		return err_set(err, ERR_INVALID, "the IPFS proxy does not support to-files");
-	return upload(c, &q, o, passed, err);
+	return upload_option(&o, SLICE_LIT("format"), ic_query_get(&q, "format"), c->mem, &known,
+			     err) &&
+	       upload(c, &q, o, passed, err);
 }
 
 bool proxy_block_put(struct call *c, struct err *err)

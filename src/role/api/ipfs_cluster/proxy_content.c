@@ -64,29 +64,42 @@ bool proxy_cat(struct call *c, struct err *err)
 	       read_bytes(c, &q, "length", "l", &ask.length, err) && serve(c, &q, ask, err);
 }
 
-static bool relay(struct call *c, enum download_format format, const char *const *passed,
-		  struct err *err)
+/* A node's refusal counts against the node, so it gets only options that it accepts. */
+static bool pass_flag(struct call *c, const struct ic_query *q, const char *name, const char *alias,
+		      bool value, struct download_ask *ask, struct err *err)
 {
-	struct ic_query q;
-
-	return ic_query_read(c, &q, err) &&
-	       serve(c, &q,
-		     (struct download_ask){ .format = format,
-					    .options = proxy_pass_options(&q, passed, c->mem) },
-		     err);
+	if (!proxy_flag(q, name, alias, &value, err))
+		return false;
+	ask->options =
+		arena_printf(c->mem, "%s&%s=%s", ask->options, name, value ? "true" : "false");
+	return true;
 }
 
 bool proxy_get(struct call *c, struct err *err)
 {
-	static const char *const passed[] = { "archive",           "a", "compress", "C",
-					      "compression-level", "l", NULL };
+	struct download_ask ask = { .format = DOWNLOAD_KUBO_GET, .options = "" };
+	uint64_t level = UINT64_MAX;
+	struct ic_query q;
 
-	return relay(c, DOWNLOAD_KUBO_GET, passed, err);
+	if (!ic_query_read(c, &q, err) || !pass_flag(c, &q, "archive", "a", false, &ask, err) ||
+	    !pass_flag(c, &q, "compress", "C", false, &ask, err))
+		return false;
+	if (!read_bytes(c, &q, "compression-level", "l", &level, err) || level == 0 ||
+	    (level > 9 && level != UINT64_MAX))
+		return err_set(err, ERR_INVALID, "compression-level must be from 1 to 9");
+	if (level != UINT64_MAX)
+		ask.options = arena_printf(c->mem, "%s&compression-level=%u", ask.options,
+					   (unsigned)level);
+	return serve(c, &q, ask, err);
 }
 
 bool proxy_ls(struct call *c, struct err *err)
 {
-	static const char *const passed[] = { "resolve-type", "size", "stream", "s", NULL };
+	struct download_ask ask = { .format = DOWNLOAD_KUBO_LS, .options = "" };
+	struct ic_query q;
 
-	return relay(c, DOWNLOAD_KUBO_LS, passed, err);
+	return ic_query_read(c, &q, err) &&
+	       pass_flag(c, &q, "resolve-type", NULL, true, &ask, err) &&
+	       pass_flag(c, &q, "size", NULL, true, &ask, err) &&
+	       pass_flag(c, &q, "stream", "s", false, &ask, err) && serve(c, &q, ask, err);
 }

@@ -151,10 +151,13 @@ static bool pin_successor(struct call *c, const struct ic_pin *from, struct pin_
 
 	if (!store_find_cid(o->store, c->owner, to->cid, c->mem, &existing, err))
 		return false;
-	if (existing)
+	if (existing) {
 		to->direct = existing->mode == PIN_DIRECT && from->row->mode == PIN_DIRECT;
-	else
+		to->expires_at = existing->expires_at;
+		to->given = to->expires_at ? ASK_EXPIRY : 0;
+	} else {
 		ic_copy_options(from, to);
+	}
 	if (existing || !unpin)
 		return ic_put_pin(c, &call, to, result, err);
 	return pins_replace(o->pins, &call, from->row->request_id, to, c->mem, result, &mark,

@@ -28,6 +28,18 @@ static const struct route routes[] = {
 
 const struct route_table proxy_routes = { routes, ARRAY_LEN(routes) };
 
+/* A path may begin with a CID, which means /ipfs/CID. */
+static struct slice normal_path(struct slice arg, struct arena *mem)
+{
+	struct slice rest = arg, first = slice_cut(&rest, '/');
+
+	if (first.len == 0)
+		return rest;
+	if (first.len == arg.len || slice_eq_str(first, "ipfs") || slice_eq_str(first, "ipns"))
+		return arg;
+	return slice_str(arena_printf(mem, "ipfs/%.*s", SLICE_FMT(arg)));
+}
+
 bool proxy_args(const struct call *c, const struct ic_query *q, size_t least, size_t most,
 		struct slice_list *out, struct err *err)
 {
@@ -38,8 +50,7 @@ bool proxy_args(const struct call *c, const struct ic_query *q, size_t least, si
 		if (slice_eq_str(q->all.at[i].key, "arg"))
 			out->at[out->n++] = q->all.at[i].value;
 	for (size_t i = 0; i < out->n; i++)
-		if (slice_starts_with(out->at[i], "/"))
-			out->at[i] = SLICE_OF(out->at[i].ptr + 1, out->at[i].len - 1);
+		out->at[i] = normal_path(out->at[i], c->mem);
 	if (out->n < least)
 		return err_set(err, ERR_INVALID,
 			       "argument %zu is required, as a parameter \"arg\"; arguments on "
