@@ -397,6 +397,9 @@ class Commands(Simulated):
         self.assertEqual(peer.migrate(self.db, "--replace").stdout, "Copied 2 pins.\nRemoved 1 pins.\n")
         self.assertEqual(set(peer.exported()), {kept, added})
         self.assertEqual(self.scylla.count("write event_log"), 0)
+        go_back()
+        peer.must("state", "cleanup", "--force")
+        self.assertIn("this peer has no pins", peer.migrate(self.db, "--replace", code=1).stderr)
 
     def test_refused_pins_are_listed_and_carried_or_skipped(self):
         peer, good, large = self.peer(migrated=False), self.content("good"), self.content("large")

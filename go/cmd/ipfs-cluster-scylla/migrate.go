@@ -202,6 +202,9 @@ func (m migration) copyPins(ctx context.Context, from state.ReadOnly, cfg *scyll
 				return errors.New("the database already holds a pinset; pass --resume to complete an interrupted migration, " +
 					"--replace to migrate again after going back, or --config-only if another peer has copied the pins")
 			}
+			if n == 0 {
+				return errors.New("this peer has no pins, so --replace would remove the whole pinset; migrate from a peer whose state is complete")
+			}
 			if has, err := from.Has(ctx, pin.Cid); has || err != nil {
 				return err
 			}
