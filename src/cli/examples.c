@@ -141,6 +141,7 @@ static const struct {
 	{ "migrate finish", "pinfold migrate finish" },
 	{ "config import", "pinfold config import service.json > config.json" },
 	{ "store import", "pinfold store import pins.ndjson --owner alice" },
+	{ "store adopt", "pinfold store adopt --config config.json" },
 	{ "schema print", "pinfold schema print --for cassandra" },
 	{ "schema status", "pinfold schema status --scylla-hosts 10.0.0.1" },
 	{ "schema apply", "pinfold schema apply --scylla-hosts 10.0.0.1" },
