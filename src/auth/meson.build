@@ -12,6 +12,7 @@ auth = declare_dependency(
     'jwt.c',
     'keyring.c',
     'password.c',
+    'password_hash.c',
     'policy.c',
     'public_key.c',
     'roles.c',
