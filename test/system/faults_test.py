@@ -150,6 +150,7 @@ class Faults(Served):
     def cql(self, statement, *more):
         where = self.pinfold.command[self.pinfold.command.index("--scylla-hosts"):]
         where[where.index("--scylla-connect-timeout") + 1] = "60s"  # a login over TLS is slow on a busy machine
+        where[where.index("--scylla-lease") + 1] = "120s"  # it must be twice that
         return self.pinfold.cli("cql", *where, *more, statement).stdout
 
     # --- what happens ---------------------------------------------------------------------
