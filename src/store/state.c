@@ -35,9 +35,12 @@ static uint64_t last_end(struct slice owner, const struct cid_view *view)
 {
 	uint64_t version = 0;
 
-	for (const struct fact *f = view->facts; f < view->facts + view->n_facts; f++)
+	for (size_t i = 0; i < view->n_facts; i++) {
+		const struct fact *f = &view->facts[i];
+
 		if (f->kind == FACT_END && f->rev > version && slice_eq(f->owner, owner))
 			version = f->rev;
+	}
 	return version;
 }
 
