@@ -732,7 +732,7 @@ def tell_why_handshakes_fail():
 
 async def start(cluster):
     """On the first port that is free for all nodes."""
-    for port in range(20000 + time.time_ns() // 1000 % 20000, 60000, 2):
+    for port in range(24000 + time.time_ns() // 1000 % 8000, 60000, 2):
         cluster.options.port = port
         try:
             for node in cluster.nodes:
