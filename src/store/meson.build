@@ -13,6 +13,7 @@ subdir('scylla')
 store = declare_dependency(
   link_with: static_library('store',
     'change.c',
+    'change_cluster.c',
     'check.c',
     'check_all.c',
     'created.c',

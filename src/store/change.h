@@ -1,0 +1,91 @@
+/* change.h -- the state of one store_change(), shared by change.c and change_cluster.c. */
+#pragma once
+
+#include "store/handle.h"
+
+struct target { /* one CID of a change */
+	struct slice cid;
+	uint32_t bucket;
+	void *ctx;
+	const struct event_row *announcement; /* or NULL */
+	struct cid_view view;                 /* as read */
+	struct cid_change change;
+	struct cid_view after; /* with the change applied */
+	uint64_t version;      /* given to the decision */
+	bool carried_over;     /* as any of its decisions said */
+	/* In a cluster: */
+	uint64_t top; /* belongs to this change alone, and is above all that it has seen */
+	bool settled; /* nothing is left to decide */
+};
+
+struct status_change {
+	struct owner_pin pin;
+	bool removed;
+};
+
+struct changing {
+	struct store *store;
+	struct target *targets;
+	size_t n;
+	const struct wake *first; /* NULL, or what each of them wakes */
+	store_decide *decide;
+	struct arena *mem;
+	int64_t now_us;
+	struct status_change *statuses; /* reported when all is written */
+	size_t n_statuses, cap_statuses;
+	/* In a cluster: */
+	bool written;            /* some records or copies may be stored already */
+	struct write_list woken; /* wake rows to delete at the end */
+};
+
+static inline bool change_empty(const struct cid_change *c)
+{
+	return c->n_facts + c->n_desired + c->n_observed + c->n_forget + c->n_bury == 0;
+}
+
+static inline bool write_all(struct store *store, const struct write_list *list, struct err *err)
+{
+	return list->n == 0 || store->ops->write(store->backend, list->at, list->n, err);
+}
+
+/* Runs the decision on t->view, and sets t->change and t->after. */
+bool change_decide(struct changing *c, struct target *t, struct err *err) MUST_CHECK;
+
+/* Adds the puts or deletes of wake rows of the target's CID. */
+void wake_writes(const struct target *t, const struct wake *wakes, size_t n, enum write_kind kind,
+		 struct write_list *out);
+
+/* Adds a record for the event log. */
+void event_write(const struct event_row *event, struct write_list *out);
+
+/* Carries out a change on a back end that other processes write to. */
+bool change_cluster(struct changing *c, struct err *err) MUST_CHECK;
+
+/* ---- derived rows ---- */
+
+enum touch { UNTOUCHED, TOUCHED, CREATED };
+
+/* What a change does to the request that `create` is a record of. */
+enum touch touch_of(const struct cid_change *change, const struct fact *create);
+
+struct derived { /* the step from one view of a CID to the next */
+	struct target *target;
+	struct folded_view was, is;
+	struct derive_now now;
+	uint64_t version;
+	bool anew;                 /* as of a derivation */
+	bool creates;              /* the change makes requests, and only their rows are written */
+	struct row_wanted *stored; /* of each request; table TABLE_COUNT: it stays as it is */
+	enum touch *touch;
+};
+
+/* Folds both views.  read_stored() comes next. */
+struct derived derived_of(struct changing *c, struct target *t, const struct cid_view *was,
+			  const struct cid_view *is);
+
+/* Reads the owner_pins rows that may have to change. */
+bool read_stored(struct changing *c, const struct derived *all, size_t n,
+		 struct err *err) MUST_CHECK;
+
+/* Adds the writes of all derived rows that differ, and their usage events. */
+void derived_writes(struct changing *c, const struct derived *d, struct write_list *out);
