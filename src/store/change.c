@@ -208,8 +208,37 @@ static void note_status(struct changing *c, const struct owner_pin *was, const s
 	c->statuses[c->n_statuses++] = (struct status_change){ is ? *is : *was, !is };
 }
 
+/* The request as it was before the change; NULL if it is new. */
+static const struct request *request_before(const struct derived *d, size_t k)
+{
+	const struct fact *create = d->is.requests[k].create;
+
+	for (size_t i = 0; i < d->was.n_requests; i++) {
+		const struct request *r = &d->was.requests[(k + i) % d->was.n_requests];
+
+		if (ulid_cmp(&r->create->request_id, &create->request_id) == 0 &&
+		    slice_eq(r->create->owner, create->owner))
+			return r;
+	}
+	return NULL;
+}
+
+/* True if the stored row does not follow from the view before the change.  Then the row of an earlier
+ * writer may still be on its way, and must be overwritten even if this change has nothing new. */
+static bool row_is_behind(const struct derived *d, size_t k)
+{
+	const struct request *before = request_before(d, k);
+	const struct owner_pin *stored = d->stored[k].row;
+	struct owner_pin expected;
+
+	if (!before || before->life != REQUEST_LIVE)
+		return stored != NULL;
+	expected = derive_owner_pin(&d->was, before, &d->now, stored);
+	return !stored || !row_eq(TABLE_OWNER_PINS, stored, &expected);
+}
+
 static void request_writes(struct changing *c, const struct derived *d, size_t k,
-			   const struct derivation *how)
+			   struct derivation *how)
 {
 	const struct request *r = &d->is.requests[k];
 	const struct owner_pin *key = d->stored[k].key, *was = d->stored[k].row;
@@ -218,7 +247,8 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 	struct slice_list was_tags = { NULL, 0 };
 	struct owner_pin is;
 
-	if (d->anew)
+	how->anew = d->anew || (how->cluster && row_is_behind(d, k));
+	if (how->anew)
 		was_tags = tags_of_facts(d->is.view, r->create, mem);
 	else if (was)
 		was_tags = row_index_tags(was, mem);
@@ -226,7 +256,7 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 		is = derive_owner_pin(&d->is, r, &d->now, was);
 	if (!d->target->carried_over)
 		note_status(c, was, live ? &is : NULL);
-	if (live || (was && !d->anew))
+	if (live || (was && !how->anew))
 		derive_pin_writes(how, was, was_tags, live ? &is : NULL);
 	else if (how->cluster) /* what made it may be on its way yet */
 		derive_gone_writes(how, was, key, tags_of_facts(d->is.view, r->create, mem));
@@ -236,17 +266,16 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 
 void derived_writes(struct changing *c, const struct derived *d, struct write_list *out)
 {
-	const struct derivation how = { .out = out,
-					.version = d->version,
-					.writer = (uint16_t)c->store->options.instance,
-					.cluster = !store_serial(c->store),
-					.anew = d->anew };
+	struct derivation how = { .out = out,
+				  .version = d->version,
+				  .writer = (uint16_t)c->store->options.instance,
+				  .cluster = !store_serial(c->store) };
 
 	for (size_t k = 0; k < d->is.n_requests; k++)
 		if (d->stored[k].table != TABLE_COUNT)
 			request_writes(c, d, k, &how);
-	if (!d->creates)
-		derive_copy_writes(&how, &d->was, &d->is);
+	how.anew = d->anew;
+	derive_copy_writes(&how, &d->was, &d->is);
 }
 
 /* ---- where all others are held off --------------------------------------------------------- */

@@ -1,13 +1,14 @@
 /*
  * change_cluster.c -- store_change() on a back end without transactions (rule R9).
  *
- *	read -> decide -> wake rows -> records and copies -> derived rows -> read again
+ *	read -> decide -> wake rows -> records and copies -> read again -> derived rows
  *
  * docs/consistency.md explains the protocol.  The statements of one step run concurrently.
  */
 #include <assert.h>
 
 #include "store/change.h"
+#include "store/upgrade_state.h"
 #include "store/usage_writes.h"
 
 /* The parts of a change that have a version, and the highest of those.  A creation has none:
@@ -68,16 +69,27 @@ static bool left_undone(const struct changing *c, const struct target *t)
 	return clock_mono_us(c->store->options.clock) < until;
 }
 
-static void restate_usage(struct changing *c, const struct target *t, struct write_list *out)
+/* Records and copies are read separately, so a view may lack an end that is below its highest version.
+ * An event at that version would bill a deleted pin, so the records are read once more. */
+static bool restate_usage(struct changing *c, const struct target *t, struct write_list *out,
+			  struct err *err)
 {
+	struct view_builder records = { .mem = c->mem };
+	struct cid_view later = t->view;
 	struct folded_view view;
 	struct derive_now now;
 
 	if (!left_undone(c, t))
-		return;
-	view = view_fold(&t->view, t->bucket, c->mem);
+		return true;
+	if (!view_add_facts(c->store, t->cid, t->bucket, (struct slice){ 0 }, &records, err))
+		return false;
+	later.facts = records.facts;
+	later.n_facts = records.n_facts;
+	view = view_fold(&later, t->bucket, c->mem);
+	view.version = view_version(&t->view);
 	now = derive_at(c->store, &view, c->now_us, c->mem);
 	usage_restate(&view, &now, out);
+	return true;
 }
 
 /* Of those for which nothing was written derived rows that somebody left wrong are put right. */
@@ -102,8 +114,9 @@ static bool look_only(struct changing *c, struct target **open, size_t n, struct
 	if (!views_mend_loose(c->store, seen, n_seen, c->now_us, c->mem, mended, err))
 		return false;
 	for (size_t i = 0; i < n_seen; i++)
-		if (mended[i].wrong + mended[i].late == 0)
-			restate_usage(c, CONTAINER_OF(seen[i].view, struct target, view), &out);
+		if (mended[i].wrong + mended[i].late == 0 &&
+		    !restate_usage(c, CONTAINER_OF(seen[i].view, struct target, view), &out, err))
+			return false;
 	return write_all(c->store, &out, err);
 }
 
@@ -120,7 +133,7 @@ static void doubt(struct changing *c)
 	pthread_mutex_unlock(&c->store->mutex);
 }
 
-/* New requests change little of what others have written, and who is woken sees to that. */
+/* New requests change no row of other requests. */
 static bool only_creates(const struct changing *c, const struct target *t)
 {
 	const struct cid_change *change = &t->change;
@@ -131,6 +144,13 @@ static bool only_creates(const struct changing *c, const struct target *t)
 		if (touch_of(change, &change->facts[i]) != CREATED)
 			return false;
 	return true;
+}
+
+/* The first requests of a CID need no second read: nobody can have ended them, and the pass that their
+ * wake row triggers checks their rows. */
+static bool creates_cid(const struct changing *c, const struct target *t)
+{
+	return t->view.n_facts == 0 && only_creates(c, t) && !left_undone(c, t);
 }
 
 /* Somebody else has written meanwhile.  Derives from what is there until that stays the same; then
@@ -200,54 +220,75 @@ static bool write_derived(struct store *store, const struct write_list *list, si
 	return write_all(store, &truth, err) && write_usage_first(store, &rest, err);
 }
 
-/* Writes the truth, its `ends` last, then what follows from it, and looks whether it does. */
-static bool write_changes(struct changing *c, struct target **changed, size_t n,
-			  const struct write_list *truth, const struct write_list *ends,
-			  struct err *err)
+/* Writes the derived rows of the targets, after `truth`. */
+static bool derive(struct changing *c, struct target **targets, size_t n,
+		   const struct write_list *truth, struct err *err)
 {
 	struct derived *all = arena_new_array(c->mem, struct derived, n);
-	struct cid_view *seen = arena_new_array(c->mem, struct cid_view, n);
-	struct view_wanted *wanted = arena_new_array(c->mem, struct view_wanted, n);
-	struct write_list out = *truth, nothing = { .mem = c->mem };
-	bool all_create = true;
-	size_t n_looked = 0;
+	struct write_list out = *truth;
 
 	for (size_t i = 0; i < n; i++) {
-		all[i] = derived_of(c, changed[i], &changed[i]->view, &changed[i]->after);
-		all[i].version = changed[i]->top;
-		all[i].anew = left_undone(c, changed[i]);
-		all[i].creates = !all[i].anew && only_creates(c, changed[i]);
-		all_create &= all[i].creates;
-	}
-	if (!all_create) { /* what follows from new requests alone is known before they are there */
-		if (!write_all(c->store, truth, err) || !write_all(c->store, ends, err))
-			return false;
-		out = nothing;
+		struct target *t = targets[i];
+
+		all[i] = derived_of(c, t, &t->view, &t->after);
+		all[i].version = t->top;
+		all[i].anew = left_undone(c, t);
+		all[i].creates = !all[i].anew && only_creates(c, t);
+		t->settled = true;
 	}
 	if (!read_stored(c, all, n, err))
 		return false;
 	for (size_t i = 0; i < n; i++)
 		derived_writes(c, &all[i], &out);
-	if (!write_derived(c->store, &out, all_create ? truth->n : 0, err))
-		return false;
-	for (size_t i = 0; i < n; i++) {
-		changed[i]->settled = all[i].creates;
-		if (changed[i]->settled)
-			continue;
-		seen[n_looked].cid = changed[i]->cid;
-		wanted[n_looked] = (struct view_wanted){ changed[i]->bucket, &seen[n_looked] };
-		changed[n_looked++] = changed[i];
-	}
-	if (!views_read(c->store, wanted, n_looked, &nothing, c->mem, err))
-		return false;
-	for (size_t i = 0; i < n_looked; i++) {
-		struct target *t = changed[i];
+	return write_derived(c->store, &out, truth->n, err);
+}
 
-		t->settled = view_same(&seen[i], &t->after) && view_topped_by(&seen[i], t->top);
-		if (!t->settled && !catch_up(c, t, &seen[i], err))
+/* Reads the targets again, and keeps in the list those that nobody else has changed. */
+static bool verify(struct changing *c, struct target **targets, size_t *n, struct err *err)
+{
+	struct cid_view *seen = arena_new_array(c->mem, struct cid_view, *n);
+	struct view_wanted *wanted = arena_new_array(c->mem, struct view_wanted, *n);
+	const struct write_list nothing = { .mem = c->mem };
+	size_t n_wanted = 0, n_kept = 0;
+
+	for (size_t i = 0; i < *n; i++) {
+		seen[i].cid = targets[i]->cid;
+		if (!creates_cid(c, targets[i]))
+			wanted[n_wanted++] = (struct view_wanted){ targets[i]->bucket, &seen[i] };
+	}
+	if (!views_read(c->store, wanted, n_wanted, &nothing, c->mem, err))
+		return false;
+	for (size_t i = 0; i < *n; i++) {
+		struct target *t = targets[i];
+		bool alone = view_same(&seen[i], &t->after) && view_topped_by(&seen[i], t->top);
+
+		if (alone || creates_cid(c, t))
+			targets[n_kept++] = t;
+		else if (!catch_up(c, t, &seen[i], err))
 			return false;
 	}
+	*n = n_kept;
 	return true;
+}
+
+/* The read comes before the derived rows.  Either it sees a concurrent DELETE, or the DELETE sees this
+ * change and removes the pin's row above it before it answers. */
+static bool write_changes(struct changing *c, struct target **changed, size_t n,
+			  const struct write_list *truth, const struct write_list *ends,
+			  struct err *err)
+{
+	const struct write_list nothing = { .mem = c->mem };
+	bool all_new = true;
+
+	for (size_t i = 0; i < n; i++)
+		all_new &= creates_cid(c, changed[i]);
+	if (all_new)
+		return derive(c, changed, n, truth, err);
+	if (!write_all(c->store, truth, err) || !write_all(c->store, ends, err) ||
+	    !verify(c, changed, &n, err) || !derive(c, changed, n, &nothing, err))
+		return false;
+	/* A server of the previous release relies on other writers reading last. */
+	return store_upgrade_finished(c->store) || verify(c, changed, &n, err);
 }
 
 static bool read_targets(struct changing *c, struct target **open, size_t n, bool first,

@@ -338,22 +338,33 @@ bool raise_floors(struct store *store, const struct view_wanted *views, size_t n
 static bool mend_above(struct store *store, struct view_wanted *views, size_t *n, int64_t now_us,
 		       struct arena *mem, struct err *err)
 {
+	struct view_wanted *topped = arena_new_array(mem, struct view_wanted, *n);
 	struct cid_view *mended_for = arena_new_array(mem, struct cid_view, *n);
 	struct mended *mended = arena_new_array(mem, struct mended, *n);
+	uint64_t *floors = arena_new_array(mem, uint64_t, *n);
 	struct write_list out = { .mem = mem }, nothing = out;
-	size_t changed = 0;
+	size_t changed = 0, n_topped = 0;
 
-	if (!raise_floors(store, views, *n, now_us, err) ||
-	    !views_read(store, views, *n, &nothing, mem, err) ||
-	    !views_mend(store, views, *n, now_us, &out, mended, err) ||
-	    !write_usage_first(store, &out, err))
+	if (!raise_floors(store, views, *n, now_us, err))
 		return false;
 	for (size_t i = 0; i < *n; i++)
-		mended_for[i] = *views[i].view;
+		floors[i] = views[i].view->floor;
 	if (!views_read(store, views, *n, &nothing, mem, err))
 		return false;
+	/* Rows are written only at a version that was stored before the read began.  A higher one
+	 * may follow an end that the read has missed. */
+	for (size_t i = 0; i < *n; i++) {
+		mended_for[i] = *views[i].view;
+		if (view_version(&mended_for[i]) == floors[i])
+			topped[n_topped++] = views[i];
+	}
+	if (!views_mend(store, topped, n_topped, now_us, &out, mended, err) ||
+	    !write_usage_first(store, &out, err) ||
+	    !views_read(store, views, *n, &nothing, mem, err))
+		return false;
 	for (size_t i = 0; i < *n; i++)
-		if (!view_same(&mended_for[i], views[i].view))
+		if (view_version(&mended_for[i]) != floors[i] ||
+		    !view_same(&mended_for[i], views[i].view))
 			views[changed++] = views[i];
 	*n = changed;
 	return true;
