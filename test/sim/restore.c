@@ -120,6 +120,8 @@ static void lose_the_past(struct sim *sim)
 		    w->soonest_expiry > r->wanted_until[w->cid])
 			r->wanted_until[w->cid] = w->soonest_expiry;
 		doubt(w, i < r->n_wishes ? &r->wishes[i] : NULL);
+		w->deleted = i < r->n_wishes && r->wishes[i].deleted;
+		w->versions = i < r->n_wishes ? r->wishes[i].versions : (struct wish_versions){ 0 };
 	}
 	for (unsigned c = 0; c < SIM_CIDS; c++)
 		sim->denied[c] = KNOWN_MAYBE;

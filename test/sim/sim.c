@@ -82,11 +82,9 @@ static size_t pick(void *ctx, size_t n)
 }
 
 /* One place to interleave at a call is enough: what runs between two calls is nobody else's. */
-static enum store_mem_fate fate(void *ctx, void *instance, enum store_mem_call call,
-				const struct store_write *write)
+static enum store_mem_fate draw_fate(struct sim *sim, struct process *p, enum store_mem_call call,
+				     const struct store_write *write)
 {
-	struct sim *sim = ctx;
-	struct process *p = instance;
 	const struct sim_fault *f = &sim->fault;
 
 	if (!p || sim->frozen)
@@ -106,6 +104,16 @@ static enum store_mem_fate fate(void *ctx, void *instance, enum store_mem_call c
 	if (call == STORE_MEM_WRITE && sim_chance(sim, f->late))
 		return FATE_LATE;
 	return FATE_LAND;
+}
+
+static enum store_mem_fate fate(void *ctx, void *instance, enum store_mem_call call,
+				const struct store_write *write)
+{
+	enum store_mem_fate drawn = draw_fate(ctx, instance, call, write);
+
+	if (call == STORE_MEM_WRITE && drawn <= FATE_LATE)
+		sim_note_write(ctx, write);
+	return drawn;
 }
 
 /* ---- fibers ---------------------------------------------------------------------------- */

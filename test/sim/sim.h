@@ -24,7 +24,7 @@
  * acknowledged request, change and deletion is honoured; the world has come to rest when
  * it finds nothing twice, with a whole sweep and a whole comparison in between, and
  * a world that does not within QUIET_US has failed.  While it runs, every pin/rm is checked
- * against what users were promised.
+ * against what users were promised, and every write against the DELETEs that were answered.
  */
 #pragma once
 
@@ -70,6 +70,11 @@ struct wish_set { /* what a user may change, but for the expiry */
 	unsigned tag;
 };
 
+struct wish_versions { /* the highest that a cluster store has written for a pin */
+	uint64_t listed, unlisted;
+	uint64_t billed, unbilled;
+};
+
 struct wish { /* a request as its user remembers it */
 	struct ulid id;
 	unsigned owner, cid;
@@ -81,6 +86,8 @@ struct wish { /* a request as its user remembers it */
 	int64_t changed_at;         /* mono; of the last answer */
 	int64_t asked_expiry;       /* when it was made */
 	enum known made, ended;
+	bool deleted; /* a DELETE was answered with success */
+	struct wish_versions versions;
 	bool repeated; /* several calls make it: what one of them did not do another may have */
 	int64_t asked_at, made_at, ended_at;   /* mono; of question, answer, question */
 	int64_t soonest_expiry, latest_expiry; /* over all that may count; 0 = never expires */
@@ -271,6 +278,10 @@ bool sim_check_lists(struct sim *sim, struct store *store, const struct truth *t
 		     struct arena *mem, struct err *err);
 /* Metering agrees with the pins. */
 bool sim_check_usage(struct sim *sim, struct store *store, struct arena *mem, struct err *err);
+/* Records a write to a cluster store that takes effect, and checks its pin with the next function. */
+void sim_note_write(struct sim *sim, const struct store_write *write);
+/* A pin whose DELETE was answered is neither listed nor billed. */
+void sim_check_deleted(struct sim *sim, const struct wish *w);
 
 /* ---- what a user does (users.c) ---- */
 struct pins *sim_pins_new(struct process *process);

@@ -255,6 +255,8 @@ void sim_end(struct sim *sim, struct pins *pins, struct wish *w, struct arena *m
 	w->ended = known(&c, pins_remove(pins, &c.call, &(struct pin_target){ .id = w->id }, 1, mem,
 					 &c.result, &c.mark, &c.err));
 	sim_trace(sim, "user %u ends %u: %s", w->owner, number_of(sim, w), told(&c, w->ended));
+	w->deleted |= w->ended == KNOWN_YES;
+	sim_check_deleted(sim, w);
 }
 
 static void end(struct sim *sim, struct pins *pins, struct arena *mem)
