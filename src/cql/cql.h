@@ -154,7 +154,8 @@ struct cql_call {
 	 * first one in `WHERE token(id) > ? AND token(id) <= ?`.  It goes to a node that has it.
 	 * 0: none. */
 	int64_t near;
-	bool idempotent;                          /* carrying it out twice does no harm */
+	bool idempotent;    /* carrying it out twice does no harm */
+	bool across_tables; /* a batch may write one partition key in several tables of a keyspace */
 	enum cql_consistency consistency, serial; /* 0: the session's; the server's */
 	/* Of what is written, since 1970.  0: this machine's when the call begins, later than that of
 	 * any call before in the session, and the same for all tries; with an IF the server's.  So the

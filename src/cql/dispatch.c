@@ -153,9 +153,9 @@ static unsigned count_items(const struct cql_call *call)
 	return call->n_batch > 0 ? call->n_batch : 1;
 }
 
-static bool is_same(const struct place *a, const struct place *b)
+static bool is_same(const struct place *a, const struct place *b, bool any_table)
 {
-	return a->token == b->token && slice_eq(a->table->table, b->table->table) &&
+	return a->token == b->token && (any_table || slice_eq(a->table->table, b->table->table)) &&
 	       slice_eq(a->table->keyspace, b->table->keyspace);
 }
 
@@ -176,7 +176,7 @@ static bool read_call(struct cql *db, struct cql_call *call, struct err *err)
 		call->conditional |= item.statement->conditional;
 		if (!first.table)
 			first = place;
-		else if (place.table && !is_same(&first, &place))
+		else if (place.table && !is_same(&first, &place, call->across_tables))
 			return err_set(err, ERR_INVALID,
 				       "a CQL batch must not span several partitions: %.*s",
 				       SLICE_FMT(item.statement->text));

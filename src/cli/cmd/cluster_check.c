@@ -674,6 +674,8 @@ static void add_marker(struct values *v, const struct cql_column *marker, enum t
 		}
 	if (slice_eq_str(marker->name, "place"))
 		values_add_place(v, token);
+	else if (slice_eq_str(marker->name, "[timestamp]"))
+		values_add_number(v, 1);
 	else
 		values_add_number(v, token - (v->n == 0));
 }

@@ -468,6 +468,8 @@ bool layout_has(const struct layout_statement *s)
 
 	if (s->verb != LAYOUT_PLACE && (s->n_equal > 0 || s->after || s->until))
 		return false;
+	if (s->dated && s->verb != LAYOUT_PUT && s->verb != LAYOUT_DELETE)
+		return false;
 	switch (s->verb) {
 	case LAYOUT_PUT:
 		return s->group >= first && s->group <= last;
@@ -570,9 +572,15 @@ static void put_insert(const struct layout_statement *s, const struct table_sche
 	buf_add_byte(out, ')');
 }
 
+bool layout_dates_last(const struct layout_statement *s)
+{
+	return s->verb == LAYOUT_PUT && table_schema(s->table)->n_groups == 1;
+}
+
 void layout_text(const struct layout_statement *s, const char *keyspace, struct buf *out)
 {
 	const struct table_schema *schema = table_schema(s->table);
+	const char *using = s->dated ? " USING TIMESTAMP ?" : "";
 	const struct column *next;
 
 	assert(layout_has(s));
@@ -582,9 +590,11 @@ void layout_text(const struct layout_statement *s, const char *keyspace, struct 
 		 * one of them is. */
 		if (schema->n_groups == 1) {
 			put_insert(s, schema, keyspace, out);
+			buf_add_str(out, using);
 			return;
 		}
-		buf_printf(out, "UPDATE %s.%s" LAYOUT_SUFFIX " SET ", keyspace, schema->name);
+		buf_printf(out, "UPDATE %s.%s" LAYOUT_SUFFIX "%s SET ", keyspace, schema->name,
+			   using);
 		put_set(schema, s->group, out);
 		put_where(schema, schema->n_key, out);
 		return;
@@ -592,7 +602,7 @@ void layout_text(const struct layout_statement *s, const char *keyspace, struct 
 		buf_add_str(out, "DELETE ");
 		if (s->group)
 			put_names(schema, false, s->group, out);
-		buf_printf(out, " FROM %s.%s" LAYOUT_SUFFIX, keyspace, schema->name);
+		buf_printf(out, " FROM %s.%s" LAYOUT_SUFFIX "%s", keyspace, schema->name, using);
 		put_where(schema, schema->n_key, out);
 		return;
 	case LAYOUT_SWAP:

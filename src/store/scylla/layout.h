@@ -138,7 +138,10 @@ struct layout_statement {
 	uint8_t group;   /* 0 for tables with one group, or for the whole row */
 	uint8_t n_equal; /* LAYOUT_PLACE */
 	bool after, until;
+	bool dated; /* PUT and DELETE: takes its own timestamp; see layout_dates_last() */
 };
+/* Whether the timestamp of a dated statement is its last value; otherwise it is the first. */
+bool layout_dates_last(const struct layout_statement *s);
 /* Is there such a statement?  The store makes no other, and `pinfold cql check` tries all. */
 bool layout_has(const struct layout_statement *s);
 void layout_text(const struct layout_statement *s, const char *keyspace, struct buf *out);

@@ -48,23 +48,24 @@ static size_t place_of(const struct layout_statement *s)
 {
 	size_t i = ((s->verb * TABLE_COUNT + s->table) * GROUPS + s->group) * EQUALS + s->n_equal;
 
-	i = i * 4 + 2 * s->until + s->after;
+	i = i * FLAGS + 4 * s->dated + 2 * s->until + s->after;
 	assert(s->group < GROUPS && s->n_equal < EQUALS && i < STATEMENTS);
 	return i;
 }
 
 bool statement_at(size_t i, struct layout_statement *out)
 {
-	size_t table = i / 4 / EQUALS / GROUPS;
+	size_t table = i / FLAGS / EQUALS / GROUPS;
 
 	assert(i < STATEMENTS);
 	*out = (struct layout_statement){
 		.verb = (enum layout_verb)(table / TABLE_COUNT),
 		.table = (enum table)(table % TABLE_COUNT),
-		.group = i / 4 / EQUALS % GROUPS,
-		.n_equal = i / 4 % EQUALS,
+		.group = i / FLAGS / EQUALS % GROUPS,
+		.n_equal = i / FLAGS % EQUALS,
 		.after = i % 2,
 		.until = i / 2 % 2,
+		.dated = i / 4 % 2,
 	};
 	return layout_has(out);
 }

@@ -32,7 +32,8 @@ void values_add_group(struct values *v, enum table table, uint8_t group, const v
 /* A place for each struct layout_statement. */
 #define GROUPS     4
 #define EQUALS     8
-#define STATEMENTS ((LAYOUT_PLACES + 1) * TABLE_COUNT * GROUPS * EQUALS * 4)
+#define FLAGS      8
+#define STATEMENTS ((LAYOUT_PLACES + 1) * TABLE_COUNT * GROUPS * EQUALS * FLAGS)
 
 struct statements { /* of one session; any thread */
 	struct cql *db;

@@ -45,6 +45,7 @@ struct store_scylla {
 	_Atomic bool finished;             /* as tables_finished() */
 	_Atomic int64_t pending_until;     /* monotonic us: when that is read again */
 	_Atomic uint64_t writes, bytes;
+	int64_t database_us, database_mono_us; /* its clock and ours at one moment; 0: not known */
 	bool (*may_write)(void *ctx, struct err *err);
 	void *may_write_ctx;
 	struct statements statements;
@@ -193,6 +194,8 @@ static int64_t date(struct store_scylla *s)
 struct addition { /* to a total */
 	struct owner_total more;
 	bool held, added; /* as totals.h has it */
+	size_t n_batch;   /* of the first of an owner: how many are written with it */
+	struct cql_batch_item *items;
 };
 
 /* What one caller has under way at once. */
@@ -207,21 +210,49 @@ struct flight {
 	size_t n_first; /* the others begin when these are carried out; 0: all at once */
 };
 
-static struct slice write_values(struct flight *f, const struct store_write *w, uint16_t *n)
+static struct layout_statement statement_for(const struct store_write *w, bool dated)
 {
+	return (struct layout_statement){
+		.verb = w->kind == WRITE_DELETE ? LAYOUT_DELETE : LAYOUT_PUT,
+		.table = w->table,
+		.group = w->group,
+		.dated = dated,
+	};
+}
+
+static struct slice write_values(struct flight *f, const struct store_write *w, bool dated,
+				 uint16_t *n)
+{
+	const struct layout_statement what = statement_for(w, dated);
 	bool deletes = w->kind == WRITE_DELETE;
 	VALUES v = { 0 };
 
+	if (dated && !layout_dates_last(&what))
+		values_add_number(&v, (int64_t)w->version);
 	/* An UPDATE names the values first. */
 	if (!deletes && w->group)
 		values_add_group(&v, w->table, w->group, w->row);
 	values_add_key(&v, f->store->statements.stripes, w->table, w->row);
 	if (!deletes && !w->group)
 		values_add_group(&v, w->table, 0, w->row);
+	if (dated && layout_dates_last(&what))
+		values_add_number(&v, (int64_t)w->version);
 	*n = v.n;
 	f->store->writes++;
 	f->store->bytes += v.bytes.len;
 	return arena_copy(f->mem, buf_slice(&v.bytes));
+}
+
+static void set_items(struct cql_call *call, const struct cql_batch_item *items, size_t n)
+{
+	if (n > 1) {
+		call->batch = items;
+		call->n_batch = (uint16_t)n;
+	} else {
+		call->statement = items->statement;
+		call->values = items->values;
+		call->n_values = items->n_values;
+	}
 }
 
 /* A total is added to when its call begins, and no sooner: other calls write the sum as well, and
@@ -230,15 +261,21 @@ static void complete_total(void *flight, size_t i, struct cql_call *call)
 {
 	struct flight *f = flight;
 	struct addition *a = f->additions[i];
-	struct owner_total sum;
-	const struct store_write w = { .table = TABLE_OWNER_TOTALS, .row = &sum };
+	struct owner_total more[STATUS_COUNT], sums[STATUS_COUNT];
 
 	if (!a)
 		return;
-	totals_add(f->store->totals, &a->more, clock_wall_us(f->store->clock), &sum,
-		   &call->timestamp_us);
-	a->added = true;
-	call->values = write_values(f, &w, &call->n_values);
+	for (size_t k = 0; k < a->n_batch; k++)
+		more[k] = a[k].more;
+	totals_add_together(f->store->totals, more, a->n_batch, clock_wall_us(f->store->clock),
+			    sums, &call->timestamp_us);
+	for (size_t k = 0; k < a->n_batch; k++) {
+		const struct store_write w = { .table = TABLE_OWNER_TOTALS, .row = &sums[k] };
+
+		a[k].added = true;
+		a->items[k].values = write_values(f, &w, false, &a->items[k].n_values);
+	}
+	set_items(call, a->items, a->n_batch);
 }
 
 static bool run_calls(struct flight *f, struct cql_rows *rows, struct err *err)
@@ -290,28 +327,42 @@ static bool read_in_flight(struct flight *f, const struct store_reading *what, s
 	return reading_begin(&r, f->mem, &call, err) && take_off(f, call, &r, NULL, err);
 }
 
-static bool write_item(struct flight *f, const struct store_write *w, struct cql_batch_item *out,
-		       struct err *err)
+static bool write_item(struct flight *f, const struct store_write *w, bool dated,
+		       struct cql_batch_item *out, struct err *err)
 {
-	struct layout_statement what = {
-		.verb = w->kind == WRITE_DELETE ? LAYOUT_DELETE : LAYOUT_PUT,
-		.table = w->table,
-		.group = w->group,
-	};
+	const struct layout_statement what = statement_for(w, dated);
 
 	if (!statement_of(&f->store->statements, &what, &out->statement, err))
 		return false;
-	out->values = write_values(f, w, &out->n_values);
+	out->values = write_values(f, w, dated, &out->n_values);
 	return true;
 }
 
-/* What one statement can write with the first of them: what lies in its place and has its time. */
-static bool goes_along(struct stripes *stripes, const struct store_write *first,
+/* The records and the copies of a CID have the same partition key, so one batch can hold both. */
+static enum table batch_table(enum table table)
+{
+	return table == TABLE_PLACEMENTS_BY_CID ? TABLE_PINS_BY_CID : table;
+}
+
+/* ScyllaDB refuses USING TIMESTAMP more than three days ahead of its clock, though it accepts any
+ * timestamp of a whole request. */
+static bool may_date(const struct store_scylla *s, uint64_t version)
+{
+	int64_t since_us = clock_mono_us(s->clock) - s->database_mono_us;
+
+	return s->database_us > 0 && version < (uint64_t)(s->database_us + since_us + US_PER_DAY);
+}
+
+/* Whether a write can join the batch of `first`, which has the lowest version of its partition. */
+static bool goes_along(struct store_scylla *s, const struct store_write *first,
 		       const struct store_write *w)
 {
-	return w->table == first->table && w->version == first->version && w->kind != WRITE_ADD &&
+	struct stripes *stripes = s->statements.stripes;
+
+	return batch_table(w->table) == batch_table(first->table) && w->kind != WRITE_ADD &&
+	       (w->version == first->version || may_date(s, w->version)) &&
 	       stripes_token(stripes, w->table, w->row) ==
-		       stripes_token(stripes, w->table, first->row);
+		       stripes_token(stripes, first->table, first->row);
 }
 
 /* Writes the first of `n`, and those behind it that can go along; *done tells how many. */
@@ -320,25 +371,17 @@ static bool write_in_flight(struct flight *f, const struct store_write *w, size_
 {
 	const size_t most = n < BATCH_MAX ? n : BATCH_MAX;
 	struct cql_batch_item *items = arena_new_array(f->mem, struct cql_batch_item, most);
-	struct cql_call call = { .idempotent = true, .timestamp_us = at };
+	struct cql_call call = { .idempotent = true, .across_tables = true, .timestamp_us = at };
 	size_t bytes = 0, i = 0;
 
 	assert(at > 0); /* a time-stamp */
 	do {
-		if (!write_item(f, &w[i], &items[i], err))
+		if (!write_item(f, &w[i], w[i].version != w->version, &items[i], err))
 			return false;
 		bytes += items[i++].values.len;
-	} while (i < most && bytes < BATCH_BYTES &&
-		 goes_along(f->store->statements.stripes, w, &w[i]));
+	} while (i < most && bytes < BATCH_BYTES && goes_along(f->store, w, &w[i]));
 	*done = i;
-	if (i > 1) {
-		call.batch = items;
-		call.n_batch = (uint16_t)i;
-	} else {
-		call.statement = items->statement;
-		call.values = items->values;
-		call.n_values = items->n_values;
-	}
+	set_items(&call, items, i);
 	return take_off(f, call, NULL, NULL, err);
 }
 
@@ -394,21 +437,48 @@ static void sum_up(struct additions *all, const struct owner_total *more, struct
 	all->at[all->n++] = (struct addition){ .more = *more };
 }
 
+static int compare_additions(const void *a, const void *b)
+{
+	return row_key_cmp(TABLE_OWNER_TOTALS, &((const struct addition *)a)->more,
+			   &((const struct addition *)b)->more, 3);
+}
+
+/* Holds the rows of the first owner and writer among the `n` additions at `a`, as one batch. */
+static bool hold_batch(struct flight *f, struct addition *a, size_t n, struct err *err)
+{
+	const struct layout_statement put = { .verb = LAYOUT_PUT, .table = TABLE_OWNER_TOTALS };
+	const struct owner_total first = a->more;
+	const uint16_t writer =
+		stripes_next_writer(f->store->statements.stripes, first.owner, first.writer,
+				    clock_wall_us(f->store->clock) / US_PER_MS);
+
+	a->items = arena_new_array(f->mem, struct cql_batch_item, STATUS_COUNT);
+	for (size_t i = 0; i < n && i < STATUS_COUNT; i++) {
+		if (row_key_cmp(TABLE_OWNER_TOTALS, &a[i].more, &first, 2) != 0)
+			break;
+		a[i].more.writer = writer;
+		a[i].held = hold_total(f->store, &a[i].more, err);
+		if (!a[i].held ||
+		    !statement_of(&f->store->statements, &put, &a->items[i].statement, err))
+			return false;
+		a->n_batch++;
+	}
+	return true;
+}
+
 /* Their values are left to complete_total(). */
 static bool totals_in_flight(struct flight *f, struct additions *all, struct err *err)
 {
-	const struct layout_statement put = { .verb = LAYOUT_PUT, .table = TABLE_OWNER_TOTALS };
-
-	for (size_t i = 0; i < all->n; i++) {
-		struct cql_call call = { .idempotent = true };
+	if (all->n > 1)
+		qsort(all->at, all->n, sizeof(*all->at), compare_additions);
+	for (size_t i = 0; i < all->n; i += all->at[i].n_batch) {
 		struct addition *a = &all->at[i];
+		struct cql_call call = { .idempotent = true };
 
-		a->more.writer = stripes_next_writer(f->store->statements.stripes, a->more.owner,
-						     a->more.writer,
-						     clock_wall_us(f->store->clock) / US_PER_MS);
-		a->held = hold_total(f->store, &a->more, err);
-		if (!a->held || !statement_of(&f->store->statements, &put, &call.statement, err) ||
-		    !take_off(f, call, NULL, a, err))
+		if (!hold_batch(f, a, all->n - i, err))
+			return false;
+		set_items(&call, a->items, a->n_batch);
+		if (!take_off(f, call, NULL, a, err))
 			return false;
 	}
 	return true;
@@ -423,8 +493,8 @@ static int compare_placed(const void *a, const void *b)
 {
 	const struct placed_write *x = a, *y = b;
 
-	if (x->write->table != y->write->table)
-		return x->write->table < y->write->table ? -1 : 1;
+	if (batch_table(x->write->table) != batch_table(y->write->table))
+		return batch_table(x->write->table) < batch_table(y->write->table) ? -1 : 1;
 	if (x->token != y->token)
 		return x->token < y->token ? -1 : 1;
 	if (x->write->version != y->write->version)
@@ -733,6 +803,7 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		       struct err *err)
 {
 	struct store_scylla *s;
+	struct err unknown;
 	bool finished;
 
 	assert(store_scylla_keyspace_ok(options->keyspace));
@@ -760,6 +831,9 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		return false;
 	}
 	s->finished = finished;
+	if (!store_scylla_clock(&s->backend, &s->database_us, &unknown))
+		s->database_us = 0; /* writes of different versions then go separately */
+	s->database_mono_us = clock_mono_us(s->clock);
 	*out = &s->backend;
 	return true;
 }

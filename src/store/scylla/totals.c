@@ -84,21 +84,34 @@ bool totals_hold(struct totals *totals, const struct owner_total *key)
 	return known;
 }
 
+void totals_add_together(struct totals *totals, const struct owner_total *more, size_t n,
+			 int64_t now_us, struct owner_total *sums, int64_t *at)
+{
+	pthread_mutex_lock(&totals->mutex);
+	*at = now_us;
+	for (size_t i = 0; i < n; i++) {
+		const struct total *e = *place(totals, &more[i]);
+
+		assert(e && e->writing > 0);
+		if (e->at >= *at)
+			*at = e->at + 1;
+	}
+	for (size_t i = 0; i < n; i++) {
+		struct total *e = *place(totals, &more[i]);
+
+		e->sum.pins = plus(e->sum.pins, more[i].pins);
+		e->sum.bytes = plus(e->sum.bytes, more[i].bytes);
+		e->at = *at;
+		sums[i] = e->sum;
+		sums[i].owner = more[i].owner;
+	}
+	pthread_mutex_unlock(&totals->mutex);
+}
+
 void totals_add(struct totals *totals, const struct owner_total *more, int64_t now_us,
 		struct owner_total *sum, int64_t *at)
 {
-	struct total *e;
-
-	pthread_mutex_lock(&totals->mutex);
-	e = *place(totals, more);
-	assert(e && e->writing > 0);
-	e->sum.pins = plus(e->sum.pins, more->pins);
-	e->sum.bytes = plus(e->sum.bytes, more->bytes);
-	e->at = now_us > e->at ? now_us : e->at + 1;
-	*sum = e->sum;
-	sum->owner = more->owner;
-	*at = e->at;
-	pthread_mutex_unlock(&totals->mutex);
+	totals_add_together(totals, more, 1, now_us, sum, at);
 }
 
 void totals_let_go(struct totals *totals, const struct owner_total *key, bool doubted)

@@ -21,6 +21,10 @@ bool totals_hold(struct totals *totals, const struct owner_total *key);
 void totals_add(struct totals *totals, const struct owner_total *more, int64_t now_us,
 		struct owner_total *sum, int64_t *at);
 
+/* The same for `n` different rows that are written with one timestamp. */
+void totals_add_together(struct totals *totals, const struct owner_total *more, size_t n,
+			 int64_t now_us, struct owner_total *sums, int64_t *at);
+
 /* `doubted`: something was added whose sum may not be stored, so the row has to be read again. */
 void totals_let_go(struct totals *totals, const struct owner_total *key, bool doubted);
 
