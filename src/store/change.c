@@ -13,7 +13,7 @@ bool change_decide(struct changing *c, struct target *t, struct err *err)
 	t->version = store_version(c->store, t->bucket, view_version(&t->view), c->now_us);
 	t->view.next = t->version;
 	memset(&t->change, 0, sizeof(t->change));
-	if (!c->decide(t->ctx, &t->view, c->now_us, c->mem, &t->change, err))
+	if (!c->call->decide(t->ctx, &t->view, c->now_us, c->mem, &t->change, err))
 		return false;
 	t->carried_over |= t->change.carried_over;
 	t->after = view_apply(&t->view, &t->change, c->mem);
@@ -78,7 +78,8 @@ static bool stale(const struct target *t, const struct request *r, enum touch to
 		return true;
 	if (r->life != REQUEST_LIVE)
 		return false;
-	return c->n_desired + c->n_observed + c->n_forget > 0 || change_empty(c) ||
+	return c->n_desired + c->n_observed + c->n_forget > 0 || t->owed ||
+	       (change_empty(c) && !c->repaired) ||
 	       (expires_at != 0 && now->now_us >= expires_at - now->expiring_us);
 }
 
@@ -133,6 +134,10 @@ bool read_stored(struct changing *c, const struct derived *all, size_t n, struct
 			/* An id is never used again, so of a new one nothing is stored. */
 			if (!d->anew && d->touch[k] == CREATED)
 				continue;
+			if (!d->anew && d->target->row) {
+				d->stored[k].row = d->target->row;
+				continue;
+			}
 			from[m] = &d->stored[k];
 			wanted[m++] = d->stored[k];
 		}
@@ -254,6 +259,9 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 		was_tags = row_index_tags(was, mem);
 	if (live)
 		is = derive_owner_pin(&d->is, r, &d->now, was);
+	if (how->cluster)
+		d->target->row =
+			live && d->is.n_requests == 1 ? row_copy(TABLE_OWNER_PINS, &is, mem) : NULL;
 	if (!d->target->carried_over)
 		note_status(c, was, live ? &is : NULL);
 	if (live || (was && !how->anew))
@@ -307,8 +315,8 @@ static bool change_serial(struct changing *c, struct err *err)
 		    !change_decide(c, t, err))
 			return false;
 		wake_writes(t, t->change.wake, t->change.n_wake, WRITE_PUT, &out);
-		if (c->first && !change_empty(&t->change))
-			wake_writes(t, c->first, 1, WRITE_PUT, &out);
+		if (c->call->first && !change_empty(&t->change))
+			wake_writes(t, c->call->first, 1, WRITE_PUT, &out);
 		view_truth_writes(&t->change, t->cid, t->bucket, t->version, &out, &out);
 		d = derived_of(c, t, &t->view, &t->after);
 		if (!read_stored(c, &d, 1, err))
@@ -345,26 +353,26 @@ static bool change(struct changing *c, struct err *err)
 	return ok;
 }
 
-bool store_change_announced(struct store *store, const struct slice *cids, void *const *ctxs,
-			    size_t n, const struct wake *first, const struct event_row *events,
-			    store_decide *decide_fn, struct arena *mem, struct err *err)
+bool store_change_with(struct store *store, const struct change_call *call, struct arena *mem,
+		       struct err *err)
 {
+	const size_t n = call->n;
 	struct target *targets = arena_new_array(mem, struct target, n);
 	/* Who is woken sees to those that were made before one failed. */
-	size_t most = store_serial(store) || !first ? n : TOGETHER_MAX;
+	size_t most = store_serial(store) || !call->first ? n : TOGETHER_MAX;
 	bool ok = true, written = false;
 
 	for (size_t i = 0; i < n; i++)
-		targets[i] = (struct target){ .cid = cids[i],
-					      .bucket = store_bucket(store, cids[i]),
-					      .ctx = ctxs[i],
-					      .announcement = events ? &events[i] : NULL };
+		targets[i] =
+			(struct target){ .cid = call->cids[i],
+					 .bucket = store_bucket(store, call->cids[i]),
+					 .ctx = call->ctxs[i],
+					 .announcement = call->events ? &call->events[i] : NULL };
 	for (size_t i = 0; i < n && ok; i += most) {
 		struct changing c = { .store = store,
 				      .targets = targets + i,
 				      .n = n - i < most ? n - i : most,
-				      .first = first,
-				      .decide = decide_fn,
+				      .call = call,
 				      .mem = mem };
 
 		ok = change(&c, err);
@@ -374,6 +382,15 @@ bool store_change_announced(struct store *store, const struct slice *cids, void 
 	if (!ok && written && err->code != ERR_CORRUPT && err->code != ERR_INTERNAL)
 		err->code = ERR_TIMEOUT;
 	return ok;
+}
+
+bool store_change_announced(struct store *store, const struct slice *cids, void *const *ctxs,
+			    size_t n, const struct wake *first, const struct event_row *events,
+			    store_decide *decide_fn, struct arena *mem, struct err *err)
+{
+	const struct change_call call = { cids, ctxs, n, first, events, decide_fn };
+
+	return store_change_with(store, &call, mem, err);
 }
 
 bool store_change_waking(struct store *store, const struct slice *cids, void *const *ctxs, size_t n,

@@ -16,6 +16,13 @@ struct target { /* one CID of a change */
 	/* In a cluster: */
 	uint64_t top; /* belongs to this change alone, and is above all that it has seen */
 	bool settled; /* nothing is left to decide */
+	const struct memo *memo;     /* `view` is from this one; NULL: it was read */
+	struct wake cover;           /* the wake row that it relies on; due_at 0: none */
+	bool owed;                   /* a memo had deferred rows, and they are not written yet */
+	bool deferred;               /* this change defers its rows too */
+	bool raised_floor;           /* as part of this change */
+	bool disturbed;              /* somebody else has written, so nothing is remembered */
+	const struct owner_pin *row; /* as stored, if the CID has one request; NULL: not known */
 };
 
 struct status_change {
@@ -27,8 +34,7 @@ struct changing {
 	struct store *store;
 	struct target *targets;
 	size_t n;
-	const struct wake *first; /* NULL, or what each of them wakes */
-	store_decide *decide;
+	const struct change_call *call;
 	struct arena *mem;
 	int64_t now_us;
 	struct status_change *statuses; /* reported when all is written */
@@ -60,6 +66,20 @@ void event_write(const struct event_row *event, struct write_list *out);
 
 /* Carries out a change on a back end that other processes write to. */
 bool change_cluster(struct changing *c, struct err *err) MUST_CHECK;
+
+/* ---- memos (change_memos.c) ---- */
+
+/* Takes the target's memo out of the table.  Returns true if it replaces the first read. */
+bool memo_recall(struct changing *c, struct target *t, bool doubted);
+
+/* What the first decision is told; NULL if the handle remembers nothing. */
+const struct deferral *memo_deferral(struct changing *c, const struct target *t, bool doubted);
+
+/* Whether a read of the copies alone verifies the target's memo. */
+bool memo_copies_suffice(const struct changing *c, const struct target *t);
+
+/* Remembers the target after a successful change, if the next change can use that. */
+void memo_keep(struct changing *c, const struct target *t);
 
 /* ---- derived rows ---- */
 

@@ -3,6 +3,7 @@
  *
  *	read -> decide -> wake rows -> records and copies -> read again -> derived rows
  *
+ * A memo (memos.h) can replace the first read, and a change of copies can defer the last two steps.
  * docs/consistency.md explains the protocol.  The statements of one step run concurrently.
  */
 #include <assert.h>
@@ -29,18 +30,20 @@ static size_t change_parts(const struct cid_change *change, uint64_t *top)
 	return n + change->n_desired + change->n_observed;
 }
 
-/* One part above all others dates the new view itself.  Else the floor does.  It goes before a
- * deletion, which cannot be read: who comes after us, should we not come to the end, has to know
- * what his rows must be above. */
+/* A single part above all others gives the new view its version; otherwise the floor does.  The floor
+ * precedes a deletion, which cannot be read, so that a later writer knows what to exceed.  It also
+ * accompanies every record but a CID's first, for memo_copies_suffice(). */
 static void truth_writes(struct changing *c, struct target *t, struct write_list *before,
 			 struct write_list *out, struct write_list *last)
 {
 	bool deletes = t->change.n_forget + t->change.n_bury > 0;
+	bool adds_record = t->change.n_facts > 0 && t->view.n_facts > 0;
 	size_t n = change_parts(&t->change, &t->top);
 	uint64_t seen = view_version(&t->view);
 
 	view_truth_writes(&t->change, t->cid, t->bucket, t->version, out, last);
-	if (n == 1 && !deletes && t->top > seen)
+	t->raised_floor = !t->deferred && (n != 1 || deletes || adds_record || t->top <= seen);
+	if (!t->raised_floor)
 		return;
 	t->top = store_version(c->store, t->bucket, t->top > seen ? t->top : seen, c->now_us);
 	view_floor_write(t->cid, t->bucket, WRITE_PUT, t->top, deletes ? before : out);
@@ -53,20 +56,32 @@ static bool floor_outlived(const struct target *t, int64_t now_us)
 	       now_us > FLOOR_KEPT_US && t->view.floor < (uint64_t)(now_us - FLOOR_KEPT_US);
 }
 
-/* Who has changed the CID before may not have come to his end: one of ours has failed, or a wake
- * row was still there when it was due. */
-static bool left_undone(const struct changing *c, const struct target *t)
+/* True if a recent change through this handle may have stopped halfway at this CID. */
+static bool is_doubted(const struct changing *c, const struct target *t)
 {
-	const struct cid_change *change = &t->change;
 	int64_t until;
 
-	for (size_t i = 0; i < change->n_woken; i++)
-		if (change->woken[i].due_at <= c->now_us)
-			return true;
 	pthread_mutex_lock(&c->store->mutex);
 	until = c->store->doubted_until[t->bucket % VERSION_STRIPES];
 	pthread_mutex_unlock(&c->store->mutex);
 	return clock_mono_us(c->store->options.clock) < until;
+}
+
+/* True if derived rows may be missing, and it is not known which. */
+static bool left_undone(const struct changing *c, const struct target *t)
+{
+	const struct cid_change *change = &t->change;
+
+	for (size_t i = 0; i < change->n_woken; i++)
+		if (change->woken[i].due_at <= c->now_us)
+			return true;
+	return (t->owed && !t->memo) || is_doubted(c, t);
+}
+
+/* True if the round has rows to write for the target, apart from repairs. */
+static bool has_writes(const struct target *t)
+{
+	return !change_empty(&t->change) || (t->memo && t->owed && !t->deferred);
 }
 
 /* Records and copies are read separately, so a view may lack an end that is below its highest version.
@@ -103,20 +118,25 @@ static bool look_only(struct changing *c, struct target **open, size_t n, struct
 	for (size_t i = 0; i < n; i++) {
 		struct target *t = open[i];
 
-		if (!change_empty(&t->change))
+		if (has_writes(t))
 			continue;
 		t->settled = true;
+		if (t->memo) /* its rows were right when it was made */
+			continue;
 		if (floor_outlived(t, c->now_us))
 			view_floor_write(t->cid, t->bucket, WRITE_DELETE, t->view.floor, &out);
-		if (!t->change.repaired)
+		if (!t->change.repaired || t->owed)
 			seen[n_seen++] = (struct view_wanted){ t->bucket, &t->view };
 	}
 	if (!views_mend_loose(c->store, seen, n_seen, c->now_us, c->mem, mended, err))
 		return false;
-	for (size_t i = 0; i < n_seen; i++)
-		if (mended[i].wrong + mended[i].late == 0 &&
-		    !restate_usage(c, CONTAINER_OF(seen[i].view, struct target, view), &out, err))
+	for (size_t i = 0; i < n_seen; i++) {
+		struct target *t = CONTAINER_OF(seen[i].view, struct target, view);
+
+		t->disturbed |= mended[i].wrong + mended[i].late > 0;
+		if (mended[i].wrong + mended[i].late == 0 && !restate_usage(c, t, &out, err))
 			return false;
+	}
 	return write_all(c->store, &out, err);
 }
 
@@ -138,7 +158,8 @@ static bool only_creates(const struct changing *c, const struct target *t)
 {
 	const struct cid_change *change = &t->change;
 
-	if (!c->first || change->n_desired + change->n_observed + change->n_forget + change->n_bury)
+	if (!c->call->first ||
+	    change->n_desired + change->n_observed + change->n_forget + change->n_bury)
 		return false;
 	for (size_t i = 0; i < change->n_facts; i++)
 		if (touch_of(change, &change->facts[i]) != CREATED)
@@ -230,7 +251,7 @@ static bool derive(struct changing *c, struct target **targets, size_t n,
 	for (size_t i = 0; i < n; i++) {
 		struct target *t = targets[i];
 
-		all[i] = derived_of(c, t, &t->view, &t->after);
+		all[i] = derived_of(c, t, t->memo ? &t->memo->derived : &t->view, &t->after);
 		all[i].version = t->top;
 		all[i].anew = left_undone(c, t);
 		all[i].creates = !all[i].anew && only_creates(c, t);
@@ -243,6 +264,13 @@ static bool derive(struct changing *c, struct target **targets, size_t n,
 	return write_derived(c->store, &out, truth->n, err);
 }
 
+/* A floor that a memo lacks means a repair, which may have written rows that the memo does not know. */
+static bool is_alone(const struct target *t, const struct cid_view *seen)
+{
+	return view_same(seen, &t->after) && view_topped_by(seen, t->top) &&
+	       (!t->memo || t->raised_floor || seen->floor == t->view.floor);
+}
+
 /* Reads the targets again, and keeps in the list those that nobody else has changed. */
 static bool verify(struct changing *c, struct target **targets, size_t *n, struct err *err)
 {
@@ -252,19 +280,28 @@ static bool verify(struct changing *c, struct target **targets, size_t *n, struc
 	size_t n_wanted = 0, n_kept = 0;
 
 	for (size_t i = 0; i < *n; i++) {
-		seen[i].cid = targets[i]->cid;
-		if (!creates_cid(c, targets[i]))
-			wanted[n_wanted++] = (struct view_wanted){ targets[i]->bucket, &seen[i] };
+		const struct target *t = targets[i];
+
+		seen[i] = t->after;
+		if (!creates_cid(c, t))
+			wanted[n_wanted++] =
+				(struct view_wanted){ t->bucket, &seen[i],
+						      memo_copies_suffice(c, t) ? VIEW_COPIES
+										: VIEW_WHOLE };
 	}
 	if (!views_read(c->store, wanted, n_wanted, &nothing, c->mem, err))
 		return false;
 	for (size_t i = 0; i < *n; i++) {
 		struct target *t = targets[i];
-		bool alone = view_same(&seen[i], &t->after) && view_topped_by(&seen[i], t->top);
 
-		if (alone || creates_cid(c, t))
+		if (creates_cid(c, t) || is_alone(t, &seen[i])) {
 			targets[n_kept++] = t;
-		else if (!catch_up(c, t, &seen[i], err))
+			continue;
+		}
+		t->disturbed = true;
+		t->settled = false;
+		/* Where only deferred rows were due, the next round repairs those that are missing. */
+		if (!change_empty(&t->change) && !catch_up(c, t, &seen[i], err))
 			return false;
 	}
 	*n = n_kept;
@@ -279,9 +316,15 @@ static bool write_changes(struct changing *c, struct target **changed, size_t n,
 {
 	const struct write_list nothing = { .mem = c->mem };
 	bool all_new = true;
+	size_t n_now = 0;
 
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		all_new &= creates_cid(c, changed[i]);
+		changed[i]->settled = changed[i]->deferred;
+		if (!changed[i]->deferred)
+			changed[n_now++] = changed[i];
+	}
+	n = n_now;
 	if (all_new)
 		return derive(c, changed, n, truth, err);
 	if (!write_all(c->store, truth, err) || !write_all(c->store, ends, err) ||
@@ -291,21 +334,68 @@ static bool write_changes(struct changing *c, struct target **changed, size_t n,
 	return store_upgrade_finished(c->store) || verify(c, changed, &n, err);
 }
 
+/* A CID without records has no copies either, unless it is a stray.  Its planner finds those. */
+static bool read_copies_of_known(struct changing *c, struct view_wanted *wanted, size_t n,
+				 struct err *err)
+{
+	const struct write_list nothing = { .mem = c->mem };
+	size_t n_known = 0;
+
+	for (size_t i = 0; i < n; i++)
+		if (wanted[i].part == VIEW_FACTS && wanted[i].view->n_facts > 0)
+			wanted[n_known++] = (struct view_wanted){ wanted[i].bucket, wanted[i].view,
+								  VIEW_COPIES };
+	return views_read(c->store, wanted, n_known, &nothing, c->mem, err);
+}
+
 static bool read_targets(struct changing *c, struct target **open, size_t n, bool first,
 			 struct err *err)
 {
 	struct view_wanted *wanted = arena_new_array(c->mem, struct view_wanted, n);
 	struct write_list wakes = { .mem = c->mem };
+	size_t n_wanted = 0;
 
 	for (size_t i = 0; i < n; i++) {
-		open[i]->view = (struct cid_view){ .cid = open[i]->cid };
-		wanted[i] = (struct view_wanted){ open[i]->bucket, &open[i]->view };
-		if (first && c->first)
-			wake_writes(open[i], c->first, 1, WRITE_PUT, &wakes);
-		if (first && open[i]->announcement)
-			event_write(open[i]->announcement, &wakes);
+		struct target *t = open[i];
+		bool doubted = is_doubted(c, t);
+
+		t->view = (struct cid_view){ .cid = t->cid };
+		t->memo = NULL;
+		t->row = NULL;
+		if (!first || !memo_recall(c, t, doubted))
+			wanted[n_wanted++] = (struct view_wanted){
+				t->bucket, &t->view,
+				first && c->call->creates && !doubted ? VIEW_FACTS : VIEW_WHOLE
+			};
+		if (first && c->call->first)
+			wake_writes(t, c->call->first, 1, WRITE_PUT, &wakes);
+		if (first && t->announcement)
+			event_write(t->announcement, &wakes);
 	}
-	return views_read(c->store, wanted, n, &wakes, c->mem, err);
+	return views_read(c->store, wanted, n_wanted, &wakes, c->mem, err) &&
+	       read_copies_of_known(c, wanted, n_wanted, err);
+}
+
+static bool decide(struct changing *c, struct target *t, bool first, struct err *err)
+{
+	const struct cid_change *change = &t->change;
+
+	t->view.deferral = first ? memo_deferral(c, t, is_doubted(c, t)) : NULL;
+	if (!change_decide(c, t, err))
+		return false;
+	assert(!change->event);
+	assert(!change->keep || (t->view.deferral && t->view.deferral->allowed));
+	assert(change->defer_us == 0 ||
+	       (change->keep && change->n_facts + change->n_forget + change->n_bury == 0));
+	t->deferred = change->defer_us > 0 && (!change_empty(change) || t->owed);
+	t->raised_floor = false;
+	if (change->keep)
+		t->cover = *change->keep;
+	else if (t->memo)
+		t->cover = t->memo->standing;
+	else if (c->call->first)
+		t->cover = *c->call->first;
+	return true;
 }
 
 /* Decides for those that are not settled, and sees to what follows. */
@@ -321,12 +411,11 @@ static bool change_round(struct changing *c, struct target **open, size_t n, boo
 	for (size_t i = 0; i < n; i++) {
 		struct target *t = open[i];
 
-		if (!change_decide(c, t, err))
+		if (!decide(c, t, first, err))
 			return false;
-		assert(!t->change.event);
 		wake_writes(t, t->change.wake, t->change.n_wake, WRITE_PUT, &wakes);
 		wake_writes(t, t->change.woken, t->change.n_woken, WRITE_DELETE, &c->woken);
-		if (change_empty(&t->change))
+		if (!has_writes(t))
 			continue;
 		truth_writes(c, t, &floors, &truth, &ends);
 		changed[n_changed++] = t;
@@ -339,21 +428,22 @@ static bool change_round(struct changing *c, struct target **open, size_t n, boo
 	       look_only(c, open, n, err);
 }
 
-#define HELD_UP_US (30 * US_PER_S) /* before the first wake row is due */
-
-/* A call may be held up for so long that who was woken looked before there was anything. */
+/* A call may stall until the wake row that covers it has been handled. */
 static bool wake_once_more(struct changing *c, struct err *err)
 {
 	struct write_list wakes = { .mem = c->mem };
 	int64_t now = clock_wall_us(c->store->options.clock);
-	struct wake again;
 
-	if (!c->first || now < c->first->due_at - HELD_UP_US)
-		return true;
-	again = *c->first;
-	again.due_at = now;
-	for (size_t i = 0; i < c->n; i++)
-		wake_writes(&c->targets[i], &again, 1, WRITE_PUT, &wakes);
+	for (size_t i = 0; i < c->n; i++) {
+		struct target *t = &c->targets[i];
+		struct wake again = t->cover;
+
+		if (again.due_at == 0 || store_can_keep(&again, now))
+			continue;
+		again.due_at = now;
+		wake_writes(t, &again, 1, WRITE_PUT, &wakes);
+		t->disturbed = true;
+	}
 	return write_all(c->store, &wakes, err);
 }
 
@@ -385,5 +475,7 @@ bool change_cluster(struct changing *c, struct err *err)
 
 	if (!ok && c->written)
 		doubt(c);
+	for (size_t i = 0; ok && i < c->n; i++)
+		memo_keep(c, &c->targets[i]);
 	return ok;
 }

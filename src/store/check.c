@@ -174,6 +174,23 @@ static struct owner_pin key_of(const struct request *r, struct slice cid)
 				   .cid = cid };
 }
 
+/* A cluster defers the rows of a CID while its newest assignments are open, for less than this. */
+#define DEFERRED_US (2 * WAKE_MARGIN_US)
+
+static bool may_be_deferred(const struct mending *m)
+{
+	const struct cid_view *view = m->view->view;
+
+	for (size_t i = 0; m->derivation.cluster && i < view->n_copies; i++) {
+		const struct copy *copy = &view->copies[i];
+
+		if (copy->gen > 0 && !copy_settled(copy) &&
+		    copy->assigned_at > m->now.now_us - DEFERRED_US)
+			return true;
+	}
+	return false;
+}
+
 static void mend_request(struct mending *m, const struct request *r, const struct owner_pin *was)
 {
 	bool live = r->life == REQUEST_LIVE, same, late;
@@ -185,7 +202,8 @@ static void mend_request(struct mending *m, const struct request *r, const struc
 		is_tags = row_index_tags(&is, m->mem);
 	}
 	same = live ? was && row_eq(TABLE_OWNER_PINS, was, &is) : !was;
-	late = live && was && !same && is_late(m, r, was);
+	late = live && was && !same &&
+	       (is_late(m, r, was) || (was->rev == is.rev && may_be_deferred(m)));
 	compare(m,
 		&(struct expected){ TABLE_OWNER_PINS, kept(m, TABLE_OWNER_PINS, &is), live, late,
 				    m->derivation.version },
@@ -230,10 +248,10 @@ static void expect_copy(struct mending *m, const struct copy *copy)
 {
 	struct peer_pin pin = derive_peer_pin(m->view, copy);
 	struct peer_open open = { .peer_no = copy->peer_no, .cid = m->view->view->cid };
-	bool is_open = derive_peer_open(m->view, copy, &open);
+	bool is_open = derive_peer_open(m->view, copy, &open), late = may_be_deferred(m);
 
-	expect(m, (struct expected){ TABLE_PINS_BY_PEER, &pin, copy->gen > 0 });
-	expect(m, (struct expected){ TABLE_PEER_OPEN, &open, is_open });
+	expect(m, (struct expected){ TABLE_PINS_BY_PEER, &pin, copy->gen > 0, late });
+	expect(m, (struct expected){ TABLE_PEER_OPEN, &open, is_open, late });
 }
 
 /* By a program that wrote no size yet. */

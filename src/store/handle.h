@@ -10,6 +10,7 @@
 
 #include "store/created.h"
 #include "store/derive.h"
+#include "store/memos.h"
 #include "store/siphash.h"
 #include "store/store_ops.h"
 
@@ -25,6 +26,7 @@ struct store {
 	uint8_t cluster_key[SIPHASH_KEY_LEN];
 	char id[27];
 	struct created *created;
+	struct memos *memos;             /* NULL: nothing is remembered */
 	store_status_fn *status_changed; /* may be NULL */
 	void *status_ctx;
 
@@ -117,9 +119,11 @@ bool row_list_add(void *list, const void *row); /* a store_row_fn */
 bool view_read(struct store *store, struct slice cid, uint32_t bucket, struct arena *mem,
 	       struct cid_view *out, struct err *err) MUST_CHECK;
 /* Of several CIDs at once: view->cid is the one to read.  `also` is written meanwhile. */
+enum view_part { VIEW_WHOLE, VIEW_FACTS, VIEW_COPIES };
 struct view_wanted {
 	uint32_t bucket;
 	struct cid_view *view;
+	enum view_part part; /* the other part of *view stays as it is */
 };
 bool views_read(struct store *store, const struct view_wanted *wanted, size_t n,
 		const struct write_list *also, struct arena *mem, struct err *err) MUST_CHECK;
@@ -175,7 +179,7 @@ struct derive_now derive_at(struct store *store, const struct folded_view *view,
  * put it right; counts those, and the rows that there are by table.  `mended` has one for each. */
 struct mended {
 	size_t wrong;
-	size_t late; /* were right until time passed, or to an older program; put right too */
+	size_t late; /* are deferred, or were right earlier or to an older program; put right too */
 	size_t rows[TABLE_COUNT];
 	enum table first; /* table of the first wrong row */
 };

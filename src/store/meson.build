@@ -14,6 +14,7 @@ store = declare_dependency(
   link_with: static_library('store',
     'change.c',
     'change_cluster.c',
+    'change_memos.c',
     'check.c',
     'check_all.c',
     'created.c',
@@ -22,6 +23,7 @@ store = declare_dependency(
     'filter.c',
     'list.c',
     'list_all.c',
+    'memos.c',
     'metered.c',
     'orphans.c',
     'queue.c',
@@ -43,7 +45,7 @@ foreach t : ['document_kinds', 'schema']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store_kv, cmocka]), suite: 'unit')
 endforeach
-foreach t : ['created', 'cursor', 'metered', 'shown', 'siphash']
+foreach t : ['created', 'cursor', 'memos', 'metered', 'shown', 'siphash']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store, cmocka]), suite: 'unit')
 endforeach

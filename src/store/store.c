@@ -98,6 +98,7 @@ void store_close(struct store *store)
 	if (!store)
 		return;
 	created_free(store->created);
+	memos_free(store->memos);
 	arena_free(store->peers_mem);
 	pthread_mutex_destroy(&store->mutex);
 	store->ops->close(store->backend);

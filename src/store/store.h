@@ -97,6 +97,13 @@ bool store_sync(struct store *store, uint64_t mark, struct err *err) MUST_CHECK;
 
 /* ---- one CID ------------------------------------------------------------- */
 
+/* Shown to a decision on a cluster, once store_remember_changes() was called. */
+struct deferral {
+	struct wake standing; /* the view is remembered with this wake row; due_at 0: it was read */
+	bool owed;            /* an earlier change has deferred derived rows */
+	bool allowed;         /* the decision may set `keep` and `defer_us` */
+};
+
 struct cid_view { /* all that is known of one CID, in key order; lives in an arena */
 	struct slice cid;
 	const struct fact *facts;
@@ -108,6 +115,7 @@ struct cid_view { /* all that is known of one CID, in key order; lives in an are
 	uint64_t next;
 	/* No row that follows from the view is dated lower; clusters alone have one. */
 	uint64_t floor;
+	const struct deferral *deferral; /* in a decision; may be NULL */
 };
 
 /* Reads the facts and copies of a CID; none is an empty view. */
@@ -146,8 +154,13 @@ struct cid_change {               /* what becomes true of one CID; all zero: not
 	const struct fact *bury; /* facts that are removed, by owner, id and rev: likewise; all of
 				    a request that ended, or some that are fact_outdone() */
 	size_t n_bury;
-	bool repaired; /* store_repair() was done just now: an empty change does not look at the
-			  listings again */
+	bool repaired; /* the derived rows were repaired or written just now: an empty change does
+			  not check them again */
+	/* A wake row that stays, so that the handle remembers the CID; it must be store_can_keep().
+	 * With `defer_us`, a change of copies alone is neither read again nor derived from until the
+	 * next change, which store_deferred() asks for after that time. */
+	const struct wake *keep;
+	int64_t defer_us;
 	/* The requests come from another store, which has reported their status already.  The
 	 * function of store_watch_status() is not called. */
 	bool carried_over;
@@ -184,6 +197,42 @@ bool store_change_waking(struct store *store, const struct slice *cids, void *co
 bool store_change_announced(struct store *store, const struct slice *cids, void *const *ctxs,
 			    size_t n, const struct wake *first, const struct event_row *events,
 			    store_decide *decide, struct arena *mem, struct err *err) MUST_CHECK;
+
+struct change_call { /* the arguments of the functions above, and more */
+	const struct slice *cids;
+	void *const *ctxs;
+	size_t n;
+	const struct wake *first;       /* may be NULL */
+	const struct event_row *events; /* may be NULL */
+	store_decide *decide;
+	/* A planner of this process is told next, so the result is remembered with `first`. */
+	bool remember;
+	/* Only requests are created.  A cluster then assumes that a CID without any has no copies. */
+	bool creates;
+	/* Whether the decision accepts the view that is remembered with this wake row, instead of a
+	 * read.  It may be out of date, as after a stall.  NULL: never. */
+	bool (*recall)(void *ctx, const struct wake *standing);
+};
+/* The general form of store_change(). */
+bool store_change_with(struct store *store, const struct change_call *call, struct arena *mem,
+		       struct err *err) MUST_CHECK;
+
+/* Lets a handle on a cluster remember CIDs from one change to the next.  Call it before the first
+ * change, in a process that goes on to call store_deferred(). */
+void store_remember_changes(struct store *store);
+
+#define WAKE_MARGIN_US (30 * US_PER_S)
+
+/* Whether a wake row is due so late that it still covers what is written now. */
+static inline bool store_can_keep(const struct wake *wake, int64_t now_us)
+{
+	return now_us < wake->due_at - WAKE_MARGIN_US;
+}
+
+/* Up to `limit` CIDs that need a change now, even an empty one, to get their deferred rows.  *next_us
+ * is the monotonic time to ask again, or INT64_MAX. */
+struct slice_list store_deferred(struct store *store, size_t limit, struct arena *mem,
+				 int64_t *next_us);
 
 /* Rewrites every derived row of distinct CIDs from their facts and copies; counts the rows that were
  * wrong, of each CID.  After a failure some may be repaired, and nothing is counted.  The sweep and

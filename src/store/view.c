@@ -94,21 +94,36 @@ static bool read_all(struct store *store, const struct view_wanted *wanted, size
 	struct view_builder *builders = arena_new_array(mem, struct view_builder, n);
 	struct store_reading *readings = arena_new_array(mem, struct store_reading, 2 * n);
 	struct cid_query *queries = arena_new_array(mem, struct cid_query, 2 * n);
+	size_t n_readings = 0;
 
 	for (size_t i = 0; i < n; i++) {
 		struct slice cid = wanted[i].view->cid;
 		uint32_t bucket = wanted[i].bucket;
 
 		builders[i] = (struct view_builder){ .mem = mem, .probes = probes };
-		readings[2 * i] = facts_reading(&queries[2 * i], cid, bucket,
-						(struct slice){ NULL, 0 }, &builders[i]);
-		readings[2 * i + 1] =
-			copies_reading(&queries[2 * i + 1], cid, bucket, &builders[i]);
+		if (wanted[i].part != VIEW_COPIES)
+			readings[n_readings++] =
+				facts_reading(&queries[2 * i], cid, bucket,
+					      (struct slice){ NULL, 0 }, &builders[i]);
+		if (wanted[i].part != VIEW_FACTS)
+			readings[n_readings++] =
+				copies_reading(&queries[2 * i + 1], cid, bucket, &builders[i]);
 	}
-	if (!store_together(store, also, readings, 2 * n, err))
+	if (!store_together(store, also, readings, n_readings, err))
 		return false;
-	for (size_t i = 0; i < n; i++)
-		*wanted[i].view = built(wanted[i].view->cid, &builders[i]);
+	for (size_t i = 0; i < n; i++) {
+		struct cid_view *view = wanted[i].view, read = built(view->cid, &builders[i]);
+
+		if (wanted[i].part == VIEW_COPIES) {
+			read.facts = view->facts;
+			read.n_facts = view->n_facts;
+		} else if (wanted[i].part == VIEW_FACTS) {
+			read.copies = view->copies;
+			read.n_copies = view->n_copies;
+			read.floor = view->floor;
+		}
+		*view = read;
+	}
 	return true;
 }
 

@@ -1,0 +1,120 @@
+/* change_memos.c -- when a change on a cluster uses a memo (memos.h), and when it leaves one. */
+#include "store/change.h"
+#include "store/upgrade_state.h"
+
+#define UNPLANNED_US (10 * US_PER_S) /* a memo waits this long for the planner */
+
+void store_remember_changes(struct store *store)
+{
+	if (!store_serial(store) && !store->memos)
+		store->memos = memos_new();
+}
+
+struct slice_list store_deferred(struct store *store, size_t limit, struct arena *mem,
+				 int64_t *next_us)
+{
+	*next_us = INT64_MAX;
+	if (!store->memos)
+		return (struct slice_list){ 0 };
+	return memos_due(store->memos, clock_mono_us(store->options.clock), limit, mem, next_us);
+}
+
+/* Servers of the previous release neither allow for deferred rows nor raise the floor with a record. */
+static bool remembers(struct store *store)
+{
+	return store->memos && store_upgrade_finished(store);
+}
+
+static bool is_small(const struct cid_view *view)
+{
+	return view->n_facts <= MEMO_FACTS_MAX && view->n_copies <= MEMO_COPIES_MAX;
+}
+
+bool memo_recall(struct changing *c, struct target *t, bool doubted)
+{
+	const struct memo *memo =
+		c->store->memos ? memos_take(c->store->memos, t->cid, c->mem) : NULL;
+
+	t->owed = memo && memo->owed;
+	if (!memo || doubted || !c->call->recall || !store_can_keep(&memo->standing, c->now_us) ||
+	    !c->call->recall(t->ctx, &memo->standing))
+		return false;
+	t->memo = memo;
+	t->view = memo->view;
+	t->row = memo->row;
+	return true;
+}
+
+const struct deferral *memo_deferral(struct changing *c, const struct target *t, bool doubted)
+{
+	struct deferral *deferral;
+
+	if (!remembers(c->store))
+		return NULL;
+	deferral = arena_new_of(c->mem, struct deferral);
+	deferral->owed = t->owed;
+	if (t->memo)
+		deferral->standing = t->memo->standing;
+	deferral->allowed = !doubted && is_small(&t->view) &&
+			    (t->memo || (!t->owed && memos_count(c->store->memos) < MEMOS_MAX));
+	return deferral;
+}
+
+static bool has_live_request(const struct cid_view *view, struct arena *mem)
+{
+	struct request *requests;
+	size_t n = requests_fold(view->facts, view->n_facts, mem, &requests);
+
+	for (size_t i = 0; i < n; i++)
+		if (requests[i].life == REQUEST_LIVE)
+			return true;
+	return false;
+}
+
+/*
+ * Without a live request, only the copy's own rows are written.  Otherwise the CID must have no floor,
+ * because every record but its first raises the floor, and one floor can hide another.  That leaves a
+ * first request that was created at the same time elsewhere.  Its copy shows, unless this one has
+ * overwritten it on the same node, where a pinned DAG serves that request as well.
+ */
+bool memo_copies_suffice(const struct changing *c, const struct target *t)
+{
+	const struct copy *copy = t->after.copies;
+
+	if (!t->memo || t->raised_floor || t->after.n_copies != 1 || !copy_settled(copy))
+		return false;
+	if (!copy->desired)
+		return !has_live_request(&t->after, c->mem);
+	return t->view.floor == 0 && copy->mode == PIN_RECURSIVE;
+}
+
+/* After a new CID or an end the planner has something to write; otherwise it mostly has not. */
+static bool planner_follows(const struct changing *c, const struct target *t)
+{
+	bool worth = t->view.n_facts == 0;
+
+	for (size_t i = 0; i < t->change.n_facts; i++)
+		worth |= t->change.facts[i].kind == FACT_END;
+	return c->call->remember && worth && !change_empty(&t->change) && remembers(c->store) &&
+	       is_small(&t->after) && memos_count(c->store->memos) < MEMOS_MAX / 2;
+}
+
+void memo_keep(struct changing *c, const struct target *t)
+{
+	int64_t mono = clock_mono_us(c->store->options.clock);
+	struct memo memo = { .view = t->after, .row = t->row, .owed = t->deferred };
+
+	if (t->disturbed || !(t->change.keep || planner_follows(c, t)))
+		return;
+	memo.standing = t->cover;
+	if (t->raised_floor)
+		memo.view.floor = t->top;
+	memo.until_us = mono + (t->change.keep ? WAKE_MARGIN_US : UNPLANNED_US);
+	if (t->deferred) {
+		memo.derived = t->memo ? t->memo->derived : t->view;
+		memo.until_us = mono + t->change.defer_us;
+		if (t->owed && t->memo && t->memo->until_us < memo.until_us)
+			memo.until_us = t->memo->until_us;
+	}
+	memos_put(c->store->memos, &memo);
+}

@@ -1,0 +1,44 @@
+/*
+ * memos.h -- what a handle on a cluster remembers of the CIDs that it has just changed.
+ *
+ * A memo replaces the first read of the next change.  It is never trusted: that change compares it with
+ * the store before it writes a derived row.  A change takes the memo out and may put a new one back, so
+ * two threads never share one.  Any thread.
+ */
+#pragma once
+
+#include "store/store.h"
+
+#define MEMOS_MAX       8192
+#define MEMO_FACTS_MAX  8
+#define MEMO_COPIES_MAX 8
+
+struct memo {
+	struct cid_view view;        /* as last written */
+	struct cid_view derived;     /* the view that the derived rows follow from */
+	const struct owner_pin *row; /* as stored, if the CID has one request; or NULL */
+	struct wake standing;        /* the wake row that covers all of this */
+	bool owed;                   /* `derived` is behind `view` */
+	int64_t until_us;            /* mono; when the rows are due, or else the memo is dropped */
+};
+
+struct memos;
+
+/* An empty table. */
+struct memos *memos_new(void) __attribute__((returns_nonnull));
+void memos_free(struct memos *memos); /* NULL is fine */
+DEFINE_CLEANUP(struct memos, memos_free)
+
+/* The number of memos in the table. */
+size_t memos_count(struct memos *memos);
+
+/* Stores a copy of `memo` in place of any other for its CID. */
+void memos_put(struct memos *memos, const struct memo *memo);
+
+/* Removes the memo of a CID, and returns a copy in `mem`; NULL if there is none. */
+const struct memo *memos_take(struct memos *memos, struct slice cid, struct arena *mem);
+
+/* Returns up to `limit` CIDs whose rows are due, and drops the other memos whose time is over.
+ * *next_us is when to ask again: INT64_MAX if the table is empty. */
+struct slice_list memos_due(struct memos *memos, int64_t now_us, size_t limit, struct arena *mem,
+			    int64_t *next_us);
