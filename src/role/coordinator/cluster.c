@@ -558,6 +558,16 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 	return true;
 }
 
+/* Only migrated pins depend on it. */
+static bool read_finished(struct last_look *l, const struct cid_view *views, size_t n,
+			  struct err *err)
+{
+	for (size_t i = 0; i < n; i++)
+		if (adoption_is_pending(&views[i], 0, l->mem))
+			return adoption_finished(l->cluster->store, &l->finished, err);
+	return true;
+}
+
 static bool local_check_unpins(struct cluster *base, uint32_t peer_no, struct unpin_check *checks,
 			       size_t n, struct arena *mem, struct err *err)
 {
@@ -574,9 +584,9 @@ static bool local_check_unpins(struct cluster *base, uint32_t peer_no, struct un
 		cids[i] = checks[i].cid;
 	if (!recovery_read(&(struct documents){ cluster->store, cluster->clock }, mem, &look.holds,
 			   err) ||
-	    !adoption_finished(cluster->store, &look.finished, err) ||
 	    !peers_load(cluster->store, cluster->watch, mem, &look.peers, err) ||
 	    !store_views(cluster->store, cids, n, mem, views, err) ||
+	    !read_finished(&look, views, n, err) ||
 	    (cluster->look && !cluster->look(cluster->look_ctx, views, n, mem, err)))
 		return false;
 	look.zones = zones_of(&look.peers, mem);
