@@ -51,6 +51,7 @@ struct bus_msg {
 	/* REQUEST */
 	int64_t due_at; /* of the wake row that stands for this message; 0 = none */
 	uint8_t cause;  /* enum wake_cause */
+	bool checked;   /* the CID had records, so the writer has verified its derived rows */
 	/* ASSIGN: the desired half and what the worker needs of the observed one;
 	 * STATUS: the observed half, gen being the one it answers. */
 	struct copy copy;

@@ -103,6 +103,8 @@ void bus_json_write(const struct bus_msg *msg, struct buf *out)
 	case BUS_PIN_REQUEST:
 		json_key_cstr(&w, "action", actions[msg->cause]);
 		json_key_i64(&w, "due_at", msg->due_at);
+		if (msg->checked)
+			json_key_bool(&w, "checked", true);
 		break;
 	case BUS_PIN_ASSIGN:
 		write_assignment(&w, msg);
@@ -249,6 +251,7 @@ static void read_message(struct reader *r, struct bus_msg *msg)
 	case BUS_PIN_REQUEST:
 		msg->cause = choice(r, "action", actions);
 		msg->due_at = number(r, "due_at", 0, TIME_MAX);
+		msg->checked = json_is_true(json_object_get(r->object, "checked"));
 		break;
 	case BUS_PIN_ASSIGN:
 		read_assignment(r, msg);

@@ -57,15 +57,34 @@ size_t batch_add(struct batch *batch, struct slice cid)
 	return find(batch, cid)->at;
 }
 
-void batch_add_wake(struct batch *batch, struct slice cid, const struct wake *wake)
+/* Returns false if the item has that row already. */
+static bool add_wake(struct batch *batch, struct item *it, const struct wake *wake)
 {
-	struct item *it = find(batch, cid);
 	struct replan_item *item = &it->item;
 
+	for (size_t i = 0; i < item->n_woken; i++)
+		if (it->wakes[i].due_at == wake->due_at && it->wakes[i].cause == wake->cause)
+			return false;
 	it->wakes = arena_grow(batch->mem, it->wakes, item->n_woken, &it->wakes_cap, sizeof(*wake));
 	it->wakes[item->n_woken] = *wake;
 	it->wakes[item->n_woken++].cid = item->cid;
 	item->woken = it->wakes;
+	return true;
+}
+
+void batch_add_wake(struct batch *batch, struct slice cid, const struct wake *wake)
+{
+	add_wake(batch, find(batch, cid), wake);
+}
+
+void batch_add_hint(struct batch *batch, struct slice cid, const struct wake *wake, bool checked)
+{
+	struct item *it = find(batch, cid);
+
+	if (!add_wake(batch, it, wake))
+		return;
+	it->item.n_hinted++;
+	it->item.n_checked += checked;
 }
 
 void batch_add_observed(struct batch *batch, struct slice cid, const struct copy *observed)
@@ -90,6 +109,11 @@ void batch_add_observed(struct batch *batch, struct slice cid, const struct copy
 void batch_set_swept(struct batch *batch, size_t item)
 {
 	batch->order[item]->item.swept = true;
+}
+
+void batch_set_deferred(struct batch *batch, size_t item)
+{
+	batch->order[item]->item.deferred = true;
 }
 
 const struct replan_item *batch_items(const struct batch *batch, size_t *n)

@@ -3,6 +3,7 @@ planning = declare_dependency(
   link_with: static_library('planning',
     'batch.c',
     'bury.c',
+    'deferring.c',
     'guard.c',
     'held_back.c',
     'outcome.c',
@@ -18,7 +19,7 @@ planning = declare_dependency(
     include_directories: inc, dependencies: planning_needs),
   include_directories: inc, dependencies: planning_needs)
 
-foreach t : ['batch', 'guard', 'held_back', 'reservations', 'shortage', 'throttle', 'unplaced']
+foreach t : ['batch', 'deferring', 'guard', 'held_back', 'reservations', 'shortage', 'throttle', 'unplaced']
   test('planning/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [planning, store_mem, cmocka]), suite: 'unit')
 endforeach

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "model/version.h"
 #include "planning/bury.h"
+#include "planning/deferring.h"
 #include "planning/replan_trace.h"
 #include "planning/restore_hold.h"
 #include "planning/waits.h"
@@ -24,6 +25,7 @@ struct replanner {
 	uint64_t forgotten; /* everybody knows that facts below this version may go */
 	struct guard guard;
 	unsigned guard_least; /* for all shards */
+	struct spent_wakes spent;
 };
 
 /* One CID's way through a batch.  decide() may run several times for it. */
@@ -32,12 +34,16 @@ struct look {
 	const struct replan_item *item;
 	struct bus_msg *assign; /* for the desired halves of all rounds, as they are now */
 	size_t n_assign;
-	bool woken_done; /* the item's wake rows were handed in for removal */
-	int64_t wake_at; /* the earliest wake row written; 0 = none */
-	bool changed;    /* anything was written */
-	bool expired;    /* a request came to its end */
-	bool admitted;   /* its assignments were counted and may go: throttle.h */
-	bool restored;   /* a restore holds some of its copies back */
+	bool woken_done;           /* the item's wake rows were handed in for removal */
+	int64_t wake_at;           /* the earliest wake row written; 0 = none */
+	bool changed;              /* anything was written */
+	bool expired;              /* a request came to its end */
+	bool admitted;             /* its assignments were counted and may go: throttle.h */
+	bool restored;             /* a restore holds some of its copies back */
+	bool owed;                 /* it writes rows that an earlier pass has deferred */
+	struct wake spent;         /* of the last round; due_at 0: none */
+	struct bus_msg *reminders; /* likewise */
+	size_t n_reminders;
 	unsigned guarded, unplaced;
 	const uint32_t *guarded_peers; /* `guarded` of them */
 	uint32_t *counted;             /* peers whose copies the guard let go, in any round */
@@ -62,6 +68,7 @@ void replanner_free(struct replanner *r)
 	if (!r)
 		return;
 	arena_free(r->peers_mem);
+	spent_wakes_clear(&r->spent);
 	xfree(r);
 }
 
@@ -78,6 +85,11 @@ void replanner_forget_peers(struct replanner *r)
 void replanner_force(struct replanner *r, bool on)
 {
 	r->force = on;
+}
+
+bool replanner_is_restored(const struct replanner *r)
+{
+	return r->holds.restored_at > 0;
 }
 
 static bool read_peers(struct replanner *r, struct err *err)
@@ -370,6 +382,17 @@ static void address(struct look *look, const struct picture *p, const struct rec
 		address_one(look, p, plan, before[i].peer_no, requests, mem);
 	for (size_t i = 0; i < plan->n_publish; i++)
 		address_one(look, p, plan, plan->publish[i], requests, mem);
+	/* A worker that lost an assignment has not found it among its open copies until now. */
+	look->n_reminders = 0;
+	if (look->owed)
+		look->reminders = arena_new_array(mem, struct bus_msg, p->n_copies);
+	for (size_t i = 0; look->owed && i < p->n_copies; i++) {
+		const struct copy *copy = &p->copies[i];
+
+		if (copy->state_gen < copy->gen && !is_planned_anew(plan, copy->peer_no))
+			look->reminders[look->n_reminders++] =
+				assignment(copy, look->item->cid, requests, p->n_requests, mem);
+	}
 }
 
 /* Only an end tells that copies may go.  Where nothing else wants the CID it stays until they
@@ -391,6 +414,8 @@ static void wake(struct look *look, int64_t next_at, int64_t now_us, struct aren
 {
 	const struct replan_item *item = look->item;
 
+	if (out->keep && waits_covers(out->keep, next_at, now_us))
+		next_at = 0;
 	if (next_at > 0)
 		next_at = waits_until(look->r->options.store, item->cid, next_at, now_us);
 	if (next_at > 0 && (look->wake_at == 0 || next_at < look->wake_at)) {
@@ -401,7 +426,7 @@ static void wake(struct look *look, int64_t next_at, int64_t now_us, struct aren
 		out->wake = row;
 		out->n_wake = 1;
 	}
-	if (!look->woken_done) {
+	if (!look->woken_done && !out->keep) {
 		struct wake *rows = arena_new_array(mem, struct wake, item->n_woken);
 		size_t n = 0;
 
@@ -412,6 +437,68 @@ static void wake(struct look *look, int64_t next_at, int64_t now_us, struct aren
 		out->woken = rows;
 		out->n_woken = n;
 	}
+}
+
+/* Reports, and passes for the remembered wake row itself, need no first read.  A restored store may
+ * have copies without records, which the memo of a new request does not know. */
+static bool recall(void *ctx, const struct wake *standing)
+{
+	const struct look *look = ctx;
+	const struct replan_item *item = look->item;
+
+	if (replanner_is_restored(look->r) || item->n_woken > 1)
+		return false;
+	if (item->n_woken == 0)
+		return item->n_observed > 0 || item->deferred;
+	return item->woken->due_at == standing->due_at && item->woken->cause == standing->cause;
+}
+
+/* The wake row that the pass may keep, or NULL.  One without a hint may stand for an incomplete change. */
+static const struct wake *keepable_wake(const struct replan_item *item,
+					const struct deferral *deferral, int64_t now_us)
+{
+	if (!deferral || !deferral->allowed)
+		return NULL;
+	if (deferral->standing.due_at != 0)
+		return &deferral->standing;
+	return item->n_woken == 1 && item->n_hinted == 1 && item->woken->cause == WAKE_REQUEST &&
+			       store_can_keep(item->woken, now_us)
+		       ? item->woken
+		       : NULL;
+}
+
+static void defer(struct look *look, const struct cid_view *view, const struct picture *p,
+		  const struct reconcile_plan *plan, int64_t now_us, struct arena *mem,
+		  struct cid_change *out)
+{
+	const struct replan_options *options = &look->r->options;
+	const struct wake *standing = keepable_wake(look->item, view->deferral, now_us);
+	struct deferring_view seen;
+	struct deferring choice;
+
+	look->spent.due_at = 0;
+	look->owed |= view->deferral && view->deferral->owed;
+	if (!standing)
+		return;
+	seen = (struct deferring_view){
+		.remembered = standing == &view->deferral->standing,
+		.due = look->item->deferred,
+		.reports_return =
+			options->reports_by_shard || shards_owned(&options->shards) == SHARDS_ALL,
+		.unusual = p->n_ends > 0 || p->pending > 0 || look->guarded > 0,
+		.n_before = view->n_copies,
+		.n_reported = p->n_reported,
+		.plan = plan,
+	};
+	for (size_t i = 0; i < p->n_requests; i++)
+		seen.wanted |= p->requests[i].wanted;
+	seen.copies = copies_then(p, plan, mem, &seen.n_copies);
+	choice = deferring_of(&seen);
+	out->keep = choice.keep ? standing : NULL;
+	out->defer_us = choice.defer_us;
+	look->owed &= choice.defer_us == 0;
+	if (choice.spent && look->item->n_woken == 0)
+		look->spent = *standing;
 }
 
 static struct reconcile_plan plan_for(const struct replanner *r, const struct picture *p,
@@ -498,10 +585,12 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		.n_observed = p.n_reported,
 		.forget = plan.forget,
 		.n_forget = plan.n_forget,
-		.repaired = look->item->swept,
+		.repaired = look->item->swept || (look->item->n_woken > 0 &&
+						  look->item->n_checked == look->item->n_woken),
 	};
 	if (look->item->swept && !holds_reason(&r->holds, WORK_RETENTION, now_us))
 		forget(r, view, &p, &plan, now_us, mem, out);
+	defer(look, view, &p, &plan, now_us, mem, out);
 	wake(look, plan.next_at, now_us, mem, out);
 	if (p.n_ends + plan.n_desired + p.n_reported + plan.n_forget > 0) {
 		look->changed = true;
@@ -517,7 +606,9 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 static bool tell_workers(struct replanner *r, const struct look *looks, size_t n, struct err *err)
 {
 	for (size_t i = 0; i < n; i++)
-		if (!bus_publish(r->options.bus, looks[i].assign, looks[i].n_assign, err))
+		if (!bus_publish(r->options.bus, looks[i].assign, looks[i].n_assign, err) ||
+		    (looks[i].n_reminders > 0 &&
+		     !bus_publish(r->options.bus, looks[i].reminders, looks[i].n_reminders, err)))
 			return false;
 	return true;
 }
@@ -541,7 +632,7 @@ static void tell_events(struct replanner *r, const struct look *look)
 	const struct replan_events *e = &r->options.events;
 	const struct outcome *o = &look->outcome;
 
-	if (look->changed && e->changed)
+	if ((look->changed || look->owed) && e->changed)
 		e->changed(e->ctx, look->item->cid);
 	if (look->expired && e->expired)
 		e->expired(e->ctx, look->item->cid);
@@ -567,6 +658,7 @@ static bool look_at_all(struct replanner *r, const struct replan_item *items, si
 	struct slice *cids = arena_new_array(mem, struct slice, n);
 	struct look *looks = arena_new_array(mem, struct look, n);
 	void **ctxs = arena_new_array(mem, void *, n);
+	const struct change_call call = { cids, ctxs, n, .decide = decide, .recall = recall };
 	CLEANUP(replan_trace_end)
 	struct replan_trace *trace = replan_trace_start(r->options.tracer, items, n, mem);
 
@@ -576,7 +668,7 @@ static bool look_at_all(struct replanner *r, const struct replan_item *items, si
 		cids[i] = items[i].cid;
 		ctxs[i] = &looks[i];
 	}
-	if (!store_change(r->options.store, cids, ctxs, n, decide, mem, err)) {
+	if (!store_change_with(r->options.store, &call, mem, err)) {
 		replan_trace_fail(trace, err);
 		for (size_t i = 0; i < n; i++)
 			reservations_take_back(r->options.reservations, &looks[i].copies,
@@ -586,6 +678,8 @@ static bool look_at_all(struct replanner *r, const struct replan_item *items, si
 	for (size_t i = 0; i < n; i++) {
 		replan_trace_outcome(trace, i, &looks[i].outcome);
 		tell_events(r, &looks[i]);
+		if (looks[i].spent.due_at != 0)
+			spent_wakes_add(&r->spent, &looks[i].spent);
 	}
 	/* A hint that cannot be sent is found in peer_open by the worker's next sync, and in
 	 * the re-check that stands in the store. */
@@ -617,6 +711,14 @@ bool replan(struct replanner *r, const struct replan_item *items, size_t n, stru
 			return false;
 	}
 	return true;
+}
+
+bool replanner_spend_wakes(struct replanner *r, bool peers_changed, struct err *err)
+{
+	bool ok = peers_changed || store_woken(r->options.store, r->spent.at, r->spent.n, err);
+
+	spent_wakes_clear(&r->spent);
+	return ok;
 }
 
 static bool repair_readable(struct store *store, const struct slice *cids, size_t n, size_t *wrong,

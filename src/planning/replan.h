@@ -59,6 +59,7 @@ struct replan_options {
 	const struct replan_policy *policy;
 	struct replan_events events;
 	struct shard_source shards; /* of this process; the guard's minimum is divided likewise */
+	bool reports_by_shard;      /* with several servers, a report goes to its shard's owner */
 };
 
 struct replanner;
@@ -75,6 +76,9 @@ struct replan_item { /* one CID to look at; slices are borrowed for the call */
 	size_t n_woken;
 	bool swept; /* by a sweep, which has repaired it: also drop what ended or was outdone long
 		       ago */
+	size_t n_hinted;  /* of the wake rows, those whose change is known to be complete */
+	size_t n_checked; /* of those, the ones whose writer has verified its derived rows */
+	bool deferred;    /* store_deferred() has named it */
 };
 
 /* Looks at `n` distinct CIDs in one batch.  False: nothing, or an unknown part, was
@@ -82,6 +86,11 @@ struct replan_item { /* one CID to look at; slices are borrowed for the call */
  * and passed over, so that it does not hold the others up: its wake rows are put off (waits.h). */
 bool replan(struct replanner *r, const struct replan_item *items, size_t n,
 	    struct err *err) MUST_CHECK;
+
+/* Deletes the wake rows of requests whose copies have settled in passes of this replanner.  The caller
+ * must have read the peers since those passes.  If `peers_changed`, the rows stay, because a walk over a
+ * peer's copies may have missed them. */
+bool replanner_spend_wakes(struct replanner *r, bool peers_changed, struct err *err) MUST_CHECK;
 
 /* Puts right what follows from the CIDs of the items (store_repair()), and counts the rows of each
  * that were wrong.  A CID that cannot be read is logged and passed over. */
@@ -104,6 +113,9 @@ void replanner_rebalance(struct replanner *r, bool on);
 void replanner_forget_peers(struct replanner *r);
 /* An operator's word: the guard lets everything pass until called with false. */
 void replanner_force(struct replanner *r, bool on);
+
+/* Whether restore mode was on when the peers were last read. */
+bool replanner_is_restored(const struct replanner *r);
 
 /* How many copies a look with rebalancing would place anew; writes nothing. */
 bool replan_count_moves(struct replanner *r, const struct cid_view *view, uint64_t *moves,

@@ -150,6 +150,7 @@ static struct replan_options replan_options(struct server *s)
 		.instance = instance(s),
 		.policy = &s->policies.replan,
 		.shards = membership_shards(s),
+		.reports_by_shard = s->config->nats.urls.n > 0,
 		.events = { .ctx = s,
 			    .changed = pin_changed,
 			    .expired = pin_expired,
@@ -173,6 +174,8 @@ static void make_deciders(struct server *s)
 {
 	const struct config *c = s->config;
 	const struct replan_options replan = replan_options(s);
+
+	store_remember_changes(s->store);
 	s->planner =
 		planner_new(&(struct planner_options){ .replan = replan,
 						       .poll_us = c->planner.poll_us,

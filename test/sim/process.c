@@ -66,7 +66,8 @@ static struct replan_options replan_options(struct process *p)
 					.instance = p->instance,
 					.policy = p->sim->shape.guarded ? &guarded_policy
 									: &replan_policy,
-					.shards = shards_of(p) };
+					.shards = shards_of(p),
+					.reports_by_shard = true };
 }
 
 /* A role's step failed: the real loop logs it and tries again, and so do we. */
@@ -313,10 +314,14 @@ static void run_start(struct role_fiber *rf)
 			add_role(p, "user", sim->scenario->story);
 	} else if (strcmp(p->kind, "api") == 0) {
 		add_role(p, "user", sim_user);
-		add_role(p, "user", sim_user);
+		if (!sim->shape.combined)
+			add_role(p, "user", sim_user);
 		if (p->number == 0)
 			add_role(p, "operator", sim_operator);
 	} else if (strcmp(p->kind, "core") == 0) {
+		store_remember_changes(p->store);
+		if (sim->shape.combined && !sim->scenario)
+			add_role(p, "user", sim_user);
 		if (sim->shape.sharded)
 			join_cluster(p);
 		add_role(p, "planner", run_planner);

@@ -123,7 +123,7 @@ struct process {
 	struct peer_watch *watch;
 	struct reservations *reservations;
 	struct roster *members; /* of a core in a sharded world; else NULL */
-	struct role_fiber roles[6];
+	struct role_fiber roles[7];
 	unsigned n_roles, n_running;
 };
 
@@ -146,8 +146,9 @@ struct sim_shape {   /* what kind of world it is */
 	bool guarded; /* against many unpins that no end of a request explains */
 	bool sharded; /* the cores hold leases and divide the shards; otherwise each has all */
 	bool restores;
-	bool rots; /* and workers scrub */
-	bool dies; /* one node, for good */
+	bool rots;     /* and workers scrub */
+	bool dies;     /* one node, for good */
+	bool combined; /* half of the users call the cores, which then plan from memory */
 };
 
 enum restore_phase { BEFORE_BACKUP, BACKED_UP, STOPPING, RESTORED, RELEASED };

@@ -40,6 +40,7 @@ struct sim_shape sim_some_shape(struct sim *sim)
 	shape.restores = sim->seed % 4 == 0;
 	shape.rots = rand_below(r, 2);
 	shape.dies = rand_below(r, 4) == 0;
+	shape.combined = sim->seed % 3 != 0;
 	return shape;
 }
 

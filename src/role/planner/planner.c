@@ -55,8 +55,9 @@ static void collect(void *ctx, const struct bus_msg *msg)
 	struct batch *batch = ctx;
 
 	if (msg->due_at > 0)
-		batch_add_wake(batch, msg->cid,
-			       &(struct wake){ .due_at = msg->due_at, .cause = msg->cause });
+		batch_add_hint(batch, msg->cid,
+			       &(struct wake){ .due_at = msg->due_at, .cause = msg->cause },
+			       msg->checked);
 	else
 		batch_add(batch, msg->cid);
 }

@@ -33,7 +33,8 @@ struct reconciler {
 	/* peers */
 	struct known_peer *known;
 	size_t n_known;
-	int64_t peers_at; /* mono */
+	int64_t peers_at;    /* mono */
+	int64_t deferred_at; /* mono; deferred rows may be due */
 	struct walks *walks;
 	struct replacer *replacer;
 	/* sweep */
@@ -189,6 +190,20 @@ static bool take_reports(struct reconciler *r, size_t *n, struct err *err)
 	return true;
 }
 
+static bool write_deferred(struct reconciler *r, struct err *err)
+{
+	const struct slice_list cids = store_deferred(r->options.replan.store, r->options.batch_max,
+						      r->mem, &r->deferred_at);
+	struct batch *batch = batch_new(r->mem);
+	const struct replan_item *items;
+	size_t n;
+
+	for (size_t i = 0; i < cids.n; i++)
+		batch_set_deferred(batch, batch_add(batch, cids.at[i]));
+	items = batch_items(batch, &n);
+	return replan(r->replanner, items, n, err);
+}
+
 /* ---- peers -------------------------------------------------------------------- */
 
 /* Changes that can move a copy: to or from DEAD, and any wish. */
@@ -257,7 +272,8 @@ static void sweep_again(struct reconciler *r)
 	r->sweep_again |= !r->sweeping || r->again_to.len > 0;
 }
 
-static void note_peer(struct reconciler *r, const struct known_peer *before,
+/* Returns true if the peer has changed so that CIDs need another pass. */
+static bool note_peer(struct reconciler *r, const struct known_peer *before,
 		      const struct known_peer *now, bool first)
 {
 	/* A new peer may be what pins "everywhere" and unfilled ones wait for. */
@@ -276,6 +292,7 @@ static void note_peer(struct reconciler *r, const struct known_peer *before,
 		walks_start(r->walks, now->peer_no, r->shards);
 	if (sweep)
 		sweep_again(r);
+	return sweep || walk;
 }
 
 static bool look_at_peers(struct reconciler *r, struct err *err)
@@ -283,7 +300,7 @@ static bool look_at_peers(struct reconciler *r, struct err *err)
 	struct replan_options *o = &r->options.replan;
 	struct known_peer *known;
 	struct peers peers;
-	bool first = r->peers_at == 0;
+	bool first = r->peers_at == 0, changed = first;
 	size_t k = 0;
 
 	if (clock_mono_us(o->clock) < r->peers_at)
@@ -302,12 +319,12 @@ static bool look_at_peers(struct reconciler *r, struct err *err)
 		if (k < r->n_known && r->known[k].peer_no == now->peer_no)
 			before = &r->known[k];
 		known[i] = know(r, before, now, peers.unsure[i]);
-		note_peer(r, before, &known[i], first);
+		changed |= note_peer(r, before, &known[i], first);
 	}
 	xfree(r->known);
 	r->known = known;
 	r->n_known = peers.n;
-	return true;
+	return replanner_spend_wakes(r->replanner, changed, err);
 }
 
 /* ---- sweep -------------------------------------------------------------------- */
@@ -672,10 +689,11 @@ bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 	*due_us = clock_mono_us(clock) + r->options.peers_us;
 	follow_shards(r);
 	if (r->shards == 0)
-		return take_reports(r, &n_reports, err);
+		return take_reports(r, &n_reports, err) && write_deferred(r, err) &&
+		       replanner_spend_wakes(r->replanner, true, err);
 	if (!r->resumed && !resume(r, err))
 		return false;
-	if (!take_reports(r, &n_reports, err) || !look_at_peers(r, err))
+	if (!take_reports(r, &n_reports, err) || !write_deferred(r, err) || !look_at_peers(r, err))
 		return false;
 	if (!walks_step(r->walks, r->mem, err) ||
 	    !replacer_step(r->replacer, clock_mono_us(clock), err))
@@ -698,6 +716,8 @@ bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 		*due_us = clock_mono_us(clock) + PUT_OFF_LOOK_US;
 	else if (r->sweep_at < *due_us)
 		*due_us = r->sweep_at;
+	if (r->deferred_at < *due_us)
+		*due_us = r->deferred_at;
 	return true;
 }
 

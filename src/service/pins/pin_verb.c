@@ -197,6 +197,7 @@ struct change { /* of one CID */
 	struct verb_call *verb;
 	struct store *store;
 	struct pin_group group;
+	struct bus_msg *hint;
 };
 
 /* True if the decided change leaves a pin or an unpin for the planner to complete. */
@@ -230,6 +231,7 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 	struct change *change = ctx;
 	struct pin_group *group = &change->group;
 
+	change->hint->checked = view->n_facts > 0;
 	if (pin_fold_asks_forgotten(group, now_us) &&
 	    !forgotten_below(change->store, &group->forgotten_below, err))
 		return false;
@@ -262,7 +264,8 @@ static void begin_change(struct verb_call *v, struct change *change, struct pin_
 		.cid = items[0]->cid,
 		.items = items,
 	};
-	v->hints[v->n_hints++] = (struct bus_msg){
+	change->hint = &v->hints[v->n_hints++];
+	*change->hint = (struct bus_msg){
 		.topic = BUS_PIN_REQUEST,
 		.cid = group->cid,
 		.due_at = wake->due_at,
@@ -293,10 +296,14 @@ bool verb_change_items(struct verb_call *v, struct pin_item **items, size_t n, s
 		.due_at = v->now_us + PINS_WAKE_US,
 		.cause = items[0]->verb == VERB_RETRY ? WAKE_RETRY : WAKE_REQUEST,
 	};
+	struct change_call call = {
+		cids, ctxs, .first = &wake, .decide = decide, .remember = true, .creates = true
+	};
 	size_t n_cids = 0;
 	bool ok;
 
 	for (size_t i = 0; i < n; i++) {
+		call.creates &= items[i]->verb == VERB_CREATE;
 		if (i == 0 || !slice_eq(items[i]->cid, items[i - 1]->cid)) {
 			begin_change(v, &changes[n_cids], &items[i], &wake);
 			ctxs[n_cids] = &changes[n_cids];
@@ -306,8 +313,8 @@ bool verb_change_items(struct verb_call *v, struct pin_item **items, size_t n, s
 	}
 	if (v->call->dry_run)
 		return decide_only(changes, n_cids, err);
-	ok = store_change_waking(v->pins->options.store, cids, ctxs, n_cids, &wake, decide, v->mem,
-				 err);
+	call.n = n_cids;
+	ok = store_change_with(v->pins->options.store, &call, v->mem, err);
 	if (v->carries_record)
 		v->call->guard.commit(v->call->guard.ctx, ok);
 	if (!ok) {
