@@ -506,6 +506,10 @@ const struct option_row option_rows[] = {
 	DURATION("planner.sweep_pause", planner.pace_us, "20ms", "0s", "1m",
 		 "Pause between two batches of the periodic check of all CIDs, to leave capacity "
 		 "for requests."),
+	INT("planner.sweep_index_share", planner.index_share, "64", "1", "1024",
+	    "On a cluster store, a periodic sweep checks the index rows of one in this many "
+	    "settled "
+	    "CIDs, in turns. A sweep that an operator orders checks all."),
 	INT("planner.batch", planner.batch, "32", "1", "10000",
 	    "CIDs reconciled and written per batch. Larger batches delay other writes."),
 	DURATION("planner.republish", planner.republish_us, "1m", "1ms", "24h",

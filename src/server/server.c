@@ -190,6 +190,7 @@ static void make_deciders(struct server *s)
 					      .must_wait = requests_come_first,
 					      .must_wait_ctx = s,
 					      .sweep_max = SWEEP_CIDS,
+					      .index_share = (unsigned)c->planner.index_share,
 					      .batch_max = (size_t)c->planner.batch });
 	s->ttl = ttl_new(&(struct ttl_options){ .replan = replan,
 						.scan_us = c->ttl.scan_us,

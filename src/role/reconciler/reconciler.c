@@ -49,8 +49,10 @@ struct reconciler {
 	struct buf again_to;    /* the end of that part; empty: all */
 	struct buf stop;        /* where the running one ends; empty: at the last CID */
 	struct buf position;
-	int64_t sweep_at; /* mono; the next sweep */
-	int64_t pace_at;  /* mono; the next batch of the running one */
+	bool thorough, thorough_next; /* a sweep checks the derived rows of every CID */
+	uint64_t turn;                /* otherwise this selects the CIDs */
+	int64_t sweep_at;             /* mono; the next sweep */
+	int64_t pace_at;              /* mono; the next batch of the running one */
 	/* idempotency keys, after a sweep */
 	bool sweeping_keys;
 	struct arena *keys_mem[2]; /* the row that ends one page is kept for the next */
@@ -90,6 +92,7 @@ struct reconciler *reconciler_new(const struct reconciler_options *options)
 	r->orders = sweep_orders_new(options->replan.store);
 	r->shared.store = options->replan.store;
 	r->count = sweep_count_new(options->replan.store, options->replan.clock);
+	r->turn = (uint64_t)(clock_wall_us(options->replan.clock) / options->sweep_us);
 	r->mem = arena_new();
 	r->keys_mem[0] = arena_new();
 	r->keys_mem[1] = arena_new();
@@ -266,6 +269,7 @@ static bool is_back(const struct known_peer *before, const struct known_peer *no
  * at before is to be swept again. */
 static void sweep_again(struct reconciler *r)
 {
+	r->thorough |= r->thorough_next;
 	r->stop.len = r->again_to.len = 0;
 	if (r->sweeping)
 		buf_add_slice(&r->again_to, buf_slice(&r->position));
@@ -284,6 +288,7 @@ static bool note_peer(struct reconciler *r, const struct known_peer *before,
 
 	if (before && before->health != HEALTH_UP && now->health == HEALTH_UP)
 		replacer_start(r->replacer, clock_mono_us(r->options.replan.clock));
+	r->thorough_next |= before && before->place != now->place; /* statuses depend on it */
 	if (sweep || walk)
 		replanner_forget_peers(r->replanner);
 	if (walk && now->health == HEALTH_DEAD && now->wish == PLACE_ACTIVE)
@@ -409,6 +414,21 @@ static void count_swept(struct reconciler *r, size_t wrong)
 	pthread_mutex_unlock(&r->lock);
 }
 
+/* One in so many CIDs has its derived rows checked.  A restored cluster may have any of them wrong. */
+static unsigned index_share(const struct reconciler *r)
+{
+	bool all = r->thorough || r->kind.rebalance || r->kind.force ||
+		   store_is_atomic(r->options.replan.store) || replanner_is_restored(r->replanner);
+
+	return all || r->options.index_share == 0 ? 1 : r->options.index_share;
+}
+
+/* An empty view always has its turn, so that its floor can go. */
+static bool has_index_turn(const struct reconciler *r, const struct cid_view *view, uint32_t bucket)
+{
+	return view->n_facts + view->n_copies == 0 || (bucket + r->turn) % index_share(r) == 0;
+}
+
 /* What cannot be judged is looked at in the way that tells what is wrong. */
 static bool sweep_cid(void *ctx, const struct cid_view *view, struct slice position, bool read_ends)
 {
@@ -421,11 +441,14 @@ static bool sweep_cid(void *ctx, const struct cid_view *view, struct slice posit
 	if (!(s->r->shards >> bucket_shard(sweep_position_bucket(position)) & 1))
 		return false;
 	arena_reset(s->mem);
-	if (replan_is_idle(s->r->replanner, view, s->mem, &idle, &err) && idle) {
+	if (!replan_is_idle(s->r->replanner, view, s->mem, &idle, &err) || !idle) {
+		batch_set_swept(s->batch, batch_add(s->batch, view->cid));
+	} else if (has_index_turn(s->r, view, sweep_position_bucket(position))) {
 		s->idle = arena_grow(kept, s->idle, s->n_idle, &s->cap_idle, sizeof(*s->idle));
 		s->idle[s->n_idle++] = store_keep_view(view, kept);
 	} else {
-		batch_set_swept(s->batch, batch_add(s->batch, view->cid));
+		replanner_saw_idle(s->r->replanner);
+		count_swept(s->r, 0);
 	}
 	sweep_count_meet(s->r->count, position, view);
 	s->position.len = 0;
@@ -524,7 +547,7 @@ static bool end_sweep(struct reconciler *r, bool *busy, struct err *err)
 		return true;
 	sweep_count_page(r->count, true);
 	sweep_count_end(r->count);
-	r->sweeping = false;
+	r->sweeping = r->thorough = false;
 	set_kind(r, &(struct sweep_kind){ 0 });
 	r->position.len = 0;
 	r->sweep_at = clock_mono_us(r->options.replan.clock) + r->options.sweep_us;
@@ -555,7 +578,8 @@ static bool is_behind(const struct buf *position, const struct buf *stop)
 static bool remove_orphans(struct reconciler *r, struct err *err)
 {
 	size_t removed;
-	bool ok = orphan_walk_step(r->orphans, sweep_max(r) / 4 + 1, &removed, err);
+	bool ok =
+		orphan_walk_step(r->orphans, sweep_max(r) / 4 / index_share(r) + 1, &removed, err);
 
 	pthread_mutex_lock(&r->lock);
 	r->state.repaired += removed;
@@ -632,6 +656,9 @@ static bool start_sweep(struct reconciler *r, struct err *err)
 		replanner_forget_peers(r->replanner);
 	set_kind(r, &kind);
 	r->sweeping = true;
+	r->thorough = ordered || r->thorough_next;
+	r->thorough_next = false;
+	r->turn++;
 	r->stop.len = 0;
 	if (!ordered && r->sweep_again)
 		buf_add_slice(&r->stop, buf_slice(&r->again_to));

@@ -4,7 +4,7 @@
  *
  *	reports   pin.status messages: the observed halves of copies
  *	peers     when a peer is dead, back, drained or new, its CIDs are looked at
- *	sweep     every sweep_us all CIDs are looked at and their derived rows compared;
+ *	sweep     every sweep_us all CIDs are looked at, and derived rows compared (index_share);
  *	          the walk's position is kept in the store, so a restart goes on;
  *	          some rows of the derived tables are looked at beside it, and removed
  *	          where no CID has them: all of them in a number of sweeps;
@@ -36,6 +36,8 @@ struct reconciler_options {
 	void *must_wait_ctx;
 	size_t batch_max;
 	size_t sweep_max; /* CIDs of a step of a sweep; 0: batch_max */
+	/* On a cluster, a periodic sweep checks the derived rows of one in so many CIDs; 0: all. */
+	unsigned index_share;
 };
 
 #define SWEEP_PUT_OFF_US (200 * US_PER_MS)
