@@ -232,6 +232,8 @@ struct roles *roles_new(const struct roles_options *options)
 						 .expiring_us = scan_us },
 			&r->store, &err))
 		fail_msg("%s", err.text);
+	if (options->remembers)
+		store_remember_changes(r->store);
 	r->bus = bus_local_new(&(struct bus_local_options){
 		.queue_max = options->bus_queue ? options->bus_queue : BUS_QUEUE });
 	bus_local_route(r->bus, (struct bus_router){ .ctx = r, .divert = send_encoded });
