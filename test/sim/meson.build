@@ -12,6 +12,9 @@ test('sim quarter', find_program('quarter_test.py'),
          get_option('b_sanitize') != 'none' ? '1' : '3'],
   suite: 'sim', timeout: 300)
 
+test('sim races', executable('races_test', 'races_test.c', 'pair.c', dependencies: [sim_world, cmocka]),
+  suite: ['sim', 'no-tsan'], timeout: 600)
+
 test('sim goes the same way twice', pinfold_sim, args: ['--count', '3', '--twice'],
   suite: 'sim', timeout: 300)
 # Sanitizers are slow and see the same code.

@@ -1,0 +1,406 @@
+/* Races and crashes around remembered views and deferred rows, at every statement. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "pair.h"
+#include "store/memos.h"
+
+#define WAKE_PASS_US (3 * US_PER_MIN) /* until wake rows have been handled */
+
+struct variant {
+	void (*prepare)(struct server_pair *p, const struct variant *v);
+	void (*first)(struct server *s), (*other)(struct server *s);
+	void (*check)(struct server_pair *p);
+	int32_t replicas;
+	int64_t worker_ahead_us;
+};
+
+static void ask_for(struct server_pair *p, int32_t replicas)
+{
+	p->ask.given |= ASK_REPLICAS;
+	p->ask.rf_min = p->ask.rf_max = replicas;
+}
+
+static size_t desired_copies(struct server_pair *p)
+{
+	const struct cid_view view = pair_view(p);
+	size_t n = 0;
+
+	for (size_t i = 0; i < view.n_copies; i++)
+		n += view.copies[i].desired;
+	return n;
+}
+
+static void expect_pinned(struct server_pair *p)
+{
+	const struct owner_pin *row = pair_row(p);
+
+	pair_expect(p, row && row->status == STATUS_PINNED, "the pin is not listed as pinned");
+	pair_check_rows(p);
+}
+
+static void expect_gone(struct server_pair *p)
+{
+	pair_expect(p, !pair_row(p), "an ended pin is listed");
+	pair_expect(p, desired_copies(p) == 0, "a copy stays desired");
+	pair_check_rows(p);
+}
+
+/* The first server executes k statements, the other j, and then each runs to its end. */
+static void race(const struct variant *v)
+{
+	for (unsigned k = 0, more_k = true; more_k; k++)
+		for (unsigned j = 0, more_j = true; more_j; j++) {
+			CLEANUP(pair_free) struct server_pair *p = pair_new();
+
+			ask_for(p, v->replicas);
+			v->prepare(p, v);
+			pair_begin(&p->first, v->first);
+			more_k = pair_advance(&p->first, k);
+			p->now_us += US_PER_MS;
+			pair_begin(&p->other, v->other);
+			more_j = pair_advance(&p->other, j);
+			pair_finish(&p->first);
+			pair_finish(&p->other);
+			v->check(p);
+			if (p->fault)
+				fail_msg("%d replicas, after %u and %u statements: %s", v->replicas,
+					 k, j, p->fault);
+		}
+}
+
+/* ---- 1. an end or a change on another server ---- */
+
+/* The other server's clock is past the expiry, if there is one. */
+static void create(struct server_pair *p, const struct variant *v)
+{
+	if (v->other == pair_pass) {
+		p->ask.given |= ASK_EXPIRY;
+		p->ask.ttl_us = 10 * US_PER_S;
+	}
+	p->other.ahead_us = v->other == pair_pass || v->worker_ahead_us == 0 ? 20 * US_PER_S : 0;
+	pair_create(&p->first);
+}
+
+static void assign(struct server_pair *p, const struct variant *v)
+{
+	struct bus_msg *reports;
+	size_t n;
+
+	create(p, v);
+	pair_plan(&p->first);
+	n = pair_answers(&p->first, v->worker_ahead_us + US_PER_S, &reports);
+	pair_report(&p->first, reports, n);
+}
+
+static void check_ended(struct server_pair *p)
+{
+	pair_run(p, WAKE_PASS_US);
+	expect_gone(p);
+}
+
+static void check_ended_at_once(struct server_pair *p)
+{
+	pair_expect(p, !pair_row(p), "an ended pin is listed");
+	pair_check_rows(p);
+	check_ended(p);
+}
+
+static void check_renamed_at_once(struct server_pair *p)
+{
+	expect_pinned(p);
+	pair_expect(p, p->fault || slice_eq_str(pair_row(p)->name, "renamed"), "the name is lost");
+}
+
+static void check_renamed(struct server_pair *p)
+{
+	pair_run(p, 10 * US_PER_S);
+	check_renamed_at_once(p);
+}
+
+static void a_change_elsewhere_wins_over_a_report(void **state UNUSED)
+{
+	for (int32_t replicas = 1; replicas <= 2; replicas++)
+		for (int64_t ahead = 0; ahead <= 40 * US_PER_S; ahead += 40 * US_PER_S) {
+			struct variant v = { assign,      pair_reconcile,
+					     pair_delete, check_ended_at_once,
+					     replicas,    ahead };
+
+			race(&v);
+			v.other = pair_pass;
+			race(&v);
+			v.other = pair_rename;
+			v.check = check_renamed_at_once;
+			race(&v);
+		}
+}
+
+static void a_change_elsewhere_wins_over_a_plan(void **state UNUSED)
+{
+	race(&(struct variant){ create, pair_plan, pair_delete, check_ended, 1 });
+	race(&(struct variant){ create, pair_plan, pair_pass, check_ended, 2 });
+	race(&(struct variant){ create, pair_plan, pair_rename, check_renamed, 2 });
+}
+
+/* ---- 2. a later report on another server ---- */
+
+static void pin_and_lose(struct server_pair *p, const struct variant *v UNUSED)
+{
+	struct bus_msg *report;
+
+	pair_create(&p->first);
+	pair_plan(&p->first);
+	assert_int_equal(pair_answers(&p->first, US_PER_S, &report), 1);
+	pair_report(&p->first, report, 1);
+	report->copy.stamp += US_PER_S;
+	report->copy.state = COPY_QUEUED;
+	report->copy.size = 0;
+	pair_report(&p->other, report, 1);
+}
+
+/* The loss is reported only once the copy is stored as pinned. */
+static void reconcile_after_the_pin(struct server *s)
+{
+	if (pair_view(s->pair).copies[0].stamp > 0)
+		pair_reconcile(s);
+}
+
+static void check_pinned_again(struct server_pair *p)
+{
+	pair_run(p, WAKE_PASS_US);
+	expect_pinned(p);
+}
+
+static void a_loss_at_a_second_owner_wins_over_a_held_back_row(void **state UNUSED)
+{
+	struct variant v = { pin_and_lose, pair_reconcile, reconcile_after_the_pin, pair_check_rows,
+			     1 };
+
+	race(&v);
+	/* A report that overwrites the first unseen leaves its copy open, and so a wake row. */
+	v.other = pair_reconcile;
+	v.check = check_pinned_again;
+	race(&v);
+}
+
+/* ---- 3. hints ---- */
+
+static void keep_message(void *ctx, const struct bus_msg *msg)
+{
+	*(struct bus_msg *)ctx = *msg;
+}
+
+static void a_late_or_repeated_hint_leaves_no_copy(void **state UNUSED)
+{
+	for (int64_t late = 0; late <= 90 * US_PER_S; late += 90 * US_PER_S)
+		for (unsigned repeats = 1; repeats <= 2; repeats++) {
+			CLEANUP(pair_free) struct server_pair *p = pair_new();
+			struct bus_msg hint;
+			struct err err;
+			size_t n;
+
+			pair_create(&p->first);
+			assert_true(bus_take(p->first.bus, BUS_PIN_REQUEST, 0, 1, keep_message,
+					     &hint, &n, &err));
+			hint.cid = p->ask.cid;
+			p->now_us += US_PER_MS;
+			pair_delete(&p->other);
+			p->now_us += late;
+			pair_plan(&p->other);
+			for (unsigned i = 0; i < repeats; i++) {
+				bus_local_deliver(p->first.bus, &hint, 1);
+				pair_plan(&p->first);
+			}
+			pair_kill(&p->first);
+			check_ended(p);
+			if (p->fault)
+				fail_msg("%lld us late: %s", (long long)late, p->fault);
+		}
+}
+
+static void create_and_pin(struct server *s)
+{
+	struct bus_msg *reports;
+	size_t n;
+
+	pair_create(s);
+	pair_plan(s);
+	n = pair_answers(s, US_PER_S, &reports);
+	pair_report(s, reports, n);
+	pair_reconcile(s);
+}
+
+static void nothing(struct server_pair *p UNUSED, const struct variant *v UNUSED)
+{
+}
+
+static void check_both_pinned(struct server_pair *p)
+{
+	pair_run(p, WAKE_PASS_US);
+	expect_pinned(p);
+	pair_expect(p, pair_view(p).n_facts == 4, "a request is missing");
+	pair_expect(p, desired_copies(p) == 1, "the requests do not share a copy");
+}
+
+static void two_first_requests_are_both_pinned(void **state UNUSED)
+{
+	race(&(struct variant){ nothing, create_and_pin, create_and_pin, check_both_pinned, 1 });
+}
+
+/* ---- 4. kills ---- */
+
+static void pin_and_rest(struct server *s)
+{
+	create_and_pin(s);
+	s->pair->now_us += 5 * US_PER_S;
+	pair_reconcile(s);
+}
+
+static void delete_and_rest(struct server *s)
+{
+	struct bus_msg *reports;
+	size_t n;
+
+	pair_delete(s);
+	pair_plan(s);
+	n = pair_answers(s, US_PER_S, &reports);
+	pair_report(s, reports, n);
+	pair_reconcile(s);
+	s->pair->now_us += 5 * US_PER_S;
+	pair_reconcile(s);
+}
+
+/* A call that was not answered may or may not have taken effect. */
+static void expect_settled(struct server_pair *p)
+{
+	const struct cid_view view = pair_view(p);
+	const struct request request = request_fold(view.facts, view.n_facts);
+
+	if (request.life == REQUEST_LIVE) {
+		p->id = request.create->request_id;
+		expect_pinned(p);
+	} else {
+		expect_gone(p);
+	}
+	for (size_t i = 0; i < view.n_copies; i++)
+		pair_expect(p, copy_settled(&view.copies[i]), "a copy is open");
+}
+
+static void a_kill_costs_one_wake_pass(void **state UNUSED)
+{
+	for (unsigned variant = 0; variant < 4; variant++)
+		for (unsigned k = 0, more = true; more; k++) {
+			CLEANUP(pair_free) struct server_pair *p = pair_new();
+			const bool deletes = variant & 1;
+
+			ask_for(p, variant & 2 ? 3 : 1);
+			if (deletes)
+				pin_and_rest(&p->first);
+			pair_begin(&p->first, deletes ? delete_and_rest : pin_and_rest);
+			more = pair_advance(&p->first, k);
+			pair_kill(&p->first);
+			pair_run(p, WAKE_PASS_US);
+			expect_settled(p);
+			if (p->fault)
+				fail_msg("variant %u, after %u statements: %s", variant, k,
+					 p->fault);
+		}
+}
+
+static void another_server_takes_over_from_a_full_memory(void **state UNUSED)
+{
+	CLEANUP(pair_free) struct server_pair *p = pair_new();
+	const unsigned n = MEMOS_MAX + 200;
+	struct owner_usage usage;
+	struct err err;
+
+	for (unsigned i = 0; i < n; i++) {
+		p->ask.cid = pair_cid(p, i);
+		pair_create(&p->first);
+		if (i % 100 == 0)
+			pair_plan(&p->first);
+	}
+	pair_plan(&p->first);
+	pair_kill(&p->first);
+	pair_run(p, WAKE_PASS_US);
+	expect_pinned(p);
+	assert_null(p->fault);
+	assert_true(store_usage(p->judge.store, PAIR_OWNER, &usage, &err));
+	assert_int_equal(usage.pins[STATUS_PINNED], n);
+}
+
+/* ---- 5. reports in any order ---- */
+
+static void reports_may_repeat_and_come_in_any_order(void **state UNUSED)
+{
+	for (unsigned order = 0; order < 3 * 3 * 3 * 3; order++) {
+		CLEANUP(pair_free) struct server_pair *p = pair_new();
+		struct bus_msg *reports;
+		unsigned seen = 0;
+
+		ask_for(p, 3);
+		pair_create(&p->first);
+		pair_plan(&p->first);
+		assert_int_equal(pair_answers(&p->first, US_PER_S, &reports), 3);
+		for (unsigned i = 0, rest = order; i < 4; i++, rest /= 3) {
+			seen |= 1U << rest % 3;
+			pair_report(&p->first, &reports[rest % 3], 1);
+			pair_reconcile(&p->first);
+			pair_check_totals(p);
+		}
+		if (seen == 7) {
+			expect_pinned(p);
+		} else { /* the rows wait a second for the missing reports */
+			p->now_us += US_PER_S;
+			pair_reconcile(&p->first);
+			pair_check_rows(p);
+		}
+		pair_check_totals(p);
+		if (p->fault)
+			fail_msg("order %u: %s", order, p->fault);
+	}
+}
+
+static void totals_are_exact_for_an_owner_that_never_rests(void **state UNUSED)
+{
+	CLEANUP(pair_free) struct server_pair *p = pair_new();
+
+	for (unsigned i = 0; i < 60; i++) {
+		struct server *s = i % 2 ? &p->first : &p->other;
+
+		p->ask.cid = pair_cid(p, i);
+		ask_for(p, 1 + (int32_t)(i % 3));
+		pair_create(s);
+		pair_check_totals(p);
+		if (i % 7 == 0)
+			pair_delete(i % 3 ? s : &p->first);
+		p->deleted = false;
+		if (i % 4 == 0)
+			pair_run(p, 1);
+		pair_check_totals(p);
+	}
+	assert_null(p->fault);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_change_elsewhere_wins_over_a_report),
+		cmocka_unit_test(a_change_elsewhere_wins_over_a_plan),
+		cmocka_unit_test(a_loss_at_a_second_owner_wins_over_a_held_back_row),
+		cmocka_unit_test(a_late_or_repeated_hint_leaves_no_copy),
+		cmocka_unit_test(two_first_requests_are_both_pinned),
+		cmocka_unit_test(a_kill_costs_one_wake_pass),
+		cmocka_unit_test(another_server_takes_over_from_a_full_memory),
+		cmocka_unit_test(reports_may_repeat_and_come_in_any_order),
+		cmocka_unit_test(totals_are_exact_for_an_owner_that_never_rests),
+	};
+
+	if (argc > 1)
+		cmocka_set_test_filter(argv[1]);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
