@@ -159,9 +159,11 @@ static void place_demand(struct step *s, struct demand *d, uint64_t size)
 		.keep_free_bytes = s->policy->keep_free_bytes,
 		.held = s->held,
 		.rebalance = s->policy->rebalance,
+		.others = v->others,
 	};
 	struct place_result result = placement_choose(&ask, v->peers, v->n_peers, s->mem);
 
+	s->plan.uncertain |= result.uncertain;
 	d->chosen = result.n;
 	d->awaited = 0;
 	for (size_t i = 0; i < v->n_peers; i++) {
@@ -201,6 +203,7 @@ static void hold_migrated(struct step *s)
 		if (!v->requests[k].wanted || !create || create->allocations.n == 0 ||
 		    cluster_pin_migration(create, s->mem).holders.n == 0)
 			continue;
+		s->plan.uncertain |= v->others.exist;
 		for (size_t i = 0; i < v->n_peers; i++)
 			if (s->held[i].hold != HOLD_FAILED &&
 			    slice_list_has(create->allocations, v->peers[i].peer_id))

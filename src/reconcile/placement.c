@@ -56,10 +56,25 @@ static uint64_t mix(uint64_t x)
 	return x ^ (x >> 31);
 }
 
-uint64_t place_score(uint64_t seed, uint32_t peer_no)
+static uint64_t score_of(uint64_t mixed_seed, uint32_t peer_no)
 {
 	/* The constant keeps peer 0 from being the seed itself. */
-	return mix(mix(seed) ^ mix(peer_no + UINT64_C(0x9e3779b97f4a7c15)));
+	return mix(mixed_seed ^ mix(peer_no + UINT64_C(0x9e3779b97f4a7c15)));
+}
+
+uint64_t place_score(uint64_t seed, uint32_t peer_no)
+{
+	return score_of(mix(seed), peer_no);
+}
+
+size_t place_next_above(uint64_t seed, uint64_t score, const struct place_peer *peers, size_t from,
+			size_t n)
+{
+	const uint64_t mixed_seed = mix(seed);
+
+	while (from < n && score_of(mixed_seed, peers[from].peer_no) <= score)
+		from++;
+	return from;
 }
 
 /* Why no copy may lie there, whatever the peer is about. */
@@ -203,6 +218,34 @@ static void pick(struct candidate *list, size_t n)
 		list[i].crowd += slice_eq(list[i].peer->zone, best.peer->zone);
 }
 
+/* The fewest copies that any zone has among the first `n` picks. */
+static unsigned least_crowd(const struct candidate *picks, size_t n, size_t n_zones)
+{
+	for (unsigned crowd = 0;; crowd++) {
+		size_t zones_above = 0;
+
+		for (size_t i = 0; i < n; i++)
+			zones_above += picks[i].crowd == crowd;
+		if (n_zones == 0 || zones_above < n_zones)
+			return crowd;
+	}
+}
+
+/* Could the best peer that may have been left out beat pick number `i`? */
+static bool may_be_beaten(const struct place_ask *ask, const struct candidate *picks, size_t i)
+{
+	static const struct place_peer first;
+	struct candidate other;
+
+	if (!ask->others.exist)
+		return false;
+	other = candidate(ask, &first, 0, (struct place_held){ HOLD_NONE });
+	other.wished = ask->wished.n > 0;
+	other.crowd = least_crowd(picks, i, ask->others.n_zones);
+	other.score = ask->others.score;
+	return better(&other, &picks[i]);
+}
+
 struct place_result placement_choose(const struct place_ask *ask, const struct place_peer *peers,
 				     size_t n, struct arena *mem)
 {
@@ -210,6 +253,7 @@ struct place_result placement_choose(const struct place_ask *ask, const struct p
 	enum place_refusal *refusals = arena_new_array(mem, enum place_refusal, n);
 	uint32_t *chosen;
 	size_t fit = 0, want;
+	bool uncertain;
 
 	assert(ask->replicas >= 1 || ask->replicas == REPLICAS_EVERYWHERE);
 	for (size_t i = 0; i < n; i++) {
@@ -227,11 +271,14 @@ struct place_result placement_choose(const struct place_ask *ask, const struct p
 	want = fit;
 	if (ask->replicas != REPLICAS_EVERYWHERE && (size_t)ask->replicas < fit)
 		want = (size_t)ask->replicas;
+	uncertain = ask->others.exist &&
+		    (ask->replicas == REPLICAS_EVERYWHERE || want < (size_t)ask->replicas);
 	chosen = arena_new_array(mem, uint32_t, want);
 	for (size_t i = 0; i < want; i++) {
 		pick(list + i, fit - i);
+		uncertain |= may_be_beaten(ask, list, i);
 		chosen[i] = list[i].peer->peer_no;
 		refusals[list[i].at] = PLACE_OK;
 	}
-	return (struct place_result){ chosen, want, refusals };
+	return (struct place_result){ chosen, want, refusals, uncertain };
 }

@@ -102,6 +102,12 @@ struct place_held {
 	bool shared; /* another request has picked it */
 };
 
+struct place_others { /* what is known of peers that were left out of the list; they hold nothing */
+	bool exist;
+	uint64_t score; /* none of them has a higher one */
+	size_t n_zones; /* of all peers, or more */
+};
+
 struct place_ask {
 	uint64_t seed;                 /* hash of the CID's multihash under the cluster key */
 	int32_t replicas;              /* target >= 1; REPLICAS_EVERYWHERE = all that qualify */
@@ -113,16 +119,22 @@ struct place_ask {
 	uint64_t keep_free_bytes;      /* left free on every peer */
 	const struct place_held *held; /* one for each peer, in their order; NULL = nothing */
 	bool rebalance;                /* holders that qualify rank as if they held nothing */
+	struct place_others others;
 };
 
 struct place_result {
 	const uint32_t *peers; /* chosen, best first */
 	size_t n;
 	const enum place_refusal *refusals; /* one for each peer given, in their order */
+	bool uncertain;                     /* one of ask.others might have been chosen */
 };
 
 /* The score of one peer; exposed for tests. */
 uint64_t place_score(uint64_t seed, uint32_t peer_no);
+
+/* The index of the first peer from `from` on whose score is above `score`; `n` if there is none. */
+size_t place_next_above(uint64_t seed, uint64_t score, const struct place_peer *peers, size_t from,
+			size_t n);
 
 /* A copy is wanted there now. */
 static inline bool place_holds(enum place_hold hold)

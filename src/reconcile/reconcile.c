@@ -307,6 +307,7 @@ static void look_until_it_fits(struct step *s)
 	const struct reconcile_view *v = s->view;
 	int64_t waits = v->now_us - max_us(s->asked_at, s->retry_at);
 
+	s->plan.uncertain |= v->others.exist;
 	look_again_in(s, max_us(s->policy->recheck_us, min_us(waits, US_PER_DAY)));
 	for (size_t i = 0; i < v->n_peers; i++) {
 		const struct place_peer *peer = &v->peers[i];
@@ -579,6 +580,9 @@ struct reconcile_plan reconcile_step(const struct reconcile_view *view,
 	for (size_t i = 0; i < s.n_spots; i++)
 		settle(&s, &s.spots[i]);
 
+	for (size_t i = 0; i < s.n_spots; i++) /* drain_allows_fewer() asks every peer */
+		s.plan.uncertain |= view->others.exist && s.spots[i].copy && s.spots[i].peer &&
+				    s.spots[i].peer->allow_fewer;
 	if (s.plan.missing > 0)
 		look_until_it_fits(&s);
 	if (view->pending_until > view->now_us)

@@ -53,8 +53,9 @@ struct reconcile_view { /* everything a decision may depend on */
 	size_t n_copies;
 	const struct place_peer *peers; /* sorted by peer_no */
 	size_t n_peers;
-	uint64_t next_gen;     /* version_next() over all versions in the view */
-	uint64_t usual_size;   /* bytes; of copies whose size is not known: see reserve.h */
+	struct place_others others; /* if `peers` are not all: see shortlist.h */
+	uint64_t next_gen;          /* version_next() over all versions in the view */
+	uint64_t usual_size;        /* bytes; of copies whose size is not known: see reserve.h */
 	int64_t pending_until; /* us; a replaced request is looked at again by then; 0 = none */
 	bool restored;         /* restore mode is on */
 	bool doubted; /* an owner asked to try again: is what is thought to be pinned there? */
@@ -85,6 +86,7 @@ struct reconcile_plan { /* all lists sorted by peer_no, all memory from the aren
 	unsigned n_held; /* copies that have no place any more and wait for others to be pinned */
 	int64_t next_at; /* us, > now; look again by then; 0 = only when something happens */
 	const enum place_refusal *refusals; /* one for each peer: why it gets no copy */
+	bool uncertain; /* the view lacks peers, and with them the plan might differ */
 };
 
 /* Wakers call it when a request, a copy or a peer changed, and at next_at. */
