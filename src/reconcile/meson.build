@@ -1,10 +1,11 @@
 reconcile = declare_dependency(
   link_with: static_library('reconcile',
-    'demand.c', 'drain.c', 'placement.c', 'reconcile.c', 'reserve.c', 'retry.c',
+    'demand.c', 'drain.c', 'placement.c', 'reconcile.c', 'reserve.c', 'retry.c', 'shortlist.c',
+    'sweep_cost.c',
     include_directories: inc, dependencies: model),
   include_directories: inc, dependencies: model)
 
-foreach t : ['drain', 'placement', 'reconcile', 'reconcile_world', 'reserve', 'retry']
+foreach t : ['drain', 'placement', 'reconcile', 'reconcile_world', 'reserve', 'retry', 'shortlist', 'sweep_cost']
   test('reconcile/' + t,
     executable('reconcile_' + t + '_test', t + '_test.c', dependencies: [reconcile, cmocka]),
     suite: 'unit')

@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/log.h"
 #include "planning/wanted.h"
+#include "reconcile/sweep_cost.h"
 #include "role/worker/node.h"
 #include "role/worker/pin_name.h"
 
@@ -334,7 +335,8 @@ static void conclude(struct node *node)
 	verify_compared(node, true, inv->n);
 	if (inv->for_gc && node->gc == GC_COMPARING)
 		node->gc_compared_at = node_mono_us(node);
-	end(node, inv->untold ? policy->retry.min_us : policy->compare_us);
+	end(node,
+	    inv->untold ? policy->retry.min_us : inventory_pause_us(policy->compare_us, inv->n));
 }
 
 /* What follows a phase that is over; a comparison without suspects is whole. */

@@ -1,0 +1,31 @@
+#include "reconcile/sweep_cost.h"
+
+#include "base/clock.h"
+
+uint64_t sweep_requests(const struct sweep_work *work)
+{
+	return 4 * work->pages + 6 * work->checked + 20 * work->replanned + 2 * work->orphans;
+}
+
+int64_t sweep_pause_us(const struct sweep_work *work, struct sweep_pace pace)
+{
+	int64_t us = pace.budget ? (int64_t)(sweep_requests(work) * US_PER_S / pace.budget) : 0;
+
+	return us > pace.pause_us ? us : pace.pause_us;
+}
+
+double sweep_seconds(double cids, unsigned index_share, struct sweep_pace pace)
+{
+	const struct sweep_work step = { .pages = 1,
+					 .checked = SWEEP_CIDS / index_share,
+					 .orphans = sweep_orphans(SWEEP_CIDS, index_share) };
+
+	return cids / SWEEP_CIDS * (double)sweep_pause_us(&step, pace) / US_PER_S;
+}
+
+int64_t inventory_pause_us(int64_t interval_us, uint64_t pins)
+{
+	double times = pins > INVENTORY_PINS ? (double)pins / INVENTORY_PINS : 1;
+
+	return (int64_t)((double)interval_us * times);
+}

@@ -1,0 +1,39 @@
+/* sweep_cost.h -- what the periodic checks cost, and the pauses that keep them within a budget.  Pure. */
+#pragma once
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define SWEEP_CIDS 256 /* of one step */
+
+struct sweep_work {       /* of one step */
+	size_t pages;     /* of CIDs, of idempotency keys or of an owner's pins */
+	size_t checked;   /* settled CIDs whose derived rows were compared */
+	size_t replanned; /* CIDs that needed a pass */
+	size_t orphans;   /* derived rows whose CID was looked up */
+};
+
+struct sweep_pace {
+	int64_t pause_us; /* between two steps, at least */
+	uint64_t budget;  /* requests per second; 0: no limit */
+};
+
+/* An estimate for pins with one request and one copy each. */
+uint64_t sweep_requests(const struct sweep_work *work);
+
+/* The pause after a step. */
+int64_t sweep_pause_us(const struct sweep_work *work, struct sweep_pace pace);
+
+/* The derived rows that a step of `cids` CIDs looks up, if it checks one CID in `index_share`. */
+static inline size_t sweep_orphans(size_t cids, unsigned index_share)
+{
+	return cids / 4 / index_share + 1;
+}
+
+/* The seconds that one server pauses in a sweep of so many settled CIDs. */
+double sweep_seconds(double cids, unsigned index_share, struct sweep_pace pace);
+
+#define INVENTORY_PINS 4000000 /* Kubo takes about 150 s to list so many */
+
+/* The pause after an inventory of a node: `interval_us`, or in proportion for more than INVENTORY_PINS. */
+int64_t inventory_pause_us(int64_t interval_us, uint64_t pins);
