@@ -4,6 +4,7 @@ executable('store_bench', 'store_bench.c', dependencies: [store_rocksdb, temp_di
 executable('api_calls', 'api_calls.c', dependencies: [api, store_mem])
 executable('load', 'load.c', 'load_options.c', dependencies: [base, load])
 executable('fill', 'fill.c', dependencies: [load, store, store_rocksdb])
+executable('planning', 'planning.c', dependencies: reconcile)
 executable('sweep', 'sweep.c', dependencies: [role, store_rocksdb, bus])
 cql_null = executable('cql_null', 'cql_null.c', 'listener.c', dependencies: cql)
 executable('cql_forget', 'cql_forget.c', 'listener.c', dependencies: cql)

@@ -9,6 +9,8 @@
 #include "planning/restore_hold.h"
 #include "planning/waits.h"
 #include "planning/wanted.h"
+#include "reconcile/shortlist.h"
+#include "service/everywhere.h"
 #include "service/forgotten.h"
 #include "service/recovery.h"
 
@@ -19,6 +21,7 @@ struct replanner {
 	struct replan_policy policy;
 	struct arena *peers_mem;
 	struct peers peers;
+	size_t n_zones;
 	int64_t peers_at;   /* mono; 0 = never loaded */
 	struct holds holds; /* read with the peers, and in their arena */
 	bool force;
@@ -107,6 +110,7 @@ static bool read_peers(struct replanner *r, struct err *err)
 	reservations_see(r->options.reservations, &peers);
 	r->policy.guard.least = guard_share(r->guard_least, shards_owned(&r->options.shards));
 	r->holds = holds;
+	r->n_zones = shortlist_count_zones(peers.at, peers.n, mem);
 	arena_free(r->peers_mem);
 	r->peers_mem = TAKE(mem);
 	r->peers = peers;
@@ -335,7 +339,7 @@ static void note_change(struct look *look, const struct cid_view *view, const st
 		.n_reported = p->n_reported,
 		.requests = p->requests,
 		.n_requests = p->n_requests,
-		.zones = store_zones(look->r->options.store, mem),
+		.zones = store_zones_of(look->r->options.store, p->copies, p->n_copies, mem),
 		.now_us = now_us,
 	};
 
@@ -520,7 +524,7 @@ static struct reconcile_plan plan_for(const struct replanner *r, const struct pi
 		.doubted = p->doubted,
 		.restored = r->holds.restored_at > 0,
 	};
-	struct reconcile_plan plan = reconcile_step(&view, policy, mem);
+	struct reconcile_plan plan = shortlist_step(&view, r->n_zones, policy, mem);
 
 	if (holds_reason(&r->holds, WORK_RETENTION, now_us))
 		plan.n_forget = 0;

@@ -1,12 +1,14 @@
 #include "planning/reservations.h"
 
 #include <pthread.h>
+#include <stdlib.h>
 
 #include "base/alloc.h"
 #include "model/cid.h"
 #include "reconcile/reserve.h"
 
-#define PAUSE 9 /* times as long as a call took, before the next */
+#define CHANGES 1024 /* that are kept; a caller that has missed more is told of all peers */
+#define PAUSE   9    /* times as long as a call took, before the next */
 
 struct room { /* of a peer */
 	uint32_t peer_no;
@@ -28,6 +30,8 @@ struct reservations {
 	pthread_mutex_t lock;
 	struct room *rooms; /* sorted by peer_no */
 	size_t n;
+	uint32_t changed[CHANGES]; /* a ring of the peers whose room has changed */
+	uint64_t n_changes;
 	uint64_t usual_size;
 	unsigned others; /* servers that place copies too */
 	bool known;      /* a first round is over */
@@ -47,6 +51,7 @@ struct reservations *reservations_new(struct store *store, struct clock *clock)
 	r->store = store;
 	r->clock = clock;
 	r->usual_size = RESERVE_USUAL;
+	r->n_changes = CHANGES + 1; /* more than a caller that has none can catch up with */
 	pthread_mutex_init(&r->lock, NULL);
 	return r;
 }
@@ -64,10 +69,11 @@ void reservations_set_servers(struct reservations *r, unsigned n)
 {
 	pthread_mutex_lock(&r->lock);
 	r->others = n > 0 ? n - 1 : 0;
+	r->n_changes += CHANGES + 1;
 	pthread_mutex_unlock(&r->lock);
 }
 
-static struct room *room_of(struct reservations *r, uint32_t peer_no)
+static struct room *find_room(struct reservations *r, uint32_t peer_no)
 {
 	size_t low = 0, high = r->n;
 
@@ -86,6 +92,13 @@ static struct room *room_of(struct reservations *r, uint32_t peer_no)
 	r->rooms[low] = (struct room){ .peer_no = peer_no };
 	r->n++;
 	return &r->rooms[low];
+}
+
+/* For a caller that changes it. */
+static struct room *room_of(struct reservations *r, uint32_t peer_no)
+{
+	r->changed[r->n_changes++ % CHANGES] = peer_no;
+	return find_room(r, peer_no);
 }
 
 /* ---- what is free ------------------------------------------------------------------- */
@@ -128,23 +141,52 @@ void reservations_see(struct reservations *r, const struct peers *peers)
 	pthread_mutex_unlock(&r->lock);
 }
 
+static void tell_peer(const struct reservations *r, const struct room *room,
+		      struct place_peer *peer)
+{
+	peer->free_bytes = room->free_bytes;
+	peer->capacity_bytes = room->capacity_bytes;
+	peer->reserved = room->promised;
+	for (unsigned k = 0; k < r->others; k++)
+		reserve_add(&peer->reserved, &room->recent);
+	reserve_add(&peer->reserved, &room->arrived[0].space);
+	reserve_add(&peer->reserved, &room->arrived[1].space);
+}
+
 /* Both are sorted, and every peer that was seen has a room. */
-static void tell(struct reservations *r, struct peers *peers)
+static void tell_all(const struct reservations *r, struct peers *peers)
 {
 	const struct room *room = r->rooms;
 
 	for (size_t i = 0; i < peers->n; i++) {
-		struct place_peer *peer = &peers->at[i];
-
-		while (room->peer_no < peer->peer_no)
+		while (room->peer_no < peers->at[i].peer_no)
 			room++;
-		peer->free_bytes = room->free_bytes;
-		peer->capacity_bytes = room->capacity_bytes;
-		peer->reserved = room->promised;
-		for (unsigned k = 0; k < r->others; k++)
-			reserve_add(&peer->reserved, &room->recent);
-		reserve_add(&peer->reserved, &room->arrived[0].space);
-		reserve_add(&peer->reserved, &room->arrived[1].space);
+		tell_peer(r, room, &peers->at[i]);
+	}
+}
+
+static int compare_peer(const void *peer_no, const void *peer)
+{
+	uint32_t a = *(const uint32_t *)peer_no, b = ((const struct place_peer *)peer)->peer_no;
+
+	return (a > b) - (a < b);
+}
+
+static void tell(struct reservations *r, struct peers *peers)
+{
+	const uint64_t missed = r->n_changes - peers->told;
+
+	if (missed > CHANGES || missed > peers->n) {
+		tell_all(r, peers);
+		peers->told = r->n_changes;
+	}
+	for (; peers->told < r->n_changes; peers->told++) {
+		const uint32_t peer_no = r->changed[peers->told % CHANGES];
+		struct place_peer *peer =
+			bsearch(&peer_no, peers->at, peers->n, sizeof(*peer), compare_peer);
+
+		if (peer)
+			tell_peer(r, find_room(r, peer_no), peer);
 	}
 	peers->usual_size = r->usual_size;
 }

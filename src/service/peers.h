@@ -47,6 +47,7 @@ struct peers {
 	const struct peer_row *rows; /* what it was made of */
 	size_t n;
 	uint64_t usual_size; /* bytes of a copy; it and place_peer.reserved: see reservations.h */
+	uint64_t told;       /* the changes of reservations that they have; 0: none yet */
 };
 
 /* What lives in `mem` is as of now, but nothing is promised.  Reading often makes the watch more

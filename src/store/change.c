@@ -42,7 +42,8 @@ struct derive_now derive_at(struct store *store, const struct folded_view *view,
 	for (size_t i = 0; i < view->n_requests; i++)
 		if (view->requests[i].revision->zones.n > 0 ||
 		    view->requests[i].revision->peer_tags.n > 0) {
-			now.zones = store_zones(store, mem);
+			now.zones = store_zones_of(store, view->view->copies, view->view->n_copies,
+						   mem);
 			break;
 		}
 	return now;

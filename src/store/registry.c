@@ -227,6 +227,25 @@ struct peer_zones store_zones(struct store *store, struct arena *mem)
 	return zones;
 }
 
+struct peer_zones store_zones_of(struct store *store, const struct copy *copies, size_t n,
+				 struct arena *mem)
+{
+	struct peer_zone *found = arena_new_array(mem, struct peer_zone, n);
+	struct peer_zones zones = { found, 0 };
+	struct err ignored; /* they stay as they were */
+
+	if (n > 0 && peers_are_old(store, 0))
+		(void)peers_refresh(store, &ignored);
+	pthread_mutex_lock(&store->mutex);
+	for (size_t i = 0; i < n; i++) {
+		found[zones.n] = peer_zone(store->zones, copies[i].peer_no);
+		zones.n += found[zones.n].zone.len + found[zones.n].tags.n > 0;
+	}
+	zones = zones_copy(zones, mem);
+	pthread_mutex_unlock(&store->mutex);
+	return zones;
+}
+
 bool store_peers_of(struct store *store, const struct cid_view *view, struct arena *mem,
 		    struct peer_row **out, size_t *n, struct err *err)
 {

@@ -522,6 +522,9 @@ bool store_swap_peer_wish(struct store *store, const struct peer_row *row, uint6
 			  bool *done, struct err *err) MUST_CHECK;
 /* Zones and tags of all peers, as request_status() wants them; refreshed when peers change. */
 struct peer_zones store_zones(struct store *store, struct arena *mem);
+/* The same for the peers of `n` sorted copies alone. */
+struct peer_zones store_zones_of(struct store *store, const struct copy *copies, size_t n,
+				 struct arena *mem);
 
 /* Small tables that are compared and set as whole rows: owners, api_keys, leases,
  * op_dedup, job_cursor, deny_list, settings. */

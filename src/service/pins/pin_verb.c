@@ -232,6 +232,7 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 	struct pin_group *group = &change->group;
 
 	change->hint->checked = view->n_facts > 0;
+	group->zones = store_zones_of(change->store, view->copies, view->n_copies, group->mem);
 	if (pin_fold_asks_forgotten(group, now_us) &&
 	    !forgotten_below(change->store, &group->forgotten_below, err))
 		return false;
@@ -260,7 +261,6 @@ static void begin_change(struct verb_call *v, struct change *change, struct pin_
 		.lag_us = o->clock_lag ? o->clock_lag(o->clock_lag_ctx, v->now_us) : 0,
 		.rf_min = o->rf_min,
 		.rf_max = o->rf_max,
-		.zones = v->zones,
 		.cid = items[0]->cid,
 		.items = items,
 	};
@@ -280,8 +280,11 @@ static bool decide_only(struct change *changes, size_t n, struct err *err)
 		struct cid_change unused;
 		struct cid_view view;
 
-		if (!store_view(change->store, change->group.cid, v->mem, &view, err) ||
-		    !pin_fold_decide(&change->group, &view, v->now_us, v->mem, &unused, err))
+		if (!store_view(change->store, change->group.cid, v->mem, &view, err))
+			return false;
+		change->group.zones =
+			store_zones_of(change->store, view.copies, view.n_copies, v->mem);
+		if (!pin_fold_decide(&change->group, &view, v->now_us, v->mem, &unused, err))
 			return false;
 	}
 	return true;
@@ -354,7 +357,6 @@ bool verb_change(struct verb_call *v, struct err *err)
 		return true;
 	if (n > 1)
 		qsort(items, n, sizeof(struct pin_item *), compare_entries);
-	v->zones = store_zones(v->pins->options.store, v->mem);
 	if (!verb_change_items(v, items, n, err))
 		return false;
 	for (size_t i = 0; i < v->n; i++) {

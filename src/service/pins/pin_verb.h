@@ -39,7 +39,6 @@ struct verb_call {
 	struct pins *pins;
 	const struct pins_call *call;
 	const struct owner_row *owner;
-	struct peer_zones zones;
 	struct arena *mem;
 	int64_t now_us;
 	struct entry *entries;
