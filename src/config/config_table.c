@@ -506,6 +506,9 @@ const struct option_row option_rows[] = {
 	DURATION("planner.sweep_pause", planner.pace_us, "20ms", "0s", "1m",
 		 "Pause between two batches of the periodic check of all CIDs, to leave capacity "
 		 "for requests."),
+	INT("planner.sweep_budget", planner.sweep_budget, "5000", "1", "10000000",
+	    "CQL requests per second that one server may spend on sweeps and on recounting owners' "
+	    "totals, by estimate."),
 	INT("planner.sweep_index_share", planner.index_share, "64", "1", "1024",
 	    "On a cluster store, a periodic sweep checks the index rows of one in this many "
 	    "settled "
@@ -578,7 +581,8 @@ const struct option_row option_rows[] = {
 	DURATION("worker.report", worker.report_us, "15s", "1ms", "1h",
 		 "Interval at which a node's unchanged state is written to the store."),
 	DURATION("worker.compare", worker.compare_us, "1h", "1ms", "30d",
-		 "Interval between inventory checks, which compare a node's pins with the store."),
+		 "Interval between inventory checks, which compare a node's pins with the store. "
+		 "It grows in proportion for a node with more than 4 million pins."),
 	INT("worker.journal_max", worker.journal_max, "100000", "16", "100000000",
 	    "Maximum pending pins and unpins per node kept in memory. The rest wait in the store."),
 	INT("worker.gc_percent", worker.gc_percent, "0", "0", "100",

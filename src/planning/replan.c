@@ -25,6 +25,7 @@ struct replanner {
 	int64_t peers_at;   /* mono; 0 = never loaded */
 	struct holds holds; /* read with the peers, and in their arena */
 	bool force;
+	bool marked_everywhere;
 	uint64_t forgotten; /* everybody knows that facts below this version may go */
 	struct guard guard;
 	unsigned guard_least; /* for all shards */
@@ -205,6 +206,19 @@ static bool look_at(struct replanner *r, const struct cid_view *view,
 		p->doubted |= item->woken[i].cause == WAKE_RETRY;
 	return wanted_requests(r->options.store, view, holds_expiry_time(&r->holds, now_us), mem,
 			       &p->requests, &p->n_requests, &p->pending, err);
+}
+
+static bool note_everywhere(struct replanner *r, const struct picture *p, struct err *err)
+{
+	for (size_t i = 0; i < p->n_requests && !r->marked_everywhere; i++) {
+		if (!p->requests[i].wanted ||
+		    p->requests[i].request->revision->rf_max != REPLICAS_EVERYWHERE)
+			continue;
+		if (!everywhere_mark(r->options.store, err))
+			return false;
+		r->marked_everywhere = true;
+	}
+	return true;
 }
 
 /* Whoever sees a live request past its expiry ends it, judging the revision seen. */
@@ -566,7 +580,7 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 	uint64_t next;
 
 	look->copies = (struct copies_change){ 0 };
-	if (!look_at(r, view, look->item, now_us, mem, &p, err))
+	if (!look_at(r, view, look->item, now_us, mem, &p, err) || !note_everywhere(r, &p, err))
 		return false;
 	/* A worker may be ahead of the store: what is decided now lies above its report too. */
 	next = view->next > p.seen ? view->next : version_next(p.seen, now_us, r->options.instance);
@@ -760,7 +774,8 @@ bool replan_is_idle(struct replanner *r, const struct cid_view *view, struct are
 	struct reconcile_plan plan;
 	struct picture p = { 0 };
 
-	if (!refresh_peers(r, err) || !look_at(r, view, &nothing, now_us, mem, &p, err))
+	if (!refresh_peers(r, err) || !look_at(r, view, &nothing, now_us, mem, &p, err) ||
+	    !note_everywhere(r, &p, err))
 		return false;
 	plan = plan_for(r, &p, view->cid, now_us, version_next(p.seen, now_us, r->options.instance),
 			&r->policy.reconcile, mem);

@@ -98,7 +98,7 @@ bool replan_repair(struct store *store, const struct replan_item *items, size_t 
 		   struct err *err) MUST_CHECK;
 
 /* Is there nothing to do about a CID, as far as a view tells that a scan gave just now: nothing to
- * decide, to write, to tell anybody, to bury or to look at later?  Writes nothing. */
+ * decide, to write, to tell anybody, to bury or to look at later?  Writes nothing of it. */
 bool replan_is_idle(struct replanner *r, const struct cid_view *view, struct arena *mem, bool *idle,
 		    struct err *err) MUST_CHECK;
 

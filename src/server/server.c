@@ -25,8 +25,6 @@
 #include "store/metered.h"
 #include "store/rocksdb/store_rocksdb.h"
 
-#define SWEEP_CIDS 256 /* of one step: it reads by chunks */
-
 /* ---- the store --------------------------------------------------------------------- */
 
 static bool open_backend(struct server *s, struct store_backend **out, struct err *err)
@@ -190,6 +188,7 @@ static void make_deciders(struct server *s)
 					      .must_wait = requests_come_first,
 					      .must_wait_ctx = s,
 					      .sweep_max = SWEEP_CIDS,
+					      .budget = (uint64_t)c->planner.sweep_budget,
 					      .index_share = (unsigned)c->planner.index_share,
 					      .batch_max = (size_t)c->planner.batch });
 	s->ttl = ttl_new(&(struct ttl_options){ .replan = replan,

@@ -49,7 +49,7 @@ service = declare_dependency(
     'endangered.c',
     'redundancy.c',
     'scrub_state.c',
-    'forgotten.c',
+    'everywhere.c', 'forgotten.c',
     'holds.c',
     'instance.c',
     'keys.c',

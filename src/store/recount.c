@@ -162,6 +162,7 @@ struct totals_walk {
 	struct store *store;
 	struct recount at; /* the owner that it has come to; before the first without a name */
 	bool at_end;
+	uint64_t shards;
 	struct suspect *suspects[SUSPECTS_MAX]; /* a ring, the oldest first */
 	size_t first, n;
 };
@@ -184,6 +185,7 @@ struct totals_walk *totals_walk_new(struct store *store)
 	struct totals_walk *walk = xcalloc(1, sizeof(*walk));
 
 	walk->store = store;
+	walk->shards = SHARDS_ALL;
 	rewind_walk(walk);
 	return walk;
 }
@@ -195,14 +197,34 @@ void totals_walk_free(struct totals_walk *walk)
 	xfree(walk);
 }
 
+void totals_walk_select(struct totals_walk *walk, uint64_t shards)
+{
+	while (walk->n > 0)
+		drop_suspect(walk);
+	rewind_walk(walk);
+	walk->shards = shards;
+}
+
+static bool is_selected(const struct totals_walk *walk, struct slice owner)
+{
+	return walk->shards >> siphash24(walk->store->cluster_key, owner) % SHARDS & 1;
+}
+
+/* Goes to the first selected owner of the next page; if it has none, to its last, as one that is done. */
 static bool next_owner(struct totals_walk *walk, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const size_t page = walk->shards == SHARDS_ALL ? 1 : SHARDS;
 	struct owner_row *next;
-	size_t n = 0;
-	bool ok = store_owners(walk->store, owner_of(&walk->at), 1, mem, &next, &n, err) &&
-		  (n == 0 || recount_begin(walk->store, next->owner, true, &walk->at, err));
+	size_t n = 0, i = 0;
+	bool ok = store_owners(walk->store, owner_of(&walk->at), page, mem, &next, &n, err);
 
+	while (ok && i + 1 < n && !is_selected(walk, next[i].owner))
+		i++;
+	if (ok && n > 0) {
+		ok = recount_begin(walk->store, next[i].owner, true, &walk->at, err);
+		walk->at.done = !ok || !is_selected(walk, next[i].owner);
+	}
 	/* No second try gets past other failures. */
 	walk->at_end = ok ? n == 0 : err->code != ERR_UNAVAILABLE && err->code != ERR_TIMEOUT;
 	return ok;
@@ -215,7 +237,7 @@ static bool step_first_count(struct totals_walk *walk, size_t limit, struct err 
 
 	if (walk->at.done && !next_owner(walk, err))
 		return false;
-	if (walk->at_end)
+	if (walk->at_end || walk->at.done)
 		return true;
 	if (!recount_step(&walk->at, limit, err))
 		return false;

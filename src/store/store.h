@@ -270,6 +270,9 @@ struct totals_walk *totals_walk_new(struct store *store) __attribute__((returns_
 void totals_walk_free(struct totals_walk *walk); /* NULL is fine */
 DEFINE_CLEANUP(struct totals_walk, totals_walk_free)
 
+/* Starts over with the owners whose names hash to one of `shards`; at first it has all. */
+void totals_walk_select(struct totals_walk *walk, uint64_t shards);
+
 struct totals_step {
 	size_t mended;   /* totals that it has put right */
 	bool more;       /* else the round is over, and the next step begins another */

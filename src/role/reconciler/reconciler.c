@@ -11,8 +11,10 @@
 #include "role/reconciler/replacer.h"
 #include "role/reconciler/shared_orders.h"
 #include "role/reconciler/walk.h"
+#include "service/everywhere.h"
 #include "service/op_log.h"
 #include "service/recovery.h"
+#include "store/upgrade_state.h"
 
 #define PUT_OFF_LOOK_US (10 * US_PER_MS)
 #define PART            100 /* CIDs of a step that are looked at together */
@@ -53,6 +55,10 @@ struct reconciler {
 	uint64_t turn;                /* otherwise this selects the CIDs */
 	int64_t sweep_at;             /* mono; the next sweep */
 	int64_t pace_at;              /* mono; the next batch of the running one */
+	struct sweep_work work;       /* of this step */
+	int64_t began_at;             /* mono; when this process began or resumed the sweep */
+	double began_share;           /* that was done by then */
+	bool sees_all, has_seen_all;  /* every CID, with no server of the previous release left */
 	/* idempotency keys, after a sweep */
 	bool sweeping_keys;
 	struct arena *keys_mem[2]; /* the row that ends one page is kept for the next */
@@ -276,12 +282,27 @@ static void sweep_again(struct reconciler *r)
 	r->sweep_again |= !r->sweeping || r->again_to.len > 0;
 }
 
+/* A peer that was only dead matters to pins that are wanted everywhere, and to CIDs without a peer.
+ * The replacer takes care of those if it knows them all. */
+static bool needs_no_sweep(struct reconciler *r, const struct known_peer *before,
+			   const struct known_peer *now)
+{
+	struct known_peer alive = *before;
+	struct err err;
+	bool used;
+
+	alive.health = HEALTH_UP;
+	return !is_back(&alive, now) && r->has_seen_all && r->options.unplaced &&
+	       unplaced_read(r->options.unplaced, 0, r->mem).complete &&
+	       everywhere_is_used(r->options.replan.store, &used, &err) && !used;
+}
+
 /* Returns true if the peer has changed so that CIDs need another pass. */
 static bool note_peer(struct reconciler *r, const struct known_peer *before,
 		      const struct known_peer *now, bool first)
 {
 	/* A new peer may be what pins "everywhere" and unfilled ones wait for. */
-	bool sweep = before ? is_back(before, now) : !first;
+	bool sweep = before ? is_back(before, now) && !needs_no_sweep(r, before, now) : !first;
 	/* The others may have changed while nobody ran. */
 	bool walk = before ? matters(before, now)
 			   : first && (now->health == HEALTH_DEAD || now->wish != PLACE_ACTIVE);
@@ -342,6 +363,37 @@ static void set_kind(struct reconciler *r, const struct sweep_kind *kind)
 	replanner_force(r->replanner, kind->force);
 }
 
+/* How much of the owned shards lies before the sweep's position. */
+static double share_done(const struct reconciler *r)
+{
+	const double shard = 1 << (BUCKET_BITS - SHARD_BITS);
+	double bucket = r->position.len > 0 ? sweep_position_bucket(buf_slice(&r->position)) : 0;
+	double share =
+		(bucket / shard - __builtin_ctzll(r->shards)) / __builtin_popcountll(r->shards);
+
+	return share > 0 ? share : 0;
+}
+
+static void note_progress(struct reconciler *r, double share)
+{
+	double elapsed_us = (double)(clock_mono_us(r->options.replan.clock) - r->began_at);
+	struct sweep_progress *progress = &r->state.progress;
+
+	pthread_mutex_lock(&r->lock);
+	progress->runs = r->sweeping;
+	progress->share = r->sweeping ? share : 0;
+	if (share > r->began_share)
+		progress->expected_us = (int64_t)(elapsed_us / (share - r->began_share));
+	pthread_mutex_unlock(&r->lock);
+}
+
+static void begin_progress(struct reconciler *r)
+{
+	r->began_at = clock_mono_us(r->options.replan.clock);
+	r->began_share = share_done(r);
+	note_progress(r, r->began_share);
+}
+
 /* Goes on where the process before this one was.  Whether a peer had come since that began nobody
  * knows any more, so what lies before is swept again. */
 static bool resume(struct reconciler *r, struct err *err)
@@ -361,6 +413,7 @@ static bool resume(struct reconciler *r, struct err *err)
 	buf_add_slice(&r->position, *at);
 	buf_add_slice(&r->again_to, *at);
 	r->sweep_again = at->len > 0;
+	begin_progress(r);
 	return true;
 }
 
@@ -377,6 +430,8 @@ static void follow_shards(struct reconciler *r)
 	r->sweep_at = r->peers_at = 0;
 	r->n_known = 0;
 	r->keys_after = NULL;
+	r->sees_all = r->has_seen_all = false;
+	totals_walk_select(r->totals, shards);
 }
 
 /* The position just before the first owned shard; empty for shard 0. */
@@ -533,6 +588,7 @@ static bool step_keys(struct reconciler *r, struct err *err)
 	if (!op_log_sweep(r->options.replan.store, clock_wall_us(r->options.replan.clock),
 			  r->options.batch_max, mem, &r->keys_after, err))
 		return false;
+	r->work.pages++;
 	r->keys_page ^= 1;
 	r->sweeping_keys = r->keys_after != NULL;
 	return true;
@@ -548,10 +604,13 @@ static bool end_sweep(struct reconciler *r, bool *busy, struct err *err)
 	sweep_count_page(r->count, true);
 	sweep_count_end(r->count);
 	r->sweeping = r->thorough = false;
+	r->has_seen_all |= r->sees_all && r->stop.len == 0;
+	note_progress(r, r->stop.len == 0 ? 1 : share_done(r));
 	set_kind(r, &(struct sweep_kind){ 0 });
 	r->position.len = 0;
 	r->sweep_at = clock_mono_us(r->options.replan.clock) + r->options.sweep_us;
-	r->sweeping_keys = r->sweeping_totals = runs_singletons(r);
+	r->sweeping_keys = runs_singletons(r);
+	r->sweeping_totals = true;
 	return true;
 }
 
@@ -562,6 +621,7 @@ static bool go_on(struct reconciler *r, struct slice at, struct err *err)
 		r->position.len = 0;
 		buf_add_slice(&r->position, at);
 	}
+	note_progress(r, share_done(r));
 	sweep_count_page(r->count, true);
 	if (is_shared(r))
 		return shared_orders_keep(&r->shared, buf_slice(&r->position), err);
@@ -578,9 +638,10 @@ static bool is_behind(const struct buf *position, const struct buf *stop)
 static bool remove_orphans(struct reconciler *r, struct err *err)
 {
 	size_t removed;
-	bool ok =
-		orphan_walk_step(r->orphans, sweep_max(r) / 4 / index_share(r) + 1, &removed, err);
+	bool ok;
 
+	r->work.orphans = sweep_orphans(sweep_max(r), index_share(r));
+	ok = orphan_walk_step(r->orphans, r->work.orphans, &removed, err);
 	pthread_mutex_lock(&r->lock);
 	r->state.repaired += removed;
 	pthread_mutex_unlock(&r->lock);
@@ -597,6 +658,7 @@ static bool step_totals(struct reconciler *r, struct err *err)
 	struct totals_step step;
 	bool ok = totals_walk_step(r->totals, sweep_max(r), &step, err);
 
+	r->work.pages++;
 	r->sweeping_totals = step.more;
 	r->totals_at = clock_mono_us(r->options.replan.clock) + step.wait_us;
 	pthread_mutex_lock(&r->lock);
@@ -620,6 +682,7 @@ static bool step_sweep(struct reconciler *r, struct err *err)
 	if (ok)
 		judge_idle(&s);
 	items = batch_items(s.batch, &n);
+	r->work = (struct sweep_work){ .pages = 1, .checked = s.n_idle, .replanned = n };
 	ok = ok && look_at_items(r, items, n, err);
 	ends = !s.more || is_behind(&s.position, &r->stop);
 	if (ok && ends)
@@ -664,7 +727,9 @@ static bool start_sweep(struct reconciler *r, struct err *err)
 		buf_add_slice(&r->stop, buf_slice(&r->again_to));
 	r->sweep_again = false;
 	sweep_count_begin(r->count, r->stop.len == 0);
+	r->sees_all = store_upgrade_finished(r->options.replan.store);
 	rewind_position(r);
+	begin_progress(r);
 	return true;
 }
 
@@ -695,15 +760,19 @@ static bool sweep_runs(const struct reconciler *r)
 
 static bool sweep_on(struct reconciler *r, size_t n_reports, struct err *err)
 {
+	const struct sweep_pace pace = {
+		r->options.pace_us, store_is_atomic(r->options.replan.store) ? 0 : r->options.budget
+	};
 	bool sweeps = r->sweeping, ok;
 
 	if (!sweep_runs(r) || !sweep_has_its_turn(r, n_reports))
 		return true;
+	r->work = (struct sweep_work){ 0 };
 	ok = (!sweeps || step_sweep(r, err)) && (!r->sweeping_keys || step_keys(r, err)) &&
 	     /* last: if these fail the rest has gone on */
 	     (!sweeps || !runs_singletons(r) || remove_orphans(r, err)) &&
 	     (!totals_due(r) || step_totals(r, err));
-	r->pace_at = clock_mono_us(r->options.replan.clock) + r->options.pace_us;
+	r->pace_at = clock_mono_us(r->options.replan.clock) + sweep_pause_us(&r->work, pace);
 	return ok;
 }
 

@@ -9,7 +9,7 @@
  *	          some rows of the derived tables are looked at beside it, and removed
  *	          where no CID has them: all of them in a number of sweeps;
  *	          idempotency keys that are over go after it, and in a cluster the totals
- *	          of owners are counted anew; when a peer comes while it runs, what it has
+ *	          of the shards' owners are counted anew; when a peer comes while it runs, what it has
  *	          looked at before is looked at again afterwards
  *	orders    an operator's rebalance: a sweep from the first CID on, which a restart
  *	          goes on with as well
@@ -22,6 +22,7 @@
 #include "base/rand.h"
 #include "planning/replan.h"
 #include "planning/unplaced.h"
+#include "reconcile/sweep_cost.h"
 #include "role/reconciler/sweep_count.h"
 
 struct reconciler_options {
@@ -38,6 +39,7 @@ struct reconciler_options {
 	size_t sweep_max; /* CIDs of a step of a sweep; 0: batch_max */
 	/* On a cluster, a periodic sweep checks the derived rows of one in so many CIDs; 0: all. */
 	unsigned index_share;
+	uint64_t budget; /* requests per second for a cluster's sweeps; 0: no limit */
 };
 
 #define SWEEP_PUT_OFF_US (200 * US_PER_MS)
@@ -51,12 +53,19 @@ DEFINE_CLEANUP(struct reconciler, reconciler_free)
 /* As planner_step(). */
 bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err) MUST_CHECK;
 
+struct sweep_progress { /* over the shards of this process */
+	bool runs;
+	double share;        /* of the running sweep that is done, from 0 to 1 */
+	int64_t expected_us; /* for a whole sweep, by the pace of this or the last one; 0: unknown */
+};
+
 struct reconciler_state {  /* for status pages and metrics */
 	uint64_t reports;  /* taken in since the start */
 	uint64_t swept;    /* CIDs looked at by the running or last sweep */
 	uint64_t repaired; /* derived rows that were wrong, since the start */
 	int64_t swept_at;  /* wall; end of the last sweep of this process or one before, 0 = none */
 	unsigned walks;    /* peers whose CIDs are being looked at */
+	struct sweep_progress progress;
 	struct sweep_totals totals; /* copies, as sweep_count.h has it */
 };
 /* From any thread. */

@@ -33,6 +33,7 @@ struct capacity_load {
 	double peak_rate;   /* the same of the largest owner alone, as in an import; 0: even */
 	double nodes_a_row; /* the replication factor of the keyspace */
 	double node_bytes;  /* of disk that the tables may fill on each node */
+	double servers;     /* of Pinfold, which share the sweeps */
 };
 
 #define CAPACITY_TABLES_MAX 16

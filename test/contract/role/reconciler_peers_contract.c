@@ -474,6 +474,24 @@ static void pins_everywhere_reach_peers_that_were_dead_or_paused(void **state UN
 	assert_int_equal(pins_on(r, 1), 20);
 }
 
+static void a_returning_peer_gets_missing_copies_without_a_sweep(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = roles_new(&(struct roles_options){ .nodes = 2, .sweep_us = US_PER_DAY });
+	struct reconciler_state before, after;
+
+	roles_run(r, 30 * US_PER_S);
+	fake_kubo_restart(r->fake, 1, 30 * US_PER_MIN);
+	roles_run(r, 2 * US_PER_MIN);
+	roles_pin(r, "ada", 0,
+		  &(struct pin_ask){ .given = ASK_REPLICAS, .rf_min = 1, .rf_max = 2 });
+	reconciler_state(r->reconciler, &before);
+	roles_run(r, 28 * US_PER_MIN + 30 * US_PER_S);
+	reconciler_state(r->reconciler, &after);
+	assert_int_equal(pins_on(r, 1), 1);
+	assert_int_equal(after.swept_at, before.swept_at);
+}
+
 static void one_that_had_no_room_gets_them_when_it_has(void **state UNUSED)
 {
 	CLEANUP(roles_free)
@@ -743,6 +761,7 @@ int main(void)
 		cmocka_unit_test(a_drain_fills_no_peer_beyond_its_room),
 		cmocka_unit_test(pins_everywhere_reach_a_peer_that_was_away_for_a_moment),
 		cmocka_unit_test(pins_everywhere_reach_peers_that_were_dead_or_paused),
+		cmocka_unit_test(a_returning_peer_gets_missing_copies_without_a_sweep),
 		cmocka_unit_test(one_that_had_no_room_gets_them_when_it_has),
 		cmocka_unit_test(nor_does_one_that_had_room_for_others_only),
 		cmocka_unit_test(copies_follow_when_peers_change_their_zones),

@@ -676,6 +676,22 @@ static void a_walk_counts_approximate_totals_anew_in_pages_of_any_size(void **st
 	}
 }
 
+static void walks_of_different_shards_divide_the_owners(void **state)
+{
+	struct fixture *fx = *state;
+	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(fx->store);
+	size_t low, high;
+
+	for (unsigned i = 0; i < 24; i++)
+		put_total_off(fx, arena_printf(fx->mem, "o%u", i), STATUS_QUEUED, 1);
+	totals_walk_select(walk, UINT32_MAX);
+	low = walk_round(walk, 10).mended;
+	totals_walk_select(walk, ~(uint64_t)UINT32_MAX);
+	high = walk_round(walk, 10).mended;
+	assert_int_equal(low + high, fx->serial ? 0 : 24);
+	assert_true(fx->serial || (low > 0 && high > 0));
+}
+
 static void whichever_call_of_a_walk_fails_the_next_round_makes_up_for_it(void **state)
 {
 	struct fixture *fx = *state;
@@ -905,6 +921,7 @@ int main(int argc, char **argv)
 		CASE(repair_puts_totals_right),
 		CASE(an_approximate_total_is_never_below_zero),
 		CASE(a_walk_counts_approximate_totals_anew_in_pages_of_any_size),
+		CASE(walks_of_different_shards_divide_the_owners),
 		CASE(a_walk_gives_writes_their_time_however_many_owners_seem_wrong),
 		CASE(whichever_call_of_a_walk_fails_the_next_round_makes_up_for_it),
 		CASE(totals_of_an_owner_who_never_rests_are_left_alone),
