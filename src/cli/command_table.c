@@ -817,6 +817,7 @@ const struct command commands[] = {
 			 "Share of pins with an expiry, in percent. Default: 20." },
 		       { "rate", "N",
 			 "Peak new pins per second. Default: as many as expire per second." },
+		       { "servers", "N", "Number of Pinfold servers. Default: 3." },
 		       { "replication", "N", "Replication factor of the database. Default: 3." },
 		       { "disk", "SIZE",
 			 "Usable disk per database node; leave a third free for compaction. "

@@ -305,6 +305,16 @@ const char *size_text(double bytes, struct arena *mem)
 	return arena_printf(mem, unit && bytes < 100 ? "%.1f %s" : "%.0f %s", bytes, units[unit]);
 }
 
+const char *span_text(double seconds, struct arena *mem)
+{
+	if (seconds < 120)
+		return arena_printf(mem, "%.0f s", seconds < 1 ? 1 : seconds);
+	if (seconds < 2 * 3600)
+		return arena_printf(mem, "%.0f min", seconds / 60);
+	return seconds < 2 * 86400 ? arena_printf(mem, "%.0f hours", seconds / 3600)
+				   : arena_printf(mem, "%.0f days", seconds / 86400);
+}
+
 enum tone tone_of(const char *state)
 {
 	static const struct {

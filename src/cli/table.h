@@ -50,6 +50,8 @@ const char *text_cleaned(const char *text, struct arena *mem);
 
 /* "12.5 MiB", in `mem`. */
 const char *size_text(double bytes, struct arena *mem);
+/* A rough duration: "40 s", "12 min", "3 hours", "14 days". */
+const char *span_text(double seconds, struct arena *mem);
 
 /* How many columns of a terminal the text takes. */
 unsigned text_width(const char *text);

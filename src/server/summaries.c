@@ -117,6 +117,11 @@ static struct unplaced_seen unplaced(void *server, size_t max, struct arena *mem
 	return seen;
 }
 
+static void sweeps(void *server, struct reconciler_state *out)
+{
+	reconciler_state(((struct server *)server)->reconciler, out);
+}
+
 /* ---- the spread over buckets ---- */
 
 static void own_spread(struct server *s, struct spread_counts *out)
@@ -308,6 +313,7 @@ void summaries_keep_shards(struct server *s, uint64_t shards)
 void summaries_offer(struct api_orders *orders)
 {
 	orders->held_back = held_back;
+	orders->sweeps = sweeps;
 	orders->list_held_back = list_held_back;
 	orders->held_back_complete = held_back_complete;
 	orders->unplaced = unplaced;

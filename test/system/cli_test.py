@@ -388,7 +388,10 @@ class Pins(Case):
         self.assertEqual([t["table"] for t in little["tables"] if t["too_large"] or t["too_near"]], [])
         self.assertGreater(much["nodes"], 1000)
         self.assertIn("remedy", next(t for t in much["tables"] if t["table"] == "pins_by_peer"))
+        sweeps = [model("--pins", "1e12", "--servers", n)["sweep_seconds"] for n in ("1", "50")]
+        self.assertEqual(sweeps, [78125000, 1562500])
         shown = self.run_it("model", "--pins", "1e12").stdout
+        self.assertIn("A sweep by 3 servers takes at least 301 days", shown)
         self.assertRegex(shown, r"\npins_by_peer .* large\n")
         self.assertIn("\npins_by_peer supports only ", shown)
         for option, value in (("--pins", "0"), ("--pins", "0x10"), ("--expiring", "101"), ("--disk", "big"), ("--kept", "1h")):

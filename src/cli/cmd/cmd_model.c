@@ -7,6 +7,7 @@
 #include "cli/commands.h"
 #include "cli/table.h"
 #include "config/option_value.h"
+#include "reconcile/sweep_cost.h"
 #include "store/scylla/capacity.h"
 #include "json/json_writer.h"
 
@@ -24,6 +25,7 @@ static const struct amount {
 	{ "replicas", offsetof(struct capacity_load, replicas), 3, 1, 100, 1 },
 	{ "expiring", offsetof(struct capacity_load, expiring), 20, 0, 100, 0.01 },
 	{ "rate", offsetof(struct capacity_load, rate), 0, 0, 1e9, 1 },
+	{ "servers", offsetof(struct capacity_load, servers), 3, 1, 64, 1 },
 	{ "replication", offsetof(struct capacity_load, nodes_a_row), 3, 1, 20, 1 },
 };
 
@@ -85,7 +87,21 @@ static const char *mark_of(const struct capacity_table *t)
 	return t->too_near ? "near" : "";
 }
 
-static void print_model(const struct capacity_load *load, const struct capacity *c)
+/* With the default options. */
+static double sweep_duration(const struct capacity_load *load, struct arena *mem)
+{
+	struct config_result defaults = { 0 };
+	const struct config *c = &defaults.config;
+	struct err err;
+
+	if (!config_load(&(struct config_input){ 0 }, mem, &defaults, &err))
+		return 0;
+	return sweep_seconds(load->pins / load->servers, (unsigned)c->planner.index_share,
+			     (struct sweep_pace){ c->planner.pace_us,
+						  (uint64_t)c->planner.sweep_budget });
+}
+
+static void print_model(const struct capacity_load *load, const struct capacity *c, double sweep_s)
 {
 	CLEANUP(buf_free) struct buf out = { 0 };
 	struct json_writer w = json_writer(&out);
@@ -93,6 +109,7 @@ static void print_model(const struct capacity_load *load, const struct capacity 
 	json_begin_object(&w);
 	json_key_u64(&w, "bytes", (uint64_t)c->bytes);
 	json_key_u64(&w, "nodes", (uint64_t)c->nodes);
+	json_key_u64(&w, "sweep_seconds", (uint64_t)ceil(sweep_s));
 	json_key(&w, "tables");
 	json_begin_array(&w);
 	for (size_t i = 0; i < c->n; i++) {
@@ -192,10 +209,13 @@ enum exit_code cmd_model(struct invocation *in)
 		return code;
 	capacity_of(&load, &c);
 	if (is_given(in, "json")) {
-		print_model(&load, &c);
+		print_model(&load, &c, sweep_duration(&load, in->mem));
 		return EXIT_DONE;
 	}
 	print_tables(&load, &c, in->mem);
+	printf("\nA sweep by %.0f server%s takes at least %s with the default options.\n",
+	       load.servers, load.servers > 1 ? "s" : "",
+	       span_text(sweep_duration(&load, in->mem), in->mem));
 	print_remedies(&c, in->mem);
 	return EXIT_DONE;
 }

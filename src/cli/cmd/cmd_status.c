@@ -80,6 +80,21 @@ static void print_servers(struct arena *mem, const json_t *servers)
 	table_print(table);
 }
 
+static void print_sweep(struct arena *mem, const json_t *sweep)
+{
+	json_int_t seconds = json_integer_value(json_object_get(sweep, "expected_seconds"));
+
+	if (!sweep)
+		return;
+	if (json_is_true(json_object_get(sweep, "running")))
+		printf("%-12s %s %% done", "sweep", member(mem, sweep, "percent", "0"));
+	else
+		printf("%-12s ended %s", "sweep", member_when(mem, sweep, "ended"));
+	if (seconds > 0)
+		printf("; one takes about %s", span_text((double)seconds, mem));
+	putchar('\n');
+}
+
 enum exit_code cmd_status(struct invocation *in)
 {
 	static const struct column columns[] = {
@@ -108,6 +123,7 @@ enum exit_code cmd_status(struct invocation *in)
 	}
 	printf("%-12s %s\n", "server", client.base);
 	print_object(&client, status, columns, ARRAY_LEN(columns));
+	print_sweep(in->mem, json_object_get(status, "sweep"));
 	print_waiting(in->mem, status);
 	print_servers(in->mem, json_object_get(status, "servers"));
 	print_down(in->mem, json_object_get(status, "down_peers"));

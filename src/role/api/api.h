@@ -61,6 +61,8 @@ struct api_orders { /* of operators, to roles in this process; any thread, short
 	struct slo_others (*slo_others)(void *ctx, struct arena *mem);
 	/* CIDs and events by prefix.  NULL: likewise. */
 	void (*spread)(void *ctx, struct spread_counts *out);
+	/* The state of this process's sweeps.  NULL: likewise. */
+	void (*sweeps)(void *ctx, struct reconciler_state *out);
 	/* The active servers; false outside a cluster.  May be NULL. */
 	bool (*members)(void *ctx, struct roster_view *out);
 };

@@ -52,6 +52,25 @@ static void write_servers(struct call *c, struct json_writer *w)
 	json_end_array(w);
 }
 
+static void write_sweep(const struct api_orders *o, struct json_writer *w)
+{
+	struct reconciler_state state;
+
+	if (!o->sweeps)
+		return;
+	o->sweeps(o->ctx, &state);
+	json_key(w, "sweep");
+	json_begin_object(w);
+	json_key_bool(w, "running", state.progress.runs);
+	if (state.progress.runs)
+		json_key_u64(w, "percent", (uint64_t)(100 * state.progress.share));
+	if (state.progress.expected_us > 0)
+		json_key_i64(w, "expected_seconds",
+			     (state.progress.expected_us + US_PER_S - 1) / US_PER_S);
+	json_key_time_if(w, "ended", state.swept_at);
+	json_end_object(w);
+}
+
 bool v1_status(struct call *c, struct err *err)
 {
 	const struct api_orders *o = &c->api->options.orders;
@@ -78,6 +97,7 @@ bool v1_status(struct call *c, struct err *err)
 	if (call_is_operator(c)) {
 		v1_write_down(c, &w, peers, n);
 		write_servers(c, &w);
+		write_sweep(o, &w);
 		v1_write_holds(c, &w, &holds);
 		v1_write_outstanding(&w, &holds, holds_node_is_listed, peers, n);
 		if (o->held_back)
