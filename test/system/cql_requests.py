@@ -17,6 +17,8 @@ QUIET_S = 0.15
 POLLED = {"read wake", "read pin_ttl_queue"} | {
     f"{verb} {table}" for verb in ("read", "write") for table in ("leases", "peers", "job_cursor", "documents")
 }
+# These are cached for some seconds, so a measurement that waits for a timer meets them too.
+CACHED = {"read owners", "read schema_version", "read settings", "read peer_open"}
 
 
 class Cluster:
@@ -45,6 +47,12 @@ class Cluster:
         counts = json.loads(self.scylla.order("count"))
         return Counts({k: n for k, n in counts.items() if k.startswith(("read ", "write ")) and k not in POLLED})
 
+    def wakes_due_soon(self) -> int:
+        """The wake rows that will cause a pass within the hour."""
+        where = [word for k, v in self.store_options().items() for word in (f"--{k.replace('_', '-')}", v)]
+        rows = self.server.cli("cql", *where, "--json", "SELECT due_at FROM ipfs_pins.wake_v5").stdout
+        return sum(json.loads(row)["due_at"] < (time.time() + 3600) * 1e6 for row in rows.splitlines())
+
     def held(self) -> int:
         return sum(kubo.order("counts").json["pins"] for kubo in self.kubos)
 
@@ -61,6 +69,13 @@ class Cluster:
             time.sleep(QUIET_S)
             if self.counts() == after:
                 return after - before
+
+    def measure_whole(self, action: Callable[[], Any], copies: int) -> Counts:
+        """As measure(), and on until no wake row is left that would cause a later pass.  Leaves out CACHED."""
+        before = self.counts()
+        self.measure(action, copies)
+        servers.until(lambda: self.wakes_due_soon() == 0, "no wake row is left", every=0.5)
+        return Counts({table: n for table, n in (self.counts() - before).items() if table not in CACHED})
 
     def new_pin(self, replicas: int) -> dict[str, Any]:
         cid = next(self.cids)
