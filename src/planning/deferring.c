@@ -40,7 +40,7 @@ struct deferring deferring_of(const struct deferring_view *v)
 
 	if (all_settled(v))
 		return (struct deferring){ .spent = v->remembered };
-	if (!is_routine(v) || (several && !v->reports_return))
+	if (!is_routine(v))
 		return ordinary;
 	if (v->plan->n_desired > 0)
 		return is_first_or_last_assignment(v) && !v->due ? assigned : ordinary;

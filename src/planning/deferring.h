@@ -14,12 +14,11 @@
 #define DEFER_REPORTED_US US_PER_S        /* until the reports of the other copies */
 
 struct deferring_view {
-	bool remembered;     /* the pass continues from a memo; otherwise a hint started it */
-	bool due;            /* deferred rows must be written now */
-	bool reports_return; /* the reports of all copies come to this process */
-	bool unusual;        /* a request expires, or the guard or a restore holds copies back */
-	bool wanted;         /* by any request */
-	size_t n_before;     /* copies before the pass */
+	bool remembered; /* the pass continues from a memo; otherwise a hint started it */
+	bool due;        /* deferred rows must be written now */
+	bool unusual;    /* a request expires, or the guard or a restore holds copies back */
+	bool wanted;     /* by any request */
+	size_t n_before; /* copies before the pass */
 	size_t n_reported;
 	const struct reconcile_plan *plan;
 	const struct copy *copies; /* after the pass */

@@ -47,8 +47,6 @@ static void only_first_and_last_assignments_are_deferred(void **state UNUSED)
 	plan = (struct reconcile_plan){ .desired = copies, .n_desired = 2, .n_publish = 2 };
 	view = first;
 	view.n_copies = 2;
-	expect(view, false, false, 0);
-	view.reports_return = true;
 	expect(view, true, false, DEFER_ASSIGNED_US);
 	plan.n_publish = 1; /* throttled */
 	expect(view, false, false, 0);
@@ -59,7 +57,6 @@ static void reports_wait_only_for_other_copies(void **state UNUSED)
 	struct copy copies[] = { REPORTED(COPY_PINNING), COPY(true) };
 	const struct reconcile_plan plan = { 0 };
 	struct deferring_view view = { .remembered = true,
-				       .reports_return = true,
 				       .wanted = true,
 				       .n_reported = 1,
 				       .plan = &plan,

@@ -489,7 +489,6 @@ static void defer(struct look *look, const struct cid_view *view, const struct p
 		  const struct reconcile_plan *plan, int64_t now_us, struct arena *mem,
 		  struct cid_change *out)
 {
-	const struct replan_options *options = &look->r->options;
 	const struct wake *standing = keepable_wake(look->item, view->deferral, now_us);
 	struct deferring_view seen;
 	struct deferring choice;
@@ -501,8 +500,6 @@ static void defer(struct look *look, const struct cid_view *view, const struct p
 	seen = (struct deferring_view){
 		.remembered = standing == &view->deferral->standing,
 		.due = look->item->deferred,
-		.reports_return =
-			options->reports_by_shard || shards_owned(&options->shards) == SHARDS_ALL,
 		.unusual = p->n_ends > 0 || p->pending > 0 || look->guarded > 0,
 		.n_before = view->n_copies,
 		.n_reported = p->n_reported,

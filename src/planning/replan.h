@@ -59,7 +59,6 @@ struct replan_options {
 	const struct replan_policy *policy;
 	struct replan_events events;
 	struct shard_source shards; /* of this process; the guard's minimum is divided likewise */
-	bool reports_by_shard;      /* with several servers, a report goes to its shard's owner */
 };
 
 struct replanner;

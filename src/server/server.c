@@ -148,7 +148,6 @@ static struct replan_options replan_options(struct server *s)
 		.instance = instance(s),
 		.policy = &s->policies.replan,
 		.shards = membership_shards(s),
-		.reports_by_shard = s->config->nats.urls.n > 0,
 		.events = { .ctx = s,
 			    .changed = pin_changed,
 			    .expired = pin_expired,

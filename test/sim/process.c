@@ -66,8 +66,7 @@ static struct replan_options replan_options(struct process *p)
 					.instance = p->instance,
 					.policy = p->sim->shape.guarded ? &guarded_policy
 									: &replan_policy,
-					.shards = shards_of(p),
-					.reports_by_shard = true };
+					.shards = shards_of(p) };
 }
 
 /* A role's step failed: the real loop logs it and tries again, and so do we. */
