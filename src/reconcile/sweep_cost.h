@@ -27,7 +27,7 @@ int64_t sweep_pause_us(const struct sweep_work *work, struct sweep_pace pace);
 /* The derived rows that a step of `cids` CIDs looks up, if it checks one CID in `index_share`. */
 static inline size_t sweep_orphans(size_t cids, unsigned index_share)
 {
-	return cids / 4 / index_share + 1;
+	return cids / (index_share > 1 ? 16 : 4) + 1;
 }
 
 /* The seconds that one server pauses in a sweep of so many settled CIDs. */
