@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "model/time_text.h"
+#include "store/event_weeks.h"
 #include "store/handle.h"
 
 /* How many key columns select a shard, an hour of it, and a time in that hour. */
@@ -22,8 +23,12 @@ bool store_append(struct store *store, const struct event_row *rows, size_t n, s
 				       "a log name, a partition number below %d and a time from "
 				       "1970 on (partition %u, time %" PRIi64 ")",
 				       EVENT_SHARDS, rows[i].shard, rows[i].at);
+	}
+	for (size_t i = 0; i < n; i++) {
 		keyed[i] = rows[i];
 		keyed[i].hour = hour_of(rows[i].at);
+		if (!event_weeks_place(store, &keyed[i], mem, err))
+			return false;
 		writes[i] = (struct store_write){ .table = TABLE_EVENT_LOG,
 						  .kind = WRITE_PUT,
 						  .row = &keyed[i] };
@@ -38,31 +43,87 @@ static struct event_row key_at(struct slice stream, uint8_t shard, int64_t at)
 	};
 }
 
-bool store_events(struct store *store, const struct event_query *query, struct arena *mem,
-		  const struct event_row ***out, size_t *n, struct err *err)
+/* Adds to `list`, until it has query->limit records, those of the query that are stored in `stream`. */
+static bool read_stream(struct store *store, const struct event_query *query, struct slice stream,
+			struct row_list *list, struct err *err)
 {
-	const struct event_row before =
-		key_at(query->stream, query->shard, query->from_us > 0 ? query->from_us - 1 : -1);
-	const struct event_row last = key_at(query->stream, query->shard, query->until_us);
+	const struct event_row last = key_at(stream, query->shard, query->until_us);
+	struct event_row after = query->after
+					 ? *query->after
+					 : key_at(stream, query->shard,
+						  query->from_us > 0 ? query->from_us - 1 : -1);
 	const struct store_query range = {
 		.table = TABLE_EVENT_LOG,
 		.equal = &last,
 		.n_equal = KEY_SHARD,
-		.after = query->after ? query->after : &before,
+		.after = &after,
 		.n_after = query->after ? table_schema(TABLE_EVENT_LOG)->n_key : KEY_TIME,
 		.until = &last,
 		.n_until = KEY_TIME,
-		.limit = query->limit,
+		.limit = query->limit - list->n,
 	};
-	struct row_list list = { .table = TABLE_EVENT_LOG, .mem = mem };
+
+	after.stream = stream;
+	return store_read(store, &range, row_list_add, list, err);
+}
+
+#define WEEKS_MAX 1000000 /* of one shard; more than fit in the times that records can have */
+
+/* The index records of a shard's weeks that overlap the two times. */
+static bool read_weeks(struct store *store, uint8_t shard, int64_t from_us, int64_t until_us,
+		       struct row_list *weeks, struct err *err)
+{
+	const struct event_query query = { .shard = shard,
+					   .from_us = from_us - from_us % WEEK_US,
+					   .until_us = until_us,
+					   .limit = WEEKS_MAX };
+
+	return read_stream(store, &query, EVENT_WEEKS_INDEX, weeks, err);
+}
+
+/* Always through the index, so that a verification misses whatever a search would miss. */
+static bool read_weekly(struct store *store, const struct event_query *query, struct row_list *list,
+			struct err *err)
+{
+	const int64_t from = query->after ? query->after->at : query->from_us;
+	struct row_list weeks = { .table = TABLE_EVENT_LOG, .mem = list->mem };
+
+	if (!read_weeks(store, query->shard, from, query->until_us, &weeks, err))
+		return false;
+	for (size_t i = 0; i < weeks.n && list->n < query->limit; i++) {
+		const struct event_row *week = weeks.at[i];
+
+		if (!read_stream(store, query, event_week_stream(week->at, list->mem), list, err))
+			return false;
+	}
+	return true;
+}
+
+bool store_events(struct store *store, const struct event_query *query, struct arena *mem,
+		  const struct event_row ***out, size_t *n, struct err *err)
+{
+	const unsigned n_key = table_schema(TABLE_EVENT_LOG)->n_key;
+	struct row_list plain = { .table = TABLE_EVENT_LOG, .mem = mem }, weekly = plain;
 
 	assert(query->limit > 0);
-	if (!store_read(store, &range, row_list_add, &list, err))
+	if (!read_stream(store, query, query->stream, &plain, err) ||
+	    (event_weeks_apply(store, query->stream) && !read_weekly(store, query, &weekly, err)))
 		return false;
-	*out = arena_new_array(mem, const struct event_row *, list.n);
-	for (size_t i = 0; i < list.n; i++)
-		(*out)[i] = list.at[i];
-	*n = list.n;
+	for (size_t i = 0; i < weekly.n; i++)
+		((struct event_row *)weekly.at[i])->stream = arena_copy(mem, query->stream);
+	*out = arena_new_array(mem, const struct event_row *, plain.n + weekly.n);
+	*n = 0;
+	/* A record that was appended again may be in both. */
+	for (size_t p = 0, w = 0; *n < query->limit && p + w < plain.n + weekly.n;) {
+		int order = p == plain.n    ? 1
+			    : w == weekly.n ? -1
+					    : row_key_cmp(TABLE_EVENT_LOG, plain.at[p],
+							  weekly.at[w], n_key);
+
+		(*out)[(*n)++] = order <= 0 ? plain.at[p] : weekly.at[w];
+		p += order <= 0;
+		w += order >= 0;
+	}
 	return true;
 }
 
@@ -74,7 +135,7 @@ bool store_redate_events(struct store *store, struct slice stream, uint8_t shard
 	struct event_query query = { stream, shard, from_us, TIME_TEXT_END - 1, NULL, REDATE_PAGE };
 	CLEANUP(arena_free) struct arena *mem = NULL;
 
-	assert(to_us < from_us);
+	assert(to_us < from_us && !event_weeks_apply(store, stream));
 	for (size_t found = REDATE_PAGE; found == REDATE_PAGE; *n += found) {
 		CLEANUP(arena_free) struct arena *previous UNUSED = mem; /* holds the position */
 		const struct event_row **rows;
@@ -109,14 +170,38 @@ bool store_redate_events(struct store *store, struct slice stream, uint8_t shard
 	return true;
 }
 
-bool store_trim_events(struct store *store, struct slice stream, int64_t before_us, struct err *err)
+static bool drop_before(struct store *store, struct slice stream, uint8_t shard, int64_t before_us,
+			struct err *err)
 {
-	for (uint8_t shard = 0; shard < EVENT_SHARDS; shard++) {
-		const struct event_row first = key_at(stream, shard, 0);
-		const struct event_row end = key_at(stream, shard, before_us);
+	const struct event_row first = key_at(stream, shard, 0);
+	const struct event_row end = key_at(stream, shard, before_us);
 
-		if (!store->ops->drop(store->backend, TABLE_EVENT_LOG, &first, &end, KEY_HOUR, err))
+	return store->ops->drop(store->backend, TABLE_EVENT_LOG, &first, &end, KEY_HOUR, err);
+}
+
+/* The index goes last, so that a repetition finds what is left. */
+static bool drop_weeks(struct store *store, uint8_t shard, int64_t before_us, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct row_list weeks = { .table = TABLE_EVENT_LOG, .mem = mem };
+
+	if (!read_weeks(store, shard, 0, before_us, &weeks, err))
+		return false;
+	for (size_t i = 0; i < weeks.n; i++) {
+		const struct event_row *week = weeks.at[i];
+
+		if (!drop_before(store, event_week_stream(week->at, mem), shard, before_us, err))
 			return false;
 	}
+	return weeks.n == 0 ||
+	       drop_before(store, EVENT_WEEKS_INDEX, shard, before_us - before_us % WEEK_US, err);
+}
+
+bool store_trim_events(struct store *store, struct slice stream, int64_t before_us, struct err *err)
+{
+	for (uint8_t shard = 0; shard < EVENT_SHARDS; shard++)
+		if (!drop_before(store, stream, shard, before_us, err) ||
+		    (event_weeks_apply(store, stream) && !drop_weeks(store, shard, before_us, err)))
+			return false;
 	return true;
 }

@@ -10,6 +10,7 @@
 
 #include "store/created.h"
 #include "store/derive.h"
+#include "store/event_log.h"
 #include "store/memos.h"
 #include "store/siphash.h"
 #include "store/store_ops.h"
@@ -39,10 +40,13 @@ struct store {
 	struct arena *peers_mem;
 	struct peer_row *peers; /* as they were read last; in peers_mem, as the zones */
 	size_t n_peers;
-	struct peer_zones zones;          /* of those that have any */
-	int64_t peers_until;              /* monotonic us; read again then */
-	uint64_t peer_changes;            /* by this handle */
-	uint64_t peers_of;                /* how many of those they are read after */
+	struct peer_zones zones; /* of those that have any */
+	int64_t peers_until;     /* monotonic us; read again then */
+	uint64_t peer_changes;   /* by this handle */
+	uint64_t peers_of;       /* how many of those they are read after */
+	struct listed_week {     /* event_weeks.h: the last week that this handle has listed */
+		int64_t at_us, until_us; /* its start; monotonic */
+	} listed_weeks[EVENT_SHARDS];
 	int64_t passed_told[TABLE_COUNT]; /* monotonic us; not told of again before then */
 };
 

@@ -20,6 +20,7 @@ store = declare_dependency(
     'created.c',
     'derive.c',
     'event_log.c',
+    'event_weeks.c',
     'filter.c',
     'list.c',
     'list_all.c',

@@ -3,6 +3,7 @@
 #include "service/audit/retention.h"
 #include "service/audit/search.h"
 #include "service/audit/verify.h"
+#include "store/event_weeks.h"
 #include "store/handle.h"
 #include "store_fixture.h"
 
@@ -95,12 +96,14 @@ static void write_row(struct log *log, enum write_kind kind, const struct event_
 {
 	/* Each write is newer than all before it, because a tombstone wins a tie. */
 	static uint64_t version = UINT64_C(1) << 52;
+	struct event_row stored = *row;
 	const struct store_write write = {
-		.table = TABLE_EVENT_LOG, .kind = kind, .version = ++version, .row = row
+		.table = TABLE_EVENT_LOG, .kind = kind, .version = ++version, .row = &stored
 	};
 	struct store *store = log->fx->store;
 	struct err err;
 
+	MUST(event_weeks_place(store, &stored, log->fx->mem, &err));
 	MUST(store->ops->write(store->backend, &write, 1, &err));
 }
 

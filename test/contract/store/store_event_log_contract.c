@@ -1,5 +1,5 @@
 /* What store/event_log.h promises, on every back end. */
-#include "store/event_log.h"
+#include "store/event_weeks.h"
 #include "store_fixture.h"
 
 #define USAGE SLICE_LIT("usage")
@@ -133,6 +133,43 @@ static void retention_drops_whole_hours_of_one_stream(void **state)
 	assert_int_equal(count(fx, SLICE_LIT("audit"), 0), 1);
 }
 
+/* A cluster has the older records in the plain stream, and the newer ones in a stream for each week. */
+static void the_audit_log_reads_and_trims_as_one_stream(void **state)
+{
+	struct fixture *fx = *state;
+	struct event_query query = { SLICE_LIT("audit"), 2, HOUR0 + 1, INT64_MAX, NULL, 4 };
+	const struct event_row **rows;
+	size_t seen = 1, n;
+	struct err err;
+
+	for (int i = 0; i < 20; i++) {
+		struct event_row row =
+			event(query.stream, 2, HOUR0 + i * 2 * US_PER_DAY, (uint8_t)i);
+		const struct store_write plain = { TABLE_EVENT_LOG, WRITE_PUT, .row = &row };
+
+		row.hour = (uint32_t)(row.at / US_PER_H);
+		if (i < 5 || i == 12)
+			MUST(fx->backend->ops->write(fx->backend, &plain, 1, &err));
+		if (i >= 4 && i != 12)
+			append(fx, row);
+	}
+	assert_int_equal(count(fx, event_week_stream(HOUR0 + 30 * US_PER_DAY, fx->mem), 2) > 0,
+			 !fx->serial);
+	do {
+		n = read_page(fx, query, &rows);
+		for (size_t i = 0; i < n; i++) {
+			assert_int_equal(rows[i]->id.bytes[0], seen++);
+			assert_true(slice_eq(rows[i]->stream, query.stream));
+		}
+		query.after = n > 0 ? rows[n - 1] : NULL;
+	} while (n == query.limit);
+	assert_int_equal(seen, 20);
+	MUST(store_trim_events(fx->store, query.stream, HOUR0 + 27 * US_PER_DAY, &err));
+	assert_int_equal(count(fx, query.stream, 2), 6);
+	MUST(store_trim_events(fx->store, query.stream, HOUR0 + 50 * US_PER_DAY, &err));
+	assert_int_equal(rows_in(fx, TABLE_EVENT_LOG), 0);
+}
+
 static void an_invalid_record_fails_the_whole_append(void **state)
 {
 	struct fixture *fx = *state;
@@ -160,6 +197,7 @@ int main(int argc, char **argv)
 		TEST(records_of_a_clock_that_was_ahead_move_to_the_present),
 		TEST(amounts_keep_all_128_bits_across_a_restart),
 		TEST(retention_drops_whole_hours_of_one_stream),
+		TEST(the_audit_log_reads_and_trims_as_one_stream),
 		TEST(an_invalid_record_fails_the_whole_append),
 	};
 
