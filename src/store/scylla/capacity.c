@@ -7,12 +7,15 @@
 #include "store/scylla/stripes.h"
 #include "store/scylla/tables.h"
 
-#define KEYS_MAX 7
-#define BUCKETS  (1U << BUCKET_BITS)
-#define OP_DAYS  7      /* an idempotency key is kept (service/op_log.h) */
-#define WRITERS  3      /* processes that change pins: each has totals of its own */
-#define STATES   3      /* of an owner's pins, one day with another */
-#define NEAR     0x1p48 /* of 2^64 tokens: clusters are divided into some 2^16 ranges */
+#define KEYS_MAX     7
+#define BUCKETS      (1U << BUCKET_BITS)
+#define OP_DAYS      7   /* an idempotency key is kept (service/op_log.h) */
+#define WRITERS      3   /* processes that change pins: each has totals of its own */
+#define STATES       3   /* of an owner's pins, one day with another */
+#define AUDIT_DAYS   400 /* the default of audit.retention */
+#define AUDIT_CHAINS 16  /* its shards */
+#define USAGE_CHAINS 4
+#define NEAR         0x1p48 /* of 2^64 tokens: clusters are divided into some 2^16 ranges */
 
 /* On disk a value has one byte beside its own where the encoder has four.  A row has its time and
  * its length, a partition its key and that again in the index.  Of Cassandra's BIG format. */
@@ -64,6 +67,28 @@ static const struct wake wake = { .minute = 24 * 60 * DAY,
 static const struct peer_open open_copy = { .peer_no = 1, .cid = CID, .owner = OWNER };
 static const struct op_dedup op = {
 	.owner = OWNER, .op_id = OP_ID, .fingerprint = DIGEST, .result = { answer, ANSWER_BYTES }
+};
+
+static const struct event_row audit_record = { .stream = SLICE_LIT("audit@2968"),
+					       .hour = 24 * DAY,
+					       .at = DAY * US_PER_DAY + US_PER_H / 2,
+					       .subject = OWNER,
+					       .body = { answer, 420 } };
+static const struct event_row usage_event = { .stream = SLICE_LIT("usage/customer-000001"),
+					      .hour = 24 * DAY,
+					      .at = DAY * US_PER_DAY + US_PER_H / 2,
+					      .subject = OWNER,
+					      .body = { answer, 73 } };
+static const struct document document = { .kind = SLICE_LIT("usage"),
+					  .scope = OWNER,
+					  .key = SLICE_LIT("2026-11-23"),
+					  .body = { answer, 200 } };
+
+/* Every other table of the schema must have a shape. */
+static const bool stays_small[TABLE_COUNT] = {
+	[TABLE_OWNER_PARTS] = true, [TABLE_PEERS] = true,    [TABLE_LEASES] = true,
+	[TABLE_JOB_CURSOR] = true,  [TABLE_API_KEYS] = true, [TABLE_DENY_LIST] = true,
+	[TABLE_SETTINGS] = true,
 };
 
 static double row_bytes(enum table table, const void *row)
@@ -130,6 +155,7 @@ struct shape {
 	double stripes, most_stripes;
 	/* Rows that arrive in one partition's span of time at the peak rate, before striping. */
 	double burst;
+	const char *name; /* of a part of the table; NULL: the whole */
 };
 
 /* The highest of `n` Poisson numbers with that mean is rarely above it, by Bernstein's bound. */
@@ -152,7 +178,8 @@ static void measure(const struct shape *s, const struct capacity_load *load,
 	unsigned n_key = table_schema(s->table)->n_key;
 	double bytes = 0, a_row, places = 1, share = 1, beside = 0, most;
 
-	*out = (struct capacity_table){ .name = table_schema(s->table)->name, .remedy = s->remedy };
+	*out = (struct capacity_table){ .name = s->name ? s->name : table_schema(s->table)->name,
+					.remedy = s->remedy };
 	for (size_t i = 0; i < ARRAY_LEN(s->rows) && s->rows[i].typical; i++) {
 		out->rows += s->rows[i].n;
 		bytes += s->rows[i].n * row_bytes(s->table, s->rows[i].typical);
@@ -215,6 +242,10 @@ void capacity_of(const struct capacity_load *l, struct capacity *out)
 	const double most_stripes = stripes_for((uint64_t)(pins * l->largest_owner), STRIPE_PINS);
 	/* At the peak, as in an import, one owner may make all new pins. */
 	const double burst = fmin(l->peak_rate * 8, pins * l->largest_owner);
+	/* A pin is created and ended once.  Usage events stay for ever; these are of as many days. */
+	const double audited = 2 * pins / days * AUDIT_DAYS, weeks = ceil(AUDIT_DAYS / 7.0);
+	const struct values of_week = { 7 * 24, 1.0 / (7 * 24) }, minutes = { 60, 1.0 / 60 };
+	const struct values audit_hour = { 24 * AUDIT_DAYS, 1.0 / (24 * AUDIT_DAYS) };
 	const struct shape shapes[] = {
 		{ TABLE_PINS_BY_CID,
 		  { { &creation, pins }, { &revision, pins } },
@@ -275,13 +306,34 @@ void capacity_of(const struct capacity_load *l, struct capacity *out)
 		  0,
 		  "add Kubo nodes" },
 		{ TABLE_OP_DEDUP, { { &op, ops } }, { owner, op_id }, 0, "" },
+		{ TABLE_EVENT_LOG,
+		  { { &audit_record, audited } },
+		  { { weeks, 1 / weeks }, { AUDIT_CHAINS, 1.0 / AUDIT_CHAINS }, of_week, minutes },
+		  0,
+		  "set audit.level to off, or divide the pins among several keyspaces",
+		  .name = "event_log/audit" },
+		{ TABLE_EVENT_LOG,
+		  { { &usage_event, audited } },
+		  { owner, { USAGE_CHAINS, 1.0 / USAGE_CHAINS }, audit_hour, minutes },
+		  0,
+		  FEWER_PINS,
+		  .name = "event_log/usage" },
+		{ TABLE_DOCUMENTS, /* mostly the usage of each day */
+		  { { &document, fmin(l->owners * AUDIT_DAYS, audited) } },
+		  { one, name },
+		  0,
+		  "" },
 	};
+	bool covered[TABLE_COUNT] = { 0 };
 
 	static_assert(ARRAY_LEN(shapes) <= CAPACITY_TABLES_MAX, "there is room for all");
 	*out = (struct capacity){ .n = ARRAY_LEN(shapes) };
 	for (size_t i = 0; i < out->n; i++) {
 		measure(&shapes[i], l, &out->tables[i]);
 		out->bytes += out->tables[i].bytes;
+		covered[shapes[i].table] = true;
 	}
+	for (int table = 0; table < TABLE_COUNT; table++)
+		assert(covered[table] != stays_small[table]);
 	out->nodes = fmax(ceil(out->bytes / l->node_bytes), l->nodes_a_row);
 }

@@ -8,7 +8,8 @@
  *
  * Every pin has a name of its own, a tag that all pins of its owner have, and an idempotency key;
  * nobody else asks for its CID.  Peers hold equal shares, and so do days and hours.  Owners have
- * the stripes that their size gives them by default.  Sizes are before compression.  Tables that stay small whatever is pinned are left out.
+ * the stripes that their size gives them by default.  Sizes are before compression.  Tables that
+ * stay small whatever is pinned are left out; any other table of the schema must have a shape.
  *
  * 2,000 pins on a node of Cassandra 5.0.9 had as many rows in each table as the model says, of a
  * size within 30 % of its own (2026-12-23; peer_open and wake were not compared).
