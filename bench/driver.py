@@ -72,10 +72,10 @@ def append_fdatasync(directory, seconds=3, size=600):
 class Server:
     """`pinfold up` on `directory`, with `kubo` (URLs), until stopped."""
 
-    def __init__(self, directory, kubo=(), *options, ready_s=120):
+    def __init__(self, directory, kubo=(), *options, ready_s=120, program=BUILD / "pinfold"):
         self.directory = pathlib.Path(directory)
         self.port = free_port()
-        args = [BUILD / "pinfold", "up", "--data", self.directory / "data", "--listen",
+        args = [program, "up", "--data", self.directory / "data", "--listen",
                 f"127.0.0.1:{self.port}", *options]
         for url in kubo:
             args += ["--kubo", url]

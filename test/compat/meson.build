@@ -14,6 +14,8 @@ foreach name, t : {
     depends: [pinfold, fake_kubo_server, skew_clock, our_client, document_kinds], env: compat_env,
     suite: t[1], timeout: 900, priority: 20)
 endforeach
+test('compat/rolling', test_python, args: [files('rolling_test.py'), 'Rolling'], depends: pinfold, env: compat_env,
+  suite: ['system', 'once', 'full'], timeout: 900, priority: 20)
 foreach name, t : {
   'merge': ['Merge', ['contract', 'no-tsan']],
   'to_rocksdb': ['ToRocksDb', ['contract', 'once']],
