@@ -10,7 +10,8 @@
 #include "base/attr.h"
 #include "base/rand.h"
 
-#define PASSWORD_NAME_MAX 120 /* characters, encoded */
+#define PASSWORD_NAME_MAX 120  /* characters, encoded */
+#define PASSWORD_MAX      4096 /* bytes */
 #define PASSWORD_SALT_LEN 16
 #define PASSWORD_HASH_LEN 32
 
@@ -20,7 +21,7 @@ struct password_user {
 	uint8_t salt[PASSWORD_SALT_LEN], hash[PASSWORD_HASH_LEN];
 };
 
-/* The text of a user, with a new salt.  NULL if the name is empty or too long. */
+/* The text of a user, with a new salt.  NULL if the name is empty, or it or the password is too long. */
 const char *password_user_text(struct slice name, struct slice password, struct rand *rand,
 			       struct arena *mem);
 

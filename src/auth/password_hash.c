@@ -30,7 +30,7 @@ const char *password_user_text(struct slice name, struct slice password, struct 
 	struct password_user user = { .memory_kib = MEMORY_KIB, .passes = PASSES };
 	const char *encoded = percent_encode(name, mem);
 
-	if (name.len == 0 || strlen(encoded) > PASSWORD_NAME_MAX)
+	if (name.len == 0 || strlen(encoded) > PASSWORD_NAME_MAX || password.len > PASSWORD_MAX)
 		return NULL;
 	rand_fill(rand, user.salt, sizeof(user.salt));
 	derive(&user, password, user.hash);

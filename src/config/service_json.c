@@ -268,7 +268,7 @@ static void convert_users(struct converter *c, struct rand *rand)
 	}
 	if (json_array_size(users) < json_object_size(logins))
 		warn(c, path,
-		     "A user with an empty password, or with an empty, very long or invalid name, "
+		     "A user with an invalid name, or with an empty or very long name or password, "
 		     "was left out.");
 	if (json_array_size(users) > 0) {
 		parent = parent_of(c, c->config, "ipfs_cluster.users", true, &name);

@@ -432,11 +432,12 @@ class Content(Base):
     def test_config_import_carries_passwords_and_warns_of_what_matters(self):
         self.start(1)
         rest, proxy = servers.free_port(), servers.free_port()
-        users = {"alice": "pass:w\u00f6rd", "b, ob": "hunter2"}
+        users = {"alice": "pass:w\u00f6rd", "b, ob": "hunter2", "long": "x" * 4096}
         service = {
             "cluster": {"follower_mode": False, "peername": "a", "dial_peer_timeout": "3s"},
             "api": {
-                "restapi": {"http_listen_multiaddress": f"/ip4/127.0.0.1/tcp/{rest}", "basic_auth_credentials": users},
+                "restapi": {"http_listen_multiaddress": f"/ip4/127.0.0.1/tcp/{rest}",
+                            "basic_auth_credentials": users | {"too long": "x" * 4097}},
                 "ipfsproxy": {"listen_multiaddress": f"/ip4/127.0.0.1/tcp/{proxy}"},
             },
             "ipfs_connector": {"ipfshttp": {"unpin_disable": True}},
@@ -448,7 +449,8 @@ class Content(Base):
             return out.stdout, [line.split()[0] for line in out.stderr.split("\n\n")[0].splitlines()[1:]]
 
         config, important = convert()
-        self.assertEqual(important, ["api.ipfsproxy", "ipfs_connector.ipfshttp.unpin_disable"])
+        self.assertEqual(sorted(important), ["api.ipfsproxy", "api.restapi.basic_auth_credentials",
+                                             "ipfs_connector.ipfshttp.unpin_disable"])
         p = self.serve("imported", config=self.file("config.json", config), ipfs_cluster_anonymous_owner="admin")
         anonymous = [servers.ask(rest, "GET", "/pins"), servers.ask(proxy, "POST", "/api/v0/pin/ls")]
         self.assertEqual([reply.status for reply in anonymous], [401, 200])

@@ -3,12 +3,13 @@
 #include <stdio.h>
 
 #include "auth/api_key.h"
+#include "auth/password.h"
 #include "base/percent.h"
 #include "role/api/call.h"
 #include "role/api/console/console.h"
 #include "service/access/sessions.h"
 
-#define BASIC_MAX 1024 /* characters of base64 */
+#define BASIC_MAX ((PASSWORD_NAME_MAX + 1 + PASSWORD_MAX + 2) / 3 * 4) /* characters of base64 */
 
 /* What follows `scheme`, which ends with a space, in the Authorization header. */
 static bool authorization(const struct http_request *req, const char *scheme, struct slice *out)
