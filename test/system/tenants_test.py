@@ -1,7 +1,7 @@
 """Rule R15: random calls by tenant A change nothing that tenant B can read or do.
 
-The calls are drawn from the OpenAPI file and the route table of the ipfs-cluster listener, and are filled with the
-real ids, subjects and names of both tenants.  TENANTS_SEED and TENANTS_CALLS choose another run.
+The calls are drawn from the OpenAPI file and the route tables of the ipfs-cluster listeners, and are filled with
+the real ids, subjects and names of both tenants.  TENANTS_SEED and TENANTS_CALLS choose another run.
 """
 
 import collections
@@ -13,6 +13,7 @@ import random
 import re
 import urllib.parse
 
+import ipfs_cluster
 import payments
 import servers
 from identity import Issuer
@@ -20,6 +21,7 @@ from servers import Pinfold, cid_of, until
 from tenants import FORM, WALLET_URL, Tenant, Wallet, audit, form, grant, key_id, ndjson, new_key, subject
 
 SEED, CALLS = int(os.environ.get("TENANTS_SEED", "1")), int(os.environ.get("TENANTS_CALLS", "400"))
+PROXY = "/api/v0/"
 ROLES = ["viewer", "pinner", "owner-admin", "billing", "auditor", "admin"]
 READS = "pins follows keys members sessions webhooks policy usage invoices account".split()
 
@@ -54,7 +56,7 @@ class Party(Tenant):
             "number": [number],
             "name": follows,
             **dict.fromkeys(("id", "requestid"), pins),
-            **dict.fromkeys(("cid", "*path", "digest"), cids),
+            **dict.fromkeys(("cid", "*path", "digest", "arg"), cids),
         }
 
 
@@ -71,8 +73,8 @@ class Caller:
             for method in item
             if method != "parameters" and path != "/v1/events"  # that stream never ends
         ]
-        table = (servers.ROOT / "src/role/api/ipfs_cluster/ic_routes.c").read_text()
-        self.routes += [(test.cluster_port, *row, {}) for row in re.findall(r'METHOD_(\w+), "(.*?)"', table)]
+        for method, path in re.findall(r'METHOD_(\w+), "(.*?)"', ipfs_cluster.route_tables()):
+            self.routes.append((test.proxy_port if path.startswith(PROXY) else test.cluster_port, method, path, {}))
         self.common = {
             "peer": [peer["id"] for peer in test.p.peers()],
             "price": ["manual-USD"],
@@ -115,21 +117,25 @@ class Caller:
         ):
             if self.random.random() < chance:
                 target[name] = value
+        if re.fullmatch(PROXY + r"(pin/\w+|cat|get|ls)", pattern):
+            query["arg"] = [self.name("arg") for _ in range(2 if path.endswith("update") else 1)]
         content = operation.get("requestBody", {}).get("content", {})
         if "application/json" in content:
             body = json.dumps(self.value(content["application/json"]["schema"]))
             headers["Content-Type"] = "application/json"
         elif "/bulk/" in path:
             body = ndjson({"cid": self.name("cid")}, {"id": self.name("id")})
-        elif path.endswith("/add"):
+        elif re.search("(?<!pin)/add$|/put$", path):
             body, headers = form(b"shared"), headers | FORM
-        path += "?" + urllib.parse.urlencode(query)
+            query |= {"pin": "true"} if path.endswith("/put") else {}
+        path += "?" + urllib.parse.urlencode(query, doseq=True)
         return servers.ask(port, method, path, body, headers).status, f"{method} {path} {headers} {body}"
 
     def draw(self):
         """Every route once in each round.  Those that a tenant may use to change something come more often."""
         tenants = ("pins:", "keys:", "members:", "webhooks:", "self:")
         frequent = [r for r in self.routes if r[1] != "GET" and r[3].get("x-action", "").startswith(tenants)]
+        frequent += [r for r in self.routes if re.fullmatch(PROXY + "pin/(add|rm|update)", r[2])]
         mostly_refused = [r for r in frequent if r[1] == "PATCH" or r[2] == "/v1/keys"]
         while True:
             routes = self.routes + frequent * 4 + mostly_refused * 12
@@ -142,6 +148,7 @@ class Isolation(servers.Story):
 
     def setUp(self):
         self.issuer, self.receiver, self.cluster_port = Issuer(self.dir), payments.Receiver(self), servers.free_port()
+        self.proxy_port = servers.free_port()
         self.p = Pinfold(
             self.dir,
             [self.fake().url],
@@ -151,6 +158,7 @@ class Isolation(servers.Story):
             auth_oidc_name="corp",
             auth_oidc_default_role="pinner",
             ipfs_cluster_listen=f"127.0.0.1:{self.cluster_port}",
+            ipfs_cluster_proxy_listen=f"127.0.0.1:{self.proxy_port}",
             origins_allow="127.0.0.1/32",
             audit_level="changes",
         ).start()
@@ -199,6 +207,7 @@ class Isolation(servers.Story):
                 self.act(b, what)
                 before = self.view(a, b)
         self.assertLessEqual({"/v1/members/{subject}", "/v1/keys", "/v1/pins", "/v1/sessions"}, set(accepted))
+        self.assertLessEqual({f"{PROXY}pin/{command}" for command in ("add", "rm", "update")}, set(accepted))
         seen_by_a = {record.get("subject") for record in audit(self.p, a.key)}
         self.assertEqual(seen_by_a & set(b.names["subject"]), set(), "A learns who acts for B")
         self.assertEqual(b.ask("DELETE", f"/v1/keys/{key_id(b.spare)}").status, 204)
