@@ -32,9 +32,10 @@ struct upload {
 	struct gate deny_gate;
 	struct err entry_fault; /* of take_entry() */
 	uint64_t received, sent, quota_left;
-	bool node_failed;     /* so what is left is not the owner's fault */
-	bool has_unpinned;    /* a root that is not pinned yet */
-	struct buf name, cid; /* of the newest entry, which is the root in the end */
+	const char *over_quota; /* why only a repetition is accepted; NULL: there is room */
+	bool node_failed;       /* so what is left is not the owner's fault */
+	bool has_unpinned;      /* a root that is not pinned yet */
+	struct buf name, cid;   /* of the newest entry, which is the root in the end */
 	uint64_t size;
 	size_t n_top_level;
 	struct root *roots;
@@ -87,6 +88,17 @@ static bool refuse(struct upload *u, enum upload_state state, const char *why)
 	u->status.state = state;
 	u->status.result.why = why;
 	return true;
+}
+
+static bool refuse_for_quota(struct upload *u, const char *why)
+{
+	u->status.result.outcome = PINS_QUOTA;
+	return refuse(u, UPLOAD_REFUSED, why);
+}
+
+static bool stores_nothing(const struct upload *u)
+{
+	return u->request.options.only_hash || u->over_quota;
 }
 
 static bool refuse_as_collected(struct upload *u)
@@ -254,11 +266,11 @@ static bool fits(struct upload *u, uint64_t bytes)
 				    "the upload is larger than %llu bytes (upload.max_size)",
 				    (unsigned long long)u->request.max_bytes));
 	} else if (bytes > u->quota_left) {
-		u->status.result.outcome = PINS_QUOTA;
-		refuse(u, UPLOAD_REFUSED,
-		       arena_printf(u->mem,
-				    "the upload is larger than the %llu bytes left in the quota",
-				    (unsigned long long)u->quota_left));
+		refuse_for_quota(
+			u,
+			arena_printf(u->mem,
+				     "the upload is larger than the %llu bytes left in the quota",
+				     (unsigned long long)u->quota_left));
 	}
 	return is_running(u);
 }
@@ -358,12 +370,32 @@ static bool request_pin(struct upload *u, struct root *root, bool dry_run, struc
 	return true;
 }
 
+/* Sets *held if the request will change a pin whose copies are complete. */
+static bool is_held(const struct upload *u, const struct root *root, bool *held, struct err *err)
+{
+	const struct owner_pin *pin = NULL;
+
+	if (u->request.options.reuses_pin &&
+	    !store_find_cid(pins_options_of(u->request.pins)->store, u->request.call.owner,
+			    root->ask.cid, u->mem, &pin, err))
+		return false;
+	*held = pin && pin->mode != PIN_DIRECT &&
+		(pin->status == STATUS_PINNED || pin->status == STATUS_EXPIRING);
+	return true;
+}
+
 static bool admit_root(struct upload *u, struct root *root, struct err *err)
 {
 	const struct upload_options *o = &u->request.options;
+	bool held;
 
 	root->ask.cid = cid_slice(&root->cid);
-	prefer_node(u, &root->ask.allocations);
+	if (!is_held(u, root, &held, err))
+		return false;
+	if (!held && u->over_quota)
+		return refuse_for_quota(u, u->over_quota);
+	if (!held)
+		prefer_node(u, &root->ask.allocations);
 	return ((!o->car && o->kind == UPLOAD_FILES) || check_car(u, root, err)) &&
 	       (!is_running(u) || request_pin(u, root, true, err));
 }
@@ -372,7 +404,7 @@ static bool keep_root(struct upload *u, struct root *root, struct err *err)
 {
 	const char *missing = NULL;
 
-	if (!root->incomplete &&
+	if (!root->incomplete && !u->over_quota &&
 	    !root_pin(u->loan.link, root->text, pins_options_of(u->request.pins)->clock, u->mem,
 		      &missing, err))
 		return blame_node(u, err);
@@ -445,7 +477,7 @@ static void note_leftover(const struct upload *u)
 	const struct leftover sent = { u->request.call.owner, (int64_t)u->sent };
 	struct err err;
 
-	if (!o->leftovers || u->sent == 0 || u->node_failed || u->request.options.only_hash ||
+	if (!o->leftovers || u->sent == 0 || u->node_failed || stores_nothing(u) ||
 	    (u->status.state == UPLOAD_DONE && !u->has_unpinned))
 		return;
 	if (!leftovers_add(&(struct documents){ o->store, o->clock }, u->loan.peer_no, false, &sent,
@@ -498,6 +530,12 @@ static const char *conflict_in(const struct upload_options *o)
 		       : NULL;
 }
 
+/* Kubo can compute only the CIDs of files without storing them. */
+static bool may_repeat_over_quota(const struct upload_options *o)
+{
+	return o->repeat_over_quota && o->kind == UPLOAD_FILES && !o->car;
+}
+
 bool upload_check(struct upload *u, struct err *err)
 {
 	const struct upload_request *r = &u->request;
@@ -509,8 +547,13 @@ bool upload_check(struct upload *u, struct err *err)
 		if (!pins_check_create(r->pins, &r->call, r->options.replaced, &r->options.ask,
 				       u->mem, &u->status.result, &prospect, err))
 			return false;
-		if (u->status.result.outcome != PINS_DONE)
+		u->over_quota = NULL;
+		if (u->status.result.outcome == PINS_QUOTA && may_repeat_over_quota(&r->options)) {
+			u->over_quota = u->status.result.why;
+			prospect = (struct pins_prospect){ .bytes_left = UINT64_MAX };
+		} else if (u->status.result.outcome != PINS_DONE) {
 			return refuse(u, UPLOAD_REFUSED, u->status.result.why);
+		}
 		u->quota_left = prospect.bytes_left;
 		u->settings = prospect.settings;
 	}
@@ -518,7 +561,7 @@ bool upload_check(struct upload *u, struct err *err)
 	return true;
 }
 
-static const char *command_of(const struct upload_options *o, struct arena *mem)
+static const char *command_of(const struct upload_options *o, bool only_hash, struct arena *mem)
 {
 	if (o->car)
 		return "dag/import?pin-roots=false";
@@ -527,7 +570,7 @@ static const char *command_of(const struct upload_options *o, struct arena *mem)
 				    o->kind == UPLOAD_BLOCKS ? "block" : "dag",
 				    o->add_query ? o->add_query : "");
 	return arena_printf(mem, "add?pin=false&progress=false&wrap-with-directory=%s%s%s",
-			    o->wrap ? "true" : "false", o->only_hash ? "&only-hash=true" : "",
+			    o->wrap ? "true" : "false", only_hash ? "&only-hash=true" : "",
 			    o->add_query ? o->add_query : "");
 }
 
@@ -541,7 +584,7 @@ bool upload_start(struct upload *u, struct err *err)
 	const struct node_needs needs = { .zones = u->settings.zones,
 					  .tags = u->settings.peer_tags,
 					  .preferred = o->ask.allocations,
-					  .bytes = o->only_hash ? 0 : r->announced_bytes + 1 };
+					  .bytes = stores_nothing(u) ? 0 : r->announced_bytes + 1 };
 	struct rand rand;
 
 	assert(is_running(u) && !u->call);
@@ -554,7 +597,7 @@ bool upload_start(struct upload *u, struct err *err)
 	if (!u->loan.link)
 		return refuse(u, UPLOAD_UNAVAILABLE, u->loan.refusal);
 	return node_call_open(u->loan.link,
-			      &(struct kubo_request){ command_of(o, u->mem),
+			      &(struct kubo_request){ command_of(o, stores_nothing(u), u->mem),
 						      u->body ? upload_body_type(u->body)
 							      : r->content_type,
 						      ROOT_PIN_IDLE_US },

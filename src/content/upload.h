@@ -10,6 +10,9 @@
  *	4. A root is pinned on the node.
  *	5. Its request is stored.  It comes last so that the worker does not pin at the same time.
  *
+ * An owner whose quota is used up can repeat an upload of files if `repeat_over_quota` is set.  Kubo
+ * then only computes the CIDs, and the upload is refused unless each root is pinned already.
+ *
  * If step 5 fails, the inventory check finds the pin.  Removing it here would be unsafe, because
  * another request for the same CID may already rely on it.
  *
@@ -36,7 +39,9 @@ struct upload_options {
 	bool only_hash; /* compute the CID, and store nothing */
 	bool verbatim;  /* Kubo gets a form of files unchanged, so `names` does not apply */
 	bool partial; /* a CAR, block or node may link to missing blocks, which the worker then fetches */
-	bool name_roots; /* each root's pin is named after the file of its CAR */
+	bool name_roots;        /* each root's pin is named after the file of its CAR */
+	bool reuses_pin;        /* `pin` changes the owner's pin of the CID if there is one */
+	bool repeat_over_quota; /* with `reuses_pin`; a refusal for the quota then follows the body */
 	enum upload_names names;
 	const struct cid *root;      /* of CARs, instead of those in their headers; may be NULL */
 	const struct ulid *replaced; /* the pin that `pin` replaces; may be NULL */

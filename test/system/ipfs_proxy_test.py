@@ -29,7 +29,8 @@ class Base(servers.Story):
 
     @classmethod
     def start(cls, node, **options):
-        cls.node, cls.port = node, servers.free_port()
+        cls.node, cls.port, cls.rest_port = node, servers.free_port(), servers.free_port()
+        options["ipfs_cluster_listen"] = f"127.0.0.1:{cls.rest_port}"
         cls.p = servers.Pinfold(cls.dir, [node.url], ipfs_cluster_proxy_listen=f"127.0.0.1:{cls.port}", **options)
         cls.addClassCleanup(cls.p.start().stop)
         until(lambda: any(peer["up"] and "foreign_pins" in peer for peer in cls.p.peers()), "the node is up")
@@ -57,6 +58,13 @@ class Base(servers.Story):
     def rpc(self, command, body=None, key=None):
         headers = {"Authorization": f"Bearer {key or self.key}", **(FORM if body else {})}
         return servers.ask(self.port, "POST", f"/api/v0/{command}", body, headers)
+
+    def rest(self, method, path, body=None):
+        headers = {"Authorization": f"Bearer {self.key}", **(FORM if body else {})}
+        return servers.ask(self.rest_port, method, path, body, headers)
+
+    def set_owner(self, *flags):
+        self.p.cli("owner", "set", self._testMethodName, *flags)
 
     def pins(self):
         return {pin["cid"]: pin for pin in self.p.ask("GET", "/v1/pins", key=self.key, limit=1000).json["pins"]}
@@ -103,6 +111,7 @@ class Commands(Base):
         self.ipfs("pin", "rm", a, c)
         self.assertIn("is not pinned", self.ipfs("pin", "ls", a, code=1))
         self.assertEqual(self.rpc(f"pin/ls/{b}").json, {"Keys": {b: {"Type": "recursive"}}})
+        self.assertEqual(self.rpc(f"pin/ls?arg={b}&arg=/ipfs/{b}").body.count(b.encode()), 1)
 
     def test_a_long_list_has_each_cid_once(self):
         cids = [cid_of(i) for i in range(120)]
@@ -124,6 +133,72 @@ class Commands(Base):
         self.assertEqual(found, dict.fromkeys((new, third), options | {"mode": "recursive"}))
         self.ipfs("pin", "update", new, third)
         self.assertEqual(self.ipfs("pin", "ls", "-q"), third)
+
+    def test_reserved_meta_keys_do_not_block_an_update(self):
+        old, new = cid_of("old"), cid_of("new")
+        meta = {"pinfold.ttl": "1h", "pinfold.tags": "t", "pinfold.replicas": "1-2", "k": "v"}
+        self.p.pin(old, self.key, mode="direct", meta=meta)
+        before = self.pins()[old]
+        self.ipfs("pin", "add", old)
+        self.ipfs("pin", "update", old, new)
+        pin = self.pins()[new]
+        self.assertEqual([pin["expires"], pin["tags"], pin["replicas"]["max"], pin["meta"]],
+                         [before["expires"], ["t"], 2, {"k": "v"}])
+        self.assertEqual(self.rest("POST", f"/pins/{new}?meta-pinfold.ttl=2h").status, 200)
+
+    def test_pinning_again_keeps_or_renews_the_expiry(self):
+        data = os.urandom(9)
+        cid = self.node.put_block(data)
+
+        def expiry():
+            return self.pins()[cid].get("expires")
+
+        self.p.pin(cid, self.key, ttl="1h", mode="direct")
+        first = expiry()
+        for _ in ("as a replacement", "as a revision"):
+            self.ipfs("pin", "add", cid)
+            self.assertEqual(expiry(), first)
+        self.add("--cid-version=1", stdin=data)
+        self.assertEqual(expiry(), first)
+        self.rest("POST", f"/pins/{cid}")
+        self.assertIsNone(expiry())
+
+        for flag in ("--ttl", "--max-ttl"):
+            self.p.cli("owner", "set", owner := f"owner{flag}", flag, "30d")
+            self.key = self.p.owner_key(owner)
+            for again in (lambda: self.rpc(f"pin/add?arg={cid}"), lambda: self.rest("POST", f"/pins/{cid}")):
+                self.rest("POST", f"/pins/{cid}?expire-in=1h")
+                short = expiry()
+                self.assertEqual(again().status, 200, flag)
+                self.assertGreater(expiry()[:10], short[:10], flag)
+
+    def test_uploading_again_is_not_a_replacement(self):
+        data, old = os.urandom(9), self.node.put_block(b"pinned without an upload")
+        self.add(stdin=data)
+        self.p.pin(old, self.key, meta={"pinfold.gateway": "off"})
+        until(lambda: self.pins()[old]["status"] == "pinned", "both are pinned")
+        before = {cid: (pin["id"], pin.get("meta")) for cid, pin in self.pins().items()}
+        rule = {"id": "keep", "actions": ["pins:delete"]}
+        reply = self.p.ask("PUT", "/v1/policy", {"rules": [rule]}, headers={"Pinfold-Owner": self._testMethodName})
+        self.assertEqual(reply.status, 200, reply.body)
+        self.add(stdin=data)
+        self.ipfs("block", "put", "--pin", stdin=b"pinned without an upload")
+        self.assertEqual(self.rest("POST", "/add?cid-version=1", form(b"pinned without an upload")).json["cid"], old)
+
+        self.set_owner("--max-pins", "2")
+        self.add(stdin=data)
+        new = os.urandom(9)
+        for files in ([new], [data, new]):
+            self.assertEqual(self.rpc("add", form(*files)).status, 409)
+        self.assertFalse(self.node.has(self.ipfs("add", "-Qn", port=self.node.port, stdin=new)))
+        self.assertEqual({cid: (pin["id"], pin.get("meta")) for cid, pin in self.pins().items()}, before)
+
+    def test_the_same_allocations_again_are_not_a_replacement(self):
+        cid, ids = cid_of("allocated"), set()
+        for _ in range(2):
+            self.rest("POST", f"/pins/{cid}?user-allocations={self.node.id}")
+            ids.add(self.pins()[cid]["id"])
+        self.assertEqual(len(ids), 1)
 
     def test_uploads_give_the_cids_that_kubo_gives(self):
         for args in (
@@ -216,6 +291,29 @@ class Content(Base):
         self.ipfs("pin", "add", "--recursive=false", secret)
         for command in ("cat", "get", "ls"):
             self.assertIn("direct pin", self.rpc(f"{command}?arg={secret}").json["Message"])
+
+    def test_a_path_reveals_nothing_of_another_owners_content(self):
+        root = self.add("-r", "site")
+        child = self.ipfs("resolve", f"{root}/sub", port=self.node.port).removeprefix("/ipfs/")
+        self.key = self.p.owner_key("stranger")
+        own = self.add(stdin=b"of the stranger")
+        calls = [lambda path, c=c: self.rpc(c.format(path)) for c in
+                 ("pin/ls?arg={}", "pin/rm?arg={}", "pin/update?arg={}&arg=" + own)]
+        calls += [lambda path: self.rest("DELETE", f"/pins/ipfs/{path}"),
+                  lambda path: self.rest("GET", "/pins/" + f"ipfs/{path}".replace("/", "%2F"))]
+        for n, call in enumerate(calls):
+            replies = {(r.status, r.body.replace(path.encode(), b"PATH")) for path in
+                       (f"{root}/sub", f"{root}/absent", f"{root}/sub/absent") for r in [call(path)]}
+            self.assertEqual(len(replies), 1, (n, replies))
+            self.assertNotIn(child, str(replies))
+        self.p.cli("owner", "set", "stranger", "--max-pins", "1")
+        for path in (f"{root}/sub", f"{root}/sub/absent"):
+            self.assertNotIn(child, self.ipfs("pin", "add", path, code=1))
+        self.p.cli("owner", "set", "stranger", "--max-pins", "2")
+        self.ipfs("pin", "add", f"{root}/sub")
+        self.assertEqual(self.ipfs("pin", "ls", "-q", f"{root}/sub"), child)
+        self.assertIn(child, self.ipfs("pin", "rm", f"{root}/sub"))
+        self.assertIn("could not resolve name", self.ipfs("pin", "rm", f"/ipns/{self.node.id}", code=1))
 
 
 class BesideTheOriginal(Base):

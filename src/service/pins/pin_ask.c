@@ -290,6 +290,14 @@ static bool said_before(const struct pin_ask *ask, const struct fact *old, const
 	return was && slice_eq(*was, *pair_list_get(ask->meta, slice_str(key)));
 }
 
+unsigned pin_meta_field(struct slice key)
+{
+	for (size_t i = 0; i < ARRAY_LEN(reserved); i++)
+		if (slice_eq_str(key, reserved[i].key))
+			return reserved[i].field;
+	return 0;
+}
+
 /* Meta is replaced whole, so clients send back what stands there: that asks for nothing. */
 static bool give_reserved(struct pin_ask *ask, const struct fact *old, struct err *err)
 {
@@ -402,13 +410,18 @@ static bool apply_expiry(const struct pin_ask *ask, const struct owner_row *owne
 	return true;
 }
 
+int64_t pin_default_ttl(const struct owner_row *owner)
+{
+	const int64_t ttl = owner->ttl_us, most = owner->ttl_max_us;
+
+	return most && (!ttl || ttl > most) ? most : ttl;
+}
+
 static void apply_defaults(const struct owner_row *owner, int32_t rf_min, int32_t rf_max,
 			   int64_t from_us, struct fact *out)
 {
-	int64_t ttl = owner->ttl_us, most = owner->ttl_max_us;
+	const int64_t ttl = pin_default_ttl(owner);
 
-	if (most && (!ttl || ttl > most))
-		ttl = most;
 	out->rf_min = owner->rf_min ? owner->rf_min : rf_min;
 	out->rf_max = owner->rf_max ? owner->rf_max : rf_max;
 	out->zones = owner->zones;

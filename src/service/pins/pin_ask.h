@@ -24,6 +24,9 @@
 /* Whether a pin with this meta has opted out of the gateway. */
 bool pin_meta_opts_out(struct pair_list meta);
 
+/* The bit of enum ask_field that a reserved key of meta sets; 0 for any other key. */
+unsigned pin_meta_field(struct slice key);
+
 /* Sets pinfold.gateway in the meta of `ask`, which is in canonical form.  ERR_INVALID if the meta has no
  * room for it. */
 bool pin_ask_set_gateway(struct pin_ask *ask, struct slice value, struct arena *mem,
@@ -48,6 +51,9 @@ bool pin_ask_check(const struct pin_ask *ask, bool creating, struct arena *mem, 
 bool pin_ask_apply(const struct pin_ask *ask, const struct fact *old, const struct owner_row *owner,
 		   int32_t rf_min, int32_t rf_max, int64_t from_us, int64_t now_us,
 		   struct fact *out, struct err *err) MUST_CHECK;
+
+/* The time to live of a new pin that gives none.  0: it does not expire. */
+int64_t pin_default_ttl(const struct owner_row *owner);
 
 /* Do two revisions say the same? */
 bool pin_ask_same(const struct fact *a, const struct fact *b);

@@ -11,7 +11,8 @@
 #include "role/api/call.h"
 #include "role/api/pin_json.h"
 
-#define IC_NOT_FOUND "pin is not part of the pinset" /* clients compare this text */
+#define IC_NOT_FOUND  "pin is not part of the pinset" /* clients compare this text */
+#define IC_NOT_PINNED "path '%s' is not pinned" /* Kubo's clients look for the last three words */
 
 extern const struct route_table ic_routes;
 
@@ -79,12 +80,18 @@ void ic_write_status(const struct call *c, const struct ic_pin *pin, const struc
 bool ic_pin_options(struct call *c, const struct ic_query *q, struct pin_ask *out,
 		    struct err *err) MUST_CHECK;
 
-/* Sets the CID from a CID or an IPFS path without its first slash, unless it sets c->refused. */
-bool ic_read_path(struct call *c, struct slice path, struct pin_ask *out,
+enum ic_path_use {
+	IC_PATH_TO_PIN,
+	IC_PATH_PINNED, /* a path that leads to none of the owner's pins is refused as not found */
+};
+
+/* Sets the CID from a CID or an IPFS path without its first slash, unless it sets c->refused.  A
+ * path can lead through other owners' content, so no error shows a CID that it resolves to. */
+bool ic_read_path(struct call *c, struct slice path, enum ic_path_use use, struct pin_ask *out,
 		  struct err *err) MUST_CHECK;
 
 /* For an update: the new pin copies an existing one, apart from a given name and expiry. */
-void ic_copy_options(const struct ic_pin *from, struct pin_ask *ask);
+void ic_copy_options(const struct ic_pin *from, struct pin_ask *ask, struct arena *mem);
 
 /* Removes all of the owner's pins of a CID.  The result is the first refusal, if there is one. */
 bool ic_remove_pins(struct call *c, const struct pins_call *call, struct slice cid,

@@ -1,8 +1,10 @@
 /* The routes that read or change one pin. */
 #include "content/resolve.h"
 #include "migrate/peer_map.h"
+#include "model/excerpt.h"
 #include "role/api/ipfs_cluster/ic.h"
 #include "role/api/kept_copies.h"
+#include "service/pins/pin_ask.h"
 
 #define PLACEMENT_WAIT_MS 512 /* the longest of a series of doubling waits */
 
@@ -16,6 +18,7 @@ static bool parse_cid(struct slice text, struct arena *mem, struct pin_ask *out,
 	return true;
 }
 
+/* Leaves out->cid empty if the path leads nowhere, because Kubo's reason names the CIDs on the way. */
 static bool resolve(struct call *c, struct slice path, struct pin_ask *out, struct err *err)
 {
 	struct node_loan loan;
@@ -29,21 +32,50 @@ static bool resolve(struct call *c, struct slice path, struct pin_ask *out, stru
 		return reply_error(c, API_UNAVAILABLE, loan.refusal);
 	ok = content_resolve(loan.link, path, c->mem, &cid, err);
 	node_loan_return(&loan);
-	return ok && parse_cid(cid, c->mem, out, err);
+	if (!ok)
+		return err->code == ERR_INVALID && !content_name_is_unresolved(err);
+	return parse_cid(cid, c->mem, out, err);
 }
 
-bool ic_read_path(struct call *c, struct slice path, struct pin_ask *out, struct err *err)
+/* The text of the CID that `path` is; its ptr is NULL if a node must resolve the path. */
+static struct slice literal_cid(struct slice path)
 {
 	struct slice space = SLICE_OF(path.ptr, path.len > 5 ? 5 : 0);
 	struct slice rest = SLICE_OF(path.ptr + space.len, path.len - space.len);
 
-	out->cid = SLICE_LIT("");
 	if (slice_eq_str(space, "ipns/"))
-		return resolve(c, path, out, err);
+		return (struct slice){ 0 };
 	if (!slice_eq_str(space, "ipfs/") && !slice_eq_str(space, "ipld/"))
-		return parse_cid(path, c->mem, out, err);
-	return memchr(rest.ptr, '/', rest.len) ? resolve(c, path, out, err)
-					       : parse_cid(rest, c->mem, out, err);
+		return path.ptr ? path : SLICE_LIT("");
+	return memchr(rest.ptr, '/', rest.len) ? (struct slice){ 0 } : rest;
+}
+
+bool ic_read_path(struct call *c, struct slice path, enum ic_path_use use, struct pin_ask *out,
+		  struct err *err)
+{
+	const struct slice literal = literal_cid(path);
+	const struct owner_pin *pin = NULL;
+
+	out->cid = SLICE_LIT("");
+	if (literal.ptr)
+		return parse_cid(literal, c->mem, out, err);
+	if (!resolve(c, path, out, err))
+		return false;
+	if (c->refused)
+		return true;
+	if (use == IC_PATH_TO_PIN)
+		return out->cid.len > 0 ||
+		       err_set(err, ERR_INVALID, "path \"/%s\" cannot be resolved",
+			       excerpt(path).text);
+	if (out->cid.len > 0 &&
+	    !store_find_cid(c->api->options.store, c->owner, out->cid, c->mem, &pin, err))
+		return false;
+	return pin ||
+	       reply_error(c, API_NOT_FOUND,
+			   c->ipfs_proxy
+				   ? arena_printf(c->mem, IC_NOT_PINNED,
+						  arena_printf(c->mem, "/%.*s", SLICE_FMT(path)))
+				   : IC_NOT_FOUND);
 }
 
 static bool translate_allocations(struct call *c, struct slice_list ids, struct err *err)
@@ -78,30 +110,104 @@ bool ic_pin_options(struct call *c, const struct ic_query *q, struct pin_ask *ou
 	return translate_allocations(c, out->allocations, err);
 }
 
-/* What ipfs-cluster has no word for stays as it is. */
-static void inherit(struct pin_ask *ask, const struct owner_pin *from)
+/* Without the reserved keys that set a field, because the fields hold the current values. */
+static struct pair_list inherited_meta(struct pair_list meta, struct arena *mem)
 {
-	ask->given |= ASK_TAGS | ASK_ZONES | ASK_PEER_TAGS | ASK_PRIORITY;
+	struct pair_list kept = { arena_new_array(mem, struct pair, meta.n + 1), 0 };
+
+	for (size_t i = 0; i < meta.n; i++)
+		if (!pin_meta_field(meta.at[i].key))
+			kept.at[kept.n++] = meta.at[i];
+	return kept;
+}
+
+/* The fields that `ask` sets, directly or through reserved keys of its meta. */
+static unsigned fields_set(const struct pin_ask *ask)
+{
+	unsigned fields = ask->given;
+
+	for (size_t i = 0; i < ask->meta.n; i++)
+		fields |= pin_meta_field(ask->meta.at[i].key);
+	return fields;
+}
+
+/* What ipfs-cluster has no word for stays as it is. */
+static void inherit(struct pin_ask *ask, const struct owner_pin *from, struct arena *mem)
+{
+	const unsigned set = fields_set(ask);
+
+	ask->given |= ~set & (ASK_TAGS | ASK_ZONES | ASK_PEER_TAGS | ASK_PRIORITY | ASK_NAME |
+			      ASK_META | ASK_REPLICAS);
 	ask->tags = from->tags;
 	ask->zones = from->zones;
 	ask->peer_tags = from->peer_tags;
 	ask->priority = from->priority;
-	if (!(ask->given & ASK_NAME))
+	if (!(set & ASK_NAME))
 		ask->name = from->name;
-	if (!(ask->given & ASK_META))
-		ask->meta = from->meta;
-	ask->given |= ASK_NAME | ASK_META;
-	if (ask->given & ASK_REPLICAS)
+	if (!(set & ASK_META))
+		ask->meta = inherited_meta(from->meta, mem);
+	if (set & ASK_REPLICAS)
 		return;
-	ask->given |= ASK_REPLICAS;
 	ask->rf_min = from->rf_min;
 	ask->rf_max = from->rf_max;
+}
+
+/* Pinning again without an expiry renews the owner's default.  If there is none, the REST API
+ * removes the expiry, and the proxy, whose pin/add cannot give one, keeps it. */
+static bool renew_expiry(struct call *c, const struct owner_pin *old, struct pin_ask *ask,
+			 struct err *err)
+{
+	struct pins *pins = c->api->options.pins;
+	const struct owner_row *owner;
+	int64_t ttl;
+
+	if (!old->expires_at || fields_set(ask) & ASK_EXPIRY)
+		return true;
+	if (!pins_owner(pins, c->owner, c->mem, &owner, err))
+		return false;
+	ttl = pin_default_ttl(owner);
+	if (ttl && old->expires_at - clock_wall_us(pins_options_of(pins)->clock) > ttl)
+		return true; /* a renewal would shorten its life */
+	ask->given |= ASK_EXPIRY;
+	ask->ttl_us = ttl;
+	ask->expires_at = !ttl && c->ipfs_proxy ? old->expires_at : 0;
+	return true;
+}
+
+/* A revision cannot change the mode, the origins or the allocations. */
+static bool needs_replacement(struct call *c, const struct owner_pin *old,
+			      const struct pin_ask *ask, bool *out, struct err *err)
+{
+	struct ic_pin pin;
+
+	*out = ask->direct != (old->mode == PIN_DIRECT) || ask->origins.n > 0;
+	if (*out || ask->allocations.n == 0)
+		return true;
+	if (!ic_pin_read(c, old->cid, old, c->mem, &pin, err))
+		return false;
+	*out = !pin.row || !slice_list_eq(ask->allocations, pin.request.create->allocations);
+	return true;
+}
+
+/* These APIs replace the whole meta without having read it, which must not publish the pin. */
+static bool keep_opt_out(const struct owner_pin *old, struct pin_ask *ask, struct arena *mem,
+			 struct err *err)
+{
+	struct pin_ask canonical;
+
+	if (!(ask->given & ASK_META) || !pin_meta_opts_out(old->meta))
+		return true;
+	if (!pin_ask_check(ask, false, mem, &canonical, err))
+		return false;
+	ask->meta = canonical.meta;
+	return pin_ask_keep_opt_out(ask, old->meta, mem, err);
 }
 
 static bool change(struct call *c, const struct pins_call *call, const struct owner_pin *old,
 		   struct pin_ask ask, struct pins_result *result, uint64_t *mark, struct err *err)
 {
 	struct pins *pins = c->api->options.pins;
+	bool replaces;
 
 	if (!old)
 		return pins_create(pins, call, &ask, 1, c->mem, result, mark, err);
@@ -109,13 +215,14 @@ static bool change(struct call *c, const struct pins_call *call, const struct ow
 		return err_set(
 			err, ERR_INVALID,
 			"the CID is pinned recursively; unpin it before pinning it directly");
-	if (ask.direct != (old->mode == PIN_DIRECT) || ask.origins.n > 0 || ask.allocations.n > 0) {
-		inherit(&ask, old);
+	if (!renew_expiry(c, old, &ask, err) || !needs_replacement(c, old, &ask, &replaces, err))
+		return false;
+	if (replaces) {
+		inherit(&ask, old, c->mem);
 		return pins_replace(pins, call, old->request_id, &ask, c->mem, result, mark, err);
 	}
-	if (old->expires_at) /* pinning again without an expiry removes it */
-		ask.given |= ASK_EXPIRY;
-	return pins_revise(pins, call, old->request_id, 0, &ask, c->mem, result, mark, err);
+	return keep_opt_out(old, &ask, c->mem, err) &&
+	       pins_revise(pins, call, old->request_id, 0, &ask, c->mem, result, mark, err);
 }
 
 bool ic_put_pin(struct call *c, const struct pins_call *call, const struct pin_ask *ask,
@@ -130,11 +237,11 @@ bool ic_put_pin(struct call *c, const struct pins_call *call, const struct pin_a
 	return change(c, call, old, *ask, result, &mark, err) && store_sync(store, mark, err);
 }
 
-void ic_copy_options(const struct ic_pin *from, struct pin_ask *ask)
+void ic_copy_options(const struct ic_pin *from, struct pin_ask *ask, struct arena *mem)
 {
-	ask->given &= ~(unsigned)ASK_REPLICAS;
-	inherit(ask, from->row);
-	ask->meta = from->row->meta;
+	ask->given &= ~(unsigned)(ASK_REPLICAS | ASK_META);
+	ask->meta.n = 0;
+	inherit(ask, from->row, mem);
 	ask->direct = from->row->mode == PIN_DIRECT;
 	ask->allocations = from->allocations;
 	if (ask->name.len == 0)
@@ -156,7 +263,7 @@ static bool copy_options(struct call *c, struct slice from, struct pin_ask *ask,
 		return false;
 	if (!pin.row)
 		return reply_error(c, API_NOT_FOUND, IC_NOT_FOUND);
-	ic_copy_options(&pin, ask);
+	ic_copy_options(&pin, ask, c->mem);
 	return true;
 }
 
@@ -197,7 +304,7 @@ bool ic_pin(struct call *c, struct err *err)
 	struct slice from;
 
 	if (!ic_query_read(c, &q, err) || !ic_pin_options(c, &q, &ask, err) ||
-	    !ic_read_path(c, c->params[0], &ask, err))
+	    !ic_read_path(c, c->params[0], IC_PATH_TO_PIN, &ask, err))
 		return false;
 	from = ic_query_get(&q, "pin-update");
 	if (!c->refused && from.len > 0 && !copy_options(c, from, &ask, err))
@@ -220,7 +327,7 @@ static bool read_target(struct call *c, struct ic_pin *pin, struct err *err)
 	struct pin_ask target;
 
 	*pin = (struct ic_pin){ 0 };
-	return ic_read_path(c, c->params[0], &target, err) &&
+	return ic_read_path(c, c->params[0], IC_PATH_PINNED, &target, err) &&
 	       (c->refused || ic_pin_read(c, target.cid, NULL, c->mem, pin, err));
 }
 

@@ -131,7 +131,7 @@ static bool upload(struct call *c, const struct ic_query *q, struct upload_optio
 	if (!pin)
 		return err_set(err, ERR_INVALID,
 			       "Pinfold stores only pinned content; set pin=true (--pin)");
-	o.verbatim = o.several_roots = o.partial = true;
+	o.verbatim = o.several_roots = o.partial = o.reuses_pin = o.repeat_over_quota = true;
 	o.add_query = proxy_pass_options(q, passed, c->mem);
 	if (slice_eq_str(ic_query_get(q, "layout"), "trickle"))
 		o.add_query = arena_printf(c->mem, "%s&trickle=true", o.add_query);

@@ -84,22 +84,26 @@ static void write_pin(struct listing *l, const struct owner_pin *pin, struct are
 static bool reply_named(struct listing *l, struct slice_list args, struct err *err)
 {
 	struct call *c = l->c;
+	struct slice_list listed = { arena_new_array(c->mem, struct slice, args.n), 0 };
 
 	write_start(l, &c->res->body);
 	for (size_t i = 0; i < args.n; i++) {
 		const struct owner_pin *pin;
 		struct pin_ask target;
 
-		if (!ic_read_path(c, args.at[i], &target, err))
+		if (!ic_read_path(c, args.at[i], IC_PATH_PINNED, &target, err))
 			return false;
 		if (c->refused)
 			return true;
 		if (!store_find_cid(c->api->options.store, c->owner, target.cid, c->mem, &pin, err))
 			return false;
-		if (!pin || !is_wanted(l, pin)) /* clients look for the last three words */
+		if (!pin || !is_wanted(l, pin))
 			return reply_error(c, API_NOT_FOUND,
-					   arena_printf(c->mem, "path '%s' is not pinned",
+					   arena_printf(c->mem, IC_NOT_PINNED,
 							proxy_cid_text(target.cid, c->mem)));
+		if (slice_list_has(listed, target.cid))
+			continue;
+		listed.at[listed.n++] = target.cid;
 		write_pin(l, pin, c->mem);
 	}
 	write_end(l);
