@@ -19,6 +19,7 @@ import servers
 from distributed import Proxy
 from ipfs_cluster import ctl
 from servers import until
+from tenants import FORM, form
 
 GO = str(servers.ROOT / "tools/go")
 PROGRAM = str(servers.ROOT / "build/ipfs-cluster-scylla")
@@ -372,6 +373,17 @@ class Faults(Simulated):
 
 
 class Commands(Simulated):
+    def test_files_can_be_added(self):
+        proxy = servers.free_port()
+        peer = self.peer(proxy_port=proxy)
+        peer.run()
+        (self.home / "file").write_text(self.id())
+        cids = {ctl(peer.port, "add", "--quieter", self.home / "file").strip(),
+                servers.ask(proxy, "POST", "/api/v0/add", form(b"through the proxy"), FORM).lines[-1]["Hash"]}
+        self.assertEqual(set(peer.exported()), cids)
+        for cid in cids:
+            self.await_pinned(cid)
+
     def test_a_migration_announces_nothing(self):
         peer, cids = self.peer(migrated=False), [servers.cid_of(i) for i in range(50)]
         peer.must("state", "import", stdin=pin_lines(*cids))
@@ -517,14 +529,13 @@ class Commands(Simulated):
         peer, pinfold, plain = self.peer(), self.pinfold(), self.content("plain")
         peer.run()
         ctl(peer.port, "pin", "add", "--no-status", plain)
-        # Sharded adding fails in ipfs-cluster 1.1.6, so these are the pins that earlier versions made.
-        blocks = [self.content(i) for i in range(2)]
-        root, shards = self.kubo.put_node(*blocks), [self.kubo.put_node(block) for block in blocks]
-        dag = self.kubo.put_node(*shards)
-        parts = {dag, *shards}
-        peer.must("state", "import", stdin=pin_lines(*shards, type="shard-pin", max_depth=1)
-                  + pin_lines(dag, type="clusterdag-pin", max_depth=0, reference=root)
-                  + pin_lines(root, type="meta-pin", max_depth=0, reference=dag))
+        reply = servers.ask(peer.port, "POST", "/add?shard=true&shard-size=600000&replication=1",
+                            form(os.urandom(1 << 20)), FORM)
+        kinds = {cid: pin["type"] for cid, pin in peer.exported().items()}
+        self.assertEqual(collections.Counter(kinds.values()),
+                         {"pin": 1, "meta-pin": 1, "clusterdag-pin": 1, "shard-pin": 2}, reply.body)
+        [root] = (cid for cid, kind in kinds.items() if kind == "meta-pin")
+        parts = set(kinds) - {root, plain}
 
         def held():
             return self.kubo.pins() | set(self.kubo.rpc("pin/ls", type="direct").json.get("Keys", {}))

@@ -140,6 +140,9 @@ func (s *ScyllaState) Get(ctx context.Context, cid api.Cid) (api.Pin, error) {
 // GetVersion is Get with a number that identifies the change that wrote or removed the pin. The
 // number is 0 if the CID is unknown or its removal has been purged.
 func (s *ScyllaState) GetVersion(ctx context.Context, cid api.Cid) (api.Pin, uint64, error) {
+	if !cid.Defined() { // ipfs-cluster allocates an upload under it, before the CID is known
+		return api.Pin{}, 0, state.ErrNotFound
+	}
 	var pin api.Pin
 	var version C.uint64_t
 	key := cid.Bytes()
