@@ -46,7 +46,7 @@ func New(ctx context.Context, self peer.ID, cfg *Config) (*Consensus, error) {
 		return nil, err
 	}
 	c := &Consensus{self: self, state: st, ready: make(chan struct{}), lost: make(chan struct{})}
-	if c.feed, err = openFeed(st, cfg.BaseDir, c.deliver); err != nil {
+	if c.feed, err = openFeed(self, st, cfg.BaseDir, deliverer{self, c.call}.deliver); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -64,6 +64,7 @@ func (c *Consensus) SetClient(client *rpc.Client) {
 	c.client = client
 	close(c.ready)
 	c.every(pollInterval, "cannot follow the pinset", c.feed.poll)
+	c.every(pollInterval, "cannot read the postponed unpins", c.feed.catchUp)
 	c.every(time.Hour, "housekeeping failed", c.state.Housekeep)
 	c.every(countInterval, "cannot count the pins", c.recordCount)
 	c.loops.Go(c.watchLease)

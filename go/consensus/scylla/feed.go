@@ -14,6 +14,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"pinfold/go/state/scyllastate"
 )
@@ -28,7 +29,13 @@ const (
 	minMemory = 10 * time.Minute
 	// maxPending bounds the records that were read but not delivered yet.
 	maxPending = 8192
-	// concurrency applies to pins and to removals separately, so that slow unpins delay no pin.
+	// maxUnpins bounds the CIDs that wait for an unpin, so that they leave room for pins. Further
+	// records that need an unpin are dropped, and catchUp reads them again.
+	maxUnpins = 512
+	// upgradeReplay is how much a peer without a journal read again at each start, because its
+	// position did not wait for the tracker's queue.
+	upgradeReplay = 10 * time.Minute
+	// concurrency applies to pins and to unpins separately, so that slow unpins delay no pin.
 	concurrency   = 16
 	minRetryDelay = time.Second
 	maxRetryDelay = 16 * time.Second
@@ -42,15 +49,17 @@ type source interface {
 	Lease() error
 }
 
-// deliverFunc applies a pin or its removal to this peer.
+// deliverFunc applies a pin or its removal to this peer. If a removal comes with a pin that does not
+// hold the whole DAG, that pin has taken the removed one's place.
 type deliverFunc func(ctx context.Context, pin api.Pin, removal bool) error
 
 // feed follows the change records of the state from a position that survives restarts.
 //
 // Each change has two records, and records are read again after a restart. A record is therefore
 // only a hint: the feed reads the pin, and delivers it unless the journal has that version already.
-// Different CIDs are delivered concurrently, and the records of one CID in order.
+// Different CIDs are delivered concurrently, and the records of one CID in turn.
 type feed struct {
+	self    peer.ID
 	source  source
 	dir     string
 	deliver deliverFunc
@@ -60,17 +69,43 @@ type feed struct {
 	at, saved time.Time
 	seen      map[scyllastate.Change]bool
 
-	room, pinSlots, removalSlots chan struct{} // semaphores
-	workers                      sync.WaitGroup
-	lastRead                     atomic.Pointer[time.Time]
+	room, catchUpRoom, unpinRoom, pinSlots, unpinSlots chan struct{} // semaphores
+	workers                                            sync.WaitGroup
+	lastRead                                           atomic.Pointer[time.Time]
 
-	mu         sync.Mutex
-	pending    map[api.Cid][]scyllastate.Change
-	lastLogged time.Time
+	mu                 sync.Mutex
+	pending            map[api.Cid][]record
+	dropped, rereading interval // of the records that catchUp will read, and is reading
+	lastFailure        error    // of a delivery
+	lastLogged         time.Time
+}
+
+// record is a change record that holds a place in room.
+type record struct {
+	scyllastate.Change
+	room chan struct{}
+}
+
+// interval is empty if it is the zero value.
+type interval struct{ from, until time.Time }
+
+func (i *interval) include(at time.Time) {
+	if i.from.IsZero() || at.Before(i.from) {
+		i.from = at
+	}
+	if at.After(i.until) {
+		i.until = at
+	}
 }
 
 // FollowFromNow makes the peer in dir catch up on all changes after this call, whenever it starts.
-func FollowFromNow(dir string) error { return writeCursor(dir, time.Now()) }
+func FollowFromNow(dir string) error {
+	file, err := os.OpenFile(filepath.Join(dir, journalFile), os.O_CREATE, 0o666)
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Close(), writeCursor(dir, time.Now()))
+}
 
 // ForgetPosition makes the stopped peer in dir follow changes from its next start, like a new peer.
 func ForgetPosition(dir string) error {
@@ -85,13 +120,17 @@ func readCursor(dir string) (at time.Time, err error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
 		at = time.Now()
-		return at, writeCursor(dir, at)
+		return at, FollowFromNow(dir)
 	}
 	if err == nil {
 		at, err = time.Parse(time.RFC3339, strings.TrimSpace(string(text)))
 	}
 	if err != nil {
 		return at, fmt.Errorf("cannot read the feed position in %s: %w", path, err)
+	}
+	if _, err := os.Stat(filepath.Join(dir, journalFile)); errors.Is(err, os.ErrNotExist) {
+		at = at.Add(-upgradeReplay)
+		return at, writeCursor(dir, at)
 	}
 	return at, nil
 }
@@ -100,7 +139,7 @@ func writeCursor(dir string, at time.Time) error {
 	return replaceFile(filepath.Join(dir, cursorFile), []byte(at.UTC().Format(time.RFC3339)+"\n"))
 }
 
-func openFeed(src source, dir string, deliver deliverFunc) (*feed, error) {
+func openFeed(self peer.ID, src source, dir string, deliver deliverFunc) (*feed, error) {
 	at, err := readCursor(dir)
 	if err != nil {
 		return nil, err
@@ -113,10 +152,10 @@ func openFeed(src source, dir string, deliver deliverFunc) (*feed, error) {
 		return nil, err
 	}
 	f := &feed{
-		source: src, dir: dir, deliver: deliver, journal: delivered, at: at, saved: time.Now(),
-		seen: map[scyllastate.Change]bool{}, pending: map[api.Cid][]scyllastate.Change{},
-		room:     make(chan struct{}, maxPending),
-		pinSlots: make(chan struct{}, concurrency), removalSlots: make(chan struct{}, concurrency),
+		self: self, source: src, dir: dir, deliver: deliver, journal: delivered, at: at, saved: time.Now(),
+		seen: map[scyllastate.Change]bool{}, pending: map[api.Cid][]record{},
+		room: make(chan struct{}, maxPending), catchUpRoom: make(chan struct{}, maxUnpins), unpinRoom: make(chan struct{}, maxUnpins),
+		pinSlots: make(chan struct{}, concurrency), unpinSlots: make(chan struct{}, concurrency),
 	}
 	f.markRead()
 	return f, nil
@@ -124,8 +163,19 @@ func openFeed(src source, dir string, deliver deliverFunc) (*feed, error) {
 
 func (f *feed) markRead() { f.lastRead.Store(new(time.Now())) }
 
-// stalledFor returns the time since the feed last read from the database.
-func (f *feed) stalledFor() time.Duration { return time.Since(*f.lastRead.Load()) }
+// health returns the reason why the feed has read nothing for maxStall, or nil.
+func (f *feed) health() error {
+	stalled := time.Since(*f.lastRead.Load())
+	if stalled <= maxStall {
+		return nil
+	}
+	if len(f.room) < maxPending {
+		return fmt.Errorf("this peer has not read the pinset's changes from the database for %s", stalled.Round(time.Second))
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return errors.Join(fmt.Errorf("this peer has delivered none of %d waiting changes for %s", maxPending, stalled.Round(time.Second)), f.lastFailure)
+}
 
 // poll starts delivering up to an hour of changes. The deliveries run until ctx ends.
 func (f *feed) poll(ctx context.Context) error {
@@ -133,15 +183,18 @@ func (f *feed) poll(ctx context.Context) error {
 	if now := time.Now(); now.Before(until) {
 		until = now.Round(0) // records have no monotonic time
 	}
+	// The lease also vouches for the clock, whose jump would move the position past unwritten changes.
+	if err := f.source.Lease(); err != nil {
+		return err
+	}
 	err := f.source.Changes(ctx, f.at.Add(-overlap), until, func(change scyllastate.Change) error {
 		if f.seen[change] {
 			return nil
 		}
-		if err := acquire(ctx, f.room); err != nil {
+		if err := f.enqueue(ctx, record{change, f.room}); err != nil {
 			return err
 		}
 		f.seen[change] = true
-		f.enqueue(ctx, change)
 		f.markRead()
 		return nil
 	})
@@ -155,6 +208,37 @@ func (f *feed) poll(ctx context.Context) error {
 		return nil
 	}
 	return f.save()
+}
+
+// catchUp reads the records that were dropped. It waits for their unpins, which poll must not do.
+func (f *feed) catchUp(ctx context.Context) error {
+	f.mu.Lock()
+	if f.rereading.from.IsZero() {
+		f.rereading, f.dropped = f.dropped, interval{}
+	}
+	todo := f.rereading
+	f.mu.Unlock()
+	if todo.from.IsZero() {
+		return nil
+	}
+	err := f.source.Changes(ctx, todo.from, todo.until, func(change scyllastate.Change) error {
+		return f.enqueue(ctx, record{change, f.catchUpRoom})
+	})
+	if err == nil {
+		f.mu.Lock()
+		f.rereading = interval{}
+		f.mu.Unlock()
+	}
+	return err
+}
+
+func tryAcquire(semaphore chan<- struct{}) bool {
+	select {
+	case semaphore <- struct{}{}:
+		return true
+	default:
+		return false
+	}
 }
 
 func acquire(ctx context.Context, semaphore chan<- struct{}) error {
@@ -176,47 +260,84 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-func (f *feed) enqueue(ctx context.Context, change scyllastate.Change) {
+func (f *feed) enqueue(ctx context.Context, r record) error {
+	if err := acquire(ctx, r.room); err != nil {
+		return err
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.pending[change.Cid] = append(f.pending[change.Cid], change)
-	if len(f.pending[change.Cid]) == 1 {
+	f.pending[r.Cid] = append(f.pending[r.Cid], r)
+	if len(f.pending[r.Cid]) == 1 {
 		f.workers.Go(func() {
-			for next, more := change, true; more && f.applyWithRetries(ctx, next); {
-				next, more = f.dequeue(next.Cid)
+			for next, more := r, true; more && f.handle(ctx, next); {
+				next, more = f.dequeue(next)
 			}
 		})
 	}
+	return nil
 }
 
-// dequeue drops the first record of cid and returns the next one.
-func (f *feed) dequeue(cid api.Cid) (next scyllastate.Change, more bool) {
-	<-f.room
+// dequeue drops the first record of a CID and returns the next one.
+func (f *feed) dequeue(first record) (next record, more bool) {
+	<-first.room
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	rest := f.pending[cid][1:]
+	rest := f.pending[first.Cid][1:]
 	if len(rest) == 0 {
-		delete(f.pending, cid)
+		delete(f.pending, first.Cid)
 		return next, false
 	}
-	f.pending[cid] = rest
+	f.pending[first.Cid] = rest
 	return rest[0], true
 }
 
-// applyWithRetries returns false if ctx ends first.
-func (f *feed) applyWithRetries(ctx context.Context, change scyllastate.Change) bool {
-	slots := f.pinSlots
-	if change.Removal {
-		slots = f.removalSlots
+// handle delivers a record or leaves it to catchUp. It returns false if ctx ends first.
+func (f *feed) handle(ctx context.Context, r record) bool {
+	var s step
+	var planned time.Time
+	plan := func() (err error) {
+		planned = time.Now()
+		s, err = f.plan(ctx, r.Change)
+		return err
 	}
+	ok := f.retry(ctx, r.Cid, f.pinSlots, func() error {
+		if err := plan(); err != nil || s.unpins(f.self) {
+			return err
+		}
+		return f.apply(ctx, s)
+	})
+	if !ok || !s.unpins(f.self) {
+		return ok
+	}
+	if r.room != f.catchUpRoom {
+		if !tryAcquire(f.unpinRoom) {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.dropped.include(r.At)
+			return true
+		}
+		defer func() { <-f.unpinRoom }()
+	}
+	return f.retry(ctx, r.Cid, f.unpinSlots, func() error {
+		if time.Since(planned) > pollInterval { // the pin may have changed during the wait
+			if err := plan(); err != nil {
+				return err
+			}
+		}
+		return f.apply(ctx, s)
+	})
+}
+
+// retry runs attempt in one of the slots until it succeeds. It returns false if ctx ends first.
+func (f *feed) retry(ctx context.Context, cid api.Cid, slots chan struct{}, attempt func() error) bool {
 	for delay := minRetryDelay; acquire(ctx, slots) == nil; delay = min(2*delay, maxRetryDelay) {
-		err := f.apply(ctx, change)
+		err := attempt()
 		<-slots
 		if err == nil {
 			return true
 		}
 		if ctx.Err() == nil {
-			f.logFailure(change.Cid, err)
+			f.logFailure(cid, err)
 		}
 		if !sleep(ctx, delay) {
 			break
@@ -228,57 +349,92 @@ func (f *feed) applyWithRetries(ctx context.Context, change scyllastate.Change) 
 func (f *feed) logFailure(cid api.Cid, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.lastFailure = err
 	if time.Since(f.lastLogged) >= saveInterval {
 		f.lastLogged = time.Now()
 		logger.Errorf("cannot follow the pinset (%d CIDs are waiting): %s: %s", len(f.pending), cid, err)
 	}
 }
 
-func (f *feed) apply(ctx context.Context, change scyllastate.Change) error {
+// step is what a record asks of this peer: the removal, then the pin. The zero value asks nothing.
+type step struct {
+	pin           api.Pin
+	remove, track bool
+	result        delivery
+}
+
+func (s step) unpins(self peer.ID) bool { return s.remove || s.track && s.pin.IsRemotePin(self) }
+
+// holdsDAG reports whether a node that has the pin pins its CID recursively.
+func holdsDAG(pin api.Pin) bool { return pin.MaxDepth != 0 && pin.Type != api.MetaType }
+
+// plan reads the pin that a record is about.
+func (f *feed) plan(ctx context.Context, change scyllastate.Change) (step, error) {
 	pin, version, err := f.source.GetVersion(ctx, change.Cid)
 	removed := errors.Is(err, state.ErrNotFound)
 	if err != nil && !removed {
-		return err
+		return step{}, err
 	}
-	// If the record contradicts the pin, its write failed or a later change has records of its own.
-	if removed != change.Removal || f.journal.has(change.Cid, version) {
+	last, known := f.journal.last(change.Cid)
+	// Version 0 is a removal that has been purged since.
+	delivered := known && (last.version == version || version == 0 && last.removal)
+	result := delivery{version: version, removal: removed, cleared: removed || !holdsDAG(pin) && last.cleared}
+	switch {
+	case change.Removal && !removed && !holdsDAG(pin) && !last.cleared:
+		// Kubo refuses a direct pin while it has the recursive one that was removed.
+		result.cleared = true
+		return step{pin, true, true, result}, nil
+	case delivered || removed != change.Removal:
+		// If the record contradicts the pin, its write failed or a later change has records of its own.
+		return step{}, nil
+	case removed:
+		return step{api.PinCid(change.Cid), true, false, result}, nil
+	}
+	return step{pin, false, true, result}, nil
+}
+
+func (f *feed) apply(ctx context.Context, s step) error {
+	if !s.remove && !s.track {
 		return nil
 	}
+	s.result.expiry = time.Now().Add(max(minMemory, 2*f.source.ChangeDelay())).Unix()
 	// Without the lease, a Pinfold server may be driving this Kubo node.
-	if err := f.source.Lease(); err != nil {
-		return err
+	err := f.source.Lease()
+	if err == nil && s.remove {
+		err = f.deliver(ctx, s.pin, true)
 	}
-	if removed {
-		pin = api.PinCid(change.Cid)
+	if err == nil && s.track {
+		err = f.deliver(ctx, s.pin, false)
 	}
-	if err := f.deliver(ctx, pin, removed); err != nil {
-		return err
+	if err == nil {
+		f.journal.add(s.pin.Cid, s.result)
 	}
-	expiry := time.Now().Add(max(minMemory, 2*f.source.ChangeDelay()))
-	f.journal.add(change.Cid, delivery{version, removed, expiry.Unix()})
-	return nil
+	return err
 }
 
 // save stores the position before which every record has been delivered.
 func (f *feed) save() error {
 	f.saved = time.Now()
-	position := f.at
+	open := interval{f.at, f.at}
 	f.mu.Lock()
-	for _, changes := range f.pending {
-		for _, change := range changes {
-			if change.At.Before(position) {
-				position = change.At
-			}
+	for _, records := range f.pending {
+		for _, r := range records {
+			open.include(r.At)
+		}
+	}
+	for _, later := range []interval{f.dropped, f.rereading} {
+		if !later.from.IsZero() {
+			open.include(later.from)
 		}
 	}
 	f.mu.Unlock()
 	if err := f.journal.sync(); err != nil {
 		return err
 	}
-	if err := writeCursor(f.dir, position); err != nil {
+	if err := writeCursor(f.dir, open.from); err != nil {
 		return err
 	}
-	return f.journal.expire(position)
+	return f.journal.expire(open.from)
 }
 
 // close waits for the deliveries, whose context must have ended, and saves the position.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -36,11 +37,13 @@ func cidOf(n int) api.Cid {
 type fakeCluster struct {
 	t    *testing.T
 	dir  string
+	feed *feed
 	stop func(clean bool)
 
 	mu        sync.Mutex
 	records   []scyllastate.Change
 	pins      map[api.Cid]delivery
+	shapes    map[api.Cid]func(*api.Pin) // how a pin differs from a recursive one on every peer
 	lease     error
 	kubo      func(context.Context, api.Pin, bool) error // runs before a delivery is counted
 	delivered []string
@@ -49,7 +52,7 @@ type fakeCluster struct {
 func withCluster(t *testing.T, test func(*fakeCluster)) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c := &fakeCluster{t: t, dir: dir, pins: map[api.Cid]delivery{}}
+		c := &fakeCluster{t: t, dir: dir, pins: map[api.Cid]delivery{}, shapes: map[api.Cid]func(*api.Pin){}}
 		c.start()
 		defer func() { c.stop(true) }()
 		test(c)
@@ -83,7 +86,11 @@ func (c *fakeCluster) GetVersion(_ context.Context, cid api.Cid) (api.Pin, uint6
 	if d.removal || d.version == 0 {
 		return api.Pin{}, d.version, state.ErrNotFound
 	}
-	return api.PinCid(cid), d.version, nil
+	pin := api.PinWithOpts(cid, api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
+	if shape := c.shapes[cid]; shape != nil {
+		shape(&pin)
+	}
+	return pin, d.version, nil
 }
 
 func (c *fakeCluster) ChangeDelay() time.Duration { return time.Minute }
@@ -112,6 +119,14 @@ func (c *fakeCluster) write(n int, removal, crash bool) {
 func (c *fakeCluster) add(n int)    { c.write(n, false, false) }
 func (c *fakeCluster) remove(n int) { c.write(n, true, false) }
 
+func (c *fakeCluster) addAs(n int, shape func(*api.Pin)) {
+	c.locked(func() { c.shapes[cidOf(n)] = shape })
+	c.add(n)
+}
+
+func direct(pin *api.Pin)    { pin.MaxDepth = 0 }
+func elsewhere(pin *api.Pin) { pin.ReplicationFactorMin, pin.ReplicationFactorMax = 1, 1 }
+
 func (c *fakeCluster) deliver(ctx context.Context, pin api.Pin, removal bool) error {
 	var kubo func(context.Context, api.Pin, bool) error
 	c.locked(func() { kubo = c.kubo })
@@ -129,17 +144,20 @@ func (c *fakeCluster) deliver(ctx context.Context, pin api.Pin, removal bool) er
 }
 
 func (c *fakeCluster) start() {
-	f, err := openFeed(c, c.dir, c.deliver)
+	f, err := openFeed("self", c, c.dir, c.deliver)
 	check(c.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	var loop sync.WaitGroup
-	loop.Go(func() {
-		for sleep(ctx, pollInterval) {
-			if err := f.poll(ctx); err != nil && ctx.Err() == nil {
-				c.t.Error(err)
+	for _, step := range []func(context.Context) error{f.poll, f.catchUp} {
+		loop.Go(func() {
+			for sleep(ctx, pollInterval) {
+				if err := step(ctx); err != nil && ctx.Err() == nil && err != scyllastate.ErrLeaseExpired {
+					c.t.Error(err)
+				}
 			}
-		}
-	})
+		})
+	}
+	c.feed = f
 	c.stop = func(clean bool) {
 		cancel()
 		loop.Wait()
@@ -273,5 +291,111 @@ func TestNothingIsDeliveredWithoutTheLease(t *testing.T) {
 		c.expect(time.Minute)
 		c.locked(func() { c.lease = nil })
 		c.expect(time.Minute, "-1")
+	})
+}
+
+func TestNoBacklogOfUnpinsDelaysAPin(t *testing.T) {
+	for name, unpin := range map[string]func(*fakeCluster, int){
+		"removed":             (*fakeCluster).remove,
+		"allocated elsewhere": func(c *fakeCluster, n int) { c.addAs(n, elsewhere) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(c *fakeCluster) {
+				const backlog = maxPending + 100
+				slow := func(ctx context.Context, pin api.Pin, _ bool) error {
+					if pin.Cid != cidOf(backlog) {
+						<-ctx.Done()
+					}
+					return ctx.Err()
+				}
+				c.locked(func() { c.kubo = slow })
+				for n := range backlog {
+					unpin(c, n)
+				}
+				c.expect(2 * time.Minute)
+				c.add(backlog)
+				c.expect(time.Second, fmt.Sprint("+", backlog))
+				if err := c.feed.health(); err != nil {
+					t.Error(err)
+				}
+				c.stop(true)
+				c.kubo = nil
+				c.start()
+				time.Sleep(time.Minute)
+				c.locked(func() {
+					slices.Sort(c.delivered)
+					if all := len(c.delivered); all != backlog || len(slices.Compact(c.delivered)) != backlog {
+						t.Errorf("%d deliveries, want each of %d once", all, backlog)
+					}
+				})
+			})
+		})
+	}
+}
+
+func TestAFullFeedNamesTheFailedDelivery(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.locked(func() {
+			c.kubo = func(context.Context, api.Pin, bool) error { return errors.New("the tracker is full") }
+		})
+		for n := range maxPending + 1 {
+			c.add(n)
+		}
+		c.expect(2 * maxStall)
+		if err := fmt.Sprint(c.feed.health()); !strings.Contains(err, "the tracker is full") || strings.Contains(err, "database") {
+			t.Error(err)
+		}
+	})
+}
+
+func TestThePositionStaysWithoutTheLease(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.locked(func() { c.lease = scyllastate.ErrLeaseExpired }) // as after a jump of this machine's clock
+		c.expect(time.Hour)
+		c.locked(func() {
+			c.announce(1, true, -30*time.Minute) // by a writer whose clock is right
+			c.lease = nil
+		})
+		c.expect(time.Minute, "-1")
+	})
+}
+
+func TestAnUpgradeReplaysWhatTheOldPeerHadQueued(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.stop(true)
+		c.remove(1)
+		time.Sleep(5 * time.Minute)
+		check(t, errors.Join(writeCursor(c.dir, time.Now()), os.Remove(filepath.Join(c.dir, journalFile))))
+		c.start()
+		c.expect(time.Second, "-1")
+		c.stop(false)
+		c.start()
+		c.expect(time.Minute)
+
+		c.stop(true)
+		check(t, errors.Join(os.Remove(filepath.Join(c.dir, journalFile)), FollowFromNow(c.dir)))
+		c.start()
+		c.expect(time.Minute) // a migrated peer has no queue to replay
+	})
+}
+
+func TestARemovalIsDeliveredOnlyIfTheNextPinHoldsLess(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.add(1)
+		c.expect(2*time.Minute, "+1")
+		c.remove(1)
+		c.add(1)
+		c.expect(2*time.Minute, "+1")
+		c.remove(1)
+		c.addAs(1, direct)
+		c.expect(time.Second, "-1", "+1")
+		c.stop(false)
+		c.start()
+		c.expect(2 * time.Minute)
+
+		c.remove(2)
+		c.expect(time.Second, "-2")
+		c.addAs(2, direct)
+		c.expect(2*time.Minute, "+2")
 	})
 }

@@ -3,7 +3,6 @@ package scylla
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -26,10 +25,7 @@ func (c *Consensus) Health() error {
 	if err := c.state.Lease(); err != nil {
 		return err
 	}
-	if stalled := c.feed.stalledFor(); stalled > maxStall {
-		return fmt.Errorf("this peer has not read the pinset's changes from the database for %s", stalled.Round(time.Second))
-	}
-	return nil
+	return c.feed.health()
 }
 
 // Lost is closed when another process has taken over the keyspace. The peer must then exit.

@@ -15,7 +15,7 @@ import (
 const journalFile = "scylla-delivered"
 
 // journal remembers which version of a CID was delivered last, for as long as the feed can still
-// read a record of that change. Its file has one line "CID VERSION REMOVAL EXPIRY" per delivery.
+// read a record of that change. Its file has one line "CID VERSION REMOVAL EXPIRY CLEARED" per delivery.
 type journal struct {
 	mu      sync.Mutex
 	path    string
@@ -29,10 +29,11 @@ type delivery struct {
 	version uint64
 	removal bool
 	expiry  int64 // a feed position, in seconds since 1970
+	cleared bool  // the node has no recursive pin of the CID from an earlier version
 }
 
 func (d delivery) appendLine(out []byte, cid api.Cid) []byte {
-	return fmt.Appendf(out, "%s %d %t %d\n", cid, d.version, d.removal, d.expiry)
+	return fmt.Appendf(out, "%s %d %t %d %t\n", cid, d.version, d.removal, d.expiry, d.cleared)
 }
 
 func openJournal(path string) (*journal, error) {
@@ -44,7 +45,7 @@ func openJournal(path string) (*journal, error) {
 	for line := range strings.Lines(string(text)) {
 		var name string
 		var d delivery
-		_, err := fmt.Sscan(line, &name, &d.version, &d.removal, &d.expiry)
+		_, err := fmt.Sscan(line, &name, &d.version, &d.removal, &d.expiry, &d.cleared)
 		// A power failure can leave a torn line, which costs one repeated delivery.
 		if cid, bad := api.DecodeCid(name); err == nil && bad == nil && strings.HasSuffix(line, "\n") {
 			j.entries[cid] = d
@@ -53,12 +54,11 @@ func openJournal(path string) (*journal, error) {
 	return j, j.rewrite()
 }
 
-// has reports whether that version was delivered. Version 0 is a removal that has been purged since.
-func (j *journal) has(cid api.Cid, version uint64) bool {
+func (j *journal) last(cid api.Cid) (d delivery, ok bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	d, ok := j.entries[cid]
-	return ok && (d.version == version || version == 0 && d.removal)
+	d, ok = j.entries[cid]
+	return d, ok
 }
 
 // add records a delivery. It survives the process at once, and the machine after sync.
