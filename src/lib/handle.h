@@ -33,6 +33,7 @@ struct pinfold_state {
 	struct instance instance;
 	uint64_t epoch;                         /* of the leader lease */
 	_Atomic int64_t leased_at, numbered_at; /* wall clock of the last renewals; 0: none */
+	_Atomic int64_t clock_offset;           /* the trusted wall clock minus the monotonic one */
 	atomic_bool lost;                       /* another process took over a lease */
 	struct role_thread *renewer;
 };
@@ -50,5 +51,5 @@ bool leases_take(struct pinfold_state *state, struct pinfold_call *call) MUST_CH
 void leases_release(struct pinfold_state *state);
 /* As call_continues(), and fails once a lease is lost, so that a peer stops driving its Kubo. */
 bool leases_allow_read(const struct pinfold_state *state, struct pinfold_call *call) MUST_CHECK;
-/* The store's may_write hook: fails while a lease is expired or lost. */
+/* The store's may_write hook: fails while a lease is expired or lost, or the clock has jumped. */
 bool leases_allow_write(void *state, struct err *err) MUST_CHECK;

@@ -27,6 +27,7 @@ enum pinfold_lease {
 	PINFOLD_LEASE_HELD,
 	PINFOLD_LEASE_EXPIRED, /* writes fail until the database is reachable again */
 	PINFOLD_LEASE_LOST,    /* another process took over the keyspace; close the state */
+	PINFOLD_LEASE_CLOCK_JUMP, /* writes fail until the clock returns or the database's confirms it */
 };
 
 enum pinfold_flag {

@@ -24,6 +24,7 @@ from tenants import FORM, form
 GO = str(servers.ROOT / "tools/go")
 PROGRAM = str(servers.ROOT / "build/ipfs-cluster-scylla")
 LIBRARY = str(servers.ROOT / "build/src/lib/libpinfold.so")
+SKEW_CLOCK = servers.ROOT / "build/test/lib/libskew_clock.so"
 CACHED = ("read owners", "read schema_version")  # for a second, so not part of any one call
 IPNS_NAME = servers.cid_of("a key", codec=0x72)
 TIMEOUT_S = 15  # of a statement; the second record of a change is dated twice as much later
@@ -97,15 +98,15 @@ class Peer(ipfs_cluster.Peer):
         until(lambda: datetime.datetime.fromisoformat(cursor.read_text().strip()).timestamp() > goal,
               f"{self.dir.name} has read all records", patience=2 * servers.PATIENCE)
 
-    def start_daemon(self, *others, flags=()):
+    def start_daemon(self, *others, flags=(), env=None):
         seeds = [f"--bootstrap=/ip4/127.0.0.1/tcp/{peer.swarm_port}/p2p/{peer.id}" for peer in others]
         with open(self.dir / "log", "ab") as log:
             self.process = subprocess.Popen([PROGRAM, "-c", self.dir, "daemon", *seeds, *flags],
-                                            stdout=log, stderr=log)
+                                            stdout=log, stderr=log, env=os.environ | (env or {}))
         servers._started.callback(self.stop)
 
-    def run(self, *others, flags=()):
-        self.start_daemon(*others, flags=flags)
+    def run(self, *others, **more):
+        self.start_daemon(*others, **more)
         until(lambda: self.metrics() > len(others), f"{self.dir.name} has joined")
 
 
@@ -334,6 +335,39 @@ class Faults(Simulated):
         ctl(peer.port, "pin", "rm", "--no-status", cid)
         peer.await_all_records()
         self.assertIn(cid, self.kubo.pins())
+
+    def test_a_direct_pin_can_follow_a_removal_at_once(self):
+        peer, writer, cid = self.peer(), self.peer("writer"), self.content("pin")
+        with writer.config() as config:
+            config["ipfs_connector"]["ipfshttp"]["node_multiaddress"] = f"/ip4/127.0.0.1/tcp/{self.fake().port}"
+        peer.run()
+        writer.run()
+        ctl(writer.port, "pin", "add", "--no-status", cid)
+        self.await_pinned(cid)
+        peer.stop()
+        ctl(writer.port, "pin", "rm", "--no-status", cid)
+        writer.must("state", "import", stdin=pin_lines(cid, max_depth=0, mode="direct"))
+        peer.run()
+        until(lambda: self.kubo.pinned(cid, "direct") is not None, "Kubo has the direct pin")
+
+    def test_a_peer_whose_clock_jumps_waits(self):
+        peer, link, cid = self.peer(), self.home / "skew", self.content("pin")
+        peer.run(env={"LD_PRELOAD": str(SKEW_CLOCK), "SKEW_LINK": str(link)})
+        for seconds in (365 * 86400, -365 * 86400, 5):
+            link.symlink_to(str(seconds))
+            self.assertIn("clock has jumped", servers.ask(peer.port, "GET", "/health").json["message"])
+            self.assertIn("clock has jumped", ctl(peer.port, "pin", "add", "--no-status", cid, code=2))
+            link.unlink()
+            until(lambda: peer.health() == 204, "the peer is healthy")
+        ctl(peer.port, "pin", "add", "--no-status", cid)
+        self.await_pinned(cid)
+
+    def test_a_corrected_clock_is_accepted(self):
+        peer, link = self.peer(), self.home / "skew"
+        link.symlink_to("-60")
+        peer.run(env={"LD_PRELOAD": str(SKEW_CLOCK), "SKEW_LINK": str(link)})
+        link.unlink()
+        until(lambda: peer.health() == 204, "the database has confirmed the new time")
 
     def test_an_unreadable_pinset_is_an_error(self):
         psa, proxy, cid = servers.free_port(), servers.free_port(), self.content("pin")

@@ -136,7 +136,7 @@ foreach name, t : {
   'ipfs_cluster_ctl': ['ipfs_cluster_ctl_test.py', ['Ctl'], ['once', 'full']],
 }
   test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],
-    depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + t[2], timeout: 1200)
+    depends: [pinfold, fake_kubo_server, skew_clock], env: servers_env, suite: ['system'] + t[2], timeout: 1200)
 endforeach
 foreach name, t : {
   'upload_inputs': [['Inputs'], []],

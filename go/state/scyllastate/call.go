@@ -30,6 +30,8 @@ var (
 	ErrClosed = errors.New("the state is closed")
 	// ErrLeaseExpired means that writes fail until the database is reachable again.
 	ErrLeaseExpired = errors.New("the lease on the keyspace has expired")
+	// ErrClockJump means that writes fail until the clock returns or the database's clock confirms it.
+	ErrClockJump = errors.New("this machine's clock has jumped and the database's has not; set it back, or restart this process if the new time is right")
 	// ErrLeaseLost means that the state is unusable and must be closed.
 	ErrLeaseLost = errors.New("the lease on the keyspace was lost to another process")
 

@@ -164,8 +164,8 @@ func (s *ScyllaState) Count(ctx context.Context) (uint64, error) {
 	return uint64(n), nil
 }
 
-// Lease returns nil while the state holds its lease, and otherwise ErrLeaseExpired, ErrLeaseLost or
-// ErrClosed. It does not contact the database.
+// Lease returns nil while the state holds its lease, and otherwise ErrLeaseExpired, ErrLeaseLost,
+// ErrClockJump or ErrClosed. It does not contact the database.
 func (s *ScyllaState) Lease() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -177,6 +177,8 @@ func (s *ScyllaState) Lease() error {
 		return ErrLeaseExpired
 	case C.PINFOLD_LEASE_LOST:
 		return ErrLeaseLost
+	case C.PINFOLD_LEASE_CLOCK_JUMP:
+		return ErrClockJump
 	}
 	return nil
 }
