@@ -75,9 +75,9 @@ class Peer(ipfs_cluster.Peer):
             raise AssertionError(f"{args} ended with {done.returncode}, not {code}: {done.stdout}{done.stderr}")
         return done
 
-    def migrate(self, db, *flags, code=0):
+    def migrate(self, db, *flags, **more):
         (self.dir / "scylla.json").write_text(json.dumps({"scylladb": db}))
-        return self.must("state", "migrate", "--scylla-config", self.dir / "scylla.json", *flags, code=code)
+        return self.must("state", "migrate", "--scylla-config", self.dir / "scylla.json", *flags, **more)
 
     def exported(self):
         return {pin["cid"]: pin for pin in map(json.loads, self.must("state", "export").stdout.splitlines())}
@@ -440,7 +440,15 @@ class Commands(Simulated):
         peer.migrate(self.db, "--resume")
         self.assertEqual(set(peer.exported()), {kept, removed, added})
         go_back()
-        self.assertEqual(peer.migrate(self.db, "--replace").stdout, "Copied 2 pins.\nRemoved 1 pins.\n")
+        for flag in ("--replace", "--resume", "--dry-run"):
+            self.assertIn("cannot be combined", peer.migrate(self.db, "--config-only", flag, code=2).stderr)
+        listed = f'Only in the database: {removed} ""\n'
+        self.assertEqual(peer.migrate(self.db, "--replace", "--dry-run").stdout,
+                         f"{listed}Would remove 1 pins.\nWould copy 2 pins.\n")
+        for answer in ("", "n\n"):
+            self.assertEqual(peer.migrate(self.db, "--replace", stdin=answer, code=1).stdout, listed)
+        self.assertEqual(peer.migrate(self.db, "--replace", stdin="y\n").stdout,
+                         f"{listed}Copied 2 pins.\nRemoved 1 pins.\n")
         self.assertEqual(set(peer.exported()), {kept, added})
         self.assertEqual(self.scylla.count("write event_log"), 0)
         go_back()
@@ -474,6 +482,7 @@ class Commands(Simulated):
         (peer.dir / "service.json.crdt").rename(peer.dir / "service.json")
         self.assertEqual(refused("--resume", "--skip-refused", "--carry-unpinnable", code=0), {large})
         self.assertEqual(set(peer.exported()), {good, IPNS_NAME})
+        peer.must("state", "import", stdin=peer.must("state", "export").stdout)
         done = adopt(self.pinfold(), self.db, [self.kubo.url], code=1)
         self.assertIn(f"Pin {IPNS_NAME} of admin was not adopted", done.stderr)
         self.assertEqual(set(peer.exported()), {good, IPNS_NAME})
@@ -523,7 +532,9 @@ class Commands(Simulated):
         peer.must("state", "import", "-f", "--rmin", "1", "--rmax", "2", "--allocs", peer.id, stdin=pin_lines(second))
         peer.must("state", "cleanup", "-f")
         self.assertFalse((peer.dir / "scylla-cursor").exists())
+        (self.home / "pins").touch(0o640)
         peer.must("state", "export", "-f", self.home / "pins")
+        self.assertEqual((self.home / "pins").stat().st_mode & 0o777, 0o640)
         pins = {pin["cid"]: pin for pin in map(json.loads, (self.home / "pins").read_text().splitlines())}
         self.assertEqual(set(pins), {first, second})
         self.assertEqual([pins[second][k] for k in ("replication_factor_min", "replication_factor_max", "allocations")],

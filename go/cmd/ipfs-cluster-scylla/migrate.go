@@ -33,20 +33,25 @@ func pinsOf(ctx context.Context, st state.ReadOnly) pinSource {
 type migration struct {
 	load                         scyllastate.LoadOptions
 	skipRefused, resume, replace bool
+	database                     *scyllastate.Config
 }
 
 func migrate(ctx context.Context, f folder, c *cli.Context) error {
-	m := migration{scyllastate.LoadOptions{Unpinnable: c.Bool("carry-unpinnable")}, c.Bool("skip-refused"), c.Bool("resume"), c.Bool("replace")}
-	if m.resume && m.replace {
-		return usageError{errors.New("--resume cannot be combined with --replace")}
+	m := migration{load: scyllastate.LoadOptions{Unpinnable: c.Bool("carry-unpinnable")},
+		skipRefused: c.Bool("skip-refused"), resume: c.Bool("resume"), replace: c.Bool("replace")}
+	for _, pair := range [][2]string{{"resume", "replace"}, {"config-only", "resume"}, {"config-only", "replace"}, {"config-only", "dry-run"}} {
+		if c.Bool(pair[0]) && c.Bool(pair[1]) {
+			return usageError{fmt.Errorf("--%s cannot be combined with --%s", pair[0], pair[1])}
+		}
 	}
-	if c.String("scylla-config") == "" && !c.Bool("dry-run") {
+	if c.String("scylla-config") == "" && (m.replace || !c.Bool("dry-run")) {
 		return errors.New("state migrate needs --scylla-config FILE")
 	}
 	cfg, err := readScyllaConfig(c.String("scylla-config"))
 	if err != nil {
 		return err
 	}
+	m.database = &cfg.Config
 	s, err := f.load()
 	switch {
 	case err != nil:
@@ -60,7 +65,7 @@ func migrate(ctx context.Context, f folder, c *cli.Context) error {
 	}
 	manager, err := f.local(s)
 	if err == nil && !c.Bool("config-only") {
-		err = withOfflineState(manager, func(from state.ReadOnly) error { return m.copyPins(ctx, from, &cfg.Config) })
+		err = withOfflineState(manager, func(from state.ReadOnly) error { return m.copyPins(ctx, c, pinsOf(ctx, from)) })
 	}
 	if err != nil {
 		return err
@@ -113,13 +118,45 @@ func (m migration) check(pins pinSource) (accepted int, err error) {
 	return accepted, err
 }
 
+// surplus prints and returns the CIDs in the database that are not among pins.
+func surplus(ctx context.Context, pins pinSource, to state.ReadOnly) (cids []api.Cid, err error) {
+	kept := map[api.Cid]bool{}
+	if err := pins(func(pin api.Pin) error { kept[pin.Cid] = true; return nil }); err != nil {
+		return nil, err
+	}
+	err = scyllastate.Each(ctx, to, func(pin api.Pin) error {
+		if len(kept) == 0 {
+			return errors.New("this peer has no pins, so --replace would remove the whole pinset; migrate from a peer whose state is complete")
+		}
+		if !kept[pin.Cid] {
+			cids = append(cids, pin.Cid)
+			fmt.Printf("Only in the database: %s %q\n", pin.Cid, pin.Name)
+		}
+		return nil
+	})
+	return cids, err
+}
+
 func (m migration) dryRun(ctx context.Context, f folder, s *settings) error {
 	report := func(pins pinSource) error {
 		n, err := m.check(pins)
-		if err == nil {
-			fmt.Printf("Would copy %d pins.\n", n)
+		if err != nil {
+			return err
 		}
-		return err
+		if m.replace {
+			to, err := scyllastate.New(ctx, m.database)
+			if err != nil {
+				return err
+			}
+			defer to.Close()
+			cids, err := surplus(ctx, pins, to)
+			if err != nil {
+				return err
+			}
+			fmt.Printf("Would remove %d pins.\n", len(cids))
+		}
+		fmt.Printf("Would copy %d pins.\n", n)
+		return nil
 	}
 	manager, err := f.local(s)
 	if errors.Is(err, errLocked) {
@@ -184,43 +221,49 @@ func trustOnly(certificate tls.Certificate) *tls.Config {
 	}}
 }
 
+// removals returns the CIDs to remove from the database, once the operator has agreed.
+func (m migration) removals(ctx context.Context, c *cli.Context, pins pinSource, to state.ReadOnly) ([]api.Cid, error) {
+	if m.resume {
+		return nil, nil
+	}
+	if !m.replace {
+		return nil, scyllastate.Each(ctx, to, func(api.Pin) error {
+			return errors.New("the database already holds a pinset; pass --resume to complete an interrupted migration, " +
+				"--replace to migrate again after going back, or --config-only if another peer has copied the pins")
+		})
+	}
+	cids, err := surplus(ctx, pins, to)
+	if err == nil && len(cids) > 0 && !confirmed(c, fmt.Sprintf("These %d pins will be removed, because this peer does not have them.", len(cids))) {
+		err = errors.New("nothing was changed; migrate from a peer whose state is complete, or pass --force to remove those pins")
+	}
+	return cids, err
+}
+
 // copyPins announces nothing, because the peers' Kubo nodes already hold the pins.
-func (m migration) copyPins(ctx context.Context, from state.ReadOnly, cfg *scyllastate.Config) error {
-	n, err := m.check(pinsOf(ctx, from))
+func (m migration) copyPins(ctx context.Context, c *cli.Context, pins pinSource) error {
+	n, err := m.check(pins)
 	if err != nil {
 		return err
 	}
-	to, err := scyllastate.New(ctx, cfg)
+	to, err := scyllastate.New(ctx, m.database)
 	if err != nil {
 		return err
 	}
 	defer to.Close()
-	batch, removed := to.Loading(m.load), 0
-	if !m.resume {
-		err = scyllastate.Each(ctx, to, func(pin api.Pin) error {
-			if !m.replace {
-				return errors.New("the database already holds a pinset; pass --resume to complete an interrupted migration, " +
-					"--replace to migrate again after going back, or --config-only if another peer has copied the pins")
-			}
-			if n == 0 {
-				return errors.New("this peer has no pins, so --replace would remove the whole pinset; migrate from a peer whose state is complete")
-			}
-			if has, err := from.Has(ctx, pin.Cid); has || err != nil {
-				return err
-			}
-			removed++
-			return batch.Rm(ctx, pin.Cid)
-		})
-	}
+	removed, err := m.removals(ctx, c, pins, to)
 	if err != nil {
 		return err
 	}
-	err = scyllastate.Each(ctx, from, func(pin api.Pin) error {
+	batch := to.Loading(m.load)
+	err = pins(func(pin api.Pin) error {
 		if m.load.Check(pin) != nil {
 			return nil
 		}
 		return batch.Add(ctx, pin)
 	})
+	for i := 0; err == nil && i < len(removed); i++ {
+		err = batch.Rm(ctx, removed[i])
+	}
 	if err == nil {
 		err = batch.Commit(ctx)
 	}
@@ -229,7 +272,7 @@ func (m migration) copyPins(ctx context.Context, from state.ReadOnly, cfg *scyll
 	}
 	fmt.Printf("Copied %d pins.\n", n)
 	if m.replace {
-		fmt.Printf("Removed %d pins.\n", removed)
+		fmt.Printf("Removed %d pins.\n", len(removed))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"syscall"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/cmdutils"
@@ -49,15 +50,37 @@ func (f folder) withState(ctx context.Context, shared func(*scyllastate.ScyllaSt
 	return shared(st)
 }
 
+// createLike creates a file with the permissions of old, and with its owner and group where that is allowed.
+func createLike(path string, old os.FileInfo) (*os.File, error) {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	stat, mode := old.Sys().(*syscall.Stat_t), old.Mode().Perm()
+	if file.Chown(int(stat.Uid), int(stat.Gid)) != nil && file.Chown(-1, int(stat.Gid)) != nil {
+		mode &^= 0o070 // the rights of the old group must not go to another
+	}
+	if err := file.Chmod(mode); err != nil {
+		return nil, errors.Join(err, file.Close(), os.Remove(path))
+	}
+	return file, nil
+}
+
 // writeOutput writes to stdout if path is empty. Otherwise a failure leaves an earlier file as it was.
 func writeOutput(path string, write func(io.Writer) error) (err error) {
 	file := os.Stdout
 	if path != "" {
 		target := path + ".new"
-		if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
+		old, missing := os.Lstat(path)
+		if missing == nil && !old.Mode().IsRegular() {
 			target = path // such as /dev/stdout or a named pipe
 		}
-		if file, err = os.Create(target); err != nil {
+		if missing == nil && target != path {
+			file, err = createLike(target, old)
+		} else {
+			file, err = os.Create(target)
+		}
+		if err != nil {
 			return err
 		}
 		defer func() {
@@ -141,7 +164,7 @@ func importPins(ctx context.Context, f folder, c *cli.Context) error {
 		defer in.Close()
 	}
 	return f.withState(ctx, func(st *scyllastate.ScyllaState) error {
-		batch := st.Batching()
+		batch := st.Importing()
 		if err := decodePins(json.NewDecoder(in), func(pin api.Pin) error { return batch.Add(ctx, override(pin, overrides)) }); err != nil {
 			return fmt.Errorf("import %w", err)
 		}

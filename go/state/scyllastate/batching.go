@@ -30,6 +30,11 @@ type entry struct{ key, value []byte } // a nil value is a removal
 // Batching returns a batching view that shares the connection of s.
 func (s *ScyllaState) Batching() *ScyllaBatchingState { return &ScyllaBatchingState{ScyllaState: s} }
 
+// Importing is Batching that also accepts CIDs that Kubo cannot pin, which an export can contain.
+func (s *ScyllaState) Importing() *ScyllaBatchingState {
+	return &ScyllaBatchingState{ScyllaState: s, flags: C.PINFOLD_UNPINNABLE}
+}
+
 // LoadOptions says which pins a bulk load accepts.
 type LoadOptions struct {
 	// Unpinnable accepts CIDs that Kubo cannot pin, such as IPNS names.
