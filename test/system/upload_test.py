@@ -10,7 +10,7 @@ import struct
 from concurrent.futures import ThreadPoolExecutor
 
 import servers
-from distributed import paused
+from distributed import Worker, paused
 from servers import stays, until
 
 FORM = {"Content-Type": "multipart/form-data; boundary=b"}
@@ -213,8 +213,17 @@ class Upload(servers.Story):
 class Stopping(servers.Story):
     def test_a_stop_does_not_wait_for_a_node_that_hangs(self):
         kubo = self.fake()
-        p = servers.Pinfold(self.dir, [kubo.url], http_drain_timeout="1s").start()
-        until(lambda: [q["up"] for q in p.peers()] == [True], "the node is up")
+        self.stop_during_an_upload(servers.Pinfold(self.dir, [kubo.url], http_drain_timeout="1s").start(), kubo)
+
+    def test_a_stop_does_not_wait_for_a_worker_that_it_has_cut_off(self):
+        kubo = self.fake()
+        p = servers.Pinfold(self.dir / "remote", http_drain_timeout="1s", worker_embedded="false").start()
+        self.addCleanup(Worker(self.dir / "worker", [p.url], p.owner_key("ops", "worker"), [kubo.url]).start().kill)
+        self.stop_during_an_upload(p, kubo)
+        self.assertNotIn("does not answer", p.log.read_text())
+
+    def stop_during_an_upload(self, p, kubo):
+        until(lambda: any(q["up"] and "foreign_pins" in q for q in p.peers()), "the worker has checked the node")
         connection = http.client.HTTPConnection("127.0.0.1", p.port, timeout=servers.PATIENCE)
         self.addCleanup(connection.close)
         with paused(kubo.process):

@@ -328,8 +328,10 @@ bool hub_start(const struct hub_options *options, struct hub **out, struct err *
 
 void hub_stop(struct hub *hub)
 {
-	if (hub)
-		nats_link_stop(hub->nats);
+	if (!hub)
+		return;
+	hub->closed = true;
+	nats_link_stop(hub->nats);
 }
 
 void hub_free(struct hub *hub)

@@ -39,7 +39,7 @@ static void await_answer(struct hub *hub, struct open_order *open, int64_t until
 	int64_t repeat_at = now + open->order->wait_ms * US_PER_MS + REPEAT_US;
 	bool answered = false;
 
-	while (!answered && now < until &&
+	while (!answered && now < until && !hub->closed &&
 	       fleet_lists_peer(hub->fleet, open->order->worker, open->order->peer)) {
 		if (now >= repeat_at &&
 		    fleet_route_of_worker(hub->fleet, open->order->worker).takes_repeats) {

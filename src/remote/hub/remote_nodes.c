@@ -125,6 +125,8 @@ static bool step_call(struct node_call *base, struct kubo_step *step, struct err
 	mem = arena_new();
 	order = next_order(call, step);
 	answer = hub_ask(hub, &order, mem);
+	if (!answer && hub->closed)
+		return err_set(err, ERR_UNAVAILABLE, "the server is stopping");
 	if (!answer)
 		return err_set(
 			err, ERR_UNAVAILABLE,
