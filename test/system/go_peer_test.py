@@ -19,10 +19,12 @@ import servers
 from distributed import Proxy
 from ipfs_cluster import ctl
 from servers import until
+from tenants import FORM, form
 
 GO = str(servers.ROOT / "tools/go")
 PROGRAM = str(servers.ROOT / "build/ipfs-cluster-scylla")
 LIBRARY = str(servers.ROOT / "build/src/lib/libpinfold.so")
+SKEW_CLOCK = servers.ROOT / "build/test/lib/libskew_clock.so"
 CACHED = ("read owners", "read schema_version")  # for a second, so not part of any one call
 IPNS_NAME = servers.cid_of("a key", codec=0x72)
 TIMEOUT_S = 15  # of a statement; the second record of a change is dated twice as much later
@@ -73,9 +75,9 @@ class Peer(ipfs_cluster.Peer):
             raise AssertionError(f"{args} ended with {done.returncode}, not {code}: {done.stdout}{done.stderr}")
         return done
 
-    def migrate(self, db, *flags, code=0):
+    def migrate(self, db, *flags, **more):
         (self.dir / "scylla.json").write_text(json.dumps({"scylladb": db}))
-        return self.must("state", "migrate", "--scylla-config", self.dir / "scylla.json", *flags, code=code)
+        return self.must("state", "migrate", "--scylla-config", self.dir / "scylla.json", *flags, **more)
 
     def exported(self):
         return {pin["cid"]: pin for pin in map(json.loads, self.must("state", "export").stdout.splitlines())}
@@ -96,15 +98,15 @@ class Peer(ipfs_cluster.Peer):
         until(lambda: datetime.datetime.fromisoformat(cursor.read_text().strip()).timestamp() > goal,
               f"{self.dir.name} has read all records", patience=2 * servers.PATIENCE)
 
-    def start_daemon(self, *others, flags=()):
+    def start_daemon(self, *others, flags=(), env=None):
         seeds = [f"--bootstrap=/ip4/127.0.0.1/tcp/{peer.swarm_port}/p2p/{peer.id}" for peer in others]
         with open(self.dir / "log", "ab") as log:
             self.process = subprocess.Popen([PROGRAM, "-c", self.dir, "daemon", *seeds, *flags],
-                                            stdout=log, stderr=log)
+                                            stdout=log, stderr=log, env=os.environ | (env or {}))
         servers._started.callback(self.stop)
 
-    def run(self, *others, flags=()):
-        self.start_daemon(*others, flags=flags)
+    def run(self, *others, **more):
+        self.start_daemon(*others, **more)
         until(lambda: self.metrics() > len(others), f"{self.dir.name} has joined")
 
 
@@ -334,6 +336,39 @@ class Faults(Simulated):
         peer.await_all_records()
         self.assertIn(cid, self.kubo.pins())
 
+    def test_a_direct_pin_can_follow_a_removal_at_once(self):
+        peer, writer, cid = self.peer(), self.peer("writer"), self.content("pin")
+        with writer.config() as config:
+            config["ipfs_connector"]["ipfshttp"]["node_multiaddress"] = f"/ip4/127.0.0.1/tcp/{self.fake().port}"
+        peer.run()
+        writer.run()
+        ctl(writer.port, "pin", "add", "--no-status", cid)
+        self.await_pinned(cid)
+        peer.stop()
+        ctl(writer.port, "pin", "rm", "--no-status", cid)
+        writer.must("state", "import", stdin=pin_lines(cid, max_depth=0, mode="direct"))
+        peer.run()
+        until(lambda: self.kubo.pinned(cid, "direct") is not None, "Kubo has the direct pin")
+
+    def test_a_peer_whose_clock_jumps_waits(self):
+        peer, link, cid = self.peer(), self.home / "skew", self.content("pin")
+        peer.run(env={"LD_PRELOAD": str(SKEW_CLOCK), "SKEW_LINK": str(link)})
+        for seconds in (365 * 86400, -365 * 86400, 5):
+            link.symlink_to(str(seconds))
+            self.assertIn("clock has jumped", servers.ask(peer.port, "GET", "/health").json["message"])
+            self.assertIn("clock has jumped", ctl(peer.port, "pin", "add", "--no-status", cid, code=2))
+            link.unlink()
+            until(lambda: peer.health() == 204, "the peer is healthy")
+        ctl(peer.port, "pin", "add", "--no-status", cid)
+        self.await_pinned(cid)
+
+    def test_a_corrected_clock_is_accepted(self):
+        peer, link = self.peer(), self.home / "skew"
+        link.symlink_to("-60")
+        peer.run(env={"LD_PRELOAD": str(SKEW_CLOCK), "SKEW_LINK": str(link)})
+        link.unlink()
+        until(lambda: peer.health() == 204, "the database has confirmed the new time")
+
     def test_an_unreadable_pinset_is_an_error(self):
         psa, proxy, cid = servers.free_port(), servers.free_port(), self.content("pin")
         peer = self.peer(psa_port=psa)
@@ -372,6 +407,17 @@ class Faults(Simulated):
 
 
 class Commands(Simulated):
+    def test_files_can_be_added(self):
+        proxy = servers.free_port()
+        peer = self.peer(proxy_port=proxy)
+        peer.run()
+        (self.home / "file").write_text(self.id())
+        cids = {ctl(peer.port, "add", "--quieter", self.home / "file").strip(),
+                servers.ask(proxy, "POST", "/api/v0/add", form(b"through the proxy"), FORM).lines[-1]["Hash"]}
+        self.assertEqual(set(peer.exported()), cids)
+        for cid in cids:
+            self.await_pinned(cid)
+
     def test_a_migration_announces_nothing(self):
         peer, cids = self.peer(migrated=False), [servers.cid_of(i) for i in range(50)]
         peer.must("state", "import", stdin=pin_lines(*cids))
@@ -394,7 +440,15 @@ class Commands(Simulated):
         peer.migrate(self.db, "--resume")
         self.assertEqual(set(peer.exported()), {kept, removed, added})
         go_back()
-        self.assertEqual(peer.migrate(self.db, "--replace").stdout, "Copied 2 pins.\nRemoved 1 pins.\n")
+        for flag in ("--replace", "--resume", "--dry-run"):
+            self.assertIn("cannot be combined", peer.migrate(self.db, "--config-only", flag, code=2).stderr)
+        listed = f'Only in the database: {removed} ""\n'
+        self.assertEqual(peer.migrate(self.db, "--replace", "--dry-run").stdout,
+                         f"{listed}Would remove 1 pins.\nWould copy 2 pins.\n")
+        for answer in ("", "n\n"):
+            self.assertEqual(peer.migrate(self.db, "--replace", stdin=answer, code=1).stdout, listed)
+        self.assertEqual(peer.migrate(self.db, "--replace", stdin="y\n").stdout,
+                         f"{listed}Copied 2 pins.\nRemoved 1 pins.\n")
         self.assertEqual(set(peer.exported()), {kept, added})
         self.assertEqual(self.scylla.count("write event_log"), 0)
         go_back()
@@ -428,6 +482,7 @@ class Commands(Simulated):
         (peer.dir / "service.json.crdt").rename(peer.dir / "service.json")
         self.assertEqual(refused("--resume", "--skip-refused", "--carry-unpinnable", code=0), {large})
         self.assertEqual(set(peer.exported()), {good, IPNS_NAME})
+        peer.must("state", "import", stdin=peer.must("state", "export").stdout)
         done = adopt(self.pinfold(), self.db, [self.kubo.url], code=1)
         self.assertIn(f"Pin {IPNS_NAME} of admin was not adopted", done.stderr)
         self.assertEqual(set(peer.exported()), {good, IPNS_NAME})
@@ -477,7 +532,9 @@ class Commands(Simulated):
         peer.must("state", "import", "-f", "--rmin", "1", "--rmax", "2", "--allocs", peer.id, stdin=pin_lines(second))
         peer.must("state", "cleanup", "-f")
         self.assertFalse((peer.dir / "scylla-cursor").exists())
+        (self.home / "pins").touch(0o640)
         peer.must("state", "export", "-f", self.home / "pins")
+        self.assertEqual((self.home / "pins").stat().st_mode & 0o777, 0o640)
         pins = {pin["cid"]: pin for pin in map(json.loads, (self.home / "pins").read_text().splitlines())}
         self.assertEqual(set(pins), {first, second})
         self.assertEqual([pins[second][k] for k in ("replication_factor_min", "replication_factor_max", "allocations")],
@@ -517,14 +574,13 @@ class Commands(Simulated):
         peer, pinfold, plain = self.peer(), self.pinfold(), self.content("plain")
         peer.run()
         ctl(peer.port, "pin", "add", "--no-status", plain)
-        # Sharded adding fails in ipfs-cluster 1.1.6, so these are the pins that earlier versions made.
-        blocks = [self.content(i) for i in range(2)]
-        root, shards = self.kubo.put_node(*blocks), [self.kubo.put_node(block) for block in blocks]
-        dag = self.kubo.put_node(*shards)
-        parts = {dag, *shards}
-        peer.must("state", "import", stdin=pin_lines(*shards, type="shard-pin", max_depth=1)
-                  + pin_lines(dag, type="clusterdag-pin", max_depth=0, reference=root)
-                  + pin_lines(root, type="meta-pin", max_depth=0, reference=dag))
+        reply = servers.ask(peer.port, "POST", "/add?shard=true&shard-size=600000&replication=1",
+                            form(os.urandom(1 << 20)), FORM)
+        kinds = {cid: pin["type"] for cid, pin in peer.exported().items()}
+        self.assertEqual(collections.Counter(kinds.values()),
+                         {"pin": 1, "meta-pin": 1, "clusterdag-pin": 1, "shard-pin": 2}, reply.body)
+        [root] = (cid for cid, kind in kinds.items() if kind == "meta-pin")
+        parts = set(kinds) - {root, plain}
 
         def held():
             return self.kubo.pins() | set(self.kubo.rpc("pin/ls", type="direct").json.get("Keys", {}))

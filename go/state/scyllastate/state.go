@@ -140,6 +140,9 @@ func (s *ScyllaState) Get(ctx context.Context, cid api.Cid) (api.Pin, error) {
 // GetVersion is Get with a number that identifies the change that wrote or removed the pin. The
 // number is 0 if the CID is unknown or its removal has been purged.
 func (s *ScyllaState) GetVersion(ctx context.Context, cid api.Cid) (api.Pin, uint64, error) {
+	if !cid.Defined() { // ipfs-cluster allocates an upload under it, before the CID is known
+		return api.Pin{}, 0, state.ErrNotFound
+	}
 	var pin api.Pin
 	var version C.uint64_t
 	key := cid.Bytes()
@@ -161,8 +164,8 @@ func (s *ScyllaState) Count(ctx context.Context) (uint64, error) {
 	return uint64(n), nil
 }
 
-// Lease returns nil while the state holds its lease, and otherwise ErrLeaseExpired, ErrLeaseLost or
-// ErrClosed. It does not contact the database.
+// Lease returns nil while the state holds its lease, and otherwise ErrLeaseExpired, ErrLeaseLost,
+// ErrClockJump or ErrClosed. It does not contact the database.
 func (s *ScyllaState) Lease() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -174,6 +177,8 @@ func (s *ScyllaState) Lease() error {
 		return ErrLeaseExpired
 	case C.PINFOLD_LEASE_LOST:
 		return ErrLeaseLost
+	case C.PINFOLD_LEASE_CLOCK_JUMP:
+		return ErrClockJump
 	}
 	return nil
 }
