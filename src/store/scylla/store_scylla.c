@@ -45,7 +45,8 @@ struct store_scylla {
 	_Atomic bool finished;             /* as tables_finished() */
 	_Atomic int64_t pending_until;     /* monotonic us: when that is read again */
 	_Atomic uint64_t writes, bytes;
-	int64_t database_us, database_mono_us; /* its clock and ours at one moment; 0: not known */
+	_Atomic int64_t database_ahead_us; /* its clock minus our monotonic one; 0: not known */
+	_Atomic int64_t database_ask_at;   /* monotonic us */
 	bool (*may_write)(void *ctx, struct err *err);
 	void *may_write_ctx;
 	struct statements statements;
@@ -346,11 +347,18 @@ static enum table batch_table(enum table table)
 
 /* ScyllaDB refuses USING TIMESTAMP more than three days ahead of its clock, though it accepts any
  * timestamp of a whole request. */
-static bool may_date(const struct store_scylla *s, uint64_t version)
+static bool may_date(struct store_scylla *s, uint64_t version)
 {
-	int64_t since_us = clock_mono_us(s->clock) - s->database_mono_us;
+	int64_t mono = clock_mono_us(s->clock), wall;
+	struct err unknown; /* writes of different versions then go separately */
 
-	return s->database_us > 0 && version < (uint64_t)(s->database_us + since_us + US_PER_DAY);
+	if (s->database_ahead_us == 0 && mono >= s->database_ask_at) {
+		s->database_ask_at = mono + US_PER_MIN;
+		if (store_scylla_clock(&s->backend, &wall, &unknown))
+			s->database_ahead_us = wall - mono;
+	}
+	return s->database_ahead_us != 0 &&
+	       version < (uint64_t)(mono + s->database_ahead_us + US_PER_DAY);
 }
 
 /* Whether a write can join the batch of `first`, which has the lowest version of its partition. */
@@ -360,9 +368,9 @@ static bool goes_along(struct store_scylla *s, const struct store_write *first,
 	struct stripes *stripes = s->statements.stripes;
 
 	return batch_table(w->table) == batch_table(first->table) && w->kind != WRITE_ADD &&
-	       (w->version == first->version || may_date(s, w->version)) &&
 	       stripes_token(stripes, w->table, w->row) ==
-		       stripes_token(stripes, first->table, first->row);
+		       stripes_token(stripes, first->table, first->row) &&
+	       (w->version == first->version || may_date(s, w->version));
 }
 
 /* Writes the first of `n`, and those behind it that can go along; *done tells how many. */
@@ -803,7 +811,6 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		       struct err *err)
 {
 	struct store_scylla *s;
-	struct err unknown;
 	bool finished;
 
 	assert(store_scylla_keyspace_ok(options->keyspace));
@@ -831,9 +838,6 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		return false;
 	}
 	s->finished = finished;
-	if (!store_scylla_clock(&s->backend, &s->database_us, &unknown))
-		s->database_us = 0; /* writes of different versions then go separately */
-	s->database_mono_us = clock_mono_us(s->clock);
 	*out = &s->backend;
 	return true;
 }
