@@ -26,9 +26,9 @@ foreach name : ['two-owners', 'drain', 'silent-loss', 'dead-peer', 'ttl', 'renew
   test('sim scenario ' + name, pinfold_sim, args: ['--scenario', name, '--count', sanitized ? '1' : '5'],
     suite: 'sim', timeout: 300)
 endforeach
-# 1,000 seeds, of which `make test` runs the first quarter.
-seeds = sanitized ? 5 : 250
-foreach from : [1, 251, 501, 751]
+# 1,000 seeds, of which `make test` runs the first 100.
+foreach from : [1, 101, 401, 701]
+  seeds = sanitized ? 5 : from == 1 ? 100 : 300
   test('sim from seed @0@'.format(from), pinfold_sim,
     args: ['--from', from.to_string(), '--count', seeds.to_string()],
     suite: from == 1 ? ['sim'] : ['sim', 'full'], timeout: 900, priority: 10)

@@ -49,9 +49,8 @@ class Cluster:
 
     def wakes_due_soon(self) -> int:
         """The wake rows that will cause a pass within the hour."""
-        where = [word for k, v in self.store_options().items() for word in (f"--{k.replace('_', '-')}", v)]
-        rows = self.server.cli("cql", *where, "--json", "SELECT due_at FROM ipfs_pins.wake_v5").stdout
-        return sum(json.loads(row)["due_at"] < (time.time() + 3600) * 1e6 for row in rows.splitlines())
+        due = json.loads(self.scylla.order("numbers ipfs_pins.wake_v5 due_at"))
+        return sum(at < (time.time() + 3600) * 1e6 for at in due)
 
     def held(self) -> int:
         return sum(kubo.order("counts").json["pins"] for kubo in self.kubos)
@@ -74,7 +73,7 @@ class Cluster:
         """As measure(), and on until no wake row is left that would cause a later pass.  Leaves out CACHED."""
         before = self.counts()
         self.measure(action, copies)
-        servers.until(lambda: self.wakes_due_soon() == 0, "no wake row is left", every=0.5)
+        servers.until(lambda: self.wakes_due_soon() == 0, "no wake row is left", every=0.2)
         return Counts({table: n for table, n in (self.counts() - before).items() if table not in CACHED})
 
     def new_pin(self, replicas: int) -> dict[str, Any]:
@@ -85,9 +84,11 @@ class Cluster:
         return str(self.server.pin(**self.new_pin(replicas)))
 
     def create_many(self, n: int, replicas: int = 1) -> None:
-        lines = "".join(json.dumps(self.new_pin(replicas)) + "\n" for _ in range(n))
+        self.bulk_create("".join(json.dumps(self.new_pin(replicas)) + "\n" for _ in range(n)))
+
+    def bulk_create(self, lines: str) -> None:
         reply = self.server.ask("POST", "/v1/bulk/create", raw=lines, headers={"Content-Type": "application/x-ndjson"})
-        assert [line["status"] for line in reply.lines] == [202] * n, reply.body[:300]
+        assert [line["status"] for line in reply.lines] == [202] * lines.count("\n"), reply.body[:300]
 
 
 class DefaultPinfold(servers.Pinfold):

@@ -68,6 +68,7 @@ class RequestLog(unittest.TestCase):
             with socket.create_connection(("127.0.0.1", probe.port)) as s:
                 s.sendall(b"GET / HTTP/2.0\r\nHost: a\r\n\r\n")
                 self.assertEqual(s.recv(4096)[:12], b"HTTP/1.1 505")
+            self.assertEqual(probe.ask("GET", "/v1/pins").status, 200)  # it caches the peers
             probe.fail(1)
             self.assertEqual(probe.ask("GET", "/v1/pins").status, 503)
 

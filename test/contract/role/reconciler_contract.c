@@ -217,8 +217,12 @@ static void what_was_swept_before_a_peer_came_is_swept_again_and_no_more(void **
 	fake_kubo_restart(r->fake, 1, 10 * US_PER_MIN);
 	roles_run(r, 5 * US_PER_MIN);
 	assert_true(wanted_on(r, 200, 2) == 0);
+	roles_pin(r, "ada", 200,
+		  &(struct pin_ask){ .given = ASK_REPLICAS,
+				     .rf_min = REPLICAS_EVERYWHERE,
+				     .rf_max = REPLICAS_EVERYWHERE });
 	roles_run(r, 10 * US_PER_MIN); /* it is back: what nobody waited for is looked for */
-	assert_int_equal(swept(r), 200);
+	assert_int_equal(swept(r), 201);
 }
 
 /* What a peer that came meanwhile is missing, only the process knew. */

@@ -59,6 +59,7 @@ Orders:
     certificate CERT KEY                      what new connections are shown, files as above
     count                                     what happened so far, as JSON
     statements                                the texts of what was carried out so far, as JSON
+    numbers KEYSPACE.TABLE COLUMN             an integer column of all rows, as JSON
 """
 import argparse
 import asyncio
@@ -712,6 +713,10 @@ async def obey(cluster, line):
     elif order == "count":
         names = {number: name.lower() for name, number in wire.OPCODES.items()}
         return json.dumps({names.get(k, k): v for k, v in cluster.counts.items()})
+    elif order == "numbers":
+        said = parse(f'SELECT "{rest[1]}" FROM {rest[0]}')
+        found = cluster.database.select(said, [], None, 0, None, cluster.nodes[0].system)
+        return json.dumps([int.from_bytes(row[0], "big", signed=True) for row in found.rows])
     elif order == "statements":
         return json.dumps(sorted(cluster.carried_out))
     else:
