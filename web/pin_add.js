@@ -1,6 +1,6 @@
 // The dialog that adds pins from a list, from files or from folders.
 import { ApiError, call, idempotencyKey, postLines } from './api.js';
-import { field, formDialog, labelled, messageOf, toast } from './dialog.js';
+import { field, formDialog, labelled, toast } from './dialog.js';
 import { h, update } from './dom.js';
 import { filePicker } from './files.js';
 import { abbreviated, commaList, count, plural, shown } from './format.js';
@@ -17,12 +17,12 @@ const ENTRIES_SHOWN = 5;
 async function readList(text, signal) {
   /** @type {List} */
   const list = await call('POST', '/v1/bulk/parse', { body: text, signal, headers: { 'Content-Type': 'text/plain' } }).catch((error) => {
-    if (!(error instanceof ApiError && [400, 413].includes(error.status))) throw error;
-    throw new Error(error.status === 413 ? 'The list is too long for the console. Split it, or use pinfold pin add -.'
-      : `${messageOf(error)}\nIn a plain list, put one CID on each line.`);
+    if (!(error instanceof ApiError && error.status === 413)) throw error;
+    throw new Error('The list is too long for the console. Split it, or use pinfold pin add -.');
   });
-  const firstLines = new Map(list.entries.toReversed().map(({ line, pin }) => [JSON.stringify(pin), { line, pin }]));
-  const entries = [...firstLines.values()].sort((a, b) => a.line - b.line);
+  /** @type {Set<string>} */
+  const seen = new Set();
+  const entries = list.entries.filter(({ pin }) => !seen.has(JSON.stringify(pin)) && seen.add(JSON.stringify(pin)));
   return { ...list, entries, repeats: list.entries.length - entries.length };
 }
 
@@ -68,12 +68,12 @@ function listPinner() {
       const results = await postLines('/v1/bulk/create', batch.map(({ pin }) => requestOf(pin, values)), signal);
       batch.forEach(({ line, pin }, i) => {
         const error = results[i] ? results[i].error : { code: 'The server did not answer.', detail: undefined };
-        if (error) failures.push(`Line ${line}: ${error.detail ?? error.code}`);
+        if (error) failures.push(`Line ${line}, ${abbreviated(String(pin.cid))}: ${error.detail ?? error.code}`);
         else done.add(JSON.stringify(pin));
       });
     }
     if (failures.length > 0) {
-      throw new Error(`${plural(done.size, 'pin')} added, and ${plural(failures.length, 'line')} failed:\n${someOf(failures, '\n')}`);
+      throw new Error(`${plural(done.size, 'pin')} added, and ${count(failures.length)} failed:\n${someOf(failures, '\n')}`);
     }
     return done.size;
   };
@@ -97,10 +97,10 @@ export function addPins(dropped) {
   return formDialog({
     title: 'Add pins',
     body: [
-      labelled('CIDs', area, 'One CID or link per line, optionally followed by a name; or CSV, JSON or the output of ipfs pin ls.'),
-      review, picker.element,
+      labelled('CIDs', area, 'CIDs or links, or one on each line with a name after it; or CSV, JSON or the output of ipfs pin ls.'),
+      picker.element,
       h('div', { class: 'pair' }, replicasField(), field('Keep for', 'ttl', { hint: 'Such as 12h or 30d.' })),
-      field('Tags', 'tags', { hint: 'Separated by commas. Empty fields use the owner’s defaults.' }), picker.status,
+      field('Tags', 'tags', { hint: 'Separated by commas. Empty fields use the owner’s defaults.' }), review, picker.status,
     ],
     submit,
     async run(values, signal) {

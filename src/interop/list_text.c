@@ -4,8 +4,10 @@
 #include "interop/list_parts.h"
 #include "model/cid_ref.h"
 #include "model/deny_key.h"
+#include "model/excerpt.h"
 #include "model/multibase.h"
 #include "model/multihash.h"
+#include "model/ulid.h"
 
 static struct slice next_word(struct slice *rest)
 {
@@ -152,9 +154,79 @@ static bool ambiguous(struct list_reader *r, const char *why, struct err *err)
 	return true;
 }
 
-static const char several[] =
-	"The line has more than one CID. Put one on each line, or add a header "
-	"row that names the column to use \"cid\".";
+/* ---- several entries on one line ---- */
+
+/* The next text between separators of any kind; empty at the end. */
+static struct slice next_item(struct slice *rest)
+{
+	struct slice item = { 0 };
+
+	while (item.len == 0 && rest->len > 0) {
+		size_t n = 0;
+
+		while (n < rest->len && !strchr(" \t,;|", rest->ptr[n]))
+			n++;
+		item = text_trim(SLICE_OF(rest->ptr, n));
+		n += n < rest->len;
+		*rest = SLICE_OF(rest->ptr + n, rest->len - n);
+	}
+	return item;
+}
+
+/* True if the line starts with two targets, of which the second is not a name: a pin is often named
+ * after its own CID, and quotes around the second alone make it a name. */
+static bool starts_with_two_targets(const struct list_reader *r, struct slice line)
+{
+	const struct slice first = next_item(&line), second = next_item(&line);
+	const bool first_quoted = unquoted(first).len < first.len;
+	struct slice third;
+
+	if (second.len == 0 || !list_is_target(r, unquoted(second)) ||
+	    !list_is_target(r, unquoted(first)))
+		return false;
+	third = next_item(&line);
+	if (third.len > 0) /* ipfs-cluster-ctl prints "CID | name | PIN | ..." */
+		return !slice_ends_with(third, "PIN");
+	return !slice_eq(first, second) && (first_quoted || unquoted(second).len == second.len);
+}
+
+/* NULL if each item of the line is an entry.  A removal cannot be undone, and a CID in second place
+ * may be a name or a replacement, so a removal takes only pin IDs in this form. */
+static const char *why_not_entries(const struct list_reader *r, struct slice line)
+{
+	for (struct slice item; (item = unquoted(next_item(&line))).len > 0;) {
+		struct err ignored;
+		struct ulid id;
+
+		if (r->use == LIST_PIN_RM && !ulid_parse(item, &id, &ignored))
+			return "Only pin IDs can share a line. Put one CID on each line, or add a "
+			       "header row that names the column to use \"cid\".";
+		if (!list_is_target(r, item))
+			return arena_printf(
+				r->mem,
+				"The line has several CIDs, but \"%s\" is not one. Correct it, or "
+				"add a header row that names the column to use \"cid\".",
+				excerpt(item).text);
+	}
+	return NULL;
+}
+
+static bool read_several(struct list_reader *r, struct slice line, struct err *err)
+{
+	const char *why = why_not_entries(r, line);
+
+	if (why)
+		return ambiguous(r, why, err);
+	for (struct slice item; (item = unquoted(next_item(&line))).len > 0;) {
+		if (is_rule(r, item))
+			read_rule(r, item);
+		else
+			list_emit(r, item, NULL);
+	}
+	return true;
+}
+
+/* ---- one entry on a line ---- */
 
 /* Moves the mode that `ipfs pin ls` prints after a CID from *rest to `fields`.  A name can start
  * with the same words.  False if "direct" could be either, since a direct pin keeps only one block. */
@@ -177,9 +249,9 @@ static bool take_mode(struct list_reader *r, struct slice *rest, json_t *fields)
 }
 
 /* "CID", "CID name", "CID recursive name" of `ipfs pin ls`, or "added CID name" of `ipfs add`. */
-static bool read_words(struct list_reader *r, struct slice line, struct err *err)
+static void read_words(struct list_reader *r, struct slice line)
 {
-	struct slice rest = line, target = unquoted(next_word(&rest)), after;
+	struct slice rest = line, target = unquoted(next_word(&rest));
 	bool added = slice_eq_str(target, "added");
 	json_t *fields;
 
@@ -188,28 +260,24 @@ static bool read_words(struct list_reader *r, struct slice line, struct err *err
 	target.len -= slice_ends_with(target, ":");
 	if (!list_is_target(r, target)) {
 		list_emit(r, unquoted(line), NULL);
-		return true;
+		return;
 	}
 	if (!added && slice_starts_with(rest, "|")) {
 		read_cluster_line(r, target, rest);
-		return true;
+		return;
 	}
-	after = rest;
-	if (list_is_target(r, next_word(&after)) && !slice_eq(rest, target))
-		return ambiguous(r, several, err);
 	fields = json_object();
 	if (!added && !take_mode(r, &rest, fields) && r->use == LIST_PIN_ADD) {
 		list_refuse(r, "The word \"direct\" can be the pin mode or part of the name. Put "
 			       "quotes around the name, or use `ipfs pin ls --enc=json`.");
 		json_decref(fields);
-		return true;
+		return;
 	}
 	if (slice_starts_with(rest, "# "))
 		list_note(r, "Ignored comments after entries");
 	else
 		list_set(fields, "name", unquoted(rest));
 	list_emit(r, target, fields);
-	return true;
 }
 
 /* "CID,name", or "CID<tab>status<tab>name" of `ipfs pin remote ls`. */
@@ -228,9 +296,6 @@ static bool read_cells(struct list_reader *r, struct list_row *row, struct err *
 			"The list has several columns but no header. Add a first row that names "
 			"them, such as \"cid,name\".",
 			err);
-	if (row->n > 1 && list_is_target(r, row->cells[1]) &&
-	    !slice_eq(row->cells[0], row->cells[1]))
-		return ambiguous(r, several, err);
 	fields = json_object();
 	if (name == 2 && is_mode(row->cells[1]))
 		list_set(fields, "mode", row->cells[1]);
@@ -265,11 +330,13 @@ bool list_text_line(struct list_reader *r, struct slice line, struct err *err)
 		read_aligned(r, line);
 	else if (slice_starts_with(line, "> "))
 		list_note(r, "Skipped the per-peer lines of `ipfs-cluster-ctl status`");
+	else if (starts_with_two_targets(r, line))
+		return read_several(r, line, err);
 	else if (split_at_target(r, line, row))
 		return read_cells(r, row, err);
 	else if (is_rule(r, line))
 		read_rule(r, line);
 	else
-		return read_words(r, line, err);
+		read_words(r, line);
 	return true;
 }

@@ -80,7 +80,7 @@ class Pages(ConsoleStory):
             {"name": "chosen.txt", "mimeType": "text/plain", "buffer": b"chosen"})
         self.submit("Review", closes=False, CIDs=f"{cid_of('arrives later')} late block\n\nnot-a-cid")
         self.submit("Add", closes=False)
-        self.see("1 pin added, and 1 line failed:\nLine 3")
+        self.see("1 pin added, and 1 failed:\nLine 3")
         self.submit("Add", CIDs="")
         expect(self.row("chosen.txt")).to_contain_text("Pinned")
         self.page.get_by_label("Search").fill("LATE")

@@ -28,6 +28,10 @@ def png(width: int, height: int) -> bytes:
     return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", head) + chunk(b"IDAT", pixels) + chunk(b"IEND", b"")
 
 
+def shortened(cid: str) -> str:
+    return f"{cid[:10]}…{cid[-7:]}"
+
+
 class Tenant(ConsoleStory):
     @classmethod
     def setUpClass(cls) -> None:
@@ -235,9 +239,8 @@ class Tenant(ConsoleStory):
         a, b, c = map(cid_of, "abc")
         self.enter("Pins")
         self.click("Add pins")
-        self.dialog.get_by_label("CIDs").fill(f"{a},{b},{c}")
-        self.dialog.locator("button.primary").click()
-        self.see("put one CID on each line")
+        self.submit("Review", closes=False, CIDs=f"{a},{b},typo")
+        self.see('"typo" is not one', self.dialog)
         self.expect_refusal(400)
         table = f"name,cid,ttl,colour\nfirst,ipfs://{a},1d,red\nsecond,{b},,\nsecond,{b},,\nthird,/ipfs/{c}/x,,"
         self.submit("Review", closes=False, CIDs=table, Tags="pasted")
@@ -249,6 +252,19 @@ class Tenant(ConsoleStory):
         made = {pin["name"]: (pin["cid"], pin["tags"], "expires" in pin) for pin in self.pins(self.owner)}
         self.assertEqual(made, {"first": (a, ["pasted"], True), "second": (b, ["pasted"], False)})
 
+    def test_cids_on_one_line_are_all_pinned(self) -> None:
+        a, b, c = cids = [cid_of(f"one line {n}") for n in range(3)]
+        self.p.cli("deny", "add", b)
+        self.enter("Pins")
+        self.click("Add pins")
+        self.submit("Review", closes=False, CIDs=f"{a},{b},{c},{a}")
+        expect(self.card("Review").locator("code")).to_have_text([shortened(cid) for cid in cids])
+        self.submit("Add", closes=False)
+        self.see(f"2 pins added, and 1 failed:\nLine 1, {shortened(b)}:")
+        self.p.cli("deny", "rm", b)
+        self.submit("Add")
+        self.assertEqual([(pin["cid"], pin.get("name")) for pin in self.pins(self.owner)], [(x, None) for x in (b, c, a)])
+
     def test_search_takes_what_people_paste(self) -> None:
         pin = self.pinned(b"wanted", name="wanted")
         self.pinned(b"other", name="other")
@@ -256,7 +272,7 @@ class Tenant(ConsoleStory):
         self.enter("Pins")
         names = self.page.locator("tbody a")
         for text in (
-            f"{cid[:10]}…{cid[-7:]}",
+            shortened(cid),
             f"ipfs://{cid}",
             f"https://gateway.example/ipfs/{cid}/a.txt?x=1",
             f"https://{cid}.ipfs.gateway.example/",
@@ -297,7 +313,7 @@ class Tenant(ConsoleStory):
         self.click("Remove safe\u202egpj.exe")
         self.assertIn("Remove safe\\u202egpj.exe? Its content", self.dialog.inner_text())
         self.submit("Cancel")
-        self.follow(f"{blank['cid'][:10]}…{blank['cid'][-7:]}")
+        self.follow(shortened(blank["cid"]))
         self.see(blank["id"])
 
     def test_events_have_names_and_the_audit_log_starts_with_the_newest(self) -> None:
