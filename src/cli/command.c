@@ -482,7 +482,7 @@ static enum exit_code run_command(struct invocation *in, int argc, char **argv)
 	if (is_given(in, "help")) {
 		CLEANUP(buf_free) struct buf out = { 0 };
 
-		help_command(&out, command);
+		help_command(&out, command, false);
 		fwrite(out.ptr, 1, out.len, stdout);
 		return EXIT_DONE;
 	}

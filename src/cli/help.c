@@ -217,7 +217,7 @@ static bool is_server(const struct command *c)
 }
 
 /* The options that most installations set. */
-static bool is_common(const struct option_row *row)
+static bool is_common(const struct command *c, const struct option_row *row)
 {
 	static const char *const names[] = {
 		"data",
@@ -237,7 +237,7 @@ static bool is_common(const struct option_row *row)
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
 		if (strcmp(row->name, names[i]) == 0)
 			return true;
-	return false;
+	return strcmp(c->words, "cluster") == 0 && strcmp(row->name, "nats.urls") == 0;
 }
 
 static void put_row(struct buf *out, const struct option_row *row, struct arena *mem)
@@ -248,15 +248,20 @@ static void put_row(struct buf *out, const struct option_row *row, struct arena 
 		   row_help(row, mem));
 }
 
-/* The common options, and then the others under the first part of their names. */
-static void put_server_options(struct buf *out, struct arena *mem)
+/* The common options, and with `every_option` the others under the first part of their names. */
+static void put_server_options(struct buf *out, const struct command *c, bool every_option,
+			       struct arena *mem)
 {
 	bool *listed = arena_new_array(mem, bool, n_option_rows);
 
 	for (size_t i = 0; i < n_option_rows; i++) {
-		listed[i] = is_common(&option_rows[i]);
+		listed[i] = is_common(c, &option_rows[i]);
 		if (listed[i])
 			put_row(out, &option_rows[i], mem);
+	}
+	if (!every_option) {
+		buf_printf(out, "\n`pinfold help %s` lists every option.\n", c->words);
+		return;
 	}
 	for (size_t i = 0; i < n_option_rows; i++) {
 		const char *name = option_rows[i].name;
@@ -276,10 +281,6 @@ static void put_server_options(struct buf *out, struct arena *mem)
 
 static void put_config_options(struct buf *out, const struct command *c, struct arena *mem)
 {
-	if (is_server(c)) {
-		put_server_options(out, mem);
-		return;
-	}
 	buf_add_byte(out, '\n');
 	put_words_of(out, "Configuration options (`pinfold config doc` lists all):", 0, 0,
 		     help_width());
@@ -288,7 +289,7 @@ static void put_config_options(struct buf *out, const struct command *c, struct 
 			put_row(out, &option_rows[i], mem);
 }
 
-void help_command(struct buf *out, const struct command *c)
+void help_command(struct buf *out, const struct command *c, bool every_option)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct command_option *o;
@@ -315,7 +316,9 @@ void help_command(struct buf *out, const struct command *c)
 		buf_add_str(out, i == own ? "\nCommon options:\n" : "");
 		put_option(out, o, mem);
 	}
-	if (c->takes & TAKES_CONFIG)
+	if (is_server(c))
+		put_server_options(out, c, every_option, mem);
+	else if (c->takes & TAKES_CONFIG)
 		put_config_options(out, c, mem);
 }
 

@@ -42,9 +42,14 @@ class Tasks(servers.Story):
 
     def test_server_help_starts_with_the_common_options(self) -> None:
         for command in ("up", "cluster"):
-            text = self.p.cli(command, "--help").stdout
+            short, text = self.p.cli(command, "--help").stdout, self.p.cli("help", command).stdout
+            self.assertLess(len(short.splitlines()), 60)
+            self.assertIn(f"`pinfold help {command}`", short)
+            flags = re.findall(r"^  (--[\w-]+)", short, re.M)
+            self.assertEqual(re.findall(r"^  (--[\w-]+)", text, re.M)[: len(flags)], flags)
+            self.assertEqual("--nats" in flags, command == "cluster")
             for flag in ("--data", "--listen", "--owner-replicas-max", "--gateway-listen", "--log-level"):
-                self.assertIn(f"\n  {flag} ", "\n".join(text.splitlines()[:60]))
+                self.assertIn(flag, flags)
                 self.assertEqual(text.count(f"\n  {flag} "), 1)
             self.assertRegex(text, r"\nOptions of billing:\n  --billing-")
             self.assertEqual(text.count("Options of worker:"), 1)

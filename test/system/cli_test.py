@@ -229,12 +229,13 @@ class Usage(Case):
         self.assertEqual(pathlib.Path(self.home.name, "done").read_text().split(), ["pinfold", "pin", "update", "--replicas"])
 
     def test_help_breaks_between_words_and_tells_values_and_defaults(self):
-        for args in (["help"], ["help", "--all"], ["up", "--help"], ["pin", "add", "-h"], ["store", "import", "-h"]):
+        for args in (["help"], ["help", "--all"], ["up", "--help"], ["help", "up"], ["pin", "add", "-h"],
+                     ["store", "import", "-h"]):
             for columns, text in ((80, self.run_it(*args).stdout), (60, self.on_terminal(*args)), (48, self.on_terminal(*args, columns=48))):
                 for line in text.splitlines():
                     if not line.startswith(("  -", "Usage:")):  # what is typed stays in one piece
                         self.assertLessEqual(len(line), columns)
-        words = " ".join(self.run_it("up", "--help").stdout.split())
+        words = " ".join(self.run_it("help", "up").stdout.split())
         self.assertIn("--log-level debug|info|warn|error Lowest level to log", words)
         self.assertRegex(words, r"--data PATH Data directory, which holds the embedded store and admin.key. Default: ~/.pinfold.")
         self.assertRegex(words, r"--worker-stall-timeout DURATION [^-]* Default: \d+m.")

@@ -22,7 +22,7 @@ enum exit_code cmd_help(struct invocation *in)
 	n = strlen(words);
 	for (size_t i = 0; i < n_commands; i++) {
 		if (!strcmp(commands[i].words, words)) {
-			help_command(&out, &commands[i]);
+			help_command(&out, &commands[i], true);
 			return print(&out);
 		}
 		group = group ||
