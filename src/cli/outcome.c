@@ -38,7 +38,6 @@ static const struct outcome for_the_command[] = {
 	{ "logout", "Signed out." },
 	{ "totp disable", "Removed the second factor." },
 	{ "role add", "Granted the roles to {}." },
-	{ "role rm", "Removed roles of {}." },
 	{ "policy set", "Replaced the policy." },
 	{ "policy rm", "Removed the policy." },
 	{ "audit erase", "Erased the personal fields in the audit records of {}." },

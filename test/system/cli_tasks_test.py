@@ -4,10 +4,30 @@ import json
 import os
 import pty
 import re
+import select
+import socket
 import subprocess
 
 import servers
+from distributed import Proxy
 from servers import Pinfold, cid_of, until
+
+
+class LosesReply(Proxy):
+    """Passes the nth bulk removal to the server, and closes the connection instead of passing on the reply."""
+
+    def __init__(self, target: int, n: int) -> None:
+        self.left = n
+        super().__init__(target)
+
+    def relay(self, client: socket.socket, server: socket.socket) -> None:
+        while True:
+            for source in select.select([client, server], [], [])[0]:
+                data = source.recv(65536)
+                self.left -= data.startswith(b"POST /v1/bulk/delete")
+                if not data or (source is server and self.left <= 0):
+                    return
+                (server if source is client else client).sendall(data)
 
 
 class Tasks(servers.Story):
@@ -75,6 +95,31 @@ class Tasks(servers.Story):
         self.assertEqual((done.stdout, done.stderr), ("", "Removed 1100 pins.\n"))
         self.assertEqual((self.tags("bulk"), self.tags("bystander")), (["new", "new"], ["old"]))
 
+    def test_pin_rm_goes_on_after_a_refusal_and_reports_each_pin_as_json(self) -> None:
+        key = self.p.owner_key("guarded")
+        pins = [self.p.pin(cid_of(name), key, name=name, tags=[name, "all"]) for name in ("first", "kept", "last")]
+        rule = {"id": "keep", "actions": ["pins:delete"], "when": [{"attr": "name", "op": "prefix", "value": "kept"}]}
+        self.p.cli("policy", "set", "-", "--owner", "guarded", stdin=json.dumps({"rules": [rule]}))
+        out = self.p.cli("pin", "rm", "--tag", "all", "--yes", "--json", code=1, PINFOLD_KEY=key)
+        results = [(line["id"], "error" in line) for line in map(json.loads, out.stdout.splitlines())]
+        self.assertEqual(results, [(pin, pin == pins[1]) for pin in reversed(pins)])
+        self.assertRegex(out.stderr, rf"^pinfold: pin {pins[1]}: .*rule keep.*\nRemoved 2 pins; 1 refused.\n$")
+        link = f"https://gateway.example/ipfs/{cid_of('kept')}"
+        self.assertIn(pins[1], self.p.cli("pin", "rm", "--cid", link, "--dry-run", PINFOLD_KEY=key).stdout)
+
+    def test_pin_rm_says_what_is_unknown_when_the_connection_breaks(self) -> None:
+        self.add("cut", 1100, "old")
+        args = ("pin", "rm", "--owner", "cut", "--tag", "old", "--yes")
+        for calls, said in (
+            (1, "Removed 0 pins; 1000 may or may not have been removed."),
+            (2, r"Removed \d+ pins; \d+ may or may not have been removed."),
+        ):
+            self.add("cut", 1100 - len(self.tags("cut")), "old")
+            out = self.p.cli(*args, code=3, PINFOLD_SERVER=f"http://127.0.0.1:{LosesReply(self.p.port, calls).port}")
+            self.assertRegex(out.stderr, f"{said}\nMore pins may match. Run the command again.\n$")
+        self.p.cli(*args)
+        self.assertEqual(self.tags("cut"), [])
+
     def test_pin_rm_across_owners_needs_an_admin(self) -> None:
         for owner in ("first", "second"):
             self.add(owner, 2, "shared")
@@ -100,6 +145,7 @@ class Tasks(servers.Story):
             ["--tag", "", "--tag", "kept", "--yes"],
             ["--name", "", "--match", "partial", "--yes"],
             ["--all", "--tag", "kept", "--yes"],
+            ["--before", "2001-01-01", "--before", "2999-01-01", "--yes"],
             [cid, "--dry-run"],
             [cid, "--tag", "other", "--yes"],
             ["-", "--dry-run"],
@@ -112,16 +158,21 @@ class Tasks(servers.Story):
     def test_changes_are_reported_on_stderr(self) -> None:
         key = self.p.ask("POST", "/v1/keys", {"scope": "read", "owner": "report"}).json["id"]
         cid = cid_of("reported")
+        self.p.cli("price", "set", "flat", "--currency", "USD", "--rate", "0", "--minimum", "310")
         for args, said, is_silent in (
             (["pin", "add", cid], "Added 1 pin.", False),
             (["pin", "update", cid, "--name", "a\x1b[2Jb"], f"Updated pin {cid}.", False),
             (["pin", "rm", "a\x1b[2Jb"], "Removed pin a?[2Jb.", True),
             (["role", "add", f"key:{key}", "auditor"], f"Granted the roles to key:{key}.", False),
-            (["role", "rm", f"key:{key}"], f"Removed roles of key:{key}.", True),
+            (["role", "rm", f"key:{key}", "viewer"], f"key:{key} now has the role auditor for owner report.", False),
+            (["role", "rm", f"key:{key}"], f"Removed the roles of key:{key}.", True),
+            (["role", "rm", f"key:{key}", "viewer"], f"key:{key} now has no role for owner report.", False),
             (["key", "revoke", key], f"Revoked key {key}.", True),
             (["deny", "add", cid], f"Added {cid} to the deny list.", False),
             (["deny", "rm", cid], f"Removed {cid} from the deny list.", True),
             (["node", "gc", "1"], "Scheduled a garbage collection on node 1.", True),
+            (["price", "assign", "flat"], "Assigned price flat.", True),
+            (["invoice", "issue"], "Issued 1 invoice.", False),
             (["usage", "recompute"], "Recomputed the daily usage.", True),
         ):
             out = self.p.cli(*args, "--owner", "report")

@@ -3,6 +3,7 @@
 #include "cli/cmd/cmd_pin.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
+#include "cli/outcome.h"
 
 #define POLICY_MAX ((size_t)1 << 20)
 
@@ -78,6 +79,17 @@ enum exit_code cmd_auth_can_i(struct invocation *in)
 }
 
 /* `change` is "add" or "remove".  Without roles, the membership is removed. */
+/* Removing a role that the subject does not have succeeds, so this claims no change. */
+static void say_remaining_roles(const struct invocation *in, const json_t *membership)
+{
+	const char *roles = member_list(in->mem, membership, "roles");
+	const char *owner = member(in->mem, membership, "owner", NULL);
+
+	say_done(in, "%s now has %s%s for %s%s.", text_cleaned(in->args[0], in->mem),
+		 *roles ? "the role " : "no role", text_cleaned(roles, in->mem),
+		 owner ? "owner " : "all owners", text_cleaned(owner ? owner : "", in->mem));
+}
+
 static enum exit_code change_roles(struct invocation *in, const char *change)
 {
 	CLEANUP(json) json_t *body = json_pack("{s[]}", change), *reply = NULL;
@@ -89,8 +101,13 @@ static enum exit_code change_roles(struct invocation *in, const char *change)
 		return code;
 	path = arena_printf(in->mem, "/v1/members/%s%s", client_escape(&client, in->args[0]),
 			    owner_query(in));
-	if (in->n_args == 1)
-		return client_call(&client, "DELETE", path, NULL, NULL);
+	if (in->n_args == 1) {
+		code = client_call(&client, "DELETE", path, NULL, NULL);
+		if (!code)
+			say_done(in, "Removed the roles of %s.",
+				 text_cleaned(in->args[0], in->mem));
+		return code;
+	}
 	for (size_t i = 1; i < in->n_args; i++)
 		json_array_append_new(json_object_get(body, change),
 				      json_string(text_cleaned(in->args[i], in->mem)));
@@ -103,6 +120,8 @@ static enum exit_code change_roles(struct invocation *in, const char *change)
 		print_object(&client, reply, member_columns, ARRAY_LEN(member_columns));
 		if (!client.json)
 			print_object(&client, reply, &owner, 1);
+		if (strcmp(change, "remove") == 0)
+			say_remaining_roles(in, reply);
 	}
 	return code;
 }

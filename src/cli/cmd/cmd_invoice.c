@@ -5,6 +5,7 @@
 #include "cli/cmd/billing_call.h"
 #include "cli/commands.h"
 #include "cli/invoice_page.h"
+#include "cli/outcome.h"
 
 #define POLL_US     200000
 #define QUIET_POLLS 300 /* without progress, until it says what may be wrong */
@@ -120,12 +121,22 @@ enum exit_code cmd_invoice_preview(struct invocation *in)
 						       show_invoice });
 }
 
+static enum exit_code show_issued(struct client *client, const json_t *reply)
+{
+	const json_t *list = json_object_get(reply, "invoices");
+	const enum exit_code code = (list ? show_invoices : show_invoice)(client, reply);
+	const size_t n = list ? json_array_size(list) : 1;
+
+	say_done(client->in, "Issued %zu invoice%s.", n, n == 1 ? "" : "s");
+	return code;
+}
+
 enum exit_code cmd_invoice_issue(struct invocation *in)
 {
 	if (is_given(in, "all-owners"))
 		return billing_call(in, (struct billing_call){ "POST", "/v1/invoices", NULL,
-							       show_invoices, "invoices" });
-	return billing_call(in, (struct billing_call){ "POST", "/v1/invoices", NULL, show_invoice,
+							       show_issued, "invoices" });
+	return billing_call(in, (struct billing_call){ "POST", "/v1/invoices", NULL, show_issued,
 						       .creates_owner = true });
 }
 

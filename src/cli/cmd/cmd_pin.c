@@ -469,9 +469,12 @@ const char *pin_list_query(struct client *client, size_t first_arg)
 		struct texts values = given_all(in, filters[i].name);
 		const char *joined = given(in, filters[i].name);
 
-		for (size_t k = 0; filters[i].list && k < values.n; k++)
-			joined = k ? arena_printf(in->mem, "%s,%s", joined, values.items[k])
-				   : values.items[k];
+		for (size_t k = 0; filters[i].list && k < values.n; k++) {
+			const char *value =
+				i == 0 ? plain_cid(values.items[k], in->mem) : values.items[k];
+
+			joined = k ? arena_printf(in->mem, "%s,%s", joined, value) : value;
+		}
 		for (size_t k = first_arg; i == 0 && k < in->n_args; k++) {
 			const char *cid = plain_cid(in->args[k], in->mem);
 

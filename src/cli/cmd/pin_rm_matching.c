@@ -5,8 +5,11 @@
 
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/listing.h"
 #include "cli/progress.h"
 #include "cli/table.h"
+
+#define OUTCOME_UNKNOWN 504
 
 static const char *const filters[] = { "cid",    "status", "name",           "tag",
 				       "before", "after",  "expires-before", "peer" };
@@ -33,6 +36,22 @@ bool pin_rm_is_by_filter(const struct invocation *in)
 	       is_given(in, "match") || is_given(in, "all-owners");
 }
 
+/* Of a filter that takes one value, only the last would count. */
+static const char *repeated_filter(const struct invocation *in)
+{
+	static const char *const single[] = { "name", "before", "after", "expires-before", "peer" };
+
+	for (size_t i = 0; i < ARRAY_LEN(single); i++) {
+		size_t times = 0;
+
+		for (size_t k = 0; k < in->n_given; k++)
+			times += strcmp(in->given[k].name, single[i]) == 0;
+		if (times > 1)
+			return single[i];
+	}
+	return NULL;
+}
+
 /* An empty filter, such as an unset shell variable, would match more than was meant. */
 static enum exit_code check_options(const struct invocation *in)
 {
@@ -48,6 +67,8 @@ static enum exit_code check_options(const struct invocation *in)
 	for (const struct given_option *o = in->given; o < in->given + in->n_given; o++)
 		if (is_filter(o->name) && !o->value[strspn(o->value, ",")])
 			return usage_error(in, "--%s is empty", o->name);
+	if (repeated_filter(in))
+		return usage_error(in, "--%s can be given only once", repeated_filter(in));
 	if (!is_given(in, "yes") && !is_given(in, "dry-run"))
 		return usage_error(in, "add --dry-run to list the matching pins, or --yes to "
 				       "remove them");
@@ -60,9 +81,22 @@ struct removal {
 	size_t answered;  /* how many of them have a result */
 	uint64_t removed; /* or listed, in a dry run */
 	uint64_t gone, refused;
+	uint64_t unknown; /* sent, and not known to be removed or kept */
 	struct progress progress;
 	unsigned widths[TABLE_COLUMNS_MAX];
 };
+
+/* A line number would refer to a batch that the user never sees, so the pin is named instead. */
+static void print_result(const json_t *pin, const json_t *result)
+{
+	CLEANUP(json) json_t *line = json_deep_copy(result);
+
+	json_object_del(line, "line");
+	json_object_set(line, "id", json_object_get(pin, "id"));
+	json_object_set(line, "cid", json_object_get(pin, "cid"));
+	json_object_set(line, "owner", json_object_get(pin, "owner"));
+	print_json(line);
+}
 
 static void take_result(void *ctx, const json_t *result)
 {
@@ -70,14 +104,18 @@ static void take_result(void *ctx, const json_t *result)
 	struct removal *r = ctx;
 	const json_t *pin = json_array_get(r->pins, r->answered++);
 	const json_t *error = json_object_get(result, "error");
+	const json_int_t status = json_integer_value(json_object_get(result, "status"));
 
+	if (r->client.json)
+		print_result(pin, result);
 	client_count_copies(&r->client, result);
 	if (!error) {
 		r->removed++;
-	} else if (json_integer_value(json_object_get(result, "status")) == 404) {
+	} else if (status == 404) {
 		r->gone++;
 	} else {
-		r->refused++;
+		r->unknown += status == OUTCOME_UNKNOWN;
+		r->refused += status != OUTCOME_UNKNOWN;
 		progress_clear(&r->progress);
 		(void)fprintf(
 			stderr, "pinfold: pin %s: %s\n", member(mem, pin, "id", "?"),
@@ -85,6 +123,15 @@ static void take_result(void *ctx, const json_t *result)
 				     mem));
 	}
 	progress_show(&r->progress, r->removed, r->refused, -1);
+}
+
+/* True if the server has turned down the last call as a whole. */
+static bool is_refusal(const struct client *client)
+{
+	long status = 0;
+
+	curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
+	return status / 100 == 4;
 }
 
 /* Removes the next pins of the page that have one owner, in one bulk call. */
@@ -105,10 +152,10 @@ static enum exit_code remove_batch(struct removal *r)
 	r->client.owner = owner ? owner : own;
 	code = client_post_lines(&r->client, "/v1/bulk/delete", buf_slice(&lines), take_result, r);
 	r->client.owner = own;
+	if (!is_refusal(&r->client) && r->answered < end)
+		r->unknown += end - r->answered;
 	if (!code && r->answered != end) {
-		(void)fputs("pinfold: The server did not answer for every pin. Run the command "
-			    "again.\n",
-			    stderr);
+		(void)fputs("pinfold: The server did not answer for every pin.\n", stderr);
 		return EXIT_FAILED;
 	}
 	return code;
@@ -130,6 +177,28 @@ static enum exit_code take_page(void *ctx, json_t *pins)
 	return code;
 }
 
+static void print_count(uint64_t count, const char *what)
+{
+	if (count > 0)
+		(void)fprintf(stderr, "; %" PRIu64 " %s", count, what);
+}
+
+static void print_summary(const struct removal *r, bool finished)
+{
+	const bool dry_run = is_given(r->client.in, "dry-run");
+
+	if (!finished && r->removed + r->gone + r->refused + r->unknown == 0)
+		return;
+	(void)fprintf(stderr, "%s %" PRIu64 " pin%s", dry_run ? "Would remove" : "Removed",
+		      r->removed, r->removed == 1 ? "" : "s");
+	print_count(r->gone, "already gone");
+	print_count(r->refused, "refused");
+	print_count(r->unknown, "may or may not have been removed");
+	(void)fputs(".\n", stderr);
+	if (!finished || r->unknown > 0)
+		(void)fputs("More pins may match. Run the command again.\n", stderr);
+}
+
 enum exit_code pin_rm_matching(struct invocation *in)
 {
 	struct removal r = { 0 };
@@ -143,15 +212,8 @@ enum exit_code pin_rm_matching(struct invocation *in)
 	code = pin_each_page(&r.client, 0, take_page, &r);
 	progress_clear(&r.progress);
 	(void)fflush(stdout);
-	if (!code || r.removed > 0)
-		(void)fprintf(stderr, "%s %" PRIu64 " pin%s.\n",
-			      is_given(in, "dry-run") ? "Would remove" : "Removed", r.removed,
-			      r.removed == 1 ? "" : "s");
-	if (r.gone > 0 || r.refused > 0)
-		(void)fprintf(stderr,
-			      "%" PRIu64 " were already gone, and %" PRIu64 " were refused.\n",
-			      r.gone, r.refused);
+	print_summary(&r, !code);
 	client_report_copies(&r.client);
 	client_close(&r.client);
-	return !code && r.refused > 0 ? EXIT_FAILED : code;
+	return !code && r.refused + r.unknown > 0 ? EXIT_FAILED : code;
 }
