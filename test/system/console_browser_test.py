@@ -79,9 +79,9 @@ class Pages(ConsoleStory):
         self.dialog.get_by_label("Drop files here").set_input_files(
             {"name": "chosen.txt", "mimeType": "text/plain", "buffer": b"chosen"})
         self.submit("Review", closes=False, CIDs=f"{cid_of('arrives later')} late block\n\nnot-a-cid")
-        self.submit("Add", closes=False)
-        self.see("1 pin added, and 1 failed:\nLine 3")
-        self.submit("Add", CIDs="")
+        for text in ("1 pin found", "Line 3", "not-a-cid"):
+            self.see(text, self.card("Review"))
+        self.submit("Add")
         expect(self.row("chosen.txt")).to_contain_text("Pinned")
         self.page.get_by_label("Search").fill("LATE")
         expect(self.row("chosen.txt")).to_have_count(0)

@@ -56,8 +56,11 @@ class Routes(servers.Story):
         self.assertEqual([remark["line"] for remark in table["refused"]], [5])
         self.assertIn("colour", table["notes"][0]["detail"])
         self.assertEqual(len(parse(json.dumps([a, b, c])).json["entries"]), 3)
+        for text in (f"{a}\nhello world", f'{a}\n{{"cid": 7}}', f'{a}\n{{"name": "none"}}'):
+            found = parse(text).json
+            self.assertEqual((len(found["entries"]), [remark["line"] for remark in found["refused"]]), (1, [2]))
         self.assertEqual(parse("").json, {"entries": [], "refused": [], "notes": []})
-        self.assertEqual([entry["pin"] for entry in parse(f"{a},{b},{c}").json["entries"]], [{"cid": x} for x in (a, b, c)])
+        self.assertEqual(parse(f"{a},{b},{c}").json["entries"], [{"line": 1, "pin": {"cid": x}} for x in (a, b, c)])
         self.assertIn("several columns", parse(f"1,{a},x").json["detail"])
         self.assertIn("1001 lines cannot be read", parse(f"{a}\n" + f"/ipfs/{a}/x\n" * 1001).json["detail"])
         self.assertEqual(len(parse(f"{a}\n".encode() + b"\xff\x00\n").json["entries"]), 1)

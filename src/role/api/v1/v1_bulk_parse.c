@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "interop/list_reader.h"
+#include "model/cid.h"
 #include "role/api/call.h"
 
 /* A short line can cause a long message, so their number bounds the reply. */
@@ -23,19 +24,6 @@ static int append(const char *text, size_t len, void *buf)
 	return 0;
 }
 
-static void on_entry(void *ctx, uint64_t line, json_t *entry)
-{
-	CLEANUP(buf_free) struct buf text = { 0 };
-	struct reading *r = ctx;
-
-	(void)json_dump_callback(entry, append, &text, JSON_COMPACT);
-	json_begin_object(r->entries);
-	json_key_u64(r->entries, "line", line);
-	json_key(r->entries, "pin");
-	json_raw(r->entries, buf_slice(&text));
-	json_end_object(r->entries);
-}
-
 static void on_refused(void *ctx, uint64_t line, const char *why)
 {
 	struct reading *r = ctx;
@@ -43,6 +31,27 @@ static void on_refused(void *ctx, uint64_t line, const char *why)
 	if (r->n_refused++ < REFUSALS_MAX)
 		r->refused[r->n_refused - 1] =
 			(struct refusal){ line, arena_copy(r->mem, slice_str(why)) };
+}
+
+/* The reader passes on any text as a CID, but a review must not count that as a pin. */
+static void on_entry(void *ctx, uint64_t line, json_t *entry)
+{
+	const struct slice given = json_slice(json_object_get(entry, "cid"));
+	CLEANUP(buf_free) struct buf text = { 0 };
+	struct reading *r = ctx;
+	struct err why;
+	struct cid cid;
+
+	if (!cid_parse(given, &cid, NULL, &why)) {
+		on_refused(r, line, why.text);
+		return;
+	}
+	(void)json_dump_callback(entry, append, &text, JSON_COMPACT);
+	json_begin_object(r->entries);
+	json_key_u64(r->entries, "line", line);
+	json_key(r->entries, "pin");
+	json_raw(r->entries, buf_slice(&text));
+	json_end_object(r->entries);
 }
 
 static void write_remark(struct json_writer *w, uint64_t line, struct slice detail, uint64_t count)
