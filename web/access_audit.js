@@ -2,7 +2,7 @@
 import { get } from './api.js';
 import { choice, field, valuesOf } from './dialog.js';
 import { h } from './dom.js';
-import { absolute } from './format.js';
+import { absolute, count, shown } from './format.js';
 import { pagedPanel } from './live.js';
 import { me } from './session.js';
 import { badge, card, empty, table } from './widgets.js';
@@ -13,12 +13,15 @@ function absence(record) {
   return record.unreadable ? 'unreadable' : '–';
 }
 
-/** @param {Schemas['AuditRecord'][]} records */
-const recordTable = (records) => table(records, [
-  ['Time', (record) => h('time', { datetime: record.time }, absolute(record.time))],
+/** @param {Schemas['AuditRecord'][]} records @param {boolean} withOwner */
+const recordTable = (records, withOwner) => table(records, [
+  ['Time', (record) => [h('time', { datetime: record.time }, absolute(record.time)),
+    withOwner && h('small', { class: 'line' }, record.owner ? `Owner ${shown(record.owner, '', 24)}` : 'No owner')]],
   ['Subject', (record) => [h('code', {}, record.subject ?? absence(record)), h('small', { class: 'line' }, record.address)]],
   ['Action', (record) => [record.action, h('small', { class: 'line' }, record.operation)]],
   ['Target', (record) => [h('span', { class: 'clamp', title: record.target }, record.target || '–'),
+    record.target_lines !== undefined &&
+      h('small', { class: 'line' }, record.target_lines > 1 ? `Shortened from ${count(record.target_lines)} lines` : 'Shortened'),
     record.decision === 'denied' && h('small', { class: 'line' }, record.reason)], 'wide'],
   ['Result', (record) => badge(record.decision === 'granted' && record.outcome !== 'ok' ? record.outcome ?? '' : record.decision ?? '–')],
 ]);
@@ -37,9 +40,9 @@ export function auditTab(signal) {
     const { subject, since, show, all } = valuesOf(filters);
     const query = { subject, since, all_owners: all, changes: show === 'changes', decision: show === 'denied' && show, limit: 50 };
     list.replaceChildren(pagedPanel(signal, async (cursor) => {
-      const page = await get('/v1/audit', signal, { ...query, newest_first: true, cursor });
+      const page = await get('/v1/audit', signal, { ...query, newest_first: true, brief: true, cursor });
       return [page.records, page.next];
-    }, (records) => (records.length > 0 ? recordTable(records) : empty('No records match', 'Try a longer range.'))).element);
+    }, (records) => (records.length > 0 ? recordTable(records, Boolean(all)) : empty('No records match', 'Try a longer range.'))).element);
   }
 
   filters.onsubmit = (event) => event.preventDefault();

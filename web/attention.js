@@ -10,8 +10,7 @@ import { notice } from './widgets.js';
 
 const SHOWN = 5;
 const FULL_SHARE = 0.9;
-const INVOICE_PAGES = 10; // of 200 owners each
-const INVOICES_EVERY_MS = 60000;
+const INVOICES_EVERY_MS = 15000;
 
 /** @param {Child[]} items @param {number} [total] */
 const some = (items, total = items.length) => [items.slice(0, SHOWN).map((item, i) => [i > 0 && ', ', item]),
@@ -86,29 +85,16 @@ async function drains(peers, signal) {
       'info')];
 }
 
-/** @param {AbortSignal} signal */
-async function countOverdue(signal) {
-  let [overdue, cursor] = [0, ''];
-  for (let pages = 0; pages === 0 || (cursor && pages < INVOICE_PAGES); pages++) {
-    const page = await call('GET', '/v1/invoices', { signal, query: { all_owners: true, status: 'past_due', cursor } });
-    overdue += page.invoices.length;
-    cursor = page.next;
-  }
-  return { overdue, complete: !cursor };
-}
-
-/** @param {{overdue: number, complete: boolean}} found */
-const invoices = ({ overdue, complete }) => [(overdue > 0 || !complete) && notice([
-  overdue > 0 ? h('strong', {}, `${complete ? '' : 'At least '}${plural(overdue, 'invoice is', 'invoices are')} overdue. `)
-    : 'There are too many owners to check all invoices here. ',
-  h('a', { href: '#/billing/invoices?status=past_due' }, 'Show overdue invoices')], overdue > 0 ? 'warn' : 'info')];
+/** @param {{invoices: number}} overdue */
+const invoices = ({ invoices: n }) => [n > 0 && notice([h('strong', {}, `${plural(n, 'invoice is', 'invoices are')} overdue. `),
+  h('a', { href: '#/billing/invoices?status=past_due' }, 'Show overdue invoices')])];
 
 /**
  * Returns the function that loads the list.  A check that fails is reported, and hides no other.
  * @param {AbortSignal} signal @param {() => Promise<Schemas['Summary']>} summary @param {() => Promise<Peer[]>} peers
  */
 export function attention(signal, summary, peers) {
-  const overdue = cached(() => countOverdue(signal), INVOICES_EVERY_MS);
+  const overdue = cached(() => get('/v1/billing/overdue', signal), INVOICES_EVERY_MS);
   /** @type {[string, false | (() => Promise<Child[]>)][]} */
   const checks = [
     ['Pins', can('cluster:read') && (async () => pins(await summary()))],

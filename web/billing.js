@@ -60,14 +60,16 @@ function invoicesTab(signal, initial) {
     const { owner, status } = valuesOf(filters);
     const address = withQuery('#/billing/invoices', { owner, status });
     if (address === applied || !filters.reportValidity()) return;
-    const query = { all_owners: !owner, status: status !== 'any' && status };
+    const query = { all_owners: !owner, status: status !== 'any' && status, limit: 50 };
     applied = address;
     history.replaceState(null, '', address);
-    /** @type {Panel} */
-    const view = pagedPanel(signal, slices(async (cursor) => {
+    /** @param {string} [cursor] @returns {Promise<[Invoice[], string | undefined]>} */
+    const fetchPage = async (cursor) => {
       const page = await call('GET', '/v1/invoices', { signal, owner, query: { ...query, cursor } });
       return [page.invoices, page.next];
-    }), (/** @type {Invoice[]} */ invoices) =>
+    };
+    /** @type {Panel} */
+    const view = pagedPanel(signal, owner ? slices(fetchPage) : fetchPage, (invoices) =>
       (invoices.length > 0 ? invoiceTable(invoices, () => view.refresh()) : empty('No invoices match')));
     list.replaceChildren(view.element);
   }

@@ -218,6 +218,8 @@ class Pages(ConsoleStory):
         self.follow("Audit log")
         self.see("POST /v1/keys")
         self.check("audit")
+        self.page.get_by_label("Owners").select_option("All owners")
+        expect(self.row("DELETE /v1/keys").first).to_contain_text("Owner team")
 
     def test_a_viewer_sees_no_control_that_it_cannot_use(self):
         self.pinned("readers", b"read only", name="shared")

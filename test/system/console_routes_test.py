@@ -93,6 +93,38 @@ class Routes(servers.Story):
         self.assertEqual(p.ask("GET", "/v1/audit", newest_first="yes").status, 400)
         self.assertEqual(p.ask("GET", "/v1/audit", newest_first="true", cursor="x").status, 400)
 
+    def test_a_brief_audit_record_has_a_short_target(self) -> None:
+        p = self.serve()
+        p.cli("pin", "add", "-", stdin="".join(cid_of(n) + "\n" for n in range(20)))
+        for padding in range(3):  # the cut falls on each byte of a character
+            pin = p.pin(cid_of("renamed"))
+            p.ask("PATCH", f"/v1/pins/{pin}", {"name": "x" * padding + "€" * 200})
+        query = {"action": "pins:write", "changes": "true"}
+        whole, brief = (p.ask("GET", "/v1/audit", **query, brief=flag).json["records"] for flag in ("false", "true"))
+        self.assertGreaterEqual(sum("target_lines" in record for record in brief), 4)
+        for long, short in zip(whole, brief, strict=True):
+            target, lines = short.pop("target"), short.pop("target_lines", None)
+            self.assertTrue(long["target"].startswith(target) and 0 < len(target.encode()) <= 400, target)
+            self.assertEqual(lines, None if target == long["target"] else len(long["target"].splitlines()))
+            self.assertEqual(short | {"target": long["target"]}, long)
+
+    def test_a_tenant_learns_nothing_of_another(self) -> None:
+        p = self.serve()
+        own, other = (
+            p.cli("key", "create", "--owner", name, "--role", "owner-admin,billing").stdout.strip() for name in "ab"
+        )
+        pins = [p.pin(cid_of("shared"), key) for key in (own, other)]
+        for path in ("summary", "billing/overdue", "owners?usage=true"):
+            self.assertEqual(p.ask("GET", f"/v1/{path}", key=own).status, 403, path)
+        for path in (f"pins/{pins[1]}", "pins", "audit", "invoices"):
+            self.assertEqual(p.ask("GET", f"/v1/{path}", key=own, all_owners="true").status, 403, path)
+        self.assertNotIn("copies", p.ask("GET", "/v1/peers", key=own, copies="true", limit=1).json["peers"][0])
+        query = {"newest_first": "true", "brief": "true", "action": "pins:write"}
+        seen = p.ask("GET", "/v1/audit", key=own, **query).body.decode()
+        self.assertEqual([pin in seen for pin in pins], [True, False])
+        self.assertEqual(p.ask("GET", f"/v1/pins/{pins[1]}", all_owners="true").json["owner"], "b")
+        self.assertEqual(p.ask("GET", "/v1/billing/overdue").json, {"invoices": 0})
+
     def test_nodes_are_paged_and_searched(self) -> None:
         p = self.serve()
         for n in range(4):
@@ -103,6 +135,19 @@ class Routes(servers.Story):
         self.assertNotIn("next", second)
         self.assertEqual(len(p.peers()), 5)
         self.assertEqual(p.ask("GET", "/v1/peers", cursor="x").status, 400)
+
+    def test_the_invoices_of_all_owners_are_paged_by_their_number(self) -> None:
+        p = self.serve()
+        p.cli("price", "set", "default", "--currency", "USD", "--rate", "0", "--minimum", "310")
+        for owner in "bcdef":
+            p.cli("invoice", "issue", "--owner", owner)
+        pages, cursor = [], {}
+        for _ in range(3):
+            page = p.ask("GET", "/v1/invoices", all_owners="true", limit=2, **cursor).json
+            pages.append("".join(invoice["owner"] for invoice in page["invoices"]))
+            cursor = {"cursor": page.get("next")}
+        self.assertEqual((pages, cursor), (["bc", "de", "f"], {"cursor": None}))
+        self.assertEqual(len(p.ask("GET", "/v1/invoices", all_owners="true").json["invoices"]), 5)
 
     def test_owners_are_listed_with_their_usage(self) -> None:
         p = self.serve()

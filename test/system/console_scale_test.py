@@ -6,8 +6,8 @@ from playwright.sync_api import Request
 from servers import Pinfold, cid_of, peer_id
 
 OWNERS, NODES, PINS = 1000, 200, 100_000
-MOST_REQUESTS, MOST_BYTES, MOST_ELEMENTS = 20, 200_000, 2500
-AUDIT_BYTES = 5 << 20  # a record of a bulk call lists its pins, and the server ends a page after 4 MiB
+MOST_REQUESTS, MOST_BYTES, MOST_ELEMENTS = 7, 50_000, 2000
+OVERVIEW_BYTES = 100_000  # it sums up all nodes
 
 
 class Scale(ConsoleStory):
@@ -40,7 +40,8 @@ class Scale(ConsoleStory):
         self.page.remove_listener("requestfinished", note)
         expect(self.page.get_by_role("alert")).to_have_count(0)
         self.assertTrue(0 < len(sizes) <= MOST_REQUESTS, (address, sizes))
-        self.assertLessEqual(sum(sizes.values()), AUDIT_BYTES if "audit" in address else MOST_BYTES, (address, sizes))
+        most_bytes = OVERVIEW_BYTES if address == "overview" else MOST_BYTES
+        self.assertLessEqual(sum(sizes.values()), most_bytes, (address, sizes))
         self.assertLessEqual(self.page.locator("*").count(), MOST_ELEMENTS, address)
 
     def test_every_page_is_bounded(self) -> None:
@@ -56,14 +57,14 @@ class Scale(ConsoleStory):
             ("billing/invoices", "owner-0000"),
             ("billing/prices", "default"),
             ("usage", "100,000"),
-            ("access/audit", "/v1/bulk/create"),
+            ("access/audit", "Shortened from"),
         ):
             with self.subTest(address):
                 self.visit(address, shown)
 
     def test_long_lists_are_paged_to_their_end(self) -> None:
         self.open("Billing")
-        for page in range(1, 6):  # beyond the 200 owners of one reply
+        for page in range(1, 6):
             self.see(f"Page {page}")
             self.click("Next")
         self.see("owner-0250")

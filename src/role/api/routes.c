@@ -160,6 +160,7 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/v1/billing/reconcile", ACTION_BILLING_READ, false, v1_reconcile },
 	{ METHOD_POST, "/v1/billing/reconcile", ACTION_BILLING_WRITE, false, v1_reconcile,
 	  REPEAT_SAME },
+	{ METHOD_GET, "/v1/billing/overdue", ACTION_BILLING_READ, false, v1_count_overdue },
 	{ METHOD_GET, "/v1/billing/open-invoices", ACTION_BILLING_READ, false,
 	  v1_list_open_invoices },
 	{ METHOD_POST, "/v1/billing/resume", ACTION_BILLING_WRITE, false, v1_resume_billing,

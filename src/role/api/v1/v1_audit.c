@@ -1,10 +1,13 @@
 /* /v1/audit: reads, verifies and erases from the audit log. */
+#include "base/text_input.h"
 #include "model/duration.h"
 #include "model/time_text.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "service/audit/search.h"
 #include "service/audit/verify.h"
+
+#define BRIEF_BYTES 400
 
 /* A time, or a duration before now.  *out stays as it is if the parameter is absent. */
 static bool read_time(struct call *c, const char *name, int64_t *out, struct err *err)
@@ -62,14 +65,35 @@ static void flush(struct call *c)
 		log_err(LOG_WARN, &err, c->route->pattern);
 }
 
+/* The target of a bulk call has a line for each pin.  It is cut after a line if one fits. */
+static void shorten_target(json_t *record)
+{
+	const struct slice target = json_slice(json_object_get(record, "target"));
+	const uint8_t *line_end;
+	size_t len = BRIEF_BYTES;
+
+	if (target.len <= BRIEF_BYTES)
+		return;
+	line_end = memrchr(target.ptr, '\n', BRIEF_BYTES);
+	if (line_end)
+		len = (size_t)(line_end - target.ptr);
+	while (len > 0 && (target.ptr[len] & 0xc0) == 0x80) /* within a character */
+		len--;
+	json_object_set_new(record, "target_lines",
+			    json_integer((json_int_t)slice_count(text_trim(target), '\n') + 1));
+	json_object_set_new(record, "target", json_stringn((const char *)target.ptr, len));
+}
+
 bool v1_list_audit(struct call *c, struct err *err)
 {
 	struct audit *audit = c->api->options.audit;
 	CLEANUP(json_decref) json_t *page = NULL;
 	struct audit_search search = { 0 };
 	struct query q;
+	bool brief;
 
 	if (!page_read(c, &q) || !owner_or_all(c, &search.owner) ||
+	    !v1_read_flag(c, "brief", &brief) ||
 	    !v1_read_flag(c, "newest_first", &search.newest_first))
 		return true;
 	if (slice_eq(search.owner, ALL_OWNERS))
@@ -80,6 +104,8 @@ bool v1_list_audit(struct call *c, struct err *err)
 		flush(c);
 	if (!read_search(c, &search, err) || !audit_search(audit, &search, &page, err))
 		return false;
+	for (size_t i = 0; brief && i < json_array_size(json_object_get(page, "records")); i++)
+		shorten_target(json_array_get(json_object_get(page, "records"), i));
 	json_object_set_new(page, "retention_days",
 			    json_integer(audit_options_of(audit)->retention_us / US_PER_DAY));
 	return reply_value(c, page);

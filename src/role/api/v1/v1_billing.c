@@ -63,12 +63,12 @@ static bool for_unlisted_owners(const struct documents *docs, owner_fn *fn, void
 	return true;
 }
 
-bool for_page_of_owners(struct call *c, bool unlisted, owner_fn *fn, void *ctx, json_t *reply,
-			struct err *err)
+bool for_owners_until(struct call *c, bool unlisted, owner_fn *fn, void *ctx, const bool *enough,
+		      json_t *reply, struct err *err)
 {
 	struct owner_row *rows;
 	struct slice cursor;
-	size_t n;
+	size_t n, done = 0;
 
 	if (!query_one(c->req->query, "cursor", c->mem, &cursor, err))
 		return false;
@@ -76,13 +76,19 @@ bool for_page_of_owners(struct call *c, bool unlisted, owner_fn *fn, void *ctx, 
 		return err_set(err, ERR_INVALID, "cursor is not one of this list");
 	if (!store_owners(c->api->options.store, cursor, OWNER_PAGE, c->mem, &rows, &n, err))
 		return false;
-	for (size_t i = 0; i < n; i++)
-		if (!fn(DOCS(c), rows[i].owner, ctx, err))
-			return err_wrap(err, "owner %.*s", SLICE_FMT(rows[i].owner));
-	if (n == OWNER_PAGE)
-		doc_set_text(reply, "next",
-			     (const char *)arena_copy(c->mem, rows[n - 1].owner).ptr);
-	return n == OWNER_PAGE || !unlisted || for_unlisted_owners(DOCS(c), fn, ctx, err);
+	for (; done < n && (done == 0 || !*enough); done++)
+		if (!fn(DOCS(c), rows[done].owner, ctx, err))
+			return err_wrap(err, "owner %.*s", SLICE_FMT(rows[done].owner));
+	if (done == n && n < OWNER_PAGE)
+		return !unlisted || for_unlisted_owners(DOCS(c), fn, ctx, err);
+	doc_set_text(reply, "next", (const char *)arena_copy(c->mem, rows[done - 1].owner).ptr);
+	return true;
+}
+
+bool for_page_of_owners(struct call *c, bool unlisted, owner_fn *fn, void *ctx, json_t *reply,
+			struct err *err)
+{
+	return for_owners_until(c, unlisted, fn, ctx, &(const bool){ false }, reply, err);
 }
 
 static bool read_day(struct call *c, const char *name, int64_t *out, struct err *err)

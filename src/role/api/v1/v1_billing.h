@@ -20,6 +20,10 @@ void call_invoice_changed(const struct call *c, const struct invoice *invoice);
 bool for_page_of_owners(struct call *c, bool unlisted, owner_fn *fn, void *ctx, json_t *reply,
 			struct err *err) MUST_CHECK;
 
+/* As for_page_of_owners(), but the page ends early once `fn` has set *enough. */
+bool for_owners_until(struct call *c, bool unlisted, owner_fn *fn, void *ctx, const bool *enough,
+		      json_t *reply, struct err *err) MUST_CHECK;
+
 route_handler v1_usage_daily, v1_usage_check, v1_usage_recompute;
 route_handler v1_list_prices, v1_add_price, v1_update_price, v1_remove_price, v1_assign_price;
 route_handler v1_list_invoices, v1_preview_invoice, v1_issue_invoice, v1_get_invoice,

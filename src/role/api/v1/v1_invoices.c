@@ -55,6 +55,8 @@ struct listing {
 	unsigned statuses;  /* bits; 0: all */
 	struct month month; /* zero: all */
 	json_t *invoices, *failures;
+	size_t limit; /* a page of all owners ends with the owner that reaches it; 0: none */
+	bool enough;
 };
 
 static bool read_statuses(struct call *c, unsigned *out, struct err *err)
@@ -84,7 +86,7 @@ static bool read_statuses(struct call *c, unsigned *out, struct err *err)
 static bool list_owner(const struct documents *docs, struct slice owner, void *ctx, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const struct listing *l = ctx;
+	struct listing *l = ctx;
 	struct ledger ledger;
 
 	if (!read_with_drafts(l->c, owner, mem, &ledger, err))
@@ -95,6 +97,7 @@ static bool list_owner(const struct documents *docs, struct slice owner, void *c
 		    (!l->month.end ||
 		     slice_starts_with(slice_str(day_text(l->month.first, mem)), inv->period)))
 			json_array_append_new(l->invoices, view_of(l->c, inv));
+	l->enough = l->limit > 0 && json_array_size(l->invoices) >= l->limit;
 	return true;
 }
 
@@ -103,12 +106,14 @@ bool v1_list_invoices(struct call *c, struct err *err)
 	CLEANUP(json_decref) json_t *reply = json_pack("{s[]}", "invoices");
 	struct listing l = { c, .invoices = json_object_get(reply, "invoices") };
 	struct slice owner;
+	struct query q;
 
-	if (!owner_or_all(c, &owner))
+	if (!owner_or_all(c, &owner) || !page_read(c, &q))
 		return true;
+	l.limit = q.limited ? (size_t)q.limit : 0;
 	return read_statuses(c, &l.statuses, err) && read_period(c, &l.month, err) &&
 	       (slice_eq(owner, ALL_OWNERS)
-			? for_page_of_owners(c, true, list_owner, &l, reply, err)
+			? for_owners_until(c, true, list_owner, &l, &l.enough, reply, err)
 			: list_owner(DOCS(c), owner, &l, err)) &&
 	       reply_new(c, TAKE(reply));
 }

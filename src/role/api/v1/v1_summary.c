@@ -1,6 +1,8 @@
-/* GET /v1/summary: the pins of the whole service, and those that need attention. */
+/* What needs attention in the whole service: GET /v1/summary and /v1/billing/overdue. */
 #include "role/api/pin_json.h"
+#include "role/api/v1/v1_billing.h"
 #include "role/api/v1/v1_risks.h"
+#include "service/billing/open_invoices.h"
 #include "service/endangered.h"
 
 void v1_write_totals(struct json_writer *w, const struct owner_usage *usage)
@@ -55,4 +57,22 @@ bool v1_summary(struct call *c, struct err *err)
 	json_key_bool(&w, "complete", found.complete);
 	json_end_object(&w);
 	return reply_json(c, 200);
+}
+
+static bool count_overdue(void *count, const struct open_invoice *entry, struct err *err UNUSED)
+{
+	*(json_int_t *)count += entry->summary.overdue;
+	return true;
+}
+
+/* Reads the queue of unsettled invoices, as the metric does, instead of each owner's ledger. */
+bool v1_count_overdue(struct call *c, struct err *err)
+{
+	json_int_t count = 0;
+
+	if (!is_seller(c))
+		return true;
+	c->target_owner = ALL_OWNERS;
+	return open_invoices_each(DOCS(c), count_overdue, &count, err) &&
+	       reply_new(c, json_pack("{sI}", "invoices", count));
 }
