@@ -32,6 +32,6 @@ export function denyTab(signal) {
     can('cluster:write') && ['Actions', (entry) => button('Allow', async () => await allow(entry) && view.refresh(),
       { of: entry.cid ?? entry.digest, class: 'small quiet' }), 'row-actions'],
   ])));
-  return card('Deny list', view.element,
+  return card('Deny list', [h('small', {}, 'This list applies to all owners.'), view.element],
     can('cluster:write') && button('Deny content', async () => await add() && view.refresh(), { class: 'primary' }));
 }

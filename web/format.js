@@ -57,10 +57,13 @@ export const pinName = (pin) => shown(pin.name, abbreviated(pin.cid));
 /** @param {Record<string, number>} [byStatus] */
 export const pinTotal = (byStatus = {}) => Object.values(byStatus).reduce((sum, n) => sum + n, 0);
 
+// A pin's CID is shown in the base in which it was given: 58, 32, 36 or 16.
+const BASE58 = '[1-9A-HJ-NP-Za-km-z]';
+const CID = `Qm${BASE58}{44}|z${BASE58}{47,}|ba[a-z2-7]{50,}|BA[A-Z2-7]{50,}|k[0-9a-z]{54,}|f01[0-9a-f]{68,}`;
 const CID_FORMS = [
   /^(?:(?:https?:\/\/[^/]+)?\/ipfs\/|ipfs:\/\/)(\w{8,})([/?#].*)?$/,
-  /^https?:\/\/(\w{40,})\.ipfs\.[^/?#]+([/?#].*)?$/,
-  /^(Qm[1-9A-HJ-NP-Za-km-z]{44}|ba[a-z2-7]{50,})(\/.*)?$/,
+  new RegExp(`^(?:https?://)?(${CID})\\.ipfs\\.[^/?#]+([/?#].*)?$`),
+  new RegExp(`^(?:\\S*?ipfs/)?(${CID})([/?#].*)?$`),
 ];
 
 /** The CID in a path, URL or gateway link.  With `isRoot`, a path below the CID does not count. @param {string} text */

@@ -24,14 +24,14 @@ function draw(spread, measure) {
     return h('span', { class: shade, title: `${prefix}: ${plural(bucket?.[measure] ?? 0, unit)}` });
   });
   const summary = `${plural(spread[measure], unit)} over ${PREFIXES} prefixes; ${count(spread.beyond_chance)} beyond normal variation.`;
-  const busiest = [...spread.buckets].sort((a, b) => b[measure] - a[measure]).slice(0, 4);
+  const busiest = spread.buckets.filter((bucket) => bucket[measure] > 0).sort((a, b) => b[measure] - a[measure]).slice(0, 4);
   return h('div', { class: 'heat' },
     h('div', { class: 'stack' },
       h('div', { class: 'heat-map', role: 'img', 'aria-label': summary }, cells),
       h('small', { class: 'heat-key' }, 'None', [0, 1, 2, 3, 4, 5].map((level) => h('span', { class: `level-${level}` })),
         'Over 3× mean', h('span', { class: 'hot' }), 'Outlier'),
       h('small', {}, summary)),
-    table(busiest, [['Busiest prefix', (bucket) => h('code', {}, bucket.prefix)],
+    busiest.length > 0 && table(busiest, [['Busiest prefix', (bucket) => h('code', {}, bucket.prefix)],
       ['Count', (bucket) => count(bucket[measure]), 'number'],
       ['To mean', (bucket) => `${rounded(bucket[`${measure}_ratio`])}×`, 'number']]));
 }

@@ -13,6 +13,19 @@ const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const visibilityChange = () =>
   new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true }));
 
+/** Settles once no button is held.  A control that is replaced between press and release would lose its click. */
+let released = Promise.resolve();
+
+addEventListener('pointerdown', () => {
+  const done = new AbortController();
+  const { signal } = done;
+  released = new Promise((resolve) => signal.addEventListener('abort', () => setTimeout(resolve))); // after the click
+  for (const type of ['pointerup', 'pointercancel', 'contextmenu', 'change', 'blur']) {
+    addEventListener(type, () => done.abort(), { signal });
+  }
+  addEventListener('pointermove', ({ buttons }) => buttons === 0 && done.abort(), { signal }); // a menu has taken the release
+});
+
 /**
  * An element that shows what `load` returns, with loading and error states.  After a failed refresh
  * the last content stays below the error.
@@ -41,7 +54,9 @@ export function panel(signal, load, everyMs) {
     clearTimeout(timer);
     timer = 0;
     try {
-      update(content, await load());
+      const fresh = await load();
+      await released;
+      update(content, fresh);
       update(problem);
       loaded = true;
     } catch (error) {

@@ -1,5 +1,5 @@
 // Adding a node, and the operator commands for one.
-import { call, path } from './api.js';
+import { ApiError, call, path } from './api.js';
 import { checkbox, confirmDialog, field, formDialog, toast } from './dialog.js';
 import { h } from './dom.js';
 import { commaList, peerName, plural } from './format.js';
@@ -61,7 +61,10 @@ async function remove(peer) {
     submit: 'Remove',
     danger: true,
     async run({ lost }) {
-      await (lost ? call('POST', path`/v1/peers/${peer.id}/forget`) : call('DELETE', path`/v1/peers/${peer.id}`));
+      await (lost ? call('POST', path`/v1/peers/${peer.id}/forget`) : call('DELETE', path`/v1/peers/${peer.id}`)).catch((error) => {
+        if (lost || !(error instanceof ApiError && error.status === 409)) throw error;
+        throw new Error(`${peerName(peer)} still has copies. Drain it first${peer.up ? '' : ', or give them up'}.`);
+      });
       toast('Node removed.');
     },
   });

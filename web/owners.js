@@ -25,8 +25,8 @@ const quotaValues = (owner) =>
 
 /** @param {Owner} [owner] */
 const quotaFields = (owner) => [h('div', { class: 'pair' },
-  field('Most pins', 'pins', { type: 'number', min: 0, value: quotaValues(owner).pins }),
-  field('Most GiB', 'size', { type: 'number', min: 0, step: 'any', value: quotaValues(owner).size })),
+  field('Pin limit', 'pins', { type: 'number', min: 0, value: quotaValues(owner).pins }),
+  field('Size limit in GiB', 'size', { type: 'number', min: 0, step: 'any', value: quotaValues(owner).size })),
 h('small', {}, '0 means unlimited, and an empty field the server’s default.')];
 
 /**
@@ -118,8 +118,8 @@ export function ownerPage({ arg, signal }) {
         }),
         can('owners:write') && button('Close owner', async () => await close(name) && location.assign('#/owners'), { class: 'caution' })]),
       card('Quota', facts({
-        Pins: count(pinTotal(usage.pins)), 'Most pins': owner.max_pins ? count(owner.max_pins) : 'Unlimited',
-        Stored: bytes(usage.bytes), 'Most stored': owner.max_bytes ? bytes(owner.max_bytes) : 'Unlimited',
+        Pins: count(pinTotal(usage.pins)), 'Pin limit': owner.max_pins ? count(owner.max_pins) : 'Unlimited',
+        Stored: bytes(usage.bytes), 'Size limit': owner.max_bytes ? bytes(owner.max_bytes) : 'Unlimited',
         'Default copies': owner.replicas && replicaRange(owner.replicas), 'Default lifetime': owner.ttl,
       }), can('owners:write') && button('Change quota', async () => await editQuota(name) && view.refresh())),
       account && card('Billing', facts({

@@ -111,6 +111,7 @@ export function addPins(dropped) {
         reviewed = list;
         update(review, understood(list));
         update(submit, 'Add');
+        review.scrollIntoView();
         return false;
       }
       if (picker.count() === 0 && !reviewed?.entries.length) throw new Error('Enter a CID or choose a file.');

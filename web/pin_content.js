@@ -107,7 +107,7 @@ export const contentPage = (ref, path, signal) => [
       symlink: () => h('p', {}, 'A symbolic link to ', h('code', {}, entry.target)),
     };
     return [
-      pageHeader(shown(names.at(-1), pinName(pin)), breadcrumbs(pin, names),
+      pageHeader(shown(names.at(-1), pinName(pin)), names.length > 0 && breadcrumbs(pin, names),
         button(entry.type === 'file' ? 'Download' : 'Download as CAR', () => download(pin, path))),
       card('Content', [copyable(entry.cid, 'CID'),
         views[/** @type {keyof typeof views} */ (entry.type)]?.() ?? empty('No preview', 'This content is not a file or a directory.')]),

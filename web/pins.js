@@ -129,6 +129,7 @@ export function pinsPage({ query, signal }) {
     field('Tag', 'tag', { value: query.get('tag') ?? '' }),
     seesAllPins() && choice('Owners', 'all', { '': 'This owner', true: 'All owners' }, query.get('all') ?? ''));
   const totals = panel(signal, async () => {
+    if (valuesOf(filters).all) return h('p', { class: 'muted' }, 'The pins of all owners.');
     const usage = await get('/v1/usage', signal);
     return h('p', { class: 'muted' }, 'Owner ', h('strong', {}, me().owner),
       ` has ${plural(pinTotal(usage.pins), 'pin')} with ${bytes(usage.bytes)} stored.`);
@@ -168,6 +169,7 @@ export function pinsPage({ query, signal }) {
   }
 
   filters.onsubmit = (event) => event.preventDefault();
+  filters.onchange = totals.refresh;
   filters.oninput = () => {
     clearTimeout(timer);
     timer = setTimeout(() => applyFilters(), 250);

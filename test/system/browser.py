@@ -101,6 +101,10 @@ class BrowserStory(servers.Story):
                               if v["impact"] in ("serious", "critical")], [], (name, view))
             self.assertEqual(page.evaluate("document.documentElement.scrollWidth"), size["width"], (name, view))
         page.set_viewport_size(DESKTOP)
+        self.await_frames()  # a click during the change of layout can miss
+
+    def await_frames(self):
+        self.page.evaluate("new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))")
 
     def set_theme(self, theme):
         self.page.emulate_media(color_scheme=theme)

@@ -197,6 +197,7 @@ class Pages(ConsoleStory):
         self.assertEqual(self.p.ask("GET", "/v1/usage", key=session["token"]).status, 401)
 
         self.follow("Deny list")
+        self.see("applies to all owners")
         self.click("Deny content")
         self.submit("Deny", CID=cid_of("denied"), Reason=MARKUP)
         self.assertEqual(self.p.ask("POST", "/v1/pins", {"cid": cid_of("denied")}, key).status, 403)

@@ -65,7 +65,7 @@ class Operator(ConsoleStory):
         self.click("Remove fra-1")
         self.see("It has the last copy of 1 pin.", self.dialog)
         self.submit("Remove", closes=False)
-        self.see("still has copies", self.dialog)
+        self.see("fra-1 still has copies. Drain it first, or give them up.", self.dialog)
         self.expect_refusal(409)
         self.dialog.get_by_label("gone for good").check()
         self.check("remove-node")
@@ -127,6 +127,7 @@ class Operator(ConsoleStory):
         self.pinned("globex", "photo")
         self.open("Pins")
         self.page.get_by_label("Owners").select_option("All owners")
+        self.see("The pins of all owners")
         for text, names in (
             (first["id"], ["report 2030"]),
             (f"ipfs://{second['cid']}", ["Report 2031"]),
@@ -166,10 +167,10 @@ class Operator(ConsoleStory):
         self.submit("Create", closes=False, Name="admin")
         self.see("already exists")
         self.dialog.get_by_label("Price").select_option("bulk")
-        self.submit("Create", Name=name, Most_GiB="1.5")
+        self.submit("Create", Name=name, Size_limit_in_GiB="1.5")
         self.see("bulk", self.card("Billing"))
         self.click("Change quota")
-        self.submit("Save", Most_pins="7")
+        self.submit("Save", Pin_limit="7")
         self.click("Change price")
         self.dialog.get_by_label("Price").select_option("default")
         self.submit("Save")

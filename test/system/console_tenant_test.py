@@ -111,6 +111,31 @@ class Tenant(ConsoleStory):
         self.p.process.send_signal(signal.SIGCONT)
         self.assertEqual(self.pins(self.owner), [])
 
+    def test_a_refused_upload_gives_the_reason(self) -> None:
+        self.enter("Pins")
+        self.click("Add pins")
+        self.dialog.get_by_label("Drop files here").set_input_files(self.folder({"big": bytes(40 << 20)}) / "big")
+        self.page.context.unroute_all()  # the reply must arrive while the browser is still sending
+        self.p.cli("owner", "set", self.owner, "--max-bytes", "1MiB")
+        self.submit("Add", closes=False)
+        expect(self.dialog.get_by_role("alert")).to_have_text(re.compile("^Upload of big failed. .*(quota|limit)"))
+        self.expect_refusal(409)
+        self.assertEqual(self.pins(self.owner), [])
+
+    def test_a_refresh_does_not_swallow_a_click(self) -> None:
+        lower = self.pinned(b"lower", name="lower")
+        self.pinned(b"upper", name="upper")
+        self.enter("Pins")
+        self.page.get_by_role("button", name="Edit upper").hover()
+        self.page.mouse.down()
+        self.p.unpin(lower["id"], self.key)
+        with self.page.expect_request_finished(lambda request: "/v1/pins?" in request.url):
+            pass
+        self.await_frames()
+        self.page.mouse.up()
+        expect(self.dialog.get_by_label("Name")).to_have_value("upper")
+        expect(self.page.locator("tbody a")).to_have_text(["upper"])
+
     def test_content_is_browsed_previewed_and_never_run(self) -> None:
         files = {"page.html": SCRIPT.encode(), "logo.svg": f"<svg>{SCRIPT}</svg>".encode(), "blob": b"\0\1\2"}
         files |= {"img #1/photo?.png": png(320, 200), "long.txt": "€".encode() * 40000, "empty": b""}
@@ -248,6 +273,9 @@ class Tenant(ConsoleStory):
             self.see(text, self.card("Review"))
         self.assertEqual(self.pins(self.owner), [])
         self.check("review")
+        self.page.set_viewport_size(PHONE)
+        self.dialog.get_by_role("button", name="Add", exact=True).scroll_into_view_if_needed()
+        expect(self.card("Review").get_by_role("table")).to_be_in_viewport()
         self.submit("Add")
         made = {pin["name"]: (pin["cid"], pin["tags"], "expires" in pin) for pin in self.pins(self.owner)}
         self.assertEqual(made, {"first": (a, ["pasted"], True), "second": (b, ["pasted"], False)})
@@ -269,6 +297,7 @@ class Tenant(ConsoleStory):
         pin = self.pinned(b"wanted", name="wanted")
         self.pinned(b"other", name="other")
         cid = pin["cid"]
+        bases = [self.kubos[0].ipfs("cid", "format", "-b", base, cid).strip() for base in ("base58btc", "base36")]
         self.enter("Pins")
         names = self.page.locator("tbody a")
         for text in (
@@ -276,6 +305,8 @@ class Tenant(ConsoleStory):
             f"ipfs://{cid}",
             f"https://gateway.example/ipfs/{cid}/a.txt?x=1",
             f"https://{cid}.ipfs.gateway.example/",
+            f"gateway.example/ipfs/{cid}",
+            *bases,
             pin["id"],
         ):
             expect(names).to_have_text(["other", "wanted"])
@@ -308,6 +339,7 @@ class Tenant(ConsoleStory):
         self.enter("Pins")
         self.page.set_viewport_size(PHONE)
         expect(self.page.locator("tbody a")).to_have_count(3)
+        self.assertTrue(self.page.locator(".who strong").evaluate("name => name.scrollWidth <= name.clientWidth"))
         self.assertLess(self.page.locator("tbody a").first.bounding_box()["height"], PHONE["height"] / 6)
         self.check("odd-names")
         self.click("Remove safe\u202egpj.exe")
