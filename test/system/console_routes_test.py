@@ -3,6 +3,7 @@
 import json
 
 import servers
+from distributed import two_servers
 from servers import Pinfold, cid_of, peer_id, until
 
 
@@ -155,6 +156,19 @@ class Routes(servers.Story):
         owners = {row["owner"]: row for row in p.ask("GET", "/v1/owners", usage="true").json["owners"]}
         self.assertEqual(sum(owners["acme"]["pins"].values()), 1)
         self.assertNotIn("pins", p.ask("GET", "/v1/owners").json["owners"][0])
+
+
+class OnCluster(Routes):
+    """The same on the cluster store, through the second of two servers, with a remote worker for each node."""
+
+    def serve(self, nodes: int = 1, **options: str) -> Pinfold:
+        self.kubos = {peer_id(str(n)): self.fake("--id", peer_id(str(n))) for n in range(nodes)}
+        scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1, "--strict")
+        self.addCleanup(scylla.stop)
+        processes = two_servers(self.dir / self._testMethodName, self.kubos.values(), scylla, **options)
+        for process in processes:
+            self.addCleanup(process.stop)
+        return processes[1]
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ from unittest import mock
 import payments
 import servers
 from browser import PHONE, ConsoleStory, expect
+from distributed import two_servers
 from identity import totp
 from servers import Pinfold, cid_of, until
 
@@ -38,8 +39,12 @@ class Tenant(ConsoleStory):
         super().setUpClass()
         with mock.patch.dict(os.environ, IPFS_NS_MAP=f"site.example:/ipfs/{cid_of('the site')}"):
             cls.kubos = servers.Kubos(cls.dir, 2).nodes
-        cls.p = Pinfold(cls.dir, [kubo.url for kubo in cls.kubos], webhooks_allow="127.0.0.1/32").start()
+        cls.p = cls.serve(webhooks_allow="127.0.0.1/32")
         until(lambda: sum(peer["up"] for peer in cls.p.peers()) == 2, "both nodes are up")
+
+    @classmethod
+    def serve(cls, **options: str) -> Pinfold:
+        return Pinfold(cls.dir, [kubo.url for kubo in cls.kubos], **options).start()
 
     def setUp(self) -> None:
         """Each test is a new tenant, which has no role for any other owner."""
@@ -291,7 +296,8 @@ class Tenant(ConsoleStory):
         self.see(f"2 pins added, and 1 failed:\nLine 1, {shortened(b)}:")
         self.p.cli("deny", "rm", b)
         self.submit("Add")
-        self.assertEqual([(pin["cid"], pin.get("name")) for pin in self.pins(self.owner)], [(x, None) for x in (b, c, a)])
+        made = [(pin["cid"], pin.get("name")) for pin in self.pins(self.owner)]
+        self.assertCountEqual(made, [(cid, None) for cid in cids])
 
     def test_search_takes_what_people_paste(self) -> None:
         pin = self.pinned(b"wanted", name="wanted")
@@ -415,6 +421,14 @@ class Tenant(ConsoleStory):
         self.expect_refusal(401)
         expect(self.page.get_by_role("button", name="Set up")).to_be_visible()
         self.assertFalse(self.p.ask("GET", "/v1/auth/whoami", key=self.key).json["totp"])
+
+
+class OnCluster(Tenant):
+    """The browser talks to the second of two servers, and the nodes have remote workers of the first."""
+
+    @classmethod
+    def serve(cls, **options: str) -> Pinfold:
+        return two_servers(cls.dir, cls.kubos, servers.FakeScylla("--nodes", 1, "--replicas", 1), **options)[1]
 
 
 if __name__ == "__main__":

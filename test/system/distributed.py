@@ -71,6 +71,19 @@ class Member(servers.Pinfold):
         return self.ask("GET", "/v1/status").json.get("servers", [])
 
 
+def two_servers(directory, kubos, scylla, **options):
+    """Starts two servers on a FakeScylla of one node, and a worker of the first for each Kubo.  Returns all of them."""
+    replication = "{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}"
+    options = {"scylla_hosts": "127.0.0.1", "scylla_port": scylla.port, "scylla_replication": replication,
+               "planner_poll": "1s"} | options
+    first = Member(directory / "first", **options).start()
+    second = Member(directory / "second", first, **options).start()
+    key = first.owner_key("ops", "worker")
+    workers = [Worker(directory / f"worker{n}", [first.url], key, [kubo.url]).start() for n, kubo in enumerate(kubos)]
+    servers.until(lambda: [peer["up"] for peer in second.peers()] == [True] * len(workers), "the nodes are up")
+    return [first, second, *workers]
+
+
 @contextlib.contextmanager
 def paused(process):
     process.send_signal(signal.SIGSTOP)

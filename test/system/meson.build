@@ -72,7 +72,8 @@ endforeach
 foreach name, t : {
   'access': ['access_test.py', [], []],
   'cli_tasks': ['cli_tasks_test.py', [], ['once']],
-  'console_routes': ['console_routes_test.py', [], ['once']],
+  'console_routes': ['console_routes_test.py', ['Routes'], ['once']],
+  'console_routes_on_cluster': ['console_routes_test.py', ['OnCluster'], ['once', 'full']],
   'console': ['console_test.py', [], []],
   'oidc': ['oidc_test.py', [], []],
   'wallet': ['wallet_test.py', [], []],
@@ -83,8 +84,14 @@ foreach name, t : {
   test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + t[2], timeout: 1500)
 endforeach
-foreach t : ['console_browser', 'console_tenant', 'console_operator', 'console_scale']
-  test('system/' + t, test_python, args: files(t + '_test.py'), depends: [pinfold, fake_kubo_server, skew_clock],
+foreach name, t : {
+  'console_browser': ['console_browser_test.py', []],
+  'console_tenant': ['console_tenant_test.py', ['Tenant']],
+  'console_tenant_on_cluster': ['console_tenant_test.py', ['OnCluster', '-k', 'content', '-k', 'events', '-k', 'replaced']],
+  'console_operator': ['console_operator_test.py', []],
+  'console_scale': ['console_scale_test.py', []],
+}
+  test('system/' + name, test_python, args: [files(t[0]), t[1]], depends: [pinfold, fake_kubo_server, skew_clock],
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()}, suite: ['system', 'once', 'full'], timeout: 1800)
 endforeach
 foreach name, suites : {'audit_records': ['once'], 'grants': [], 'providers': [], 'shared_keyspace': ['once'],
