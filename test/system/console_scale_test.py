@@ -25,18 +25,25 @@ class Scale(ConsoleStory):
         p.cli("pin", "add", "-", "--owner", "large", stdin=lines, patience=10 * servers.PATIENCE)
 
     def visit(self, address: str, shown: str) -> None:
-        """A page may poll while it loads, so each URL counts once."""
+        """A page may poll while it loads, so each URL counts once.  Late replies to the previous page do not."""
         sizes: dict[str, int] = {}
+        started: list[Request] = []
+
+        def begin(request: Request) -> None:
+            started.append(request)
 
         def note(request: Request) -> None:
-            if "/v1/" in request.url:
+            if "/v1/" in request.url and request in started:
                 sizes[request.url] = request.sizes()["responseBodySize"]
 
         self.page.goto(f"{self.p.url}/#/nowhere")
+        self.see("Page not found")
+        self.page.on("request", begin)
         self.page.on("requestfinished", note)
         self.page.goto(f"{self.p.url}/#/{address}")
         self.see(shown, self.page.get_by_role("main"))
         expect(self.page.locator(".loading")).to_have_count(0)
+        self.page.remove_listener("request", begin)
         self.page.remove_listener("requestfinished", note)
         expect(self.page.get_by_role("alert")).to_have_count(0)
         self.assertTrue(0 < len(sizes) <= MOST_REQUESTS, (address, sizes))
