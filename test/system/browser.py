@@ -5,6 +5,7 @@ Environment: CHROMIUM (default: chromium on PATH), SCREENSHOTS (a directory for 
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -72,9 +73,13 @@ class BrowserStory(servers.Story):
         return self.page.get_by_role("dialog").last
 
     def submit(self, button, closes=True, **fields):
-        """Fills the open dialog by label, with _ for a space."""
+        """Fills the open dialog by label, with _ for a space, and runs axe-core on it."""
         for label, value in fields.items():
             self.dialog.get_by_label(label.replace("_", " "), exact=True).fill(value)
+        title = self.dialog.get_attribute("aria-label")
+        if folder := os.environ.get("SCREENSHOTS"):
+            self.dialog.screenshot(path=f"{folder}/dialog-{re.sub('[^a-z]+', '-', title.lower())}.png", caret="initial")
+        self.assertEqual(self.serious_findings(self.dialog), [], title)
         self.click(button, self.dialog)
         if closes:
             expect(self.page.get_by_role("dialog")).to_have_count(0)
@@ -85,20 +90,24 @@ class BrowserStory(servers.Story):
     def row(self, text):
         return self.page.get_by_role("row").filter(has_text=text)
 
+    def serious_findings(self, element):
+        if not self.page.evaluate("'axe' in window"):
+            self.page.evaluate(self.axe)
+        found = element.evaluate("""element => axe.run(element === document.documentElement ? document : element,
+            {resultTypes: ['violations'], preload: false}).then(result => result.violations)""")
+        return [(v["id"], v["nodes"][0]["html"], v["nodes"][0]["failureSummary"]) for v in found
+                if v["impact"] in ("serious", "critical")]
+
     def check(self, name):
         """Runs axe-core on the loaded page in both themes and at phone width, where it must not scroll sideways."""
         page = self.page
-        if not page.evaluate("'axe' in window"):
-            page.evaluate(self.axe)
         for view, size, theme in (("light", DESKTOP, "light"), ("dark", DESKTOP, "dark"), ("phone", PHONE, "light")):
             page.set_viewport_size(size)
             self.set_theme(theme)
             expect(page.locator(".loading")).to_have_count(0)
-            found = page.evaluate("axe.run({resultTypes: ['violations'], preload: false}).then(r => r.violations)")
             if folder := os.environ.get("SCREENSHOTS"):
                 page.screenshot(path=f"{folder}/{name}-{view}.png", full_page=True, caret="initial")
-            self.assertEqual([(v["id"], v["nodes"][0]["html"], v["nodes"][0]["failureSummary"]) for v in found
-                              if v["impact"] in ("serious", "critical")], [], (name, view))
+            self.assertEqual(self.serious_findings(page.locator("html")), [], (name, view))
             self.assertEqual(page.evaluate("document.documentElement.scrollWidth"), size["width"], (name, view))
         page.set_viewport_size(DESKTOP)
         self.await_frames()  # a click during the change of layout can miss
