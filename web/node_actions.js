@@ -63,7 +63,7 @@ async function remove(peer) {
     async run({ lost }) {
       await (lost ? call('POST', path`/v1/peers/${peer.id}/forget`) : call('DELETE', path`/v1/peers/${peer.id}`)).catch((error) => {
         if (lost || !(error instanceof ApiError && error.status === 409)) throw error;
-        throw new Error(`${peerName(peer)} still has copies. Drain it first${peer.up ? '' : ', or give them up'}.`);
+        throw new Error(`The node still has copies. Drain it first${peer.up ? '' : ', or give them up'}.`);
       });
       toast('Node removed.');
     },

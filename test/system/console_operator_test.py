@@ -65,7 +65,7 @@ class Operator(ConsoleStory):
         self.click("Remove fra-1")
         self.see("It has the last copy of 1 pin.", self.dialog)
         self.submit("Remove", closes=False)
-        self.see("fra-1 still has copies. Drain it first, or give them up.", self.dialog)
+        self.see("still has copies. Drain it first, or give them up.", self.dialog)
         self.expect_refusal(409)
         self.dialog.get_by_label("gone for good").check()
         self.check("remove-node")
