@@ -79,9 +79,9 @@ class Pages(ConsoleStory):
         self.dialog.get_by_label("Drop files here").set_input_files(
             {"name": "chosen.txt", "mimeType": "text/plain", "buffer": b"chosen"})
         self.submit("Review", closes=False, CIDs=f"{cid_of('arrives later')} late block\n\nnot-a-cid")
-        self.submit("Add", closes=False)
-        self.see("1 pin added, and 1 line failed:\nLine 3")
-        self.submit("Add", CIDs="")
+        for text in ("1 pin found", "Line 3", "not-a-cid"):
+            self.see(text, self.card("Review"))
+        self.submit("Add")
         expect(self.row("chosen.txt")).to_contain_text("Pinned")
         self.page.get_by_label("Search").fill("LATE")
         expect(self.row("chosen.txt")).to_have_count(0)
@@ -197,6 +197,7 @@ class Pages(ConsoleStory):
         self.assertEqual(self.p.ask("GET", "/v1/usage", key=session["token"]).status, 401)
 
         self.follow("Deny list")
+        self.see("applies to all owners")
         self.click("Deny content")
         self.submit("Deny", CID=cid_of("denied"), Reason=MARKUP)
         self.assertEqual(self.p.ask("POST", "/v1/pins", {"cid": cid_of("denied")}, key).status, 403)
@@ -218,6 +219,8 @@ class Pages(ConsoleStory):
         self.follow("Audit log")
         self.see("POST /v1/keys")
         self.check("audit")
+        self.page.get_by_label("Owners").select_option("All owners")
+        expect(self.row("DELETE /v1/keys").first).to_contain_text("Owner team")
 
     def test_a_viewer_sees_no_control_that_it_cannot_use(self):
         self.pinned("readers", b"read only", name="shared")

@@ -13,6 +13,7 @@ from unittest import mock
 import payments
 import servers
 from browser import PHONE, ConsoleStory, expect
+from distributed import two_servers
 from identity import totp
 from servers import Pinfold, cid_of, until
 
@@ -28,14 +29,22 @@ def png(width: int, height: int) -> bytes:
     return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", head) + chunk(b"IDAT", pixels) + chunk(b"IEND", b"")
 
 
+def shortened(cid: str) -> str:
+    return f"{cid[:10]}…{cid[-7:]}"
+
+
 class Tenant(ConsoleStory):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
         with mock.patch.dict(os.environ, IPFS_NS_MAP=f"site.example:/ipfs/{cid_of('the site')}"):
             cls.kubos = servers.Kubos(cls.dir, 2).nodes
-        cls.p = Pinfold(cls.dir, [kubo.url for kubo in cls.kubos], webhooks_allow="127.0.0.1/32").start()
+        cls.p = cls.serve(webhooks_allow="127.0.0.1/32")
         until(lambda: sum(peer["up"] for peer in cls.p.peers()) == 2, "both nodes are up")
+
+    @classmethod
+    def serve(cls, **options: str) -> Pinfold:
+        return Pinfold(cls.dir, [kubo.url for kubo in cls.kubos], **options).start()
 
     def setUp(self) -> None:
         """Each test is a new tenant, which has no role for any other owner."""
@@ -106,6 +115,31 @@ class Tenant(ConsoleStory):
         self.see("Cancelled")
         self.p.process.send_signal(signal.SIGCONT)
         self.assertEqual(self.pins(self.owner), [])
+
+    def test_a_refused_upload_gives_the_reason(self) -> None:
+        self.enter("Pins")
+        self.click("Add pins")
+        self.dialog.get_by_label("Drop files here").set_input_files(self.folder({"big": bytes(40 << 20)}) / "big")
+        self.page.context.unroute_all()  # the reply must arrive while the browser is still sending
+        self.p.cli("owner", "set", self.owner, "--max-bytes", "1MiB")
+        self.submit("Add", closes=False)
+        expect(self.dialog.get_by_role("alert")).to_have_text(re.compile("^Upload of big failed. .*(quota|limit)"))
+        self.expect_refusal(409)
+        self.assertEqual(self.pins(self.owner), [])
+
+    def test_a_refresh_does_not_swallow_a_click(self) -> None:
+        lower = self.pinned(b"lower", name="lower")
+        self.pinned(b"upper", name="upper")
+        self.enter("Pins")
+        self.page.get_by_role("button", name="Edit upper").hover()
+        self.page.mouse.down()
+        self.p.unpin(lower["id"], self.key)
+        with self.page.expect_request_finished(lambda request: "/v1/pins?" in request.url):
+            pass
+        self.await_frames()
+        self.page.mouse.up()
+        expect(self.dialog.get_by_label("Name")).to_have_value("upper")
+        expect(self.page.locator("tbody a")).to_have_text(["upper"])
 
     def test_content_is_browsed_previewed_and_never_run(self) -> None:
         files = {"page.html": SCRIPT.encode(), "logo.svg": f"<svg>{SCRIPT}</svg>".encode(), "blob": b"\0\1\2"}
@@ -235,9 +269,8 @@ class Tenant(ConsoleStory):
         a, b, c = map(cid_of, "abc")
         self.enter("Pins")
         self.click("Add pins")
-        self.dialog.get_by_label("CIDs").fill(f"{a},{b},{c}")
-        self.dialog.locator("button.primary").click()
-        self.see("put one CID on each line")
+        self.submit("Review", closes=False, CIDs=f"{a},{b},typo")
+        self.see('"typo" is not one', self.dialog)
         self.expect_refusal(400)
         table = f"name,cid,ttl,colour\nfirst,ipfs://{a},1d,red\nsecond,{b},,\nsecond,{b},,\nthird,/ipfs/{c}/x,,"
         self.submit("Review", closes=False, CIDs=table, Tags="pasted")
@@ -245,21 +278,41 @@ class Tenant(ConsoleStory):
             self.see(text, self.card("Review"))
         self.assertEqual(self.pins(self.owner), [])
         self.check("review")
+        self.page.set_viewport_size(PHONE)
+        self.dialog.get_by_role("button", name="Add", exact=True).scroll_into_view_if_needed()
+        expect(self.card("Review").get_by_role("table")).to_be_in_viewport()
         self.submit("Add")
         made = {pin["name"]: (pin["cid"], pin["tags"], "expires" in pin) for pin in self.pins(self.owner)}
         self.assertEqual(made, {"first": (a, ["pasted"], True), "second": (b, ["pasted"], False)})
+
+    def test_cids_on_one_line_are_all_pinned(self) -> None:
+        a, b, c = cids = [cid_of(f"one line {n}") for n in range(3)]
+        self.p.cli("deny", "add", b)
+        self.enter("Pins")
+        self.click("Add pins")
+        self.submit("Review", closes=False, CIDs=f"{a},{b},{c},{a}")
+        expect(self.card("Review").locator("code")).to_have_text([shortened(cid) for cid in cids])
+        self.submit("Add", closes=False)
+        self.see(f"2 pins added, and 1 failed:\nLine 1, {shortened(b)}:")
+        self.p.cli("deny", "rm", b)
+        self.submit("Add")
+        made = [(pin["cid"], pin.get("name")) for pin in self.pins(self.owner)]
+        self.assertCountEqual(made, [(cid, None) for cid in cids])
 
     def test_search_takes_what_people_paste(self) -> None:
         pin = self.pinned(b"wanted", name="wanted")
         self.pinned(b"other", name="other")
         cid = pin["cid"]
+        bases = [self.kubos[0].ipfs("cid", "format", "-b", base, cid).strip() for base in ("base58btc", "base36")]
         self.enter("Pins")
         names = self.page.locator("tbody a")
         for text in (
-            f"{cid[:10]}…{cid[-7:]}",
+            shortened(cid),
             f"ipfs://{cid}",
             f"https://gateway.example/ipfs/{cid}/a.txt?x=1",
             f"https://{cid}.ipfs.gateway.example/",
+            f"gateway.example/ipfs/{cid}",
+            *bases,
             pin["id"],
         ):
             expect(names).to_have_text(["other", "wanted"])
@@ -292,12 +345,13 @@ class Tenant(ConsoleStory):
         self.enter("Pins")
         self.page.set_viewport_size(PHONE)
         expect(self.page.locator("tbody a")).to_have_count(3)
+        self.assertTrue(self.page.locator(".who strong").evaluate("name => name.scrollWidth <= name.clientWidth"))
         self.assertLess(self.page.locator("tbody a").first.bounding_box()["height"], PHONE["height"] / 6)
         self.check("odd-names")
         self.click("Remove safe\u202egpj.exe")
         self.assertIn("Remove safe\\u202egpj.exe? Its content", self.dialog.inner_text())
         self.submit("Cancel")
-        self.follow(f"{blank['cid'][:10]}…{blank['cid'][-7:]}")
+        self.follow(shortened(blank["cid"]))
         self.see(blank["id"])
 
     def test_events_have_names_and_the_audit_log_starts_with_the_newest(self) -> None:
@@ -367,6 +421,14 @@ class Tenant(ConsoleStory):
         self.expect_refusal(401)
         expect(self.page.get_by_role("button", name="Set up")).to_be_visible()
         self.assertFalse(self.p.ask("GET", "/v1/auth/whoami", key=self.key).json["totp"])
+
+
+class OnCluster(Tenant):
+    """The browser talks to the second of two servers, and the nodes have remote workers of the first."""
+
+    @classmethod
+    def serve(cls, **options: str) -> Pinfold:
+        return two_servers(cls.dir, cls.kubos, servers.FakeScylla("--nodes", 1, "--replicas", 1), **options)[1]
 
 
 if __name__ == "__main__":
