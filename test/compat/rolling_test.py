@@ -11,9 +11,8 @@ from servers import say, until
 
 class Rolling(Faults):
     def start_member(self, name, program, first=None):
-        member = Member(
-            self.dir / name, first, cluster_lease="4s", owner_replicas_min=COPIES, owner_replicas_max=COPIES, **self.store
-        )
+        replicas = {"owner_replicas_min": COPIES, "owner_replicas_max": COPIES}
+        member = Member(self.dir / name, first, cluster_lease="4s", **replicas, **self.store)
         member.command[0] = program
         self.addCleanup(member.kill)
         return member.start()

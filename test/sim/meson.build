@@ -28,7 +28,8 @@ foreach name : ['two-owners', 'drain', 'silent-loss', 'dead-peer', 'ttl', 'renew
 endforeach
 # 1,000 seeds, of which `make test` runs the first 100.
 foreach from : [1, 101, 401, 701]
-  seeds = sanitized ? 5 : from == 1 ? 100 : 300
+  share = from == 1 ? 100 : 300
+  seeds = sanitized ? 5 : share
   test('sim from seed @0@'.format(from), pinfold_sim,
     args: ['--from', from.to_string(), '--count', seeds.to_string()],
     suite: from == 1 ? ['sim'] : ['sim', 'full'], timeout: 900, priority: 10)

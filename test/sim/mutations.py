@@ -123,7 +123,7 @@ MUTATIONS = {
                 "return dry_run || out.n == 0 || store->ops->write(",
                 "return dry_run || now_us > 0 || store->ops->write("),
     "totals": ("R3: totals that a crash left wrong are not counted anew", "src/role/reconciler/reconciler.c",
-               "r->sweeping_keys = r->sweeping_totals = runs_singletons(r);", "r->sweeping_keys = true;"),
+               "r->sweeping_totals = true;", "r->sweeping_totals = false;"),
     "stream": ("R5: a stream that ends is taken for a pin", "src/kubo/transfer.c",
                "if (result == CURLE_OK && ends_it)", "if (result == CURLE_OK && (ends_it || true))"),
     "durable": ("R6: what is not synced yet is told as durable", "src/store/rocksdb/committer.c",

@@ -35,6 +35,10 @@ class Cluster:
         servers.until(lambda: [peer["up"] for peer in self.server.peers()] == [True] * n_nodes, "the nodes are up")
         self.cids: Iterator[str] = map(servers.cid_of, itertools.count())
 
+    def settle(self, peers_refresh_s: float) -> None:
+        """Waits until the server has met its nodes.  Pins from before that keep their wake rows."""
+        time.sleep(2 * peers_refresh_s)
+
     def store_options(self) -> dict[str, str]:
         return {
             "store": "scylla",

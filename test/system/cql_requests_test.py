@@ -77,6 +77,7 @@ class CqlRequests(servers.Story):
     def setUpClass(cls):
         super().setUpClass()
         cls.cluster = cluster(cls, "pins", 3, worker_unpin_grace="0s", planner_peers_refresh="3s")
+        cls.cluster.settle(3)
         cls.cluster.measure_whole(cls.cluster.create, 1)
 
     def whole(self, action, copies, most):
@@ -138,8 +139,10 @@ class CqlRequests(servers.Story):
 class Sweep(servers.Story):
     def test_a_settled_pin(self):
         store = cluster(self, "sweep", 1, planner_peers_refresh="1s")
+        store.settle(1)
         for _ in range(SWEPT // BULK):
-            store.measure_whole(lambda: store.create_many(BULK), BULK)
+            store.measure(lambda: store.create_many(BULK), BULK)
+        store.measure_whole(lambda: None, 0)
         store.server.stop()
         store.server.command += ["--planner-sweep-interval", "1s"]
         store.server.start()
