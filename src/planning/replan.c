@@ -457,6 +457,28 @@ static void wake(struct look *look, int64_t next_at, int64_t now_us, struct aren
 	}
 }
 
+/* On a cluster, a CID at rest has no wake row that would bring a pass if this one stopped halfway
+ * (rule R10).  It gets one for the time of the change. */
+static void cover_change(const struct look *look, const struct cid_view *view, int64_t now_us,
+			 struct arena *mem, struct cid_change *out)
+{
+	struct wake *rows;
+
+	if (store_is_atomic(look->r->options.store) || look->item->n_woken > 0 ||
+	    (view->deferral && view->deferral->standing.due_at != 0))
+		return;
+	for (size_t i = 0; i < view->n_copies; i++)
+		if (!copy_settled(&view->copies[i]))
+			return;
+	rows = arena_new_array(mem, struct wake, 2);
+	rows[0] = (struct wake){ .due_at = now_us + 2 * WAKE_MARGIN_US, .cause = WAKE_PEER };
+	if (out->n_wake > 0)
+		rows[1] = *out->wake;
+	out->wake = out->woken = rows;
+	out->n_wake++;
+	out->n_woken = 1;
+}
+
 /* Reports, and passes for the remembered wake row itself, need no first read.  A restored store may
  * have copies without records, which the memo of a new request does not know. */
 static bool recall(void *ctx, const struct wake *standing)
@@ -608,6 +630,7 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 	defer(look, view, &p, &plan, now_us, mem, out);
 	wake(look, plan.next_at, now_us, mem, out);
 	if (p.n_ends + plan.n_desired + p.n_reported + plan.n_forget > 0) {
+		cover_change(look, view, now_us, mem, out);
 		look->changed = true;
 		look->expired |= p.n_ends > 0;
 		note_change(look, view, &p, &plan, now_us, mem);

@@ -311,6 +311,30 @@ static void a_kill_costs_one_wake_pass(void **state UNUSED)
 		}
 }
 
+static void a_kill_while_a_measured_size_is_stored_costs_one_wake_pass(void **state UNUSED)
+{
+	for (unsigned k = 0, more = true; more; k++) {
+		CLEANUP(pair_free) struct server_pair *p = pair_new();
+		struct bus_msg *report;
+
+		pair_create(&p->first);
+		pair_plan(&p->first);
+		assert_int_equal(pair_answers(&p->first, US_PER_S, &report), 1);
+		pair_report(&p->first, report, 1);
+		pair_run(p, 10 * US_PER_S);
+		report->copy.stamp++;
+		report->copy.size *= 2;
+		pair_report(&p->first, report, 1);
+		pair_begin(&p->first, pair_reconcile);
+		more = pair_advance(&p->first, k);
+		pair_kill(&p->first);
+		pair_run(p, WAKE_PASS_US);
+		expect_pinned(p);
+		if (p->fault)
+			fail_msg("after %u statements: %s", k, p->fault);
+	}
+}
+
 static void another_server_takes_over_from_a_full_memory(void **state UNUSED)
 {
 	CLEANUP(pair_free) struct server_pair *p = pair_new();
@@ -395,6 +419,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_late_or_repeated_hint_leaves_no_copy),
 		cmocka_unit_test(two_first_requests_are_both_pinned),
 		cmocka_unit_test(a_kill_costs_one_wake_pass),
+		cmocka_unit_test(a_kill_while_a_measured_size_is_stored_costs_one_wake_pass),
 		cmocka_unit_test(another_server_takes_over_from_a_full_memory),
 		cmocka_unit_test(reports_may_repeat_and_come_in_any_order),
 		cmocka_unit_test(totals_are_exact_for_an_owner_that_never_rests),
