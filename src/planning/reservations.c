@@ -220,7 +220,9 @@ static void end(struct reservations *r, bool over, int64_t began)
 	pthread_mutex_unlock(&r->lock);
 }
 
-static void meet(struct reservations *r, const struct peer_open *rows, size_t n, bool last)
+/* Other servers are assumed to defer the rows of as many copies as this one. */
+static void meet(struct reservations *r, const struct peer_open *rows, size_t n, bool last,
+		 struct reserve deferred)
 {
 	struct round *round = &r->round;
 
@@ -233,8 +235,9 @@ static void meet(struct reservations *r, const struct peer_open *rows, size_t n,
 			reserve_promise(&room_of(r, round->peer_no)->promised, rows[i].size, false);
 	}
 	if (last) {
+		reserve_add(&round->met, &deferred);
 		room_of(r, round->peer_no)->promised = round->met;
-		room_of(r, round->peer_no)->recent = (struct reserve){ 0 };
+		room_of(r, round->peer_no)->recent = deferred;
 		*round = (struct round){ .peer_no = round->peer_no + 1 };
 	} else {
 		round->to.len = (uint8_t)rows[n - 1].cid.len;
@@ -244,7 +247,8 @@ static void meet(struct reservations *r, const struct peer_open *rows, size_t n,
 }
 
 /* Goes on with a peer until all its copies were met, or *left rows were read. */
-static bool count_peer(struct reservations *r, uint32_t peer_no, size_t *left, struct err *err)
+static bool count_peer(struct reservations *r, uint32_t peer_no, struct reserve deferred,
+		       size_t *left, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct peer_open *rows;
@@ -258,7 +262,7 @@ static bool count_peer(struct reservations *r, uint32_t peer_no, size_t *left, s
 	if (!store_open_copies(r->store, peer_no, cid_slice(&r->round.to), *left, mem, &rows, &n,
 			       err))
 		return false;
-	meet(r, rows, n, n < *left);
+	meet(r, rows, n, n < *left, deferred);
 	*left -= n;
 	return true;
 }
@@ -266,17 +270,23 @@ static bool count_peer(struct reservations *r, uint32_t peer_no, size_t *left, s
 bool reservations_count(struct reservations *r, const struct peers *peers, struct err *err)
 {
 	int64_t began = clock_mono_us(r->clock);
-	size_t left = RESERVATIONS_PAGE;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	size_t left = RESERVATIONS_PAGE, n_deferred, k = 0;
+	const uint32_t *deferred_on;
 	bool ok = true;
 
 	if (!begin(r, began))
 		return true;
+	deferred_on = store_deferred_copies(r->store, mem, &n_deferred);
 	for (size_t i = 0; ok && left > 0 && i < peers->n; i++) {
 		const struct place_peer *peer = &peers->at[i];
+		struct reserve deferred = { 0 };
 
+		for (; k < n_deferred && deferred_on[k] <= peer->peer_no; k++)
+			deferred.coming += deferred_on[k] == peer->peer_no;
 		if (peer->peer_no >= r->round.peer_no && peer->capacity_bytes > 0 &&
 		    peer->wish != PLACE_FORGOTTEN)
-			ok = count_peer(r, peer->peer_no, &left, err);
+			ok = count_peer(r, peer->peer_no, deferred, &left, err);
 	}
 	end(r, ok && left > 0, began);
 	return ok;

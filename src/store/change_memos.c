@@ -1,4 +1,6 @@
 /* change_memos.c -- when a change on a cluster uses a memo (memos.h), and when it leaves one. */
+#include <stdlib.h>
+
 #include "store/change.h"
 #include "store/upgrade_state.h"
 
@@ -17,6 +19,26 @@ struct slice_list store_deferred(struct store *store, size_t limit, struct arena
 	if (!store->memos)
 		return (struct slice_list){ 0 };
 	return memos_due(store->memos, clock_mono_us(store->options.clock), limit, mem, next_us);
+}
+
+static int compare_peers(const void *a, const void *b)
+{
+	const uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+
+	return (x > y) - (x < y);
+}
+
+const uint32_t *store_deferred_copies(struct store *store, struct arena *mem, size_t *n)
+{
+	uint32_t *peers;
+
+	*n = 0;
+	if (!store->memos)
+		return NULL;
+	peers = memos_open_peers(store->memos, mem, n);
+	if (*n > 1)
+		qsort(peers, *n, sizeof(*peers), compare_peers);
+	return peers;
 }
 
 /* Servers of the previous release neither allow for deferred rows nor raise the floor with a record. */

@@ -126,6 +126,28 @@ const struct memo *memos_take(struct memos *memos, struct slice cid, struct aren
 	return memo;
 }
 
+uint32_t *memos_open_peers(struct memos *memos, struct arena *mem, size_t *n)
+{
+	uint32_t *peers = NULL;
+	size_t cap = 0;
+
+	*n = 0;
+	pthread_mutex_lock(&memos->lock);
+	for (size_t slot = 0; slot < SLOTS && memos->n > 0; slot++)
+		for (const struct entry *e = memos->slots[slot]; e; e = e->next)
+			for (size_t i = 0;
+			     e->memo.derived.n_copies == 0 && i < e->memo.view.n_copies; i++) {
+				const struct copy *copy = &e->memo.view.copies[i];
+
+				if (!copy->desired || copy_settled(copy))
+					continue;
+				peers = arena_grow(mem, peers, *n, &cap, sizeof(*peers));
+				peers[(*n)++] = copy->peer_no;
+			}
+	pthread_mutex_unlock(&memos->lock);
+	return peers;
+}
+
 /* Returns the earliest time of the memos that stay and are not listed. */
 static int64_t scan_slot(struct memos *memos, struct entry **at, int64_t now_us, size_t limit,
 			 struct arena *mem, struct slice_list *due)

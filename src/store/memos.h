@@ -38,6 +38,9 @@ void memos_put(struct memos *memos, const struct memo *memo);
 /* Removes the memo of a CID, and returns a copy in `mem`; NULL if there is none. */
 const struct memo *memos_take(struct memos *memos, struct slice cid, struct arena *mem);
 
+/* The peer of every desired copy that is open and has no derived rows yet, in any order. */
+uint32_t *memos_open_peers(struct memos *memos, struct arena *mem, size_t *n);
+
 /* Returns up to `limit` CIDs whose rows are due, and drops the other memos whose time is over.
  * *next_us is when to ask again: INT64_MAX if the table is empty. */
 struct slice_list memos_due(struct memos *memos, int64_t now_us, size_t limit, struct arena *mem,

@@ -234,6 +234,9 @@ static inline bool store_can_keep(const struct wake *wake, int64_t now_us)
 struct slice_list store_deferred(struct store *store, size_t limit, struct arena *mem,
 				 int64_t *next_us);
 
+/* The peer of each new copy that store_open_copies() lacks because this handle defers its row; sorted. */
+const uint32_t *store_deferred_copies(struct store *store, struct arena *mem, size_t *n);
+
 /* Rewrites every derived row of distinct CIDs from their facts and copies; counts the rows that were
  * wrong, of each CID.  After a failure some may be repaired, and nothing is counted.  The sweep and
  * `store check --repair` are made of it. */

@@ -153,6 +153,22 @@ static void a_full_bus_loses_nothing(void **state UNUSED)
 	pin_many(r);
 }
 
+static void deferred_copies_keep_their_reserved_space(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start((struct roles_options){ .nodes = 1 });
+	struct peers peers;
+	struct err err;
+	struct ulid id;
+
+	assign(r, &id);
+	r->now += 6 * US_PER_S;
+	assert_true(peers_load(r->store, r->watch, r->mem, &peers, &err));
+	peers.at[0].capacity_bytes = 1; /* only such peers are counted */
+	assert_true(reservations_count(r->reservations, &peers, &err));
+	assert_true(reservations_tell(r->reservations, &peers, &err));
+	assert_int_equal(peers.at[0].reserved.coming, 1);
+}
+
 /* Writes a copy, or with PEER_FLOOR the floor, of a CID that has no records. */
 static void leave_row(struct roles *r, struct copy copy)
 {
@@ -218,6 +234,7 @@ int main(void)
 		cmocka_unit_test(a_denied_cid_is_not_fetched),
 		cmocka_unit_test(a_full_journal_loses_nothing),
 		cmocka_unit_test(a_full_bus_loses_nothing),
+		cmocka_unit_test(deferred_copies_keep_their_reserved_space),
 		cmocka_unit_test(a_new_request_may_meet_a_stray_copy),
 		cmocka_unit_test(a_new_request_may_meet_a_floor_that_is_ahead),
 	};
