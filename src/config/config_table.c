@@ -502,7 +502,7 @@ const struct option_row option_rows[] = {
 		 "or retried."),
 	DURATION("planner.sweep_interval", planner.sweep_us, "6h", "10ms", "30d",
 		 "Pause between two sweeps. A sweep checks every CID in the store and repairs its "
-		 "placement and indexes."),
+		 "placement; see planner.sweep_index_share for its indexes."),
 	DURATION("planner.sweep_pause", planner.pace_us, "20ms", "0s", "1m",
 		 "Pause between two batches of the periodic check of all CIDs, to leave capacity "
 		 "for requests."),
