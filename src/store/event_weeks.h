@@ -1,7 +1,7 @@
 /*
  * event_weeks.h -- how a cluster spreads the audit log over the ring; private to store/.
  *
- * A shard of a stream lies in one token range, so it would grow on one replica set for ever.  A cluster
+ * A shard of a stream lies in one token range, so it would grow on one replica set forever.  A cluster
  * therefore stores each week of the audit log as a stream of its own, and lists the weeks of each shard in
  * an index stream.  Records from before that stay in the plain stream.  Callers of event_log.h see one.
  */
