@@ -147,8 +147,10 @@ class Routes(servers.Story):
             page = p.ask("GET", "/v1/invoices", all_owners="true", limit=2, **cursor).json
             pages.append("".join(invoice["owner"] for invoice in page["invoices"]))
             cursor = {"cursor": page.get("next")}
-        self.assertEqual((pages, cursor), (["bc", "de", "f"], {"cursor": None}))
-        self.assertEqual(len(p.ask("GET", "/v1/invoices", all_owners="true").json["invoices"]), 5)
+        # Owners come in the store's order, which on a cluster is not the alphabet's.
+        order = "".join(row["owner"] for row in p.ask("GET", "/v1/invoices", all_owners="true").json["invoices"])
+        self.assertEqual(sorted(order), list("bcdef"))
+        self.assertEqual((pages, cursor), ([order[:2], order[2:4], order[4:]], {"cursor": None}))
 
     def test_owners_are_listed_with_their_usage(self) -> None:
         p = self.serve()
