@@ -71,7 +71,7 @@ static void read_page(struct world *w)
 {
 	size_t n = w->n - w->at < PAGE ? w->n - w->at : PAGE;
 	size_t met = below(w, 5) > 0 ? n : below(w, n);
-	struct copy_tally seen[PAGE];
+	struct copy_tally seen[PAGE] = { 0 };
 
 	recount_read_begin(&w->recount);
 	let_writers_run(w);
