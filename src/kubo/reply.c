@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "kubo/classify.h"
+#include "kubo/usual_reply.h"
 
 static void json_free(json_t *json)
 {
@@ -161,16 +162,22 @@ static bool read_pins(struct reply *r, const json_t *obj)
 	return true;
 }
 
-static bool read_pin_add(struct reply *r, const json_t *obj)
+/* The line with the pins has no numbers, and no number ever falls. */
+static void note_progress(struct reply *r, struct kubo_progress seen)
 {
 	struct kubo_progress *now = &r->done->progress;
+
+	now->nodes = seen.nodes > now->nodes ? seen.nodes : now->nodes;
+	now->bytes = seen.bytes > now->bytes ? seen.bytes : now->bytes;
+}
+
+static bool read_pin_add(struct reply *r, const json_t *obj)
+{
 	struct kubo_progress seen;
 
 	if (!number_of(obj, "Progress", &seen.nodes) || !number_of(obj, "Bytes", &seen.bytes))
 		return false;
-	/* The line with the pins has none, and no number ever falls. */
-	now->nodes = seen.nodes > now->nodes ? seen.nodes : now->nodes;
-	now->bytes = seen.bytes > now->bytes ? seen.bytes : now->bytes;
+	note_progress(r, seen);
 	return read_pins(r, obj);
 }
 
@@ -305,7 +312,7 @@ static json_t *parse(struct slice text, size_t flags)
 	return json_loadb((const char *)text.ptr, text.len, JSON_REJECT_DUPLICATES | flags, NULL);
 }
 
-bool reply_line(struct reply *r, struct slice line)
+static bool parse_line(struct reply *r, struct slice line)
 {
 	CLEANUP(json_free)
 	json_t *obj = parse(line, r->done->kind == KUBO_REPO_STAT ? JSON_DECODE_INT_AS_REAL : 0);
@@ -319,7 +326,21 @@ bool reply_line(struct reply *r, struct slice line)
 	return read_kind[r->done->kind](r, obj);
 }
 
-void reply_error_text(struct slice body, char text[KUBO_TEXT_MAX + 1])
+bool reply_line(struct reply *r, struct slice line)
+{
+	const bool adds = r->done->kind == KUBO_PIN_ADD;
+	struct kubo_progress seen;
+
+	if (adds && usual_progress(line, &seen))
+		note_progress(r, seen);
+	else if (adds && usual_pins(line))
+		r->complete = true;
+	else
+		return parse_line(r, line);
+	return true;
+}
+
+static void parse_error(struct slice body, char text[KUBO_TEXT_MAX + 1])
 {
 	CLEANUP(json_free) json_t *obj = parse(body, 0);
 	const char *words = json_string_value(json_object_get(obj, "Message"));
@@ -331,6 +352,16 @@ void reply_error_text(struct slice body, char text[KUBO_TEXT_MAX + 1])
 	}
 	end = body.len > 0 ? memchr(body.ptr, '\n', body.len) : NULL;
 	set_text(text, (const char *)body.ptr, end ? (size_t)(end - body.ptr) : body.len);
+}
+
+void reply_error_text(struct slice body, char text[KUBO_TEXT_MAX + 1])
+{
+	struct slice message;
+
+	if (usual_error(body, &message))
+		set_text(text, (const char *)message.ptr, message.len);
+	else
+		parse_error(body, text);
 }
 
 bool reply_failed_link(struct slice error, struct cid *out)
