@@ -23,6 +23,7 @@ role = declare_dependency(
     'worker/carry.c',
     'worker/confirm.c',
     'worker/denied.c',
+    'worker/direct_pins.c',
     'worker/dnsaddr.c',
     'worker/foreign.c',
     'worker/gc.c',

@@ -312,7 +312,7 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 	if (done->outcome != KUBO_OK && done->outcome != KUBO_NOT_PINNED)
 		return node_fail_call(node, t, done, err);
 	/* A recursive pin replaces a direct one, which may be the user's own. */
-	if (t->probed == KUBO_RECURSIVE)
+	if (t->probed == KUBO_RECURSIVE && !direct_pins_exclude(node, t))
 		return probe(node, t, KUBO_DIRECT, err);
 	theirs = done->outcome == KUBO_OK && !ours(node, &done->pin);
 	if (theirs || !t->owed)
@@ -460,6 +460,8 @@ static void give_back(struct node *node, struct task *t)
 	node->n_fetching -= t->holds_slot;
 	t->patient = t->holds_slot = false;
 	t->op = 0;
+	if (t->step != TASK_PROBING)
+		t->listings_before = node->direct_pins.started;
 }
 
 /* True if nothing was learned of the CID: the node was not to be had.  A call that breaks off

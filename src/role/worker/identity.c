@@ -67,6 +67,7 @@ static void drop_work(struct node *node)
 	node->owed = 0;
 	inventory_free(node->inventory);
 	node->inventory = NULL;
+	node->direct_pins = (struct direct_pins){ 0 };
 	node->repo_op = node->gc_op = 0;
 	node->gc = GC_NONE;
 	node->syncing = node->subscribed = false;
@@ -375,6 +376,10 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 {
 	struct err old;
 
+	if (done->id == node->direct_pins.op) {
+		direct_pins_take(node, done);
+		return true;
+	}
 	if (done->kind == KUBO_PIN_LIST)
 		return inventory_take(node, done, err);
 	if (done->kind == KUBO_DAG_STAT || done->kind == KUBO_BLOCK_STAT)

@@ -13,6 +13,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "role/worker/direct_pins.h"
 #include "role/worker/owner_bounds.h"
 #include "role/worker/resolve.h"
 #include "role/worker/scrub.h"
@@ -76,6 +77,7 @@ struct node {
 	bool crowded; /* nothing is begun until what was told is taken */
 	struct cid *leaving; /* in the arena of the step: what a last look is due at */
 	size_t n_leaving, leaving_cap;
+	struct direct_pins direct_pins;
 
 	/* confirmations */
 	LIST_HEAD(, confirmation) confirming; /* of removals on this node that wait for replies */

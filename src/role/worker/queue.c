@@ -42,11 +42,17 @@ void node_leave_turn(struct task *t)
 	t->among = NULL;
 }
 
+static void begin_waiting(struct node *node, struct task *t)
+{
+	t->step = TASK_WAITING;
+	t->among = turn_of(node, t);
+	t->listings_before = node->direct_pins.started;
+}
+
 void node_retry_at(struct node *node, struct task *t, int64_t due_us)
 {
 	node_leave_turn(t);
-	t->step = TASK_WAITING;
-	t->among = turn_of(node, t);
+	begin_waiting(node, t);
 	turn_add_retry(t->among, &t->turn, t->owner, due_us);
 }
 
@@ -60,8 +66,7 @@ void node_queue(struct node *node, struct task *t)
 		return;
 	}
 	node_leave_turn(t);
-	t->step = TASK_WAITING;
-	t->among = turn_of(node, t);
+	begin_waiting(node, t);
 	turn_add_fresh(t->among, &t->turn, t->owner, t->copy.priority, t->asked_at);
 }
 

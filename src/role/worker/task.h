@@ -41,11 +41,12 @@ struct task {
 	struct slice_list origins; /* heap */
 
 	enum task_step step;
-	uint64_t op;           /* the running Kubo call; 0 = none */
-	int64_t started_at;    /* mono; of the fetch */
-	int64_t grown_at;      /* mono; when it was seen last that it had got something */
-	int64_t weigh_at;      /* mono; the next look */
-	enum kubo_type probed; /* while PROBING */
+	uint64_t op;              /* the running Kubo call; 0 = none */
+	int64_t started_at;       /* mono; of the fetch */
+	int64_t grown_at;         /* mono; when it was seen last that it had got something */
+	int64_t weigh_at;         /* mono; the next look */
+	enum kubo_type probed;    /* while PROBING */
+	uint64_t listings_before; /* of direct pins, when it was last queued or pinned anything */
 	struct kubo_progress progress;
 	bool holds_slot; /* one of the node's max_fetches */
 	bool patient;    /* a fetch that gave its slot away */

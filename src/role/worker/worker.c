@@ -432,6 +432,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(gc_step(node, &gc_at, &why), &ok, err, &why);
 	expect(node_watch(node, &watch_at, &why), &ok, err, &why);
 	expect(confirm_step(node, due_us, &why), &ok, err, &why);
+	expect(direct_pins_step(node, &why), &ok, err, &why);
 	expect(node_carry(node, &why), &ok, err, &why);
 	expect(measure_step(node, &why), &ok, err, &why);
 	expect(scrub_step(node, due_us, &why), &ok, err, &why);
