@@ -1,8 +1,8 @@
 /*
  * change.c -- what becomes true of CIDs, with every row that follows from it.
  *
- * Where the back end can hold all others off, all is decided from one read and written in one
- * batch.  change_cluster.c has the protocol of the other back ends.
+ * Where the back end can hold all others off, all is decided from one read or a memo, and written in
+ * one batch; no row is deferred.  change_cluster.c has the protocol of the other back ends.
  */
 #include "store/change.h"
 
@@ -260,9 +260,9 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 		was_tags = row_index_tags(was, mem);
 	if (live)
 		is = derive_owner_pin(&d->is, r, &d->now, was);
-	if (how->cluster)
-		d->target->row =
-			live && d->is.n_requests == 1 ? row_copy(TABLE_OWNER_PINS, &is, mem) : NULL;
+	d->target->row = NULL;
+	if (live && d->is.n_requests == 1 && c->store->remembers)
+		d->target->row = memcpy(arena_new_of(mem, struct owner_pin), &is, sizeof(is));
 	if (!d->target->carried_over)
 		note_status(c, was, live ? &is : NULL);
 	if (live || (was && !how->anew))
@@ -312,9 +312,13 @@ static bool change_serial(struct changing *c, struct err *err)
 		struct target *t = &c->targets[i];
 		struct derived d;
 
-		if (!view_read(c->store, t->cid, t->bucket, c->mem, &t->view, err) ||
-		    !change_decide(c, t, err))
+		if (!memo_recall(c, t, false) &&
+		    !view_read(c->store, t->cid, t->bucket, c->mem, &t->view, err))
 			return false;
+		t->view.deferral = memo_deferral(c, t, false);
+		if (!change_decide(c, t, err))
+			return false;
+		memo_note_cover(c, t);
 		wake_writes(t, t->change.wake, t->change.n_wake, WRITE_PUT, &out);
 		if (c->call->first && !change_empty(&t->change))
 			wake_writes(t, c->call->first, 1, WRITE_PUT, &out);
@@ -347,6 +351,8 @@ static bool change(struct changing *c, struct err *err)
 	store_hold(store, buckets, c->n);
 	c->now_us = clock_wall_us(store->options.clock);
 	ok = store_serial(store) ? change_serial(c, err) : change_cluster(c, err);
+	for (size_t i = 0; ok && i < c->n; i++)
+		memo_keep(c, &c->targets[i]);
 	for (size_t i = 0; ok && i < c->n_statuses; i++) /* under the locks, so in order */
 		store->status_changed(store->status_ctx, &c->statuses[i].pin,
 				      c->statuses[i].removed);

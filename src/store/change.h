@@ -10,19 +10,19 @@ struct target { /* one CID of a change */
 	const struct event_row *announcement; /* or NULL */
 	struct cid_view view;                 /* as read */
 	struct cid_change change;
-	struct cid_view after; /* with the change applied */
-	uint64_t version;      /* given to the decision */
-	bool carried_over;     /* as any of its decisions said */
-	/* In a cluster: */
-	uint64_t top; /* belongs to this change alone, and is above all that it has seen */
-	bool settled; /* nothing is left to decide */
+	struct cid_view after;       /* with the change applied */
+	uint64_t version;            /* given to the decision */
+	bool carried_over;           /* as any of its decisions said */
 	const struct memo *memo;     /* `view` is from this one; NULL: it was read */
 	struct wake cover;           /* the wake row that it relies on; due_at 0: none */
-	bool owed;                   /* a memo had deferred rows, and they are not written yet */
-	bool deferred;               /* this change defers its rows too */
-	bool raised_floor;           /* as part of this change */
-	bool disturbed;              /* somebody else has written, so nothing is remembered */
 	const struct owner_pin *row; /* as stored, if the CID has one request; NULL: not known */
+	/* In a cluster: */
+	uint64_t top;      /* belongs to this change alone, and is above all that it has seen */
+	bool settled;      /* nothing is left to decide */
+	bool owed;         /* a memo had deferred rows, and they are not written yet */
+	bool deferred;     /* this change defers its rows too */
+	bool raised_floor; /* as part of this change */
+	bool disturbed;    /* somebody else has written, so nothing is remembered */
 };
 
 struct status_change {
@@ -74,6 +74,9 @@ bool memo_recall(struct changing *c, struct target *t, bool doubted);
 
 /* What the first decision is told; NULL if the handle remembers nothing. */
 const struct deferral *memo_deferral(struct changing *c, const struct target *t, bool doubted);
+
+/* Sets t->cover after a decision. */
+void memo_note_cover(const struct changing *c, struct target *t);
 
 /* Whether a read of the copies alone verifies the target's memo. */
 bool memo_copies_suffice(const struct changing *c, const struct target *t);

@@ -389,12 +389,7 @@ static bool decide(struct changing *c, struct target *t, bool first, struct err 
 	       (change->keep && change->n_facts + change->n_forget + change->n_bury == 0));
 	t->deferred = change->defer_us > 0 && (!change_empty(change) || t->owed);
 	t->raised_floor = false;
-	if (change->keep)
-		t->cover = *change->keep;
-	else if (t->memo)
-		t->cover = t->memo->standing;
-	else if (c->call->first)
-		t->cover = *c->call->first;
+	memo_note_cover(c, t);
 	return true;
 }
 
@@ -475,7 +470,5 @@ bool change_cluster(struct changing *c, struct err *err)
 
 	if (!ok && c->written)
 		doubt(c);
-	for (size_t i = 0; ok && i < c->n; i++)
-		memo_keep(c, &c->targets[i]);
 	return ok;
 }

@@ -1,15 +1,17 @@
-/* change_memos.c -- when a change on a cluster uses a memo (memos.h), and when it leaves one. */
+/* change_memos.c -- when a change uses a memo (memos.h), and when it leaves one. */
 #include <stdlib.h>
 
 #include "store/change.h"
 #include "store/upgrade_state.h"
 
-#define UNPLANNED_US (10 * US_PER_S) /* a memo waits this long for the planner */
+#define MEMO_TEXT_MAX 4096            /* bytes */
+#define UNPLANNED_US  (10 * US_PER_S) /* a memo waits this long for the planner */
 
 void store_remember_changes(struct store *store)
 {
 	if (!store_serial(store) && !store->memos)
 		store->memos = memos_new();
+	store->remembers = store->memos != NULL;
 }
 
 struct slice_list store_deferred(struct store *store, size_t limit, struct arena *mem,
@@ -41,15 +43,41 @@ const uint32_t *store_deferred_copies(struct store *store, struct arena *mem, si
 	return peers;
 }
 
+void store_hurry_deferred(struct store *store, uint32_t peer_no)
+{
+	if (store->memos)
+		memos_hurry(store->memos, peer_no);
+}
+
 /* Servers of the previous release neither allow for deferred rows nor raise the floor with a record. */
 static bool remembers(struct store *store)
 {
-	return store->memos && store_upgrade_finished(store);
+	return store->remembers && store_upgrade_finished(store);
+}
+
+/* Of the parts of a record that can be long. */
+static size_t text_bytes(const struct fact *fact)
+{
+	size_t bytes = fact->pin_proto.len;
+
+	for (size_t i = 0; i < fact->meta.n; i++)
+		bytes += fact->meta.at[i].key.len + fact->meta.at[i].value.len;
+	for (size_t i = 0; i < fact->origins.n; i++)
+		bytes += fact->origins.at[i].len;
+	for (size_t i = 0; i < fact->tags.n; i++)
+		bytes += fact->tags.at[i].len;
+	return bytes;
 }
 
 static bool is_small(const struct cid_view *view)
 {
-	return view->n_facts <= MEMO_FACTS_MAX && view->n_copies <= MEMO_COPIES_MAX;
+	size_t bytes = 0;
+
+	if (view->n_facts > MEMO_FACTS_MAX || view->n_copies > MEMO_COPIES_MAX)
+		return false;
+	for (size_t i = 0; i < view->n_facts; i++)
+		bytes += text_bytes(&view->facts[i]);
+	return bytes <= MEMO_TEXT_MAX;
 }
 
 bool memo_recall(struct changing *c, struct target *t, bool doubted)
@@ -80,6 +108,16 @@ const struct deferral *memo_deferral(struct changing *c, const struct target *t,
 	deferral->allowed = !doubted && is_small(&t->view) &&
 			    (t->memo || (!t->owed && memos_count(c->store->memos) < MEMOS_MAX));
 	return deferral;
+}
+
+void memo_note_cover(const struct changing *c, struct target *t)
+{
+	if (t->change.keep)
+		t->cover = *t->change.keep;
+	else if (t->memo)
+		t->cover = t->memo->standing;
+	else if (c->call->first)
+		t->cover = *c->call->first;
 }
 
 static bool has_live_request(const struct cid_view *view, struct arena *mem)

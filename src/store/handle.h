@@ -27,7 +27,8 @@ struct store {
 	uint8_t cluster_key[SIPHASH_KEY_LEN];
 	char id[27];
 	struct created *created;
-	struct memos *memos;             /* NULL: nothing is remembered */
+	struct memos *memos; /* the back end's if it has any; NULL: nothing is remembered */
+	bool remembers;      /* it adds to them */
 	store_status_fn *status_changed; /* may be NULL */
 	void *status_ctx;
 

@@ -1,23 +1,30 @@
 #include "store/memos.h"
 
+#include <assert.h>
 #include <pthread.h>
 
 #include "base/alloc.h"
-#include "store/schema.h"
+#include "store/row_pack.h"
 
 #define SLOTS         4096
 #define SCAN_PAUSE_US (100 * US_PER_MS)
+#define MEMO_BYTES    512 /* a usual one fits */
 
-struct entry { /* lives in its own arena */
+struct entry {
 	struct entry *next;
-	struct arena *mem;
-	struct memo memo;
+	int64_t until_us, due_at; /* the latter of the standing wake row */
+	uint64_t floor;
+	uint32_t len; /* of `bytes` */
+	uint16_t cid_len;
+	uint8_t n_facts, n_copies, n_derived, cause;
+	bool owed, has_row;
+	uint8_t bytes[]; /* the CID, and packed rows: copies, derived copies, records, the pin */
 };
 
 struct memos {
 	pthread_mutex_t lock;
 	struct entry *slots[SLOTS];
-	size_t n;
+	size_t n, n_owed;
 	int64_t scan_at; /* mono */
 };
 
@@ -30,13 +37,14 @@ struct memos *memos_new(void)
 	return memos;
 }
 
-/* The caller frees the entry's arena. */
+/* The caller frees the entry. */
 static struct entry *unlink_entry(struct memos *memos, struct entry **at)
 {
 	struct entry *entry = *at;
 
 	*at = entry->next;
 	memos->n--;
+	memos->n_owed -= entry->owed;
 	return entry;
 }
 
@@ -46,7 +54,7 @@ void memos_free(struct memos *memos)
 		return;
 	for (size_t i = 0; i < SLOTS; i++)
 		while (memos->slots[i])
-			arena_free(unlink_entry(memos, &memos->slots[i])->mem);
+			xfree(unlink_entry(memos, &memos->slots[i]));
 	pthread_mutex_destroy(&memos->lock);
 	xfree(memos);
 }
@@ -61,48 +69,130 @@ size_t memos_count(struct memos *memos)
 	return n;
 }
 
+static struct slice cid_of(const struct entry *entry)
+{
+	return SLICE_OF(entry->bytes, entry->cid_len);
+}
+
 static struct entry **place_of(struct memos *memos, struct slice cid)
 {
 	struct entry **at = &memos->slots[slice_hash(cid) % SLOTS];
 
-	while (*at && !slice_eq((*at)->memo.view.cid, cid))
+	while (*at && !slice_eq(cid_of(*at), cid))
 		at = &(*at)->next;
 	return at;
 }
 
-static struct memo copy_of(const struct memo *memo, struct arena *mem)
+static void pack_copies(const struct cid_view *view, size_t n, struct buf *out)
 {
-	struct memo copy = *memo;
+	for (size_t i = 0; i < n; i++)
+		row_pack(TABLE_PLACEMENTS_BY_CID, &(struct copy_row){ .copy = view->copies[i] },
+			 out);
+}
 
-	copy.view = store_keep_view(&memo->view, mem);
-	copy.view.deferral = NULL;
-	copy.derived = copy.view;
-	if (memo->owed) { /* only copies are ever deferred, so the records are shared */
-		struct cid_view copies = memo->derived;
+/* Only copies are ever deferred, so `derived` has the records of `view`. */
+static struct entry *entry_of(const struct memo *memo)
+{
+	const struct cid_view *view = &memo->view;
+	CLEANUP(buf_free) struct buf bytes = { 0 };
+	const size_t n_derived = memo->owed ? memo->derived.n_copies : 0;
+	struct entry *entry;
 
-		copies.n_facts = 0;
-		copy.derived.copies = store_keep_view(&copies, mem).copies;
-		copy.derived.n_copies = copies.n_copies;
+	assert(view->n_facts <= UINT8_MAX && view->n_copies <= UINT8_MAX && n_derived <= UINT8_MAX);
+	buf_reserve(&bytes, MEMO_BYTES);
+	buf_add_slice(&bytes, view->cid);
+	pack_copies(view, view->n_copies, &bytes);
+	pack_copies(&memo->derived, n_derived, &bytes);
+	for (size_t i = 0; i < view->n_facts; i++) {
+		struct fact_row row = { .fact = view->facts[i] };
+
+		row.fact.cid.len = 0;
+		row_pack(TABLE_PINS_BY_CID, &row, &bytes);
 	}
-	copy.row = memo->row ? row_copy(TABLE_OWNER_PINS, memo->row, mem) : NULL;
-	copy.standing.cid = copy.view.cid;
-	return copy;
+	if (memo->row)
+		row_pack(TABLE_OWNER_PINS, memo->row, &bytes);
+	entry = xmalloc(sizeof(*entry) + bytes.len);
+	*entry = (struct entry){ .until_us = memo->until_us,
+				 .due_at = memo->standing.due_at,
+				 .cause = memo->standing.cause,
+				 .floor = view->floor,
+				 .len = (uint32_t)bytes.len,
+				 .cid_len = (uint16_t)view->cid.len,
+				 .n_facts = (uint8_t)view->n_facts,
+				 .n_copies = (uint8_t)view->n_copies,
+				 .n_derived = (uint8_t)n_derived,
+				 .owed = memo->owed,
+				 .has_row = memo->row != NULL };
+	memcpy(entry->bytes, bytes.ptr, bytes.len);
+	return entry;
+}
+
+static struct copy *unpack_copies(struct slice *packed, size_t n, struct arena *mem)
+{
+	struct copy *copies = arena_new_array(mem, struct copy, n);
+
+	for (size_t i = 0; i < n; i++) {
+		struct copy_row row = { 0 };
+
+		row_unpack(TABLE_PLACEMENTS_BY_CID, packed, mem, &row);
+		copies[i] = row.copy;
+	}
+	return copies;
+}
+
+static struct slice rows_of(const struct entry *entry)
+{
+	return SLICE_OF(entry->bytes + entry->cid_len, entry->len - entry->cid_len);
+}
+
+static const struct memo *memo_of(const struct entry *entry, struct arena *mem)
+{
+	struct memo *memo = arena_new_of(mem, struct memo);
+	struct fact *facts = arena_new_array(mem, struct fact, entry->n_facts);
+	struct slice cid = arena_copy(mem, cid_of(entry)), packed = arena_copy(mem, rows_of(entry));
+
+	*memo = (struct memo){ .owed = entry->owed, .until_us = entry->until_us };
+	memo->standing =
+		(struct wake){ .cid = cid, .due_at = entry->due_at, .cause = entry->cause };
+	memo->view = (struct cid_view){ .cid = cid,
+					.facts = facts,
+					.n_facts = entry->n_facts,
+					.copies = unpack_copies(&packed, entry->n_copies, mem),
+					.n_copies = entry->n_copies,
+					.floor = entry->floor };
+	memo->derived = memo->view;
+	if (entry->owed) {
+		memo->derived.copies = unpack_copies(&packed, entry->n_derived, mem);
+		memo->derived.n_copies = entry->n_derived;
+	}
+	for (size_t i = 0; i < entry->n_facts; i++) {
+		struct fact_row row = { 0 };
+
+		row_unpack(TABLE_PINS_BY_CID, &packed, mem, &row);
+		facts[i] = row.fact;
+		facts[i].cid = cid;
+	}
+	if (entry->has_row) {
+		struct owner_pin *row = arena_new_of(mem, struct owner_pin);
+
+		row_unpack(TABLE_OWNER_PINS, &packed, mem, row);
+		memo->row = row;
+	}
+	return memo;
 }
 
 void memos_put(struct memos *memos, const struct memo *memo)
 {
-	struct arena *mem = arena_new();
-	struct entry *entry = arena_new_of(mem, struct entry), **at;
+	struct entry *entry = entry_of(memo), **at;
 
-	entry->mem = mem;
-	entry->memo = copy_of(memo, mem);
 	pthread_mutex_lock(&memos->lock);
 	at = place_of(memos, memo->view.cid);
 	if (*at)
-		arena_free(unlink_entry(memos, at)->mem);
+		xfree(unlink_entry(memos, at));
 	entry->next = *at;
 	*at = entry;
 	memos->n++;
+	memos->n_owed += memo->owed;
 	if (memo->until_us < memos->scan_at)
 		memos->scan_at = memo->until_us;
 	pthread_mutex_unlock(&memos->lock);
@@ -111,7 +201,7 @@ void memos_put(struct memos *memos, const struct memo *memo)
 const struct memo *memos_take(struct memos *memos, struct slice cid, struct arena *mem)
 {
 	struct entry *entry = NULL, **at;
-	struct memo *memo;
+	const struct memo *memo;
 
 	pthread_mutex_lock(&memos->lock);
 	at = place_of(memos, cid);
@@ -120,10 +210,35 @@ const struct memo *memos_take(struct memos *memos, struct slice cid, struct aren
 	pthread_mutex_unlock(&memos->lock);
 	if (!entry)
 		return NULL;
-	memo = arena_new_of(mem, struct memo);
-	*memo = copy_of(&entry->memo, mem);
-	arena_free(entry->mem);
+	memo = memo_of(entry, mem);
+	xfree(entry);
 	return memo;
+}
+
+static bool lacks_rows_on(const struct entry *entry, uint32_t peer_no, struct arena *mem)
+{
+	struct slice packed = rows_of(entry);
+	const struct copy *copies;
+
+	if (!entry->owed || entry->n_derived > 0)
+		return false;
+	copies = unpack_copies(&packed, entry->n_copies, mem);
+	for (size_t i = 0; i < entry->n_copies; i++)
+		if (copies[i].peer_no == peer_no)
+			return true;
+	return false;
+}
+
+void memos_hurry(struct memos *memos, uint32_t peer_no)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	pthread_mutex_lock(&memos->lock);
+	for (size_t slot = 0; slot < SLOTS; slot++)
+		for (struct entry *e = memos->slots[slot]; e; e = e->next)
+			if (lacks_rows_on(e, peer_no, mem))
+				e->until_us = memos->scan_at = 0;
+	pthread_mutex_unlock(&memos->lock);
 }
 
 uint32_t *memos_open_peers(struct memos *memos, struct arena *mem, size_t *n)
@@ -133,17 +248,20 @@ uint32_t *memos_open_peers(struct memos *memos, struct arena *mem, size_t *n)
 
 	*n = 0;
 	pthread_mutex_lock(&memos->lock);
-	for (size_t slot = 0; slot < SLOTS && memos->n > 0; slot++)
-		for (const struct entry *e = memos->slots[slot]; e; e = e->next)
-			for (size_t i = 0;
-			     e->memo.derived.n_copies == 0 && i < e->memo.view.n_copies; i++) {
-				const struct copy *copy = &e->memo.view.copies[i];
+	for (size_t slot = 0; slot < SLOTS && memos->n_owed > 0; slot++)
+		for (const struct entry *e = memos->slots[slot]; e; e = e->next) {
+			struct slice packed = rows_of(e);
 
-				if (!copy->desired || copy_settled(copy))
+			for (size_t i = 0; e->owed && e->n_derived == 0 && i < e->n_copies; i++) {
+				struct copy_row row = { 0 };
+
+				row_unpack(TABLE_PLACEMENTS_BY_CID, &packed, mem, &row);
+				if (!row.copy.desired || copy_settled(&row.copy))
 					continue;
 				peers = arena_grow(mem, peers, *n, &cap, sizeof(*peers));
-				peers[(*n)++] = copy->peer_no;
+				peers[(*n)++] = row.copy.peer_no;
 			}
+		}
 	pthread_mutex_unlock(&memos->lock);
 	return peers;
 }
@@ -155,14 +273,14 @@ static int64_t scan_slot(struct memos *memos, struct entry **at, int64_t now_us,
 	int64_t earliest = INT64_MAX;
 
 	while (*at) {
-		const struct memo *memo = &(*at)->memo;
+		const struct entry *memo = *at;
 
 		if (memo->until_us <= now_us && !memo->owed) {
-			arena_free(unlink_entry(memos, at)->mem);
+			xfree(unlink_entry(memos, at));
 			continue;
 		}
 		if (memo->until_us <= now_us && due->n < limit)
-			due->at[due->n++] = arena_copy(mem, memo->view.cid);
+			due->at[due->n++] = arena_copy(mem, cid_of(memo));
 		else if (memo->until_us < earliest)
 			earliest = memo->until_us;
 		at = &(*at)->next;

@@ -1,9 +1,10 @@
 /*
- * memos.h -- what a handle on a cluster remembers of the CIDs that it has just changed.
+ * memos.h -- what is remembered of the CIDs that have just been changed.
  *
- * A memo replaces the first read of the next change.  It is never trusted: that change compares it with
- * the store before it writes a derived row.  A change takes the memo out and may put a new one back, so
- * two threads never share one.  Any thread.
+ * A memo replaces the first read of the next change.  On a cluster it is never trusted: that change
+ * compares it with the store before it writes a derived row.  In an embedded store it is exact, because
+ * every writer of the CID removes it under the CID's lock.  A change takes the memo out and may put a new
+ * one back, so two threads never share one.  Any thread.
  */
 #pragma once
 
@@ -40,6 +41,9 @@ const struct memo *memos_take(struct memos *memos, struct slice cid, struct aren
 
 /* The peer of every desired copy that is open and has no derived rows yet, in any order. */
 uint32_t *memos_open_peers(struct memos *memos, struct arena *mem, size_t *n);
+
+/* Makes the rows of those copies due now, if they are on this peer. */
+void memos_hurry(struct memos *memos, uint32_t peer_no);
 
 /* Returns up to `limit` CIDs whose rows are due, and drops the other memos whose time is over.
  * *next_us is when to ask again: INT64_MAX if the table is empty. */

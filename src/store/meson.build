@@ -1,7 +1,7 @@
 # The tables and what every back end shares of them; the back ends; what the rows mean.
 store_schema = declare_dependency(
-  link_with: static_library('store_schema', 'document_kinds.c', 'locks.c', 'schema.c',
-    'shard.c', 'siphash.c',
+  link_with: static_library('store_schema', 'document_kinds.c', 'locks.c', 'memos.c',
+    'row_pack.c', 'schema.c', 'shard.c', 'siphash.c',
     include_directories: inc, dependencies: [base, model, threads]),
   include_directories: inc, dependencies: [base, model, threads])
 
@@ -24,7 +24,6 @@ store = declare_dependency(
     'filter.c',
     'list.c',
     'list_all.c',
-    'memos.c',
     'metered.c',
     'orphans.c',
     'queue.c',
@@ -42,7 +41,7 @@ store = declare_dependency(
     include_directories: inc, dependencies: [store_schema, tracing, threads]),
   include_directories: inc, dependencies: [store_schema, tracing, threads])
 
-foreach t : ['document_kinds', 'schema']
+foreach t : ['document_kinds', 'row_pack', 'schema']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store_kv, cmocka]), suite: 'unit')
 endforeach

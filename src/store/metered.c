@@ -327,6 +327,11 @@ static bool metered_expect_pins(struct store_backend *b, struct slice owner, uin
 	return of(b)->inner->ops->expect_pins(of(b)->inner, owner, pins, out, err);
 }
 
+static struct memos *metered_memos(struct store_backend *b)
+{
+	return of(b)->inner->ops->memos(of(b)->inner);
+}
+
 static bool metered_deny_list_used(struct store_backend *b, bool *used, struct err *err)
 {
 	return of(b)->inner->ops->deny_list_used(of(b)->inner, used, err);
@@ -363,6 +368,7 @@ struct store_backend *store_metered(struct store_backend *inner, struct metrics 
 		.lock = locks ? metered_lock : NULL,
 		.unlock = locks ? metered_unlock : NULL,
 		.shared = inner->ops->shared,
+		.memos = inner->ops->memos ? metered_memos : NULL,
 		.close = metered_close,
 		.shard_queues = inner->ops->shard_queues ? metered_shard_queues : NULL,
 		.expect_pins = inner->ops->expect_pins ? metered_expect_pins : NULL,

@@ -80,6 +80,7 @@ bool store_open(struct store_backend *backend, const struct store_options *optio
 	store->ops = backend->ops;
 	store->options = *options;
 	store->peers_until = INT64_MIN;
+	store->memos = backend->ops->memos ? backend->ops->memos(backend) : NULL;
 	pthread_mutex_init(&store->mutex, NULL);
 	if (!read_settings(store, err))
 		return false;
@@ -98,7 +99,8 @@ void store_close(struct store *store)
 	if (!store)
 		return;
 	created_free(store->created);
-	memos_free(store->memos);
+	if (!store->ops->memos)
+		memos_free(store->memos);
 	arena_free(store->peers_mem);
 	pthread_mutex_destroy(&store->mutex);
 	store->ops->close(store->backend);

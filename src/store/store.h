@@ -97,11 +97,11 @@ bool store_sync(struct store *store, uint64_t mark, struct err *err) MUST_CHECK;
 
 /* ---- one CID ------------------------------------------------------------- */
 
-/* Shown to a decision on a cluster, once store_remember_changes() was called. */
+/* Shown to a decision once store_remember_changes() was called. */
 struct deferral {
 	struct wake standing; /* the view is remembered with this wake row; due_at 0: it was read */
 	bool owed;            /* an earlier change has deferred derived rows */
-	bool allowed;         /* the decision may set `keep` and `defer_us` */
+	bool allowed;         /* it may set `keep`, and `defer_us`, which only clusters heed */
 };
 
 struct cid_view { /* all that is known of one CID, in key order; lives in an arena */
@@ -217,7 +217,7 @@ struct change_call { /* the arguments of the functions above, and more */
 bool store_change_with(struct store *store, const struct change_call *call, struct arena *mem,
 		       struct err *err) MUST_CHECK;
 
-/* Lets a handle on a cluster remember CIDs from one change to the next.  Call it before the first
+/* Lets a handle remember CIDs from one change to the next.  Call it before the first
  * change, in a process that goes on to call store_deferred(). */
 void store_remember_changes(struct store *store);
 
@@ -236,6 +236,9 @@ struct slice_list store_deferred(struct store *store, size_t limit, struct arena
 
 /* The peer of each new copy that store_open_copies() lacks because this handle defers its row; sorted. */
 const uint32_t *store_deferred_copies(struct store *store, struct arena *mem, size_t *n);
+
+/* Makes the deferred rows of those copies due now, if they are on this peer. */
+void store_hurry_deferred(struct store *store, uint32_t peer_no);
 
 /* Rewrites every derived row of distinct CIDs from their facts and copies; counts the rows that were
  * wrong, of each CID.  After a failure some may be repaired, and nothing is counted.  The sweep and

@@ -77,6 +77,10 @@ struct store_ops {
 	void (*lock)(struct store_backend *b, const uint32_t *buckets, size_t n);
 	void (*unlock)(struct store_backend *b, const uint32_t *buckets, size_t n);
 
+	/* The memos that all handles on these rows share, where nothing is `shared` with other
+	 * processes.  NULL: there are none. */
+	struct memos *(*memos)(struct store_backend *b);
+
 	void (*close)(struct store_backend *b);
 
 	/* Gives the cluster key to a back end that stores each shard of wake and pin_ttl_queue

@@ -308,6 +308,11 @@ static void failing_shard_queues(struct store_backend *b, const uint8_t key[SIPH
 		inner->ops->shard_queues(inner, key);
 }
 
+static struct memos *failing_memos(struct store_backend *b)
+{
+	return of(b)->inner->ops->memos(of(b)->inner);
+}
+
 void failing_store_use_cursors(struct failing_store *f)
 {
 	f->ops.shard_queues = failing_shard_queues;
@@ -323,6 +328,7 @@ void failing_store_init(struct failing_store *f, struct store_backend *inner)
 			.lock = locks ? failing_lock : NULL,
 			.unlock = locks ? failing_unlock : NULL,
 			.shared = inner->ops->shared,
+			.memos = inner->ops->memos ? failing_memos : NULL,
 			.close = failing_close,
 			.shard_queues = inner->ops->shard_queues ? failing_shard_queues : NULL,
 			.write = failing_write,

@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "store/kv/format.h"
+#include "store/memos.h"
 
 static struct kv *kv_of(struct store_backend *b)
 {
@@ -17,10 +18,12 @@ void kv_locks_init(struct kv_locks *locks)
 {
 	pthread_mutex_init(&locks->swap, NULL);
 	bucket_locks_init(&locks->buckets);
+	locks->memos = memos_new();
 }
 
 void kv_locks_destroy(struct kv_locks *locks)
 {
+	memos_free(locks->memos);
 	bucket_locks_destroy(&locks->buckets);
 	pthread_mutex_destroy(&locks->swap);
 }
@@ -33,6 +36,11 @@ void kv_lock(struct store_backend *b, const uint32_t *buckets, size_t n)
 void kv_unlock(struct store_backend *b, const uint32_t *buckets, size_t n)
 {
 	bucket_locks_release(&kv_of(b)->locks->buckets, buckets, n);
+}
+
+struct memos *kv_memos(struct store_backend *b)
+{
+	return kv_of(b)->locks->memos;
 }
 
 /* ---- writing ---------------------------------------------------------------------- */

@@ -57,6 +57,7 @@ struct kv_engine {
 struct kv_locks { /* of all handles on the same records */
 	pthread_mutex_t swap;
 	struct bucket_locks buckets;
+	struct memos *memos;
 };
 void kv_locks_init(struct kv_locks *locks);
 void kv_locks_destroy(struct kv_locks *locks); /* nobody holds one any more */
@@ -70,6 +71,7 @@ struct kv {
 /* The members of `struct store_ops` of these names; each takes the `backend` of a kv. */
 void kv_lock(struct store_backend *b, const uint32_t *buckets, size_t n);
 void kv_unlock(struct store_backend *b, const uint32_t *buckets, size_t n);
+struct memos *kv_memos(struct store_backend *b);
 bool kv_write(struct store_backend *b, const struct store_write *writes, size_t n,
 	      struct err *err) MUST_CHECK;
 bool kv_read(struct store_backend *b, const struct store_query *query, store_row_fn *each,

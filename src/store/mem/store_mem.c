@@ -203,6 +203,7 @@ static const struct store_ops serial_ops = {
 	.name = "mem",
 	.lock = kv_lock,
 	.unlock = kv_unlock,
+	.memos = kv_memos,
 	.close = close_handle,
 	.write = kv_write,
 	.read = kv_read,

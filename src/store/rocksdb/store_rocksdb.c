@@ -461,6 +461,7 @@ static const struct store_ops ops = {
 	.name = "rocksdb",
 	.lock = kv_lock,
 	.unlock = kv_unlock,
+	.memos = kv_memos,
 	.close = close_store,
 	.deny_list_used = deny_list_used,
 	.write = kv_write,

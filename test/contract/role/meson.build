@@ -5,7 +5,7 @@ roles = declare_dependency(
   dependencies: [role, service, store_mem, failing_store, bus, fake_kubo, wire])
 
 much_in_one_thread = ['reconciler_burials', 'room', 'worker_compare']
-foreach t : ['deferred', 'deny', 'planner', 'reconciler', 'reconciler_burials', 'reconciler_counts',
+foreach t : ['deferred', 'deny', 'embedded_path', 'planner', 'reconciler', 'reconciler_burials', 'reconciler_counts',
   'reconciler_orders', 'reconciler_peers', 'room', 'ttl', 'worker', 'worker_compare', 'worker_confirm',
   'worker_nodes', 'worker_probes',
   'worker_removals', 'worker_room', 'worker_scrub', 'worker_sizes', 'worker_space']

@@ -223,7 +223,7 @@ struct roles *roles_new(const struct roles_options *options)
 	scan_us = scan_interval(r);
 	rand_init_seeded(&r->rand, 1);
 	r->mem = arena_new();
-	r->data = store_mem_new_loose(&knobs);
+	r->data = options->embedded ? store_mem_new() : store_mem_new_loose(&knobs);
 	failing_store_init(&r->failing, store_mem_attach(r->data, &r->clock, 0, NULL));
 	if (!store_open(&r->failing.base,
 			&(struct store_options){ .instance = 1,

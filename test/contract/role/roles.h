@@ -33,6 +33,7 @@ struct roles_options { /* zero means what `roles.c` says */
 	int64_t patience_us;
 	int64_t scrub_us;
 	uint64_t scrub_rate;
+	bool embedded;       /* the store is atomic; otherwise it behaves as a cluster */
 	bool remembers;      /* store_remember_changes() */
 	const char *machine; /* of the worker; NULL: the server's */
 };
