@@ -37,6 +37,7 @@ struct reconciler {
 	size_t n_known;
 	int64_t peers_at;    /* mono */
 	int64_t deferred_at; /* mono; deferred rows may be due */
+	int64_t hurry_at;    /* mono; the next check for deferred copies on leaving peers */
 	struct walks *walks;
 	struct replacer *replacer;
 	/* sweep */
@@ -199,14 +200,43 @@ static bool take_reports(struct reconciler *r, size_t *n, struct err *err)
 	return true;
 }
 
+/* A peer counts as drained when it has no rows, so none may stay deferred on a leaving one. */
+static bool hurry_leaving_peers(struct reconciler *r, struct err *err)
+{
+	const struct replan_options *o = &r->options.replan;
+	const uint32_t *deferred_on;
+	struct peers peers;
+	size_t n, k = 0;
+
+	if (clock_mono_us(o->clock) < r->hurry_at)
+		return true;
+	r->hurry_at = clock_mono_us(o->clock) + r->options.peers_us;
+	deferred_on = store_deferred_copies(o->store, r->mem, &n);
+	if (n == 0)
+		return true;
+	if (!peers_load(o->store, o->watch, r->mem, &peers, err))
+		return false;
+	for (const struct place_peer *peer = peers.at; peer < peers.at + peers.n; peer++) {
+		while (k < n && deferred_on[k] < peer->peer_no)
+			k++;
+		if (k < n && deferred_on[k] == peer->peer_no &&
+		    (peer->wish == PLACE_DRAINING || peer->wish == PLACE_FORGOTTEN))
+			store_hurry_deferred(o->store, peer->peer_no);
+	}
+	return true;
+}
+
 static bool write_deferred(struct reconciler *r, struct err *err)
 {
-	const struct slice_list cids = store_deferred(r->options.replan.store, r->options.batch_max,
-						      r->mem, &r->deferred_at);
 	struct batch *batch = batch_new(r->mem);
 	const struct replan_item *items;
+	struct slice_list cids;
 	size_t n;
 
+	if (!hurry_leaving_peers(r, err))
+		return false;
+	cids = store_deferred(r->options.replan.store, r->options.batch_max, r->mem,
+			      &r->deferred_at);
 	for (size_t i = 0; i < cids.n; i++)
 		batch_set_deferred(batch, batch_add(batch, cids.at[i]));
 	items = batch_items(batch, &n);

@@ -106,6 +106,21 @@ static void a_drain_that_missed_the_copy_is_completed(void **state UNUSED)
 	assert_int_equal(fake_kubo_n_pins(r->fake, 2 - peer_no), 1);
 }
 
+/* `peer drain --wait` and `peer rm` count the node's rows. */
+static void a_draining_node_has_no_deferred_copy(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start((struct roles_options){ .nodes = 1 });
+	struct err err;
+	struct ulid id;
+	size_t n;
+
+	assert_true(bus_take(r->bus, BUS_PIN_ASSIGN, assign(r, &id), 9, drop, NULL, &n, &err));
+	roles_wish(r, 1, PEER_DRAINING);
+	roles_run(r, DEFER_ASSIGNED_US / 2); /* the reconciler checks every five seconds */
+	store_deferred_copies(r->store, r->mem, &n);
+	assert_int_equal(n, 0);
+}
+
 static void a_denied_cid_is_not_fetched(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start((struct roles_options){ .nodes = 1 });
@@ -231,6 +246,7 @@ int main(void)
 		cmocka_unit_test(a_restarted_worker_is_told_again),
 		cmocka_unit_test(a_copy_on_a_node_that_dies_is_replaced),
 		cmocka_unit_test(a_drain_that_missed_the_copy_is_completed),
+		cmocka_unit_test(a_draining_node_has_no_deferred_copy),
 		cmocka_unit_test(a_denied_cid_is_not_fetched),
 		cmocka_unit_test(a_full_journal_loses_nothing),
 		cmocka_unit_test(a_full_bus_loses_nothing),
