@@ -4,7 +4,7 @@
  *
  *	fake_kubo_server [--port N] [--unix PATH] [--auth HEADER] [--fault QUERY]
  *	                 [--held NAME:FILE] [--id PEERID] [--agent NAME/VERSION]
- *	                 [--room BYTES]
+ *	                 [--room BYTES] [--framing kubo]
  *
  * Listens on 127.0.0.1 (port 0, the default: a free one) or on a unix socket, writes its
  * address to stdout as one line, and ends with its standard input when that is a pipe, or by a
@@ -17,7 +17,8 @@
  *
  * --id, --agent: who and what it says it is.  --room: of its repository; a pin takes 1000 bytes.
  * --held: it has the CIDs of FILE, one a line, pinned recursively under NAME.  fake_kubo_rpc.c has
- * the names of the faults.
+ * the names of the faults.  --framing kubo: short replies have the headers and chunks of the real
+ * Kubo, which sends each line and the end of a reply separately.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -34,6 +35,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "lib/fake_kubo_rpc.h"
 
@@ -54,6 +56,7 @@ struct server {
 	struct clock clock;
 	struct fake_rpc *rpc;
 	int epoll_fd, listen_fd;
+	bool real_framing;
 	struct conn *conns;
 	int64_t due_us; /* nothing is due before */
 };
@@ -121,6 +124,34 @@ static bool after_answer(struct server *s, struct conn *c)
 	return false;
 }
 
+#define REAL_HEADERS                                                                             \
+	"Access-Control-Allow-Headers: X-Stream-Output, X-Chunked-Output, X-Content-Length\r\n"  \
+	"Access-Control-Expose-Headers: X-Stream-Output, X-Chunked-Output, X-Content-Length\r\n" \
+	"Content-Type: application/json\r\nServer: kubo/0.42.0\r\nTrailer: X-Stream-Error\r\n"   \
+	"Vary: Origin\r\nDate: Thu, 01 Jan 2026 00:00:00 GMT\r\nTransfer-Encoding: "             \
+	"chunked\r\n\r\n"
+
+/* Frames the JSON lines of the complete reply in c->out anew.  False: close. */
+static bool frame_as_kubo(struct server *s, struct conn *c)
+{
+	CLEANUP(buf_free) struct buf reply = c->out;
+	struct slice rest = buf_slice(&reply), line = slice_cut(&rest, '\n');
+	const bool failed = slice_starts_with(line, "HTTP/1.1 500");
+
+	c->out = (struct buf){ 0 };
+	buf_printf(&c->out, "%.*s\n" REAL_HEADERS, SLICE_FMT(line));
+	while (rest.len > 0) {
+		line = slice_cut(&rest, '\n');
+		if (!slice_starts_with(line, "{"))
+			continue;
+		buf_printf(&c->out, "%zx\r\n%.*s\n\r\n", line.len + 1, SLICE_FMT(line));
+		if (!failed && !flush(s, c))
+			return false;
+	}
+	buf_add_str(&c->out, "0\r\n\r\n");
+	return true;
+}
+
 static size_t body_length(struct slice head)
 {
 	const char *at = memmem(head.ptr, head.len, "\r\nContent-Length:", 17);
@@ -142,6 +173,9 @@ static bool serve(struct server *s, struct conn *c)
 		if (whole > c->in.len)
 			return whole < BODY_MAX;
 		fake_rpc_serve(s->rpc, head, &c->answer, &c->out);
+		if (s->real_framing && c->answer.then == THEN_NEXT &&
+		    slice_starts_with(head, "POST /api/v0/pin/") && !frame_as_kubo(s, c))
+			return false;
 		buf_drop(&c->in, whole);
 		if (!after_answer(s, c))
 			return false;
@@ -339,6 +373,8 @@ int main(int argc, char **argv)
 			fake_rpc_name(s.rpc, argv[i + 1]);
 		else if (strcmp(argv[i], "--agent") == 0)
 			fake_rpc_agent(s.rpc, argv[i + 1]);
+		else if (strcmp(argv[i], "--framing") == 0)
+			s.real_framing = strcmp(argv[i + 1], "kubo") == 0;
 		else if (strcmp(argv[i], "--room") == 0)
 			fake_rpc_room(s.rpc, strtoull(argv[i + 1], NULL, 10));
 	}

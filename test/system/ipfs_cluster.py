@@ -71,11 +71,12 @@ class Peer:
         return subprocess.run([TOOL, "service", "-c", self.dir, *map(str, args)], input=stdin, check=True,
                               capture_output=True, text=True, timeout=servers.PATIENCE).stdout
 
-    def start(self, *others):
+    def start(self, *others, log_level=None):
         addresses = ",".join(f"/ip4/127.0.0.1/tcp/{peer.swarm_port}/p2p/{peer.id}" for peer in others)
         bootstrap = [f"--bootstrap={addresses}"] if others else []
+        logging = ["--loglevel", log_level] if log_level else []
         with open(self.dir / "log", "ab") as log:
-            self.process = subprocess.Popen([TOOL, "service", "-c", self.dir, "daemon", *bootstrap],
+            self.process = subprocess.Popen([TOOL, "service", "-c", self.dir, *logging, "daemon", *bootstrap],
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         servers._started.callback(self.stop)
         until(lambda: self.metrics() > 0, f"{self.dir.name} can allocate pins")
