@@ -7,7 +7,6 @@ executable('fill', 'fill.c', dependencies: [load, store, store_rocksdb])
 executable('planning', 'planning.c', dependencies: reconcile)
 executable('sweep', 'sweep.c', dependencies: [role, store_rocksdb, bus])
 cql_null = executable('cql_null', 'cql_null.c', 'listener.c', dependencies: cql)
-executable('cql_forget', 'cql_forget.c', 'listener.c', dependencies: cql)
 if allocator.length() > 0 # which counts what is allocated
   cql_load = executable('cql_load', 'cql_load.c', dependencies: [cql, load, allocator])
   test('cql_null', find_program('python3'), args: [files('cql_null_test.py'), cql_load, cql_null], suite: ['contract', 'cql'])
