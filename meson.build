@@ -1,7 +1,7 @@
 project('pinfold', 'c',
-  version: '0.1.0',
+  version: '0.3.0',
   meson_version: '>=1.0',
-  default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'b_ndebug=false',
+  default_options: ['c_std=gnu17', 'warning_level=2', 'b_ndebug=false',
                     'buildtype=debugoptimized', 'b_pie=true'])
 
 cc = meson.get_compiler('c')

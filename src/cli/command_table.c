@@ -921,7 +921,7 @@ const struct command commands[] = {
 	  NULL, cmd_doc, 1, 1 },
 	{ "help", "[COMMAND]", "Show help for a command.", NULL, cmd_help, .max_args = 2,
 	  .options = { { "all", NULL, "List every command." } } },
-	{ "version", "", "Print the version.", NULL, cmd_version, .takes = TAKES_JSON },
+	{ "version", "", "Print the version, the commit and the store formats.", NULL, cmd_version, .takes = TAKES_JSON },
 };
 /* clang-format on */
 const size_t n_commands = ARRAY_LEN(commands);

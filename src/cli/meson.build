@@ -4,10 +4,13 @@ load = declare_dependency(
     include_directories: inc, dependencies: base),
   include_directories: inc, dependencies: base)
 
+commit_c = vcs_tag(command: [find_program('../../tools/commit')], input: 'commit.c.in', output: 'commit.c')
+
 # All of the program but main(), for its tests.
 cli_needs = [server, load, dependency('openssl'), dependency('libsystemd')]
 cli = declare_dependency(
   link_with: static_library('cli',
+    commit_c,
     'ask.c',
     'client.c',
     'client_open.c',

@@ -36,6 +36,18 @@ def nobody():
         return f"http://127.0.0.1:{s.getsockname()[1]}"
 
 
+class Version(unittest.TestCase):
+    def test_it_names_the_commit_and_the_store_formats(self):
+        root = pathlib.Path(__file__).resolve().parents[2]
+        text = subprocess.check_output([PROGRAM, "version"], text=True)
+        told = json.loads(subprocess.check_output([PROGRAM, "version", "--json"]))
+        self.assertEqual(text, "pinfold {version} (commit {commit}, RocksDB format {rocksdb_format}, "
+                               "CQL schema {cql_schema})\n".format(**told))
+        self.assertRegex(told["commit"], r"^([0-9a-f]{8,}(-dirty)?|unknown)$")
+        self.assertRegex((root / "docs/operating/upgrading.md").read_text(),
+                         r"\n\| {version} \|[^|]*\| {rocksdb_format} \| {cql_schema} \|".format(**told))
+
+
 class Case(unittest.TestCase):
     def setUp(self):
         self.home = tempfile.TemporaryDirectory(prefix="pinfold-cli-")

@@ -2,6 +2,9 @@
 
 #include "base/metrics.h"
 #include "cli/commands.h"
+#include "cli/commit.h"
+#include "store/rocksdb/store_rocksdb.h"
+#include "store/scylla/tables.h"
 
 static enum exit_code print(const struct buf *out)
 {
@@ -36,7 +39,13 @@ enum exit_code cmd_help(struct invocation *in)
 
 enum exit_code cmd_version(struct invocation *in)
 {
-	printf(is_given(in, "json") ? "{\"version\":\"%s\"}\n" : "pinfold %s\n", PINFOLD_VERSION);
+	if (is_given(in, "json"))
+		printf("{\"version\":\"%s\",\"commit\":\"%s\",\"rocksdb_format\":%d,\"cql_schema\":"
+		       "%d}\n",
+		       PINFOLD_VERSION, source_commit, STORE_ROCKSDB_FORMAT, tables_newest);
+	else /* one line, whose second word is the version */
+		printf("pinfold %s (commit %s, RocksDB format %d, CQL schema %d)\n",
+		       PINFOLD_VERSION, source_commit, STORE_ROCKSDB_FORMAT, tables_newest);
 	return EXIT_DONE;
 }
 
