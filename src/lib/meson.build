@@ -8,4 +8,4 @@ libpinfold_static = custom_target('libpinfold.a', input: libpinfold_objects, out
   command: [files('../../tools/bundle-library'), '@OUTPUT@', '@INPUT@', meson.project_build_root() / 'src'],
   depends: libpinfold, build_by_default: true)
 configure_file(input: 'pinfold.pc.in', output: 'pinfold.pc',
-  configuration: {'version': meson.project_version()})
+  configuration: {'version': meson.project_version(), 'llhttp': llhttp.type_name() == 'internal' ? '' : ' -lllhttp'})

@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include <llhttp/llhttp.h>
+#include <llhttp.h>
 
 #include "base/attr.h"
 #include "base/buf.h"

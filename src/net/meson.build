@@ -1,13 +1,17 @@
-# llhttp comes as C source (Debian's node-llhttp).  Strict mode: the default one splits
-# headers at a lone CR.  Its warnings are not ours.
+# Debian 12 has llhttp as C source (node-llhttp).  That version needs strict mode, because the default
+# one splits headers at a lone CR.  Its warnings are not ours.  From version 9 on it is always strict.
 llhttp_prefix = get_option('llhttp_prefix')
-llhttp = declare_dependency(
-  link_with: static_library('llhttp',
-    llhttp_prefix / 'llhttp/llhttp.c', llhttp_prefix / 'llhttp/api.c', llhttp_prefix / 'llhttp/http.c',
-    include_directories: include_directories(llhttp_prefix / 'include/llhttp', is_system: true),
-    c_args: ['-DLLHTTP_STRICT_MODE=1', '-w']),
-  compile_args: ['-DLLHTTP_STRICT_MODE=1'],
-  include_directories: include_directories(llhttp_prefix / 'include', is_system: true))
+if import('fs').exists(llhttp_prefix / 'llhttp/llhttp.c')
+  llhttp_inc = include_directories(llhttp_prefix / 'include/llhttp', is_system: true)
+  llhttp = declare_dependency(
+    link_with: static_library('llhttp',
+      llhttp_prefix / 'llhttp/llhttp.c', llhttp_prefix / 'llhttp/api.c', llhttp_prefix / 'llhttp/http.c',
+      include_directories: llhttp_inc, c_args: ['-DLLHTTP_STRICT_MODE=1', '-w']),
+    compile_args: ['-DLLHTTP_STRICT_MODE=1'], include_directories: llhttp_inc)
+else
+  llhttp = dependency('libllhttp', version: '>=9',
+    not_found_message: 'llhttp is missing: install libllhttp-dev, or run tools/setup')
+endif
 
 http1 = declare_dependency( # without sockets: what the fuzz target needs
   link_with: static_library('http1', 'http.c', 'http1.c', 'url.c',
