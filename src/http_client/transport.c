@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <time.h>
 
+#include "base/ca_bundle.h"
 #include "base/clock.h"
 #include "base/loopback.h"
 #include "base/rand.h"
@@ -26,6 +27,16 @@ static bool leads_to_loopback(const char *url)
 	return loopback;
 }
 
+static void trust_system(CURL *curl)
+{
+	const char *bundle = ca_bundle_instead_of(curl_version_info(CURLVERSION_NOW)->cainfo);
+
+	if (bundle) {
+		curl_easy_setopt(curl, CURLOPT_CAINFO, bundle);
+		curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO, bundle);
+	}
+}
+
 void transport_setup(CURL *curl, const struct transport_options *options)
 {
 	curl_easy_setopt(curl, CURLOPT_URL, options->url);
@@ -37,6 +48,7 @@ void transport_setup(CURL *curl, const struct transport_options *options)
 	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, milliseconds(options->timeout_us));
 	if (options->direct || !options->url || leads_to_loopback(options->url))
 		curl_easy_setopt(curl, CURLOPT_PROXY, "");
+	trust_system(curl);
 	if (options->ca_file && *options->ca_file)
 		curl_easy_setopt(curl, CURLOPT_CAINFO, options->ca_file);
 }

@@ -9,6 +9,7 @@
 #include <openssl/ssl.h>
 
 #include "base/alloc.h"
+#include "base/ca_bundle.h"
 #include "net/url.h"
 
 #define RESUMED_S 3600 /* after a full handshake, at most */
@@ -253,6 +254,8 @@ void tls_resume(struct tls *tls, const char *peer, time_t now)
 
 static bool trust(SSL_CTX *ssl, const char *ca, struct err *err)
 {
+	if (!ca)
+		ca = ca_bundle_for_openssl(X509_get_default_cert_dir());
 	if (!ca && SSL_CTX_set_default_verify_paths(ssl) != 1)
 		return openssl_failed(err, "certificates of", "the system");
 	if (ca && SSL_CTX_load_verify_file(ssl, ca) != 1)

@@ -4,7 +4,10 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include <openssl/x509.h>
+
 #include "base/alloc.h"
+#include "base/ca_bundle.h"
 #include "base/clock.h"
 #include "base/rand.h"
 
@@ -68,14 +71,16 @@ static bool failed(enum err_code code, natsStatus status, struct err *err)
 
 static natsStatus set_security(natsOptions *o, const struct nats_target *t)
 {
+	const char *ca_file =
+		*t->ca_file ? t->ca_file : ca_bundle_for_openssl(X509_get_default_cert_dir());
 	bool secure = *t->ca_file || *t->cert_file;
 	natsStatus s;
 
 	for (size_t i = 0; i < t->n_urls; i++)
 		secure |= strncmp(t->urls[i], "tls://", 6) == 0;
 	s = natsOptions_SetSecure(o, secure);
-	if (s == NATS_OK && *t->ca_file)
-		s = natsOptions_LoadCATrustedCertificates(o, t->ca_file);
+	if (s == NATS_OK && secure && ca_file)
+		s = natsOptions_LoadCATrustedCertificates(o, ca_file);
 	if (s == NATS_OK && *t->cert_file)
 		s = natsOptions_LoadCertificatesChain(o, t->cert_file, t->key_file);
 	if (s == NATS_OK && *t->user)
