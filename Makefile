@@ -1,6 +1,6 @@
 # The verbs.  Meson and Ninja do the work; tools/builds/ describes the builds.
 .DEFAULT_GOAL := all
-.PHONY: all go run install uninstall deb diagrams check test test-full test-scylla lint soak bench fuzz cov docs format clean \
+.PHONY: all go run install uninstall deb dist diagrams check test test-full test-scylla lint soak bench fuzz cov docs format clean \
 	setup setup-test setup-rust
 
 SOURCES = $(shell git ls-files -co --exclude-standard '*.[ch]')
@@ -22,7 +22,7 @@ go: setup ## build/ipfs-cluster-scylla, an ipfs-cluster peer with its pinset in 
 	@tools/build release src/lib/libpinfold.a
 	@tools/go build -ldflags='-s -w -r $$ORIGIN/src/lib:$$ORIGIN/../lib' -o ../build/ ./cmd/...
 
-install: setup ## the program, libpinfold, the man page and shell completions, under DESTDIR and PREFIX
+install: setup ## the program, libpinfold, the man page, completions and .proto files, under DESTDIR and PREFIX
 	@tools/build release pinfold src/lib/libpinfold.a
 	@tools/install "$(DESTDIR)$(PREFIX)"
 
@@ -33,7 +33,12 @@ deb: ## the Debian packages, in build-deb/
 	@tools/setup --deb
 	@tools/deb
 
-setup: ## install what the build needs (Debian 12)
+dist: ## a tarball with the program and its libraries, in build-dist/
+	@tools/setup --dist
+	@tools/build release pinfold
+	@tools/dist.py
+
+setup: ## install what the build needs
 	@tools/setup
 
 setup-test: ## install what the tests need as well
@@ -95,4 +100,4 @@ format:
 	@clang-format -i $(SOURCES)
 
 clean:
-	rm -rf build build-asan build-tsan build-cov build-fuzz build-deb
+	rm -rf build build-asan build-tsan build-cov build-fuzz build-deb build-dist
