@@ -1,4 +1,4 @@
-"""Clean Debian 12 root directories, made by debootstrap.
+"""Clean Debian root directories, made by debootstrap.
 
 Each command runs in its own mount and PID namespaces, so no mount or process outlives it.  The network is shared.
 
@@ -27,9 +27,9 @@ class DebianRoot:
         self.mounts = [["-t", "proc", "proc", str(path / "proc")]]  # arguments of mount(8)
 
     @classmethod
-    def bootstrap(cls, path: Path) -> "DebianRoot":
+    def bootstrap(cls, path: Path, suite: str) -> "DebianRoot":
         mirror = os.environ.get("DEBIAN_MIRROR", "").split()
-        subprocess.run(["debootstrap", "--variant=minbase", "bookworm", path, *mirror], check=True)
+        subprocess.run(["debootstrap", "--variant=minbase", suite, path, *mirror], check=True)
         for setting in Path("/etc/apt/apt.conf.d").iterdir():  # proxies and the like
             if "Acquire::" in setting.read_text():
                 shutil.copy(setting, path / "etc/apt/apt.conf.d")
@@ -91,3 +91,9 @@ class DebianRoot:
             os.makedirs(cache, exist_ok=True)
             self.bind(cache, "/ccache")
             self.env["CCACHE_DIR"] = "/ccache"
+
+    def share_registries(self) -> None:
+        """Lets pip and npm trust the certificates and use the settings that they have on the host."""
+        shutil.copy(os.environ.get("SSL_CERT_FILE", "/etc/ssl/certs/ca-certificates.crt"), self / "/host-ca.pem")
+        self.env |= {name: os.environ[name] for name in ("PIP_INDEX_URL", "npm_config_registry") if name in os.environ}
+        self.env |= dict.fromkeys(("PIP_CERT", "NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE"), "/host-ca.pem")

@@ -1,13 +1,16 @@
-"""Every way of installing Pinfold pins real content in a clean Debian 12 root.  Needs root and a Debian mirror."""
+"""Every way of installing Pinfold pins real content in clean Debian roots.  Needs root and a Debian mirror."""
 
 import contextlib
+import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 
 import compose
 import containerfile
+import quick_start
 import servers
 import virtual_machine
 from debian_root import DebianRoot
@@ -26,12 +29,21 @@ def copy_working_tree(target):
     return target
 
 
+def clone_into(root):
+    root.install("git make")
+    root.share_ccache()
+    subprocess.run(["git", "clone", "--bare", "--no-hardlinks", ROOT, root / "/pinfold.git"], check=True)
+    root.run("git clone file:///pinfold.git /src")
+
+
 class InDebianRoot(servers.Story):
+    SUITE = "bookworm"
+
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.base = DebianRoot.bootstrap(cls.dir / "base")
-        kubos = servers.Kubos(cls.dir, 1)
+        cls.base = DebianRoot.bootstrap(cls.dir / "base", cls.SUITE)
+        kubos = servers.Kubos(cls.dir, 1, gateways=True)
         cls.addClassCleanup(kubos.stop)
         [cls.kubo] = kubos.nodes
 
@@ -46,16 +58,113 @@ class InDebianRoot(servers.Story):
     def serving(self, root, *command):
         return root.running(*command, "--listen", f"127.0.0.1:{free_port()}", "--kubo", self.kubo.url)
 
+    def check_quick_start(self, root, readme, command=None):
+        """Only the addresses differ from the README."""
+        listen, gateway = f"127.0.0.1:{free_port()}", f"127.0.0.1:{free_port()}"
+        root.install("curl")
+        shutil.copy(self.kubo.tool.run("install").strip(), root / "/usr/local/bin/ipfs")
+        (root / "/root/.ipfs").mkdir(exist_ok=True)
+        (root / "/root/.ipfs/api").write_text(f"/ip4/127.0.0.1/tcp/{self.kubo.port}")
+        node = {"url": self.kubo.url, "gateway_url": f"http://127.0.0.1:{self.kubo.gateway_port}"}
+        (root / "/root/.pinfold").mkdir()
+        (root / "/root/.pinfold/config.json").write_text(json.dumps({"listen": listen, "kubo": [node]}))
+        command = command or shlex.split(quick_start.server_command(readme).replace("127.0.0.1:9488", gateway))
+        self.addCleanup(self.kubo.rpc, "pin/remote/service/rm", arg="pinfold")
+        with root.running(*command):
+            until(lambda: root.succeeds(f"curl -f {listen}/readyz"), "the server is ready")
+            quick_start.check_output(self, root.run(f"bash -c {shlex.quote(quick_start.script(readme, listen))}"))
+        self.doCleanups()
 
-class MakeInstall(InDebianRoot):
-    def test_from_a_fresh_clone(self):
-        root = self.base
-        root.install("git make")
-        root.share_ccache()
-        subprocess.run(["git", "clone", "--bare", "--no-hardlinks", ROOT, root / "/pinfold.git"], check=True)
-        root.run("git clone file:///pinfold.git /src && make -C /src install && rm -r /src")
+    def check_manual(self, directory):
+        pages = list(directory.rglob("*.md"))
+        self.assertGreater(len(pages), 50)
+        links = [(page, link) for page in pages for link in re.findall(r"\]\((?![a-z]+:|#)([^)#]+)", page.read_text())]
+        self.assertEqual([(page.name, link) for page, link in links if not (page.parent / link).exists()], [])
+
+
+class FreshClone(InDebianRoot):
+    """One build serves the quick start, `make install` and `make dist`."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.built = cls.base.copy(cls.dir / "built")
+        clone_into(cls.built)
+        cls.built.run("make -C /src install dist")
+        [cls.tarball] = (cls.built / "/src/build-dist").iterdir()
+
+    def unpacked(self, root):
+        subprocess.run(["tar", "-xf", self.tarball, "-C", root / "/opt"], check=True)
+        [tree] = (root / "/opt").iterdir()
+        root.run(f"ln -s /opt/{tree.name}/bin/pinfold /usr/local/bin/")
+        return tree
+
+    def test_make_run_serves_the_quick_start(self):
+        root = self.built.copy(self.dir / "run")
+        root.run("make -C /src uninstall")
+        root.workdir = "/src"
+        self.check_quick_start(root, root / "README.md", ["tools/run"])
+
+    def test_the_installed_program_needs_no_source(self):
+        root = self.built.copy(self.dir / "installed")
+        commit = root.run("git -C /src rev-parse --short=8 HEAD").strip()
+        root.run("! grep -q -e ' -Werror ' /src/build/build.ninja && rm -r /src")
+        self.assertIn(f"(commit {commit}, ", root.run("pinfold version"))
         with self.serving(root, "/usr/local/bin/pinfold", "up"):
             self.check_pinning(root)
+
+    def test_the_tarball_runs_without_any_package(self):
+        newer = DebianRoot.bootstrap(self.dir / "trixie", "trixie")
+        for root in (self.base.copy(self.dir / "bookworm"), newer):
+            with self.subTest(root.path.name):
+                tree = self.unpacked(root)
+                outside = re.findall(r"(\S+) => /(?!opt/)", root.run(f"ldd /opt/{tree.name}/bin/pinfold"))
+                self.assertLessEqual(set(outside), {"libc.so.6", "libm.so.6", "libresolv.so.2"})
+                with self.serving(root, "pinfold", "up", "--data", "/data"):
+                    self.check_pinning(root, "--data /data")
+                self.check_quick_start(root, tree / "share/doc/pinfold/README.md")
+
+    def test_the_tarball_has_its_manual_and_a_notice_for_each_library(self):
+        tree = self.unpacked(self.base.copy(self.dir / "notices"))
+        self.check_manual(tree / "share/doc/pinfold")
+        self.assertTrue((tree / "share/pinfold/proto/pinfold/v1/pins.proto").is_file())
+        packages = dict(re.findall(r"^(\S+) +(\S+) +\S+=\S+$", (tree / "licenses/NOTICE").read_text(), re.M))
+        self.assertEqual(set(packages), {path.name for path in (tree / "lib").iterdir()} | {"chart.min.js", "llhttp.c"})
+        for package in packages.values():
+            text = (tree / f"licenses/{package}.copyright").read_text()
+            for name in re.findall(r"/usr/share/(common-licenses/[\w.-]*\w)", text):
+                self.assertTrue((tree / "licenses" / name).is_file(), f"{package}: {name}")
+
+    def test_the_tarball_finds_the_certificates_of_other_distributions(self):
+        root, address = self.base.copy(self.dir / "certificates"), f"127.0.0.1:{free_port()}"
+        self.unpacked(root)
+        cert, key = servers.self_signed(root.path)
+        scylla = servers.FakeScylla("--nodes", 1, "--shards", 0, "--cert", cert, "--key", key)
+        self.addCleanup(scylla.stop)
+        clients = [f"pinfold status --server https://{address} --key $(cat /data/admin.key)",
+                   "pinfold cql 'SELECT key FROM system.local' --scylla-tls-enabled true --scylla-hosts 127.0.0.1 "
+                   f"--scylla-port {scylla.port}"]
+        with root.running("pinfold", "up", "--data", "/data", "--kubo", self.kubo.url, "--listen", address,
+                          "--tls-cert-file", f"/{cert.name}", "--tls-key-file", f"/{key.name}"):
+            until(lambda: root.succeeds("pinfold status --data /data"), "the server answers")
+            self.assertEqual([root.succeeds(client) for client in clients], [False, False])
+            root.run(f"install -D /{cert.name} /etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem")
+            for client in clients:
+                root.run(client)
+
+
+class Debian13(InDebianRoot):
+    SUITE = "trixie"
+
+    def test_a_clone_passes_its_checks_and_makes_a_package(self):
+        built = self.base.copy(self.dir / "built")
+        clone_into(built)
+        built.share_registries()
+        self.assertRegex(built.run("make -C /src check"), r"\n\d+ passed, 0 failed\n")
+        built.run("make -C /src deb")
+        self.base.bind(built / "/src/build-deb", "/debs", "ro")
+        self.base.install("/debs/pinfold_*.deb")
+        self.check_quick_start(self.base, self.base / "/usr/share/doc/pinfold/README.md")
 
 
 class Packages(InDebianRoot):
@@ -87,14 +196,20 @@ class Packages(InDebianRoot):
         root, config = self.root_with("pinfold"), "--config /etc/pinfold/config.json"
         for path in ("man/man1/pinfold.1.gz", "bash-completion/completions/pinfold", "zsh/vendor-completions/_pinfold",
                      "fish/vendor_completions.d/pinfold.fish", "doc/pinfold/examples/three-nodes-server.json",
-                     "pinfold/prometheus/alerts.yml", "pinfold/grafana/pinfold.json", "pinfold/grafana/spend.json"):
+                     "pinfold/prometheus/alerts.yml", "pinfold/grafana/pinfold.json", "pinfold/grafana/spend.json",
+                     "pinfold/proto/pinfold/v1/pins.proto"):
             self.assertTrue((root / f"/usr/share/{path}").is_file(), path)
+        self.check_manual(root / "/usr/share/doc/pinfold")
         with self.serving(root, *AS_PINFOLD, "pinfold", "up", *config.split()):
             cid = self.check_pinning(root, config)
         root.run("apt-get purge -y pinfold && ! test -e /usr/bin/pinfold")
         root.install("/debs/pinfold_*.deb")
         with self.serving(root, *AS_PINFOLD, "pinfold", "up", *config.split()):
             self.assertIn(cid, until(lambda: root.run(f"pinfold pin ls --json {config} || true"), "pins are listed"))
+
+    def test_the_quick_start_works_with_the_package(self):
+        root = self.root_with("pinfold")
+        self.check_quick_start(root, root / "/usr/share/doc/pinfold/README.md")
 
     def test_a_program_links_with_the_library(self):
         root = self.root_with("libpinfold0", "libpinfold-dev")

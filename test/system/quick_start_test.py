@@ -3,7 +3,6 @@
 import json
 import os
 import pathlib
-import re
 import signal
 import socket
 import subprocess
@@ -14,6 +13,7 @@ import unittest
 import urllib.error
 import urllib.request
 
+import quick_start
 from servers import FakeKubo, until
 
 ROOT = pathlib.Path(sys.argv.pop(1))
@@ -53,17 +53,12 @@ class QuickStart(unittest.TestCase):
             server.wait(120)
 
     def test_every_line_does_what_it_says(self):
-        section = re.search(r"^## Quick start\n(.*?)^## ", (ROOT / "README.md").read_text(), re.S | re.M)[1]
-        lines = "".join(re.findall(r"^```\n(.*?)^```", section, re.S | re.M))
-        self.assertGreater(lines.count("\n"), 8)
         server = self.start()
-        script = "set -eu\n" + lines.replace("127.0.0.1:9480", self.listen)
+        script = quick_start.script(ROOT / "README.md", self.listen)
         out = subprocess.run(["bash", "-c", script], env=self.env, cwd=ROOT, capture_output=True, text=True,
                              timeout=300)
         self.assertEqual(out.returncode, 0, out.stdout + out.stderr)
-        self.assertRegex(out.stdout, r"\n\S+ +Qm\S+ +pinned +1/1 ")
-        self.assertRegex(out.stdout, r"\nSaved \S+README.md \(1 file, ")
-        self.assertRegex(out.stdout, r"Qm\S+\s+(pinned|queued|pinning)\s+readme\n$")
+        quick_start.check_output(self, out.stdout)
         self.stop(server)
         self.assertEqual(server.returncode, 0)
 
