@@ -64,10 +64,12 @@ class Balancer(servers.Pinfold):
 
 class Nginx(Balancer):
     def configure(self, changes):
+        return self.configure_site(replaced((ROOT / "deploy/nginx/pinfold.conf").read_text(), changes))
+
+    def configure_site(self, site):
         site = replaced(
-            (ROOT / "deploy/nginx/pinfold.conf").read_text(),
-            changes
-            | {
+            site,
+            {
                 "listen 443 ssl http2;": f"listen 127.0.0.1:{self.tls_port} ssl http2; listen 127.0.0.1:{self.port};",
                 "/etc/pinfold/proxy.crt": str(self.tls[0]),
                 "/etc/pinfold/proxy.key": str(self.tls[1]),

@@ -1,14 +1,35 @@
 #!/usr/bin/env python3
-"""Runs the `sh` examples of the manual against a server, and checks the examples of the help."""
+"""Runs the examples of the manual against a server, and checks the examples of the help."""
 
+import contextlib
+import json
 import os
 import re
 import subprocess
 
 import servers
+from balancers import Nginx, replaced
 from servers import cid_of, until
 
-PAGES = ["api.md", "operating/access.md", "operating/sizing.md"]
+from content import ContentStory
+
+PAGES = ["api.md", "operating/access.md", "operating/authorization.md", "operating/sizing.md"]
+
+
+def examples(page, language):
+    text = (servers.ROOT / "docs" / page).read_text()
+    return [block for _, block in re.findall(rf"^( *)```{language}\n(.*?)^\1```", text, re.S | re.M)]
+
+
+def run_examples(p, page, directory, **variables):
+    """Runs the `sh` examples of a page as one script."""
+    script = "".join(examples(page, "sh"))
+    env = p.env(URL=p.url, PINFOLD_DATA=str(p.dir), PATH=f"{os.path.dirname(servers.PROGRAM)}:{os.environ['PATH']}")
+    done = subprocess.run(["bash", "-euxo", "pipefail", "-c", script], env=env | variables, cwd=directory,
+                          capture_output=True, text=True, timeout=servers.PATIENCE)
+    if not script or done.returncode != 0:
+        raise AssertionError(f"{page}: {done.stdout}{done.stderr}")
+    return done.stdout
 
 
 class Manual(servers.Story):
@@ -16,15 +37,10 @@ class Manual(servers.Story):
         p = servers.Pinfold(self.dir, [self.fake().url]).start()
         self.addCleanup(p.stop)
         until(lambda: [peer["up"] for peer in p.peers()] == [True], "the node is up")
-        env = p.env(URL=p.url, KEY=p.owner_key("reader"), CID=cid_of("example"),
-                    PINFOLD_DATA=str(p.dir), PATH=f"{os.path.dirname(servers.PROGRAM)}:{os.environ['PATH']}")
+        key = p.owner_key("reader")
         for page in PAGES:
             with self.subTest(page):
-                blocks = re.findall(r"^```sh\n(.*?)^```", (servers.ROOT / "docs" / page).read_text(), re.S | re.M)
-                self.assertNotEqual(blocks, [])
-                done = subprocess.run(["bash", "-euxo", "pipefail", "-c", "".join(blocks)], env=env, cwd=self.dir,
-                                      capture_output=True, text=True, timeout=servers.PATIENCE)
-                self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+                run_examples(p, page, self.dir, KEY=key, CID=cid_of("example"))
 
     def test_every_command_has_an_example_with_flags_that_exist(self):
         def output(*args):
@@ -36,12 +52,89 @@ class Manual(servers.Story):
         for command in commands:
             with self.subTest(command):
                 text = output("help", *command.split())
-                examples = re.search(r"^Examples:\n(.*?)(\n\n|\Z)", text, re.S | re.M)[1]
-                self.assertIn(f"pinfold {command}", examples)
+                shown = re.search(r"^Examples:\n(.*?)(\n\n|\Z)", text, re.S | re.M)[1]
+                self.assertIn(f"pinfold {command}", shown)
                 flags = set(re.findall(r"^  (--[\w-]+)", text, re.M))
-                self.assertEqual(set(re.findall(r"--[\w-]+", examples)) - flags, set())
+                self.assertEqual(set(re.findall(r"--[\w-]+", shown)) - flags, set())
                 if command.startswith(("store", "schema", "cql")):
                     self.assertLess(text.count("\n"), 60)
+
+
+class ExampleNginx(Nginx):
+    """nginx with the configuration `site` of a page."""
+
+    def __init__(self, directory, backend, site):
+        directory.mkdir()
+        self.site = site
+        super().__init__(directory, [backend], servers.self_signed(directory))
+
+    def configure(self, changes):
+        return self.configure_site(self.site)
+
+    def is_ready(self):
+        with contextlib.suppress(OSError):
+            return bool(servers.ask(self.port, "GET", "/"))
+        return False
+
+
+class Tasks(ContentStory):
+    """The task pages, on real Kubo nodes."""
+
+    options = {"gateway_domain": "gw.example.net", "auth_trusted_proxies": "127.0.0.1/32"}
+
+    def pin(self, *args):
+        return json.loads(self.p.cli("pin", "get", *args, "--json").stdout)
+
+    def nginx(self, site, changes):
+        proxy = ExampleNginx(self.fresh(), self.p, replaced(site, changes)).start()
+        self.addCleanup(proxy.kill)
+        return proxy
+
+    def test_a_tenant_comes_and_goes(self):
+        run_examples(self.p, "operating/tenants.md", self.dir)
+        self.assertEqual(self.p.ask("GET", "/v1/pins", key=(self.dir / "acme.key").read_text().strip()).status, 401)
+        self.assertEqual(self.p.cli("pin", "ls", "--owner", "acme", "--json").stdout, "")
+
+    def test_replicas_are_raised(self):
+        self.addCleanup(self.p.cli, "owner", "set", "admin", "--replicas", "default")
+        run_examples(self.p, "operating/replicas.md", self.dir, CID=self.local.add(b"report", pin=False))
+        until(lambda: self.pin("report")["pinned_copies"] == 2, "it has two")
+
+    def test_an_upload_restores_a_lost_pin(self):
+        work = self.fresh()
+        (work / "site").mkdir(parents=True)
+        (work / "site/only").write_bytes(os.urandom(100))
+        pin = self.add(work / "site", "--owner", "unlucky", "--zone", "local")
+        self.local.ipfs("pin", "rm", pin["cid"])
+        self.local.ipfs("repo", "gc")
+        until(lambda: self.pin(pin["id"], "--owner", "unlucky")["status"] != "pinned", "the loss is noticed")
+        run_examples(self.p, "operating/lost-content.md", work, ID=pin["id"], OWNER="unlucky")
+        self.p.cli("get", pin["id"], "--owner", "unlucky", "-o", str(work / "back"))
+
+    def test_a_website_is_served_behind_nginx(self):
+        self.assertIn("<h1>Hello</h1>", run_examples(self.p, "operating/websites.md", self.dir))
+        cid = self.local.ipfs("cid", "base32", self.pin("site")["cid"]).strip()
+        subdomains, own_domain = examples("operating/websites.md", "nginx")
+        upstream = {"127.0.0.1:9488": f"127.0.0.1:{self.gateway}"}
+        for site, changes, host in ((subdomains, upstream, f"{cid}.ipfs.gw.example.net"),
+                                    (own_domain, upstream | {"/CID/": f"/{cid}/"}, "www.example.org")):
+            with self.subTest(host):
+                port = self.nginx(site, changes).port
+
+                def get(path, port=port, host=host):
+                    return servers.ask(port, "GET", path, None, {"Host": host})
+
+                self.assertIn(b"<h1>Hello</h1>", get("/").body)
+                self.assertEqual(get("/docs/a%20b+c%25%C3%A4.txt").body, b"odd name")
+                self.assertRegex(get("/docs").headers["Location"], r"^(http://[^/]+)?/docs/$")
+                self.assertEqual("immutable" in get("/style.css").headers["Cache-Control"], site == subdomains)
+
+    def test_the_api_is_served_behind_nginx(self):
+        run_examples(self.p, "operating/tls.md", self.dir)
+        [site] = examples("operating/tls.md", "nginx")
+        proxy = self.nginx(site, {"127.0.0.1:9480": f"127.0.0.1:{self.p.port}"})
+        proxy.cli("add", "-r", str(self.site), "--name", "proxied", "--wait")
+        self.assertEqual(proxy.cli("cat", "proxied/style.css").stdout, "h1 { color: green }")
 
 
 if __name__ == "__main__":
