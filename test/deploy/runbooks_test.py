@@ -19,6 +19,12 @@ class Runbooks(unittest.TestCase):
             self.assertEqual(alert["annotations"]["runbook_url"], f"{PATH}#{name.lower()}")
         self.assertLessEqual(set(re.findall(r"\]\(#(\w+)\)", TEXT)), {name.lower() for name in ENTRIES})
 
+    def test_the_monitoring_page_lists_every_alert(self):
+        page = (ROOT / "docs/operating/monitoring.md").read_text()
+        listed = re.findall(r"^\| `(\w+)` \|.*\| ?(\w*) \| (info|warning|critical) \|$", page, re.M)
+        self.assertEqual(set(listed),
+                         {(name, alert.get("for", ""), alert["labels"]["severity"]) for name, alert in ALERTS.items()})
+
     def test_every_step_names_a_command_or_a_panel(self):
         for name, entry in ENTRIES.items():
             steps = re.findall(r"^\d+\. (.*(?:\n   .*)*)", entry, re.M)
