@@ -22,7 +22,7 @@ static const struct command_option client_options[] = {
 	  "API key or token. Default: PINFOLD_KEY, else the session of `pinfold login`, else "
 	  "admin.key for the local server." },
 	{ "key-file", "FILE", "Read the API key from a file." },
-	{ "owner", "NAME", "Act for this owner. Requires an admin key." },
+	{ "owner", "NAME", "Act for this owner. Requires a role for it." },
 	{ "ca", "FILE",
 	  "CA certificates to trust, in PEM. Default: PINFOLD_CA, else the system's." },
 	{ "request-timeout", "DURATION", "Timeout of each call; 0s disables it. Default: 60s." },

@@ -198,7 +198,7 @@ const struct command commands[] = {
 	{ "pin ls", "[CID...]", "List pins, newest first.", NULL, cmd_pin_ls, 0, MANY, TO_SERVER,
 	  .options = { PIN_FILTERS,
 		       { "all-owners", NULL,
-			 "List the pins of all owners. Requires an admin key." },
+			 "List the pins of all owners. Requires a role for all owners." },
 		       { "limit", "N", "Maximum number of rows. Default: 100." },
 		       { "all", NULL, "List all matching pins." } } },
 	{ "pin get", "ID|CID|NAME...", "Show a pin and each of its copies.", NULL, cmd_pin_get, 1, MANY,
@@ -231,7 +231,7 @@ const struct command commands[] = {
 		       { "before", "TIME", "Only pins created before this time." },
 		       { "after", "TIME", "Only pins created after this time." },
 		       { "peer", "PEER", "Only pins with a copy on this node." },
-		       { "all-owners", NULL, "The pins of all owners. Requires an admin key." },
+		       { "all-owners", NULL, "The pins of all owners. Requires a role for all owners." },
 		       { "dry-run", NULL, "Only count them." } } },
 	{ "pin rm", "[ID|CID|NAME...|-]", "Remove pins, by reference or by filter.",
 	  "Copies are removed when no owner has a pin of the content. With -, stdin is a list of "
@@ -240,7 +240,7 @@ const struct command commands[] = {
 	  cmd_pin_rm, 0, MANY, TO_SERVER,
 	  .options = { { "all", NULL, "Remove all of the owner's pins of each CID argument." },
 		       PIN_FILTERS,
-		       ALL_OWNERS_OPTION("Apply the filters to all owners. Requires an admin key."),
+		       ALL_OWNERS_OPTION("Apply the filters to all owners. Requires a role for all owners."),
 		       { "dry-run", NULL, "List the pins that match the filters, and remove none." },
 		       { "yes", NULL, "Confirm the removal of all pins that match the filters." } } },
 
@@ -281,7 +281,8 @@ const struct command commands[] = {
 
 	{ "peer ls", "", "List the nodes with their state, copies and space.",
 	  "COPIES counts pinned copies. IN/OUT counts copies that are still to be pinned and to be "
-	  "removed. Both need an admin key; above 100,000 they are estimates, marked with ~.",
+	  "removed. Both need the role operator or admin; above 100,000 they are estimates, "
+	  "marked with ~.",
 	  cmd_peer_ls, TO_SERVER },
 	{ "peer add", "URL|PEERID", "Add a node, or re-add a removed one.", NULL, cmd_peer_add, 1,
 	  1, TO_SERVER,
@@ -352,7 +353,7 @@ const struct command commands[] = {
 		       { "expires", "TIME", "Expiry time of the key, or never." } } },
 	{ "key ls", "", "List API keys.", NULL, cmd_key_ls, TO_SERVER,
 	  .options = { { "all-owners", NULL,
-			 "List the keys of all owners. Requires an admin key." } } },
+			 "List the keys of all owners. Requires a role for all owners." } } },
 	{ "key rotate", "ID", "Replace the secret of an API key and print the new key.", NULL,
 	  cmd_key_rotate, 1, 1, TO_SERVER,
 	  .options = { { "overlap", "DURATION",
@@ -737,7 +738,7 @@ const struct command commands[] = {
 	  "reads, such as another service's export. Content stays on the nodes "
 	  "that hold it. Run the command again to resume or to pick up changes. Each import ends "
 	  "with a verification, which lists the differences and exits with status 1 if there is "
-	  "one. Requires an admin key.",
+	  "one. Requires the role admin.",
 	  cmd_migrate, .max_args = 1, TO_SERVER,
 	  .options = { { "from-ipfs-cluster", "URL", "The REST API of a running ipfs-cluster." },
 		       { "from-kubo", "URL", "The RPC API of a Kubo node." },
@@ -861,7 +862,7 @@ const struct command commands[] = {
 	  "The objectives cover the time from request to pinned, the time that nodes take to pin, "
 	  "missing or surplus copies, and whether one hash range of CIDs gets far more requests "
 	  "than the others. The server keeps the history in memory, so a restart clears it. "
-	  "Requires an admin key.",
+	  "Requires the role operator or admin.",
 	  cmd_slo, TO_SERVER,
 	  .options = { { "check", NULL, "Exit with status 1 if an objective is breached." } } },
 	{ "drift", "", "List missing and surplus copies.",

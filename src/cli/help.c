@@ -422,7 +422,7 @@ static const char man_tail[] =
 	"The API key.\n"
 	".TP\n"
 	"\\fBPINFOLD_OWNER\\fR\n"
-	"The owner to act for. Requires an admin key.\n"
+	"The owner to act for. Requires a role for it.\n"
 	".TP\n"
 	"\\fBPINFOLD_CA\\fR\n"
 	"CA certificates to trust, in PEM.\n"

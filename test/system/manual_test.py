@@ -10,6 +10,7 @@ import subprocess
 import servers
 from balancers import Nginx, replaced
 from servers import cid_of, until
+from tenants import subject
 
 from content import ContentStory
 
@@ -41,6 +42,22 @@ class Manual(servers.Story):
         for page in PAGES:
             with self.subTest(page):
                 run_examples(p, page, self.dir, KEY=key, CID=cid_of("example"))
+
+    def test_the_help_asks_for_no_admin_key_where_a_role_is_enough(self):
+        p = servers.Pinfold(self.dir / "roles", [self.fake().url]).start()
+        self.addCleanup(p.stop)
+        until(lambda: [peer["up"] for peer in p.peers()] == [True], "the node is up")
+        for role, command in (("viewer", "pin ls --all-owners"), ("pinner", "pin replicate 2 --all-owners"),
+                              ("pinner", "pin rm --all-owners --tag none --yes"), ("auditor", "key ls --all-owners"),
+                              ("viewer", "pin ls --owner admin"), ("operator", "slo"), ("operator", "peer ls")):
+            with self.subTest(command):
+                key = p.owner_key("staff", "read")
+                p.cli("role", "add", subject(key), role, "--all-owners")
+                p.cli(*command.split(), PINFOLD_KEY=key)
+                text = p.cli("help", *re.match(r"[a-z]+( [a-z]+)?", command)[0].split()).stdout
+                self.assertNotRegex(text, r"an\s+admin\s+key")
+        routes = p.ask("GET", "/v1/openapi.json").body.decode()
+        self.assertNotRegex(routes, r"an admin key|Admin(s| keys) (only|see|may)")
 
     def test_every_command_has_an_example_with_flags_that_exist(self):
         def output(*args):
