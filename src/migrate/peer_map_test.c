@@ -50,7 +50,7 @@ static void every_input_format_gives_the_same_pairs(void **state UNUSED)
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		const struct peer_map map = parsed(cases[i].text, mem);
 
-		assert_string_equal(peer_map_text(&map, mem).ptr, cases[i].pairs);
+		assert_string_equal((const char *)peer_map_text(&map, mem).ptr, cases[i].pairs);
 		assert_int_equal(map.offline, cases[i].offline);
 	}
 }
@@ -133,8 +133,9 @@ static void a_node_belongs_to_the_cluster_peer_that_was_paired_last(void **state
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		const struct peer_map map = parsed(cases[i].map, mem);
 
-		assert_string_equal(peer_text_of(peer_map_cluster(&map, node), mem).ptr,
-				    cases[i].cluster);
+		assert_string_equal(
+			(const char *)peer_text_of(peer_map_cluster(&map, node), mem).ptr,
+			cases[i].cluster);
 	}
 }
 

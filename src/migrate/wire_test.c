@@ -60,8 +60,8 @@ static void a_pin_is_written_as_it_was_read(void **state UNUSED)
 		assert_int_equal(pin.pin.type, CLUSTER_PIN);
 		assert_int_equal(pin.pin.max_depth, CLUSTER_RECURSIVE);
 		wire_write_pin(&w, &pin);
-		assert_string_equal(arena_copy(mem, buf_slice(&text)).ptr,
-				    test_json_text(cases[i], mem).ptr);
+		assert_string_equal((const char *)arena_copy(mem, buf_slice(&text)).ptr,
+				    (const char *)test_json_text(cases[i], mem).ptr);
 	}
 }
 

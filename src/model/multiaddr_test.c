@@ -106,7 +106,8 @@ static void each_text_has_its_bytes_and_they_one_text(void **state UNUSED)
 		if (!multiaddr_parse(slice_str(good[i].text), &addr, &err))
 			fail_msg("%s", err.text);
 		assert_true(slice_eq(multiaddr_slice(&addr), HEX_SLICE(h)));
-		assert_string_equal(multiaddr_text(&addr, mem).ptr, good[i].canonical);
+		assert_string_equal((const char *)multiaddr_text(&addr, mem).ptr,
+				    good[i].canonical);
 		assert_true(multiaddr_decode(HEX_SLICE(h), &again, &err));
 		assert_true(slice_eq(multiaddr_slice(&again), HEX_SLICE(h)));
 	}

@@ -70,12 +70,12 @@ static void a_reply_for_a_name_stays_below_it_and_expires(void **state UNUSED)
 				   mem, &head, &err));
 	gateway_reply_head(&head, &name, "Qm", mem, &res);
 	assert_int_equal(res.status, 301);
-	assert_string_equal(arena_copy(mem, buf_slice(&res.headers)).ptr,
+	assert_string_equal((const char *)arena_copy(mem, buf_slice(&res.headers)).ptr,
 			    "Location: /ipns/a.org/a/\r\nCache-Control: public, max-age=60\r\n");
 	http_response_clear(&res);
 
 	gateway_reply_head(&(struct gateway_head){ 504 }, &name, "Qm", mem, &res);
-	assert_string_equal(arena_copy(mem, buf_slice(&res.headers)).ptr,
+	assert_string_equal((const char *)arena_copy(mem, buf_slice(&res.headers)).ptr,
 			    "Cache-Control: no-store\r\n");
 	http_response_clear(&res);
 }
