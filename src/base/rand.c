@@ -51,8 +51,8 @@ static void kernel_fill(void *bytes, size_t n)
 	}
 }
 
-/* Ids and jitter take a few bytes at a time, so each thread reads ahead for them.  Keys are longer and
- * never pass through this buffer. */
+/* Ids and jitter take a few bytes at a time, so each thread reads ahead for them.  API keys are drawn
+ * that way too, so bytes are erased when they are returned. */
 static _Thread_local struct {
 	uint8_t bytes[256];
 	size_t left;
@@ -70,6 +70,7 @@ static void system_fill(struct rand *rand UNUSED, void *bytes, size_t n)
 	}
 	ahead.left -= n;
 	memcpy(bytes, ahead.bytes + ahead.left, n);
+	memset(ahead.bytes + ahead.left, 0, n);
 }
 
 static void discard_ahead(void)

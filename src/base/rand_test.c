@@ -1,8 +1,10 @@
 #include "base/rand.h"
 
+#include <link.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -64,11 +66,34 @@ static void a_forked_child_gets_other_numbers(void **state UNUSED)
 	}
 }
 
+/* Returns 1 if the calling thread's variables of this module contain the number. */
+static int thread_data_has(struct dl_phdr_info *module, size_t size UNUSED, void *number)
+{
+	for (size_t i = 0; module->dlpi_tls_data && i < module->dlpi_phnum; i++)
+		if (module->dlpi_phdr[i].p_type == PT_TLS &&
+		    memmem(module->dlpi_tls_data, module->dlpi_phdr[i].p_memsz, number,
+			   sizeof(uint64_t)))
+			return 1;
+	return 0;
+}
+
+/* The characters of an API key are drawn as numbers. */
+static void a_returned_number_does_not_stay_in_memory(void **state UNUSED)
+{
+	struct rand rand;
+	uint64_t number;
+
+	rand_init_system(&rand);
+	number = rand_u64(&rand);
+	assert_int_equal(dl_iterate_phdr(thread_data_has, &number), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(system_numbers_do_not_repeat_across_refills),
 		cmocka_unit_test(a_forked_child_gets_other_numbers),
+		cmocka_unit_test(a_returned_number_does_not_stay_in_memory),
 	};
 
 	return cmocka_run_group_tests_name("base/rand", tests, NULL, NULL);
