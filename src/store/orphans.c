@@ -117,27 +117,21 @@ struct slice orphan_cid(size_t i, const void *row)
 	return cid;
 }
 
+/* `row` is as it is stored now. */
 static bool remove_orphan(struct store *store, enum table table, const void *row,
-			  const struct view_wanted *of, struct arena *mem, struct err *err)
+			  const struct view_wanted *of, struct err *err)
 {
 	struct owner_total total;
-	const struct owner_pin *pin;
+	const struct owner_pin *pin = row;
 	struct store_write writes[] = {
 		{ .table = table, .kind = WRITE_DELETE, .row = row },
 		{ .table = TABLE_OWNER_TOTALS, .kind = WRITE_ADD, .row = &total },
 	};
-	const void *stored;
 
-	/* Somebody may have taken it away by now. */
-	if (!store_row(store, table, row, mem, &stored, err))
-		return false;
-	if (!stored)
-		return true;
 	if (!store_serial(store) &&
 	    !raise_floors(store, of, 1, clock_wall_us(store->options.clock), err))
 		return false;
 	writes[0].version = view_version(of->view);
-	pin = stored;
 	if (table == TABLE_OWNER_PINS)
 		total = (struct owner_total){ .owner = pin->owner,
 					      .writer = (uint16_t)store->options.instance,
@@ -179,10 +173,16 @@ static bool judge(struct store *store, size_t i, const void *const *rows, size_t
 	for (size_t k = 0; k < n; k++) {
 		struct folded_view folded = view_fold(views[k].view, views[k].bucket, mem);
 		const struct explain e = { store, &folded, pins[k].row, mem };
+		const void *stored;
 
 		if (derived[i].explains(&e, rows[k]))
 			continue;
-		if (remove && !remove_orphan(store, derived[i].table, rows[k], &views[k], mem, err))
+		/* The row was listed earlier, and a change may have deleted it since. */
+		if (!store_row(store, derived[i].table, rows[k], mem, &stored, err))
+			return false;
+		if (!stored)
+			continue;
+		if (remove && !remove_orphan(store, derived[i].table, stored, &views[k], err))
 			return false;
 		orphan[k] = true;
 	}
@@ -288,11 +288,11 @@ static bool remove_some(struct orphan_walk *walk, const void *const *rows, size_
 	bool orphan[TOGETHER_MAX];
 	bool ok = orphans_judge(walk->store, walk->at, rows, n, true, orphan, err);
 
-	if (!ok && store_unreadable(err) && n > 1) /* what is gone already is found gone */
-		return remove_some(walk, rows, n / 2, removed, unread, err) &&
-		       remove_some(walk, rows + n / 2, n - n / 2, removed, unread, err);
 	for (size_t i = 0; i < n; i++)
 		*removed += orphan[i];
+	if (!ok && store_unreadable(err) && n > 1)
+		return remove_some(walk, rows, n / 2, removed, unread, err) &&
+		       remove_some(walk, rows + n / 2, n - n / 2, removed, unread, err);
 	if (ok)
 		return true;
 	*unread = (struct unread){ unread->n + 1, *err };

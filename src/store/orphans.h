@@ -16,7 +16,7 @@ enum table orphan_table(size_t i);
 bool orphan_is_searched(const struct store *store, size_t i);
 /* The CID that a row of table `i` names. */
 struct slice orphan_cid(size_t i, const void *row);
-/* Whether each of some rows, read from table `i`, follows from nothing that is there now; takes it
+/* Whether each of some rows, read from table `i`, is still stored and follows from nothing; takes it
  * away if `remove`.  Where the back end can hold others off it does.  After a failure *orphan is
  * true of those that are gone.  No more than store_together_of(): they are judged side by side. */
 bool orphans_judge(struct store *store, size_t i, const void *const *rows, size_t n, bool remove,

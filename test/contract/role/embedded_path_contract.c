@@ -1,5 +1,6 @@
 /* The short path of a new pin in an embedded store, where memos are trusted. */
 #include "contract/role/reconciler_roles.h"
+#include "store/orphans.h"
 
 #define CLAIM_READS 2 /* the check for a restored store reads one CID of a node's report */
 
@@ -150,6 +151,31 @@ static void a_write_with_an_unknown_outcome_leaves_no_memo(void **state UNUSED)
 	}
 }
 
+/* `store check` and the sweep list rows before they lock their CIDs. */
+static void a_row_that_went_after_it_was_listed_is_no_orphan(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(1);
+	struct peer_open *listed;
+	size_t n, table = 0;
+	struct err err;
+
+	while (orphan_table(table) != TABLE_PEER_OPEN)
+		table++;
+	roles_pin(r, "ada", 0, NULL);
+	plan(r);
+	assert_true(
+		store_open_copies(r->store, 1, (struct slice){ 0 }, 9, r->mem, &listed, &n, &err));
+	assert_int_equal(n, 1);
+	roles_run(r, 5 * US_PER_S);
+	for (int remove = 0; remove <= 1; remove++) {
+		const void *row = listed;
+		bool orphan;
+
+		assert_true(orphans_judge(r->store, table, &row, 1, remove, &orphan, &err));
+		assert_false(orphan);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -158,6 +184,7 @@ int main(void)
 		cmocka_unit_test(a_removal_through_another_handle_is_seen),
 		cmocka_unit_test(a_repair_makes_the_next_pass_read),
 		cmocka_unit_test(a_write_with_an_unknown_outcome_leaves_no_memo),
+		cmocka_unit_test(a_row_that_went_after_it_was_listed_is_no_orphan),
 	};
 
 	return cmocka_run_group_tests_name("role/embedded_path", tests, NULL, NULL);
