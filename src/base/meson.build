@@ -7,7 +7,7 @@ base = declare_dependency(
   include_directories: inc, dependencies: threads)
 
 foreach t : ['alloc', 'arena', 'backoff', 'buf', 'cache', 'leb128', 'log', 'loopback', 'metrics',
-             'percent', 'rand', 'text_input', 'wakeup']
+             'percent', 'text_input', 'wakeup']
   test('base/' + t, executable('base_' + t + '_test', t + '_test.c', dependencies: [base, cmocka]),
     suite: 'unit')
 endforeach

@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,7 +32,7 @@ uint64_t rand_below(struct rand *rand, uint64_t below)
 	return (uint64_t)(product >> 64);
 }
 
-static void kernel_fill(void *bytes, size_t n)
+static void system_fill(struct rand *rand UNUSED, void *bytes, size_t n)
 {
 	uint8_t *p = bytes;
 
@@ -51,45 +50,8 @@ static void kernel_fill(void *bytes, size_t n)
 	}
 }
 
-/* Ids and jitter take a few bytes at a time, so each thread reads ahead for them.  API keys are drawn
- * that way too, so bytes are erased when they are returned. */
-static _Thread_local struct {
-	uint8_t bytes[256];
-	size_t left;
-} ahead;
-
-static void system_fill(struct rand *rand UNUSED, void *bytes, size_t n)
-{
-	if (n == 0 || n > sizeof(uint64_t)) {
-		kernel_fill(bytes, n);
-		return;
-	}
-	if (ahead.left < n) {
-		kernel_fill(ahead.bytes, sizeof(ahead.bytes));
-		ahead.left = sizeof(ahead.bytes);
-	}
-	ahead.left -= n;
-	memcpy(bytes, ahead.bytes + ahead.left, n);
-	memset(ahead.bytes + ahead.left, 0, n);
-}
-
-static void discard_ahead(void)
-{
-	ahead.left = 0;
-}
-
-/* A child must not repeat the numbers of its parent. */
-static void watch_forks(void)
-{
-	if (pthread_atfork(NULL, NULL, discard_ahead) != 0)
-		abort();
-}
-
 void rand_init_system(struct rand *rand)
 {
-	static pthread_once_t once = PTHREAD_ONCE_INIT;
-
-	pthread_once(&once, watch_forks);
 	rand->fill = system_fill;
 }
 
