@@ -97,7 +97,7 @@ diagrams: ## render docs/diagrams/ as SVG, and as PNG and PDF in build/diagrams/
 
 format:
 	@tools/setup --check
-	@clang-format -i $(SOURCES)
+	@clang-format-19 -i $(SOURCES)
 
 clean:
 	rm -rf build build-asan build-tsan build-cov build-fuzz build-deb build-dist

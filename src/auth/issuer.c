@@ -123,10 +123,8 @@ static bool check_names(const struct issuer *issuer, struct err *err)
 	return true;
 }
 
-#define SETTING(member, type)                                                                \
-	{                                                                                    \
-		.name = #member, .kind = (type), .offset = offsetof(struct settings, member) \
-	}
+#define SETTING(member, type) \
+	{ .name = #member, .kind = (type), .offset = offsetof(struct settings, member) }
 
 bool issuer_parse(const json_t *json, struct arena *mem, struct issuer *out, struct err *err)
 {

@@ -54,11 +54,8 @@ static const int64_t twice_us[] = { 64,      128,     256,     512,     1024,   
 				    8192,    16384,   32768,   65536,   131072,   262144,  524288,
 				    1048576, 2097152, 4194304, 8388608, 16777216, 33554432 };
 
-#define LABEL(name, list)                   \
-	{                                   \
-		name, list, ARRAY_LEN(list) \
-	}
-#define BUCKETS(list) .buckets_us = list, .n_buckets = ARRAY_LEN(list), .micro = true
+#define LABEL(name, list) { name, list, ARRAY_LEN(list) }
+#define BUCKETS(list)     .buckets_us = list, .n_buckets = ARRAY_LEN(list), .micro = true
 
 const struct metric_def metric_defs[METRICS] = {
 	[METRIC_PIN_E2E] = { "pin_end_to_end_seconds",

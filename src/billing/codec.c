@@ -45,10 +45,7 @@ static const char *stage_name(unsigned stage)
 
 /* ---- invoices ---- */
 
-#define F(name, kind, member, ...)                                        \
-	{                                                                 \
-		name, FIELD_##kind, offsetof(STRUCT, member), __VA_ARGS__ \
-	}
+#define F(name, kind, member, ...) { name, FIELD_##kind, offsetof(STRUCT, member), __VA_ARGS__ }
 
 #define STRUCT struct party
 static const struct field party_fields[] = {

@@ -4,55 +4,25 @@
 #define TO_SERVER .takes = TAKES_CLIENT | TAKES_JSON
 
 /* Options of the store commands that a server on another machine can carry out. */
-#define REMOTE_STORE                                                                          \
-	{ "server", "URL", "Use the store of this server instead of a local one." },          \
-		{ "key", "KEY", "With --server: an admin key. Default: PINFOLD_KEY." },       \
-		{ "key-file", "FILE", "With --server: read the key from a file." },           \
-	{                                                                                     \
-		"ca", "FILE", "With --server: CA certificates to trust. Default: PINFOLD_CA." \
-	}
+#define REMOTE_STORE                                                                    \
+	{ "server", "URL", "Use the store of this server instead of a local one." },    \
+		{ "key", "KEY", "With --server: an admin key. Default: PINFOLD_KEY." }, \
+		{ "key-file", "FILE", "With --server: read the key from a file." },     \
+		{ "ca", "FILE", "With --server: CA certificates to trust. Default: PINFOLD_CA." }
 
 /* Options of pin add and pin update. */
-#define PIN_NAME                                                         \
-	{                                                                \
-		"name", "NAME", "Name of the pin, up to 255 characters." \
-	}
-#define PIN_TAG                                       \
-	{                                             \
-		"tag", "TAG", "Tag; may be repeated." \
-	}
-#define PIN_META                                                         \
-	{                                                                \
-		"meta", "NAME=VALUE", "Metadata entry; may be repeated." \
-	}
-#define PIN_REPLICAS                                                                 \
-	{                                                                            \
-		"replicas", "N", "Number of copies: 2, a range such as 2-3, or all." \
-	}
-#define PIN_ZONE                                                                       \
-	{                                                                              \
-		"zone", "ZONE", "Zone in which copies may be placed; may be repeated." \
-	}
-#define PIN_PEER_TAG                                                                              \
-	{                                                                                         \
-		"peer-tag", "TAG", "Use only nodes with this tag; if repeated, with all of them." \
-	}
-#define PIN_PRIORITY                                                                               \
-	{                                                                                          \
-		"priority", "N", "Fetch priority from -100 to 100; higher goes first. Default: 0." \
-	}
-#define PIN_TTL                                                        \
-	{                                                              \
-		"ttl", "DURATION", "Time to live, such as 12h or 30d." \
-	}
-#define PIN_EXPIRES                                                                       \
-	{                                                                                 \
-		"expires", "TIME", "Expiry time, such as 2027-01-31T12:00:00Z, or never." \
-	}
-#define PIN_GATEWAY                                                                        \
-	{                                                                                  \
-		"gateway", "on|off", "Whether the gateway may serve the pin. Default: on." \
-	}
+#define PIN_NAME     { "name", "NAME", "Name of the pin, up to 255 characters." }
+#define PIN_TAG      { "tag", "TAG", "Tag; may be repeated." }
+#define PIN_META     { "meta", "NAME=VALUE", "Metadata entry; may be repeated." }
+#define PIN_REPLICAS { "replicas", "N", "Number of copies: 2, a range such as 2-3, or all." }
+#define PIN_ZONE     { "zone", "ZONE", "Zone in which copies may be placed; may be repeated." }
+#define PIN_PEER_TAG \
+	{ "peer-tag", "TAG", "Use only nodes with this tag; if repeated, with all of them." }
+#define PIN_PRIORITY \
+	{ "priority", "N", "Fetch priority from -100 to 100; higher goes first. Default: 0." }
+#define PIN_TTL     { "ttl", "DURATION", "Time to live, such as 12h or 30d." }
+#define PIN_EXPIRES { "expires", "TIME", "Expiry time, such as 2027-01-31T12:00:00Z, or never." }
+#define PIN_GATEWAY { "gateway", "on|off", "Whether the gateway may serve the pin. Default: on." }
 /* Options of pin ls and pin rm. */
 #define PIN_FILTERS                                                                                \
 	{ "cid", "CID", "Only pins of this CID; may be repeated." },                               \
@@ -66,25 +36,16 @@
 		{ "after", "TIME", "Only pins created after this time." },                         \
 		{ "expires-before", "TIME|DURATION",                                               \
 		  "Only pins that expire before this time or within this duration, such as 7d." }, \
-	{                                                                                          \
-		"peer", "PEER", "Only pins with a current or planned copy on this node."           \
-	}
-#define PEER_FETCHES                                                                             \
-	{                                                                                        \
-		"max-fetches", "N", "Concurrent fetches; default or 0 means worker.max_fetches." \
-	}
-#define PEER_MAP                                                                      \
-	{                                                                             \
-		"peer-map", "FILE",                                                   \
-			"Maps ipfs-cluster peers to their Kubo nodes: the output of " \
-			"ipfs-cluster-ctl "                                           \
-			"--enc=json peers ls, or lines of CLUSTER_ID KUBO_ID."        \
-	}
-#define ALL_OWNERS_OPTION(help)          \
-	{                                \
-		"all-owners", NULL, help \
-	}
-#define WEBHOOK_OF_ALL ALL_OWNERS_OPTION("Select a webhook that was added with --all-owners.")
+		{ "peer", "PEER", "Only pins with a current or planned copy on this node." }
+#define PEER_FETCHES \
+	{ "max-fetches", "N", "Concurrent fetches; default or 0 means worker.max_fetches." }
+#define PEER_MAP                                                        \
+	{ "peer-map", "FILE",                                           \
+	  "Maps ipfs-cluster peers to their Kubo nodes: the output of " \
+	  "ipfs-cluster-ctl "                                           \
+	  "--enc=json peers ls, or lines of CLUSTER_ID KUBO_ID." }
+#define ALL_OWNERS_OPTION(help) { "all-owners", NULL, help }
+#define WEBHOOK_OF_ALL          ALL_OWNERS_OPTION("Select a webhook that was added with --all-owners.")
 #define AUDIT_FILTERS                                                            \
 	{ "until", "TIME", "End of the period. Default: now." },                 \
 		{ "subject", "SUBJECT", "Only this caller." },                   \

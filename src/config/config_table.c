@@ -179,10 +179,8 @@ static const char *const consistencies[] = { "quorum", "local_quorum", "all", NU
 static const char *const serials[] = { "serial", "local_serial", NULL };
 static const char *const adopted[] = { "keep", "take", NULL };
 
-#define ROW(name, type, member, def, ...)                                              \
-	{                                                                              \
-		name, OPTION_##type, offsetof(struct config, member), def, __VA_ARGS__ \
-	}
+#define ROW(name, type, member, def, ...) \
+	{ name, OPTION_##type, offsetof(struct config, member), def, __VA_ARGS__ }
 #define DURATION(name, member, def, lo, hi, text) \
 	ROW(name, DURATION, member, def, lo, hi, .help = text)
 #define INT(name, member, def, lo, hi, text)  ROW(name, INT, member, def, lo, hi, .help = text)

@@ -290,7 +290,7 @@ struct cql_replicas cql_ring_replicas(const struct cql_ring *ring, const struct 
 		w.wanted += w.dcs[d].all;
 	}
 	out.width = w.wanted;
-	out.nodes = arena_new_array(ring->mem, uint32_t, ring->n_tokens * out.width);
+	out.nodes = arena_new_array(ring->mem, uint32_t, ring->n_tokens *out.width);
 	for (size_t t = 0; t < ring->n_tokens && out.width > 0; t++)
 		walk(&w, t, out.nodes + t * out.width);
 	return out;

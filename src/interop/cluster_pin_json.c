@@ -156,14 +156,9 @@ struct fields {
 };
 
 #define AT(member) .offset = offsetof(struct fields, member)
-#define NUMBER(name, low, high, member)                                               \
-	{                                                                             \
-		name, JSON_INT, .nullable = true, .min = low, .max = high, AT(member) \
-	}
-#define OTHER(name, kind, member)                        \
-	{                                                \
-		name, kind, .nullable = true, AT(member) \
-	}
+#define NUMBER(name, low, high, member) \
+	{ name, JSON_INT, .nullable = true, .min = low, .max = high, AT(member) }
+#define OTHER(name, kind, member) { name, kind, .nullable = true, AT(member) }
 
 static const struct json_field fields[] = {
 	NUMBER("replication_factor_min", INT32_MIN, INT32_MAX, rf_min),

@@ -14,14 +14,9 @@ static const struct special {
 	struct ip_net net;
 	const char *what;
 } specials[] = {
-#define V4(a, b, c, bits, what)                                                          \
-	{                                                                                \
-		{ { { [10] = 0xff, [11] = 0xff, a, b, c, 0 } }, V4_BITS + (bits) }, what \
-	}
-#define V6(a, b, c, d, e, f, bits, what)                   \
-	{                                                  \
-		{ { { a, b, c, d, e, f } }, (bits) }, what \
-	}
+#define V4(a, b, c, bits, what) \
+	{ { { { [10] = 0xff, [11] = 0xff, a, b, c, 0 } }, V4_BITS + (bits) }, what }
+#define V6(a, b, c, d, e, f, bits, what) { { { { a, b, c, d, e, f } }, (bits) }, what }
 	V4(0, 0, 0, 8, "this network"),
 	V4(10, 0, 0, 8, "private"),
 	V4(100, 64, 0, 10, "carrier-grade NAT"),

@@ -17,10 +17,7 @@ struct idle_connections {
 	} at[IDLE_MAX]; /* oldest first */
 };
 
-#define IDLE_CONNECTIONS_INIT             \
-	{                                 \
-		PTHREAD_MUTEX_INITIALIZER \
-	}
+#define IDLE_CONNECTIONS_INIT { PTHREAD_MUTEX_INITIALIZER }
 
 /* The newest connection to that node, or NULL. */
 struct kubo_connection *idle_take(struct idle_connections *idle, const char *url);

@@ -38,12 +38,12 @@ struct outcome {
 		enum outcome_source source;
 		bool desired; /* a pin, else an unpin */
 		int64_t after_us;
-	} * finished;
+	} *finished;
 	size_t n_finished;
 	struct settled { /* one copy, from its assignment on */
 		bool desired;
 		int64_t after_us;
-	} * settled;
+	} *settled;
 	size_t n_settled;
 	struct copy_counts change;
 	struct copy_tally result; /* after the change */

@@ -14,7 +14,7 @@ struct binding_cache {
 		uint32_t peer_no;
 		int64_t until; /* mono */
 		char credential[];
-	} * slots[SLOTS];
+	} *slots[SLOTS];
 };
 
 struct number_text {

@@ -126,7 +126,7 @@ static bool read_meanwhile(struct store_backend *b, const struct store_query *q,
 			   void *ctx, struct err *err)
 {
 	struct meanwhile *m = CONTAINER_OF(b->ops, struct meanwhile, ops);
-	void (*call)(struct meanwhile * m) = m->call;
+	void (*call)(struct meanwhile *m) = m->call;
 
 	if (q->table == TABLE_OWNER_TOTALS && call) {
 		m->call = NULL;
@@ -178,8 +178,8 @@ static void another_asks_too(struct meanwhile *m)
 
 static void what_came_counts_once_whoever_reads_the_totals_at_the_same_time(void **state UNUSED)
 {
-	static void (*const calls[])(struct meanwhile * m) = { NULL, another_asks_too,
-							       she_asks_too };
+	static void (*const calls[])(struct meanwhile *m) = { NULL, another_asks_too,
+							      she_asks_too };
 	const struct owner_bounds all = { .max_pins = 10 };
 
 	for (size_t i = 0; i < ARRAY_LEN(calls); i++) {

@@ -3,27 +3,37 @@
 
 #include <assert.h>
 
-#define KEY(n, k, r, type, member)                                                                \
-	{                                                                                         \
-		.name = n, .kind = COLUMN_##k, .role = ROLE_##r, .offset = offsetof(type, member) \
-	}
-#define VALUE_OF(g, t, n, k, type, member)                                               \
-	{                                                                                \
-		.name = n, .kind = COLUMN_##k, .role = ROLE_VALUE, .group = g, .tag = t, \
-		.offset = offsetof(type, member),                                        \
+#define KEY(n, k, r, type, member) \
+	{ .name = n, .kind = COLUMN_##k, .role = ROLE_##r, .offset = offsetof(type, member) }
+#define VALUE_OF(g, t, n, k, type, member)        \
+	{                                         \
+		.name = n,                        \
+		.kind = COLUMN_##k,               \
+		.role = ROLE_VALUE,               \
+		.group = g,                       \
+		.tag = t,                         \
+		.offset = offsetof(type, member), \
 	}
 #define VALUE(t, n, k, type, member) VALUE_OF(0, t, n, k, type, member)
 
 /* Enums, by their last value. */
-#define KEY_ENUM(n, last, r, type, member)                                   \
-	{                                                                    \
-		.name = n, .kind = COLUMN_U8, .role = ROLE_##r, .max = last, \
-		.offset = offsetof(type, member),                            \
+#define KEY_ENUM(n, last, r, type, member)        \
+	{                                         \
+		.name = n,                        \
+		.kind = COLUMN_U8,                \
+		.role = ROLE_##r,                 \
+		.max = last,                      \
+		.offset = offsetof(type, member), \
 	}
-#define ENUM_OF(g, t, n, last, type, member)                                               \
-	{                                                                                  \
-		.name = n, .kind = COLUMN_U8, .role = ROLE_VALUE, .max = last, .group = g, \
-		.tag = t, .offset = offsetof(type, member),                                \
+#define ENUM_OF(g, t, n, last, type, member)      \
+	{                                         \
+		.name = n,                        \
+		.kind = COLUMN_U8,                \
+		.role = ROLE_VALUE,               \
+		.max = last,                      \
+		.group = g,                       \
+		.tag = t,                         \
+		.offset = offsetof(type, member), \
 	}
 #define ENUM(t, n, last, type, member) ENUM_OF(0, t, n, last, type, member)
 
@@ -284,10 +294,14 @@ static const struct column documents[] = {
 	VALUE(2, "expires_at", I64, struct document, expires_at),
 };
 
-#define TABLE(columns_, key, row, groups)                                                     \
-	{                                                                                     \
-		.name = #columns_, .columns = columns_, .n_key = key, .n_groups = groups,     \
-		.n_columns = sizeof(columns_) / sizeof(columns_[0]), .row_size = sizeof(row), \
+#define TABLE(columns_, key, row, groups)                            \
+	{                                                            \
+		.name = #columns_,                                   \
+		.columns = columns_,                                 \
+		.n_key = key,                                        \
+		.n_groups = groups,                                  \
+		.n_columns = sizeof(columns_) / sizeof(columns_[0]), \
+		.row_size = sizeof(row),                             \
 	}
 
 const struct table_schema *table_schema(enum table table)

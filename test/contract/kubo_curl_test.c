@@ -78,30 +78,12 @@ static struct kubo_done run(struct rig *rig, struct kubo_op op)
 	return next(rig);
 }
 
-#define ADD                                                                                  \
-	{                                                                                    \
-		.kind = KUBO_PIN_ADD, .cid = CID, .type = KUBO_RECURSIVE, .stall_us = 100000 \
-	}
-#define LS                                                                                    \
-	{                                                                                     \
-		.kind = KUBO_PIN_LS, .cid = CID, .type = KUBO_RECURSIVE, .timeout_us = 100000 \
-	}
-#define RM                                      \
-	{                                       \
-		.kind = KUBO_PIN_RM, .cid = CID \
-	}
-#define STAT                                  \
-	{                                     \
-		.kind = KUBO_STAT, .cid = CID \
-	}
-#define LIST                                                  \
-	{                                                     \
-		.kind = KUBO_PIN_LIST, .type = KUBO_RECURSIVE \
-	}
-#define GC                           \
-	{                            \
-		.kind = KUBO_REPO_GC \
-	}
+#define ADD  { .kind = KUBO_PIN_ADD, .cid = CID, .type = KUBO_RECURSIVE, .stall_us = 100000 }
+#define LS   { .kind = KUBO_PIN_LS, .cid = CID, .type = KUBO_RECURSIVE, .timeout_us = 100000 }
+#define RM   { .kind = KUBO_PIN_RM, .cid = CID }
+#define STAT { .kind = KUBO_STAT, .cid = CID }
+#define LIST { .kind = KUBO_PIN_LIST, .type = KUBO_RECURSIVE }
+#define GC   { .kind = KUBO_REPO_GC }
 
 static const struct {
 	const char *fault; /* of the order; then the operation runs once */

@@ -8,4 +8,4 @@ root = pathlib.Path(sys.argv[1])
 files = sorted(str(p) for d in ("src", "test", "fuzz", "bench") for p in (root / d).rglob("*.[ch]"))
 if not files:
     sys.exit("no source files")
-sys.exit(subprocess.run(["clang-format", "--dry-run", "-Werror", *files]).returncode)
+sys.exit(subprocess.run(["clang-format-19", "--dry-run", "-Werror", *files]).returncode)

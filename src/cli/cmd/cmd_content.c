@@ -119,7 +119,7 @@ struct listing {
 	bool json;
 	struct row {
 		const char *cells[4];
-	} * rows;
+	} *rows;
 	size_t n, cap;
 };
 

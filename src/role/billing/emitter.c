@@ -22,7 +22,7 @@ static int64_t watch_us(const struct billing_settings *s)
 static bool set_announced(const void *count, struct invoice *invoice, int64_t now_us UNUSED,
 			  struct arena *mem UNUSED, struct err *err UNUSED)
 {
-	invoice->announced = (int64_t) * (const size_t *)count;
+	invoice->announced = (int64_t)*(const size_t *)count;
 	return true;
 }
 

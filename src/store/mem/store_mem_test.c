@@ -66,7 +66,7 @@ static bool put(struct store_backend *b, uint64_t version, uint64_t epoch, struc
 	return b->ops->write(b, &w, 1, err);
 }
 
-static bool delete (struct store_backend *b, uint64_t version, struct err *err)
+static bool delete(struct store_backend *b, uint64_t version, struct err *err)
 {
 	struct lease row = { .name = SLICE_LIT("l") };
 	struct store_write w = {

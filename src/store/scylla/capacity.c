@@ -25,17 +25,12 @@
 
 /* ---- typical rows ------------------------------------------------------------------------ */
 
-#define CID   SLICE_LIT("\x01\x55\x12\x20................................")
-#define OWNER SLICE_LIT("customer-000001")
-#define NAME  SLICE_LIT("backup/2026-11-23/photos.tar")
-#define TAG   SLICE_LIT("t:backup")
-#define DAY   20780
-#define NOON                                               \
-	{                                                  \
-		{                                          \
-			0x01, 0xa2, 0x08, 0x46, 0xfe, 0x00 \
-		}                                          \
-	} /* of that day, as an id */
+#define CID          SLICE_LIT("\x01\x55\x12\x20................................")
+#define OWNER        SLICE_LIT("customer-000001")
+#define NAME         SLICE_LIT("backup/2026-11-23/photos.tar")
+#define TAG          SLICE_LIT("t:backup")
+#define DAY          20780
+#define NOON         { { 0x01, 0xa2, 0x08, 0x46, 0xfe, 0x00 } } /* of that day, as an id */
 #define OP_ID        SLICE_LIT("POST /v1/pins 6e1c7a52-3f0b-4b6e-9d53-0c1f2a7b8e94")
 #define DIGEST       SLICE_LIT("................................")
 #define ANSWER_BYTES 500

@@ -39,10 +39,8 @@ struct target { /* the database that tables are made for */
 
 #define LEVELS "{'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'L10'}"
 #define KEPT   "acknowledged data stays until it is deleted"
-#define SCYLLA_TIERS                                                                         \
-	{                                                                                    \
-		NULL, "the database's default, which is incremental where that is available" \
-	}
+#define SCYLLA_TIERS \
+	{ NULL, "the database's default, which is incremental where that is available" }
 
 static const struct care by_key = {
 	.cassandra = { LEVELS, "random writes and point reads, so keep each key in few SSTables" },

@@ -768,10 +768,7 @@ static void rows_are_found_behind_many_that_were_deleted(void **state)
 /* Of one order of all keys, and of writes that are made as one. */
 #define SERIAL(setup) \
 	T(newer_periods_and_ids_come_first, setup), T(a_later_write_in_a_batch_wins, setup)
-#define T(name, setup)                                             \
-	{                                                          \
-#name " (" #setup ")", name, setup, teardown, NULL \
-	}
+#define T(name, setup) { #name " (" #setup ")", name, setup, teardown, NULL }
 
 /* backend_contract mem|rocksdb|scylla|cassandra */
 int main(int argc, char **argv)

@@ -182,11 +182,9 @@ static bool forward(struct grpc_call *call, struct err *err)
 		pattern,                                                              \
 		&pinfold__v1__##output##__descriptor,                                 \
 		accept })
-#define RPC_AS(accept, name, input, output, method, pattern)                   \
-	{                                                                      \
-		name, &pinfold__v1__##input##__descriptor, forward,            \
-			&TRANSLATION(output, method, pattern, accept).rewriter \
-	}
+#define RPC_AS(accept, name, input, output, method, pattern)  \
+	{ name, &pinfold__v1__##input##__descriptor, forward, \
+	  &TRANSLATION(output, method, pattern, accept).rewriter }
 #define RPC(...) RPC_AS("application/json", __VA_ARGS__)
 
 static const struct grpc_method pins[] = {

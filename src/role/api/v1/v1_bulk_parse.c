@@ -14,7 +14,7 @@ struct reading {
 	struct refusal {
 		uint64_t line;
 		struct slice why;
-	} * refused; /* the first REFUSALS_MAX */
+	} *refused; /* the first REFUSALS_MAX */
 	size_t n_refused;
 };
 
