@@ -13,12 +13,25 @@ static void extrapolate(struct peer_copies *copies, unsigned buckets)
 	copies->estimated = true;
 }
 
+static uint64_t count_deferred(struct store *store, uint32_t peer_no, struct arena *mem)
+{
+	size_t n;
+	const uint32_t *peers = store_deferred_copies(store, mem, &n);
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < n; i++)
+		count += peers[i] == peer_no;
+	return count;
+}
+
 bool peer_copies_count(struct store *store, uint32_t peer_no, uint64_t limit,
 		       enum peer_copies_scan scan, struct peer_copies *out, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf after = { 0 };
 	struct peer_copies copies = { 0 };
+	/* Before the rows, so that a copy whose row is written meanwhile is not missed. */
+	const uint64_t deferred = count_deferred(store, peer_no, mem);
 	uint64_t scanned = 0;
 	uint16_t bucket = 0;
 
@@ -46,6 +59,7 @@ bool peer_copies_count(struct store *store, uint32_t peer_no, uint64_t limit,
 			break;
 		}
 	}
+	copies.pending += deferred;
 	*out = copies;
 	return true;
 }

@@ -25,6 +25,25 @@ bool store_peer_pins(struct store *store UNUSED, uint32_t peer_no UNUSED, uint16
 	return true;
 }
 
+/* Peer 2 has two copies whose rows are deferred. */
+const uint32_t *store_deferred_copies(struct store *store UNUSED, struct arena *mem UNUSED,
+				      size_t *n)
+{
+	static const uint32_t peers[] = { 2, 2, 3 };
+
+	*n = ARRAY_LEN(peers);
+	return peers;
+}
+
+static void deferred_copies_are_pending(void **state UNUSED)
+{
+	struct peer_copies copies;
+	struct err err;
+
+	assert_true(peer_copies_count(NULL, 2, 0, PEER_COPIES_FIND_ANY, &copies, &err));
+	assert_int_equal(copies.pending, 2);
+}
+
 static void ended_rows_count_towards_the_bound_of_a_sample(void **state UNUSED)
 {
 	struct peer_copies copies;
@@ -48,6 +67,7 @@ static void a_copy_after_many_ended_rows_is_found(void **state UNUSED)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(deferred_copies_are_pending),
 		cmocka_unit_test(ended_rows_count_towards_the_bound_of_a_sample),
 		cmocka_unit_test(a_copy_after_many_ended_rows_is_found),
 	};
