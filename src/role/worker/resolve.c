@@ -157,6 +157,16 @@ static bool with_address(const struct lookup *l, const struct addrinfo *found,
 	return true;
 }
 
+/* glibc returns 127.0.0.1 twice if /etc/hosts also lists the name for ::1. */
+static bool repeats(const struct multiaddr *all, size_t i)
+{
+	for (size_t k = 0; k < i; k++)
+		if (slice_eq(SLICE_OF(all[k].bytes, all[k].len),
+			     SLICE_OF(all[i].bytes, all[i].len)))
+			return true;
+	return false;
+}
+
 /* Addresses of the name; ends the question. */
 static size_t take_addresses(struct lookup *l, struct multiaddr out[RESOLVE_ADDRS])
 {
@@ -167,7 +177,7 @@ static size_t take_addresses(struct lookup *l, struct multiaddr out[RESOLVE_ADDR
 	if (rc != 0)
 		log_info("origin not dialled: %s: %s", l->name, gai_strerror(rc));
 	for (; rc == 0 && found && n < RESOLVE_ADDRS; found = found->ai_next)
-		n += with_address(l, found, &out[n]);
+		n += with_address(l, found, &out[n]) && !repeats(out, n);
 	if (l->request.ar_result)
 		freeaddrinfo(l->request.ar_result);
 	return n;
