@@ -91,6 +91,8 @@ static bool openssl_failed(struct err *err, const char *what, const char *file)
 
 	ERR_error_string_n(e, text, sizeof(text));
 	ERR_clear_error();
+	if (ERR_GET_REASON(e) == ERR_R_PEM_LIB)
+		return err_set(err, ERR_INVALID, "%s %s: it holds no valid PEM data", what, file);
 	return err_set(err, ERR_INVALID, "%s %s: %s", what, file, text);
 }
 

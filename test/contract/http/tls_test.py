@@ -186,7 +186,7 @@ class Tls(ProbeTest):
             for path in (self.cert, self.key):
                 with open(path, "w") as f:
                     f.write("nonsense")
-                self.assertNotEqual(probe.command("reload"), "ok")
+                self.assertIn("it holds no valid PEM data", probe.command("reload"))
                 with self.connect(probe, new) as c:
                     self.assertEqual(c.ask("/hello").status, 202)
 
