@@ -230,6 +230,13 @@ static bool journal_is_full(const struct node *node)
 	return node->journal.n >= node->worker->policy.journal_max;
 }
 
+/* No planner has ordered what its worker last reported, or a restore has lost that order. */
+static bool is_unordered(const struct copy *copy)
+{
+	return copy->gen == 0 ||
+	       (!copy->desired && copy->state_gen > copy->gen && copy->state != COPY_UNPINNED);
+}
+
 /* A pin under our name that no row told of: is it known, and to stay?  What was taken away and is
  * there again (two workers of one node, a pin/add that ended late) is taken away again. */
 static bool check_suspect(struct node *node, const struct cid *cid, struct err *err)
@@ -252,7 +259,7 @@ static bool check_suspect(struct node *node, const struct cid *cid, struct err *
 		return report_surplus(node, cid, 0, err);
 	/* Planners send no reminder for a copy that they never ordered.  If the report of its
 	 * completed fetch was lost, only this check can tell them that the copy is there. */
-	if (msg.copy.gen == 0 && msg.copy.state != COPY_PINNED && !copy_is_damaged(&msg.copy))
+	if (is_unordered(&msg.copy) && msg.copy.state != COPY_PINNED && !copy_is_damaged(&msg.copy))
 		return report_surplus(node, cid, copy_version(&msg.copy), err);
 	node->inventory->has_strays |= !msg.copy.desired;
 	node->inventory->has_unknown |= !msg.copy.desired && copy_settled(&msg.copy);
@@ -439,6 +446,13 @@ static bool is_missing(const struct inventory *inv, const struct peer_pin *row)
 	       (!is_listed(inv, row->cid) || is_only_direct(inv, row->cid));
 }
 
+/* Without a task the removal may never come: nobody is reminded of a copy that is ahead of the store. */
+static bool is_being_removed(struct node *node, const struct peer_pin *row)
+{
+	return row->state != COPY_UNPINNED &&
+	       (journal_is_full(node) || journal_find(&node->journal, row->cid));
+}
+
 /* Repairs a copy that the node has lost, or queues one whose size is not measured yet. */
 static bool follow_up(struct node *node, const struct peer_pin *row, bool missing, struct err *err)
 {
@@ -498,8 +512,7 @@ static bool compare_page(struct node *node, size_t *looked, bool *full, struct e
 				return false;
 			log_err(LOG_ERROR, err, "skipping a pin whose rows are unreadable");
 		}
-		/* What is still to be removed is under way. */
-		if (rows[i].desired || rows[i].state != COPY_UNPINNED)
+		if (rows[i].desired || is_being_removed(node, &rows[i]))
 			mark_held(inv, rows[i].cid);
 		if (is_listed(inv, rows[i].cid)) {
 			inv->held_bytes += rows[i].size;

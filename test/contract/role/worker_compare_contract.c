@@ -231,9 +231,8 @@ static void what_was_removed_and_is_there_again_is_removed_again(void **state UN
 	assert_int_equal(r->worker->nodes[0]->surplus, 0); /* its row is known */
 }
 
-static void a_stray_whose_last_report_was_lost_is_reported_as_pinned(void **state UNUSED)
+static void lose_last_report(struct roles *r, uint64_t state_gen)
 {
-	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
 	const uint64_t ahead = (uint64_t)(r->now + US_PER_DAY);
 	struct err err;
 
@@ -242,13 +241,33 @@ static void a_stray_whose_last_report_was_lost_is_reported_as_pinned(void **stat
 	roles_pin(r, "ada", 1, NULL);
 	assert_true(node_report_copy(
 		r->worker->nodes[0], roles_cid(r, 1),
-		&(struct copy){ .stamp = ahead, .state = COPY_PINNING, .state_gen = 1 }, &err));
+		&(struct copy){ .stamp = ahead, .state = COPY_PINNING, .state_gen = state_gen },
+		&err));
 	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, OURS);
 	roles_run(r, 10 * US_PER_S);
 	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_PINNING);
 	r->worker->nodes[0]->compare_at = 0;
 	roles_run(r, 20 * US_PER_S);
 	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_PINNED);
+}
+
+static void a_stray_whose_last_report_was_lost_is_reported_as_pinned(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+
+	lose_last_report(r, 1);
+}
+
+static void so_is_a_stray_above_an_earlier_removal(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	const struct ulid id = roles_pin(r, "ada", 1, NULL);
+
+	roles_run(r, 10 * US_PER_S);
+	roles_unpin(r, "ada", id);
+	roles_run(r, 30 * US_PER_S);
+	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_UNPINNED);
+	lose_last_report(r, roles_copy(r, 1, PEER).gen + 1);
 }
 
 static void what_is_still_to_be_removed_is_no_stray(void **state UNUSED)
@@ -357,6 +376,7 @@ int main(void)
 		cmocka_unit_test(so_does_a_direct_one),
 		cmocka_unit_test(what_was_removed_and_is_there_again_is_removed_again),
 		cmocka_unit_test(a_stray_whose_last_report_was_lost_is_reported_as_pinned),
+		cmocka_unit_test(so_is_a_stray_above_an_earlier_removal),
 		cmocka_unit_test(what_is_still_to_be_removed_is_no_stray),
 		cmocka_unit_test(a_comparison_whose_second_list_breaks_off_begins_anew_soon),
 		cmocka_unit_test(more_strays_than_the_bus_has_room_for_are_told_bit_by_bit),
