@@ -73,7 +73,9 @@ bool forward_roots(struct forward *f, const struct forward_request *request, str
 		   const struct slice **out, struct err *err)
 {
 	struct forward probe = { f->failover };
-	struct forward_request block = { .head = true, .root = request->root };
+	struct forward_request block = { .head = true,
+					 .root = request->root,
+					 .headers = SLICE_LIT("") };
 	struct slice path = request->path;
 	bool ok;
 
