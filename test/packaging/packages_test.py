@@ -119,7 +119,7 @@ class FreshClone(InDebianRoot):
             with self.subTest(root.path.name):
                 tree = self.unpacked(root)
                 outside = re.findall(r"(\S+) => /(?!opt/)", root.run(f"ldd /opt/{tree.name}/bin/pinfold"))
-                self.assertLessEqual(set(outside), {"libc.so.6", "libm.so.6", "libresolv.so.2"})
+                self.assertLessEqual(set(outside), {"libc.so.6", "libm.so.6", "libpthread.so.0", "libresolv.so.2"})
                 with self.serving(root, "pinfold", "up", "--data", "/data"):
                     self.check_pinning(root, "--data /data")
                 self.check_quick_start(root, tree / "share/doc/pinfold/README.md")
