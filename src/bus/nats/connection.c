@@ -96,6 +96,8 @@ static natsStatus set_options(natsOptions *o, const struct nats_target *t,
 	natsOptions_SetName(o, "pinfold");
 	natsOptions_SetAllowReconnect(o, false);
 	natsOptions_SetPingInterval(o, 0);
+	/* Otherwise a thread of libnats asks for the write later, while nats_wait() sleeps. */
+	natsOptions_SetSendAsap(o, true);
 	natsOptions_SetTimeout(o, CONNECT_MS);
 	natsOptions_SetErrorHandler(o, ignore_error, NULL);
 	natsOptions_SetEventLoop(o, c, attach, set_reading, set_writing, detach);
