@@ -21,7 +21,7 @@ class Metadata(unittest.TestCase):
         essential = {"gcc", "libc6-dev", "make"}
         for_test_servers = {"ca-certificates", "curl", "python3-venv"}
         needed = set(field("tools/setup", r'^build="(.*?)"').split()) - essential - for_test_servers
-        declared = set(re.findall(r"^ ([^ ,]+),", field("debian/control", r"^Build-Depends:(.*?)^\S"), re.M))
+        declared = set(re.findall(r"^ ([^ ,]+)", field("debian/control", r"^Build-Depends:(.*?)^\S"), re.M))
         self.assertEqual(needed - declared, set())
 
     def test_every_unit_is_sandboxed_and_stopped_on_removal(self):

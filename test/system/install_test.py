@@ -29,11 +29,13 @@ class Install(servers.Story):
     def test_install_pin_and_uninstall(self):
         self.tool()
         peer = ["bin/ipfs-cluster-scylla"] if (servers.ROOT / "build/ipfs-cluster-scylla").exists() else []
+        protos = sorted(f"share/pinfold/{path.relative_to(servers.ROOT)}" for path in servers.ROOT.glob("proto/pinfold/v1/*"))
+        self.assertIn("share/pinfold/proto/pinfold/v1/auth.proto", protos)
         self.assertEqual(self.files(), [
             *peer, "bin/pinfold", "include/pinfold.h", "lib/libpinfold.a", "lib/libpinfold.so", "lib/libpinfold.so.0",
             "lib/pkgconfig/pinfold.pc",
             "share/bash-completion/completions/pinfold", "share/fish/vendor_completions.d/pinfold.fish",
-            "share/man/man1/pinfold.1", "share/zsh/site-functions/_pinfold"])
+            "share/man/man1/pinfold.1", *protos, "share/zsh/site-functions/_pinfold"])
         self.assertTrue((self.dir / "root/opt/share/zsh/site-functions/_pinfold").read_text().startswith("#compdef"))
         self.check_example("")
         self.check_example("--static")

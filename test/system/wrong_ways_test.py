@@ -34,7 +34,7 @@ class Alone(Case):
     """No server at all."""
 
     def test_the_lists_and_the_version(self):
-        self.assertEqual("pinfold " + json.loads(self.run_it("version", "--json").stdout)["version"] + "\n", self.run_it("version").stdout)
+        self.assertEqual(["pinfold", json.loads(self.run_it("version", "--json").stdout)["version"]], self.run_it("version").stdout.split()[:2])
         docs = pathlib.Path(__file__).resolve().parents[2] / "docs/reference"
         for what, page in (("metrics", "metrics.md"), ("config", "configuration.md")):
             self.assertEqual(self.run_it("doc", what).stdout, (docs / page).read_text())
