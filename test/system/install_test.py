@@ -29,7 +29,7 @@ class Install(servers.Story):
     def test_install_pin_and_uninstall(self):
         self.tool()
         peer = ["bin/ipfs-cluster-scylla"] if (servers.ROOT / "build/ipfs-cluster-scylla").exists() else []
-        protos = sorted(f"share/pinfold/{path.relative_to(servers.ROOT)}" for path in servers.ROOT.glob("proto/pinfold/v1/*"))
+        protos = sorted(f"share/pinfold/{path.relative_to(servers.ROOT)}" for path in servers.ROOT.glob("proto/pinfold/v1/*.proto"))
         self.assertIn("share/pinfold/proto/pinfold/v1/auth.proto", protos)
         self.assertEqual(self.files(), [
             *peer, "bin/pinfold", "include/pinfold.h", "lib/libpinfold.a", "lib/libpinfold.so", "lib/libpinfold.so.0",
