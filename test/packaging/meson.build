@@ -1,4 +1,5 @@
 test('packaging/metadata', find_program('python3'), args: files('metadata_test.py'), suite: ['system', 'once'])
+test('packaging/tools', find_program('python3'), args: files('tools_test.py'), suite: ['system', 'once'])
 foreach name, story : {'packages': 'Packages', 'fresh_clone': 'FreshClone', 'debian13': 'Debian13'}
   test('packaging/' + name, find_program('python3'), args: [files('packages_test.py'), story],
     env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system'},
