@@ -53,5 +53,48 @@ class Commit(InDirectory):
         self.assertEqual(self.output(self.copy_script(self.dir / "vendor")), "unknown")
 
 
+class Setup(InDirectory):
+    """A user who is not root, with stand-ins for dpkg, apt and sudo."""
+
+    def program(self, name, body):
+        (self.dir / name).write_text(f"#!/bin/sh\nfor last; do :; done\n{body}\n")
+        (self.dir / name).chmod(0o755)
+
+    def run_setup(self, missing, offered, sudo=False, lists=True):
+        (self.dir / "grep").symlink_to(shutil.which("grep"))
+        self.program("id", "echo 1000")
+        self.program("apt-get", "exit 100")
+        self.program("dpkg-query", f'case " {missing} " in *" $last "*) exit 1 ;; esac; echo installed')
+        self.program("apt-cache", f"""[ {int(lists)} = 1 ] || [ -e "${{0%/*}}/updated" ] || exit 0
+            case " libc6 {offered} " in *" $last "*) echo 'Candidate: 1' ;; esac""")
+        if sudo:
+            self.program("sudo", """echo "sudo $*" >&2
+                case $* in tee*) grep -q . ;; *update*) : >"${0%/*}/updated" ;; esac""")
+        return subprocess.run([ROOT / "tools/setup"], env={"PATH": self.dir}, capture_output=True, text=True)
+
+    def test_the_command_for_root_names_packages_that_exist(self):
+        done = self.run_setup(missing="libllhttp-dev node-llhttp meson", offered="node-llhttp meson")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("as root: apt-get install meson node-llhttp\n", done.stderr)
+
+    def test_without_package_lists_root_runs_the_script(self):
+        done = self.run_setup(missing="meson", offered="meson", lists=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(f"as root: {ROOT}/tools/setup", done.stderr)
+
+    def test_a_package_that_apt_lacks_does_not_stop_the_build(self):
+        done = self.run_setup(missing="libnats-dev", offered="")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("does not have: libnats-dev", done.stderr)
+
+    def test_a_package_that_apt_lacks_needs_no_sudo(self):
+        self.assertNotIn("sudo", self.run_setup(missing="libnats-dev", offered="", sudo=True).stderr)
+
+    def test_it_fetches_the_lists_and_installs_what_exists(self):
+        done = self.run_setup(missing="libnats-dev meson", offered="meson", sudo=True, lists=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stderr, r"sudo apt-get install .*recommends meson\n.*does not have: libnats-dev\.")
+
+
 if __name__ == "__main__":
     unittest.main()
