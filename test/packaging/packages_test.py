@@ -129,7 +129,8 @@ class FreshClone(InDebianRoot):
         self.check_manual(tree / "share/doc/pinfold")
         self.assertTrue((tree / "share/pinfold/proto/pinfold/v1/pins.proto").is_file())
         packages = dict(re.findall(r"^(\S+) +(\S+) +\S+=\S+$", (tree / "licenses/NOTICE").read_text(), re.M))
-        self.assertEqual(set(packages), {path.name for path in (tree / "lib").iterdir()} | {"chart.min.js", "llhttp.c"})
+        compiled_in = {"chart.min.js", "llhttp.c", "queue.h", "tree.h"}
+        self.assertEqual(set(packages), {path.name for path in (tree / "lib").iterdir()} | compiled_in)
         for package in packages.values():
             text = (tree / f"licenses/{package}.copyright").read_text()
             for name in re.findall(r"/usr/share/(common-licenses/[\w.-]*\w)", text):
