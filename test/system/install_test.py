@@ -29,8 +29,8 @@ class Install(servers.Story):
     def test_install_pin_and_uninstall(self):
         self.tool()
         peer = ["bin/ipfs-cluster-scylla"] if (servers.ROOT / "build/ipfs-cluster-scylla").exists() else []
-        protos = sorted(f"share/pinfold/{path.relative_to(servers.ROOT)}" for path in servers.ROOT.glob("proto/pinfold/v1/*.proto"))
-        self.assertIn("share/pinfold/proto/pinfold/v1/auth.proto", protos)
+        names = ("auth", "cluster", "payments", "peers", "pins")
+        protos = [f"share/pinfold/proto/pinfold/v1/{name}.proto" for name in names]
         self.assertEqual(self.files(), [
             *peer, "bin/pinfold", "include/pinfold.h", "lib/libpinfold.a", "lib/libpinfold.so", "lib/libpinfold.so.0",
             "lib/pkgconfig/pinfold.pc",
