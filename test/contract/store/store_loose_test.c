@@ -261,6 +261,7 @@ static enum store_mem_fate mended_meanwhile(void *ctx, void *instance, enum stor
 	if (w->armed && call == STORE_MEM_WRITE && instance == &w->one &&
 	    write->table == TABLE_PINS_BY_CID) {
 		w->armed = false;
+		w->later_us += US_PER_S; /* also above the floor that accompanies the name */
 		assert_true(store_repair(w->two, &CID, 1, false, &wrong, &err));
 	}
 	return FATE_LAND;
