@@ -232,8 +232,11 @@ bool sim_bill(struct process *p, struct pins *pins, int64_t *due_us, struct err 
 		20 * US_PER_S, 40 * US_PER_S, US_PER_S, { GRACE_DAYS, GRACE_DAYS, UNPIN_ON }
 	};
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct audit *audit = audit_new(&(struct audit_options){
+		.store = p->store, .clock = &p->clock, .level = AUDIT_OFF });
 	const struct billing_role role = { { p->store, &p->clock },
 					   { &settings },
+					   .audit = audit,
 					   .pins = pins,
 					   .stopping = &never,
 					   .invoice_changed = ignore_invoice,
@@ -247,6 +250,7 @@ bool sim_bill(struct process *p, struct pins *pins, int64_t *due_us, struct err 
 		ok = emitter_step(&role, &wait_us, err);
 		p->sim->restore.billing = false;
 	}
+	audit_free(audit);
 	*due_us = p->sim->now + wait_us;
 	return ok;
 }
