@@ -18,15 +18,15 @@ from servers import cid_of, until
 
 import grpc
 
-# The operations that each condition refuses, and the error code.
+# The operations that each condition refuses, and the error code.  "shorten" is a revision that ends a pin sooner.
 REFUSED = {
     "free": ((), None),
-    "disabled": (("create", "replace", "revise", "retry"), "owner_disabled"),
+    "disabled": (("create", "replace", "revise", "shorten", "retry"), "owner_disabled"),
     "debtor": (("create", "replace"), "quota_exceeded"),
     "denied": (("create", "replace", "retry", "import"), "denied"),
-    "no-write": (("create", "replace", "revise", "retry"), "forbidden"),
-    "no-cid": (("create", "replace", "revise", "retry"), "forbidden"),
-    "no-delete": (("replace", "remove"), "forbidden"),
+    "no-write": (("create", "replace", "revise", "shorten", "retry"), "forbidden"),
+    "no-cid": (("create", "replace", "revise", "shorten", "retry"), "forbidden"),
+    "no-delete": (("replace", "shorten", "remove"), "forbidden"),
     "no-pins": (("create",), "quota_exceeded"),
     "no-bytes": (("create", "replace"), "quota_exceeded"),
 }
@@ -106,6 +106,7 @@ path("POST /pins/{requestid}", "replace")(lambda c: c.psa("POST", f"/pins/{c.id}
 path("DELETE /pins/{requestid}", "remove")(lambda c: c.psa("DELETE", f"/pins/{c.id}"))
 path("POST /v1/pins", "create")(lambda c: c.v1("POST", "/v1/pins", {"cid": c.new, "name": "n"}))
 path("PATCH /v1/pins/{id}", "revise")(lambda c: c.v1("PATCH", f"/v1/pins/{c.id}", {"name": "n2"}))
+path("PATCH /v1/pins/{id}", "shorten")(lambda c: c.v1("PATCH", f"/v1/pins/{c.id}", {"ttl": "30d"}))
 path("DELETE /v1/pins/{id}", "remove")(lambda c: c.v1("DELETE", f"/v1/pins/{c.id}"))
 path("POST /v1/pins/{id}/replace", "replace")(
     lambda c: c.v1("POST", f"/v1/pins/{c.id}/replace", {"cid": c.new, "name": "n"}))
@@ -117,10 +118,12 @@ path("POST /v1/add", "replace")(
     lambda c: c.v1("POST", f"/v1/add?name=n&cid-version=1&replace={c.id}", raw=form(c.data), headers=FORM))
 path("pinfold.v1.Pins/Create", "create")(lambda c: c.rpc("Create", {"cid": c.new, "name": "n"}))
 path("pinfold.v1.Pins/Update", "revise")(lambda c: c.rpc("Update", {"id": c.id, "name": "n2"}))
+path("pinfold.v1.Pins/Update", "shorten")(lambda c: c.rpc("Update", {"id": c.id, "ttl": "30d"}))
 path("pinfold.v1.Pins/Delete", "remove")(lambda c: c.rpc("Delete", {"id": c.id}))
 path("cluster POST /add", "create")(lambda c: c.cluster("POST", "/add?name=n&cid-version=1", form(c.data)))
 path("cluster POST /pins/{*path}", "create")(lambda c: c.cluster("POST", f"/pins/{c.new}?name=n"))
 path("cluster POST /pins/{*path}", "revise")(lambda c: c.cluster("POST", f"/pins/{c.old}?name=n2"))
+path("cluster POST /pins/{*path}", "shorten")(lambda c: c.cluster("POST", f"/pins/{c.old}?name=n&expire-in=720h"))
 path("cluster DELETE /pins/{*path}", "remove")(lambda c: c.cluster("DELETE", f"/pins/{c.old}"))
 path("cluster POST /pins/{cid}/recover", "retry", True)(lambda c: c.cluster("POST", f"/pins/{c.old}/recover"))
 PROXY = "cluster POST /api/v0"
