@@ -73,6 +73,14 @@ class Lists(servers.Story):
         self.assertEqual(pins, [(A, "site", "recursive")])
         self.assertIn("store import", said)
 
+    def test_its_own_listing_with_every_field_that_the_api_describes(self):
+        pins, _ = self.add(f"{A} site\n")
+        listed = json.loads(self.p.cli("pin", "ls", "--json", "--owner", self.owner).stdout)
+        schemas = self.p.ask("GET", "/v1/openapi.json").json["components"]["schemas"]
+        output_only = schemas["Pin"]["properties"].keys() - schemas["PinCreate"]["properties"].keys()
+        self.assertIn("url", output_only)
+        self.assertEqual(self.add(json.dumps(dict.fromkeys(output_only, "x") | listed))[0], pins)
+
     def test_nothing_is_dropped_or_guessed_silently(self):
         self.assertIn('Ignored the column "size"', self.add(f"cid,size\n{A},3\n")[1])
         pins, said = self.add(f"1,{A}\n2,{B}\n", code=1)
