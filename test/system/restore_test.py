@@ -170,6 +170,8 @@ class Workers(WithWorkers):
             ),
             "they have requests",
         )
+        # The lost pins may have opted out of the gateway.
+        self.assertEqual([r.get("meta") for r in ask(p, "pin", "ls", owner="found")], [{"pinfold.gateway": "off"}] * 5)
         p.cli("drift", "--release")
         stays(lambda: set(a.pins()) == set(b.pins()) == new, "no copy goes", 3)
 

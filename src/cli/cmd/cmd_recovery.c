@@ -10,6 +10,7 @@
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
+#include "model/pin_meta.h"
 #include "model/time_text.h"
 #include "json/json_reader.h"
 
@@ -108,7 +109,8 @@ static void take_result(void *ctx, const json_t *result)
 			     mem));
 }
 
-/* Asks for as many replicas as there are copies, so that none of them is surplus. */
+/* Asks for as many replicas as there are copies, so that none of them is surplus.  The gateway is off,
+ * because the pins that the store has lost may have opted out of it. */
 static enum exit_code adopt_page(struct adoption *a, const json_t *copies)
 {
 	CLEANUP(buf_free) struct buf body = { 0 };
@@ -125,8 +127,9 @@ static enum exit_code adopt_page(struct adoption *a, const json_t *copies)
 		if (!cid || json_equal(cid, previous))
 			continue;
 		previous = cid;
-		line = json_pack("{sO s[s] s{si sI}}", "cid", cid, "tags", "adopted", "replicas",
-				 "min", 1, "max", n > 0 ? n : 1);
+		line = json_pack("{sO s[s] s{ss} s{si sI}}", "cid", cid, "tags", "adopted", "meta",
+				 PIN_META_GATEWAY, "off", "replicas", "min", 1, "max",
+				 n > 0 ? n : 1);
 		text = json_dumps(line, JSON_COMPACT);
 		buf_printf(&body, "%s\n", text);
 		free(text);
@@ -166,7 +169,8 @@ enum exit_code adopt_held_back(struct client *client)
 	if (client->json)
 		print_json(summary);
 	else
-		printf("Created %" PRIu64 " pins for %s, with the tag \"adopted\"; %" PRIu64
+		printf("Created %" PRIu64
+		       " pins for %s, with the tag \"adopted\" and the gateway off; %" PRIu64
 		       " were refused.\n",
 		       a.adopted, client->owner, a.refused);
 	return code ? code : a.adopted < a.sent ? EXIT_FAILED : EXIT_DONE;
