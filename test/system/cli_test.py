@@ -785,7 +785,8 @@ class People(Case):
         self.assertIn("ab" * 32, self.run_it("deny", "ls").stdout)
         self.run_it("deny", "rm", CID)
         told = self.run_it("status").stdout
-        for said in ("pinned     7", "12D3KooWother is down, last seen -: connection refused", "120 surplus copies are held back"):
+        for said in ("pinned     7", "12D3KooWother is down, last seen -: connection refused", "120 surplus copies are held back",
+                     "max pins   50\n  max size   1.0 GiB\n"):
             self.assertIn(said, told)
         self.assertEqual(json.loads(self.run_it("status", "--json").stdout)["usage"]["pins"], {"pinned": 7})
         self.assertIn("1 missing, 0 surplus", self.run_it("drift").stdout)

@@ -210,7 +210,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def on_get_usage(self, fake, rest, query, body):
         self.answer(200, {"owner": "admin", "pins": {"pinned": 7}, "bytes": 3 << 20,
-                          "approximate": False})
+                          "approximate": False, "max_pins": 50, "max_bytes": 1 << 30})
 
     def on_get_throttles(self, fake, rest, query, body):
         self.answer(200, {"throttles": [{"prefix": "3f", "per_second": 5, "until": "2030-01-01T00:00:00Z"}]})

@@ -22,6 +22,10 @@ static void print_usage(struct arena *mem, const json_t *usage)
 	if (json_object_get(usage, "leftover_bytes"))
 		printf("  %-10s %s of failed fetches and uploads\n", "leftover",
 		       member_size(mem, usage, "leftover_bytes"));
+	if (json_object_get(usage, "max_pins"))
+		printf("  %-10s %s\n", "max pins", member(mem, usage, "max_pins", "?"));
+	if (json_object_get(usage, "max_bytes"))
+		printf("  %-10s %s\n", "max size", member_size(mem, usage, "max_bytes"));
 }
 
 static void print_down(struct arena *mem, const json_t *peers)
