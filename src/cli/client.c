@@ -113,6 +113,8 @@ static enum exit_code refused(struct client *client, long status, struct slice b
 
 static enum exit_code unreached(struct client *client, CURLcode code)
 {
+	const bool untrusted =
+		code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_PINNEDPUBKEYNOTMATCH;
 	char span[DURATION_TEXT_MAX];
 	double connected = 0;
 
@@ -125,7 +127,9 @@ static enum exit_code unreached(struct client *client, CURLcode code)
 			client->base, span);
 		return EXIT_UNREACHABLE;
 	}
-	fprintf(stderr, "pinfold: no server at %s: %s\n", client->base, curl_easy_strerror(code));
+	fprintf(stderr, "pinfold: %s at %s: %s\n",
+		untrusted ? "cannot trust the server" : "no server", client->base,
+		curl_easy_strerror(code));
 	if (client->without)
 		fprintf(stderr, "No running server was found for the data directory %s.\n",
 			client->without);

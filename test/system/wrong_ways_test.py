@@ -144,7 +144,8 @@ class Strangers(Case):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(cert, key)
         server = self.serve(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}", context)
-        self.assertIn("certificate", self.run_it("status", "--key", KEY, "--server", f"https://{server}", code=3).stderr)
+        self.assertRegex(self.run_it("status", "--key", KEY, "--server", f"https://{server}", code=3).stderr,
+                         f"cannot trust the server at https://{server}: .*certificate")
 
 
 class Starting(Case):
