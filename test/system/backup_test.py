@@ -142,6 +142,8 @@ class Pasting(restore_test.WithWorkers):
             "docker compose run --rm --entrypoint mv pinfold": "mv",
             "docker compose run --rm -T pinfold": "pinfold",
             "/var/lib/pinfold": self.p.dir,
+            "~/.pinfold": self.p.dir,
+            "~/pinfold-backup": self.home / "pinfold-backup",
             "/var/backups/pinfold": self.home / "backups",
             "/etc/pinfold/config.json": self.home / "config.json",
         }
@@ -193,6 +195,18 @@ class Manual(Pasting):
 
     def test_with_the_package(self):
         self.follow("With the package")
+
+    def test_with_the_tarball_after_the_store_is_lost(self):
+        self.start()
+        back_up, restore = self.blocks("With the tarball or from source")
+
+        def lose_and_restore():
+            self.p.stop()
+            shutil.rmtree(self.p.dir / "store")
+            self.paste(restore)
+            self.p.start()
+
+        self.lose_and_recover(back_up, lose_and_restore)
 
     def test_in_a_container(self):
         self.follow("In a container")
