@@ -120,6 +120,16 @@ class Evm(servers.Story):
         self.assertEqual(await_payment(first, "paid")["payment"]["transaction"], sent)
         self.assertEqual((first()["status"], await_payment(second, "open")["status"]), ("paid", "issued"))
 
+    def test_a_token_address_without_a_contract_is_named(self):
+        self.rpc("anvil_setCode", TOKEN, "0x")
+        ask(self.p, "account", "set", "--payer", self.payer, owner="acme")
+        invoice = issue(self.p, "acme", "evm", "USDC")
+        error = until(lambda: invoice().get("payment", {}).get("error"), "it has an error")
+        self.assertIn(f"no token contract at {TOKEN}", error)
+        self.assertTrue(invoice()["payment"].get("permanent"))
+        self.rpc("anvil_setCode", TOKEN, TOKEN_CODE)
+        until(lambda: "url" in invoice()["payment"], "it is sent once the contract exists")
+
     def test_a_node_that_is_behind_confirms_nothing(self):
         invoice = self.invoice("acme", "USDC")
         self.p.stop()

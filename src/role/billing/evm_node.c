@@ -52,19 +52,13 @@ static bool read_number(struct slice text, const char *what, int64_t *out, struc
 	return true;
 }
 
-static bool rpc_number(struct provider_call *c, const char *method, json_t *params, int64_t *out,
-		       struct err *err)
+bool evm_number(struct provider_call *c, const char *method, int64_t *out, struct err *err)
 {
 	CLEANUP(json_decref) json_t *result = NULL;
 
-	return rpc(c, method, params, &result, err) &&
+	return rpc(c, method, json_array(), &result, err) &&
 	       read_number(json_slice(result), arena_printf(c->mem, "the result of %s", method),
 			   out, err);
-}
-
-bool evm_number(struct provider_call *c, const char *method, int64_t *out, struct err *err)
-{
-	return rpc_number(c, method, json_array(), out, err);
 }
 
 static const char *quantity(const struct provider_call *c, int64_t n)
@@ -81,12 +75,23 @@ const char *evm_address(const char *text, struct arena *mem)
 
 bool evm_places(struct provider_call *c, const char *token, int64_t *out, struct err *err)
 {
+	CLEANUP(json_decref) json_t *result = NULL;
+
 	*out = NATIVE_DECIMALS;
-	if (*token &&
-	    !rpc_number(c, "eth_call",
-			json_pack("[{ssss}s]", "to", token, "data", DECIMALS_CALL, "latest"), out,
-			err))
+	if (!*token)
+		return true;
+	if (!rpc(c, "eth_call",
+		 json_pack("[{ssss}s]", "to", token, "data", DECIMALS_CALL, "latest"), &result,
+		 err))
 		return err_wrap(err, "cannot read the token's decimals");
+	/* A call to an address without code succeeds and returns nothing. */
+	if (slice_eq_str(json_slice(result), "0x"))
+		return err_set(err, ERR_INVALID,
+			       "this chain has no token contract at %s; check billing.evm.tokens "
+			       "and billing.evm.url",
+			       token);
+	if (!read_number(json_slice(result), "the token's count of decimals", out, err))
+		return false;
 	return *out <= 30 || err_set(err, ERR_INVALID, "the token has more than 30 decimals");
 }
 
