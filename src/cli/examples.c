@@ -149,7 +149,7 @@ static const struct {
 	  "pinfold schema stripes admin --pins 500000000 --scylla-hosts 10.0.0.1" },
 	{ "schema upgrade", "pinfold schema upgrade --scylla-hosts 10.0.0.1" },
 	{ "model", "pinfold model --pins 1e9 --peers 300 --owners 1e5" },
-	{ "cql", "pinfold cql \"SELECT owner FROM ipfs_pins.owners\"" },
+	{ "cql", "pinfold cql \"SELECT owner FROM ipfs_pins.owners_v5\"" },
 	{ "cql check", "pinfold cql check 10.0.0.1" },
 	{ "config check", "pinfold config check --data /var/lib/pinfold" },
 	{ "config show", "pinfold config show --json" },

@@ -402,6 +402,11 @@ class Bloom(Nodes):
 class Short(RealNodes, Upgrade):
     tombstones = 1000
 
+    def test_traces_are_read_on_one_node(self):
+        """system_traces has two replicas, so one node is no quorum."""
+        query = "SELECT count(*) FROM system_traces.events WHERE session_id = 00000000-0000-1000-8000-000000000000"
+        self.assertEqual(json.loads(self.pinfold("traces", "cql", query, "--json")), {"count": 0})
+
 
 class Slow(SlowContracts):
     tombstones = 1000

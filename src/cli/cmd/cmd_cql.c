@@ -174,6 +174,9 @@ static bool run(struct cql *db, const char *text, bool json, bool traced, struct
 	struct cql_rows rows;
 	bool ok;
 
+	/* The keyspace of traces may have more replicas than there are nodes, and so no quorum. */
+	if (strcasestr(text, "FROM system_traces."))
+		call.consistency = CQL_ONE;
 	if (!cql_prepare(db, text, &call.statement, err))
 		return false;
 	do {
