@@ -225,8 +225,9 @@ class CrashesBehindNginx(Crashes):
 
     def before_the_end(self):
         say("restarting the servers in turn")
-        self.work()
+        self.pause()  # a call that the killed server had begun is refused until its idempotency key is free
         refused = self.refused.copy()
+        self.resume()
         cid = self.nodes[0].add(b"rolling", pin=False)
         self.assertEqual(failures_in_rolling_restart(self.pinfold, self.members, cid), [])
         self.assertEqual(self.refused, refused)
