@@ -143,7 +143,7 @@ struct picture {
 	struct wanted_request *requests;
 	size_t n_requests;
 	int64_t pending; /* a replaced one is looked at again by then; 0 = none */
-	bool doubted;    /* somebody asked to try again */
+	bool doubted;    /* somebody asked to try again, or a node may hold the wrong mode */
 };
 
 static struct copy *copy_of(struct picture *p, uint32_t peer_no)
@@ -178,6 +178,13 @@ static const struct copy *above_tombstone(const struct copy *report, const struc
 	return raised;
 }
 
+/* A pin for an earlier order may have been recursive, and then has replaced the direct one. */
+static bool may_hide_direct_copy(const struct copy *report, const struct copy *copy)
+{
+	return report->state == COPY_PINNED && report->state_gen < copy->gen && copy->desired &&
+	       copy->mode == PIN_DIRECT;
+}
+
 static void take_in_reports(struct picture *p, const struct cid_view *view,
 			    const struct replan_item *item, struct arena *mem)
 {
@@ -188,9 +195,12 @@ static void take_in_reports(struct picture *p, const struct cid_view *view,
 		memcpy(p->copies, view->copies, view->n_copies * sizeof(p->copies[0]));
 	for (size_t i = 0; i < item->n_observed; i++) {
 		const struct copy *report = above_tombstone(&item->observed[i], view, mem);
+		struct copy *copy = copy_of(p, report->peer_no);
 
-		if (copy_merge(copy_of(p, report->peer_no), report))
+		if (copy_merge(copy, report))
 			p->reported[p->n_reported++] = report;
+		else
+			p->doubted |= may_hide_direct_copy(report, copy);
 	}
 	for (size_t i = 0; i < p->n_copies; i++)
 		if (copy_version(&p->copies[i]) > p->seen)

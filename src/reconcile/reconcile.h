@@ -58,7 +58,7 @@ struct reconcile_view { /* everything a decision may depend on */
 	uint64_t usual_size;        /* bytes; of copies whose size is not known: see reserve.h */
 	int64_t pending_until; /* us; a replaced request is looked at again by then; 0 = none */
 	bool restored;         /* restore mode is on */
-	bool doubted; /* an owner asked to try again: is what is thought to be pinned there? */
+	bool doubted; /* after a retry or a late report: is what is thought to be pinned there? */
 };
 
 struct reconcile_plan { /* all lists sorted by peer_no, all memory from the arena */

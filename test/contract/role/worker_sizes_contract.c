@@ -81,6 +81,32 @@ static void a_scrub_finds_a_dag_behind_a_direct_copy(void **state UNUSED)
 	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 1);
 }
 
+/* The node's previous worker completes an outdated recursive order, and its clock is behind. */
+static void a_late_report_reveals_a_dag_behind_a_direct_copy(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct bus_msg late = { .topic = BUS_PIN_STATUS,
+				.peer_no = 1,
+				.copy = { .stamp = 2, .state = COPY_PINNED, .state_gen = 1 } };
+	uint64_t reports;
+	struct cid cid;
+	struct err err;
+
+	pin_dag(r, "ada", true);
+	roles_run(r, 10 * US_PER_S);
+	fake_kubo_put_pin(r->fake, 0, DAG, KUBO_RECURSIVE,
+			  arena_printf(r->mem, "%s", fake_kubo_pin(r->fake, 0, DAG)->name));
+	assert_true(cid_parse(SLICE_LIT(DAG), &cid, NULL, &err));
+	late.cid = cid_slice(&cid);
+	assert_true(bus_publish(r->bus, &late, 1, &err));
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(fake_kubo_pin(r->fake, 0, DAG)->type, KUBO_DIRECT);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 1);
+	reports = r->reports;
+	roles_run(r, 3 * US_PER_MIN);
+	assert_int_equal(r->reports, reports);
+}
+
 static void an_estimate_is_not_charged_until_it_is_measured(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_measuring();
@@ -163,6 +189,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_check_of_the_blocks_does_not_undo_a_measurement),
 		cmocka_unit_test(a_scrub_finds_a_dag_behind_a_direct_copy),
+		cmocka_unit_test(a_late_report_reveals_a_dag_behind_a_direct_copy),
 		cmocka_unit_test(an_estimate_is_not_charged_until_it_is_measured),
 		cmocka_unit_test(a_measurement_resumes_after_a_restart),
 		cmocka_unit_test(the_size_of_a_direct_copy_is_not_taken_for_that_of_the_dag),
