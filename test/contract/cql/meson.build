@@ -9,3 +9,5 @@ foreach t : ['batch', 'faults', 'hosts', 'retries', 'routes', 'session', 'tls']
 endforeach
 test('cql_example', find_program('example_test.py'),
   args: [cql_example, files('../../../examples/cql.c'), meson.project_source_root() / 'test/lib/fakescylla'], suite: ['contract', 'cql'])
+test('cql_ports', find_program('ports_test.py'),
+  args: [meson.project_source_root() / 'test/lib/fakescylla'], suite: ['contract', 'cql', 'once'], timeout: 120)

@@ -2,7 +2,7 @@
 
     python3 test/lib/fakescylla [--nodes 3] [--shards 2] [--replicas 2] [--user U --password P]
                                 [--cert FILE --key FILE [--ca FILE]] [--dcs 2] [--nat] [--shut] [--odd]
-                                [--strict] [--reach 1] [--mapped] [--warn] [--page 2] [--old]
+                                [--strict] [--reach 1] [--mapped] [--warn] [--page 2] [--old] [--first-port 24000]
 
 It prints one JSON line with where its nodes listen, then obeys lines on its input and answers each
 with one (orders below), and ends when that ends.  --shards 0 makes it an Apache Cassandra.  --ca: who
@@ -64,10 +64,12 @@ Orders:
 import argparse
 import asyncio
 import collections
+import contextlib
 import hashlib
 import json
 import random
 import re
+import socket
 import ssl
 import sys
 import time
@@ -736,16 +738,20 @@ def tell_why_handshakes_fail():
 
 
 async def start(cluster):
-    """On the first port that is free for all nodes."""
-    for port in range(24000 + time.time_ns() // 1000 % 8000, 60000, 2):
+    """On the first port that is free for all nodes.  Returns the abstract Unix sockets that reserve it and the next
+    among concurrent tests: a listener alone does not, because its node can go down."""
+    for port in range(cluster.options.first_port, 60000, 2):
         cluster.options.port = port
-        try:
-            for node in cluster.nodes:
-                await node.start(port)
-            return
-        except OSError:
-            for node in cluster.nodes:
-                node.stop()
+        with contextlib.ExitStack() as reserved:
+            try:
+                for p in (port, port + 1):
+                    reserved.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0pinfold-test-port-{p}")
+                for node in cluster.nodes:
+                    await node.start(port)
+                return reserved.pop_all()
+            except OSError:
+                for node in cluster.nodes:
+                    node.stop()
     sys.exit("no port is free")
 
 
@@ -754,13 +760,14 @@ async def main():
     for name, default in (("nodes", 1), ("shards", 0), ("replicas", 1), ("dcs", 1),
                           ("reach", 0), ("page", 0)):
         parser.add_argument(f"--{name}", type=int, default=default)
+    parser.add_argument("--first-port", type=int, default=24000 + time.time_ns() // 1000 % 8000)
     for name in ("user", "password", "cert", "key", "ca"):
         parser.add_argument(f"--{name}")
     for name in ("nat", "shut", "odd", "strict", "mapped", "warn", "random", "old"):
         parser.add_argument(f"--{name}", action="store_true")
     cluster = Cluster(parser.parse_args())
     tell_why_handshakes_fail()
-    await start(cluster)
+    reserved = await start(cluster)
     print(json.dumps({"port": cluster.options.port,
                       "nodes": [n.address for n in cluster.nodes]}), flush=True)
     orders = asyncio.StreamReader()
@@ -770,6 +777,7 @@ async def main():
         print(await obey(cluster, line), flush=True)
     for node in cluster.nodes:
         node.stop()
+    reserved.close()
 
 
 asyncio.run(main())
