@@ -26,6 +26,10 @@ class OnCluster(Shop):
     def move_to(self, day):
         if self.p.process and self.p.process.poll() is None:
             self.p.stop()
+        if str(day) == str(getattr(self, "day", None)):
+            # Setting the clock back to noon would let earlier writes win over later ones.
+            self.p.start()
+            return
         self.database.order(f"clock {int(noon(day) - time.time())}")
         super().move_to(day)
 
