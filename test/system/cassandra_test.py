@@ -166,6 +166,17 @@ class UpgradeFaults(Upgrade):
         self.assertEqual(self.version("released"), 4)
         self.assertIn("copying them again", self.upgrade())
 
+    def test_an_upgrade_resumes_after_a_run_whose_clock_was_ahead(self):
+        self.load()
+        self.kill_after_the_first_table()
+        ahead = int((time.time() + 2 * 86400) * 1e6)  # ScyllaDB takes at most three days in USING TIMESTAMP
+        for note, value in self.client.ask("SELECT id, version FROM released.schema_version"):
+            if note != 1:  # the schema version, which the upgrade has not changed yet
+                self.client.ask(f"UPDATE released.schema_version USING TIMESTAMP {ahead} SET version = ? WHERE id = ?",
+                                value, note)
+        self.assertIn("resuming an interrupted upgrade", self.upgrade())
+        self.assert_whole()
+
     def test_an_upgrade_after_a_rollback_keeps_nothing_of_the_new_version(self):
         self.load()
         self.upgrade()

@@ -302,21 +302,38 @@ static void begin_tables(struct cql *db, const char *keyspace, int64_t until_us)
 }
 
 /* The database acknowledges a write that loses to a later timestamp. */
-static void finishing_with_a_clock_that_is_behind_is_an_error(void **state)
+static void finishing_overwrites_a_note_from_a_clock_that_was_ahead(void **state)
+{
+	CLEANUP(cql_close) struct cql *db = open_session();
+	struct err err = { 0 };
+	char text[128];
+	int64_t stored;
+
+	(void)state;
+	assert_true(tables_make(db, "ahead", REPLICATION, NULL, &err));
+	snprintf(text, sizeof(text),
+		 "schema_version USING TIMESTAMP %" PRIi64 " SET version = %d WHERE id = %d",
+		 ((int64_t)time(NULL) + 3600) * 1000000, TABLES_COMPATIBLE_FROM,
+		 NOTE_COMPATIBLE_FROM);
+	execute(db, "UPDATE", "ahead", text);
+	assert_true(tables_finish(db, "ahead", &err));
+	assert_true(note_get(db, "ahead", NOTE_COMPATIBLE_FROM, &stored, &err));
+	assert_int_equal(stored, TABLES_FINISHED);
+}
+
+static void a_note_that_loses_to_a_later_deletion_is_an_error(void **state)
 {
 	CLEANUP(cql_close) struct cql *db = open_session();
 	struct err err = { 0 };
 	char text[128];
 
 	(void)state;
-	assert_true(tables_make(db, "behind", REPLICATION, NULL, &err));
-	snprintf(text, sizeof(text),
-		 "schema_version USING TIMESTAMP %" PRIi64 " SET version = %d WHERE id = %d",
-		 ((int64_t)time(NULL) + 3600) * 1000000, TABLES_COMPATIBLE_FROM,
-		 NOTE_COMPATIBLE_FROM);
-	execute(db, "UPDATE", "behind", text);
-	assert_false(tables_finish(db, "behind", &err));
-	assert_non_null(strstr(err.text, "clock"));
+	assert_true(tables_make(db, "deleted", REPLICATION, NULL, &err));
+	snprintf(text, sizeof(text), "schema_version USING TIMESTAMP %" PRIi64 " WHERE id = %d",
+		 ((int64_t)time(NULL) + 3600) * 1000000, NOTE_DENY_LIST_USED);
+	execute(db, "DELETE FROM", "deleted", text);
+	assert_false(note_set(db, "deleted", NOTE_DENY_LIST_USED, 1, &err));
+	assert_non_null(strstr(err.text, "timestamp in the future"));
 }
 
 /* Whoever made them has died: the row says when another may go on. */
@@ -406,7 +423,8 @@ int main(void)
 		cmocka_unit_test(the_first_start_works_on_one_node_of_an_old_scylladb),
 		cmocka_unit_test(an_upgrade_adds_what_is_missing),
 		cmocka_unit_test(an_upgrade_that_was_killed_is_gone_on_with),
-		cmocka_unit_test(finishing_with_a_clock_that_is_behind_is_an_error),
+		cmocka_unit_test(finishing_overwrites_a_note_from_a_clock_that_was_ahead),
+		cmocka_unit_test(a_note_that_loses_to_a_later_deletion_is_an_error),
 		cmocka_unit_test(a_half_made_keyspace_is_finished_by_the_next),
 		cmocka_unit_test(nodes_that_die_and_come_back_do_not_keep_tables_from_being_made),
 		cmocka_unit_test(who_fails_keeps_nobody_waiting),
