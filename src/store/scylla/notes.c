@@ -18,9 +18,7 @@ static bool read_note(struct cql *db, const char *keyspace, unsigned note, struc
 
 	*out = (struct stored_note){ 0 };
 	cql_put_int(&v.bytes, (int32_t)note);
-	if (!raw_run(db, (struct cql_call){ 0 }, &v, mem, &rows, err,
-		     "SELECT version, writetime(version) FROM %s.schema_version WHERE id = ?",
-		     keyspace))
+	if (!raw_run(db, (struct cql_call){ 0 }, &v, mem, &rows, err, NOTE_SELECT, keyspace))
 		return false;
 	return !cql_next_row(&rows, cells, 2) ||
 	       (cql_get_int(cells[0], &out->value) && cql_get_int(cells[1], &out->written_us)) ||

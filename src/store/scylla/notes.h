@@ -17,6 +17,9 @@ enum note {
 	NOTE_PROBED = 1000,          /* and the next few: never written, read by quorum_probe.h */
 };
 
+/* The query for one note; %s is the keyspace. */
+#define NOTE_SELECT "SELECT version, writetime(version) FROM %s.schema_version WHERE id = ?"
+
 /* Reads a note; *value is 0 if it was never written. */
 bool note_get(struct cql *db, const char *keyspace, unsigned note, int64_t *value,
 	      struct err *err) MUST_CHECK;

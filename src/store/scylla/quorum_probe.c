@@ -32,10 +32,7 @@ bool quorum_probe_new(struct cql *db, const char *keyspace, struct quorum_probe 
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct cql_statement *statement;
 
-	if (!cql_prepare(db,
-			 arena_printf(mem, "SELECT version FROM %s.schema_version WHERE id = ?",
-				      keyspace),
-			 &statement, err))
+	if (!cql_prepare(db, arena_printf(mem, NOTE_SELECT, keyspace), &statement, err))
 		return false;
 	*out = xcalloc(1, sizeof(**out));
 	(*out)->db = db;
