@@ -216,6 +216,8 @@ static bool step_worker(void *ctx, int64_t until_us, int64_t *due_us, struct err
 	struct server *s = ctx;
 	bool ok = worker_step(s->worker, until_us, due_us, err);
 
+	if (!s->clustered)
+		peer_watch_worked(s->watch);
 	if (!ok)
 		count_worker_failed(&s->counting, err);
 	return ok;

@@ -22,6 +22,7 @@ struct peer_watch {
 	size_t n;
 	int64_t looked_at; /* mono; 0 = never */
 	int64_t untold_at; /* mono; when a report last could not be written; 0 = the last one was */
+	int64_t worked_at; /* mono; when the embedded worker last ended a step; 0 = never */
 };
 
 struct peer_watch *peer_watch_new(const struct health_policy *policy, struct clock *clock)
@@ -65,6 +66,20 @@ void peer_watch_told(struct peer_watch *watch, bool written)
 	pthread_mutex_unlock(&watch->lock);
 }
 
+void peer_watch_worked(struct peer_watch *watch)
+{
+	pthread_mutex_lock(&watch->lock);
+	watch->worked_at = clock_mono_us(watch->clock);
+	pthread_mutex_unlock(&watch->lock);
+}
+
+/* Whether reports cannot be written, or the embedded worker is held up, as by a slow store. */
+static bool nobody_can_report(const struct peer_watch *watch, int64_t now)
+{
+	return (watch->untold_at > 0 && now - watch->untold_at <= watch->policy.suspect_us) ||
+	       (watch->worked_at > 0 && now - watch->worked_at > watch->policy.suspect_us);
+}
+
 void peer_watch_see(struct peer_watch *watch, const struct peer_row *rows, size_t n)
 {
 	int64_t now = clock_mono_us(watch->clock);
@@ -78,7 +93,7 @@ void peer_watch_see(struct peer_watch *watch, const struct peer_row *rows, size_
 	unwatched = now - watch->looked_at - watch->policy.suspect_us;
 	watching = watch->looked_at > 0 && unwatched <= 0;
 	/* Nobody can tell anything: no moment of it counts. */
-	if (watch->untold_at > 0 && now - watch->untold_at <= watch->policy.suspect_us)
+	if (nobody_can_report(watch, now))
 		unwatched = now - watch->looked_at;
 	for (size_t i = 0; i < n; i++) {
 		const struct sighting *before = find_sighting(watch, rows[i].peer_no);

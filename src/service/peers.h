@@ -6,7 +6,8 @@
  * until it reports again.  So a process watches, by its own steady clock, whether the rows change:
  * a peer is dead only after this process has looked in vain for as long as that takes.  Time in
  * which it could not look (the store was away, the machine stood still) is no silence, nor is time
- * in which workers could not write that their nodes are there (the disk was full).
+ * in which workers could not write that their nodes are there (the disk was full, or the embedded
+ * worker waited for the store).
  */
 #pragma once
 
@@ -27,6 +28,9 @@ void peer_watch_see(struct peer_watch *watch, const struct peer_row *rows, size_
 
 /* A worker's report was written, or could not be by no fault of its own. */
 void peer_watch_told(struct peer_watch *watch, bool written);
+
+/* The embedded worker of a server that has the store to itself has ended a step. */
+void peer_watch_worked(struct peer_watch *watch);
 
 /* Is the peer dead by its row or by what this process saw?  Good for expecting nothing of it, not
  * for giving it up: see peers.unsure. */

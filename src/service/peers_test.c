@@ -156,6 +156,19 @@ static void time_in_which_nobody_looked_is_no_silence(void **state)
 	assert_int_equal(look(w), HEALTH_DEAD);
 }
 
+static void time_in_which_the_embedded_worker_is_held_up_is_no_silence(void **state)
+{
+	struct world *w = *state;
+
+	lively(w);
+	peer_watch_worked(w->watch);
+	watch_for(w, US_PER_H);
+	assert_int_equal(look(w), HEALTH_SUSPECT);
+	for (int64_t end = w->s.now + 12 * US_PER_MIN; w->s.now < end; watch_for(w, 5 * US_PER_S))
+		peer_watch_worked(w->watch);
+	assert_int_equal(look(w), HEALTH_DEAD);
+}
+
 /* A change that is noticed late is no sign of life now. */
 static void what_changed_while_nobody_looked_may_be_old(void **state)
 {
@@ -176,6 +189,7 @@ int main(void)
 		T(a_peer_that_falls_silent_is_given_up_step_by_step),
 		T(after_an_outage_no_peer_is_dead_before_it_was_looked_for),
 		T(time_in_which_nobody_looked_is_no_silence),
+		T(time_in_which_the_embedded_worker_is_held_up_is_no_silence),
 		T(a_clock_that_is_set_changes_nothing_about_peers_that_were_seen),
 		T(what_changed_while_nobody_looked_may_be_old),
 	};

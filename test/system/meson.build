@@ -42,6 +42,7 @@ foreach name, t : {
   'billing_mix': ['billing_mix_test.py', ['Mix'], ['once', 'full']],
   'billing_cluster': ['billing_cluster_test.py', ['TwoServers', 'Upgrading', 'Removal'], ['once', 'full']],
   'evm': ['evm_test.py', [], ['once', 'full']],
+  'interrupted': ['interrupted_test.py', [], ['once']],
   'restore': ['restore_test.py', ['Workers', 'Billing'], []],
   'losses': ['losses_test.py', [], []],
   'scrub': ['scrub_test.py', ['Embedded'], ['once']],
