@@ -1,10 +1,15 @@
 #!/usr/bin/env python3
 """A server on a simulated ScyllaDB that stalls, or that dies in the middle of a change."""
 import datetime
+import json
+import os
+import signal
 import time
 
 import servers
 from servers import FakeScylla, cid_of, stays, until
+
+COPY_PINNED = 2  # enum copy_state
 
 
 class Interrupted(servers.Story):
@@ -19,6 +24,9 @@ class Interrupted(servers.Story):
                                   **options)
         self.addCleanup(pinfold.kill)
         return pinfold
+
+    def column(self, table, name):
+        return json.loads(self.scylla.order(f"numbers ks.{table}_v5 {name}"))
 
     def sweep_ended(self, pinfold):
         sweep = pinfold.ask("GET", "/v1/status").json["sweep"]
@@ -43,6 +51,25 @@ class Interrupted(servers.Story):
         until(lambda: pinfold.peers()[0]["up"], "the worker reports again")
         self.kubo.stop()
         until(lambda: "is dead" in pinfold.log.read_text(), "a node that has really stopped is given up")
+
+    def test_a_change_cut_short_on_a_clock_that_was_ahead_is_finished_at_the_next_start(self):
+        pinfold = self.server(planner_sweep_interval="1h", planner_sweep_index_share="1024", scylla_lease="1h")
+        pinfold.up_env = pinfold.env(key=False, LD_PRELOAD=os.environ["SKEW_CLOCK"], SKEW_S="600")
+        pinfold.start()
+        until(lambda: [peer["up"] for peer in pinfold.peers()] == [True], "the node is up")
+        self.kubo.process.send_signal(signal.SIGSTOP)
+        pinfold.pin(cid_of("cut short"))
+        before = self.column("owner_pins", "status")
+        self.scylla.order("fault like=owner_pins do=drop times=1000000")
+        self.kubo.process.send_signal(signal.SIGCONT)
+        until(lambda: COPY_PINNED in self.column("placements_by_cid", "state"), "the report is stored")
+        pinfold.kill()
+        self.assertEqual(self.column("owner_pins", "status"), before)
+        self.scylla.order("heal")
+        pinfold.up_env = None
+        pinfold.start()
+        until(lambda: [pin["status"] for pin in pinfold.ask("GET", "/v1/pins").json["pins"]] == ["pinned"],
+              "the list shows it as pinned")
 
 
 if __name__ == "__main__":

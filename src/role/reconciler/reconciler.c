@@ -14,6 +14,7 @@
 #include "service/everywhere.h"
 #include "service/op_log.h"
 #include "service/recovery.h"
+#include "store/derive.h"
 #include "store/upgrade_state.h"
 
 #define PUT_OFF_LOOK_US (10 * US_PER_MS)
@@ -508,10 +509,12 @@ static unsigned index_share(const struct reconciler *r)
 	return all || r->options.index_share == 0 ? 1 : r->options.index_share;
 }
 
-/* An empty view always has its turn, so that its floor can go. */
+/* An empty view always has its turn, so that its floor can go.  So has one that was written by a
+ * clock that was ahead: the wake row that covers an unfinished change is due only by that clock. */
 static bool has_index_turn(const struct reconciler *r, const struct cid_view *view, uint32_t bucket)
 {
-	return view->n_facts + view->n_copies == 0 || (bucket + r->turn) % index_share(r) == 0;
+	return view->n_facts + view->n_copies == 0 || (bucket + r->turn) % index_share(r) == 0 ||
+	       view_version(view) > (uint64_t)clock_wall_us(r->options.replan.clock);
 }
 
 /* What cannot be judged is looked at in the way that tells what is wrong. */

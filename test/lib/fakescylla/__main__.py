@@ -718,7 +718,7 @@ async def obey(cluster, line):
     elif order == "numbers":
         said = parse(f'SELECT "{rest[1]}" FROM {rest[0]}')
         found = cluster.database.select(said, [], None, 0, None, cluster.nodes[0].system)
-        return json.dumps([int.from_bytes(row[0], "big", signed=True) for row in found.rows])
+        return json.dumps([row[0] and int.from_bytes(row[0], "big", signed=True) for row in found.rows])
     elif order == "statements":
         return json.dumps(sorted(cluster.carried_out))
     else:
