@@ -12,6 +12,7 @@
 #include "kubo/transfer.h"
 
 #define EVENTS_AT_ONCE 64
+#define AWAY_US        (100 * US_PER_MS) /* a shorter pause between two rounds is ignored */
 
 struct kubo_curl {
 	struct kubo base;
@@ -26,6 +27,7 @@ struct kubo_curl {
 	struct transfer *shown;              /* its result is out: free it or go on with it */
 	int64_t timer_us;                    /* libcurl wants to be called; INT64_MAX: not */
 	int64_t check_us;                    /* no time-out can pass before this */
+	int64_t round_us;                    /* when the last round ended */
 	bool shown_is_last;                  /* of its operation */
 	bool part_is_there;                  /* some transfer wants_taker */
 	bool woken;
@@ -223,6 +225,17 @@ static void check_deadlines(struct kubo_curl *k, int64_t now_us)
 	}
 }
 
+/* Nothing moves while the caller is away, so that time must not make a node look down. */
+static void extend_heartbeats(struct kubo_curl *k, int64_t now_us)
+{
+	if (now_us - k->round_us < AWAY_US)
+		return;
+	for (struct transfer *t = k->live; t; t = t->after)
+		if (t->op.kind == KUBO_ID && t->deadline_us != INT64_MAX)
+			t->deadline_us += now_us - (t->started_us > k->round_us ? t->started_us
+										: k->round_us);
+}
+
 /* --- one round of the loop ---------------------------------------------------------- */
 
 static int ms_until(int64_t now_us, int64_t until_us)
@@ -256,6 +269,7 @@ static void round_trip(struct kubo_curl *k, int64_t now_us, int64_t until_us)
 	int64_t first_us = until_us;
 	int n, running;
 
+	extend_heartbeats(k, now_us);
 	if (k->timer_us < first_us)
 		first_us = k->timer_us;
 	if (k->check_us < first_us)
@@ -279,6 +293,7 @@ static void round_trip(struct kubo_curl *k, int64_t now_us, int64_t until_us)
 	}
 	collect(k);
 	check_deadlines(k, now_us);
+	k->round_us = now_us;
 }
 
 /* --- the results --------------------------------------------------------------------- */

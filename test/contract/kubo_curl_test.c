@@ -389,6 +389,22 @@ static void calls_beyond_the_cap_wait_their_turn(void **state)
 	assert_int_equal(next(rig).id, ids[1]);
 }
 
+/* Nothing is sent while the caller is busy elsewhere, as with a slow store. */
+static void a_sign_of_life_is_not_late_because_the_caller_was_away(void **state)
+{
+	struct rig *rig = *state;
+	const struct kubo_op op = { .kind = KUBO_ID, .timeout_us = 2 * US_PER_S };
+
+	order(rig, "fault?name=slow&ms=20&times=1");
+	start(rig, op);
+	usleep(op.timeout_us + 100 * US_PER_MS);
+	assert_int_equal(next(rig).outcome, KUBO_OK);
+	order(rig, "fault?name=silent&times=1");
+	start(rig, op);
+	usleep(200 * US_PER_MS);
+	assert_int_equal(next(rig).outcome, KUBO_TIMED_OUT);
+}
+
 static void a_sign_of_life_waits_for_no_other_call(void **state)
 {
 	struct rig *rig = *state;
@@ -494,6 +510,8 @@ int main(void)
 						tear_down),
 		cmocka_unit_test_setup_teardown(a_sign_of_life_waits_for_no_other_call, set_up,
 						tear_down),
+		cmocka_unit_test_setup_teardown(
+			a_sign_of_life_is_not_late_because_the_caller_was_away, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(waking_ends_the_wait, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(other_calls_run_between_the_parts_of_a_list, set_up,
 						tear_down),
