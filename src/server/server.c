@@ -214,10 +214,11 @@ static bool step_ttl(void *role, int64_t until_us UNUSED, int64_t *due_us, struc
 static bool step_worker(void *ctx, int64_t until_us, int64_t *due_us, struct err *err)
 {
 	struct server *s = ctx;
-	bool ok = worker_step(s->worker, until_us, due_us, err);
+	bool ok;
 
 	if (!s->clustered)
 		peer_watch_worked(s->watch);
+	ok = worker_step(s->worker, until_us, due_us, err);
 	if (!ok)
 		count_worker_failed(&s->counting, err);
 	return ok;

@@ -22,7 +22,7 @@ struct peer_watch {
 	size_t n;
 	int64_t looked_at; /* mono; 0 = never */
 	int64_t untold_at; /* mono; when a report last could not be written; 0 = the last one was */
-	int64_t worked_at; /* mono; when the embedded worker last ended a step; 0 = never */
+	int64_t worked_at; /* mono; when the embedded worker last began a step; 0 = never */
 };
 
 struct peer_watch *peer_watch_new(const struct health_policy *policy, struct clock *clock)

@@ -29,7 +29,7 @@ void peer_watch_see(struct peer_watch *watch, const struct peer_row *rows, size_
 /* A worker's report was written, or could not be by no fault of its own. */
 void peer_watch_told(struct peer_watch *watch, bool written);
 
-/* The embedded worker of a server that has the store to itself has ended a step. */
+/* The embedded worker of a server that has the store to itself begins a step. */
 void peer_watch_worked(struct peer_watch *watch);
 
 /* Is the peer dead by its row or by what this process saw?  Good for expecting nothing of it, not
