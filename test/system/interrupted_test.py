@@ -10,6 +10,7 @@ import servers
 from servers import FakeScylla, cid_of, stays, until
 
 COPY_PINNED = 2  # enum copy_state
+STATUS_PINNING = 1  # enum pin_status
 
 
 class Interrupted(servers.Story):
@@ -53,18 +54,19 @@ class Interrupted(servers.Story):
         until(lambda: "is dead" in pinfold.log.read_text(), "a node that has really stopped is given up")
 
     def test_a_change_cut_short_on_a_clock_that_was_ahead_is_finished_at_the_next_start(self):
-        pinfold = self.server(planner_sweep_interval="1h", planner_sweep_index_share="1024", scylla_lease="1h")
+        pinfold = self.server(planner_sweep_interval="1h", planner_sweep_index_share="1024", scylla_lease="1h",
+                              worker_heartbeat_timeout="5m", peer_suspect_after="10m", peer_down_after="20m")
         pinfold.up_env = pinfold.env(key=False, LD_PRELOAD=os.environ["SKEW_CLOCK"], SKEW_S="600")
         pinfold.start()
         until(lambda: [peer["up"] for peer in pinfold.peers()] == [True], "the node is up")
         self.kubo.process.send_signal(signal.SIGSTOP)
         pinfold.pin(cid_of("cut short"))
-        before = self.column("owner_pins", "status")
+        until(lambda: self.column("owner_pins", "status") == [STATUS_PINNING], "the fetch has begun")
         self.scylla.order("fault like=owner_pins do=drop times=1000000")
         self.kubo.process.send_signal(signal.SIGCONT)
         until(lambda: COPY_PINNED in self.column("placements_by_cid", "state"), "the report is stored")
         pinfold.kill()
-        self.assertEqual(self.column("owner_pins", "status"), before)
+        self.assertEqual(self.column("owner_pins", "status"), [STATUS_PINNING])
         self.scylla.order("heal")
         pinfold.up_env = None
         pinfold.start()
