@@ -240,6 +240,7 @@ class SeveralServers(Monitored):
         scylla = FakeScylla("--nodes", 1, "--replicas", 1, "--strict")
         cls.addClassCleanup(scylla.stop)
         cls.nats = Nats(cls.dir)
+        cls.addClassCleanup(cls.nats.stop)
         cls.members = []
         for i in range(2):
             member = Member(cls.dir / f"server{i}", cls.members[0] if i else None, cls.nats.urls,
