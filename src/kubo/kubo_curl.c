@@ -11,8 +11,9 @@
 #include "kubo/local_http.h"
 #include "kubo/transfer.h"
 
-#define EVENTS_AT_ONCE 64
-#define AWAY_US        (100 * US_PER_MS) /* a shorter pause between two rounds is ignored */
+#define EVENTS_AT_ONCE   64
+#define AWAY_US          (100 * US_PER_MS) /* a shorter pause between two rounds is ignored */
+#define HEARTBEAT_PAUSES 8                 /* long ones, after which a heartbeat has timed out */
 
 struct kubo_curl {
 	struct kubo base;
@@ -225,15 +226,19 @@ static void check_deadlines(struct kubo_curl *k, int64_t now_us)
 	}
 }
 
-/* Nothing moves while the caller is away, so that time must not make a node look down. */
+/* Nothing moves while the caller is away, so one long pause must not make a node look down.  Each
+ * still uses up a share of the time-out, or a busy caller would never notice a node that hangs. */
 static void extend_heartbeats(struct kubo_curl *k, int64_t now_us)
 {
 	if (now_us - k->round_us < AWAY_US)
 		return;
-	for (struct transfer *t = k->live; t; t = t->after)
-		if (t->op.kind == KUBO_ID && t->deadline_us != INT64_MAX)
-			t->deadline_us += now_us - (t->started_us > k->round_us ? t->started_us
-										: k->round_us);
+	for (struct transfer *t = k->live; t; t = t->after) {
+		int64_t since_us = t->started_us > k->round_us ? t->started_us : k->round_us;
+		int64_t excused_us = now_us - since_us - t->limits.timeout_us / HEARTBEAT_PAUSES;
+
+		if (t->op.kind == KUBO_ID && t->deadline_us != INT64_MAX && excused_us > 0)
+			t->deadline_us += excused_us;
+	}
 }
 
 /* --- one round of the loop ---------------------------------------------------------- */

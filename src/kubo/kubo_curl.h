@@ -4,7 +4,8 @@
  * HTTP/1.1 with connections kept open, POST alone, no redirects, no proxy, no signals.
  * Answers are bounded: 64 KiB a line, 1 MiB in all where not a stream.  The transfers
  * run inside kubo_next(); while nobody calls it nothing moves and no time-out is noticed.
- * That time does not count against the time-out of KUBO_ID, which decides whether a node is up.
+ * One such pause uses up at most an eighth of the time-out of KUBO_ID, which decides whether a node
+ * is up.  libcurl's own limit for connecting keeps running.
  *
  * libcurl sends a request again, once, if a connection that was kept open breaks before a
  * single byte of the answer came: the daemon had closed it.

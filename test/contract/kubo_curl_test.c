@@ -390,7 +390,7 @@ static void calls_beyond_the_cap_wait_their_turn(void **state)
 }
 
 /* Nothing is sent while the caller is busy elsewhere, as with a slow store. */
-static void a_sign_of_life_is_not_late_because_the_caller_was_away(void **state)
+static void a_heartbeat_is_not_late_because_the_caller_was_away(void **state)
 {
 	struct rig *rig = *state;
 	const struct kubo_op op = { .kind = KUBO_ID, .timeout_us = 2 * US_PER_S };
@@ -403,6 +403,20 @@ static void a_sign_of_life_is_not_late_because_the_caller_was_away(void **state)
 	start(rig, op);
 	usleep(200 * US_PER_MS);
 	assert_int_equal(next(rig).outcome, KUBO_TIMED_OUT);
+}
+
+static void a_heartbeat_times_out_although_the_caller_is_always_busy(void **state)
+{
+	struct rig *rig = *state;
+	struct kubo_done done;
+
+	order(rig, "fault?name=silent&times=1");
+	start(rig, (struct kubo_op){ .kind = KUBO_ID, .timeout_us = 400 * US_PER_MS });
+	for (int round = 0; !kubo_next(rig->kubo, 0, &done); round++) {
+		assert_true(round < 8);
+		usleep(150 * US_PER_MS);
+	}
+	assert_int_equal(done.outcome, KUBO_TIMED_OUT);
 }
 
 static void a_sign_of_life_waits_for_no_other_call(void **state)
@@ -510,8 +524,11 @@ int main(void)
 						tear_down),
 		cmocka_unit_test_setup_teardown(a_sign_of_life_waits_for_no_other_call, set_up,
 						tear_down),
+		cmocka_unit_test_setup_teardown(a_heartbeat_is_not_late_because_the_caller_was_away,
+						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(
-			a_sign_of_life_is_not_late_because_the_caller_was_away, set_up, tear_down),
+			a_heartbeat_times_out_although_the_caller_is_always_busy, set_up,
+			tear_down),
 		cmocka_unit_test_setup_teardown(waking_ends_the_wait, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(other_calls_run_between_the_parts_of_a_list, set_up,
 						tear_down),
