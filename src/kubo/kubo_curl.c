@@ -13,7 +13,7 @@
 
 #define EVENTS_AT_ONCE   64
 #define AWAY_US          (100 * US_PER_MS) /* a shorter pause between two rounds is ignored */
-#define HEARTBEAT_PAUSES 8                 /* long ones, after which a heartbeat has timed out */
+#define HEARTBEAT_PAUSES 8                 /* a heartbeat times out after this many long pauses */
 
 struct kubo_curl {
 	struct kubo base;
