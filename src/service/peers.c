@@ -12,6 +12,7 @@ struct sighting {
 	int64_t last_seen;  /* as its row tells */
 	int64_t noticed_at; /* mono; when the row first told this */
 	bool live;          /* it changed under our eyes: it was true when it was noticed */
+	bool away;          /* it was not up when the peers were last loaded */
 };
 
 struct peer_watch {
@@ -23,6 +24,7 @@ struct peer_watch {
 	int64_t looked_at; /* mono; 0 = never */
 	int64_t untold_at; /* mono; when a report last could not be written; 0 = the last one was */
 	int64_t worked_at; /* mono; when the embedded worker last began a step; 0 = never */
+	uint64_t returns;  /* see struct peers */
 };
 
 struct peer_watch *peer_watch_new(const struct health_policy *policy, struct clock *clock)
@@ -99,7 +101,7 @@ void peer_watch_see(struct peer_watch *watch, const struct peer_row *rows, size_
 		const struct sighting *before = find_sighting(watch, rows[i].peer_no);
 
 		at[i] = (struct sighting){ rows[i].peer_no, rows[i].last_seen, now,
-					   before && watching };
+					   before && watching, before && before->away };
 		if (!before || before->last_seen != rows[i].last_seen)
 			continue;
 		at[i] = *before;
@@ -202,6 +204,26 @@ static void spare_during_outage(struct peers *peers)
 			peers->at[i].health = HEALTH_DOWN;
 }
 
+/* Any thread may be the only one that sees a peer away, so the watch remembers that for all. */
+static uint64_t count_returns(struct peer_watch *watch, const struct peers *peers)
+{
+	uint64_t returns;
+
+	pthread_mutex_lock(&watch->lock);
+	for (size_t i = 0; i < peers->n; i++) {
+		struct sighting *seen = find_sighting(watch, peers->at[i].peer_no);
+		bool up = peers->at[i].health == HEALTH_UP;
+
+		if (!seen)
+			continue;
+		watch->returns += seen->away && up;
+		seen->away = !up;
+	}
+	returns = watch->returns;
+	pthread_mutex_unlock(&watch->lock);
+	return returns;
+}
+
 bool peers_load(struct store *store, struct peer_watch *watch, struct arena *mem, struct peers *out,
 		struct err *err)
 {
@@ -228,5 +250,6 @@ bool peers_load(struct store *store, struct peer_watch *watch, struct arena *mem
 		};
 	if (watch->policy.spares_majority)
 		spare_during_outage(out);
+	out->returns = count_returns(watch, out);
 	return drains_load(&(struct documents){ store, watch->clock }, out->at, n, err);
 }

@@ -52,6 +52,7 @@ struct peers {
 	size_t n;
 	uint64_t usual_size; /* bytes of a copy; it and place_peer.reserved: see reservations.h */
 	uint64_t told;       /* the changes of reservations that they have; 0: none yet */
+	uint64_t returns;    /* how often a peer was up again after any load had found it away */
 };
 
 /* What lives in `mem` is as of now, but nothing is promised.  Reading often makes the watch more

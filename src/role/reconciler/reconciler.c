@@ -36,6 +36,7 @@ struct reconciler {
 	/* peers */
 	struct known_peer *known;
 	size_t n_known;
+	uint64_t returns;    /* of peers, at the last look */
 	int64_t peers_at;    /* mono */
 	int64_t deferred_at; /* mono; deferred rows may be due */
 	int64_t hurry_at;    /* mono; the next check for deferred copies on leaving peers */
@@ -338,8 +339,6 @@ static bool note_peer(struct reconciler *r, const struct known_peer *before,
 	bool walk = before ? matters(before, now)
 			   : first && (now->health == HEALTH_DEAD || now->wish != PLACE_ACTIVE);
 
-	if (before && before->health != HEALTH_UP && now->health == HEALTH_UP)
-		replacer_start(r->replacer, clock_mono_us(r->options.replan.clock));
 	r->thorough_next |= before && before->place != now->place; /* statuses depend on it */
 	if (sweep || walk)
 		replanner_forget_peers(r->replanner);
@@ -366,6 +365,9 @@ static bool look_at_peers(struct reconciler *r, struct err *err)
 	    (is_shared(r) && !shared_orders_poll(&r->shared, err)))
 		return false;
 	r->peers_at = clock_mono_us(o->clock) + r->options.peers_us;
+	if (peers.returns != r->returns)
+		replacer_start(r->replacer, clock_mono_us(o->clock));
+	r->returns = peers.returns;
 	known = xcalloc(peers.n + 1, sizeof(known[0]));
 	for (size_t i = 0; i < peers.n; i++) {
 		const struct place_peer *now = &peers.at[i];

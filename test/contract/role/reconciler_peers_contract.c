@@ -474,6 +474,25 @@ static void pins_everywhere_reach_peers_that_were_dead_or_paused(void **state UN
 	assert_int_equal(pins_on(r, 1), 20);
 }
 
+/* After a store outage, the planner may run before the first heartbeat and the reconciler after it. */
+static void a_pin_is_placed_after_a_silence_that_only_the_planner_saw(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = roles_new(&(struct roles_options){ .nodes = 1, .sweep_us = US_PER_DAY });
+	struct err err;
+	int64_t due;
+
+	roles_run(r, 30 * US_PER_S);
+	r->now += 30 * US_PER_S;
+	roles_pin(r, "ada", 0, NULL);
+	assert_true(planner_step(r->planner, &due, &err));
+	assert_int_equal(unplaced_count(r->unplaced), 1);
+	for (unsigned i = 0; i < 10; i++, r->now += 10 * US_PER_MS)
+		assert_true(worker_step(r->worker, r->now, &due, &err));
+	roles_run(r, r->replan_policy.reconcile.recheck_us / 4);
+	assert_int_equal(pins_on(r, 0), 1);
+}
+
 static void a_returning_peer_gets_missing_copies_without_a_sweep(void **state UNUSED)
 {
 	CLEANUP(roles_free)
@@ -761,6 +780,7 @@ int main(void)
 		cmocka_unit_test(a_drain_fills_no_peer_beyond_its_room),
 		cmocka_unit_test(pins_everywhere_reach_a_peer_that_was_away_for_a_moment),
 		cmocka_unit_test(pins_everywhere_reach_peers_that_were_dead_or_paused),
+		cmocka_unit_test(a_pin_is_placed_after_a_silence_that_only_the_planner_saw),
 		cmocka_unit_test(a_returning_peer_gets_missing_copies_without_a_sweep),
 		cmocka_unit_test(one_that_had_no_room_gets_them_when_it_has),
 		cmocka_unit_test(nor_does_one_that_had_room_for_others_only),
