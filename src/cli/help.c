@@ -216,6 +216,12 @@ static bool is_server(const struct command *c)
 	return strcmp(c->words, "up") == 0 || strcmp(c->words, "cluster") == 0;
 }
 
+/* A server of a cluster has no worker. */
+static bool is_refused(const struct command *c, const struct option_row *row)
+{
+	return strcmp(c->words, "cluster") == 0 && strcmp(row->name, "kubo") == 0;
+}
+
 /* The options that most installations set. */
 static bool is_common(const struct command *c, const struct option_row *row)
 {
@@ -255,9 +261,11 @@ static void put_server_options(struct buf *out, const struct command *c, bool ev
 	bool *listed = arena_new_array(mem, bool, n_option_rows);
 
 	for (size_t i = 0; i < n_option_rows; i++) {
-		listed[i] = is_common(c, &option_rows[i]);
-		if (listed[i])
-			put_row(out, &option_rows[i], mem);
+		listed[i] = is_refused(c, &option_rows[i]);
+		if (listed[i] || !is_common(c, &option_rows[i]))
+			continue;
+		listed[i] = true;
+		put_row(out, &option_rows[i], mem);
 	}
 	if (!every_option) {
 		buf_printf(out, "\n`pinfold help %s` lists every option.\n", c->words);

@@ -68,6 +68,8 @@ class Tasks(servers.Story):
             flags = re.findall(r"^  (--[\w-]+)", short, re.M)
             self.assertEqual(re.findall(r"^  (--[\w-]+)", text, re.M)[: len(flags)], flags)
             self.assertEqual("--nats" in flags, command == "cluster")
+            self.assertEqual("--kubo" in flags, command == "up")
+            self.assertEqual("\n  --kubo " in text, command == "up")
             for flag in ("--data", "--listen", "--owner-replicas-max", "--gateway-listen", "--log-level"):
                 self.assertIn(flag, flags)
                 self.assertEqual(text.count(f"\n  {flag} "), 1)
