@@ -1,5 +1,6 @@
 #include "remote/agent/uplink.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -15,6 +16,8 @@ struct uplink {
 	uint64_t polls;
 	atomic_size_t current;
 	_Atomic int64_t paused_until; /* mono */
+	pthread_mutex_t lock;         /* of `cause` */
+	struct err cause;             /* of the last pause */
 	size_t n;
 	struct {
 		struct grpc_client *calls, *polls;
@@ -26,6 +29,7 @@ bool uplink_new(const struct uplink_options *options, struct uplink **out, struc
 	struct uplink *u = xcalloc(1, sizeof(*u) + options->n_urls * sizeof(u->servers[0]));
 	struct grpc_client_options client = options->client;
 
+	pthread_mutex_init(&u->lock, NULL);
 	u->clock = options->clock;
 	u->started = clock_wall_us(u->clock);
 	u->n = options->n_urls;
@@ -44,10 +48,13 @@ bool uplink_new(const struct uplink_options *options, struct uplink **out, struc
 
 void uplink_free(struct uplink *u)
 {
-	for (size_t i = 0; u && i < u->n; i++) {
+	if (!u)
+		return;
+	for (size_t i = 0; i < u->n; i++) {
 		grpc_client_free(u->servers[i].calls);
 		grpc_client_free(u->servers[i].polls);
 	}
+	pthread_mutex_destroy(&u->lock);
 	xfree(u);
 }
 
@@ -76,6 +83,9 @@ static void *call_any(struct uplink *u, struct grpc_unary call, bool is_poll, st
 		if (is_poll) /* the next server must see a later poll */
 			((PbNumber *)(uintptr_t)call.request)->number = ++u->polls;
 	}
+	pthread_mutex_lock(&u->lock);
+	u->cause = *err;
+	pthread_mutex_unlock(&u->lock);
 	u->paused_until = clock_mono_us(u->clock) + PAUSE_US;
 	return NULL;
 }
@@ -89,7 +99,9 @@ void *uplink_call(struct uplink *u, const char *method, const ProtobufCMessage *
 
 	if (clock_mono_us(u->clock) >= u->paused_until)
 		return call_any(u, call, false, mem, err);
-	err_set(err, ERR_UNAVAILABLE, "this worker cannot reach any Pinfold server");
+	pthread_mutex_lock(&u->lock);
+	err_set(err, ERR_UNAVAILABLE, "no Pinfold server is available: %s", u->cause.text);
+	pthread_mutex_unlock(&u->lock);
 	return NULL;
 }
 

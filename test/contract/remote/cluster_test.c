@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -151,6 +152,31 @@ static void a_worker_reconnects_to_a_restarted_server(void **state)
 		for (unsigned i = 0; i < PINS; i++)
 			RIG_AWAIT(rig_is_pinned(&r->servers[0], ids[round][i]));
 	assert_int_equal(rig_pins_on(r, 0), ARRAY_LEN(ids) * PINS);
+}
+
+static int64_t frozen_time(struct clock *clock UNUSED)
+{
+	return US_PER_S;
+}
+
+/* A server whose database is away fails a call in the same way as one that is stopped. */
+static void a_call_during_a_pause_names_the_failure_that_caused_the_pause(void **state)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct rig *r = start_rig(state, (struct rig_options){ .servers = 1 });
+	struct clock clock = { frozen_time, frozen_time };
+	const char *url = arena_printf(mem, "%s", r->servers[0].url);
+	const struct uplink_options options = { &url, 1, .clock = &clock, .rand = &r->rand };
+	struct err first, second;
+	struct uplink *uplink;
+
+	rig_stop_server(r, 0);
+	rig_check(uplink_new(&options, &uplink, &first), &first);
+	assert_null(uplink_hello(uplink, mem, &first));
+	assert_null(uplink_hello(uplink, mem, &second));
+	uplink_free(uplink);
+	assert_int_equal(second.code, ERR_UNAVAILABLE);
+	assert_non_null(strstr(second.text, first.text));
 }
 
 static void a_standby_takes_over_from_a_worker_that_stops(void **state)
@@ -375,6 +401,7 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 		TEST(workers_join_pin_and_unpin),
 		TEST(a_worker_reconnects_to_a_restarted_server),
+		TEST(a_call_during_a_pause_names_the_failure_that_caused_the_pause),
 		TEST(a_standby_takes_over_from_a_worker_that_stops),
 		TEST(orders_fail_when_their_worker_stops),
 		TEST(pins_and_confirmations_cross_between_servers),
