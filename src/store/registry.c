@@ -278,16 +278,11 @@ bool store_peers_of(struct store *store, const struct cid_view *view, struct are
 static bool is_over(const struct lease *found, int64_t for_us, struct lease_watch *watch,
 		    struct clock *clock)
 {
-	int64_t now;
-
 	if (found->until == GIVEN_BACK)
 		return true;
 	if (!watch)
 		return found->until <= clock_wall_us(clock);
-	now = clock_mono_us(clock);
-	if (watch->epoch != found->epoch || watch->until != found->until)
-		*watch = (struct lease_watch){ found->epoch, found->until, now };
-	return now - watch->since_us >= for_us;
+	return lease_watch_expired(watch, found->epoch, found->until, for_us, clock);
 }
 
 bool store_lease(struct store *store, struct slice name, struct slice holder, int64_t for_us,

@@ -31,6 +31,7 @@
 #include "base/err.h"
 #include "base/rand.h"
 #include "model/cid.h"
+#include "store/lease_watch.h"
 #include "store/rows.h"
 #include "store/shard.h"
 
@@ -561,12 +562,6 @@ bool store_documents(struct store *store, const struct document *after, size_t l
 bool store_readable_rows(struct store *store, enum table table, const void *after, size_t limit,
 			 struct arena *mem, const void ***out, size_t *n,
 			 struct err *err) MUST_CHECK;
-
-/* What somebody who waits for a lease has seen of it; zeros at first. */
-struct lease_watch {
-	uint64_t epoch;
-	int64_t until, since_us;
-};
 
 /* Takes or prolongs the lease `name` for `holder`; *held false if another has it.  `epoch` grows
  * whenever the holder changes.  `for_us` 0: gives it back, and anybody may have it at once.

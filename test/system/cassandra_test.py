@@ -13,6 +13,7 @@ import time
 
 import released
 import servers
+from payments import clock_at
 from servers import Cassandra, FakeScylla, Referee, say, until
 
 BUILD = pathlib.Path(os.environ.get("BUILD_ROOT", servers.ROOT / "build"))
@@ -91,7 +92,7 @@ class Upgrade(Nodes):
         self.assertEqual(run.returncode, code, run.stderr)
         return run.stderr
 
-    def kill_after_the_first_table(self):
+    def kill_after_the_first_table(self, env=None):
         """Its stderr is full, so it blocks when it reports that table."""
         output, errors = os.pipe()
         self.addCleanup(os.close, output)
@@ -102,7 +103,7 @@ class Upgrade(Nodes):
         os.set_blocking(errors, True)
         process = subprocess.Popen(self.command("released", "schema", "upgrade", "--scylla-lease", "2s",
                                                 "--scylla-connect-timeout", "1s", "--scylla-stripe-pins", "1",
-                                                "--scylla-slow", "0s"), stderr=errors)
+                                                "--scylla-slow", "0s"), stderr=errors, env=env)
         os.close(errors)
         self.addCleanup(servers.end_process, process)
         until(lambda: self.client.ask("SELECT version FROM released.schema_version WHERE id = 100") == [[2**63 - 1]],
@@ -175,6 +176,14 @@ class UpgradeFaults(Upgrade):
                 self.client.ask(f"UPDATE released.schema_version USING TIMESTAMP {ahead} SET version = ? WHERE id = ?",
                                 value, note)
         self.assertIn("resuming an interrupted upgrade", self.upgrade())
+        self.assert_whole()
+
+    def test_an_upgrade_takes_over_the_lease_of_a_run_whose_clock_was_ahead(self):
+        self.load()
+        self.kill_after_the_first_table(env={**os.environ, **clock_at(time.time() + 86400)})
+        [[expiry]] = [row[1:] for row in self.client.ask("SELECT name, until FROM released.leases") if row[0] == "server"]
+        self.assertGreater(expiry / 1e6, time.time() + 80000)
+        self.assertIn("resuming an interrupted upgrade", self.upgrade("--scylla-lease", "2s", "--scylla-connect-timeout", "1s"))
         self.assert_whole()
 
     def test_an_upgrade_after_a_rollback_keeps_nothing_of_the_new_version(self):

@@ -178,7 +178,7 @@ test('system/referees', find_program('python3'), args: [files('referees_test.py'
 test('system/referee_in_rust', find_program('python3'), args: [files('referees_test.py'), 'Rust'],
   depends: pinfold, env: servers_env, suite: 'soak', timeout: 1800)
 # On real nodes.  All tests that need only one share that of system/cassandra; three need the whole machine.
-cassandra_env = servers_env + {'BUILD_ROOT': meson.project_build_root(),
+cassandra_env = servers_env + {'BUILD_ROOT': meson.project_build_root(), 'SKEW_CLOCK': skew_clock.full_path(),
                                'PYTHONPATH': meson.project_source_root() / 'test/compat'}
 test('system/cassandra', find_program('python3'), args: [files('cassandra_test.py'), 'Short'],
   depends: [pinfold, pinfold_next, our_client, store_rows, store_contracts, scylla_deleted], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 900,
@@ -187,9 +187,9 @@ test('system/cassandra_contracts', find_program('python3'), args: [files('cassan
   depends: [pinfold, our_client, store_rows, store_contracts], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 1200,
   priority: 30)
 test('system/cassandra_upgrade', find_program('python3'), args: [files('cassandra_test.py'), 'SlowUpgrade'],
-  depends: [pinfold, pinfold_next, our_client], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 1200)
+  depends: [pinfold, pinfold_next, our_client, skew_clock], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 1200)
 test('system/schema_upgrade', find_program('python3'), args: [files('cassandra_test.py'), 'Simulated'],
-  depends: [pinfold, pinfold_next, our_client], env: cassandra_env, suite: ['system', 'once'], timeout: 300)
+  depends: [pinfold, pinfold_next, our_client, skew_clock], env: cassandra_env, suite: ['system', 'once'], timeout: 300)
 test('system/cassandra_bloom', find_program('python3'), args: [files('cassandra_test.py'), 'Bloom'],
   depends: [pinfold, bloom_keys], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 900)
 # `make test-scylla` runs own_cluster_test.py against a user's cluster; this runs it against one Cassandra node.

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "cql/token.h"
+#include "store/lease_watch.h"
 #include "store/scylla/keyspace.h"
 #include "store/scylla/notes.h"
 #include "store/scylla/raw.h"
@@ -628,10 +629,17 @@ static bool make_as_holder(struct cql *db, const char *keyspace, struct step ste
 	return false;
 }
 
+static bool is_free(const struct versions *lease, struct lease_watch *watch, struct clock *clock)
+{
+	return lease->until < clock_wall_us(clock) ||
+	       lease_watch_expired(watch, (uint64_t)lease->holder, lease->until, LEASE_US, clock);
+}
+
 /* Takes a step under the schema lease, unless the version is one that it does not apply to. */
 static bool make_from(struct cql *db, const char *keyspace, struct step step, bool (*stop)(void),
 		      struct err *err)
 {
+	struct lease_watch watch = { 0 };
 	struct versions now;
 	struct clock clock;
 	struct rand rand;
@@ -651,10 +659,10 @@ static bool make_from(struct cql *db, const char *keyspace, struct step step, bo
 			return true;
 		if (ok && (now.version < step.first || now.version > step.last))
 			return is_known(db, now.version, keyspace, err);
-		ok = ok &&
-		     (now.holder == holder ? make_as_holder(db, keyspace, step, holder, err)
-		      : now.until < now_us ? take(db, keyspace, &now, holder, now_us, err)
-					   : wait_for_others(keyspace, since_us, &told, stop, err));
+		ok = ok && (now.holder == holder ? make_as_holder(db, keyspace, step, holder, err)
+			    : is_free(&now, &watch, &clock)
+				    ? take(db, keyspace, &now, holder, now_us, err)
+				    : wait_for_others(keyspace, since_us, &told, stop, err));
 		if (ok)
 			continue;
 		if (err->code == ERR_INVALID && strstr(err->text, "supported with tablets"))

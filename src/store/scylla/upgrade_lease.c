@@ -11,6 +11,8 @@
 #define SERVER  "server"
 #define HOLDER  "schema upgrade"
 #define WAIT_US (100 * US_PER_MS)
+/* A waiter times its own lease period, so a holder with a longer one renews as with the default. */
+#define RENEW_MAX_US (10 * US_PER_S)
 
 struct leases { /* what the table shows */
 	int64_t others;
@@ -86,18 +88,24 @@ static bool read_leases(const struct upgrade_lease *l, struct leases *all, struc
 	return true;
 }
 
+static bool is_held(struct upgrade_lease *l, const struct leases *all)
+{
+	return all->upgrading && !lease_watch_expired(&l->watch, (uint64_t)all->turn, all->until,
+						      l->options->lease_us, l->clock);
+}
+
 bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err)
 {
 	struct leases first, now;
 
 	if (!read_leases(l, &first, err))
 		return false;
-	if (first.upgrading)
+	if (is_held(l, &first))
 		log_info("waiting for the lease of an earlier upgrade to expire");
-	for (now = first; now.upgrading && now.turn == first.turn; usleep(WAIT_US))
+	for (now = first; now.turn == first.turn && is_held(l, &now); usleep(WAIT_US))
 		if (!read_leases(l, &now, err))
 			return false;
-	if (now.upgrading)
+	if (now.upgrading && now.turn != first.turn)
 		return err_set(err, ERR_UNAVAILABLE, "another `pinfold schema upgrade` is running");
 	l->others = now.others;
 	l->epoch = now.epoch + 1;
@@ -173,7 +181,9 @@ bool upgrade_lease_take(struct upgrade_lease *l, struct err *err)
 
 bool upgrade_lease_keep(struct upgrade_lease *l, struct err *err)
 {
-	return clock_mono_us(l->clock) - l->renewed_at < l->options->lease_us / 3 ||
+	int64_t age_us = clock_mono_us(l->clock) - l->renewed_at;
+
+	return (age_us < l->options->lease_us / 3 && age_us < RENEW_MAX_US) ||
 	       upgrade_lease_confirm(l, err);
 }
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "base/clock.h"
+#include "store/lease_watch.h"
 #include "store/scylla/upgrade.h"
 
 struct upgrade_lease {
@@ -17,10 +18,11 @@ struct upgrade_lease {
 	int64_t others; /* a checksum of all other leases when this one was taken; never 0 */
 	int64_t epoch, turn, renewed_at;
 	bool has_turn;
+	struct lease_watch watch; /* of the lease of an earlier upgrade */
 };
 
 /* ERR_UNAVAILABLE, naming the holder, if a process may be active.  Waits for the lease of an
- * upgrade that was killed to expire. */
+ * upgrade that was killed to expire, but for at most one lease period. */
 bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err) MUST_CHECK;
 
 /* The same, and then takes the lease. */

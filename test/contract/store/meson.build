@@ -33,6 +33,8 @@ test('store_loose', executable('store_loose_test', 'store_loose_test.c',
   dependencies: [store, store_mem, cmocka]), suite: 'contract')
 test('scylla_tables', executable('scylla_tables_test', 'scylla_tables_test.c', tables_next,
   dependencies: [store_scylla, fake_scylla, cmocka, threads]), env: fakescylla, suite: ['contract', 'cql'], timeout: 300)
+test('scylla_leases', executable('scylla_leases_test', 'scylla_leases_test.c', link_args: '-Wl,--wrap=clock_init_system',
+  dependencies: [store_scylla, fake_scylla, cmocka, threads]), env: fakescylla, suite: ['contract', 'cql'], timeout: 120)
 test('scylla_faults', executable('scylla_faults_test', 'scylla_faults_test.c',
   dependencies: [store, store_scylla, fake_scylla, cmocka, threads]), env: fakescylla, suite: ['contract', 'cql'], timeout: 120)
 test('scylla_ranges', executable('scylla_ranges_test', 'scylla_ranges_test.c',
