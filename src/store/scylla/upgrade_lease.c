@@ -13,6 +13,7 @@
 #define WAIT_US (100 * US_PER_MS)
 /* A waiter times its own lease period, so a holder with a longer one renews as with the default. */
 #define RENEW_MAX_US (10 * US_PER_S)
+#define WATCH_MIN_US (3 * RENEW_MAX_US) /* and a waiter with a shorter one watches as long */
 
 struct leases { /* what the table shows */
 	int64_t others;
@@ -90,8 +91,11 @@ static bool read_leases(const struct upgrade_lease *l, struct leases *all, struc
 
 static bool is_held(struct upgrade_lease *l, const struct leases *all)
 {
+	int64_t period_us =
+		l->options->lease_us > WATCH_MIN_US ? l->options->lease_us : WATCH_MIN_US;
+
 	return all->upgrading && !lease_watch_expired(&l->watch, (uint64_t)all->turn, all->until,
-						      l->options->lease_us, l->clock);
+						      period_us, l->clock);
 }
 
 bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err)
@@ -150,7 +154,9 @@ static bool write_lease(struct upgrade_lease *l, int64_t until, struct err *err)
 		     "UPDATE %s.leases SET holder = ?, epoch = ?, until = ?, turn = ? "
 		     "WHERE place = ? AND name = ? IF turn = ?",
 		     l->options->keyspace))
-		return false;
+		return err->code == ERR_INVALID && /* an upgrade drops the table when it finishes */
+		       err_wrap(err,
+				"another upgrade may have finished; run this one again to check");
 	if (!cql_next_row(&rows, &cell, 1) || !cql_get_bool(cell, &applied) || !applied)
 		return err_set(err, ERR_UNAVAILABLE,
 			       "another process has taken over the upgrade's lock on the keyspace; "

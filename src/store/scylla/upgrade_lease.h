@@ -22,7 +22,7 @@ struct upgrade_lease {
 };
 
 /* ERR_UNAVAILABLE, naming the holder, if a process may be active.  Waits for the lease of an
- * upgrade that was killed to expire, but for at most one lease period. */
+ * upgrade that was killed to expire, but for at most one lease period, or 30 s if that is longer. */
 bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err) MUST_CHECK;
 
 /* The same, and then takes the lease. */

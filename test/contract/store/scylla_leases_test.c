@@ -165,13 +165,13 @@ static void an_abandoned_server_lease_is_taken_after_one_period(void **state UNU
 	assert_non_null(strstr(err.text, "taken over"));
 }
 
-static void assert_live_holder_stays(int64_t holder_lease_us)
+static void assert_live_holder_stays(int64_t holder_lease_us, int64_t waiter_lease_us)
 {
 	struct upgrader holder, waiter;
 	struct err err = { 0 };
 
 	init_upgrader(&holder, ahead_wall_us, holder_lease_us);
-	init_upgrader(&waiter, waiter_wall_us, SERVER_LEASE_US);
+	init_upgrader(&waiter, waiter_wall_us, waiter_lease_us);
 	waiter.live_holder = &holder;
 	assert_true(upgrade_lease_take(&holder.lease, &err));
 	assert_false(upgrade_lease_take(&waiter.lease, &err));
@@ -181,12 +181,17 @@ static void assert_live_holder_stays(int64_t holder_lease_us)
 
 static void a_server_lease_that_is_renewed_is_not_taken(void **state UNUSED)
 {
-	assert_live_holder_stays(SERVER_LEASE_US);
+	assert_live_holder_stays(SERVER_LEASE_US, SERVER_LEASE_US);
 }
 
 static void a_holder_with_a_longer_lease_than_the_waiter_keeps_it(void **state UNUSED)
 {
-	assert_live_holder_stays(US_PER_H);
+	assert_live_holder_stays(US_PER_H, SERVER_LEASE_US);
+}
+
+static void a_waiter_with_a_very_short_lease_displaces_no_live_holder(void **state UNUSED)
+{
+	assert_live_holder_stays(US_PER_H, 2 * US_PER_S);
 }
 
 static int reset(void **state UNUSED)
@@ -226,6 +231,8 @@ int main(void)
 		cmocka_unit_test_setup(an_abandoned_server_lease_is_taken_after_one_period, reset),
 		cmocka_unit_test_setup(a_server_lease_that_is_renewed_is_not_taken, reset),
 		cmocka_unit_test_setup(a_holder_with_a_longer_lease_than_the_waiter_keeps_it,
+				       reset),
+		cmocka_unit_test_setup(a_waiter_with_a_very_short_lease_displaces_no_live_holder,
 				       reset),
 	};
 	return cmocka_run_group_tests_name("store/scylla_leases", tests, start, stop);
