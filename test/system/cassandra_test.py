@@ -92,8 +92,8 @@ class Upgrade(Nodes):
         self.assertEqual(run.returncode, code, run.stderr)
         return run.stderr
 
-    def kill_after_the_first_table(self, env=None):
-        """Its stderr is full, so it blocks when it reports that table."""
+    def start_blocked_upgrade(self, env=None):
+        """Its stderr is full, so it blocks at its first message.  Returns the process and that pipe."""
         output, errors = os.pipe()
         self.addCleanup(os.close, output)
         os.set_blocking(errors, False)
@@ -106,6 +106,10 @@ class Upgrade(Nodes):
                                                 "--scylla-slow", "0s"), stderr=errors, env=env)
         os.close(errors)
         self.addCleanup(servers.end_process, process)
+        return process, output
+
+    def kill_after_the_first_table(self, env=None):
+        process, _ = self.start_blocked_upgrade(env)
         until(lambda: self.client.ask("SELECT version FROM released.schema_version WHERE id = 100") == [[2**63 - 1]],
               "pins_by_cid is copied", 600)
         process.kill()
@@ -184,6 +188,24 @@ class UpgradeFaults(Upgrade):
         [[expiry]] = [row[1:] for row in self.client.ask("SELECT name, until FROM released.leases") if row[0] == "server"]
         self.assertGreater(expiry / 1e6, time.time() + 80000)
         self.assertIn("resuming an interrupted upgrade", self.upgrade("--scylla-lease", "2s", "--scylla-connect-timeout", "1s"))
+        self.assert_whole()
+
+    def test_a_suspended_upgrade_does_not_discard_the_copy_of_its_successor(self):
+        def expiry():
+            return dict(self.client.ask("SELECT name, until FROM released.leases"))["server"]
+
+        self.load()
+        self.kill_after_the_first_table()
+        self.client.ask("UPDATE released.leases SET holder = 'old', epoch = 7, until = 1 WHERE place = 0x01 AND name = 'instance/9'")
+        until(lambda: expiry() / 1e6 < time.time(), "the killed run's lease has expired", 60)
+        before = expiry()
+        suspended, output = self.start_blocked_upgrade()
+        until(lambda: expiry() != before, "the next run has the lease", 600)
+        self.upgrade()
+        printed = b"".join(iter(lambda: os.read(output, 65536), b""))
+        self.assertIn(b"out of date", printed)
+        self.assertIn(b"another upgrade may have finished", printed)
+        self.assertEqual(suspended.wait(), 1)
         self.assert_whole()
 
     def test_an_upgrade_after_a_rollback_keeps_nothing_of_the_new_version(self):

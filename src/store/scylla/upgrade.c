@@ -85,11 +85,13 @@ static bool stripe_owners(struct upgrade *u, struct err *err)
 	return ok;
 }
 
+/* TRUNCATE cannot be conditional, so the lease is renewed just before it. */
 static bool truncate_table(struct upgrade *u, const char *name, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
-	return cql_execute(u->db, arena_printf(mem, "TRUNCATE %s.%s", u->options->keyspace, name),
+	return upgrade_lease_confirm(&u->lease, err) &&
+	       cql_execute(u->db, arena_printf(mem, "TRUNCATE %s.%s", u->options->keyspace, name),
 			   err) &&
 	       upgrade_lease_keep(&u->lease, err);
 }
@@ -106,7 +108,8 @@ static bool discard_copy(struct upgrade *u, struct err *err)
 	log_info("the tables that an earlier upgrade attempt copied are out of date; copying them "
 		 "again");
 	for (unsigned t = 0; t < OLD_TABLES; t++)
-		if (!note_set(u->db, keyspace, NOTE_UPGRADE_COPIED + t, 0, err) ||
+		if (!upgrade_lease_keep(&u->lease, err) ||
+		    !note_set(u->db, keyspace, NOTE_UPGRADE_COPIED + t, 0, err) ||
 		    !note_set(u->db, keyspace, NOTE_UPGRADE_VERIFIED + t, 0, err))
 			return false;
 	/* After a rollback the tables that version 4 does not have hold rows too. */
