@@ -85,10 +85,10 @@ class Upgrade(Nodes):
             if statement.startswith(prefixes):
                 self.client.ask(statement)
 
-    def upgrade(self, *args, code=0):
+    def upgrade(self, *args, code=0, env=None):
         """Returns what it printed.  Alice has four pins, and so gets four stripes."""
         command = self.command("released", "schema", "upgrade", "--scylla-stripe-pins", "1", *args)
-        run = subprocess.run(command, capture_output=True, text=True, timeout=600)
+        run = subprocess.run(command, capture_output=True, text=True, timeout=600, env=env)
         self.assertEqual(run.returncode, code, run.stderr)
         return run.stderr
 
@@ -186,8 +186,22 @@ class UpgradeFaults(Upgrade):
         self.load()
         self.kill_after_the_first_table(env={**os.environ, **clock_at(time.time() + 86400)})
         [[expiry]] = [row[1:] for row in self.client.ask("SELECT name, until FROM released.leases") if row[0] == "server"]
-        self.assertGreater(expiry / 1e6, time.time() + 80000)
+        self.assertLess(expiry / 1e6, time.time() + 60, "an old server could not start for a day")
+        # The clock of the database may have been ahead too.
+        [place] = [row[0] for row in self.client.ask("SELECT place, name FROM released.leases") if row[1] == "server"]
+        self.client.ask("UPDATE released.leases SET until = ? WHERE place = ? AND name = 'server'", expiry + 86400 * 10**6, place)
         self.assertIn("resuming an interrupted upgrade", self.upgrade("--scylla-lease", "2s", "--scylla-connect-timeout", "1s"))
+        self.assert_whole()
+
+    def test_an_upgrade_with_a_wrong_clock_judges_leases_by_the_clock_of_the_database(self):
+        self.load()
+        ahead, behind = ({**os.environ, **clock_at(time.time() + skew)} for skew in (86400, -86400))
+        for name in ("instance/3", "server", "07/member"):
+            self.lease(name, 3600)
+            self.assertIn(f"(lease {name})", self.upgrade(code=1, env=ahead))
+            self.client.ask("DELETE FROM released.leases WHERE place = 0x01")
+        self.lease("instance/3", -60)
+        self.upgrade(env=behind)
         self.assert_whole()
 
     def test_a_suspended_upgrade_does_not_discard_the_copy_of_its_successor(self):

@@ -3,6 +3,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "cql/request.h"
+
 #define TEXT_MAX 4096
 
 bool raw_run(struct cql *db, struct cql_call call, const struct values *values, struct arena *mem,
@@ -29,6 +31,19 @@ bool raw_run(struct cql *db, struct cql_call call, const struct values *values, 
 	return cql_run(db, &call, mem, rows, err) ||
 	       (cql_statement_is_outdated(call.statement) &&
 		cql_prepare(db, text, &call.statement, err) && cql_run(db, &call, mem, rows, err));
+}
+
+bool raw_time(struct cql *db, int64_t *wall_us, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cql_rows rows;
+	struct slice cell;
+
+	if (!raw_run(db, (struct cql_call){ .consistency = CQL_ONE }, NULL, mem, &rows, err,
+		     "SELECT now() FROM " CQL_OWN_ROW))
+		return false;
+	return (cql_next_row(&rows, &cell, 1) && cql_get_timeuuid(cell, wall_us)) ||
+	       err_set(err, ERR_CORRUPT, "the database did not report its time");
 }
 
 /* The client reports a server's read timeout as ERR_UNAVAILABLE, because nothing was changed. */

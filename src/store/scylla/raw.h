@@ -12,5 +12,8 @@ bool raw_run(struct cql *db, struct cql_call call, const struct values *values, 
 	     struct cql_rows *rows, struct err *err, const char *format, ...) MUST_CHECK
 	PRINTF(7, 8);
 
+/* The time on the clock of a database node. */
+bool raw_time(struct cql *db, int64_t *wall_us, struct err *err) MUST_CHECK;
+
 /* Whether a read failed because the server or the client timed out. */
 bool raw_timed_out(const struct err *err);

@@ -8,13 +8,13 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
-#include "cql/request.h"
 #include "cql/token.h"
 #include "store/locks.h"
 #include "store/scylla/keyspace.h"
 #include "store/scylla/layout.h"
 #include "store/scylla/merge.h"
 #include "store/scylla/notes.h"
+#include "store/scylla/raw.h"
 #include "store/scylla/spread.h"
 #include "store/scylla/swap.h"
 #include "store/scylla/tables.h"
@@ -868,17 +868,9 @@ bool store_scylla_data_centres(const struct store_backend *store, struct arena *
 bool store_scylla_clock(const struct store_backend *store, int64_t *wall_us, struct err *err)
 {
 	const struct store_scylla *s = CONTAINER_OF(store, struct store_scylla, backend);
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct cql_call call = { .idempotent = true, .consistency = CQL_ONE };
-	struct cql_rows rows;
-	struct slice cell;
 
 	assert(store->ops == &ops);
-	if (!cql_prepare(s->db, "SELECT now() FROM " CQL_OWN_ROW, &call.statement, err) ||
-	    !cql_run(s->db, &call, mem, &rows, err))
-		return false;
-	return (cql_next_row(&rows, &cell, 1) && cql_get_timeuuid(cell, wall_us)) ||
-	       err_set(err, ERR_CORRUPT, "the database did not report its time");
+	return raw_time(s->db, wall_us, err);
 }
 
 struct cql *store_scylla_session(const struct store_backend *store)

@@ -11,10 +11,39 @@
 #define OLD_TABLES (TABLE_SETTINGS + 1) /* version 4 has the tables up to this one */
 #define COPIED_ALL INT64_MAX
 
+/* The time of the database.  Every process that holds a lease has checked its clock against it. */
+struct database_clock {
+	struct clock clock, system;
+	int64_t offset_us; /* from the monotonic clock */
+};
+
+static int64_t database_mono_us(struct clock *clock)
+{
+	return clock_mono_us(&CONTAINER_OF(clock, struct database_clock, clock)->system);
+}
+
+static int64_t database_wall_us(struct clock *clock)
+{
+	return database_mono_us(clock) +
+	       CONTAINER_OF(clock, struct database_clock, clock)->offset_us;
+}
+
+static bool database_clock_init(struct database_clock *c, struct cql *db, struct err *err)
+{
+	int64_t now;
+
+	if (!raw_time(db, &now, err))
+		return false;
+	c->clock = (struct clock){ database_wall_us, database_mono_us };
+	clock_init_system(&c->system);
+	c->offset_us = now - clock_mono_us(&c->system);
+	return true;
+}
+
 struct upgrade {
 	struct cql *db;
 	const struct upgrade_options *options;
-	struct clock clock;
+	struct database_clock time;
 	struct upgrade_lease lease;
 	struct stripe_table stripes;
 	struct upgrade_progress progress;
@@ -251,12 +280,13 @@ static bool move_rows(struct cql *db, const struct upgrade_options *options, str
 	struct upgrade u = { .db = db, .options = options };
 	bool found;
 
-	clock_init_system(&u.clock);
-	u.lease = (struct upgrade_lease){ .db = db, .options = options, .clock = &u.clock };
+	if (!database_clock_init(&u.time, db, err))
+		return false;
+	u.lease = (struct upgrade_lease){ .db = db, .options = options, .clock = &u.time.clock };
 	u.stripes = (struct stripe_table){ .db = db,
 					   .keyspace = options->keyspace,
 					   .serial = options->serial,
-					   .clock = &u.clock,
+					   .clock = &u.time.clock,
 					   .stripes = stripes };
 	/* Creating tables can take longer than the lease lasts. */
 	if (!upgrade_lease_is_free(&u.lease, err) || !tables_stage(db, options->keyspace, err) ||

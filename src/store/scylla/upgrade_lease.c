@@ -17,6 +17,7 @@
 
 struct leases { /* what the table shows */
 	int64_t others;
+	int64_t expired; /* a checksum of the unreleased leases of servers; 0 if there are none */
 	int64_t epoch, turn, until; /* of the `server` lease */
 	bool has_turn;
 	bool upgrading; /* an upgrade holds that one */
@@ -38,18 +39,23 @@ static bool refuse(struct slice name, int64_t left_us, struct err *err)
 		       SLICE_FMT(name), left_us / US_PER_S + 1);
 }
 
+static bool belongs_to_server(struct slice name)
+{
+	return slice_eq_str(name, SERVER) || (name.len == 9 && !memcmp(name.ptr + 2, "/member", 7));
+}
+
 static bool belongs_to_process(const struct upgrade_lease *l, struct slice name)
 {
 	if (slice_starts_with(name, "instance/"))
 		return !l->options->assume_stopped;
-	return slice_eq_str(name, SERVER) || (name.len == 9 && !memcmp(name.ptr + 2, "/member", 7));
+	return belongs_to_server(name);
 }
 
 static bool take_row(const struct upgrade_lease *l, const struct slice *cells, struct leases *all,
 		     struct err *err)
 {
 	int64_t state[3] = { cql_token(cells[NAME]) }, turn = 0, now = clock_wall_us(l->clock);
-	int64_t *epoch = &state[1], *until = &state[2];
+	int64_t *epoch = &state[1], *until = &state[2], checksum;
 	bool upgrading = slice_eq_str(cells[HOLDER_CELL], HOLDER);
 
 	if (!cql_get_int(cells[EPOCH], epoch) || !cql_get_int(cells[UNTIL], until) ||
@@ -58,10 +64,14 @@ static bool take_row(const struct upgrade_lease *l, const struct slice *cells, s
 			       SLICE_FMT(cells[NAME]));
 	if (*until > now && !upgrading && belongs_to_process(l, cells[NAME]))
 		return refuse(cells[NAME], *until - now, err);
+	checksum = cql_token(SLICE_OF(state, sizeof(state)));
+	if (*until != 0 && !upgrading && belongs_to_server(cells[NAME]))
+		all->expired = (all->expired ^ checksum) | 1;
 	if (!slice_eq_str(cells[NAME], SERVER))
-		all->others ^= cql_token(SLICE_OF(state, sizeof(state)));
+		all->others ^= checksum;
 	else
 		*all = (struct leases){ all->others,
+					all->expired,
 					*epoch,
 					turn,
 					*until,
@@ -89,13 +99,43 @@ static bool read_leases(const struct upgrade_lease *l, struct leases *all, struc
 	return true;
 }
 
+static int64_t watch_period_us(const struct upgrade_lease *l)
+{
+	return l->options->lease_us > WATCH_MIN_US ? l->options->lease_us : WATCH_MIN_US;
+}
+
 static bool is_held(struct upgrade_lease *l, const struct leases *all)
 {
-	int64_t period_us =
-		l->options->lease_us > WATCH_MIN_US ? l->options->lease_us : WATCH_MIN_US;
-
 	return all->upgrading && !lease_watch_expired(&l->watch, (uint64_t)all->turn, all->until,
-						      period_us, l->clock);
+						      watch_period_us(l), l->clock);
+}
+
+static bool server_may_run(struct upgrade_lease *l, const struct leases *all)
+{
+	return all->expired != 0 && !lease_watch_expired(&l->servers, (uint64_t)all->expired, 0,
+							 watch_period_us(l), l->clock);
+}
+
+/* A server's clock may be minutes behind the database's, so a live server's lease can look expired.
+ * Only a lease that nobody renews for a period is abandoned.  Updates *all. */
+static bool wait_for_servers(struct upgrade_lease *l, struct leases *all, struct err *err)
+{
+	int64_t first = all->expired;
+
+	if (server_may_run(l, all))
+		log_info("a server did not release its lease; checking for %" PRIi64
+			 " s that it has stopped",
+			 watch_period_us(l) / US_PER_S);
+	while (all->expired == first && server_may_run(l, all)) {
+		usleep(WAIT_US);
+		if (!read_leases(l, all, err))
+			return false;
+	}
+	return all->expired == first || all->expired == 0 ||
+	       err_set(err, ERR_UNAVAILABLE,
+		       "a server is using the keyspace, and its clock is behind the database's. "
+		       "Stop all "
+		       "servers and standbys first");
 }
 
 bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err)
@@ -109,6 +149,8 @@ bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err)
 	for (now = first; now.turn == first.turn && is_held(l, &now); usleep(WAIT_US))
 		if (!read_leases(l, &now, err))
 			return false;
+	if (!wait_for_servers(l, &now, err))
+		return false;
 	if (now.upgrading && now.turn != first.turn)
 		return err_set(err, ERR_UNAVAILABLE, "another `pinfold schema upgrade` is running");
 	l->others = now.others;

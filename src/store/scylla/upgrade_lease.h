@@ -18,11 +18,12 @@ struct upgrade_lease {
 	int64_t others; /* a checksum of all other leases when this one was taken; never 0 */
 	int64_t epoch, turn, renewed_at;
 	bool has_turn;
-	struct lease_watch watch; /* of the lease of an earlier upgrade */
+	struct lease_watch watch;   /* of the lease of an earlier upgrade */
+	struct lease_watch servers; /* of the leases that servers have not released */
 };
 
-/* ERR_UNAVAILABLE, naming the holder, if a process may be active.  Waits for the lease of an
- * upgrade that was killed to expire, but for at most one lease period, or 30 s if that is longer. */
+/* ERR_UNAVAILABLE, naming the holder, if a process may be active.  Watches the lease of a killed
+ * server or upgrade for at most one lease period, or 30 s if that is longer. */
 bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err) MUST_CHECK;
 
 /* The same, and then takes the lease. */

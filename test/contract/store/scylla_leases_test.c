@@ -1,4 +1,4 @@
-/* The leases of a schema change, when the holder's wall clock is a day ahead. */
+/* The leases of a schema change, when the wall clocks of their users differ. */
 #include <inttypes.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -194,9 +194,78 @@ static void a_waiter_with_a_very_short_lease_displaces_no_live_holder(void **sta
 	assert_live_holder_stays(US_PER_H, 2 * US_PER_S);
 }
 
+/* ---- the leases of an old server whose clock is behind, so that they look expired ---- */
+
+static const char *renewed_lease; /* by a live server, while the upgrade waits; may be NULL */
+
+static void write_old_lease(const char *name, int64_t until)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	execute(arena_printf(mem,
+			     "UPDATE ks.leases SET holder = 'old', epoch = 1, until = %" PRIi64
+			     " WHERE place = 0x01 AND name = '%s'",
+			     until, name));
+}
+
+static int64_t wall_us_beside_old_server(struct clock *clock)
+{
+	if (renewed_lease && elapsed_us % (SERVER_LEASE_US / 3) == 0)
+		write_old_lease(renewed_lease, correct_wall_us(clock) - 2 * US_PER_MIN);
+	return waiter_wall_us(clock);
+}
+
+static void assert_live_server_stays(const char *name)
+{
+	struct upgrader waiter;
+	struct err err = { 0 };
+
+	init_upgrader(&waiter, wall_us_beside_old_server, SERVER_LEASE_US);
+	write_old_lease(name, START_US - 3 * US_PER_MIN);
+	renewed_lease = name;
+	assert_false(upgrade_lease_take(&waiter.lease, &err));
+	assert_int_equal(err.code, ERR_UNAVAILABLE);
+	assert_non_null(strstr(err.text, "a server is using the keyspace"));
+}
+
+static void a_live_leader_whose_lease_looks_expired_is_not_displaced(void **state UNUSED)
+{
+	assert_live_server_stays("server");
+}
+
+static void a_live_member_whose_lease_looks_expired_is_not_displaced(void **state UNUSED)
+{
+	assert_live_server_stays("07/member");
+}
+
+static void the_lease_of_a_killed_server_is_watched_for_one_period(void **state UNUSED)
+{
+	struct upgrader waiter;
+	struct err err = { 0 };
+
+	init_upgrader(&waiter, waiter_wall_us, SERVER_LEASE_US);
+	write_old_lease("server", START_US - US_PER_MIN);
+	assert_true(upgrade_lease_is_free(&waiter.lease, &err));
+	assert_in_range(elapsed_us, SERVER_LEASE_US, SERVER_LEASE_US + 2 * SERVER_STEP_US);
+	assert_true(upgrade_lease_is_free(&waiter.lease, &err));
+	assert_true(elapsed_us < 2 * SERVER_LEASE_US);
+}
+
+static void a_released_lease_causes_no_wait(void **state UNUSED)
+{
+	struct upgrader waiter;
+	struct err err = { 0 };
+
+	init_upgrader(&waiter, waiter_wall_us, SERVER_LEASE_US);
+	write_old_lease("server", 0);
+	assert_true(upgrade_lease_is_free(&waiter.lease, &err));
+	assert_int_equal(elapsed_us, SERVER_STEP_US);
+}
+
 static int reset(void **state UNUSED)
 {
 	elapsed_us = 0;
+	renewed_lease = NULL;
 	execute("TRUNCATE ks.leases");
 	return 0;
 }
@@ -234,6 +303,13 @@ int main(void)
 				       reset),
 		cmocka_unit_test_setup(a_waiter_with_a_very_short_lease_displaces_no_live_holder,
 				       reset),
+		cmocka_unit_test_setup(a_live_leader_whose_lease_looks_expired_is_not_displaced,
+				       reset),
+		cmocka_unit_test_setup(a_live_member_whose_lease_looks_expired_is_not_displaced,
+				       reset),
+		cmocka_unit_test_setup(the_lease_of_a_killed_server_is_watched_for_one_period,
+				       reset),
+		cmocka_unit_test_setup(a_released_lease_causes_no_wait, reset),
 	};
 	return cmocka_run_group_tests_name("store/scylla_leases", tests, start, stop);
 }
