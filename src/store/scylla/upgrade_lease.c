@@ -80,6 +80,13 @@ static bool take_row(const struct upgrade_lease *l, const struct slice *cells, s
 	return true;
 }
 
+/* An upgrade drops the table when it finishes.  Returns false. */
+static bool explain_missing_table(struct err *err)
+{
+	return err->code == ERR_INVALID &&
+	       err_wrap(err, "another upgrade may have finished; run this one again to check");
+}
+
 /* Fails if a server or an import holds a lease. */
 static bool read_leases(const struct upgrade_lease *l, struct leases *all, struct err *err)
 {
@@ -91,7 +98,7 @@ static bool read_leases(const struct upgrade_lease *l, struct leases *all, struc
 	if (!raw_run(l->db, (struct cql_call){ 0 }, NULL, mem, &rows, err,
 		     "SELECT name, holder, epoch, until, turn FROM %s.leases",
 		     l->options->keyspace))
-		return false;
+		return explain_missing_table(err);
 	while (cql_next_row(&rows, cells, CELLS))
 		if (!take_row(l, cells, all, err))
 			return false;
@@ -110,32 +117,22 @@ static bool is_held(struct upgrade_lease *l, const struct leases *all)
 						      watch_period_us(l), l->clock);
 }
 
+/* A server's clock may be minutes behind the database's, so a live server's lease can look expired.
+ * Only a lease that nobody renews for a period is abandoned. */
 static bool server_may_run(struct upgrade_lease *l, const struct leases *all)
 {
 	return all->expired != 0 && !lease_watch_expired(&l->servers, (uint64_t)all->expired, 0,
 							 watch_period_us(l), l->clock);
 }
 
-/* A server's clock may be minutes behind the database's, so a live server's lease can look expired.
- * Only a lease that nobody renews for a period is abandoned.  Updates *all. */
-static bool wait_for_servers(struct upgrade_lease *l, struct leases *all, struct err *err)
+static bool check_not_renewed(const struct leases *first, const struct leases *now, struct err *err)
 {
-	int64_t first = all->expired;
-
-	if (server_may_run(l, all))
-		log_info("a server did not release its lease; checking for %" PRIi64
-			 " s that it has stopped",
-			 watch_period_us(l) / US_PER_S);
-	while (all->expired == first && server_may_run(l, all)) {
-		usleep(WAIT_US);
-		if (!read_leases(l, all, err))
-			return false;
-	}
-	return all->expired == first || all->expired == 0 ||
+	if (now->upgrading && now->turn != first->turn)
+		return err_set(err, ERR_UNAVAILABLE, "another `pinfold schema upgrade` is running");
+	return now->expired == first->expired || now->expired == 0 ||
 	       err_set(err, ERR_UNAVAILABLE,
 		       "a server is using the keyspace, and its clock is behind the database's. "
-		       "Stop all "
-		       "servers and standbys first");
+		       "Stop all servers and standbys first");
 }
 
 bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err)
@@ -146,13 +143,12 @@ bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err)
 		return false;
 	if (is_held(l, &first))
 		log_info("waiting for the lease of an earlier upgrade to expire");
-	for (now = first; now.turn == first.turn && is_held(l, &now); usleep(WAIT_US))
-		if (!read_leases(l, &now, err))
+	if (server_may_run(l, &first))
+		log_info("a server did not release its lease; watching it for %" PRIi64 " s",
+			 watch_period_us(l) / US_PER_S);
+	for (now = first; is_held(l, &now) || server_may_run(l, &now); usleep(WAIT_US))
+		if (!read_leases(l, &now, err) || !check_not_renewed(&first, &now, err))
 			return false;
-	if (!wait_for_servers(l, &now, err))
-		return false;
-	if (now.upgrading && now.turn != first.turn)
-		return err_set(err, ERR_UNAVAILABLE, "another `pinfold schema upgrade` is running");
 	l->others = now.others;
 	l->epoch = now.epoch + 1;
 	l->turn = now.turn;
@@ -196,9 +192,7 @@ static bool write_lease(struct upgrade_lease *l, int64_t until, struct err *err)
 		     "UPDATE %s.leases SET holder = ?, epoch = ?, until = ?, turn = ? "
 		     "WHERE place = ? AND name = ? IF turn = ?",
 		     l->options->keyspace))
-		return err->code == ERR_INVALID && /* an upgrade drops the table when it finishes */
-		       err_wrap(err,
-				"another upgrade may have finished; run this one again to check");
+		return explain_missing_table(err);
 	if (!cql_next_row(&rows, &cell, 1) || !cql_get_bool(cell, &applied) || !applied)
 		return err_set(err, ERR_UNAVAILABLE,
 			       "another process has taken over the upgrade's lock on the keyspace; "

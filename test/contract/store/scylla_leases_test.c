@@ -262,6 +262,51 @@ static void a_released_lease_causes_no_wait(void **state UNUSED)
 	assert_int_equal(elapsed_us, SERVER_STEP_US);
 }
 
+static void a_killed_server_and_a_killed_upgrade_share_one_period(void **state UNUSED)
+{
+	struct upgrader holder, waiter;
+	struct err err = { 0 };
+
+	init_upgrader(&holder, ahead_wall_us, SERVER_LEASE_US);
+	init_upgrader(&waiter, waiter_wall_us, SERVER_LEASE_US);
+	assert_true(upgrade_lease_take(&holder.lease, &err));
+	write_old_lease("07/member", START_US - US_PER_MIN);
+	assert_true(upgrade_lease_is_free(&waiter.lease, &err));
+	assert_in_range(elapsed_us, SERVER_LEASE_US, SERVER_LEASE_US + 2 * SERVER_STEP_US);
+}
+
+static int64_t wall_us_beside_another_upgrade(struct clock *clock)
+{
+	if (elapsed_us == 2 * SERVER_STEP_US)
+		execute("UPDATE ks.leases SET holder = 'schema upgrade', turn = 5, "
+			"until = 9000000000000000 WHERE place = 0x01 AND name = 'server'");
+	return waiter_wall_us(clock);
+}
+
+static void an_upgrade_that_overtakes_the_watch_is_not_called_a_server(void **state UNUSED)
+{
+	struct upgrader waiter;
+	struct err err = { 0 };
+
+	init_upgrader(&waiter, wall_us_beside_another_upgrade, SERVER_LEASE_US);
+	write_old_lease("server", START_US - US_PER_MIN);
+	write_old_lease("07/member", START_US - US_PER_MIN);
+	assert_false(upgrade_lease_is_free(&waiter.lease, &err));
+	assert_string_equal(err.text, "another `pinfold schema upgrade` is running");
+}
+
+static void a_missing_lease_table_is_explained(void **state UNUSED)
+{
+	struct upgrader waiter;
+	struct err err = { 0 };
+
+	execute("CREATE KEYSPACE finished WITH replication = " REPLICATION);
+	init_upgrader(&waiter, waiter_wall_us, SERVER_LEASE_US);
+	waiter.options.keyspace = "finished";
+	assert_false(upgrade_lease_is_free(&waiter.lease, &err));
+	assert_non_null(strstr(err.text, "another upgrade may have finished"));
+}
+
 static int reset(void **state UNUSED)
 {
 	elapsed_us = 0;
@@ -310,6 +355,11 @@ int main(void)
 		cmocka_unit_test_setup(the_lease_of_a_killed_server_is_watched_for_one_period,
 				       reset),
 		cmocka_unit_test_setup(a_released_lease_causes_no_wait, reset),
+		cmocka_unit_test_setup(a_killed_server_and_a_killed_upgrade_share_one_period,
+				       reset),
+		cmocka_unit_test_setup(an_upgrade_that_overtakes_the_watch_is_not_called_a_server,
+				       reset),
+		cmocka_unit_test_setup(a_missing_lease_table_is_explained, reset),
 	};
 	return cmocka_run_group_tests_name("store/scylla_leases", tests, start, stop);
 }
