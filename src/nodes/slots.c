@@ -11,6 +11,7 @@ TAILQ_HEAD(slot_list, slot);
 struct slots {
 	struct slot_limits limits;
 	pthread_mutex_t lock; /* of the rest, and of the private members of each slot */
+	pthread_cond_t eviction_ended;
 	struct slot_list held, waiting;
 	unsigned n_held, n_further; /* further: not the first of its owner */
 };
@@ -21,6 +22,7 @@ struct slots *slots_new(struct slot_limits limits)
 
 	slots->limits = limits;
 	pthread_mutex_init(&slots->lock, NULL);
+	pthread_cond_init(&slots->eviction_ended, NULL);
 	TAILQ_INIT(&slots->held);
 	TAILQ_INIT(&slots->waiting);
 	return slots;
@@ -31,6 +33,7 @@ void slots_free(struct slots *slots)
 	if (!slots)
 		return;
 	assert(TAILQ_EMPTY(&slots->held) && TAILQ_EMPTY(&slots->waiting));
+	pthread_cond_destroy(&slots->eviction_ended);
 	pthread_mutex_destroy(&slots->lock);
 	xfree(slots);
 }
@@ -145,6 +148,26 @@ static struct slot *find_victim(const struct slots *slots, const struct slot *sl
 	return stalled;
 }
 
+/* Releases the lock while evict() runs, because that may write to the store.  The victim stays in
+ * place meanwhile: its holder cannot get past await_eviction(). */
+static void evict(struct slots *slots, struct slot *victim)
+{
+	assert(victim->idle && !victim->evicting);
+	victim->evicting = true;
+	pass_on(slots, victim, SLOT_EVICTED);
+	pthread_mutex_unlock(&slots->lock);
+	victim->evict(victim->ctx);
+	pthread_mutex_lock(&slots->lock);
+	victim->evicting = false;
+	pthread_cond_broadcast(&slots->eviction_ended);
+}
+
+static void await_eviction(struct slots *slots, const struct slot *slot)
+{
+	while (slot->evicting)
+		pthread_cond_wait(&slots->eviction_ended, &slots->lock);
+}
+
 /* ---- these take the lock ---- */
 
 enum slot_state slots_ask(struct slots *slots, struct slot *slot)
@@ -182,10 +205,8 @@ enum slot_state slots_poll(struct slots *slots, struct slot *slot, int64_t now_u
 
 	pthread_mutex_lock(&slots->lock);
 	*unused = TAKE(slot->waker);
-	if (slot->state == SLOT_WAITING && (stalled = find_victim(slots, slot, now_us))) {
-		stalled->evict(stalled->ctx);
-		pass_on(slots, stalled, SLOT_EVICTED);
-	}
+	if (slot->state == SLOT_WAITING && (stalled = find_victim(slots, slot, now_us)))
+		evict(slots, stalled);
 	state = slot->state;
 	pthread_mutex_unlock(&slots->lock);
 	return state;
@@ -209,6 +230,7 @@ bool slots_resume(struct slots *slots, struct slot *slot, int64_t now_us)
 	bool held;
 
 	pthread_mutex_lock(&slots->lock);
+	await_eviction(slots, slot);
 	if (slot->idle)
 		slot->awaited_us += now_us - slot->idle_since;
 	slot->idle = false;
@@ -220,6 +242,7 @@ bool slots_resume(struct slots *slots, struct slot *slot, int64_t now_us)
 void slots_release(struct slots *slots, struct slot *slot)
 {
 	pthread_mutex_lock(&slots->lock);
+	await_eviction(slots, slot);
 	assert(!slot->waker);
 	if (slot->state == SLOT_HELD)
 		pass_on(slots, slot, SLOT_NONE);

@@ -29,8 +29,8 @@ enum slot_state { SLOT_NONE, SLOT_WAITING, SLOT_HELD, SLOT_EVICTED };
 struct slot { /* stays in place until it is released */
 	struct slice owner;
 	/* These run on any thread, and must not call this module. */
-	void (*wake)(void *waker); /* it is held now */
-	void (*evict)(void *ctx);  /* only while it is idle */
+	void (*wake)(void *waker); /* it is held now; must not block */
+	void (*evict)(void *ctx);  /* only while it is idle; may block */
 	void *ctx;
 
 	/* Private, and zeroed at first. */
@@ -38,6 +38,7 @@ struct slot { /* stays in place until it is released */
 	enum slot_state state;
 	void *waker;
 	bool idle;
+	bool evicting; /* another thread runs its evict() */
 	int64_t idle_since, awaited_us;
 	size_t bytes;
 };
@@ -55,17 +56,19 @@ enum slot_state slots_ask(struct slots *slots, struct slot *slot);
 void slots_watch(struct slots *slots, struct slot *slot, void *waker);
 
 /* The state of a slot that waited; call it about once a second.  It ends the watch, and sets
- * *unused to the waker if that was not woken, else to NULL. */
+ * *unused to the waker if that was not woken, else to NULL.  It may run the evict() of another
+ * slot. */
 enum slot_state slots_poll(struct slots *slots, struct slot *slot, int64_t now_us, void **unused);
 
 /* The holder has taken `bytes` from its client and waits for more. */
 void slots_idle(struct slots *slots, struct slot *slot, size_t bytes, int64_t now_us);
 
-/* The holder goes on, and is not evicted until it is idle again.  False: it was evicted. */
+/* The holder goes on, and is not evicted until it is idle again.  False: it was evicted, and
+ * its evict() has returned. */
 bool slots_resume(struct slots *slots, struct slot *slot, int64_t now_us);
 
 /* How many slots are held. */
 unsigned slots_held(struct slots *slots);
 
-/* Gives up a slot in any state. */
+/* Gives up a slot in any state.  It waits for a running evict() of that slot. */
 void slots_release(struct slots *slots, struct slot *slot);

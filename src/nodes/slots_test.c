@@ -1,7 +1,10 @@
 #include "nodes/slots.h"
 
+#include <pthread.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -123,6 +126,67 @@ static void stalled_holders_do_not_keep_others_at_one_slot(void **state UNUSED)
 	finish(&f);
 }
 
+struct slow_eviction {
+	struct fixture f;
+	pthread_t holder;
+	atomic_bool holder_started, finished;
+	bool resumed, finished_before_resume;
+};
+
+static void *resume_victim(void *arg)
+{
+	struct slow_eviction *e = arg;
+
+	atomic_store(&e->holder_started, true);
+	e->resumed = slots_resume(e->f.slots, &e->f.calls[0], SLOT_STALL_US);
+	e->finished_before_resume = atomic_load(&e->finished);
+	return NULL;
+}
+
+static void *use_other_slots(void *arg)
+{
+	struct fixture *f = arg;
+
+	slots_release(f->slots, &f->calls[1]);
+	ask(f, 3, "d");
+	return NULL;
+}
+
+/* It stands for a write to the store.  If the lock were held, the join would never return. */
+static void evict_slowly(void *arg)
+{
+	struct slow_eviction *e = arg;
+	pthread_t other;
+
+	assert_int_equal(pthread_create(&e->holder, NULL, resume_victim, e), 0);
+	while (!atomic_load(&e->holder_started))
+		sched_yield();
+	assert_int_equal(pthread_create(&other, NULL, use_other_slots, &e->f), 0);
+	pthread_join(other, NULL);
+	atomic_store(&e->finished, true);
+}
+
+static void an_eviction_delays_its_victim_and_no_other_owner(void **state UNUSED)
+{
+	for (int round = 0; round < 100; round++) {
+		struct slow_eviction e = { 0 };
+
+		start(&e.f,
+		      (struct slot_limits){
+			      .held = 2, .held_per_owner = 1, .waiting_per_owner = 1 },
+		      "abc");
+		e.f.calls[0].evict = evict_slowly;
+		e.f.calls[0].ctx = &e;
+		slots_idle(e.f.slots, &e.f.calls[0], 0, 0);
+		assert_int_equal(poll_at(&e.f, 2, SLOT_STALL_US), SLOT_HELD);
+		pthread_join(e.holder, NULL);
+		expect(&e.f, "E-HH");
+		assert_false(e.resumed);
+		assert_true(e.finished_before_resume);
+		finish(&e.f);
+	}
+}
+
 static void limits_hold_and_no_new_owner_waits_beside_a_free_slot(void **state UNUSED)
 {
 	static const char owners[] = "abcdefgh";
@@ -160,6 +224,7 @@ int main(void)
 		cmocka_unit_test(owners_take_turns),
 		cmocka_unit_test(only_a_stalled_holder_is_evicted_and_only_for_a_new_owner),
 		cmocka_unit_test(stalled_holders_do_not_keep_others_at_one_slot),
+		cmocka_unit_test(an_eviction_delays_its_victim_and_no_other_owner),
 		cmocka_unit_test(limits_hold_and_no_new_owner_waits_beside_a_free_slot),
 	};
 	return cmocka_run_group_tests_name("nodes/slots", tests, NULL, NULL);
