@@ -25,9 +25,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		struct http_response res = { 0 };
 
 		assert(head.len <= size);
-		gateway_reply_head(
-			&head, &(struct gateway_target){ .is_name = true, .root = SLICE_LIT("a") },
-			"Qm", mem, &res);
+		(void)gateway_head_root(&head,
+					&(struct cid){ .len = 4, .bytes = { 1, CODEC_RAW } });
+		gateway_reply_head(&head,
+				   &(struct gateway_target){ .is_name = true,
+							     .root = SLICE_LIT("a.org") },
+				   "Qm", mem, &res);
 		assert(slice_count(buf_slice(&res.headers), '\n') <= head.n_headers + 1);
 		http_response_clear(&res);
 	}

@@ -114,19 +114,24 @@ static bool ask_guarded(struct forward *f, const struct forward_request *r, stru
 /* Kubo takes the root from the path if it does not treat the Host header as a subdomain. */
 static bool check_root(const struct forward *f, const struct forward_request *r, struct err *err)
 {
-	const struct slice *served = gateway_head_get(&f->head, "X-Ipfs-Path");
-	struct slice rest;
+	enum gateway_root served;
+	struct cid root;
 
-	if (!served)
-		return r->head || f->head.status / 100 != 2 ||
-		       err_set(err, ERR_UNAVAILABLE,
-			       "the server at its gateway's address is not Kubo");
-	rest = *served;
-	return (slice_cut(&rest, '/').len == 0 && slice_eq_str(slice_cut(&rest, '/'), "ipfs") &&
-		slice_eq_str(slice_cut(&rest, '/'), r->root)) ||
-	       err_set(err, ERR_UNAVAILABLE,
-		       "its gateway answered for another root; it must get the Host header "
-		       "unchanged, and have localhost in Gateway.PublicGateways");
+	if (!cid_parse(slice_str(r->root), &root, NULL, err))
+		return false;
+	served = gateway_head_root(&f->head, &root);
+	if (served == GATEWAY_ROOT_OTHER)
+		return err_set(err, ERR_UNAVAILABLE,
+			       "its gateway answered for another root; it must get the Host header "
+			       "unchanged, and have localhost in Gateway.PublicGateways");
+	if (served == GATEWAY_ROOT_SAME)
+		return true;
+	/* Kubo names no root in some errors, and in a HEAD reply to only-if-cached. */
+	if (r->head || f->head.status / 100 != 2)
+		return true;
+	return err_set(err, ERR_UNAVAILABLE,
+		       "the server at its gateway's address is not Kubo: its reply has neither "
+		       "Ipfs-Uri nor X-Ipfs-Path");
 }
 
 static bool ask_holder(struct forward *f, const struct forward_request *r, struct arena *mem,

@@ -136,3 +136,45 @@ const struct slice *gateway_head_get(const struct gateway_head *head, const char
 	}
 	return NULL;
 }
+
+/* ---- the root of a reply ---- */
+
+/* Whether `value` is `prefix` and that CID, followed by `separator` or nothing. */
+static bool names_root(struct slice value, const char *prefix, uint8_t separator,
+		       const struct cid *expected)
+{
+	struct slice rest;
+	struct err ignored;
+	struct cid cid;
+
+	if (!slice_starts_with(value, prefix))
+		return false;
+	rest = SLICE_OF(value.ptr + strlen(prefix), value.len - strlen(prefix));
+	if (!cid_parse(slice_cut(&rest, separator), &cid, NULL, &ignored))
+		return false;
+	return cid_codec(&cid) == cid_codec(expected) &&
+	       slice_eq(cid_multihash(&cid), cid_multihash(expected));
+}
+
+enum gateway_root gateway_head_root(const struct gateway_head *head, const struct cid *expected)
+{
+	static const struct {
+		const char *header, *prefix;
+		uint8_t separator;
+	} sources[] = {
+		{ .header = "Ipfs-Uri", .prefix = "ipfs://", .separator = '/' },
+		{ .header = "X-Ipfs-Path", .prefix = "/ipfs/", .separator = '/' },
+		{ .header = "X-Ipfs-Roots", .prefix = "", .separator = ',' },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(sources); i++) {
+		const struct slice *value = gateway_head_get(head, sources[i].header);
+
+		if (!value)
+			continue;
+		return names_root(*value, sources[i].prefix, sources[i].separator, expected)
+			       ? GATEWAY_ROOT_SAME
+			       : GATEWAY_ROOT_OTHER;
+	}
+	return GATEWAY_ROOT_UNSTATED;
+}

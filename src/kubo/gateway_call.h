@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "model/cid.h"
 #include "net/http.h"
 
 #define GATEWAY_HEAD_MAX ((size_t)96 << 10)
@@ -36,3 +37,14 @@ bool gateway_head_parse(struct slice reply, struct arena *mem, struct gateway_he
 
 /* The value of its first header of that name, or NULL. */
 const struct slice *gateway_head_get(const struct gateway_head *head, const char *name);
+
+enum gateway_root {
+	GATEWAY_ROOT_UNSTATED,
+	GATEWAY_ROOT_SAME, /* in either CID version and any base */
+	GATEWAY_ROOT_OTHER,
+};
+
+/* Compares the root that a reply was served from with `expected`.  Kubo states it in Ipfs-Uri since
+ * 0.43.1, and in X-Ipfs-Path before.  It omits an Ipfs-Uri of more than 8 KiB; X-Ipfs-Roots is then
+ * used. */
+enum gateway_root gateway_head_root(const struct gateway_head *head, const struct cid *expected);

@@ -68,12 +68,56 @@ static void refuses_a_malformed_head(void **state UNUSED)
 		assert_false(gateway_head_parse(slice_str(heads[i]), mem, &head, &err));
 }
 
+#define ROOT_V0  "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"
+#define ROOT_V1  "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
+#define ROOT_RAW "bafkreiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
+#define OTHER    "bafkqaaa"
+
+static void finds_the_root_in_the_header_of_any_kubo(void **state UNUSED)
+{
+	static const struct {
+		const char *headers;
+		enum gateway_root want;
+	} rows[] = {
+		{ "Ipfs-Uri: ipfs://" ROOT_V1, GATEWAY_ROOT_SAME },
+		{ "ipfs-uri: ipfs://" ROOT_V1 "/a%20b/", GATEWAY_ROOT_SAME },
+		{ "X-Ipfs-Path: /ipfs/" ROOT_V0 "/a b", GATEWAY_ROOT_SAME },
+		{ "X-Ipfs-Path: /ipfs/" ROOT_V1, GATEWAY_ROOT_SAME },
+		{ "X-Ipfs-Roots: " ROOT_V0 "," OTHER, GATEWAY_ROOT_SAME },
+		{ "Ipfs-Uri: ipfs://" OTHER "/" ROOT_V1, GATEWAY_ROOT_OTHER },
+		{ "Ipfs-Uri: ipfs://" ROOT_RAW, GATEWAY_ROOT_OTHER },
+		{ "Ipfs-Uri: ipfs://" ROOT_V1 "a", GATEWAY_ROOT_OTHER },
+		{ "Ipfs-Uri: ipns://" ROOT_V1, GATEWAY_ROOT_OTHER },
+		{ "Ipfs-Uri: ipfs://", GATEWAY_ROOT_OTHER },
+		{ "Ipfs-Uri:", GATEWAY_ROOT_OTHER },
+		{ "X-Ipfs-Path: /ipfs/" OTHER, GATEWAY_ROOT_OTHER },
+		{ "X-Ipfs-Roots: " OTHER "," ROOT_V0, GATEWAY_ROOT_OTHER },
+		{ "X-Ipfs-Roots: " ROOT_V0 "\r\nIpfs-Uri: ipns://a.org", GATEWAY_ROOT_OTHER },
+		{ "Server: nginx", GATEWAY_ROOT_UNSTATED },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct gateway_head head;
+	struct err err;
+	struct cid root;
+
+	assert_true(cid_parse(SLICE_LIT(ROOT_V0), &root, NULL, &err));
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		const char *reply =
+			arena_printf(mem, "HTTP/1.1 200 OK\r\n%s\r\n\r\n", rows[i].headers);
+
+		assert_true(gateway_head_parse(slice_str(reply), mem, &head, &err));
+		if (gateway_head_root(&head, &root) != rows[i].want)
+			fail_msg("%s", rows[i].headers);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(finds_the_address),
 		cmocka_unit_test(reads_a_head_once_it_is_complete),
 		cmocka_unit_test(refuses_a_malformed_head),
+		cmocka_unit_test(finds_the_root_in_the_header_of_any_kubo),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

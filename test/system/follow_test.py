@@ -125,6 +125,8 @@ class Names(Following):
         until(lambda: get("/ipns/Site.Example").body == SITE, "the domain is served")
         self.assertEqual(get("/ipns/site.example", "gw.test").headers["Location"], "//site-example.ipns.gw.test/")
         self.assertEqual(get("/", "site-example.ipns.gw.test").body, SITE)
+        self.assertEqual(get("/ipns/Site.Example").headers["Ipfs-Uri"], "ipns://site.example")
+        self.assertEqual(get("/", "site-example.ipns.gw.test").headers["Ipfs-Uri"], "ipns://site.example/")
 
         self.publish(name, self.put(b"first"))
         self.follow(p, name, "--wait")

@@ -6,10 +6,12 @@ import http.client
 import http.server
 import json
 import os
+import pathlib
 import signal
 import socket
 import subprocess
 import threading
+from unittest import mock
 
 import servers
 from servers import until
@@ -138,6 +140,15 @@ class Serving(Gateway):
         v0 = self.local.ipfs("cid", "format", "-v", "0", "-b", "base58btc", pin["cid"]).strip()
         self.assertEqual([self.ask(f"/ipfs/{cid}").body for cid in (v0, pin["cid"])], [b"as v1"] * 2)
 
+    def test_a_path_that_is_too_long_for_ipfs_uri_is_served(self):
+        site, name = self.fresh(), "+" * 250
+        site.joinpath(*[name] * 12).mkdir(parents=True)
+        site.joinpath(*[name] * 12, "file").write_text("deep")
+        path = f"/ipfs/{self.add(site, '--zone', 'local')['cid']}{f'/{name}' * 12}/file"
+        reply = self.ask(path)
+        self.assertEqual((reply.status, reply.body, reply.headers["Ipfs-Uri"]), (200, b"deep", None))
+        self.assertEqual([self.ask(f"{path}?format={form}").status for form in ("raw", "car")], [200, 200])
+
     def test_a_direct_pin_publishes_only_its_block(self):
         cid = self.local.ipfs("add", "-rQ", "--pin=false", "--chunker=size-99999", str(self.site)).strip()
         pin = json.loads(
@@ -204,6 +215,20 @@ class Serving(Gateway):
         other.command += ["--gateway-listen", f"127.0.0.2:{other.port}"]
         ended = subprocess.run(other.command, env=other.env(key=False), capture_output=True, text=True, timeout=120)
         self.assertIn("must not share a port", ended.stderr)
+
+
+class OlderKubo(Serving):
+    """Kubo before 0.43.1 sends X-Ipfs-Path instead of Ipfs-Uri."""
+
+    @classmethod
+    def setUpClass(cls):
+        with mock.patch.dict(os.environ, KUBO_VERSION="v0.42.0", KUBO_EXACT="1"):
+            super().setUpClass()
+
+    def test_the_reply_has_the_older_header(self):
+        path = f"/ipfs/{self.add(self.file(b'older'))['cid']}"
+        reply = self.ask(path)
+        self.assertEqual((reply.body, reply.headers["X-Ipfs-Path"], reply.headers["Ipfs-Uri"]), (b"older", path, None))
 
 
 class Faults(Gateway):
@@ -290,6 +315,20 @@ class Faults(Gateway):
         for reply in replies:
             self.assertRaises((http.client.IncompleteRead, ConnectionResetError), reply.read)
         self.assertEqual(self.ask(path).status, 502)
+
+    def test_a_car_that_lacks_a_block_does_not_look_whole(self):
+        """Kubo ends it with a text that is not a block."""
+        cid = self.add(self.file(os.urandom(BIG)), "--zone", "local", "--cid-version", "1")["cid"]
+        block = self.local.rpc("block/get", arg=self.local.ipfs("refs", cid).split()[-1]).body
+        for file in pathlib.Path(self.kubos.dir).glob(f"node{self.local.n}/blocks/*/*.data"):
+            if file.read_bytes() == block:
+                file.unlink()
+        self.local.ipfs("config", "--json", "Gateway.NoFetch", "true")
+        self.local.kill()
+        self.revive(self.local)
+        self.deny(servers.cid_of("so that the CAR is screened"))
+        with self.assertRaises((http.client.IncompleteRead, ConnectionResetError)):
+            self.ask(f"/ipfs/{cid}?format=car")
 
     def test_a_stop_finishes_a_reply_through_a_remote_worker(self):
         data = os.urandom(BIG)

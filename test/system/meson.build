@@ -159,6 +159,7 @@ foreach name, t : {
   'download': ['download_test.py', ['Basics'], ['once']],
   'download_faults': ['download_test.py', ['Faults'], ['once', 'full']],
   'gateway': ['gateway_test.py', ['Serving', 'Configured'], ['once']],
+  'gateway_older_kubo': ['gateway_test.py', ['OlderKubo'], ['once', 'full']],
   'gateway_faults': ['gateway_test.py', ['Faults', 'Busy'], ['once', 'full']],
   'gateway_browser': ['gateway_browser_test.py', [], ['once', 'full']],
 }

@@ -4,6 +4,7 @@
 
 #include "content/dag_path.h"
 #include "content/published.h"
+#include "model/ipns.h"
 #include "net/url.h"
 
 #define NAME_CACHE_CONTROL "public, max-age=60"
@@ -188,6 +189,21 @@ static struct slice below_name(struct slice value, const char *root, struct slic
 				      SLICE_FMT(SLICE_OF(value.ptr + n, value.len - n))));
 }
 
+/* An Ipfs-Uri has the canonical spelling of its root, whichever one the request had. */
+static struct slice uri_below_name(struct slice uri, struct slice name, struct arena *mem)
+{
+	struct ipns_name canonical;
+	struct err ignored;
+	size_t path_at = strlen("ipfs://");
+
+	if (!slice_starts_with(uri, "ipfs://") || !ipns_name_parse(name, &canonical, &ignored))
+		return uri;
+	while (path_at < uri.len && uri.ptr[path_at] != '/')
+		path_at++;
+	return slice_str(arena_printf(mem, "ipns://%s%.*s", canonical.text,
+				      SLICE_FMT(SLICE_OF(uri.ptr + path_at, uri.len - path_at))));
+}
+
 void gateway_reply_head(const struct gateway_head *head, const struct gateway_target *target,
 			const char *root, struct arena *mem, struct http_response *res)
 {
@@ -207,6 +223,8 @@ void gateway_reply_head(const struct gateway_head *head, const struct gateway_ta
 			continue;
 		if (target->is_name && is_among(name, with_path, ARRAY_LEN(with_path)))
 			value = below_name(value, root, target->root, mem);
+		if (target->is_name && http_name_is(name, "Ipfs-Uri"))
+			value = uri_below_name(value, target->root, mem);
 		http_response_header(res, (const char *)arena_copy(mem, name).ptr, value);
 	}
 	if (target->is_name)

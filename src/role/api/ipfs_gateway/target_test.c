@@ -80,12 +80,46 @@ static void a_reply_for_a_name_stays_below_it_and_expires(void **state UNUSED)
 	http_response_clear(&res);
 }
 
+static void the_content_path_of_a_reply_is_below_the_name(void **state UNUSED)
+{
+	static const struct {
+		const char *name, *from_node, *to_client;
+	} rows[] = {
+		{ "a.org", "X-Ipfs-Path: /ipfs/Qm/a b", "X-Ipfs-Path: /ipns/a.org/a b" },
+		{ "a.org", "Ipfs-Uri: ipfs://bafy", "Ipfs-Uri: ipns://a.org" },
+		{ "A.Org", "Ipfs-Uri: ipfs://bafy/a%20b/", "Ipfs-Uri: ipns://a.org/a%20b/" },
+		{ NULL, "Ipfs-Uri: ipfs://bafy/a", "Ipfs-Uri: ipfs://bafy/a" },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		const struct gateway_target target = {
+			.is_name = rows[i].name != NULL,
+			.root = slice_str(rows[i].name ? rows[i].name : "Qm"),
+		};
+		const char *reply =
+			arena_printf(mem, "HTTP/1.1 200 OK\r\n%s\r\n\r\n", rows[i].from_node);
+		struct http_response res = { 0 };
+		struct gateway_head head;
+		struct slice headers;
+		struct err err;
+
+		assert_true(gateway_head_parse(slice_str(reply), mem, &head, &err));
+		gateway_reply_head(&head, &target, "Qm", mem, &res);
+		headers = buf_slice(&res.headers);
+		assert_string_equal((const char *)arena_copy(mem, slice_cut(&headers, '\r')).ptr,
+				    rows[i].to_client);
+		http_response_clear(&res);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(finds_the_root_and_its_path),
 		cmocka_unit_test(makes_labels),
 		cmocka_unit_test(a_reply_for_a_name_stays_below_it_and_expires),
+		cmocka_unit_test(the_content_path_of_a_reply_is_below_the_name),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
