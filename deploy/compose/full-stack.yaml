@@ -80,7 +80,7 @@ services:
       kubo: {condition: service_started}
 
   kubo:
-    image: ipfs/kubo:v0.42.0
+    image: ipfs/kubo:v0.43.1
     ports: ["4001:4001", "4001:4001/udp"]
     volumes: ["kubo:/data/ipfs"]
     networks: [kubo]

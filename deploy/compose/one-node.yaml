@@ -23,7 +23,7 @@ services:
 
   # Do not publish port 5001: the RPC API has no authentication.
   kubo:
-    image: ipfs/kubo:v0.42.0
+    image: ipfs/kubo:v0.43.1
     ports: ["4001:4001", "4001:4001/udp"]
     volumes: ["kubo:/data/ipfs"]
     restart: unless-stopped
