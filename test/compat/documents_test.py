@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Today's program continues from the documents, usage events and audit chains that history.py left in a release.
 
-usage: documents_test.py RocksDb|SimulatedScylla|Cassandra
+usage: documents_test.py RocksDb|SimulatedScylla|Cassandra, with the prefix Third for the release eafb001b
 """
 
 import datetime
@@ -19,7 +19,7 @@ import standardwebhooks
 from distributed import flags
 from identity import records, totp
 from payments import Receiver, ask, await_payment, clock_at, invoice_of, noon, restart_at
-from released import KEYSPACE, SECOND
+from released import KEYSPACE, SECOND, THIRD
 from servers import cid_of, until
 
 OUR_CLIENT = pathlib.Path(os.environ.get("OUR_CLIENT", servers.ROOT / "build/test/lib/our_client"))
@@ -29,31 +29,33 @@ DOCUMENT_KINDS = os.environ.get("DOCUMENT_KINDS", servers.ROOT / "build/test/com
 class Documents:
     """For a class with `store`, stored_kinds() and load(), which gives a server on a fresh copy of the store."""
 
+    release = SECOND
+    audit_records_above, audit_horizon = 50, "^2025-"
     replay_reason = "the nonce was used before"
     unmetered_s = 0  # at most, while the pins moved to this store
 
     def setUp(self):
-        self.state = SECOND.state(self.store)
+        self.state = self.release.state(self.store)
         self.acme = self.state["keys"]["acme"]
         self.p = self.load(self.dir / self._testMethodName)
         self.addCleanup(self.p.kill)
 
     def recorded(self, owner, path):
-        calls = SECOND.recorded(self.store)
+        calls = self.release.recorded(self.store)
         [reply] = [c["reply"] for c in calls if c["headers"] == {"Pinfold-Owner": owner} and c["path"] == path]
         return reply
 
     def test_the_replies_are_the_same_and_the_audit_chains_verify(self):
-        self.assertEqual(set(self.stored_kinds()), history.KINDS)
+        self.assertEqual(set(self.stored_kinds()), history.KINDS[self.release.commit])
         p = self.p.start()
-        SECOND.assert_same_replies(self, p, self.store)
+        self.release.assert_same_replies(self, p, self.store)
         old = len(records(p, "--since", "2026-09-01T00:00:00Z"))
-        self.assertGreater(old, 50)
+        self.assertGreater(old, self.audit_records_above)
         p.pin(cid_of("new"))
         report = json.loads(p.cli("audit", "verify", "--json").stdout)
         self.assertEqual(report["problems"], [])
         self.assertGreater(report["records"], old)
-        self.assertRegex(report["expired_before"], "^2025-")
+        self.assertRegex(report["expired_before"], self.audit_horizon)
 
         p.stop()
         (p.dir.parent / "secrets.json").write_text(json.dumps(self.state["secrets"] | {"audit_key_1": "b" * 32}))
@@ -168,7 +170,7 @@ class RocksDb(Later, servers.Story):
         """It has no clock of its own."""
 
     def load(self, directory):
-        return SECOND.unpack(directory)
+        return self.release.unpack(directory)
 
     def stored_kinds(self):
         return subprocess.check_output([DOCUMENT_KINDS, self.p.dir / "store"], text=True).split()
@@ -180,12 +182,19 @@ class Keyspace:
     def load_into(self, directory, host, port):
         self.client = client = servers.Referee(OUR_CLIENT, [host], port)
         self.addCleanup(client.stop)
-        for statement in SECOND.statements():
+        for statement in self.release.statements():
             client.ask(statement)
-        database = {"scylla_hosts": host, "scylla_port": str(port), "scylla_keyspace": KEYSPACE}
-        p = SECOND.server(directory, "cql", store="scylla", **database)
+        self.database = database = {"scylla_hosts": host, "scylla_port": str(port), "scylla_keyspace": KEYSPACE}
+        p = self.release.server(directory, "cql", store="scylla", **database)
         p.cli("schema", "upgrade", "--data", str(p.dir), *flags(database), **clock_at(self.state["time"]))
         return p
+
+    def test_the_replies_are_the_same_after_the_upgrade_is_finished(self):
+        p, clock = self.p, clock_at(self.state["time"])
+        options = ["--data", str(p.dir), *flags(self.database)]
+        p.cli("schema", "upgrade", "--finish", "--assume-stopped", *options, **clock)
+        self.assertNotIn("--finish", p.cli("schema", "upgrade", *options, **clock).stderr)
+        self.release.assert_same_replies(self, p.start(), self.store)
 
     def stored_kinds(self):
         return [kind for [kind] in self.client.ask(f"SELECT kind FROM {KEYSPACE}.documents_v5")]
@@ -207,6 +216,32 @@ class Cassandra(Keyspace, Documents, servers.Story):
         cassandra = released.cassandra_at(directory, self.state["time"])
         self.addCleanup(cassandra.stop)
         return self.load_into(directory, cassandra.hosts[0], 9042)
+
+
+class Third:
+    release = THIRD
+    audit_records_above, audit_horizon = 40, "^2026-09-29"  # retention has deleted the first day
+
+    def test_opt_outs_of_the_gateway_still_apply(self):
+        port = servers.free_port()
+        self.p.command += flags({"gateway_listen": f"127.0.0.1:{port}"})
+        self.p.start()
+        # Only bob has the pin of 11.  No node answers, so content that is published gives 502.
+        names = ("private", "edited", 11, "held")
+        statuses = [servers.ask(port, "GET", f"/ipfs/{cid_of(name)}").status for name in names]
+        self.assertEqual(statuses, [404, 404, 404, 502])
+
+
+class ThirdRocksDb(Third, RocksDb):
+    pass
+
+
+class ThirdSimulatedScylla(Third, SimulatedScylla):
+    pass
+
+
+class ThirdCassandra(Third, Cassandra):
+    pass
 
 
 if __name__ == "__main__":

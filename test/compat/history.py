@@ -1,4 +1,4 @@
-"""Five weeks in the life of a server, which leave every kind of document, usage events, invoices and audit chains."""
+"""Five weeks in the life of a server, which leave documents, usage events, invoices and audit chains."""
 
 import datetime
 import json
@@ -11,11 +11,16 @@ from identity import Issuer, totp
 from payments import ask, await_payment, issue, noon, restart_at
 from servers import cid_of, until
 
-KINDS = set(
+SECOND_KINDS = set(
     """audit audit_key billing_account billing_events closed_month cluster_fill evm_transfer grant member metering
     nonce open_invoice opening_balance owner_price policy price session sign_in_link storage_usage
     storage_usage_cursor totp webhook webhook_expiry webhook_queue worker""".split()
 )
+THIRD_KINDS = SECOND_KINDS | set(
+    """audit_erasure default_owner evm_payer evm_scan follow follow_schedule gateway_opt_out holds scrub seller serial
+    serial_counter usage_balance""".split()
+)
+KINDS = {"430903fe": SECOND_KINDS, "eafb001b": THIRD_KINDS}
 START = noon("2026-09-28")
 OWNERS = ("admin", "alice", "bob", "acme", "debtor", "card", "chain-a", "chain-b", "erased", "imported")
 TOKEN, SHOP, PAYER = (f"0x{digit * 40}" for digit in "789")
@@ -27,6 +32,7 @@ REMOTE_PEER = servers.peer_id("remote")
 DAILY_USAGE = "/v1/usage/daily?from=2026-09-27&to=2026-10-31"
 OPTIONS = {
     "audit_level": "changes",
+    "audit_retention": "30d",
     "auth_session_ttl": "7d",
     "auth_wallet_url": "https://pins.example.com",
     "auth_wallet_register_role": "pinner",
@@ -111,7 +117,7 @@ class History:
     def advance(self, day):
         self.p.stop()
         self.move_database(noon(day))
-        restart_at(self.p, noon(day))
+        restart_at(self.p, noon(day)).cli("clock", "confirm", "--force")
 
     def write(self, fill, store_options):
         """`fill` creates the pins and returns the API keys by owner.  Returns the state for Release.state()."""
@@ -136,6 +142,7 @@ class History:
         self.advance("2026-11-01")
         until(lambda: len(ask(p, "invoice", "ls", owner="alice")) == 2, "October is invoiced")
         self.pay_through_providers()
+        self.use_pin_settings()
         self.send_webhooks()
         self.bind_worker()
         p.cli("policy", "set", "-", "--owner", "acme", stdin=json.dumps(POLICY))
@@ -145,6 +152,7 @@ class History:
         return self.state
 
     def set_prices(self):
+        self.p.cli("seller", "set", "--name", "Example", "--tax-id", "DE123456789")
         token = ("--currency", "FIL", "--decimals", "18")
         default = ("price", "set", "default", *token, "--due-days", "365")
         self.p.cli(*default, "--effective", "2026-09-01", "--tier", "1=7", "--rate", "3", "--fill", "0=1.5")
@@ -206,6 +214,18 @@ class History:
         log = until(lambda: [e for e in ask(p, "webhook", "log", hook["id"]) if e["result"] == "retrying"], "it fails")
         self.state["webhook"] = {"id": hook["id"], "secret": hook["secret"], "undelivered": log[0]["id"]}
 
+    def use_pin_settings(self):
+        """The gateway opt-out of a pin and of an owner, a pin with several revisions, and a followed name."""
+        p, as_acme = self.p, ("--owner", "acme")
+        private = (cid_of("private"), "--replicas", "1", "--gateway", "off", "--meta", "k=v")
+        p.cli("pin", "add", *private, "--wait", *as_acme)
+        edited = self.pin("edited", self.state["keys"]["acme"], tags=["a"])
+        for change in (("--name", "renamed"), ("--expires", "2100-01-01T00:00:00Z"), ("--gateway", "off")):
+            p.cli("pin", "update", edited, *change, *as_acme)
+        p.cli("owner", "set", "bob", "--gateway", "off")
+        p.cli("follow", "add", "site.example", "--every", "24h", "--tag", "web", "--gateway", "off", *as_acme)
+        until(lambda: "checked" in ask(p, "follow", "ls")[0], "the name was checked")
+
     def bind_worker(self):
         self.state["worker_key"] = self.p.owner_key("ops", "worker")
         worker = start_worker(self.p, "worker", self.state["worker_key"], servers.FakeKubo("--id", REMOTE_PEER))
@@ -232,6 +252,7 @@ def calls(p, state):
     end = datetime.datetime.fromtimestamp(state["time"] - 1, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     paths = [
         "/v1/prices",
+        "/v1/billing/seller",
         "/v1/members?all_owners=true",
         f"/v1/audit?all_owners=true&limit=1000&since=2026-09-01T00:00:00Z&until={end}",
     ]
@@ -242,7 +263,7 @@ def calls(p, state):
         paths = ["/v1/account", "/v1/invoices", "/v1/usage/check", DAILY_USAGE]
         paths += [f"/v1/invoices/{invoice['number']}" for invoice in ask(p, "invoice", "ls", owner=owner)]
         if owner == "acme":
-            paths += ["/v1/pins", "/v1/policy", "/v1/sessions", "/v1/members", "/v1/webhooks"]
+            paths += ["/v1/pins", "/v1/policy", "/v1/sessions", "/v1/members", "/v1/webhooks", "/v1/follows"]
             paths += [f"/v1/webhooks/{state['webhook']['id']}/log"]
         found += [(p.key, headers, path) for path in paths]
     return found

@@ -9,6 +9,9 @@ foreach name, t : {
   'rocksdb': ['RocksDb', ['contract', 'no-tsan']],
   'scylla': ['SimulatedScylla', ['contract', 'cql', 'once']],
   'cassandra': ['Cassandra', ['system', 'once', 'full']],
+  'eafb001b_rocksdb': ['ThirdRocksDb', ['system', 'once']],
+  'eafb001b_scylla': ['ThirdSimulatedScylla', ['contract', 'cql', 'once']],
+  'eafb001b_cassandra': ['ThirdCassandra', ['system', 'once', 'full']],
 }
   test('compat/documents_' + name, test_python, args: [files('documents_test.py'), t[0]],
     depends: [pinfold, fake_kubo_server, skew_clock, our_client, document_kinds], env: compat_env,

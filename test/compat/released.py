@@ -116,4 +116,5 @@ def idle_server(directory, state, **options):
 
 FIRST = Release("3bd99b8")
 SECOND = Release("430903fe")
-ALL = [FIRST, SECOND]
+THIRD = Release("eafb001b")
+ALL = [FIRST, SECOND, THIRD]
