@@ -115,15 +115,6 @@ class State(servers.Story):
         env = os.environ | {"PINFOLD_TEST_SCYLLADB": json.dumps(database(self))}
         self.assertEqual(subprocess.run([GO, "test", "-race", "-count=1", "./state/..."], env=env).returncode, 0)
 
-    def test_consensus_tests_pass(self):
-        """Without the race detector, for which all of ipfs-cluster would have to be compiled again."""
-        self.assertEqual(subprocess.run([GO, "test", "-count=1", "./consensus/..."]).returncode, 0)
-
-    def test_gofmt_and_vet_find_nothing(self):
-        goroot = subprocess.check_output([GO, "env", "GOROOT"], text=True).strip()
-        self.assertEqual(subprocess.check_output([f"{goroot}/bin/gofmt", "-l", servers.ROOT / "go"]), b"")
-        self.assertEqual(subprocess.run([GO, "vet", "./..."]).returncode, 0)
-
 
 class Peers(servers.Story):
     def load_until_killed(self, peer):

@@ -216,6 +216,8 @@ test('system/kill9_200', find_program('python3'), args: [files('kill9_test.py'),
 if meson.project_build_root() == meson.project_source_root() / 'build' # where the README says it is
   test('quick_start', find_program('quick_start_test.py'), args: meson.project_source_root(),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 1500)
+  test('system/go_checks', find_program('python3'), args: files('go_checks_test.py'),
+    depends: libpinfold, env: servers_env, suite: ['system', 'once'], timeout: 900)
   test('system/install', find_program('python3'), args: files('install_test.py'),
     depends: [pinfold, libpinfold_static], env: servers_env, suite: 'system', timeout: 300)
 endif

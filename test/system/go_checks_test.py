@@ -1,0 +1,34 @@
+"""The checks of go/ that need no database."""
+
+import os
+import shutil
+import subprocess
+
+import servers
+
+GO = servers.ROOT / "tools/go"
+
+
+class Checks(servers.Story):
+    def test_gofmt_and_vet_find_nothing(self) -> None:
+        goroot = subprocess.check_output([GO, "env", "GOROOT"], text=True).strip()
+        self.assertEqual(subprocess.check_output([f"{goroot}/bin/gofmt", "-l", servers.ROOT / "go"]), b"")
+        self.assertEqual(subprocess.run([GO, "vet", "./..."]).returncode, 0)
+
+    def test_consensus_tests_pass(self) -> None:
+        """Without the race detector, for which all of ipfs-cluster would have to be compiled again."""
+        self.assertEqual(subprocess.run([GO, "test", "-count=1", "./consensus/..."]).returncode, 0)
+
+    def test_vet_works_after_the_clone_that_filled_the_cache_is_gone(self) -> None:
+        first, second = self.dir / "first", self.dir / "second"
+        (first / "go").mkdir(parents=True)
+        (first / "go/go.mod").write_text("module pinfold/go\n\ngo 1.26\n")
+        (first / "go/call.go").write_text(f'package call\n\nimport "C"\n\nvar n C.int // {os.urandom(8).hex()}\n')
+        shutil.copytree(GO.parent, first / "tools")
+        subprocess.run([first / "tools/go", "build", "./..."], check=True)
+        first.rename(second)
+        self.assertEqual(subprocess.run([second / "tools/go", "vet", "./..."]).returncode, 0)
+
+
+if __name__ == "__main__":
+    servers.main()
