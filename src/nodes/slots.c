@@ -5,14 +5,20 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/map.h"
 
 TAILQ_HEAD(slot_list, slot);
+
+struct slot_share { /* of an owner that holds or awaits a slot */
+	unsigned held, waiting;
+};
 
 struct slots {
 	struct slot_limits limits;
 	pthread_mutex_t lock; /* of the rest, and of the private members of each slot */
 	pthread_cond_t eviction_ended;
 	struct slot_list held, waiting;
+	struct map shares;          /* struct slot_share by owner */
 	unsigned n_held, n_further; /* further: not the first of its owner */
 };
 
@@ -33,6 +39,8 @@ void slots_free(struct slots *slots)
 	if (!slots)
 		return;
 	assert(TAILQ_EMPTY(&slots->held) && TAILQ_EMPTY(&slots->waiting));
+	assert(slots->shares.n == 0);
+	map_free(&slots->shares);
 	pthread_cond_destroy(&slots->eviction_ended);
 	pthread_mutex_destroy(&slots->lock);
 	xfree(slots);
@@ -50,13 +58,13 @@ unsigned slots_held(struct slots *slots)
 
 /* ---- the lock is held ---- */
 
-static unsigned count(const struct slot_list *list, struct slice owner)
+/* For a slot that its share no longer counts. */
+static void leave_share(struct slots *slots, struct slot *slot)
 {
-	unsigned n = 0;
+	struct slot_share *share = TAKE(slot->share);
 
-	for (const struct slot *s = TAILQ_FIRST(list); s; s = TAILQ_NEXT(s, link))
-		n += slice_eq(s->owner, owner);
-	return n;
+	if (share->held == 0 && share->waiting == 0)
+		map_remove(&slots->shares, share);
 }
 
 /* For an owner that holds `own`. */
@@ -68,7 +76,8 @@ static bool has_room(const struct slots *slots, unsigned own)
 
 static void hold(struct slots *slots, struct slot *slot)
 {
-	slots->n_further += count(&slots->held, slot->owner) > 0;
+	slots->n_further += slot->share->held > 0;
+	slot->share->held++;
 	slots->n_held++;
 	slot->state = SLOT_HELD;
 	TAILQ_INSERT_TAIL(&slots->held, slot, link);
@@ -83,7 +92,7 @@ static struct slot *next_in_turn(const struct slots *slots)
 
 	for (struct slot *s = TAILQ_FIRST(&slots->waiting); s && (!best || fewest > 0);
 	     s = TAILQ_NEXT(s, link)) {
-		unsigned own = count(&slots->held, s->owner);
+		unsigned own = s->share->held;
 
 		if (has_room(slots, own) && (!best || own < fewest)) {
 			best = s;
@@ -93,13 +102,13 @@ static struct slot *next_in_turn(const struct slots *slots)
 	return best;
 }
 
-static void move_to_back(struct slots *slots, struct slice owner)
+static void move_to_back(struct slots *slots, const struct slot_share *share)
 {
-	unsigned left = count(&slots->waiting, owner);
+	unsigned left = share->waiting;
 
 	for (struct slot *s = TAILQ_FIRST(&slots->waiting), *next; left > 0; s = next) {
 		next = TAILQ_NEXT(s, link);
-		if (!slice_eq(s->owner, owner))
+		if (s->share != share)
 			continue;
 		TAILQ_REMOVE(&slots->waiting, s, link);
 		TAILQ_INSERT_TAIL(&slots->waiting, s, link);
@@ -112,10 +121,13 @@ static void pass_on(struct slots *slots, struct slot *slot, enum slot_state stat
 	TAILQ_REMOVE(&slots->held, slot, link);
 	slot->state = state;
 	slots->n_held--;
-	slots->n_further -= count(&slots->held, slot->owner) > 0;
+	slot->share->held--;
+	slots->n_further -= slot->share->held > 0;
+	leave_share(slots, slot);
 	while (has_room(slots, 0) && (slot = next_in_turn(slots))) {
 		TAILQ_REMOVE(&slots->waiting, slot, link);
-		move_to_back(slots, slot->owner);
+		slot->share->waiting--;
+		move_to_back(slots, slot->share);
 		hold(slots, slot);
 	}
 }
@@ -127,7 +139,7 @@ static struct slot *find_stalled(const struct slots *slots, int64_t now_us)
 
 	for (struct slot *s = TAILQ_FIRST(&slots->held); s; s = TAILQ_NEXT(s, link)) {
 		if (s->idle && s->awaited_us + now_us - s->idle_since >= SLOT_STALL_US &&
-		    (!found || count(&slots->held, s->owner) > count(&slots->held, found->owner)))
+		    (!found || s->share->held > found->share->held))
 			found = s;
 	}
 	return found;
@@ -137,13 +149,13 @@ static struct slot *find_stalled(const struct slots *slots, int64_t now_us)
  * or will have no more than the holder's owner keeps. */
 static struct slot *find_victim(const struct slots *slots, const struct slot *slot, int64_t now_us)
 {
-	const unsigned own = count(&slots->held, slot->owner);
+	const unsigned own = slot->share->held;
 	struct slot *stalled;
 
 	if (own >= slots->limits.held_per_owner)
 		return NULL;
 	stalled = find_stalled(slots, now_us);
-	if (stalled && own > 0 && count(&slots->held, stalled->owner) < own + 2)
+	if (stalled && own > 0 && stalled->share->held < own + 2)
 		return NULL;
 	return stalled;
 }
@@ -176,11 +188,15 @@ enum slot_state slots_ask(struct slots *slots, struct slot *slot)
 
 	assert(slot->state == SLOT_NONE);
 	pthread_mutex_lock(&slots->lock);
-	if (has_room(slots, count(&slots->held, slot->owner))) {
+	slot->share = map_ensure(&slots->shares, slot->owner, sizeof(*slot->share));
+	if (has_room(slots, slot->share->held)) {
 		hold(slots, slot);
-	} else if (count(&slots->waiting, slot->owner) < slots->limits.waiting_per_owner) {
+	} else if (slot->share->waiting < slots->limits.waiting_per_owner) {
 		slot->state = SLOT_WAITING;
+		slot->share->waiting++;
 		TAILQ_INSERT_TAIL(&slots->waiting, slot, link);
+	} else {
+		leave_share(slots, slot);
 	}
 	state = slot->state;
 	pthread_mutex_unlock(&slots->lock);
@@ -244,10 +260,13 @@ void slots_release(struct slots *slots, struct slot *slot)
 	pthread_mutex_lock(&slots->lock);
 	await_eviction(slots, slot);
 	assert(!slot->waker);
-	if (slot->state == SLOT_HELD)
+	if (slot->state == SLOT_HELD) {
 		pass_on(slots, slot, SLOT_NONE);
-	else if (slot->state == SLOT_WAITING)
+	} else if (slot->state == SLOT_WAITING) {
 		TAILQ_REMOVE(&slots->waiting, slot, link);
+		slot->share->waiting--;
+		leave_share(slots, slot);
+	}
 	slot->state = SLOT_NONE;
 	pthread_mutex_unlock(&slots->lock);
 }

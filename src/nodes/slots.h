@@ -36,6 +36,7 @@ struct slot { /* stays in place until it is released */
 	/* Private, and zeroed at first. */
 	TAILQ_ENTRY(slot) link;
 	enum slot_state state;
+	struct slot_share *share; /* of its owner, while it waits or is held */
 	void *waker;
 	bool idle;
 	bool evicting; /* another thread runs its evict() */

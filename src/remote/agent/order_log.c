@@ -1,9 +1,8 @@
 #include "remote/agent/order_log.h"
 
-#include "base/alloc.h"
+#include <assert.h>
 
 struct logged_order {
-	LIST_ENTRY(logged_order) link;
 	uint64_t id, handle;
 	int64_t taken_at;
 	struct buf answer; /* one frame; empty: none */
@@ -15,41 +14,48 @@ static void drop_answer(struct order_log *log, struct logged_order *logged)
 	buf_free(&logged->answer);
 }
 
+static void remove_order(struct order_log *log, struct logged_order *logged)
+{
+	uint64_t *newest_id = map_get(&log->newest, MAP_KEY(logged->handle));
+
+	if (newest_id && *newest_id == logged->id)
+		map_remove(&log->newest, newest_id);
+	drop_answer(log, logged);
+	map_remove(&log->orders, logged);
+}
+
 void order_log_expire(struct order_log *log, int64_t now_us)
 {
-	for (struct logged_order *at = LIST_FIRST(&log->orders), *next; at; at = next) {
-		next = LIST_NEXT(at, link);
-		if (at->taken_at > now_us - ORDER_LOG_US)
-			continue;
-		LIST_REMOVE(at, link);
-		drop_answer(log, at);
-		xfree(at);
-	}
+	struct logged_order *oldest;
+
+	while ((oldest = map_first(&log->orders)) && oldest->taken_at <= now_us - ORDER_LOG_US)
+		remove_order(log, oldest);
 }
 
 void order_log_free(struct order_log *log)
 {
 	order_log_expire(log, INT64_MAX);
+	assert(log->newest.n == 0 && log->bytes == 0);
+	map_free(&log->orders);
+	map_free(&log->newest);
 }
 
 static struct logged_order *find(const struct order_log *log, uint64_t id)
 {
-	struct logged_order *at = LIST_FIRST(&log->orders);
-
-	while (at && at->id != id)
-		at = LIST_NEXT(at, link);
-	return at;
+	return map_get(&log->orders, MAP_KEY(id));
 }
 
 /* The next order on a handle shows that the server has the answer to the previous one. */
 static void acknowledge(struct order_log *log, uint64_t handle)
 {
-	struct logged_order *at = LIST_FIRST(&log->orders);
+	const uint64_t *newest_id = map_get(&log->newest, MAP_KEY(handle));
+	struct logged_order *logged;
 
-	while (at && at->handle != handle)
-		at = LIST_NEXT(at, link);
-	if (at)
-		drop_answer(log, at);
+	if (!newest_id)
+		return;
+	logged = find(log, *newest_id);
+	assert(logged);
+	drop_answer(log, logged);
 }
 
 bool order_log_take(struct order_log *log, const PbOrder *order, int64_t now_us, struct arena *mem,
@@ -69,11 +75,16 @@ bool order_log_take(struct order_log *log, const PbOrder *order, int64_t now_us,
 		acknowledge(log, order->handle);
 	if (!order->id) /* it has no answer, and is not repeated */
 		return true;
-	logged = xmalloc(sizeof(*logged));
+	logged = map_ensure(&log->orders, MAP_KEY(order->id), sizeof(*logged));
 	*logged = (struct logged_order){ .id = order->id,
 					 .handle = order->handle,
 					 .taken_at = now_us };
-	LIST_INSERT_HEAD(&log->orders, logged, link);
+	if (order->handle) {
+		uint64_t *newest_id =
+			map_ensure(&log->newest, MAP_KEY(order->handle), sizeof(*newest_id));
+
+		*newest_id = order->id;
+	}
 	return true;
 }
 

@@ -7,15 +7,15 @@
  */
 #pragma once
 
-#include <sys/queue.h>
-
+#include "base/map.h"
 #include "remote/protocol.h"
 
 #define ORDER_LOG_US    US_PER_MIN         /* far longer than a server waits for an answer */
 #define ORDER_LOG_BYTES ((size_t)32 << 20) /* of all answers that are kept */
 
 struct order_log {
-	LIST_HEAD(, logged_order) orders; /* newest first */
+	struct map orders; /* struct logged_order by id, oldest first */
+	struct map newest; /* by handle: the id of its newest order */
 	size_t bytes;
 };
 

@@ -55,8 +55,28 @@ static void old_orders_are_forgotten(void **state UNUSED)
 	order_log_expire(&log, US_PER_H + ORDER_LOG_US - 1);
 	assert_int_equal(take(&log, 1, 0), 7);
 	order_log_expire(&log, US_PER_H + ORDER_LOG_US);
-	assert_true(LIST_EMPTY(&log.orders));
+	assert_int_equal(log.orders.n, 0);
 	assert_int_equal(log.bytes, 0);
+	order_log_free(&log);
+}
+
+static void a_handle_outlives_its_older_orders(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct order_log log = { 0 };
+	PbAnswer *none;
+
+	assert_true(order_log_take(&log, &(PbOrder){ .id = 1, .handle = 5 }, 0, mem, &none));
+	assert_int_equal(take(&log, 2, 5), NEW);
+	answer(&log, 2, 7);
+	order_log_expire(&log, US_PER_H);
+	assert_int_equal(log.orders.n, 1);
+	assert_int_equal(take(&log, 2, 5), 7);
+	assert_int_equal(take(&log, 0, 5), NEW);
+	assert_int_equal(take(&log, 2, 5), UNANSWERED);
+	order_log_expire(&log, US_PER_H + ORDER_LOG_US);
+	assert_int_equal(log.newest.n, 0);
+	order_log_free(&log);
 }
 
 int main(void)
@@ -64,6 +84,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_repeated_order_gets_its_answer_and_is_never_new),
 		cmocka_unit_test(old_orders_are_forgotten),
+		cmocka_unit_test(a_handle_outlives_its_older_orders),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

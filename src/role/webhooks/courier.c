@@ -217,18 +217,31 @@ static bool take_turn(struct turn *t, struct err *err)
 
 /* ---- sharing the senders ---------------------------------------------------------------- */
 
-static json_t *state_of(struct courier *c, const json_t *endpoint)
-{
-	const char *id = doc_string(endpoint, "id");
+struct endpoint_state {
+	int64_t served_at;    /* mono */
+	int64_t paused_until; /* mono; 0 unless its last turn failed or it asked for a pause */
+};
 
-	if (!json_object_get(c->states, id))
-		json_object_set_new(c->states, id, json_object());
-	return json_object_get(c->states, id);
+static struct endpoint_state *state_of(struct courier *c, const json_t *endpoint)
+{
+	return map_ensure(&c->states, doc_text(endpoint, "id"), sizeof(struct endpoint_state));
+}
+
+/* `all` has the existing endpoints by id. */
+static void prune_states(struct courier *c, const json_t *all)
+{
+	for (struct endpoint_state *state = map_first(&c->states), *next; state; state = next) {
+		const struct slice id = map_key(state);
+
+		next = map_next(state);
+		if (!json_object_getn(all, (const char *)id.ptr, id.len))
+			map_remove(&c->states, state);
+	}
 }
 
 static bool is_suspect(struct courier *c, const json_t *endpoint)
 {
-	return doc_int(state_of(c, endpoint), "paused_until") != 0;
+	return state_of(c, endpoint)->paused_until != 0;
 }
 
 static void *run_sender(void *arg)
@@ -255,15 +268,17 @@ static void join_senders(struct courier *c, bool wait)
 {
 	for (struct courier_sender *s = c->senders; s < c->senders + COURIER_SENDERS; s++) {
 		const int64_t now = clock_mono_us(c->docs.clock);
+		struct endpoint_state *state;
 
 		if (!s->endpoint || (!wait && !atomic_load(&s->done)))
 			continue;
 		pthread_join(s->thread, NULL);
-		doc_set_int(state_of(c, s->endpoint), "served_at", now);
-		doc_set_int(state_of(c, s->endpoint), "paused_until",
-			    s->pause_us > 0 ? now + s->pause_us
-			    : s->failed     ? now + c->retry_us
-					    : 0);
+		state = state_of(c, s->endpoint);
+		*state = (struct endpoint_state){ .served_at = now };
+		if (s->pause_us > 0)
+			state->paused_until = now + s->pause_us;
+		else if (s->failed)
+			state->paused_until = now + c->retry_us;
 		json_decref(TAKE(s->endpoint));
 	}
 }
@@ -289,7 +304,7 @@ static size_t choose(struct courier *c, const json_t *waiting)
 		suspects += s->endpoint && s->suspect;
 	for (size_t i = 0; i < json_array_size(waiting); i++) {
 		const json_t *endpoint = json_array_get(waiting, i);
-		const int64_t served_at = doc_int(state_of(c, endpoint), "served_at");
+		const int64_t served_at = state_of(c, endpoint)->served_at;
 		const size_t n = senders_like(c, endpoint, "owner");
 
 		if (n > least || (n == least && served_at >= oldest) ||
@@ -333,8 +348,8 @@ static bool find_waiting(struct courier *c, json_t *all, json_t *waiting, int64_
 	for (void *it = json_object_iter(all); it && !atomic_load(c->stopping);
 	     it = json_object_iter_next(all, it)) {
 		json_t *endpoint = json_object_iter_value(it);
-		const int64_t pause = doc_int(state_of(c, endpoint), "paused_until") -
-				      clock_mono_us(c->docs.clock);
+		const int64_t pause =
+			state_of(c, endpoint)->paused_until - clock_mono_us(c->docs.clock);
 		struct turn t = { c, endpoint, .wait_us = wait_us, .probing = true };
 		LOG_FIELD("webhook", "%s", json_object_iter_key(it));
 
@@ -357,21 +372,12 @@ static bool find_waiting(struct courier *c, json_t *all, json_t *waiting, int64_
 bool courier_step(struct courier *c, int64_t *wait_us, struct err *err)
 {
 	CLEANUP(json_decref) json_t *all = NULL, *waiting = json_array();
-	const char *id;
-	json_t *state;
-	void *next;
 
 	*wait_us = c->poll_us;
-	if (!c->states)
-		c->states = json_object();
 	join_senders(c, false);
 	if (!endpoints_list(&c->docs, &all, err))
 		return false;
-	json_object_foreach_safe(c->states, next, id, state)
-	{
-		if (!json_object_get(all, id))
-			json_object_del(c->states, id);
-	}
+	prune_states(c, all);
 	if (!signing_refresh(&c->signing, all, err))
 		log_err(LOG_WARN, err, "cannot encrypt the secrets of webhooks");
 	return find_waiting(c, all, waiting, wait_us, err) && start_senders(c, waiting, err);
@@ -380,5 +386,5 @@ bool courier_step(struct courier *c, int64_t *wait_us, struct err *err)
 void courier_finish(struct courier *c)
 {
 	join_senders(c, true);
-	json_decref(TAKE(c->states));
+	map_free(&c->states);
 }

@@ -13,6 +13,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/map.h"
 #include "http_client/fetch.h"
 #include "service/webhooks/queue.h"
 
@@ -39,7 +40,7 @@ struct courier { /* for one thread; what it points to outlives it */
 	void *ctx;
 
 	/* The rest is private, and zeroed at first. */
-	json_t *states; /* by endpoint: "served_at", and "paused_until" after a failure; mono */
+	struct map states; /* struct endpoint_state by endpoint id */
 	struct courier_sender senders[COURIER_SENDERS];
 };
 
