@@ -49,6 +49,7 @@ api = declare_dependency(
     'router.c',
     'routes.c',
     'settings.c',
+    'slot_wait.c',
     'upload_stream.c',
     'v1/v1_add.c',
     'v1/v1_audit.c',
@@ -94,7 +95,8 @@ api = declare_dependency(
     include_directories: inc, dependencies: api_needs),
   include_directories: inc, dependencies: api_needs)
 
-foreach t : ['byte_range', 'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'router']
+foreach t : ['byte_range', 'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'router',
+  'slot_wait']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [api, store_mem, cmocka]), suite: 'unit')
 endforeach

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "role/api/call.h"
+#include "role/api/slot_wait.h"
 
 #define RELAY_WAIT_US (30 * US_PER_S) /* for a slot */
 
@@ -27,8 +28,7 @@ struct relay { /* in the arena of the request */
 	void *ctx;
 
 	/* Private, and zeroed at first. */
-	struct slot slot;
-	int64_t wait_until; /* mono */
+	struct slot_wait wait;
 	bool streams;
 };
 

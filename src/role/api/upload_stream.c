@@ -2,17 +2,15 @@
 
 #include <stdlib.h>
 
-#define POLL_MS 1000 /* while it waits for a slot */
+#include "role/api/slot_wait.h"
 
 struct stream {
 	struct call *c;
 	struct span_ref span;
 	struct upload_face face;
 	struct upload *upload;
-	struct slots *slots;
-	struct slot slot;
-	int64_t wait_until; /* mono */
-	struct buf *out;    /* of the running chunk() */
+	struct slot_wait wait;
+	struct buf *out; /* of the running chunk() */
 };
 
 static bool take_entry(void *ctx, const struct upload_entry *entry)
@@ -64,7 +62,7 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 	SPAN_REF_SCOPE(s->span);
 
 	s->out = out;
-	if (!slots_resume(s->slots, &s->slot, now_us(s))) {
+	if (!slots_resume(s->wait.slots, &s->wait.slot, now_us(s))) {
 		fail(s, API_UNAVAILABLE,
 		     "the upload stalled while other uploads were waiting, and its slot went to "
 		     "another owner; upload again");
@@ -80,17 +78,17 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 	} else if (status->state != UPLOAD_RUNNING) {
 		fail(s, error_of(status), status->result.why);
 	} else {
-		slots_idle(s->slots, &s->slot, bytes.len, now_us(s));
+		slots_idle(s->wait.slots, &s->wait.slot, bytes.len, now_us(s));
 	}
 	return true;
 }
 
 static void release(struct stream *s)
 {
-	slots_resume(s->slots, &s->slot,
-		     now_us(s)); /* so that no other thread evicts it meanwhile */
+	/* No other thread may evict it meanwhile. */
+	slots_resume(s->wait.slots, &s->wait.slot, now_us(s));
 	upload_close(s->upload);
-	slots_release(s->slots, &s->slot);
+	slots_release(s->wait.slots, &s->wait.slot);
 }
 
 static void close_stream(void *arg)
@@ -101,14 +99,9 @@ static void close_stream(void *arg)
 
 /* ---- before the body -------------------------------------------------------------------- */
 
-static void evict(void *upload)
+static void evict(void *arg)
 {
-	upload_close(upload);
-}
-
-static void wake(void *token)
-{
-	http_token_wake(token);
+	upload_close(((struct stream *)arg)->upload);
 }
 
 static bool turn_away(struct stream *s, enum api_error error, const char *detail)
@@ -140,61 +133,36 @@ static bool begin(struct stream *s, struct err *err)
 	if (s->face.started)
 		s->face.started(s->face.ctx);
 	http_response_consume(s->c->res, &ops, s);
-	slots_idle(s->slots, &s->slot, 0, now_us(s));
+	slots_idle(s->wait.slots, &s->wait.slot, 0, now_us(s));
 	return true;
 }
 
-static void resume(void *arg, struct http_request *req, struct http_response *res,
-		   enum http_wake why);
-
-static void await_slot(struct stream *s)
+/* True if it has replied or begun the upload.  A check from before a wait is out of date. */
+static bool begin_with_slot(struct stream *s, struct err *err)
 {
-	slots_watch(s->slots, &s->slot, http_response_wait(s->c->res, POLL_MS, resume, s));
+	if (s->wait.queued && !upload_check(s->upload, err))
+		return false;
+	return reply_if_refused(s) || begin(s, err);
 }
 
-static void resume(void *arg, struct http_request *req UNUSED, struct http_response *res,
-		   enum http_wake why UNUSED)
+static void wait_done(void *arg, enum slot_wait_result result)
 {
 	struct stream *s = arg;
 	struct err err = { 0 };
-	void *token;
-	bool held = slots_poll(s->slots, &s->slot, now_us(s), &token) == SLOT_HELD;
 	SPAN_REF_SCOPE(s->span);
 
-	if (token)
-		http_token_release(token);
-	if (http_response_unwanted(res) || s->c->api->refuses_transfers) {
-		turn_away(s, API_UNAVAILABLE, "the server is stopping, or the client has left");
-	} else if (!held && now_us(s) >= s->wait_until) {
+	if (result == SLOT_WAIT_QUEUE_FULL) {
+		turn_away(s, API_UNAVAILABLE,
+			  "too many uploads of this owner are waiting (upload.max_queued)");
+	} else if (result == SLOT_WAIT_TIMED_OUT) {
 		turn_away(s, API_UNAVAILABLE,
 			  "too many concurrent uploads: none ended in time (upload.queue_timeout)");
-	} else if (!held) {
-		await_slot(s);
-	} else if (!upload_check(s->upload, &err) || (!reply_if_refused(s) && !begin(s, &err))) {
+	} else if (result != SLOT_WAIT_HELD) {
+		turn_away(s, API_UNAVAILABLE, SLOT_WAIT_CANCELLED_TEXT);
+	} else if (!begin_with_slot(s, &err)) {
 		reply_fault(s->c, &err);
 		release(s);
 	}
-}
-
-static bool admit(struct stream *s, struct err *err)
-{
-	enum slot_state state;
-
-	if (!upload_check(s->upload, err))
-		return false;
-	if (reply_if_refused(s))
-		return true;
-	state = slots_ask(s->slots, &s->slot);
-	if (s->c->api->refuses_transfers)
-		return turn_away(s, API_UNAVAILABLE, "the server is stopping");
-	if (state == SLOT_HELD)
-		return begin(s, err);
-	if (state == SLOT_NONE)
-		return turn_away(s, API_UNAVAILABLE,
-				 "too many uploads of this owner are waiting (upload.max_queued)");
-	s->wait_until = now_us(s) + s->c->api->options.upload_wait_us;
-	await_slot(s);
-	return true;
 }
 
 /* Empty if the request has no such header. */
@@ -225,14 +193,22 @@ bool upload_stream(struct call *c, const struct upload_options *options, struct 
 	if (!media_type_is(slice_str(request.content_type), "multipart/form-data") &&
 	    (!options->car || options->verbatim))
 		return reply_error(c, API_MEDIA_TYPE, "Content-Type must be multipart/form-data");
-	*s = (struct stream){ .c = c,
-			      .span = span_current(),
-			      .face = face,
-			      .upload = upload_new(&request, c->mem),
-			      .slots = node_pool_uploads(c->api->node_pool) };
-	s->slot = (struct slot){ c->owner, wake, evict, s->upload };
-	if (admit(s, err))
-		return true;
-	release(s);
-	return false;
+	*s = (struct stream){
+		.c = c, .span = span_current(), .face = face, .upload = upload_new(&request, c->mem)
+	};
+	s->wait = (struct slot_wait){
+		.slots = node_pool_uploads(c->api->node_pool),
+		.slot = { .owner = c->owner, .evict = evict, .ctx = s },
+		.res = c->res,
+		.clock = c->api->options.clock,
+		.stopping = &c->api->refuses_transfers,
+		.done = wait_done,
+	};
+	if (!upload_check(s->upload, err)) {
+		release(s);
+		return false;
+	}
+	if (!reply_if_refused(s))
+		slot_wait_start(&s->wait, c->api->options.upload_wait_us);
+	return true;
 }
