@@ -126,3 +126,39 @@ bool wanted_requests(struct store *store, const struct cid_view *view, int64_t n
 		*pending_until = pending;
 	return true;
 }
+
+static void add_origins(const struct request *r, struct slice_list *out)
+{
+	const struct slice_list origins = request_origins(r), *from = &origins;
+
+	for (size_t k = 0; k < from->n && out->n < PIN_ORIGINS_MAX; k++) {
+		size_t seen = 0;
+
+		while (seen < out->n && !slice_eq(out->at[seen], from->at[k]))
+			seen++;
+		if (seen == out->n)
+			out->at[out->n++] = from->at[k];
+	}
+}
+
+struct bus_msg assignment(const struct copy *copy, struct slice cid, const struct request *requests,
+			  size_t n, struct arena *mem)
+{
+	struct bus_msg msg = {
+		.topic = BUS_PIN_ASSIGN, .cid = cid, .peer_no = copy->peer_no, .copy = *copy
+	};
+
+	if (!copy->desired)
+		return msg;
+	msg.origins.at = arena_new_array(mem, struct slice, PIN_ORIGINS_MAX);
+	for (size_t i = 0; i < n; i++) {
+		if (requests[i].life == REQUEST_ENDED)
+			continue;
+		add_origins(&requests[i], &msg.origins);
+		if (requests[i].create->created_at > msg.asked_at)
+			msg.asked_at = requests[i].create->created_at;
+		if (msg.owner.len == 0)
+			msg.owner = requests[i].create->owner;
+	}
+	return msg;
+}

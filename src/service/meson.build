@@ -30,6 +30,7 @@ service = declare_dependency(
     'billing/prices.c',
     'billing/reconciliation.c',
     'billing/removed_pins.c',
+    'billing/resumption.c',
     'billing/rollups.c',
     'billing/serials.c',
     'billing/usage.c',
@@ -75,8 +76,8 @@ service = declare_dependency(
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
-foreach t : ['billing/balances', 'billing/pin_levels', 'forgotten', 'holds', 'instance', 'keys', 'op_log', 'owners',
-  'peer_copies', 'peers', 'recovery', 'redundancy']
+foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'forgotten', 'holds', 'instance', 'keys',
+  'op_log', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

@@ -36,18 +36,10 @@ bool recovery_note_check(const struct documents *docs, uint64_t epoch, uint32_t 
 /* Pauses billing as a restore does, for a ledger that came from a backup. */
 bool recovery_pause_billing(const struct documents *docs, struct err *err) MUST_CHECK;
 
-/* The months that have ended and were not invoiced, as the days [*from, *to).  They may have been
- * invoiced after the backup.  The range is empty if there is no price. */
-bool recovery_open_months(const struct documents *docs, int64_t *from, int64_t *to,
-			  struct err *err) MUST_CHECK;
-
-/* Counts those months as invoiced.  Does nothing unless billing is paused by a restore. */
-bool recovery_skip_months(const struct documents *docs, struct err *err) MUST_CHECK;
-
-/* Gives every debtor a new grace period, and then lets billing go on.  Does nothing unless billing
- * is paused. */
-bool recovery_resume_billing(const struct documents *docs, uint64_t *debtors,
-			     struct err *err) MUST_CHECK;
+/* Ends the pause of billing, unless `epoch` is over.  It is the last step of
+ * service/billing/resumption.h. */
+bool recovery_unpause_billing(const struct documents *docs, uint64_t epoch,
+			      struct err *err) MUST_CHECK;
 
 /* Trusts the current time, on an operator's word. */
 bool recovery_confirm_time(const struct documents *docs, struct err *err) MUST_CHECK;

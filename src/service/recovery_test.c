@@ -6,7 +6,6 @@
 #include <cmocka.h>
 
 #include "base/alloc.h"
-#include "service/billing/accounts.h"
 #include "service/recovery.h"
 #include "service/restored.h"
 #include "store/mem/store_mem.h"
@@ -113,33 +112,6 @@ static void a_check_counts_only_for_its_epoch(void **state)
 	assert_false(holds_node_is_spared(step(f), 4));
 }
 
-static void resuming_billing_restarts_the_grace(void **state)
-{
-	struct fixture *f = *state;
-	const struct owner_row owner = { .owner = SLICE_LIT("ada") };
-	CLEANUP(json_decref) json_t *account = NULL;
-	uint64_t debtors;
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct account stored;
-	struct debt debt;
-
-	account = json_pack("{s{sssi}}", "debt", "stage", "unpinning", "days", 60);
-	assert_true(store_swap_row(f->docs.store, TABLE_OWNERS, NULL, &owner, &(bool){ false },
-				   &f->err));
-	assert_true(documents_put(&f->docs, account_name(owner.owner), account, 0, &f->err));
-	assert_true(recovery_resume_billing(&f->docs, &debtors, &f->err));
-	assert_int_equal(debtors, 0);
-
-	assert_true(recovery_mark_restored(&f->docs, 0, &f->err));
-	assert_true(recovery_resume_billing(&f->docs, &debtors, &f->err));
-	assert_int_equal(debtors, 1);
-	assert_int_equal(hold(f, WORK_BILLING), NOT_HELD);
-	assert_true(accounts_get(&f->docs, owner.owner, mem, &stored, &f->err));
-	debt = stored.debt;
-	assert_true(debt.stage == DEBT_NOTICE && debt.days == 0 &&
-		    debt.last_day == T0 / US_PER_DAY);
-}
-
 static bool exists(struct fixture *f, struct doc_name name)
 {
 	CLEANUP(json_decref) json_t *body = NULL;
@@ -190,7 +162,6 @@ int main(void)
 		TEST(each_restore_starts_an_epoch_whatever_the_clock_says),
 		TEST(the_mark_of_an_earlier_release_pauses_billing_beyond_the_release),
 		TEST(a_check_counts_only_for_its_epoch),
-		TEST(resuming_billing_restarts_the_grace),
 		TEST(restored_sessions_are_deleted_once),
 		TEST(a_store_of_an_earlier_release_last_saw_the_time_of_its_last_report),
 	};

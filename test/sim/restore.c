@@ -8,6 +8,7 @@
 #include "role/billing/emitter.h"
 #include "service/billing/accounts.h"
 #include "service/billing/invoices.h"
+#include "service/billing/resumption.h"
 #include "service/recovery.h"
 #include "sim.h"
 

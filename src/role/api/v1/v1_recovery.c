@@ -7,6 +7,7 @@
 #include "role/api/v1/v1_billing.h"
 #include "service/billing/invoices.h"
 #include "service/billing/reconciliation.h"
+#include "service/billing/resumption.h"
 #include "service/billing/serials.h"
 
 bool v1_read_holds(struct call *c, struct holds *out, struct err *err)
