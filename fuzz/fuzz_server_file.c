@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "server/server_file.h"
+#include "server/runtime/server_file.h"
 
 static bool read_back(const char *dir, int lock, struct arena *mem, struct server_file *file)
 {

@@ -14,7 +14,7 @@
 #include "cli/table.h"
 #include "config/config_kubo.h"
 #include "model/pin.h"
-#include "server/server_file.h"
+#include "server/runtime/server_file.h"
 
 #define CALL_TIMEOUT_US     (60 * US_PER_S)
 #define CALL_TIMEOUT_MAX_US (20 * US_PER_DAY) /* libcurl knows no longer ones: none */

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/dir.h"
-#include "server/server_file.h"
+#include "server/runtime/server_file.h"
 #include "store/rocksdb/store_rocksdb.h"
 
 bool offline_make_parent(const char *path, struct err *err)

@@ -3,7 +3,7 @@
 
 #include "base/log.h"
 #include "lib/handle.h"
-#include "server/role_thread.h"
+#include "server/runtime/role_thread.h"
 #include "server/scylla/peer_lease.h"
 #include "store/scylla/store_scylla.h"
 

@@ -7,7 +7,7 @@
 #include "base/alloc.h"
 #include "billing/money.h"
 #include "bus/nats/streams.h"
-#include "server/role_thread.h"
+#include "server/runtime/role_thread.h"
 #include "service/fields.h"
 
 #define SUBJECT      "billing.event"

@@ -12,7 +12,7 @@
 #include "role/webhooks/pin_notices.h"
 #include "server/billing_bus.h"
 #include "server/billing_metrics.h"
-#include "server/role_thread.h"
+#include "server/runtime/role_thread.h"
 #include "service/bindings.h"
 #include "service/recovery.h"
 

@@ -17,7 +17,7 @@
 #include "role/reconciler/reconciler.h"
 #include "role/worker/worker.h"
 #include "server/failure_tally.h"
-#include "server/role_thread.h"
+#include "server/runtime/role_thread.h"
 #include "service/keys.h"
 #include "slo/slo_tracker.h"
 

@@ -3,7 +3,7 @@
 
 #include "config/config.h"
 #include "role/auth/auth_service.h"
-#include "server/role_thread.h"
+#include "server/runtime/role_thread.h"
 #include "service/webhooks/destinations.h"
 
 struct identity_options { /* what they point to outlives the identity */

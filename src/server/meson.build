@@ -15,12 +15,12 @@ server = declare_dependency(
     'nodes.c',
     'policies.c',
     'process_metrics.c',
-    'role_thread.c',
+    'runtime/role_thread.c',
     'scylla/cluster_cql.c',
     'scylla/cluster_sites.c',
     'scylla/cluster_store.c',
     'server.c',
-    'server_file.c',
+    'runtime/server_file.c',
     'stopping.c',
     'summaries.c',
     'timekeeper.c',
@@ -31,7 +31,7 @@ server = declare_dependency(
     include_directories: inc, dependencies: server_needs),
   include_directories: inc, dependencies: server_needs)
 
-foreach t : ['added_nodes', 'failure_tally', 'role_thread', 'server_file', 'scylla/cluster_cql', 'webhook_rules']
+foreach t : ['added_nodes', 'failure_tally', 'runtime/role_thread', 'runtime/server_file', 'scylla/cluster_cql', 'webhook_rules']
   test('server/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [server, cmocka]), suite: 'unit')
 endforeach

@@ -12,7 +12,7 @@
 #include "server/follow_threads.h"
 #include "server/identity.h"
 #include "server/policies.h"
-#include "server/role_thread.h"
+#include "server/runtime/role_thread.h"
 #include "server/scylla/cluster_store.h"
 #include "server/timekeeper.h"
 #include "store/mem/store_mem.h"

@@ -7,7 +7,7 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "model/time_text.h"
-#include "server/role_thread.h"
+#include "server/runtime/role_thread.h"
 #include "service/recovery.h"
 #include "service/redundancy.h"
 

@@ -12,7 +12,7 @@
 #include "remote/agent/remote_cluster.h"
 #include "server/policies.h"
 #include "server/process_metrics.h"
-#include "server/role_thread.h"
+#include "server/runtime/role_thread.h"
 #include "server/tracing_env.h"
 #include "server/worker_metrics.h"
 

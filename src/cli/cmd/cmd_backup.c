@@ -15,7 +15,7 @@
 #include "cli/copy_dir.h"
 #include "cli/offline.h"
 #include "cli/progress.h"
-#include "server/server_file.h"
+#include "server/runtime/server_file.h"
 #include "service/recovery.h"
 
 #define STALL_S     300 /* a server may need long for its checkpoint */

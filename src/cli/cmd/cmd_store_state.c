@@ -15,7 +15,7 @@
 #include "cli/progress.h"
 #include "interop/import_repair.h"
 #include "model/peer_id.h"
-#include "server/server_file.h"
+#include "server/runtime/server_file.h"
 #include "service/adoption.h"
 #include "service/deny.h"
 #include "store/state.h"

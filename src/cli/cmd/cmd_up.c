@@ -13,8 +13,8 @@
 #include "cli/offline.h"
 #include "cli/service_manager.h"
 #include "config/find_kubo.h"
+#include "server/runtime/server_file.h"
 #include "server/server.h"
-#include "server/server_file.h"
 #include "server/worker_process.h"
 
 /* Connections, Kubo calls and the store's files need more than the usual 1,024. */

@@ -11,11 +11,11 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
-#include "server/role_thread.h"
+#include "server/runtime/role_thread.h"
+#include "server/runtime/server_file.h"
 #include "server/scylla/cluster_cql.h"
 #include "server/scylla/cluster_sites.h"
 #include "server/scylla/peer_lease.h"
-#include "server/server_file.h"
 #include "service/instance.h"
 #include "store/metered.h"
 #include "store/scylla/advice.h"

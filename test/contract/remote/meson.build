@@ -1,7 +1,7 @@
 # role_thread.c is compiled here, so that the ThreadSanitizer stage need not build the whole server.
 remote_rig_needs = [remote, service, store_mem, bus, kubo_server, cmocka, threads]
 remote_rig = declare_dependency(
-  link_with: static_library('remote_rig', 'rig.c', '../../../src/server/role_thread.c',
+  link_with: static_library('remote_rig', 'rig.c', '../../../src/server/runtime/role_thread.c',
     include_directories: test_inc, dependencies: remote_rig_needs),
   include_directories: test_inc, dependencies: remote_rig_needs)
 

@@ -17,7 +17,7 @@
 #include "remote/hub/hub.h"
 #include "role/planner/planner.h"
 #include "role/reconciler/reconciler.h"
-#include "server/role_thread.h"
+#include "server/runtime/role_thread.h"
 #include "service/pins/pins.h"
 #include "store/mem/store_mem.h"
 

@@ -1,4 +1,4 @@
-#include "server/role_thread.h"
+#include "server/runtime/role_thread.h"
 
 #include <limits.h>
 #include <setjmp.h>

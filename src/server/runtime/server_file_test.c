@@ -1,4 +1,4 @@
-#include "server/server_file.h"
+#include "server/runtime/server_file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
