@@ -1,9 +1,13 @@
 #!/usr/bin/env python3
-"""Fails if a folder under src/ includes a folder that is not below it (docs/architecture.md).
+"""Fails if a folder under src/ depends on a folder that is not below it (docs/architecture.md).
+
+A folder depends on another if it includes one of its headers, or declares a function that the other defines.
+The table of layers must have no cycle.
 
 A folder is identified by its first two path levels: role/api/v1/ belongs to role/api.
 """
 
+import graphlib
 import pathlib
 import re
 import sys
@@ -16,7 +20,8 @@ ROLE = f"{PLANNING} {SERVICES} planning json net grpc kubo slo"
 ROLES = "role/api role/auth role/billing role/webhooks role/planner role/reconciler role/ttl role/worker"
 ROLES += " role/coordinator role/follows"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local bus/nats"
-SERVER = f"{ROLE} {ROLES} {BACK_ENDS} backup nodes remote remote/hub remote/agent config cql server server/scylla"
+ASSEMBLED = f"{ROLE} {ROLES} {BACK_ENDS} backup nodes remote remote/hub remote/agent config cql server/runtime"
+SERVER = f"{ASSEMBLED} server/scylla server"
 
 BELOW = {  # folder: what it may include besides itself
     "base": "",
@@ -41,7 +46,7 @@ BELOW = {  # folder: what it may include besides itself
     "store/scylla": f"{VALUES} store store/kv cql",
     "billing": f"{VALUES} json auth",
     "interop": f"{VALUES} json",
-    "service": f"{SERVICE} service/billing",
+    "service": SERVICE,
     "service/access": PLANNING,
     "service/audit": PLANNING,
     "service/billing": PLANNING,
@@ -67,7 +72,8 @@ BELOW = {  # folder: what it may include besides itself
     "remote/hub": f"{ROLE} role/worker role/coordinator nodes bus/local bus/nats remote",
     "remote/agent": f"{ROLE} role/worker role/coordinator nodes bus/local bus/nats remote",
     "config": f"{VALUES} auth billing json net kubo cql store store/scylla bus/nats",
-    "server/scylla": SERVER,
+    "server/runtime": "base",
+    "server/scylla": ASSEMBLED,
     "server": SERVER,
     "lib": SERVER,
     "cli/load": VALUES,
@@ -78,6 +84,10 @@ BELOW = {  # folder: what it may include besides itself
 }
 # Only the folder of an interface and its back ends see the header that back ends implement.
 PRIVATE = {"store/store_ops.h": ["store"], "bus/bus_ops.h": ["bus"], "nodes/nodes_ops.h": ["nodes", "remote"]}
+# The command table names its handlers, which stand above it.
+HANDLERS = {"cli/commands.h": "cli/cmd"}
+# At file scope, as clang-format writes it: the name, and then ";" for a declaration or "{" for a definition.
+FUNCTION = re.compile(r"^(?!static|typedef)(?:[A-Za-z_][\w \t*]*?[\s*])(\w+)\([^;{}]*([;{])", re.M)
 
 
 def folder_of(path: pathlib.PurePath) -> str:
@@ -97,24 +107,54 @@ def problem(source: pathlib.PurePath, header: str) -> str | None:
     return None
 
 
-def findings(src: pathlib.Path, path: pathlib.Path) -> list[str]:
-    source = path.relative_to(src)
-    if folder_of(source) not in BELOW or (source.parts[0] == "bin" and source.name != "main.c"):
-        return [f"{path}: no layer holds this file; see docs/architecture.md"]
+def functions(text: str, end: str) -> list[tuple[int, str]]:
+    """The line and name of each external function that is declared (`end` is ";") or defined ("{")."""
+    return [(text.count("\n", 0, m.start()) + 1, m[1]) for m in FUNCTION.finditer(text) if m[2] == end]
+
+
+def cycles(below: dict[str, str]) -> list[str]:
+    graph = {folder: set(others.split()) - {folder} for folder, others in below.items()}
+    try:
+        graphlib.TopologicalSorter(graph).prepare()
+    except graphlib.CycleError as error:
+        return [f"the table of layers has a cycle: {' -> '.join(reversed(error.args[1]))}"]
+    return []
+
+
+def findings(source: pathlib.PurePath, text: str, defined_in: dict[str, str]) -> list[str]:
+    here = folder_of(source)
+    if here not in BELOW or (source.parts[0] == "bin" and source.name != "main.c"):
+        return [f"src/{source}: no layer holds this file; see docs/architecture.md"]
     found = []
-    for n, line in enumerate(path.read_text().splitlines(), 1):
+    for n, line in enumerate(text.splitlines(), 1):
         include = re.match(r'#include "([^"]+)"', line)
         if include and (why := problem(source, include[1])):
-            found.append(f"{path}:{n}: {why}")
+            found.append(f"src/{source}:{n}: {why}")
+    for n, name in functions(text, ";"):
+        there = defined_in.get(name, here)
+        if there not in (here, *BELOW[here].split(), HANDLERS.get(str(source))):
+            found.append(f"src/{source}:{n}: {here}/ must not declare {name}(), which {there}/ defines")
     return found
+
+
+def check(files: dict[pathlib.PurePath, str]) -> list[str]:
+    """`files` has the text of each file, by its path below src/."""
+    defined_in = {
+        name: folder_of(source)
+        for source, text in files.items()
+        if not source.stem.endswith("_test")
+        for _, name in functions(text, "{")
+    }
+    return cycles(BELOW) + [line for source, text in files.items() for line in findings(source, text, defined_in)]
 
 
 def main() -> bool:
     src = pathlib.Path(sys.argv[1]) / "src"
-    files = sorted(src.rglob("*.[ch]"))
-    bad = [line for path in files for line in findings(src, path)]
-    print(*bad, f"{len(files)} files, {len(bad)} forbidden includes", sep="\n")
+    files = {pathlib.PurePath(path.relative_to(src)): path.read_text() for path in sorted(src.rglob("*.[ch]"))}
+    bad = check(files)
+    print(*bad, f"{len(files)} files, {len(bad)} forbidden dependencies", sep="\n")
     return bool(bad) or not files
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())

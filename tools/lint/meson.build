@@ -1,6 +1,7 @@
 # Checks of the tree itself that run as tests.
 root = meson.project_source_root()
 test('layers', find_program('layers.py'), args: root, suite: 'style')
+test('layers/itself', find_program('layers_test.py'), suite: 'style', env: {'PYTHONDONTWRITEBYTECODE': '1'})
 test('formatting', find_program('format.py'), args: root, suite: 'style', timeout: 60)
 test('headers', find_program('headers.py'), args: [root, meson.project_build_root()],
   depends: pinfold, suite: 'style', timeout: 240)
