@@ -203,7 +203,7 @@ const struct command commands[] = {
 		       PIN_FILTERS,
 		       ALL_OWNERS_OPTION("Apply the filters to all owners. Requires a role for all owners."),
 		       { "dry-run", NULL, "List the pins that match the filters, and remove none." },
-		       { "yes", NULL, "Confirm the removal of all pins that match the filters." } } },
+		       { "yes", NULL, "Confirm a removal by filter, or by the other version of a CID (v0 or v1)." } } },
 
 	{ "follow add", "NAME", "Keep the target of an IPNS or DNSLink name pinned.",
 	  "Each new target becomes a pin with these options and your rights. The oldest version is "

@@ -5,8 +5,6 @@
 #include "service/follows/current.h"
 #include "service/pins/pin_ask.h"
 
-#define V0_LEN 34
-
 struct published {
 	struct documents docs;
 	struct slice public_url;
@@ -90,16 +88,6 @@ void published_url(struct published *p, const struct owner_pin *pin, struct buf 
 
 /* ---- roots ---- */
 
-struct cid cid_as_v1(const struct cid *cid)
-{
-	struct cid v1 = { 2 + V0_LEN, { 1, CODEC_DAG_PB } };
-
-	if (cid_version(cid) == 1)
-		return *cid;
-	memcpy(v1.bytes + 2, cid->bytes, V0_LEN);
-	return v1;
-}
-
 static bool add_holders(struct published *p, struct slice cid, struct holders *whole,
 			struct holders *direct, struct arena *mem, struct err *err)
 {
@@ -145,13 +133,12 @@ static bool look_up(struct published *p, const struct cid *v1, struct arena *kee
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct holders whole = { 0 }, direct = { 0 };
-	struct err no_v0;
 	struct cid v0;
 
 	if (!add_holders(p, cid_slice(v1), &whole, &direct, mem, err))
 		return false;
-	if (cid_codec(v1) == CODEC_DAG_PB && cid_decode(cid_multihash(v1), &v0, &no_v0) &&
-	    cid_version(&v0) == 0 && !add_holders(p, cid_slice(&v0), &whole, &direct, mem, err))
+	if (cid_other_version(v1, &v0) &&
+	    !add_holders(p, cid_slice(&v0), &whole, &direct, mem, err))
 		return false;
 	*out = copy_of((struct publication){ whole.n > 0 ? whole : direct, whole.n == 0 }, keep);
 	return true;

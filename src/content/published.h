@@ -37,6 +37,3 @@ bool published_find(struct published *p, const struct cid *root, struct arena *m
 /* The newest pinned version of a followed name, among those that may be served. */
 bool published_name(struct published *p, const struct ipns_name *name, struct cid *out, bool *found,
 		    struct err *err) MUST_CHECK;
-
-/* The same content as a CID of version 1.  Pure. */
-struct cid cid_as_v1(const struct cid *cid);

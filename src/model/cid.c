@@ -161,6 +161,28 @@ uint64_t cid_codec(const struct cid *cid)
 	return codec;
 }
 
+struct cid cid_as_v1(const struct cid *cid)
+{
+	struct cid v1 = { .len = (uint8_t)(2 + cid->len), .bytes = { 1, CODEC_DAG_PB } };
+
+	if (cid_version(cid) == 1)
+		return *cid;
+	memcpy(v1.bytes + 2, cid->bytes, cid->len);
+	return v1;
+}
+
+bool cid_other_version(const struct cid *cid, struct cid *out)
+{
+	struct err ignored;
+
+	if (cid_version(cid) == 0) {
+		*out = cid_as_v1(cid);
+		return true;
+	}
+	return cid_codec(cid) == CODEC_DAG_PB && cid_decode(cid_multihash(cid), out, &ignored) &&
+	       cid_version(out) == 0;
+}
+
 struct slice cid_multihash(const struct cid *cid)
 {
 	struct slice hash = cid_slice(cid);

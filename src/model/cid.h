@@ -5,8 +5,8 @@
  *	v1   01 | varint codec | multihash          multibase
  *
  * The binary form is a pin's identity.  v0 and v1 of the same multihash are
- * different pins, because Kubo keeps them apart, so nothing here turns one into
- * the other.  What was given can be echoed: a text is accepted only if it is
+ * different pins, because Kubo keeps them apart, so only lookups use both
+ * (cid_other_version()).  What was given can be echoed: a text is accepted only if it is
  * the one canonical text of its bytes in its base, so (bytes, base) give it
  * back.  Pure.
  *
@@ -47,6 +47,12 @@ size_t cid_text(const struct cid *cid, char base, char out[CID_TEXT_MAX]);
 
 unsigned cid_version(const struct cid *cid); /* 0 or 1 */
 uint64_t cid_codec(const struct cid *cid);   /* of a v0: CODEC_DAG_PB */
+
+/* The same content as a CID of version 1. */
+struct cid cid_as_v1(const struct cid *cid);
+
+/* The same content as a CID of the other version.  False for a v1 that has no v0. */
+bool cid_other_version(const struct cid *cid, struct cid *out);
 
 /* Points into *cid. */
 struct slice cid_multihash(const struct cid *cid);

@@ -568,9 +568,13 @@ static enum exit_code each(struct invocation *in, const char *method, const char
 		return worst;
 	for (size_t i = 0; i < in->n_args && worst != EXIT_UNREACHABLE; i++) {
 		CLEANUP(json) json_t *pin = NULL;
-		const char *path;
-		enum exit_code code = pin_path(&client, in->args[i], behind, &path);
+		const char *path, *ref = in->args[i];
+		enum exit_code code = strcmp(method, "DELETE") == 0
+					      ? pin_ref_to_remove(&client, ref, &ref)
+					      : EXIT_DONE;
 
+		if (!code)
+			code = pin_path(&client, ref, behind, &path);
 		if (!code)
 			code = client_call(&client, method, path, body, &pin);
 		if (pin && i > 0 && !client.json)
@@ -634,34 +638,46 @@ enum exit_code cmd_pin_retry(struct invocation *in)
 	return code ? code : each(in, "POST", "/retry", NULL);
 }
 
+static enum exit_code remove_listed(struct client *client, const json_t *pins)
+{
+	struct arena *mem = client->in->mem;
+	enum exit_code code = EXIT_DONE;
+
+	for (size_t i = 0; i < json_array_size(pins) && !code; i++) {
+		const char *id =
+			client_escape(client, member(mem, json_array_get(pins, i), "id", ""));
+
+		code = client_call(client, "DELETE", arena_printf(mem, "/v1/pins/%s", id), NULL,
+				   NULL);
+	}
+	return code;
+}
+
 /* Until a look finds none: what is removed is listed no longer. */
 static enum exit_code remove_all(struct client *client, const char *cid)
 {
-	struct arena *mem = client->in->mem;
-	const char *path =
-		arena_printf(mem, "/v1/pins?cid=%s", client_escape(client, plain_cid(cid, mem)));
+	enum exit_code unconfirmed = EXIT_DONE;
 
 	for (size_t removed = 0;;) {
-		CLEANUP(json) json_t *page = NULL;
-		enum exit_code code = client_call(client, "GET", path, NULL, &page);
-		const json_t *pins = json_object_get(page, "pins"), *pin;
-		size_t i;
+		CLEANUP(json) json_t *pins = json_array();
+		CLEANUP(json) json_t *other = json_array();
+		enum exit_code code = pin_ref_list_cid(client, cid, pins, other);
 
-		if (!code && json_array_size(pins) == 0)
-			say_done(client->in, "Removed %zu pin%s of %s.", removed,
-				 removed == 1 ? "" : "s", text_cleaned(cid, mem));
-		if (code || json_array_size(pins) == 0)
+		if (code)
 			return code;
-		removed += json_array_size(pins);
-		json_array_foreach(pins, i, pin)
-		{
-			const char *id = client_escape(client, member(mem, pin, "id", ""));
-
-			code = client_call(client, "DELETE", arena_printf(mem, "/v1/pins/%s", id),
-					   NULL, NULL);
-			if (code)
-				return code;
+		if (json_array_size(pins) == 0 && json_array_size(other) > 0) {
+			unconfirmed = pin_ref_confirm_other(client, cid, other);
+			json_array_extend(pins, unconfirmed ? NULL : other);
 		}
+		if (json_array_size(pins) == 0) {
+			say_done(client->in, "Removed %zu pin%s of %s.", removed,
+				 removed == 1 ? "" : "s", text_cleaned(cid, client->in->mem));
+			return unconfirmed;
+		}
+		removed += json_array_size(pins);
+		code = remove_listed(client, pins);
+		if (code)
+			return code;
 	}
 }
 

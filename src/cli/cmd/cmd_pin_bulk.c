@@ -406,7 +406,10 @@ enum exit_code pin_add_stdin(struct invocation *in)
 
 enum exit_code pin_rm_stdin(struct invocation *in)
 {
-	return stream(in, LIST_PIN_RM, NULL, NULL);
+	CLEANUP(json)
+	json_t *defaults = is_given(in, "yes") ? json_pack("{sb}", "either_version", 1) : NULL;
+
+	return stream(in, LIST_PIN_RM, defaults, NULL);
 }
 
 enum exit_code deny_add_stdin(struct invocation *in, const json_t *defaults)

@@ -7,7 +7,10 @@
 #include "model/pin.h"
 #include "model/utf8.h"
 
-#define IDS_MAX 10 /* that are listed to choose from */
+#define IDS_MAX  10 /* that are listed to choose from */
+#define PAGE_MAX 1000
+
+enum ref_use { TO_NAME, TO_READ, TO_REMOVE };
 
 /* 26 characters of Crockford's alphabet: no CID looks like that. */
 bool pin_ref_is_id(const char *text)
@@ -61,18 +64,19 @@ static enum exit_code only_one(struct client *client, const char *ref, const jso
 			       const char **id)
 {
 	struct arena *mem = client->in->mem;
-	json_t *pin;
-	size_t i;
 
 	*id = member(mem, json_array_get(pins, 0), "id", "");
 	if (json_array_size(pins) == 1)
 		return EXIT_DONE;
 	fprintf(stderr, "pinfold: %s has several pins; choose one by its id:\n",
 		text_cleaned(ref, mem));
-	json_array_foreach(pins, i, pin)
+	for (size_t i = 0; i < json_array_size(pins) && i < IDS_MAX; i++) {
+		const json_t *pin = json_array_get(pins, i);
+
 		fprintf(stderr, "  %s  %s  %s\n", member(mem, pin, "id", "?"),
 			member(mem, pin, "status", "?"),
 			text_cleaned(member(mem, pin, "name", ""), mem));
+	}
 	return EXIT_FAILED;
 }
 
@@ -96,14 +100,69 @@ static const char *most_readable(const json_t *pins, struct arena *mem)
 	return member(mem, best, "id", "");
 }
 
-static enum exit_code by_cid(struct client *client, const char *cid, bool any, const char **id)
+bool pin_ref_has_cid(const json_t *pin, const char *cid, struct arena *mem)
+{
+	struct cid asked, has;
+	struct err ignored;
+
+	return cid_parse(slice_str(plain_cid(cid, mem)), &asked, NULL, &ignored) &&
+	       cid_parse(slice_str(member(mem, pin, "cid", "")), &has, NULL, &ignored) &&
+	       cid_eq(&asked, &has);
+}
+
+enum exit_code pin_ref_list_cid(struct client *client, const char *cid, json_t *exact,
+				json_t *other)
 {
 	struct arena *mem = client->in->mem;
-	CLEANUP(json) json_t *page = NULL;
 	const char *path = arena_printf(mem, "/v1/pins?cid=%s&limit=%d",
-					client_escape(client, plain_cid(cid, mem)), IDS_MAX);
-	enum exit_code code = client_call(client, "GET", path, NULL, &page);
-	const json_t *pins = json_object_get(page, "pins");
+					client_escape(client, plain_cid(cid, mem)), PAGE_MAX);
+	const char *cursor = "";
+
+	do {
+		CLEANUP(json) json_t *page = NULL;
+		enum exit_code code = client_call(client, "GET",
+						  arena_printf(mem, "%s%s%s", path,
+							       *cursor ? "&cursor=" : "", cursor),
+						  NULL, &page);
+		json_t *pins = json_object_get(page, "pins");
+
+		if (code)
+			return code;
+		for (size_t i = 0; i < json_array_size(pins); i++) {
+			json_t *pin = json_array_get(pins, i);
+
+			json_array_append(pin_ref_has_cid(pin, cid, mem) ? exact : other, pin);
+		}
+		cursor = client_escape(client, member(mem, page, "next", ""));
+	} while (*cursor);
+	return EXIT_DONE;
+}
+
+static void say_other(const char *cid, const json_t *other, struct arena *mem)
+{
+	(void)fprintf(stderr, "%s is the same content as the pinned CID %s.\n",
+		      text_cleaned(cid, mem),
+		      text_cleaned(member(mem, json_array_get(other, 0), "cid", "?"), mem));
+}
+
+enum exit_code pin_ref_confirm_other(struct client *client, const char *cid, const json_t *other)
+{
+	say_other(cid, other, client->in->mem);
+	if (is_given(client->in, "yes"))
+		return EXIT_DONE;
+	(void)fprintf(stderr, "pinfold: Add --yes to remove %s, or name that CID.\n",
+		      json_array_size(other) == 1 ? "its pin" : "its pins");
+	return EXIT_FAILED;
+}
+
+static enum exit_code by_cid(struct client *client, const char *cid, enum ref_use use,
+			     const char **id)
+{
+	CLEANUP(json) json_t *exact = json_array();
+	CLEANUP(json) json_t *other = json_array();
+	enum exit_code code = pin_ref_list_cid(client, cid, exact, other);
+	const json_t *pins = json_array_size(exact) > 0 ? exact : other;
+	struct arena *mem = client->in->mem;
 
 	if (code)
 		return code;
@@ -111,14 +170,21 @@ static enum exit_code by_cid(struct client *client, const char *cid, bool any, c
 		fprintf(stderr, "pinfold: %s is not pinned for this owner\n", cid);
 		return EXIT_FAILED;
 	}
-	if (any) {
+	if (use == TO_READ) {
 		*id = most_readable(pins, mem);
 		return EXIT_DONE;
 	}
 	code = only_one(client, cid, pins, id);
-	if (code && json_object_get(page, "next"))
+	if (json_array_size(pins) > IDS_MAX)
 		fprintf(stderr, "  and more: pinfold pin ls --cid %s --all\n", cid);
-	return code;
+	if (code)
+		return code;
+	if (use == TO_REMOVE && pins == other)
+		return pin_ref_confirm_other(client, cid, other);
+	/* After a removal by the exact CID, the other pins still keep the content. */
+	if (pins == other || (use == TO_REMOVE && json_array_size(other) > 0))
+		say_other(cid, other, mem);
+	return EXIT_DONE;
 }
 
 /* *id is NULL if no pin has that name. */
@@ -146,7 +212,8 @@ static enum exit_code not_found(struct client *client, const char *ref)
 	return EXIT_FAILED;
 }
 
-enum exit_code pin_ref_id(struct client *client, const char *ref, const char **id)
+static enum exit_code find_id(struct client *client, const char *ref, enum ref_use use,
+			      const char **id)
 {
 	enum exit_code code;
 
@@ -154,15 +221,25 @@ enum exit_code pin_ref_id(struct client *client, const char *ref, const char **i
 	if (pin_ref_is_id(ref))
 		return EXIT_DONE;
 	if (is_cid(cid_ref_split(slice_str(ref)).cid))
-		return by_cid(client, ref, false, id);
+		return by_cid(client, ref, use, id);
 	code = by_name(client, ref, id);
 	if (code || *id)
 		return code;
-	code = by_cid(client, ref, false, id); /* the server says why it is no CID */
+	code = by_cid(client, ref, use, id); /* the server says why it is no CID */
 	if (code == EXIT_FAILED)
 		fprintf(stderr, "No pin is named \"%s\" either.\n",
 			text_cleaned(ref, client->in->mem));
 	return code;
+}
+
+enum exit_code pin_ref_id(struct client *client, const char *ref, const char **id)
+{
+	return find_id(client, ref, TO_NAME, id);
+}
+
+enum exit_code pin_ref_to_remove(struct client *client, const char *ref, const char **id)
+{
+	return find_id(client, ref, TO_REMOVE, id);
 }
 
 enum exit_code pin_ref_with_path(struct client *client, const char *text, const char **id,
@@ -178,7 +255,7 @@ enum exit_code pin_ref_with_path(struct client *client, const char *text, const 
 		return EXIT_DONE;
 	if (is_cid(ref.cid)) {
 		*path = (const char *)arena_copy(mem, ref.path).ptr;
-		return by_cid(client, (const char *)arena_copy(mem, ref.cid).ptr, true, id);
+		return by_cid(client, (const char *)arena_copy(mem, ref.cid).ptr, TO_READ, id);
 	}
 	for (len = strlen(text); len > 0; len--) {
 		enum exit_code code;

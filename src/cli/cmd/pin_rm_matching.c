@@ -5,6 +5,7 @@
 
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/pin_ref.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
 #include "cli/table.h"
@@ -82,6 +83,8 @@ struct removal {
 	uint64_t removed; /* or listed, in a dry run */
 	uint64_t gone, refused;
 	uint64_t unknown; /* sent, and not known to be removed or kept */
+	struct texts cids;
+	uint64_t other_version; /* matches whose CID is the other version of a --cid */
 	struct progress progress;
 	unsigned widths[TABLE_COLUMNS_MAX];
 };
@@ -161,11 +164,23 @@ static enum exit_code remove_batch(struct removal *r)
 	return code;
 }
 
+static bool has_other_version(struct texts cids, const json_t *pin)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < cids.n; i++)
+		if (pin_ref_has_cid(pin, cids.items[i], mem))
+			return false;
+	return cids.n > 0;
+}
+
 static enum exit_code take_page(void *ctx, json_t *pins)
 {
 	struct removal *r = ctx;
 	enum exit_code code = EXIT_DONE;
 
+	for (size_t i = 0; i < json_array_size(pins); i++)
+		r->other_version += has_other_version(r->cids, json_array_get(pins, i));
 	if (is_given(r->client.in, "dry-run")) {
 		print_pin_page(&r->client, pins, r->widths);
 		r->removed += json_array_size(pins);
@@ -191,6 +206,7 @@ static void print_summary(const struct removal *r, bool finished)
 		return;
 	(void)fprintf(stderr, "%s %" PRIu64 " pin%s", dry_run ? "Would remove" : "Removed",
 		      r->removed, r->removed == 1 ? "" : "s");
+	print_count(r->other_version, "matched by the other version of the CID");
 	print_count(r->gone, "already gone");
 	print_count(r->refused, "refused");
 	print_count(r->unknown, "may or may not have been removed");
@@ -201,7 +217,7 @@ static void print_summary(const struct removal *r, bool finished)
 
 enum exit_code pin_rm_matching(struct invocation *in)
 {
-	struct removal r = { 0 };
+	struct removal r = { .cids = given_all(in, "cid") };
 	enum exit_code code = check_options(in);
 
 	if (!code)

@@ -335,6 +335,28 @@ static int compare_pairs(const void *a, const void *b)
 	return slice_cmp(((const struct pair *)a)->key, ((const struct pair *)b)->key);
 }
 
+/* Uploads get a CIDv0 and the gateway shows a CIDv1, so /v1 finds a pin by either. */
+static void add_other_versions(struct pin_filter *filter, struct arena *mem)
+{
+	const struct slice_list asked = { .at = (struct slice *)(uintptr_t)filter->cids,
+					  .n = filter->n_cids };
+	struct slice *all = arena_new_array(mem, struct slice, 2 * asked.n);
+	size_t n = 0;
+
+	for (size_t i = 0; i < asked.n; i++) {
+		struct cid cid, other;
+		struct err ignored;
+
+		all[n++] = asked.at[i];
+		if (!cid_decode(asked.at[i], &cid, &ignored) || !cid_other_version(&cid, &other))
+			continue;
+		if (!slice_list_has(asked, cid_slice(&other)))
+			all[n++] = arena_copy(mem, cid_slice(&other));
+	}
+	filter->cids = all;
+	filter->n_cids = n;
+}
+
 bool query_read(struct slice text, enum query_kind kind, struct arena *mem, struct query *out,
 		struct err *err)
 {
@@ -345,6 +367,8 @@ bool query_read(struct slice text, enum query_kind kind, struct arena *mem, stru
 		return false;
 	if (kind == QUERY_PSA && !r.statuses_given)
 		out->filter.statuses = 1U << STATUS_PINNED | 1U << STATUS_EXPIRING;
+	if (kind == QUERY_V1 && out->filter.n_cids > 0)
+		add_other_versions(&out->filter, mem);
 	if (out->filter.meta.n > 1)
 		qsort(out->filter.meta.at, out->filter.meta.n, sizeof(struct pair), compare_pairs);
 	if (out->all_owners && out->count)

@@ -39,23 +39,41 @@ struct bulk_batch {
 	size_t n;
 };
 
-/* The owner's only pin of a CID.  On failure, item->error classifies *err. */
-static bool find_only_pin(struct bulk *b, struct slice text, struct bulk_item *item,
-			  struct err *err)
+static bool find_pins(struct bulk *b, const struct cid *cid, struct bulk_item *item,
+		      struct pin_page *out, struct err *err)
 {
-	struct slice bytes, first = { 0 };
-	struct pin_filter filter = { .cids = &bytes, .n_cids = 1 };
-	struct pin_page page;
-	struct cid cid;
+	const struct slice bytes = cid_slice(cid), first = { 0 };
+	const struct pin_filter filter = { .cids = &bytes, .n_cids = 1 };
 
-	if (!cid_parse(text, &cid, NULL, err))
+	if (store_list(b->c->api->options.store, b->c->owner, &filter, first, 1, b->mem, out, err))
+		return true;
+	log_err(LOG_WARN, err, b->c->route->pattern);
+	item->error = api_error_fault(err->code);
+	return err_set(err, err->code, "The pins of this CID could not be read.");
+}
+
+/* The owner's only pin of a CID, or with `either_version` of its other version if it has none.  On
+ * failure, item->error classifies *err. */
+static bool find_only_pin(struct bulk *b, struct slice text, bool either_version,
+			  struct bulk_item *item, struct err *err)
+{
+	char other_text[CID_TEXT_MAX];
+	struct pin_page page;
+	struct cid cid, other;
+
+	if (!cid_parse(text, &cid, NULL, err) || !find_pins(b, &cid, item, &page, err))
 		return false;
-	bytes = cid_slice(&cid);
-	if (!store_list(b->c->api->options.store, b->c->owner, &filter, first, 1, b->mem, &page,
-			err)) {
-		log_err(LOG_WARN, err, b->c->route->pattern);
-		item->error = api_error_fault(err->code);
-		return err_set(err, err->code, "The pins of this CID could not be read.");
+	if (page.n == 0 && cid_other_version(&cid, &other)) {
+		if (!find_pins(b, &other, item, &page, err))
+			return false;
+		if (page.n > 0 && !either_version) {
+			cid_text(&other, 0, other_text);
+			item->error = API_NOT_FOUND;
+			return err_set(err, ERR_INVALID,
+				       "The content is pinned as %s. To remove that pin, set "
+				       "either_version (--yes).",
+				       other_text);
+		}
 	}
 	if (page.n == 1 && !page.more) {
 		item->target.id = page.rows[0].request_id;
@@ -73,11 +91,13 @@ static bool read_delete(struct bulk *b, const json_t *body, struct bulk_item *it
 {
 	struct fields {
 		struct slice id, cid, key;
+		bool either_version;
 	} f = { 0 };
 	static const struct json_field fields[] = {
 		{ "id", JSON_STR, .offset = offsetof(struct fields, id) },
 		{ "cid", JSON_STR, .offset = offsetof(struct fields, cid) },
 		{ "key", JSON_STR, .offset = offsetof(struct fields, key) },
+		{ "either_version", JSON_FLAG, .offset = offsetof(struct fields, either_version) },
 	};
 	uint64_t given;
 
@@ -92,7 +112,7 @@ static bool read_delete(struct bulk *b, const json_t *body, struct bulk_item *it
 			err, ERR_INVALID,
 			"An idempotency key can be used when removing by id, but not by cid.");
 	if (f.cid.ptr)
-		return find_only_pin(b, f.cid, item, err);
+		return find_only_pin(b, f.cid, f.either_version, item, err);
 	return ulid_parse(f.id, &item->target.id, err) || err_wrap(err, "id");
 }
 
