@@ -1,8 +1,8 @@
 // The deny list, which applies to all owners.
 import { call, get, path } from './api.js';
-import { confirmDialog, field, formDialog } from './dialog.js';
+import { confirmDialog, field, formDialog, toast } from './dialog.js';
 import { h } from './dom.js';
-import { abbreviated } from './format.js';
+import { abbreviated, plural } from './format.js';
 import { pagedPanel } from './live.js';
 import { can } from './session.js';
 import { button, card, empty, table, when } from './widgets.js';
@@ -13,7 +13,11 @@ const add = () => formDialog({
     field('Reason', 'reason')],
   submit: 'Deny',
   danger: true,
-  run: async ({ cid, reason }) => void await call('POST', '/v1/deny', { body: { cid, reason: reason || undefined } }),
+  async run({ cid, reason }) {
+    /** @type {Schemas['Deny']} */
+    const { pin_count: count } = await call('POST', '/v1/deny', { body: { cid, reason: reason || undefined } });
+    if (count) toast(`This content still has ${plural(count, 'pin')}. Search for the CID under Pins to remove it.`);
+  },
 });
 
 /** @param {Schemas['Deny']} entry */

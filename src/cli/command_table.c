@@ -619,7 +619,7 @@ const struct command commands[] = {
 
 	{ "deny add", "CID|DIGEST... | -", "Add content to the deny list.",
 	  "Denied content is no longer fetched, and its unfinished pins fail. Existing copies stay "
-	  "until their pins are removed. DIGEST is the SHA-256 of a multihash in hex, or a // rule "
+	  "until their pins are removed; the pins of each CID are counted and listed. DIGEST is the SHA-256 of a multihash in hex, or a // rule "
 	  "of the IPFS compact denylist format. With -, stdin is such a denylist (for example Bad "
 	  "Bits) or any list that `pin add -` reads; skipped rules are reported.",
 	  cmd_deny_add, 1, MANY, TO_SERVER,

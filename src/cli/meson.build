@@ -56,6 +56,7 @@ cli = declare_dependency(
     'cmd/cmd_store_adopt.c',
     'cmd/cmd_store_state.c',
     'cmd/cmd_up.c',
+    'cmd/deny_hits.c',
     'cmd/key_grant.c',
     'cmd/pin_ref.c',
     'cmd/pin_replace.c',

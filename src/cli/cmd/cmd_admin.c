@@ -2,6 +2,7 @@
 
 #include "cli/ask.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/deny_hits.h"
 #include "cli/cmd/key_grant.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
@@ -233,6 +234,7 @@ enum exit_code cmd_deny_add(struct invocation *in)
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *defaults = json_object();
 	enum exit_code worst = ask_build(in, members, ARRAY_LEN(members), defaults);
+	struct deny_hits hits = { 0 };
 
 	if (!worst && in->n_args == 1 && strcmp(in->args[0], "-") == 0)
 		return deny_add_stdin(in, defaults);
@@ -249,10 +251,14 @@ enum exit_code cmd_deny_add(struct invocation *in)
 		code = client_call(&client, "POST", "/v1/deny", body, &reply);
 		if (reply)
 			print_object(&client, reply, deny_columns, ARRAY_LEN(deny_columns));
-		if (!code)
+		if (!code) {
 			say_outcome_for(in, in->args[i]);
+			fflush(stdout);
+			deny_hits_add(&hits, reply);
+		}
 		worst = code ? code : worst;
 	}
+	deny_hits_report(&hits);
 	return worst;
 }
 

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/deny_hits.h"
 #include "cli/cmd/pin_watch.h"
 #include "cli/list_notes.h"
 #include "cli/listing.h"
@@ -51,6 +52,7 @@ struct bulk {
 	bool eof, paused, interrupted;
 	const char *broken; /* why reading ended early */
 	struct progress progress;
+	struct deny_hits hits;
 };
 
 /* ---- stdin into lines ------------------------------------------------------------------- */
@@ -174,6 +176,11 @@ static void take_result(struct bulk *b, const json_t *result)
 			text_cleaned(member(mem, error, "detail",
 					    member(mem, error, "code", "refused")),
 				     mem));
+	}
+	if (b->use == LIST_DENY && status / 100 == 2) {
+		if (json_array_size(json_object_get(result, "pins")) > 0)
+			progress_clear(&b->progress);
+		deny_hits_add(&b->hits, result);
 	}
 	if (b->watch && pin)
 		pin_watch_add(b->watch, pin);
@@ -348,6 +355,7 @@ static void print_summary(const struct bulk *b, enum exit_code code)
 
 	print_list_notes(b->reader, b->client.in->mem);
 	client_report_copies(&b->client);
+	deny_hits_report(&b->hits);
 	if (b->done + b->bad > 0 || (code == EXIT_DONE && !b->broken) || b->interrupted)
 		fprintf(stderr, "%s%" PRIu64 " %s %s, %" PRIu64 " refused in %.1f s\n",
 			b->interrupted ? "interrupted: " : "", b->done, say->noun, say->done,

@@ -63,6 +63,7 @@ api = declare_dependency(
     'v1/v1_caller.c',
     'v1/v1_bulk.c',
     'v1/v1_content.c',
+    'v1/deny_hits.c',
     'v1/v1_deny.c',
     'v1/v1_drift.c',
     'v1/v1_events.c',

@@ -190,6 +190,8 @@ static void write_result(const struct bulk *b, const struct bulk_item *item,
 		json_key(&w, "pin");
 		v1_write_pin(&w, result->pin, &extra);
 	}
+	if (b->op == BULK_DENY)
+		v1_write_deny_hits(b->c, &item->deny, &w);
 	kept_copies_write(&w, b->c, result);
 	end_result(&w);
 }

@@ -15,15 +15,13 @@ static const char *key_text(struct arena *mem, struct slice key)
 	return text;
 }
 
-static void write_deny(struct json_writer *w, const struct deny *row, struct arena *mem)
+static void write_members(struct json_writer *w, const struct deny *row, struct arena *mem)
 {
-	json_begin_object(w);
 	json_key_cstr(w, "digest", key_text(mem, row->digest));
 	json_key_str_if(w, "reason", row->reason);
 	json_key_time(w, "added", row->added_at);
 	if (row->cid.len > 0)
 		json_key_cid(w, row->cid, 0);
-	json_end_object(w);
 }
 
 bool v1_list_deny(struct call *c, struct err *err)
@@ -48,8 +46,11 @@ bool v1_list_deny(struct call *c, struct err *err)
 	json_begin_object(&w);
 	json_key(&w, "entries");
 	json_begin_array(&w);
-	for (size_t i = 0; i < n; i++)
-		write_deny(&w, rows[i], c->mem);
+	for (size_t i = 0; i < n; i++) {
+		json_begin_object(&w);
+		write_members(&w, rows[i], c->mem);
+		json_end_object(&w);
+	}
 	json_end_array(&w);
 	if (n == (size_t)q.limit)
 		json_key_cstr(&w, "next",
@@ -113,7 +114,10 @@ bool v1_add_deny(struct call *c, struct err *err)
 		return false;
 	reply_when_durable(c, store_mark(c->api->options.store));
 	order_log(c, "deny add", key_text(c->mem, row.digest), "", "");
-	write_deny(&w, &row, c->mem);
+	json_begin_object(&w);
+	write_members(&w, &row, c->mem);
+	v1_write_deny_hits(c, &row, &w);
+	json_end_object(&w);
 	return reply_json(c, 201);
 }
 
