@@ -14,11 +14,12 @@ interop = declare_dependency(
     'list_reader.c',
     'list_text.c',
     'multipart.c',
+    'settings_json.c',
     'upload_body.c',
     include_directories: inc, dependencies: interop_needs),
   include_directories: inc, dependencies: interop_needs)
 
-foreach t : ['cluster_pin_json', 'list_reader', 'upload_body']
+foreach t : ['cluster_pin_json', 'list_reader', 'settings_json', 'upload_body']
   test('interop/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [interop, cmocka]), suite: 'unit')
 endforeach
