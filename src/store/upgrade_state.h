@@ -1,5 +1,5 @@
 /*
- * upgrade_state.h -- whether a server of the previous release may still use the store.
+ * upgrade_state.h -- whether a server of release 0.2.0 may still use the store.
  *
  * Every stored form that such a server cannot read waits for store_upgrade_finished().  Until then a
  * feature writes the old form, or refuses with UPGRADE_PENDING.
@@ -12,5 +12,5 @@
 #define UPGRADE_PENDING "upgrade all servers, then run `pinfold schema upgrade --finish`"
 
 /* True for an embedded store and a new keyspace, and for any other keyspace within a second of
- * `pinfold schema upgrade --finish`.  It then stays true and reads nothing.  Any thread. */
+ * its first `pinfold schema upgrade --finish`.  It then stays true and reads nothing.  Any thread. */
 bool store_upgrade_finished(struct store *store);

@@ -96,6 +96,7 @@ class Upgrading(OnCluster):
         p.stop()
         for row in (1, 2):  # what the previous release creates
             self.offline("cql", f"UPDATE ipfs_pins.schema_version SET version = 5 WHERE id = {row}")
+        self.offline("schema", "upgrade")
         self.move_to(self.day)
         return p
 

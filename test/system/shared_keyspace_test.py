@@ -96,9 +96,9 @@ class SharedKeyspace(servers.Story):
         for row in (1, 2):  # what the previous release creates
             self.offline("cql", f"UPDATE ipfs_pins.schema_version SET version = 5 WHERE id = {row}")
         self.offline("cql", OLD_LEASE.format(2**62))
+        self.assertIn("schema upgrade --finish", self.offline("schema", "upgrade").stderr)
         self.one.start()
         self.assertIn("schema upgrade --finish", self.one.log.read_text())
-        self.assertIn("schema upgrade --finish", self.offline("schema", "upgrade").stderr)
 
         tenant = Tenant(self.one, "acme")
         hook = tenant.ask("POST", "/v1/webhooks", {"url": payments.Receiver(self).url}).json

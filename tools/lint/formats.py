@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Fails if docs/reference/formats.md does not end with the listing that formats_doc prints, gives an enum other
 numbers than its header, or takes another row apart than the encoder makes.  Also fails if its listing of
-document kinds is stale; with --write as the third argument it rewrites that listing."""
+document kinds is stale; with --write as the third argument it rewrites both listings."""
 import pathlib
 import re
 import subprocess
@@ -13,7 +13,10 @@ kinds = subprocess.run([program, "kinds"], capture_output=True, text=True, check
 before, begin, rest = text.partition("<!-- Generated from src/store/document_kinds.c by `make docs`. -->\n\n")
 listed, end, after = rest.partition("\n<!-- End of the generated listing. -->\n")
 if end and sys.argv[3:] == ["--write"]:
-    pathlib.Path(doc).write_text(before + begin + kinds + end + after)
+    text = before + begin + kinds + end + after
+    tables = subprocess.run([program], capture_output=True, text=True, check=True).stdout
+    text = text[:text.find("\n### ", text.find("\n## The tables"))] + tables
+    pathlib.Path(doc).write_text(text)
 elif not end or listed != kinds:
     print("docs/reference/formats.md: its listing of document kinds is stale or has lost its markers: run `make docs`")
     sys.exit(1)

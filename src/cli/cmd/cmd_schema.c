@@ -35,7 +35,7 @@ static bool report_pending(struct cql *db, const char *keyspace, struct err *err
 {
 	bool finished;
 
-	if (!tables_finished(db, keyspace, &finished, err))
+	if (!tables_finished(db, keyspace, TABLES_FINISHED, &finished, err))
 		return false;
 	if (!finished)
 		fputs("servers of the previous release may still use it; " UPGRADE_PENDING "\n",

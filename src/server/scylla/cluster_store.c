@@ -331,7 +331,7 @@ static bool start(struct cluster_store *c, struct rand *rand, struct err *err)
 	c->renewed_at = boot_us();
 	store_set_instance(c->store, c->instance.no);
 	if (c->use.serve && !store_upgrade_finished(c->store))
-		log_warn("webhook secrets are stored in clear while the previous release may use "
+		log_warn("webhook secrets are stored in clear while release 0.2.0 may use "
 			 "this keyspace; " UPGRADE_PENDING);
 	return role_thread_start(&thread, &c->thread, err) && start_probe(c, err);
 }

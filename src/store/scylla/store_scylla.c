@@ -165,7 +165,7 @@ static bool scylla_upgrade_finished(struct store_backend *b)
 	if (finished || clock_mono_us(s->clock) < s->pending_until)
 		return finished;
 	s->pending_until = clock_mono_us(s->clock) + US_PER_S;
-	if (!tables_finished(s->db, s->keyspace, &finished, &err))
+	if (!tables_finished(s->db, s->keyspace, TABLES_NEW_ROWS, &finished, &err))
 		log_err(LOG_DEBUG, &err, "cannot read whether the upgrade is finished");
 	else if (finished)
 		s->finished = true;
@@ -833,7 +833,8 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		scylla_close(&s->backend);
 		return false;
 	}
-	if (!tables_finished(s->db, s->keyspace, &finished, err) || !attach(s, options, err)) {
+	if (!tables_finished(s->db, s->keyspace, TABLES_NEW_ROWS, &finished, err) ||
+	    !attach(s, options, err)) {
 		scylla_close(&s->backend);
 		return false;
 	}

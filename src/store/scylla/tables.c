@@ -538,7 +538,6 @@ static bool is_known(struct cql *db, int64_t version, const char *keyspace, stru
 	if (!read_compatible_from(db, version, keyspace, &compatible_from, err))
 		return false;
 	if (version == tables_newest ||
-	    (version == TABLES_COMPATIBLE_FROM && tables_newest == TABLES_FINISHED) ||
 	    (version > tables_newest && compatible_from <= tables_newest))
 		return true;
 	if (version == 0)
@@ -705,13 +704,13 @@ bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err)
 	return complete || make_from(db, keyspace, step, NULL, err);
 }
 
-bool tables_finished(struct cql *db, const char *keyspace, bool *out, struct err *err)
+bool tables_finished(struct cql *db, const char *keyspace, int version, bool *out, struct err *err)
 {
 	int64_t compatible_from;
 
 	if (!note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &compatible_from, err))
 		return false;
-	*out = compatible_from >= TABLES_FINISHED;
+	*out = compatible_from >= version;
 	return true;
 }
 

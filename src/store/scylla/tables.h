@@ -29,7 +29,11 @@ extern const int tables_newest;
 
 /* Version 6 has the tables of version 5, but rows that its programs cannot read.  Those are written
  * only in a keyspace that is compatible from this version (store/upgrade_state.h). */
-#define TABLES_FINISHED 6
+#define TABLES_NEW_ROWS 6
+
+/* What `schema upgrade --finish` and a new keyspace set as the compatible version.  Programs of
+ * version 6 ignore the stamps of revisions, so they can lose a concurrent change of a pin. */
+#define TABLES_FINISHED 7
 
 /* How long what was taken off a queue stays there as a mark. */
 #define TABLES_QUEUE_GRACE_S 3600
@@ -51,9 +55,10 @@ bool tables_make(struct cql *db, const char *keyspace, const char *replication, 
  * version; else as tables_make().  ERR_INVALID: they are incompatible, or there are none. */
 bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
 
-/* Whether programs before TABLES_FINISHED refuse the keyspace. */
-bool tables_finished(struct cql *db, const char *keyspace, bool *out, struct err *err) MUST_CHECK;
-/* Makes them refuse it, for good.  Call it after tables_upgrade(), when none of them runs. */
+/* Whether programs before `version` refuse the keyspace. */
+bool tables_finished(struct cql *db, const char *keyspace, int version, bool *out,
+		     struct err *err) MUST_CHECK;
+/* Makes those before TABLES_FINISHED refuse it, for good.  Call it after tables_upgrade(), when none of them runs. */
 bool tables_finish(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
 
 /* For a keyspace of TABLES_OLDEST: creates the newest tables beside the old ones. */

@@ -30,7 +30,7 @@ static void other_tables_have_another_version(void **state UNUSED)
 			buf_add(&all, &at, sizeof(at));
 		}
 	}
-	assert_int_equal(tables_newest, 6);
+	assert_int_equal(tables_newest, 7);
 	assert_int_equal(cql_token(buf_slice(&all)), 0xa2349021f3b725aa);
 }
 
