@@ -14,7 +14,7 @@ static void check(const json_t *body, int kind, struct arena *mem)
 	if (kind == 0)
 		ok = psa_read_pin(body, mem, &ask, &err);
 	else
-		ok = v1_read_pin(body, kind == 1, kind == 1, mem, &ask, &err);
+		ok = v1_read_pin(body, kind == 1 ? V1_PIN_LINE : V1_PIN_PATCH, mem, &ask, &err);
 	if (!ok || !pin_ask_check(&ask, kind < 2, mem, &once, &err)) {
 		assert(err.code == ERR_INVALID && err.text[0]);
 		return;

@@ -24,7 +24,7 @@ struct upload {
 	struct upload_request request;
 	struct arena *mem;
 	struct upload_status status;
-	struct fact settings; /* of the pins */
+	struct pin_settings settings; /* of the pins */
 	struct node_loan loan;
 	struct node_call *call;
 	struct upload_body *body; /* NULL: it is passed on verbatim */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "interop/cluster_pin_json.h"
+#include "interop/settings_json.h"
 #include "model/time_text.h"
 
 /* Before 1.0, ipfs-cluster wrote a CID as {"/": "..."} and the type as a bit. */
@@ -51,58 +52,60 @@ static int by_bytes(const void *a, const void *b)
 	return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
 }
 
-static bool read_set(const json_t *value, const char *name, struct arena *mem,
-		     struct slice_list *out, struct err *err)
+/* Sorts the words, and drops duplicates. */
+static bool make_set(const struct pin_setting *s, struct slice_list *words, struct err *err)
 {
-	struct slice *items;
-	size_t n = 0;
+	const size_t n = words->n;
 
-	if (value && !json_strings(value, name, PIN_TAGS_MAX, mem, &items, &n, err))
-		return false;
-	if (n == 0)
-		return true;
-	qsort(items, n, sizeof(*items), by_bytes);
-	out->at = items;
+	if (n > 1)
+		qsort(words->at, n, sizeof(*words->at), by_bytes);
+	words->n = 0;
 	for (size_t i = 0; i < n; i++) {
-		if (items[i].len == 0 || items[i].len > PIN_TAG_MAX)
+		if (words->at[i].len == 0 || words->at[i].len > PIN_TAG_MAX)
 			return err_set(err, ERR_INVALID, "Each of %s must have 1 to %d bytes.",
-				       name, PIN_TAG_MAX);
-		if (out->n == 0 || !slice_eq(items[i], items[out->n - 1]))
-			items[out->n++] = arena_copy(mem, items[i]);
+				       s->name, PIN_TAG_MAX);
+		if (words->n == 0 || !slice_eq(words->at[i], words->at[words->n - 1]))
+			words->at[words->n++] = words->at[i];
 	}
-	return true;
+	return words->n <= (size_t)s->max ||
+	       err_set(err, ERR_INVALID, "%s has %zu entries; at most %d are allowed", s->name,
+		       words->n, s->max);
 }
 
-bool import_pin_settings(const json_t *object, struct arena *mem, struct pin_settings *out,
+bool import_pin_settings(const json_t *object, struct arena *mem, struct import_settings *out,
 			 struct err *err)
 {
 	struct members {
-		const json_t *tags, *zones, *peer_tags;
 		struct slice expires;
-		int64_t priority;
+		struct settings_json settings;
 	} m = { 0 };
-#define AT(member) .nullable = true, .offset = offsetof(struct members, member)
-	static const struct json_field fields[] = {
-		{ "tags", JSON_LIST, AT(tags) },
-		{ "zones", JSON_LIST, AT(zones) },
-		{ "peer_tags", JSON_LIST, AT(peer_tags) },
-		{ "expires", JSON_STR, AT(expires) },
-		{ "priority", JSON_INT, AT(priority), .min = -100, .max = 100 },
-	};
-#undef AT
-	uint64_t given;
+	struct json_field fields[1 + SETTINGS_JSON_MAX] = { { .name = "expires",
+							      .kind = JSON_STR } };
+	const size_t n = 1 + settings_json_fields(SETTINGS_BESIDE_CLUSTER,
+						  offsetof(struct members, settings), fields + 1);
+	struct pin_settings *values = &out->values;
+	uint64_t found;
 
-	if (!json_fields(object, "", fields, ARRAY_LEN(fields), JSON_UNKNOWN_IGNORED, &m, &given,
-			 err))
+	for (size_t i = 0; i < n; i++)
+		fields[i].nullable = true;
+	if (!json_fields(object, "", fields, n, JSON_UNKNOWN_IGNORED, &m, &found, err))
 		return false;
-	if (m.expires.ptr && !time_text_parse(m.expires, &out->expires_at, err))
+	for (size_t i = 0; i < n; i++) /* null means absent */
+		if (json_is_null(json_object_get(object, fields[i].name)))
+			found &= ~(UINT64_C(1) << i);
+	if (!settings_json_read(&m.settings, SETTINGS_BESIDE_CLUSTER, found >> 1, mem, values,
+				&out->given, err))
+		return false;
+	if (m.expires.ptr && !time_text_parse(m.expires, &values->expires_at, err))
 		return err_wrap(err, "expires");
-	if (out->expires_at < 0)
+	if (values->expires_at < 0)
 		return err_set(err, ERR_INVALID, "expires must not be before 1970.");
-	out->priority = (int32_t)m.priority;
-	return read_set(m.tags, "tags", mem, &out->tags, err) &&
-	       read_set(m.zones, "zones", mem, &out->zones, err) &&
-	       read_set(m.peer_tags, "peer_tags", mem, &out->peer_tags, err);
+	*values = pin_settings_copy(values, mem);
+	FOR_EACH_SETTING (s, out->given) {
+		if (s->kind == KIND_WORDS && !make_set(s, pin_setting_at(s, values), err))
+			return false;
+	}
+	return true;
 }
 
 bool import_pin_read(struct slice text, struct arena *mem, struct import_pin *out, struct err *err)
@@ -114,6 +117,8 @@ bool import_pin_read(struct slice text, struct arena *mem, struct import_pin *ou
 		return false;
 	object = json_root_to_change(doc);
 	*out = (struct import_pin){ .from_status = json_object_get(object, "peer_map") != NULL };
+	if (out->from_status)
+		out->settings.unknown = SETTING_REPLICAS | SETTING_EXPIRY;
 	convert_old_cluster(object);
 	if (!out->from_status && !json_object_get(object, "replication_factor_min")) {
 		const char *id = json_string_value(json_object_get(object, "id"));

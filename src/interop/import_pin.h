@@ -7,7 +7,7 @@
 
 #include <bsd/sys/tree.h>
 
-#include "model/cluster_pin.h"
+#include "model/reimport.h"
 #include "json/json_reader.h"
 
 /* What a pin keeps when its whole store moves.  Its id is the `source_id` of its migration. */
@@ -22,7 +22,7 @@ struct pin_original {
 
 struct import_pin {
 	struct cluster_pin pin;
-	struct pin_settings settings;
+	struct import_settings settings;
 	struct slice owner; /* ptr NULL: none is named */
 	bool from_status;   /* status output, which has no replication factors or expiry */
 	struct slice id;    /* of a pin in a Pinfold listing, else empty */
@@ -33,8 +33,8 @@ struct import_pin {
 bool import_pin_read(struct slice text, struct arena *mem, struct import_pin *out,
 		     struct err *err) MUST_CHECK;
 
-/* Reads the members tags, zones, peer_tags, priority and expires into a zeroed *out. */
-bool import_pin_settings(const json_t *object, struct arena *mem, struct pin_settings *out,
+/* Reads the members of SETTINGS_BESIDE_CLUSTER, and `expires`, into a zeroed *out. */
+bool import_pin_settings(const json_t *object, struct arena *mem, struct import_settings *out,
 			 struct err *err) MUST_CHECK;
 
 /* The pins of Pinfold listings that an import has read.  An owner may have several pins of one CID,

@@ -130,12 +130,9 @@ static bool add_item(struct adoption *a, const struct request *r, struct slice o
 	struct cluster_pin *pin = &item->in.pin;
 
 	*item = (struct migrate_item){ .in.owner = owner };
-	item->in.settings = (struct pin_settings){
-		.tags = slice_list_copy(a->mem, r->revision->tags),
-		.zones = slice_list_copy(a->mem, r->revision->zones),
-		.peer_tags = slice_list_copy(a->mem, r->revision->peer_tags),
-		.priority = r->revision->priority,
-	};
+	item->in.settings.values = pin_settings_copy(&r->revision->settings, a->mem);
+	item->in.settings.values.expires_at = 0; /* that of the pin counts */
+	item->in.settings.given = SETTINGS_BESIDE_CLUSTER;
 	if (!cluster_pin_decode(arena_copy(a->mem, cluster_pin_bytes(r, a->mem)), a->mem, pin,
 				a->err))
 		return false;

@@ -2,6 +2,7 @@
 
 #include <openssl/evp.h>
 
+#include "interop/settings_json.h"
 #include "migrate/row_json.h"
 #include "model/time_text.h"
 
@@ -132,23 +133,14 @@ static bool read_original(const json_t *object, struct arena *mem, struct import
 void wire_write_pin(struct json_writer *w, const struct import_pin *pin)
 {
 	CLEANUP(buf_free) struct buf bytes = { 0 };
-	const struct pin_settings *s = &pin->settings;
-	char expires[TIME_TEXT_MAX];
+	const struct import_settings *s = &pin->settings;
 
 	cluster_pin_encode(&pin->pin, &bytes);
 	json_begin_object(w);
 	if (pin->owner.len > 0)
 		json_key_str(w, "owner", pin->owner);
 	wire_write_bytes(w, "pin", buf_slice(&bytes));
-	wire_write_list(w, "tags", s->tags);
-	wire_write_list(w, "zones", s->zones);
-	wire_write_list(w, "peer_tags", s->peer_tags);
-	if (s->priority != 0)
-		json_key_i64(w, "priority", s->priority);
-	if (s->expires_at != 0) {
-		time_text_us(s->expires_at, expires);
-		json_key_cstr(w, "expires", expires);
-	}
+	settings_json_write(w, &s->values, s->given | (s->values.expires_at ? SETTING_EXPIRY : 0));
 	if (pin->original.created_at != 0)
 		write_original(w, &pin->original);
 	json_end_object(w);

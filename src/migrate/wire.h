@@ -1,8 +1,9 @@
 /*
  * wire.h -- a migrated pin as the CLI sends it to the server.  Pure.
  *
- *	{"owner": "alice", "pin": "<base64 of cluster_pin.proto>", "tags": [...], "zones": [...],
- *	 "peer_tags": [...], "priority": 0, "expires": "...", "original": {...}}
+ *	{"owner": "alice", "pin": "<base64 of cluster_pin.proto>", "expires": "...", "original": {...}}
+ *
+ * Each of SETTINGS_BESIDE_CLUSTER that the source has is a further member.
  */
 #pragma once
 

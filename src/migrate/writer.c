@@ -24,7 +24,7 @@ static bool keeps_id(const struct migrate_item *item)
 
 static bool is_same_request(const struct fact *fact, const struct migrate_item *item)
 {
-	return ulid_cmp(&fact->request_id, &item->create.request_id) == 0 &&
+	return ulid_cmp(&fact->request_id, &item->source.create.request_id) == 0 &&
 	       slice_eq(fact->owner, item->in.owner);
 }
 
@@ -35,34 +35,23 @@ static bool is_same_request(const struct fact *fact, const struct migrate_item *
 static bool make_facts(struct migrate_item *item, bool for_write, struct arena *mem,
 		       struct err *err)
 {
-	const struct pin_settings *settings = &item->in.settings;
-	struct fact *revision = &item->revision;
+	struct fact *create = &item->source.create, *revision = &item->source.revision;
 	struct cluster_pin pin = item->in.pin;
 
 	if (!for_write)
 		pin.allocations.n = pin.migration.holders.n = pin.origins.n = 0;
-	item->create = (struct fact){ .owner = item->in.owner,
-				      .kind = FACT_CREATE,
-				      .cid_base = pin.cid.ptr[0] == 1 ? 'b' : CID_BASE_V0 };
-	*revision = (struct fact){ .owner = item->in.owner,
-				   .kind = FACT_REVISION,
-				   .tags = settings->tags,
-				   .zones = settings->zones,
-				   .peer_tags = settings->peer_tags,
-				   .priority = settings->priority };
-	if (!cluster_pin_facts(&pin, mem, &item->create, revision, err))
+	if (!reimport_read(&pin, &item->in.settings, mem, &item->source, err))
 		return false;
-	if (settings->expires_at != 0)
-		revision->expires_at = settings->expires_at;
+	create->owner = revision->owner = item->in.owner;
 	if (keeps_id(item)) {
 		const struct pin_original *o = &item->in.original;
 
-		memcpy(&item->create.request_id, pin.migration.source_id.ptr, sizeof(struct ulid));
-		item->create.created_at = o->created_at;
-		item->create.cid_base = o->cid_base;
-		item->create.origins = o->origins;
+		memcpy(&create->request_id, pin.migration.source_id.ptr, sizeof(struct ulid));
+		create->created_at = o->created_at;
+		create->cid_base = o->cid_base;
+		create->origins = o->origins;
 		if (o->n_copies > 0)
-			item->create.allocations = o->allocations;
+			create->allocations = o->allocations;
 		revision->rev = o->rev;
 	}
 	return true;
@@ -91,36 +80,39 @@ static const struct request *find_request(const struct cid_view *view,
 	return NULL;
 }
 
-/* The names of the fields that differ, or NULL.  Holders and origins are hints and do not count. */
+static const char *with_name(const char *names, const char *name, struct arena *mem)
+{
+	return names ? arena_printf(mem, "%s, %s", names, name) : name;
+}
+
+/* Adds to `names` what differs apart from the settings.  Holders and origins are hints and do not
+ * count. */
+static const char *fixed_differences(const char *names, const struct request *r,
+				     const struct migrate_item *item, struct arena *mem)
+{
+	const struct cluster_pin pin = cluster_pin_imported(r->create, mem);
+
+	if (r->create->mode != item->source.create.mode)
+		names = with_name(names, "mode", mem);
+	if (pin.timestamp != item->in.pin.timestamp)
+		names = with_name(names, "source_created", mem);
+	if (!slice_list_eq(pin.migration.owned_names, item->in.pin.migration.owned_names))
+		names = with_name(names, "ownership", mem);
+	return names;
+}
+
+/* The names of the fields that differ from what the source says, or NULL. */
 static const char *differences(const struct request *r, const struct migrate_item *item,
 			       struct arena *mem)
 {
-	const struct fact *has = r->revision, *wanted = &item->revision;
-	const struct cluster_pin pin = cluster_pin_imported(r->create, mem);
-	const struct {
-		const char *name;
-		bool same;
-	} fields[] = {
-		{ "name", slice_eq(has->name, wanted->name) },
-		{ "mode", r->create->mode == item->create.mode },
-		{ "metadata", pair_list_eq(has->meta, wanted->meta) },
-		{ "replicas", has->rf_min == wanted->rf_min && has->rf_max == wanted->rf_max },
-		{ "expiry", has->expires_at == wanted->expires_at },
-		{ "tags", slice_list_eq(has->tags, wanted->tags) },
-		{ "zones", slice_list_eq(has->zones, wanted->zones) },
-		{ "peer tags", slice_list_eq(has->peer_tags, wanted->peer_tags) },
-		{ "priority", has->priority == wanted->priority },
-		{ "source_created", pin.timestamp == item->in.pin.timestamp },
-		{ "ownership",
-		  slice_list_eq(pin.migration.owned_names, item->in.pin.migration.owned_names) },
-	};
+	const unsigned differ =
+		pin_settings_diff(&r->revision->settings, &item->source.revision.settings);
 	const char *names = NULL;
 
-	for (size_t i = 0; i < ARRAY_LEN(fields); i++)
-		if (!fields[i].same)
-			names = names ? arena_printf(mem, "%s, %s", names, fields[i].name)
-				      : fields[i].name;
-	return names;
+	FOR_EACH_SETTING (s, differ & item->source.said) {
+		names = with_name(names, s->label, mem);
+	}
+	return fixed_differences(names, r, item, mem);
 }
 
 static void refuse(struct migrate_item *item, const char *why, struct arena *mem)
@@ -129,11 +121,28 @@ static void refuse(struct migrate_item *item, const char *why, struct arena *mem
 	item->detail = arena_printf(mem, "%s", why);
 }
 
+static bool admit(struct gate *gate, struct slice cid, const char **refusal, struct err *err)
+{
+	const struct gate_request request = { .operation = GATE_IMPORT, .cid = cid };
+	struct gate_verdict verdict;
+
+	if (!gate_check(gate, &request, &verdict, err))
+		return false;
+	*refusal = verdict.outcome == PINS_DONE ? NULL : verdict.why;
+	return true;
+}
+
+bool migrate_admit(struct store *store, struct slice cid, struct arena *mem, const char **refusal,
+		   struct err *err)
+{
+	return admit(&(struct gate){ .store = store, .mem = mem }, cid, refusal, err);
+}
+
 /* Returns false only if the store fails. */
 static bool validate(struct gate *gate, struct migrate_item *item, struct arena *mem,
 		     struct err *err)
 {
-	struct gate_verdict verdict;
+	const char *refusal;
 	struct err why;
 	struct cid cid;
 
@@ -144,11 +153,10 @@ static bool validate(struct gate *gate, struct migrate_item *item, struct arena 
 		   !make_facts(item, false, mem, &why)) {
 		refuse(item, why.text, mem);
 	} else if (!keeps_id(item)) { /* the deny list of its own store does not remove a pin */
-		if (!gate_check(gate, &(struct gate_request){ GATE_IMPORT, item->in.pin.cid },
-				&verdict, err))
+		if (!admit(gate, item->in.pin.cid, &refusal, err))
 			return false;
-		if (verdict.outcome != PINS_DONE)
-			refuse(item, verdict.why, mem);
+		if (refusal)
+			refuse(item, refusal, mem);
 	}
 	return true;
 }
@@ -162,7 +170,8 @@ static void compare(struct migrate_item *item, const struct cid_view *view, int6
 		item->id = r->create->request_id;
 		item->detail = differences(r, item, mem);
 		item->outcome = item->detail ? MIGRATE_DIFFERENT : MIGRATE_SAME;
-	} else if (item->revision.expires_at != 0 && item->revision.expires_at <= now_us) {
+	} else if (item->source.revision.expires_at != 0 &&
+		   item->source.revision.expires_at <= now_us) {
 		item->outcome = MIGRATE_EXPIRED;
 	}
 }
@@ -191,24 +200,6 @@ bool migrate_compare(struct store *store, int64_t now_us, struct migrate_item *i
 
 /* ---- writing ---- */
 
-static bool same_options(const struct cluster_pin *a, const struct cluster_pin *b)
-{
-	return a->rf_min == b->rf_min && a->rf_max == b->rf_max && a->expire_at == b->expire_at &&
-	       slice_eq(a->name, b->name) && pair_list_eq(a->metadata, b->metadata);
-}
-
-/* A pin that was edited here, and not at its source, keeps the edit.  Verification reports it. */
-static bool is_edited_only_here(const struct request *r, const struct migrate_item *item,
-				struct arena *mem)
-{
-	const struct cluster_pin now = cluster_pin_of(r, mem);
-	struct cluster_pin imported;
-	struct err ignored;
-
-	return cluster_pin_decode(r->create->pin_proto, mem, &imported, &ignored) &&
-	       !same_options(&imported, &now) && same_options(&imported, &item->in.pin);
-}
-
 static bool has_copy_on(const struct cid_view *view, uint32_t peer_no)
 {
 	for (size_t i = 0; i < view->n_copies; i++)
@@ -219,8 +210,9 @@ static bool has_copy_on(const struct cid_view *view, uint32_t peer_no)
 
 /* The request keeps its id, and brings the copies that the store does not know.  The planner looks
  * later, so that it sees all requests of the CID. */
-static void keep_original(const struct migrate_item *item, const struct cid_view *view,
-			  int64_t now_us, struct arena *mem, struct cid_change *out)
+static void keep_original(const struct migrate_item *item, const struct request *old,
+			  const struct cid_view *view, int64_t now_us, struct arena *mem,
+			  struct cid_change *out)
 {
 	const struct pin_original *o = &item->in.original;
 	struct copy *desired = arena_new_array(mem, struct copy, o->n_copies);
@@ -236,8 +228,9 @@ static void keep_original(const struct migrate_item *item, const struct cid_view
 			return;
 		created = true;
 	}
-	facts[0] = item->revision;
-	facts[1] = item->create;
+	facts[0] = old ? reimport_inherit(&item->source, old, item->source.said, mem).revision
+		       : item->source.revision;
+	facts[1] = item->source.create;
 	*wake = (struct wake){ .due_at = now_us + (o->n_copies > 0 ? US_PER_MIN : 0),
 			       .cause = WAKE_REQUEST };
 	*out = (struct cid_change){
@@ -261,39 +254,65 @@ static void keep_original(const struct migrate_item *item, const struct cid_view
 	}
 }
 
+/* The records that replace `old`, which may be NULL; none if the source has nothing new.  A setting
+ * that was edited only here keeps the edit, and verification reports it. */
+static size_t replace(struct migrate_item *item, const struct request *old, uint64_t rev,
+		      struct arena *mem, struct fact out[3])
+{
+	struct imported *pin = &item->written;
+
+	*pin = item->source;
+	if (old)
+		*pin = reimport_inherit(pin, old, reimport_changed(pin, old, mem), mem);
+	out[0] = pin->create;
+	out[1] = pin->revision;
+	out[1].rev = rev;
+	if (!old)
+		return 2;
+	if (pin_settings_equal(&pin->revision.settings, &old->revision->settings) &&
+	    !fixed_differences(NULL, old, item, mem))
+		return 0;
+	out[2] = (struct fact){ .owner = item->in.owner,
+				.request_id = old->create->request_id,
+				.rev = rev,
+				.kind = FACT_END,
+				.cause = END_BY_REPLACEMENT,
+				.replaced_by = pin->create.request_id,
+				.heir_cid = item->in.pin.cid,
+				.reason = SLICE_LIT(ADOPTION_SUPERSEDED) };
+	return 3;
+}
+
+static bool is_written(const struct migrate_item *item, const struct cid_view *view)
+{
+	for (size_t i = 0; i < view->n_facts; i++)
+		if (is_same_request(&view->facts[i], item))
+			return true;
+	return false;
+}
+
 static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struct arena *mem,
 		   struct cid_change *out, struct err *err UNUSED)
 {
-	const struct migrate_item *item = ctx;
+	struct migrate_item *item = ctx;
 	const struct request *old = find_request(view, item, mem);
 	struct fact *facts = arena_new_array(mem, struct fact, 3);
 	struct wake *wake = arena_new_of(mem, struct wake);
+	struct request *requests;
+	size_t n;
 
 	if (keeps_id(item)) {
-		keep_original(item, view, now_us, mem, out);
+		keep_original(item, old, view, now_us, mem, out);
 		return true;
 	}
-	for (size_t i = 0; i < view->n_facts; i++) /* a re-read after the write */
-		if (is_same_request(&view->facts[i], item))
-			return true;
-	if (old && (!differences(old, item, mem) || is_edited_only_here(old, item, mem)))
-		return true;
-	facts[0] = item->create;
-	facts[1] = item->revision;
-	facts[1].rev = view->next;
-	if (old)
-		facts[2] = (struct fact){ .owner = item->in.owner,
-					  .request_id = old->create->request_id,
-					  .rev = view->next,
-					  .kind = FACT_END,
-					  .cause = END_BY_REPLACEMENT,
-					  .replaced_by = item->create.request_id,
-					  .heir_cid = item->in.pin.cid,
-					  .reason = SLICE_LIT(ADOPTION_SUPERSEDED) };
+	if (is_written(item, view)) { /* a re-read after the write */
+		n = requests_fold(view->facts, view->n_facts, mem, &requests);
+		n = reimport_catch_up(&item->written, requests, n, view->next, mem, facts);
+	} else {
+		n = replace(item, old, view->next, mem, facts);
+	}
 	*wake = (struct wake){ .due_at = now_us, .cause = WAKE_REQUEST };
-	*out = (struct cid_change){
-		.facts = facts, .n_facts = old ? 3 : 2, .wake = wake, .n_wake = 1
-	};
+	*out = (struct cid_change){ .facts = facts, .n_facts = n, .wake = wake, .n_wake = n > 0 };
 	return true;
 }
 
@@ -301,21 +320,21 @@ static bool complete_facts(struct store *store, struct migrate_item *item, uint6
 			   struct arena *mem, struct err *err)
 {
 	CLEANUP(buf_free) struct buf bytes = { 0 };
+	struct fact *create = &item->source.create;
 	struct cluster_pin pin = item->in.pin;
 
 	if (!make_facts(item, true, mem, err) ||
-	    (!keeps_id(item) &&
-	     !store_new_request_id(store, item->in.owner, &item->create.request_id,
-				   &item->create.created_at, err)))
+	    (!keeps_id(item) && !store_new_request_id(store, item->in.owner, &create->request_id,
+						      &create->created_at, err)))
 		return false;
-	item->revision.request_id = item->create.request_id;
+	item->source.revision.request_id = create->request_id;
 	pin.migration.owned_after = pin.migration.owned_names.n > 0 ? finished + 1 : 0;
 	if (pin.type == CLUSTER_META) { /* it is an ordinary pin from now on */
 		pin.type = CLUSTER_PIN;
 		pin.reference = (struct slice){ 0 };
 	}
 	cluster_pin_encode(&pin, &bytes);
-	item->create.pin_proto = arena_copy(mem, buf_slice(&bytes));
+	create->pin_proto = arena_copy(mem, buf_slice(&bytes));
 	return true;
 }
 

@@ -2,8 +2,9 @@
  * writer.h -- turns a batch of migrated pins into requests, or compares it with the store.
  *
  * A migrated pin is identified by its owner, CID, source and id at the source.  Importing it again
- * changes nothing unless it differs, in which case it replaces the earlier request.  That is how an
- * interrupted migration resumes.  The deny list applies; quotas do not.
+ * changes nothing unless the source has changed it.  That is how an interrupted migration resumes.  A
+ * changed pin replaces the earlier request, and keeps every setting that the source has not changed.
+ * The deny list applies; quotas do not.
  *
  * A pin with an `original` keeps its id, times and copies instead, and a later revision of it is
  * added to the same request.
@@ -32,13 +33,17 @@ struct migrate_item {
 	const char *detail;
 	struct ulid id; /* of the request, if the outcome is SAME or DIFFERENT */
 
-	struct fact create, revision; /* private */
+	struct imported source, written; /* private */
 };
 
 static inline bool migrate_needs_write(const struct migrate_item *item)
 {
 	return item->outcome == MIGRATE_MISSING || item->outcome == MIGRATE_DIFFERENT;
 }
+
+/* Asks the gate whether a valid CID may be imported.  *refusal is NULL if so, and else the reason. */
+bool migrate_admit(struct store *store, struct slice cid, struct arena *mem, const char **refusal,
+		   struct err *err) MUST_CHECK;
 
 /* Validates the items and sets their outcomes.  Items that are already refused are skipped. */
 bool migrate_compare(struct store *store, int64_t now_us, struct migrate_item *items, size_t n,

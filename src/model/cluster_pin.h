@@ -63,13 +63,6 @@ struct cluster_pin {
 	struct cluster_unknown unknown, unknown_options;
 };
 
-/* The settings of a Pinfold request that a cluster_pin cannot hold.  Lists are sorted sets. */
-struct pin_settings {
-	struct slice_list tags, zones, peer_tags;
-	int32_t priority;
-	int64_t expires_at; /* us, where expire_at has only seconds; 0: as expire_at says */
-};
-
 /* Whether it is a part of a sharded pin other than the root. */
 static inline bool cluster_pin_is_part(const struct cluster_pin *pin)
 {

@@ -160,7 +160,7 @@ static bool imported(struct slice bytes, struct arena *mem, struct fact facts[2]
 	};
 	if (!cluster_pin_facts(&pin, mem, &facts[0], &facts[1], &err))
 		return false;
-	*r = request_fold(facts, 2);
+	*r = request_fold(facts, 2, mem);
 	return true;
 }
 
@@ -353,7 +353,7 @@ static void a_request_made_here_becomes_a_pin(void **state)
 		  .rf_min = 2,
 		  .rf_max = 2 },
 	};
-	struct request r = request_fold(facts, 2);
+	struct request r = request_fold(facts, 2, mem);
 	struct cluster_pin pin = cluster_pin_of(&r, mem), again;
 
 	(void)state;

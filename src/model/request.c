@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "model/cid.h"
+#include "model/revision.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,19 +25,23 @@ static bool end_outranks(const struct fact *a, const struct fact *b)
 /* What an expiry judged may be gone already, and older revisions not yet (planning/bury.h). */
 static bool end_counts(const struct fact *end, const struct fact *newest)
 {
-	return end->cause != END_BY_TTL || end->judged_rev >= newest->rev;
+	if (end->cause != END_BY_TTL)
+		return true;
+	return end->judged_rev >= newest->rev && revision_covers(end, newest);
 }
 
-bool fact_outdone(const struct fact *fact, uint64_t newer)
+bool fact_outdone(const struct fact *fact, const struct fact *newer)
 {
 	if (fact->kind == FACT_END)
-		return fact->cause == END_BY_TTL && fact->judged_rev < newer;
-	return fact->kind == FACT_REVISION && fact->rev < newer;
+		return fact->cause == END_BY_TTL && fact->judged_rev < newer->rev;
+	return fact->kind == FACT_REVISION && fact->rev < newer->rev &&
+	       revision_covers(newer, fact);
 }
 
-struct request request_fold(const struct fact *facts, size_t n)
+struct request request_fold(const struct fact *facts, size_t n, struct arena *mem)
 {
 	struct request r = { .life = REQUEST_ABSENT };
+	const struct fact *newest;
 
 	for (size_t i = 0; i < n; i++) {
 		const struct fact *f = &facts[i];
@@ -52,6 +57,9 @@ struct request request_fold(const struct fact *facts, size_t n)
 		r.create = r.revision = NULL;
 		return r;
 	}
+	newest = r.revision;
+	r.revision = revision_combine(facts, n, newest, mem);
+	r.combined = r.revision != newest;
 	for (size_t i = 0; i < n; i++)
 		if (facts[i].kind == FACT_END && end_counts(&facts[i], r.revision) &&
 		    end_outranks(&facts[i], r.end))
@@ -106,7 +114,7 @@ size_t requests_fold(const struct fact *facts, size_t n, struct arena *mem, stru
 	for (size_t first = 0, end; first < n; first = end) {
 		for (end = first + 1; end < n && request_cmp(&facts[first], &facts[end]) == 0;)
 			end++;
-		requests[count] = request_fold(facts + first, end - first);
+		requests[count] = request_fold(facts + first, end - first, mem);
 		count += requests[count].life != REQUEST_ABSENT;
 	}
 	*out = requests;
@@ -275,14 +283,10 @@ struct fact fact_copy(struct arena *mem, const struct fact *fact)
 
 	f.cid = arena_copy(mem, fact->cid);
 	f.owner = arena_copy(mem, fact->owner);
-	f.origins = slice_list_copy(mem, fact->origins);
 	f.allocations = slice_list_copy(mem, fact->allocations);
 	f.pin_proto = arena_copy(mem, fact->pin_proto);
-	f.name = arena_copy(mem, fact->name);
-	f.meta = pair_list_copy(mem, fact->meta);
-	f.tags = slice_list_copy(mem, fact->tags);
-	f.zones = slice_list_copy(mem, fact->zones);
-	f.peer_tags = slice_list_copy(mem, fact->peer_tags);
+	f.settings = pin_settings_copy(&fact->settings, mem);
+	f.stamps = arena_copy(mem, fact->stamps);
 	f.reason = arena_copy(mem, fact->reason);
 	f.heir_cid = arena_copy(mem, fact->heir_cid);
 	return f;

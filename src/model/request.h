@@ -9,9 +9,9 @@
  * rows alone describe.
  *
  *	rows  = create(rev 0), revision(rev > 0)..., end(rev > 0)...
- *	state = the newest revision
+ *	state = of each setting the latest change (revision.h)
  *	        ended by its owner:     final, outranks every other end
- *	        ended by TTL:           only if the newest revision is the one it judged,
+ *	        ended by TTL:           only if it has judged every change,
  *	                                so renewing always beats expiring
  *	        ended by replacement:   gone for its owner, but its copies stay wanted until
  *	                                the replacing request is pinned, ended or failed for 24 h
@@ -22,7 +22,7 @@
 #pragma once
 
 #include "model/copy.h"
-#include "model/pin.h"
+#include "model/pin_settings.h"
 #include "model/ulid.h"
 
 enum fact_kind {
@@ -50,20 +50,14 @@ struct fact {
 	int64_t created_at;            /* us; what the API shows, unique per owner */
 	uint8_t mode;                  /* enum pin_mode */
 	uint8_t cid_base;              /* multibase character of the text as given; 'Q' for v0 */
-	struct slice_list origins;     /* multiaddrs, text, as given; see request_origins() */
 	struct slice_list allocations; /* peer ids wished, text */
 	struct slice pin_proto;        /* ipfs-cluster's api.pb.Pin it came from, or empty */
 
-	/* FACT_REVISION: always the whole set */
-	struct slice name;
-	struct pair_list meta;
-	struct slice_list tags;  /* sorted, unique */
-	int32_t rf_min, rf_max;  /* 1..PIN_REPLICAS_MAX or both REPLICAS_EVERYWHERE */
-	int32_t priority;        /* -100..100, higher first, 0 normal */
-	int64_t expires_at;      /* us; 0 = never */
-	struct slice_list zones; /* zones the copies may lie in; empty = any */
-	int64_t retry_at;        /* us; when its owner last asked to try again at once; 0 = never */
-	struct slice_list peer_tags; /* what a peer must have all of to hold a copy */
+	/* FACT_REVISION: always the whole set.  A creation has `origins` (request_origins()), and
+	 * after an import what its source said beside `pin_proto` (reimport.h). */
+	PIN_SETTINGS;
+	int64_t retry_at;    /* us; when its owner last asked to try again at once; 0 = never */
+	struct slice stamps; /* see revision.h; END_BY_TTL has those of the state that it judged */
 
 	/* FACT_END */
 	uint8_t cause;           /* enum end_cause */
@@ -87,16 +81,18 @@ struct request {
 	const struct fact *revision; /* the newest; NULL if there is none */
 	const struct fact *end;      /* the one that counts; NULL if live */
 	uint64_t last_rev;           /* the highest of all its facts: when it last changed */
+	bool combined; /* `revision` includes concurrent changes, and is not stored like that */
 };
 
 /* Folds the facts of ONE request, in any order, with repetitions.  A request
  * whose creation came without any revision is absent too: they are written
- * together, and only a reader that sees half of that write can notice. */
-struct request request_fold(const struct fact *facts, size_t n);
+ * together, and only a reader that sees half of that write can notice.  `mem` is needed only if
+ * revisions have stamps. */
+struct request request_fold(const struct fact *facts, size_t n, struct arena *mem);
 
 /* True if a request that has the revision `newer` folds alike without `fact`, whatever other
- * facts are still to come: an older revision, or a TTL's end that judged one. */
-bool fact_outdone(const struct fact *fact, uint64_t newer);
+ * facts are still to come: an older revision that it covers, or a TTL's end that judged one. */
+bool fact_outdone(const struct fact *fact, const struct fact *newer);
 
 /* Splits `facts`, which may belong to many requests of one CID in any order,
  * and folds each.  *out is an array in `mem`, ordered by owner, then id, with

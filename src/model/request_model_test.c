@@ -71,7 +71,7 @@ static struct request fold(const struct state *s, uint8_t view, struct fact fact
 		f->judged_rev = a == EXPIRE ? s->judged : 0;
 		n++;
 	}
-	return request_fold(facts, n);
+	return request_fold(facts, n, NULL);
 }
 
 static uint64_t hash(const struct state *s)

@@ -114,7 +114,7 @@ static void facts_fold_to_what_holds(void **state UNUSED)
 	};
 
 	for (size_t i = 0; i < COUNT(cases); i++) {
-		struct request r = request_fold(cases[i].facts, cases[i].n);
+		struct request r = request_fold(cases[i].facts, cases[i].n, NULL);
 
 		if (r.life != cases[i].life ||
 		    (r.revision ? r.revision->rev : 0) != cases[i].revision ||
@@ -182,7 +182,7 @@ static void any_order_repetition_and_loss_folds_alike(void **state UNUSED)
 		for (size_t i = 0; i < COUNT(all); i++)
 			if (set & 1u << i)
 				plain[n++] = all[i];
-		want = request_fold(plain, n);
+		want = request_fold(plain, n, NULL);
 		assert_int_equal(want.life, by_the_law(plain, n));
 		for (int round = 0; round < 50 && n > 0; round++) {
 			size_t m = n + rand_below(&rand.base, 2 * n);
@@ -197,7 +197,7 @@ static void any_order_repetition_and_loss_folds_alike(void **state UNUSED)
 				mixed[i] = mixed[j];
 				mixed[j] = t;
 			}
-			got = request_fold(mixed, m);
+			got = request_fold(mixed, m, NULL);
 			assert_true(same(&got, &want));
 		}
 	}
@@ -205,13 +205,13 @@ static void any_order_repetition_and_loss_folds_alike(void **state UNUSED)
 
 /* Without the facts of `set` that are outdone, and with those of `late` besides. */
 static struct request fold_without(const struct fact *all, size_t n, unsigned set, unsigned late,
-				   uint64_t newer, struct fact *kept, size_t *left)
+				   const struct fact *newer, struct fact *kept, size_t *left)
 {
 	*left = 0;
 	for (size_t i = 0; i < n; i++)
 		if (late & 1u << i || (set & 1u << i && !fact_outdone(&all[i], newer)))
 			kept[(*left)++] = all[i];
-	return request_fold(kept, *left);
+	return request_fold(kept, *left, NULL);
 }
 
 static void what_is_outdone_is_never_missed_whatever_comes_late(void **state UNUSED)
@@ -239,8 +239,8 @@ static void what_is_outdone_is_never_missed_whatever_comes_late(void **state UNU
 
 				if (!(set & 1u << i))
 					continue;
-				want = fold_without(all, COUNT(all), 0, set | late, 0, more, &n);
-				got = fold_without(all, COUNT(all), set, late, all[i].rev, some,
+				want = fold_without(all, COUNT(all), 0, set | late, NULL, more, &n);
+				got = fold_without(all, COUNT(all), set, late, &all[i], some,
 						   &left);
 				assert_int_equal(got.life, want.life);
 				assert_int_equal(got.end ? got.end->rev : 0,

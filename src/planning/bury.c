@@ -12,13 +12,16 @@ static bool same_request(const struct fact *a, const struct fact *b)
 static void bury_request(const struct fact *facts, size_t n, bool over, uint64_t before,
 			 struct fact *buried, size_t *n_buried)
 {
-	uint64_t newer = 0;
+	const struct fact *newer = NULL;
 
+	for (size_t i = 0; i < n; i++) {
+		if (facts[i].kind != FACT_REVISION || facts[i].rev >= before)
+			continue;
+		if (!newer || facts[i].rev > newer->rev)
+			newer = &facts[i];
+	}
 	for (size_t i = 0; i < n; i++)
-		if (facts[i].kind == FACT_REVISION && facts[i].rev < before && facts[i].rev > newer)
-			newer = facts[i].rev;
-	for (size_t i = 0; i < n; i++)
-		if (over || fact_outdone(&facts[i], newer))
+		if (over || (newer && fact_outdone(&facts[i], newer)))
 			buried[(*n_buried)++] = facts[i];
 }
 

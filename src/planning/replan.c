@@ -252,6 +252,7 @@ static void end_expired(struct picture *p, int64_t now_us, uint64_t rev, struct 
 			.kind = FACT_END,
 			.cause = END_BY_TTL,
 			.judged_rev = r->revision->rev,
+			.stamps = r->revision->stamps,
 		};
 		ended = arena_new_of(mem, struct request);
 		*ended = *r;

@@ -1,4 +1,4 @@
-service_needs = [base, model, json, bus, store, reconcile, auth, billing, crypto, http_client]
+service_needs = [base, model, json, bus, store, reconcile, auth, billing, interop, crypto, http_client]
 service = declare_dependency(
   link_with: static_library('service',
     'access/access.c',

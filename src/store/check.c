@@ -124,6 +124,8 @@ static void expect_revisions(struct mending *m, const struct request *r,
 		/* Of the newest the tags are looked at by the caller. */
 		if (f->rev != r->revision->rev)
 			expect_old_tags(m, f, any, is_tags);
+		if (current) /* with the changes that it did not see */
+			f = r->revision;
 		if (f->expires_at == 0 || (!current && m->derivation.cluster))
 			continue;
 		row.expires_at = f->expires_at;

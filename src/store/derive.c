@@ -117,40 +117,42 @@ uint32_t period_of(const struct ulid *id)
 	return (uint32_t)(ulid_ms(id) / (US_PER_DAY / US_PER_MS));
 }
 
-struct owner_pin derive_owner_pin(const struct folded_view *view, const struct request *request,
-				  const struct derive_now *now, const struct owner_pin *stored)
+struct owner_pin request_row(const struct request *request, struct request_copies count,
+			     enum pin_status status)
 {
-	const struct fact *create = request->create, *rev = request->revision;
-	struct request_copies count = request_copies(request, view->view->copies,
-						     view->view->n_copies, now->zones, now->now_us);
-	enum pin_status status =
-		request_copies_status(request, count, now->now_us, now->expiring_us);
-
-	assert(request->life == REQUEST_LIVE);
-	return (struct owner_pin){
+	const struct fact *create = request->create;
+	struct owner_pin row = {
 		.owner = create->owner,
 		.period = period_of(&create->request_id),
 		.request_id = create->request_id,
-		.cid = view->view->cid,
+		.cid = create->cid,
 		.cid_base = create->cid_base,
 		.mode = create->mode,
 		.status = (uint8_t)status,
 		.created_at = create->created_at,
-		.rev = rev->rev,
-		.name = rev->name,
-		.meta = rev->meta,
-		.tags = rev->tags,
-		.origins = request_origins(request),
-		.zones = rev->zones,
-		.peer_tags = rev->peer_tags,
-		.rf_min = rev->rf_min,
-		.rf_max = rev->rf_max,
-		.priority = rev->priority,
-		.expires_at = rev->expires_at,
+		.rev = request->revision->rev,
+		.settings = request->revision->settings,
 		.size = count.size,
 		.copies = (uint16_t)count.pinned,
-		.changed_at = stored && stored->status == status ? stored->changed_at : now->now_us,
 	};
+
+	row.origins = request_origins(request);
+	return row;
+}
+
+struct owner_pin derive_owner_pin(const struct folded_view *view, const struct request *request,
+				  const struct derive_now *now, const struct owner_pin *stored)
+{
+	struct request_copies count = request_copies(request, view->view->copies,
+						     view->view->n_copies, now->zones, now->now_us);
+	enum pin_status status =
+		request_copies_status(request, count, now->now_us, now->expiring_us);
+	struct owner_pin row = request_row(request, count, status);
+
+	assert(request->life == REQUEST_LIVE);
+	row.cid = view->view->cid;
+	row.changed_at = stored && stored->status == status ? stored->changed_at : now->now_us;
+	return row;
 }
 
 static struct slice prefixed(struct arena *mem, const char *prefix, struct slice text)

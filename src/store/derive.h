@@ -62,6 +62,10 @@ struct derive_now {
 	int64_t now_us, expiring_us;
 };
 
+/* A live request as a listing shows it, without `changed_at`; points into the facts. */
+struct owner_pin request_row(const struct request *request, struct request_copies count,
+			     enum pin_status status);
+
 /* The row of a live request; points into the facts.  `stored` is the row before (NULL: none);
  * it dates the status if that is the same. */
 struct owner_pin derive_owner_pin(const struct folded_view *view, const struct request *request,

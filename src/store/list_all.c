@@ -198,7 +198,7 @@ static bool look_at_request(struct cid_look *l)
 
 	if (l->one.n_facts == 0)
 		return true;
-	r = request_fold(first, l->one.n_facts);
+	r = request_fold(first, l->one.n_facts, w->scratch);
 	counts = r.life == REQUEST_LIVE &&
 		 (w->filter.filter->peer_no == 0 || request_allows(&r, &w->zone));
 	l->ended = !spend(w, l->one.n_facts + (counts ? PIN_READ_COST : 0)) ||

@@ -90,17 +90,10 @@ struct owner_pin {
 	uint8_t status; /* enum pin_status */
 	int64_t created_at;
 	uint64_t rev; /* the newest revision: the ETag */
-	struct slice name;
-	struct pair_list meta;
-	struct slice_list tags;
-	struct slice_list origins;
-	struct slice_list zones;
-	int32_t rf_min, rf_max, priority;
-	int64_t expires_at;
+	PIN_SETTINGS;
 	uint64_t size;      /* bytes, 0 = not known yet */
 	uint16_t copies;    /* pinned ones that count for it */
 	int64_t changed_at; /* us; last change of status */
-	struct slice_list peer_tags;
 };
 
 /* ((owner, tag, period), request_id newest first).  `tag` is "t:<tag>", or reserved:

@@ -66,6 +66,7 @@ static const struct column pins_by_cid[] = {
 	VALUE(20, "reason", TEXT, struct fact_row, fact.reason),
 	VALUE(21, "peer_tags", LIST, struct fact_row, fact.peer_tags),
 	VALUE(22, "heir_cid", BYTES, struct fact_row, fact.heir_cid),
+	VALUE(23, "stamps", BYTES, struct fact_row, fact.stamps),
 };
 
 static const struct column placements_by_cid[] = {

@@ -135,7 +135,8 @@ struct order {
 	struct ulid id;   /* of the request that is made */
 	int64_t created_at;
 	struct slice owner;
-	struct pin_settings settings;
+	struct import_settings settings;
+	struct imported written; /* in the memory of the change */
 	const struct state_batch_options *options;
 	size_t no;
 	bool changed;
@@ -143,8 +144,8 @@ struct order {
 
 struct state_batch {
 	struct store *store;
-	struct buf owner;                    /* of the next orders */
-	const struct pin_settings *settings; /* likewise; may be NULL */
+	struct buf owner;                       /* of the next orders */
+	const struct import_settings *settings; /* likewise; may be NULL */
 	struct state_batch_options options;
 	struct arena *mem; /* of the orders */
 	struct order *orders;
@@ -162,7 +163,7 @@ void state_batch_of_owner(struct state_batch *b, struct slice owner)
 	buf_add(&b->owner, owner.ptr, owner.len);
 }
 
-void state_batch_with_settings(struct state_batch *b, const struct pin_settings *settings)
+void state_batch_with_settings(struct state_batch *b, const struct import_settings *settings)
 {
 	b->settings = settings;
 }
@@ -244,40 +245,33 @@ static struct fact end_of(const struct request *r, uint64_t rev, const struct or
 	return end;
 }
 
-/* The two facts of a new request.  That the pin becomes facts was tried when it came. */
-static void add_request(const struct order *o, uint64_t rev, struct arena *mem, struct fact out[2])
+/* Sets o->written to the request that replaces `old`, which may be NULL.  False if that would change
+ * nothing.  That the pin becomes facts was tried when it came. */
+static bool make_request(struct order *o, const struct request *old, uint64_t rev,
+			 struct arena *mem)
 {
+	struct imported *made = &o->written;
 	struct cluster_pin pin;
+	bool same_pin;
 	struct err err;
 
-	out[0] = (struct fact){ .owner = o->owner,
-				.request_id = o->id,
-				.kind = FACT_CREATE,
-				.created_at = o->created_at,
-				.cid_base = o->cid.ptr[0] == 1 ? 'b' : CID_BASE_V0,
-				.pin_proto = o->pin };
-	out[1] = (struct fact){
-		.owner = o->owner, .request_id = o->id, .rev = rev, .kind = FACT_REVISION
-	};
 	if (!cluster_pin_decode(o->pin, mem, &pin, &err) ||
-	    !cluster_pin_facts(&pin, mem, &out[0], &out[1], &err))
+	    !reimport_read(&pin, &o->settings, mem, made, &err))
 		assert(!"it could be read before");
-	out[1].tags = o->settings.tags;
-	out[1].zones = o->settings.zones;
-	out[1].peer_tags = o->settings.peer_tags;
-	out[1].priority = o->settings.priority;
-	if (o->settings.expires_at)
-		out[1].expires_at = o->settings.expires_at;
-}
-
-/* An order without settings says nothing about them, as ipfs-cluster's pins never do. */
-static bool has_settings(const struct fact *revision, const struct pin_settings *s)
-{
-	if (s->tags.n + s->zones.n + s->peer_tags.n == 0 && s->priority == 0)
+	made->create.owner = made->revision.owner = o->owner;
+	made->create.request_id = made->revision.request_id = o->id;
+	made->create.created_at = o->created_at;
+	made->create.pin_proto = o->pin;
+	made->revision.rev = rev;
+	if (!old)
 		return true;
-	return slice_list_eq(revision->tags, s->tags) && slice_list_eq(revision->zones, s->zones) &&
-	       slice_list_eq(revision->peer_tags, s->peer_tags) &&
-	       revision->priority == s->priority;
+	/* The request may be more exact than the pin that it is shown as. */
+	same_pin = slice_eq(cluster_pin_bytes(old, mem), o->pin);
+	*made = reimport_inherit(made, old, made->said & (same_pin ? ~SETTINGS_OF_CLUSTER : ~0U),
+				 mem);
+	if (!same_pin && !slice_eq(old->create->pin_proto, o->pin))
+		return true;
+	return !pin_settings_equal(&made->revision.settings, &old->revision->settings);
 }
 
 /* Whether the order ends this request: what is added replaces what was added alone. */
@@ -292,35 +286,45 @@ static bool ends(const struct order *o, const struct request *r, struct arena *m
 	       (source.len == 0 || slice_eq_str(source, CLUSTER_SOURCE));
 }
 
-static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struct arena *mem,
-		   struct cid_change *out, struct err *err)
+/* The records that carry out the order, into `out`, which has room for n + 2. */
+static size_t order_facts(struct order *o, const struct request *requests, size_t n, uint64_t rev,
+			  struct arena *mem, struct fact *out)
 {
-	struct order *o = ctx;
-	struct wake *wake = arena_new_of(mem, struct wake);
 	const struct request *last = NULL;
-	struct request *requests;
-	size_t n = requests_fold(view->facts, view->n_facts, mem, &requests), n_facts = 0;
-	struct fact *facts = arena_new_array(mem, struct fact, n + 2);
+	size_t n_facts = 0;
 
 	for (size_t i = 0; i < n; i++) {
 		const struct request *r = &requests[i];
 
 		if (!slice_eq(r->create->owner, o->owner))
 			continue;
+		/* Is this the view of what was written? */
 		if (o->pin.ptr && ulid_cmp(&r->create->request_id, &o->id) == 0)
-			return true; /* this is the view of what was written */
+			return reimport_catch_up(&o->written, requests, n, rev, mem, out);
 		if (!ends(o, r, mem))
 			continue;
 		last = r;
-		facts[n_facts++] = end_of(r, view->next, o);
+		out[n_facts++] = end_of(r, rev, o);
 	}
-	if (o->pin.ptr && last && slice_eq(cluster_pin_bytes(last, mem), o->pin) &&
-	    has_settings(last->revision, &o->settings))
-		return true;
-	if (o->pin.ptr) {
-		add_request(o, view->next, mem, facts + n_facts);
-		n_facts += 2;
-	}
+	if (!o->pin.ptr)
+		return n_facts;
+	if (!make_request(o, last, rev, mem))
+		return 0;
+	out[n_facts++] = o->written.create;
+	out[n_facts++] = o->written.revision;
+	return n_facts;
+}
+
+static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struct arena *mem,
+		   struct cid_change *out, struct err *err)
+{
+	struct order *o = ctx;
+	struct wake *wake = arena_new_of(mem, struct wake);
+	struct request *requests;
+	size_t n = requests_fold(view->facts, view->n_facts, mem, &requests);
+	struct fact *facts = arena_new_array(mem, struct fact, n + 2);
+	size_t n_facts = order_facts(o, requests, n, view->next, mem, facts);
+
 	if (n_facts == 0)
 		return true;
 	if (!o->changed && o->options->proceed && !o->options->proceed(o->options->ctx, err))
@@ -448,12 +452,10 @@ static bool put(struct state_batch *b, struct slice cid, struct slice pin, struc
 	if (pin.ptr)
 		b->orders[b->n].pin = arena_copy(b->mem, pin);
 	if (pin.ptr && b->settings) {
-		struct pin_settings *kept = &b->orders[b->n].settings;
+		struct import_settings *kept = &b->orders[b->n].settings;
 
 		*kept = *b->settings;
-		kept->tags = slice_list_copy(b->mem, kept->tags);
-		kept->zones = slice_list_copy(b->mem, kept->zones);
-		kept->peer_tags = slice_list_copy(b->mem, kept->peer_tags);
+		kept->values = pin_settings_copy(&kept->values, b->mem);
 	}
 	b->n++;
 	b->bytes += cid.len + pin.len + b->owner.len;

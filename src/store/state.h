@@ -2,7 +2,8 @@
  * state.h -- owners' pins as ipfs-cluster's state.State has them: one for each owner and CID.
  *
  * A pin is the bytes of api.pb.Pin (model/cluster_pin.h), in the store it is a request.  Adding
- * replaces what was added before; requests that the owner made by other ways stay as they are.
+ * replaces what was added before, and keeps the settings that it says nothing about.  Requests that
+ * the owner made by other ways stay as they are.
  * Of several live requests for a CID the newest is shown.  Other owners' requests are neither
  * shown nor touched.
  *
@@ -19,7 +20,7 @@
  */
 #pragma once
 
-#include "model/cluster_pin.h"
+#include "model/reimport.h"
 #include "store/store.h"
 
 /* The pin of a CID in `mem`; its ptr is NULL if there is none. */
@@ -75,7 +76,7 @@ DEFINE_CLEANUP(struct state_batch, state_batch_free)
 void state_batch_of_owner(struct state_batch *batch, struct slice owner);
 
 /* Pins that are added from here on get `settings`, which is borrowed until the next call; NULL: none. */
-void state_batch_with_settings(struct state_batch *batch, const struct pin_settings *settings);
+void state_batch_with_settings(struct state_batch *batch, const struct import_settings *settings);
 
 /* Of orders of an owner for the same CID the last counts.  A pin that says another CID is taken for
  * `cid`, and told; one that cannot be read, or that Kubo would refuse, is told and not written.

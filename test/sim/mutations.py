@@ -66,9 +66,12 @@ NO_WARNINGS = "".join(f'#pragma GCC diagnostic ignored "-W{name}"\n' for name in
 # name: (what is undone, file, the code, what stands there instead)
 MUTATIONS = {
     "renewal": ("R2: an expiry ends a request although it was renewed meanwhile", "src/model/request.c",
-                "return end->cause != END_BY_TTL || end->judged_rev >= newest->rev;", "return newest != NULL;"),
+                "return end->judged_rev >= newest->rev && revision_covers(end, newest);", "return newest != NULL;"),
     "revised": ("R2: the replicas of a change are not taken over", "src/service/pins/pin_ask.c",
-                "if (ask->given & ASK_REPLICAS) {", "if (ask->given & ASK_REPLICAS && ask->given & ASK_NAME) {"),
+                "pin_settings_merge(&base, &ask.settings, ask.given, mem),",
+                "pin_settings_merge(&base, &ask.settings, ask.given & (old ? ~ASK_REPLICAS : ~0), mem),"),
+    "concurrent": ("R2: of two concurrent changes only the newer one counts", "src/model/revision.c",
+                   "if (covers_all(newest, facts, n))", "if (covers_all(newest, facts, n) || n > 0)"),
     "repetition": ("R2: a call that may have been done is repeated under another id", "src/service/op_log.c",
                    "claimed, maybe_done ? &next : NULL, &done,", "claimed, maybe_done && !claimed ? &next : NULL, &done,"),
     "ends": ("R2: what has ended loses its end before the rest is removed", "src/store/view.c",

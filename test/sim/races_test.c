@@ -278,7 +278,7 @@ static void delete_and_rest(struct server *s)
 static void expect_settled(struct server_pair *p)
 {
 	const struct cid_view view = pair_view(p);
-	const struct request request = request_fold(view.facts, view.n_facts);
+	const struct request request = request_fold(view.facts, view.n_facts, p->mem);
 
 	if (request.life == REQUEST_LIVE) {
 		p->id = request.create->request_id;

@@ -14,10 +14,10 @@
 #include "cli/offline.h"
 #include "cli/progress.h"
 #include "interop/import_repair.h"
+#include "migrate/writer.h"
 #include "model/peer_id.h"
 #include "server/runtime/server_file.h"
 #include "service/adoption.h"
-#include "service/deny.h"
 #include "store/state.h"
 #include "json/json_writer.h"
 
@@ -230,20 +230,19 @@ static void override(const struct overrides *with, struct cluster_pin *pin)
 static bool check_denied(struct import *m, struct slice bytes, struct arena *mem, bool *denied,
 			 struct err *err)
 {
-	const struct deny *entry = NULL;
+	const char *refusal;
 	struct err why;
 	struct cid cid;
 
 	*denied = false;
 	if (!cid_decode(bytes, &cid, &why))
 		return true;
-	if (!deny_find(m->store, &cid, mem, &entry, err))
+	if (!migrate_admit(m->store, bytes, mem, &refusal, err))
 		return false;
-	*denied = entry != NULL;
-	if (!entry)
+	*denied = refusal != NULL;
+	if (!*denied)
 		return true;
-	err_set(&why, ERR_DENIED, "this content is on the deny list%s%.*s",
-		entry->reason.len > 0 ? ": " : "", SLICE_FMT(entry->reason));
+	err_set(&why, ERR_DENIED, "%s", refusal);
 	m->denied++;
 	refuse(m, &why);
 	return true;
@@ -309,6 +308,8 @@ static bool take_pin(void *ctx, struct slice text, struct err *err)
 		refuse(m, &why);
 		return true;
 	}
+	if (m->overrides.replicas)
+		m->read.settings.unknown &= ~(unsigned)SETTING_REPLICAS;
 	state_batch_of_owner(m->batch, owner);
 	state_batch_with_settings(m->batch, &m->read.settings);
 	if (!announce_size(m, owner, text.len, err) || !place(m, &pin, mem, err))

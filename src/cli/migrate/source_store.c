@@ -275,8 +275,8 @@ static bool on_pin(void *ctx, const struct scanned_pin *scanned, struct slice po
 	struct source *s = ctx;
 	const struct fact *create = scanned->request->create, *now = scanned->request->revision;
 	struct import_pin pin = { .owner = create->owner,
-				  .settings = { now->tags, now->zones, now->peer_tags,
-						now->priority, now->expires_at } };
+				  .settings = { .values = now->settings,
+						.given = SETTINGS_BESIDE_CLUSTER } };
 	uint32_t bucket = 0;
 
 	arena_reset(s->mem);

@@ -109,6 +109,13 @@ static const char *slo_status(unsigned i)
 	return i <= SLO_BREACHED ? v1_slo_status_name(i) : NULL;
 }
 
+static const char *gateway(unsigned i)
+{
+	static const char *const values[] = { "on", "off", NULL };
+
+	return values[i];
+}
+
 static const char *provider(unsigned i)
 {
 	static char name[16];
@@ -149,6 +156,8 @@ static const struct source {
 	{ "/properties/provider", provider },
 	{ "/Event/properties/type", event_type },
 	{ "/properties/mode", pin_type },
+	{ "/properties/gateway", gateway },
+	{ "/parameters/gateway/schema", gateway },
 	{ "/ForeignPin/properties/type", pin_type },
 	{ "/copies/items/properties/op", drift_op },
 };

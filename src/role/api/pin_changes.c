@@ -5,7 +5,8 @@
 #include "role/api/pin_reply.h"
 
 /* Reads the body, a Pin of the standard or a PinCreate or PinPatch; false: replied to. */
-static bool read_ask(struct call *c, bool creating, struct json_doc **doc, struct pin_ask *ask)
+static bool read_ask(struct call *c, enum v1_pin_form form, struct json_doc **doc,
+		     struct pin_ask *ask)
 {
 	struct err why = { 0 };
 	struct slice key;
@@ -14,7 +15,7 @@ static bool read_ask(struct call *c, bool creating, struct json_doc **doc, struc
 	if (!call_key(c, &key) || !(*doc = call_json(c)))
 		return false;
 	ok = c->psa ? psa_read_pin(json_root(*doc), c->mem, ask, &why)
-		    : v1_read_pin(json_root(*doc), creating, false, c->mem, ask, &why);
+		    : v1_read_pin(json_root(*doc), form, c->mem, ask, &why);
 	if (!ok)
 		return reply_error(c, API_INVALID, why.text), false;
 	if (ask->origins.n > PIN_ORIGINS_MAX)
@@ -31,7 +32,7 @@ bool create_pin(struct call *c, struct err *err)
 	struct pins_call call = pin_reply_call(&reply);
 	struct pin_ask ask;
 
-	if (!read_ask(c, true, &doc, &ask))
+	if (!read_ask(c, V1_PIN_CREATE, &doc, &ask))
 		return true;
 	return pin_reply_delegates(c, &reply.extra, err) &&
 	       pins_create(c->api->options.pins, &call, &ask, 1, c->mem, &reply.result, &reply.mark,
@@ -47,7 +48,7 @@ bool replace_pin(struct call *c, struct err *err)
 	struct pin_ask ask;
 	struct ulid old;
 
-	if (!call_ulid(c, &old) || !read_ask(c, true, &doc, &ask))
+	if (!call_ulid(c, &old) || !read_ask(c, V1_PIN_REPLACE, &doc, &ask))
 		return true;
 	return pin_reply_delegates(c, &reply.extra, err) &&
 	       pins_replace(c->api->options.pins, &call, old, &ask, c->mem, &reply.result,
@@ -118,7 +119,7 @@ bool patch_pin(struct call *c, struct err *err)
 	uint64_t rev;
 	bool go;
 
-	if (!call_ulid(c, &id) || !read_ask(c, false, &doc, &ask))
+	if (!call_ulid(c, &id) || !read_ask(c, V1_PIN_PATCH, &doc, &ask))
 		return true;
 	if (!if_match(c, id, &rev, &go, err))
 		return false;

@@ -12,9 +12,10 @@
 /* ---- reading ---------------------------------------------------------------------------- */
 
 struct fields { /* every member that a pin may have in any object */
-	struct slice cid, name, mode, ttl, expires, key;
-	const json_t *origins, *allocations, *meta, *tags, *zones, *peer_tags, *replicas;
-	int64_t priority;
+	struct slice cid, name, mode, ttl, key;
+	const json_t *origins, *allocations, *meta;
+	bool inherit;
+	struct settings_json settings;
 };
 
 #define AT(member) .offset = offsetof(struct fields, member)
@@ -29,51 +30,29 @@ static const struct json_field psa_fields[] = {
 /* Kubo sends every address of its host, although the specification allows 20. */
 #define PSA_ORIGINS_MAX 1000
 
-/* A patch has those from V1_CHANGEABLE on, a creation all but the last, a line all. */
-static const struct json_field v1_fields[] = {
-	{ "cid", JSON_STR, .required = true, AT(cid) },
-	{ "allocations", JSON_LIST, AT(allocations) },
-	{ "mode", JSON_STR, AT(mode) },
-	{ "origins", JSON_LIST, AT(origins) },
-	{ "name", JSON_STR, AT(name) },
-	{ "meta", JSON_MAP, AT(meta) },
-	{ "tags", JSON_LIST, AT(tags) },
-	{ "zones", JSON_LIST, AT(zones) },
-	{ "peer_tags", JSON_LIST, AT(peer_tags) },
-	{ "replicas", JSON_OTHER, AT(replicas) },
-	{ "priority", JSON_INT, AT(priority), .min = -100, .max = 100 },
-	{ "ttl", JSON_STR, AT(ttl) },
-	{ "expires", JSON_STR, AT(expires), .nullable = true },
-	{ "key", JSON_STR, AT(key) },
+#define OF_PATCH   (1U << V1_PIN_PATCH)
+#define OF_REPLACE (1U << V1_PIN_REPLACE)
+#define OF_LINE    (1U << V1_PIN_LINE)
+#define OF_NEW     (1U << V1_PIN_CREATE | OF_REPLACE | OF_LINE)
+
+/* The members that are not in the table of settings. */
+static const struct {
+	unsigned forms;
+	struct json_field field;
+} v1_fields[] = {
+	{ OF_NEW, { "cid", JSON_STR, .required = true, AT(cid) } },
+	{ OF_NEW, { "allocations", JSON_LIST, AT(allocations) } },
+	{ OF_NEW, { "mode", JSON_STR, AT(mode) } },
+	{ OF_NEW | OF_PATCH, { "ttl", JSON_STR, AT(ttl) } },
+	{ OF_REPLACE, { "inherit", JSON_FLAG, AT(inherit) } },
+	{ OF_LINE, { "key", JSON_STR, AT(key) } },
 };
-#define V1_CHANGEABLE 3
-#define V1_NAME       4
-#define V1_TTL        11
-#define V1_EXPIRES    12
-#define V1_KEY        13
 
 bool v1_read_strings(const json_t *value, const char *name, size_t max, struct arena *mem,
 		     struct slice_list *out, struct err *err)
 {
 	*out = (struct slice_list){ NULL, 0 };
 	return !value || json_strings(value, name, max, mem, &out->at, &out->n, err);
-}
-
-static bool read_meta(const json_t *value, struct arena *mem, struct pin_ask *out, struct err *err)
-{
-	struct slice *keys, *values;
-	size_t n;
-
-	if (!value)
-		return true;
-	if (!json_string_map(value, "meta", PIN_META_MAX, mem, &keys, &values, &n, err))
-		return false;
-	out->meta.at = arena_new_array(mem, struct pair, n);
-	out->meta.n = n;
-	for (size_t i = 0; i < n; i++)
-		out->meta.at[i] = (struct pair){ keys[i], values[i] };
-	out->given |= ASK_META;
-	return true;
 }
 
 static bool read_cid(struct slice text, struct arena *mem, struct pin_ask *out, struct err *err)
@@ -86,13 +65,6 @@ static bool read_cid(struct slice text, struct arena *mem, struct pin_ask *out, 
 	return true;
 }
 
-static void read_name(struct slice name, bool given, struct pin_ask *out)
-{
-	out->name = name;
-	if (given)
-		out->given |= ASK_NAME;
-}
-
 bool psa_read_pin(const json_t *body, struct arena *mem, struct pin_ask *out, struct err *err)
 {
 	struct fields f = { 0 };
@@ -102,44 +74,11 @@ bool psa_read_pin(const json_t *body, struct arena *mem, struct pin_ask *out, st
 	if (!json_fields(body, "", psa_fields, ARRAY_LEN(psa_fields), JSON_UNKNOWN_IGNORED, &f,
 			 &given, err))
 		return false;
-	read_name(f.name, f.name.ptr != NULL, out);
+	out->name = f.name;
+	out->given = (f.name.ptr ? SETTING_NAME : 0) | (f.meta ? SETTING_META : 0);
 	return read_cid(f.cid, mem, out, err) &&
 	       v1_read_strings(f.origins, "origins", PSA_ORIGINS_MAX, mem, &out->origins, err) &&
-	       read_meta(f.meta, mem, out, err);
-}
-
-bool v1_read_replicas(const json_t *value, int32_t *min, int32_t *max, struct err *err)
-{
-	static const struct json_field fields[] = {
-		{ "min", JSON_INT, .required = true, .offset = 0, .min = -1, .max = 1000 },
-		{ "max", JSON_INT, .required = true, .offset = sizeof(int64_t), .min = -1,
-		  .max = 1000 },
-	};
-	char shown[JSON_SHOWN_MAX];
-	int64_t both[2];
-	uint64_t given;
-
-	if (json_whole_number(value, &both[0])) {
-		both[1] = both[0];
-	} else if (!json_is_object(value)) {
-		return err_set(err, ERR_INVALID,
-			       "replicas is %s; it must be a number from 1 to %d, -1 for every "
-			       "peer, or {\"min\":1,\"max\":2}",
-			       json_shown(value, shown), PIN_REPLICAS_MAX);
-	} else if (!json_fields(value, "replicas", fields, 2, JSON_UNKNOWN_REFUSED, both, &given,
-				err)) {
-		return false;
-	}
-	for (int i = 0; i < 2; i++) { /* what an int32_t cannot hold is out of range as well */
-		if (both[i] < -1 || both[i] > PIN_REPLICAS_MAX || both[i] == 0)
-			return err_set(
-				err, ERR_INVALID,
-				"replicas contains %lld; it must be 1 to %d, or -1 for every peer",
-				(long long)both[i], PIN_REPLICAS_MAX);
-	}
-	*min = (int32_t)both[0];
-	*max = (int32_t)both[1];
-	return true;
+	       (!f.meta || settings_json_meta(f.meta, mem, &out->meta, err));
 }
 
 bool v1_read_duration(struct slice text, const char *name, int64_t *us, struct err *err)
@@ -147,26 +86,19 @@ bool v1_read_duration(struct slice text, const char *name, int64_t *us, struct e
 	return duration_parse(text, us, err) || err_wrap(err, "%s", name);
 }
 
-static bool read_expiry(const struct fields *f, uint64_t given, struct pin_ask *out,
-			struct err *err)
+static bool read_ttl(struct slice ttl, struct pin_ask *out, struct err *err)
 {
-	bool ttl = given >> V1_TTL & 1, expires = given >> V1_EXPIRES & 1;
-
-	if (ttl && expires)
+	if (!ttl.ptr)
+		return true;
+	if (out->given & SETTING_EXPIRY)
 		return err_set(err, ERR_INVALID, "set either ttl or expires, not both");
-	if (ttl || expires)
-		out->given |= ASK_EXPIRY;
-	if (ttl && !v1_read_duration(f->ttl, "ttl", &out->ttl_us, err))
+	out->given |= SETTING_EXPIRY;
+	if (!v1_read_duration(ttl, "ttl", &out->ttl_us, err))
 		return false;
-	if (ttl && out->ttl_us == 0)
+	if (out->ttl_us == 0)
 		return err_set(
 			err, ERR_INVALID,
 			"ttl is \"0s\"; it must be positive. For no expiry, set \"expires\": null");
-	if (expires && f->expires.ptr && !time_text_parse(f->expires, &out->expires_at, err))
-		return err_wrap(err, "expires");
-	if (expires && f->expires.ptr && out->expires_at <= 0)
-		return err_set(err, ERR_INVALID,
-			       "expires is before 1970; it must be in the future");
 	return true;
 }
 
@@ -178,41 +110,32 @@ static bool read_mode(struct slice mode, struct pin_ask *out, struct err *err)
 	return true;
 }
 
-bool v1_read_pin(const json_t *body, bool creating, bool line, struct arena *mem,
-		 struct pin_ask *out, struct err *err)
+bool v1_read_pin(const json_t *body, enum v1_pin_form form, struct arena *mem, struct pin_ask *out,
+		 struct err *err)
 {
-	const unsigned first = creating ? 0 : V1_CHANGEABLE;
-	const unsigned n = (line ? V1_KEY + 1 : V1_KEY) - first;
+	struct json_field fields[ARRAY_LEN(v1_fields) + SETTINGS_JSON_MAX];
+	size_t n_own = 0, n;
 	struct fields f = { 0 };
-	uint64_t given;
+	uint64_t found;
 
 	*out = (struct pin_ask){ 0 };
-	if (!json_fields(body, "", v1_fields + first, n, JSON_UNKNOWN_REFUSED, &f, &given, err))
+	for (size_t i = 0; i < ARRAY_LEN(v1_fields); i++)
+		if (v1_fields[i].forms & 1U << form)
+			fields[n_own++] = v1_fields[i].field;
+	n = settings_json_fields(SETTINGS_ALL, offsetof(struct fields, settings), fields + n_own);
+	if (!json_fields(body, "", fields, n_own + n, JSON_UNKNOWN_REFUSED, &f, &found, err))
 		return false;
-	given <<= first;
-	read_name(f.name, given >> V1_NAME & 1, out);
-	if (!creating && f.origins)
-		out->given |= ASK_ORIGINS;
-	out->key = f.key;
-	out->priority = (int32_t)f.priority;
-	if (given >> (V1_TTL - 1) & 1)
-		out->given |= ASK_PRIORITY;
-	if (f.tags)
-		out->given |= ASK_TAGS;
-	if (f.zones)
-		out->given |= ASK_ZONES;
-	if (f.peer_tags)
-		out->given |= ASK_PEER_TAGS;
-	if (f.replicas)
-		out->given |= ASK_REPLICAS;
-	return (!creating || read_cid(f.cid, mem, out, err)) && read_mode(f.mode, out, err) &&
-	       (!f.replicas || v1_read_replicas(f.replicas, &out->rf_min, &out->rf_max, err)) &&
-	       read_expiry(&f, given, out, err) && read_meta(f.meta, mem, out, err) &&
-	       v1_read_strings(f.tags, "tags", 10 * PIN_TAGS_MAX, mem, &out->tags, err) &&
-	       v1_read_strings(f.zones, "zones", 10 * PIN_TAGS_MAX, mem, &out->zones, err) &&
-	       v1_read_strings(f.peer_tags, "peer_tags", 10 * PIN_TAGS_MAX, mem, &out->peer_tags,
-			       err) &&
-	       v1_read_strings(f.origins, "origins", PIN_ORIGINS_MAX, mem, &out->origins, err) &&
+	out->key = f.key; /* a refusal names it too */
+	if (form != V1_PIN_PATCH && !read_cid(f.cid, mem, out, err))
+		return false;
+	if (!settings_json_read(&f.settings, SETTINGS_ALL, found >> n_own, mem, &out->settings,
+				&out->given, err))
+		return false;
+	if (form != V1_PIN_PATCH) /* they belong to the creation */
+		out->given &= ~(unsigned)SETTING_ORIGINS;
+	out->inherit = f.inherit;
+	out->inherit_mode = f.inherit && !f.mode.ptr;
+	return read_mode(f.mode, out, err) && read_ttl(f.ttl, out, err) &&
 	       v1_read_strings(f.allocations, "allocations", PIN_REPLICAS_MAX, mem,
 			       &out->allocations, err);
 }
@@ -255,28 +178,6 @@ static void key_strings_if(struct json_writer *w, const char *name, struct slice
 {
 	if (list.n > 0)
 		json_key_strings(w, name, list);
-}
-
-void json_key_meta_if(struct json_writer *w, struct pair_list meta)
-{
-	if (meta.n == 0)
-		return;
-	json_key(w, "meta");
-	json_begin_object(w);
-	for (size_t i = 0; i < meta.n; i++) {
-		json_key_slice(w, meta.at[i].key);
-		json_str(w, meta.at[i].value);
-	}
-	json_end_object(w);
-}
-
-void json_key_replicas(struct json_writer *w, int32_t min, int32_t max)
-{
-	json_key(w, "replicas");
-	json_begin_object(w);
-	json_key_i64(w, "min", min);
-	json_key_i64(w, "max", max);
-	json_end_object(w);
 }
 
 void json_key_cid(struct json_writer *w, struct slice bytes, char base)
@@ -419,9 +320,9 @@ void psa_write_status(struct json_writer *w, const struct owner_pin *row,
 	json_key(w, "pin");
 	json_begin_object(w);
 	json_key_cid(w, row->cid, (char)row->cid_base);
-	json_key_str_if(w, "name", row->name);
-	key_strings_if(w, "origins", row->origins);
-	json_key_meta_if(w, row->meta);
+	settings_json_write(w, &row->settings,
+			    settings_json_shown(&row->settings) &
+				    (SETTING_NAME | SETTING_ORIGINS | SETTING_META));
 	json_end_object(w);
 	json_key(w, "delegates");
 	delegates_write(extra->delegates, row, extra->view, w);
@@ -592,19 +493,11 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 	json_key_cid(w, row->cid, (char)row->cid_base);
 	json_key_cstr(w, "status", pin_status_name((enum pin_status)row->status));
 	json_key_cstr(w, "mode", row->mode == PIN_DIRECT ? "direct" : "recursive");
-	json_key_str_if(w, "name", row->name);
-	key_strings_if(w, "tags", row->tags);
+	settings_json_write(w, &row->settings, settings_json_shown(&row->settings));
 	write_url(w, row, extra->published);
-	json_key_meta_if(w, row->meta);
-	key_strings_if(w, "zones", row->zones);
-	key_strings_if(w, "peer_tags", row->peer_tags);
-	key_strings_if(w, "origins", row->origins);
 	key_strings_if(w, "allocations", extra->allocations);
-	json_key_replicas(w, row->rf_min, row->rf_max);
-	json_key_i64(w, "priority", row->priority);
 	json_key_time(w, "created", row->created_at);
 	json_key_time_if(w, "source_created", extra->source_created);
-	json_key_time_if(w, "expires", row->expires_at);
 	write_size(w, row, extra->view);
 	json_key_u64(w, "pinned_copies", shown_pinned(row));
 	json_key_u64_text(w, "revision", row->rev);

@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "interop/settings_json.h"
 #include "kubo/kubo.h"
 #include "planning/shortage.h"
 #include "role/api/delegates.h"
@@ -19,12 +20,18 @@
 bool psa_read_pin(const json_t *body, struct arena *mem, struct pin_ask *out,
 		  struct err *err) MUST_CHECK;
 
-/* PinCreate (`creating`; with `line` also its key) or PinPatch. */
-bool v1_read_pin(const json_t *body, bool creating, bool line, struct arena *mem,
-		 struct pin_ask *out, struct err *err) MUST_CHECK;
+enum v1_pin_form {
+	V1_PIN_PATCH,
+	V1_PIN_CREATE,
+	V1_PIN_REPLACE, /* a PinCreate with `inherit` */
+	V1_PIN_LINE,    /* a PinCreate with `key` */
+};
 
-/* Members that several objects have: a number, or an object of two. */
-bool v1_read_replicas(const json_t *value, int32_t *min, int32_t *max, struct err *err) MUST_CHECK;
+/* As psa_read_pin() for the objects of /v1, which refuse unknown members. */
+bool v1_read_pin(const json_t *body, enum v1_pin_form form, struct arena *mem, struct pin_ask *out,
+		 struct err *err) MUST_CHECK;
+
+/* Members that several objects have. */
 bool v1_read_duration(struct slice text, const char *name, int64_t *us, struct err *err) MUST_CHECK;
 bool v1_read_strings(const json_t *value, const char *name, size_t max, struct arena *mem,
 		     struct slice_list *out, struct err *err) MUST_CHECK;
@@ -77,6 +84,4 @@ void json_key_time(struct json_writer *w, const char *name, int64_t us);
 /* Left out where it has no value. */
 void json_key_time_if(struct json_writer *w, const char *name, int64_t us);
 void json_key_str_if(struct json_writer *w, const char *name, struct slice text);
-void json_key_meta_if(struct json_writer *w, struct pair_list meta);
 void json_key_strings(struct json_writer *w, const char *name, struct slice_list list);
-void json_key_replicas(struct json_writer *w, int32_t min, int32_t max);

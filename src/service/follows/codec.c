@@ -186,42 +186,101 @@ static struct pair_list read_meta(struct reader *r, const json_t *pin)
 	return meta;
 }
 
+static void read_setting(struct reader *r, const json_t *pin, const struct pin_setting *s,
+			 void *out)
+{
+	int32_t *numbers = out;
+
+	switch (s->kind) {
+	case KIND_TEXT:
+		*(struct slice *)out = read_text(r, pin, s->name);
+		break;
+	case KIND_PAIRS:
+		*(struct pair_list *)out = read_meta(r, pin);
+		break;
+	case KIND_WORDS:
+	case KIND_ADDRESSES:
+		*(struct slice_list *)out = read_list(r, pin, s->name);
+		break;
+	case KIND_RANGE:
+		numbers[0] = (int32_t)read_int(r, pin, "min_replicas", -1, s->max);
+		numbers[1] = (int32_t)read_int(r, pin, "max_replicas", -1, s->max);
+		break;
+	case KIND_NUMBER:
+		numbers[0] = (int32_t)read_int(r, pin, s->name, INT32_MIN, INT32_MAX);
+		break;
+	case KIND_TIME:
+		*(int64_t *)out = read_time(r, pin, "expires_at");
+		break;
+	case KIND_SWITCH: /* it is in the metadata */
+		break;
+	}
+}
+
 static struct pin_ask read_pin(struct reader *r, const json_t *pin)
 {
-	return (struct pin_ask){
+	struct pin_ask ask = {
 		.given = (unsigned)read_int(r, pin, "given", 0, UINT16_MAX),
 		.direct = json_is_true(json_object_get(pin, "direct")),
-		.origins = read_list(r, pin, "origins"),
 		.allocations = read_list(r, pin, "allocations"),
-		.name = read_text(r, pin, "name"),
-		.meta = read_meta(r, pin),
-		.tags = read_list(r, pin, "tags"),
-		.zones = read_list(r, pin, "zones"),
-		.peer_tags = read_list(r, pin, "peer_tags"),
-		.rf_min = (int32_t)read_int(r, pin, "min_replicas", -1, PIN_REPLICAS_MAX),
-		.rf_max = (int32_t)read_int(r, pin, "max_replicas", -1, PIN_REPLICAS_MAX),
-		.priority = (int32_t)read_int(r, pin, "priority", INT16_MIN, INT16_MAX),
 		.ttl_us = read_time(r, pin, "ttl"),
-		.expires_at = read_time(r, pin, "expires_at"),
 	};
+
+	FOR_EACH_SETTING (s, SETTINGS_ALL) {
+		read_setting(r, pin, s, pin_setting_at(s, &ask.settings));
+	}
+	return ask;
+}
+
+static json_t *meta_json(struct pair_list pairs)
+{
+	json_t *flat = pairs.n ? json_array() : NULL;
+
+	for (size_t i = 0; i < pairs.n; i++) {
+		json_array_append_new(flat, text_json(pairs.at[i].key));
+		json_array_append_new(flat, text_json(pairs.at[i].value));
+	}
+	return flat;
+}
+
+/* An empty list is left out. */
+static json_t *setting_members(const struct pin_setting *s, const void *value)
+{
+	const int32_t *numbers = value;
+
+	switch (s->kind) {
+	case KIND_TEXT:
+		return json_pack("{so}", s->name, text_json(*(const struct slice *)value));
+	case KIND_PAIRS:
+		return json_pack("{so*}", s->name, meta_json(*(const struct pair_list *)value));
+	case KIND_WORDS:
+	case KIND_ADDRESSES:
+		return json_pack("{so*}", s->name, list_json(*(const struct slice_list *)value));
+	case KIND_RANGE:
+		return json_pack("{si si}", "min_replicas", numbers[0], "max_replicas", numbers[1]);
+	case KIND_NUMBER:
+		return json_pack("{si}", s->name, numbers[0]);
+	case KIND_TIME:
+		return json_pack("{sI}", "expires_at", (json_int_t) * (const int64_t *)value);
+	case KIND_SWITCH:
+		break;
+	}
+	return json_object();
 }
 
 static json_t *pin_json(const struct pin_ask *ask)
 {
-	json_t *meta = ask->meta.n ? json_array() : NULL;
+	unsigned given = ask->given;
+	json_t *pin;
 
-	for (size_t i = 0; i < ask->meta.n; i++) {
-		json_array_append_new(meta, text_json(ask->meta.at[i].key));
-		json_array_append_new(meta, text_json(ask->meta.at[i].value));
+	if (given & SETTING_GATEWAY) /* earlier releases know it only as a key of the metadata */
+		given = (given & ~(unsigned)SETTING_GATEWAY) | SETTING_META;
+	pin = json_pack("{si sb so* sI}", "given", (int)given, "direct", (int)ask->direct,
+			"allocations", list_json(ask->allocations), "ttl", (json_int_t)ask->ttl_us);
+	FOR_EACH_SETTING (s, SETTINGS_ALL) {
+		set_members(pin, setting_members(s, pin_setting_in(s, &ask->settings)));
 	}
-	return json_pack("{si sb so* so* so so* so* so* so* si si si sI sI}", "given",
-			 (int)ask->given, "direct", (int)ask->direct, "origins",
-			 list_json(ask->origins), "allocations", list_json(ask->allocations),
-			 "name", text_json(ask->name), "meta", meta, "tags", list_json(ask->tags),
-			 "zones", list_json(ask->zones), "peer_tags", list_json(ask->peer_tags),
-			 "min_replicas", ask->rf_min, "max_replicas", ask->rf_max, "priority",
-			 ask->priority, "ttl", (json_int_t)ask->ttl_us, "expires_at",
-			 (json_int_t)ask->expires_at);
+	return pin;
 }
 
 static void read_author(struct reader *r, const json_t *author, struct follow_author *out)

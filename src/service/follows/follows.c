@@ -80,7 +80,8 @@ static enum doc_step put_follow(void *ctx, struct doc_edit *edit)
 		return DOC_KEEP;
 	if (!edit->exists || !follow_decode(edit->body, p->mem, p->stored, &ignored))
 		*p->stored = *p->given;
-	p->valid = pin_ask_keep_opt_out(&pin, p->stored->pin.meta, p->mem, p->err);
+	p->valid = pin_ask_inherit(&pin, &p->stored->pin.settings, SETTING_GATEWAY, p->mem,
+				   &(unsigned){ 0 }, p->err);
 	if (!p->valid)
 		return DOC_KEEP;
 	p->stored->every_us = p->given->every_us;

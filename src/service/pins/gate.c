@@ -68,40 +68,33 @@ static bool check_deny_list(struct gate *gate, const struct gate_request *reques
 					    deny->reason.len ? ": " : "", SLICE_FMT(deny->reason)));
 }
 
-static struct fact settings_of(const struct owner_pin *row)
-{
-	return (struct fact){
-		.kind = FACT_REVISION,
-		.name = row->name,
-		.meta = row->meta,
-		.tags = row->tags,
-		.zones = row->zones,
-		.peer_tags = row->peer_tags,
-		.rf_min = row->rf_min,
-		.rf_max = row->rf_max,
-		.priority = row->priority,
-		.expires_at = row->expires_at,
-	};
-}
-
 static bool makes_request(const struct gate_request *request)
 {
 	return request->operation == GATE_CREATE || request->operation == GATE_REPLACE;
 }
 
-bool gate_settings(const struct gate *gate, const struct gate_request *request, struct fact *out,
-		   struct err *err)
+bool gate_settings(const struct gate *gate, const struct gate_request *request,
+		   struct pin_settings *out, struct err *err)
 {
-	const struct fact old = request->old ? settings_of(request->old) : (struct fact){ 0 };
+	const struct pin_ask_context context = { .owner = gate->owner,
+						 .rf_min = gate->options->rf_min,
+						 .rf_max = gate->options->rf_max,
+						 .from_us = request->asked_at,
+						 .now_us = gate->now_us };
+	struct revision_change change;
 
-	*out = old;
-	return request->operation == GATE_RETRY ||
-	       pin_ask_apply(request->ask, makes_request(request) ? NULL : &old, gate->owner,
-			     gate->options->rf_min, gate->options->rf_max, request->asked_at,
-			     gate->now_us, out, err);
+	*out = request->old ? request->old->settings : (struct pin_settings){ 0 };
+	if (request->operation == GATE_RETRY)
+		return true;
+	if (!pin_ask_apply(request->ask, makes_request(request) ? NULL : out, &context, gate->mem,
+			   &change, err))
+		return false;
+	*out = change.values;
+	return true;
 }
 
-struct pin_attributes gate_attributes(struct slice cid, const struct fact *settings, int64_t now_us)
+struct pin_attributes gate_attributes(struct slice cid, const struct pin_settings *settings,
+				      int64_t now_us)
 {
 	return (struct pin_attributes){
 		.cid = cid,
@@ -117,7 +110,8 @@ struct pin_attributes gate_attributes(struct slice cid, const struct fact *setti
 
 /* Without `settings` the pin is unknown. */
 static bool ask_policy(struct gate *gate, enum action action, struct slice cid,
-		       const struct fact *settings, struct gate_verdict *out, struct err *err)
+		       const struct pin_settings *settings, struct gate_verdict *out,
+		       struct err *err)
 {
 	const struct pins_guard *caller = &gate->call->guard;
 	const struct pin_attributes pin = settings ? gate_attributes(cid, settings, gate->now_us)
@@ -134,7 +128,7 @@ static bool ask_policy(struct gate *gate, enum action action, struct slice cid,
 static bool ends_sooner(const struct gate *gate, const struct gate_request *request)
 {
 	const int64_t was = request->old->expires_at;
-	struct fact next;
+	struct pin_settings next;
 	struct err ignored;
 
 	if (request->foreign && request->ask->given & ASK_EXPIRY)
@@ -146,8 +140,6 @@ static bool ends_sooner(const struct gate *gate, const struct gate_request *requ
 static bool check_may_delete(struct gate *gate, const struct gate_request *request,
 			     struct gate_verdict *out, struct err *err)
 {
-	struct fact old;
-
 	if (!gate->call->guard.permit)
 		return true;
 	if (!request->old)
@@ -156,14 +148,14 @@ static bool check_may_delete(struct gate *gate, const struct gate_request *reque
 		       ask_policy(gate, ACTION_PINS_DELETE, request->cid, NULL, out, err);
 	if (request->operation == GATE_REVISE && !ends_sooner(gate, request))
 		return true;
-	old = settings_of(request->old);
-	return ask_policy(gate, ACTION_PINS_DELETE, request->old->cid, &old, out, err);
+	return ask_policy(gate, ACTION_PINS_DELETE, request->old->cid, &request->old->settings, out,
+			  err);
 }
 
 static bool check_may_write(struct gate *gate, const struct gate_request *request,
 			    struct gate_verdict *out, struct err *err)
 {
-	struct fact next;
+	struct pin_settings next;
 	struct err why;
 
 	if (!gate->call->guard.permit)

@@ -19,7 +19,7 @@ enum gate_operation {
 	GATE_REVISE,
 	GATE_RETRY,
 	GATE_REMOVE,
-	GATE_IMPORT, /* by `pinfold migrate` */
+	GATE_IMPORT, /* by `pinfold migrate` and `pinfold store import` */
 	GATE_OPERATIONS
 };
 
@@ -61,11 +61,11 @@ bool gate_check(struct gate *gate, const struct gate_request *request, struct ga
 
 /* The settings that the pin would have after the operation, with the owner's defaults.
  * ERR_INVALID if the owner's bounds do not allow them. */
-bool gate_settings(const struct gate *gate, const struct gate_request *request, struct fact *out,
-		   struct err *err) MUST_CHECK;
+bool gate_settings(const struct gate *gate, const struct gate_request *request,
+		   struct pin_settings *out, struct err *err) MUST_CHECK;
 
 /* What policies see of a pin with these settings at that time. */
-struct pin_attributes gate_attributes(struct slice cid, const struct fact *settings,
+struct pin_attributes gate_attributes(struct slice cid, const struct pin_settings *settings,
 				      int64_t now_us);
 
 /* What is left of the owner's storage quota; UINT64_MAX if it has none. */

@@ -7,15 +7,17 @@
 #include "model/duration.h"
 #include "model/excerpt.h"
 #include "model/multiaddr.h"
-#include "model/pin_meta.h"
 #include "model/time_text.h"
 #include "model/utf8.h"
 
-#define RESERVED     "pinfold."
-#define ZONES_MAX    32
-#define TTL_MAX_US   (INT64_C(100) * 366 * US_PER_DAY)
-#define EXPIRY_MAX   (TIME_TEXT_END - 1)
-#define PRIORITY_MAX 100
+#define RESERVED   "pinfold."
+#define TTL_MAX_US (INT64_C(100) * 366 * US_PER_DAY)
+#define EXPIRY_MAX (TIME_TEXT_END - 1)
+
+/* The settings that a fingerprint has always included, whether they are given or not. */
+#define ALWAYS_IN_FINGERPRINT                                                            \
+	(SETTING_NAME | SETTING_META | SETTING_TAGS | SETTING_ZONES | SETTING_REPLICAS | \
+	 SETTING_PRIORITY | SETTING_EXPIRY)
 
 static int compare_slices(const void *a, const void *b)
 {
@@ -27,15 +29,15 @@ static int compare_pairs(const void *a, const void *b)
 	return slice_cmp(((const struct pair *)a)->key, ((const struct pair *)b)->key);
 }
 
-static bool check_name(struct slice name, struct err *err)
+static bool check_text(const struct pin_setting *s, struct slice text, struct err *err)
 {
 	size_t points;
 
-	if (!utf8_check(name, &points, err))
-		return err_wrap(err, "name");
-	if (points > PIN_NAME_MAX)
-		return err_set(err, ERR_INVALID, "name has %zu characters; at most %d are allowed",
-			       points, PIN_NAME_MAX);
+	if (!utf8_check(text, &points, err))
+		return err_wrap(err, "%s", s->name);
+	if (points > (size_t)s->max)
+		return err_set(err, ERR_INVALID, "%s has %zu characters; at most %d are allowed",
+			       s->name, points, s->max);
 	return true;
 }
 
@@ -128,22 +130,30 @@ static bool check_allocations(struct slice_list in, struct arena *mem, struct sl
 	return true;
 }
 
-static bool check_meta(struct pair_list in, struct arena *mem, struct pair_list *out,
-		       struct err *err)
+static bool check_meta_size(struct pair_list in, struct err *err)
 {
 	size_t bytes = 0;
 
 	if (in.n > PIN_META_MAX)
 		return err_set(err, ERR_INVALID, "meta has %zu keys; at most %d are allowed", in.n,
 			       PIN_META_MAX);
-	for (size_t i = 0; i < in.n; i++) {
-		if (!utf8_check(in.at[i].key, NULL, err) || !utf8_check(in.at[i].value, NULL, err))
-			return err_wrap(err, "meta");
+	for (size_t i = 0; i < in.n; i++)
 		bytes += in.at[i].key.len + in.at[i].value.len;
-	}
 	if (bytes > PIN_META_BYTES_MAX)
 		return err_set(err, ERR_INVALID, "meta has %zu bytes; at most %d are allowed",
 			       bytes, PIN_META_BYTES_MAX);
+	return true;
+}
+
+static bool check_meta(struct pair_list in, struct arena *mem, struct pair_list *out,
+		       struct err *err)
+{
+	if (!check_meta_size(in, err))
+		return false;
+	for (size_t i = 0; i < in.n; i++) {
+		if (!utf8_check(in.at[i].key, NULL, err) || !utf8_check(in.at[i].value, NULL, err))
+			return err_wrap(err, "meta");
+	}
 	*out = pair_list_copy(mem, in);
 	if (out->n > 1)
 		qsort(out->at, out->n, sizeof(*out->at), compare_pairs);
@@ -223,7 +233,7 @@ static bool meta_tags(struct slice value, struct pin_ask *out, struct arena *mem
 static bool meta_priority(struct slice value, struct pin_ask *out, struct arena *mem UNUSED,
 			  struct err *err UNUSED)
 {
-	return parse_small(value, &out->priority) && abs(out->priority) <= PRIORITY_MAX;
+	return parse_small(value, &out->priority) && abs(out->priority) <= PIN_PRIORITY_MAX;
 }
 
 static bool meta_gateway(struct slice value, struct pin_ask *out UNUSED, struct arena *mem UNUSED,
@@ -234,7 +244,7 @@ static bool meta_gateway(struct slice value, struct pin_ask *out UNUSED, struct 
 
 static const struct reserved {
 	const char *key;
-	enum ask_field field;
+	unsigned field;
 	bool (*read)(struct slice value, struct pin_ask *out, struct arena *mem, struct err *err);
 	const char *allowed;
 } reserved[] = {
@@ -283,14 +293,15 @@ static bool take_reserved(struct pin_ask *out, struct arena *mem, struct err *er
 	return true;
 }
 
-static bool said_before(const struct pin_ask *ask, const struct fact *old, const char *key)
+static bool said_before(const struct pin_ask *ask, const struct pin_settings *old, const char *key)
 {
 	const struct slice *was = pair_list_get(old->meta, slice_str(key));
 
 	return was && slice_eq(*was, *pair_list_get(ask->meta, slice_str(key)));
 }
 
-unsigned pin_meta_field(struct slice key)
+/* The setting, other than the gateway, that a key of meta sets; 0 for any other key. */
+static unsigned setting_of_key(struct slice key)
 {
 	for (size_t i = 0; i < ARRAY_LEN(reserved); i++)
 		if (slice_eq_str(key, reserved[i].key))
@@ -299,7 +310,7 @@ unsigned pin_meta_field(struct slice key)
 }
 
 /* Meta is replaced whole, so clients send back what stands there: that asks for nothing. */
-static bool give_reserved(struct pin_ask *ask, const struct fact *old, struct err *err)
+static bool give_reserved(struct pin_ask *ask, const struct pin_settings *old, struct err *err)
 {
 	for (size_t i = 0; i < ARRAY_LEN(reserved); i++) {
 		const struct reserved *r = &reserved[i];
@@ -313,6 +324,10 @@ static bool give_reserved(struct pin_ask *ask, const struct fact *old, struct er
 				       r->key);
 		ask->given |= r->field;
 	}
+	if (!(ask->given & SETTING_META) || !pin_meta_gateway(ask->meta))
+		return true;
+	if (!old || !said_before(ask, old, PIN_META_GATEWAY))
+		ask->given |= SETTING_GATEWAY;
 	return true;
 }
 
@@ -325,9 +340,6 @@ static bool check_numbers(const struct pin_ask *ask, struct err *err)
 			       "replicas are %d to %d; they must be 1 to %d with the minimum "
 			       "first, or -1 for every peer",
 			       ask->rf_min, ask->rf_max, PIN_REPLICAS_MAX);
-	if (ask->given & ASK_PRIORITY && abs(ask->priority) > PRIORITY_MAX)
-		return err_set(err, ERR_INVALID, "priority is %d; it must be from -%d to %d",
-			       ask->priority, PRIORITY_MAX, PRIORITY_MAX);
 	if (ask->given & ASK_EXPIRY && (ask->ttl_us < 0 || ask->ttl_us > TTL_MAX_US ||
 					ask->expires_at < 0 || ask->expires_at > EXPIRY_MAX))
 		return err_set(err, ERR_INVALID,
@@ -357,29 +369,59 @@ static bool check_key(struct slice key, struct err *err)
 	return true;
 }
 
+/* Checks one setting of `ask`, and replaces it with a canonical copy. */
+static bool check_setting(const struct pin_setting *s, struct pin_ask *ask, bool creating,
+			  struct arena *mem, struct err *err)
+{
+	const bool given = ask->given & s->bit;
+	void *value = pin_setting_at(s, &ask->settings);
+	const struct slice_list *list = value;
+	const int32_t *number = value;
+	struct slice *text = value;
+
+	switch (s->kind) {
+	case KIND_TEXT:
+		*text = arena_copy(mem, *text);
+		return check_text(s, *text, err);
+	case KIND_PAIRS:
+		return check_meta(*(struct pair_list *)value, mem, value, err);
+	case KIND_WORDS:
+		return check_words(*list, s->name, (size_t)s->max, mem, value, err);
+	case KIND_ADDRESSES:
+		if (given && list->n == 0)
+			return err_set(err, ERR_INVALID, "%s is empty; a change needs at least one",
+				       s->name);
+		return !(given || creating) || check_origins(*list, mem, value, err);
+	case KIND_NUMBER:
+		if (given && abs(*number) > s->max)
+			return err_set(err, ERR_INVALID, "%s is %d; it must be from -%d to %d",
+				       s->name, *number, s->max, s->max);
+		return true;
+	case KIND_RANGE: /* these two in check_numbers() */
+	case KIND_TIME:
+	case KIND_SWITCH: /* with the reserved keys */
+		break;
+	}
+	return true;
+}
+
 bool pin_ask_check(const struct pin_ask *ask, bool creating, struct arena *mem, struct pin_ask *out,
 		   struct err *err)
 {
 	*out = *ask;
-	if (creating &&
-	    (!check_cid(ask, err) || !check_origins(ask->origins, mem, &out->origins, err) ||
-	     !check_allocations(ask->allocations, mem, &out->allocations, err)))
+	if (creating && (!check_cid(ask, err) ||
+			 !check_allocations(ask->allocations, mem, &out->allocations, err)))
 		return false;
-	if (ask->given & ASK_ORIGINS && ask->origins.n == 0)
-		return err_set(err, ERR_INVALID, "origins is empty; a change needs at least one");
-	if (ask->given & ASK_ORIGINS && !check_origins(ask->origins, mem, &out->origins, err))
+	if (!check_key(ask->key, err) || !check_numbers(ask, err))
 		return false;
-	if (!check_key(ask->key, err) || !check_name(ask->name, err) || !check_numbers(ask, err) ||
-	    !check_words(ask->tags, "tags", PIN_TAGS_MAX, mem, &out->tags, err) ||
-	    !check_words(ask->zones, "zones", ZONES_MAX, mem, &out->zones, err) ||
-	    !check_words(ask->peer_tags, "peer_tags", PIN_TAGS_MAX, mem, &out->peer_tags, err) ||
-	    !check_meta(ask->meta, mem, &out->meta, err) || !take_reserved(out, mem, err))
-		return false;
+	FOR_EACH_SETTING (s, SETTINGS_ALL) {
+		if (!check_setting(s, out, creating, mem, err))
+			return false;
+	}
 	out->key = arena_copy(mem, ask->key);
 	out->cid = arena_copy(mem, ask->cid);
-	out->name = arena_copy(mem, ask->name);
 	out->pin_proto = arena_copy(mem, ask->pin_proto);
-	return true;
+	return take_reserved(out, mem, err);
 }
 
 static bool expiry_passed(int64_t expires_at, int64_t now_us, struct err *err)
@@ -392,21 +434,18 @@ static bool expiry_passed(int64_t expires_at, int64_t now_us, struct err *err)
 		       "expires is %s, which is in the past; the server time is %s", expires, now);
 }
 
-static bool apply_expiry(const struct pin_ask *ask, const struct owner_row *owner, int64_t from_us,
-			 int64_t now_us, struct fact *out, struct err *err)
+static bool check_expiry(int64_t expires_at, const struct pin_ask_context *c, struct err *err)
 {
-	int64_t earlier = from_us < now_us ? from_us : now_us;
+	const int64_t earlier = c->from_us < c->now_us ? c->from_us : c->now_us;
+	const int64_t most_us = c->owner->ttl_max_us;
 
-	if (ask->given & ASK_EXPIRY)
-		out->expires_at = ask->ttl_us ? from_us + ask->ttl_us : ask->expires_at;
-	if (ask->given & ASK_EXPIRY && out->expires_at && out->expires_at <= earlier)
-		return expiry_passed(out->expires_at, now_us, err);
-	if (ask->given & ASK_EXPIRY && owner->ttl_max_us &&
-	    (out->expires_at == 0 || out->expires_at - from_us > owner->ttl_max_us))
+	if (expires_at && expires_at <= earlier)
+		return expiry_passed(expires_at, c->now_us, err);
+	if (most_us && (expires_at == 0 || expires_at - c->from_us > most_us))
 		return err_set(err, ERR_INVALID,
 			       "the expiry is too far ahead; this owner may keep pins for at most "
 			       "%lld s",
-			       (long long)(owner->ttl_max_us / US_PER_S));
+			       (long long)(most_us / US_PER_S));
 	return true;
 }
 
@@ -417,100 +456,97 @@ int64_t pin_default_ttl(const struct owner_row *owner)
 	return most && (!ttl || ttl > most) ? most : ttl;
 }
 
-static void apply_defaults(const struct owner_row *owner, int32_t rf_min, int32_t rf_max,
-			   int64_t from_us, struct fact *out)
+static struct pin_settings defaults_of(const struct pin_ask_context *c)
 {
+	const struct owner_row *owner = c->owner;
 	const int64_t ttl = pin_default_ttl(owner);
 
-	out->rf_min = owner->rf_min ? owner->rf_min : rf_min;
-	out->rf_max = owner->rf_max ? owner->rf_max : rf_max;
-	out->zones = owner->zones;
-	out->peer_tags = owner->peer_tags;
-	out->priority = owner->priority;
-	out->expires_at = ttl ? from_us + ttl : 0;
+	return (struct pin_settings){
+		.rf_min = owner->rf_min ? owner->rf_min : c->rf_min,
+		.rf_max = owner->rf_max ? owner->rf_max : c->rf_max,
+		.zones = owner->zones,
+		.peer_tags = owner->peer_tags,
+		.priority = owner->priority,
+		.expires_at = ttl ? c->from_us + ttl : 0,
+	};
 }
 
-bool pin_meta_opts_out(struct pair_list meta)
+static bool has_room_for_gateway(struct pair_list meta, struct err *err)
 {
-	const struct slice *value = pair_list_get(meta, SLICE_LIT(PIN_META_GATEWAY));
-
-	return value && slice_eq_str(*value, "off");
+	return check_meta_size(meta, err) || err_wrap(err, "with " PIN_META_GATEWAY);
 }
 
-bool pin_ask_set_gateway(struct pin_ask *ask, struct slice value, struct arena *mem,
-			 struct err *err)
+/* Without the reserved keys that set a field, because the fields hold the current values. */
+static struct pair_list inheritable_meta(struct pair_list meta, struct arena *mem)
 {
-	struct pair_list meta = { arena_new_array(mem, struct pair, ask->meta.n + 1), 0 };
+	struct pair_list kept = { .at = arena_new_array(mem, struct pair, meta.n + 1) };
+
+	for (size_t i = 0; i < meta.n; i++)
+		if (!setting_of_key(meta.at[i].key))
+			kept.at[kept.n++] = meta.at[i];
+	return kept;
+}
+
+unsigned pin_ask_sets(const struct pin_ask *ask)
+{
+	unsigned sets = ask->given;
 
 	for (size_t i = 0; i < ask->meta.n; i++)
-		if (!slice_eq_str(ask->meta.at[i].key, PIN_META_GATEWAY))
-			meta.at[meta.n++] = ask->meta.at[i];
-	meta.at[meta.n++] = (struct pair){ SLICE_LIT(PIN_META_GATEWAY), value };
-	ask->given |= ASK_META;
-	return check_meta(meta, mem, &ask->meta, err) || err_wrap(err, "with " PIN_META_GATEWAY);
+		sets |= setting_of_key(ask->meta.at[i].key);
+	if (pin_meta_gateway(ask->meta))
+		sets |= SETTING_GATEWAY;
+	if (ask->origins.n > 0)
+		sets |= SETTING_ORIGINS;
+	return sets;
 }
 
-bool pin_ask_keep_opt_out(struct pin_ask *ask, struct pair_list old_meta, struct arena *mem,
-			  struct err *err)
+bool pin_ask_inherit(struct pin_ask *ask, const struct pin_settings *from, unsigned which,
+		     struct arena *mem, unsigned *out, struct err *err)
 {
-	return !pin_meta_opts_out(old_meta) ||
-	       pair_list_get(ask->meta, SLICE_LIT(PIN_META_GATEWAY)) ||
-	       pin_ask_set_gateway(ask, SLICE_LIT("off"), mem, err);
+	struct pin_settings source = *from;
+
+	*out = which & ~pin_ask_sets(ask);
+	source.meta = inheritable_meta(from->meta, mem);
+	ask->settings = pin_settings_merge(&ask->settings, &source, *out, mem);
+	ask->given |= *out & ~(unsigned)(SETTING_ORIGINS | SETTING_GATEWAY);
+	if (!pin_meta_opts_out(ask->meta))
+		return true;
+	ask->given |= SETTING_GATEWAY;
+	return has_room_for_gateway(ask->meta, err);
 }
 
 /* Meta is replaced whole, which must not publish a pin by accident. */
-static bool keeps_opt_out(const struct pin_ask *ask, const struct fact *old, struct err *err)
+static bool keeps_opt_out(const struct pin_ask *ask, const struct pin_settings *old,
+			  struct err *err)
 {
-	return !old || !(ask->given & ASK_META) || !pin_meta_opts_out(old->meta) ||
-	       pair_list_get(ask->meta, SLICE_LIT(PIN_META_GATEWAY)) ||
+	if (!old || !pin_meta_opts_out(old->meta) || ask->inherit)
+		return true;
+	return !(ask->given & SETTING_META) || pin_meta_gateway(ask->meta) ||
 	       err_set(err, ERR_INVALID,
 		       "this pin has opted out of the gateway, so its new meta must "
 		       "set " PIN_META_GATEWAY " to \"off\" or \"on\"");
 }
 
-bool pin_ask_apply(const struct pin_ask *asked, const struct fact *old,
-		   const struct owner_row *owner, int32_t rf_min, int32_t rf_max, int64_t from_us,
-		   int64_t now_us, struct fact *out, struct err *err)
+bool pin_ask_apply(const struct pin_ask *asked, const struct pin_settings *old,
+		   const struct pin_ask_context *context, struct arena *mem,
+		   struct revision_change *out, struct err *err)
 {
-	struct pin_ask all = *asked, *ask = &all;
+	const struct pin_settings base = old ? *old : defaults_of(context);
+	struct pin_ask ask = *asked;
 
-	if (!give_reserved(ask, old, err) || !keeps_opt_out(ask, old, err))
+	if (!give_reserved(&ask, old, err) || !keeps_opt_out(&ask, old, err))
 		return false;
-	*out = old ? *old : (struct fact){ 0 };
-	out->kind = FACT_REVISION;
-	if (!old)
-		apply_defaults(owner, rf_min, rf_max, from_us, out);
-	if (ask->given & ASK_NAME)
-		out->name = ask->name;
-	if (ask->given & ASK_META)
-		out->meta = ask->meta;
-	if (ask->given & ASK_TAGS)
-		out->tags = ask->tags;
-	if (ask->given & ASK_ZONES)
-		out->zones = ask->zones;
-	if (ask->given & ASK_PEER_TAGS)
-		out->peer_tags = ask->peer_tags;
-	if (ask->given & ASK_REPLICAS) {
-		out->rf_min = ask->rf_min;
-		out->rf_max = ask->rf_max;
-	}
-	if (ask->given & ASK_PRIORITY)
-		out->priority = ask->priority;
-	if (ask->given & ASK_ORIGINS && !slice_list_eq(ask->origins, out->origins)) {
-		out->origins = ask->origins;
-		out->retry_at = from_us > out->retry_at ? from_us : out->retry_at;
-	}
-	return apply_expiry(ask, owner, from_us, now_us, out, err);
-}
-
-bool pin_ask_same(const struct fact *a, const struct fact *b)
-{
-	return slice_eq(a->name, b->name) && pair_list_eq(a->meta, b->meta) &&
-	       slice_list_eq(a->tags, b->tags) && slice_list_eq(a->zones, b->zones) &&
-	       slice_list_eq(a->peer_tags, b->peer_tags) && a->rf_min == b->rf_min &&
-	       a->rf_max == b->rf_max && a->priority == b->priority &&
-	       a->expires_at == b->expires_at && a->retry_at == b->retry_at &&
-	       slice_list_eq(a->origins, b->origins);
+	if (ask.ttl_us)
+		ask.expires_at = context->from_us + ask.ttl_us;
+	*out = (struct revision_change){
+		.values = pin_settings_merge(&base, &ask.settings, ask.given, mem),
+		.sets = ask.given,
+	};
+	if (ask.given & (SETTING_META | SETTING_GATEWAY) &&
+	    !has_room_for_gateway(out->values.meta, err))
+		return false;
+	return !(ask.given & SETTING_EXPIRY) || ask.keeps_expiry ||
+	       check_expiry(out->values.expires_at, context, err);
 }
 
 /* ---- fingerprint ------------------------------------------------------------------------ */
@@ -535,6 +571,45 @@ static void add_list(struct buf *b, struct slice_list list)
 		add_bytes(b, list.at[i]);
 }
 
+static void add_setting(struct buf *b, const struct pin_setting *s, const struct pin_ask *ask)
+{
+	const void *value = pin_setting_in(s, &ask->settings);
+	const struct pair_list *pairs = value;
+	const int32_t *numbers = value;
+
+	switch (s->kind) {
+	case KIND_TEXT:
+		add_bytes(b, *(const struct slice *)value);
+		break;
+	case KIND_PAIRS:
+		add_number(b, (int64_t)pairs->n);
+		for (size_t i = 0; i < pairs->n; i++) {
+			add_bytes(b, pairs->at[i].key);
+			add_bytes(b, pairs->at[i].value);
+		}
+		break;
+	case KIND_WORDS:
+		add_list(b, *(const struct slice_list *)value);
+		break;
+	case KIND_RANGE:
+		add_number(b, numbers[0]);
+		add_number(b, numbers[1]);
+		break;
+	case KIND_NUMBER:
+		add_number(b, numbers[0]);
+		break;
+	case KIND_TIME:
+		add_number(b, ask->ttl_us);
+		add_number(b, *(const int64_t *)value);
+		break;
+	case KIND_ADDRESSES: /* they follow the CID */
+	case KIND_SWITCH:    /* it is in the metadata */
+		break;
+	}
+}
+
+/* A call may be repeated on a server of an earlier release, so what such a server accepts must keep
+ * its fingerprint. */
 struct slice pin_ask_fingerprint(const struct pin_ask *ask, struct ulid about, uint64_t if_rev,
 				 struct arena *mem)
 {
@@ -550,21 +625,11 @@ struct slice pin_ask_fingerprint(const struct pin_ask *ask, struct ulid about, u
 	add_list(&b, ask->allocations);
 	add_bytes(&b, ask->pin_proto);
 	add_number(&b, ask->given | ask->in_meta);
-	add_bytes(&b, ask->name);
-	add_number(&b, (int64_t)ask->meta.n);
-	for (size_t i = 0; i < ask->meta.n; i++) {
-		add_bytes(&b, ask->meta.at[i].key);
-		add_bytes(&b, ask->meta.at[i].value);
+	FOR_EACH_SETTING (s, ask->given | ALWAYS_IN_FINGERPRINT) {
+		add_setting(&b, s, ask);
 	}
-	add_list(&b, ask->tags);
-	add_list(&b, ask->zones);
-	if (ask->given & ASK_PEER_TAGS) /* programs before it had not: keys are repeated to both */
-		add_list(&b, ask->peer_tags);
-	add_number(&b, ask->rf_min);
-	add_number(&b, ask->rf_max);
-	add_number(&b, ask->priority);
-	add_number(&b, ask->ttl_us);
-	add_number(&b, ask->expires_at);
+	if (ask->inherit)
+		add_number(&b, ask->inherit_mode);
 	SHA256(b.ptr, b.len, digest);
 	return arena_copy(mem, SLICE_OF(digest, sizeof(digest)));
 }

@@ -19,23 +19,16 @@
  */
 #pragma once
 
+#include "model/revision.h"
 #include "service/pins/pins.h"
 
-/* Whether a pin with this meta has opted out of the gateway. */
-bool pin_meta_opts_out(struct pair_list meta);
+/* The settings that `ask` sets, directly or through reserved keys.  It need not be checked. */
+unsigned pin_ask_sets(const struct pin_ask *ask);
 
-/* The bit of enum ask_field that a reserved key of meta sets; 0 for any other key. */
-unsigned pin_meta_field(struct slice key);
-
-/* Sets pinfold.gateway in the meta of `ask`, which is in canonical form.  ERR_INVALID if the meta has no
- * room for it. */
-bool pin_ask_set_gateway(struct pin_ask *ask, struct slice value, struct arena *mem,
-			 struct err *err) MUST_CHECK;
-
-/* For an ask that takes the place of one with `old_meta`: keeps an opt-out, unless `ask` sets
- * pinfold.gateway itself.  It fails as above. */
-bool pin_ask_keep_opt_out(struct pin_ask *ask, struct pair_list old_meta, struct arena *mem,
-			  struct err *err) MUST_CHECK;
+/* Gives `ask`, which need not be checked, each of the settings `which` of `from` that it does not set.
+ * *out tells which those were.  ERR_INVALID if its meta has no room for an opt-out of the gateway. */
+bool pin_ask_inherit(struct pin_ask *ask, const struct pin_settings *from, unsigned which,
+		     struct arena *mem, unsigned *out, struct err *err) MUST_CHECK;
 
 /* Checks every field of `ask` and copies it into `mem` in canonical form: lists that are
  * sets sorted and unique, reserved meta keys read into the fields they name.  `creating`: of a new
@@ -44,19 +37,23 @@ bool pin_ask_keep_opt_out(struct pin_ask *ask, struct pair_list old_meta, struct
 bool pin_ask_check(const struct pin_ask *ask, bool creating, struct arena *mem, struct pin_ask *out,
 		   struct err *err) MUST_CHECK;
 
-/* The fields of a revision by a checked `ask` and, where it is silent, by `old` (NULL: a
- * new request, which gets the owner's defaults, else rf_min and rf_max).  `from_us`: what a
- * ttl and the owner's bound count from.  ERR_INVALID if the owner's bounds do not allow it, or
- * if a date has passed both then and at `now_us`: who began a call may have been ahead. */
-bool pin_ask_apply(const struct pin_ask *ask, const struct fact *old, const struct owner_row *owner,
-		   int32_t rf_min, int32_t rf_max, int64_t from_us, int64_t now_us,
-		   struct fact *out, struct err *err) MUST_CHECK;
+struct pin_ask_context {
+	const struct owner_row *owner;
+	int32_t rf_min, rf_max; /* of a new request, if neither it nor its owner says */
+	int64_t from_us;        /* what a ttl and the owner's bound count from */
+	int64_t now_us;
+};
+
+/* The change that a checked `ask` makes to the settings `old`; out->values has all settings after it.
+ * Without `old` it is a new request, which gets the owner's defaults.  ERR_INVALID if the owner's
+ * bounds do not allow it, or if a date has passed both at `from_us` and at `now_us`, because the
+ * server that began the call may have been ahead. */
+bool pin_ask_apply(const struct pin_ask *ask, const struct pin_settings *old,
+		   const struct pin_ask_context *context, struct arena *mem,
+		   struct revision_change *out, struct err *err) MUST_CHECK;
 
 /* The time to live of a new pin that gives none.  0: it does not expire. */
 int64_t pin_default_ttl(const struct owner_row *owner);
-
-/* Do two revisions say the same? */
-bool pin_ask_same(const struct fact *a, const struct fact *b);
 
 /* SHA-256 over a checked `ask`, the request it is about and the revision expected: equal
  * for two calls that ask for the same. */

@@ -106,13 +106,27 @@ static void reserved_meta_keys_set_what_they_name(void **state)
 	}
 }
 
-static bool apply(struct arena *mem, const struct pin_ask *ask, const struct fact *old,
-		  struct fact *out, struct err *err)
+static bool apply_at(const struct pin_ask *ask, const struct pin_settings *old,
+		     const struct owner_row *owner, int64_t from_us, int64_t now_us,
+		     struct arena *mem, struct pin_settings *out, struct err *err)
+{
+	const struct pin_ask_context context = {
+		.owner = owner, .rf_min = 1, .rf_max = 1, .from_us = from_us, .now_us = now_us
+	};
+	struct revision_change change = { .sets = 0 };
+	const bool ok = pin_ask_apply(ask, old, &context, mem, &change, err);
+
+	*out = change.values;
+	return ok;
+}
+
+static bool apply(struct arena *mem, const struct pin_ask *ask, const struct pin_settings *old,
+		  struct pin_settings *out, struct err *err)
 {
 	struct pin_ask checked;
 
 	return pin_ask_check(ask, false, mem, &checked, err) &&
-	       pin_ask_apply(&checked, old, &plain_owner, 1, 1, 1000, 1000, out, err);
+	       apply_at(&checked, old, &plain_owner, 1000, 1000, mem, out, err);
 }
 
 static void a_reserved_key_beside_its_field_is_refused(void **state)
@@ -121,7 +135,7 @@ static void a_reserved_key_beside_its_field_is_refused(void **state)
 	struct pin_ask ask = { .given = ASK_META | ASK_PRIORITY,
 			       .priority = 1,
 			       .meta = one_pair(mem, "pinfold.priority", "1") };
-	struct fact out, old = { .meta = one_pair(mem, "pinfold.priority", "2") };
+	struct pin_settings out, old = { .meta = one_pair(mem, "pinfold.priority", "2") };
 	struct err err = { 0 };
 
 	assert_false(apply(mem, &ask, NULL, &out, &err));
@@ -139,21 +153,21 @@ static void a_reserved_key_that_says_what_it_said_changes_nothing(void **state)
 		      { "pinfold.priority", "5" } };
 	struct slice tag = SLICE_LIT("c");
 	struct arena *mem = *state;
-	struct fact out;
+	struct pin_settings out;
 	struct err err = { 0 };
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct pin_ask ask = { .given = ASK_META,
 				       .meta = one_pair(mem, cases[i].key, cases[i].value) };
-		struct fact old = { .meta = ask.meta, /* and since then by the fields: */
-				    .rf_min = 2,
-				    .rf_max = 3,
-				    .expires_at = 0,
-				    .tags = { &tag, 1 },
-				    .priority = 7 };
+		struct pin_settings old = { .meta = ask.meta, /* and since then by the fields: */
+					    .rf_min = 2,
+					    .rf_max = 3,
+					    .expires_at = 0,
+					    .tags = { &tag, 1 },
+					    .priority = 7 };
 
 		assert_true(apply(mem, &ask, &old, &out, &err));
-		assert_true(pin_ask_same(&old, &out));
+		assert_true(pin_settings_equal(&old, &out));
 		ask.given |= ASK_REPLICAS | ASK_EXPIRY | ASK_TAGS | ASK_PRIORITY;
 		ask.rf_min = ask.rf_max = 4;
 		ask.ttl_us = 5;
@@ -260,7 +274,7 @@ static void silence_gets_the_owners_defaults_and_a_revision_keeps_the_rest(void 
 	struct arena *mem = *state;
 	struct owner_row owner = plain_owner;
 	struct pin_ask ask = { .given = ASK_NAME, .name = SLICE_LIT("n") };
-	struct fact first, second;
+	struct pin_settings first, second;
 	struct err err = { 0 };
 
 	(void)mem;
@@ -268,21 +282,21 @@ static void silence_gets_the_owners_defaults_and_a_revision_keeps_the_rest(void 
 	owner.rf_max = 3;
 	owner.ttl_us = US_PER_H;
 	owner.priority = 7;
-	assert_true(pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, 1000, &first, &err));
+	assert_true(apply_at(&ask, NULL, &owner, 1000, 1000, *state, &first, &err));
 	assert_int_equal(first.rf_min, 2);
 	assert_int_equal(first.rf_max, 3);
 	assert_int_equal(first.priority, 7);
 	assert_int_equal(first.expires_at, 1000 + US_PER_H);
 	ask = (struct pin_ask){ .given = ASK_EXPIRY | ASK_PRIORITY, .priority = -1 };
-	assert_true(pin_ask_apply(&ask, &first, &plain_owner, 1, 1, 2000, 2000, &second, &err));
+	assert_true(apply_at(&ask, &first, &plain_owner, 2000, 2000, *state, &second, &err));
 	assert_int_equal(second.rf_max, 3);
 	assert_int_equal(second.priority, -1);
 	assert_int_equal(second.expires_at, 0);
 	assert_true(slice_eq_str(second.name, "n"));
-	assert_false(pin_ask_same(&first, &second));
+	assert_false(pin_settings_equal(&first, &second));
 }
 
-static void an_expiry_lies_ahead_and_within_the_owners_bound(void **state UNUSED)
+static void an_expiry_lies_ahead_and_within_the_owners_bound(void **state)
 {
 	static const struct {
 		int64_t ttl_us, expires_at, ttl_max_us;
@@ -299,29 +313,29 @@ static void an_expiry_lies_ahead_and_within_the_owners_bound(void **state UNUSED
 				       .expires_at = cases[i].expires_at };
 		struct owner_row owner = plain_owner;
 		struct err err = { 0 };
-		struct fact out;
+		struct pin_settings out;
 
 		owner.ttl_max_us = cases[i].ttl_max_us;
-		if (pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, 1000, &out, &err) != cases[i].ok)
+		if (apply_at(&ask, NULL, &owner, 1000, 1000, *state, &out, &err) != cases[i].ok)
 			fail_msg("case %zu: %s", i, err.text);
 	}
 }
 
 /* What who began a call has accepted, and may have written, is not refused by who takes it over. */
-static void the_owners_bound_counts_from_when_the_call_began(void **state UNUSED)
+static void the_owners_bound_counts_from_when_the_call_began(void **state)
 {
 	const struct pin_ask ask = { .given = ASK_EXPIRY, .expires_at = 1010 };
 	struct owner_row owner = plain_owner;
-	struct fact out;
+	struct pin_settings out;
 	struct err err;
 
 	owner.ttl_max_us = 10;
-	assert_true(pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, 500, &out, &err));
-	assert_true(pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, 2000, &out, &err));
-	assert_false(pin_ask_apply(&ask, NULL, &owner, 1, 1, 999, 1000, &out, &err));
+	assert_true(apply_at(&ask, NULL, &owner, 1000, 500, *state, &out, &err));
+	assert_true(apply_at(&ask, NULL, &owner, 1000, 2000, *state, &out, &err));
+	assert_false(apply_at(&ask, NULL, &owner, 999, 1000, *state, &out, &err));
 }
 
-static void an_owners_default_expiry_is_within_his_bound(void **state UNUSED)
+static void an_owners_default_expiry_is_within_his_bound(void **state)
 {
 	static const struct {
 		int64_t ttl_us, ttl_max_us, expires_at;
@@ -332,12 +346,12 @@ static void an_owners_default_expiry_is_within_his_bound(void **state UNUSED)
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		const struct pin_ask ask = { .given = 0 };
 		struct owner_row owner = plain_owner;
-		struct fact out;
+		struct pin_settings out;
 		struct err err;
 
 		owner.ttl_us = cases[i].ttl_us;
 		owner.ttl_max_us = cases[i].ttl_max_us;
-		assert_true(pin_ask_apply(&ask, NULL, &owner, 1, 1, 1000, 1000, &out, &err));
+		assert_true(apply_at(&ask, NULL, &owner, 1000, 1000, *state, &out, &err));
 		assert_int_equal(out.expires_at, cases[i].expires_at);
 	}
 }
@@ -390,9 +404,12 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			silence_gets_the_owners_defaults_and_a_revision_keeps_the_rest, setup,
 			teardown),
-		cmocka_unit_test(an_expiry_lies_ahead_and_within_the_owners_bound),
-		cmocka_unit_test(the_owners_bound_counts_from_when_the_call_began),
-		cmocka_unit_test(an_owners_default_expiry_is_within_his_bound),
+		cmocka_unit_test_setup_teardown(an_expiry_lies_ahead_and_within_the_owners_bound,
+						setup, teardown),
+		cmocka_unit_test_setup_teardown(the_owners_bound_counts_from_when_the_call_began,
+						setup, teardown),
+		cmocka_unit_test_setup_teardown(an_owners_default_expiry_is_within_his_bound, setup,
+						teardown),
 		cmocka_unit_test_setup_teardown(
 			fingerprints_tell_calls_apart_and_not_their_spelling, setup, teardown),
 	};

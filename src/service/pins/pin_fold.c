@@ -2,6 +2,7 @@
 
 #include "model/version.h"
 #include "service/pins/pin_ask.h"
+#include "store/derive.h"
 
 struct folding { /* one call of pin_fold_decide() */
 	const struct pin_group *group;
@@ -63,36 +64,6 @@ static bool too_many_facts(const struct folding *f, struct pin_item *item)
 	return true;
 }
 
-struct owner_pin pin_fold_row(const struct request *r, struct request_copies count,
-			      enum pin_status status)
-{
-	const struct fact *c = r->create, *v = r->revision;
-
-	return (struct owner_pin){
-		.owner = c->owner,
-		.period = (uint32_t)(ulid_ms(&c->request_id) / (US_PER_DAY / US_PER_MS)),
-		.request_id = c->request_id,
-		.cid = c->cid,
-		.cid_base = c->cid_base,
-		.mode = c->mode,
-		.status = (uint8_t)status,
-		.created_at = c->created_at,
-		.rev = v->rev,
-		.name = v->name,
-		.meta = v->meta,
-		.tags = v->tags,
-		.origins = request_origins(r),
-		.zones = v->zones,
-		.peer_tags = v->peer_tags,
-		.rf_min = v->rf_min,
-		.rf_max = v->rf_max,
-		.priority = v->priority,
-		.expires_at = v->expires_at,
-		.size = count.size,
-		.copies = (uint16_t)count.pinned,
-	};
-}
-
 /* The item is done and `r` is what holds; its texts are copied, since a view may go. */
 static void done(const struct folding *f, struct pin_item *item, const struct request *r)
 {
@@ -106,19 +77,18 @@ static void done(const struct folding *f, struct pin_item *item, const struct re
 	kept.create = &create;
 	kept.revision = &revision;
 	count = request_copies(&kept, f->view->copies, f->view->n_copies, g->zones, f->now_us);
-	*row = pin_fold_row(&kept, count,
-			    request_copies_status(&kept, count, f->now_us, g->expiring_us));
+	*row = request_row(&kept, count,
+			   request_copies_status(&kept, count, f->now_us, g->expiring_us));
 	item->outcome = PINS_DONE;
 	item->pin = row;
 }
 
 /* The same of a request whose newest revision is `revision`, not written yet. */
 static void done_with(const struct folding *f, struct pin_item *item, const struct fact *create,
-		      struct fact revision)
+		      const struct fact *revision)
 {
-	struct request r = { .life = REQUEST_LIVE, .create = create, .revision = &revision };
+	struct request r = { .life = REQUEST_LIVE, .create = create, .revision = revision };
 
-	revision.rev = item->rev;
 	done(f, item, &r);
 }
 
@@ -150,7 +120,11 @@ static bool may_be_forgotten(const struct folding *f, const struct pin_item *ite
 static void create(struct folding *f, struct pin_item *item, const struct request *r)
 {
 	const struct pin_group *g = f->group;
-	struct fact made = { .kind = FACT_CREATE }, set;
+	struct fact made = { .kind = FACT_CREATE };
+	struct pin_ask_context context = {
+		.owner = g->owner_row, .rf_min = g->rf_min, .rf_max = g->rf_max, .now_us = f->now_us
+	};
+	struct revision_change first;
 	struct err err = { 0 };
 	int64_t from_us = item->created_at;
 
@@ -174,8 +148,8 @@ static void create(struct folding *f, struct pin_item *item, const struct reques
 	}
 	if (too_many_facts(f, item))
 		return;
-	if (!pin_ask_apply(&item->ask, NULL, g->owner_row, g->rf_min, g->rf_max,
-			   from_us + g->lag_us, f->now_us, &set, &err)) {
+	context.from_us = from_us + g->lag_us;
+	if (!pin_ask_apply(&item->ask, NULL, &context, f->mem, &first, &err)) {
 		refuse(item, PINS_INVALID, arena_printf(g->mem, "%s", err.text));
 		return;
 	}
@@ -188,80 +162,128 @@ static void create(struct folding *f, struct pin_item *item, const struct reques
 	made.origins = item->ask.origins;
 	made.allocations = item->ask.allocations;
 	made.pin_proto = item->ask.pin_proto;
-	set.rev = item->rev;
 	add_fact(f, item, made);
-	add_fact(f, item, set);
+	add_fact(
+		f, item,
+		(struct fact){ .kind = FACT_REVISION, .rev = item->rev, .settings = first.values });
 	f->live++;
-	done_with(f, item, &f->facts[f->n_facts - 2], f->facts[f->n_facts - 1]);
+	done_with(f, item, &f->facts[f->n_facts - 2], &f->facts[f->n_facts - 1]);
 }
 
-/* Writes `set` as the newest revision unless that says the same. */
-static void revise_to(struct folding *f, struct pin_item *item, const struct request *r,
-		      struct fact set)
+/* Adds the revision that makes `change`, and returns its number. */
+static uint64_t add_revision(struct folding *f, struct pin_item *item, const struct request *r,
+			     const struct revision_change *change)
 {
-	if (pin_ask_same(&set, r->revision)) {
+	add_fact(f, item, revision_next(r->revision, change, make_rev(f), f->mem));
+	done_with(f, item, r->create, &f->facts[f->n_facts - 1]);
+	return f->seen;
+}
+
+/* The item is done, and changes nothing more.  Concurrent revisions are stored as one, so that their
+ * combination has an ETag of its own and servers of earlier releases see it too. */
+static void settle(struct folding *f, struct pin_item *item, const struct request *r)
+{
+	if (r->combined)
+		add_revision(f, item, r, &(struct revision_change){ .sets = 0 });
+	else
 		done(f, item, r);
+}
+
+static bool changes_nothing(const struct request *r, const struct revision_change *change)
+{
+	if (change->sets & SETTING_RETRY && change->retry_at != r->revision->retry_at)
+		return false;
+	return !(pin_settings_diff(&change->values, &r->revision->settings) & change->sets);
+}
+
+/* Writes `change` unless the request has it already. */
+static void revise_to(struct folding *f, struct pin_item *item, const struct request *r,
+		      const struct revision_change *change)
+{
+	if (changes_nothing(r, change)) {
+		settle(f, item, r);
 		return;
 	}
 	if (item->forbidden != PINS_DONE) {
 		refuse(item, item->forbidden, item->forbidden_why);
 		return;
 	}
-	if (too_many_facts(f, item))
-		return;
-	set.rev = item->rev = make_rev(f);
-	add_fact(f, item, set);
-	done_with(f, item, r->create, set);
+	if (!too_many_facts(f, item))
+		item->rev = add_revision(f, item, r, change);
+}
+
+static bool fails_condition(const struct pin_item *item, const struct request *r)
+{
+	return item->if_rev && (r->revision->rev != item->if_rev || r->combined);
 }
 
 /* The pin is not as who asks has seen it. */
-static void refuse_changed(const struct folding *f, struct pin_item *item, const struct request *r)
+static void refuse_changed(struct folding *f, struct pin_item *item, const struct request *r)
 {
-	done(f, item, r);
+	settle(f, item, r);
 	refuse(item, PINS_PRECONDITION, "the pin was changed concurrently; read it again");
+}
+
+/* True if a verb that revises has yet to write.  Otherwise the item has its outcome. */
+static bool is_pending(struct folding *f, struct pin_item *item, const struct request *r)
+{
+	if (!r || r->life != REQUEST_LIVE) {
+		refuse(item, PINS_NOT_FOUND, "");
+		return false;
+	}
+	if (item->rev)
+		settle(f, item, r);
+	return item->rev == 0;
+}
+
+static void ask_for_retry(struct revision_change *change, const struct request *r, int64_t at_us)
+{
+	change->sets |= SETTING_RETRY;
+	change->retry_at = at_us > r->revision->retry_at ? at_us : r->revision->retry_at;
 }
 
 static void revise(struct folding *f, struct pin_item *item, const struct request *r)
 {
 	const struct pin_group *g = f->group;
+	const struct pin_ask_context context = { .owner = g->owner_row,
+						 .from_us = item->now_us + g->lag_us,
+						 .now_us = f->now_us };
+	struct revision_change change;
 	struct err err = { 0 };
-	struct fact set;
 
-	if (!r || r->life != REQUEST_LIVE) {
-		refuse(item, PINS_NOT_FOUND, "");
+	if (!is_pending(f, item, r))
 		return;
-	}
-	if (item->rev && r->revision->rev == item->rev) {
-		done(f, item, r);
-		return;
-	}
-	if (!pin_ask_apply(&item->ask, r->revision, g->owner_row, 0, 0, item->now_us + g->lag_us,
-			   f->now_us, &set, &err)) {
+	if (!pin_ask_apply(&item->ask, &r->revision->settings, &context, f->mem, &change, &err)) {
 		refuse(item, PINS_INVALID, arena_printf(g->mem, "%s", err.text));
 		return;
 	}
-	if (item->if_rev && r->revision->rev != item->if_rev &&
-	    !(item->again && pin_ask_same(&set, r->revision))) {
+	if (!slice_list_eq(change.values.origins, r->revision->origins))
+		ask_for_retry(&change, r, context.from_us);
+	if (fails_condition(item, r) && !(item->again && changes_nothing(r, &change))) {
 		refuse_changed(f, item, r);
 		return;
 	}
-	revise_to(f, item, r, set);
+	change.conditional = item->if_rev != 0;
+	item->base_rev = r->revision->rev;
+	revise_to(f, item, r, &change);
 }
 
 /* That what failed is tried again, the revision tells; what is thought to be pinned workers look at
  * because of the wake (WAKE_RETRY). */
 static void retry(struct folding *f, struct pin_item *item, const struct request *r)
 {
-	struct fact set;
+	struct revision_change change = { .sets = 0 };
 
-	if (!r || r->life != REQUEST_LIVE) {
-		refuse(item, PINS_NOT_FOUND, "");
+	if (!is_pending(f, item, r))
 		return;
-	}
-	set = *r->revision;
-	if (set.retry_at < item->now_us)
-		set.retry_at = item->now_us;
-	revise_to(f, item, r, set);
+	ask_for_retry(&change, r, item->now_us);
+	revise_to(f, item, r, &change);
+}
+
+static void catch_up(struct folding *f, struct pin_item *item, const struct request *r)
+{
+	if (is_pending(f, item, r))
+		item->rev = add_revision(f, item, r, &item->late);
 }
 
 static void end(struct folding *f, struct pin_item *item, struct fact fact)
@@ -288,8 +310,7 @@ static void remove_request(struct folding *f, struct pin_item *item, const struc
 		item->adopted |= f->view->copies[i].adopted;
 	if (named_before(f, item)) {
 		refuse(item, PINS_NOT_FOUND, "");
-	} else if (r && r->life == REQUEST_LIVE && item->if_rev &&
-		   r->revision->rev != item->if_rev) {
+	} else if (r && r->life == REQUEST_LIVE && fails_condition(item, r)) {
 		refuse_changed(f, item, r);
 	} else if (r && r->life == REQUEST_LIVE) {
 		end(f, item, (struct fact){ .cause = END_BY_OWNER });
@@ -314,11 +335,13 @@ static void supersede(struct folding *f, struct pin_item *item, const struct req
 		item->outcome = PINS_DONE;
 	else
 		refuse(item, PINS_NOT_FOUND, "");
+	if (r)
+		item->last = pin_settings_copy(&r->revision->settings, f->group->mem);
 }
 
 static void (*const verbs[])(struct folding *f, struct pin_item *item, const struct request *r) = {
 	[VERB_CREATE] = create,         [VERB_REVISE] = revise,       [VERB_RETRY] = retry,
-	[VERB_REMOVE] = remove_request, [VERB_SUPERSEDE] = supersede,
+	[VERB_REMOVE] = remove_request, [VERB_SUPERSEDE] = supersede, [VERB_CATCH_UP] = catch_up,
 };
 
 static void look(struct folding *f)

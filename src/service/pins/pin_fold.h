@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "model/revision.h"
 #include "service/pins/pins.h"
 
 enum pin_verb {
@@ -15,6 +16,7 @@ enum pin_verb {
 	VERB_RETRY,
 	VERB_REMOVE,
 	VERB_SUPERSEDE, /* end in favour of `heir` */
+	VERB_CATCH_UP,  /* give a replacement `late` */
 };
 
 struct pin_item {
@@ -30,6 +32,8 @@ struct pin_item {
 	int64_t claimed_until; /* then somebody else may do it under the same key; 0: nobody may */
 	int64_t now_us;        /* when it was (first) asked: what a ttl counts from, retry_at */
 	uint64_t rev;          /* the last revision that was made for it; 0: none yet */
+	struct revision_change late; /* CATCH_UP */
+	uint64_t base_rev;           /* REVISE: the revision that it has changed */
 
 	/* REVISE, RETRY: the outcome if anything is still to be changed; PINS_DONE: it may be. */
 	enum pins_outcome forbidden;
@@ -38,7 +42,8 @@ struct pin_item {
 	enum pins_outcome outcome;
 	const char *why;
 	const struct owner_pin *pin;
-	bool adopted; /* REMOVE: the CID has adopted copies */
+	bool adopted;             /* REMOVE: the CID has adopted copies */
+	struct pin_settings last; /* SUPERSEDE: those that the request ended with */
 };
 
 struct pin_group {         /* the items of one call about one CID */
@@ -63,7 +68,3 @@ bool pin_fold_asks_forgotten(const struct pin_group *group, int64_t now_us);
 /* A store_decide; `ctx` is a struct pin_group. */
 bool pin_fold_decide(void *ctx, const struct cid_view *view, int64_t now_us, struct arena *mem,
 		     struct cid_change *out, struct err *err) MUST_CHECK;
-
-/* A live request as a listing shows it; its texts and lists stay those of the request. */
-struct owner_pin pin_fold_row(const struct request *r, struct request_copies count,
-			      enum pin_status status);

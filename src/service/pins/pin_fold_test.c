@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "model/version.h"
+#include "store/derive.h"
 
 /* A store of one CID in an array: enough to ask again after writing, as design rule R9 does. */
 struct fixture {
@@ -406,7 +407,7 @@ static void the_row_tells_status_copies_and_size(void **state)
 	assert_int_equal(run(f, &create), PINS_DONE);
 	assert_int_equal(requests_fold(f->facts, f->n, f->mem, &requests), 1);
 	count = request_copies(requests, copies, 2, (struct peer_zones){ NULL, 0 }, f->now);
-	row = pin_fold_row(requests, count, request_copies_status(requests, count, f->now, 0));
+	row = request_row(requests, count, request_copies_status(requests, count, f->now, 0));
 	assert_int_equal(row.status, STATUS_PINNED);
 	assert_int_equal(row.copies, 1);
 	assert_int_equal(row.size, 77);

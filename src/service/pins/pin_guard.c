@@ -1,4 +1,5 @@
 /* The steps of a verb that write the caller's audit record. */
+#include "interop/settings_json.h"
 #include "model/time_text.h"
 #include "service/pins/pin_verb.h"
 #include "json/json_writer.h"
@@ -17,59 +18,27 @@ void pins_add_line(struct buf *out, const struct ulid *id, struct slice cid)
 		   id || *text ? text : "-");
 }
 
-static bool same_list(struct slice_list a, struct slice_list b)
-{
-	for (size_t i = 0; i < a.n && a.n == b.n; i++)
-		if (!slice_eq(a.at[i], b.at[i]))
-			return false;
-	return a.n == b.n;
-}
-
-static bool same_pairs(struct pair_list a, struct pair_list b)
-{
-	for (size_t i = 0; i < a.n && a.n == b.n; i++)
-		if (!slice_eq(a.at[i].key, b.at[i].key) || !slice_eq(a.at[i].value, b.at[i].value))
-			return false;
-	return a.n == b.n;
-}
-
-static void add_list(struct json_writer *w, const char *name, struct slice_list list,
-		     struct slice_list other)
-{
-	if (same_list(list, other))
-		return;
-	json_key(w, name);
-	json_begin_array(w);
-	for (size_t i = 0; i < list.n; i++)
-		json_str(w, list.at[i]);
-	json_end_array(w);
-}
-
 /* Appends the settings of `pin` that differ from those of `other`, as JSON.  Of the metadata, which
  * can be large, it gives the keys. */
 static void add_settings(struct buf *out, const struct owner_pin *pin,
 			 const struct owner_pin *other)
 {
+	const unsigned own_form = SETTING_EXPIRY | SETTING_REPLICAS | SETTING_META;
+	const unsigned differ = pin_settings_diff(&pin->settings, &other->settings);
 	struct json_writer w = json_writer(out);
 	char expires[TIME_TEXT_MAX] = "never";
 
 	if (pin->expires_at)
 		time_text_us(pin->expires_at, expires);
 	json_begin_object(&w);
-	if (pin->expires_at != other->expires_at)
+	if (differ & SETTING_EXPIRY)
 		json_key_cstr(&w, "expires", expires);
-	if (!slice_eq(pin->name, other->name))
-		json_key_str(&w, "name", pin->name);
-	if (pin->rf_min != other->rf_min || pin->rf_max != other->rf_max) {
+	if (differ & SETTING_REPLICAS) {
 		json_key_i64(&w, "min_replicas", pin->rf_min);
 		json_key_i64(&w, "max_replicas", pin->rf_max);
 	}
-	if (pin->priority != other->priority)
-		json_key_i64(&w, "priority", pin->priority);
-	add_list(&w, "tags", pin->tags, other->tags);
-	add_list(&w, "zones", pin->zones, other->zones);
-	add_list(&w, "peer_tags", pin->peer_tags, other->peer_tags);
-	if (!same_pairs(pin->meta, other->meta)) {
+	settings_json_write(&w, &pin->settings, differ & ~own_form);
+	if (differ & (SETTING_META | SETTING_GATEWAY)) {
 		json_key(&w, "meta_keys");
 		json_begin_array(&w);
 		for (size_t i = 0; i < pin->meta.n; i++)

@@ -466,22 +466,31 @@ static int64_t came(const struct verb_call *v)
 	return n;
 }
 
+static struct op_dedup revision_claim(const struct verb_call *v, const struct ulid *id,
+				      uint64_t rev)
+{
+	char text[ULID_TEXT_MAX];
+
+	ulid_text(id, text);
+	return (struct op_dedup){
+		.owner = v->call->owner,
+		.op_id = slice_str(
+			arena_printf(v->mem, "revision %s %llu", text, (unsigned long long)rev)),
+		.fingerprint = SLICE_LIT("revision"),
+	};
+}
+
 bool verb_claim_revision(struct verb_call *v, struct entry *e, struct err *err)
 {
-	char id[ULID_TEXT_MAX];
 	struct op_dedup *row;
 	enum op_claim claim;
 
 	if (!v->pins->options.shared || e->item.if_rev == 0 || e->settled)
 		return true;
-	ulid_text(&e->item.id, id);
 	row = arena_new_of(v->mem, struct op_dedup);
-	*row = (struct op_dedup){
-		.owner = v->call->owner,
-		.op_id = slice_str(arena_printf(v->mem, "revision %s %llu", id,
-						(unsigned long long)e->item.if_rev)),
-		.fingerprint = SLICE_LIT("revision"),
-	};
+	*row = revision_claim(v, &e->item.id, e->item.if_rev);
+	if (e->item.verb == VERB_REMOVE) /* marks it for verb_confirm_revision() */
+		row->request_id = e->item.id;
 	if (!op_claim(v->pins->options.store, row, v->now_us, 0, v->mem, &claim, err))
 		return false;
 	if (claim == OP_CLAIMED || claim == OP_TAKEN_OVER)
@@ -489,6 +498,37 @@ bool verb_claim_revision(struct verb_call *v, struct entry *e, struct err *err)
 	else
 		verb_settle(e, PINS_PRECONDITION,
 			    "the pin is being changed concurrently; read it again");
+	return true;
+}
+
+static bool is_removing(const struct op_dedup *claim, const struct ulid *id, int64_t now_us)
+{
+	return claim && claim->until > now_us && ulid_cmp(&claim->request_id, id) == 0;
+}
+
+/* A removal claims the revision and then reads the pin, and this call has written and now reads the
+ * claim.  So at least one of them sees the other. */
+bool verb_confirm_revision(struct verb_call *v, struct entry *e, struct err *err)
+{
+	struct store *store = v->pins->options.store;
+	const struct pin_item *item = &e->item;
+	const struct owner_pin *row;
+	struct op_dedup key;
+	const void *claim;
+
+	if (!v->pins->options.shared || v->call->dry_run || item->if_rev != 0)
+		return true;
+	if (item->rev == 0 || item->base_rev == 0 || e->result->outcome != PINS_DONE)
+		return true;
+	key = revision_claim(v, &item->id, item->base_rev);
+	if (!store_row(store, TABLE_OP_DEDUP, &key, v->mem, &claim, err))
+		return false;
+	if (is_removing(claim, &item->id, v->now_us))
+		return err_set(err, ERR_TIMEOUT, "the pin may be removed by a concurrent call");
+	if (!store_find(store, v->call->owner, item->id, v->mem, &row, err))
+		return false;
+	if (!row)
+		*e->result = (struct pins_result){ .outcome = PINS_NOT_FOUND, .why = "" };
 	return true;
 }
 

@@ -24,9 +24,10 @@ struct pins {
 struct entry { /* one item on its way through a verb */
 	struct pin_item item;
 	struct slice key;
-	struct slice asked_cid;      /* for the record of a refusal */
-	struct ulid about;           /* the request named by the caller; zero for a new one */
-	const struct owner_pin *row; /* of that request, once it is located; NULL: there is none */
+	struct slice asked_cid;       /* for the record of a refusal */
+	struct ulid about;            /* the request named by the caller; zero for a new one */
+	const struct owner_pin *row;  /* of that request, once it is located; NULL: there is none */
+	struct inheritance inherited; /* of a replacement, from that request */
 	struct op_dedup op;
 	bool claimed;                    /* `op` is ours to finish or to release */
 	struct op_dedup *revision_claim; /* held until the call ends; NULL: none */
@@ -93,3 +94,7 @@ bool verb_finish(struct verb_call *v, bool ok, uint64_t *mark, struct err *err) 
 
 /* With several servers, lets only one conditional call at a time work on a revision. */
 bool verb_claim_revision(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
+
+/* After a change without a condition: a conditional removal on another server may have missed it.  If
+ * one has ended the pin, the entry is not found.  While one is running, the outcome is unknown. */
+bool verb_confirm_revision(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;

@@ -81,23 +81,42 @@ bool pins_set_owner(struct pins *pins, const struct owner_row *expected,
 
 /* ---- the verbs -------------------------------------------------------------------------- */
 
-/* The key comes first: what was done under it stays done, whatever is forbidden since. */
-static bool prepare_create(struct verb_call *v, struct entry *e, enum gate_operation operation,
-			   struct err *err)
+/* Decides what a replacement takes over from the pin `from`.  This follows the claim of the idempotency
+ * key, whose fingerprint must not depend on the old pin, and precedes the gate. */
+static void inherit(struct verb_call *v, struct entry *e, const struct owner_pin *from)
 {
-	e->item.verb = VERB_CREATE;
-	return verb_new_id(v, e, err) && verb_admit(v, e, operation, err);
-}
-
-/* A replacement must not publish content by accident.  This follows the claim of the idempotency key,
- * whose fingerprint must not depend on the old pin. */
-static void keep_opt_out(struct verb_call *v, struct entry *e)
-{
+	struct pin_ask *ask = &e->item.ask;
+	const bool same_content = slice_eq(ask->cid, from->cid);
+	unsigned which = ask->inherit ? SETTINGS_ALL : SETTING_GATEWAY;
 	struct err why = { 0 };
 
-	if (e->row && !e->settled &&
-	    !pin_ask_keep_opt_out(&e->item.ask, e->row->meta, v->mem, &why))
+	if (!same_content)
+		which &= ~(unsigned)SETTING_ORIGINS;
+	if (ask->inherit_mode)
+		ask->direct = from->mode == PIN_DIRECT;
+	e->inherited.values = from->settings;
+	if (!pin_ask_inherit(ask, &from->settings, which, v->mem, &e->inherited.settings, &why))
 		verb_settle(e, PINS_INVALID, arena_printf(v->mem, "%s", why.text));
+	ask->keeps_expiry = same_content && e->inherited.settings & SETTING_EXPIRY;
+}
+
+/* The old pin of a replay is gone, so the gate judges the settings that the replacement has. */
+static bool prepare_replace(struct verb_call *v, struct entry *e, struct err *err)
+{
+	const struct owner_pin *from = NULL;
+
+	e->item.verb = VERB_CREATE;
+	if (!verb_new_id(v, e, err))
+		return false;
+	if (!e->settled)
+		from = e->row;
+	else if (e->result->replayed && e->item.ask.inherit &&
+		 !store_find(v->pins->options.store, v->call->owner, e->result->request_id, v->mem,
+			     &from, err))
+		return false;
+	if (from)
+		inherit(v, e, from);
+	return verb_admit(v, e, GATE_REPLACE, err);
 }
 
 bool pins_check_create(struct pins *pins, const struct pins_call *call, const struct ulid *replaced,
@@ -115,7 +134,8 @@ bool pins_check_create(struct pins *pins, const struct pins_call *call, const st
 	verb_check_ask(&v, v.entries, ask, false);
 	if (replaced && !v.entries->row && !v.entries->settled)
 		verb_settle(v.entries, PINS_NOT_FOUND, "the pin to replace does not exist");
-	keep_opt_out(&v, v.entries);
+	if (replaced && !v.entries->settled)
+		inherit(&v, v.entries, v.entries->row);
 	ok = verb_admit(&v, v.entries, request.operation, err);
 	owners_settle(pins->owners, call->owner, v.gate.reserved, 0);
 	if (!ok || v.entries->settled)
@@ -143,8 +163,12 @@ bool pins_create(struct pins *pins, const struct pins_call *call, const struct p
 	if (!verb_begin(&v, pins, call, results, n, mem, err))
 		return false;
 	for (size_t i = 0; i < n && ok; i++) {
-		verb_check_ask(&v, &v.entries[i], &asks[i], true);
-		ok = prepare_create(&v, &v.entries[i], GATE_CREATE, err);
+		struct entry *e = &v.entries[i];
+
+		verb_check_ask(&v, e, &asks[i], true);
+		e->item.verb = VERB_CREATE;
+		/* The key comes first: what was done under it stays done, whatever is forbidden since. */
+		ok = verb_new_id(&v, e, err) && verb_admit(&v, e, GATE_CREATE, err);
 	}
 	v.may_carry_record = true;
 	ok = ok && verb_change(&v, err);
@@ -166,6 +190,24 @@ static struct pin_item superseding(const struct verb_call *v, const struct entry
 	};
 }
 
+/* Passes on the changes that the old request got after its settings were inherited. */
+static bool catch_up(struct verb_call *v, struct entry *e, struct pin_settings last,
+		     struct err *err)
+{
+	struct pin_item item = { .verb = VERB_CATCH_UP, .id = e->item.id, .cid = e->item.cid };
+	struct pin_item *items[] = { &item };
+
+	if (last.origins.n == 0) /* the creation's, which cannot change */
+		last.origins = e->inherited.values.origins;
+	if (!inheritance_catch_up(&e->inherited, &last, &item.late))
+		return true;
+	if (!verb_change_items(v, items, 1, err))
+		return err_wrap(err, "cannot pass a concurrent change on to the replacement");
+	if (item.outcome == PINS_DONE)
+		e->result->pin = item.pin;
+	return true;
+}
+
 /*
  * Creates the new request, then ends the old one in its favour: a crash in between leaves
  * both, which loses nothing.  If the old one has gone meanwhile, the new one goes too.
@@ -182,7 +224,7 @@ static bool exchange(struct verb_call *v, struct ulid old, struct slice old_cid,
 	if (!verb_change_items(v, items, 1, err))
 		return err_wrap(err, "cannot remove the replaced pin");
 	if (end.outcome == PINS_DONE)
-		return true;
+		return catch_up(v, e, end.last, err);
 	end = (struct pin_item){ .verb = VERB_REMOVE, .id = e->item.id, .cid = e->item.cid };
 	if (!verb_change_items(v, items, 1, err))
 		return err_wrap(err, "cannot roll back a replacement");
@@ -220,8 +262,7 @@ bool pins_replace(struct pins *pins, const struct pins_call *call, struct ulid o
 	verb_check_ask(&v, e, ask, true);
 	ok = store_find(pins->options.store, call->owner, old, mem, &row, err);
 	e->row = row;
-	ok = ok && prepare_create(&v, e, GATE_REPLACE, err);
-	keep_opt_out(&v, e);
+	ok = ok && prepare_replace(&v, e, err);
 	if (ok && !e->settled && !row)
 		ok = replaced_before(&v, e, err);
 	else
@@ -255,7 +296,7 @@ static bool change_one(struct pins *pins, const struct pins_call *call, enum pin
 	e->item.if_rev = if_rev;
 	ok = prepare(&v, e, verb, id, err) && verb_locate(&v, err) &&
 	     verb_admit(&v, e, verb == VERB_RETRY ? GATE_RETRY : GATE_REVISE, err) &&
-	     verb_change(&v, err);
+	     verb_change(&v, err) && verb_confirm_revision(&v, e, err);
 	return verb_finish(&v, ok, mark, err);
 }
 

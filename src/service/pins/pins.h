@@ -76,16 +76,15 @@ const struct pins_options *pins_options_of(const struct pins *pins);
 
 /* ---- what is asked -------------------------------------------------------------------- */
 
-enum ask_field { /* bits of pin_ask.given */
-		 ASK_NAME = 1 << 0,
-		 ASK_META = 1 << 1,
-		 ASK_TAGS = 1 << 2,
-		 ASK_ZONES = 1 << 3,
-		 ASK_REPLICAS = 1 << 4,
-		 ASK_PRIORITY = 1 << 5,
-		 ASK_EXPIRY = 1 << 6,
-		 ASK_PEER_TAGS = 1 << 7,
-		 ASK_ORIGINS = 1 << 8, /* of a change */
+enum ask_field { /* older names of the bits of pin_ask.given */
+		 ASK_NAME = SETTING_NAME,
+		 ASK_META = SETTING_META,
+		 ASK_TAGS = SETTING_TAGS,
+		 ASK_ZONES = SETTING_ZONES,
+		 ASK_REPLICAS = SETTING_REPLICAS,
+		 ASK_PRIORITY = SETTING_PRIORITY,
+		 ASK_EXPIRY = SETTING_EXPIRY,
+		 ASK_PEER_TAGS = SETTING_PEER_TAGS,
 };
 
 /* Lists and texts may come unsorted and unchecked; they are copied. */
@@ -96,23 +95,22 @@ struct pin_ask {
 	struct slice cid;              /* binary */
 	char cid_base;                 /* as cid_parse() gave it; 0 = the usual one */
 	bool direct;                   /* the block alone, not what it links to */
-	struct slice_list origins;     /* multiaddrs ending in /p2p/<id>, unique */
 	struct slice_list allocations; /* peer ids to prefer */
 	struct slice pin_proto;        /* kept as it is */
 
-	/* What may change later.  A member counts if its bit is in `given`; a new request
-	 * gets the owner's defaults for the others, an old one keeps what it has. */
+	/* A setting counts if its bit is in `given`; a new request gets the owner's defaults for
+	 * the others, an old one keeps what it has.  The `origins` of a new request need no bit.
+	 * Lists and `meta` are whole; pin_ask.h has the reserved keys of `meta`. */
 	unsigned given;
 	unsigned in_meta; /* the same bits for reserved keys of meta; made by pin_ask_check() */
-	struct slice name;
-	struct pair_list meta;       /* the whole map; reserved keys, see pin_ask.h */
-	struct slice_list tags;      /* the whole set */
-	struct slice_list zones;     /* the whole set */
-	struct slice_list peer_tags; /* the whole set */
-	int32_t rf_min, rf_max;
-	int32_t priority;
-	int64_t ttl_us;     /* from now on; 0: see expires_at */
-	int64_t expires_at; /* us since 1970; 0: never */
+	PIN_SETTINGS;
+	int64_t ttl_us; /* from now on; 0: see expires_at */
+
+	/* Every setting that is not given stays: a replacement gets those of the old pin, and new
+	 * metadata need not repeat an opt-out of the gateway. */
+	bool inherit;
+	bool inherit_mode; /* a replacement also gets the old pin's mode, and not `direct` */
+	bool keeps_expiry; /* it is that of the same content already, so no bound applies */
 };
 
 /* ---- what came of it ------------------------------------------------------------------ */
@@ -201,14 +199,14 @@ bool pins_create(struct pins *pins, const struct pins_call *call, const struct p
 		 struct err *err) MUST_CHECK;
 
 /* Makes a new request by `ask` and ends `old` in its favour: its copies stay until those of
- * the new one are pinned.  If `old` is not live nothing is created. */
+ * the new one are pinned.  If `old` is not live nothing is created.  An opt-out of the gateway is
+ * always inherited, unless `ask` gives that setting. */
 bool pins_replace(struct pins *pins, const struct pins_call *call, struct ulid old,
 		  const struct pin_ask *ask, struct arena *mem, struct pins_result *result,
 		  uint64_t *mark, struct err *err) MUST_CHECK;
 
 /* Changes what `ask` gives.  `if_rev` is the revision it must have now, 0 = any.  Without
- * any difference nothing is written.  Two that expect the same revision at the same moment
- * may both be done on a cluster; the newer set holds whole. */
+ * any difference nothing is written.  Concurrent changes of different settings all stay. */
 bool pins_revise(struct pins *pins, const struct pins_call *call, struct ulid id, uint64_t if_rev,
 		 const struct pin_ask *ask, struct arena *mem, struct pins_result *result,
 		 uint64_t *mark, struct err *err) MUST_CHECK;
@@ -230,8 +228,8 @@ bool pins_retry(struct pins *pins, const struct pins_call *call, const struct pi
 		struct err *err) MUST_CHECK;
 
 struct pins_prospect {
-	struct fact settings; /* of the pin, with the owner's defaults */
-	uint64_t bytes_left;  /* in the owner's quota; UINT64_MAX: it has none */
+	struct pin_settings settings; /* of the pin, with the owner's defaults */
+	uint64_t bytes_left;          /* in the owner's quota; UINT64_MAX: it has none */
 };
 
 /* Checks a create whose CID is not known yet, or a replace if `replaced` is not NULL, and changes

@@ -528,7 +528,7 @@ static bool decide_race(void *ctx, const struct cid_view *view, int64_t now_us U
 	struct fact *fact = arena_new_of(mem, struct fact);
 	struct copy *copy = arena_new_of(mem, struct copy);
 	struct racer *racer = ctx;
-	struct request r = request_fold(view->facts, view->n_facts);
+	struct request r = request_fold(view->facts, view->n_facts, mem);
 
 	racer->versions[racer->n_versions++] = view->next;
 	if (racer->done || r.life != REQUEST_LIVE)

@@ -26,7 +26,7 @@ static bool decide_step(void *ctx, const struct cid_view *view, int64_t now_us U
 	struct fact *f = arena_new_array(mem, struct fact, 2);
 	struct copy *c = arena_new_of(mem, struct copy);
 	const struct step *s = ctx;
-	struct request r = request_fold(view->facts, view->n_facts);
+	struct request r = request_fold(view->facts, view->n_facts, mem);
 	struct fact key = { .owner = SLICE_LIT("a"),
 			    .request_id = s->id,
 			    .rev = view->next,
@@ -97,7 +97,7 @@ static void assert_script_done(struct fixture *fx, struct store *store, struct s
 	struct err err;
 
 	MUST(store_view(store, cid, fx->mem, &view, &err));
-	r = request_fold(view.facts, view.n_facts);
+	r = request_fold(view.facts, view.n_facts, fx->mem);
 	assert_int_equal(r.life, ended ? REQUEST_ENDED : REQUEST_LIVE);
 	assert_true(slice_eq_str(r.revision->name, "Name"));
 	assert_int_equal(view.n_copies, 1);

@@ -112,7 +112,7 @@ static bool decide_copy(void *ctx, const struct cid_view *view, int64_t now_us U
 {
 	struct copy *copy = arena_new_of(mem, struct copy);
 	struct world *w = ctx;
-	struct request r = request_fold(view->facts, view->n_facts);
+	struct request r = request_fold(view->facts, view->n_facts, mem);
 	bool desired = r.life == REQUEST_LIVE;
 
 	w->decisions++;
@@ -518,7 +518,7 @@ static void what_has_ended_does_not_live_again_where_half_of_it_was_removed(void
 	w.armed = true;
 	assert_false(change(w.one, decide_bury, &w));
 	assert_true(store_view(w.two, CID, w.mem, &view, &err));
-	assert_int_equal(request_fold(view.facts, view.n_facts).life, REQUEST_ENDED);
+	assert_int_equal(request_fold(view.facts, view.n_facts, NULL).life, REQUEST_ENDED);
 	w.armed = false;
 	assert_true(change(w.one, decide_bury, &w));
 	assert_true(store_view(w.two, CID, w.mem, &view, &err));

@@ -91,7 +91,11 @@ bool ic_read_path(struct call *c, struct slice path, enum ic_path_use use, struc
 		  struct err *err) MUST_CHECK;
 
 /* For an update: the new pin copies an existing one, apart from a given name and expiry. */
-void ic_copy_options(const struct ic_pin *from, struct pin_ask *ask, struct arena *mem);
+bool ic_copy_options(const struct ic_pin *from, struct pin_ask *ask, struct arena *mem,
+		     struct err *err) MUST_CHECK;
+
+/* The same for an `ask` that replaces `from`, and so inherits its settings. */
+void ic_update_from(const struct ic_pin *from, struct pin_ask *ask);
 
 /* Removes all of the owner's pins of a CID.  The result is the first refusal, if there is one. */
 bool ic_remove_pins(struct call *c, const struct pins_call *call, struct slice cid,

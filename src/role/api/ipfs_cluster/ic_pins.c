@@ -110,48 +110,6 @@ bool ic_pin_options(struct call *c, const struct ic_query *q, struct pin_ask *ou
 	return translate_allocations(c, out->allocations, err);
 }
 
-/* Without the reserved keys that set a field, because the fields hold the current values. */
-static struct pair_list inherited_meta(struct pair_list meta, struct arena *mem)
-{
-	struct pair_list kept = { arena_new_array(mem, struct pair, meta.n + 1), 0 };
-
-	for (size_t i = 0; i < meta.n; i++)
-		if (!pin_meta_field(meta.at[i].key))
-			kept.at[kept.n++] = meta.at[i];
-	return kept;
-}
-
-/* The fields that `ask` sets, directly or through reserved keys of its meta. */
-static unsigned fields_set(const struct pin_ask *ask)
-{
-	unsigned fields = ask->given;
-
-	for (size_t i = 0; i < ask->meta.n; i++)
-		fields |= pin_meta_field(ask->meta.at[i].key);
-	return fields;
-}
-
-/* What ipfs-cluster has no word for stays as it is. */
-static void inherit(struct pin_ask *ask, const struct owner_pin *from, struct arena *mem)
-{
-	const unsigned set = fields_set(ask);
-
-	ask->given |= ~set & (ASK_TAGS | ASK_ZONES | ASK_PEER_TAGS | ASK_PRIORITY | ASK_NAME |
-			      ASK_META | ASK_REPLICAS);
-	ask->tags = from->tags;
-	ask->zones = from->zones;
-	ask->peer_tags = from->peer_tags;
-	ask->priority = from->priority;
-	if (!(set & ASK_NAME))
-		ask->name = from->name;
-	if (!(set & ASK_META))
-		ask->meta = inherited_meta(from->meta, mem);
-	if (set & ASK_REPLICAS)
-		return;
-	ask->rf_min = from->rf_min;
-	ask->rf_max = from->rf_max;
-}
-
 /* Pinning again without an expiry renews the owner's default.  If there is none, the REST API
  * removes the expiry, and the proxy, whose pin/add cannot give one, keeps it. */
 static bool renew_expiry(struct call *c, const struct owner_pin *old, struct pin_ask *ask,
@@ -161,7 +119,7 @@ static bool renew_expiry(struct call *c, const struct owner_pin *old, struct pin
 	const struct owner_row *owner;
 	int64_t ttl;
 
-	if (!old->expires_at || fields_set(ask) & ASK_EXPIRY)
+	if (!old->expires_at || pin_ask_sets(ask) & ASK_EXPIRY)
 		return true;
 	if (!pins_owner(pins, c->owner, c->mem, &owner, err))
 		return false;
@@ -189,20 +147,6 @@ static bool needs_replacement(struct call *c, const struct owner_pin *old,
 	return true;
 }
 
-/* These APIs replace the whole meta without having read it, which must not publish the pin. */
-static bool keep_opt_out(const struct owner_pin *old, struct pin_ask *ask, struct arena *mem,
-			 struct err *err)
-{
-	struct pin_ask canonical;
-
-	if (!(ask->given & ASK_META) || !pin_meta_opts_out(old->meta))
-		return true;
-	if (!pin_ask_check(ask, false, mem, &canonical, err))
-		return false;
-	ask->meta = canonical.meta;
-	return pin_ask_keep_opt_out(ask, old->meta, mem, err);
-}
-
 static bool change(struct call *c, const struct pins_call *call, const struct owner_pin *old,
 		   struct pin_ask ask, struct pins_result *result, uint64_t *mark, struct err *err)
 {
@@ -217,12 +161,10 @@ static bool change(struct call *c, const struct pins_call *call, const struct ow
 			"the CID is pinned recursively; unpin it before pinning it directly");
 	if (!renew_expiry(c, old, &ask, err) || !needs_replacement(c, old, &ask, &replaces, err))
 		return false;
-	if (replaces) {
-		inherit(&ask, old, c->mem);
+	ask.inherit = true; /* these APIs cannot name every setting */
+	if (replaces)
 		return pins_replace(pins, call, old->request_id, &ask, c->mem, result, mark, err);
-	}
-	return keep_opt_out(old, &ask, c->mem, err) &&
-	       pins_revise(pins, call, old->request_id, 0, &ask, c->mem, result, mark, err);
+	return pins_revise(pins, call, old->request_id, 0, &ask, c->mem, result, mark, err);
 }
 
 bool ic_put_pin(struct call *c, const struct pins_call *call, const struct pin_ask *ask,
@@ -237,19 +179,24 @@ bool ic_put_pin(struct call *c, const struct pins_call *call, const struct pin_a
 	return change(c, call, old, *ask, result, &mark, err) && store_sync(store, mark, err);
 }
 
-void ic_copy_options(const struct ic_pin *from, struct pin_ask *ask, struct arena *mem)
+void ic_update_from(const struct ic_pin *from, struct pin_ask *ask)
 {
-	ask->given &= ~(unsigned)(ASK_REPLICAS | ASK_META);
+	ask->given &= ~(unsigned)(ASK_REPLICAS | ASK_META | (ask->name.len == 0 ? ASK_NAME : 0));
 	ask->meta.n = 0;
-	inherit(ask, from->row, mem);
 	ask->direct = from->row->mode == PIN_DIRECT;
 	ask->allocations = from->allocations;
-	if (ask->name.len == 0)
-		ask->name = from->row->name;
-	if (!(ask->given & ASK_EXPIRY) && from->row->expires_at) {
-		ask->given |= ASK_EXPIRY;
-		ask->expires_at = from->row->expires_at;
-	}
+	ask->inherit = true;
+}
+
+bool ic_copy_options(const struct ic_pin *from, struct pin_ask *ask, struct arena *mem,
+		     struct err *err)
+{
+	unsigned which = SETTINGS_ALL & ~(unsigned)SETTING_ORIGINS;
+
+	if (!from->row->expires_at) /* the owner's default applies */
+		which &= ~(unsigned)SETTING_EXPIRY;
+	ic_update_from(from, ask);
+	return pin_ask_inherit(ask, &from->row->settings, which, mem, &(unsigned){ 0 }, err);
 }
 
 static bool copy_options(struct call *c, struct slice from, struct pin_ask *ask, struct err *err)
@@ -263,8 +210,7 @@ static bool copy_options(struct call *c, struct slice from, struct pin_ask *ask,
 		return false;
 	if (!pin.row)
 		return reply_error(c, API_NOT_FOUND, IC_NOT_FOUND);
-	ic_copy_options(&pin, ask, c->mem);
-	return true;
+	return ic_copy_options(&pin, ask, c->mem, err);
 }
 
 struct placement_wait {

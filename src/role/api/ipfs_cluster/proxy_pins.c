@@ -157,8 +157,10 @@ static bool pin_successor(struct call *c, const struct ic_pin *from, struct pin_
 		return false;
 	if (existing)
 		to->direct = existing->mode == PIN_DIRECT && from->row->mode == PIN_DIRECT;
-	else
-		ic_copy_options(from, to, c->mem);
+	else if (unpin)
+		ic_update_from(from, to);
+	else if (!ic_copy_options(from, to, c->mem, err))
+		return false;
 	if (existing || !unpin)
 		return ic_put_pin(c, &call, to, result, err);
 	return pins_replace(o->pins, &call, from->row->request_id, to, c->mem, result, &mark,

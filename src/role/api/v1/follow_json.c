@@ -17,7 +17,7 @@ static bool read_pin(const json_t *options, struct arena *mem, struct pin_ask *o
 	if (json_object_get(create, "cid"))
 		return err_set(err, ERR_INVALID, "pin.cid cannot be set; the name decides it");
 	json_object_set_new(create, "cid", json_string("bafkqaaa"));
-	if (!v1_read_pin(create, true, false, mem, &ask, err) ||
+	if (!v1_read_pin(create, V1_PIN_CREATE, mem, &ask, err) ||
 	    !pin_ask_check(&ask, true, mem, out, err))
 		return err_wrap(err, "pin");
 	out->cid = SLICE_LIT("");
@@ -72,48 +72,22 @@ static void key_duration(struct json_writer *w, const char *name, int64_t us)
 	json_key_cstr(w, name, text);
 }
 
-static void write_expiry(struct json_writer *w, const struct pin_ask *ask)
-{
-	if (ask->ttl_us) {
-		key_duration(w, "ttl", ask->ttl_us);
-	} else if (ask->expires_at) {
-		json_key_time(w, "expires", ask->expires_at);
-	} else {
-		json_key(w, "expires");
-		json_null_value(w);
-	}
-}
-
 static void write_options(struct json_writer *w, const struct pin_ask *ask)
 {
-	const struct {
-		const char *name;
-		bool given;
-		struct slice_list list;
-	} lists[] = {
-		{ "tags", ask->given & ASK_TAGS, ask->tags },
-		{ "zones", ask->given & ASK_ZONES, ask->zones },
-		{ "peer_tags", ask->given & ASK_PEER_TAGS, ask->peer_tags },
-		{ "origins", ask->origins.n > 0, ask->origins },
-		{ "allocations", ask->allocations.n > 0, ask->allocations },
-	};
+	unsigned shown = ask->given & ~(unsigned)(SETTING_META | SETTING_GATEWAY);
 
+	shown |= settings_json_shown(&ask->settings) & (SETTING_META | SETTING_ORIGINS);
+	if (ask->ttl_us)
+		shown &= ~(unsigned)SETTING_EXPIRY;
 	json_key(w, "pin");
 	json_begin_object(w);
-	if (ask->given & ASK_NAME)
-		json_key_str(w, "name", ask->name);
+	settings_json_write(w, &ask->settings, shown);
+	if (ask->ttl_us)
+		key_duration(w, "ttl", ask->ttl_us);
 	if (ask->direct)
 		json_key_cstr(w, "mode", "direct");
-	for (size_t i = 0; i < ARRAY_LEN(lists); i++)
-		if (lists[i].given)
-			json_key_strings(w, lists[i].name, lists[i].list);
-	json_key_meta_if(w, ask->meta);
-	if (ask->given & ASK_REPLICAS)
-		json_key_replicas(w, ask->rf_min, ask->rf_max);
-	if (ask->given & ASK_PRIORITY)
-		json_key_i64(w, "priority", ask->priority);
-	if (ask->given & ASK_EXPIRY)
-		write_expiry(w, ask);
+	if (ask->allocations.n > 0)
+		json_key_strings(w, "allocations", ask->allocations);
 	json_end_object(w);
 }
 

@@ -45,21 +45,33 @@ static json_t *container(json_t *pin, const char *name, json_t *(*make)(void))
 	return json_object_get(pin, name);
 }
 
+static void take_setting(json_t *pin, const struct pin_setting *s, struct slice value,
+			 struct arena *mem)
+{
+	if (s->kind == KIND_WORDS)
+		json_array_append_new(container(pin, s->name, json_array), text_of(value));
+	else if (s->kind == KIND_RANGE)
+		json_object_set_new(pin, s->name, replicas_of(value, mem));
+	else if (s->kind == KIND_NUMBER)
+		json_object_set_new(pin, s->name, number_of(value, mem));
+	else if (s->kind == KIND_TIME && slice_eq_str(value, "never"))
+		json_object_set_new(pin, s->name, json_null());
+	else
+		json_object_set_new(pin, s->name, text_of(value));
+}
+
 /* Adds a query parameter to `pin`, a PinPatch. */
 static bool take_pin_option(json_t *pin, const char *name, struct slice value, struct arena *mem,
 			    struct err *err)
 {
-	if (!strcmp(name, "name") || !strcmp(name, "ttl") || !strcmp(name, "expires"))
-		json_object_set_new(pin, name,
-				    *name == 'e' && slice_eq_str(value, "never") ? json_null()
-										 : text_of(value));
-	else if (!strcmp(name, "priority"))
-		json_object_set_new(pin, name, number_of(value, mem));
-	else if (!strcmp(name, "replicas"))
-		json_object_set_new(pin, name, replicas_of(value, mem));
-	else if (!strcmp(name, "tag") || !strcmp(name, "zone") || !strcmp(name, "peer_tag"))
-		json_array_append_new(container(pin, arena_printf(mem, "%ss", name), json_array),
-				      text_of(value));
+	FOR_EACH_SETTING (s, ~(unsigned)(SETTING_META | SETTING_ORIGINS)) {
+		if (strcmp(name, s->option) == 0) {
+			take_setting(pin, s, value, mem);
+			return true;
+		}
+	}
+	if (!strcmp(name, "ttl"))
+		json_object_set_new(pin, name, text_of(value));
 	else if (!strncmp(name, "meta-", 5))
 		json_object_set_new_nocheck(container(pin, "meta", json_object), name + 5,
 					    text_of(value));
@@ -85,6 +97,8 @@ static bool own_option(struct upload_options *o, struct slice name, struct slice
 		return read_flag(name, value, &o->only_hash, err);
 	if (slice_eq_str(name, "name-roots"))
 		return read_flag(name, value, &o->name_roots, err);
+	if (slice_eq_str(name, "inherit"))
+		return read_flag(name, value, &o->ask.inherit, err);
 	if (slice_eq_str(name, "names")) {
 		o->names = slice_eq_str(value, "literal") ? UPLOAD_NAMES_LITERAL
 							  : UPLOAD_NAMES_ESCAPED;
@@ -121,8 +135,12 @@ static bool read_query(struct call *c, json_t *pin, struct upload_options *o, st
 						value, c->mem, err)))
 			return false;
 	}
-	if (next == URL_BAD || !v1_read_pin(pin, false, false, c->mem, &ask, err))
+	if (next == URL_BAD || !v1_read_pin(pin, V1_PIN_PATCH, c->mem, &ask, err))
 		return false;
+	if (o->ask.inherit && !o->replaced)
+		return err_set(err, ERR_INVALID, "inherit requires replace, the id of a pin");
+	ask.inherit = o->ask.inherit;
+	ask.settings = pin_settings_copy(&ask.settings, c->mem); /* they point into `pin` */
 	o->ask = ask;
 	return true;
 }
@@ -208,25 +226,6 @@ static bool has_car_type(const struct call *c)
 			media_type_is(*type, "application/car"));
 }
 
-/* The texts of `ask` point into a JSON document that does not outlive the handler. */
-static struct slice_list keep_list(struct slice_list list, struct arena *mem)
-{
-	for (size_t i = 0; i < list.n; i++)
-		list.at[i] = arena_copy(mem, list.at[i]);
-	return list;
-}
-
-static void keep_texts(struct pin_ask *ask, struct arena *mem)
-{
-	ask->name = arena_copy(mem, ask->name);
-	ask->tags = keep_list(ask->tags, mem);
-	ask->zones = keep_list(ask->zones, mem);
-	ask->peer_tags = keep_list(ask->peer_tags, mem);
-	for (size_t i = 0; i < ask->meta.n; i++)
-		ask->meta.at[i] = (struct pair){ arena_copy(mem, ask->meta.at[i].key),
-						 arena_copy(mem, ask->meta.at[i].value) };
-}
-
 bool v1_add(struct call *c, struct err *err)
 {
 	struct adding *a = arena_new_of(c->mem, struct adding);
@@ -234,7 +233,6 @@ bool v1_add(struct call *c, struct err *err)
 	json_t *pin = json_object();
 	bool ok = read_query(c, pin, &options, err);
 
-	keep_texts(&options.ask, c->mem);
 	json_decref(pin);
 	*a = (struct adding){ c, options.replaced };
 	return ok &&

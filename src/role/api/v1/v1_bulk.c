@@ -126,7 +126,7 @@ static void read_line(struct bulk *b, struct slice text, struct bulk_item *item)
 	if (ok && b->op == BULK_DENY)
 		ok = v1_read_deny(b->c, json_root(item->doc), b->mem, &item->deny, &err);
 	else if (ok && b->op == BULK_CREATE)
-		ok = v1_read_pin(json_root(item->doc), true, true, b->mem, &item->ask, &err);
+		ok = v1_read_pin(json_root(item->doc), V1_PIN_LINE, b->mem, &item->ask, &err);
 	else if (ok)
 		ok = read_delete(b, json_root(item->doc), item, &err);
 	item->key = b->op == BULK_CREATE ? item->ask.key : item->target.key;

@@ -58,17 +58,19 @@ static bool read_pin(struct call *c, const json_t *json, struct pin_attributes *
 	const struct pins_options *defaults = pins_options_of(c->api->options.pins);
 	int64_t now = clock_wall_us(c->api->options.clock);
 	bool has_cid = json_object_get(json, "cid") != NULL;
-	const struct owner_row *owner;
+	struct pin_ask_context context = { .rf_min = defaults->rf_min,
+					   .rf_max = defaults->rf_max,
+					   .from_us = now,
+					   .now_us = now };
 	struct pin_ask ask, checked;
-	struct fact revision;
+	struct revision_change change;
 
-	if (!v1_read_pin(json, has_cid, false, c->mem, &ask, err) ||
+	if (!v1_read_pin(json, has_cid ? V1_PIN_CREATE : V1_PIN_PATCH, c->mem, &ask, err) ||
 	    !pin_ask_check(&ask, has_cid, c->mem, &checked, err) ||
-	    !pins_owner(c->api->options.pins, c->owner, c->mem, &owner, err) ||
-	    !pin_ask_apply(&checked, NULL, owner, defaults->rf_min, defaults->rf_max, now, now,
-			   &revision, err))
+	    !pins_owner(c->api->options.pins, c->owner, c->mem, &context.owner, err) ||
+	    !pin_ask_apply(&checked, NULL, &context, c->mem, &change, err))
 		return false;
-	*out = gate_attributes(has_cid ? checked.cid : (struct slice){ 0 }, &revision, now);
+	*out = gate_attributes(has_cid ? checked.cid : (struct slice){ 0 }, &change.values, now);
 	return true;
 }
 

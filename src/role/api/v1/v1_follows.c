@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "model/duration.h"
-#include "model/pin_meta.h"
+#include "model/pin_settings.h"
 #include "role/api/settings.h"
 #include "role/api/v1/follow_json.h"
 #include "role/api/v1/v1_billing.h"
@@ -107,12 +107,13 @@ static bool set_gateway(struct call *c, const struct owner_pin *pin, struct slic
 			struct err *err)
 {
 	const struct pins_call call = call_pins(c);
-	struct pin_ask ask = { .meta = pin->meta };
+	const struct pin_ask ask = { .given = SETTING_GATEWAY,
+				     .meta = pin_meta_with_gateway((struct pair_list){ 0 }, &value,
+								   c->mem) };
 	struct pins_result result;
 
-	if (!pin_ask_set_gateway(&ask, value, c->mem, err) ||
-	    !pins_revise(c->api->options.pins, &call, pin->request_id, pin->rev, &ask, c->mem,
-			 &result, &(uint64_t){ 0 }, err))
+	if (!pins_revise(c->api->options.pins, &call, pin->request_id, 0, &ask, c->mem, &result,
+			 &(uint64_t){ 0 }, err))
 		return false;
 	if (result.outcome != PINS_DONE && result.outcome != PINS_NOT_FOUND)
 		*go = !reply_outcome(c, &result);
@@ -124,7 +125,7 @@ static bool set_gateway(struct call *c, const struct owner_pin *pin, struct slic
 static bool set_gateway_of_versions(struct call *c, const struct follow *asked, bool *go,
 				    struct err *err)
 {
-	const struct slice *value = pair_list_get(asked->pin.meta, SLICE_LIT(PIN_META_GATEWAY));
+	const struct slice *value = pin_meta_gateway(asked->pin.meta);
 	const struct owner_pin *pins[FOLLOW_VERSIONS_MAX];
 	struct follow *f = NULL;
 

@@ -2,8 +2,8 @@
 #include "role/api/pin_reply.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_peer_find.h"
-#include "service/pins/pin_fold.h"
 #include "service/pins/pin_list.h"
+#include "store/derive.h"
 #include "store/shown.h"
 
 #define COUNT_EXACT 10000
@@ -177,7 +177,7 @@ static bool write_scanned(void *ctx, const struct scanned_pin *pin, struct slice
 		request_copies(pin->request, pin->copies, pin->n_copies, s->zones,
 			       clock_wall_us(s->c->api->options.clock));
 	struct cid_view view = { .copies = pin->copies, .n_copies = pin->n_copies };
-	struct owner_pin row = pin_fold_row(pin->request, count, pin->status);
+	struct owner_pin row = request_row(pin->request, count, pin->status);
 
 	if (s->q.copies)
 		extra.view = shown_view(&row, &view, s->zones, s->mem);

@@ -76,7 +76,9 @@ static bool write_owner(struct call *c, struct json_writer *w, const struct owne
 	json_key_bool(w, "disabled", row->disabled);
 	json_key_bool(w, "gateway", served);
 	if (row->rf_min)
-		json_key_replicas(w, row->rf_min, row->rf_max);
+		settings_json_write(
+			w, &(struct pin_settings){ .rf_min = row->rf_min, .rf_max = row->rf_max },
+			SETTING_REPLICAS);
 	key_duration_if(w, "ttl", row->ttl_us);
 	key_duration_if(w, "max_ttl", row->ttl_max_us);
 	if (row->zones.n > 0)
@@ -197,7 +199,7 @@ static bool change_owner(struct call *c, const json_t *body, struct owner_row *r
 		row->max_fetches = (uint32_t)as_bound(in.fetches);
 	if (given >> F_REPLICAS & 1)
 		row->rf_min = row->rf_max = 0; /* null: the program's for all */
-	if (in.replicas && !v1_read_replicas(in.replicas, &row->rf_min, &row->rf_max, err))
+	if (in.replicas && !settings_json_replicas(in.replicas, &row->rf_min, &row->rf_max, err))
 		return false;
 	if (in.replicas && !pin_replicas_ok(row->rf_min, row->rf_max))
 		return err_set(err, ERR_INVALID, "replicas: min must not be above max");
