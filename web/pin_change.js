@@ -3,26 +3,14 @@ import { callPin, idempotencyKey } from './api.js';
 import { field, formDialog, toast } from './dialog.js';
 import { h, update } from './dom.js';
 import { filePicker } from './files.js';
-import { cidIn, pinName, plural, replicaRange } from './format.js';
+import { cidIn, pinName, plural } from './format.js';
 import { pinAddress } from './pin_view.js';
 import { can } from './session.js';
 import { button } from './widgets.js';
 
-const GATEWAY = 'pinfold.gateway';
-
-/** The server gives a replacement no settings of the old pin, so they are sent again. @param {Pin} pin */
-function inherited({ name, tags, zones, peer_tags, replicas, priority, expires, meta = {} }) {
-  const kept = Object.entries(meta).filter(([key]) => key === GATEWAY || !key.startsWith('pinfold.'));
-  return { name, tags, zones, peer_tags, replicas, priority, expires: expires ?? null, meta: Object.fromEntries(kept) };
-}
-
 /** @param {Pin} pin @param {ReturnType<typeof filePicker>} picker @param {AbortSignal} signal */
 async function replaceByUpload(pin, picker, signal) {
-  const { meta, replicas, tags: tag, zones: zone, peer_tags: peerTags, ...rest } = inherited(pin);
-  const [made] = await picker.uploadAll(() => ({
-    ...rest, replace: pin.id, replicas: replicaRange(replicas), tag, zone, peer_tag: peerTags, priority: String(pin.priority),
-    expires: pin.expires ?? 'never', ...Object.fromEntries(Object.entries(meta).map(([key, value]) => [`meta-${key}`, [value]])),
-  }), signal, pin.owner);
+  const [made] = await picker.uploadAll(() => ({ replace: pin.id, inherit: 'true' }), signal, pin.owner);
   return made;
 }
 
@@ -38,12 +26,10 @@ async function replace(shown) {
     submit: 'Replace',
     async run({ cid }, signal) {
       if (picker.count() + Number(Boolean(cid)) !== 1) throw new Error('Enter a CID, or choose one file or folder.');
-      /** @type {Pin} */
-      const pin = { ...await callPin('GET', shown), owner: shown.owner };
       try {
         ({ id } = cid
-          ? await callPin('POST', pin, '/replace', { headers, body: { ...inherited(pin), mode: pin.mode, cid: cidIn(cid, true) ?? cid } })
-          : await replaceByUpload(pin, picker, signal));
+          ? await callPin('POST', shown, '/replace', { headers, body: { inherit: true, cid: cidIn(cid, true) ?? cid } })
+          : await replaceByUpload(shown, picker, signal));
       } finally {
         update(picker.status);
       }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "interop/list_parts.h"
+#include "model/pin_settings.h"
 #include "json/json_reader.h"
 
 /* The first of these members that is present and not null. */
@@ -96,12 +97,12 @@ bool list_is_unpinned_status(struct slice status)
 /* Settings that someone has added to a listing under the names of the bulk API. */
 static void keep_settings(const json_t *object, json_t *fields)
 {
-	static const char *const names[] = { "expires", "ttl",   "replicas", "priority",
-					     "tags",    "zones", "peer_tags" };
-
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		if (FIRST_OF(object, names[i]))
-			json_object_set(fields, names[i], FIRST_OF(object, names[i]));
+	if (FIRST_OF(object, "ttl"))
+		json_object_set(fields, "ttl", FIRST_OF(object, "ttl"));
+	FOR_EACH_SETTING (s, SETTINGS_BESIDE_CLUSTER | SETTING_REPLICAS | SETTING_EXPIRY) {
+		if (FIRST_OF(object, s->name))
+			json_object_set(fields, s->name, FIRST_OF(object, s->name));
+	}
 }
 
 /* `metadata` holds the pairs themselves, unless it has the members of Pinata's older API. */

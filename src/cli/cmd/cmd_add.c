@@ -150,8 +150,10 @@ static void set_target(const struct adding *a, struct upload *u)
 		if (is_given(in, passed_on[i]))
 			add_param(a->client, &query, passed_on[i], given(in, passed_on[i]));
 	}
-	if (a->replaced)
+	if (a->replaced) {
 		add_param(a->client, &query, "replace", a->replaced);
+		add_param(a->client, &query, "inherit", "true");
+	}
 	add_pin_params(a->client, a->options, &query);
 	add_names(a, u, &query);
 	u->target = (const char *)arena_copy(in->mem, buf_slice(&query)).ptr;
@@ -404,7 +406,7 @@ enum exit_code cmd_add(struct invocation *in)
 	if (!code)
 		code = client_open(in, &client);
 	if (!code && is_given(in, "replace"))
-		code = pin_replace_find(&client, given(in, "replace"), options, &a.replaced);
+		code = pin_replace_find(&client, given(in, "replace"), &a.replaced);
 	if (code)
 		return code;
 	const bool is_new = owner_is_new(&client, client.owner);

@@ -6,7 +6,6 @@
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_ref.h"
-#include "cli/cmd/pin_replace.h"
 #include "cli/cmd/pin_rm_matching.h"
 #include "cli/cmd/pin_watch.h"
 #include "cli/commands.h"
@@ -16,28 +15,54 @@
 #include "model/cid_ref.h"
 #include "model/duration.h"
 #include "model/pin.h"
-#include "model/pin_meta.h"
+#include "model/pin_settings.h"
 #include "model/time_text.h"
 
 #define PAGE_MAX      1000
 #define WAIT_ROUND_US US_PER_MIN     /* one long poll */
 #define LOOK_US       (2 * US_PER_S) /* the same where somebody looks on */
 
-static const struct ask_member pin_members[] = {
-	{ "name", "name", ASK_TEXT },       { "tag", "tags", ASK_TEXTS },
-	{ "meta", "meta", ASK_PAIRS },      { "replicas", "replicas", ASK_REPLICAS },
-	{ "zone", "zones", ASK_TEXTS },     { "priority", "priority", ASK_NUMBER },
-	{ "ttl", "ttl", ASK_TEXT },         { "expires", "expires", ASK_EXPIRES },
-	{ "origin", "origins", ASK_TEXTS }, { "peer", "allocations", ASK_TEXTS },
-	{ "mode", "mode", ASK_TEXT },       { "peer-tag", "peer_tags", ASK_TEXTS },
+static const struct ask_member other_members[] = {
+	{ .option = "ttl", .name = "ttl", .kind = ASK_TEXT },
+	{ .option = "peer", .name = "allocations", .kind = ASK_TEXTS },
+	{ .option = "mode", .name = "mode", .kind = ASK_TEXT },
 };
 
+static struct ask_member member_of(const struct pin_setting *s, struct arena *mem)
+{
+	static const enum ask_kind kinds[] = {
+		[KIND_TEXT] = ASK_TEXT,       [KIND_PAIRS] = ASK_PAIRS,   [KIND_WORDS] = ASK_TEXTS,
+		[KIND_RANGE] = ASK_REPLICAS,  [KIND_NUMBER] = ASK_NUMBER, [KIND_TIME] = ASK_EXPIRES,
+		[KIND_ADDRESSES] = ASK_TEXTS, [KIND_SWITCH] = ASK_TEXT,
+	};
+	char *flag = arena_printf(mem, "%s", s->option);
+
+	for (char *at = flag; (at = strchr(at, '_'));)
+		*at = '-';
+	return (struct ask_member){ .option = flag, .name = s->name, .kind = kinds[s->kind] };
+}
+
+/* Adds the pin options that were given to `body`, a PinPatch. */
+static enum exit_code pin_changes(const struct invocation *in, json_t *body)
+{
+	FOR_EACH_SETTING (s, SETTINGS_ALL) {
+		const struct ask_member member = member_of(s, in->mem);
+		enum exit_code code = ask_build(in, &member, 1, body);
+
+		if (code)
+			return code;
+	}
+	return ask_build(in, other_members, ARRAY_LEN(other_members), body);
+}
+
+/* A new pin has its gateway setting in the metadata, which servers of earlier releases accept too. */
 enum exit_code pin_body(const struct invocation *in, json_t *body)
 {
-	enum exit_code code = ask_build(in, pin_members, ARRAY_LEN(pin_members), body);
+	enum exit_code code = pin_changes(in, body);
 
-	if (code || !is_given(in, "gateway"))
+	if (code || !is_given(in, "gateway") || is_given(in, "replace"))
 		return code;
+	json_object_del(body, "gateway");
 	if (!json_object_get(body, "meta"))
 		json_object_set_new(body, "meta", json_object());
 	json_object_set_new(json_object_get(body, "meta"), PIN_META_GATEWAY,
@@ -146,20 +171,17 @@ static void print_shortage(struct arena *mem, const json_t *pin)
 		printf("\n%s\n", text_cleaned(remedy, mem));
 }
 
+static void print_line(const char *head, const char *value, struct arena *mem)
+{
+	if (*value)
+		printf("%-9s %s\n", head, text_cleaned(value, mem));
+}
+
 /* One pin with everything about it. */
 static void print_pin(struct client *client, const json_t *pin)
 {
-	static const char *const texts[] = {
-		"id",      "cid",      "status",   "mode", "name", "created", "source_created",
-		"expires", "priority", "revision", "url"
-	};
-	static const struct {
-		const char *name, *head;
-	} lists[] = {
-		{ "tags", "tags" },           { "zones", "zones" },
-		{ "peer_tags", "peer tags" }, { "origins", "origins" },
-		{ "allocations", "prefers" },
-	};
+	static const char *const texts[] = { "id",   "cid",     "status",         "mode",
+					     "name", "created", "source_created", "expires" };
 	struct arena *mem = client->in->mem;
 
 	if (client->json) {
@@ -167,15 +189,19 @@ static void print_pin(struct client *client, const json_t *pin)
 		return;
 	}
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-		if (*member(mem, pin, texts[i], ""))
-			printf("%-9s %s\n", texts[i],
-			       text_cleaned(member(mem, pin, texts[i], ""), mem));
-	if (client->owner)
-		printf("%-9s %s\n", "owner", text_cleaned(client->owner, mem));
-	for (size_t i = 0; i < ARRAY_LEN(lists); i++)
-		if (*member_list(mem, pin, lists[i].name))
-			printf("%-9s %s\n", lists[i].head,
-			       text_cleaned(member_list(mem, pin, lists[i].name), mem));
+		print_line(texts[i], member(mem, pin, texts[i], ""), mem);
+	FOR_EACH_SETTING (s, SETTINGS_BESIDE_CLUSTER) {
+		if (s->kind != KIND_WORDS)
+			print_line(s->label, member(mem, pin, s->name, ""), mem);
+	}
+	print_line("revision", member(mem, pin, "revision", ""), mem);
+	print_line("url", member(mem, pin, "url", ""), mem);
+	print_line("owner", client->owner ? client->owner : "", mem);
+	FOR_EACH_SETTING (s, SETTINGS_ALL) {
+		if (s->kind == KIND_WORDS || s->kind == KIND_ADDRESSES)
+			print_line(s->label, member_list(mem, pin, s->name), mem);
+	}
+	print_line("prefers", member_list(mem, pin, "allocations"), mem);
 	printf("%-9s %s%s\n%-9s %s\n", "copies", replicas(mem, pin),
 	       json_is_true(json_object_get(pin, "lost")) ? " (lost: no whole copy is left)" : "",
 	       "size", pin_size(mem, pin));
@@ -711,73 +737,33 @@ enum exit_code cmd_pin_rm(struct invocation *in)
 static enum exit_code replace_cid(struct invocation *in, json_t *body)
 {
 	CLEANUP(client_close) struct client client = { 0 };
-	CLEANUP(json) json_t *old = NULL;
 	CLEANUP(json) json_t *pin = NULL;
 	enum exit_code code;
-	const char *path;
+	const char *id;
 
 	if (in->n_args > 1)
 		return usage_error(in, "--cid replaces one pin at a time");
 	code = client_open(in, &client);
 	if (!code)
-		code = pin_path(&client, in->args[0], "", &path);
-	if (!code)
-		code = client_call(&client, "GET", path, NULL, &old);
+		code = pin_ref_id(&client, in->args[0], &id);
 	if (code)
 		return code;
-	pin_replace_inherit(body, old);
-	json_object_set(body, "mode", json_object_get(old, "mode"));
+	json_object_set_new(body, "inherit", json_true());
 	json_object_set_new(body, "cid", json_string(plain_cid(given(in, "cid"), in->mem)));
-	code = client_call(&client, "POST", arena_printf(in->mem, "%s/replace", path), body, &pin);
+	code = client_call(&client, "POST",
+			   arena_printf(in->mem, "/v1/pins/%s/replace", client_escape(&client, id)),
+			   body, &pin);
 	if (pin)
 		print_pin(&client, pin);
 	if (!code)
-		say_done(in, "Replaced pin %s with %s.", member(in->mem, old, "id", "?"),
-			 member(in->mem, pin, "id", "?"));
+		say_done(in, "Replaced pin %s with %s.", id, member(in->mem, pin, "id", "?"));
 	return code;
-}
-
-/* The server replaces meta whole, so each pin's own is sent back with the one key changed. */
-static enum exit_code set_gateway(struct client *client, const char *what, const json_t *body)
-{
-	CLEANUP(json) json_t *change = json_deep_copy(body);
-	CLEANUP(json) json_t *old = NULL;
-	CLEANUP(json) json_t *pin = NULL;
-	const char *path;
-	enum exit_code code = pin_path(client, what, "", &path);
-
-	if (!code)
-		code = client_call(client, "GET", path, NULL, &old);
-	if (code)
-		return code;
-	json_object_update_missing(json_object_get(change, "meta"), json_object_get(old, "meta"));
-	code = client_call(client, "PATCH", path, change, &pin);
-	if (pin)
-		print_pin(client, pin);
-	if (!code)
-		say_outcome_for(client->in, what);
-	return code;
-}
-
-static enum exit_code set_gateway_of_each(struct invocation *in, const json_t *body)
-{
-	CLEANUP(client_close) struct client client = { 0 };
-	enum exit_code worst = client_open(in, &client);
-
-	if (worst)
-		return worst;
-	for (size_t i = 0; i < in->n_args && worst != EXIT_UNREACHABLE; i++) {
-		enum exit_code code = set_gateway(&client, in->args[i], body);
-
-		worst = code ? code : worst;
-	}
-	return worst;
 }
 
 enum exit_code cmd_pin_update(struct invocation *in)
 {
 	CLEANUP(json) json_t *body = json_object();
-	enum exit_code code = pin_body(in, body);
+	enum exit_code code = pin_changes(in, body);
 
 	if (code)
 		return code;
@@ -785,8 +771,6 @@ enum exit_code cmd_pin_update(struct invocation *in)
 		return replace_cid(in, body);
 	if (json_object_size(body) == 0)
 		return usage_error(in, "nothing to change; pass an option such as --name or --ttl");
-	if (is_given(in, "gateway") && !is_given(in, "meta"))
-		return set_gateway_of_each(in, body);
 	return each(in, "PATCH", "", body);
 }
 

@@ -17,7 +17,7 @@
 #include "cli/progress.h"
 #include "cli/table.h"
 #include "interop/list_reader.h"
-#include "model/pin_meta.h"
+#include "model/pin_settings.h"
 #include "json/json_writer.h"
 
 #define READ_SIZE (64 << 10)

@@ -10,7 +10,7 @@
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
-#include "model/pin_meta.h"
+#include "model/pin_settings.h"
 #include "model/time_text.h"
 #include "json/json_reader.h"
 

@@ -2,45 +2,9 @@
 
 #include "cli/cmd/pin_ref.h"
 #include "cli/table.h"
-#include "model/pin_meta.h"
 #include "model/ulid.h"
 
-/* A reserved key would contradict the member that it has set, which is inherited instead. */
-static void inherit_meta(json_t *body, json_t *old)
-{
-	json_t *meta = json_object(), *value;
-	const char *key;
-
-	json_object_foreach(old, key, value)
-	{
-		if (!slice_starts_with(slice_str(key), "pinfold."))
-			json_object_set(meta, key, value);
-	}
-	json_object_update(meta, json_object_get(body, "meta"));
-	json_object_set_new(body, "meta", meta);
-}
-
-void pin_replace_inherit(json_t *body, const json_t *old)
-{
-	static const char *const kept[] = { "name",      "tags",     "zones",
-					    "peer_tags", "replicas", "priority" };
-	json_t *expires = json_object_get(old, "expires"), *meta = json_object_get(body, "meta");
-	json_t *gateway = json_object_get(json_object_get(old, "meta"), PIN_META_GATEWAY);
-
-	for (size_t i = 0; i < ARRAY_LEN(kept); i++)
-		if (!json_object_get(body, kept[i]) && json_object_get(old, kept[i]))
-			json_object_set(body, kept[i], json_object_get(old, kept[i]));
-	if (!meta || (json_object_size(meta) == 1 && json_object_get(meta, PIN_META_GATEWAY)))
-		inherit_meta(body, json_object_get(old, "meta"));
-	meta = json_object_get(body, "meta");
-	if (gateway && !json_object_get(meta, PIN_META_GATEWAY)) /* new meta does not publish it */
-		json_object_set(meta, PIN_META_GATEWAY, gateway);
-	if (!json_object_get(body, "ttl") && !json_object_get(body, "expires"))
-		json_object_set(body, "expires", expires ? expires : json_null());
-}
-
-enum exit_code pin_replace_find(struct client *client, const char *what, json_t *body,
-				const char **id)
+enum exit_code pin_replace_find(struct client *client, const char *what, const char **id)
 {
 	CLEANUP(json) json_t *found = json_array();
 	struct arena *mem = client->in->mem;
@@ -66,7 +30,6 @@ enum exit_code pin_replace_find(struct client *client, const char *what, json_t 
 					       : "Use --name for a new pin.");
 		return EXIT_FAILED;
 	}
-	pin_replace_inherit(body, json_array_get(found, 0));
 	*id = member(mem, json_array_get(found, 0), "id", "");
 	return EXIT_DONE;
 }

@@ -1,47 +1,27 @@
 #include "service/billing/removed_pins.h"
 
+#include "interop/settings_json.h"
 #include "model/cid.h"
 #include "model/pin.h"
 #include "service/fields.h"
 
-static json_t *string_of(struct slice text)
-{
-	return json_stringn(text.len > 0 ? (const char *)text.ptr : "", text.len);
-}
-
-static void set_list(json_t *object, const char *name, struct slice_list list)
-{
-	if (list.n > 0)
-		json_object_set_new(object, name, json_array());
-	for (size_t i = 0; i < list.n; i++)
-		json_array_append_new(json_object_get(object, name), string_of(list.at[i]));
-}
-
 static json_t *request_of(const struct owner_pin *pin, const char *cid)
 {
-	json_t *request = json_pack("{sssssi}", "cid", cid, "mode",
-				    pin->mode == PIN_DIRECT ? "direct" : "recursive", "priority",
-				    pin->priority);
+	const bool everywhere = pin->rf_min == REPLICAS_EVERYWHERE;
+	CLEANUP(buf_free) struct buf text = { 0 };
+	struct json_writer w = json_writer(&text);
+	unsigned shown = settings_json_shown(&pin->settings);
 
-	if (pin->name.len > 0)
-		json_object_set_new(request, "name", string_of(pin->name));
-	set_list(request, "tags", pin->tags);
-	set_list(request, "zones", pin->zones);
-	set_list(request, "peer_tags", pin->peer_tags);
-	set_list(request, "origins", pin->origins);
-	if (pin->meta.n > 0)
-		json_object_set_new(request, "meta", json_object());
-	for (size_t i = 0; i < pin->meta.n; i++)
-		json_object_setn_new(json_object_get(request, "meta"),
-				     (const char *)pin->meta.at[i].key.ptr, pin->meta.at[i].key.len,
-				     string_of(pin->meta.at[i].value));
-	json_object_set_new(request, "replicas",
-			    pin->rf_min == REPLICAS_EVERYWHERE
-				    ? json_string("all")
-				    : json_pack("{sisi}", "min", pin->rf_min, "max", pin->rf_max));
-	if (pin->expires_at)
-		json_object_set_new(request, "expires", doc_time(pin->expires_at));
-	return request;
+	json_begin_object(&w);
+	json_key_cstr(&w, "cid", cid);
+	json_key_cstr(&w, "mode", pin->mode == PIN_DIRECT ? "direct" : "recursive");
+	if (everywhere) {
+		json_key_cstr(&w, "replicas", "all");
+		shown &= ~(unsigned)SETTING_REPLICAS;
+	}
+	settings_json_write(&w, &pin->settings, shown);
+	json_end_object(&w);
+	return json_loadb((const char *)text.ptr, text.len, JSON_ALLOW_NUL, NULL);
 }
 
 bool removed_pins_add(const struct documents *docs, const struct owner_pin *pin, struct err *err)
