@@ -97,6 +97,7 @@ static void start(struct server_pair *p, struct server *s, unsigned instance)
 						   .bus = s->bus,
 						   .clock = &s->clock,
 						   .instance = instance,
+						   .shared = p->shared,
 						   .expiring_us = US_PER_S });
 	s->replanner = replanner_new(&replan);
 	s->planner = planner_new(&(struct planner_options){
@@ -107,10 +108,11 @@ static void start(struct server_pair *p, struct server *s, unsigned instance)
 								     .batch_max = 10000 });
 }
 
-struct server_pair *pair_new(void)
+static struct server_pair *make_pair(bool shared)
 {
 	struct server_pair *p = xcalloc(1, sizeof(*p));
 
+	p->shared = shared;
 	p->now_us = START_US;
 	p->mem = arena_new();
 	p->data = store_mem_new_loose(&(struct store_mem_loose){ .fate = fate });
@@ -119,8 +121,20 @@ struct server_pair *pair_new(void)
 	start(p, &p->first, 1);
 	start(p, &p->other, 2);
 	p->ask.cid = pair_cid(p, 0);
+	return p;
+}
+
+struct server_pair *pair_new(void)
+{
+	struct server_pair *p = make_pair(false);
+
 	pair_run(p, 10 * US_PER_S);
 	return p;
+}
+
+struct server_pair *pair_new_shared(void)
+{
+	return make_pair(true);
 }
 
 static void stop(struct server *s)

@@ -42,11 +42,15 @@ struct server_pair {
 	struct pin_ask ask; /* of the next pair_create() */
 	struct ulid id;     /* of the last one that was answered */
 	bool deleted;       /* a DELETE of it was answered */
+	bool shared;        /* as pins_options.shared */
+	void *ctx;          /* for the test's own actions */
 	const char *fault;  /* the first thing that went wrong; NULL: none */
 };
 
 /* Both servers have ended their first sweep, and no other is due. */
 struct server_pair *pair_new(void);
+/* Servers that claim a revision for each conditional call, and whose roles have not run yet. */
+struct server_pair *pair_new_shared(void);
 void pair_free(struct server_pair *p);
 DEFINE_CLEANUP(struct server_pair, pair_free)
 
