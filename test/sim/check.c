@@ -172,6 +172,8 @@ static void check_wish(struct sim *sim, const struct truth *t, unsigned i)
 		sim_violated(sim, "request %u has expired and is live", i);
 	if (live && !w->unsure && w->running == 0)
 		check_set(sim, r, i);
+	if (live)
+		sim_check_settings(sim, w, r);
 }
 
 /* Requests come from users: from an answered call, or from one whose outcome is not known,

@@ -315,6 +315,8 @@ static void run_start(struct role_fiber *rf)
 		add_role(p, "user", sim_user);
 		if (!sim->shape.combined)
 			add_role(p, "user", sim_user);
+		if (sim->seed % 3 == 0)
+			add_role(p, "editor", sim_editor);
 		if (p->number == 0)
 			add_role(p, "operator", sim_operator);
 	} else if (strcmp(p->kind, "core") == 0) {

@@ -114,6 +114,7 @@ static void lose_the_past(struct sim *sim)
 {
 	struct sim_restore *r = &sim->restore;
 
+	sim_doubt_changes(sim);
 	for (unsigned i = 0; i < sim->n_wishes; i++) {
 		struct wish *w = &sim->wishes[i];
 

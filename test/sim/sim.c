@@ -344,10 +344,13 @@ static void tell_story(struct sim *sim)
 static bool run(struct sim *sim, uint64_t seed, const struct sim_scenario *scenario, bool restores,
 		bool trace)
 {
+	CLEANUP(arena_free) struct arena *changes = arena_new();
+
 	*sim = (struct sim){
 		.seed = seed, .scenario = scenario, .trace = trace, .now = 2 * US_PER_DAY
 	};
 	sim->clock = (struct clock){ .wall_us = world_wall, .mono_us = world_now };
+	sim->changes.mem = changes;
 	rand_init_seeded(&sim->rand, seed);
 	if (scenario) {
 		sim->shape = scenario->shape;

@@ -164,6 +164,20 @@ struct sim_restore {
 	bool billing;                   /* a core is in the emitter */
 };
 
+struct sim_change { /* a call that changes settings of a request */
+	struct sim_change *earlier;
+	const struct wish *wish;
+	unsigned sets;
+	struct pin_settings values;
+	uint64_t begun, answered; /* ticks */
+};
+
+struct sim_changes {
+	struct arena *mem;
+	struct sim_change *newest;
+	uint64_t ticks, restored; /* the store went back to a backup at that tick */
+};
+
 struct sim_bus;
 struct sim_scenario;
 
@@ -184,6 +198,7 @@ struct sim {
 	bool release;       /* likewise */
 	bool frozen;        /* the scheduler itself uses the store */
 	struct sim_restore restore;
+	struct sim_changes changes;
 	int64_t began; /* mono */
 	unsigned next_key;
 	bool judging; /* sim_check() may find what is not at rest yet */
@@ -247,10 +262,24 @@ int64_t sim_kubo_due(const struct process *process);
 
 /* The body of a user's fiber: asks for pins, changes and ends them. */
 void sim_user(struct role_fiber *rf);
+/* The body of an editor's fiber.  All editors change one pin at the same moments. */
+void sim_editor(struct role_fiber *rf);
 /* The body of an operator's fiber: drains, pauses and resumes peers, rebalances, denies CIDs. */
 void sim_operator(struct role_fiber *rf);
 /* From inside a role: until `until` (mono) or a knock; false when killed. */
 bool sim_wait(struct role_fiber *rf, int64_t until);
+
+/* The call that makes a request. */
+struct pin_ask sim_ask_of(struct sim *sim, const struct wish *w, struct arena *mem);
+/* Notes a change before its call, and its outcome afterwards; then checks the answer. */
+struct sim_change *sim_begin_change(struct sim *sim, const struct wish *w,
+				    const struct pin_ask *ask);
+void sim_end_change(struct sim *sim, struct sim_change *change, enum known known,
+		    const struct pins_result *result);
+/* Checks that a request has every acknowledged change that no later one has replaced. */
+void sim_check_settings(struct sim *sim, const struct wish *w, const struct request *r);
+/* After a restore, each earlier change may or may not count. */
+void sim_doubt_changes(struct sim *sim);
 
 /* A removal of a pin has begun (or was answered): was anybody promised that copy? */
 void sim_removal(struct sim *sim, unsigned node, const char *cid);

@@ -1,6 +1,7 @@
 /* users.c -- users that ask for pins, change and end them, and remember what they were told. */
 #include <stdio.h>
 
+#include "model/setting_samples_test.h"
 #include "model/version.h"
 #include "sim.h"
 
@@ -161,7 +162,7 @@ static struct pin_ask ask_for(const struct wish_set *set, struct arena *mem)
 }
 
 /* The same for every repetition. */
-static struct pin_ask ask_of(struct sim *sim, const struct wish *w, struct arena *mem)
+struct pin_ask sim_ask_of(struct sim *sim, const struct wish *w, struct arena *mem)
 {
 	struct pin_ask ask = ask_for(&w->asked, mem);
 
@@ -197,7 +198,7 @@ void sim_ask(struct sim *sim, struct pins *pins, struct wish *w, struct arena *m
 	enum known denied, now;
 	struct pin_ask ask;
 
-	ask = ask_of(sim, w, mem);
+	ask = sim_ask_of(sim, w, mem);
 	c.late = has_passed(sim, w->asked_expiry);
 	denied = sim->denied[w->cid];
 	now = known(&c, pins_create(pins, &c.call, &ask, 1, mem, &c.result, &c.mark, &c.err));
@@ -232,7 +233,7 @@ static void repeat(struct sim *sim, struct pins *pins, struct arena *mem)
 	if (w->made == KNOWN_NO)
 		w->made = KNOWN_MAYBE;
 	c = call_of(sim, pins, mem, w->owner);
-	ask = ask_of(sim, w, mem);
+	ask = sim_ask_of(sim, w, mem);
 	c.late = has_passed(sim, w->asked_expiry);
 	now = known(&c, pins_create(pins, &c.call, &ask, 1, mem, &c.result, &c.mark, &c.err));
 	/* Only what may be forgotten, if it was made, has to be asked for anew. */
@@ -267,8 +268,18 @@ static void end(struct sim *sim, struct pins *pins, struct arena *mem)
 		sim_end(sim, pins, w, mem);
 }
 
-/* Each change writes the whole set: of two at a time, and of one that may come about yet, nobody
- * knows which counts in the end. */
+static enum known revise(struct user_call *c, const struct wish *w, const struct pin_ask *ask)
+{
+	struct sim_change *change = sim_begin_change(c->sim, w, ask);
+	const enum known now = known(c, pins_revise(c->pins, &c->call, w->id, 0, ask, c->mem,
+						    &c->result, &c->mark, &c->err));
+
+	sim_end_change(c->sim, change, now, &c->result);
+	return now;
+}
+
+/* Of two changes at a time, and of one that may come about yet, nobody knows which counts in the
+ * end.  check_settings.c knows the values that each setting may have then. */
 static void begin_change(struct wish *w)
 {
 	w->unsure |= w->running++ > 0;
@@ -291,8 +302,7 @@ enum known sim_renew(struct sim *sim, struct pins *pins, struct wish *w, int64_t
 	c.late = has_passed(sim, expires_at);
 	begin_change(w);
 	sim_expires(w, ask.expires_at, false); /* while nobody knows, both may count */
-	now = known(&c,
-		    pins_revise(pins, &c.call, w->id, 0, &ask, mem, &c.result, &c.mark, &c.err));
+	now = revise(&c, w, &ask);
 	end_change(sim, w, now);
 	if (now == KNOWN_YES && sure && !w->unsure)
 		sim_expires(w, ask.expires_at, true);
@@ -321,8 +331,7 @@ void sim_revise(struct sim *sim, struct pins *pins, struct wish *w, const struct
 	enum known now;
 
 	begin_change(w);
-	now = known(&c,
-		    pins_revise(pins, &c.call, w->id, 0, &ask, mem, &c.result, &c.mark, &c.err));
+	now = revise(&c, w, &ask);
 	end_change(sim, w, now);
 	if (now == KNOWN_YES)
 		w->now = *set;
@@ -361,8 +370,9 @@ static void replace(struct sim *sim, struct pins *pins, struct arena *mem)
 		return;
 	w->key = 0; /* a repetition would have to name the old request again */
 	c = call_of(sim, pins, mem, old->owner);
-	ask = ask_of(sim, w, mem);
+	ask = sim_ask_of(sim, w, mem);
 	c.late = has_passed(sim, w->asked_expiry);
+	ask.given |= SETTING_GATEWAY; /* so that it has the settings of `w`, and inherits none */
 	old->ended = KNOWN_MAYBE;
 	old->ended_at = sim->now;
 	now = known(&c,
@@ -411,5 +421,49 @@ void sim_user(struct role_fiber *rf)
 			return;
 		arena_reset(mem);
 		verbs[below(sim, ARRAY_LEN(verbs))](sim, pins, mem);
+	}
+}
+
+#define EDIT_US (4 * US_PER_S)
+
+static struct wish *newest_wish(struct sim *sim)
+{
+	for (unsigned i = sim->n_wishes; i-- > 0;)
+		if (sim->wishes[i].made == KNOWN_YES && sim->wishes[i].ended == KNOWN_NO)
+			return &sim->wishes[i];
+	return NULL;
+}
+
+/* Changes one setting on which no copy depends. */
+static void edit(struct sim *sim, struct pins *pins, struct wish *w, struct arena *mem)
+{
+	static const unsigned settings[] = { SETTING_NAME, SETTING_META, SETTING_GATEWAY };
+	const struct pin_settings values = sample_settings(1 + (unsigned)below(sim, 99), mem);
+	struct pin_ask ask = { .given = settings[below(sim, ARRAY_LEN(settings))],
+			       .inherit = true };
+	struct user_call c = call_of(sim, pins, mem, w->owner);
+	enum known now;
+
+	ask.settings = pin_settings_merge(&ask.settings, &values, ask.given, mem);
+	now = revise(&c, w, &ask);
+	sim_trace(sim, "user %u edits setting %#x of %u: %s", w->owner, ask.given,
+		  number_of(sim, w), told(&c, now));
+}
+
+void sim_editor(struct role_fiber *rf)
+{
+	struct sim *sim = rf->process->sim;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(pins_free) struct pins *pins = sim_pins_new(rf->process);
+
+	while (sim_wait(rf, (sim->now / EDIT_US + 1) * EDIT_US) && !sim->quiet) {
+		struct wish *w = newest_wish(sim);
+
+		arena_reset(mem);
+		if (w && below(sim, 16) == 0)
+			sim_renew(sim, pins, w,
+				  sim_wall(sim) + (60 + (int64_t)below(sim, 400)) * US_PER_S, mem);
+		else if (w)
+			edit(sim, pins, w, mem);
 	}
 }
