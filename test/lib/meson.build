@@ -48,3 +48,5 @@ tables_next = files('tables_next.c')
 wire = declare_dependency(
   link_with: static_library('wire', 'wire.c', include_directories: test_inc, dependencies: remote),
   include_directories: test_inc, dependencies: remote)
+
+settings_table = executable('settings_table', 'settings_table.c', dependencies: interop)

@@ -66,6 +66,8 @@ foreach name, t : {
     env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/compat'}, suite: ['system'] + t[1],
     timeout: 900)
 endforeach
+test('system/settings', test_python, args: files('settings_test.py'), depends: [pinfold, fake_kubo_server, settings_table],
+  env: servers_env + {'SETTINGS_TABLE': settings_table.full_path()}, suite: 'system', timeout: 300)
 foreach t : ['auth_server', 'every_route']
   test('system/' + t, test_python, args: files(t + '_test.py'),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
