@@ -266,6 +266,7 @@ class Content(Base):
             ["cat", f"/ipfs/{root}/sub/big"],
             ["cat", "--offset=3", "--length=5", f"{root}/index.html"],
             ["cat", "--offset=99", f"{root}/index.html"],
+            ["cat", f"ipfs://{root}/index.html"],
             ["ls", root],
             ["ls", "--stream", f"{root}/sub"],
         ):

@@ -28,13 +28,16 @@ static const struct route routes[] = {
 
 const struct route_table proxy_routes = { routes, ARRAY_LEN(routes) };
 
-/* A path may begin with a CID, which means /ipfs/CID. */
+/* A path may begin with a CID, which means /ipfs/CID, or with ipfs:// or ipns://. */
 static struct slice normal_path(struct slice arg, struct arena *mem)
 {
 	struct slice rest = arg, first = slice_cut(&rest, '/');
 
 	if (first.len == 0)
 		return rest;
+	if (slice_starts_with(arg, "ipfs://") || slice_starts_with(arg, "ipns://"))
+		return slice_str(
+			arena_printf(mem, "%.4s%.*s", (const char *)arg.ptr, SLICE_FMT(rest)));
 	if (first.len == arg.len || slice_eq_str(first, "ipfs") || slice_eq_str(first, "ipns"))
 		return arg;
 	return slice_str(arena_printf(mem, "ipfs/%.*s", SLICE_FMT(arg)));
