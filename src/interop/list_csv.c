@@ -59,6 +59,7 @@ static const struct list_column known[] = {
 	{ "priority", "priority", CELL_NUMBER, ADD },
 	{ "tags", "tags", CELL_LIST, ADD },
 	{ "zones", "zones", CELL_LIST, ADD },
+	{ "peertags", "peer_tags", CELL_LIST, ADD },
 	{ "ttl", "ttl", CELL_TEXT, ADD },
 	{ "expires", "expires", CELL_EXPIRY, ADD },
 	{ "expiresat", "expires", CELL_EXPIRY, ADD },

@@ -135,6 +135,12 @@ class Writers(Base):
         self.p.cli("pin", "add", "-", stdin=json.dumps(listed))
         self.expect(self.only_pin(listed["cid"]), FIRST)
 
+    def test_a_table_has_a_column_for_each_setting(self):
+        settings, cid = without(FIRST, "meta", "origins", "gateway"), self.new_block()
+        cells = {"cid": cid, **{name: ",".join(texts(name, value)) for name, value in settings.items()}}
+        self.p.cli("pin", "add", "-", stdin=",".join(cells) + "\n" + ",".join(cells.values()) + "\n")
+        self.expect(self.only_pin(cid), {**settings, "gateway": "on"})
+
     def test_each_way_to_change_a_setting_keeps_the_others(self):
         grpc = Grpc(self.p.port)
         writers = {
