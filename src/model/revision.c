@@ -80,14 +80,18 @@ const struct fact *revision_combine(const struct fact *facts, size_t n, const st
 struct fact revision_next(const struct fact *base, const struct revision_change *change,
 			  uint64_t rev, struct arena *mem)
 {
-	const uint64_t own = change->conditional ? 2 * base->rev + 1 : 2 * rev;
 	uint64_t *stamps = arena_new_array(mem, uint64_t, STAMPS);
 	struct fact next = *base;
 
 	assert(base->kind == FACT_REVISION);
 	assert(rev > base->rev);
-	for (size_t i = 0; i < STAMPS; i++)
-		stamps[i] = htobe64(change->sets & 1U << i ? own : stamp_at(base, i));
+	for (size_t i = 0; i < STAMPS; i++) {
+		uint64_t stamp = stamp_at(base, i);
+
+		if (change->sets & 1U << i)
+			stamp = change->conditional ? stamp + 1 : 2 * rev;
+		stamps[i] = htobe64(stamp);
+	}
 	next.rev = rev;
 	next.stamps = SLICE_OF(stamps, STAMPS * sizeof(*stamps));
 	next.settings = pin_settings_merge(&base->settings, &change->values, change->sets, mem);

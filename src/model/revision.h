@@ -6,8 +6,8 @@
  * wins, whichever revision is newer:
  *
  *	2 * rev             a change, by its revision number
- *	2 * base + 1        a conditional change of the revision `base`.  Every concurrent change
- *	                    wins against it, so it counts as the first of them.
+ *	previous stamp + 1  a conditional change.  Every change that it has not seen wins against
+ *	                    it, so it counts as the first of them.
  *
  * A revision without stamps sets everything, as the first revision and those of earlier releases do.
  * One more stamp, that of SETTING_RETRY, belongs to `retry_at`.  Pure.

@@ -65,6 +65,19 @@ static void a_conditional_change_loses_to_a_concurrent_one(void **state UNUSED)
 	expect(&h, SETTING_TAGS, 4);
 }
 
+static void a_conditional_change_loses_to_an_older_one_that_lands_late(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct history h = begin(mem);
+	struct revision_change conditional = set(&h, SETTING_EXPIRY, 5);
+
+	conditional.conditional = true;
+	revise(&h, 2, 3000, set(&h, SETTING_NAME, 4));
+	revise(&h, 3, 4000, conditional);
+	revise(&h, 2, 2000, set(&h, SETTING_EXPIRY, 3));
+	expect(&h, SETTING_EXPIRY, 3);
+}
+
 static void a_revision_without_stamps_sets_everything(void **state UNUSED)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -161,6 +174,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_conditional_change_loses_to_a_concurrent_one),
+		cmocka_unit_test(a_conditional_change_loses_to_an_older_one_that_lands_late),
 		cmocka_unit_test(a_revision_without_stamps_sets_everything),
 		cmocka_unit_test(stamps_of_any_length_are_read),
 		cmocka_unit_test(a_late_renewal_beats_the_expiry_of_a_newer_revision),
