@@ -77,6 +77,12 @@ static void add_nodes(struct server *s)
 	}
 }
 
+/* Time passes only when the test says so. */
+static void note_pause(struct clock *clock, int64_t us UNUSED)
+{
+	CONTAINER_OF(clock, struct server, clock)->pair->paused = true;
+}
+
 static void start(struct server_pair *p, struct server *s, unsigned instance)
 {
 	struct replan_options replan;
@@ -98,6 +104,7 @@ static void start(struct server_pair *p, struct server *s, unsigned instance)
 						   .clock = &s->clock,
 						   .instance = instance,
 						   .shared = p->shared,
+						   .pause = note_pause,
 						   .expiring_us = US_PER_S });
 	s->replanner = replanner_new(&replan);
 	s->planner = planner_new(&(struct planner_options){

@@ -43,6 +43,7 @@ struct server_pair {
 	struct ulid id;     /* of the last one that was answered */
 	bool deleted;       /* a DELETE of it was answered */
 	bool shared;        /* as pins_options.shared */
+	bool paused;        /* a call has waited for a removal */
 	void *ctx;          /* for the test's own actions */
 	const char *fault;  /* the first thing that went wrong; NULL: none */
 };

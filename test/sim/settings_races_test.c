@@ -228,6 +228,8 @@ static void check(struct crossing *c, bool killed)
 	if (c->other == DONE)
 		pair_expect(p, has(p, &r, c->changes, OF_OTHER),
 			    "the other server's change is lost");
+	if (c->other == REFUSED)
+		pair_expect(p, !has(p, &r, c->changes, OF_OTHER), "a refused change took effect");
 	if (c->writes != c->changes && c->first != NO_ANSWER)
 		pair_expect(p, has(p, &r, c->writes, c->first == DONE ? OF_FIRST : BEFORE),
 			    "the writer's answer is not what it did");
@@ -340,6 +342,28 @@ static void a_replacement_inherits_a_concurrent_change(void **state UNUSED)
 	cross_settings(c, SETTINGS_BESIDE_CLUSTER | SETTING_GATEWAY | SETTING_ORIGINS);
 }
 
+static void a_change_waits_for_a_conditional_removal(void **state UNUSED)
+{
+	for (unsigned k = 0, more = true; more; k++) {
+		CLEANUP(pair_free) struct server_pair *p = pair_new_shared();
+		struct crossing c = { .pair = p,
+				      .writer = by_removal,
+				      .changes = SETTING_NAME,
+				      .conditional = true };
+
+		prepare(&c);
+		pair_begin(&p->first, by_removal);
+		more = pair_advance(&p->first, k);
+		pair_begin(&p->other, other_revises);
+		while (pair_advance(&p->other, 1))
+			if (p->paused)
+				pair_finish(&p->first);
+		pair_finish(&p->first);
+		assert_true((c.first == DONE && c.other == REFUSED) ||
+			    (c.first == REFUSED && c.other == DONE));
+	}
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -347,6 +371,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_retry_undoes_no_change),
 		cmocka_unit_test(a_conditional_change_never_overwrites_a_concurrent_one),
 		cmocka_unit_test(a_conditional_removal_and_a_change_exclude_each_other),
+		cmocka_unit_test(a_change_waits_for_a_conditional_removal),
 		cmocka_unit_test(a_replacement_inherits_a_concurrent_change),
 	};
 

@@ -251,6 +251,7 @@ static void revise(struct folding *f, struct pin_item *item, const struct reques
 	struct revision_change change;
 	struct err err = { 0 };
 
+	item->overtaken = item->rev && r && r->life == REQUEST_REPLACED;
 	if (!is_pending(f, item, r))
 		return;
 	if (!pin_ask_apply(&item->ask, &r->revision->settings, &context, f->mem, &change, &err)) {

@@ -42,7 +42,8 @@ struct pin_item {
 	enum pins_outcome outcome;
 	const char *why;
 	const struct owner_pin *pin;
-	bool adopted;             /* REMOVE: the CID has adopted copies */
+	bool overtaken; /* REVISE: it was written, but the pin has been replaced meanwhile */
+	bool adopted;   /* REMOVE: the CID has adopted copies */
 	struct pin_settings last; /* SUPERSEDE: those that the request ended with */
 };
 

@@ -2,12 +2,15 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
 #include "service/forgotten.h"
 #include "service/pins/pin_ask.h"
 #include "tracing/tracer.h"
+
+#define REMOVAL_WAIT_US (512 * US_PER_MS) /* the longest of a series of doubling pauses */
 
 void verb_settle(struct entry *e, enum pins_outcome outcome, const char *why)
 {
@@ -506,28 +509,55 @@ static bool is_removing(const struct op_dedup *claim, const struct ulid *id, int
 	return claim && claim->until > now_us && ulid_cmp(&claim->request_id, id) == 0;
 }
 
+static bool await_removal(struct verb_call *v, const struct pin_item *item, struct err *err)
+{
+	const struct pins_options *o = &v->pins->options;
+	const struct op_dedup key = revision_claim(v, &item->id, item->base_rev);
+	const void *claim;
+
+	for (int64_t us = 2 * US_PER_MS;; us *= 2) {
+		if (!store_row(o->store, TABLE_OP_DEDUP, &key, v->mem, &claim, err))
+			return false;
+		if (!is_removing(claim, &item->id, v->now_us))
+			return true;
+		if (us > REMOVAL_WAIT_US)
+			return err_set(err, ERR_TIMEOUT,
+				       "the pin may be removed by a concurrent call");
+		if (o->pause)
+			o->pause(o->clock, us);
+		else
+			usleep((useconds_t)us);
+	}
+}
+
+static bool was_removed(const struct cid_view *view, struct slice owner, const struct ulid *id)
+{
+	for (const struct fact *f = view->facts; f < view->facts + view->n_facts; f++) {
+		if (f->kind != FACT_END || f->cause != END_BY_OWNER)
+			continue;
+		if (slice_eq(f->owner, owner) && ulid_cmp(&f->request_id, id) == 0)
+			return true;
+	}
+	return false;
+}
+
 /* A removal claims the revision and then reads the pin, and this call has written and now reads the
  * claim.  So at least one of them sees the other. */
 bool verb_confirm_revision(struct verb_call *v, struct entry *e, struct err *err)
 {
-	struct store *store = v->pins->options.store;
+	const struct pins_options *o = &v->pins->options;
 	const struct pin_item *item = &e->item;
-	const struct owner_pin *row;
-	struct op_dedup key;
-	const void *claim;
+	struct cid_view view;
 
-	if (!v->pins->options.shared || v->call->dry_run || item->if_rev != 0)
+	if (item->overtaken)
+		return err_set(err, ERR_TIMEOUT, "the pin was replaced by a concurrent call");
+	if (!o->shared || v->call->dry_run || item->if_rev != 0)
 		return true;
 	if (item->rev == 0 || item->base_rev == 0 || e->result->outcome != PINS_DONE)
 		return true;
-	key = revision_claim(v, &item->id, item->base_rev);
-	if (!store_row(store, TABLE_OP_DEDUP, &key, v->mem, &claim, err))
+	if (!await_removal(v, item, err) || !store_view(o->store, item->cid, v->mem, &view, err))
 		return false;
-	if (is_removing(claim, &item->id, v->now_us))
-		return err_set(err, ERR_TIMEOUT, "the pin may be removed by a concurrent call");
-	if (!store_find(store, v->call->owner, item->id, v->mem, &row, err))
-		return false;
-	if (!row)
+	if (was_removed(&view, v->call->owner, &item->id))
 		*e->result = (struct pins_result){ .outcome = PINS_NOT_FOUND, .why = "" };
 	return true;
 }

@@ -95,6 +95,7 @@ bool verb_finish(struct verb_call *v, bool ok, uint64_t *mark, struct err *err) 
 /* With several servers, lets only one conditional call at a time work on a revision. */
 bool verb_claim_revision(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;
 
-/* After a change without a condition: a conditional removal on another server may have missed it.  If
- * one has ended the pin, the entry is not found.  While one is running, the outcome is unknown. */
+/* After a change: a conditional removal on another server may have missed it.  If one has ended the
+ * pin, the entry is not found.  The outcome is unknown if that removal takes too long, or if a
+ * concurrent replacement may or may not inherit the change. */
 bool verb_confirm_revision(struct verb_call *v, struct entry *e, struct err *err) MUST_CHECK;

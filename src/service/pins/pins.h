@@ -22,8 +22,8 @@
  * nothing is known of any item of that call after ERR_TIMEOUT.  Repeating a call is harmless under
  * an idempotency key; without one, creating twice makes two requests.
  *
- * Calls block on the store, never sleep, and may come from any thread; no lock is held
- * across a call of the store.
+ * Calls block on the store, and may come from any thread; no lock is held across a call of the
+ * store.  Only a change that meets a conditional removal on another server sleeps, for up to a second.
  */
 #pragma once
 
@@ -62,6 +62,8 @@ struct pins_options { /* what they point to outlives the pins, and the store's c
 	 * counts from; NULL: never. */
 	int64_t (*clock_lag)(void *ctx, int64_t now_us);
 	void *clock_lag_ctx;
+	/* Waits between two reads of a removal's claim; NULL: usleep(). */
+	void (*pause)(struct clock *clock, int64_t us);
 	struct leftovers *leftovers; /* may be NULL */
 	uint64_t max_leftover;       /* bytes of one owner; 0: no limit */
 };
