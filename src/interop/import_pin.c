@@ -127,8 +127,14 @@ bool import_pin_read(struct slice text, struct arena *mem, struct import_pin *ou
 			out->id = arena_copy(mem, slice_str(id));
 		convert_listing(object);
 	}
-	return cluster_pin_json_object(object, mem, &out->pin, &out->owner, err) &&
-	       import_pin_settings(object, mem, &out->settings, err);
+	if (!cluster_pin_json_object(object, mem, &out->pin, &out->owner, err) ||
+	    !import_pin_settings(object, mem, &out->settings, err))
+		return false;
+	if (out->id.len > 0) { /* a Pinfold listing leaves out empty lists */
+		out->settings.implied = SETTINGS_BESIDE_CLUSTER & ~out->settings.given;
+		out->settings.given = SETTINGS_BESIDE_CLUSTER;
+	}
+	return true;
 }
 
 struct import_seen_pin {

@@ -261,7 +261,6 @@ static size_t replace(struct migrate_item *item, const struct request *old, uint
 {
 	struct imported *pin = &item->written;
 
-	*pin = item->source;
 	if (old)
 		*pin = reimport_inherit(pin, old, reimport_changed(pin, old, mem), mem);
 	out[0] = pin->create;
@@ -305,10 +304,13 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		keep_original(item, old, view, now_us, mem, out);
 		return true;
 	}
+	n = requests_fold(view->facts, view->n_facts, mem, &requests);
 	if (is_written(item, view)) { /* a re-read after the write */
-		n = requests_fold(view->facts, view->n_facts, mem, &requests);
 		n = reimport_catch_up(&item->written, requests, n, view->next, mem, facts);
 	} else {
+		item->written = item->source;
+		if (!old)
+			reimport_keep_private(&item->written, requests, n, mem);
 		n = replace(item, old, view->next, mem, facts);
 	}
 	*wake = (struct wake){ .due_at = now_us, .cause = WAKE_REQUEST };

@@ -1,4 +1,5 @@
 #include "model/reimport.h"
+#include "base/clock.h"
 #include "model/cid.h"
 
 /* The origins of a source belong to the creation.  Those of a revision were added here. */
@@ -21,6 +22,7 @@ bool reimport_read(const struct cluster_pin *pin, const struct import_settings *
 	};
 	if (!cluster_pin_facts(pin, mem, &out->create, &out->revision, err))
 		return false;
+	out->create.rf_min = out->revision.rf_min; /* see has_record() */
 	if (values.expires_at != 0)
 		out->revision.expires_at = values.expires_at;
 	if (pin_meta_gateway(out->revision.meta))
@@ -28,11 +30,19 @@ bool reimport_read(const struct cluster_pin *pin, const struct import_settings *
 	return true;
 }
 
+/* Whether a creation holds what its source said beside the pin.  No replica count is 0. */
+static bool has_record(const struct fact *create)
+{
+	return create->rf_min != 0;
+}
+
 unsigned reimport_changed(const struct imported *pin, const struct request *old, struct arena *mem)
 {
 	const struct import_settings beside = { .values = old->create->settings,
 						.given = SETTINGS_BESIDE_CLUSTER };
 	struct cluster_pin source = cluster_pin_imported(old->create, mem);
+	struct pin_settings now = pin->revision.settings;
+	unsigned known = pin->said;
 	struct imported before;
 	struct err ignored;
 
@@ -41,7 +51,11 @@ unsigned reimport_changed(const struct imported *pin, const struct request *old,
 		0; /* slow to format */
 	if (!reimport_read(&source, &beside, mem, &before, &ignored))
 		return pin->said;
-	return pin_settings_diff(&before.revision.settings, &pin->revision.settings) & pin->said;
+	if (!has_record(old->create)) {
+		known &= ~SETTINGS_BESIDE_CLUSTER;
+		now.expires_at -= now.expires_at % US_PER_S;
+	}
+	return pin_settings_diff(&before.revision.settings, &now) & known;
 }
 
 struct imported reimport_inherit(const struct imported *pin, const struct request *old,
@@ -56,6 +70,21 @@ struct imported reimport_inherit(const struct imported *pin, const struct reques
 	out.create.settings = pin_settings_merge(&pin->create.settings, &old->create->settings,
 						 SETTINGS_BESIDE_CLUSTER & ~pin->said, mem);
 	return out;
+}
+
+void reimport_keep_private(struct imported *pin, const struct request *requests, size_t n,
+			   struct arena *mem)
+{
+	if (pin->said & SETTING_GATEWAY)
+		return;
+	for (const struct request *r = requests; r < requests + n; r++) {
+		if (r->life != REQUEST_LIVE || !slice_eq(r->create->owner, pin->create.owner))
+			continue;
+		if (pin_meta_opts_out(r->revision->meta))
+			pin->revision.settings =
+				pin_settings_merge(&pin->revision.settings, &r->revision->settings,
+						   SETTING_GATEWAY, mem);
+	}
 }
 
 bool reimport_catch_up(struct imported *pin, const struct request *requests, size_t n, uint64_t rev,

@@ -14,6 +14,7 @@ struct import_settings {
 	/* Those of SETTINGS_BESIDE_CLUSTER.  `expires_at` is more exact than the pin's, or 0. */
 	struct pin_settings values;
 	unsigned given;   /* which of SETTINGS_BESIDE_CLUSTER it has */
+	unsigned implied; /* of those, the ones that are empty because a listing leaves them out */
 	unsigned unknown; /* the settings of the pin that are only placeholders */
 };
 
@@ -27,12 +28,18 @@ struct imported { /* the records of a new request, without its id and its encode
 bool reimport_read(const struct cluster_pin *pin, const struct import_settings *beside,
 		   struct arena *mem, struct imported *out, struct err *err) MUST_CHECK;
 
-/* The settings that the source has changed since `old` was imported from it. */
+/* The settings that the source has changed since `old` was imported from it.  Earlier releases
+ * kept no record of SETTINGS_BESIDE_CLUSTER, so for their imports these count as unchanged. */
 unsigned reimport_changed(const struct imported *pin, const struct request *old, struct arena *mem);
 
 /* Lets `pin` keep its settings in `taken`, and gives it all others of `old`, which it replaces. */
 struct imported reimport_inherit(const struct imported *pin, const struct request *old,
 				 unsigned taken, struct arena *mem);
+
+/* For a pin that replaces nothing: opts it out of the gateway if one of its owner's live `requests`
+ * has done so, unless the source says otherwise.  Any pin of a CID would publish it. */
+void reimport_keep_private(struct imported *pin, const struct request *requests, size_t n,
+			   struct arena *mem);
 
 /* Call it when the replacement `pin` is among `requests`.  If the old request was changed
  * concurrently, it returns true, and *out is the revision `rev` that passes the change on. */

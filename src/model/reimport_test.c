@@ -77,11 +77,30 @@ static void a_source_without_a_setting_does_not_clear_it(void **state UNUSED)
 	assert_int_equal(reimport_changed(&here, &old, mem) & SETTINGS_BESIDE_CLUSTER, 0);
 }
 
+/* Earlier releases stored only the ipfs-cluster pin, whose expiry has whole seconds. */
+static void an_import_by_an_earlier_release_keeps_its_edits(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct pin_settings values = sample_settings(2, mem);
+	struct imported here, again;
+	struct request old;
+
+	values.expires_at += 250;
+	here = again = source_of(&values, SETTINGS_ALL, mem);
+	here.create.settings = (struct pin_settings){ .origins = here.create.origins };
+	old = request_of(&here);
+	assert_int_equal(reimport_changed(&again, &old, mem), 0);
+	values.expires_at += US_PER_S;
+	again = source_of(&values, SETTINGS_ALL, mem);
+	assert_int_equal(reimport_changed(&again, &old, mem), SETTING_EXPIRY);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_what_the_source_changed_replaces_an_edit),
 		cmocka_unit_test(a_source_without_a_setting_does_not_clear_it),
+		cmocka_unit_test(an_import_by_an_earlier_release_keeps_its_edits),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -252,6 +252,7 @@ static bool make_request(struct order *o, const struct request *old, uint64_t re
 {
 	struct imported *made = &o->written;
 	struct cluster_pin pin;
+	unsigned taken;
 	bool same_pin;
 	struct err err;
 
@@ -267,8 +268,10 @@ static bool make_request(struct order *o, const struct request *old, uint64_t re
 		return true;
 	/* The request may be more exact than the pin that it is shown as. */
 	same_pin = slice_eq(cluster_pin_bytes(old, mem), o->pin);
-	*made = reimport_inherit(made, old, made->said & (same_pin ? ~SETTINGS_OF_CLUSTER : ~0U),
-				 mem);
+	taken = made->said & (same_pin ? ~SETTINGS_OF_CLUSTER : ~0U);
+	if (o->settings.implied) /* they clear only what an earlier listing has set */
+		taken &= ~o->settings.implied | reimport_changed(made, old, mem);
+	*made = reimport_inherit(made, old, taken, mem);
 	if (!same_pin && !slice_eq(old->create->pin_proto, o->pin))
 		return true;
 	return !pin_settings_equal(&made->revision.settings, &old->revision->settings);
@@ -310,6 +313,8 @@ static size_t order_facts(struct order *o, const struct request *requests, size_
 		return n_facts;
 	if (!make_request(o, last, rev, mem))
 		return 0;
+	if (!last)
+		reimport_keep_private(&o->written, requests, n, mem);
 	out[n_facts++] = o->written.create;
 	out[n_facts++] = o->written.revision;
 	return n_facts;
