@@ -302,6 +302,23 @@ class Importers(Base):
         self.store_import({**pin, "tags": [], "metadata": {"pinfold.gateway": "on"}})
         self.expect(pin["cid"], {**own, "tags": None, "gateway": "on"})
 
+    def test_an_import_does_not_publish_content_that_its_owner_keeps_private(self):
+        for write in (self.migrate, self.store_import):
+            pin = self.cluster_pin()
+            self.p.pin(pin["cid"], gateway="off")
+            write(pin)
+            pins = self.v1("GET", "/v1/pins", cid=pin["cid"])["pins"]
+            self.assertEqual([settings_of(listed)["gateway"] for listed in pins], ["off", "off"])
+
+    def test_a_listing_clears_a_list_that_its_source_has_cleared(self):
+        listed = self.v1("POST", "/v1/pins", {"cid": new_cid(), "tags": ["t"], "zones": ["z"]})
+        for write, code in ((self.migrate, {"code": 1}), (self.store_import, {})):
+            pin = {**listed, "cid": new_cid()}
+            write(pin)
+            self.edit(pin["cid"], {"peer_tags": ["here"]})
+            write(without(pin, "tags", "zones"), **code)
+            self.expect(pin["cid"], {"tags": None, "zones": None, "peer_tags": ["here"]})
+
     def test_a_status_listing_keeps_replicas_and_expiry(self):
         pin = self.cluster_pin()
         self.store_import(pin)
@@ -364,8 +381,10 @@ class CidVersions(Base):
         self.assertEqual(self.v1("GET", "/v1/pins", cid=self.v0_cid, count="true")["count"], 2)
         self.assertEqual(self.cli_json("pin", "get", self.v1_cid)["id"], exact)
         self.assertEqual(self.cli_json("pin", "get", self.v0_cid)["id"], self.pin)
-        self.assertIn(self.v0_cid, self.p.cli("pin", "rm", self.v1_cid).stderr)
-        self.assertEqual(self.left(), [self.v0_cid])
+        for args in ([], ["--all"]):
+            self.assertIn(f"stays pinned as {self.v0_cid}", self.p.cli("pin", "rm", self.v1_cid, *args).stderr)
+            self.assertEqual(self.left(), [self.v0_cid])
+            self.p.pin(self.v1_cid)
 
     def test_the_standard_apis_match_exactly(self):
         every = "queued,pinning,pinned,failed"
@@ -381,7 +400,7 @@ class CidVersions(Base):
                 self.assertIn(self.v0_cid, refusal)
                 self.assertIn("--yes", refusal)
                 self.assertEqual(self.left(), [self.v0_cid])
-                self.p.cli("pin", "rm", *args, "--yes", stdin=self.v1_cid)
+                self.assertIn(self.v0_cid, self.p.cli("pin", "rm", *args, "--yes", stdin=self.v1_cid).stderr)
                 self.assertEqual(self.left(), [])
                 self.p.pin(self.v0_cid)
         self.assertIn("1 matched by the other version", self.p.cli("pin", "rm", "--cid", self.v1_cid, "--yes").stderr)
@@ -397,7 +416,7 @@ class CidVersions(Base):
         self.v1("PUT", "/v1/policy", {"rules": [rule]}, headers={"Pinfold-Owner": "tenant"})
         entry = self.v1("POST", "/v1/deny", {"cid": self.v1_cid})
         self.assertEqual((entry["pin_count"], [pin["id"] for pin in entry["pins"]]), (2, [self.pin]))
-        self.assertIn("cannot be found by digest", self.p.cli("deny", "add", "ab" * 32).stderr)
+        self.assertIn("not counted for 1 entry", self.p.cli("deny", "add", "ab" * 32).stderr)
 
 
 if __name__ == "__main__":

@@ -682,8 +682,6 @@ static enum exit_code remove_listed(struct client *client, const json_t *pins)
 /* Until a look finds none: what is removed is listed no longer. */
 static enum exit_code remove_all(struct client *client, const char *cid)
 {
-	enum exit_code unconfirmed = EXIT_DONE;
-
 	for (size_t removed = 0;;) {
 		CLEANUP(json) json_t *pins = json_array();
 		CLEANUP(json) json_t *other = json_array();
@@ -692,13 +690,17 @@ static enum exit_code remove_all(struct client *client, const char *cid)
 		if (code)
 			return code;
 		if (json_array_size(pins) == 0 && json_array_size(other) > 0) {
-			unconfirmed = pin_ref_confirm_other(client, cid, other);
-			json_array_extend(pins, unconfirmed ? NULL : other);
+			if (removed > 0 && !is_given(client->in, "yes"))
+				pin_ref_say_kept(other, client->in->mem);
+			else if (pin_ref_confirm_other(client, cid, other) == EXIT_DONE)
+				json_array_extend(pins, other);
+			else
+				return EXIT_FAILED;
 		}
 		if (json_array_size(pins) == 0) {
 			say_done(client->in, "Removed %zu pin%s of %s.", removed,
 				 removed == 1 ? "" : "s", text_cleaned(cid, client->in->mem));
-			return unconfirmed;
+			return EXIT_DONE;
 		}
 		removed += json_array_size(pins);
 		code = remove_listed(client, pins);

@@ -177,6 +177,12 @@ static void take_result(struct bulk *b, const json_t *result)
 					    member(mem, error, "code", "refused")),
 				     mem));
 	}
+	if (b->use == LIST_PIN_RM && json_object_get(result, "cid")) {
+		progress_clear(&b->progress);
+		fprintf(stderr, "line %s: Removed the pin of the same content as %s.\n",
+			member(mem, result, "line", "?"),
+			text_cleaned(member(mem, result, "cid", "?"), mem));
+	}
 	if (b->use == LIST_DENY && status / 100 == 2) {
 		if (json_array_size(json_object_get(result, "pins")) > 0)
 			progress_clear(&b->progress);

@@ -43,6 +43,7 @@ void deny_hits_report(const struct deny_hits *hits)
 	if (hits->uncounted > 0)
 		(void)fprintf(stderr,
 			      "Existing pins were not counted for %" PRIu64
-			      " %s. They cannot be found by digest.\n",
+			      " %s. They cannot be found by a digest; for a CID, use `pinfold pin "
+			      "ls --all-owners CID`.\n",
 			      hits->uncounted, hits->uncounted == 1 ? "entry" : "entries");
 }

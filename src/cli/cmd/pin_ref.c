@@ -145,6 +145,12 @@ static void say_other(const char *cid, const json_t *other, struct arena *mem)
 		      text_cleaned(member(mem, json_array_get(other, 0), "cid", "?"), mem));
 }
 
+void pin_ref_say_kept(const json_t *other, struct arena *mem)
+{
+	(void)fprintf(stderr, "note: The same content stays pinned as %s.\n",
+		      text_cleaned(member(mem, json_array_get(other, 0), "cid", "?"), mem));
+}
+
 enum exit_code pin_ref_confirm_other(struct client *client, const char *cid, const json_t *other)
 {
 	say_other(cid, other, client->in->mem);
@@ -181,9 +187,10 @@ static enum exit_code by_cid(struct client *client, const char *cid, enum ref_us
 		return code;
 	if (use == TO_REMOVE && pins == other)
 		return pin_ref_confirm_other(client, cid, other);
-	/* After a removal by the exact CID, the other pins still keep the content. */
-	if (pins == other || (use == TO_REMOVE && json_array_size(other) > 0))
+	if (pins == other)
 		say_other(cid, other, mem);
+	else if (use == TO_REMOVE && json_array_size(other) > 0)
+		pin_ref_say_kept(other, mem);
 	return EXIT_DONE;
 }
 

@@ -23,6 +23,9 @@ bool pin_ref_has_cid(const json_t *pin, const char *cid, struct arena *mem);
 /* Says that the pins in `other` have the other version of `cid`.  It fails unless --yes is given. */
 enum exit_code pin_ref_confirm_other(struct client *client, const char *cid, const json_t *other);
 
+/* Says that a removal by the exact CID leaves these pins of its other version. */
+void pin_ref_say_kept(const json_t *other, struct arena *mem);
+
 /* As pin_ref_id() for REF[/PATH], to read its content, so any pin of a CID will do.  A name may contain
  * slashes, and the longest one that fits wins.  *path is empty for the root. */
 enum exit_code pin_ref_with_path(struct client *client, const char *text, const char **id,

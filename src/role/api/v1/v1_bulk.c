@@ -32,6 +32,7 @@ struct bulk_item {
 	struct deny deny;
 	struct pin_ask ask;
 	struct pin_target target;
+	struct slice other_version; /* the CID of the target, if the line named its other version */
 };
 
 struct bulk_batch {
@@ -74,6 +75,7 @@ static bool find_only_pin(struct bulk *b, struct slice text, bool either_version
 				       "either_version (--yes).",
 				       other_text);
 		}
+		item->other_version = arena_copy(b->mem, cid_slice(&other));
 	}
 	if (page.n == 1 && !page.more) {
 		item->target.id = page.rows[0].request_id;
@@ -190,6 +192,8 @@ static void write_result(const struct bulk *b, const struct bulk_item *item,
 		json_key(&w, "pin");
 		v1_write_pin(&w, result->pin, &extra);
 	}
+	if (item->other_version.len > 0)
+		json_key_cid(&w, item->other_version, 0);
 	if (b->op == BULK_DENY)
 		v1_write_deny_hits(b->c, &item->deny, &w);
 	kept_copies_write(&w, b->c, result);
