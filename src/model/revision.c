@@ -18,6 +18,11 @@ static uint64_t stamp_at(const struct fact *fact, size_t index)
 	return be64toh(stored);
 }
 
+uint64_t revision_set_at(const struct fact *revision, enum pin_setting_bit setting)
+{
+	return stamp_at(revision, (size_t)__builtin_ctz(setting)) / 2;
+}
+
 bool revision_covers(const struct fact *a, const struct fact *b)
 {
 	for (size_t i = 0; i < STAMPS; i++)

@@ -24,6 +24,9 @@ bool revision_covers(const struct fact *a, const struct fact *b);
 const struct fact *revision_combine(const struct fact *facts, size_t n, const struct fact *newest,
 				    struct arena *mem);
 
+/* The number of the revision that last set one setting. */
+uint64_t revision_set_at(const struct fact *revision, enum pin_setting_bit setting);
+
 struct revision_change {
 	struct pin_settings values;
 	int64_t retry_at; /* with SETTING_RETRY */

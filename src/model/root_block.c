@@ -49,3 +49,13 @@ bool root_block_guard(const struct cid *root, uint64_t nonce, struct cid *out)
 	memcpy(start + 2, &nonce, sizeof(nonce));
 	return link_inline(SLICE_OF(start, sizeof(start)), &raw, out);
 }
+
+bool root_block_is_guard(struct slice cid)
+{
+	const size_t header = 4, nonce_end = header + 2 + sizeof(uint64_t);
+	const uint8_t start[] = { 1, CODEC_DAG_CBOR, 0, (uint8_t)(cid.len - header), 0x82, 0x48 };
+
+	if (cid.len < nonce_end + 2 || memcmp(cid.ptr, start, sizeof(start)) != 0)
+		return false;
+	return memcmp(cid.ptr + nonce_end, "\xd8\x2a", 2) == 0;
+}

@@ -1,0 +1,55 @@
+#include "reconcile/unexplained.h"
+
+#include "model/lost_found.h"
+#include "model/root_block.h"
+
+static bool is_wanted_by_tenant(const struct cid_records *records)
+{
+	for (size_t i = 0; i < records->n_requests; i++)
+		if (records->requests[i].wanted && !request_is_entry(records->requests[i].request))
+			return true;
+	return false;
+}
+
+/* An end that is older than the copy's last order has been carried out, and explains nothing more. */
+static bool end_explains(const struct request *r, const struct copy *copy)
+{
+	const uint64_t margin = slice_eq_str(copy->error, FOUND_UPLOADED) ? END_EXPLAINS_US : 0;
+
+	return r->end && r->last_rev > copy->gen && r->last_rev + margin > copy->stamp;
+}
+
+static bool is_ahead(const struct copy *copy)
+{
+	return copy->state_gen > copy->gen;
+}
+
+bool copy_is_unexplained(const struct copy *copy, const struct cid_records *records)
+{
+	if (is_wanted_by_tenant(records) || root_block_is_guard(records->cid))
+		return false;
+	if (copy->desired) /* the records of its request may be lost */
+		return records->n_requests == 0 && copy->state == COPY_PINNED;
+	if (copy->state == COPY_UNPINNED && copy->state_gen >= copy->gen)
+		return false;
+	if (!is_ahead(copy)) /* its removal is ordered */
+		return copy->gen < records->restored_at;
+	for (size_t i = 0; i < records->n_requests; i++)
+		if (records->requests[i].request->last_rev >= records->restored_at &&
+		    end_explains(records->requests[i].request, copy))
+			return false;
+	return true;
+}
+
+/* Any other report may be a late one, of a pin that has long been removed.  After a restore it counts
+ * too, because a worker of an earlier release does not repeat it. */
+bool copy_needs_entry(const struct copy *copy, const struct cid_records *records)
+{
+	if (!copy_is_unexplained(copy, records))
+		return false;
+	if (copy->desired || copy_was_found(copy))
+		return true;
+	if (records->restored_at == 0 || copy->stamp < records->restored_at)
+		return false;
+	return copy->state == COPY_PINNED && copy->state_gen >= copy->gen;
+}
