@@ -44,8 +44,25 @@ static void take_progress(void *ctx, const json_t *object)
 
 	if (bytes > 0)
 		call->bytes = (uint64_t)bytes;
-	if (pinned && call->bytes > 0 && cid_parse(slice_str(pinned), &cid, NULL, &ignored))
+	if (!pinned || !cid_parse(slice_str(pinned), &cid, NULL, &ignored))
+		return;
+	worker_note_root(&call->link->loan, &cid, true);
+	if (call->bytes > 0)
 		worker_note_size(call->link->worker, call->link->peer_no, &cid, call->bytes);
+}
+
+static void note_root(const struct local_link *link, const char *command)
+{
+	const char *prefix = "pin/add?arg=";
+	struct err ignored;
+	struct slice rest;
+	struct cid cid;
+
+	if (!slice_starts_with(slice_str(command), prefix))
+		return;
+	rest = slice_str(command + strlen(prefix));
+	if (cid_parse(slice_cut(&rest, '&'), &cid, NULL, &ignored))
+		worker_note_root(&link->loan, &cid, false);
 }
 
 static struct node_call *open_call(struct node_link *base, const struct kubo_request *request)
@@ -53,6 +70,7 @@ static struct node_call *open_call(struct node_link *base, const struct kubo_req
 	const struct local_link *link = CONTAINER_OF(base, struct local_link, base);
 	struct local_call *call = xcalloc(1, sizeof(*call));
 
+	note_root(link, request->command);
 	call->exchange = kubo_exchange_open(link->connection, request);
 	call->link = link;
 	if (slice_starts_with(slice_str(request->command), "pin/add?") &&

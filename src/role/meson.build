@@ -42,6 +42,7 @@ role = declare_dependency(
     'worker/resolve.c',
     'worker/task.c',
     'worker/turn.c',
+    'worker/uploaded.c',
     'worker/verify.c',
     'worker/watch.c',
     'worker/worker.c',

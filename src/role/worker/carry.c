@@ -1,6 +1,7 @@
 /* carry.c -- carrying out assignments: one function a step of a task. */
 #include "base/alloc.h"
 #include "base/log.h"
+#include "model/lost_found.h"
 #include "planning/wanted.h"
 #include "role/worker/node.h"
 #include "role/worker/pin_name.h"
@@ -93,6 +94,9 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 	const char *own = node->worker->pin_name;
 	char over[KUBO_NAME_MAX + 1];
 
+	if (owner_is_lost_found(t->owner))
+		return node_fail(node, t, FAILURE_INVALID,
+				 "an entry of " LOST_FOUND " is never fetched", err);
 	if (node_gc_holds(node)) { /* a collection waits for all fetches to end */
 		node_queue(node, t);
 		return true;

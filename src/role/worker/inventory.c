@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/buf.h"
 #include "base/log.h"
+#include "model/lost_found.h"
 #include "planning/wanted.h"
 #include "reconcile/sweep_cost.h"
 #include "role/worker/node.h"
@@ -19,6 +20,12 @@
 #define PAGES_A_STEP  64
 #define ROWS_A_STEP   4000
 #define HOLDINGS_PAGE 250
+
+/* Each pin that is reported may become an entry of lost+found.  A check reports this many, or a share
+ * of a large node, and the next check waits in proportion. */
+#define FINDS_A_CHECK    5000
+#define FINDS_SHARE      20
+#define FINDS_PER_SECOND 500
 
 enum phase {
 	LISTING_RECURSIVE,
@@ -40,6 +47,7 @@ struct inventory {
 	struct buf direct; /* sorted hashes of direct pins that may stand for a recursive copy */
 	size_t suspects;
 	size_t room; /* so many of them may yet be reported */
+	size_t told;
 	bool untold; /* there were more */
 	bool for_gc; /* it began when a collection waited for it */
 	uint64_t foreign, surplus;
@@ -167,12 +175,15 @@ bool inventory_start(struct node *node, struct err *err)
 /* The next one begins after `pause_us`, or soon if a collection or a restore waits for one. */
 static void end(struct node *node, int64_t pause_us)
 {
+	const int64_t paced_us = (int64_t)node->inventory->told * US_PER_S / FINDS_PER_SECOND;
 	int64_t soon_us = node->worker->policy.retry.min_us;
 
 	if (node->gc == GC_COMPARING && node->gc_compared_at == 0 && pause_us > soon_us)
 		pause_us = soon_us;
 	if (node->epoch > 0 && !node->checked && pause_us > soon_us)
 		pause_us = soon_us;
+	if (pause_us < paced_us)
+		pause_us = paced_us;
 	verify_compared(node, false, 0); /* no effect after conclude() */
 	inventory_free(node->inventory);
 	node->inventory = NULL;
@@ -186,9 +197,11 @@ static size_t room_for_suspects(const struct node *node)
 {
 	const struct worker *w = node->worker;
 	size_t room = bus_room(w->options.bus, BUS_PIN_STATUS, 0);
+	const size_t most = FINDS_A_CHECK + node->inventory->n / FINDS_SHARE;
 
 	room = room > w->owed ? room - w->owed : 0;
-	return room / w->n_driven / 2 + (room > 0);
+	room = room / w->n_driven / 2 + (room > 0);
+	return room < most ? room : most;
 }
 
 bool inventory_is_listing(const struct inventory *inventory)
@@ -201,14 +214,26 @@ size_t inventory_owes(const struct inventory *inventory)
 	return inventory ? inventory->room : 0;
 }
 
-/* A pin under our name that nobody knows of: a planner decides.  What is told is ahead of all
- * that is stored, the marks of rows that were removed included. */
+/* What is told is ahead of all that is stored, the marks of rows that were removed included. */
+bool node_report_found(struct node *node, const struct cid *cid, const char *note, uint64_t stored,
+		       struct err *err)
+{
+	const int64_t now = node_wall_us(node);
+	const uint64_t stamp = stored < (uint64_t)now ? (uint64_t)now : stored + 1;
+	const struct copy found = { .stamp = stamp,
+				    .state = COPY_PINNED,
+				    .state_gen = stamp,
+				    .error = slice_str(note),
+				    .observed_at = now };
+
+	return node_report_copy(node, cid_slice(cid), &found, err);
+}
+
+/* A pin under our name that nobody knows of: a planner decides. */
 static bool report_surplus(struct node *node, const struct cid *cid, uint64_t stored_version,
 			   struct err *err)
 {
 	struct inventory *inv = node->inventory;
-	int64_t now = node_wall_us(node);
-	const uint64_t stamp = stored_version < (uint64_t)now ? (uint64_t)now : stored_version + 1;
 
 	inv->surplus++;
 	inv->has_unknown = true;
@@ -217,12 +242,9 @@ static bool report_surplus(struct node *node, const struct cid *cid, uint64_t st
 		return true;
 	}
 	inv->room--;
-	return node_report_copy(node, cid_slice(cid),
-				&(struct copy){ .stamp = stamp,
-						.state = COPY_PINNED,
-						.state_gen = stamp,
-						.observed_at = now },
-				err);
+	inv->told++;
+	return node_report_found(node, cid, inv->phase == ASKING_DIRECT ? FOUND_DIRECT : "",
+				 stored_version, err);
 }
 
 static bool journal_is_full(const struct node *node)
@@ -237,8 +259,14 @@ static bool is_unordered(const struct copy *copy)
 	       (!copy->desired && copy->state_gen > copy->gen && copy->state != COPY_UNPINNED);
 }
 
-/* A pin under our name that no row told of: is it known, and to stay?  What was taken away and is
- * there again (two workers of one node, a pin/add that ended late) is taken away again. */
+/* The copy was pinned once and then removed, so the pin that is there now is a new one (rule R17). */
+static bool is_pinned_anew(const struct copy *copy)
+{
+	return !copy->desired && copy_settled(copy) && copy->size > 0;
+}
+
+/* A pin under our name that no row told of: is it known, and to stay?  One that ended late, after its
+ * fetch was cancelled, is taken away. */
 static bool check_suspect(struct node *node, const struct cid *cid, struct err *err)
 {
 	struct arena *mem = node->inventory->mem;
@@ -251,6 +279,8 @@ static bool check_suspect(struct node *node, const struct cid *cid, struct err *
 		node->inventory->has_unknown |= !task->copy.desired;
 		return true;
 	}
+	if (uploaded_has(node, cid))
+		return true;
 	arena_reset(mem);
 	if (!cluster_assignment(node->worker->options.cluster, cid_slice(cid), node->peer_no, mem,
 				&msg, &found, err))
@@ -259,7 +289,9 @@ static bool check_suspect(struct node *node, const struct cid *cid, struct err *
 		return report_surplus(node, cid, 0, err);
 	/* Planners send no reminder for a copy that they never ordered.  If the report of its
 	 * completed fetch was lost, only this check can tell them that the copy is there. */
-	if (is_unordered(&msg.copy) && msg.copy.state != COPY_PINNED && !copy_is_damaged(&msg.copy))
+	if (is_unordered(&msg.copy) && !copy_was_found(&msg.copy) && !copy_is_damaged(&msg.copy))
+		return report_surplus(node, cid, copy_version(&msg.copy), err);
+	if (is_pinned_anew(&msg.copy))
 		return report_surplus(node, cid, copy_version(&msg.copy), err);
 	node->inventory->has_strays |= !msg.copy.desired;
 	node->inventory->has_unknown |= !msg.copy.desired && copy_settled(&msg.copy);

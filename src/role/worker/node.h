@@ -23,6 +23,9 @@
 struct confirm_query;
 struct inventory;
 
+struct uploaded;
+LIST_HEAD(uploaded_list, uploaded);
+
 struct node {
 	struct worker *worker;
 	unsigned index;                     /* of the Kubo client */
@@ -89,7 +92,8 @@ struct node {
 	int64_t compare_at;          /* mono */
 	int64_t compared_at;         /* wall */
 	uint64_t foreign, surplus;
-	bool verify_ordered; /* under the worker's lock */
+	struct uploaded_list uploaded; /* under the worker's lock */
+	bool verify_ordered;           /* under the worker's lock */
 	struct verification verification;
 	uint64_t verify_lost, verify_repaired; /* the counters when the verification began */
 	uint64_t logged_lost, logged_repaired; /* the counters at the last log summary */
@@ -157,6 +161,20 @@ bool known_size_find(struct worker *w, const struct cid *cid, uint64_t *bytes);
 
 /* Restarts the node's fetches of content that has just been uploaded to it. */
 void known_sizes_step(struct node *node);
+
+/* uploaded.c: whether an upload is pinning this CID, or has just done so. */
+bool uploaded_has(struct node *node, const struct cid *cid);
+/* The upload that has this loan is over. */
+void uploaded_end(const struct worker_loan *loan);
+/* Reports the uploaded roots that have got no order, and lowers *due_us to the next such check. */
+bool uploaded_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
+/* Empties the list. */
+void uploaded_free(struct uploaded_list *list);
+
+/* Reports a pin under our name that no order accounts for, above the `stored` version of its copy.
+ * `note` is empty, or a text of model/lost_found.h. */
+bool node_report_found(struct node *node, const struct cid *cid, const char *note, uint64_t stored,
+		       struct err *err) MUST_CHECK;
 
 struct worker {
 	struct worker_options options;

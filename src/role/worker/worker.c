@@ -212,6 +212,7 @@ void worker_free(struct worker *w)
 	}
 	for (unsigned i = 0; i < w->n_nodes; i++) {
 		node_deinit(w->nodes[i]);
+		uploaded_free(&w->nodes[i]->uploaded);
 		xfree(w->nodes[i]);
 	}
 	xfree(w->nodes);
@@ -426,6 +427,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(sync_assignments(node, &more_sync, &why), &ok, err, &why);
 	sooner(due_us, node_judge_tasks(node));
 	known_sizes_step(node);
+	expect(uploaded_step(node, due_us, &why), &ok, err, &why);
 	verify_step(node);
 	/* Slots are taken away before they are given. */
 	expect(compare(node, now, &more_compare, &why), &ok, err, &why);
@@ -563,6 +565,7 @@ bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 void worker_return(struct worker_loan *loan)
 {
 	if (loan->node) {
+		uploaded_end(loan);
 		atomic_fetch_sub(&loan->node->loans, 1);
 		worker_knock(loan->node->worker);
 	}

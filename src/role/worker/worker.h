@@ -207,8 +207,12 @@ struct worker_loan { /* the texts live as long as the worker */
 bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out);
 void worker_return(struct worker_loan *loan); /* a zeroed loan is allowed */
 
-/* From any thread: an upload was pinned on that peer's node with this size, so it needs no measuring. */
 struct cid;
+/* From the borrower's thread: an upload is about to pin this root, or has `pinned` it.  The loan must
+ * not move until it is returned. */
+void worker_note_root(const struct worker_loan *loan, const struct cid *cid, bool pinned);
+
+/* From any thread: an upload was pinned on that peer's node with this size, so it needs no measuring. */
 void worker_note_size(struct worker *w, uint32_t peer_no, const struct cid *cid, uint64_t bytes);
 
 /* From any thread: drives one more node from now on.  The options are copied.  A URL that
