@@ -1,9 +1,11 @@
 planning_needs = [service]
 planning = declare_dependency(
   link_with: static_library('planning',
+    'amendments.c',
     'batch.c',
     'bury.c',
     'deferring.c',
+    'entries.c',
     'guard.c',
     'held_back.c',
     'outcome.c',

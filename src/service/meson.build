@@ -54,6 +54,7 @@ service = declare_dependency(
     'holds.c',
     'instance.c',
     'keys.c',
+    'lost_found.c',
     'number_setting.c',
     'op_log.c',
     'owners.c',

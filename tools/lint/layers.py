@@ -53,7 +53,7 @@ BELOW = {  # folder: what it may include besides itself
     "service/follows": f"{PLANNING} service/access service/audit service/pins",
     "service/pins": PLANNING,
     "service/webhooks": PLANNING,
-    "planning": PLANNING,
+    "planning": f"{PLANNING} service/billing",
     "backup": PLANNING,
     "migrate": f"{PLANNING} service/pins service/audit service/billing json kubo service/webhooks service/follows",
     "role/coordinator": ROLE,

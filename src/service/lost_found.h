@@ -1,0 +1,36 @@
+/*
+ * lost_found.h -- lists and counts the entries of lost+found (model/lost_found.h).
+ *
+ * In restore mode, a listing gives each entry that it shows a tag that names the restore.  A release
+ * removes the entries with that tag, and so never one that nobody has seen.
+ */
+#pragma once
+
+#include "model/lost_found.h"
+#include "store/store.h"
+
+/* The tag of the entries that were listed after the restore `epoch`, in `mem`. */
+struct slice lost_found_tag(uint64_t epoch, struct arena *mem);
+
+struct found_entry {
+	const struct owner_pin *pin;
+	uint32_t *peers; /* that hold it */
+	size_t n_peers;
+};
+
+struct found_page {
+	struct found_entry *at;
+	size_t n;
+	struct slice next; /* the cursor of store_list(); empty after the last page */
+};
+
+/* Reads a page of entries into `mem`, and tags them durably. */
+bool lost_found_list(struct store *store, uint64_t epoch, struct slice cursor, size_t limit,
+		     struct arena *mem, struct found_page *out, struct err *err) MUST_CHECK;
+
+/* The number of entries, from the owner's totals. */
+bool lost_found_count(struct store *store, uint64_t *out, struct err *err) MUST_CHECK;
+
+/* The number of entries that were listed.  It is a lower bound if there are very many. */
+bool lost_found_count_listed(struct store *store, uint64_t epoch, uint64_t *out,
+			     struct err *err) MUST_CHECK;
