@@ -5,6 +5,7 @@
 #include "model/version.h"
 #include "planning/bury.h"
 #include "planning/deferring.h"
+#include "planning/entries.h"
 #include "planning/replan_trace.h"
 #include "planning/restore_hold.h"
 #include "planning/waits.h"
@@ -30,6 +31,7 @@ struct replanner {
 	struct guard guard;
 	unsigned guard_least; /* for all shards */
 	struct spent_wakes spent;
+	struct entry_keeper entries;
 };
 
 /* One CID's way through a batch.  decide() may run several times for it. */
@@ -64,6 +66,7 @@ struct replanner *replanner_new(const struct replan_options *options)
 	r->policy = *options->policy;
 	r->guard_least = r->policy.guard.least;
 	r->peers_mem = arena_new();
+	r->entries.docs = (struct documents){ .store = options->store, .clock = options->clock };
 	return r;
 }
 
@@ -111,6 +114,7 @@ static bool read_peers(struct replanner *r, struct err *err)
 	reservations_see(r->options.reservations, &peers);
 	r->policy.guard.least = guard_share(r->guard_least, shards_owned(&r->options.shards));
 	r->holds = holds;
+	r->entries.knows_owner = false;
 	r->n_zones = shortlist_count_zones(peers.at, peers.n, mem);
 	arena_free(r->peers_mem);
 	r->peers_mem = TAKE(mem);
@@ -137,8 +141,9 @@ struct picture {
 	size_t n_copies;
 	const struct copy **reported; /* of the item, those that told something new */
 	size_t n_reported;
-	struct fact *ends; /* of requests whose expiry has passed */
-	size_t n_ends;
+	const struct fact *facts; /* that the pass adds */
+	size_t n_facts;
+	bool expired;  /* one of them ends a request whose expiry has passed */
 	uint64_t seen; /* the highest version of a copy */
 	struct wanted_request *requests;
 	size_t n_requests;
@@ -232,35 +237,43 @@ static bool note_everywhere(struct replanner *r, const struct picture *p, struct
 }
 
 /* Whoever sees a live request past its expiry ends it, judging the revision seen. */
-static void end_expired(struct picture *p, int64_t now_us, uint64_t rev, struct arena *mem)
+static void end_expired(struct amendments *a, int64_t now_us)
 {
-	p->ends = arena_new_array(mem, struct fact, p->n_requests);
-	for (size_t i = 0; i < p->n_requests; i++) {
-		const struct request *r = p->requests[i].request;
-		struct request *ended;
-		struct fact *end;
+	for (size_t i = 0; i < a->n_requests; i++) {
+		const struct request *r = a->requests[i].request;
 
 		if (r->life != REQUEST_LIVE || r->revision->expires_at == 0 ||
 		    r->revision->expires_at > now_us)
 			continue;
-		end = &p->ends[p->n_ends++];
-		*end = (struct fact){
-			.cid = r->create->cid,
-			.owner = r->create->owner,
-			.request_id = r->create->request_id,
-			.rev = rev,
-			.kind = FACT_END,
-			.cause = END_BY_TTL,
-			.judged_rev = r->revision->rev,
-			.stamps = r->revision->stamps,
-		};
-		ended = arena_new_of(mem, struct request);
-		*ended = *r;
-		ended->life = REQUEST_ENDED;
-		ended->end = end;
-		ended->last_rev = rev;
-		p->requests[i] = (struct wanted_request){ .request = ended };
+		amendments_end(a, i,
+			       (struct fact){ .cause = END_BY_TTL,
+					      .judged_rev = r->revision->rev,
+					      .stamps = r->revision->stamps });
 	}
+}
+
+/* Adds the records that are due, at version `rev`, to the picture. */
+static bool amend(struct replanner *r, struct picture *p, struct amendments a, int64_t now_us,
+		  bool dry_run, struct err *err)
+{
+	const struct entries_view view = { .copies = p->copies,
+					   .n_copies = p->n_copies,
+					   .peers = r->peers.at,
+					   .n_peers = r->peers.n,
+					   .holds = &r->holds,
+					   .now_us = now_us };
+
+	a.requests = p->requests;
+	a.n_requests = p->n_requests;
+	end_expired(&a, holds_expiry_time(&r->holds, now_us));
+	p->expired = a.n_facts > 0;
+	if (!entries_amend(&r->entries, &view, dry_run, &a, err))
+		return false;
+	p->requests = a.requests;
+	p->n_requests = a.n_requests;
+	p->facts = a.facts;
+	p->n_facts = a.n_facts;
+	return true;
 }
 
 /* ---- the guard ------------------------------------------------------------------ */
@@ -533,7 +546,7 @@ static void defer(struct look *look, const struct cid_view *view, const struct p
 	seen = (struct deferring_view){
 		.remembered = standing == &view->deferral->standing,
 		.due = look->item->deferred,
-		.unusual = p->n_ends > 0 || p->pending > 0 || look->guarded > 0,
+		.unusual = p->n_facts > 0 || p->pending > 0 || look->guarded > 0,
 		.n_before = view->n_copies,
 		.n_reported = p->n_reported,
 		.plan = plan,
@@ -554,6 +567,7 @@ static struct reconcile_plan plan_for(const struct replanner *r, const struct pi
 				      const struct reconcile_policy *policy, struct arena *mem)
 {
 	const struct reconcile_view view = {
+		.cid = cid,
 		.now_us = now_us,
 		.seed = store_bucket(r->options.store, cid),
 		.requests = p->requests,
@@ -567,6 +581,7 @@ static struct reconcile_plan plan_for(const struct replanner *r, const struct pi
 		.pending_until = p->pending,
 		.doubted = p->doubted,
 		.restored = r->holds.restored_at > 0,
+		.restored_at = holds_doubted_before(&r->holds, now_us),
 	};
 	struct reconcile_plan plan = shortlist_step(&view, r->n_zones, policy, mem);
 
@@ -614,7 +629,9 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		return false;
 	/* A worker may be ahead of the store: what is decided now lies above its report too. */
 	next = view->next > p.seen ? view->next : version_next(p.seen, now_us, r->options.instance);
-	end_expired(&p, holds_expiry_time(&r->holds, now_us), next, mem);
+	if (!amend(r, &p, (struct amendments){ .cid = view->cid, .rev = next, .mem = mem }, now_us,
+		   false, err))
+		return false;
 	plan = plan_for(r, &p, view->cid, now_us, next, &r->policy.reconcile, mem);
 	look->unplaced = plan.missing;
 	hold_back(look, &p, &plan, now_us, mem);
@@ -625,8 +642,8 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 	for (size_t i = 0; i < p.n_reported; i++)
 		observed[i] = *p.reported[i];
 	*out = (struct cid_change){
-		.facts = p.ends,
-		.n_facts = p.n_ends,
+		.facts = p.facts,
+		.n_facts = p.n_facts,
 		.desired = plan.desired,
 		.n_desired = plan.n_desired,
 		.observed = observed,
@@ -636,14 +653,14 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		.repaired = look->item->swept || (look->item->n_woken > 0 &&
 						  look->item->n_checked == look->item->n_woken),
 	};
-	if (look->item->swept && !holds_reason(&r->holds, WORK_RETENTION, now_us))
+	if (look->item->swept && p.n_facts == 0 && !holds_reason(&r->holds, WORK_RETENTION, now_us))
 		forget(r, view, &p, &plan, now_us, mem, out);
 	defer(look, view, &p, &plan, now_us, mem, out);
 	wake(look, plan.next_at, now_us, mem, out);
-	if (p.n_ends + plan.n_desired + p.n_reported + plan.n_forget > 0) {
+	if (p.n_facts + plan.n_desired + p.n_reported + plan.n_forget > 0) {
 		cover_change(look, view, now_us, mem, out);
 		look->changed = true;
-		look->expired |= p.n_ends > 0;
+		look->expired |= p.expired;
 		note_change(look, view, &p, &plan, now_us, mem);
 	}
 	address(look, &p, &plan, mem);
@@ -665,9 +682,9 @@ static bool tell_workers(struct replanner *r, const struct look *looks, size_t n
 static void log_guarded(struct replanner *r, bool restored)
 {
 	if (!r->guard.told && restored)
-		log_warn("the store was restored from a backup, so content on the nodes that has "
-			 "no pin in the store is kept until you run `pinfold drift --release`; "
-			 "list it with `pinfold drift --held-back`");
+		log_warn("the store was restored from a backup, so no copy is unpinned until you "
+			 "run "
+			 "`pinfold resume`; `pinfold drift --held-back` lists those that wait");
 	else if (!r->guard.told)
 		log_warn("the mass-unpin guard holds copies back, so they stay pinned: unpinning "
 			 "them would exceed both planner.guard_permille (%u) and planner.guard_min "
@@ -812,8 +829,10 @@ bool replan_is_idle(struct replanner *r, const struct cid_view *view, struct are
 			&r->policy.reconcile, mem);
 	bury(view, p.requests, p.n_requests, ends_are_told(&p, &plan),
 	     (uint64_t)(now_us - r->policy.reconcile.forget_us), mem, &change);
-	end_expired(&p, holds_expiry_time(&r->holds, now_us), 0, mem);
-	*idle = p.n_ends + plan.n_desired + plan.n_publish + plan.n_forget + change.n_bury == 0 &&
+	if (!amend(r, &p, (struct amendments){ .cid = view->cid, .rev = INT64_MAX, .mem = mem },
+		   now_us, true, err))
+		return false;
+	*idle = p.n_facts + plan.n_desired + plan.n_publish + plan.n_forget + change.n_bury == 0 &&
 		plan.next_at == 0;
 	return true;
 }

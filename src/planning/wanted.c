@@ -1,5 +1,7 @@
 #include "planning/wanted.h"
 
+#include "model/lost_found.h"
+
 /* How many replacements of replacements are followed, none of which was pinned.  Behind that
  * nothing is known, and the copies stay. */
 #define CHAIN_MAX 16
@@ -157,7 +159,7 @@ struct bus_msg assignment(const struct copy *copy, struct slice cid, const struc
 		add_origins(&requests[i], &msg.origins);
 		if (requests[i].create->created_at > msg.asked_at)
 			msg.asked_at = requests[i].create->created_at;
-		if (msg.owner.len == 0)
+		if (msg.owner.len == 0 || owner_is_lost_found(msg.owner))
 			msg.owner = requests[i].create->owner;
 	}
 	return msg;

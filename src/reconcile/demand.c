@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "model/cluster_pin.h"
+#include "model/lost_found.h"
 #include "reconcile/reserve.h"
 #include "reconcile/step.h"
 
@@ -23,8 +24,10 @@ static int list_cmp(struct slice_list a, struct slice_list b)
 static int demand_cmp(const void *pa, const void *pb)
 {
 	const struct demand *a = pa, *b = pb;
-	int c = (b->zones.n > 0) - (a->zones.n > 0);
+	int c = a->keeps_only - b->keeps_only;
 
+	if (!c)
+		c = (b->zones.n > 0) - (a->zones.n > 0);
 	if (!c)
 		c = (b->tags.n > 0) - (a->tags.n > 0);
 	if (!c)
@@ -54,6 +57,7 @@ static struct demand demand_of(const struct request *r)
 		.wished = r->create->allocations,
 		.rf_min = rf_max != REPLICAS_EVERYWHERE && rf_min > rf_max ? rf_max : rf_min,
 		.rf_max = rf_max,
+		.keeps_only = request_is_entry(r),
 	};
 }
 
@@ -177,6 +181,85 @@ static void place_demand(struct step *s, struct demand *d, uint64_t size)
 	}
 }
 
+/* How much an entry of lost+found prefers a copy; 0: it has no use for it. */
+static unsigned worth_keeping(const struct spot *spot)
+{
+	const struct copy *c = spot->copy;
+
+	if (!c || !spot->peer || is_absent(spot))
+		return 0;
+	if (c->state != COPY_PINNED || copy_is_damaged(c))
+		return 0;
+	if (c->desired || spot->found)
+		return leaving(spot) ? 2 : 4;
+	if (!copy_is_survivor(c) && !copy_was_found(c))
+		return 0;
+	return leaving(spot) ? 1 : 3;
+}
+
+/* Among equals the oldest comes first, which is a copy that was found. */
+static bool is_better_kept(const struct spot *a, const struct spot *b)
+{
+	if (worth_keeping(a) != worth_keeping(b))
+		return worth_keeping(a) > worth_keeping(b);
+	if (a->copy->desired != b->copy->desired)
+		return a->copy->desired;
+	return a->copy->assigned_at < b->copy->assigned_at;
+}
+
+static const struct spot *best_to_keep(const struct step *s, const struct demand *d)
+{
+	const struct spot *best = NULL;
+
+	for (const struct spot *spot = s->spots; spot < s->spots + s->n_spots; spot++) {
+		if (worth_keeping(spot) == 0 || d->picked[spot->at])
+			continue;
+		if (!best || is_better_kept(spot, best))
+			best = spot;
+	}
+	return best;
+}
+
+/* An entry that came from another store names its holders, which have yet to confirm their copies. */
+static void keep_migrated(struct step *s, struct demand *d)
+{
+	bool any_copy = false;
+
+	for (size_t i = 0; i < s->n_spots; i++)
+		any_copy |= is_desired(&s->spots[i]);
+	s->plan.uncertain |= !any_copy && s->view->others.exist;
+	for (const struct spot *spot = s->spots; spot < s->spots + s->n_spots; spot++) {
+		const bool unanswered =
+			spot->copy ? is_desired(spot) && spot->copy->stamp == 0 : !any_copy;
+
+		if (!unanswered || !spot->peer || !slice_list_has(d->wished, spot->peer->peer_id))
+			continue;
+		d->picked[spot->at] = true;
+		s->refusals[spot->at] = PLACE_OK;
+		d->chosen++;
+	}
+}
+
+/* Picks among the peers that hold the content, and a leaving one only if there is no other. */
+static void keep_copies(struct step *s, struct demand *d)
+{
+	const size_t most = d->rf_max == REPLICAS_EVERYWHERE ? s->n_spots : (size_t)d->rf_max;
+
+	for (size_t i = 0; i < s->view->n_peers; i++)
+		d->picked[i] = false;
+	d->chosen = 0;
+	if (d->wished.n > 0)
+		keep_migrated(s, d);
+	for (; d->chosen < most; d->chosen++) {
+		const struct spot *best = best_to_keep(s, d);
+
+		if (!best || (leaving(best) && d->chosen > 0))
+			break;
+		d->picked[best->at] = true;
+		s->refusals[best->at] = PLACE_OK;
+	}
+}
+
 /* Each demand by itself, the least free first, so that later ones can share. */
 static void place_all(struct step *s, uint64_t size)
 {
@@ -184,8 +267,12 @@ static void place_all(struct step *s, uint64_t size)
 		s->held[i].shared = false;
 		s->refusals[i] = PLACE_REMOVED; /* the farthest of all reasons */
 	}
-	for (size_t i = 0; i < s->n_demands; i++)
-		place_demand(s, &s->demands[i], size);
+	for (struct demand *d = s->demands; d < s->demands + s->n_demands; d++) {
+		if (d->keeps_only)
+			keep_copies(s, d);
+		else
+			place_demand(s, d, size);
+	}
 }
 
 /* In the first placement of a migrated pin, the nodes that had it count as holders.  They need no
@@ -277,7 +364,7 @@ void demands_judge(struct step *s)
 		d->satisfied = pinned >= want && (all || !everywhere);
 		d->has_minimum = pinned >= (d->rf_min > 1 ? (size_t)d->rf_min : 1);
 		d->full = all && d->chosen < want && d->chosen >= (size_t)d->rf_min;
-		if (d->chosen < want)
+		if (d->chosen < want && !d->keeps_only)
 			note_missing(s, want - d->chosen);
 		note_missing(s, d->awaited);
 	}

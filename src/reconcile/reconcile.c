@@ -6,6 +6,7 @@
 #include "reconcile/drain.h"
 #include "reconcile/reserve.h"
 #include "reconcile/step.h"
+#include "reconcile/unexplained.h"
 
 /*
  * What is there.
@@ -36,6 +37,9 @@ static bool is_over(const struct spot *spot)
 		return false;
 	if (!spot->peer || spot->peer->wish == PLACE_FORGOTTEN)
 		return true;
+	/* If there is a pin behind this report, the inventory check finds it. */
+	if (spot->unexplained && !spot->found && c->state_gen > c->gen)
+		return true;
 	return c->state == COPY_UNPINNED && c->state_gen >= c->gen;
 }
 
@@ -58,6 +62,10 @@ static int64_t over_at(const struct step *s, const struct spot *spot)
 static void read_spots(struct step *s)
 {
 	const struct reconcile_view *v = s->view;
+	const struct cid_records records = { .cid = v->cid,
+					     .requests = v->requests,
+					     .n_requests = v->n_requests,
+					     .restored_at = v->restored_at };
 	size_t p = 0, c = 0;
 
 	s->spots = arena_new_array(s->mem, struct spot, v->n_peers + v->n_copies);
@@ -74,6 +82,8 @@ static void read_spots(struct step *s)
 		if (c < v->n_copies && (!spot->peer || peer_no == copy_no))
 			spot->copy = &v->copies[c++];
 		spot->peer_no = spot->peer ? peer_no : copy_no;
+		spot->unexplained = spot->copy && copy_is_unexplained(spot->copy, &records);
+		spot->found = spot->unexplained && copy_needs_entry(spot->copy, &records);
 		spot->over_at = spot->copy ? over_at(s, spot) : 0;
 	}
 }
@@ -85,21 +95,6 @@ static bool reachable(const struct spot *spot)
 	       spot->peer->health <= HEALTH_SUSPECT;
 }
 
-/* Its copy shall move away for good, by an operator's word. */
-static bool leaving(const struct spot *spot)
-{
-	return !spot->peer || spot->peer->wish == PLACE_DRAINING ||
-	       spot->peer->wish == PLACE_FORGOTTEN;
-}
-
-/* Its copies do not count (rule R14).  A pause suspends the grace. */
-static bool is_absent(const struct spot *spot)
-{
-	return spot->peer &&
-	       (spot->peer->wish == PLACE_FORGOTTEN ||
-		(spot->peer->health == HEALTH_DEAD && spot->peer->wish != PLACE_PAUSED));
-}
-
 /* Its worker follows a generation that the store does not know (it was restored
  * from a backup): what it has there is as good as desired, until it is told anew. */
 static bool is_ahead(const struct spot *spot)
@@ -109,8 +104,9 @@ static bool is_ahead(const struct spot *spot)
 
 static bool is_stray(const struct spot *spot)
 {
-	return is_ahead(spot) && !spot->copy->desired && !spot->gone &&
-	       spot->copy->state != COPY_UNPINNED;
+	if (!is_ahead(spot) || spot->unexplained)
+		return false;
+	return !spot->copy->desired && !spot->gone && spot->copy->state != COPY_UNPINNED;
 }
 
 /* It is not desired, and its worker has found it on a node that answers. */
@@ -235,6 +231,8 @@ static void revive_survivors(struct step *s)
 	for (const struct demand *d = s->demands; any && d < s->demands + s->n_demands; d++) {
 		int32_t pinned = 0;
 
+		if (d->keeps_only) /* it picks survivors itself */
+			continue;
 		for (const struct spot *spot = s->spots; spot < end; spot++)
 			pinned += is_good(s, spot) && demand_allows(d, spot->peer);
 		for (struct spot *spot = s->spots;
@@ -272,6 +270,7 @@ static bool may_go(const struct step *s, const struct spot *spot)
 
 		if (!d->has_minimum && !fewer) /* the pre-unpin check would refuse (R11) */
 			return false;
+		ok |= d->keeps_only && spot->copy->state != COPY_PINNED;
 		all_ready &= ok;
 		if (demand_allows(d, peer)) {
 			counts = true;
@@ -288,6 +287,8 @@ static void give_up(struct step *s)
 	for (size_t i = 0; i < s->n_spots; i++) {
 		struct spot *spot = &s->spots[i];
 
+		if (spot->unexplained)
+			continue;
 		spot->gone =
 			!spot->wanted && (is_desired(spot) || is_stray(spot)) && may_go(s, spot);
 	}

@@ -10,6 +10,7 @@
  *    is none, nothing is kept: lost and not needed, or failed on a peer that is leaving.)
  *  - No copy is given up while any request has fewer than its minimum, even on a peer
  *    that this request does not allow (rule R11), unless drain.h allows it.
+ *  - No copy is given up that no record explains (rule R17; unexplained.h).
  *  - Shown its own result, it writes nothing and forgets nothing (design rule R9).
  *  - Two planners shown the same view decide alike but for the generation number.
  *
@@ -43,6 +44,7 @@ struct wanted_request {
 };
 
 struct reconcile_view { /* everything a decision may depend on */
+	struct slice cid;
 	int64_t now_us;
 	uint64_t seed;
 	/* All of this CID in any order, ended ones included: an unpin is only
@@ -58,6 +60,7 @@ struct reconcile_view { /* everything a decision may depend on */
 	uint64_t usual_size;        /* bytes; of copies whose size is not known: see reserve.h */
 	int64_t pending_until; /* us; a replaced request is looked at again by then; 0 = none */
 	bool restored;         /* restore mode is on */
+	uint64_t restored_at;  /* as in struct cid_records */
 	bool doubted; /* after a retry or a late report: is what is thought to be pinned there? */
 };
 

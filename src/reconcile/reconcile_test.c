@@ -30,6 +30,7 @@
 #include "base/attr.h"
 #include "base/buf.h"
 #include "base/clock.h"
+#include "model/lost_found.h"
 #include "reconcile/reconcile.h"
 
 #define NOW  (400 * US_PER_DAY)
@@ -99,9 +100,17 @@ static const struct situation requests[] = {
 	{ "the last one ended: all copies go", "2e", "1 2 3", "1P 2P", "-1 -2" },
 	{ "copies on their way go too", "2e", "1 2 3", "1Q 2N", "-1 -2" },
 	{ "on dead and removed peers too", "2e", "1x 2f", "1P 2P 3P", "-1 -2 -3" },
-	{ "no request and no end: somebody has to agree", "", "1 2", "1P 2P", "-1 -2 !2" },
+	{ "no request and no end: what is pinned stays", "", "1 2", "1P 2G", "-2" },
 	{ "more wanted by one that ended: an end explains it", "1 2e", "1 2", "1P 2P", "-2" },
 	{ "an end in another zone explains nothing", "1 2e:x", "1:a 2:b", "1P 2P", "-2 !1" },
+	{ "an entry gets no new copy", "1-3L", "1 2 3", "2P", "" },
+	{ "nor when its copy has failed", "1L", "1 2", "2Eu", "" },
+	{ "nor when its node is drained", "1L", "1 2d", "2P", "" },
+	{ "an entry lets a drained copy go if it has another", "1-2L", "1 2d", "1P 2P", "-2" },
+	{ "an entry keeps a copy on a dead node", "1-2L", "1 2x", "1P 2PL", "" },
+	{ "an entry keeps its oldest copy when a tenant leaves", "1L 3e", "1 2 3", "1P 2Po 3G",
+	  "-1 -3" },
+	{ "a tenant shares the copy of an entry", "1L 2", "1 2 3", "3P", "+1" },
 	{ "a request that comes back takes back what is not gone yet", "1", "1 2 3", "2P-", "+2" },
 };
 
@@ -203,7 +212,7 @@ static const struct situation mending[] = {
 	{ "an unpin nobody reports on is sent again", "1e", "1 2", "1N-o", ">1" },
 	{ "a refused unpin is sent again", "1e", "1 2", "1P-o", ">1" },
 	{ "a worker ahead of the store: written anew", "1", "1 2", "1P>", "=1" },
-	{ "a worker ahead that holds what nobody wants: given up", "", "1 2", "1P->", "-1 !1" },
+	{ "a worker ahead that holds what nobody wants: it stays", "", "1 2", "1P->", "" },
 	{ "a worker ahead that holds what is wanted: taken back", "1", "1 2 3", "3P->", "+3" },
 	{ "a worker ahead on a draining peer: not before others are pinned", "1", "1d 2", "1P-> 2G",
 	  "" },
@@ -283,6 +292,9 @@ static void parse_request(struct scene *s, const char **p, struct arena *mem)
 			s->requests[i].end = &s->ends[i];
 			s->requests[i].life = REQUEST_ENDED;
 			s->wanted[i].wanted = false;
+			break;
+		case 'L':
+			create->owner = SLICE_LIT(LOST_FOUND);
 			break;
 		case 'n':
 			create->created_at = NOW - US_PER_S / 2;

@@ -426,6 +426,21 @@ static void check_own_result(const struct reconcile_view *view,
 	assert_int_equal(second.missing, plan->missing);
 }
 
+/* If a pin lies behind the row of a stray, the inventory check finds it again. */
+static void forget_row(struct world *w, size_t i)
+{
+	struct copy *c = &w->rows[i].copy;
+	const uint64_t stamp = copy_version(c) > c->state_gen ? copy_version(c) : c->state_gen;
+
+	w->rows[i].there = c->state_gen > c->gen && w->nodes[i].kubo != 0 &&
+			   w->nodes[i].peer.wish != PLACE_FORGOTTEN;
+	if (w->rows[i].there)
+		*c = (struct copy){ .peer_no = c->peer_no,
+				    .stamp = stamp,
+				    .state = COPY_PINNED,
+				    .state_gen = stamp };
+}
+
 static size_t node_of(const struct world *w, uint32_t peer_no)
 {
 	size_t i = 0;
@@ -461,7 +476,7 @@ static struct reconcile_plan plan_once(struct world *w, struct arena *mem)
 		post(w, node, false, &w->rows[node].copy);
 	}
 	for (size_t i = 0; i < plan.n_forget; i++)
-		w->rows[node_of(w, plan.forget[i])].there = false;
+		forget_row(w, node_of(w, plan.forget[i]));
 	w->wake = plan.next_at;
 	return plan;
 }

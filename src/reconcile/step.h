@@ -12,6 +12,7 @@
 struct demand {
 	struct slice_list zones, tags, wished;
 	int32_t rf_min, rf_max; /* rf_max may be REPLICAS_EVERYWHERE */
+	bool keeps_only;        /* an entry of lost+found: no new copy is made for it */
 	size_t chosen;          /* peers picked for it */
 	size_t awaited;         /* "everywhere": peers that may soon qualify */
 	bool *picked;           /* one for each peer of the view */
@@ -30,6 +31,8 @@ struct spot {
 	bool wanted;                   /* the result: there shall be a copy here */
 	bool gone;                     /* its copy is given up in this step */
 	bool revived;                  /* its survivor is desired again in this step */
+	bool unexplained;              /* see unexplained.h */
+	bool found;                    /* and an entry is to keep it */
 	bool failing;                  /* for so long that others are better */
 };
 
@@ -116,6 +119,21 @@ static inline void look_again_in(struct step *s, int64_t us)
 static inline bool is_desired(const struct spot *spot)
 {
 	return spot->copy && spot->copy->desired && !spot->gone;
+}
+
+/* Its copy shall move away for good, by an operator's word. */
+static inline bool leaving(const struct spot *spot)
+{
+	return !spot->peer || spot->peer->wish == PLACE_DRAINING ||
+	       spot->peer->wish == PLACE_FORGOTTEN;
+}
+
+/* Its copies do not count (rule R14).  A pause suspends the grace. */
+static inline bool is_absent(const struct spot *spot)
+{
+	return spot->peer &&
+	       (spot->peer->wish == PLACE_FORGOTTEN ||
+		(spot->peer->health == HEALTH_DEAD && spot->peer->wish != PLACE_PAUSED));
 }
 
 /* There now, in the form wanted or recursively, and its peer answers. */

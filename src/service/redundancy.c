@@ -1,5 +1,7 @@
 #include "service/redundancy.h"
 
+#include "model/lost_found.h"
+
 #define SAMPLE_CIDS 2000
 
 const char *dependence_name(enum dependence why)
@@ -58,8 +60,10 @@ struct dependent dependent_of(const struct request *r, const struct cid_view *vi
 		}
 	}
 	d.is_last = has_own && !has_other;
-	if (d.pinned >= least &&
-	    (d.pinned >= d.eligible || (rf_max > 0 && d.pinned >= (unsigned)rf_max)))
+	if (request_is_entry(r))
+		d.why = has_own && d.pinned == 0 ? DEPENDS_WAITING : DEPENDS_NOT;
+	else if (d.pinned >= least &&
+		 (d.pinned >= d.eligible || (rf_max > 0 && d.pinned >= (unsigned)rf_max)))
 		d.why = DEPENDS_NOT;
 	else if (d.eligible < least)
 		d.why = DEPENDS_TOO_FEW_NODES;
@@ -72,7 +76,7 @@ bool has_single_copy(const struct request *r, const struct cid_view *view, struc
 {
 	uint32_t holder = 0;
 
-	if (r->life != REQUEST_LIVE || r->revision->rf_max != 1)
+	if (r->life != REQUEST_LIVE || r->revision->rf_max != 1 || request_is_entry(r))
 		return false;
 	for (size_t i = 0; i < view->n_copies; i++) {
 		if (view->copies[i].desired && holder > 0)

@@ -6,6 +6,7 @@
  */
 #include "store/change.h"
 
+#include "model/lost_found.h"
 #include "store/usage_writes.h"
 
 bool change_decide(struct changing *c, struct target *t, struct err *err)
@@ -263,7 +264,7 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 	d->target->row = NULL;
 	if (live && d->is.n_requests == 1 && c->store->remembers)
 		d->target->row = memcpy(arena_new_of(mem, struct owner_pin), &is, sizeof(is));
-	if (!d->target->carried_over)
+	if (!d->target->carried_over && !request_is_entry(r))
 		note_status(c, was, live ? &is : NULL);
 	if (live || (was && !how->anew))
 		derive_pin_writes(how, was, was_tags, live ? &is : NULL);

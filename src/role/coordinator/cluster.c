@@ -4,9 +4,9 @@
 #include "base/log.h"
 #include "base/loopback.h"
 #include "model/version.h"
-#include "planning/restore_hold.h"
 #include "planning/wanted.h"
 #include "reconcile/drain.h"
+#include "reconcile/unexplained.h"
 #include "role/coordinator/cluster_ops.h"
 #include "role/coordinator/peer_cache.h"
 #include "service/adoption.h"
@@ -62,10 +62,9 @@ static bool update_holds(struct coordinator *c, const struct peer_report *report
 	*epoch = holds.epoch;
 	if (report->checked_epoch == holds.epoch &&
 	    !holds_node_is_checked(&holds, report->peer_no) &&
-	    !recovery_note_check(&docs, holds.epoch, report->peer_no, report->has_strays, err))
+	    !recovery_note_check(&docs, holds.epoch, report->peer_no, err))
 		return false;
-	return report->other_clock == 0 ||
-	       !holds_reason(&holds, WORK_EXPIRY, clock_wall_us(c->clock)) ||
+	return report->other_clock == 0 || !holds_doubt_clock(&holds, clock_wall_us(c->clock)) ||
 	       recovery_compare_clock(&docs, report->other_clock, "a worker on another machine",
 				      err);
 }
@@ -457,8 +456,7 @@ static bool may_narrow(const struct last_look *l, const struct cid_view *view, u
 		if (c->peer_no == l->peer_no)
 			return c->desired && c->mode == PIN_DIRECT && c->gen == gen &&
 			       (!in_backup || (copy_is_narrowing(c) && gen > l->holds.epoch)) &&
-			       l->holds.restored_at == 0 &&
-			       !holds_node_is_spared(&l->holds, l->peer_no);
+			       l->holds.restored_at == 0;
 	}
 	return false;
 }
@@ -471,6 +469,19 @@ static bool is_confirmed(const struct unpin_check *check, const struct copy *cop
 		    check->confirmed[i].gen == copy->gen)
 			return true;
 	return false;
+}
+
+/* Rules R13 and R17: without a row, or with one that no order of this store explains, the copy stays. */
+static bool lacks_order(const struct last_look *l, struct slice cid, const struct copy *own,
+			const struct wanted_request *requests, size_t n)
+{
+	const struct cid_records records = { .cid = cid,
+					     .requests = requests,
+					     .n_requests = n,
+					     .restored_at =
+						     holds_doubted_before(&l->holds, l->now_us) };
+
+	return !own || copy_is_unexplained(own, &records);
 }
 
 static bool check_unpin(const struct last_look *l, const struct cid_view *view,
@@ -507,7 +518,7 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 		if (is_confirmed(check, c))
 			confirmed[n_confirmed++] = *c;
 	}
-	if (restore_holds_copy(&l->holds, l->peer_no, own))
+	if (l->holds.restored_at > 0 || lacks_order(l, view->cid, own, requests, n))
 		return true;
 	if (copies_suffice(l, requests, n, confirmed, n_confirmed)) {
 		check->verdict = UNPIN_REMOVE;

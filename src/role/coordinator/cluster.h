@@ -45,7 +45,7 @@ struct peer_report { /* the worker's half of a peer's row */
 	/* Not stored in the row: */
 	uint64_t
 		checked_epoch; /* in which all the node's pins became known to the store; 0: none */
-	bool has_strays;       /* at that check */
+	bool has_strays;       /* at that check; for servers of earlier releases */
 	struct slice newest_cid; /* of the newest request that was assigned since the last report */
 	int64_t newest_asked_at;
 	int64_t other_clock; /* the time on the worker's machine if that is another one, or 0 */
@@ -135,8 +135,8 @@ struct unpin_check {
 };
 
 /* The pre-unpin check of `n` copies on one peer, answered from durable state (rules R9 and R11).
- * A copy is kept if it is desired again, or if a restore holds it back (planning/restore_hold.h),
- * or if its migration is not finished.  Otherwise
+ * A copy is kept if it is desired again, or in restore mode, or if no record explains it
+ * (reconcile/unexplained.h), or if its migration is not finished.  Otherwise
  * every live request needs its minimum number of other
  * copies that are desired, pinned, on a peer that is up, and confirmed.  Witnesses are allocated
  * in `mem`. */

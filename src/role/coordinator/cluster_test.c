@@ -89,10 +89,21 @@ static bool asked_for_there(void *ctx, struct cid_view *view, size_t n, struct a
 	return true;
 }
 
+static bool order_removal(void *ctx, const struct cid_view *view, int64_t now_us UNUSED,
+			  struct arena *mem, struct cid_change *out, struct err *err UNUSED)
+{
+	struct copy *copy = arena_new_of(mem, struct copy);
+
+	*copy = (struct copy){ .peer_no = *(const uint32_t *)ctx, .gen = view->next };
+	*out = (struct cid_change){ .desired = copy, .n_desired = 1 };
+	return true;
+}
+
 static void what_is_wanted_elsewhere_is_kept(void **state UNUSED)
 {
 	struct slice cid = SLICE_LIT("\x01\x55\x00\x01o");
 	struct peer_row peer = { .report_version = 1, .last_seen = TEST_START_US };
+	void *ctx = &peer.peer_no;
 	CLEANUP(test_store_close) struct test_store s;
 	CLEANUP(peer_watch_free) struct peer_watch *watch = NULL;
 	CLEANUP(cluster_free) struct cluster *cluster = NULL;
@@ -107,6 +118,9 @@ static void what_is_wanted_elsewhere_is_kept(void **state UNUSED)
 	peer.wish_version = 1;
 	peer.zone = SLICE_LIT("eu");
 	assert_true(store_peer_wish(s.store, &peer, &err));
+	assert_true(cluster_check_unpins(cluster, peer.peer_no, &check, 1, s.mem, &err));
+	assert_int_equal(check.verdict, UNPIN_KEEP); /* nothing has ordered its removal */
+	assert_true(store_change(s.store, &cid, &ctx, 1, order_removal, s.mem, &err));
 	assert_true(cluster_check_unpins(cluster, peer.peer_no, &check, 1, s.mem, &err));
 	assert_int_equal(check.verdict, UNPIN_REMOVE);
 	cluster_look_elsewhere(cluster, asked_for_there, &peer.peer_no);

@@ -1,5 +1,6 @@
 #include "service/billing/accounts.h"
 
+#include "model/lost_found.h"
 #include "service/billing/usage.h"
 #include "service/keys.h"
 #include "store/upgrade_state.h"
@@ -184,7 +185,7 @@ bool account_is_exempt(const struct account *account, struct slice owner,
 {
 	if (account->exempt != EXEMPT_BY_DEFAULT)
 		return account->exempt == EXEMPT_YES;
-	return slice_eq_str(owner, KEYS_ADMIN) && ledger->n == 0;
+	return owner_is_lost_found(owner) || (slice_eq_str(owner, KEYS_ADMIN) && ledger->n == 0);
 }
 
 struct new_grace {

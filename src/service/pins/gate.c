@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "model/lost_found.h"
 #include "service/pins/pin_ask.h"
 
 enum guard { /* in the order in which they are applied */
@@ -32,9 +33,17 @@ static bool refuse(struct gate_verdict *out, enum pins_outcome outcome, const ch
 	return true;
 }
 
-static bool check_enabled(struct gate *gate, const struct gate_request *request UNUSED,
+static bool makes_request(const struct gate_request *request)
+{
+	return request->operation == GATE_CREATE || request->operation == GATE_REPLACE;
+}
+
+static bool check_enabled(struct gate *gate, const struct gate_request *request,
 			  struct gate_verdict *out, struct err *err UNUSED)
 {
+	if (owner_is_lost_found(gate->call->owner) && makes_request(request))
+		return refuse(out, PINS_DISABLED,
+			      "the owner " LOST_FOUND " takes no new pins; choose another owner");
 	return !gate->owner->disabled ||
 	       refuse(out, PINS_DISABLED, "this owner is disabled and cannot change pins");
 }
@@ -66,11 +75,6 @@ static bool check_deny_list(struct gate *gate, const struct gate_request *reques
 	return !deny || refuse(out, PINS_DENIED,
 			       arena_printf(gate->mem, "this content is on the deny list%s%.*s",
 					    deny->reason.len ? ": " : "", SLICE_FMT(deny->reason)));
-}
-
-static bool makes_request(const struct gate_request *request)
-{
-	return request->operation == GATE_CREATE || request->operation == GATE_REPLACE;
 }
 
 bool gate_settings(const struct gate *gate, const struct gate_request *request,
