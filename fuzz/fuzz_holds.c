@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (!holds_decode(body, mem, &holds, &err))
 		return 0;
 	holds_see_time(&holds, INT64_C(1800000000000000), holds.max_gap_us);
-	holds_see_check(&holds, (uint32_t)size, false, mem);
+	holds_see_check(&holds, (uint32_t)size, mem);
 	holds_encode(&holds, again);
 	assert(holds_decode(again, mem, &same, &err));
 	assert(same.epoch == holds.epoch && slice_eq(same.checked, holds.checked));

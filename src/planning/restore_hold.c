@@ -2,14 +2,6 @@
 
 #include "planning/guard.h"
 
-bool restore_holds_copy(const struct holds *holds, uint32_t peer_no, const struct copy *stored)
-{
-	if (holds->restored_at > 0)
-		return true;
-	return holds_node_is_spared(holds, peer_no) &&
-	       (!stored || (!stored->desired && stored->gen < holds->epoch));
-}
-
 static const struct copy *planned(const struct reconcile_plan *plan, uint32_t peer_no)
 {
 	for (size_t i = 0; i < plan->n_desired; i++)
@@ -43,12 +35,11 @@ size_t restore_hold_back(const struct holds *holds, const struct copy *copies, s
 	size_t n = 0;
 
 	*peers = NULL;
-	if (holds->epoch == 0)
+	if (holds->restored_at == 0)
 		return 0;
 	held = *peers = arena_new_array(mem, uint32_t, n_copies);
 	for (size_t i = 0; i < n_copies; i++)
-		if (is_leaving(&copies[i], plan) &&
-		    restore_holds_copy(holds, copies[i].peer_no, &copies[i]))
+		if (is_leaving(&copies[i], plan))
 			held[n++] = copies[i].peer_no;
 	if (n == 0)
 		return 0;

@@ -2,16 +2,12 @@
  * restore_hold.h -- which copies stay pinned because the store was restored (rule R13).  Pure.
  *
  * In restore mode every copy stays, even after a new removal: a request that the store has lost may
- * want the same CID.  Afterwards a spared node keeps its strays, and the copies whose removal was
- * ordered before the restore.
+ * want the same CID.
  */
 #pragma once
 
 #include "reconcile/reconcile.h"
 #include "service/holds.h"
-
-/* Whether a peer's copy must stay.  `stored` is NULL if the store has no row for it. */
-bool restore_holds_copy(const struct holds *holds, uint32_t peer_no, const struct copy *stored);
 
 /* Takes the removals that must wait out of `plan`, which was made for `copies`.  Returns the number
  * of peers that keep a copy for that reason, and their numbers in *peers, which has room for

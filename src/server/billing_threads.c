@@ -61,9 +61,9 @@ static bool step_gauges(struct billing_threads *b, int64_t *wait_us, struct err 
 static bool step_expiries(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
 	bool queued = false, more = false;
-	enum hold hold;
+	bool hold;
 	bool ok =
-		recovery_hold(&b->role.docs, WORK_EXPIRY, &hold, err) &&
+		recovery_doubts_clock(&b->role.docs, &hold, err) &&
 		(hold || (expiry_notices_step(&b->role.docs, b->expiring_us, &queued, &more, err) &&
 			  missed_notices_step(&b->role.docs, b->id, &b->stopping, &queued, err)));
 
@@ -76,10 +76,10 @@ static bool step_expiries(struct billing_threads *b, int64_t *wait_us, struct er
 /* With a wrong clock the courier would take the queued messages for expired. */
 static bool step_courier(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
-	enum hold hold;
+	bool hold;
 
 	*wait_us = b->courier.poll_us;
-	return recovery_hold(&b->role.docs, WORK_EXPIRY, &hold, err) &&
+	return recovery_doubts_clock(&b->role.docs, &hold, err) &&
 	       (hold || courier_step(&b->courier, wait_us, err));
 }
 

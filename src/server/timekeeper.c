@@ -16,7 +16,7 @@
 struct timekeeper {
 	struct timekeeper_options options;
 	struct role_thread *thread;
-	struct holds holds;              /* after the last step, without its sets */
+	struct holds holds;              /* after the last step, without its bitmap */
 	bool clock_held, billing_paused; /* as last logged */
 	int64_t advise_at;               /* mono */
 	_Atomic int64_t expiry_seen_at, backup_at;
@@ -24,9 +24,7 @@ struct timekeeper {
 
 static void log_changes(struct timekeeper *k, int64_t now_us)
 {
-	const struct holds clock_only = { .seen_at = k->holds.seen_at,
-					  .max_gap_us = k->holds.max_gap_us };
-	const bool clock_held = holds_reason(&clock_only, WORK_RETENTION, now_us);
+	const bool clock_held = holds_need_clock_confirmed(&k->holds, now_us);
 	char seen[TIME_TEXT_MAX];
 
 	time_text_ms(k->holds.seen_at, seen);
@@ -39,7 +37,6 @@ static void log_changes(struct timekeeper *k, int64_t now_us)
 		log_info("the clock is trusted again");
 	if (k->holds.billing_paused && !k->billing_paused)
 		log_warn("the store was restored, so billing is paused until you run `pinfold "
-			 "billing "
 			 "resume`");
 	k->clock_held = clock_held;
 	k->billing_paused = k->holds.billing_paused;
@@ -94,11 +91,11 @@ static bool step(void *keeper, int64_t until_us UNUSED, int64_t *due_us, struct 
 	*due_us = clock_mono_us(o->docs.clock) + STEP_US;
 	if (!recovery_step(&o->docs, o->max_gap_us, mem, &k->holds, err))
 		return false;
-	k->holds.checked = k->holds.listed = k->holds.released = (struct slice){ 0 };
+	k->holds.checked = (struct slice){ 0 };
 	publish(k, clock_wall_us(o->docs.clock));
 	log_single_copies(k);
 	if (o->cluster)
-		return !holds_reason(&k->holds, WORK_EXPIRY, clock_wall_us(o->docs.clock)) ||
+		return !holds_doubt_clock(&k->holds, clock_wall_us(o->docs.clock)) ||
 		       (cluster_store_time(o->cluster, &time, err) &&
 			recovery_compare_clock(&o->docs, time, "the database", err));
 	if (!backup_last_time(o->docs.store, &time, err))
@@ -147,7 +144,7 @@ int64_t timekeeper_lag(void *keeper, int64_t now_us)
 	const struct holds holds = { .expiry_seen_at = k->expiry_seen_at,
 				     .max_gap_us = k->options.max_gap_us };
 
-	return holds_reason(&holds, WORK_EXPIRY, now_us) && now_us < holds.expiry_seen_at
+	return holds_doubt_clock(&holds, now_us) && now_us < holds.expiry_seen_at
 		       ? holds.expiry_seen_at - now_us
 		       : 0;
 }

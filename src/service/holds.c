@@ -19,21 +19,45 @@ static bool is_doubtful(const struct holds *h, int64_t seen_at, int64_t now_us)
 	return seen_at > 0 && h->max_gap_us > 0 && llabs(now_us - seen_at) > holds_tolerance_us(h);
 }
 
+bool holds_doubt_clock(const struct holds *h, int64_t now_us)
+{
+	return is_doubtful(h, h->expiry_seen_at, now_us);
+}
+
+bool holds_need_clock_confirmed(const struct holds *h, int64_t now_us)
+{
+	return is_doubtful(h, h->seen_at, now_us);
+}
+
 enum hold holds_reason(const struct holds *h, enum held_work work, int64_t now_us)
 {
 	assert(work < WORK_KINDS);
-	if (work == WORK_EXPIRY) /* in restore mode a request may end, but its copies stay */
-		return is_doubtful(h, h->expiry_seen_at, now_us) ? HELD_BY_CLOCK : NOT_HELD;
+	if (work == WORK_EXPIRY && holds_doubt_clock(h, now_us))
+		return HELD_BY_CLOCK;
 	if (work == WORK_BILLING ? h->billing_paused : h->restored_at > 0)
 		return HELD_BY_RESTORE;
-	return work != WORK_UNPIN && is_doubtful(h, h->seen_at, now_us) ? HELD_BY_CLOCK : NOT_HELD;
+	if (work == WORK_UNPIN || work == WORK_EXPIRY)
+		return NOT_HELD;
+	return holds_need_clock_confirmed(h, now_us) ? HELD_BY_CLOCK : NOT_HELD;
 }
 
 int64_t holds_expiry_time(const struct holds *h, int64_t now_us)
 {
-	return holds_reason(h, WORK_EXPIRY, now_us) && h->expiry_seen_at < now_us
-		       ? h->expiry_seen_at
-		       : now_us;
+	if (h->restored_at > 0)
+		return 0;
+	return holds_doubt_clock(h, now_us) && h->expiry_seen_at < now_us ? h->expiry_seen_at
+									  : now_us;
+}
+
+/* A restore by a clock that was ahead must not put the orders that follow it in doubt. */
+uint64_t holds_doubted_before(const struct holds *h, int64_t now_us)
+{
+	return (int64_t)h->epoch <= now_us ? h->epoch : 0;
+}
+
+bool holds_release_entries(const struct holds *h)
+{
+	return h->epoch > 0 && h->released == h->epoch && h->restored_at == 0;
 }
 
 const char *held_work_name(enum held_work work)
@@ -70,16 +94,6 @@ bool holds_node_is_checked(const struct holds *h, uint32_t peer_no)
 	return h->epoch == 0 || set_has(h->checked, peer_no);
 }
 
-bool holds_node_is_listed(const struct holds *h, uint32_t peer_no)
-{
-	return h->epoch == 0 || set_has(h->listed, peer_no);
-}
-
-bool holds_node_is_spared(const struct holds *h, uint32_t peer_no)
-{
-	return h->epoch > 0 && !set_has(h->released, peer_no);
-}
-
 /* ---- changes ---- */
 
 void holds_see_mark(struct holds *h, int64_t restored_at)
@@ -89,7 +103,7 @@ void holds_see_mark(struct holds *h, int64_t restored_at)
 		return;
 	h->epoch = (uint64_t)restored_at;
 	h->billing_paused = true;
-	h->checked = h->listed = h->released = (struct slice){ 0 };
+	h->checked = (struct slice){ 0 };
 }
 
 static bool advance(const struct holds *h, int64_t *seen_at, int64_t now_us)
@@ -113,33 +127,16 @@ bool holds_see_time(struct holds *h, int64_t now_us, int64_t max_gap_us)
 
 bool holds_see_other_clock(struct holds *h, int64_t now_us, int64_t other_us)
 {
-	if (!holds_reason(h, WORK_EXPIRY, now_us) || other_us <= now_us - CLOCKS_AGREE_US ||
+	if (!holds_doubt_clock(h, now_us) || other_us <= now_us - CLOCKS_AGREE_US ||
 	    other_us >= now_us + CLOCKS_AGREE_US)
 		return false;
 	h->expiry_seen_at = now_us;
 	return true;
 }
 
-bool holds_see_check(struct holds *h, uint32_t peer_no, bool has_strays, struct arena *mem)
+bool holds_see_check(struct holds *h, uint32_t peer_no, struct arena *mem)
 {
-	if (h->epoch == 0 || !set_add(&h->checked, peer_no, mem))
-		return false;
-	if (!has_strays)
-		set_add(&h->listed, peer_no, mem);
-	if (!has_strays && h->restored_at == 0)
-		set_add(&h->released, peer_no, mem);
-	return true;
-}
-
-bool holds_see_listing(struct holds *h, const struct holds *then, struct arena *mem)
-{
-	bool changed = false;
-
-	for (uint32_t peer_no = 0; h->epoch == then->epoch && peer_no / 8 < then->checked.len;
-	     peer_no++)
-		if (set_has(then->checked, peer_no))
-			changed |= set_add(&h->listed, peer_no, mem);
-	return changed;
+	return h->epoch > 0 && set_add(&h->checked, peer_no, mem);
 }
 
 /* ---- the stored document ---- */
@@ -166,20 +163,20 @@ bool holds_decode(const json_t *body, struct arena *mem, struct holds *out, stru
 {
 	struct holds h = { .billing_paused =
 				   json_is_true(json_object_get(body, "billing_paused")) };
-	int64_t epoch, cleaned;
+	int64_t epoch, cleaned, released;
 
 	if (!read_time(body, "epoch", &epoch) || !read_time(body, "cleaned", &cleaned) ||
 	    !read_time(body, "seen_at", &h.seen_at) ||
 	    !read_time(body, "expiry_seen_at", &h.expiry_seen_at) ||
 	    !read_time(body, "max_gap", &h.max_gap_us) ||
-	    !read_set(body, "checked", mem, &h.checked) ||
-	    !read_set(body, "listed", mem, &h.listed) ||
-	    !read_set(body, "released", mem, &h.released))
+	    !read_time(body, "released_epoch", &released) ||
+	    !read_set(body, "checked", mem, &h.checked))
 		return err_set(
 			err, ERR_CORRUPT,
 			"the store's record of restores and of the last trusted time is damaged");
 	h.epoch = (uint64_t)epoch;
 	h.cleaned = (uint64_t)cleaned;
+	h.released = (uint64_t)released;
 	*out = h;
 	return true;
 }
@@ -188,12 +185,14 @@ void holds_encode(const struct holds *h, json_t *body)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
+	/* Without these two sets, a server of an earlier release spares the strays of every node. */
+	json_object_del(body, "listed");
+	json_object_del(body, "released");
 	json_object_update_new(
 		body,
-		json_pack("{sI sI sb ss ss ss sI sI sI}", "epoch", (json_int_t)h->epoch, "cleaned",
-			  (json_int_t)h->cleaned, "billing_paused", h->billing_paused, "checked",
-			  hex_text(h->checked, mem), "listed", hex_text(h->listed, mem), "released",
-			  hex_text(h->released, mem), "seen_at", (json_int_t)h->seen_at,
-			  "expiry_seen_at", (json_int_t)h->expiry_seen_at, "max_gap",
-			  (json_int_t)h->max_gap_us));
+		json_pack("{sI sI sI sb ss sI sI sI}", "epoch", (json_int_t)h->epoch, "cleaned",
+			  (json_int_t)h->cleaned, "released_epoch", (json_int_t)h->released,
+			  "billing_paused", h->billing_paused, "checked", hex_text(h->checked, mem),
+			  "seen_at", (json_int_t)h->seen_at, "expiry_seen_at",
+			  (json_int_t)h->expiry_seen_at, "max_gap", (json_int_t)h->max_gap_us));
 }

@@ -20,10 +20,9 @@ struct holds {
 	uint64_t epoch;      /* changes with each restore; 0: there was none */
 	uint64_t cleaned;    /* the last epoch whose restored sessions were deleted */
 	bool billing_paused;
-	/* Sets of peer numbers, as bitmaps, for this epoch.  A node is checked once all its pins are
-	 * known to the store, listed once an operator was shown those that no request explains, and
-	 * released once these may be unpinned. */
-	struct slice checked, listed, released;
+	uint64_t released; /* the last epoch whose listed entries of lost+found are to go */
+	/* The peers whose pins have all become known to the store in this epoch, as a bitmap. */
+	struct slice checked;
 	/* The last trusted time; 0: none yet.  An independent clock advances only the second. */
 	int64_t seen_at, expiry_seen_at;
 	int64_t max_gap_us; /* how far a clock may be from that time; 0: any distance */
@@ -31,7 +30,7 @@ struct holds {
 
 enum held_work {
 	WORK_UNPIN,
-	WORK_EXPIRY,    /* also webhooks, whose queue and signatures go by the clock */
+	WORK_EXPIRY,
 	WORK_RETENTION, /* deleting old records of any kind */
 	WORK_BILLING,   /* invoices, debt stages and removal for debt */
 	WORK_KINDS
@@ -45,8 +44,14 @@ enum hold holds_reason(const struct holds *h, enum held_work work, int64_t now_u
 /* How far from a trusted time a clock comes into doubt, if max_gap_us is set. */
 int64_t holds_tolerance_us(const struct holds *h);
 
+/* Whether nothing confirms this time of day.  Webhooks and follows, which go by the clock, then wait. */
+bool holds_doubt_clock(const struct holds *h, int64_t now_us);
+
+/* Whether an operator has yet to confirm it, as retention and billing require. */
+bool holds_need_clock_confirmed(const struct holds *h, int64_t now_us);
+
 /* The time by which pins may expire: `now_us`, but not later than the last trusted time if the
- * clock is in doubt. */
+ * clock is in doubt.  In restore mode it is 0, because any pin may have been renewed. */
 int64_t holds_expiry_time(const struct holds *h, int64_t now_us);
 
 /* "unpin", "expiry", "retention" or "billing". */
@@ -55,11 +60,12 @@ const char *held_work_name(enum held_work work);
 /* Whether the pins of a node are known to the store.  True if the store was never restored. */
 bool holds_node_is_checked(const struct holds *h, uint32_t peer_no);
 
-/* Whether a release would cover a node.  True if the store was never restored. */
-bool holds_node_is_listed(const struct holds *h, uint32_t peer_no);
+/* The time before which an order to remove a copy may have been outdated by a pin that a restore has
+ * lost; 0: there is none. */
+uint64_t holds_doubted_before(const struct holds *h, int64_t now_us);
 
-/* Whether a node's strays must stay although restore mode is over. */
-bool holds_node_is_spared(const struct holds *h, uint32_t peer_no);
+/* Whether the entries of lost+found that were listed after the last restore are to be removed. */
+bool holds_release_entries(const struct holds *h);
 
 /* ---- changes; those that return bool say whether anything changed ---- */
 
@@ -72,16 +78,12 @@ bool holds_see_time(struct holds *h, int64_t now_us, int64_t max_gap_us);
 /* Trusts `now_us` for expiry if a clock that is independent of ours shows about the same. */
 bool holds_see_other_clock(struct holds *h, int64_t now_us, int64_t other_us);
 
-/* Notes a node's complete inventory check.  A node without strays needs no listing, and after
- * restore mode no release. */
-bool holds_see_check(struct holds *h, uint32_t peer_no, bool has_strays, struct arena *mem);
-
-/* Notes that the strays of the nodes that were checked in `then` have been listed. */
-bool holds_see_listing(struct holds *h, const struct holds *then, struct arena *mem);
+/* Notes a node's complete inventory check. */
+bool holds_see_check(struct holds *h, uint32_t peer_no, struct arena *mem);
 
 /* ---- the stored document; `restored_at` is not part of it ---- */
 
-/* `body` NULL is the state of a new store.  The sets are in `mem`. */
+/* `body` NULL is the state of a new store.  The bitmap is in `mem`. */
 bool holds_decode(const json_t *body, struct arena *mem, struct holds *out,
 		  struct err *err) MUST_CHECK;
 void holds_encode(const struct holds *h, json_t *body);

@@ -74,30 +74,44 @@ static void billing_stays_paused_after_restore_mode(void **state UNUSED)
 	struct holds h = running();
 
 	holds_see_mark(&h, T0 + 1);
-	expect(&h, T0, "R-RR");
+	expect(&h, T0, "RRRR");
+	expect(&h, T0 + YEAR, "RCRR");
+	assert_int_equal(holds_expiry_time(&h, T0), 0);
+	assert_false(holds_doubt_clock(&h, T0));
 	holds_see_mark(&h, 0);
 	expect(&h, T0, "---R");
 	assert_int_equal(h.epoch, T0 + 1);
 }
 
-static void nodes_are_spared_until_they_are_checked_and_released(void **state UNUSED)
+static void a_check_and_a_release_count_for_one_restore(void **state UNUSED)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct holds h = running();
 
-	assert_true(holds_node_is_checked(&h, 9) && !holds_node_is_spared(&h, 9));
-	assert_false(holds_see_check(&h, 9, true, mem));
+	assert_true(holds_node_is_checked(&h, 9) && !holds_release_entries(&h));
+	assert_false(holds_see_check(&h, 9, mem));
 	holds_see_mark(&h, T0);
-	assert_true(holds_see_check(&h, 9, false, mem));
-	assert_false(holds_see_check(&h, 9, false, mem));
-	assert_true(holds_node_is_checked(&h, 9) && holds_node_is_spared(&h, 9));
+	assert_true(holds_see_check(&h, 9, mem));
+	assert_false(holds_see_check(&h, 9, mem));
+	assert_true(holds_node_is_checked(&h, 9));
 	assert_false(holds_node_is_checked(&h, 8) || holds_node_is_checked(&h, 900));
 
+	h.released = h.epoch;
+	assert_false(holds_release_entries(&h));
 	holds_see_mark(&h, 0);
-	assert_true(holds_see_check(&h, 900, false, mem) && holds_see_check(&h, 8, true, mem));
-	assert_true(!holds_node_is_spared(&h, 900) && holds_node_is_spared(&h, 8));
+	assert_true(holds_release_entries(&h));
 	holds_see_mark(&h, T0 + 1);
-	assert_false(holds_node_is_checked(&h, 900));
+	holds_see_mark(&h, 0);
+	assert_false(holds_node_is_checked(&h, 9) || holds_release_entries(&h));
+}
+
+static void a_restore_in_the_future_puts_no_order_in_doubt(void **state UNUSED)
+{
+	struct holds h = running();
+
+	holds_see_mark(&h, T0 + YEAR);
+	assert_int_equal(holds_doubted_before(&h, T0), 0);
+	assert_int_equal(holds_doubted_before(&h, T0 + YEAR), T0 + YEAR);
 }
 
 static void any_state_is_read_back(void **state UNUSED)
@@ -113,21 +127,20 @@ static void any_state_is_read_back(void **state UNUSED)
 		holds_see_mark(&h, (int64_t)rand_below(&rand.base, T0));
 		holds_see_mark(&h, 0);
 		for (uint64_t n = rand_below(&rand.base, 20); n > 0; n--)
-			holds_see_check(&h, (uint32_t)rand_below(&rand.base, 100),
-					rand_below(&rand.base, 2), mem);
+			holds_see_check(&h, (uint32_t)rand_below(&rand.base, 100), mem);
+		h.released = rand_below(&rand.base, 2) * h.epoch;
 		holds_encode(&h, body);
 		assert_true(holds_decode(body, mem, &read, &err));
 		assert_true(read.epoch == h.epoch && read.billing_paused && read.seen_at == T0 &&
 			    read.expiry_seen_at == T0 && read.max_gap_us == WEEK);
-		assert_true(slice_eq(read.checked, h.checked) &&
-			    slice_eq(read.released, h.released));
+		assert_true(slice_eq(read.checked, h.checked) && read.released == h.released);
 	}
 }
 
 static void a_damaged_document_is_an_error(void **state UNUSED)
 {
 	static const char *const bodies[] = { "{\"epoch\":-1}", "{\"seen_at\":\"1\"}",
-					      "{\"checked\":\"0\"}", "{\"released\":7}" };
+					      "{\"checked\":\"0\"}", "{\"released_epoch\":\"7\"}" };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
 	for (size_t i = 0; i < ARRAY_LEN(bodies); i++) {
@@ -147,7 +160,8 @@ int main(void)
 		cmocka_unit_test(a_wrong_clock_is_not_remembered),
 		cmocka_unit_test(an_independent_clock_confirms_only_expiry),
 		cmocka_unit_test(billing_stays_paused_after_restore_mode),
-		cmocka_unit_test(nodes_are_spared_until_they_are_checked_and_released),
+		cmocka_unit_test(a_check_and_a_release_count_for_one_restore),
+		cmocka_unit_test(a_restore_in_the_future_puts_no_order_in_doubt),
 		cmocka_unit_test(any_state_is_read_back),
 		cmocka_unit_test(a_damaged_document_is_an_error),
 	};

@@ -34,6 +34,17 @@ bool recovery_hold(const struct documents *docs, enum held_work work, enum hold 
 	return true;
 }
 
+bool recovery_doubts_clock(const struct documents *docs, bool *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct holds holds;
+
+	if (!recovery_read(docs, mem, &holds, err))
+		return false;
+	*out = holds_doubt_clock(&holds, clock_wall_us(docs->clock));
+	return true;
+}
+
 /* ---- changes ---- */
 
 struct change {
@@ -41,8 +52,7 @@ struct change {
 	int64_t now_us, other_us, max_gap_us;
 	uint64_t epoch;
 	uint32_t peer_no;
-	bool has_strays;
-	const struct holds *then;
+	bool release, bills;
 
 	struct holds holds; /* as stored afterwards */
 	bool changed;
@@ -98,42 +108,29 @@ bool recovery_mark_restored(const struct documents *docs, uint64_t known_epoch, 
 	return restored_mark(docs->store, now > last ? now : last + 1, err);
 }
 
-static bool note_listing(struct change *c)
+static bool prepare_end(struct change *c)
 {
-	return holds_see_listing(&c->holds, c->then, c->mem);
+	if (c->holds.restored_at == 0)
+		return false;
+	c->holds.released = c->release ? c->holds.epoch : 0;
+	return true;
 }
 
-bool recovery_note_listing(const struct documents *docs, const struct holds *then, struct err *err)
+bool recovery_prepare_end(const struct documents *docs, bool release, struct err *err)
 {
-	return slice_eq(then->listed, then->checked) ||
-	       change(docs, (struct change){ note_listing, .then = then }, err);
-}
-
-static bool release_listed(struct change *c)
-{
-	bool changed = !slice_eq(c->holds.released, c->holds.listed);
-
-	c->holds.released = c->holds.listed;
-	return changed;
-}
-
-bool recovery_release_nodes(const struct documents *docs, struct err *err)
-{
-	return change(docs, (struct change){ release_listed }, err);
+	return change(docs, (struct change){ .apply = prepare_end, .release = release }, err);
 }
 
 static bool note_check(struct change *c)
 {
-	return c->holds.epoch == c->epoch &&
-	       holds_see_check(&c->holds, c->peer_no, c->has_strays, c->mem);
+	return c->holds.epoch == c->epoch && holds_see_check(&c->holds, c->peer_no, c->mem);
 }
 
 bool recovery_note_check(const struct documents *docs, uint64_t epoch, uint32_t peer_no,
-			 bool has_strays, struct err *err)
+			 struct err *err)
 {
 	return change(docs,
-		      (struct change){ note_check, .epoch = epoch, .peer_no = peer_no,
-				       .has_strays = has_strays },
+		      (struct change){ .apply = note_check, .epoch = epoch, .peer_no = peer_no },
 		      err);
 }
 
@@ -185,7 +182,7 @@ bool recovery_compare_clock(const struct documents *docs, int64_t other_us, cons
 
 	if (!change_in(docs, &c, mem, err))
 		return false;
-	if (c.changed && !holds_reason(&c.holds, WORK_EXPIRY, c.now_us))
+	if (c.changed && !holds_doubt_clock(&c.holds, c.now_us))
 		log_info("expiry resumes, because the clock of %s confirms the time", source);
 	return true;
 }
@@ -216,9 +213,11 @@ static bool see_time(struct change *c)
 	return holds_see_time(&c->holds, c->now_us, c->max_gap_us) || first;
 }
 
-static bool discard_credential(const struct documents *docs, enum document_kind kind,
-			       const struct document *row, void *ctx UNUSED, struct err *err)
+/* Discards credentials, and notes whether the store bills anybody. */
+static bool review_restored(const struct documents *docs, enum document_kind kind,
+			    const struct document *row, void *bills, struct err *err)
 {
+	*(bool *)bills |= kind == DOCUMENT_PRICE || kind == DOCUMENT_INVOICE;
 	return document_schema(kind)->backup != DOC_BACKUP_DISCARD ||
 	       store_swap_row(docs->store, TABLE_DOCUMENTS, row, NULL, &(bool){ false }, err);
 }
@@ -226,6 +225,8 @@ static bool discard_credential(const struct documents *docs, enum document_kind 
 static bool note_cleaned(struct change *c)
 {
 	c->holds.cleaned = c->epoch;
+	if (!c->bills && c->holds.epoch == c->epoch)
+		c->holds.billing_paused = false;
 	return true;
 }
 
@@ -239,7 +240,7 @@ bool recovery_step(const struct documents *docs, int64_t max_gap_us, struct aren
 		return false;
 	if (c.holds.cleaned != c.holds.epoch) {
 		c = (struct change){ note_cleaned, .epoch = c.holds.epoch };
-		if (!documents_each(docs, discard_credential, NULL, err) ||
+		if (!documents_each(docs, review_restored, &c.bills, err) ||
 		    !change_in(docs, &c, mem, err))
 			return false;
 	}

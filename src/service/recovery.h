@@ -18,20 +18,20 @@ bool recovery_read(const struct documents *docs, struct arena *mem, struct holds
 bool recovery_hold(const struct documents *docs, enum held_work work, enum hold *out,
 		   struct err *err) MUST_CHECK;
 
+/* holds_doubt_clock() of the current state and time. */
+bool recovery_doubts_clock(const struct documents *docs, bool *out, struct err *err) MUST_CHECK;
+
 /* Turns restore mode on, with an epoch above the store's and above `known_epoch`. */
 bool recovery_mark_restored(const struct documents *docs, uint64_t known_epoch,
 			    struct err *err) MUST_CHECK;
 
-/* Notes that an operator was shown the held-back copies.  `then` was read before the list. */
-bool recovery_note_listing(const struct documents *docs, const struct holds *then,
-			   struct err *err) MUST_CHECK;
-
-/* Releases the nodes that have been listed.  It must precede restored_clear(). */
-bool recovery_release_nodes(const struct documents *docs, struct err *err) MUST_CHECK;
+/* Prepares the end of restore mode, and does nothing outside it.  With `release`, the entries of
+ * lost+found that were listed are to go.  It must precede restored_clear(). */
+bool recovery_prepare_end(const struct documents *docs, bool release, struct err *err) MUST_CHECK;
 
 /* Notes the complete inventory check of a node, unless `epoch` is over. */
 bool recovery_note_check(const struct documents *docs, uint64_t epoch, uint32_t peer_no,
-			 bool has_strays, struct err *err) MUST_CHECK;
+			 struct err *err) MUST_CHECK;
 
 /* Pauses billing as a restore does, for a ledger that came from a backup. */
 bool recovery_pause_billing(const struct documents *docs, struct err *err) MUST_CHECK;
@@ -49,6 +49,6 @@ bool recovery_compare_clock(const struct documents *docs, int64_t other_us, cons
 			    struct err *err) MUST_CHECK;
 
 /* The periodic part: advances the trusted time, and after a restore deletes the documents that must
- * not come back.  *out is the result of the previous step, zero at first, and is updated. */
+ * not come back, and lets billing go on if the store bills nobody.  *out is the result of the previous step, zero at first, and is updated. */
 bool recovery_step(const struct documents *docs, int64_t max_gap_us, struct arena *mem,
 		   struct holds *out, struct err *err) MUST_CHECK;

@@ -88,7 +88,7 @@ static void the_mark_of_an_earlier_release_pauses_billing_beyond_the_release(voi
 
 	assert_true(restored_mark(f->docs.store, T0, &f->err));
 	assert_int_equal(hold(f, WORK_BILLING), HELD_BY_RESTORE);
-	assert_true(recovery_release_nodes(&f->docs, &f->err));
+	assert_true(recovery_prepare_end(&f->docs, true, &f->err));
 	assert_true(restored_clear(f->docs.store, &f->err));
 	assert_int_equal(hold(f, WORK_UNPIN), NOT_HELD);
 	assert_int_equal(hold(f, WORK_BILLING), HELD_BY_RESTORE);
@@ -99,17 +99,38 @@ static void a_check_counts_only_for_its_epoch(void **state)
 	struct fixture *f = *state;
 
 	assert_true(recovery_mark_restored(&f->docs, 0, &f->err));
-	assert_true(recovery_note_check(&f->docs, T0 - 1, 1, true, &f->err));
-	assert_true(recovery_note_check(&f->docs, T0, 2, true, &f->err));
-	assert_true(recovery_note_listing(&f->docs, step(f), &f->err));
-	assert_true(recovery_note_check(&f->docs, T0, 3, true, &f->err));
-	assert_true(recovery_note_check(&f->docs, T0, 4, false, &f->err));
-	assert_true(recovery_release_nodes(&f->docs, &f->err));
-	assert_true(restored_clear(f->docs.store, &f->err));
-	assert_true(holds_node_is_spared(step(f), 1));
-	assert_false(holds_node_is_spared(step(f), 2));
-	assert_true(holds_node_is_spared(step(f), 3)); /* its strays were not listed */
-	assert_false(holds_node_is_spared(step(f), 4));
+	assert_true(recovery_note_check(&f->docs, T0 - 1, 1, &f->err));
+	assert_true(recovery_note_check(&f->docs, T0, 2, &f->err));
+	assert_false(holds_node_is_checked(step(f), 1));
+	assert_true(holds_node_is_checked(step(f), 2));
+}
+
+static void only_the_order_that_ends_restore_mode_decides_on_the_entries(void **state)
+{
+	struct fixture *f = *state;
+
+	for (int release = 0; release < 2; release++) {
+		assert_true(recovery_mark_restored(&f->docs, 0, &f->err));
+		assert_true(
+			recovery_prepare_end(&f->docs, !release, &f->err)); /* it failed later */
+		assert_true(recovery_prepare_end(&f->docs, release, &f->err));
+		assert_true(restored_clear(f->docs.store, &f->err));
+		assert_true(recovery_prepare_end(&f->docs, !release, &f->err));
+		assert_int_equal(holds_release_entries(step(f)), release);
+	}
+}
+
+static void billing_is_paused_only_if_a_price_exists(void **state)
+{
+	const struct doc_name price = { DOCUMENT_PRICE, SLICE_LIT("all"), SLICE_LIT("default") };
+	CLEANUP(json_decref) json_t *body = json_object();
+	struct fixture *f = *state;
+
+	assert_true(recovery_mark_restored(&f->docs, 0, &f->err));
+	assert_false(step(f)->billing_paused);
+	assert_true(documents_put(&f->docs, price, body, 0, &f->err));
+	assert_true(recovery_mark_restored(&f->docs, 0, &f->err));
+	assert_true(step(f)->billing_paused);
 }
 
 static bool exists(struct fixture *f, struct doc_name name)
@@ -162,6 +183,8 @@ int main(void)
 		TEST(each_restore_starts_an_epoch_whatever_the_clock_says),
 		TEST(the_mark_of_an_earlier_release_pauses_billing_beyond_the_release),
 		TEST(a_check_counts_only_for_its_epoch),
+		TEST(only_the_order_that_ends_restore_mode_decides_on_the_entries),
+		TEST(billing_is_paused_only_if_a_price_exists),
 		TEST(restored_sessions_are_deleted_once),
 		TEST(a_store_of_an_earlier_release_last_saw_the_time_of_its_last_report),
 	};

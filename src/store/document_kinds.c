@@ -145,10 +145,10 @@ static const struct document_field followed_name_fields[] = {
 static const struct document_field holds_fields[] = {
 	{ "epoch", "The value of the setting `restored` at the last restore, or 0." },
 	{ "cleaned", "The last epoch whose restored sessions and links were deleted." },
-	{ "billing_paused", "True from a restore until `pinfold billing resume`." },
+	{ "billing_paused", "True from the restore of a store that bills until it is resumed." },
 	{ "checked", "The peers whose inventory was checked in this epoch: a bitmap in hex, "
 		     "lowest number and lowest bit first." },
-	{ "released", "The peers whose strays may be unpinned, in the same form." },
+	{ "released_epoch", "The last epoch whose listed entries of `lost+found` were released." },
 	{ "seen_at", "The last trusted time." },
 	{ "expiry_seen_at", "The same for expiry, which an independent clock can confirm." },
 	{ "max_gap", "`clock.max_gap` in microseconds." },

@@ -160,15 +160,26 @@ static struct documents documents_of(const struct reconciler *r)
 	return (struct documents){ r->options.replan.store, r->options.replan.clock };
 }
 
+static bool order_sweep(struct reconciler *r, bool rebalance, bool force, struct err *err)
+{
+	if (is_shared(r))
+		return shared_orders_give(r->options.replan.store, rebalance, force, err);
+	return sweep_orders_give(r->orders, rebalance, force, err);
+}
+
 bool reconciler_order_sweep(struct reconciler *r, bool rebalance, bool force, struct err *err)
 {
 	const struct documents docs = documents_of(r);
 
-	if (force && !recovery_release_nodes(&docs, err))
-		return false;
-	if (is_shared(r))
-		return shared_orders_give(r->options.replan.store, rebalance, force, err);
-	return sweep_orders_give(r->orders, rebalance, force, err);
+	return (!force || recovery_prepare_end(&docs, true, err)) &&
+	       order_sweep(r, rebalance, force, err);
+}
+
+bool reconciler_resume(struct reconciler *r, struct err *err)
+{
+	const struct documents docs = documents_of(r);
+
+	return recovery_prepare_end(&docs, false, err) && order_sweep(r, false, true, err);
 }
 
 /* ---- reports ------------------------------------------------------------------ */

@@ -89,6 +89,9 @@ void reconciler_note_copies(struct reconciler *r, struct slice cid,
 bool reconciler_order_sweep(struct reconciler *r, bool rebalance, bool force,
 			    struct err *err) MUST_CHECK;
 
+/* The same as a force, but the entries of lost+found that were listed in restore mode stay. */
+bool reconciler_resume(struct reconciler *r, struct err *err) MUST_CHECK;
+
 struct rebalance_preview {
 	uint64_t cids;  /* looked at */
 	uint64_t moves; /* copies that would be placed elsewhere */

@@ -272,11 +272,10 @@ bool follow_visit(const struct follow_visitor *visitor, struct follow_ref ref, i
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct visit v = { visitor, &visitor->docs, mem };
 	struct err later;
-	enum hold hold;
-	bool taken = false, ok;
+	bool hold, taken = false, ok;
 
 	*next_at = 0;
-	if (!recovery_hold(v.docs, WORK_EXPIRY, &hold, err) ||
+	if (!recovery_doubts_clock(v.docs, &hold, err) ||
 	    (!hold &&
 	     !schedule_take(v.docs, ref, visitor->lease_us, mem, &v.schedule, &taken, err)))
 		return false;

@@ -32,11 +32,11 @@ bool webhook_enqueue(const struct documents *docs, const json_t *endpoint, const
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const int64_t now_us = clock_wall_us(docs->clock), first = doc_int(endpoint, "first_hour");
 	const int64_t from_us = now_us > first * US_PER_H ? now_us : first * US_PER_H;
-	enum hold hold = NOT_HELD;
+	bool hold = false;
 	struct doc_name name;
 
 	/* While the clock is in doubt, only the first hour is certain to be read soon. */
-	if (from_us / US_PER_H > first + 2 && !recovery_hold(docs, WORK_EXPIRY, &hold, err))
+	if (from_us / US_PER_H > first + 2 && !recovery_doubts_clock(docs, &hold, err))
 		return false;
 	name = webhook_queue_name(endpoint, hold ? first : from_us / US_PER_H, mem);
 	name.key = slice_str(

@@ -147,7 +147,7 @@ static bool status_of(struct call *c, const struct follow *f, const struct follo
 
 	if (!recovery_read(DOCS(c), mem, &holds, err))
 		return false;
-	clock_held = holds_reason(&holds, WORK_EXPIRY, now_us);
+	clock_held = holds_doubt_clock(&holds, now_us);
 	status = follow_status_of(f, s->problem, clock_held,
 				  holds_reason(&holds, WORK_RETENTION, now_us));
 	*out = (struct status){ follow_status_name(status), s->error };

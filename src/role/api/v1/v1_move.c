@@ -53,12 +53,12 @@ bool v1_migration_source(struct call *c, struct err *err)
 	CLEANUP(json_doc_free)
 	struct json_doc *doc = read_body(c, fields, ARRAY_LEN(fields), &body);
 	struct move move;
-	enum hold hold;
+	bool hold;
 
 	if (!doc)
 		return true;
 	c->target = arena_printf(c->mem, "store %.*s", SLICE_FMT(body.source));
-	if (!recovery_hold(docs, WORK_EXPIRY, &hold, err))
+	if (!recovery_doubts_clock(docs, &hold, err))
 		return false;
 	if (hold)
 		return reply_error(c, API_CONFLICT,
