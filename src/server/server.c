@@ -438,11 +438,13 @@ static bool order_rebalance(void *ctx, bool dry_run, bool force, int64_t for_us,
 	return true;
 }
 
-static bool order_release(void *ctx, struct err *err)
+static bool order_sweep(void *ctx, enum sweep_order order, struct err *err)
 {
 	struct server *s = ctx;
 
-	if (!reconciler_order_sweep(s->reconciler, false, true, err))
+	if (order == SWEEP_RESUME
+		    ? !reconciler_resume(s->reconciler, err)
+		    : !reconciler_order_sweep(s->reconciler, false, order == SWEEP_RELEASE, err))
 		return false;
 	role_thread_knock(s->reconciler_thread);
 	return true;
@@ -581,7 +583,7 @@ static void make_api(struct server *s)
 			    .rebalance = order_rebalance,
 			    .refresh_gauges = refresh_gauges,
 			    .shortage = tell_shortage,
-			    .release = order_release,
+			    .sweep = order_sweep,
 			    .members = membership_view }
 	};
 	nodes_offer(s, &api);

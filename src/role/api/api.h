@@ -35,6 +35,12 @@
 #include "store/roster.h"
 #include "tracing/tracer.h"
 
+enum sweep_order {
+	SWEEP_PLAIN,
+	SWEEP_RESUME,  /* without the guard; it ends restore mode */
+	SWEEP_RELEASE, /* likewise, and the entries of lost+found that were listed in it go */
+};
+
 struct api_orders { /* of operators, to roles in this process; any thread, short */
 	void *ctx;
 	/* Moves copies to where a fresh placement would put them; with `dry_run` only
@@ -51,8 +57,8 @@ struct api_orders { /* of operators, to roles in this process; any thread, short
 						struct arena *mem);
 	/* False while copies held back before the start may be missing from both.  NULL: likewise. */
 	bool (*held_back_complete)(void *ctx);
-	/* Orders a sweep without the guard and without rebalancing.  NULL: likewise. */
-	bool (*release)(void *ctx, struct err *err);
+	/* Orders a sweep without rebalancing.  NULL: likewise. */
+	bool (*sweep)(void *ctx, enum sweep_order order, struct err *err);
 	/* Copies that no peer qualifies for, and up to `max` of their CIDs.  NULL: likewise. */
 	struct unplaced_seen (*unplaced)(void *ctx, size_t max, struct arena *mem);
 	/* Updates the cluster_pin_* gauges.  NULL: likewise. */

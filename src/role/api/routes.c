@@ -69,6 +69,7 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/v1/drift/held-back", ACTION_CLUSTER_READ, false, v1_list_held_back },
 	{ METHOD_POST, "/v1/drift/release", ACTION_CLUSTER_WRITE, false, v1_release_held_back,
 	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/resume", ACTION_CLUSTER_WRITE, false, v1_resume, REPEAT_SAME },
 	{ METHOD_GET, "/v1/buckets", ACTION_CLUSTER_READ, false, v1_buckets },
 	{ METHOD_GET, "/v1/slo", ACTION_CLUSTER_READ, false, v1_slo },
 	{ METHOD_POST, "/v1/store/backup", ACTION_STORE_READ, false, v1_store_backup, REPEAT_SAME },

@@ -2,6 +2,7 @@
 #include "role/api/pin_json.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_peer_find.h"
+#include "role/api/v1/v1_recovery.h"
 
 #define DRIFT_LOOK  100000 /* copies of one peer that are counted */
 #define DRIFT_PIECE 1000
@@ -103,10 +104,10 @@ static void look_unplaced(struct call *c, struct drift *total, size_t max, struc
 
 static bool look_all(struct call *c, struct drift *total, struct err *err)
 {
-	const struct api_orders *o = &c->api->options.orders;
 	struct json_writer w = reply_writer(c), list = json_writer(&total->copies);
 	size_t n, limit = (size_t)total->left;
 	struct peer_row *peers;
+	struct holds holds;
 
 	if (!store_peers(c->api->options.store, c->mem, &peers, &n, err))
 		return false;
@@ -123,8 +124,9 @@ static bool look_all(struct call *c, struct drift *total, struct err *err)
 	look_unplaced(c, total, limit, &w);
 	json_key_u64(&w, "missing", total->missing);
 	json_key_u64(&w, "surplus", total->surplus);
-	if (o->held_back)
-		json_key_u64(&w, "held_back", o->held_back(o->ctx));
+	if (!v1_read_holds(c, &holds, err) || !v1_write_held_back(c, &w, &holds, err))
+		return false;
+	json_key_time_if(&w, "restored", holds.restored_at);
 	json_key_bool(&w, "complete", total->complete);
 	json_key(&w, "copies");
 	json_raw(&w, buf_slice(&total->copies));

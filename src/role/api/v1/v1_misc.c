@@ -99,9 +99,9 @@ bool v1_status(struct call *c, struct err *err)
 		write_servers(c, &w);
 		write_sweep(o, &w);
 		v1_write_holds(c, &w, &holds);
-		v1_write_outstanding(&w, &holds, holds_node_is_listed, peers, n);
-		if (o->held_back)
-			json_key_u64(&w, "held_back", o->held_back(o->ctx));
+		v1_write_outstanding(&w, &holds, peers, n);
+		if (!v1_write_held_back(c, &w, &holds, err))
+			return false;
 	}
 	v1_write_unreached(c, &w, peers, n);
 	json_end_object(&w);

@@ -1,6 +1,7 @@
 /* /v1/owners: what owners are given by default and may have; /v1/usage. */
 #include "content/published.h"
 #include "model/duration.h"
+#include "model/lost_found.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_billing.h"
 #include "role/api/v1/v1_peer_find.h"
@@ -219,6 +220,16 @@ static void log_change(struct call *c, const json_t *body)
 	free(change);
 }
 
+/* A sweep gives the owner's time to live to the entries that exist. */
+static bool apply_to_entries(struct call *c, const json_t *changes, struct err *err)
+{
+	const struct api_orders *o = &c->api->options.orders;
+
+	if (!owner_is_lost_found(c->params[0]) || !json_object_get(changes, "ttl"))
+		return true;
+	return !o->sweep || o->sweep(o->ctx, SWEEP_PLAIN, err);
+}
+
 bool v1_patch_owner(struct call *c, struct err *err)
 {
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
@@ -256,7 +267,8 @@ bool v1_patch_owner(struct call *c, struct err *err)
 	    !published_set_owner(c->api->published, c->params[0], json_is_true(gateway), err))
 		return false;
 	log_change(c, json_root(doc));
-	if (!pins_owner(pins, c->params[0], c->mem, &shown, err))
+	if (!apply_to_entries(c, json_root(doc), err) ||
+	    !pins_owner(pins, c->params[0], c->mem, &shown, err))
 		return false;
 	reply_when_durable(c, store_mark(c->api->options.store));
 	return reply_owner(c, shown, true, err);

@@ -32,11 +32,11 @@ void v1_write_holds(struct call *c, struct json_writer *w, const struct holds *h
 		json_end_object(w);
 	}
 	json_end_array(w);
+	json_key_bool(w, "clock_in_doubt", holds_need_clock_confirmed(holds, now));
 	json_key_time_if(w, "last_trusted_time", holds->seen_at);
 }
 
 size_t v1_write_outstanding(struct json_writer *w, const struct holds *holds,
-			    bool (*is_done)(const struct holds *, uint32_t peer_no),
 			    const struct peer_row *peers, size_t n)
 {
 	size_t outstanding = 0;
@@ -44,7 +44,8 @@ size_t v1_write_outstanding(struct json_writer *w, const struct holds *holds,
 	json_key(w, "outstanding");
 	json_begin_array(w);
 	for (size_t i = 0; i < n; i++) {
-		if (peers[i].wish == PEER_FORGOTTEN || is_done(holds, peers[i].peer_no))
+		if (peers[i].wish == PEER_FORGOTTEN ||
+		    holds_node_is_checked(holds, peers[i].peer_no))
 			continue;
 		outstanding++;
 		json_begin_object(w);
@@ -83,7 +84,8 @@ bool v1_confirm_clock(struct call *c, struct err *err)
 			c, API_CONFLICT,
 			arena_printf(c->mem,
 				     "The server's clock shows %s, which differs from yours. "
-				     "Correct it, or add --force if it is right.",
+				     "Correct it, or run `pinfold clock confirm --force` if it is "
+				     "right.",
 				     shown));
 	if (!recovery_confirm_time(DOCS(c), err))
 		return false;

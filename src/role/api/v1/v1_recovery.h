@@ -7,11 +7,13 @@
 /* recovery_read() into the call's arena. */
 bool v1_read_holds(struct call *c, struct holds *out, struct err *err) MUST_CHECK;
 
-/* Writes "waiting" and "last_trusted_time". */
+/* Writes "waiting", "clock_in_doubt" and "last_trusted_time". */
 void v1_write_holds(struct call *c, struct json_writer *w, const struct holds *holds);
 
-/* Writes "outstanding": the peers for which a step after the restore is not done.  Returns their
- * number. */
+/* Writes "outstanding": the peers that were not checked since the restore.  Returns their number. */
 size_t v1_write_outstanding(struct json_writer *w, const struct holds *holds,
-			    bool (*is_done)(const struct holds *, uint32_t peer_no),
 			    const struct peer_row *peers, size_t n);
+
+/* Writes "lost_found", and "held_back", which includes those entries in restore mode. */
+bool v1_write_held_back(struct call *c, struct json_writer *w, const struct holds *holds,
+			struct err *err) MUST_CHECK;

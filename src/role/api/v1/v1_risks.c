@@ -1,6 +1,7 @@
 /* What puts content at risk: pins that depend on one node, and checks of a pin's blocks. */
 #include <inttypes.h>
 
+#include "model/lost_found.h"
 #include "role/api/pin_reply.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_peer_find.h"
@@ -77,6 +78,9 @@ static const char *reason_of(struct call *c, const struct dependent *d)
 {
 	const int32_t rf_min = d->request->revision->rf_min;
 
+	if (request_is_entry(d->request))
+		return "an entry of " LOST_FOUND
+		       " is never copied; pin its CID for another owner, or remove it";
 	if (d->why == DEPENDS_TOO_FEW_NODES && d->eligible == 0)
 		return "no other node may hold it";
 	if (d->why == DEPENDS_TOO_FEW_NODES && !d->failing)
