@@ -836,11 +836,19 @@ const struct command commands[] = {
 		       { "peer", "PEER", "With --foreign, list only this node." },
 		       { "held-back", NULL,
 			 "List the surplus copies that were kept because too many would have been "
-			 "unpinned at once, or because the store was restored." },
+			 "unpinned at once. In restore mode, also list the entries of lost+found." },
 		       { "adopt", NULL, "With --held-back and --owner, create a pin for each listed "
-		                        "CID." },
-		       { "release", NULL, "Unpin the surplus copies that `drift --held-back` "
-		                          "lists. No other copy is moved." } } },
+		                        "CID, in place of its entry." },
+		       { "release", NULL, "Unpin the held-back copies, and end restore mode. That "
+		                          "also removes the entries that were listed in it." } } },
+	{ "resume", "", "Show everything that waits for an operator, and end the wait.",
+	  "Covers restore mode, a clock in doubt, held-back copies and paused billing. It says "
+	  "what will happen and asks first. The entries of lost+found stay.",
+	  cmd_resume, TO_SERVER,
+	  .options = { { "yes", NULL, "Do not ask." },
+		       { "last-serial", "N", "The last invoice serial number that was issued before the restore." },
+		       { "force", NULL, "Resume billing although a payment provider is gone." },
+		       { "skip-months", NULL, "Do not invoice the months that have ended since the backup." } } },
 	{ "rebalance", "", "Move copies to even out the nodes.", NULL, cmd_rebalance, TO_SERVER,
 	  .options = { { "dry-run", NULL, "Only count the copies that would move." },
 		       { "force", NULL, "Ignore the safety limit on how many copies may be "

@@ -15,6 +15,7 @@ const struct help_section help_sections[] = {
 		{ "status", "Show health and usage" },
 		{ "peer", "Kubo nodes, also spelled `node`" },
 		{ "drift" }, { "rebalance" },
+		{ "resume", "Go on after a restore or a clock jump" },
 		{ "slo", "Show the service level objectives" },
 		{ "buckets", "Show how evenly CIDs are spread" },
 		{ "throttle", "Rate limits on groups of CIDs" } } },

@@ -49,6 +49,7 @@ cli = declare_dependency(
     'cmd/cmd_pin_care.c',
     'cmd/peer_dependents.c',
     'cmd/cmd_recovery.c',
+    'cmd/cmd_resume.c',
     'cmd/cmd_schema.c',
     'cmd/cmd_slo.c',
     'cmd/cmd_status.c',

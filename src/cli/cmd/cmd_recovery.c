@@ -10,6 +10,7 @@
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
+#include "model/lost_found.h"
 #include "model/pin_settings.h"
 #include "model/time_text.h"
 #include "json/json_reader.h"
@@ -43,29 +44,38 @@ void print_waiting(struct arena *mem, const json_t *status)
 {
 	const char *clock = work_waiting_for(mem, status, "clock");
 	const char *nodes = outstanding_nodes(mem, status);
+	const json_int_t entries = json_integer_value(json_object_get(status, "lost_found"));
 
 	if (json_object_get(status, "restored"))
-		printf("\nThe store was restored from a backup at %s. No copy is unpinned and no "
-		       "old "
-		       "record is deleted. Review `pinfold drift --held-back`, then run `pinfold "
-		       "drift "
-		       "--release`.\n",
+		printf("\nThe store was restored from a backup at %s. No copy is unpinned, no pin "
+		       "expires and no old record is deleted until you run `pinfold resume`.\n",
 		       member(mem, status, "restored", "?"));
 	if (*nodes)
-		printf("\nThese nodes have not been checked and listed by `pinfold drift "
-		       "--held-back` since the restore: %s\n",
+		printf("\nThe pins of these nodes have not been checked since the restore: %s\n",
 		       nodes);
 	if (strstr(work_waiting_for(mem, status, "restore"), "billing"))
 		puts("\nBilling is paused since the restore: no invoice is issued or sent, and no "
-		     "debt "
-		     "is collected. Run `pinfold invoice reconcile`, and then `pinfold billing "
-		     "resume`.");
+		     "debt is collected until you run `pinfold resume`.");
 	if (*clock)
 		printf("\nThe server's clock is far from %s, the last time that the store saw. "
-		       "This "
-		       "work waits: %s. Correct the clock or, if it is right, run `pinfold clock "
-		       "confirm`.\n",
+		       "This work waits: %s. Correct the clock or, if it is right, run `pinfold "
+		       "resume`.\n",
 		       member(mem, status, "last_trusted_time", "?"), clock);
+	if (entries > 0)
+		printf("\nThe nodes hold %lld CID%s that the store had no record of. List them "
+		       "with "
+		       "`pinfold pin ls --owner " LOST_FOUND
+		       "`; they stay until you remove them.\n",
+		       (long long)entries, entries == 1 ? "" : "s");
+}
+
+json_int_t held_back_beside_entries(const json_t *status)
+{
+	const json_int_t all = json_integer_value(json_object_get(status, "held_back"));
+
+	if (!json_object_get(status, "restored"))
+		return all;
+	return all - json_integer_value(json_object_get(status, "lost_found"));
 }
 
 bool warn_of_outstanding(struct arena *mem, const json_t *reply, const char *consequence)
@@ -75,8 +85,7 @@ bool warn_of_outstanding(struct arena *mem, const json_t *reply, const char *con
 	if (*nodes)
 		(void)fprintf(stderr,
 			      "warning: These nodes are outstanding: they have not been checked "
-			      "and listed since "
-			      "the restore, so %s: %s\n",
+			      "since the restore, so %s: %s\n",
 			      consequence, nodes);
 	return *nodes;
 }
@@ -85,8 +94,10 @@ bool warn_of_outstanding(struct arena *mem, const json_t *reply, const char *con
 
 struct adoption {
 	struct client *client;
-	json_t *batch; /* the lines that were sent last */
-	uint64_t sent, adopted, refused;
+	json_t *batch;    /* the lines that were sent last */
+	json_t *entries;  /* for each of them, the id of its entry or null */
+	struct buf moved; /* the lines that remove the entries of adopted CIDs */
+	uint64_t sent, adopted, refused, left;
 	struct progress progress;
 };
 
@@ -97,6 +108,10 @@ static void take_result(void *ctx, const json_t *result)
 	const size_t line = (size_t)json_integer_value(json_object_get(result, "line"));
 
 	if (json_integer_value(json_object_get(result, "status")) / 100 == 2) {
+		const char *entry = json_string_value(json_array_get(a->entries, line - 1));
+
+		if (entry)
+			buf_printf(&a->moved, "{\"id\":\"%s\"}\n", entry);
 		a->adopted++;
 		return;
 	}
@@ -109,6 +124,28 @@ static void take_result(void *ctx, const json_t *result)
 			     mem));
 }
 
+static void take_removal(void *ctx, const json_t *result)
+{
+	const json_int_t status = json_integer_value(json_object_get(result, "status"));
+
+	((struct adoption *)ctx)->left += status / 100 != 2 && status != 404;
+}
+
+static enum exit_code remove_moved(struct adoption *a)
+{
+	const char *owner = a->client->owner;
+	enum exit_code code;
+
+	if (a->moved.len == 0)
+		return EXIT_DONE;
+	a->client->owner = LOST_FOUND;
+	code = client_post_lines(a->client, "/v1/bulk/delete", buf_slice(&a->moved), take_removal,
+				 a);
+	a->client->owner = owner;
+	buf_free(&a->moved);
+	return code;
+}
+
 /* Asks for as many replicas as there are copies, so that none of them is surplus.  The gateway is off,
  * because the pins that the store has lost may have opted out of it. */
 static enum exit_code adopt_page(struct adoption *a, const json_t *copies)
@@ -117,10 +154,12 @@ static enum exit_code adopt_page(struct adoption *a, const json_t *copies)
 	const json_t *previous = NULL;
 
 	json_array_clear(a->batch);
+	json_array_clear(a->entries);
 	for (size_t i = 0; i < json_array_size(copies); i++) {
 		json_t *cid = json_object_get(json_array_get(copies, i), "cid");
 		json_int_t n =
 			json_integer_value(json_object_get(json_array_get(copies, i), "replicas"));
+		json_t *entry = json_object_get(json_array_get(copies, i), "entry");
 		json_t *line;
 		char *text;
 
@@ -130,6 +169,10 @@ static enum exit_code adopt_page(struct adoption *a, const json_t *copies)
 		line = json_pack("{sO s[s] s{ss} s{si sI}}", "cid", cid, "tags", "adopted", "meta",
 				 PIN_META_GATEWAY, "off", "replicas", "min", 1, "max",
 				 n > 0 ? n : 1);
+		if (entry)
+			json_object_set(line, "mode",
+					json_object_get(json_array_get(copies, i), "mode"));
+		json_array_append(a->entries, entry ? entry : json_null());
 		text = json_dumps(line, JSON_COMPACT);
 		buf_printf(&body, "%s\n", text);
 		free(text);
@@ -143,9 +186,9 @@ static enum exit_code adopt_page(struct adoption *a, const json_t *copies)
 
 enum exit_code adopt_held_back(struct client *client)
 {
-	CLEANUP(json) json_t *batch = json_array(), *summary = NULL;
+	CLEANUP(json) json_t *batch = json_array(), *entries = json_array(), *summary = NULL;
 	struct arena *mem = client->in->mem;
-	struct adoption a = { client, batch };
+	struct adoption a = { .client = client, .batch = batch, .entries = entries };
 	enum exit_code code = EXIT_DONE;
 	const char *query = "";
 
@@ -159,11 +202,19 @@ enum exit_code adopt_held_back(struct client *client)
 				   NULL, &page);
 		if (!code)
 			code = adopt_page(&a, json_object_get(page, "copies"));
+		if (!code)
+			code = remove_moved(&a);
 		progress_show(&a.progress, a.adopted, a.refused, -1);
 		next = member(mem, page, "next", NULL);
 		query = next ? arena_printf(mem, "&cursor=%s", client_escape(client, next)) : NULL;
 	}
 	progress_clear(&a.progress);
+	buf_free(&a.moved);
+	if (a.left > 0)
+		(void)fprintf(stderr,
+			      "warning: %" PRIu64
+			      " adopted entries could not be removed from " LOST_FOUND ".\n",
+			      a.left);
 	summary = json_pack("{sI sI}", "adopted", (json_int_t)a.adopted, "refused",
 			    (json_int_t)a.refused);
 	if (client->json)
@@ -178,24 +229,17 @@ enum exit_code adopt_held_back(struct client *client)
 
 /* ---- billing and the clock ---- */
 
-static bool is_confirmed(const struct invocation *in)
+bool operator_agrees(const struct invocation *in, const char *question)
 {
 	char answer[16] = "";
 
 	if (is_given(in, "yes"))
 		return true;
 	(void)fflush(stdout);
-	(void)fputs(
-		"Invoices may have been paid since the backup. Record manual payments first, with "
-		"`pinfold invoice mark-paid NUMBER --owner OWNER`.\n",
-		stderr);
-	if (isatty(STDIN_FILENO)) {
-		(void)fputs("Resume billing now? [y/N] ", stderr);
-		if (fgets(answer, sizeof(answer), stdin) && (*answer == 'y' || *answer == 'Y'))
-			return true;
-	}
-	(void)fputs("Billing stays paused. To resume it, run this command with --yes.\n", stderr);
-	return false;
+	if (!isatty(STDIN_FILENO))
+		return false;
+	(void)fprintf(stderr, "%s [y/N] ", question);
+	return fgets(answer, sizeof(answer), stdin) && (*answer == 'y' || *answer == 'Y');
 }
 
 static bool warn_of_months(const struct invocation *in, const json_t *months)
@@ -215,7 +259,7 @@ static bool warn_of_months(const struct invocation *in, const json_t *months)
 	return *list;
 }
 
-enum exit_code cmd_billing_resume(struct invocation *in)
+static bool show_open(struct client *client, const json_t *open)
 {
 	static const struct column columns[] = {
 		{ "OWNER", "owner" },
@@ -226,11 +270,56 @@ enum exit_code cmd_billing_resume(struct invocation *in)
 		{ "DUE", "due" },
 		{ "PROVIDER", "provider" },
 	};
+	const json_t *invoices = json_object_get(open, "invoices");
+
+	print_rows(client, invoices, columns, ARRAY_LEN(columns));
+	if (json_array_size(invoices) == 0)
+		say_empty(client, "no open invoices");
+	if (!warn_of_months(client->in, json_object_get(open, "months")) &&
+	    json_array_size(invoices) == 0)
+		return false;
+	(void)fflush(stdout);
+	if (!is_given(client->in, "yes"))
+		(void)fputs("Invoices may have been paid since the backup. Record manual payments "
+			    "first, with `pinfold invoice mark-paid NUMBER --owner OWNER`.\n",
+			    stderr);
+	return true;
+}
+
+enum exit_code show_paused_billing(struct client *client)
+{
+	CLEANUP(json) json_t *open = NULL;
+	enum exit_code code = client_call(client, "GET", "/v1/billing/open-invoices", NULL, &open);
+
+	if (!code)
+		show_open(client, open);
+	return code;
+}
+
+enum exit_code resume_billing(struct client *client)
+{
+	struct invocation *in = client->in;
+	CLEANUP(json) json_t *reply = NULL;
+	CLEANUP(json)
+	json_t *body = json_pack("{sbsb}", "skip_months", is_given(in, "skip-months"), "force",
+				 is_given(in, "force"));
+	enum exit_code code = ask_build(
+		in, &(struct ask_member){ "last-serial", "last_serial", ASK_NUMBER }, 1, body);
+
+	if (!code)
+		code = client_call(client, "POST", "/v1/billing/resume", body, &reply);
+	if (!code)
+		(void)fprintf(stderr,
+			      "Billing has resumed. Debtors whose grace starts again: %s.\n",
+			      member(in->mem, reply, "debtors", "?"));
+	return code;
+}
+
+enum exit_code cmd_billing_resume(struct invocation *in)
+{
 	CLEANUP(client_close) struct client client = { 0 };
-	CLEANUP(json) json_t *open = NULL, *body = NULL, *reply = NULL;
-	bool confirmed = false;
+	CLEANUP(json) json_t *open = NULL;
 	enum exit_code code = client_open(in, &client);
-	const json_t *invoices;
 
 	if (!code)
 		code = client_call(&client, "GET", "/v1/billing/open-invoices", NULL, &open);
@@ -240,45 +329,36 @@ enum exit_code cmd_billing_resume(struct invocation *in)
 		(void)fputs("Billing is not paused by a restore.\n", stderr);
 		return EXIT_DONE;
 	}
-	invoices = json_object_get(open, "invoices");
-	print_rows(&client, invoices, columns, ARRAY_LEN(columns));
-	if (json_array_size(invoices) == 0)
-		say_empty(&client, "no open invoices");
-	if (!warn_of_months(in, json_object_get(open, "months")) && json_array_size(invoices) == 0)
-		confirmed = true;
-	if (!confirmed && !is_confirmed(in))
-		return EXIT_FAILED;
-	body = json_pack("{sbsb}", "skip_months", is_given(in, "skip-months"), "force",
-			 is_given(in, "force"));
-	code = ask_build(in, &(struct ask_member){ "last-serial", "last_serial", ASK_NUMBER }, 1,
-			 body);
-	if (code)
-		return code;
-	code = client_call(&client, "POST", "/v1/billing/resume", body, &reply);
-	if (!code)
-		(void)fprintf(stderr,
-			      "Billing has resumed. Debtors whose grace starts again: %s.\n",
-			      member(in->mem, reply, "debtors", "?"));
+	if (!show_open(&client, open) || operator_agrees(in, "Resume billing now?"))
+		return resume_billing(&client);
+	(void)fputs("Billing stays paused. To resume it, run this command with --yes.\n", stderr);
+	return EXIT_FAILED;
+}
+
+enum exit_code confirm_clock(struct client *client, bool compare)
+{
+	CLEANUP(json) json_t *body = json_object(), *reply = NULL;
+	char now[TIME_TEXT_MAX];
+	enum exit_code code;
+	struct clock clock;
+
+	clock_init_system(&clock);
+	time_text_ms(clock_wall_us(&clock), now);
+	if (compare)
+		json_object_set_new(body, "time", json_string(now));
+	code = client_call(client, "POST", "/v1/clock/confirm", body, &reply);
+	if (!code && client->json)
+		print_json(reply);
+	else if (!code)
+		printf("Confirmed that the time is %s.\n",
+		       member(client->in->mem, reply, "time", "?"));
 	return code;
 }
 
 enum exit_code cmd_clock_confirm(struct invocation *in)
 {
 	CLEANUP(client_close) struct client client = { 0 };
-	CLEANUP(json) json_t *body = json_object(), *reply = NULL;
 	enum exit_code code = client_open(in, &client);
-	char now[TIME_TEXT_MAX];
-	struct clock clock;
 
-	clock_init_system(&clock);
-	time_text_ms(clock_wall_us(&clock), now);
-	if (!is_given(in, "force"))
-		json_object_set_new(body, "time", json_string(now));
-	if (!code)
-		code = client_call(&client, "POST", "/v1/clock/confirm", body, &reply);
-	if (!code && client.json)
-		print_json(reply);
-	else if (!code)
-		printf("Confirmed that the time is %s.\n", member(in->mem, reply, "time", "?"));
-	return code;
+	return code ? code : confirm_clock(&client, !is_given(in, "force"));
 }

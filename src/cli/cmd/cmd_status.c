@@ -5,9 +5,10 @@
 #include "cli/cmd/peer_dependents.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
+#include "model/lost_found.h"
 
 #define LIMIT_MAX 1000 /* of a page, as the server has it */
-#define SPARED    "their strays stay until you run `pinfold drift --held-back` and release again"
+#define SPARED    "what is found there later stays in " LOST_FOUND
 
 static void print_usage(struct arena *mem, const json_t *usage)
 {
@@ -53,15 +54,14 @@ static void print_unreached(struct arena *mem, const json_t *nodes)
 		       text_cleaned(member(mem, node, "down_reason", "?"), mem));
 }
 
-static void print_held_back(struct arena *mem, const json_t *from)
+static void print_held_back(json_int_t n)
 {
-	if (json_integer_value(json_object_get(from, "held_back")) > 0)
-		printf("%s surplus copies are held back, because removing them exceeds the safety "
-		       "limit "
-		       "or the store was restored. List them with `pinfold drift --held-back`, and "
-		       "remove "
-		       "them with `pinfold drift --release`.\n",
-		       member(mem, from, "held_back", "?"));
+	if (n > 0)
+		printf("%lld surplus copies are held back, because removing them exceeds the "
+		       "safety "
+		       "limit or the store was restored. List them with `pinfold drift "
+		       "--held-back`, and remove them with `pinfold resume`.\n",
+		       (long long)n);
 }
 
 static void print_servers(struct arena *mem, const json_t *servers)
@@ -132,7 +132,7 @@ enum exit_code cmd_status(struct invocation *in)
 	print_servers(in->mem, json_object_get(status, "servers"));
 	print_down(in->mem, json_object_get(status, "down_peers"));
 	print_unreached(in->mem, json_object_get(status, "unreached_nodes"));
-	print_held_back(in->mem, status);
+	print_held_back(held_back_beside_entries(status));
 	print_risks(in->mem, risks);
 	print_usage(in->mem, usage);
 	return EXIT_DONE;
@@ -224,6 +224,7 @@ static enum exit_code list_held_back(struct client *client)
 		{ "!CID", "cid", COLUMN_TEXT },
 		{ ">NO", "peer_number", COLUMN_TEXT },
 		{ "~PEER", "peer", COLUMN_PEER },
+		{ "ENTRY", "entry", COLUMN_TEXT },
 	};
 	CLEANUP(json) json_t *first = NULL;
 	enum exit_code code =
@@ -240,6 +241,21 @@ static enum exit_code list_held_back(struct client *client)
 			   ARRAY_LEN(columns));
 }
 
+static void print_release(const json_t *reply)
+{
+	const long long removed = json_integer_value(json_object_get(reply, "entries_removed"));
+	const long long kept = json_integer_value(json_object_get(reply, "entries_kept"));
+
+	printf("Released %lld held-back copies",
+	       json_integer_value(json_object_get(reply, "released")) - removed);
+	if (removed > 0)
+		printf(" and %lld listed entries of " LOST_FOUND, removed);
+	puts(". `pinfold drift` shows their removal.");
+	if (kept > 0)
+		printf("%lld other %s in " LOST_FOUND ".\n", kept,
+		       kept == 1 ? "entry stays" : "entries stay");
+}
+
 static enum exit_code release_held_back(struct client *client)
 {
 	CLEANUP(json) json_t *reply = NULL;
@@ -251,8 +267,7 @@ static enum exit_code release_held_back(struct client *client)
 	if (!code && client->json)
 		print_json(reply);
 	else if (!code)
-		printf("Released %s held-back copies. `pinfold drift` shows their removal.\n",
-		       member(client->in->mem, reply, "released", "?"));
+		print_release(reply);
 	return code;
 }
 
@@ -304,7 +319,7 @@ enum exit_code cmd_drift(struct invocation *in)
 	printf("%s missing, %s surplus%s\n", member(in->mem, drift, "missing", "?"),
 	       member(in->mem, drift, "surplus", "?"),
 	       json_is_false(json_object_get(drift, "complete")) ? ", count incomplete" : "");
-	print_held_back(in->mem, drift);
+	print_held_back(held_back_beside_entries(drift));
 	print_rows(&client, json_object_get(drift, "copies"), columns, ARRAY_LEN(columns));
 	if (json_integer_value(json_object_get(drift, "unplaced")) > 0) {
 		printf("%s of them have no eligible peer. Find their owners with `pinfold pin ls "
