@@ -1,6 +1,7 @@
 /* check.c -- what must hold: while the world runs (removals) and at its end (everything). */
 #include <stdio.h>
 
+#include "model/lost_found.h"
 #include "planning/wanted.h"
 #include "role/worker/pin_name.h"
 #include "service/drains.h"
@@ -274,7 +275,9 @@ static int32_t most_copies(const struct truth *t)
 		const struct request *r = t->requests[i].request;
 		int32_t want = t->requests[i].wanted ? target(r, SIM_NODES) : 0;
 
-		if (want > most[zone_of(r)])
+		if (request_is_entry(r))
+			sum += want;
+		else if (want > most[zone_of(r)])
 			most[zone_of(r)] = want;
 	}
 	for (unsigned z = 0; z <= SIM_ZONES; z++)
@@ -328,6 +331,7 @@ static bool short_of_peers(const struct truth *t, const struct peers_seen *peers
 static void check_copies(struct sim *sim, const struct truth *t, unsigned c,
 			 const struct peers_seen *peers)
 {
+	const bool fetched = !sim->unfetchable[c] && !sim_is_only_kept(t);
 	int32_t desired = 0, most = most_copies(t);
 
 	for (size_t i = 0; i < t->view.n_copies; i++) {
@@ -337,20 +341,20 @@ static void check_copies(struct sim *sim, const struct truth *t, unsigned c,
 		if (!copy->desired || (node < SIM_NODES && sim->dead[node]))
 			continue;
 		desired++;
-		if (!sim->unfetchable[c] && copy_state(copy) != COPY_PINNED)
+		if (fetched && copy_state(copy) != COPY_PINNED)
 			sim_violated(sim, "cid %u on node %u: the store says %s", c, node,
 				     copy_state_name(copy_state(copy)));
-		if (node < SIM_NODES && peers->wish[node] == PEER_DRAINING &&
-		    !sim->unfetchable[c] && !may_stay(t, node, peers))
+		if (node < SIM_NODES && peers->wish[node] == PEER_DRAINING && fetched &&
+		    !may_stay(t, node, peers))
 			sim_violated(sim, "cid %u is to stay on node %u, which is drained", c,
 				     node);
 	}
 	for (size_t i = 0; i < t->n; i++)
-		if (t->requests[i].wanted)
+		if (t->requests[i].wanted && !request_is_entry(t->requests[i].request))
 			check_request(sim, t, t->requests[i].request, c, peers);
 	/* What nobody has may be looked for in more places than it is wanted in; and as long as
 	 * a request has less than it asks for, no copy is given up (reconcile.h). */
-	if (!sim->unfetchable[c] && desired > most && !short_of_peers(t, peers))
+	if (fetched && desired > most && !short_of_peers(t, peers))
 		sim_violated(sim, "cid %u: %d copies are desired, the requests ask for %d", c,
 			     desired, most);
 }
@@ -448,6 +452,8 @@ static bool wants_dag(const struct truth *t)
 static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 			const struct peers_seen *peers)
 {
+	const bool fetched = !sim->unfetchable[c] && !sim_is_only_kept(t);
+
 	for (unsigned n = 0; n < SIM_NODES; n++) {
 		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
 		const struct copy *copy = NULL;
@@ -460,13 +466,12 @@ static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 				copy = &t->view.copies[i];
 		if (sim->own[c][n] && !pin)
 			sim_violated(sim, "node %u: the user's own pin of cid %u is gone", n, c);
-		if (copy && !pin && !sim->unfetchable[c])
+		if (copy && !pin && fetched)
 			sim_violated(sim, "node %u: cid %u is desired and not pinned", n, c);
 		if (copy && pin && copy->mode == PIN_RECURSIVE && pin->type != KUBO_RECURSIVE &&
-		    !sim->unfetchable[c])
+		    fetched)
 			sim_violated(sim, "node %u: only the block of cid %u is pinned", n, c);
-		if (copy && pin && !sim->unfetchable[c] &&
-		    !fake_kubo_has(sim->kubos, n, sim->texts[c]))
+		if (copy && pin && fetched && !fake_kubo_has(sim->kubos, n, sim->texts[c]))
 			sim_violated(sim, "node %u: cid %u is not repaired", n, c);
 		/* After a restore it may belong to a request that the store has lost (R13). */
 		if (copy && pin && copy->mode == PIN_DIRECT && pin->type == KUBO_RECURSIVE &&
@@ -530,6 +535,7 @@ static bool check_cid(struct sim *sim, struct store *store, const struct peers_s
 			check_wish(sim, t, i);
 	tell_copies(sim, t, c, peers);
 	check_origin(sim, t, c);
+	sim_check_entries(sim, t, c);
 	check_copies(sim, t, c, peers);
 	check_kubos(sim, t, c, peers);
 	for (size_t i = 0; i < t->n; i++)

@@ -4,11 +4,14 @@
  * The backup holds an overdue invoice whose grace and final notice are over, and its owner pays just afterwards.  At the
  * restore the servers stop, and the store is replaced and marked.  From then until the operator's
  * release no copy may go that an acknowledged request wanted, whether or not the store knows it.
+ *
+ * An unmarked restore also stops the workers, which could notice it.  check_found.c says what holds then.
  */
 #include "role/billing/emitter.h"
 #include "service/billing/accounts.h"
 #include "service/billing/invoices.h"
 #include "service/billing/resumption.h"
+#include "service/lost_found.h"
 #include "service/recovery.h"
 #include "sim.h"
 
@@ -80,7 +83,7 @@ static bool stop_servers(struct sim *sim)
 
 	for (struct process *p = sim->processes; p < sim->processes + SIM_PROCESSES; p++) {
 		p->wire.server = NULL;
-		if (!is_worker(p) || !p->remote)
+		if (!is_worker(p) || !p->remote || sim->shape.unmarked)
 			sim_process_kill(sim, p);
 		stopped &= !p->alive || (!p->killed && p->wire.running == 0);
 	}
@@ -142,7 +145,9 @@ static bool restore(struct sim *sim, struct err *err)
 	sim_bus_drop_reports(sim->bus);
 	lose_the_past(sim);
 	sim->restore.restored_at = sim->now;
-	if (!open_store(sim, &store, err) ||
+	if (!open_store(sim, &store, err) || !sim_note_orphans(sim, store, err))
+		return false;
+	if (!sim->shape.unmarked &&
 	    !recovery_mark_restored(&(struct documents){ store, &sim->clock }, 0, err))
 		return false;
 	for (unsigned i = 0; i < SIM_PROCESSES; i++)
@@ -186,6 +191,9 @@ void sim_check_restore(struct sim *sim, unsigned node, unsigned c, int64_t check
 {
 	const struct sim_restore *r = &sim->restore;
 
+	sim_check_orphan(sim, node, c);
+	if (sim->shape.unmarked)
+		return;
 	if (r->phase == RESTORED && checked_at > r->restored_at &&
 	    r->wanted_until[c] > sim_wall(sim))
 		sim_violated(sim, "node %u: cid %u is unpinned after a restore, before the release",
@@ -197,25 +205,25 @@ bool sim_recover(struct process *p, bool *done, struct err *err)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct documents docs = { p->store, &p->clock };
 	struct sim *sim = p->sim;
-	struct peer_row *peers;
+	struct found_page listed;
 	struct holds holds;
 	uint64_t debtors;
-	size_t n;
 
 	*done = !sim->shape.restores;
 	if (sim->restore.phase < RESTORED || sim->now < sim->restore.next_at)
 		return true;
-	if (!recovery_read(&docs, mem, &holds, err) || !store_peers(p->store, mem, &peers, &n, err))
+	if (!recovery_read(&docs, mem, &holds, err))
 		return false;
-	*done = n + sim->shape.dies >= SIM_NODES && holds.restored_at == 0;
-	for (size_t i = 0; i < n; i++)
-		*done &= sim->dead[sim_node_of_peer(peers[i].peer_id)] ||
-			 !holds_node_is_spared(&holds, peers[i].peer_no);
+	*done = holds.restored_at == 0;
+	if (!*done && sim->seed / 16 % 2) { /* the others keep the entries */
+		sim->restore.listed = true;
+		if (!lost_found_list(p->store, holds.epoch, (struct slice){ 0 }, SIM_CIDS, mem,
+				     &listed, err))
+			return false;
+	}
 	sim->release |= !*done;
-	if (!recovery_note_listing(&docs, &holds, err))
-		return false;
 	/* Half of the operators overlook the payment.  The new grace protects the owner. */
-	return !holds.billing_paused || ((sim->seed / 4 % 2 || pay(&docs, err)) &&
+	return !holds.billing_paused || ((sim->seed / 8 % 2 || pay(&docs, err)) &&
 					 recovery_resume_billing(&docs, &debtors, err));
 }
 
@@ -247,7 +255,7 @@ bool sim_bill(struct process *p, struct pins *pins, int64_t *due_us, struct err 
 	bool ok = recovery_step(&role.docs, MAX_GAP_US, mem, &(struct holds){ 0 }, err);
 
 	/* The emitter's log fields belong to the thread, which all fibers share. */
-	if (ok && !p->sim->restore.billing) {
+	if (ok && !p->sim->restore.billing && !p->sim->shape.unmarked) {
 		p->sim->restore.billing = true;
 		ok = emitter_step(&role, &wait_us, err);
 		p->sim->restore.billing = false;

@@ -19,6 +19,7 @@
  *
  * Every bus message and worker call passes through its encoder, decoder and checks (lib/wire.h).  In a
  * quarter of the worlds billing runs, and the store is backed up and later restored (restore.c).
+ * In half of those it is rolled back instead, without billing, and nobody marks it.
  *
  * Then the faults stop.  sim_check() (check.c) tells whether actual == desired and every
  * acknowledged request, change and deletion is honoured; the world has come to rest when
@@ -146,6 +147,7 @@ struct sim_shape {   /* what kind of world it is */
 	bool guarded; /* against many unpins that no end of a request explains */
 	bool sharded; /* the cores hold leases and divide the shards; otherwise each has all */
 	bool restores;
+	bool unmarked; /* the restore is a rollback that nobody announces */
 	bool rots;     /* and workers scrub */
 	bool dies;     /* one node, for good */
 	bool combined; /* half of the users call the cores, which then plan from memory */
@@ -160,8 +162,10 @@ struct sim_restore {
 	struct store_mem *backup;
 	struct wish wishes[SIM_WISHES]; /* as they were at the backup */
 	unsigned n_wishes;
-	int64_t wanted_until[SIM_CIDS]; /* wall; by acknowledged requests, at the restore */
-	bool billing;                   /* a core is in the emitter */
+	int64_t wanted_until[SIM_CIDS];   /* wall; by acknowledged requests, at the restore */
+	bool orphan[SIM_CIDS][SIM_NODES]; /* check_found.c */
+	bool listed;                      /* the operator has listed the entries, to release them */
+	bool billing;                     /* a core is in the emitter */
 };
 
 struct sim_change { /* a call that changes settings of a request */
@@ -312,6 +316,18 @@ bool sim_check_usage(struct sim *sim, struct store *store, struct arena *mem, st
 void sim_note_write(struct sim *sim, const struct store_write *write);
 /* A pin whose DELETE was answered is neither listed nor billed. */
 void sim_check_deleted(struct sim *sim, const struct wish *w);
+
+/* ---- lost+found (check_found.c) ---- */
+/* Finds the pins that the restored `store` does not explain. */
+bool sim_note_orphans(struct sim *sim, struct store *store, struct err *err);
+/* A user asks for CID `c`, so that its pins are orphans no more. */
+void sim_note_request(struct sim *sim, unsigned c);
+/* The removal of a pin has begun. */
+void sim_check_orphan(struct sim *sim, unsigned node, unsigned c);
+/* Whether only entries want the CID, so that nobody fetches it. */
+bool sim_is_only_kept(const struct truth *t);
+/* There is no entry unless the store went back. */
+void sim_check_entries(struct sim *sim, const struct truth *t, unsigned c);
 
 /* ---- what a user does (users.c) ---- */
 struct pins *sim_pins_new(struct process *process);

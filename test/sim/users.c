@@ -166,6 +166,7 @@ struct pin_ask sim_ask_of(struct sim *sim, const struct wish *w, struct arena *m
 {
 	struct pin_ask ask = ask_for(&w->asked, mem);
 
+	sim_note_request(sim, w->cid);
 	ask.cid = cid_slice(&sim->cids[w->cid]);
 	ask.direct = w->direct;
 	ask.given |= ASK_EXPIRY | ASK_NAME;
