@@ -44,6 +44,8 @@ foreach name, t : {
   'evm': ['evm_test.py', [], ['once', 'full']],
   'interrupted': ['interrupted_test.py', [], ['once']],
   'restore': ['restore_test.py', ['Workers', 'Billing'], []],
+  'lost_found': ['lost_found_test.py', ['Rollback', 'Restore'], []],
+  'lost_found_uploads': ['lost_found_test.py', ['Uploads'], ['once']],
   'losses': ['losses_test.py', [], []],
   'scrub': ['scrub_test.py', ['Embedded'], ['once']],
   'scrub_remote': ['scrub_test.py', ['Remote'], ['once', 'full']],

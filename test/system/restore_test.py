@@ -35,6 +35,10 @@ def held_cids(p):
     return {copy["cid"] for copy in held_back(p)["copies"]}
 
 
+def found(p):
+    return {pin["cid"]: pin["status"] for pin in ask(p, "pin", "ls", owner="lost+found")}
+
+
 def outstanding(p):
     return {node["peer"] for node in held_back(p)["outstanding"]}
 
@@ -71,14 +75,14 @@ class WithWorkers(servers.Story):
 
 
 class Workers(WithWorkers):
-    def test_a_stray_on_a_remote_node_is_removed(self):
+    def test_a_stray_on_a_remote_node_is_kept(self):
         p = self.start()
         kubo = self.node("a", compare="2s")
-        kept = self.pin("kept")
+        self.pin("kept")
         name = kubo.pins()[cid_of("kept")]
         servers.ask(kubo.port, "POST", f"/api/v0/pin/add?arg={cid_of('stray')}&name={name}")
+        until(lambda: found(p) == {cid_of("stray"): "pinned"}, "the stray is in lost+found")
         self.assertEqual(len(kubo.pins()), 2)
-        until(lambda: set(kubo.pins()) == kept, "the stray is gone")
         p.stop()
 
     def test_a_running_worker_lists_the_pins_since_the_backup(self):
@@ -104,25 +108,11 @@ class Workers(WithWorkers):
             p.cli("rebalance", "--force")
             until(lambda: not a.pins(), "the listed copy is removed")
         self.assertEqual(set(b.pins()), new)
-        until(lambda: [c["peer"] for c in held_back(p)["copies"]] == [peer_id("b")], "the other copy is listed")
+        until(lambda: found(p) == dict.fromkeys(new, "pinned"), "the other copy gets an entry")
         until(lambda: not outstanding(p), "its check is complete")
-        stays(lambda: set(b.pins()) == new, "it stays", 4)
+        p.cli("drift", "--held-back")
         p.cli("drift", "--release")
-        until(lambda: not b.pins(), "a second release removes it")
-
-    def test_a_release_spares_a_node_that_was_checked_after_the_last_listing(self):
-        p = self.start()
-        a, b = self.node("a"), self.node("b")
-        back_up(p)
-        new = self.pin("new", replicas=2)
-        with paused(b.worker.process):
-            restore(p)
-            p.start()
-            until(lambda: held_cids(p) == new and outstanding(p) == {peer_id("b")}, "only b is outstanding")
-        until(lambda: p.ask("GET", "/v1/drift").json.get("held_back") == 2, "both copies are held back")
-        self.assertIn(peer_id("b")[-6:], p.cli("drift", "--release").stderr)
-        until(lambda: not a.pins(), "the listed copy is removed")
-        stays(lambda: set(b.pins()) == new, "the other stays", 4)
+        stays(lambda: set(b.pins()) == new, "a release outside restore mode leaves it", 4)
 
     def test_a_restored_disk_image_is_noticed_by_a_running_worker(self):
         p = self.start()

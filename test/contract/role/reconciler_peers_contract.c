@@ -1,6 +1,7 @@
 /* What the reconciler promises of copies that it gives up, and of peers that come, go, fill up and
  * move. */
 #include "contract/role/reconciler_roles.h"
+#include "service/lost_found.h"
 #include "service/recovery.h"
 
 /* ---- the guard -------------------------------------------------------------------------- */
@@ -256,11 +257,13 @@ static void list_held_back(struct roles *r)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct documents docs = { r->store, &r->clock };
+	struct found_page page;
 	struct holds holds;
 	struct err err;
 
 	assert_true(recovery_read(&docs, mem, &holds, &err));
-	assert_true(recovery_note_listing(&docs, &holds, &err));
+	assert_true(
+		lost_found_list(r->store, holds.epoch, (struct slice){ 0 }, 100, mem, &page, &err));
 }
 
 static void a_restored_store_unpins_nothing_it_does_not_know_until_it_is_told(void **state UNUSED)
@@ -276,7 +279,7 @@ static void a_restored_store_unpins_nothing_it_does_not_know_until_it_is_told(vo
 	roles_run(r, 3 * US_PER_H);
 	for (unsigned i = 20; i < 30; i++)
 		assert_true(on_node(r, i));
-	assert_true(held_back_count(r->held_back) >= 9);
+	assert_int_equal(roles_entries(r), 10);
 
 	/* A new removal waits too: a request that the store lost may want that copy. */
 	roles_pin(r, "ada", 21, NULL);
@@ -354,7 +357,7 @@ static void nor_what_expires_by_what_was_known_before_it(void **state UNUSED)
 	roles_pin(r, "ada", 2, &soon);
 	roles_run(r, US_PER_H);
 	roles_status(r, "ada", id, &found);
-	assert_false(found);
+	assert_true(found);
 	assert_true(on_node(r, 1));
 	assert_true(on_node(r, 2));
 	order(r, true, true);

@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "model/cid.h"
+#include "service/lost_found.h"
 
 #define GROUP_DESIRED  1 /* of placements_by_cid: see store/rows.h */
 #define GROUP_OBSERVED 2
@@ -515,6 +516,15 @@ enum pin_status roles_status(struct roles *r, const char *owner, struct ulid id,
 		fail_msg("%s", err.text);
 	*found = row != NULL;
 	return row ? (enum pin_status)row->status : STATUS_QUEUED;
+}
+
+uint64_t roles_entries(struct roles *r)
+{
+	struct err err;
+	uint64_t n;
+
+	assert_true(lost_found_count(r->store, &n, &err));
+	return n;
 }
 
 struct copy roles_copy(struct roles *r, unsigned n, uint32_t peer_no)

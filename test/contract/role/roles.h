@@ -111,5 +111,7 @@ void roles_retry(struct roles *r, const char *owner, struct ulid id);
 
 /* The request's status as a listing shows it; false in *found if it has ended. */
 enum pin_status roles_status(struct roles *r, const char *owner, struct ulid id, bool *found);
+/* The number of entries in lost+found. */
+uint64_t roles_entries(struct roles *r);
 /* The copy of CID `n` on a peer; all zero if it has none. */
 struct copy roles_copy(struct roles *r, unsigned n, uint32_t peer_no);

@@ -187,7 +187,7 @@ static void a_comparison_reads_pages_of_rows_and_not_a_row_for_each_pin(void **s
 }
 
 /* The second list is read for what the first one and the rows leave in doubt. */
-static void a_pin_under_our_name_that_nobody_asked_for_goes(void **state UNUSED)
+static void a_pin_under_our_name_that_nobody_asked_for_gets_an_entry(void **state UNUSED)
 {
 	CLEANUP(roles_free)
 	struct roles *r = start(&(struct roles_options){ .nodes = 1, .compare_us = US_PER_MIN });
@@ -197,7 +197,8 @@ static void a_pin_under_our_name_that_nobody_asked_for_goes(void **state UNUSED)
 	roles_run(r, 10 * US_PER_S);
 	fake_kubo_put_pin(r->fake, 0, stray, KUBO_RECURSIVE, fake_kubo_pin(r->fake, 0, kept)->name);
 	roles_run(r, 5 * US_PER_MIN);
-	assert_null(fake_kubo_pin(r->fake, 0, stray));
+	assert_int_equal(roles_entries(r), 1);
+	assert_non_null(fake_kubo_pin(r->fake, 0, stray));
 	assert_non_null(fake_kubo_pin(r->fake, 0, kept));
 }
 
@@ -209,16 +210,20 @@ static void so_does_a_direct_one(void **state UNUSED)
 	fake_kubo_put_pin(r->fake, 0, stray, KUBO_DIRECT, OURS);
 	r->worker->nodes[0]->compare_at = 0;
 	roles_run(r, 20 * US_PER_S);
-	assert_null(fake_kubo_pin(r->fake, 0, stray));
+	assert_int_equal(roles_entries(r), 1);
+	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_PINNED);
+	assert_int_equal(fake_kubo_pin(r->fake, 0, stray)->type, KUBO_DIRECT);
 }
 
 /* Two workers of one node, or a pin/add that ended late. */
-static void what_was_removed_and_is_there_again_is_removed_again(void **state UNUSED)
+static void a_cancelled_fetch_that_ends_late_is_removed_again(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
-	struct ulid id = roles_pin(r, "ada", 1, NULL);
 	const char *cid = roles_text(r, 1);
+	struct ulid id;
 
+	fake_kubo_fetch(r->fake, 0, cid, FAKE_KUBO_NEVER);
+	id = roles_pin(r, "ada", 1, NULL);
 	roles_run(r, 5 * US_PER_S);
 	roles_unpin(r, "ada", id);
 	roles_run(r, 5 * US_PER_S);
@@ -310,7 +315,7 @@ static void a_comparison_whose_second_list_breaks_off_begins_anew_soon(void **st
 	assert_null(node->inventory);
 	roles_run(r, 20 * US_PER_S);
 	assert_true(node->compared_at > compared_at);
-	assert_null(fake_kubo_pin(r->fake, 0, stray));
+	assert_int_equal(roles_entries(r), 1);
 }
 
 enum { STRAYS = 100, SMALL_QUEUE = 32 };
@@ -338,15 +343,14 @@ static void more_strays_than_the_bus_has_room_for_are_told_bit_by_bit(void **sta
 	roles_run(r, 5 * US_PER_MIN); /* a comparison is due each hour */
 	bus_counters(r->bus, &told);
 	assert_int_equal(told.dropped[BUS_PIN_STATUS], 0);
-	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 0);
+	assert_int_equal(roles_entries(r), STRAYS);
 }
 
-/* What is held back is known by then. */
-static void strays_that_the_guard_holds_back_are_told_once(void **state UNUSED)
+/* A pin that has its entry is known. */
+static void strays_are_told_once(void **state UNUSED)
 {
 	CLEANUP(roles_free)
-	struct roles *r = start(&(struct roles_options){
-		.nodes = 1, .bus_queue = SMALL_QUEUE, .guard_permille = 1, .guard_least = 5 });
+	struct roles *r = start(&(struct roles_options){ .nodes = 1, .bus_queue = SMALL_QUEUE });
 	const uint64_t *lists = &fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_LIST];
 	struct bus_counters before, now;
 	uint64_t before_lists = *lists;
@@ -354,11 +358,30 @@ static void strays_that_the_guard_holds_back_are_told_once(void **state UNUSED)
 	bus_counters(r->bus, &before);
 	put_strays(r);
 	roles_run(r, 5 * US_PER_MIN);
-	assert_in_range(fake_kubo_n_pins(r->fake, 0), STRAYS / 2, STRAYS - 1);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), STRAYS);
 	bus_counters(r->bus, &now);
 	assert_in_range(now.published[BUS_PIN_STATUS] - before.published[BUS_PIN_STATUS], STRAYS,
-			2 * STRAYS);
+			3 * STRAYS); /* found, confirmed and measured */
 	assert_in_range(*lists - before_lists, 4, 4 * (STRAYS / (SMALL_QUEUE / 2) + 1));
+}
+
+static void a_root_that_an_upload_is_pinning_gets_no_entry(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct worker_loan loan;
+	struct err err;
+	struct cid cid;
+
+	assert_true(cid_decode(roles_cid(r, 1), &cid, &err) && worker_lend(r->worker, PEER, &loan));
+	worker_note_root(&loan, &cid, false);
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, OURS);
+	roles_run(r, 2 * US_PER_H);
+	assert_int_equal(roles_entries(r), 0);
+
+	worker_note_root(&loan, &cid, true);
+	worker_return(&loan); /* it is cut before its request is stored */
+	roles_run(r, 20 * US_PER_S);
+	assert_int_equal(roles_entries(r), 1);
 }
 
 int main(void)
@@ -372,15 +395,16 @@ int main(void)
 		cmocka_unit_test(what_fails_for_ever_is_not_read_for_ever),
 		cmocka_unit_test(what_can_be_begun_is_found_behind_more_that_wait_than_fit),
 		cmocka_unit_test(a_comparison_reads_pages_of_rows_and_not_a_row_for_each_pin),
-		cmocka_unit_test(a_pin_under_our_name_that_nobody_asked_for_goes),
+		cmocka_unit_test(a_pin_under_our_name_that_nobody_asked_for_gets_an_entry),
 		cmocka_unit_test(so_does_a_direct_one),
-		cmocka_unit_test(what_was_removed_and_is_there_again_is_removed_again),
+		cmocka_unit_test(a_cancelled_fetch_that_ends_late_is_removed_again),
 		cmocka_unit_test(a_stray_whose_last_report_was_lost_is_reported_as_pinned),
 		cmocka_unit_test(so_is_a_stray_above_an_earlier_removal),
 		cmocka_unit_test(what_is_still_to_be_removed_is_no_stray),
 		cmocka_unit_test(a_comparison_whose_second_list_breaks_off_begins_anew_soon),
 		cmocka_unit_test(more_strays_than_the_bus_has_room_for_are_told_bit_by_bit),
-		cmocka_unit_test(strays_that_the_guard_holds_back_are_told_once),
+		cmocka_unit_test(strays_are_told_once),
+		cmocka_unit_test(a_root_that_an_upload_is_pinning_gets_no_entry),
 	};
 	return cmocka_run_group_tests_name("role/worker_compare", tests, NULL, NULL);
 }
