@@ -38,6 +38,27 @@ bool fact_outdone(const struct fact *fact, const struct fact *newer)
 	       revision_covers(newer, fact);
 }
 
+const char *retention_reason(enum retention retention)
+{
+	assert(retention != RETENTION_UNKNOWN);
+	return retention == RETENTION_KEPT ? "kept" : "released";
+}
+
+static enum retention retention_of(const struct fact *facts, size_t n)
+{
+	enum retention retention = RETENTION_UNKNOWN;
+
+	for (const struct fact *f = facts; f < facts + n; f++) {
+		if (f->kind != FACT_END || f->cause != END_BY_REPLACEMENT)
+			continue;
+		if (slice_eq_str(f->reason, retention_reason(RETENTION_RELEASED)))
+			return RETENTION_RELEASED;
+		if (slice_eq_str(f->reason, retention_reason(RETENTION_KEPT)))
+			retention = RETENTION_KEPT;
+	}
+	return retention;
+}
+
 struct request request_fold(const struct fact *facts, size_t n, struct arena *mem)
 {
 	struct request r = { .life = REQUEST_ABSENT };
@@ -68,6 +89,8 @@ struct request request_fold(const struct fact *facts, size_t n, struct arena *me
 		r.life = REQUEST_LIVE;
 	else
 		r.life = r.end->cause == END_BY_REPLACEMENT ? REQUEST_REPLACED : REQUEST_ENDED;
+	if (r.life == REQUEST_REPLACED)
+		r.retention = retention_of(facts, n);
 	return r;
 }
 
@@ -121,17 +144,16 @@ size_t requests_fold(const struct fact *facts, size_t n, struct arena *mem, stru
 	return count;
 }
 
-bool request_wanted(const struct request *r, const struct replacement *replacement, int64_t now_us)
+bool request_wanted(const struct request *r, const struct replacement *replacement)
 {
 	if (r->life != REQUEST_REPLACED)
 		return r->life == REQUEST_LIVE;
+	if (r->retention == RETENTION_RELEASED)
+		return false;
 	if (!replacement || !replacement->known)
 		return true;
-	if (replacement->ended || replacement->status == STATUS_PINNED ||
-	    replacement->status == STATUS_EXPIRING)
-		return false;
-	return replacement->failing_since == 0 ||
-	       now_us - replacement->failing_since < REPLACEMENT_GIVE_UP_US;
+	return !replacement->ended && replacement->status != STATUS_PINNED &&
+	       replacement->status != STATUS_EXPIRING;
 }
 
 bool zone_allowed(struct slice_list zones, struct slice zone)

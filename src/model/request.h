@@ -14,7 +14,7 @@
  *	        ended by TTL:           only if it has judged every change,
  *	                                so renewing always beats expiring
  *	        ended by replacement:   gone for its owner, but its copies stay wanted until
- *	                                the replacing request is pinned, ended or failed for 24 h
+ *	                                the replacing request is pinned or has ended
  *
  * Rows without their creation do not exist.  Ids and revisions are never used
  * again.  Pure: no clock, no I/O.
@@ -74,6 +74,17 @@ enum request_life {
 	REQUEST_ENDED,
 };
 
+/* What became of a replaced request's content.  A planner says so with a further end by replacement,
+ * whose `reason` is retention_reason(). */
+enum retention {
+	RETENTION_UNKNOWN,
+	RETENTION_KEPT,     /* it waits for its replacement, and is charged meanwhile */
+	RETENTION_RELEASED, /* for good */
+};
+
+/* "kept" or "released". */
+const char *retention_reason(enum retention retention);
+
 /* What holds; points into the facts it was folded from. */
 struct request {
 	enum request_life life;
@@ -82,7 +93,20 @@ struct request {
 	const struct fact *end;      /* the one that counts; NULL if live */
 	uint64_t last_rev;           /* the highest of all its facts: when it last changed */
 	bool combined; /* `revision` includes concurrent changes, and is not stored like that */
+	enum retention retention;
 };
+
+/* Whether it was replaced, and its content is still kept and charged. */
+static inline bool request_is_kept(const struct request *r)
+{
+	return r->life == REQUEST_REPLACED && r->retention == RETENTION_KEPT;
+}
+
+/* Whether it has a row among its owner's pins.  That of a kept request is not listed. */
+static inline bool request_has_row(const struct request *r)
+{
+	return r->life == REQUEST_LIVE || request_is_kept(r);
+}
 
 /* Folds the facts of ONE request, in any order, with repetitions.  A request
  * whose creation came without any revision is absent too: they are written
@@ -100,7 +124,7 @@ bool fact_outdone(const struct fact *fact, const struct fact *newer);
 size_t requests_fold(const struct fact *facts, size_t n, struct arena *mem, struct request **out);
 
 /* True while the copies of `r` have to be kept: live, or replaced and its
- * replacement is neither pinned nor ended nor failed for `give_up_us`.  A replacement that was
+ * replacement is neither pinned nor ended.  A replacement that was
  * itself replaced has not ended: what counts is the last one of the chain.
  * `replacement` is what the caller found there; NULL if it was not looked up: then it counts
  * as not yet pinned. */
@@ -108,9 +132,8 @@ struct replacement {
 	bool known; /* false: could not be read; keep the copies */
 	bool ended;
 	enum pin_status status;
-	int64_t failing_since; /* us; 0 = not failing */
 };
-bool request_wanted(const struct request *r, const struct replacement *replacement, int64_t now_us);
+bool request_wanted(const struct request *r, const struct replacement *replacement);
 
 /* The addresses to fetch from: those of the newest revision, if it has any, else those of the
  * creation. */
@@ -190,9 +213,8 @@ enum pin_status request_status(const struct request *r, const struct copy *copie
 enum pin_status request_copies_status(const struct request *r, struct request_copies count,
 				      int64_t now_us, int64_t expiring_us);
 
-#define COPY_FAILED_ATTEMPTS   5
-#define COPY_FAILED_US         (24 * INT64_C(3600000000))
-#define REPLACEMENT_GIVE_UP_US (24 * INT64_C(3600000000))
+#define COPY_FAILED_ATTEMPTS 5
+#define COPY_FAILED_US       (24 * INT64_C(3600000000))
 
 /* A deep copy of `fact` in `mem`. */
 struct fact fact_copy(struct arena *mem, const struct fact *fact);

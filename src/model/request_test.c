@@ -287,7 +287,8 @@ static void facts_of_many_requests_fold_apart_in_the_order_of_the_store(void **s
 
 static void copies_of_a_replaced_request_stay_until_the_other_is_settled(void **state UNUSED)
 {
-	const int64_t now = 100 * US_PER_DAY;
+	const struct request released = { .life = REQUEST_REPLACED,
+					  .retention = RETENTION_RELEASED };
 	const struct {
 		enum request_life life;
 		struct replacement by;
@@ -301,24 +302,16 @@ static void copies_of_a_replaced_request_stay_until_the_other_is_settled(void **
 		{ REQUEST_REPLACED, { .known = true, .status = STATUS_EXPIRING }, false },
 		{ REQUEST_REPLACED, { .known = true, .status = STATUS_PINNED }, false },
 		{ REQUEST_REPLACED, { .known = true, .ended = true }, false },
-		{ REQUEST_REPLACED,
-		  { .known = true,
-		    .status = STATUS_FAILED,
-		    .failing_since = now - REPLACEMENT_GIVE_UP_US + 1 },
-		  true },
-		{ REQUEST_REPLACED,
-		  { .known = true,
-		    .status = STATUS_FAILED,
-		    .failing_since = now - REPLACEMENT_GIVE_UP_US },
-		  false },
+		{ REQUEST_REPLACED, { .known = true, .status = STATUS_FAILED }, true },
 	};
 
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		struct request r = { .life = cases[i].life };
 
-		assert_int_equal(request_wanted(&r, &cases[i].by, now), cases[i].wanted);
+		assert_int_equal(request_wanted(&r, &cases[i].by), cases[i].wanted);
 	}
-	assert_true(request_wanted(&(struct request){ .life = REQUEST_REPLACED }, NULL, now));
+	assert_true(request_wanted(&(struct request){ .life = REQUEST_REPLACED }, NULL));
+	assert_false(request_wanted(&released, NULL));
 }
 
 /* ---- status ---------------------------------------------------------------- */

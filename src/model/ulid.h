@@ -43,3 +43,9 @@ static inline int ulid_cmp(const struct ulid *a, const struct ulid *b)
 {
 	return memcmp(a->bytes, b->bytes, sizeof(a->bytes));
 }
+
+/* Whether it is all zero, which stands for none. */
+static inline bool ulid_is_zero(const struct ulid *id)
+{
+	return ulid_cmp(id, &(const struct ulid){ { 0 } }) == 0;
+}

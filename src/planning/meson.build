@@ -9,6 +9,7 @@ planning = declare_dependency(
     'guard.c',
     'held_back.c',
     'outcome.c',
+    'replaced.c',
     'replan.c',
     'replan_trace.c',
     'reservations.c',

@@ -6,6 +6,7 @@
 #include "planning/bury.h"
 #include "planning/deferring.h"
 #include "planning/entries.h"
+#include "planning/replaced.h"
 #include "planning/replan_trace.h"
 #include "planning/restore_hold.h"
 #include "planning/waits.h"
@@ -14,6 +15,7 @@
 #include "service/everywhere.h"
 #include "service/forgotten.h"
 #include "service/recovery.h"
+#include "store/upgrade_state.h"
 
 #define FORGET_AHEAD 16 /* parts of the time after which facts go */
 
@@ -219,8 +221,8 @@ static bool look_at(struct replanner *r, const struct cid_view *view,
 	take_in_reports(p, view, item, mem);
 	for (size_t i = 0; i < item->n_woken; i++)
 		p->doubted |= item->woken[i].cause == WAKE_RETRY;
-	return wanted_requests(r->options.store, view, holds_expiry_time(&r->holds, now_us), mem,
-			       &p->requests, &p->n_requests, &p->pending, err);
+	return wanted_requests(r->options.store, view, now_us, mem, &p->requests, &p->n_requests,
+			       &p->pending, err);
 }
 
 static bool note_everywhere(struct replanner *r, const struct picture *p, struct err *err)
@@ -267,6 +269,7 @@ static bool amend(struct replanner *r, struct picture *p, struct amendments a, i
 	a.n_requests = p->n_requests;
 	end_expired(&a, holds_expiry_time(&r->holds, now_us));
 	p->expired = a.n_facts > 0;
+	replaced_amend(&a, replaced_awaits_mark(&a) && store_may_keep_replaced(r->options.store));
 	if (!entries_amend(&r->entries, &view, dry_run, &a, err))
 		return false;
 	p->requests = a.requests;

@@ -12,15 +12,6 @@ struct folded {
 	size_t n;
 };
 
-static struct replacement as_listed(const struct owner_pin *row)
-{
-	return (struct replacement){
-		.known = true,
-		.status = (enum pin_status)row->status,
-		.failing_since = row->status == STATUS_FAILED ? row->changed_at : 0,
-	};
-}
-
 static const struct request *find(const struct folded *in, struct slice owner, struct ulid id)
 {
 	for (size_t i = 0; i < in->n; i++)
@@ -65,7 +56,8 @@ static bool look_up(struct store *store, const struct folded *own, const struct 
 		if (!store_find(store, owner, id, mem, &row, err))
 			return false;
 		if (row)
-			*out = as_listed(row);
+			*out = (struct replacement){ .known = true,
+						     .status = (enum pin_status)row->status };
 		if (row || cid.len == 0)
 			return true;
 		if (!slice_eq(cid, own->view->cid)) {
@@ -77,7 +69,9 @@ static bool look_up(struct store *store, const struct folded *own, const struct 
 		}
 		heir = find(&in, owner, id);
 		out->known = !heir || heir->life != REQUEST_LIVE; /* else its row is yet to come */
-		if (!heir || heir->life != REQUEST_REPLACED ||
+		if (!heir || heir->life != REQUEST_REPLACED)
+			return true;
+		if (heir->retention == RETENTION_RELEASED ||
 		    took_over(heir, in.view, store_zones(store, others), now_us))
 			return true;
 		id = heir->end->replaced_by;
@@ -98,6 +92,16 @@ static void sooner(int64_t *at, int64_t candidate)
 		*at = candidate;
 }
 
+static int64_t next_look(const struct request *r, int64_t now_us)
+{
+	const int64_t waited_us = now_us - (int64_t)r->end->rev;
+
+	if (waited_us < -REPLACEMENT_LOOK_US || waited_us > REPLACEMENT_LOOK_US)
+		return now_us + REPLACEMENT_LOOK_US;
+	return now_us +
+	       (waited_us > REPLACEMENT_FIRST_LOOK_US ? waited_us : REPLACEMENT_FIRST_LOOK_US);
+}
+
 bool wanted_requests(struct store *store, const struct cid_view *view, int64_t now_us,
 		     struct arena *mem, struct wanted_request **out, size_t *n,
 		     int64_t *pending_until, struct err *err)
@@ -113,16 +117,13 @@ bool wanted_requests(struct store *store, const struct cid_view *view, int64_t n
 		struct replacement replacement = { 0 };
 		bool wanted;
 
-		if (r->life == REQUEST_REPLACED &&
+		if (r->life == REQUEST_REPLACED && r->retention != RETENTION_RELEASED &&
 		    !look_up(store, &own, r, now_us, mem, &replacement, err))
 			return false;
-		wanted = request_wanted(r, &replacement, now_us);
+		wanted = request_wanted(r, &replacement);
 		(*out)[(*n)++] = (struct wanted_request){ .request = r, .wanted = wanted };
 		if (r->life == REQUEST_REPLACED && wanted)
-			sooner(&pending,
-			       replacement.failing_since > 0
-				       ? replacement.failing_since + REPLACEMENT_GIVE_UP_US
-				       : now_us + REPLACEMENT_LOOK_US);
+			sooner(&pending, next_look(r, now_us));
 	}
 	if (pending_until)
 		*pending_until = pending;
@@ -154,7 +155,8 @@ struct bus_msg assignment(const struct copy *copy, struct slice cid, const struc
 		return msg;
 	msg.origins.at = arena_new_array(mem, struct slice, PIN_ORIGINS_MAX);
 	for (size_t i = 0; i < n; i++) {
-		if (requests[i].life == REQUEST_ENDED)
+		if (requests[i].life == REQUEST_ENDED ||
+		    requests[i].retention == RETENTION_RELEASED)
 			continue;
 		add_origins(&requests[i], &msg.origins);
 		if (requests[i].create->created_at > msg.asked_at)

@@ -7,7 +7,9 @@
 #include "reconcile/reconcile.h"
 #include "store/store.h"
 
-#define REPLACEMENT_LOOK_US (60 * US_PER_S)
+/* A replaced request asks after its replacement in pauses that double between these bounds. */
+#define REPLACEMENT_FIRST_LOOK_US (2 * US_PER_S)
+#define REPLACEMENT_LOOK_US       (60 * US_PER_S)
 
 /* Folds the facts of `view` and tells of each request whether its copies are wanted, ended
  * ones included.  Reads the replacing requests, which may lie under other CIDs.

@@ -78,7 +78,7 @@ static bool stale(const struct target *t, const struct request *r, enum touch to
 
 	if (touch != UNTOUCHED)
 		return true;
-	if (r->life != REQUEST_LIVE)
+	if (!request_has_row(r))
 		return false;
 	return c->n_desired + c->n_observed + c->n_forget > 0 || t->owed ||
 	       (change_empty(c) && !c->repaired) ||
@@ -162,10 +162,12 @@ static struct slice_list tags_of_facts(const struct cid_view *view, const struct
 		const struct fact *f = &view->facts[i];
 		struct slice_list tags, more;
 
-		if (f->kind != FACT_REVISION || !slice_eq(f->owner, create->owner) ||
+		if (f->kind == FACT_CREATE || !slice_eq(f->owner, create->owner) ||
 		    ulid_cmp(&f->request_id, &create->request_id) != 0)
 			continue;
 		tags = fact_index_tags(f, mem);
+		if (tags.n == 0)
+			continue;
 		if (all.n + tags.n > cap) {
 			cap = 2 * (all.n + tags.n);
 			more = (struct slice_list){ arena_new_array(mem, struct slice, cap),
@@ -184,6 +186,25 @@ void store_watch_status(struct store *store, store_status_fn *fn, void *ctx)
 {
 	store->status_changed = fn;
 	store->status_ctx = ctx;
+}
+
+void store_record_ends(struct store *store, store_end_fn *fn)
+{
+	store->record_end = fn;
+}
+
+void end_record_write(const struct store *store, const struct cid_view *view,
+		      const struct request *r, const struct owner_pin *was, struct write_list *out)
+{
+	const struct ended_pin ended = { .row = was, .end = r->end, .view = view };
+	struct event_row event;
+
+	if (!store->record_end || !r->end)
+		return;
+	if (!was || row_is_kept(was))
+		return;
+	event = store->record_end(&ended, out->mem);
+	event_write(&event, out);
 }
 
 void store_trust_time(struct store *store, int64_t trusted_us, int64_t earliest_us)
@@ -238,7 +259,7 @@ static bool row_is_behind(const struct derived *d, size_t k)
 	const struct owner_pin *stored = d->stored[k].row;
 	struct owner_pin expected;
 
-	if (!before || before->life != REQUEST_LIVE)
+	if (!before || !request_has_row(before))
 		return stored != NULL;
 	expected = derive_owner_pin(&d->was, before, &d->now, stored);
 	return !stored || !row_eq(TABLE_OWNER_PINS, stored, &expected);
@@ -250,7 +271,7 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 	const struct request *r = &d->is.requests[k];
 	const struct owner_pin *key = d->stored[k].key, *was = d->stored[k].row;
 	struct arena *mem = how->out->mem;
-	bool live = r->life == REQUEST_LIVE;
+	bool live = request_has_row(r);
 	struct slice_list was_tags = { NULL, 0 };
 	struct owner_pin is;
 
@@ -265,7 +286,9 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 	if (live && d->is.n_requests == 1 && c->store->remembers)
 		d->target->row = memcpy(arena_new_of(mem, struct owner_pin), &is, sizeof(is));
 	if (!d->target->carried_over && !request_is_entry(r))
-		note_status(c, was, live ? &is : NULL);
+		note_status(c, was && !row_is_kept(was) ? was : NULL,
+			    r->life == REQUEST_LIVE ? &is : NULL);
+	end_record_write(c->store, d->is.view, r, was, how->out);
 	if (live || (was && !how->anew))
 		derive_pin_writes(how, was, was_tags, live ? &is : NULL);
 	else if (how->cluster) /* what made it may be on its way yet */

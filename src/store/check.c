@@ -150,7 +150,7 @@ static void mend_total(struct mending *m, const struct owner_pin *was, const str
 		*total = (struct owner_total){ .owner = rows[i]->owner,
 					       .writer = m->derivation.writer,
 					       .status = rows[i]->status,
-					       .pins = sign,
+					       .pins = sign * row_pins(rows[i]),
 					       .bytes = (int64_t)((uint64_t)sign * rows[i]->size) };
 		write_list_add(m->derivation.out, (struct store_write){ .table = TABLE_OWNER_TOTALS,
 									.kind = WRITE_ADD,
@@ -195,7 +195,7 @@ static bool may_be_deferred(const struct mending *m)
 
 static void mend_request(struct mending *m, const struct request *r, const struct owner_pin *was)
 {
-	bool live = r->life == REQUEST_LIVE, same, late;
+	bool live = request_has_row(r), same, late;
 	struct owner_pin is = key_of(r, m->view->view->cid);
 	struct slice_list is_tags = { NULL, 0 }, could;
 
@@ -214,6 +214,7 @@ static void mend_request(struct mending *m, const struct request *r, const struc
 		mend_total(m, was, live ? &is : NULL);
 		usage_writes(&m->derivation, m->view->view, &is, was, live ? &is : NULL,
 			     m->now.now_us);
+		end_record_write(m->store, m->view->view, r, was, m->derivation.out);
 	}
 	could = joined(is_tags, fact_index_tags(r->revision, m->mem), m->mem);
 	if (was)

@@ -149,9 +149,14 @@ struct owner_pin derive_owner_pin(const struct folded_view *view, const struct r
 		request_copies_status(request, count, now->now_us, now->expiring_us);
 	struct owner_pin row = request_row(request, count, status);
 
-	assert(request->life == REQUEST_LIVE);
+	assert(request_has_row(request));
+	if (request_is_kept(request)) {
+		row.replaced_by = request->end->replaced_by;
+		row.expires_at = 0;
+		row.status = (uint8_t)(status == STATUS_EXPIRING ? STATUS_PINNED : status);
+	}
 	row.cid = view->view->cid;
-	row.changed_at = stored && stored->status == status ? stored->changed_at : now->now_us;
+	row.changed_at = stored && stored->status == row.status ? stored->changed_at : now->now_us;
 	return row;
 }
 
@@ -176,10 +181,23 @@ static struct slice_list index_tags(struct slice name, struct slice_list tags, s
 	return list;
 }
 
+struct slice replacement_tag(const struct ulid *replacement, struct arena *mem)
+{
+	char id[ULID_TEXT_MAX];
+
+	ulid_text(replacement, id);
+	return prefixed(mem, "r:", slice_str(id));
+}
+
 struct slice_list row_index_tags(const struct owner_pin *row, struct arena *mem)
 {
 	struct slice_list list = index_tags(row->name, row->tags, mem);
 
+	if (row_is_kept(row)) {
+		list.at[0] = replacement_tag(&row->replaced_by, mem);
+		list.n = 1;
+		return list;
+	}
 	if (row->status == STATUS_FAILED)
 		list.at[list.n++] = SLICE_LIT("s:failed");
 	if (row->status == STATUS_EXPIRING)
@@ -196,6 +214,11 @@ struct slice_list fact_index_tags(const struct fact *revision, struct arena *mem
 {
 	struct slice_list list = index_tags(revision->name, revision->tags, mem);
 
+	if (revision->kind == FACT_END) {
+		if (slice_eq_str(revision->reason, retention_reason(RETENTION_KEPT)))
+			list.at[list.n++] = replacement_tag(&revision->replaced_by, mem);
+		return list;
+	}
 	list.at[list.n++] = SLICE_LIT("s:failed");
 	list.at[list.n++] = SLICE_LIT("s:expiring");
 	return list;
@@ -329,13 +352,13 @@ static void total_writes(const struct derivation *d, const struct owner_pin *was
 			 const struct owner_pin *is)
 {
 	if (was && is && was->status == is->status) {
-		total_write(d, is, 0, (int64_t)(is->size - was->size));
+		total_write(d, is, row_pins(is) - row_pins(was), (int64_t)(is->size - was->size));
 		return;
 	}
 	if (was)
-		total_write(d, was, -1, (int64_t)(0 - was->size));
+		total_write(d, was, -row_pins(was), (int64_t)(0 - was->size));
 	if (is)
-		total_write(d, is, 1, (int64_t)is->size);
+		total_write(d, is, row_pins(is), (int64_t)is->size);
 }
 
 void derive_pin_writes(const struct derivation *d, const struct owner_pin *was,

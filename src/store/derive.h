@@ -5,9 +5,9 @@
  * those follow from one struct owner_pin, so the difference between two of them is the
  * difference between all.  Copies give rows by peer.
  *
- *	owner_pins     one for each live request
+ *	owner_pins     one for each live request, and for each replaced one that is kept
  *	tags_index     "t:<tag>" for each tag, "n:<case-folded name>" unless it is empty,
- *	               "s:failed" and "s:expiring" by status
+ *	               "s:failed" and "s:expiring" by status; of a kept request only "r:<replacement>"
  *	pin_ttl_queue  the newest revision's expiry
  *	owner_totals   what was added by the owner_pins row that is stored: always the sum of rows
  *	pins_by_peer   one for each copy that has a desired half
@@ -66,7 +66,7 @@ struct derive_now {
 struct owner_pin request_row(const struct request *request, struct request_copies count,
 			     enum pin_status status);
 
-/* The row of a live request; points into the facts.  `stored` is the row before (NULL: none);
+/* The row of a request that has one; points into the facts.  `stored` is the row before (NULL: none);
  * it dates the status if that is the same. */
 struct owner_pin derive_owner_pin(const struct folded_view *view, const struct request *request,
 				  const struct derive_now *now, const struct owner_pin *stored);
@@ -77,9 +77,12 @@ uint32_t period_of(const struct ulid *id);
 uint32_t minute_of(int64_t us);
 uint32_t hour_of(int64_t us);
 
-/* The tags a row stands under in tags_index, and those of one revision whatever its status. */
+/* The tags a row stands under in tags_index, and those of one revision whatever its status, or of
+ * an end. */
 struct slice_list row_index_tags(const struct owner_pin *row, struct arena *mem);
 struct slice_list fact_index_tags(const struct fact *revision, struct arena *mem);
+/* The only tag of a kept request that `replacement` has replaced. */
+struct slice replacement_tag(const struct ulid *replacement, struct arena *mem);
 bool is_status_tag(struct slice tag); /* of such a list; the others no change of status touches */
 
 struct tag_pin derive_tag(const struct owner_pin *row, struct slice tag);

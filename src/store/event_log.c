@@ -205,3 +205,10 @@ bool store_trim_events(struct store *store, struct slice stream, int64_t before_
 			return false;
 	return true;
 }
+
+bool store_trim_shard(struct store *store, struct slice stream, uint8_t shard, int64_t before_us,
+		      struct err *err)
+{
+	assert(!event_weeks_apply(store, stream));
+	return drop_before(store, stream, shard, before_us, err);
+}

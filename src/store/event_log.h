@@ -39,3 +39,7 @@ bool store_redate_events(struct store *store, struct slice stream, uint8_t shard
  * `before_us`.  Idempotent. */
 bool store_trim_events(struct store *store, struct slice stream, int64_t before_us,
 		       struct err *err) MUST_CHECK;
+
+/* The same for one shard of a stream other than the audit log. */
+bool store_trim_shard(struct store *store, struct slice stream, uint8_t shard, int64_t before_us,
+		      struct err *err) MUST_CHECK;

@@ -59,6 +59,8 @@ bool row_matches(const struct row_filter *f, const struct owner_pin *row, struct
 {
 	const struct pin_filter *p = f->filter;
 
+	if (row_is_kept(row) && !p->with_kept)
+		return false;
 	return (p->statuses == 0 || p->statuses & 1u << row->status) &&
 	       (p->before == 0 || row->created_at < p->before) &&
 	       (p->after == 0 || row->created_at > p->after) && ends_in_time(p, row) &&

@@ -31,6 +31,7 @@ struct store {
 	bool remembers;      /* it adds to them */
 	store_status_fn *status_changed; /* may be NULL */
 	void *status_ctx;
+	store_end_fn *record_end; /* may be NULL */
 
 	pthread_mutex_t mutex;          /* of all below */
 	uint64_t made[VERSION_STRIPES]; /* highest version given for the buckets of a stripe */
@@ -120,6 +121,10 @@ struct row_list {
 	size_t n, cap;
 };
 bool row_list_add(void *list, const void *row); /* a store_row_fn */
+
+/* Adds the record of store_record_ends() if the pin whose stored row is `was` has ended. */
+void end_record_write(const struct store *store, const struct cid_view *view,
+		      const struct request *r, const struct owner_pin *was, struct write_list *out);
 
 bool view_read(struct store *store, struct slice cid, uint32_t bucket, struct arena *mem,
 	       struct cid_view *out, struct err *err) MUST_CHECK;

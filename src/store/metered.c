@@ -316,9 +316,9 @@ static void metered_shard_queues(struct store_backend *b, const uint8_t key[SIPH
 	of(b)->inner->ops->shard_queues(of(b)->inner, key);
 }
 
-static bool metered_upgrade_finished(struct store_backend *b)
+static bool metered_upgrade_finished(struct store_backend *b, enum upgrade upgrade)
 {
-	return of(b)->inner->ops->upgrade_finished(of(b)->inner);
+	return of(b)->inner->ops->upgrade_finished(of(b)->inner, upgrade);
 }
 
 static bool metered_expect_pins(struct store_backend *b, struct slice owner, uint64_t pins,

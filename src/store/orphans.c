@@ -5,13 +5,13 @@
 #include "base/alloc.h"
 #include "base/log.h"
 
-static const struct request *live_request(const struct folded_view *view, struct slice owner,
-					  struct ulid id)
+static const struct request *request_with_row(const struct folded_view *view, struct slice owner,
+					      struct ulid id)
 {
 	for (size_t i = 0; i < view->n_requests; i++) {
 		const struct request *r = &view->requests[i];
 
-		if (r->life == REQUEST_LIVE && slice_eq(r->create->owner, owner) &&
+		if (request_has_row(r) && slice_eq(r->create->owner, owner) &&
 		    ulid_cmp(&r->create->request_id, &id) == 0)
 			return r;
 	}
@@ -38,7 +38,7 @@ static bool explains_pin(const struct explain *e, const void *row)
 {
 	const struct owner_pin *pin = row;
 
-	return live_request(e->view, pin->owner, pin->request_id) && pin->shard == 0 &&
+	return request_with_row(e->view, pin->owner, pin->request_id) && pin->shard == 0 &&
 	       pin->period == period_of(&pin->request_id);
 }
 
@@ -47,7 +47,7 @@ static bool explains_pin(const struct explain *e, const void *row)
 static bool explains_tag(const struct explain *e, const void *row)
 {
 	const struct tag_pin *tag = row;
-	const struct request *r = live_request(e->view, tag->owner, tag->request_id);
+	const struct request *r = request_with_row(e->view, tag->owner, tag->request_id);
 	struct derive_now now;
 	struct owner_pin pin;
 
@@ -62,10 +62,12 @@ static bool explains_tag(const struct explain *e, const void *row)
 static bool explains_ttl(const struct explain *e, const void *row)
 {
 	const struct ttl_row *ttl = row;
-	const struct request *r = live_request(e->view, ttl->owner, ttl->request_id);
+	const struct request *r = request_with_row(e->view, ttl->owner, ttl->request_id);
 	struct owner_pin pin = { .expires_at = ttl->expires_at };
 
-	return r && r->revision->rev == ttl->rev && ttl->shard == 0 &&
+	if (!r || r->life != REQUEST_LIVE)
+		return false;
+	return r->revision->rev == ttl->rev && ttl->shard == 0 &&
 	       r->revision->expires_at == ttl->expires_at &&
 	       derive_ttl(&pin).ttl_bucket == ttl->ttl_bucket;
 }
@@ -136,7 +138,7 @@ static bool remove_orphan(struct store *store, enum table table, const void *row
 		total = (struct owner_total){ .owner = pin->owner,
 					      .writer = (uint16_t)store->options.instance,
 					      .status = pin->status,
-					      .pins = -1,
+					      .pins = -row_pins(pin),
 					      .bytes = (int64_t)(0 - pin->size) };
 	return store->ops->write(store->backend, writes, table == TABLE_OWNER_PINS ? 2 : 1, err);
 }

@@ -50,7 +50,7 @@ static bool add_pin(void *ctx, const void *row)
 	struct page *page = ctx;
 	struct recount *r = page->recount;
 
-	r->rows.pins[pin->status]++;
+	r->rows.pins[pin->status] += (uint64_t)row_pins(pin);
 	r->rows.bytes[pin->status] += pin->size;
 	r->last.period = pin->period;
 	r->last.shard = pin->shard;

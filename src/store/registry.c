@@ -363,7 +363,14 @@ bool store_usage(struct store *store, struct slice owner, struct owner_usage *ou
 
 bool store_upgrade_finished(struct store *store)
 {
-	return !store->ops->upgrade_finished || store->ops->upgrade_finished(store->backend);
+	return !store->ops->upgrade_finished ||
+	       store->ops->upgrade_finished(store->backend, UPGRADE_FROM_SCHEMA_5);
+}
+
+bool store_may_keep_replaced(struct store *store)
+{
+	return !store->ops->upgrade_finished ||
+	       store->ops->upgrade_finished(store->backend, UPGRADE_FROM_SCHEMA_6);
 }
 
 bool store_expect_pins(struct store *store, struct slice owner, uint64_t pins,

@@ -41,6 +41,11 @@ bool store_new_request_id(struct store *store, struct slice owner, struct ulid *
 	return true;
 }
 
+static const struct owner_pin *unless_kept(const struct owner_pin *row)
+{
+	return row && !row_is_kept(row) ? row : NULL;
+}
+
 bool store_find_all(struct store *store, struct slice owner, const struct ulid *ids, size_t n,
 		    struct arena *mem, const struct owner_pin **out, struct err *err)
 {
@@ -56,7 +61,7 @@ bool store_find_all(struct store *store, struct slice owner, const struct ulid *
 	if (!store_rows_wanted(store, rows, n, mem, err))
 		return false;
 	for (size_t i = 0; i < n; i++)
-		out[i] = rows[i].row;
+		out[i] = unless_kept(rows[i].row);
 	return true;
 }
 
@@ -68,7 +73,46 @@ bool store_find(struct store *store, struct slice owner, struct ulid id, struct 
 
 	if (!store_row(store, TABLE_OWNER_PINS, &key, mem, &row, err))
 		return false;
-	*out = row;
+	*out = unless_kept(row);
+	return true;
+}
+
+#define KEPT_CHAIN_MAX 16 /* replacements in a row that are followed back */
+
+static bool find_replaced(struct store *store, struct slice owner, struct ulid id,
+			  struct arena *mem, const struct owner_pin **out, struct err *err)
+{
+	const struct tag_pin key = { .owner = owner, .tag = replacement_tag(&id, mem) };
+	const struct store_query query = {
+		.table = TABLE_TAGS_INDEX, .equal = &key, .n_equal = 2, .limit = 1
+	};
+	struct row_list tags = { .table = TABLE_TAGS_INDEX, .mem = mem };
+	struct owner_pin pin = { .owner = owner };
+	const void *row = NULL;
+
+	if (!store_read(store, &query, row_list_add, &tags, err))
+		return false;
+	if (tags.n > 0) {
+		pin.request_id = ((const struct tag_pin *)tags.at[0])->request_id;
+		pin.period = period_of(&pin.request_id);
+	}
+	if (tags.n > 0 && !store_row(store, TABLE_OWNER_PINS, &pin, mem, &row, err))
+		return false;
+	*out = row && row_is_kept(row) ? row : NULL;
+	return true;
+}
+
+bool store_find_kept(struct store *store, struct slice owner, struct ulid id, struct arena *mem,
+		     const struct owner_pin **out, struct err *err)
+{
+	for (unsigned i = 0; i < KEPT_CHAIN_MAX; i++) {
+		if (!find_replaced(store, owner, id, mem, out, err))
+			return false;
+		if (!*out || (*out)->copies > 0)
+			return true;
+		id = (*out)->request_id;
+	}
+	*out = NULL;
 	return true;
 }
 

@@ -91,13 +91,27 @@ struct owner_pin {
 	int64_t created_at;
 	uint64_t rev; /* the newest revision: the ETag */
 	PIN_SETTINGS;
-	uint64_t size;      /* bytes, 0 = not known yet */
-	uint16_t copies;    /* pinned ones that count for it */
-	int64_t changed_at; /* us; last change of status */
+	uint64_t size;           /* bytes, 0 = not known yet */
+	uint16_t copies;         /* pinned ones that count for it */
+	int64_t changed_at;      /* us; last change of status */
+	struct ulid replaced_by; /* not zero: see row_is_kept() */
 };
 
+/* The row of a replaced request whose content is kept.  Its bytes count in the owner's totals and usage,
+ * but it is no pin: no lookup or listing of pins gives it. */
+static inline bool row_is_kept(const struct owner_pin *row)
+{
+	return !ulid_is_zero(&row->replaced_by);
+}
+
+/* What the row adds to its owner's number of pins. */
+static inline int64_t row_pins(const struct owner_pin *row)
+{
+	return !row_is_kept(row);
+}
+
 /* ((owner, tag, period), request_id newest first).  `tag` is "t:<tag>", or reserved:
- * "n:<case-folded name>", "s:failed", "s:expiring". */
+ * "n:<case-folded name>", "s:failed", "s:expiring", "r:<id of the replacement>". */
 struct tag_pin {
 	struct slice owner;
 	struct slice tag;

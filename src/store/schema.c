@@ -126,6 +126,7 @@ static const struct column owner_pins[] = {
 	VALUE(17, "copies", U16, struct owner_pin, copies),
 	VALUE(18, "changed_at", I64, struct owner_pin, changed_at),
 	VALUE(19, "peer_tags", LIST, struct owner_pin, peer_tags),
+	VALUE(20, "replaced_by", ULID, struct owner_pin, replaced_by),
 };
 
 static const struct column tags_index[] = {

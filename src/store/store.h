@@ -65,6 +65,15 @@ void store_set_member(struct store *store, unsigned member);
  * or ends it.  A change may be reported twice.  Before the first change. */
 typedef void store_status_fn(void *ctx, const struct owner_pin *pin, bool removed);
 void store_watch_status(struct store *store, store_status_fn *fn, void *ctx);
+struct ended_pin {
+	const struct owner_pin *row; /* as it was listed */
+	const struct fact *end;
+	const struct cid_view *view;
+};
+/* Has the event that `fn` makes appended to the event log with each change through this handle that takes
+ * a pin off its owner's list.  It may be appended twice.  Before the first change. */
+typedef struct event_row store_end_fn(const struct ended_pin *ended, struct arena *mem);
+void store_record_ends(struct store *store, store_end_fn *fn);
 /* Names the last trusted time.  While the clock is before `earliest_us`, usage events are dated from
  * that time on instead, so that they do not count for months in which they did not happen. */
 void store_trust_time(struct store *store, int64_t trusted_us, int64_t earliest_us);
@@ -313,6 +322,11 @@ bool store_find(struct store *store, struct slice owner, struct ulid id, struct 
 bool store_find_all(struct store *store, struct slice owner, const struct ulid *ids, size_t n,
 		    struct arena *mem, const struct owner_pin **out, struct err *err) MUST_CHECK;
 
+/* The row of the newest content that is kept until the pin `id` is pinned: that of the request which it has
+ * replaced, or of an earlier one.  NULL in *out if there is none. */
+bool store_find_kept(struct store *store, struct slice owner, struct ulid id, struct arena *mem,
+		     const struct owner_pin **out, struct err *err) MUST_CHECK;
+
 /* The fact that made the request of this row, which has what the row leaves out; NULL in *out:
  * its request has gone meanwhile. */
 bool store_creation(struct store *store, const struct owner_pin *row, struct arena *mem,
@@ -336,6 +350,7 @@ struct pin_filter {               /* all parts must hold; zero = any */
 	struct slice_list tags; /* has all of these */
 	int64_t expires_before; /* us; it ends, and does before then */
 	uint32_t peer_no;       /* a copy that counts for it lies there, or is to: shown.h */
+	bool with_kept; /* also the rows that are row_is_kept(); only if nothing else is set */
 };
 
 struct pin_page {

@@ -14,3 +14,6 @@
 /* True for an embedded store and a new keyspace, and for any other keyspace within a second of
  * its first `pinfold schema upgrade --finish`.  It then stays true and reads nothing.  Any thread. */
 bool store_upgrade_finished(struct store *store);
+
+/* The same for the servers of CQL schema 6, which would list a kept request (row_is_kept()) as a pin. */
+bool store_may_keep_replaced(struct store *store);

@@ -136,7 +136,7 @@ void usage_restate(const struct folded_view *view, const struct derive_now *now,
 		struct owner_pin pin = { .owner = r->create->owner,
 					 .request_id = r->create->request_id };
 
-		if (r->life == REQUEST_LIVE)
+		if (request_has_row(r))
 			pin = derive_owner_pin(view, r, now, NULL);
 		usage_writes(&how, view->view, &pin, &pin, &pin, now->now_us);
 	}

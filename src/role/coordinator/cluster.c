@@ -496,8 +496,7 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 	check->verdict = UNPIN_KEEP;
 	if (adoption_is_pending(view, l->finished, l->mem))
 		return true;
-	if (!wanted_requests(l->cluster->store, view, holds_expiry_time(&l->holds, l->now_us),
-			     l->mem, &requests, &n, NULL, err))
+	if (!wanted_requests(l->cluster->store, view, l->now_us, l->mem, &requests, &n, NULL, err))
 		return false;
 	if (check->narrows) {
 		check->verdict = may_narrow(l, view, check->narrows, requests, n) ? UNPIN_REMOVE

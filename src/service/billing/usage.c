@@ -65,8 +65,8 @@ static bool sum_pins(const struct documents *docs, struct slice owner, int64_t a
 		CLEANUP(arena_free) struct arena *previous UNUSED = mem; /* holds the cursor */
 
 		mem = arena_new();
-		if (!store_list(docs->store, owner, &(struct pin_filter){ 0 }, page.next, PAGE, mem,
-				&page, err))
+		if (!store_list(docs->store, owner, &(struct pin_filter){ .with_kept = true },
+				page.next, PAGE, mem, &page, err))
 			return false;
 		for (size_t i = 0; i < page.n; i++) {
 			struct usage_level level = usage_level_of(&page.rows[i]);

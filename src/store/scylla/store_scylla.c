@@ -41,9 +41,9 @@ struct store_scylla {
 	int64_t dated;           /* the last time-stamp that was given to a write without one */
 	_Atomic bool deny_used;  /* NOTE_DENY_LIST_USED is set */
 	_Atomic bool deny_noted; /* by this process, so a quorum has it */
-	_Atomic int64_t deny_unused_until; /* monotonic us: until then it counts as not set */
-	_Atomic bool finished;             /* as tables_finished() */
-	_Atomic int64_t pending_until;     /* monotonic us: when that is read again */
+	_Atomic int64_t deny_unused_until;       /* monotonic us: until then it counts as not set */
+	_Atomic bool finished[UPGRADES];         /* as tables_finished() */
+	_Atomic int64_t pending_until[UPGRADES]; /* monotonic us: when that is read again */
 	_Atomic uint64_t writes, bytes;
 	_Atomic int64_t database_ahead_us; /* its clock minus our monotonic one; 0: not known */
 	_Atomic int64_t database_ask_at;   /* monotonic us */
@@ -156,20 +156,21 @@ static void scylla_shard_queues(struct store_backend *b, const uint8_t key[SIPHA
 }
 
 /* If the read fails the upgrade counts as pending, which is always safe. */
-static bool scylla_upgrade_finished(struct store_backend *b)
+static bool scylla_upgrade_finished(struct store_backend *b, enum upgrade upgrade)
 {
+	const int version = upgrade == UPGRADE_FROM_SCHEMA_5 ? TABLES_NEW_ROWS : TABLES_FINISHED;
 	struct store_scylla *s = CONTAINER_OF(b, struct store_scylla, backend);
-	bool finished = s->finished;
+	bool finished = s->finished[upgrade];
 	struct err err;
 
-	if (finished || clock_mono_us(s->clock) < s->pending_until)
+	if (finished || clock_mono_us(s->clock) < s->pending_until[upgrade])
 		return finished;
-	s->pending_until = clock_mono_us(s->clock) + US_PER_S;
-	if (!tables_finished(s->db, s->keyspace, TABLES_NEW_ROWS, &finished, &err))
+	s->pending_until[upgrade] = clock_mono_us(s->clock) + US_PER_S;
+	if (!tables_finished(s->db, s->keyspace, version, &finished, &err))
 		log_err(LOG_DEBUG, &err, "cannot read whether the upgrade is finished");
 	else if (finished)
-		s->finished = true;
-	return s->finished;
+		s->finished[upgrade] = true;
+	return s->finished[upgrade];
 }
 
 static bool scylla_expect_pins(struct store_backend *b, struct slice owner, uint64_t pins,
@@ -838,7 +839,7 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		scylla_close(&s->backend);
 		return false;
 	}
-	s->finished = finished;
+	s->finished[UPGRADE_FROM_SCHEMA_5] = finished;
 	*out = &s->backend;
 	return true;
 }

@@ -1,6 +1,7 @@
 /* What is over is forgotten, and not before: ends, replacements, revisions. */
 #include "contract/role/reconciler_roles.h"
 #include "planning/wanted.h"
+#include "service/billing/usage.h"
 
 #define SWEEPS (3 * US_PER_H)
 
@@ -32,7 +33,7 @@ static void a_request_that_another_replaced_is_forgotten_in_time(void **state UN
 	roles_replace(r, "ada", roles_pin(r, "ada", 1, NULL), 2, &(struct pin_ask){ 0 });
 	roles_replace(r, "ada", roles_pin(r, "ada", 3, NULL), 3, &(struct pin_ask){ 0 });
 	roles_run(r, US_PER_MIN);
-	assert_int_equal(facts_of(r, 1), 3);
+	assert_int_equal(facts_of(r, 1), 5); /* it was kept, and then released */
 	assert_int_equal(facts_of(r, 3), 5);
 	roles_run(r, SWEEPS);
 	assert_int_equal(facts_of(r, 1), 0);
@@ -41,18 +42,47 @@ static void a_request_that_another_replaced_is_forgotten_in_time(void **state UN
 	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 2);
 }
 
+/* The owner has one pin, and so many bytes count in its quota and are metered. */
+static void assert_held(struct roles *r, uint64_t bytes)
+{
+	const struct documents docs = { .store = r->store, .clock = &r->clock };
+	const int64_t today = usage_today(&docs);
+	struct day_usage *metered;
+	struct owner_usage usage;
+	uint64_t pins = 0;
+	struct err err;
+
+	assert_true(store_usage(r->store, SLICE_LIT("ada"), &usage, &err));
+	for (size_t i = 0; i < STATUS_COUNT; i++)
+		pins += usage.pins[i];
+	assert_int_equal(pins, 1);
+	assert_int_equal(usage.bytes, bytes);
+	assert_true(usage_days(&docs, SLICE_LIT("ada"), today, today, r->mem, &metered, &err));
+	assert_true(metered->bytes[0] == bytes);
+}
+
 /* What it was replaced for may never come: until it has, its copies have to be kept. */
 static void a_replaced_request_is_not_forgotten_before_the_other_is_pinned(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = one_node_with(0);
 	struct ulid old = roles_pin(r, "ada", 1, NULL);
+	uint64_t size;
 
+	fake_kubo_content(r->fake, roles_text(r, 2), 777, 1);
 	roles_run(r, 10 * US_PER_S);
 	fake_kubo_fetch(r->fake, 0, roles_text(r, 2), FAKE_KUBO_NEVER);
+	size = roles_copy(r, 1, 1).size;
 	roles_replace(r, "ada", old, 2, &(struct pin_ask){ 0 });
-	roles_run(r, SWEEPS);
-	assert_int_equal(facts_of(r, 1), 3);
+	roles_run(r, 2 * US_PER_DAY);
+	assert_int_equal(facts_of(r, 1), 4); /* with the record that it is kept */
 	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 1);
+	assert_true(size > 0);
+	assert_held(r, size);
+
+	fake_kubo_fetch(r->fake, 0, roles_text(r, 2), 0);
+	roles_run(r, 3 * SWEEPS);
+	assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+	assert_held(r, roles_copy(r, 2, 1).size);
 }
 
 /* CID 1 is pinned, replaced by 2, that by 3, and so on; none but the first is to be had.  The last.

@@ -1,0 +1,46 @@
+#include "planning/replaced.h"
+
+/* With the same CID, the replacement itself keeps the copies and is charged for them. */
+static bool is_undecided(const struct amendments *a, const struct request *r)
+{
+	if (r->life != REQUEST_REPLACED || r->retention == RETENTION_RELEASED)
+		return false;
+	return !slice_eq(r->end->heir_cid, a->cid);
+}
+
+static bool awaits_mark(const struct amendments *a, const struct wanted_request *w)
+{
+	return is_undecided(a, w->request) && w->wanted && !request_is_kept(w->request);
+}
+
+bool replaced_awaits_mark(const struct amendments *a)
+{
+	for (size_t i = 0; i < a->n_requests; i++)
+		if (awaits_mark(a, &a->requests[i]))
+			return true;
+	return false;
+}
+
+static void mark(struct amendments *a, size_t i, enum retention retention)
+{
+	const struct fact *end = a->requests[i].request->end;
+	const struct fact fact = { .kind = FACT_END,
+				   .cause = END_BY_REPLACEMENT,
+				   .replaced_by = end->replaced_by,
+				   .heir_cid = end->heir_cid,
+				   .reason = slice_str(retention_reason(retention)) };
+
+	amendments_add(a, i, fact)->retention = retention;
+}
+
+void replaced_amend(struct amendments *a, bool may_keep)
+{
+	for (size_t i = 0; i < a->n_requests; i++) {
+		const struct wanted_request *w = &a->requests[i];
+
+		if (may_keep && awaits_mark(a, w))
+			mark(a, i, RETENTION_KEPT);
+		else if (is_undecided(a, w->request) && !w->wanted)
+			mark(a, i, RETENTION_RELEASED);
+	}
+}
