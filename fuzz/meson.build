@@ -35,6 +35,7 @@ fuzz_targets = {
   'account_text': service,
   'backup_stream': backup,
   'holds': service,
+  'removal': service,
   'follow': service,
   'ipns': content,
   'scrub_state': service,
