@@ -166,6 +166,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		int64_t quota_pins; /* 0: no limit; so are the next */
 		uint64_t quota_bytes, max_leftover;
 		int64_t requests_per_second, concurrent_fetches, max_follows;
+		int64_t keep_removed_us;
 	} owner; /* of owners that have nothing else set */
 	struct {
 		int64_t poll_us, sweep_us, pace_us, batch, index_share, sweep_budget;

@@ -476,6 +476,9 @@ const struct option_row option_rows[] = {
 	    .help = "Bytes that one owner's failed fetches and uploads may leave on the nodes. "
 		    "Beyond that its new pins are refused until a garbage collection; 0 means no "
 		    "limit."),
+	DURATION("owner.keep_removed", owner.keep_removed_us, "30d", "0s", "3650d",
+		 "How long a pin that has ended can be listed and restored. 0s keeps no such "
+		 "records."),
 	INT("owner.requests_per_second", owner.requests_per_second, "0", "0", "1000000",
 	    "Default average request rate per owner; 0 means unlimited."),
 	INT("owner.concurrent_fetches", owner.concurrent_fetches, "0", "0", "1000000",

@@ -65,9 +65,12 @@ service = declare_dependency(
     'pins/pin_fold.c',
     'pins/pin_guard.c',
     'pins/pin_list.c',
+    'pins/pin_restore.c',
     'pins/pin_verb.c',
     'pins/pins.c',
     'recovery.c',
+    'removal.c',
+    'removals.c',
     'restored.c',
     'secrets.c',
     'webhooks/destinations.c',
@@ -78,7 +81,7 @@ service = declare_dependency(
   include_directories: inc, dependencies: service_needs)
 
 foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'forgotten', 'holds', 'instance', 'keys',
-  'op_log', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy']
+  'op_log', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy', 'removals']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

@@ -59,8 +59,8 @@ static bool close_usage(struct reader *r, struct slice owner, struct err *err)
 		CLEANUP(arena_free) struct arena *previous UNUSED = mem; /* holds the cursor */
 
 		mem = arena_new();
-		if (!store_list(store, owner, &(struct pin_filter){ 0 }, page.next, PAGE, mem,
-				&page, err))
+		if (!store_list(store, owner, &(struct pin_filter){ .with_kept = true }, page.next,
+				PAGE, mem, &page, err))
 			return false;
 		for (size_t i = 0; i < page.n; i++) {
 			const struct owner_pin *pin = &page.rows[i];

@@ -8,6 +8,7 @@
 #include "service/billing/removed_pins.h"
 #include "service/billing/usage.h"
 #include "service/recovery.h"
+#include "service/removal.h"
 #include "service/webhooks/queue.h"
 
 #define UNPIN_PAGE  200
@@ -170,6 +171,7 @@ static bool unpin_page(const struct review *r, struct err *err)
 	struct audit_job job = { r->role->audit, r->c->owner, "debt", "an invoice is overdue" };
 	const struct pins_call call = { .owner = r->c->owner,
 					.route = SLICE_LIT("debt"),
+					.reason = SLICE_LIT(REASON_DEBT),
 					.guard = { &job, .record = audit_job_removed } };
 	struct pins_result *results = arena_new_array(r->mem, struct pins_result, UNPIN_PAGE);
 	struct pin_target *targets = arena_new_array(r->mem, struct pin_target, UNPIN_PAGE);

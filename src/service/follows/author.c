@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "service/access/revocations.h"
+#include "service/removal.h"
 
 struct follow_author follow_author_of(const struct principal *who, struct ip address,
 				      int64_t now_us)
@@ -117,6 +118,7 @@ struct pins_call author_pins_call(struct author_call *call)
 	return (struct pins_call){
 		.owner = call->follow->owner,
 		.route = SLICE_LIT("follow"),
+		.reason = SLICE_LIT(REASON_FOLLOW),
 		.guard = { .ctx = call,
 			   .permit = permit,
 			   .record = record,

@@ -314,7 +314,7 @@ static void remove_request(struct folding *f, struct pin_item *item, const struc
 	} else if (r && r->life == REQUEST_LIVE && fails_condition(item, r)) {
 		refuse_changed(f, item, r);
 	} else if (r && r->life == REQUEST_LIVE) {
-		end(f, item, (struct fact){ .cause = END_BY_OWNER });
+		end(f, item, (struct fact){ .cause = END_BY_OWNER, .reason = f->group->reason });
 		f->live--;
 	} else if (r && r->life == REQUEST_ENDED &&
 		   (item->rev || (item->again && r->end->cause == END_BY_OWNER))) {

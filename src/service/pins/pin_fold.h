@@ -51,6 +51,7 @@ struct pin_group {         /* the items of one call about one CID */
 	struct arena *mem; /* for what outlives the decision */
 	struct slice owner;
 	const struct owner_row *owner_row;
+	struct slice reason; /* as in struct pins_call */
 	unsigned instance;
 	int64_t expiring_us; /* as in struct pins_options */
 	int64_t lag_us;      /* likewise: clock_lag() */

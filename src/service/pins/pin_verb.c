@@ -259,6 +259,7 @@ static void begin_change(struct verb_call *v, struct change *change, struct pin_
 		.mem = v->mem,
 		.owner = v->call->owner,
 		.owner_row = v->owner,
+		.reason = v->call->reason,
 		.instance = o->instance,
 		.expiring_us = o->expiring_us,
 		.lag_us = o->clock_lag ? o->clock_lag(o->clock_lag_ctx, v->now_us) : 0,

@@ -184,6 +184,7 @@ struct pins_call {
 	pins_encode *encode; /* NULL: a repetition gets the request_id alone */
 	void *encode_ctx;
 	struct pins_guard guard;
+	struct slice reason; /* for the end record of a removal that the owner did not ask for */
 	/* Decides as usual, but writes, records and announces nothing.  It takes no idempotency key. */
 	bool dry_run;
 	/* A dry run leaves here what it reserves, and a real call uses that first.  May be NULL. */
