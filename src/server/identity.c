@@ -7,7 +7,9 @@
 #include "server/webhook_rules.h"
 #include "service/access/oidc.h"
 #include "service/audit/retention.h"
+#include "service/billing/usage.h"
 #include "service/recovery.h"
+#include "service/removals.h"
 
 #define CLEANUP_US       US_PER_H
 #define FIRST_CLEANUP_US US_PER_MIN
@@ -109,6 +111,28 @@ static void open_audit(struct identity *id)
 	});
 }
 
+static bool trim_owner(const struct documents *docs, struct slice owner, void *before_us,
+		       struct err *err)
+{
+	return removals_trim(docs->store, owner, *(int64_t *)before_us, REMOVALS_PER_OWNER, err);
+}
+
+/* This reads every record, so its lease lets it run once a day. */
+static bool trim_removals(struct identity *id, const struct documents *docs, struct slice holder,
+			  struct err *err)
+{
+	int64_t before_us = clock_wall_us(docs->clock) - id->options.config->owner.keep_removed_us;
+	uint64_t epoch;
+	bool held;
+
+	if (id->options.auth_only || id->options.no_callers) /* it may lack the option */
+		return true;
+	if (!store_lease(docs->store, SLICE_LIT("removals-cleanup"), holder, US_PER_DAY, NULL,
+			 &held, &epoch, err))
+		return false;
+	return !held || each_owner(docs, trim_owner, &before_us, err);
+}
+
 /* Applies audit retention and deletes expired documents, on one server at a time. */
 static bool clean_up(struct identity *id, struct err *err)
 {
@@ -141,7 +165,7 @@ static bool clean_up(struct identity *id, struct err *err)
 		if (!ok)
 			return false;
 	} while (position);
-	return true;
+	return trim_removals(id, &docs, slice_str(hex_random(id->options.rand, 8, mem)), err);
 }
 
 static int64_t earlier(int64_t a, int64_t b)

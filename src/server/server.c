@@ -22,6 +22,7 @@
 #include "server/tracing_env.h"
 #include "service/billing/accounts.h"
 #include "service/billing/usage.h"
+#include "service/removals.h"
 #include "store/metered.h"
 #include "store/rocksdb/store_rocksdb.h"
 
@@ -562,6 +563,7 @@ static void make_api(struct server *s)
 		.upload_slots = { (unsigned)c->upload.max_concurrent,
 				  (unsigned)c->upload.max_per_owner,
 				  (unsigned)c->upload.max_queued },
+		.keep_removed_us = c->owner.keep_removed_us,
 		.upload_wait_us = c->upload.queue_us,
 		.download_slots = { (unsigned)c->download.max_concurrent,
 				    (unsigned)c->download.max_per_owner, WAITING_PER_OWNER },
@@ -670,6 +672,8 @@ static bool build(struct server *s, struct err *err)
 							    c->peer.suspect_us },
 			      &s->timekeeper, err))
 		return false;
+	if (c->owner.keep_removed_us > 0)
+		removals_keep(s->store);
 	s->bus = bus_local_new(&(struct bus_local_options){ .queue_max = (size_t)c->bus.queue_max,
 							    .published = count_published,
 							    .ctx = &s->counting });

@@ -216,6 +216,13 @@ def remove_owner(t):
     return Call("owner rm", "typo", owner="typo", refused_owner=SERVICE)
 
 
+@route("POST /v1/removed/restore")
+def restore(t):
+    t.p.unpin(t.p.pin(cid := fresh(), t.acme.key), t.acme.key)
+    [removed] = t.p.ask("GET", "/v1/removed", key=t.acme.key, cid=cid).json["pins"]
+    return Call(cid, body={"refs": [removed["ref"]]})
+
+
 @route("POST /v1/payment-webhooks/{provider}")
 def payment(t):
     body, now = json.dumps({"data": {"owner": "acme", "number": t.invoice()}}), datetime.datetime.now(datetime.UTC)
@@ -233,6 +240,7 @@ route("POST /v1/throttles", lambda t: service("throttle 0a", body={"prefix": "0a
 route("DELETE /v1/throttles/{prefix}", lambda t: service("throttle 0a", "0a"))
 route("POST /v1/rebalance", lambda t: service("rebalance", body={}))
 route("POST /v1/drift/release", lambda t: service("release"))
+route("POST /v1/resume", lambda t: service("resume"))
 route("POST /v1/store/backup", lambda t: service("backup /", body={"dir": str(t.dir / "backup")}))
 route("POST /v1/store/check", lambda t: service("repair", body={"repair": True}))
 route("POST /v1/migration/pins", lambda t: service("import 0 pins", body={"pins": [], "write": True}))

@@ -50,7 +50,7 @@ DELETE = Counts(
         "write tags_index": 1,
         "write pins_by_peer": 1,
         "write wake": 3,
-        "write event_log": 2,
+        "write event_log": 3,  # audit, usage, and the record for `pin restore`
     }
 )
 DELETE_UNCACHED = Counts({"read settings": 1})  # the pre-unpin check
@@ -110,7 +110,7 @@ class CqlRequests(servers.Story):
         def delete():
             self.cluster.server.unpin(ids.pop())
 
-        self.assertEqual((DELETE + DELETE_UNCACHED).total(), 22)
+        self.assertEqual((DELETE + DELETE_UNCACHED).total(), 23)
         self.assertEqual(dict(self.whole(delete, -1, DELETE)), dict(DELETE))
         self.assertEqual(self.uncached(delete, -1, DELETE_UNCACHED), dict(DELETE_UNCACHED))
 

@@ -152,6 +152,13 @@ def recover_all(c):
     return None if retried else "not listed"
 
 
+@path("POST /v1/removed/restore", "create")
+def restore(c):
+    [removed] = c.test.p.ask("GET", "/v1/removed", key=c.key, cid=c.new).json["pins"]
+    reply = c.test.p.ask("POST", "/v1/removed/restore", {"refs": [removed["ref"]]}, c.key).json
+    return reply.get("code") or reply["results"][0].get("code")
+
+
 @path("POST /v1/follows", "create")
 def follow(c):
     """What depends on the CID is refused later, when the name has been resolved."""
@@ -213,6 +220,9 @@ class Gate(servers.Story):
         cls.cases = {owner: [cls.make_case(owner, failed) for _, _, failed, _ in PATHS] for owner in REFUSED}
         for key in cls.keys.values():
             cls.p.pin(cls.put_block(os.urandom(20)), key, name="expiring", expires="2031-01-04T00:00:00Z")
+        for owner, key in cls.keys.items():
+            case = cls.cases[owner][[call for *_, call in PATHS].index(restore)]
+            cls.p.unpin(cls.p.pin(case.new, key, name="n"), key)
         for cases in cls.cases.values():
             for case in cases:
                 until(case.is_settled, "the node has tried the pin")

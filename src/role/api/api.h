@@ -125,7 +125,8 @@ struct api_options { /* what they point to outlives the api */
 	const char *store_dir; /* of the embedded store; NULL: there is none */
 	uint64_t max_upload;   /* bytes */
 	struct slot_limits upload_slots;
-	int64_t upload_wait_us; /* for a slot */
+	int64_t keep_removed_us; /* how long removed pins can be restored; 0: not at all */
+	int64_t upload_wait_us;  /* for a slot */
 	struct slot_limits download_slots;
 	struct api_gateway gateway;
 	/* Of requests without a key on the ipfs-cluster listener; NULL or "": none. */

@@ -83,6 +83,7 @@ api = declare_dependency(
     'v1/v1_pins.c',
     'v1/v1_policy.c',
     'v1/v1_recovery.c',
+    'v1/v1_removed.c',
     'v1/v1_risks.c',
     'v1/v1_summary.c',
     'v1/v1_bulk_parse.c',

@@ -19,6 +19,7 @@
 #include "role/api/v1/v1_slo.h"
 #include "service/follows/follow.h"
 #include "service/redundancy.h"
+#include "service/removal.h"
 
 extern const unsigned char openapi_json[];
 extern const unsigned openapi_json_len;
@@ -67,6 +68,11 @@ static const char *check_result(unsigned i)
 static const char *dependence(unsigned i)
 {
 	return i < DEPENDS_WAITING ? dependence_name((enum dependence)(i + 1)) : NULL;
+}
+
+static const char *removal_cause(unsigned i)
+{
+	return removal_cause_name((enum removal_cause)i);
 }
 
 static const char *scope(unsigned i)
@@ -139,6 +145,7 @@ static const struct source {
 	{ "/v1/pins/get/parameters/status/schema/items", status },
 	{ "/Copy/properties/state", copy_state_of },
 	{ "/scrub/properties/result", check_result },
+	{ "/RemovedPin/properties/cause", removal_cause },
 	{ "/pins/items/properties/cause", dependence },
 	{ "/left_out/items/properties/reason", refusal },
 	{ "/objectives/items/properties/name", slo_name },

@@ -191,7 +191,7 @@ void json_key_cid(struct json_writer *w, struct slice bytes, char base)
 	json_key_str(w, "cid", SLICE_OF(text, cid_text(&cid, base, text)));
 }
 
-static void key_ulid(struct json_writer *w, const char *name, const struct ulid *id)
+void json_key_ulid(struct json_writer *w, const char *name, const struct ulid *id)
 {
 	char text[ULID_TEXT_MAX];
 
@@ -312,7 +312,7 @@ void psa_write_status(struct json_writer *w, const struct owner_pin *row,
 	enum pin_status status = (enum pin_status)row->status;
 
 	json_begin_object(w);
-	key_ulid(w, "requestid", &row->request_id);
+	json_key_ulid(w, "requestid", &row->request_id);
 	/* The standard does not know `expiring`. */
 	json_key_cstr(w, "status",
 		      pin_status_name(status == STATUS_EXPIRING ? STATUS_PINNED : status));
@@ -484,10 +484,33 @@ static void write_url(struct json_writer *w, const struct owner_pin *row,
 	json_key_str_if(w, "url", buf_slice(&url));
 }
 
+/* A pin that is not pinned now, but was, or has some of its copies. */
+static bool had_content(const struct owner_pin *row, const struct cid_view *view)
+{
+	if (!view || row->status == STATUS_PINNED || row->status == STATUS_EXPIRING)
+		return false;
+	if (row->copies > 0 || row->size > 0)
+		return true;
+	for (const struct copy *c = view->copies; c < view->copies + view->n_copies; c++)
+		if (c->state == COPY_PINNED || c->size > 0 || copy_is_damaged(c))
+			return true;
+	return false;
+}
+
+void v1_write_content(struct json_writer *w, const struct owner_pin *row)
+{
+	json_key_ulid(w, "id", &row->request_id);
+	json_key_cid(w, row->cid, (char)row->cid_base);
+	json_key_cstr(w, "mode", row->mode == PIN_DIRECT ? "direct" : "recursive");
+	settings_json_write(w, &row->settings, settings_json_shown(&row->settings));
+	json_key_time(w, "created", row->created_at);
+	write_size(w, row, NULL);
+}
+
 void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const struct pin_extra *extra)
 {
 	json_begin_object(w);
-	key_ulid(w, "id", &row->request_id);
+	json_key_ulid(w, "id", &row->request_id);
 	if (extra->owner)
 		json_key_str(w, "owner", row->owner);
 	json_key_cid(w, row->cid, (char)row->cid_base);
@@ -503,6 +526,14 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 	json_key_u64_text(w, "revision", row->rev);
 	if (is_lost(row, extra->view))
 		json_key_bool(w, "lost", true);
+	if (had_content(row, extra->view))
+		json_key_bool(w, "had_content", true);
+	if (extra->kept) {
+		json_key(w, "kept");
+		json_begin_object(w);
+		v1_write_content(w, extra->kept);
+		json_end_object(w);
+	}
 	if (extra->view) {
 		json_key(w, "copies");
 		json_begin_array(w);

@@ -58,6 +58,7 @@ struct pin_extra {
 	int64_t source_created;        /* us; of a migrated pin, else 0 */
 	const struct owner_pin *const *others; /* the pins of an upload's further roots */
 	size_t n_others;
+	const struct owner_pin *kept; /* store_find_kept(); NULL: none, or not looked up */
 	/* For its `url`; NULL: it has none. */
 	struct published *published;
 	bool owner; /* name him: they are not all of one */
@@ -75,6 +76,11 @@ void psa_write_status(struct json_writer *w, const struct owner_pin *row,
 void v1_write_pin(struct json_writer *w, const struct owner_pin *row,
 		  const struct pin_extra *extra);
 
+/* The members of a pin that is not live: its id, CID, mode, settings, creation time and size. */
+void v1_write_content(struct json_writer *w, const struct owner_pin *row);
+
+/* A member whose value is an id. */
+void json_key_ulid(struct json_writer *w, const char *name, const struct ulid *id);
 /* "cid": its text in `base`, as cid_text() takes it; `bytes` are a CID. */
 void json_key_cid(struct json_writer *w, struct slice bytes, char base);
 /* "peer", and "peer_name" if it has one. */

@@ -6,6 +6,7 @@
 #include "role/api/v1/v1_peer_find.h"
 #include "service/audit/search.h"
 #include "service/audit/verify.h"
+#include "service/removals.h"
 
 #define BRIEF_BYTES 400
 
@@ -143,18 +144,19 @@ bool v1_erase_audit(struct call *c, struct err *err)
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
 	struct audit *audit = c->api->options.audit;
 	struct slice owner = { 0 };
-	bool found;
+	bool found, had_removed;
 
 	if (!body_fields(c, fields, ARRAY_LEN(fields), &owner, &doc))
 		return true;
 	if (!owner_valid(owner))
 		return reply_error(c, API_INVALID, "owner is not a valid name of an owner");
-	if (!audit_flush(audit, err) ||
+	if (!removals_drop(c->api->options.store, owner, &had_removed, err) ||
+	    !audit_flush(audit, err) ||
 	    !personal_key_destroy(audit_personal_keys(audit), owner, &found, err))
 		return false;
 	c->target_owner = found ? arena_copy(c->mem, owner) : ALL_OWNERS;
 	c->target = arena_printf(c->mem, "owner %.*s", SLICE_FMT(owner));
-	if (!found)
+	if (!found && !had_removed)
 		return reply_error(c, API_NOT_FOUND,
 				   arena_printf(c->mem, "the audit log has no personal data of %s",
 						c->target));

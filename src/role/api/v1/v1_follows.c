@@ -8,6 +8,7 @@
 #include "role/api/v1/v1_billing.h"
 #include "service/follows/author.h"
 #include "service/pins/pin_ask.h"
+#include "service/removal.h"
 
 #define PAGE_MAX 100
 
@@ -186,6 +187,7 @@ static bool remove_versions(struct call *c, const struct follow *f, bool dry_run
 	struct pins_call call = call_pins(c);
 
 	call.dry_run = dry_run;
+	call.reason = SLICE_LIT(REASON_FOLLOW);
 	for (size_t i = 0; i < f->n_versions; i++)
 		targets[i].id = f->versions[i].pin;
 	if (f->n_versions > 0 && !pins_remove(c->api->options.pins, &call, targets, f->n_versions,

@@ -6,16 +6,17 @@
 #include "service/billing/accounts.h"
 #include "service/billing/invoices.h"
 #include "service/billing/usage.h"
+#include "service/removals.h"
 #include "store/upgrade_state.h"
 
 #define KEY_PAGE 1000
 
-struct removal {
+struct owner_removal {
 	struct slice owner;
 	bool history; /* it has invoices or past usage */
 };
 
-static bool check_empty(struct call *c, struct removal *r, struct err *err)
+static bool check_empty(struct call *c, struct owner_removal *r, struct err *err)
 {
 	struct pin_page page;
 	struct ledger ledger;
@@ -95,7 +96,7 @@ static bool delete_document(const struct documents *docs, enum document_kind kin
 			    const struct document *row, void *ctx, struct err *err)
 {
 	const struct document_schema *schema = document_schema(kind);
-	const struct removal *r = ctx;
+	const struct owner_removal *r = ctx;
 	const bool goes = schema->removal == DOC_REMOVAL_DELETE ||
 			  (!r->history && schema->migration == DOC_MIGRATE_LEDGER);
 
@@ -125,7 +126,7 @@ static bool delete_row(struct call *c, struct slice owner, struct err *err)
 
 bool v1_remove_owner(struct call *c, struct err *err)
 {
-	struct removal r = { c->params[0] };
+	struct owner_removal r = { c->params[0] };
 	bool exists = false;
 
 	if (owner_valid(r.owner) && !accounts_owner_exists(DOCS(c), r.owner, &exists, err))
@@ -141,7 +142,10 @@ bool v1_remove_owner(struct call *c, struct err *err)
 			       "earlier servers would go on charging it; " UPGRADE_PENDING);
 	/* The second check sees a pin that came before the owner was disabled. */
 	if (!check_empty(c, &r, err) || !disable(c, r.owner, err) || !check_empty(c, &r, err) ||
-	    !revoke_keys(c, r.owner, err) || !documents_each(DOCS(c), delete_document, &r, err) ||
+	    !revoke_keys(c, r.owner, err))
+		return false;
+	if (!removals_drop(c->api->options.store, r.owner, &(bool){ false }, err) ||
+	    !documents_each(DOCS(c), delete_document, &r, err) ||
 	    !(r.history ? accounts_edit(DOCS(c), r.owner, end_account,
 					&(int64_t){ usage_today(DOCS(c)) }, c->mem, NULL, err)
 			: delete_row(c, r.owner, err)))
