@@ -23,6 +23,8 @@
 #define PIN_TTL     { "ttl", "DURATION", "Time to live, such as 12h or 30d." }
 #define PIN_EXPIRES { "expires", "TIME", "Expiry time, such as 2027-01-31T12:00:00Z, or never." }
 #define PIN_GATEWAY { "gateway", "on|off", "Whether the gateway may serve the pin. Default: on." }
+#define PIN_SINCE \
+	{ "since", "TIME|DURATION", "Only pins that ended since this time or within this duration, such as 2h." }
 /* Options of pin ls and pin rm. */
 #define PIN_FILTERS                                                                                \
 	{ "cid", "CID", "Only pins of this CID; may be repeated." },                               \
@@ -161,7 +163,9 @@ const struct command commands[] = {
 		       { "all-owners", NULL,
 			 "List the pins of all owners. Requires a role for all owners." },
 		       { "limit", "N", "Maximum number of rows. Default: 100." },
-		       { "all", NULL, "List all matching pins." } } },
+		       { "all", NULL, "List all matching pins." },
+		       { "removed", NULL, "List the pins that have ended instead, all of them and oldest first." },
+		       PIN_SINCE } },
 	{ "pin get", "ID|CID|NAME...", "Show a pin and each of its copies.", NULL, cmd_pin_get, 1, MANY,
 	  TO_SERVER },
 	{ "pin wait", "ID|CID|NAME...", "Wait until pins are pinned or have failed.",
@@ -203,7 +207,24 @@ const struct command commands[] = {
 		       PIN_FILTERS,
 		       ALL_OWNERS_OPTION("Apply the filters to all owners. Requires a role for all owners."),
 		       { "dry-run", NULL, "List the pins that match the filters, and remove none." },
+		       { "include-lost", NULL, "With --status, also remove pins that once had content and are not pinned now." },
 		       { "yes", NULL, "Confirm a removal by filter, or by the other version of a CID (v0 or v1)." } } },
+	{ "pin restore", "[ID|CID|NAME...]", "Undo the removal, expiry or replacement of pins.",
+	  "Each pin is created again with its settings and a new id, on the nodes that held it. That "
+	  "needs no network until their next garbage collection. A filter skips replaced pins and "
+	  "versions of follows. A pin whose new content has not arrived goes back to its old content. "
+	  "The exit code is 1 unless every pin is back.",
+	  cmd_pin_restore, 0, MANY, TO_SERVER,
+	  .options = { PIN_SINCE,
+		       { "cid", "CID", "Only pins of this CID; may be repeated." },
+		       { "name", "NAME", "Only pins with this name; see --match." },
+		       { "match", "exact|iexact|partial|ipartial",
+			 "How --name is compared; i ignores case. Default: exact." },
+		       { "tag", "TAG", "Only pins with this tag; if repeated, with all of them." },
+		       { "ttl", "DURATION", "A new time to live. An expired pin needs this or --expires." },
+		       PIN_EXPIRES,
+		       { "dry-run", NULL, "List the pins, and restore none." },
+		       { "timeout", "DURATION", "How long to wait for them. Default: until none has come back for 30s." } } },
 
 	{ "follow add", "NAME", "Keep the target of an IPNS or DNSLink name pinned.",
 	  "Each new target becomes a pin with these options and your rights. The oldest version is "
@@ -406,7 +427,8 @@ const struct command commands[] = {
 	  .options = { { "since", "TIME",
 			 "A time, or a duration before now. Default: all records." } } },
 	{ "audit erase", "OWNER", "Erase the personal fields of an owner's audit records.",
-	  "Subjects, addresses, targets and reasons become unreadable. The log still verifies.",
+	  "Subjects, addresses, targets and reasons become unreadable. The log still verifies. "
+	  "The records of its removed pins are deleted.",
 	  cmd_audit_erase, 1, 1, TO_SERVER,
 	  .options = { { "yes", NULL, "Confirm the erasure, which cannot be undone." } } },
 

@@ -162,6 +162,9 @@ enum exit_code cmd_store_restore(struct invocation *in);
 enum exit_code cmd_billing_resume(struct invocation *in);
 enum exit_code cmd_clock_confirm(struct invocation *in);
 
+/* pin_removed.c */
+enum exit_code cmd_pin_restore(struct invocation *in);
+
 /* cmd_resume.c */
 enum exit_code cmd_resume(struct invocation *in);
 

@@ -60,6 +60,7 @@ cli = declare_dependency(
     'cmd/deny_hits.c',
     'cmd/key_grant.c',
     'cmd/pin_ref.c',
+    'cmd/pin_removed.c',
     'cmd/pin_replace.c',
     'cmd/pin_rm_matching.c',
     'cmd/pin_watch.c',

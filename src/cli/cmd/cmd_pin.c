@@ -178,6 +178,17 @@ static void print_line(const char *head, const char *value, struct arena *mem)
 }
 
 /* One pin with everything about it. */
+static void print_kept(struct arena *mem, const json_t *pin)
+{
+	const json_t *kept = json_object_get(pin, "kept");
+
+	if (kept)
+		printf("\nUntil this content is pinned, the replaced content %s (%s) is kept and "
+		       "charged. `pinfold pin restore %s` goes back to it.\n",
+		       member(mem, kept, "cid", "?"), member_size(mem, kept, "size"),
+		       member(mem, pin, "id", "?"));
+}
+
 static void print_pin(struct client *client, const json_t *pin)
 {
 	static const char *const texts[] = { "id",   "cid",     "status",         "mode",
@@ -210,6 +221,7 @@ static void print_pin(struct client *client, const json_t *pin)
 		print_copies(mem, pin);
 	}
 	print_shortage(mem, pin);
+	print_kept(mem, pin);
 }
 
 /* `widths` as table_piece() takes it. */
@@ -515,8 +527,14 @@ const char *pin_list_query(struct client *client, size_t first_arg)
 
 enum exit_code pin_each_page(struct client *client, size_t first_arg, pin_page_fn *each, void *ctx)
 {
+	return pin_pages_at(client, "/v1/pins", pin_list_query(client, first_arg), each, ctx);
+}
+
+enum exit_code pin_pages_at(struct client *client, const char *path, const char *query,
+			    pin_page_fn *each, void *ctx)
+{
 	struct arena *mem = client->in->mem;
-	const char *query = pin_list_query(client, first_arg), *cursor = "";
+	const char *cursor = "";
 	enum exit_code code = EXIT_DONE;
 
 	while (cursor && !code) {
@@ -524,7 +542,7 @@ enum exit_code pin_each_page(struct client *client, size_t first_arg, pin_page_f
 		const char *next;
 
 		code = client_call(client, "GET",
-				   arena_printf(mem, "/v1/pins?limit=%d%s%s", PAGE_MAX, query,
+				   arena_printf(mem, "%s?limit=%d%s%s", path, PAGE_MAX, query,
 						cursor),
 				   NULL, &page);
 		if (!code)
@@ -577,9 +595,13 @@ enum exit_code cmd_pin_ls(struct invocation *in)
 
 	if (!given_number(in, "limit", 100, UINT32_MAX, &limit, &code))
 		return code;
+	if (is_given(in, "since") && !is_given(in, "removed"))
+		return usage_error(in, "--since requires --removed");
 	code = client_open(in, &client);
 	if (code)
 		return code;
+	if (is_given(in, "removed"))
+		return pin_ls_removed(&client, is_given(in, "limit") ? limit : UINT64_MAX);
 	return list_pages(&client, is_given(in, "all") ? SIZE_MAX : (size_t)limit);
 }
 

@@ -27,6 +27,13 @@ const char *pin_list_query(struct client *client, size_t first_arg);
 typedef enum exit_code pin_page_fn(void *ctx, json_t *pins);
 enum exit_code pin_each_page(struct client *client, size_t first_arg, pin_page_fn *each, void *ctx);
 
+/* The same for another listing of "pins".  Each parameter in `query` has a leading '&'. */
+enum exit_code pin_pages_at(struct client *client, const char *path, const char *query,
+			    pin_page_fn *each, void *ctx);
+
+/* `pin ls --removed`, with up to `limit` rows. */
+enum exit_code pin_ls_removed(struct client *client, uint64_t limit);
+
 /* Prints a page as `pin ls` does.  `widths` is that of table_piece(). */
 void print_pin_page(struct client *client, const json_t *pins, unsigned widths[TABLE_COLUMNS_MAX]);
 

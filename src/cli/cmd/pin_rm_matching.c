@@ -82,6 +82,7 @@ struct removal {
 	size_t answered;  /* how many of them have a result */
 	uint64_t removed; /* or listed, in a dry run */
 	uint64_t gone, refused;
+	uint64_t spared;  /* they once had content, and may get it back */
 	uint64_t unknown; /* sent, and not known to be removed or kept */
 	struct texts cids;
 	uint64_t other_version; /* matches whose CID is the other version of a --cid */
@@ -174,11 +175,32 @@ static bool has_other_version(struct texts cids, const json_t *pin)
 	return cids.n > 0;
 }
 
+/* A node that is down makes its pins fail, which says nothing about their worth. */
+static bool spares_content(const struct invocation *in)
+{
+	return is_given(in, "status") && !is_given(in, "include-lost");
+}
+
+static void drop_spared(struct removal *r, json_t *pins)
+{
+	for (size_t i = json_array_size(pins); i-- > 0;) {
+		json_t *pin = json_array_get(pins, i);
+
+		json_object_del(pin, "copies");
+		if (!json_object_get(pin, "had_content") && !json_object_get(pin, "lost"))
+			continue;
+		json_array_remove(pins, i);
+		r->spared++;
+	}
+}
+
 static enum exit_code take_page(void *ctx, json_t *pins)
 {
 	struct removal *r = ctx;
 	enum exit_code code = EXIT_DONE;
 
+	if (spares_content(r->client.in))
+		drop_spared(r, pins);
 	for (size_t i = 0; i < json_array_size(pins); i++)
 		r->other_version += has_other_version(r->cids, json_array_get(pins, i));
 	if (is_given(r->client.in, "dry-run")) {
@@ -211,6 +233,11 @@ static void print_summary(const struct removal *r, bool finished)
 	print_count(r->refused, "refused");
 	print_count(r->unknown, "may or may not have been removed");
 	(void)fputs(".\n", stderr);
+	if (r->spared > 0)
+		(void)fprintf(stderr,
+			      "Skipped %" PRIu64 " that once had content, which may come back with "
+			      "its node. Add --include-lost to remove those too.\n",
+			      r->spared);
 	if (!finished || r->unknown > 0)
 		(void)fputs("More pins may match. Run the command again.\n", stderr);
 }
@@ -225,7 +252,10 @@ enum exit_code pin_rm_matching(struct invocation *in)
 	if (code)
 		return code;
 	progress_start(&r.progress);
-	code = pin_each_page(&r.client, 0, take_page, &r);
+	code = pin_pages_at(&r.client, "/v1/pins",
+			    arena_printf(in->mem, "%s%s", pin_list_query(&r.client, 0),
+					 spares_content(in) ? "&copies=true" : ""),
+			    take_page, &r);
 	progress_clear(&r.progress);
 	(void)fflush(stdout);
 	print_summary(&r, !code);
