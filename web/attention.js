@@ -38,7 +38,8 @@ function pins(summary) {
 
 /** @param {Schemas['Status']} status */
 function service(status) {
-  const { read_only: readOnly, restored, waiting = [], held_back: heldBack = 0, outstanding = [] } = status;
+  const { read_only: readOnly, restored, waiting = [], held_back: listed = 0, outstanding = [], lost_found: entries = 0 } = status;
+  const heldBack = restored ? listed - entries : listed;
   /** @param {string} reason */
   const held = (reason) => waiting.filter((hold) => hold.reason === reason).map(({ work }) => work).join(', ');
   const unknown = (status.unreached_nodes ?? []).filter(({ peer }) => !peer).length;
@@ -48,9 +49,11 @@ function service(status) {
       notice([h('strong', {}, 'The service is in restore mode. '), held('restore') && `Waiting: ${held('restore')}. `,
       restored && outstanding.length > 0 && ['Nodes to check: ', some(outstanding.map((node) =>
         holderName({ peer: node.peer ?? String(node.peer_number), peer_name: node.peer_name }))), '. '],
-      'Run ', h('code', {}, 'pinfold status'), ' for the next step.']),
+      'Run ', h('code', {}, 'pinfold resume'), ' to see what ending it will do.']),
     held('clock') && notice([h('strong', {}, 'The server’s clock is in doubt. '), `Waiting: ${held('clock')}. Correct it, or run `,
       h('code', {}, 'pinfold clock confirm'), '.']),
+    entries > 0 && notice([`${plural(entries, 'CID was', 'CIDs were')} found on the nodes without a record, and kept. List them with `,
+      h('code', {}, 'pinfold pin ls --owner lost+found'), '.']),
     heldBack > 0 && notice([`${plural(heldBack, 'surplus copy is', 'surplus copies are')} held back. List them with `,
       h('code', {}, 'pinfold drift --held-back'), '.']),
     unknown > 0 && notice([`${plural(unknown, 'node has', 'nodes have')} never answered. `, h('a', { href: '#/nodes' }, 'Show nodes')]),

@@ -66,6 +66,7 @@ export function pinPage({ arg, query, signal }) {
       pageHeader([h('bdi', {}, pinName(pin)), ' ', pinStatus(pin)], undefined,
         [shareActions(pin), contentActions(pin, () => view.refresh()), pinActions(pin, () => view.refresh(), () => location.assign(list))]),
       pin.lost && notice('No whole copy is left. The pin recovers if a node returns or somebody provides the content.'),
+      pin.kept && notice(`The replaced content ${pin.kept.cid} is kept and charged until this content is pinned.`),
       Boolean(pin.missing_copies) && notice(`No node is available for ${plural(pin.missing_copies ?? 0, 'copy', 'copies')}.`),
       card('Details', [copyable(pin.cid, 'CID'), facts({
         Owner: pin.owner, Id: h('code', {}, pin.id), Copies: copyCount(pin),

@@ -1,6 +1,6 @@
 // Selecting many pins, and changing them together.
 import { ApiError, callPin } from './api.js';
-import { field, formDialog, messageOf, toast } from './dialog.js';
+import { checkbox, field, formDialog, messageOf, toast } from './dialog.js';
 import { h, update } from './dom.js';
 import { commaList, count, pinName, plural } from './format.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
@@ -12,7 +12,7 @@ const RATE_LIMIT_RETRIES = 5;
 /**
  * @typedef {object} Change
  * @property {string} label @property {string} done @property {boolean} [removes]
- * @property {() => Child} body
+ * @property {(spared: number) => Child} body
  * @property {(pin: Pin, values: Record<string, string>) => Promise<unknown>} apply
  */
 
@@ -42,7 +42,9 @@ const CHANGES = [{
   label: 'Remove',
   done: 'removed',
   removes: true,
-  body: () => h('p', {}, 'Their content is unpinned unless another pin needs it.'),
+  body: (spared) => [h('p', {}, 'Their content is unpinned unless another pin needs it.'),
+    spared > 0 && h('p', {}, `${plural(spared, 'pin')} once had content, which may come back with its node, and will be skipped.`),
+    spared > 0 && checkbox('Remove those too', 'include_lost')],
   apply: (pin) => callPin('DELETE', pin),
 }];
 
@@ -58,17 +60,22 @@ async function withinRateLimit(action) {
   }
 }
 
-/** Pins that were changed leave the selection, so a retry covers only the others. @param {Change} change @param {Map<string, Pin>} pins */
-function applyDialog({ label, done, removes, body, apply }, pins) {
+/**
+ * Pins that were changed leave the selection, so a retry covers only the others.
+ * @param {Change} change @param {Map<string, Pin>} pins @param {boolean} byStatus
+ */
+function applyDialog({ label, done, removes, body, apply }, pins, byStatus) {
+  const spared = new Set([...pins.values()].filter((pin) => removes && byStatus && pin.had_content));
   const status = h('div', { class: 'gauge' });
   let changed = 0;
   return formDialog({
     title: `${label}: ${plural(pins.size, 'pin')}`,
-    body: [h('small', {}, someOf([...pins.values()].map(pinName))), body(), status],
+    body: [h('small', {}, someOf([...pins.values()].map(pinName))), body(spared.size), status],
     submit: label,
     danger: removes,
     async run(values, signal) {
-      const all = [...pins.values()];
+      const all = [...pins.values()].filter((pin) => values.include_lost || !spared.has(pin));
+      const skipped = pins.size - all.length;
       /** @type {string[]} */
       const failures = [];
       for (const [i, pin] of all.entries()) {
@@ -83,15 +90,15 @@ function applyDialog({ label, done, removes, body, apply }, pins) {
         }
       }
       update(status);
-      const summary = `${plural(changed, 'pin')} ${done}`;
+      const summary = `${plural(changed, 'pin')} ${done}${skipped > 0 ? `, ${count(skipped)} skipped` : ''}`;
       if (failures.length > 0) throw new Error(`${summary}, and ${count(failures.length)} failed:\n${someOf(failures, '\n')}`);
       toast(`${summary}.`);
     },
   });
 }
 
-/** A selection that lasts across the pages of one list. @param {() => void} onChange */
-export function pinSelection(onChange) {
+/** A selection that lasts across the pages of one list. @param {() => void} onChange @param {boolean} byStatus */
+export function pinSelection(onChange, byStatus) {
   /** @type {Map<string, Pin>} */
   const pins = new Map();
   /** @type {Pin[]} */
@@ -106,7 +113,7 @@ export function pinSelection(onChange) {
       button('Clear selection', () => select([...pins.values()], false), { class: 'small' }),
       h('strong', { role: 'status' }, `${count(pins.size)} selected`),
       CHANGES.filter(({ removes }) => can(removes ? 'pins:delete' : 'pins:write')).map((change) => button(change.label, async () => {
-        await applyDialog(change, pins);
+        await applyDialog(change, pins, byStatus);
         draw();
         onChange();
       }, { of: 'selected', class: change.removes ? 'small caution' : 'small' }))]);

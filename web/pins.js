@@ -59,7 +59,7 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
   const { id: wanted, cid, name } = searchOf(search);
   const query = { status, tag, cid, name, match: name && 'ipartial', all_owners: all, copies: true, limit: PAGE_SIZE };
   const scans = Boolean(wanted ? all : !cid && (search || status || tag));
-  const selection = pinSelection(() => view.refresh());
+  const selection = pinSelection(() => view.refresh(), Boolean(status));
   /** @type {{cursor?: string, pins: Pin[]}} */
   let shown = { pins: [] };
   /** @type {string | undefined} */

@@ -76,6 +76,18 @@ class Operator(ConsoleStory):
         self.follow("only on fra")
         self.see("No whole copy is left")
 
+        self.follow("Overview")
+        self.follow("Failed")
+        self.click("Select page")
+        self.click("Remove selected")
+        self.see("1 pin once had content", self.dialog)
+        self.submit("Remove")
+        self.see("0 pins removed, 1 skipped")
+        self.click("Remove selected")
+        self.dialog.get_by_label("Remove those too").check()
+        self.submit("Remove")
+        self.assertEqual([pin["name"] for pin in self.pins("acme")], ["twice"])
+
     def test_damage_and_a_stalled_drain_are_shown(self) -> None:
         self.start()
         self.pinned("acme", "twice", replicas=2)
