@@ -46,6 +46,8 @@ foreach name, t : {
   'restore': ['restore_test.py', ['Workers', 'Billing'], []],
   'lost_found': ['lost_found_test.py', ['Rollback', 'Restore'], []],
   'lost_found_uploads': ['lost_found_test.py', ['Uploads'], ['once']],
+  'undo': ['undo_test.py', ['Removals', 'Replacements'], []],
+  'undo_offline': ['undo_test.py', ['Offline'], ['once']],
   'losses': ['losses_test.py', [], []],
   'scrub': ['scrub_test.py', ['Embedded'], ['once']],
   'scrub_remote': ['scrub_test.py', ['Remote'], ['once', 'full']],

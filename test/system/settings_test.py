@@ -160,6 +160,11 @@ class Writers(Base):
         self.p.cli("pin", "retry", pin["id"])
         self.expect(pin, FIRST)
 
+    def test_a_restore_keeps_every_setting(self):
+        pin = self.make()
+        self.p.unpin(pin["id"])
+        self.expect(self.cli_json("pin", "restore", pin["id"]), FIRST)
+
     def test_each_way_to_replace_a_pin_inherits_the_other_settings(self):
         def by_api(pin, change):
             body = {"cid": self.new_block(), "inherit": True, **change}
