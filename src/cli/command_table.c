@@ -637,7 +637,8 @@ const struct command commands[] = {
 		       REMOTE_STORE } },
 	{ "store backup", "DIR|-", "Back up the embedded store into a new directory, or as a tar stream.",
 	  "If a server has the store open, it sends the backup while it keeps serving. The backup "
-	  "is verified on arrival. A directory is itself a store; - writes an archive to stdout.",
+	  "is verified on arrival. A directory is itself a store; - writes an archive to stdout."
+	  " Verifying an archive needs room for a temporary copy in TMPDIR, by default /var/tmp.",
 	  cmd_store_backup, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON,
 	  .options = { { "keep", "N", "Create a dated backup inside DIR, and then delete all but "
 		                      "the newest N there." },

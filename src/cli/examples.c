@@ -131,7 +131,7 @@ static const struct {
 	{ "store backup", "pinfold store backup /backup/monday" },
 	{ "store backup", "pinfold store backup --keep 14 /var/backups/pinfold" },
 	{ "store backup",
-	  "pinfold store backup --server https://pins.example.org - > pinfold.tar" },
+	  "pinfold store backup --server https://pins.example.org - > pinfold-$(date +%F).tar" },
 	{ "store mark-restored", "pinfold store mark-restored --config /etc/pinfold/config.json" },
 	{ "clock confirm", "pinfold clock confirm" },
 	{ "store restore", "pinfold store restore /backup/monday --data /var/lib/pinfold" },

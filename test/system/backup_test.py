@@ -68,6 +68,27 @@ class Backups(servers.Story):
         pipe(p, "store", "restore", "-", "--data", other.dir, stdin=stream, **OFFLINE)
         self.assertEqual([pin["cid"] for pin in ask(other.start(), "pin", "ls", owner="admin")], [cid_of("kept")])
 
+    def test_both_forms_verify_the_store(self):
+        p = self.server()
+        for n in range(50):
+            p.pin(cid_of(n))
+        scratch = self.home / "scratch"
+        scratch.mkdir()
+        server = ("--server", p.url, "--key", p.key)
+        self.assertIn(b"verified", pipe(p, "store", "backup", "-", *server, TMPDIR=scratch, **OFFLINE).stderr)
+        table = max((p.dir / "store").glob("*.sst"), key=lambda path: path.stat().st_size)  # the backup has flushed it
+        with open(table, "r+b") as file:
+            file.seek(20)
+            changed = bytes(byte ^ 0xFF for byte in file.read(4))
+            file.seek(20)
+            file.write(changed)
+        for target in (self.home / "backup", "-"):
+            until(lambda: not (p.dir / "store/outgoing").exists(), "the server has removed its checkpoint")
+            told = pipe(p, "store", "backup", target, *server, code=1, TMPDIR=scratch, **OFFLINE).stderr
+            self.assertIn(b"is damaged", told)
+            self.assertNotIn(b"verified", told)
+        self.assertEqual(os.listdir(scratch), [])
+
     def test_a_tenant_gets_no_backup(self):
         p = self.server()
         self.assertEqual(p.ask("GET", "/v1/store/backup", key=p.owner_key("acme")).status, 403)

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -57,18 +58,32 @@ static bool take_bytes(struct transfer *t, struct slice bytes, struct err *err)
 }
 
 /* Opens it and reads all of it. */
-static bool check_backup(const char *dir, struct err *err)
+static bool read_whole(const char *dir, struct err *err)
 {
 	CLEANUP(offline_close) struct offline o = { 0 };
 	struct store_check found;
 	char first[240];
 
-	return (offline_open(dir, OFFLINE_READ, &o, err) &&
-		store_check(o.store, false, NULL, NULL, &found, first, err)) ||
+	return offline_open(dir, OFFLINE_READ, &o, err) &&
+	       store_check(o.store, false, NULL, NULL, &found, first, err);
+}
+
+static bool check_backup(const char *dir, struct err *err)
+{
+	return read_whole(dir, err) ||
 	       err_wrap(err,
 			err->code == ERR_CORRUPT ? "the backup %s is damaged; use another one"
 						 : "backup %s",
 			dir);
+}
+
+/* Its checksums have matched, so any damage is that of the store itself. */
+static bool check_new_backup(const char *dir, struct err *err)
+{
+	return read_whole(dir, err) ||
+	       err_wrap(err, err->code == ERR_CORRUPT
+				     ? "the store is damaged, so keep your earlier backups"
+				     : "cannot verify the backup");
 }
 
 static void print_result(const struct invocation *in, const char *store, const char *backup)
@@ -166,6 +181,39 @@ static bool receive_backup(void *transfer, const char *part UNUSED, int fd, stru
 		      err_set(err, ERR_INVALID, "cannot write to stdout: %s", strerror(errno)));
 }
 
+/* A container may have a read-only /var/tmp, and /tmp is often in memory. */
+static const char *scratch_parent(void)
+{
+	const char *chosen = getenv("TMPDIR");
+
+	if (chosen && *chosen)
+		return chosen;
+	return access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp";
+}
+
+/* Only a store on disk can be opened, so the stream is also unpacked into a scratch directory. */
+static bool stream_backup(struct transfer *t, struct arena *mem, struct err *err)
+{
+	char *scratch = arena_printf(mem, "%s/pinfold-backup-XXXXXX", scratch_parent());
+	bool ok;
+	int fd;
+
+	(void)signal(SIGPIPE, SIG_IGN); /* a reader that exits must not leave the copy behind */
+	fd = mkdtemp(scratch) ? open(scratch, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	if (fd < 0)
+		return err_set(err, ERR_INVALID,
+			       "cannot verify the backup in %s: %s; set TMPDIR to a writable "
+			       "directory",
+			       scratch_parent(), strerror(errno));
+	ok = receive_backup(t, scratch, fd, err) && check_new_backup(scratch, err);
+	close(fd);
+	dir_remove_flat(scratch);
+	if (!ok && err->code == ERR_NO_SPACE)
+		return err_wrap(err, "verifying needs room for the store in %s; set TMPDIR",
+				scratch_parent());
+	return ok;
+}
+
 /* It writes the directory itself, perhaps into a private /tmp or a container. */
 static bool ask_older_server(struct transfer *t, const char *dir, struct err *err)
 {
@@ -179,7 +227,7 @@ static bool ask_older_server(struct transfer *t, const char *dir, struct err *er
 			       "the server wrote %s where this process cannot see it; choose a "
 			       "directory that both share, such as one in the data directory",
 			       dir);
-	return check_backup(dir, err);
+	return check_new_backup(dir, err);
 }
 
 /* Is it the usual directory, while the server was told to have none?  What lies there is from before. */
@@ -290,9 +338,9 @@ enum exit_code cmd_store_backup(struct invocation *in)
 		return code;
 	if (keep)
 		target = dated_name(target, in->mem);
-	ok = t.to_stdout ? receive_backup(&t, NULL, -1, &err)
+	ok = t.to_stdout ? stream_backup(&t, in->mem, &err)
 			 : (!keep || offline_make_parent(target, &err)) &&
-				   build_dir(target, receive_backup, &t, check_backup, &err);
+				   build_dir(target, receive_backup, &t, check_new_backup, &err);
 	if (t.server_is_older && t.client.local && !t.to_stdout)
 		ok = ask_older_server(&t, target, &err);
 	if (!ok)
