@@ -4,6 +4,8 @@
 #define TO_SERVER .takes = TAKES_CLIENT | TAKES_JSON
 
 /* Options of the store commands that a server on another machine can carry out. */
+#define NEW_STORE \
+	{ "new-store", NULL, "Create an empty embedded store although the data directory has had one." }
 #define REMOTE_STORE                                                                    \
 	{ "server", "URL", "Use the store of this server instead of a local one." },    \
 		{ "key", "KEY", "With --server: an admin key. Default: PINFOLD_KEY." }, \
@@ -61,7 +63,7 @@ const struct command commands[] = {
 	  "The server is ready when GET /readyz returns 200. Its first start writes admin.key into "
 	  "the data directory. SIGTERM and SIGINT stop it after running requests finish, and "
 	  "SIGHUP reloads the TLS certificate.",
-	  cmd_up, .takes = TAKES_CONFIG },
+	  cmd_up, .takes = TAKES_CONFIG, .options = { NEW_STORE } },
 	{ "cluster", "", "Run one of several active servers on a shared store.",
 	  "All servers answer the API and divide the background work. They need --store scylla, "
 	  "and `pinfold worker` for the Kubo nodes. A server writes admin.key only if the store "
@@ -644,9 +646,11 @@ const struct command commands[] = {
 		                      "the newest N there." },
 		       REMOTE_STORE } },
 	{ "store restore", "DIR|FILE|-", "Restore the embedded store from a backup directory or archive.",
-	  "Stop the server and move the existing store away first. The whole backup is verified. "
+	  "Stop the server first. The whole backup is verified. "
 	  "- reads an archive from stdin.",
-	  cmd_store_restore, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON },
+	  cmd_store_restore, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON,
+	  .options = { { "replace", NULL, "Once the backup is verified, rename the existing store to "
+		                          "store.old-TIME and put the backup in its place." } } },
 	{ "store mark-restored", "", "Turn restore mode on after restoring a snapshot or a disk image.",
 	  "Run it before you start a server. In restore mode nothing is unpinned, deleted by "
 	  "retention or billed.",
@@ -680,6 +684,7 @@ const struct command commands[] = {
 			 "Override the number of copies: 2, a range such as 2-3, or all." },
 		       { "peer", "PEERID", "Prefer this Kubo node for the imported pins, instead "
 		                           "of the nodes that the file names; may be repeated." },
+		       NEW_STORE,
 		       PEER_MAP,
 		       { "take", NULL,
 			 "Take over the Kubo pins that ipfs-cluster made, so that removing a pin "

@@ -135,6 +135,7 @@ static const struct {
 	{ "store mark-restored", "pinfold store mark-restored --config /etc/pinfold/config.json" },
 	{ "clock confirm", "pinfold clock confirm" },
 	{ "store restore", "pinfold store restore /backup/monday --data /var/lib/pinfold" },
+	{ "store restore", "pinfold store restore --replace pinfold-2026-03-02.tar" },
 	{ "store export", "pinfold store export pins.ndjson --all-owners" },
 	{ "migrate", "pinfold migrate --from-ipfs-cluster http://127.0.0.1:9094 --dry-run" },
 	{ "migrate", "pinfold migrate pins.json --peer-map peers.json" },

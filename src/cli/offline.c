@@ -172,6 +172,27 @@ bool offline_keep_servers_out(const char *data, int *lock, struct err *err)
 	return false;
 }
 
+static bool has_file(const char *dir, const char *name, struct arena *mem)
+{
+	return access(arena_printf(mem, "%s/%s", dir, name), F_OK) == 0 || errno != ENOENT;
+}
+
+/* Every release writes admin.key once it has opened its store.  A store that lacks only some of its
+ * files is refused when it is opened, with a better reason. */
+bool offline_may_create(const struct invocation *in, const char *path, const char *data,
+			struct err *err)
+{
+	if (is_given(in, "new-store") || !has_file(data, "admin.key", in->mem))
+		return true;
+	if (has_file(path, "FORMAT", in->mem) || has_file(path, "CURRENT", in->mem))
+		return true;
+	return err_set(
+		err, ERR_INVALID,
+		"%s is missing or empty, but its data directory has had a store. Put it "
+		"back, run `pinfold store restore`, or pass --new-store to start an empty one",
+		path);
+}
+
 enum exit_code offline_failed(const struct err *err)
 {
 	fprintf(stderr, "pinfold: %s\n", err->text);

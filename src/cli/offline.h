@@ -58,6 +58,11 @@ bool offline_give_back(const char *path, const char *data, struct err *err) MUST
  * -1. */
 bool offline_keep_servers_out(const char *data, int *lock, struct err *err) MUST_CHECK;
 
+/* Fails if the embedded store at `path` would be created although the data directory has had a store,
+ * unless --new-store is given.  An empty store would take the place of the lost one in the backups. */
+bool offline_may_create(const struct invocation *in, const char *path, const char *data,
+			struct err *err) MUST_CHECK;
+
 /* Makes the directory that a new store is to lie in, if it is not there: the data directory of a
  * server that never ran. */
 bool offline_make_parent(const char *path, struct err *err) MUST_CHECK;

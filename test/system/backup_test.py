@@ -89,6 +89,41 @@ class Backups(servers.Story):
             self.assertNotIn(b"verified", told)
         self.assertEqual(os.listdir(scratch), [])
 
+    def test_a_data_directory_that_had_a_store_gets_no_empty_one(self):
+        p = self.server()
+        p.stop()
+        shutil.rmtree(p.dir / "store")
+        for state in ("missing", "empty, like a mount point"):
+            with self.subTest(state):
+                self.assertIn("--new-store", p.cli(*p.command[1:], code=1, patience=20).stderr)
+                self.assertIn("--new-store", p.cli("store", "import", "--data", str(p.dir), code=1, **OFFLINE).stderr)
+                self.assertEqual(list(p.dir.glob("store/*")), [])
+            (p.dir / "store").mkdir(exist_ok=True)
+        p.command.append("--new-store")
+        p.start().pin(cid_of("new"))
+        p.stop()
+        self.assertEqual([pin["cid"] for pin in ask(p.start(), "pin", "ls", owner="admin")], [cid_of("new")])
+
+    def test_a_replacement_verifies_first_and_keeps_the_old_store(self):
+        p = self.server()
+        archive = pipe(p, "store", "backup", "-", "--data", p.dir, **OFFLINE).stdout
+        p.pin(cid_of("later"))
+        restore = ("store", "restore", "-", "--data", p.dir)
+        self.assertIn(b"stop it", pipe(p, *restore, "--replace", stdin=archive, code=1, **OFFLINE).stderr)
+        p.stop()
+        self.assertIn(b"--replace", pipe(p, *restore, stdin=archive, code=1, **OFFLINE).stderr)
+        before = {path: path.read_bytes() for path in p.dir.glob("store*/*")}
+        pipe(p, *restore, "--replace", stdin=archive[: len(archive) // 2], code=1, **OFFLINE)
+        self.assertEqual({path: path.read_bytes() for path in p.dir.glob("store*/*")}, before)
+
+        old = json.loads(pipe(p, *restore, "--replace", "--json", stdin=archive, **OFFLINE).stdout)["old_store"]
+        self.assertIn(cid_of("later"), p.cli("store", "export", "--all-owners", "--rocksdb-path", old, **OFFLINE).stdout)
+        pipe(p, *restore, "--replace", stdin=archive, **OFFLINE)
+        self.assertEqual(len(list(p.dir.glob("store.old-*"))), 2)
+        shutil.rmtree(p.dir / "store")
+        pipe(p, *restore, "--replace", stdin=archive, **OFFLINE)
+        self.assertEqual([pin["cid"] for pin in ask(p.start(), "pin", "ls", owner="admin")], [cid_of("kept")])
+
     def test_a_tenant_gets_no_backup(self):
         p = self.server()
         self.assertEqual(p.ask("GET", "/v1/store/backup", key=p.owner_key("acme")).status, 403)
@@ -133,6 +168,7 @@ class AsRoot(servers.Story):
         run("backup", str(self.dir / "backup"))
         shutil.rmtree(p.dir / "store")
         run("restore", str(self.dir / "backup"))
+        run("restore", str(self.dir / "backup"), "--replace")
         run("check", "--repair")
         run("mark-restored")
 

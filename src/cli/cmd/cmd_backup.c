@@ -2,8 +2,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -86,11 +88,14 @@ static bool check_new_backup(const char *dir, struct err *err)
 				     : "cannot verify the backup");
 }
 
-static void print_result(const struct invocation *in, const char *store, const char *backup)
+/* `old_store` may be NULL. */
+static void print_result(const struct invocation *in, const char *store, const char *backup,
+			 const char *old_store)
 {
 	CLEANUP(json)
-	json_t *result = json_pack("{ssss}", "store", store, "backup",
-				   strcmp(backup, "-") ? dir_absolute(backup, in->mem) : backup);
+	json_t *result = json_pack("{ss ss ss*}", "store", store, "backup",
+				   strcmp(backup, "-") ? dir_absolute(backup, in->mem) : backup,
+				   "old_store", old_store);
 
 	if (is_given(in, "json"))
 		print_json(result);
@@ -277,14 +282,21 @@ static bool find_series(const char *parent, struct arena *mem, glob_t *found)
 		    NULL, found) == 0;
 }
 
+static const char *time_stamp(struct arena *mem)
+{
+	const time_t now = time(NULL);
+	char stamp[32] = "";
+	struct tm tm;
+
+	(void)strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+	return arena_printf(mem, "%s", stamp);
+}
+
 /* The serial number keeps the order when the clock is wrong. */
 static const char *dated_name(const char *parent, struct arena *mem)
 {
-	const time_t now = time(NULL);
 	unsigned long last = 0;
-	char stamp[32] = "";
 	glob_t found;
-	struct tm tm;
 
 	if (find_series(parent, mem, &found)) {
 		last = strtoul(strrchr(found.gl_pathv[found.gl_pathc - 1], '/') +
@@ -292,8 +304,7 @@ static const char *dated_name(const char *parent, struct arena *mem)
 			       NULL, 10);
 		globfree(&found);
 	}
-	(void)strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
-	return arena_printf(mem, "%s/pinfold-%06lu-%s", parent, last + 1, stamp);
+	return arena_printf(mem, "%s/pinfold-%06lu-%s", parent, last + 1, time_stamp(mem));
 }
 
 /* It counts backups instead of days, and keeps the new one, so a wrong clock deletes no more. */
@@ -347,7 +358,7 @@ enum exit_code cmd_store_backup(struct invocation *in)
 		return t.code ? t.code : offline_failed(&err);
 	if (t.offline.store)
 		backup_note_time(t.offline.store, clock_wall_us(&t.offline.clock));
-	print_result(in, t.source, target);
+	print_result(in, t.source, target, NULL);
 	(void)fprintf(stderr, "Created and verified the backup %s of %s.\n",
 		      t.to_stdout ? "stream" : target, t.source);
 	if (keep)
@@ -402,10 +413,60 @@ static bool restore(const char *backup, const char *path, struct err *err)
 	return ok || err_wrap(err, "%s", from_stdin ? "stdin" : backup);
 }
 
+/* A name beside `path` that is not taken. */
+static const char *sibling(const char *path, const char *kind, struct arena *mem)
+{
+	const char *dated = arena_printf(mem, "%s.%s-%s", path, kind, time_stamp(mem));
+	const char *name = dated;
+
+	for (unsigned n = 2; access(name, F_OK) == 0; n++)
+		name = arena_printf(mem, "%s-%u", dated, n);
+	return name;
+}
+
+/* After a crash between the two renames there is no store, so no server starts. */
+static bool swap_stores(const char *path, const char *fresh, const char *old, struct err *err)
+{
+	if (rename(path, old) != 0)
+		return err_set(err, ERR_INVALID, "cannot move %s aside: %s", path, strerror(errno));
+	if (rename(fresh, path) != 0)
+		return err_set(err, ERR_INVALID, "cannot rename %s: %s; the old store is now %s",
+			       fresh, strerror(errno), old);
+	return dir_sync_parent(path) ||
+	       err_set(err, ERR_UNAVAILABLE, "cannot sync the directory of %s: %s", path,
+		       strerror(errno));
+}
+
+/* The old store is not opened, because it may be damaged.  Its lock keeps out a server that has
+ * another data directory.  *old is its new name. */
+static bool replace(const char *backup, const char *link, struct arena *mem, const char **old,
+		    struct err *err)
+{
+	char path[PATH_MAX];
+	const int lock = realpath(link, path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	const char *fresh;
+	bool ok;
+
+	if (lock < 0)
+		return err_set(err, ERR_INVALID, "cannot open %s: %s", link, strerror(errno));
+	fresh = sibling(path, "new", mem);
+	*old = sibling(path, "old", mem);
+	if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+		ok = err_set(err, ERR_UNAVAILABLE,
+			     "%s is in use; stop the program that has it open", path);
+	else
+		ok = restore(backup, fresh, err) && offline_give_back(fresh, path, err) &&
+		     swap_stores(path, fresh, *old, err);
+	if (!ok)
+		dir_remove_flat(fresh);
+	close(lock);
+	return ok;
+}
+
 enum exit_code cmd_store_restore(struct invocation *in)
 {
 	struct offline like = { 0 };
-	const char *path = offline_path(in, &like);
+	const char *path = offline_path(in, &like), *old = NULL;
 	struct err err;
 	bool ok, is_new;
 	int lock;
@@ -418,13 +479,26 @@ enum exit_code cmd_store_restore(struct invocation *in)
 	is_new = access(like.data, F_OK) != 0;
 	if (!offline_keep_servers_out(like.data, &lock, &err))
 		return offline_failed(&err);
-	ok = restore(in->args[0], path, &err) && offline_give_back(path, like.data, &err);
+	if (access(path, F_OK) != 0)
+		ok = restore(in->args[0], path, &err);
+	else if (is_given(in, "replace"))
+		ok = replace(in->args[0], path, in->mem, &old, &err);
+	else
+		ok = err_set(&err, ERR_INVALID,
+			     "%s already exists; add --replace to move it aside once the backup is "
+			     "verified",
+			     path);
+	ok = ok && offline_give_back(path, like.data, &err);
 	server_file_remove(like.data, lock);
 	if (!ok && is_new)
 		rmdir(like.data);
 	if (!ok)
 		return offline_failed(&err);
-	print_result(in, path, in->args[0]);
+	print_result(in, path, in->args[0], old);
+	if (old)
+		(void)fprintf(stderr,
+			      "Moved the old store to %s. Delete it when you no longer need it.\n",
+			      old);
 	(void)fprintf(stderr, "Restored %s from %s.\n" RESTORE_ADVICE, path, in->args[0]);
 	return EXIT_DONE;
 }

@@ -447,6 +447,8 @@ static enum exit_code import_into(struct import *m, struct invocation *in, const
 	struct err err;
 	bool ok;
 
+	if (!like->cluster && !offline_may_create(in, path, like->data, &err))
+		return offline_failed(&err);
 	if (!offline_open(path, OFFLINE_CREATE, &o, &err))
 		return open_failed(&o, &err, "Stop the server, import, and start it again.");
 	if (!adoption_finished(o.store, &m->owned_after, &err) ||

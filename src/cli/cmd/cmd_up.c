@@ -192,6 +192,9 @@ static enum exit_code run_server(struct invocation *in, bool clustered)
 		return usage_error(
 			in, "this server has no worker, so it takes no Kubo nodes; give them "
 			    "to `pinfold worker --kubo URL`");
+	if (result.config.store.kind == STORE_ROCKSDB &&
+	    !offline_may_create(in, store_path(&result.config, in->mem), result.config.data, &err))
+		return start_failed(&err);
 	if ((has_worker && !choose_kubo(in, &result.config, &err)) ||
 	    !take_data(&result.config, &lock, &err))
 		return start_failed(&err);
