@@ -163,6 +163,17 @@ class Repairs:
         until(lambda: p.status(pin) == "pinned", "it recovers when somebody provides the block")
         self.assert_whole(node, root, data)
 
+    def test_a_check_finds_a_lost_pin(self):
+        node = self.nodes[0]
+        p = self.serve([node])
+        for mode in ("recursive", "direct"):
+            root = self.file()[1]
+            pin = self.pin(root, mode=mode)
+            self.assertIn("intact", p.cli("pin", "verify", pin, "--wait").stdout)
+            node.ipfs("pin", "rm", root)
+            self.assertIn("repaired", p.cli("pin", "verify", pin, "--wait").stdout)
+            self.assertIsNotNone(node.pinned(root, mode))
+
     def test_a_dag_is_reduced_to_its_root(self):
         node = self.nodes[0]
         p = self.serve([node])

@@ -384,7 +384,7 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 		return inventory_take(node, done, err);
 	if (done->kind == KUBO_DAG_STAT || done->kind == KUBO_BLOCK_STAT)
 		return measure_done(node, done, err);
-	if (done->kind == KUBO_DAG_EXPORT)
+	if (done->kind == KUBO_DAG_EXPORT || done->kind == KUBO_PIN_LS)
 		return scrub_done(node, done, err);
 	if (done->kind == KUBO_REPO_VERIFY) {
 		repair_dropped(node, done);

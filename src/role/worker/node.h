@@ -326,8 +326,10 @@ void node_ask_to_remove(struct node *node, struct task *task, const struct kubo_
 #define REPAIR_CALLS 4 /* concurrent repairs on one node */
 
 /* Reports the pinned copy of an assignment as damaged, as a check has found, and queues its repair. */
-bool repair_add(struct node *node, const struct bus_msg *assignment, const struct kubo_done *check,
+bool repair_add(struct node *node, const struct bus_msg *assignment, const char *damage,
 		struct err *err) MUST_CHECK;
+/* Describes the block at which an export has failed. */
+const char *repair_block_damage(const struct kubo_done *check, struct arena *mem);
 /* Sets the task's error, and keeps the record of its damage.  `text` may be empty. */
 void repair_set_error(struct task *task, const char *text);
 /* Counts the task as damaged or not, as its copy says. */

@@ -56,25 +56,23 @@ void repair_mark(struct node *node, struct task *t, const char *damage)
 	repair_count(node, t);
 }
 
-static void mark_block(struct node *node, struct task *t, const struct kubo_done *check)
+const char *repair_block_damage(const struct kubo_done *check, struct arena *mem)
 {
 	const char *what = check->outcome == KUBO_CORRUPT ? "corrupt"
 			   : check->check.unreadable      ? "unreadable"
 							  : "missing";
 
-	repair_mark(node, t,
-		    arena_printf(node->worker->mem, "block %.100s is %s", check->check.block,
-				 what));
+	return arena_printf(mem, "block %.100s is %s", check->check.block, what);
 }
 
-bool repair_add(struct node *node, const struct bus_msg *assignment, const struct kubo_done *check,
+bool repair_add(struct node *node, const struct bus_msg *assignment, const char *damage,
 		struct err *err)
 {
 	struct task *t;
 
 	node_assign(node, assignment);
 	t = journal_find(&node->journal, assignment->cid);
-	mark_block(node, t, check);
+	repair_mark(node, t, damage);
 	t->copy.failure = FAILURE_OTHER;
 	t->copy.failing_since = node_wall_us(node);
 	t->copy.next_at = 0;
@@ -127,7 +125,7 @@ bool repair_done(struct node *node, struct task *t, const struct kubo_done *done
 	if (t->checked && !t->damaged)
 		return node_begin(node, t, err);
 	if (!t->damaged && done->check.block)
-		mark_block(node, t, done);
+		repair_mark(node, t, repair_block_damage(done, node->worker->mem));
 	if (done->outcome == KUBO_CORRUPT)
 		scrub_note_corrupt(node, true);
 	if (done->outcome != KUBO_OK && t->copy.attempts + 1 == COPY_FAILED_ATTEMPTS)

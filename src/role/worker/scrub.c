@@ -67,11 +67,35 @@ static void share_rate(struct node *node)
 			kubo_set_rate(node->worker->options.kubo, s->readers[i].op, s->rate);
 }
 
-/* The reader stays free if there is nothing to check. */
-static bool start(struct node *node, struct scrub_reader *reader, const struct scrub_order *of,
+static bool read_blocks(struct node *node, struct scrub_reader *reader, struct err *err)
+{
+	char text[CID_TEXT_MAX];
+
+	scrub_target(&reader->of.cid, reader->mode, text);
+	return node_call(node, NULL,
+			 (struct kubo_op){ .kind = KUBO_DAG_EXPORT,
+					   .cid = text,
+					   .bytes_per_s = node->scrub.rate },
+			 &reader->op, err);
+}
+
+static bool probe(struct node *node, struct scrub_reader *reader, enum kubo_type type,
 		  struct err *err)
 {
 	char text[CID_TEXT_MAX];
+
+	cid_text(&reader->of.cid, 0, text);
+	reader->probed = type;
+	return node_call(node, NULL,
+			 (struct kubo_op){ .kind = KUBO_PIN_LS, .cid = text, .type = type },
+			 &reader->op, err);
+}
+
+/* The reader stays free if there is nothing to check.  A round leaves the pins to the inventory
+ * check, which lists them all at once. */
+static bool start(struct node *node, struct scrub_reader *reader, const struct scrub_order *of,
+		  struct err *err)
+{
 	struct bus_msg msg;
 	bool found;
 
@@ -81,17 +105,15 @@ static bool start(struct node *node, struct scrub_reader *reader, const struct s
 		return true;
 	*reader = (struct scrub_reader){ .of = *of,
 					 .gen = msg.copy.gen,
+					 .mode = (enum pin_mode)msg.copy.mode,
 					 .started_at = node_mono_us(node),
 					 .may_be_dag = msg.copy.desired &&
 						       msg.copy.mode == PIN_DIRECT &&
 						       cid_codec(&of->cid) != CODEC_RAW,
 					 .was_skipped = copy_check(&msg.copy) == CHECK_SKIPPED };
-	scrub_target(&of->cid, (enum pin_mode)msg.copy.mode, text);
-	return node_call(node, NULL,
-			 (struct kubo_op){ .kind = KUBO_DAG_EXPORT,
-					   .cid = text,
-					   .bytes_per_s = node->scrub.rate },
-			 &reader->op, err);
+	if (reader == node->scrub.readers)
+		return read_blocks(node, reader, err);
+	return probe(node, reader, KUBO_RECURSIVE, err);
 }
 
 static bool report(struct node *node, const struct bus_msg *msg, enum copy_check check,
@@ -109,6 +131,18 @@ static bool report(struct node *node, const struct bus_msg *msg, enum copy_check
 	return node_report_copy(node, msg->cid, c, err);
 }
 
+/* The damage that a call of a check has found; NULL: none. */
+static const char *damage_of(struct node *node, const struct kubo_done *done)
+{
+	if (done->kind == KUBO_PIN_LS)
+		return done->outcome == KUBO_NOT_PINNED ? "the node has lost the pin" : NULL;
+	if (!done->check.block)
+		return NULL;
+	if (done->outcome != KUBO_NOT_LOCAL && done->outcome != KUBO_CORRUPT)
+		return NULL;
+	return repair_block_damage(done, node->worker->mem);
+}
+
 /* The copy may have changed while it was read, so the store is asked again before any report. */
 static bool conclude(struct node *node, const struct scrub_reader *reader, bool ordered,
 		     const struct kubo_done *done, struct err *err)
@@ -116,10 +150,12 @@ static bool conclude(struct node *node, const struct scrub_reader *reader, bool 
 	struct scrub_counts *counts = &node->scrub.counts;
 	char text[CID_TEXT_MAX];
 	const bool quiet = !ordered && !reader->was_skipped;
+	const char *damage = damage_of(node, done);
 	struct bus_msg msg;
 	bool found;
 
-	if (done->outcome == KUBO_CORRUPT || done->check.unreadable)
+	if (done->kind == KUBO_DAG_EXPORT &&
+	    (done->outcome == KUBO_CORRUPT || done->check.unreadable))
 		scrub_note_corrupt(node, true);
 	counts->intact += done->outcome == KUBO_OK;
 	if (done->outcome == KUBO_OK && quiet && !reader->may_be_dag)
@@ -134,13 +170,11 @@ static bool conclude(struct node *node, const struct scrub_reader *reader, bool 
 	}
 	if (done->outcome == KUBO_OK)
 		return report(node, &msg, CHECK_INTACT, "", err);
-	if (done->check.block &&
-	    (done->outcome == KUBO_NOT_LOCAL || done->outcome == KUBO_CORRUPT)) {
+	if (damage) {
 		counts->damaged++;
 		/* A survivor stops counting, and is repaired if it is desired again. */
-		return msg.copy.desired ? repair_add(node, &msg, done, err)
-					: report(node, &msg, CHECK_DAMAGED,
-						 "a block is missing or corrupt", err);
+		return msg.copy.desired ? repair_add(node, &msg, damage, err)
+					: report(node, &msg, CHECK_DAMAGED, damage, err);
 	}
 	counts->skipped++;
 	cid_text(&reader->of.cid, 0, text);
@@ -395,7 +429,12 @@ bool scrub_done(struct node *node, const struct kubo_done *done, struct err *err
 		return true;
 	in_round = reader == s->readers;
 	reader->op = 0;
-	s->counts.bytes += done->check.bytes;
+	if (done->kind == KUBO_DAG_EXPORT)
+		s->counts.bytes += done->check.bytes;
+	else if (done->outcome == KUBO_OK)
+		return read_blocks(node, reader, err);
+	else if (done->outcome == KUBO_NOT_PINNED && (int)reader->probed > (int)reader->mode)
+		return probe(node, reader, KUBO_DIRECT, err);
 	if (in_round) {
 		/* The same copy is read again after an outage of the node or the store. */
 		s->next_at = node_mono_us(node) + node->worker->policy.retry.min_us;

@@ -23,9 +23,11 @@ struct scrub_reader {
 	uint64_t op; /* 0: it is free */
 	struct scrub_order of;
 	uint64_t gen;
-	int64_t started_at; /* mono */
-	bool may_be_dag;    /* it is direct, and its root may have links */
-	bool was_skipped;   /* by its last check */
+	enum pin_mode mode;
+	enum kubo_type probed; /* by the pin/ls with which an ordered check begins */
+	int64_t started_at;    /* mono */
+	bool may_be_dag;       /* it is direct, and its root may have links */
+	bool was_skipped;      /* by its last check */
 };
 
 struct scrub {
