@@ -48,6 +48,7 @@ foreach name, t : {
   'scrub': ['scrub_test.py', ['Embedded'], ['once']],
   'scrub_remote': ['scrub_test.py', ['Remote'], ['once', 'full']],
   'scrub_oldest': ['scrub_test.py', ['Oldest'], ['once', 'full']],
+  'intact_collection': ['intact_test.py', ['Collection'], ['once', 'full']],
   'full_disk': ['scrub_test.py', ['FullDisk', 'FullRemoteDisk'], ['once', 'full']],
   'nginx': ['balancers_test.py', ['BehindNginx', 'SmallBodyLimit'], []],
   'haproxy': ['balancers_test.py', ['BehindHaproxy'], ['once', 'full']],

@@ -97,7 +97,7 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 		node_queue(node, t);
 		return true;
 	}
-	if (node->disk_full)
+	if (node->disk_full && !t->untried) /* a pin of blocks that are there needs little space */
 		return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
 	node_dial_origins(node, t);
 	t->used_before = node->used_bytes;
@@ -237,6 +237,7 @@ bool node_fail(struct node *node, struct task *t, enum copy_failure failure, con
 	c->next_at = wall + retry_delay_us(&node->worker->policy.retry, failure, c->attempts,
 					   rand_u64(o->rand));
 	repair_set_error(t, text);
+	gc_count(node, t);
 	told = node_report(node, t, COPY_ERROR,
 			   err); /* first: the wait is that of what is reported */
 	node_queue(node, t);
@@ -307,6 +308,8 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 		return true;
 	}
 	t->doubts_mode = false;
+	t->has_pin = done->outcome == KUBO_OK;
+	gc_count(node, t);
 	if (done->outcome == KUBO_OK && t->probed >= wish)
 		return found(node, t, done, err);
 	if (done->outcome != KUBO_OK && done->outcome != KUBO_NOT_PINNED)
@@ -403,7 +406,7 @@ static bool after_probe_to_unpin(struct node *node, struct task *t, const struct
 static bool after_cancel(struct node *node, struct task *t, const struct kubo_done *done,
 			 struct err *err)
 {
-	if (t->to_judge || node->disk_full) {
+	if (t->to_judge || (node->disk_full && !t->untried)) {
 		node_queue(node, t);
 		return true;
 	}

@@ -4,6 +4,8 @@
  * A collection makes final what was only a slip before: of a copy whose pin somebody took away the
  * blocks are still there.  So the node's pins are compared first, and none is made before what was
  * lost is pinned again or has failed; all else that waits has its try as well, for a while.
+ * The comparison finds only the losses that the store does not know.  The others, such as the copies
+ * of a node that was past its grace, arrive as assignments, and the collection waits for them too.
  *
  * While a node drains no fetch begins.  Those that get blocks have as long to end as one that gets
  * none; until they have, removals go on.  A node that is lost meanwhile gives it up: the others,
@@ -60,11 +62,26 @@ static void compare_first(struct node *node)
 	node->compare_at = 0;
 }
 
+void gc_count(struct node *node, struct task *t)
+{
+	node->n_untried -= t->untried;
+	t->untried = !t->has_pin && copy_awaits_repin(&t->copy);
+	node->n_untried += t->untried;
+}
+
+/* Assignments that are still to be read from the store may be such copies. */
+static bool may_have_untried(const struct node *node)
+{
+	return node->n_untried > 0 || node->syncing;
+}
+
 /* Is all that the comparison found pinned again, as far as it can be, and has all else that waited
  * had its try? */
 static bool has_compared(const struct node *node)
 {
 	if (node->gc_compared_at == 0 || node->n_rescues > 0 || atomic_load(&node->loans) > 0)
+		return false;
+	if (may_have_untried(node))
 		return false;
 	return node->gc_compared_at + node->worker->policy.stall_us <= node_mono_us(node) ||
 	       (node->turn.n_fresh == 0 && !node_is_trying(node));
@@ -95,6 +112,10 @@ static void step_comparing(struct node *node, int64_t *due_us)
 
 	if (has_compared(node)) {
 		drain(node);
+	} else if (node->gc_until <= now && node->n_untried > 0 && node->disk_full) {
+		give_up(node,
+			"its disk is too full to restore lost pins, whose blocks a collection "
+			"would delete; free some space on it");
 	} else if (node->gc_until <= now) {
 		give_up(node,
 			"the inventory check or the repair of lost pins did not finish in time");
@@ -115,6 +136,12 @@ bool gc_step(struct node *node, int64_t *due_us, struct err *err)
 	if (node->gc == GC_NONE && (ordered(node) || due(node))) {
 		compare_first(node);
 		*due_us = node_mono_us(node); /* this step's comparison has been */
+		return true;
+	}
+	if (node->gc == GC_DRAINING && node->n_untried > 0) {
+		compare_first(
+			node); /* a loss has turned up meanwhile, and nothing is fetched now */
+		*due_us = node_mono_us(node);
 		return true;
 	}
 	if (node->gc == GC_COMPARING)

@@ -61,7 +61,7 @@ static void drop_work(struct node *node)
 	journal_init(&node->journal, rand_u64(node->worker->options.rand));
 	LIST_INIT(&node->running);
 	node->n_calls = node->n_fetching = node->n_patient = node->n_dials = node->n_queries = 0;
-	node->n_leaving = node->n_rescues = 0;
+	node->n_leaving = node->n_rescues = node->n_untried = 0;
 	verify_compared(node, false, 0);
 	w->owed -= node->owed;
 	node->owed = 0;

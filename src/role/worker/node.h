@@ -134,6 +134,7 @@ struct node {
 	int64_t gc_compared_at; /* mono; when the comparison for it ended; 0: it has not */
 	atomic_uint loans;      /* worker_lend(); no collection starts while there are any */
 	unsigned n_rescues;     /* tasks that no collection may come before */
+	unsigned n_untried;     /* likewise: see gc_count() */
 	uint64_t gc_op;
 	int64_t gc_at; /* wall */
 	uint64_t gc_collected;
@@ -431,6 +432,8 @@ void node_show_fetches(struct node *node);
 bool gc_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 /* The collection ended. */
 void gc_done(struct node *node, const struct kubo_done *done);
+/* Counts the task as untried while it has no pin and its blocks may still be on the node. */
+void gc_count(struct node *node, struct task *task);
 /* No collection waits for the task any more: it has an outcome, or none is wanted. */
 static inline void node_end_rescue(struct node *node, struct task *task)
 {

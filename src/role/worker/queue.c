@@ -75,6 +75,7 @@ void node_forget(struct node *node, struct task *t)
 	node_leave_turn(t);
 	node_end_rescue(node, t);
 	node->n_damaged -= t->damaged;
+	node->n_untried -= t->untried;
 	journal_remove(&node->journal, t);
 }
 
@@ -131,6 +132,7 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 	t->was_pinned = t->was_pinned || copy_state(&msg->copy) == COPY_PINNED;
 	task_assign(t, msg);
 	repair_count(node, t);
+	gc_count(node, t);
 	t->to_judge = false;
 	if (!t->copy.desired)
 		node_end_rescue(node, t);
@@ -214,10 +216,13 @@ int64_t node_begin_due(const struct node *node)
 	return fetch < removal ? fetch : removal;
 }
 
-/* That a user's pin is to be put back nobody else knows. */
+/* That a user's pin is to be put back nobody else knows.  A retry comes back only with a planner's
+ * reminder, which a garbage collection would not wait for. */
 static bool may_forget(const struct turn_entry *e)
 {
-	return !CONTAINER_OF(e, const struct task, turn)->owed;
+	const struct task *t = CONTAINER_OF(e, const struct task, turn);
+
+	return !t->owed && !(t->untried && copy_backs_off(&t->copy));
 }
 
 bool node_evict_retry(struct node *node)

@@ -1,6 +1,7 @@
 #include "role/worker/task.h"
 
 #include "base/alloc.h"
+#include "model/request.h"
 
 #define SLOTS_MIN 64
 
@@ -121,6 +122,25 @@ void journal_each(struct journal *j, void (*each)(void *ctx, struct task *task),
 			each(ctx, t);
 		}
 	}
+}
+
+/* Only a copy that was pinned has a size, and it keeps that size when it is reported as lost. */
+static bool was_held(const struct copy *c)
+{
+	return c->state == COPY_PINNED || c->reason == REASON_LOST || c->size > 0;
+}
+
+bool copy_awaits_repin(const struct copy *c)
+{
+	if (!c->desired || !was_held(c))
+		return false;
+	if (c->attempts == 0)
+		return true;
+	if (copy_is_damaged(c))
+		return false;
+	if (c->failure == FAILURE_UNREACHABLE || c->failure == FAILURE_REFUSED)
+		return c->attempts < COPY_FAILED_ATTEMPTS;
+	return c->failure == FAILURE_NO_SPACE;
 }
 
 void task_set_error(struct task *task, struct slice text)

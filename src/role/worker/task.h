@@ -60,6 +60,8 @@ struct task {
 	bool lost;         /* the node was found to have lost the pin */
 	bool rescue;       /* its pin was lost, its blocks may be there: no collection before it was
 			    * tried */
+	bool has_pin;      /* its last probe found a pin of the CID */
+	bool untried;      /* it is among the node's n_untried */
 	char *hidden;      /* heap; the name of the user's direct pin that ours hides; NULL: none */
 	bool owed;         /* that pin is gone with ours: it is to be put back */
 	struct kubo_progress furthest; /* of all its fetches */
@@ -104,6 +106,10 @@ static inline bool copy_backs_off(const struct copy *c)
 {
 	return c->attempts > 0 && c->state_gen == c->gen && c->next_at > 0;
 }
+
+/* True if the node once held this wanted copy, and no attempt to pin it again has shown that its
+ * blocks are gone.  A failure that is the node's own, such as a full disk, shows nothing.  Pure. */
+bool copy_awaits_repin(const struct copy *c);
 
 /* Keeps at most TASK_ERROR_MAX bytes of what went wrong; empty: nothing did. */
 void task_set_error(struct task *task, struct slice text);

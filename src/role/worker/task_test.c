@@ -115,9 +115,43 @@ static void texts_of_errors_are_cut(void **state UNUSED)
 	journal_deinit(&j);
 }
 
+static void only_a_try_that_reaches_the_blocks_ends_the_wait_for_a_held_copy(void **state UNUSED)
+{
+	static const struct {
+		struct copy copy;
+		bool awaits;
+	} cases[] = {
+		{ { .desired = true }, false },
+		{ { .state = COPY_PINNED }, false },
+		{ { .desired = true, .state = COPY_PINNED }, true },
+		{ { .desired = true, .reason = REASON_LOST }, true },
+		{ { .desired = true, .size = 1 }, true },
+		{ { .desired = true, .size = 1, .attempts = 1, .failure = FAILURE_STALLED },
+		  false },
+		{ { .desired = true, .size = 1, .attempts = 1, .failure = FAILURE_DENIED }, false },
+		{ { .desired = true, .size = 1, .attempts = 9, .failure = FAILURE_NO_SPACE },
+		  true },
+		{ { .desired = true, .size = 1, .attempts = 4, .failure = FAILURE_UNREACHABLE },
+		  true },
+		{ { .desired = true, .size = 1, .attempts = 5, .failure = FAILURE_UNREACHABLE },
+		  false },
+	};
+	const struct copy known_lost = { .desired = true,
+					 .size = 1,
+					 .attempts = 2,
+					 .failure = FAILURE_NO_SPACE,
+					 .error = SLICE_LIT("damaged: block b is missing") };
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+		if (copy_awaits_repin(&cases[i].copy) != cases[i].awaits)
+			fail_msg("case %zu", i);
+	assert_false(copy_awaits_repin(&known_lost));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(only_a_try_that_reaches_the_blocks_ends_the_wait_for_a_held_copy),
 		cmocka_unit_test(a_journal_finds_what_was_added_however_much_it_is),
 		cmocka_unit_test(an_assignment_is_copied_and_a_newer_report_of_ones_own_stays),
 		cmocka_unit_test(texts_of_errors_are_cut),

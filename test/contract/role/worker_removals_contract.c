@@ -110,6 +110,76 @@ static void a_collection_waits_for_what_was_lost_however_long_it_takes(void **st
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_GC], 1);
 }
 
+#define HELD 100
+
+/* One node that fetches one copy at a time has lost its pins.  Nobody else has their blocks. */
+static struct roles *without_its_pins(size_t journal_max)
+{
+	struct roles *r = start(&(struct roles_options){ .nodes = 1, .max_fetches = 1 });
+
+	for (unsigned i = 0; i < HELD; i++)
+		roles_pin(r, "ada", i, NULL);
+	roles_run(r, US_PER_MIN);
+	for (unsigned i = 0; i < HELD; i++) {
+		fake_kubo_withdraw(r->fake, 0, roles_text(r, i));
+		fake_kubo_lose_pin(r->fake, 0, roles_text(r, i));
+	}
+	fake_kubo_knobs(r->fake, 0)->latency_us = 400 * US_PER_MS;
+	r->worker->policy.journal_max = journal_max;
+	return r;
+}
+
+static void assert_collects_only_garbage(struct roles *r)
+{
+	fake_kubo_knobs(r->fake, 0)->capacity_bytes = HELD * 1000;
+	r->worker->policy.gc_permille = 900;
+	r->worker->policy.gc_pause_us = US_PER_DAY;
+	roles_run(r, 30 * US_PER_MIN);
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_GC], 1);
+	for (unsigned i = 0; i < HELD; i++)
+		assert_true(fake_kubo_has(r->fake, 0, roles_text(r, i)));
+}
+
+static void a_collection_waits_for_the_copies_of_a_node_that_was_past_its_grace(void **state UNUSED)
+{
+	static const size_t journal_sizes[] = { 100000, 16 };
+
+	for (size_t i = 0; i < ARRAY_LEN(journal_sizes); i++) {
+		CLEANUP(roles_free) struct roles *r = without_its_pins(journal_sizes[i]);
+
+		fake_kubo_restart(r->fake, 0, 5 * US_PER_MIN);
+		roles_run(r, 4 * US_PER_MIN);
+		assert_collects_only_garbage(r);
+	}
+}
+
+static void a_collection_waits_for_the_losses_that_an_earlier_worker_found(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = without_its_pins(100000);
+
+	fake_kubo_knobs(r->fake, 0)->break_cid = roles_text(r, 0);
+	r->worker->policy.retry = r->worker_policy.retry =
+		(struct retry_policy){ .min_us = 10 * US_PER_MIN, .max_us = 10 * US_PER_MIN };
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ 0 }));
+	for (unsigned i = 0; i < 600 && roles_copy(r, 0, PEER).attempts == 0; i++)
+		roles_run(r, US_PER_S);
+	assert_int_equal(roles_copy(r, 0, PEER).failure, FAILURE_UNREACHABLE);
+	*fake_kubo_knobs(r->fake, 0) = (struct fake_kubo_knobs){ 0 };
+	roles_restart_worker(r);
+	assert_collects_only_garbage(r);
+}
+
+/* Fetches fail there without a call, which says nothing about the blocks that the node has. */
+static void a_full_disk_is_no_try_of_a_lost_pin(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = without_its_pins(100000);
+
+	fake_kubo_knobs(r->fake, 0)->disk_full = true;
+	worker_note_disk_full(r->worker, PEER);
+	roles_run(r, 10 * US_PER_S);
+	assert_collects_only_garbage(r);
+}
+
 static void a_collection_that_cannot_compare_is_given_up(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
@@ -563,6 +633,10 @@ int main(void)
 		cmocka_unit_test(a_collection_breaks_off_only_what_got_nothing),
 		cmocka_unit_test(a_collection_first_pins_what_was_lost),
 		cmocka_unit_test(a_collection_waits_for_what_was_lost_however_long_it_takes),
+		cmocka_unit_test(
+			a_collection_waits_for_the_copies_of_a_node_that_was_past_its_grace),
+		cmocka_unit_test(a_collection_waits_for_the_losses_that_an_earlier_worker_found),
+		cmocka_unit_test(a_full_disk_is_no_try_of_a_lost_pin),
 		cmocka_unit_test(a_collection_that_cannot_compare_is_given_up),
 		cmocka_unit_test(a_comparison_that_ran_already_is_not_enough_for_a_collection),
 		cmocka_unit_test(one_node_collects_at_a_time),
