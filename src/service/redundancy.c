@@ -38,6 +38,7 @@ struct dependent dependent_of(const struct request *r, const struct cid_view *vi
 	const int32_t rf_max = r->revision->rf_max;
 	const unsigned least = r->revision->rf_min > 1 ? (unsigned)r->revision->rf_min : 1;
 	struct dependent d = { r };
+	const struct copy *unchecked = NULL;
 	bool has_own = false, has_other = false;
 
 	for (size_t i = 0; i < nodes.n; i++)
@@ -55,16 +56,22 @@ struct dependent dependent_of(const struct request *r, const struct cid_view *vi
 				    node->wish != PEER_DRAINING && allows(r, node);
 			if (copy_state(c) != COPY_PINNED && c->failure != FAILURE_NONE)
 				d.failing = c;
+			if (whole && copy_check(c) == CHECK_SKIPPED)
+				unchecked = c;
 		}
 	}
 	d.is_last = has_own && !has_other;
-	if (d.pinned >= least &&
-	    (d.pinned >= d.eligible || (rf_max > 0 && d.pinned >= (unsigned)rf_max)))
+	if (d.pinned == 1 && unchecked) { /* it would be the only copy, so it must be read (R11) */
+		d.failing = unchecked;
+		d.why = DEPENDS_FAILING;
+	} else if (d.pinned >= least &&
+		   (d.pinned >= d.eligible || (rf_max > 0 && d.pinned >= (unsigned)rf_max))) {
 		d.why = DEPENDS_NOT;
-	else if (d.eligible < least)
+	} else if (d.eligible < least) {
 		d.why = DEPENDS_TOO_FEW_NODES;
-	else
+	} else {
 		d.why = d.failing ? DEPENDS_FAILING : DEPENDS_WAITING;
+	}
 	return d;
 }
 

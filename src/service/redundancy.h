@@ -23,7 +23,7 @@ bool copy_is_whole_for(const struct copy *copy, const struct request *request);
 enum dependence {
 	DEPENDS_NOT,
 	DEPENDS_TOO_FEW_NODES, /* fewer other nodes are eligible than the pin's minimum */
-	DEPENDS_FAILING,       /* a copy on another node has failed */
+	DEPENDS_FAILING,       /* a copy on another node has failed, or cannot be checked */
 	DEPENDS_WAITING,       /* other copies are on their way, or have no node yet */
 };
 

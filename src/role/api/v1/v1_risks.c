@@ -84,6 +84,9 @@ static const char *reason_of(struct call *c, const struct dependent *d)
 				    "it needs %" PRId32
 				    " copies, and only %u other nodes may hold it",
 				    rf_min, d->eligible);
+	if (d->failing && copy_check(d->failing) == CHECK_SKIPPED)
+		return arena_printf(c->mem, "its only other copy, on peer %" PRIu32 ", is %.*s",
+				    d->failing->peer_no, SLICE_FMT(d->failing->error));
 	if (d->failing)
 		return arena_printf(c->mem, "its copy on peer %" PRIu32 " has failed: %.*s",
 				    d->failing->peer_no, SLICE_FMT(d->failing->error));
