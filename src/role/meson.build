@@ -36,6 +36,7 @@ role = declare_dependency(
     'worker/pin_name.c',
     'worker/queue.c',
     'worker/narrow.c',
+    'worker/read_queue.c',
     'worker/repair.c',
     'worker/scrub.c',
     'worker/space.c',
@@ -53,7 +54,7 @@ foreach t : ['coordinator/cluster', 'reconciler/recount', 'reconciler/shared_ord
     dependencies: [role, store_mem, cmocka]), suite: 'unit')
 endforeach
 
-foreach t : ['worker/pin_name', 'worker/task', 'worker/turn']
+foreach t : ['worker/pin_name', 'worker/read_queue', 'worker/task', 'worker/turn']
   test('role/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [role, cmocka]), suite: 'unit')
 endforeach
