@@ -37,11 +37,18 @@ enum confirm_kind {
 	CONFIRM_ABSENT,  /* reply: it is missing or is being removed */
 };
 
+/* What a query asks for.  Earlier releases take every query for CONFIRM_PIN. */
+enum confirm_check {
+	CONFIRM_PIN,
+	CONFIRM_WHOLE, /* the pin, and a read of all its blocks within the last hour */
+};
+
 struct bus_confirm {
 	uint64_t token; /* random, chosen for one removal and echoed in the reply */
 	uint32_t sender;
-	uint8_t kind; /* enum confirm_kind */
-	uint8_t mode; /* enum pin_mode; the weakest pin that counts */
+	uint8_t kind;  /* enum confirm_kind */
+	uint8_t mode;  /* enum pin_mode; the weakest pin that counts */
+	uint8_t check; /* enum confirm_check; a reply repeats the one that it has made */
 };
 
 struct bus_msg {

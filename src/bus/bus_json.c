@@ -20,6 +20,7 @@ static const char *const actions[] = { "none", "change", "recheck", "peer", "ret
 static const char *const ops[] = { "unpin", "pin", NULL };
 static const char *const modes[] = { "direct", "recursive", NULL };
 static const char *const confirmations[] = { "query", "present", "absent", NULL };
+static const char *const checks[] = { "pin", "whole", NULL };
 static const char *const states[] = { "queued", "pinning", "pinned", "error", "unpinned", NULL };
 static const char *const failures[] = { "none",    "stalled", "unreachable", "refused", "no-space",
 					"invalid", "other",   "denied",      NULL };
@@ -82,6 +83,8 @@ static void write_confirm(struct json_writer *w, const struct bus_confirm *confi
 	json_key_cstr(w, "kind", confirmations[confirm->kind]);
 	json_key_cstr(w, "mode", modes[confirm->mode]);
 	json_key_cstr(w, "token", token);
+	if (confirm->check != CONFIRM_PIN)
+		json_key_cstr(w, "check", checks[confirm->check]);
 }
 
 void bus_json_write(const struct bus_msg *msg, struct buf *out)
@@ -228,6 +231,8 @@ static void read_confirm(struct reader *r, struct bus_confirm *confirm)
 	confirm->sender = (uint32_t)number(r, "sender", 1, UINT32_MAX);
 	confirm->kind = choice(r, "kind", confirmations);
 	confirm->mode = choice(r, "mode", modes);
+	if (json_object_get(r->object, "check"))
+		confirm->check = choice(r, "check", checks);
 }
 
 static void read_message(struct reader *r, struct bus_msg *msg)

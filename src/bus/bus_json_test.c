@@ -60,6 +60,29 @@ static void an_assignment_survives_the_round_trip(void **state UNUSED)
 	}
 }
 
+static void the_check_of_a_query_is_optional(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct err err;
+	struct cid cid;
+
+	assert_true(cid_parse(SLICE_LIT(CID), &cid, NULL, &err));
+	for (uint8_t check = CONFIRM_PIN; check <= CONFIRM_WHOLE; check++) {
+		const struct bus_msg sent = { .topic = BUS_PIN_CONFIRM,
+					      .cid = cid_slice(&cid),
+					      .peer_no = 1,
+					      .confirm = { .sender = 2, .check = check } };
+		CLEANUP(buf_free) struct buf json = { 0 };
+		struct bus_msg got;
+
+		bus_json_write(&sent, &json);
+		assert_int_equal(memmem(json.ptr, json.len, "check", 5) != NULL,
+				 check != CONFIRM_PIN);
+		assert_true(bus_json_read(buf_slice(&json), mem, &got, &err));
+		assert_int_equal(got.confirm.check, check);
+	}
+}
+
 static void a_refusal_names_the_member(void **state UNUSED)
 {
 	static const char *const cases[][2] = {
@@ -87,6 +110,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_assignment_survives_the_round_trip),
+		cmocka_unit_test(the_check_of_a_query_is_optional),
 		cmocka_unit_test(a_refusal_names_the_member),
 	};
 

@@ -44,6 +44,7 @@ int64_t fake_kubo_client_due(struct kubo *client);
 struct fake_kubo_knobs {
 	int64_t latency_us;      /* each way of each call */
 	int64_t jitter_us;       /* up to this much more, at random */
+	int64_t export_us;       /* that each successful export takes, beyond its rate */
 	bool hang;               /* calls get no answer, and fetches that begin no block */
 	bool refuse;             /* 403 to all */
 	bool no_lists;           /* its list of pins breaks off */
@@ -91,7 +92,7 @@ void fake_kubo_lose_repo(struct fake_kubo *fake, unsigned node);
 void fake_kubo_withdraw(struct fake_kubo *fake, unsigned node, const char *cid);
 
 /* Damages the root block on the node.  Its pin stays, and only an export notices. */
-enum fake_damage { FAKE_WHOLE, FAKE_MISSING, FAKE_CORRUPT };
+enum fake_damage { FAKE_WHOLE, FAKE_MISSING, FAKE_CORRUPT, FAKE_UNDECODABLE };
 void fake_kubo_damage(struct fake_kubo *fake, unsigned node, const char *cid,
 		      enum fake_damage damage);
 

@@ -267,6 +267,9 @@ static void run_export(struct call *call, int64_t now_us)
 	call->done.check.block = call->op.cid;
 	if (item->damage == FAKE_CORRUPT) {
 		answer(call, KUBO_CORRUPT, 200, "hash mismatch", now_us);
+	} else if (item->damage == FAKE_UNDECODABLE) {
+		answer(call, KUBO_UNKNOWN, 200, "unexpected content after end of cbor object",
+		       now_us);
 	} else if (missing && !call->op.online) {
 		answer(call, KUBO_NOT_LOCAL, 500, "block was not found locally (offline)", now_us);
 	} else if (missing && item->fetch_us < 0) {
@@ -279,6 +282,7 @@ static void run_export(struct call *call, int64_t now_us)
 		item->damage = FAKE_WHOLE;
 		call->done.check = (struct kubo_check){ size };
 		call->give_up_us = INT64_MAX;
+		now_us += node_of(call)->knobs.export_us;
 		answer_ok(call, now_us + (call->op.bytes_per_s ? (int64_t)(size * US_PER_S /
 									   call->op.bytes_per_s)
 							       : 0));

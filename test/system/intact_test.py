@@ -1,12 +1,14 @@
 """Pinfold itself destroys no intact content on real Kubo (rules R11, R17 and R18).
 
-usage: intact_test.py Collection
+usage: intact_test.py Collection|Removals|RemoteRemovals|OldWorker
 """
 
 import os
+import subprocess
 
 import servers
-from scrub_test import OnKubo
+from distributed import Worker
+from scrub_test import OnKubo, corrupt
 from servers import until
 
 
@@ -32,6 +34,73 @@ class Collection(OnKubo):
         until(lambda: "blocks removed" in p.log.read_text(), "the node has collected")
         self.assertEqual(sum(node.has(cid) for cid in cids), len(cids))
         self.assertLessEqual(set(cids), node.pins())
+
+
+class Removals(OnKubo):
+    options = {"scrub_interval": "0s", "scrub_rate": "1KiB"}
+
+    def holders(self, root):
+        return [node for node in self.nodes if node.pinned(root) is not None]
+
+    def test_fewer_replicas_keep_a_whole_copy(self):
+        p = self.serve()
+        files = [self.file() for _ in range(6)]
+        pins = [self.pin(root, replicas=2) for _, root, _, _ in files]
+        for n, (_, _, _, leaf) in enumerate(files):
+            corrupt(self.nodes[n % 2], leaf)
+        for pin in pins:
+            p.cli("pin", "update", pin, "--replicas", "1")
+        for data, root, _, _ in files:
+            until(lambda root=root: len(self.holders(root)) == 1, "one copy is left")
+            self.assert_whole(*self.holders(root), root, data)
+
+    def test_a_drain_does_not_trust_a_rotten_leftover(self):
+        source, target = self.nodes
+        p = self.serve()
+        data, root, _, leaf = self.file()
+        p.cli("peer", "pause", target.id)
+        self.pin(root)
+        target.rpc("refs", arg=root, recursive="true")
+        corrupt(target, leaf)
+        p.cli("peer", "resume", target.id)
+        p.cli("peer", "drain", source.id, "--wait")
+        self.assertEqual(self.holders(root), [target])
+        self.assert_whole(target, root, data)
+
+    def test_a_drain_says_why_a_copy_cannot_be_checked(self):
+        """Real Kubo exports all that it pins, so the nodes are fakes."""
+        kubos = {peer: self.fake("--id", peer) for peer in map(servers.peer_id, "ab")}
+        p, root = self.serve(list(kubos.values())), servers.cid_of("odd")
+        pin = self.pin(root)
+        source = self.get(pin)["copies"][0]["peer"]
+        for kubo in kubos.values():
+            kubo.fault("late-error", on="dag/export", times=1, text="no-decoder")
+        p.cli("peer", "drain", source)
+        until(lambda: "skipped" in str(self.get(pin)["copies"]), "the read has failed")
+        told = p.cli("peer", "drain", source, "--wait", "--timeout", "2s", code=1).stderr
+        self.assertRegex(told, rf"pin {pin} of admin: its only other copy, on peer \d, is not checked: no-decoder")
+        self.assertTrue(all(root in kubo.pins() for kubo in kubos.values()))
+
+
+class RemoteRemovals(Removals):
+    remote = True
+
+
+class OldWorker(OnKubo):
+    def test_copies_move_to_and_from_the_previous_release(self):
+        old, new = self.nodes
+        p = self.serve([new])
+        worker = Worker(self.dir / "old", [p.url], p.owner_key("ops", "worker"), [old.url])
+        worker.command[0] = subprocess.check_output([servers.ROOT / "tools/previous-release"], text=True).strip()
+        data, root, _, _ = self.file(new)
+        self.pin(root)
+        self.addCleanup(worker.start().stop)
+        until(lambda: [peer["up"] for peer in p.peers()] == [True, True], "both nodes are up")
+        for source, target in ((new, old), (old, new)):
+            p.cli("peer", "drain", source.id, "--wait")
+            self.assertIsNone(source.pinned(root))
+            self.assert_whole(target, root, data)
+            p.cli("peer", "resume", source.id)
 
 
 if __name__ == "__main__":

@@ -49,6 +49,8 @@ foreach name, t : {
   'scrub_remote': ['scrub_test.py', ['Remote'], ['once', 'full']],
   'scrub_oldest': ['scrub_test.py', ['Oldest'], ['once', 'full']],
   'intact_collection': ['intact_test.py', ['Collection'], ['once', 'full']],
+  'intact_removals': ['intact_test.py', ['Removals'], ['once']],
+  'intact_remote': ['intact_test.py', ['RemoteRemovals', 'OldWorker'], ['once', 'full']],
   'full_disk': ['scrub_test.py', ['FullDisk', 'FullRemoteDisk'], ['once', 'full']],
   'nginx': ['balancers_test.py', ['BehindNginx', 'SmallBodyLimit'], []],
   'haproxy': ['balancers_test.py', ['BehindHaproxy'], ['once', 'full']],

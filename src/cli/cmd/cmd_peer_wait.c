@@ -80,7 +80,8 @@ static void print_stuck(struct client *client, const char *peer, uint64_t left)
 	(void)fprintf(stderr,
 		      "Peer %s still has %" PRIu64
 		      " copies. The drain continues; `pinfold drift` shows copies "
-		      "that are moving or that no other node can take.\n",
+		      "that are moving or that no other node can take. A last copy stays until its "
+		      "replacement has been read whole.\n",
 		      peer, left);
 	print_drain_blockers(client, peer);
 }

@@ -473,6 +473,17 @@ static bool is_confirmed(const struct unpin_check *check, const struct copy *cop
 	return false;
 }
 
+static void set_witnesses(struct unpin_check *check, const struct copy *copies, size_t n,
+			  struct arena *mem)
+{
+	check->witnesses = arena_new_array(mem, struct witness, n);
+	check->n_witnesses = n;
+	for (size_t i = 0; i < n; i++)
+		check->witnesses[i] = (struct witness){ .peer_no = copies[i].peer_no,
+							.gen = copies[i].gen,
+							.mode = copies[i].mode };
+}
+
 static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 			struct unpin_check *check, struct err *err)
 {
@@ -511,13 +522,10 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 		return true;
 	if (copies_suffice(l, requests, n, confirmed, n_confirmed)) {
 		check->verdict = UNPIN_REMOVE;
+		set_witnesses(check, confirmed, n_confirmed, l->mem);
 	} else if (copies_suffice(l, requests, n, others, n_others)) {
 		check->verdict = UNPIN_CONFIRM;
-		check->witnesses = arena_new_array(l->mem, struct witness, n_others);
-		check->n_witnesses = n_others;
-		for (size_t i = 0; i < n_others; i++)
-			check->witnesses[i] = (struct witness){ others[i].peer_no, others[i].gen,
-								others[i].mode };
+		set_witnesses(check, others, n_others, l->mem);
 	}
 	return true;
 }

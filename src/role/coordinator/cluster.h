@@ -130,7 +130,8 @@ struct unpin_check {
 
 	/* results */
 	enum unpin_verdict verdict;
-	struct witness *witnesses; /* UNPIN_CONFIRM: the copies to confirm */
+	struct witness
+		*witnesses; /* the copies to confirm; for UNPIN_REMOVE, those that it relies on */
 	size_t n_witnesses;
 };
 

@@ -581,10 +581,16 @@ static struct task *leaving(const struct node *node, const struct cid *cid)
 static bool follow_verdict(struct node *node, struct task *t, const struct unpin_check *check,
 			   struct err *err)
 {
+	struct witness sole;
+
 	if (check->narrows)
 		return narrow_decided(node, t, check->verdict == UNPIN_REMOVE, err);
 	if (check->verdict == UNPIN_CONFIRM && !t->confirmation)
 		return confirm_begin(node, t, check->witnesses, check->n_witnesses, err);
+	if (check->verdict == UNPIN_REMOVE && confirm_lacks_read(t, check, &sole)) {
+		confirm_drop(t);
+		return confirm_begin(node, t, &sole, 1, err);
+	}
 	return remove_pin(node, t, check->verdict != UNPIN_REMOVE || confirm_expired(node, t), err);
 }
 
@@ -594,8 +600,10 @@ static bool look_last(struct node *node, const struct cid *cids, size_t n, struc
 	struct unpin_check *checks = arena_new_array(mem, struct unpin_check, n);
 
 	for (size_t i = 0; i < n; i++) {
-		const struct task *t = leaving(node, &cids[i]);
+		struct task *t = leaving(node, &cids[i]);
 
+		if (t)
+			confirm_drop_unfinished(node, t);
 		checks[i] = (struct unpin_check){ .cid = cid_slice(&cids[i]) };
 		if (t && t->copy.desired)
 			checks[i].narrows = t->copy.gen;

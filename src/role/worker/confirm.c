@@ -6,6 +6,9 @@
  * and replies.  Replies are matched by a random token and timed on the asking worker's monotonic
  * clock.  A lost message delays the removal.  Nothing here writes to the store, but a worker that
  * finds its copy missing starts a repair.
+ *
+ * A copy that would be the only one is read whole before its pin/ls.  That may take hours, so the
+ * removal soon gives up its turn and asks again now and then.  The reply brings it back at once.
  */
 #include "base/alloc.h"
 #include "base/log.h"
@@ -13,6 +16,8 @@
 
 #define REPLY_TIMEOUT_US (10 * US_PER_S)
 #define VALID_US         (60 * US_PER_S) /* from the query to pin/rm */
+#define READ_WAIT_US     US_PER_S        /* for which a removal keeps its turn during a read */
+#define ASK_AGAIN_US     (30 * US_PER_S)
 
 struct confirmation {
 	LIST_ENTRY(confirmation) link; /* in node->confirming while `waiting` */
@@ -21,6 +26,8 @@ struct confirmation {
 	uint64_t token;
 	int64_t sent_at; /* mono */
 	bool waiting;
+	bool whole;  /* its only witness was asked to read the copy */
+	bool parked; /* the task has given up its turn to wait for that */
 	bool absent; /* a witness reported its copy missing */
 	size_t n, n_confirmed;
 	struct witness witnesses[]; /* the confirmed ones come first */
@@ -50,6 +57,7 @@ bool confirm_begin(struct node *node, struct task *task, const struct witness *w
 		   struct err *err)
 {
 	struct bus_confirm query = { .kind = CONFIRM_QUERY,
+				     .check = n == 1 ? CONFIRM_WHOLE : CONFIRM_PIN,
 				     .token = rand_u64(node->worker->options.rand) };
 	int64_t now = node_mono_us(node);
 	struct confirmation *c;
@@ -65,6 +73,7 @@ bool confirm_begin(struct node *node, struct task *task, const struct witness *w
 				    .token = query.token,
 				    .sent_at = now,
 				    .waiting = true,
+				    .whole = n == 1,
 				    .n = n };
 	memcpy(c->witnesses, witnesses, n * sizeof(c->witnesses[0]));
 	LIST_INSERT_HEAD(&node->confirming, c, link);
@@ -89,6 +98,25 @@ bool confirm_expired(const struct node *node, const struct task *task)
 	return task->confirmation && node_mono_us(node) - task->confirmation->sent_at > VALID_US;
 }
 
+bool confirm_lacks_read(const struct task *task, const struct unpin_check *check,
+			struct witness *sole)
+{
+	/* A server of an earlier release does not say which of the confirmed copies still count. */
+	const bool named = check->n_witnesses > 0;
+
+	if (!task->confirmation || task->confirmation->whole)
+		return false;
+	if ((named ? check->n_witnesses : check->n_confirmed) != 1)
+		return false;
+	*sole = named ? check->witnesses[0] : check->confirmed[0];
+	return true;
+}
+
+static bool is_answered(const struct confirmation *c)
+{
+	return c->absent || c->n_confirmed == c->n;
+}
+
 static void stop_waiting(struct confirmation *c)
 {
 	if (!c->waiting)
@@ -107,6 +135,42 @@ void confirm_drop(struct task *task)
 	task->confirmation = NULL;
 }
 
+void confirm_drop_unfinished(const struct node *node, struct task *task)
+{
+	const struct confirmation *c = task->confirmation;
+
+	if (c && c->parked && !c->absent && (!is_answered(c) || confirm_expired(node, task)))
+		confirm_drop(task);
+}
+
+/* Has the task wait for another turn, and keeps its token. */
+static void park(struct node *node, struct confirmation *c)
+{
+	struct task *task = c->task;
+
+	stop_waiting(c);
+	c->parked = true;
+	task->confirmation = NULL;
+	if (is_answered(c))
+		node_queue(node, task);
+	else
+		node_retry_at(node, task, node_mono_us(node) + ASK_AGAIN_US);
+	task->confirmation = c;
+}
+
+static void note_present(struct confirmation *c, uint32_t sender)
+{
+	for (size_t i = c->n_confirmed; i < c->n; i++) {
+		const struct witness witness = c->witnesses[i];
+
+		if (witness.peer_no != sender)
+			continue;
+		c->witnesses[i] = c->witnesses[c->n_confirmed];
+		c->witnesses[c->n_confirmed++] = witness;
+		return;
+	}
+}
+
 static void take_reply(struct node *node, const struct bus_msg *msg)
 {
 	const struct task *task = journal_find(&node->journal, msg->cid);
@@ -114,19 +178,12 @@ static void take_reply(struct node *node, const struct bus_msg *msg)
 
 	if (!c || c->token != msg->confirm.token)
 		return;
-	if (msg->confirm.kind != CONFIRM_PRESENT) {
+	if (msg->confirm.kind == CONFIRM_PRESENT)
+		note_present(c, msg->confirm.sender);
+	else
 		c->absent = true;
-		return;
-	}
-	for (size_t i = c->n_confirmed; i < c->n; i++) {
-		const struct witness witness = c->witnesses[i];
-
-		if (witness.peer_no != msg->confirm.sender)
-			continue;
-		c->witnesses[i] = c->witnesses[c->n_confirmed];
-		c->witnesses[c->n_confirmed++] = witness;
-		return;
-	}
+	if (c->parked && is_answered(c) && task->turn.place == TURN_RETRY)
+		park(node, c);
 }
 
 /* The task probes its own pin again, because a user may have replaced it during the wait. */
@@ -152,6 +209,7 @@ static bool reply(struct node *node, const struct confirm_query *query, bool pre
 {
 	return send_message(node, query->request.sender, &query->cid,
 			    (struct bus_confirm){ .token = query->request.token,
+						  .check = query->request.check,
 						  .kind = present ? CONFIRM_PRESENT
 								  : CONFIRM_ABSENT },
 			    err);
@@ -177,6 +235,49 @@ static bool probe(struct node *node, const struct confirm_query *query, enum kub
 	return true;
 }
 
+static bool cannot_vouch(const struct node *node, const struct cid *cid)
+{
+	const struct task *task = journal_find(&node->journal, cid_slice(cid));
+
+	return task && (!task->copy.desired || task->step == TASK_REMOVING || task->damaged);
+}
+
+bool confirm_after_read(struct node *node, const struct cid *cid, const struct bus_confirm *request,
+			bool whole, struct err *err)
+{
+	const struct confirm_query query = { .cid = *cid, .request = *request };
+
+	return whole ? probe(node, &query, KUBO_RECURSIVE, err) : reply(node, &query, false, err);
+}
+
+/* The store says whose turn the read takes. */
+static bool read_first(struct node *node, const struct confirm_query *query, struct err *err)
+{
+	struct worker *w = node->worker;
+	struct read_queue *queue = &node->scrub.queue;
+	const enum recent_read recent = recent_find(
+		queue, &query->cid, (enum pin_mode)query->request.mode, node_mono_us(node));
+	struct queued_read *read = read_queue_find(queue, &query->cid);
+	struct bus_msg own;
+	bool found;
+
+	if (cannot_vouch(node, &query->cid))
+		return reply(node, query, false, err);
+	if (!read && recent != RECENT_NONE)
+		return confirm_after_read(node, &query->cid, &query->request,
+					  recent == RECENT_WHOLE, err);
+	if (!read && !cluster_assignment(w->options.cluster, cid_slice(&query->cid), node->peer_no,
+					 w->mem, &own, &found, err))
+		return false;
+	if (!read && found && own.copy.desired)
+		read = read_queue_add(queue, &query->cid, &own.copy, own.owner,
+				      w->policy.journal_max);
+	if (!read || read->mode < query->request.mode)
+		return reply(node, query, false, err);
+	read_queue_attach(read, &query->request);
+	return true;
+}
+
 /* Only a node that is up is known to be this peer.  One that cannot check sends no reply. */
 static bool take_query(struct node *node, const struct bus_msg *msg, struct err *err)
 {
@@ -184,14 +285,11 @@ static bool take_query(struct node *node, const struct bus_msg *msg, struct err 
 
 	if (!cid_decode(msg->cid, &query.cid, err))
 		return false;
-	return node->state != NODE_UP || probe(node, &query, KUBO_RECURSIVE, err);
-}
-
-static bool cannot_vouch(const struct node *node, const struct cid *cid)
-{
-	const struct task *task = journal_find(&node->journal, cid_slice(cid));
-
-	return task && (!task->copy.desired || task->step == TASK_REMOVING || task->damaged);
+	if (node->state != NODE_UP)
+		return true;
+	if (query.request.check == CONFIRM_WHOLE)
+		return read_first(node, &query, err);
+	return probe(node, &query, KUBO_RECURSIVE, err);
 }
 
 bool confirm_probed(struct node *node, const struct confirm_query *query,
@@ -223,7 +321,7 @@ static void take_message(void *ctx, const struct bus_msg *msg)
 
 bool confirm_step(struct node *node, int64_t *due_us, struct err *err)
 {
-	size_t n = 0, room = CALLS_MAX - node->n_queries;
+	size_t n = 0, room = node->n_queries < CALLS_MAX ? CALLS_MAX - node->n_queries : 0;
 	struct confirmation *c, *next;
 	int64_t now;
 
@@ -236,10 +334,12 @@ bool confirm_step(struct node *node, int64_t *due_us, struct err *err)
 	if (n > 0 && n == room)
 		*due_us = now;
 	for (c = LIST_FIRST(&node->confirming); c; c = next) {
-		int64_t deadline = c->sent_at + REPLY_TIMEOUT_US;
+		int64_t deadline = c->sent_at + (c->whole ? READ_WAIT_US : REPLY_TIMEOUT_US);
 
 		next = LIST_NEXT(c, link);
-		if (c->absent || c->n_confirmed == c->n || now >= deadline) {
+		if (c->whole && !is_answered(c) && now >= deadline) {
+			park(node, c);
+		} else if (is_answered(c) || now >= deadline) {
 			if (!resume(node, c, err))
 				return false;
 		} else if (deadline < *due_us) {

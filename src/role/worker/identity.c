@@ -32,6 +32,7 @@ void node_deinit(struct node *node)
 	free_addresses(node);
 	space_clear_leftovers(node);
 	xfree(node->scrub.orders);
+	read_queue_clear(&node->scrub.queue);
 }
 
 /* What was seen of the Kubo at a URL says nothing of another one there. */
@@ -249,6 +250,7 @@ static bool node_up(struct node *node, const struct kubo_node_id *who, struct er
 	node->syncing = true;
 	node->sync_after.len = 0;
 	node->compare_at = 0;
+	recent_forget(&node->scrub.queue, NULL); /* its repository may have been replaced */
 	log_info("peer %u is up: %s at %s", node->peer_no, who->peer_id, node->options.kubo.url);
 	node_revive(node);
 	return true;

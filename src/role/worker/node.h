@@ -392,10 +392,18 @@ bool confirm_begin(struct node *node, struct task *task, const struct witness *w
 size_t confirm_results(const struct task *task, const struct witness **out);
 /* True if the task has confirmations that are too old to act on. */
 bool confirm_expired(const struct node *node, const struct task *task);
+/* True if the removal that `check` allows would leave only the copy *sole, which was not read. */
+bool confirm_lacks_read(const struct task *task, const struct unpin_check *check,
+			struct witness *sole);
+/* Discards a query for a read that has no answer or too old a one, so that the task asks again. */
+void confirm_drop_unfinished(const struct node *node, struct task *task);
 /* Discards the task's confirmations, if any. */
 void confirm_drop(struct task *task);
 /* Handles queries, replies and timeouts; lowers *due_us to when it must be called again. */
 bool confirm_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
+/* Answers a query for which the copy has been read. */
+bool confirm_after_read(struct node *node, const struct cid *cid, const struct bus_confirm *request,
+			bool whole, struct err *err) MUST_CHECK;
 /* The pin/ls call for another peer's query has ended. */
 bool confirm_probed(struct node *node, const struct confirm_query *query,
 		    const struct kubo_done *done, struct err *err) MUST_CHECK;

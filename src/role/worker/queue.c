@@ -129,6 +129,7 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 		node->newest_asked_at = msg->asked_at;
 	}
 	measure_drop(node, msg->cid);
+	recent_forget(&node->scrub.queue, &t->cid);
 	t->was_pinned = t->was_pinned || copy_state(&msg->copy) == COPY_PINNED;
 	task_assign(t, msg);
 	repair_count(node, t);

@@ -122,6 +122,9 @@ bool repair_done(struct node *node, struct task *t, const struct kubo_done *done
 	/* Content that Kubo cannot export is not checked, as in a scrub. */
 	t->checked = done->outcome == KUBO_OK ||
 		     (!t->damaged && !done->check.block && done->outcome != KUBO_CANCELED);
+	if (done->outcome == KUBO_OK)
+		recent_note(&node->scrub.queue, &t->cid, (enum pin_mode)t->copy.mode, RECENT_WHOLE,
+			    node_mono_us(node));
 	if (t->checked && !t->damaged)
 		return node_begin(node, t, err);
 	if (!t->damaged && done->check.block)
@@ -233,8 +236,10 @@ void repair_dropped(struct node *node, const struct kubo_done *done)
 	/* A repair that ran beside the run before may have met a block just before it was deleted. */
 	else if (!dropped_before)
 		return;
-	if (deleted > 0)
+	if (deleted > 0) {
+		recent_forget(&node->scrub.queue, NULL);
 		scrub_soon(node);
+	}
 	node->drop_wanted = false; /* the repairs ask again if they must */
 	journal_each(&node->journal, hurry, node);
 }

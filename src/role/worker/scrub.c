@@ -1,5 +1,6 @@
 #include "role/worker/scrub.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "base/alloc.h"
@@ -57,14 +58,19 @@ static void share_rate(struct node *node)
 	struct scrub *s = &node->scrub;
 	unsigned n = 0;
 
-	for (size_t i = 0; i < SCRUB_READERS; i++)
+	for (size_t i = 0; i < SCRUB_URGENT; i++)
 		n += s->readers[i].op != 0;
 	if (s->rate == rate_for(node, n))
 		return;
 	s->rate = rate_for(node, n);
-	for (size_t i = 0; i < SCRUB_READERS; i++)
+	for (size_t i = 0; i < SCRUB_URGENT; i++)
 		if (s->readers[i].op)
 			kubo_set_rate(node->worker->options.kubo, s->readers[i].op, s->rate);
+}
+
+static bool is_urgent(const struct node *node, const struct scrub_reader *reader)
+{
+	return reader == &node->scrub.readers[SCRUB_URGENT];
 }
 
 static bool read_blocks(struct node *node, struct scrub_reader *reader, struct err *err)
@@ -75,7 +81,8 @@ static bool read_blocks(struct node *node, struct scrub_reader *reader, struct e
 	return node_call(node, NULL,
 			 (struct kubo_op){ .kind = KUBO_DAG_EXPORT,
 					   .cid = text,
-					   .bytes_per_s = node->scrub.rate },
+					   .bytes_per_s =
+						   is_urgent(node, reader) ? 0 : node->scrub.rate },
 			 &reader->op, err);
 }
 
@@ -91,8 +98,7 @@ static bool probe(struct node *node, struct scrub_reader *reader, enum kubo_type
 			 &reader->op, err);
 }
 
-/* The reader stays free if there is nothing to check.  A round leaves the pins to the inventory
- * check, which lists them all at once. */
+/* The reader stays free if there is nothing to check. */
 static bool start(struct node *node, struct scrub_reader *reader, const struct scrub_order *of,
 		  struct err *err)
 {
@@ -105,15 +111,14 @@ static bool start(struct node *node, struct scrub_reader *reader, const struct s
 		return true;
 	*reader = (struct scrub_reader){ .of = *of,
 					 .gen = msg.copy.gen,
+					 .ordered = reader != node->scrub.readers,
 					 .mode = (enum pin_mode)msg.copy.mode,
 					 .started_at = node_mono_us(node),
 					 .may_be_dag = msg.copy.desired &&
 						       msg.copy.mode == PIN_DIRECT &&
 						       cid_codec(&of->cid) != CODEC_RAW,
 					 .was_skipped = copy_check(&msg.copy) == CHECK_SKIPPED };
-	if (reader == node->scrub.readers)
-		return read_blocks(node, reader, err);
-	return probe(node, reader, KUBO_RECURSIVE, err);
+	return read_blocks(node, reader, err);
 }
 
 static bool report(struct node *node, const struct bus_msg *msg, enum copy_check check,
@@ -144,12 +149,12 @@ static const char *damage_of(struct node *node, const struct kubo_done *done)
 }
 
 /* The copy may have changed while it was read, so the store is asked again before any report. */
-static bool conclude(struct node *node, const struct scrub_reader *reader, bool ordered,
+static bool conclude(struct node *node, const struct scrub_reader *reader,
 		     const struct kubo_done *done, struct err *err)
 {
 	struct scrub_counts *counts = &node->scrub.counts;
 	char text[CID_TEXT_MAX];
-	const bool quiet = !ordered && !reader->was_skipped;
+	const bool quiet = !reader->ordered && !reader->was_skipped;
 	const char *damage = damage_of(node, done);
 	struct bus_msg msg;
 	bool found;
@@ -157,7 +162,9 @@ static bool conclude(struct node *node, const struct scrub_reader *reader, bool 
 	if (done->kind == KUBO_DAG_EXPORT &&
 	    (done->outcome == KUBO_CORRUPT || done->check.unreadable))
 		scrub_note_corrupt(node, true);
-	counts->intact += done->outcome == KUBO_OK;
+	if (damage) /* a block can belong to many copies */
+		recent_forget(&node->scrub.queue, NULL);
+	counts->intact += done->outcome == KUBO_OK && (reader->ordered || !is_urgent(node, reader));
 	if (done->outcome == KUBO_OK && quiet && !reader->may_be_dag)
 		return true;
 	if (!read_copy(node, &reader->of.cid, &msg, &found, err))
@@ -347,7 +354,7 @@ bool scrub_order(struct scrub *s, const struct verify_order *order)
 
 static bool is_reading_for(const struct scrub *s, uint64_t owner)
 {
-	for (size_t i = 1; i < SCRUB_READERS; i++)
+	for (size_t i = 1; i < SCRUB_URGENT; i++)
 		if (s->readers[i].op && s->readers[i].of.owner == owner)
 			return true;
 	return false;
@@ -355,7 +362,7 @@ static bool is_reading_for(const struct scrub *s, uint64_t owner)
 
 static bool is_reading(const struct scrub *s, const struct cid *cid)
 {
-	for (size_t i = 1; i < SCRUB_READERS; i++)
+	for (size_t i = 1; i < SCRUB_URGENT; i++)
 		if (s->readers[i].op && cid_eq(&s->readers[i].of.cid, cid))
 			return true;
 	return false;
@@ -384,7 +391,7 @@ static bool step_orders(struct node *node, int64_t *due_us, struct err *err)
 {
 	struct scrub_order order;
 
-	for (size_t i = 1; i < SCRUB_READERS; i++) {
+	for (size_t i = 1; i < SCRUB_URGENT; i++) {
 		struct task *task;
 
 		if (node->scrub.readers[i].op)
@@ -403,7 +410,39 @@ static bool step_orders(struct node *node, int64_t *due_us, struct err *err)
 	return true;
 }
 
-/* ---- both ---- */
+/* ---- the queue ---- */
+
+/* Answers the queries that wait for the read. */
+static bool end_queued(struct node *node, const struct cid *cid, bool whole, struct err *err)
+{
+	struct queued_read *read = read_queue_find(&node->scrub.queue, cid);
+	bool ok = true;
+
+	assert(read);
+	for (size_t i = 0; ok && i < read->n_queries; i++)
+		ok = confirm_after_read(node, cid, &read->queries[i], whole, err);
+	read_queue_remove(&node->scrub.queue, read);
+	return ok;
+}
+
+static bool step_queue(struct node *node, struct err *err)
+{
+	struct scrub_reader *reader = &node->scrub.readers[SCRUB_URGENT];
+	struct queued_read *read = reader->op ? NULL : read_queue_next(&node->scrub.queue);
+
+	if (!read)
+		return true;
+	*reader = (struct scrub_reader){ .of.cid = read->cid,
+					 .gen = read->gen,
+					 .mode = read->mode,
+					 .was_skipped = read->was_skipped };
+	if (read_blocks(node, reader, err))
+		return true;
+	read_queue_remove(&node->scrub.queue, read);
+	return false;
+}
+
+/* ---- all readers ---- */
 
 bool scrub_step(struct node *node, int64_t *due_us, struct err *err)
 {
@@ -412,41 +451,76 @@ bool scrub_step(struct node *node, int64_t *due_us, struct err *err)
 	if (node->state != NODE_UP || node->troubled || node->crowded || node_gc_holds(node))
 		return true;
 	share_rate(node);
-	ok = step_orders(node, due_us, err) && step_round(node, due_us, err);
+	ok = step_queue(node, err) && step_orders(node, due_us, err) &&
+	     step_round(node, due_us, err);
 	share_rate(node);
 	return ok;
+}
+
+/* Only a failure that lies in the content is remembered, because any other may pass soon. */
+static void note_export(struct node *node, const struct scrub_reader *reader,
+			const struct kubo_done *done)
+{
+	const bool undecodable = done->outcome == KUBO_UNKNOWN || done->outcome == KUBO_BAD_REQUEST;
+
+	node->scrub.counts.bytes += done->check.bytes;
+	if (done->outcome == KUBO_OK || undecodable)
+		recent_note(&node->scrub.queue, &reader->of.cid, reader->mode,
+			    undecodable ? RECENT_FAILED : RECENT_WHOLE, node_mono_us(node));
+	else
+		recent_forget(&node->scrub.queue, &reader->of.cid);
+}
+
+/* An ordered check ends with the pin.  A round leaves that to the inventory check, which lists all
+ * pins at once.  False if no pin/ls follows the call. */
+static bool next_probe(const struct scrub_reader *reader, const struct kubo_done *done,
+		       enum kubo_type *type)
+{
+	*type = done->kind == KUBO_DAG_EXPORT ? KUBO_RECURSIVE : KUBO_DIRECT;
+	if (done->kind == KUBO_DAG_EXPORT)
+		return reader->ordered && done->outcome == KUBO_OK;
+	return done->outcome == KUBO_NOT_PINNED && reader->probed == KUBO_RECURSIVE &&
+	       reader->mode == PIN_DIRECT;
+}
+
+static bool end_in_round(struct node *node, struct scrub_reader *reader,
+			 const struct kubo_done *done, struct err *err)
+{
+	struct scrub *s = &node->scrub;
+
+	/* The same copy is read again after an outage of the node or the store. */
+	s->next_at = node_mono_us(node) + node->worker->policy.retry.min_us;
+	if ((done->outcome == KUBO_UNREACHABLE || done->outcome == KUBO_RESTARTING) &&
+	    ++s->troubles < TROUBLES_MAX)
+		return true;
+	if (!conclude(node, reader, done, err))
+		return false;
+	pass_copy(node, reader->started_at, done->check.bytes);
+	return true;
 }
 
 bool scrub_done(struct node *node, const struct kubo_done *done, struct err *err)
 {
 	struct scrub *s = &node->scrub;
 	struct scrub_reader *reader = s->readers;
-	bool in_round;
+	enum kubo_type type;
+	struct err why;
+	bool ok;
 
 	while (reader < s->readers + SCRUB_READERS && reader->op != done->id)
 		reader++;
 	if (reader == s->readers + SCRUB_READERS) /* its round was started again */
 		return true;
-	in_round = reader == s->readers;
 	reader->op = 0;
 	if (done->kind == KUBO_DAG_EXPORT)
-		s->counts.bytes += done->check.bytes;
-	else if (done->outcome == KUBO_OK)
-		return read_blocks(node, reader, err);
-	else if (done->outcome == KUBO_NOT_PINNED && (int)reader->probed > (int)reader->mode)
-		return probe(node, reader, KUBO_DIRECT, err);
-	if (in_round) {
-		/* The same copy is read again after an outage of the node or the store. */
-		s->next_at = node_mono_us(node) + node->worker->policy.retry.min_us;
-		if ((done->outcome == KUBO_UNREACHABLE || done->outcome == KUBO_RESTARTING) &&
-		    ++s->troubles < TROUBLES_MAX)
-			return true;
-	}
-	if (!conclude(node, reader, !in_round, done, err))
-		return false;
-	if (in_round)
-		pass_copy(node, reader->started_at, done->check.bytes);
-	return true;
+		note_export(node, reader, done);
+	if (reader == s->readers)
+		return end_in_round(node, reader, done, err);
+	ok = next_probe(reader, done, &type) ? probe(node, reader, type, err)
+					     : conclude(node, reader, done, err);
+	if (reader->op || !is_urgent(node, reader))
+		return ok;
+	return end_queued(node, &reader->of.cid, done->outcome == KUBO_OK, ok ? err : &why) && ok;
 }
 
 void scrub_drop(struct scrub *s)
@@ -455,4 +529,5 @@ void scrub_drop(struct scrub *s)
 	s->state = (struct scrub_state){ 0 };
 	s->loaded = s->changed = s->ordered = false;
 	s->n_page = s->page_at = 0;
+	read_queue_clear(&s->queue);
 }

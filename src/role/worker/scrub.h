@@ -3,16 +3,19 @@
  *
  * Kubo checks the hashes while it exports a DAG, and the worker discards the bytes.  A round reads one
  * copy at a time in the background.  Checks that somebody has ordered run beside it, one for each
- * owner.  All share the node's rate, of which they use a tenth while the node fetches.
+ * owner.  All share the node's rate, of which they use a tenth while the node fetches.  One more reader
+ * serves read_queue.h, and has no limit.
  *
  * Internal to role/worker/.
  */
 #pragma once
 
+#include "role/worker/read_queue.h"
 #include "role/worker/worker.h"
 
 #define SCRUB_PAGE    64
-#define SCRUB_READERS 5 /* the first is the round's */
+#define SCRUB_READERS 6                   /* the first is the round's */
+#define SCRUB_URGENT  (SCRUB_READERS - 1) /* the reader of the queue */
 
 struct scrub_order {
 	struct cid cid;
@@ -24,7 +27,8 @@ struct scrub_reader {
 	struct scrub_order of;
 	uint64_t gen;
 	enum pin_mode mode;
-	enum kubo_type probed; /* by the pin/ls with which an ordered check begins */
+	enum kubo_type probed; /* by the pin/ls with which an ordered check ends */
+	bool ordered;          /* its result is reported even if it is good */
 	int64_t started_at;    /* mono */
 	bool may_be_dag;       /* it is direct, and its root may have links */
 	bool was_skipped;      /* by its last check */
@@ -45,6 +49,7 @@ struct scrub {
 	uint64_t rate;     /* of each running call */
 	struct scrub_reader readers[SCRUB_READERS];
 	struct scrub_counts counts;
+	struct read_queue queue;
 
 	struct scrub_order *orders; /* waiting; heap, under the worker's lock */
 	unsigned n_orders;

@@ -87,6 +87,7 @@ static bool add_node(struct worker *w, const struct worker_node_options *options
 	journal_init(&node->unmeasured, node->journal.salt);
 	turn_init(&node->turn, owner_bound, w->bounds);
 	turn_init(&node->removals, NULL, NULL);
+	read_queue_init(&node->scrub.queue, node->journal.salt);
 	w->nodes = xrealloc(w->nodes, (w->n_nodes + 1) * sizeof(w->nodes[0]));
 	w->nodes[w->n_nodes++] = node;
 	w->n_driven++;

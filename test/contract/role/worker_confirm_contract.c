@@ -2,6 +2,7 @@
 #include "contract/role/worker_roles.h"
 
 static const struct pin_ask one_copy = { .given = ASK_REPLICAS, .rf_min = 1, .rf_max = 1 };
+static const struct pin_ask two_copies = { .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 };
 
 static unsigned holders(struct roles *r)
 {
@@ -206,6 +207,113 @@ static void a_copy_that_no_request_allows_is_kept_as_the_last_one(void **state U
 	assert_int_equal(holders(r), 1);
 }
 
+/* ---- the copy that remains is read whole ---- */
+
+static uint64_t exports(struct roles *r, unsigned node)
+{
+	return fake_kubo_seen(r->fake, node)->calls[KUBO_DAG_EXPORT];
+}
+
+static void a_rotten_copy_does_not_remain_alone(void **state UNUSED)
+{
+	for (enum fake_damage damage = FAKE_MISSING; damage <= FAKE_CORRUPT; damage++) {
+		CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+		struct shrink s = shrink(r, false);
+
+		fake_kubo_withdraw(r->fake, s.stays, roles_text(r, 1));
+		fake_kubo_damage(r->fake, s.stays, roles_text(r, 1), damage);
+		roles_run(r, US_PER_H);
+		assert_non_null(fake_kubo_pin(r->fake, 1 - s.stays, roles_text(r, 1)));
+	}
+}
+
+static void a_read_of_the_last_hour_counts(void **state UNUSED)
+{
+	for (int64_t minutes = 55; minutes <= 65; minutes += 10) {
+		CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+		const struct ulid id = roles_pin(r, "ada", 1, &two_copies);
+
+		roles_run(r, 5 * US_PER_S);
+		for (uint32_t peer_no = 1; peer_no <= 2; peer_no++)
+			assert_true(worker_order_verify(r->worker, peer_no,
+							&(struct verify_order){ .deep = true }));
+		roles_run(r, minutes * US_PER_MIN);
+		roles_revise(r, "ada", id, &one_copy);
+		roles_run(r, 5 * US_PER_S);
+		assert_int_equal(holders(r), 1);
+		assert_int_equal(exports(r, 0) + exports(r, 1), minutes < 60 ? 2 : 3);
+	}
+}
+
+static void two_remaining_copies_are_not_read_unless_one_is_silent(void **state UNUSED)
+{
+	for (unsigned silent = 0; silent <= 1; silent++) {
+		CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 3 });
+		struct pin_ask ask = { .given = ASK_REPLICAS, .rf_min = 1, .rf_max = 3 };
+		const struct ulid id = roles_pin(r, "ada", 1, &ask);
+		unsigned stays = 0;
+
+		roles_run(r, 5 * US_PER_S);
+		ask.rf_max = 2;
+		roles_revise(r, "ada", id, &ask);
+		roles_run(r, 100 * US_PER_MS);
+		while (!roles_copy(r, 1, r->worker->nodes[stays]->peer_no).desired)
+			stays++;
+		r->worker->nodes[stays]->n_queries = silent * CALLS_MAX;
+		work(r, 20 * US_PER_S);
+		assert_int_equal(holders(r), 2);
+		assert_int_equal(exports(r, 0) + exports(r, 1) + exports(r, 2), silent);
+	}
+}
+
+static void long_reads_delay_neither_another_owner_nor_an_unpin(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = start(&(struct roles_options){ .nodes = 2, .scrub_rate = 1 });
+	struct ulid unwanted;
+
+	roles_wish(r, 2, PEER_PAUSED);
+	roles_run(r, 5 * US_PER_S);
+	for (unsigned i = 2; i < 2 + 2 * CALLS_MAX; i++)
+		roles_pin(r, "ada", i, NULL);
+	roles_pin(r, "bob", 1, NULL);
+	unwanted = roles_pin(r, "ada", 0, NULL);
+	roles_run(r, 10 * US_PER_S);
+	fake_kubo_knobs(r->fake, 1)->export_us = 5 * US_PER_MIN;
+	roles_wish(r, 2, PEER_ACTIVE);
+	roles_wish(r, 1, PEER_DRAINING);
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(exports(r, 1), 1);
+	roles_unpin(r, "ada", unwanted);
+	roles_run(r, 40 * US_PER_S);
+	assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 0)));
+	roles_run(r, 10 * US_PER_MIN);
+	assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+	fake_kubo_knobs(r->fake, 1)->export_us = 0;
+	roles_restart_worker(r);
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 0);
+}
+
+static void both_copies_stay_while_the_remaining_one_cannot_be_checked(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+	struct shrink s = shrink(r, false);
+	struct copy remaining;
+
+	fake_kubo_damage(r->fake, s.stays, roles_text(r, 1), FAKE_UNDECODABLE);
+	roles_run(r, 25 * US_PER_MIN);
+	remaining = roles_copy(r, 1, s.peer_no);
+	assert_int_equal(holders(r), 2);
+	assert_int_equal(copy_check(&remaining), CHECK_SKIPPED);
+	assert_int_equal(exports(r, s.stays), 3);
+	fake_kubo_damage(r->fake, s.stays, roles_text(r, 1), FAKE_WHOLE);
+	roles_run(r, 15 * US_PER_MIN);
+	remaining = roles_copy(r, 1, s.peer_no);
+	assert_int_equal(holders(r), 1);
+	assert_int_equal(copy_check(&remaining), CHECK_INTACT);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -218,6 +326,11 @@ int main(void)
 		cmocka_unit_test(only_the_matching_token_counts),
 		cmocka_unit_test(a_confirmation_expires_after_a_minute),
 		cmocka_unit_test(a_copy_that_no_request_allows_is_kept_as_the_last_one),
+		cmocka_unit_test(a_rotten_copy_does_not_remain_alone),
+		cmocka_unit_test(a_read_of_the_last_hour_counts),
+		cmocka_unit_test(two_remaining_copies_are_not_read_unless_one_is_silent),
+		cmocka_unit_test(long_reads_delay_neither_another_owner_nor_an_unpin),
+		cmocka_unit_test(both_copies_stay_while_the_remaining_one_cannot_be_checked),
 	};
 	return cmocka_run_group_tests_name("role/worker_confirm", tests, NULL, NULL);
 }
