@@ -338,6 +338,18 @@ void fake_kubo_damage(struct fake_kubo *fake, unsigned node, const char *cid,
 	fake_node_item(settled_node(fake, node), cid)->damage = damage;
 }
 
+void fake_kubo_drop_corrupt(struct fake_kubo *fake, unsigned node)
+{
+	const struct cid_set *items = &settled_node(fake, node)->items;
+
+	for (size_t i = 0; i < items->n; i++) {
+		struct item *item = items->at[i];
+
+		if (item->damage == FAKE_CORRUPT)
+			item->damage = FAKE_MISSING;
+	}
+}
+
 const struct kubo_pin *fake_kubo_guard(struct fake_kubo *fake, unsigned node, const char *cid)
 {
 	return fake_node_guard(settled_node(fake, node), cid);

@@ -96,6 +96,9 @@ enum fake_damage { FAKE_WHOLE, FAKE_MISSING, FAKE_CORRUPT, FAKE_UNDECODABLE };
 void fake_kubo_damage(struct fake_kubo *fake, unsigned node, const char *cid,
 		      enum fake_damage damage);
 
+/* `ipfs repo verify --drop`, run on the node by hand. */
+void fake_kubo_drop_corrupt(struct fake_kubo *fake, unsigned node);
+
 /* The pin that protects the root block of a CID while its own pin is replaced; NULL if there is none. */
 const struct kubo_pin *fake_kubo_guard(struct fake_kubo *fake, unsigned node, const char *cid);
 

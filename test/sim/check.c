@@ -325,6 +325,15 @@ static bool short_of_peers(const struct truth *t, const struct peers_seen *peers
 	return false;
 }
 
+/* Its repair waits for the operator, because another corrupt block of its node has no source. */
+static bool asks_for_a_drop(const struct copy *copy)
+{
+	const char *command = "ipfs repo verify --drop";
+
+	return copy_is_damaged(copy) &&
+	       memmem(copy->error.ptr, copy->error.len, command, strlen(command));
+}
+
 static void check_copies(struct sim *sim, const struct truth *t, unsigned c,
 			 const struct peers_seen *peers)
 {
@@ -337,6 +346,8 @@ static void check_copies(struct sim *sim, const struct truth *t, unsigned c,
 		if (!copy->desired || (node < SIM_NODES && sim->dead[node]))
 			continue;
 		desired++;
+		if (!sim->unfetchable[c] && node < SIM_NODES && asks_for_a_drop(copy))
+			sim->drop_asked[node] = true;
 		if (!sim->unfetchable[c] && copy_state(copy) != COPY_PINNED)
 			sim_violated(sim, "cid %u on node %u: the store says %s", c, node,
 				     copy_state_name(copy_state(copy)));

@@ -289,6 +289,17 @@ static void calm_world(struct sim *sim)
 		store_mem_land_late(sim->mem, 0);
 }
 
+static void run_asked_drops(struct sim *sim)
+{
+	for (unsigned n = 0; n < SIM_NODES; n++) {
+		if (!sim->drop_asked[n])
+			continue;
+		sim_trace(sim, "the operator deletes the corrupt blocks of kubo %u", n);
+		fake_kubo_drop_corrupt(sim->kubos, n);
+		sim->drop_asked[n] = false;
+	}
+}
+
 /* At rest: nothing is found, and some time later still nothing. */
 static void come_to_rest(struct sim *sim)
 {
@@ -302,6 +313,7 @@ static void come_to_rest(struct sim *sim)
 		sim->judging = true;
 		sim_check(sim);
 		sim->judging = false;
+		run_asked_drops(sim);
 		memcpy(found, sim->violation, sizeof(found));
 		sim->violation[0] = '\0';
 		if (found[0])

@@ -194,9 +194,10 @@ struct sim {
 	int64_t wall_high;  /* no clock has shown or will show more than this beside skew_us */
 	bool operator_done; /* at most one peer is not active */
 	bool told;          /* the scenario's story is at its end */
-	bool rebalance;     /* an operator's order that no core has taken yet */
-	bool release;       /* likewise */
-	bool frozen;        /* the scheduler itself uses the store */
+	bool drop_asked[SIM_NODES]; /* the error of a copy there names the command to go on */
+	bool rebalance;             /* an operator's order that no core has taken yet */
+	bool release;               /* likewise */
+	bool frozen;                /* the scheduler itself uses the store */
 	struct sim_restore restore;
 	struct sim_changes changes;
 	int64_t began; /* mono */
