@@ -41,6 +41,7 @@ enum confirm_kind {
 enum confirm_check {
 	CONFIRM_PIN,
 	CONFIRM_WHOLE, /* the pin, and a read of all its blocks within the last hour */
+	CONFIRM_BLOCK, /* no pin: the one block of this CID is stored and matches its hash */
 };
 
 struct bus_confirm {

@@ -35,12 +35,13 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 
-#define KUBO_CID_MAX   512  /* bytes of a CID's text, without NUL */
-#define KUBO_NAME_MAX  255  /* bytes of a pin's name: Kubo's own limit */
-#define KUBO_ADDR_MAX  1024 /* bytes of a multiaddr's text */
-#define KUBO_TEXT_MAX  200  /* bytes of an error text kept; longer ones are cut */
-#define KUBO_LIST_MAX  1024 /* pins in one partial result of KUBO_PIN_LIST */
-#define KUBO_ADDRS_MAX 64   /* addresses kept of one KUBO_ID */
+#define KUBO_CID_MAX     512  /* bytes of a CID's text, without NUL */
+#define KUBO_NAME_MAX    255  /* bytes of a pin's name: Kubo's own limit */
+#define KUBO_ADDR_MAX    1024 /* bytes of a multiaddr's text */
+#define KUBO_TEXT_MAX    200  /* bytes of an error text kept; longer ones are cut */
+#define KUBO_LIST_MAX    1024 /* pins in one partial result of KUBO_PIN_LIST */
+#define KUBO_CORRUPT_MAX 1024 /* corrupt blocks named in one KUBO_REPO_VERIFY */
+#define KUBO_ADDRS_MAX   64   /* addresses kept of one KUBO_ID */
 
 struct kubo;
 struct tracer;
@@ -137,6 +138,8 @@ struct kubo_repo {
 
 struct kubo_verified {
 	uint64_t corrupt, unreadable; /* blocks */
+	const char **blocks;          /* the CIDs of the first corrupt ones */
+	unsigned n_blocks;
 };
 
 struct kubo_check {

@@ -268,6 +268,21 @@ static bool read_gc(struct reply *r, const json_t *obj)
 	return json_is_object(json_object_get(obj, "Key"));
 }
 
+/* From "block CID was corrupt (...)". */
+static void note_corrupt(struct reply *r, struct slice message)
+{
+	struct kubo_verified *verified = &r->done->verified;
+
+	verified->corrupt++;
+	if (verified->n_blocks == KUBO_CORRUPT_MAX)
+		return;
+	if (verified->n_blocks == 0)
+		verified->blocks = arena_new_array(r->mem, const char *, KUBO_CORRUPT_MAX);
+	(void)slice_cut(&message, ' ');
+	verified->blocks[verified->n_blocks++] =
+		(const char *)arena_copy(r->mem, slice_cut(&message, ' ')).ptr;
+}
+
 /* A line for each block, and a message for each corrupt one. */
 static bool read_verify(struct reply *r, const json_t *obj)
 {
@@ -275,7 +290,7 @@ static bool read_verify(struct reply *r, const json_t *obj)
 
 	if (slice_starts_with(message, "block ") &&
 	    kubo_classify(500, text_of(obj, "Msg")) == KUBO_CORRUPT)
-		r->done->verified.corrupt++;
+		note_corrupt(r, message);
 	else if (slice_starts_with(message, "block "))
 		r->done->verified.unreadable++;
 	r->complete |= slice_starts_with(message, "verify complete");

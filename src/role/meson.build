@@ -39,6 +39,7 @@ role = declare_dependency(
     'worker/read_queue.c',
     'worker/repair.c',
     'worker/scrub.c',
+    'worker/sources.c',
     'worker/space.c',
     'worker/resolve.c',
     'worker/task.c',

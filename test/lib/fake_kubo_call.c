@@ -292,7 +292,9 @@ static void run_export(struct call *call, int64_t now_us)
 static void run_repo_verify(struct call *call, int64_t now_us)
 {
 	const struct cid_set *items = &node_of(call)->items;
+	struct kubo_verified *verified = &call->done.verified;
 
+	verified->blocks = arena_new_array(call->mem, const char *, KUBO_CORRUPT_MAX);
 	for (size_t i = 0; i < items->n; i++) {
 		struct item *item = items->at[i];
 
@@ -300,7 +302,10 @@ static void run_repo_verify(struct call *call, int64_t now_us)
 			continue;
 		if (call->op.drop)
 			item->damage = FAKE_MISSING;
-		call->done.verified.corrupt++;
+		verified->corrupt++;
+		if (verified->n_blocks < KUBO_CORRUPT_MAX)
+			verified->blocks[verified->n_blocks++] =
+				arena_printf(call->mem, "%s", item->cid);
 	}
 	answer_ok(call, now_us);
 }

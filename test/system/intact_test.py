@@ -1,6 +1,6 @@
 """Pinfold itself destroys no intact content on real Kubo (rules R11, R17 and R18).
 
-usage: intact_test.py Collection|Removals|RemoteRemovals|OldWorker
+usage: intact_test.py Collection|Removals|RemoteRemovals|OldWorker|Repairs|RemoteRepairs
 """
 
 import os
@@ -8,7 +8,7 @@ import subprocess
 
 import servers
 from distributed import Worker
-from scrub_test import OnKubo, corrupt
+from scrub_test import OnKubo, block_file, corrupt
 from servers import until
 
 
@@ -101,6 +101,47 @@ class OldWorker(OnKubo):
             self.assertIsNone(source.pinned(root))
             self.assert_whole(target, root, data)
             p.cli("peer", "resume", source.id)
+
+
+class Repairs(OnKubo):
+    count = 3
+    options = {"scrub_interval": "0s", "worker_stall_timeout": "1s", "worker_patience": "500ms"}
+
+    def on_first_node(self, root, replicas):
+        """Pins with the later nodes paused."""
+        paused = [node.id for node in self.nodes[replicas:]]
+        self.p.cli("peer", "pause", *paused)
+        pin = self.pin(root, replicas=replicas)
+        self.p.cli("peer", "resume", *paused)
+        return pin
+
+    def test_nothing_is_dropped_while_a_corrupt_block_has_no_other_source(self):
+        node, _, spare = self.nodes
+        p, site = self.serve(), self.dir / "site"
+        site.mkdir()
+        for name in ("readable", "renamed"):
+            (site / name).write_bytes(os.urandom(100))
+        directory = node.ipfs("add", "-rQ", "--cid-version=1", "--pin=false", str(site)).strip()
+        data, root, _, leaf = self.file()
+        only, twice = self.on_first_node(directory, 1), self.on_first_node(root, 2)
+        saved = block_file(node, directory).read_bytes()
+        block_file(node, directory).write_bytes(saved.replace(b"renamed", b"renamet"))
+        corrupt(node, leaf)
+
+        p.cli("pin", "verify", twice)  # the other damage is not known yet
+        until(lambda: node.pinned(root) is None or "has deleted" in p.log.read_text(), "the repair has acted")
+        self.assertEqual(node.rpc("cat", arg=f"{directory}/readable", offline="true").body, (site / "readable").read_bytes())
+        self.assert_whole(spare, root, data)
+        self.assertIn("ipfs repo verify --drop", p.cli("pin", "verify", only, "--wait", code=1).stdout)
+        self.assertTrue(node.has(directory))
+
+        node.ipfs("repo", "verify", "--drop")
+        p.cli("add", "-r", str(site), "--cid-version", "1", "--name", "rescue")
+        until(lambda: p.status(only) == "pinned", "the upload has restored it")
+
+
+class RemoteRepairs(Repairs):
+    remote = True
 
 
 if __name__ == "__main__":

@@ -159,6 +159,8 @@ class Repairs:
         self.assertIsNotNone(node.pinned(root))
         ada = p.owner_key("ada")
         self.assertIn("damaged", p.cli("pin", "verify", p.pin(root, ada), "--wait", code=1, PINFOLD_KEY=ada).stdout)
+        self.assertTrue(node.has(leaf))
+        node.ipfs("repo", "verify", "--drop")
         self.nodes[1].put_block(saved)
         until(lambda: p.status(pin) == "pinned", "it recovers when somebody provides the block")
         self.assert_whole(node, root, data)

@@ -161,6 +161,7 @@ static bool report(struct cluster *cluster, const struct peer_report *node, stru
 	if (node->scrub)
 		request->scrub = grpc_text(scrub_state_text(node->scrub, mem), mem);
 	request->wants_scrub = node->wants_scrub;
+	request->wants_peers = node->peers_mem != NULL;
 	request->collected = node->collected;
 	request->leftovers = arena_new_array(mem, Pinfold__V1__Leftover *, node->n_leftovers);
 	request->n_leftovers = node->n_leftovers;
@@ -174,6 +175,11 @@ static bool report(struct cluster *cluster, const struct peer_report *node, stru
 		return false;
 	*out = (struct peer_reply){ (unsigned)reply->number, reply->epoch, reply->version,
 				    reply->outdated };
+	if (node->peers_mem) {
+		out->peers = arena_new_array(node->peers_mem, uint32_t, reply->n_peers);
+		for (; out->n_peers < reply->n_peers; out->n_peers++)
+			out->peers[out->n_peers] = reply->peers[out->n_peers];
+	}
 	if (*reply->scrub && !scrub_state_parse(slice_str(reply->scrub), &out->scrub, err))
 		return false;
 	if (known && reply->version > 0) {

@@ -163,6 +163,7 @@ static struct peer_report report_of(struct worker_call *call, const PbNodeReport
 		.checked_epoch = in->checked_epoch,
 		.has_strays = in->has_strays,
 		.other_clock = elsewhere ? in->time : 0,
+		.peers_mem = in->wants_peers ? call->mem : NULL,
 	};
 }
 
@@ -241,6 +242,8 @@ static bool call_report(struct worker_call *call, struct err *err)
 	    !cluster_report(call->cluster, &report, &reply, err))
 		return false;
 	out->number = reply.max_fetches;
+	out->peers = reply.peers;
+	out->n_peers = reply.n_peers;
 	if (in->wants_scrub)
 		out->scrub = grpc_text(scrub_state_text(&reply.scrub, call->mem), call->mem);
 	if (!in->claim)

@@ -84,6 +84,23 @@ static bool update_documents(struct coordinator *c, const struct peer_report *re
 			      report->n_leftovers, err));
 }
 
+/* A peer that was removed, or whose worker went, may have been up to the last: its row says so for
+ * ever. */
+static bool is_neighbour(struct coordinator *c, const struct peer_row *row)
+{
+	return row->down_reason.len == 0 && row->wish != PEER_FORGOTTEN &&
+	       !peer_watch_expects_nothing(c->watch, row);
+}
+
+static void list_peers(struct coordinator *c, const struct peer_snapshot *peers,
+		       const struct peer_report *report, struct peer_reply *reply)
+{
+	reply->peers = arena_new_array(report->peers_mem, uint32_t, peers->n);
+	for (const struct peer_row *row = peers->rows; row < peers->rows + peers->n; row++)
+		if (row->peer_no != report->peer_no && is_neighbour(c, row))
+			reply->peers[reply->n_peers++] = row->peer_no;
+}
+
 static bool local_report(struct cluster *base, const struct peer_report *report,
 			 struct peer_reply *reply, struct err *err)
 {
@@ -116,6 +133,8 @@ static bool local_report(struct cluster *base, const struct peer_report *report,
 	if (old && report->down_reason.len > 0 && old->last_seen > row.last_seen)
 		row.last_seen = old->last_seen;
 	*reply = (struct peer_reply){ old ? old->max_fetches : 0, .version = row.report_version };
+	if (report->peers_mem)
+		list_peers(cluster, peers, report, reply);
 	written = store_peer_report(cluster->store, &row, err);
 	if (written || !row_at_fault(err))
 		peer_watch_told(cluster->watch, written);
@@ -283,14 +302,6 @@ static void add_addresses(struct slice_list *out, const struct slice_list *addrs
 
 	add_first(out, first, addrs, HOST, loopback);
 	add_first(out, first, addrs, TRANSPORT, loopback);
-}
-
-/* A peer that was removed, or whose worker went, may have been up to the last: its row says so for
- * ever. */
-static bool is_neighbour(struct coordinator *c, const struct peer_row *row)
-{
-	return row->down_reason.len == 0 && row->wish != PEER_FORGOTTEN &&
-	       !peer_watch_expects_nothing(c->watch, row);
 }
 
 static bool local_neighbours(struct cluster *base, uint32_t peer_no, uint32_t *after,

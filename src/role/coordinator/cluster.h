@@ -54,6 +54,7 @@ struct peer_report { /* the worker's half of a peer's row */
 	bool collected; /* a garbage collection has succeeded since the last report */
 	const struct leftover *leftovers; /* since then, or since the last report */
 	size_t n_leftovers;
+	struct arena *peers_mem; /* not NULL: the reply is to list the other peers, in this arena */
 };
 
 struct peer_reply {
@@ -62,6 +63,9 @@ struct peer_reply {
 	uint64_t version;         /* of the report */
 	bool outdated;            /* the number is no longer this node's, and nothing was stored */
 	struct scrub_state scrub; /* if it was asked for; zero: none */
+	uint32_t *
+		peers; /* the other ones that are alive; none from a server of an earlier release */
+	size_t n_peers;
 };
 
 /* Stores the state of a node. */

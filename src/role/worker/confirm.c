@@ -14,10 +14,9 @@
 #include "base/log.h"
 #include "role/worker/node.h"
 
-#define REPLY_TIMEOUT_US (10 * US_PER_S)
-#define VALID_US         (60 * US_PER_S) /* from the query to pin/rm */
-#define READ_WAIT_US     US_PER_S        /* for which a removal keeps its turn during a read */
-#define ASK_AGAIN_US     (30 * US_PER_S)
+#define VALID_US     (60 * US_PER_S) /* from the query to pin/rm */
+#define READ_WAIT_US US_PER_S        /* for which a removal keeps its turn during a read */
+#define ASK_AGAIN_US (30 * US_PER_S)
 
 struct confirmation {
 	LIST_ENTRY(confirmation) link; /* in node->confirming while `waiting` */
@@ -39,8 +38,8 @@ struct confirm_query {
 	enum kubo_type probed;
 };
 
-static bool send_message(struct node *node, uint32_t to, const struct cid *cid,
-			 struct bus_confirm body, struct err *err)
+bool confirm_send(struct node *node, uint32_t to, const struct cid *cid, struct bus_confirm body,
+		  struct err *err)
 {
 	struct bus_msg msg = {
 		.topic = BUS_PIN_CONFIRM, .cid = cid_slice(cid), .peer_no = to, .confirm = body
@@ -64,7 +63,7 @@ bool confirm_begin(struct node *node, struct task *task, const struct witness *w
 
 	for (size_t i = 0; i < n; i++) {
 		query.mode = witnesses[i].mode;
-		if (!send_message(node, witnesses[i].peer_no, &task->cid, query, err))
+		if (!confirm_send(node, witnesses[i].peer_no, &task->cid, query, err))
 			return false;
 	}
 	c = xmalloc(sizeof(*c) + n * sizeof(c->witnesses[0]));
@@ -176,7 +175,7 @@ static void take_reply(struct node *node, const struct bus_msg *msg)
 	const struct task *task = journal_find(&node->journal, msg->cid);
 	struct confirmation *c = task ? task->confirmation : NULL;
 
-	if (!c || c->token != msg->confirm.token)
+	if (sources_take_reply(node, msg) || !c || c->token != msg->confirm.token)
 		return;
 	if (msg->confirm.kind == CONFIRM_PRESENT)
 		note_present(c, msg->confirm.sender);
@@ -207,7 +206,7 @@ static bool resume(struct node *node, struct confirmation *c, struct err *err)
 static bool reply(struct node *node, const struct confirm_query *query, bool present,
 		  struct err *err)
 {
-	return send_message(node, query->request.sender, &query->cid,
+	return confirm_send(node, query->request.sender, &query->cid,
 			    (struct bus_confirm){ .token = query->request.token,
 						  .check = query->request.check,
 						  .kind = present ? CONFIRM_PRESENT
@@ -220,13 +219,15 @@ static bool probe(struct node *node, const struct confirm_query *query, enum kub
 {
 	struct confirm_query *kept = xmalloc(sizeof(*kept));
 	char text[CID_TEXT_MAX];
-	const struct kubo_op op = {
-		.kind = KUBO_PIN_LS, .cid = text, .type = type, .timeout_us = REPLY_TIMEOUT_US
-	};
+	const bool of_block = query->request.check == CONFIRM_BLOCK;
+	const struct kubo_op op = { .kind = of_block ? KUBO_DAG_EXPORT : KUBO_PIN_LS,
+				    .cid = text,
+				    .type = type,
+				    .timeout_us = REPLY_TIMEOUT_US };
 
 	*kept = *query;
 	kept->probed = type;
-	cid_text(&query->cid, 0, text);
+	scrub_target(&query->cid, of_block ? PIN_DIRECT : PIN_RECURSIVE, text);
 	if (!node_call_for_query(node, kept, op, err)) {
 		xfree(kept);
 		return false;
@@ -298,6 +299,8 @@ bool confirm_probed(struct node *node, const struct confirm_query *query,
 	bool missing = done->outcome == KUBO_NOT_PINNED;
 
 	node->n_queries--;
+	if (query->request.check == CONFIRM_BLOCK)
+		return reply(node, query, done->outcome == KUBO_OK, err);
 	if (!missing && done->outcome != KUBO_OK)
 		return true;
 	if (missing && query->probed == KUBO_RECURSIVE && query->request.mode == PIN_DIRECT)

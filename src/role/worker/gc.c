@@ -166,8 +166,10 @@ void gc_done(struct node *node, const struct kubo_done *done)
 	node->gc_failed = done->outcome != KUBO_OK;
 	node->gc_collected = done->outcome == KUBO_OK ? done->collected : 0;
 	node->heartbeat_at = 0; /* its space is news */
-	if (done->outcome == KUBO_OK)
+	if (done->outcome == KUBO_OK) {
 		space_collected(node);
+		repair_reconsider(node);
+	}
 	if (done->outcome == KUBO_OK && node->n_damaged == 0 && !node->scrub.state.again &&
 	    !node->scrub.state.running)
 		scrub_note_corrupt(node, false); /* no pin is known to hold one */

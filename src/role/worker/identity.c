@@ -31,6 +31,7 @@ void node_deinit(struct node *node)
 	inventory_free(node->inventory);
 	free_addresses(node);
 	space_clear_leftovers(node);
+	sources_free(node->sources);
 	xfree(node->scrub.orders);
 	read_queue_clear(&node->scrub.queue);
 }
@@ -80,6 +81,8 @@ static void drop_work(struct node *node)
 	measure_drop_all(node);
 	scrub_drop(&node->scrub);
 	space_clear_leftovers(node);
+	sources_free(TAKE(node->sources));
+	node->drop_refusal = NULL;
 	node->n_damaged = node->n_repairing = 0;
 	node->drop_op = node->probe_op = node->unpinned_bytes = 0;
 	node->disk_full = node->drop_wanted = node->dropping = false;
@@ -331,6 +334,7 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		.collected = node->collected,
 		.leftovers = node->leftovers,
 		.n_leftovers = node->n_leftovers,
+		.peers_mem = sources_need_peers(node->sources) ? w->mem : NULL,
 	};
 	if (!cluster_report(w->options.cluster, &report, &reply, err))
 		return false;
@@ -353,6 +357,8 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		node->scrub.state.has_corrupt |= reply.scrub.has_corrupt;
 	node->scrub.loaded = true;
 	node->scrub.changed = false;
+	if (report.peers_mem)
+		sources_set_peers(node->sources, reply.peers, reply.n_peers);
 	space_clear_leftovers(node);
 	node->max_fetches = reply.max_fetches;
 	node->news = false;

@@ -5,8 +5,9 @@
  * are there, queue.c takes assignments and gives turns, carry.c carries tasks out, origins.c dials,
  * denied.c refuses some, watch.c looks after running fetches, gc.c collects, inventory.c compares,
  * verify.c runs and reports an ordered comparison, measure.c measures sizes, scrub.c checks blocks,
- * repair.c repairs them, narrow.c makes copies direct, space.c notices a full disk, and
- * confirm.c confirms other copies before a removal.  All of it runs in the worker's thread.
+ * repair.c repairs them, narrow.c makes copies direct, space.c notices a full disk, sources.c
+ * looks for blocks on other nodes, and confirm.c confirms other copies before a removal.
+ * All of it runs in the worker's thread.
  */
 #pragma once
 
@@ -22,6 +23,7 @@
 
 struct confirm_query;
 struct inventory;
+struct source_search;
 
 struct node {
 	struct worker *worker;
@@ -110,8 +112,10 @@ struct node {
 	bool drop_found;                     /* the last run of repo/verify has deleted some */
 	bool dropping;                       /* the run of drop_op deletes */
 	uint64_t drop_op;
-	int64_t drop_at;       /* mono; not before */
-	int64_t drop_pause_us; /* added to that; it grows while runs find unreadable blocks */
+	int64_t drop_at;               /* mono; not before */
+	int64_t drop_pause_us;         /* added to that; it grows while drops are refused */
+	const char *drop_refusal;      /* why the last one was; static text, or NULL */
+	struct source_search *sources; /* NULL: none is running */
 
 	/* space */
 	bool disk_full;
@@ -348,6 +352,24 @@ void repair_hurry(struct node *node, struct task *task);
 /* Has Kubo delete corrupt blocks when that is wanted and due. */
 bool repair_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 void repair_dropped(struct node *node, const struct kubo_done *done);
+/* The search of sources.c has ended without a source for `n` of the corrupt blocks. */
+void repair_sources_known(struct node *node, const struct cid *lacking, size_t n);
+/* Forgets a refused drop and retries the repairs, because its cause may be gone. */
+void repair_reconsider(struct node *node);
+
+/* ---- sources.c: other sources of corrupt blocks ------------------------------------------ */
+
+/* Starts a search for the corrupt blocks of a dry run.  False if the run has not named them all. */
+bool sources_begin(struct node *node, const struct kubo_verified *found);
+/* True until sources_set_peers() has told the search whom to ask.  NULL: false. */
+bool sources_need_peers(const struct source_search *search);
+/* Copies the numbers of the other peers. */
+void sources_set_peers(struct source_search *search, const uint32_t *peers, size_t n);
+/* False if the reply is not for the node's search. */
+bool sources_take_reply(struct node *node, const struct bus_msg *msg);
+/* Asks the next peer, or ends with repair_sources_known(); lowers *due_us to its next timeout. */
+bool sources_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
+void sources_free(struct source_search *search); /* NULL is fine */
 
 /* ---- narrow.c: from a recursive pin to a direct one -------------------------------------- */
 
@@ -383,6 +405,11 @@ void space_collected(struct node *node);
 
 /* ---- confirm.c: confirming other copies before a removal (R11) ------------------------ */
 
+#define REPLY_TIMEOUT_US (10 * US_PER_S)
+
+/* Sends a query or a reply to the worker of peer `to`. */
+bool confirm_send(struct node *node, uint32_t to, const struct cid *cid, struct bus_confirm body,
+		  struct err *err) MUST_CHECK;
 /* Asks the workers of `witnesses` to confirm their copies.  The task keeps its turn, and begins
  * again when all have replied or the wait has timed out. */
 bool confirm_begin(struct node *node, struct task *task, const struct witness *witnesses, size_t n,
@@ -404,7 +431,7 @@ bool confirm_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHEC
 /* Answers a query for which the copy has been read. */
 bool confirm_after_read(struct node *node, const struct cid *cid, const struct bus_confirm *request,
 			bool whole, struct err *err) MUST_CHECK;
-/* The pin/ls call for another peer's query has ended. */
+/* The call for another peer's query has ended. */
 bool confirm_probed(struct node *node, const struct confirm_query *query,
 		    const struct kubo_done *done, struct err *err) MUST_CHECK;
 

@@ -5,6 +5,10 @@
  * corrupt block, and deletes a pinned one only in repo/verify, which reads the whole repository.  One
  * such run serves all copies.  It would also delete good blocks that it fails to read, so a run that
  * deletes nothing comes first.  A copy that keeps failing is replaced on another node by the planner.
+ *
+ * A corrupt block still has most of its bytes, and the blocks below it stay reachable.  So none is
+ * deleted until sources.c has found each on another node.  While the drop is refused, the copies that
+ * need it are replaced at once.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,8 +16,13 @@
 #include "base/log.h"
 #include "role/worker/node.h"
 
-#define DROP_PAUSE       4                 /* times as long as the last run took, until the next */
-#define REFUSED_PAUSE_US (10 * US_PER_MIN) /* at most, of drop_pause_us */
+#define DROP_PAUSE       4          /* times as long as the last run took, until the next */
+#define REFUSED_PAUSE_US US_PER_DAY /* at most, of drop_pause_us */
+
+#define NO_SOURCE                                                                                \
+	"kept, as a corrupt block has no other source; to go on, run `ipfs repo verify --drop` " \
+	"on the node"
+#define UNREADABLE "kept, as the node has unreadable blocks; see the runbook PinfoldCopiesDamaged"
 
 void repair_set_error(struct task *t, const char *text)
 {
@@ -115,6 +124,16 @@ bool repair_begin(struct node *node, struct task *t, struct err *err)
 	return true;
 }
 
+/* Fails as if for the last time, so that the planner replaces the copy now.  It is still retried. */
+static bool give_up(struct node *node, struct task *t, const char *why, struct err *err)
+{
+	if (t->copy.attempts < COPY_FAILED_ATTEMPTS) {
+		t->copy.attempts = COPY_FAILED_ATTEMPTS - 1;
+		scrub_soon(node);
+	}
+	return node_fail(node, t, FAILURE_OTHER, why, err);
+}
+
 bool repair_done(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
 {
 	char text[CID_TEXT_MAX];
@@ -147,17 +166,12 @@ bool repair_done(struct node *node, struct task *t, const struct kubo_done *done
 				 err);
 	if (done->outcome != KUBO_CORRUPT)
 		return node_fail_call(node, t, done, err);
-	if (kubo_can_drop_blocks(node->agent)) {
-		node->drop_wanted = true;
-		return node_fail(node, t, FAILURE_OTHER,
-				 "waiting for Kubo to delete corrupt blocks", err);
-	}
-	if (t->copy.attempts < COPY_FAILED_ATTEMPTS) {
-		t->copy.attempts = COPY_FAILED_ATTEMPTS - 1;
-		scrub_soon(node);
-	}
-	return node_fail(node, t, FAILURE_OTHER, "this Kubo is too old to delete a corrupt block",
-			 err);
+	if (!kubo_can_drop_blocks(node->agent))
+		return give_up(node, t, "this Kubo is too old to delete a corrupt block", err);
+	node->drop_wanted = true;
+	if (node->drop_refusal)
+		return give_up(node, t, node->drop_refusal, err);
+	return node_fail(node, t, FAILURE_OTHER, "waiting for Kubo to delete corrupt blocks", err);
 }
 
 void repair_hurry(struct node *node, struct task *t)
@@ -173,7 +187,9 @@ void repair_hurry(struct node *node, struct task *t)
 
 bool repair_step(struct node *node, int64_t *due_us, struct err *err)
 {
-	if (!node->drop_wanted || node->drop_op || node->state != NODE_UP || node_gc_holds(node))
+	if (!node->drop_wanted || node->drop_op || node->sources)
+		return true;
+	if (node->state != NODE_UP || node_gc_holds(node))
 		return true;
 	if (node_mono_us(node) < node->drop_at) {
 		*due_us = node->drop_at < *due_us ? node->drop_at : *due_us;
@@ -190,30 +206,80 @@ static void hurry(void *node, struct task *t)
 	repair_hurry(node, t);
 }
 
-/* True if the run that deletes has started. */
-static bool follow_dry_run(struct node *node, const struct kubo_verified *found)
+/* Each run reads the whole repository, so the pause doubles for as long as the cause lasts. */
+static void refuse_drop(struct node *node, const char *why)
 {
+	const bool is_new = !node->drop_refusal;
+
+	node->drop_refusal = why;
+	node->drop_pause_us = 2 * node->drop_pause_us + node->worker->policy.retry.min_us;
+	if (node->drop_pause_us > REFUSED_PAUSE_US)
+		node->drop_pause_us = REFUSED_PAUSE_US;
+	node->drop_at += node->drop_pause_us;
+	if (is_new)
+		journal_each(&node->journal, hurry, node);
+}
+
+static void end_refusal(struct node *node)
+{
+	node->drop_refusal = NULL;
+	node->drop_pause_us = 0;
+}
+
+void repair_reconsider(struct node *node)
+{
+	if (!node->drop_refusal)
+		return;
+	node->drop_at -= node->drop_pause_us;
+	end_refusal(node);
+	journal_each(&node->journal, hurry, node);
+}
+
+void repair_sources_known(struct node *node, const struct cid *lacking, size_t n)
+{
+	char text[CID_TEXT_MAX];
 	struct err err;
 
-	if (found->unreadable > 0) {
-		log_warn("peer %s cannot read %" PRIu64
-			 " blocks; corrupt blocks are kept, because Kubo would delete both",
-			 node->peer_id, found->unreadable);
-		node->drop_pause_us = 2 * node->drop_pause_us + node->worker->policy.retry.min_us;
-		if (node->drop_pause_us > REFUSED_PAUSE_US)
-			node->drop_pause_us = REFUSED_PAUSE_US;
-		node->drop_at += node->drop_pause_us;
-	} else {
-		node->drop_pause_us = 0;
+	if (n > 0) {
+		cid_text(&lacking[0], 0, text);
+		log_warn(
+			"peer %s keeps its corrupt blocks, because no other node has %zu of them, "
+			"such as %s; to delete them all, run `ipfs repo verify --drop` on the node",
+			node->peer_id, n, text);
+		refuse_drop(node, NO_SOURCE);
+		return;
 	}
-	if (found->unreadable > 0 || found->corrupt == 0)
-		return false;
+	end_refusal(node);
+	if (node->state != NODE_UP || node_gc_holds(node)) {
+		node->drop_wanted = true;
+		return;
+	}
 	node->dropping =
 		node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_VERIFY, .drop = true },
 			  &node->drop_op, &err);
 	if (!node->dropping)
 		log_err(LOG_WARN, &err, "cannot delete corrupt blocks");
-	return node->dropping;
+}
+
+/* True if it has found bad blocks. */
+static bool follow_dry_run(struct node *node, const struct kubo_verified *found)
+{
+	if (found->unreadable > 0) {
+		log_warn("peer %s cannot read %" PRIu64
+			 " blocks; corrupt blocks are kept, because Kubo would delete both",
+			 node->peer_id, found->unreadable);
+		refuse_drop(node, UNREADABLE);
+	} else if (found->corrupt == 0) {
+		end_refusal(node);
+	} else if (!sources_begin(node, found)) {
+		log_warn(
+			"peer %s keeps its %" PRIu64
+			" corrupt blocks, which are too many to look for on other nodes; to delete "
+			"them all, run `ipfs repo verify --drop` on the node",
+			node->peer_id, found->corrupt);
+		refuse_drop(node, NO_SOURCE);
+	}
+	return found->corrupt + found->unreadable > 0;
 }
 
 void repair_dropped(struct node *node, const struct kubo_done *done)
@@ -228,7 +294,7 @@ void repair_dropped(struct node *node, const struct kubo_done *done)
 		log_warn("peer %s cannot delete its corrupt blocks: %s", node->peer_id, done->text);
 	else if (!dropping && follow_dry_run(node, &done->verified))
 		return;
-	else if (dropping || done->verified.corrupt + done->verified.unreadable == 0)
+	else
 		scrub_note_corrupt(node, false);
 	node->drop_found = deleted > 0;
 	if (node->drop_found)

@@ -51,6 +51,7 @@ static void take_order(struct node *node)
 	node->verify_ordered = node->deep_ordered = false;
 	pthread_mutex_unlock(&node->worker->lock);
 	if (deep) {
+		repair_reconsider(node);
 		scrub_restart(node);
 		node->scrub.ordered = true;
 		node->verify_scrubbed = node->scrub.counts;
@@ -78,8 +79,10 @@ static bool follow_scrub(struct node *node)
 		v->scrubbed.bytes += running.bytes;
 	v->permille =
 		node->scrub.ordered ? node->scrub.state.bucket * 1000U / PEER_PIN_BUCKETS : 1000;
-	return node->scrub.ordered || node->drop_op ||
-	       (node->drop_wanted && node->drop_at - node_mono_us(node) < US_PER_MIN);
+	if (node->scrub.ordered || node->drop_op || node->sources)
+		return true;
+	return node->drop_wanted && !node->drop_refusal &&
+	       node->drop_at - node_mono_us(node) < US_PER_MIN;
 }
 
 static void end(struct node *node, enum verify_state state)

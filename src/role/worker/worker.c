@@ -437,6 +437,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(node_carry(node, &why), &ok, err, &why);
 	expect(measure_step(node, &why), &ok, err, &why);
 	expect(scrub_step(node, due_us, &why), &ok, err, &why);
+	expect(sources_step(node, due_us, &why), &ok, err, &why);
 	expect(repair_step(node, due_us, &why), &ok, err, &why);
 	verify_step(node);
 	if (more_msgs || more_sync || more_compare ||

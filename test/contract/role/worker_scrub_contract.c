@@ -15,12 +15,15 @@ static enum copy_check check_of(struct roles *r, unsigned n)
 	return copy_check(&copy);
 }
 
-/* One node with `n` copies of `bytes` each, which it reads at 1 MiB/s. */
+/* One node with `n` copies of `bytes` each, which it reads at 1 MiB/s.  A second one is paused, and
+ * has all blocks without a pin. */
 static struct roles *with_copies(unsigned n, uint64_t bytes, int64_t scrub_us)
 {
 	struct roles *r = start(
-		&(struct roles_options){ .nodes = 1, .scrub_us = scrub_us, .scrub_rate = MIB });
+		&(struct roles_options){ .nodes = 2, .scrub_us = scrub_us, .scrub_rate = MIB });
 
+	roles_wish(r, PEER + 1, PEER_PAUSED);
+	roles_run(r, 2 * US_PER_S);
 	for (unsigned i = 0; i < n; i++) {
 		fake_kubo_content(r->fake, roles_text(r, i), bytes, 1);
 		roles_pin(r, "ada", i, NULL);
@@ -121,6 +124,45 @@ static void one_run_of_repo_verify_serves_all_corrupt_copies(void **state UNUSED
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_VERIFY],
 			 2); /* the first deletes nothing */
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_RM], 0);
+}
+
+static void corrupt_blocks_are_kept_until_each_has_a_source(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(2, 1000, 0);
+	const struct fake_kubo_seen *seen = fake_kubo_seen(r->fake, 0);
+	struct copy copy;
+
+	for (unsigned i = 0; i < 2; i++)
+		fake_kubo_damage(r->fake, 0, roles_text(r, i), FAKE_CORRUPT);
+	fake_kubo_damage(r->fake, 1, roles_text(r, 1), FAKE_CORRUPT);
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_S);
+	copy = roles_copy(r, 0, PEER);
+	assert_in_range(copy.attempts, COPY_FAILED_ATTEMPTS, COPY_FAILED_ATTEMPTS + 1);
+	assert_non_null(memmem(copy.error.ptr, copy.error.len, "--drop` on the node", 19));
+	roles_run(r, 10 * US_PER_H);
+	assert_int_equal(check_of(r, 0), CHECK_DAMAGED);
+	assert_in_range(seen->calls[KUBO_REPO_VERIFY], 2, 20);
+
+	fake_kubo_damage(r->fake, 1, roles_text(r, 1), FAKE_WHOLE);
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ .deep = true }));
+	roles_run(r, US_PER_MIN);
+	for (unsigned i = 0; i < 2; i++)
+		assert_true(fake_kubo_has(r->fake, 0, roles_text(r, i)));
+}
+
+static void a_node_that_does_not_answer_is_no_source(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 0);
+
+	fake_kubo_damage(r->fake, 0, roles_text(r, 0), FAKE_CORRUPT);
+	r->worker->nodes[1]->n_queries = CALLS_MAX;
+	assert_true(order(r, "ada", 0));
+	work(r, US_PER_MIN);
+	assert_false(fake_kubo_has(r->fake, 0, roles_text(r, 0)));
+	r->worker->nodes[1]->n_queries = 0;
+	roles_run(r, 5 * US_PER_MIN);
+	assert_int_equal(check_of(r, 0), CHECK_REPAIRED);
 }
 
 static void other_copies_that_lose_a_corrupt_block_are_found(void **state UNUSED)
@@ -248,6 +290,8 @@ int main(void)
 		cmocka_unit_test(a_scrub_yields_to_fetches),
 		cmocka_unit_test(a_timeout_is_no_damage),
 		cmocka_unit_test(one_run_of_repo_verify_serves_all_corrupt_copies),
+		cmocka_unit_test(corrupt_blocks_are_kept_until_each_has_a_source),
+		cmocka_unit_test(a_node_that_does_not_answer_is_no_source),
 		cmocka_unit_test(other_copies_that_lose_a_corrupt_block_are_found),
 		cmocka_unit_test(damage_is_remembered_across_restarts_and_retries),
 		cmocka_unit_test(corrupt_blocks_that_stay_behind_do_not_count_as_a_new_copy),

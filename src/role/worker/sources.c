@@ -1,0 +1,120 @@
+/*
+ * sources.c -- looks for an intact copy of each corrupt block on the other nodes (rule R17).
+ *
+ * Kubo does not fetch a block that it has, so it cannot tell whether anybody else has it.  The worker
+ * gets the numbers of the other peers with its next report, and asks one after the other about all the
+ * blocks that have no source yet.  A lost message can only keep a corrupt block for longer.
+ */
+#include "base/alloc.h"
+#include "role/worker/node.h"
+
+struct source_search {
+	struct cid *blocks; /* that have no source yet */
+	size_t n_blocks;
+	bool knows_peers;
+	uint32_t *peers; /* not asked yet */
+	size_t n_peers;
+	uint64_t token;
+	uint32_t asked;     /* the peer whose replies are awaited */
+	size_t unanswered;  /* of its queries */
+	int64_t give_up_at; /* mono; on that peer */
+};
+
+void sources_free(struct source_search *search)
+{
+	if (!search)
+		return;
+	xfree(search->blocks);
+	xfree(search->peers);
+	xfree(search);
+}
+
+bool sources_begin(struct node *node, const struct kubo_verified *found)
+{
+	struct source_search *s;
+
+	if (found->n_blocks < found->corrupt)
+		return false;
+	s = xcalloc(1, sizeof(*s));
+	s->blocks = xcalloc(found->n_blocks, sizeof(*s->blocks));
+	s->token = rand_u64(node->worker->options.rand);
+	for (; s->n_blocks < found->n_blocks; s->n_blocks++) {
+		if (!cid_parse(slice_str(found->blocks[s->n_blocks]), &s->blocks[s->n_blocks], NULL,
+			       &(struct err){ 0 })) {
+			sources_free(s);
+			return false;
+		}
+	}
+	node->sources = s;
+	node->news = true;
+	return true;
+}
+
+bool sources_need_peers(const struct source_search *search)
+{
+	return search && !search->knows_peers;
+}
+
+void sources_set_peers(struct source_search *s, const uint32_t *peers, size_t n)
+{
+	s->peers = xcalloc(n + 1, sizeof(*s->peers));
+	for (; s->n_peers < n; s->n_peers++)
+		s->peers[s->n_peers] = peers[s->n_peers];
+	s->knows_peers = true;
+}
+
+bool sources_take_reply(struct node *node, const struct bus_msg *msg)
+{
+	struct source_search *s = node->sources;
+
+	if (!s || s->token != msg->confirm.token)
+		return false;
+	if (msg->confirm.sender == s->asked && s->unanswered > 0) {
+		s->unanswered--;
+		s->give_up_at = node_mono_us(node) + REPLY_TIMEOUT_US;
+	}
+	/* A worker of an earlier release has looked for a pin, and has not read the block. */
+	if (msg->confirm.kind != CONFIRM_PRESENT || msg->confirm.check != CONFIRM_BLOCK)
+		return true;
+	for (size_t i = 0; i < s->n_blocks; i++)
+		if (slice_eq(cid_slice(&s->blocks[i]), msg->cid))
+			s->blocks[i] = s->blocks[--s->n_blocks];
+	return true;
+}
+
+static bool ask_next_peer(struct node *node, struct source_search *s, struct err *err)
+{
+	const struct bus_confirm query = { .token = s->token,
+					   .kind = CONFIRM_QUERY,
+					   .check = CONFIRM_BLOCK };
+
+	s->asked = s->peers[--s->n_peers];
+	s->unanswered = s->n_blocks;
+	s->give_up_at = node_mono_us(node) + REPLY_TIMEOUT_US;
+	for (size_t i = 0; i < s->n_blocks; i++)
+		if (!confirm_send(node, s->asked, &s->blocks[i], query, err))
+			return false;
+	return true;
+}
+
+bool sources_step(struct node *node, int64_t *due_us, struct err *err)
+{
+	struct source_search *s = node->sources;
+	bool ok = true;
+
+	if (!s || !s->knows_peers)
+		return true;
+	if (s->n_blocks == 0 || s->unanswered == 0 || node_mono_us(node) >= s->give_up_at) {
+		if (s->n_blocks == 0 || s->n_peers == 0) {
+			node->sources = NULL;
+			repair_sources_known(node, s->blocks, s->n_blocks);
+			sources_free(s);
+			*due_us = node_mono_us(node);
+			return true;
+		}
+		ok = ask_next_peer(node, s, err);
+	}
+	if (s->give_up_at < *due_us)
+		*due_us = s->give_up_at;
+	return ok;
+}
