@@ -52,7 +52,7 @@ struct fake_kubo_knobs {
 	uint64_t capacity_bytes; /* likewise beyond this; 0: endless */
 	unsigned break_ppm;      /* of a million calls so many break, half of them when done */
 	bool readd_is_safe;      /* a re-add that fails keeps the pin, unlike Kubo */
-	const char *break_cid;   /* pin/add of it breaks before it is done; NULL: of none */
+	const char *break_cid;   /* pin/add and dag/export of it break; NULL: of none */
 	int64_t break_down_us;   /* the node dies of it, and is down for so long */
 	const char *agent;       /* who it says it is; NULL: a Kubo 0.42 */
 	const char *host;    /* "/ip4/192.168.1.1": reached there too; NULL: on loopback alone */

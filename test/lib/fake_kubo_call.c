@@ -390,7 +390,9 @@ static bool cid_breaks(const struct call *call)
 {
 	const char *cid = node_of(call)->knobs.break_cid;
 
-	return cid && call->op.kind == KUBO_PIN_ADD && strcmp(cid, call->op.cid) == 0;
+	if (call->op.kind != KUBO_PIN_ADD && call->op.kind != KUBO_DAG_EXPORT)
+		return false;
+	return cid && strcmp(cid, call->op.cid) == 0;
 }
 
 static void arrive(struct call *call, int64_t now_us)

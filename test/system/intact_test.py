@@ -1,9 +1,11 @@
 """Pinfold itself destroys no intact content on real Kubo (rules R11, R17 and R18).
 
-usage: intact_test.py Collection|Removals|RemoteRemovals|OldWorker|Repairs|RemoteRepairs
+usage: intact_test.py Collection|Removals|RemoteRemovals|OldWorker|Repairs|RemoteRepairs|Pebble
 """
 
+import contextlib
 import os
+import pathlib
 import subprocess
 
 import servers
@@ -138,6 +140,55 @@ class Repairs(OnKubo):
         node.ipfs("repo", "verify", "--drop")
         p.cli("add", "-r", str(site), "--cid-version", "1", "--name", "rescue")
         until(lambda: p.status(only) == "pinned", "the upload has restored it")
+
+    def test_copies_leave_a_node_with_an_unreadable_block(self):
+        node, _, spare = self.nodes
+        p = self.serve()
+        files = [self.file(), self.file()]
+        pins = [self.on_first_node(root, 2) for _, root, _, _ in files]
+        corrupt(node, files[0][3])
+        path = block_file(node, files[1][3])
+        path.unlink()
+        path.symlink_to(path)
+        self.addCleanup(node.ipfs, "repo", "gc")
+        self.addCleanup(path.unlink)
+        p.cli("pin", "verify", *pins)
+        for data, root, _, _ in files:
+            until(lambda root=root: node.pinned(root) is None, "the copy has left")
+            self.assert_whole(spare, root, data)
+
+
+class Pebble(OnKubo):
+    """Kubo exits whenever it reads a damaged table."""
+
+    count = 3
+    environment = {"KUBO_PROFILE": "pebbleds"}
+    options = {"scrub_interval": "0s"}
+
+    def test_a_copy_that_crashes_its_node_is_replaced(self):
+        node, _, spare = self.nodes
+        p = self.serve()
+        data = os.urandom(2 << 20)
+        root = node.add(data, pin=False)
+        p.cli("peer", "pause", spare.id)
+        pin = self.pin(root, replicas=2)
+        p.cli("peer", "resume", spare.id)
+        node.kill()
+        node.ipfs("repo", "stat")  # opening the repository turns its log into a table
+        mark = data[1 << 20 :][:32]
+        [table] = (t for t in pathlib.Path(node.tool.dir, "node1").rglob("*.sst") if mark in t.read_bytes())
+        table.write_bytes(table.read_bytes().replace(mark, bytes(32)))
+        node.boot()
+        until(lambda: p.ask("POST", f"/v1/pins/{pin}/verify").json["checks"][0]["started"], "the check is ordered")
+
+        def replaced():
+            with contextlib.suppress(AssertionError):  # as a service manager would
+                node.tool.run("boot", "1")
+            return spare.pinned(root) is not None
+
+        until(replaced, "another node has a copy", every=1)
+        self.assert_whole(spare, root, data)
+        self.assertIn("is damaged: reading it breaks", p.log.read_text())
 
 
 class RemoteRepairs(Repairs):

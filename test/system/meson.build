@@ -50,7 +50,7 @@ foreach name, t : {
   'scrub_oldest': ['scrub_test.py', ['Oldest'], ['once', 'full']],
   'intact_collection': ['intact_test.py', ['Collection'], ['once', 'full']],
   'intact_removals': ['intact_test.py', ['Removals'], ['once']],
-  'intact_repairs': ['intact_test.py', ['Repairs'], ['once', 'full']],
+  'intact_repairs': ['intact_test.py', ['Repairs', 'Pebble'], ['once', 'full']],
   'intact_remote': ['intact_test.py', ['RemoteRemovals', 'RemoteRepairs', 'OldWorker'], ['once', 'full']],
   'full_disk': ['scrub_test.py', ['FullDisk', 'FullRemoteDisk'], ['once', 'full']],
   'nginx': ['balancers_test.py', ['BehindNginx', 'SmallBodyLimit'], []],

@@ -251,12 +251,6 @@ bool node_fail_call(struct node *node, struct task *t, const struct kubo_done *d
 	return node_fail(node, t, failure_of(done->outcome), done->text, err);
 }
 
-/* The node is gone or going: nothing was learned of the CID. */
-static bool node_trouble(enum kubo_outcome outcome)
-{
-	return outcome == KUBO_UNREACHABLE || outcome == KUBO_RESTARTING;
-}
-
 /* ---- what follows a call ------------------------------------------------------------------ */
 
 /* It is there already. */

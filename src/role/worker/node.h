@@ -216,6 +216,12 @@ bool node_call_for_query(struct node *node, struct confirm_query *query, struct 
  * too many are being dialled, and this one is not. */
 bool node_dial(struct node *node, const char *addr, struct err *err) MUST_CHECK;
 
+/* The node is gone or going: nothing was learned of the CID. */
+static inline bool node_trouble(enum kubo_outcome outcome)
+{
+	return outcome == KUBO_UNREACHABLE || outcome == KUBO_RESTARTING;
+}
+
 /* A collection keeps fetches from beginning. */
 static inline bool node_gc_holds(const struct node *node)
 {
@@ -329,6 +335,7 @@ void node_ask_to_remove(struct node *node, struct task *task, const struct kubo_
 /* ---- repair.c: damaged copies ---------------------------------------------------------- */
 
 #define REPAIR_CALLS 4 /* concurrent repairs on one node */
+#define READ_BREAKS  "reading it breaks the connection to Kubo each time" /* as a damage */
 
 /* Reports the pinned copy of an assignment as damaged, as a check has found, and queues its repair. */
 bool repair_add(struct node *node, const struct bus_msg *assignment, const char *damage,

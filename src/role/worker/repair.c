@@ -138,6 +138,12 @@ bool repair_done(struct node *node, struct task *t, const struct kubo_done *done
 {
 	char text[CID_TEXT_MAX];
 
+	/* Only the last of several breaks in a row comes here, and each may have crashed Kubo. */
+	if (node_trouble(done->outcome)) {
+		if (!t->damaged)
+			repair_mark(node, t, READ_BREAKS);
+		return give_up(node, t, done->text, err);
+	}
 	/* Content that Kubo cannot export is not checked, as in a scrub. */
 	t->checked = done->outcome == KUBO_OK ||
 		     (!t->damaged && !done->check.block && done->outcome != KUBO_CANCELED);

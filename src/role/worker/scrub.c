@@ -13,7 +13,8 @@
 #define COPY_BYTES_MIN   (UINT64_C(256) << 10) /* what a copy counts against the rate */
 #define YIELD_DIVISOR    10
 #define TROUBLES_MAX     3
-#define ORDERS_MAX       1000 /* of one node */
+#define SAME_PLACE_BYTES (UINT64_C(16) << 20) /* what buffers may hold when Kubo exits */
+#define ORDERS_MAX       1000                 /* of one node */
 #define OWNER_ORDERS_MAX 100
 
 void scrub_target(const struct cid *cid, enum pin_mode mode, char out[CID_TEXT_MAX])
@@ -66,6 +67,11 @@ static void share_rate(struct node *node)
 	for (size_t i = 0; i < SCRUB_URGENT; i++)
 		if (s->readers[i].op)
 			kubo_set_rate(node->worker->options.kubo, s->readers[i].op, s->rate);
+}
+
+static bool is_busy(const struct scrub_reader *reader)
+{
+	return reader->op || reader->again_at;
 }
 
 static bool is_urgent(const struct node *node, const struct scrub_reader *reader)
@@ -136,11 +142,17 @@ static bool report(struct node *node, const struct bus_msg *msg, enum copy_check
 	return node_report_copy(node, msg->cid, c, err);
 }
 
-/* The damage that a call of a check has found; NULL: none. */
-static const char *damage_of(struct node *node, const struct kubo_done *done)
+/* The damage that the last call of a check has found; NULL: none.  A read that fails again and again
+ * names no block, but the copy serves nobody. */
+static const char *damage_of(struct node *node, const struct scrub_reader *reader,
+			     const struct kubo_done *done)
 {
 	if (done->kind == KUBO_PIN_LS)
 		return done->outcome == KUBO_NOT_PINNED ? "the node has lost the pin" : NULL;
+	if (node_trouble(done->outcome) && !reader->breaks_anywhere)
+		return READ_BREAKS;
+	if (done->outcome == KUBO_STALLED || done->outcome == KUBO_TIMED_OUT)
+		return reader->was_skipped ? "reading it has timed out twice" : NULL;
 	if (!done->check.block)
 		return NULL;
 	if (done->outcome != KUBO_NOT_LOCAL && done->outcome != KUBO_CORRUPT)
@@ -155,7 +167,7 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 	struct scrub_counts *counts = &node->scrub.counts;
 	char text[CID_TEXT_MAX];
 	const bool quiet = !reader->ordered && !reader->was_skipped;
-	const char *damage = damage_of(node, done);
+	const char *damage = damage_of(node, reader, done);
 	struct bus_msg msg;
 	bool found;
 
@@ -197,12 +209,12 @@ void scrub_restart(struct node *node)
 
 	if (s->readers[0].op)
 		kubo_cancel(node->worker->options.kubo, s->readers[0].op);
-	s->readers[0].op = 0;
+	s->readers[0] = (struct scrub_reader){ 0 };
 	s->state.started_at = s->state.segment_at = node_wall_us(node);
 	s->state.running = s->changed = true;
 	s->state.again = false;
 	s->state.bucket = s->state.after.len = 0;
-	s->next_at = s->n_page = s->page_at = s->troubles = 0;
+	s->next_at = s->n_page = s->page_at = 0;
 }
 
 void scrub_soon(struct node *node)
@@ -285,7 +297,6 @@ static void pass_copy(struct node *node, int64_t started_at, uint64_t bytes)
 	s->state.bucket = s->page[s->page_at].bucket;
 	s->state.after = s->page[s->page_at++].cid;
 	s->changed = true;
-	s->troubles = 0;
 	s->next_at = started_at;
 	if (rate > 0)
 		s->next_at += (int64_t)((double)(bytes > COPY_BYTES_MIN ? bytes : COPY_BYTES_MIN) *
@@ -318,7 +329,7 @@ static bool step_round(struct node *node, int64_t *due_us, struct err *err)
 		return true;
 	if (!s->state.running && round_is_due(node))
 		scrub_restart(node);
-	if (!s->state.running || s->readers[0].op)
+	if (!s->state.running || is_busy(&s->readers[0]))
 		return true;
 	if (now >= s->next_at) {
 		/* It waits after a failure, and while there is no room for the task of a repair. */
@@ -355,7 +366,7 @@ bool scrub_order(struct scrub *s, const struct verify_order *order)
 static bool is_reading_for(const struct scrub *s, uint64_t owner)
 {
 	for (size_t i = 1; i < SCRUB_URGENT; i++)
-		if (s->readers[i].op && s->readers[i].of.owner == owner)
+		if (is_busy(&s->readers[i]) && s->readers[i].of.owner == owner)
 			return true;
 	return false;
 }
@@ -363,7 +374,7 @@ static bool is_reading_for(const struct scrub *s, uint64_t owner)
 static bool is_reading(const struct scrub *s, const struct cid *cid)
 {
 	for (size_t i = 1; i < SCRUB_URGENT; i++)
-		if (s->readers[i].op && cid_eq(&s->readers[i].of.cid, cid))
+		if (is_busy(&s->readers[i]) && cid_eq(&s->readers[i].of.cid, cid))
 			return true;
 	return false;
 }
@@ -394,7 +405,7 @@ static bool step_orders(struct node *node, int64_t *due_us, struct err *err)
 	for (size_t i = 1; i < SCRUB_URGENT; i++) {
 		struct task *task;
 
-		if (node->scrub.readers[i].op)
+		if (is_busy(&node->scrub.readers[i]))
 			continue;
 		if (!take_order(node, &order))
 			break;
@@ -428,7 +439,7 @@ static bool end_queued(struct node *node, const struct cid *cid, bool whole, str
 static bool step_queue(struct node *node, struct err *err)
 {
 	struct scrub_reader *reader = &node->scrub.readers[SCRUB_URGENT];
-	struct queued_read *read = reader->op ? NULL : read_queue_next(&node->scrub.queue);
+	struct queued_read *read = is_busy(reader) ? NULL : read_queue_next(&node->scrub.queue);
 
 	if (!read)
 		return true;
@@ -444,6 +455,45 @@ static bool step_queue(struct node *node, struct err *err)
 
 /* ---- all readers ---- */
 
+/* True if the export is to be repeated.  That waits for a heartbeat, so an outage breaks it only once. */
+static bool note_break(struct node *node, struct scrub_reader *reader, uint64_t bytes)
+{
+	const uint64_t apart =
+		bytes > reader->broke_at ? bytes - reader->broke_at : reader->broke_at - bytes;
+
+	node->troubled = true;
+	node->heartbeat_at = 0;
+	reader->breaks_anywhere |= reader->troubles > 0 && apart > SAME_PLACE_BYTES;
+	reader->broke_at = bytes;
+	if (++reader->troubles == TROUBLES_MAX)
+		return false;
+	reader->again_at = node_mono_us(node) + node->worker->policy.retry.min_us;
+	return true;
+}
+
+/* A crash of Kubo breaks all exports.  They are repeated one at a time, to find the one that causes it. */
+static bool step_repeats(struct node *node, int64_t *due_us, struct err *err)
+{
+	struct scrub_reader *const readers = node->scrub.readers, *next = NULL;
+
+	for (struct scrub_reader *r = readers; r < readers + SCRUB_READERS; r++) {
+		if (r->op && r->troubles > 0)
+			return true;
+		if (r->again_at && (!next || r->again_at < next->again_at))
+			next = r;
+	}
+	if (!next)
+		return true;
+	if (node_mono_us(node) < next->again_at) {
+		*due_us = next->again_at < *due_us ? next->again_at : *due_us;
+		return true;
+	}
+	if (!read_blocks(node, next, err))
+		return false;
+	next->again_at = 0;
+	return true;
+}
+
 bool scrub_step(struct node *node, int64_t *due_us, struct err *err)
 {
 	bool ok;
@@ -451,8 +501,8 @@ bool scrub_step(struct node *node, int64_t *due_us, struct err *err)
 	if (node->state != NODE_UP || node->troubled || node->crowded || node_gc_holds(node))
 		return true;
 	share_rate(node);
-	ok = step_queue(node, err) && step_orders(node, due_us, err) &&
-	     step_round(node, due_us, err);
+	ok = step_repeats(node, due_us, err) && step_queue(node, err) &&
+	     step_orders(node, due_us, err) && step_round(node, due_us, err);
 	share_rate(node);
 	return ok;
 }
@@ -488,11 +538,8 @@ static bool end_in_round(struct node *node, struct scrub_reader *reader,
 {
 	struct scrub *s = &node->scrub;
 
-	/* The same copy is read again after an outage of the node or the store. */
+	/* The same copy is read again after an outage of the store. */
 	s->next_at = node_mono_us(node) + node->worker->policy.retry.min_us;
-	if ((done->outcome == KUBO_UNREACHABLE || done->outcome == KUBO_RESTARTING) &&
-	    ++s->troubles < TROUBLES_MAX)
-		return true;
 	if (!conclude(node, reader, done, err))
 		return false;
 	pass_copy(node, reader->started_at, done->check.bytes);
@@ -512,8 +559,11 @@ bool scrub_done(struct node *node, const struct kubo_done *done, struct err *err
 	if (reader == s->readers + SCRUB_READERS) /* its round was started again */
 		return true;
 	reader->op = 0;
-	if (done->kind == KUBO_DAG_EXPORT)
+	if (done->kind == KUBO_DAG_EXPORT) {
 		note_export(node, reader, done);
+		if (node_trouble(done->outcome) && note_break(node, reader, done->check.bytes))
+			return true;
+	}
 	if (reader == s->readers)
 		return end_in_round(node, reader, done, err);
 	ok = next_probe(reader, done, &type) ? probe(node, reader, type, err)

@@ -23,7 +23,7 @@ struct scrub_order {
 };
 
 struct scrub_reader {
-	uint64_t op; /* 0: it is free */
+	uint64_t op; /* its running call, or 0 */
 	struct scrub_order of;
 	uint64_t gen;
 	enum pin_mode mode;
@@ -32,6 +32,10 @@ struct scrub_reader {
 	int64_t started_at;    /* mono */
 	bool may_be_dag;       /* it is direct, and its root may have links */
 	bool was_skipped;      /* by its last check */
+	unsigned troubles;     /* exports that broke off */
+	uint64_t broke_at;     /* bytes that the last of them had read */
+	bool breaks_anywhere;  /* they have not all ended at the same place */
+	int64_t again_at;      /* mono; when the export is repeated; 0: it is not */
 };
 
 struct scrub {
@@ -44,9 +48,8 @@ struct scrub {
 		uint16_t bucket;
 	} page[SCRUB_PAGE]; /* the next copies of the round */
 	unsigned n_page, page_at;
-	unsigned troubles; /* calls for the current copy that broke off */
-	int64_t next_at;   /* mono; the round pauses until then */
-	uint64_t rate;     /* of each running call */
+	int64_t next_at; /* mono; the round pauses until then */
+	uint64_t rate;   /* of each running call */
 	struct scrub_reader readers[SCRUB_READERS];
 	struct scrub_counts counts;
 	struct read_queue queue;

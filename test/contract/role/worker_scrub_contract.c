@@ -109,6 +109,51 @@ static void a_timeout_is_no_damage(void **state UNUSED)
 	assert_int_equal(check_of(r, 0), CHECK_INTACT);
 }
 
+static void a_copy_that_crashes_its_node_is_replaced_and_no_other(void **state UNUSED)
+{
+	for (int in_round = 0; in_round <= 1; in_round++) {
+		CLEANUP(roles_free) struct roles *r = with_copies(2, 60 * MIB, 0);
+
+		roles_wish(r, PEER + 1, PEER_ACTIVE);
+		fake_kubo_knobs(r->fake, 0)->break_cid = roles_text(r, 0);
+		fake_kubo_knobs(r->fake, 0)->break_down_us = 2 * US_PER_S;
+		assert_true(order(r, "bob", 1));
+		assert_true(in_round ? worker_order_verify(r->worker, PEER,
+							   &(struct verify_order){ .deep = true })
+				     : order(r, "ada", 0));
+		roles_run(r, 10 * US_PER_MIN);
+		assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 0)));
+		assert_non_null(fake_kubo_pin(r->fake, 1, roles_text(r, 0)));
+		assert_int_equal(check_of(r, 1), CHECK_INTACT);
+	}
+}
+
+static void an_outage_during_a_check_is_no_damage(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 60 * MIB, 0);
+
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_S);
+	fake_kubo_restart(r->fake, 0, 20 * US_PER_S);
+	roles_run(r, 5 * US_PER_MIN);
+	assert_int_equal(check_of(r, 0), CHECK_INTACT);
+}
+
+static void a_second_timeout_is_damage(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 0);
+
+	for (unsigned i = 0; i < 2; i++) {
+		fake_kubo_knobs(r->fake, 0)->hang = true;
+		assert_true(order(r, "ada", 0));
+		roles_run(r, US_PER_S);
+		fake_kubo_knobs(r->fake, 0)->hang = false;
+		roles_run(r, 5 * US_PER_MIN);
+		assert_int_equal(r->worker->nodes[0]->scrub.counts.damaged, i);
+	}
+	assert_int_equal(check_of(r, 0), CHECK_REPAIRED);
+}
+
 static void one_run_of_repo_verify_serves_all_corrupt_copies(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(6, 1000, 0);
@@ -289,6 +334,9 @@ int main(void)
 		cmocka_unit_test(the_rate_holds_and_the_position_survives_a_restart),
 		cmocka_unit_test(a_scrub_yields_to_fetches),
 		cmocka_unit_test(a_timeout_is_no_damage),
+		cmocka_unit_test(a_copy_that_crashes_its_node_is_replaced_and_no_other),
+		cmocka_unit_test(an_outage_during_a_check_is_no_damage),
+		cmocka_unit_test(a_second_timeout_is_damage),
 		cmocka_unit_test(one_run_of_repo_verify_serves_all_corrupt_copies),
 		cmocka_unit_test(corrupt_blocks_are_kept_until_each_has_a_source),
 		cmocka_unit_test(a_node_that_does_not_answer_is_no_source),
