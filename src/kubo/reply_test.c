@@ -25,6 +25,9 @@ static void decode(enum kubo_kind kind, const char *line, char *got, size_t size
 		snprintf(got, size, "%s %s '%s'", pin->cid, kubo_type_name(pin->type), pin->name);
 	} else if (kind == KUBO_REPO_GC) {
 		snprintf(got, size, "collected %u", (unsigned)done.collected);
+	} else if (kind == KUBO_REPO_VERIFY) {
+		snprintf(got, size, "corrupt %s",
+			 done.verified.n_blocks ? done.verified.blocks[0] : "-");
 	} else if (kind == KUBO_PIN_ADD) {
 		snprintf(got, size, "%s%u %u", r.complete ? "pinned " : "",
 			 (unsigned)done.progress.nodes, (unsigned)done.progress.bytes);
@@ -73,6 +76,12 @@ static const struct {
 	  "error: failed without a message" },
 	{ KUBO_PIN_RM, "{\"Pins\":[\"bafy\"]}", "done" },
 	{ KUBO_PIN_RM, "{}", "goes on" },
+	{ KUBO_REPO_VERIFY,
+	  "{\"Msg\":\"block bafk was corrupt (block in storage has different hash than "
+	  "requested)\"}",
+	  "corrupt bafk" },
+	{ KUBO_REPO_VERIFY, "{\"Msg\":\"block bafk was corrupt (input/output error)\"}",
+	  "corrupt -" },
 	{ KUBO_PIN_UPDATE, "{\"Pins\":[\"/ipfs/a\",\"/ipfs/b\"]}", "done" },
 	{ KUBO_PIN_LS, "{\"Keys\":{\"bafy\":{\"Type\":\"recursive\",\"Name\":\"n\"}}}",
 	  "bafy recursive 'n'" },

@@ -117,7 +117,8 @@ class Backups(servers.Story):
         self.assertEqual({path: path.read_bytes() for path in p.dir.glob("store*/*")}, before)
 
         old = json.loads(pipe(p, *restore, "--replace", "--json", stdin=archive, **OFFLINE).stdout)["old_store"]
-        self.assertIn(cid_of("later"), p.cli("store", "export", "--all-owners", "--rocksdb-path", old, **OFFLINE).stdout)
+        exported = p.cli("store", "export", "--all-owners", "--rocksdb-path", old, **OFFLINE).stdout
+        self.assertIn(cid_of("later"), exported)
         pipe(p, *restore, "--replace", stdin=archive, **OFFLINE)
         self.assertEqual(len(list(p.dir.glob("store.old-*"))), 2)
         shutil.rmtree(p.dir / "store")
