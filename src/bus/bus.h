@@ -42,6 +42,7 @@ enum confirm_check {
 	CONFIRM_PIN,
 	CONFIRM_WHOLE, /* the pin, and a read of all its blocks within the last hour */
 	CONFIRM_BLOCK, /* no pin: the one block of this CID is stored and matches its hash */
+	CONFIRM_DOUBT, /* no reply: a fetch of this CID keeps stalling, so read the copy again */
 };
 
 struct bus_confirm {

@@ -20,7 +20,7 @@ static const char *const actions[] = { "none", "change", "recheck", "peer", "ret
 static const char *const ops[] = { "unpin", "pin", NULL };
 static const char *const modes[] = { "direct", "recursive", NULL };
 static const char *const confirmations[] = { "query", "present", "absent", NULL };
-static const char *const checks[] = { "pin", "whole", "block", NULL };
+static const char *const checks[] = { "pin", "whole", "block", "doubt", NULL };
 static const char *const states[] = { "queued", "pinning", "pinned", "error", "unpinned", NULL };
 static const char *const failures[] = { "none",    "stalled", "unreachable", "refused", "no-space",
 					"invalid", "other",   "denied",      NULL };

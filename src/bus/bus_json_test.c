@@ -67,7 +67,7 @@ static void the_check_of_a_query_is_optional(void **state UNUSED)
 	struct cid cid;
 
 	assert_true(cid_parse(SLICE_LIT(CID), &cid, NULL, &err));
-	for (uint8_t check = CONFIRM_PIN; check <= CONFIRM_BLOCK; check++) {
+	for (uint8_t check = CONFIRM_PIN; check <= CONFIRM_DOUBT; check++) {
 		const struct bus_msg sent = { .topic = BUS_PIN_CONFIRM,
 					      .cid = cid_slice(&cid),
 					      .peer_no = 1,

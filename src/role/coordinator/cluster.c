@@ -518,16 +518,20 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 	for (size_t i = 0; i < view->n_copies; i++) {
 		const struct copy *c = &view->copies[i];
 
-		if (c->peer_no == l->peer_no && c->desired)
-			return true;
-		if (c->peer_no == l->peer_no)
+		if (c->peer_no == l->peer_no) {
 			own = c;
+			continue;
+		}
 		if (!c->desired || copy_state(c) != COPY_PINNED || copy_is_damaged(c) ||
 		    !answers(&l->peers, c->peer_no))
 			continue;
 		others[n_others++] = *c;
 		if (is_confirmed(check, c))
 			confirmed[n_confirmed++] = *c;
+	}
+	if (own && own->desired) {
+		set_witnesses(check, others, n_others, l->mem);
+		return true;
 	}
 	if (restore_holds_copy(&l->holds, l->peer_no, own))
 		return true;

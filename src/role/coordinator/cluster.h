@@ -144,6 +144,6 @@ struct unpin_check {
  * or if its migration is not finished.  Otherwise
  * every live request needs its minimum number of other
  * copies that are desired, pinned, on a peer that is up, and confirmed.  Witnesses are allocated
- * in `mem`. */
+ * in `mem`.  Those of a desired copy are the others that are pinned, which are its sources. */
 bool cluster_check_unpins(struct cluster *cluster, uint32_t peer_no, struct unpin_check *checks,
 			  size_t n, struct arena *mem, struct err *err) MUST_CHECK;

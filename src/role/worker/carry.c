@@ -155,6 +155,10 @@ static bool finish(struct node *node, struct task *t, enum copy_state state, enu
 	node->repaired += t->lost && state == COPY_PINNED;
 	if (size != SIZE_EXACT)
 		measure_add(node, &t->cid, c);
+	/* Kubo keeps a block that it already has, whatever its bytes are. */
+	if (state == COPY_PINNED && t->uploaded && !t->checked)
+		read_queue_add(&node->scrub.queue, &t->cid, c, t->owner,
+			       node->worker->policy.journal_max);
 	node_forget(node, t);
 	return true;
 }
@@ -222,6 +226,7 @@ bool node_fail(struct node *node, struct task *t, enum copy_failure failure, con
 	const struct worker_options *o = &node->worker->options;
 	struct copy *c = &t->copy;
 	int64_t wall = node_wall_us(node);
+	struct err why;
 	bool told;
 
 	if (t->lost && c->desired && failure == FAILURE_STALLED && !t->damaged)
@@ -241,6 +246,8 @@ bool node_fail(struct node *node, struct task *t, enum copy_failure failure, con
 	told = node_report(node, t, COPY_ERROR,
 			   err); /* first: the wait is that of what is reported */
 	node_queue(node, t);
+	if (told && c->desired && copy_doubts_sources(c) && !confirm_doubt_sources(node, t, &why))
+		log_err(LOG_WARN, &why, "cannot order a check of the sources of a stalled fetch");
 	return told;
 }
 
@@ -253,10 +260,22 @@ bool node_fail_call(struct node *node, struct task *t, const struct kubo_done *d
 
 /* ---- what follows a call ------------------------------------------------------------------ */
 
+/* An upload pins before its request is stored.  Its size is noted only for a moment, and not across a
+ * restart, but a pin of ours that neither the store nor this task knows of also shows it. */
+static bool is_upload(struct node *node, const struct task *t)
+{
+	uint64_t bytes;
+
+	if (t->fetched || t->copy.state == COPY_PINNED)
+		return false;
+	return !t->copy.adopted || known_size_find(node->worker, &t->cid, &bytes);
+}
+
 /* It is there already. */
 static bool found(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
 {
 	t->copy.adopted = !ours(node, &done->pin);
+	t->uploaded = is_upload(node, t);
 	if (!t->copy.adopted && done->pin.type == KUBO_RECURSIVE && narrow_is_due(t))
 		return narrow_begin(node, t, &done->pin, err);
 	if (t->guarded)
@@ -416,6 +435,7 @@ static bool after_cancel(struct node *node, struct task *t, const struct kubo_do
 static bool after_fetch(struct node *node, struct task *t, const struct kubo_done *done,
 			struct err *err)
 {
+	t->fetched = done->outcome == KUBO_OK;
 	/* Kubo does not check the blocks that it has, so a fetch alone proves no repair. */
 	if (done->outcome == KUBO_OK && (repair_is_due(node, t) || t->guarded))
 		return node_begin(node, t, err);

@@ -201,6 +201,20 @@ static bool resume(struct node *node, struct confirmation *c, struct err *err)
 	return false;
 }
 
+bool confirm_doubt_sources(struct node *node, const struct task *task, struct err *err)
+{
+	const struct bus_confirm doubt = { .kind = CONFIRM_QUERY, .check = CONFIRM_DOUBT };
+	struct unpin_check check = { .cid = cid_slice(&task->cid) };
+	struct worker *w = node->worker;
+
+	if (!cluster_check_unpins(w->options.cluster, node->peer_no, &check, 1, w->mem, err))
+		return false;
+	for (size_t i = 0; i < check.n_witnesses; i++)
+		if (!confirm_send(node, check.witnesses[i].peer_no, &task->cid, doubt, err))
+			return false;
+	return true;
+}
+
 /* ---- the worker that is asked ---------------------------------------------------------- */
 
 static bool reply(struct node *node, const struct confirm_query *query, bool present,
@@ -251,32 +265,52 @@ bool confirm_after_read(struct node *node, const struct cid *cid, const struct b
 	return whole ? probe(node, &query, KUBO_RECURSIVE, err) : reply(node, &query, false, err);
 }
 
-/* The store says whose turn the read takes. */
-static bool read_first(struct node *node, const struct confirm_query *query, struct err *err)
+/* *read is NULL if the node is not to have the copy.  The store says whose turn the read takes. */
+static bool queue_read(struct node *node, const struct cid *cid, struct queued_read **read,
+		       struct err *err)
 {
 	struct worker *w = node->worker;
-	struct read_queue *queue = &node->scrub.queue;
-	const enum recent_read recent = recent_find(
-		queue, &query->cid, (enum pin_mode)query->request.mode, node_mono_us(node));
-	struct queued_read *read = read_queue_find(queue, &query->cid);
 	struct bus_msg own;
 	bool found;
 
+	*read = read_queue_find(&node->scrub.queue, cid);
+	if (*read)
+		return true;
+	if (!cluster_assignment(w->options.cluster, cid_slice(cid), node->peer_no, w->mem, &own,
+				&found, err))
+		return false;
+	if (found && own.copy.desired)
+		*read = read_queue_add(&node->scrub.queue, cid, &own.copy, own.owner,
+				       w->policy.journal_max);
+	return true;
+}
+
+static bool read_first(struct node *node, const struct confirm_query *query, struct err *err)
+{
+	const enum recent_read recent =
+		recent_find(&node->scrub.queue, &query->cid, (enum pin_mode)query->request.mode,
+			    node_mono_us(node));
+	struct queued_read *read;
+
 	if (cannot_vouch(node, &query->cid))
 		return reply(node, query, false, err);
-	if (!read && recent != RECENT_NONE)
+	if (recent != RECENT_NONE)
 		return confirm_after_read(node, &query->cid, &query->request,
 					  recent == RECENT_WHOLE, err);
-	if (!read && !cluster_assignment(w->options.cluster, cid_slice(&query->cid), node->peer_no,
-					 w->mem, &own, &found, err))
+	if (!queue_read(node, &query->cid, &read, err))
 		return false;
-	if (!read && found && own.copy.desired)
-		read = read_queue_add(queue, &query->cid, &own.copy, own.owner,
-				      w->policy.journal_max);
 	if (!read || read->mode < query->request.mode)
 		return reply(node, query, false, err);
 	read_queue_attach(read, &query->request);
 	return true;
+}
+
+static bool read_again(struct node *node, const struct cid *cid, struct err *err)
+{
+	struct queued_read *read;
+
+	recent_forget(&node->scrub.queue, cid);
+	return cannot_vouch(node, cid) || queue_read(node, cid, &read, err);
 }
 
 /* Only a node that is up is known to be this peer.  One that cannot check sends no reply. */
@@ -288,6 +322,8 @@ static bool take_query(struct node *node, const struct bus_msg *msg, struct err 
 		return false;
 	if (node->state != NODE_UP)
 		return true;
+	if (query.request.check == CONFIRM_DOUBT)
+		return read_again(node, &query.cid, err);
 	if (query.request.check == CONFIRM_WHOLE)
 		return read_first(node, &query, err);
 	return probe(node, &query, KUBO_RECURSIVE, err);

@@ -433,6 +433,8 @@ bool confirm_lacks_read(const struct task *task, const struct unpin_check *check
 void confirm_drop_unfinished(const struct node *node, struct task *task);
 /* Discards the task's confirmations, if any. */
 void confirm_drop(struct task *task);
+/* Has the other pinned copies of the task's CID read, because they do not deliver it (R18). */
+bool confirm_doubt_sources(struct node *node, const struct task *task, struct err *err) MUST_CHECK;
 /* Handles queries, replies and timeouts; lowers *due_us to when it must be called again. */
 bool confirm_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 /* Answers a query for which the copy has been read. */

@@ -24,6 +24,7 @@ struct queued_read {
 	uint64_t gen;
 	enum pin_mode mode;
 	bool was_skipped;            /* by its last check */
+	bool ordered;                /* somebody waits for its result to be reported */
 	struct bus_confirm *queries; /* heap; that wait for it, at most one of each sender */
 	size_t n_queries;
 };

@@ -168,7 +168,7 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 	char text[CID_TEXT_MAX];
 	const bool quiet = !reader->ordered && !reader->was_skipped;
 	const char *damage = damage_of(node, reader, done);
-	struct bus_msg msg;
+	struct bus_msg msg = { 0 };
 	bool found;
 
 	if (done->kind == KUBO_DAG_EXPORT &&
@@ -181,6 +181,7 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 		return true;
 	if (!read_copy(node, &reader->of.cid, &msg, &found, err))
 		return false;
+	found |= damage && msg.copy.desired; /* the report of an upload may still be on its way */
 	if (!found || msg.copy.gen != reader->gen)
 		return true;
 	if (done->outcome == KUBO_OK && quiet) {
@@ -398,6 +399,21 @@ static bool take_order(struct node *node, struct scrub_order *out)
 	return found;
 }
 
+/* `add --wait` orders the check that its upload has queued, and need not read at the scrub's rate.  An
+ * order does not join the reads for removals that are still waiting, which may be very many. */
+static bool join_queued(struct scrub *s, const struct cid *cid)
+{
+	struct queued_read *read = read_queue_find(&s->queue, cid);
+
+	if (read && read->turn.place == TURN_RUNNING)
+		s->readers[SCRUB_URGENT].ordered = true;
+	else if (read && read->n_queries == 0)
+		read->ordered = true;
+	else
+		return false;
+	return true;
+}
+
 static bool step_orders(struct node *node, int64_t *due_us, struct err *err)
 {
 	struct scrub_order order;
@@ -410,7 +426,7 @@ static bool step_orders(struct node *node, int64_t *due_us, struct err *err)
 		if (!take_order(node, &order))
 			break;
 		*due_us = node_mono_us(node);
-		if (is_reading(&node->scrub, &order.cid))
+		if (is_reading(&node->scrub, &order.cid) || join_queued(&node->scrub, &order.cid))
 			continue;
 		task = journal_find(&node->journal, cid_slice(&order.cid));
 		if (task)
@@ -446,6 +462,7 @@ static bool step_queue(struct node *node, struct err *err)
 	*reader = (struct scrub_reader){ .of.cid = read->cid,
 					 .gen = read->gen,
 					 .mode = read->mode,
+					 .ordered = read->ordered,
 					 .was_skipped = read->was_skipped };
 	if (read_blocks(node, reader, err))
 		return true;

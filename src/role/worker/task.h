@@ -70,6 +70,8 @@ struct task {
 	bool damaged;                  /* it is among the node's n_damaged */
 	bool repaired;                 /* its damage is gone */
 	bool checked;                  /* its blocks were read after the fetch */
+	bool fetched;                  /* its own pin/add has made the pin */
+	bool uploaded;                 /* its pin is new, and was made by an upload */
 	uint64_t guard_nonce;
 	bool guarded;     /* narrow.c has pinned its guard */
 	bool doubts_mode; /* it ends without a report unless our pin is recursive */
@@ -110,6 +112,14 @@ static inline bool copy_backs_off(const struct copy *c)
 /* True if the node once held this wanted copy, and no attempt to pin it again has shown that its
  * blocks are gone.  A failure that is the node's own, such as a full disk, shows nothing.  Pure. */
 bool copy_awaits_repin(const struct copy *c);
+
+/* True if the copy has just stalled for the 2nd, 4th, 8th ... time, so that its sources are in doubt. */
+static inline bool copy_doubts_sources(const struct copy *c)
+{
+	const bool is_power_of_two = (c->attempts & (c->attempts - 1)) == 0;
+
+	return c->failure == FAILURE_STALLED && c->attempts >= 2 && is_power_of_two;
+}
 
 /* Keeps at most TASK_ERROR_MAX bytes of what went wrong; empty: nothing did. */
 void task_set_error(struct task *task, struct slice text);

@@ -299,6 +299,39 @@ static void a_pin_that_is_gone_with_its_blocks_is_lost_and_not_charged(void **st
 	assert_int_equal(usage.bytes, 0);
 }
 
+static void an_upload_is_read_once_and_an_adopted_pin_is_not(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(0, 0, 0);
+
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 0), KUBO_RECURSIVE, "pinfold/test");
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, "the user's");
+	fake_kubo_knobs(r->fake, 0)->export_us = 10 * US_PER_S;
+	for (unsigned i = 0; i < 2; i++)
+		roles_pin(r, "ada", i, NULL);
+	roles_run(r, US_PER_S);
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->rate, 0);
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(check_of(r, 0), CHECK_INTACT);
+	assert_int_equal(exports(r), 1);
+}
+
+static void a_fetch_that_stalls_has_its_source_read_again(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 0);
+
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_S);
+	fake_kubo_withdraw(r->fake, 0, roles_text(r, 0));
+	fake_kubo_damage(r->fake, 0, roles_text(r, 0), FAKE_MISSING);
+	fake_kubo_fetch(r->fake, 1, roles_text(r, 0), FAKE_KUBO_NEVER);
+	roles_wish(r, PEER + 1, PEER_ACTIVE);
+	roles_pin(r, "bob", 0,
+		  &(struct pin_ask){ .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 });
+	roles_run(r, 5 * US_PER_MIN);
+	assert_int_equal(check_of(r, 0), CHECK_DAMAGED);
+}
+
 static void an_owners_checks_do_not_delay_anothers(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(110, 600 * MIB, 0);
@@ -345,6 +378,8 @@ int main(void)
 		cmocka_unit_test(corrupt_blocks_that_stay_behind_do_not_count_as_a_new_copy),
 		cmocka_unit_test(a_deleted_block_has_all_copies_checked),
 		cmocka_unit_test(a_pin_that_is_gone_with_its_blocks_is_lost_and_not_charged),
+		cmocka_unit_test(an_upload_is_read_once_and_an_adopted_pin_is_not),
+		cmocka_unit_test(a_fetch_that_stalls_has_its_source_read_again),
 		cmocka_unit_test(an_owners_checks_do_not_delay_anothers),
 		cmocka_unit_test(a_clock_that_was_a_year_ahead_does_not_stop_the_rounds),
 	};
