@@ -244,21 +244,35 @@ enum exit_code client_call_text(struct client *client, const char *method, const
 	return EXIT_FAILED;
 }
 
-json_t *client_try_get(struct client *client, const char *path)
+static json_t *try_call(struct client *client, const char *method, const char *path, long *status)
 {
 	CLEANUP(buf_free) struct buf answer = { 0 };
-	struct curl_slist *headers = client_prepare(client, "GET", path, "application/json", NULL);
-	long status = 0;
+	struct curl_slist *headers = client_prepare(client, method, path, "application/json", NULL);
 	CURLcode sent;
 
+	if (strcmp(method, "POST") == 0)
+		curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, "");
 	curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_reply);
 	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, &answer);
 	sent = curl_easy_perform(client->curl);
 	curl_slist_free_all(headers);
-	curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
-	if (sent != CURLE_OK || status / 100 != 2)
+	curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, status);
+	if (sent != CURLE_OK || *status / 100 != 2)
 		return NULL;
 	return json_loadb((const char *)answer.ptr, answer.len, 0, NULL);
+}
+
+json_t *client_try_get(struct client *client, const char *path)
+{
+	long status = 0;
+
+	return try_call(client, "GET", path, &status);
+}
+
+json_t *client_try_post(struct client *client, const char *path, long *status)
+{
+	*status = 0;
+	return try_call(client, "POST", path, status);
 }
 
 struct lines {

@@ -87,6 +87,9 @@ enum exit_code client_wait(struct client *client, const char *path, int64_t wait
 /* GET for optional information: the JSON of a 2xx answer, or NULL without any message. */
 json_t *client_try_get(struct client *client, const char *path);
 
+/* The same for a POST without a body.  *status is that of the answer, or 0. */
+json_t *client_try_post(struct client *client, const char *path, long *status);
+
 /* Does anything answer there?  No key is sent. */
 enum exit_code client_reach(struct client *client);
 

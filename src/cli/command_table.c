@@ -4,8 +4,9 @@
 #define TO_SERVER .takes = TAKES_CLIENT | TAKES_JSON
 
 /* Options of the store commands that a server on another machine can carry out. */
-#define NEW_STORE \
-	{ "new-store", NULL, "Create an empty embedded store although the data directory has had one." }
+#define NEW_STORE            \
+	{ "new-store", NULL, \
+	  "Create an empty embedded store although the data directory has had one." }
 #define REMOTE_STORE                                                                    \
 	{ "server", "URL", "Use the store of this server instead of a local one." },    \
 		{ "key", "KEY", "With --server: an admin key. Default: PINFOLD_KEY." }, \
@@ -81,7 +82,8 @@ const struct command commands[] = {
 	{ "add", "PATH...", "Upload files and pin them.",
 	  "Each PATH becomes one pin, and - reads a file from stdin. The content is streamed to "
 	  "one Kubo node, from which the other copies are fetched. An upload that the server "
-	  "cannot take now is retried, unless it comes from a pipe.",
+	  "cannot take now is retried, unless it comes from a pipe."
+	  " --wait also waits until the uploaded copy has been read back, and fails if it is damaged.",
 	  cmd_add, 1, MANY, TO_SERVER,
 	  .options = { { "recursive", NULL, "Upload directories; -r for short." },
 		       { "hidden", NULL, "Include files whose names start with a dot; -H for short." },

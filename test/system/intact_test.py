@@ -1,6 +1,6 @@
 """Pinfold itself destroys no intact content on real Kubo (rules R11, R17 and R18).
 
-usage: intact_test.py Collection|Removals|RemoteRemovals|OldWorker|Repairs|RemoteRepairs|Pebble
+usage: intact_test.py Collection|Removals|RemoteRemovals|OldWorker|Repairs|RemoteRepairs|Pebble|Checks|RemoteChecks
 """
 
 import contextlib
@@ -10,8 +10,17 @@ import subprocess
 
 import servers
 from distributed import Worker
-from scrub_test import OnKubo, block_file, corrupt
+from scrub_test import OnKubo, add, block_file, corrupt
 from servers import until
+
+
+def drop_by_hand(p, node):
+    """As in docs/operating/lost-content.md."""
+    node.ipfs("repo", "verify", "--drop")
+    node.kill()
+    until(lambda: not all(peer["up"] for peer in p.peers()), "the node is down")
+    node.boot()
+    until(lambda: all(peer["up"] for peer in p.peers()), "the node is back")
 
 
 class Collection(OnKubo):
@@ -132,12 +141,12 @@ class Repairs(OnKubo):
 
         p.cli("pin", "verify", twice)  # the other damage is not known yet
         until(lambda: node.pinned(root) is None or "has deleted" in p.log.read_text(), "the repair has acted")
-        self.assertEqual(node.rpc("cat", arg=f"{directory}/readable", offline="true").body, (site / "readable").read_bytes())
+        self.assert_whole(node, f"{directory}/readable", (site / "readable").read_bytes())
         self.assert_whole(spare, root, data)
         self.assertIn("ipfs repo verify --drop", p.cli("pin", "verify", only, "--wait", code=1).stdout)
         self.assertTrue(node.has(directory))
 
-        node.ipfs("repo", "verify", "--drop")
+        drop_by_hand(p, node)
         p.cli("add", "-r", str(site), "--cid-version", "1", "--name", "rescue")
         until(lambda: p.status(only) == "pinned", "the upload has restored it")
 
@@ -186,12 +195,54 @@ class Pebble(OnKubo):
                 node.tool.run("boot", "1")
             return spare.pinned(root) is not None
 
-        until(replaced, "another node has a copy", every=1)
+        until(replaced, "another node has a copy", patience=300, every=1)
         self.assert_whole(spare, root, data)
         self.assertIn("is damaged: reading it breaks", p.log.read_text())
 
 
 class RemoteRepairs(Repairs):
+    remote = True
+
+
+class Checks(OnKubo):
+    options = {"scrub_interval": "0s", "worker_stall_timeout": "1s", "worker_patience": "500ms"}
+
+    def rotten_leftover(self):
+        data = os.urandom(1000)
+        corrupt(self.nodes[0], self.nodes[0].put_block(data))
+        return data
+
+    def results(self, pin):
+        return [copy.get("scrub", {}).get("result") for copy in self.get(pin)["copies"]]
+
+    def test_an_upload_onto_a_rotten_leftover_is_found(self):
+        node = self.nodes[0]
+        p = self.serve([node])
+        flags = ("--cid-version", "1")
+        pin = add(p, self.rotten_leftover(), *flags)["id"]
+        until(lambda: self.results(pin) == ["damaged"], "the damage is found", patience=30)
+        node.ipfs("repo", "verify", "--drop")
+
+    def test_the_wait_for_an_upload_fails_on_damage(self):
+        node = self.nodes[0]
+        p, data = self.serve([node]), self.rotten_leftover()
+        flags = ("--cid-version", "1", "--wait")
+        self.assertRegex(add(p, data, *flags, code=1), "is damaged: block .* is corrupt")
+        drop_by_hand(p, node)
+        self.assert_whole(node, add(p, data, *flags)["cid"], data)
+        self.assertEqual(self.results(add(p, os.urandom(1000), *flags)["id"]), ["intact"])
+
+    def test_a_repair_that_stalls_has_its_source_checked(self):
+        p = self.serve()
+        _, root, _, leaf = self.file()
+        pin = self.pin(root, replicas=2)
+        block_file(self.nodes[0], leaf).unlink()
+        block_file(self.nodes[1], leaf).unlink()
+        p.cli("peer", "verify", self.nodes[1].id, "--deep")
+        until(lambda: self.results(pin) == ["damaged"] * 2, "both copies are known as damaged", patience=60)
+
+
+class RemoteChecks(Checks):
     remote = True
 
 

@@ -7,6 +7,7 @@
 #include "base/text_input.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/cmd_pin_care.h"
 #include "cli/cmd/pin_replace.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
@@ -389,6 +390,20 @@ static enum exit_code read_rules(const struct invocation *in, struct ignore_rule
 	return EXIT_DONE;
 }
 
+/* Kubo keeps a block that it already has, so an upload can be damaged from the start. */
+static enum exit_code await_checks(struct client *client, const json_t *pins, int64_t until_us)
+{
+	enum exit_code worst = EXIT_DONE;
+
+	for (size_t i = 0; i < json_array_size(pins) && worst != EXIT_UNREACHABLE; i++) {
+		const char *id = member(client->in->mem, json_array_get(pins, i), "id", "");
+		const enum exit_code code = pin_await_upload_check(client, id, until_us);
+
+		worst = code ? code : worst;
+	}
+	return worst;
+}
+
 enum exit_code cmd_add(struct invocation *in)
 {
 	CLEANUP(client_close) struct client client = { 0 };
@@ -397,6 +412,8 @@ enum exit_code cmd_add(struct invocation *in)
 	struct adding a = { &client, in, options, .pins = made };
 	size_t together = is_given(in, "wrap") || is_given(in, "car") ? in->n_args : 1;
 	enum exit_code code = check_options(in, together);
+	enum exit_code checked = EXIT_DONE;
+	int64_t until_us;
 	json_t **pins;
 
 	if (!code)
@@ -414,8 +431,14 @@ enum exit_code cmd_add(struct invocation *in)
 	code = upload_each(&a, together);
 	if (is_new)
 		say_new_owner(&client, client.owner);
+	until_us = wait_end(in);
+	if (is_given(in, "wait") && code != EXIT_UNREACHABLE)
+		checked = await_checks(&client, made, until_us);
+	if (checked) /* a damaged pin is not waited for */
+		until_us = 0;
 	pins = arena_new_array(in->mem, json_t *, json_array_size(made) + 1);
 	for (size_t i = 0; i < json_array_size(made); i++)
 		pins[i] = json_incref(json_array_get(made, i));
-	return pin_report_created(&client, code, wait_end(in), pins, json_array_size(made));
+	return pin_report_created(&client, checked ? checked : code, until_us, pins,
+				  json_array_size(made));
 }

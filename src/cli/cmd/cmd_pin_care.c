@@ -1,8 +1,11 @@
 /* `pin verify` and `pin replicate`. */
+#include "cli/cmd/cmd_pin_care.h"
+
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "cli/cmd/cmd_peer_wait.h"
 #include "cli/cmd/cmd_pin.h"
@@ -124,16 +127,26 @@ static enum exit_code repeat_order(struct client *client, const char *path, cons
 	return code;
 }
 
-static enum exit_code await_results(struct client *client, const json_t *order, int64_t until_us)
+static void pause_poll(unsigned earlier)
 {
-	CLEANUP(json) json_t *pin = json_incref(json_object_get(order, "pin"));
-	const char *path = arena_printf(client->in->mem, "/v1/pins/%s",
-					member(client->in->mem, pin, "id", ""));
+	const struct backoff pause_ms = { .first = 10, .max = POLL_MS, .factor = 2 };
+
+	poll(NULL, 0, (int)backoff_delay(pause_ms, earlier));
+}
+
+/* *pin is the pin as it was seen last, and is to be released. */
+static enum exit_code await_results(struct client *client, const json_t *order, int64_t until_us,
+				    json_t **pin)
+{
+	struct arena *mem = client->in->mem;
 	int64_t repeat_us = REPEAT_US, ordered_at = mono_us();
+	enum exit_code code = EXIT_DONE;
+	const char *path;
 
-	while (is_given(client->in, "wait") && !all_ended(order, pin) && mono_us() < until_us) {
-		enum exit_code code;
-
+	*pin = json_incref(json_object_get(order, "pin"));
+	path = arena_printf(mem, "/v1/pins/%s", member(mem, *pin, "id", ""));
+	for (unsigned polls = 0; !code && !all_ended(order, *pin) && mono_us() < until_us;
+	     polls++) {
 		if (mono_us() - ordered_at > repeat_us) {
 			code = repeat_order(client, path, order);
 			if (code)
@@ -141,13 +154,11 @@ static enum exit_code await_results(struct client *client, const json_t *order, 
 			ordered_at = mono_us();
 			repeat_us = repeat_us < REPEAT_MAX_US ? 2 * repeat_us : repeat_us;
 		}
-		poll(NULL, 0, POLL_MS);
-		json_decref(TAKE(pin));
-		code = client_call(client, "GET", path, NULL, &pin);
-		if (code)
-			return code;
+		pause_poll(polls);
+		json_decref(*pin);
+		code = client_call(client, "GET", path, NULL, pin);
 	}
-	return print_results(client, order, pin);
+	return code;
 }
 
 enum exit_code cmd_pin_verify(struct invocation *in)
@@ -161,17 +172,127 @@ enum exit_code cmd_pin_verify(struct invocation *in)
 	if (worst)
 		return worst;
 	for (size_t i = 0; i < in->n_args && worst != EXIT_UNREACHABLE; i++) {
-		CLEANUP(json) json_t *order = NULL;
+		CLEANUP(json) json_t *order = NULL, *pin = NULL;
 		const char *path;
 		enum exit_code code = pin_path(&client, in->args[i], "/verify", &path);
 
 		if (!code)
 			code = client_call(&client, "POST", path, NULL, &order);
 		if (!code)
-			code = await_results(&client, order, until_us);
+			code = await_results(&client, order, is_given(in, "wait") ? until_us : 0,
+					     &pin);
+		if (!code)
+			code = print_results(&client, order, pin);
 		worst = code ? code : worst;
 	}
 	return worst;
+}
+
+/* ---- the check of an upload ---- */
+
+static bool member_is(const json_t *object, const char *name, const char *value)
+{
+	const char *text = json_string_value(json_object_get(object, name));
+
+	return text && strcmp(text, value) == 0;
+}
+
+static bool is_damaged_copy(const json_t *copy)
+{
+	return member_is(json_object_get(copy, "scrub"), "result", "damaged");
+}
+
+/* Counts the copies that are pinned or damaged; *last is the index of the last of them. */
+static size_t count_held(const json_t *pin, size_t *last)
+{
+	const json_t *copies = json_object_get(pin, "copies");
+	size_t n = 0;
+
+	for (size_t i = 0; i < json_array_size(copies); i++) {
+		const json_t *copy = json_array_get(copies, i);
+
+		if (!member_is(copy, "state", "pinned") && !is_damaged_copy(copy))
+			continue;
+		*last = i;
+		n++;
+	}
+	return n;
+}
+
+/* False if there is nothing to check: a second copy was fetched by its hashes, or the usual wait has
+ * a failure or a timeout to report. */
+static bool await_only_copy(struct client *client, const char *path, int64_t until_us)
+{
+	for (unsigned polls = 0; mono_us() < until_us; polls++) {
+		CLEANUP(json) json_t *pin = client_try_get(client, path);
+		size_t last;
+
+		if (count_held(pin, &last) > 0)
+			return count_held(pin, &last) == 1;
+		if (!member_is(pin, "status", "queued") && !member_is(pin, "status", "pinning"))
+			return false;
+		pause_poll(polls);
+	}
+	return false;
+}
+
+/* NULL if the server refuses it. */
+static json_t *order_check(struct client *client, const char *path, int64_t until_us, long *status)
+{
+	const char *target = arena_printf(client->in->mem, "%s/verify", path);
+	json_t *order;
+
+	while (!(order = client_try_post(client, target, status)) && *status == 429 &&
+	       mono_us() < until_us)
+		poll(NULL, 0, POLL_MS);
+	return order;
+}
+
+static enum exit_code judge_upload(struct arena *mem, const json_t *order, size_t i,
+				   const json_t *pin)
+{
+	const json_t *was =
+		json_array_get(json_object_get(json_object_get(order, "pin"), "copies"), i);
+	const json_t *is = copy_on(pin, json_object_get(was, "peer"));
+	const char *id = member(mem, pin, "id", "?"), *result = result_of(mem, order, i, pin);
+
+	if (is_damaged_copy(is)) {
+		(void)fprintf(stderr, "pinfold: The uploaded copy of %s is %s\n", id,
+			      text_cleaned(member(mem, is, "error", "damaged"), mem));
+		return EXIT_FAILED;
+	}
+	if (!result) {
+		(void)fprintf(stderr, "pinfold: The check of %s is still running.\n", id);
+		return EXIT_FAILED;
+	}
+	if (slice_starts_with(slice_str(result), "not checked"))
+		(void)fprintf(stderr, "warning: The uploaded copy of %s is %s\n", id,
+			      text_cleaned(result, mem));
+	return EXIT_DONE;
+}
+
+enum exit_code pin_await_upload_check(struct client *client, const char *id, int64_t until_us)
+{
+	const char *path = arena_printf(client->in->mem, "/v1/pins/%s", id);
+	CLEANUP(json) json_t *order = NULL, *pin = NULL;
+	enum exit_code code;
+	long status;
+	size_t i;
+
+	if (!await_only_copy(client, path, until_us))
+		return EXIT_DONE;
+	order = order_check(client, path, until_us, &status);
+	if (!order) {
+		(void)fprintf(stderr,
+			      "warning: The uploaded copy of %s is not checked: the server did not "
+			      "accept the order (HTTP %ld).\n",
+			      id, status);
+		return EXIT_DONE;
+	}
+	if (count_held(json_object_get(order, "pin"), &i) != 1)
+		return EXIT_DONE;
+	code = await_results(client, order, until_us, &pin);
+	return code ? code : judge_upload(client->in->mem, order, i, pin);
 }
 
 /* ---- replicate ---- */
