@@ -44,6 +44,7 @@ int64_t fake_kubo_client_due(struct kubo *client);
 struct fake_kubo_knobs {
 	int64_t latency_us;      /* each way of each call */
 	int64_t jitter_us;       /* up to this much more, at random */
+	int64_t export_us;       /* that each successful export takes, beyond its rate */
 	bool hang;               /* calls get no answer, and fetches that begin no block */
 	bool refuse;             /* 403 to all */
 	bool no_lists;           /* its list of pins breaks off */
@@ -51,7 +52,7 @@ struct fake_kubo_knobs {
 	uint64_t capacity_bytes; /* likewise beyond this; 0: endless */
 	unsigned break_ppm;      /* of a million calls so many break, half of them when done */
 	bool readd_is_safe;      /* a re-add that fails keeps the pin, unlike Kubo */
-	const char *break_cid;   /* pin/add of it breaks before it is done; NULL: of none */
+	const char *break_cid;   /* pin/add and dag/export of it break; NULL: of none */
 	int64_t break_down_us;   /* the node dies of it, and is down for so long */
 	const char *agent;       /* who it says it is; NULL: a Kubo 0.42 */
 	const char *host;    /* "/ip4/192.168.1.1": reached there too; NULL: on loopback alone */
@@ -91,9 +92,12 @@ void fake_kubo_lose_repo(struct fake_kubo *fake, unsigned node);
 void fake_kubo_withdraw(struct fake_kubo *fake, unsigned node, const char *cid);
 
 /* Damages the root block on the node.  Its pin stays, and only an export notices. */
-enum fake_damage { FAKE_WHOLE, FAKE_MISSING, FAKE_CORRUPT };
+enum fake_damage { FAKE_WHOLE, FAKE_MISSING, FAKE_CORRUPT, FAKE_UNDECODABLE };
 void fake_kubo_damage(struct fake_kubo *fake, unsigned node, const char *cid,
 		      enum fake_damage damage);
+
+/* `ipfs repo verify --drop`, run on the node by hand. */
+void fake_kubo_drop_corrupt(struct fake_kubo *fake, unsigned node);
 
 /* The pin that protects the root block of a CID while its own pin is replaced; NULL if there is none. */
 const struct kubo_pin *fake_kubo_guard(struct fake_kubo *fake, unsigned node, const char *cid);

@@ -267,6 +267,9 @@ static void run_export(struct call *call, int64_t now_us)
 	call->done.check.block = call->op.cid;
 	if (item->damage == FAKE_CORRUPT) {
 		answer(call, KUBO_CORRUPT, 200, "hash mismatch", now_us);
+	} else if (item->damage == FAKE_UNDECODABLE) {
+		answer(call, KUBO_UNKNOWN, 200, "unexpected content after end of cbor object",
+		       now_us);
 	} else if (missing && !call->op.online) {
 		answer(call, KUBO_NOT_LOCAL, 500, "block was not found locally (offline)", now_us);
 	} else if (missing && item->fetch_us < 0) {
@@ -279,6 +282,7 @@ static void run_export(struct call *call, int64_t now_us)
 		item->damage = FAKE_WHOLE;
 		call->done.check = (struct kubo_check){ size };
 		call->give_up_us = INT64_MAX;
+		now_us += node_of(call)->knobs.export_us;
 		answer_ok(call, now_us + (call->op.bytes_per_s ? (int64_t)(size * US_PER_S /
 									   call->op.bytes_per_s)
 							       : 0));
@@ -288,7 +292,9 @@ static void run_export(struct call *call, int64_t now_us)
 static void run_repo_verify(struct call *call, int64_t now_us)
 {
 	const struct cid_set *items = &node_of(call)->items;
+	struct kubo_verified *verified = &call->done.verified;
 
+	verified->blocks = arena_new_array(call->mem, const char *, KUBO_CORRUPT_MAX);
 	for (size_t i = 0; i < items->n; i++) {
 		struct item *item = items->at[i];
 
@@ -296,7 +302,10 @@ static void run_repo_verify(struct call *call, int64_t now_us)
 			continue;
 		if (call->op.drop)
 			item->damage = FAKE_MISSING;
-		call->done.verified.corrupt++;
+		verified->corrupt++;
+		if (verified->n_blocks < KUBO_CORRUPT_MAX)
+			verified->blocks[verified->n_blocks++] =
+				arena_printf(call->mem, "%s", item->cid);
 	}
 	answer_ok(call, now_us);
 }
@@ -381,7 +390,9 @@ static bool cid_breaks(const struct call *call)
 {
 	const char *cid = node_of(call)->knobs.break_cid;
 
-	return cid && call->op.kind == KUBO_PIN_ADD && strcmp(cid, call->op.cid) == 0;
+	if (call->op.kind != KUBO_PIN_ADD && call->op.kind != KUBO_DAG_EXPORT)
+		return false;
+	return cid && strcmp(cid, call->op.cid) == 0;
 }
 
 static void arrive(struct call *call, int64_t now_us)

@@ -68,6 +68,63 @@ class Backups(servers.Story):
         pipe(p, "store", "restore", "-", "--data", other.dir, stdin=stream, **OFFLINE)
         self.assertEqual([pin["cid"] for pin in ask(other.start(), "pin", "ls", owner="admin")], [cid_of("kept")])
 
+    def test_both_forms_verify_the_store(self):
+        p = self.server()
+        for n in range(50):
+            p.pin(cid_of(n))
+        scratch = self.home / "scratch"
+        scratch.mkdir()
+        server = ("--server", p.url, "--key", p.key)
+        self.assertIn(b"verified", pipe(p, "store", "backup", "-", *server, TMPDIR=scratch, **OFFLINE).stderr)
+        table = max((p.dir / "store").glob("*.sst"), key=lambda path: path.stat().st_size)  # the backup has flushed it
+        with open(table, "r+b") as file:
+            file.seek(20)
+            changed = bytes(byte ^ 0xFF for byte in file.read(4))
+            file.seek(20)
+            file.write(changed)
+        for target in (self.home / "backup", "-"):
+            until(lambda: not (p.dir / "store/outgoing").exists(), "the server has removed its checkpoint")
+            told = pipe(p, "store", "backup", target, *server, code=1, TMPDIR=scratch, **OFFLINE).stderr
+            self.assertIn(b"is damaged", told)
+            self.assertNotIn(b"verified", told)
+        self.assertEqual(os.listdir(scratch), [])
+
+    def test_a_data_directory_that_had_a_store_gets_no_empty_one(self):
+        p = self.server()
+        p.stop()
+        shutil.rmtree(p.dir / "store")
+        for state in ("missing", "empty, like a mount point"):
+            with self.subTest(state):
+                self.assertIn("--new-store", p.cli(*p.command[1:], code=1, patience=20).stderr)
+                self.assertIn("--new-store", p.cli("store", "import", "--data", str(p.dir), code=1, **OFFLINE).stderr)
+                self.assertEqual(list(p.dir.glob("store/*")), [])
+            (p.dir / "store").mkdir(exist_ok=True)
+        p.command.append("--new-store")
+        p.start().pin(cid_of("new"))
+        p.stop()
+        self.assertEqual([pin["cid"] for pin in ask(p.start(), "pin", "ls", owner="admin")], [cid_of("new")])
+
+    def test_a_replacement_verifies_first_and_keeps_the_old_store(self):
+        p = self.server()
+        archive = pipe(p, "store", "backup", "-", "--data", p.dir, **OFFLINE).stdout
+        p.pin(cid_of("later"))
+        restore = ("store", "restore", "-", "--data", p.dir)
+        self.assertIn(b"stop it", pipe(p, *restore, "--replace", stdin=archive, code=1, **OFFLINE).stderr)
+        p.stop()
+        self.assertIn(b"--replace", pipe(p, *restore, stdin=archive, code=1, **OFFLINE).stderr)
+        before = {path: path.read_bytes() for path in p.dir.glob("store*/*")}
+        pipe(p, *restore, "--replace", stdin=archive[: len(archive) // 2], code=1, **OFFLINE)
+        self.assertEqual({path: path.read_bytes() for path in p.dir.glob("store*/*")}, before)
+
+        old = json.loads(pipe(p, *restore, "--replace", "--json", stdin=archive, **OFFLINE).stdout)["old_store"]
+        exported = p.cli("store", "export", "--all-owners", "--rocksdb-path", old, **OFFLINE).stdout
+        self.assertIn(cid_of("later"), exported)
+        pipe(p, *restore, "--replace", stdin=archive, **OFFLINE)
+        self.assertEqual(len(list(p.dir.glob("store.old-*"))), 2)
+        shutil.rmtree(p.dir / "store")
+        pipe(p, *restore, "--replace", stdin=archive, **OFFLINE)
+        self.assertEqual([pin["cid"] for pin in ask(p.start(), "pin", "ls", owner="admin")], [cid_of("kept")])
+
     def test_a_tenant_gets_no_backup(self):
         p = self.server()
         self.assertEqual(p.ask("GET", "/v1/store/backup", key=p.owner_key("acme")).status, 403)
@@ -112,6 +169,7 @@ class AsRoot(servers.Story):
         run("backup", str(self.dir / "backup"))
         shutil.rmtree(p.dir / "store")
         run("restore", str(self.dir / "backup"))
+        run("restore", str(self.dir / "backup"), "--replace")
         run("check", "--repair")
         run("mark-restored")
 

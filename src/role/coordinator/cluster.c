@@ -83,6 +83,23 @@ static bool update_documents(struct coordinator *c, const struct peer_report *re
 			      report->n_leftovers, err));
 }
 
+/* A peer that was removed, or whose worker went, may have been up to the last: its row says so for
+ * ever. */
+static bool is_neighbour(struct coordinator *c, const struct peer_row *row)
+{
+	return row->down_reason.len == 0 && row->wish != PEER_FORGOTTEN &&
+	       !peer_watch_expects_nothing(c->watch, row);
+}
+
+static void list_peers(struct coordinator *c, const struct peer_snapshot *peers,
+		       const struct peer_report *report, struct peer_reply *reply)
+{
+	reply->peers = arena_new_array(report->peers_mem, uint32_t, peers->n);
+	for (const struct peer_row *row = peers->rows; row < peers->rows + peers->n; row++)
+		if (row->peer_no != report->peer_no && is_neighbour(c, row))
+			reply->peers[reply->n_peers++] = row->peer_no;
+}
+
 static bool local_report(struct cluster *base, const struct peer_report *report,
 			 struct peer_reply *reply, struct err *err)
 {
@@ -115,6 +132,8 @@ static bool local_report(struct cluster *base, const struct peer_report *report,
 	if (old && report->down_reason.len > 0 && old->last_seen > row.last_seen)
 		row.last_seen = old->last_seen;
 	*reply = (struct peer_reply){ old ? old->max_fetches : 0, .version = row.report_version };
+	if (report->peers_mem)
+		list_peers(cluster, peers, report, reply);
 	written = store_peer_report(cluster->store, &row, err);
 	if (written || !row_at_fault(err))
 		peer_watch_told(cluster->watch, written);
@@ -282,14 +301,6 @@ static void add_addresses(struct slice_list *out, const struct slice_list *addrs
 
 	add_first(out, first, addrs, HOST, loopback);
 	add_first(out, first, addrs, TRANSPORT, loopback);
-}
-
-/* A peer that was removed, or whose worker went, may have been up to the last: its row says so for
- * ever. */
-static bool is_neighbour(struct coordinator *c, const struct peer_row *row)
-{
-	return row->down_reason.len == 0 && row->wish != PEER_FORGOTTEN &&
-	       !peer_watch_expects_nothing(c->watch, row);
 }
 
 static bool local_neighbours(struct cluster *base, uint32_t peer_no, uint32_t *after,
@@ -484,6 +495,17 @@ static bool lacks_order(const struct last_look *l, struct slice cid, const struc
 	return !own || copy_is_unexplained(own, &records);
 }
 
+static void set_witnesses(struct unpin_check *check, const struct copy *copies, size_t n,
+			  struct arena *mem)
+{
+	check->witnesses = arena_new_array(mem, struct witness, n);
+	check->n_witnesses = n;
+	for (size_t i = 0; i < n; i++)
+		check->witnesses[i] = (struct witness){ .peer_no = copies[i].peer_no,
+							.gen = copies[i].gen,
+							.mode = copies[i].mode };
+}
+
 static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 			struct unpin_check *check, struct err *err)
 {
@@ -506,10 +528,10 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 	for (size_t i = 0; i < view->n_copies; i++) {
 		const struct copy *c = &view->copies[i];
 
-		if (c->peer_no == l->peer_no && c->desired)
-			return true;
-		if (c->peer_no == l->peer_no)
+		if (c->peer_no == l->peer_no) {
 			own = c;
+			continue;
+		}
 		if (!c->desired || copy_state(c) != COPY_PINNED || copy_is_damaged(c) ||
 		    !answers(&l->peers, c->peer_no))
 			continue;
@@ -517,17 +539,18 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 		if (is_confirmed(check, c))
 			confirmed[n_confirmed++] = *c;
 	}
+	if (own && own->desired) {
+		set_witnesses(check, others, n_others, l->mem);
+		return true;
+	}
 	if (l->holds.restored_at > 0 || lacks_order(l, view->cid, own, requests, n))
 		return true;
 	if (copies_suffice(l, requests, n, confirmed, n_confirmed)) {
 		check->verdict = UNPIN_REMOVE;
+		set_witnesses(check, confirmed, n_confirmed, l->mem);
 	} else if (copies_suffice(l, requests, n, others, n_others)) {
 		check->verdict = UNPIN_CONFIRM;
-		check->witnesses = arena_new_array(l->mem, struct witness, n_others);
-		check->n_witnesses = n_others;
-		for (size_t i = 0; i < n_others; i++)
-			check->witnesses[i] = (struct witness){ others[i].peer_no, others[i].gen,
-								others[i].mode };
+		set_witnesses(check, others, n_others, l->mem);
 	}
 	return true;
 }

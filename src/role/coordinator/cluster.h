@@ -54,6 +54,7 @@ struct peer_report { /* the worker's half of a peer's row */
 	bool collected; /* a garbage collection has succeeded since the last report */
 	const struct leftover *leftovers; /* since then, or since the last report */
 	size_t n_leftovers;
+	struct arena *peers_mem; /* not NULL: the reply is to list the other peers, in this arena */
 };
 
 struct peer_reply {
@@ -62,6 +63,9 @@ struct peer_reply {
 	uint64_t version;         /* of the report */
 	bool outdated;            /* the number is no longer this node's, and nothing was stored */
 	struct scrub_state scrub; /* if it was asked for; zero: none */
+	uint32_t *
+		peers; /* the other ones that are alive; none from a server of an earlier release */
+	size_t n_peers;
 };
 
 /* Stores the state of a node. */
@@ -130,7 +134,8 @@ struct unpin_check {
 
 	/* results */
 	enum unpin_verdict verdict;
-	struct witness *witnesses; /* UNPIN_CONFIRM: the copies to confirm */
+	struct witness
+		*witnesses; /* the copies to confirm; for UNPIN_REMOVE, those that it relies on */
 	size_t n_witnesses;
 };
 
@@ -139,6 +144,6 @@ struct unpin_check {
  * (reconcile/unexplained.h), or if its migration is not finished.  Otherwise
  * every live request needs its minimum number of other
  * copies that are desired, pinned, on a peer that is up, and confirmed.  Witnesses are allocated
- * in `mem`. */
+ * in `mem`.  Those of a desired copy are the others that are pinned, which are its sources. */
 bool cluster_check_unpins(struct cluster *cluster, uint32_t peer_no, struct unpin_check *checks,
 			  size_t n, struct arena *mem, struct err *err) MUST_CHECK;

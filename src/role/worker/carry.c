@@ -101,7 +101,7 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 		node_queue(node, t);
 		return true;
 	}
-	if (node->disk_full)
+	if (node->disk_full && !t->untried) /* a pin of blocks that are there needs little space */
 		return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
 	node_dial_origins(node, t);
 	t->used_before = node->used_bytes;
@@ -159,6 +159,10 @@ static bool finish(struct node *node, struct task *t, enum copy_state state, enu
 	node->repaired += t->lost && state == COPY_PINNED;
 	if (size != SIZE_EXACT)
 		measure_add(node, &t->cid, c);
+	/* Kubo keeps a block that it already has, whatever its bytes are. */
+	if (state == COPY_PINNED && t->uploaded && !t->checked)
+		read_queue_add(&node->scrub.queue, &t->cid, c, t->owner,
+			       node->worker->policy.journal_max);
 	node_forget(node, t);
 	return true;
 }
@@ -226,6 +230,7 @@ bool node_fail(struct node *node, struct task *t, enum copy_failure failure, con
 	const struct worker_options *o = &node->worker->options;
 	struct copy *c = &t->copy;
 	int64_t wall = node_wall_us(node);
+	struct err why;
 	bool told;
 
 	if (t->lost && c->desired && failure == FAILURE_STALLED && !t->damaged)
@@ -241,9 +246,12 @@ bool node_fail(struct node *node, struct task *t, enum copy_failure failure, con
 	c->next_at = wall + retry_delay_us(&node->worker->policy.retry, failure, c->attempts,
 					   rand_u64(o->rand));
 	repair_set_error(t, text);
+	gc_count(node, t);
 	told = node_report(node, t, COPY_ERROR,
 			   err); /* first: the wait is that of what is reported */
 	node_queue(node, t);
+	if (told && c->desired && copy_doubts_sources(c) && !confirm_doubt_sources(node, t, &why))
+		log_err(LOG_WARN, &why, "cannot order a check of the sources of a stalled fetch");
 	return told;
 }
 
@@ -254,18 +262,24 @@ bool node_fail_call(struct node *node, struct task *t, const struct kubo_done *d
 	return node_fail(node, t, failure_of(done->outcome), done->text, err);
 }
 
-/* The node is gone or going: nothing was learned of the CID. */
-static bool node_trouble(enum kubo_outcome outcome)
-{
-	return outcome == KUBO_UNREACHABLE || outcome == KUBO_RESTARTING;
-}
-
 /* ---- what follows a call ------------------------------------------------------------------ */
+
+/* An upload pins before its request is stored.  Its size is noted only for a moment, and not across a
+ * restart, but a pin of ours that neither the store nor this task knows of also shows it. */
+static bool is_upload(struct node *node, const struct task *t)
+{
+	uint64_t bytes;
+
+	if (t->fetched || t->copy.state == COPY_PINNED)
+		return false;
+	return !t->copy.adopted || known_size_find(node->worker, &t->cid, &bytes);
+}
 
 /* It is there already. */
 static bool found(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
 {
 	t->copy.adopted = !ours(node, &done->pin);
+	t->uploaded = is_upload(node, t);
 	if (!t->copy.adopted && done->pin.type == KUBO_RECURSIVE && narrow_is_due(t))
 		return narrow_begin(node, t, &done->pin, err);
 	if (t->guarded)
@@ -311,6 +325,8 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 		return true;
 	}
 	t->doubts_mode = false;
+	t->has_pin = done->outcome == KUBO_OK;
+	gc_count(node, t);
 	if (done->outcome == KUBO_OK && t->probed >= wish)
 		return found(node, t, done, err);
 	if (done->outcome != KUBO_OK && done->outcome != KUBO_NOT_PINNED)
@@ -407,7 +423,7 @@ static bool after_probe_to_unpin(struct node *node, struct task *t, const struct
 static bool after_cancel(struct node *node, struct task *t, const struct kubo_done *done,
 			 struct err *err)
 {
-	if (t->to_judge || node->disk_full) {
+	if (t->to_judge || (node->disk_full && !t->untried)) {
 		node_queue(node, t);
 		return true;
 	}
@@ -423,6 +439,7 @@ static bool after_cancel(struct node *node, struct task *t, const struct kubo_do
 static bool after_fetch(struct node *node, struct task *t, const struct kubo_done *done,
 			struct err *err)
 {
+	t->fetched = done->outcome == KUBO_OK;
 	/* Kubo does not check the blocks that it has, so a fetch alone proves no repair. */
 	if (done->outcome == KUBO_OK && (repair_is_due(node, t) || t->guarded))
 		return node_begin(node, t, err);
@@ -582,10 +599,16 @@ static struct task *leaving(const struct node *node, const struct cid *cid)
 static bool follow_verdict(struct node *node, struct task *t, const struct unpin_check *check,
 			   struct err *err)
 {
+	struct witness sole;
+
 	if (check->narrows)
 		return narrow_decided(node, t, check->verdict == UNPIN_REMOVE, err);
 	if (check->verdict == UNPIN_CONFIRM && !t->confirmation)
 		return confirm_begin(node, t, check->witnesses, check->n_witnesses, err);
+	if (check->verdict == UNPIN_REMOVE && confirm_lacks_read(t, check, &sole)) {
+		confirm_drop(t);
+		return confirm_begin(node, t, &sole, 1, err);
+	}
 	return remove_pin(node, t, check->verdict != UNPIN_REMOVE || confirm_expired(node, t), err);
 }
 
@@ -595,8 +618,10 @@ static bool look_last(struct node *node, const struct cid *cids, size_t n, struc
 	struct unpin_check *checks = arena_new_array(mem, struct unpin_check, n);
 
 	for (size_t i = 0; i < n; i++) {
-		const struct task *t = leaving(node, &cids[i]);
+		struct task *t = leaving(node, &cids[i]);
 
+		if (t)
+			confirm_drop_unfinished(node, t);
 		checks[i] = (struct unpin_check){ .cid = cid_slice(&cids[i]) };
 		if (t && t->copy.desired)
 			checks[i].narrows = t->copy.gen;

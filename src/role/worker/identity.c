@@ -31,7 +31,9 @@ void node_deinit(struct node *node)
 	inventory_free(node->inventory);
 	free_addresses(node);
 	space_clear_leftovers(node);
+	sources_free(node->sources);
 	xfree(node->scrub.orders);
+	read_queue_clear(&node->scrub.queue);
 }
 
 /* What was seen of the Kubo at a URL says nothing of another one there. */
@@ -61,7 +63,7 @@ static void drop_work(struct node *node)
 	journal_init(&node->journal, rand_u64(node->worker->options.rand));
 	LIST_INIT(&node->running);
 	node->n_calls = node->n_fetching = node->n_patient = node->n_dials = node->n_queries = 0;
-	node->n_leaving = node->n_rescues = 0;
+	node->n_leaving = node->n_rescues = node->n_untried = 0;
 	verify_compared(node, false, 0);
 	w->owed -= node->owed;
 	node->owed = 0;
@@ -79,6 +81,8 @@ static void drop_work(struct node *node)
 	measure_drop_all(node);
 	scrub_drop(&node->scrub);
 	space_clear_leftovers(node);
+	sources_free(TAKE(node->sources));
+	node->drop_refusal = NULL;
 	node->n_damaged = node->n_repairing = 0;
 	node->drop_op = node->probe_op = node->unpinned_bytes = 0;
 	node->disk_full = node->drop_wanted = node->dropping = false;
@@ -249,6 +253,7 @@ static bool node_up(struct node *node, const struct kubo_node_id *who, struct er
 	node->syncing = true;
 	node->sync_after.len = 0;
 	node->compare_at = 0;
+	recent_forget(&node->scrub.queue, NULL); /* its repository may have been replaced */
 	log_info("peer %u is up: %s at %s", node->peer_no, who->peer_id, node->options.kubo.url);
 	node_revive(node);
 	return true;
@@ -329,6 +334,7 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		.collected = node->collected,
 		.leftovers = node->leftovers,
 		.n_leftovers = node->n_leftovers,
+		.peers_mem = sources_need_peers(node->sources) ? w->mem : NULL,
 	};
 	if (!cluster_report(w->options.cluster, &report, &reply, err))
 		return false;
@@ -351,6 +357,8 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		node->scrub.state.has_corrupt |= reply.scrub.has_corrupt;
 	node->scrub.loaded = true;
 	node->scrub.changed = false;
+	if (report.peers_mem)
+		sources_set_peers(node->sources, reply.peers, reply.n_peers);
 	space_clear_leftovers(node);
 	node->max_fetches = reply.max_fetches;
 	node->news = false;
@@ -384,7 +392,7 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 		return inventory_take(node, done, err);
 	if (done->kind == KUBO_DAG_STAT || done->kind == KUBO_BLOCK_STAT)
 		return measure_done(node, done, err);
-	if (done->kind == KUBO_DAG_EXPORT)
+	if (done->kind == KUBO_DAG_EXPORT || done->kind == KUBO_PIN_LS)
 		return scrub_done(node, done, err);
 	if (done->kind == KUBO_REPO_VERIFY) {
 		repair_dropped(node, done);

@@ -5,8 +5,9 @@
  * are there, queue.c takes assignments and gives turns, carry.c carries tasks out, origins.c dials,
  * denied.c refuses some, watch.c looks after running fetches, gc.c collects, inventory.c compares,
  * verify.c runs and reports an ordered comparison, measure.c measures sizes, scrub.c checks blocks,
- * repair.c repairs them, narrow.c makes copies direct, space.c notices a full disk, and
- * confirm.c confirms other copies before a removal.  All of it runs in the worker's thread.
+ * repair.c repairs them, narrow.c makes copies direct, space.c notices a full disk, sources.c
+ * looks for blocks on other nodes, and confirm.c confirms other copies before a removal.
+ * All of it runs in the worker's thread.
  */
 #pragma once
 
@@ -22,6 +23,7 @@
 
 struct confirm_query;
 struct inventory;
+struct source_search;
 
 struct uploaded;
 LIST_HEAD(uploaded_list, uploaded);
@@ -114,8 +116,10 @@ struct node {
 	bool drop_found;                     /* the last run of repo/verify has deleted some */
 	bool dropping;                       /* the run of drop_op deletes */
 	uint64_t drop_op;
-	int64_t drop_at;       /* mono; not before */
-	int64_t drop_pause_us; /* added to that; it grows while runs find unreadable blocks */
+	int64_t drop_at;               /* mono; not before */
+	int64_t drop_pause_us;         /* added to that; it grows while drops are refused */
+	const char *drop_refusal;      /* why the last one was; static text, or NULL */
+	struct source_search *sources; /* NULL: none is running */
 
 	/* space */
 	bool disk_full;
@@ -138,6 +142,7 @@ struct node {
 	int64_t gc_compared_at; /* mono; when the comparison for it ended; 0: it has not */
 	atomic_uint loans;      /* worker_lend(); no collection starts while there are any */
 	unsigned n_rescues;     /* tasks that no collection may come before */
+	unsigned n_untried;     /* likewise: see gc_count() */
 	uint64_t gc_op;
 	int64_t gc_at; /* wall */
 	uint64_t gc_collected;
@@ -228,6 +233,12 @@ bool node_call_for_query(struct node *node, struct confirm_query *query, struct 
 /* Asks the node to connect to an address; how that goes is nobody's concern.  ERR_EXHAUSTED:
  * too many are being dialled, and this one is not. */
 bool node_dial(struct node *node, const char *addr, struct err *err) MUST_CHECK;
+
+/* The node is gone or going: nothing was learned of the CID. */
+static inline bool node_trouble(enum kubo_outcome outcome)
+{
+	return outcome == KUBO_UNREACHABLE || outcome == KUBO_RESTARTING;
+}
 
 /* A collection keeps fetches from beginning. */
 static inline bool node_gc_holds(const struct node *node)
@@ -342,10 +353,13 @@ void node_ask_to_remove(struct node *node, struct task *task, const struct kubo_
 /* ---- repair.c: damaged copies ---------------------------------------------------------- */
 
 #define REPAIR_CALLS 4 /* concurrent repairs on one node */
+#define READ_BREAKS  "reading it breaks the connection to Kubo each time" /* as a damage */
 
 /* Reports the pinned copy of an assignment as damaged, as a check has found, and queues its repair. */
-bool repair_add(struct node *node, const struct bus_msg *assignment, const struct kubo_done *check,
+bool repair_add(struct node *node, const struct bus_msg *assignment, const char *damage,
 		struct err *err) MUST_CHECK;
+/* Describes the block at which an export has failed. */
+const char *repair_block_damage(const struct kubo_done *check, struct arena *mem);
 /* Sets the task's error, and keeps the record of its damage.  `text` may be empty. */
 void repair_set_error(struct task *task, const char *text);
 /* Counts the task as damaged or not, as its copy says. */
@@ -363,6 +377,24 @@ void repair_hurry(struct node *node, struct task *task);
 /* Has Kubo delete corrupt blocks when that is wanted and due. */
 bool repair_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 void repair_dropped(struct node *node, const struct kubo_done *done);
+/* The search of sources.c has ended without a source for `n` of the corrupt blocks. */
+void repair_sources_known(struct node *node, const struct cid *lacking, size_t n);
+/* Forgets a refused drop and retries the repairs, because its cause may be gone. */
+void repair_reconsider(struct node *node);
+
+/* ---- sources.c: other sources of corrupt blocks ------------------------------------------ */
+
+/* Starts a search for the corrupt blocks of a dry run.  False if the run has not named them all. */
+bool sources_begin(struct node *node, const struct kubo_verified *found);
+/* True until sources_set_peers() has told the search whom to ask.  NULL: false. */
+bool sources_need_peers(const struct source_search *search);
+/* Copies the numbers of the other peers. */
+void sources_set_peers(struct source_search *search, const uint32_t *peers, size_t n);
+/* False if the reply is not for the node's search. */
+bool sources_take_reply(struct node *node, const struct bus_msg *msg);
+/* Asks the next peer, or ends with repair_sources_known(); lowers *due_us to its next timeout. */
+bool sources_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
+void sources_free(struct source_search *search); /* NULL is fine */
 
 /* ---- narrow.c: from a recursive pin to a direct one -------------------------------------- */
 
@@ -398,6 +430,11 @@ void space_collected(struct node *node);
 
 /* ---- confirm.c: confirming other copies before a removal (R11) ------------------------ */
 
+#define REPLY_TIMEOUT_US (10 * US_PER_S)
+
+/* Sends a query or a reply to the worker of peer `to`. */
+bool confirm_send(struct node *node, uint32_t to, const struct cid *cid, struct bus_confirm body,
+		  struct err *err) MUST_CHECK;
 /* Asks the workers of `witnesses` to confirm their copies.  The task keeps its turn, and begins
  * again when all have replied or the wait has timed out. */
 bool confirm_begin(struct node *node, struct task *task, const struct witness *witnesses, size_t n,
@@ -407,11 +444,21 @@ bool confirm_begin(struct node *node, struct task *task, const struct witness *w
 size_t confirm_results(const struct task *task, const struct witness **out);
 /* True if the task has confirmations that are too old to act on. */
 bool confirm_expired(const struct node *node, const struct task *task);
+/* True if the removal that `check` allows would leave only the copy *sole, which was not read. */
+bool confirm_lacks_read(const struct task *task, const struct unpin_check *check,
+			struct witness *sole);
+/* Discards a query for a read that has no answer or too old a one, so that the task asks again. */
+void confirm_drop_unfinished(const struct node *node, struct task *task);
 /* Discards the task's confirmations, if any. */
 void confirm_drop(struct task *task);
+/* Has the other pinned copies of the task's CID read, because they do not deliver it (R18). */
+bool confirm_doubt_sources(struct node *node, const struct task *task, struct err *err) MUST_CHECK;
 /* Handles queries, replies and timeouts; lowers *due_us to when it must be called again. */
 bool confirm_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
-/* The pin/ls call for another peer's query has ended. */
+/* Answers a query for which the copy has been read. */
+bool confirm_after_read(struct node *node, const struct cid *cid, const struct bus_confirm *request,
+			bool whole, struct err *err) MUST_CHECK;
+/* The call for another peer's query has ended. */
 bool confirm_probed(struct node *node, const struct confirm_query *query,
 		    const struct kubo_done *done, struct err *err) MUST_CHECK;
 
@@ -447,6 +494,8 @@ void node_show_fetches(struct node *node);
 bool gc_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 /* The collection ended. */
 void gc_done(struct node *node, const struct kubo_done *done);
+/* Counts the task as untried while it has no pin and its blocks may still be on the node. */
+void gc_count(struct node *node, struct task *task);
 /* No collection waits for the task any more: it has an outcome, or none is wanted. */
 static inline void node_end_rescue(struct node *node, struct task *task)
 {

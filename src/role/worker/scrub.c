@@ -1,5 +1,6 @@
 #include "role/worker/scrub.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "base/alloc.h"
@@ -12,7 +13,8 @@
 #define COPY_BYTES_MIN   (UINT64_C(256) << 10) /* what a copy counts against the rate */
 #define YIELD_DIVISOR    10
 #define TROUBLES_MAX     3
-#define ORDERS_MAX       1000 /* of one node */
+#define SAME_PLACE_BYTES (UINT64_C(16) << 20) /* what buffers may hold when Kubo exits */
+#define ORDERS_MAX       1000                 /* of one node */
 #define OWNER_ORDERS_MAX 100
 
 void scrub_target(const struct cid *cid, enum pin_mode mode, char out[CID_TEXT_MAX])
@@ -57,21 +59,55 @@ static void share_rate(struct node *node)
 	struct scrub *s = &node->scrub;
 	unsigned n = 0;
 
-	for (size_t i = 0; i < SCRUB_READERS; i++)
+	for (size_t i = 0; i < SCRUB_URGENT; i++)
 		n += s->readers[i].op != 0;
 	if (s->rate == rate_for(node, n))
 		return;
 	s->rate = rate_for(node, n);
-	for (size_t i = 0; i < SCRUB_READERS; i++)
+	for (size_t i = 0; i < SCRUB_URGENT; i++)
 		if (s->readers[i].op)
 			kubo_set_rate(node->worker->options.kubo, s->readers[i].op, s->rate);
+}
+
+static bool is_busy(const struct scrub_reader *reader)
+{
+	return reader->op || reader->again_at;
+}
+
+static bool is_urgent(const struct node *node, const struct scrub_reader *reader)
+{
+	return reader == &node->scrub.readers[SCRUB_URGENT];
+}
+
+static bool read_blocks(struct node *node, struct scrub_reader *reader, struct err *err)
+{
+	char text[CID_TEXT_MAX];
+
+	scrub_target(&reader->of.cid, reader->mode, text);
+	return node_call(node, NULL,
+			 (struct kubo_op){ .kind = KUBO_DAG_EXPORT,
+					   .cid = text,
+					   .bytes_per_s =
+						   is_urgent(node, reader) ? 0 : node->scrub.rate },
+			 &reader->op, err);
+}
+
+static bool probe(struct node *node, struct scrub_reader *reader, enum kubo_type type,
+		  struct err *err)
+{
+	char text[CID_TEXT_MAX];
+
+	cid_text(&reader->of.cid, 0, text);
+	reader->probed = type;
+	return node_call(node, NULL,
+			 (struct kubo_op){ .kind = KUBO_PIN_LS, .cid = text, .type = type },
+			 &reader->op, err);
 }
 
 /* The reader stays free if there is nothing to check. */
 static bool start(struct node *node, struct scrub_reader *reader, const struct scrub_order *of,
 		  struct err *err)
 {
-	char text[CID_TEXT_MAX];
 	struct bus_msg msg;
 	bool found;
 
@@ -81,17 +117,14 @@ static bool start(struct node *node, struct scrub_reader *reader, const struct s
 		return true;
 	*reader = (struct scrub_reader){ .of = *of,
 					 .gen = msg.copy.gen,
+					 .ordered = reader != node->scrub.readers,
+					 .mode = (enum pin_mode)msg.copy.mode,
 					 .started_at = node_mono_us(node),
 					 .may_be_dag = msg.copy.desired &&
 						       msg.copy.mode == PIN_DIRECT &&
 						       cid_codec(&of->cid) != CODEC_RAW,
 					 .was_skipped = copy_check(&msg.copy) == CHECK_SKIPPED };
-	scrub_target(&of->cid, (enum pin_mode)msg.copy.mode, text);
-	return node_call(node, NULL,
-			 (struct kubo_op){ .kind = KUBO_DAG_EXPORT,
-					   .cid = text,
-					   .bytes_per_s = node->scrub.rate },
-			 &reader->op, err);
+	return read_blocks(node, reader, err);
 }
 
 static bool report(struct node *node, const struct bus_msg *msg, enum copy_check check,
@@ -109,23 +142,46 @@ static bool report(struct node *node, const struct bus_msg *msg, enum copy_check
 	return node_report_copy(node, msg->cid, c, err);
 }
 
+/* The damage that the last call of a check has found; NULL: none.  A read that fails again and again
+ * names no block, but the copy serves nobody. */
+static const char *damage_of(struct node *node, const struct scrub_reader *reader,
+			     const struct kubo_done *done)
+{
+	if (done->kind == KUBO_PIN_LS)
+		return done->outcome == KUBO_NOT_PINNED ? "the node has lost the pin" : NULL;
+	if (node_trouble(done->outcome) && !reader->breaks_anywhere)
+		return READ_BREAKS;
+	if (done->outcome == KUBO_STALLED || done->outcome == KUBO_TIMED_OUT)
+		return reader->was_skipped ? "reading it has timed out twice" : NULL;
+	if (!done->check.block)
+		return NULL;
+	if (done->outcome != KUBO_NOT_LOCAL && done->outcome != KUBO_CORRUPT)
+		return NULL;
+	return repair_block_damage(done, node->worker->mem);
+}
+
 /* The copy may have changed while it was read, so the store is asked again before any report. */
-static bool conclude(struct node *node, const struct scrub_reader *reader, bool ordered,
+static bool conclude(struct node *node, const struct scrub_reader *reader,
 		     const struct kubo_done *done, struct err *err)
 {
 	struct scrub_counts *counts = &node->scrub.counts;
 	char text[CID_TEXT_MAX];
-	const bool quiet = !ordered && !reader->was_skipped;
-	struct bus_msg msg;
+	const bool quiet = !reader->ordered && !reader->was_skipped;
+	const char *damage = damage_of(node, reader, done);
+	struct bus_msg msg = { 0 };
 	bool found;
 
-	if (done->outcome == KUBO_CORRUPT || done->check.unreadable)
+	if (done->kind == KUBO_DAG_EXPORT &&
+	    (done->outcome == KUBO_CORRUPT || done->check.unreadable))
 		scrub_note_corrupt(node, true);
-	counts->intact += done->outcome == KUBO_OK;
+	if (damage) /* a block can belong to many copies */
+		recent_forget(&node->scrub.queue, NULL);
+	counts->intact += done->outcome == KUBO_OK && (reader->ordered || !is_urgent(node, reader));
 	if (done->outcome == KUBO_OK && quiet && !reader->may_be_dag)
 		return true;
 	if (!read_copy(node, &reader->of.cid, &msg, &found, err))
 		return false;
+	found |= damage && msg.copy.desired; /* the report of an upload may still be on its way */
 	if (!found || msg.copy.gen != reader->gen)
 		return true;
 	if (done->outcome == KUBO_OK && quiet) {
@@ -134,13 +190,11 @@ static bool conclude(struct node *node, const struct scrub_reader *reader, bool 
 	}
 	if (done->outcome == KUBO_OK)
 		return report(node, &msg, CHECK_INTACT, "", err);
-	if (done->check.block &&
-	    (done->outcome == KUBO_NOT_LOCAL || done->outcome == KUBO_CORRUPT)) {
+	if (damage) {
 		counts->damaged++;
 		/* A survivor stops counting, and is repaired if it is desired again. */
-		return msg.copy.desired ? repair_add(node, &msg, done, err)
-					: report(node, &msg, CHECK_DAMAGED,
-						 "a block is missing or corrupt", err);
+		return msg.copy.desired ? repair_add(node, &msg, damage, err)
+					: report(node, &msg, CHECK_DAMAGED, damage, err);
 	}
 	counts->skipped++;
 	cid_text(&reader->of.cid, 0, text);
@@ -156,12 +210,12 @@ void scrub_restart(struct node *node)
 
 	if (s->readers[0].op)
 		kubo_cancel(node->worker->options.kubo, s->readers[0].op);
-	s->readers[0].op = 0;
+	s->readers[0] = (struct scrub_reader){ 0 };
 	s->state.started_at = s->state.segment_at = node_wall_us(node);
 	s->state.running = s->changed = true;
 	s->state.again = false;
 	s->state.bucket = s->state.after.len = 0;
-	s->next_at = s->n_page = s->page_at = s->troubles = 0;
+	s->next_at = s->n_page = s->page_at = 0;
 }
 
 void scrub_soon(struct node *node)
@@ -244,7 +298,6 @@ static void pass_copy(struct node *node, int64_t started_at, uint64_t bytes)
 	s->state.bucket = s->page[s->page_at].bucket;
 	s->state.after = s->page[s->page_at++].cid;
 	s->changed = true;
-	s->troubles = 0;
 	s->next_at = started_at;
 	if (rate > 0)
 		s->next_at += (int64_t)((double)(bytes > COPY_BYTES_MIN ? bytes : COPY_BYTES_MIN) *
@@ -277,7 +330,7 @@ static bool step_round(struct node *node, int64_t *due_us, struct err *err)
 		return true;
 	if (!s->state.running && round_is_due(node))
 		scrub_restart(node);
-	if (!s->state.running || s->readers[0].op)
+	if (!s->state.running || is_busy(&s->readers[0]))
 		return true;
 	if (now >= s->next_at) {
 		/* It waits after a failure, and while there is no room for the task of a repair. */
@@ -313,16 +366,16 @@ bool scrub_order(struct scrub *s, const struct verify_order *order)
 
 static bool is_reading_for(const struct scrub *s, uint64_t owner)
 {
-	for (size_t i = 1; i < SCRUB_READERS; i++)
-		if (s->readers[i].op && s->readers[i].of.owner == owner)
+	for (size_t i = 1; i < SCRUB_URGENT; i++)
+		if (is_busy(&s->readers[i]) && s->readers[i].of.owner == owner)
 			return true;
 	return false;
 }
 
 static bool is_reading(const struct scrub *s, const struct cid *cid)
 {
-	for (size_t i = 1; i < SCRUB_READERS; i++)
-		if (s->readers[i].op && cid_eq(&s->readers[i].of.cid, cid))
+	for (size_t i = 1; i < SCRUB_URGENT; i++)
+		if (is_busy(&s->readers[i]) && cid_eq(&s->readers[i].of.cid, cid))
 			return true;
 	return false;
 }
@@ -346,19 +399,34 @@ static bool take_order(struct node *node, struct scrub_order *out)
 	return found;
 }
 
+/* `add --wait` orders the check that its upload has queued, and need not read at the scrub's rate.  An
+ * order does not join the reads for removals that are still waiting, which may be very many. */
+static bool join_queued(struct scrub *s, const struct cid *cid)
+{
+	struct queued_read *read = read_queue_find(&s->queue, cid);
+
+	if (read && read->turn.place == TURN_RUNNING)
+		s->readers[SCRUB_URGENT].ordered = true;
+	else if (read && read->n_queries == 0)
+		read->ordered = true;
+	else
+		return false;
+	return true;
+}
+
 static bool step_orders(struct node *node, int64_t *due_us, struct err *err)
 {
 	struct scrub_order order;
 
-	for (size_t i = 1; i < SCRUB_READERS; i++) {
+	for (size_t i = 1; i < SCRUB_URGENT; i++) {
 		struct task *task;
 
-		if (node->scrub.readers[i].op)
+		if (is_busy(&node->scrub.readers[i]))
 			continue;
 		if (!take_order(node, &order))
 			break;
 		*due_us = node_mono_us(node);
-		if (is_reading(&node->scrub, &order.cid))
+		if (is_reading(&node->scrub, &order.cid) || join_queued(&node->scrub, &order.cid))
 			continue;
 		task = journal_find(&node->journal, cid_slice(&order.cid));
 		if (task)
@@ -369,7 +437,79 @@ static bool step_orders(struct node *node, int64_t *due_us, struct err *err)
 	return true;
 }
 
-/* ---- both ---- */
+/* ---- the queue ---- */
+
+/* Answers the queries that wait for the read. */
+static bool end_queued(struct node *node, const struct cid *cid, bool whole, struct err *err)
+{
+	struct queued_read *read = read_queue_find(&node->scrub.queue, cid);
+	bool ok = true;
+
+	assert(read);
+	for (size_t i = 0; ok && i < read->n_queries; i++)
+		ok = confirm_after_read(node, cid, &read->queries[i], whole, err);
+	read_queue_remove(&node->scrub.queue, read);
+	return ok;
+}
+
+static bool step_queue(struct node *node, struct err *err)
+{
+	struct scrub_reader *reader = &node->scrub.readers[SCRUB_URGENT];
+	struct queued_read *read = is_busy(reader) ? NULL : read_queue_next(&node->scrub.queue);
+
+	if (!read)
+		return true;
+	*reader = (struct scrub_reader){ .of.cid = read->cid,
+					 .gen = read->gen,
+					 .mode = read->mode,
+					 .ordered = read->ordered,
+					 .was_skipped = read->was_skipped };
+	if (read_blocks(node, reader, err))
+		return true;
+	read_queue_remove(&node->scrub.queue, read);
+	return false;
+}
+
+/* ---- all readers ---- */
+
+/* True if the export is to be repeated.  That waits for a heartbeat, so an outage breaks it only once. */
+static bool note_break(struct node *node, struct scrub_reader *reader, uint64_t bytes)
+{
+	const uint64_t apart =
+		bytes > reader->broke_at ? bytes - reader->broke_at : reader->broke_at - bytes;
+
+	node->troubled = true;
+	node->heartbeat_at = 0;
+	reader->breaks_anywhere |= reader->troubles > 0 && apart > SAME_PLACE_BYTES;
+	reader->broke_at = bytes;
+	if (++reader->troubles == TROUBLES_MAX)
+		return false;
+	reader->again_at = node_mono_us(node) + node->worker->policy.retry.min_us;
+	return true;
+}
+
+/* A crash of Kubo breaks all exports.  They are repeated one at a time, to find the one that causes it. */
+static bool step_repeats(struct node *node, int64_t *due_us, struct err *err)
+{
+	struct scrub_reader *const readers = node->scrub.readers, *next = NULL;
+
+	for (struct scrub_reader *r = readers; r < readers + SCRUB_READERS; r++) {
+		if (r->op && r->troubles > 0)
+			return true;
+		if (r->again_at && (!next || r->again_at < next->again_at))
+			next = r;
+	}
+	if (!next)
+		return true;
+	if (node_mono_us(node) < next->again_at) {
+		*due_us = next->again_at < *due_us ? next->again_at : *due_us;
+		return true;
+	}
+	if (!read_blocks(node, next, err))
+		return false;
+	next->again_at = 0;
+	return true;
+}
 
 bool scrub_step(struct node *node, int64_t *due_us, struct err *err)
 {
@@ -378,36 +518,76 @@ bool scrub_step(struct node *node, int64_t *due_us, struct err *err)
 	if (node->state != NODE_UP || node->troubled || node->crowded || node_gc_holds(node))
 		return true;
 	share_rate(node);
-	ok = step_orders(node, due_us, err) && step_round(node, due_us, err);
+	ok = step_repeats(node, due_us, err) && step_queue(node, err) &&
+	     step_orders(node, due_us, err) && step_round(node, due_us, err);
 	share_rate(node);
 	return ok;
+}
+
+/* Only a failure that lies in the content is remembered, because any other may pass soon. */
+static void note_export(struct node *node, const struct scrub_reader *reader,
+			const struct kubo_done *done)
+{
+	const bool undecodable = done->outcome == KUBO_UNKNOWN || done->outcome == KUBO_BAD_REQUEST;
+
+	node->scrub.counts.bytes += done->check.bytes;
+	if (done->outcome == KUBO_OK || undecodable)
+		recent_note(&node->scrub.queue, &reader->of.cid, reader->mode,
+			    undecodable ? RECENT_FAILED : RECENT_WHOLE, node_mono_us(node));
+	else
+		recent_forget(&node->scrub.queue, &reader->of.cid);
+}
+
+/* An ordered check ends with the pin.  A round leaves that to the inventory check, which lists all
+ * pins at once.  False if no pin/ls follows the call. */
+static bool next_probe(const struct scrub_reader *reader, const struct kubo_done *done,
+		       enum kubo_type *type)
+{
+	*type = done->kind == KUBO_DAG_EXPORT ? KUBO_RECURSIVE : KUBO_DIRECT;
+	if (done->kind == KUBO_DAG_EXPORT)
+		return reader->ordered && done->outcome == KUBO_OK;
+	return done->outcome == KUBO_NOT_PINNED && reader->probed == KUBO_RECURSIVE &&
+	       reader->mode == PIN_DIRECT;
+}
+
+static bool end_in_round(struct node *node, struct scrub_reader *reader,
+			 const struct kubo_done *done, struct err *err)
+{
+	struct scrub *s = &node->scrub;
+
+	/* The same copy is read again after an outage of the store. */
+	s->next_at = node_mono_us(node) + node->worker->policy.retry.min_us;
+	if (!conclude(node, reader, done, err))
+		return false;
+	pass_copy(node, reader->started_at, done->check.bytes);
+	return true;
 }
 
 bool scrub_done(struct node *node, const struct kubo_done *done, struct err *err)
 {
 	struct scrub *s = &node->scrub;
 	struct scrub_reader *reader = s->readers;
-	bool in_round;
+	enum kubo_type type;
+	struct err why;
+	bool ok;
 
 	while (reader < s->readers + SCRUB_READERS && reader->op != done->id)
 		reader++;
 	if (reader == s->readers + SCRUB_READERS) /* its round was started again */
 		return true;
-	in_round = reader == s->readers;
 	reader->op = 0;
-	s->counts.bytes += done->check.bytes;
-	if (in_round) {
-		/* The same copy is read again after an outage of the node or the store. */
-		s->next_at = node_mono_us(node) + node->worker->policy.retry.min_us;
-		if ((done->outcome == KUBO_UNREACHABLE || done->outcome == KUBO_RESTARTING) &&
-		    ++s->troubles < TROUBLES_MAX)
+	if (done->kind == KUBO_DAG_EXPORT) {
+		note_export(node, reader, done);
+		if (node_trouble(done->outcome) && note_break(node, reader, done->check.bytes))
 			return true;
 	}
-	if (!conclude(node, reader, !in_round, done, err))
-		return false;
-	if (in_round)
-		pass_copy(node, reader->started_at, done->check.bytes);
-	return true;
+	if (reader == s->readers)
+		return end_in_round(node, reader, done, err);
+	ok = next_probe(reader, done, &type) ? probe(node, reader, type, err)
+					     : conclude(node, reader, done, err);
+	if (reader->op || !is_urgent(node, reader))
+		return ok;
+	return end_queued(node, &reader->of.cid, done->outcome == KUBO_OK, ok ? err : &why) && ok;
 }
 
 void scrub_drop(struct scrub *s)
@@ -416,4 +596,5 @@ void scrub_drop(struct scrub *s)
 	s->state = (struct scrub_state){ 0 };
 	s->loaded = s->changed = s->ordered = false;
 	s->n_page = s->page_at = 0;
+	read_queue_clear(&s->queue);
 }

@@ -3,16 +3,19 @@
  *
  * Kubo checks the hashes while it exports a DAG, and the worker discards the bytes.  A round reads one
  * copy at a time in the background.  Checks that somebody has ordered run beside it, one for each
- * owner.  All share the node's rate, of which they use a tenth while the node fetches.
+ * owner.  All share the node's rate, of which they use a tenth while the node fetches.  One more reader
+ * serves read_queue.h, and has no limit.
  *
  * Internal to role/worker/.
  */
 #pragma once
 
+#include "role/worker/read_queue.h"
 #include "role/worker/worker.h"
 
 #define SCRUB_PAGE    64
-#define SCRUB_READERS 5 /* the first is the round's */
+#define SCRUB_READERS 6                   /* the first is the round's */
+#define SCRUB_URGENT  (SCRUB_READERS - 1) /* the reader of the queue */
 
 struct scrub_order {
 	struct cid cid;
@@ -20,12 +23,19 @@ struct scrub_order {
 };
 
 struct scrub_reader {
-	uint64_t op; /* 0: it is free */
+	uint64_t op; /* its running call, or 0 */
 	struct scrub_order of;
 	uint64_t gen;
-	int64_t started_at; /* mono */
-	bool may_be_dag;    /* it is direct, and its root may have links */
-	bool was_skipped;   /* by its last check */
+	enum pin_mode mode;
+	enum kubo_type probed; /* by the pin/ls with which an ordered check ends */
+	bool ordered;          /* its result is reported even if it is good */
+	int64_t started_at;    /* mono */
+	bool may_be_dag;       /* it is direct, and its root may have links */
+	bool was_skipped;      /* by its last check */
+	unsigned troubles;     /* exports that broke off */
+	uint64_t broke_at;     /* bytes that the last of them had read */
+	bool breaks_anywhere;  /* they have not all ended at the same place */
+	int64_t again_at;      /* mono; when the export is repeated; 0: it is not */
 };
 
 struct scrub {
@@ -38,11 +48,11 @@ struct scrub {
 		uint16_t bucket;
 	} page[SCRUB_PAGE]; /* the next copies of the round */
 	unsigned n_page, page_at;
-	unsigned troubles; /* calls for the current copy that broke off */
-	int64_t next_at;   /* mono; the round pauses until then */
-	uint64_t rate;     /* of each running call */
+	int64_t next_at; /* mono; the round pauses until then */
+	uint64_t rate;   /* of each running call */
 	struct scrub_reader readers[SCRUB_READERS];
 	struct scrub_counts counts;
+	struct read_queue queue;
 
 	struct scrub_order *orders; /* waiting; heap, under the worker's lock */
 	unsigned n_orders;

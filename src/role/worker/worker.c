@@ -87,6 +87,7 @@ static bool add_node(struct worker *w, const struct worker_node_options *options
 	journal_init(&node->unmeasured, node->journal.salt);
 	turn_init(&node->turn, owner_bound, w->bounds);
 	turn_init(&node->removals, NULL, NULL);
+	read_queue_init(&node->scrub.queue, node->journal.salt);
 	w->nodes = xrealloc(w->nodes, (w->n_nodes + 1) * sizeof(w->nodes[0]));
 	w->nodes[w->n_nodes++] = node;
 	w->n_driven++;
@@ -282,7 +283,7 @@ static bool sync_assignments(struct node *node, bool *more, struct err *err)
 		return false;
 	for (size_t i = 0; i < n; i++) {
 		const struct copy *c = &msgs[i].copy;
-		bool retry = c->desired && copy_backs_off(c);
+		bool retry = c->desired && copy_backs_off(c) && !copy_awaits_repin(c);
 
 		if (c->gen > 0 && !copy_settled(c) && !(retry && node->journal.n >= room / 2))
 			node_assign(node, &msgs[i]);
@@ -438,6 +439,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(node_carry(node, &why), &ok, err, &why);
 	expect(measure_step(node, &why), &ok, err, &why);
 	expect(scrub_step(node, due_us, &why), &ok, err, &why);
+	expect(sources_step(node, due_us, &why), &ok, err, &why);
 	expect(repair_step(node, due_us, &why), &ok, err, &why);
 	verify_step(node);
 	if (more_msgs || more_sync || more_compare ||

@@ -15,12 +15,15 @@ static enum copy_check check_of(struct roles *r, unsigned n)
 	return copy_check(&copy);
 }
 
-/* One node with `n` copies of `bytes` each, which it reads at 1 MiB/s. */
+/* One node with `n` copies of `bytes` each, which it reads at 1 MiB/s.  A second one is paused, and
+ * has all blocks without a pin. */
 static struct roles *with_copies(unsigned n, uint64_t bytes, int64_t scrub_us)
 {
 	struct roles *r = start(
-		&(struct roles_options){ .nodes = 1, .scrub_us = scrub_us, .scrub_rate = MIB });
+		&(struct roles_options){ .nodes = 2, .scrub_us = scrub_us, .scrub_rate = MIB });
 
+	roles_wish(r, PEER + 1, PEER_PAUSED);
+	roles_run(r, 2 * US_PER_S);
 	for (unsigned i = 0; i < n; i++) {
 		fake_kubo_content(r->fake, roles_text(r, i), bytes, 1);
 		roles_pin(r, "ada", i, NULL);
@@ -106,6 +109,51 @@ static void a_timeout_is_no_damage(void **state UNUSED)
 	assert_int_equal(check_of(r, 0), CHECK_INTACT);
 }
 
+static void a_copy_that_crashes_its_node_is_replaced_and_no_other(void **state UNUSED)
+{
+	for (int in_round = 0; in_round <= 1; in_round++) {
+		CLEANUP(roles_free) struct roles *r = with_copies(2, 60 * MIB, 0);
+
+		roles_wish(r, PEER + 1, PEER_ACTIVE);
+		fake_kubo_knobs(r->fake, 0)->break_cid = roles_text(r, 0);
+		fake_kubo_knobs(r->fake, 0)->break_down_us = 2 * US_PER_S;
+		assert_true(order(r, "bob", 1));
+		assert_true(in_round ? worker_order_verify(r->worker, PEER,
+							   &(struct verify_order){ .deep = true })
+				     : order(r, "ada", 0));
+		roles_run(r, 10 * US_PER_MIN);
+		assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 0)));
+		assert_non_null(fake_kubo_pin(r->fake, 1, roles_text(r, 0)));
+		assert_int_equal(check_of(r, 1), CHECK_INTACT);
+	}
+}
+
+static void an_outage_during_a_check_is_no_damage(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 60 * MIB, 0);
+
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_S);
+	fake_kubo_restart(r->fake, 0, 20 * US_PER_S);
+	roles_run(r, 5 * US_PER_MIN);
+	assert_int_equal(check_of(r, 0), CHECK_INTACT);
+}
+
+static void a_second_timeout_is_damage(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 0);
+
+	for (unsigned i = 0; i < 2; i++) {
+		fake_kubo_knobs(r->fake, 0)->hang = true;
+		assert_true(order(r, "ada", 0));
+		roles_run(r, US_PER_S);
+		fake_kubo_knobs(r->fake, 0)->hang = false;
+		roles_run(r, 5 * US_PER_MIN);
+		assert_int_equal(r->worker->nodes[0]->scrub.counts.damaged, i);
+	}
+	assert_int_equal(check_of(r, 0), CHECK_REPAIRED);
+}
+
 static void one_run_of_repo_verify_serves_all_corrupt_copies(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(6, 1000, 0);
@@ -121,6 +169,45 @@ static void one_run_of_repo_verify_serves_all_corrupt_copies(void **state UNUSED
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_VERIFY],
 			 2); /* the first deletes nothing */
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_RM], 0);
+}
+
+static void corrupt_blocks_are_kept_until_each_has_a_source(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(2, 1000, 0);
+	const struct fake_kubo_seen *seen = fake_kubo_seen(r->fake, 0);
+	struct copy copy;
+
+	for (unsigned i = 0; i < 2; i++)
+		fake_kubo_damage(r->fake, 0, roles_text(r, i), FAKE_CORRUPT);
+	fake_kubo_damage(r->fake, 1, roles_text(r, 1), FAKE_CORRUPT);
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_S);
+	copy = roles_copy(r, 0, PEER);
+	assert_in_range(copy.attempts, COPY_FAILED_ATTEMPTS, COPY_FAILED_ATTEMPTS + 1);
+	assert_non_null(memmem(copy.error.ptr, copy.error.len, "--drop` on the node", 19));
+	roles_run(r, 10 * US_PER_H);
+	assert_int_equal(check_of(r, 0), CHECK_DAMAGED);
+	assert_in_range(seen->calls[KUBO_REPO_VERIFY], 2, 20);
+
+	fake_kubo_damage(r->fake, 1, roles_text(r, 1), FAKE_WHOLE);
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ .deep = true }));
+	roles_run(r, US_PER_MIN);
+	for (unsigned i = 0; i < 2; i++)
+		assert_true(fake_kubo_has(r->fake, 0, roles_text(r, i)));
+}
+
+static void a_node_that_does_not_answer_is_no_source(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 0);
+
+	fake_kubo_damage(r->fake, 0, roles_text(r, 0), FAKE_CORRUPT);
+	r->worker->nodes[1]->n_queries = CALLS_MAX;
+	assert_true(order(r, "ada", 0));
+	work(r, US_PER_MIN);
+	assert_false(fake_kubo_has(r->fake, 0, roles_text(r, 0)));
+	r->worker->nodes[1]->n_queries = 0;
+	roles_run(r, 5 * US_PER_MIN);
+	assert_int_equal(check_of(r, 0), CHECK_REPAIRED);
 }
 
 static void other_copies_that_lose_a_corrupt_block_are_found(void **state UNUSED)
@@ -212,6 +299,39 @@ static void a_pin_that_is_gone_with_its_blocks_is_lost_and_not_charged(void **st
 	assert_int_equal(usage.bytes, 0);
 }
 
+static void an_upload_is_read_once_and_an_adopted_pin_is_not(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(0, 0, 0);
+
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 0), KUBO_RECURSIVE, "pinfold/test");
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, "the user's");
+	fake_kubo_knobs(r->fake, 0)->export_us = 10 * US_PER_S;
+	for (unsigned i = 0; i < 2; i++)
+		roles_pin(r, "ada", i, NULL);
+	roles_run(r, US_PER_S);
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->rate, 0);
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(check_of(r, 0), CHECK_INTACT);
+	assert_int_equal(exports(r), 1);
+}
+
+static void a_fetch_that_stalls_has_its_source_read_again(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 0);
+
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_S);
+	fake_kubo_withdraw(r->fake, 0, roles_text(r, 0));
+	fake_kubo_damage(r->fake, 0, roles_text(r, 0), FAKE_MISSING);
+	fake_kubo_fetch(r->fake, 1, roles_text(r, 0), FAKE_KUBO_NEVER);
+	roles_wish(r, PEER + 1, PEER_ACTIVE);
+	roles_pin(r, "bob", 0,
+		  &(struct pin_ask){ .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 });
+	roles_run(r, 5 * US_PER_MIN);
+	assert_int_equal(check_of(r, 0), CHECK_DAMAGED);
+}
+
 static void an_owners_checks_do_not_delay_anothers(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(110, 600 * MIB, 0);
@@ -247,12 +367,19 @@ int main(void)
 		cmocka_unit_test(the_rate_holds_and_the_position_survives_a_restart),
 		cmocka_unit_test(a_scrub_yields_to_fetches),
 		cmocka_unit_test(a_timeout_is_no_damage),
+		cmocka_unit_test(a_copy_that_crashes_its_node_is_replaced_and_no_other),
+		cmocka_unit_test(an_outage_during_a_check_is_no_damage),
+		cmocka_unit_test(a_second_timeout_is_damage),
 		cmocka_unit_test(one_run_of_repo_verify_serves_all_corrupt_copies),
+		cmocka_unit_test(corrupt_blocks_are_kept_until_each_has_a_source),
+		cmocka_unit_test(a_node_that_does_not_answer_is_no_source),
 		cmocka_unit_test(other_copies_that_lose_a_corrupt_block_are_found),
 		cmocka_unit_test(damage_is_remembered_across_restarts_and_retries),
 		cmocka_unit_test(corrupt_blocks_that_stay_behind_do_not_count_as_a_new_copy),
 		cmocka_unit_test(a_deleted_block_has_all_copies_checked),
 		cmocka_unit_test(a_pin_that_is_gone_with_its_blocks_is_lost_and_not_charged),
+		cmocka_unit_test(an_upload_is_read_once_and_an_adopted_pin_is_not),
+		cmocka_unit_test(a_fetch_that_stalls_has_its_source_read_again),
 		cmocka_unit_test(an_owners_checks_do_not_delay_anothers),
 		cmocka_unit_test(a_clock_that_was_a_year_ahead_does_not_stop_the_rounds),
 	};
