@@ -47,8 +47,7 @@ static bool counts(const struct sim *sim, const struct wish *w, unsigned zone, u
 	return w->direct || !pin || pin->type == KUBO_RECURSIVE;
 }
 
-/* No worker can know of a pin that was lost after the confirming pin/ls. */
-static bool lost_after_confirmation(const struct sim *sim, int c, unsigned node)
+bool sim_lost_after_confirmation(const struct sim *sim, unsigned c, unsigned node)
 {
 	int64_t probed_at = sim->probed_before_loss[c][node];
 
@@ -68,7 +67,8 @@ static void removal_for(struct sim *sim, unsigned node, int c, const struct wish
 		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
 		const bool guarded = w->direct && fake_kubo_guard(sim->kubos, n, sim->texts[c]);
 
-		have += n != node && (pin || guarded || lost_after_confirmation(sim, c, n)) &&
+		have += n != node &&
+			(pin || guarded || sim_lost_after_confirmation(sim, (unsigned)c, n)) &&
 			counts(sim, w, zone, n, pin);
 	}
 	if (have < need)
@@ -76,6 +76,7 @@ static void removal_for(struct sim *sim, unsigned node, int c, const struct wish
 			     "node %u: cid %d is unpinned while %d copies are promised by request "
 			     "%u and %d are elsewhere",
 			     node, c, need, (unsigned)(w - sim->wishes), have);
+	sim_check_whole(sim, node, (unsigned)c);
 }
 
 /* Two workers of one node (one is replaced by another) may remove at the same moment, and Kubo

@@ -111,6 +111,8 @@ MUTATIONS = {
                   "if (wanted) {", "if (!node) {"),
     "confirm": ("R11: a stored `pinned` counts without confirmation", "src/role/coordinator/cluster.c",
                 "if (is_confirmed(check, c))", "if (is_confirmed(check, c) || c->desired)"),
+    "read": ("R11: a copy becomes the only one without being read", "src/role/worker/confirm.c",
+             ".check = n == 1 ? CONFIRM_WHOLE : CONFIRM_PIN,", ".check = CONFIRM_PIN,"),
     "adopted": ("a pin that a user made himself is taken for ours", "src/role/worker/carry.c",
                 "if (there && !owned) {",
                 "if (there && !owned && t->step == TASK_WAITING) {"),

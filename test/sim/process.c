@@ -194,6 +194,13 @@ static void join_cluster(struct process *p)
 	add_role(p, "members", run_members);
 }
 
+static int64_t scrub_period(const struct sim_shape *shape)
+{
+	if (shape->unnoticed)
+		return 3 * SIM_SWEEP_US;
+	return shape->rots || shape->restores ? SIM_SWEEP_US : 0;
+}
+
 static struct worker_policy worker_policy(const struct sim *sim)
 {
 	return (struct worker_policy){
@@ -208,7 +215,7 @@ static struct worker_policy worker_policy(const struct sim *sim)
 		.heartbeat_timeout_us = 5 * US_PER_S,
 		.report_us = 5 * US_PER_S,
 		.compare_us = SIM_SWEEP_US,
-		.scrub_us = sim->shape.rots || sim->shape.restores ? SIM_SWEEP_US : 0,
+		.scrub_us = scrub_period(&sim->shape),
 		.scrub_rate = 1 << 20,
 		.journal_max = 4, /* small, so that sync in parts is tried */
 		.take_adopted = sim->shape.take_adopted,

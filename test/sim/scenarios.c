@@ -532,6 +532,33 @@ static void all_damaged(struct role_fiber *rf)
 	end(&s);
 }
 
+/* Nobody scrubs, so only the read before the removal can find the damage. */
+static void unnoticed_rot(struct role_fiber *rf)
+{
+	struct story s = begin(rf);
+	struct wish *one;
+
+	everybody(&s);
+	one = ask(&s, 1, CLEAN, 1, 0);
+	for (unsigned round = 0; round < 2; round++) {
+		struct wish *two = ask(&s, 0, CLEAN, 2, 0);
+		unsigned whole, damaged;
+
+		expect_status(&s, two, STATUS_PINNED, 10 * US_PER_MIN);
+		pass(&s, 70 * US_PER_MIN); /* earlier reads no longer count */
+		whole = round ? first_holder(&s, CLEAN) : last_holder(&s, CLEAN);
+		damaged = round ? last_holder(&s, CLEAN) : first_holder(&s, CLEAN);
+		sim_withdraw(s.sim, CLEAN);
+		fake_kubo_damage(s.sim->kubos, damaged, s.sim->texts[CLEAN], FAKE_MISSING);
+		give_up(&s, two);
+		pass(&s, 20 * US_PER_MIN);
+		expect(&s, holds(&s, whole, CLEAN), "the whole copy stays");
+		expect_status(&s, one, STATUS_PINNED, 0);
+		provide_again(&s, CLEAN);
+	}
+	end(&s);
+}
+
 /* Each holder in turn is damaged, and the other copy must not be the one that goes. */
 static void damaged_witness(struct role_fiber *rf)
 {
@@ -725,6 +752,7 @@ const struct sim_scenario sim_scenarios[] = {
 	  "a whole copy never goes for a damaged one",
 	  { .rots = true },
 	  damaged_witness },
+	{ "unnoticed-rot", "a copy is read before it becomes the only one", { 0 }, unnoticed_rot },
 	{ "old-kubo",
 	  "a corrupt copy that cannot be repaired is replaced",
 	  { .rots = true },

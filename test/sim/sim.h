@@ -11,8 +11,8 @@
  * and started again; Kubos restart, hang, fill up, lose pins and whole repositories; peers
  * are drained, paused and resumed; content appears that nobody had.
  *
- * In half of the worlds copies rot, and the providers of one CID leave.  In a quarter one node dies for
- * good.
+ * In half of the worlds copies rot, and the providers of one CID leave.  In half of those no scrub finds
+ * the damage while users act.  In a quarter one node dies for good.
  *
  * In half of the worlds the cores divide the shards by leases.  A core may stall until its lease
  * expires and still work on its old shards, which then have two owners.  Workers' calls get lost.
@@ -147,10 +147,11 @@ struct sim_shape {   /* what kind of world it is */
 	bool guarded; /* against many unpins that no end of a request explains */
 	bool sharded; /* the cores hold leases and divide the shards; otherwise each has all */
 	bool restores;
-	bool unmarked; /* the restore is a rollback that nobody announces */
-	bool rots;     /* and workers scrub */
-	bool dies;     /* one node, for good */
-	bool combined; /* half of the users call the cores, which then plan from memory */
+	bool unmarked;  /* the restore is a rollback that nobody announces */
+	bool rots;      /* and workers scrub */
+	bool unnoticed; /* but not before the faults have stopped */
+	bool dies;      /* one node, for good */
+	bool combined;  /* half of the users call the cores, which then plan from memory */
 };
 
 enum restore_phase { BEFORE_BACKUP, BACKED_UP, STOPPING, RESTORED, RELEASED };
@@ -225,6 +226,7 @@ struct sim {
 	int64_t probed_at[SIM_CIDS][SIM_NODES]; /* mono; the last look before a removal */
 	/* mono; the last pin/ls before the world took the pin away; 0: it never did */
 	int64_t probed_before_loss[SIM_CIDS][SIM_NODES];
+	int64_t read_whole_at[SIM_CIDS][SIM_NODES]; /* mono; 0: never */
 	char violation[400];  /* the first promise that was broken; empty = none */
 	uint64_t steps, hash; /* of the schedule, to compare runs */
 };
@@ -291,6 +293,12 @@ void sim_removal(struct sim *sim, unsigned node, const char *cid);
 /* The node silently loses its pin of CID `c`. */
 void sim_lose_pin(struct sim *sim, unsigned node, unsigned c);
 void sim_probe(struct sim *sim, unsigned node, const char *cid);
+/* No worker can know of a pin that was lost after the confirming pin/ls. */
+bool sim_lost_after_confirmation(const struct sim *sim, unsigned c, unsigned node);
+/* The node begins an export of `target`, which is a CID or its root block. */
+void sim_read(struct sim *sim, unsigned node, const char *target);
+/* The node is about to unpin the wanted CID `c`. */
+void sim_check_whole(struct sim *sim, unsigned node, unsigned c);
 
 /* Runs one seed from beginning to end; false if a promise was broken (then
  * sim->violation says which).  With a scenario nothing happens by chance but the schedule. */

@@ -42,6 +42,8 @@ static bool sim_start(struct kubo *kubo, const struct kubo_op *op, uint64_t id, 
 		return err_set(err, ERR_CANCELED, "killed");
 	if (op->kind == KUBO_PIN_LS)
 		sim_probe(sim, k->world_node[op->node], op->cid);
+	if (op->kind == KUBO_DAG_EXPORT)
+		sim_read(sim, k->world_node[op->node], op->cid);
 	if (op->kind == KUBO_PIN_RM)
 		sim_removal(sim, k->world_node[op->node], op->cid);
 	return k->fake->ops->start(k->fake, op, id, err); /* under the same id */
