@@ -190,18 +190,19 @@ class Pasting(restore_test.WithWorkers):
             "sudo systemctl stop pinfold": self.p.stop,
             "sudo systemctl start pinfold": self.p.start,
             "docker compose stop pinfold": self.p.stop,
-            "docker compose start pinfold": self.p.start,
+            "docker compose up -d --wait pinfold": self.p.start,
         }
 
     def replacements(self):
         return {
             "sudo ": "",
             "docker compose exec -T pinfold ": "",
-            "docker compose run --rm --entrypoint mv pinfold": "mv",
+            "docker compose exec pinfold ": "",
             "docker compose run --rm -T pinfold": "pinfold",
             "/var/lib/pinfold": self.p.dir,
             "~/.pinfold": self.p.dir,
-            "~/pinfold-backup": self.home / "pinfold-backup",
+            "~/pinfold-backups": self.home / "pinfold-backups",
+            "pinfold resume": "pinfold resume --yes",
             "/var/backups/pinfold": self.home / "backups",
             "/etc/pinfold/config.json": self.home / "config.json",
         }
@@ -222,6 +223,7 @@ class Pasting(restore_test.WithWorkers):
             check=False,
         )
         self.assertEqual(done.returncode, 0, line + done.stdout + done.stderr)
+        return done.stdout
 
     def more_env(self):
         return {}
@@ -238,10 +240,9 @@ class Pasting(restore_test.WithWorkers):
         self.paste(back_up)
         new = self.pin("new")
         restore()
-        until(lambda: held_cids(self.p) == new, "the newer copy is listed")
-        self.paste(*self.blocks("After a restore"))
-        until(lambda: not self.p.ask("GET", "/v1/status").json["waiting"], "nothing waits any more")
-        until(lambda: [pin["status"] for pin in ask(self.p, "pin", "ls", owner="restored")] == ["pinned"], "adopted")
+        self.assertEqual(self.p.ask("GET", "/v1/status").json["waiting"], [])
+        until(lambda: restore_test.found(self.p) == dict.fromkeys(new, "pinned"), "the newer content is kept")
+        self.assertEqual([pin["cid"] for pin in ask(self.p, "pin", "ls", owner="admin")], list(old))
         self.assertEqual(set(kubo.pins()), old | new)
 
 
@@ -249,6 +250,7 @@ class Manual(Pasting):
     def follow(self, heading):
         self.start()
         back_up, restore = self.blocks(heading)
+        self.assertLessEqual(len(restore.splitlines()), 4)
         self.lose_and_recover(back_up, lambda: self.paste(restore))
 
     def test_with_the_package(self):
@@ -256,18 +258,46 @@ class Manual(Pasting):
 
     def test_with_the_tarball_after_the_store_is_lost(self):
         self.start()
-        back_up, restore = self.blocks("With the tarball or from source")
+        back_up, restore, resume = self.blocks("With the tarball or from source")
 
         def lose_and_restore():
             self.p.stop()
             shutil.rmtree(self.p.dir / "store")
             self.paste(restore)
             self.p.start()
+            self.paste(resume)
 
         self.lose_and_recover(back_up, lose_and_restore)
 
     def test_in_a_container(self):
         self.follow("In a container")
+
+    def test_sorting_out_the_newer_content_and_resuming_billing(self):
+        self.start()
+        self.p.cli("price", "set", "basic", "--currency", "USD", "--rate", "1")
+        kubo = self.node("a")
+        restore_test.back_up(self.p)
+        new = self.pin("new")
+        restore_test.restore(self.p)
+        self.p.start()
+        until(lambda: held_cids(self.p) == new, "the newer copy is listed")
+        self.paste("".join(self.blocks("After a restore")))
+        until(lambda: not self.p.ask("GET", "/v1/status").json["waiting"], "nothing waits any more")
+        until(lambda: [pin["status"] for pin in ask(self.p, "pin", "ls", owner="restored")] == ["pinned"], "adopted")
+        self.assertEqual(set(kubo.pins()), new)
+
+    def test_the_drill_leaves_the_real_store_and_nodes_alone(self):
+        self.start()
+        kubo = self.node("a")
+        pins = self.pin("a", "b")
+        restore_test.back_up(self.p)
+        pins |= self.pin("newer")
+        real = {"PINFOLD_ROCKSDB_PATH": str(self.p.dir / "store"), "PINFOLD_SERVER": self.p.url}
+        self.more_env = lambda: {"BACKUP": str(self.home / "backup"), "TMPDIR": str(self.home), **real}
+        (drill,) = self.blocks("A restore drill")
+        self.assertEqual(self.shell(drill).splitlines()[-1], "2")
+        self.assertNotIn("restored", self.p.ask("GET", "/v1/status").json)
+        self.assertEqual((set(kubo.pins()), list(self.home.glob("tmp.*"))), (pins, []))
 
 
 class ManualOnCassandra(Pasting):
@@ -299,6 +329,7 @@ class ManualOnCassandra(Pasting):
             self.p.stop()
             self.paste(replace_files + mark)
             self.p.start()
+            self.p.cli("resume", "--yes")
 
         self.lose_and_recover(
             back_up, restore, {"store": {"kind": "scylla", "scylla": {"hosts": self.cassandra.hosts}}}
