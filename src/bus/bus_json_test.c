@@ -67,11 +67,11 @@ static void the_check_of_a_query_is_optional(void **state UNUSED)
 	struct cid cid;
 
 	assert_true(cid_parse(SLICE_LIT(CID), &cid, NULL, &err));
-	for (uint8_t check = CONFIRM_PIN; check <= CONFIRM_DOUBT; check++) {
+	for (unsigned check = CONFIRM_PIN; check <= CONFIRM_DOUBT; check++) {
 		const struct bus_msg sent = { .topic = BUS_PIN_CONFIRM,
 					      .cid = cid_slice(&cid),
 					      .peer_no = 1,
-					      .confirm = { .sender = 2, .check = check } };
+					      .confirm = { .sender = 2, .check = (uint8_t)check } };
 		CLEANUP(buf_free) struct buf json = { 0 };
 		struct bus_msg got;
 
