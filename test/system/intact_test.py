@@ -183,12 +183,18 @@ class Pebble(OnKubo):
         pin = self.pin(root, replicas=2)
         p.cli("peer", "resume", spare.id)
         node.kill()
+        # A compaction would read the table too, and keep Kubo from starting at all.
+        node.ipfs("config", "--json", "Datastore.Spec.l0StopWritesThreshold", "2000")
+        node.ipfs("config", "--json", "Datastore.Spec.l0CompactionThreshold", "1000")
         node.ipfs("repo", "stat")  # opening the repository turns its log into a table
         mark = data[1 << 20 :][:32]
         [table] = (t for t in pathlib.Path(node.tool.dir, "node1").rglob("*.sst") if mark in t.read_bytes())
         table.write_bytes(table.read_bytes().replace(mark, bytes(32)))
         node.boot()
-        until(lambda: p.ask("POST", f"/v1/pins/{pin}/verify").json["checks"][0]["started"], "the check is ordered")
+        until(
+            lambda: all(check["started"] for check in p.ask("POST", f"/v1/pins/{pin}/verify").json["checks"]),
+            "both checks are ordered",
+        )
 
         def replaced():
             with contextlib.suppress(AssertionError):  # as a service manager would
