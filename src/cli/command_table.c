@@ -26,8 +26,9 @@
 #define PIN_TTL     { "ttl", "DURATION", "Time to live, such as 12h or 30d." }
 #define PIN_EXPIRES { "expires", "TIME", "Expiry time, such as 2027-01-31T12:00:00Z, or never." }
 #define PIN_GATEWAY { "gateway", "on|off", "Whether the gateway may serve the pin. Default: on." }
-#define PIN_SINCE \
-	{ "since", "TIME|DURATION", "Only pins that ended since this time or within this duration, such as 2h." }
+#define PIN_SINCE                   \
+	{ "since", "TIME|DURATION", \
+	  "Only pins that ended since this time or within this duration, such as 2h." }
 /* Options of pin ls and pin rm. */
 #define PIN_FILTERS                                                                                \
 	{ "cid", "CID", "Only pins of this CID; may be repeated." },                               \

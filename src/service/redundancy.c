@@ -65,7 +65,7 @@ struct dependent dependent_of(const struct request *r, const struct cid_view *vi
 	d.is_last = has_own && !has_other;
 	if (request_is_entry(r)) {
 		d.why = has_own && d.pinned == 0 ? DEPENDS_WAITING : DEPENDS_NOT;
-	} else if (d.pinned == 1 && unchecked) { /* it would be the only copy, so it must be read (R11) */
+	} else if (d.pinned == 1 && unchecked) { /* an only copy must be read (R11) */
 		d.failing = unchecked;
 		d.why = DEPENDS_FAILING;
 	} else if (d.pinned >= least &&

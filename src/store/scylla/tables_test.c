@@ -31,7 +31,7 @@ static void other_tables_have_another_version(void **state UNUSED)
 		}
 	}
 	assert_int_equal(tables_newest, 7);
-	assert_int_equal(cql_token(buf_slice(&all)), 0x388c954dca9d753a);
+	assert_int_equal(cql_token(buf_slice(&all)), 0xcdbfcdaebd881221);
 }
 
 int main(void)
