@@ -64,9 +64,10 @@ struct bus_msg {
 	/* ASSIGN: the desired half and what the worker needs of the observed one;
 	 * STATUS: the observed half, gen being the one it answers. */
 	struct copy copy;
-	struct slice owner;         /* ASSIGN: whose share of the fetches it uses */
-	struct slice_list origins;  /* ASSIGN */
-	int64_t asked_at;           /* ASSIGN: when the newest request for it was made; us */
+	struct slice owner;        /* ASSIGN: whose share of the fetches it uses */
+	struct slice_list origins; /* ASSIGN */
+	int64_t asked_at;          /* ASSIGN: when the newest request for it was made; us */
+	bool read_first; /* ASSIGN: a new pin is reported only after its blocks were read */
 	struct bus_confirm confirm; /* CONFIRM */
 	struct slice sender_id;     /* STATUS, CONFIRM between processes: a peer id, or empty */
 	struct slice trace;         /* a W3C traceparent, only between processes; may be empty */

@@ -115,6 +115,7 @@ void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 							    : "&progress=true&recursive=false");
 		if (op->name && *op->name)
 			add_arg(url, "&name=", op->name);
+		buf_add_str(url, op->local_only ? "&offline=true" : "");
 		return;
 	case KUBO_PIN_RM:
 		add_arg(url, "pin/rm?arg=", op->cid);

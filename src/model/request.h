@@ -67,6 +67,10 @@ struct fact {
 	struct slice reason;     /* for people */
 };
 
+/* The `reason` of a creation whose copies are read whole before they count as pinned: a replacement, which
+ * releases older content, or a restore, which reuses blocks that no scrub has covered. */
+#define CREATE_READ_FIRST "read first"
+
 enum request_life {
 	REQUEST_ABSENT, /* no creation row (yet): does not exist */
 	REQUEST_LIVE,

@@ -161,6 +161,10 @@ static void run_pin_add(struct call *call, int64_t now_us)
 		finish_add(call, now_us);
 		return;
 	}
+	if (call->op.local_only && !node->knobs.hang) {
+		answer(call, KUBO_NOT_LOCAL, 500, "block was not found locally (offline)", now_us);
+		return;
+	}
 	if (!has_room(call)) {
 		answer(call, KUBO_DISK_FULL, 500, "no space left on device", now_us);
 		return;

@@ -244,6 +244,10 @@ static void pin_add(struct fake_rpc *rpc, struct fake_answer *answer, struct buf
 		answer_failure(out, json);
 		return;
 	}
+	if (!pin && query_is(answer->target, "offline", "true")) {
+		answer_failure(out, "pin: block was not found locally (offline)");
+		return;
+	}
 	query(answer->target, "name", name, sizeof(name));
 	if (rpc->fault != FAULT_LOSE || !answer->held)
 		put_pin(rpc, answer->cid, name, recursive);

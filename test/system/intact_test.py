@@ -4,14 +4,16 @@ usage: intact_test.py Collection|Removals|RemoteRemovals|OldWorker|Repairs|Remot
 """
 
 import contextlib
+import json
 import os
 import pathlib
 import subprocess
 
 import servers
 from distributed import Worker
+from lost_found_test import entries, plant
 from scrub_test import OnKubo, add, block_file, corrupt
-from servers import until
+from servers import stays, until
 
 
 def drop_by_hand(p, node):
@@ -32,11 +34,16 @@ class Collection(OnKubo):
         for n in range(400):
             (files / str(n)).write_bytes(os.urandom(1000))
         cids = node.ipfs("add", "-rq", "--cid-version=1", "--pin=false", str(files)).split()[:-1]
+        found = node.put_block(os.urandom(1000))
         worker = {"worker_max_fetches": "1", "worker_stall_timeout": "2s", "worker_gc_percent": "90"}
         p = self.serve(worker=worker, peer_suspect_after="3s", peer_down_after="4s", peer_grace="1s")
         for cid in cids:
             p.pin(cid)
         until(lambda: p.ask("GET", "/v1/usage").json["bytes"] == 1000 * len(cids), "all are pinned")
+        plant(p, node, found)
+        p.cli("peer", "verify", node.id, "--wait")
+        until(lambda: entries(p).get(found, {}).get("size"), "a pin without a record has become an entry")
+        cids.append(found)
         node.kill()
         until(lambda: p.ask("GET", "/v1/usage").json["bytes"] == 0, "the node is past its grace")
         node.ipfs("pin", "rm", *cids)
@@ -237,6 +244,30 @@ class Checks(OnKubo):
         drop_by_hand(p, node)
         self.assert_whole(node, add(p, data, *flags)["cid"], data)
         self.assertEqual(self.results(add(p, os.urandom(1000), *flags)["id"]), ["intact"])
+
+    def test_a_replacement_that_is_rotten_from_the_start_releases_nothing(self):
+        node = self.nodes[0]
+        p, data = self.serve([node]), os.urandom(40 << 20)
+        old = add(p, os.urandom(1000), "--wait")
+        (self.dir / "big").write_bytes(data)
+        root = node.ipfs("add", "-Q", "--cid-version=1", "--pin=false", str(self.dir / "big")).strip()
+        corrupt(node, node.ipfs("refs", "-r", root).split()[-1])
+        self.assertIn("damaged", add(p, data, "--cid-version", "1", "--replace", old["id"], "--wait", code=1))
+        stays(lambda: node.pinned(old["cid"]), "the old content stays", 3)
+        (new,) = p.ask("GET", "/v1/pins").json["pins"]
+        self.assertEqual(self.get(new["id"])["kept"]["cid"], old["cid"])
+        node.ipfs("repo", "verify", "--drop")
+
+    def test_a_restore_of_a_rotten_leftover_fails(self):
+        node = self.nodes[0]
+        p = self.serve([node])
+        pin = add(p, os.urandom(1000), "--cid-version", "1", "--wait")
+        p.unpin(pin["id"])
+        until(lambda: not node.pinned(pin["cid"]), "it is unpinned")
+        corrupt(node, pin["cid"])
+        back = json.loads(p.cli("pin", "restore", pin["id"], "--json", "--timeout", "5s", code=1).stdout)
+        until(lambda: self.results(back["id"]) == ["damaged"], "the damage is found", patience=30)
+        node.ipfs("repo", "verify", "--drop")
 
     def test_a_repair_that_stalls_has_its_source_checked(self):
         p = self.serve()

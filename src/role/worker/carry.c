@@ -43,6 +43,13 @@ bool node_report(struct node *node, struct task *t, enum copy_state state, struc
 
 /* ---- calls ---------------------------------------------------------------------------- */
 
+static bool takes_slot(const struct task *t)
+{
+	if (t->step == TASK_REPAIRING)
+		return repair_reads_first(t);
+	return t->step == TASK_PROBING || t->step == TASK_FETCHING;
+}
+
 bool node_start(struct node *node, struct task *t, enum task_step step, struct kubo_op op,
 		struct err *err)
 {
@@ -55,8 +62,7 @@ bool node_start(struct node *node, struct task *t, enum task_step step, struct k
 	t->step = step;
 	LIST_INSERT_HEAD(&node->running, t, running);
 	node->n_calls++;
-	t->holds_slot =
-		t->copy.desired && !t->to_judge && (step == TASK_PROBING || step == TASK_FETCHING);
+	t->holds_slot = t->copy.desired && !t->to_judge && takes_slot(t);
 	node->n_fetching += t->holds_slot;
 	return true;
 }
@@ -94,9 +100,6 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 	const char *own = node->worker->pin_name;
 	char over[KUBO_NAME_MAX + 1];
 
-	if (owner_is_lost_found(t->owner))
-		return node_fail(node, t, FAILURE_INVALID,
-				 "an entry of " LOST_FOUND " is never fetched", err);
 	if (node_gc_holds(node)) { /* a collection waits for all fetches to end */
 		node_queue(node, t);
 		return true;
@@ -117,6 +120,7 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 					    .type = t->copy.mode == PIN_DIRECT ? KUBO_DIRECT
 									       : KUBO_RECURSIVE,
 					    .name = t->hidden ? over : own,
+					    .local_only = owner_is_lost_found(t->owner),
 					    .stall_us = node->worker->policy.stall_us },
 			  err);
 }
@@ -453,6 +457,11 @@ static bool after_fetch(struct node *node, struct task *t, const struct kubo_don
 		return size(node, t, err);
 	if (done->outcome == KUBO_CANCELED)
 		return after_cancel(node, t, done, err);
+	if (done->outcome == KUBO_NOT_LOCAL && owner_is_lost_found(t->owner))
+		return node_fail(node, t, FAILURE_INVALID,
+				 "its blocks are gone, and an entry of " LOST_FOUND
+				 " is never fetched",
+				 err);
 	return node_fail_call(node, t, done, err);
 }
 

@@ -335,6 +335,10 @@ bool confirm_probed(struct node *node, const struct confirm_query *query,
 	bool missing = done->outcome == KUBO_NOT_PINNED;
 
 	node->n_queries--;
+	if (done->outcome == KUBO_CORRUPT) { /* some copy of this node may hold the block (R18) */
+		scrub_note_corrupt(node, true);
+		scrub_soon(node);
+	}
 	if (query->request.check == CONFIRM_BLOCK)
 		return reply(node, query, done->outcome == KUBO_OK, err);
 	if (!missing && done->outcome != KUBO_OK)

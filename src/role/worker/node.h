@@ -368,6 +368,8 @@ void repair_count(struct node *node, struct task *task);
 void repair_mark(struct node *node, struct task *task, const char *damage);
 /* Whether a copy that Kubo has pinned must be read before it counts. */
 bool repair_is_due(const struct node *node, const struct task *task);
+/* True if only its assignment asks for that read, which then takes the slot of a fetch. */
+bool repair_reads_first(const struct task *task);
 /* For a task whose pin is there. */
 bool repair_begin(struct node *node, struct task *task, struct err *err) MUST_CHECK;
 bool repair_done(struct node *node, struct task *task, const struct kubo_done *done,

@@ -91,7 +91,15 @@ bool repair_add(struct node *node, const struct bus_msg *assignment, const char 
 
 bool repair_is_due(const struct node *node, const struct task *t)
 {
-	return t->damaged || (node->scrub.state.has_corrupt && !t->checked);
+	return t->damaged || (node->scrub.state.has_corrupt && !t->checked) ||
+	       repair_reads_first(t);
+}
+
+bool repair_reads_first(const struct task *t)
+{
+	if (t->damaged || t->checked)
+		return false;
+	return t->read_first && t->copy.state != COPY_PINNED;
 }
 
 bool repair_begin(struct node *node, struct task *t, struct err *err)
@@ -99,6 +107,7 @@ bool repair_begin(struct node *node, struct task *t, struct err *err)
 	const struct worker_policy *policy = &node->worker->policy;
 	char text[CID_TEXT_MAX];
 	const char *denied = NULL;
+	const bool lacks_slot = node->n_repairing >= REPAIR_CALLS && !repair_reads_first(t);
 
 	if (t->damaged && !node_is_denied(node, t, &denied, err))
 		return false;
@@ -107,7 +116,7 @@ bool repair_begin(struct node *node, struct task *t, struct err *err)
 	if (t->damaged && node->disk_full)
 		return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
 	t->to_judge = false;
-	if (node->n_repairing >= REPAIR_CALLS || node_gc_holds(node)) {
+	if (lacks_slot || node_gc_holds(node)) {
 		node_retry_at(node, t, node_mono_us(node) + policy->retry.min_us);
 		return true;
 	}

@@ -70,6 +70,7 @@ struct task {
 	bool damaged;                  /* it is among the node's n_damaged */
 	bool repaired;                 /* its damage is gone */
 	bool checked;                  /* its blocks were read after the fetch */
+	bool read_first;               /* as in its assignment */
 	bool fetched;                  /* its own pin/add has made the pin */
 	bool uploaded;                 /* its pin is new, and was made by an upload */
 	uint64_t guard_nonce;

@@ -83,10 +83,30 @@ static bool ask_for(const struct restoring *s, const struct removal *r, struct p
 				 .cid_base = (char)r->pin.cid_base,
 				 .direct = r->pin.mode == PIN_DIRECT,
 				 .allocations = holders_of(s, r),
+				 .read_first = true,
 				 .given = s->expiry.given ? SETTING_EXPIRY : 0,
 				 .ttl_us = s->expiry.ttl_us };
 	out->expires_at = s->expiry.expires_at;
 	return pin_ask_inherit(out, &r->pin.settings, SETTINGS_ALL, s->mem, &inherited, err);
+}
+
+static bool settle_as_restored(const struct restoring *s, struct ulid id,
+			       struct restore_result *out, struct err *err)
+{
+	const struct owner_pin *row;
+	char text[ULID_TEXT_MAX];
+
+	if (!store_find(s->store, s->owner, id, s->mem, &row, err))
+		return false;
+	ulid_text(&id, text);
+	if (row)
+		settle_as_there(out, id);
+	else
+		settle(out, PINS_INVALID,
+		       arena_printf(s->mem,
+				    "it was restored as %s, which has ended too; restore that pin",
+				    text));
+	return true;
 }
 
 /* *go: `ask` is to be created.  Otherwise `out` has the result. */
@@ -96,10 +116,8 @@ static bool prepare(const struct restoring *s, const struct removal *r, struct p
 	struct err why;
 
 	*go = false;
-	if (!ulid_is_zero(&r->restored_as)) {
-		settle_as_there(out, r->restored_as);
-		return true;
-	}
+	if (!ulid_is_zero(&r->restored_as))
+		return settle_as_restored(s, r->restored_as, out, err);
 	if (!ask_for(s, r, ask, &why)) {
 		settle(out, PINS_INVALID, arena_printf(s->mem, "%s", why.text));
 		return true;

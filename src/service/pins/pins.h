@@ -99,6 +99,7 @@ struct pin_ask {
 	bool direct;                   /* the block alone, not what it links to */
 	struct slice_list allocations; /* peer ids to prefer */
 	struct slice pin_proto;        /* kept as it is */
+	bool read_first;               /* see CREATE_READ_FIRST */
 
 	/* A setting counts if its bit is in `given`; a new request gets the owner's defaults for
 	 * the others, an old one keeps what it has.  The `origins` of a new request need no bit.
