@@ -159,6 +159,8 @@ static const struct {
 	{ "config doc", "pinfold config doc > options.md" },
 	{ "status", "pinfold status --json" },
 	{ "slo", "pinfold slo --json" },
+	{ "resume", "pinfold resume" },
+	{ "resume", "pinfold resume --last-serial 1042 --yes" },
 	{ "drift", "pinfold drift --held-back" },
 	{ "drift", "pinfold drift --held-back --adopt --owner rescue" },
 	{ "drift", "pinfold drift --foreign --peer node-a" },

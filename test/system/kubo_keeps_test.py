@@ -115,7 +115,7 @@ class KuboKeeps(servers.Story):
         p.unpin(pins[MANY])
         until(lambda: copies(cids[MANY:]) == [0], "what a user wants to be gone is gone")
         self.assertGreaterEqual(sum(copies(cids[:MANY])), 2 * MANY - THREADS)
-        self.assertIn("pinfold drift --release", p.cli("drift").stdout)
+        self.assertIn("pinfold resume", p.cli("drift").stdout)
         p.cli("rebalance", "--force")
         until(lambda: copies(cids[:MANY]) == [1] * MANY, "one node holds each")
         stays(lambda: copies(cids[:MANY]) == [1] * MANY, "one node holds each", 3)

@@ -46,6 +46,8 @@ class Removals(WithNodes):
         self.assertEqual(restore(p, pin) + restore(p, "--since", "1h"), [])
         self.assertEqual([r["restored_as"] for r in removed(p)], [back["id"]])
         self.assertEqual(len(ask(p, "pin", "ls", owner="admin")), 1)
+        p.unpin(back["id"])
+        self.assertIn(f"restored as {back['id']}, which has ended", p.cli("pin", "restore", pin, code=1).stderr)
 
     def test_a_filter_skips_replaced_pins_and_an_expired_pin_needs_an_expiry(self):
         p = self.start()
@@ -141,6 +143,7 @@ class Replacements(WithNodes):
         self.assertEqual(p.ask("POST", "/v1/store/check", {}).json["wrong"], 0)
         p.cli("owner", "set", "admin", "--max-bytes", str(self.size))
         self.assertIn("quota", p.cli("pin", "add", cid_of("more"), code=1).stderr)
+        self.assertIn("Skipped 1", p.cli("pin", "rm", "--status", "queued,pinning,failed", "--yes").stderr)
         p.unpin(new)
         until(lambda: not self.nodes[0].pins() and self.usage() == (0, 0), "the old content goes with the pin")
         self.assertEqual([r["id"] for r in removed(p)], [old, new])
@@ -154,6 +157,12 @@ class Replacements(WithNodes):
 
     def test_restore_goes_back_by_the_old_id(self):
         self.go_back(self.stuck()[1])
+
+    def test_restore_goes_back_once_although_the_quota_is_used_up(self):
+        p, _, _ = self.stuck()
+        p.cli("owner", "set", "admin", "--max-bytes", str(self.size))
+        self.go_back("site")
+        self.assertEqual(restore(p, "site"), [])
 
     def test_restore_goes_back_by_the_name_across_a_further_replacement(self):
         p, old, new = self.stuck()

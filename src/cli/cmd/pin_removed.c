@@ -210,13 +210,19 @@ static json_t *waiting_pin(struct client *client, const char *id)
 	return NULL;
 }
 
+/* A replacement whose content never arrived does not hide the pin that it has replaced. */
 static enum exit_code keep_last(void *last, json_t *pins)
 {
 	json_t **kept = last;
 
-	if (json_array_size(pins) > 0) {
+	for (size_t i = 0; i < json_array_size(pins); i++) {
+		json_t *pin = json_array_get(pins, i);
+
+		if (json_equal(json_object_get(*kept, "replaced_by"), json_object_get(pin, "id")) &&
+		    !json_object_get(pin, "size"))
+			continue;
 		json_decref(*kept);
-		*kept = json_incref(json_array_get(pins, json_array_size(pins) - 1));
+		*kept = json_incref(pin);
 	}
 	return EXIT_DONE;
 }

@@ -526,7 +526,7 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 	json_key_u64_text(w, "revision", row->rev);
 	if (is_lost(row, extra->view))
 		json_key_bool(w, "lost", true);
-	if (had_content(row, extra->view))
+	if (extra->kept || had_content(row, extra->view))
 		json_key_bool(w, "had_content", true);
 	if (extra->kept) {
 		json_key(w, "kept");

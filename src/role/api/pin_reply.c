@@ -132,9 +132,10 @@ static bool look_wishes(struct call *c, const struct owner_pin *row, struct pin_
 	return true;
 }
 
-static bool look_kept(struct call *c, const struct owner_pin *row, struct pin_extra *extra,
-		      struct err *err)
+bool pin_reply_kept(struct call *c, const struct owner_pin *row, struct pin_extra *extra,
+		    struct err *err)
 {
+	extra->kept = NULL;
 	if (c->psa || row->status == STATUS_PINNED || row->status == STATUS_EXPIRING)
 		return true;
 	return store_find_kept(c->api->options.store, row->owner, row->request_id, c->mem,
@@ -148,7 +149,8 @@ bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extr
 	struct peer_row *peers = NULL;
 	struct cid_view all;
 
-	if (!store_copies(store, row->cid, c->mem, &all, err) || !look_kept(c, row, extra, err))
+	if (!store_copies(store, row->cid, c->mem, &all, err) ||
+	    !pin_reply_kept(c, row, extra, err))
 		return false;
 	if (!c->psa && (!store_peers_of(store, &all, c->mem, &peers, &extra->n_peers, err) ||
 			!look_wishes(c, row, extra, err)))

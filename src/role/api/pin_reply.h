@@ -24,6 +24,9 @@ struct pin_reply {
  * pin_reply.extra. */
 bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extra *extra,
 		    struct err *err) MUST_CHECK;
+/* Of that, only the replaced content that the pin still keeps. */
+bool pin_reply_kept(struct call *c, const struct owner_pin *row, struct pin_extra *extra,
+		    struct err *err) MUST_CHECK;
 
 /* The peers that clients may connect to, for pin_reply.extra; /pins alone shows them. */
 bool pin_reply_delegates(struct call *c, struct pin_extra *extra, struct err *err) MUST_CHECK;

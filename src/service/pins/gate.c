@@ -173,6 +173,21 @@ static bool check_may_write(struct gate *gate, const struct gate_request *reques
 	return ask_policy(gate, ACTION_PINS_WRITE, request->cid, &next, out, err);
 }
 
+/* *found: the request goes back to the content that its pin still keeps, which is counted already. */
+static bool find_way_back(struct gate *gate, const struct gate_request *request, bool *found,
+			  struct err *err)
+{
+	const struct owner_pin *kept = NULL;
+
+	if (request->operation == GATE_REPLACE && request->old &&
+	    !store_find_kept(gate->options->store, gate->call->owner, request->old->request_id,
+			     gate->mem, &kept, err))
+		return false;
+	*found = kept && slice_eq(kept->cid, request->cid) &&
+		 (kept->mode == PIN_RECURSIVE || request->ask->direct);
+	return true;
+}
+
 /* A replacement needs no further pin, and neither does a create that has a reservation. */
 static bool check_quota(struct gate *gate, const struct gate_request *request,
 			struct gate_verdict *out, struct err *err)
@@ -183,6 +198,7 @@ static bool check_quota(struct gate *gate, const struct gate_request *request,
 	const uint64_t max_leftover = gate->options->max_leftover;
 	enum owners_room room;
 	uint64_t leftover = 0;
+	bool goes_back = false;
 
 	if (max_leftover > 0 &&
 	    !leftovers_sum(gate->options->leftovers, gate->call->owner, 0, &leftover, err))
@@ -202,7 +218,9 @@ static bool check_quota(struct gate *gate, const struct gate_request *request,
 	if (room == OWNERS_NO_PINS)
 		return refuse(out, PINS_QUOTA,
 			      "pin quota exceeded; remove some pins or ask for a higher quota");
-	if (room == OWNERS_NO_BYTES)
+	if (room == OWNERS_NO_BYTES && !find_way_back(gate, request, &goes_back, err))
+		return false;
+	if (room == OWNERS_NO_BYTES && !goes_back)
 		return refuse(out, PINS_QUOTA,
 			      "storage quota exceeded; remove some pins or ask for a higher quota");
 	if (taken)

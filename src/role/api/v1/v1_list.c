@@ -22,6 +22,8 @@ static bool write_row(struct call *c, const struct query *q, struct peer_zones z
 	extra->view = NULL;
 	if (q->copies && !store_copies(c->api->options.store, row->cid, c->mem, &view, err))
 		return false;
+	if (q->copies && !pin_reply_kept(c, row, extra, err))
+		return false;
 	if (q->copies)
 		extra->view = shown_view(row, &view, zones, c->mem);
 	v1_write_pin(w, row, extra);
