@@ -1,4 +1,6 @@
 /* Crosses each writer of a pin with a change of each setting on another server, at every statement. */
+#include <assert.h>
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -194,6 +196,7 @@ static void prepare(struct crossing *c)
 	else
 		pair_create(&p->first);
 	r = live_request(p);
+	assert(r.life == REQUEST_LIVE);
 	p->id = r.create->request_id;
 	c->if_rev = c->conditional ? r.revision->rev : 0;
 	p->now_us += US_PER_S;
