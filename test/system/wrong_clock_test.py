@@ -40,8 +40,8 @@ class WrongClock(servers.Story):
         self.restart(2 * YEAR)
         stays(self.is_kept, "nothing expires", 4)
         self.assertEqual(waiting(p), {"expiry", "retention", "billing"})
-        for text in (p.cli("status").stdout, p.log.read_text()):
-            self.assertIn("pinfold clock confirm", text)
+        self.assertIn("pinfold resume", p.cli("status").stdout)
+        self.assertIn("pinfold clock confirm", p.log.read_text())
         self.assertIn(b'work_held{work="expiry",reason="clock"} 1', p.ask("GET", "/metrics").body)
         self.assertIn("differs from yours", p.cli("clock", "confirm", code=1).stderr)
 
