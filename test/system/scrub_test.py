@@ -153,8 +153,9 @@ class Repairs:
         until(lambda: p.status(pin) == "failed", "the pin has failed")
         self.assertTrue(self.get(pin)["lost"])
         self.assertIn("damaged", p.cli("pin", "get", pin).stdout)
-        self.assertIn("1 damaged copies", p.cli("status").stdout)
-        self.assertIn(f'peer_damaged_copies{{peer="{node.id}"}} 1', p.ask("GET", "/metrics").body.decode())
+        until(lambda: "1 damaged copies" in p.cli("status").stdout, "a heartbeat has brought the count")
+        gauge = f'peer_damaged_copies{{peer="{node.id}"}} 1'
+        until(lambda: gauge in p.ask("GET", "/metrics").body.decode(), "the metric has it")
         self.assertEqual(p.ask("GET", "/v1/usage").json["bytes"], 0)
         self.assertIsNotNone(node.pinned(root))
         ada = p.owner_key("ada")

@@ -136,7 +136,7 @@ class Caller:
         tenants = ("pins:", "keys:", "members:", "webhooks:", "self:")
         frequent = [r for r in self.routes if r[1] != "GET" and r[3].get("x-action", "").startswith(tenants)]
         frequent += [r for r in self.routes if re.fullmatch(PROXY + "pin/(add|rm|update)", r[2])]
-        mostly_refused = [r for r in frequent if r[1] == "PATCH" or r[2] == "/v1/keys"]
+        mostly_refused = [r for r in frequent if r[1] == "PATCH" or r[2] in ("/v1/keys", f"{PROXY}pin/update")]
         while True:
             routes = self.routes + frequent * 4 + mostly_refused * 12
             self.random.shuffle(routes)
