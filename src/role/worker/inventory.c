@@ -310,12 +310,14 @@ static void note_pin(struct inventory *inv, const struct cid *cid, bool ours)
 	inv->foreign += !ours;
 }
 
-/* A direct pin of ours has the mode that the store knows, unless the store was restored. */
+/* A direct pin of ours has the mode that the store knows, unless the store was restored.  A rollback
+ * goes unnoticed only by a worker that has restarted since, so its first check doubts the modes too. */
 static void note_direct_pin(struct node *node, const struct cid *cid, bool ours)
 {
+	const bool doubts_mode = node->compared_at == 0 || (node->epoch > 0 && !node->checked);
 	uint32_t h = hash(node->inventory, cid_slice(cid));
 
-	if (!ours || (node->epoch > 0 && !node->checked))
+	if (!ours || doubts_mode)
 		buf_add(&node->inventory->direct, &h, sizeof(h));
 }
 
