@@ -53,3 +53,13 @@ bool copy_needs_entry(const struct copy *copy, const struct cid_records *records
 		return false;
 	return copy->state == COPY_PINNED && copy->state_gen >= copy->gen;
 }
+
+bool copy_lacks_order(const struct copy *copy, const struct cid_records *records)
+{
+	const bool is_ordered = !copy->desired && !is_ahead(copy);
+
+	for (size_t i = 0; is_ordered && i < records->n_requests; i++)
+		if (records->requests[i].wanted)
+			return false;
+	return copy_is_unexplained(copy, records);
+}

@@ -26,3 +26,7 @@ bool copy_is_unexplained(const struct copy *copy, const struct cid_records *reco
 
 /* Whether the copy is unexplained, and its worker has seen the pin. */
 bool copy_needs_entry(const struct copy *copy, const struct cid_records *records);
+
+/* Whether a worker must refuse to remove the copy.  An order from before a restore stands once an entry
+ * keeps the CID, because the entry's copies are then confirmed first (rule R11). */
+bool copy_lacks_order(const struct copy *copy, const struct cid_records *records);

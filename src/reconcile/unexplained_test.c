@@ -105,6 +105,21 @@ static enum verdict verdict_of(const struct story *s)
 	return copy_is_unexplained(&s->copy, &records) ? LEFT_ALONE : EXPLAINED;
 }
 
+static void an_order_from_before_a_restore_stands_once_an_entry_keeps_the_cid(void **state UNUSED)
+{
+	const struct fact create = { .owner = SLICE_LIT(LOST_FOUND) };
+	const struct request entry = { .life = REQUEST_LIVE, .create = &create };
+	const struct wanted_request wanted = { .request = &entry, .wanted = true };
+	const struct copy ordered = { .gen = T(1), ANSWERED(COPY_PINNED, T(1)) };
+	const struct copy found = { FOUND_AT(T(9)) };
+	struct cid_records records = { .requests = &wanted, .restored_at = T(5) };
+
+	assert_true(copy_lacks_order(&ordered, &records));
+	records.n_requests = 1;
+	assert_false(copy_lacks_order(&ordered, &records));
+	assert_true(copy_lacks_order(&found, &records));
+}
+
 static void only_a_record_explains_a_copy(void **state UNUSED)
 {
 	for (const struct story *s = stories; s < stories + ARRAY_LEN(stories); s++)
@@ -129,6 +144,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_a_record_explains_a_copy),
+		cmocka_unit_test(an_order_from_before_a_restore_stands_once_an_entry_keeps_the_cid),
 		cmocka_unit_test(a_guard_is_no_content),
 	};
 

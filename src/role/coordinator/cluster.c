@@ -492,7 +492,7 @@ static bool lacks_order(const struct last_look *l, struct slice cid, const struc
 					     .restored_at =
 						     holds_doubted_before(&l->holds, l->now_us) };
 
-	return !own || copy_is_unexplained(own, &records);
+	return !own || copy_lacks_order(own, &records);
 }
 
 static void set_witnesses(struct unpin_check *check, const struct copy *copies, size_t n,
