@@ -72,7 +72,7 @@ static struct finds count_finds(const struct entries_view *v, const struct amend
 						     holds_doubted_before(v->holds, v->now_us) };
 	struct finds finds = { .mode = PIN_DIRECT };
 
-	for (const struct copy *c = v->copies; c < v->copies + v->n_copies; c++) {
+	for (const struct copy *c = v->copies; c && c < v->copies + v->n_copies; c++) {
 		finds.held += c->desired;
 		if (!copy_needs_entry(c, &records) || !is_member(v, c->peer_no))
 			continue;

@@ -92,7 +92,7 @@ bool lost_found_list(struct store *store, uint64_t epoch, struct slice cursor, s
 				    .next = page.next };
 	cids = arena_new_array(mem, struct slice, page.n);
 	ctxs = arena_new_array(mem, void *, page.n);
-	for (const struct owner_pin *pin = page.rows; pin < page.rows + page.n; pin++) {
+	for (const struct owner_pin *pin = page.rows; pin && pin < page.rows + page.n; pin++) {
 		struct listing *l = arena_new_of(mem, struct listing);
 
 		if (has_cid(cids, out->n, pin->cid)) /* two servers may each have made an entry */

@@ -491,7 +491,7 @@ static bool had_content(const struct owner_pin *row, const struct cid_view *view
 		return false;
 	if (row->copies > 0 || row->size > 0)
 		return true;
-	for (const struct copy *c = view->copies; c < view->copies + view->n_copies; c++)
+	for (const struct copy *c = view->copies; c && c < view->copies + view->n_copies; c++)
 		if (c->state == COPY_PINNED || c->size > 0 || copy_is_damaged(c))
 			return true;
 	return false;

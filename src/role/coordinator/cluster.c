@@ -95,7 +95,7 @@ static void list_peers(struct coordinator *c, const struct peer_snapshot *peers,
 		       const struct peer_report *report, struct peer_reply *reply)
 {
 	reply->peers = arena_new_array(report->peers_mem, uint32_t, peers->n);
-	for (const struct peer_row *row = peers->rows; row < peers->rows + peers->n; row++)
+	for (const struct peer_row *row = peers->rows; row && row < peers->rows + peers->n; row++)
 		if (row->peer_no != report->peer_no && is_neighbour(c, row))
 			reply->peers[reply->n_peers++] = row->peer_no;
 }

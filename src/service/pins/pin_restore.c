@@ -59,7 +59,7 @@ static struct slice_list holders_of(const struct restoring *s, const struct remo
 {
 	struct slice_list ids = { .at = arena_new_array(s->mem, struct slice, s->n_peers) };
 
-	for (const struct peer_row *peer = s->peers; peer < s->peers + s->n_peers; peer++) {
+	for (const struct peer_row *peer = s->peers; peer && peer < s->peers + s->n_peers; peer++) {
 		bool held = false;
 
 		for (size_t i = 0; i < r->n_peers; i++)
