@@ -2,7 +2,7 @@
  * read_queue.h -- the copies of a node that must be read whole soon, and what recent reads have found.
  *
  * Somebody waits for these reads, so scrub.c runs them without a rate limit.  It runs one at a time,
- * and owners take turns.  Nothing here is stored: whoever still needs a read asks again.
+ * and owners take turns.  Nothing is stored; a requester repeats its query if needed.
  *
  * Pure but for its own memory.  Internal to role/worker/.
  */

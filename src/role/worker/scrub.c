@@ -524,7 +524,7 @@ bool scrub_step(struct node *node, int64_t *due_us, struct err *err)
 	return ok;
 }
 
-/* Only a failure that lies in the content is remembered, because any other may pass soon. */
+/* Only a failure caused by the content is remembered, because others may be transient. */
 static void note_export(struct node *node, const struct scrub_reader *reader,
 			const struct kubo_done *done)
 {
