@@ -179,7 +179,7 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 		return;
 	}
 	if (service->callers_retry && server->readiness && server->readiness->starting) {
-		grpc_fail(call, GRPC_UNAVAILABLE, "the server is joining the cluster");
+		grpc_fail(call, GRPC_UNAVAILABLE, "the server is starting");
 		return;
 	}
 	if (!service->while_unready && !readiness_admit(server->readiness, res)) {

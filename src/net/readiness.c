@@ -13,7 +13,7 @@ const char *readiness_problem(const struct readiness *readiness)
 		return NULL;
 	return readiness->stopping      ? "the server is stopping"
 	       : readiness->no_database ? READINESS_NO_DATABASE
-	       : readiness->starting    ? "the server is joining the cluster"
+	       : readiness->starting    ? "the server is starting"
 					: NULL;
 }
 

@@ -724,7 +724,7 @@ bool server_start(const struct config *config, bool clustered, struct server **o
 	struct server *s = xcalloc(1, sizeof(*s));
 	bool built;
 
-	s->readiness.starting = clustered;
+	s->readiness.starting = true;
 	s->config = config;
 	s->clustered = clustered;
 	s->processors = (unsigned)sysconf(_SC_NPROCESSORS_ONLN);
