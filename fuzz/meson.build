@@ -39,6 +39,7 @@ fuzz_targets = {
   'follow': service,
   'ipns': content,
   'scrub_state': service,
+  'node_findings': service,
   'auth_reply': role_auth,
   'auth_wire': role_auth,
   'oidc_discovery': [service, wrap['fetch_body']],

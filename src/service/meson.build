@@ -55,6 +55,8 @@ service = declare_dependency(
     'instance.c',
     'keys.c',
     'lost_found.c',
+    'node_checks.c',
+    'node_findings.c',
     'number_setting.c',
     'op_log.c',
     'owners.c',
@@ -81,7 +83,7 @@ service = declare_dependency(
   include_directories: inc, dependencies: service_needs)
 
 foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'forgotten', 'holds', 'instance', 'keys',
-  'op_log', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy', 'removals']
+  'node_checks', 'op_log', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy', 'removals']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

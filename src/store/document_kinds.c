@@ -98,6 +98,15 @@ static const struct document_field leftovers_fields[] = {
 	{ NULL },
 };
 
+static const struct document_field node_checks_fields[] = {
+	{ "checked_at", "When all checks last ran, in microseconds." },
+	{ "results", "By check: `verdict`, `detail` and `remedy`." },
+	{ "import", "The node's settings that decide the CID of an upload." },
+	{ "gaps", "The nodes that it cannot connect to: `peer` and `reason`." },
+	{ "relayed", "Whether the server relays copies between these nodes." },
+	{ NULL },
+};
+
 static const struct document_field drain_fields[] = { { NULL } };
 
 static const struct document_field follow_fields[] = {
@@ -551,6 +560,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.scope = "`all`",
 		.key = "peer number",
 		.fields = leftovers_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_NODE_CHECKS] = {
+		.name = "node_checks",
+		.purpose = "The results of checking how a node is set up.",
+		.scope = "`all`",
+		.key = "peer number",
+		.fields = node_checks_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,

@@ -1,0 +1,97 @@
+/*
+ * node_checks.h -- the results of checking how each Kubo node is set up (rule R19).
+ *
+ * Each node has one document, so every server shows the same results.  Two checks concern several
+ * nodes: a document holds what was observed, and their results are derived when the documents are read.
+ * nodes/checkup.h runs the checks.
+ */
+#pragma once
+
+#include "service/documents.h"
+
+enum node_check {
+	NODE_CHECK_CONNECT,      /* it can connect to the other nodes */
+	NODE_CHECK_IDENTITY,     /* no other repository uses its peer ID */
+	NODE_CHECK_IMPORT,       /* an upload gets the same CID as on the other nodes */
+	NODE_CHECK_COMMANDS,     /* its credentials and any proxy allow all that Pinfold needs */
+	NODE_CHECK_GATEWAY,      /* its gateway serves files, if Pinfold's gateway is on */
+	NODE_CHECK_HASH_ON_READ, /* Datastore.HashOnRead is set */
+	NODE_CHECK_STORAGE_MAX,  /* Datastore.StorageMax is not Kubo's default */
+	NODE_CHECK_OWN_GC,       /* Kubo does not collect garbage by itself */
+	NODE_CHECK_VERSION,      /* its version has no known vulnerabilities */
+	NODE_CHECK_REACHABILITY, /* whether others can dial it; this and the next never fail */
+	NODE_CHECK_PROVIDING,    /* whether it announces its content */
+	NODE_CHECKS
+};
+
+/* The checks below this value can fail. */
+#define NODE_CHECKS_THAT_FAIL NODE_CHECK_REACHABILITY
+
+enum node_verdict {
+	VERDICT_NOT_CHECKED, /* the node, its credentials or its worker did not allow it */
+	VERDICT_OK,
+	VERDICT_NOTE, /* worth knowing, but nobody must act */
+	VERDICT_FAILED,
+	NODE_VERDICTS
+};
+
+/* "connect", "hash_on_read" and so on.  The names are stored and appear in the API. */
+const char *node_check_name(enum node_check check);
+
+/* "not_checked", "ok", "note" or "failed". */
+const char *node_verdict_name(enum node_verdict verdict);
+
+struct node_result {
+	enum node_verdict verdict;
+	const char *detail; /* one sentence, with Kubo's reason; NULL: none */
+	const char *remedy; /* NULL: none */
+};
+
+/* Another node to which there is no connection, whichever of the two dials. */
+struct node_gap {
+	uint32_t peer;
+	const char *reason;
+};
+
+struct node_findings {
+	uint32_t peer;
+	int64_t checked_at; /* wall; 0: only other nodes have tried to connect to it */
+	struct node_result results[NODE_CHECKS];
+	const char *import; /* its settings that decide an upload's CID; NULL: not to be compared */
+	struct node_gap *gaps;
+	size_t n_gaps;
+	bool relayed; /* copies cross its gaps through the server */
+};
+
+/* The body of its document, which the caller releases.  Pure. */
+json_t *node_findings_encode(const struct node_findings *findings);
+
+/* Reads a document into `mem`.  A part that is malformed or unknown counts as not checked.  Pure. */
+struct node_findings node_findings_decode(uint32_t peer, const json_t *body, struct arena *mem);
+
+/* Derives the results that concern several nodes from the findings of all members.  Pure. */
+void node_findings_compare(struct node_findings *all, size_t n, struct arena *mem);
+
+/* The findings of the members that have any, compared and sorted by peer.  Two reads of the store. */
+bool node_findings_list(const struct documents *docs, struct arena *mem, struct node_findings **out,
+			size_t *n, struct err *err) MUST_CHECK;
+
+/* The findings of one peer in such a list, or NULL. */
+const struct node_findings *node_findings_of(const struct node_findings *all, size_t n,
+					     uint32_t peer);
+
+/* Stores the gaps of a node, also in the documents of the nodes at their other ends.  It replaces the
+ * other findings too, unless `checked_at` is 0.  Nothing is written if nothing has changed. */
+bool node_findings_save(const struct documents *docs, const struct node_findings *findings,
+			struct err *err) MUST_CHECK;
+
+struct node_fault {
+	uint32_t peer;
+	enum node_check check;
+	const char *detail; /* one sentence with Kubo's reason; it names no CID or pin */
+	const char *remedy;
+};
+
+/* The failed checks of all members, by peer and check.  Two reads of the store. */
+bool node_faults_list(const struct documents *docs, struct arena *mem, struct node_fault **out,
+		      size_t *n, struct err *err) MUST_CHECK;
