@@ -23,15 +23,3 @@ bool dag_path_clean(struct slice text, struct arena *mem, struct slice *out, str
 	*out = arena_copy(mem, buf_slice(&path));
 	return true;
 }
-
-bool dag_path_is_absent(const struct err *err)
-{
-	static const char *const phrases[] = {
-		"no link named", "wrong kind", "key not found", "no such field", "invalid segment",
-	};
-
-	for (size_t i = 0; err->code == ERR_INVALID && i < ARRAY_LEN(phrases); i++)
-		if (strstr(err->text, phrases[i]))
-			return true;
-	return false;
-}

@@ -10,6 +10,3 @@
  * for the segments "." and "..", which Kubo would apply to the root's own name. */
 bool dag_path_clean(struct slice text, struct arena *mem, struct slice *out,
 		    struct err *err) MUST_CHECK;
-
-/* Whether Kubo's error says that a path does not exist, and not that a block is missing. */
-bool dag_path_is_absent(const struct err *err);

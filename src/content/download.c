@@ -5,7 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/percent.h"
-#include "content/dag_path.h"
+#include "kubo/classify.h"
 #include "json/json_reader.h"
 #include "json/json_writer.h"
 
@@ -108,7 +108,7 @@ static bool stat_with(struct download *d, const char *command, const char *path,
 	if (!node_ask(d->failover.link,
 		      arena_printf(d->mem, "%s?offline=true&arg=/ipfs/%s", command, path), IDLE_US,
 		      take_stat, &d->node, err))
-		return dag_path_is_absent(err);
+		return kubo_path_is_absent(err);
 	return d->node.type != DAG_ABSENT ||
 	       err_set(err, ERR_UNAVAILABLE, "Kubo's reply to %s names no CID", command);
 }

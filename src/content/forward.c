@@ -1,7 +1,7 @@
 #include "content/forward.h"
 
 #include "base/percent.h"
-#include "content/dag_path.h"
+#include "kubo/classify.h"
 #include "json/json_reader.h"
 
 #define IDLE_US (20 * US_PER_S)
@@ -66,7 +66,7 @@ bool forward_resolve(struct forward *f, const char *root, struct slice dag_path,
 			arena_printf(mem, "block/stat?offline=true&arg=/ipfs/%s%s", root,
 				     percent_encode(dag_path, mem)),
 			IDLE_US, take_key, out, err) ||
-	       dag_path_is_absent(err);
+	       kubo_path_is_absent(err);
 }
 
 bool forward_roots(struct forward *f, const struct forward_request *request, struct arena *mem,

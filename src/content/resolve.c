@@ -1,7 +1,6 @@
 #include "content/resolve.h"
 
 #include "base/percent.h"
-#include "content/dag_path.h"
 
 #define RESOLVE_US (30 * US_PER_S)
 #define PREFIX_LEN 6 /* of /ipfs/ and /ipld/ */
@@ -24,9 +23,4 @@ bool content_resolve(struct node_link *node, struct slice path, struct arena *me
 		return false;
 	*cid = arena_copy(mem, buf_slice(&text));
 	return true;
-}
-
-bool content_name_is_unresolved(const struct err *err)
-{
-	return strstr(err->text, "could not resolve name") && !dag_path_is_absent(err);
 }

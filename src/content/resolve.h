@@ -7,6 +7,3 @@
  * none.  ERR_INVALID has Kubo's reason. */
 bool content_resolve(struct node_link *node, struct slice path, struct arena *mem,
 		     struct slice *cid, struct err *err) MUST_CHECK;
-
-/* Whether such an error says that the IPNS name or domain itself has no value. */
-bool content_name_is_unresolved(const struct err *err);

@@ -1,6 +1,7 @@
 #include "content/root_pin.h"
 
 #include "base/percent.h"
+#include "kubo/classify.h"
 #include "role/worker/pin_name.h"
 
 #define FIRST_STALL_US (3 * US_PER_S)
@@ -22,8 +23,7 @@ bool root_check(struct node_link *node, struct slice cid, struct arena *mem, con
 		return true;
 	if (outcome_of(err) == KUBO_NOT_LOCAL)
 		*missing = arena_printf(mem, "%s", err->text);
-	/* After walking a DAG of 0 bytes, Kubo divides by its size and cannot encode the result. */
-	return *missing || strstr(err->text, "unsupported value: NaN");
+	return *missing || kubo_dag_is_empty(err);
 }
 
 bool root_has_block(struct node_link *node, const struct cid *cid, bool *has, struct err *err)

@@ -109,3 +109,26 @@ enum kubo_outcome kubo_classify(int http_status, const char *message)
 	}
 	return KUBO_UNKNOWN;
 }
+
+bool kubo_path_is_absent(const struct err *err)
+{
+	static const char *const phrases[] = {
+		"no link named", "wrong kind", "key not found", "no such field", "invalid segment",
+	};
+
+	for (size_t i = 0; err->code == ERR_INVALID && i < ARRAY_LEN(phrases); i++)
+		if (strstr(err->text, phrases[i]))
+			return true;
+	return false;
+}
+
+bool kubo_name_is_unresolved(const struct err *err)
+{
+	return strstr(err->text, "could not resolve name") && !kubo_path_is_absent(err);
+}
+
+/* Kubo divides by the DAG's size, and cannot encode the result. */
+bool kubo_dag_is_empty(const struct err *err)
+{
+	return strstr(err->text, "unsupported value: NaN") != NULL;
+}

@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "kubo/classify.h"
 #include "kubo/kubo.h"
 
 static const struct {
@@ -116,10 +117,26 @@ static void every_name_is_there(void **state UNUSED)
 	assert_false(kubo_type_of("indirect through bafkqaaa", &type));
 }
 
+static void a_missing_path_is_not_an_unresolved_name(void **state UNUSED)
+{
+	struct err err;
+
+	err_set(&err, ERR_INVALID, "could not resolve name: no link named \"a\" under bafkqaaa");
+	assert_true(kubo_path_is_absent(&err));
+	assert_false(kubo_name_is_unresolved(&err));
+	err_set(&err, ERR_INVALID, "could not resolve name: routing: not found");
+	assert_false(kubo_path_is_absent(&err));
+	assert_true(kubo_name_is_unresolved(&err));
+	assert_false(kubo_dag_is_empty(&err));
+	err_set(&err, ERR_INVALID, "json: unsupported value: NaN");
+	assert_true(kubo_dag_is_empty(&err));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(known_texts_are_sorted_by_remedy),
+		cmocka_unit_test(a_missing_path_is_not_an_unresolved_name),
 		cmocka_unit_test(every_name_is_there),
 	};
 	return cmocka_run_group_tests_name("kubo/classify", tests, NULL, NULL);

@@ -1,5 +1,6 @@
 /* The routes that read or change one pin. */
 #include "content/resolve.h"
+#include "kubo/classify.h"
 #include "migrate/peer_map.h"
 #include "model/excerpt.h"
 #include "role/api/ipfs_cluster/ic.h"
@@ -33,7 +34,7 @@ static bool resolve(struct call *c, struct slice path, struct pin_ask *out, stru
 	ok = content_resolve(loan.link, path, c->mem, &cid, err);
 	node_loan_return(&loan);
 	if (!ok)
-		return err->code == ERR_INVALID && !content_name_is_unresolved(err);
+		return err->code == ERR_INVALID && !kubo_name_is_unresolved(err);
 	return parse_cid(cid, c->mem, out, err);
 }
 
