@@ -69,8 +69,7 @@ void download_close(struct download *d)
 
 static bool next_holder(struct download *d, struct err *err)
 {
-	return failover_next(&d->failover) ||
-	       err_set(err, ERR_UNAVAILABLE, "%s", failover_reason(&d->failover));
+	return failover_next(&d->failover) || failover_give_up(&d->failover, err);
 }
 
 static const char *text_of(const struct cid *cid, struct arena *mem)

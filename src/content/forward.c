@@ -162,7 +162,7 @@ bool forward_start(struct forward *f, const struct forward_request *request, str
 			return true;
 		node_call_free(TAKE(f->call));
 	}
-	return err_set(err, ERR_UNAVAILABLE, "%s", failover_reason(&f->failover));
+	return failover_give_up(&f->failover, err);
 }
 
 bool forward_read(struct forward *f, struct buf *out, bool *end, struct err *err)

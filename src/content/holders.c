@@ -118,6 +118,7 @@ bool failover_next(struct failover *f)
 	while (!f->link && f->left.n > 0) {
 		f->peer_no = take_best(f->loads, &f->left);
 		f->link = nodes_link(f->loads->nodes, f->peer_no, NODE_SERVE);
+		f->met_passing_fault |= !f->link;
 	}
 	if (f->link)
 		load_of(f->loads, f->peer_no)->transfers++;
@@ -134,6 +135,10 @@ void failover_blame(struct failover *f, const struct err *why)
 	const bool is_old = known && node.state == NODE_UP && !node.scrubs;
 
 	f->met_old_worker |= is_old;
+	if (why->code == ERR_DENIED)
+		f->refusal = *why;
+	else
+		f->met_passing_fault = true;
 	if (why->code == ERR_CANCELED)
 		return;
 	metrics_add(f->loads->metrics, METRIC_CONTENT_FAILURES, f->via, 0, 1);
@@ -175,12 +180,16 @@ bool failover_has_seen(const struct failover *f, const char *root, struct slice 
 	return f->loads->seen[key.slot] == key.tag;
 }
 
-const char *failover_reason(const struct failover *f)
+bool failover_give_up(const struct failover *f, struct err *err)
 {
-	return f->met_old_worker
-		       ? "no node with a copy can serve it: a `pinfold worker` of an "
-			 "earlier release must be upgraded"
-		       : "no node with a copy can serve it now; the server log has the cause";
+	if (f->met_old_worker)
+		return err_set(err, ERR_UNAVAILABLE,
+			       "no node with a copy can serve it: a `pinfold worker` of an earlier "
+			       "release must be upgraded");
+	if (f->refusal.code == ERR_DENIED && !f->met_passing_fault)
+		return err_set(err, ERR_DENIED, "%s", f->refusal.text);
+	return err_set(err, ERR_UNAVAILABLE,
+		       "no node with a copy can serve it now; the server log has the cause");
 }
 
 void failover_release(struct failover *f)

@@ -30,6 +30,8 @@ struct failover { /* tries each holder once */
 	struct node_link *link; /* to the current holder, or NULL */
 	uint32_t peer_no;
 	bool met_old_worker;
+	bool met_passing_fault; /* a holder has failed in a way that may not last */
+	struct err refusal;     /* the last one that will; its code is ERR_NONE without one */
 };
 
 /* Releases the current holder and links to the best one left: one that is up, has not failed lately,
@@ -43,8 +45,9 @@ void failover_blame(struct failover *f, const struct err *why);
 void failover_note_seen(struct failover *f, const char *root, struct slice path);
 bool failover_has_seen(const struct failover *f, const char *root, struct slice path);
 
-/* Why no holder is left, in words for a tenant. */
-const char *failover_reason(const struct failover *f);
+/* Fails with why no holder is left, in words for a tenant: ERR_DENIED if all of them have refused the
+ * command, and otherwise ERR_UNAVAILABLE. */
+bool failover_give_up(const struct failover *f, struct err *err);
 
 /* Releases the current holder, if there is one, after its calls were freed. */
 void failover_release(struct failover *f);

@@ -280,6 +280,11 @@ static bool blame_node(struct upload *u, const struct err *err)
 {
 	enum kubo_outcome outcome = kubo_classify(500, exchange_error_text(err));
 
+	if (err->code == ERR_DENIED) {
+		log_err(LOG_WARN, err, "upload failed");
+		u->node_failed = true;
+		return refuse(u, UPLOAD_NODE_REFUSED, arena_printf(u->mem, "%s", err->text));
+	}
 	if (err->code != ERR_INVALID)
 		return false;
 	if (outcome == KUBO_NOT_LOCAL)

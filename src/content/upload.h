@@ -84,8 +84,9 @@ enum upload_state {
 	UPLOAD_DONE,
 	UPLOAD_REFUSED, /* `result.outcome` says how */
 	UPLOAD_TOO_LARGE,
-	UPLOAD_UNAVAILABLE, /* the node is to blame, so the same upload may succeed later */
-	UPLOAD_PARTLY_DONE, /* some of several roots were pinned */
+	UPLOAD_UNAVAILABLE,  /* the node is to blame, so the same upload may succeed later */
+	UPLOAD_NODE_REFUSED, /* by its credentials or a proxy, until an operator acts */
+	UPLOAD_PARTLY_DONE,  /* some of several roots were pinned */
 };
 
 struct upload_root {

@@ -132,3 +132,19 @@ bool kubo_dag_is_empty(const struct err *err)
 {
 	return strstr(err->text, "unsupported value: NaN") != NULL;
 }
+
+bool kubo_status_is_refusal(long status)
+{
+	static const long refusals[] = { 401, 403, 404, 405, 407, 411, 413, 414, 431 };
+
+	for (size_t i = 0; i < ARRAY_LEN(refusals); i++)
+		if (status == refusals[i])
+			return true;
+	return false;
+}
+
+bool kubo_refusal_is_its_own(const char *text)
+{
+	return strstr(text, "RPC Access Denied") || strstr(text, "404 page not found") ||
+	       strstr(text, "403 - Forbidden");
+}

@@ -17,3 +17,10 @@ bool kubo_name_is_unresolved(const struct err *err);
 
 /* Whether dag/stat has walked the whole DAG and then failed, as it does for a DAG of 0 bytes. */
 bool kubo_dag_is_empty(const struct err *err);
+
+/* Whether an HTTP status means that the call is refused each time until an operator acts.  Kubo's own
+ * errors have 400 or 500, so these come from its authorization or from a proxy. */
+bool kubo_status_is_refusal(long status);
+
+/* Whether the text of such a refusal is Kubo's, and not a proxy's. */
+bool kubo_refusal_is_its_own(const char *text);

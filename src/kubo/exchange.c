@@ -11,6 +11,7 @@
 #define SEND_BUFFER      (512L * 1024)
 #define POLL_MAX_US      US_PER_S
 #define CONNECT_US       (5 * US_PER_S)
+#define HELD_UP_US       (20 * US_PER_S)
 #define CONFIG_BYTES_MAX ((size_t)64 << 10)
 
 struct kubo_connection {
@@ -203,6 +204,17 @@ static bool advance_all(struct kubo_connection *c, struct err *err)
 	return true;
 }
 
+/* Kubo reports each file while it still reads the next.  nginx stops passing a body on once the reply
+ * has begun, unless it has buffered that body. */
+static bool is_silent_behind_proxy(const struct kubo_exchange *x)
+{
+	if (!x->headers || x->to_gateway) /* it has no body */
+		return false;
+	if (!x->reply.names_proxy || x->reply.names_kubo)
+		return false;
+	return status_of(x) == 200 && clock_mono_us(&x->c->clock) - x->moved_at > HELD_UP_US;
+}
+
 static bool run_until(struct kubo_exchange *x, int64_t until_us, struct err *err)
 {
 	while (!x->done) {
@@ -217,6 +229,8 @@ static bool run_until(struct kubo_exchange *x, int64_t until_us, struct err *err
 		now = clock_mono_us(&x->c->clock);
 		if (now - x->moved_at > x->idle_us)
 			return err_set(err, ERR_UNAVAILABLE, "Kubo did not answer in time");
+		if (x->unsent.len > 0 && is_silent_behind_proxy(x))
+			return exchange_fail_as_held_up(err);
 		if (now >= until_us)
 			break;
 		wait = until_us - now < POLL_MAX_US ? until_us - now : POLL_MAX_US;
@@ -257,6 +271,8 @@ static bool step_started(struct kubo_exchange *x, struct kubo_step *step, struct
 	kubo_bytes_move(step->reply, &x->reply.bytes);
 	if (!ok || !x->done)
 		return ok;
+	if (x->result != CURLE_OK && is_silent_behind_proxy(x))
+		return exchange_fail_as_held_up(err);
 	/* Every status of a gateway is part of its reply. */
 	step->done = exchange_reply_end(&x->reply, x->to_gateway ? 200 : status_of(x),
 					x->result ? curl_easy_strerror(x->result) : NULL, err);

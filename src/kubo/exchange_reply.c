@@ -1,8 +1,15 @@
 #include "kubo/exchange_reply.h"
 
+#include <stdlib.h>
+#include <strings.h>
+
+#include "kubo/classify.h"
 #include "kubo/transfer.h"
 
-#define PREFIX "Kubo: "
+#define PREFIX  "Kubo: "
+#define STATUS  "HTTP status "
+#define REFUSES "a Kubo node refuses "
+#define PROXY   "a proxy in front of it "
 
 void exchange_reply_free(struct exchange_reply *reply)
 {
@@ -12,7 +19,16 @@ void exchange_reply_free(struct exchange_reply *reply)
 
 void exchange_reply_header(struct exchange_reply *reply, struct slice line)
 {
+	static const char server[] = "Server:";
+
 	transfer_stream_error(line, reply->trailer);
+	if (line.len < strlen(server) ||
+	    strncasecmp((const char *)line.ptr, server, strlen(server)) != 0)
+		return;
+	if (memmem(line.ptr, line.len, "kubo", strlen("kubo")))
+		reply->names_kubo = true;
+	else
+		reply->names_proxy = true;
 }
 
 bool exchange_reply_body(struct exchange_reply *reply, long status, struct slice bytes)
@@ -39,17 +55,52 @@ bool exchange_reply_end(const struct exchange_reply *reply, long status, const c
 		       err_set(err, ERR_UNAVAILABLE, PREFIX "%s", broken ? broken : "no reply");
 	}
 	if (reply->error_body.len == 0)
-		return err_set(err, ERR_UNAVAILABLE, PREFIX "HTTP status %ld", status);
+		return err_set(err, ERR_UNAVAILABLE, PREFIX STATUS "%ld", status);
 	reply_error_text(buf_slice(&reply->error_body), text);
 	/* 400 and 500 come from the command, and any other status from what guards it. */
 	if (status == 400 || status == 500)
 		return err_set(err, ERR_INVALID, PREFIX "%s", text);
-	return err_set(err, ERR_UNAVAILABLE, PREFIX "%s (HTTP status %ld)", text, status);
+	return err_set(err, ERR_UNAVAILABLE, PREFIX "%s (" STATUS "%ld)", text, status);
 }
 
 const char *exchange_error_text(const struct err *err)
 {
 	return err->text + (slice_starts_with(slice_str(err->text), PREFIX) ? strlen(PREFIX) : 0);
+}
+
+bool exchange_fail_as_held_up(struct err *err)
+{
+	return err_set(err, ERR_UNAVAILABLE,
+		       PROXY "stopped passing the upload on when Kubo began to answer; with nginx, "
+			     "keep proxy_request_buffering on and raise proxy_read_timeout");
+}
+
+/* Only the text of an error crosses the link to a worker.  0 if it names no status. */
+static long status_in(const char *text)
+{
+	const char *last = NULL;
+
+	if (!slice_starts_with(slice_str(text), PREFIX))
+		return 0;
+	for (const char *at = text; (at = strstr(at, STATUS)); at++)
+		last = at;
+	return last ? strtol(last + strlen(STATUS), NULL, 10) : 0;
+}
+
+void exchange_name_refusal(const char *command_name, struct err *err)
+{
+	const struct err cause = *err;
+	const char *text = exchange_error_text(&cause);
+
+	if (cause.code != ERR_UNAVAILABLE)
+		return;
+	if (slice_starts_with(slice_str(cause.text), REFUSES))
+		err->code = ERR_DENIED;
+	else if (slice_starts_with(slice_str(cause.text), PROXY))
+		err_set(err, ERR_DENIED, REFUSES "%s: %s", command_name, text);
+	else if (kubo_status_is_refusal(status_in(cause.text)))
+		err_set(err, ERR_DENIED, REFUSES "%s: %s%s", command_name,
+			kubo_refusal_is_its_own(text) ? "" : PROXY "answers ", text);
 }
 
 struct feeding {

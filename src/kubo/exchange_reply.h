@@ -12,6 +12,7 @@ struct exchange_reply {   /* zeroed at first */
 	struct buf bytes; /* of a reply with status 200; the caller removes what it has used */
 	struct buf error_body;
 	char trailer[KUBO_TEXT_MAX + 1];
+	bool names_kubo, names_proxy; /* in a Server header */
 };
 
 void exchange_reply_free(struct exchange_reply *reply); /* what it holds, not the struct */
@@ -29,6 +30,13 @@ bool exchange_reply_end(const struct exchange_reply *reply, long status, const c
 
 /* The text of such an error without the prefix that names Kubo. */
 const char *exchange_error_text(const struct err *err);
+
+/* Fails with the error of an upload that a proxy has stopped passing on. */
+bool exchange_fail_as_held_up(struct err *err);
+
+/* If the error of a call is one that every repetition would get, makes it ERR_DENIED with a text that
+ * names the command and the cause.  It also takes an error that a remote worker has passed on. */
+void exchange_name_refusal(const char *command_name, struct err *err);
 
 /* ---- replies that are a stream of JSON objects ---- */
 

@@ -355,14 +355,33 @@ bool reply_line(struct reply *r, struct slice line)
 	return true;
 }
 
+/* A proxy's error page starts with a line that says nothing. */
+static struct slice page_title(struct slice body)
+{
+	static const char tag[] = "<title>";
+	const uint8_t *start = body.len > 0 ? memmem(body.ptr, body.len, tag, strlen(tag)) : NULL;
+	struct slice rest;
+
+	if (!start)
+		return SLICE_LIT("");
+	start += strlen(tag);
+	rest = SLICE_OF(start, body.len - (size_t)(start - body.ptr));
+	return slice_cut(&rest, '<');
+}
+
 static void parse_error(struct slice body, char text[KUBO_TEXT_MAX + 1])
 {
 	CLEANUP(json_free) json_t *obj = parse(body, 0);
 	const char *words = json_string_value(json_object_get(obj, "Message"));
+	const struct slice title = page_title(body);
 	const uint8_t *end;
 
 	if (words) {
 		set_text(text, words, strlen(words));
+		return;
+	}
+	if (title.len > 0) {
+		set_text(text, (const char *)title.ptr, title.len);
 		return;
 	}
 	end = body.len > 0 ? memchr(body.ptr, '\n', body.len) : NULL;

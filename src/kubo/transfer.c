@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "http_client/transport.h"
+#include "kubo/classify.h"
 
 #define MAX_RUNNING_DEFAULT 32
 #define ANSWER_MAX_BYTES    ((uint64_t)1 << 20) /* of what is no stream */
@@ -348,6 +349,16 @@ static void fail_kubo(struct transfer *t, const char *text)
 	fail(t, kubo_classify(t->done.http_status, words), words);
 }
 
+/* The text names the command, because credentials and proxies allow some and refuse others. */
+static void name_refused_command(struct transfer *t)
+{
+	const char *command = (const char *)t->url.ptr + t->node->base.len;
+
+	fail(t, t->done.outcome,
+	     arena_printf(t->mem, "%.*s is refused: %s", (int)strcspn(command, "?"), command,
+			  t->done.text));
+}
+
 static void judge_stream(struct transfer *t, CURLcode result)
 {
 	bool ends_it = t->op.kind == KUBO_PIN_LIST || t->op.kind == KUBO_REPO_GC ||
@@ -384,6 +395,8 @@ bool transfer_finish(struct transfer *t, long status, CURLcode result)
 	} else {
 		reply_error_text(buf_slice(&t->error_body), t->done.text);
 		fail_kubo(t, t->done.text);
+		if (kubo_status_is_refusal(status))
+			name_refused_command(t);
 	}
 	if (t->op.kind == KUBO_DAG_EXPORT && !transfer_export_judge(t)) {
 		transfer_prepare(t);

@@ -123,6 +123,8 @@ static enum kubo_outcome outcome_of(const struct client *c, struct operation *o,
 
 	if (o->failure.code == ERR_CANCELED)
 		return fail(&o->done, KUBO_CANCELED, text);
+	if (o->failure.code == ERR_DENIED)
+		return fail(&o->done, KUBO_DENIED, text);
 	if (*o->done.text)
 		return kubo_classify(200, o->done.text);
 	if (o->failure.code != ERR_NONE)

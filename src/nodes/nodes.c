@@ -1,6 +1,7 @@
 #include "nodes/nodes.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 #include "kubo/gateway_call.h"
 #include "model/excerpt.h"
@@ -112,6 +113,9 @@ bool node_call_open(struct node_link *link, const struct kubo_request *request,
 			       excerpt(slice_str(request->command)).text);
 	call = link->ops->open(link, request);
 	*call = (struct node_call){ .link = link, .has_body = request->content_type != NULL };
+	if (!gateway_call_is(request->command))
+		(void)snprintf(call->name, sizeof(call->name), "%.*s",
+			       (int)strcspn(request->command, "?"), request->command);
 	link->n_calls++;
 	*out = call;
 	return true;
@@ -126,6 +130,8 @@ bool node_call_step(struct node_call *call, struct kubo_step *step, struct err *
 			       ? !err_set(err, ERR_CANCELED, "the server is stopping")
 			       : !call->link->ops->step(call, step, err);
 	call->done = step->done;
+	if (call->failed && *call->name)
+		exchange_name_refusal(call->name, err);
 	return !call->failed;
 }
 

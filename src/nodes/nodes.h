@@ -66,7 +66,8 @@ bool node_call_open(struct node_link *link, const struct kubo_request *request,
 		    struct node_call **out, struct err *err) MUST_CHECK;
 
 /* Sends and receives; see struct kubo_step.  Not after a failure, or once it is done.  The node is
- * read only as fast as the caller steps, so memory stays flat in both directions. */
+ * read only as fast as the caller steps, so memory stays flat in both directions.  ERR_DENIED
+ * if the node's credentials or a proxy refuse the command, as they will each time. */
 bool node_call_step(struct node_call *call, struct kubo_step *step, struct err *err) MUST_CHECK;
 
 /* Aborts a call that is not done.  NULL is fine. */

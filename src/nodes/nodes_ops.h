@@ -42,4 +42,5 @@ struct node_link {
 struct node_call { /* nodes.c sets these */
 	struct node_link *link;
 	bool has_body, done, failed;
+	char name[32]; /* of its command; empty for a request to the gateway */
 };

@@ -42,6 +42,8 @@ foreach name, t : {
   'billing_mix': ['billing_mix_test.py', ['Mix'], ['once', 'full']],
   'billing_cluster': ['billing_cluster_test.py', ['TwoServers', 'Upgrading', 'Removal'], ['once', 'full']],
   'evm': ['evm_test.py', [], ['once', 'full']],
+  'node_credentials': ['node_refusals_test.py', ['Credentials'], ['once']],
+  'node_proxies': ['node_refusals_test.py', ['BehindProxies'], ['once', 'full']],
   'interrupted': ['interrupted_test.py', [], ['once']],
   'restore': ['restore_test.py', ['Workers', 'Billing'], []],
   'lost_found': ['lost_found_test.py', ['Rollback', 'Restore'], []],

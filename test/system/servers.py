@@ -423,6 +423,14 @@ class Kubo:
         say(f"booting Kubo {self.n}")
         self.tool.run("boot", str(self.n))
 
+    def configure(self, key, value):
+        """Changes its configuration file; most settings take effect at the next start."""
+        self.ipfs("config", "--json", key, json.dumps(value))
+
+    def restart(self, *flags):
+        say(f"restarting Kubo {self.n}")
+        self.tool.run("restart", str(self.n), *flags)
+
 
 class Kubos:
     """N real nodes on loopback, connected with each other: `nodes`."""

@@ -167,7 +167,8 @@ static const char *mismatch(enum download_format format, enum dag_type type)
 /* A node's failure is not the store's, and its text is for the caller. */
 static bool reply_unserved(struct call *c, const struct err *why)
 {
-	return reply_error(c, API_UNAVAILABLE, why->text);
+	return reply_error(c, why->code == ERR_DENIED ? API_NODE_REFUSED : API_UNAVAILABLE,
+			   why->text);
 }
 
 /* The entries of an archive have no CIDs that could be checked against the deny list. */

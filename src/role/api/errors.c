@@ -62,6 +62,8 @@ static const struct row {
 	[API_NO_SPACE] = { 507, "no_space", "INSUFFICIENT_STORAGE", "The server's disk is full",
 			   "nothing was changed; retry after the operator has freed disk space",
 			   "60" },
+	[API_NODE_REFUSED] = { 500, "node_refused", "INTERNAL_SERVER_ERROR",
+			       "A Kubo node refuses the call", "", NULL },
 };
 
 unsigned api_error_status(enum api_error error)

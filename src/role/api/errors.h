@@ -42,8 +42,9 @@ enum api_error {
 	 * for whatever reason: it was visible, and mostly comes back when the disk does. */
 	API_UNKNOWN,
 	API_NO_SPACE,
+	API_NODE_REFUSED, /* 500, because clients and load balancers repeat a 502 */
 };
-#define API_ERRORS 26
+#define API_ERRORS 27
 
 unsigned api_error_status(enum api_error error);   /* of HTTP */
 const char *api_error_code(enum api_error error);  /* "not_found": /v1 */

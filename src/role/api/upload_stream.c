@@ -32,10 +32,11 @@ static bool store_pin(void *ctx, const struct pins_call *call, const struct pin_
 
 static enum api_error error_of(const struct upload_status *status)
 {
-	return status->state == UPLOAD_TOO_LARGE     ? API_TOO_LARGE
-	       : status->state == UPLOAD_UNAVAILABLE ? API_UNAVAILABLE
-	       : status->state == UPLOAD_PARTLY_DONE ? API_INTERNAL
-						     : api_error_outcome(status->result.outcome);
+	return status->state == UPLOAD_TOO_LARGE      ? API_TOO_LARGE
+	       : status->state == UPLOAD_UNAVAILABLE  ? API_UNAVAILABLE
+	       : status->state == UPLOAD_NODE_REFUSED ? API_NODE_REFUSED
+	       : status->state == UPLOAD_PARTLY_DONE  ? API_INTERNAL
+						      : api_error_outcome(status->result.outcome);
 }
 
 static int64_t now_us(const struct stream *s)

@@ -33,6 +33,8 @@ static bool resolve(struct call *c, struct slice path, struct pin_ask *out, stru
 		return reply_error(c, API_UNAVAILABLE, loan.refusal);
 	ok = content_resolve(loan.link, path, c->mem, &cid, err);
 	node_loan_return(&loan);
+	if (!ok && err->code == ERR_DENIED)
+		return reply_error(c, API_NODE_REFUSED, err->text);
 	if (!ok)
 		return err->code == ERR_INVALID && !kubo_name_is_unresolved(err);
 	return parse_cid(cid, c->mem, out, err);
