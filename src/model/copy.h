@@ -100,6 +100,12 @@ static inline bool copy_is_damaged(const struct copy *c)
 	return c->error.len > 0 && copy_check(c) == CHECK_DAMAGED;
 }
 
+/* It is pinned, and the last check of its blocks could not be completed. */
+static inline bool copy_is_unchecked(const struct copy *c)
+{
+	return c->error.len > 0 && copy_state(c) == COPY_PINNED && copy_check(c) == CHECK_SKIPPED;
+}
+
 /* Its worker has found it on the node and has refused to remove it (rule R11). */
 static inline bool copy_is_survivor(const struct copy *c)
 {

@@ -6,6 +6,7 @@
  * for many CIDs at once: their rows are asked for side by side, in as many steps as those of one.
  */
 #include "store/handle.h"
+#include "store/harm.h"
 #include "store/usage_writes.h"
 
 /* ---- the rows of one CID ---------------------------------------------------------------- */
@@ -269,6 +270,19 @@ static bool is_of_old(const struct expected *e, const struct peer_open *stored)
 	return row_eq(TABLE_PEER_OPEN, stored, &is);
 }
 
+/* A missing row is late, because earlier releases wrote none. */
+static void expect_harm(struct mending *m)
+{
+	struct peer_open row;
+
+	for (enum harm_list list = 0; list < HARM_LISTS; list++)
+		if (derive_harm(m->view, list, &row))
+			expect(m, (struct expected){ .table = TABLE_PEER_OPEN,
+						     .row = &row,
+						     .there = true,
+						     .late = true });
+}
+
 static void expect_rows(struct mending *m)
 {
 	const struct folded_view *f = m->view;
@@ -277,6 +291,7 @@ static void expect_rows(struct mending *m)
 		mend_request(m, &f->requests[i], m->pins[i].row);
 	for (size_t i = 0; i < f->view->n_copies; i++)
 		expect_copy(m, &f->view->copies[i]);
+	expect_harm(m);
 }
 
 static bool mend_expected(struct store *store, struct mending *all, size_t n, struct arena *mem,

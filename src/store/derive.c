@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "model/casefold.h"
+#include "store/harm.h"
 
 void write_list_add(struct write_list *list, struct store_write write)
 {
@@ -428,9 +429,27 @@ static void peer_pin_writes(const struct derivation *d, const struct folded_view
 	}
 }
 
+/* Unlike other rows, these are never deleted on suspicion: nearly every CID would leave tombstones
+ * in one place.  The orphan walk removes a row that a crash has left. */
+static void harm_writes(const struct derivation *d, const struct folded_view *was,
+			const struct folded_view *is)
+{
+	for (enum harm_list list = 0; list < HARM_LISTS; list++) {
+		struct peer_open row;
+		const bool stored = derive_harm(was, list, &row);
+		const bool listed = derive_harm(is, list, &row);
+
+		if (listed && (d->anew || !stored))
+			write_row(d, TABLE_PEER_OPEN, WRITE_PUT, &row);
+		else if (!listed && stored)
+			write_row(d, TABLE_PEER_OPEN, WRITE_DELETE, &row);
+	}
+}
+
 void derive_copy_writes(const struct derivation *d, const struct folded_view *was,
 			const struct folded_view *is)
 {
+	harm_writes(d, was, is);
 	for (size_t i = 0; i < is->view->n_copies; i++) {
 		const struct copy *copy = &is->view->copies[i];
 		const struct copy *before = copy_of_peer(was->view, copy->peer_no);

@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "model/casefold.h"
 #include "store/derive.h"
+#include "store/harm.h"
 
 struct row_filter row_filter(const struct pin_filter *filter, struct arena *mem)
 {
@@ -60,6 +61,8 @@ bool row_matches(const struct row_filter *f, const struct owner_pin *row, struct
 	const struct pin_filter *p = f->filter;
 
 	if (row_is_kept(row) && !p->with_kept)
+		return false;
+	if (p->lost && !row_may_be_lost(row)) /* the caller reads the copies of the others */
 		return false;
 	return (p->statuses == 0 || p->statuses & 1u << row->status) &&
 	       (p->before == 0 || row->created_at < p->before) &&
@@ -132,6 +135,8 @@ static uint64_t cursor_hash(const uint8_t key[SIPHASH_KEY_LEN], struct slice own
 		add_number(&buf, (uint64_t)f->expires_before);
 		add_number(&buf, f->peer_no);
 	}
+	if (f->lost)
+		add_text(&buf, SLICE_LIT("lost"));
 	return siphash24(key, buf_slice(&buf));
 }
 

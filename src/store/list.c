@@ -13,10 +13,12 @@
 
 #include "store/filter.h"
 #include "store/handle.h"
+#include "store/harm.h"
 #include "store/shown.h"
 
 #define TAG_PAGE 256
-#define AT_ONCE  64 /* rows that are looked up side by side on a cluster; some may be in vain */
+#define FEW_LOST 256 /* CIDs of all owners; with more, an owner's own rows are the cheaper source */
+#define AT_ONCE  64  /* rows that are looked up side by side on a cluster; some may be in vain */
 
 typedef bool row_visit(void *ctx, const struct owner_pin *row); /* false: enough */
 
@@ -61,11 +63,24 @@ static bool on_peer(struct listing *l, const struct owner_pin *row, uint32_t pee
 	return false;
 }
 
+static bool is_lost(struct listing *l, const struct owner_pin *row)
+{
+	bool lost;
+
+	charge(l, PIN_READ_COST);
+	l->failed = !store_pin_is_lost(l->store, row, &lost, l->err);
+	return !l->failed && lost;
+}
+
 static bool matches(struct listing *l, const struct owner_pin *row)
 {
-	uint32_t peer_no = l->filter.filter->peer_no;
+	const struct pin_filter *f = l->filter.filter;
 
-	return row_matches(&l->filter, row, l->scratch) && (!peer_no || on_peer(l, row, peer_no));
+	if (!row_matches(&l->filter, row, l->scratch))
+		return false;
+	if (f->lost && !is_lost(l, row))
+		return false;
+	return !f->peer_no || on_peer(l, row, f->peer_no);
 }
 
 /* Whether the rows behind this one are wanted too. */
@@ -177,18 +192,17 @@ static int newest_first(const void *a, const void *b)
 	return ulid_cmp(b, a);
 }
 
-static bool list_cids(struct listing *l, struct err *err)
+static bool list_cids(struct listing *l, const struct slice *cids, size_t n_cids, struct err *err)
 {
-	const struct pin_filter *f = l->filter.filter;
 	struct view_builder facts = { .mem = l->mem };
 	struct request *requests;
 	struct ulid *ids;
 	size_t n, n_ids = 0;
 	bool more = true;
 
-	for (size_t i = 0; i < f->n_cids; i++)
-		if (!view_add_facts(l->store, f->cids[i], store_bucket(l->store, f->cids[i]),
-				    l->owner, &facts, err))
+	for (size_t i = 0; i < n_cids; i++)
+		if (!view_add_facts(l->store, cids[i], store_bucket(l->store, cids[i]), l->owner,
+				    &facts, err))
 			return false;
 	n = requests_fold(facts.facts, facts.n_facts, l->mem, &requests);
 	ids = arena_new_array(l->mem, struct ulid, n);
@@ -247,7 +261,16 @@ static bool list_from(struct listing *l, struct err *err)
 	bool there;
 
 	if (filter->n_cids > 0)
-		return list_cids(l, err);
+		return list_cids(l, filter->cids, filter->n_cids, err);
+	if (filter->lost) {
+		struct slice_list lost;
+
+		if (!store_harmed(l->store, HARM_LOST, (struct slice){ 0 }, FEW_LOST, l->mem, &lost,
+				  err))
+			return false;
+		if (lost.n < FEW_LOST)
+			return list_cids(l, lost.at, lost.n, err);
+	}
 	tag = row_filter_tag(&l->filter, l->mem);
 	if (tag.len > 0)
 		return list_tag(l, tag, err);
@@ -394,6 +417,8 @@ static bool count_visit(void *ctx, const struct owner_pin *row UNUSED)
 
 static bool only_statuses(const struct pin_filter *f)
 {
+	if (f->lost)
+		return false;
 	return f->n_cids == 0 && !f->name.ptr && f->before == 0 && f->after == 0 &&
 	       f->meta.n == 0 && f->tags.n == 0 && f->expires_before == 0 && f->peer_no == 0;
 }

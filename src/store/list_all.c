@@ -1,8 +1,8 @@
 /*
- * list_all.c -- live requests of all owners: those with a copy on one peer, those that end soon, or
- * those for some CIDs.  For operators.
+ * list_all.c -- live requests of all owners: those with a copy on one peer, those that end soon,
+ * those for some CIDs, or the lost ones.  For operators.
  *
- * Two indexes, or the facts of a CID, lead to the requests; of each the row is read that its
+ * Three indexes, or the facts of a CID, lead to the requests; of each the row is read that its
  * owner's listing shows.  A page goes on behind what it looked at last, whether that was shown or
  * not:
  *
@@ -16,6 +16,7 @@
 #include "model/cid.h"
 #include "store/filter.h"
 #include "store/handle.h"
+#include "store/harm.h"
 
 #define PLACE_HEAD 33
 #define PLACE_MAX  (PLACE_HEAD + CID_MAX + OWNER_MAX)
@@ -118,11 +119,15 @@ static bool is_asked_for(const struct walk *w, const struct owner_pin *row)
 	return cid && row_matches(&w->filter, row, w->scratch);
 }
 
-/* Adds the row of a request, if it is asked for; false: the page is full. */
+/* Adds the row of a request, if it is asked for; false: the page is full, or it has failed. */
 static bool offer(struct walk *w, const struct owner_pin *row)
 {
-	if (!is_asked_for(w, row))
-		return true;
+	bool matches = is_asked_for(w, row);
+
+	if (matches && w->filter.filter->lost)
+		w->failed = !store_pin_is_lost(w->store, row, &matches, w->err);
+	if (w->failed || !matches)
+		return !w->failed;
 	w->more = w->n == w->limit;
 	if (w->more)
 		return false;
@@ -309,6 +314,26 @@ static void walk_cids(struct walk *w, const struct place *from)
 		from = NULL;
 }
 
+static bool on_lost(void *ctx, const void *row)
+{
+	return look_at_cid(ctx, ((const struct peer_open *)row)->cid, NULL);
+}
+
+static bool walk_lost(struct walk *w, const struct place *from, struct err *err)
+{
+	struct peer_open key = { .peer_no = harm_peer_no(HARM_LOST) };
+	struct store_query query = { .table = TABLE_PEER_OPEN, .equal = &key, .n_equal = 1 };
+
+	if (from) {
+		if (from->owner.len > 0 && !look_at_cid(w, from->cid, from))
+			return true;
+		key.cid = from->cid;
+		query.after = &key;
+		query.n_after = table_schema(TABLE_PEER_OPEN)->n_key;
+	}
+	return store_read(w->store, &query, on_lost, w, err);
+}
+
 /* ---- pages ------------------------------------------------------------------------------- */
 
 static const struct slice everybody = { NULL, 0 }; /* in a cursor's hash: no owner is called so */
@@ -329,7 +354,7 @@ bool store_list_all(struct store *store, const struct pin_filter *filter, struct
 	struct slice place;
 	bool ok = true;
 
-	assert(limit > 0 && (filter->peer_no || filter->expires_before || filter->n_cids));
+	assert(limit > 0 && pin_filter_has_index(filter));
 	if (cursor.len > 0) {
 		if (!cursor_decode(store->cluster_key, everybody, filter, cursor, mem, &place, err))
 			return false;
@@ -342,8 +367,10 @@ bool store_list_all(struct store *store, const struct pin_filter *filter, struct
 		ok = walk_peer(&w, start, err);
 	else if (filter->expires_before)
 		ok = walk_expiries(&w, start, err);
-	else
+	else if (filter->n_cids > 0)
 		walk_cids(&w, start);
+	else
+		ok = walk_lost(&w, start, err);
 	if (!ok || w.failed)
 		return err_wrap(err, "list pins of all owners");
 	*out = (struct pin_page){ .rows = w.rows, .n = w.n, .more = w.more, .cut = w.cut };

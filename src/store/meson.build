@@ -22,6 +22,7 @@ store = declare_dependency(
     'event_log.c',
     'event_weeks.c',
     'filter.c',
+    'harm.c',
     'list.c',
     'list_all.c',
     'metered.c',

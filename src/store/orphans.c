@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "store/harm.h"
 
 static const struct request *request_with_row(const struct folded_view *view, struct slice owner,
 					      struct ulid id)
@@ -86,7 +87,12 @@ static bool explains_open(const struct explain *e, const void *row)
 	const struct copy *copy = desired_copy(e->view, open->peer_no);
 	struct peer_open is;
 
-	return copy && derive_peer_open(e->view, copy, &is) && open->hour == 0 && open->shard == 0;
+	if (open->hour != 0 || open->shard != 0)
+		return false;
+	for (enum harm_list list = 0; list < HARM_LISTS; list++)
+		if (open->peer_no == harm_peer_no(list))
+			return derive_harm(e->view, list, &is);
+	return copy && derive_peer_open(e->view, copy, &is);
 }
 
 static const struct derived_table {

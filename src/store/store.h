@@ -350,8 +350,17 @@ struct pin_filter {               /* all parts must hold; zero = any */
 	struct slice_list tags; /* has all of these */
 	int64_t expires_before; /* us; it ends, and does before then */
 	uint32_t peer_no;       /* a copy that counts for it lies there, or is to: shown.h */
+	bool lost;              /* row_is_lost() of harm.h */
 	bool with_kept; /* also the rows that are row_is_kept(); only if nothing else is set */
 };
+
+/* Whether store_list_all() can serve the filter. */
+static inline bool pin_filter_has_index(const struct pin_filter *filter)
+{
+	if (filter->lost || filter->n_cids > 0)
+		return true;
+	return filter->peer_no != 0 || filter->expires_before != 0;
+}
 
 struct pin_page {
 	const struct owner_pin *rows; /* newest first, in the arena */
@@ -381,8 +390,8 @@ bool store_list_by_time(struct store *store, struct slice owner, const struct pi
 
 /* The same for the pins of all owners, whose order is another one: with `peer_no` by CID, in the
  * order of what lies on that peer, be it more than the owner is shown; else, with `expires_before`,
- * the first to expire comes first; else the CIDs come as the filter has them.  One of the three
- * must be there, so that no page reads everybody's pins. */
+ * the first to expire comes first; else the CIDs come as the filter has them; else, with `lost`, by
+ * CID.  One of the four must be there, so that no page reads everybody's pins. */
 bool store_list_all(struct store *store, const struct pin_filter *filter, struct slice cursor,
 		    size_t limit, struct arena *mem, struct pin_page *out,
 		    struct err *err) MUST_CHECK;

@@ -1,0 +1,42 @@
+/*
+ * harm.h -- the lists of CIDs whose content is lost or damaged, and whether a pin is lost.
+ *
+ * A list is derived like the open copies of a peer, and stored as those of a peer number that no node has.
+ * It may name a CID that is sound again, so readers decide from the CID's view.
+ */
+#pragma once
+
+#include "store/derive.h"
+#include "store/store.h"
+
+enum harm_list {
+	HARM_LOST,   /* a request may have no whole copy left */
+	HARM_DAMAGE, /* a desired copy is damaged, or could not be checked */
+	HARM_LISTS
+};
+
+/* Sets the key of a CID's row in a list, and returns whether the row must exist.  Pure. */
+bool derive_harm(const struct folded_view *view, enum harm_list list, struct peer_open *out);
+
+/* The `peer_no` of a list's rows. */
+static inline uint32_t harm_peer_no(enum harm_list list)
+{
+	return (uint32_t)INT32_MAX - (uint32_t)list;
+}
+
+/* Up to `limit` CIDs of a list, in order, after `after` (empty: from the first). */
+bool store_harmed(struct store *store, enum harm_list list, struct slice after, size_t limit,
+		  struct arena *mem, struct slice_list *out, struct err *err) MUST_CHECK;
+
+/* False if the row alone shows that the pin is not lost. */
+static inline bool row_may_be_lost(const struct owner_pin *row)
+{
+	return row->copies == 0 && row->status != STATUS_QUEUED;
+}
+
+/* Whether the pin had content and has no whole copy left.  `shown` is its shown_view().  Pure. */
+bool row_is_lost(const struct owner_pin *row, const struct cid_view *shown);
+
+/* The same from the store.  It reads the copies only if row_may_be_lost(). */
+bool store_pin_is_lost(struct store *store, const struct owner_pin *row, bool *out,
+		       struct err *err) MUST_CHECK;
