@@ -98,17 +98,39 @@ static struct table *pins_table(struct arena *mem, bool owners)
 static void add_pin(struct table *table, struct arena *mem, const json_t *pin)
 {
 	const char *status = member(mem, pin, "status", "?");
+	const bool lost = json_is_true(json_object_get(pin, "lost"));
 	const char *cells[] = { member(mem, pin, "id", "?"),
 				member(mem, pin, "cid", "?"),
 				status,
 				replicas(mem, pin),
-				pin_size(mem, pin),
+				lost ? "lost" : pin_size(mem, pin),
 				member(mem, pin, "name", ""),
 				member_when(mem, pin, "created"),
 				member_when(mem, pin, "expires"),
 				member(mem, pin, "owner", "") };
 
-	table_add(table, cells, 2, tone_of(status));
+	table_add(table, cells, 2, lost ? TONE_BAD : tone_of(status));
+}
+
+static const char *harm_of(const json_t *pin)
+{
+	const json_t *copies = json_object_get(pin, "copies");
+	bool down = false, up = false;
+
+	if (json_is_true(json_object_get(pin, "lost")))
+		return " (lost: no whole copy is left)";
+	for (size_t i = 0; i < json_array_size(copies); i++) {
+		const json_t *copy = json_array_get(copies, i);
+		const char *state = json_string_value(json_object_get(copy, "state"));
+
+		if (!state || strcmp(state, "pinned") != 0)
+			continue;
+		if (json_is_false(json_object_get(copy, "peer_up")))
+			down = true;
+		else
+			up = true;
+	}
+	return down && !up ? " (unavailable: every copy is on a node that is down)" : "";
 }
 
 static void print_copies(struct arena *mem, const json_t *pin)
@@ -213,9 +235,8 @@ static void print_pin(struct client *client, const json_t *pin)
 			print_line(s->label, member_list(mem, pin, s->name), mem);
 	}
 	print_line("prefers", member_list(mem, pin, "allocations"), mem);
-	printf("%-9s %s%s\n%-9s %s\n", "copies", replicas(mem, pin),
-	       json_is_true(json_object_get(pin, "lost")) ? " (lost: no whole copy is left)" : "",
-	       "size", pin_size(mem, pin));
+	printf("%-9s %s%s\n%-9s %s\n", "copies", replicas(mem, pin), harm_of(pin), "size",
+	       pin_size(mem, pin));
 	if (json_array_size(json_object_get(pin, "copies")) > 0) {
 		putchar('\n');
 		print_copies(mem, pin);
@@ -502,6 +523,8 @@ const char *pin_list_query(struct client *client, size_t first_arg)
 				     client_escape(client, expires_before(in)));
 	if (is_given(in, "all-owners"))
 		query = arena_printf(in->mem, "%s&all_owners=true", query);
+	if (is_given(in, "lost"))
+		query = arena_printf(in->mem, "%s&lost=true", query);
 
 	for (size_t i = 0; i < ARRAY_LEN(filters); i++) {
 		struct texts values = given_all(in, filters[i].name);
@@ -571,6 +594,12 @@ static enum exit_code list_pages(struct client *client, size_t left)
 		if (code)
 			return code;
 		n = json_array_size(pins);
+		/* An older server ignores the filter. */
+		if (n > 0 && is_given(in, "lost") &&
+		    !json_object_get(json_array_get(pins, 0), "lost")) {
+			(void)fputs("pinfold: The server is too old for --lost.\n", stderr);
+			return EXIT_FAILED;
+		}
 		cursor = client_escape(client, member(in->mem, page, "next", ""));
 		shown += n;
 		if (shown == 0 && !*cursor)
@@ -597,6 +626,8 @@ enum exit_code cmd_pin_ls(struct invocation *in)
 		return code;
 	if (is_given(in, "since") && !is_given(in, "removed"))
 		return usage_error(in, "--since requires --removed");
+	if (is_given(in, "lost") && is_given(in, "removed"))
+		return usage_error(in, "--lost cannot be combined with --removed");
 	code = client_open(in, &client);
 	if (code)
 		return code;

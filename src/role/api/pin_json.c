@@ -7,6 +7,7 @@
 #include "model/cid.h"
 #include "model/duration.h"
 #include "model/time_text.h"
+#include "store/harm.h"
 #include "store/shown.h"
 
 /* ---- reading ---------------------------------------------------------------------------- */
@@ -210,12 +211,9 @@ static const struct copy *worst_copy(const struct cid_view *view)
 	return NULL;
 }
 
-static bool is_lost(const struct owner_pin *row, const struct cid_view *view)
+static bool is_lost(const struct owner_pin *row, const struct pin_extra *extra)
 {
-	for (size_t i = 0; view && row->copies == 0 && i < view->n_copies; i++)
-		if (copy_is_lost(&view->copies[i]) || copy_is_damaged(&view->copies[i]))
-			return true;
-	return false;
+	return extra->view ? row_is_lost(row, extra->view) : extra->lost;
 }
 
 /* Why a copy failed.  Kubo's words may name paths and addresses of its machine: they are for
@@ -277,7 +275,7 @@ static void write_details(struct json_writer *w, const struct owner_pin *row,
 		n += snprintf(text + n, sizeof(text) - (size_t)n, "%s %.*s %s", i > 0 ? "," : ":",
 			      SLICE_FMT(extra->shortage.peers[i].peer_id),
 			      place_refusal_text(extra->shortage.peers[i].why));
-	if (is_lost(row, extra->view) && n < DETAILS_FULL)
+	if (is_lost(row, extra) && n < DETAILS_FULL)
 		n += snprintf(text + n, sizeof(text) - (size_t)n, "; no whole copy is left");
 	if (failed && row->status != STATUS_PINNED && n < DETAILS_FULL) {
 		const struct slice error = copy_error_shown(failed, extra);
@@ -524,7 +522,7 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 	write_size(w, row, extra->view);
 	json_key_u64(w, "pinned_copies", shown_pinned(row));
 	json_key_u64_text(w, "revision", row->rev);
-	if (is_lost(row, extra->view))
+	if (is_lost(row, extra))
 		json_key_bool(w, "lost", true);
 	if (extra->kept || had_content(row, extra->view))
 		json_key_bool(w, "had_content", true);

@@ -61,6 +61,7 @@ struct pin_extra {
 	const struct owner_pin *kept; /* store_find_kept(); NULL: none, or not looked up */
 	/* For its `url`; NULL: it has none. */
 	struct published *published;
+	bool lost;  /* for a pin without `view` */
 	bool owner; /* name him: they are not all of one */
 	bool admin; /* who asks may see the nodes' own words, which tell of their insides */
 };

@@ -256,6 +256,13 @@ static bool read_copies(struct reading *r, struct slice value, struct err *err)
 	return read_flag("copies", value, &r->query->copies, err);
 }
 
+static bool read_lost(struct reading *r, struct slice value, struct err *err)
+{
+	r->query->filter.lost = true;
+	return slice_eq_str(value, "true") ||
+	       bad("lost", value, "it must be true, or be left out", err);
+}
+
 static bool read_all_owners(struct reading *r, struct slice value, struct err *err)
 {
 	return read_flag("all_owners", value, &r->query->all_owners, err);
@@ -291,6 +298,7 @@ static const struct param {
 	{ "tag", V1, true, true, read_tag },
 	{ "peer", V1, false, true, read_peer },
 	{ "expires_before", V1, false, true, read_expires_before },
+	{ "lost", V1, false, true, read_lost },
 	{ "all_owners", V1 | KEYS, false, true, read_all_owners },
 	{ "cursor", V1 | PAGE, false, false, read_cursor },
 	{ "count", V1, false, false, read_count },

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "model/cid.h"
 #include "role/webhooks/missed_notices.h"
+#include "store/harm.h"
 
 #define WAITING_MAX 200000
 
@@ -81,6 +82,20 @@ bool pin_notices_add(struct pin_notices *p, const struct owner_pin *pin)
 	return !was_busy;
 }
 
+/* A waiting event has too little of its pin to tell, so the row is read again. */
+static bool has_failed_by_loss(struct store *store, const struct owner_pin *pin, bool *out,
+			       struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct owner_pin *row = NULL;
+
+	*out = false;
+	if (pin->status == STATUS_FAILED &&
+	    !store_find(store, pin->owner, pin->request_id, mem, &row, err))
+		return false;
+	return !row || store_pin_is_lost(store, row, out, err);
+}
+
 bool pin_notice_publish(const struct documents *docs, json_t *endpoints, const char *type,
 			const struct owner_pin *pin, int64_t at_us, struct err *err)
 {
@@ -88,8 +103,9 @@ bool pin_notice_publish(const struct documents *docs, json_t *endpoints, const c
 	CLEANUP(json_decref) json_t *message = NULL;
 	CLEANUP(json_decref) json_t *data = NULL;
 	struct cid cid;
+	bool lost;
 
-	if (!cid_decode(pin->cid, &cid, err))
+	if (!cid_decode(pin->cid, &cid, err) || !has_failed_by_loss(docs->store, pin, &lost, err))
 		return false;
 	ulid_text(&pin->request_id, id);
 	cid_text(&cid, (char)pin->cid_base, text);
@@ -100,6 +116,8 @@ bool pin_notice_publish(const struct documents *docs, json_t *endpoints, const c
 				    json_stringn((const char *)pin->name.ptr, pin->name.len));
 	if (pin->expires_at)
 		json_object_set_new(data, "expires", doc_time(pin->expires_at));
+	if (lost)
+		json_object_set_new(data, "lost", json_true());
 	snprintf(cause, sizeof(cause), "%s %" PRId64, id, at_us);
 	message = webhook_message(docs, type, cause, data);
 	return webhook_publish(docs, endpoints, pin->owner, message, err);

@@ -4,6 +4,7 @@
 #include "role/api/v1/v1_peer_find.h"
 #include "service/pins/pin_list.h"
 #include "store/derive.h"
+#include "store/harm.h"
 #include "store/shown.h"
 
 #define COUNT_EXACT 10000
@@ -20,12 +21,15 @@ static bool write_row(struct call *c, const struct query *q, struct peer_zones z
 	struct cid_view view;
 
 	extra->view = NULL;
+	extra->lost = q->filter.lost;
 	if (q->copies && !store_copies(c->api->options.store, row->cid, c->mem, &view, err))
 		return false;
 	if (q->copies && !pin_reply_kept(c, row, extra, err))
 		return false;
 	if (q->copies)
 		extra->view = shown_view(row, &view, zones, c->mem);
+	else if (!extra->lost && !store_pin_is_lost(c->api->options.store, row, &extra->lost, err))
+		return false;
 	v1_write_pin(w, row, extra);
 	return true;
 }
@@ -35,7 +39,7 @@ static bool read_page(struct call *c, const struct query *q, struct slice cursor
 {
 	struct store *store = c->api->options.store;
 
-	if (q->all_owners && !q->filter.peer_no && !q->filter.expires_before && !q->filter.n_cids)
+	if (q->all_owners && !pin_filter_has_index(&q->filter))
 		return pins_list_by_owner(store, &q->filter, cursor, limit, c->mem, page, err);
 	return q->all_owners
 		       ? store_list_all(store, &q->filter, cursor, limit, c->mem, page, err)
@@ -183,6 +187,7 @@ static bool write_scanned(void *ctx, const struct scanned_pin *pin, struct slice
 
 	if (s->q.copies)
 		extra.view = shown_view(&row, &view, s->zones, s->mem);
+	extra.lost = request_copies_lost(count);
 	v1_write_pin(&w, &row, &extra);
 	buf_add_byte(s->out, '\n');
 	s->more = s->out->len >= (pin->read_ends ? PIECE_BYTES : PIECE_MAX);
