@@ -35,7 +35,7 @@ struct health_policy {
 	int64_t suspect_us;   /* silence until SUSPECT */
 	int64_t down_us;      /* silence until DOWN */
 	int64_t grace_us;     /* from DOWN to DEAD */
-	bool spares_majority; /* no silent peer is dead while most peers are silent */
+	bool spares_majority; /* while most peers are silent, none is dead before a day is over */
 };
 
 /* A time in the future (another clock) counts as now. */

@@ -4,6 +4,9 @@
 
 #include "base/alloc.h"
 #include "service/drains.h"
+#include "service/recovery.h"
+
+#define OUTAGE_MAX_US US_PER_DAY /* a longer silence of most peers is no passing fault */
 
 /* ---- signs of life ---------------------------------------------------------------- */
 
@@ -187,8 +190,7 @@ static enum place_wish wish_of(uint8_t wish)
 	return PLACE_FORGOTTEN; /* also of a wish that a newer program wrote: nothing goes there */
 }
 
-/* If most peers are silent, the fault is probably between the workers and the servers. */
-static void spare_during_outage(struct peers *peers)
+static bool most_are_silent(const struct peers *peers)
 {
 	size_t counted = 0, silent = 0;
 
@@ -199,9 +201,30 @@ static void spare_during_outage(struct peers *peers)
 		/* A worker that reports its node as down is not silent. */
 		silent += peers->at[i].health != HEALTH_UP && peers->rows[i].down_reason.len == 0;
 	}
-	for (size_t i = 0; 2 * silent > counted && i < peers->n; i++)
-		if (peers->at[i].health == HEALTH_DEAD && peers->rows[i].down_reason.len == 0)
+	return 2 * silent > counted;
+}
+
+/* If most peers are silent, the fault is probably between the workers and the servers.  The day is
+ * measured from the stored heartbeat, so that a restart does not begin it again. */
+static bool spare_during_outage(const struct documents *docs, struct peers *peers, struct err *err)
+{
+	const int64_t since_us = clock_wall_us(docs->clock) - OUTAGE_MAX_US;
+	bool asked = false, doubted = false;
+
+	if (!most_are_silent(peers))
+		return true;
+	for (size_t i = 0; i < peers->n; i++) {
+		const bool over = peers->rows[i].last_seen < since_us;
+
+		if (peers->at[i].health != HEALTH_DEAD || peers->rows[i].down_reason.len > 0)
+			continue;
+		if (over && !asked && !recovery_doubts_clock(docs, &doubted, err))
+			return false;
+		asked |= over;
+		if (!over || doubted)
 			peers->at[i].health = HEALTH_DOWN;
+	}
+	return true;
 }
 
 /* Any thread may be the only one that sees a peer away, so the watch remembers that for all. */
@@ -227,6 +250,7 @@ static uint64_t count_returns(struct peer_watch *watch, const struct peers *peer
 bool peers_load(struct store *store, struct peer_watch *watch, struct arena *mem, struct peers *out,
 		struct err *err)
 {
+	const struct documents docs = { .store = store, .clock = watch->clock };
 	struct peer_row *rows;
 	size_t n;
 
@@ -248,8 +272,8 @@ bool peers_load(struct store *store, struct peer_watch *watch, struct arena *mem
 			.free_bytes = rows[i].free_bytes,
 			.capacity_bytes = rows[i].capacity_bytes,
 		};
-	if (watch->policy.spares_majority)
-		spare_during_outage(out);
+	if (watch->policy.spares_majority && !spare_during_outage(&docs, out, err))
+		return false;
 	out->returns = count_returns(watch, out);
-	return drains_load(&(struct documents){ store, watch->clock }, out->at, n, err);
+	return drains_load(&docs, out->at, n, err);
 }

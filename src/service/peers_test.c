@@ -9,6 +9,7 @@
 
 #include "base/attr.h"
 #include "base/rand.h"
+#include "service/recovery.h"
 #include "service/store_test.h"
 
 struct world {
@@ -182,6 +183,41 @@ static void what_changed_while_nobody_looked_may_be_old(void **state)
 	assert_int_equal(look(w), HEALTH_UP);
 }
 
+static void a_silent_majority_is_spared_for_a_day_even_across_a_restart(void **state)
+{
+	struct health_policy sparing = policy;
+	struct world *w = *state;
+
+	sparing.spares_majority = true;
+	lively(w);
+	pass(w, 23 * US_PER_H);
+	peer_watch_free(w->watch);
+	w->watch = peer_watch_new(&sparing, &w->s.clock);
+	watch_for(w, 55 * US_PER_MIN);
+	assert_int_equal(look(w), HEALTH_DOWN);
+	watch_for(w, 10 * US_PER_MIN);
+	assert_int_equal(look(w), HEALTH_DEAD);
+}
+
+static void a_clock_in_doubt_does_not_end_that_day(void **state)
+{
+	struct health_policy sparing = policy;
+	struct world *w = *state;
+	const struct documents docs = { .store = w->s.store, .clock = &w->s.clock };
+	struct holds holds = { 0 };
+	struct err err;
+
+	sparing.spares_majority = true;
+	peer_watch_free(w->watch);
+	w->watch = peer_watch_new(&sparing, &w->s.clock);
+	assert_true(recovery_step(&docs, 7 * US_PER_DAY, w->s.mem, &holds, &err));
+	lively(w);
+	w->s.now += 365 * US_PER_DAY;
+	w->s.set += 365 * US_PER_DAY;
+	watch_for(w, US_PER_H);
+	assert_int_equal(look(w), HEALTH_DOWN);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -192,6 +228,8 @@ int main(void)
 		T(time_in_which_the_embedded_worker_is_held_up_is_no_silence),
 		T(a_clock_that_is_set_changes_nothing_about_peers_that_were_seen),
 		T(what_changed_while_nobody_looked_may_be_old),
+		T(a_silent_majority_is_spared_for_a_day_even_across_a_restart),
+		T(a_clock_in_doubt_does_not_end_that_day),
 	};
 	return cmocka_run_group_tests_name("role/peers", tests, NULL, NULL);
 }
