@@ -379,6 +379,7 @@ static const struct document_field webhook_fields[] = {
 	{ "previous_until", "The time until which the previous key signs." },
 	{ "created", "The time of creation, in RFC 3339." },
 	{ "disabled", "True once the receiver has answered 410." },
+	{ "failure", "Why its deliveries keep failing; absent after one that succeeded." },
 	{ "first_hour", "The hour since 1970 at which its queue starts." },
 	{ NULL },
 };

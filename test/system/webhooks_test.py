@@ -62,7 +62,7 @@ class Webhooks(servers.Story):
         receiver.reply = "x" * 2**20
         self.assertEqual(attempt(200), "delivered")
         receiver.reply = None
-        self.assertEqual(attempt(410), "abandoned")
+        self.assertEqual(attempt(410), "retrying")
         self.assertTrue(ask(p, "webhook", "ls")[0]["disabled"])
         issue(p, "acme", "manual")
         stays(lambda: len(receiver.requests) == 2, "a disabled webhook gets nothing", 1)
@@ -73,6 +73,20 @@ class Webhooks(servers.Story):
         p.stop()
         p.start()
         stays(lambda: len(receiver.requests) == 3, "it waits as long as it was asked to", 1.5)
+
+    def test_the_events_that_a_disabled_webhook_misses_are_kept(self):
+        p, receiver = server(self, [self.fake().url]).start(), Receiver(self)
+        hook = p.ask("POST", "/v1/webhooks", {"url": receiver.url}, all_owners="true").json["id"]
+        receiver.status = 410
+        pins = {p.pin(cid_of("first"))}
+        until(lambda: p.ask("GET", "/v1/webhooks", all_owners="true").json["webhooks"][0].get("disabled"), "it is off")
+        receiver.status = 204
+        pins.add(missed := p.pin(cid_of("missed")))
+        until(lambda: p.status(missed) == "pinned", "another pin is pinned")
+        stays(lambda: len(receiver.requests) == 1, "it gets nothing", 1)
+        p.stop()
+        p.start().cli("webhook", "replay", hook, "--all-owners", "--since", "1h")
+        until(lambda: {m["data"]["id"] for m in receiver.accepted().values()} == pins, "both events arrive")
 
     def test_pin_events_survive_a_kill(self):
         kubo, receiver = self.fake(), Receiver(self)

@@ -79,7 +79,8 @@ enum exit_code cmd_webhook_ls(struct invocation *in)
 						 { "URL", "url" },
 						 { "EVENTS", "events", COLUMN_LIST },
 						 { "CREATED", "created", COLUMN_WHEN },
-						 { "DISABLED", "disabled" } };
+						 { "DISABLED", "disabled" },
+						 { "FAILURE", "failure" } };
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code code = client_open(in, &client);
 

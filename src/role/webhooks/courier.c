@@ -6,6 +6,7 @@
 #include "base/log.h"
 
 #define ATTEMPTS_MAX 14
+#define ATTEMPTS_BAD 3 /* of one message, after which its endpoint is failing */
 #define RETRY_MAX_US (12 * US_PER_H)
 #define TURN_US      US_PER_S /* after which the next endpoint gets its turn */
 #define PAGE         100
@@ -18,6 +19,7 @@ struct turn {
 	bool over;
 	bool probing; /* it only looks for a due message, and is over at the first */
 	bool no_reply;
+	bool failing;     /* as its document says */
 	int64_t pause_us; /* that the endpoint has asked for */
 	json_t *claimed;
 };
@@ -107,6 +109,26 @@ static enum doc_step postpone(void *until_us, struct doc_edit *edit)
 	return DOC_PUT;
 }
 
+/* The document is written only when the state changes. */
+static bool note_health(struct turn *t, const json_t *message, long status, const struct err *why,
+			struct err *err)
+{
+	const bool delivered = status >= 200 && status < 300;
+	const bool failing =
+		!delivered && (t->failing || doc_int(message, "attempt") >= ATTEMPTS_BAD);
+	char answer[40];
+
+	if (failing == t->failing)
+		return true;
+	t->failing = failing;
+	(void)snprintf(answer, sizeof(answer), "the receiver answers %ld", status);
+	return endpoints_set_failure(&t->courier->docs, t->endpoint,
+				     !failing      ? ""
+				     : status == 0 ? why->text
+						   : answer,
+				     err);
+}
+
 static bool deliver(struct turn *t, struct doc_name name, struct err *err)
 {
 	const struct documents *docs = &t->courier->docs;
@@ -123,11 +145,13 @@ static bool deliver(struct turn *t, struct doc_name name, struct err *err)
 		return false;
 	status = send_message(t, message, &why);
 	delivered = status >= 200 && status < 300;
-	last = delivered || status == 410 || doc_int(message, "attempt") >= ATTEMPTS_MAX;
+	last = delivered || (status != 410 && doc_int(message, "attempt") >= ATTEMPTS_MAX);
 	if (status == 0)
 		t->over = t->no_reply = true;
 	t->over |= status == 410 || t->pause_us > 0;
 	if (status == 410 && !endpoints_set_disabled(docs, t->endpoint, true, err))
+		return false;
+	if (!note_health(t, message, status, &why, err))
 		return false;
 	if (t->pause_us > 0 &&
 	    !documents_edit(docs, name, postpone,
@@ -249,7 +273,7 @@ static void *run_sender(void *arg)
 	struct courier_sender *sender = arg;
 	struct courier *c = sender->courier;
 	struct turn t = { c, sender->endpoint, clock_mono_us(c->docs.clock) + TURN_US,
-			  &(int64_t){ 0 } };
+			  &(int64_t){ 0 }, .failing = endpoint_failure(sender->endpoint).len > 0 };
 	struct err err;
 	LOG_FIELD("webhook", "%s", doc_string(sender->endpoint, "id"));
 

@@ -46,6 +46,30 @@ bool endpoints_set_disabled(const struct documents *docs, const json_t *endpoint
 			      &disabled, err);
 }
 
+struct slice endpoint_failure(const json_t *endpoint)
+{
+	return doc_text(endpoint, "failure");
+}
+
+static enum doc_step set_failure(void *ctx, struct doc_edit *edit)
+{
+	const char *why = *(const char **)ctx;
+
+	if (!edit->exists || slice_eq_str(endpoint_failure(edit->body), why))
+		return DOC_KEEP;
+	json_object_del(edit->body, "failure");
+	if (*why)
+		doc_set_text(edit->body, "failure", why);
+	return DOC_PUT;
+}
+
+bool endpoints_set_failure(const struct documents *docs, const json_t *endpoint, const char *why,
+			   struct err *err)
+{
+	return documents_edit(docs, endpoint_name(doc_text(endpoint, "id")), set_failure,
+			      (void *)&why, err);
+}
+
 static bool selects(const json_t *item, const char *type)
 {
 	struct slice rest = slice_str(type);
@@ -59,7 +83,7 @@ bool endpoint_wants(const json_t *endpoint, struct slice owner, const char *type
 	const json_t *events = json_object_get(endpoint, "events");
 	const struct slice its_owner = doc_text(endpoint, "owner");
 
-	if (endpoint_is_disabled(endpoint) || (its_owner.len > 0 && !slice_eq(its_owner, owner)))
+	if (its_owner.len > 0 && !slice_eq(its_owner, owner))
 		return false;
 	for (size_t i = 0; i < json_array_size(events); i++)
 		if (selects(json_array_get(events, i), type))

@@ -26,12 +26,19 @@ struct endpoint_request {
 bool endpoints_add(const struct signing *signing, const struct endpoint_request *request,
 		   json_t **out, struct err *err) MUST_CHECK;
 
-/* A disabled endpoint gets no new messages, and its queue waits. */
+/* A disabled endpoint is sent nothing.  Its messages wait in its queue. */
 bool endpoints_set_disabled(const struct documents *docs, const json_t *endpoint, bool disabled,
 			    struct err *err) MUST_CHECK;
 
 /* Whether it is disabled. */
 bool endpoint_is_disabled(const json_t *endpoint);
+
+/* Notes why deliveries keep failing, or with "" that they succeed. */
+bool endpoints_set_failure(const struct documents *docs, const json_t *endpoint, const char *why,
+			   struct err *err) MUST_CHECK;
+
+/* That reason; empty if there is none. */
+struct slice endpoint_failure(const json_t *endpoint);
 
 /* An object of all endpoints by id. */
 bool endpoints_list(const struct documents *docs, json_t **out, struct err *err) MUST_CHECK;
