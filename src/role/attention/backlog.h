@@ -1,0 +1,28 @@
+/* backlog.h -- estimates how long the waiting copies will take, from the recent pace.  Pure. */
+#pragma once
+
+#include "base/arena.h"
+
+#define BACKLOG_MIN 1000 /* waiting copies that are worth a word */
+
+struct backlog_sample {
+	int64_t at_us; /* mono */
+	uint64_t waiting, pinned;
+};
+
+struct backlog_meter { /* zero: it has no sample */
+	struct backlog_sample older, newer;
+};
+
+enum backlog_pace { PACE_UNKNOWN, PACE_STALLED, PACE_MOVING };
+
+struct backlog_estimate {
+	enum backlog_pace pace;
+	int64_t seconds; /* with PACE_MOVING */
+};
+
+/* Takes in a sample, and estimates from the last one or two minutes. */
+struct backlog_estimate backlog_measure(struct backlog_meter *meter, struct backlog_sample now);
+
+/* The estimate as a sentence, in `mem`. */
+const char *backlog_text(struct backlog_estimate estimate, struct arena *mem);
