@@ -1,0 +1,47 @@
+/* check.h -- the checks behind the attention list; private to this folder. */
+#pragma once
+
+#include "role/attention/attention.h"
+#include "service/documents.h"
+#include "service/redundancy.h"
+
+struct check_cursor { /* where a pass goes on; zero at its start */
+	uint32_t peer_no;
+	struct buf after;
+};
+
+struct check_step { /* one page of a pass */
+	const struct attention_options *options;
+	struct documents docs;
+	struct node_list nodes;
+	size_t page; /* rows */
+	struct arena *mem;
+	struct backlog_meter *backlog;
+
+	struct check_cursor *cursor;
+	struct findings *found; /* of the pass so far */
+	uint64_t reads;         /* the check adds its requests to the store */
+	bool more;              /* the check sets it if the pass is not over */
+};
+
+typedef bool check_fn(struct check_step *step, struct err *err);
+
+/* Moves the cursor behind a row, and says that the pass goes on. */
+static inline void check_continue_after(struct check_step *step, struct slice key)
+{
+	step->cursor->after.len = 0;
+	buf_add_slice(&step->cursor->after, key);
+	step->more = true;
+}
+
+/* check_pins.c */
+check_fn check_lost, check_damage, check_unavailable, check_lost_found;
+
+/* check_nodes.c */
+check_fn check_nodes, check_node_setup, check_drains;
+
+/* check_service.c */
+check_fn check_holds, check_store, check_backlog;
+
+/* check_owners.c */
+check_fn check_owners, check_invoices, check_webhooks, check_follows;

@@ -1,0 +1,177 @@
+/* The checks of nodes. */
+#include <assert.h>
+#include <inttypes.h>
+
+#include "model/time_text.h"
+#include "role/attention/check.h"
+#include "service/drains.h"
+#include "service/node_checks.h"
+
+#define FULL_PERCENT 90
+#define DRAIN_SAMPLE 200 /* copies of a draining node */
+
+static void add_node(struct check_step *step, enum attention_code code, const struct peer_row *node, const char *detail,
+		     const char *remedy)
+{
+	findings_add_subject(step->found, code,
+			     (struct subject){ .type = SUBJECT_NODE, .id = node->peer_id, .name = node->name, .detail = slice_str(detail), .remedy = slice_str(remedy) });
+}
+
+static const char *why_down(const struct peer_row *node, struct arena *mem)
+{
+	const struct slice reason = node->down_reason.len > 0 ? node->down_reason : SLICE_LIT("no worker reports it");
+	char seen[TIME_TEXT_MAX];
+
+	if (node->last_seen == 0)
+		return arena_printf(mem, "never seen: %.*s", SLICE_FMT(reason));
+	time_text_ms(node->last_seen, seen);
+	return arena_printf(mem, "last seen %s: %.*s", seen, SLICE_FMT(reason));
+}
+
+/* NULL if it has room. */
+static const char *why_full(const struct peer_row *node, uint64_t keep_free, struct arena *mem)
+{
+	const uint64_t percent = node->capacity_bytes > 0 ? (uint64_t)(100.0 * (double)node->used_bytes / (double)node->capacity_bytes) : 0;
+
+	if (peer_disk_is_full(node))
+		return "its disk is full";
+	if (percent >= FULL_PERCENT)
+		return arena_printf(mem, "it uses %" PRIu64 "%% of Datastore.StorageMax", percent);
+	if (node->capacity_bytes > 0 && node->free_bytes < keep_free)
+		return "it has less free space than planner.keep_free, so it gets no new copies";
+	return NULL;
+}
+
+static bool is_url_of_peer(struct node_list nodes, const char *url)
+{
+	for (size_t i = 0; i < nodes.n; i++)
+		if (nodes.rows[i].wish != PEER_FORGOTTEN && slice_eq_str(nodes.rows[i].url, url))
+			return true;
+	return false;
+}
+
+/* A node that has never answered has no row. */
+static void add_unreached(struct check_step *step)
+{
+	struct worker_node node;
+
+	for (unsigned i = 0; nodes_at(step->options->nodes, i, &node); i++) {
+		if (node.state != NODE_DOWN || node.peer_id[0] || is_url_of_peer(step->nodes, node.url))
+			continue;
+		findings_add_subject(step->found, ATTENTION_NODES_DOWN,
+				     (struct subject){ .type = SUBJECT_NODE, .id = slice_str(node.url),
+						       .detail = slice_str(arena_printf(step->mem, "it has never answered: %s", node.down_reason)) });
+	}
+}
+
+bool check_nodes(struct check_step *step, struct err *err UNUSED)
+{
+	for (size_t i = 0; i < step->nodes.n; i++) {
+		const struct peer_row *node = &step->nodes.rows[i];
+		const char *full = why_full(node, step->options->keep_free_bytes, step->mem);
+
+		if (node_list_is_down(node, step->nodes))
+			add_node(step, ATTENTION_NODES_DOWN, node, why_down(node, step->mem), "");
+		else if (node->wish != PEER_FORGOTTEN && full)
+			add_node(step, ATTENTION_NODES_FULL, node, full, "");
+	}
+	add_unreached(step);
+	return true;
+}
+
+bool check_node_setup(struct check_step *step, struct err *err)
+{
+	static const enum attention_code codes[NODE_CHECKS_THAT_FAIL] = {
+		[NODE_CHECK_CONNECT] = ATTENTION_NODES_CANNOT_CONNECT,
+		[NODE_CHECK_IDENTITY] = ATTENTION_NODES_CLONED,
+		[NODE_CHECK_IMPORT] = ATTENTION_NODES_IMPORT_DIFFERS,
+		[NODE_CHECK_COMMANDS] = ATTENTION_NODES_REFUSE_COMMANDS,
+		[NODE_CHECK_GATEWAY] = ATTENTION_NODES_GATEWAY_LIMITED,
+		[NODE_CHECK_HASH_ON_READ] = ATTENTION_NODES_HASH_ON_READ_OFF,
+		[NODE_CHECK_STORAGE_MAX] = ATTENTION_NODES_DEFAULT_STORAGE_MAX,
+		[NODE_CHECK_OWN_GC] = ATTENTION_NODES_OWN_GC,
+		[NODE_CHECK_VERSION] = ATTENTION_NODES_OUTDATED,
+	};
+	struct node_fault *faults;
+	size_t n;
+
+	step->reads += 2;
+	if (!node_faults_list(&step->docs, step->mem, &faults, &n, err))
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		const struct node_fault *fault = &faults[i];
+		const struct peer_row *node = node_list_find(step->nodes, fault->peer);
+
+		assert(fault->check < NODE_CHECKS_THAT_FAIL && codes[fault->check] != 0);
+		if (node)
+			add_node(step, codes[fault->check], node, fault->detail ? fault->detail : "", fault->remedy ? fault->remedy : "");
+	}
+	return true;
+}
+
+/* Why a drain cannot end by waiting; NULL if it can, as far as this CID is concerned. */
+static const char *why_stalled(struct check_step *step, const struct cid_view *view, const struct place_peer *drain)
+{
+	struct request *requests;
+	const size_t n = requests_fold(view->facts, view->n_facts, step->mem, &requests);
+
+	for (size_t i = 0; i < n; i++) {
+		struct dependent d;
+
+		if (requests[i].life != REQUEST_LIVE)
+			continue;
+		d = dependent_of(&requests[i], view, drain->peer_no, step->nodes);
+		if (dependent_blocks_drain(&d, drain->allow_fewer))
+			return dependent_reason(&d, step->mem);
+	}
+	return NULL;
+}
+
+static bool check_drain(struct check_step *step, const struct peer_row *node, struct err *err)
+{
+	struct place_peer drain = { .peer_no = node->peer_no, .wish = PLACE_DRAINING };
+	struct slice cids[DRAIN_SAMPLE];
+	struct cid_view *views;
+	struct peer_pin *rows;
+	size_t n_rows, n = 0;
+
+	if (!drains_load(&step->docs, &drain, 1, err) || !store_peer_pins(step->docs.store, node->peer_no, 0, PEER_PIN_BUCKETS - 1, (struct slice){ 0 }, DRAIN_SAMPLE, step->mem, &rows, &n_rows, err))
+		return false;
+	for (size_t i = 0; i < n_rows; i++)
+		if (rows[i].desired || rows[i].state != COPY_UNPINNED)
+			cids[n++] = rows[i].cid;
+	step->reads += SHARDS + 2 * n;
+	views = arena_new_array(step->mem, struct cid_view, n);
+	if (n > 0 && !store_views(step->docs.store, cids, n, step->mem, views, err))
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		const char *why = why_stalled(step, &views[i], &drain);
+
+		if (why) {
+			add_node(step, ATTENTION_DRAINS_STALLED, node, arena_printf(step->mem, "a pin depends on it: %s", why), "");
+			break;
+		}
+	}
+	return true;
+}
+
+/* One node is a page. */
+bool check_drains(struct check_step *step, struct err *err)
+{
+	bool checked = false;
+
+	for (size_t i = 0; i < step->nodes.n && !step->more; i++) {
+		const struct peer_row *node = &step->nodes.rows[i];
+
+		if (node->wish != PEER_DRAINING || node->peer_no <= step->cursor->peer_no)
+			continue;
+		step->more = checked;
+		if (checked)
+			break;
+		if (!check_drain(step, node, err))
+			return false;
+		step->cursor->peer_no = node->peer_no;
+		checked = true;
+	}
+	return true;
+}

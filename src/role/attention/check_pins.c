@@ -1,0 +1,193 @@
+/* The checks that find endangered pins.  Each reads only CIDs that an index or a down node points to. */
+#include "model/lost_found.h"
+#include "role/attention/check.h"
+#include "service/endangered.h"
+#include "store/harm.h"
+
+static void add_pin(struct check_step *step, enum attention_code code, const struct cid_view *view, const struct request *r)
+{
+	char id[ULID_TEXT_MAX], text[CID_TEXT_MAX] = "";
+	struct err malformed;
+	struct cid cid;
+
+	ulid_text(&r->create->request_id, id);
+	if (cid_decode(view->cid, &cid, &malformed))
+		cid_text(&cid, (char)r->create->cid_base, text);
+	findings_add_subject(step->found, code,
+			     (struct subject){ .type = SUBJECT_PIN, .id = slice_str(id), .owner = r->create->owner, .name = r->revision->name, .cid = slice_str(text) });
+}
+
+struct cid_pins {
+	const struct cid_view *view;
+	struct request *requests;
+	size_t n;
+	struct peer_zones zones;
+};
+
+typedef void judge_fn(struct check_step *step, const struct cid_pins *pins, const struct request *r);
+
+/* Calls `judge` for each live request of these CIDs. */
+static bool judge_cids(struct check_step *step, struct slice_list cids, judge_fn *judge, struct err *err)
+{
+	struct cid_view *views = arena_new_array(step->mem, struct cid_view, cids.n);
+	struct peer_zones zones;
+
+	if (cids.n == 0)
+		return true;
+	step->reads += 2 * cids.n;
+	if (!store_views(step->docs.store, cids.at, cids.n, step->mem, views, err))
+		return false;
+	zones = store_zones(step->docs.store, step->mem);
+	for (size_t i = 0; i < cids.n; i++) {
+		struct cid_pins pins = { .view = &views[i], .zones = zones };
+
+		pins.n = requests_fold(views[i].facts, views[i].n_facts, step->mem, &pins.requests);
+		for (size_t k = 0; k < pins.n; k++)
+			if (pins.requests[k].life == REQUEST_LIVE)
+				judge(step, &pins, &pins.requests[k]);
+	}
+	return true;
+}
+
+/* An entry of lost+found is nobody's content yet, and has an item of its own. */
+static enum danger danger_in(const struct check_step *step, const struct cid_pins *pins, const struct request *r)
+{
+	return request_is_entry(r) ? DANGER_NONE : danger_of(r, pins->view, pins->zones, step->nodes);
+}
+
+/* ---- lost and damaged ---- */
+
+static bool judge_list(struct check_step *step, enum harm_list list, judge_fn *judge, struct err *err)
+{
+	struct slice_list cids;
+
+	step->reads++;
+	if (!store_harmed(step->docs.store, list, buf_slice(&step->cursor->after), step->page, step->mem, &cids, err) ||
+	    !judge_cids(step, cids, judge, err))
+		return false;
+	if (cids.n == step->page)
+		check_continue_after(step, cids.at[cids.n - 1]);
+	return true;
+}
+
+static void judge_lost(struct check_step *step, const struct cid_pins *pins, const struct request *r)
+{
+	if (danger_in(step, pins, r) == DANGER_LOST)
+		add_pin(step, ATTENTION_PINS_LOST, pins->view, r);
+}
+
+bool check_lost(struct check_step *step, struct err *err)
+{
+	return judge_list(step, HARM_LOST, judge_lost, err);
+}
+
+static void judge_damage(struct check_step *step, const struct cid_pins *pins, const struct request *r)
+{
+	const enum danger danger = danger_in(step, pins, r);
+
+	if (danger == DANGER_DAMAGED)
+		add_pin(step, ATTENTION_PINS_DAMAGED, pins->view, r);
+	if (danger == DANGER_UNCHECKED)
+		add_pin(step, ATTENTION_PINS_UNCHECKED, pins->view, r);
+}
+
+bool check_damage(struct check_step *step, struct err *err)
+{
+	return judge_list(step, HARM_DAMAGE, judge_damage, err);
+}
+
+/* ---- unavailable ---- */
+
+/* A pin with copies on several down nodes is counted at the first of them. */
+static void judge_unavailable(struct check_step *step, const struct cid_pins *pins, const struct request *r)
+{
+	if (danger_in(step, pins, r) != DANGER_UNAVAILABLE)
+		return;
+	for (size_t i = 0; i < pins->view->n_copies; i++) {
+		const struct copy *c = &pins->view->copies[i];
+		const struct peer_row *node = node_list_find(step->nodes, c->peer_no);
+
+		if (!node || !node_list_is_down(node, step->nodes) || !copy_is_whole_for(c, r))
+			continue;
+		if (c->peer_no == step->cursor->peer_no)
+			add_pin(step, ATTENTION_PINS_UNAVAILABLE, pins->view, r);
+		return;
+	}
+}
+
+/* Returns the number of rows in *n.  The cursor goes on in this node if they are `limit`. */
+static bool judge_node(struct check_step *step, size_t limit, size_t *n, struct err *err)
+{
+	struct store *store = step->docs.store;
+	const struct slice after = buf_slice(&step->cursor->after);
+	const uint64_t bucket = after.len > 0 ? store_bucket(store, after) : 0;
+	struct slice_list cids = { 0 };
+	struct peer_pin *rows;
+
+	step->reads += SHARDS;
+	if (!store_peer_pins(store, step->cursor->peer_no, (uint16_t)(bucket * PEER_PIN_BUCKETS >> BUCKET_BITS),
+			     PEER_PIN_BUCKETS - 1, after, limit, step->mem, &rows, n, err))
+		return false;
+	cids.at = arena_new_array(step->mem, struct slice, *n);
+	for (size_t i = 0; i < *n; i++)
+		if (rows[i].state == COPY_PINNED)
+			cids.at[cids.n++] = rows[i].cid;
+	if (!judge_cids(step, cids, judge_unavailable, err))
+		return false;
+	if (*n == limit)
+		check_continue_after(step, rows[*n - 1].cid);
+	return true;
+}
+
+bool check_unavailable(struct check_step *step, struct err *err)
+{
+	size_t left = step->page, n;
+
+	for (size_t i = 0; i < step->nodes.n && !step->more; i++) {
+		const struct peer_row *node = &step->nodes.rows[i];
+
+		if (node->peer_no < step->cursor->peer_no || !node_list_is_down(node, step->nodes))
+			continue;
+		if (node->peer_no != step->cursor->peer_no)
+			step->cursor->after.len = 0;
+		step->cursor->peer_no = node->peer_no;
+		if (!judge_node(step, left, &n, err))
+			return false;
+		left -= n;
+	}
+	return true;
+}
+
+/* ---- lost+found ---- */
+
+static void judge_entry(struct check_step *step, const struct cid_pins *pins, const struct request *entry)
+{
+	if (!request_is_entry(entry))
+		return;
+	for (size_t i = 0; i < pins->n; i++) {
+		const struct request *r = &pins->requests[i];
+
+		if (r->life == REQUEST_LIVE && !request_is_entry(r) && r->create->mode >= entry->create->mode)
+			return;
+	}
+	add_pin(step, ATTENTION_LOST_FOUND, pins->view, entry);
+}
+
+bool check_lost_found(struct check_step *step, struct err *err)
+{
+	struct slice_list cids = { 0 };
+	struct pin_page page;
+
+	step->reads++;
+	if (!store_list(step->docs.store, SLICE_LIT(LOST_FOUND), &(struct pin_filter){ 0 }, buf_slice(&step->cursor->after),
+			step->page, step->mem, &page, err))
+		return false;
+	cids.at = arena_new_array(step->mem, struct slice, page.n);
+	for (; cids.n < page.n; cids.n++)
+		cids.at[cids.n] = page.rows[cids.n].cid;
+	if (!judge_cids(step, cids, judge_entry, err))
+		return false;
+	if (page.next.len > 0)
+		check_continue_after(step, page.next);
+	return true;
+}

@@ -1,0 +1,131 @@
+/* The checks of the store, and of work that waits. */
+#include "backup/sender.h"
+#include "model/time_text.h"
+#include "role/attention/check.h"
+#include "service/recovery.h"
+
+#define BACKUP_OLD_US (26 * US_PER_H) /* a daily backup may be late */
+#define KEYS_READ     100
+
+static void add_fact(struct check_step *step, enum attention_code code, const char *detail)
+{
+	findings_add(step->found, (struct attention_finding){ .code = code, .count = 1, .detail = detail });
+}
+
+static const char *time_of(int64_t us, struct arena *mem)
+{
+	char text[TIME_TEXT_MAX];
+
+	time_text_ms(us, text);
+	return arena_printf(mem, "%s", text);
+}
+
+/* ---- what `pinfold resume` ends ---- */
+
+static const char *restore_detail(const struct check_step *step, const struct holds *holds)
+{
+	const char *nodes = "";
+
+	for (size_t i = 0; i < step->nodes.n; i++) {
+		const struct peer_row *node = &step->nodes.rows[i];
+
+		if (node->wish != PEER_FORGOTTEN && !holds_node_is_checked(holds, node->peer_no))
+			nodes = arena_printf(step->mem, "%s%s %.*s", nodes, *nodes ? "," : " The pins of these nodes have not been checked since:",
+					     SLICE_FMT(node->name.len > 0 ? node->name : node->peer_id));
+	}
+	return arena_printf(step->mem, "It was restored at %s.%s%s", time_of(holds->restored_at, step->mem), nodes, *nodes ? "." : "");
+}
+
+static const char *clock_detail(const struct holds *holds, int64_t now_us, struct arena *mem)
+{
+	const char *work = "";
+
+	for (enum held_work w = 0; w < WORK_KINDS; w++)
+		if (holds_reason(holds, w, now_us) == HELD_BY_CLOCK)
+			work = arena_printf(mem, "%s%s %s", work, *work ? "," : " This work waits:", held_work_name(w));
+	return arena_printf(mem, "That time is %s.%s%s", time_of(holds->seen_at, mem), work, *work ? "." : "");
+}
+
+bool check_holds(struct check_step *step, struct err *err)
+{
+	const struct attention_options *o = step->options;
+	const int64_t now_us = clock_wall_us(o->clock);
+	struct holds holds;
+
+	step->reads += 2;
+	if (!recovery_read(&step->docs, step->mem, &holds, err))
+		return false;
+	if (holds.restored_at > 0)
+		add_fact(step, ATTENTION_RESTORE_MODE, restore_detail(step, &holds));
+	if (holds_need_clock_confirmed(&holds, now_us))
+		add_fact(step, ATTENTION_CLOCK_IN_DOUBT, clock_detail(&holds, now_us, step->mem));
+	if (holds.billing_paused)
+		add_fact(step, ATTENTION_BILLING_PAUSED, NULL);
+	if (o->held_back)
+		findings_add(step->found, (struct attention_finding){ .code = ATTENTION_COPIES_HELD_BACK, .count = o->held_back(o->ctx) });
+	return true;
+}
+
+/* ---- the store ---- */
+
+/* A store does not record its age, but its first start creates a key. */
+static bool has_key_from_before(struct check_step *step, int64_t before_us, bool *out, struct err *err)
+{
+	const void **keys;
+	size_t n;
+
+	*out = false;
+	if (!store_readable_rows(step->docs.store, TABLE_API_KEYS, NULL, KEYS_READ, step->mem, &keys, &n, err))
+		return false;
+	for (size_t i = 0; i < n; i++)
+		*out |= ((const struct api_key *)keys[i])->created_at < before_us;
+	return true;
+}
+
+static bool check_backup(struct check_step *step, struct err *err)
+{
+	const int64_t now_us = clock_wall_us(step->docs.clock);
+	int64_t last_us;
+	bool old;
+
+	if (!backup_last_time(step->docs.store, &last_us, err))
+		return false;
+	if (last_us > now_us + US_PER_DAY) /* a wrong clock's */
+		last_us = 0;
+	old = last_us < now_us - BACKUP_OLD_US;
+	if (last_us == 0 && !has_key_from_before(step, now_us - BACKUP_OLD_US, &old, err))
+		return false;
+	if (old)
+		add_fact(step, ATTENTION_BACKUP_OLD,
+			 last_us == 0 ? "None was made yet." : arena_printf(step->mem, "The last one is from %s.", time_of(last_us, step->mem)));
+	return true;
+}
+
+bool check_store(struct check_step *step, struct err *err)
+{
+	struct store_counters counters;
+
+	store_counters(step->docs.store, &counters);
+	if (counters.read_only)
+		add_fact(step, ATTENTION_STORE_READ_ONLY,
+			 arena_printf(step->mem, "%s The cause: %s",
+				      counters.damaged ? "It is damaged or was moved." : "Free some space on its disk.", counters.reason));
+	return !step->options->needs_backups || check_backup(step, err);
+}
+
+/* ---- the backlog ---- */
+
+bool check_backlog(struct check_step *step, struct err *err UNUSED)
+{
+	const struct attention_options *o = step->options;
+	struct backlog_estimate estimate;
+	struct backlog_sample now;
+
+	if (!o->copies)
+		return true;
+	now = o->copies(o->ctx);
+	estimate = backlog_measure(step->backlog, now);
+	if (now.waiting >= BACKLOG_MIN)
+		findings_add(step->found, (struct attention_finding){ .code = ATTENTION_BACKLOG, .count = now.waiting, .detail = backlog_text(estimate, step->mem) });
+	return true;
+}
