@@ -170,14 +170,23 @@ static void put_label_text(struct buf *out, const char *s)
 
 void metrics_show(struct metrics *m, enum metric metric, const char *label, int64_t value)
 {
+	metrics_show_with(m, metric, label, 0, value);
+}
+
+void metrics_show_with(struct metrics *m, enum metric metric, const char *label, unsigned b,
+		       int64_t value)
+{
 	const struct metric_def *def = &metric_defs[metric];
 	struct shown *shown = &m->shown[metric];
 
-	assert(has_free_label(def));
+	assert(has_free_label(def) && b < label_values(def, 1));
 	if (shown->n++ >= METRICS_FREE_MAX)
 		return;
 	buf_printf(&shown->text, "%s{%s=\"", def->name, def->labels[0].name);
 	put_label_text(&shown->text, label);
+	if (def->labels[1].name)
+		buf_printf(&shown->text, "\",%s=\"%s", def->labels[1].name,
+			   def->labels[1].values[b]);
 	buf_printf(&shown->text, "\"} %" PRId64 "\n", value);
 }
 

@@ -34,6 +34,7 @@ enum metric {
 	METRIC_SERVERS,           /* gauge */
 	METRIC_SHARDS_OWNED,      /* gauge */
 	METRIC_WORK_HELD,         /* gauge: work, reason */
+	METRIC_ATTENTION,         /* gauge, free: code; severity */
 	METRIC_LAST_BACKUP,       /* gauge, free: store */
 	METRIC_WORKER_QUEUE,      /* gauge, free: worker */
 	METRIC_WORKER_FAILURES,   /* kind */
@@ -185,6 +186,9 @@ void metrics_collect(struct metrics *m, metrics_collect_fn *collect, void *ctx);
 
 /* One series of a metric with a free label, for this exposition; inside a collector only. */
 void metrics_show(struct metrics *m, enum metric metric, const char *label, int64_t value);
+/* The same for a metric with a second label, whose value has the index `b`. */
+void metrics_show_with(struct metrics *m, enum metric metric, const char *label, unsigned b,
+		       int64_t value);
 
 enum metrics_format { METRICS_TEXT, METRICS_OPENMETRICS };
 

@@ -22,6 +22,7 @@ static const char *const gateway_refusals[] = { "not_pinned", "denied", "rate", 
 static const char *const access_results[] = { "granted", "denied", "unauthenticated", "error" };
 static const char *const follow_results[] = { "ok", "unresolved", "older_record", "refused" };
 static const char *const audit_results[] = { "written", "dropped", "failed" };
+static const char *const severities[] = { "info", "warning", "critical" };
 static const char *const held_work[] = { "unpin", "expiry", "retention", "billing" };
 static const char *const held_reasons[] = { "restore", "clock" };
 static const char *const secrets_operations[] = { "reload", "renew_token" };
@@ -120,6 +121,13 @@ const struct metric_def metric_defs[METRICS] = {
 			       "because this server's clock is in doubt.",
 			       METRIC_GAUGE,
 			       { LABEL("work", held_work), LABEL("reason", held_reasons) },
+			       .across = ACROSS_MAX },
+	[METRIC_ATTENTION] = { "attention_affected",
+			       "How many pins, nodes or other things an item of `pinfold status` "
+			       "affects; 0 while there is no such item. The series appear 10 s "
+			       "after a start.",
+			       METRIC_GAUGE,
+			       { { "code", NULL, 0 }, LABEL("severity", severities) },
 			       .across = ACROSS_MAX },
 	[METRIC_LAST_BACKUP] = { "store_last_backup_timestamp_seconds",
 				 "When the last backup was completed, in seconds since 1970; 0 if "

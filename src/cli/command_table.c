@@ -169,6 +169,7 @@ const struct command commands[] = {
 			 "List the pins of all owners. Requires a role for all owners." },
 		       { "limit", "N", "Maximum number of rows. Default: 100." },
 		       { "all", NULL, "List all matching pins." },
+		       { "lost", NULL, "Only pins that had content and have no whole copy left." },
 		       { "removed", NULL, "List the pins that have ended instead, all of them and oldest first." },
 		       PIN_SINCE } },
 	{ "pin get", "ID|CID|NAME...", "Show a pin and each of its copies.", NULL, cmd_pin_get, 1, MANY,
@@ -848,8 +849,9 @@ const struct command commands[] = {
 	{ "config doc", "", "Print the reference of all options.", NULL, cmd_config_doc,
 	  .takes = TAKES_JSON },
 
-	{ "status", "", "Show the server's health and the owner's usage.", NULL, cmd_status,
-	  TO_SERVER },
+	{ "status", "", "Show what needs attention, the server and the owner's usage.",
+	  "An operator gets the items of the whole service, and anybody else those of the owner.", cmd_status,
+	  TO_SERVER, .options = { { "check", NULL, "Exit with status 1 if an item is critical." } } },
 	{ "slo", "", "Show the service level objectives over the last 30 minutes.",
 	  "The objectives cover the time from request to pinned, the time that nodes take to pin, "
 	  "missing or surplus copies, and whether one hash range of CIDs gets far more requests "

@@ -18,6 +18,7 @@ cli = declare_dependency(
     'cmd/cmd_access.c',
     'cmd/cmd_admin.c',
     'cmd/cmd_backup.c',
+    'cmd/attention_list.c',
     'cmd/billing_call.c',
     'cmd/cmd_account.c',
     'cmd/cmd_billing.c',

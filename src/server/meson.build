@@ -2,6 +2,7 @@ server_needs = [config, api, role_auth, role_billing, role_follows, role_webhook
 server = declare_dependency(
   link_with: static_library('server',
     'added_nodes.c',
+    'attention_thread.c',
     'auth_server.c',
     'billing_bus.c',
     'billing_metrics.c',

@@ -61,6 +61,8 @@ struct server {
 	struct role_thread *planner_thread, *reconciler_thread, *ttl_thread, *worker_thread;
 	struct pins *pins;
 	struct identity identity;
+	struct attention *attention;
+	struct role_thread *attention_thread;
 	struct api *api;
 	struct readiness readiness;
 	struct grpc_server grpc;
@@ -89,6 +91,14 @@ void summaries_answer(void *server, const PbSummaryQuery *query, PbSummary *out,
 
 /* Forgets what is known of other shards. */
 void summaries_keep_shards(struct server *s, uint64_t shards);
+
+/* ---- attention_thread.c ---- */
+
+/* Makes the attention list, and gives it to the API, whose nodes and orders are set. */
+void attention_offer(struct server *s, const struct owner_bounds *bounds, struct api_options *api);
+
+/* Starts its checks.  The reconciler exists. */
+bool attention_thread_start(struct server *s, struct err *err) MUST_CHECK;
 
 /* ---- membership.c ---- */
 

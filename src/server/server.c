@@ -590,6 +590,7 @@ static void make_api(struct server *s)
 	};
 	nodes_offer(s, &api);
 	summaries_offer(&api.orders);
+	attention_offer(s, &bounds, &api);
 	s->api = api_new(&api);
 }
 
@@ -715,8 +716,8 @@ static bool build(struct server *s, struct err *err)
 	s->counting.reconciler = s->reconciler;
 	s->counting.keys = s->identity.keys;
 	return counting_start(&s->counting, err) && start_billing(s, err) && start_roles(s, err) &&
-	       follow_threads_start(s, &s->follows, err) && listen_http(s, err) &&
-	       (!s->clustered || membership_start(s, err));
+	       follow_threads_start(s, &s->follows, err) && attention_thread_start(s, err) &&
+	       listen_http(s, err) && (!s->clustered || membership_start(s, err));
 }
 
 bool server_start(const struct config *config, bool clustered, struct server **out, struct err *err)
@@ -772,6 +773,7 @@ void server_free(struct server *s)
 {
 	if (!s)
 		return;
+	role_thread_stop(s->attention_thread);
 	follow_threads_stop(s->follows);
 	billing_threads_stop(s->billing);
 	membership_leave(s);
@@ -800,6 +802,7 @@ void server_free(struct server *s)
 	reservations_free(s->reservations);
 	throttles_free(s->throttles);
 	api_free(s->api);
+	attention_free(s->attention);
 	follow_threads_free(s->follows);
 	billing_threads_free(s->billing);
 	pins_free(s->pins);

@@ -203,7 +203,11 @@ static uint64_t bound_of(uint64_t own, uint64_t unbound, uint64_t of_all)
 
 struct owner_bounds owners_bounds(const struct owners *owners, const struct owner_row *row)
 {
-	const struct owner_bounds *all = &owners->bounds;
+	return owner_bounds_of(&owners->bounds, row);
+}
+
+struct owner_bounds owner_bounds_of(const struct owner_bounds *all, const struct owner_row *row)
+{
 	uint32_t fetches = row->max_fetches;
 
 	if (fetches == 0 || (all->max_fetches > 0 && fetches > all->max_fetches))

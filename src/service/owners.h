@@ -39,6 +39,8 @@ bool owners_set(struct owners *owners, const struct owner_row *expected,
 /* What holds for the owner of `row`: his own bounds, or those for all.  Of max_fetches the
  * smaller one holds: nodes have that bound whatever an owner may. */
 struct owner_bounds owners_bounds(const struct owners *owners, const struct owner_row *row);
+/* The same, given the bounds for all.  Pure. */
+struct owner_bounds owner_bounds_of(const struct owner_bounds *all, const struct owner_row *row);
 
 enum owners_room {
 	OWNERS_ROOM,

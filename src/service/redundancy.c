@@ -1,5 +1,7 @@
 #include "service/redundancy.h"
 
+#include <inttypes.h>
+
 #include "model/lost_found.h"
 
 #define SAMPLE_CIDS 2000
@@ -27,6 +29,11 @@ static bool allows(const struct request *r, const struct peer_row *node)
 bool node_list_is_up(const struct peer_row *node, struct node_list nodes)
 {
 	return node->wish != PEER_FORGOTTEN && peer_is_up(node, nodes.liveness);
+}
+
+bool node_list_is_down(const struct peer_row *node, struct node_list nodes)
+{
+	return node->wish != PEER_FORGOTTEN && !peer_is_up(node, nodes.liveness);
 }
 
 bool copy_is_whole_for(const struct copy *c, const struct request *r)
@@ -77,6 +84,37 @@ struct dependent dependent_of(const struct request *r, const struct cid_view *vi
 		d.why = d.failing ? DEPENDS_FAILING : DEPENDS_WAITING;
 	}
 	return d;
+}
+
+const char *dependent_reason(const struct dependent *d, struct arena *mem)
+{
+	const int32_t rf_min = d->request->revision->rf_min;
+
+	if (request_is_entry(d->request))
+		return "an entry of " LOST_FOUND
+		       " is never copied; pin its CID for another owner, or remove it";
+	if (d->why == DEPENDS_TOO_FEW_NODES && d->eligible == 0)
+		return "no other node may hold it";
+	if (d->why == DEPENDS_TOO_FEW_NODES && !d->failing)
+		return arena_printf(mem,
+				    "it needs %" PRId32
+				    " copies, and only %u other nodes may hold it",
+				    rf_min, d->eligible);
+	if (d->failing && copy_check(d->failing) == CHECK_SKIPPED)
+		return arena_printf(mem, "its only other copy, on peer %" PRIu32 ", is %.*s",
+				    d->failing->peer_no, SLICE_FMT(d->failing->error));
+	if (d->failing)
+		return arena_printf(mem, "its copy on peer %" PRIu32 " has failed: %.*s",
+				    d->failing->peer_no, SLICE_FMT(d->failing->error));
+	return arena_printf(mem, "only %u other copies are pinned so far", d->pinned);
+}
+
+bool dependent_blocks_drain(const struct dependent *d, bool allow_fewer)
+{
+	if (d->why == DEPENDS_TOO_FEW_NODES)
+		return !allow_fewer || d->eligible == 0 || d->failing;
+	return d->why == DEPENDS_FAILING ||
+	       (d->why == DEPENDS_WAITING && request_is_entry(d->request));
 }
 
 bool has_single_copy(const struct request *r, const struct cid_view *view, struct node_list nodes)

@@ -17,6 +17,15 @@ const struct peer_row *node_list_find(struct node_list nodes, uint32_t peer_no);
 /* True if the node is a member and answers. */
 bool node_list_is_up(const struct peer_row *node, struct node_list nodes);
 
+/* True if the node is a member and does not answer. */
+bool node_list_is_down(const struct peer_row *node, struct node_list nodes);
+
+/* A worker reports no free space below the node's limit only if its writes fail. */
+static inline bool peer_disk_is_full(const struct peer_row *row)
+{
+	return row->free_bytes == 0 && row->used_bytes < row->capacity_bytes;
+}
+
 /* True if the copy is pinned, undamaged, and has all the blocks that the request wants. */
 bool copy_is_whole_for(const struct copy *copy, const struct request *request);
 
@@ -42,6 +51,12 @@ struct dependent {
 /* Pure. */
 struct dependent dependent_of(const struct request *request, const struct cid_view *view,
 			      uint32_t peer_no, struct node_list nodes);
+
+/* The reason as a clause, in `mem`.  It names neither the pin nor its owner. */
+const char *dependent_reason(const struct dependent *d, struct arena *mem);
+
+/* True if waiting will not let a drain end.  `allow_fewer` is the flag of that drain. */
+bool dependent_blocks_drain(const struct dependent *d, bool allow_fewer);
 
 /* True if the request asks for one copy, has one, and another node could take a second.  Pure. */
 bool has_single_copy(const struct request *request, const struct cid_view *view,

@@ -114,14 +114,15 @@ static void the_worst_danger_of_a_pin_is_named(void **state UNUSED)
 		{ "df-", DANGER_LOST },
 	};
 	const struct node_list nodes = { rows, ARRAY_LEN(rows), { 5 } };
-	const struct request request = { .create = &creation };
+	const struct fact revision = { .rf_min = 1, .rf_max = 1 };
+	const struct request request = { .create = &creation, .revision = &revision };
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct copy copies[3];
 		const struct cid_view view = view_of(cases[i].copies, copies);
 
-		assert_string_equal(danger_name(danger_of(&request, &view, nodes)),
-				    danger_name(cases[i].danger));
+		assert_int_equal(danger_of(&request, &view, (struct peer_zones){ 0 }, nodes),
+				 cases[i].danger);
 	}
 }
 

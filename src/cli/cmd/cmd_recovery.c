@@ -17,18 +17,6 @@
 
 /* ---- status ---- */
 
-static const char *work_waiting_for(struct arena *mem, const json_t *status, const char *reason)
-{
-	const json_t *waiting = json_object_get(status, "waiting");
-	const char *list = "";
-
-	for (size_t i = 0; i < json_array_size(waiting); i++)
-		if (strcmp(member(mem, json_array_get(waiting, i), "reason", ""), reason) == 0)
-			list = arena_printf(mem, "%s%s%s", list, *list ? ", " : "",
-					    member(mem, json_array_get(waiting, i), "work", "?"));
-	return list;
-}
-
 static const char *outstanding_nodes(struct arena *mem, const json_t *reply)
 {
 	const json_t *nodes = json_object_get(reply, "outstanding");
@@ -38,35 +26,6 @@ static const char *outstanding_nodes(struct arena *mem, const json_t *reply)
 		list = arena_printf(mem, "%s%s%s", list, i ? ", " : "",
 				    text_cleaned(member_peer(mem, json_array_get(nodes, i)), mem));
 	return list;
-}
-
-void print_waiting(struct arena *mem, const json_t *status)
-{
-	const char *clock = work_waiting_for(mem, status, "clock");
-	const char *nodes = outstanding_nodes(mem, status);
-	const json_int_t entries = json_integer_value(json_object_get(status, "lost_found"));
-
-	if (json_object_get(status, "restored"))
-		printf("\nThe store was restored from a backup at %s. No copy is unpinned, no pin "
-		       "expires and no old record is deleted until you run `pinfold resume`.\n",
-		       member(mem, status, "restored", "?"));
-	if (*nodes)
-		printf("\nThe pins of these nodes have not been checked since the restore: %s\n",
-		       nodes);
-	if (strstr(work_waiting_for(mem, status, "restore"), "billing"))
-		puts("\nBilling is paused since the restore: no invoice is issued or sent, and no "
-		     "debt is collected until you run `pinfold resume`.");
-	if (*clock)
-		printf("\nThe server's clock is far from %s, the last time that the store saw. "
-		       "This work waits: %s. Correct the clock or, if it is right, run `pinfold "
-		       "resume`.\n",
-		       member(mem, status, "last_trusted_time", "?"), clock);
-	if (entries > 0)
-		printf("\nThe nodes hold %lld CID%s that the store had no record of. List them "
-		       "with "
-		       "`pinfold pin ls --owner " LOST_FOUND
-		       "`; they stay until you remove them.\n",
-		       (long long)entries, entries == 1 ? "" : "s");
 }
 
 json_int_t held_back_beside_entries(const json_t *status)

@@ -10,9 +10,6 @@
 	"`pinfold key ls --all-owners` and revoke them again. Do the same for roles, policies, " \
 	"second factors, webhooks and `pinfold auth revoke`.\n"
 
-/* For `pinfold status`: what waits, and the command that ends each wait. */
-void print_waiting(struct arena *mem, const json_t *status);
-
 /* Warns of the nodes in the member "outstanding", and says what follows.  False if there are none. */
 bool warn_of_outstanding(struct arena *mem, const json_t *reply, const char *consequence);
 

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/cmd/attention_list.h"
 #include "cli/cmd/cmd_recovery.h"
 #include "cli/cmd/peer_dependents.h"
 #include "cli/commands.h"
@@ -27,31 +28,6 @@ static void print_usage(struct arena *mem, const json_t *usage)
 		printf("  %-10s %s\n", "max pins", member(mem, usage, "max_pins", "?"));
 	if (json_object_get(usage, "max_bytes"))
 		printf("  %-10s %s\n", "max size", member_size(mem, usage, "max_bytes"));
-}
-
-static void print_down(struct arena *mem, const json_t *peers)
-{
-	const json_t *peer;
-	size_t i;
-
-	json_array_foreach(peers, i, peer)
-		printf("%speer %s is down, last seen %s%s%s\n", i ? "" : "\n",
-		       text_cleaned(member(mem, peer, "name", member(mem, peer, "id", "?")), mem),
-		       member_when(mem, peer, "last_seen"),
-		       json_object_get(peer, "down_reason") ? ": " : "",
-		       text_cleaned(member(mem, peer, "down_reason", ""), mem));
-}
-
-/* Beside print_down(): nodes of which no peer is known. */
-static void print_unreached(struct arena *mem, const json_t *nodes)
-{
-	const json_t *node;
-	size_t i;
-
-	json_array_foreach(nodes, i, node) if (!json_object_get(node, "peer"))
-		printf("%snode %s has been down since the server started: %s\n", i ? "" : "\n",
-		       text_cleaned(member(mem, node, "url", "?"), mem),
-		       text_cleaned(member(mem, node, "down_reason", "?"), mem));
 }
 
 static void print_held_back(json_int_t n)
@@ -99,6 +75,17 @@ static void print_sweep(struct arena *mem, const json_t *sweep)
 	putchar('\n');
 }
 
+/* *out stays NULL if the server has no such list. */
+static enum exit_code read_attention(struct client *client, const json_t *status, json_t **out)
+{
+	if (json_object_get(status, "attention_url"))
+		return client_call(client, "GET", "/v1/attention", NULL, out);
+	(void)fputs("warning: The server is too old to say what needs attention. Run `pinfold "
+		    "status` of its own release.\n",
+		    stderr);
+	return EXIT_DONE;
+}
+
 enum exit_code cmd_status(struct invocation *in)
 {
 	static const struct column columns[] = {
@@ -108,34 +95,37 @@ enum exit_code cmd_status(struct invocation *in)
 		{ "read only", "read_only", COLUMN_TEXT },
 	};
 	CLEANUP(client_close) struct client client = { 0 };
-	CLEANUP(json) json_t *status = NULL, *usage = NULL, *risks = NULL;
+	CLEANUP(json) json_t *status = NULL, *usage = NULL, *risks = NULL, *attention = NULL;
 	enum exit_code code = client_open(in, &client);
 
 	if (!code)
 		code = client_call(&client, "GET", "/v1/status", NULL, &status);
 	if (!code)
 		code = client_call(&client, "GET", "/v1/usage", NULL, &usage);
+	if (!code)
+		code = read_attention(&client, status, &attention);
 	if (code)
 		return code;
+	if (is_given(in, "check") && (!attention || attention_is_critical(attention)))
+		code = EXIT_FAILED;
 	if (json_object_get(status, "down_peers")) /* the caller is an operator */
 		risks = client_try_get(&client, "/v1/risks");
 	if (client.json) {
 		json_object_set(status, "risks", risks);
 		json_object_set(status, "usage", usage);
+		json_object_set(status, "attention", attention);
 		print_json(status);
-		return EXIT_DONE;
+		return code;
 	}
+	if (attention)
+		print_attention(in->mem, attention);
 	printf("%-12s %s\n", "server", client.base);
 	print_object(&client, status, columns, ARRAY_LEN(columns));
 	print_sweep(in->mem, json_object_get(status, "sweep"));
-	print_waiting(in->mem, status);
 	print_servers(in->mem, json_object_get(status, "servers"));
-	print_down(in->mem, json_object_get(status, "down_peers"));
-	print_unreached(in->mem, json_object_get(status, "unreached_nodes"));
-	print_held_back(held_back_beside_entries(status));
 	print_risks(in->mem, risks);
 	print_usage(in->mem, usage);
-	return EXIT_DONE;
+	return code;
 }
 
 /* ---- drift ------------------------------------------------------------------------------- */

@@ -105,13 +105,6 @@ void print_risks(struct arena *mem, const json_t *risks)
 		const json_int_t reclaimable =
 			json_integer_value(json_object_get(peer, "reclaimable_bytes"));
 
-		if (json_integer_value(json_object_get(peer, "damaged_copies")) > 0)
-			printf("\nPeer %s has %s damaged copies that are not repaired yet, and may "
-			       "block its garbage collection. See "
-			       "`pinfold drift`.\n",
-			       name, member(mem, peer, "damaged_copies", "?"));
-		if (json_is_true(json_object_get(peer, "disk_full")))
-			printf("\nThe disk of peer %s is full.\n", name);
 		if (reclaimable >= RECLAIM_MIN &&
 		    reclaimable >= json_integer_value(json_object_get(peer, "used_bytes")) / 10)
 			printf("\nA garbage collection would free about %s. Run `pinfold peer gc "

@@ -102,6 +102,38 @@ bool call_authorize(struct call *c, enum action action, struct slice owner, bool
 	return *go || reply_denied(c, decision.verdict, decision.why);
 }
 
+struct permit {
+	enum action action;
+	struct slice owner;
+	bool granted;
+	struct permit *next;
+};
+
+bool call_may(struct call *c, enum action action, struct slice owner, bool *out, struct err *err)
+{
+	const struct access_request request = { .action = action,
+						.owner = owner,
+						.address = c->address };
+	struct permit *permit = c->permits;
+	struct decision decision;
+
+	while (permit && !(permit->action == action && slice_eq(permit->owner, owner)))
+		permit = permit->next;
+	if (!permit) {
+		if (!access_authorize(c->api->options.access, &c->who, &request, c->mem, &decision,
+				      err))
+			return false;
+		permit = arena_new_of(c->mem, struct permit);
+		*permit = (struct permit){ .action = action,
+					   .owner = arena_copy(c->mem, owner),
+					   .granted = decision.verdict == VERDICT_GRANTED,
+					   .next = c->permits };
+		c->permits = permit;
+	}
+	*out = permit->granted;
+	return true;
+}
+
 /* Sets the owner that is acted for, and authorises the route's action for it. */
 static bool authorize_route(struct call *c, bool *go, struct err *err)
 {

@@ -23,6 +23,7 @@
 #include "planning/shortage.h"
 #include "planning/unplaced.h"
 #include "role/api/client_address.h"
+#include "role/attention/attention.h"
 #include "role/reconciler/reconciler.h"
 #include "role/reconciler/spread.h"
 #include "service/access/access.h"
@@ -102,6 +103,7 @@ struct api_options { /* what they point to outlives the api */
 	struct keys *keys;
 	struct access *access;
 	struct audit *audit;
+	struct attention *attention;
 	struct nodes *nodes; /* may be NULL */
 	struct clock *clock;
 	unsigned instance;     /* of `store` */

@@ -69,6 +69,7 @@ struct call {
 	struct slice target_owner; /* whose log gets it, if not `owner`; ALL_OWNERS: no tenant's */
 	struct slice role_owner;   /* the last owner for which the caller has shown a role */
 	bool has_wide_role;        /* it has shown one for all owners */
+	struct permit *permits;    /* what call_may() has decided */
 	bool audited;              /* its record was written or queued */
 	struct audit_pending record; /* while a change that carries it is written */
 	struct ulid id;              /* of the pin that is asked about or was made, if any */
@@ -170,6 +171,10 @@ bool call_admit(struct call *c, bool *go, struct err *err) MUST_CHECK;
 /* Authorises one more action, for any owner or ALL_OWNERS.  *go false: it was replied to. */
 bool call_authorize(struct call *c, enum action action, struct slice owner, bool *go,
 		    struct err *err) MUST_CHECK;
+
+/* Whether the caller may also do that.  A refusal is not one of the call, so it is not audited. */
+bool call_may(struct call *c, enum action action, struct slice owner, bool *out,
+	      struct err *err) MUST_CHECK;
 
 /* Refuses an authenticated caller with 403 or a step-up, and keeps the reason for the audit log. */
 bool reply_denied(struct call *c, enum verdict verdict, const char *why);
@@ -287,7 +292,7 @@ route_handler v1_list_members, v1_patch_member, v1_remove_member, v1_get_policy,
 route_handler v1_list_audit, v1_verify_audit, v1_erase_audit;
 route_handler v1_add;
 route_handler v1_list_follows, v1_add_follow, v1_get_follow, v1_remove_follow;
-route_handler v1_slo, v1_summary, v1_count_overdue, v1_bulk_parse;
+route_handler v1_slo, v1_attention, v1_summary, v1_count_overdue, v1_bulk_parse;
 route_handler v1_events, v1_unbind_peer;
 route_handler v1_store_backup, v1_stream_backup, v1_store_check;
 route_handler v1_list_removed, v1_restore_removed;

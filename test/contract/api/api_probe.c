@@ -54,6 +54,7 @@ struct probe {
 	struct access *access;
 	struct audit *audit;
 	struct api *api;
+	struct attention *attention;
 	uint32_t peers[2];
 	struct failing_store failing;
 	struct metrics *metrics;
@@ -329,6 +330,8 @@ static void build(struct probe *p, struct store_mem *data)
 								  .level = AUDIT_ALL,
 								  .retention_us = US_PER_DAY,
 								  .rate = 100 });
+	p->attention = api.attention = attention_new(&(struct attention_options){
+		.store = p->store, .clock = &p->clock, .peer_up_us = 90 * US_PER_S });
 	p->api = api_new(&api);
 	p->peers[0] = join(p, PEER_A, "/ip4/203.0.113.7/tcp/4001/p2p/" PEER_A);
 	p->peers[1] = join(p, PEER_B, "/ip4/127.0.0.1/tcp/4001/p2p/" PEER_B);
@@ -340,6 +343,7 @@ static void take_down(struct probe *p)
 	struct store_backend *data = p->failing.inner;
 
 	api_free(p->api);
+	attention_free(p->attention);
 	audit_free(p->audit);
 	access_free(p->access);
 	slo_tracker_free(p->slo);

@@ -50,34 +50,15 @@ static bool find_hits(struct store *store, struct slice bytes, struct hits *out,
 			  out, err);
 }
 
-/* A refusal here is not one of the call, so it is not audited. */
-static bool may_read(struct call *c, struct slice owner, struct arena *mem, bool *out,
-		     struct err *err)
-{
-	const struct access_request request = { .action = ACTION_PINS_READ,
-						.owner = owner,
-						.address = c->address };
-	struct decision decision;
-
-	if (!access_authorize(c->api->options.access, &c->who, &request, mem, &decision, err))
-		return false;
-	*out = decision.verdict == VERDICT_GRANTED;
-	return true;
-}
-
 /* Moves the first hits that the caller may read to the front, and counts them in *n. */
 static bool keep_readable(struct call *c, struct hits *h, size_t *n, struct err *err)
 {
-	struct slice asked = { 0 };
-	bool readable = false;
+	bool readable;
 
 	*n = 0;
 	for (size_t i = 0; i < h->n && *n < NAMED_MAX; i++) {
-		if (!slice_eq(asked, h->at[i].owner)) {
-			asked = h->at[i].owner;
-			if (!may_read(c, asked, h->mem, &readable, err))
-				return false;
-		}
+		if (!call_may(c, ACTION_PINS_READ, h->at[i].owner, &readable, err))
+			return false;
 		if (readable)
 			h->at[(*n)++] = h->at[i];
 	}

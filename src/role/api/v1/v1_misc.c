@@ -92,6 +92,7 @@ bool v1_status(struct call *c, struct err *err)
 	json_key_str(&w, "owner", c->owner);
 	json_key_cstr(&w, "scope", scope_of(c));
 	json_key_bool(&w, "read_only", counters.read_only);
+	json_key_cstr(&w, "attention_url", "/v1/attention");
 	if (holds.restored_at > 0)
 		json_key_time(&w, "restored", holds.restored_at);
 	if (call_is_operator(c)) {

@@ -1,7 +1,6 @@
 /* What puts content at risk: pins that depend on one node, and checks of a pin's blocks. */
 #include <inttypes.h>
 
-#include "model/lost_found.h"
 #include "role/api/pin_reply.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_peer_find.h"
@@ -74,31 +73,8 @@ bool v1_risks(struct call *c, struct err *err)
 
 /* ---- GET /v1/peers/{peer}/dependents ---- */
 
-static const char *reason_of(struct call *c, const struct dependent *d)
-{
-	const int32_t rf_min = d->request->revision->rf_min;
-
-	if (request_is_entry(d->request))
-		return "an entry of " LOST_FOUND
-		       " is never copied; pin its CID for another owner, or remove it";
-	if (d->why == DEPENDS_TOO_FEW_NODES && d->eligible == 0)
-		return "no other node may hold it";
-	if (d->why == DEPENDS_TOO_FEW_NODES && !d->failing)
-		return arena_printf(c->mem,
-				    "it needs %" PRId32
-				    " copies, and only %u other nodes may hold it",
-				    rf_min, d->eligible);
-	if (d->failing && copy_check(d->failing) == CHECK_SKIPPED)
-		return arena_printf(c->mem, "its only other copy, on peer %" PRIu32 ", is %.*s",
-				    d->failing->peer_no, SLICE_FMT(d->failing->error));
-	if (d->failing)
-		return arena_printf(c->mem, "its copy on peer %" PRIu32 " has failed: %.*s",
-				    d->failing->peer_no, SLICE_FMT(d->failing->error));
-	return arena_printf(c->mem, "only %u other copies are pinned so far", d->pinned);
-}
-
-static void write_dependents(struct call *c, struct json_writer *w, const struct cid_view *view,
-			     uint32_t peer_no, struct node_list nodes)
+static bool write_dependents(struct call *c, struct json_writer *w, const struct cid_view *view,
+			     uint32_t peer_no, struct node_list nodes, struct err *err)
 {
 	struct request *requests;
 	const size_t n = requests_fold(view->facts, view->n_facts, c->mem, &requests);
@@ -108,20 +84,26 @@ static void write_dependents(struct call *c, struct json_writer *w, const struct
 						   ? dependent_of(r, view, peer_no, nodes)
 						   : (struct dependent){ 0 };
 		char id[ULID_TEXT_MAX];
+		bool readable;
 
 		if (d.why == DEPENDS_NOT)
 			continue;
+		if (!call_may(c, ACTION_PINS_READ, r->create->owner, &readable, err))
+			return false;
 		ulid_text(&r->create->request_id, id);
 		json_begin_object(w);
 		json_key_cstr(w, "id", id);
 		json_key_str(w, "owner", r->create->owner);
-		json_key_cid(w, view->cid, (char)r->create->cid_base);
-		json_key_str_if(w, "name", r->revision->name);
+		if (readable) {
+			json_key_cid(w, view->cid, (char)r->create->cid_base);
+			json_key_str_if(w, "name", r->revision->name);
+		}
 		json_key_bool(w, "last_copy", d.is_last);
 		json_key_cstr(w, "cause", dependence_name(d.why));
-		json_key_cstr(w, "reason", reason_of(c, &d));
+		json_key_cstr(w, "reason", dependent_reason(&d, c->mem));
 		json_end_object(w);
 	}
+	return true;
 }
 
 bool v1_peer_dependents(struct call *c, struct err *err)
@@ -168,7 +150,8 @@ bool v1_peer_dependents(struct call *c, struct err *err)
 	json_key(&w, "pins");
 	json_begin_array(&w);
 	for (size_t i = 0; i < n_cids; i++)
-		write_dependents(c, &w, &views[i], peer->peer_no, nodes);
+		if (!write_dependents(c, &w, &views[i], peer->peer_no, nodes, err))
+			return false;
 	json_end_array(&w);
 	if (n == (size_t)q.limit) {
 		if (!cid_decode(rows[n - 1].cid, &cursor, err))

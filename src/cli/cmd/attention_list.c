@@ -1,0 +1,74 @@
+#include "cli/cmd/attention_list.h"
+
+#include <string.h>
+
+#include "cli/table.h"
+
+#define INDENT "    "
+
+static const char *text_of(struct arena *mem, const json_t *object, const char *name)
+{
+	return text_cleaned(member(mem, object, name, ""), mem);
+}
+
+static void print_subject(struct arena *mem, const json_t *subject, bool with_owner)
+{
+	const char *type = text_of(mem, subject, "type"), *name = text_of(mem, subject, "name");
+	const char *owner = text_of(mem, subject, "owner"), *cid = text_of(mem, subject, "cid");
+	const char *detail = text_of(mem, subject, "detail"),
+		   *remedy = text_of(mem, subject, "remedy");
+	const bool by_name = *name && strcmp(type, "node") == 0;
+
+	printf(INDENT "%s %s", type, by_name ? name : text_of(mem, subject, "id"));
+	if (*name && !by_name)
+		printf(" \"%s\"", name);
+	if (with_owner && *owner && strcmp(type, "owner") != 0)
+		printf(" of %s", owner);
+	if (*cid)
+		printf(", %s", cid);
+	printf("%s%s\n", *detail ? ": " : "", detail);
+	if (*remedy)
+		printf(INDENT "  %s\n", remedy);
+}
+
+static void print_item(struct arena *mem, const json_t *item, bool with_owners)
+{
+	const json_t *affected = json_object_get(item, "affected");
+	const json_int_t count = json_integer_value(json_object_get(item, "count"));
+	const size_t n = json_array_size(affected);
+
+	printf("%s %s: %s\n", text_of(mem, item, "severity"), text_of(mem, item, "code"),
+	       text_of(mem, item, "message"));
+	for (size_t i = 0; i < n; i++)
+		print_subject(mem, json_array_get(affected, i), with_owners);
+	if (n > 0 && count > (json_int_t)n)
+		printf(INDENT "and %lld more\n", (long long)(count - (json_int_t)n));
+	printf(INDENT "Run: %s\n\n", text_of(mem, item, "command"));
+}
+
+void print_attention(struct arena *mem, const json_t *list)
+{
+	const json_t *items = json_object_get(list, "items");
+	const bool of_service = strcmp(member(mem, list, "scope", ""), "service") == 0;
+
+	for (size_t i = 0; i < json_array_size(items); i++)
+		print_item(mem, json_array_get(items, i), of_service);
+	if (json_is_false(json_object_get(list, "complete")))
+		puts("Some checks have not finished, so more may need attention.\n");
+	else if (json_array_size(items) == 0)
+		puts("Nothing needs attention.\n");
+}
+
+bool attention_is_critical(const json_t *list)
+{
+	const json_t *items = json_object_get(list, "items");
+
+	for (size_t i = 0; i < json_array_size(items); i++) {
+		const char *severity =
+			json_string_value(json_object_get(json_array_get(items, i), "severity"));
+
+		if (severity && strcmp(severity, "critical") == 0)
+			return true;
+	}
+	return false;
+}

@@ -1,0 +1,130 @@
+/* The attention list: GET /v1/attention, and the older /v1/summary that shows a part of it. */
+#include "role/api/pin_json.h"
+#include "role/api/v1/v1_risks.h"
+
+#define SUMMARY_EXAMPLES 5
+
+static bool may_see(struct call *c, const struct subject *subject, bool *out, struct err *err)
+{
+	static const enum action needed[SUBJECT_TYPES] = {
+		[SUBJECT_PIN] = ACTION_PINS_READ,         [SUBJECT_NODE] = ACTION_CLUSTER_READ,
+		[SUBJECT_OWNER] = ACTION_USAGE_READ,      [SUBJECT_INVOICE] = ACTION_BILLING_READ,
+		[SUBJECT_WEBHOOK] = ACTION_WEBHOOKS_READ, [SUBJECT_FOLLOW] = ACTION_PINS_READ,
+		[SUBJECT_CHECK] = ACTION_CLUSTER_READ,
+	};
+
+	return call_may(c, needed[subject->type],
+			subject->owner.len > 0 ? subject->owner : ALL_OWNERS, out, err);
+}
+
+/* The list for this caller.  What it may not read is counted, but not named. */
+static bool read_list(struct call *c, struct attention_list *out, struct err *err)
+{
+	*out = attention_read(c->api->options.attention,
+			      call_is_operator(c) ? (struct slice){ 0 } : c->owner, c->mem);
+	for (size_t i = 0; i < out->items.n; i++) {
+		struct attention_item *item = &out->items.at[i];
+		size_t kept = 0;
+		bool visible;
+
+		for (size_t k = 0; k < item->n_subjects; k++) {
+			if (!may_see(c, &item->subjects[k], &visible, err))
+				return false;
+			if (visible)
+				item->subjects[kept++] = item->subjects[k];
+		}
+		item->n_subjects = kept;
+	}
+	return true;
+}
+
+static void write_subjects(struct json_writer *w, const char *key, const struct subject *subjects,
+			   size_t n)
+{
+	json_key(w, key);
+	json_begin_array(w);
+	for (size_t i = 0; i < n; i++) {
+		const struct subject *s = &subjects[i];
+
+		json_begin_object(w);
+		json_key_cstr(w, "type", subject_type_name(s->type));
+		json_key_str(w, "id", s->id);
+		json_key_str_if(w, "owner", s->owner);
+		json_key_str_if(w, "cid", s->cid);
+		json_key_str_if(w, "name", s->name);
+		json_key_str_if(w, "detail", s->detail);
+		json_key_str_if(w, "remedy", s->remedy);
+		json_end_object(w);
+	}
+	json_end_array(w);
+}
+
+static void write_item(struct json_writer *w, const struct attention_item *item)
+{
+	json_begin_object(w);
+	json_key_cstr(w, "code", attention_kind(item->code)->name);
+	json_key_cstr(w, "severity", severity_name(item->severity));
+	json_key_cstr(w, "message", item->message);
+	json_key_u64(w, "count", item->count);
+	if (item->at_least)
+		json_key_bool(w, "at_least", true);
+	write_subjects(w, "affected", item->subjects, item->n_subjects);
+	json_key_cstr(w, "command", item->command);
+	json_end_object(w);
+}
+
+bool v1_attention(struct call *c, struct err *err)
+{
+	struct json_writer w = reply_writer(c);
+	struct attention_list list;
+
+	if (!read_list(c, &list, err))
+		return false;
+	json_begin_object(&w);
+	json_key_cstr(&w, "scope", call_is_operator(c) ? "service" : "owner");
+	json_key(&w, "items");
+	json_begin_array(&w);
+	for (size_t i = 0; i < list.items.n; i++)
+		write_item(&w, &list.items.at[i]);
+	json_end_array(&w);
+	json_key_bool(&w, "complete", list.complete);
+	json_end_object(&w);
+	return reply_json(c, 200);
+}
+
+static void write_danger(struct json_writer *w, const char *key, struct attention_items items,
+			 enum attention_code code)
+{
+	static const struct attention_item none;
+	const struct attention_item *item = &none;
+
+	for (size_t i = 0; i < items.n; i++)
+		if (items.at[i].code == code)
+			item = &items.at[i];
+	json_key(w, key);
+	json_begin_object(w);
+	json_key_u64(w, "count", item->count);
+	write_subjects(w, "examples", item->subjects,
+		       item->n_subjects < SUMMARY_EXAMPLES ? item->n_subjects : SUMMARY_EXAMPLES);
+	json_end_object(w);
+}
+
+bool v1_summary(struct call *c, struct err *err)
+{
+	struct json_writer w = reply_writer(c);
+	const struct slice everybody = { 0 };
+	struct attention_list list;
+	struct owner_usage usage;
+
+	if (!store_usage(c->api->options.store, everybody, &usage, err) ||
+	    !read_list(c, &list, err))
+		return false;
+	json_begin_object(&w);
+	v1_write_totals(&w, &usage);
+	write_danger(&w, "lost", list.items, ATTENTION_PINS_LOST);
+	write_danger(&w, "unavailable", list.items, ATTENTION_PINS_UNAVAILABLE);
+	write_danger(&w, "damaged", list.items, ATTENTION_PINS_DAMAGED);
+	json_key_bool(&w, "complete", list.complete);
+	json_end_object(&w);
+	return reply_json(c, 200);
+}

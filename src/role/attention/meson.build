@@ -1,0 +1,18 @@
+attention_needs = [nodes, backup]
+role_attention = declare_dependency(
+  link_with: static_library('role_attention',
+    'attention.c',
+    'backlog.c',
+    'check_nodes.c',
+    'check_owners.c',
+    'check_pins.c',
+    'check_service.c',
+    'codes.c',
+    'findings.c',
+    include_directories: inc, dependencies: attention_needs),
+  include_directories: inc, dependencies: attention_needs)
+
+foreach t : ['backlog', 'findings']
+  test('role/attention/' + t, executable('attention_' + t + '_test', t + '_test.c',
+    dependencies: [role_attention, cmocka]), suite: 'unit')
+endforeach

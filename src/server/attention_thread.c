@@ -1,0 +1,53 @@
+/* Connects the attention list to the other parts of a server. */
+#include "server/process.h"
+
+/* Each server counts its own shards, over which the keyed hash spreads copies evenly. */
+static struct backlog_sample count_backlog(void *server)
+{
+	struct server *s = server;
+	const struct shard_source source = membership_shards(s);
+	const unsigned shards = (unsigned)__builtin_popcountll(shards_owned(&source));
+	struct backlog_sample sample = { .at_us = clock_mono_us(&s->clock) };
+	struct reconciler_state state;
+
+	if (shards == 0)
+		return sample;
+	reconciler_state(s->reconciler, &state);
+	sample.waiting = state.totals.missing * SHARDS / shards;
+	sample.pinned = state.totals.actual * SHARDS / shards;
+	return sample;
+}
+
+void attention_offer(struct server *s, const struct owner_bounds *bounds, struct api_options *api)
+{
+	s->attention = attention_new(&(struct attention_options){
+		.store = s->store,
+		.clock = &s->clock,
+		.metrics = s->metrics,
+		.nodes = api->nodes,
+		.peer_watch = s->watch,
+		.peer_up_us = api->peer_up_us,
+		.keep_free_bytes = s->policies.replan.reconcile.keep_free_bytes,
+		.bounds = *bounds,
+		.needs_backups = s->config->store.kind == STORE_ROCKSDB,
+		.held_back = api->orders.held_back,
+		.copies = count_backlog,
+		.ctx = s,
+	});
+	api->attention = s->attention;
+}
+
+static bool step(void *attention, int64_t until_us UNUSED, int64_t *due_us, struct err *err UNUSED)
+{
+	*due_us = attention_step(attention);
+	return true;
+}
+
+bool attention_thread_start(struct server *s, struct err *err)
+{
+	const struct role_thread_options options = {
+		.name = "attention", .role = s->attention, .step = step, .clock = &s->clock
+	};
+
+	return role_thread_start(&options, &s->attention_thread, err);
+}

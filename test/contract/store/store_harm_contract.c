@@ -1,0 +1,254 @@
+/* store_harm_contract.c -- the lists of lost and damaged CIDs, and the attention list that reads them. */
+#include "lib/failing_store.h"
+#include "role/attention/attention.h"
+#include "store/harm.h"
+#include "store_fixture.h"
+
+#define NONE ((struct slice){ 0 })
+
+static struct copy copy_on(struct fixture *fx, struct slice cid, uint32_t peer_no, uint64_t *next)
+{
+	struct cid_view view;
+	struct err err;
+
+	fx->clock.now_us += US_PER_S;
+	*next = (uint64_t)fx->clock.now_us;
+	MUST(store_view(fx->store, cid, fx->mem, &view, &err));
+	for (size_t i = 0; i < view.n_copies; i++)
+		if (view.copies[i].peer_no == peer_no)
+			return view.copies[i];
+	fail();
+	return (struct copy){ 0 };
+}
+
+static void lose(struct fixture *fx, struct slice cid, uint32_t peer_no)
+{
+	uint64_t next;
+	struct copy copy = copy_on(fx, cid, peer_no, &next);
+
+	copy.gen = next;
+	copy.reason = REASON_LOST;
+	change(fx, cid, &(struct cid_change){ .desired = &copy, .n_desired = 1 });
+}
+
+static void report(struct fixture *fx, struct slice cid, uint32_t peer_no, enum copy_check check)
+{
+	uint64_t next;
+	struct copy copy = copy_on(fx, cid, peer_no, &next);
+
+	copy.stamp = next;
+	copy.state_gen = copy.gen;
+	copy.state = check == CHECK_DAMAGED ? COPY_ERROR : COPY_PINNED;
+	copy.error = slice_str(copy_check_prefix(check));
+	change(fx, cid, &(struct cid_change){ .observed = &copy, .n_observed = 1 });
+}
+
+static struct slice pin_on(struct fixture *fx, unsigned n, const char *owner, uint32_t peers)
+{
+	const struct slice cid = cid_no(fx, n);
+
+	create_pin(fx, cid, &(struct wish){ .owner = owner });
+	for (uint32_t peer_no = 1; peer_no <= peers; peer_no++)
+		place_copy(fx, cid, peer_no, true, COPY_PINNED);
+	return cid;
+}
+
+static size_t listed(struct fixture *fx, enum harm_list list)
+{
+	struct slice_list cids;
+	struct err err;
+
+	MUST(store_harmed(fx->store, list, NONE, 1000, fx->mem, &cids, &err));
+	return cids.n;
+}
+
+/* Through pages of two. */
+static size_t lost_pins(struct fixture *fx, const char *owner)
+{
+	const struct pin_filter filter = { .lost = true };
+	struct pin_page page = { 0 };
+	struct err err;
+	size_t n = 0;
+
+	do {
+		if (owner)
+			MUST(store_list(fx->store, slice_str(owner), &filter, page.next, 2, fx->mem,
+					&page, &err));
+		else
+			MUST(store_list_all(fx->store, &filter, page.next, 2, fx->mem, &page,
+					    &err));
+		n += page.n;
+	} while (page.next.len > 0);
+	return n;
+}
+
+static void a_cid_is_listed_while_it_is_harmed(void **state)
+{
+	struct fixture *fx = *state;
+	const struct slice cid = pin_on(fx, 0, "a", 2);
+
+	lose(fx, cid, 1);
+	assert_int_equal(listed(fx, HARM_LOST) + listed(fx, HARM_DAMAGE), 0);
+	report(fx, cid, 2, CHECK_SKIPPED);
+	assert_int_equal(listed(fx, HARM_LOST), 0);
+	assert_int_equal(listed(fx, HARM_DAMAGE), 1);
+	report(fx, cid, 2, CHECK_DAMAGED);
+	assert_int_equal(listed(fx, HARM_LOST), 1);
+	assert_sound(fx);
+	report(fx, cid, 2, CHECK_REPAIRED);
+	assert_int_equal(listed(fx, HARM_LOST) + listed(fx, HARM_DAMAGE), 0);
+	assert_sound(fx);
+}
+
+static void the_filter_finds_the_lost_pins_of_one_owner_and_of_all(void **state)
+{
+	struct fixture *fx = *state;
+
+	for (unsigned i = 0; i < 8; i++) {
+		const struct slice cid = pin_on(fx, i, i < 5 ? "a" : "b", 1);
+
+		for (unsigned more = 0; i == 1 && more < 3; more++)
+			create_pin(fx, cid, &(struct wish){ .owner = "c" });
+		if (i % 4 > 0)
+			lose(fx, cid, 1);
+	}
+	create_pin(fx, cid_no(fx, 8), &(struct wish){ .owner = "a" });
+	place_copy(fx, cid_no(fx, 8), 1, true, COPY_ERROR); /* it never had content */
+	assert_int_equal(lost_pins(fx, "a"), 3);
+	assert_int_equal(lost_pins(fx, "b"), 3);
+	assert_int_equal(lost_pins(fx, NULL), 9);
+	for (unsigned i = 0; !fx->remote && i < 300;
+	     i++) /* more than an owner's listing takes from the list */
+		lose(fx, pin_on(fx, 100 + i, "d", 1), 1);
+	assert_int_equal(lost_pins(fx, "a"), 3);
+}
+
+static void a_store_of_an_earlier_release_gets_the_lists_from_a_repair(void **state)
+{
+	struct fixture *fx = *state;
+	const struct slice cid = pin_on(fx, 0, "a", 1);
+	const struct peer_open row = { .peer_no = harm_peer_no(HARM_LOST), .cid = cid };
+	struct store_write write = { .table = TABLE_PEER_OPEN, .kind = WRITE_DELETE, .row = &row };
+	struct err err;
+	size_t wrong;
+
+	lose(fx, cid, 1);
+	write.version = (uint64_t)(fx->clock.now_us += US_PER_S);
+	MUST(fx->backend->ops->write(fx->backend, &write, 1, &err));
+	fx->clock.now_us += US_PER_S;
+	assert_int_equal(listed(fx, HARM_LOST), 0);
+	assert_sound(fx);
+	MUST(store_repair(fx->store, &cid, 1, false, &wrong, &err));
+	assert_int_equal(listed(fx, HARM_LOST), 1);
+}
+
+/* ---- the attention list ---- */
+
+static void set_nodes(struct fixture *fx, const char *up)
+{
+	struct err err;
+
+	fx->clock.now_us += US_PER_MIN;
+	for (size_t i = 0; up[i]; i++) {
+		struct peer_row row = { .report_version = (uint64_t)fx->clock.now_us,
+					.last_seen = up[i] == 'U' ? fx->clock.now_us : 1 };
+
+		MUST(store_peer_no(fx->store, slice_str(arena_printf(fx->mem, "peer%zu", i)),
+				   &row.peer_no, &err));
+		MUST(store_peer_report(fx->store, &row, &err));
+	}
+}
+
+static struct attention *attention_of(struct fixture *fx, struct store *store)
+{
+	return attention_new(&(struct attention_options){
+		.store = store, .clock = &fx->clock.base, .peer_up_us = US_PER_DAY });
+}
+
+static struct attention_item item_of(struct attention_list list, enum attention_code code)
+{
+	for (size_t i = 0; i < list.items.n; i++)
+		if (list.items.at[i].code == code)
+			return list.items.at[i];
+	return (struct attention_item){ 0 };
+}
+
+static void count_read(void *reads, enum table table UNUSED)
+{
+	++*(_Atomic unsigned *)reads;
+}
+
+static void a_backlog_neither_hides_a_lost_pin_nor_adds_a_read(void **state)
+{
+	struct fixture *fx = *state;
+	const struct store_options options = { .instance = 7,
+					       .clock = &fx->clock.base,
+					       .rand = &fx->rand };
+	struct failing_store counting;
+	_Atomic unsigned reads = 0;
+	unsigned costs[2];
+	struct store *store;
+	struct err err;
+
+	set_nodes(fx, "U");
+	lose(fx, pin_on(fx, 0, "a", 1), 1);
+	failing_store_init(&counting, fx->backend);
+	counting.before_read = count_read;
+	counting.ctx = (void *)&reads;
+	for (size_t round = 0; round < ARRAY_LEN(costs); round++) {
+		struct attention *a;
+
+		MUST(store_open(&counting.base, &options, &store, &err));
+		a = attention_of(fx, store);
+		reads = 0;
+		assert_int_equal(
+			item_of(attention_read(a, NONE, fx->mem), ATTENTION_PINS_LOST).count, 1);
+		costs[round] = reads;
+		attention_free(a);
+		store_close(store);
+		for (unsigned i = 1; round == 0 && i < (fx->remote ? 50 : 1500); i++)
+			place_copy(fx, pin_on(fx, i, "a", 0), 1, true, COPY_PINNING);
+	}
+	assert_true(costs[0] > 0);
+	assert_int_equal(costs[1], costs[0]);
+}
+
+static void every_pin_on_the_down_nodes_is_counted_once(void **state)
+{
+	struct fixture *fx = *state;
+	const unsigned n = fx->serial ? 1100 : 130; /* with two copies each, more than a page */
+	CLEANUP(attention_free) struct attention *a = attention_of(fx, fx->store);
+	struct attention_list list;
+
+	for (unsigned i = 0; i < n; i++)
+		pin_on(fx, i, "a", 2);
+	pin_on(fx, n, "a", 3);
+	set_nodes(fx, "DDU");
+	list = attention_read(a, NONE, fx->mem);
+	assert_false(list.complete);
+	assert_true(item_of(list, ATTENTION_PINS_UNAVAILABLE).at_least);
+	for (unsigned i = 0; i < 2; i++) {
+		fx->clock.now_us += US_PER_S;
+		attention_step(a);
+	}
+	list = attention_read(a, SLICE_LIT("a"), fx->mem);
+	assert_true(list.complete);
+	assert_int_equal(item_of(list, ATTENTION_PINS_UNAVAILABLE).count, n);
+	assert_false(item_of(list, ATTENTION_PINS_UNAVAILABLE).at_least);
+	set_nodes(fx, "UUU");
+	assert_int_equal(attention_read(a, NONE, fx->mem).items.n, 0);
+}
+
+int main(int argc, char **argv)
+{
+#define CASE(f) cmocka_unit_test_setup_teardown(f, fixture_setup, fixture_teardown)
+	static const struct CMUnitTest tests[] = {
+		CASE(a_cid_is_listed_while_it_is_harmed),
+		CASE(the_filter_finds_the_lost_pins_of_one_owner_and_of_all),
+		CASE(a_store_of_an_earlier_release_gets_the_lists_from_a_repair),
+		CASE(a_backlog_neither_hides_a_lost_pin_nor_adds_a_read),
+		CASE(every_pin_on_the_down_nodes_is_counted_once),
+	};
+
+	return contract_main(argc, argv, tests, ARRAY_LEN(tests));
+}
