@@ -280,6 +280,15 @@ static bool may_go(const struct step *s, const struct spot *spot)
 	return counts ? ready : all_ready;
 }
 
+/* It was found on a node that is being drained.  That order explains its removal, once an entry has
+ * another copy. */
+static bool is_drained_find(const struct step *s, const struct spot *spot)
+{
+	if (!spot->found || s->n_demands == 0)
+		return false;
+	return spot->peer && spot->peer->wish == PLACE_DRAINING;
+}
+
 /* Marks the copies that go now.  This changes nothing about where the others shall be: they were
  * picked without these, and the content stays obtainable, for something else is pinned. */
 static void give_up(struct step *s)
@@ -287,10 +296,12 @@ static void give_up(struct step *s)
 	for (size_t i = 0; i < s->n_spots; i++) {
 		struct spot *spot = &s->spots[i];
 
-		if (spot->unexplained)
+		if (spot->wanted)
 			continue;
-		spot->gone =
-			!spot->wanted && (is_desired(spot) || is_stray(spot)) && may_go(s, spot);
+		if (spot->unexplained)
+			spot->gone = is_drained_find(s, spot) && may_go(s, spot);
+		else
+			spot->gone = (is_desired(spot) || is_stray(spot)) && may_go(s, spot);
 	}
 }
 

@@ -107,6 +107,8 @@ static const struct situation requests[] = {
 	{ "nor when its copy has failed", "1L", "1 2", "2Eu", "" },
 	{ "nor when its node is drained", "1L", "1 2d", "2P", "" },
 	{ "an entry lets a drained copy go if it has another", "1-2L", "1 2d", "1P 2P", "-2" },
+	{ "also one that was found there", "1-2L", "1 2d", "1P 2P->", "-2" },
+	{ "but not before the other is confirmed", "1-2L", "1 2d", "1P-> 2P->", "+1" },
 	{ "an entry keeps a copy on a dead node", "1-2L", "1 2x", "1P 2PL", "" },
 	{ "an entry keeps its oldest copy when a tenant leaves", "1L 3e", "1 2 3", "1P 2Po 3G",
 	  "-1 -3" },
