@@ -7,11 +7,12 @@
 #include "base/log.h"
 #include "role/attention/check.h"
 
-#define URGENT_US (10 * US_PER_S)
-#define USUAL_US  US_PER_MIN
-#define FRESH_US  US_PER_S /* for a reader */
-#define TICK_US   US_PER_S /* until a pass that a reader has begun goes on */
-#define WAIT_S    2        /* of a reader, for a step that another thread runs */
+#define URGENT_US   (10 * US_PER_S)
+#define USUAL_US    US_PER_MIN
+#define FRESH_US    US_PER_S /* for a tenant */
+#define CHEAP_READS 200      /* of a pass that is repeated for every request of an operator */
+#define TICK_US     US_PER_S /* until a pass that a reader has begun goes on */
+#define WAIT_S      2        /* of a reader, for a step that another thread runs */
 
 /* A request to a cluster counts as so many reads of an embedded store. */
 #define CLUSTER_WEIGHT    10
@@ -27,7 +28,10 @@ static const struct check {
 	bool follows_nodes; /* a pass starts again when a node goes down or comes back */
 } checks[] = {
 	{ .name = "lost pins", .run = check_lost, .every_us = URGENT_US },
-	{ .name = "unavailable pins", .run = check_unavailable, .every_us = URGENT_US, .follows_nodes = true },
+	{ .name = "unavailable pins",
+	  .run = check_unavailable,
+	  .every_us = URGENT_US,
+	  .follows_nodes = true },
 	{ .name = "damaged pins", .run = check_damage, .every_us = URGENT_US },
 	{ .name = "lost+found", .run = check_lost_found, .every_us = USUAL_US },
 	{ .name = "nodes", .run = check_nodes, .every_us = URGENT_US },
@@ -42,14 +46,17 @@ static const struct check {
 	{ .name = "follows", .run = check_follows, .every_us = USUAL_US },
 };
 
+/* For whom the checks run.  Each has its own rest between two passes. */
+enum occasion { ON_TIMER, FOR_TENANT, FOR_OPERATOR, OCCASIONS };
+
 struct check_state {
 	struct findings *last;    /* of the last whole pass; may be NULL */
 	struct findings *running; /* NULL between passes */
-	bool current;             /* `last` is of the nodes as they are, and no pass has failed since */
+	bool current; /* `last` is of the nodes as they are, and no pass has failed since */
 	struct check_cursor cursor;
-	uint64_t reads;           /* of the running pass, weighted */
-	int64_t due_at, fresh_until; /* mono */
-	struct err failure;       /* of the last step; its code is 0 if there was none */
+	uint64_t reads;            /* of the running pass */
+	int64_t due_at[OCCASIONS]; /* mono */
+	struct err failure;        /* of the last step; its code is 0 if there was none */
 };
 
 struct attention {
@@ -88,9 +95,11 @@ static void collect(void *attention, struct metrics *metrics)
 	for (enum attention_code code = 0; known && code < ATTENTION_CODES; code++) {
 		const struct attention_kind *kind = attention_kind(code);
 
-		metrics_show_with(metrics, METRIC_ATTENTION, kind->name, kind->severity, (int64_t)counts[code][kind->severity]);
+		metrics_show_with(metrics, METRIC_ATTENTION, kind->name, kind->severity,
+				  (int64_t)counts[code][kind->severity]);
 		if (kind->tenants_matter)
-			metrics_show_with(metrics, METRIC_ATTENTION, kind->name, SEVERITY_INFO, (int64_t)counts[code][SEVERITY_INFO]);
+			metrics_show_with(metrics, METRIC_ATTENTION, kind->name, SEVERITY_INFO,
+					  (int64_t)counts[code][SEVERITY_INFO]);
 	}
 }
 
@@ -98,13 +107,16 @@ static void collect(void *attention, struct metrics *metrics)
 static void log_begin(const struct attention_item *item, struct arena *mem)
 {
 	const struct subject *first = &item->subjects[0];
-	const bool named = item->n_subjects > 0 && (first->type == SUBJECT_NODE || first->type == SUBJECT_CHECK);
+	const bool named = item->n_subjects > 0 &&
+			   (first->type == SUBJECT_NODE || first->type == SUBJECT_CHECK);
 	const char *example = "";
 	LOG_FIELD("attention", "%s", attention_kind(item->code)->name);
 	LOG_FIELD("severity", "%s", severity_name(item->severity));
 
 	if (named)
-		example = arena_printf(mem, " (%.*s: %.*s)", SLICE_FMT(first->name.len > 0 ? first->name : first->id), SLICE_FMT(first->detail));
+		example = arena_printf(mem, " (%.*s: %.*s)",
+				       SLICE_FMT(first->name.len > 0 ? first->name : first->id),
+				       SLICE_FMT(first->detail));
 	log_at(item->severity == SEVERITY_INFO ? LOG_INFO : LOG_WARN, __FILE__, __LINE__,
 	       "needs attention: %s%s Run `%s`.", item->message, example, item->command);
 }
@@ -148,8 +160,11 @@ static void publish(struct attention *a)
 		if (state->running)
 			findings_merge(all, state->running, true);
 		if (state->failure.code)
-			findings_add_subject(all, ATTENTION_CHECKS_FAILED,
-					     (struct subject){ .type = SUBJECT_CHECK, .id = slice_str(checks[i].name), .detail = slice_str(state->failure.text) });
+			findings_add_subject(
+				all, ATTENTION_CHECKS_FAILED,
+				(struct subject){ .type = SUBJECT_CHECK,
+						  .id = slice_str(checks[i].name),
+						  .detail = slice_str(state->failure.text) });
 	}
 	log_changes(a, all);
 	pthread_mutex_lock(&a->lock);
@@ -173,60 +188,75 @@ static int64_t longer(int64_t a_us, int64_t b_us)
 	return a_us > b_us ? a_us : b_us;
 }
 
-static void rest(struct check_state *state, const struct check *check, int64_t now_us)
+static void set_due(struct check_state *state, int64_t at_us)
 {
-	const int64_t rest_us = (int64_t)state->reads * REST_US_PER_READ;
+	for (enum occasion occasion = 0; occasion < OCCASIONS; occasion++)
+		state->due_at[occasion] = at_us;
+}
 
-	state->fresh_until = now_us + longer(FRESH_US, rest_us);
-	state->due_at = now_us + longer(check->every_us, rest_us);
+static int64_t weighted(const struct attention *a, uint64_t reads)
+{
+	return (int64_t)reads * (store_is_atomic(a->options.store) ? 1 : CLUSTER_WEIGHT);
+}
+
+/* An operator's script must see the effect of the command that it has just run. */
+static void rest(struct attention *a, size_t i)
+{
+	struct check_state *state = &a->states[i];
+	const int64_t now_us = clock_mono_us(a->options.clock);
+	const int64_t rest_us = weighted(a, state->reads) * REST_US_PER_READ;
+
+	state->due_at[ON_TIMER] = now_us + longer(checks[i].every_us, rest_us);
+	state->due_at[FOR_TENANT] = now_us + longer(FRESH_US, rest_us);
+	state->due_at[FOR_OPERATOR] = state->reads <= CHEAP_READS ? now_us : now_us + rest_us;
 	abandon_pass(state);
 }
 
 /* What the pass has found so far stays, because the rows that follow may never become readable. */
-static void fail_pass(struct check_state *state, const struct check *check, const struct err *why, int64_t now_us)
+static void fail_pass(struct attention *a, size_t i, const struct err *why)
 {
+	struct check_state *state = &a->states[i];
+
 	if (state->running && !state->last)
 		state->last = findings_new();
 	if (state->running)
 		findings_merge(state->last, state->running, true);
 	state->failure = *why;
 	state->current = false;
-	rest(state, check, now_us);
+	rest(a, i);
 }
 
 static void run_page(struct attention *a, size_t i, struct node_list nodes)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct attention_options *o = &a->options;
-	const bool embedded = store_is_atomic(o->store);
 	struct check_state *state = &a->states[i];
 	struct check_step step = { .options = o,
 				   .docs = { .store = o->store, .clock = o->clock },
 				   .nodes = nodes,
-				   .page = embedded ? EMBEDDED_PAGE : CLUSTER_PAGE,
+				   .page = store_is_atomic(o->store) ? EMBEDDED_PAGE : CLUSTER_PAGE,
 				   .mem = mem,
 				   .backlog = &a->backlog,
 				   .cursor = &state->cursor };
 	struct err err = { 0 };
-	uint64_t reads;
 	bool ok;
 
 	if (!state->running)
 		state->running = findings_new();
 	step.found = state->running;
 	ok = checks[i].run(&step, &err);
-	reads = step.reads * (embedded ? 1 : CLUSTER_WEIGHT);
-	state->reads += reads;
+	state->reads += step.reads;
 	if (!ok) {
-		fail_pass(state, &checks[i], &err, clock_mono_us(o->clock));
+		fail_pass(a, i, &err);
 	} else if (step.more) {
-		state->due_at = state->fresh_until = clock_mono_us(o->clock) + (int64_t)reads * PAUSE_US_PER_READ;
+		set_due(state,
+			clock_mono_us(o->clock) + weighted(a, step.reads) * PAUSE_US_PER_READ);
 	} else {
 		findings_free(state->last);
 		state->last = TAKE(state->running);
 		state->failure = (struct err){ 0 };
 		state->current = true;
-		rest(state, &checks[i], clock_mono_us(o->clock));
+		rest(a, i);
 	}
 }
 
@@ -240,43 +270,40 @@ static void follow_nodes(struct attention *a, struct node_list nodes)
 	for (size_t i = 0; i < ARRAY_LEN(checks); i++) {
 		struct check_state *state = &a->states[i];
 
-		if (!checks[i].follows_nodes || slice_eq(buf_slice(&down), buf_slice(&a->nodes_down)))
+		if (!checks[i].follows_nodes ||
+		    slice_eq(buf_slice(&down), buf_slice(&a->nodes_down)))
 			continue;
 		abandon_pass(state);
 		state->current = false;
-		state->due_at = state->fresh_until = 0;
+		set_due(state, 0);
 	}
 	buf_free(&a->nodes_down);
 	a->nodes_down = down;
 }
 
-static int64_t due_at(const struct check_state *state, bool for_reader)
-{
-	return for_reader ? state->fresh_until : state->due_at;
-}
-
-static int64_t first_due(const struct attention *a, bool for_reader)
+static int64_t first_due(const struct attention *a, enum occasion occasion)
 {
 	int64_t first = INT64_MAX;
 
 	for (size_t i = 0; i < ARRAY_LEN(checks); i++)
-		if (due_at(&a->states[i], for_reader) < first)
-			first = due_at(&a->states[i], for_reader);
+		if (a->states[i].due_at[occasion] < first)
+			first = a->states[i].due_at[occasion];
 	return first;
 }
 
 /* The caller holds `stepping`. */
-static void run_due(struct attention *a, bool for_reader)
+static void run_due(struct attention *a, enum occasion occasion)
 {
 	CLEANUP(arena_free) struct arena *mem = NULL;
 	const struct attention_options *o = &a->options;
 	const int64_t now_us = clock_mono_us(o->clock);
-	struct node_list nodes = { .liveness = { .since = clock_wall_us(o->clock) - o->peer_up_us, .watch = o->peer_watch } };
+	struct node_list nodes = { .liveness = { .since = clock_wall_us(o->clock) - o->peer_up_us,
+						 .watch = o->peer_watch } };
 	struct peer_row *rows = NULL;
 	struct err err;
 	bool ok;
 
-	if (now_us < first_due(a, for_reader))
+	if (now_us < first_due(a, occasion))
 		return;
 	mem = arena_new();
 	ok = store_peers(o->store, mem, &rows, &nodes.n, &err);
@@ -284,12 +311,12 @@ static void run_due(struct attention *a, bool for_reader)
 	if (ok)
 		follow_nodes(a, nodes);
 	for (size_t i = 0; i < ARRAY_LEN(checks); i++) {
-		if (now_us < due_at(&a->states[i], for_reader))
+		if (now_us < a->states[i].due_at[occasion])
 			continue;
 		if (ok)
 			run_page(a, i, nodes);
 		else
-			fail_pass(&a->states[i], &checks[i], &err, clock_mono_us(o->clock));
+			fail_pass(a, i, &err);
 	}
 	publish(a);
 }
@@ -299,8 +326,8 @@ int64_t attention_step(struct attention *a)
 	int64_t due_us, tick_us;
 
 	pthread_mutex_lock(&a->stepping);
-	run_due(a, false);
-	due_us = first_due(a, false);
+	run_due(a, ON_TIMER);
+	due_us = first_due(a, ON_TIMER);
 	pthread_mutex_unlock(&a->stepping);
 	tick_us = clock_mono_us(a->options.clock) + TICK_US;
 	return due_us < tick_us ? due_us : tick_us;
@@ -317,12 +344,13 @@ struct attention_list attention_read(struct attention *a, struct slice owner, st
 	until.tv_sec += WAIT_S;
 	ran = pthread_mutex_timedlock(&a->stepping, &until) == 0;
 	if (ran) {
-		run_due(a, true);
+		run_due(a, owner.len > 0 ? FOR_TENANT : FOR_OPERATOR);
 		pthread_mutex_unlock(&a->stepping);
 	}
 	pthread_mutex_lock(&a->lock);
 	if (a->shown)
-		list = (struct attention_list){ .items = findings_items(a->shown, owner, mem), .complete = ran && a->complete };
+		list = (struct attention_list){ .items = findings_items(a->shown, owner, mem),
+						.complete = ran && a->complete };
 	pthread_mutex_unlock(&a->lock);
 	return list;
 }
@@ -336,7 +364,7 @@ struct attention *attention_new(const struct attention_options *options)
 	pthread_mutex_init(&a->lock, NULL);
 	/* Workers report first, so that a start does not log every node as down. */
 	for (size_t i = 0; i < ARRAY_LEN(checks); i++)
-		a->states[i].due_at = clock_mono_us(options->clock) + URGENT_US;
+		a->states[i].due_at[ON_TIMER] = clock_mono_us(options->clock) + URGENT_US;
 	if (options->metrics)
 		metrics_collect(options->metrics, collect, a);
 	return a;

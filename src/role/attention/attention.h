@@ -48,5 +48,5 @@ struct attention_list {
 };
 
 /* The list of one owner or, if it is empty, of the whole service, in `mem`.  It first repeats the
- * checks that have had their rest, which is a second for cheap ones. */
+ * checks that have had their rest.  Cheap ones need none for the service, and a second for an owner. */
 struct attention_list attention_read(struct attention *a, struct slice owner, struct arena *mem);

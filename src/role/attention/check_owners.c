@@ -8,21 +8,25 @@
 #include "service/webhooks/endpoints.h"
 
 #define ROWS_PER_READ  10 /* rows of a listing that cost as much as a read by key */
+#define QUEUE_PARTS    16 /* reads of an empty queue of invoices or follows */
 #define STUCK_FAILURES 3  /* checks of a followed name, in a row */
 
 /* ---- suspension, quota and failed pins ---- */
 
 /* NULL if the owner may add a pin. */
-static const char *why_no_room(const struct owner_usage *usage, struct owner_bounds bounds, struct arena *mem)
+static const char *why_no_room(const struct owner_usage *usage, struct owner_bounds bounds,
+			       struct arena *mem)
 {
 	uint64_t pins = 0;
 
 	for (size_t i = 0; i < STATUS_COUNT; i++)
 		pins += usage->pins[i];
 	if (bounds.max_bytes > 0 && usage->bytes >= bounds.max_bytes)
-		return arena_printf(mem, "it uses %" PRIu64 " of %" PRIu64 " bytes", usage->bytes, bounds.max_bytes);
+		return arena_printf(mem, "it uses %" PRIu64 " of %" PRIu64 " bytes", usage->bytes,
+				    bounds.max_bytes);
 	if (bounds.max_pins > 0 && pins >= bounds.max_pins)
-		return arena_printf(mem, "it has %" PRIu64 " of %" PRIu64 " pins", pins, bounds.max_pins);
+		return arena_printf(mem, "it has %" PRIu64 " of %" PRIu64 " pins", pins,
+				    bounds.max_pins);
 	return NULL;
 }
 
@@ -39,7 +43,9 @@ static bool check_owner(struct check_step *step, const struct owner_row *row, st
 		return false;
 	if (row->disabled)
 		findings_add_subject(step->found, ATTENTION_OWNERS_SUSPENDED, subject);
-	findings_add(step->found, (struct attention_finding){ .code = ATTENTION_PINS_FAILED, .owner = row->owner, .count = usage.pins[STATUS_FAILED] });
+	findings_add(step->found, (struct attention_finding){ .code = ATTENTION_PINS_FAILED,
+							      .owner = row->owner,
+							      .count = usage.pins[STATUS_FAILED] });
 	no_room = why_no_room(&usage, owner_bounds_of(&step->options->bounds, row), step->mem);
 	if (no_room) {
 		subject.detail = slice_str(no_room);
@@ -54,7 +60,8 @@ bool check_owners(struct check_step *step, struct err *err)
 	size_t n;
 
 	step->reads++;
-	if (!store_owners(step->docs.store, buf_slice(&step->cursor->after), step->page, step->mem, &rows, &n, err))
+	if (!store_owners(step->docs.store, buf_slice(&step->cursor->after), step->page, step->mem,
+			  &rows, &n, err))
 		return false;
 	for (size_t i = 0; i < n; i++)
 		if (!check_owner(step, &rows[i], err))
@@ -80,9 +87,14 @@ static bool add_if_overdue(void *ctx, const struct open_invoice *entry, struct e
 
 	step->reads++;
 	if (entry->summary.overdue)
-		findings_add_subject(step->found, ATTENTION_INVOICES_OVERDUE,
-				     (struct subject){ .type = SUBJECT_INVOICE, .id = entry->ref.number, .owner = entry->ref.owner,
-						       .detail = slice_str(stage < ARRAY_LEN(consequences) ? consequences[stage] : "") });
+		findings_add_subject(
+			step->found, ATTENTION_INVOICES_OVERDUE,
+			(struct subject){ .type = SUBJECT_INVOICE,
+					  .id = entry->ref.number,
+					  .owner = entry->ref.owner,
+					  .detail = slice_str(stage < ARRAY_LEN(consequences)
+								      ? consequences[stage]
+								      : "") });
 	return true;
 }
 
@@ -90,7 +102,7 @@ bool check_invoices(struct check_step *step, struct err *err)
 {
 	const bool ok = open_invoices_each(&step->docs, add_if_overdue, step, err);
 
-	step->reads = 1 + step->reads / ROWS_PER_READ;
+	step->reads = QUEUE_PARTS + step->reads / ROWS_PER_READ;
 	return ok;
 }
 
@@ -103,14 +115,17 @@ static void check_webhook(struct check_step *step, const json_t *endpoint)
 
 	if (!disabled && endpoint_failure(endpoint).len == 0)
 		return;
-	findings_add_subject(step->found, disabled ? ATTENTION_WEBHOOKS_DISABLED : ATTENTION_WEBHOOKS_FAILING,
-			     (struct subject){
-				     .type = SUBJECT_WEBHOOK,
-				     .id = doc_text(endpoint, "id"),
-				     .owner = owner,
-				     .detail = disabled ? SLICE_LIT("") : endpoint_failure(endpoint),
-				     .remedy = owner.len > 0 ? SLICE_LIT("") : SLICE_LIT("It is for all owners, so add --all-owners to the command."),
-			     });
+	findings_add_subject(
+		step->found, disabled ? ATTENTION_WEBHOOKS_DISABLED : ATTENTION_WEBHOOKS_FAILING,
+		(struct subject){
+			.type = SUBJECT_WEBHOOK,
+			.id = doc_text(endpoint, "id"),
+			.owner = owner,
+			.detail = disabled ? SLICE_LIT("") : endpoint_failure(endpoint),
+			.remedy = owner.len > 0 ? SLICE_LIT("")
+						: SLICE_LIT("It is for all owners, so add "
+							    "--all-owners to the command."),
+		});
 }
 
 bool check_webhooks(struct check_step *step, struct err *err)
@@ -118,7 +133,11 @@ bool check_webhooks(struct check_step *step, struct err *err)
 	CLEANUP(json_decref) json_t *page = NULL;
 	const char *last = "";
 
-	if (!documents_list(&step->docs, endpoint_name(slice_str(arena_printf(step->mem, "%.*s", SLICE_FMT(buf_slice(&step->cursor->after))))), step->page, &page, err))
+	if (!documents_list(&step->docs,
+			    endpoint_name(slice_str(
+				    arena_printf(step->mem, "%.*s",
+						 SLICE_FMT(buf_slice(&step->cursor->after))))),
+			    step->page, &page, err))
 		return false;
 	step->reads += 1 + json_object_size(page) / ROWS_PER_READ;
 	for (void *it = json_object_iter(page); it; it = json_object_iter_next(page, it)) {
@@ -136,19 +155,24 @@ static void add_if_stuck(void *ctx, struct follow_ref ref, const struct follow_s
 {
 	struct check_step *step = ctx;
 	/* A name that does not resolve once is common; a refusal does not pass by itself. */
-	const bool lasting = schedule->problem == FOLLOW_REFUSED || schedule->failures >= STUCK_FAILURES;
+	const bool lasting =
+		schedule->problem == FOLLOW_REFUSED || schedule->failures >= STUCK_FAILURES;
 
 	step->reads++;
 	if (schedule->problem != FOLLOW_OK && lasting)
-		findings_add_subject(step->found, ATTENTION_FOLLOWS_STUCK,
-				     (struct subject){ .type = SUBJECT_FOLLOW, .id = ref.name, .owner = ref.owner,
-						       .detail = slice_str(schedule->error ? schedule->error : "") });
+		findings_add_subject(
+			step->found, ATTENTION_FOLLOWS_STUCK,
+			(struct subject){
+				.type = SUBJECT_FOLLOW,
+				.id = ref.name,
+				.owner = ref.owner,
+				.detail = slice_str(schedule->error ? schedule->error : "") });
 }
 
 bool check_follows(struct check_step *step, struct err *err)
 {
 	const bool ok = schedule_scan(&step->docs, add_if_stuck, step, err);
 
-	step->reads = 1 + step->reads / ROWS_PER_READ;
+	step->reads = QUEUE_PARTS + step->reads / ROWS_PER_READ;
 	return ok;
 }

@@ -17,11 +17,11 @@ static bool may_see(struct call *c, const struct subject *subject, bool *out, st
 			subject->owner.len > 0 ? subject->owner : ALL_OWNERS, out, err);
 }
 
-/* The list for this caller.  What it may not read is counted, but not named. */
-static bool read_list(struct call *c, struct attention_list *out, struct err *err)
+/* The list of an owner, or with an empty one of the service.  What it may not read is counted, but not named. */
+static bool read_list(struct call *c, struct slice owner, struct attention_list *out,
+		      struct err *err)
 {
-	*out = attention_read(c->api->options.attention,
-			      call_is_operator(c) ? (struct slice){ 0 } : c->owner, c->mem);
+	*out = attention_read(c->api->options.attention, owner, c->mem);
 	for (size_t i = 0; i < out->items.n; i++) {
 		struct attention_item *item = &out->items.at[i];
 		size_t kept = 0;
@@ -38,8 +38,8 @@ static bool read_list(struct call *c, struct attention_list *out, struct err *er
 	return true;
 }
 
-static void write_subjects(struct json_writer *w, const char *key, const struct subject *subjects,
-			   size_t n)
+static void write_subjects(struct json_writer *w, const char *key, bool typed,
+			   const struct subject *subjects, size_t n)
 {
 	json_key(w, key);
 	json_begin_array(w);
@@ -47,7 +47,8 @@ static void write_subjects(struct json_writer *w, const char *key, const struct 
 		const struct subject *s = &subjects[i];
 
 		json_begin_object(w);
-		json_key_cstr(w, "type", subject_type_name(s->type));
+		if (typed)
+			json_key_cstr(w, "type", subject_type_name(s->type));
 		json_key_str(w, "id", s->id);
 		json_key_str_if(w, "owner", s->owner);
 		json_key_str_if(w, "cid", s->cid);
@@ -68,7 +69,7 @@ static void write_item(struct json_writer *w, const struct attention_item *item)
 	json_key_u64(w, "count", item->count);
 	if (item->at_least)
 		json_key_bool(w, "at_least", true);
-	write_subjects(w, "affected", item->subjects, item->n_subjects);
+	write_subjects(w, "affected", true, item->subjects, item->n_subjects);
 	json_key_cstr(w, "command", item->command);
 	json_end_object(w);
 }
@@ -77,11 +78,14 @@ bool v1_attention(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
 	struct attention_list list;
+	bool of_service;
 
-	if (!read_list(c, &list, err))
+	/* The route's own decision omits the roles of a key whose scope was enough. */
+	if (!call_may(c, ACTION_CLUSTER_READ, ALL_OWNERS, &of_service, err) ||
+	    !read_list(c, of_service ? SLICE_LIT("") : c->owner, &list, err))
 		return false;
 	json_begin_object(&w);
-	json_key_cstr(&w, "scope", call_is_operator(c) ? "service" : "owner");
+	json_key_cstr(&w, "scope", of_service ? "service" : "owner");
 	json_key(&w, "items");
 	json_begin_array(&w);
 	for (size_t i = 0; i < list.items.n; i++)
@@ -104,7 +108,7 @@ static void write_danger(struct json_writer *w, const char *key, struct attentio
 	json_key(w, key);
 	json_begin_object(w);
 	json_key_u64(w, "count", item->count);
-	write_subjects(w, "examples", item->subjects,
+	write_subjects(w, "examples", false, item->subjects,
 		       item->n_subjects < SUMMARY_EXAMPLES ? item->n_subjects : SUMMARY_EXAMPLES);
 	json_end_object(w);
 }
@@ -117,7 +121,7 @@ bool v1_summary(struct call *c, struct err *err)
 	struct owner_usage usage;
 
 	if (!store_usage(c->api->options.store, everybody, &usage, err) ||
-	    !read_list(c, &list, err))
+	    !read_list(c, everybody, &list, err))
 		return false;
 	json_begin_object(&w);
 	v1_write_totals(&w, &usage);
