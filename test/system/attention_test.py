@@ -1,0 +1,351 @@
+"""Every item of the attention list is provoked, found in all its outlets, and gone after its remedy (rule R19).
+
+usage: attention_test.py Content|Service|Owners|Audiences
+
+A method named after a code provokes the item, yields while it is there, and then applies the remedy.
+"""
+
+import json
+import os
+import re
+import time
+
+import servers
+from distributed import Worker
+from lost_found_test import FOUND, plant
+from payments import FAST, Receiver, ask, clock_at, issue
+from servers import Pinfold, cid_of, peer_id, stays, until
+
+FAIL_WRITES = os.environ.get("FAIL_WRITES", str(servers.ROOT / "build/test/lib/libfail_writes.so"))
+HOUR, DAY = 3600, 86400
+SCENARIOS = set()
+
+
+def items(p, key=None):
+    return {item["code"]: item for item in p.ask("GET", "/v1/attention", key=key).json["items"]}
+
+
+def metric(p):
+    """{(code, severity): value}"""
+    series = re.findall(r'^attention_affected{code="(\w+)",severity="(\w+)"} (\d+)$', text_of(p, "/metrics"), re.M)
+    return {(code, severity): int(value) for code, severity, value in series}
+
+
+def text_of(p, path):
+    return p.ask("GET", path).body.decode()
+
+
+class Installation(servers.Story):
+    def serve(self, n=1, *fake_options, prepare=lambda p: None, **options):
+        self.nodes = [self.fake("--id", peer_id(f"node {i}"), *fake_options) for i in range(n)]
+        options = FAST | {"peer_grace": "1h", "worker_retry_min": "50ms", "worker_retry_max": "200ms"} | options
+        self.p = p = Pinfold(self.dir / self._testMethodName, [node.url for node in self.nodes], **options)
+        p.up_env = p.env(key=False, SKEW_LINK=str(p.dir.parent / "skew"), **clock_at(time.time()))
+        prepare(p)
+        self.addCleanup(p.kill)
+        p.start()
+        until(lambda: sum(peer["up"] for peer in p.peers()) == n, "the nodes are up")
+        return p
+
+    def tenant(self, **options):
+        self.key = self.serve(**options).owner_key("acme")
+        return self.p
+
+    def set_clock_ahead(self, seconds):
+        link = self.p.dir.parent / "skew"
+        link.unlink(missing_ok=True)
+        link.symlink_to(str(seconds))
+
+    def pin(self, name, key=None, **fields):
+        pin = self.p.pin(cid_of(name), key, name=name, **fields)
+        until(lambda: self.p.status(pin, key) == "pinned", "it is pinned")
+        return pin
+
+    def holder(self, name):
+        return next(node for node in self.nodes if cid_of(name) in node.pins())
+
+    def withdraw(self):
+        for node in self.nodes:
+            node.fault("fail", on="pin/add", text="no-provider")
+
+    def follow_through(self, code):
+        steps = getattr(self, code)()
+        expected, p = next(steps), self.p
+        until(lambda: expected in json.dumps(items(p).get(code)), f"{code} says {expected}")
+        item = items(p)[code]
+        critical = any(other["severity"] == "critical" for other in items(p).values())
+        shown = p.cli("status", "--check", code=int(critical)).stdout
+        self.assertIn(f"{item['severity']} {code}: ", shown.split("\nserver ")[0])
+        self.assertIn(f"Run: {item['command']}\n", p.cli("status").stdout)
+        words = [word for word in item["command"].split()[1:3] if re.fullmatch("[a-z]+", word)]
+        for flag in re.findall(r"--[a-z-]+", item["command"]):
+            self.assertIn(flag, p.cli("help", *words).stdout)
+        self.assertGreater(metric(p)[code, item["severity"]], 0)
+        until(lambda: re.search(f'attention={code} .*msg="needs attention', p.log.read_text()), "it is logged")
+        self.assertIsNone(next(steps, None))
+        until(lambda: code not in items(p), f"{code} is gone")
+        self.assertNotIn(code, p.cli("status").stdout)
+        self.assertEqual(metric(p)[code, item["severity"]], 0)
+        until(lambda: re.search(f'attention={code} .*msg="no longer', p.log.read_text()), "its end is logged")
+
+
+def scenarios(cls):
+    """Makes a test of each method that is not one."""
+    for code in [name for name, value in vars(cls).items() if callable(value) and not name.startswith("test_")]:
+        SCENARIOS.add(code)
+        setattr(cls, f"test_{code}", lambda self, code=code: self.follow_through(code))
+    return cls
+
+
+@scenarios
+class Content(Installation):
+    def pins_lost(self):
+        p, receiver = self.serve(2, peer_suspect_after="2s", peer_down_after="2s", peer_grace="1s"), Receiver(self)
+        p.cli("webhook", "add", receiver.url, "--events", "pin.failed")
+        pin, holder = self.pin("single"), self.holder("single")
+        self.pin("safe", replicas={"min": 1, "max": 2})
+        self.withdraw()
+        never = p.pin(cid_of("never fetched"))
+        until(receiver.accepted, "a pin without content has failed")
+        holder.fault("close")
+        yield pin
+
+        def events():
+            return {event["data"]["id"]: event["data"].get("lost") for event in receiver.accepted().values()}
+
+        self.assertEqual(until(lambda: pin in events() and events(), "it has failed"), {pin: True, never: None})
+        self.assertEqual([row["id"] for row in p.ask("GET", "/v1/pins").json["pins"] if row.get("lost")], [pin])
+        for everybody in ([], ["--all-owners"]):
+            [row] = p.cli("pin", "ls", "--lost", *everybody).stdout.splitlines()[1:]
+            self.assertRegex(row, rf"^{pin} .* failed +0/1 +lost ")
+        holder.fault("none")
+
+    def pins_unavailable(self):
+        self.serve(2)
+        pin = self.pin("single")
+        self.pin("safe", replicas=2)
+        holder = self.holder("single")
+        holder.fault("close")
+        yield pin
+        self.assertEqual(items(self.p)["pins_unavailable"]["count"], 1)
+        until(lambda: "(unavailable: " in self.p.cli("pin", "get", pin).stdout, "the pin says so")
+        holder.fault("none")
+
+    def pins_damaged(self):
+        self.serve(2, worker_stall_timeout="300ms", worker_compare="1s")
+        pin = self.pin("double", replicas=2)
+        self.nodes[0].fault("no-progress", on="pin/add", ms=50)
+        self.nodes[0].order("lose", arg=cid_of("double"))
+        yield pin
+        self.nodes[0].fault("none")
+
+    def pins_unchecked(self):
+        p = self.serve()
+        pin = self.pin("odd")
+        self.nodes[0].fault("late-error", on="dag/export", times=1, text="no-decoder")
+        p.cli("pin", "verify", pin, "--wait", code=1)
+        yield pin
+        p.cli("pin", "verify", pin, "--wait")
+
+    def lost_found(self):
+        p = self.serve(worker_compare="1s")
+        plant(p, self.nodes[0], cid_of("stray"))
+        yield cid_of("stray")
+        self.pin("stray")
+        self.assertEqual(len(ask(p, "pin", "ls", owner=FOUND)), 1)
+
+    def copies_held_back(self):
+        p = self.serve(2, planner_guard_min="0", planner_guard_permille="0")
+        p.cli("pin", "update", self.pin("double", replicas=2), "--replicas", "1")
+        yield "1 surplus copy"
+        p.cli("resume", "--yes")
+
+    def backlog(self):
+        p = self.serve(worker_max_fetches="1", worker_max_patient="0")
+        self.nodes[0].fault("slow", on="pin/add", ms=100)
+        p.cli("pin", "add", "-", stdin="\n".join(cid_of(n) for n in range(2000)))
+        yield "they need about"
+        self.nodes[0].fault("none")
+
+
+@scenarios
+class Service(Installation):
+    def store_read_only(self):
+        switch = self.dir / "disk"
+
+        def with_failing_disk(p):  # the log passes through a pipe, which the full disk spares
+            preload = [f"LD_PRELOAD={FAIL_WRITES}", f"PINFOLD_FAIL_WRITES={switch}"]
+            p.command = ["bash", "-c", 'exec 2> >(cat); exec env "$@"', "bash", *preload, *p.command]
+
+        p = self.serve(prepare=with_failing_disk)
+        switch.write_text("full")
+        until(lambda: p.ask("POST", "/v1/pins", {"cid": cid_of("refused")}).status == 507, "a write is refused")
+        yield "No space left"
+        switch.unlink()
+
+    def checks_failed(self):
+        scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1)
+        self.addCleanup(scylla.stop)
+        self.serve(store="scylla", scylla_hosts="127.0.0.1", scylla_port=str(scylla.port))
+        scylla.order("fault op=EXECUTE of=owner_pins do=error code=8704 text=refused times=100000")
+        yield "lost+found"
+        self.assertFalse(self.p.ask("GET", "/v1/attention").json["complete"])
+        scylla.order("heal")
+
+    def restore_mode(self):
+        self.serve().cli("store", "mark-restored", "--data", str(self.p.dir))
+        yield "It was restored at"
+        self.p.cli("resume", "--yes")
+
+    def billing_paused(self):
+        p = self.serve()
+        p.cli("price", "set", "default", "--currency", "USD", "--rate", "1")
+        p.cli("store", "mark-restored", "--data", str(p.dir))
+        yield "no invoice is issued"
+        self.assertIn("--last-serial", p.cli("resume", "--yes", code=1).stderr)
+        p.cli("billing", "resume", "--last-serial", "0", "--yes")
+
+    def clock_in_doubt(self):
+        self.serve()
+        self.set_clock_ahead(365 * DAY)
+        yield "This work waits: expiry"
+        self.set_clock_ahead(0)
+
+    def backup_old(self):
+        p = self.serve()
+        self.assertNotIn("backup_old", items(p))
+        self.set_clock_ahead(27 * HOUR)
+        yield "None was made yet"
+        p.cli("store", "backup", str(self.dir / "backup"), "--data", str(p.dir))
+
+    def nodes_down(self):
+        self.serve(2)
+        self.nodes[1].fault("close")
+        yield peer_id("node 1")
+        self.nodes[1].fault("none")
+
+    def nodes_full(self):
+        p = self.serve(1, "--room", "10000")
+        pins = [self.pin(str(n)) for n in range(9)]
+        yield "90% of Datastore.StorageMax"
+        p.unpin(pins[0])
+
+    def drains_stalled(self):
+        p = self.serve(2)
+        self.pin("double", replicas=2)
+        p.cli("peer", "drain", peer_id("node 0"))
+        yield "it needs 2 copies"
+        p.cli("peer", "drain", peer_id("node 0"), "--allow-fewer")
+
+
+@scenarios
+class Owners(Installation):
+    def owners_suspended(self):
+        self.tenant().cli("owner", "set", "acme", "--disabled", "true")
+        yield "acme"
+        self.assertEqual(items(self.p, self.key)["owners_suspended"]["severity"], "warning")
+        self.p.cli("owner", "set", "acme", "--disabled", "false")
+
+    def quota_reached(self):
+        self.tenant().cli("owner", "set", "acme", "--max-pins", "1")
+        self.pin("only", self.key)
+        yield "1 of 1 pins"
+        self.assertIn("This owner has reached its quota", self.p.cli("status", PINFOLD_KEY=self.key).stdout)
+        self.p.cli("owner", "set", "acme", "--max-pins", "2")
+
+    def invoices_overdue(self):
+        p = self.tenant()
+        number = issue(p, "acme", "manual", "USD", "--due-days", "1")()["number"]
+        self.set_clock_ahead(3 * DAY)
+        yield number
+        self.assertIn("invoices_overdue", items(p, self.key))
+        p.cli("invoice", "mark-paid", number, "--owner", "acme")
+
+    def pins_failed(self):
+        p = self.tenant()
+        self.withdraw()
+        pin = p.pin(cid_of("nowhere"), self.key)
+        yield "1 pin has failed"
+        p.unpin(pin, self.key)
+
+    def webhooks_disabled(self):
+        p, receiver = self.serve(), Receiver(self)
+        hook = json.loads(p.cli("webhook", "add", receiver.url, "--all-owners", "--json").stdout)["id"]
+        receiver.status = 410
+        self.pin("announced")
+        yield hook
+        self.assertEqual(items(p)["webhooks_disabled"]["severity"], "warning")
+        receiver.status = 204
+        p.cli("webhook", "test", hook, "--all-owners")
+        until(lambda: "pin.pinned" in receiver.types(), "the refused event arrives")
+
+    def webhooks_failing(self):
+        p, receiver = self.tenant(), Receiver(self)
+        ask(p, "webhook", "add", receiver.url)
+        receiver.status = 500
+        self.pin("announced", self.key)
+        yield "the receiver answers 500"
+        receiver.status = 204
+
+    def follows_stuck(self):
+        p = self.tenant(follows_min_interval="100ms", follows_poll="200ms")
+        ask(p, "follow", "add", "gone.example", "--every", "200ms")
+        yield "gone.example"
+        ask(p, "follow", "rm", "gone.example")
+
+
+class Audiences(Installation):
+    def test_every_code_has_a_scenario_and_a_runbook_entry(self):
+        p = self.serve()
+        self.assertEqual(items(p), {})
+        self.assertTrue(p.cli("status", "--check").stdout.startswith("Nothing needs attention.\n"))
+        codes = {code for code, _ in metric(p)}
+        self.assertEqual(codes, SCENARIOS)
+        manual = (servers.ROOT / "docs/operating/attention.md").read_text()
+        self.assertEqual(set(re.findall(r"^\| `(\w+)` \|", manual, re.M)), codes)
+
+    def test_a_caller_sees_only_the_pins_that_it_may_read(self):
+        p = self.serve()
+        ada, bob, operator = p.owner_key("ada"), p.owner_key("bob"), p.owner_key("ops", "read")
+        p.cli("role", "add", "key:" + operator.split("_")[2], "operator", "--all-owners")
+        pin = self.pin("secret plans", ada)
+        self.nodes[0].fault("close")
+        until(lambda: "pins_unavailable" in items(p, operator), "the operator sees it")
+        self.assertEqual(items(p, operator)["pins_unavailable"]["count"], 1)
+        self.assertEqual(items(p, bob), {})
+        self.assertEqual([[s["id"] for s in item["affected"]] for item in items(p, ada).values()], [[pin]])
+        p.cli("status", "--check", PINFOLD_KEY=ada, code=1)
+        p.cli("status", "--check", PINFOLD_KEY=bob)
+        for path in ("/v1/attention", "/v1/summary", "/v1/peers/1/dependents"):
+            for private in (cid_of("secret plans"), "secret plans"):
+                self.assertIn(private, text_of(p, path))
+                reply = p.ask("GET", path, key=operator)
+                self.assertEqual(reply.status, 200)
+                self.assertNotIn(private, reply.body.decode() + p.log.read_text())
+
+    def test_an_item_is_logged_although_nobody_asks(self):
+        p = self.serve()
+        self.nodes[0].fault("close")
+        until(lambda: re.search(f"attention=nodes_down .*{peer_id('node 0')}", p.log.read_text()), "it is logged")
+
+    def test_pins_of_a_dead_majority_are_unavailable_at_once_and_lost_after_a_day(self):
+        waits = {"peer_suspect_after": "2s", "peer_down_after": "2s", "peer_grace": "1s"}
+        p = self.serve(0, worker_embedded="false", **waits)
+        key, names = p.owner_key("ops", "worker"), [peer_id(f"node {i}") for i in range(3)]
+        self.nodes = [self.fake("--id", name) for name in names]
+        workers = [Worker(p.dir.parent / f"w{i}", [p.url], key, [n.url]).start() for i, n in enumerate(self.nodes)]
+        self.addCleanup(workers[2].kill)
+        until(lambda: sum(peer["up"] for peer in p.peers()) == 3, "the nodes are up")
+        pin = self.pin("double", replicas=2, allocations=names[:2])
+        self.withdraw()
+        for worker in workers[:2]:
+            worker.kill()
+        until(lambda: "pins_unavailable" in items(p), "it is unavailable")
+        stays(lambda: p.status(pin) == "pinned" and "pins_lost" not in items(p), "nothing is replaced", 5)
+        self.set_clock_ahead(25 * HOUR)
+        until(lambda: "pins_lost" in (now := items(p)) and "pins_unavailable" not in now, "it is lost")
+        self.assertEqual(p.ask("GET", "/v1/usage").json["bytes"], 0)
+
+
+if __name__ == "__main__":
+    servers.main()
