@@ -7,7 +7,7 @@ import { bytes, capitalized, count, holderName, peerName, pinName, rounded } fro
 import { firstSteps } from './getting_started.js';
 import { cached, panel, throttled, watchEvents } from './live.js';
 import { pinLink } from './pin_view.js';
-import { can, isSeller, me, seesAllPins } from './session.js';
+import { can, me, seesAllPins } from './session.js';
 import { badge, card, empty, facts, notice, pageHeader, progress, stat, table, when } from './widgets.js';
 
 const POLL_MS = 5000;
@@ -144,7 +144,8 @@ export function overviewPage({ signal }) {
   const owner = h('strong', {}, me().owner);
   return [
     pageHeader('Overview', all ? 'The state of the whole service.' : ['The state of the service, and the pins of owner ', owner, '.']),
-    all || isSeller() ? card('Needs attention', polled(attention(signal, summary, peers))) : polled(warnings),
+    card('Needs attention', polled(attention)),
+    !all && polled(warnings),
     all && polled(objectives),
     h('div', { class: 'columns' },
       card('Pins by status', pinsByStatus(signal, all ? summary : () => get('/v1/usage', signal), peers, all),

@@ -37,8 +37,8 @@ class Operator(ConsoleStory):
         until(lambda: self.p.status(pin, key) == "pinned", "it is pinned")
         return self.p.ask("GET", f"/v1/pins/{pin}", key=key).json
 
-    def needs_attention(self, text: str) -> None:
-        expect(self.card("Needs attention")).to_contain_text(text)
+    def needs_attention(self, text: str, affected: str = "") -> None:
+        expect(self.card("Needs attention").locator(".notice, p", has_text=text)).to_contain_text(affected or text)
 
     def test_a_dead_node_and_the_pins_on_it_come_first(self) -> None:
         self.start()
@@ -50,8 +50,8 @@ class Operator(ConsoleStory):
         expect(self.card("Pins by status").get_by_role("listitem").first).to_have_text("Pinned3")
         self.kubos[1].kill()
         self.addCleanup(self.kubos[1].boot)
-        self.needs_attention("1 pin has no copy on a node that is up: only on fra (acme)")
-        self.needs_attention("1 node is down: fra-1")
+        self.needs_attention("1 pin is unavailable", "only on fra (acme)")
+        self.needs_attention("1 node is down", "fra-1")
         self.check("attention")
         self.follow("Pinned")
         expect(self.row("twice")).to_contain_text("acmePinned1 of 21 offline")
@@ -71,7 +71,7 @@ class Operator(ConsoleStory):
         self.check("remove-node")
         self.submit("Remove")
         self.follow("Overview")
-        self.needs_attention("1 pin has lost every copy: only on fra (acme)")
+        self.needs_attention("1 pin is lost", "only on fra (acme)")
         self.needs_attention("1 pin has failed")
         self.follow("only on fra")
         self.see("No whole copy is left")
@@ -100,9 +100,9 @@ class Operator(ConsoleStory):
         corrupt(self.kubos[1], rotten["cid"])
         self.p.cli("pin", "verify", rotten["id"], "--owner", "acme")
         self.open("Overview")
-        self.needs_attention("1 pin has a damaged copy: rotten (acme)")
+        self.needs_attention("1 pin has a damaged copy", "rotten (acme)")
         self.p.cli("node", "drain", "ams-1")
-        self.needs_attention("The drain of ams-1 is stalled on a pin of acme")
+        self.needs_attention("1 node cannot finish its drain", "ams-1: a pin depends on it")
         self.check("attention-drain")
 
     def test_restore_mode_is_shown(self) -> None:
@@ -113,7 +113,7 @@ class Operator(ConsoleStory):
         self.p.start()
         until(lambda: self.p.ask("GET", "/v1/status", key=session).status == 401, "the restore has ended all sessions")
         self.open("Overview")
-        self.needs_attention("The service is in restore mode")
+        self.needs_attention("The store was restored from a backup")
 
     def test_a_full_node_is_added_shown_and_removed(self) -> None:
         kubos = servers.Kubos(self.dir / "small", 1)
@@ -126,7 +126,7 @@ class Operator(ConsoleStory):
         self.click("Add node")
         self.submit("Add", Kubo_RPC_URL=small.url, Name="small-1")
         self.follow("Overview")
-        self.needs_attention("1 node is full or nearly full: small-1")
+        self.needs_attention("1 node is full or nearly full", "small-1")
         self.follow("small-1")
         self.click("Remove small-1")
         self.submit("Remove")
