@@ -78,6 +78,31 @@ groups:
           description: 'Objective {{ $labels.slo }} burns its budget at {{ $value | printf "%.1f" }} times the sustainable rate.'
           runbook_url: docs/operating/runbooks.md#pinfoldbudgetburnslow
 
+  # The items of `pinfold status`, except those that have an alert of their own below.
+  - name: pinfold-attention-alerts
+    interval: 30s
+    rules:
+      - alert: PinfoldAttentionCritical
+        expr: max by (job, code) (attention_affected{job=~"pinfold.*", severity="critical", code!="store_read_only"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Content is lost or unavailable.
+          description: '`pinfold status` reports {{ $labels.code }}, with a count of {{ $value }}.'
+          runbook_url: docs/operating/runbooks.md#pinfoldattentioncritical
+
+      - alert: PinfoldAttentionWarning
+        expr: |
+          max by (job, code) (attention_affected{job=~"pinfold.*", severity="warning",
+            code!~"nodes_down|nodes_full|pins_damaged|copies_held_back|backup_old",
+            code!~"clock_in_doubt|restore_mode|billing_paused"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Something needs an operator's attention.
+          description: '`pinfold status` reports {{ $labels.code }}, with a count of {{ $value }}.'
+          runbook_url: docs/operating/runbooks.md#pinfoldattentionwarning
+
   - name: pinfold-node-alerts
     interval: 30s
     rules:
