@@ -157,6 +157,7 @@ static const struct {
 	{ "config check", "pinfold config check --data /var/lib/pinfold" },
 	{ "config show", "pinfold config show --json" },
 	{ "config doc", "pinfold config doc > options.md" },
+	{ "status", "pinfold status --check" },
 	{ "status", "pinfold status --json" },
 	{ "slo", "pinfold slo --json" },
 	{ "resume", "pinfold resume" },
