@@ -42,7 +42,8 @@ function itemNotice(item, ofService) {
   return notice([
     h('strong', {}, withCode(item.message)), ' ',
     pageLink(item, ofService) || ['Run ', h('code', {}, item.command), '.'],
-    shown.length > 0 && h('ul', {}, shown.map((subject) => subjectLine(subject, ofService)), more > 0 && h('li', {}, `and ${count(more)} more`)),
+    shown.length > 0 && h('ul', {}, shown.map((subject) => subjectLine(subject, ofService)),
+      more > 0 && h('li', {}, `and ${count(more)} more`)),
   ], TONES[item.severity]);
 }
 
@@ -55,8 +56,7 @@ async function overdueOfAll(signal) {
 
 /** @param {AbortSignal} signal */
 export async function attention(signal) {
-  const { scope, items, complete } = await get('/v1/attention', signal);
-  const ofService = scope === 'service';
+  const { whole_service: ofService, items, complete } = await get('/v1/attention', signal);
   const notices = [
     ...items.map((item) => itemNotice(item, ofService)),
     !ofService && isSeller() && await overdueOfAll(signal),

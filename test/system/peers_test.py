@@ -47,7 +47,7 @@ class Peers(servers.Story):
         self.assertEqual(pinfold.ask("GET", "/v1/status").json["held_back"], 0)
         node.stop()
         until(lambda: pinfold.ask("GET", "/v1/status").json["down_peers"], "the peer counts as down")
-        self.assertIn(" is down, last seen ", pinfold.cli("status").stdout)
+        self.assertRegex(pinfold.cli("status").stdout, r"1 node is down.\n +node \w+: last seen ")
 
     def test_of_a_node_that_was_added_anew_no_other_url_is_kept(self):
         first, old = self.fake(), self.fake("--id", OTHER)
@@ -117,10 +117,10 @@ class Peers(servers.Story):
         self.assertIn("Access Denied", seen[1]["down_reason"])
         self.assertEqual(pinfold.peers(), [])
         self.assertEqual(pinfold.ask("GET", "/v1/status").json["unreached_nodes"], seen)
-        for command, says in (("peer ls", "is down"), ("status", "has been down since the server started")):
+        for command, says in (("peer ls", "node {} is down: {}"), ("status", "    node {}: it has never answered: {}")):
             lines = pinfold.cli(*command.split()).stdout.splitlines()
             for node in seen:
-                self.assertIn(f"node {node['url']} {says}: {node['down_reason']}", lines)
+                self.assertIn(says.format(node["url"], node["down_reason"]), lines)
         self.assertEqual([json.loads(line) for line in pinfold.cli("peer", "ls", "--json").stdout.splitlines()], seen)
         self.assertTrue(all(n["unreached"] for n in seen))
         reader = pinfold.owner_key("reader", "read")

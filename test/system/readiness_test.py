@@ -33,13 +33,12 @@ class Readiness(servers.Story):
         self.check_stop(process, manager)
 
     def test_every_port_is_open_once_readyz_succeeds(self):
-        names = ("ipfs_cluster_listen", "ipfs_cluster_proxy_listen", "gateway_listen")
-        ports = [free_port() for _ in names]
-        server = servers.Pinfold(self.dir, **{name: f"127.0.0.1:{port}" for name, port in zip(names, ports)})
+        ports = {name: free_port() for name in ("gateway_listen", "ipfs_cluster_proxy_listen", "ipfs_cluster_listen")}
+        server = servers.Pinfold(self.dir, **{name: f"127.0.0.1:{port}" for name, port in ports.items()})
         for _ in range(10):
             server.start(wait=False)
             until(server.is_ready, "it is ready", every=0)
-            for port in reversed(ports):
+            for port in ports.values():
                 socket.create_connection(("127.0.0.1", port)).close()
             server.stop()
 

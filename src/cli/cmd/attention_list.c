@@ -49,7 +49,7 @@ static void print_item(struct arena *mem, const json_t *item, bool with_owners)
 void print_attention(struct arena *mem, const json_t *list)
 {
 	const json_t *items = json_object_get(list, "items");
-	const bool of_service = strcmp(member(mem, list, "scope", ""), "service") == 0;
+	const bool of_service = json_is_true(json_object_get(list, "whole_service"));
 
 	for (size_t i = 0; i < json_array_size(items); i++)
 		print_item(mem, json_array_get(items, i), of_service);

@@ -30,6 +30,20 @@ static void print_usage(struct arena *mem, const json_t *usage)
 		printf("  %-10s %s\n", "max size", member_size(mem, usage, "max_bytes"));
 }
 
+/* For a server that has no attention list. */
+static void print_down(struct arena *mem, const json_t *peers)
+{
+	const json_t *peer;
+	size_t i;
+
+	json_array_foreach(peers, i, peer)
+		printf("%speer %s is down, last seen %s%s%s\n", i ? "" : "\n",
+		       text_cleaned(member(mem, peer, "name", member(mem, peer, "id", "?")), mem),
+		       member_when(mem, peer, "last_seen"),
+		       json_object_get(peer, "down_reason") ? ": " : "",
+		       text_cleaned(member(mem, peer, "down_reason", ""), mem));
+}
+
 static void print_held_back(json_int_t n)
 {
 	if (n > 0)
@@ -123,6 +137,10 @@ enum exit_code cmd_status(struct invocation *in)
 	print_object(&client, status, columns, ARRAY_LEN(columns));
 	print_sweep(in->mem, json_object_get(status, "sweep"));
 	print_servers(in->mem, json_object_get(status, "servers"));
+	if (!attention) {
+		print_down(in->mem, json_object_get(status, "down_peers"));
+		print_held_back(held_back_beside_entries(status));
+	}
 	print_risks(in->mem, risks);
 	print_usage(in->mem, usage);
 	return code;

@@ -75,6 +75,11 @@ static const char *removal_cause(unsigned i)
 	return removal_cause_name((enum removal_cause)i);
 }
 
+static const char *severity(unsigned i)
+{
+	return i < SEVERITIES ? severity_name((enum severity)i) : NULL;
+}
+
 static const char *scope(unsigned i)
 {
 	return 1U << i <= SCOPE_WORKER ? key_scope_name(1U << i) : NULL;
@@ -159,6 +164,7 @@ static const struct source {
 	{ "/properties/wish", wish },
 	{ "/verification/properties/state", verification },
 	{ "/properties/scope", scope },
+	{ "/properties/severity", severity },
 	{ "/schemas/Role", role },
 	{ "/properties/provider", provider },
 	{ "/Event/properties/type", event_type },

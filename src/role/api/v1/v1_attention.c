@@ -85,7 +85,7 @@ bool v1_attention(struct call *c, struct err *err)
 	    !read_list(c, of_service ? SLICE_LIT("") : c->owner, &list, err))
 		return false;
 	json_begin_object(&w);
-	json_key_cstr(&w, "scope", of_service ? "service" : "owner");
+	json_key_bool(&w, "whole_service", of_service);
 	json_key(&w, "items");
 	json_begin_array(&w);
 	for (size_t i = 0; i < list.items.n; i++)
