@@ -196,6 +196,27 @@ static void corrupt_blocks_are_kept_until_each_has_a_source(void **state UNUSED)
 		assert_true(fake_kubo_has(r->fake, 0, roles_text(r, i)));
 }
 
+static void a_source_whose_block_is_corrupt_too_has_its_own_copies_checked(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 30 * US_PER_DAY);
+	struct copy other;
+
+	roles_wish(r, PEER, PEER_PAUSED);
+	roles_wish(r, PEER + 1, PEER_ACTIVE);
+	roles_run(r, 10 * US_PER_S);
+	roles_pin(r, "ada", 1, NULL);
+	roles_run(r, 30 * US_PER_S);
+	roles_wish(r, PEER + 1, PEER_PAUSED);
+	roles_run(r, 10 * US_PER_S);
+	fake_kubo_damage(r->fake, 1, roles_text(r, 1), FAKE_MISSING);
+	for (unsigned node = 0; node < 2; node++)
+		fake_kubo_damage(r->fake, node, roles_text(r, 0), FAKE_CORRUPT);
+	assert_true(order(r, "ada", 0));
+	roles_run(r, US_PER_MIN);
+	other = roles_copy(r, 1, PEER + 1);
+	assert_int_not_equal(copy_check(&other), CHECK_NONE);
+}
+
 static void a_node_that_does_not_answer_is_no_source(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 0);
@@ -372,6 +393,7 @@ int main(void)
 		cmocka_unit_test(a_second_timeout_is_damage),
 		cmocka_unit_test(one_run_of_repo_verify_serves_all_corrupt_copies),
 		cmocka_unit_test(corrupt_blocks_are_kept_until_each_has_a_source),
+		cmocka_unit_test(a_source_whose_block_is_corrupt_too_has_its_own_copies_checked),
 		cmocka_unit_test(a_node_that_does_not_answer_is_no_source),
 		cmocka_unit_test(other_copies_that_lose_a_corrupt_block_are_found),
 		cmocka_unit_test(damage_is_remembered_across_restarts_and_retries),
