@@ -149,8 +149,10 @@ struct picture {
 	uint64_t seen; /* the highest version of a copy */
 	struct wanted_request *requests;
 	size_t n_requests;
-	int64_t pending; /* a replaced one is looked at again by then; 0 = none */
-	bool doubted;    /* somebody asked to try again, or a node may hold the wrong mode */
+	int64_t pending;       /* a replaced one is looked at again by then; 0 = none */
+	bool doubted;          /* somebody asked to try again, or a node may hold the wrong mode */
+	uint32_t *pinned_late; /* as in struct reconcile_view */
+	size_t n_pinned_late;
 };
 
 static struct copy *copy_of(struct picture *p, uint32_t peer_no)
@@ -185,11 +187,14 @@ static const struct copy *above_tombstone(const struct copy *report, const struc
 	return raised;
 }
 
-/* A pin for an earlier order may have been recursive, and then has replaced the direct one. */
-static bool may_hide_direct_copy(const struct copy *report, const struct copy *copy)
+/* A report that has lost to a newer one may still be true, if it tells of a pin for an earlier order. */
+static void note_late_report(struct picture *p, const struct copy *report, const struct copy *copy)
 {
-	return report->state == COPY_PINNED && report->state_gen < copy->gen && copy->desired &&
-	       copy->mode == PIN_DIRECT;
+	if (report->state != COPY_PINNED || report->state_gen >= copy->gen)
+		return;
+	p->pinned_late[p->n_pinned_late++] = report->peer_no;
+	/* That pin may have been recursive, and then has replaced the direct one. */
+	p->doubted |= copy->desired && copy->mode == PIN_DIRECT;
 }
 
 static void take_in_reports(struct picture *p, const struct cid_view *view,
@@ -197,6 +202,7 @@ static void take_in_reports(struct picture *p, const struct cid_view *view,
 {
 	p->copies = arena_new_array(mem, struct copy, view->n_copies + item->n_observed);
 	p->reported = arena_new_array(mem, const struct copy *, item->n_observed);
+	p->pinned_late = arena_new_array(mem, uint32_t, item->n_observed);
 	p->n_copies = view->n_copies;
 	if (view->n_copies > 0)
 		memcpy(p->copies, view->copies, view->n_copies * sizeof(p->copies[0]));
@@ -207,7 +213,7 @@ static void take_in_reports(struct picture *p, const struct cid_view *view,
 		if (copy_merge(copy, report))
 			p->reported[p->n_reported++] = report;
 		else
-			p->doubted |= may_hide_direct_copy(report, copy);
+			note_late_report(p, report, copy);
 	}
 	for (size_t i = 0; i < p->n_copies; i++)
 		if (copy_version(&p->copies[i]) > p->seen)
@@ -583,6 +589,8 @@ static struct reconcile_plan plan_for(const struct replanner *r, const struct pi
 		.usual_size = r->peers.usual_size,
 		.pending_until = p->pending,
 		.doubted = p->doubted,
+		.pinned_late = p->pinned_late,
+		.n_pinned_late = p->n_pinned_late,
 		.restored = r->holds.restored_at > 0,
 		.restored_at = holds_doubted_before(&r->holds, now_us),
 	};

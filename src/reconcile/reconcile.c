@@ -548,6 +548,18 @@ static void forget_later(struct step *s, const struct spot *spot)
 		look_again_at(s, spot->over_at);
 }
 
+/* With two workers for one node, a fetch can end after the removal that was to stop it.  No record would
+ * explain that pin. */
+static bool removal_is_overtaken(const struct step *s, const struct spot *spot)
+{
+	if (!spot->copy || spot->copy->desired || !copy_settled(spot->copy))
+		return false;
+	for (size_t i = 0; i < s->view->n_pinned_late; i++)
+		if (s->view->pinned_late[i] == spot->peer_no)
+			return !s->view->restored && reachable(spot);
+	return false;
+}
+
 static void settle(struct step *s, const struct spot *spot)
 {
 	size_t written = s->plan.n_desired;
@@ -560,6 +572,8 @@ static void settle(struct step *s, const struct spot *spot)
 		write_half(s, spot, true, is_absent(spot) ? REASON_LOST : REASON_REPLACED);
 	else if (is_desired(spot) || is_stray(spot))
 		hold_on(s, spot);
+	else if (removal_is_overtaken(s, spot))
+		write_half(s, spot, false, (enum copy_reason)spot->copy->reason);
 	if (!spot->copy || s->plan.n_desired > written)
 		return;
 	if (spot->over_at > 0)

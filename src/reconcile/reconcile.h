@@ -62,6 +62,9 @@ struct reconcile_view { /* everything a decision may depend on */
 	bool restored;         /* restore mode is on */
 	uint64_t restored_at;  /* as in struct cid_records */
 	bool doubted; /* after a retry or a late report: is what is thought to be pinned there? */
+	/* Peers that report a pin for an order from before their last one. */
+	const uint32_t *pinned_late;
+	size_t n_pinned_late;
 };
 
 struct reconcile_plan { /* all lists sorted by peer_no, all memory from the arena */

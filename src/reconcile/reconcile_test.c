@@ -47,6 +47,7 @@ static const struct reconcile_policy policy = {
 struct situation {
 	const char *name, *requests, *peers, *copies, *plan;
 	bool doubted;
+	uint32_t pinned_late;
 };
 
 static const struct situation placing[] = {
@@ -199,6 +200,8 @@ static const struct situation mending[] = {
 	{ "not to peers that are silent", "1t", "1v", "1P", "", .doubted = true },
 	{ "not where it is not wanted", "1t", "1 2", "1P 2U-", ">1", .doubted = true },
 	{ "nor what is on its way", "1t", "1 2", "1G", "", .doubted = true },
+	{ "a removal that an earlier order has overtaken is repeated", "1", "1 2 3", "1P 2U- 3U-",
+	  "-2", .pinned_late = 2 },
 
 	{ "asked for once more while it waits: sent again", "1 1n", "1 2", "1Q", ">1" },
 	{ "asked for once more, pinned: nothing to tell", "1 1n", "1 2", "1P", "" },
@@ -506,6 +509,8 @@ static struct scene *scene_of(const struct situation *t, struct arena *mem)
 		.peers = s->peers,
 		.next_gen = NEXT,
 		.doubted = t->doubted,
+		.pinned_late = &t->pinned_late,
+		.n_pinned_late = t->pinned_late > 0,
 	};
 	parse_all(s, t->requests, mem, parse_request);
 	parse_all(s, t->peers, mem, parse_peer);
