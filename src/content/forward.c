@@ -146,8 +146,11 @@ static bool ask_holder(struct forward *f, const struct forward_request *r, struc
 	return check_root(f, r, err);
 }
 
+/* A node without Gateway.DeserializedResponses answers a request for a file with 406. */
 static bool may_differ_elsewhere(unsigned status)
 {
+	if (status == 406)
+		return true;
 	return status == 429 || (status >= 500 && status != 501);
 }
 
