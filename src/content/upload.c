@@ -600,7 +600,8 @@ bool upload_start(struct upload *u, struct err *err)
 	    !node_pool_borrow(r->pool, &needs, u->mem, &u->loan, err))
 		return false;
 	if (!u->loan.link)
-		return refuse(u, UPLOAD_UNAVAILABLE, u->loan.refusal);
+		return refuse(u, u->loan.never_had_node ? UPLOAD_NO_NODE : UPLOAD_UNAVAILABLE,
+			      u->loan.refusal);
 	return node_call_open(u->loan.link,
 			      &(struct kubo_request){ command_of(o, stores_nothing(u), u->mem),
 						      u->body ? upload_body_type(u->body)

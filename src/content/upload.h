@@ -86,6 +86,7 @@ enum upload_state {
 	UPLOAD_TOO_LARGE,
 	UPLOAD_UNAVAILABLE,  /* the node is to blame, so the same upload may succeed later */
 	UPLOAD_NODE_REFUSED, /* by its credentials or a proxy, until an operator acts */
+	UPLOAD_NO_NODE,      /* none has ever answered */
 	UPLOAD_PARTLY_DONE,  /* some of several roots were pinned */
 };
 

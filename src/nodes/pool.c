@@ -75,6 +75,20 @@ static void borrow_best(struct nodes *nodes, struct node_loan *loan, const struc
 	}
 }
 
+/* Just after a start, a node may not have been asked yet, or its first report may be on its way. */
+static bool has_never_had_node(struct nodes *nodes, const struct peer_row *peers, size_t n)
+{
+	struct worker_node node;
+
+	for (size_t i = 0; i < n; i++)
+		if (peers[i].last_seen > 0)
+			return false;
+	for (unsigned i = 0; nodes_at(nodes, i, &node); i++)
+		if (node.state == NODE_UNKNOWN || node.state == NODE_UP)
+			return false;
+	return true;
+}
+
 bool node_pool_borrow(struct node_pool *pool, const struct node_needs *needs, struct arena *mem,
 		      struct node_loan *out, struct err *err)
 {
@@ -85,7 +99,15 @@ bool node_pool_borrow(struct node_pool *pool, const struct node_needs *needs, st
 	if (!store_peers(pool->store, mem, &peers, &n, err))
 		return false;
 	borrow_best(pool->nodes, out, needs, peers, n, mem);
-	if (!out->link)
+	if (out->link)
+		return true;
+	out->never_had_node = has_never_had_node(pool->nodes, peers, n);
+	if (out->never_had_node)
+		out->refusal =
+			"No Kubo node has ever answered. Start one with `ipfs daemon --init`, "
+			"and name it with --kubo URL or `pinfold peer add URL`. `pinfold peer "
+			"ls` shows why a named node does not answer.";
+	else
 		out->refusal =
 			"no Kubo node is available: it must be up and active, have enough free "
 			"space, match the zones and node tags, and not be collecting garbage";

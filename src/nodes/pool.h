@@ -26,6 +26,7 @@ struct node_needs { /* zero: any node */
 struct node_loan {
 	struct node_link *link; /* NULL: nothing is borrowed */
 	const char *refusal;    /* why not, for the caller */
+	bool never_had_node;    /* so waiting is of no use */
 	struct slice peer_id;
 	uint32_t peer_no;
 

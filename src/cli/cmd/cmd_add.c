@@ -241,6 +241,8 @@ static bool wait_to_retry(const struct adding *a, const struct upload *u, unsign
 	if (u->form.one_time || (last.status != 503 && last.status != 429 &&
 				 (last.status != 0 || last.code != CURLE_SEND_ERROR)))
 		return false;
+	if (strcmp(member(mem, problem, "code", ""), "no_node") == 0)
+		return false;
 	rand_init_system(&rand);
 	wait_us = http_retry_next_us(&retry_policy, last, made, INT64_MAX, rand_u64(&rand));
 	if (wait_us == HTTP_RETRY_NEVER)

@@ -62,6 +62,8 @@ static const struct row {
 	[API_NO_SPACE] = { 507, "no_space", "INSUFFICIENT_STORAGE", "The server's disk is full",
 			   "nothing was changed; retry after the operator has freed disk space",
 			   "60" },
+	[API_NO_NODE] = { 503, "no_node", "SERVICE_UNAVAILABLE", "There is no Kubo node", "",
+			  NULL },
 	[API_NODE_REFUSED] = { 500, "node_refused", "INTERNAL_SERVER_ERROR",
 			       "A Kubo node refuses the call", "", NULL },
 };

@@ -43,8 +43,9 @@ enum api_error {
 	API_UNKNOWN,
 	API_NO_SPACE,
 	API_NODE_REFUSED, /* 500, because clients and load balancers repeat a 502 */
+	API_NO_NODE,      /* 503 without Retry-After */
 };
-#define API_ERRORS 27
+#define API_ERRORS 28
 
 unsigned api_error_status(enum api_error error);   /* of HTTP */
 const char *api_error_code(enum api_error error);  /* "not_found": /v1 */

@@ -32,11 +32,23 @@ static bool store_pin(void *ctx, const struct pins_call *call, const struct pin_
 
 static enum api_error error_of(const struct upload_status *status)
 {
-	return status->state == UPLOAD_TOO_LARGE      ? API_TOO_LARGE
-	       : status->state == UPLOAD_UNAVAILABLE  ? API_UNAVAILABLE
-	       : status->state == UPLOAD_NODE_REFUSED ? API_NODE_REFUSED
-	       : status->state == UPLOAD_PARTLY_DONE  ? API_INTERNAL
-						      : api_error_outcome(status->result.outcome);
+	switch (status->state) {
+	case UPLOAD_TOO_LARGE:
+		return API_TOO_LARGE;
+	case UPLOAD_UNAVAILABLE:
+		return API_UNAVAILABLE;
+	case UPLOAD_NODE_REFUSED:
+		return API_NODE_REFUSED;
+	case UPLOAD_NO_NODE:
+		return API_NO_NODE;
+	case UPLOAD_PARTLY_DONE:
+		return API_INTERNAL;
+	case UPLOAD_RUNNING:
+	case UPLOAD_DONE:
+	case UPLOAD_REFUSED:
+		break;
+	}
+	return api_error_outcome(status->result.outcome);
 }
 
 static int64_t now_us(const struct stream *s)
