@@ -101,6 +101,7 @@ const struct command commands[] = {
 			 "ones are pinned." },
 		       { "only-hash", NULL, "Print the CID and store nothing; -n for short." },
 		       { "quieter", NULL, "Print only the CID of each pin; -Q for short." },
+		       { "profile", "NAME", "Import profile: unixfs-v0-2015 or unixfs-v1-2025. Default: the server's upload.profile." },
 		       { "cid-version", "0|1", "CID version. Default: Kubo's." },
 		       { "raw-leaves", NULL, "Store file data in raw blocks. Default for CIDv1." },
 		       { "no-raw-leaves", NULL, "Store file data in UnixFS blocks." },

@@ -10,6 +10,7 @@
 #include "auth/issuer.h"
 #include "auth/password.h"
 #include "cql/feature.h"
+#include "kubo/import_profile.h"
 #include "model/pin.h"
 #include "store/scylla/store_scylla.h"
 
@@ -438,6 +439,9 @@ const struct option_row option_rows[] = {
 	    "Uploads of one owner that may wait for their turn. Further ones get 503."),
 	DURATION("upload.queue_timeout", upload.queue_us, "5m", "1s", "8m",
 		 "Time that an upload waits for its turn before it gets 503."),
+	ENUM("upload.profile", upload.profile, "none", import_profile_names,
+	     "Import profile of uploads to /v1, so that they get the same CID on every node: "
+	     "unixfs-v0-2015 or unixfs-v1-2025. With none, each node's Import settings apply."),
 
 	INT("download.max_concurrent", download.max_concurrent, "64", "1", "256",
 	    "Downloads that run at once on this server. Further ones wait. At most half are an "

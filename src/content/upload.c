@@ -576,7 +576,8 @@ static const char *command_of(const struct upload_options *o, bool only_hash, st
 				    o->add_query ? o->add_query : "");
 	return arena_printf(mem, "add?pin=false&progress=false&wrap-with-directory=%s%s%s",
 			    o->wrap ? "true" : "false", only_hash ? "&only-hash=true" : "",
-			    o->add_query ? o->add_query : "");
+			    import_profile_query(o->profile, o->add_query ? o->add_query : "",
+						 mem));
 }
 
 bool upload_start(struct upload *u, struct err *err)

@@ -21,6 +21,7 @@
 #pragma once
 
 #include "interop/upload_body.h"
+#include "kubo/import_profile.h"
 #include "nodes/pool.h"
 #include "service/pins/pins.h"
 
@@ -46,7 +47,8 @@ struct upload_options {
 	const struct cid *root;      /* of CARs, instead of those in their headers; may be NULL */
 	const struct ulid *replaced; /* the pin that `pin` replaces; may be NULL */
 	const char *add_query; /* further options of Kubo's command, each with a leading '&' */
-	struct pin_ask ask;    /* without the CID */
+	enum import_profile profile; /* supplies the options of files that `add_query` lacks */
+	struct pin_ask ask;          /* without the CID */
 };
 
 /* Takes a parameter that is an option of Kubo's add, or `format`.  *known tells whether it was one.

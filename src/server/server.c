@@ -560,6 +560,7 @@ static void make_api(struct server *s)
 		.takes_adopted = s->policies.worker.take_adopted,
 		.store_dir = c->store.kind == STORE_ROCKSDB ? store_path(c, s->mem) : NULL,
 		.max_upload = c->upload.max_size,
+		.upload_profile = (enum import_profile)c->upload.profile,
 		.upload_slots = { (unsigned)c->upload.max_concurrent,
 				  (unsigned)c->upload.max_per_owner,
 				  (unsigned)c->upload.max_queued },

@@ -44,6 +44,7 @@ foreach name, t : {
   'evm': ['evm_test.py', [], ['once', 'full']],
   'node_credentials': ['node_refusals_test.py', ['Credentials'], ['once']],
   'node_proxies': ['node_refusals_test.py', ['BehindProxies'], ['once', 'full']],
+  'node_uploads': ['node_setups_test.py', ['Uploads', 'NoNode'], ['once']],
   'interrupted': ['interrupted_test.py', [], ['once']],
   'restore': ['restore_test.py', ['Workers', 'Billing'], []],
   'lost_found': ['lost_found_test.py', ['Rollback', 'Restore'], []],

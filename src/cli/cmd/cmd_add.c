@@ -130,7 +130,8 @@ static void add_names(const struct adding *a, struct upload *u, struct buf *quer
 
 static void set_target(const struct adding *a, struct upload *u)
 {
-	static const char *const passed_on[] = { "cid-version", "chunker", "hash", "root" };
+	static const char *const passed_on[] = { "cid-version", "chunker", "hash", "profile",
+						 "root" };
 	static const struct {
 		const char *option, *param, *value;
 	} flags[] = {

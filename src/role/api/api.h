@@ -15,6 +15,7 @@
 #include "base/metrics.h"
 #include "billing/settings.h"
 #include "bus/events.h"
+#include "kubo/import_profile.h"
 #include "net/http_server.h"
 #include "net/readiness.h"
 #include "nodes/nodes.h"
@@ -126,6 +127,7 @@ struct api_options { /* what they point to outlives the api */
 	bool takes_adopted;    /* workers remove adopted pins whatever their name */
 	const char *store_dir; /* of the embedded store; NULL: there is none */
 	uint64_t max_upload;   /* bytes */
+	enum import_profile upload_profile;
 	struct slot_limits upload_slots;
 	int64_t keep_removed_us; /* how long removed pins can be restored; 0: not at all */
 	int64_t upload_wait_us;  /* for a slot */

@@ -95,7 +95,10 @@ bool ic_add(struct call *c, struct err *err)
 {
 	static const char *const unsupported[] = { "shard", "nocopy", "no-pin" };
 	struct adding *a = arena_new_of(c->mem, struct adding);
-	struct upload_options options = { .verbatim = true, .partial = true, .reuses_pin = true };
+	struct upload_options options = { .verbatim = true,
+					  .partial = true,
+					  .reuses_pin = true,
+					  .profile = IMPORT_PROFILE_V0_2015 };
 	struct slice layout;
 	struct ic_query q;
 	bool known;

@@ -167,7 +167,7 @@ bool proxy_add(struct call *c, struct err *err)
 	static const char *const unsupported[][2] = {
 		{ "only-hash", "n" }, { "nocopy" }, { "fscache" }, { "shard" }, { "no-pin" }
 	};
-	struct upload_options o = { .kind = UPLOAD_FILES };
+	struct upload_options o = { .kind = UPLOAD_FILES, .profile = IMPORT_PROFILE_V0_2015 };
 	struct ic_query q;
 	bool known;
 

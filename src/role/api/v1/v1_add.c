@@ -99,6 +99,8 @@ static bool own_option(struct upload_options *o, struct slice name, struct slice
 		return read_flag(name, value, &o->name_roots, err);
 	if (slice_eq_str(name, "inherit"))
 		return read_flag(name, value, &o->ask.inherit, err);
+	if (slice_eq_str(name, "profile"))
+		return import_profile_parse(value, &o->profile, err);
 	if (slice_eq_str(name, "names")) {
 		o->names = slice_eq_str(value, "literal") ? UPLOAD_NAMES_LITERAL
 							  : UPLOAD_NAMES_ESCAPED;
@@ -229,7 +231,8 @@ static bool has_car_type(const struct call *c)
 bool v1_add(struct call *c, struct err *err)
 {
 	struct adding *a = arena_new_of(c->mem, struct adding);
-	struct upload_options options = { .car = has_car_type(c) };
+	struct upload_options options = { .car = has_car_type(c),
+					  .profile = c->api->options.upload_profile };
 	json_t *pin = json_object();
 	bool ok = read_query(c, pin, &options, err);
 

@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""Real Kubo nodes that are not set up alike."""
+
+import json
+import os
+import urllib.parse
+
+import servers
+from servers import ask, free_port, until
+
+FORM = "multipart/form-data; boundary=b"
+
+
+def form(data):
+    return b'--b\r\nContent-Disposition: form-data; name="file"; filename="f"\r\n\r\n' + data + b"\r\n--b--\r\n"
+
+
+class TwoNodes(servers.Story):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.kubos = servers.Kubos(cls.dir, 2, gateways=True)
+        cls.addClassCleanup(cls.kubos.stop)
+        cls.first, cls.second = cls.nodes = cls.kubos.nodes
+
+    def serve(self, nodes, name="server", **options):
+        p = servers.Pinfold(self.dir / self._testMethodName / name, [node.url for node in nodes], **options).start()
+        self.addCleanup(p.stop)
+        return self.with_nodes(p, nodes)
+
+    def with_nodes(self, p, nodes):
+        until(lambda: [peer["up"] for peer in p.peers()] == [True] * len(nodes), "the nodes are up")
+        for node in nodes:
+            p.cli("peer", "set", node.id, "--zone", f"z{node.n}")
+        return p
+
+    def file(self, size):
+        path = self.dir / os.urandom(4).hex()
+        path.write_bytes(os.urandom(size))
+        return path
+
+    def add(self, p, *args):
+        return json.loads(p.cli("add", "--json", *args).stdout)
+
+
+class Uploads(TwoNodes):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.second.ipfs("config", "profile", "apply", "unixfs-v1-2025")
+        cls.second.configure("Gateway.DeserializedResponses", False)
+        cls.second.restart()
+
+    def cids(self, p, path, *flags):
+        return [self.add(p, path, "--zone", f"z{node.n}", *flags)["cid"] for node in self.nodes]
+
+    def test_a_profile_gives_one_cid_on_all_nodes(self):
+        path = self.file(3_000_000)
+        old, new = (node.ipfs("add", "-Qn", path).strip() for node in self.nodes)
+        p = self.serve(self.nodes)
+        self.assertEqual(self.cids(p, path), [old, new])
+        self.assertEqual(self.cids(p, path, "--profile", "unixfs-v0-2015"), [old, old])
+        self.assertIn("unixfs-v1-2025", p.cli("add", path, "--profile", "newest", code=1).stderr)
+        fixed = self.serve(self.nodes, "fixed", upload_profile="unixfs-v1-2025")
+        self.assertEqual(self.cids(fixed, path), [new, new])
+        self.assertEqual(self.cids(fixed, path, "--profile", "unixfs-v0-2015"), [old, old])
+
+    def test_the_ports_of_ipfs_cluster_use_its_defaults(self):
+        rest, proxy, path = free_port(), free_port(), self.file(3_000_000)
+        p = self.serve([self.second], upload_profile="unixfs-v1-2025", ipfs_cluster_listen=f"127.0.0.1:{rest}",
+                       ipfs_cluster_proxy_listen=f"127.0.0.1:{proxy}")
+        headers = {"Authorization": f"Bearer {p.key}", "Content-Type": FORM}
+        for query in ({}, {"cid-version": 1}, {"chunker": "size-1000"}):
+            expected = self.first.ipfs("add", "-Qn", *(f"--{k}={v}" for k, v in query.items()), path).strip()
+            for port, route, field in ((rest, "/add", "cid"), (proxy, "/api/v0/add", "Hash")):
+                with self.subTest(route=route, query=query):
+                    reply = ask(port, "POST", f"{route}?{urllib.parse.urlencode(query)}", form(path.read_bytes()),
+                                headers)
+                    self.assertEqual(reply.lines[-1][field], expected)
+
+    def test_a_gateway_that_serves_only_blocks_leaves_files_to_the_other_holder(self):
+        port = free_port()
+        p = self.serve(self.nodes, gateway_listen=f"127.0.0.1:{port}")
+        cid = self.add(p, self.file(1000), "--replicas", "2", "--wait")["cid"]
+        self.assertEqual([ask(port, "GET", f"/ipfs/{cid}").status for _ in range(20)], [200] * 20)
+
+
+class NoNode(servers.Story):
+    def test_an_upload_says_at_once_how_to_start_a_node(self):
+        (self.dir / "file").write_text("content")
+        p = servers.Pinfold(self.dir, [f"http://127.0.0.1:{free_port()}"]).start()
+        self.addCleanup(p.stop)
+        until(lambda: "is down" in p.log.read_text(), "the node was tried")
+        said = p.cli("add", self.dir / "file", code=1).stderr
+        self.assertNotIn("Retrying", said)
+        self.assertIn("No Kubo node has ever answered", said)
+        self.assertIn("ipfs daemon", said)
+
+
+if __name__ == "__main__":
+    servers.main()
