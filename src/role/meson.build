@@ -22,6 +22,7 @@ role = declare_dependency(
     'ttl/ttl.c',
     'worker/carry.c',
     'worker/confirm.c',
+    'worker/contest.c',
     'worker/denied.c',
     'worker/direct_pins.c',
     'worker/dnsaddr.c',
@@ -34,6 +35,7 @@ role = declare_dependency(
     'worker/origins.c',
     'worker/owner_bounds.c',
     'worker/pin_name.c',
+    'worker/pin_sample.c',
     'worker/queue.c',
     'worker/narrow.c',
     'worker/read_queue.c',
@@ -56,7 +58,7 @@ foreach t : ['coordinator/cluster', 'reconciler/recount', 'reconciler/shared_ord
     dependencies: [role, store_mem, cmocka]), suite: 'unit')
 endforeach
 
-foreach t : ['worker/pin_name', 'worker/read_queue', 'worker/task', 'worker/turn']
+foreach t : ['worker/pin_name', 'worker/pin_sample', 'worker/read_queue', 'worker/task', 'worker/turn']
   test('role/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [role, cmocka]), suite: 'unit')
 endforeach

@@ -8,6 +8,7 @@ server = declare_dependency(
     'billing_metrics.c',
     'billing_server.c',
     'billing_threads.c',
+    'clones.c',
     'counting.c',
     'failure_tally.c',
     'follow_threads.c',

@@ -3,6 +3,7 @@
 #include "nodes/local.h"
 #include "remote/hub/remote_nodes.h"
 #include "server/added_nodes.h"
+#include "server/clones.h"
 #include "server/process.h"
 
 /* ---- nodes that are added at run time ---- */
@@ -96,7 +97,9 @@ static bool add_peer(void *ctx, struct slice url, struct arena *mem, struct slic
 	const struct worker_node_options node = { .kubo = added_node(s, url, mem) };
 
 	if (!added_node_ask(&s->clock, &node.kubo, s->config->worker.heartbeat_timeout_us,
-			    !s->policies.worker.take_adopted, mem, peer_id, err))
+			    !s->policies.worker.take_adopted, mem, peer_id, err) ||
+	    !clone_refuse(&(struct documents){ .store = s->store, .clock = &s->clock }, s->nodes,
+			  &node.kubo, *peer_id, mem, err))
 		return false;
 	if (!driven(s, url)) {
 		if (!added_nodes_keep(s->store, url, mem, err))

@@ -3,10 +3,11 @@
 
 import json
 import os
+import pathlib
 import urllib.parse
 
 import servers
-from servers import ask, free_port, until
+from servers import ask, free_port, stays, until
 
 FORM = "multipart/form-data; boundary=b"
 
@@ -83,6 +84,50 @@ class Uploads(TwoNodes):
         p = self.serve(self.nodes, gateway_listen=f"127.0.0.1:{port}")
         cid = self.add(p, self.file(1000), "--replicas", "2", "--wait")["cid"]
         self.assertEqual([ask(port, "GET", f"/ipfs/{cid}").status for _ in range(20)], [200] * 20)
+
+
+class Clones(TwoNodes):
+    """The second node has the identity of the first, and none of its pins."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.second.kill()
+        original, clone = (pathlib.Path(cls.kubos.dir, f"node{n}/config") for n in (1, 2))
+        identity = {"Identity": json.loads(original.read_text())["Identity"]}
+        clone.write_text(json.dumps(json.loads(clone.read_text()) | identity))
+        cls.second.restart()
+
+    def assert_readable_at(self, p, url, pin, path):
+        until(lambda: [(peer["url"], peer["up"]) for peer in p.peers()] == [(url, True)], "the original is in use")
+        until(lambda: p.ask("GET", f"/v1/pins/{pin}/content").body == path.read_bytes(), "the file can be read")
+
+    def test_peer_add_refuses_a_clone_and_accepts_a_new_address(self):
+        p, path = self.serve([self.first]), self.file(1000)
+        self.add(p, path, "--wait")
+        self.assertIn("another repository", p.cli("peer", "add", self.second.url, code=1).stderr)
+        address = f"unix:{self.kubos.dir}/node1/rpc"
+        p.cli("peer", "add", address)
+        until(lambda: f"{address} is ignored: it has the ID" in p.cli("peer", "ls").stdout, "the second URL is shown")
+
+    def test_a_configured_clone_never_keeps_the_place_of_the_original(self):
+        p, path = self.serve([self.first], peer_suspect_after="60s", peer_down_after="5m"), self.file(1000)
+        pin = self.add(p, path, "--wait")["id"]
+        p.stop()
+        p.command += ["--kubo", self.second.url]
+        self.first.kill()
+        p.start()
+        until(lambda: p.peers()[0]["url"] == self.second.url, "the clone has answered first")
+        self.first.restart()
+        self.assert_readable_at(p, self.first.url, pin, path)
+        until(lambda: f"{self.second.url} is ignored: it has the peer's ID but not" in p.cli("peer", "ls").stdout,
+              "the clone is shown")
+
+        self.first.kill()
+        until(lambda: p.peers()[0].get("down_reason"), "the original is down")
+        stays(lambda: p.peers()[0]["url"] == self.first.url, "the clone does not take over", 4)
+        self.first.restart()
+        self.assert_readable_at(p, self.first.url, pin, path)
 
 
 class NoNode(servers.Story):

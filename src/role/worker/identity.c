@@ -96,7 +96,7 @@ void node_leave(struct node *node)
 	node->worker->n_driven--;
 }
 
-/* Two URLs of one Kubo: the one that answers now has the work. */
+/* Of two URLs with one peer ID, the one that has won their contest has the work. */
 static void retire_others(struct node *node)
 {
 	struct worker *w = node->worker;
@@ -109,16 +109,35 @@ static void retire_others(struct node *node)
 			continue;
 		drop_work(other);
 		other->state = NODE_DUPLICATE;
+		other->down_reason[0] = '\0';
 	}
 }
 
-static bool same_kubo(const struct worker *w, const struct node *node, const char *peer_id)
+/* The other URL that is in use for this peer, whether it answers or not; NULL: none. */
+static struct node *incumbent_of(const struct node *node, const char *peer_id)
 {
+	const struct worker *w = node->worker;
+
 	for (unsigned i = 0; i < w->n_nodes; i++)
-		if (w->nodes[i] != node && w->nodes[i]->state == NODE_UP &&
+		if (w->nodes[i] != node && w->nodes[i]->peer_no > 0 &&
 		    strcmp(w->nodes[i]->peer_id, peer_id) == 0)
-			return true;
-	return false;
+			return w->nodes[i];
+	return NULL;
+}
+
+static void ignore(struct node *node, const struct node *incumbent)
+{
+	if (node->state != NODE_DUPLICATE && incumbent->state == NODE_UP)
+		log_warn("ignoring %s: it is the same Kubo node as another configured URL (%s)",
+			 node->options.kubo.url, incumbent->peer_id);
+	if (node->state != NODE_DUPLICATE) {
+		node->down_reason[0] = '\0';
+		node->contest.repeat_at = 0;
+	}
+	if (node->peer_no > 0)
+		drop_work(node);
+	node->state = NODE_DUPLICATE;
+	memcpy(node->peer_id, incumbent->peer_id, sizeof(node->peer_id));
 }
 
 static bool has_address(const struct node *node, const char *addr)
@@ -214,17 +233,15 @@ static bool join(struct node *node, const char *peer_id, struct err *err)
 static bool node_up(struct node *node, const struct kubo_node_id *who, struct err *err)
 {
 	struct worker *w = node->worker;
-	bool was_up;
+	struct node *incumbent = incumbent_of(node, who->peer_id);
+	bool was_up, won;
 
-	if (same_kubo(w, node, who->peer_id)) {
-		if (node->state != NODE_DUPLICATE)
-			log_warn("ignoring %s: it is the same Kubo node as another configured URL "
-				 "(%s)",
-				 node->options.kubo.url, who->peer_id);
-		if (node->peer_no > 0)
-			drop_work(node);
-		node->state = NODE_DUPLICATE;
-		return true;
+	if (incumbent) {
+		ignore(node, incumbent);
+		if (!contest_step(node, incumbent, &won, err))
+			return false;
+		if (!won)
+			return true;
 	}
 	if (!join(node, who->peer_id, err))
 		return false;
@@ -265,6 +282,8 @@ static void node_down(struct node *node, const char *reason)
 		log_warn("%s is down: %s", node->options.kubo.url, reason);
 		node->news = node->peer_no > 0;
 	}
+	if (node->state == NODE_DUPLICATE) /* it is listed as unreached from now on */
+		node->peer_id[0] = '\0';
 	node->state = NODE_DOWN;
 	snprintf(node->down_reason, sizeof(node->down_reason), "%s", reason);
 }

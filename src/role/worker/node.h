@@ -16,6 +16,7 @@
 
 #include "role/worker/direct_pins.h"
 #include "role/worker/owner_bounds.h"
+#include "role/worker/pin_sample.h"
 #include "role/worker/resolve.h"
 #include "role/worker/scrub.h"
 #include "role/worker/task.h"
@@ -27,6 +28,15 @@ struct source_search;
 
 struct uploaded;
 LIST_HEAD(uploaded_list, uploaded);
+
+struct contest { /* of a URL that answers with the peer ID of another */
+	struct node *incumbent;
+	struct pin_sample sample;
+	unsigned pending; /* calls */
+	bool broken;      /* one of them has failed */
+	bool won;
+	int64_t repeat_at; /* mono */
+};
 
 struct node {
 	struct worker *worker;
@@ -40,6 +50,7 @@ struct node {
 	char agent[96];
 	size_t n_sizes_seen; /* of the worker's n_known_sizes */
 	char down_reason[KUBO_TEXT_MAX + 1];
+	struct contest contest;
 
 	/* signs of life */
 	uint64_t id_op, repo_op;
@@ -219,6 +230,8 @@ struct call {
 	enum kubo_kind kind;
 	bool orphan;                 /* its end is nobody's concern any more */
 	struct confirm_query *query; /* heap; set if the call answers another peer's query */
+	struct node *newcomer;       /* set if the call is for this node's contest */
+	unsigned sampled;            /* then: about which CID */
 };
 
 /* Starts `op` on the node for `task` (may be NULL); its end comes to node_done() or to
@@ -229,6 +242,10 @@ bool node_call(struct node *node, struct task *task, struct kubo_op op, uint64_t
 /* Starts `op` to answer `query`, which the call owns on success. */
 bool node_call_for_query(struct node *node, struct confirm_query *query, struct kubo_op op,
 			 struct err *err) MUST_CHECK;
+
+/* Starts `op` about one CID of the sample of a newcomer's contest.  Its end comes to contest_take(). */
+bool node_call_for_contest(struct node *node, struct node *newcomer, unsigned index,
+			   struct kubo_op op, struct err *err) MUST_CHECK;
 
 /* Asks the node to connect to an address; how that goes is nobody's concern.  ERR_EXHAUSTED:
  * too many are being dialled, and this one is not. */
@@ -284,6 +301,14 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 void node_leave(struct node *node);
 /* Frees what the node holds, but not the node. */
 void node_deinit(struct node *node);
+
+/* ---- contest.c: two URLs with one peer ID ---------------------------------------- */
+
+/* For each heartbeat of a node whose peer is `incumbent` so far.  *won: it is to take over now. */
+bool contest_step(struct node *node, struct node *incumbent, bool *won, struct err *err) MUST_CHECK;
+/* A call of node_call_for_contest() has ended. */
+bool contest_take(struct node *newcomer, const struct node *asked, unsigned index,
+		  const struct kubo_done *done, struct err *err) MUST_CHECK;
 
 /* ---- queue.c: tasks that wait --------------------------------------------------- */
 

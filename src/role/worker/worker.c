@@ -49,6 +49,21 @@ bool node_call_for_query(struct node *node, struct confirm_query *query, struct 
 	return start_call(node, NULL, query, op, &id, err);
 }
 
+bool node_call_for_contest(struct node *node, struct node *newcomer, unsigned index,
+			   struct kubo_op op, struct err *err)
+{
+	struct call *call;
+	uint64_t id;
+
+	if (!start_call(node, NULL, NULL, op, &id, err))
+		return false;
+	call = LIST_FIRST(&node->worker->calls);
+	assert(call->id == id);
+	call->newcomer = newcomer;
+	call->sampled = index;
+	return true;
+}
+
 bool node_dial(struct node *node, const char *addr, struct err *err)
 {
 	uint64_t op;
@@ -309,6 +324,8 @@ static bool finish(struct worker *w, const struct kubo_done *done, struct err *e
 		xfree(call);
 	}
 	assert(ended.node->worker == w);
+	if (ended.newcomer)
+		return contest_take(ended.newcomer, ended.node, ended.sampled, done, err);
 	if (ended.query) {
 		bool ok = ended.orphan || confirm_probed(ended.node, ended.query, done, err);
 

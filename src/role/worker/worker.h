@@ -183,6 +183,15 @@ struct worker_node { /* a copy, for status pages and metrics */
 	int64_t clock_skew_us;   /* how far a remote worker's clock is ahead of the server's */
 };
 
+/* The down_reason of a NODE_DUPLICATE that is not the same Kubo. */
+#define WORKER_CLONE_REASON "it has the peer's ID but not its pins, so it is another repository"
+
+/* Whether the node is ignored for that reason. */
+static inline bool worker_node_is_clone(const struct worker_node *node)
+{
+	return node->state == NODE_DUPLICATE && strcmp(node->down_reason, WORKER_CLONE_REASON) == 0;
+}
+
 /* How many nodes worker_node_at() has. */
 unsigned worker_node_count(struct worker *w);
 

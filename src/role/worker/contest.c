@@ -1,0 +1,109 @@
+/* contest.c -- decides between two URLs that answer with one peer ID, by their pins (pin_sample.h). */
+#include <assert.h>
+#include <stdio.h>
+
+#include "base/log.h"
+#include "role/worker/node.h"
+
+#define REPEAT_MAX_US US_PER_MIN
+
+/* The store does not say in which mode a copy is pinned. */
+static bool ask(struct node *newcomer, struct node *asked, struct err *err)
+{
+	struct contest *c = &newcomer->contest;
+	char text[CID_TEXT_MAX];
+
+	for (unsigned i = 0; i < c->sample.n; i++) {
+		cid_text(&c->sample.cids[i], 0, text);
+		for (enum kubo_type type = KUBO_DIRECT; type <= KUBO_RECURSIVE; type++) {
+			const struct kubo_op op = { .kind = KUBO_PIN_LS,
+						    .cid = text,
+						    .type = type };
+
+			if (!node_call_for_contest(asked, newcomer, i, op, err)) {
+				c->broken = true;
+				return false;
+			}
+			c->pending++;
+		}
+	}
+	return true;
+}
+
+static void conclude(struct node *node)
+{
+	struct contest *c = &node->contest;
+	const enum newcomer result = pin_sample_judge(&c->sample);
+
+	c->won = result == NEWCOMER_BETTER;
+	if (c->won) {
+		node->heartbeat_at = 0;
+		return;
+	}
+	if (node->state != NODE_DUPLICATE)
+		return;
+	if (result == NEWCOMER_CLONE && !*node->down_reason)
+		log_warn("ignoring %s: " WORKER_CLONE_REASON " (%s)", node->options.kubo.url,
+			 node->peer_id);
+	(void)snprintf(node->down_reason, sizeof(node->down_reason), "%s",
+		       result == NEWCOMER_CLONE ? WORKER_CLONE_REASON : "");
+}
+
+static bool begin(struct node *node, struct node *incumbent, struct err *err)
+{
+	const struct worker *w = node->worker;
+	const int64_t repeat_us =
+		w->policy.compare_us < REPEAT_MAX_US ? w->policy.compare_us : REPEAT_MAX_US;
+	struct contest *c = &node->contest;
+	struct peer_pin *rows;
+	size_t n;
+
+	if (!cluster_holdings(w->options.cluster, incumbent->peer_no, 0, PEER_PIN_BUCKETS - 1,
+			      SLICE_LIT(""), PIN_SAMPLE_ROWS, w->mem, &rows, &n, err))
+		return false;
+	*c = (struct contest){ .incumbent = incumbent,
+			       .sample = pin_sample_draw(rows, n),
+			       .repeat_at = node_mono_us(node) + repeat_us };
+	c->sample.incumbent_answers = incumbent->state == NODE_UP;
+	if (c->sample.n == 0)
+		conclude(node);
+	return ask(node, node, err);
+}
+
+bool contest_step(struct node *node, struct node *incumbent, bool *won, struct err *err)
+{
+	struct contest *c = &node->contest;
+	const bool is_current = c->incumbent == incumbent &&
+				c->sample.incumbent_answers == (incumbent->state == NODE_UP) &&
+				node_mono_us(node) < c->repeat_at;
+
+	assert(incumbent != node && incumbent->peer_no > 0);
+	*won = false;
+	if (c->pending > 0)
+		return true;
+	if (!c->won && (!is_current || c->broken) && !begin(node, incumbent, err))
+		return false;
+	*won = c->won;
+	if (c->won)
+		*c = (struct contest){ 0 };
+	return true;
+}
+
+bool contest_take(struct node *newcomer, const struct node *asked, unsigned index,
+		  const struct kubo_done *done, struct err *err)
+{
+	struct contest *c = &newcomer->contest;
+	uint32_t *has = asked == newcomer ? &c->sample.newcomer : &c->sample.incumbent;
+
+	assert(c->pending > 0 && index < c->sample.n);
+	if (done->outcome == KUBO_OK)
+		*has |= UINT32_C(1) << index;
+	else if (done->outcome != KUBO_NOT_PINNED)
+		c->broken = true;
+	if (--c->pending > 0 || c->broken)
+		return true;
+	if (asked == newcomer && c->sample.incumbent_answers)
+		return ask(newcomer, c->incumbent, err);
+	conclude(newcomer);
+	return true;
+}
