@@ -40,6 +40,7 @@ fuzz_targets = {
   'ipns': content,
   'scrub_state': service,
   'node_findings': service,
+  'node_probes': nodes,
   'auth_reply': role_auth,
   'auth_wire': role_auth,
   'oidc_discovery': [service, wrap['fetch_body']],

@@ -49,6 +49,7 @@ static const struct {
 	/* swarm/connect: the other peer */
 	{ "dial to self attempted", KUBO_BAD_REQUEST },
 	{ "failed to dial", KUBO_UNREACHABLE },
+	{ "all dials failed", KUBO_UNREACHABLE },
 	{ "dial backoff", KUBO_UNREACHABLE },
 	{ "no good addresses", KUBO_UNREACHABLE },
 	{ "no addresses", KUBO_UNREACHABLE },
@@ -147,4 +148,31 @@ bool kubo_refusal_is_its_own(const char *text)
 {
 	return strstr(text, "RPC Access Denied") || strstr(text, "404 page not found") ||
 	       strstr(text, "403 - Forbidden");
+}
+
+bool kubo_setting_is_absent(const struct err *err)
+{
+	return err->code == ERR_INVALID && strstr(err->text, "failed to get config value") &&
+	       strstr(err->text, "not found");
+}
+
+bool kubo_providing_is_off(const struct err *err)
+{
+	return err->code == ERR_INVALID && strstr(err->text, "NoopProvider");
+}
+
+/* "connect ID failure: failed to dial: failed to dial ID: no good addresses" */
+struct slice kubo_dial_reason(struct slice message)
+{
+	struct slice rest = message;
+
+	if (!slice_starts_with(message, "connect "))
+		return message;
+	do {
+		slice_cut(&rest, ':');
+		if (!slice_starts_with(rest, " "))
+			return message;
+		slice_cut(&rest, ' ');
+	} while (slice_starts_with(rest, "failed to dial"));
+	return rest;
 }

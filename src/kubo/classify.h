@@ -24,3 +24,12 @@ bool kubo_status_is_refusal(long status);
 
 /* Whether the text of such a refusal is Kubo's, and not a proxy's. */
 bool kubo_refusal_is_its_own(const char *text);
+
+/* Whether a call of `config` says that the configuration file omits the key. */
+bool kubo_setting_is_absent(const struct err *err);
+
+/* Whether provide/stat says that the node announces nothing. */
+bool kubo_providing_is_off(const struct err *err);
+
+/* The part of an error of swarm/connect that follows the peer IDs; any other message as it is. */
+struct slice kubo_dial_reason(struct slice message);

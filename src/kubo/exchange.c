@@ -6,6 +6,7 @@
 #include "http_client/transport.h"
 #include "kubo/exchange_reply.h"
 #include "kubo/gateway_call.h"
+#include "kubo/probes.h"
 #include "kubo/transfer.h"
 
 #define SEND_BUFFER      (512L * 1024)
@@ -161,11 +162,15 @@ static struct kubo_exchange *open_rpc(struct kubo_connection *c, const struct ku
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct kubo_exchange *x = exchange_new(c, request->idle_us);
+	struct slice base = buf_slice(&c->node->base);
 
 	x->easy = curl_node_handle(c->node);
+	if (strcmp(request->command, PROBE_EXPVAR) == 0) {
+		base.len -= strlen("api/v0/");
+		curl_easy_setopt(x->easy, CURLOPT_HTTPGET, 1L);
+	}
 	curl_easy_setopt(x->easy, CURLOPT_URL,
-			 arena_printf(mem, "%.*s%s", SLICE_FMT(buf_slice(&c->node->base)),
-				      request->command));
+			 arena_printf(mem, "%.*s%s", SLICE_FMT(base), request->command));
 	if (request->content_type)
 		stream_body(x, request->content_type, mem);
 	start(x);

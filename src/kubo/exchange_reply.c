@@ -103,6 +103,13 @@ void exchange_name_refusal(const char *command_name, struct err *err)
 			kubo_refusal_is_its_own(text) ? "" : PROXY "answers ", text);
 }
 
+const char *exchange_refusal_cause(const struct err *err)
+{
+	const char *colon = strstr(err->text, ": ");
+
+	return colon ? colon + strlen(": ") : err->text;
+}
+
 struct feeding {
 	struct kubo_objects *objects;
 	char error[KUBO_TEXT_MAX + 1];

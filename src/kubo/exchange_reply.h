@@ -38,6 +38,9 @@ bool exchange_fail_as_held_up(struct err *err);
  * names the command and the cause.  It also takes an error that a remote worker has passed on. */
 void exchange_name_refusal(const char *command_name, struct err *err);
 
+/* The cause in the text of such an ERR_DENIED. */
+const char *exchange_refusal_cause(const struct err *err);
+
 /* ---- replies that are a stream of JSON objects ---- */
 
 /* The object is valid during the call. */

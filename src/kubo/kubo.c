@@ -10,6 +10,7 @@
 #include "kubo/request.h"
 
 /* The first Kubo 0.x with each feature. */
+#define MINOR_SECURITY_FIXES     43
 #define MINOR_PIN_NAMES          26u
 #define MINOR_SINGLE_PIN_NAME    38u
 #define MINOR_DROP_BLOCKS        39u
@@ -101,6 +102,12 @@ static unsigned minor_version(const char *agent)
 	    sscanf(agent, "go-ipfs/%4u.%4u", &major, &minor) != 2)
 		return UINT_MAX;
 	return major > 0 ? UINT_MAX : minor;
+}
+
+/* CVE-2026-57497 and CVE-2026-40898 affect the default listeners. */
+bool kubo_is_vulnerable(const char *agent)
+{
+	return minor_version(agent) < MINOR_SECURITY_FIXES;
 }
 
 bool kubo_check_agent(const char *agent, bool needs_names, struct err *err)

@@ -239,6 +239,9 @@ bool kubo_can_drop_blocks(const char *agent);
  * `needs_names`.  An unknown agent passes.  ERR_INVALID names the version and the remedy.  Pure. */
 bool kubo_check_agent(const char *agent, bool needs_names, struct err *err) MUST_CHECK;
 
+/* True for Kubo before 0.43, which has published vulnerabilities.  Pure. */
+bool kubo_is_vulnerable(const char *agent);
+
 /* True for Kubo before 0.41, where pin/add and pin/ls wait for a running pin listing.  Pure. */
 bool kubo_listing_blocks_pins(const char *agent);
 

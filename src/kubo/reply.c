@@ -70,6 +70,12 @@ static void set_text(char text[KUBO_TEXT_MAX + 1], const char *words, size_t len
 
 	while (len > 0 && (unsigned char)words[len - 1] <= ' ')
 		len--;
+	if (len > KUBO_TEXT_MAX) {
+		const struct slice reason = kubo_dial_reason(SLICE_OF(words, len));
+
+		words = (const char *)reason.ptr;
+		len = reason.len;
+	}
 	n = len;
 	if (len > KUBO_TEXT_MAX) {
 		const char *deciding = classify_deciding_words(SLICE_OF(words, len));

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "kubo/gateway_call.h"
+#include "kubo/probes.h"
 #include "model/excerpt.h"
 #include "nodes/nodes_ops.h"
 
@@ -90,6 +91,7 @@ bool node_command_allowed(const char *command)
 		"pin/add?",
 		"pin/ls?",
 		"resolve?",
+		"swarm/connect?",
 		/* to follow names */
 		"name/inspect?",
 		"name/resolve?",
@@ -99,7 +101,7 @@ bool node_command_allowed(const char *command)
 	for (size_t i = 0; i < ARRAY_LEN(allowed); i++)
 		if (slice_starts_with(slice_str(command), allowed[i]))
 			return true;
-	return node_command_serves(command);
+	return node_command_serves(command) || kubo_is_probe(command);
 }
 
 bool node_call_open(struct node_link *link, const struct kubo_request *request,

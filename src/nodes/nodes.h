@@ -83,8 +83,8 @@ bool node_call_send(struct node_call *call, struct slice body, bool last,
 bool node_ask(struct node_link *link, const char *command, int64_t idle_us, kubo_object_fn *each,
 	      void *ctx, struct err *err) MUST_CHECK;
 
-/* True for the commands that a server may run on a node.  None of them removes content, or reads or
- * changes the node's configuration.  A remote worker checks this again.  Pure. */
+/* True for the commands that a server may run on a node.  None of them removes content or changes
+ * the node's configuration, and only the probes of kubo/probes.h read parts of that.  A remote worker checks this again.  Pure. */
 bool node_command_allowed(const char *command);
 
 /* True for those of them that read content for a client, over a link of NODE_SERVE.  Pure. */

@@ -362,7 +362,7 @@ static void id(struct fake_rpc *rpc, struct fake_answer *answer UNUSED, struct b
 
 static void version(struct fake_rpc *rpc UNUSED, struct fake_answer *answer UNUSED, struct buf *out)
 {
-	answer_json(out, "{\"Version\":\"0.42.0\",\"Commit\":\"\",\"Repo\":\"18\"}\n");
+	answer_json(out, "{\"Version\":\"0.43.1\",\"Commit\":\"\",\"Repo\":\"18\"}\n");
 }
 
 static void repo_stat(struct fake_rpc *rpc, struct fake_answer *answer UNUSED, struct buf *out)
@@ -680,6 +680,11 @@ void fake_rpc_serve(struct fake_rpc *rpc, struct slice head, struct fake_answer 
 			    "Kubo RPC Access Denied: Please provide a valid "
 			    "authorization token as defined in the API.Authorizations "
 			    "configuration.");
+	} else if (strstr(answer->target, "?offline=check")) {
+		answer_page(out, 400, "could not convert value \"check\" to type \"bool\"");
+	} else if (strstr(answer->target, "dag/export?offline=true&arg=bafyq")) {
+		answer_page(out, 500,
+			    "block was not found locally (offline)"); /* see kubo/probes.c */
 	} else if (!faulty(rpc, answer->target)) {
 		run_command(rpc, answer, out);
 	} else {

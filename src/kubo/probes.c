@@ -1,0 +1,61 @@
+#include "kubo/probes.h"
+
+#include <assert.h>
+
+/* Kubo authorizes a call by its path, and then refuses this value before it runs the command. */
+#define NO_EFFECT "?offline=check"
+
+/* An inline block with one link, to the raw block whose SHA-256 is all zeros. */
+#define BROKEN_DAG "bafyqakub3avfqjiaafkreiaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+
+static const char *const fixed[PROBE_COMMANDS] = {
+	[PROBE_VERSION] = "version",
+	[PROBE_REPO] = "repo/stat?size-only=true",
+	[PROBE_HASH_ON_READ] = "config?arg=Datastore.HashOnRead",
+	[PROBE_IMPORT] = "config?arg=Import",
+	[PROBE_NO_FETCH] = "config?arg=Gateway.NoFetch",
+	[PROBE_ROUTING] = "config?arg=Routing.Type",
+	[PROBE_PROVIDING] = "provide/stat",
+	[PROBE_REACHABILITY] = "swarm/addrs/autonat",
+	[PROBE_COMMAND_LINE] = PROBE_EXPVAR,
+	[PROBE_GATEWAY] = "GET /ipfs/bafkqaaa\nX-Forwarded-Host: 127.0.0.1",
+	[PROBE_LATE_ERROR] = ("dag/export?offline=true&arg=" BROKEN_DAG),
+	[PROBE_LARGE_BODY] = ("add" NO_EFFECT),
+};
+
+static const char *const needed[] = {
+	"add",        "block/get",    "block/put",    "block/stat", "cat",         "dag/export",
+	"dag/import", "dag/put",      "dag/stat",     "files/stat", "get",         "id",
+	"ls",         "name/inspect", "name/resolve", "pin/add",    "pin/ls",      "pin/rm",
+	"repo/gc",    "repo/stat",    "repo/verify",  "resolve",    "routing/get", "swarm/connect",
+};
+static_assert(sizeof(needed) / sizeof(needed[0]) == KUBO_NEEDED_COMMANDS, "one probe for each");
+
+const char *kubo_needed_command(unsigned i)
+{
+	assert(i < KUBO_NEEDED_COMMANDS);
+	return needed[i];
+}
+
+const char *kubo_probe_command(unsigned probe, struct arena *mem)
+{
+	if (probe < PROBE_COMMANDS)
+		return fixed[probe];
+	return arena_printf(mem, "%s" NO_EFFECT, kubo_needed_command(probe - PROBE_COMMANDS));
+}
+
+bool kubo_is_probe(const char *command)
+{
+	struct slice name = slice_str(command);
+
+	for (size_t i = 0; i < ARRAY_LEN(fixed); i++)
+		if (strcmp(command, fixed[i]) == 0)
+			return true;
+	if (!slice_ends_with(name, NO_EFFECT))
+		return false;
+	name.len -= strlen(NO_EFFECT);
+	for (size_t i = 0; i < ARRAY_LEN(needed); i++)
+		if (slice_eq_str(name, needed[i]))
+			return true;
+	return false;
+}

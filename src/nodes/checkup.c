@@ -1,0 +1,140 @@
+#include "nodes/checkup.h"
+
+#include "nodes/gaps.h"
+#include "nodes/verdicts.h"
+
+#define PROBES_US (10 * US_PER_S)
+
+struct run {
+	const struct checkup *checkup;
+	struct batch_options batch;
+	const struct peer_row **up; /* the members whose nodes answer, by number */
+	size_t n_up;
+	size_t at; /* of the node among them; n_up: it is not */
+	struct node_findings findings;
+	enum checkup_outcome outcome;
+	struct arena *mem;
+};
+
+static bool find_members(struct run *r, struct err *err)
+{
+	struct worker_node node;
+	struct peer_row *rows;
+	size_t n;
+
+	if (!store_peers(r->checkup->docs.store, r->mem, &rows, &n, err))
+		return false;
+	r->up = arena_new_array(r->mem, const struct peer_row *, n + 1);
+	for (size_t i = 0; i < n; i++) {
+		if (rows[i].wish == PEER_FORGOTTEN || rows[i].last_seen == 0)
+			continue;
+		if (nodes_get(r->checkup->nodes, rows[i].peer_no, &node) && node.state == NODE_UP)
+			r->up[r->n_up++] = &rows[i];
+	}
+	while (r->at < r->n_up && r->up[r->at]->peer_no != r->findings.peer)
+		r->at++;
+	return true;
+}
+
+static bool has_clone(struct nodes *nodes, const struct peer_row *row)
+{
+	struct worker_node node;
+
+	for (unsigned i = 0; nodes_at(nodes, i, &node); i++)
+		if (worker_node_is_clone(&node) && slice_eq_str(row->peer_id, node.peer_id))
+			return true;
+	return false;
+}
+
+static struct batch_call *probes_of(const struct run *r)
+{
+	struct batch_call *calls = arena_new_array(r->mem, struct batch_call, KUBO_PROBES);
+
+	for (unsigned probe = 0; probe < KUBO_PROBES; probe++)
+		calls[probe] = (struct batch_call){ .peer = r->findings.peer,
+						    .command = kubo_probe_command(probe, r->mem) };
+	calls[PROBE_LARGE_BODY].body =
+		SLICE_OF(arena_alloc(r->mem, PROBE_BODY_BYTES), PROBE_BODY_BYTES);
+	if (!r->checkup->policy.has_gateway)
+		calls[PROBE_GATEWAY].command = NULL;
+	return calls;
+}
+
+static bool check_setup(struct run *r, struct err *err)
+{
+	struct batch_call *calls = probes_of(r);
+	const struct verdict_facts facts = {
+		.replies = calls,
+		.profile = r->checkup->policy.profile,
+		.has_gateway = r->checkup->policy.has_gateway,
+		.only_loopback = gaps_only_loopback(r->up[r->at]),
+		.has_clone = has_clone(r->checkup->nodes, r->up[r->at]),
+	};
+	unsigned answered = 0;
+
+	if (!batch_run(&r->batch, calls, KUBO_PROBES, PROBES_US, r->mem, err))
+		return false;
+	for (unsigned probe = PROBE_COMMANDS; probe < KUBO_PROBES; probe++)
+		answered += batch_call_is_answered(&calls[probe]);
+	if (answered == 0) {
+		r->outcome = CHECKUP_UNREACHED;
+		return true;
+	}
+	verdicts_judge(&facts, r->mem, &r->findings);
+	r->findings.checked_at = clock_wall_us(r->checkup->docs.clock);
+	if (answered < KUBO_NEEDED_COMMANDS)
+		r->outcome = CHECKUP_UNSETTLED;
+	for (enum node_check check = 0; check < NODE_CHECKS; check++)
+		if (r->findings.results[check].verdict == VERDICT_FAILED)
+			r->outcome = CHECKUP_UNSETTLED;
+	return true;
+}
+
+/* node_findings_compare() replaces this result while there are gaps. */
+static bool check_connections(struct run *r, struct err *err)
+{
+	const struct peer_row *others[GAPS_NEIGHBOURS];
+	const size_t n = gaps_neighbours(r->up, r->n_up, r->at, others);
+	struct node_result *result = &r->findings.results[NODE_CHECK_CONNECT];
+	struct gaps gaps;
+
+	if (!gaps_find(&r->batch, r->up[r->at], others, n, r->mem, &gaps, err))
+		return false;
+	r->findings.gaps = gaps.at;
+	r->findings.n_gaps = gaps.n;
+	r->findings.relayed = r->checkup->policy.relays;
+	*result = (struct node_result){ .verdict = VERDICT_OK };
+	if (gaps.n_unknown > 0)
+		*result = (struct node_result){
+			.verdict = VERDICT_NOT_CHECKED,
+			.detail = "A node or its worker did not take the call of swarm/connect.",
+		};
+	return true;
+}
+
+bool checkup_run(const struct checkup *checkup, uint32_t peer, enum checkup_scope scope,
+		 enum checkup_outcome *outcome, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct run r = {
+		.checkup = checkup,
+		.batch = { .nodes = checkup->nodes,
+			   .clock = checkup->docs.clock,
+			   .stopping = checkup->stopping },
+		.findings.peer = peer,
+		.outcome = CHECKUP_SETTLED,
+		.mem = mem,
+	};
+
+	if (!find_members(&r, err))
+		return false;
+	if (r.at == r.n_up)
+		r.outcome = CHECKUP_UNREACHED;
+	else if (scope == CHECKUP_ALL && !check_setup(&r, err))
+		return false;
+	if (r.outcome != CHECKUP_UNREACHED &&
+	    (!check_connections(&r, err) || !node_findings_save(&checkup->docs, &r.findings, err)))
+		return false;
+	*outcome = r.outcome;
+	return true;
+}

@@ -1,0 +1,19 @@
+/* verdicts.h -- judges a node's setup by its replies to the probes of kubo/probes.h.  Pure. */
+#pragma once
+
+#include "kubo/import_profile.h"
+#include "kubo/probes.h"
+#include "nodes/batch.h"
+#include "service/node_checks.h"
+
+struct verdict_facts {
+	const struct batch_call *replies; /* KUBO_PROBES of them, by probe */
+	enum import_profile profile;      /* upload.profile */
+	bool has_gateway;                 /* Pinfold's own is on */
+	bool only_loopback;               /* the node has addresses, and none but loopback ones */
+	bool has_clone;                   /* another repository answers with its peer ID */
+};
+
+/* Sets `import` and all results but that of NODE_CHECK_CONNECT.  out->peer is set. */
+void verdicts_judge(const struct verdict_facts *facts, struct arena *mem,
+		    struct node_findings *out);
