@@ -295,6 +295,10 @@ const struct command commands[] = {
 		       { "allow-fewer", NULL, "Finish even if pins are left below their minimum, once every other eligible node, at least one, has a copy." },
 		       { "timeout", "DURATION",
 			 "With --wait: fail after this long. The drain continues." } } },
+	{ "peer check", "[PEER...]", "Check how nodes are set up, and show the remedies.",
+	  "Checks connections, identity, credentials, proxies and Kubo's settings, and changes "
+	  "none of them. Without PEER it checks all nodes. Exits with 1 if a check fails.",
+	  cmd_peer_check, 0, MANY, TO_SERVER },
 	{ "peer verify", "PEER...", "Check a node's pins now and repair lost ones.",
 	  "Compares the node's pins with the copies it should have. With --wait, reports the pins "
 	  "found, lost and repaired, and exits with 1 if a lost pin is not repaired.",

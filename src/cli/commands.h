@@ -113,6 +113,7 @@ enum exit_code cmd_peer_rm(struct invocation *in);
 
 /* cmd_peer_wait.c */
 enum exit_code cmd_peer_verify(struct invocation *in);
+enum exit_code cmd_peer_check(struct invocation *in);
 
 /* cmd_admin.c */
 enum exit_code cmd_key_create(struct invocation *in);

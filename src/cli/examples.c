@@ -40,6 +40,7 @@ static const struct {
 	{ "peer add", "pinfold peer add http://10.0.0.11:5001 --name node-a --zone a" },
 	{ "peer set", "pinfold peer set node-a --tag ssd --max-fetches 30" },
 	{ "peer drain", "pinfold peer drain node-a --wait" },
+	{ "peer check", "pinfold peer check node-a" },
 	{ "peer verify", "pinfold peer verify node-a --wait" },
 	{ "peer pause", "pinfold peer pause node-a" },
 	{ "peer resume", "pinfold peer resume node-a" },

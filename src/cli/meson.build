@@ -42,6 +42,7 @@ cli = declare_dependency(
     'cmd/cmd_migrate.c',
     'cmd/cmd_model.c',
     'cmd/cmd_peer.c',
+    'cmd/cmd_peer_check.c',
     'cmd/cmd_peer_wait.c',
     'cmd/cmd_add.c',
     'upload_form.c',

@@ -186,6 +186,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	} clock;
 	struct {
 		int64_t suspect_us, down_us, grace_us;
+		bool relay;
 	} peer;
 	struct {
 		int64_t max_fetches, max_patient, patience_us, stall_us;

@@ -561,6 +561,9 @@ const struct option_row option_rows[] = {
 		 "Time without a heartbeat after which a peer counts as down."),
 	DURATION("peer.grace", peer.grace_us, "10m", "0s", "30d",
 		 "How long a peer may be down before its copies are replaced."),
+	ROW("peer.relay", BOOL, peer.relay, "false",
+	    .help = "Copy content through the server between nodes that cannot connect to each "
+		    "other. This can carry it out of a private swarm."),
 
 	INT("worker.max_fetches", worker.max_fetches, "10", "1", "1000",
 	    "Concurrent fetches per node, unless set with `peer set --max-fetches`. Owners with no "

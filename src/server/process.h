@@ -11,6 +11,7 @@
 #include "server/counting.h"
 #include "server/follow_threads.h"
 #include "server/identity.h"
+#include "server/node_threads.h"
 #include "server/policies.h"
 #include "server/runtime/role_thread.h"
 #include "server/scylla/cluster_store.h"
@@ -53,6 +54,7 @@ struct server {
 	bool was_last_member;
 	struct billing_threads *billing;
 	struct follow_threads *follows;
+	struct node_threads *node_threads;
 	struct cache *accounts; /* whether owners are restricted for debt */
 	struct roster *_Atomic members;
 	uint64_t members_version; /* that was followed last */

@@ -573,6 +573,7 @@ static void make_api(struct server *s)
 			     { (unsigned)c->gateway.max_concurrent,
 			       (unsigned)c->gateway.max_per_client, WAITING_PER_OWNER },
 			     (uint32_t)c->gateway.requests_per_second },
+		.checkup = node_threads_policy(c),
 		.anonymous_owner = c->ipfs_cluster.anonymous_owner,
 		.users = c->ipfs_cluster.users.items,
 		.n_users = c->ipfs_cluster.users.n,
@@ -717,7 +718,8 @@ static bool build(struct server *s, struct err *err)
 	s->counting.reconciler = s->reconciler;
 	s->counting.keys = s->identity.keys;
 	return counting_start(&s->counting, err) && start_billing(s, err) && start_roles(s, err) &&
-	       follow_threads_start(s, &s->follows, err) && attention_thread_start(s, err) &&
+	       follow_threads_start(s, &s->follows, err) &&
+	       node_threads_start(s, &s->node_threads, err) && attention_thread_start(s, err) &&
 	       listen_http(s, err) && (!s->clustered || membership_start(s, err));
 }
 
@@ -775,6 +777,7 @@ void server_free(struct server *s)
 	if (!s)
 		return;
 	role_thread_stop(s->attention_thread);
+	node_threads_free(s->node_threads);
 	follow_threads_stop(s->follows);
 	billing_threads_stop(s->billing);
 	membership_leave(s);

@@ -257,6 +257,7 @@ route("POST /v1/migration/export", lambda t: Call("export", body={"owner": "acme
 route("POST /v1/peers/{peer}/gc", lambda t: service("gc", t.node.id))
 route("cluster POST /ipfs/gc", lambda t: service("gc"))
 route(f"{PROXY}/repo/gc", lambda t: service("gc"))
+route("POST /v1/peers/{peer}/check", lambda t: service("check", t.node.id))
 route("POST /v1/peers/{peer}/verify", lambda t: service("verify", t.node.id))
 route("POST /v1/peers/{peer}/unbind", lambda t: service(t.node.id, t.node.id))
 route("POST /v1/peers", lambda t: service("now active", body={"url": t.spare.url}))

@@ -69,6 +69,7 @@ class Credentials(OneNode):
                 until(lambda p=p, pin=pin: p.status(pin) == "pinned", "it is pinned")
                 self.assert_fails_once(p, ["cat", f"{pin}/f0"], "refuses files/stat", "API.Authorizations")
                 self.assert_fails_once(p, ["add", "--car", car], "refuses dag/import", "API.Authorizations")
+                until(lambda p=p: "dag/export, dag/import" in p.cli("peer", "ls").stdout, "the commands are listed")
         p.cli("pin", "verify", pin)
         until(lambda: "dag/export is refused" in p.log.read_text() + p.cli("pin", "get", pin).stdout,
               "the check names the command")
@@ -104,11 +105,13 @@ class BehindProxies(OneNode):
             with self.subTest(remote=remote):
                 p = self.serve(url, remote)
                 self.assert_fails_once(p, ["add", self.files(1, 3_000_000) / "f0"], "refuses add", "proxy", "Too Large")
+                self.assertIn("cannot take an upload of 2 MiB", p.cli("peer", "check", code=1).stdout)
 
     def test_a_proxy_that_streams_only_one_way_at_a_time_is_named(self):
         p = self.serve(self.nginx("client_max_body_size 0; location / { proxy_pass http://127.0.0.1:5001; "
                                   "proxy_http_version 1.1; proxy_buffering off; proxy_request_buffering off; }"))
         self.assert_fails_once(p, ["add", "-r", self.files(5, 7_000_000)], "refuses add", "proxy_request_buffering")
+        self.assertIn("drops HTTP trailers", p.cli("peer", "check", code=1).stdout)
 
     def test_the_configuration_of_the_manual_works(self):
         (configuration,) = examples("operating/node-checks.md", "haproxy")
@@ -118,6 +121,7 @@ class BehindProxies(OneNode):
         p.cli("get", pin, "-o", self.dir / "copy")
         self.assertEqual((self.dir / "copy/f4").read_bytes(), (files / "f4").read_bytes())
         p.cli("peer", "verify", "1", "--deep", "--wait")
+        self.assertRegex(p.cli("peer", "check", code=1).stdout, r"commands +ok")
 
 
 if __name__ == "__main__":

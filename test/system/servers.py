@@ -435,11 +435,11 @@ class Kubo:
 class Kubos:
     """N real nodes on loopback, connected with each other: `nodes`."""
 
-    def __init__(self, directory, n, gateways=False):
+    def __init__(self, directory, n, gateways=False, **env):
         # The path of a unix socket has 108 bytes at most: a directory of its own.
         self.dir = tempfile.mkdtemp(prefix="kubo-")
         self.kept = pathlib.Path(directory)
-        self.env = {**os.environ, "KUBO_NODES_DIR": self.dir, **({"KUBO_GATEWAY": "1"} if gateways else {})}
+        self.env = {**os.environ, "KUBO_NODES_DIR": self.dir, **({"KUBO_GATEWAY": "1"} if gateways else {}), **env}
         _started.callback(self.stop)
         say(f"starting {n} Kubo nodes")
         self.nodes = [Kubo(self, json.loads(line)) for line in self.run("start", str(n)).splitlines()]

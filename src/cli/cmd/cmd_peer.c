@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "cli/ask.h"
+#include "cli/cmd/cmd_peer_check.h"
 #include "cli/cmd/cmd_peer_wait.h"
 #include "cli/cmd/peer_dependents.h"
 #include "cli/commands.h"
@@ -151,7 +152,8 @@ enum exit_code cmd_peer_ls(struct invocation *in)
 	size_t i;
 
 	if (!code)
-		code = client_call(&client, "GET", "/v1/peers?copies=true", NULL, &reply);
+		code = client_call(&client, "GET", "/v1/peers?copies=true&checks=true", NULL,
+				   &reply);
 	if (code)
 		return code;
 	peers = json_object_get(reply, "peers");
@@ -166,6 +168,7 @@ enum exit_code cmd_peer_ls(struct invocation *in)
 	if (!client.json) {
 		print_down_reasons(in->mem, peers);
 		print_full(in->mem, peers);
+		print_peer_faults(in->mem, reply);
 	}
 	return EXIT_DONE;
 }

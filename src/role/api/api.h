@@ -18,6 +18,7 @@
 #include "kubo/import_profile.h"
 #include "net/http_server.h"
 #include "net/readiness.h"
+#include "nodes/checkup.h"
 #include "nodes/nodes.h"
 #include "nodes/slots.h"
 #include "planning/held_back.h"
@@ -133,6 +134,7 @@ struct api_options { /* what they point to outlives the api */
 	int64_t upload_wait_us;  /* for a slot */
 	struct slot_limits download_slots;
 	struct api_gateway gateway;
+	struct checkup_policy checkup;
 	/* Of requests without a key on the ipfs-cluster listener; NULL or "": none. */
 	const char *anonymous_owner;
 	const char *const *users; /* who may send a password there, as in users.h */

@@ -276,8 +276,8 @@ route_handler v1_bulk_create, v1_bulk_delete, v1_bulk_deny;
 route_handler v1_list_peers, v1_add_peer, v1_get_peer, v1_patch_peer, v1_remove_peer, v1_drain_peer,
 	v1_pause_peer, v1_resume_peer, v1_forget_peer, v1_gc_peer, v1_rebalance, v1_drift,
 	v1_foreign, v1_buckets;
-route_handler v1_verify_peer, v1_verify_pin, v1_peer_dependents, v1_risks, v1_list_held_back,
-	v1_release_held_back, v1_resume;
+route_handler v1_check_peer, v1_verify_peer, v1_verify_pin, v1_peer_dependents, v1_risks,
+	v1_list_held_back, v1_release_held_back, v1_resume;
 route_handler v1_list_owners, v1_get_owner, v1_patch_owner, v1_usage;
 route_handler v1_list_keys, v1_create_key, v1_revoke_key, v1_rotate_key;
 route_handler v1_list_deny, v1_add_deny, v1_remove_deny;

@@ -80,6 +80,7 @@ api = declare_dependency(
     'v1/v1_misc.c',
     'v1/v1_orders.c',
     'v1/v1_owners.c',
+    'v1/v1_peer_checks.c',
     'v1/v1_peers.c',
     'v1/v1_pins.c',
     'v1/v1_policy.c',

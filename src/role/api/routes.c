@@ -59,6 +59,8 @@ static const struct route routes[] = {
 	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/peers/{peer}/gc", ACTION_CLUSTER_WRITE, false, v1_gc_peer,
 	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/peers/{peer}/check", ACTION_CLUSTER_WRITE, false, v1_check_peer,
+	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/peers/{peer}/verify", ACTION_CLUSTER_WRITE, false, v1_verify_peer,
 	  REPEAT_SAME },
 	{ METHOD_GET, "/v1/peers/{peer}/dependents", ACTION_CLUSTER_READ, false,

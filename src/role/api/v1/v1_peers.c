@@ -6,6 +6,7 @@
 #include "model/peer_id.h"
 #include "model/version.h"
 #include "role/api/settings.h"
+#include "role/api/v1/v1_peer_checks.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "role/api/v1/v1_risks.h"
 #include "service/drains.h"
@@ -150,10 +151,9 @@ static void write_copies(struct json_writer *w, const struct peer_copies *copies
 }
 
 /* `copies` may be NULL. */
-static void write_peer(struct call *c, struct json_writer *w, const struct peer_row *row,
-		       const struct peer_copies *copies)
+static void write_peer_members(struct call *c, struct json_writer *w, const struct peer_row *row,
+			       const struct peer_copies *copies)
 {
-	json_begin_object(w);
 	json_key_str(w, "id", row->peer_id);
 	json_key_u64(w, "number", row->peer_no);
 	json_key_str_if(w, "name", row->name);
@@ -186,6 +186,15 @@ static void write_peer(struct call *c, struct json_writer *w, const struct peer_
 	json_key_time_if(w, "last_seen", row->last_seen);
 	json_key_time_if(w, "compared", row->compared_at);
 	v1_write_strays(c, w, row->peer_no);
+}
+
+/* `findings` may be NULL too. */
+static void write_peer(struct call *c, struct json_writer *w, const struct peer_row *row,
+		       const struct peer_copies *copies, const struct node_findings *findings)
+{
+	json_begin_object(w);
+	write_peer_members(c, w, row, copies);
+	v1_write_checks(w, findings);
 	json_end_object(w);
 }
 
@@ -195,7 +204,7 @@ void v1_write_down(struct call *c, struct json_writer *w, const struct peer_row 
 	json_begin_array(w);
 	for (size_t i = 0; i < n; i++)
 		if (rows[i].wish != PEER_FORGOTTEN && !is_up(c, &rows[i]))
-			write_peer(c, w, &rows[i], NULL);
+			write_peer(c, w, &rows[i], NULL, NULL);
 	json_end_array(w);
 }
 
@@ -203,7 +212,7 @@ static bool reply_peer(struct call *c, const struct peer_row *row, unsigned stat
 {
 	struct json_writer w = reply_writer(c);
 
-	write_peer(c, &w, row, NULL);
+	write_peer(c, &w, row, NULL, NULL);
 	return reply_json(c, status);
 }
 
@@ -234,14 +243,15 @@ static bool read_copies_flag(struct call *c, bool *count)
 }
 
 static bool write_counted_peer(struct call *c, struct json_writer *w, const struct peer_row *row,
-			       bool count, enum peer_copies_scan scan, struct err *err)
+			       bool count, enum peer_copies_scan scan,
+			       const struct node_findings *findings, struct err *err)
 {
 	struct peer_copies copies;
 
 	if (count && !peer_copies_count(c->api->options.store, row->peer_no, COPIES_EXACT, scan,
 					&copies, err))
 		return false;
-	write_peer(c, w, row, count ? &copies : NULL);
+	write_peer(c, w, row, count ? &copies : NULL, findings);
 	return true;
 }
 
@@ -284,14 +294,21 @@ static bool is_listed(struct call *c, const struct peer_row *row, const struct p
 bool v1_list_peers(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
-	size_t n, listed = 0, i;
+	const struct documents docs = { .store = c->api->options.store,
+					.clock = c->api->options.clock };
+	size_t n, n_findings = 0, listed = 0, i;
+	struct node_findings *findings = NULL;
 	struct peer_page page;
 	struct peer_row *rows;
 	struct query q;
-	bool count;
+	bool count, checks;
 
-	if (!read_copies_flag(c, &count) || !page_read(c, &q))
+	if (!read_copies_flag(c, &count) || !v1_read_flag(c, "checks", &checks) ||
+	    !page_read(c, &q))
 		return true;
+	if (checks && call_is_operator(c) &&
+	    !node_findings_list(&docs, c->mem, &findings, &n_findings, err))
+		return false;
 	if (!read_peer_page(c, &q, &page, err) ||
 	    !store_peers(c->api->options.store, c->mem, &rows, &n, err))
 		return false;
@@ -303,7 +320,9 @@ bool v1_list_peers(struct call *c, struct err *err)
 			continue;
 		if (listed++ == page.limit)
 			break;
-		if (!write_counted_peer(c, &w, &rows[i], count, PEER_COPIES_SAMPLE, err))
+		if (!write_counted_peer(c, &w, &rows[i], count, PEER_COPIES_SAMPLE,
+					node_findings_of(findings, n_findings, rows[i].peer_no),
+					err))
 			return false;
 		page.after = rows[i].peer_no;
 	}
@@ -311,6 +330,7 @@ bool v1_list_peers(struct call *c, struct err *err)
 	if (i < n)
 		json_key_u64_text(&w, "next", page.after);
 	v1_write_unreached(c, &w, rows, n);
+	v1_write_ignored(c, &w);
 	json_end_object(&w);
 	return reply_json(c, 200);
 }
@@ -446,7 +466,7 @@ bool v1_get_peer(struct call *c, struct err *err)
 	if (!v1_peer_find(c, &row, err))
 		return false;
 	/* `peer drain --wait` takes a total of 0 to mean that the node is empty. */
-	return !row || (write_counted_peer(c, &w, row, count, PEER_COPIES_FIND_ANY, err) &&
+	return !row || (write_counted_peer(c, &w, row, count, PEER_COPIES_FIND_ANY, NULL, err) &&
 			reply_json(c, 200));
 }
 

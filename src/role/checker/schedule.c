@@ -1,0 +1,43 @@
+#include "role/checker/schedule.h"
+
+#include "base/backoff.h"
+
+#define SETTLE_US US_PER_S /* for the report with the node's addresses to reach the store */
+
+void check_schedule_see(struct check_schedule *s, bool up, unsigned clones, int64_t now_us)
+{
+	if (up && (!s->up || clones != s->clones)) {
+		s->all_at = s->connections_at = now_us + SETTLE_US;
+		s->misses = 0;
+	}
+	s->up = up;
+	s->clones = clones;
+}
+
+int64_t check_schedule_next(const struct check_schedule *s, bool alone, enum checkup_scope *scope)
+{
+	*scope = alone || s->all_at <= s->connections_at ? CHECKUP_ALL : CHECKUP_CONNECTIONS;
+	if (!s->up)
+		return INT64_MAX;
+	return *scope == CHECKUP_ALL ? s->all_at : s->connections_at;
+}
+
+void check_schedule_done(struct check_schedule *s, enum checkup_scope scope,
+			 enum checkup_outcome outcome, size_t n_nodes, int64_t now_us)
+{
+	static const struct backoff retries = { .first = 2 * US_PER_S,
+						.max = CHECK_UNSETTLED_US,
+						.factor = 2 };
+	const int64_t paced_us = (int64_t)n_nodes * CHECK_PER_NODE_US;
+
+	if (scope == CHECKUP_ALL && outcome == CHECKUP_UNREACHED) {
+		s->all_at = s->connections_at = now_us + backoff_delay(retries, s->misses++);
+		return;
+	}
+	if (scope == CHECKUP_ALL) {
+		s->misses = 0;
+		s->all_at =
+			now_us + (outcome == CHECKUP_SETTLED ? CHECK_DAILY_US : CHECK_UNSETTLED_US);
+	}
+	s->connections_at = now_us + (paced_us > CHECK_CONNECT_US ? paced_us : CHECK_CONNECT_US);
+}

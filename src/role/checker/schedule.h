@@ -1,0 +1,26 @@
+/* schedule.h -- when the checks of one node are due.  Times are monotonic.  Pure. */
+#pragma once
+
+#include "nodes/checkup.h"
+
+#define CHECK_DAILY_US     (24 * US_PER_H)
+#define CHECK_UNSETTLED_US (10 * US_PER_MIN) /* so that a remedy is noticed without an order */
+#define CHECK_CONNECT_US   (20 * US_PER_S)
+#define CHECK_PER_NODE_US  (2 * US_PER_S) /* stretches that interval, so the load is constant */
+
+struct check_schedule { /* zeroed at first */
+	bool up;
+	unsigned clones;
+	unsigned misses; /* checks in a row that have not reached the node */
+	int64_t all_at, connections_at;
+};
+
+/* Takes the node's state.  All checks become due when it comes up, or a clone of it comes or goes. */
+void check_schedule_see(struct check_schedule *s, bool up, unsigned clones, int64_t now_us);
+
+/* When its next check is due, and which; INT64_MAX: never.  `alone`: no other node is known. */
+int64_t check_schedule_next(const struct check_schedule *s, bool alone, enum checkup_scope *scope);
+
+/* Takes the outcome of a check.  `n_nodes` counts all nodes. */
+void check_schedule_done(struct check_schedule *s, enum checkup_scope scope,
+			 enum checkup_outcome outcome, size_t n_nodes, int64_t now_us);

@@ -1,0 +1,132 @@
+#!/usr/bin/env python3
+"""`pinfold peer check`, and the checks that run by themselves, on real Kubo."""
+
+import json
+import pathlib
+import subprocess
+
+import node_faults
+import servers
+from distributed import Worker, two_servers
+from node_faults import failed, provoked, results
+from servers import until
+
+SAYS = {
+    "connect": ("gater disallows connection", "peer.relay"),
+    "identity": ("another repository", "ipfs init"),
+    "import": ("CidVersion=1", "upload.profile"),
+    "commands": ("refuses block/get, block/put, block/stat, cat, dag/export", "AllowedPaths"),
+    "gateway": ("406", "Gateway.DeserializedResponses"),
+    "hash_on_read": ("corrupt block", "Datastore.HashOnRead true"),
+    "storage_max": ("10 GB", "Datastore.StorageMax"),
+    "own_gc": ("collects garbage", "--enable-gc"),
+    "version": ("Kubo 0.42.", "0.43"),
+}
+
+
+class Site(servers.Story):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.site = node_faults.Installation(cls.dir, cls.addClassCleanup)
+        cls.p, cls.second = cls.site.p, cls.site.second
+
+    def assert_found_and_remedied(self, name):
+        with provoked(self.site, name) as check:
+            self.assertEqual(list(failed(self.p, self.second)), [name])
+            self.assertIn(SAYS[name][0], check["detail"])
+            self.assertIn(SAYS[name][1], check["remedy"])
+            self.assertIn(check["detail"], self.p.cli("peer", "ls").stdout)
+            self.assertIn(check["remedy"], self.p.cli("peer", "check", self.second.id, code=1).stdout)
+        self.p.cli("peer", "check")
+
+
+class Checks(Site):
+    def test_sound_nodes_have_only_notes_and_are_not_changed(self):
+        files = [pathlib.Path(self.site.kubos.dir, f"node{node.n}/config") for node in self.site.nodes]
+        before, unpinned = [file.read_text() for file in files], self.second.put_block(b"not collected")
+        peers = [json.loads(line) for line in self.p.cli("peer", "check", "--json").stdout.splitlines()]
+        expected = dict.fromkeys(SAYS, "ok") | {"reachability": "note", "providing": "note"}
+        self.assertEqual([{c["check"]: c["result"] for c in peer["checks"]} for peer in peers], [expected] * 2)
+        self.assertEqual([file.read_text() for file in files], before)
+        self.assertTrue(self.second.has(unpinned))
+
+    def test_a_tenant_neither_sees_nor_orders_checks(self):
+        key = self.p.owner_key("tenant")
+        self.assertNotIn(b"check", self.p.ask("GET", "/v1/peers", key=key, checks="true").body)
+        self.assertEqual(self.p.ask("POST", "/v1/peers/1/check", key=key).status, 403)
+
+    def test_faults_that_need_no_restart(self):
+        for name in ("identity", "import", "hash_on_read", "storage_max", "version"):
+            with self.subTest(name):
+                self.assert_found_and_remedied(name)
+
+
+class Restarts(Site):
+    def test_faults_that_need_a_restart(self):
+        self.assertEqual(set(SAYS), set(node_faults.FAULTS))
+        for name in ("connect", "commands", "gateway", "own_gc"):
+            with self.subTest(name):
+                self.assert_found_and_remedied(name)
+
+    def test_a_node_that_returns_is_checked_without_an_order(self):
+        for broken in (True, False):
+            self.second.kill()
+            until(lambda: any(peer.get("down_reason") for peer in self.p.peers()), "the node is down")
+            self.assertIn("does not answer", self.p.cli("peer", "check", code=1).stderr)
+            self.site.restart("Datastore.HashOnRead", not broken)
+            until(lambda broken=broken: ("hash_on_read" in failed(self.p, self.second)) == broken, "it is checked")
+
+    def test_lost_connections_are_found_without_an_order(self):
+        node_faults.connect(self.site, True)
+        self.addCleanup(node_faults.remedy, self.site, "connect")
+        until(lambda: all("connect" in failed(self.p, node) for node in self.site.nodes), "both ends report it")
+
+    def test_the_commands_of_the_manual_are_enough_and_the_rest_is_not_checked(self):
+        text = (servers.ROOT / "docs/operating/node-checks.md").read_text()
+        paths = json.loads(text.split("```json\n")[1].split("```")[0])["pinfold"]["AllowedPaths"]
+        self.addCleanup(node_faults.remedy, self.site, "commands")
+        self.site.restart("API.Authorizations",
+                          {"pinfold": {"AuthSecret": f"bearer:{node_faults.TOKEN}", "AllowedPaths": paths}})
+        self.site.check()
+        found = {name: check["result"] for name, check in results(self.p, self.second).items()}
+        self.assertEqual((found["commands"], found["hash_on_read"], found["import"]), ("ok", "not_checked", "not_checked"))
+
+
+class Crossings(servers.Story):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.kubos = servers.Kubos(cls.dir, 2)
+        cls.addClassCleanup(cls.kubos.stop)
+        cls.nodes = cls.kubos.nodes
+
+    def test_every_server_shows_and_runs_the_checks_of_remote_nodes(self):
+        scylla = servers.FakeScylla()
+        self.addCleanup(scylla.stop)
+        first, second, *_ = processes = two_servers(self.dir / "cluster", self.nodes, scylla)
+        for process in processes:
+            self.addCleanup(process.stop)
+        node = self.nodes[1]
+        for server in (first, second):
+            until(lambda server=server: set(failed(server, node)) == {"hash_on_read", "storage_max"}, "it is checked")
+        node.configure("Datastore.StorageMax", "1TB")
+        second.cli("peer", "check", node.id, code=1)
+        self.assertEqual(set(failed(first, node)), {"hash_on_read"})
+        self.assertEqual({results(first, node)[name]["result"] for name in ("connect", "commands", "own_gc")}, {"ok"})
+
+    def test_the_node_of_an_old_worker_is_not_checked(self):
+        p = servers.Pinfold(self.dir / "mixed", [self.nodes[1].url]).start()
+        self.addCleanup(p.stop)
+        worker = Worker(self.dir / "old", [p.url], p.owner_key("ops", "worker"), [self.nodes[0].url])
+        worker.command[0] = subprocess.check_output([servers.ROOT / "tools/previous-release"], text=True).strip()
+        self.addCleanup(worker.start().stop)
+        until(lambda: [peer["up"] for peer in p.peers()] == [True, True], "both nodes are up")
+        until(lambda: results(p, self.nodes[0]), "it is checked")
+        p.cli("peer", "check", self.nodes[0].id)
+        self.assertEqual({name for name, check in results(p, self.nodes[0]).items() if check["result"] != "not_checked"},
+                         {"connect", "identity"})
+
+
+if __name__ == "__main__":
+    servers.main()
