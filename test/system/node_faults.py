@@ -9,6 +9,7 @@ which is peer 2; `connect` is also one of peer 1.
 """
 
 import contextlib
+import json
 import os
 import pathlib
 import select
@@ -67,7 +68,11 @@ class Installation:
         return failed(self.p, self.second)
 
     def restart(self, key, value):
-        self.second.configure(key, value)
+        """Edits the file, because the daemon may refuse `ipfs config`."""
+        file = pathlib.Path(self.kubos.dir, "node2/config")
+        config, (section, name) = json.loads(file.read_text()), key.split(".")
+        config[section][name] = value
+        file.write_text(json.dumps(config, indent=2))
         self.second.restart()
 
 
