@@ -1,6 +1,6 @@
 content = declare_dependency(
   link_with: static_library('content', 'car_screen.c', 'dag_path.c', 'download.c', 'forward.c', 'holders.c', 'names.c',
-    'published.c', 'resolve.c', 'root_pin.c', 'upload.c', include_directories: inc, dependencies: [nodes, interop]),
+    'node_copy.c', 'published.c', 'resolve.c', 'root_pin.c', 'upload.c', include_directories: inc, dependencies: [nodes, interop]),
   include_directories: inc, dependencies: [nodes, interop])
 
 test('content/holders', executable('holders_test', 'holders_test.c', dependencies: [content, cmocka]), suite: 'unit')

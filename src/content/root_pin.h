@@ -17,3 +17,7 @@ bool root_has_block(struct node_link *node, const struct cid *cid, bool *has,
  * DAG once unless that stalls.  If *missing is set, as by root_check(), nothing was pinned. */
 bool root_pin(struct node_link *node, struct slice cid, struct clock *clock, struct arena *mem,
 	      const char **missing, struct err *err) MUST_CHECK;
+
+/* The same for a root block alone, which the node has.  Any pin that it has there stays as it is. */
+bool root_pin_direct(struct node_link *node, struct slice cid, struct arena *mem,
+		     struct err *err) MUST_CHECK;

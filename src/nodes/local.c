@@ -29,7 +29,7 @@ struct local_call {
 	struct node_call base;
 	struct kubo_exchange *exchange;
 	const struct local_link *link;
-	struct kubo_objects progress; /* of a recursive pin/add; `each` is NULL for other calls */
+	struct kubo_objects progress; /* of pin/add; `each` is NULL for other calls */
 	uint64_t bytes;
 };
 
@@ -47,8 +47,7 @@ static void take_progress(void *ctx, const json_t *object)
 	if (!pinned || !cid_parse(slice_str(pinned), &cid, NULL, &ignored))
 		return;
 	worker_note_root(&call->link->loan, &cid, true);
-	if (call->bytes > 0)
-		worker_note_size(call->link->worker, call->link->peer_no, &cid, call->bytes);
+	worker_note_size(call->link->worker, call->link->peer_no, &cid, call->bytes);
 }
 
 static void note_root(const struct local_link *link, const char *command)
@@ -73,8 +72,7 @@ static struct node_call *open_call(struct node_link *base, const struct kubo_req
 	note_root(link, request->command);
 	call->exchange = kubo_exchange_open(link->connection, request);
 	call->link = link;
-	if (slice_starts_with(slice_str(request->command), "pin/add?") &&
-	    !strstr(request->command, "recursive="))
+	if (slice_starts_with(slice_str(request->command), "pin/add?"))
 		call->progress = (struct kubo_objects){ take_progress, call };
 	return &call->base;
 }

@@ -1,4 +1,4 @@
-server_needs = [config, api, role_auth, role_billing, role_checker, role_follows, role_webhooks, remote, store_mem, store_rocksdb, store_scylla]
+server_needs = [config, api, role_auth, role_billing, role_checker, role_follows, role_relay, role_webhooks, remote, store_mem, store_rocksdb, store_scylla]
 server = declare_dependency(
   link_with: static_library('server',
     'added_nodes.c',

@@ -17,7 +17,7 @@ bool known_size_find(struct worker *w, const struct cid *cid, uint64_t *bytes)
 
 	pthread_mutex_lock(&w->lock);
 	for (size_t i = 0; i < KNOWN_SIZES && i < w->n_known_sizes && !found; i++) {
-		found = cid_eq(&w->known_sizes[i].cid, cid);
+		found = w->known_sizes[i].bytes > 0 && cid_eq(&w->known_sizes[i].cid, cid);
 		if (found)
 			*bytes = w->known_sizes[i].bytes;
 	}
@@ -41,7 +41,11 @@ void known_sizes_step(struct node *node)
 		if (next.cid.len == 0)
 			return;
 		t = journal_find(&node->journal, cid_slice(&next.cid));
-		if (next.peer_no != node->peer_no || !t || !t->op || t->step != TASK_FETCHING)
+		if (next.peer_no != node->peer_no || !t)
+			continue;
+		if (t->copy.desired && t->turn.place == TURN_RETRY)
+			node_retry_at(node, t, node_mono_us(node));
+		if (!t->op || t->step != TASK_FETCHING)
 			continue;
 		t->renewed = true;
 		kubo_cancel(w->options.kubo, t->op);

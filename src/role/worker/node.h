@@ -175,7 +175,7 @@ struct known_size {
 /* Sets *bytes if worker_note_size() was recently called for this CID. */
 bool known_size_find(struct worker *w, const struct cid *cid, uint64_t *bytes);
 
-/* Restarts the node's fetches of content that has just been uploaded to it. */
+/* Restarts the node's fetches, running or waiting, of content that has just been uploaded to it. */
 void known_sizes_step(struct node *node);
 
 /* uploaded.c: whether an upload is pinning this CID, or has just done so. */

@@ -1,0 +1,58 @@
+#include "role/relay/plan.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#define COPY(peer, ...) { .peer_no = peer, .gen = 1, .state_gen = 1, __VA_ARGS__ }
+#define WHOLE           .desired = true, .mode = PIN_RECURSIVE
+#define ROOT            .desired = true, .mode = PIN_DIRECT
+#define PINNED          .state = COPY_PINNED
+#define FAILING(why)    .state = COPY_ERROR, .failure = why
+
+static void only_a_copy_that_waits_for_blocks_is_relayed(void **state UNUSED)
+{
+	static const struct {
+		const char *name;
+		struct copy copies[2]; /* the source and the target */
+		size_t n_sources;
+	} cases[] = {
+		{ "fetching",
+		  { COPY(1, WHOLE, PINNED), COPY(2, WHOLE, .state = COPY_PINNING) },
+		  1 },
+		{ "stalled",
+		  { COPY(1, WHOLE, PINNED), COPY(2, WHOLE, FAILING(FAILURE_STALLED)) },
+		  1 },
+		{ "drained", { COPY(1, .mode = PIN_RECURSIVE, PINNED), COPY(2, WHOLE) }, 1 },
+		{ "direct", { COPY(1, ROOT, PINNED), COPY(2, ROOT) }, 1 },
+		{ "the source has only the root", { COPY(1, ROOT, PINNED), COPY(2, WHOLE) }, 0 },
+		{ "denied",
+		  { COPY(1, WHOLE, PINNED), COPY(2, WHOLE, FAILING(FAILURE_DENIED)) },
+		  0 },
+		{ "full",
+		  { COPY(1, WHOLE, PINNED), COPY(2, WHOLE, FAILING(FAILURE_NO_SPACE)) },
+		  0 },
+		{ "pinned", { COPY(1, WHOLE, PINNED), COPY(2, WHOLE, PINNED) }, 0 },
+		{ "unwanted", { COPY(1, WHOLE, PINNED), COPY(2, .state = COPY_PINNING) }, 0 },
+		{ "nobody has it", { COPY(1, WHOLE), COPY(2, WHOLE) }, 0 },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct cid_view view = { .copies = cases[i].copies, .n_copies = 2 };
+
+		if (relay_plan(&view, 2, mem).n_sources != cases[i].n_sources)
+			fail_msg("%s", cases[i].name);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = { cmocka_unit_test(
+		only_a_copy_that_waits_for_blocks_is_relayed) };
+
+	return cmocka_run_group_tests_name("role/relay/plan", tests, NULL, NULL);
+}
