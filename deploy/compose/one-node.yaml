@@ -25,7 +25,7 @@ services:
   kubo:
     image: ipfs/kubo:v0.43.1
     ports: ["4001:4001", "4001:4001/udp"]
-    volumes: ["kubo:/data/ipfs"]
+    volumes: ["kubo:/data/ipfs", "./kubo-init.sh:/container-init.d/pinfold.sh:ro"]
     restart: unless-stopped
 
 volumes:
