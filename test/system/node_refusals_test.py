@@ -28,7 +28,7 @@ class OneNode(servers.Story):
     def serve(self, url, remote=False):
         home = self.dir / self._testMethodName / ("remote" if remote else "embedded")
         secret = {"worker_kubo_auth_file": str(self.dir / "secret")}
-        p = servers.Pinfold(home, [] if remote else [url], **secret).start()
+        p = servers.Pinfold(home, [] if remote else [url], worker_embedded=str(not remote).lower(), **secret).start()
         self.addCleanup(p.stop)
         if remote:
             worker = Worker(home / "worker", [p.url], p.owner_key("ops", "worker"), [url], **secret)

@@ -33,7 +33,8 @@ class Apart(servers.Story):
     def serve(self, remote=(), **options):
         """A server, and a `pinfold worker` for each node in `remote`."""
         home = self.dir / self._testMethodName
-        p = servers.Pinfold(home, [node.url for node in self.nodes if node not in remote], **options).start()
+        local = [node.url for node in self.nodes if node not in remote]
+        p = servers.Pinfold(home, local, worker_embedded=str(bool(local)).lower(), **options).start()
         self.addCleanup(p.stop)
         self.workers = [Worker(home / f"worker{node.n}", [p.url], p.owner_key("ops", "worker"), [node.url]).start()
                         for node in remote]
