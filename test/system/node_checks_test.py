@@ -90,7 +90,8 @@ class Restarts(Site):
                           {"pinfold": {"AuthSecret": f"bearer:{node_faults.TOKEN}", "AllowedPaths": paths}})
         self.site.check()
         found = {name: check["result"] for name, check in results(self.p, self.second).items()}
-        self.assertEqual((found["commands"], found["hash_on_read"], found["import"]), ("ok", "not_checked", "not_checked"))
+        self.assertEqual(found["commands"], "ok")
+        self.assertEqual({found["hash_on_read"], found["import"]}, {"not_checked"})
 
 
 class Crossings(servers.Story):
@@ -124,8 +125,8 @@ class Crossings(servers.Story):
         until(lambda: [peer["up"] for peer in p.peers()] == [True, True], "both nodes are up")
         until(lambda: results(p, self.nodes[0]), "it is checked")
         p.cli("peer", "check", self.nodes[0].id)
-        self.assertEqual({name for name, check in results(p, self.nodes[0]).items() if check["result"] != "not_checked"},
-                         {"connect", "identity"})
+        checked = {name for name, check in results(p, self.nodes[0]).items() if check["result"] != "not_checked"}
+        self.assertEqual(checked, {"connect", "identity"})
 
 
 if __name__ == "__main__":

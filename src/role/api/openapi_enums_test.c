@@ -60,6 +60,16 @@ static const char *verification(unsigned i)
 	return i + 1 < VERIFY_STATES ? verify_state_name((enum verify_state)(i + 1)) : NULL;
 }
 
+static const char *import_profile(unsigned i)
+{
+	return import_profile_names[IMPORT_PROFILE_V0_2015 + i];
+}
+
+static const char *node_verdict(unsigned i)
+{
+	return i < NODE_VERDICTS ? node_verdict_name((enum node_verdict)i) : NULL;
+}
+
 static const char *check_result(unsigned i)
 {
 	return i < CHECK_DAMAGED ? copy_check_name((enum copy_check)(i + 1)) : NULL;
@@ -162,6 +172,8 @@ static const struct source {
 	{ "/schema/properties/table", move_table_name },
 	{ "/schema/properties/results/items", row_outcome_name },
 	{ "/properties/wish", wish },
+	{ "/parameters/profile/schema", import_profile },
+	{ "/NodeCheck/properties/result", node_verdict },
 	{ "/verification/properties/state", verification },
 	{ "/properties/scope", scope },
 	{ "/properties/severity", severity },
