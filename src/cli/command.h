@@ -35,7 +35,7 @@ enum command_takes {                        /* options of several commands, bits
 
 struct invocation;
 
-#define OPTIONS_MAX 28
+#define OPTIONS_MAX 32
 
 struct command {
 	const char *words; /* "pin add" */

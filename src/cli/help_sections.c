@@ -13,7 +13,7 @@ const struct help_section help_sections[] = {
 		{ "console", "Print a sign-in link for the web console" } } },
 	{ "Nodes and health", {
 		{ "status", "Show health and usage" },
-		{ "peer", "Kubo nodes, also spelled `node`" },
+		{ "peer", "Nodes (or `node`)" },
 		{ "drift" }, { "rebalance" },
 		{ "resume", "Go on after a restore or a clock jump" },
 		{ "slo", "Show the service level objectives" },
