@@ -7,6 +7,7 @@ import pathlib
 import urllib.parse
 
 import servers
+from distributed import Worker
 from servers import ask, free_port, stays, until
 
 FORM = "multipart/form-data; boundary=b"
@@ -109,6 +110,18 @@ class Clones(TwoNodes):
         address = f"unix:{self.kubos.dir}/node1/rpc"
         p.cli("peer", "add", address)
         until(lambda: f"{address} is ignored: it has the ID" in p.cli("peer", "ls").stdout, "the second URL is shown")
+
+    def test_a_remote_worker_ignores_a_clone(self):
+        p, path = self.serve([self.first]), self.file(1000)
+        pin, key = self.add(p, path, "--wait")["id"], p.owner_key("ops", "worker")
+        p.stop()
+        p.command += ["--worker-embedded", "false"]
+        p.start()
+        worker = Worker(self.dir / "worker", [p.url], key, [self.second.url, self.first.url]).start()
+        self.addCleanup(worker.stop)
+        until(lambda: f"{self.second.url} is ignored: it has the peer's ID but not" in p.cli("peer", "ls").stdout,
+              "the clone is shown")
+        self.assert_readable_at(p, self.first.url, pin, path)
 
     def test_a_configured_clone_never_keeps_the_place_of_the_original(self):
         p, path = self.serve([self.first], peer_suspect_after="60s", peer_down_after="5m"), self.file(1000)

@@ -282,7 +282,8 @@ static void node_down(struct node *node, const char *reason)
 		log_warn("%s is down: %s", node->options.kubo.url, reason);
 		node->news = node->peer_no > 0;
 	}
-	if (node->state == NODE_DUPLICATE) /* it is listed as unreached from now on */
+	/* A URL that was never in use is listed as unreached from now on. */
+	if (node->state == NODE_DUPLICATE && node->last_seen == 0)
 		node->peer_id[0] = '\0';
 	node->state = NODE_DOWN;
 	snprintf(node->down_reason, sizeof(node->down_reason), "%s", reason);
