@@ -262,8 +262,11 @@ static struct node_result judge_reachability(const struct judge *j)
 {
 	const json_t *reply = j->json[PROBE_REACHABILITY];
 
-	if (!*doc_string(reply, "reachability"))
+	if (!reply)
 		return not_checked(j, PROBE_REACHABILITY);
+	if (!*doc_string(reply, "reachability"))
+		return result(VERDICT_NOT_CHECKED, "This version of Kubo does not report it.",
+			      NULL);
 	if (doc_is(reply, "reachability", "Public"))
 		return result(VERDICT_OK, "It can be dialled from the internet.", NULL);
 	if (doc_is(reply, "reachability", "Private"))

@@ -27,8 +27,8 @@ static void answer_as_a_sound_node(struct batch_call *calls)
 		[PROBE_IMPORT] = "{\"Value\":{}}",
 		[PROBE_NO_FETCH] = "{\"Value\":true}",
 		[PROBE_ROUTING] = "{\"Value\":\"auto\"}",
-		[PROBE_PROVIDING] = "{\"Sweep\":{\"connectivity\":{\"status\":\"online\"},"
-				    "\"queues\":{\"pending_key_provides\":7}}}",
+		[PROBE_PROVIDING] = ("{\"Sweep\":{\"connectivity\":{\"status\":\"online\"},"
+				     "\"queues\":{\"pending_key_provides\":7}}}"),
 		[PROBE_REACHABILITY] = "{\"reachability\":\"Public\"}",
 		[PROBE_COMMAND_LINE] = "{\"cmdline\":[\"ipfs\",\"daemon\",\"--enable-gc=false\"]}",
 		[PROBE_GATEWAY] = "HTTP/1.1 200 OK\r\nServer: kubo\r\n\r\n",

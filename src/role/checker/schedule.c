@@ -22,13 +22,18 @@ int64_t check_schedule_next(const struct check_schedule *s, bool alone, enum che
 	return *scope == CHECKUP_ALL ? s->all_at : s->connections_at;
 }
 
+static int64_t paced(int64_t interval_us, size_t n_nodes)
+{
+	return n_nodes > CHECK_PACED_NODES ? interval_us / CHECK_PACED_NODES * (int64_t)n_nodes
+					   : interval_us;
+}
+
 void check_schedule_done(struct check_schedule *s, enum checkup_scope scope,
 			 enum checkup_outcome outcome, size_t n_nodes, int64_t now_us)
 {
 	static const struct backoff retries = { .first = 2 * US_PER_S,
-						.max = CHECK_UNSETTLED_US,
+						.max = 10 * US_PER_MIN,
 						.factor = 2 };
-	const int64_t paced_us = (int64_t)n_nodes * CHECK_PER_NODE_US;
 
 	if (scope == CHECKUP_ALL && outcome == CHECKUP_UNREACHED) {
 		s->all_at = s->connections_at = now_us + backoff_delay(retries, s->misses++);
@@ -37,7 +42,8 @@ void check_schedule_done(struct check_schedule *s, enum checkup_scope scope,
 	if (scope == CHECKUP_ALL) {
 		s->misses = 0;
 		s->all_at =
-			now_us + (outcome == CHECKUP_SETTLED ? CHECK_DAILY_US : CHECK_UNSETTLED_US);
+			now_us + (outcome == CHECKUP_SETTLED ? CHECK_DAILY_US
+							     : paced(CHECK_UNSETTLED_US, n_nodes));
 	}
-	s->connections_at = now_us + (paced_us > CHECK_CONNECT_US ? paced_us : CHECK_CONNECT_US);
+	s->connections_at = now_us + paced(CHECK_CONNECT_US, n_nodes);
 }

@@ -3,10 +3,11 @@
 
 #include "nodes/checkup.h"
 
-#define CHECK_DAILY_US     (24 * US_PER_H)
-#define CHECK_UNSETTLED_US (10 * US_PER_MIN) /* so that a remedy is noticed without an order */
-#define CHECK_CONNECT_US   (20 * US_PER_S)
-#define CHECK_PER_NODE_US  (2 * US_PER_S) /* stretches that interval, so the load is constant */
+#define CHECK_DAILY_US (24 * US_PER_H)
+#define CHECK_UNSETTLED_US \
+	US_PER_MIN /* a restart that applies a remedy may fall between heartbeats */
+#define CHECK_CONNECT_US  (20 * US_PER_S)
+#define CHECK_PACED_NODES 10 /* with more, the last two grow in proportion, so the load does not */
 
 struct check_schedule { /* zeroed at first */
 	bool up;
