@@ -115,7 +115,8 @@ class Clones(TwoNodes):
         p, path = self.serve([self.first]), self.file(1000)
         pin, key = self.add(p, path, "--wait")["id"], p.owner_key("ops", "worker")
         p.stop()
-        p.command += ["--worker-embedded", "false"]
+        at = p.command.index("--kubo")
+        p.command[at:at + 2] = ["--worker-embedded", "false"]
         p.start()
         worker = Worker(self.dir / "worker", [p.url], key, [self.second.url, self.first.url]).start()
         self.addCleanup(worker.stop)

@@ -42,6 +42,10 @@ static void conclude(struct node *node)
 	}
 	if (node->state != NODE_DUPLICATE)
 		return;
+	if (result == NEWCOMER_SAME && !node->logged_as_same)
+		log_warn("ignoring %s: it is the same Kubo node as another configured URL (%s)",
+			 node->options.kubo.url, node->peer_id);
+	node->logged_as_same = result == NEWCOMER_SAME;
 	if (result == NEWCOMER_CLONE && !*node->down_reason)
 		log_warn("ignoring %s: " WORKER_CLONE_REASON " (%s)", node->options.kubo.url,
 			 node->peer_id);

@@ -127,12 +127,10 @@ static struct node *incumbent_of(const struct node *node, const char *peer_id)
 
 static void ignore(struct node *node, const struct node *incumbent)
 {
-	if (node->state != NODE_DUPLICATE && incumbent->state == NODE_UP)
-		log_warn("ignoring %s: it is the same Kubo node as another configured URL (%s)",
-			 node->options.kubo.url, incumbent->peer_id);
 	if (node->state != NODE_DUPLICATE) {
 		node->down_reason[0] = '\0';
 		node->contest.repeat_at = 0;
+		node->logged_as_same = false;
 	}
 	if (node->peer_no > 0)
 		drop_work(node);

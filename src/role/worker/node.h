@@ -51,6 +51,7 @@ struct node {
 	size_t n_sizes_seen; /* of the worker's n_known_sizes */
 	char down_reason[KUBO_TEXT_MAX + 1];
 	struct contest contest;
+	bool logged_as_same; /* as the Kubo of another URL */
 
 	/* signs of life */
 	uint64_t id_op, repo_op;
