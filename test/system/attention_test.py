@@ -1,6 +1,6 @@
 """Every item of the attention list is provoked, found in all its outlets, and gone after its remedy (rule R19).
 
-usage: attention_test.py Content|Service|Owners|Audiences
+usage: attention_test.py Content|Service|Owners|Nodes|NodeRestarts|Audiences
 
 A method named after a code provokes the item, yields while it is there, and then applies the remedy.
 """
@@ -10,6 +10,7 @@ import os
 import re
 import time
 
+import node_faults
 import servers
 from distributed import Worker
 from lost_found_test import FOUND, plant
@@ -292,6 +293,52 @@ class Owners(Installation):
         ask(p, "follow", "add", "gone.example", "--every", "200ms")
         yield "gone.example"
         ask(p, "follow", "rm", "gone.example")
+
+
+class RealNodes(Installation):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.site = node_faults.Installation(cls.dir / "site", cls.addClassCleanup)
+        cls.p = cls.site.p
+
+    def node_fault(self, check):
+        with node_faults.provoked(self.site, check) as failed:
+            yield self.site.second.id
+            self.assertIn(failed["remedy"], self.p.cli("status").stdout)
+
+
+def node_scenarios(**checks):
+    """For each code, the check of node_faults.py that fails."""
+
+    def add(cls):
+        for code, check in checks.items():
+            setattr(cls, code, lambda self, check=check: self.node_fault(check))
+        return scenarios(cls)
+
+    return add
+
+
+@node_scenarios(
+    nodes_cloned="identity",
+    nodes_import_differs="import",
+    nodes_hash_on_read_off="hash_on_read",
+    nodes_default_storage_max="storage_max",
+    nodes_outdated="version",
+)
+class Nodes(RealNodes):
+    def test_sound_nodes_need_no_attention(self):
+        self.assertEqual(items(self.p), {})
+
+
+@node_scenarios(
+    nodes_cannot_connect="connect",
+    nodes_refuse_commands="commands",
+    nodes_gateway_limited="gateway",
+    nodes_own_gc="own_gc",
+)
+class NodeRestarts(RealNodes):
+    pass
 
 
 class Audiences(Installation):
