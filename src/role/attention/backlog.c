@@ -29,10 +29,12 @@ struct backlog_estimate backlog_measure(struct backlog_meter *meter, struct back
 	if (done < excess(meter->older.waiting, now.waiting))
 		done = meter->older.waiting - now.waiting;
 	if (done == 0 || span_us < SHORTEST_US)
-		return (struct backlog_estimate){ .pace = span_us < WINDOW_US ? PACE_UNKNOWN : PACE_STALLED };
+		return (struct backlog_estimate){ .pace = span_us < WINDOW_US ? PACE_UNKNOWN
+									      : PACE_STALLED };
 	return (struct backlog_estimate){
 		.pace = PACE_MOVING,
-		.seconds = (int64_t)((double)now.waiting / (double)done * (double)span_us / US_PER_S),
+		.seconds =
+			(int64_t)((double)now.waiting / (double)done * (double)span_us / US_PER_S),
 	};
 }
 

@@ -8,9 +8,12 @@
 
 #include "base/clock.h"
 
-static struct backlog_estimate at(struct backlog_meter *meter, int64_t seconds, uint64_t waiting, uint64_t pinned)
+static struct backlog_estimate at(struct backlog_meter *meter, int64_t seconds, uint64_t waiting,
+				  uint64_t pinned)
 {
-	return backlog_measure(meter, (struct backlog_sample){ .at_us = seconds * US_PER_S, .waiting = waiting, .pinned = pinned });
+	return backlog_measure(meter, (struct backlog_sample){ .at_us = seconds * US_PER_S,
+							       .waiting = waiting,
+							       .pinned = pinned });
 }
 
 static void idle_time_does_not_count(void **state UNUSED)
@@ -55,7 +58,11 @@ static void the_time_is_rounded(void **state UNUSED)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++)
-		assert_string_equal(backlog_text((struct backlog_estimate){ .pace = PACE_MOVING, .seconds = cases[i].seconds }, mem), cases[i].text);
+		assert_string_equal(
+			backlog_text((struct backlog_estimate){ .pace = PACE_MOVING,
+								.seconds = cases[i].seconds },
+				     mem),
+			cases[i].text);
 }
 
 int main(void)

@@ -10,16 +10,21 @@
 #define FULL_PERCENT 90
 #define DRAIN_SAMPLE 200 /* copies of a draining node */
 
-static void add_node(struct check_step *step, enum attention_code code, const struct peer_row *node, const char *detail,
-		     const char *remedy)
+static void add_node(struct check_step *step, enum attention_code code, const struct peer_row *node,
+		     const char *detail, const char *remedy)
 {
 	findings_add_subject(step->found, code,
-			     (struct subject){ .type = SUBJECT_NODE, .id = node->peer_id, .name = node->name, .detail = slice_str(detail), .remedy = slice_str(remedy) });
+			     (struct subject){ .type = SUBJECT_NODE,
+					       .id = node->peer_id,
+					       .name = node->name,
+					       .detail = slice_str(detail),
+					       .remedy = slice_str(remedy) });
 }
 
 static const char *why_down(const struct peer_row *node, struct arena *mem)
 {
-	const struct slice reason = node->down_reason.len > 0 ? node->down_reason : SLICE_LIT("no worker reports it");
+	const struct slice reason =
+		node->down_reason.len > 0 ? node->down_reason : SLICE_LIT("no worker reports it");
 	char seen[TIME_TEXT_MAX];
 
 	if (node->last_seen == 0)
@@ -31,7 +36,10 @@ static const char *why_down(const struct peer_row *node, struct arena *mem)
 /* NULL if it has room. */
 static const char *why_full(const struct peer_row *node, uint64_t keep_free, struct arena *mem)
 {
-	const uint64_t percent = node->capacity_bytes > 0 ? (uint64_t)(100.0 * (double)node->used_bytes / (double)node->capacity_bytes) : 0;
+	const uint64_t percent = node->capacity_bytes > 0
+					 ? (uint64_t)(100.0 * (double)node->used_bytes /
+						      (double)node->capacity_bytes)
+					 : 0;
 
 	if (peer_disk_is_full(node))
 		return "its disk is full";
@@ -56,11 +64,16 @@ static void add_unreached(struct check_step *step)
 	struct worker_node node;
 
 	for (unsigned i = 0; nodes_at(step->options->nodes, i, &node); i++) {
-		if (node.state != NODE_DOWN || node.peer_id[0] || is_url_of_peer(step->nodes, node.url))
+		if (node.state != NODE_DOWN || node.peer_id[0] ||
+		    is_url_of_peer(step->nodes, node.url))
 			continue;
-		findings_add_subject(step->found, ATTENTION_NODES_DOWN,
-				     (struct subject){ .type = SUBJECT_NODE, .id = slice_str(node.url),
-						       .detail = slice_str(arena_printf(step->mem, "it has never answered: %s", node.down_reason)) });
+		findings_add_subject(
+			step->found, ATTENTION_NODES_DOWN,
+			(struct subject){ .type = SUBJECT_NODE,
+					  .id = slice_str(node.url),
+					  .detail = slice_str(arena_printf(
+						  step->mem, "it has never answered: %s",
+						  node.down_reason)) });
 	}
 }
 
@@ -104,13 +117,16 @@ bool check_node_setup(struct check_step *step, struct err *err)
 
 		assert(fault->check < NODE_CHECKS_THAT_FAIL && codes[fault->check] != 0);
 		if (node)
-			add_node(step, codes[fault->check], node, fault->detail ? fault->detail : "", fault->remedy ? fault->remedy : "");
+			add_node(step, codes[fault->check], node,
+				 fault->detail ? fault->detail : "",
+				 fault->remedy ? fault->remedy : "");
 	}
 	return true;
 }
 
 /* Why a drain cannot end by waiting; NULL if it can, as far as this CID is concerned. */
-static const char *why_stalled(struct check_step *step, const struct cid_view *view, const struct place_peer *drain)
+static const char *why_stalled(struct check_step *step, const struct cid_view *view,
+			       const struct place_peer *drain)
 {
 	struct request *requests;
 	const size_t n = requests_fold(view->facts, view->n_facts, step->mem, &requests);
@@ -135,7 +151,9 @@ static bool check_drain(struct check_step *step, const struct peer_row *node, st
 	struct peer_pin *rows;
 	size_t n_rows, n = 0;
 
-	if (!drains_load(&step->docs, &drain, 1, err) || !store_peer_pins(step->docs.store, node->peer_no, 0, PEER_PIN_BUCKETS - 1, (struct slice){ 0 }, DRAIN_SAMPLE, step->mem, &rows, &n_rows, err))
+	if (!drains_load(&step->docs, &drain, 1, err) ||
+	    !store_peer_pins(step->docs.store, node->peer_no, 0, PEER_PIN_BUCKETS - 1,
+			     (struct slice){ 0 }, DRAIN_SAMPLE, step->mem, &rows, &n_rows, err))
 		return false;
 	for (size_t i = 0; i < n_rows; i++)
 		if (rows[i].desired || rows[i].state != COPY_UNPINNED)
@@ -148,7 +166,8 @@ static bool check_drain(struct check_step *step, const struct peer_row *node, st
 		const char *why = why_stalled(step, &views[i], &drain);
 
 		if (why) {
-			add_node(step, ATTENTION_DRAINS_STALLED, node, arena_printf(step->mem, "a pin depends on it: %s", why), "");
+			add_node(step, ATTENTION_DRAINS_STALLED, node,
+				 arena_printf(step->mem, "a pin depends on it: %s", why), "");
 			break;
 		}
 	}

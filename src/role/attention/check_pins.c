@@ -4,7 +4,8 @@
 #include "service/endangered.h"
 #include "store/harm.h"
 
-static void add_pin(struct check_step *step, enum attention_code code, const struct cid_view *view, const struct request *r)
+static void add_pin(struct check_step *step, enum attention_code code, const struct cid_view *view,
+		    const struct request *r)
 {
 	char id[ULID_TEXT_MAX], text[CID_TEXT_MAX] = "";
 	struct err malformed;
@@ -14,7 +15,11 @@ static void add_pin(struct check_step *step, enum attention_code code, const str
 	if (cid_decode(view->cid, &cid, &malformed))
 		cid_text(&cid, (char)r->create->cid_base, text);
 	findings_add_subject(step->found, code,
-			     (struct subject){ .type = SUBJECT_PIN, .id = slice_str(id), .owner = r->create->owner, .name = r->revision->name, .cid = slice_str(text) });
+			     (struct subject){ .type = SUBJECT_PIN,
+					       .id = slice_str(id),
+					       .owner = r->create->owner,
+					       .name = r->revision->name,
+					       .cid = slice_str(text) });
 }
 
 struct cid_pins {
@@ -24,10 +29,12 @@ struct cid_pins {
 	struct peer_zones zones;
 };
 
-typedef void judge_fn(struct check_step *step, const struct cid_pins *pins, const struct request *r);
+typedef void judge_fn(struct check_step *step, const struct cid_pins *pins,
+		      const struct request *r);
 
 /* Calls `judge` for each live request of these CIDs. */
-static bool judge_cids(struct check_step *step, struct slice_list cids, judge_fn *judge, struct err *err)
+static bool judge_cids(struct check_step *step, struct slice_list cids, judge_fn *judge,
+		       struct err *err)
 {
 	struct cid_view *views = arena_new_array(step->mem, struct cid_view, cids.n);
 	struct peer_zones zones;
@@ -50,19 +57,23 @@ static bool judge_cids(struct check_step *step, struct slice_list cids, judge_fn
 }
 
 /* An entry of lost+found is nobody's content yet, and has an item of its own. */
-static enum danger danger_in(const struct check_step *step, const struct cid_pins *pins, const struct request *r)
+static enum danger danger_in(const struct check_step *step, const struct cid_pins *pins,
+			     const struct request *r)
 {
-	return request_is_entry(r) ? DANGER_NONE : danger_of(r, pins->view, pins->zones, step->nodes);
+	return request_is_entry(r) ? DANGER_NONE
+				   : danger_of(r, pins->view, pins->zones, step->nodes);
 }
 
 /* ---- lost and damaged ---- */
 
-static bool judge_list(struct check_step *step, enum harm_list list, judge_fn *judge, struct err *err)
+static bool judge_list(struct check_step *step, enum harm_list list, judge_fn *judge,
+		       struct err *err)
 {
 	struct slice_list cids;
 
 	step->reads++;
-	if (!store_harmed(step->docs.store, list, buf_slice(&step->cursor->after), step->page, step->mem, &cids, err) ||
+	if (!store_harmed(step->docs.store, list, buf_slice(&step->cursor->after), step->page,
+			  step->mem, &cids, err) ||
 	    !judge_cids(step, cids, judge, err))
 		return false;
 	if (cids.n == step->page)
@@ -70,7 +81,8 @@ static bool judge_list(struct check_step *step, enum harm_list list, judge_fn *j
 	return true;
 }
 
-static void judge_lost(struct check_step *step, const struct cid_pins *pins, const struct request *r)
+static void judge_lost(struct check_step *step, const struct cid_pins *pins,
+		       const struct request *r)
 {
 	if (danger_in(step, pins, r) == DANGER_LOST)
 		add_pin(step, ATTENTION_PINS_LOST, pins->view, r);
@@ -81,7 +93,8 @@ bool check_lost(struct check_step *step, struct err *err)
 	return judge_list(step, HARM_LOST, judge_lost, err);
 }
 
-static void judge_damage(struct check_step *step, const struct cid_pins *pins, const struct request *r)
+static void judge_damage(struct check_step *step, const struct cid_pins *pins,
+			 const struct request *r)
 {
 	const enum danger danger = danger_in(step, pins, r);
 
@@ -99,7 +112,8 @@ bool check_damage(struct check_step *step, struct err *err)
 /* ---- unavailable ---- */
 
 /* A pin with copies on several down nodes is counted at the first of them. */
-static void judge_unavailable(struct check_step *step, const struct cid_pins *pins, const struct request *r)
+static void judge_unavailable(struct check_step *step, const struct cid_pins *pins,
+			      const struct request *r)
 {
 	if (danger_in(step, pins, r) != DANGER_UNAVAILABLE)
 		return;
@@ -125,7 +139,8 @@ static bool judge_node(struct check_step *step, size_t limit, size_t *n, struct 
 	struct peer_pin *rows;
 
 	step->reads += SHARDS;
-	if (!store_peer_pins(store, step->cursor->peer_no, (uint16_t)(bucket * PEER_PIN_BUCKETS >> BUCKET_BITS),
+	if (!store_peer_pins(store, step->cursor->peer_no,
+			     (uint16_t)(bucket * PEER_PIN_BUCKETS >> BUCKET_BITS),
 			     PEER_PIN_BUCKETS - 1, after, limit, step->mem, &rows, n, err))
 		return false;
 	cids.at = arena_new_array(step->mem, struct slice, *n);
@@ -160,14 +175,16 @@ bool check_unavailable(struct check_step *step, struct err *err)
 
 /* ---- lost+found ---- */
 
-static void judge_entry(struct check_step *step, const struct cid_pins *pins, const struct request *entry)
+static void judge_entry(struct check_step *step, const struct cid_pins *pins,
+			const struct request *entry)
 {
 	if (!request_is_entry(entry))
 		return;
 	for (size_t i = 0; i < pins->n; i++) {
 		const struct request *r = &pins->requests[i];
 
-		if (r->life == REQUEST_LIVE && !request_is_entry(r) && r->create->mode >= entry->create->mode)
+		if (r->life == REQUEST_LIVE && !request_is_entry(r) &&
+		    r->create->mode >= entry->create->mode)
 			return;
 	}
 	add_pin(step, ATTENTION_LOST_FOUND, pins->view, entry);
@@ -179,8 +196,8 @@ bool check_lost_found(struct check_step *step, struct err *err)
 	struct pin_page page;
 
 	step->reads++;
-	if (!store_list(step->docs.store, SLICE_LIT(LOST_FOUND), &(struct pin_filter){ 0 }, buf_slice(&step->cursor->after),
-			step->page, step->mem, &page, err))
+	if (!store_list(step->docs.store, SLICE_LIT(LOST_FOUND), &(struct pin_filter){ 0 },
+			buf_slice(&step->cursor->after), step->page, step->mem, &page, err))
 		return false;
 	cids.at = arena_new_array(step->mem, struct slice, page.n);
 	for (; cids.n < page.n; cids.n++)

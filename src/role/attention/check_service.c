@@ -9,7 +9,8 @@
 
 static void add_fact(struct check_step *step, enum attention_code code, const char *detail)
 {
-	findings_add(step->found, (struct attention_finding){ .code = code, .count = 1, .detail = detail });
+	findings_add(step->found,
+		     (struct attention_finding){ .code = code, .count = 1, .detail = detail });
 }
 
 static const char *time_of(int64_t us, struct arena *mem)
@@ -30,10 +31,14 @@ static const char *restore_detail(const struct check_step *step, const struct ho
 		const struct peer_row *node = &step->nodes.rows[i];
 
 		if (node->wish != PEER_FORGOTTEN && !holds_node_is_checked(holds, node->peer_no))
-			nodes = arena_printf(step->mem, "%s%s %.*s", nodes, *nodes ? "," : " The pins of these nodes have not been checked since:",
-					     SLICE_FMT(node->name.len > 0 ? node->name : node->peer_id));
+			nodes = arena_printf(
+				step->mem, "%s%s %.*s", nodes,
+				*nodes ? ","
+				       : " The pins of these nodes have not been checked since:",
+				SLICE_FMT(node->name.len > 0 ? node->name : node->peer_id));
 	}
-	return arena_printf(step->mem, "It was restored at %s.%s%s", time_of(holds->restored_at, step->mem), nodes, *nodes ? "." : "");
+	return arena_printf(step->mem, "It was restored at %s.%s%s",
+			    time_of(holds->restored_at, step->mem), nodes, *nodes ? "." : "");
 }
 
 static const char *clock_detail(const struct holds *holds, int64_t now_us, struct arena *mem)
@@ -42,8 +47,10 @@ static const char *clock_detail(const struct holds *holds, int64_t now_us, struc
 
 	for (enum held_work w = 0; w < WORK_KINDS; w++)
 		if (holds_reason(holds, w, now_us) == HELD_BY_CLOCK)
-			work = arena_printf(mem, "%s%s %s", work, *work ? "," : " This work waits:", held_work_name(w));
-	return arena_printf(mem, "That time is %s.%s%s", time_of(holds->seen_at, mem), work, *work ? "." : "");
+			work = arena_printf(mem, "%s%s %s", work,
+					    *work ? "," : " This work waits:", held_work_name(w));
+	return arena_printf(mem, "That time is %s.%s%s", time_of(holds->seen_at, mem), work,
+			    *work ? "." : "");
 }
 
 bool check_holds(struct check_step *step, struct err *err)
@@ -62,20 +69,24 @@ bool check_holds(struct check_step *step, struct err *err)
 	if (holds.billing_paused)
 		add_fact(step, ATTENTION_BILLING_PAUSED, NULL);
 	if (o->held_back)
-		findings_add(step->found, (struct attention_finding){ .code = ATTENTION_COPIES_HELD_BACK, .count = o->held_back(o->ctx) });
+		findings_add(step->found,
+			     (struct attention_finding){ .code = ATTENTION_COPIES_HELD_BACK,
+							 .count = o->held_back(o->ctx) });
 	return true;
 }
 
 /* ---- the store ---- */
 
 /* A store does not record its age, but its first start creates a key. */
-static bool has_key_from_before(struct check_step *step, int64_t before_us, bool *out, struct err *err)
+static bool has_key_from_before(struct check_step *step, int64_t before_us, bool *out,
+				struct err *err)
 {
 	const void **keys;
 	size_t n;
 
 	*out = false;
-	if (!store_readable_rows(step->docs.store, TABLE_API_KEYS, NULL, KEYS_READ, step->mem, &keys, &n, err))
+	if (!store_readable_rows(step->docs.store, TABLE_API_KEYS, NULL, KEYS_READ, step->mem,
+				 &keys, &n, err))
 		return false;
 	for (size_t i = 0; i < n; i++)
 		*out |= ((const struct api_key *)keys[i])->created_at < before_us;
@@ -97,7 +108,9 @@ static bool check_backup(struct check_step *step, struct err *err)
 		return false;
 	if (old)
 		add_fact(step, ATTENTION_BACKUP_OLD,
-			 last_us == 0 ? "None was made yet." : arena_printf(step->mem, "The last one is from %s.", time_of(last_us, step->mem)));
+			 last_us == 0 ? "None was made yet."
+				      : arena_printf(step->mem, "The last one is from %s.",
+						     time_of(last_us, step->mem)));
 	return true;
 }
 
@@ -109,7 +122,9 @@ bool check_store(struct check_step *step, struct err *err)
 	if (counters.read_only)
 		add_fact(step, ATTENTION_STORE_READ_ONLY,
 			 arena_printf(step->mem, "%s The cause: %s",
-				      counters.damaged ? "It is damaged or was moved." : "Free some space on its disk.", counters.reason));
+				      counters.damaged ? "It is damaged or was moved."
+						       : "Free some space on its disk.",
+				      counters.reason));
 	return !step->options->needs_backups || check_backup(step, err);
 }
 
@@ -126,6 +141,9 @@ bool check_backlog(struct check_step *step, struct err *err UNUSED)
 	now = o->copies(o->ctx);
 	estimate = backlog_measure(step->backlog, now);
 	if (now.waiting >= BACKLOG_MIN)
-		findings_add(step->found, (struct attention_finding){ .code = ATTENTION_BACKLOG, .count = now.waiting, .detail = backlog_text(estimate, step->mem) });
+		findings_add(step->found, (struct attention_finding){
+						  .code = ATTENTION_BACKLOG,
+						  .count = now.waiting,
+						  .detail = backlog_text(estimate, step->mem) });
 	return true;
 }

@@ -22,7 +22,8 @@ struct findings {
 
 const char *subject_type_name(enum subject_type type)
 {
-	static const char *const names[SUBJECT_TYPES] = { "pin", "node", "owner", "invoice", "webhook", "follow", "check" };
+	static const char *const names[SUBJECT_TYPES] = { "pin",     "node",   "owner", "invoice",
+							  "webhook", "follow", "check" };
 
 	assert(type < SUBJECT_TYPES);
 	return names[type];
@@ -61,14 +62,16 @@ static void keep_subject(struct tally *t, const struct subject *subject, struct 
 {
 	if (t->n_subjects == SUBJECTS_MAX)
 		return;
-	t->subjects = arena_grow(mem, t->subjects, t->n_subjects, &t->cap_subjects, sizeof(*t->subjects));
+	t->subjects =
+		arena_grow(mem, t->subjects, t->n_subjects, &t->cap_subjects, sizeof(*t->subjects));
 	t->subjects[t->n_subjects++] = subject_copy(subject, mem);
 }
 
 static struct tally *tally_of(struct findings *all, enum attention_code code, struct slice owner)
 {
 	assert(code < ATTENTION_CODES);
-	return map_ensure(&all->by_owner[code], owner.len > 0 ? owner : SLICE_LIT(""), sizeof(struct tally));
+	return map_ensure(&all->by_owner[code], owner.len > 0 ? owner : SLICE_LIT(""),
+			  sizeof(struct tally));
 }
 
 void findings_add(struct findings *all, struct attention_finding finding)
@@ -88,16 +91,21 @@ void findings_add(struct findings *all, struct attention_finding finding)
 
 void findings_add_subject(struct findings *all, enum attention_code code, struct subject subject)
 {
-	findings_add(all, (struct attention_finding){ .code = code, .owner = subject.owner, .count = 1, .subject = &subject });
+	findings_add(all, (struct attention_finding){ .code = code,
+						      .owner = subject.owner,
+						      .count = 1,
+						      .subject = &subject });
 }
 
-static void take_if_higher(struct tally *t, const struct tally *from, bool partial, struct arena *mem)
+static void take_if_higher(struct tally *t, const struct tally *from, bool partial,
+			   struct arena *mem)
 {
 	if (from->count <= t->count)
 		return;
 	*t = (struct tally){ .count = from->count,
 			     .at_least = from->at_least || partial,
-			     .detail = from->detail ? arena_printf(mem, "%s", from->detail) : NULL };
+			     .detail =
+				     from->detail ? arena_printf(mem, "%s", from->detail) : NULL };
 	for (size_t i = 0; i < from->n_subjects; i++)
 		keep_subject(t, &from->subjects[i], mem);
 }
@@ -119,7 +127,8 @@ static enum severity severity_for_service(const struct attention_kind *kind, str
 	return kind->tenants_matter && of_tenant ? SEVERITY_INFO : kind->severity;
 }
 
-static void add_tally(struct attention_item *item, const struct tally *t, enum severity severity, struct arena *mem)
+static void add_tally(struct attention_item *item, const struct tally *t, enum severity severity,
+		      struct arena *mem)
 {
 	if (item->count == 0)
 		item->severity = severity;
@@ -141,7 +150,8 @@ static const char *sentence(const struct attention_item *item, struct arena *mem
 			    item->count == 1 ? kind->one : kind->many);
 }
 
-static struct attention_item item_of_service(const struct findings *all, enum attention_code code, struct arena *mem)
+static struct attention_item item_of_service(const struct findings *all, enum attention_code code,
+					     struct arena *mem)
 {
 	const struct attention_kind *kind = attention_kind(code);
 	const struct tally *own = map_get(&all->by_owner[code], SLICE_LIT(""));
@@ -159,12 +169,14 @@ static struct attention_item item_of_service(const struct findings *all, enum at
 	return item;
 }
 
-static struct attention_item item_of_owner(const struct findings *all, enum attention_code code, struct slice owner,
-					   struct arena *mem)
+static struct attention_item item_of_owner(const struct findings *all, enum attention_code code,
+					   struct slice owner, struct arena *mem)
 {
 	const struct attention_kind *kind = attention_kind(code);
 	const struct tally *t = map_get(&all->by_owner[code], owner);
-	struct attention_item item = { .code = code, .command = kind->own_command ? kind->own_command : kind->command };
+	struct attention_item item = { .code = code,
+				       .command = kind->own_command ? kind->own_command
+								    : kind->command };
 
 	if (!t)
 		return item;
@@ -173,12 +185,16 @@ static struct attention_item item_of_owner(const struct findings *all, enum atte
 	return item;
 }
 
-struct attention_items findings_items(const struct findings *all, struct slice owner, struct arena *mem)
+struct attention_items findings_items(const struct findings *all, struct slice owner,
+				      struct arena *mem)
 {
-	struct attention_items items = { .at = arena_new_array(mem, struct attention_item, ATTENTION_CODES) };
+	struct attention_items items = { .at = arena_new_array(mem, struct attention_item,
+							       ATTENTION_CODES) };
 
 	for (enum attention_code code = 0; code < ATTENTION_CODES; code++) {
-		const struct attention_item item = owner.len > 0 ? item_of_owner(all, code, owner, mem) : item_of_service(all, code, mem);
+		const struct attention_item item = owner.len > 0
+							   ? item_of_owner(all, code, owner, mem)
+							   : item_of_service(all, code, mem);
 		size_t at = items.n;
 
 		if (item.count == 0)

@@ -70,4 +70,5 @@ struct attention_items {
 };
 
 /* The items of one owner or, if it is empty, of the whole service, in `mem`. */
-struct attention_items findings_items(const struct findings *all, struct slice owner, struct arena *mem);
+struct attention_items findings_items(const struct findings *all, struct slice owner,
+				      struct arena *mem);

@@ -13,7 +13,9 @@
 static void add(struct findings *all, enum attention_code code, const char *owner, unsigned n)
 {
 	for (unsigned i = 0; i < n; i++)
-		findings_add_subject(all, code, (struct subject){ .id = SLICE_LIT("id"), .owner = slice_str(owner) });
+		findings_add_subject(all, code,
+				     (struct subject){ .id = SLICE_LIT("id"),
+						       .owner = slice_str(owner) });
 }
 
 static void every_code_has_a_name_a_sentence_and_a_command(void **state UNUSED)
@@ -21,7 +23,8 @@ static void every_code_has_a_name_a_sentence_and_a_command(void **state UNUSED)
 	for (enum attention_code code = 0; code < ATTENTION_CODES; code++) {
 		const struct attention_kind *kind = attention_kind(code);
 
-		assert_int_equal(strspn(kind->name, "abcdefghijklmnopqrstuvwxyz_"), strlen(kind->name));
+		assert_int_equal(strspn(kind->name, "abcdefghijklmnopqrstuvwxyz_"),
+				 strlen(kind->name));
 		assert_int_equal(kind->one[strlen(kind->one) - 1], '.');
 		assert_memory_equal(kind->command, "pinfold ", 8);
 		assert_false(kind->tenants_matter && kind->severity != SEVERITY_WARNING);
@@ -59,7 +62,8 @@ static void what_a_tenant_can_cause_is_no_warning_for_the_operator(void **state 
 
 	add(all, ATTENTION_WEBHOOKS_DISABLED, "acme", 20);
 	assert_int_equal(findings_items(all, SERVICE, mem).at[0].severity, SEVERITY_INFO);
-	assert_int_equal(findings_items(all, SLICE_LIT("acme"), mem).at[0].severity, SEVERITY_WARNING);
+	assert_int_equal(findings_items(all, SLICE_LIT("acme"), mem).at[0].severity,
+			 SEVERITY_WARNING);
 	add(all, ATTENTION_WEBHOOKS_DISABLED, "", 1);
 	add(all, ATTENTION_WEBHOOKS_DISABLED, "admin", 1);
 	item = findings_items(all, SERVICE, mem).at[0];
@@ -96,7 +100,8 @@ static void the_service_counts_what_its_owners_count_and_sorts_by_severity(void 
 		struct attention_items items;
 
 		for (unsigned i = 0; i < 20; i++)
-			add(all, (enum attention_code)rand_below(&seeded.base, ATTENTION_CODES), owners[rand_below(&seeded.base, ARRAY_LEN(owners))], i % 4);
+			add(all, (enum attention_code)rand_below(&seeded.base, ATTENTION_CODES),
+			    owners[rand_below(&seeded.base, ARRAY_LEN(owners))], i % 4);
 		for (size_t k = 0; k < ARRAY_LEN(owners); k++) {
 			items = findings_items(all, slice_str(owners[k]), mem);
 			for (size_t i = 0; i < items.n; i++)
