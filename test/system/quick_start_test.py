@@ -52,8 +52,12 @@ class QuickStart(unittest.TestCase):
             server.send_signal(signal.SIGTERM)
             server.wait(120)
 
-    def admin_key(self):
-        return pathlib.Path(self.home.name, ".pinfold/admin.key").read_text().strip()
+    def as_admin(self, *args):
+        key = pathlib.Path(self.home.name, ".pinfold/admin.key").read_text().strip()
+        out = subprocess.run([ROOT / "build/pinfold", *args], capture_output=True, text=True, timeout=120,
+                             env=self.env | {"PINFOLD_SERVER": f"http://{self.listen}", "PINFOLD_KEY": key})
+        self.assertEqual(out.returncode, 0, out.stdout + out.stderr)
+        return out.stdout
 
     def test_every_line_does_what_it_says(self):
         server = self.start()
@@ -62,10 +66,8 @@ class QuickStart(unittest.TestCase):
                              timeout=300)
         self.assertEqual(out.returncode, 0, out.stdout + out.stderr)
         quick_start.check_output(self, out.stdout)
-        out = subprocess.run([ROOT / "build/pinfold", "peer", "check"], capture_output=True, text=True, timeout=120,
-                             env=self.env | {"PINFOLD_SERVER": f"http://{self.listen}", "PINFOLD_KEY": self.admin_key()})
-        self.assertEqual(out.returncode, 0, out.stdout + out.stderr)
-        self.assertRegex(out.stdout, r"gateway +ok\n +hash_on_read +ok\n +storage_max +ok\n")
+        self.assertRegex(self.as_admin("peer", "check"), r"gateway +ok\n +hash_on_read +ok\n +storage_max +ok\n")
+        self.assertRegex(self.as_admin("status", "--check"), r"^Nothing needs attention")
         self.stop(server)
         self.assertEqual(server.returncode, 0)
 

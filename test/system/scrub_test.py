@@ -153,7 +153,7 @@ class Repairs:
         until(lambda: p.status(pin) == "failed", "the pin has failed")
         self.assertTrue(self.get(pin)["lost"])
         self.assertIn("damaged", p.cli("pin", "get", pin).stdout)
-        until(lambda: "1 damaged copies" in p.cli("status").stdout, "a heartbeat has brought the count")
+        self.assertIn("pins_lost: 1 pin is lost", p.cli("status", "--check", code=1).stdout)
         gauge = f'peer_damaged_copies{{peer="{node.id}"}} 1'
         until(lambda: gauge in p.ask("GET", "/metrics").body.decode(), "the metric has it")
         self.assertEqual(p.ask("GET", "/v1/usage").json["bytes"], 0)
