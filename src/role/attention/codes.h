@@ -47,13 +47,14 @@ enum attention_code {
 
 struct attention_kind {
 	const char *name; /* it never changes */
-	enum severity severity;
 	/* The sentence after a count of 1 and of more.  Without `many`, `one` is the whole sentence. */
 	const char *one, *many;
 	const char *command; /* that helps an operator */
 
 	/* For a tenant, where they differ.  `own` is a whole sentence. */
 	const char *own, *own_command;
+
+	enum severity severity;
 	/* A tenant can cause it at will, so for an operator it is only information. */
 	bool tenants_matter;
 };

@@ -133,7 +133,8 @@ static void a_store_of_an_earlier_release_gets_the_lists_from_a_repair(void **st
 	size_t wrong;
 
 	lose(fx, cid, 1);
-	write.version = (uint64_t)(fx->clock.now_us += US_PER_S);
+	fx->clock.now_us += US_PER_S;
+	write.version = (uint64_t)fx->clock.now_us;
 	MUST(fx->backend->ops->write(fx->backend, &write, 1, &err));
 	fx->clock.now_us += US_PER_S;
 	assert_int_equal(listed(fx, HARM_LOST), 0);
