@@ -46,21 +46,34 @@ static bool ask(struct kubo *kubo, struct clock *clock, const struct pin_sample 
 	return true;
 }
 
+struct holdings {
+	struct store *store;
+	uint32_t peer_no;
+	struct arena *mem;
+};
+
+static bool read_holdings(void *ctx, const struct peer_pin *after, struct peer_pin **rows,
+			  size_t *n, struct err *err)
+{
+	const struct holdings *h = ctx;
+
+	return store_peer_pins(h->store, h->peer_no, after ? after->pb : 0, PEER_PIN_BUCKETS - 1,
+			       after ? after->cid : SLICE_LIT(""), PIN_SAMPLE_ROWS, h->mem, rows, n,
+			       err);
+}
+
 static bool judge(const struct documents *docs, struct nodes *nodes, const struct kubo_node *node,
 		  uint32_t peer_no, struct arena *mem, struct err *err)
 {
 	CLEANUP(kubo_free) struct kubo *newcomer = NULL;
 	CLEANUP(kubo_free) struct kubo *incumbent = nodes_client(nodes, peer_no, docs->clock);
 	struct pin_sample sample;
-	struct peer_pin *rows;
+	struct holdings holdings = { .store = docs->store, .peer_no = peer_no, .mem = mem };
 	struct err silent;
-	size_t n;
 
-	if (!store_peer_pins(docs->store, peer_no, 0, PEER_PIN_BUCKETS - 1, SLICE_LIT(""),
-			     PIN_SAMPLE_ROWS, mem, &rows, &n, err) ||
+	if (!pin_sample_draw(read_holdings, &holdings, &sample, err) ||
 	    !node_client_new(docs->clock, node, &newcomer, err))
 		return false;
-	sample = pin_sample_draw(rows, n);
 	if (!ask(newcomer, docs->clock, &sample, &sample.newcomer, err))
 		return err_wrap(err, "url: cannot compare its pins with those of peer %" PRIu32,
 				peer_no);

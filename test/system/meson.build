@@ -45,7 +45,7 @@ foreach name, t : {
   'node_credentials': ['node_refusals_test.py', ['Credentials'], ['once']],
   'node_proxies': ['node_refusals_test.py', ['BehindProxies'], ['once', 'full']],
   'node_uploads': ['node_setups_test.py', ['Uploads', 'NoNode'], ['once']],
-  'node_clones': ['node_setups_test.py', ['Clones'], ['once']],
+  'node_clones': ['node_setups_test.py', ['Clones', 'RefilledClone'], ['once']],
   'node_checks': ['node_checks_test.py', ['Checks'], ['once']],
   'node_checks_restarts': ['node_checks_test.py', ['Restarts'], ['once', 'full']],
   'node_checks_crossings': ['node_checks_test.py', ['Crossings'], ['once', 'full']],

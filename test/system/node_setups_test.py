@@ -87,6 +87,25 @@ class Uploads(TwoNodes):
         self.assertEqual([ask(port, "GET", f"/ipfs/{cid}").status for _ in range(20)], [200] * 20)
 
 
+class RefilledClone(servers.Story):
+    def test_the_original_wins_although_the_clone_has_fetched_all_but_one_pin(self):
+        original, clone = (self.fake("--id", servers.peer_id("twin")) for _ in range(2))
+        p = servers.Pinfold(self.dir, [original.url], peer_grace="1h", worker_compare="1s").start()
+        self.addCleanup(p.kill)
+        pins = [p.pin(servers.cid_of(n)) for n in range(200)]
+        until(lambda: p.ask("GET", "/v1/usage").json["bytes"] == 1000 * len(pins), "all are pinned")
+        p.stop()
+        original.fault("close")
+        clone.fault("fail", on="pin/add", text="no-provider")
+        for n in range(1, len(pins)):
+            clone.order("pin", arg=servers.cid_of(n))
+        p.command += ["--kubo", clone.url]
+        p.start()
+        until(lambda: p.status(pins[0]) != "pinned", "the clone has answered first")
+        original.fault("none")
+        until(lambda: p.status(pins[0]) == "pinned" and p.peers()[0]["url"] == original.url, "the original is in use")
+
+
 class Clones(TwoNodes):
     """The second node has the identity of the first, and none of its pins."""
 

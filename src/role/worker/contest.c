@@ -53,20 +53,29 @@ static void conclude(struct node *node)
 		       result == NEWCOMER_CLONE ? WORKER_CLONE_REASON : "");
 }
 
+static bool read_holdings(void *ctx, const struct peer_pin *after, struct peer_pin **rows,
+			  size_t *n, struct err *err)
+{
+	const struct node *incumbent = ctx;
+	const struct worker *w = incumbent->worker;
+
+	return cluster_holdings(w->options.cluster, incumbent->peer_no, after ? after->pb : 0,
+				PEER_PIN_BUCKETS - 1, after ? after->cid : SLICE_LIT(""),
+				PIN_SAMPLE_ROWS, w->mem, rows, n, err);
+}
+
 static bool begin(struct node *node, struct node *incumbent, struct err *err)
 {
 	const struct worker *w = node->worker;
 	const int64_t repeat_us =
 		w->policy.compare_us < REPEAT_MAX_US ? w->policy.compare_us : REPEAT_MAX_US;
 	struct contest *c = &node->contest;
-	struct peer_pin *rows;
-	size_t n;
+	struct pin_sample sample;
 
-	if (!cluster_holdings(w->options.cluster, incumbent->peer_no, 0, PEER_PIN_BUCKETS - 1,
-			      SLICE_LIT(""), PIN_SAMPLE_ROWS, w->mem, &rows, &n, err))
+	if (!pin_sample_draw(read_holdings, incumbent, &sample, err))
 		return false;
 	*c = (struct contest){ .incumbent = incumbent,
-			       .sample = pin_sample_draw(rows, n),
+			       .sample = sample,
 			       .repeat_at = node_mono_us(node) + repeat_us };
 	c->sample.incumbent_answers = incumbent->state == NODE_UP;
 	if (c->sample.n == 0)

@@ -8,8 +8,9 @@
 
 #include "store/store.h"
 
-#define PIN_SAMPLE_MAX  16
-#define PIN_SAMPLE_ROWS 250 /* of store_peer_pins() to draw from */
+#define PIN_SAMPLE_MAX   16
+#define PIN_SAMPLE_ROWS  1000 /* of a page of store_peer_pins() */
+#define PIN_SAMPLE_PAGES 10   /* to draw from, at most */
 
 struct pin_sample {
 	struct cid cids[PIN_SAMPLE_MAX];
@@ -17,13 +18,21 @@ struct pin_sample {
 
 	/* One bit for each CID. */
 	uint32_t stored;    /* the store counts it as pinned */
+	uint32_t former;    /* it is not pinned now, but its size shows that it was */
 	uint32_t newcomer;  /* it is pinned at the new URL */
 	uint32_t incumbent; /* and at the one in use */
 	bool incumbent_answers;
 };
 
-/* The first copies among `rows` that are wanted.  Rows are in hash order, so this is a fair sample. */
-struct pin_sample pin_sample_draw(const struct peer_pin *rows, size_t n);
+/* Reads a page of the peer's rows after `after`, which is NULL for the first. */
+typedef bool pin_page_reader(void *ctx, const struct peer_pin *after, struct peer_pin **rows,
+			     size_t *n, struct err *err);
+
+/* Draws pinned copies for one half, and other wanted ones for the other.  Among those it prefers
+ * copies that were pinned once, because a clone may have reported them as lost.  Rows are in hash
+ * order, so the first ones are a fair sample. */
+bool pin_sample_draw(pin_page_reader *read, void *ctx, struct pin_sample *out,
+		     struct err *err) MUST_CHECK;
 
 enum newcomer {
 	NEWCOMER_SAME,   /* nothing tells it from the incumbent, which stays */

@@ -39,9 +39,42 @@ static void the_url_that_has_the_pins_wins(void **state UNUSED)
 	}
 }
 
+#define ROWS 3000
+
+static bool read_page(void *all, const struct peer_pin *after, struct peer_pin **rows, size_t *n,
+		      struct err *err UNUSED)
+{
+	const size_t first = after ? (size_t)(after - (struct peer_pin *)all) + 1 : 0;
+
+	*rows = (struct peer_pin *)all + first;
+	*n = ROWS - first < PIN_SAMPLE_ROWS ? ROWS - first : PIN_SAMPLE_ROWS;
+	return true;
+}
+
+static void an_import_hides_neither_a_pinned_copy_nor_a_lost_one(void **state UNUSED)
+{
+	static struct peer_pin rows[ROWS];
+	struct pin_sample sample;
+	struct err err;
+
+	for (size_t i = 0; i < ROWS; i++)
+		rows[i] = (struct peer_pin){ .cid = SLICE_LIT("\x01\x55\x00\x01"
+							      "a"),
+					     .desired = true };
+	rows[1500].state = COPY_PINNED;
+	rows[2500].size = 100;
+	assert_true(pin_sample_draw(read_page, rows, &sample, &err));
+	assert_int_equal(__builtin_popcount(sample.stored), 1);
+	assert_int_equal(__builtin_popcount(sample.former), 1);
+	assert_int_equal(pin_sample_judge(&sample), NEWCOMER_CLONE);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(the_url_that_has_the_pins_wins) };
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(the_url_that_has_the_pins_wins),
+		cmocka_unit_test(an_import_hides_neither_a_pinned_copy_nor_a_lost_one),
+	};
 
 	return cmocka_run_group_tests_name("role/worker/pin_sample", tests, NULL, NULL);
 }
