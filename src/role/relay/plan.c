@@ -4,6 +4,9 @@ static bool waits_for_blocks(const struct copy *c)
 {
 	if (!c->desired || copy_settled(c))
 		return false;
+	/* Its worker reports nothing between deleting a corrupt block and fetching it again. */
+	if (copy_is_damaged(c) && c->failure == FAILURE_OTHER)
+		return true;
 	return c->failure == FAILURE_NONE || c->failure == FAILURE_STALLED;
 }
 
