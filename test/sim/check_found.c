@@ -12,7 +12,7 @@
 static bool has_open_order(const struct cid_view *view, const struct peer_row *peers, size_t n,
 			   unsigned node)
 {
-	for (const struct copy *c = view->copies; c < view->copies + view->n_copies; c++) {
+	for (const struct copy *c = view->copies; c && c < view->copies + view->n_copies; c++) {
 		if (!c->desired && copy_settled(c) && c->size > 0)
 			continue;
 		for (size_t i = 0; i < n; i++)
