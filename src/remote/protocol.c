@@ -98,6 +98,7 @@ PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 		node->verification.deep ? pb_of_counts(&node->verification.scrubbed, mem) : NULL;
 	s->verify_permille = node->verification.permille;
 	s->damaged = node->damaged;
+	s->missing = node->missing;
 	s->disk_full = node->disk_full;
 	s->unpinned_bytes = node->unpinned_bytes;
 	return s;
@@ -137,6 +138,7 @@ struct worker_node pb_to_node(const PbNodeState *state)
 		.scrubs = state->scrubbed != NULL,
 		.scrubbed = pb_to_counts(state->scrubbed),
 		.damaged = state->damaged,
+		.missing = state->missing,
 		.disk_full = state->disk_full,
 		.unpinned_bytes = state->unpinned_bytes,
 	};

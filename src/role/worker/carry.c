@@ -346,6 +346,7 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 		t->was_pinned = false;
 		t->lost = true;
 		node->lost++;
+		node_set_missing(node, t, !t->damaged);
 		if (!node_report(node, t, COPY_QUEUED, err))
 			return false;
 	}

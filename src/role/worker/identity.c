@@ -83,7 +83,7 @@ static void drop_work(struct node *node)
 	space_clear_leftovers(node);
 	sources_free(TAKE(node->sources));
 	node->drop_refusal = NULL;
-	node->n_damaged = node->n_repairing = 0;
+	node->n_damaged = node->n_missing = node->n_repairing = 0;
 	node->drop_op = node->probe_op = node->unpinned_bytes = 0;
 	node->disk_full = node->drop_wanted = node->dropping = false;
 }

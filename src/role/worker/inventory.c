@@ -458,6 +458,7 @@ static bool repair_copy(struct node *node, struct slice cid, enum pin_mode mode,
 	task = journal_find(&node->journal, cid);
 	task->rescue = true;
 	node->n_rescues++;
+	node_set_missing(node, task, !task->damaged);
 	return true;
 }
 

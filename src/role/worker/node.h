@@ -153,6 +153,7 @@ struct node {
 			     fetched is broken off */
 	int64_t gc_compared_at; /* mono; when the comparison for it ended; 0: it has not */
 	atomic_uint loans;      /* worker_lend(); no collection starts while there are any */
+	unsigned n_missing;     /* tasks with `missing` */
 	unsigned n_rescues;     /* tasks that no collection may come before */
 	unsigned n_untried;     /* likewise: see gc_count() */
 	uint64_t gc_op;
@@ -524,6 +525,14 @@ bool gc_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 void gc_done(struct node *node, const struct kubo_done *done);
 /* Counts the task as untried while it has no pin and its blocks may still be on the node. */
 void gc_count(struct node *node, struct task *task);
+/* Counts a task among the lost pins that the store may not know of yet, or stops counting it. */
+static inline void node_set_missing(struct node *node, struct task *task, bool missing)
+{
+	node->n_missing -= task->missing;
+	task->missing = missing;
+	node->n_missing += task->missing;
+}
+
 /* No collection waits for the task any more: it has an outcome, or none is wanted. */
 static inline void node_end_rescue(struct node *node, struct task *task)
 {

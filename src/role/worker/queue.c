@@ -74,6 +74,7 @@ void node_forget(struct node *node, struct task *t)
 {
 	node_leave_turn(t);
 	node_end_rescue(node, t);
+	node_set_missing(node, t, false);
 	node->n_damaged -= t->damaged;
 	node->n_untried -= t->untried;
 	journal_remove(&node->journal, t);

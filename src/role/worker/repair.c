@@ -45,6 +45,8 @@ void repair_count(struct node *node, struct task *t)
 	node->n_damaged -= t->damaged;
 	t->damaged = t->copy.desired && copy_is_damaged(&t->copy);
 	node->n_damaged += t->damaged;
+	if (t->damaged || !t->copy.desired)
+		node_set_missing(node, t, false);
 }
 
 /* No collection begins before the next attempt, and an ordered check waits for it. */

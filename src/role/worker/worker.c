@@ -378,6 +378,7 @@ static void show(struct worker *w)
 			.scrubs = true,
 			.scrubbed = node->scrub.counts,
 			.damaged = node->n_damaged,
+			.missing = node->n_missing,
 			.disk_full = node->disk_full,
 			.unpinned_bytes = node->unpinned_bytes,
 		};

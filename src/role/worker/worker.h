@@ -178,6 +178,8 @@ struct worker_node { /* a copy, for status pages and metrics */
 	bool scrubs;                  /* false: its worker is of an earlier release */
 	struct scrub_counts scrubbed; /* since the start */
 	unsigned damaged;             /* copies that wait for their repair */
+	unsigned
+		missing; /* pins that it has lost, and that are not fetched or marked as damaged yet */
 	bool disk_full;
 	uint64_t unpinned_bytes; /* at least so many, at the last comparison; 0: none or unknown */
 	int64_t clock_skew_us;   /* how far a remote worker's clock is ahead of the server's */
