@@ -41,7 +41,7 @@ function itemNotice(item, ofService) {
   const more = item.count - shown.length;
   return notice([
     h('strong', {}, withCode(item.message)), ' ',
-    pageLink(item, ofService) || ['Run ', h('code', {}, item.command), '.'],
+    pageLink(item, ofService) || [item.needs_admin ? 'Ask an admin to run ' : 'Run ', h('code', {}, item.command), '.'],
     shown.length > 0 && h('ul', {}, shown.map((subject) => subjectLine(subject, ofService)),
       more > 0 && h('li', {}, `and ${count(more)} more`)),
   ], TONES[item.severity]);

@@ -32,6 +32,7 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.needs_backups = s->config->store.kind == STORE_ROCKSDB,
 		.held_back = api->orders.held_back,
 		.copies = count_backlog,
+		.unplaced = api->orders.unplaced,
 		.ctx = s,
 	});
 	api->attention = s->attention;

@@ -53,7 +53,7 @@ struct dependent dependent_of(const struct request *r, const struct cid_view *vi
 	for (size_t i = 0; i < nodes.n; i++)
 		d.eligible += nodes.rows[i].peer_no != peer_no &&
 			      nodes.rows[i].wish == PEER_ACTIVE && allows(r, &nodes.rows[i]);
-	for (const struct copy *c = view->copies; c < view->copies + view->n_copies; c++) {
+	for (const struct copy *c = view->copies; c && c < view->copies + view->n_copies; c++) {
 		const struct peer_row *node = node_list_find(nodes, c->peer_no);
 		const bool whole = copy_is_whole_for(c, r);
 
@@ -106,7 +106,7 @@ const char *dependent_reason(const struct dependent *d, struct arena *mem)
 	if (d->failing)
 		return arena_printf(mem, "its copy on peer %" PRIu32 " has failed: %.*s",
 				    d->failing->peer_no, SLICE_FMT(d->failing->error));
-	return arena_printf(mem, "only %u other copies are pinned so far", d->pinned);
+	return arena_printf(mem, "its other copies are not all pinned yet (%u so far)", d->pinned);
 }
 
 bool dependent_blocks_drain(const struct dependent *d, bool allow_fewer)

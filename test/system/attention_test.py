@@ -140,6 +140,28 @@ class Content(Installation):
         yield pin
         self.nodes[0].fault("none")
 
+    def nodes_lost_pins(self):
+        p = self.serve(worker_compare="1s", worker_max_fetches="1", worker_max_patient="0")
+        for n in range(5):
+            self.pin(str(n))
+        self.nodes[0].fault("progress", on="pin/add", ms=50)
+        for n in range(5):
+            self.nodes[0].order("lose", arg=cid_of(n))
+        yield "not restored yet: 5"
+        self.assertEqual(p.ask("GET", "/v1/usage").json["pins"]["pinned"], 4)  # they wait for the first
+        self.nodes[0].fault("none")
+
+    def pins_short_of_nodes(self):
+        p = self.serve(2)
+        pin = self.pin("double", replicas=2)
+        self.pin("content with one", replicas={"min": 1, "max": 2})
+        self.nodes[1].stop()
+        until(lambda: "nodes_down" in items(p), "the node is down")
+        p.cli("peer", "rm", peer_id("node 1"), "--lost")
+        yield pin
+        self.assertEqual(items(p)["pins_short_of_nodes"]["count"], 1)
+        p.cli("peer", "add", self.fake("--id", peer_id("node 2")).url)
+
     def pins_unchecked(self):
         p = self.serve()
         pin = self.pin("odd")
@@ -286,6 +308,9 @@ class Owners(Installation):
         receiver.status = 500
         self.pin("announced", self.key)
         yield "the receiver answers 500"
+        item = items(p)["webhooks_failing"]
+        filled = {"ID": item["affected"][0]["id"], "OWNER": item["affected"][0]["owner"]}
+        self.assertIn("500", p.cli(*(filled.get(word, word) for word in item["command"].split()[1:])).stdout)
         receiver.status = 204
 
     def follows_stuck(self):
@@ -352,18 +377,21 @@ class Audiences(Installation):
         self.assertEqual(set(re.findall(r"^\| `(\w+)` \|", manual, re.M)), codes)
 
     def test_a_caller_sees_only_the_pins_that_it_may_read(self):
-        p = self.serve()
+        p = self.serve(2, worker_compare="1s")
         ada, bob, operator = p.owner_key("ada"), p.owner_key("bob"), p.owner_key("ops", "read")
         p.cli("role", "add", "key:" + operator.split("_")[2], "operator", "--all-owners")
-        pin = self.pin("secret plans", ada)
+        pin = self.pin("secret plans", ada, allocations=[peer_id("node 0")])
         self.nodes[0].fault("close")
         until(lambda: "pins_unavailable" in items(p, operator), "the operator sees it")
         self.assertEqual(items(p, operator)["pins_unavailable"]["count"], 1)
         self.assertEqual(items(p, bob), {})
+        plant(p, self.nodes[1], cid_of("stray"))
+        asks = "Ask an admin to run: pinfold pin ls --owner lost+found"
+        until(lambda: asks in p.cli("status", PINFOLD_KEY=operator).stdout, "a command is left to an admin")
         self.assertEqual([[s["id"] for s in item["affected"]] for item in items(p, ada).values()], [[pin]])
         p.cli("status", "--check", PINFOLD_KEY=ada, code=1)
         p.cli("status", "--check", PINFOLD_KEY=bob)
-        for path in ("/v1/attention", "/v1/summary", "/v1/peers/1/dependents"):
+        for path in ("/v1/attention", "/v1/summary", f"/v1/peers/{peer_id('node 0')}/dependents"):
             for private in (cid_of("secret plans"), "secret plans"):
                 self.assertIn(private, text_of(p, path))
                 reply = p.ask("GET", path, key=operator)
@@ -373,7 +401,7 @@ class Audiences(Installation):
     def test_an_item_is_logged_although_nobody_asks(self):
         p = self.serve()
         self.nodes[0].fault("close")
-        until(lambda: re.search(f"attention=nodes_down .*{peer_id('node 0')}", p.log.read_text()), "it is logged")
+        until(lambda: re.search("attention=nodes_down .*node 1: last seen", p.log.read_text()), "it is logged")
 
     def test_pins_of_a_dead_majority_are_unavailable_at_once_and_lost_after_a_day(self):
         waits = {"peer_suspect_after": "2s", "peer_down_after": "2s", "peer_grace": "1s"}

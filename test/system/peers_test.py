@@ -117,7 +117,8 @@ class Peers(servers.Story):
         self.assertIn("Access Denied", seen[1]["down_reason"])
         self.assertEqual(pinfold.peers(), [])
         self.assertEqual(pinfold.ask("GET", "/v1/status").json["unreached_nodes"], seen)
-        for command, says in (("peer ls", "node {} is down: {}"), ("status", "    node {}: it has never answered: {}")):
+        silent = "    node {}: no answer since it was added or the server started: {}"
+        for command, says in (("peer ls", "node {} is down: {}"), ("status", silent)):
             lines = pinfold.cli(*command.split()).stdout.splitlines()
             for node in seen:
                 self.assertIn(says.format(node["url"], node["down_reason"]), lines)

@@ -43,7 +43,9 @@ static void print_item(struct arena *mem, const json_t *item, bool with_owners)
 		print_subject(mem, json_array_get(affected, i), with_owners);
 	if (n > 0 && count > (json_int_t)n)
 		printf(INDENT "and %lld more\n", (long long)(count - (json_int_t)n));
-	printf(INDENT "Run: %s\n\n", text_of(mem, item, "command"));
+	printf(INDENT "%s: %s\n\n",
+	       json_is_true(json_object_get(item, "needs_admin")) ? "Ask an admin to run" : "Run",
+	       text_of(mem, item, "command"));
 }
 
 void print_attention(struct arena *mem, const json_t *list)

@@ -33,6 +33,7 @@ static const struct check {
 	  .every_us = URGENT_US,
 	  .follows_nodes = true },
 	{ .name = "damaged pins", .run = check_damage, .every_us = URGENT_US },
+	{ .name = "missing copies", .run = check_short_of_nodes, .every_us = USUAL_US },
 	{ .name = "lost+found", .run = check_lost_found, .every_us = USUAL_US },
 	{ .name = "nodes", .run = check_nodes, .every_us = URGENT_US },
 	{ .name = "node setup", .run = check_node_setup, .every_us = URGENT_US },
@@ -61,6 +62,7 @@ struct check_state {
 
 struct attention {
 	struct attention_options options;
+	int64_t started_at; /* mono */
 
 	pthread_mutex_t stepping; /* guards what follows, and is held while the store is read */
 	struct check_state states[ARRAY_LEN(checks)];
@@ -114,7 +116,7 @@ static void log_begin(const struct attention_item *item, struct arena *mem)
 	LOG_FIELD("severity", "%s", severity_name(item->severity));
 
 	if (named)
-		example = arena_printf(mem, " (%.*s: %.*s)",
+		example = arena_printf(mem, " (%s %.*s: %.*s)", subject_type_name(first->type),
 				       SLICE_FMT(first->name.len > 0 ? first->name : first->id),
 				       SLICE_FMT(first->detail));
 	log_at(item->severity == SEVERITY_INFO ? LOG_INFO : LOG_WARN, __FILE__, __LINE__,
@@ -139,7 +141,7 @@ static void log_changes(struct attention *a, const struct findings *all)
 		LOG_FIELD("attention", "%s", attention_kind(code)->name);
 
 		if (a->logged[code] && !present[code])
-			log_info("no longer needs attention");
+			log_info("no longer needs attention: %s", attention_kind(code)->name);
 		a->logged[code] = present[code];
 	}
 }
@@ -253,7 +255,8 @@ static void run_page(struct attention *a, size_t i, struct node_list nodes)
 			clock_mono_us(o->clock) + weighted(a, step.reads) * PAUSE_US_PER_READ);
 	} else {
 		findings_free(state->last);
-		state->last = TAKE(state->running);
+		state->last = findings_new();
+		findings_merge(state->last, state->running, step.partial);
 		state->failure = (struct err){ 0 };
 		state->current = true;
 		rest(a, i);
@@ -291,14 +294,24 @@ static int64_t first_due(const struct attention *a, enum occasion occasion)
 	return first;
 }
 
+/* After a start the workers get the usual time to report, before their silence counts. */
+static struct liveness liveness_of(const struct attention *a)
+{
+	const struct attention_options *o = &a->options;
+
+	if (clock_mono_us(o->clock) - a->started_at < o->peer_up_us)
+		return (struct liveness){ 0 };
+	return (struct liveness){ .since = clock_wall_us(o->clock) - o->peer_up_us,
+				  .watch = o->peer_watch };
+}
+
 /* The caller holds `stepping`. */
 static void run_due(struct attention *a, enum occasion occasion)
 {
 	CLEANUP(arena_free) struct arena *mem = NULL;
 	const struct attention_options *o = &a->options;
 	const int64_t now_us = clock_mono_us(o->clock);
-	struct node_list nodes = { .liveness = { .since = clock_wall_us(o->clock) - o->peer_up_us,
-						 .watch = o->peer_watch } };
+	struct node_list nodes = { .liveness = liveness_of(a) };
 	struct peer_row *rows = NULL;
 	struct err err;
 	bool ok;
@@ -360,9 +373,10 @@ struct attention *attention_new(const struct attention_options *options)
 	struct attention *a = xcalloc(1, sizeof(*a));
 
 	a->options = *options;
+	a->started_at = clock_mono_us(options->clock);
 	pthread_mutex_init(&a->stepping, NULL);
 	pthread_mutex_init(&a->lock, NULL);
-	/* Workers report first, so that a start does not log every node as down. */
+	/* The start has other work to do. */
 	for (size_t i = 0; i < ARRAY_LEN(checks); i++)
 		a->states[i].due_at[ON_TIMER] = clock_mono_us(options->clock) + URGENT_US;
 	if (options->metrics)

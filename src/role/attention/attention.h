@@ -9,6 +9,7 @@
 
 #include "base/metrics.h"
 #include "nodes/nodes.h"
+#include "planning/unplaced.h"
 #include "role/attention/backlog.h"
 #include "role/attention/findings.h"
 #include "service/owners.h"
@@ -25,9 +26,10 @@ struct attention_options { /* what they point to outlives the list */
 	struct owner_bounds bounds; /* of owners that have none of their own */
 	bool needs_backups;         /* the store is embedded and on disk */
 
-	/* Numbers of all servers together.  Both may be NULL. */
+	/* Numbers of all servers together.  Each may be NULL. */
 	uint64_t (*held_back)(void *ctx);
 	struct backlog_sample (*copies)(void *ctx);
+	struct unplaced_seen (*unplaced)(void *ctx, size_t max, struct arena *mem);
 	void *ctx;
 };
 

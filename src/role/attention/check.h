@@ -22,6 +22,7 @@ struct check_step { /* one page of a pass */
 	struct findings *found; /* of the pass so far */
 	uint64_t reads;         /* the check adds its requests to the store */
 	bool more;              /* the check sets it if the pass is not over */
+	bool partial; /* the check sets it on its last page if its counts are lower bounds */
 };
 
 typedef bool check_fn(struct check_step *step, struct err *err);
@@ -35,7 +36,7 @@ static inline void check_continue_after(struct check_step *step, struct slice ke
 }
 
 /* check_pins.c */
-check_fn check_lost, check_damage, check_unavailable, check_lost_found;
+check_fn check_lost, check_damage, check_unavailable, check_short_of_nodes, check_lost_found;
 
 /* check_nodes.c */
 check_fn check_nodes, check_node_setup, check_drains;

@@ -13,12 +13,16 @@
 static void add_node(struct check_step *step, enum attention_code code, const struct peer_row *node,
 		     const char *detail, const char *remedy)
 {
-	findings_add_subject(step->found, code,
-			     (struct subject){ .type = SUBJECT_NODE,
-					       .id = node->peer_id,
-					       .name = node->name,
-					       .detail = slice_str(detail),
-					       .remedy = slice_str(remedy) });
+	findings_add_subject(
+		step->found, code,
+		(struct subject){ .type = SUBJECT_NODE,
+				  .id = node->peer_id,
+				  .name = node->name.len > 0
+						  ? node->name
+						  : slice_str(arena_printf(step->mem, "%" PRIu32,
+									   node->peer_no)),
+				  .detail = slice_str(detail),
+				  .remedy = slice_str(remedy) });
 }
 
 static const char *why_down(const struct peer_row *node, struct arena *mem)
@@ -69,12 +73,31 @@ static void add_unreached(struct check_step *step)
 			continue;
 		findings_add_subject(
 			step->found, ATTENTION_NODES_DOWN,
-			(struct subject){ .type = SUBJECT_NODE,
-					  .id = slice_str(node.url),
-					  .detail = slice_str(arena_printf(
-						  step->mem, "it has never answered: %s",
-						  node.down_reason)) });
+			(struct subject){
+				.type = SUBJECT_NODE,
+				.id = slice_str(node.url),
+				.remedy = SLICE_LIT("If it has moved or is gone, take this URL out "
+						    "of the configuration."),
+				.detail = slice_str(arena_printf(
+					step->mem,
+					"no answer since it was added or the server started: %s",
+					node.down_reason)) });
 	}
+}
+
+/* A worker learns of all lost pins at once, but reports each only when it is its turn to be fetched. */
+static void add_if_missing_pins(struct check_step *step, const struct peer_row *row)
+{
+	struct worker_node node;
+
+	if (!node_list_is_up(row, step->nodes) ||
+	    !nodes_get(step->options->nodes, row->peer_no, &node))
+		return;
+	if (node.missing > 0)
+		add_node(step, ATTENTION_NODES_LOST_PINS, row,
+			 arena_printf(step->mem, "pins that are not restored yet: %u",
+				      node.missing),
+			 "");
 }
 
 bool check_nodes(struct check_step *step, struct err *err UNUSED)
@@ -87,6 +110,7 @@ bool check_nodes(struct check_step *step, struct err *err UNUSED)
 			add_node(step, ATTENTION_NODES_DOWN, node, why_down(node, step->mem), "");
 		else if (node->wish != PEER_FORGOTTEN && full)
 			add_node(step, ATTENTION_NODES_FULL, node, full, "");
+		add_if_missing_pins(step, node);
 	}
 	add_unreached(step);
 	return true;

@@ -123,8 +123,8 @@ static void check_webhook(struct check_step *step, const json_t *endpoint)
 			.owner = owner,
 			.detail = disabled ? SLICE_LIT("") : endpoint_failure(endpoint),
 			.remedy = owner.len > 0 ? SLICE_LIT("")
-						: SLICE_LIT("It is for all owners, so add "
-							    "--all-owners to the command."),
+						: SLICE_LIT("It is for all owners, so use "
+							    "--all-owners instead of --owner."),
 		});
 }
 

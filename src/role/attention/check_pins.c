@@ -90,6 +90,10 @@ static void judge_lost(struct check_step *step, const struct cid_pins *pins,
 
 bool check_lost(struct check_step *step, struct err *err)
 {
+	struct worker_node node;
+
+	for (unsigned i = 0; nodes_at(step->options->nodes, i, &node); i++)
+		step->partial |= node.state == NODE_UP && node.missing > 0;
 	return judge_list(step, HARM_LOST, judge_lost, err);
 }
 
@@ -171,6 +175,37 @@ bool check_unavailable(struct check_step *step, struct err *err)
 		left -= n;
 	}
 	return true;
+}
+
+/* ---- too few nodes ---- */
+
+/* A pin without any copy is lost, failed or still queued. */
+static void judge_shortage(struct check_step *step, const struct cid_pins *pins,
+			   const struct request *r)
+{
+	const struct request_copies count =
+		request_copies(r, pins->view->copies, pins->view->n_copies, pins->zones, 0);
+
+	if (count.pinned > 0 && (int32_t)count.desired < r->revision->rf_min &&
+	    !request_is_entry(r))
+		add_pin(step, ATTENTION_PINS_SHORT_OF_NODES, pins->view, r);
+}
+
+/* The planners' list has no cursor, so one page stands for all. */
+bool check_short_of_nodes(struct check_step *step, struct err *err)
+{
+	const struct attention_options *o = step->options;
+	struct slice_list cids = { 0 };
+	struct unplaced_seen seen;
+
+	if (!o->unplaced)
+		return true;
+	seen = o->unplaced(o->ctx, step->page, step->mem);
+	step->partial = seen.n == step->page;
+	cids.at = arena_new_array(step->mem, struct slice, seen.n);
+	for (; cids.n < seen.n; cids.n++)
+		cids.at[cids.n] = seen.at[cids.n].cid;
+	return judge_cids(step, cids, judge_shortage, err);
 }
 
 /* ---- lost+found ---- */

@@ -14,7 +14,9 @@ enum attention_code {
 	ATTENTION_PINS_UNAVAILABLE,
 	ATTENTION_STORE_READ_ONLY,
 	ATTENTION_CHECKS_FAILED,
+	ATTENTION_NODES_LOST_PINS,
 	ATTENTION_PINS_DAMAGED,
+	ATTENTION_PINS_SHORT_OF_NODES,
 	ATTENTION_PINS_UNCHECKED,
 	ATTENTION_RESTORE_MODE,
 	ATTENTION_CLOCK_IN_DOUBT,
@@ -57,6 +59,7 @@ struct attention_kind {
 	enum severity severity;
 	/* A tenant can cause it at will, so for an operator it is only information. */
 	bool tenants_matter;
+	bool needs_admin; /* `command` reads what belongs to owners, which the role operator may not */
 };
 
 /* The row of a code. */

@@ -145,6 +145,7 @@ static void a_store_of_an_earlier_release_gets_the_lists_from_a_repair(void **st
 
 /* ---- the attention list ---- */
 
+/* For each node: U is up, D is reported as down, and S is silent. */
 static void set_nodes(struct fixture *fx, const char *up)
 {
 	struct err err;
@@ -154,6 +155,8 @@ static void set_nodes(struct fixture *fx, const char *up)
 		struct peer_row row = { .report_version = (uint64_t)fx->clock.now_us,
 					.last_seen = up[i] == 'U' ? fx->clock.now_us : 1 };
 
+		if (up[i] == 'D')
+			row.down_reason = SLICE_LIT("connection refused");
 		MUST(store_peer_no(fx->store, slice_str(arena_printf(fx->mem, "peer%zu", i)),
 				   &row.peer_no, &err));
 		MUST(store_peer_report(fx->store, &row, &err));
@@ -240,6 +243,19 @@ static void every_pin_on_the_down_nodes_is_counted_once(void **state)
 	assert_int_equal(attention_read(a, NONE, fx->mem).items.n, 0);
 }
 
+static void silence_counts_only_from_the_start_of_the_server(void **state)
+{
+	struct fixture *fx = *state;
+	CLEANUP(attention_free) struct attention *a = attention_of(fx, fx->store);
+
+	pin_on(fx, 0, "a", 1);
+	set_nodes(fx, "S");
+	assert_int_equal(attention_read(a, NONE, fx->mem).items.n, 0);
+	fx->clock.now_us += US_PER_DAY;
+	assert_int_equal(
+		item_of(attention_read(a, NONE, fx->mem), ATTENTION_PINS_UNAVAILABLE).count, 1);
+}
+
 int main(int argc, char **argv)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, fixture_setup, fixture_teardown)
@@ -248,6 +264,7 @@ int main(int argc, char **argv)
 		CASE(the_filter_finds_the_lost_pins_of_one_owner_and_of_all),
 		CASE(a_store_of_an_earlier_release_gets_the_lists_from_a_repair),
 		CASE(a_backlog_neither_hides_a_lost_pin_nor_adds_a_read),
+		CASE(silence_counts_only_from_the_start_of_the_server),
 		CASE(every_pin_on_the_down_nodes_is_counted_once),
 	};
 

@@ -60,7 +60,7 @@ static void write_subjects(struct json_writer *w, const char *key, bool typed,
 	json_end_array(w);
 }
 
-static void write_item(struct json_writer *w, const struct attention_item *item)
+static void write_item(struct json_writer *w, const struct attention_item *item, bool lacks_rights)
 {
 	json_begin_object(w);
 	json_key_cstr(w, "code", attention_kind(item->code)->name);
@@ -71,6 +71,8 @@ static void write_item(struct json_writer *w, const struct attention_item *item)
 		json_key_bool(w, "at_least", true);
 	write_subjects(w, "affected", true, item->subjects, item->n_subjects);
 	json_key_cstr(w, "command", item->command);
+	if (lacks_rights && attention_kind(item->code)->needs_admin)
+		json_key_bool(w, "needs_admin", true);
 	json_end_object(w);
 }
 
@@ -78,18 +80,20 @@ bool v1_attention(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
 	struct attention_list list;
-	bool of_service;
+	bool of_service, reads_all = true;
 
 	/* The route's own decision omits the roles of a key whose scope was enough. */
 	if (!call_may(c, ACTION_CLUSTER_READ, ALL_OWNERS, &of_service, err) ||
 	    !read_list(c, of_service ? SLICE_LIT("") : c->owner, &list, err))
+		return false;
+	if (of_service && !call_may(c, ACTION_PINS_READ, ALL_OWNERS, &reads_all, err))
 		return false;
 	json_begin_object(&w);
 	json_key_bool(&w, "whole_service", of_service);
 	json_key(&w, "items");
 	json_begin_array(&w);
 	for (size_t i = 0; i < list.items.n; i++)
-		write_item(&w, &list.items.at[i]);
+		write_item(&w, &list.items.at[i], !reads_all);
 	json_end_array(&w);
 	json_key_bool(&w, "complete", list.complete);
 	json_end_object(&w);
