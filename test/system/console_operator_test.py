@@ -17,7 +17,7 @@ class Operator(ConsoleStory):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        cls.kubos = servers.Kubos(cls.dir, 2).nodes
+        cls.kubos = servers.Kubos(cls.dir, 2, KUBO_RECOMMENDED="1").nodes
 
     def setUp(self) -> None:
         """The overview covers the whole service, so each test has its own server."""
