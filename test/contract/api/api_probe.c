@@ -186,12 +186,16 @@ static void carry_out(void *ctx, const struct bus_msg *msg)
 	api_pin_changed(p->api, cid);
 }
 
+/* Its reads are never held: under load it is still at work when a test counts those of a request. */
+static _Thread_local bool is_worker;
+
 static void *work(void *arg)
 {
 	struct probe *p = arg;
 	struct err err;
 	size_t n;
 
+	is_worker = true;
 	while (!atomic_load(&p->stop)) {
 		pthread_mutex_lock(&p->lock);
 		while (!p->pending && !atomic_load(&p->stop))
@@ -235,6 +239,8 @@ static void wait_if_held(void *ctx, enum table table)
 	struct probe *p = ctx;
 	bool is_meant;
 
+	if (is_worker)
+		return;
 	pthread_mutex_lock(&p->lock);
 	is_meant = p->list == 0 ? table == TABLE_PEERS
 				: table == TABLE_OWNER_PINS && ++p->lists == p->list;
