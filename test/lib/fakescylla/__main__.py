@@ -29,11 +29,14 @@ Orders:
           flags: the answer says that it has what these stand for, and has not; quit: as hold, but the
           connection gets an error on stream 0 and is not served any more, as when ScyllaDB shuts down in
           the middle of a frame.  What a node was not told of suffers nothing: it says so)
+          do=part: of a batch, the statements on `of` wait with the answer for `release`, as tables do in ScyllaDB
           of=TABLE: only of prepared statements on this table, named without _v5; like=REGEX: with such a text
           text=WORD, extra=HEX: what an error says, and has behind that
     release 2                                 the first two answers that are held go, in any order;
                                               without a number all
     heal                                      no faults any more
+    freeze 2, thaw 2                          the node serves nothing, as after SIGSTOP.  Two of three range reads
+                                              on the others wait for it too, as in ScyllaDB; with `always` all do
     down 1, up 1                              ends the connections of a node and takes none; again
     leave 3, join 3                           the same, and the other nodes do not know it meanwhile; no event
                                               tells of it
@@ -107,6 +110,8 @@ class Cluster:
         self.traces = []  # (when it can be read, sessions or events, row)
         self.remembered, self.renamed = 1000, 0  # statements that a node knows at most
         self.marks_all = False
+        self.frozen, self.always_waits = set(), False
+        self.thawed = asyncio.Event()
         self.sync = "batch"
         self.database.most_replicas = options.nodes if options.strict else float("inf")
         self.nodes = [Node(self, i) for i in range(1, options.nodes + 1)]
@@ -280,6 +285,9 @@ class Connection:
                 if head[1] & 1:
                     self.cluster.counts["compressed"] += 1
                     body = wire.unpack(body)
+                self.cluster.counts["frozen"] += self.node in self.cluster.frozen
+                while self.node in self.cluster.frozen:
+                    await self.cluster.thawed.wait()
                 await self.serve(head, body)
         except (asyncio.IncompleteReadError, ConnectionError, asyncio.CancelledError):
             pass
@@ -337,6 +345,15 @@ class Connection:
             verb = "read" if said["do"] == "select" else "write"
             self.cluster.counts[f"{verb} {said['table'][-1].removesuffix('_v5')}"] += 1
 
+    def waits_for_frozen_replica(self, statements: list) -> bool:
+        cluster = self.cluster
+        if not cluster.frozen or not any("token(" in cluster.prepared[i][0]["text"] for i in statements):
+            return False
+        cluster.counts["ranges beside a frozen node"] += 1
+        waits = cluster.always_waits or cluster.counts["ranges beside a frozen node"] % 3 != 0
+        cluster.counts["waited for a frozen replica"] += waits
+        return waits
+
     async def serve(self, head, body):
         opcode, stream = head[4], int.from_bytes(head[2:4], "big", signed=True)
         self.cluster.counts[opcode] += 1
@@ -356,7 +373,12 @@ class Connection:
             self.fail(head, bad)
             return
         fault = self.fault(opcode, body, statements)
-        do = fault.get("do")
+        do = fault.get("do") or ("hold" if self.waits_for_frozen_replica(statements) else None)
+        if do == "part":
+            self.batch(wire.Reader(body), without=fault["of"])
+            self.cluster.counts["held"] += 1
+            self.cluster.held.append((self, lambda: (stream, wire.RESULT, self.batch(wire.Reader(body)))))
+            return
         if do in ("drop", "close"):
             if do == "close":
                 self.writer.transport.abort()
@@ -599,6 +621,7 @@ class Connection:
         if said["do"] == "select":
             found = database.select(said, values, keyspace, page, state, self.node.system)
             found.rows += found.rows[-1:] if self.more else []
+            self.cluster.counts[f"rows {said['table'][-1].removesuffix('_v5')}"] += len(found.rows)
             self.cluster.counts["empty pages"] += bool(found.state and not found.rows)
         elif said["do"] in ("insert", "update", "delete"):
             table = database.table(said, keyspace)
@@ -624,7 +647,7 @@ class Connection:
                 wire.integer(len(found.rows)) + b"".join(wire.value(c) for row in found.rows
                                                          for c in row))
 
-    def batch(self, r):
+    def batch(self, r, without=None):
         r.byte()
         parts = []
         for _ in range(r.short()):
@@ -644,7 +667,8 @@ class Connection:
                 self.route(self.cluster.database.table(said, keyspace), key, values)
         self.payload = {}  # ScyllaDB tells of tablets to single statements alone
         for said, keyspace, _, values in parts:
-            self.run_one(said, values, keyspace, at=at)
+            if said["table"][-1].removesuffix("_v5") != without:
+                self.run_one(said, values, keyspace, at=at)
         return wire.integer(1)
 
 
@@ -658,7 +682,15 @@ async def obey(cluster, line):
         first = cluster.held[:int(rest[0]) if rest else None]
         del cluster.held[:len(first)]
         for connection, answer in random.sample(first, len(first)):
-            connection.send(*answer)
+            connection.send(*(answer() if callable(answer) else answer))
+    elif order == "freeze":
+        cluster.frozen.add(cluster.nodes[int(rest[0]) - 1])
+        cluster.always_waits = "always" in rest
+    elif order == "thaw":
+        cluster.frozen.discard(cluster.nodes[int(rest[0]) - 1])
+        cluster.thawed.set()
+        cluster.thawed = asyncio.Event()
+        await obey(cluster, "release")
     elif order in ("down", "leave"):
         node = cluster.nodes[int(rest[0]) - 1]
         node.belongs = order == "down"
