@@ -188,6 +188,12 @@ static void ask_whether_it_lives(struct cql_conn *conn, uint64_t now)
 	cql_conn_sent(conn, start, stream);
 }
 
+bool cql_conn_is_silent(const struct cql_conn *conn, uint64_t ms)
+{
+	return cql_streams_busy(&conn->streams) + conn->streams.n_given_up > 0 &&
+	       uv_now(conn->tcp.loop) - conn->heard_ms >= ms;
+}
+
 void cql_conn_tick(struct cql_conn *conn, uint64_t patience_ms)
 {
 	uint64_t now = uv_now(conn->tcp.loop), silent = now - conn->heard_ms;

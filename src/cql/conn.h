@@ -74,6 +74,9 @@ struct cql_conn_start {
 /* Begins to connect.  NULL: the address is of no use here, and no function of `ops` is called. */
 struct cql_conn *cql_conn_new(const struct cql_conn_start *start, struct err *err) MUST_CHECK;
 
+/* Whether it has owed an answer, and got nothing at all, for `ms`. */
+bool cql_conn_is_silent(const struct cql_conn *conn, uint64_t ms);
+
 /* Now and then: asks a server that has been silent whether it lives, and ends the connection if
  * nothing comes within `patience_ms`, or if it has long owed too many answers that nobody waits for
  * any more. */

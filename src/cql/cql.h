@@ -154,8 +154,10 @@ struct cql_call {
 	 * first one in `WHERE token(id) > ? AND token(id) <= ?`.  It goes to a node that has it.
 	 * 0: none. */
 	int64_t near;
-	bool idempotent;    /* carrying it out twice does no harm */
-	bool across_tables; /* a batch may write one partition key in several tables of a keyspace */
+	bool idempotent; /* carrying it out twice does no harm */
+	/* A batch may write one partition key in several tables of a keyspace.  ScyllaDB then applies each
+	 * table's part by itself. */
+	bool across_tables;
 	enum cql_consistency consistency, serial; /* 0: the session's; the server's */
 	/* Of what is written, since 1970.  0: this machine's when the call begins, later than that of
 	 * any call before in the session, and the same for all tries; with an IF the server's.  So the
@@ -189,6 +191,7 @@ struct cql_call {
 	struct cql_call *next_canceled;
 	bool routed, conditional, maybe_done, once, traced;
 	uint8_t trace_id[16];
+	uint8_t speculations;
 };
 
 /* Has `done` called once, after this has returned. */

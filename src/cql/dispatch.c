@@ -5,6 +5,8 @@
 #include "cql/retry.h"
 #include "cql/session.h"
 
+#define SPECULATIONS_MAX 16
+
 /* Who has sent the call before `conn`, if anybody has: nobody waits for that answer any more. */
 static void leave_other(struct cql_call *call)
 {
@@ -186,12 +188,27 @@ static bool read_call(struct cql *db, struct cql_call *call, struct err *err)
 	return true;
 }
 
-static struct cql_conn *choose(struct cql *db, const struct cql_call *call,
-			       const struct cql_peer *not_this)
+static struct cql_conn *choose_any(struct cql *db, const struct cql_call *call,
+				   const struct cql_peer *not_this)
 {
 	struct cql_conn *conn = call->routed ? cql_routes_choose(db, call, not_this) : NULL;
 
 	return conn ? conn : cql_peers_choose(db, not_this);
+}
+
+/* A frozen node keeps its connections open, and a conditional statement could not leave it again. */
+static struct cql_conn *choose(struct cql *db, const struct cql_call *call,
+			       const struct cql_peer *not_this)
+{
+	const uint64_t patience_ms = db->options.speculate_ms;
+	struct cql_conn *conn = choose_any(db, call, not_this), *instead;
+
+	if (!conn || patience_ms == 0 || !cql_peer_is_silent(conn->owner, patience_ms))
+		return conn;
+	instead = choose_any(db, call, conn->owner);
+	if (!instead || instead->owner == not_this)
+		return conn;
+	return cql_peer_is_silent(instead->owner, patience_ms) ? conn : instead;
 }
 
 static void put_batch(struct buf *out, const struct cql_call *call, const struct cql_params *params)
@@ -280,9 +297,17 @@ static int64_t time_of(struct cql *db, const struct cql_call *call)
 	return db->written_us;
 }
 
+/* A coordinator waits for exactly the replicas that it has asked for a range, even for a frozen one.  So such a
+ * read is tried again and again.  The pauses double, so that one that is merely slow gets its time. */
+static bool keeps_speculating(const struct cql_call *call)
+{
+	return call->near != 0 && only_reads(call) && call->speculations < SPECULATIONS_MAX;
+}
+
 static void speculate_later(struct cql *db, struct cql_call *call)
 {
-	call->again_ms = uv_now(&db->loop) + db->options.speculate_ms;
+	call->again_ms =
+		uv_now(&db->loop) + ((uint64_t)db->options.speculate_ms << call->speculations);
 	set_deadline(db, call);
 }
 
@@ -297,7 +322,9 @@ static void send_on(struct cql *db, struct cql_conn *conn, struct cql_call *call
 	if (call->kind == CQL_CALL_RUN && (call->trace || db->options.trace))
 		cql_frame_ask_trace(cql_conn_out(conn)->ptr + start);
 	call->position = cql_conn_sent(conn, start, call->stream);
-	if (db->options.speculate_ms > 0 && !call->other && may_go_twice(call))
+	if (db->options.speculate_ms == 0 || !may_go_twice(call))
+		return;
+	if (!call->other || keeps_speculating(call))
 		speculate_later(db, call);
 }
 
@@ -396,6 +423,7 @@ void cql_dispatch_waiting(struct cql *db)
 static void note_try(struct cql_call *call, const struct cql_conn *conn)
 {
 	call->asked[call->tries++ % CQL_ASKED] = conn->owner;
+	call->prepared_again = 0;
 }
 
 /* To another node than the last time. */
@@ -418,9 +446,12 @@ static void speculate(struct cql *db, struct cql_call *call)
 		return;
 	db->budget -= CQL_BUDGET_RETRY;
 	cql_count(&db->counters.speculated);
+	call->speculations += keeps_speculating(call);
+	leave_other(call);
 	call->other = call->conn;
 	call->other_stream = call->stream;
 	call->other_position = call->position;
+	call->prepared_again = 0;
 	send_on(db, conn, call);
 }
 
@@ -577,6 +608,7 @@ static void failed(struct cql *db, struct cql_conn *conn, struct cql_call *call,
 		cancel(call);
 		return;
 	}
+	t.has_time = again_ms < call->due_ms && !call->once;
 	t.no_more_now = again_ms >= call->due_ms || db->budget < CQL_BUDGET_RETRY;
 	next = cql_retry(&t, &err);
 	if (next == CQL_PREPARE_AGAIN) {

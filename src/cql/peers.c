@@ -295,7 +295,10 @@ static void on_opened(struct cql_conn *conn)
 
 static void on_answered(struct cql_conn *conn, void *call, struct cql_frame *frame)
 {
-	((struct cql_peer *)conn->owner)->db->now_us = conn->heard_us;
+	struct cql_peer *peer = conn->owner;
+
+	peer->db->now_us = conn->heard_us;
+	peer->answered_ms = conn->heard_ms;
 	cql_dispatch_answer(conn, call, frame);
 }
 
@@ -506,6 +509,16 @@ static struct cql_conn *less_busy(struct cql_conn *a, struct cql_conn *b)
 	if (!has_room(b))
 		return a;
 	return !a || cql_streams_busy(&b->streams) < cql_streams_busy(&a->streams) ? b : a;
+}
+
+bool cql_peer_is_silent(const struct cql_peer *peer, uint64_t ms)
+{
+	if (uv_now(&peer->db->loop) - peer->answered_ms < ms)
+		return false;
+	for (unsigned c = 0; c < places(peer); c++)
+		if (peer->conns[c] && cql_conn_is_silent(peer->conns[c], ms))
+			return true;
+	return false;
 }
 
 struct cql_conn *cql_peer_choose(const struct cql_peer *peer, uint32_t shard)

@@ -117,6 +117,18 @@ static enum cql_next unknown(const struct cql_try *t, struct err *err)
 	return has_more(t) && repeatable(t) ? CQL_OTHER_NODE : give_up(t, ERR_TIMEOUT, err);
 }
 
+/* A node forgets its statements whenever their table changes, which goes on for a while in a new keyspace. */
+static enum cql_next not_prepared(const struct cql_try *t, struct err *err)
+{
+	if (t->statements == 0)
+		return give_up(t, ERR_UNAVAILABLE, err);
+	if (t->prepared_again < PREPARED_AGAIN_MAX * t->statements)
+		return CQL_PREPARE_AGAIN;
+	if (repeatable(t) ? t->has_time && !t->no_more_now : has_more(t))
+		return CQL_OTHER_NODE;
+	return give_up(t, ERR_UNAVAILABLE, err);
+}
+
 static enum cql_next refused(const struct cql_try *t, struct err *err)
 {
 	const struct cql_error *e = t->error;
@@ -135,9 +147,7 @@ static enum cql_next refused(const struct cql_try *t, struct err *err)
 			       ? CQL_SAME_NODE
 			       : CQL_OTHER_NODE;
 	case NOT_PREPARED:
-		return t->prepared_again < PREPARED_AGAIN_MAX * t->statements
-			       ? CQL_PREPARE_AGAIN
-			       : give_up(t, ERR_UNAVAILABLE, err);
+		return not_prepared(t, err);
 	case WRONG:
 		return give_up(t, ERR_INVALID, err);
 	case FORBIDDEN:

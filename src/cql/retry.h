@@ -26,8 +26,9 @@ struct cql_try {
 	const struct cql_error *error; /* CQL_REFUSED */
 	unsigned retries;              /* how many there were before this one */
 	unsigned retries_max;          /* how many there may be */
+	bool has_time;                 /* for a pause before its deadline */
 	bool no_more_now;              /* no time is left for a pause, or too many are retried */
-	unsigned prepared_again;       /* how often, because the server did not know it */
+	unsigned prepared_again;       /* how often on this node, because it did not know it */
 	bool maybe_done;               /* an earlier one may have been carried out */
 	bool idempotent;               /* once more does no harm */
 	bool conditional;              /* it has an IF */

@@ -159,6 +159,12 @@ static void there_is_a_last_try(void **state)
 	assert_int_equal(ask(t, PLAIN), CQL_PREPARE_AGAIN);
 	t.prepared_again = 4;
 	assert_int_equal(ask(t, PLAIN), GIVES_UP(ERR_UNAVAILABLE));
+	t.no_more_now = false;
+	t.retries = t.retries_max;
+	t.has_time = true;
+	assert_int_equal(ask(t, PLAIN), GIVES_UP(ERR_UNAVAILABLE));
+	assert_int_equal(ask(t, IDEMPOTENT), CQL_OTHER_NODE); /* until its deadline */
+	t.no_more_now = true;
 	/* What was sent as a text cannot be prepared again, whatever a server says. */
 	t.prepared_again = t.statements = 0;
 	assert_int_equal(ask(t, PLAIN), GIVES_UP(ERR_UNAVAILABLE));

@@ -349,6 +349,7 @@ static void reset(struct cql *db, struct cql_call *call)
 	call->conn = call->other = NULL;
 	call->deadline = (struct deadline){ 0 };
 	call->tries = call->prepared_again = 0;
+	call->speculations = 0;
 	call->again_ms = 0;
 	call->routed = call->conditional = call->maybe_done = call->once = call->traced = false;
 }

@@ -72,7 +72,8 @@ struct cql_peer {
 	unsigned failures; /* to connect, in a row */
 	unsigned searches; /* for connections to missing shards, in vain */
 	uint64_t retry_at_ms;
-	struct err lost; /* why the log says that it cannot be reached; code 0: it does not */
+	uint64_t answered_ms; /* when it last answered a call */
+	struct err lost;      /* why the log says that it cannot be reached; code 0: it does not */
 };
 
 struct cql_keyspace {
@@ -237,6 +238,9 @@ struct cql_conn *cql_peers_take_teller(struct cql *db, const struct cql_peer *fa
 
 /* How many of peer->conns each shard has. */
 unsigned cql_peer_share(const struct cql_peer *peer);
+
+/* Whether a connection to the node is silent for `ms`, and no other has answered meanwhile. */
+bool cql_peer_is_silent(const struct cql_peer *peer, uint64_t ms);
 
 /* The least busy connection to the shard, or else to any; NULL: none to this node has room. */
 struct cql_conn *cql_peer_choose(const struct cql_peer *peer, uint32_t shard);

@@ -149,7 +149,8 @@ static void what_a_batch_needs_is_prepared_again_but_not_for_ever(void **state)
 	prepared = fake_scylla_count(&rig->server, "prepare");
 	assert_false(run_batch(rig, &b));
 	assert_int_equal(rig->err.code, ERR_UNAVAILABLE);
-	assert_int_equal(fake_scylla_count(&rig->server, "prepare") - prepared, 6);
+	assert_int_equal(fake_scylla_count(&rig->server, "prepare") - prepared,
+			 4 * 6); /* in each try */
 	buf_free(&b.values);
 }
 

@@ -2,7 +2,7 @@ cql_rig = declare_dependency(
   link_with: static_library('cql_rig', 'rig.c', dependencies: [cql, fake_scylla, temp_dir, cmocka]),
   include_directories: '.', dependencies: [cql, fake_scylla, temp_dir, cmocka, threads])
 
-foreach t : ['batch', 'faults', 'hosts', 'retries', 'routes', 'session', 'tls']
+foreach t : ['batch', 'faults', 'hosts', 'retries', 'frozen', 'routes', 'session', 'tls']
   test('cql_' + t, executable('cql_' + t + '_test', t + '_test.c', dependencies: cql_rig,
     link_args: t == 'hosts' ? ['-Wl,--wrap=getaddrinfo'] : []),
     env: { 'FAKESCYLLA': meson.project_source_root() / 'test/lib/fakescylla' }, suite: ['contract', 'cql'], timeout: 240)

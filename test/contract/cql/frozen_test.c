@@ -1,0 +1,77 @@
+/* A node that keeps its connections open and answers nothing, and nodes that keep forgetting statements. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "cql/value.h"
+#include "rig.h"
+
+static void a_range_read_is_tried_until_it_avoids_the_frozen_replica(void **state)
+{
+	struct rig *rig = *state;
+	CLEANUP(buf_free) struct buf values = { 0 };
+	struct cql_call call = { .idempotent = true, .n_values = 1, .near = 1 };
+	struct cql_rows rows;
+
+	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
+	must(rig, cql_prepare(rig->db, "SELECT n FROM t.t WHERE token(id) > ?", &call.statement,
+			      &rig->err));
+	cql_put_bigint(&values, 0);
+	call.values = buf_slice(&values);
+	fake_scylla_order(&rig->server, "freeze 3");
+	for (unsigned i = 0; i < 10; i++)
+		must(rig, cql_run(rig->db, &call, rig->mem, &rows, &rig->err));
+	assert_true(fake_scylla_count(&rig->server, "waited for a frozen replica") >= 10);
+}
+
+static void a_condition_does_not_go_to_a_node_that_is_known_to_be_silent(void **state)
+{
+	struct rig *rig = *state;
+	struct cql_statement *plain;
+
+	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
+	wait_for_routes(rig);
+	plain = rig->put;
+	must(rig, cql_prepare(rig->db, "INSERT INTO t.t (id, n) VALUES (?, ?) IF NOT EXISTS",
+			      &rig->put, &rig->err));
+	fake_scylla_order(&rig->server, "freeze 3");
+	for (int32_t id = 0; id < 60; id++)
+		assert_int_not_equal(get(rig, id), -2);
+	usleep(100 * 1000);
+	for (int32_t id = 0; id < 60; id++)
+		must(rig, put(rig, id, 1, false));
+	assert_true(fake_scylla_count(&rig->server, "frozen") < 40);
+	rig->put = plain;
+}
+
+static void a_repeatable_statement_outlasts_nodes_that_forget_it(void **state)
+{
+	struct rig *rig = *state;
+
+	open_another(rig, &(struct cql_options){ .retry_min_ms = 1, .retry_max_ms = 2 });
+	tell_all(rig);
+	must(rig, put(rig, 1, 111, true));
+	fake_scylla_order(&rig->server, "fault op=EXECUTE do=error code=9472 extra=0000 times=30");
+	assert_int_equal(get(rig, 1), 111);
+	/* Any other has its usual tries, and two new prepares on each node. */
+	fake_scylla_order(&rig->server, "fault op=EXECUTE do=error code=9472 extra=0000 times=8");
+	must(rig, put(rig, 1, 222, false));
+	fake_scylla_order(&rig->server, "fault op=EXECUTE do=error code=9472 extra=0000 times=30");
+	assert_false(put(rig, 1, 333, false));
+	assert_int_equal(rig->err.code, ERR_UNAVAILABLE);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		WITH_CLUSTER(a_range_read_is_tried_until_it_avoids_the_frozen_replica),
+		WITH_CLUSTER(a_condition_does_not_go_to_a_node_that_is_known_to_be_silent),
+		WITH_CLUSTER(a_repeatable_statement_outlasts_nodes_that_forget_it),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
