@@ -1,12 +1,14 @@
 #include "bus/local/bus_local.h"
 
 #include <pthread.h>
+#include <search.h>
 
 #include "base/alloc.h"
 #include "bus/bus_ops.h"
 
 struct message {
 	struct message *next;
+	struct message *newer; /* of a report: the one that replaces it, or NULL */
 	struct bus_msg msg;
 	uint8_t bytes[]; /* what msg's slices point to */
 };
@@ -28,6 +30,7 @@ struct bus_local {
 	struct bus_router router;
 	pthread_mutex_t lock;
 	struct queue *queues; /* few: topics plus peers */
+	void *reports;        /* those that wait, in a tsearch() tree by copy */
 	struct bus_counters counters;
 };
 
@@ -71,7 +74,7 @@ static struct message *message_new(const struct bus_msg *msg)
 	for (size_t i = 0; i < msg->origins.n; i++)
 		n += msg->origins.at[i].len;
 	m = xmalloc(sizeof(*m) + n);
-	m->next = NULL;
+	m->next = m->newer = NULL;
 	m->msg = *msg;
 	m->msg.trace = m->msg.sender_id = (struct slice){ 0 };
 	at = m->bytes;
@@ -88,6 +91,49 @@ static struct message *message_new(const struct bus_msg *msg)
 	return m;
 }
 
+static int compare_copies(const void *a, const void *b)
+{
+	const struct bus_msg *x = a, *y = b;
+
+	if (x->peer_no != y->peer_no)
+		return x->peer_no < y->peer_no ? -1 : 1;
+	return slice_cmp(x->cid, y->cid);
+}
+
+/* False if no report of that copy waits. */
+static bool merge_report(struct bus_local *b, const struct bus_msg *report)
+{
+	struct bus_msg *const *found = tfind(report, &b->reports, compare_copies);
+	struct message *m;
+
+	if (!found)
+		return false;
+	m = CONTAINER_OF(*found, struct message, msg);
+	if (report->copy.stamp > (m->newer ? m->newer : m)->msg.copy.stamp) {
+		xfree(m->newer);
+		m->newer = message_new(report);
+	}
+	return true;
+}
+
+/* False if the queue is full. */
+static bool enqueue(struct bus_local *b, struct queue *q, const struct bus_msg *msg)
+{
+	struct message *m;
+
+	if (q->topic == BUS_PIN_STATUS && merge_report(b, msg))
+		return true;
+	if (q->n >= b->options.queue_max)
+		return false;
+	m = message_new(msg);
+	*q->end = m;
+	q->end = &m->next;
+	q->n++;
+	if (q->topic == BUS_PIN_STATUS) /* without memory it is merely not merged into */
+		(void)tsearch(&m->msg, &b->reports, compare_copies);
+	return true;
+}
+
 void bus_local_deliver(struct bus *bus, const struct bus_msg *msgs, size_t n)
 {
 	struct bus_local *b = downcast(bus);
@@ -96,17 +142,12 @@ void bus_local_deliver(struct bus *bus, const struct bus_msg *msgs, size_t n)
 	pthread_mutex_lock(&b->lock);
 	for (size_t i = 0; i < n; i++) {
 		struct queue *q = find_queue(b, msgs[i].topic, msgs[i].peer_no);
-		struct message *m;
 
-		if (q->n >= b->options.queue_max) {
+		if (!enqueue(b, q, &msgs[i])) {
 			q->overflowed = true;
 			b->counters.dropped[q->topic]++;
 			continue;
 		}
-		m = message_new(&msgs[i]);
-		*q->end = m;
-		q->end = &m->next;
-		q->n++;
 		b->counters.published[q->topic]++;
 		if (b->options.published)
 			b->options.published(b->options.ctx, &msgs[i]);
@@ -167,9 +208,9 @@ static bool local_subscribe(struct bus *bus, enum bus_topic topic, uint32_t peer
 	return true;
 }
 
-static struct message *take_first(struct queue *q)
+static struct message *take_first(struct bus_local *b, struct queue *q)
 {
-	struct message *m = q->first;
+	struct message *m = q->first, *newer;
 
 	if (!m)
 		return NULL;
@@ -177,7 +218,13 @@ static struct message *take_first(struct queue *q)
 	if (!q->first)
 		q->end = &q->first;
 	q->n--;
-	return m;
+	if (q->topic == BUS_PIN_STATUS)
+		tdelete(&m->msg, &b->reports, compare_copies);
+	newer = m->newer;
+	if (!newer)
+		return m;
+	xfree(m);
+	return newer;
 }
 
 static bool local_take(struct bus *bus, enum bus_topic topic, uint32_t peer_no, size_t max,
@@ -190,7 +237,7 @@ static bool local_take(struct bus *bus, enum bus_topic topic, uint32_t peer_no, 
 	*n = 0;
 	pthread_mutex_lock(&b->lock);
 	q = find_queue(b, topic, peer_no);
-	while (*n < max && (m = take_first(q))) {
+	while (*n < max && (m = take_first(b, q))) {
 		pthread_mutex_unlock(&b->lock);
 		handler(ctx, &m->msg);
 		xfree(m);
@@ -239,23 +286,14 @@ static void local_counters(struct bus *bus, struct bus_counters *out)
 	pthread_mutex_unlock(&b->lock);
 }
 
-static void free_messages(struct message *m)
-{
-	while (m) {
-		struct message *next = m->next;
-
-		xfree(m);
-		m = next;
-	}
-}
-
 static void local_close(struct bus *bus)
 {
 	struct bus_local *b = downcast(bus);
 
 	for (struct queue *q = b->queues, *next; q; q = next) {
 		next = q->next;
-		free_messages(q->first);
+		while (q->first)
+			xfree(take_first(b, q));
 		xfree(q);
 	}
 	pthread_mutex_destroy(&b->lock);

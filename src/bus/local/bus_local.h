@@ -4,6 +4,8 @@
  * Nothing is kept: what a crash or a full queue loses is found again in the
  * store's wake and peer_open rows, which bus_overflowed() tells the takers to
  * read.  So one process needs no message server.
+ *
+ * A report replaces an older one of the same copy that still waits, and keeps that one's place.
  */
 #pragma once
 
