@@ -454,6 +454,11 @@ static void next_piece(struct conn *c, const struct news *n)
 			conn_timer(x, 1000);
 		return;
 	}
+	if (n->idle) {
+		if (!x->timer) /* bytes that arrive do not prolong the pause */
+			conn_timer(x, HTTP_CONSUME_PAUSE_MS);
+		return;
+	}
 	if (x->stream) {
 		exchange_claim(x, JOB_NEXT);
 		loop_queue(c->loop, x);

@@ -75,7 +75,7 @@ static void settle(struct exchange *x)
 	if (x->ready) {
 		if (x->idle && x->woken && !x->gone) {
 			x->idle = x->woken = false;
-			start(x, JOB_NEXT);
+			start(x, x->stream ? JOB_NEXT : JOB_CHUNK);
 		}
 		return;
 	}
@@ -220,6 +220,10 @@ static void run_piece(struct exchange *x, enum job job)
 		ok = x->stream->next(x->stream_arg, &x->piece, &then, &err);
 		end = then == HTTP_NEXT_END;
 		ok = ok && keeps_length(x, end, &err);
+	} else if (x->consume->pauses && x->consume->pauses(x->stream_arg)) {
+		then = HTTP_NEXT_LATER;
+		ok = true;
+		end = false;
 	} else {
 		ok = x->consume->chunk(x->stream_arg, buf_slice(&x->chunk), x->chunk_last,
 				       &x->piece, &err);

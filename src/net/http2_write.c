@@ -217,6 +217,11 @@ static void request_next_piece(struct http2_stream *s, const struct news *news)
 		conn_timer(x, 1000);
 		return;
 	}
+	if (news->idle) {
+		if (!x->timer) /* bytes that arrive do not prolong the pause */
+			conn_timer(x, HTTP_CONSUME_PAUSE_MS);
+		return;
+	}
 	if (!x->stream) {
 		if (x->in.len == 0 && !x->in_end)
 			return;

@@ -293,6 +293,8 @@ void http_response_stream_length(struct http_response *res, uint64_t length);
 /* From next(): a token that ends the pause of HTTP_NEXT_LATER early.  It allocates nothing. */
 struct http_token *http_response_waker(struct http_response *res);
 
+#define HTTP_CONSUME_PAUSE_MS 100
+
 struct http_consume_ops {
 	/*
 	 * Takes the next bytes of the body, cut anywhere; the last call has `last` set and may
@@ -304,6 +306,9 @@ struct http_consume_ops {
 	bool (*chunk)(void *arg, struct slice bytes, bool last, struct buf *out, struct err *err);
 	/* As of a stream. */
 	void (*close)(void *arg);
+	/* Asked before each chunk().  True: it is asked again after HTTP_CONSUME_PAUSE_MS, and no thread
+	 * waits meanwhile.  May be NULL. */
+	bool (*pauses)(void *arg);
 };
 
 /* Only where way() said HTTP_STREAM; needs res->status.  A handler that replies

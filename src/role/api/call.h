@@ -37,6 +37,7 @@ struct api {
 	struct users *users;
 	struct waiters *waiters;
 	struct delegates *delegates;
+	struct bulk_pace *bulk_pace;
 	struct psa_counts *psa_counts;
 	atomic_bool refuses_transfers;
 	struct node_pool *node_pool;

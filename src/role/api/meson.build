@@ -5,6 +5,7 @@ api_needs = [role, role_attention, nodes, content, interop, migrate, backup, jso
 api = declare_dependency(
   link_with: static_library('api', openapi, console_assets,
     'admission.c',
+    'bulk_pace.c',
     'byte_range.c',
     'call.c',
     'call_audit.c',
@@ -99,7 +100,8 @@ api = declare_dependency(
     include_directories: inc, dependencies: api_needs),
   include_directories: inc, dependencies: api_needs)
 
-foreach t : ['byte_range', 'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'router',
+foreach t : ['bulk_pace', 'byte_range',
+    'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'router',
   'slot_wait']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [api, store_mem, cmocka]), suite: 'unit')

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "content/published.h"
 #include "net/url.h"
+#include "role/api/bulk_pace.h"
 #include "role/api/call.h"
 #include "role/api/ipfs_cluster/proxy.h"
 #include "role/api/once.h"
@@ -38,6 +39,7 @@ struct api *api_new(const struct api_options *options)
 	api->gateway_rate = rate_new();
 	api->published = published_new((struct documents){ options->store, options->clock },
 				       options->gateway.public_url);
+	api->bulk_pace = bulk_pace_new();
 	api->delegates = delegates_new(options->store, options->clock, api->options.peer_up_us);
 	delegates_follow(api->delegates, options->peer_watch);
 	return api;
@@ -47,6 +49,7 @@ void api_free(struct api *api)
 {
 	if (!api)
 		return;
+	bulk_pace_free(api->bulk_pace);
 	delegates_free(api->delegates);
 	node_pool_free(api->node_pool);
 	node_loads_free(api->node_loads);

@@ -1,12 +1,14 @@
 /* /v1/bulk: many pins or deny list entries by one request, NDJSON in and out. */
 #include "base/alloc.h"
 #include "base/log.h"
+#include "role/api/bulk_pace.h"
 #include "role/api/kept_copies.h"
 #include "role/api/pin_reply.h"
 #include "role/api/v1/v1_deny.h"
 #include "service/deny.h"
 
-#define LINE_MAX (64 * 1024)
+#define LINE_MAX   (64 * 1024)
+#define PAUSES_MAX (5000 / HTTP_CONSUME_PAUSE_MS) /* in a row, so that no client times out */
 
 enum bulk_op { BULK_CREATE, BULK_DELETE, BULK_DENY };
 
@@ -20,6 +22,7 @@ struct bulk {
 	bool overlong;         /* skipping to the end of a line that is too long */
 	bool ended;            /* the whole body has arrived */
 	enum bulk_op op;
+	unsigned pauses;               /* since the last chunk */
 	uint64_t denied, newly_denied; /* entries written, for the log */
 };
 
@@ -287,6 +290,9 @@ static bool run_verb(struct bulk *b, struct bulk_item *const *sound, size_t n,
 		ok = pins_create(pins, &b->call, asks, n, b->mem, results, &mark, &err);
 	else
 		ok = pins_remove(pins, &b->call, targets, n, b->mem, results, &mark, &err);
+	if (b->op != BULK_DENY)
+		bulk_pace_add(b->c->api->bulk_pace, b->c->owner, n,
+			      clock_mono_us(b->c->api->options.clock));
 	*error = ok ? API_UNKNOWN : api_error_fault(err.code);
 	/* A line is told only what is durable; other requests share the wait. */
 	ok = ok && store_sync(b->c->api->options.store, mark, &err);
@@ -441,11 +447,28 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 
 	batch->n = 0;
 	b->ended = last;
+	b->pauses = 0;
 	b->mem = arena_new();
 	take_lines(b, batch, bytes, last, out);
 	arena_free(b->mem);
 	xfree(batch);
 	return true;
+}
+
+static bool pauses(void *arg)
+{
+	struct bulk *b = arg;
+	const struct api_options *o = &b->c->api->options;
+	struct bus_counters bus;
+
+	if (store_is_atomic(o->store) || b->op == BULK_DENY)
+		return false;
+	if (b->pauses++ >= PAUSES_MAX)
+		return false;
+	bus_counters(pins_options_of(o->pins)->bus, &bus);
+	return bulk_pace_delays(b->c->api->bulk_pace, b->c->owner,
+				bus.waiting[BUS_PIN_REQUEST] + bus.waiting[BUS_PIN_STATUS],
+				clock_mono_us(o->clock));
 }
 
 static void close_bulk(void *arg)
@@ -464,7 +487,9 @@ static void close_bulk(void *arg)
 
 static bool reply_bulk(struct call *c, enum bulk_op op)
 {
-	static const struct http_consume_ops ops = { .chunk = chunk, .close = close_bulk };
+	static const struct http_consume_ops ops = { .chunk = chunk,
+						     .close = close_bulk,
+						     .pauses = pauses };
 	struct bulk *b = arena_new_of(c->mem, struct bulk);
 
 	*b = (struct bulk){ .c = c, .span = span_current(), .call = call_pins(c), .op = op };
