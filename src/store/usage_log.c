@@ -92,11 +92,15 @@ static uint64_t fingerprint(const struct cid_view *view)
 	return sum;
 }
 
-static bool has_reports(const struct cid_view *view)
+/* Whether another writer may have charged for a copy.  A first fetch that is under way shows that none has. */
+static bool may_be_charged(const struct derivation *how, const struct cid_view *view)
 {
-	for (size_t i = 0; i < view->n_copies; i++)
-		if (view->copies[i].stamp > 0)
+	for (const struct copy *c = view->copies; c && c < view->copies + view->n_copies; c++) {
+		const bool is_first_fetch = c->state == COPY_PINNING && c->size == 0;
+
+		if (c->stamp > 0 && (how->anew || !is_first_fetch))
 			return true;
+	}
 	return false;
 }
 
@@ -113,7 +117,7 @@ void usage_writes(const struct derivation *how, const struct cid_view *view,
 				       how->cluster, view->cid };
 	struct event_row *row;
 
-	if (usage_event_restates(&e) && !(how->cluster && has_reports(view)))
+	if (usage_event_restates(&e) && !(how->cluster && may_be_charged(how, view)))
 		return;
 	if (was && usage_has_expired(was, now_us) && (!is || is->expires_at == was->expires_at))
 		now_us = was->expires_at;
@@ -129,7 +133,7 @@ void usage_writes(const struct derivation *how, const struct cid_view *view,
 void usage_restate(const struct folded_view *view, const struct derive_now *now,
 		   struct write_list *out)
 {
-	const struct derivation how = { out, view->version, .cluster = true };
+	const struct derivation how = { out, view->version, .cluster = true, .anew = true };
 
 	for (size_t i = 0; i < view->n_requests; i++) {
 		const struct request *r = &view->requests[i];

@@ -74,6 +74,14 @@ static void make_room(struct pin_levels *l, int64_t at_us)
 	}
 }
 
+/* Two events have one version if a pass has read a pin's removal only in part.  The removal wins. */
+static bool is_superseded(const struct slot *last, uint64_t version, const struct usage_event *e)
+{
+	if (version != last->version)
+		return version < last->version;
+	return last->used && last->copies == 0 && e->may_repeat;
+}
+
 void pin_levels_apply(struct pin_levels *l, const struct event_row *row, struct usage_event *e)
 {
 	const int64_t covered_us = l->previous.from_us;
@@ -85,7 +93,7 @@ void pin_levels_apply(struct pin_levels *l, const struct event_row *row, struct 
 		e->before = (struct usage_level){ last->bytes, last->copies };
 	else if (usage_event_restates(e)) /* the event that it restates may still follow */
 		return;
-	if (version < last->version) {
+	if (is_superseded(last, version, e)) {
 		e->after = e->before;
 		return;
 	}

@@ -12,7 +12,9 @@ static int64_t apply(struct pin_levels *levels, uint32_t pin, uint64_t version, 
 		     uint64_t after)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct usage_event e = { .before = { before, 1 }, .after = { after, 1 }, true };
+	struct usage_event e = { .before = { before, before > 0 },
+				 .after = { after, after > 0 },
+				 true };
 	struct event_row row;
 
 	memcpy(e.pin.bytes + 12, &pin, sizeof(pin));
@@ -53,10 +55,23 @@ static void a_pin_that_dropped_out_has_the_size_that_its_event_states(void **sta
 	assert_int_equal(apply(levels, 0, 3, 100, 0), 0);
 }
 
+static void of_equal_versions_the_end_wins(void **state UNUSED)
+{
+	CLEANUP(pin_levels_free) struct pin_levels *levels = pin_levels_new(0, 64);
+
+	for (uint32_t pin = 0; pin < 2; pin++)
+		assert_int_equal(apply(levels, pin, 1, 0, 100), 100);
+	assert_int_equal(apply(levels, 0, 2, 100, 0), -100);
+	assert_int_equal(apply(levels, 0, 2, 100, 100), 0);
+	assert_int_equal(apply(levels, 1, 2, 100, 100), 0);
+	assert_int_equal(apply(levels, 1, 2, 100, 0), -100);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_highest_version_wins_in_any_order),
+		cmocka_unit_test(of_equal_versions_the_end_wins),
 		cmocka_unit_test(a_pin_that_dropped_out_has_the_size_that_its_event_states),
 	};
 
