@@ -28,6 +28,7 @@ enum metric {
 	METRIC_PIN_DESIRED,    /* gauge */
 	METRIC_PIN_ACTUAL,     /* gauge */
 	METRIC_PIN_DRIFTED,    /* gauge: drift */
+	METRIC_PIN_COUNTED,    /* gauge: us since 1970 */
 	METRIC_PREFIX_DESIRED, /* gauge: mh_prefix */
 	METRIC_PREFIX_DRIFTED, /* gauge: mh_prefix */
 	METRIC_UNPINS_HELD_BACK,

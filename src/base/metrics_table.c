@@ -91,6 +91,11 @@ const struct metric_def metric_defs[METRICS] = {
 				 METRIC_GAUGE,
 				 { LABEL("reason", drifts) },
 				 .across = ACROSS_SHARDS },
+	[METRIC_PIN_COUNTED] = { "cluster_pin_counted_timestamp_seconds",
+				 "Unix time at which a sweep last counted this server's gauges of "
+				 "copies; 0 if none has. A crash since then may have left them "
+				 "wrong.",
+				 METRIC_GAUGE, .micro = true, .across = ACROSS_NONE },
 	[METRIC_PREFIX_DESIRED] = { "cluster_prefix_desired",
 				    "Copies that should exist, by prefix (one of 256 groups of "
 				    "CIDs). After a restart this is an estimate until the periodic "

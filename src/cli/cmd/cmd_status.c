@@ -87,6 +87,9 @@ static void print_sweep(struct arena *mem, const json_t *sweep)
 	if (seconds > 0)
 		printf("; one takes about %s", span_text((double)seconds, mem));
 	putchar('\n');
+	if (json_object_get(sweep, "gauges_counted"))
+		printf("%-12s copies last counted %s\n", "gauges",
+		       member_when(mem, sweep, "gauges_counted"));
 }
 
 /* *out stays NULL if the server has no such list. */

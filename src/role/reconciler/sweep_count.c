@@ -139,6 +139,7 @@ static bool write_row(struct sweep_count *count, const struct sweep_totals *tota
 	bool done;
 
 	row.position = SLICE_OF(numbers, sizeof(numbers));
+	row.epoch = (uint64_t)totals->counted_at;
 	return store_row(count->store, TABLE_JOB_CURSOR, &kept, mem, &old, err) &&
 	       store_swap_row(count->store, TABLE_JOB_CURSOR, old, &row, &done, err);
 }
@@ -164,6 +165,7 @@ bool sweep_count_resume(struct sweep_count *count, uint64_t shards, struct arena
 		.actual = for_own_shards(count, numbers[1]),
 		.missing = for_own_shards(count, numbers[2]),
 		.surplus = for_own_shards(count, numbers[3]),
+		.counted_at = (int64_t)row->epoch,
 	};
 	count->swept_at = (int64_t)be64toh(numbers[4]);
 	prefix_counts_estimate(&count->by_prefix, be64toh(numbers[0]));
@@ -264,7 +266,7 @@ void sweep_count_end(struct sweep_count *count)
 	if (count->recounted) {
 		memcpy(count->cids, count->swept_cids, sizeof(count->cids));
 		count->cids_at = count->swept_at;
-		count->totals = (struct sweep_totals){ 0 };
+		count->totals = (struct sweep_totals){ .counted_at = count->swept_at };
 		change_totals(&count->totals, &count->recount.sum);
 		count->by_prefix = count->recount.by_prefix;
 		prefix_counts_clamp(&count->by_prefix);

@@ -12,7 +12,7 @@
  *
  * It is a row of job_cursor, job "swept"; its position is five numbers of 8 bytes, big-endian:
  * desired, actual, missing, surplus, and the wall time in us when the last sweep ended, 0 if none
- * has.
+ * has.  Its epoch is the same time of the last whole sweep.
  *
  * How many CIDs lie under each prefix is counted on the way, and not kept.
  */
@@ -29,6 +29,7 @@ struct sweep_totals {
 	uint64_t actual;           /* copies that their node confirmed */
 	uint64_t missing, surplus; /* copies that are not confirmed and should be; that are, or may
 				    * be, and should not */
+	int64_t counted_at; /* wall; the end of the whole sweep that they start from; 0: none */
 };
 
 struct sweep_count;

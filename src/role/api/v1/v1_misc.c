@@ -68,6 +68,7 @@ static void write_sweep(const struct api_orders *o, struct json_writer *w)
 		json_key_i64(w, "expected_seconds",
 			     (state.progress.expected_us + US_PER_S - 1) / US_PER_S);
 	json_key_time_if(w, "ended", state.swept_at);
+	json_key_time_if(w, "gauges_counted", state.totals.counted_at);
 	json_end_object(w);
 }
 
