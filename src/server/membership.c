@@ -31,9 +31,18 @@ static uint64_t owned_shards(void *server)
 	return s->readiness.no_database ? 0 : atomic_load(&s->shards);
 }
 
+static uint64_t settled_shards(void *server)
+{
+	struct roster *members = ((struct server *)server)->members;
+
+	return members ? roster_shard_source(members).settled(members) : 0;
+}
+
 struct shard_source membership_shards(struct server *s)
 {
-	return (struct shard_source){ s->clustered ? owned_shards : NULL, s };
+	if (!s->clustered)
+		return (struct shard_source){ 0 };
+	return (struct shard_source){ .owned = owned_shards, .ctx = s, .settled = settled_shards };
 }
 
 static void follow(struct server *s, const struct roster_view *view)

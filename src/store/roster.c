@@ -10,7 +10,6 @@
 
 #define NAME_SUFFIX "/member"
 #define ID_LEN      17 /* of a holder: 16 hex digits and a space, then its address */
-#define PAGE        1024
 
 struct roster {
 	struct roster_options options;
@@ -18,7 +17,10 @@ struct roster {
 	bool has_joined;
 	int64_t renew_at; /* mono */
 	struct lease_watch watches[MEMBERS_MAX];
-	_Atomic uint64_t shards;
+	struct lease own; /* as last written; its name and holder are not set */
+	_Atomic uint64_t shards, gained;
+	_Atomic int64_t
+		settled_at;   /* mono; by then the former owners of `gained` know of their loss */
 	pthread_mutex_t lock; /* of writing `view`, and of reading it on other threads */
 	struct roster_view view;
 };
@@ -78,9 +80,16 @@ static uint64_t owned_shards(void *m)
 	return atomic_load(&((struct roster *)m)->shards);
 }
 
+static uint64_t settled_shards(void *roster)
+{
+	struct roster *m = roster;
+
+	return clock_mono_us(m->options.clock) >= m->settled_at ? SHARDS_ALL : ~m->gained;
+}
+
 struct shard_source roster_shard_source(struct roster *m)
 {
-	return (struct shard_source){ owned_shards, m };
+	return (struct shard_source){ .owned = owned_shards, .ctx = m, .settled = settled_shards };
 }
 
 /* ---- the leases ---- */
@@ -105,22 +114,30 @@ static struct slice address_of(const struct lease *lease)
 	return address;
 }
 
+static struct slice name_of(unsigned no, struct arena *mem)
+{
+	return slice_str(arena_printf(mem, "%02u" NAME_SUFFIX, no));
+}
+
 static bool read_leases(struct roster *m, const struct lease *leases[MEMBERS_MAX],
 			struct arena *mem, struct err *err)
 {
-	const void *after = NULL, **rows;
-	size_t n = PAGE;
+	struct lease *names = arena_new_array(mem, struct lease, MEMBERS_MAX);
+	const void *keys[MEMBERS_MAX], **rows;
+	size_t n;
 
-	while (n == PAGE) {
-		if (!store_rows(m->options.store, TABLE_LEASES, after, PAGE, mem, &rows, &n, err))
-			return false;
-		for (size_t i = 0; i < n; i++) {
-			const struct lease *lease = rows[i];
+	for (unsigned no = 0; no < MEMBERS_MAX; no++) {
+		names[no].name = name_of(no, mem);
+		keys[no] = &names[no];
+	}
+	if (!store_rows_among(m->options.store, TABLE_LEASES, keys, MEMBERS_MAX, mem, &rows, &n,
+			      err))
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		const struct lease *lease = rows[i];
 
-			if (number_of(lease->name) != MEMBER_NONE)
-				leases[number_of(lease->name)] = lease;
-			after = lease;
-		}
+		if (number_of(lease->name) != MEMBER_NONE)
+			leases[number_of(lease->name)] = lease;
 	}
 	return true;
 }
@@ -134,7 +151,7 @@ static bool swap(struct roster *m, unsigned no, const struct lease **lease, bool
 
 	if (next)
 		*next = (struct lease){
-			.name = slice_str(arena_printf(mem, "%02u" NAME_SUFFIX, no)),
+			.name = name_of(no, mem),
 			.holder = slice_str(m->holder),
 			.epoch = *lease ? (*lease)->epoch + 1
 					: 1, /* changes whatever the clock does */
@@ -144,6 +161,8 @@ static bool swap(struct roster *m, unsigned no, const struct lease **lease, bool
 		return false;
 	if (done)
 		*lease = next;
+	if (done && next)
+		m->own = (struct lease){ .epoch = next->epoch, .until = next->until };
 	return true;
 }
 
@@ -177,6 +196,24 @@ static bool join(struct roster *m, const struct lease *leases[MEMBERS_MAX], stru
 		return err_set(err, ERR_EXHAUSTED,
 			       "the cluster already has %u servers, the maximum", MEMBERS_MAX);
 	return swap(m, no, &leases[no], true, mem, err);
+}
+
+/* Needs no read, so that a slow one cannot cost the lease.  If the row has changed, keep_own() sees to it. */
+static bool renew_first(struct roster *m, struct arena *mem, struct err *err)
+{
+	const int64_t now = clock_mono_us(m->options.clock);
+	struct lease own = m->own;
+	const struct lease *lease = &own;
+
+	if (m->view.self == MEMBER_NONE || now < m->renew_at)
+		return true;
+	own.name = name_of(m->view.self, mem);
+	own.holder = slice_str(m->holder);
+	if (!swap(m, m->view.self, &lease, true, mem, err))
+		return false;
+	if (lease != &own)
+		m->renew_at = now + m->options.lease_us / 3;
+	return true;
 }
 
 static bool keep_own(struct roster *m, const struct lease *leases[MEMBERS_MAX], struct arena *mem,
@@ -219,11 +256,24 @@ static bool release_dead(struct roster *m, const struct lease *leases[MEMBERS_MA
 	return true;
 }
 
+/* The first server of a cluster takes its shards from nobody. */
+static void set_shards(struct roster *m, uint64_t shards, bool is_first)
+{
+	const int64_t now = clock_mono_us(m->options.clock);
+	const uint64_t gained = shards & ~m->shards;
+
+	if (gained && !is_first) {
+		m->gained = now < m->settled_at ? m->gained | gained : gained;
+		m->settled_at = now + m->options.lease_us / 2;
+	}
+	m->shards = shards;
+}
+
 static void update_view(struct roster *m, const struct lease *const leases[MEMBERS_MAX])
 {
 	struct roster_view *view = &m->view;
 	unsigned self = find_own(m, leases);
-	bool changed = self != view->self;
+	bool changed = self != view->self, was_empty = view->present == 0;
 
 	pthread_mutex_lock(&m->lock);
 	view->self = self;
@@ -240,7 +290,8 @@ static void update_view(struct roster *m, const struct lease *const leases[MEMBE
 	}
 	view->version += changed;
 	pthread_mutex_unlock(&m->lock);
-	atomic_store(&m->shards, roster_shards(view->present, self));
+	set_shards(m, roster_shards(view->present, self),
+		   was_empty && __builtin_popcountll(view->present) == 1);
 }
 
 bool roster_step(struct roster *m, int64_t *due_us, struct err *err)
@@ -250,8 +301,8 @@ bool roster_step(struct roster *m, int64_t *due_us, struct err *err)
 	int64_t now = clock_mono_us(m->options.clock);
 
 	*due_us = now + m->options.lease_us / 10;
-	if (!read_leases(m, leases, mem, err) || !keep_own(m, leases, mem, err) ||
-	    !release_dead(m, leases, now, mem, err)) {
+	if (!renew_first(m, mem, err) || !read_leases(m, leases, mem, err) ||
+	    !keep_own(m, leases, mem, err) || !release_dead(m, leases, now, mem, err)) {
 		/* The others probably cannot renew either. */
 		memset(m->watches, 0, sizeof(m->watches));
 		return err_wrap(err, "cannot update the cluster's members");

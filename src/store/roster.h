@@ -2,7 +2,8 @@
  * roster.h -- which servers are active on a store, and which shards each of them owns.
  *
  * A server holds the lease "NN/member" of its number and renews it three times per lease period.
- * Every server reads all these leases ten times per period.  One that has not changed for a whole
+ * Every server reads all these leases ten times per period, in one statement and after its own renewal.
+ * One that has not changed for a whole
  * period of the reader's monotonic clock is released by the reader, so that all servers come to the
  * same view.  A server that finds its lease gone joins again.
  *

@@ -92,6 +92,28 @@ static void leaving_and_restarting_need_no_wait(void **state)
 	assert_int_equal(step(restarted), SHARDS_ALL);
 }
 
+static uint64_t settled(struct roster *m)
+{
+	const struct shard_source source = roster_shard_source(m);
+
+	return shards_settled(&source);
+}
+
+static void shards_from_another_member_are_settled_after_half_a_lease(void **state)
+{
+	struct test_store *t = *state;
+	CLEANUP(roster_free) struct roster *a = server(t, "http://a");
+	CLEANUP(roster_free) struct roster *b = server(t, "http://b");
+
+	assert_int_equal(step(a), SHARDS_ALL);
+	assert_int_equal(settled(a), SHARDS_ALL);
+	assert_true(step(b) && step(a));
+	assert_int_equal(settled(a), UINT32_MAX);
+	assert_int_equal(settled(b), 0);
+	t->now += LEASE_US / 2;
+	assert_int_equal(settled(b), ~(uint64_t)UINT32_MAX);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, test_store_set_up, test_store_tear_down)
@@ -99,6 +121,7 @@ int main(void)
 		CASE(any_members_divide_the_shards_evenly),
 		CASE(a_silent_member_loses_its_shards_and_can_rejoin),
 		CASE(a_jump_of_the_wall_clock_moves_no_shard),
+		CASE(shards_from_another_member_are_settled_after_half_a_lease),
 		CASE(leaving_and_restarting_need_no_wait),
 	};
 

@@ -28,10 +28,19 @@ static inline unsigned bucket_shard(uint32_t bucket)
 struct shard_source {
 	uint64_t (*owned)(void *ctx); /* NULL: all shards */
 	void *ctx;
+	/* Those that no other process still takes for its own; NULL: all owned. */
+	uint64_t (*settled)(void *ctx);
 };
 
 /* The set of shards that are owned now. */
 static inline uint64_t shards_owned(const struct shard_source *source)
 {
 	return source->owned ? source->owned(source->ctx) : SHARDS_ALL;
+}
+
+/* The set of shards whose CIDs only this process plans. */
+static inline uint64_t shards_settled(const struct shard_source *source)
+{
+	return source->settled ? source->settled(source->ctx) & shards_owned(source)
+			       : shards_owned(source);
 }

@@ -318,6 +318,48 @@ bool store_rows(struct store *store, enum table table, const void *after, size_t
 	return read_page(store, store_read, table, after, limit, mem, out, n, err);
 }
 
+bool store_rows_among(struct store *store, enum table table, const void *const *keys, size_t n_keys,
+		      struct arena *mem, const void ***out, size_t *n, struct err *err)
+{
+	const struct store_query query = { .table = table, .among = keys, .n_among = n_keys };
+	struct row_list list = { .table = table, .mem = mem };
+
+	if (!store_read(store, &query, row_list_add, &list, err))
+		return false;
+	*out = (const void **)list.at;
+	*n = list.n;
+	return true;
+}
+
+#define SCOPES_PROBED 128 /* documents; if there are more, most scopes have some */
+
+uint64_t store_used_scopes(struct store *store, const struct document *scopes, size_t n)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const void **keys = arena_new_array(mem, const void *, n);
+	const struct store_query query = { .table = TABLE_DOCUMENTS,
+					   .among = keys,
+					   .n_among = n,
+					   .limit = SCOPES_PROBED,
+					   .probes = true };
+	struct row_list found = { .table = TABLE_DOCUMENTS, .mem = mem };
+	struct err told_by_next_read;
+	uint64_t used = 0;
+
+	assert(n <= 64);
+	for (size_t i = 0; i < n; i++)
+		keys[i] = &scopes[i];
+	if (store_serial(store) ||
+	    !store_read(store, &query, row_list_add, &found, &told_by_next_read))
+		return UINT64_MAX;
+	for (size_t k = 0; k < found.n; k++)
+		for (size_t i = 0; i < n; i++)
+			used |= (uint64_t)(row_key_cmp(TABLE_DOCUMENTS, found.at[k], &scopes[i],
+						       2) == 0)
+				<< i;
+	return found.n < SCOPES_PROBED ? used : UINT64_MAX;
+}
+
 bool store_documents(struct store *store, const struct document *after, size_t limit,
 		     struct arena *mem, const struct document ***out, size_t *n, struct err *err)
 {

@@ -578,6 +578,9 @@ bool store_swap_row(struct store *store, enum table table, const void *expected,
 /* Up to `limit` rows after `after` (NULL: from the first), in key order. */
 bool store_rows(struct store *store, enum table table, const void *after, size_t limit,
 		struct arena *mem, const void ***out, size_t *n, struct err *err) MUST_CHECK;
+/* The rows that have the keys of up to 100 `keys`, and perhaps others, in any order, by one request. */
+bool store_rows_among(struct store *store, enum table table, const void *const *keys, size_t n_keys,
+		      struct arena *mem, const void ***out, size_t *n, struct err *err) MUST_CHECK;
 /* Up to `limit` documents with the kind and scope of `after` and a greater key, in key order. */
 bool store_documents(struct store *store, const struct document *after, size_t limit,
 		     struct arena *mem, const struct document ***out, size_t *n,

@@ -56,6 +56,10 @@ struct store_query {
 	/* Of wake and pin_ttl_queue: only these shards are wanted, though a back end may return
 	 * others too.  0: all. */
 	uint64_t shards;
+	/* Not NULL: only the partitions of these keys are wanted, in any order, though a back end may return
+	 * others too.  Nothing else is set but `limit`. */
+	const void *const *among;
+	size_t n_among;
 	bool probes; /* asks whether it can be read: store_unreadable() is an answer, not logged */
 };
 
@@ -118,7 +122,7 @@ struct store_ops {
 	int (*order)(enum table table, const void *a, const void *b);
 
 	/* As write(), and as read() of each, all side by side; on the caller's thread.  What is
-	 * read lies in one partition each.  NULL: one after the other is as good. */
+	 * read has no `after` and no `until`.  NULL: one after the other is as good. */
 	bool (*together)(struct store_backend *b, const struct store_write *w, size_t n_writes,
 			 const struct store_reading *r, size_t n_readings, struct err *err);
 

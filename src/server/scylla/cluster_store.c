@@ -277,6 +277,18 @@ bool cluster_clock_is_right(const struct store_backend *backend, struct clock *c
 		       llabs(ahead) / US_PER_S, ahead > 0 ? "ahead of" : "behind");
 }
 
+#define LEASE_TIMEOUT_MIN_US (2 * US_PER_S)
+
+/* A renewal that goes to a frozen node leaves time for another one. */
+static uint32_t lease_timeout_ms(const struct cluster_store *c)
+{
+	const struct config_scylla *s = &c->config->store.scylla;
+	int64_t us = (c->use.shared ? c->config->cluster.lease_us : s->lease_us) / 5;
+
+	us = us > LEASE_TIMEOUT_MIN_US ? us : LEASE_TIMEOUT_MIN_US;
+	return (uint32_t)((us < s->timeout_us ? us : s->timeout_us) / US_PER_MS);
+}
+
 static bool open_store(struct cluster_store *c, struct rand *rand, struct err *err)
 {
 	const struct config_scylla *s = &c->config->store.scylla;
@@ -286,6 +298,7 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 		.keyspace = s->keyspace,
 		.replication = s->replication,
 		.stripe_pins = (uint64_t)s->stripe_pins,
+		.lease_timeout_ms = lease_timeout_ms(c),
 		.create = c->use.create,
 		.stop = c->use.serve ? told_to_end : NULL,
 		.clock = c->clock,

@@ -530,6 +530,15 @@ void layout_create(enum table table, const char *keyspace, struct buf *out)
 	buf_add_byte(out, ')');
 }
 
+void layout_text_among(enum table table, const char *keyspace, struct buf *out)
+{
+	const struct table_schema *schema = table_schema(table);
+
+	buf_add_str(out, "SELECT ");
+	put_names(schema, true, 0, out);
+	buf_printf(out, " FROM %s.%s" LAYOUT_SUFFIX " WHERE place IN ?", keyspace, schema->name);
+}
+
 void layout_add(enum table table, const struct column *column, const char *keyspace,
 		struct buf *out)
 {

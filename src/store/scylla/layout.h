@@ -145,3 +145,6 @@ bool layout_dates_last(const struct layout_statement *s);
 /* Is there such a statement?  The store makes no other, and `pinfold cql check` tries all. */
 bool layout_has(const struct layout_statement *s);
 void layout_text(const struct layout_statement *s, const char *keyspace, struct buf *out);
+
+/* A SELECT of all columns, whose one value is a list of places. */
+void layout_text_among(enum table table, const char *keyspace, struct buf *out);

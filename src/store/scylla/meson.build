@@ -1,6 +1,7 @@
 store_scylla = declare_dependency(
   link_with: static_library('store_scylla',
     'advice.c',
+    'among.c',
     'capacity.c',
     'keyspace.c',
     'layout.c',

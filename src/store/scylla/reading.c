@@ -554,7 +554,9 @@ bool reading_begin(struct reading *r, struct arena *mem, struct cql_call *call, 
 {
 	const struct store_query *q = r->q;
 
-	assert(q->n_equal >= layout_token_columns(q->table) && !q->after && !q->until);
+	assert(!q->after && !q->until);
+	if (q->n_equal < layout_token_columns(q->table))
+		return reading_first_page(r, rows_wanted(r), mem, call, err);
 	return call_place(r, q->equal, q->n_equal, false, mem, call, err);
 }
 

@@ -65,8 +65,8 @@ bool reading_is_empty(const struct reading *r);
 /* Gives all rows, as `read` of store_ops.h. */
 bool reading_run(struct reading *r, struct err *err) MUST_CHECK;
 
-/* The same in two steps, so that the first page is asked for together with something else: of what
- * lies in one partition, with neither `after` nor `until`.  The call has its values in `mem`. */
+/* The same in two steps, so that the first page is asked for together with something else: of a
+ * query in key order with neither `after` nor `until`.  The call has its values in `mem`. */
 bool reading_begin(struct reading *r, struct arena *mem, struct cql_call *call,
 		   struct err *err) MUST_CHECK;
 bool reading_end(struct reading *r, const struct cql_call *call, struct cql_rows *first,

@@ -39,6 +39,7 @@ struct statements { /* of one session; any thread */
 	struct cql *db;
 	const char *keyspace;
 	struct stripes *stripes;
+	uint32_t lease_timeout_ms;                          /* as in store_scylla_options */
 	struct cql_statement *_Atomic prepared[STATEMENTS]; /* NULL: not yet */
 };
 

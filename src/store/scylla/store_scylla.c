@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "cql/token.h"
 #include "store/locks.h"
+#include "store/scylla/among.h"
 #include "store/scylla/keyspace.h"
 #include "store/scylla/layout.h"
 #include "store/scylla/merge.h"
@@ -131,6 +132,8 @@ static bool scylla_read(struct store_backend *b, const struct store_query *q, st
 	struct store_scylla *s = scylla_of(b);
 	bool may;
 
+	if (q->among)
+		return answered(among_read(&s->source, &what, err), err);
 	return answered(has_stripe_counts(s, q->table, err) && may_be_there(s, q, &may, err) &&
 				(!may || merge_read(&s->source, &what, err)),
 			err);
@@ -263,7 +266,7 @@ static void complete_total(void *flight, size_t i, struct cql_call *call)
 {
 	struct flight *f = flight;
 	struct addition *a = f->additions[i];
-	struct owner_total more[STATUS_COUNT], sums[STATUS_COUNT];
+	struct owner_total more[TOTAL_STATUSES], sums[TOTAL_STATUSES];
 
 	if (!a)
 		return;
@@ -461,8 +464,8 @@ static bool hold_batch(struct flight *f, struct addition *a, size_t n, struct er
 		stripes_next_writer(f->store->statements.stripes, first.owner, first.writer,
 				    clock_wall_us(f->store->clock) / US_PER_MS);
 
-	a->items = arena_new_array(f->mem, struct cql_batch_item, STATUS_COUNT);
-	for (size_t i = 0; i < n && i < STATUS_COUNT; i++) {
+	a->items = arena_new_array(f->mem, struct cql_batch_item, TOTAL_STATUSES);
+	for (size_t i = 0; i < n && i < TOTAL_STATUSES; i++) {
 		if (row_key_cmp(TABLE_OWNER_TOTALS, &a[i].more, &first, 2) != 0)
 			break;
 		a[i].more.writer = writer;
@@ -794,6 +797,7 @@ static bool attach(struct store_scylla *s, const struct store_scylla_options *op
 	s->statements.db = s->db;
 	s->statements.keyspace = s->keyspace;
 	s->statements.stripes = stripes_new();
+	s->statements.lease_timeout_ms = options->lease_timeout_ms;
 	s->source.statements = &s->statements;
 	s->source.store = &s->backend;
 	s->source.clock = s->clock;

@@ -26,9 +26,11 @@ struct store_scylla_options {
 	 * See keyspace.h for how it is adapted to the cluster. */
 	const char *replication;
 	uint64_t stripe_pins; /* an owner gets a stripe for this many pins; 0: STRIPE_PINS */
-	bool create;          /* keyspace and tables, if they are not there */
-	bool (*stop)(void);   /* no longer wait for somebody else who makes them; NULL: wait */
-	struct clock *clock;  /* dates writes without a version; outlives it */
+	uint32_t
+		lease_timeout_ms; /* of each statement that takes or renews a lease; 0: as of others */
+	bool create;              /* keyspace and tables, if they are not there */
+	bool (*stop)(void);       /* no longer wait for somebody else who makes them; NULL: wait */
+	struct clock *clock;      /* dates writes without a version; outlives it */
 	/* Whether this process may still write: asked when all is ready to be sent, and again before
 	 * anything is told to be durable.  Not of leases, on which the answer depends.  False with
 	 * ERR_UNAVAILABLE: no.  NULL: always. */

@@ -35,6 +35,12 @@ static void *key_alone(enum table table, const void *row, struct arena *mem)
 	return out;
 }
 
+/* A conditional statement is never sent to a second node, and a lease cannot wait for a frozen one. */
+static uint32_t timeout_ms(const struct statements *s, enum table table)
+{
+	return table == TABLE_LEASES ? s->lease_timeout_ms : 0;
+}
+
 /* What is stored, and nothing that was begun before comes about after this. */
 static bool look(struct statements *s, enum cql_consistency serial, enum table table,
 		 const void *key, struct arena *mem, struct stored *out, struct err *err)
@@ -49,8 +55,10 @@ static bool look(struct statements *s, enum cql_consistency serial, enum table t
 	*out = (struct stored){ 0 };
 	values_add_key(&v, s->stripes, table, key);
 	if (!statement_run(s, &what, &v,
-			   (struct cql_call){ .idempotent = true, .consistency = serial }, mem,
-			   &rows, err))
+			   (struct cql_call){ .idempotent = true,
+					      .consistency = serial,
+					      .timeout_ms = timeout_ms(s, table) },
+			   mem, &rows, err))
 		return false;
 	if (!cql_next_row(&rows, cells, schema->n_columns + 1))
 		return true;
@@ -112,7 +120,10 @@ static bool set_if(struct statements *s, enum cql_consistency serial, enum table
 		cql_put_null(&v.bytes);
 		v.n++;
 	}
-	if (!statement_run(s, &what, &v, (struct cql_call){ .serial = serial }, mem, &rows, err))
+	if (!statement_run(s, &what, &v,
+			   (struct cql_call){ .serial = serial,
+					      .timeout_ms = timeout_ms(s, table) },
+			   mem, &rows, err))
 		return false;
 	if (!cql_next_row(&rows, &applied, 1) || !cql_get_bool(applied, &met))
 		return err_set(err, ERR_CORRUPT,
