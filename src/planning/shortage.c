@@ -57,7 +57,7 @@ bool shortage_find(const struct replan_options *options, const struct cid_view *
 	request = find(requests, n, id);
 	if (!request)
 		return true;
-	if (!peers_load(options->store, options->watch, mem, &peers, err))
+	if (!peers_load_recent(options->store, options->watch, mem, &peers, err))
 		return false;
 	reservations_see(options->reservations, &peers);
 	if (!reservations_tell(options->reservations, &peers, err))

@@ -59,7 +59,7 @@ struct server {
 	struct roster *_Atomic members;
 	uint64_t members_version; /* that was followed last */
 	_Atomic uint64_t shards;
-	struct role_thread *fleet_thread, *members_thread;
+	struct role_thread *fleet_thread, *members_thread, *peers_thread;
 	struct role_thread *planner_thread, *reconciler_thread, *ttl_thread, *worker_thread;
 	struct pins *pins;
 	struct identity identity;

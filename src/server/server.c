@@ -225,6 +225,11 @@ static bool step_worker(void *ctx, int64_t until_us, int64_t *due_us, struct err
 	return ok;
 }
 
+static bool step_peers(void *store, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
+{
+	return store_refresh_peers(store, due_us, err);
+}
+
 static bool step_fleet(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err *err UNUSED)
 {
 	struct server *s = ctx;
@@ -266,8 +271,9 @@ static bool start_roles(struct server *s, struct err *err)
 			    &s->reconciler_thread, err) &&
 	       bus_subscribe(s->bus, BUS_PIN_STATUS, 0, role_thread_knock, s->reconciler_thread,
 			     err) &&
-	       start_thread(s, "ttl", s->ttl, step_ttl, NULL, &s->ttl_thread, err) &&
 	       start_thread(s, "fleet", s, step_fleet, NULL, &s->fleet_thread, err) &&
+	       (store_is_atomic(s->store) ||
+		start_thread(s, "nodes", s->store, step_peers, NULL, &s->peers_thread, err)) &&
 	       (!s->worker ||
 		start_thread(s, "worker", s, step_worker, knock_worker, &s->worker_thread, err));
 }
@@ -783,6 +789,7 @@ void server_free(struct server *s)
 	membership_leave(s);
 	hub_stop(s->hub);
 	role_thread_stop(s->fleet_thread);
+	role_thread_stop(s->peers_thread);
 	nodes_cancel_calls(s->nodes);
 	for (size_t i = 0; i < SIDE_LISTENERS; i++)
 		http_server_free(s->side_http[i]);

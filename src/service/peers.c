@@ -130,7 +130,9 @@ static enum peer_health health_of(struct peer_watch *watch, const struct peer_ro
 
 	pthread_mutex_lock(&watch->lock);
 	seen = find_sighting(watch, row->peer_no);
-	if (seen) {
+	if (seen && seen->last_seen != row->last_seen) { /* it was not among the rows of a look */
+		live = now - watch->looked_at < watch->policy.suspect_us;
+	} else if (seen) {
 		watched = peer_health(seen->noticed_at, now, &watch->policy);
 		live = seen->live;
 	}
@@ -247,33 +249,75 @@ static uint64_t count_returns(struct peer_watch *watch, const struct peers *peer
 	return returns;
 }
 
+static struct peers peers_of(struct peer_watch *watch, struct peer_row *rows, size_t n,
+			     struct arena *mem)
+{
+	struct peers peers = { .at = arena_new_array(mem, struct place_peer, n),
+			       .unsure = arena_new_array(mem, bool, n),
+			       .rows = rows,
+			       .n = n };
+
+	for (size_t i = 0; i < n; i++)
+		peers.at[i] = (struct place_peer){
+			.peer_no = rows[i].peer_no,
+			.peer_id = rows[i].peer_id,
+			.zone = rows[i].zone,
+			.tags = rows[i].tags,
+			.health = health_of(watch, &rows[i], &peers.unsure[i]),
+			.wish = wish_of(rows[i].wish),
+			.free_bytes = rows[i].free_bytes,
+			.capacity_bytes = rows[i].capacity_bytes,
+		};
+	return peers;
+}
+
+static bool complete_all(struct store *store, struct peer_watch *watch, struct peers *all,
+			 struct err *err)
+{
+	const struct documents docs = { .store = store, .clock = watch->clock };
+
+	if (watch->policy.spares_majority && !spare_during_outage(&docs, all, err))
+		return false;
+	all->returns = count_returns(watch, all);
+	return drains_load(&docs, all->at, all->n, err);
+}
+
 bool peers_load(struct store *store, struct peer_watch *watch, struct arena *mem, struct peers *out,
 		struct err *err)
 {
-	const struct documents docs = { .store = store, .clock = watch->clock };
 	struct peer_row *rows;
 	size_t n;
 
 	if (!store_peers(store, mem, &rows, &n, err))
 		return false;
 	peer_watch_see(watch, rows, n);
-	*out = (struct peers){ .at = arena_new_array(mem, struct place_peer, n),
-			       .unsure = arena_new_array(mem, bool, n),
-			       .rows = rows,
-			       .n = n };
-	for (size_t i = 0; i < n; i++)
-		out->at[i] = (struct place_peer){
-			.peer_no = rows[i].peer_no,
-			.peer_id = rows[i].peer_id,
-			.zone = rows[i].zone,
-			.tags = rows[i].tags,
-			.health = health_of(watch, &rows[i], &out->unsure[i]),
-			.wish = wish_of(rows[i].wish),
-			.free_bytes = rows[i].free_bytes,
-			.capacity_bytes = rows[i].capacity_bytes,
-		};
-	if (watch->policy.spares_majority && !spare_during_outage(&docs, out, err))
+	*out = peers_of(watch, rows, n, mem);
+	return complete_all(store, watch, out, err);
+}
+
+bool peers_load_recent(struct store *store, struct peer_watch *watch, struct arena *mem,
+		       struct peers *out, struct err *err)
+{
+	struct peer_row *rows;
+	size_t n;
+
+	if (store_is_atomic(store))
+		return peers_load(store, watch, mem, out, err);
+	if (!store_recent_peers(store, mem, &rows, &n, err))
 		return false;
-	out->returns = count_returns(watch, out);
-	return drains_load(&docs, out->at, n, err);
+	*out = peers_of(watch, rows, n, mem);
+	return complete_all(store, watch, out, err);
+}
+
+bool peers_load_some(struct store *store, struct peer_watch *watch, const uint32_t *peer_nos,
+		     size_t n, struct arena *mem, struct peers *out, struct err *err)
+{
+	const struct documents docs = { .store = store, .clock = watch->clock };
+	struct peer_row *rows;
+	size_t found;
+
+	if (!store_some_peers(store, peer_nos, n, mem, &rows, &found, err))
+		return false;
+	*out = peers_of(watch, rows, found, mem);
+	return drains_load(&docs, out->at, found, err);
 }

@@ -59,3 +59,11 @@ struct peers {
  * exact. */
 bool peers_load(struct store *store, struct peer_watch *watch, struct arena *mem, struct peers *out,
 		struct err *err) MUST_CHECK;
+
+/* The same from store_recent_peers(), to explain a placement rather than to decide one. */
+bool peers_load_recent(struct store *store, struct peer_watch *watch, struct arena *mem,
+		       struct peers *out, struct err *err) MUST_CHECK;
+
+/* Only the peers of `n` sorted, distinct numbers, from the store.  An outage is not told from their death. */
+bool peers_load_some(struct store *store, struct peer_watch *watch, const uint32_t *peer_nos,
+		     size_t n, struct arena *mem, struct peers *out, struct err *err) MUST_CHECK;

@@ -44,6 +44,7 @@ struct store {
 	size_t n_peers;
 	struct peer_zones zones; /* of those that have any */
 	int64_t peers_until;     /* monotonic us; read again then */
+	bool peers_are_kept;     /* store_refresh_peers() is being called */
 	uint64_t peer_changes;   /* by this handle */
 	uint64_t peers_of;       /* how many of those they are read after */
 	struct listed_week {     /* event_weeks.h: the last week that this handle has listed */

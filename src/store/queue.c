@@ -216,6 +216,50 @@ bool store_open_copies(struct store *store, uint32_t peer_no, struct slice after
 	return read_rows(store, &query, store_read_readable, mem, out, n, err);
 }
 
+static struct open_copies open_copies_of(const struct row_list *list)
+{
+	struct peer_open *rows = arena_new_array(list->mem, struct peer_open, list->n);
+
+	for (size_t i = 0; i < list->n; i++)
+		rows[i] = *(const struct peer_open *)list->at[i];
+	return (struct open_copies){ .at = rows, .n = list->n };
+}
+
+bool store_first_open_copies(struct store *store, const struct peer_row *peers, size_t n,
+			     size_t limit, struct arena *mem, struct open_copies *out,
+			     struct err *err)
+{
+	struct peer_open *keys = arena_new_array(mem, struct peer_open, n);
+	struct store_query *queries = arena_new_array(mem, struct store_query, n);
+	struct store_reading *readings = arena_new_array(mem, struct store_reading, n);
+	struct row_list *lists = arena_new_array(mem, struct row_list, n);
+	const struct write_list nothing = { .mem = mem };
+	const struct slice first = { 0 };
+	bool at_once;
+
+	for (size_t i = 0; i < n; i++) {
+		keys[i].peer_no = peers[i].peer_no;
+		queries[i] = (struct store_query){ .table = TABLE_PEER_OPEN,
+						   .equal = &keys[i],
+						   .n_equal = 1,
+						   .limit = limit,
+						   .probes = true };
+		lists[i] = (struct row_list){ .table = TABLE_PEER_OPEN, .mem = mem };
+		readings[i] = (struct store_reading){ .query = &queries[i],
+						      .each = row_list_add,
+						      .ctx = &lists[i] };
+	}
+	/* A single read gets past tombstones and unreadable rows. */
+	at_once = store_together(store, &nothing, readings, n, err);
+	for (size_t i = 0; i < n; i++) {
+		out[i] = open_copies_of(&lists[i]);
+		if (!at_once && !store_open_copies(store, peers[i].peer_no, first, limit, mem,
+						   &out[i].at, &out[i].n, err))
+			return false;
+	}
+	return true;
+}
+
 bool store_peer_pins(struct store *store, uint32_t peer_no, uint16_t pb, uint16_t last_pb,
 		     struct slice after, size_t limit, struct arena *mem, struct peer_pin **out,
 		     size_t *n, struct err *err)

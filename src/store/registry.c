@@ -6,8 +6,9 @@
 #include "store/handle.h"
 #include "store/upgrade_state.h"
 
-#define PEERS_US  (5 * US_PER_S) /* other instances' changes are seen after so long */
-#define SWAPS_MAX 1000           /* lost races in a row; each means that another won */
+#define PEERS_US      (5 * US_PER_S)  /* other instances' changes are seen after so long */
+#define KEPT_PEERS_US (60 * US_PER_S) /* are used for so long while their refresh fails */
+#define SWAPS_MAX     1000            /* lost races in a row; each means that another won */
 /* No bucket has this bit.  A back end may still let such a lock share a stripe with buckets, so it
  * is never taken where one of theirs is held. */
 #define PEER_LOCK (UINT32_C(1) << 31)
@@ -195,7 +196,7 @@ static bool peers_refresh(struct store *store, struct err *err)
 		store->peers_of = changes;
 	}
 	if (store->peer_changes == changes)
-		store->peers_until = now + PEERS_US;
+		store->peers_until = now + (store->peers_are_kept ? KEPT_PEERS_US : PEERS_US);
 	pthread_mutex_unlock(&store->mutex);
 	return true;
 }
@@ -212,6 +213,63 @@ static bool peers_are_old(struct store *store, uint32_t last)
 	       (store->n_peers == 0 || store->peers[store->n_peers - 1].peer_no < last));
 	pthread_mutex_unlock(&store->mutex);
 	return old;
+}
+
+bool store_refresh_peers(struct store *store, int64_t *due_us, struct err *err)
+{
+	int64_t pause_us;
+	bool ok;
+
+	pthread_mutex_lock(&store->mutex);
+	store->peers_are_kept = true;
+	pthread_mutex_unlock(&store->mutex);
+	ok = peers_refresh(store, err);
+	pthread_mutex_lock(&store->mutex);
+	pause_us = 2 * US_PER_S + (int64_t)store->n_peers * 10 * US_PER_MS;
+	pthread_mutex_unlock(&store->mutex);
+	*due_us = clock_mono_us(store->options.clock) + (pause_us < PEERS_US ? pause_us : PEERS_US);
+	return ok || err_wrap(err, "cannot read the nodes");
+}
+
+bool store_recent_peers(struct store *store, struct arena *mem, struct peer_row **out, size_t *n,
+			struct err *err)
+{
+	bool kept;
+
+	pthread_mutex_lock(&store->mutex);
+	kept = store->peers_are_kept;
+	pthread_mutex_unlock(&store->mutex);
+	if (!kept)
+		return store_peers(store, mem, out, n, err);
+	if (peers_are_old(store, 0) && !peers_refresh(store, err))
+		return false;
+	pthread_mutex_lock(&store->mutex);
+	*n = store->n_peers;
+	*out = arena_new_array(mem, struct peer_row, *n);
+	for (size_t i = 0; i < *n; i++)
+		(*out)[i] = *(const struct peer_row *)row_copy(TABLE_PEERS, &store->peers[i], mem);
+	pthread_mutex_unlock(&store->mutex);
+	return true;
+}
+
+bool store_some_peers(struct store *store, const uint32_t *peer_nos, size_t n, struct arena *mem,
+		      struct peer_row **out, size_t *n_out, struct err *err)
+{
+	struct row_wanted *wanted = arena_new_array(mem, struct row_wanted, n);
+	struct peer_row *rows = arena_new_array(mem, struct peer_row, n);
+
+	for (size_t i = 0; i < n; i++) {
+		rows[i].peer_no = peer_nos[i];
+		wanted[i] = (struct row_wanted){ .table = TABLE_PEERS, .key = &rows[i] };
+	}
+	if (!store_rows_wanted(store, wanted, n, mem, err))
+		return false;
+	*out = rows;
+	*n_out = 0;
+	for (size_t i = 0; i < n; i++)
+		if (wanted[i].row)
+			rows[(*n_out)++] = *(const struct peer_row *)wanted[i].row;
+	return true;
 }
 
 struct peer_zones store_zones(struct store *store, struct arena *mem)

@@ -500,6 +500,15 @@ bool store_open_copies(struct store *store, uint32_t peer_no, struct slice after
 		       struct arena *mem, struct peer_open **out, size_t *n,
 		       struct err *err) MUST_CHECK;
 
+struct open_copies {
+	struct peer_open *at;
+	size_t n;
+};
+/* The first page of that for each of `n` peers, read concurrently, into out[0..n-1]. */
+bool store_first_open_copies(struct store *store, const struct peer_row *peers, size_t n,
+			     size_t limit, struct arena *mem, struct open_copies *out,
+			     struct err *err) MUST_CHECK;
+
 /* Up to `limit` rows of a peer, by bucket and CID, from bucket `pb` (there behind `after`; empty:
  * from its first) to the end of bucket `last_pb`: what is compared with pin/ls.  One read over
  * many partitions, as embedded back ends do it. */
@@ -543,6 +552,15 @@ bool store_peer_no(struct store *store, struct slice peer_id, uint32_t *out,
 /* All peers by number. */
 bool store_peers(struct store *store, struct arena *mem, struct peer_row **out, size_t *n,
 		 struct err *err) MUST_CHECK;
+/* The same from memory, if store_refresh_peers() is being called; the rows may be some seconds old then. */
+bool store_recent_peers(struct store *store, struct arena *mem, struct peer_row **out, size_t *n,
+			struct err *err) MUST_CHECK;
+/* Reads the peers into memory, and sets when to do so again.  While that is done, other calls that use them
+ * do not wait for a read. */
+bool store_refresh_peers(struct store *store, int64_t *due_us, struct err *err) MUST_CHECK;
+/* Those of `n` sorted, distinct numbers that exist, always from the store. */
+bool store_some_peers(struct store *store, const uint32_t *peer_nos, size_t n, struct arena *mem,
+		      struct peer_row **out, size_t *n_out, struct err *err) MUST_CHECK;
 /* Those with a copy in `view`, by number.  What another process changed of them may be some seconds
  * old. */
 bool store_peers_of(struct store *store, const struct cid_view *view, struct arena *mem,

@@ -95,7 +95,7 @@ bool delegates_refresh(struct delegates *delegates, struct err *err)
 	if (fresh)
 		return true;
 	mem = arena_new();
-	if (!store_peers(d->store, mem, &rows, &n, err))
+	if (!store_recent_peers(d->store, mem, &rows, &n, err))
 		return false;
 	known = arena_new_array(mem, struct known, n + 1);
 	up = arena_new_array(mem, struct place_peer, n);

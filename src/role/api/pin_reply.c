@@ -165,7 +165,7 @@ bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extr
 	    !look_shortage(c, row, extra, err))
 		return false;
 	if (!c->psa && extra->shortage.n > 0) { /* for the names of the excluded peers */
-		if (!store_peers(store, c->mem, &peers, &extra->n_peers, err))
+		if (!store_recent_peers(store, c->mem, &peers, &extra->n_peers, err))
 			return false;
 		extra->peers = peers;
 	}

@@ -1,5 +1,7 @@
 #include "role/coordinator/cluster.h"
 
+#include <stdlib.h>
+
 #include "base/alloc.h"
 #include "base/log.h"
 #include "base/loopback.h"
@@ -565,6 +567,52 @@ static bool read_finished(struct last_look *l, const struct cid_view *views, siz
 	return true;
 }
 
+static int compare_numbers(const void *a, const void *b)
+{
+	const uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+
+	return (x > y) - (x < y);
+}
+
+/* The peer itself and those whose copies may count, sorted and distinct. */
+static uint32_t *holders_of(const struct last_look *l, const struct cid_view *views, size_t n_views,
+			    size_t *n)
+{
+	size_t all = 1;
+	uint32_t *nos;
+
+	for (size_t i = 0; i < n_views; i++)
+		all += views[i].n_copies;
+	nos = arena_new_array(l->mem, uint32_t, all);
+	nos[0] = l->peer_no;
+	all = 1;
+	for (size_t i = 0; i < n_views; i++)
+		for (size_t k = 0; k < views[i].n_copies; k++)
+			if (views[i].copies[k].desired)
+				nos[all++] = views[i].copies[k].peer_no;
+	qsort(nos, all, sizeof(*nos), compare_numbers);
+	*n = 0;
+	for (size_t i = 0; i < all; i++)
+		if (i == 0 || nos[i] != nos[*n - 1])
+			nos[(*n)++] = nos[i];
+	return nos;
+}
+
+/* A drain that allows fewer copies needs all peers, or it would overlook one that can take the copy. */
+static bool read_holders(struct last_look *l, const struct cid_view *views, size_t n_views,
+			 struct err *err)
+{
+	const struct coordinator *c = l->cluster;
+	const struct place_peer *own;
+	size_t n;
+	const uint32_t *nos = holders_of(l, views, n_views, &n);
+
+	if (!peers_load_some(c->store, c->watch, nos, n, l->mem, &l->peers, err))
+		return false;
+	own = own_peer(l);
+	return !own || !own->allow_fewer || peers_load(c->store, c->watch, l->mem, &l->peers, err);
+}
+
 static bool local_check_unpins(struct cluster *base, uint32_t peer_no, struct unpin_check *checks,
 			       size_t n, struct arena *mem, struct err *err)
 {
@@ -581,10 +629,10 @@ static bool local_check_unpins(struct cluster *base, uint32_t peer_no, struct un
 		cids[i] = checks[i].cid;
 	if (!recovery_read(&(struct documents){ cluster->store, cluster->clock }, mem, &look.holds,
 			   err) ||
-	    !peers_load(cluster->store, cluster->watch, mem, &look.peers, err) ||
 	    !store_views(cluster->store, cids, n, mem, views, err) ||
 	    !read_finished(&look, views, n, err) ||
-	    (cluster->look && !cluster->look(cluster->look_ctx, views, n, mem, err)))
+	    (cluster->look && !cluster->look(cluster->look_ctx, views, n, mem, err)) ||
+	    !read_holders(&look, views, n, err))
 		return false;
 	look.zones = zones_of(&look.peers, mem);
 	for (size_t i = 0; i < n; i++) {

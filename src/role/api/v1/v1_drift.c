@@ -6,6 +6,7 @@
 
 #define DRIFT_LOOK  100000 /* copies of one peer that are counted */
 #define DRIFT_PIECE 1000
+#define DRIFT_PEERS 64 /* that are read at once */
 
 struct drift {
 	uint64_t missing, surplus;
@@ -33,20 +34,22 @@ static void write_open(struct json_writer *w, const struct peer_row *peer,
 	json_end_object(w);
 }
 
-static bool look_peer(struct call *c, const struct peer_row *peer, struct json_writer *list,
-		      struct drift *total, struct json_writer *w, struct err *err)
+static bool look_peer(struct call *c, const struct peer_row *peer, struct open_copies first,
+		      struct json_writer *list, struct drift *total, struct json_writer *w,
+		      struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	__attribute__((cleanup(buf_free_at_scope_end))) struct buf after = { 0 };
 	uint64_t missing = 0, surplus = 0, looked = 0;
-	struct peer_open *rows;
-	size_t n;
+	struct peer_open *rows = first.at;
+	size_t n = first.n;
 
 	do {
 		arena_reset(mem);
 		if (!call_wanted(c))
 			return err_set(err, ERR_CANCELED, "the client has disconnected");
-		if (!store_open_copies(c->api->options.store, peer->peer_no, buf_slice(&after),
+		if (looked > 0 &&
+		    !store_open_copies(c->api->options.store, peer->peer_no, buf_slice(&after),
 				       DRIFT_PIECE, mem, &rows, &n, err))
 			return false;
 		for (size_t i = 0; i < n; i++) {
@@ -115,9 +118,17 @@ static bool look_all(struct call *c, struct drift *total, struct err *err)
 	json_begin_object(&w);
 	json_key(&w, "peers");
 	json_begin_array(&w);
-	for (size_t i = 0; i < n; i++) {
-		if (!look_peer(c, &peers[i], &list, total, &w, err))
+	for (size_t i = 0; i < n; i += DRIFT_PEERS) {
+		CLEANUP(arena_free) struct arena *mem = arena_new();
+		const size_t some = n - i < DRIFT_PEERS ? n - i : DRIFT_PEERS;
+		struct open_copies firsts[DRIFT_PEERS];
+
+		if (!store_first_open_copies(c->api->options.store, peers + i, some, DRIFT_PIECE,
+					     mem, firsts, err))
 			return false;
+		for (size_t k = 0; k < some; k++)
+			if (!look_peer(c, &peers[i + k], firsts[k], &list, total, &w, err))
+				return false;
 	}
 	json_end_array(&w);
 	json_end_array(&list);

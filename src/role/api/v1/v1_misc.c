@@ -82,7 +82,7 @@ bool v1_status(struct call *c, struct err *err)
 	struct holds holds;
 	size_t n;
 
-	if (!v1_read_holds(c, &holds, err) || !store_peers(store, c->mem, &peers, &n, err))
+	if (!v1_read_holds(c, &holds, err) || !store_recent_peers(store, c->mem, &peers, &n, err))
 		return false;
 	store_counters(store, &counters);
 	json_begin_object(&w);
