@@ -626,9 +626,8 @@ const struct option_row option_rows[] = {
 	    .help = "HOST:PORT on which `pinfold worker` serves /metrics and /healthz, without TLS "
 		    "or a key. Empty: off."),
 	DURATION("worker.resync", worker.resync_us, "1m", "100ms", "24h",
-		 "Interval at which a remote worker reads its open assignments from the store, in "
-		 "case "
-		 "messages were lost."),
+		 "Interval at which a worker reads its open assignments from the store, in case "
+		 "messages were lost. The worker of an embedded store does not need to."),
 
 	ROW("origins.allow", LIST, origins.allow, "", .check = check_network,
 	    .help = "Private networks, such as 10.0.0.0/8, that may be contacted when users name "

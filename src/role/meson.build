@@ -44,6 +44,7 @@ role = declare_dependency(
     'worker/sources.c',
     'worker/space.c',
     'worker/resolve.c',
+    'worker/sync.c',
     'worker/task.c',
     'worker/turn.c',
     'worker/uploaded.c',

@@ -139,6 +139,8 @@ bool nodes_make_worker(struct server *s, struct err *err)
 	if (!kubo_curl_new(&s->clock, &kubo, err))
 		return false;
 	kubo_set_tracer(kubo, s->tracer);
+	if (!store_is_atomic(s->store))
+		s->policies.worker.resync_us = c->worker.resync_us;
 	return worker_new(&(struct worker_options){ .kubo = kubo,
 						    .cluster = s->cluster,
 						    .bus = s->bus,

@@ -100,6 +100,7 @@ static bool make_worker(struct worker_process *p, struct err *err)
 	if (!kubo_curl_new(&p->clock, &kubo, err))
 		return false;
 	kubo_set_tracer(kubo, p->tracer);
+	p->policies.worker.resync_us = c->worker.resync_us;
 	return worker_new(&(struct worker_options){ .kubo = kubo,
 						    .cluster = p->cluster,
 						    .bus = p->bus,
@@ -118,7 +119,7 @@ static bool make_worker(struct worker_process *p, struct err *err)
 						  .tracer = p->tracer,
 						  .nats = config_nats(c),
 						  .queue_max = (size_t)c->bus.queue_max,
-						  .resync_us = c->worker.resync_us },
+						  .enlarge_us = c->worker.resync_us },
 			 &p->agent, err);
 }
 

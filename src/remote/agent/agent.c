@@ -38,7 +38,7 @@ struct agent {
 	/* The sender's. */
 	size_t batch_bytes;
 	bool overloaded; /* the server had no room for the last reports */
-	int64_t tick_at, resync_at, reports_at;
+	int64_t tick_at, enlarge_at, reports_at;
 };
 
 static int64_t now_us(const struct agent *a)
@@ -360,10 +360,9 @@ bool agent_send(void *agent, int64_t until_us, int64_t *due_us, struct err *err)
 		pthread_mutex_unlock(&a->lock);
 		queue_state(a, false);
 	}
-	if (now_us(a) >= a->resync_at) {
-		a->resync_at = now_us(a) + a->options.resync_us;
+	if (now_us(a) >= a->enlarge_at) {
+		a->enlarge_at = now_us(a) + a->options.enlarge_us;
 		a->batch_bytes = BATCH_BYTES; /* a proxy's limit may have been raised */
-		resync(a);
 	}
 	if (!send_batches(a, POLL_WAIT_US, &more, err))
 		return false;

@@ -20,7 +20,7 @@ struct agent_options { /* what it points to outlives the agent */
 	struct tracer *tracer;   /* may be NULL */
 	struct nats_target nats; /* without URLs: none */
 	size_t queue_max;
-	int64_t resync_us;
+	int64_t enlarge_us; /* how often a full batch is tried again after a proxy has refused one */
 };
 
 struct agent;

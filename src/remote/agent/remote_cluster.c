@@ -216,11 +216,14 @@ static bool read_assignment(ProtobufCBinaryData json, uint32_t peer_no, struct a
 }
 
 static bool sync_page(struct cluster *cluster, uint32_t peer_no, struct slice after, size_t limit,
-		      struct arena *mem, struct bus_msg **out, size_t *n, struct err *err)
+		      bool brief, struct arena *mem, struct bus_msg **out, size_t *n,
+		      struct err *err)
 {
-	const PbAssignments *reply = CALL_WITHIN(
-		PAGE_US, "Sync", peer_query(cluster, peer_no, after, limit, mem), assignments);
+	PbPeerQuery *query = peer_query(cluster, peer_no, after, limit, mem);
+	const PbAssignments *reply;
 
+	query->brief = brief;
+	reply = CALL_WITHIN(PAGE_US, "Sync", query, assignments);
 	if (!reply)
 		return false;
 	*n = reply->n_messages;

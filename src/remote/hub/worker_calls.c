@@ -310,8 +310,8 @@ static bool call_sync(struct worker_call *call, struct err *err)
 	size_t n;
 
 	return check_page(call, in, err) &&
-	       cluster_sync(call->cluster, in->peer, grpc_slice(in->cid), in->limit, call->mem,
-			    &msgs, &n, err) &&
+	       cluster_sync(call->cluster, in->peer, grpc_slice(in->cid), in->limit, in->brief,
+			    call->mem, &msgs, &n, err) &&
 	       reply_assignments(call, msgs, n);
 }
 

@@ -212,8 +212,21 @@ static bool read_each(struct coordinator *c, const struct slice *cids, size_t n,
 	return true;
 }
 
+static struct bus_msg brief_assignment(const struct peer_open *row)
+{
+	return (struct bus_msg){ .topic = BUS_PIN_ASSIGN,
+				 .cid = row->cid,
+				 .peer_no = row->peer_no,
+				 .copy = { .peer_no = row->peer_no,
+					   .gen = row->gen,
+					   .desired = row->desired,
+					   .mode = row->mode,
+					   .attempts = row->attempts } };
+}
+
 static bool local_sync(struct cluster *base, uint32_t peer_no, struct slice after, size_t limit,
-		       struct arena *mem, struct bus_msg **out, size_t *n, struct err *err)
+		       bool brief, struct arena *mem, struct bus_msg **out, size_t *n,
+		       struct err *err)
 {
 	struct coordinator *cluster = downcast(base);
 	struct peer_open *rows;
@@ -223,6 +236,10 @@ static bool local_sync(struct cluster *base, uint32_t peer_no, struct slice afte
 	if (!store_open_copies(cluster->store, peer_no, after, limit, mem, &rows, n, err))
 		return false;
 	*out = arena_new_array(mem, struct bus_msg, *n);
+	for (size_t i = 0; brief && i < *n; i++)
+		(*out)[i] = brief_assignment(&rows[i]);
+	if (brief)
+		return true;
 	cids = arena_new_array(mem, struct slice, *n);
 	views = arena_new_array(mem, struct cid_view, *n);
 	for (size_t i = 0; i < *n; i++)

@@ -76,6 +76,8 @@ struct node {
 	bool subscribed;
 	bool syncing; /* reading open copies from the store */
 	struct cid sync_after;
+	bool polling;    /* the same without a known loss; it gives way to `syncing` */
+	int64_t poll_at; /* mono */
 	struct journal journal;
 	size_t judge_left;    /* the deny list was changed: so many slots are looked at yet */
 	size_t judge_slot;    /* the next one */
@@ -581,3 +583,8 @@ bool inventory_is_listing(const struct inventory *inventory); /* NULL: false */
 /* How many reports it may give yet. */
 size_t inventory_owes(const struct inventory *inventory); /* NULL: none */
 void inventory_free(struct inventory *inventory);         /* NULL is fine */
+
+/* ---- sync.c ---- */
+
+/* Reads the next page of the node's open copies, if that is due.  *more: call it again at once. */
+bool sync_step(struct node *node, int64_t *due_us, bool *more, struct err *err) MUST_CHECK;

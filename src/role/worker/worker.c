@@ -8,8 +8,7 @@
 #include "base/log.h"
 #include "role/worker/node.h"
 
-#define TAKE_MAX        256 /* assignments taken at once */
-#define SYNC_MAX        256
+#define TAKE_MAX        256              /* assignments taken at once */
 #define OWN_CALLS       8                /* signs of life, lists and a collection: on one node */
 #define RESULTS_MAX     256              /* of Kubo calls, before the nodes have their turn */
 #define RESOLVE_LOOK_US (20 * US_PER_MS) /* between two looks at names being looked up */
@@ -278,38 +277,6 @@ static bool take_assignments(struct node *node, bool *more, struct err *err)
 	return true;
 }
 
-/* The next part of pin.sync, when the journal has room.  Retries do without it if need be, for
- * planners remind of them (R10): what was never tried must not be behind what fails for ever. */
-static bool sync_assignments(struct node *node, bool *more, struct err *err)
-{
-	struct worker *w = node->worker;
-	size_t n, room = w->policy.journal_max;
-	struct bus_msg *msgs;
-
-	*more = false;
-	if (!node->syncing || node->state != NODE_UP)
-		return true;
-	while (node->journal.n >= room && node_evict_retry(node))
-		continue;
-	if (node->journal.n >= room)
-		return true;
-	if (!cluster_sync(w->options.cluster, node->peer_no, cid_slice(&node->sync_after), SYNC_MAX,
-			  w->mem, &msgs, &n, err))
-		return false;
-	for (size_t i = 0; i < n; i++) {
-		const struct copy *c = &msgs[i].copy;
-		bool retry = c->desired && copy_backs_off(c) && !copy_awaits_repin(c);
-
-		if (c->gen > 0 && !copy_settled(c) && !(retry && node->journal.n >= room / 2))
-			node_assign(node, &msgs[i]);
-	}
-	if (n > 0 && !cid_decode(msgs[n - 1].cid, &node->sync_after, err))
-		return false;
-	node->syncing = n == SYNC_MAX;
-	*more = node->syncing;
-	return true;
-}
-
 /* ---- a step ------------------------------------------------------------------------------------
  */
 
@@ -443,7 +410,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(space_step(node, due_us, &why), &ok, err, &why);
 	expect(tell_health(node, now, &why), &ok, err, &why);
 	expect(take_assignments(node, &more_msgs, &why), &ok, err, &why);
-	expect(sync_assignments(node, &more_sync, &why), &ok, err, &why);
+	expect(sync_step(node, due_us, &more_sync, &why), &ok, err, &why);
 	sooner(due_us, node_judge_tasks(node));
 	known_sizes_step(node);
 	expect(uploaded_step(node, due_us, &why), &ok, err, &why);

@@ -72,6 +72,7 @@ struct worker_policy {
 	int64_t heartbeat_timeout_us;
 	int64_t report_us;    /* between two reports to the cluster role without news */
 	int64_t compare_us;   /* between two comparisons with the node's whole list */
+	int64_t resync_us;    /* between two reads of a node's open copies; 0: only after a loss */
 	size_t journal_max;   /* tasks of one node in memory; the rest waits in the store */
 	unsigned gc_permille; /* collect when so much of a repository is used; 0 = never */
 	int64_t gc_pause_us;  /* between two collections of one node by that rule */

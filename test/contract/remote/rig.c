@@ -377,7 +377,7 @@ void rig_start_worker(struct rig *r, unsigned worker, unsigned node, unsigned se
 		  &err);
 	rig_check(agent_new(&(struct agent_options){ w->uplink, welcome, w->bus, w->worker,
 						     &r->clock, .queue_max = r->options.queue_max,
-						     .resync_us = US_PER_H },
+						     .enlarge_us = US_PER_H },
 			    &w->agent, &err),
 		  &err);
 	w->receiver =

@@ -147,17 +147,18 @@ static void a_full_bus_is_not_looked_at_by_who_has_nothing_to_tell(void **state 
 {
 	CLEANUP(roles_free)
 	struct roles *r = start(&(struct roles_options){ .nodes = 1, .bus_queue = 16 });
-	const struct bus_msg msg = { .topic = BUS_PIN_STATUS,
-				     .peer_no = PEER,
-				     .cid = roles_cid(r, 1),
-				     .copy = { .peer_no = PEER, .state_gen = 1, .stamp = 2 } };
+	struct bus_msg msg = { .topic = BUS_PIN_STATUS,
+			       .peer_no = PEER,
+			       .copy = { .peer_no = PEER, .state_gen = 1, .stamp = 2 } };
 	const struct node *node = r->worker->nodes[0];
 	struct bus_msg order = { .topic = BUS_PIN_ASSIGN, .peer_no = PEER, .cid = roles_cid(r, 2) };
 	struct err err = { 0 };
 	int64_t due;
 
-	while (bus_room(r->bus, BUS_PIN_STATUS, 0) > 0)
+	for (unsigned i = 100; bus_room(r->bus, BUS_PIN_STATUS, 0) > 0; i++) {
+		msg.cid = roles_cid(r, i);
 		assert_true(bus_publish(r->bus, &msg, 1, &err));
+	}
 	assert_true(worker_step(r->worker, r->now, &due, &err));
 	assert_true(node_begin_due(node) == INT64_MAX);
 	order.copy = (struct copy){ .peer_no = PEER, .desired = true, .gen = 1 };

@@ -1,0 +1,131 @@
+/* sync.c -- reads a node's open copies from the store, for those whose assignment or report was lost. */
+#include "role/worker/node.h"
+
+#define PAGE       256
+#define SINGLY_MAX 8 /* unknown copies of a page that are read one by one */
+
+/* Retries are left out when the journal is half full, because planners remind of them (R10).  What was never
+ * tried must not wait behind what fails for ever. */
+static void take(struct node *node, const struct bus_msg *msg)
+{
+	const struct copy *c = &msg->copy;
+	const bool is_retry = c->desired && copy_backs_off(c) && !copy_awaits_repin(c);
+
+	if (c->gen == 0 || copy_settled(c))
+		return;
+	if (!is_retry || node->journal.n < node->worker->policy.journal_max / 2)
+		node_assign(node, msg);
+}
+
+/* A poll leaves copies that have failed to the planners' reminders, or it would read them for ever. */
+static bool is_missing(const struct node *node, const struct bus_msg *msg)
+{
+	const struct task *t = journal_find(&node->journal, msg->cid);
+
+	if (t && t->copy.gen == msg->copy.gen)
+		return false;
+	return node->syncing || msg->copy.attempts == 0;
+}
+
+static bool read_page(struct node *node, bool brief, struct bus_msg **msgs, size_t *n,
+		      struct err *err)
+{
+	const struct worker *w = node->worker;
+
+	return cluster_sync(w->options.cluster, node->peer_no, cid_slice(&node->sync_after), PAGE,
+			    brief, w->mem, msgs, n, err);
+}
+
+static bool take_unknown(struct node *node, const struct bus_msg *listed, size_t n, struct err *err)
+{
+	const struct worker *w = node->worker;
+
+	for (size_t i = 0; i < n; i++) {
+		struct bus_msg msg;
+		bool found;
+
+		if (!is_missing(node, &listed[i]))
+			continue;
+		if (!cluster_assignment(w->options.cluster, listed[i].cid, node->peer_no, w->mem,
+					&msg, &found, err))
+			return false;
+		if (found)
+			take(node, &msg);
+	}
+	return true;
+}
+
+/* A copy that waits in the journal costs no read of its own. */
+static bool take_page(struct node *node, struct bus_msg **msgs, size_t *n, struct err *err)
+{
+	size_t unknown = 0;
+	struct err why; /* the whole page skips a CID that cannot be read */
+
+	if (node->journal.n > 0 || !node->syncing) {
+		if (!read_page(node, true, msgs, n, err))
+			return false;
+		for (size_t i = 0; i < *n; i++)
+			unknown += is_missing(node, &(*msgs)[i]);
+		if (unknown <= SINGLY_MAX && take_unknown(node, *msgs, *n, &why))
+			return true;
+	}
+	if (!read_page(node, false, msgs, n, err))
+		return false;
+	for (size_t i = 0; i < *n; i++)
+		if (node->syncing || is_missing(node, &(*msgs)[i]))
+			take(node, &(*msgs)[i]);
+	return true;
+}
+
+static void poll_when_due(struct node *node, int64_t *due_us)
+{
+	const int64_t now = node_mono_us(node), every_us = node->worker->policy.resync_us;
+
+	if (every_us == 0 || !node->subscribed)
+		return;
+	if (node->syncing || node->polling) {
+		node->polling = !node->syncing;
+		node->poll_at = now + every_us;
+	} else if (now >= node->poll_at) {
+		node->polling = true;
+		node->sync_after.len = 0;
+		node->poll_at = now + every_us;
+	}
+	if (node->poll_at < *due_us)
+		*due_us = node->poll_at;
+}
+
+/* A poll has as much room as new assignments.  Beyond that it becomes a sync, which waits for room. */
+static bool make_room(struct node *node)
+{
+	const size_t room = node->worker->policy.journal_max;
+
+	if (node->polling && node->journal.n < 2 * room)
+		return true;
+	node->polling = false;
+	node->syncing = true;
+	while (node->journal.n >= room && node_evict_retry(node))
+		continue;
+	return node->journal.n < room;
+}
+
+bool sync_step(struct node *node, int64_t *due_us, bool *more, struct err *err)
+{
+	struct bus_msg *msgs;
+	size_t n;
+
+	*more = false;
+	poll_when_due(node, due_us);
+	if (node->state != NODE_UP || !(node->syncing || node->polling))
+		return true;
+	if (!make_room(node))
+		return true;
+	if (!take_page(node, &msgs, &n, err))
+		return false;
+	if (n > 0 && !cid_decode(msgs[n - 1].cid, &node->sync_after, err))
+		return false;
+	*more = n == PAGE;
+	if (!*more)
+		node->syncing = node->polling = false;
+	return true;
+}
