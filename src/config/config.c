@@ -550,6 +550,13 @@ static void inherit_webhook_networks(struct load *l)
 	c->webhooks.inherits_allow = c->origins.allow.n > 0;
 }
 
+/* Only the default is stretched while nothing happens. */
+static void note_default_poll(struct load *l)
+{
+	l->out->config.planner.poll_is_default =
+		l->out->origins[find_row("planner.poll") - option_rows].source == FROM_DEFAULT;
+}
+
 /* What no row can say alone. */
 static void check_together(struct load *l)
 {
@@ -598,6 +605,7 @@ bool config_load(const struct config_input *in, struct arena *mem, struct config
 	default_consistency(&l);
 	config_kubo_finish(&out->config);
 	inherit_webhook_networks(&l);
+	note_default_poll(&l);
 	check_together(&l);
 	warn_of_scylla(&l);
 	warn_of_timers(&l);

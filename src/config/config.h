@@ -171,6 +171,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	} owner; /* of owners that have nothing else set */
 	struct {
 		int64_t poll_us, sweep_us, pace_us, batch, index_share, sweep_budget;
+		bool poll_is_default;
 		int64_t republish_us, recheck_us, forget_us, peers_refresh_us;
 		uint64_t keep_free;
 		int64_t guard_permille, guard_min, guard_window_us;

@@ -502,9 +502,10 @@ const struct option_row option_rows[] = {
 	    "Names that one server resolves at once. One owner gets at most a quarter of them, and "
 	    "at least one."),
 
-	DURATION("planner.poll", planner.poll_us, "1s", "1ms", "1h",
-		 "How often the store is checked for pins that are waiting to be placed on nodes "
-		 "or retried."),
+	DURATION(
+		"planner.poll", planner.poll_us, "1s", "1ms", "1h",
+		"How often the store is checked for pins that are waiting to be placed on nodes "
+		"or retried. Unless it is set, an idle server on a cluster store checks every 9s."),
 	DURATION("planner.sweep_interval", planner.sweep_us, "6h", "10ms", "30d",
 		 "Pause between two sweeps. A sweep checks every CID in the store and repairs its "
 		 "placement; see planner.sweep_index_share for its indexes."),

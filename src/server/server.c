@@ -168,17 +168,28 @@ static bool requests_come_first(void *ctx)
 	return atomic_load_explicit(&s->at_work, memory_order_relaxed) >= s->processors;
 }
 
+static void stir_ttl(void *server)
+{
+	struct server *s = server;
+
+	if (ttl_stir(s->ttl))
+		role_thread_knock(s->ttl_thread);
+}
+
 static void make_deciders(struct server *s)
 {
 	const struct config *c = s->config;
 	const struct replan_options replan = replan_options(s);
 
 	store_remember_changes(s->store);
-	s->planner =
-		planner_new(&(struct planner_options){ .replan = replan,
-						       .poll_us = c->planner.poll_us,
-						       .shards = replan.shards,
-						       .batch_max = (size_t)c->planner.batch });
+	s->planner = planner_new(
+		&(struct planner_options){ .replan = replan,
+					   .poll_us = c->planner.poll_us,
+					   .polls_less_when_idle = c->planner.poll_is_default,
+					   .stir = store_is_atomic(s->store) ? NULL : stir_ttl,
+					   .stir_ctx = s,
+					   .shards = replan.shards,
+					   .batch_max = (size_t)c->planner.batch });
 	s->reconciler = reconciler_new(
 		&(struct reconciler_options){ .replan = replan,
 					      .unplaced = s->unplaced,
@@ -193,6 +204,7 @@ static void make_deciders(struct server *s)
 					      .batch_max = (size_t)c->planner.batch });
 	s->ttl = ttl_new(&(struct ttl_options){ .replan = replan,
 						.scan_us = c->ttl.scan_us,
+						.is_stirred = !store_is_atomic(s->store),
 						.shards = replan.shards,
 						.batch_max = (size_t)c->planner.batch });
 }
@@ -263,7 +275,8 @@ static bool start_thread(struct server *s, const char *name, void *role,
 
 static bool start_roles(struct server *s, struct err *err)
 {
-	return start_thread(s, "planner", s->planner, step_planner, NULL, &s->planner_thread,
+	return start_thread(s, "ttl", s->ttl, step_ttl, NULL, &s->ttl_thread, err) &&
+	       start_thread(s, "planner", s->planner, step_planner, NULL, &s->planner_thread,
 			    err) &&
 	       bus_subscribe(s->bus, BUS_PIN_REQUEST, 0, role_thread_knock, s->planner_thread,
 			     err) &&
@@ -799,9 +812,9 @@ void server_free(struct server *s)
 	end_notice(s, BUS_PIN_STATUS);
 	counting_stop(&s->counting);
 	role_thread_stop(s->worker_thread);
-	role_thread_stop(s->ttl_thread);
 	role_thread_stop(s->reconciler_thread);
 	role_thread_stop(s->planner_thread);
+	role_thread_stop(s->ttl_thread); /* which the planner wakes */
 	cluster_free(s->cluster);
 	ttl_free(s->ttl);
 	held_back_free(s->held_back);

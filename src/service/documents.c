@@ -48,6 +48,16 @@ bool documents_get(const struct documents *docs, struct doc_name name, json_t **
 	return !is_live(docs, row) || decode(row, out, err);
 }
 
+uint64_t documents_used_scopes(const struct documents *docs, const struct doc_name *names, size_t n)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct document *scopes = arena_new_array(mem, struct document, n);
+
+	for (size_t i = 0; i < n; i++)
+		scopes[i] = row_of(names[i]);
+	return store_used_scopes(docs->store, scopes, n);
+}
+
 bool documents_list(const struct documents *docs, struct doc_name after, size_t limit, json_t **out,
 		    struct err *err)
 {

@@ -36,6 +36,10 @@ bool documents_get(const struct documents *docs, struct doc_name name, json_t **
 bool documents_list(const struct documents *docs, struct doc_name after, size_t limit, json_t **out,
 		    struct err *err) MUST_CHECK;
 
+/* Bit i is 0 only if the scope of names[i], of up to 64, has no document: see store_used_scopes(). */
+uint64_t documents_used_scopes(const struct documents *docs, const struct doc_name *names,
+			       size_t n);
+
 enum doc_step { DOC_KEEP, DOC_PUT, DOC_DELETE };
 
 struct doc_edit {

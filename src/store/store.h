@@ -536,6 +536,9 @@ bool store_drop_expiries(struct store *store, int64_t before_us, struct err *err
  * cluster, where reading from the first row crosses many tombstones. */
 bool store_has_queue_cursors(const struct store *store);
 
+/* Such a queue takes a request for each shard, so it is read only this often while it stays empty. */
+#define QUEUE_IDLE_POLL_US (9 * US_PER_S)
+
 /* The time up to which all of `shards` of a queue (TABLE_WAKE or TABLE_PIN_TTL_QUEUE) have been
  * handled.  0 if one of them has no cursor. */
 bool store_queue_cursor(struct store *store, enum table queue, uint64_t shards, int64_t *at_us,
@@ -603,6 +606,9 @@ bool store_rows_among(struct store *store, enum table table, const void *const *
 bool store_documents(struct store *store, const struct document *after, size_t limit,
 		     struct arena *mem, const struct document ***out, size_t *n,
 		     struct err *err) MUST_CHECK;
+/* Bit i is 0 only if no document has the kind and scope of scopes[i], of up to 64.  On a cluster this takes
+ * one request, so that a poll of mostly empty scopes is cheap. */
+uint64_t store_used_scopes(struct store *store, const struct document *scopes, size_t n);
 /* As store_rows(), passing over what cannot be read as the durable queue does. */
 bool store_readable_rows(struct store *store, enum table table, const void *after, size_t limit,
 			 struct arena *mem, const void ***out, size_t *n,

@@ -6,6 +6,7 @@
 
 struct pass { /* over the wake rows, a page in each step */
 	bool runs, ahead;
+	bool peeks;       /* it reads ahead, but only to see whether anything happens */
 	int64_t from;     /* wall */
 	struct wake last; /* that was read; due_at 0: none yet */
 	uint8_t last_cid[CID_MAX];
@@ -16,6 +17,8 @@ struct planner {
 	struct replanner *replanner;
 	struct arena *mem; /* of one step */
 	int64_t poll_at;   /* mono; when the next pass begins */
+	int64_t worked_at; /* mono; when a wake row was last found */
+	int64_t hinted_at; /* mono; when a hint last came */
 	int64_t whole_at;  /* mono; from then on one begins at the cursor */
 	int64_t began_at;  /* wall; the last one; 0: some that it read is to be read again */
 	bool lost;         /* messages, so the next pass reads rows that are not due yet too */
@@ -105,6 +108,12 @@ static bool update_cursor(struct planner *p, int64_t now_us, struct err *err)
 	return !moves || store_set_queue_cursor(store, TABLE_WAKE, p->shards, p->cursor, err);
 }
 
+static void stir(const struct planner *p)
+{
+	if (p->options.stir)
+		p->options.stir(p->options.stir_ctx);
+}
+
 static bool begin_pass(struct planner *p, int64_t now_us, int64_t mono_us, struct err *err)
 {
 	int64_t to = p->began_at < now_us ? p->began_at : now_us; /* the clock was set back */
@@ -114,6 +123,8 @@ static bool begin_pass(struct planner *p, int64_t now_us, int64_t mono_us, struc
 		return false;
 	p->pass = (struct pass){ .runs = true,
 				 .ahead = p->lost || (p->pass.runs && p->pass.ahead),
+				 .peeks = p->options.stir &&
+					  mono_us - p->hinted_at >= QUEUE_IDLE_POLL_US,
 				 .from = whole || p->began_at == 0 ? p->cursor : to - OVERLAP_US };
 	p->lost = false;
 	p->began_at = now_us;
@@ -134,12 +145,19 @@ static bool read_page(struct planner *p, struct pass *pass, uint64_t shards, int
 			       pass->last.due_at > 0 ? &pass->last : NULL, p->options.batch_max,
 			       p->mem, &rows, &n, err))
 		return false;
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		/* Waits that are not over yet are left alone. */
-		if (rows[i].due_at <= now || rows[i].cause == WAKE_REQUEST ||
-		    rows[i].cause == WAKE_RETRY)
+		const bool of_request =
+			rows[i].cause == WAKE_REQUEST || rows[i].cause == WAKE_RETRY;
+
+		if (rows[i].due_at <= now || (pass->ahead && of_request))
 			batch_add_wake(batch, rows[i].cid, &rows[i]);
-	pass->runs = n == p->options.batch_max;
+	}
+	if (n > 0) {
+		p->worked_at = clock_mono_us(p->options.replan.clock);
+		stir(p);
+	}
+	pass->runs = n == p->options.batch_max && (pass->ahead || rows[n - 1].due_at <= now);
 	if (pass->runs) {
 		pass->last = rows[n - 1];
 		memcpy(pass->last_cid, pass->last.cid.ptr, pass->last.cid.len);
@@ -148,14 +166,18 @@ static bool read_page(struct planner *p, struct pass *pass, uint64_t shards, int
 	return true;
 }
 
-/* In a cluster a poll reads every shard, so a short interval is stretched up to a second. */
-static int64_t poll_pause(const struct planner *p, int64_t took_us)
+/* In a cluster a poll reads every shard, so a short interval is stretched up to a second.  The default one
+ * grows with the time for which the queue has been empty. */
+static int64_t poll_pause(const struct planner *p, int64_t mono_us, int64_t took_us)
 {
+	const int64_t idle_us = mono_us - p->worked_at;
 	int64_t pause = LATE_PAUSE * took_us < US_PER_S ? LATE_PAUSE * took_us : US_PER_S;
 
-	return store_has_queue_cursors(p->options.replan.store) && pause > p->options.poll_us
-		       ? pause
-		       : p->options.poll_us;
+	if (!store_has_queue_cursors(p->options.replan.store))
+		return p->options.poll_us;
+	if (p->options.polls_less_when_idle && idle_us > pause)
+		pause = idle_us < QUEUE_IDLE_POLL_US ? idle_us : QUEUE_IDLE_POLL_US;
+	return pause > p->options.poll_us ? pause : p->options.poll_us;
 }
 
 static bool read_due(struct planner *p, struct batch *batch, struct err *err)
@@ -167,11 +189,11 @@ static bool read_due(struct planner *p, struct batch *batch, struct err *err)
 		return true;
 	if ((!p->pass.runs || mono >= p->whole_at) && !begin_pass(p, now, mono, err))
 		return false;
-	if (!read_page(p, &p->pass, p->shards, now + (p->pass.ahead ? WAKE_REQUEST_US : 0), batch,
-		       err))
+	if (!read_page(p, &p->pass, p->shards,
+		       now + (p->pass.ahead || p->pass.peeks ? WAKE_REQUEST_US : 0), batch, err))
 		return false;
 	if (!p->pass.runs)
-		p->poll_at = mono + poll_pause(p, clock_mono_us(clock) - mono);
+		p->poll_at = mono + poll_pause(p, mono, clock_mono_us(clock) - mono);
 	return true;
 }
 
@@ -249,6 +271,10 @@ bool planner_step(struct planner *p, int64_t *due_us, struct err *err)
 	if (!bus_take(p->options.replan.bus, BUS_PIN_REQUEST, 0, p->options.batch_max, collect,
 		      batch, &n_msgs, err))
 		return false;
+	if (n_msgs > 0) {
+		p->hinted_at = clock_mono_us(clock);
+		stir(p);
+	}
 	read_wakes(p, batch);
 	items = batch_items(batch, &n);
 	if (!replan(p->replanner, items, n, err)) {

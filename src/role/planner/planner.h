@@ -8,6 +8,7 @@
  *
  * In a CQL cluster a pass starts at the stored cursor of its shards.  Rows that were written behind
  * the cursor are found by a slow background pass that reads one shard at a time from the first row.
+ * An idle planner polls less often, and then also looks for rows that are not due yet.
  * A failed read of wake rows is logged and retried later, and messages are handled meanwhile.
  */
 #pragma once
@@ -16,7 +17,11 @@
 
 struct planner_options {
 	struct replan_options replan;
-	int64_t poll_us;            /* how often due wake rows are read */
+	int64_t poll_us;           /* how often due wake rows are read */
+	bool polls_less_when_idle; /* down to QUEUE_IDLE_POLL_US, on a cluster */
+	/* Called when a pin may have changed, so that its expiry may be new.  May be NULL. */
+	void (*stir)(void *ctx);
+	void *stir_ctx;
 	size_t batch_max;           /* CIDs looked at together */
 	struct shard_source shards; /* whose wake rows are read; all by default */
 };

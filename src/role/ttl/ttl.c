@@ -1,13 +1,14 @@
 #include "role/ttl/ttl.h"
 
+#include <stdatomic.h>
+
 #include "base/alloc.h"
 #include "base/log.h"
 #include "planning/batch.h"
 #include "planning/wanted.h"
 #include "service/recovery.h"
 
-#define SHARDS_POLL_US (5 * US_PER_S) /* how soon a gained shard is noticed */
-#define HELD_POLL_US   (2 * US_PER_S) /* how soon a confirmed time is noticed */
+#define HELD_POLL_US (2 * US_PER_S) /* how soon a confirmed time is noticed */
 
 enum phase {
 	RESTING,
@@ -26,6 +27,8 @@ struct ttl {
 	uint64_t shards;    /* owned at the last step */
 	int64_t saved_to;   /* wall; the cursor that was stored last */
 	int64_t trusted_at; /* wall; the last trusted time, as of the last step */
+	_Atomic int64_t polls_until; /* mono */
+	bool was_empty; /* at the last step, a cluster's queue had nothing within a scan */
 	/* what is being read, a page in each step */
 	enum phase phase;
 	bool whole;          /* it ends what a whole scan does */
@@ -53,6 +56,13 @@ void ttl_free(struct ttl *t)
 	replanner_free(t->replanner);
 	arena_free(t->last_mem);
 	xfree(t);
+}
+
+bool ttl_stir(struct ttl *t)
+{
+	const int64_t now = clock_mono_us(t->options.replan.clock);
+
+	return atomic_exchange(&t->polls_until, now + WAKE_MARGIN_US) <= now;
 }
 
 typedef bool page_fn(struct ttl *t, const struct ttl_row *rows, size_t n, struct arena *mem,
@@ -223,13 +233,46 @@ static bool save_cursor(struct ttl *t, struct err *err)
 	return true;
 }
 
+/* Between two scans of a cluster's queue, one read shows that nothing has to be ended or shown. */
+static bool skip_if_empty(struct ttl *t, int64_t now, int64_t mono, bool *skipped, struct err *err)
+{
+	const int64_t horizon = now + t->options.scan_us;
+	int64_t next;
+
+	*skipped = false;
+	if (t->phase != RESTING || mono >= t->scan_at)
+		return true;
+	if (!t->was_empty || now < t->ended_to)
+		return true;
+	if (!next_expiry(t, t->ended_to, horizon + 1, &next, err))
+		return false;
+	*skipped = next > horizon;
+	if (*skipped) {
+		t->ended_to = now;
+		t->shown_to = horizon;
+	}
+	return true;
+}
+
+/* A new pin may expire before the next scan. */
+static int64_t rest_until(const struct ttl *t, int64_t mono, int64_t next_expiry_us)
+{
+	const int64_t due = next_expiry_us < t->scan_at ? next_expiry_us : t->scan_at;
+	const bool polls =
+		t->options.is_stirred ? mono < t->polls_until : t->options.shards.owned != NULL;
+
+	if (polls && mono + QUEUE_IDLE_POLL_US < due)
+		return mono + QUEUE_IDLE_POLL_US;
+	return due;
+}
+
 bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err)
 {
 	struct clock *clock = t->options.replan.clock;
 	int64_t now = clock_wall_us(clock), mono = clock_mono_us(clock), next;
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct holds holds;
-	bool more = false;
+	bool more = false, skipped;
 
 	*due_us = mono;
 	if (!follow_shards(t, err) ||
@@ -242,6 +285,12 @@ bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err)
 	if (holds.expiry_seen_at != t->trusted_at) /* the replanner must not still doubt the time */
 		replanner_forget_peers(t->replanner);
 	t->trusted_at = holds.expiry_seen_at;
+	if (!skip_if_empty(t, now, mono, &skipped, err))
+		return false;
+	if (skipped) {
+		*due_us = rest_until(t, mono, INT64_MAX);
+		return true;
+	}
 	if (t->phase == RESTING)
 		begin_to_end(t, now, mono);
 	if (t->phase == ENDING) {
@@ -261,10 +310,8 @@ bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err)
 	    (!holds_reason(&holds, WORK_RETENTION, now) && !drop_old(t, now, err)) ||
 	    !next_expiry(t, t->ended_to, now + t->options.scan_us, &next, err))
 		return false;
-	*due_us = mono + (next - now);
-	if (t->scan_at < *due_us)
-		*due_us = t->scan_at;
-	if (t->options.shards.owned && mono + SHARDS_POLL_US < *due_us)
-		*due_us = mono + SHARDS_POLL_US;
+	t->was_empty = store_has_queue_cursors(t->options.replan.store) &&
+		       next == now + t->options.scan_us;
+	*due_us = rest_until(t, mono, mono + (next - now));
 	return true;
 }

@@ -25,6 +25,7 @@ struct ttl_options {
 	/* Whose expiries are handled; all by default.  A shard that was gained is scanned at the next
 	 * step.  The owner of shard 0 drops old rows. */
 	struct shard_source shards;
+	bool is_stirred; /* ttl_stir() is called, so the queue need not be polled otherwise */
 };
 
 struct ttl;
@@ -32,6 +33,10 @@ struct ttl;
 struct ttl *ttl_new(const struct ttl_options *options);
 void ttl_free(struct ttl *t); /* NULL is fine */
 DEFINE_CLEANUP(struct ttl, ttl_free)
+
+/* Says that pins are changing, so that the queue is polled for a while.  Every change has a wake row, so the
+ * planner knows.  Returns true if the role's thread has to be woken for that.  Any thread. */
+bool ttl_stir(struct ttl *t);
 
 /* As planner_step(). */
 bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err) MUST_CHECK;

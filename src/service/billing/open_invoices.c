@@ -136,12 +136,19 @@ typedef bool entry_fn(void *ctx, struct doc_name name, const json_t *body, bool 
 
 static bool each_entry(const struct documents *docs, entry_fn *fn, void *ctx, struct err *err)
 {
+	struct doc_name starts[sizeof(SHARD_NAMES) - 1];
 	bool go_on = true;
+	uint64_t used;
 
-	for (size_t shard = 0; shard < strlen(SHARD_NAMES) && go_on; shard++) {
+	for (size_t shard = 0; shard < ARRAY_LEN(starts); shard++)
+		starts[shard] = shard_start(shard);
+	used = documents_used_scopes(docs, starts, ARRAY_LEN(starts));
+	for (size_t shard = 0; shard < ARRAY_LEN(starts) && go_on; shard++) {
 		CLEANUP(json_decref) json_t *page = NULL;
-		struct doc_name name = shard_start(shard);
+		struct doc_name name = starts[shard];
 
+		if (!(used >> shard & 1))
+			continue;
 		do {
 			CLEANUP(json_decref)
 			json_t *previous UNUSED = TAKE(page); /* holds the key */

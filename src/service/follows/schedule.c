@@ -162,10 +162,16 @@ static bool scan_bucket(const struct documents *docs, unsigned bucket, schedule_
 
 bool schedule_scan(const struct documents *docs, schedule_fn *fn, void *ctx, struct err *err)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct doc_name buckets[BUCKETS];
 	bool ok = true;
+	uint64_t used;
 
+	for (unsigned bucket = 0; bucket < BUCKETS; bucket++)
+		buckets[bucket] = bucket_name(bucket, SLICE_LIT(""), mem);
+	used = documents_used_scopes(docs, buckets, BUCKETS);
 	for (unsigned bucket = 0; bucket < BUCKETS; bucket++) {
-		if (scan_bucket(docs, bucket, fn, ctx, err))
+		if (!(used >> bucket & 1) || scan_bucket(docs, bucket, fn, ctx, err))
 			continue;
 		ok = false;
 		if (err->code != ERR_CORRUPT) /* the store is down */
