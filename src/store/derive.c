@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "model/casefold.h"
 #include "store/harm.h"
+#include "store/shares.h"
 
 void write_list_add(struct write_list *list, struct store_write write)
 {
@@ -292,10 +293,9 @@ static void write_row(const struct derivation *d, enum table table, enum write_k
 	void *kept = arena_alloc(d->out->mem, size);
 
 	memcpy(kept, row, size);
-	write_list_add(d->out, (struct store_write){ .table = table,
-						     .kind = kind,
-						     .version = kind == WRITE_ADD ? 0 : d->version,
-						     .row = kept });
+	write_list_add(d->out,
+		       (struct store_write){
+			       .table = table, .kind = kind, .version = d->version, .row = kept });
 }
 
 static void tag_writes(const struct derivation *d, const struct owner_pin *any,
@@ -336,32 +336,6 @@ static void ttl_writes(const struct derivation *d, const struct owner_pin *was,
 		ttl_write(d, WRITE_PUT, is);
 }
 
-static void total_write(const struct derivation *d, const struct owner_pin *of, int64_t pins,
-			int64_t bytes)
-{
-	struct owner_total total = { .owner = of->owner,
-				     .writer = d->writer,
-				     .status = of->status,
-				     .pins = pins,
-				     .bytes = bytes };
-
-	if (pins != 0 || bytes != 0)
-		write_row(d, TABLE_OWNER_TOTALS, WRITE_ADD, &total);
-}
-
-static void total_writes(const struct derivation *d, const struct owner_pin *was,
-			 const struct owner_pin *is)
-{
-	if (was && is && was->status == is->status) {
-		total_write(d, is, row_pins(is) - row_pins(was), (int64_t)(is->size - was->size));
-		return;
-	}
-	if (was)
-		total_write(d, was, -row_pins(was), (int64_t)(0 - was->size));
-	if (is)
-		total_write(d, is, row_pins(is), (int64_t)is->size);
-}
-
 void derive_pin_writes(const struct derivation *d, const struct owner_pin *was,
 		       struct slice_list was_tags, const struct owner_pin *is)
 {
@@ -370,7 +344,7 @@ void derive_pin_writes(const struct derivation *d, const struct owner_pin *was,
 	assert(was || is);
 	if (was && is && !d->anew && row_eq(TABLE_OWNER_PINS, was, is))
 		return;
-	total_writes(d, was, is);
+	share_writes(d, was, is);
 	write_row(d, TABLE_OWNER_PINS, is ? WRITE_PUT : WRITE_DELETE, is ? is : was);
 	tag_writes(d, is ? is : was, was_tags, is ? row_index_tags(is, d->out->mem) : none);
 	ttl_writes(d, was, is);
@@ -379,7 +353,7 @@ void derive_pin_writes(const struct derivation *d, const struct owner_pin *was,
 void derive_gone_writes(const struct derivation *d, const struct owner_pin *was,
 			const struct owner_pin *key, struct slice_list tags)
 {
-	total_writes(d, was, NULL);
+	share_writes(d, was, NULL);
 	write_row(d, TABLE_OWNER_PINS, WRITE_DELETE, key);
 	tag_writes(d, key, tags, (struct slice_list){ NULL, 0 });
 }

@@ -24,6 +24,7 @@
  */
 #pragma once
 
+#include "store/recount_claims.h"
 #include "store/schema.h"
 #include "store/store_ops.h"
 
@@ -101,6 +102,7 @@ struct derivation {
 	bool cluster;    /* leave void expiries to the drop of their hour */
 	bool anew;       /* write unchanged rows again too, and delete what may be there: a row that
 			    was read may yet be overwritten by one that is older */
+	struct recount_claims claims;
 };
 
 /* What becomes of a request's rows when `was` (NULL: not stored) gives way to `is` (NULL: not

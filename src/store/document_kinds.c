@@ -555,6 +555,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_LOCAL,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
+	[DOCUMENT_RECOUNT] = {
+		.name = "recount",
+		.purpose = "On a cluster, an owner whose totals are to be recounted.",
+		.scope = "`all`",
+		.key = "owner",
+		.fields = no_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
 	[DOCUMENT_LEFTOVERS] = {
 		.name = "leftovers",
 		.purpose = "What failed fetches and uploads have left on a node since its last collection.",

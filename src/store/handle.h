@@ -42,12 +42,15 @@ struct store {
 	struct arena *peers_mem;
 	struct peer_row *peers; /* as they were read last; in peers_mem, as the zones */
 	size_t n_peers;
-	struct peer_zones zones; /* of those that have any */
-	int64_t peers_until;     /* monotonic us; read again then */
-	bool peers_are_kept;     /* store_refresh_peers() is being called */
-	uint64_t peer_changes;   /* by this handle */
-	uint64_t peers_of;       /* how many of those they are read after */
-	struct listed_week {     /* event_weeks.h: the last week that this handle has listed */
+	struct peer_zones zones;  /* of those that have any */
+	int64_t peers_until;      /* monotonic us; read again then */
+	bool peers_are_kept;      /* store_refresh_peers() is being called */
+	uint64_t peer_changes;    /* by this handle */
+	uint64_t peers_of;        /* how many of those they are read after */
+	struct arena *claims_mem; /* NULL: they were never read */
+	struct recount_claims claims;
+	int64_t claims_until; /* monotonic us */
+	struct listed_week {  /* event_weeks.h: the last week that this handle has listed */
 		int64_t at_us, until_us; /* its start; monotonic */
 	} listed_weeks[EVENT_SHARDS];
 	int64_t passed_told[TABLE_COUNT]; /* monotonic us; not told of again before then */
@@ -193,6 +196,8 @@ struct mended {
 	size_t late; /* are deferred, or were right earlier or to an older program; put right too */
 	size_t rows[TABLE_COUNT];
 	enum table first; /* table of the first wrong row */
+	bool totals;      /* the writes change an owner's totals */
+	bool contested;   /* and another writer may make the same change */
 };
 bool views_mend(struct store *store, const struct view_wanted *views, size_t n, int64_t now_us,
 		struct write_list *out, struct mended *mended, struct err *err) MUST_CHECK;

@@ -130,8 +130,11 @@ struct owner_part {
 };
 
 /* ((owner), writer, status): numbers that are only added to.  The low bits of `writer` are an
- * instance number; a cluster uses the others to spread the rows of a large owner. */
+ * instance number; a cluster uses the others to spread the rows of a large owner.  It adds
+ * TOTAL_ASIDE to the status of what changes during a recount (shares.h). */
 #define TOTAL_WRITER_BITS 10
+#define TOTAL_ASIDE       STATUS_COUNT
+#define TOTAL_STATUSES    (TOTAL_ASIDE + STATUS_COUNT)
 struct owner_total {
 	struct slice owner;
 	uint16_t writer;
@@ -139,6 +142,12 @@ struct owner_total {
 	int64_t pins;
 	int64_t bytes;
 };
+
+/* The enum pin_status that a row counts for. */
+static inline unsigned total_status(const struct owner_total *total)
+{
+	return total->status % TOTAL_ASIDE;
+}
 
 /* In place of a bound of an owner_row (the low half in the short ones): none, whatever the
  * program's bound for all is. */
@@ -175,8 +184,8 @@ struct ttl_row {
 
 enum wake_cause {
 	WAKE_REQUEST = 1, /* a request was made, changed or ended */
-	WAKE_RECHECK = 2, /* a retry, a grace or a wait is over */
-	WAKE_PEER = 3,    /* a peer went or came */
+	WAKE_RECHECK = 2, /* a retry, a grace or a wait is over; covers no change */
+	WAKE_PEER = 3,    /* a change that no request has started was under way */
 	WAKE_RETRY = 4,   /* as a request; nodes look whether what is pinned is there */
 };
 

@@ -147,7 +147,7 @@ static const struct column owner_parts[] = {
 static const struct column owner_totals[] = {
 	KEY("owner", TEXT, PARTITION, struct owner_total, owner),
 	KEY("writer", U16, ASC, struct owner_total, writer),
-	KEY_ENUM("status", STATUS_EXPIRING, ASC, struct owner_total, status),
+	KEY_ENUM("status", TOTAL_STATUSES - 1, ASC, struct owner_total, status),
 	VALUE(1, "pins", I64, struct owner_total, pins),
 	VALUE(2, "bytes", I64, struct owner_total, bytes),
 };

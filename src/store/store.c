@@ -102,6 +102,7 @@ void store_close(struct store *store)
 	if (!store->ops->memos)
 		memos_free(store->memos);
 	arena_free(store->peers_mem);
+	arena_free(store->claims_mem);
 	pthread_mutex_destroy(&store->mutex);
 	store->ops->close(store->backend);
 	xfree(store);
