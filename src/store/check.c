@@ -5,8 +5,9 @@
  * should be there, and those that other revisions and states would give.  In a cluster that is done
  * for many CIDs at once: their rows are asked for side by side, in as many steps as those of one.
  */
-#include "store/handle.h"
+#include "store/change.h"
 #include "store/harm.h"
+#include "store/shares.h"
 #include "store/usage_writes.h"
 
 /* ---- the rows of one CID ---------------------------------------------------------------- */
@@ -137,28 +138,6 @@ static void expect_revisions(struct mending *m, const struct request *r,
 	}
 }
 
-static void mend_total(struct mending *m, const struct owner_pin *was, const struct owner_pin *is)
-{
-	const struct owner_pin *rows[] = { was, is };
-
-	for (int i = 0; i < 2; i++) {
-		struct owner_total *total;
-		int64_t sign = i == 0 ? -1 : 1;
-
-		if (!rows[i])
-			continue;
-		total = arena_new_of(m->mem, struct owner_total);
-		*total = (struct owner_total){ .owner = rows[i]->owner,
-					       .writer = m->derivation.writer,
-					       .status = rows[i]->status,
-					       .pins = sign * row_pins(rows[i]),
-					       .bytes = (int64_t)((uint64_t)sign * rows[i]->size) };
-		write_list_add(m->derivation.out, (struct store_write){ .table = TABLE_OWNER_TOTALS,
-									.kind = WRITE_ADD,
-									.row = total });
-	}
-}
-
 /* Time alone changes a status, and whoever writes it may be down: was the stored row right when it
  * was written? */
 static bool is_late(const struct mending *m, const struct request *r, const struct owner_pin *was)
@@ -196,7 +175,7 @@ static bool may_be_deferred(const struct mending *m)
 
 static void mend_request(struct mending *m, const struct request *r, const struct owner_pin *was)
 {
-	bool live = request_has_row(r), same, late;
+	bool live = request_has_row(r), same, by_time, late;
 	struct owner_pin is = key_of(r, m->view->view->cid);
 	struct slice_list is_tags = { NULL, 0 }, could;
 
@@ -205,14 +184,19 @@ static void mend_request(struct mending *m, const struct request *r, const struc
 		is_tags = row_index_tags(&is, m->mem);
 	}
 	same = live ? was && row_eq(TABLE_OWNER_PINS, was, &is) : !was;
-	late = live && was && !same &&
-	       (is_late(m, r, was) || (was->rev == is.rev && may_be_deferred(m)));
+	late = live && was && !same;
+	by_time = late && is_late(m, r, was);
+	late = by_time || (late && was->rev == is.rev && may_be_deferred(m));
 	compare(m,
 		&(struct expected){ TABLE_OWNER_PINS, kept(m, TABLE_OWNER_PINS, &is), live, late,
 				    m->derivation.version },
 		was);
+	if (!shares_equal(was, live ? &is : NULL)) {
+		m->mended->totals = true;
+		m->mended->contested |= !by_time;
+	}
 	if (!same) {
-		mend_total(m, was, live ? &is : NULL);
+		share_writes(&m->derivation, was, live ? &is : NULL);
 		usage_writes(&m->derivation, m->view->view, &is, was, live ? &is : NULL,
 			     m->now.now_us);
 		end_record_write(m->store, m->view->view, r, was, m->derivation.out);
@@ -333,7 +317,8 @@ static struct mending mending(struct store *store, const struct view_wanted *of,
 				 .derivation = { .out = out,
 						 .version = f->version,
 						 .writer = (uint16_t)store->options.instance,
-						 .cluster = !store_serial(store) },
+						 .cluster = !store_serial(store),
+						 .anew = true },
 				 .mended = mended,
 				 .mem = out->mem };
 }
@@ -342,9 +327,14 @@ bool views_mend(struct store *store, const struct view_wanted *views, size_t n, 
 		struct write_list *out, struct mended *mended, struct err *err)
 {
 	struct mending *all = arena_new_array(out->mem, struct mending, n);
+	struct recount_claims claims;
 
-	for (size_t i = 0; i < n; i++)
+	if (n > 0 && !claims_recent(store, out->mem, &claims, err))
+		return false;
+	for (size_t i = 0; i < n; i++) {
 		all[i] = mending(store, &views[i], now_us, out, &mended[i]);
+		all[i].derivation.claims = claims;
+	}
 	if (!read_pins(store, all, n, out->mem, err))
 		return false;
 	for (size_t i = 0; i < n; i++)
@@ -369,6 +359,52 @@ bool raise_floors(struct store *store, const struct view_wanted *views, size_t n
 	return store->ops->write(store->backend, out.at, out.n, err);
 }
 
+struct repairs { /* of several CIDs, which are written together */
+	const struct view_wanted *views;
+	const struct mended *mended;
+	size_t n;
+	int64_t now_us;
+};
+
+/* Rule R10: a repair that changes totals has a wake row while it lasts.  It is not the one of a change
+ * that was made at the same moment. */
+static void cover_repairs(const struct repairs *r, enum write_kind kind, struct write_list *out)
+{
+	const struct wake cover = { .due_at = r->now_us + 2 * WAKE_MARGIN_US + 1,
+				    .cause = WAKE_PEER };
+
+	for (size_t i = 0; i < r->n; i++)
+		if (r->mended[i].totals)
+			wake_writes(r->views[i].view->cid, &cover, 1, kind, out);
+}
+
+/* Writes the repairs, and reads their views again. */
+static bool write_repairs(struct store *store, const struct repairs *r,
+			  const struct write_list *rows, int64_t began_us, struct err *err)
+{
+	struct write_list covers = { .mem = rows->mem }, doubts = covers, uncovers = covers;
+	uint64_t *versions = arena_new_array(rows->mem, uint64_t, r->n);
+	const struct write_list nothing = covers;
+	bool slow;
+
+	for (size_t i = 0; i < r->n; i++)
+		versions[i] = view_version(r->views[i].view);
+	cover_repairs(r, WRITE_PUT, &covers);
+	if (!write_all(store, &covers, err) || !write_usage_first(store, rows, err))
+		return false;
+	slow = clock_mono_us(store->options.clock) - began_us > TOTALS_WRITE_US;
+	if (!views_read(store, r->views, r->n, &nothing, rows->mem, err))
+		return false;
+	for (size_t i = 0; i < r->n; i++) {
+		const bool raced = view_version(r->views[i].view) != versions[i];
+
+		if (r->mended[i].contested || (r->mended[i].totals && (slow || raced)))
+			doubt_totals(store, r->views[i].view->cid, &doubts);
+	}
+	cover_repairs(r, WRITE_DELETE, &uncovers);
+	return write_all(store, &doubts, err) && write_all(store, &uncovers, err);
+}
+
 /* Writes what follows from views whose rows are wrong, above all that may be dated as high as they
  * are.  Leaves those that have changed meanwhile, as they are now. */
 static bool mend_above(struct store *store, struct view_wanted *views, size_t *n, int64_t now_us,
@@ -380,6 +416,8 @@ static bool mend_above(struct store *store, struct view_wanted *views, size_t *n
 	uint64_t *floors = arena_new_array(mem, uint64_t, *n);
 	struct write_list out = { .mem = mem }, nothing = out;
 	size_t changed = 0, n_topped = 0;
+	struct repairs repairs;
+	int64_t began_us;
 
 	if (!raise_floors(store, views, *n, now_us, err))
 		return false;
@@ -394,9 +432,12 @@ static bool mend_above(struct store *store, struct view_wanted *views, size_t *n
 		if (view_version(&mended_for[i]) == floors[i])
 			topped[n_topped++] = views[i];
 	}
+	repairs = (struct repairs){
+		.views = topped, .mended = mended, .n = n_topped, .now_us = now_us
+	};
+	began_us = clock_mono_us(store->options.clock);
 	if (!views_mend(store, topped, n_topped, now_us, &out, mended, err) ||
-	    !write_usage_first(store, &out, err) ||
-	    !views_read(store, views, *n, &nothing, mem, err))
+	    !write_repairs(store, &repairs, &out, began_us, err))
 		return false;
 	for (size_t i = 0; i < *n; i++)
 		if (view_version(&mended_for[i]) != floors[i] ||

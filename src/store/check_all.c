@@ -329,20 +329,27 @@ static bool check_readable(struct checking *c, struct err *err)
 /* ---- totals
  * -------------------------------------------------------------------------------------- */
 
+static void found_wrong_totals(struct checking *c, struct slice owner, size_t wrong)
+{
+	c->out->wrong += wrong;
+	c->out->repaired += c->repair ? wrong : 0;
+	if (wrong > 0 && !c->first[0])
+		snprintf(c->first, 240, "owner_totals of %.*s do not match the owner's pins",
+			 SLICE_FMT(owner));
+}
+
 static bool check_owner_totals(struct checking *c, struct slice owner, struct err *err)
 {
 	struct recount r;
+	size_t wrong;
 
-	if (!recount_begin(c->store, owner, c->repair, &r, err))
+	if (!recount_begin(c->store, owner, RECOUNT_FIRST, c->repair, &r, err))
 		return false;
-	while (!r.done)
-		if (!go_on(c, err) || !recount_step(&r, PAGE, err))
+	while (r.phase != RECOUNT_DONE) {
+		if (!go_on(c, err) || !recount_step(&r, PAGE, &wrong, err))
 			return false;
-	c->out->wrong += r.wrong;
-	c->out->repaired += c->repair ? r.wrong : 0;
-	if (r.wrong > 0 && !c->first[0])
-		snprintf(c->first, 240, "owner_totals of %.*s do not match the owner's pins",
-			 SLICE_FMT(owner));
+		found_wrong_totals(c, owner, wrong);
+	}
 	return true;
 }
 
@@ -391,15 +398,15 @@ static bool on_total_rows(struct checking *c, const void *const *rows, size_t n,
 	return true;
 }
 
-static bool mend_approximate_totals(struct checking *c, struct err *err)
+static bool check_cluster_totals(struct checking *c, struct err *err)
 {
-	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(c->store);
+	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(c->store, c->repair);
 	struct totals_step step;
 
 	do {
 		if (!go_on(c, err) || !totals_walk_step(walk, PAGE, &step, err))
 			return false;
-		c->out->repaired += step.mended;
+		found_wrong_totals(c, slice_str(step.owner), step.wrong);
 		if (step.wait_us > 0)
 			usleep(PAUSE_US);
 	} while (step.more);
@@ -411,7 +418,7 @@ static bool check_totals(struct checking *c, struct err *err)
 	struct owner_pass by_pins = { .len = 0 }, by_totals = { .len = 0 };
 
 	if (!store_serial(c->store))
-		return !c->repair || mend_approximate_totals(c, err);
+		return check_cluster_totals(c, err);
 	return each_page(c, store_rows, TABLE_OWNER_PINS, on_pin_rows, &by_pins, err) &&
 	       each_page(c, store_rows, TABLE_OWNER_TOTALS, on_total_rows, &by_totals, err);
 }

@@ -29,14 +29,18 @@ store = declare_dependency(
     'orphans.c',
     'queue.c',
     'recount.c',
+    'recount_claims.c',
     'registry.c',
     'requests.c',
     'roster.c',
     'scan.c',
+    'shares.c',
     'shown.c',
     'state.c',
     'state_entry.c',
     'store.c',
+    'totals_keeper.c',
+    'totals_walk.c',
     'usage_log.c',
     'view.c',
     include_directories: inc, dependencies: [store_schema, tracing, threads]),
@@ -46,7 +50,7 @@ foreach t : ['document_kinds', 'row_pack', 'schema']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store_kv, cmocka]), suite: 'unit')
 endforeach
-foreach t : ['created', 'cursor', 'memos', 'metered', 'shown', 'siphash']
+foreach t : ['created', 'cursor', 'memos', 'metered', 'shares', 'shown', 'siphash']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store, cmocka]), suite: 'unit')
 endforeach

@@ -5,6 +5,8 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "store/harm.h"
+#include "store/shares.h"
+#include "store/usage_writes.h"
 
 static const struct request *request_with_row(const struct folded_view *view, struct slice owner,
 					      struct ulid id)
@@ -129,24 +131,26 @@ struct slice orphan_cid(size_t i, const void *row)
 static bool remove_orphan(struct store *store, enum table table, const void *row,
 			  const struct view_wanted *of, struct err *err)
 {
-	struct owner_total total;
-	const struct owner_pin *pin = row;
-	struct store_write writes[] = {
-		{ .table = table, .kind = WRITE_DELETE, .row = row },
-		{ .table = TABLE_OWNER_TOTALS, .kind = WRITE_ADD, .row = &total },
-	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct write_list out = { .mem = mem };
+	struct derivation how = { .out = &out, .writer = (uint16_t)store->options.instance };
+	const struct owner_pin *pin = table == TABLE_OWNER_PINS ? row : NULL;
 
 	if (!store_serial(store) &&
 	    !raise_floors(store, of, 1, clock_wall_us(store->options.clock), err))
 		return false;
-	writes[0].version = view_version(of->view);
-	if (table == TABLE_OWNER_PINS)
-		total = (struct owner_total){ .owner = pin->owner,
-					      .writer = (uint16_t)store->options.instance,
-					      .status = pin->status,
-					      .pins = -row_pins(pin),
-					      .bytes = (int64_t)(0 - pin->size) };
-	return store->ops->write(store->backend, writes, table == TABLE_OWNER_PINS ? 2 : 1, err);
+	if (pin && !claims_recent(store, mem, &how.claims, err))
+		return false;
+	how.version = view_version(of->view);
+	write_list_add(&out, (struct store_write){ .table = table,
+						   .kind = WRITE_DELETE,
+						   .version = how.version,
+						   .row = row });
+	share_writes(&how, pin, NULL);
+	if (!write_usage_first(store, &out, err))
+		return false;
+	/* The totals may never have had the row, or somebody else may remove it too. */
+	return !pin || recount_mark(store, &pin->owner, 1, err);
 }
 
 /* The CIDs that the rows name, and of tags the rows of their pins. */

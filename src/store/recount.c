@@ -1,46 +1,210 @@
 #include "store/recount.h"
 
 #include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "model/time_text.h"
+#include "store/shares.h"
+#include "store/upgrade_state.h"
 
-#define COUNTS_MAX   8    /* of totals that change while they are counted */
-#define SUSPECTS_MAX 1024 /* owners who wait for their second count */
+#define COUNTS_MAX     8 /* that are disturbed */
+#define JOURNAL_PAGE   1024
+#define CLAIM_WRITE_US US_PER_S /* for the claim to be stored, and for clocks that differ */
+#define CLAIM_RENEW_US (10 * US_PER_S)
+#define REST_FACTOR    2 /* the slot stays taken so many times as long as the count took */
 
-static struct slice owner_of(const struct recount *r)
+struct slice recount_owner(const struct recount *r)
 {
 	return SLICE_OF(r->owner, r->owner_len);
 }
+
+static int64_t mono_us(const struct recount *r)
+{
+	return clock_mono_us(r->store->options.clock);
+}
+
+static void go_to(struct recount *r, enum recount_phase phase, int64_t wait_us)
+{
+	r->phase = phase;
+	r->counting = false;
+	r->due_us = mono_us(r) + wait_us;
+}
+
+/* ---- sums ---- */
 
 static bool sum_eq(const struct recount_sum *a, const struct recount_sum *b)
 {
 	return memcmp(a, b, sizeof(*a)) == 0;
 }
 
+static void sum_add(struct recount_sum *sum, struct share share, int sign)
+{
+	sum->pins[share.status] += (uint64_t)sign * share.is_pin;
+	sum->bytes[share.status] += (uint64_t)sign * share.bytes;
+}
+
+static struct recount_sum sum_less(struct recount_sum sum, const struct recount_sum *less)
+{
+	for (unsigned s = 0; s < STATUS_COUNT; s++) {
+		sum.pins[s] -= less->pins[s];
+		sum.bytes[s] -= less->bytes[s];
+	}
+	return sum;
+}
+
+struct stored_totals {
+	struct recount_sum all, aside;
+};
+
 static bool add_total(void *ctx, const void *row)
 {
 	const struct owner_total *total = row;
-	struct recount_sum *sum = ctx;
+	struct stored_totals *stored = ctx;
+	const unsigned status = total_status(total);
 
-	sum->pins[total->status] += (uint64_t)total->pins;
-	sum->bytes[total->status] += (uint64_t)total->bytes;
+	stored->all.pins[status] += (uint64_t)total->pins;
+	stored->all.bytes[status] += (uint64_t)total->bytes;
+	if (total->status >= TOTAL_ASIDE) {
+		stored->aside.pins[status] += (uint64_t)total->pins;
+		stored->aside.bytes[status] += (uint64_t)total->bytes;
+	}
 	return true;
 }
 
-static bool read_totals(const struct recount *r, struct recount_sum *out, struct err *err)
+static bool read_totals(const struct recount *r, struct stored_totals *out, struct err *err)
 {
-	const struct owner_total key = { .owner = owner_of(r) };
+	const struct owner_total key = { .owner = recount_owner(r) };
 	const struct store_query query = { .table = TABLE_OWNER_TOTALS,
 					   .equal = &key,
 					   .n_equal = 1 };
 
-	*out = (struct recount_sum){ 0 };
+	*out = (struct stored_totals){ 0 };
 	return store_read(r->store, &query, add_total, out, err);
 }
 
+/* The rows that have to stand still during a count. */
+static bool read_still_totals(const struct recount *r, struct recount_sum *out, struct err *err)
+{
+	struct stored_totals stored;
+
+	if (!read_totals(r, &stored, err))
+		return false;
+	*out = r->phase == RECOUNT_CLAIMED ? sum_less(stored.all, &stored.aside) : stored.all;
+	return true;
+}
+
+/* ---- the claim ---- */
+
+static struct recount_claim own_claim(const struct recount *r)
+{
+	struct recount_claim claim = r->claim;
+
+	claim.owner = recount_owner(r);
+	return claim;
+}
+
+static bool mark(const struct recount *r, struct err *err)
+{
+	const struct slice owner = recount_owner(r);
+
+	return recount_mark(r->store, &owner, 1, err);
+}
+
+/* If somebody has taken the claim for a stale one, the recount is over. */
+static bool renew(struct recount *r, bool ending, struct err *err)
+{
+	const struct recount_claim was = own_claim(r);
+	struct recount_claim is = was;
+	bool held;
+
+	is.beat++;
+	is.ending = ending;
+	r->renewed_us = mono_us(r);
+	if (!claim_swap(r->store, &was, &is, &held, err))
+		return false;
+	r->claim = is;
+	if (!held)
+		r->phase = RECOUNT_DONE;
+	return true;
+}
+
+static bool renewal_is_due(const struct recount *r)
+{
+	return mono_us(r) - r->renewed_us >= CLAIM_RENEW_US;
+}
+
+/* Every change with a version from `from` on will have seen the claim. */
+static bool claim(struct recount *r, struct err *err)
+{
+	struct stored_totals stored;
+	struct recount_claim fresh;
+	int64_t now, from;
+	bool taken;
+
+	if (!read_totals(r, &stored, err))
+		return false;
+	now = clock_wall_us(r->store->options.clock);
+	from = ((now + CLAIMS_CACHE_US + CLAIM_WRITE_US) / CLAIM_FROM_UNIT + 1) * CLAIM_FROM_UNIT;
+	r->aside = stored.aside;
+	r->claim = (struct recount_claim){ .slot = claim_slot(r->store, recount_owner(r)),
+					   .from = (uint64_t)from };
+	r->renewed_us = mono_us(r);
+	fresh = own_claim(r);
+	if (!claim_swap(r->store, NULL, &fresh, &taken, err))
+		return false;
+	if (!taken) { /* a server comes back to it when the slot is free */
+		r->phase = RECOUNT_DONE;
+		return mark(r, err);
+	}
+	go_to(r, RECOUNT_CLAIMED, from - now + TOTALS_WRITE_US);
+	r->counted_from_us = r->due_us;
+	r->disturbed = 0;
+	return !r->repair || recount_unmark(r->store, recount_owner(r), err);
+}
+
+static bool end_claim(struct recount *r, struct err *err)
+{
+	const int64_t took_us = mono_us(r) - r->counted_from_us;
+	const int64_t rest_us = r->repair && took_us > 0 ? REST_FACTOR * took_us : 0;
+
+	if ((r->again && !mark(r, err)) || !renew(r, true, err))
+		return false;
+	if (r->phase == RECOUNT_DONE)
+		return true;
+	r->free_at_us = mono_us(r) + CLAIMS_CACHE_US + TOTALS_WRITE_US + rest_us;
+	go_to(r, RECOUNT_FREE_SLOT, CLAIMS_CACHE_US + TOTALS_WRITE_US);
+	return true;
+}
+
+static bool free_slot(struct recount *r, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct recount_claim ended = own_claim(r);
+	const int64_t left_us = r->free_at_us - mono_us(r);
+	bool freed;
+
+	if (left_us > 0) {
+		go_to(r, RECOUNT_FREE_SLOT, left_us < CLAIM_RENEW_US ? left_us : CLAIM_RENEW_US);
+		return renew(r, true, err);
+	}
+	r->phase = RECOUNT_DONE;
+	return store_trim_shard(r->store, journal_stream(&ended, mem), 0, TIME_TEXT_END, err) &&
+	       claim_swap(r->store, &ended, NULL, &freed, err);
+}
+
+/* ---- counting ---- */
+
+struct counted_pin {
+	struct ulid id;
+	struct share share;
+};
+
 struct page {
 	struct recount *recount;
+	struct counted_pin *pins; /* the newest first */
 	size_t n;
 };
 
@@ -50,40 +214,102 @@ static bool add_pin(void *ctx, const void *row)
 	struct page *page = ctx;
 	struct recount *r = page->recount;
 
-	r->rows.pins[pin->status] += (uint64_t)row_pins(pin);
-	r->rows.bytes[pin->status] += pin->size;
+	sum_add(&r->rows, share_of(pin), 1);
 	r->last.period = pin->period;
 	r->last.shard = pin->shard;
 	r->last.request_id = pin->request_id;
-	page->n++;
+	page->pins[page->n++] =
+		(struct counted_pin){ .id = pin->request_id, .share = share_of(pin) };
 	return true;
 }
 
-/* The next one of the count that is under way, or the first of a new one. */
+static int newest_first(const void *id, const void *pin)
+{
+	return ulid_cmp(&((const struct counted_pin *)pin)->id, id);
+}
+
+struct id_range { /* NULL: no bound */
+	const struct ulid *least, *below;
+};
+
+static bool is_within(struct id_range range, const struct ulid *id)
+{
+	if (range.least && ulid_cmp(id, range.least) < 0)
+		return false;
+	return !range.below || ulid_cmp(id, range.below) < 0;
+}
+
+/* Counts a pin that has changed since the claim as it was before. */
+static bool undo_change(const struct page *page, const struct event_row *record, struct err *err)
+{
+	const struct counted_pin *now =
+		bsearch(&record->id, page->pins, page->n, sizeof(*page->pins), newest_first);
+	struct share before;
+
+	if (!journal_share(record, &before))
+		return err_set(err, ERR_CORRUPT, "a record of the recount's journal is malformed");
+	if (now)
+		sum_add(&page->recount->rows, now->share, -1);
+	sum_add(&page->recount->rows, before, 1);
+	return true;
+}
+
+/* A record precedes its row, so the journal now has every change that the page shows. */
+static bool undo_changes(const struct page *page, struct id_range range, struct arena *mem,
+			 struct err *err)
+{
+	struct event_query query = {
+		.stream = journal_stream(&page->recount->claim, mem),
+		.from_us = range.least ? journal_time(range.least) : 0,
+		.until_us = range.below ? journal_time(range.below) : TIME_TEXT_END - 1,
+		.limit = JOURNAL_PAGE,
+	};
+	const struct event_row **records;
+
+	for (size_t n = JOURNAL_PAGE; n == JOURNAL_PAGE;) {
+		if (!store_events(page->recount->store, &query, mem, &records, &n, err))
+			return false;
+		for (size_t i = 0; i < n; i++) {
+			query.after = records[i];
+			if (is_within(range, &records[i]->id) &&
+			    !undo_change(page, records[i], err))
+				return false;
+		}
+	}
+	return true;
+}
+
+/* The next page of the count that is under way, or the first of a new one. */
 static bool count_page(struct recount *r, size_t limit, struct err *err)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct owner_pin key = r->last;
 	struct store_query query = {
 		.table = TABLE_OWNER_PINS, .equal = &key, .n_equal = 1, .limit = limit
 	};
-	struct page page = { .recount = r };
+	struct page page = { .recount = r,
+			     .pins = arena_new_array(mem, struct counted_pin, limit) };
+	struct id_range range = { 0 };
 
-	key.owner = owner_of(r);
+	key.owner = recount_owner(r);
 	if (r->counting) {
 		query.after = &key;
 		query.n_after = table_schema(TABLE_OWNER_PINS)->n_key;
+		range.below = &key.request_id;
 	} else {
 		r->rows = (struct recount_sum){ 0 };
-		if (!read_totals(r, &r->totals, err))
+		if (!read_still_totals(r, &r->totals, err))
 			return false;
 	}
 	if (!store_read(r->store, &query, add_pin, &page, err))
 		return false;
 	r->counting = page.n == limit;
-	return true;
+	if (r->counting)
+		range.least = &r->last.request_id;
+	return r->phase != RECOUNT_CLAIMED || undo_changes(&page, range, mem, err);
 }
 
-static bool close_gap(struct recount *r, struct err *err)
+static bool close_gap(const struct recount *r, size_t *wrong, struct err *err)
 {
 	struct owner_total rows[STATUS_COUNT];
 	struct store_write writes[STATUS_COUNT];
@@ -92,7 +318,7 @@ static bool close_gap(struct recount *r, struct err *err)
 	for (unsigned s = 0; s < STATUS_COUNT; s++) {
 		if (r->gap.pins[s] == 0 && r->gap.bytes[s] == 0)
 			continue;
-		rows[n] = (struct owner_total){ .owner = owner_of(r),
+		rows[n] = (struct owner_total){ .owner = recount_owner(r),
 						.writer = (uint16_t)r->store->options.instance,
 						.status = (uint8_t)s,
 						.pins = (int64_t)r->gap.pins[s],
@@ -102,187 +328,191 @@ static bool close_gap(struct recount *r, struct err *err)
 						  .row = &rows[n] };
 		n++;
 	}
-	r->wrong = n;
-	return !r->repair || r->store->ops->write(r->store->backend, writes, n, err);
-}
-
-static bool end_count(struct recount *r, struct err *err)
-{
-	struct recount_sum gap;
-
-	for (unsigned s = 0; s < STATUS_COUNT; s++) {
-		gap.pins[s] = r->rows.pins[s] - r->totals.pins[s];
-		gap.bytes[s] = r->rows.bytes[s] - r->totals.bytes[s];
-	}
-	if (r->suspects) {
-		r->done = true;
-		return !sum_eq(&gap, &r->gap) || close_gap(r, err);
-	}
-	r->done = sum_eq(&r->rows, &r->totals);
-	r->suspects = !r->done;
-	r->gap = gap;
+	if (r->repair && !r->store->ops->write(r->store->backend, writes, n, err))
+		return false;
+	if (r->repair && !store_serial(r->store))
+		log_info("corrected the stored pin and byte counts of owner %.*s",
+			 SLICE_FMT(recount_owner(r)));
+	*wrong = n;
 	return true;
 }
 
-bool recount_begin(struct store *store, struct slice owner, bool repair, struct recount *out,
-		   struct err *err)
+/* A correction is checked by another recount, for which the mark is set before anything can fail. */
+static bool end_claimed_count(struct recount *r, size_t *wrong, struct err *err)
+{
+	const struct recount_sum none = { 0 };
+
+	r->gap = sum_less(sum_less(r->rows, &r->totals), &r->aside);
+	go_to(r, RECOUNT_END_CLAIM, 0);
+	if (sum_eq(&r->gap, &none))
+		return true;
+	if (!mark(r, err) || !renew(r, false, err))
+		return false;
+	return r->phase == RECOUNT_DONE || close_gap(r, wrong, err);
+}
+
+static bool end_count(struct recount *r, size_t *wrong, struct err *err)
+{
+	const struct recount_sum gap = sum_less(r->rows, &r->totals);
+
+	if (r->phase == RECOUNT_CLAIMED)
+		return end_claimed_count(r, wrong, err);
+	if (r->phase == RECOUNT_SECOND) {
+		r->phase = RECOUNT_DONE;
+		return !sum_eq(&gap, &r->gap) || close_gap(r, wrong, err);
+	}
+	r->gap = gap;
+	if (sum_eq(&r->rows, &r->totals))
+		r->phase = RECOUNT_DONE;
+	else
+		go_to(r, RECOUNT_SECOND, store_serial(r->store) ? 0 : r->store->options.write_us);
+	return true;
+}
+
+/* Servers of CQL schema 6 know nothing of claims. */
+static bool may_claim(const struct recount *r)
+{
+	if (store_serial(r->store) || r->store->options.looks)
+		return false;
+	return store_schema_6_is_gone(r->store);
+}
+
+/* Under a claim, the totals are moved by a slow writer or one whose clock is behind. */
+static void give_up_count(struct recount *r)
+{
+	const bool tries_again = ++r->disturbed < COUNTS_MAX;
+
+	if (r->phase == RECOUNT_CLAIMED) {
+		r->again = !tries_again;
+		go_to(r, tries_again ? RECOUNT_CLAIMED : RECOUNT_END_CLAIM, TOTALS_WRITE_US);
+	} else if (may_claim(r)) {
+		go_to(r, RECOUNT_CLAIM, 0);
+	} else {
+		go_to(r, tries_again ? r->phase : RECOUNT_DONE, 0);
+	}
+}
+
+static bool count(struct recount *r, size_t limit, size_t *wrong, struct err *err)
+{
+	struct recount_sum now;
+
+	if (!count_page(r, limit, err) || !read_still_totals(r, &now, err))
+		return false;
+	if (sum_eq(&now, &r->totals))
+		return r->counting || end_count(r, wrong, err);
+	give_up_count(r);
+	return true;
+}
+
+/* ---- steps ---- */
+
+bool recount_begin(struct store *store, struct slice owner, enum recount_phase phase, bool repair,
+		   struct recount *out, struct err *err)
 {
 	if (owner.len == 0 || owner.len > sizeof(out->owner))
 		return err_set(err, ERR_CORRUPT, "an owner name of %zu bytes is too long",
 			       owner.len);
 	*out = (struct recount){ .store = store, .repair = repair, .owner_len = owner.len };
 	memcpy(out->owner, owner.ptr, owner.len);
+	go_to(out, phase, 0);
 	return true;
 }
 
-bool recount_step(struct recount *r, size_t limit, struct err *err)
+bool recount_adopt(struct store *store, const struct recount_claim *claim, struct recount *out,
+		   struct err *err)
 {
-	struct recount_sum now;
-
-	assert(!r->done && limit > 0);
-	if (!count_page(r, limit, err) || !read_totals(r, &now, err)) {
-		r->done = true;
-		return err_wrap(err, "count the pins of %.*s", SLICE_FMT(owner_of(r)));
-	}
-	if (sum_eq(&now, &r->totals))
-		return r->counting || end_count(r, err);
-	r->counting = false;
-	r->done = ++r->disturbed == COUNTS_MAX;
-	return true;
-}
-
-/* ---- a walk ------------------------------------------------------------------------------ */
-
-struct suspect {
-	struct recount recount;
-	int64_t due_us; /* mono; of the second count */
-};
-
-struct totals_walk {
-	struct store *store;
-	struct recount at; /* the owner that it has come to; before the first without a name */
-	bool at_end;
-	uint64_t shards;
-	struct suspect *suspects[SUSPECTS_MAX]; /* a ring, the oldest first */
-	size_t first, n;
-};
-
-static void rewind_walk(struct totals_walk *walk)
-{
-	walk->at = (struct recount){ .done = true };
-	walk->at_end = false;
-}
-
-static void drop_suspect(struct totals_walk *walk)
-{
-	xfree(walk->suspects[walk->first]);
-	walk->first = (walk->first + 1) % SUSPECTS_MAX;
-	walk->n--;
-}
-
-struct totals_walk *totals_walk_new(struct store *store)
-{
-	struct totals_walk *walk = xcalloc(1, sizeof(*walk));
-
-	walk->store = store;
-	walk->shards = SHARDS_ALL;
-	rewind_walk(walk);
-	return walk;
-}
-
-void totals_walk_free(struct totals_walk *walk)
-{
-	while (walk && walk->n > 0)
-		drop_suspect(walk);
-	xfree(walk);
-}
-
-void totals_walk_select(struct totals_walk *walk, uint64_t shards)
-{
-	while (walk->n > 0)
-		drop_suspect(walk);
-	rewind_walk(walk);
-	walk->shards = shards;
-}
-
-static bool is_selected(const struct totals_walk *walk, struct slice owner)
-{
-	return walk->shards >> siphash24(walk->store->cluster_key, owner) % SHARDS & 1;
-}
-
-/* Goes to the first selected owner of the next page; if it has none, to its last, as one that is done. */
-static bool next_owner(struct totals_walk *walk, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const size_t page = walk->shards == SHARDS_ALL ? 1 : SHARDS;
-	struct owner_row *next;
-	size_t n = 0, i = 0;
-	bool ok = store_owners(walk->store, owner_of(&walk->at), page, mem, &next, &n, err);
-
-	while (ok && i + 1 < n && !is_selected(walk, next[i].owner))
-		i++;
-	if (ok && n > 0) {
-		ok = recount_begin(walk->store, next[i].owner, true, &walk->at, err);
-		walk->at.done = !ok || !is_selected(walk, next[i].owner);
-	}
-	/* No second try gets past other failures. */
-	walk->at_end = ok ? n == 0 : err->code != ERR_UNAVAILABLE && err->code != ERR_TIMEOUT;
-	return ok;
-}
-
-static bool step_first_count(struct totals_walk *walk, size_t limit, struct err *err)
-{
-	const struct store_options *options = &walk->store->options;
-	struct suspect *s;
-
-	if (walk->at.done && !next_owner(walk, err))
+	if (!recount_begin(store, claim->owner, RECOUNT_END_CLAIM, true, out, err))
 		return false;
-	if (walk->at_end || walk->at.done)
-		return true;
-	if (!recount_step(&walk->at, limit, err))
-		return false;
-	if (!walk->at.suspects)
-		return true;
-	s = xmalloc(sizeof(*s));
-	*s = (struct suspect){ walk->at, clock_mono_us(options->clock) + options->write_us };
-	walk->suspects[(walk->first + walk->n++) % SUSPECTS_MAX] = s;
-	walk->at.done = true;
+	out->claim = *claim;
+	out->counted_from_us = out->due_us;
+	out->again = true;
 	return true;
 }
 
-static bool step_second_count(struct totals_walk *walk, size_t limit, size_t *mended,
-			      struct err *err)
+static bool take_step(struct recount *r, size_t limit, size_t *wrong, struct err *err)
 {
-	struct recount *r = &walk->suspects[walk->first]->recount;
-	bool ok = recount_step(r, limit, err);
-
-	*mended = ok ? r->wrong : 0;
-	if (*mended > 0)
-		log_info("corrected the stored pin and byte counts of owner %.*s",
-			 SLICE_FMT(owner_of(r)));
-	if (r->done)
-		drop_suspect(walk);
-	return ok;
+	if (r->phase == RECOUNT_CLAIMED && renewal_is_due(r) && !renew(r, false, err))
+		return false;
+	switch (r->phase) {
+	case RECOUNT_FIRST:
+	case RECOUNT_SECOND:
+	case RECOUNT_CLAIMED:
+		return count(r, limit, wrong, err);
+	case RECOUNT_CLAIM:
+		return claim(r, err);
+	case RECOUNT_END_CLAIM:
+		return end_claim(r, err);
+	case RECOUNT_FREE_SLOT:
+		return free_slot(r, err);
+	case RECOUNT_DONE:
+		break;
+	}
+	return true;
 }
 
-bool totals_walk_step(struct totals_walk *walk, size_t limit, struct totals_step *out,
-		      struct err *err)
+bool recount_step(struct recount *r, size_t limit, size_t *wrong, struct err *err)
 {
-	int64_t now = clock_mono_us(walk->store->options.clock);
-	int64_t due = walk->n > 0 ? walk->suspects[walk->first]->due_us : INT64_MAX;
-	bool ok = true;
+	const bool was_counting = r->phase == RECOUNT_CLAIMED || r->phase == RECOUNT_CLAIM;
 
-	*out = (struct totals_step){ 0 };
-	if (store_serial(walk->store))
+	assert(r->phase != RECOUNT_DONE && limit > 0);
+	*wrong = 0;
+	r->due_us = mono_us(r);
+	if (take_step(r, limit, wrong, err))
 		return true;
-	if (now >= due)
-		ok = step_second_count(walk, limit, &out->mended, err);
-	else if (walk->at_end || walk->n == SUSPECTS_MAX)
-		out->wait_us = due - now;
-	else
-		ok = step_first_count(walk, limit, err);
-	out->more = !walk->at_end || walk->n > 0;
-	if (!out->more)
-		rewind_walk(walk);
-	return ok || err_wrap(err, "cannot recount owner totals");
+	/* A claim that cannot be ended either becomes stale. */
+	if (was_counting && (r->phase == RECOUNT_CLAIMED || r->phase == RECOUNT_END_CLAIM)) {
+		r->again = true;
+		go_to(r, RECOUNT_END_CLAIM, TOTALS_WRITE_US);
+	} else {
+		r->phase = RECOUNT_DONE;
+	}
+	return err_wrap(err, "count the pins of %.*s", SLICE_FMT(recount_owner(r)));
+}
+
+/* ---- several at once ---- */
+
+void recounts_add(struct recounts *all, const struct recount *r)
+{
+	assert(all->n < RECOUNTS_MAX);
+	all->at[all->n] = xmalloc(sizeof(*r));
+	*all->at[all->n++] = *r;
+}
+
+void recounts_clear(struct recounts *all)
+{
+	while (all->n > 0)
+		xfree(all->at[--all->n]);
+}
+
+static size_t first_due(const struct recounts *all)
+{
+	size_t first = 0;
+
+	for (size_t i = 1; i < all->n; i++)
+		if (all->at[i]->due_us < all->at[first]->due_us)
+			first = i;
+	return first;
+}
+
+int64_t recounts_due(const struct recounts *all)
+{
+	return all->n > 0 ? all->at[first_due(all)]->due_us : INT64_MAX;
+}
+
+bool recounts_step(struct recounts *all, size_t limit, size_t *wrong, char owner[OWNER_MAX + 1],
+		   struct err *err)
+{
+	const size_t i = first_due(all);
+	struct recount *r = all->at[i];
+	bool ok;
+
+	assert(all->n > 0);
+	ok = recount_step(r, limit, wrong, err);
+	if (*wrong > 0)
+		snprintf(owner, OWNER_MAX + 1, "%.*s", SLICE_FMT(recount_owner(r)));
+	if (r->phase == RECOUNT_DONE) {
+		xfree(r);
+		all->at[i] = all->at[--all->n];
+	}
+	return ok;
 }

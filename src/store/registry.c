@@ -387,10 +387,8 @@ static bool on_total(void *ctx, const void *row)
 	const struct owner_total *total = row;
 	struct owner_usage *usage = ctx;
 
-	if (total->status < STATUS_COUNT) {
-		usage->pins[total->status] += (uint64_t)total->pins;
-		usage->bytes += (uint64_t)total->bytes;
-	}
+	usage->pins[total_status(total)] += (uint64_t)total->pins;
+	usage->bytes += (uint64_t)total->bytes;
 	return true;
 }
 
@@ -425,7 +423,7 @@ bool store_upgrade_finished(struct store *store)
 	       store->ops->upgrade_finished(store->backend, UPGRADE_FROM_SCHEMA_5);
 }
 
-bool store_may_keep_replaced(struct store *store)
+bool store_schema_6_is_gone(struct store *store)
 {
 	return !store->ops->upgrade_finished ||
 	       store->ops->upgrade_finished(store->backend, UPGRADE_FROM_SCHEMA_6);

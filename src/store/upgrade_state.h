@@ -15,5 +15,6 @@
  * its first `pinfold schema upgrade --finish`.  It then stays true and reads nothing.  Any thread. */
 bool store_upgrade_finished(struct store *store);
 
-/* The same for the servers of CQL schema 6, which would list a kept request (row_is_kept()) as a pin. */
-bool store_may_keep_replaced(struct store *store);
+/* The same for the servers of CQL schema 6, which would list a kept request (row_is_kept()) as a pin,
+ * ignore recount claims, and rely on any wake row to cover a crash. */
+bool store_schema_6_is_gone(struct store *store);

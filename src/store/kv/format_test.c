@@ -149,7 +149,8 @@ static void a_value_that_an_enum_has_not_is_refused(void **state)
 		bool good = status < STATUS_COUNT;
 
 		f->key.len = f->value.len = 0;
-		pin.status = total.status = (uint8_t)status;
+		pin.status = (uint8_t)status;
+		total.status = (uint8_t)(status + TOTAL_ASIDE);
 		format_value(TABLE_OWNER_PINS, &pin, 0, &f->value);
 		assert_int_equal(format_read_value(TABLE_OWNER_PINS, 0, buf_slice(&f->value),
 						   f->mem, &pin, &f->err),

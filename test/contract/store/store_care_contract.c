@@ -587,7 +587,7 @@ static void repair_puts_totals_right(void **state)
 	create_pin(fx, CID_A, &(struct wish){ .owner = "a" });
 	put_total_off(fx, "a", STATUS_QUEUED, -1);
 	put_total_off(fx, "without pins", STATUS_PINNED, 2);
-	assert_int_equal(checked(fx, false).wrong, fx->serial ? 2 : 0);
+	assert_int_equal(checked(fx, false).wrong, 2);
 	assert_int_equal(checked(fx, true).repaired, 2);
 	totals_are_those_of_the_rows(fx, "a");
 	totals_are_those_of_the_rows(fx, "without pins");
@@ -620,7 +620,7 @@ static struct round walk_round(struct totals_walk *walk, size_t limit)
 
 	do {
 		round.failed += !totals_walk_step(walk, limit, &step, &err);
-		round.mended += step.mended;
+		round.mended += step.wrong;
 		round.wait_us = step.wait_us;
 	} while (step.more && step.wait_us == 0);
 	return round;
@@ -643,7 +643,7 @@ static void a_walk_gives_writes_their_time_however_many_owners_seem_wrong(void *
 
 	failing_store_init(&failing, fx->backend);
 	MUST(store_open(&failing.base, &options, &store, &err));
-	walk = totals_walk_new(store);
+	walk = totals_walk_new(store, true);
 	for (unsigned i = 0; i < owners; i++)
 		put_total_off(fx, arena_printf(fx->mem, "o%u", i), STATUS_QUEUED, 1);
 	round = walk_round(walk, 10);
@@ -661,7 +661,7 @@ static void a_walk_gives_writes_their_time_however_many_owners_seem_wrong(void *
 static void a_walk_counts_approximate_totals_anew_in_pages_of_any_size(void **state)
 {
 	struct fixture *fx = *state;
-	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(fx->store);
+	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(fx->store, true);
 
 	for (unsigned i = 0; i < 5; i++, fx->clock.now_us += US_PER_DAY / 2)
 		create_pin(fx, cid_no(fx, i), &(struct wish){ .owner = i < 4 ? "a" : "b" });
@@ -679,7 +679,7 @@ static void a_walk_counts_approximate_totals_anew_in_pages_of_any_size(void **st
 static void walks_of_different_shards_divide_the_owners(void **state)
 {
 	struct fixture *fx = *state;
-	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(fx->store);
+	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(fx->store, true);
 	size_t low, high;
 
 	for (unsigned i = 0; i < 24; i++)
@@ -705,7 +705,7 @@ static void whichever_call_of_a_walk_fails_the_next_round_makes_up_for_it(void *
 	create_pin(fx, CID_A, &(struct wish){ .owner = "a" });
 	failing_store_init(&failing, fx->backend);
 	MUST(store_open(&failing.base, &options, &store, &err));
-	walk = totals_walk_new(store);
+	walk = totals_walk_new(store, true);
 	put_total_off(fx, "a", STATUS_QUEUED, 1);
 	failing.calls = 0;
 	walk_round(walk, 1);
@@ -721,38 +721,6 @@ static void whichever_call_of_a_walk_fails_the_next_round_makes_up_for_it(void *
 		assert_int_equal(walk_round(walk, 1).failed, 0);
 		totals_are_those_of_the_rows(fx, "a");
 	}
-}
-
-static void pin_whenever_counted(void *ctx, enum table table)
-{
-	struct visitor *v = ctx;
-
-	if (table == TABLE_OWNER_PINS && v->read == TABLE_OWNER_TOTALS)
-		create_pin(v->fx, cid_no(v->fx, (unsigned)v->visits++),
-			   &(struct wish){ .owner = "a" });
-	v->read = table;
-}
-
-static void totals_of_an_owner_who_never_rests_are_left_alone(void **state)
-{
-	struct fixture *fx = *state;
-	struct store_options options = { .clock = &fx->clock.base, .rand = &fx->rand };
-	struct visitor visitor = { .fx = fx };
-	struct failing_store failing;
-	CLEANUP(store_close) struct store *store = NULL;
-	struct store_check check;
-	char first[240];
-	struct err err;
-
-	create_pin(fx, CID_A, &(struct wish){ .owner = "a" });
-	failing_store_init(&failing, fx->backend);
-	MUST(store_open(&failing.base, &options, &store, &err));
-	failing.before_read = pin_whenever_counted;
-	failing.ctx = &visitor;
-	MUST(store_check(store, true, NULL, NULL, &check, first, &err));
-	assert_true(visitor.visits > 2);
-	assert_int_equal(check.repaired, 0);
-	totals_are_those_of_the_rows(fx, "a");
 }
 
 static bool in_order(struct fixture *fx, struct slice cid)
@@ -924,7 +892,6 @@ int main(int argc, char **argv)
 		CASE(walks_of_different_shards_divide_the_owners),
 		CASE(a_walk_gives_writes_their_time_however_many_owners_seem_wrong),
 		CASE(whichever_call_of_a_walk_fails_the_next_round_makes_up_for_it),
-		CASE(totals_of_an_owner_who_never_rests_are_left_alone),
 		CASE(repair_of_one_cid_counts_what_was_wrong),
 		CASE(a_total_that_makes_no_sense_is_found),
 		CASE(of_many_cids_those_are_found_and_repaired_that_are_wrong),
