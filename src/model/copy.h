@@ -67,6 +67,12 @@ static inline bool copy_settled(const struct copy *c)
 	return copy_state(c) == (c->desired ? COPY_PINNED : COPY_UNPINNED);
 }
 
+/* An attempt has failed since it was last settled, so time alone may change its pins' status. */
+static inline bool copy_has_failed(const struct copy *c)
+{
+	return c->state == COPY_ERROR || c->attempts > 0 || c->failing_since > 0;
+}
+
 /* It was pinned, but its node has been removed or is past its grace.  A planner says so with a new
  * generation, so the copy counts again only when its worker has answered. */
 static inline bool copy_is_lost(const struct copy *c)

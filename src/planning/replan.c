@@ -34,6 +34,7 @@ struct replanner {
 	unsigned guard_least; /* for all shards */
 	struct spent_wakes spent;
 	struct entry_keeper entries;
+	uint64_t settled_shards; /* that no other process plans, as of this batch */
 };
 
 /* One CID's way through a batch.  decide() may run several times for it. */
@@ -115,6 +116,8 @@ static bool read_peers(struct replanner *r, struct err *err)
 		return false;
 	reservations_see(r->options.reservations, &peers);
 	r->policy.guard.least = guard_share(r->guard_least, shards_owned(&r->options.shards));
+	r->policy.reconcile.workers_poll =
+		!store_is_atomic(r->options.store) && store_schema_6_is_gone(r->options.store);
 	r->holds = holds;
 	r->entries.knows_owner = false;
 	r->n_zones = shortlist_count_zones(peers.at, peers.n, mem);
@@ -275,7 +278,7 @@ static bool amend(struct replanner *r, struct picture *p, struct amendments a, i
 	a.n_requests = p->n_requests;
 	end_expired(&a, holds_expiry_time(&r->holds, now_us));
 	p->expired = a.n_facts > 0;
-	replaced_amend(&a, replaced_awaits_mark(&a) && store_may_keep_replaced(r->options.store));
+	replaced_amend(&a, replaced_awaits_mark(&a) && store_schema_6_is_gone(r->options.store));
 	if (!entries_amend(&r->entries, &view, dry_run, &a, err))
 		return false;
 	p->requests = a.requests;
@@ -460,6 +463,16 @@ static bool ends_are_told(const struct picture *p, const struct reconcile_plan *
 	return false;
 }
 
+/* How many of the item's wake rows stand for a change, and not merely for the end of a wait. */
+static size_t count_covers(const struct replan_item *item)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < item->n_woken; i++)
+		n += item->woken[i].cause != WAKE_RECHECK;
+	return n;
+}
+
 static void wake(struct look *look, int64_t next_at, int64_t now_us, struct arena *mem,
 		 struct cid_change *out)
 {
@@ -487,29 +500,36 @@ static void wake(struct look *look, int64_t next_at, int64_t now_us, struct aren
 				rows[n++] = item->woken[i];
 		out->woken = rows;
 		out->n_woken = n;
+		out->hinted = count_covers(item) == item->n_hinted;
 	}
 }
 
-/* On a cluster, a CID at rest has no wake row that would bring a pass if this one stopped halfway
- * (rule R10).  It gets one for the time of the change. */
+/* A copy of `*n` rows with one more. */
+static const struct wake *with_wake(const struct wake *rows, size_t *n, const struct wake *more,
+				    struct arena *mem)
+{
+	struct wake *all = arena_new_array(mem, struct wake, *n + 1);
+
+	for (size_t i = 0; i < *n; i++)
+		all[i] = rows[i];
+	all[(*n)++] = *more;
+	return all;
+}
+
+/* On a cluster, a pass that stops halfway must leave a wake row that says so (rule R10).  Without one of a
+ * request or a memo, it gets its own for the time of the change. */
 static void cover_change(const struct look *look, const struct cid_view *view, int64_t now_us,
 			 struct arena *mem, struct cid_change *out)
 {
-	struct wake *rows;
+	const struct wake cover = { .due_at = now_us + 2 * WAKE_MARGIN_US, .cause = WAKE_PEER };
 
-	if (store_is_atomic(look->r->options.store) || look->item->n_woken > 0 ||
-	    (view->deferral && view->deferral->standing.due_at != 0))
+	if (store_is_atomic(look->r->options.store) || count_covers(look->item) > 0)
 		return;
-	for (size_t i = 0; i < view->n_copies; i++)
-		if (!copy_settled(&view->copies[i]))
-			return;
-	rows = arena_new_array(mem, struct wake, 2);
-	rows[0] = (struct wake){ .due_at = now_us + 2 * WAKE_MARGIN_US, .cause = WAKE_PEER };
-	if (out->n_wake > 0)
-		rows[1] = *out->wake;
-	out->wake = out->woken = rows;
-	out->n_wake++;
-	out->n_woken = 1;
+	if (view->deferral && view->deferral->standing.due_at != 0)
+		return;
+	out->wake = with_wake(out->wake, &out->n_wake, &cover, mem);
+	out->woken = with_wake(out->woken, &out->n_woken, &cover, mem);
+	out->hinted = true;
 }
 
 /* Reports, and passes for the remembered wake row itself, need no first read.  A restored store may
@@ -566,6 +586,9 @@ static void defer(struct look *look, const struct cid_view *view, const struct p
 	choice = deferring_of(&seen);
 	out->keep = choice.keep ? standing : NULL;
 	out->defer_us = choice.defer_us;
+	out->keep_until_forgotten =
+		look->r->policy.reconcile.workers_poll && choice.keep && choice.defer_us == 0;
+	out->keep_until_forgotten &= plan->next_at == 0;
 	look->owed &= choice.defer_us == 0;
 	if (choice.spent && look->item->n_woken == 0)
 		look->spent = *standing;
@@ -625,6 +648,21 @@ static void forget(struct replanner *r, const struct cid_view *view, const struc
 	out->n_bury = 0;
 }
 
+/* Whether a pass that changes nothing can leave the derived rows unchecked. */
+static bool rows_are_right(const struct look *look, const struct picture *p)
+{
+	const struct replan_item *item = look->item;
+
+	if (item->swept || (item->n_woken > 0 && item->n_checked == item->n_woken))
+		return true;
+	if (item->n_woken == 0 || count_covers(item) > 0)
+		return false;
+	for (size_t i = 0; i < p->n_copies; i++)
+		if (copy_has_failed(&p->copies[i]))
+			return false;
+	return look->r->policy.reconcile.workers_poll;
+}
+
 static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struct arena *mem,
 		   struct cid_change *out, struct err *err)
 {
@@ -661,8 +699,8 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		.n_observed = p.n_reported,
 		.forget = plan.forget,
 		.n_forget = plan.n_forget,
-		.repaired = look->item->swept || (look->item->n_woken > 0 &&
-						  look->item->n_checked == look->item->n_woken),
+		.repaired = rows_are_right(look, &p),
+		.unowned = !(r->settled_shards >> store_shard(r->options.store, view->cid) & 1),
 	};
 	if (look->item->swept && p.n_facts == 0 && !holds_reason(&r->holds, WORK_RETENTION, now_us))
 		forget(r, view, &p, &plan, now_us, mem, out);
@@ -740,6 +778,7 @@ static bool look_at_all(struct replanner *r, const struct replan_item *items, si
 	struct replan_trace *trace = replan_trace_start(r->options.tracer, items, n, mem);
 
 	guard_see(&r->guard, &r->policy.guard, clock_mono_us(r->options.clock), n);
+	r->settled_shards = shards_settled(&r->options.shards);
 	for (size_t i = 0; i < n; i++) {
 		looks[i] = (struct look){ .r = r, .item = &items[i] };
 		cids[i] = items[i].cid;
@@ -788,6 +827,11 @@ bool replan(struct replanner *r, const struct replan_item *items, size_t n, stru
 			return false;
 	}
 	return true;
+}
+
+void replanner_add_spent(struct replanner *r, const struct wake *row)
+{
+	spent_wakes_add(&r->spent, row);
 }
 
 bool replanner_spend_wakes(struct replanner *r, bool peers_changed, struct err *err)

@@ -86,6 +86,9 @@ struct replan_item { /* one CID to look at; slices are borrowed for the call */
 bool replan(struct replanner *r, const struct replan_item *items, size_t n,
 	    struct err *err) MUST_CHECK;
 
+/* Adds a row that store_deferred() has given back to those that replanner_spend_wakes() deletes. */
+void replanner_add_spent(struct replanner *r, const struct wake *row);
+
 /* Deletes the wake rows of requests whose copies have settled in passes of this replanner.  The caller
  * must have read the peers since those passes.  If `peers_changed`, the rows stay, because a walk over a
  * peer's copies may have missed them. */

@@ -522,20 +522,23 @@ static void remind(struct step *s, const struct spot *spot)
 	const struct copy *c = spot->copy;
 	int64_t now = s->view->now_us, news = news_at(s, c);
 	int64_t due = add_us(news, s->policy->republish_us);
+	const bool comes_back = !s->policy->workers_poll || copy_has_failed(c);
 
 	if (is_ahead(spot)) /* it would only answer with its higher generation, each time */
 		return;
 	if (!reachable(spot)) { /* it asks for its open assignments when it was down itself */
-		if (spot->peer && spot->peer->health == HEALTH_DOWN)
+		if (comes_back && spot->peer && spot->peer->health == HEALTH_DOWN)
 			look_again_in(s, s->policy->recheck_us);
 		return;
 	}
 	if (due > now && s->asked_at <= news && !copy_is_lost(c)) {
-		look_again_at(s, due);
+		if (comes_back)
+			look_again_at(s, due);
 		return;
 	}
 	s->publish[s->plan.n_publish++] = c->peer_no;
-	look_again_in(s, max_us(s->policy->republish_us, min_us(now - news, US_PER_DAY)));
+	if (comes_back)
+		look_again_in(s, max_us(s->policy->republish_us, min_us(now - news, US_PER_DAY)));
 }
 
 static void forget_later(struct step *s, const struct spot *spot)

@@ -35,7 +35,8 @@ struct reconcile_policy {
 	int64_t republish_us; /* > 0; an assignment without a report for so long is sent again */
 	int64_t forget_us;    /* > 0; rows of settled copies that are not desired go after this */
 	int64_t recheck_us;   /* > 0; look again at what a peer may soon take that cannot now */
-	bool rebalance;       /* move copies to where a fresh placement would put them */
+	bool workers_poll; /* they read their open copies anyway, so only a failed one is reminded of */
+	bool rebalance; /* move copies to where a fresh placement would put them */
 };
 
 struct wanted_request {

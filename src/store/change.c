@@ -7,6 +7,7 @@
 #include "store/change.h"
 
 #include "model/lost_found.h"
+#include "store/shares.h"
 #include "store/usage_writes.h"
 
 bool change_decide(struct changing *c, struct target *t, struct err *err)
@@ -21,18 +22,26 @@ bool change_decide(struct changing *c, struct target *t, struct err *err)
 	return true;
 }
 
-void wake_writes(const struct target *t, const struct wake *wakes, size_t n, enum write_kind kind,
+void wake_writes(struct slice cid, const struct wake *wakes, size_t n, enum write_kind kind,
 		 struct write_list *out)
 {
 	for (size_t i = 0; i < n; i++) {
 		struct wake *row = arena_new_of(out->mem, struct wake);
 
 		*row = wakes[i];
-		row->cid = t->cid;
+		row->cid = cid;
 		row->minute = minute_of(row->due_at);
 		write_list_add(
 			out, (struct store_write){ .table = TABLE_WAKE, .kind = kind, .row = row });
 	}
+}
+
+void doubt_totals(struct store *store, struct slice cid, struct write_list *out)
+{
+	const struct wake now = { .due_at = clock_wall_us(store->options.clock),
+				  .cause = WAKE_PEER };
+
+	wake_writes(cid, &now, 1, WRITE_PUT, out);
 }
 
 struct derive_now derive_at(struct store *store, const struct folded_view *view, int64_t now_us,
@@ -251,18 +260,30 @@ static const struct request *request_before(const struct derived *d, size_t k)
 	return NULL;
 }
 
-/* True if the stored row does not follow from the view before the change.  Then the row of an earlier
- * writer may still be on its way, and must be overwritten even if this change has nothing new. */
-static bool row_is_behind(const struct derived *d, size_t k)
+/* The row that follows from the view before the change, in *buffer; NULL: none. */
+static const struct owner_pin *row_before(const struct derived *d, size_t k,
+					  struct owner_pin *buffer)
 {
 	const struct request *before = request_before(d, k);
-	const struct owner_pin *stored = d->stored[k].row;
-	struct owner_pin expected;
 
 	if (!before || !request_has_row(before))
-		return stored != NULL;
-	expected = derive_owner_pin(&d->was, before, &d->now, stored);
-	return !stored || !row_eq(TABLE_OWNER_PINS, stored, &expected);
+		return NULL;
+	*buffer = derive_owner_pin(&d->was, before, &d->now, d->stored[k].row);
+	return buffer;
+}
+
+/* True if the stored row does not follow from the view before the change.  Then the row of an earlier
+ * writer may still be on its way, and must be overwritten even if this change has nothing new.  That
+ * writer's difference to the totals may overlap with this one's. */
+static bool row_is_behind(const struct derived *d, size_t k)
+{
+	struct owner_pin buffer;
+	const struct owner_pin *stored = d->stored[k].row, *expected = row_before(d, k, &buffer);
+
+	d->target->contested |= !shares_equal(stored, expected);
+	if (!stored || !expected)
+		return stored != expected;
+	return !row_eq(TABLE_OWNER_PINS, stored, expected);
 }
 
 static void request_writes(struct changing *c, const struct derived *d, size_t k,
@@ -275,7 +296,7 @@ static void request_writes(struct changing *c, const struct derived *d, size_t k
 	struct slice_list was_tags = { NULL, 0 };
 	struct owner_pin is;
 
-	how->anew = d->anew || (how->cluster && row_is_behind(d, k));
+	how->anew = (how->cluster && row_is_behind(d, k)) || d->anew;
 	if (how->anew)
 		was_tags = tags_of_facts(d->is.view, r->create, mem);
 	else if (was)
@@ -302,7 +323,8 @@ void derived_writes(struct changing *c, const struct derived *d, struct write_li
 	struct derivation how = { .out = out,
 				  .version = d->version,
 				  .writer = (uint16_t)c->store->options.instance,
-				  .cluster = !store_serial(c->store) };
+				  .cluster = !store_serial(c->store),
+				  .claims = c->claims };
 
 	for (size_t k = 0; k < d->is.n_requests; k++)
 		if (d->stored[k].table != TABLE_COUNT)
@@ -343,15 +365,15 @@ static bool change_serial(struct changing *c, struct err *err)
 		if (!change_decide(c, t, err))
 			return false;
 		memo_note_cover(c, t);
-		wake_writes(t, t->change.wake, t->change.n_wake, WRITE_PUT, &out);
+		wake_writes(t->cid, t->change.wake, t->change.n_wake, WRITE_PUT, &out);
 		if (c->call->first && !change_empty(&t->change))
-			wake_writes(t, c->call->first, 1, WRITE_PUT, &out);
+			wake_writes(t->cid, c->call->first, 1, WRITE_PUT, &out);
 		view_truth_writes(&t->change, t->cid, t->bucket, t->version, &out, &out);
 		d = derived_of(c, t, &t->view, &t->after);
 		if (!read_stored(c, &d, 1, err))
 			return false;
 		derived_writes(c, &d, &out);
-		wake_writes(t, t->change.woken, t->change.n_woken, WRITE_DELETE, &out);
+		wake_writes(t->cid, t->change.woken, t->change.n_woken, WRITE_DELETE, &out);
 		if (t->change.event)
 			event_write(t->change.event, &out);
 		if (t->announcement)

@@ -23,6 +23,8 @@ struct target { /* one CID of a change */
 	bool deferred;     /* this change defers its rows too */
 	bool raised_floor; /* as part of this change */
 	bool disturbed;    /* somebody else has written, so nothing is remembered */
+	bool contested;    /* somebody else may have added the same difference to a total */
+	bool recounts;     /* its wake rows may stand for a change whose totals are wrong */
 };
 
 struct status_change {
@@ -40,8 +42,10 @@ struct changing {
 	struct status_change *statuses; /* reported when all is written */
 	size_t n_statuses, cap_statuses;
 	/* In a cluster: */
-	bool written;            /* some records or copies may be stored already */
-	struct write_list woken; /* wake rows to delete at the end */
+	bool written;                 /* some records or copies may be stored already */
+	int64_t writing_since;        /* mono; of this round */
+	struct write_list woken;      /* wake rows to delete at the end */
+	struct recount_claims claims; /* for the derived rows that are written next */
 };
 
 static inline bool change_empty(const struct cid_change *c)
@@ -57,8 +61,11 @@ static inline bool write_all(struct store *store, const struct write_list *list,
 /* Runs the decision on t->view, and sets t->change and t->after. */
 bool change_decide(struct changing *c, struct target *t, struct err *err) MUST_CHECK;
 
-/* Adds the puts or deletes of wake rows of the target's CID. */
-void wake_writes(const struct target *t, const struct wake *wakes, size_t n, enum write_kind kind,
+/* Adds a wake row that is due at once, whose pass has the totals of the CID's owners recounted. */
+void doubt_totals(struct store *store, struct slice cid, struct write_list *out);
+
+/* Adds the puts or deletes of wake rows of a CID. */
+void wake_writes(struct slice cid, const struct wake *wakes, size_t n, enum write_kind kind,
 		 struct write_list *out);
 
 /* Adds a record for the event log. */
@@ -78,8 +85,8 @@ const struct deferral *memo_deferral(struct changing *c, const struct target *t,
 /* Sets t->cover after a decision. */
 void memo_note_cover(const struct changing *c, struct target *t);
 
-/* Whether a read of the copies alone verifies the target's memo. */
-bool memo_copies_suffice(const struct changing *c, const struct target *t);
+/* Whether a read of the copies alone verifies the target's view. */
+bool copies_suffice_to_verify(const struct changing *c, const struct target *t);
 
 /* Remembers the target after a successful change, if the next change can use that. */
 void memo_keep(struct changing *c, const struct target *t);

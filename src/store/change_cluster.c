@@ -9,6 +9,7 @@
 #include <assert.h>
 
 #include "store/change.h"
+#include "store/shares.h"
 #include "store/upgrade_state.h"
 #include "store/usage_writes.h"
 
@@ -32,7 +33,7 @@ static size_t change_parts(const struct cid_change *change, uint64_t *top)
 
 /* A single part above all others gives the new view its version; otherwise the floor does.  The floor
  * precedes a deletion, which cannot be read, so that a later writer knows what to exceed.  It also
- * accompanies every record but a CID's first, for memo_copies_suffice(). */
+ * accompanies every record but a CID's first, for copies_suffice_to_verify(). */
 static void truth_writes(struct changing *c, struct target *t, struct write_list *before,
 			 struct write_list *out, struct write_list *last)
 {
@@ -72,9 +73,14 @@ static bool left_undone(const struct changing *c, const struct target *t)
 {
 	const struct cid_change *change = &t->change;
 
-	for (size_t i = 0; i < change->n_woken; i++)
-		if (change->woken[i].due_at <= c->now_us)
+	for (size_t i = 0; i < change->n_woken; i++) {
+		const struct wake *row = &change->woken[i];
+
+		if (row->due_at > c->now_us)
+			continue;
+		if (row->cause != WAKE_RECHECK || !store_schema_6_is_gone(c->store))
 			return true;
+	}
 	return (t->owed && !t->memo) || is_doubted(c, t);
 }
 
@@ -85,7 +91,8 @@ static bool has_writes(const struct target *t)
 }
 
 /* Records and copies are read separately, so a view may lack an end that is below its highest version.
- * An event at that version would bill a deleted pin, so the records are read once more. */
+ * An event at that version would bill a deleted pin, so the records are read once more.  The end that
+ * belongs to a floor may still be on its way, so the event stays below that floor. */
 static bool restate_usage(struct changing *c, const struct target *t, struct write_list *out,
 			  struct err *err)
 {
@@ -102,6 +109,8 @@ static bool restate_usage(struct changing *c, const struct target *t, struct wri
 	later.n_facts = records.n_facts;
 	view = view_fold(&later, t->bucket, c->mem);
 	view.version = view_version(&t->view);
+	if (view.version > 0 && view.version == t->view.floor)
+		view.version--;
 	now = derive_at(c->store, &view, c->now_us, c->mem);
 	usage_restate(&view, &now, out);
 	return true;
@@ -182,6 +191,7 @@ static bool catch_up(struct changing *c, struct target *t, const struct cid_view
 	/* Rows that others wrote of copies which this change has forgotten go as well. */
 	struct cid_view was = store_join_views(&t->view, &t->after, c->mem), is = *seen, again;
 
+	t->contested = true;
 	for (int i = 0; i < LOOKS_MAX; i++) {
 		struct write_list out = { .mem = c->mem };
 		struct derived d;
@@ -195,7 +205,8 @@ static bool catch_up(struct changing *c, struct target *t, const struct cid_view
 		d = derived_of(c, t, &was, &is);
 		d.version = t->top;
 		d.anew = true;
-		if (!read_stored(c, &d, 1, err))
+		if (!claims_recent(c->store, c->mem, &c->claims, err) ||
+		    !read_stored(c, &d, 1, err))
 			return false;
 		derived_writes(c, &d, &out);
 		if (!write_usage_first(c->store, &out, err) ||
@@ -241,13 +252,47 @@ static bool write_derived(struct store *store, const struct write_list *list, si
 	return write_all(store, &truth, err) && write_usage_first(store, &rest, err);
 }
 
+/* Adds the owners of a view's requests that the list lacks.  Returns true if there were any. */
+static bool add_owners(const struct cid_view *view, struct slice_list *owners, size_t *cap,
+		       struct arena *mem)
+{
+	const size_t before = owners->n;
+
+	for (size_t i = 0; i < view->n_facts; i++) {
+		const struct slice owner = view->facts[i].owner;
+
+		if (i > 0 && slice_eq(owner, view->facts[i - 1].owner))
+			continue;
+		if (slice_list_has((struct slice_list){ .at = owners->at, .n = before }, owner))
+			continue;
+		owners->at = arena_grow(mem, owners->at, owners->n, cap, sizeof(*owners->at));
+		owners->at[owners->n++] = owner;
+	}
+	return owners->n > before;
+}
+
+/* A recount may have missed slow writes.  The store is overloaded, so this causes few passes. */
+static void contest_one_of_each_owner(const struct derived *all, const bool *adds, size_t n,
+				      struct arena *mem)
+{
+	struct slice_list owners = { 0 };
+	size_t cap = 0;
+
+	for (size_t i = 0; i < n; i++)
+		if (adds[i] && add_owners(all[i].is.view, &owners, &cap, mem))
+			all[i].target->contested = true;
+}
+
 /* Writes the derived rows of the targets, after `truth`. */
 static bool derive(struct changing *c, struct target **targets, size_t n,
 		   const struct write_list *truth, struct err *err)
 {
 	struct derived *all = arena_new_array(c->mem, struct derived, n);
+	bool *adds = arena_new_array(c->mem, bool, n);
 	struct write_list out = *truth;
 
+	if (n == 0)
+		return write_all(c->store, truth, err);
 	for (size_t i = 0; i < n; i++) {
 		struct target *t = targets[i];
 
@@ -257,18 +302,35 @@ static bool derive(struct changing *c, struct target **targets, size_t n,
 		all[i].creates = !all[i].anew && only_creates(c, t);
 		t->settled = true;
 	}
-	if (!read_stored(c, all, n, err))
+	if (!claims_recent(c->store, c->mem, &c->claims, err) || !read_stored(c, all, n, err))
 		return false;
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
+		const size_t first = out.n;
+
 		derived_writes(c, &all[i], &out);
-	return write_derived(c->store, &out, truth->n, err);
+		adds[i] = has_total_writes(&out, first);
+	}
+	if (!write_derived(c->store, &out, truth->n, err))
+		return false;
+	if (clock_mono_us(c->store->options.clock) - c->writing_since > TOTALS_WRITE_US)
+		contest_one_of_each_owner(all, adds, n, c->mem);
+	return true;
 }
 
-/* A floor that a memo lacks means a repair, which may have written rows that the memo does not know. */
-static bool is_alone(const struct target *t, const struct cid_view *seen)
+/* A floor that a memo lacks means a repair, which may have written rows that the memo does not know.  If only
+ * the copies were read, it may also mean a new record. */
+static bool is_alone(const struct target *t, const struct cid_view *seen, enum view_part part)
 {
-	return view_same(seen, &t->after) && view_topped_by(seen, t->top) &&
-	       (!t->memo || t->raised_floor || seen->floor == t->view.floor);
+	const bool needs_same_floor = !t->raised_floor && (t->memo || part == VIEW_COPIES);
+
+	if (needs_same_floor && seen->floor != t->view.floor)
+		return false;
+	return view_same(seen, &t->after) && view_topped_by(seen, t->top);
+}
+
+static enum view_part part_to_verify(const struct changing *c, const struct target *t)
+{
+	return copies_suffice_to_verify(c, t) ? VIEW_COPIES : VIEW_WHOLE;
 }
 
 /* Reads the targets again, and keeps in the list those that nobody else has changed. */
@@ -285,16 +347,14 @@ static bool verify(struct changing *c, struct target **targets, size_t *n, struc
 		seen[i] = t->after;
 		if (!creates_cid(c, t))
 			wanted[n_wanted++] =
-				(struct view_wanted){ t->bucket, &seen[i],
-						      memo_copies_suffice(c, t) ? VIEW_COPIES
-										: VIEW_WHOLE };
+				(struct view_wanted){ t->bucket, &seen[i], part_to_verify(c, t) };
 	}
 	if (!views_read(c->store, wanted, n_wanted, &nothing, c->mem, err))
 		return false;
 	for (size_t i = 0; i < *n; i++) {
 		struct target *t = targets[i];
 
-		if (creates_cid(c, t) || is_alone(t, &seen[i])) {
+		if (creates_cid(c, t) || is_alone(t, &seen[i], part_to_verify(c, t))) {
 			targets[n_kept++] = t;
 			continue;
 		}
@@ -368,7 +428,7 @@ static bool read_targets(struct changing *c, struct target **open, size_t n, boo
 				first && c->call->creates && !doubted ? VIEW_FACTS : VIEW_WHOLE
 			};
 		if (first && c->call->first)
-			wake_writes(t, c->call->first, 1, WRITE_PUT, &wakes);
+			wake_writes(t->cid, c->call->first, 1, WRITE_PUT, &wakes);
 		if (first && t->announcement)
 			event_write(t->announcement, &wakes);
 	}
@@ -388,7 +448,11 @@ static bool decide(struct changing *c, struct target *t, bool first, struct err 
 	assert(change->defer_us == 0 ||
 	       (change->keep && change->n_facts + change->n_forget + change->n_bury == 0));
 	t->deferred = change->defer_us > 0 && (!change_empty(change) || t->owed);
+	assert(!change->keep_until_forgotten || (change->keep && change->defer_us == 0));
 	t->raised_floor = false;
+	t->contested |= change->unowned && change->n_desired + change->n_observed > 0;
+	for (size_t i = 0; i < change->n_woken && !change->hinted; i++)
+		t->recounts |= change->woken[i].cause != WAKE_RECHECK;
 	memo_note_cover(c, t);
 	return true;
 }
@@ -408,8 +472,8 @@ static bool change_round(struct changing *c, struct target **open, size_t n, boo
 
 		if (!decide(c, t, first, err))
 			return false;
-		wake_writes(t, t->change.wake, t->change.n_wake, WRITE_PUT, &wakes);
-		wake_writes(t, t->change.woken, t->change.n_woken, WRITE_DELETE, &c->woken);
+		wake_writes(t->cid, t->change.wake, t->change.n_wake, WRITE_PUT, &wakes);
+		wake_writes(t->cid, t->change.woken, t->change.n_woken, WRITE_DELETE, &c->woken);
 		if (!has_writes(t))
 			continue;
 		truth_writes(c, t, &floors, &truth, &ends);
@@ -418,6 +482,7 @@ static bool change_round(struct changing *c, struct target **open, size_t n, boo
 	if (!write_all(c->store, &wakes, err))
 		return false;
 	c->written |= n_changed > 0;
+	c->writing_since = clock_mono_us(c->store->options.clock);
 	return write_all(c->store, &floors, err) &&
 	       (n_changed == 0 || write_changes(c, changed, n_changed, &truth, &ends, err)) &&
 	       look_only(c, open, n, err);
@@ -433,13 +498,26 @@ static bool wake_once_more(struct changing *c, struct err *err)
 		struct target *t = &c->targets[i];
 		struct wake again = t->cover;
 
+		if (t->contested && !t->recounts)
+			doubt_totals(c->store, t->cid, &wakes);
 		if (again.due_at == 0 || store_can_keep(&again, now))
 			continue;
 		again.due_at = now;
-		wake_writes(t, &again, 1, WRITE_PUT, &wakes);
+		wake_writes(t->cid, &again, 1, WRITE_PUT, &wakes);
 		t->disturbed = true;
 	}
 	return write_all(c->store, &wakes, err);
+}
+
+static bool mark_owners(struct changing *c, struct err *err)
+{
+	struct slice_list owners = { 0 };
+	size_t cap = 0;
+
+	for (size_t i = 0; i < c->n; i++)
+		if (c->targets[i].recounts)
+			(void)add_owners(&c->targets[i].after, &owners, &cap, c->mem);
+	return recount_mark(c->store, owners.at, owners.n, err);
 }
 
 static bool run_rounds(struct changing *c, struct err *err)
@@ -461,7 +539,7 @@ static bool run_rounds(struct changing *c, struct err *err)
 		if (!change_round(c, open, n, round == 0, err))
 			return false;
 	}
-	return wake_once_more(c, err) && write_all(c->store, &c->woken, err);
+	return wake_once_more(c, err) && mark_owners(c, err) && write_all(c->store, &c->woken, err);
 }
 
 bool change_cluster(struct changing *c, struct err *err)

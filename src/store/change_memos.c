@@ -14,13 +14,11 @@ void store_remember_changes(struct store *store)
 	store->remembers = store->memos != NULL;
 }
 
-struct slice_list store_deferred(struct store *store, size_t limit, struct arena *mem,
-				 int64_t *next_us)
+struct deferred_work store_deferred(struct store *store, size_t limit, struct arena *mem)
 {
-	*next_us = INT64_MAX;
 	if (!store->memos)
-		return (struct slice_list){ 0 };
-	return memos_due(store->memos, clock_mono_us(store->options.clock), limit, mem, next_us);
+		return (struct deferred_work){ .next_us = INT64_MAX };
+	return memos_due(store->memos, clock_mono_us(store->options.clock), limit, mem);
 }
 
 static int compare_peers(const void *a, const void *b)
@@ -135,16 +133,20 @@ static bool has_live_request(const struct cid_view *view, struct arena *mem)
  * Without a live request, only the copy's own rows are written.  Otherwise the CID must have no floor,
  * because every record but its first raises the floor, and one floor can hide another.  That leaves a
  * first request that was created at the same time elsewhere.  Its copy shows, unless this one has
- * overwritten it on the same node, where a pinned DAG serves that request as well.
+ * overwritten it on the same node, where the fetch of a DAG serves that request as well.
  */
-bool memo_copies_suffice(const struct changing *c, const struct target *t)
+bool copies_suffice_to_verify(const struct changing *c, const struct target *t)
 {
 	const struct copy *copy = t->after.copies;
 
-	if (!t->memo || t->raised_floor || t->after.n_copies != 1 || !copy_settled(copy))
+	if (t->raised_floor || t->after.n_copies != 1)
 		return false;
 	if (!copy->desired)
-		return !has_live_request(&t->after, c->mem);
+		return t->memo && copy_settled(copy) && !has_live_request(&t->after, c->mem);
+	if (!copy_settled(copy) && copy_state(copy) != COPY_PINNING)
+		return false;
+	if (t->change.n_facts > 0)
+		return false;
 	return t->view.floor == 0 && copy->mode == PIN_RECURSIVE;
 }
 
@@ -175,6 +177,10 @@ void memo_keep(struct changing *c, const struct target *t)
 		memo.until_us = mono + t->change.defer_us;
 		if (t->owed && t->memo && t->memo->until_us < memo.until_us)
 			memo.until_us = t->memo->until_us;
+	}
+	if (t->change.keep_until_forgotten) { /* in time to delete the row before it is due */
+		memo.spends = true;
+		memo.until_us = mono + t->cover.due_at - c->now_us - WAKE_MARGIN_US;
 	}
 	memos_put(c->store->memos, &memo);
 }

@@ -17,7 +17,7 @@ struct entry {
 	uint32_t len; /* of `bytes` */
 	uint16_t cid_len;
 	uint8_t n_facts, n_copies, n_derived, cause;
-	bool owed, has_row;
+	bool owed, has_row, spends;
 	uint8_t bytes[]; /* the CID, and packed rows: copies, derived copies, records, the pin */
 };
 
@@ -113,6 +113,7 @@ static struct entry *entry_of(const struct memo *memo)
 		row_pack(TABLE_OWNER_PINS, memo->row, &bytes);
 	entry = xmalloc(sizeof(*entry) + bytes.len);
 	*entry = (struct entry){ .until_us = memo->until_us,
+				 .spends = memo->spends,
 				 .due_at = memo->standing.due_at,
 				 .cause = memo->standing.cause,
 				 .floor = view->floor,
@@ -151,7 +152,9 @@ static const struct memo *memo_of(const struct entry *entry, struct arena *mem)
 	struct fact *facts = arena_new_array(mem, struct fact, entry->n_facts);
 	struct slice cid = arena_copy(mem, cid_of(entry)), packed = arena_copy(mem, rows_of(entry));
 
-	*memo = (struct memo){ .owed = entry->owed, .until_us = entry->until_us };
+	*memo = (struct memo){ .owed = entry->owed,
+			       .spends = entry->spends,
+			       .until_us = entry->until_us };
 	memo->standing =
 		(struct wake){ .cid = cid, .due_at = entry->due_at, .cause = entry->cause };
 	memo->view = (struct cid_view){ .cid = cid,
@@ -266,21 +269,39 @@ uint32_t *memos_open_peers(struct memos *memos, struct arena *mem, size_t *n)
 	return peers;
 }
 
+struct scan {
+	int64_t now_us;
+	size_t limit;
+	struct arena *mem;
+	struct slice_list due;
+	struct wake *spent;
+	size_t n_spent, cap_spent;
+};
+
+static void note_spent(struct scan *s, const struct entry *memo)
+{
+	s->spent = arena_grow(s->mem, s->spent, s->n_spent, &s->cap_spent, sizeof(*s->spent));
+	s->spent[s->n_spent++] = (struct wake){ .cid = arena_copy(s->mem, cid_of(memo)),
+						.due_at = memo->due_at,
+						.cause = memo->cause };
+}
+
 /* Returns the earliest time of the memos that stay and are not listed. */
-static int64_t scan_slot(struct memos *memos, struct entry **at, int64_t now_us, size_t limit,
-			 struct arena *mem, struct slice_list *due)
+static int64_t scan_slot(struct memos *memos, struct entry **at, struct scan *s)
 {
 	int64_t earliest = INT64_MAX;
 
 	while (*at) {
 		const struct entry *memo = *at;
 
-		if (memo->until_us <= now_us && !memo->owed) {
+		if (memo->until_us <= s->now_us && !memo->owed) {
+			if (memo->spends)
+				note_spent(s, memo);
 			xfree(unlink_entry(memos, at));
 			continue;
 		}
-		if (memo->until_us <= now_us && due->n < limit)
-			due->at[due->n++] = arena_copy(mem, cid_of(memo));
+		if (memo->until_us <= s->now_us && s->due.n < s->limit)
+			s->due.at[s->due.n++] = arena_copy(s->mem, cid_of(memo));
 		else if (memo->until_us < earliest)
 			earliest = memo->until_us;
 		at = &(*at)->next;
@@ -288,27 +309,29 @@ static int64_t scan_slot(struct memos *memos, struct entry **at, int64_t now_us,
 	return earliest;
 }
 
-struct slice_list memos_due(struct memos *memos, int64_t now_us, size_t limit, struct arena *mem,
-			    int64_t *next_us)
+struct deferred_work memos_due(struct memos *memos, int64_t now_us, size_t limit, struct arena *mem)
 {
-	struct slice_list due = { 0 };
+	struct scan s = { .now_us = now_us, .limit = limit, .mem = mem };
+	int64_t next_us;
 
 	pthread_mutex_lock(&memos->lock);
 	if (now_us >= memos->scan_at) {
 		/* A listed CID is listed again if its pass fails before it takes the memo. */
 		int64_t earliest = INT64_MAX, paused = now_us + SCAN_PAUSE_US;
 
-		due.at = arena_new_array(mem, struct slice, limit);
+		s.due.at = arena_new_array(mem, struct slice, limit);
 		for (size_t i = 0; i < SLOTS; i++) {
-			int64_t at = scan_slot(memos, &memos->slots[i], now_us, limit, mem, &due);
+			int64_t at = scan_slot(memos, &memos->slots[i], &s);
 
 			earliest = at < earliest ? at : earliest;
 		}
-		if (earliest > now_us && (due.n > 0 || earliest < paused))
+		if (earliest > now_us && (s.due.n > 0 || earliest < paused))
 			earliest = paused;
 		memos->scan_at = earliest;
 	}
-	*next_us = memos->scan_at;
+	next_us = memos->scan_at;
 	pthread_mutex_unlock(&memos->lock);
-	return due;
+	return (struct deferred_work){
+		.cids = s.due, .spent = s.spent, .n_spent = s.n_spent, .next_us = next_us
+	};
 }

@@ -20,6 +20,7 @@ struct memo {
 	const struct owner_pin *row; /* as stored, if the CID has one request; or NULL */
 	struct wake standing;        /* the wake row that covers all of this */
 	bool owed;                   /* `derived` is behind `view` */
+	bool spends;                 /* `standing` is needed only as long as the memo is there */
 	int64_t until_us;            /* mono; when the rows are due, or else the memo is dropped */
 };
 
@@ -45,7 +46,6 @@ uint32_t *memos_open_peers(struct memos *memos, struct arena *mem, size_t *n);
 /* Makes the rows of those copies due now, if they are on this peer. */
 void memos_hurry(struct memos *memos, uint32_t peer_no);
 
-/* Returns up to `limit` CIDs whose rows are due, and drops the other memos whose time is over.
- * *next_us is when to ask again: INT64_MAX if the table is empty. */
-struct slice_list memos_due(struct memos *memos, int64_t now_us, size_t limit, struct arena *mem,
-			    int64_t *next_us);
+/* Returns up to `limit` CIDs whose rows are due, and drops the other memos whose time is over. */
+struct deferred_work memos_due(struct memos *memos, int64_t now_us, size_t limit,
+			       struct arena *mem);

@@ -42,28 +42,31 @@ static void owed_rows_stay_due_until_they_are_taken(void **state UNUSED)
 {
 	CLEANUP(memos_free) struct memos *memos = memos_new();
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct slice_list due;
-	int64_t next;
+	struct deferred_work due;
 
 	put(memos, "a", true, US_PER_S);
 	put(memos, "b", true, US_PER_S);
 	put(memos, "unused", false, US_PER_S);
 	put(memos, "later", true, US_PER_MIN);
-	assert_int_equal(memos_due(memos, US_PER_S - 1, 1, mem, &next).n, 0);
-	assert_int_equal(next, US_PER_S);
+	due = memos_due(memos, US_PER_S - 1, 1, mem);
+	assert_int_equal(due.cids.n, 0);
+	assert_int_equal(due.next_us, US_PER_S);
 
-	due = memos_due(memos, next, 1, mem, &next);
-	assert_int_equal(due.n, 1);
-	assert_int_equal(next, US_PER_S); /* one more is waiting */
+	due = memos_due(memos, due.next_us, 1, mem);
+	assert_int_equal(due.cids.n, 1);
+	assert_int_equal(due.n_spent, 0);
+	assert_int_equal(due.next_us, US_PER_S); /* one more is waiting */
 	assert_int_equal(memos_count(memos), 3);
-	assert_non_null(memos_take(memos, due.at[0], mem));
+	assert_non_null(memos_take(memos, due.cids.at[0], mem));
 
-	assert_int_equal(memos_due(memos, next, 9, mem, &next).n, 1);
-	due = memos_due(memos, next, 9, mem, &next);
-	assert_int_equal(due.n, 1);
-	assert_non_null(memos_take(memos, due.at[0], mem));
-	assert_int_equal(memos_due(memos, next, 9, mem, &next).n, 0);
-	assert_int_equal(next, US_PER_MIN);
+	due = memos_due(memos, due.next_us, 9, mem);
+	assert_int_equal(due.cids.n, 1);
+	due = memos_due(memos, due.next_us, 9, mem);
+	assert_int_equal(due.cids.n, 1);
+	assert_non_null(memos_take(memos, due.cids.at[0], mem));
+	due = memos_due(memos, due.next_us, 9, mem);
+	assert_int_equal(due.cids.n, 0);
+	assert_int_equal(due.next_us, US_PER_MIN);
 }
 
 int main(void)

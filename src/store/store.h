@@ -159,6 +159,8 @@ struct cid_change {               /* what becomes true of one CID; all zero: not
 	size_t n_wake;
 	const struct wake *woken; /* taken off after all else */
 	size_t n_woken;
+	bool hinted;  /* the changes that `woken` stand for are known to be complete */
+	bool unowned; /* another process may plan this CID too, and overwrite a copy unseen */
 	const uint32_t *forget; /* copies whose row is removed: tombstone time is over */
 	size_t n_forget;
 	const struct fact *bury; /* facts that are removed, by owner, id and rev: likewise; all of
@@ -171,6 +173,7 @@ struct cid_change {               /* what becomes true of one CID; all zero: not
 	 * next change, which store_deferred() asks for after that time. */
 	const struct wake *keep;
 	int64_t defer_us;
+	bool keep_until_forgotten; /* store_deferred() then gives `keep` back for deletion */
 	/* The requests come from another store, which has reported their status already.  The
 	 * function of store_watch_status() is not called. */
 	bool carried_over;
@@ -239,10 +242,16 @@ static inline bool store_can_keep(const struct wake *wake, int64_t now_us)
 	return now_us < wake->due_at - WAKE_MARGIN_US;
 }
 
-/* Up to `limit` CIDs that need a change now, even an empty one, to get their deferred rows.  *next_us
- * is the monotonic time to ask again, or INT64_MAX. */
-struct slice_list store_deferred(struct store *store, size_t limit, struct arena *mem,
-				 int64_t *next_us);
+struct deferred_work {
+	struct slice_list
+		cids; /* that need a change now, even an empty one, to get their deferred rows */
+	const struct wake *spent; /* rows that were kept until their CIDs were forgotten */
+	size_t n_spent;
+	int64_t next_us; /* the monotonic time to ask again, or INT64_MAX */
+};
+
+/* What is due of the CIDs that the handle remembers, with up to `limit` CIDs. */
+struct deferred_work store_deferred(struct store *store, size_t limit, struct arena *mem);
 
 /* The peer of each new copy that store_open_copies() lacks because this handle defers its row; sorted. */
 const uint32_t *store_deferred_copies(struct store *store, struct arena *mem, size_t *n);
@@ -276,13 +285,13 @@ void orphan_walk_free(struct orphan_walk *walk); /* NULL is fine */
 bool orphan_walk_step(struct orphan_walk *walk, size_t limit, size_t *removed,
 		      struct err *err) MUST_CHECK;
 
-/* In a cluster a pin and its owner's total are written side by side, so a crash or a time-out can
- * leave the total off, and nothing about the CID tells.  This goes round the owners of
- * store_owners(), counts the pins of each, and puts his totals right unless they change meanwhile.
- * A change that is under way looks the same, so who seems wrong is counted again write_us later.
- * Where totals are exact it has nothing to do.  For one thread at a time; its store outlives it. */
+/* In a cluster a pin and its owner's totals are separate writes.  totals_keeper.h corrects what a race or a
+ * crash has left wrong.  This goes round the owners of store_owners() and recounts each, whatever the
+ * cause.  Where totals are exact it has nothing to do.  For one thread at a time; its store outlives it. */
 struct totals_walk;
-struct totals_walk *totals_walk_new(struct store *store) __attribute__((returns_nonnull));
+/* Without `repair` it only finds wrong totals. */
+struct totals_walk *totals_walk_new(struct store *store, bool repair)
+	__attribute__((returns_nonnull));
 void totals_walk_free(struct totals_walk *walk); /* NULL is fine */
 DEFINE_CLEANUP(struct totals_walk, totals_walk_free)
 
@@ -290,9 +299,10 @@ DEFINE_CLEANUP(struct totals_walk, totals_walk_free)
 void totals_walk_select(struct totals_walk *walk, uint64_t shards);
 
 struct totals_step {
-	size_t mended;   /* totals that it has put right */
-	bool more;       /* else the round is over, and the next step begins another */
-	int64_t wait_us; /* before which the next step has nothing to do */
+	size_t wrong;              /* totals that it has found to be so */
+	char owner[OWNER_MAX + 1]; /* of those */
+	bool more;                 /* else the round is over, and the next step begins another */
+	int64_t wait_us;           /* before which the next step has nothing to do */
 };
 /* Counts up to `limit` pins of one owner.  *out is set on failure too: an owner who cannot be counted
  * is left for the next round, and so are all behind one whose own row cannot be read. */
@@ -632,8 +642,7 @@ struct store_check {
 /* Proves that truth and derived tables agree, all bytes included.  With `repair` mends what it
  * finds.  *first tells the first finding.  `progress` may be NULL; it is called now and then, and
  * when it returns false the check is broken off: ERR_CANCELED.  So it is while nothing can be
- * written, for the recovery waits for who reads: ERR_UNAVAILABLE.  Totals that are approximate are
- * not `wrong`, but `repair` counts them anew, and those that were off are `repaired`. */
+ * written, for the recovery waits for who reads: ERR_UNAVAILABLE. */
 bool store_check(struct store *store, bool repair, bool (*progress)(void *ctx, double share),
 		 void *ctx, struct store_check *out, char first[240], struct err *err) MUST_CHECK;
 

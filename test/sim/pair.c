@@ -48,6 +48,16 @@ static enum store_mem_fate fate(void *ctx UNUSED, void *instance, enum store_mem
 	return s->killed ? FATE_KILLED : FATE_LAND;
 }
 
+static size_t pick(void *pair, size_t n)
+{
+	return ((const struct server_pair *)pair)->reversed ? n - 1 : 0;
+}
+
+static uint64_t settled_shards(void *server)
+{
+	return ((const struct server *)server)->unsettled ? 0 : SHARDS_ALL;
+}
+
 static void open_store(struct server_pair *p, struct server *s, unsigned instance)
 {
 	struct err err = { 0 };
@@ -98,7 +108,8 @@ static void start(struct server_pair *p, struct server *s, unsigned instance)
 					  .watch = s->watch,
 					  .reservations = s->reservations,
 					  .instance = instance,
-					  .policy = &policy };
+					  .policy = &policy,
+					  .shards = { .ctx = s, .settled = settled_shards } };
 	s->pins = pins_new(&(struct pins_options){ .store = s->store,
 						   .bus = s->bus,
 						   .clock = &s->clock,
@@ -122,7 +133,8 @@ static struct server_pair *make_pair(bool shared)
 	p->shared = shared;
 	p->now_us = START_US;
 	p->mem = arena_new();
-	p->data = store_mem_new_loose(&(struct store_mem_loose){ .fate = fate });
+	p->data = store_mem_new_loose(
+		&(struct store_mem_loose){ .fate = fate, .pick = pick, .ctx = p });
 	open_store(p, &p->judge, 3);
 	add_nodes(&p->judge);
 	start(p, &p->first, 1);
@@ -370,6 +382,7 @@ void pair_check_rows(struct server_pair *p)
 void pair_check_totals(struct server_pair *p)
 {
 	struct owner_usage usage = { 0 };
+	uint64_t bytes = 0;
 	struct err err = { 0 };
 
 	must(&p->judge, store_usage(p->judge.store, PAIR_OWNER, &usage, &err), &err);
@@ -382,7 +395,10 @@ void pair_check_totals(struct server_pair *p)
 				p->mem, &page, &err),
 		     &err);
 		pair_expect(p, usage.pins[status] == page.n, "the totals differ from a recount");
+		for (size_t i = 0; i < page.n; i++)
+			bytes += page.rows[i].size;
 	}
+	pair_expect(p, usage.bytes == bytes, "the total of bytes differs from a recount");
 }
 
 /* ---- interleaving ---- */

@@ -32,6 +32,7 @@ struct server {
 	struct fiber *fiber; /* while an action runs */
 	void (*action)(struct server *s);
 	bool killed;
+	bool unsettled; /* it knows that the other may plan the same CIDs */
 };
 
 struct server_pair {
@@ -44,6 +45,7 @@ struct server_pair {
 	bool deleted;       /* a DELETE of it was answered */
 	bool shared;        /* as pins_options.shared */
 	bool paused;        /* a call has waited for a removal */
+	bool reversed;      /* statements that are sent together land last to first */
 	void *ctx;          /* for the test's own actions */
 	const char *fault;  /* the first thing that went wrong; NULL: none */
 };

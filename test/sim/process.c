@@ -217,6 +217,7 @@ static struct worker_policy worker_policy(const struct sim *sim)
 		.compare_us = SIM_SWEEP_US,
 		.scrub_us = scrub_period(&sim->shape),
 		.scrub_rate = 1 << 20,
+		.resync_us = 40 * US_PER_S,
 		.journal_max = 4, /* small, so that sync in parts is tried */
 		.take_adopted = sim->shape.take_adopted,
 	};

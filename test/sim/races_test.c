@@ -17,6 +17,7 @@ struct variant {
 	void (*check)(struct server_pair *p);
 	int32_t replicas;
 	int64_t worker_ahead_us;
+	bool reversed;
 };
 
 static void ask_for(struct server_pair *p, int32_t replicas)
@@ -59,6 +60,7 @@ static void race(const struct variant *v)
 
 			ask_for(p, v->replicas);
 			v->prepare(p, v);
+			p->reversed = v->reversed;
 			pair_begin(&p->first, v->first);
 			more_k = pair_advance(&p->first, k);
 			p->now_us += US_PER_MS;
@@ -67,6 +69,8 @@ static void race(const struct variant *v)
 			pair_finish(&p->first);
 			pair_finish(&p->other);
 			v->check(p);
+			pair_run(p, US_PER_MIN);
+			pair_check_totals(p);
 			if (p->fault)
 				fail_msg("%d replicas, after %u and %u statements: %s", v->replicas,
 					 k, j, p->fault);
@@ -160,6 +164,7 @@ static void pin_and_lose(struct server_pair *p, const struct variant *v UNUSED)
 	report->copy.state = COPY_QUEUED;
 	report->copy.size = 0;
 	pair_report(&p->other, report, 1);
+	p->other.unsettled = true;
 }
 
 /* The loss is reported only once the copy is stored as pinned. */
@@ -181,10 +186,32 @@ static void a_loss_at_a_second_owner_wins_over_a_held_back_row(void **state UNUS
 			     1 };
 
 	race(&v);
-	/* A report that overwrites the first unseen leaves its copy open, and so a wake row. */
+	/* A report that overwrites the first unseen leaves a wake row, because of the second owner. */
 	v.other = pair_reconcile;
 	v.check = check_pinned_again;
 	race(&v);
+}
+
+static void report_to_both(struct server_pair *p, const struct variant *v)
+{
+	struct bus_msg *report;
+
+	create(p, v);
+	pair_plan(&p->first);
+	assert_int_equal(pair_answers(&p->first, US_PER_S, &report), 1);
+	pair_report(&p->first, report, 1);
+	report->copy.stamp++;
+	pair_report(&p->other, report, 1);
+	p->other.unsettled = true;
+}
+
+static void a_report_that_two_servers_store_counts_once(void **state UNUSED)
+{
+	race(&(struct variant){ .prepare = report_to_both,
+				.first = pair_reconcile,
+				.other = pair_reconcile,
+				.check = check_pinned_again,
+				.replicas = 1 });
 }
 
 /* ---- 3. hints ---- */
@@ -260,6 +287,29 @@ static void pin_and_rest(struct server *s)
 	pair_reconcile(s);
 }
 
+static void pin_and_leave_a_wake_row(struct server_pair *p, const struct variant *v UNUSED)
+{
+	struct err err;
+
+	pin_and_rest(&p->first);
+	p->now_us += 5 * US_PER_S;
+	assert_true(store_wake(
+		p->judge.store,
+		&(struct wake){ .due_at = p->now_us, .cid = p->ask.cid, .cause = WAKE_PEER }, 1,
+		&err));
+}
+
+/* ScyllaDB applies the batch of an end and its floor table by table. */
+static void a_pass_between_a_floor_and_its_end_bills_nothing(void **state UNUSED)
+{
+	race(&(struct variant){ .prepare = pin_and_leave_a_wake_row,
+				.first = pair_delete,
+				.other = pair_plan,
+				.check = check_ended_at_once,
+				.replicas = 1,
+				.reversed = true });
+}
+
 static void delete_and_rest(struct server *s)
 {
 	struct bus_msg *reports;
@@ -305,6 +355,7 @@ static void a_kill_costs_one_wake_pass(void **state UNUSED)
 			pair_kill(&p->first);
 			pair_run(p, WAKE_PASS_US);
 			expect_settled(p);
+			pair_check_totals(p);
 			if (p->fault)
 				fail_msg("variant %u, after %u statements: %s", variant, k,
 					 p->fault);
@@ -330,6 +381,42 @@ static void a_kill_while_a_measured_size_is_stored_costs_one_wake_pass(void **st
 		pair_kill(&p->first);
 		pair_run(p, WAKE_PASS_US);
 		expect_pinned(p);
+		pair_check_totals(p);
+		if (p->fault)
+			fail_msg("after %u statements: %s", k, p->fault);
+	}
+}
+
+/* The report comes when the CID has neither a memo nor a wake row.  Its worker repeats a lost one. */
+static void a_kill_after_a_long_wait_costs_one_wake_pass(void **state UNUSED)
+{
+	for (unsigned k = 0, more = true; more; k++) {
+		CLEANUP(pair_free) struct server_pair *p = pair_new();
+		struct bus_msg *report, *reminder;
+		struct wake *wakes;
+		struct err err;
+		size_t n;
+
+		pair_create(&p->first);
+		pair_plan(&p->first);
+		assert_int_equal(pair_answers(&p->first, US_PER_S, &report), 1);
+		for (unsigned i = 0; i < 10; i++) {
+			p->now_us += 5 * US_PER_S;
+			pair_reconcile(&p->first);
+			(void)pair_answers(&p->first, 0, &reminder);
+		}
+		assert_true(store_wakes(p->judge.store, 0, INT64_MAX, NULL, 1, p->mem, &wakes, &n,
+					&err));
+		assert_int_equal(n, 0);
+		pair_report(&p->first, report, 1);
+		pair_begin(&p->first, pair_reconcile);
+		more = pair_advance(&p->first, k);
+		pair_kill(&p->first);
+		if (!copy_settled(pair_view(p).copies))
+			pair_report(&p->other, report, 1);
+		pair_run(p, 2 * US_PER_MIN);
+		expect_pinned(p);
+		pair_check_totals(p);
 		if (p->fault)
 			fail_msg("after %u statements: %s", k, p->fault);
 	}
@@ -416,6 +503,9 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_change_elsewhere_wins_over_a_report),
 		cmocka_unit_test(a_change_elsewhere_wins_over_a_plan),
 		cmocka_unit_test(a_loss_at_a_second_owner_wins_over_a_held_back_row),
+		cmocka_unit_test(a_report_that_two_servers_store_counts_once),
+		cmocka_unit_test(a_pass_between_a_floor_and_its_end_bills_nothing),
+		cmocka_unit_test(a_kill_after_a_long_wait_costs_one_wake_pass),
 		cmocka_unit_test(a_late_or_repeated_hint_leaves_no_copy),
 		cmocka_unit_test(two_first_requests_are_both_pinned),
 		cmocka_unit_test(a_kill_costs_one_wake_pass),

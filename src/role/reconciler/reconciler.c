@@ -15,6 +15,7 @@
 #include "service/op_log.h"
 #include "service/recovery.h"
 #include "store/derive.h"
+#include "store/totals_keeper.h"
 #include "store/upgrade_state.h"
 
 #define PUT_OFF_LOOK_US (10 * US_PER_MS)
@@ -36,10 +37,11 @@ struct reconciler {
 	/* peers */
 	struct known_peer *known;
 	size_t n_known;
-	uint64_t returns;    /* of peers, at the last look */
-	int64_t peers_at;    /* mono */
-	int64_t deferred_at; /* mono; deferred rows may be due */
-	int64_t hurry_at;    /* mono; the next check for deferred copies on leaving peers */
+	uint64_t returns;       /* of peers, at the last look */
+	int64_t peers_at;       /* mono */
+	int64_t peers_known_at; /* wall; from then on every replanner knows their last change */
+	int64_t deferred_at;    /* mono; deferred rows may be due */
+	int64_t hurry_at;       /* mono; the next check for deferred copies on leaving peers */
 	struct walks *walks;
 	struct replacer *replacer;
 	/* sweep */
@@ -71,6 +73,7 @@ struct reconciler {
 	bool sweeping_totals;
 	int64_t totals_at; /* mono; before that there is nothing to count */
 	struct totals_walk *totals;
+	struct totals_keeper *keeper; /* of totals that are in doubt */
 	/* shared with other threads */
 	pthread_mutex_t lock;
 	struct reconciler_state state; /* without what is counted */
@@ -97,7 +100,8 @@ struct reconciler *reconciler_new(const struct reconciler_options *options)
 	r->replacer = replacer_new(options->unplaced, r->replanner, options->batch_max,
 				   options->replan.policy->peers_refresh_us);
 	r->orphans = orphan_walk_new(options->replan.store);
-	r->totals = totals_walk_new(options->replan.store);
+	r->totals = totals_walk_new(options->replan.store, true);
+	r->keeper = totals_keeper_new(options->replan.store);
 	r->orders = sweep_orders_new(options->replan.store);
 	r->shared.store = options->replan.store;
 	r->count = sweep_count_new(options->replan.store, options->replan.clock);
@@ -117,6 +121,7 @@ void reconciler_free(struct reconciler *r)
 	replacer_free(r->replacer);
 	orphan_walk_free(r->orphans);
 	totals_walk_free(r->totals);
+	totals_keeper_free(r->keeper);
 	sweep_orders_free(r->orders);
 	sweep_count_free(r->count);
 	xfree(r->known);
@@ -243,15 +248,19 @@ static bool write_deferred(struct reconciler *r, struct err *err)
 {
 	struct batch *batch = batch_new(r->mem);
 	const struct replan_item *items;
-	struct slice_list cids;
+	struct deferred_work work;
 	size_t n;
 
 	if (!hurry_leaving_peers(r, err))
 		return false;
-	cids = store_deferred(r->options.replan.store, r->options.batch_max, r->mem,
-			      &r->deferred_at);
-	for (size_t i = 0; i < cids.n; i++)
-		batch_set_deferred(batch, batch_add(batch, cids.at[i]));
+	work = store_deferred(r->options.replan.store, r->options.batch_max, r->mem);
+	r->deferred_at = work.next_us;
+	/* The row of a request that is older stays, because a walk may have missed its copy. */
+	for (size_t i = 0; i < work.n_spent; i++)
+		if (work.spent[i].due_at - 2 * WAKE_MARGIN_US > r->peers_known_at)
+			replanner_add_spent(r->replanner, &work.spent[i]);
+	for (size_t i = 0; i < work.cids.n; i++)
+		batch_set_deferred(batch, batch_add(batch, work.cids.at[i]));
 	items = batch_items(batch, &n);
 	return replan(r->replanner, items, n, err);
 }
@@ -394,6 +403,8 @@ static bool look_at_peers(struct reconciler *r, struct err *err)
 	xfree(r->known);
 	r->known = known;
 	r->n_known = peers.n;
+	if (changed)
+		r->peers_known_at = clock_wall_us(o->clock) + o->policy->peers_refresh_us;
 	return replanner_spend_wakes(r->replanner, changed, err);
 }
 
@@ -708,9 +719,24 @@ static bool step_totals(struct reconciler *r, struct err *err)
 	r->sweeping_totals = step.more;
 	r->totals_at = clock_mono_us(r->options.replan.clock) + step.wait_us;
 	pthread_mutex_lock(&r->lock);
-	r->state.repaired += step.mended;
+	r->state.repaired += step.wrong;
 	pthread_mutex_unlock(&r->lock);
 	return ok;
+}
+
+/* Returns when it is due again.  A failure does not hold up the rest of the step. */
+static int64_t keep_totals(struct reconciler *r)
+{
+	size_t corrected;
+	int64_t due_us;
+	struct err err;
+
+	if (!totals_keeper_step(r->keeper, r->shards, &corrected, &due_us, &err))
+		log_err(LOG_WARN, &err, "the totals of an owner stay in doubt");
+	pthread_mutex_lock(&r->lock);
+	r->state.repaired += corrected;
+	pthread_mutex_unlock(&r->lock);
+	return due_us;
 }
 
 static bool step_sweep(struct reconciler *r, struct err *err)
@@ -825,6 +851,7 @@ static bool sweep_on(struct reconciler *r, size_t n_reports, struct err *err)
 bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 {
 	struct clock *clock = r->options.replan.clock;
+	int64_t keeper_at;
 	size_t n_reports;
 
 	arena_reset(r->mem);
@@ -840,6 +867,7 @@ bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 	if (!walks_step(r->walks, r->mem, err) ||
 	    !replacer_step(r->replacer, clock_mono_us(clock), err))
 		return false;
+	keeper_at = keep_totals(r);
 	sweep_count_keep(r->count, r->mem);
 	pthread_mutex_lock(&r->lock);
 	r->state.walks = walks_count(r->walks);
@@ -860,6 +888,10 @@ bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 		*due_us = r->sweep_at;
 	if (r->deferred_at < *due_us)
 		*due_us = r->deferred_at;
+	if (keeper_at < *due_us)
+		*due_us = keeper_at;
+	if (r->sweeping_totals && !totals_due(r) && r->totals_at < *due_us)
+		*due_us = r->totals_at;
 	return true;
 }
 
