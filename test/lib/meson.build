@@ -40,6 +40,7 @@ fake_scylla = declare_dependency(
 
 our_client = executable('our_client', 'our_client.c', dependencies: [cql, json])
 store_rows = executable('store_rows', 'store_rows.c', dependencies: [store_scylla, json])
+add_nodes = executable('add_nodes', 'add_nodes.c', dependencies: store_scylla)
 bloom_keys = executable('bloom_keys', 'bloom_keys.c', dependencies: store_scylla)
 
 # A program with this has tables of a later version.

@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
+import distributed
 import servers
 
 Counts = collections.Counter[str]
@@ -22,18 +23,43 @@ CACHED = {"read owners", "read schema_version", "read settings", "read peer_open
 
 
 class Cluster:
-    """`pinfold up` on a cluster store, with default settings unless `options` change them."""
+    """`pinfold up` on a cluster store, or `pinfold cluster` and a worker, with default settings but for `options`."""
 
-    def __init__(self, stack: contextlib.ExitStack, home: pathlib.Path, n_nodes: int, **options: str) -> None:
-        self.scylla = servers.FakeScylla("--nodes", 1)
+    def __init__(
+        self,
+        stack: contextlib.ExitStack,
+        home: pathlib.Path,
+        n_nodes: int,
+        n_servers: int = 1,
+        database_nodes: int = 1,
+        members: bool = False,
+        **options: str,
+    ) -> None:
+        self.database_nodes = database_nodes
+        self.scylla = servers.FakeScylla("--nodes", database_nodes, "--replicas", max(database_nodes, 2))
         stack.callback(self.scylla.stop)
         self.kubos = [servers.FakeKubo("--id", servers.peer_id(str(i))) for i in range(n_nodes)]
         for kubo in self.kubos:
             stack.callback(kubo.stop)
-        self.server = DefaultPinfold(home, [kubo.url for kubo in self.kubos], **self.store_options(), **options)
-        stack.callback(self.server.start().kill)
+        if n_servers == 1 and not members:
+            self.server = DefaultPinfold(home, [kubo.url for kubo in self.kubos], **self.store_options(), **options)
+            stack.callback(self.server.start().kill)
+            self.servers = [self.server]
+        else:
+            self.start_members(stack, home, n_servers, options)
         servers.until(lambda: [peer["up"] for peer in self.server.peers()] == [True] * n_nodes, "the nodes are up")
         self.cids: Iterator[str] = map(servers.cid_of, itertools.count())
+
+    def start_members(self, stack: contextlib.ExitStack, home: pathlib.Path, n: int, options: dict[str, str]) -> None:
+        of_workers = {name: value for name, value in options.items() if name.startswith("worker_")}
+        common = {name: value for name, value in (self.store_options() | options).items() if name != "store"}
+        self.server = DefaultMember(home / "0", **common).start()
+        self.servers = [self.server, *(DefaultMember(home / str(i), self.server, **common).start() for i in range(1, n))]
+        key = self.server.owner_key("ops", "worker")
+        kubos = [kubo.url for kubo in self.kubos]
+        worker = distributed.Worker(home / "worker", [self.server.url], key, kubos, waits={}, **of_workers).start()
+        for process in (*self.servers, worker):
+            stack.callback(process.kill)
 
     def settle(self, peers_refresh_s: float) -> None:
         """Waits until the server has met its nodes.  Pins from before that keep their wake rows."""
@@ -44,12 +70,15 @@ class Cluster:
             "store": "scylla",
             "scylla_hosts": "127.0.0.1",
             "scylla_port": str(self.scylla.port),
-            "scylla_replication": "{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}",
+            "scylla_replication": f"{{'class': 'NetworkTopologyStrategy', 'replication_factor': {self.database_nodes}}}",
         }
 
     def counts(self) -> Counts:
         counts = json.loads(self.scylla.order("count"))
         return Counts({k: n for k, n in counts.items() if k.startswith(("read ", "write ")) and k not in POLLED})
+
+    def all_counts(self) -> Counts:
+        return Counts(json.loads(self.scylla.order("count")))
 
     def wakes_due_soon(self) -> int:
         """The wake rows that will cause a pass within the hour."""
@@ -96,4 +125,8 @@ class Cluster:
 
 
 class DefaultPinfold(servers.Pinfold):
+    WAITS: dict[str, str] = {}
+
+
+class DefaultMember(distributed.Member):
     WAITS: dict[str, str] = {}

@@ -5,9 +5,14 @@ A count ends when no wake row is left, so it includes any later pass.  A batch c
 its first statement.  A change that saves a request must lower its number here.
 """
 
+import concurrent.futures
 import contextlib
 import itertools
 import json
+import pathlib
+import re
+import subprocess
+import time
 
 import servers
 from cql_requests import CACHED, Cluster, Counts
@@ -15,6 +20,7 @@ from cql_requests import CACHED, Cluster, Counts
 TRIES = 5
 BULK = 100
 SWEPT = 500
+PERIODIC = {"read event_log", "read owner_totals"}  # by jobs that run once a minute
 ACCEPT = Counts(
     {
         "write wake": 2,  # and its deletion
@@ -136,6 +142,107 @@ class CqlRequests(servers.Story):
         self.assertEqual(dict(self.whole(pin, 0, KNOWN_CID)), dict(KNOWN_CID))
 
 
+class ManyNodes(servers.Story):
+    NODES = 1000
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.cluster = cluster(cls, "many", 1, worker_unpin_grace="0s")
+        cls.ids = []
+        cls.cluster.measure(lambda: cls.ids.extend(cls.cluster.create() for _ in range(TRIES)), TRIES)
+        subprocess.run([pathlib.Path(servers.PROGRAM).parent / "test/lib/add_nodes", str(cls.cluster.scylla.port), str(cls.NODES)], check=True)
+
+    def fewest_rows(self, action):
+        """Of the table of nodes, which timers read as a whole every few seconds."""
+
+        def measure():
+            before = self.cluster.scylla.count("rows peers")
+            action()
+            return Counts(rows=1 + self.cluster.scylla.count("rows peers") - before)
+
+        return fewest(measure, Counts(rows=10))["rows"] - 1
+
+    def test_an_unpin_reads_its_own_node(self):
+        def delete():
+            self.cluster.measure(lambda: self.cluster.server.unpin(self.ids.pop()), -1)
+
+        self.assertIn(self.fewest_rows(delete), range(1, 10))
+
+    def test_status_reads_no_node(self):
+        self.assertLess(self.fewest_rows(lambda: self.cluster.server.ask("GET", "/v1/status")), 10)
+
+    def test_drift_asks_for_many_nodes_at_once(self):
+        scylla = self.cluster.scylla
+        held = scylla.count("held")
+        scylla.order("fault of=peer_open do=hold times=32")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            reply = pool.submit(self.cluster.server.ask, "GET", "/v1/drift")
+            servers.until(lambda: scylla.count("held") == held + 32, "32 reads are under way")
+            scylla.order("release")
+            self.assertEqual(len(reply.result().json["peers"]), self.NODES + 1)
+
+
+class Waiting:
+    """What waiting and idling cost with `SERVERS` servers."""
+
+    EACH = 4
+    WAIT_S = 50  # until no wake row is left, and for some polls of the worker after that
+
+    def test_a_pin_that_waits_for_its_node(self):
+        """The first pins wait in their fetches, and the others in the worker's queue."""
+        c = cluster(self, "waiting", 1, n_servers=self.SERVERS, worker_resync="1s", worker_patience="1h",
+                    worker_stall_timeout="2h", worker_max_fetches=str(self.EACH), planner_peers_refresh="2s")
+        c.settle(4)
+        c.measure_whole(c.create, 1)
+        c.kubos[0].fault("slow", on="pin/add", ms=self.WAIT_S * 1000, times=self.EACH)
+        start = c.counts()
+
+        def since(before):
+            return Counts({table: n for table, n in (c.counts() - before).items() if table not in CACHED | PERIODIC})
+
+        for _ in range(2 * self.EACH):
+            c.create()
+            time.sleep(0.3)  # so that they share few requests
+        servers.until(lambda: c.wakes_due_soon() == 0, "no wake row is left", every=0.2)
+        before, polls = c.counts(), c.scylla.count("read peer_open")
+        servers.until(lambda: c.scylla.count("read peer_open") >= polls + 3, "the worker has polled")
+        self.assertEqual((c.held(), since(before)), (1, Counts()))  # so an hour costs no more
+        c.measure_whole(lambda: None, 2 * self.EACH)
+        self.assertLessEqual(since(start).total() / (2 * self.EACH), self.PER_PIN, since(start))
+
+    def test_idle(self):
+        c = cluster(self, "idle", 1, n_servers=self.SERVERS, members=True)
+        time.sleep(18)  # for the first sweep, and for the polls to slow down
+        before, began = c.all_counts(), time.monotonic()
+        time.sleep(27)
+        counts = c.all_counts() - before
+        per_server = (counts["execute"] + counts["batch"]) / (time.monotonic() - began) / self.SERVERS
+        self.assertLessEqual(per_server, 20, counts)
+        self.assertGreaterEqual(counts["read wake"], 2 * 64, counts)
+        before = c.scylla.count("read pin_ttl_queue")
+        pin = c.server.pin(servers.cid_of("brief"), ttl="2s")
+        servers.until(lambda: c.server.ask("GET", f"/v1/pins/{pin}").status == 404, "the pin has expired")
+        self.assertGreater(c.scylla.count("read pin_ttl_queue"), before)
+
+
+class OneServer(Waiting, servers.Story):
+    SERVERS, PER_PIN = 1, 27
+
+
+class TwoServers(Waiting, servers.Story):
+    SERVERS, PER_PIN = 2, 30
+
+    def test_a_new_pin(self):
+        """If the other server plans it, that one reads the CID and the pin's row."""
+        c = cluster(self, "new", 1, n_servers=2, planner_peers_refresh="1s")
+        c.settle(4)
+        most = CREATE + Counts({"read pins_by_cid": 1, "read placements_by_cid": 1, "read owner_pins": 1})
+        self.assertEqual(most.total(), 18)
+        for _ in range(4):
+            self.assertEqual(fewest(lambda: c.measure_whole(c.create, 1), most) - most, Counts())
+
+
 class Sweep(servers.Story):
     def test_a_settled_pin(self):
         store = cluster(self, "sweep", 1, planner_peers_refresh="1s")
@@ -161,7 +268,9 @@ class Sweep(servers.Story):
             next_sweep()
         counts = store.counts() - before
         self.assertLessEqual(counts.total() / 3 / SWEPT, 0.5, counts)
-        self.assertRegex(store.server.cli("status").stdout, r"\nsweep .*; one takes about \d+ s\n")
+        self.assertRegex(store.server.cli("status").stdout, r"\nsweep .*; one takes about \d+ s\ngauges +copies last counted ")
+        counted = re.search(r"^cluster_pin_counted_timestamp_seconds (.*)", store.server.ask("GET", "/metrics").body.decode(), re.M)
+        self.assertAlmostEqual(float(counted[1]), time.time(), delta=300)
 
 
 if __name__ == "__main__":

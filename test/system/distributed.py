@@ -22,11 +22,12 @@ def flags(options):
 class Worker:
     """`pinfold worker` with the short intervals of servers.Pinfold."""
 
-    def __init__(self, directory, urls, key, kubos, nats=(), env=None, **options):
+    def __init__(self, directory, urls, key, kubos, nats=(), env=None, waits=None, **options):
         self.dir = pathlib.Path(directory)
         self.dir.mkdir(parents=True, exist_ok=True)
         self.log = self.dir / "worker.log"
-        waits = {k: v for k, v in servers.Pinfold.WAITS.items() if k.startswith(("worker-", "peer-"))}
+        if waits is None:
+            waits = {k: v for k, v in servers.Pinfold.WAITS.items() if k.startswith(("worker-", "peer-"))}
         self.command = [PROGRAM, "worker", *flags(waits | {k.replace("_", "-"): v for k, v in options.items()})]
         for flag, values in (("--server", urls), ("--kubo", kubos), ("--nats", nats)):
             self.command += [text for value in values for text in (flag, value)]

@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""A cluster store under stress, on the simulated ScyllaDB: a frozen node, a batch that is applied in parts, a backlog."""
+
+import concurrent.futures
+import contextlib
+import json
+import time
+
+import servers
+from cql_requests import Cluster
+from servers import until
+
+
+def cluster(test, n_nodes=1, **options):
+    stack = contextlib.ExitStack()
+    test.addCleanup(stack.close)
+    return Cluster(stack, test.dir / test.id(), n_nodes, **options)
+
+
+class FrozenNode(servers.Story):
+    def test_no_server_is_evicted_and_reads_by_id_read_no_range(self):
+        c = cluster(self, n_servers=2, database_nodes=3, cluster_lease="6s", scylla_speculate_after="200ms")
+        ids = []
+        c.measure(lambda: ids.extend(c.create() for _ in range(4)), 4)
+        until(lambda: {c.server.status(i) for i in ids} == {"pinned"}, "the pins are stored")
+        for node in (1, 2, 3):
+            c.scylla.order(f"freeze {node} always")
+            for _ in range(30):  # for longer than a lease
+                for server in c.servers:
+                    self.assertEqual(server.ask("GET", f"/v1/pins/{ids[node]}").status, 200)
+                    self.assertEqual(len(server.members()), 2)
+                time.sleep(0.25)
+            c.scylla.order(f"thaw {node}")
+        self.assertGreater(c.scylla.count("waited for a frozen replica"), 0)
+        for server in c.servers:
+            self.assertNotIn("did not renew", server.log.read_text())
+
+
+class SplitBatch(servers.Story):
+    def test_a_removal_whose_record_comes_after_its_floor(self):
+        c = cluster(self, n_servers=2)
+        ids = []
+        c.measure(lambda: ids.append(c.create()), 1)
+        until(lambda: c.server.status(ids[0]) == "pinned", "the pin is stored")
+        c.scylla.order("fault op=BATCH of=pins_by_cid do=part")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            removal = pool.submit(c.servers[0].unpin, ids[0])
+            until(lambda: c.scylla.count("held") > 0, "a part of the batch is held")
+            c.servers[1].ask("PATCH", f"/v1/pins/{ids[0]}", {"name": "renamed"})
+            c.scylla.order("release")
+            removal.result()
+        self.assertEqual(c.servers[1].ask("GET", f"/v1/pins/{ids[0]}").status, 404)
+        until(lambda: c.held() == 0, "the copy is unpinned")
+        until(lambda: c.server.ask("GET", "/v1/usage").json["bytes"] == 0, "the totals are right")
+
+
+class Backlog(servers.Story):
+    def test_it_delays_the_bulk_calls_of_its_owner_only(self):
+        c = cluster(self, planner_peers_refresh="50ms")
+        other = c.server.owner_key("other", "write")
+
+        def bulk(n, **more):
+            lines = "".join(json.dumps(c.new_pin(1)) + "\n" for _ in range(n))
+            reply = c.server.ask("POST", "/v1/bulk/create", raw=lines, headers={"Content-Type": "application/x-ndjson"},
+                                 **more)
+            self.assertEqual([line["status"] for line in reply.lines], [202] * n)
+
+        c.scylla.order("fault of=peers do=hold times=0")  # the planner stands still
+        time.sleep(0.1)
+        bulk(2200)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            delayed = pool.submit(bulk, 1)
+            for _ in range(5):
+                bulk(1, key=other)
+            self.assertFalse(delayed.done())
+            delayed.result()  # also while the backlog stays
+        c.scylla.order("heal")
+        c.scylla.order("release")
+
+
+if __name__ == "__main__":
+    servers.main()
