@@ -798,12 +798,13 @@ const struct command commands[] = {
 	  .options = { { "pins", "N", "Prepare for importing this many more pins, by spreading "
 	                              "the owner's pins over more database partitions. Default: "
 	                              "0." } } },
-	{ "model", "", "Estimate table sizes and node counts for a cluster store.",
+	{ "model", "", "Estimate sizes and request rates for a cluster store.",
 	  "Prints each table's partitions, their typical and largest size, the disk space of all "
 	  "replicas before compression, and the nodes needed. A table gets the flag 'large' if a "
 	  "partition exceeds 100000 rows or 100 MB. It gets the flag 'near' if its partitions "
-	  "have such close tokens that one database node would have to store too many. N may be "
-	  "written as 1e9.",
+	  "have such close tokens that one database node would have to store too many. It also "
+	  "prints the database requests per second of idling, of a repair, and of an import at "
+	  "--rate, or of all pins in a day. N may be written as 1e9.",
 	  cmd_model, .takes = TAKES_JSON,
 	  .options = { { "pins", "N", "Number of live pins. Default: 1e9." },
 		       { "peers", "N", "Number of Kubo nodes. Default: 300." },

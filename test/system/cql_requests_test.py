@@ -219,6 +219,7 @@ class Waiting:
         counts = c.all_counts() - before
         per_server = (counts["execute"] + counts["batch"]) / (time.monotonic() - began) / self.SERVERS
         self.assertLessEqual(per_server, 20, counts)
+        self.assertEqual(modelled(c.server, peers=1, servers=1)["idle"], 20)
         self.assertGreaterEqual(counts["read wake"], 2 * 64, counts)
         before = c.scylla.count("read pin_ttl_queue")
         pin = c.server.pin(servers.cid_of("brief"), ttl="2s")
@@ -241,6 +242,25 @@ class TwoServers(Waiting, servers.Story):
         self.assertEqual(most.total(), 18)
         for _ in range(4):
             self.assertEqual(fewest(lambda: c.measure_whole(c.create, 1), most) - most, Counts())
+
+
+def modelled(server, **load):
+    options = [word for name, value in load.items() for word in (f"--{name}", str(value))]
+    return json.loads(server.cli("model", "--json", *options).stdout)["requests_per_second"]
+
+
+class Model(servers.Story):
+    def test_an_import_and_a_repair_cost_about_what_the_model_says(self):
+        c = cluster(self, "model", 4, planner_peers_refresh="1s")
+        c.settle(2)
+        model = modelled(c.server, pins=86400, peers=3, replicas=3, rate=1)  # a pin and a copy per second
+        imported = c.measure_whole(lambda: c.create_many(2 * BULK, 3), 6 * BULK)
+        self.assertAlmostEqual(imported.total() / (2 * BULK) / model["import"], 1, delta=0.25, msg=imported)
+        lost = c.kubos.pop(0)
+        copies = lost.order("counts").json["pins"]
+        lost.stop()
+        repaired = c.measure(lambda: c.server.cli("peer", "rm", servers.peer_id("0"), "--lost"), copies)
+        self.assertAlmostEqual(repaired.total() / copies / model["repair"], 0.8, delta=0.4, msg=repaired)
 
 
 class Sweep(servers.Story):

@@ -22,7 +22,7 @@ foreach t, seconds : stories
 endforeach
 test('system/readiness', find_program('python3'), args: files('readiness_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
-foreach name, classes : {'cql_requests': ['CqlRequests', 'Sweep', 'ManyNodes'], 'cql_requests_one_server': ['OneServer'],
+foreach name, classes : {'cql_requests': ['CqlRequests', 'Sweep', 'ManyNodes', 'Model'], 'cql_requests_one_server': ['OneServer'],
     'cql_requests_two_servers': ['TwoServers']}
   test('system/' + name, find_program('python3'), args: [files('cql_requests_test.py'), classes],
     depends: [pinfold, fake_kubo_server, add_nodes], env: servers_env, suite: ['system', 'once'], timeout: 300)

@@ -1,4 +1,4 @@
-/* cmd_model.c -- `pinfold model`: how large the tables of a store in a cluster get. */
+/* cmd_model.c -- `pinfold model`: how large the tables of a store in a cluster get, and how busy. */
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +7,7 @@
 #include "cli/commands.h"
 #include "cli/table.h"
 #include "config/option_value.h"
+#include "reconcile/request_cost.h"
 #include "reconcile/sweep_cost.h"
 #include "store/scylla/capacity.h"
 #include "json/json_writer.h"
@@ -101,6 +102,34 @@ static double sweep_duration(const struct capacity_load *load, struct arena *mem
 						  (uint64_t)c->planner.sweep_budget });
 }
 
+/* Without --rate, everything is imported in a day. */
+static struct request_load request_load_of(const struct capacity_load *load)
+{
+	const double day_s = (double)US_PER_DAY / US_PER_S;
+
+	return (struct request_load){
+		.pins = load->pins,
+		.peers = load->peers,
+		.replicas = load->replicas,
+		.servers = load->servers,
+		.import_rate = load->peak_rate > 0 ? load->peak_rate : load->pins / day_s,
+		.repair_s = day_s,
+	};
+}
+
+static void write_rates(const struct capacity_load *load, struct json_writer *w)
+{
+	const struct request_load requests = request_load_of(load);
+	const struct request_rates rates = request_rates_of(&requests);
+
+	json_key(w, "requests_per_second");
+	json_begin_object(w);
+	json_key_u64(w, "idle", (uint64_t)ceil(rates.idle));
+	json_key_u64(w, "import", (uint64_t)ceil(rates.import));
+	json_key_u64(w, "repair", (uint64_t)ceil(rates.repair));
+	json_end_object(w);
+}
+
 static void print_model(const struct capacity_load *load, const struct capacity *c, double sweep_s)
 {
 	CLEANUP(buf_free) struct buf out = { 0 };
@@ -110,6 +139,7 @@ static void print_model(const struct capacity_load *load, const struct capacity 
 	json_key_u64(&w, "bytes", (uint64_t)c->bytes);
 	json_key_u64(&w, "nodes", (uint64_t)c->nodes);
 	json_key_u64(&w, "sweep_seconds", (uint64_t)ceil(sweep_s));
+	write_rates(load, &w);
 	json_key(&w, "tables");
 	json_begin_array(&w);
 	for (size_t i = 0; i < c->n; i++) {
@@ -179,6 +209,19 @@ static void print_tables(const struct capacity_load *load, const struct capacity
 	table_print(table);
 }
 
+static void print_rates(const struct capacity_load *load, struct arena *mem)
+{
+	const struct request_load requests = request_load_of(load);
+	const struct request_rates rates = request_rates_of(&requests);
+
+	printf("\nDatabase requests per second, from all servers:\n");
+	printf("  %7s  when idle\n", count_text(rates.idle, mem));
+	printf("  %7s  more to import %s pins per second\n", count_text(rates.import, mem),
+	       count_text(requests.import_rate, mem));
+	printf("  %7s  more to replace the copies of one lost node in a day\n",
+	       count_text(rates.repair, mem));
+}
+
 /* What is wrong with the marked ones, and what helps. */
 static void print_remedies(const struct capacity *c, struct arena *mem)
 {
@@ -213,6 +256,7 @@ enum exit_code cmd_model(struct invocation *in)
 		return EXIT_DONE;
 	}
 	print_tables(&load, &c, in->mem);
+	print_rates(&load, in->mem);
 	printf("\nA sweep by %.0f server%s takes at least %s with the default options.\n",
 	       load.servers, load.servers > 1 ? "s" : "",
 	       span_text(sweep_duration(&load, in->mem), in->mem));
