@@ -13,7 +13,8 @@ with tablets if their keyspace has more replicas than there are nodes.  --reach:
 connections land on so many shards alone.  --mapped: nodes tell their addresses as those of IPv6.
 --warn: every answer comes with a warning.  --page: pages have at most so many rows.  --random: tokens are
 those of RandomPartitioner.  Keyspaces with NetworkTopologyStrategy have tablets unless they say no;
---old: as before ScyllaDB 2025.4, conditions are refused there.
+--old: as before ScyllaDB 2025.4, conditions are refused there.  --racks: rf_rack_valid_keyspaces is set, and
+there are so many racks.  --user is the superuser, who can create roles and grant permissions (access.py).
 
 What clients see is protocol version 4 with ScyllaDB's extensions (docs/dev/protocol-extensions.md
 there).  All nodes have the same rows, each cell with its time-stamp.  Nothing here was taken from a
@@ -51,7 +52,7 @@ Orders:
     tombstones 50                             a read that meets more deleted rows fails, as in Cassandra
     timeouts 50                               it times out instead, as in ScyllaDB once they are past their
                                               grace period and no longer end a page
-    sync periodic                             the commitlog_sync that nodes report; at first batch
+    sync periodic [2]                         the commitlog_sync that all nodes report, or one; at first batch
     rename                                    what is prepared from now on gets another id
     mark                                      it is marked as conditional, whatever its text says
     password P                                what new connections have to say
@@ -77,6 +78,7 @@ import uuid
 
 import catalog
 import wire
+from access import Access
 from database import Database, Rows
 from statement import Bad, Marker, parse
 from tablets import Tablets
@@ -107,7 +109,8 @@ class Cluster:
         self.traces = []  # (when it can be read, sessions or events, row)
         self.remembered, self.renamed = 1000, 0  # statements that a node knows at most
         self.marks_all = False
-        self.sync = "batch"
+        self.access = Access(options)
+        self.database.racks = options.racks or float("inf")
         self.database.most_replicas = options.nodes if options.strict else float("inf")
         self.nodes = [Node(self, i) for i in range(1, options.nodes + 1)]
         self.ring = sorted((t, n) for n in self.nodes for t in n.tokens)
@@ -151,6 +154,7 @@ class Node:
         self.next_shard, self.behind, self.tls = 0, 0, None
         self.belongs = True  # to the cluster, as far as the others know
         self.name = "fake"  # of the cluster, as far as it knows
+        self.sync = "batch"
 
     def __lt__(self, other):
         return self.number < other.number
@@ -180,10 +184,10 @@ class Node:
 
     def system(self, table):
         if table.name == "local":
-            features = b"LWT,TABLETS" + (b"" if self.cluster.options.old else b",LWT_WITH_TABLETS")
+            features = b"LWT,TABLETS" + (b"" if self.cluster.options.old else b",LWT_WITH_TABLETS,TABLET_OPTIONS")
             return [self.row() | self.old_version() | {"supported_features": features}]
         if table.name in ("config", "settings"):
-            mode = f'"{self.cluster.sync}"' if table.name == "config" else self.cluster.sync
+            mode = f'"{self.sync}"' if table.name == "config" else self.sync
             return [{"name": b"commitlog_sync", "value": mode.encode()}]
         if table.name == "peers":
             half = [{"peer": bytes([127, 0, 0, 99])}] if self.cluster.options.odd else []
@@ -253,6 +257,7 @@ class Connection:
         self.keyspace, self.registered, self.metadata_id, self.lz4 = None, False, False, False
         self.tablets, self.payload = False, {}  # is it to hear of them; of the next answer
         self.more = False  # rows than there are in the next answer
+        self.user = None
         self.quit = False  # nothing is served any more
         shards, nat = self.cluster.options.shards, self.cluster.options.nat
         self.shard, self.routed = 0, None  # the latter: did what was asked for last lie here
@@ -445,9 +450,7 @@ class Connection:
                     "org.apache.cassandra.auth.PasswordAuthenticator")
             return wire.READY, b""
         if opcode == wire.AUTH_RESPONSE:
-            o = self.cluster.options
-            if r.value() != f"\0{o.user}\0{o.password}".encode():
-                raise Bad("Username and/or password are incorrect", 0x100)
+            self.user = self.cluster.access.log_in(r.value())
             return wire.AUTH_SUCCESS, wire.integer(-1)
         if opcode == wire.REGISTER:
             self.registered = True
@@ -592,7 +595,11 @@ class Connection:
     def run_one(self, said, values, keyspace, page=0, state=None, at=None, skip=False,
                 known=None):
         database = self.cluster.database
+        self.cluster.access.check(self.user, said, keyspace)
         self.cluster.carried_out.add(said["text"])
+        if said["do"] == "role":
+            self.cluster.access.change(said)
+            return wire.integer(1)
         if said["do"] == "use":
             self.keyspace = said["name"]
             return wire.integer(3) + wire.string(said["name"])
@@ -611,6 +618,8 @@ class Connection:
             if not changed:
                 return wire.integer(1)
             change, what, name, table = changed
+            if change == "CREATED":
+                self.cluster.access.created(self.user, (name, table) if table else (name,))
             body = wire.string(change) + wire.string(what) + wire.string(name)
             body += wire.string(table) if table else b""
             self.cluster.event(wire.string("SCHEMA_CHANGE") + body)
@@ -700,7 +709,8 @@ async def obey(cluster, line):
         cluster.database.dead_most = int(rest[0])
         cluster.database.dead_time_out = order == "timeouts"
     elif order == "sync":
-        cluster.sync = rest[0]
+        for node in [cluster.nodes[int(n) - 1] for n in rest[1:]] or cluster.nodes:
+            node.sync = rest[0]
     elif order == "rename":
         cluster.renamed += 1
     elif order == "mark":
@@ -758,7 +768,7 @@ async def start(cluster):
 async def main():
     parser = argparse.ArgumentParser(prog="fakescylla")
     for name, default in (("nodes", 1), ("shards", 0), ("replicas", 1), ("dcs", 1),
-                          ("reach", 0), ("page", 0)):
+                          ("reach", 0), ("page", 0), ("racks", 0)):
         parser.add_argument(f"--{name}", type=int, default=default)
     parser.add_argument("--first-port", type=int, default=24000 + time.time_ns() // 1000 % 8000)
     for name in ("user", "password", "cert", "key", "ca"):

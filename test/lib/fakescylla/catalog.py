@@ -1,4 +1,5 @@
 """The tables in which a cluster tells of itself: system, system_schema and system_traces."""
+import scylla_schema
 import wire
 
 REPLICATION = "frozen<map<text, text>>"
@@ -46,7 +47,8 @@ OF_CASSANDRA = {("system_views", "settings"): SETTINGS}
 OF_SCYLLA = {
     ("system", "local"): COLUMNS["system", "local"] | {"supported_features": "text"},
     ("system", "config"): SETTINGS,
-    ("system_schema", "scylla_keyspaces"): {"keyspace_name": "text", "consistency": "text"},
+    ("system_schema", "scylla_keyspaces"): {"keyspace_name": "text", "consistency": "text", "initial_tablets": "int"},
+    ("system_schema", "tables"): COLUMNS["system_schema", "tables"] | {"extensions": "frozen<map<text, blob>>"},
     ("system_schema", "scylla_tables"): {
         "keyspace_name": "text", "table_name": "text", "partitioner": "text"},
 }
@@ -76,9 +78,10 @@ def rows(name, database):
     found = {
         "keyspaces": [{"keyspace_name": k, "durable_writes": True, "replication": r}
                       for k, r in database.keyspaces.items()],
-        "tables": [{"keyspace_name": t.keyspace, "table_name": t.name, "flags": ["compound"]}
-                   for t in tables],
+        "tables": [{"keyspace_name": t.keyspace, "table_name": t.name, "flags": ["compound"],
+                    "extensions": scylla_schema.extensions(t)} for t in tables],
+        "scylla_keyspaces": [{"keyspace_name": k, "initial_tablets": 0} for k in database.with_tablets],
         "columns": [column for t in tables for column in columns_of(t)],
     }.get(name, [])
-    kinds = {n: wire.type_of(k) for n, k in COLUMNS.get(("system_schema", name), {}).items()}
-    return [{n: wire.encode(kinds[n], v) for n, v in row.items()} for row in found]
+    kinds = {n: wire.type_of(k) for n, k in columns(("system_schema", name), database.like_scylla).items()}
+    return [{n: wire.encode(kinds[n], v) for n, v in row.items() if n in kinds} for row in found]

@@ -6,6 +6,7 @@ import time
 import uuid
 
 import catalog
+import scylla_schema
 import wire
 from statement import Bad, Marker
 from table import Table
@@ -44,6 +45,7 @@ class Database:
         self.dead_most = float("inf")  # deleted rows that a read may meet
         self.dead_time_out = False  # then it times out, and does not fail
         self.most_replicas = float("inf")  # of a table with tablets
+        self.racks = float("inf")  # if rf_rack_valid_keyspaces is set
 
     def wall_us(self):
         return time.time_ns() // 1000 + self.ahead * 10**6
@@ -257,6 +259,8 @@ class Database:
 
     def select(self, said, values, keyspace, page, state, system):
         table = self.table(said, keyspace)
+        if said["bypass"] and not self.like_scylla:
+            raise Bad("mismatched input 'BYPASS' expecting EOF")
         limit = said["limit"]
         if limit is not None:
             limit = int.from_bytes(self.value(limit, ("int",), values), "big")
@@ -326,6 +330,7 @@ class Database:
         for key in partitions:
             partition = table.partition_of(key)
             if said["if"]:
+                scylla_schema.add_paxos_table(self, table)
                 before = next((dict(zip(table.partition + table.clustering, key + c)) | cells
                                for c, cells in table.rows(key)
                                if cells is not None and c == clustering[0]), None)
@@ -377,6 +382,7 @@ class Database:
             if "tablets" in said["with"] and not self.like_scylla:
                 raise Bad("Unknown property 'tablets'")
             if name[0] not in self.keyspaces and said["with"].get("tablets", {}).get("enabled", by_dc and self.like_scylla):
+                scylla_schema.check_racks(replication, self.racks)
                 self.with_tablets.add(name[0])
             self.keyspaces.setdefault(name[0], flat(replication))
         elif kind == "alter keyspace":
@@ -384,10 +390,12 @@ class Database:
             return "UPDATED", "KEYSPACE", *name
         elif kind == "create table":
             if name[0] not in self.keyspaces:
-                raise Bad(f"Keyspace {name[0]} doesn't exist", 0x2200)
+                raise Bad(f"Can't find a keyspace {name[0]}" if self.like_scylla else
+                          f"Keyspace {name[0]} doesn't exist", 0x2200)
+            scylla_schema.check_table_options(self, name[0], said["with"])
             if name in self.tables and not said["absent"]:
                 raise Bad(f"Table {name[0]}.{name[1]} already exists", 0x2400)
-            asked = max((int(n) for n in self.keyspaces[name[0]].values() if str(n).isdigit()), default=0)
+            asked = max(scylla_schema.replicas(self.keyspaces[name[0]]), default=0)
             if name[0] in self.with_tablets and asked > self.most_replicas:
                 raise Bad(f"Datacenter dc1 doesn't have enough token-owning nodes for replication_factor={asked}",
                           0x2300)
@@ -395,10 +403,13 @@ class Database:
             order = said["with"].get("order", {})
             self.tables.setdefault(name, Table(*name, said["columns"], partition, clustering,
                                                [order.get(c) == "DESC" for c in clustering]))
+            self.tables[name].options = said["with"] | self.tables[name].options
             if name[0] in self.with_tablets:
                 self.tables[name].tablets = self.make_tablets()
         elif kind == "alter table":
             self.table(said, keyspace).columns |= said["columns"]
+            scylla_schema.check_table_options(self, name[0], said["with"])
+            self.table(said, keyspace).options |= said["with"]
             return "UPDATED", "TABLE", *name
         elif kind == "truncate":
             table = self.table(said, keyspace)
@@ -406,6 +417,7 @@ class Database:
             table.ring.clear()
             return None
         elif kind == "drop table":
+            self.tables.pop((name[0], name[1] + scylla_schema.PAXOS), None)
             if not self.tables.pop(name, None) and not said["there"]:
                 raise Bad(f"Table {name[0]}.{name[1]} doesn't exist", 0x2200)
         elif kind == "drop keyspace":

@@ -163,7 +163,7 @@ def select(p):
     if p.take("LIMIT"):
         s["limit"] = p.term()
     p.take("ALLOW", "FILTERING")
-    p.take("BYPASS", "CACHE")
+    s["bypass"] = p.take("BYPASS", "CACHE")
     if p.take("USING", "TIMEOUT"):
         p.next()
     return s
@@ -233,6 +233,8 @@ def create(p):
     absent = p.take("IF", "NOT", "EXISTS")
     if kind == "keyspace":
         return {"do": "create keyspace", "name": p.name(), "absent": absent, "with": options(p)}
+    if kind == "role":
+        return {"do": "role", "role": p.name(), "password": options(p)["password"]}
     if kind != "table":
         raise Bad(f"cannot create a {kind}")
     s = {"do": "create table", "table": p.table(), "absent": absent, "columns": {}, "key": None}
@@ -259,9 +261,10 @@ def alter(p):
         return {"do": "alter keyspace", "name": p.name(), "with": options(p)}
     p.need("TABLE")
     table = p.table()
-    p.need("ADD")
+    if not p.take("ADD"):
+        return {"do": "alter table", "table": table, "columns": {}, "with": options(p)}
     name = p.name()
-    return {"do": "alter table", "table": table, "columns": {name: type_name(p)}}
+    return {"do": "alter table", "table": table, "columns": {name: type_name(p)}, "with": {}}
 
 
 def drop(p):
@@ -271,8 +274,24 @@ def drop(p):
             "there": there}
 
 
+def permission(p, grants):
+    """GRANT or REVOKE."""
+    s = {"do": "role", "grants": grants, "permission": p.name().upper()}
+    p.need("ON")
+    if p.take("ALL", "KEYSPACES"):
+        s["resource"] = ()
+    elif p.take("KEYSPACE"):
+        s["resource"] = (p.name(),)
+    else:
+        p.take("TABLE")
+        s["resource"] = p.table()
+    p.need("TO" if grants else "FROM")
+    return s | {"role": p.name()}
+
+
 VERBS = {"SELECT": select, "INSERT": insert, "UPDATE": update, "DELETE": delete, "CREATE": create,
          "ALTER": alter, "DROP": drop,
+         "GRANT": lambda p: permission(p, True), "REVOKE": lambda p: permission(p, False),
          "TRUNCATE": lambda p: {"do": "truncate", "table": (p.take("TABLE"), p.table())[1]},
          "USE": lambda p: {"do": "use", "name": p.name()}}
 

@@ -54,6 +54,7 @@ class Table:
         self.partition, self.clustering, self.descending = partition, clustering, descending
         self.partitions, self.ring = {}, []  # the latter (token, key), in this order
         self.tablets = None  # class Tablets, if it is kept in some
+        self.options = {}  # of CREATE TABLE and ALTER TABLE
 
     def partition_of(self, values):
         if values not in self.partitions:

@@ -1,0 +1,50 @@
+"""The rules for keyspaces and tables that ScyllaDB has and Cassandra has not."""
+
+import struct
+
+import wire
+from access import PAXOS
+from statement import Bad
+from table import Table
+
+CONFIG_ERROR = 0x2300
+
+
+def replicas(replication):
+    """The number in each data centre, from a row of system_schema.keyspaces."""
+    return [int(n) for n in replication.values() if str(n).isdigit()]
+
+
+def check_racks(replication, racks):
+    """With rf_rack_valid_keyspaces, each replica of a tablet needs a rack of its own."""
+    for n in replicas(replication):
+        if n > racks:
+            raise Bad(f"Replication factor {n} exceeds the number of racks ({racks}) in dc dc1", CONFIG_ERROR)
+
+
+def check_table_options(database, keyspace, options):
+    for name in ("tablets", "tombstone_gc"):
+        if name in options and not database.like_scylla:
+            raise Bad(f"Unknown property '{name}'")
+    if "tablets" in options and keyspace not in database.with_tablets:
+        raise Bad("tablet options cannot be used when tablets are disabled for the keyspace", CONFIG_ERROR)
+    if options.get("tombstone_gc", {}).get("mode") == "repair" and replicas(database.keyspaces[keyspace]) == [1]:
+        text = "tombstone_gc option with mode = repair not supported for table with RF one or local replication"
+        raise Bad(f"{text} strategy", CONFIG_ERROR)
+
+
+def extensions(table):
+    """That column of system_schema.tables. Each value is a map of strings in ScyllaDB's own encoding."""
+    if "tombstone_gc" not in table.options:
+        return {}
+    words = ("mode", table.options["tombstone_gc"]["mode"], "propagation_delay_in_seconds", "3600")
+    return {"tombstone_gc": struct.pack("<I", 2) + b"".join(struct.pack("<I", len(w)) + w.encode() for w in words)}
+
+
+def add_paxos_table(database, table):
+    """On tablets, the first transaction on a table creates another table for the state of Paxos."""
+    name = table.keyspace, table.name + PAXOS
+    if table.tablets and name not in database.tables:
+        columns = {n: table.columns[n] for n in table.partition} | {"promise": wire.type_of("timeuuid")}
+        database.tables[name] = Table(*name, columns, table.partition, [], [])
+        database.version += 1
