@@ -110,6 +110,8 @@ void reply_header(struct call *c, const char *name, const char *value);
 bool reply_error(struct call *c, enum api_error error, const char *detail);
 /* 404: there is no `what` of the name that the path has; /pins says it in the standard's words. */
 bool reply_missing(struct call *c, const char *what);
+/* The error that a fault means for this call.  A call that only reads has no unknown outcome. */
+enum api_error call_error(const struct call *c, const struct err *fault);
 /* The reply to a handler that returned false. */
 void reply_fault(struct call *c, const struct err *err);
 /* What a verb did not do. */

@@ -59,9 +59,23 @@ bool reply_empty(struct call *c, unsigned status)
 	return true;
 }
 
+/* Kubo's API uses POST for every command. */
+static bool only_reads(const struct call *c)
+{
+	return c->route->method == METHOD_GET ||
+	       (c->ipfs_proxy && !action_info(c->route->action)->mutates);
+}
+
+enum api_error call_error(const struct call *c, const struct err *fault)
+{
+	const enum api_error error = api_error_fault(fault->code);
+
+	return error == API_UNKNOWN && only_reads(c) ? API_UNAVAILABLE : error;
+}
+
 void reply_fault(struct call *c, const struct err *err)
 {
-	enum api_error error = api_error_fault(err->code);
+	enum api_error error = call_error(c, err);
 
 	/* That the disk is full the store has said once. */
 	if (error != API_INVALID && error != API_NO_SPACE)

@@ -27,7 +27,7 @@ void ic_end_stream(struct call *c, const struct err *failure, enum http_next *th
 	const char *text = "";
 
 	if (failure) {
-		enum api_error error = api_error_fault(failure->code);
+		enum api_error error = call_error(c, failure);
 
 		log_err(LOG_WARN, failure, c->route->pattern);
 		text = api_error_detail(error, failure);
