@@ -84,6 +84,7 @@ void auth_server_free(struct auth_server *server)
 		usleep((useconds_t)server->config.http.drain_delay_us);
 		http_server_drain(server->http,
 				  (unsigned)(server->config.http.drain_us / US_PER_MS));
+		cluster_store_stopping(server->cluster);
 	}
 	http_server_free(server->http);
 	identity_stop(&server->identity);

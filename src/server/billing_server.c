@@ -11,6 +11,7 @@ struct billing_server {
 	struct clock clock;
 	struct rand rand;
 	struct cluster_store *cluster;
+	struct readiness readiness;
 	struct bus *bus; /* nobody reads it: planners learn of an unpin from its wake row */
 	struct pins *pins;
 	struct metrics *metrics; /* nobody reads them */
@@ -21,7 +22,9 @@ struct billing_server {
 bool billing_server_start(const struct config *config, struct billing_server **out, struct err *err)
 {
 	CLEANUP(billing_server_free) struct billing_server *s = xcalloc(1, sizeof(*s));
-	const struct cluster_use use = { .create = true, .expiring_us = config->ttl.scan_us };
+	const struct cluster_use use = { .create = true,
+					 .expiring_us = config->ttl.scan_us,
+					 .readiness = &s->readiness };
 	struct store *store;
 
 	s->mem = arena_new();
@@ -56,6 +59,8 @@ void billing_server_free(struct billing_server *server)
 {
 	if (!server)
 		return;
+	if (server->threads)
+		cluster_store_stopping(server->cluster);
 	billing_threads_free(server->threads);
 	pins_free(server->pins);
 	identity_stop(&server->identity);

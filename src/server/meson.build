@@ -24,6 +24,7 @@ server = declare_dependency(
     'scylla/cluster_store.c',
     'server.c',
     'runtime/server_file.c',
+    'runtime/stop_signal.c',
     'stopping.c',
     'summaries.c',
     'timekeeper.c',

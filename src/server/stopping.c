@@ -1,8 +1,6 @@
 /* The order in which a server stops taking requests, so that none of them fails. */
-#include <stdlib.h>
 #include <unistd.h>
 
-#include "base/log.h"
 #include "server/process.h"
 #include "server/server.h"
 
@@ -76,14 +74,6 @@ static bool drain_all(struct server *s, int64_t until_us)
 	return drain(s, s->http, until_us) && whole;
 }
 
-/* Each role would wait for a timeout in turn, and nothing that was acknowledged is only here. */
-static void exit_without_database(struct server *s, int64_t until_us)
-{
-	(void)drain_all(s, until_us);
-	log_warn("stopped without releasing its leases, because " READINESS_NO_DATABASE);
-	_exit(EXIT_SUCCESS);
-}
-
 bool server_drain(struct server *server)
 {
 	int64_t until_us;
@@ -97,7 +87,9 @@ bool server_drain(struct server *server)
 	else
 		finish_transfers(server, until_us);
 	if (server->readiness.no_database)
-		exit_without_database(server, until_us);
+		(void)drain_all(server, until_us); /* the next call exits */
+	if (server->cluster_store)
+		cluster_store_stopping(server->cluster_store);
 	membership_leave(server);
 	return drain_all(server, until_us);
 }

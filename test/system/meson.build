@@ -20,6 +20,10 @@ foreach t, seconds : stories
     suite: t == 'hostile' ? ['system', 'full'] : ['system'], timeout: seconds,
     priority: seconds >= 600 ? 20 : 15)
 endforeach
+foreach t : ['outage']
+  test('system/database_' + t, find_program('python3'), args: files('database_' + t + '_test.py'),
+    depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 400)
+endforeach
 test('system/readiness', find_program('python3'), args: files('readiness_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/cql_requests', find_program('python3'), args: files('cql_requests_test.py'),

@@ -8,6 +8,7 @@
 #include "cli/service_manager.h"
 #include "server/auth_server.h"
 #include "server/billing_server.h"
+#include "server/runtime/stop_signal.h"
 
 /* Reads the configuration, and blocks the signals before any thread starts. */
 static enum exit_code prepare(struct invocation *in, const char *what, struct config_result *result,
@@ -40,19 +41,30 @@ static enum exit_code prepare(struct invocation *in, const char *what, struct co
 	return EXIT_DONE;
 }
 
+/* A start that a signal has ended is not a failure. */
+static enum exit_code not_started(const struct err *err)
+{
+	return err->code == ERR_CANCELED ? EXIT_DONE : failed(err);
+}
+
 enum exit_code cmd_auth(struct invocation *in)
 {
 	struct config_result result;
 	CLEANUP(auth_server_free) struct auth_server *server = NULL;
 	sigset_t signals;
 	enum exit_code code = prepare(in, "an auth server", &result, &signals);
+	struct start_watch watch;
 	struct err err;
+	bool started;
 	int sig;
 
 	if (code)
 		return code;
-	if (!auth_server_start(&result.config, &server, &err))
-		return failed(&err);
+	started =
+		start_watch_begin(&watch, &err) && auth_server_start(&result.config, &server, &err);
+	start_watch_end(&watch);
+	if (!started)
+		return not_started(&err);
 	service_manager_ready();
 	while (sigwait(&signals, &sig) == 0 && sig == SIGHUP)
 		if (!auth_server_reload(server, &err))
@@ -67,13 +79,18 @@ enum exit_code cmd_billing(struct invocation *in)
 	CLEANUP(billing_server_free) struct billing_server *server = NULL;
 	sigset_t signals;
 	enum exit_code code = prepare(in, "a billing process", &result, &signals);
+	struct start_watch watch;
 	struct err err;
+	bool started;
 	int sig;
 
 	if (code)
 		return code;
-	if (!billing_server_start(&result.config, &server, &err))
-		return failed(&err);
+	started = start_watch_begin(&watch, &err) &&
+		  billing_server_start(&result.config, &server, &err);
+	start_watch_end(&watch);
+	if (!started)
+		return not_started(&err);
 	service_manager_ready();
 	while (sigwait(&signals, &sig) == 0 && sig == SIGHUP)
 		log_info("SIGHUP is ignored: a billing process has nothing to reload");

@@ -14,6 +14,7 @@
 #include "cli/service_manager.h"
 #include "config/find_kubo.h"
 #include "server/runtime/server_file.h"
+#include "server/runtime/stop_signal.h"
 #include "server/server.h"
 #include "server/worker_process.h"
 
@@ -179,7 +180,8 @@ static enum exit_code run_server(struct invocation *in, bool clustered)
 	struct err err = { 0 };
 	sigset_t signals;
 	int lock = -1;
-	bool has_worker;
+	struct start_watch watch;
+	bool has_worker, started;
 
 	if (!prepare(in, &result, &signals))
 		return EXIT_USAGE;
@@ -198,7 +200,10 @@ static enum exit_code run_server(struct invocation *in, bool clustered)
 	if ((has_worker && !choose_kubo(in, &result.config, &err)) ||
 	    !take_data(&result.config, &lock, &err))
 		return start_failed(&err);
-	if (!server_start(&result.config, clustered, &server, &err)) {
+	started = start_watch_begin(&watch, &err) &&
+		  server_start(&result.config, clustered, &server, &err);
+	start_watch_end(&watch);
+	if (!started) {
 		server_file_remove(result.config.data, lock);
 		return start_failed(&err);
 	}
@@ -224,14 +229,6 @@ enum exit_code cmd_cluster(struct invocation *in)
 	return run_server(in, true);
 }
 
-static bool stop_is_pending(void)
-{
-	sigset_t pending;
-
-	return sigpending(&pending) == 0 &&
-	       (sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1);
-}
-
 enum exit_code cmd_worker(struct invocation *in)
 {
 	const char *key_file = given(in, "key-file");
@@ -255,7 +252,7 @@ enum exit_code cmd_worker(struct invocation *in)
 				   "pass --key-file with a key from `pinfold key create --scope "
 				   "worker`, or a client certificate with --tls-cert-file");
 	if (!choose_kubo(in, config, &err) ||
-	    !worker_process_start(config, stop_is_pending, &worker, &err))
+	    !worker_process_start(config, stop_signal_pending, &worker, &err))
 		return start_failed(&err);
 	log_info("pinfold %s is connected as a worker", PINFOLD_VERSION);
 	service_manager_ready();

@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +12,7 @@
 #include "base/log.h"
 #include "server/runtime/role_thread.h"
 #include "server/runtime/server_file.h"
+#include "server/runtime/stop_signal.h"
 #include "server/scylla/cluster_cql.h"
 #include "server/scylla/cluster_sites.h"
 #include "server/scylla/peer_lease.h"
@@ -45,6 +45,7 @@ struct cluster_store {
 	struct role_thread *thread, *probe_thread;
 	struct quorum_probe *probe;
 	int64_t probe_at;         /* mono */
+	atomic_bool stopping;     /* see cluster_store_stopping() */
 	struct lease_watch watch; /* of the server before this one */
 	const char *holder;       /* who has the place of the server: see name_holder() */
 	struct arena *mem;        /* of that */
@@ -89,15 +90,6 @@ static bool lease_server(struct cluster_store *c, int64_t for_us, bool *held, st
 	return true;
 }
 
-/* Signals that end the process are blocked while it starts: cmd_up.c waits for them afterwards. */
-static bool told_to_end(void)
-{
-	sigset_t pending;
-
-	return sigpending(&pending) == 0 &&
-	       (sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1);
-}
-
 /* Who waits for days is not put off by a store that cannot be reached for a while. */
 static bool become_server(struct cluster_store *c, struct err *err)
 {
@@ -115,7 +107,7 @@ static bool become_server(struct cluster_store *c, struct err *err)
 			log_err(LOG_WARN, err, "cannot acquire the leader lease");
 		if (seen != 0 && c->watch.until != seen && !peer_lease_absent(c->store, err))
 			return false;
-		if (told_to_end())
+		if (stop_signal_pending())
 			return err_set(err, ERR_CANCELED,
 				       "this server was stopped while it waited for the active "
 				       "server to exit");
@@ -221,6 +213,20 @@ static bool may_write(void *ctx, struct err *err)
 
 /* ---- readiness ----------------------------------------------------------------------------- */
 
+/* Each role would wait for a timeout in turn, and nothing that was acknowledged is only here. */
+static void exit_without_database(void)
+{
+	log_warn("stopped without releasing its leases, because " READINESS_NO_DATABASE);
+	_exit(EXIT_SUCCESS);
+}
+
+void cluster_store_stopping(struct cluster_store *c)
+{
+	c->stopping = true;
+	if (c->use.readiness->no_database)
+		exit_without_database();
+}
+
 /* It looks more often than it probes, so that the end of an outage shows at once. */
 static bool step_probe(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err *err UNUSED)
 {
@@ -233,6 +239,8 @@ static bool step_probe(void *ctx, int64_t until_us UNUSED, int64_t *due_us, stru
 		quorum_probe_tick(c->probe);
 	}
 	lost = quorum_probe_is_lost(c->probe);
+	if (lost && c->stopping)
+		exit_without_database();
 	*due_us = lost ? now + QUORUM_PROBE_TICK_US / 10 : c->probe_at;
 	if (atomic_exchange(&c->use.readiness->no_database, lost) == lost)
 		return true;
@@ -287,7 +295,7 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 		.replication = s->replication,
 		.stripe_pins = (uint64_t)s->stripe_pins,
 		.create = c->use.create,
-		.stop = c->use.serve ? told_to_end : NULL,
+		.stop = stop_signal_pending,
 		.clock = c->clock,
 		.may_write = may_write,
 		.may_write_ctx = c,
@@ -358,12 +366,12 @@ void cluster_store_close(struct cluster_store *c)
 {
 	if (!c)
 		return;
-	role_thread_stop(c->probe_thread);
-	quorum_probe_free(c->probe);
 	role_thread_stop(c->thread);
 	cluster_sites_free(c->sites);
 	if (c->store)
 		give_back(c);
+	role_thread_stop(c->probe_thread); /* last, because it ends the waits above */
+	quorum_probe_free(c->probe);
 	store_close(c->store);
 	pthread_mutex_destroy(&c->renewing);
 	arena_free(c->mem);

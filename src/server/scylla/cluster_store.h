@@ -53,6 +53,10 @@ bool cluster_store_open(const struct config *config, const struct cluster_use *u
 /* With all that it leased given back; NULL is fine. */
 void cluster_store_close(struct cluster_store *c);
 
+/* Says that the process is stopping.  From now on it exits with 0 as soon as the database counts as
+ * lost, which may be in this call.  It requires cluster_use.readiness. */
+void cluster_store_stopping(struct cluster_store *c);
+
 /* False, with ERR_INVALID: this machine's clock is too far from that of the database for a store. */
 bool cluster_clock_is_right(const struct store_backend *backend, struct clock *clock,
 			    struct err *err) MUST_CHECK;

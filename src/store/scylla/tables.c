@@ -446,7 +446,7 @@ static bool raise_compatible_from(struct cql *db, const char *keyspace, int64_t 
 }
 
 static bool make_all(struct cql *db, const char *keyspace, bool is_new, int64_t holder,
-		     struct err *err)
+		     bool (*stop)(void), struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf text = { 0 };
@@ -456,9 +456,14 @@ static bool make_all(struct cql *db, const char *keyspace, bool is_new, int64_t 
 	if (!keyspace_read(db, keyspace, mem, &found, err))
 		return false;
 	target = (struct target){ cql_is_scylla(db), keyspace_has_one_replica(&found) };
-	for (unsigned t = 0; t < TABLE_COUNT; t++)
+	for (unsigned t = 0; t < TABLE_COUNT; t++) {
+		if (stop && stop())
+			return err_set(
+				err, ERR_CANCELED,
+				"stopped while creating the tables; the next start continues");
 		if (!make_table(db, t, keyspace, target, holder, err))
 			return false;
+	}
 	put_stripes(keyspace, target.scylla, &text);
 	return define(db, &text, keyspace, holder, err) &&
 	       raise_compatible_from(db, keyspace,
@@ -619,9 +624,9 @@ struct step {
 };
 
 static bool make_as_holder(struct cql *db, const char *keyspace, struct step step, int64_t holder,
-			   struct err *err)
+			   bool (*stop)(void), struct err *err)
 {
-	if ((!step.creates || make_all(db, keyspace, step.last == 0, holder, err)) &&
+	if ((!step.creates || make_all(db, keyspace, step.last == 0, holder, stop, err)) &&
 	    finish(db, keyspace, holder, step.version, err))
 		return true;
 	give_up(db, keyspace, holder);
@@ -658,10 +663,11 @@ static bool make_from(struct cql *db, const char *keyspace, struct step step, bo
 			return true;
 		if (ok && (now.version < step.first || now.version > step.last))
 			return is_known(db, now.version, keyspace, err);
-		ok = ok && (now.holder == holder ? make_as_holder(db, keyspace, step, holder, err)
-			    : is_free(&now, &watch, &clock)
-				    ? take(db, keyspace, &now, holder, now_us, err)
-				    : wait_for_others(keyspace, since_us, &told, stop, err));
+		ok = ok &&
+		     (now.holder == holder ? make_as_holder(db, keyspace, step, holder, stop, err)
+		      : is_free(&now, &watch, &clock)
+			      ? take(db, keyspace, &now, holder, now_us, err)
+			      : wait_for_others(keyspace, since_us, &told, stop, err));
 		if (ok)
 			continue;
 		if (err->code == ERR_INVALID && strstr(err->text, "supported with tablets"))
