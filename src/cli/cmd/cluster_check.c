@@ -11,6 +11,8 @@
 #include "server/scylla/cluster_cql.h"
 #include "server/scylla/cluster_store.h"
 #include "store/scylla/advice.h"
+#include "store/scylla/grants.h"
+#include "store/scylla/keyspace.h"
 #include "store/scylla/statements.h"
 #include "store/scylla/store_scylla.h"
 #include "store/scylla/tombstones.h"
@@ -858,8 +860,8 @@ static const struct check {
 	{ "durability", check_durability, false, NULL },
 	{ "cluster name", check_name, false, NULL },
 	{ "tables", check_tables, false,
-	  "Grant the user CREATE, ALTER, DROP, SELECT and MODIFY. Check that "
-	  "store.scylla.replication names existing data centres and no more replicas than nodes." },
+	  "Check that store.scylla.replication names existing data centres and no more replicas "
+	  "than nodes." },
 	{ "rows", check_rows, true, UNFIT },
 	{ "time-stamps", check_times, true, UNFIT },
 	{ "compare and set", check_swaps, true,
@@ -880,6 +882,23 @@ static const struct check {
 	{ "statements", check_statements, true, UNFIT },
 };
 
+/* Two refusals have the same remedy in every check. */
+static const char *remedy_for(const struct check *check, const struct err *err)
+{
+	if (err->code == ERR_DENIED)
+		return "This check needs CREATE ON ALL KEYSPACES, which a server does not. You can "
+		       "run "
+		       "it as another database user.";
+	if (keyspace_lacks_racks(err))
+		return "With rf_rack_valid_keyspaces or enforce_rack_list in scylla.yaml, a "
+		       "keyspace "
+		       "with tablets has one replica in each rack. Put the nodes into as many "
+		       "racks as "
+		       "there are replicas, or end store.scylla.replication "
+		       "with" KEYSPACE_NO_TABLETS ".";
+	return check->remedy;
+}
+
 static void run_check(struct checking *c, const struct check *check, check_line_fn *line, void *ctx)
 {
 	struct check_line out = { .name = check->name, .result = CHECK_NOT_TRIED };
@@ -888,8 +907,9 @@ static void run_check(struct checking *c, const struct check *check, check_line_
 	c->told = "the tables were not created";
 	if (c->store || !check->needs_tables)
 		out.result = check->run(c, &err);
+	grants_explain(&err);
 	out.told = out.result == CHECK_FAILED ? err.text : c->told;
-	out.remedy = out.result == CHECK_FAILED ? check->remedy : NULL;
+	out.remedy = out.result == CHECK_FAILED ? remedy_for(check, &err) : NULL;
 	line(ctx, &out);
 }
 
@@ -922,7 +942,9 @@ static void remove_keyspace(struct checking *c, check_line_fn *line, void *ctx)
 	};
 	struct err err = { 0 };
 
-	if (!cql_execute(c->db, text, &err))
+	if (!c->store && is_free(c, &err))
+		out.told = "the keyspace was not created";
+	else if (!cql_execute(c->db, text, &err))
 		out = (struct check_line){ out.name, CHECK_FAILED, err.text, text };
 	line(ctx, &out);
 }

@@ -9,10 +9,17 @@
 #include "model/pin.h"
 #include "server/scylla/cluster_cql.h"
 #include "service/instance.h"
+#include "store/scylla/grants.h"
 #include "store/scylla/tables.h"
 #include "store/scylla/upgrade.h"
 #include "store/upgrade_state.h"
 #include "json/json_writer.h"
+
+static enum exit_code schema_failed(struct err *err)
+{
+	grants_explain(err);
+	return offline_failed(err);
+}
 
 enum exit_code cmd_schema_print(struct invocation *in)
 {
@@ -22,7 +29,7 @@ enum exit_code cmd_schema_print(struct invocation *in)
 	struct err err;
 
 	if (!command_config(in, NULL, &result, &err)) {
-		offline_failed(&err);
+		schema_failed(&err);
 		return EXIT_USAGE;
 	}
 	tables_print(result.config.store.scylla.keyspace, result.config.store.scylla.replication,
@@ -59,10 +66,10 @@ enum exit_code cmd_schema_status(struct invocation *in)
 		return code;
 	keyspace = config.store.scylla.keyspace;
 	if (!tables_version(db, keyspace, &version, &err))
-		return offline_failed(&err);
+		return schema_failed(&err);
 	usable = tables_find(db, keyspace, &err);
 	if (!usable && err.code != ERR_INVALID)
-		return offline_failed(&err);
+		return schema_failed(&err);
 	json_begin_object(&w);
 	json_key_cstr(&w, "keyspace", keyspace);
 	json_key_cstr(&w, "server", cql_is_scylla(db) ? "scylla" : "cassandra");
@@ -85,7 +92,7 @@ enum exit_code cmd_schema_status(struct invocation *in)
 		       "; this Pinfold requires version %d\n",
 		       keyspace, version, tables_newest);
 	if (usable && !is_given(in, "json") && !report_pending(db, keyspace, &err))
-		return offline_failed(&err);
+		return schema_failed(&err);
 	return usable ? EXIT_DONE : EXIT_FAILED;
 }
 
@@ -95,9 +102,9 @@ static enum exit_code print_version(struct cql *db, const char *keyspace)
 	struct err err;
 
 	if (!tables_version(db, keyspace, &version, &err))
-		return offline_failed(&err);
+		return schema_failed(&err);
 	fprintf(stderr, "keyspace %s has schema version %" PRIi64 "\n", keyspace, version);
-	return report_pending(db, keyspace, &err) ? EXIT_DONE : offline_failed(&err);
+	return report_pending(db, keyspace, &err) ? EXIT_DONE : schema_failed(&err);
 }
 
 enum exit_code cmd_schema_apply(struct invocation *in)
@@ -111,7 +118,7 @@ enum exit_code cmd_schema_apply(struct invocation *in)
 	if (code)
 		return code;
 	if (!tables_make(db, c->keyspace, c->replication, NULL, &err))
-		return offline_failed(&err);
+		return schema_failed(&err);
 	return print_version(db, c->keyspace);
 }
 
@@ -189,7 +196,7 @@ enum exit_code cmd_schema_upgrade(struct invocation *in)
 	if (!upgrade(in, db, &config, &err) ||
 	    (is_given(in, "finish") && !finish_upgrade(in, db, &config, &err)) ||
 	    !upgrade_old_tables(db, config.store.scylla.keyspace, drop, &old, &err))
-		return offline_failed(&err);
+		return schema_failed(&err);
 	if (drop)
 		fprintf(stderr, "dropped %u tables that were left from before the schema upgrade\n",
 			old);
@@ -244,7 +251,7 @@ enum exit_code cmd_schema_stripes(struct invocation *in)
 		return code;
 	if (!offline_open(NULL, OFFLINE_CHANGE, &o, &err) ||
 	    !store_expect_pins(o.store, owner, (uint64_t)pins, &stripes, &err))
-		return offline_failed(&err);
+		return schema_failed(&err);
 	print_stripes(in, stripes, clock_wall_us(&o.clock));
 	return EXIT_DONE;
 }

@@ -71,6 +71,12 @@ bool keyspace_choose_replication(struct cql *db, const char *wanted, struct buf 
 	return true;
 }
 
+bool keyspace_lacks_racks(const struct err *refusal)
+{
+	return refusal->code == ERR_INVALID &&
+	       (strstr(refusal->text, "number of racks") || strstr(refusal->text, "RF-rack-valid"));
+}
+
 bool keyspace_read(struct cql *db, const char *name, struct arena *mem, struct keyspace *out,
 		   struct err *err)
 {

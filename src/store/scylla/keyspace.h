@@ -17,6 +17,9 @@
 bool keyspace_choose_replication(struct cql *db, const char *wanted, struct buf *out,
 				 struct err *err) MUST_CHECK;
 
+/* Whether the database refused a keyspace or table because it requires a rack for each replica. */
+bool keyspace_lacks_racks(const struct err *refusal);
+
 struct keyspace {
 	bool exists;
 	struct cql_replication replication;

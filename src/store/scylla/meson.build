@@ -2,6 +2,7 @@ store_scylla = declare_dependency(
   link_with: static_library('store_scylla',
     'advice.c',
     'capacity.c',
+    'grants.c',
     'keyspace.c',
     'layout.c',
     'merge.c',
@@ -25,7 +26,7 @@ store_scylla = declare_dependency(
     include_directories: inc, dependencies: [store_schema, cql]),
   include_directories: inc, dependencies: [store_schema, cql, cc.find_library('m')])
 
-foreach t : ['capacity', 'layout', 'tables', 'totals']
+foreach t : ['capacity', 'grants', 'layout', 'tables', 'totals']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store_scylla, cmocka]), suite: 'unit')
 endforeach

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "cql/token.h"
 #include "store/locks.h"
+#include "store/scylla/grants.h"
 #include "store/scylla/keyspace.h"
 #include "store/scylla/layout.h"
 #include "store/scylla/merge.h"
@@ -72,7 +73,7 @@ static bool answered(bool ok, struct err *err)
 {
 	if (!ok && err->code == ERR_INVALID)
 		err->code = ERR_INTERNAL;
-	return ok;
+	return ok || grants_explain(err);
 }
 
 /* Each new pin asks whether its CID is on the deny list, and most clusters have none: whether it was
@@ -832,12 +833,12 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		      ? tables_make(s->db, s->keyspace, options->replication, options->stop, err)
 		      : tables_find(s->db, s->keyspace, err))) {
 		scylla_close(&s->backend);
-		return false;
+		return grants_explain(err);
 	}
 	if (!tables_finished(s->db, s->keyspace, TABLES_NEW_ROWS, &finished, err) ||
 	    !attach(s, options, err)) {
 		scylla_close(&s->backend);
-		return false;
+		return grants_explain(err);
 	}
 	s->finished[UPGRADE_FROM_SCHEMA_5] = finished;
 	*out = &s->backend;

@@ -473,15 +473,25 @@ static bool make_all(struct cql *db, const char *keyspace, bool is_new, int64_t 
 static bool make_keyspace(struct cql *db, const char *keyspace, const char *replication,
 			  struct err *err)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf chosen = { 0 }, text = { 0 };
+	struct keyspace found;
+	struct err ignored;
 
 	if (!keyspace_choose_replication(db, replication, &chosen, err))
 		return false;
 	buf_add_byte(&chosen, '\0');
 	put_keyspace(keyspace, (const char *)chosen.ptr, &text);
-	/* Who may use a keyspace need not be allowed to make any. */
-	return execute(db, &text, err) || err->code == ERR_DENIED ||
-	       err_wrap(err, "cannot create keyspace %s; check store.scylla.replication", keyspace);
+	if (execute(db, &text, err))
+		return true;
+	/* A user of an existing keyspace need not be allowed to create one. */
+	if (err->code == ERR_DENIED)
+		return keyspace_read(db, keyspace, mem, &found, &ignored) && found.exists;
+	if (keyspace_lacks_racks(err))
+		return err_wrap(err,
+				"the database requires one rack for each replica; add racks, or "
+				"change store.scylla.replication");
+	return err_wrap(err, "cannot create keyspace %s; check store.scylla.replication", keyspace);
 }
 
 /* With tablets ScyllaDB accepts a keyspace that has too many replicas and refuses its tables.
