@@ -117,7 +117,7 @@ enum exit_code cmd_schema_apply(struct invocation *in)
 
 	if (code)
 		return code;
-	if (!tables_make(db, c->keyspace, c->replication, NULL, &err))
+	if (!tables_apply(db, c->keyspace, c->replication, &err))
 		return schema_failed(&err);
 	return print_version(db, c->keyspace);
 }

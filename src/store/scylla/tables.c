@@ -528,21 +528,81 @@ static bool make_versions(struct cql *db, const char *keyspace, const char *repl
 	return execute(db, &text, err) || explain_refusal(db, keyspace, err);
 }
 
-/* Development builds set version 5 on the tables of version 4, and stored no compatible version.
- * *from is 0 for the versions before that. */
+/* Development builds set version 5 on the tables of version 4, which have no suffix. */
+static bool check_not_development(struct cql *db, int64_t version, const char *keyspace,
+				  struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cql_rows columns;
+
+	if (!tables_columns(db, keyspace, table_schema(TABLE_PINS_BY_CID)->name, mem, &columns,
+			    err))
+		return false;
+	return columns.n == 0 ||
+	       err_set(err, ERR_INVALID,
+		       "keyspace %s has schema version %" PRIi64
+		       " from a development build, which cannot be upgraded; run `pinfold store "
+		       "export` with that build and `store import` into a new keyspace",
+		       keyspace, version);
+}
+
+/* *from is 0 for the versions that stored none. */
 static bool read_compatible_from(struct cql *db, int64_t version, const char *keyspace,
 				 int64_t *from, struct err *err)
 {
 	*from = 0;
 	if (version <= TABLES_OLDEST)
 		return true;
-	return note_get(db, keyspace, NOTE_COMPATIBLE_FROM, from, err) &&
-	       (*from > 0 ||
-		err_set(err, ERR_INVALID,
-			"keyspace %s has schema version %" PRIi64
-			" from a development build, which cannot be upgraded; run `pinfold store "
-			"export` with that build and `store import` into a new keyspace",
-			keyspace, version));
+	if (!note_get(db, keyspace, NOTE_COMPATIBLE_FROM, from, err))
+		return false;
+	if (*from > 0)
+		return true;
+	return check_not_development(db, version, keyspace, err) &&
+	       err_set(err, ERR_INVALID,
+		       "keyspace %s was only partly created; finish it with `pinfold schema apply`",
+		       keyspace);
+}
+
+/* Stores the compatible version if that statement of tables_print() has failed.  Each release
+ * printed its own version, and an upgrade stores the note before it raises the version. */
+static bool supply_compatible_from(struct cql *db, int64_t version, const char *keyspace,
+				   struct err *err)
+{
+	int64_t from;
+
+	if (version <= TABLES_OLDEST || version > tables_newest)
+		return true;
+	if (!note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &from, err))
+		return false;
+	return from > 0 || (check_not_development(db, version, keyspace, err) &&
+			    note_set(db, keyspace, NOTE_COMPATIBLE_FROM,
+				     version < TABLES_FINISHED ? version : TABLES_FINISHED, err));
+}
+
+/* A missing table may have been lost with its rows, so only an operator's command creates it. */
+static bool check_none_missing(struct cql *db, const char *keyspace, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cql_rows names;
+	VALUES v = { .n = 1 };
+
+	cql_put_text(&v.bytes, slice_str(keyspace));
+	if (!raw_run(db, (struct cql_call){ 0 }, &v, mem, &names, err,
+		     "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?"))
+		return false;
+	for (unsigned t = 0; t <= TABLE_COUNT; t++) {
+		const char *name = t == TABLE_COUNT ? STRIPE_TABLE
+						    : arena_printf(mem, "%s" LAYOUT_SUFFIX,
+								   table_schema(t)->name);
+
+		if (!tables_has_column(names, name))
+			return err_set(
+				err, ERR_INVALID,
+				"table %s is missing from keyspace %s; if it never held data, "
+				"create it with `pinfold schema apply`, or else restore a backup",
+				name, keyspace);
+	}
+	return true;
 }
 
 /* Can this program work with such tables?  If not, what helps. */
@@ -554,7 +614,7 @@ static bool is_known(struct cql *db, int64_t version, const char *keyspace, stru
 		return false;
 	if (version == tables_newest ||
 	    (version > tables_newest && compatible_from <= tables_newest))
-		return true;
+		return check_none_missing(db, keyspace, err);
 	if (version == 0)
 		return err_set(err, ERR_INVALID,
 			       "keyspace %s has no tables; create them with `pinfold schema apply`",
@@ -709,15 +769,27 @@ bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err)
 {
 	const struct step step = { TABLES_COMPATIBLE_FROM, tables_newest, true, tables_newest };
 	bool complete = false;
-	int64_t version, compatible_from;
+	int64_t version;
 
 	if (!tables_version(db, keyspace, &version, err) ||
-	    !read_compatible_from(db, version, keyspace, &compatible_from, err) ||
+	    !supply_compatible_from(db, version, keyspace, err) ||
 	    (version == tables_newest && !are_complete(db, keyspace, &complete, err)))
 		return false;
 	if (version == 0)
 		return is_known(db, version, keyspace, err);
 	return complete || make_from(db, keyspace, step, NULL, err);
+}
+
+bool tables_apply(struct cql *db, const char *keyspace, const char *replication, struct err *err)
+{
+	int64_t version;
+
+	if (!tables_version(db, keyspace, &version, err))
+		return false;
+	if (version == tables_newest)
+		return tables_upgrade(db, keyspace, err);
+	return supply_compatible_from(db, version, keyspace, err) &&
+	       tables_make(db, keyspace, replication, NULL, err);
 }
 
 bool tables_finished(struct cql *db, const char *keyspace, int version, bool *out, struct err *err)

@@ -42,7 +42,7 @@ extern const int tables_newest;
 bool tables_version(struct cql *db, const char *keyspace, int64_t *version,
 		    struct err *err) MUST_CHECK;
 
-/* ERR_INVALID: there are none, or they are older than this program or not compatible with it. */
+/* ERR_INVALID: some are missing, or they are older than this program or not compatible with it. */
 bool tables_find(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
 
 /* Makes the keyspace, with `replication` as CREATE KEYSPACE has it, and the tables where they are
@@ -50,6 +50,10 @@ bool tables_find(struct cql *db, const char *keyspace, struct err *err) MUST_CHE
  * ERR_UNAVAILABLE: for long; ERR_CANCELED: `stop` (may be NULL) has said so. */
 bool tables_make(struct cql *db, const char *keyspace, const char *replication, bool (*stop)(void),
 		 struct err *err) MUST_CHECK;
+
+/* As tables_make(), and finishes a keyspace in which a statement of tables_print() has failed. */
+bool tables_apply(struct cql *db, const char *keyspace, const char *replication,
+		  struct err *err) MUST_CHECK;
 
 /* Adds the tables and columns that a keyspace from TABLES_COMPATIBLE_FROM on lacks, and raises its
  * version; else as tables_make().  ERR_INVALID: they are incompatible, or there are none. */
