@@ -56,6 +56,7 @@ struct store_query {
 	/* Of wake and pin_ttl_queue: only these shards are wanted, though a back end may return
 	 * others too.  0: all. */
 	uint64_t shards;
+	bool sweeps; /* part of a walk over all pins of one owner, which should not fill a cache */
 	bool probes; /* asks whether it can be read: store_unreadable() is an answer, not logged */
 };
 

@@ -713,6 +713,8 @@ static enum check_result check_statements(struct checking *c, struct err *err)
 	for (size_t i = 0; i < STATEMENTS; i++) {
 		if (!statement_at(i, &what))
 			continue;
+		if (what.verb == LAYOUT_SWEEP && !cql_is_scylla(c->db))
+			continue;
 		if (!carry_out(c, &what, err)) {
 			err_wrap(err, "%.60s...", text_of(c, &what));
 			return CHECK_FAILED;

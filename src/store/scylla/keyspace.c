@@ -59,7 +59,8 @@ bool keyspace_choose_replication(struct cql *db, const char *wanted, struct buf 
 		buf_printf(out, "{'class': 'NetworkTopologyStrategy', 'replication_factor': %u}",
 			   nodes);
 		log_warn("the replication factor was lowered from %d to %u, the number of database "
-			 "nodes; after adding nodes, raise it with ALTER KEYSPACE and run a repair",
+			 "nodes; after adding nodes, raise it as \"Adding nodes\" in "
+			 "docs/operating/scylladb.md describes",
 			 DEFAULT_REPLICAS, nodes);
 	} else {
 		buf_add_str(out, wanted);
@@ -107,6 +108,44 @@ bool keyspace_read(struct cql *db, const char *name, struct arena *mem, struct k
 	return true;
 }
 
+bool keyspace_has_tablets(struct cql *db, const char *name, bool *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cql_rows rows;
+	struct slice initial;
+	VALUES v = { .n = 1 };
+
+	*out = false;
+	if (!cql_is_scylla(db))
+		return true;
+	cql_put_text(&v.bytes, slice_str(name));
+	if (!raw_run(db, (struct cql_call){ 0 }, &v, mem, &rows, err,
+		     "SELECT initial_tablets FROM system_schema.scylla_keyspaces WHERE "
+		     "keyspace_name = ?"))
+		return err->code == ERR_INVALID; /* a version without tablets has no such column */
+	*out = cql_next_row(&rows, &initial, 1) && !cql_is_null(initial);
+	return true;
+}
+
+bool keyspace_takes_tablet_options(struct cql *db, const char *name, bool *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	if (!keyspace_has_tablets(db, name, out, err))
+		return false;
+	*out = *out && strstr(read_features(db, mem), ",TABLET_OPTIONS,");
+	return true;
+}
+
+bool keyspace_text_has_tablets(const char *replication)
+{
+	const char *end = strchr(replication, '}');
+	const char *clause = end ? strcasestr(end, "tablets") : NULL;
+	const char *off = clause ? strcasestr(clause, "false") : NULL;
+
+	return clause && !(off && off < clause + strcspn(clause, "}"));
+}
+
 bool keyspace_has_one_replica(const struct keyspace *keyspace)
 {
 	const struct cql_replication *r = &keyspace->replication;
@@ -114,11 +153,24 @@ bool keyspace_has_one_replica(const struct keyspace *keyspace)
 	return r->simple == 1 || (r->n_dcs == 1 && r->dcs[0].n == 1);
 }
 
+/* A number, or a list of racks. */
+static unsigned long count_replicas(const char *value)
+{
+	unsigned long quotes = 0;
+
+	if (*value != '[')
+		return strtoul(value, NULL, 10);
+	for (; *value && *value != ']'; value++)
+		quotes += *value == '\'';
+	return quotes / 2;
+}
+
 bool keyspace_text_has_one_replica(const char *replication)
 {
 	unsigned long replicas = 0;
 
-	for (const char *at = strchr(replication, ':'); at; at = strchr(at + 1, ':'))
-		replicas += strtoul(at + 1 + strspn(at + 1, " '"), NULL, 10);
+	for (const char *at = replication; *at && *at != '}'; at++)
+		if (*at == ':')
+			replicas += count_replicas(at + 1 + strspn(at + 1, " '"));
 	return replicas == 1;
 }

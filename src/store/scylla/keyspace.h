@@ -30,6 +30,16 @@ struct keyspace {
 bool keyspace_read(struct cql *db, const char *name, struct arena *mem, struct keyspace *out,
 		   struct err *err) MUST_CHECK;
 
+/* Whether a keyspace is stored in tablets. */
+bool keyspace_has_tablets(struct cql *db, const char *name, bool *out, struct err *err) MUST_CHECK;
+
+/* Whether a table in that keyspace may have the option `tablets`. */
+bool keyspace_takes_tablet_options(struct cql *db, const char *name, bool *out,
+				   struct err *err) MUST_CHECK;
+
+/* Whether the text of store.scylla.replication ends with a clause that turns tablets on. */
+bool keyspace_text_has_tablets(const char *replication);
+
 /* Whether each row of a keyspace has only one replica. */
 bool keyspace_has_one_replica(const struct keyspace *keyspace);
 /* The same for the text of a replication map. */

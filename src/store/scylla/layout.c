@@ -71,6 +71,13 @@ bool layout_is_even(enum table table)
 	return placings[table].hashed == 0 && placings[table].bits == BUCKET_BITS;
 }
 
+bool layout_is_sweep(enum table table, unsigned n_equal)
+{
+	if (table == TABLE_OWNER_PINS || table == TABLE_TAGS_INDEX)
+		return n_equal == 0;
+	return layout_is_even(table) || table == TABLE_PINS_BY_PEER || table == TABLE_OP_DEDUP;
+}
+
 /* `bits` bits that come in the order of the column. */
 static uint64_t in_order(const struct column *column, const void *row, unsigned bits)
 {
@@ -482,6 +489,8 @@ bool layout_has(const struct layout_statement *s)
 	case LAYOUT_PLACE:
 		return s->group == 0 && (s->after || !s->until) &&
 		       s->n_equal < schema->n_key + !s->after;
+	case LAYOUT_SWEEP:
+		return s->group == 0 && layout_is_sweep(s->table, 0);
 	case LAYOUT_RANGE:
 	case LAYOUT_DROP:
 	case LAYOUT_PLACES:
@@ -637,6 +646,7 @@ void layout_text(const struct layout_statement *s, const char *keyspace, struct 
 				   column_descends(next) ? '>' : '<');
 		return;
 	case LAYOUT_RANGE:
+	case LAYOUT_SWEEP:
 		buf_add_str(out, "SELECT ");
 		put_names(schema, true, 0, out);
 		break;
@@ -650,4 +660,6 @@ void layout_text(const struct layout_statement *s, const char *keyspace, struct 
 	}
 	buf_printf(out, " FROM %s.%s" LAYOUT_SUFFIX " WHERE token(place) > ? AND token(place) <= ?",
 		   keyspace, schema->name);
+	if (s->verb == LAYOUT_SWEEP)
+		buf_add_str(out, " BYPASS CACHE");
 }

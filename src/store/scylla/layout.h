@@ -55,6 +55,10 @@ unsigned layout_hashed_columns(enum table table);
 /* Do its rows lie evenly over all tokens, because what comes first in their keys is a hash? */
 bool layout_is_even(enum table table);
 
+/* Whether a range read that fixes `n_equal` key columns walks over more rows than a cache should
+ * keep.  Listings and polls of queues do not. */
+bool layout_is_sweep(enum table table, unsigned n_equal);
+
 /* Is this key column the same in all rows of the place of `row`? */
 bool layout_is_fixed(enum table table, const void *row, unsigned column);
 
@@ -128,6 +132,7 @@ enum layout_verb {
 	LAYOUT_PLACE,  /* place, `n_equal` key columns, behind what the next one is to lie if
 			  `after`, and up to what if `until`: all columns */
 	LAYOUT_RANGE,  /* the token before the first and the last: all columns */
+	LAYOUT_SWEEP,  /* as LAYOUT_RANGE, past the cache; only ScyllaDB accepts it */
 	LAYOUT_DROP,   /* place: all in it */
 	LAYOUT_PLACES, /* as LAYOUT_RANGE: places alone */
 };

@@ -246,10 +246,17 @@ static bool call_place(struct reading *r, const void *row, unsigned n_equal, boo
 	return make_call(r, &what, &v, rows_wanted(r), mem, call, err);
 }
 
+static enum layout_verb range_verb(const struct reading *r)
+{
+	const bool sweeps = layout_is_sweep(r->q->table, r->q->sweeps ? 0 : r->q->n_equal);
+
+	return sweeps && cql_is_scylla(r->source->statements->db) ? LAYOUT_SWEEP : LAYOUT_RANGE;
+}
+
 static bool call_range(struct reading *r, int64_t before, int64_t last, size_t rows,
 		       struct arena *mem, struct cql_call *call, struct err *err)
 {
-	struct layout_statement what = { .verb = LAYOUT_RANGE, .table = r->q->table };
+	struct layout_statement what = { .verb = range_verb(r), .table = r->q->table };
 	VALUES v = { 0 };
 
 	values_add_number(&v, before);

@@ -36,6 +36,7 @@ struct care {
 struct target { /* the database that tables are made for */
 	bool scylla;
 	bool one_replica;
+	bool tablet_options; /* it accepts them */
 };
 
 #define LEVELS "{'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'L10'}"
@@ -87,6 +88,28 @@ static const struct care *const cares[TABLE_COUNT] = {
 	[TABLE_EVENT_LOG] = &appended,    [TABLE_DOCUMENTS] = &claims,
 };
 
+/* By default each table gets ten tablets per shard, and all tables together should have 100.  These
+ * are lower limits: ScyllaDB still splits the tablets of a table that grows. */
+#define ONE_TABLET       "tablets = {'min_tablet_count': 1}"
+#define TABLET_PER_SHARD "tablets = {'min_per_shard_tablet_count': 1}" /* small, but busy */
+
+static const char *const tablet_options[TABLE_COUNT] = {
+	[TABLE_PEERS] = ONE_TABLET,
+	[TABLE_LEASES] = ONE_TABLET,
+	[TABLE_JOB_CURSOR] = ONE_TABLET,
+	[TABLE_SETTINGS] = ONE_TABLET,
+	[TABLE_OWNER_PARTS] = TABLET_PER_SHARD,
+	[TABLE_OWNER_TOTALS] = TABLET_PER_SHARD,
+	[TABLE_OWNERS] = TABLET_PER_SHARD,
+	[TABLE_PIN_TTL_QUEUE] = TABLET_PER_SHARD,
+	[TABLE_WAKE] = TABLET_PER_SHARD,
+	[TABLE_PEER_OPEN] = TABLET_PER_SHARD,
+	[TABLE_OP_DEDUP] = TABLET_PER_SHARD,
+	[TABLE_API_KEYS] = TABLET_PER_SHARD,
+	[TABLE_DENY_LIST] = TABLET_PER_SHARD,
+	[TABLE_DOCUMENTS] = TABLET_PER_SHARD,
+};
+
 /* Cassandra would give a table an id of its own each time: one that two make at once, or that is made
  * again because a node died meanwhile, would be two.  In each keyspace it must be another. */
 static void put_id(const char *keyspace, const char *table, struct buf *out)
@@ -125,6 +148,8 @@ static void put_table(enum table table, const char *keyspace, struct target targ
 			   gc_by_timeout(care, target) ? "timeout" : "repair");
 	else
 		put_id(keyspace, name, out);
+	if (target.tablet_options && tablet_options[table])
+		buf_printf(out, " AND %s", tablet_options[table]);
 }
 
 /* Why it has these options. */
@@ -144,21 +169,32 @@ static void put_reasons(enum table table, struct target target, struct buf *out)
 			   gc_by_timeout(care, target)
 				   ? "by timeout; otherwise tombstones could stay until the next "
 				     "repair"
-				   : "tombstones stay until `nodetool repair` has run, so deleted "
-				     "rows cannot return; schedule repairs");
+				   : "tombstones stay until a repair has run, so deleted rows "
+				     "cannot return");
+	if (target.tablet_options && tablet_options[table])
+		buf_add_str(out, "-- tablets: it is usually small, so start with few\n");
 }
 
-static void put_stripes(const char *keyspace, bool scylla, struct buf *out)
+/* The options of the two tables that layout.h does not describe. */
+static void put_small_options(const char *keyspace, const char *table, struct target target,
+			      struct buf *out)
+{
+	if (target.tablet_options)
+		buf_add_str(out, " WITH " ONE_TABLET);
+	if (!target.scylla) {
+		buf_add_str(out, " WITH ");
+		put_id(keyspace, table, out);
+	}
+}
+
+static void put_stripes(const char *keyspace, struct target target, struct buf *out)
 {
 	buf_printf(out,
 		   "CREATE TABLE IF NOT EXISTS %s." STRIPE_TABLE
 		   " (id int, owner text, stripes int, "
 		   "from_ms bigint, PRIMARY KEY (id, owner, stripes))",
 		   keyspace);
-	if (!scylla) {
-		buf_add_str(out, " WITH ");
-		put_id(keyspace, STRIPE_TABLE, out);
-	}
+	put_small_options(keyspace, STRIPE_TABLE, target, out);
 }
 
 static void put_keyspace(const char *keyspace, const char *replication, struct buf *out)
@@ -168,32 +204,43 @@ static void put_keyspace(const char *keyspace, const char *replication, struct b
 }
 
 /* Made without anybody's leave. */
-static void put_versions(const char *keyspace, bool scylla, struct buf *out)
+static void put_versions(const char *keyspace, struct target target, struct buf *out)
 {
 	buf_printf(out,
 		   "CREATE TABLE IF NOT EXISTS %s.schema_version (id int PRIMARY KEY, version "
 		   "bigint, holder bigint, until bigint)",
 		   keyspace);
-	if (!scylla) {
-		buf_add_str(out, " WITH ");
-		put_id(keyspace, "schema_version", out);
-	}
+	put_small_options(keyspace, "schema_version", target, out);
 }
 
 void tables_print(const char *keyspace, const char *replication, bool scylla, struct buf *out)
 {
-	const struct target target = { scylla, keyspace_text_has_one_replica(replication) };
+	const struct target target = {
+		.scylla = scylla,
+		.one_replica = keyspace_text_has_one_replica(replication),
+		.tablet_options = scylla && keyspace_text_has_tablets(replication),
+	};
 
 	if (scylla && !strstr(replication, "tablets"))
-		buf_add_str(out, "-- ScyllaDB 6.0 to 2025.3 has no lightweight transactions on "
-				 "tablets. There, end this statement with:\n--" KEYSPACE_NO_TABLETS
-				 "\n");
+		buf_add_str(out,
+			    "-- ScyllaDB 6.0 to 2025.3 has no lightweight transactions on "
+			    "tablets. There, end this statement with:\n--" KEYSPACE_NO_TABLETS
+			    "\n-- From 2025.4 on, end store.scylla.replication with AND tablets = "
+			    "{'enabled': true}\n-- and print this again, so that small tables get "
+			    "few tablets.\n");
+	if (scylla && !target.one_replica)
+		buf_add_str(
+			out,
+			"-- Repair weekly: `nodetool cluster repair` on one node with tablets,\n"
+			"-- and `nodetool repair -pr` on every node without them.\n");
+	buf_add_str(out, "-- If a statement fails or times out, `pinfold schema apply` finishes "
+			 "the keyspace.\n");
 	put_keyspace(keyspace, replication, out);
 	buf_add_str(out, ";\n\n-- the schema version, and the lease of the process that changes "
 			 "the schema\n");
-	put_versions(keyspace, scylla, out);
+	put_versions(keyspace, target, out);
 	buf_add_str(out, ";\n-- over how many token ranges the pins of large owners are spread\n");
-	put_stripes(keyspace, scylla, out);
+	put_stripes(keyspace, target, out);
 	buf_add_str(out, ";\n");
 	for (unsigned t = 0; t < TABLE_COUNT; t++) {
 		put_reasons(t, target, out);
@@ -455,7 +502,10 @@ static bool make_all(struct cql *db, const char *keyspace, bool is_new, int64_t 
 
 	if (!keyspace_read(db, keyspace, mem, &found, err))
 		return false;
-	target = (struct target){ cql_is_scylla(db), keyspace_has_one_replica(&found) };
+	target = (struct target){ .scylla = cql_is_scylla(db),
+				  .one_replica = keyspace_has_one_replica(&found) };
+	if (!keyspace_takes_tablet_options(db, keyspace, &target.tablet_options, err))
+		return false;
 	for (unsigned t = 0; t < TABLE_COUNT; t++) {
 		if (stop && stop())
 			return err_set(
@@ -464,7 +514,7 @@ static bool make_all(struct cql *db, const char *keyspace, bool is_new, int64_t 
 		if (!make_table(db, t, keyspace, target, holder, err))
 			return false;
 	}
-	put_stripes(keyspace, target.scylla, &text);
+	put_stripes(keyspace, target, &text);
 	return define(db, &text, keyspace, holder, err) &&
 	       raise_compatible_from(db, keyspace,
 				     is_new ? TABLES_FINISHED : TABLES_COMPATIBLE_FROM, err);
@@ -519,12 +569,15 @@ static bool make_versions(struct cql *db, const char *keyspace, const char *repl
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf text = { 0 };
+	struct target target = { .scylla = cql_is_scylla(db) };
 	struct keyspace found;
 
 	if (!(keyspace_read(db, keyspace, mem, &found, err) && found.exists) &&
 	    !make_keyspace(db, keyspace, replication, err))
 		return false;
-	put_versions(keyspace, cql_is_scylla(db), &text);
+	if (!keyspace_takes_tablet_options(db, keyspace, &target.tablet_options, err))
+		return false;
+	put_versions(keyspace, target, &text);
 	return execute(db, &text, err) || explain_refusal(db, keyspace, err);
 }
 
