@@ -684,7 +684,7 @@ const struct command commands[] = {
 		                          "store.old-TIME and put the backup in its place." } } },
 	{ "store mark-restored", "", "Turn restore mode on after restoring a snapshot or a disk image.",
 	  "Run it before you start a server. In restore mode nothing is unpinned, deleted by "
-	  "retention or billed.",
+	  "retention or billed. It also unlocks a keyspace from pinfold schema apply --for-restore.",
 	  cmd_store_mark_restored, .takes = TAKES_CONFIG },
 	{ "clock confirm", "", "Confirm the server's time after a clock jump or a long downtime.",
 	  "Expiry, retention, follows, webhooks and billing wait while the clock is more than clock.max_gap "
@@ -772,8 +772,12 @@ const struct command commands[] = {
 	  "The exit code is 1 if this Pinfold requires another version.", cmd_schema_status,
 	  .takes = TAKES_CONFIG | TAKES_JSON },
 	{ "schema apply", "", "Create the keyspace and tables if they do not exist.",
-	  "pinfold up --store scylla does this too. It is safe to run concurrently.",
-	  cmd_schema_apply, .takes = TAKES_CONFIG },
+	  "pinfold up --store scylla creates a new keyspace too. This command also finishes one "
+	  "that was partly created. It is safe to run concurrently.",
+	  cmd_schema_apply, .takes = TAKES_CONFIG,
+	  .options = { { "for-restore", NULL,
+			 "Create a new keyspace to load a snapshot into. Nothing can open it until "
+			 "you run pinfold store mark-restored." } } },
 	{ "schema upgrade", "", "Upgrade the keyspace to the current schema version.",
 	  "Run it before you start servers of a new version. An upgrade that starts at schema "
 	  "version 4 copies every table: it locks the keyspace so that no server can start, and "

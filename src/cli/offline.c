@@ -26,6 +26,7 @@ bool offline_make_parent(const char *path, struct err *err)
 static bool open_cluster(enum offline_use use, struct offline *out, struct err *err)
 {
 	const struct cluster_use how = { .create = use == OFFLINE_CREATE,
+					 .restored = use == OFFLINE_RESTORED,
 					 .expiring_us = out->expiring_us };
 
 	if (!cluster_store_open(out->cluster, &how, &out->clock, &out->rand, &out->opened, err))
@@ -39,7 +40,8 @@ bool offline_open(const char *path, enum offline_use use, struct offline *out, s
 	struct store_rocksdb_options where = { .path = path,
 					       .create = use == OFFLINE_CREATE,
 					       .read_only = use == OFFLINE_READ,
-					       .keep_format = use == OFFLINE_CHANGE };
+					       .keep_format = use == OFFLINE_CHANGE ||
+							      use == OFFLINE_RESTORED };
 	struct store_options options = { .clock = &out->clock,
 					 .rand = &out->rand,
 					 .expiring_us = out->expiring_us };

@@ -21,9 +21,10 @@ struct offline { /* zeroed, it is closed */
 };
 
 enum offline_use {
-	OFFLINE_READ,   /* nothing in the directory changes */
-	OFFLINE_CHANGE, /* keeps the store's format */
-	OFFLINE_CREATE, /* upgrades the store, or makes it and the directory it is in */
+	OFFLINE_READ,     /* nothing in the directory changes */
+	OFFLINE_CHANGE,   /* keeps the store's format */
+	OFFLINE_RESTORED, /* as OFFLINE_CHANGE, for a store that a snapshot has replaced */
+	OFFLINE_CREATE,   /* upgrades the store, or makes it and the directory it is in */
 };
 
 /* The store in the directory `path`, or if out->cluster that one.  ERR_UNAVAILABLE if a server has

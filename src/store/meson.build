@@ -23,6 +23,7 @@ store = declare_dependency(
     'event_weeks.c',
     'filter.c',
     'harm.c',
+    'key_check.c',
     'list.c',
     'list_all.c',
     'metered.c',

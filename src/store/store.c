@@ -41,10 +41,10 @@ static bool setting(struct store *store, const char *name, uint8_t *out, size_t 
 			return true;
 		}
 		if (store->options.looks)
-			return err_set(
-				err, ERR_UNAVAILABLE,
-				"the store is not initialised: its settings table has no entry %s",
-				name);
+			return err_set(err, ERR_UNAVAILABLE,
+				       "the store has no setting %s; if this is a restore, load "
+				       "the snapshot first",
+				       name);
 		rand_fill(store->options.rand, out, n);
 		want.value = SLICE_OF(out, n);
 		if (!store_swap_row(store, TABLE_SETTINGS, NULL, &want, &done, err))

@@ -20,7 +20,7 @@ foreach t, seconds : stories
     suite: t == 'hostile' ? ['system', 'full'] : ['system'], timeout: seconds,
     priority: seconds >= 600 ? 20 : 15)
 endforeach
-foreach t : ['outage', 'schema']
+foreach t : ['outage', 'restore', 'schema']
   test('system/database_' + t, find_program('python3'), args: files('database_' + t + '_test.py'),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 400)
 endforeach

@@ -10,6 +10,7 @@
 #include "server/scylla/cluster_cql.h"
 #include "service/instance.h"
 #include "store/scylla/grants.h"
+#include "store/scylla/loading.h"
 #include "store/scylla/tables.h"
 #include "store/scylla/upgrade.h"
 #include "store/upgrade_state.h"
@@ -67,7 +68,7 @@ enum exit_code cmd_schema_status(struct invocation *in)
 	keyspace = config.store.scylla.keyspace;
 	if (!tables_version(db, keyspace, &version, &err))
 		return schema_failed(&err);
-	usable = tables_find(db, keyspace, &err);
+	usable = tables_find(db, keyspace, &err) && loading_check_unlocked(db, keyspace, &err);
 	if (!usable && err.code != ERR_INVALID)
 		return schema_failed(&err);
 	json_begin_object(&w);
@@ -112,13 +113,19 @@ enum exit_code cmd_schema_apply(struct invocation *in)
 	CLEANUP(cql_close) struct cql *db = NULL;
 	struct config config;
 	const struct config_scylla *c = &config.store.scylla;
+	const bool for_restore = is_given(in, "for-restore");
 	enum exit_code code = cluster_cql_open(in, &db, &config);
 	struct err err;
 
 	if (code)
 		return code;
-	if (!tables_apply(db, c->keyspace, c->replication, &err))
+	if (!(for_restore ? tables_apply_locked : tables_apply)(db, c->keyspace, c->replication,
+								&err))
 		return schema_failed(&err);
+	if (for_restore)
+		fputs("the keyspace is locked; load the snapshots, and then run `pinfold store "
+		      "mark-restored`\n",
+		      stderr);
 	return print_version(db, c->keyspace);
 }
 

@@ -8,6 +8,7 @@
 #include "cli/offline.h"
 #include "cli/progress.h"
 #include "service/recovery.h"
+#include "store/key_check.h"
 #include "json/json_writer.h"
 
 /*
@@ -122,6 +123,8 @@ enum exit_code cmd_store_check(struct invocation *in)
 		code = check_online(in, path, repair, &found, first);
 		if (code)
 			return online_failed(code, &err);
+	} else if (o.cluster && !store_check_key(o.store, &err)) {
+		return offline_failed(&err);
 	} else {
 		progress_start(&progress);
 		ok = store_check(o.store, repair, show_share, &progress, &found, first, &err);
@@ -135,6 +138,17 @@ enum exit_code cmd_store_check(struct invocation *in)
 	return found.wrong + found.orphans > found.repaired ? EXIT_FAILED : EXIT_DONE;
 }
 
+/* Restore mode is on before any server can open a locked keyspace. */
+static bool mark_restored(struct offline *o, struct err *err)
+{
+	const struct documents docs = { .store = o->store, .clock = &o->clock };
+
+	if (!o->cluster)
+		return recovery_mark_restored(&docs, 0, err);
+	return store_check_key(o->store, err) && recovery_mark_restored(&docs, 0, err) &&
+	       cluster_store_unlock(o->opened, err);
+}
+
 enum exit_code cmd_store_mark_restored(struct invocation *in)
 {
 	CLEANUP(offline_close) struct offline o = { 0 };
@@ -146,13 +160,13 @@ enum exit_code cmd_store_mark_restored(struct invocation *in)
 		return EXIT_USAGE;
 	if (offline_is_ambiguous(in))
 		return usage_error(in, "Name the restored store with --data or --config.");
-	if (!offline_open(path, OFFLINE_CHANGE, &o, &err)) {
+	if (!offline_open(path, OFFLINE_RESTORED, &o, &err)) {
 		if (err.code != ERR_UNAVAILABLE || o.cluster)
 			return offline_failed(&err);
 		code = ask_server(in, path, "/v1/store/restored", NULL, NULL);
 		if (code)
 			return online_failed(code, &err);
-	} else if (!recovery_mark_restored(&(struct documents){ o.store, &o.clock }, 0, &err)) {
+	} else if (!mark_restored(&o, &err)) {
 		return offline_failed(&err);
 	}
 	fputs("Marked the store as restored.\n" RESTORE_ADVICE, stderr);

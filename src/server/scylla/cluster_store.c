@@ -19,6 +19,7 @@
 #include "service/instance.h"
 #include "store/metered.h"
 #include "store/scylla/advice.h"
+#include "store/scylla/loading.h"
 #include "store/scylla/quorum_probe.h"
 #include "store/scylla/store_scylla.h"
 #include "store/upgrade_state.h"
@@ -295,6 +296,7 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 		.replication = s->replication,
 		.stripe_pins = (uint64_t)s->stripe_pins,
 		.create = c->use.create,
+		.while_loading = c->use.restored,
 		.stop = stop_signal_pending,
 		.clock = c->clock,
 		.may_write = may_write,
@@ -321,6 +323,7 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 			  &(struct store_options){ .clock = c->clock,
 						   .rand = rand,
 						   .expiring_us = c->use.expiring_us,
+						   .looks = c->use.restored,
 						   .write_us = s->timeout_us },
 			  &c->store, err);
 }
@@ -383,6 +386,12 @@ bool cluster_store_look(void *cluster_store, struct cid_view *views, size_t n, s
 {
 	return cluster_sites_look(((struct cluster_store *)cluster_store)->sites, views, n, mem,
 				  err);
+}
+
+bool cluster_store_unlock(struct cluster_store *c, struct err *err)
+{
+	return loading_set(store_scylla_session(c->backend), c->config->store.scylla.keyspace,
+			   false, err);
 }
 
 bool cluster_store_time(struct cluster_store *c, int64_t *wall_us, struct err *err)

@@ -40,6 +40,7 @@ struct cluster_use {
 	bool serve;              /* as the server */
 	bool shared;             /* with the other servers of `pinfold cluster` */
 	bool create;             /* the tables, if they are not there */
+	bool restored;           /* a snapshot must have been loaded, and may still be locked */
 	int64_t expiring_us;     /* for store_options */
 	struct metrics *metrics; /* of store and cluster, shown until it is closed; NULL: none */
 	struct readiness *readiness; /* gets `no_database` until it is closed; NULL: none */
@@ -52,6 +53,9 @@ bool cluster_store_open(const struct config *config, const struct cluster_use *u
 			struct err *err) MUST_CHECK;
 /* With all that it leased given back; NULL is fine. */
 void cluster_store_close(struct cluster_store *c);
+
+/* Lets other processes open a keyspace that `schema apply --for-restore` has locked. */
+bool cluster_store_unlock(struct cluster_store *c, struct err *err) MUST_CHECK;
 
 /* Says that the process is stopping.  From now on it exits with 0 as soon as the database counts as
  * lost, which may be in this call.  It requires cluster_use.readiness. */

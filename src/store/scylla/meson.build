@@ -5,6 +5,7 @@ store_scylla = declare_dependency(
     'grants.c',
     'keyspace.c',
     'layout.c',
+    'loading.c',
     'merge.c',
     'notes.c',
     'quorum_probe.c',

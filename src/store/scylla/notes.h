@@ -10,6 +10,7 @@ enum note {
 	NOTE_COMPATIBLE_FROM =
 		2,               /* the oldest schema version whose programs may use the keyspace */
 	NOTE_DENY_LIST_USED = 3, /* 1 once deny_list may have rows; never reset */
+	NOTE_LOADING = 5,        /* 1 while a snapshot is loaded: loading.h */
 	/* The progress of the upgrade from schema 4. */
 	NOTE_UPGRADE_SOURCE = 4,     /* identifies the state of the old tables */
 	NOTE_UPGRADE_COPIED = 100,   /* plus the table: the token up to which it is copied */

@@ -13,6 +13,7 @@
 #include "store/scylla/grants.h"
 #include "store/scylla/keyspace.h"
 #include "store/scylla/layout.h"
+#include "store/scylla/loading.h"
 #include "store/scylla/merge.h"
 #include "store/scylla/notes.h"
 #include "store/scylla/raw.h"
@@ -835,7 +836,8 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		scylla_close(&s->backend);
 		return grants_explain(err);
 	}
-	if (!tables_finished(s->db, s->keyspace, TABLES_NEW_ROWS, &finished, err) ||
+	if ((!options->while_loading && !loading_check_unlocked(s->db, s->keyspace, err)) ||
+	    !tables_finished(s->db, s->keyspace, TABLES_NEW_ROWS, &finished, err) ||
 	    !attach(s, options, err)) {
 		scylla_close(&s->backend);
 		return grants_explain(err);

@@ -27,6 +27,7 @@ struct store_scylla_options {
 	const char *replication;
 	uint64_t stripe_pins; /* an owner gets a stripe for this many pins; 0: STRIPE_PINS */
 	bool create;          /* keyspace and tables, if they are not there */
+	bool while_loading;   /* despite the lock of loading.h */
 	bool (*stop)(void);   /* whether to give up making or awaiting them; may be NULL */
 	struct clock *clock;  /* dates writes without a version; outlives it */
 	/* Whether this process may still write: asked when all is ready to be sent, and again before

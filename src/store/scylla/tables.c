@@ -10,6 +10,7 @@
 #include "cql/token.h"
 #include "store/lease_watch.h"
 #include "store/scylla/keyspace.h"
+#include "store/scylla/loading.h"
 #include "store/scylla/notes.h"
 #include "store/scylla/raw.h"
 #include "store/scylla/stripe_table.h"
@@ -807,15 +808,21 @@ static bool make_from(struct cql *db, const char *keyspace, struct step step, bo
 	}
 }
 
+/* Reads the row of schema_version, after creating that table if it is missing. */
+static bool have_versions(struct cql *db, const char *keyspace, const char *replication,
+			  struct versions *out, struct err *err)
+{
+	return read_versions(db, keyspace, out, err) ||
+	       (err->code == ERR_INVALID && make_versions(db, keyspace, replication, err));
+}
+
 bool tables_make(struct cql *db, const char *keyspace, const char *replication, bool (*stop)(void),
 		 struct err *err)
 {
 	struct versions now;
 
-	if (!read_versions(db, keyspace, &now, err) &&
-	    (err->code != ERR_INVALID || !make_versions(db, keyspace, replication, err)))
-		return false;
-	return make_from(db, keyspace, (struct step){ 0, 0, true, tables_newest }, stop, err);
+	return have_versions(db, keyspace, replication, &now, err) &&
+	       make_from(db, keyspace, (struct step){ 0, 0, true, tables_newest }, stop, err);
 }
 
 bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err)
@@ -843,6 +850,23 @@ bool tables_apply(struct cql *db, const char *keyspace, const char *replication,
 		return tables_upgrade(db, keyspace, err);
 	return supply_compatible_from(db, version, keyspace, err) &&
 	       tables_make(db, keyspace, replication, NULL, err);
+}
+
+bool tables_apply_locked(struct cql *db, const char *keyspace, const char *replication,
+			 struct err *err)
+{
+	struct versions now;
+	bool locked;
+
+	if (!have_versions(db, keyspace, replication, &now, err) ||
+	    !loading_get(db, keyspace, &locked, err))
+		return false;
+	if (now.version != 0 && !locked)
+		return err_set(
+			err, ERR_INVALID,
+			"keyspace %s already has tables; name a new one with --scylla-keyspace",
+			keyspace);
+	return loading_set(db, keyspace, true, err) && tables_apply(db, keyspace, replication, err);
 }
 
 bool tables_finished(struct cql *db, const char *keyspace, int version, bool *out, struct err *err)

@@ -55,6 +55,11 @@ bool tables_make(struct cql *db, const char *keyspace, const char *replication, 
 bool tables_apply(struct cql *db, const char *keyspace, const char *replication,
 		  struct err *err) MUST_CHECK;
 
+/* As tables_apply(), but first sets the lock of loading.h.  ERR_INVALID: the keyspace has tables
+ * and is not locked, so it may be in use. */
+bool tables_apply_locked(struct cql *db, const char *keyspace, const char *replication,
+			 struct err *err) MUST_CHECK;
+
 /* Adds the tables and columns that a keyspace from TABLES_COMPATIBLE_FROM on lacks, and raises its
  * version; else as tables_make().  ERR_INVALID: they are incompatible, or there are none. */
 bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;

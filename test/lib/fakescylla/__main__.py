@@ -53,6 +53,7 @@ Orders:
     timeouts 50                               it times out instead, as in ScyllaDB once they are past their
                                               grace period and no longer end a page
     sync periodic [2]                         the commitlog_sync that all nodes report, or one; at first batch
+    load OLD NEW                              streams a snapshot of one keyspace into the tables of another
     rename                                    what is prepared from now on gets another id
     mark                                      it is marked as conditional, whatever its text says
     password P                                what new connections have to say
@@ -77,6 +78,7 @@ import time
 import uuid
 
 import catalog
+import scylla_schema
 import wire
 from access import Access
 from database import Database, Rows
@@ -711,6 +713,8 @@ async def obey(cluster, line):
     elif order == "sync":
         for node in [cluster.nodes[int(n) - 1] for n in rest[1:]] or cluster.nodes:
             node.sync = rest[0]
+    elif order == "load":
+        scylla_schema.load(cluster.database, *rest)
     elif order == "rename":
         cluster.renamed += 1
     elif order == "mark":

@@ -5,7 +5,7 @@ import struct
 import wire
 from access import PAXOS
 from statement import Bad
-from table import Table
+from table import Table, later
 
 CONFIG_ERROR = 0x2300
 
@@ -48,3 +48,18 @@ def add_paxos_table(database, table):
         columns = {n: table.columns[n] for n in table.partition} | {"promise": wire.type_of("timeuuid")}
         database.tables[name] = Table(*name, columns, table.partition, [], [])
         database.version += 1
+
+
+def load(database, source, target):
+    """As a snapshot and load-and-stream: cells keep their timestamps, so newer ones in the target win."""
+    for (keyspace, name), table in database.tables.items():
+        if keyspace != source or name.endswith(PAXOS):
+            continue
+        for key, partition in table.partitions.items():
+            into = database.tables[target, name].partition_of(key)
+            into.deleted = max(into.deleted, partition.deleted)
+            into.ranges += partition.ranges
+            for clustering, row in partition.rows.items():
+                merged = into.row(clustering)
+                merged.deleted, merged.marker = max(merged.deleted, row.deleted), max(merged.marker, row.marker)
+                merged.cells |= {n: later(merged.cells.get(n, cell), cell) for n, cell in row.cells.items()}
