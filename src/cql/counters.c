@@ -96,7 +96,7 @@ void cql_count_call(const struct cql_call *call, const struct err *err)
 	struct cql *db = call->db;
 	uint64_t us;
 
-	if (!db || call->kind == CQL_CALL_AGREEMENT)
+	if (!db || call->kind == CQL_CALL_AGREEMENT || call->kind == CQL_CALL_SURVEY)
 		return;
 	us = db->now_us - call->started_us;
 	count_duration(&db->counters.outcomes[outcome_of(err)], us);

@@ -47,7 +47,10 @@ static void dispatch_all(struct cql *db, struct cql_call *call)
 		struct cql_call *next = call->next;
 
 		call->started_us = db->now_us;
-		cql_dispatch(db, call);
+		if (call->kind == CQL_CALL_SURVEY && !db->drained_ms)
+			cql_survey_ask(db, call);
+		else
+			cql_dispatch(db, call);
 		call = next;
 	}
 }
@@ -381,12 +384,17 @@ static void submit(struct cql *db, struct cql_call *first, struct cql_call *last
 	pthread_mutex_unlock(&db->lock);
 }
 
+void cql_submit(struct cql *db, struct cql_call *call)
+{
+	reset(db, call);
+	submit(db, call, call);
+}
+
 void cql_start(struct cql *db, struct cql_call *call)
 {
 	assert((call->statement || call->n_batch > 0) && call->done);
 	call->kind = CQL_CALL_RUN;
-	reset(db, call);
-	submit(db, call, call);
+	cql_submit(db, call);
 }
 
 void cql_cancel(struct cql *db, struct cql_call *call)

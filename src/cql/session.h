@@ -23,6 +23,7 @@ enum cql_call_kind {
 	CQL_CALL_TEXT,      /* struct cql_text_call */
 	CQL_CALL_REGISTER,  /* for events */
 	CQL_CALL_AGREEMENT, /* not sent: of all nodes on the schema */
+	CQL_CALL_SURVEY,    /* not sent: a question to each node (survey.h) */
 };
 
 /* How far the end of a call is. */
@@ -261,6 +262,11 @@ void cql_routes_free(struct cql *db);
 
 /* agreement.c: answers `call`, with an error if the nodes do not have the same schema. */
 void cql_agreement_ask(struct cql *db, struct cql_call *call);
+
+/* survey.c: sends the questions of `call`, and answers it when all are answered. */
+void cql_survey_ask(struct cql *db, struct cql_call *call);
+/* session.c: as cql_start(), for a call of any kind. */
+void cql_submit(struct cql *db, struct cql_call *call);
 
 /* How long a node may take to tell a part of it: a large cluster has much to tell, however soon its
  * nodes are reached. */
