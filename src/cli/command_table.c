@@ -769,11 +769,13 @@ const struct command commands[] = {
 	  "Comments explain the options of each table.", cmd_schema_print, .takes = TAKES_CONFIG,
 	  .options = { { "for", "scylla|cassandra", "Target database. Default: scylla." } } },
 	{ "schema status", "", "Show the schema version of the keyspace.",
-	  "The exit code is 1 if this Pinfold requires another version.", cmd_schema_status,
+	  "It also warns of database settings that put pins at risk. The exit code is 1 if this "
+	  "Pinfold cannot use the keyspace.", cmd_schema_status,
 	  .takes = TAKES_CONFIG | TAKES_JSON },
 	{ "schema apply", "", "Create the keyspace and tables if they do not exist.",
 	  "pinfold up --store scylla creates a new keyspace too. This command also finishes one "
-	  "that was partly created. It is safe to run concurrently.",
+	  "that was partly created, and on ScyllaDB sets tombstone_gc to fit the replication. It is "
+	  "safe to run concurrently.",
 	  cmd_schema_apply, .takes = TAKES_CONFIG,
 	  .options = { { "for-restore", NULL,
 			 "Create a new keyspace to load a snapshot into. Nothing can open it until "

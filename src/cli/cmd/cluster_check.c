@@ -239,9 +239,27 @@ static enum check_result result_of(struct checking *c, struct advice advice)
 	return results[advice.level];
 }
 
-static enum check_result check_durability(struct checking *c, struct err *err UNUSED)
+/* A server has no connections to other data centres, so this check opens its own. */
+static enum check_result check_durability(struct checking *c, struct err *err)
 {
-	return result_of(c, advice_on_durability(c->db, c->mem));
+	struct cql_options options = cluster_cql(c->config);
+	CLEANUP(cql_close) struct cql *db = NULL;
+	struct durability found;
+	const char *told = "";
+
+	options.any_dc = true;
+	if (!cql_open(&options, &db, err))
+		return CHECK_FAILED;
+	wait_until(c, db, nodes_are_up);
+	found = advice_on_durability(db, c->mem);
+
+	const struct advice all[] = { found.unsafe, found.unchecked, found.down };
+
+	for (size_t i = 0; i < ARRAY_LEN(all); i++)
+		if (all[i].level == ADVICE_WARNING)
+			told = arena_printf(c->mem, "%s%s%s", told, *told ? "; " : "", all[i].text);
+	c->told = *told ? told : "every node has writes on disk before it acknowledges them";
+	return *told ? CHECK_WARNING : CHECK_OK;
 }
 
 static enum check_result check_name(struct checking *c, struct err *err UNUSED)

@@ -9,9 +9,11 @@
 #include "model/pin.h"
 #include "server/scylla/cluster_cql.h"
 #include "service/instance.h"
+#include "store/scylla/advice.h"
 #include "store/scylla/grants.h"
 #include "store/scylla/loading.h"
 #include "store/scylla/tables.h"
+#include "store/scylla/tombstone_gc.h"
 #include "store/scylla/upgrade.h"
 #include "store/upgrade_state.h"
 #include "json/json_writer.h"
@@ -94,6 +96,8 @@ enum exit_code cmd_schema_status(struct invocation *in)
 		       keyspace, version, tables_newest);
 	if (usable && !is_given(in, "json") && !report_pending(db, keyspace, &err))
 		return schema_failed(&err);
+	if (usable)
+		advice_log(db, keyspace);
 	return usable ? EXIT_DONE : EXIT_FAILED;
 }
 
@@ -108,6 +112,18 @@ static enum exit_code print_version(struct cql *db, const char *keyspace)
 	return report_pending(db, keyspace, &err) ? EXIT_DONE : schema_failed(&err);
 }
 
+static bool adjust_tombstone_gc(struct cql *db, const char *keyspace, struct err *err)
+{
+	struct tombstone_gc_plan plan;
+
+	if (!tombstone_gc_plan(db, keyspace, &plan, err) ||
+	    !tombstone_gc_apply(db, keyspace, &plan, err))
+		return false;
+	if (plan.n > 0)
+		fprintf(stderr, "set tombstone_gc to `%s` in %zu tables\n", plan.mode, plan.n);
+	return true;
+}
+
 enum exit_code cmd_schema_apply(struct invocation *in)
 {
 	CLEANUP(cql_close) struct cql *db = NULL;
@@ -120,7 +136,8 @@ enum exit_code cmd_schema_apply(struct invocation *in)
 	if (code)
 		return code;
 	if (!(for_restore ? tables_apply_locked : tables_apply)(db, c->keyspace, c->replication,
-								&err))
+								&err) ||
+	    !adjust_tombstone_gc(db, c->keyspace, &err))
 		return schema_failed(&err);
 	if (for_restore)
 		fputs("the keyspace is locked; load the snapshots, and then run `pinfold store "

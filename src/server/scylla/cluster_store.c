@@ -311,7 +311,7 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 		return false;
 	}
 	if (c->use.create || c->use.serve)
-		advice_log(store_scylla_session(backend));
+		advice_log(store_scylla_session(backend), s->keyspace);
 	c->session = store_scylla_session(backend);
 	c->backend = backend;
 	c->sites = cluster_sites_new(c->config, backend, c->clock, rand);

@@ -19,6 +19,7 @@ store_scylla = declare_dependency(
     'swap.c',
     'tables.c',
     'tables_newest.c',
+    'tombstone_gc.c',
     'tombstones.c',
     'totals.c',
     'upgrade.c',

@@ -108,6 +108,11 @@ static int64_t token_of(const struct reading *r, const void *row, unsigned n)
 	return layout_in_stripe(table, layout_tokens(table, row, n).last, stripe);
 }
 
+static void note_tombstones(const struct reading *r)
+{
+	r->source->met_tombstones_at[r->q->table] = clock_wall_us(r->source->clock);
+}
+
 static void count_empty_page(struct reading *r)
 {
 	_Atomic int64_t *warned_at = &r->source->warned_at[r->q->table];
@@ -115,13 +120,14 @@ static void count_empty_page(struct reading *r)
 
 	if (++r->empty_pages != EMPTY_PAGES)
 		return;
+	note_tombstones(r);
 	now = clock_mono_us(r->source->clock);
 	if (*warned_at != 0 && now - *warned_at < US_PER_H)
 		return;
 	*warned_at = now;
 	log_warn("a read of %s" LAYOUT_SUFFIX
 		 " crossed %d pages that held only tombstones; if this "
-		 "persists, run `nodetool repair` so that compaction can remove them",
+		 "persists, see \"Tombstones\" in docs/operating/scylladb.md",
 		 r->schema->name, EMPTY_PAGES);
 }
 
@@ -519,6 +525,7 @@ static bool read_range(struct reading *r, int64_t last, struct err *err)
 		r->alone = true;
 		return read_range(r, last, err);
 	}
+	note_tombstones(r); /* a single timeout may have any cause */
 	if (!r->behind && size_of(r->before, last) <= PLACE)
 		return get_past_place(r, err);
 	if (r->behind && !read_round(r, last, err) && !get_past_place(r, err))

@@ -26,7 +26,8 @@ struct reading_source { /* of all queries of a store; any thread */
 	struct store_backend *store; /* removes what makes no sense, if a query wants it */
 	_Atomic uint64_t spacing[TABLE_COUNT]; /* of the last query; 0: not known */
 	struct clock *clock;
-	_Atomic int64_t warned_at[TABLE_COUNT]; /* of tombstones; monotonic us, 0: never */
+	_Atomic int64_t warned_at[TABLE_COUNT];         /* of tombstones; monotonic us, 0: never */
+	_Atomic int64_t met_tombstones_at[TABLE_COUNT]; /* too many; wall us, 0: never */
 };
 
 struct reading { /* one query; reading() makes it */

@@ -878,6 +878,12 @@ bool store_scylla_clock(const struct store_backend *store, int64_t *wall_us, str
 	return raw_time(s->db, wall_us, err);
 }
 
+int64_t store_scylla_met_tombstones(const struct store_backend *store, enum table table)
+{
+	assert(store->ops == &ops);
+	return CONTAINER_OF(store, struct store_scylla, backend)->source.met_tombstones_at[table];
+}
+
 struct cql *store_scylla_session(const struct store_backend *store)
 {
 	assert(store->ops == &ops);

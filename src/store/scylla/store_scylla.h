@@ -50,5 +50,8 @@ bool store_scylla_data_centres(const struct store_backend *store, struct arena *
 bool store_scylla_clock(const struct store_backend *store, int64_t *wall_us,
 			struct err *err) MUST_CHECK;
 
+/* When a read of a table last met too many tombstones, by the store's wall clock; 0: never. */
+int64_t store_scylla_met_tombstones(const struct store_backend *store, enum table table);
+
 /* Its session with the cluster, for cql_counters(), until it is closed. */
 struct cql *store_scylla_session(const struct store_backend *store);

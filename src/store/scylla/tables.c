@@ -89,6 +89,11 @@ static const struct care *const cares[TABLE_COUNT] = {
 	[TABLE_EVENT_LOG] = &appended,    [TABLE_DOCUMENTS] = &claims,
 };
 
+bool tables_is_queue(enum table table)
+{
+	return cares[table]->short_grace;
+}
+
 /* By default each table gets ten tablets per shard, and all tables together should have 100.  These
  * are lower limits: ScyllaDB still splits the tablets of a table that grows. */
 #define ONE_TABLET       "tablets = {'min_tablet_count': 1}"

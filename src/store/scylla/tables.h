@@ -16,6 +16,7 @@
 
 #include "base/buf.h"
 #include "cql/cql.h"
+#include "store/schema.h"
 
 /* What this program makes and works with.  It has a file of its own, so that a test can be the
  * program after this one. */
@@ -37,6 +38,9 @@ extern const int tables_newest;
 
 /* How long what was taken off a queue stays there as a mark. */
 #define TABLES_QUEUE_GRACE_S 3600
+
+/* Whether a table is such a queue. */
+bool tables_is_queue(enum table table);
 
 /* 0: there are none, or nobody has finished making them. */
 bool tables_version(struct cql *db, const char *keyspace, int64_t *version,
