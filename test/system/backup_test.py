@@ -323,7 +323,7 @@ class ManualOnCassandra(Pasting):
         self.addCleanup(self.cassandra.stop)
         replication = "{'class': 'SimpleStrategy', 'replication_factor': 1}"
         self.start(store="scylla", scylla_hosts=self.cassandra.hosts[0], scylla_replication=replication)
-        back_up, replace_files, mark = self.blocks("On ScyllaDB or Cassandra")
+        back_up, replace_files, mark = self.blocks("On Cassandra")
 
         def restore():
             self.p.stop()
