@@ -18,6 +18,11 @@ static struct backlog_sample count_backlog(void *server)
 	return sample;
 }
 
+static void report_database(void *server, struct findings *found)
+{
+	cluster_store_report(((struct server *)server)->cluster_store, found);
+}
+
 void attention_offer(struct server *s, const struct owner_bounds *bounds, struct api_options *api)
 {
 	s->attention = attention_new(&(struct attention_options){
@@ -33,6 +38,7 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.held_back = api->orders.held_back,
 		.copies = count_backlog,
 		.unplaced = api->orders.unplaced,
+		.database = s->cluster_store ? report_database : NULL,
 		.ctx = s,
 	});
 	api->attention = s->attention;

@@ -22,6 +22,7 @@ server = declare_dependency(
     'scylla/cluster_cql.c',
     'scylla/cluster_sites.c',
     'scylla/cluster_store.c',
+    'scylla/database_watch.c',
     'server.c',
     'runtime/server_file.c',
     'runtime/stop_signal.c',

@@ -1,6 +1,6 @@
 """Every item of the attention list is provoked, found in all its outlets, and gone after its remedy (rule R19).
 
-usage: attention_test.py Content|Service|Owners|Nodes|NodeRestarts|Audiences
+usage: attention_test.py Content|Service|Database|Owners|Nodes|NodeRestarts|Audiences
 
 A method named after a code provokes the item, yields while it is there, and then applies the remedy.
 """
@@ -88,6 +88,31 @@ class Installation(servers.Story):
         self.assertNotIn(code, p.cli("status").stdout)
         self.assertEqual(metric(p)[code, item["severity"]], 0)
         until(lambda: re.search(f'attention={code} .*msg="no longer', p.log.read_text()), "its end is logged")
+
+
+class OnScylla(Installation):
+    replication = "{'class': 'NetworkTopologyStrategy', 'dc1': 3}"
+
+    def on_scylla(self, *orders):
+        self.scylla = scylla = servers.FakeScylla("--nodes", 3, "--replicas", 3, "--shards", 1)
+        self.addCleanup(scylla.stop)
+        for order in orders:
+            self.assertEqual(scylla.order(order), "ok")
+        self.where = ["--scylla-hosts", "127.0.0.1", "--scylla-port", str(scylla.port)]
+        self.serve(
+            store="scylla", scylla_hosts="127.0.0.1", scylla_port=str(scylla.port), scylla_replication=self.replication
+        )
+        return scylla
+
+    def pile_up_tombstones(self):
+        """Returns the message of the item."""
+        self.on_scylla()
+        for n in range(12):
+            self.p.unpin(self.p.pin(cid_of(n)))
+        self.assertNotIn("database_tombstones", items(self.p))
+        self.scylla.order("timeouts 10")
+        self.assertEqual(self.p.ask("GET", "/v1/pins").json["pins"], [])
+        return until(lambda: items(self.p).get("database_tombstones"), "it needs attention")["message"]
 
 
 def scenarios(cls):
@@ -259,6 +284,39 @@ class Service(Installation):
         p.cli("peer", "drain", peer_id("node 0"))
         yield "it needs 2 copies"
         p.cli("peer", "drain", peer_id("node 0"), "--allow-fewer")
+
+
+@scenarios
+class Database(OnScylla):
+    def test_a_keyspace_without_tablets_is_repaired_node_by_node(self):
+        self.replication = "{'class': 'SimpleStrategy', 'replication_factor': 3}"
+        self.assertIn("`nodetool repair -pr ipfs_pins` on every node", self.pile_up_tombstones())
+
+    def database_not_durable(self):
+        scylla = self.on_scylla("sync periodic 2")
+        yield "On 127.0.0.2, commitlog_sync is"
+        scylla.order("sync batch")
+
+    def database_unchecked(self):
+        scylla = self.on_scylla("fault node=3 like=system.config do=error code=8448 text=refused times=0")
+        yield "Could not check commitlog_sync on 127.0.0.3"
+        scylla.order("heal")
+
+    def database_tombstone_gc(self):
+        self.replication = "{'class': 'NetworkTopologyStrategy', 'dc1': 1}"
+        self.on_scylla()
+        self.p.stop()
+        three = "ALTER KEYSPACE ipfs_pins WITH replication = {'class': 'NetworkTopologyStrategy', 'dc1': 3}"
+        self.p.cli("cql", *self.where, three)
+        self.p.start()
+        yield "17 tables"
+        self.p.cli("schema", "apply", *self.where)
+
+    def database_tombstones(self):
+        self.assertIn("`nodetool cluster repair ipfs_pins`", self.pile_up_tombstones())
+        yield "owner_pins_v5"
+        self.scylla.order("timeouts 100000")
+        self.set_clock_ahead(2 * HOUR)
 
 
 @scenarios

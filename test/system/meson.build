@@ -20,7 +20,7 @@ foreach t, seconds : stories
     suite: t == 'hostile' ? ['system', 'full'] : ['system'], timeout: seconds,
     priority: seconds >= 600 ? 20 : 15)
 endforeach
-foreach t : ['outage', 'restore', 'schema']
+foreach t : ['advice', 'grants', 'outage', 'restore', 'schema']
   test('system/database_' + t, find_program('python3'), args: files('database_' + t + '_test.py'),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 400)
 endforeach
@@ -90,7 +90,7 @@ foreach name, t : {
     timeout: 900)
 endforeach
 foreach name, suites : {'Content': [], 'Service': ['once'], 'Owners': ['once'], 'Audiences': [],
-                        'Nodes': ['once'], 'NodeRestarts': ['once', 'full']}
+                        'Database': ['once'], 'Nodes': ['once'], 'NodeRestarts': ['once', 'full']}
   test('system/attention_' + name.to_lower(), test_python, args: [files('attention_test.py'), name],
     depends: [pinfold, fake_kubo_server, skew_clock, fail_writes], suite: ['system'] + suites, timeout: 900,
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path(), 'FAIL_WRITES': fail_writes.full_path()})

@@ -30,6 +30,8 @@ struct attention_options { /* what they point to outlives the list */
 	uint64_t (*held_back)(void *ctx);
 	struct backlog_sample (*copies)(void *ctx);
 	struct unplaced_seen (*unplaced)(void *ctx, size_t max, struct arena *mem);
+	/* Adds the items of a cluster store's database, without waiting for it.  May be NULL. */
+	void (*database)(void *ctx, struct findings *found);
 	void *ctx;
 };
 

@@ -125,6 +125,8 @@ bool check_store(struct check_step *step, struct err *err)
 				      counters.damaged ? "It is damaged or was moved."
 						       : "Free some space on its disk.",
 				      counters.reason));
+	if (step->options->database)
+		step->options->database(step->options->ctx, step->found);
 	return !step->options->needs_backups || check_backup(step, err);
 }
 

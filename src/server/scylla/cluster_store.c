@@ -15,6 +15,7 @@
 #include "server/runtime/stop_signal.h"
 #include "server/scylla/cluster_cql.h"
 #include "server/scylla/cluster_sites.h"
+#include "server/scylla/database_watch.h"
 #include "server/scylla/peer_lease.h"
 #include "service/instance.h"
 #include "store/metered.h"
@@ -45,11 +46,12 @@ struct cluster_store {
 	_Atomic unsigned failures; /* of that */
 	struct role_thread *thread, *probe_thread;
 	struct quorum_probe *probe;
-	int64_t probe_at;         /* mono */
-	atomic_bool stopping;     /* see cluster_store_stopping() */
-	struct lease_watch watch; /* of the server before this one */
-	const char *holder;       /* who has the place of the server: see name_holder() */
-	struct arena *mem;        /* of that */
+	struct database_watch *database_watch; /* NULL unless it serves */
+	int64_t probe_at;                      /* mono */
+	atomic_bool stopping;                  /* see cluster_store_stopping() */
+	struct lease_watch watch;              /* of the server before this one */
+	const char *holder; /* who has the place of the server: see name_holder() */
+	struct arena *mem;  /* of that */
 };
 
 /* Goes on while the machine sleeps, and is never set. */
@@ -344,7 +346,10 @@ static bool start(struct cluster_store *c, struct rand *rand, struct err *err)
 	if (c->use.serve && !store_upgrade_finished(c->store))
 		log_warn("webhook secrets are stored in clear while release 0.2.0 may use "
 			 "this keyspace; " UPGRADE_PENDING);
-	return role_thread_start(&thread, &c->thread, err) && start_probe(c, err);
+	if (!role_thread_start(&thread, &c->thread, err) || !start_probe(c, err))
+		return false;
+	return !c->use.serve || database_watch_start(c->backend, c->config->store.scylla.keyspace,
+						     c->clock, &c->database_watch, err);
 }
 
 bool cluster_store_open(const struct config *config, const struct cluster_use *use,
@@ -369,6 +374,7 @@ void cluster_store_close(struct cluster_store *c)
 {
 	if (!c)
 		return;
+	database_watch_free(c->database_watch);
 	role_thread_stop(c->thread);
 	cluster_sites_free(c->sites);
 	if (c->store)
@@ -386,6 +392,11 @@ bool cluster_store_look(void *cluster_store, struct cid_view *views, size_t n, s
 {
 	return cluster_sites_look(((struct cluster_store *)cluster_store)->sites, views, n, mem,
 				  err);
+}
+
+void cluster_store_report(struct cluster_store *c, struct findings *found)
+{
+	database_watch_report(c->database_watch, found);
 }
 
 bool cluster_store_unlock(struct cluster_store *c, struct err *err)

@@ -35,6 +35,7 @@
 #include "store/store.h"
 
 struct cluster_store;
+struct findings;
 
 struct cluster_use {
 	bool serve;              /* as the server */
@@ -53,6 +54,9 @@ bool cluster_store_open(const struct config *config, const struct cluster_use *u
 			struct err *err) MUST_CHECK;
 /* With all that it leased given back; NULL is fine. */
 void cluster_store_close(struct cluster_store *c);
+
+/* Adds the attention items that concern the database.  It requires cluster_use.serve. */
+void cluster_store_report(struct cluster_store *c, struct findings *found);
 
 /* Lets other processes open a keyspace that `schema apply --for-restore` has locked. */
 bool cluster_store_unlock(struct cluster_store *c, struct err *err) MUST_CHECK;

@@ -1,0 +1,23 @@
+/*
+ * database_watch.h -- finds the attention items that concern the database.
+ *
+ * A thread of its own reads the settings, so that a silent node never delays `pinfold status`.
+ */
+#pragma once
+
+#include "base/clock.h"
+#include "role/attention/findings.h"
+#include "store/store_ops.h"
+
+struct database_watch;
+
+/* The arguments outlive the watch.  `backend` is that of store_scylla_open(). */
+bool database_watch_start(const struct store_backend *backend, const char *keyspace,
+			  struct clock *clock, struct database_watch **out,
+			  struct err *err) MUST_CHECK;
+
+/* Ends the thread and frees the watch; NULL is fine. */
+void database_watch_free(struct database_watch *watch);
+
+/* Adds what is known now, without a request to the database.  Any thread. */
+void database_watch_report(struct database_watch *watch, struct findings *found);
