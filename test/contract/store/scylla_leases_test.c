@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "lib/fake_scylla.h"
+#include "store/scylla/raw.h"
 #include "store/scylla/tables.h"
 #include "store/scylla/upgrade_lease.h"
 
@@ -70,9 +71,25 @@ static void write_schema_lease(void)
 			     ahead_wall_us(NULL) + 2 * US_PER_MIN));
 }
 
+static bool is_still_held(void)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cql_rows rows;
+	struct slice cell;
+	struct err err;
+	int64_t holder = 0;
+
+	assert_true(raw_run(db, (struct cql_call){ 0 }, NULL, mem, &rows, &err,
+			    "SELECT holder FROM ks.schema_version WHERE id = 1"));
+	assert_true(cql_next_row(&rows, &cell, 1) && cql_get_int(cell, &holder));
+	return holder == 7;
+}
+
+/* tables_make() also calls it between two tables, when it has taken the lease. */
 static bool pass_time(void)
 {
-	elapsed_us += SCHEMA_STEP_US;
+	if (is_still_held())
+		elapsed_us += SCHEMA_STEP_US;
 	return false;
 }
 

@@ -382,7 +382,7 @@ class Database:
             if "tablets" in said["with"] and not self.like_scylla:
                 raise Bad("Unknown property 'tablets'")
             if name[0] not in self.keyspaces and said["with"].get("tablets", {}).get("enabled", by_dc and self.like_scylla):
-                scylla_schema.check_racks(replication, self.racks)
+                scylla_schema.check_racks(flat(replication), self.racks)
                 self.with_tablets.add(name[0])
             self.keyspaces.setdefault(name[0], flat(replication))
         elif kind == "alter keyspace":

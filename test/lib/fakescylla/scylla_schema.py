@@ -1,5 +1,6 @@
 """The rules for keyspaces and tables that ScyllaDB has and Cassandra has not."""
 
+import collections
 import struct
 
 import wire
@@ -11,8 +12,9 @@ CONFIG_ERROR = 0x2300
 
 
 def replicas(replication):
-    """The number in each data centre, from a row of system_schema.keyspaces."""
-    return [int(n) for n in replication.values() if str(n).isdigit()]
+    """The number in each data centre, from a row of system_schema.keyspaces. A listed rack is `dc:index` there."""
+    listed = collections.Counter(name.split(":")[0] for name, rack in replication.items() if ":" in name and rack)
+    return [*listed.values(), *(int(n) for name, n in replication.items() if ":" not in name and str(n).isdigit())]
 
 
 def check_racks(replication, racks):
