@@ -1,6 +1,7 @@
 fakescylla = { 'FAKESCYLLA': meson.project_source_root() / 'test/lib/fakescylla' }
 
-backend_contract = executable('backend_contract', 'backend_contract.c', 'real_nodes.c',
+sees_writes = '-Wl,--wrap=cql_prepare' # for real_nodes.c
+backend_contract = executable('backend_contract', 'backend_contract.c', 'real_nodes.c', link_args: sees_writes,
   dependencies: [store_mem, store_rocksdb, store_scylla, fake_scylla, temp_dir, cmocka])
 test('backend_contract_mem', backend_contract, args: 'mem', suite: 'contract')
 test('backend_contract_rocksdb', backend_contract, args: 'rocksdb', suite: ['contract', 'no-tsan'], timeout: 120)
@@ -9,6 +10,7 @@ test('backend_contract_scylla', backend_contract, args: 'scylla', env: fakescyll
 
 # What store.h promises, over each kind of back end.
 store_fixture = declare_dependency(
+  link_args: sees_writes,
   link_with: static_library('store_fixture', 'store_fixture.c', 'real_nodes.c',
     dependencies: [store, store_mem, store_rocksdb, store_scylla, fake_scylla, temp_dir, cmocka]),
   dependencies: [store, store_mem, store_rocksdb, store_scylla, fake_scylla, temp_dir, cmocka])
@@ -30,6 +32,8 @@ foreach t : ['audit', 'care', 'change', 'documents', 'event_log', 'failure', 'ha
     priority: 28, suite: ['contract', 'cql'] + full_if_sanitized + (t in have_threads ? [] : ['no-tsan']))
 endforeach
 
+test('real_nodes', executable('real_nodes_test', 'real_nodes_test.c', dependencies: store_fixture),
+  env: fakescylla, suite: ['contract', 'cql'])
 test('store_loose', executable('store_loose_test', 'store_loose_test.c',
   dependencies: [store, store_mem, cmocka]), suite: 'contract')
 test('scylla_tables', executable('scylla_tables_test', 'scylla_tables_test.c', tables_next,
