@@ -59,10 +59,10 @@ test-full: ## also TSan, ASan over system tests, multi-node faults, foreign clie
 	@tools/setup --full
 	@tools/test-run full
 
-test-scylla: setup-test ## contract and system tests on your own cluster: HOSTS=10.0.0.1,10.0.0.2
-	@test -n "$(HOSTS)" || { echo "usage: make test-scylla HOSTS=address[,address...]" >&2; exit 2; }
+test-scylla: setup-test ## contract and system tests on HOSTS=10.0.0.1,10.0.0.2, or on nodes from your `scylla` program
 	@tools/build release own-cluster
-	@HOSTS='$(HOSTS)' PYTHONDONTWRITEBYTECODE=1 python3 test/system/own_cluster_test.py
+	@HOSTS='$(HOSTS)' OWN_NODES=scylla PYTHONDONTWRITEBYTECODE=1 python3 test/system/own_cluster_test.py
+	@test -n "$(HOSTS)" || PYTHONDONTWRITEBYTECODE=1 python3 test/system/scylla_test.py
 
 lint: ## only the linters
 	@$(MAKE) --no-print-directory check T='^lint/'

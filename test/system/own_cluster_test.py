@@ -4,7 +4,8 @@
 usage: HOSTS=10.0.0.1,10.0.0.2 own_cluster_test.py [CLASS...]
 
 The nodes must listen on port 9042 without TLS or a password.  Keyspaces whose names start with
-pinfold_test_ are created and dropped.  Without HOSTS it starts one Cassandra node.
+pinfold_test_ are created and dropped.  Without HOSTS it starts one Cassandra node, or three ScyllaDB
+nodes if OWN_NODES is `scylla`.
 """
 import json
 import os
@@ -39,9 +40,13 @@ def drop_keyspaces():
 
 def setUpModule():
     if not hosts:
-        cassandra = servers.Cassandra(unittest.enterModuleContext(tempfile.TemporaryDirectory()), 1)
-        unittest.addModuleCleanup(cassandra.stop)
-        hosts.extend(cassandra.hosts)
+        directory = unittest.enterModuleContext(tempfile.TemporaryDirectory())
+        if os.environ.get("OWN_NODES") == "scylla":
+            nodes = servers.Scylla(directory, 3, options=servers.Scylla.few_tablets())
+        else:
+            nodes = servers.Cassandra(directory, 1)
+        unittest.addModuleCleanup(nodes.stop)
+        hosts.extend(nodes.hosts)
     drop_keyspaces()
     unittest.addModuleCleanup(drop_keyspaces)
 
@@ -61,7 +66,7 @@ class Check(unittest.TestCase):
 class Contracts(unittest.TestCase):
     def test_the_store_keeps_its_contracts(self):
         replication = "{'class': 'NetworkTopologyStrategy', 'replication_factor': 3}"  # lowered on fewer nodes
-        env = {**os.environ, "CASSANDRA_HOST": hosts[0], "CASSANDRA_REPLICATION": replication}
+        env = {**os.environ, "CASSANDRA_HOST": hosts[0], "CASSANDRA_PORT": "9042", "CASSANDRA_REPLICATION": replication}
         programs = sorted(CONTRACTS.glob("*_contract"))
         self.assertGreater(len(programs), 10)
         for program in programs:

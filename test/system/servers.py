@@ -464,32 +464,49 @@ class Kubos:
         shutil.rmtree(self.dir, ignore_errors=True)
 
 
-class Cassandra:
-    """N real nodes on addresses of their own: `hosts`, with port 9042.  `settings` are those of tools/cassandra:
-    auth="1" is CASSANDRA_AUTH=1."""
+class DatabaseNodes:
+    """N real nodes on addresses of their own: `hosts`, with port 9042.  `settings` are those of the tool: for
+    tools/cassandra, auth="1" is CASSANDRA_AUTH=1."""
+
+    TOOL = None
 
     def __init__(self, directory, n, **settings):
-        self.dir = pathlib.Path(directory, "cassandra")
-        self.env = {**os.environ, "CASSANDRA_NODES_DIR": str(self.dir),
-                    **{"CASSANDRA_" + k.upper(): v for k, v in settings.items()}}
+        self.dir = pathlib.Path(directory, self.TOOL)
+        settings["nodes_dir"] = str(self.dir)
+        self.env = {**os.environ, **{f"{self.TOOL}_{k}".upper(): v for k, v in settings.items()}}
         _started.callback(self.stop)
-        say(f"starting {n} Cassandra nodes")
+        say(f"starting {n} {type(self).__name__} nodes")
         self.hosts = [json.loads(line)["host"] for line in self.run("start", n).splitlines()]
 
     def run(self, *args, **env):
-        """tools/cassandra kill 2, boot 2, pause 2, resume 2."""
-        out = subprocess.run([ROOT / "tools/cassandra", *map(str, args)], env=self.env | env, capture_output=True, text=True,
+        """The tool's kill 2, boot 2, pause 2, resume 2."""
+        out = subprocess.run([ROOT / "tools" / self.TOOL, *map(str, args)], env=self.env | env, capture_output=True, text=True,
                              timeout=900)  # it may have to be fetched
         if out.returncode != 0:
-            raise AssertionError(f"tools/cassandra {args}: {out.stderr}")
+            raise AssertionError(f"tools/{self.TOOL} {args}: {out.stderr}")
         return out.stdout
 
     def stop(self):
         """The logs stay."""
         for log in self.dir.glob("node*/log"):
-            shutil.copy(log, self.dir.parent / f"cassandra-{log.parent.name}.log")
+            shutil.copy(log, self.dir.parent / f"{self.TOOL}-{log.parent.name}.log")
         if self.dir.exists():
             self.run("wipe")
+
+
+class Cassandra(DatabaseNodes):
+    TOOL = "cassandra"
+
+
+class Scylla(DatabaseNodes):
+    """It needs a `scylla` program, so only `make test-scylla` uses it."""
+
+    TOOL = "scylla"
+
+    @staticmethod
+    def few_tablets():
+        """Options for nodes that share a small machine.  Each tablet makes schema changes and TRUNCATE slower."""
+        return f"--tablets-initial-scale-factor 2 {os.environ.get('SCYLLA_OPTIONS', '')}"
 
 
 class Story(unittest.TestCase):
