@@ -47,7 +47,8 @@ class Judge:
         tables = {}
         for table, column, kind in self.ask("SELECT table_name, column_name, type FROM system_schema.columns "
                                             "WHERE keyspace_name = 'tables'"):
-            tables.setdefault(table, {})[column] = kind
+            if not table.endswith("$paxos"):  # ScyllaDB's own
+                tables.setdefault(table, {})[column] = kind
         self.assertGreater(len(tables), 15)
         for table, columns in tables.items():
             names = ", ".join(f'"{name}"' for name in columns)
