@@ -285,7 +285,11 @@ static bool count_page(struct recount *r, size_t limit, struct err *err)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct owner_pin key = r->last;
 	struct store_query query = {
-		.table = TABLE_OWNER_PINS, .equal = &key, .n_equal = 1, .limit = limit
+		.table = TABLE_OWNER_PINS,
+		.equal = &key,
+		.n_equal = 1,
+		.limit = limit,
+		.sweeps = true,
 	};
 	struct page page = { .recount = r,
 			     .pins = arena_new_array(mem, struct counted_pin, limit) };

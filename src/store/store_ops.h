@@ -60,6 +60,7 @@ struct store_query {
 	 * others too.  Nothing else is set but `limit`. */
 	const void *const *among;
 	size_t n_among;
+	bool sweeps; /* part of a walk over all pins of one owner, which should not fill a cache */
 	bool probes; /* asks whether it can be read: store_unreadable() is an answer, not logged */
 };
 

@@ -9,10 +9,20 @@
 #include "model/pin.h"
 #include "server/scylla/cluster_cql.h"
 #include "service/instance.h"
+#include "store/scylla/advice.h"
+#include "store/scylla/grants.h"
+#include "store/scylla/loading.h"
 #include "store/scylla/tables.h"
+#include "store/scylla/tombstone_gc.h"
 #include "store/scylla/upgrade.h"
 #include "store/upgrade_state.h"
 #include "json/json_writer.h"
+
+static enum exit_code schema_failed(struct err *err)
+{
+	grants_explain(err);
+	return offline_failed(err);
+}
 
 enum exit_code cmd_schema_print(struct invocation *in)
 {
@@ -22,7 +32,7 @@ enum exit_code cmd_schema_print(struct invocation *in)
 	struct err err;
 
 	if (!command_config(in, NULL, &result, &err)) {
-		offline_failed(&err);
+		schema_failed(&err);
 		return EXIT_USAGE;
 	}
 	tables_print(result.config.store.scylla.keyspace, result.config.store.scylla.replication,
@@ -59,10 +69,10 @@ enum exit_code cmd_schema_status(struct invocation *in)
 		return code;
 	keyspace = config.store.scylla.keyspace;
 	if (!tables_version(db, keyspace, &version, &err))
-		return offline_failed(&err);
-	usable = tables_find(db, keyspace, &err);
+		return schema_failed(&err);
+	usable = tables_find(db, keyspace, &err) && loading_check_unlocked(db, keyspace, &err);
 	if (!usable && err.code != ERR_INVALID)
-		return offline_failed(&err);
+		return schema_failed(&err);
 	json_begin_object(&w);
 	json_key_cstr(&w, "keyspace", keyspace);
 	json_key_cstr(&w, "server", cql_is_scylla(db) ? "scylla" : "cassandra");
@@ -85,7 +95,9 @@ enum exit_code cmd_schema_status(struct invocation *in)
 		       "; this Pinfold requires version %d\n",
 		       keyspace, version, tables_newest);
 	if (usable && !is_given(in, "json") && !report_pending(db, keyspace, &err))
-		return offline_failed(&err);
+		return schema_failed(&err);
+	if (usable)
+		advice_log(db, keyspace);
 	return usable ? EXIT_DONE : EXIT_FAILED;
 }
 
@@ -95,9 +107,21 @@ static enum exit_code print_version(struct cql *db, const char *keyspace)
 	struct err err;
 
 	if (!tables_version(db, keyspace, &version, &err))
-		return offline_failed(&err);
+		return schema_failed(&err);
 	fprintf(stderr, "keyspace %s has schema version %" PRIi64 "\n", keyspace, version);
-	return report_pending(db, keyspace, &err) ? EXIT_DONE : offline_failed(&err);
+	return report_pending(db, keyspace, &err) ? EXIT_DONE : schema_failed(&err);
+}
+
+static bool adjust_tombstone_gc(struct cql *db, const char *keyspace, struct err *err)
+{
+	struct tombstone_gc_plan plan;
+
+	if (!tombstone_gc_plan(db, keyspace, &plan, err) ||
+	    !tombstone_gc_apply(db, keyspace, &plan, err))
+		return false;
+	if (plan.n > 0)
+		fprintf(stderr, "set tombstone_gc to `%s` in %zu tables\n", plan.mode, plan.n);
+	return true;
 }
 
 enum exit_code cmd_schema_apply(struct invocation *in)
@@ -105,13 +129,20 @@ enum exit_code cmd_schema_apply(struct invocation *in)
 	CLEANUP(cql_close) struct cql *db = NULL;
 	struct config config;
 	const struct config_scylla *c = &config.store.scylla;
+	const bool for_restore = is_given(in, "for-restore");
 	enum exit_code code = cluster_cql_open(in, &db, &config);
 	struct err err;
 
 	if (code)
 		return code;
-	if (!tables_make(db, c->keyspace, c->replication, NULL, &err))
-		return offline_failed(&err);
+	if (!(for_restore ? tables_apply_locked : tables_apply)(db, c->keyspace, c->replication,
+								&err) ||
+	    !adjust_tombstone_gc(db, c->keyspace, &err))
+		return schema_failed(&err);
+	if (for_restore)
+		fputs("the keyspace is locked; load the snapshots, and then run `pinfold store "
+		      "mark-restored`\n",
+		      stderr);
 	return print_version(db, c->keyspace);
 }
 
@@ -189,7 +220,7 @@ enum exit_code cmd_schema_upgrade(struct invocation *in)
 	if (!upgrade(in, db, &config, &err) ||
 	    (is_given(in, "finish") && !finish_upgrade(in, db, &config, &err)) ||
 	    !upgrade_old_tables(db, config.store.scylla.keyspace, drop, &old, &err))
-		return offline_failed(&err);
+		return schema_failed(&err);
 	if (drop)
 		fprintf(stderr, "dropped %u tables that were left from before the schema upgrade\n",
 			old);
@@ -244,7 +275,7 @@ enum exit_code cmd_schema_stripes(struct invocation *in)
 		return code;
 	if (!offline_open(NULL, OFFLINE_CHANGE, &o, &err) ||
 	    !store_expect_pins(o.store, owner, (uint64_t)pins, &stripes, &err))
-		return offline_failed(&err);
+		return schema_failed(&err);
 	print_stripes(in, stripes, clock_wall_us(&o.clock));
 	return EXIT_DONE;
 }

@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,12 +12,15 @@
 #include "base/log.h"
 #include "server/runtime/role_thread.h"
 #include "server/runtime/server_file.h"
+#include "server/runtime/stop_signal.h"
 #include "server/scylla/cluster_cql.h"
 #include "server/scylla/cluster_sites.h"
+#include "server/scylla/database_watch.h"
 #include "server/scylla/peer_lease.h"
 #include "service/instance.h"
 #include "store/metered.h"
 #include "store/scylla/advice.h"
+#include "store/scylla/loading.h"
 #include "store/scylla/quorum_probe.h"
 #include "store/scylla/store_scylla.h"
 #include "store/upgrade_state.h"
@@ -44,10 +46,12 @@ struct cluster_store {
 	_Atomic unsigned failures; /* of that */
 	struct role_thread *thread, *probe_thread;
 	struct quorum_probe *probe;
-	int64_t probe_at;         /* mono */
-	struct lease_watch watch; /* of the server before this one */
-	const char *holder;       /* who has the place of the server: see name_holder() */
-	struct arena *mem;        /* of that */
+	struct database_watch *database_watch; /* NULL unless it serves */
+	int64_t probe_at;                      /* mono */
+	atomic_bool stopping;                  /* see cluster_store_stopping() */
+	struct lease_watch watch;              /* of the server before this one */
+	const char *holder; /* who has the place of the server: see name_holder() */
+	struct arena *mem;  /* of that */
 };
 
 /* Goes on while the machine sleeps, and is never set. */
@@ -89,15 +93,6 @@ static bool lease_server(struct cluster_store *c, int64_t for_us, bool *held, st
 	return true;
 }
 
-/* Signals that end the process are blocked while it starts: cmd_up.c waits for them afterwards. */
-static bool told_to_end(void)
-{
-	sigset_t pending;
-
-	return sigpending(&pending) == 0 &&
-	       (sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1);
-}
-
 /* Who waits for days is not put off by a store that cannot be reached for a while. */
 static bool become_server(struct cluster_store *c, struct err *err)
 {
@@ -115,7 +110,7 @@ static bool become_server(struct cluster_store *c, struct err *err)
 			log_err(LOG_WARN, err, "cannot acquire the leader lease");
 		if (seen != 0 && c->watch.until != seen && !peer_lease_absent(c->store, err))
 			return false;
-		if (told_to_end())
+		if (stop_signal_pending())
 			return err_set(err, ERR_CANCELED,
 				       "this server was stopped while it waited for the active "
 				       "server to exit");
@@ -221,6 +216,20 @@ static bool may_write(void *ctx, struct err *err)
 
 /* ---- readiness ----------------------------------------------------------------------------- */
 
+/* Each role would wait for a timeout in turn, and nothing that was acknowledged is only here. */
+static void exit_without_database(void)
+{
+	log_warn("stopped without releasing its leases, because " READINESS_NO_DATABASE);
+	_exit(EXIT_SUCCESS);
+}
+
+void cluster_store_stopping(struct cluster_store *c)
+{
+	c->stopping = true;
+	if (c->use.readiness->no_database)
+		exit_without_database();
+}
+
 /* It looks more often than it probes, so that the end of an outage shows at once. */
 static bool step_probe(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err *err UNUSED)
 {
@@ -233,6 +242,8 @@ static bool step_probe(void *ctx, int64_t until_us UNUSED, int64_t *due_us, stru
 		quorum_probe_tick(c->probe);
 	}
 	lost = quorum_probe_is_lost(c->probe);
+	if (lost && c->stopping)
+		exit_without_database();
 	*due_us = lost ? now + QUORUM_PROBE_TICK_US / 10 : c->probe_at;
 	if (atomic_exchange(&c->use.readiness->no_database, lost) == lost)
 		return true;
@@ -300,7 +311,8 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 		.stripe_pins = (uint64_t)s->stripe_pins,
 		.lease_timeout_ms = lease_timeout_ms(c),
 		.create = c->use.create,
-		.stop = c->use.serve ? told_to_end : NULL,
+		.while_loading = c->use.restored,
+		.stop = stop_signal_pending,
 		.clock = c->clock,
 		.may_write = may_write,
 		.may_write_ctx = c,
@@ -314,7 +326,7 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 		return false;
 	}
 	if (c->use.create || c->use.serve)
-		advice_log(store_scylla_session(backend));
+		advice_log(store_scylla_session(backend), s->keyspace);
 	c->session = store_scylla_session(backend);
 	c->backend = backend;
 	c->sites = cluster_sites_new(c->config, backend, c->clock, rand);
@@ -326,6 +338,7 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 			  &(struct store_options){ .clock = c->clock,
 						   .rand = rand,
 						   .expiring_us = c->use.expiring_us,
+						   .looks = c->use.restored,
 						   .write_us = s->timeout_us },
 			  &c->store, err);
 }
@@ -346,7 +359,10 @@ static bool start(struct cluster_store *c, struct rand *rand, struct err *err)
 	if (c->use.serve && !store_upgrade_finished(c->store))
 		log_warn("webhook secrets are stored in clear while release 0.2.0 may use "
 			 "this keyspace; " UPGRADE_PENDING);
-	return role_thread_start(&thread, &c->thread, err) && start_probe(c, err);
+	if (!role_thread_start(&thread, &c->thread, err) || !start_probe(c, err))
+		return false;
+	return !c->use.serve || database_watch_start(c->backend, c->config->store.scylla.keyspace,
+						     c->clock, &c->database_watch, err);
 }
 
 bool cluster_store_open(const struct config *config, const struct cluster_use *use,
@@ -371,12 +387,13 @@ void cluster_store_close(struct cluster_store *c)
 {
 	if (!c)
 		return;
-	role_thread_stop(c->probe_thread);
-	quorum_probe_free(c->probe);
+	database_watch_free(c->database_watch);
 	role_thread_stop(c->thread);
 	cluster_sites_free(c->sites);
 	if (c->store)
 		give_back(c);
+	role_thread_stop(c->probe_thread); /* last, because it ends the waits above */
+	quorum_probe_free(c->probe);
 	store_close(c->store);
 	pthread_mutex_destroy(&c->renewing);
 	arena_free(c->mem);
@@ -388,6 +405,17 @@ bool cluster_store_look(void *cluster_store, struct cid_view *views, size_t n, s
 {
 	return cluster_sites_look(((struct cluster_store *)cluster_store)->sites, views, n, mem,
 				  err);
+}
+
+void cluster_store_report(struct cluster_store *c, struct findings *found)
+{
+	database_watch_report(c->database_watch, found);
+}
+
+bool cluster_store_unlock(struct cluster_store *c, struct err *err)
+{
+	return loading_set(store_scylla_session(c->backend), c->config->store.scylla.keyspace,
+			   false, err);
 }
 
 bool cluster_store_time(struct cluster_store *c, int64_t *wall_us, struct err *err)

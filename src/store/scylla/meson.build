@@ -3,8 +3,10 @@ store_scylla = declare_dependency(
     'advice.c',
     'among.c',
     'capacity.c',
+    'grants.c',
     'keyspace.c',
     'layout.c',
+    'loading.c',
     'merge.c',
     'notes.c',
     'quorum_probe.c',
@@ -18,6 +20,7 @@ store_scylla = declare_dependency(
     'swap.c',
     'tables.c',
     'tables_newest.c',
+    'tombstone_gc.c',
     'tombstones.c',
     'totals.c',
     'upgrade.c',
@@ -26,7 +29,7 @@ store_scylla = declare_dependency(
     include_directories: inc, dependencies: [store_schema, cql]),
   include_directories: inc, dependencies: [store_schema, cql, cc.find_library('m')])
 
-foreach t : ['capacity', 'layout', 'tables', 'totals']
+foreach t : ['capacity', 'grants', 'layout', 'tables', 'totals']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store_scylla, cmocka]), suite: 'unit')
 endforeach

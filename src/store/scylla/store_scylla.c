@@ -11,8 +11,10 @@
 #include "cql/token.h"
 #include "store/locks.h"
 #include "store/scylla/among.h"
+#include "store/scylla/grants.h"
 #include "store/scylla/keyspace.h"
 #include "store/scylla/layout.h"
+#include "store/scylla/loading.h"
 #include "store/scylla/merge.h"
 #include "store/scylla/notes.h"
 #include "store/scylla/raw.h"
@@ -73,7 +75,7 @@ static bool answered(bool ok, struct err *err)
 {
 	if (!ok && err->code == ERR_INVALID)
 		err->code = ERR_INTERNAL;
-	return ok;
+	return ok || grants_explain(err);
 }
 
 /* Each new pin asks whether its CID is on the deny list, and most clusters have none: whether it was
@@ -836,12 +838,13 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		      ? tables_make(s->db, s->keyspace, options->replication, options->stop, err)
 		      : tables_find(s->db, s->keyspace, err))) {
 		scylla_close(&s->backend);
-		return false;
+		return grants_explain(err);
 	}
-	if (!tables_finished(s->db, s->keyspace, TABLES_NEW_ROWS, &finished, err) ||
+	if ((!options->while_loading && !loading_check_unlocked(s->db, s->keyspace, err)) ||
+	    !tables_finished(s->db, s->keyspace, TABLES_NEW_ROWS, &finished, err) ||
 	    !attach(s, options, err)) {
 		scylla_close(&s->backend);
-		return false;
+		return grants_explain(err);
 	}
 	s->finished[UPGRADE_FROM_SCHEMA_5] = finished;
 	*out = &s->backend;
@@ -877,6 +880,12 @@ bool store_scylla_clock(const struct store_backend *store, int64_t *wall_us, str
 
 	assert(store->ops == &ops);
 	return raw_time(s->db, wall_us, err);
+}
+
+int64_t store_scylla_met_tombstones(const struct store_backend *store, enum table table)
+{
+	assert(store->ops == &ops);
+	return CONTAINER_OF(store, struct store_scylla, backend)->source.met_tombstones_at[table];
 }
 
 struct cql *store_scylla_session(const struct store_backend *store)

@@ -25,12 +25,12 @@ struct store_scylla_options {
 	/* Of a keyspace that is not there yet: "{'class': 'NetworkTopologyStrategy', 'dc1': 3}".
 	 * See keyspace.h for how it is adapted to the cluster. */
 	const char *replication;
-	uint64_t stripe_pins; /* an owner gets a stripe for this many pins; 0: STRIPE_PINS */
-	uint32_t
-		lease_timeout_ms; /* of each statement that takes or renews a lease; 0: as of others */
-	bool create;              /* keyspace and tables, if they are not there */
-	bool (*stop)(void);       /* no longer wait for somebody else who makes them; NULL: wait */
-	struct clock *clock;      /* dates writes without a version; outlives it */
+	uint64_t stripe_pins;      /* an owner gets a stripe for this many pins; 0: STRIPE_PINS */
+	uint32_t lease_timeout_ms; /* of each statement on a lease; 0: as of others */
+	bool create;               /* keyspace and tables, if they are not there */
+	bool while_loading;        /* despite the lock of loading.h */
+	bool (*stop)(void);        /* whether to give up making or awaiting them; may be NULL */
+	struct clock *clock;       /* dates writes without a version; outlives it */
 	/* Whether this process may still write: asked when all is ready to be sent, and again before
 	 * anything is told to be durable.  Not of leases, on which the answer depends.  False with
 	 * ERR_UNAVAILABLE: no.  NULL: always. */
@@ -50,6 +50,9 @@ bool store_scylla_data_centres(const struct store_backend *store, struct arena *
 /* What time it is for the node that answers: microseconds since 1970. */
 bool store_scylla_clock(const struct store_backend *store, int64_t *wall_us,
 			struct err *err) MUST_CHECK;
+
+/* When a read of a table last met too many tombstones, by the store's wall clock; 0: never. */
+int64_t store_scylla_met_tombstones(const struct store_backend *store, enum table table);
 
 /* Its session with the cluster, for cql_counters(), until it is closed. */
 struct cql *store_scylla_session(const struct store_backend *store);

@@ -10,6 +10,7 @@
 #include "cql/token.h"
 #include "store/lease_watch.h"
 #include "store/scylla/keyspace.h"
+#include "store/scylla/loading.h"
 #include "store/scylla/notes.h"
 #include "store/scylla/raw.h"
 #include "store/scylla/stripe_table.h"
@@ -36,6 +37,7 @@ struct care {
 struct target { /* the database that tables are made for */
 	bool scylla;
 	bool one_replica;
+	bool tablet_options; /* it accepts them */
 };
 
 #define LEVELS "{'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'L10'}"
@@ -87,6 +89,33 @@ static const struct care *const cares[TABLE_COUNT] = {
 	[TABLE_EVENT_LOG] = &appended,    [TABLE_DOCUMENTS] = &claims,
 };
 
+bool tables_is_queue(enum table table)
+{
+	return cares[table]->short_grace;
+}
+
+/* By default each table gets ten tablets per shard, and all tables together should have 100.  These
+ * are lower limits: ScyllaDB still splits the tablets of a table that grows. */
+#define ONE_TABLET       "tablets = {'min_tablet_count': 1}"
+#define TABLET_PER_SHARD "tablets = {'min_per_shard_tablet_count': 1}" /* small, but busy */
+
+static const char *const tablet_options[TABLE_COUNT] = {
+	[TABLE_PEERS] = ONE_TABLET,
+	[TABLE_LEASES] = ONE_TABLET,
+	[TABLE_JOB_CURSOR] = ONE_TABLET,
+	[TABLE_SETTINGS] = ONE_TABLET,
+	[TABLE_OWNER_PARTS] = TABLET_PER_SHARD,
+	[TABLE_OWNER_TOTALS] = TABLET_PER_SHARD,
+	[TABLE_OWNERS] = TABLET_PER_SHARD,
+	[TABLE_PIN_TTL_QUEUE] = TABLET_PER_SHARD,
+	[TABLE_WAKE] = TABLET_PER_SHARD,
+	[TABLE_PEER_OPEN] = TABLET_PER_SHARD,
+	[TABLE_OP_DEDUP] = TABLET_PER_SHARD,
+	[TABLE_API_KEYS] = TABLET_PER_SHARD,
+	[TABLE_DENY_LIST] = TABLET_PER_SHARD,
+	[TABLE_DOCUMENTS] = TABLET_PER_SHARD,
+};
+
 /* Cassandra would give a table an id of its own each time: one that two make at once, or that is made
  * again because a node died meanwhile, would be two.  In each keyspace it must be another. */
 static void put_id(const char *keyspace, const char *table, struct buf *out)
@@ -125,6 +154,8 @@ static void put_table(enum table table, const char *keyspace, struct target targ
 			   gc_by_timeout(care, target) ? "timeout" : "repair");
 	else
 		put_id(keyspace, name, out);
+	if (target.tablet_options && tablet_options[table])
+		buf_printf(out, " AND %s", tablet_options[table]);
 }
 
 /* Why it has these options. */
@@ -144,21 +175,32 @@ static void put_reasons(enum table table, struct target target, struct buf *out)
 			   gc_by_timeout(care, target)
 				   ? "by timeout; otherwise tombstones could stay until the next "
 				     "repair"
-				   : "tombstones stay until `nodetool repair` has run, so deleted "
-				     "rows cannot return; schedule repairs");
+				   : "tombstones stay until a repair has run, so deleted rows "
+				     "cannot return");
+	if (target.tablet_options && tablet_options[table])
+		buf_add_str(out, "-- tablets: it is usually small, so start with few\n");
 }
 
-static void put_stripes(const char *keyspace, bool scylla, struct buf *out)
+/* The options of the two tables that layout.h does not describe. */
+static void put_small_options(const char *keyspace, const char *table, struct target target,
+			      struct buf *out)
+{
+	if (target.tablet_options)
+		buf_add_str(out, " WITH " ONE_TABLET);
+	if (!target.scylla) {
+		buf_add_str(out, " WITH ");
+		put_id(keyspace, table, out);
+	}
+}
+
+static void put_stripes(const char *keyspace, struct target target, struct buf *out)
 {
 	buf_printf(out,
 		   "CREATE TABLE IF NOT EXISTS %s." STRIPE_TABLE
 		   " (id int, owner text, stripes int, "
 		   "from_ms bigint, PRIMARY KEY (id, owner, stripes))",
 		   keyspace);
-	if (!scylla) {
-		buf_add_str(out, " WITH ");
-		put_id(keyspace, STRIPE_TABLE, out);
-	}
+	put_small_options(keyspace, STRIPE_TABLE, target, out);
 }
 
 static void put_keyspace(const char *keyspace, const char *replication, struct buf *out)
@@ -168,32 +210,43 @@ static void put_keyspace(const char *keyspace, const char *replication, struct b
 }
 
 /* Made without anybody's leave. */
-static void put_versions(const char *keyspace, bool scylla, struct buf *out)
+static void put_versions(const char *keyspace, struct target target, struct buf *out)
 {
 	buf_printf(out,
 		   "CREATE TABLE IF NOT EXISTS %s.schema_version (id int PRIMARY KEY, version "
 		   "bigint, holder bigint, until bigint)",
 		   keyspace);
-	if (!scylla) {
-		buf_add_str(out, " WITH ");
-		put_id(keyspace, "schema_version", out);
-	}
+	put_small_options(keyspace, "schema_version", target, out);
 }
 
 void tables_print(const char *keyspace, const char *replication, bool scylla, struct buf *out)
 {
-	const struct target target = { scylla, keyspace_text_has_one_replica(replication) };
+	const struct target target = {
+		.scylla = scylla,
+		.one_replica = keyspace_text_has_one_replica(replication),
+		.tablet_options = scylla && keyspace_text_has_tablets(replication),
+	};
 
 	if (scylla && !strstr(replication, "tablets"))
-		buf_add_str(out, "-- ScyllaDB 6.0 to 2025.3 has no lightweight transactions on "
-				 "tablets. There, end this statement with:\n--" KEYSPACE_NO_TABLETS
-				 "\n");
+		buf_add_str(out,
+			    "-- ScyllaDB 6.0 to 2025.3 has no lightweight transactions on "
+			    "tablets. There, end this statement with:\n--" KEYSPACE_NO_TABLETS
+			    "\n-- From 2025.4 on, end store.scylla.replication with AND tablets = "
+			    "{'enabled': true}\n-- and print this again, so that small tables get "
+			    "few tablets.\n");
+	if (scylla && !target.one_replica)
+		buf_add_str(
+			out,
+			"-- Repair weekly: `nodetool cluster repair` on one node with tablets,\n"
+			"-- and `nodetool repair -pr` on every node without them.\n");
+	buf_add_str(out, "-- If a statement fails or times out, `pinfold schema apply` finishes "
+			 "the keyspace.\n");
 	put_keyspace(keyspace, replication, out);
 	buf_add_str(out, ";\n\n-- the schema version, and the lease of the process that changes "
 			 "the schema\n");
-	put_versions(keyspace, scylla, out);
+	put_versions(keyspace, target, out);
 	buf_add_str(out, ";\n-- over how many token ranges the pins of large owners are spread\n");
-	put_stripes(keyspace, scylla, out);
+	put_stripes(keyspace, target, out);
 	buf_add_str(out, ";\n");
 	for (unsigned t = 0; t < TABLE_COUNT; t++) {
 		put_reasons(t, target, out);
@@ -446,7 +499,7 @@ static bool raise_compatible_from(struct cql *db, const char *keyspace, int64_t 
 }
 
 static bool make_all(struct cql *db, const char *keyspace, bool is_new, int64_t holder,
-		     struct err *err)
+		     bool (*stop)(void), struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf text = { 0 };
@@ -455,11 +508,19 @@ static bool make_all(struct cql *db, const char *keyspace, bool is_new, int64_t 
 
 	if (!keyspace_read(db, keyspace, mem, &found, err))
 		return false;
-	target = (struct target){ cql_is_scylla(db), keyspace_has_one_replica(&found) };
-	for (unsigned t = 0; t < TABLE_COUNT; t++)
+	target = (struct target){ .scylla = cql_is_scylla(db),
+				  .one_replica = keyspace_has_one_replica(&found) };
+	if (!keyspace_takes_tablet_options(db, keyspace, &target.tablet_options, err))
+		return false;
+	for (unsigned t = 0; t < TABLE_COUNT; t++) {
+		if (stop && stop())
+			return err_set(
+				err, ERR_CANCELED,
+				"stopped while creating the tables; the next start continues");
 		if (!make_table(db, t, keyspace, target, holder, err))
 			return false;
-	put_stripes(keyspace, target.scylla, &text);
+	}
+	put_stripes(keyspace, target, &text);
 	return define(db, &text, keyspace, holder, err) &&
 	       raise_compatible_from(db, keyspace,
 				     is_new ? TABLES_FINISHED : TABLES_COMPATIBLE_FROM, err);
@@ -468,15 +529,25 @@ static bool make_all(struct cql *db, const char *keyspace, bool is_new, int64_t 
 static bool make_keyspace(struct cql *db, const char *keyspace, const char *replication,
 			  struct err *err)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf chosen = { 0 }, text = { 0 };
+	struct keyspace found;
+	struct err ignored;
 
 	if (!keyspace_choose_replication(db, replication, &chosen, err))
 		return false;
 	buf_add_byte(&chosen, '\0');
 	put_keyspace(keyspace, (const char *)chosen.ptr, &text);
-	/* Who may use a keyspace need not be allowed to make any. */
-	return execute(db, &text, err) || err->code == ERR_DENIED ||
-	       err_wrap(err, "cannot create keyspace %s; check store.scylla.replication", keyspace);
+	if (execute(db, &text, err))
+		return true;
+	/* A user of an existing keyspace need not be allowed to create one. */
+	if (err->code == ERR_DENIED)
+		return keyspace_read(db, keyspace, mem, &found, &ignored) && found.exists;
+	if (keyspace_lacks_racks(err))
+		return err_wrap(err,
+				"the database requires one rack for each replica; add racks, or "
+				"change store.scylla.replication");
+	return err_wrap(err, "cannot create keyspace %s; check store.scylla.replication", keyspace);
 }
 
 /* With tablets ScyllaDB accepts a keyspace that has too many replicas and refuses its tables.
@@ -504,30 +575,93 @@ static bool make_versions(struct cql *db, const char *keyspace, const char *repl
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf text = { 0 };
+	struct target target = { .scylla = cql_is_scylla(db) };
 	struct keyspace found;
 
 	if (!(keyspace_read(db, keyspace, mem, &found, err) && found.exists) &&
 	    !make_keyspace(db, keyspace, replication, err))
 		return false;
-	put_versions(keyspace, cql_is_scylla(db), &text);
+	if (!keyspace_takes_tablet_options(db, keyspace, &target.tablet_options, err))
+		return false;
+	put_versions(keyspace, target, &text);
 	return execute(db, &text, err) || explain_refusal(db, keyspace, err);
 }
 
-/* Development builds set version 5 on the tables of version 4, and stored no compatible version.
- * *from is 0 for the versions before that. */
+/* Development builds set version 5 on the tables of version 4, which have no suffix. */
+static bool check_not_development(struct cql *db, int64_t version, const char *keyspace,
+				  struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cql_rows columns;
+
+	if (!tables_columns(db, keyspace, table_schema(TABLE_PINS_BY_CID)->name, mem, &columns,
+			    err))
+		return false;
+	return columns.n == 0 ||
+	       err_set(err, ERR_INVALID,
+		       "keyspace %s has schema version %" PRIi64
+		       " from a development build, which cannot be upgraded; run `pinfold store "
+		       "export` with that build and `store import` into a new keyspace",
+		       keyspace, version);
+}
+
+/* *from is 0 for the versions that stored none. */
 static bool read_compatible_from(struct cql *db, int64_t version, const char *keyspace,
 				 int64_t *from, struct err *err)
 {
 	*from = 0;
 	if (version <= TABLES_OLDEST)
 		return true;
-	return note_get(db, keyspace, NOTE_COMPATIBLE_FROM, from, err) &&
-	       (*from > 0 ||
-		err_set(err, ERR_INVALID,
-			"keyspace %s has schema version %" PRIi64
-			" from a development build, which cannot be upgraded; run `pinfold store "
-			"export` with that build and `store import` into a new keyspace",
-			keyspace, version));
+	if (!note_get(db, keyspace, NOTE_COMPATIBLE_FROM, from, err))
+		return false;
+	if (*from > 0)
+		return true;
+	return check_not_development(db, version, keyspace, err) &&
+	       err_set(err, ERR_INVALID,
+		       "keyspace %s was only partly created; finish it with `pinfold schema apply`",
+		       keyspace);
+}
+
+/* Stores the compatible version if that statement of tables_print() has failed.  Each release
+ * printed its own version, and an upgrade stores the note before it raises the version. */
+static bool supply_compatible_from(struct cql *db, int64_t version, const char *keyspace,
+				   struct err *err)
+{
+	int64_t from;
+
+	if (version <= TABLES_OLDEST || version > tables_newest)
+		return true;
+	if (!note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &from, err))
+		return false;
+	return from > 0 || (check_not_development(db, version, keyspace, err) &&
+			    note_set(db, keyspace, NOTE_COMPATIBLE_FROM,
+				     version < TABLES_FINISHED ? version : TABLES_FINISHED, err));
+}
+
+/* A missing table may have been lost with its rows, so only an operator's command creates it. */
+static bool check_none_missing(struct cql *db, const char *keyspace, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cql_rows names;
+	VALUES v = { .n = 1 };
+
+	cql_put_text(&v.bytes, slice_str(keyspace));
+	if (!raw_run(db, (struct cql_call){ 0 }, &v, mem, &names, err,
+		     "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?"))
+		return false;
+	for (unsigned t = 0; t <= TABLE_COUNT; t++) {
+		const char *name = t == TABLE_COUNT ? STRIPE_TABLE
+						    : arena_printf(mem, "%s" LAYOUT_SUFFIX,
+								   table_schema(t)->name);
+
+		if (!tables_has_column(names, name))
+			return err_set(
+				err, ERR_INVALID,
+				"table %s is missing from keyspace %s; if it never held data, "
+				"create it with `pinfold schema apply`, or else restore a backup",
+				name, keyspace);
+	}
+	return true;
 }
 
 /* Can this program work with such tables?  If not, what helps. */
@@ -539,7 +673,7 @@ static bool is_known(struct cql *db, int64_t version, const char *keyspace, stru
 		return false;
 	if (version == tables_newest ||
 	    (version > tables_newest && compatible_from <= tables_newest))
-		return true;
+		return check_none_missing(db, keyspace, err);
 	if (version == 0)
 		return err_set(err, ERR_INVALID,
 			       "keyspace %s has no tables; create them with `pinfold schema apply`",
@@ -619,9 +753,9 @@ struct step {
 };
 
 static bool make_as_holder(struct cql *db, const char *keyspace, struct step step, int64_t holder,
-			   struct err *err)
+			   bool (*stop)(void), struct err *err)
 {
-	if ((!step.creates || make_all(db, keyspace, step.last == 0, holder, err)) &&
+	if ((!step.creates || make_all(db, keyspace, step.last == 0, holder, stop, err)) &&
 	    finish(db, keyspace, holder, step.version, err))
 		return true;
 	give_up(db, keyspace, holder);
@@ -658,10 +792,11 @@ static bool make_from(struct cql *db, const char *keyspace, struct step step, bo
 			return true;
 		if (ok && (now.version < step.first || now.version > step.last))
 			return is_known(db, now.version, keyspace, err);
-		ok = ok && (now.holder == holder ? make_as_holder(db, keyspace, step, holder, err)
-			    : is_free(&now, &watch, &clock)
-				    ? take(db, keyspace, &now, holder, now_us, err)
-				    : wait_for_others(keyspace, since_us, &told, stop, err));
+		ok = ok &&
+		     (now.holder == holder ? make_as_holder(db, keyspace, step, holder, stop, err)
+		      : is_free(&now, &watch, &clock)
+			      ? take(db, keyspace, &now, holder, now_us, err)
+			      : wait_for_others(keyspace, since_us, &told, stop, err));
 		if (ok)
 			continue;
 		if (err->code == ERR_INVALID && strstr(err->text, "supported with tablets"))
@@ -678,30 +813,65 @@ static bool make_from(struct cql *db, const char *keyspace, struct step step, bo
 	}
 }
 
+/* Reads the row of schema_version, after creating that table if it is missing. */
+static bool have_versions(struct cql *db, const char *keyspace, const char *replication,
+			  struct versions *out, struct err *err)
+{
+	return read_versions(db, keyspace, out, err) ||
+	       (err->code == ERR_INVALID && make_versions(db, keyspace, replication, err));
+}
+
 bool tables_make(struct cql *db, const char *keyspace, const char *replication, bool (*stop)(void),
 		 struct err *err)
 {
 	struct versions now;
 
-	if (!read_versions(db, keyspace, &now, err) &&
-	    (err->code != ERR_INVALID || !make_versions(db, keyspace, replication, err)))
-		return false;
-	return make_from(db, keyspace, (struct step){ 0, 0, true, tables_newest }, stop, err);
+	return have_versions(db, keyspace, replication, &now, err) &&
+	       make_from(db, keyspace, (struct step){ 0, 0, true, tables_newest }, stop, err);
 }
 
 bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err)
 {
 	const struct step step = { TABLES_COMPATIBLE_FROM, tables_newest, true, tables_newest };
 	bool complete = false;
-	int64_t version, compatible_from;
+	int64_t version;
 
 	if (!tables_version(db, keyspace, &version, err) ||
-	    !read_compatible_from(db, version, keyspace, &compatible_from, err) ||
+	    !supply_compatible_from(db, version, keyspace, err) ||
 	    (version == tables_newest && !are_complete(db, keyspace, &complete, err)))
 		return false;
 	if (version == 0)
 		return is_known(db, version, keyspace, err);
 	return complete || make_from(db, keyspace, step, NULL, err);
+}
+
+bool tables_apply(struct cql *db, const char *keyspace, const char *replication, struct err *err)
+{
+	int64_t version;
+
+	if (!tables_version(db, keyspace, &version, err))
+		return false;
+	if (version == tables_newest)
+		return tables_upgrade(db, keyspace, err);
+	return supply_compatible_from(db, version, keyspace, err) &&
+	       tables_make(db, keyspace, replication, NULL, err);
+}
+
+bool tables_apply_locked(struct cql *db, const char *keyspace, const char *replication,
+			 struct err *err)
+{
+	struct versions now;
+	bool locked;
+
+	if (!have_versions(db, keyspace, replication, &now, err) ||
+	    !loading_get(db, keyspace, &locked, err))
+		return false;
+	if (now.version != 0 && !locked)
+		return err_set(
+			err, ERR_INVALID,
+			"keyspace %s already has tables; name a new one with --scylla-keyspace",
+			keyspace);
+	return loading_set(db, keyspace, true, err) && tables_apply(db, keyspace, replication, err);
 }
 
 bool tables_finished(struct cql *db, const char *keyspace, int version, bool *out, struct err *err)

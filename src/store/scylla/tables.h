@@ -16,6 +16,7 @@
 
 #include "base/buf.h"
 #include "cql/cql.h"
+#include "store/schema.h"
 
 /* What this program makes and works with.  It has a file of its own, so that a test can be the
  * program after this one. */
@@ -38,11 +39,14 @@ extern const int tables_newest;
 /* How long what was taken off a queue stays there as a mark. */
 #define TABLES_QUEUE_GRACE_S 3600
 
+/* Whether a table is such a queue. */
+bool tables_is_queue(enum table table);
+
 /* 0: there are none, or nobody has finished making them. */
 bool tables_version(struct cql *db, const char *keyspace, int64_t *version,
 		    struct err *err) MUST_CHECK;
 
-/* ERR_INVALID: there are none, or they are older than this program or not compatible with it. */
+/* ERR_INVALID: some are missing, or they are older than this program or not compatible with it. */
 bool tables_find(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
 
 /* Makes the keyspace, with `replication` as CREATE KEYSPACE has it, and the tables where they are
@@ -50,6 +54,15 @@ bool tables_find(struct cql *db, const char *keyspace, struct err *err) MUST_CHE
  * ERR_UNAVAILABLE: for long; ERR_CANCELED: `stop` (may be NULL) has said so. */
 bool tables_make(struct cql *db, const char *keyspace, const char *replication, bool (*stop)(void),
 		 struct err *err) MUST_CHECK;
+
+/* As tables_make(), and finishes a keyspace in which a statement of tables_print() has failed. */
+bool tables_apply(struct cql *db, const char *keyspace, const char *replication,
+		  struct err *err) MUST_CHECK;
+
+/* As tables_apply(), but first sets the lock of loading.h.  ERR_INVALID: the keyspace has tables
+ * and is not locked, so it may be in use. */
+bool tables_apply_locked(struct cql *db, const char *keyspace, const char *replication,
+			 struct err *err) MUST_CHECK;
 
 /* Adds the tables and columns that a keyspace from TABLES_COMPATIBLE_FROM on lacks, and raises its
  * version; else as tables_make().  ERR_INVALID: they are incompatible, or there are none. */
