@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A cluster store under stress, on the simulated ScyllaDB: a frozen node, a batch that is applied in parts, a backlog."""
+"""Whole servers on the simulated ScyllaDB, with a frozen node, a split batch and a backlog."""
 
 import concurrent.futures
 import contextlib

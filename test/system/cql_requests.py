@@ -54,7 +54,8 @@ class Cluster:
         of_workers = {name: value for name, value in options.items() if name.startswith("worker_")}
         common = {name: value for name, value in (self.store_options() | options).items() if name != "store"}
         self.server = DefaultMember(home / "0", **common).start()
-        self.servers = [self.server, *(DefaultMember(home / str(i), self.server, **common).start() for i in range(1, n))]
+        others = [DefaultMember(home / str(i), self.server, **common).start() for i in range(1, n)]
+        self.servers = [self.server, *others]
         key = self.server.owner_key("ops", "worker")
         kubos = [kubo.url for kubo in self.kubos]
         worker = distributed.Worker(home / "worker", [self.server.url], key, kubos, waits={}, **of_workers).start()
@@ -70,7 +71,7 @@ class Cluster:
             "store": "scylla",
             "scylla_hosts": "127.0.0.1",
             "scylla_port": str(self.scylla.port),
-            "scylla_replication": f"{{'class': 'NetworkTopologyStrategy', 'replication_factor': {self.database_nodes}}}",
+            "scylla_replication": str({"class": "NetworkTopologyStrategy", "replication_factor": self.database_nodes}),
         }
 
     def counts(self) -> Counts:

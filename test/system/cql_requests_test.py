@@ -151,7 +151,8 @@ class ManyNodes(servers.Story):
         cls.cluster = cluster(cls, "many", 1, worker_unpin_grace="0s")
         cls.ids = []
         cls.cluster.measure(lambda: cls.ids.extend(cls.cluster.create() for _ in range(TRIES)), TRIES)
-        subprocess.run([pathlib.Path(servers.PROGRAM).parent / "test/lib/add_nodes", str(cls.cluster.scylla.port), str(cls.NODES)], check=True)
+        add_nodes = pathlib.Path(servers.PROGRAM).parent / "test/lib/add_nodes"
+        subprocess.run([add_nodes, str(cls.cluster.scylla.port), str(cls.NODES)], check=True)
 
     def fewest_rows(self, action):
         """Of the table of nodes, which timers read as a whole every few seconds."""
@@ -288,8 +289,9 @@ class Sweep(servers.Story):
             next_sweep()
         counts = store.counts() - before
         self.assertLessEqual(counts.total() / 3 / SWEPT, 0.5, counts)
-        self.assertRegex(store.server.cli("status").stdout, r"\nsweep .*; one takes about \d+ s\ngauges +copies last counted ")
-        counted = re.search(r"^cluster_pin_counted_timestamp_seconds (.*)", store.server.ask("GET", "/metrics").body.decode(), re.M)
+        status, metrics = store.server.cli("status").stdout, store.server.ask("GET", "/metrics").body.decode()
+        self.assertRegex(status, r"\nsweep .*; one takes about \d+ s\ngauges +copies last counted ")
+        counted = re.search(r"^cluster_pin_counted_timestamp_seconds (.*)", metrics, re.M)
         self.assertAlmostEqual(float(counted[1]), time.time(), delta=300)
 
 
