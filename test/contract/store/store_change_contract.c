@@ -547,7 +547,11 @@ static bool decide_race(void *ctx, const struct cid_view *view, int64_t now_us U
 				       .state = COPY_PINNED,
 				       .size = view->next };
 		*out = (struct cid_change){
-			.desired = copy, .n_desired = 1, .observed = copy, .n_observed = 1
+			.desired = copy,
+			.n_desired = 1,
+			.observed = copy,
+			.n_observed = 1,
+			.unowned = true, /* another racer writes this copy too */
 		};
 		return true;
 	} else {
@@ -587,6 +591,24 @@ static int compare_versions(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+/* Writers that have met leave a wake row, and only then may the totals be wrong. */
+static void recount_if_in_doubt(struct fixture *fx)
+{
+	struct wake *rows;
+	struct err err;
+	size_t n;
+
+	MUST(store_wakes(fx->store, START_US, fx->clock.now_us + US_PER_S, NULL, 10000, fx->mem,
+			 &rows, &n, &err));
+	for (size_t i = 0; i < n; i++)
+		if (rows[i].cause == WAKE_PEER) {
+			recount_totals(fx);
+			break;
+		}
+	MUST(store_woken(fx->store, rows, n, &err));
+	fx->clock.now_us += US_PER_S; /* so that later rows have other keys */
+}
+
 static void racers_leave_one_truth(void **state)
 {
 	static const enum racer_job jobs[][8] = {
@@ -622,6 +644,7 @@ static void racers_leave_one_truth(void **state)
 			assert_true(all[i - 1] < all[i]);
 		if (k == 1)
 			assert_null(find_pin(fx, ME, id));
+		recount_if_in_doubt(fx);
 		assert_sound(fx);
 		if (k == 0) {
 			struct cid_view view;

@@ -140,18 +140,6 @@ static bool script_with_failure(struct fixture *fx, unsigned run, unsigned n, bo
 	return reached;
 }
 
-/* The script leaves no wake rows, which would have a cluster's totals recounted. */
-static void recount_totals(struct fixture *fx)
-{
-	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(fx->store, true);
-	struct totals_step step;
-	struct err err;
-
-	do
-		MUST(totals_walk_step(walk, 100, &step, &err));
-	while (step.more);
-}
-
 static void whichever_call_fails_the_truth_is_right_and_the_rest_is_mended(void **state)
 {
 	unsigned run = 0;
@@ -164,7 +152,7 @@ static void whichever_call_fails_the_truth_is_right_and_the_rest_is_mended(void 
 			assert_true(n < 1000);
 		}
 		assert_true(run > 10);
-		recount_totals(*state);
+		recount_totals(*state); /* the script leaves no wake rows that would ask for it */
 		assert_sound(*state);
 	}
 }

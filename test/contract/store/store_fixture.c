@@ -405,6 +405,17 @@ size_t rows_in(struct fixture *fx, enum table table)
 	return n;
 }
 
+void recount_totals(struct fixture *fx)
+{
+	CLEANUP(totals_walk_free) struct totals_walk *walk = totals_walk_new(fx->store, true);
+	struct totals_step step;
+	struct err err;
+
+	do
+		MUST(totals_walk_step(walk, 100, &step, &err));
+	while (step.more);
+}
+
 void assert_sound(struct fixture *fx)
 {
 	struct store_check check;

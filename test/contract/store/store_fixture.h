@@ -104,3 +104,6 @@ size_t rows_in(struct fixture *fx, enum table table);
 
 /* store_check() finds nothing, and the totals are those of the rows. */
 void assert_sound(struct fixture *fx);
+
+/* Corrects the totals of all owners, as the servers do when they are in doubt. */
+void recount_totals(struct fixture *fx);
