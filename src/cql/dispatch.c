@@ -5,7 +5,8 @@
 #include "cql/retry.h"
 #include "cql/session.h"
 
-#define SPECULATIONS_MAX 16
+#define SPECULATIONS_MAX  16
+#define SPECULATIONS_PAID 2
 
 /* Who has sent the call before `conn`, if anybody has: nobody waits for that answer any more. */
 static void leave_other(struct cql_call *call)
@@ -438,13 +439,31 @@ static void ask_another(struct cql *db, struct cql_call *call)
 }
 
 /* The first node is slow: another one may be faster. */
+/* Range reads wait in great numbers, and must not use up the budget of other calls.  The pauses alone bound
+ * the tries of one that has waited long. */
+static bool pay_for_speculation(struct cql *db, const struct cql_call *call)
+{
+	const unsigned reserve = keeps_speculating(call) ? CQL_BUDGET_FULL / 2 : 0;
+
+	if (keeps_speculating(call) && call->speculations >= SPECULATIONS_PAID)
+		return true;
+	if (db->budget < reserve + CQL_BUDGET_RETRY)
+		return false;
+	db->budget -= CQL_BUDGET_RETRY;
+	return true;
+}
+
 static void speculate(struct cql *db, struct cql_call *call)
 {
 	struct cql_conn *conn = choose(db, call, call->conn->owner);
 
-	if (!conn || conn->owner == call->conn->owner || db->budget < CQL_BUDGET_RETRY)
+	if (!conn || conn->owner == call->conn->owner || !pay_for_speculation(db, call)) {
+		if (keeps_speculating(call)) {
+			call->speculations++;
+			speculate_later(db, call);
+		}
 		return;
-	db->budget -= CQL_BUDGET_RETRY;
+	}
 	cql_count(&db->counters.speculated);
 	call->speculations += keeps_speculating(call);
 	leave_other(call);

@@ -1,6 +1,7 @@
 /* A node that keeps its connections open and answers nothing, and nodes that keep forgetting statements. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <unistd.h>
@@ -26,6 +27,45 @@ static void a_range_read_is_tried_until_it_avoids_the_frozen_replica(void **stat
 	for (unsigned i = 0; i < 10; i++)
 		must(rig, cql_run(rig->db, &call, rig->mem, &rows, &rig->err));
 	assert_true(fake_scylla_count(&rig->server, "waited for a frozen replica") >= 10);
+}
+
+#define RANGE_READS 400
+
+static atomic_uint ended;
+
+static void count_end(struct cql_call *call UNUSED, struct cql_rows *rows UNUSED,
+		      const struct err *err UNUSED)
+{
+	ended++;
+}
+
+static void range_reads_leave_other_reads_their_second_try(void **state)
+{
+	struct rig *rig = *state;
+	struct cql_call *calls = arena_new_array(rig->mem, struct cql_call, RANGE_READS);
+	CLEANUP(buf_free) struct buf values = { 0 };
+	struct cql_statement *range;
+
+	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
+	tell_all(rig);
+	must(rig, put(rig, 1, 111, true));
+	must(rig, cql_prepare(rig->db, "SELECT n FROM t.t WHERE token(id) > ?", &range, &rig->err));
+	cql_put_bigint(&values, 0);
+	fake_scylla_order(&rig->server, "fault op=EXECUTE like=token do=drop times=100000");
+	for (unsigned i = 0; i < RANGE_READS; i++) {
+		calls[i] = (struct cql_call){ .statement = range,
+					      .values = buf_slice(&values),
+					      .n_values = 1,
+					      .idempotent = true,
+					      .near = 1,
+					      .timeout_ms = 2000,
+					      .done = count_end };
+		cql_start(rig->db, &calls[i]);
+	}
+	while (ended < RANGE_READS)
+		usleep(1000);
+	fake_scylla_order(&rig->server, "fault op=EXECUTE do=drop");
+	assert_int_equal(get(rig, 1), 111);
 }
 
 static void a_condition_does_not_go_to_a_node_that_is_known_to_be_silent(void **state)
@@ -69,6 +109,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		WITH_CLUSTER(a_range_read_is_tried_until_it_avoids_the_frozen_replica),
+		WITH_CLUSTER(range_reads_leave_other_reads_their_second_try),
 		WITH_CLUSTER(a_condition_does_not_go_to_a_node_that_is_known_to_be_silent),
 		WITH_CLUSTER(a_repeatable_statement_outlasts_nodes_that_forget_it),
 	};
