@@ -721,6 +721,21 @@ static bool carry_out(struct checking *c, const struct layout_statement *what, s
 	       (err->code == ERR_TIMEOUT && cql_run(c->db, &call, c->mem, &rows, err));
 }
 
+static bool ignore_row(void *ctx UNUSED, const void *row UNUSED)
+{
+	return true;
+}
+
+static bool read_several_partitions(struct checking *c, enum table table, struct err *err)
+{
+	const void *keys[] = { sample(table, 1, c->mem), sample(table, 2, c->mem) };
+	const struct store_query query = { .table = table,
+					   .among = keys,
+					   .n_among = ARRAY_LEN(keys) };
+
+	return c->store->ops->read(c->store, &query, ignore_row, NULL, err);
+}
+
 /* Others have looked at what some of them do; here it is whether the servers take each.  The last
  * check, since rows go. */
 static enum check_result check_statements(struct checking *c, struct err *err)
@@ -739,7 +754,10 @@ static enum check_result check_statements(struct checking *c, struct err *err)
 		}
 		n++;
 	}
-	c->told = arena_printf(c->mem, "all %u statement kinds of the store succeeded", n);
+	if (!read_several_partitions(c, TABLE_LEASES, err) ||
+	    !read_several_partitions(c, TABLE_DOCUMENTS, err))
+		return CHECK_FAILED;
+	c->told = arena_printf(c->mem, "all %u statement kinds of the store succeeded", n + 2);
 	return CHECK_OK;
 }
 
