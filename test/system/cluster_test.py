@@ -93,7 +93,8 @@ class Cluster(servers.Story):
 
     def begin_pin(self, pinfold, cid, table):
         """A call that has to wait for what it asks of that table."""
-        self.scylla.order(f"fault of={table} do=delay ms=1000 times=9")
+        writes = "like=^(INSERT|UPDATE)" if table == "owner_totals" else ""  # a recount may read them
+        self.scylla.order(f"fault of={table} {writes} do=delay ms=1000 times=9")
         before = self.scylla.count("delayed")
         call = http.client.HTTPConnection("127.0.0.1", pinfold.port)
         self.addCleanup(call.close)

@@ -1,10 +1,13 @@
 """A database user who is not a superuser, on the simulator. scylla_test.py runs GrantTests on a real node."""
 
 import re
+import time
 
 import servers
 from database_user import PASSWORD, SUPERUSER, DatabaseUser, attention, manual_blocks
 from servers import cid_of, until
+
+PERMISSIONS_CACHE_S = 0.5  # more than tools/scylla sets
 
 
 class GrantTests:
@@ -17,6 +20,7 @@ class GrantTests:
         """Runs the last GRANT that a message or a log names."""
         grant = re.findall(r"`(GRANT [^`]+)`", message)[-1]
         self.cql(grant)
+        time.sleep(PERMISSIONS_CACHE_S)
         return grant
 
     def test_a_user_who_may_not_create_the_keyspace_is_told_the_grant(self):

@@ -3,6 +3,7 @@
 import base64
 import concurrent.futures
 import http.client
+import itertools
 import json
 import os
 import select
@@ -186,14 +187,18 @@ class Workers(Machines):
     def test_a_full_report_queue_still_takes_the_state(self):
         [p] = self.members(1, bus_queue_max=16)
         publish, number = self.mock_worker(p)
-        report = {"type": "pin.status", "v": 1, "cid": cid_of(1), "peer": number, "gen": 1, "stamp": 2}
+        report = {"type": "pin.status", "v": 1, "peer": number, "gen": 1, "stamp": 2}
         report |= {"state": "pinned", "size": 7, "attempt": 0, "failure": "none", "error": "", "next_at": 0}
         report |= {"failing_since": 0, "observed_at": int(time.time() * 1e6)}
-        item = {"message": base64.b64encode(json.dumps(report).encode()).decode()}
+        reports = (report | {"cid": cid_of(i)} for i in itertools.count())  # those of one copy would merge
+
+        def items(n):
+            return [{"message": base64.b64encode(json.dumps(next(reports)).encode()).decode()} for _ in range(n)]
+
         self.scylla.order("fault node=0 op=EXECUTE do=drop of=pins_by_cid times=1000000")
-        until(lambda: [publish(*[item] * 16) for _ in range(3)] == ["RESOURCE_EXHAUSTED"] * 3, "the queue is full")
+        until(lambda: [publish(*items(16)) for _ in range(3)] == ["RESOURCE_EXHAUSTED"] * 3, "the queue is full")
         state = {"state": {"version": 1, "nodes": [{"url": "http://new.invalid"}]}}
-        self.assertEqual(publish(item, state), "RESOURCE_EXHAUSTED")
+        self.assertEqual(publish(*items(1), state), "RESOURCE_EXHAUSTED")
         self.assertIn(b"new.invalid", p.ask("GET", "/v1/peers").body)
 
     def test_the_state_of_a_worker_is_bounded(self):
