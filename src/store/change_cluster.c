@@ -183,6 +183,23 @@ static bool creates_cid(const struct changing *c, const struct target *t)
 	return t->view.n_facts == 0 && only_creates(c, t) && !left_undone(c, t);
 }
 
+static bool is_other_end(const struct fact *end, const struct fact *other)
+{
+	if (end->kind != FACT_END || other->kind != FACT_END)
+		return false;
+	return other->rev != end->rev && ulid_cmp(&other->request_id, &end->request_id) == 0;
+}
+
+/* If both writers subtracted such a request, its owner could pass a quota until the recount. */
+static bool is_ended_twice(const struct cid_change *change, const struct cid_view *seen)
+{
+	for (size_t i = 0; i < change->n_facts; i++)
+		for (size_t k = 0; k < seen->n_facts; k++)
+			if (is_other_end(&change->facts[i], &seen->facts[k]))
+				return true;
+	return false;
+}
+
 /* Somebody else has written meanwhile.  Derives from what is there until that stays the same; then
  * *t is settled if that is what was decided for. */
 static bool catch_up(struct changing *c, struct target *t, const struct cid_view *seen,
@@ -205,6 +222,8 @@ static bool catch_up(struct changing *c, struct target *t, const struct cid_view
 		d = derived_of(c, t, &was, &is);
 		d.version = t->top;
 		d.anew = true;
+		d.keeps_shares =
+			is_ended_twice(&t->change, &is) && store_schema_6_is_gone(c->store);
 		if (!claims_recent(c->store, c->mem, &c->claims, err) ||
 		    !read_stored(c, &d, 1, err))
 			return false;

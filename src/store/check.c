@@ -8,6 +8,7 @@
 #include "store/change.h"
 #include "store/harm.h"
 #include "store/shares.h"
+#include "store/upgrade_state.h"
 #include "store/usage_writes.h"
 
 /* ---- the rows of one CID ---------------------------------------------------------------- */
@@ -173,6 +174,15 @@ static bool may_be_deferred(const struct mending *m)
 	return false;
 }
 
+/* The writer of such an end may be about to subtract the pin itself. */
+static bool is_being_ended(const struct mending *m, const struct request *r)
+{
+	if (!r->end || store_serial(m->store))
+		return false;
+	return (int64_t)r->end->rev > m->now.now_us - TOTALS_WRITE_US &&
+	       store_schema_6_is_gone(m->store);
+}
+
 static void mend_request(struct mending *m, const struct request *r, const struct owner_pin *was)
 {
 	bool live = request_has_row(r), same, by_time, late;
@@ -196,6 +206,7 @@ static void mend_request(struct mending *m, const struct request *r, const struc
 		m->mended->contested |= !by_time;
 	}
 	if (!same) {
+		m->derivation.keeps_shares = is_being_ended(m, r);
 		share_writes(&m->derivation, was, live ? &is : NULL);
 		usage_writes(&m->derivation, m->view->view, &is, was, live ? &is : NULL,
 			     m->now.now_us);

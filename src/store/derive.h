@@ -102,6 +102,7 @@ struct derivation {
 	bool cluster;    /* leave void expiries to the drop of their hour */
 	bool anew;       /* write unchanged rows again too, and delete what may be there: a row that
 			    was read may yet be overwritten by one that is older */
+	bool keeps_shares; /* of rows that it removes, which a recount then subtracts */
 	struct recount_claims claims;
 };
 

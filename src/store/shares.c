@@ -99,7 +99,7 @@ void share_writes(const struct derivation *d, const struct owner_pin *was,
 	const struct recount_claim *claim;
 	struct owner_total less, more;
 
-	if (shares_equal(was, is))
+	if (shares_equal(was, is) || (d->keeps_shares && !is))
 		return;
 	claim = claim_on(d, pin->owner);
 	if (claim)

@@ -314,6 +314,19 @@ void pair_report(struct server *s, const struct bus_msg *reports, size_t n)
 	bus_local_deliver(s->bus, reports, n);
 }
 
+void pair_finish_open_copies(struct server *s)
+{
+	struct answering a = { s->pair, s->pair->now_us + US_PER_S };
+	const struct cid_view view = pair_view(s->pair);
+
+	for (size_t i = 0; i < view.n_copies; i++)
+		if (!copy_settled(&view.copies[i]))
+			answer(&a, &(struct bus_msg){ .cid = view.cid,
+						      .peer_no = view.copies[i].peer_no,
+						      .copy = view.copies[i] });
+	pair_report(s, a.at, a.n);
+}
+
 void pair_run(struct server_pair *p, int64_t us)
 {
 	struct server *const servers[] = { &p->first, &p->other };

@@ -88,6 +88,9 @@ void pair_finish(struct server *s);
 /* The server executes no further statement. */
 void pair_kill(struct server *s);
 
+/* The workers report to `s` on the copies that they find open when they poll. */
+void pair_finish_open_copies(struct server *s);
+
 /* Lets the living servers and the workers run for so long.  No sweep happens. */
 void pair_run(struct server_pair *p, int64_t us);
 

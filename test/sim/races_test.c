@@ -180,6 +180,14 @@ static void check_pinned_again(struct server_pair *p)
 	expect_pinned(p);
 }
 
+static void check_fetched_again(struct server_pair *p)
+{
+	pair_run(p, WAKE_PASS_US);
+	pair_check_rows(p);
+	pair_finish_open_copies(&p->first);
+	check_pinned_again(p);
+}
+
 static void a_loss_at_a_second_owner_wins_over_a_held_back_row(void **state UNUSED)
 {
 	struct variant v = { pin_and_lose, pair_reconcile, reconcile_after_the_pin, pair_check_rows,
@@ -188,7 +196,7 @@ static void a_loss_at_a_second_owner_wins_over_a_held_back_row(void **state UNUS
 	race(&v);
 	/* A report that overwrites the first unseen leaves a wake row, because of the second owner. */
 	v.other = pair_reconcile;
-	v.check = check_pinned_again;
+	v.check = check_fetched_again;
 	race(&v);
 }
 
@@ -308,6 +316,34 @@ static void a_pass_between_a_floor_and_its_end_bills_nothing(void **state UNUSED
 				.check = check_ended_at_once,
 				.replicas = 1,
 				.reversed = true });
+}
+
+static void pin_to_rest(struct server_pair *p, const struct variant *v UNUSED)
+{
+	pin_and_rest(&p->first);
+}
+
+static void check_not_subtracted_twice(struct server_pair *p)
+{
+	const void **rows;
+	int64_t pins = 0;
+	struct err err;
+	size_t n;
+
+	assert_true(
+		store_rows(p->judge.store, TABLE_OWNER_TOTALS, NULL, 100, p->mem, &rows, &n, &err));
+	for (size_t i = 0; i < n; i++)
+		pins += ((const struct owner_total *)rows[i])->pins;
+	pair_expect(p, pins >= 0, "one pin has freed two places of the quota");
+}
+
+static void two_removals_of_a_pin_free_one_place(void **state UNUSED)
+{
+	race(&(struct variant){ .prepare = pin_to_rest,
+				.first = pair_delete,
+				.other = pair_delete,
+				.check = check_not_subtracted_twice,
+				.replicas = 1 });
 }
 
 static void delete_and_rest(struct server *s)
@@ -505,6 +541,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_loss_at_a_second_owner_wins_over_a_held_back_row),
 		cmocka_unit_test(a_report_that_two_servers_store_counts_once),
 		cmocka_unit_test(a_pass_between_a_floor_and_its_end_bills_nothing),
+		cmocka_unit_test(two_removals_of_a_pin_free_one_place),
 		cmocka_unit_test(a_kill_after_a_long_wait_costs_one_wake_pass),
 		cmocka_unit_test(a_late_or_repeated_hint_leaves_no_copy),
 		cmocka_unit_test(two_first_requests_are_both_pinned),
