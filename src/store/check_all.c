@@ -407,6 +407,7 @@ static bool check_cluster_totals(struct checking *c, struct err *err)
 		if (!go_on(c, err) || !totals_walk_step(walk, PAGE, &step, err))
 			return false;
 		found_wrong_totals(c, slice_str(step.owner), step.wrong);
+		c->out->unchecked += step.unchecked;
 		if (step.wait_us > 0)
 			usleep(PAUSE_US);
 	} while (step.more);

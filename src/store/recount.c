@@ -157,6 +157,7 @@ static bool claim(struct recount *r, struct err *err)
 		return false;
 	if (!taken) { /* a server comes back to it when the slot is free */
 		r->phase = RECOUNT_DONE;
+		r->gave_up = true;
 		return mark(r, err);
 	}
 	go_to(r, RECOUNT_CLAIMED, from - now + TOTALS_WRITE_US);
@@ -363,7 +364,10 @@ static bool end_count(struct recount *r, size_t *wrong, struct err *err)
 		return end_claimed_count(r, wrong, err);
 	if (r->phase == RECOUNT_SECOND) {
 		r->phase = RECOUNT_DONE;
-		return !sum_eq(&gap, &r->gap) || close_gap(r, wrong, err);
+		if (sum_eq(&gap, &r->gap)) /* somebody else may close it too */
+			return (!r->repair || mark(r, err)) && close_gap(r, wrong, err);
+		r->gave_up = !sum_eq(&r->rows, &r->totals);
+		return true;
 	}
 	r->gap = gap;
 	if (sum_eq(&r->rows, &r->totals))
@@ -387,11 +391,12 @@ static void give_up_count(struct recount *r)
 	const bool tries_again = ++r->disturbed < COUNTS_MAX;
 
 	if (r->phase == RECOUNT_CLAIMED) {
-		r->again = !tries_again;
+		r->again = r->gave_up = !tries_again;
 		go_to(r, tries_again ? RECOUNT_CLAIMED : RECOUNT_END_CLAIM, TOTALS_WRITE_US);
 	} else if (may_claim(r)) {
 		go_to(r, RECOUNT_CLAIM, 0);
 	} else {
+		r->gave_up = !tries_again;
 		go_to(r, tries_again ? r->phase : RECOUNT_DONE, 0);
 	}
 }
@@ -503,17 +508,17 @@ int64_t recounts_due(const struct recounts *all)
 	return all->n > 0 ? all->at[first_due(all)]->due_us : INT64_MAX;
 }
 
-bool recounts_step(struct recounts *all, size_t limit, size_t *wrong, char owner[OWNER_MAX + 1],
-		   struct err *err)
+bool recounts_step(struct recounts *all, size_t limit, struct totals_step *out, struct err *err)
 {
 	const size_t i = first_due(all);
 	struct recount *r = all->at[i];
 	bool ok;
 
 	assert(all->n > 0);
-	ok = recount_step(r, limit, wrong, err);
-	if (*wrong > 0)
-		snprintf(owner, OWNER_MAX + 1, "%.*s", SLICE_FMT(recount_owner(r)));
+	ok = recount_step(r, limit, &out->wrong, err);
+	out->unchecked = r->phase == RECOUNT_DONE && r->gave_up;
+	if (out->wrong > 0)
+		snprintf(out->owner, sizeof(out->owner), "%.*s", SLICE_FMT(recount_owner(r)));
 	if (r->phase == RECOUNT_DONE) {
 		xfree(r);
 		all->at[i] = all->at[--all->n];

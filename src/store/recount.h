@@ -34,6 +34,7 @@ enum recount_phase {
 struct recount {
 	enum recount_phase phase;
 	int64_t due_us; /* mono; the next step has nothing to do before then */
+	bool gave_up;   /* without a result */
 
 	/* private */
 	struct store *store;
@@ -86,6 +87,6 @@ void recounts_clear(struct recounts *all);
 /* When the first of them is due; INT64_MAX if there is none. */
 int64_t recounts_due(const struct recounts *all);
 
-/* Steps the one that is due first, as recount_step().  If *wrong is set, `owner` gets its name. */
-bool recounts_step(struct recounts *all, size_t limit, size_t *wrong, char owner[OWNER_MAX + 1],
+/* Steps the one that is due first, as recount_step(), and sets `wrong`, `owner` and `unchecked`. */
+bool recounts_step(struct recounts *all, size_t limit, struct totals_step *out,
 		   struct err *err) MUST_CHECK;

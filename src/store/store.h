@@ -301,6 +301,7 @@ void totals_walk_select(struct totals_walk *walk, uint64_t shards);
 struct totals_step {
 	size_t wrong;              /* totals that it has found to be so */
 	char owner[OWNER_MAX + 1]; /* of those */
+	bool unchecked;            /* it has given up on an owner, who is busy or being recounted */
 	bool more;                 /* else the round is over, and the next step begins another */
 	int64_t wait_us;           /* before which the next step has nothing to do */
 };
@@ -638,6 +639,7 @@ bool store_lease(struct store *store, struct slice name, struct slice holder, in
 
 struct store_check {
 	uint64_t cids, requests, copies, wrong, repaired, orphans;
+	uint64_t unchecked; /* owners whose totals could not be counted */
 };
 /* Proves that truth and derived tables agree, all bytes included.  With `repair` mends what it
  * finds.  *first tells the first finding.  `progress` may be NULL; it is called now and then, and

@@ -105,18 +105,17 @@ static bool step_recounts(struct totals_keeper *keeper, size_t *corrected, struc
 {
 	struct clock *clock = keeper->store->options.clock;
 	const int64_t began = clock_mono_us(clock);
-	char owner[OWNER_MAX + 1];
 	bool ok = true;
 
 	if (began < keeper->rest_until)
 		return true;
 	for (unsigned i = 0; ok && i < STEPS_MAX; i++) {
-		size_t wrong;
+		struct totals_step step = { 0 };
 
 		if (recounts_due(&keeper->running) > began)
 			break;
-		ok = recounts_step(&keeper->running, PAGE_PINS, &wrong, owner, err);
-		*corrected += wrong;
+		ok = recounts_step(&keeper->running, PAGE_PINS, &step, err);
+		*corrected += step.wrong;
 	}
 	keeper->rest_until = 2 * clock_mono_us(clock) - began;
 	return ok;

@@ -67,7 +67,8 @@ static bool next_owner(struct totals_walk *walk, struct err *err)
 	return ok;
 }
 
-static bool step_first_count(struct totals_walk *walk, size_t limit, struct err *err)
+static bool step_first_count(struct totals_walk *walk, size_t limit, struct totals_step *out,
+			     struct err *err)
 {
 	size_t none;
 
@@ -77,6 +78,7 @@ static bool step_first_count(struct totals_walk *walk, size_t limit, struct err 
 		return true;
 	if (!recount_step(&walk->at, limit, &none, err))
 		return false;
+	out->unchecked = walk->at.gave_up;
 	if (walk->at.phase == RECOUNT_FIRST || walk->at.phase == RECOUNT_DONE)
 		return true;
 	recounts_add(&walk->waiting, &walk->at);
@@ -95,11 +97,11 @@ bool totals_walk_step(struct totals_walk *walk, size_t limit, struct totals_step
 	if (store_serial(walk->store))
 		return true;
 	if (now >= due)
-		ok = recounts_step(&walk->waiting, limit, &out->wrong, out->owner, err);
+		ok = recounts_step(&walk->waiting, limit, out, err);
 	else if (walk->at_end || walk->waiting.n == RECOUNTS_MAX)
 		out->wait_us = due - now;
 	else
-		ok = step_first_count(walk, limit, err);
+		ok = step_first_count(walk, limit, out, err);
 	out->more = !walk->at_end || walk->waiting.n > 0;
 	if (!out->more)
 		rewind_walk(walk);

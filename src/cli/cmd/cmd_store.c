@@ -42,6 +42,8 @@ static void print_check(const struct store_check *c, const char *first, bool jso
 			printf("%-9s %" PRIu64 "\n", names[i], counts[i]);
 		json_key_u64(&w, names[i], counts[i]);
 	}
+	if (c->unchecked > 0)
+		json_key_u64(&w, "unchecked", c->unchecked);
 	if (*first)
 		json_key_cstr(&w, "first", first);
 	json_end_object(&w);
@@ -84,7 +86,8 @@ static enum exit_code check_online(struct invocation *in, const char *store, boo
 				       .copies = count_of(reply, "copies"),
 				       .wrong = count_of(reply, "wrong"),
 				       .repaired = count_of(reply, "repaired"),
-				       .orphans = count_of(reply, "orphans") };
+				       .orphans = count_of(reply, "orphans"),
+				       .unchecked = count_of(reply, "unchecked") };
 	text = json_string_value(json_object_get(reply, "first"));
 	snprintf(first, 240, "%s", text ? text : "");
 	return EXIT_DONE;
@@ -135,6 +138,12 @@ enum exit_code cmd_store_check(struct invocation *in)
 	print_check(&found, first, is_given(in, "json"));
 	if (*first)
 		fprintf(stderr, "pinfold: first finding: %s\n", first);
+	if (found.unchecked > 0)
+		fprintf(stderr,
+			"pinfold: the totals of %" PRIu64
+			" owner%s were not checked, because they keep "
+			"changing or a server is recounting them; check again in a minute\n",
+			found.unchecked, found.unchecked == 1 ? "" : "s");
 	return found.wrong + found.orphans > found.repaired ? EXIT_FAILED : EXIT_DONE;
 }
 

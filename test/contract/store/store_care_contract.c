@@ -706,9 +706,11 @@ static void whichever_call_of_a_walk_fails_the_next_round_makes_up_for_it(void *
 	failing_store_init(&failing, fx->backend);
 	MUST(store_open(&failing.base, &options, &store, &err));
 	walk = totals_walk_new(store, true);
-	put_total_off(fx, "a", STATUS_QUEUED, 1);
-	failing.calls = 0;
-	walk_round(walk, 1);
+	for (int i = 0; i < 2; i++) { /* the first round also fills caches */
+		put_total_off(fx, "a", STATUS_QUEUED, 1);
+		failing.calls = 0;
+		walk_round(walk, 1);
+	}
 	calls = failing.calls;
 	assert_int_equal(calls == 0, fx->serial);
 	for (unsigned i = 0; i < 2 * calls; i++) {

@@ -15,6 +15,7 @@ struct churn { /* changes a pin before every read of the store that counts */
 	struct ulid ids[PINS_MAX];
 	bool ended[PINS_MAX];
 	unsigned n;
+	size_t unchecked; /* owners, by all walks */
 };
 
 static void change_a_pin(void *ctx, enum table table UNUSED)
@@ -98,6 +99,7 @@ static size_t walk_round(struct churn *c, bool repair, size_t limit)
 	do {
 		MUST(totals_walk_step(walk, limit, &step, &err));
 		wrong += step.wrong;
+		c->unchecked += step.unchecked;
 		if (step.wait_us > 0) { /* also while the writers learn of the claim */
 			c->fx->clock.now_us += step.wait_us < US_PER_S ? step.wait_us : US_PER_S;
 			change_a_pin(c, TABLE_OWNER_PINS);
@@ -175,6 +177,21 @@ static void a_marked_owner_is_right_within_half_a_minute(void **state)
 	store_close(churn.store);
 }
 
+static void a_walk_says_that_it_has_left_an_owner_to_a_keeper(void **state)
+{
+	struct fixture *fx = *state;
+	CLEANUP(totals_keeper_free) struct totals_keeper *keeper = NULL;
+	struct churn churn;
+
+	start_churn(&churn, fx, 5);
+	keeper = totals_keeper_new(churn.store);
+	put_total_in_doubt(fx);
+	keep_for(&churn, keeper, 2 * US_PER_S);
+	assert_int_equal(walk_round(&churn, false, 3), 0);
+	assert_int_equal(churn.unchecked, !fx->serial);
+	store_close(churn.store);
+}
+
 static void another_keeper_takes_over_from_a_dead_one(void **state)
 {
 	struct fixture *fx = *state;
@@ -227,6 +244,7 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 		CASE(a_walk_finds_and_corrects_exactly_what_is_wrong),
 		CASE(a_marked_owner_is_right_within_half_a_minute),
+		CASE(a_walk_says_that_it_has_left_an_owner_to_a_keeper),
 		CASE(another_keeper_takes_over_from_a_dead_one),
 		CASE(any_call_of_a_recount_may_fail),
 	};

@@ -160,6 +160,8 @@ bool v1_store_check(struct call *c, struct err *err)
 	json_key_u64(&w, "wrong", found.wrong);
 	json_key_u64(&w, "repaired", found.repaired);
 	json_key_u64(&w, "orphans", found.orphans);
+	if (found.unchecked > 0)
+		json_key_u64(&w, "unchecked", found.unchecked);
 	if (*first)
 		json_key_cstr(&w, "first", first);
 	json_end_object(&w);
