@@ -231,15 +231,20 @@ bool store_refresh_peers(struct store *store, int64_t *due_us, struct err *err)
 	return ok || err_wrap(err, "cannot read the nodes");
 }
 
-bool store_recent_peers(struct store *store, struct arena *mem, struct peer_row **out, size_t *n,
-			struct err *err)
+static bool peers_are_kept(struct store *store)
 {
 	bool kept;
 
 	pthread_mutex_lock(&store->mutex);
 	kept = store->peers_are_kept;
 	pthread_mutex_unlock(&store->mutex);
-	if (!kept)
+	return kept;
+}
+
+bool store_recent_peers(struct store *store, struct arena *mem, struct peer_row **out, size_t *n,
+			struct err *err)
+{
+	if (!peers_are_kept(store))
 		return store_peers(store, mem, out, n, err);
 	if (peers_are_old(store, 0) && !peers_refresh(store, err))
 		return false;
@@ -304,15 +309,29 @@ struct peer_zones store_zones_of(struct store *store, const struct copy *copies,
 	return zones;
 }
 
+/* By key, because a read of all peers would wait for a frozen database node. */
+static bool read_peers_of(struct store *store, const struct cid_view *view, struct arena *mem,
+			  struct peer_row **out, size_t *n, struct err *err)
+{
+	uint32_t *nos = arena_new_array(mem, uint32_t, view->n_copies);
+
+	for (size_t i = 0; i < view->n_copies; i++)
+		nos[i] = view->copies[i].peer_no;
+	return store_some_peers(store, nos, view->n_copies, mem, out, n, err);
+}
+
 bool store_peers_of(struct store *store, const struct cid_view *view, struct arena *mem,
 		    struct peer_row **out, size_t *n, struct err *err)
 {
 	struct peer_row *peers = arena_new_array(mem, struct peer_row, view->n_copies);
 	size_t at = 0;
 
-	if (view->n_copies > 0 && peers_are_old(store, view->copies[view->n_copies - 1].peer_no) &&
-	    !peers_refresh(store, err))
-		return false;
+	if (view->n_copies > 0 && peers_are_old(store, view->copies[view->n_copies - 1].peer_no)) {
+		if (peers_are_kept(store))
+			return read_peers_of(store, view, mem, out, n, err);
+		if (!peers_refresh(store, err))
+			return false;
+	}
 	*out = peers;
 	*n = 0;
 	pthread_mutex_lock(&store->mutex);
