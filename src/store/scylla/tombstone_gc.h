@@ -3,7 +3,7 @@
  *
  * With several replicas, tombstones must wait for a repair, or a deleted pin can return.  ScyllaDB
  * refuses that mode for one replica, and does not change it when the replication changes.  Queues
- * always use `timeout`, and the modes `disabled` and `immediate` are left to whoever has set them.
+ * always use `timeout`, and the modes `disabled` and `immediate` are never changed.
  */
 #pragma once
 
