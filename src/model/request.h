@@ -60,11 +60,14 @@ struct fact {
 	struct slice stamps; /* see revision.h; END_BY_TTL has those of the state that it judged */
 
 	/* FACT_END */
-	uint8_t cause;           /* enum end_cause */
-	uint64_t judged_rev;     /* END_BY_TTL: the revision whose expiry had passed */
-	struct ulid replaced_by; /* END_BY_REPLACEMENT */
-	struct slice heir_cid;   /* the CID of that request; empty in old rows */
-	struct slice reason;     /* for people */
+	uint8_t cause;       /* enum end_cause */
+	uint64_t judged_rev; /* END_BY_TTL: the revision whose expiry had passed */
+	union {
+		struct ulid replaced_by; /* END_BY_REPLACEMENT */
+		struct ulid replaces;    /* FACT_CREATE of a replacement; zero in old rows */
+	};
+	struct slice heir_cid; /* the CID of that request; empty in old rows */
+	struct slice reason;   /* for people */
 };
 
 /* The `reason` of a creation whose copies are read whole before they count as pinned: a replacement, which

@@ -171,12 +171,10 @@ static struct slice_list tags_of_facts(const struct cid_view *view, const struct
 		const struct fact *f = &view->facts[i];
 		struct slice_list tags, more;
 
-		if (f->kind == FACT_CREATE || !slice_eq(f->owner, create->owner) ||
+		if (f->kind != FACT_REVISION || !slice_eq(f->owner, create->owner) ||
 		    ulid_cmp(&f->request_id, &create->request_id) != 0)
 			continue;
 		tags = fact_index_tags(f, mem);
-		if (tags.n == 0)
-			continue;
 		if (all.n + tags.n > cap) {
 			cap = 2 * (all.n + tags.n);
 			more = (struct slice_list){ arena_new_array(mem, struct slice, cap),

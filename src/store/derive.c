@@ -183,23 +183,12 @@ static struct slice_list index_tags(struct slice name, struct slice_list tags, s
 	return list;
 }
 
-struct slice replacement_tag(const struct ulid *replacement, struct arena *mem)
-{
-	char id[ULID_TEXT_MAX];
-
-	ulid_text(replacement, id);
-	return prefixed(mem, "r:", slice_str(id));
-}
-
 struct slice_list row_index_tags(const struct owner_pin *row, struct arena *mem)
 {
 	struct slice_list list = index_tags(row->name, row->tags, mem);
 
-	if (row_is_kept(row)) {
-		list.at[0] = replacement_tag(&row->replaced_by, mem);
-		list.n = 1;
-		return list;
-	}
+	if (row_is_kept(row))
+		return (struct slice_list){ 0 };
 	if (row->status == STATUS_FAILED)
 		list.at[list.n++] = SLICE_LIT("s:failed");
 	if (row->status == STATUS_EXPIRING)
@@ -216,11 +205,6 @@ struct slice_list fact_index_tags(const struct fact *revision, struct arena *mem
 {
 	struct slice_list list = index_tags(revision->name, revision->tags, mem);
 
-	if (revision->kind == FACT_END) {
-		if (slice_eq_str(revision->reason, retention_reason(RETENTION_KEPT)))
-			list.at[list.n++] = replacement_tag(&revision->replaced_by, mem);
-		return list;
-	}
 	list.at[list.n++] = SLICE_LIT("s:failed");
 	list.at[list.n++] = SLICE_LIT("s:expiring");
 	return list;

@@ -7,7 +7,7 @@
  *
  *	owner_pins     one for each live request, and for each replaced one that is kept
  *	tags_index     "t:<tag>" for each tag, "n:<case-folded name>" unless it is empty,
- *	               "s:failed" and "s:expiring" by status; of a kept request only "r:<replacement>"
+ *	               "s:failed" and "s:expiring" by status; none of a kept request
  *	pin_ttl_queue  the newest revision's expiry
  *	owner_totals   what was added by the owner_pins row that is stored: always the sum of rows
  *	pins_by_peer   one for each copy that has a desired half
@@ -78,12 +78,9 @@ uint32_t period_of(const struct ulid *id);
 uint32_t minute_of(int64_t us);
 uint32_t hour_of(int64_t us);
 
-/* The tags a row stands under in tags_index, and those of one revision whatever its status, or of
- * an end. */
+/* The tags a row stands under in tags_index, and those of one revision whatever its status. */
 struct slice_list row_index_tags(const struct owner_pin *row, struct arena *mem);
 struct slice_list fact_index_tags(const struct fact *revision, struct arena *mem);
-/* The only tag of a kept request that `replacement` has replaced. */
-struct slice replacement_tag(const struct ulid *replacement, struct arena *mem);
 bool is_status_tag(struct slice tag); /* of such a list; the others no change of status touches */
 
 struct tag_pin derive_tag(const struct owner_pin *row, struct slice tag);

@@ -79,38 +79,39 @@ bool store_find(struct store *store, struct slice owner, struct ulid id, struct 
 
 #define KEPT_CHAIN_MAX 16 /* replacements in a row that are followed back */
 
-static bool find_replaced(struct store *store, struct slice owner, struct ulid id,
-			  struct arena *mem, const struct owner_pin **out, struct err *err)
+/* Both reads are by key, because a range read can wait for a frozen database node. */
+static bool find_replaced(struct store *store, const struct owner_pin *pin, struct arena *mem,
+			  const struct owner_pin **out, struct err *err)
 {
-	const struct tag_pin key = { .owner = owner, .tag = replacement_tag(&id, mem) };
-	const struct store_query query = {
-		.table = TABLE_TAGS_INDEX, .equal = &key, .n_equal = 2, .limit = 1
-	};
-	struct row_list tags = { .table = TABLE_TAGS_INDEX, .mem = mem };
-	struct owner_pin pin = { .owner = owner };
-	const void *row = NULL;
+	struct owner_pin key = { .owner = pin->owner };
+	const struct owner_pin *old;
+	const struct fact *creation;
+	const void *row;
 
-	if (!store_read(store, &query, row_list_add, &tags, err))
+	*out = NULL;
+	if (!store_creation(store, pin, mem, &creation, err))
 		return false;
-	if (tags.n > 0) {
-		pin.request_id = ((const struct tag_pin *)tags.at[0])->request_id;
-		pin.period = period_of(&pin.request_id);
-	}
-	if (tags.n > 0 && !store_row(store, TABLE_OWNER_PINS, &pin, mem, &row, err))
+	if (!creation || ulid_is_zero(&creation->replaces))
+		return true;
+	key.request_id = creation->replaces;
+	key.period = period_of(&key.request_id);
+	if (!store_row(store, TABLE_OWNER_PINS, &key, mem, &row, err))
 		return false;
-	*out = row && row_is_kept(row) ? row : NULL;
+	old = row;
+	if (old && ulid_cmp(&old->replaced_by, &pin->request_id) == 0)
+		*out = old;
 	return true;
 }
 
-bool store_find_kept(struct store *store, struct slice owner, struct ulid id, struct arena *mem,
+bool store_find_kept(struct store *store, const struct owner_pin *pin, struct arena *mem,
 		     const struct owner_pin **out, struct err *err)
 {
 	for (unsigned i = 0; i < KEPT_CHAIN_MAX; i++) {
-		if (!find_replaced(store, owner, id, mem, out, err))
+		if (!find_replaced(store, pin, mem, out, err))
 			return false;
 		if (!*out || (*out)->copies > 0)
 			return true;
-		id = (*out)->request_id;
+		pin = *out;
 	}
 	*out = NULL;
 	return true;

@@ -111,7 +111,7 @@ static inline int64_t row_pins(const struct owner_pin *row)
 }
 
 /* ((owner, tag, period), request_id newest first).  `tag` is "t:<tag>", or reserved:
- * "n:<case-folded name>", "s:failed", "s:expiring", "r:<id of the replacement>". */
+ * "n:<case-folded name>", "s:failed", "s:expiring". */
 struct tag_pin {
 	struct slice owner;
 	struct slice tag;

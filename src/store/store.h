@@ -333,9 +333,9 @@ bool store_find(struct store *store, struct slice owner, struct ulid id, struct 
 bool store_find_all(struct store *store, struct slice owner, const struct ulid *ids, size_t n,
 		    struct arena *mem, const struct owner_pin **out, struct err *err) MUST_CHECK;
 
-/* The row of the newest content that is kept until the pin `id` is pinned: that of the request which it has
+/* The row of the newest content that is kept until `pin` is pinned: that of the request which it has
  * replaced, or of an earlier one.  NULL in *out if there is none. */
-bool store_find_kept(struct store *store, struct slice owner, struct ulid id, struct arena *mem,
+bool store_find_kept(struct store *store, const struct owner_pin *pin, struct arena *mem,
 		     const struct owner_pin **out, struct err *err) MUST_CHECK;
 
 /* The fact that made the request of this row, which has what the row leaves out; NULL in *out:

@@ -23,11 +23,18 @@ class FrozenNode(servers.Story):
         ids = []
         c.measure(lambda: ids.extend(c.create() for _ in range(4)), 4)
         until(lambda: {c.server.status(i) for i in ids} == {"pinned"}, "the pins are stored")
+        queued = c.server.pin(servers.cid_of("queued"), zones=["nowhere"])
+        replacement = c.server.ask("POST", f"/v1/pins/{ids[0]}/replace",
+                                   {"cid": servers.cid_of("new"), "zones": ["nowhere"]})
+        waiting = f"/v1/pins/{replacement.json['id']}"
+        until(lambda: c.server.ask("GET", waiting).json.get("kept"), "the replaced content is kept")
         for node in (1, 2, 3):
             c.scylla.order(f"freeze {node} always")
             for _ in range(30):  # for longer than a lease
                 for server in c.servers:
                     self.assertEqual(server.ask("GET", f"/v1/pins/{ids[node]}").status, 200)
+                    self.assertEqual(server.ask("GET", f"/v1/pins/{queued}").json["status"], "queued")
+                    self.assertIn("kept", server.ask("GET", waiting).json)
                     self.assertEqual(len(server.members()), 2)
                 time.sleep(0.25)
             c.scylla.order(f"thaw {node}")

@@ -138,8 +138,7 @@ bool pin_reply_kept(struct call *c, const struct owner_pin *row, struct pin_extr
 	extra->kept = NULL;
 	if (c->psa || row->status == STATUS_PINNED || row->status == STATUS_EXPIRING)
 		return true;
-	return store_find_kept(c->api->options.store, row->owner, row->request_id, c->mem,
-			       &extra->kept, err);
+	return store_find_kept(c->api->options.store, row, c->mem, &extra->kept, err);
 }
 
 bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extra *extra,

@@ -180,8 +180,7 @@ static bool find_way_back(struct gate *gate, const struct gate_request *request,
 	const struct owner_pin *kept = NULL;
 
 	if (request->operation == GATE_REPLACE && request->old &&
-	    !store_find_kept(gate->options->store, gate->call->owner, request->old->request_id,
-			     gate->mem, &kept, err))
+	    !store_find_kept(gate->options->store, request->old, gate->mem, &kept, err))
 		return false;
 	*found = kept && slice_eq(kept->cid, request->cid) &&
 		 (kept->mode == PIN_RECURSIVE || request->ask->direct);

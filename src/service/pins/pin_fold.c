@@ -162,6 +162,7 @@ static void create(struct folding *f, struct pin_item *item, const struct reques
 	made.origins = item->ask.origins;
 	made.allocations = item->ask.allocations;
 	made.pin_proto = item->ask.pin_proto;
+	made.replaces = item->ask.replaces;
 	if (item->ask.read_first)
 		made.reason = SLICE_LIT(CREATE_READ_FIRST);
 	add_fact(f, item, made);

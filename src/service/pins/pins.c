@@ -261,6 +261,7 @@ bool pins_replace(struct pins *pins, const struct pins_call *call, struct ulid o
 	e->about = old;
 	verb_check_ask(&v, e, ask, true);
 	e->item.ask.read_first = true;
+	e->item.ask.replaces = old;
 	ok = store_find(pins->options.store, call->owner, old, mem, &row, err);
 	e->row = row;
 	ok = ok && prepare_replace(&v, e, err);
