@@ -1,6 +1,18 @@
+content_needs = [nodes, interop, dag]
 content = declare_dependency(
-  link_with: static_library('content', 'car_screen.c', 'dag_path.c', 'download.c', 'forward.c', 'holders.c', 'names.c',
-    'node_copy.c', 'published.c', 'resolve.c', 'root_pin.c', 'upload.c', include_directories: inc, dependencies: [nodes, interop]),
-  include_directories: inc, dependencies: [nodes, interop])
+  link_with: static_library('content',
+    'car_screen.c',
+    'dag_path.c',
+    'download.c',
+    'forward.c',
+    'holders.c',
+    'names.c',
+    'node_copy.c',
+    'published.c',
+    'resolve.c',
+    'root_pin.c',
+    'upload.c',
+    include_directories: inc, dependencies: content_needs),
+  include_directories: inc, dependencies: content_needs)
 
 test('content/holders', executable('holders_test', 'holders_test.c', dependencies: [content, cmocka]), suite: 'unit')

@@ -13,7 +13,7 @@ import re
 import sys
 
 VALUES = "base model"
-SERVICE = f"{VALUES} json http_client tracing store bus reconcile auth billing interop"
+SERVICE = f"{VALUES} json http_client tracing store bus reconcile auth billing interop dag"
 PLANNING = f"{SERVICE} service"
 SERVICES = "service/access service/audit service/billing service/follows service/pins service/webhooks"
 ROLE = f"{PLANNING} {SERVICES} planning json net grpc kubo slo"
@@ -45,6 +45,7 @@ BELOW = {  # folder: what it may include besides itself
     "store/rocksdb": f"{VALUES} store store/kv",
     "store/scylla": f"{VALUES} store store/kv cql",
     "billing": f"{VALUES} json auth",
+    "dag": VALUES,
     "interop": f"{VALUES} json",
     "service": SERVICE,
     "service/access": PLANNING,

@@ -1,0 +1,8 @@
+dag_needs = [base, model, dependency('libcrypto', version: '>=3')]
+dag = declare_dependency(
+  link_with: static_library('dag',
+    'block_hash.c',
+    'dag_pb.c',
+    'protobuf_wire.c',
+    include_directories: inc, dependencies: dag_needs),
+  include_directories: inc, dependencies: dag_needs)
