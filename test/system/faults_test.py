@@ -11,6 +11,7 @@ import datetime
 import json
 import os
 import pathlib
+import subprocess
 import time
 
 import servers
@@ -74,8 +75,16 @@ class Served(writers.Story):
     def finish(self):
         self.end()
         where = self.pinfold.command[self.pinfold.command.index("--store"):]
-        # It goes from CID to CID, so that takes as long as there are many.
-        until(lambda: "wrong     0\n" in self.pinfold.cli("store", "check", *where, patience=None).stdout, "the store is sound")
+
+        def is_sound():
+            # It goes from CID to CID, so that takes as long as there are many.
+            check = subprocess.run([servers.PROGRAM, "store", "check", *where], env=self.pinfold.env(), text=True,
+                                   capture_output=True, check=False)
+            say(check.stdout + check.stderr)
+            return check.returncode == 0 and "wrong     0\n" in check.stdout
+
+        # A change that the last kill interrupted is completed when its wake row is due, within a minute.
+        until(is_sound, "the store is sound", 60 + servers.PATIENCE)
         self.pinfold.stop()
 
 
