@@ -1,6 +1,6 @@
-backup_needs = [service, crypto]
+backup_needs = [service, crypto, interop]
 backup = declare_dependency(
-  link_with: static_library('backup', 'receiver.c', 'sender.c', 'tar.c',
+  link_with: static_library('backup', 'receiver.c', 'sender.c',
     include_directories: inc, dependencies: backup_needs),
   include_directories: inc, dependencies: backup_needs)
 

@@ -7,8 +7,8 @@
 
 #include "auth/bytes.h"
 #include "backup/sender.h"
-#include "backup/tar.h"
 #include "base/alloc.h"
+#include "interop/tar.h"
 #include "model/excerpt.h"
 
 #define SUMS_MAX ((size_t)64 << 20) /* enough for 700,000 files */

@@ -7,9 +7,9 @@
 #include <cmocka.h>
 
 #include "backup/receiver.h"
-#include "backup/tar.h"
 #include "base/buf.h"
 #include "base/rand.h"
+#include "interop/tar.h"
 
 /* sha256sum of "abc" and of an empty file. */
 #define SUM_A "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad  a\n"

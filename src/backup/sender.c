@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "auth/bytes.h"
-#include "backup/tar.h"
 #include "base/dir.h"
 #include "base/log.h"
+#include "interop/tar.h"
 #include "service/number_setting.h"
 
 #define PART_BYTES ((size_t)256 << 10)

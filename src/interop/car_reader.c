@@ -156,8 +156,7 @@ static bool read_v2_header(struct car_reader *r, struct slice *rest, struct err 
 	return true;
 }
 
-/* The CID at the start of a section. */
-static bool decode_cid(struct slice section, struct cid *out, struct err *err)
+bool car_section_cid(struct slice section, struct cid *out, struct err *err)
 {
 	struct slice rest = section, digest;
 	uint64_t value = CID_V0_SIZE;
@@ -179,7 +178,7 @@ static bool read_block(struct car_reader *r, struct slice *rest, struct err *err
 
 	if (has_len ? !take(&next, len < CID_MAX ? len : CID_MAX, &start) : rest->len < VARINT_MAX)
 		return true;
-	if (!has_len || !decode_cid(start, &cid, err))
+	if (!has_len || !car_section_cid(start, &cid, err))
 		return err_set(err, ERR_INVALID, "the CAR has no valid block at byte %llu",
 			       (unsigned long long)r->at);
 	*rest = next;

@@ -3,6 +3,7 @@ csv = meson.get_compiler('c').find_library('csv', has_headers: 'csv.h')
 interop_needs = [base, model, json, csv]
 interop = declare_dependency(
   link_with: static_library('interop',
+    'car_blocks.c',
     'car_reader.c',
     'cluster_pin_json.c',
     'import_pin.c',
@@ -15,6 +16,7 @@ interop = declare_dependency(
     'list_text.c',
     'multipart.c',
     'settings_json.c',
+    'tar.c',
     'upload_body.c',
     include_directories: inc, dependencies: interop_needs),
   include_directories: inc, dependencies: interop_needs)

@@ -3,6 +3,7 @@
 
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 
 #define TAR_BLOCK    512
@@ -24,6 +25,24 @@ struct tar_entry {
 
 /* The header of a file that only its owner may read. */
 void tar_write_header(const struct tar_entry *file, uint8_t block[TAR_BLOCK]);
+
+enum tar_type { TAR_TYPE_FILE = '0', TAR_TYPE_SYMLINK = '2', TAR_TYPE_DIRECTORY = '5', TAR_TYPE_PAX = 'x' };
+
+struct tar_member {
+	enum tar_type type;
+	struct slice path, target; /* of any length; only a link has a target */
+	uint64_t size;
+	int64_t mtime; /* seconds */
+};
+
+/* Appends the header of an entry that anybody may read, after a pax header if it needs one. */
+void tar_add_header(struct buf *out, const struct tar_member *member);
+
+/* Appends the zeros that follow data of this size. */
+void tar_add_padding(struct buf *out, uint64_t size);
+
+/* Appends the end of an archive. */
+void tar_add_end(struct buf *out);
 
 /* ERR_INVALID if the block is no header. */
 bool tar_read_header(const uint8_t block[TAR_BLOCK], struct tar_entry *out,
