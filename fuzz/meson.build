@@ -56,6 +56,7 @@ fuzz_targets = {
   'pin_json': [api, store],
   'query': [api, store],
   'car_reader': interop,
+  'unixfs_walk': [dag, interop],
   'upload_body': interop,
   'cid': model,
   'cluster_pin': model,

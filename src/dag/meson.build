@@ -4,5 +4,9 @@ dag = declare_dependency(
     'block_hash.c',
     'dag_pb.c',
     'protobuf_wire.c',
+    'unixfs.c',
+    'walk.c',
     include_directories: inc, dependencies: dag_needs),
   include_directories: inc, dependencies: dag_needs)
+
+test('dag/walk', executable('dag_walk_test', 'walk_test.c', dependencies: [dag, cmocka]), suite: 'unit')
