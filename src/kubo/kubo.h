@@ -62,7 +62,7 @@ enum kubo_kind {
 	KUBO_DAG_STAT,      /* cid: reads its whole local DAG, each block once: done.size_bytes */
 	KUBO_DAG_EXPORT,  /* cid, online, bytes_per_s: checks the hash of each block: done.check */
 	KUBO_REPO_VERIFY, /* drop: reads all blocks: done.verified */
-	KUBO_BLOCK_PUT,   /* name: stores a test block that is derived from it */
+	KUBO_BLOCK_PUT, /* name: stores a test block that is derived from it; NULL: the empty block */
 	KUBO_N_KINDS
 };
 

@@ -203,17 +203,18 @@ static void set_test_block(struct transfer *t)
 		"--" TEST_BOUNDARY
 		"\r\nContent-Disposition: form-data; name=\"file\"; filename=\"block\"\r\n\r\n";
 	static const char tail[] = "\r\n--" TEST_BOUNDARY "--\r\n";
-	const size_t len = strlen(head) + TEST_BLOCK_BYTES + strlen(tail);
+	const size_t size = t->op.name ? TEST_BLOCK_BYTES : 0;
+	const size_t len = strlen(head) + size + strlen(tail);
 	uint8_t *body = arena_alloc(t->mem, len), *block = mempcpy(body, head, strlen(head));
 	uint64_t state = slice_hash(slice_str(t->op.name ? t->op.name : "")) | 1;
 
-	for (size_t i = 0; i < TEST_BLOCK_BYTES; i += sizeof(state)) { /* xorshift64 */
+	for (size_t i = 0; i < size; i += sizeof(state)) { /* xorshift64 */
 		state ^= state << 13;
 		state ^= state >> 7;
 		state ^= state << 17;
 		memcpy(block + i, &state, sizeof(state));
 	}
-	memcpy(block + TEST_BLOCK_BYTES, tail, sizeof(tail) - 1);
+	memcpy(block + size, tail, sizeof(tail) - 1);
 	t->body_headers = (struct curl_slist){ type, t->node->headers };
 	curl_easy_setopt(t->easy, CURLOPT_HTTPHEADER, &t->body_headers);
 	curl_easy_setopt(t->easy, CURLOPT_POSTFIELDS, body);

@@ -26,6 +26,7 @@ role = declare_dependency(
     'worker/denied.c',
     'worker/direct_pins.c',
     'worker/dnsaddr.c',
+    'worker/empty_block.c',
     'worker/foreign.c',
     'worker/gc.c',
     'worker/identity.c',

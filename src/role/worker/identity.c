@@ -84,7 +84,7 @@ static void drop_work(struct node *node)
 	sources_free(TAKE(node->sources));
 	node->drop_refusal = NULL;
 	node->n_damaged = node->n_missing = node->n_repairing = 0;
-	node->drop_op = node->probe_op = node->unpinned_bytes = 0;
+	node->drop_op = node->probe_op = node->empty_block_op = node->unpinned_bytes = 0;
 	node->disk_full = node->drop_wanted = node->dropping = false;
 }
 
@@ -414,6 +414,10 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 		return scrub_done(node, done, err);
 	if (done->kind == KUBO_REPO_VERIFY) {
 		repair_dropped(node, done);
+		return true;
+	}
+	if (done->id == node->empty_block_op) {
+		node->empty_block_op = 0;
 		return true;
 	}
 	if (done->kind == KUBO_BLOCK_PUT) {

@@ -142,6 +142,7 @@ struct node {
 	bool space_doubted;    /* or for no known reason */
 	unsigned false_alarms; /* tests that have succeeded since it was last full */
 	uint64_t probe_op;
+	uint64_t empty_block_op;
 	int64_t probed_at; /* mono */
 	int64_t used_at;   /* mono; when used_bytes was asked for */
 	uint64_t unpinned_bytes;
@@ -450,6 +451,9 @@ void space_see(struct node *node, enum kubo_outcome outcome);
 /* Writes a test block when that is due. */
 bool space_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 void space_probed(struct node *node, const struct kubo_done *done);
+
+/* For a fetch that has stopped growing: stores the block of an empty file, which it may be waiting for. */
+bool empty_block_offer(struct node *node, const struct task *t, struct err *err) MUST_CHECK;
 /* What a task's fetches have left, after one that has walked so many bytes. */
 uint64_t space_left_by(const struct node *node, const struct task *task, uint64_t walked);
 /* The task's fetches have left so many bytes that no pin holds. */

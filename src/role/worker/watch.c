@@ -70,8 +70,12 @@ static bool watch(struct node *node, struct task *t, int64_t now, int64_t *next,
 			return false;
 	}
 	if (t->weigh_at <= now) {
+		const bool grew = t->grows;
+
 		weigh(node, t, now);
 		t->weigh_at = now + patience;
+		if (grew && !t->grows && !empty_block_offer(node, t, err))
+			return false;
 	}
 	*next = t->weigh_at;
 	if (!t->told_pinning && tell_at < *next)
