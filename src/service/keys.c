@@ -378,18 +378,36 @@ bool keys_stamp(struct keys *keys, struct slice text, struct key_stamp *out, str
 	return true;
 }
 
+static bool find_slot(struct keys *keys, struct slice id, struct slot *slot, struct err *err)
+{
+	uint64_t epoch;
+
+	*slot = (struct slot){ 0 };
+	if (id.len != API_KEY_ID_LEN ||
+	    (remembered(keys, id, slot, &epoch) && is_fresh(keys, slot)))
+		return true;
+	return load_slot(keys, id, epoch, slot, err) || err_wrap(err, "cannot verify an API key");
+}
+
+bool keys_is_revoked(struct keys *keys, struct slice id, bool *out, struct err *err)
+{
+	struct slot slot;
+
+	if (!find_slot(keys, id, &slot, err))
+		return false;
+	*out = !slot.present || slot.revoked_at;
+	return true;
+}
+
 /* A new pepper changes the hash of the current secret, so that one is known by its rotation. */
 bool keys_stamp_holds(struct keys *keys, struct slice id, struct key_stamp stamp, int64_t used_at,
 		      bool *holds, struct err *err)
 {
 	const int64_t now_us = clock_wall_us(keys->clock);
-	struct slot slot = { 0 };
-	uint64_t epoch;
+	struct slot slot;
 
-	if (id.len == API_KEY_ID_LEN &&
-	    !(remembered(keys, id, &slot, &epoch) && is_fresh(keys, &slot)) &&
-	    !load_slot(keys, id, epoch, &slot, err))
-		return err_wrap(err, "cannot verify an API key");
+	if (!find_slot(keys, id, &slot, err))
+		return false;
 	if (stamp.secret == 0)
 		*holds = used_at >= slot.prev_until || now_us < slot.prev_until;
 	else

@@ -100,6 +100,9 @@ bool keys_stamp(struct keys *keys, struct slice text, struct key_stamp *out,
 bool keys_stamp_holds(struct keys *keys, struct slice id, struct key_stamp stamp, int64_t used_at,
 		      bool *holds, struct err *err) MUST_CHECK;
 
+/* Whether the key was revoked or is gone, whatever its expiry. */
+bool keys_is_revoked(struct keys *keys, struct slice id, bool *out, struct err *err) MUST_CHECK;
+
 /* As keys_verify(), from memory alone, for what is told also while the store does not answer: who speaks for
  * whom as this process has seen it last, within a day.  False: it knows no good key like that;
  * keys_verify() may. */

@@ -51,6 +51,7 @@ api = declare_dependency(
     'routes.c',
     'settings.c',
     'slot_wait.c',
+    'transfer_watch.c',
     'upload_stream.c',
     'v1/v1_add.c',
     'v1/v1_attention.c',

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "role/api/slot_wait.h"
+#include "role/api/transfer_watch.h"
 
 struct stream {
 	struct call *c;
@@ -10,6 +11,7 @@ struct stream {
 	struct upload_face face;
 	struct upload *upload;
 	struct slot_wait wait;
+	struct transfer_watch watch;
 	struct buf *out; /* of the running chunk() */
 };
 
@@ -20,14 +22,12 @@ static bool take_entry(void *ctx, const struct upload_entry *entry)
 	return !s->face.entry || s->face.entry(s->face.ctx, entry, s->out);
 }
 
-/* An upload can outlast the caller's credential. */
 static bool store_pin(void *ctx, const struct pins_call *call, const struct pin_ask *ask,
 		      struct pins_result *result, struct err *err)
 {
 	struct stream *s = ctx;
 
-	return (!call->dry_run || call_goes_on(s->c, err)) &&
-	       s->face.pin(s->face.ctx, call, ask, result, err);
+	return s->face.pin(s->face.ctx, call, ask, result, err);
 }
 
 static enum api_error error_of(const struct upload_status *status)
@@ -67,10 +67,19 @@ static void fail(struct stream *s, enum api_error error, const char *detail)
 	s->face.failed(s->face.ctx, error, detail, s->out);
 }
 
+/* Only the check before the pin needs an answer, so an upload outlasts an outage of the store. */
+static bool check_caller(struct stream *s, bool last, struct transfer_refusal *out, struct err *err)
+{
+	if (!last && !transfer_check_is_due(&s->watch))
+		return true;
+	return transfer_check(&s->watch, out, err) || !last;
+}
+
 static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, struct err *err UNUSED)
 {
 	struct stream *s = arg;
 	const struct upload_status *status = upload_status(s->upload);
+	struct transfer_refusal refusal = { 0 };
 	struct err fault = { 0 };
 	SPAN_REF_SCOPE(s->span);
 
@@ -79,12 +88,15 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 		fail(s, API_UNAVAILABLE,
 		     "the upload stalled while other uploads were waiting, and its slot went to "
 		     "another owner; upload again");
-	} else if (!upload_write(s->upload, bytes, last, &fault)) {
+	} else if (!check_caller(s, last, &refusal, &fault) ||
+		   (!refusal.why && !upload_write(s->upload, bytes, last, &fault))) {
 		enum api_error error = api_error_fault(fault.code);
 
 		if (error != API_INVALID)
 			log_err(LOG_WARN, &fault, "upload failed");
 		fail(s, error, api_error_detail(error, &fault));
+	} else if (refusal.why) {
+		fail(s, refusal.error, refusal.why);
 	} else if (status->state == UPLOAD_DONE) {
 		call_audit_stream_end(s->c, "ok"); /* only-hash has made no pin to record */
 		s->face.done(s->face.ctx, status->roots, status->n_roots, out);
@@ -209,6 +221,7 @@ bool upload_stream(struct call *c, const struct upload_options *options, struct 
 	*s = (struct stream){
 		.c = c, .span = span_current(), .face = face, .upload = upload_new(&request, c->mem)
 	};
+	s->watch = transfer_watch(c);
 	s->wait = (struct slot_wait){
 		.slots = node_pool_uploads(c->api->node_pool),
 		.slot = { .owner = c->owner, .evict = evict, .ctx = s },

@@ -92,6 +92,15 @@ bool access_authenticate(struct access *access, struct slice credential, struct 
 	return authenticate_key(access, credential, mem, out, err);
 }
 
+bool access_revoked_since(struct access *access, const struct principal *who, int64_t at_us,
+			  bool *out, struct err *err)
+{
+	if (!revocations_cover(access, who->subject, at_us, out, err))
+		return false;
+	return *out || !*who->key_id ||
+	       keys_is_revoked(access->options.keys, slice_str(who->key_id), out, err);
+}
+
 static struct grants credential_grants(const struct principal *who, struct slice owner)
 {
 	struct grants grants = who->grants;

@@ -78,6 +78,11 @@ void access_free(struct access *access); /* NULL is fine */
 bool access_authenticate(struct access *access, struct slice credential, struct arena *mem,
 			 struct authentication *out, struct err *err) MUST_CHECK;
 
+/* For a credential that was valid at `at_us` and has expired: whether its subject's tokens or its API key
+ * were revoked since. */
+bool access_revoked_since(struct access *access, const struct principal *who, int64_t at_us,
+			  bool *out, struct err *err) MUST_CHECK;
+
 /* The principal of a verified API key. */
 struct principal access_key_principal(const struct key_identity *key);
 

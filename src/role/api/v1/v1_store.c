@@ -1,6 +1,7 @@
 /* v1_store.c -- care of the store while it is in use: a backup, a check. */
 #include "backup/sender.h"
 #include "role/api/settings.h"
+#include "role/api/transfer_watch.h"
 
 #define FIRST_MAX 240
 
@@ -62,6 +63,7 @@ bool v1_store_backup(struct call *c, struct err *err)
 struct backup_stream {
 	struct call *c;
 	struct backup_sender *sender;
+	struct transfer_watch watch;
 };
 
 static bool next_part(void *arg, struct buf *out, enum http_next *then, struct err *err)
@@ -70,7 +72,7 @@ static bool next_part(void *arg, struct buf *out, enum http_next *then, struct e
 	const struct api_options *o = &s->c->api->options;
 	bool done;
 
-	if (!call_goes_on(s->c, err) || !backup_sender_next(s->sender, out, &done, err))
+	if (!transfer_goes_on(&s->watch, err) || !backup_sender_next(s->sender, out, &done, err))
 		return false;
 	*then = done ? HTTP_NEXT_END : HTTP_NEXT_NOW;
 	if (!done)
@@ -98,6 +100,7 @@ bool v1_stream_backup(struct call *c, struct err *err)
 	struct backup_stream *s = arena_new_of(c->mem, struct backup_stream);
 	const struct api_options *o = &c->api->options;
 
+	s->watch = transfer_watch(c);
 	if (!o->store_dir)
 		return reply_error(
 			c, API_INVALID,
