@@ -5,11 +5,15 @@
 #include "auth/bytes.h"
 #include "base/alloc.h"
 #include "base/log.h"
+#include "kubo/classify.h"
+#include "service/node_checks.h"
 
-#define LOAD_SLOTS  1024 /* peers that share one are only balanced less well */
-#define SEEN_SLOTS  65536
-#define RANK_FAILED (UINT64_C(1) << 32)
-#define RANK_DOWN   (UINT64_C(1) << 33)
+#define LOAD_SLOTS     1024 /* peers that share one are only balanced less well */
+#define SEEN_SLOTS     65536
+#define CHECKS_US      (10 * US_PER_S) /* how long it is remembered whether a node has HashOnRead */
+#define RANK_UNCHECKED (UINT64_C(1) << 31)
+#define RANK_FAILED    (UINT64_C(1) << 32)
+#define RANK_DOWN      (UINT64_C(1) << 33)
 
 /* A copy that waits for a new generation, as after a change of priority, is still on its node. */
 static bool can_serve(const struct copy *copy, const struct request *request)
@@ -48,10 +52,12 @@ void holders_add(struct holders *holders, const struct request *request,
 struct node_load {
 	atomic_uint transfers;
 	_Atomic int64_t avoid_until; /* mono */
+	_Atomic uint64_t checks; /* the peer, the period of CHECKS_US, and a bit for the answer */
 };
 
 struct node_loads {
 	struct nodes *nodes;
+	struct store *store;
 	struct clock *clock;
 	struct metrics *metrics;
 	atomic_uint turn; /* equal nodes take turns */
@@ -59,11 +65,13 @@ struct node_loads {
 	_Atomic uint64_t seen[SEEN_SLOTS]; /* tags of seen_key() */
 };
 
-struct node_loads *node_loads_new(struct nodes *nodes, struct clock *clock, struct metrics *metrics)
+struct node_loads *node_loads_new(struct nodes *nodes, struct store *store, struct clock *clock,
+				  struct metrics *metrics)
 {
 	struct node_loads *loads = xcalloc(1, sizeof(*loads));
 
 	loads->nodes = nodes;
+	loads->store = store;
 	loads->clock = clock;
 	loads->metrics = metrics;
 	return loads;
@@ -79,28 +87,55 @@ static struct node_load *load_of(struct node_loads *loads, uint32_t peer_no)
 	return &loads->at[peer_no % LOAD_SLOTS];
 }
 
-/* Lower is better. */
-static uint64_t rank(struct node_loads *loads, uint32_t peer_no)
+/* Whether the last check of the node's setup has found HashOnRead.  A failure to read that means no. */
+static bool checks_hashes(struct node_loads *loads, uint32_t peer_no)
 {
-	const struct node_load *load = load_of(loads, peer_no);
-	struct worker_node node;
+	const uint32_t period = (uint32_t)(clock_mono_us(loads->clock) / CHECKS_US);
+	const uint64_t tag = (uint64_t)peer_no << 32 | (uint32_t)(period << 1);
+	const struct documents docs = { .store = loads->store, .clock = loads->clock };
+	struct node_load *load = load_of(loads, peer_no);
+	const uint64_t known = load->checks;
+	enum node_verdict verdict;
+	struct err ignored;
+	bool checks;
 
-	if (!nodes_get(loads->nodes, peer_no, &node) || node.state != NODE_UP)
-		return RANK_DOWN;
-	return load->transfers +
-	       (clock_mono_us(loads->clock) < load->avoid_until ? RANK_FAILED : 0);
+	if (known >> 1 == tag >> 1 || !loads->store)
+		return known & 1;
+	load->checks =
+		tag | (known >> 32 == peer_no && known & 1); /* others need not read it too */
+	checks = node_verdict_read(&docs, peer_no, NODE_CHECK_HASH_ON_READ, &verdict, &ignored) &&
+		 verdict == VERDICT_OK;
+	load->checks = tag | checks;
+	return checks;
 }
 
-static uint32_t take_best(struct node_loads *loads, struct holders *left)
+/* Lower is better. */
+static uint64_t rank(const struct failover *f, uint32_t peer_no)
 {
-	const size_t first = atomic_fetch_add(&loads->turn, 1) % left->n;
+	const struct node_load *load = load_of(f->loads, peer_no);
+	uint64_t value = load->transfers;
+	struct worker_node node;
+
+	if (!nodes_get(f->loads->nodes, peer_no, &node) || node.state != NODE_UP)
+		return RANK_DOWN;
+	if (clock_mono_us(f->loads->clock) < load->avoid_until)
+		value += RANK_FAILED;
+	if (!f->verifies && !checks_hashes(f->loads, peer_no))
+		value += RANK_UNCHECKED;
+	return value;
+}
+
+static uint32_t take_best(struct failover *f)
+{
+	struct holders *left = &f->left;
+	const size_t first = atomic_fetch_add(&f->loads->turn, 1) % left->n;
 	uint64_t lowest = UINT64_MAX;
 	size_t best = first;
 	uint32_t peer_no;
 
 	for (size_t k = 0; left->n > 1 && k < left->n; k++) {
 		const size_t i = (first + k) % left->n;
-		const uint64_t value = rank(loads, left->peers[i]);
+		const uint64_t value = rank(f, left->peers[i]);
 
 		if (value < lowest) {
 			lowest = value;
@@ -116,13 +151,22 @@ bool failover_next(struct failover *f)
 {
 	failover_release(f);
 	while (!f->link && f->left.n > 0) {
-		f->peer_no = take_best(f->loads, &f->left);
+		f->peer_no = take_best(f);
 		f->link = nodes_link(f->loads->nodes, f->peer_no, NODE_SERVE);
 		f->met_passing_fault |= !f->link;
 	}
 	if (f->link)
 		load_of(f->loads, f->peer_no)->transfers++;
 	return f->link != NULL;
+}
+
+void failover_suspect(struct failover *f)
+{
+	const struct verify_order order = { .cid = f->cid, .owner = f->owner };
+
+	f->met_damage = true;
+	if (f->cid.len > 0)
+		(void)nodes_verify(f->loads->nodes, f->peer_no, &order);
 }
 
 /* It logs once per penalty, because anybody can repeat a request to the gateway. */
@@ -137,6 +181,8 @@ void failover_blame(struct failover *f, const struct err *why)
 	f->met_old_worker |= is_old;
 	if (why->code == ERR_DENIED)
 		f->refusal = *why;
+	else if (kubo_shows_damage(why))
+		failover_suspect(f);
 	else
 		f->met_passing_fault = true;
 	if (why->code == ERR_CANCELED)
@@ -186,6 +232,11 @@ bool failover_give_up(const struct failover *f, struct err *err)
 		return err_set(err, ERR_UNAVAILABLE,
 			       "no node with a copy can serve it: a `pinfold worker` of an earlier "
 			       "release must be upgraded");
+	if (f->met_damage && !f->met_passing_fault)
+		return err_set(
+			err, ERR_CORRUPT,
+			"no node has a whole copy: a block is corrupt or missing, and a check "
+			"was ordered");
 	if (f->refusal.code == ERR_DENIED && !f->met_passing_fault)
 		return err_set(err, ERR_DENIED, "%s", f->refusal.text);
 	return err_set(err, ERR_UNAVAILABLE,

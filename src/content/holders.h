@@ -18,8 +18,8 @@ void holders_add(struct holders *holders, const struct request *request,
 		 const struct cid_view *view, struct peer_zones zones, struct arena *mem);
 
 /* How many transfers of this process each node serves, and when it last failed.  Thread-safe.  The
- * arguments outlive it, and `nodes` may be NULL. */
-struct node_loads *node_loads_new(struct nodes *nodes, struct clock *clock,
+ * arguments outlive it, and `nodes` and `store` may be NULL. */
+struct node_loads *node_loads_new(struct nodes *nodes, struct store *store, struct clock *clock,
 				  struct metrics *metrics);
 void node_loads_free(struct node_loads *loads); /* NULL is fine */
 
@@ -27,26 +27,33 @@ struct failover { /* tries each holder once */
 	struct node_loads *loads;
 	enum metric_via via;
 	struct holders left;    /* it changes the array */
+	struct slice cid;       /* of the holders' copies; empty: damage orders no check */
+	struct slice owner;     /* who asks for that check; may be empty */
+	bool verifies;          /* the caller checks each block, so HashOnRead does not matter */
 	struct node_link *link; /* to the current holder, or NULL */
 	uint32_t peer_no;
 	bool met_old_worker;
 	bool met_passing_fault; /* a holder has failed in a way that may not last */
-	struct err refusal;     /* the last one that will; its code is ERR_NONE without one */
+	bool met_damage;
+	struct err refusal; /* the last one that will; its code is ERR_NONE without one */
 };
 
 /* Releases the current holder and links to the best one left: one that is up, has not failed lately,
- * and serves the fewest transfers.  False if none is left. */
+ * checks what it reads, and serves the fewest transfers.  False if none is left. */
 bool failover_next(struct failover *f);
 
-/* Notes that the current holder has failed. */
+/* Notes that the current holder has failed.  A corrupt or missing block orders a check of its copy. */
 void failover_blame(struct failover *f, const struct err *why);
+
+/* Orders a check of the current holder's copy (rule R18). */
+void failover_suspect(struct failover *f);
 
 /* Remembers, for at most HOLDER_SEEN_US, that the current holder has the block at a path. */
 void failover_note_seen(struct failover *f, const char *root, struct slice path);
 bool failover_has_seen(const struct failover *f, const char *root, struct slice path);
 
 /* Fails with why no holder is left, in words for a tenant: ERR_DENIED if all of them have refused the
- * command, and otherwise ERR_UNAVAILABLE. */
+ * command, ERR_CORRUPT if all others have a damaged copy, and otherwise ERR_UNAVAILABLE. */
 bool failover_give_up(const struct failover *f, struct err *err);
 
 /* Releases the current holder, if there is one, after its calls were freed. */

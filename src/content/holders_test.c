@@ -92,7 +92,7 @@ static void the_least_busy_working_holder_comes_first(void **state UNUSED)
 	struct clock clock;
 
 	clock_init_system(&clock);
-	loads = node_loads_new(&nodes, &clock, metrics);
+	loads = node_loads_new(&nodes, NULL, &clock, metrics);
 	busy = (struct failover){ loads, VIA_GATEWAY, { (uint32_t[]){ 1 }, 1 } };
 	failing = (struct failover){ loads, VIA_GATEWAY, { (uint32_t[]){ 2 }, 1 } };
 	assert_true(failover_next(&busy));

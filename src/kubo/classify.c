@@ -123,6 +123,15 @@ bool kubo_path_is_absent(const struct err *err)
 	return false;
 }
 
+bool kubo_shows_damage(const struct err *err)
+{
+	const enum kubo_outcome outcome = kubo_classify(500, err->text);
+
+	if (err->code != ERR_INVALID)
+		return err->code == ERR_CORRUPT;
+	return outcome == KUBO_CORRUPT || outcome == KUBO_NOT_LOCAL;
+}
+
 bool kubo_name_is_unresolved(const struct err *err)
 {
 	return strstr(err->text, "could not resolve name") && !kubo_path_is_absent(err);

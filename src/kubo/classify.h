@@ -12,6 +12,9 @@ const char *classify_deciding_words(struct slice message);
 /* Whether a call's error says that a path does not exist, and not that a block is missing. */
 bool kubo_path_is_absent(const struct err *err);
 
+/* Whether it says that a block is corrupt or missing.  ERR_CORRUPT does too. */
+bool kubo_shows_damage(const struct err *err);
+
 /* Whether it says that the IPNS name or domain itself has no value. */
 bool kubo_name_is_unresolved(const struct err *err);
 

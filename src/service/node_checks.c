@@ -42,6 +42,18 @@ bool node_findings_list(const struct documents *docs, struct arena *mem, struct 
 	return true;
 }
 
+bool node_verdict_read(const struct documents *docs, uint32_t peer, enum node_check check,
+		       enum node_verdict *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *body = NULL;
+
+	if (!documents_get(docs, name_of(key_of(peer, mem)), &body, err))
+		return false;
+	*out = node_findings_decode(peer, body, mem).results[check].verdict;
+	return true;
+}
+
 bool node_faults_list(const struct documents *docs, struct arena *mem, struct node_fault **out,
 		      size_t *n, struct err *err)
 {
