@@ -1,53 +1,64 @@
 /*
  * download.h -- reads pinned content from its holders through Kubo's RPC API, offline.
  *
- * If a holder fails, the next one continues: a file at its offset, and a CAR or a block by reading it
- * again up to there, which must give the same bytes.  A listing has no fixed order, so it fails over
- * only before its first entry.  ERR_UNAVAILABLE has a text for the tenant.
+ * Files, tars, CARs and blocks are made of verified blocks, and go on from the next holder if one fails.
+ * What Kubo itself decodes comes from a holder with HashOnRead if there is one, and fails over only
+ * before its first byte.  After a failure, download_fault() tells its cause.
  */
 #pragma once
 
-#include "content/holders.h"
-#include "model/cid.h"
-
-enum dag_type { DAG_ABSENT, DAG_FILE, DAG_DIRECTORY, DAG_SYMLINK, DAG_BLOCK /* not UnixFS */ };
-const char *dag_type_name(enum dag_type type); /* "file", ... */
-
-struct dag_node {
-	enum dag_type type;
-	struct cid cid;
-	uint64_t size; /* of a file's data, or of a block */
-};
+#include "content/dag_lookup.h"
+#include "dag/walk.h"
 
 enum download_format {
 	DOWNLOAD_FILE,
 	DOWNLOAD_CAR,
 	DOWNLOAD_BLOCK,
+	DOWNLOAD_TAR,  /* a note takes the place of an entry that is denied or unusable */
+	DOWNLOAD_WALK, /* a CAR of the blocks that dag/walk.h wants; it ends before a denied one */
+	/* Kubo decodes the rest. */
 	DOWNLOAD_ENTRIES, /* a line of JSON for each */
-	/* Kubo's own reply to that command.  These fail over only before their first byte. */
 	DOWNLOAD_KUBO_GET,
 	DOWNLOAD_KUBO_LS,
+	DOWNLOAD_KUBO_DAG_GET,
+	DOWNLOAD_KUBO_DAG_STAT,
+	DOWNLOAD_KUBO_FILES_STAT,
+};
+
+/* Whether each byte of that format is checked against a CID. */
+static inline bool download_is_verified(enum download_format format)
+{
+	return format < DOWNLOAD_ENTRIES;
+}
+
+struct download_part { /* what it points to outlives the download */
+	enum download_format format;
+	uint64_t offset, length;          /* of a file */
+	struct slice name;                /* of a tar's first entry */
+	int64_t mtime;                    /* of its entries, in seconds */
+	const struct walk_position *from; /* of a walk; NULL: its root */
+	bool single;                      /* it ends after its first block */
+	const char *options; /* further parameters for Kubo, each with a leading '&'; may be NULL */
 };
 
 struct download;
 
-/* It lives in `mem`. */
-struct download *download_new(struct node_loads *loads, struct holders holders, struct arena *mem);
+/* It lives in `mem`.  `deny` is the store if its deny list is in use, else NULL. */
+struct download *download_new(struct failover holders, struct store *deny, struct arena *mem);
 
-/* Releases what it holds outside `mem`.  It may be called again. */
+/* Releases what it holds outside `mem`.  It may be called again, and NULL is fine. */
 void download_close(struct download *d);
 
 /* Looks up a path of dag_path_clean(). */
 bool download_find(struct download *d, const struct cid *root, struct slice path,
 		   struct dag_node *out, struct err *err) MUST_CHECK;
 
-/* Starts to read what was found, and waits for its first bytes.  Only a file has a range. */
-bool download_start(struct download *d, enum download_format format, uint64_t offset,
-		    uint64_t length, struct err *err) MUST_CHECK;
-
-/* The same for a reply of Kubo.  `options` are further parameters, each with a leading '&'. */
-bool download_start_kubo(struct download *d, enum download_format format, const char *options,
-			 struct err *err) MUST_CHECK;
+/* Starts to read what was found, and waits for its first bytes. */
+bool download_start(struct download *d, const struct download_part *part,
+		    struct err *err) MUST_CHECK;
 
 /* Appends the next piece, which may be empty. */
 bool download_read(struct download *d, struct buf *out, bool *end, struct err *err) MUST_CHECK;
+
+/* The cause of the last failure. */
+enum content_fault download_fault(const struct download *d);

@@ -1,9 +1,15 @@
 content_needs = [nodes, interop, dag]
 content = declare_dependency(
   link_with: static_library('content',
+    'block_source.c',
+    'block_stream.c',
     'car_screen.c',
+    'dag_lookup.c',
     'dag_path.c',
     'download.c',
+    'download_car.c',
+    'download_kubo.c',
+    'download_walk.c',
     'forward.c',
     'holders.c',
     'names.c',

@@ -43,6 +43,7 @@ struct upload {
 	struct cid *samples; /* blocks 1, 2, 4, 8 and so on of the CARs */
 	size_t n_samples;
 	uint64_t n_blocks;
+	struct upload_imported imported;
 };
 
 bool upload_option(struct upload_options *o, struct slice name, struct slice value,
@@ -187,6 +188,14 @@ static void report_entry(struct upload *u, const struct upload_entry *entry)
 		refuse(u, UPLOAD_TOO_LARGE, "the upload has too many files for a buffered reply");
 }
 
+static void take_stats(struct upload *u, const json_t *stats)
+{
+	if (!stats)
+		return;
+	u->imported.blocks = (uint64_t)json_integer_value(json_object_get(stats, "BlockCount"));
+	u->imported.bytes = (uint64_t)json_integer_value(json_object_get(stats, "BlockBytesCount"));
+}
+
 static void take_entry(void *ctx, const json_t *object)
 {
 	struct upload *u = ctx;
@@ -197,6 +206,7 @@ static void take_entry(void *ctx, const json_t *object)
 	struct err err;
 	bool top_level;
 
+	take_stats(u, json_object_get(object, "Stats"));
 	if (!read_entry(o->kind, object, &entry) || u->entry_fault.code != ERR_NONE)
 		return;
 	if (!cid_parse(entry.cid, &parsed, NULL, &err) ||
@@ -444,7 +454,9 @@ static bool finish(struct upload *u, struct err *err)
 
 		if (!ok || !is_running(u))
 			return i == 0 ? ok : fail_midway(u, i, ok, err);
-		roots[i] = (struct upload_root){ u->roots[i].entry, u->status.result.pin };
+		roots[i] = (struct upload_root){ .entry = u->roots[i].entry,
+						 .pin = u->status.result.pin,
+						 .imported = u->imported };
 	}
 	u->status.state = UPLOAD_DONE;
 	u->status.roots = roots;
@@ -569,7 +581,7 @@ bool upload_check(struct upload *u, struct err *err)
 static const char *command_of(const struct upload_options *o, bool only_hash, struct arena *mem)
 {
 	if (o->car)
-		return "dag/import?pin-roots=false";
+		return "dag/import?pin-roots=false&stats=true";
 	if (o->kind != UPLOAD_FILES)
 		return arena_printf(mem, "%s/put?pin=false%s",
 				    o->kind == UPLOAD_BLOCKS ? "block" : "dag",

@@ -92,9 +92,14 @@ enum upload_state {
 	UPLOAD_PARTLY_DONE,  /* some of several roots were pinned */
 };
 
+struct upload_imported { /* from all CARs of an upload, as Kubo counts them */
+	uint64_t blocks, bytes;
+};
+
 struct upload_root {
 	struct upload_entry entry;
 	const struct owner_pin *pin; /* NULL with only_hash */
+	struct upload_imported imported;
 };
 
 struct upload_status {

@@ -70,6 +70,7 @@ bool node_command_serves(const char *command)
 		"block/get?offline=true&",  "cat?offline=true&",
 		"dag/export?offline=true&", "files/stat?offline=true&arg=/ipfs/",
 		"get?offline=true&",        "ls?offline=true&",
+		"dag/get?offline=true&",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(serving); i++)

@@ -16,7 +16,9 @@ from servers import cid_of, until
 CLIENT = str(servers.ROOT / "tools/kubo-client")
 FORM = {"Content-Type": "multipart/form-data; boundary=b"}
 SERVED = {"add", "block/put", "dag/put", "cat", "get", "ls", "repo/stat", "repo/gc", "id", "version"}
-SERVED |= {"pin/add", "pin/rm", "pin/ls", "pin/update"}
+SERVED |= {"pin/add", "pin/rm", "pin/ls", "pin/update", "dag/import"}
+READS = ("cat", "get", "ls", "files/stat", "block/get", "block/stat", "dag/get", "dag/export", "dag/stat")
+SERVED |= set(READS)
 
 
 def form(*files):
@@ -269,16 +271,36 @@ class Content(Base):
             ["cat", f"ipfs://{root}/index.html"],
             ["ls", root],
             ["ls", "--stream", f"{root}/sub"],
+            ["files", "stat", f"/ipfs/{root}/sub/big"],
+            ["block", "get", root],
+            ["block", "stat", f"{root}/sub"],
+            ["dag", "get", root],
+            ["dag", "get", "--output-codec=dag-cbor", f"/ipfs/{root}/sub"],
+            ["dag", "export", root],
+            ["dag", "stat", "--progress=false", root],
         ):
             self.assertEqual(self.ipfs(*args), self.ipfs(*args, port=self.node.port), args)
         self.ipfs("get", "-o", "copy", root)
         self.assertEqual((self.dir / "copy/sub/big").read_bytes(), (self.dir / "site/sub/big").read_bytes())
-        with tarfile.open(fileobj=io.BytesIO(self.rpc(f"get?archive=true&arg={root}/sub").body)) as archive:
+        query = f"get?archive=true&compression-level=-1&arg={root}/sub"
+        with tarfile.open(fileobj=io.BytesIO(self.rpc(query).body)) as archive:
             self.assertEqual(archive.getnames(), ["sub", "sub/big"])
         self.assertIn("not found in this pin", self.ipfs("cat", f"{root}/absent", code=1))
         for command in ("ls?size=maybe", "get?compress=true&compression-level=77"):
             self.assertEqual(self.rpc(f"{command}&arg={root}").status, 400, command)
         self.assertEqual(self.ipfs("pin", "add", f"{root}/sub"), self.ipfs("pin", "add", f"/ipfs/{root}/sub"))
+
+    def test_a_car_is_imported_and_read_at_once(self):
+        (self.dir / "deploy").write_bytes(data := os.urandom(600_000))
+        root = self.node.ipfs("add", "-Q", "--pin=false", str(self.dir / "deploy")).strip()
+        (self.dir / "deploy.car").write_bytes(car := self.node.rpc("dag/export", arg=root).body)
+        imported = self.ipfs("dag", "import", "--stats", "deploy.car")
+        self.assertTrue(self.rpc(f"cat?arg={root}").body == data)
+        self.assertEqual(imported, self.ipfs("dag", "import", "--stats", "deploy.car", port=self.node.port))
+        self.ipfs("dag", "import", "deploy.car")
+        self.assertEqual(len(self.p.ask("GET", "/v1/pins", key=self.key).json["pins"]), 1)
+        self.assertIn("only pinned content", self.ipfs("dag", "import", "--pin-roots=false", "deploy.car", code=1))
+        self.assertIn("not available", self.rpc("files/write", form(car)).json["Message"])
 
     def test_only_the_callers_pins_are_served(self):
         secret = self.add("-w", "--stdin-name=secret", stdin=os.urandom(9))
@@ -286,11 +308,11 @@ class Content(Base):
         own = self.add("-w", "--stdin-name=own", stdin=b"own")
         self.assertEqual(self.ipfs("pin", "ls", "-q"), own)
         for path in (f"{secret}/secret", f"{own}/../{secret}/secret", "/ipns/x.test"):
-            for command in ("cat", "get", "ls"):
+            for command in READS:
                 self.assertEqual(self.rpc(f"{command}?arg={path}").status, 400, (command, path))
         self.assertEqual([self.rpc(f"pin/{command}?arg={secret}").status for command in ("ls", "rm")], [400, 400])
         self.ipfs("pin", "add", "--recursive=false", secret)
-        for command in ("cat", "get", "ls"):
+        for command in ("cat", "get", "ls", "dag/export", "dag/stat"):
             self.assertIn("direct pin", self.rpc(f"{command}?arg={secret}").json["Message"])
 
     def test_a_path_reveals_nothing_of_another_owners_content(self):

@@ -67,9 +67,9 @@ class Credentials(OneNode):
                 p = self.serve(self.node.url, remote)
                 pin = json.loads(p.cli("add", "--json", "-r", self.files(1, 100)).stdout)["id"]
                 until(lambda p=p, pin=pin: p.status(pin) == "pinned", "it is pinned")
-                self.assert_fails_once(p, ["cat", f"{pin}/f0"], "refuses files/stat", "API.Authorizations")
+                self.assert_fails_once(p, ["cat", f"{pin}/f0"], "refuses block/get", "API.Authorizations")
                 self.assert_fails_once(p, ["add", "--car", car], "refuses dag/import", "API.Authorizations")
-                until(lambda p=p: "dag/export, dag/import" in p.cli("peer", "ls").stdout, "the commands are listed")
+                until(lambda p=p: "dag/get, dag/import" in p.cli("peer", "ls").stdout, "the commands are listed")
         p.cli("pin", "verify", pin)
         until(lambda: "dag/export is refused" in p.log.read_text() + p.cli("pin", "get", pin).stdout,
               "the check names the command")

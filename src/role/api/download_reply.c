@@ -1,41 +1,69 @@
 #include "role/api/download_reply.h"
 
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "base/percent.h"
-#include "content/car_screen.h"
 #include "content/dag_path.h"
 #include "model/excerpt.h"
 #include "model/utf8.h"
 #include "role/api/byte_range.h"
 #include "role/api/pin_json.h"
 #include "role/api/relay.h"
+#include "role/api/transfer_watch.h"
 #include "service/deny.h"
 
-#define RECHECK_US US_PER_S /* of the caller's credential */
+#define NEW_PIN_US      (5 * US_PER_S) /* a read waits until a pin without a copy is this old */
+#define NEW_PIN_POLL_US (100 * US_PER_MS)
+
+static const struct format {
+	const char *name; /* in the API; NULL: it has none */
+	const char *suffix, *media_type;
+} formats[] = {
+	[DOWNLOAD_FILE] = { .name = "", .media_type = "application/octet-stream" },
+	[DOWNLOAD_CAR] = { .name = "car",
+			   .suffix = ".car",
+			   .media_type = "application/vnd.ipld.car; version=1" },
+	[DOWNLOAD_BLOCK] = { .name = "raw",
+			     .suffix = ".bin",
+			     .media_type = "application/vnd.ipld.raw" },
+	[DOWNLOAD_TAR] = { .name = "tar", .suffix = ".tar", .media_type = "application/x-tar" },
+	[DOWNLOAD_WALK] = { .name = "walk",
+			    .suffix = ".car",
+			    .media_type =
+				    "application/vnd.ipld.car; version=1; order=dfs; dups=y" },
+	[DOWNLOAD_ENTRIES] = { .media_type = "application/x-ndjson" },
+	[DOWNLOAD_KUBO_GET] = { .media_type = "application/x-tar" },
+	[DOWNLOAD_KUBO_LS] = { .media_type = "application/json" },
+	[DOWNLOAD_KUBO_DAG_GET] = { .media_type = "text/plain" },
+	[DOWNLOAD_KUBO_DAG_STAT] = { .media_type = "application/json" },
+	[DOWNLOAD_KUBO_FILES_STAT] = { .media_type = "application/json" },
+};
 
 struct downloading {
 	struct call *c;
 	struct download_ask ask;
 	const struct owner_pin *pin;
 	struct cid root;
+	struct holders holders;
+	bool screened; /* the deny list is in use */
 	struct download *download;
-	struct car_screen screen;
 	struct relay relay;
-	int64_t recheck_at; /* mono */
+	struct transfer_watch watch;
 };
 
 bool download_ask_set(struct download_ask *ask, struct slice path, struct slice format,
 		      struct arena *mem, struct err *err)
 {
-	if (slice_eq_str(format, "car"))
-		ask->format = DOWNLOAD_CAR;
-	else if (slice_eq_str(format, "raw"))
-		ask->format = DOWNLOAD_BLOCK;
-	else if (format.len > 0)
-		return err_set(err, ERR_INVALID, "format is \"%s\"; it must be car or raw",
-			       excerpt(format).text);
-	return dag_path_clean(path, mem, &ask->path, err);
+	for (size_t i = 0; i < ARRAY_LEN(formats); i++) {
+		if (!formats[i].name || !slice_eq_str(format, formats[i].name))
+			continue;
+		if (format.len > 0)
+			ask->part.format = (enum download_format)i;
+		return dag_path_clean(path, mem, &ask->path, err);
+	}
+	return err_set(err, ERR_INVALID, "format is \"%s\"; it must be car, raw, tar or walk",
+		       excerpt(format).text);
 }
 
 /* ---- the head ---- */
@@ -49,38 +77,30 @@ static const char *text_of(const struct cid *cid, struct arena *mem)
 }
 
 /* The last segment of the path or of the pin's name, else the CID. */
-static const char *file_name(const struct downloading *d, const char *cid)
+static struct slice file_name(const struct downloading *d, const char *cid)
 {
 	struct slice rest = d->ask.path.len > 0 ? d->ask.path : d->pin->name, name = { 0 };
 	struct err ignored;
 
 	while (rest.len > 0)
 		name = slice_cut(&rest, '/');
-	if (name.len == 0 || !utf8_check(name, NULL, &ignored))
-		name = slice_str(cid);
-	return arena_printf(d->c->mem, "%s%s", percent_encode(name, d->c->mem),
-			    d->ask.format == DOWNLOAD_CAR     ? ".car"
-			    : d->ask.format == DOWNLOAD_BLOCK ? ".bin"
-							      : "");
+	if (slice_count(name, '.') == name.len || !utf8_check(name, NULL, &ignored))
+		return slice_str(cid);
+	return name;
 }
 
 /* Nothing that a tenant has stored may run on the origin of the API and the console. */
 static void set_head(const struct downloading *d, unsigned status, const char *cid)
 {
-	static const char *const types[] = {
-		[DOWNLOAD_FILE] = "application/octet-stream",
-		[DOWNLOAD_CAR] = "application/vnd.ipld.car; version=1",
-		[DOWNLOAD_BLOCK] = "application/vnd.ipld.raw",
-		[DOWNLOAD_ENTRIES] = "application/x-ndjson",
-		[DOWNLOAD_KUBO_GET] = "application/x-tar",
-		[DOWNLOAD_KUBO_LS] = "application/json",
-	};
+	const struct format *format = &formats[d->ask.part.format];
 	struct call *c = d->c;
 
 	c->res->status = status;
-	c->res->content_type = types[d->ask.format];
+	c->res->content_type = format->media_type;
 	reply_header(c, "Content-Disposition",
-		     arena_printf(c->mem, "attachment; filename*=UTF-8''%s", file_name(d, cid)));
+		     arena_printf(c->mem, "attachment; filename*=UTF-8''%s%s",
+				  percent_encode(file_name(d, cid), c->mem),
+				  format->suffix ? format->suffix : ""));
 	reply_header(c, "X-Content-Type-Options", "nosniff");
 	reply_header(c, "Content-Security-Policy", "sandbox; default-src 'none'");
 	reply_header(c, "Cache-Control", "private, no-store");
@@ -99,6 +119,17 @@ static bool reply_stat(struct call *c, const struct dag_node *node)
 	return reply_json(c, 200);
 }
 
+static bool reply_block_stat(struct call *c, const struct dag_node *node)
+{
+	struct json_writer w = reply_writer(c);
+
+	json_begin_object(&w);
+	json_key_cstr(&w, "Key", text_of(&node->cid, c->mem));
+	json_key_u64(&w, "Size", node->block_size);
+	json_end_object(&w);
+	return reply_json(c, 200);
+}
+
 static struct byte_range range_of(const struct call *c, const char *etag, uint64_t size)
 {
 	const struct slice *range = http_header_get(c->req, "Range");
@@ -110,8 +141,9 @@ static struct byte_range range_of(const struct call *c, const char *etag, uint64
 
 static bool start(struct downloading *d, struct byte_range range, struct err *err)
 {
-	return d->c->req->method == METHOD_HEAD ||
-	       download_start(d->download, d->ask.format, range.offset, range.length, err);
+	d->ask.part.offset = range.offset;
+	d->ask.part.length = range.length;
+	return d->c->req->method == METHOD_HEAD || download_start(d->download, &d->ask.part, err);
 }
 
 static bool reply_file(struct downloading *d, const struct dag_node *node, struct err *err)
@@ -153,96 +185,170 @@ static bool refuse_denied(struct call *c, const struct cid *cid, bool *refused, 
 /* NULL if `node` can be read in that format. */
 static const char *mismatch(enum download_format format, enum dag_type type)
 {
-	if (format == DOWNLOAD_ENTRIES)
+	switch (format) {
+	case DOWNLOAD_ENTRIES:
 		return type == DAG_DIRECTORY ? NULL : "this is not a directory";
-	if (format == DOWNLOAD_KUBO_GET || format == DOWNLOAD_KUBO_LS)
+	case DOWNLOAD_FILE:
+		if (type == DAG_DIRECTORY)
+			return "this is a directory; name a file in it, or download it as a tar or "
+			       "a CAR";
+		return type == DAG_BLOCK ? "this is not a UnixFS file; download it as a CAR" : NULL;
+	case DOWNLOAD_TAR:
+	case DOWNLOAD_WALK:
+	case DOWNLOAD_KUBO_GET:
+	case DOWNLOAD_KUBO_LS:
+	case DOWNLOAD_KUBO_FILES_STAT:
 		return type == DAG_BLOCK ? "this is not a UnixFS file or directory" : NULL;
-	if (format != DOWNLOAD_FILE || type == DAG_FILE || type == DAG_SYMLINK)
-		return NULL;
-	return type == DAG_DIRECTORY
-		       ? "this is a directory; name a file in it, or download it as a CAR"
-		       : "this is not a UnixFS file; download it as a CAR";
+	case DOWNLOAD_CAR:
+	case DOWNLOAD_BLOCK:
+	case DOWNLOAD_KUBO_DAG_GET:
+	case DOWNLOAD_KUBO_DAG_STAT:
+		break;
+	}
+	return NULL;
 }
 
-/* A node's failure is not the store's, and its text is for the caller. */
-static bool reply_unserved(struct call *c, const struct err *why)
+/* False if the store has failed, whose error is not for the caller. */
+static bool reply_unserved(const struct downloading *d, const struct err *why)
 {
-	return reply_error(c, why->code == ERR_DENIED ? API_NODE_REFUSED : API_UNAVAILABLE,
+	switch (download_fault(d->download)) {
+	case CONTENT_STORE:
+		return false;
+	case CONTENT_DENIED:
+		return reply_error(d->c, API_DENIED, why->text);
+	case CONTENT_MALFORMED:
+		return reply_error(d->c, API_INVALID, why->text);
+	case CONTENT_NODES:
+		break;
+	}
+	if (why->code == ERR_CORRUPT)
+		return reply_error(d->c, API_CONFLICT, why->text);
+	return reply_error(d->c, why->code == ERR_DENIED ? API_NODE_REFUSED : API_UNAVAILABLE,
 			   why->text);
-}
-
-/* The entries of an archive have no CIDs that could be checked against the deny list. */
-static bool refuse_archive(struct call *c, bool *refused, struct err *err)
-{
-	return store_deny_list_used(c->api->options.store, refused, err) &&
-	       (!*refused || reply_error(c, API_FORBIDDEN,
-					 "directories are not served as archives while the deny "
-					 "list is in use; get each file, or download a CAR"));
 }
 
 static bool reply_as_kubo(struct downloading *d, const struct dag_node *node, struct err *err)
 {
-	const struct download_ask *ask = &d->ask;
-	const uint64_t offset = ask->offset < node->size ? ask->offset : node->size;
-	const uint64_t length =
-		ask->length < node->size - offset ? ask->length : node->size - offset;
-	const bool is_file = ask->format == DOWNLOAD_FILE;
+	const struct download_part *part = &d->ask.part;
+	const bool is_file = part->format == DOWNLOAD_FILE;
+	struct byte_range range = { .offset =
+					    part->offset < node->size ? part->offset : node->size };
 	struct call *c = d->c;
-	bool refused = false;
 
-	if (ask->format == DOWNLOAD_KUBO_GET && node->type == DAG_DIRECTORY &&
-	    !refuse_archive(c, &refused, err))
+	/* The entries of Kubo's archive have no CIDs that could be checked. */
+	if (part->format == DOWNLOAD_KUBO_GET && node->type == DAG_DIRECTORY && d->screened)
+		return reply_error(c, API_FORBIDDEN,
+				   "directories are not served as archives while the deny list is "
+				   "in use; get each file, or download a CAR");
+	range.length = node->size - range.offset;
+	if (part->length < range.length)
+		range.length = part->length;
+	if (!start(d, range, err))
 		return false;
-	if (refused)
-		return true;
-	if (!(is_file ? download_start(d->download, DOWNLOAD_FILE, offset, length, err)
-		      : download_start_kubo(d->download, ask->format, ask->options, err)))
-		return reply_unserved(c, err);
 	set_head(d, 200, text_of(&node->cid, c->mem));
-	if (ask->format != DOWNLOAD_KUBO_LS) {
+	if (strcmp(c->res->content_type, "application/json") != 0) {
 		c->res->content_type = "text/plain"; /* Kubo's clients expect this of any bytes */
 		reply_header(c, "X-Stream-Output", "1");
-		reply_header(c, "X-Content-Length",
-			     arena_printf(c->mem, "%" PRIu64, is_file ? length : node->size));
 	}
-	relay_stream(&d->relay, is_file ? &length : NULL);
+	if (is_file || part->format == DOWNLOAD_KUBO_GET)
+		reply_header(c, "X-Content-Length",
+			     arena_printf(c->mem, "%" PRIu64, is_file ? range.length : node->size));
+	relay_stream(&d->relay, is_file ? &part->length : NULL);
 	return true;
 }
 
+/* False if the download has failed. */
 static bool reply_content(struct downloading *d, struct err *err)
 {
 	struct call *c = d->c;
+	const char *wrong, *cid;
 	struct dag_node node;
-	const char *wrong;
-	bool refused;
 
 	if (!download_find(d->download, &d->root, d->ask.path, &node, err))
-		return reply_unserved(c, err);
+		return false;
 	if (node.type == DAG_ABSENT)
 		return reply_error(c, API_NOT_FOUND,
 				   arena_printf(c->mem, "path \"%s\" not found in this pin",
 						excerpt(d->ask.path).text));
-	if (!refuse_denied(c, &node.cid, &refused, err))
-		return false;
-	if (refused)
-		return true;
-	if (d->ask.stat)
-		return reply_stat(c, &node);
-	wrong = mismatch(d->ask.format, node.type);
+	if (d->ask.stat != STAT_NONE)
+		return d->ask.stat == STAT_NODE ? reply_stat(c, &node) : reply_block_stat(c, &node);
+	wrong = mismatch(d->ask.part.format, node.type);
 	if (wrong)
 		return reply_error(c, API_INVALID, wrong);
 	if (d->ask.as_kubo)
 		return reply_as_kubo(d, &node, err);
-	if (d->ask.format == DOWNLOAD_FILE)
-		return reply_file(d, &node, err) || reply_unserved(c, err);
-	if (d->ask.format == DOWNLOAD_CAR &&
-	    !car_screen_start(&d->screen, c->api->options.store, err))
-		return false;
+	if (d->ask.part.format == DOWNLOAD_FILE)
+		return reply_file(d, &node, err);
+	cid = text_of(&node.cid, c->mem);
+	d->ask.part.name = file_name(d, cid);
+	d->ask.part.mtime = d->pin->created_at / US_PER_S;
 	if (!start(d, (struct byte_range){ 0 }, err))
-		return reply_unserved(c, err);
-	set_head(d, 200, text_of(&node.cid, c->mem));
+		return false;
+	set_head(d, 200, cid);
 	relay_stream(&d->relay, NULL);
 	return true;
+}
+
+/* ---- the holders ---- */
+
+static bool find_holders(struct downloading *d, struct err *err)
+{
+	struct store *store = d->c->api->options.store;
+	const struct fact settings = { .mode = d->pin->mode,
+				       .zones = d->pin->zones,
+				       .peer_tags = d->pin->peer_tags };
+	const struct request request = { REQUEST_LIVE, &settings, &settings };
+	struct cid_view view;
+
+	if (!store_copies(store, d->pin->cid, d->c->mem, &view, err))
+		return false;
+	holders_add(&d->holders, &request, &view, store_zones(store, d->c->mem), d->c->mem);
+	return true;
+}
+
+static bool is_new(const struct downloading *d)
+{
+	const int64_t age_us = clock_wall_us(d->c->api->options.clock) - d->pin->created_at;
+
+	return age_us < NEW_PIN_US && age_us > -NEW_PIN_US;
+}
+
+/* Kubo's pin/add returns when the content is there, so its clients read at once.  The slot that is held
+ * limits how many of one owner's requests wait. */
+static bool await_holders(struct downloading *d, struct err *err)
+{
+	for (int i = 0; d->holders.n == 0 && is_new(d) && i < NEW_PIN_US / NEW_PIN_POLL_US; i++) {
+		usleep(NEW_PIN_POLL_US);
+		if (!find_holders(d, err))
+			return false;
+	}
+	return true;
+}
+
+static bool reply_no_holder(const struct downloading *d)
+{
+	return reply_error(d->c, API_CONFLICT,
+			   arena_printf(d->c->mem,
+					"no node has a whole copy of this pin; its status is %s",
+					pin_status_name((enum pin_status)d->pin->status)));
+}
+
+static bool serve(struct downloading *d, struct err *err)
+{
+	struct store *store = d->c->api->options.store;
+	struct failover failover = { .loads = d->c->api->node_loads,
+				     .via = VIA_DOWNLOAD,
+				     .cid = d->pin->cid,
+				     .owner = d->c->owner,
+				     .verifies = download_is_verified(d->ask.part.format) };
+
+	if (!await_holders(d, err) || !store_deny_list_used(store, &d->screened, err))
+		return false;
+	if (d->holders.n == 0)
+		return reply_no_holder(d);
+	failover.left = d->holders;
+	d->download = download_new(failover, d->screened ? store : NULL, d->c->mem);
+	return reply_content(d, err) || reply_unserved(d, err);
 }
 
 /* ---- the relay ---- */
@@ -252,7 +358,7 @@ static void begin(void *ctx)
 	struct downloading *d = ctx;
 	struct err err = { 0 };
 
-	if (!reply_content(d, &err))
+	if (!serve(d, &err))
 		reply_fault(d->c, &err);
 }
 
@@ -264,22 +370,14 @@ static void refuse(void *ctx, bool own_fault UNUSED, const char *why)
 static bool read_piece(void *ctx, struct buf *out, bool *end, struct err *err)
 {
 	struct downloading *d = ctx;
-	const int64_t now = clock_mono_us(d->c->api->options.clock);
 
-	if (!d->ask.by_link && now >= d->recheck_at) {
-		d->recheck_at = now + RECHECK_US;
-		if (!call_goes_on(d->c, err))
-			return false;
-	}
-	return download_read(d->download, out, end, err) && car_screen_check(&d->screen, out, err);
+	return (d->ask.by_link || transfer_goes_on(&d->watch, err)) &&
+	       download_read(d->download, out, end, err);
 }
 
 static void close_download(void *ctx)
 {
-	struct downloading *d = ctx;
-
-	download_close(d->download);
-	car_screen_close(&d->screen);
+	download_close(((struct downloading *)ctx)->download);
 }
 
 /* ---- the pin ---- */
@@ -287,42 +385,41 @@ static void close_download(void *ctx)
 /* The node may have the other blocks for another owner, but they are not part of this pin. */
 static bool leaves_direct_pin(const struct downloading *d)
 {
-	return d->pin->mode == PIN_DIRECT &&
-	       (d->ask.path.len > 0 || (!d->ask.stat && d->ask.format != DOWNLOAD_BLOCK &&
-					cid_codec(&d->root) != CODEC_RAW));
-}
+	const enum download_format format = d->ask.part.format;
 
-static bool find_holders(const struct downloading *d, struct holders *out, struct err *err)
-{
-	struct store *store = d->c->api->options.store;
-	const struct fact settings = { .mode = d->pin->mode,
-				       .zones = d->pin->zones,
-				       .peer_tags = d->pin->peer_tags };
-	const struct request request = { REQUEST_LIVE, &settings, &settings };
-	struct cid_view view;
-
-	if (!store_copies(store, d->pin->cid, d->c->mem, &view, err))
+	if (d->pin->mode != PIN_DIRECT)
 		return false;
-	holders_add(out, &request, &view, store_zones(store, d->c->mem), d->c->mem);
-	return true;
+	if (d->ask.path.len > 0)
+		return true;
+	if (d->ask.stat != STAT_NONE || cid_codec(&d->root) == CODEC_RAW)
+		return false;
+	return format != DOWNLOAD_BLOCK && format != DOWNLOAD_KUBO_DAG_GET &&
+	       format != DOWNLOAD_KUBO_FILES_STAT;
 }
 
 bool download_reply(struct call *c, const struct download_ask *ask, struct err *err)
 {
 	static const struct relay_ops ops = { begin, refuse, read_piece, close_download };
 	struct downloading *d = arena_new_of(c->mem, struct downloading);
-	struct holders holders = { 0 };
 	bool refused;
 
-	*d = (struct downloading){ c, *ask, .relay = { c->api, c->res, VIA_DOWNLOAD, &ops, d } };
-	d->recheck_at = clock_mono_us(c->api->options.clock) + RECHECK_US;
+	*d = (struct downloading){
+		.c = c,
+		.ask = *ask,
+		.relay = { .api = c->api,
+			   .res = c->res,
+			   .via = VIA_DOWNLOAD,
+			   .ops = &ops,
+			   .ctx = d },
+		.watch = transfer_watch(c),
+	};
 	if (!store_find(c->api->options.store, c->owner, ask->id, c->mem, &d->pin, err))
 		return false;
 	if (!d->pin)
 		return ask->by_link ? reply_error(c, API_NOT_FOUND, "the pin has been removed")
 				    : reply_missing(c, "pin");
 	if (!cid_decode(d->pin->cid, &d->root, err) || !refuse_denied(c, &d->root, &refused, err) ||
-	    !find_holders(d, &holders, err))
+	    !find_holders(d, err))
 		return false;
 	if (refused)
 		return true;
@@ -330,13 +427,8 @@ bool download_reply(struct call *c, const struct download_ask *ask, struct err *
 		return reply_error(c, API_INVALID,
 				   "a direct pin holds only its root block; download that with "
 				   "format=raw");
-	if (holders.n == 0)
-		return reply_error(
-			c, API_CONFLICT,
-			arena_printf(c->mem,
-				     "no node has a whole copy of this pin; its status is %s",
-				     pin_status_name((enum pin_status)d->pin->status)));
-	d->download = download_new(c->api->node_loads, holders, c->mem);
+	if (d->holders.n == 0 && !is_new(d))
+		return reply_no_holder(d);
 	relay_run(&d->relay, c->owner);
 	return true;
 }

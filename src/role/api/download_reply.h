@@ -4,19 +4,18 @@
 #include "content/download.h"
 #include "role/api/call.h"
 
+enum download_stat { STAT_NONE, STAT_NODE, STAT_KUBO_BLOCK };
+
 struct download_ask {
 	struct ulid id;
-	struct slice path; /* of dag_path_clean() */
-	enum download_format format;
-	bool stat;    /* only describe what is at the path */
-	bool by_link; /* the request has no credential that could be checked again */
-
-	bool as_kubo;            /* reply as Kubo's RPC API does */
-	uint64_t offset, length; /* then: of a file, which may end sooner */
-	const char *options;     /* then: of download_start_kubo() */
+	struct slice path;         /* of dag_path_clean() */
+	struct download_part part; /* its range is that of `as_kubo`, and may end after the file */
+	enum download_stat stat;   /* only describe what is at the path */
+	bool by_link;              /* the request has no credential that could be checked again */
+	bool as_kubo;              /* reply as Kubo's RPC API does */
 };
 
-/* Sets the path and the format, which is empty, "car" or "raw".  ERR_INVALID. */
+/* Sets the path and the format, which is empty, "car", "raw", "tar" or "walk".  ERR_INVALID. */
 bool download_ask_set(struct download_ask *ask, struct slice path, struct slice format,
 		      struct arena *mem, struct err *err) MUST_CHECK;
 

@@ -254,14 +254,14 @@ static void check_upload_formats(const json_t *listed, struct arena *mem)
 
 static void check_download_formats(const json_t *listed, struct arena *mem)
 {
-	assert_int_equal(json_array_size(listed), 2);
-	for (size_t i = 0; i < 2; i++) {
+	assert_int_equal(json_array_size(listed), DOWNLOAD_WALK);
+	for (size_t i = 0; i < DOWNLOAD_WALK; i++) {
 		struct download_ask ask = { 0 };
 		struct err err;
 
 		assert_true(download_ask_set(&ask, SLICE_LIT(""),
 					     json_slice(json_array_get(listed, i)), mem, &err));
-		assert_int_equal(ask.format, i == 0 ? DOWNLOAD_CAR : DOWNLOAD_BLOCK);
+		assert_int_equal(ask.part.format, DOWNLOAD_CAR + i);
 	}
 }
 

@@ -283,10 +283,16 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 
 static bool waits_for_node(const struct route *route)
 {
-	return route->handler == v1_pin_content || route->handler == v1_pin_stat ||
-	       route->handler == v1_pin_entries || route->handler == v1_download ||
-	       route->handler == proxy_cat || route->handler == proxy_get ||
-	       route->handler == proxy_ls;
+	static route_handler *const readers[] = {
+		v1_pin_content,   v1_pin_stat,    v1_pin_entries,   v1_download,      proxy_cat,
+		proxy_get,        proxy_ls,       proxy_block_get,  proxy_block_stat, proxy_dag_get,
+		proxy_dag_export, proxy_dag_stat, proxy_files_stat,
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(readers); i++)
+		if (route->handler == readers[i])
+			return true;
+	return false;
 }
 
 static enum http_way way(void *ctx, struct http_request *req)
@@ -296,8 +302,8 @@ static enum http_way way(void *ctx, struct http_request *req)
 	unsigned allowed;
 
 	c.route = find_route(l, req->method, req->path, c.params, &allowed);
-	if (!c.route)
-		return HTTP_USUAL;
+	if (!c.route) /* the proxy's refusal names the command, however long the body is */
+		return l->ipfs_proxy ? HTTP_STREAM : HTTP_USUAL;
 	if (c.route->handler == get_health) /* whoever waits for it in vain ends the server */
 		return HTTP_ON_LOOP;
 	if (c.route->stream)

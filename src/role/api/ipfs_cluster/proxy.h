@@ -8,15 +8,18 @@
 
 #include "role/api/ipfs_cluster/ic.h"
 
-#define PROXY_REFUSAL                                                                          \
-	"this command is not available; Pinfold's IPFS proxy serves add, block/put, dag/put, " \
-	"cat, get, ls, pin/add, pin/rm, pin/ls, pin/update, repo/stat, repo/gc, id and version"
+#define PROXY_REFUSAL                                                                      \
+	"this command is not available; Pinfold's IPFS proxy serves add, cat, get, ls, "   \
+	"files/stat, "                                                                     \
+	"block/{put,get,stat}, dag/{put,import,get,export,stat}, pin/{add,rm,ls,update}, " \
+	"repo/{stat,gc}, id and version"
 
 extern const struct route_table proxy_routes;
 
 route_handler proxy_pin_add, proxy_pin_rm, proxy_pin_update, proxy_pin_ls;
-route_handler proxy_add, proxy_block_put, proxy_dag_put;
-route_handler proxy_cat, proxy_get, proxy_ls;
+route_handler proxy_add, proxy_block_put, proxy_dag_put, proxy_dag_import;
+route_handler proxy_cat, proxy_get, proxy_ls, proxy_files_stat;
+route_handler proxy_block_get, proxy_block_stat, proxy_dag_get, proxy_dag_export, proxy_dag_stat;
 route_handler proxy_id, proxy_version, proxy_repo_stat;
 
 /* ---- proxy_routes.c: parameters ---------------------------------------------------------- */

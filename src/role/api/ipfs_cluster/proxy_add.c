@@ -1,4 +1,6 @@
-/* add, block/put and dag/put of the IPFS proxy. */
+/* add, block/put, dag/put and dag/import of the IPFS proxy. */
+#include <inttypes.h>
+
 #include "role/api/ipfs_cluster/proxy.h"
 #include "role/api/upload_stream.h"
 
@@ -8,7 +10,8 @@
 struct putting {
 	struct call *c;
 	enum upload_kind kind;
-	struct slice_list held; /* lines, in the request's arena */
+	bool imports, wants_stats; /* of dag/import */
+	struct slice_list held;    /* lines, in the request's arena */
 	size_t cap, bytes;
 };
 
@@ -68,11 +71,28 @@ static bool put_pin(void *ctx, const struct pins_call *call, const struct pin_as
 	return ic_put_pin(((struct putting *)ctx)->c, call, ask, result, err);
 }
 
+static void write_import(const struct putting *p, const struct upload_root *roots, size_t n,
+			 struct buf *out)
+{
+	for (size_t i = 0; i < n; i++)
+		buf_printf(out, "{\"Root\":{\"Cid\":{\"/\":\"%.*s\"},\"PinErrorMsg\":\"\"}}\n",
+			   SLICE_FMT(roots[i].entry.cid));
+	if (p->wants_stats)
+		buf_printf(out,
+			   "{\"Stats\":{\"BlockCount\":%" PRIu64 ",\"BlockBytesCount\":%" PRIu64
+			   "}}\n",
+			   roots->imported.blocks, roots->imported.bytes);
+}
+
 static void done(void *ctx, const struct upload_root *roots, size_t n, struct buf *out)
 {
 	struct putting *p = ctx;
 
 	release_held(p, out);
+	if (p->imports) {
+		write_import(p, roots, n, out);
+		return;
+	}
 	for (size_t i = 0; i < n; i++)
 		write_entry(p->kind, &roots[i].entry, out);
 }
@@ -119,6 +139,18 @@ static bool read_pin_options(struct call *c, const struct ic_query *q, struct pi
 	return true;
 }
 
+static bool stream(struct putting *p, const struct upload_options *o, struct err *err)
+{
+	const struct upload_face face = { .ctx = p,
+					  .entry = entry,
+					  .pin = put_pin,
+					  .done = done,
+					  .failed = failed,
+					  .started = started };
+
+	return upload_stream(p->c, o, face, err);
+}
+
 /* `passed`: the options that shape the DAG, which the node gets. */
 static bool upload(struct call *c, const struct ic_query *q, struct upload_options o,
 		   const char *const *passed, struct err *err)
@@ -138,8 +170,7 @@ static bool upload(struct call *c, const struct ic_query *q, struct upload_optio
 	if (!read_pin_options(c, q, &o.ask, err))
 		return false;
 	*p = (struct putting){ .c = c, .kind = o.kind };
-	return upload_stream(c, &o,
-			     (struct upload_face){ p, entry, put_pin, done, failed, started }, err);
+	return stream(p, &o, err);
 }
 
 bool proxy_add(struct call *c, struct err *err)
@@ -205,4 +236,24 @@ bool proxy_dag_put(struct call *c, struct err *err)
 
 	return ic_query_read(c, &q, err) &&
 	       upload(c, &q, (struct upload_options){ .kind = UPLOAD_DAG_NODES }, passed, err);
+}
+
+/* Kubo reports a root with missing blocks as not pinned, so such a CAR is refused. */
+bool proxy_dag_import(struct call *c, struct err *err)
+{
+	struct upload_options o = {
+		.car = true, .verbatim = true, .several_roots = true, .reuses_pin = true
+	};
+	struct putting *p = arena_new_of(c->mem, struct putting);
+	struct ic_query q;
+	bool pin = true;
+
+	*p = (struct putting){ .c = c, .imports = true };
+	if (!ic_query_read(c, &q, err) || !proxy_flag(&q, "pin-roots", NULL, &pin, err))
+		return false;
+	if (!pin)
+		return err_set(err, ERR_INVALID,
+			       "Pinfold stores only pinned content; set pin-roots=true");
+	return proxy_flag(&q, "stats", NULL, &p->wants_stats, err) &&
+	       read_pin_options(c, &q, &o.ask, err) && stream(p, &o, err);
 }

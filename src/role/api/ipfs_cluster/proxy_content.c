@@ -1,4 +1,4 @@
-/* cat, get and ls of the IPFS proxy, for paths that begin at one of the caller's pins. */
+/* The reads of the IPFS proxy, for paths that begin at one of the caller's pins. */
 #include <stdlib.h>
 
 #include "content/dag_path.h"
@@ -57,11 +57,12 @@ static bool read_bytes(struct call *c, const struct ic_query *q, const char *nam
 
 bool proxy_cat(struct call *c, struct err *err)
 {
-	struct download_ask ask = { .format = DOWNLOAD_FILE, .length = UINT64_MAX };
+	struct download_ask ask = { .part = { .format = DOWNLOAD_FILE, .length = UINT64_MAX } };
 	struct ic_query q;
 
-	return ic_query_read(c, &q, err) && read_bytes(c, &q, "offset", "o", &ask.offset, err) &&
-	       read_bytes(c, &q, "length", "l", &ask.length, err) && serve(c, &q, ask, err);
+	return ic_query_read(c, &q, err) &&
+	       read_bytes(c, &q, "offset", "o", &ask.part.offset, err) &&
+	       read_bytes(c, &q, "length", "l", &ask.part.length, err) && serve(c, &q, ask, err);
 }
 
 /* A node's refusal counts against the node, so it gets only options that it accepts. */
@@ -70,36 +71,88 @@ static bool pass_flag(struct call *c, const struct ic_query *q, const char *name
 {
 	if (!proxy_flag(q, name, alias, &value, err))
 		return false;
-	ask->options =
-		arena_printf(c->mem, "%s&%s=%s", ask->options, name, value ? "true" : "false");
+	ask->part.options =
+		arena_printf(c->mem, "%s&%s=%s", ask->part.options, name, value ? "true" : "false");
 	return true;
 }
 
 bool proxy_get(struct call *c, struct err *err)
 {
-	struct download_ask ask = { .format = DOWNLOAD_KUBO_GET, .options = "" };
+	struct download_ask ask = { .part = { .format = DOWNLOAD_KUBO_GET, .options = "" } };
 	uint64_t level = UINT64_MAX;
 	struct ic_query q;
 
 	if (!ic_query_read(c, &q, err) || !pass_flag(c, &q, "archive", "a", false, &ask, err) ||
 	    !pass_flag(c, &q, "compress", "C", false, &ask, err))
 		return false;
+	if (slice_eq_str(ic_query_get(&q, "compression-level"), "-1") ||
+	    slice_eq_str(ic_query_get(&q, "l"), "-1")) /* the default of gzip */
+		return serve(c, &q, ask, err);
 	if (!read_bytes(c, &q, "compression-level", "l", &level, err) || level == 0 ||
 	    (level > 9 && level != UINT64_MAX))
-		return err_set(err, ERR_INVALID, "compression-level must be from 1 to 9");
+		return err_set(err, ERR_INVALID, "compression-level must be -1, or from 1 to 9");
 	if (level != UINT64_MAX)
-		ask.options = arena_printf(c->mem, "%s&compression-level=%u", ask.options,
-					   (unsigned)level);
+		ask.part.options = arena_printf(c->mem, "%s&compression-level=%u", ask.part.options,
+						(unsigned)level);
 	return serve(c, &q, ask, err);
 }
 
 bool proxy_ls(struct call *c, struct err *err)
 {
-	struct download_ask ask = { .format = DOWNLOAD_KUBO_LS, .options = "" };
+	struct download_ask ask = { .part = { .format = DOWNLOAD_KUBO_LS, .options = "" } };
 	struct ic_query q;
 
 	return ic_query_read(c, &q, err) &&
 	       pass_flag(c, &q, "resolve-type", NULL, true, &ask, err) &&
 	       pass_flag(c, &q, "size", NULL, true, &ask, err) &&
 	       pass_flag(c, &q, "stream", "s", false, &ask, err) && serve(c, &q, ask, err);
+}
+
+static bool serve_plainly(struct call *c, struct download_ask ask, struct err *err)
+{
+	struct ic_query q;
+
+	return ic_query_read(c, &q, err) && serve(c, &q, ask, err);
+}
+
+bool proxy_files_stat(struct call *c, struct err *err)
+{
+	return serve_plainly(c, (struct download_ask){ .part.format = DOWNLOAD_KUBO_FILES_STAT },
+			     err);
+}
+
+bool proxy_block_get(struct call *c, struct err *err)
+{
+	return serve_plainly(c, (struct download_ask){ .part.format = DOWNLOAD_BLOCK }, err);
+}
+
+bool proxy_block_stat(struct call *c, struct err *err)
+{
+	return serve_plainly(c, (struct download_ask){ .stat = STAT_KUBO_BLOCK }, err);
+}
+
+bool proxy_dag_export(struct call *c, struct err *err)
+{
+	return serve_plainly(c, (struct download_ask){ .part.format = DOWNLOAD_CAR }, err);
+}
+
+bool proxy_dag_get(struct call *c, struct err *err)
+{
+	static const char *const passed[] = { "output-codec", NULL };
+	struct download_ask ask = { .part.format = DOWNLOAD_KUBO_DAG_GET };
+	struct ic_query q;
+
+	if (!ic_query_read(c, &q, err))
+		return false;
+	ask.part.options = proxy_pass_options(&q, passed, c->mem);
+	return serve(c, &q, ask, err);
+}
+
+bool proxy_dag_stat(struct call *c, struct err *err)
+{
+	struct download_ask ask = { .part = { .format = DOWNLOAD_KUBO_DAG_STAT, .options = "" } };
+	struct ic_query q;
+
+	return ic_query_read(c, &q, err) && pass_flag(c, &q, "progress", "p", true, &ask, err) &&
+	       serve(c, &q, ask, err);
 }

@@ -8,6 +8,25 @@
 #define LINK_MAX_US  US_PER_H
 #define LINK_SKEW_US US_PER_MIN /* between the clocks of servers */
 
+/* The parameters of format=walk. */
+static bool read_walk_options(struct call *c, struct download_part *part, struct err *err)
+{
+	struct walk_position *position = arena_new_of(c->mem, struct walk_position);
+	struct slice from, single;
+
+	if (!query_one(c->req->query, "from", c->mem, &from, err) ||
+	    !query_one(c->req->query, "single", c->mem, &single, err))
+		return false;
+	if (part->format != DOWNLOAD_WALK)
+		return from.len + single.len == 0 ||
+		       err_set(err, ERR_INVALID, "from and single require format=walk");
+	part->from = position;
+	part->single = slice_eq_str(single, "true");
+	if (single.len > 0 && !part->single && !slice_eq_str(single, "false"))
+		return err_set(err, ERR_INVALID, "single must be true or false");
+	return walk_parse_position(from, position, err) || err_wrap(err, "from");
+}
+
 static bool download(struct call *c, struct download_ask ask, bool has_format, struct err *err)
 {
 	struct slice path, format = { 0 };
@@ -19,22 +38,24 @@ static bool download(struct call *c, struct download_ask ask, bool has_format, s
 	    (has_format && !query_one(c->req->query, "format", c->mem, &format, &why)) ||
 	    !download_ask_set(&ask, path, format, c->mem, &why))
 		return reply_error(c, API_INVALID, why.text);
+	if (has_format && !read_walk_options(c, &ask.part, &why))
+		return reply_error(c, API_INVALID, why.text);
 	return download_reply(c, &ask, err);
 }
 
 bool v1_pin_content(struct call *c, struct err *err)
 {
-	return download(c, (struct download_ask){ .format = DOWNLOAD_FILE }, true, err);
+	return download(c, (struct download_ask){ .part.format = DOWNLOAD_FILE }, true, err);
 }
 
 bool v1_pin_stat(struct call *c, struct err *err)
 {
-	return download(c, (struct download_ask){ .stat = true }, false, err);
+	return download(c, (struct download_ask){ .stat = STAT_NODE }, false, err);
 }
 
 bool v1_pin_entries(struct call *c, struct err *err)
 {
-	return download(c, (struct download_ask){ .format = DOWNLOAD_ENTRIES }, false, err);
+	return download(c, (struct download_ask){ .part.format = DOWNLOAD_ENTRIES }, false, err);
 }
 
 /* ---- links ---- */

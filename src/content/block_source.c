@@ -1,0 +1,204 @@
+#include "content/block_source.h"
+
+#include "dag/block_hash.h"
+#include "dag/dag_pb.h"
+
+#define KEPT_BYTES_MAX  ((size_t)4 << 20)
+#define KEPT_BLOCKS_MAX 1024
+
+bool block_source_screen(struct block_source *s, const struct cid *cid, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = s->store ? arena_new() : NULL;
+	const struct deny *entry = NULL;
+	char text[CID_TEXT_MAX];
+
+	if (s->store && !deny_find_in(s->store, &s->deny, cid, mem, &entry, err))
+		return block_source_fail(s, CONTENT_STORE);
+	if (!entry)
+		return true;
+	cid_text(cid, 0, text);
+	s->fault = CONTENT_DENIED;
+	return err_set(err, ERR_INVALID, "%s is on the deny list", text);
+}
+
+bool block_source_link(struct block_source *s, struct err *err)
+{
+	if (s->failover.link || failover_next(&s->failover))
+		return true;
+	s->fault = CONTENT_NODES;
+	return failover_give_up(&s->failover, err);
+}
+
+static void release_holder(struct block_source *s)
+{
+	block_stream_close(&s->outer);
+	block_stream_close(&s->inner);
+	failover_release(&s->failover);
+}
+
+bool block_source_fail_over(struct block_source *s, struct err *err)
+{
+	if (err->code == ERR_TOO_MUCH)
+		return block_source_fail(s, CONTENT_MALFORMED);
+	failover_blame(&s->failover, err);
+	release_holder(s);
+	return block_source_link(s, err);
+}
+
+/* ---- kept blocks ---- */
+
+static void forget_oldest(struct block_source *s)
+{
+	struct buf *oldest = map_first(&s->kept);
+
+	s->kept_bytes -= oldest->len;
+	buf_free(oldest);
+	map_remove(&s->kept, oldest);
+}
+
+/* Takes the bytes of *block. */
+static struct slice keep(struct block_source *s, const struct cid *cid, struct buf *block)
+{
+	struct buf *kept;
+
+	while (s->kept.n == KEPT_BLOCKS_MAX ||
+	       (s->kept.n > 0 && s->kept_bytes + block->len > KEPT_BYTES_MAX))
+		forget_oldest(s);
+	kept = map_ensure(&s->kept, cid_slice(cid), sizeof(*kept));
+	s->kept_bytes += block->len - kept->len;
+	buf_free(kept);
+	*kept = *block;
+	*block = (struct buf){ 0 };
+	return buf_slice(kept);
+}
+
+static bool is_leaf(const struct cid *cid, struct slice block)
+{
+	struct err ignored;
+	struct dag_pb node;
+
+	if (cid_codec(cid) != CODEC_DAG_PB)
+		return true;
+	return !dag_pb_decode(block, &node, &ignored) || node.n_links == 0;
+}
+
+/* A block with links is exported again, which brings the blocks below it in the same call. */
+static bool recall(const struct block_source *s, const struct cid *cid, bool whole,
+		   struct slice *out)
+{
+	const struct buf *kept = map_get(&s->kept, cid_slice(cid));
+
+	if (kept)
+		*out = buf_slice(kept);
+	else if (!block_is_inline(cid, out))
+		return false;
+	return !whole || is_leaf(cid, *out);
+}
+
+/* ---- the current holder ---- */
+
+/* Takes the stream's next block if it is `cid`.  A stream that has ended is closed. */
+static bool take_from(struct block_stream *stream, const struct cid *cid, struct slice *out,
+		      bool *taken, struct err *err)
+{
+	const struct car_block *next = NULL;
+
+	if (stream->call && !block_stream_peek(stream, &next, err))
+		return false;
+	*taken = next && cid_eq(&next->cid, cid);
+	if (*taken) {
+		*out = next->data;
+		block_stream_pop(stream);
+	} else if (!next) {
+		block_stream_close(stream);
+	}
+	return true;
+}
+
+static bool take_streamed(struct block_source *s, const struct cid *cid, struct slice *out,
+			  bool *taken, struct err *err)
+{
+	if (!take_from(&s->inner, cid, out, taken, err))
+		return false;
+	if (*taken || take_from(&s->outer, cid, out, taken, err))
+		return true;
+	block_stream_close(&s->outer);
+	return s->outer_waited && err->code == ERR_UNAVAILABLE;
+}
+
+static bool export_from(struct block_source *s, const struct cid *cid, struct slice *out,
+			struct err *err)
+{
+	struct block_stream *stream = s->outer.call ? &s->inner : &s->outer;
+	CLEANUP(buf_free) struct buf copy = { 0 };
+	bool taken;
+
+	s->outer_waited = stream == &s->inner;
+	block_stream_close(stream);
+	if (!block_stream_open(stream, s->failover.link, cid, err) ||
+	    !take_from(stream, cid, out, &taken, err))
+		return false;
+	/* Some versions of Kubo leave inline blocks out. */
+	if (!taken)
+		return block_is_inline(cid, out) ||
+		       err_set(err, ERR_UNAVAILABLE, "its CAR does not begin with its root");
+	if (is_leaf(cid, *out)) {
+		buf_add_slice(&copy, *out);
+		*out = keep(s, cid, &copy);
+	}
+	return true;
+}
+
+/* Only an export has Kubo check a hash that is unknown here. */
+static bool read_alone(struct block_source *s, const struct cid *cid, struct slice *out,
+		       struct err *err)
+{
+	CLEANUP(buf_free) struct buf block = { 0 };
+	struct block_stream stream = { 0 };
+	bool ok, taken = false;
+
+	if (block_can_check(cid)) {
+		ok = taken = block_read(s->failover.link, cid, &block, err);
+	} else {
+		ok = block_stream_open(&stream, s->failover.link, cid, err) &&
+		     take_from(&stream, cid, out, &taken, err);
+		if (taken)
+			buf_add_slice(&block, *out);
+		block_stream_close(&stream);
+	}
+	if (!taken)
+		return ok && err_set(err, ERR_UNAVAILABLE, "its CAR does not begin with its root");
+	*out = keep(s, cid, &block);
+	return true;
+}
+
+static bool get_from_holder(struct block_source *s, const struct cid *cid, bool whole,
+			    struct slice *out, struct err *err)
+{
+	bool taken;
+
+	if (!take_streamed(s, cid, out, &taken, err))
+		return false;
+	if (taken || recall(s, cid, whole, out))
+		return true;
+	return whole ? export_from(s, cid, out, err) : read_alone(s, cid, out, err);
+}
+
+bool block_source_get(struct block_source *s, const struct cid *cid, bool whole, struct slice *out,
+		      struct err *err)
+{
+	if (!block_source_screen(s, cid, err) || !block_source_link(s, err))
+		return false;
+	while (!get_from_holder(s, cid, whole, out, err))
+		if (!block_source_fail_over(s, err))
+			return false;
+	return true;
+}
+
+void block_source_close(struct block_source *s)
+{
+	release_holder(s);
+	while (s->kept.n > 0)
+		forget_oldest(s);
+	map_free(&s->kept);
+}

@@ -1,0 +1,59 @@
+/*
+ * block_source.h -- gives a download the blocks of a pin, from any of its holders (rule R18).
+ *
+ * Each block is checked against the deny list and against its CID.  A holder that fails or has a damaged
+ * block is replaced by the next one, which is asked only for the subtrees that are still needed.
+ *
+ * A depth-first walk takes one export.  Kubo leaves a repeated subtree out, so that is read by a second
+ * export while the first one waits.  Leaves that were needed twice are kept for further repetitions.
+ */
+#pragma once
+
+#include "base/map.h"
+#include "content/block_stream.h"
+#include "content/holders.h"
+#include "service/deny.h"
+
+enum content_fault { /* the cause of a failure; the error's text is for the tenant, except the store's */
+		     CONTENT_STORE,
+		     CONTENT_NODES, /* none can serve it; see failover_give_up() */
+		     CONTENT_DENIED,
+		     CONTENT_MALFORMED,
+};
+
+struct block_source {
+	struct failover failover;
+	struct store *store; /* has the deny list; NULL if that is not in use */
+	enum content_fault fault;
+
+	/* Private, and zeroed at first. */
+	struct deny_batch deny;
+	struct block_stream outer, inner;
+	bool outer_waited; /* for `inner`, so its connection may have timed out */
+	struct map kept;   /* struct buf by CID */
+	size_t kept_bytes;
+};
+
+/* Sets *out until the next call.  `whole`: the blocks below it will be asked for next, depth first. */
+bool block_source_get(struct block_source *s, const struct cid *cid, bool whole, struct slice *out,
+		      struct err *err) MUST_CHECK;
+
+/* Fails with CONTENT_DENIED if `cid` is on the deny list.  For blocks that are read in other ways. */
+bool block_source_screen(struct block_source *s, const struct cid *cid, struct err *err) MUST_CHECK;
+
+/* Makes sure that failover.link is set. */
+bool block_source_link(struct block_source *s, struct err *err) MUST_CHECK;
+
+/* Gives up the current holder after the failure in *err, and links to the next one.  Other calls on the
+ * link must be closed. */
+bool block_source_fail_over(struct block_source *s, struct err *err) MUST_CHECK;
+
+/* Sets the fault, and returns false. */
+static inline bool block_source_fail(struct block_source *s, enum content_fault fault)
+{
+	s->fault = fault;
+	return false;
+}
+
+/* Releases the holder and all memory.  It may be called again. */
+void block_source_close(struct block_source *s);

@@ -1,0 +1,46 @@
+/* download_forms.h -- the three ways in which download.c makes a body; private to this folder. */
+#pragma once
+
+#include "auth/bytes.h"
+#include "content/download.h"
+#include "dag/walk.h"
+
+#define PIECE_BYTES ((size_t)64 << 10) /* a piece ends when it has at least this many */
+
+struct download {
+	struct arena *mem;
+	struct block_source source;
+	struct dag_node node;
+	const char *path; /* that was found, from its root on, escaped */
+	struct download_part part;
+
+	struct buf piece; /* ready for the caller */
+	bool end;
+	struct err failure; /* follows the piece */
+
+	struct walk *walk;
+	uint64_t n_blocks, n_notes; /* that were sent */
+
+	struct block_stream car;
+	uint64_t n_read;          /* blocks of the current holder's CAR */
+	struct digest sent, read; /* of the CIDs of both */
+
+	struct node_call *call;
+	struct kubo_objects entries;
+	struct buf reply;
+	bool has_sent;
+};
+
+/* Each appends to d->piece, perhaps nothing, or sets d->end.  They set d->source.fault if they fail. */
+
+/* A file, a tar or the blocks of a walk (download_walk.c). */
+bool download_fill_from_walk(struct download *d, struct err *err) MUST_CHECK;
+
+/* Kubo's CAR of any DAG (download_car.c). */
+bool download_fill_from_car(struct download *d, struct err *err) MUST_CHECK;
+
+/* A reply that Kubo makes, and that cannot be verified (download_kubo.c). */
+bool download_fill_from_kubo(struct download *d, struct err *err) MUST_CHECK;
+
+/* Ends the call of download_fill_from_kubo(). */
+void download_close_call(struct download *d);

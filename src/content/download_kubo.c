@@ -1,0 +1,107 @@
+/* Listings, and the replies of the IPFS proxy that a node makes. */
+#include "content/download_forms.h"
+#include "json/json_reader.h"
+#include "json/json_writer.h"
+
+enum { LS_DIRECTORY = 1, LS_FILE = 2, LS_SYMLINK = 4 };
+
+static void write_entry(struct buf *out, const json_t *link)
+{
+	const json_int_t kind = json_integer_value(json_object_get(link, "Type"));
+	const enum dag_type type = kind == LS_DIRECTORY ? DAG_DIRECTORY
+				   : kind == LS_FILE    ? DAG_FILE
+				   : kind == LS_SYMLINK ? DAG_SYMLINK
+							: DAG_BLOCK;
+	struct json_writer w = json_writer(out);
+
+	json_begin_object(&w);
+	json_key_str(&w, "name", json_slice(json_object_get(link, "Name")));
+	json_key_str(&w, "cid", json_slice(json_object_get(link, "Hash")));
+	json_key_cstr(&w, "type", dag_type_name(type));
+	if (type == DAG_FILE)
+		json_key_i64(&w, "size", json_integer_value(json_object_get(link, "Size")));
+	if (type == DAG_SYMLINK)
+		json_key_str(&w, "target", json_slice(json_object_get(link, "Target")));
+	json_end_object(&w);
+	buf_add_byte(out, '\n');
+}
+
+static void take_entries(void *out, const json_t *object)
+{
+	const json_t *links =
+		json_object_get(json_array_get(json_object_get(object, "Objects"), 0), "Links");
+
+	for (size_t i = 0; i < json_array_size(links); i++)
+		write_entry(out, json_array_get(links, i));
+}
+
+static bool open_call(struct download *d, struct err *err)
+{
+	static const char *const commands[] = {
+		[DOWNLOAD_ENTRIES] = "ls?offline=true&stream=true&arg=",
+		[DOWNLOAD_KUBO_GET] = "get?offline=true&arg=",
+		[DOWNLOAD_KUBO_LS] = "ls?offline=true&arg=",
+		[DOWNLOAD_KUBO_DAG_GET] = "dag/get?offline=true&arg=",
+		[DOWNLOAD_KUBO_DAG_STAT] = "dag/stat?offline=true&arg=",
+		[DOWNLOAD_KUBO_FILES_STAT] = "files/stat?offline=true&arg=/ipfs/",
+	};
+	const struct kubo_request request = {
+		.command = arena_printf(d->mem, "%s%s%s", commands[d->part.format], d->path,
+					d->part.options ? d->part.options : ""),
+		.idle_us = CONTENT_IDLE_US,
+	};
+
+	d->entries = (struct kubo_objects){ .each = take_entries, .ctx = &d->piece };
+	return node_call_open(d->source.failover.link, &request, &d->call, err);
+}
+
+void download_close_call(struct download *d)
+{
+	node_call_free(TAKE(d->call));
+	kubo_objects_free(&d->entries);
+	d->entries = (struct kubo_objects){ 0 };
+	buf_free(&d->reply);
+}
+
+static bool step_call(struct download *d, struct err *err)
+{
+	const bool lists = d->part.format == DOWNLOAD_ENTRIES;
+	struct kubo_step step = { .last = true,
+				  .wait_us = US_PER_S,
+				  .reply = lists ? &d->reply : &d->piece };
+
+	d->reply.len = 0;
+	if (!d->call && !open_call(d, err))
+		return false;
+	if (!node_call_step(d->call, &step, err) ||
+	    (lists && !kubo_objects_feed(&d->entries, buf_slice(&d->reply), step.done, err)))
+		return false;
+	d->has_sent |= d->piece.len > 0;
+	d->end = step.done;
+	return true;
+}
+
+/* Kubo cannot encode every block in every codec, which is no fault of the node. */
+static bool is_unencodable(const struct download *d, const struct err *err)
+{
+	return d->part.format == DOWNLOAD_KUBO_DAG_GET && err->code == ERR_INVALID &&
+	       kubo_classify(500, err->text) == KUBO_UNKNOWN;
+}
+
+bool download_fill_from_kubo(struct download *d, struct err *err)
+{
+	while (!step_call(d, err)) {
+		d->piece.len = 0;
+		download_close_call(d);
+		if (is_unencodable(d, err))
+			return block_source_fail(&d->source, CONTENT_MALFORMED);
+		if (d->has_sent) {
+			failover_blame(&d->source.failover, err);
+			d->source.fault = CONTENT_NODES;
+			return err_set(err, ERR_UNAVAILABLE, "the node failed during its reply");
+		}
+		if (!block_source_fail_over(&d->source, err))
+			return false;
+	}
+	return true;
+}

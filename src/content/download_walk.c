@@ -1,0 +1,157 @@
+/* What is made by walking a UnixFS DAG: a file, a tar, or the blocks of the walk. */
+#include <stdio.h>
+
+#include "content/download_forms.h"
+#include "interop/tar.h"
+#include "model/excerpt.h"
+
+#define STEPS_MAX 1024 /* for one piece */
+
+static bool fail_as_malformed(struct download *d, const struct walk_step *step, struct err *err)
+{
+	d->source.fault = CONTENT_MALFORMED;
+	return err_set(err, ERR_INVALID, "cannot read %s: %s; download it as a CAR",
+		       step->path.len > 0 ? excerpt(step->path).text : "this content", step->why);
+}
+
+/* ---- a file ---- */
+
+/* The content of a link is its target. */
+static bool write_file(struct download *d, const struct walk_step *step, struct err *err)
+{
+	if (step->why)
+		return fail_as_malformed(d, step, err);
+	if (step->kind == WALK_DATA)
+		buf_add_slice(&d->piece, step->data);
+	if (step->kind == WALK_ENTER && step->type == UNIXFS_SYMLINK)
+		buf_add(&d->piece, step->data.ptr + d->part.offset, d->part.length);
+	return true;
+}
+
+/* ---- a tar ---- */
+
+static void add_member(struct download *d, struct slice path, const char *suffix,
+		       struct tar_member member)
+{
+	CLEANUP(buf_free) struct buf name = { 0 };
+
+	buf_add_slice(&name, d->part.name);
+	buf_add_slice(&name, path);
+	buf_add_str(&name, suffix);
+	member.path = buf_slice(&name);
+	member.mtime = d->part.mtime;
+	tar_add_header(&d->piece, &member);
+}
+
+/* The note lies at the top, where it is seen.  It does not use the entry's name, which may be unsafe. */
+static void add_note(struct download *d, const struct walk_step *step, const char *why)
+{
+	CLEANUP(buf_free) struct buf text = { 0 };
+	char name[64];
+
+	(void)snprintf(name, sizeof(name), "/NOT-INCLUDED-%llu.txt",
+		       (unsigned long long)++d->n_notes);
+	buf_printf(&text, "%.*s was left out of this archive: %s.\n", SLICE_FMT(step->path), why);
+	add_member(d, SLICE_LIT(""), name,
+		   (struct tar_member){ .type = TAR_TYPE_FILE, .size = text.len });
+	buf_add_slice(&d->piece, buf_slice(&text));
+	tar_add_padding(&d->piece, text.len);
+}
+
+static void add_entry(struct download *d, const struct walk_step *step)
+{
+	switch (step->type) {
+	case UNIXFS_FILE:
+		add_member(d, step->path, "",
+			   (struct tar_member){ .type = TAR_TYPE_FILE, .size = step->size });
+		break;
+	case UNIXFS_DIRECTORY:
+		add_member(d, step->path, "/", (struct tar_member){ .type = TAR_TYPE_DIRECTORY });
+		break;
+	case UNIXFS_SYMLINK:
+		add_member(d, step->path, "",
+			   (struct tar_member){ .type = TAR_TYPE_SYMLINK, .target = step->data });
+		break;
+	}
+}
+
+static bool write_tar(struct download *d, const struct walk_step *step, struct err *err)
+{
+	if (step->kind == WALK_BROKEN || (step->kind == WALK_REFUSED && step->path.len == 0))
+		return fail_as_malformed(d, step, err);
+	if (step->kind == WALK_REFUSED)
+		add_note(d, step, step->why);
+	else if (step->kind == WALK_ENTER)
+		add_entry(d, step);
+	else if (step->kind == WALK_DATA)
+		buf_add_slice(&d->piece, step->data);
+	else if (step->kind == WALK_LEAVE && step->type == UNIXFS_FILE)
+		tar_add_padding(&d->piece, step->size);
+	else if (step->kind == WALK_END)
+		tar_add_end(&d->piece);
+	return true;
+}
+
+/* ---- the walk ---- */
+
+static bool pass_denied(struct download *d, const struct walk_step *want)
+{
+	if (d->part.format == DOWNLOAD_WALK && d->n_blocks > 0) {
+		d->end = true;
+		return true;
+	}
+	if (d->part.format != DOWNLOAD_TAR || want->role != WALK_ENTRY || want->path.len == 0)
+		return false;
+	add_note(d, want, "it is on the deny list");
+	walk_next(d->walk);
+	return true;
+}
+
+static bool supply(struct download *d, const struct walk_step *want, struct err *err)
+{
+	struct slice block;
+
+	if (!block_source_get(&d->source, &want->cid, want->whole && !d->part.single, &block, err))
+		return d->source.fault == CONTENT_DENIED && pass_denied(d, want);
+	if (d->part.format == DOWNLOAD_WALK && !want->before_start) {
+		if (d->n_blocks++ == 0)
+			car_add_header(&d->piece, &d->node.cid);
+		car_add_block(&d->piece, &want->cid, block);
+		d->end = d->part.single;
+	}
+	walk_give(d->walk, block);
+	return true;
+}
+
+static bool take_step(struct download *d, struct err *err)
+{
+	const struct walk_step *step = walk_step(d->walk);
+
+	if (step->kind == WALK_WANT)
+		return supply(d, step, err);
+	if (d->part.format == DOWNLOAD_FILE && !write_file(d, step, err))
+		return false;
+	if (d->part.format == DOWNLOAD_TAR && !write_tar(d, step, err))
+		return false;
+	d->end = step->kind == WALK_END;
+	if (d->end && d->part.format == DOWNLOAD_WALK && d->n_blocks == 0)
+		car_add_header(&d->piece, &d->node.cid);
+	walk_next(d->walk);
+	return true;
+}
+
+bool download_fill_from_walk(struct download *d, struct err *err)
+{
+	struct walk_options options = { .root = d->node.cid, .start = d->part.from };
+
+	if (d->part.format == DOWNLOAD_FILE && d->part.length < d->node.size) {
+		options.offset = d->part.offset;
+		options.length = d->part.length;
+	}
+	if (!d->walk)
+		d->walk = walk_new(&options);
+	for (unsigned i = 0; i < STEPS_MAX && !d->end && d->piece.len < PIECE_BYTES; i++)
+		if (!take_step(d, err))
+			return false;
+	return true;
+}
