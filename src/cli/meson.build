@@ -7,7 +7,7 @@ load = declare_dependency(
 commit_c = vcs_tag(command: [find_program('../../tools/commit')], input: 'commit.c.in', output: 'commit.c')
 
 # All of the program but main(), for its tests.
-cli_needs = [server, load, dependency('openssl'), dependency('libsystemd')]
+cli_needs = [server, load, dag, dependency('openssl'), dependency('libsystemd')]
 cli = declare_dependency(
   link_with: static_library('cli',
     commit_c,
@@ -96,7 +96,9 @@ cli = declare_dependency(
     'offline.c',
     'outcome.c',
     'progress.c',
+    'fetch_tree.c',
     'receive.c',
+    'unpack.c',
     'save_tree.c',
     'saved_login.c',
     'service_manager.c',

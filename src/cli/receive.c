@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/rand.h"
 #include "cli/table.h"
+#include "cli/unpack.h"
 #include "http_client/transport.h"
 
 #define REFUSAL_MAX  ((size_t)64 << 10)
@@ -19,98 +20,110 @@ static const struct http_retry_policy retry_policy = {
 	.retry_after_max_us = US_PER_MIN,
 };
 
-struct sink {
-	struct receiver *r;
-	struct buf *out; /* NULL: `fd` */
-	int fd, write_errno;
-	uint64_t from, written;
-	struct buf refusal;
+struct reception {
+	CURL *curl;
+	struct receive_taker taker;
+	struct buf *refusal;
 };
 
-static bool write_all(struct sink *s, const char *bytes, size_t n)
+static size_t take_reply(char *bytes, size_t size, size_t n, void *ctx)
 {
-	while (n > 0) {
-		const ssize_t written = write(s->fd, bytes, n);
-
-		if (written < 0 && errno == EINTR)
-			continue;
-		if (written < 0) {
-			s->write_errno = errno;
-			return false;
-		}
-		bytes += written;
-		n -= (size_t)written;
-	}
-	return true;
-}
-
-static size_t take_bytes(char *bytes, size_t size, size_t n, void *ctx)
-{
-	struct sink *s = ctx;
+	const struct reception *r = ctx;
 	long status = 0;
 
 	n *= size;
-	curl_easy_getinfo(s->r->client->curl, CURLINFO_RESPONSE_CODE, &status);
+	curl_easy_getinfo(r->curl, CURLINFO_RESPONSE_CODE, &status);
 	if (status / 100 != 2) {
-		buf_add(&s->refusal, bytes, n);
-		return s->refusal.len > REFUSAL_MAX ? 0 : n;
+		buf_add(r->refusal, bytes, n);
+		return r->refusal->len > REFUSAL_MAX ? 0 : n;
 	}
-	if (s->out) {
-		buf_add(s->out, bytes, n);
-		return n;
-	}
-	if (status != (s->from > 0 ? 206 : 200) || !write_all(s, bytes, n))
+	if (status != (r->taker.from > 0 ? 206 : 200))
 		return 0;
-	s->written += n;
-	s->r->bytes += n;
-	progress_show_received(&s->r->progress, s->r->bytes, s->r->total);
-	return n;
+	return r->taker.take(r->taker.ctx, SLICE_OF(bytes, n)) ? n : 0;
 }
 
-static struct http_attempt attempt(struct sink *s, const char *route)
+struct http_attempt receive_once(struct client *client, const char *route,
+				 struct receive_taker taker, struct buf *refusal)
 {
-	struct client *client = s->r->client;
 	struct curl_slist *headers = client_prepare(client, "GET", route, "*/*", NULL);
+	struct reception r = { .curl = client->curl, .taker = taker, .refusal = refusal };
 	struct http_attempt result;
 
-	s->refusal.len = 0;
-	s->from = s->written;
-	if (s->out)
-		s->out->len = 0;
-	if (s->from > 0)
+	if (taker.from > 0)
 		curl_easy_setopt(client->curl, CURLOPT_RANGE,
-				 arena_printf(client->in->mem, "%" PRIu64 "-", s->from));
+				 arena_printf(client->in->mem, "%" PRIu64 "-", taker.from));
 	curl_easy_setopt(client->curl, CURLOPT_TIMEOUT_MS, 0L);
 	curl_easy_setopt(client->curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
 	curl_easy_setopt(client->curl, CURLOPT_LOW_SPEED_TIME, STALL_S);
 	curl_easy_setopt(client->curl, CURLOPT_BUFFERSIZE, BUFFER_BYTES);
-	curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_bytes);
-	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, s);
+	curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_reply);
+	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, &r);
 	result = transport_perform(client->curl);
 	curl_slist_free_all(headers);
 	return result;
 }
 
-/* A directory has many files, so a rate limit is waited out however often it is met. */
+/* A directory can take many requests, so a rate limit is waited out however often it is met. */
+bool receive_waits_to_retry(struct receive_retries *retries, struct http_attempt last)
+{
+	struct rand rand;
+	int64_t wait_us;
+
+	rand_init_system(&rand);
+	retries->made = last.status == 429 ? 1 : retries->made + 1;
+	wait_us =
+		http_retry_next_us(&retry_policy, last, retries->made, INT64_MAX, rand_u64(&rand));
+	if (wait_us == HTTP_RETRY_NEVER)
+		return false;
+	usleep((useconds_t)wait_us);
+	return true;
+}
+
+struct sink {
+	struct receiver *r;
+	struct buf *out; /* NULL: `fd` */
+	int fd, write_errno;
+	uint64_t written;
+	struct buf refusal;
+};
+
+static bool take_bytes(void *ctx, struct slice bytes)
+{
+	struct sink *s = ctx;
+
+	if (s->out) {
+		buf_add_slice(s->out, bytes);
+		return true;
+	}
+	if (!write_fully(s->fd, bytes)) {
+		s->write_errno = errno;
+		return false;
+	}
+	s->written += bytes.len;
+	s->r->bytes += bytes.len;
+	progress_show_received(&s->r->progress, s->r->bytes, s->r->total);
+	return true;
+}
+
 static enum exit_code receive(struct sink *s, const char *route, bool ranged, const char *name)
 {
 	struct client *client = s->r->client;
+	struct receive_retries retries = { 0 };
 	struct http_attempt last;
 	enum exit_code code;
-	struct rand rand;
 
-	rand_init_system(&rand);
-	for (unsigned made = 1;; made++) {
-		int64_t wait_us;
+	do {
+		const struct receive_taker taker = { .take = take_bytes,
+						     .ctx = s,
+						     .from = s->written };
 
-		last = attempt(s, route);
-		if (s->written > s->from || last.status == 429)
-			made = 1;
-		wait_us = http_retry_next_us(&retry_policy, last, made, INT64_MAX, rand_u64(&rand));
-		if (wait_us == HTTP_RETRY_NEVER || (s->written > 0 && !ranged))
-			break;
-		usleep((useconds_t)wait_us);
-	}
+		s->refusal.len = 0;
+		if (s->out)
+			s->out->len = 0;
+		last = receive_once(client, route, taker, &s->refusal);
+		if (s->written > taker.from)
+			retries.made = 0;
+	} while ((ranged || s->written == 0) && receive_waits_to_retry(&retries, last));
 	if (last.code != CURLE_OK || last.status / 100 != 2)
 		progress_clear(&s->r->progress);
 	if (s->write_errno) {

@@ -9,6 +9,7 @@
 
 #include "base/rand.h"
 #include "cli/table.h"
+#include "cli/unpack.h"
 
 #define DEPTH_MAX 256 /* each level keeps a directory open */
 
@@ -61,13 +62,6 @@ static enum exit_code cannot_save(const struct place *p, const char *why)
 	return EXIT_FAILED;
 }
 
-/* Some file systems cannot refuse to replace a name.  It was free a moment ago. */
-static bool give_name(const struct place *p, const char *temporary)
-{
-	return renameat2(p->dir_fd, temporary, p->dir_fd, p->name, RENAME_NOREPLACE) == 0 ||
-	       (errno == EINVAL && renameat(p->dir_fd, temporary, p->dir_fd, p->name) == 0);
-}
-
 static enum exit_code save_file(const struct place *p, bool car)
 {
 	struct receiver *r = &p->s->receiver;
@@ -79,14 +73,14 @@ static enum exit_code save_file(const struct place *p, bool car)
 	int fd;
 
 	rand_init_system(&rand);
-	temporary = arena_printf(mem_of(p), ".pinfold-%016" PRIx64 ".part", rand_u64(&rand));
+	temporary = arena_printf(mem_of(p), "pinfold-%016" PRIx64 ".part", rand_u64(&rand));
 	fd = openat(p->dir_fd, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
 	if (fd < 0)
 		return cannot_save(p, strerror(errno));
 	code = receive_to_fd(r, route, !car, fd, p->shown);
 	if (close(fd) != 0 && !code)
 		code = cannot_save(p, strerror(errno));
-	if (!code && !give_name(p, temporary))
+	if (!code && !rename_to_new(p->dir_fd, temporary, p->name))
 		code = cannot_save(p, strerror(errno));
 	if (code)
 		unlinkat(p->dir_fd, temporary, 0);

@@ -1,5 +1,5 @@
 /*
- * save_tree.h -- saves a pin's files and directories.
+ * save_tree.h -- saves a CAR, and with one request each the files of a server that fetch_tree.h cannot use.
  *
  * Everything is created relative to an open directory, under a name of one segment that must not exist
  * yet.  No link is followed, so nothing in a DAG can lead outside the destination.  A file gets its name
@@ -12,7 +12,7 @@
 struct saving {
 	struct receiver receiver;
 	const char *id; /* of the pin */
-	uint64_t files;
+	uint64_t files, left_out;
 };
 
 /* The route `what` of the pin, for a path in it. */

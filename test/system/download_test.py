@@ -123,7 +123,7 @@ class Basics(Downloads):
         ):
             dest, before = self.fresh(), set(self.dir.iterdir())
             failed = self.p.cli("get", self.pin(self.directory(*entries))["id"], "-o", str(dest), code=1)
-            self.assertIn("is incomplete", failed.stderr)
+            self.assertIn("skipped", failed.stderr)
             self.assertEqual((list(outside.iterdir()), set(self.dir.iterdir()) - before), ([], {dest}))
         self.assertIn("exists", self.p.cli("get", self.pin(file)["id"], "-o", str(outside), code=1).stderr)
 
@@ -208,10 +208,11 @@ class Faults(Downloads):
     def test_the_next_holder_continues_a_file_and_a_car(self):
         data, pin = self.big("--replicas", "2")
         car = self.local.rpc("dag/export", arg=pin["cid"]).body
-        for query, command, whole in (("", "cat", data), ("?format=car", "dag/export", car)):
+        command = "dag/export"
+        for query, whole in (("", data), ("?format=car", car)):
             for victim in self.nodes:
 
-                def served_by_victim(query=query, command=command, victim=victim):
+                def served_by_victim(query=query, victim=victim):
                     until(lambda: not any(n.running(command, pin["cid"]) for n in self.nodes), "the nodes are idle")
                     reply = self.begin(pin, query)
                     return reply if victim.running(command, pin["cid"]) else reply.close()
@@ -219,7 +220,7 @@ class Faults(Downloads):
                 reply = until(served_by_victim, f"node {victim.n} serves it")
                 first = reply.read(1 << 20)
                 victim.kill()
-                self.assertTrue(first + reply.read() == whole, (command, victim.n))
+                self.assertTrue(first + reply.read() == whole, (query, victim.n))
                 self.revive(victim)
         self.await_counted(
             self.p, 'content_node_failures_total{via="download"}', 'content_sent_bytes_total{via="download"}'
@@ -249,7 +250,7 @@ class Faults(Downloads):
         dest.mkdir()
         for args in ([], ["--car"]):
             self.p.cli("get", pin["id"], "-o", str(dest / "f"), *args, code=1)
-        self.assertEqual(list(dest.iterdir()), [])
+        self.assertEqual([path for path in dest.iterdir() if path.suffix != ".part"], [])
         self.p.cli("pin", "rm", pin["id"])
 
     def test_a_car_does_not_bring_denied_content(self):

@@ -194,6 +194,8 @@ endforeach
 foreach name, t : {
   'download': ['download_test.py', ['Basics'], ['once']],
   'download_faults': ['download_test.py', ['Faults'], ['once', 'full']],
+  'verified_download': ['verified_download_test.py', ['Damage', 'Trees', 'Sessions'], ['once']],
+  'verified_download_remote': ['verified_download_test.py', ['RemoteDamage', 'PreviousRelease'], ['once', 'full']],
   'gateway': ['gateway_test.py', ['Serving', 'Configured'], ['once']],
   'gateway_older_kubo': ['gateway_test.py', ['OlderKubo'], ['once', 'full']],
   'gateway_faults': ['gateway_test.py', ['Faults', 'Busy'], ['once', 'full']],

@@ -5,7 +5,7 @@
 
 #include "cli/cmd/pin_ref.h"
 #include "cli/commands.h"
-#include "cli/save_tree.h"
+#include "cli/fetch_tree.h"
 #include "cli/table.h"
 
 struct source {
@@ -78,12 +78,39 @@ static void report_saved(struct saving *saving, const char *dest)
 	json_object_set_new(result, "path", json_string(dest));
 	json_object_set_new(result, "files", json_integer((json_int_t)saving->files));
 	json_object_set_new(result, "bytes", json_integer((json_int_t)saving->receiver.bytes));
-	if (client->json)
+	json_object_set_new(result, "skipped", json_integer((json_int_t)saving->left_out));
+	if (client->json) {
 		print_json(result);
-	else
-		printf("Saved %s (%" PRIu64 " file%s, %s).\n", text_cleaned(dest, mem),
-		       saving->files, saving->files == 1 ? "" : "s",
-		       size_text((double)saving->receiver.bytes, mem));
+		return;
+	}
+	printf("Saved %s (%" PRIu64 " file%s, %s)", text_cleaned(dest, mem), saving->files,
+	       saving->files == 1 ? "" : "s", size_text((double)saving->receiver.bytes, mem));
+	if (saving->left_out > 0)
+		printf(", but skipped %" PRIu64 " entr%s", saving->left_out,
+		       saving->left_out == 1 ? "y" : "ies");
+	puts(".");
+}
+
+/* Sets *saved if the destination exists then, which it may although entries were skipped. */
+static enum exit_code save(struct saving *saving, const struct source *s, const char *type,
+			   const char *dest, bool *saved)
+{
+	const struct slice text = slice_str(member(s->client.in->mem, s->stat, "cid", ""));
+	const bool is_unixfs = strcmp(type, "car") != 0 && strcmp(type, "block") != 0;
+	enum fetch_result result = FETCH_OLD_SERVER;
+	enum exit_code code = EXIT_DONE;
+	struct err ignored;
+	struct cid root;
+
+	if (is_unixfs && cid_parse(text, &root, NULL, &ignored))
+		result = fetch_tree(saving, s->path, &root, dest, &code);
+	if (result != FETCH_OLD_SERVER) {
+		*saved = result == FETCH_SAVED;
+		return code;
+	}
+	code = save_tree(saving, s->path, type, dest);
+	*saved = code == EXIT_DONE;
+	return code;
 }
 
 enum exit_code cmd_get(struct invocation *in)
@@ -93,6 +120,7 @@ enum exit_code cmd_get(struct invocation *in)
 	const bool car = is_given(in, "car");
 	enum exit_code code = source_stat(in, &s);
 	struct saving saving = { { &s.client }, s.id };
+	bool saved;
 
 	if (code)
 		return code;
@@ -105,9 +133,9 @@ enum exit_code cmd_get(struct invocation *in)
 		saving.receiver.total =
 			(uint64_t)json_integer_value(json_object_get(s.stat, "size"));
 	progress_start(&saving.receiver.progress);
-	code = save_tree(&saving, s.path, type, dest);
+	code = save(&saving, &s, type, dest, &saved);
 	progress_clear(&saving.receiver.progress);
-	if (!code)
+	if (saved)
 		report_saved(&saving, dest);
 	return code;
 }
