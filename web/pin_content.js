@@ -92,6 +92,8 @@ const breadcrumbs = (pin, names) => h('nav', { 'aria-label': 'Path' }, ['', ...n
   depth > 0 && ' / ',
   h('a', { href: pinAddress(pin, `/${names.slice(0, depth).join('/')}`) }, depth > 0 ? shown(name, '…') : pinName(pin))]));
 
+const downloadLabels = { file: 'Download', directory: 'Download as tar' };
+
 /** @param {{id: string, owner?: string}} ref @param {string} path @param {AbortSignal} signal */
 export const contentPage = (ref, path, signal) => [
   h('a', { class: 'back', href: pinAddress(ref) }, '← Pin details'),
@@ -108,7 +110,8 @@ export const contentPage = (ref, path, signal) => [
     };
     return [
       pageHeader(shown(names.at(-1), pinName(pin)), names.length > 0 && breadcrumbs(pin, names),
-        button(entry.type === 'file' ? 'Download' : 'Download as CAR', () => download(pin, path))),
+        button(downloadLabels[/** @type {keyof typeof downloadLabels} */ (entry.type)] ?? 'Download as CAR',
+          () => download(pin, path))),
       card('Content', [copyable(entry.cid, 'CID'),
         views[/** @type {keyof typeof views} */ (entry.type)]?.() ?? empty('No preview', 'This content is not a file or a directory.')]),
     ];

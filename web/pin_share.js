@@ -3,10 +3,10 @@ import { callPin } from './api.js';
 import { pinName } from './format.js';
 import { button, copyText } from './widgets.js';
 
-/** A file is served as it is, and anything else as a CAR. @param {Pin} pin @param {string} [path] @param {string} [ttl] */
+/** A folder is a tar, and what is neither that nor a file is a CAR. @param {Pin} pin @param {string} [path] @param {string} [ttl] */
 async function downloadLink(pin, path, ttl) {
   const { type } = await callPin('GET', pin, '/stat', { query: { path } });
-  const format = pin.mode === 'direct' ? 'raw' : type === 'file' ? undefined : 'car';
+  const format = pin.mode === 'direct' ? 'raw' : type === 'file' ? undefined : type === 'directory' ? 'tar' : 'car';
   return location.origin + (await callPin('POST', pin, '/links', { body: { path, format, ttl } })).path;
 }
 

@@ -1,5 +1,6 @@
 """A tenant's tasks in the web console, in Chromium and on real Kubo nodes."""
 
+import io
 import json
 import os
 import pathlib
@@ -7,6 +8,7 @@ import re
 import shlex
 import signal
 import struct
+import tarfile
 import zlib
 from unittest import mock
 
@@ -172,7 +174,8 @@ class Tenant(ConsoleStory):
         expect(self.page.locator("tbody tr")).to_have_count(100)
         self.click("Next")
         expect(self.page.locator("tbody a")).to_have_text([f"{n}" for n in range(100, 130)])
-        self.assertIn(b"roots", self.downloaded("Download as CAR")[:20])
+        with tarfile.open(fileobj=io.BytesIO(self.downloaded("Download as tar"))) as archive:
+            self.assertEqual(sorted(archive.getnames())[:2], ["many", "many/000"])
         self.assertEqual(self.page.title(), "Pins · Pinfold")
 
     def test_the_list_copies_a_cid_or_link_and_downloads(self) -> None:
