@@ -282,6 +282,8 @@ static bool only_reads(const struct cql_call *call)
 
 static bool may_go_twice(const struct cql_call *call)
 {
+	if (call->kind == CQL_CALL_TEXT)
+		return ((const struct cql_text_call *)call)->prepares && !call->once;
 	return call->kind == CQL_CALL_RUN && call->idempotent && !cql_is_paxos(call);
 }
 

@@ -29,6 +29,18 @@ static void a_range_read_is_tried_until_it_avoids_the_frozen_replica(void **stat
 	assert_true(fake_scylla_count(&rig->server, "waited for a frozen replica") >= 10);
 }
 
+static void a_first_prepare_goes_to_another_node_too(void **state)
+{
+	struct rig *rig = *state;
+	struct cql_statement *statement;
+
+	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
+	wait_for_routes(rig);
+	fake_scylla_order(&rig->server, "fault op=PREPARE do=drop");
+	must(rig,
+	     cql_prepare(rig->db, "SELECT n FROM t.t WHERE id = ? LIMIT 7", &statement, &rig->err));
+}
+
 #define RANGE_READS 400
 
 static atomic_uint ended;
@@ -109,6 +121,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		WITH_CLUSTER(a_range_read_is_tried_until_it_avoids_the_frozen_replica),
+		WITH_CLUSTER(a_first_prepare_goes_to_another_node_too),
 		WITH_CLUSTER(range_reads_leave_other_reads_their_second_try),
 		WITH_CLUSTER(a_condition_does_not_go_to_a_node_that_is_known_to_be_silent),
 		WITH_CLUSTER(a_repeatable_statement_outlasts_nodes_that_forget_it),
