@@ -216,6 +216,20 @@ bool store_open_copies(struct store *store, uint32_t peer_no, struct slice after
 	return read_rows(store, &query, store_read_readable, mem, out, n, err);
 }
 
+bool store_glance_at_open_copies(struct store *store, uint32_t peer_no, size_t limit,
+				 struct arena *mem, struct peer_open **out, size_t *n,
+				 struct err *err)
+{
+	const struct peer_open key = { .peer_no = peer_no };
+	struct store_query query = { .table = TABLE_PEER_OPEN,
+				     .equal = &key,
+				     .n_equal = 1,
+				     .limit = limit,
+				     .timeout_ms = 1000 };
+
+	return read_rows(store, &query, store_read_readable, mem, out, n, err);
+}
+
 static struct open_copies open_copies_of(const struct row_list *list)
 {
 	struct peer_open *rows = arena_new_array(list->mem, struct peer_open, list->n);

@@ -511,6 +511,11 @@ bool store_open_copies(struct store *store, uint32_t peer_no, struct slice after
 		       struct arena *mem, struct peer_open **out, size_t *n,
 		       struct err *err) MUST_CHECK;
 
+/* The first of them, for a caller that can do without: it fails if a cluster takes over a second. */
+bool store_glance_at_open_copies(struct store *store, uint32_t peer_no, size_t limit,
+				 struct arena *mem, struct peer_open **out, size_t *n,
+				 struct err *err) MUST_CHECK;
+
 struct open_copies {
 	struct peer_open *at;
 	size_t n;

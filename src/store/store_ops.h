@@ -61,6 +61,7 @@ struct store_query {
 	const void *const *among;
 	size_t n_among;
 	bool sweeps; /* part of a walk over all pins of one owner, which should not fill a cache */
+	uint32_t timeout_ms; /* of each request to a cluster; 0: the usual one */
 	bool probes; /* asks whether it can be read: store_unreadable() is an answer, not logged */
 };
 

@@ -42,6 +42,17 @@ class FrozenNode(servers.Story):
         for server in c.servers:
             self.assertNotIn("did not renew", server.log.read_text())
 
+    def test_a_read_by_id_does_without_the_queue_position(self):
+        c = cluster(self, database_nodes=3, worker_max_fetches="1", worker_patience="1h", worker_stall_timeout="2h")
+        c.kubos[0].fault("slow", on="pin/add", ms=100_000)
+        first = c.create()
+        until(lambda: c.server.status(first) == "pinning", "the only slot is taken")
+        route = f"/v1/pins/{c.create()}"
+        until(lambda: "queue_position" in str(c.server.ask("GET", route).json), "the second pin waits for it")
+        c.scylla.order("freeze 3 always")
+        (copy,) = c.server.ask("GET", route).json["copies"]
+        self.assertNotIn("queue_position", copy)
+
 
 class SplitBatch(servers.Story):
     def test_a_removal_whose_record_comes_after_its_floor(self):

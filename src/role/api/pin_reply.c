@@ -6,16 +6,16 @@
 
 #define QUEUE_LOOK 256 /* rows of a peer's queue that are read for a position */
 
-/* The place of a copy among what its peer has not settled. */
-static bool find_place(struct call *c, const struct copy *copy, struct queue_place *out,
-		       struct err *err)
+/* The place of a copy among what its peer has not settled.  False if that cannot be read soon, as beside
+ * a frozen database node. */
+static bool find_place(struct call *c, const struct copy *copy, struct queue_place *out)
 {
-	struct slice first = { NULL, 0 };
 	struct peer_open *rows;
+	struct err ignored;
 	size_t n;
 
-	if (!store_open_copies(c->api->options.store, copy->peer_no, first, QUEUE_LOOK, c->mem,
-			       &rows, &n, err))
+	if (!store_glance_at_open_copies(c->api->options.store, copy->peer_no, QUEUE_LOOK, c->mem,
+					 &rows, &n, &ignored))
 		return false;
 	*out = (struct queue_place){ .position = 1, .at_least = n == QUEUE_LOOK };
 	for (size_t i = 0; i < n; i++) {
@@ -41,8 +41,7 @@ static const struct copy *copy_of(const struct cid_view *view, uint32_t peer_no)
 }
 
 /* `all` tells since when the copies wait that are shown. */
-static bool look_queues(struct call *c, const struct cid_view *all, struct pin_extra *extra,
-			struct err *err)
+static void look_queues(struct call *c, const struct cid_view *all, struct pin_extra *extra)
 {
 	const struct cid_view *view = extra->view;
 	struct queue_place *places = arena_new_array(c->mem, struct queue_place, view->n_copies);
@@ -51,11 +50,10 @@ static bool look_queues(struct call *c, const struct cid_view *all, struct pin_e
 		const struct copy *copy = copy_of(all, view->copies[i].peer_no);
 
 		if (copy->desired && copy_state(&view->copies[i]) == COPY_QUEUED &&
-		    !copy_is_lost(copy) && !find_place(c, copy, &places[i], err))
-			return false;
+		    !copy_is_lost(copy) && !find_place(c, copy, &places[i]))
+			break;
 	}
 	extra->places = places;
-	return true;
 }
 
 static void look_progress(struct call *c, const struct cid_view *view, struct pin_extra *extra)
@@ -159,8 +157,8 @@ bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extr
 	extra->admin = call_is_operator(c);
 	extra->view = shown_view(row, &all, store_zones(store, c->mem), c->mem);
 	look_progress(c, extra->view, extra);
-	if (!look_queues(c, &all, extra, err) ||
-	    (!c->psa && !look_scrubs(c, row, &all, extra, err)) ||
+	look_queues(c, &all, extra);
+	if ((!c->psa && !look_scrubs(c, row, &all, extra, err)) ||
 	    !look_shortage(c, row, extra, err))
 		return false;
 	if (!c->psa && extra->shortage.n > 0) { /* for the names of the excluded peers */

@@ -231,6 +231,7 @@ static bool make_call(struct reading *r, const struct layout_statement *what,
 		.n_values = v->n,
 		.idempotent = true,
 		.page_size = page_of(rows),
+		.timeout_ms = r->q->timeout_ms,
 	};
 	return statement_of(r->source->statements, what, &call->statement, err);
 }
