@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #define TAG_LEN  8
-#define LEAF_MAX ((uint64_t)2 << 20) /* no larger file is tried as one block */
 #define NO_LINKS (O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
 
 bool rename_to_new(int dir_fd, const char *from, const char *to)
@@ -149,8 +148,8 @@ static bool find_old(const struct unpack *u, const char *name, struct stat *out)
 static bool holds_leaf(struct unpack *u, int fd, const struct walk_step *want, uint64_t size)
 {
 	u->scratch.len = 0;
-	if (size > LEAF_MAX || pread(fd, buf_reserve(&u->scratch, size + 1), size,
-				     (off_t)want->offset) != (ssize_t)size)
+	if (size > UNIXFS_LEAF_MAX || pread(fd, buf_reserve(&u->scratch, size + 1), size,
+					    (off_t)want->offset) != (ssize_t)size)
 		return false;
 	return unixfs_is_leaf(&want->cid, SLICE_OF(u->scratch.ptr, size));
 }

@@ -1,10 +1,12 @@
 #include "content/block_source.h"
 
 #include "dag/block_hash.h"
-#include "dag/dag_pb.h"
+#include "dag/unixfs.h"
+#include "kubo/classify.h"
 
 #define KEPT_BYTES_MAX  ((size_t)4 << 20)
 #define KEPT_BLOCKS_MAX 1024
+#define LEAF_MISSES_MAX 16
 
 bool block_source_screen(struct block_source *s, const struct cid *cid, struct err *err)
 {
@@ -33,6 +35,7 @@ static void release_holder(struct block_source *s)
 {
 	block_stream_close(&s->outer);
 	block_stream_close(&s->inner);
+	leaf_stream_close(&s->leaves);
 	failover_release(&s->failover);
 }
 
@@ -184,15 +187,57 @@ static bool get_from_holder(struct block_source *s, const struct cid *cid, bool 
 	return whole ? export_from(s, cid, out, err) : read_alone(s, cid, out, err);
 }
 
-bool block_source_get(struct block_source *s, const struct cid *cid, bool whole, struct slice *out,
-		      struct err *err)
+static bool get_from_any(struct block_source *s, const struct cid *cid, bool whole,
+			 struct slice *out, struct err *err)
 {
-	if (!block_source_screen(s, cid, err) || !block_source_link(s, err))
-		return false;
 	while (!get_from_holder(s, cid, whole, out, err))
 		if (!block_source_fail_over(s, err))
 			return false;
 	return true;
+}
+
+bool block_source_get(struct block_source *s, const struct cid *cid, bool whole, struct slice *out,
+		      struct err *err)
+{
+	return block_source_screen(s, cid, err) && block_source_link(s, err) &&
+	       get_from_any(s, cid, whole, out, err);
+}
+
+/* ---- a large file ---- */
+
+/* If Kubo cannot read the file, the blocks themselves tell why. */
+static bool find_leaf(struct block_source *s, const struct cid *file, const struct file_part *part,
+		      struct slice *out, bool *found, struct err *err)
+{
+	while (!leaf_stream_get(&s->leaves, s->failover.link, file, part, out, found, err)) {
+		if (err->code == ERR_INVALID && !kubo_shows_damage(err)) {
+			s->leaf_misses = LEAF_MISSES_MAX;
+			return true;
+		}
+		if (!block_source_fail_over(s, err))
+			return false;
+	}
+	s->leaf_misses = *found ? 0 : s->leaf_misses + 1;
+	return true;
+}
+
+bool block_source_get_part(struct block_source *s, const struct cid *file,
+			   const struct file_part *part, bool whole, struct slice *out,
+			   struct err *err)
+{
+	bool found = false;
+
+	if (!block_can_check(&part->cid))
+		s->leaf_misses = LEAF_MISSES_MAX;
+	if (s->leaf_misses == LEAF_MISSES_MAX) {
+		leaf_stream_close(&s->leaves);
+		return block_source_get(s, &part->cid, whole, out, err);
+	}
+	if (!block_source_screen(s, &part->cid, err) || !block_source_link(s, err))
+		return false;
+	if (part->size <= UNIXFS_LEAF_MAX && !find_leaf(s, file, part, out, &found, err))
+		return false;
+	return found || get_from_any(s, &part->cid, false, out, err);
 }
 
 void block_source_close(struct block_source *s)

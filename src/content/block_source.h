@@ -12,6 +12,7 @@
 #include "base/map.h"
 #include "content/block_stream.h"
 #include "content/holders.h"
+#include "content/leaf_stream.h"
 #include "service/deny.h"
 
 enum content_fault { /* the cause of a failure; the error's text is for the tenant, except the store's */
@@ -32,11 +33,18 @@ struct block_source {
 	bool outer_waited; /* for `inner`, so its connection may have timed out */
 	struct map kept;   /* struct buf by CID */
 	size_t kept_bytes;
+	struct leaf_stream leaves;
+	unsigned leaf_misses; /* in a row; at a limit, `leaves` is not used any more */
 };
 
 /* Sets *out until the next call.  `whole`: the blocks below it will be asked for next, depth first. */
 bool block_source_get(struct block_source *s, const struct cid *cid, bool whole, struct slice *out,
 		      struct err *err) MUST_CHECK;
+
+/* The same for a part of one large `file`, whose parts are asked for in their order. */
+bool block_source_get_part(struct block_source *s, const struct cid *file,
+			   const struct file_part *part, bool whole, struct slice *out,
+			   struct err *err) MUST_CHECK;
 
 /* Fails with CONTENT_DENIED if `cid` is on the deny list.  For blocks that are read in other ways. */
 bool block_source_screen(struct block_source *s, const struct cid *cid, struct err *err) MUST_CHECK;

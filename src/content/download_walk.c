@@ -5,7 +5,8 @@
 #include "interop/tar.h"
 #include "model/excerpt.h"
 
-#define STEPS_MAX 1024 /* for one piece */
+#define STEPS_MAX   1024 /* for one piece */
+#define LARGE_BYTES ((uint64_t)4 << 20)
 
 static bool fail_as_malformed(struct download *d, const struct walk_step *step, struct err *err)
 {
@@ -107,11 +108,33 @@ static bool pass_denied(struct download *d, const struct walk_step *want)
 	return true;
 }
 
+static bool reads_large_file(const struct download *d)
+{
+	if (d->node.type != DAG_FILE || d->part.single)
+		return false;
+	return (d->part.format == DOWNLOAD_FILE ? d->part.length : d->node.size) >= LARGE_BYTES;
+}
+
+static bool get_block(struct download *d, const struct walk_step *want, struct slice *out,
+		      struct err *err)
+{
+	const struct file_part part = { .cid = want->cid,
+					.offset = want->offset,
+					.size = want->size };
+
+	if (!reads_large_file(d))
+		return block_source_get(&d->source, &want->cid, want->whole && !d->part.single, out,
+					err);
+	if (want->role == WALK_ENTRY || want->before_start)
+		return block_source_get(&d->source, &want->cid, false, out, err);
+	return block_source_get_part(&d->source, &d->node.cid, &part, want->whole, out, err);
+}
+
 static bool supply(struct download *d, const struct walk_step *want, struct err *err)
 {
 	struct slice block;
 
-	if (!block_source_get(&d->source, &want->cid, want->whole && !d->part.single, &block, err))
+	if (!get_block(d, want, &block, err))
 		return d->source.fault == CONTENT_DENIED && pass_denied(d, want);
 	if (d->part.format == DOWNLOAD_WALK && !want->before_start) {
 		if (d->n_blocks++ == 0)

@@ -12,6 +12,7 @@ content = declare_dependency(
     'download_walk.c',
     'forward.c',
     'holders.c',
+    'leaf_stream.c',
     'names.c',
     'node_copy.c',
     'published.c',

@@ -47,9 +47,14 @@ void wire_add_number(struct buf *out, uint64_t number, uint64_t value)
 	add_varint(out, value);
 }
 
-void wire_add_bytes(struct buf *out, uint64_t number, struct slice bytes)
+void wire_begin_bytes(struct buf *out, uint64_t number, size_t len)
 {
 	add_varint(out, number << 3 | WIRE_BYTES);
-	add_varint(out, bytes.len);
+	add_varint(out, len);
+}
+
+void wire_add_bytes(struct buf *out, uint64_t number, struct slice bytes)
+{
+	wire_begin_bytes(out, number, bytes.len);
 	buf_add_slice(out, bytes);
 }

@@ -28,5 +28,8 @@ static inline bool wire_field_is(const struct wire_field *f, uint64_t number, en
 /* Appends a field of WIRE_VARINT. */
 void wire_add_number(struct buf *out, uint64_t number, uint64_t value);
 
+/* Appends the start of a field of WIRE_BYTES, which `len` bytes must follow. */
+void wire_begin_bytes(struct buf *out, uint64_t number, size_t len);
+
 /* Appends a field of WIRE_BYTES. */
 void wire_add_bytes(struct buf *out, uint64_t number, struct slice bytes);

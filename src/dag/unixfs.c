@@ -123,25 +123,40 @@ bool unixfs_decode(const struct cid *cid, struct slice block, struct unixfs_node
 	}
 }
 
-static bool is_leaf_of_type(const struct cid *cid, struct slice data, uint64_t type)
+static struct slice encode_leaf(struct slice data, uint64_t type, struct buf *out)
 {
-	CLEANUP(buf_free) struct buf message = { 0 };
-	CLEANUP(buf_free) struct buf block = { 0 };
+	const size_t head_len = 1 + leb128_len(data.len); /* of the data, and also of its size */
 
-	wire_add_number(&message, FIELD_TYPE, type);
+	out->len = 0;
+	wire_begin_bytes(out, DAG_PB_DATA, 2 + (data.len > 0 ? head_len + data.len : 0) + head_len);
+	wire_add_number(out, FIELD_TYPE, type);
 	if (data.len > 0)
-		wire_add_bytes(&message, FIELD_DATA, data);
-	wire_add_number(&message, FIELD_FILE_SIZE, data.len);
-	wire_add_bytes(&block, DAG_PB_DATA, buf_slice(&message));
-	return block_matches(cid, buf_slice(&block));
+		wire_add_bytes(out, FIELD_DATA, data);
+	wire_add_number(out, FIELD_FILE_SIZE, data.len);
+	return buf_slice(out);
+}
+
+bool unixfs_make_leaf(const struct cid *cid, struct slice data, struct buf *scratch,
+		      struct slice *block)
+{
+	static const uint64_t types[] = { TYPE_FILE, TYPE_RAW };
+
+	*block = data;
+	if (cid_codec(cid) != CODEC_DAG_PB)
+		return cid_codec(cid) == CODEC_RAW && block_matches(cid, data);
+	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
+		*block = encode_leaf(data, types[i], scratch);
+		if (block_matches(cid, *block))
+			return true;
+	}
+	return false;
 }
 
 bool unixfs_is_leaf(const struct cid *cid, struct slice data)
 {
-	if (cid_codec(cid) == CODEC_RAW)
-		return block_matches(cid, data);
-	return cid_codec(cid) == CODEC_DAG_PB &&
-	       (is_leaf_of_type(cid, data, TYPE_FILE) || is_leaf_of_type(cid, data, TYPE_RAW));
+	CLEANUP(buf_free) struct buf scratch = { 0 };
+
+	return unixfs_make_leaf(cid, data, &scratch, &data);
 }
 
 /* ---- sharded directories ---- */

@@ -5,7 +5,10 @@
  */
 #pragma once
 
+#include "base/buf.h"
 #include "dag/dag_pb.h"
+
+#define UNIXFS_LEAF_MAX ((uint64_t)2 << 20) /* bytes of data in the largest usual block */
 
 enum unixfs_kind { UNIXFS_FILE, UNIXFS_DIRECTORY, UNIXFS_SYMLINK };
 
@@ -30,7 +33,12 @@ bool unixfs_decode(const struct cid *cid, struct slice block, struct unixfs_node
 /* Takes the size of the next part from a copy of `sizes`.  False after the last. */
 bool unixfs_next_size(struct unixfs_sizes *sizes, uint64_t *out);
 
-/* Whether `cid` is a file of one block with exactly these bytes, in one of the usual encodings. */
+/* Whether `cid` is a file of one block with exactly these bytes, in one of the usual encodings.
+ * *block then points into `data` or `scratch`. */
+bool unixfs_make_leaf(const struct cid *cid, struct slice data, struct buf *scratch,
+		      struct slice *block);
+
+/* The same without the block. */
 bool unixfs_is_leaf(const struct cid *cid, struct slice data);
 
 /* ---- sharded directories ---- */

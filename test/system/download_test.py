@@ -208,11 +208,10 @@ class Faults(Downloads):
     def test_the_next_holder_continues_a_file_and_a_car(self):
         data, pin = self.big("--replicas", "2")
         car = self.local.rpc("dag/export", arg=pin["cid"]).body
-        command = "dag/export"
-        for query, whole in (("", data), ("?format=car", car)):
+        for query, command, whole in (("", "cat", data), ("?format=car", "dag/export", car)):
             for victim in self.nodes:
 
-                def served_by_victim(query=query, victim=victim):
+                def served_by_victim(query=query, command=command, victim=victim):
                     until(lambda: not any(n.running(command, pin["cid"]) for n in self.nodes), "the nodes are idle")
                     reply = self.begin(pin, query)
                     return reply if victim.running(command, pin["cid"]) else reply.close()
@@ -220,7 +219,7 @@ class Faults(Downloads):
                 reply = until(served_by_victim, f"node {victim.n} serves it")
                 first = reply.read(1 << 20)
                 victim.kill()
-                self.assertTrue(first + reply.read() == whole, (query, victim.n))
+                self.assertTrue(first + reply.read() == whole, (command, victim.n))
                 self.revive(victim)
         self.await_counted(
             self.p, 'content_node_failures_total{via="download"}', 'content_sent_bytes_total{via="download"}'

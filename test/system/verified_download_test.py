@@ -60,9 +60,9 @@ class Wire(Proxy):
 
 
 class Damage(OnKubo):
-    def damaged(self, victims, *flags):
+    def damaged(self, victims, *flags, size=1 << 20):
         """A file on both nodes whose fourth leaf is corrupt on `victims`: its bytes, its pin and that block's files."""
-        data = os.urandom(1 << 20)
+        data = os.urandom(size)
         path = self.dir / "file"
         path.write_bytes(data)
         flags = ("--cid-version", "1", "--chunker", "size-65536", "--replicas", "2", *flags)
@@ -83,8 +83,14 @@ class Damage(OnKubo):
         until(lambda: all(map(is_whole, files)), "the copy is repaired")
 
     def test_every_call_gives_the_right_bytes_and_the_copy_is_repaired(self):
+        self.all_calls_are_right(1 << 20)
+
+    def test_that_holds_for_a_large_file_too(self):
+        self.all_calls_are_right(5 << 20)
+
+    def all_calls_are_right(self, size):
         self.serve()
-        data, pin, files = self.damaged(self.nodes[:1])
+        data, pin, files = self.damaged(self.nodes[:1], size=size)
         for i in range(10):
             self.assertTrue(run(self.p, "cat", pin).stdout == data, i)
             self.p.cli("get", pin, "-o", str(dest := self.dir / f"{self.id()}{i}"))
@@ -112,7 +118,7 @@ class Damage(OnKubo):
     def test_without_a_whole_copy_no_wrong_byte_is_written(self):
         self.serve()
         for flags in ([], ["--hash", "blake3"]):
-            data, pin, _ = self.damaged(self.nodes, *flags)
+            data, pin, _ = self.damaged(self.nodes, *flags, size=5 << 20)
             cat = run(self.p, "cat", pin)
             self.assertEqual(cat.returncode, 1)
             self.assertIn(b"no node has a whole copy", cat.stderr)
@@ -183,6 +189,16 @@ class Trees(Downloads):
         for start, length in [(0, 1), (255, 2), (44_544, 44_544), *((rand.randrange(199_000), 999) for _ in range(9))]:
             reply = self.content(pin, headers={"Range": f"bytes={start}-{start + length - 1}"})
             self.assertTrue(reply.body == data[start : start + length], (start, length))
+
+    def test_a_large_file_in_any_layout(self):
+        data = os.urandom(3 << 20) + bytes(2 << 20) + b"end"
+        add = ("add", "-Q", "--pin=false", self.file(data))
+        for flags in ([], ["--trickle", "--chunker=size-16384"], ["--raw-leaves", "--max-file-links=2"]):
+            pin = self.pin(self.local.ipfs(*add, *flags).strip())
+            self.assertTrue(self.content(pin, headers={"Range": "bytes=300001-5000000"}).body == data[300001:5000001])
+            self.wire.reset(cut_each=2 << 20)
+            self.fetch(pin, dest := self.fresh())
+            self.assertTrue(dest.read_bytes() == data, flags)
 
     def test_an_empty_file_reaches_the_second_node(self):
         for content in (self.file(b""), self.tree({".nojekyll": b"", "other": os.urandom(9)})):
