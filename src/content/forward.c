@@ -37,12 +37,19 @@ static bool ask(struct forward *f, const char *command, struct arena *mem, struc
 	node_call_free(TAKE(f->call));
 	f->body.len = 0;
 	f->head = (struct gateway_head){ 0 };
+	f->cut = false;
 	if (!node_call_open(f->failover.link, &(struct kubo_request){ command, NULL, IDLE_US },
 			    &f->call, err))
 		return false;
 	while (f->head.status == 0) {
-		if (!step_call(f, err) ||
-		    !gateway_head_parse(buf_slice(&f->body), mem, &f->head, err))
+		const bool stepped = step_call(f, err);
+		struct err malformed;
+
+		if (!gateway_head_parse(buf_slice(&f->body), mem, &f->head,
+					stepped ? err : &malformed))
+			return false;
+		f->cut = !stepped && f->head.status != 0;
+		if (!stepped)
 			return false;
 		if (f->end && f->head.status == 0)
 			return err_set(err, ERR_UNAVAILABLE, "its gateway sent no whole reply");
@@ -154,26 +161,33 @@ static bool may_differ_elsewhere(unsigned status)
 	return status == 429 || (status >= 500 && status != 501);
 }
 
-/* A client can provoke a server error, so that is not held against the node. */
+/* A client can provoke a server error, and a malformed file a reply that is cut, so neither is held
+ * against the node. */
 bool forward_start(struct forward *f, const struct forward_request *request, struct arena *mem,
 		   struct err *err)
 {
 	while (failover_next(&f->failover)) {
-		if (!ask_holder(f, request, mem, err))
-			failover_blame(&f->failover, err);
-		else if (f->failover.left.n == 0 || !may_differ_elsewhere(f->head.status))
+		const bool answered = ask_holder(f, request, mem, err);
+
+		if (answered && (f->failover.left.n == 0 || !may_differ_elsewhere(f->head.status)))
 			return true;
+		if (!answered && !f->cut)
+			failover_blame(&f->failover, err);
 		node_call_free(TAKE(f->call));
 	}
+	if (f->cut)
+		return err_set(
+			err, ERR_UNAVAILABLE,
+			"the node ended its reply early; the file may be malformed or damaged");
 	return failover_give_up(&f->failover, err);
 }
 
+/* Kubo also cuts the reply of a client that reads slowly.  A node that has died is blamed by the next
+ * request, which fails over. */
 bool forward_read(struct forward *f, struct buf *out, bool *end, struct err *err)
 {
-	if (f->body.len == 0 && !f->end && !step_call(f, err)) {
-		failover_blame(&f->failover, err);
+	if (f->body.len == 0 && !f->end && !step_call(f, err))
 		return false;
-	}
 	kubo_bytes_move(out, &f->body);
 	*end = f->end;
 	return true;

@@ -26,6 +26,7 @@ struct forward { /* zeroed at first, but for `failover` */
 	struct failover failover;
 	struct gateway_head head;
 	bool end;        /* `body` is all that is left */
+	bool cut;        /* the last holder began its reply, and ended it early */
 	struct buf body; /* read and not yet taken */
 	struct node_call *call;
 };

@@ -70,6 +70,12 @@ bool published_set_owner(struct published *p, struct slice owner, bool served, s
 	return ok;
 }
 
+/* A pin outlives its expiry until the next scan. */
+static bool has_expired(const struct published *p, int64_t expires_at)
+{
+	return expires_at != 0 && expires_at <= clock_wall_us(p->docs.clock);
+}
+
 void published_url(struct published *p, const struct owner_pin *pin, struct buf *out)
 {
 	char text[CID_TEXT_MAX];
@@ -107,7 +113,9 @@ static bool add_holders(struct published *p, struct slice cid, struct holders *w
 		const struct request *r = &requests[i];
 		bool served;
 
-		if (r->life != REQUEST_LIVE || pin_meta_opts_out(r->revision->meta))
+		if (r->life != REQUEST_LIVE || has_expired(p, r->revision->expires_at))
+			continue;
+		if (pin_meta_opts_out(r->revision->meta))
 			continue;
 		if (!published_owner(p, r->create->owner, &served, err))
 			return false;
@@ -171,7 +179,9 @@ bool published_find(struct published *p, const struct cid *root, struct arena *m
 static bool is_served(void *published, const struct owner_pin *pin, bool *served, struct err *err)
 {
 	*served = false;
-	return pin_meta_opts_out(pin->meta) || published_owner(published, pin->owner, served, err);
+	if (pin_meta_opts_out(pin->meta) || has_expired(published, pin->expires_at))
+		return true;
+	return published_owner(published, pin->owner, served, err);
 }
 
 bool published_name(struct published *p, const struct ipns_name *name, struct cid *out, bool *found,

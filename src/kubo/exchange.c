@@ -21,7 +21,9 @@ struct kubo_connection {
 	CURLM *multi;
 	unsigned n_exchanges;
 	bool failed;
-	char *url, *gateway_url; /* the latter is NULL until it is known */
+	char *url, *gateway_url;         /* the latter is NULL unless it is configured */
+	struct gateway_address *gateway; /* otherwise; shared, or `own_gateway` */
+	struct gateway_address *own_gateway;
 };
 
 struct kubo_exchange {
@@ -50,6 +52,7 @@ bool kubo_connection_new(const struct kubo_node *node, struct kubo_connection **
 		return false;
 	c->url = xstrdup(node->url);
 	c->gateway_url = node->gateway_url ? xstrdup(node->gateway_url) : NULL;
+	c->gateway = c->own_gateway = gateway_address_new();
 	c->multi = curl_multi_init();
 	if (!c->multi)
 		alloc_failed(sizeof(*c));
@@ -66,7 +69,13 @@ void kubo_connection_free(struct kubo_connection *c)
 	curl_node_free(c->node);
 	xfree(c->url);
 	xfree(c->gateway_url);
+	gateway_address_free(c->own_gateway);
 	xfree(c);
+}
+
+void kubo_connection_share_gateway(struct kubo_connection *c, struct gateway_address *address)
+{
+	c->gateway = address;
 }
 
 bool kubo_connection_failed(const struct kubo_connection *c)
@@ -286,23 +295,22 @@ static bool step_started(struct kubo_exchange *x, struct kubo_step *step, struct
 
 /* ---- the node's gateway ---- */
 
-static bool find_gateway(struct kubo_connection *c, struct arena *mem, struct err *err)
+static bool find_gateway(void *connection, struct arena *mem, const char **url, struct err *err)
 {
+	struct kubo_connection *c = connection;
 	CLEANUP(buf_free) struct buf reply = { 0 };
 	struct kubo_exchange *x = open_rpc(
 		c, &(struct kubo_request){ "config?arg=Addresses.Gateway", NULL, CONNECT_US });
 	struct kubo_step step = { .last = true, .wait_us = CONNECT_US, .reply = &reply };
-	const char *url;
 	bool ok = true;
 
 	while (ok && !step.done && reply.len < CONFIG_BYTES_MAX)
 		ok = step_started(x, &step, err);
 	kubo_exchange_free(x);
-	if (!ok || !gateway_call_address(buf_slice(&reply), c->url, mem, &url, err)) {
+	if (!ok || !gateway_call_address(buf_slice(&reply), c->url, mem, url, err)) {
 		err->code = ERR_UNAVAILABLE;
 		return err_wrap(err, "cannot find the node's gateway (set gateway_url)");
 	}
-	c->gateway_url = xstrdup(url);
 	return true;
 }
 
@@ -312,8 +320,9 @@ static bool send_to_gateway(struct kubo_exchange *x, struct err *err)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct slice rest = slice_str(x->unsent_gateway_call), target = slice_cut(&rest, '\n');
 	struct slice method = slice_cut(&target, ' '), base;
+	const char *url = x->c->gateway_url;
 
-	if (!x->c->gateway_url && !find_gateway(x->c, mem, err))
+	if (!url && !gateway_address_get(x->c->gateway, find_gateway, x->c, mem, &url, err))
 		return false;
 	x->easy = curl_easy_init();
 	if (!x->easy)
@@ -321,10 +330,9 @@ static bool send_to_gateway(struct kubo_exchange *x, struct err *err)
 	transport_setup(x->easy, &(struct transport_options){ .direct = true,
 							      .ca_file = x->c->node->ca_file,
 							      .connect_us = CONNECT_US });
-	base = slice_str(x->c->gateway_url);
+	base = slice_str(url);
 	if (slice_starts_with(base, "unix:")) {
-		curl_easy_setopt(x->easy, CURLOPT_UNIX_SOCKET_PATH,
-				 x->c->gateway_url + strlen("unix:"));
+		curl_easy_setopt(x->easy, CURLOPT_UNIX_SOCKET_PATH, url + strlen("unix:"));
 		base = SLICE_LIT("http://127.0.0.1");
 	}
 	base.len -= slice_ends_with(base, "/");
@@ -348,7 +356,11 @@ bool kubo_exchange_step(struct kubo_exchange *x, struct kubo_step *step, struct 
 	bool ok =
 		(!x->unsent_gateway_call || send_to_gateway(x, err)) && step_started(x, step, err);
 
-	x->c->failed |= !ok && err->code == ERR_UNAVAILABLE;
+	/* A gateway that has begun its reply was reached, whatever ends that reply. */
+	if (!ok && err->code == ERR_UNAVAILABLE && !x->has_head) {
+		x->c->failed = true;
+		gateway_address_forget(x->c->gateway);
+	}
 	return ok;
 }
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "base/buf.h"
+#include "kubo/gateway_address.h"
 #include "kubo/kubo.h"
 
 #define KUBO_PIECE_BYTES ((size_t)128 << 10) /* the node is not read while this much waits */
@@ -43,6 +44,9 @@ bool kubo_connection_new(const struct kubo_node *node, struct kubo_connection **
 			 struct err *err) MUST_CHECK;
 void kubo_connection_free(struct kubo_connection *c); /* after its exchanges; NULL is fine */
 DEFINE_CLEANUP(struct kubo_connection, kubo_connection_free)
+
+/* Makes it keep the address of the node's gateway in `address`, which outlives it. */
+void kubo_connection_share_gateway(struct kubo_connection *c, struct gateway_address *address);
 
 /* True once a call has failed to reach the node.  What it knows of the node may be stale then. */
 bool kubo_connection_failed(const struct kubo_connection *c);

@@ -40,10 +40,27 @@ void idle_put(struct idle_connections *idle, const char *url, struct kubo_connec
 	kubo_connection_free(oldest);
 }
 
+struct gateway_address *idle_gateway_of(struct idle_connections *idle, const char *url)
+{
+	const uintptr_t node = (uintptr_t)url;
+	struct gateway_address **address, *found;
+
+	pthread_mutex_lock(&idle->lock);
+	address = map_ensure(&idle->gateways, MAP_KEY(node), sizeof(void *));
+	if (!*address)
+		*address = gateway_address_new();
+	found = *address;
+	pthread_mutex_unlock(&idle->lock);
+	return found;
+}
+
 void idle_close_all(struct idle_connections *idle)
 {
 	pthread_mutex_lock(&idle->lock);
 	while (idle->n > 0)
 		kubo_connection_free(remove_at(idle, idle->n - 1));
+	for (struct gateway_address **at = map_first(&idle->gateways); at; at = map_next(at))
+		gateway_address_free(*at);
+	map_free(&idle->gateways);
 	pthread_mutex_unlock(&idle->lock);
 }

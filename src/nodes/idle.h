@@ -3,6 +3,7 @@
 
 #include <pthread.h>
 
+#include "base/map.h"
 #include "kubo/exchange.h"
 
 #define IDLE_MAX 64
@@ -14,7 +15,8 @@ struct idle_connections {
 	struct idle_connection {
 		const char *url;
 		struct kubo_connection *connection;
-	} at[IDLE_MAX]; /* oldest first */
+	} at[IDLE_MAX];      /* oldest first */
+	struct map gateways; /* of struct gateway_address *, by node */
 };
 
 #define IDLE_CONNECTIONS_INIT { PTHREAD_MUTEX_INITIALIZER }
@@ -25,5 +27,8 @@ struct kubo_connection *idle_take(struct idle_connections *idle, const char *url
 /* Takes over `connection`.  If it has failed, all connections to that node are closed. */
 void idle_put(struct idle_connections *idle, const char *url, struct kubo_connection *connection);
 
-/* Closes all of them. */
+/* Where all connections to that node keep the address of its gateway. */
+struct gateway_address *idle_gateway_of(struct idle_connections *idle, const char *url);
+
+/* Closes all of them.  No link may be open. */
 void idle_close_all(struct idle_connections *idle);

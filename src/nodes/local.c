@@ -139,8 +139,14 @@ static struct node_link *link_to(struct local_nodes *l, uint32_t peer_no, enum n
 			link->url = node.url;
 			link->connection = idle_take(&l->idle, node.url);
 		}
-		if (link->connection || kubo_connection_new(&node, &link->connection, &err))
+		if (link->connection)
 			return &link->base;
+		if (kubo_connection_new(&node, &link->connection, &err)) {
+			if (link->idle)
+				kubo_connection_share_gateway(
+					link->connection, idle_gateway_of(link->idle, node.url));
+			return &link->base;
+		}
 		log_err(LOG_WARN, &err, "cannot use the address of a Kubo node");
 	}
 	free_link(&link->base);

@@ -67,10 +67,11 @@ const char *node_link_pin_name(const struct node_link *link)
 bool node_command_serves(const char *command)
 {
 	static const char *const serving[] = {
-		"block/get?offline=true&",  "cat?offline=true&",
-		"dag/export?offline=true&", "files/stat?offline=true&arg=/ipfs/",
-		"get?offline=true&",        "ls?offline=true&",
-		"dag/get?offline=true&",
+		"block/get?offline=true&", "block/stat?offline=true&",
+		"cat?offline=true&",       "dag/export?offline=true&",
+		"dag/get?offline=true&",   "files/stat?offline=true&arg=/ipfs/",
+		"dag/stat?offline=true&",  "get?offline=true&",
+		"ls?offline=true&",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(serving); i++)

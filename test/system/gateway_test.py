@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """The IPFS gateway, with real Kubo nodes."""
 
+import base64
+import concurrent.futures
 import contextlib
 import http.client
 import http.server
@@ -11,6 +13,7 @@ import signal
 import socket
 import subprocess
 import threading
+import time
 from unittest import mock
 
 import servers
@@ -316,6 +319,51 @@ class Faults(Gateway):
             self.assertRaises((http.client.IncompleteRead, ConnectionResetError), reply.read)
         self.assertEqual(self.ask(path).status, 502)
 
+    def assert_no_node_is_blamed(self, action):
+        self.ask(f"/ipfs/{self.add(self.file(b'warm'), '--zone', 'local')['cid']}")
+        before = self.metric('content_node_failures_total{via="gateway"}')
+        with contextlib.suppress(http.client.IncompleteRead, ConnectionResetError):
+            self.assertEqual(action(), 502)
+        until(lambda: self.metric('content_transfers_active{via="gateway"}') == 0, "the request has ended")
+        self.assertEqual(self.metric('content_node_failures_total{via="gateway"}'), before)
+
+    def test_a_slow_client_is_no_failure_of_the_node(self):
+        def set_timeout(value):
+            self.local.configure("Gateway.RetrievalTimeout", value)
+            self.local.kill()
+            self.revive(self.local)
+
+        def read_slowly():
+            reply = self.open(self.gateway, path)
+            time.sleep(8)  # Kubo shows that it has given up only once the client reads again
+            reply.read()
+
+        path = f"/ipfs/{self.add(self.file(os.urandom(BIG)), '--zone', 'local')['cid']}"
+        self.addCleanup(set_timeout, "30s")
+        set_timeout("2s")
+        self.assert_no_node_is_blamed(read_slowly)
+
+    def test_a_malformed_file_is_no_failure_of_the_node(self):
+        for size in (1000, 500_000):
+            claims_2_mib = base64.b64encode(bytes.fromhex("0802 1880808001 2080808001")).decode().rstrip("=")
+            leaf = self.local.put_block(os.urandom(size))
+            root = {"Data": {"/": {"bytes": claims_2_mib}}, "Links": [{"Hash": {"/": leaf}}]}
+            node = self.file(json.dumps(root).encode())
+            cid = self.local.ipfs("dag", "put", "--store-codec=dag-pb", str(node)).strip()
+            self.p.cli("pin", "add", cid, "--zone", "local", "--wait")
+            self.assert_no_node_is_blamed(lambda cid=cid: self.ask(f"/ipfs/{cid}").status)
+
+    def test_another_holder_answers_for_one_that_serves_only_blocks(self):
+        def serve_files(value):
+            self.local.configure("Gateway.DeserializedResponses", value)
+            self.local.kill()
+            self.revive(self.local)
+
+        path = f"/ipfs/{self.add(self.file(b'as a file'), '--replicas', '2')['cid']}"
+        self.addCleanup(serve_files, True)
+        serve_files(False)
+        self.assertEqual([self.ask(path).body for _ in range(20)], [b"as a file"] * 20)
+
     def test_a_car_that_lacks_a_block_does_not_look_whole(self):
         """Kubo ends it with a text that is not a block."""
         cid = self.add(self.file(os.urandom(BIG)), "--zone", "local", "--cid-version", "1")["cid"]
@@ -387,7 +435,63 @@ class Recorder(http.server.BaseHTTPRequestHandler):
         pass
 
 
+class Crowded(Recorder):
+    """A node whose gateway answers only once all visitors are there.  Other calls go to a fake Kubo."""
+
+    def do_GET(self):
+        if self.server.crowd and self.path == self.server.crowded_path:
+            self.server.crowd.wait(servers.PATIENCE)
+        super().do_GET()
+
+    def do_POST(self):
+        self.close_connection = True
+        if "Addresses.Gateway" in self.path:
+            self.server.lookups.append(self.path)
+            status, body = 200, json.dumps({"Value": f"/ip4/127.0.0.1/tcp/{self.server.server_port}"}).encode()
+        else:
+            reply = servers.ask(self.server.kubo.port, "POST", self.path)
+            status, body = reply.status, reply.body
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+
 class Configured(servers.Story):
+    VISITORS = 32
+
+    def crowded(self, **options):
+        """A server whose only node is a `Crowded`, and the port of its gateway."""
+        with mock.patch.object(http.server.ThreadingHTTPServer, "request_queue_size", 2 * self.VISITORS):
+            node = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Crowded)
+        node.seen, node.lookups, node.crowd, node.kubo = [], [], None, self.fake()
+        threading.Thread(target=node.serve_forever).start()
+        self.addCleanup(node.server_close)
+        self.addCleanup(node.shutdown)
+        port, url = servers.free_port(), f"http://127.0.0.1:{node.server_port}"
+        p = servers.Pinfold(self.dir / self._testMethodName, [url], gateway_listen=f"127.0.0.1:{port}", **options)
+        self.addCleanup(p.start().stop)
+        return p, node, port
+
+    def test_many_visitors_cause_one_lookup_of_the_gateway_address(self):
+        p, node, port = self.crowded()
+        cid = servers.cid_of("popular")
+        p.cli("pin", "add", cid, "--wait")
+        node.crowded_path, node.crowd = f"/ipfs/{cid}", threading.Barrier(self.VISITORS)
+        with concurrent.futures.ThreadPoolExecutor(self.VISITORS) as pool:
+            replies = pool.map(lambda _: servers.ask(port, "GET", node.crowded_path), range(self.VISITORS))
+            self.assertEqual([reply.status for reply in replies], [200] * self.VISITORS)
+        self.assertLessEqual(len(node.lookups), 2, "the check of the node's setup makes its own")
+
+    def test_a_pin_is_not_served_after_its_expiry(self):
+        p, _, port = self.crowded(ttl_scan_interval="1h", planner_sweep_interval="1h")
+        cid = servers.cid_of("brief")
+        pin = json.loads(p.cli("pin", "add", cid, "--wait", "--json").stdout)
+        self.assertEqual(servers.ask(port, "GET", f"/ipfs/{cid}").status, 200)
+        p.cli("pin", "update", pin["id"], "--ttl", "3s")
+        until(lambda: servers.ask(port, "GET", f"/ipfs/{cid}").status == 404, "it is no longer served", 20)
+        self.assertEqual(p.ask("GET", f"/v1/pins/{pin['id']}").status, 200, "no scan has ended the pin")
+
     def test_gateway_urls_fail_over_get_no_credential_and_are_rate_limited(self):
         recorder = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Recorder)
         recorder.seen = []
