@@ -1,7 +1,9 @@
 dag_needs = [base, model, dependency('libcrypto', version: '>=3')]
+dag_needs += dependency('jansson')
 dag = declare_dependency(
   link_with: static_library('dag',
     'block_hash.c',
+    'block_links.c',
     'dag_pb.c',
     'protobuf_wire.c',
     'unixfs.c',
@@ -10,3 +12,4 @@ dag = declare_dependency(
   include_directories: inc, dependencies: dag_needs)
 
 test('dag/walk', executable('dag_walk_test', 'walk_test.c', dependencies: [dag, cmocka]), suite: 'unit')
+test('dag/block_links', executable('block_links_test', 'block_links_test.c', dependencies: [dag, cmocka]), suite: 'unit')
