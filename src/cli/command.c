@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "cli/gateway_ban.h"
 #include "cli/outcome.h"
 #include "config/nearest.h"
 #include "model/duration.h"
@@ -494,9 +495,11 @@ static enum exit_code run_command(struct invocation *in, int argc, char **argv)
 	code = check_values(in);
 	if (!code)
 		code = command->run(in);
-	if (!code)
-		say_outcome(in);
-	return code;
+	if (code)
+		return code;
+	say_outcome(in);
+	gateway_ban_check(in);
+	return EXIT_DONE;
 }
 
 /* Asked for it goes to stdout, instead of a command to stderr. */

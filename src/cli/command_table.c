@@ -25,7 +25,8 @@
 	{ "priority", "N", "Fetch priority from -100 to 100; higher goes first. Default: 0." }
 #define PIN_TTL     { "ttl", "DURATION", "Time to live, such as 12h or 30d." }
 #define PIN_EXPIRES { "expires", "TIME", "Expiry time, such as 2027-01-31T12:00:00Z, or never." }
-#define PIN_GATEWAY { "gateway", "on|off", "Whether the gateway may serve the pin. Default: on." }
+#define PIN_GATEWAY \
+	{ "gateway", "on|off", "Whether the gateway may serve the pin. Default: the owner's." }
 #define PIN_SINCE                   \
 	{ "since", "TIME|DURATION", \
 	  "Only pins that ended since this time or within this duration, such as 2h." }
@@ -261,6 +262,11 @@ const struct command commands[] = {
 	  cmd_follow_ls, 0, 1, TO_SERVER },
 	{ "follow rm", "NAME", "Stop following a name.", NULL, cmd_follow_rm, 1, 1, TO_SERVER,
 	  .options = { { "unpin", NULL, "Also remove the pins of its versions." } } },
+	{ "gateway default", "[on|off|server]", "Show or set whether an owner's new pins are published.",
+	  "With off, a new pin opts out of the gateway unless it is given --gateway on. With server, "
+	  "the option gateway.default applies. Existing pins do not change. Setting it needs the role "
+	  "owner-admin.",
+	  cmd_gateway_default, 0, 1, TO_SERVER },
 	{ "watch", "", "Print status changes of pins as they happen.",
 	  "It reconnects when the server restarts, and says so if changes may have been missed.",
 	  cmd_watch, 0, 0, TO_SERVER,
@@ -646,7 +652,8 @@ const struct command commands[] = {
 		       { "max-fetches", "N",
 			 "Maximum concurrent fetches per node, capped by "
 			 "owner.concurrent_fetches." },
-		       { "gateway", "on|off", "Whether the gateway may serve this owner's pins." },
+		       { "gateway", "on|off", "With off, the gateway serves none of this owner's pins, "
+		                              "whatever they say." },
 		       { "disabled", "true|false", "Refuse to create or change this owner's pins. "
 		                                   "It can still read and remove them." } } },
 

@@ -34,6 +34,7 @@ static const struct {
 	{ "pin restore", "pinfold pin restore report.pdf" },
 	{ "pin restore", "pinfold pin restore --since 2h --dry-run" },
 	{ "follow add", "pinfold follow add example.org --every 5m --keep 3 --wait" },
+	{ "gateway default", "pinfold gateway default off --owner acme" },
 	{ "follow ls", "pinfold follow ls example.org" },
 	{ "follow rm", "pinfold follow rm example.org --unpin" },
 	{ "peer ls", "pinfold peer ls --json" },

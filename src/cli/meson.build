@@ -37,6 +37,8 @@ cli = declare_dependency(
     'cmd/cmd_cql.c',
     'cmd/cmd_cql_check.c',
     'cmd/cmd_follow.c',
+    'cmd/cmd_gateway.c',
+    'gateway_ban.c',
     'cmd/cmd_help.c',
     'cmd/cmd_login.c',
     'cmd/cmd_migrate.c',

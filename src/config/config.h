@@ -103,6 +103,9 @@ struct config_auth {
 	} vault;
 };
 
+enum gateway_switch { GATEWAY_ON, GATEWAY_OFF };
+enum gateway_serve { GATEWAY_SERVES_PINNED, GATEWAY_SERVES_STORED };
+
 struct config {             /* durations in us, sizes in bytes; "" is a text that is not set */
 	const char *data;   /* directory */
 	const char *listen; /* HOST:PORT */
@@ -157,6 +160,9 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	struct {
 		const char *listen, *domain, *public_url;
 		int64_t max_concurrent, max_per_client, requests_per_second;
+		int serve;      /* enum gateway_serve */
+		int by_default; /* enum gateway_switch */
+		bool forwarded_host;
 	} gateway;
 	struct {
 		int64_t interval_us;

@@ -178,6 +178,8 @@ static const char *const kinds[] = { "rocksdb", "mem", "scylla", NULL };
 static const char *const compressions[] = { "none", "lz4", NULL };
 static const char *const consistencies[] = { "quorum", "local_quorum", "all", NULL };
 static const char *const serials[] = { "serial", "local_serial", NULL };
+static const char *const gateway_switches[] = { "on", "off", NULL };
+static const char *const gateway_serves[] = { "pinned", "stored", NULL };
 static const char *const adopted[] = { "keep", "take", NULL };
 
 #define ROW(name, type, member, def, ...) \
@@ -458,6 +460,16 @@ const struct option_row option_rows[] = {
 	ROW("gateway.public_url", TEXT, gateway.public_url, "", .check = check_optional_base_url,
 	    .help = "URL of this gateway or of another one, from which the `url` of each pin is "
 		    "made. Empty: pins have none."),
+	ENUM("gateway.serve", gateway.serve, "pinned", gateway_serves,
+	     "What the gateway serves. pinned: the roots of pins, and the children of blocks that "
+	     "it has served. stored: also any other block on a node; use it only if all content is "
+	     "public."),
+	ENUM("gateway.default", gateway.by_default, "on", gateway_switches,
+	     "Whether the gateway may serve a new pin, unless the pin or its owner's default says "
+	     "otherwise. A change affects no existing pin."),
+	ROW("gateway.forwarded_host", BOOL, gateway.forwarded_host, "false",
+	    .help = "Take the host from X-Forwarded-Host if the request comes from one of "
+		    "auth.trusted_proxies."),
 	INT("gateway.max_concurrent", gateway.max_concurrent, "256", "1", "1024",
 	    "Gateway requests that run at once on this server. Further ones wait. At most half are "
 	    "a client's second or later request."),

@@ -311,6 +311,8 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		item->written = item->source;
 		if (!old)
 			reimport_keep_private(&item->written, requests, n, mem);
+		if (!old && item->gateway_off)
+			reimport_opt_out(&item->written, mem);
 		n = replace(item, old, view->next, mem, facts);
 	}
 	*wake = (struct wake){ .due_at = now_us, .cause = WAKE_REQUEST };

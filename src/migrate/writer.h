@@ -27,6 +27,7 @@ const char *migrate_outcome_name(unsigned outcome);
 
 struct migrate_item {
 	struct import_pin in;
+	bool gateway_off; /* its owner's default, for a pin that is new here */
 
 	/* What the store had before any write. */
 	enum migrate_outcome outcome;

@@ -87,6 +87,13 @@ void reimport_keep_private(struct imported *pin, const struct request *requests,
 	}
 }
 
+void reimport_opt_out(struct imported *pin, struct arena *mem)
+{
+	if (!(pin->said & SETTING_GATEWAY))
+		pin->revision.meta =
+			pin_meta_with_gateway(pin->revision.meta, &SLICE_LIT("off"), mem);
+}
+
 bool reimport_catch_up(struct imported *pin, const struct request *requests, size_t n, uint64_t rev,
 		       struct arena *mem, struct fact *out)
 {

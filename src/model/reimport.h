@@ -41,6 +41,9 @@ struct imported reimport_inherit(const struct imported *pin, const struct reques
 void reimport_keep_private(struct imported *pin, const struct request *requests, size_t n,
 			   struct arena *mem);
 
+/* Opts `pin` out of the gateway, unless the source says otherwise. */
+void reimport_opt_out(struct imported *pin, struct arena *mem);
+
 /* Call it when the replacement `pin` is among `requests`.  If the old request was changed
  * concurrently, it returns true, and *out is the revision `rev` that passes the change on. */
 bool reimport_catch_up(struct imported *pin, const struct request *requests, size_t n, uint64_t rev,

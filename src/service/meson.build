@@ -63,6 +63,7 @@ service = declare_dependency(
     'peer_copies.c',
     'peers.c',
     'pins/gate.c',
+    'pins/gateway_default.c',
     'pins/pin_ask.c',
     'pins/pin_fold.c',
     'pins/pin_guard.c',

@@ -109,6 +109,11 @@ static const struct document_field node_checks_fields[] = {
 
 static const struct document_field drain_fields[] = { { NULL } };
 
+static const struct document_field gateway_default_fields[] = {
+	{ "published", "If false, a new pin opts out of the gateway unless it says otherwise." },
+	{ NULL },
+};
+
 static const struct document_field follow_fields[] = {
 	{ "id", "A random id that tells it from an earlier follow of the same name." },
 	{ "created_at", "The time of creation." },
@@ -594,6 +599,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.scope = "owner",
 		.key = "`gateway`",
 		.fields = no_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_GATEWAY_DEFAULT] = {
+		.name = "gateway_default",
+		.purpose = "Whether this owner's new pins are published, in place of `gateway.default`.",
+		.scope = "owner",
+		.key = "`default`",
+		.fields = gateway_default_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_MERGE,

@@ -120,6 +120,7 @@ route("DELETE /v1/keys/{keyid}", lambda t: Call(name := key_id(new_key(t.p, "acm
 route("POST /v1/keys/{keyid}/rotate", lambda t: Call(name := key_id(new_key(t.p, "acme")), name))
 route("PATCH /v1/members/{subject}", lambda t: Call("was none now viewer", "oidc:x:y", {"add": ["viewer"]}))
 route("DELETE /v1/members/{subject}", lambda t: Call("was viewer now none", "oidc:x:y"))
+route("PUT /v1/gateway", lambda t: Call("gateway default now on", body={"default": "on"}))
 route(
     "PUT /v1/policy",
     lambda t: Call(

@@ -197,6 +197,7 @@ foreach name, t : {
   'verified_download': ['verified_download_test.py', ['Damage', 'Trees', 'Sessions'], ['once']],
   'verified_download_remote': ['verified_download_test.py', ['RemoteDamage', 'PreviousRelease'], ['once', 'full']],
   'gateway': ['gateway_test.py', ['Serving', 'Configured'], ['once']],
+  'gateway_default': ['gateway_default_test.py', [], []],
   'gateway_older_kubo': ['gateway_test.py', ['OlderKubo'], ['once', 'full']],
   'gateway_faults': ['gateway_test.py', ['Faults', 'Busy'], ['once', 'full']],
   'gateway_browser': ['gateway_browser_test.py', [], ['once', 'full']],

@@ -292,6 +292,7 @@ route_handler v1_list_sessions, v1_create_session, v1_revoke_session, v1_revoke_
 route_handler v1_create_link, v1_redeem_link;
 route_handler v1_enrol_totp, v1_confirm_totp, v1_remove_totp;
 route_handler v1_list_members, v1_patch_member, v1_remove_member, v1_get_policy, v1_put_policy;
+route_handler v1_get_gateway, v1_put_gateway;
 route_handler v1_list_audit, v1_verify_audit, v1_erase_audit;
 route_handler v1_add;
 route_handler v1_list_follows, v1_add_follow, v1_get_follow, v1_remove_follow;

@@ -72,6 +72,7 @@ api = declare_dependency(
     'v1/v1_events.c',
     'v1/follow_json.c',
     'v1/v1_follows.c',
+    'v1/v1_gateway.c',
     'v1/v1_foreign.c',
     'v1/v1_held_back.c',
     'v1/v1_keys.c',

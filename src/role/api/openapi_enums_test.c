@@ -18,6 +18,7 @@
 #include "role/api/v1/v1_peer_find.h"
 #include "role/api/v1/v1_slo.h"
 #include "service/follows/follow.h"
+#include "service/pins/gateway_default.h"
 #include "service/redundancy.h"
 #include "service/removal.h"
 
@@ -183,6 +184,8 @@ static const struct source {
 	{ "/properties/mode", pin_type },
 	{ "/properties/gateway", gateway },
 	{ "/parameters/gateway/schema", gateway },
+	{ "/GatewaySettings/properties/default", gateway },
+	{ "/GatewayDefault/properties/default", gateway_default_name },
 	{ "/ForeignPin/properties/type", pin_type },
 	{ "/copies/items/properties/op", drift_op },
 };

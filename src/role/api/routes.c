@@ -133,6 +133,8 @@ static const struct route routes[] = {
 	  REPEAT_NEVER },
 	{ METHOD_DELETE, "/v1/members/{subject}", ACTION_MEMBERS_WRITE, false, v1_remove_member,
 	  REPEAT_NEVER },
+	{ METHOD_GET, "/v1/gateway", ACTION_USAGE_READ, false, v1_get_gateway },
+	{ METHOD_PUT, "/v1/gateway", ACTION_GATEWAY_WRITE, false, v1_put_gateway, REPEAT_SAME },
 	{ METHOD_GET, "/v1/policy", ACTION_POLICY_READ, false, v1_get_policy },
 	{ METHOD_PUT, "/v1/policy", ACTION_POLICY_WRITE, false, v1_put_policy, REPEAT_SAME },
 	{ METHOD_GET, "/v1/audit", ACTION_AUDIT_READ, false, v1_list_audit },

@@ -14,6 +14,7 @@ struct pin_ask follow_pin_ask(const struct follow *f)
 	if (!(ask.given & ASK_NAME))
 		ask.name = slice_str(f->name.text);
 	ask.given |= ASK_NAME;
+	ask.has_gateway_history = true;
 	return ask;
 }
 

@@ -11,6 +11,7 @@
  */
 #pragma once
 
+#include "base/cache.h"
 #include "service/op_log.h"
 #include "service/owners.h"
 #include "service/pins/gate.h"
@@ -19,6 +20,7 @@
 struct pins {
 	struct pins_options options;
 	struct owners *owners;
+	struct cache *gateway_defaults;
 };
 
 struct entry { /* one item on its way through a verb */

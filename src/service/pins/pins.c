@@ -1,6 +1,7 @@
 #include "service/pins/pins.h"
 
 #include "base/alloc.h"
+#include "service/pins/gateway_default.h"
 #include "service/pins/pin_ask.h"
 #include "service/pins/pin_verb.h"
 
@@ -14,6 +15,7 @@ struct pins *pins_new(const struct pins_options *options)
 	if (p->options.rf_max == 0)
 		p->options.rf_max = p->options.rf_min;
 	p->owners = owners_new(options->store, options->clock, &options->bounds);
+	p->gateway_defaults = cache_new(options->clock);
 	return p;
 }
 
@@ -22,6 +24,7 @@ void pins_free(struct pins *pins)
 	if (!pins)
 		return;
 	owners_free(pins->owners);
+	cache_free(pins->gateway_defaults);
 	xfree(pins);
 }
 
@@ -119,6 +122,13 @@ static bool prepare_replace(struct verb_call *v, struct entry *e, struct err *er
 	return verb_admit(v, e, GATE_REPLACE, err);
 }
 
+/* Like inherit(), it follows the claim of the idempotency key and precedes the gate. */
+static bool take_gateway_default(struct verb_call *v, struct entry *e, struct err *err)
+{
+	return e->settled ||
+	       gateway_default_apply(v->pins, v->call->owner, &e->item.ask, v->mem, err);
+}
+
 bool pins_check_create(struct pins *pins, const struct pins_call *call, const struct ulid *replaced,
 		       const struct pin_ask *ask, struct arena *mem, struct pins_result *result,
 		       struct pins_prospect *out, struct err *err)
@@ -136,7 +146,8 @@ bool pins_check_create(struct pins *pins, const struct pins_call *call, const st
 		verb_settle(v.entries, PINS_NOT_FOUND, "the pin to replace does not exist");
 	if (replaced && !v.entries->settled)
 		inherit(&v, v.entries, v.entries->row);
-	ok = verb_admit(&v, v.entries, request.operation, err);
+	ok = (replaced || take_gateway_default(&v, v.entries, err)) &&
+	     verb_admit(&v, v.entries, request.operation, err);
 	owners_settle(pins->owners, call->owner, v.gate.reserved, 0);
 	if (!ok || v.entries->settled)
 		return ok;
@@ -168,7 +179,8 @@ bool pins_create(struct pins *pins, const struct pins_call *call, const struct p
 		verb_check_ask(&v, e, &asks[i], true);
 		e->item.verb = VERB_CREATE;
 		/* The key comes first: what was done under it stays done, whatever is forbidden since. */
-		ok = verb_new_id(&v, e, err) && verb_admit(&v, e, GATE_CREATE, err);
+		ok = verb_new_id(&v, e, err) && take_gateway_default(&v, e, err) &&
+		     verb_admit(&v, e, GATE_CREATE, err);
 	}
 	v.may_carry_record = true;
 	ok = ok && verb_change(&v, err);

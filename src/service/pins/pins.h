@@ -50,6 +50,7 @@ struct pins_options { /* what they point to outlives the pins, and the store's c
 	int64_t sole_since_us;      /* of all that ask the store, these pins alone are alive, and
 				     * since then; 0: there may be others */
 	int32_t rf_min, rf_max;     /* where neither request nor owner says; 0: 1 */
+	bool gateway_off;           /* new pins opt out, where neither request nor owner says */
 	struct owner_bounds bounds; /* where the owner's row says nothing */
 	/* Told of each CID whose requests a verb has changed, by the verb's thread before it
 	 * returns; NULL: nobody wants to know. */
@@ -113,8 +114,9 @@ struct pin_ask {
 	/* Every setting that is not given stays: a replacement gets those of the old pin, and new
 	 * metadata need not repeat an opt-out of the gateway. */
 	bool inherit;
-	bool inherit_mode; /* a replacement also gets the old pin's mode, and not `direct` */
-	bool keeps_expiry; /* it is that of the same content already, so no bound applies */
+	bool inherit_mode;        /* a replacement also gets the old pin's mode, and not `direct` */
+	bool has_gateway_history; /* it continues an earlier pin, so no gateway default applies */
+	bool keeps_expiry;        /* it is that of the same content already, so no bound applies */
 };
 
 /* ---- what came of it ------------------------------------------------------------------ */

@@ -7,6 +7,7 @@
 #include "role/api/v1/follow_json.h"
 #include "role/api/v1/v1_billing.h"
 #include "service/follows/author.h"
+#include "service/pins/gateway_default.h"
 #include "service/pins/pin_ask.h"
 #include "service/removal.h"
 
@@ -86,6 +87,16 @@ static bool admit(struct call *c, const struct follow *f, bool *go, struct err *
 	return *go || reply_outcome(c, &result);
 }
 
+/* A follow takes the default once, so that a later change does not take its site off the gateway. */
+static bool take_gateway_default(struct call *c, struct follow *f, struct err *err)
+{
+	struct follow *old = NULL;
+
+	if (!follows_get(DOCS(c), follow_ref_of(f), c->mem, &old, err) && err->code != ERR_CORRUPT)
+		return false;
+	return old || gateway_default_apply(c->api->options.pins, f->owner, &f->pin, c->mem, err);
+}
+
 static void wake_follower(const struct call *c)
 {
 	const struct api_follows *follows = &c->api->options.follows;
@@ -159,7 +170,7 @@ bool v1_add_follow(struct call *c, struct err *err)
 	f->author = follow_author_of(&c->who, c->address, f->created_at);
 	duration_text(f->every_us, every);
 	c->target = arena_printf(c->mem, "%s every %s keep %" PRId64, f->name.text, every, f->keep);
-	if (!admit(c, f, &go, err) ||
+	if (!take_gateway_default(c, f, err) || !admit(c, f, &go, err) ||
 	    (go && !follows_put(DOCS(c), f, o->follows.max, &outcome, err)))
 		return false;
 	if (!go)

@@ -9,6 +9,7 @@
 #include "role/api/call.h"
 #include "role/api/v1/v1_recovery.h"
 #include "service/adoption.h"
+#include "service/pins/gateway_default.h"
 
 struct body {
 	const json_t *pins, *owners, *keys;
@@ -142,6 +143,17 @@ static bool record_imports(struct call *c, const struct migrate_item *items, siz
 	return true;
 }
 
+static bool read_gateway_defaults(struct call *c, struct migrate_item *items, size_t n,
+				  struct err *err)
+{
+	for (struct migrate_item *item = items; item < items + n; item++)
+		if (item->outcome == MIGRATE_MISSING &&
+		    !gateway_default_is_off(c->api->options.pins, item->in.owner,
+					    &item->gateway_off, err))
+			return false;
+	return true;
+}
+
 bool v1_migration_pins(struct call *c, struct err *err)
 {
 	static const struct json_field fields[] = {
@@ -172,6 +184,8 @@ bool v1_migration_pins(struct call *c, struct err *err)
 	if (problem)
 		return reply_error(c, API_CONFLICT, problem);
 	c->target = arena_printf(c->mem, "%s %zu pins", body.write ? "import" : "compare", n);
+	if (body.write && !read_gateway_defaults(c, items, n, err))
+		return false;
 	if ((body.write &&
 	     (!migrate_write(store, items, n, c->mem, err) || !record_imports(c, items, n, err))) ||
 	    (body.complete && !shards_set_incomplete(store, false, err)))
