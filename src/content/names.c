@@ -138,11 +138,12 @@ static bool inspect(struct name_lookup *l, const struct ipns_name *key, struct s
 }
 
 static bool resolve_key(struct name_lookup *l, const struct ipns_name *key, struct ipns_record *out,
-			struct slice *value, struct err *err)
+			struct signed_record *as_signed, struct slice *value, struct err *err)
 {
 	CLEANUP(json_decref) json_t *found = NULL;
 	CLEANUP(json_decref) json_t *decoded = NULL;
 	struct slice record;
+	json_int_t ttl_ns;
 
 	if (!ask(l, arena_printf(l->mem, "routing/get?arg=/ipns/%s", key->text), NULL,
 		 SLICE_LIT(""), &found, err) ||
@@ -151,6 +152,10 @@ static bool resolve_key(struct name_lookup *l, const struct ipns_name *key, stru
 	    !name_record_decode(decoded, out, value, err))
 		return fail(l, "no valid IPNS record was found for", key->text, err);
 	out->key = *key;
+	ttl_ns = json_integer_value(json_object_get(json_object_get(decoded, "Entry"), "TTL"));
+	*as_signed = (struct signed_record){ .bytes = record,
+					     .ttl_us = ttl_ns > 0 ? ttl_ns / 1000 : 0,
+					     .valid_until = out->valid_until };
 	*value = arena_copy(l->mem, *value);
 	return true;
 }
@@ -193,6 +198,7 @@ bool content_resolve_name(struct name_lookup *l, const struct ipns_name *name,
 	*out = (struct name_target){ .path = SLICE_LIT("") };
 	for (unsigned links = 0; value.is_name; links++) {
 		const struct ipns_name link = value.name;
+		struct signed_record as_signed = { 0 };
 		struct slice text;
 
 		if (links == IPNS_RECORDS_MAX) {
@@ -200,10 +206,12 @@ bool content_resolve_name(struct name_lookup *l, const struct ipns_name *name,
 				IPNS_RECORDS_MAX);
 			return refuse_target(l, name, err);
 		}
-		if (!(link.is_key ? resolve_key(l, &link, &out->records.at[out->records.n++], &text,
-						err)
+		if (!(link.is_key ? resolve_key(l, &link, &out->records.at[out->records.n++],
+						&as_signed, &text, err)
 				  : resolve_domain(l, &link, &text, err)))
 			return false;
+		if (links == 0)
+			out->signed_record = as_signed;
 		if (!name_value_parse(text, &value, err) ||
 		    (value.path.len + out->path.len > PATH_MAX_LEN &&
 		     !err_set(err, ERR_INVALID, "its path exceeds %d bytes", PATH_MAX_LEN)))
@@ -237,5 +245,23 @@ bool content_resolve_target(struct name_lookup *l, const struct name_target *tar
 			    arena_printf(l->mem, "/ipfs/%s%s", root, excerpt(target->path).text),
 			    err);
 	*out = value.cid;
+	return true;
+}
+
+bool content_claimed_size(struct name_lookup *l, const struct cid *root, uint64_t *out,
+			  struct err *err)
+{
+	CLEANUP(json_decref) json_t *reply = NULL;
+	char text[CID_TEXT_MAX];
+	json_int_t size;
+
+	cid_text(root, 0, text);
+	if (!ask(l, arena_printf(l->mem, "block/stat?arg=%s", text), NULL, SLICE_LIT(""), &reply,
+		 err) ||
+	    !ask(l, arena_printf(l->mem, "files/stat?offline=true&arg=/ipfs/%s", text), NULL,
+		 SLICE_LIT(""), &reply, err))
+		return false;
+	size = json_integer_value(json_object_get(reply, "CumulativeSize"));
+	*out = size > 0 ? (uint64_t)size : 0;
 	return true;
 }

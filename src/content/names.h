@@ -27,6 +27,7 @@ struct name_target {
 	struct cid root;
 	struct slice path; /* below the root: empty, or starting with a slash */
 	struct ipns_records records;
+	struct signed_record signed_record; /* of the first name, if it is a key */
 };
 
 /* Follows the chain of names to an IPFS path.  It fetches no block.  ERR_CANCELED once `stopping`. */
@@ -36,6 +37,10 @@ bool content_resolve_name(struct name_lookup *lookup, const struct ipns_name *na
 /* The CID at the end of the target's path.  The node fetches the blocks along that path. */
 bool content_resolve_target(struct name_lookup *lookup, const struct name_target *target,
 			    struct cid *out, struct err *err) MUST_CHECK;
+
+/* The size that a UnixFS root claims for its DAG.  The node fetches only that block. */
+bool content_claimed_size(struct name_lookup *lookup, const struct cid *root, uint64_t *out,
+			  struct err *err) MUST_CHECK;
 
 /* ---- replies; pure ---- */
 

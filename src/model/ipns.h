@@ -27,6 +27,11 @@ struct ipns_record { /* what orders the records of one key */
 	int64_t sequence, valid_until;
 };
 
+struct signed_record {      /* an IPNS record as its publisher has signed it */
+	struct slice bytes; /* empty: there is none */
+	int64_t ttl_us, valid_until;
+};
+
 struct ipns_records { /* at most one for each key */
 	struct ipns_record at[IPNS_RECORDS_MAX];
 	size_t n;

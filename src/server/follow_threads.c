@@ -62,6 +62,7 @@ static struct follow_threads *make(struct server *s)
 			     .min_interval_us = c->follows.min_interval_us,
 			     .lease_us = 2 * c->follows.timeout_us,
 			     .resolve = name_resolver_resolve,
+			     .measure = name_resolver_measure,
 			     .ctx = &threads->resolver },
 		.poll_us = c->follows.poll_us,
 		.per_owner = n < 4 ? 1 : (unsigned)n / 4,

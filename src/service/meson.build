@@ -44,6 +44,7 @@ service = declare_dependency(
     'follows/current.c',
     'follows/follow.c',
     'follows/follows.c',
+    'follows/notice.c',
     'follows/schedule.c',
     'follows/visit.c',
     'leftovers.c',

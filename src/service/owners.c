@@ -221,6 +221,26 @@ struct owner_bounds owner_bounds_of(const struct owner_bounds *all, const struct
 	};
 }
 
+static uint64_t raised(uint64_t bound, uint64_t credit)
+{
+	return bound == 0 || bound > INT64_MAX - credit ? OWNER_UNBOUND : bound + credit;
+}
+
+const struct owner_row *owners_with_credit(const struct owners *owners, const struct owner_row *row,
+					   struct owner_credit credit, struct arena *mem)
+{
+	const struct owner_bounds bounds = owners_bounds(owners, row);
+	struct owner_row *copy;
+
+	if (credit.pins == 0 && credit.bytes == 0)
+		return row;
+	copy = arena_new_of(mem, struct owner_row);
+	*copy = *row;
+	copy->max_pins = raised(bounds.max_pins, credit.pins);
+	copy->max_bytes = raised(bounds.max_bytes, credit.bytes);
+	return copy;
+}
+
 static enum owners_room look(const struct entry *e, const struct owner_bounds *bounds, size_t n)
 {
 	int64_t used = (int64_t)e->pins + e->settled + e->in_flight;

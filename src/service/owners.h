@@ -55,6 +55,14 @@ bool owners_refresh(struct owners *owners, const struct owner_row *row, struct e
 /* Waits until no instance has a row cached that was replaced before this call. */
 void owners_outwait_caches(void);
 
+struct owner_credit { /* usage that is left out when a quota is checked */
+	uint64_t pins, bytes;
+};
+
+/* A copy of `row` in `mem` whose quotas are higher by `credit`. */
+const struct owner_row *owners_with_credit(const struct owners *owners, const struct owner_row *row,
+					   struct owner_credit credit, struct arena *mem);
+
 /* Asks for `n` more pins (0: bytes alone are looked at).  With OWNERS_ROOM they count as
  * there until owners_settle() tells how many really came (or went: negative).  `row` is
  * from owners_get(). */

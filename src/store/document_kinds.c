@@ -119,6 +119,8 @@ static const struct document_field follow_fields[] = {
 	{ "created_at", "The time of creation." },
 	{ "every", "The interval between checks, in microseconds." },
 	{ "keep", "The number of pinned versions that are kept." },
+	{ "max_size", "The largest version in bytes, if there is a limit." },
+	{ "oversized", "The `cid` and `size` of the last target that exceeded it." },
 	{ "pin", "The options of each version's pin." },
 	{ "author",
 	  "Whose rights apply: the `subject`, its credential's roles, and its `address`." },
@@ -127,8 +129,8 @@ static const struct document_field follow_fields[] = {
 	{ "wanted", "The CID of a target that has no pin yet." },
 	{ "wanted_record", "The IPNS record that led to it, if any." },
 	{ "serial", "Counts the targets; it is part of the idempotency key of their pins." },
-	{ "versions",
-	  "Oldest first, each with `pin`, `cid`, `found_at`, `was_pinned` and `record`." },
+	{ "versions", "Oldest first, each with `pin`, `cid`, `found_at`, `was_pinned`, `record` "
+		      "and, for the newest versions of a key, the `signed` IPNS record." },
 	{ NULL },
 };
 
@@ -142,6 +144,7 @@ static const struct document_field follow_schedule_fields[] = {
 	{ "problem", "`unresolved`, `older_record` or `refused`." },
 	{ "error", "The problem in words." },
 	{ "detail", "The node's own message, which only operators see." },
+	{ "notified", "The cause of the last `follow.failed`, until a version is pinned again." },
 	{ "listed", "The key of its `followed_name` document." },
 	{ NULL },
 };

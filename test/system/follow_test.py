@@ -178,6 +178,7 @@ class Names(Following):
         self.publish(name, f"/ipns/{name}")
         self.await_status(p, name, "unresolved", key, "more than 8 names")
         p.cli("owner", "set", "acme", "--max-pins", "1")
+        self.follow(p, name, "--keep", "2", key=key)
         self.publish(name)
         self.await_status(p, name, "refused", key, "quota")
         self.assertEqual(self.pins(p, key), [(good, "pinned")])
@@ -216,6 +217,49 @@ class Names(Following):
         self.assertIn("owner.max_follows", self.follow(p, self.new_name(), code=1).stderr)
         self.assertIn("pinfold follow add", p.cli("pin", "add", "/ipns/site.example", code=1).stderr)
         self.assertEqual(p.ask("DELETE", "/v1/follows/site.example", key=p.owner_key("rival")).status, 404)
+
+
+class Sizes(Following):
+    def start(self, *options):
+        """A follow of the owner acme with one pinned version, and a webhook for its failures."""
+        self.p = self.server(webhooks_allow="127.0.0.1/32")
+        self.name, self.receiver = self.new_name(), payments.Receiver(self)
+        self.key = self.p.owner_key("acme")
+        self.p.cli("webhook", "add", self.receiver.url, "--events", "follow", "--owner", "acme")
+        first = self.publish(self.name)
+        self.follow(self.p, self.name, "--wait", *options, key=self.key)
+        return first
+
+    def failures(self):
+        return [payload["data"] for payload in self.receiver.accepted().values()]
+
+    def test_a_version_that_fills_the_quota_can_be_replaced(self):
+        self.start()
+        self.p.cli("owner", "set", "acme", "--max-bytes", "1000", "--max-pins", "1")
+        self.await_pins(self.p, self.publish(self.name, self.put(os.urandom(5000))), key=self.key)
+        until(lambda: self.p.ask("POST", "/v1/pins", {"cid": cid_of("more")}, self.key).status > 400, "it is full")
+        self.await_pins(self.p, self.publish(self.name), key=self.key)
+
+    def test_a_version_above_max_size_is_skipped_and_announced_once(self):
+        first = self.start("--max-size", "1KiB")
+        self.assertEqual(self.shown(self.p, self.name, self.key)["max_size"], 1024)
+        claims_its_size = self.put(os.urandom(5000))
+        hides_its_size = self.node.put_node(claims_its_size)
+        for n, cid in enumerate((claims_its_size, hides_its_size), 1):
+            self.publish(self.name, cid)
+            self.assertEqual(self.await_status(self.p, self.name, "refused", self.key, cid)["cid"], first)
+            self.await_checks(self.p, self.name, self.key)
+            self.await_pins(self.p, first, key=self.key)
+            until(lambda n=n: len(self.failures()) == n, "it is announced")
+        failure = self.failures()[0]
+        self.assertRegex(failure.pop("error"), f"{claims_its_size}: it has 5000 bytes")
+        self.assertEqual(failure, {"owner": "acme", "name": self.name, "status": "refused"})
+        records = [r for r in audit(self.p) if r["operation"] == f"follow {self.name}"]
+        pinned = [r["target"].split()[1] for r in records if r["action"] == "pins:write"]
+        self.assertEqual(pinned, [first, hides_its_size])
+        self.follow(self.p, self.name, "--max-size", "1MiB", key=self.key)
+        self.await_pins(self.p, hides_its_size, key=self.key)
+        self.assertEqual(len(self.failures()), 2)
 
 
 class Crossings(Following):

@@ -40,7 +40,7 @@ test('system/billing', find_program('python3'), args: files('billing_test.py'),
   suite: 'system', timeout: 300)
 foreach name, t : {
   'gate': ['gate_test.py', [], []],
-  'follow': ['follow_test.py', ['Names'], ['once']],
+  'follow': ['follow_test.py', ['Names', 'Sizes'], ['once']],
   'follow_crossings': ['follow_test.py', ['Crossings'], ['once', 'full']],
   'webhooks': ['webhooks_test.py', [], []],
   'payments': ['payments_test.py', ['Stripe', 'OwnProviders', 'Debt'], []],

@@ -51,7 +51,7 @@ BELOW = {  # folder: what it may include besides itself
     "service/access": PLANNING,
     "service/audit": PLANNING,
     "service/billing": PLANNING,
-    "service/follows": f"{PLANNING} service/access service/audit service/pins",
+    "service/follows": f"{PLANNING} service/access service/audit service/pins service/webhooks",
     "service/pins": PLANNING,
     "service/webhooks": PLANNING,
     "planning": f"{PLANNING} service/billing",

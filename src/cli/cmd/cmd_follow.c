@@ -10,10 +10,15 @@
 #define POLL_US 500000
 
 static const struct column columns[] = {
-	{ "~NAME", "name" },  { "STATUS", "status", COLUMN_STATE },
-	{ "~CID", "cid" },    { "EVERY", "every" },
-	{ ">KEEP", "keep" },  { "CHECKED", "checked", COLUMN_WHEN },
-	{ "ERROR", "error" }, { "DETAIL", "error_detail" },
+	{ "~NAME", "name" },
+	{ "STATUS", "status", COLUMN_STATE },
+	{ "~CID", "cid" },
+	{ "EVERY", "every" },
+	{ ">KEEP", "keep" },
+	{ ">MAX SIZE", "max_size", COLUMN_SIZE_LIMIT },
+	{ "CHECKED", "checked", COLUMN_WHEN },
+	{ "ERROR", "error" },
+	{ "DETAIL", "error_detail" },
 };
 
 /* The path of the follow that an argument names. */
@@ -86,7 +91,8 @@ static enum exit_code await_version(struct client *client, const char *path, jso
 enum exit_code cmd_follow_add(struct invocation *in)
 {
 	static const struct ask_member members[] = { { "every", "every", ASK_TEXT },
-						     { "keep", "keep", ASK_NUMBER } };
+						     { "keep", "keep", ASK_NUMBER },
+						     { "max-size", "max_size", ASK_BYTE_LIMIT } };
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *body = json_pack("{s{}}", "pin");
 	CLEANUP(json) json_t *follow = NULL;

@@ -7,9 +7,8 @@
 #include "service/follows/schedule.h"
 #include "service/webhooks/endpoints.h"
 
-#define ROWS_PER_READ  10 /* rows of a listing that cost as much as a read by key */
-#define QUEUE_PARTS    16 /* reads of an empty queue of invoices or follows */
-#define STUCK_FAILURES 3  /* checks of a followed name, in a row */
+#define ROWS_PER_READ 10 /* rows of a listing that cost as much as a read by key */
+#define QUEUE_PARTS   16 /* reads of an empty queue of invoices or follows */
 
 /* ---- suspension, quota and failed pins ---- */
 
@@ -154,12 +153,9 @@ bool check_webhooks(struct check_step *step, struct err *err)
 static void add_if_stuck(void *ctx, struct follow_ref ref, const struct follow_schedule *schedule)
 {
 	struct check_step *step = ctx;
-	/* A name that does not resolve once is common; a refusal does not pass by itself. */
-	const bool lasting =
-		schedule->problem == FOLLOW_REFUSED || schedule->failures >= STUCK_FAILURES;
 
 	step->reads++;
-	if (schedule->problem != FOLLOW_OK && lasting)
+	if (follow_is_stuck(schedule))
 		findings_add_subject(
 			step->found, ATTENTION_FOLLOWS_STUCK,
 			(struct subject){

@@ -50,6 +50,7 @@ static bool ask_node(struct name_resolver *r, struct name_lookup *lookup,
 	*out = (struct resolution){ 0 };
 	if (content_resolve_name(lookup, name, &target, &why)) {
 		out->target.records = target.records;
+		out->target.signed_record = target.signed_record;
 		if (!refuse_denied_root(r, &target, lookup->mem, out, err))
 			return false;
 		if (out->refused || content_resolve_target(lookup, &target, &out->target.cid, &why))
@@ -88,4 +89,26 @@ bool name_resolver_resolve(void *resolver, const struct ipns_name *name, struct 
 			return false;
 	}
 	return true;
+}
+
+/* A denied root is not fetched.  The gate refuses it next. */
+uint64_t name_resolver_measure(void *resolver, const struct cid *root)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(node_link_free) struct node_link *link = NULL;
+	struct name_resolver *r = resolver;
+	const struct candidates c = candidates_of(r->nodes, mem);
+	struct name_lookup lookup = { .clock = r->docs.clock,
+				      .until_us = clock_mono_us(r->docs.clock) + r->timeout_us / 2,
+				      .stopping = r->stopping,
+				      .mem = mem };
+	const struct deny *deny;
+	struct err ignored;
+	uint64_t size;
+
+	if (c.n == 0 || !deny_find(r->docs.store, root, mem, &deny, &ignored) || deny)
+		return 0;
+	link = nodes_link(r->nodes, c.peers[atomic_fetch_add(&r->turn, 1) % c.n], NODE_READ);
+	lookup.node = link;
+	return link && content_claimed_size(&lookup, root, &size, &ignored) ? size : 0;
 }

@@ -17,3 +17,6 @@ struct name_resolver { /* for any thread */
 /* A follow_resolver.  If a node fails, it asks up to two others. */
 bool name_resolver_resolve(void *resolver, const struct ipns_name *name, struct arena *mem,
 			   struct resolution *out, struct err *err) MUST_CHECK;
+
+/* A follow_measurer.  It asks one node, for at most half of `timeout_us`. */
+uint64_t name_resolver_measure(void *resolver, const struct cid *root);

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "auth/bytes.h"
 #include "billing/field_table.h"
 #include "model/time_text.h"
 
@@ -153,6 +154,43 @@ static json_t *record_json(const struct ipns_record *record)
 	return json_pack("{ss sI sI}", "key", record->key.text, "sequence",
 			 (json_int_t)record->sequence, "valid_until",
 			 (json_int_t)record->valid_until);
+}
+
+static struct signed_record read_signed(struct reader *r, const json_t *item)
+{
+	struct signed_record record = { .ttl_us = read_count(r, item, "ttl"),
+					.valid_until = read_time(r, item, "valid_until") };
+
+	expect(r, !item || base64url_parse(read_text(r, item, "bytes"), r->mem, &record.bytes),
+	       "bytes");
+	return record;
+}
+
+static json_t *signed_json(const struct signed_record *record)
+{
+	CLEANUP(arena_free) struct arena *mem = NULL;
+
+	if (record->bytes.len == 0)
+		return NULL;
+	mem = arena_new();
+	return json_pack("{ss sI sI}", "bytes", base64url_text(record->bytes, mem), "ttl",
+			 (json_int_t)record->ttl_us, "valid_until",
+			 (json_int_t)record->valid_until);
+}
+
+static struct sized_cid read_sized(struct reader *r, const json_t *item)
+{
+	if (!item)
+		return (struct sized_cid){ 0 };
+	return (struct sized_cid){ .cid = read_cid(r, item, "cid"),
+				   .size = (uint64_t)read_int(r, item, "size", 0, INT64_MAX) };
+}
+
+static json_t *sized_json(const struct sized_cid *sized)
+{
+	if (sized->cid.len == 0)
+		return NULL;
+	return json_pack("{so sI}", "cid", cid_json(&sized->cid), "size", (json_int_t)sized->size);
 }
 
 static void read_records(struct reader *r, const json_t *body, struct ipns_records *out)
@@ -327,6 +365,8 @@ bool follow_decode(const json_t *body, struct arena *mem, struct follow *out, st
 	out->created_at = read_time(&r, body, "created_at");
 	out->every_us = read_int(&r, body, "every", 1, FOLLOW_EVERY_MAX_US);
 	out->keep = read_int(&r, body, "keep", 1, FOLLOW_KEEP_MAX);
+	out->max_size = (uint64_t)read_int(&r, body, "max_size", 0, INT64_MAX);
+	out->oversized = read_sized(&r, json_object_get(body, "oversized"));
 	out->pin = read_pin(&r, json_object_get(body, "pin"));
 	read_author(&r, json_object_get(body, "author"), &out->author);
 	read_records(&r, body, &out->records);
@@ -346,6 +386,7 @@ bool follow_decode(const json_t *body, struct arena *mem, struct follow *out, st
 			.found_at = read_time(&r, item, "found_at"),
 			.was_pinned = json_is_true(json_object_get(item, "was_pinned")),
 			.record = read_record(&r, json_object_get(item, "record")),
+			.signed_record = read_signed(&r, json_object_get(item, "signed")),
 		};
 	}
 	return finish(&r, err);
@@ -357,12 +398,18 @@ void follow_encode(const struct follow *f, json_t *body)
 
 	for (const struct follow_version *v = f->versions; v < f->versions + f->n_versions; v++)
 		json_array_append_new(
-			versions, json_pack("{so so sI sb so*}", "pin", ulid_json(&v->pin), "cid",
-					    cid_json(&v->cid), "found_at", (json_int_t)v->found_at,
-					    "was_pinned", (int)v->was_pinned, "record",
-					    record_json(&v->record)));
+			versions, json_pack("{so so sI sb so* so*}", "pin", ulid_json(&v->pin),
+					    "cid", cid_json(&v->cid), "found_at",
+					    (json_int_t)v->found_at, "was_pinned",
+					    (int)v->was_pinned, "record", record_json(&v->record),
+					    "signed", signed_json(&v->signed_record)));
 	json_object_del(body, "wanted");
 	json_object_del(body, "wanted_record");
+	json_object_del(body, "max_size");
+	json_object_del(body, "oversized");
+	set_members(body, json_pack("{so* so*}", "max_size",
+				    f->max_size ? json_integer((json_int_t)f->max_size) : NULL,
+				    "oversized", sized_json(&f->oversized)));
 	set_members(body, json_pack("{sI sI sI sI so so so so* so* sI so}", "id", (json_int_t)f->id,
 				    "created_at", (json_int_t)f->created_at, "every",
 				    (json_int_t)f->every_us, "keep", (json_int_t)f->keep, "pin",
@@ -393,12 +440,15 @@ static const struct field schedule_fields[] = {
 	{ "error", FIELD_TEXT, AT(error) },
 	{ "detail", FIELD_TEXT, AT(detail) },
 	{ "listed", FIELD_TEXT, AT(listed) },
+	{ "notified", FIELD_TEXT, AT(notified) },
 	{ NULL },
 };
 
 struct follow_schedule follow_schedule_decode(const json_t *body, struct arena *mem)
 {
-	const struct follow_schedule empty = { .error = "", .detail = "", .listed = "" };
+	const struct follow_schedule empty = {
+		.error = "", .detail = "", .listed = "", .notified = ""
+	};
 	struct follow_schedule s = empty;
 	struct err ignored;
 

@@ -91,6 +91,21 @@ bool follows_current_pin(const struct documents *docs, struct slice name, follow
 	return true;
 }
 
+bool follows_signed_record(const struct documents *docs, struct slice name,
+			   const struct owner_pin *pin, struct arena *mem,
+			   struct signed_record *out, struct err *err)
+{
+	struct follow *f;
+
+	*out = (struct signed_record){ 0 };
+	if (!follows_get(docs, (struct follow_ref){ pin->owner, name }, mem, &f, err))
+		return false;
+	for (size_t i = 0; f && i < f->n_versions; i++)
+		if (ulid_cmp(&f->versions[i].pin, &pin->request_id) == 0)
+			*out = f->versions[i].signed_record;
+	return true;
+}
+
 /* ---- writing ---- */
 
 bool follows_withdraw(const struct documents *docs, struct slice name, struct follow_schedule *s,

@@ -22,6 +22,11 @@ bool follows_current_pin(const struct documents *docs, struct slice name, follow
 			 void *ctx, struct arena *mem, const struct owner_pin **out,
 			 struct err *err) MUST_CHECK;
 
+/* The signed record that led to `pin`, a result of follows_current_pin(), in `mem`.  It may be empty. */
+bool follows_signed_record(const struct documents *docs, struct slice name,
+			   const struct owner_pin *pin, struct arena *mem,
+			   struct signed_record *out, struct err *err) MUST_CHECK;
+
 /* Lists the newest pinned version of `f`, and updates s->listed.  `seen` is what the name has just
  * resolved to, or NULL. */
 bool follows_publish(const struct documents *docs, const struct follow *f,

@@ -2,10 +2,11 @@
 
 #include <assert.h>
 
-#define RETRY_US     (15 * US_PER_S) /* after a failed check; it doubles */
-#define WATCH_MIN_US US_PER_S        /* between visits while a version is fetched */
-#define WATCH_MAX_US US_PER_MIN
-#define SKEW_US      US_PER_MIN /* between the clocks of servers */
+#define RETRY_US       (15 * US_PER_S) /* after a failed check; it doubles */
+#define WATCH_MIN_US   US_PER_S        /* between visits while a version is fetched */
+#define WATCH_MAX_US   US_PER_MIN
+#define SKEW_US        US_PER_MIN /* between the clocks of servers */
+#define STUCK_FAILURES 3          /* checks in a row */
 
 struct pin_ask follow_pin_ask(const struct follow *f)
 {
@@ -18,22 +19,55 @@ struct pin_ask follow_pin_ask(const struct follow *f)
 	return ask;
 }
 
+static bool is_newest(const struct follow *f, const struct cid *cid)
+{
+	return f->n_versions > 0 && cid_eq(&f->versions[f->n_versions - 1].cid, cid);
+}
+
+static bool exceeds_limit(const struct follow *f, uint64_t size)
+{
+	return f->max_size > 0 && size > f->max_size;
+}
+
+bool follow_is_oversized(const struct follow *f, const struct cid *cid)
+{
+	return cid_eq(&f->oversized.cid, cid) && exceeds_limit(f, f->oversized.size);
+}
+
+bool follow_needs_size(const struct follow *f, const struct cid *cid)
+{
+	return f->max_size > 0 && !is_newest(f, cid) && !follow_is_oversized(f, cid);
+}
+
 bool follow_see_target(struct follow *f, const struct follow_target *target)
 {
-	const bool known =
-		f->n_versions > 0 && cid_eq(&f->versions[f->n_versions - 1].cid, &target->cid);
+	const bool known = is_newest(f, &target->cid);
 
 	/* A republished record is newer than its copy on another node, but has the same target. */
 	if (ipns_records_cmp(&target->records, &f->records) < 0)
 		return known;
 	ipns_records_merge(&f->records, &target->records);
-	if (!known && f->wanted.len == 0) {
+	if (!known && exceeds_limit(f, target->claimed_size))
+		f->oversized =
+			(struct sized_cid){ .cid = target->cid, .size = target->claimed_size };
+	if (!known && f->wanted.len == 0 && !follow_is_oversized(f, &target->cid)) {
 		f->wanted = target->cid;
 		f->wanted_record = target->records.n > 0 ? target->records.at[target->records.n - 1]
 							 : (struct ipns_record){ 0 };
 		f->serial++;
 	}
 	return true;
+}
+
+void follow_keep_record(struct follow *f, const struct follow_target *target)
+{
+	const struct follow_version *served = follow_newest_pinned(f);
+
+	if (!is_newest(f, &target->cid) || ipns_records_cmp(&target->records, &f->records) < 0)
+		return;
+	f->versions[f->n_versions - 1].signed_record = target->signed_record;
+	for (struct follow_version *older = f->versions; served && older < served; older++)
+		older->signed_record = (struct signed_record){ 0 };
 }
 
 static const struct follow_version *find(const struct follow *f, const struct ulid *pin)
@@ -66,6 +100,10 @@ void follow_see_states(struct follow *f, const struct follow *seen)
 		const struct follow_version *same = find(seen, &version.pin);
 
 		version.state = same ? same->state : VERSION_FETCHING;
+		version.size = same ? same->size : 0;
+		if (version.state == VERSION_OVERSIZED)
+			f->oversized =
+				(struct sized_cid){ .cid = version.cid, .size = version.size };
 		version.was_pinned |= version.state == VERSION_PINNED;
 		if (version.state != VERSION_GONE)
 			f->versions[kept++] = version;
@@ -80,6 +118,16 @@ enum version_state version_state_of(const struct owner_pin *pin)
 	if (pin->status == STATUS_PINNED || pin->status == STATUS_EXPIRING)
 		return VERSION_PINNED;
 	return pin->status == STATUS_FAILED ? VERSION_FAILED : VERSION_FETCHING;
+}
+
+/* A version that was accepted once stays, also under a lower limit. */
+void follow_see_pin(const struct follow *f, struct follow_version *version,
+		    const struct owner_pin *pin)
+{
+	version->state = version_state_of(pin);
+	version->size = pin ? pin->size : 0;
+	if (!version->was_pinned && exceeds_limit(f, version->size))
+		version->state = VERSION_OVERSIZED;
 }
 
 const struct follow_version *follow_newest_pinned(const struct follow *f)
@@ -120,6 +168,8 @@ bool follow_is_surplus(const struct follow *f, size_t index)
 	int64_t newer = 0;
 
 	assert(index < f->n_versions && f->keep >= 1);
+	if (version->state == VERSION_OVERSIZED)
+		return true;
 	for (size_t i = index + 1; i < f->n_versions; i++)
 		newer += f->versions[i].state == VERSION_PINNED && !is_repeated(f, i);
 	if (version->was_pinned || version->state == VERSION_PINNED)
@@ -133,6 +183,31 @@ bool follow_has_surplus(const struct follow *f)
 		if (follow_is_surplus(f, i))
 			return true;
 	return false;
+}
+
+struct owner_credit follow_leaving(const struct follow *f, struct arena *mem)
+{
+	struct follow *after = arena_new_of(mem, struct follow);
+	struct owner_credit leaving = { 0 };
+
+	assert(f->n_versions < FOLLOW_VERSIONS_MAX);
+	*after = *f;
+	after->versions[after->n_versions++] =
+		(struct follow_version){ .cid = f->wanted, .state = VERSION_PINNED };
+	for (size_t i = 0; i < f->n_versions; i++) {
+		if (follow_is_surplus(f, i) || !follow_is_surplus(after, i))
+			continue;
+		leaving.pins++;
+		leaving.bytes += f->versions[i].size;
+	}
+	return leaving;
+}
+
+/* A name that does not resolve once is common; a refusal does not pass by itself. */
+bool follow_is_stuck(const struct follow_schedule *s)
+{
+	return s->problem == FOLLOW_REFUSED ||
+	       (s->problem != FOLLOW_OK && s->failures >= STUCK_FAILURES);
 }
 
 int64_t follow_check_at(int64_t every_us, const struct follow_schedule *s, int64_t now_us)

@@ -16,7 +16,13 @@
 #define FOLLOW_EVERY_US     (10 * US_PER_MIN)
 #define FOLLOW_EVERY_MAX_US (30 * US_PER_DAY)
 
-enum version_state { VERSION_FETCHING, VERSION_PINNED, VERSION_FAILED, VERSION_GONE };
+enum version_state {
+	VERSION_FETCHING,
+	VERSION_PINNED,
+	VERSION_FAILED,
+	VERSION_GONE,
+	VERSION_OVERSIZED, /* it was fetched, and has turned out to exceed `max_size` */
+};
 
 struct follow_version {
 	struct ulid pin;
@@ -25,6 +31,8 @@ struct follow_version {
 	bool was_pinned;           /* at some time */
 	enum version_state state;  /* of its pin; not stored */
 	struct ipns_record record; /* the last on the way to it; without a key if there was none */
+	struct signed_record signed_record; /* of the followed key; only recent versions keep it */
+	uint64_t size;                      /* of its pin; not stored */
 };
 
 struct follow_author { /* the caller who added the follow, or changed it last */
@@ -32,11 +40,19 @@ struct follow_author { /* the caller who added the follow, or changed it last */
 	struct ip address;
 };
 
+struct sized_cid {
+	struct cid cid;
+	uint64_t size;
+};
+
 struct follow {
 	struct slice owner;
 	struct ipns_name name;
 	int64_t id, created_at;
 	int64_t every_us, keep;
+	uint64_t max_size; /* of a version; 0: no limit */
+	struct sized_cid
+		oversized;  /* the last target that exceeded it, so that it is fetched once */
 	struct pin_ask pin; /* without a CID */
 	struct follow_author author;
 	struct ipns_records records; /* the newest that were seen */
@@ -54,9 +70,10 @@ struct follow_schedule {
 	int64_t due_at, written_at, turn;
 	int64_t checked_at, resolved_at, failures;
 	enum follow_problem problem;
-	const char *error;  /* for the owner */
-	const char *detail; /* for operators */
-	const char *listed; /* the key of its listing, or "" */
+	const char *error;    /* for the owner */
+	const char *detail;   /* for operators */
+	const char *listed;   /* the key of its listing, or "" */
+	const char *notified; /* the cause of the last follow.failed, or "" */
 };
 
 struct follow_listing { /* offers a follow's newest pinned version to readers of the name */
@@ -70,14 +87,29 @@ struct follow_listing { /* offers a follow's newest pinned version to readers of
 struct follow_target { /* what a name resolved to */
 	struct cid cid;
 	struct ipns_records records;
+	struct signed_record signed_record; /* of the name itself, if it is a key */
+	uint64_t claimed_size;              /* by its root block; 0: not known */
 };
 
 /* The options of a version's pin, which is named after the follow unless they name it. */
 struct pin_ask follow_pin_ask(const struct follow *f);
 
 /* Takes in a resolution, and sets `wanted` if it needs a new version.  False if it must be ignored
- * because it came from an older record. */
+ * because it came from an older record.  A target that is too large is not wanted. */
 bool follow_see_target(struct follow *f, const struct follow_target *target);
+
+/* Whether `cid` is known to exceed the follow's `max_size`. */
+bool follow_is_oversized(const struct follow *f, const struct cid *cid);
+
+/* Whether follow_see_target() needs the claimed size of this target. */
+bool follow_needs_size(const struct follow *f, const struct cid *cid);
+
+/* Keeps the target's signed record with its version, if that is the newest. */
+void follow_keep_record(struct follow *f, const struct follow_target *target);
+
+/* The versions that will be removed once a new one is pinned.  Those that should have gone already are
+ * left out, or a follow that cannot remove any would have no quota. */
+struct owner_credit follow_leaving(const struct follow *f, struct arena *mem);
 
 /* Appends the pin that was made for the target `serial`, unless it is listed already.  False if the
  * follow has no use for that pin. */
@@ -89,12 +121,19 @@ void follow_see_states(struct follow *f, const struct follow *seen);
 /* The state of a version with this pin, which is NULL if it does not exist. */
 enum version_state version_state_of(const struct owner_pin *pin);
 
+/* Sets the state and the size of a version of `f` from its pin, which may be NULL. */
+void follow_see_pin(const struct follow *f, struct follow_version *version,
+		    const struct owner_pin *pin);
+
 /* The newest version that is pinned, or NULL. */
 const struct follow_version *follow_newest_pinned(const struct follow *f);
 
 /* Whether the version at this index is to be removed, and whether any is. */
 bool follow_is_surplus(const struct follow *f, size_t index);
 bool follow_has_surplus(const struct follow *f);
+
+/* Whether its checks have a problem that is unlikely to pass by itself. */
+bool follow_is_stuck(const struct follow_schedule *s);
 
 /* When the name must be resolved again; `now_us` if it is overdue. */
 int64_t follow_check_at(int64_t every_us, const struct follow_schedule *s, int64_t now_us);

@@ -212,6 +212,60 @@ static void the_status_names_what_keeps_a_follow_behind(void **state UNUSED)
 	}
 }
 
+static void only_versions_that_the_new_one_displaces_are_left_out_of_the_quota(void **state UNUSED)
+{
+	static const struct {
+		const char *states;
+		int64_t keep;
+		uint64_t pins, bytes; /* version i has 2^i bytes */
+	} rows[] = {
+		{ .states = "", .keep = 1 },
+		{ .states = "P", .keep = 1, .pins = 1, .bytes = 1 },
+		{ .states = "P", .keep = 2 },
+		{ .states = "PP", .keep = 2, .pins = 1, .bytes = 1 },
+		{ .states = "Px", .keep = 1, .pins = 2, .bytes = 3 },
+		{ .states = "PPP", .keep = 1, .pins = 1, .bytes = 4 },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		struct follow *f = follow_of(rows[i].states, NULL, rows[i].keep);
+		struct owner_credit leaving;
+
+		f->wanted = cid_of('z');
+		for (size_t k = 0; k < f->n_versions; k++)
+			f->versions[k].size = UINT64_C(1) << k;
+		leaving = follow_leaving(f, mem);
+		assert_int_equal(leaving.pins, rows[i].pins);
+		assert_int_equal(leaving.bytes, rows[i].bytes);
+		test_free(f);
+	}
+}
+
+static void an_oversized_version_displaces_none_and_is_not_wanted_again(void **state UNUSED)
+{
+	const struct owner_pin large = { .status = STATUS_PINNED, .size = 11 };
+	struct follow *f = follow_of("Pf", NULL, 1), *seen = follow_of("Pf", NULL, 1);
+	const struct follow_target target = target_of('b', 1);
+
+	f->max_size = seen->max_size = 10;
+	follow_see_pin(seen, &seen->versions[0], &large);
+	follow_see_pin(seen, &seen->versions[1], &large);
+	follow_see_states(f, seen);
+	assert_false(follow_is_surplus(f, 0));
+	assert_true(follow_is_surplus(f, 1));
+
+	f->n_versions = 1;
+	assert_false(follow_needs_size(f, &target.cid));
+	assert_true(follow_see_target(f, &target));
+	assert_int_equal(f->wanted.len, 0);
+	f->max_size = 11;
+	assert_true(follow_see_target(f, &target));
+	assert_true(cid_eq(&f->wanted, &target.cid));
+	test_free(f);
+	test_free(seen);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -219,6 +273,9 @@ int main(void)
 		cmocka_unit_test(pruning_leaves_the_newest_and_enough_pinned_versions),
 		cmocka_unit_test(only_a_new_target_from_a_current_record_is_wanted),
 		cmocka_unit_test(a_target_gets_one_version),
+		cmocka_unit_test(
+			only_versions_that_the_new_one_displaces_are_left_out_of_the_quota),
+		cmocka_unit_test(an_oversized_version_displaces_none_and_is_not_wanted_again),
 		cmocka_unit_test(checks_back_off_and_survive_a_clock_that_was_ahead),
 		cmocka_unit_test(a_listing_outranks_another_only_if_it_is_newer),
 		cmocka_unit_test(the_status_names_what_keeps_a_follow_behind),

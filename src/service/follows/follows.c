@@ -54,7 +54,7 @@ bool follows_read_states(const struct documents *docs, struct follow *f, struct 
 	if (!store_find_all(docs->store, f->owner, ids, f->n_versions, mem, pins, err))
 		return false;
 	for (size_t i = 0; i < f->n_versions; i++)
-		f->versions[i].state = version_state_of(pins[i]);
+		follow_see_pin(f, &f->versions[i], pins[i]);
 	return true;
 }
 
@@ -86,6 +86,7 @@ static enum doc_step put_follow(void *ctx, struct doc_edit *edit)
 		return DOC_KEEP;
 	p->stored->every_us = p->given->every_us;
 	p->stored->keep = p->given->keep;
+	p->stored->max_size = p->given->max_size;
 	p->stored->pin = pin;
 	p->stored->author = p->given->author;
 	follow_encode(p->stored, edit->body);

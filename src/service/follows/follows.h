@@ -28,8 +28,8 @@ bool follows_read_states(const struct documents *docs, struct follow *f, struct 
 enum follow_put { FOLLOW_CREATED, FOLLOW_CHANGED, FOLLOW_TOO_MANY };
 
 /* Stores a new follow unless its owner has `max`.  If the owner follows the name already, only the
- * interval, `keep`, the pin options and the author are taken from `f`, and an opt-out of the gateway
- * stays unless `f` sets pinfold.gateway.  A check becomes due. */
+ * interval, `keep`, `max_size`, the pin options and the author are taken from `f`, and an opt-out of
+ * the gateway stays unless `f` sets pinfold.gateway.  A check becomes due. */
 bool follows_put(const struct documents *docs, const struct follow *f, size_t max,
 		 enum follow_put *out, struct err *err) MUST_CHECK;
 

@@ -54,6 +54,12 @@ static inline bool rig_resolve(void *ctx, const struct ipns_name *name, struct a
 	return true;
 }
 
+/* The follow_measurer. */
+static inline uint64_t rig_measure(void *ctx UNUSED, const struct cid *root UNUSED)
+{
+	return 0;
+}
+
 /* The state of a test is the struct rig. */
 static inline int rig_set_up(void **state)
 {
@@ -73,6 +79,7 @@ static inline int rig_set_up(void **state)
 			.store = s->store, .clock = &s->clock, .rand = &s->ids }),
 		.lease_us = US_PER_MIN,
 		.resolve = rig_resolve,
+		.measure = rig_measure,
 		.ctx = r,
 	};
 	return 0;

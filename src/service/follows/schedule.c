@@ -40,7 +40,8 @@ static enum doc_step decide(const struct change *c, bool exists, struct follow_s
 					       .resolved_at = s->resolved_at,
 					       .error = "",
 					       .detail = "",
-					       .listed = s->listed };
+					       .listed = s->listed,
+					       .notified = "" };
 		return DOC_PUT;
 	case TAKE_LEASE:
 		if (!exists || !follow_is_due(s, c->now_us))

@@ -4,6 +4,7 @@
 
 #include "model/utf8.h"
 #include "service/follows/current.h"
+#include "service/follows/notice.h"
 #include "service/recovery.h"
 
 #define AFTER_FAULT_US (5 * US_PER_S)
@@ -51,6 +52,17 @@ static bool note_refusal(struct visit *v, const char *verb, const struct cid *ci
 			    arena_printf(v->mem, "cannot %s %s: %s", verb, text, why), NULL);
 }
 
+static bool note_oversized(struct visit *v)
+{
+	const struct follow *f = v->f;
+
+	return note_refusal(v, "pin", &f->oversized.cid,
+			    arena_printf(v->mem,
+					 "it has %" PRIu64
+					 " bytes, and the follow's --max-size is %" PRIu64,
+					 f->oversized.size, f->max_size));
+}
+
 static int64_t now_of(const struct visit *v)
 {
 	return clock_wall_us(v->docs->clock);
@@ -92,7 +104,7 @@ static void record_pin(void *ctx, struct follow *f)
 static bool create_pin(struct visit *v, struct pins_result *result, struct err *err)
 {
 	struct author_call author = { v->by->access, v->by->audit, v->f, ACTION_PINS_WRITE };
-	const struct pins_call call = author_pins_call(&author);
+	struct pins_call call = author_pins_call(&author);
 	struct pin_ask ask = follow_pin_ask(v->f);
 
 	if (v->f->n_versions == FOLLOW_VERSIONS_MAX) {
@@ -100,6 +112,7 @@ static bool create_pin(struct visit *v, struct pins_result *result, struct err *
 						"too many old versions could not be removed" };
 		return true;
 	}
+	call.leaving = follow_leaving(v->f, v->mem);
 	ask.cid = cid_slice(&v->f->wanted);
 	ask.key = slice_str(arena_printf(v->mem, "%" PRId64 " %" PRId64, v->f->id, v->f->serial));
 	return pins_create(v->by->pins, &call, &ask, 1, v->mem, result, &(uint64_t){ 0 }, err);
@@ -157,13 +170,20 @@ static void record_target(void *ctx, struct follow *f)
 	s->accepted = follow_see_target(f, s->target);
 }
 
-static bool take_resolution(struct visit *v, const struct resolution *r, struct err *err)
+static void keep_record(void *target, struct follow *f)
+{
+	follow_keep_record(f, target);
+}
+
+static bool take_resolution(struct visit *v, struct resolution *r, struct err *err)
 {
 	struct sighting sighting = { &r->target };
 
 	if (r->error)
 		return note_problem(v, r->refused ? FOLLOW_REFUSED : FOLLOW_UNRESOLVED, r->error,
 				    r->detail);
+	if (follow_needs_size(v->f, &r->target.cid))
+		r->target.claimed_size = v->by->measure(v->by->ctx, &r->target.cid);
 	if (!change(v, record_target, &sighting, err))
 		return false;
 	if (!v->exists)
@@ -175,7 +195,12 @@ static bool take_resolution(struct visit *v, const struct resolution *r, struct 
 				    NULL);
 	v->seen = &r->target;
 	v->schedule.resolved_at = now_of(v);
-	return pin_wanted(v, err) && retry_newest(v, err);
+	if (follow_is_oversized(v->f, &r->target.cid))
+		note_oversized(v);
+	if (!pin_wanted(v, err) || !retry_newest(v, err))
+		return false;
+	return !v->exists || r->target.signed_record.bytes.len == 0 ||
+	       change(v, keep_record, &r->target, err);
 }
 
 static int64_t check_at(const struct visit *v, int64_t now_us)
@@ -224,6 +249,8 @@ static bool remove_surplus(struct visit *v, struct err *err)
 
 		if (!follow_is_surplus(v->f, i))
 			continue;
+		if (version->state == VERSION_OVERSIZED && i + 1 == v->f->n_versions)
+			note_oversized(v);
 		if (!remove_pin(v, version->pin, &result, err))
 			return false;
 		if (result.outcome == PINS_DONE || result.outcome == PINS_NOT_FOUND)
@@ -272,6 +299,7 @@ bool follow_visit(const struct follow_visitor *visitor, struct follow_ref ref, i
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct visit v = { visitor, &visitor->docs, mem };
 	struct err later;
+	int64_t checked_before;
 	bool hold, taken = false, ok;
 
 	*next_at = 0;
@@ -281,6 +309,7 @@ bool follow_visit(const struct follow_visitor *visitor, struct follow_ref ref, i
 		return false;
 	if (!taken)
 		return true;
+	checked_before = v.schedule.checked_at;
 	ok = follows_get(v.docs, ref, mem, &v.f, err);
 	v.exists = v.f != NULL;
 	ok = ok && (!v.exists || update(&v, err));
@@ -289,7 +318,8 @@ bool follow_visit(const struct follow_visitor *visitor, struct follow_ref ref, i
 		       schedule_finish(v.docs, ref, &v.schedule, true, err);
 	if (ok)
 		plan_next(&v);
-	else if (err->code != ERR_CORRUPT) /* a damaged follow waits for the end of the lease */
+	ok = ok && follow_notify(v.docs, v.f, &v.schedule, checked_before, mem, err);
+	if (!ok && err->code != ERR_CORRUPT) /* a damaged follow waits for the end of the lease */
 		v.schedule.due_at = now_of(&v) + (err->code == ERR_CANCELED ? 0 : AFTER_FAULT_US);
 	*next_at = v.schedule.due_at;
 	return schedule_finish(v.docs, ref, &v.schedule, false, ok ? err : &later) && ok;

@@ -6,7 +6,8 @@
  *	2. pins a target that an interrupted visit left behind;
  *	3. resolves the name if a check is due, stores a new target, and pins it;
  *	4. lists the newest pinned version under the name;
- *	5. removes surplus versions, unless the store was restored (rule R13).
+ *	5. removes surplus versions, unless the store was restored (rule R13);
+ *	6. sends follow.failed if the follow has begun to fail.
  * The target is stored before its pin is made, and the pin has an idempotency key, so a crash between
  * any two steps neither loses a pin nor makes a second one.  Nothing happens while the clock is in
  * doubt.
@@ -28,6 +29,9 @@ struct resolution {
 typedef bool follow_resolver(void *ctx, const struct ipns_name *name, struct arena *mem,
 			     struct resolution *out, struct err *err);
 
+/* The size that the root block claims for its DAG, or 0 if that cannot be told. */
+typedef uint64_t follow_measurer(void *ctx, const struct cid *root);
+
 struct follow_visitor { /* what it points to outlives the visits */
 	struct documents docs;
 	struct pins *pins;
@@ -36,6 +40,7 @@ struct follow_visitor { /* what it points to outlives the visits */
 	struct metrics *metrics; /* may be NULL */
 	int64_t min_interval_us, lease_us;
 	follow_resolver *resolve;
+	follow_measurer *measure;
 	void *ctx;
 };
 

@@ -361,13 +361,13 @@ static void no_owner_makes_a_name_older_than_another_has_it(void **state)
 static void a_version_is_ranked_by_its_own_record(void **state)
 {
 	struct rig *r = *state;
-	const struct owner_row full = { SLICE_LIT("bob"), .max_pins = 1 };
+	const struct owner_row disabled = { SLICE_LIT("bob"), .disabled = true };
 
-	MUST(pins_set_owner(r->by.pins, NULL, &full, &(bool){ false }, &err));
 	rig_follow(r, "alice", NAME, 1);
 	rig_follow(r, "bob", NAME, 1);
 	rig_publish(r, 'a', 1);
 	check(r, "bob");
+	MUST(pins_set_owner(r->by.pins, NULL, &disabled, &(bool){ false }, &err));
 	rig_publish(r, 'b', 2);
 	catch_up(r, "alice");
 	rig_publish(r, 'c', 3);

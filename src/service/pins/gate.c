@@ -195,6 +195,8 @@ static bool check_quota(struct gate *gate, const struct gate_request *request,
 	size_t wanted = request->operation == GATE_CREATE;
 	size_t taken = held && held->pins > 0 ? wanted : 0;
 	const uint64_t max_leftover = gate->options->max_leftover;
+	const struct owner_row *quotas =
+		owners_with_credit(gate->owners, gate->owner, gate->call->leaving, gate->mem);
 	enum owners_room room;
 	uint64_t leftover = 0;
 	bool goes_back = false;
@@ -208,11 +210,11 @@ static bool check_quota(struct gate *gate, const struct gate_request *request,
 			      "owner.max_leftover on the nodes; an administrator must run `pinfold "
 			      "peer gc`");
 	if (gate->options->shared && wanted > taken && !gate->usage_is_fresh) {
-		if (!owners_refresh(gate->owners, gate->owner, err))
+		if (!owners_refresh(gate->owners, quotas, err))
 			return false;
 		gate->usage_is_fresh = true;
 	}
-	if (!owners_reserve(gate->owners, gate->owner, wanted - taken, &room, err))
+	if (!owners_reserve(gate->owners, quotas, wanted - taken, &room, err))
 		return false;
 	if (room == OWNERS_NO_PINS)
 		return refuse(out, PINS_QUOTA,

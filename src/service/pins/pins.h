@@ -193,6 +193,8 @@ struct pins_call {
 	bool dry_run;
 	/* A dry run leaves here what it reserves, and a real call uses that first.  May be NULL. */
 	struct pins_reservation *reservation;
+	/* What the caller removes once the new pin is pinned.  It does not count against the quota. */
+	struct owner_credit leaving;
 };
 
 /*

@@ -9,6 +9,7 @@ static const char *const event_types[] = {
 	"invoice.refund",   "invoice.refunded", "invoice.error",    "debt.final_notice",
 	"debt.none",        "debt.notice",      "debt.restricted",  "debt.dry_run",
 	"debt.unpinning",   "pin.pinned",       "pin.failed",       "pin.expiring",
+	"follow.failed",
 };
 
 struct doc_name endpoint_name(struct slice id)
@@ -112,11 +113,11 @@ static bool check_events(const json_t *events, struct err *err)
 		for (size_t k = 0; k < ARRAY_LEN(event_types); k++)
 			known |= selects(item, event_types[k]);
 		if (!known)
-			return err_set(
-				err, ERR_INVALID,
-				"unknown event %s; use invoice, debt, pin, or one type such as "
-				"pin.failed",
-				json_shown(item, shown));
+			return err_set(err, ERR_INVALID,
+				       "unknown event %s; use invoice, debt, pin, follow, or one "
+				       "type such "
+				       "as pin.failed",
+				       json_shown(item, shown));
 	}
 	return true;
 }

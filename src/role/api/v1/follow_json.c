@@ -42,7 +42,7 @@ bool follow_read(const json_t *body, int64_t min_interval_us, struct arena *mem,
 {
 	struct members {
 		struct slice name, every;
-		int64_t keep;
+		int64_t keep, max_size;
 		const json_t *pin;
 	} m = { .keep = 1 };
 	static const struct json_field fields[] = {
@@ -50,6 +50,8 @@ bool follow_read(const json_t *body, int64_t min_interval_us, struct arena *mem,
 		{ "every", JSON_STR, .offset = offsetof(struct members, every) },
 		{ "keep", JSON_INT, .offset = offsetof(struct members, keep), .min = 1,
 		  .max = FOLLOW_KEEP_MAX },
+		{ "max_size", JSON_INT, .offset = offsetof(struct members, max_size), .min = 0,
+		  .max = INT64_MAX },
 		{ "pin", JSON_MAP, .offset = offsetof(struct members, pin) },
 	};
 
@@ -57,6 +59,7 @@ bool follow_read(const json_t *body, int64_t min_interval_us, struct arena *mem,
 			 &(uint64_t){ 0 }, err))
 		return false;
 	out->keep = m.keep;
+	out->max_size = (uint64_t)m.max_size;
 	return ipns_name_parse(m.name, &out->name, err) &&
 	       read_every(m.every, min_interval_us, &out->every_us, err) &&
 	       read_pin(m.pin, mem, &out->pin, err);
@@ -189,6 +192,8 @@ bool follow_write(struct call *c, struct json_writer *w, struct follow_ref ref, 
 		json_key_cid(w, cid_slice(&current->cid), 0);
 	key_duration(w, "every", f->every_us);
 	json_key_i64(w, "keep", f->keep);
+	if (f->max_size > 0)
+		json_key_u64(w, "max_size", f->max_size);
 	json_key_time(w, "created", f->created_at);
 	json_key_time_if(w, "checked", s.checked_at);
 	json_key_time_if(w, "resolved", s.resolved_at);
