@@ -13,6 +13,7 @@ content = declare_dependency(
     'forward.c',
     'holders.c',
     'leaf_stream.c',
+    'links.c',
     'names.c',
     'node_copy.c',
     'published.c',
@@ -23,3 +24,4 @@ content = declare_dependency(
   include_directories: inc, dependencies: content_needs)
 
 test('content/holders', executable('holders_test', 'holders_test.c', dependencies: [content, cmocka]), suite: 'unit')
+test('content/links', executable('links_test', 'links_test.c', dependencies: [content, cmocka]), suite: 'unit')

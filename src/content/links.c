@@ -1,0 +1,258 @@
+#include "content/links.h"
+
+#include <assert.h>
+#include <pthread.h>
+#include <sys/queue.h>
+
+#include "auth/bytes.h"
+#include "base/alloc.h"
+#include "base/buf.h"
+#include "base/map.h"
+#include "dag/block_links.h"
+
+#define BYTES_PER_BUCKET 128
+#define MAP_ENTRY_BYTES  64 /* an estimate */
+
+struct tag { /* a keyed hash */
+	uint64_t words[2];
+};
+
+struct link {
+	struct tag child;
+	struct parent *parent;
+	LIST_ENTRY(link) in_bucket; /* newest first */
+};
+
+struct parent { /* a served block, below one root */
+	struct share *share;
+	TAILQ_ENTRY(parent) in_share; /* least recently used first */
+	struct link_route route;
+	struct link *links;
+	size_t n_links, bytes;
+};
+
+struct share { /* of one owner */
+	TAILQ_HEAD(, parent) parents;
+	size_t bytes;
+};
+
+LIST_HEAD(bucket, link);
+
+struct links {
+	uint64_t secret;
+	size_t max_bytes, n_buckets;
+
+	pthread_mutex_t lock; /* guards what follows */
+	size_t bytes;
+	struct map parents; /* by parent_tag() */
+	struct map shares;  /* by owner */
+	struct bucket *buckets;
+};
+
+struct link_route link_route_extend(struct link_route route, const struct cid *next,
+				    struct arena *mem)
+{
+	struct link_route out = { .at = arena_new_array(mem, struct cid, route.n + 1) };
+
+	assert(route.n <= LINK_ROUTE_MAX);
+	for (size_t i = 0; i < route.n; i++)
+		if (i != 1 || route.n < LINK_ROUTE_MAX)
+			out.at[out.n++] = route.at[i];
+	out.at[out.n++] = *next;
+	return out;
+}
+
+struct links *links_new(size_t max_bytes, uint64_t secret)
+{
+	struct links *links = xcalloc(1, sizeof(*links));
+
+	links->secret = secret;
+	links->max_bytes = max_bytes;
+	links->n_buckets = max_bytes / BYTES_PER_BUCKET + 1;
+	links->buckets = xcalloc(links->n_buckets, sizeof(*links->buckets));
+	pthread_mutex_init(&links->lock, NULL);
+	return links;
+}
+
+static void remove_parent(struct links *links, struct parent *parent)
+{
+	struct share *share = parent->share;
+
+	for (size_t i = 0; i < parent->n_links; i++)
+		LIST_REMOVE(&parent->links[i], in_bucket);
+	TAILQ_REMOVE(&share->parents, parent, in_share);
+	share->bytes -= parent->bytes;
+	links->bytes -= parent->bytes;
+	if (TAILQ_EMPTY(&share->parents)) {
+		assert(share->bytes == 0);
+		map_remove(&links->shares, share);
+	}
+	xfree(parent->links);
+	xfree(parent->route.at);
+	map_remove(&links->parents, parent);
+}
+
+void links_free(struct links *links)
+{
+	if (!links)
+		return;
+	while (links->parents.n > 0)
+		remove_parent(links, map_first(&links->parents));
+	assert(links->bytes == 0);
+	map_free(&links->parents);
+	map_free(&links->shares);
+	pthread_mutex_destroy(&links->lock);
+	xfree(links->buckets);
+	xfree(links);
+}
+
+/* ---- tags ---- */
+
+static struct tag tag_of(const struct links *links, struct slice first, struct slice second)
+{
+	const struct slice parts[] = { MAP_KEY(links->secret), first, second };
+	const struct digest digest = digest_of_parts(parts, ARRAY_LEN(parts));
+	struct tag tag;
+
+	memcpy(&tag, digest.bytes, sizeof(tag));
+	return tag;
+}
+
+/* The codec counts: under another one the same bytes could link to anything. */
+static struct tag child_tag(const struct links *links, const struct cid *child)
+{
+	const struct cid v1 = cid_as_v1(child);
+
+	return tag_of(links, cid_slice(&v1), SLICE_LIT(""));
+}
+
+static struct tag parent_tag(const struct links *links, struct link_route route)
+{
+	assert(route.n > 0);
+	return tag_of(links, cid_slice(&route.at[0]), cid_slice(&route.at[route.n - 1]));
+}
+
+static struct bucket *bucket_of(const struct links *links, struct tag child)
+{
+	return &links->buckets[child.words[0] % links->n_buckets];
+}
+
+static struct link *newest_link(const struct links *links, struct tag child)
+{
+	struct link *link = LIST_FIRST(bucket_of(links, child));
+
+	while (link && memcmp(&link->child, &child, sizeof(child)) != 0)
+		link = LIST_NEXT(link, in_bucket);
+	return link;
+}
+
+/* ---- adding ---- */
+
+struct children {
+	const struct links *links;
+	struct map tags; /* a set, because a file of zeros repeats one link */
+};
+
+static void add_child(void *children, const struct cid *child)
+{
+	struct children *c = children;
+	const struct tag tag = child_tag(c->links, child);
+
+	map_ensure(&c->tags, MAP_KEY(tag), 1);
+}
+
+static void insert_parent(struct links *links, struct slice owner, struct link_route route,
+			  const struct map *children)
+{
+	const struct tag tag = parent_tag(links, route);
+	const size_t route_bytes = route.n * sizeof(*route.at);
+	struct parent *parent = map_get(&links->parents, MAP_KEY(tag));
+	struct share *share;
+
+	if (parent)
+		remove_parent(links, parent);
+	share = map_ensure(&links->shares, owner, sizeof(*share));
+	if (share->bytes == 0)
+		TAILQ_INIT(&share->parents);
+	parent = map_ensure(&links->parents, MAP_KEY(tag), sizeof(*parent));
+	*parent = (struct parent){
+		.share = share,
+		.route = { .at = memcpy(xmalloc(route_bytes), route.at, route_bytes),
+			   .n = route.n },
+		.links = xcalloc(children->n, sizeof(struct link)),
+		.bytes = MAP_ENTRY_BYTES + sizeof(*parent) + route_bytes +
+			 children->n * sizeof(struct link),
+	};
+	for (const void *child = map_first(children); child; child = map_next(child)) {
+		struct link *link = &parent->links[parent->n_links++];
+
+		memcpy(&link->child, map_key(child).ptr, sizeof(link->child));
+		link->parent = parent;
+		LIST_INSERT_HEAD(bucket_of(links, link->child), link, in_bucket);
+	}
+	TAILQ_INSERT_TAIL(&share->parents, parent, in_share);
+	share->bytes += parent->bytes;
+	links->bytes += parent->bytes;
+}
+
+static void evict_one(struct links *links)
+{
+	struct share *largest = map_first(&links->shares);
+
+	for (struct share *share = largest; share; share = map_next(share))
+		if (share->bytes > largest->bytes)
+			largest = share;
+	assert(largest);
+	remove_parent(links, TAILQ_FIRST(&largest->parents));
+}
+
+void links_add(struct links *links, struct slice owner, struct link_route route, struct slice block)
+{
+	struct children children = { .links = links };
+
+	assert(route.n > 0 && route.n <= LINK_ROUTE_MAX);
+	if (block_links(&route.at[route.n - 1], block, add_child, &children) &&
+	    children.tags.n > 0) {
+		pthread_mutex_lock(&links->lock);
+		insert_parent(links, owner, route, &children.tags);
+		while (links->bytes > links->max_bytes)
+			evict_one(links);
+		pthread_mutex_unlock(&links->lock);
+	}
+	map_free(&children.tags);
+}
+
+/* ---- finding ---- */
+
+bool links_find(struct links *links, const struct cid *child, struct arena *mem,
+		struct link_route *out)
+{
+	const struct tag tag = child_tag(links, child);
+	const struct link *link;
+
+	pthread_mutex_lock(&links->lock);
+	link = newest_link(links, tag);
+	if (link) {
+		struct parent *parent = link->parent;
+
+		TAILQ_REMOVE(&parent->share->parents, parent, in_share);
+		TAILQ_INSERT_TAIL(&parent->share->parents, parent, in_share);
+		out->n = parent->route.n;
+		out->at = memcpy(arena_new_array(mem, struct cid, out->n), parent->route.at,
+				 out->n * sizeof(*out->at));
+	}
+	pthread_mutex_unlock(&links->lock);
+	return link != NULL;
+}
+
+void links_forget(struct links *links, struct link_route route)
+{
+	const struct tag tag = parent_tag(links, route);
+	struct parent *parent;
+
+	pthread_mutex_lock(&links->lock);
+	parent = map_get(&links->parents, MAP_KEY(tag));
+	if (parent)
+		remove_parent(links, parent);
+	pthread_mutex_unlock(&links->lock);
+}
