@@ -26,7 +26,7 @@ static const char *command_of(const struct forward_request *r, bool own_origin, 
 	const char *guard = guarded ? "\nCache-Control: only-if-cached" : "";
 
 	if (own_origin)
-		return arena_printf(mem, "%s %.*s\nHost: %s.ipfs.localhost:8080%s%.*s", method,
+		return arena_printf(mem, "%s %.*s\nHost: %s.ipfs." FORWARD_ORIGIN "%s%.*s", method,
 				    SLICE_FMT(r->path), r->root, guard, SLICE_FMT(r->headers));
 	return arena_printf(mem, "%s /ipfs/%s%.*s\nX-Forwarded-Host: 127.0.0.1%s%.*s", method,
 			    r->root, SLICE_FMT(r->path), guard, SLICE_FMT(r->headers));
@@ -74,6 +74,25 @@ bool forward_resolve(struct forward *f, const char *root, struct slice dag_path,
 				     percent_encode(dag_path, mem)),
 			IDLE_US, take_key, out, err) ||
 	       kubo_path_is_absent(err);
+}
+
+bool forward_cat(struct forward *f, const struct cid *file, size_t max, struct buf *out,
+		 struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(node_call_free) struct node_call *call = NULL;
+	struct kubo_step step = { .last = true, .wait_us = STEP_US, .reply = out };
+	struct kubo_request request = { .idle_us = IDLE_US };
+	char text[CID_TEXT_MAX];
+
+	cid_text(file, 0, text);
+	request.command = arena_printf(mem, "cat?offline=true&arg=%s&length=%zu", text, max);
+	if (!node_call_open(f->failover.link, &request, &call, err))
+		return false;
+	while (!step.done && out->len <= max)
+		if (!node_call_step(call, &step, err))
+			return false;
+	return true;
 }
 
 bool forward_roots(struct forward *f, const struct forward_request *request, struct arena *mem,
@@ -161,8 +180,14 @@ static bool may_differ_elsewhere(unsigned status)
 	return status == 429 || (status >= 500 && status != 501);
 }
 
-/* A client can provoke a server error, and a malformed file a reply that is cut, so neither is held
- * against the node. */
+/* A malformed file makes Kubo cut its reply. */
+static bool is_fault_of_node(const struct forward *f, const struct forward_request *request,
+			     const struct err *err)
+{
+	return !f->cut && !(request->unpinned && err->code == ERR_INVALID);
+}
+
+/* A client can provoke a server error, so that is not held against the node. */
 bool forward_start(struct forward *f, const struct forward_request *request, struct arena *mem,
 		   struct err *err)
 {
@@ -171,7 +196,7 @@ bool forward_start(struct forward *f, const struct forward_request *request, str
 
 		if (answered && (f->failover.left.n == 0 || !may_differ_elsewhere(f->head.status)))
 			return true;
-		if (!answered && !f->cut)
+		if (!answered && is_fault_of_node(f, request, err))
 			failover_blame(&f->failover, err);
 		node_call_free(TAKE(f->call));
 	}
@@ -180,6 +205,14 @@ bool forward_start(struct forward *f, const struct forward_request *request, str
 			err, ERR_UNAVAILABLE,
 			"the node ended its reply early; the file may be malformed or damaged");
 	return failover_give_up(&f->failover, err);
+}
+
+bool forward_read_ahead(struct forward *f, size_t max, struct err *err)
+{
+	while (!f->end && f->body.len <= max)
+		if (!step_call(f, err))
+			return false;
+	return true;
 }
 
 /* Kubo also cuts the reply of a client that reads slowly.  A node that has died is blamed by the next

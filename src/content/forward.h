@@ -12,9 +12,12 @@
 #include "content/holders.h"
 #include "kubo/gateway_call.h"
 
+#define FORWARD_ORIGIN "localhost:8080" /* a node is asked for an own origin below this host */
+
 struct forward_request {
 	bool head;
 	bool only_if_cached;   /* the client has asked for that itself */
+	bool unpinned;         /* its DAG may be incomplete, which is no fault of the node */
 	const char *root;      /* a CID */
 	bool own_origin;       /* the client used a subdomain; `root` is a DNS label */
 	struct slice path;     /* below the root, escaped; with the query */
@@ -45,6 +48,14 @@ bool forward_resolve(struct forward *f, const char *root, struct slice dag_path,
  * asked for it.  *out is NULL if it does not say. */
 bool forward_roots(struct forward *f, const struct forward_request *request, struct arena *mem,
 		   const struct slice **out, struct err *err) MUST_CHECK;
+
+/* Appends up to `max` bytes of a file, as the holder that has answered reads it offline.  ERR_INVALID
+ * if it is no file or is incomplete. */
+bool forward_cat(struct forward *f, const struct cid *file, size_t max, struct buf *out,
+		 struct err *err) MUST_CHECK;
+
+/* Reads until f->body is the whole body, or has more than `max` bytes. */
+bool forward_read_ahead(struct forward *f, size_t max, struct err *err) MUST_CHECK;
 
 /* Appends the next piece of the body, which may be empty. */
 bool forward_read(struct forward *f, struct buf *out, bool *end, struct err *err) MUST_CHECK;

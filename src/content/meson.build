@@ -14,11 +14,13 @@ content = declare_dependency(
     'holders.c',
     'leaf_stream.c',
     'links.c',
+    'memo.c',
     'names.c',
     'node_copy.c',
     'published.c',
     'resolve.c',
     'root_pin.c',
+    'stored.c',
     'upload.c',
     include_directories: inc, dependencies: content_needs),
   include_directories: inc, dependencies: content_needs)
