@@ -53,6 +53,7 @@ fuzz_targets = {
   'json': json,
   'forwarded': [api, store],
   'gateway': [api, store],
+  'redirects': [api, store],
   'block_links': dag,
   'pin_json': [api, store],
   'query': [api, store],

@@ -32,6 +32,8 @@ api = declare_dependency(
     'ipfs_cluster/proxy_node.c',
     'ipfs_cluster/proxy_pins.c',
     'ipfs_cluster/proxy_routes.c',
+    'ipfs_gateway/page_links.c',
+    'ipfs_gateway/redirects.c',
     'ipfs_gateway/serve.c',
     'ipfs_gateway/target.c',
     'once.c',
@@ -103,6 +105,7 @@ api = declare_dependency(
   include_directories: inc, dependencies: api_needs)
 
 foreach t : ['bulk_pace', 'byte_range',
+    'ipfs_gateway/page_links', 'ipfs_gateway/redirects',
     'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'router',
   'slot_wait']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',
