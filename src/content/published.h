@@ -28,12 +28,24 @@ void published_url(struct published *p, const struct owner_pin *pin, struct buf 
 struct publication {
 	struct holders holders; /* none: it is not served */
 	bool root_only;         /* only direct pins publish it */
+	struct slice owner;     /* of one of the recursive pins that publish it */
+	bool opted_out;         /* a pin of it has opted out, or its owner has */
 };
 
 /* Looks up a root under both versions of its CID.  The result is the caller's own, in `mem`. */
 bool published_find(struct published *p, const struct cid *root, struct arena *mem,
 		    struct publication *out, struct err *err) MUST_CHECK;
 
-/* The newest pinned version of a followed name, among those that may be served. */
-bool published_name(struct published *p, const struct ipns_name *name, struct cid *out, bool *found,
-		    struct err *err) MUST_CHECK;
+struct published_version {
+	struct cid root;             /* its length is 0 if no version may be served */
+	struct signed_record record; /* of a key; it leads to `root` */
+};
+
+/* The newest pinned version of a followed name, among those that may be served, in `mem`. */
+bool published_name(struct published *p, const struct ipns_name *name, struct arena *mem,
+		    struct published_version *out, struct err *err) MUST_CHECK;
+
+/* Whether published_name() finds a version.  It is asked for the host of every request, so it caches
+ * a miss too. */
+bool published_domain(struct published *p, const struct ipns_name *domain, bool *found,
+		      struct err *err) MUST_CHECK;

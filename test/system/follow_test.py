@@ -123,7 +123,7 @@ class Names(Following):
         self.assertEqual(get("/ipns/site.example").status, 404, "the node could resolve it, but nobody follows it")
         self.follow(p, "site.example", "--wait")
         until(lambda: get("/ipns/Site.Example").body == SITE, "the domain is served")
-        self.assertEqual(get("/ipns/site.example", "gw.test").headers["Location"], "//site-example.ipns.gw.test/")
+        self.assertEqual(get("/ipns/site.example", "gw.test").headers["Location"], "http://site-example.ipns.gw.test/")
         self.assertEqual(get("/", "site-example.ipns.gw.test").body, SITE)
         self.assertEqual(get("/ipns/Site.Example").headers["Ipfs-Uri"], "ipns://site.example")
         self.assertEqual(get("/", "site-example.ipns.gw.test").headers["Ipfs-Uri"], "ipns://site.example/")

@@ -204,7 +204,7 @@ class Serving(Gateway):
         cid = self.add(self.site, "--zone", "remote")["cid"]
         host = f"{self.v1(cid)}.ipfs.gw.test:81"
         moved = self.ask(f"/ipfs/{cid}/docs/?a=b", Host="gw.test:81")
-        self.assertEqual((moved.status, moved.headers["Location"]), (301, f"//{host}/docs/?a=b"))
+        self.assertEqual((moved.status, moved.headers["Location"]), (301, f"http://{host}/docs/?a=b"))
         self.assertEqual(self.ask("/", Host=host.upper()).body, (self.site / "index.html").read_bytes())
         self.assertEqual(self.ask("/docs", Host=host).headers["Location"], "/docs/")
         self.assertIn(b'href="/docs/data.bin"', self.ask("/docs/", Host=host).body)

@@ -45,6 +45,8 @@ struct api {
 	struct rate *gateway_rate;
 	struct node_loads *node_loads;
 	struct published *published;
+	struct links *links;
+	struct stored *stored;
 	/* Of what reads whole tables, or whole lists of nodes, one runs at a time. */
 	atomic_bool checking, drifting, listing_foreign, sending_backup;
 	struct search_slots searches;

@@ -10,6 +10,13 @@ static bool is_proxy(const struct proxy_rules *rules, const struct ip *address)
 	return false;
 }
 
+bool client_is_proxy(const struct http_request *req, const struct proxy_rules *rules)
+{
+	const struct ip peer = ip_from_v6(req->peer.ip);
+
+	return is_proxy(rules, &peer);
+}
+
 static struct slice trimmed(struct slice text)
 {
 	while (text.len > 0 && (text.ptr[0] == ' ' || text.ptr[0] == '\t'))

@@ -12,6 +12,9 @@ struct proxy_rules {
 	enum proxy_header header; /* the other one is ignored, because clients can set it */
 };
 
+/* Whether the request's peer is a trusted proxy. */
+bool client_is_proxy(const struct http_request *req, const struct proxy_rules *rules);
+
 /* The peer's address or, if that is a trusted proxy, the last one in the header that is not.  It is
  * ip_unreadable() if that entry is no address. */
 struct ip client_address(const struct http_request *req, const struct proxy_rules *rules);

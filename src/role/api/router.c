@@ -5,12 +5,22 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "content/links.h"
 #include "content/published.h"
+#include "content/stored.h"
 #include "net/url.h"
 #include "role/api/bulk_pace.h"
 #include "role/api/call.h"
 #include "role/api/ipfs_cluster/proxy.h"
 #include "role/api/once.h"
+
+static uint64_t random_secret(void)
+{
+	struct rand rand;
+
+	rand_init_system(&rand);
+	return rand_u64(&rand);
+}
 
 struct api *api_new(const struct api_options *options)
 {
@@ -40,6 +50,8 @@ struct api *api_new(const struct api_options *options)
 	api->gateway_rate = rate_new();
 	api->published = published_new((struct documents){ options->store, options->clock },
 				       options->gateway.public_url);
+	api->links = links_new(LINKS_BYTES, random_secret());
+	api->stored = stored_new(options->nodes, api->node_loads, options->clock);
 	api->bulk_pace = bulk_pace_new();
 	api->delegates = delegates_new(options->store, options->clock, api->options.peer_up_us);
 	delegates_follow(api->delegates, options->peer_watch);
@@ -58,6 +70,8 @@ void api_free(struct api *api)
 	slots_free(api->gateway_slots);
 	rate_free(api->gateway_rate);
 	published_free(api->published);
+	links_free(api->links);
+	stored_free(api->stored);
 	waiters_free(api->waiters);
 	rate_free(api->rate);
 	rate_free(api->verify_rate);

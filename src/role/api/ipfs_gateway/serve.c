@@ -1,209 +1,89 @@
 /* The listener of the IPFS gateway: decides what may be served, and forwards it to a holder. */
-#include "content/car_screen.h"
-#include "content/forward.h"
-#include "content/published.h"
-#include "role/api/ipfs_gateway/target.h"
-#include "role/api/relay.h"
-#include "service/deny.h"
+#include "role/api/ipfs_gateway/serving.h"
 
-#define METHODS    "GET, HEAD, OPTIONS"
-#define TEXT_PLAIN "text/plain; charset=utf-8"
-
-struct serving { /* in the arena of its request */
-	struct api *api;
-	struct http_request *req;
-	struct http_response *res;
-	struct slice host;
-	struct gateway_target target;
-	struct ipns_name name; /* if the target is one */
-	struct cid root;
-	struct forward_request request;
-	struct forward forward;
-	struct car_screen screen;
-	struct relay relay;
-};
-
-/* ---- replies of its own ---- */
-
-static bool reply_text(struct serving *s, unsigned status, const char *text)
-{
-	http_response_clear(s->res);
-	s->res->status = status;
-	s->res->content_type = TEXT_PLAIN;
-	buf_printf(&s->res->body, "%s\n", text);
-	http_response_header(s->res, "Access-Control-Allow-Origin", SLICE_LIT("*"));
-	http_response_header(s->res, "Cache-Control", SLICE_LIT("no-store"));
-	http_response_header(s->res, "X-Content-Type-Options", SLICE_LIT("nosniff"));
-	if (status == 429 || status == 503)
-		http_response_header(s->res, "Retry-After", SLICE_LIT("1"));
-	return true;
-}
-
-static bool reply_refusal(struct serving *s, enum metric_gateway_refused reason, unsigned status,
-			  const char *text)
-{
-	metrics_add(s->api->options.metrics, METRIC_GATEWAY_REFUSED, reason, 0, 1);
-	return reply_text(s, status, text);
-}
-
-static bool reply_not_pinned(struct serving *s)
-{
-	return reply_refusal(s, GATEWAY_NOT_PINNED, 404,
-			     "Not found. This gateway serves only content that is pinned here.");
-}
-
-static bool reply_gone(struct serving *s)
-{
-	return reply_refusal(s, GATEWAY_DENIED, 410, "This content is on the deny list.");
-}
+#define PROBE_CID "bafkqaaa"
 
 static void reply_failure(struct serving *s, const struct err *err)
 {
 	log_err(LOG_WARN, err, "gateway");
-	reply_text(s, 503, "The gateway cannot answer now. Retry later.");
-}
-
-static bool reply_methods(struct serving *s)
-{
-	const bool asked = s->req->method == METHOD_OPTIONS;
-
-	reply_text(s, asked ? 204 : 405, "This gateway is read-only.");
-	http_response_header(s->res, "Allow", SLICE_LIT(METHODS));
-	http_response_header(s->res, "Access-Control-Allow-Methods", SLICE_LIT(METHODS));
-	http_response_header(s->res, "Access-Control-Allow-Headers", SLICE_LIT("*"));
-	return true;
-}
-
-/* The location has no scheme, because a proxy may have ended TLS. */
-static bool reply_subdomain(struct serving *s, const char *label)
-{
-	const struct slice path = s->request.path;
-
-	reply_text(s, 301, "This content has an origin of its own.");
-	http_response_header(
-		s->res, "Location",
-		slice_str(arena_printf(s->req->mem, "//%s.%s.%.*s%s%.*s", label,
-				       s->target.is_name ? "ipns" : "ipfs", SLICE_FMT(s->host),
-				       slice_starts_with(path, "/") ? "" : "/", SLICE_FMT(path))));
-	return true;
+	serving_text(s, 503, "The gateway cannot answer now. Retry later.");
 }
 
 /* ---- the node's reply ---- */
-
-static bool note_denied(struct serving *s, const struct cid *cid, bool *denied, struct err *err)
-{
-	const struct deny *entry;
-
-	if (!deny_find(s->api->options.store, cid, s->req->mem, &entry, err))
-		return false;
-	*denied |= entry != NULL;
-	return true;
-}
-
-static bool note_denied_at(struct serving *s, const char *suffix, bool *denied, struct err *err)
-{
-	struct arena *mem = s->req->mem;
-	const char *path = arena_printf(mem, "%.*s%s", SLICE_FMT(s->target.dag_path), suffix);
-	struct cid cid;
-
-	return forward_resolve(&s->forward, s->request.root, slice_str(path), mem, &cid, err) &&
-	       (cid.len == 0 || note_denied(s, &cid, denied, err));
-}
-
-static bool note_denied_path(struct serving *s, bool *denied, struct err *err)
-{
-	const struct slice *roots;
-	struct slice rest, text;
-	struct cid cid;
-
-	if (!forward_roots(&s->forward, &s->request, s->req->mem, &roots, err))
-		return false;
-	if (!roots)
-		return note_denied_at(s, "", denied, err);
-	for (rest = *roots; http_list_next(&rest, &text);)
-		if (!cid_parse(text, &cid, NULL, err) || !note_denied(s, &cid, denied, err))
-			return false;
-	return true;
-}
-
-enum screening { SCREEN_PASSED, SCREEN_DENIED, SCREEN_IMPOSSIBLE };
-
-/* Applies the deny list to the node's reply.  A 304 counts, because it lets a cache go on serving. */
-static bool screen_reply(struct serving *s, enum screening *out, struct err *err)
-{
-	struct store *store = s->api->options.store;
-	struct forward *f = &s->forward;
-	enum reply_form form;
-	bool used, denied = false;
-
-	*out = SCREEN_PASSED;
-	if (!store_deny_list_used(store, &used, err))
-		return false;
-	if (!used || (f->head.status / 100 != 2 && f->head.status != 304))
-		return true;
-	form = gateway_reply_form(&f->head);
-	if (!note_denied_path(s, &denied, err) ||
-	    (form == REPLY_MAY_BE_INDEX && !note_denied_at(s, "/index.html", &denied, err)) ||
-	    (form == REPLY_CAR && !car_screen_start(&s->screen, store, err)) ||
-	    (f->end && !car_screen_check(&s->screen, &f->body, err) && !s->screen.denied))
-		return false;
-	if (denied || s->screen.denied)
-		*out = SCREEN_DENIED;
-	else if (form == REPLY_TAR)
-		*out = SCREEN_IMPOSSIBLE;
-	return true;
-}
 
 static void pass_reply(struct serving *s)
 {
 	const struct gateway_head *head = &s->forward.head;
 
 	gateway_reply_head(head, &s->target, s->request.root, s->req->mem, s->res);
+	if (s->status)
+		s->res->status = s->status;
 	if (s->target.host == HOST_DOMAIN) /* it is too long for an origin of its own */
 		http_response_header(s->res, "Content-Security-Policy",
 				     SLICE_LIT("sandbox allow-scripts"));
+	site_correct_links(s);
 	if (!s->forward.end || (s->request.head && head->status != 304)) {
-		relay_stream(&s->relay, head->sized ? &head->length : NULL);
+		relay_stream(&s->relay,
+			     head->sized && s->page_links.n_rules == 0 ? &head->length : NULL);
 		return;
 	}
 	kubo_bytes_move(&s->res->body, &s->forward.body);
+	page_links_rewrite(&s->page_links, &s->res->body, true);
 	metrics_add(s->api->options.metrics, METRIC_CONTENT_BYTES, VIA_GATEWAY, 0,
 		    s->res->body.len);
 }
 
+static bool reply_from_node(struct serving *s, struct err *err)
+{
+	enum screening screening;
+	bool replied;
+
+	if (s->unpinned && !source_search(s, err))
+		return serving_bad_gateway(s, err);
+	if (s->source.holders.n == 0)
+		return serving_not_found(s);
+	if (!source_forward(s, err))
+		return serving_bad_gateway(s, err);
+	if (!site_apply_redirects(s, &replied, err))
+		return false;
+	if (replied)
+		return true;
+	if (!screen_reply(s, &screening, err))
+		return false;
+	if (screening == SCREEN_DENIED)
+		return serving_gone(s);
+	if (screening == SCREEN_IMPOSSIBLE)
+		return serving_text(s, 406,
+				    "This gateway has a deny list, which it cannot apply to a tar. "
+				    "Use format=car.");
+	pass_reply(s);
+	return true;
+}
+
 static void begin(void *ctx)
 {
-	struct serving *s = ctx;
-	enum screening screening;
 	struct err err = { 0 };
 
-	if (!forward_start(&s->forward, &s->request, s->req->mem, &err))
-		reply_text(s, 502, arena_printf(s->req->mem, "Bad gateway: %s.", err.text));
-	else if (!screen_reply(s, &screening, &err))
-		reply_failure(s, &err);
-	else if (screening == SCREEN_DENIED)
-		reply_gone(s);
-	else if (screening == SCREEN_IMPOSSIBLE)
-		reply_text(s, 406,
-			   "This gateway has a deny list, which it cannot apply to a tar. Use "
-			   "format=car.");
-	else
-		pass_reply(s);
+	if (!reply_from_node(ctx, &err))
+		reply_failure(ctx, &err);
 }
 
 static void refuse(void *ctx, bool own_fault, const char *why)
 {
 	struct serving *s = ctx;
 
-	reply_refusal(s, GATEWAY_BUSY, own_fault ? 429 : 503,
-		      arena_printf(s->req->mem, "Retry later: %s.", why));
+	serving_refuse(s, GATEWAY_BUSY, own_fault ? 429 : 503,
+		       arena_printf(s->req->mem, "Retry later: %s.", why));
 }
 
 static bool read_piece(void *ctx, struct buf *out, bool *end, struct err *err)
 {
 	struct serving *s = ctx;
 
-	return forward_read(&s->forward, out, end, err) && car_screen_check(&s->screen, out, err);
+	if (!forward_read(&s->forward, out, end, err))
+		return false;
+	page_links_rewrite(&s->page_links, out, *end);
+	return car_screen_check(&s->screen, out, err);
 }
 
 static void close_forward(void *ctx)
@@ -212,6 +92,7 @@ static void close_forward(void *ctx)
 
 	forward_close(&s->forward);
 	car_screen_close(&s->screen);
+	page_links_close(&s->page_links);
 }
 
 /* ---- the request ---- */
@@ -236,37 +117,61 @@ static bool within_rate(const struct serving *s, struct slice client)
 			 clock_mono_us(o->clock), &answer);
 }
 
+/* The host that the client has asked for. */
+static struct slice host_of(const struct serving *s)
+{
+	const struct api_options *o = &s->api->options;
+	const struct slice *host = http_header_get(s->req, "Host");
+	struct slice forwarded = { 0 };
+
+	if (o->gateway.forwarded_host && client_is_proxy(s->req, &o->proxies))
+		forwarded = gateway_forwarded_value(s->req, "X-Forwarded-Host");
+	if (forwarded.len > 0)
+		return forwarded;
+	return host ? *host : SLICE_LIT("");
+}
+
+/* Makes the target a path of the site if the host is a followed domain.  That holds for /ipfs/ too,
+ * or any tenant's page could run in the site's origin. */
+static bool find_site(struct serving *s, bool *named, struct err *err)
+{
+	struct ipns_name domain;
+	bool followed;
+
+	if (!gateway_target_may_be_site(&s->target, s->api->options.gateway.public_url, &domain))
+		return true;
+	if (!published_domain(s->api->published, &domain, &followed, err))
+		return false;
+	if (followed)
+		*named = gateway_target_set_site(&s->target, s->req->path, s->req->mem);
+	return true;
+}
+
 /* Sets s->root.  A name is never resolved here: it leads to what its follows have pinned. */
-static bool find_root(struct serving *s, bool *found, struct err *err)
+static bool find_root(struct serving *s, struct published_version *version, struct err *err)
 {
 	struct err ignored;
 
 	if (!s->target.is_name) {
-		*found = cid_parse(s->target.root, &s->root, NULL, &ignored);
+		if (!cid_parse(s->target.root, &s->root, NULL, &ignored))
+			s->root.len = 0;
 		return true;
 	}
-	*found = ipns_name_parse(s->target.root, &s->name, &ignored);
-	return !*found || published_name(s->api->published, &s->name, &s->root, found, err);
-}
-
-/* All that a direct pin holds. */
-static bool asks_for_root_block(const struct serving *s)
-{
-	const struct slice *accept = http_header_get(s->req, "Accept");
-	const bool accepts_raw = accept && slice_eq_str(*accept, "application/vnd.ipld.raw");
-
-	if (s->target.dag_path.len > 0)
+	if (ipns_name_parse(s->target.root, &s->name, &ignored) &&
+	    !published_name(s->api->published, &s->name, s->req->mem, version, err))
 		return false;
-	if (cid_codec(&s->root) == CODEC_RAW)
-		return true;
-	if (s->req->query.len == 0)
-		return accepts_raw;
-	return slice_eq_str(s->req->query, "format=raw");
+	s->root = version->root;
+	return true;
 }
 
-static void make_request(struct serving *s, const char *label, bool root_only)
+static bool is_probe(const struct serving *s)
 {
-	const struct slice *cache = http_header_get(s->req, "Cache-Control");
+	return !s->target.is_name && s->target.dag_path.len == 0 &&
+	       slice_eq_str(s->target.root, PROBE_CID);
+}
+
+static void make_request(struct serving *s, const char *label)
+{
 	struct forward_request *r = &s->request;
 	CLEANUP(buf_free) struct buf text = { 0 };
 	struct arena *mem = s->req->mem;
@@ -274,8 +179,9 @@ static void make_request(struct serving *s, const char *label, bool root_only)
 
 	cid_text(&s->root, 0, root);
 	r->head = s->req->method == METHOD_HEAD;
-	r->only_if_cached = cache && slice_eq_str(*cache, "only-if-cached");
-	r->own_origin = s->target.host == HOST_SUBDOMAIN && label;
+	r->only_if_cached = gateway_only_if_cached(s->req);
+	r->unpinned = s->unpinned;
+	r->own_origin = gateway_target_has_origin(&s->target) && label;
 	r->root = r->own_origin       ? label
 		  : s->target.is_name ? root
 				      : (const char *)s->target.root.ptr;
@@ -286,7 +192,7 @@ static void make_request(struct serving *s, const char *label, bool root_only)
 	gateway_add_escaped(&text, s->req->query);
 	r->path = arena_copy(mem, buf_slice(&text));
 	text.len = 0;
-	if (root_only && cid_codec(&s->root) != CODEC_RAW)
+	if (s->source.root_only && cid_codec(&s->root) != CODEC_RAW)
 		buf_add_str(&text, "\nAccept: application/vnd.ipld.raw");
 	else
 		gateway_request_headers(s->req, &text);
@@ -296,30 +202,34 @@ static void make_request(struct serving *s, const char *label, bool root_only)
 static bool serve_target(struct serving *s, struct slice client, struct err *err)
 {
 	static const struct relay_ops ops = { begin, refuse, read_piece, close_forward };
+	struct published_version version = { 0 };
 	struct arena *mem = s->req->mem;
-	struct publication publication;
-	bool found, denied = false;
+	bool denied = false;
 	const char *label;
 
-	if (!find_root(s, &found, err))
+	s->format = gateway_format_of(s->req);
+	if (is_probe(s))
+		return serving_probe(s);
+	if (!find_root(s, &version, err))
 		return false;
-	if (!found)
-		return reply_not_pinned(s);
-	if (!note_denied(s, &s->root, &denied, err) ||
-	    !published_find(s->api->published, &s->root, mem, &publication, err))
+	if (s->root.len == 0)
+		return serving_not_found(s);
+	if (!screen_cid(s, &s->root, &denied, err))
 		return false;
 	if (denied)
-		return reply_gone(s);
-	if (publication.holders.n == 0 || (publication.root_only && !asks_for_root_block(s)))
-		return reply_not_pinned(s);
+		return serving_gone(s);
+	if (s->target.is_name && s->format == FORMAT_IPNS_RECORD)
+		return serving_record(s, &version.record);
+	if (!source_find(s, err))
+		return false;
+	if (s->source.holders.n == 0 && !s->unpinned)
+		return serving_not_found(s);
 	label = s->target.host == HOST_OTHER ? NULL : gateway_cid_label(&s->root, mem);
-	make_request(s, label, publication.root_only);
+	make_request(s, label);
 	if (s->target.is_name)
 		label = gateway_name_label(slice_str(s->name.text), mem);
 	if (s->target.host == HOST_DOMAIN && label)
-		return reply_subdomain(s, label);
-	s->forward.failover =
-		(struct failover){ s->api->node_loads, VIA_GATEWAY, publication.holders };
+		return serving_subdomain(s, label);
 	s->relay = (struct relay){ s->api, s->res, VIA_GATEWAY, &ops, s };
 	relay_run(&s->relay, client);
 	return true;
@@ -331,37 +241,36 @@ static bool reply_health(struct serving *s)
 				      ? readiness_problem(s->api->options.readiness)
 				      : NULL;
 
-	return reply_text(s, problem ? 503 : 200, problem ? problem : "ok");
+	return serving_text(s, problem ? 503 : 200, problem ? problem : "ok");
 }
 
 static bool serve(struct serving *s, struct err *err)
 {
 	const struct api_options *o = &s->api->options;
 	const struct slice client = client_of(s), path = s->req->path;
-	const bool named =
-		gateway_target_parse(s->host, path, o->gateway.domain, s->req->mem, &s->target);
+	bool named =
+		gateway_target_parse(host_of(s), path, o->gateway.domain, s->req->mem, &s->target);
 
 	if (!named && (slice_eq_str(path, "/healthz") || slice_eq_str(path, "/readyz")))
 		return reply_health(s);
 	if (!within_rate(s, client))
-		return reply_refusal(s, GATEWAY_RATE, 429, "Rate limit exceeded. Retry in 1 s.");
+		return serving_refuse(s, GATEWAY_RATE, 429, "Rate limit exceeded. Retry in 1 s.");
 	if (s->req->method != METHOD_GET && s->req->method != METHOD_HEAD)
-		return reply_methods(s);
-	if (!named)
-		return reply_not_pinned(s);
+		return serving_methods(s);
 	if (!readiness_admit(o->readiness, s->res))
-		return reply_text(s, 503,
-				  "The gateway cannot answer now: " READINESS_NO_DATABASE ".");
-	return serve_target(s, client, err);
+		return serving_text(s, 503,
+				    "The gateway cannot answer now: " READINESS_NO_DATABASE ".");
+	if (!find_site(s, &named, err))
+		return false;
+	return named ? serve_target(s, client, err) : serving_not_found(s);
 }
 
 static void handle(void *api, struct http_request *req, struct http_response *res)
 {
 	struct serving *s = arena_new_of(req->mem, struct serving);
-	const struct slice *host = http_header_get(req, "Host");
 	struct err err = { 0 };
 
-	*s = (struct serving){ api, req, res, host ? *host : SLICE_LIT("") };
+	*s = (struct serving){ .api = api, .req = req, .res = res };
 	if (!serve(s, &err))
 		reply_failure(s, &err);
 }

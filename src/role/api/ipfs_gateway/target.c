@@ -1,18 +1,27 @@
 #include "role/api/ipfs_gateway/target.h"
 
 #include <ctype.h>
+#include <strings.h>
 
 #include "content/dag_path.h"
-#include "content/published.h"
-#include "model/ipns.h"
 #include "net/url.h"
 
 #define NAME_CACHE_CONTROL "public, max-age=60"
+#define DIGITS             "0123456789"
+#define LOWER_CASE         "abcdefghijklmnopqrstuvwxyz"
 
 /* ---- hosts and paths ---- */
 
-/* In lower case, without a port or a final dot. */
-static struct slice host_name(struct slice host, struct arena *mem)
+static bool consists_of(struct slice text, const char *characters)
+{
+	for (size_t i = 0; i < text.len; i++)
+		if (!text.ptr[i] || !strchr(characters, text.ptr[i]))
+			return false;
+	return text.len > 0;
+}
+
+/* Both parts are written into pages and headers, so anything odd is dropped. */
+static void read_host(struct slice host, struct arena *mem, struct gateway_target *out)
 {
 	struct slice name = slice_cut(&host, ':');
 	char *text = arena_alloc(mem, name.len + 1);
@@ -20,7 +29,8 @@ static struct slice host_name(struct slice host, struct arena *mem)
 	name.len -= slice_ends_with(name, ".");
 	for (size_t i = 0; i < name.len; i++)
 		text[i] = (char)tolower(name.ptr[i]);
-	return SLICE_OF(text, name.len);
+	out->host_name = consists_of(SLICE_OF(text, name.len), LOWER_CASE DIGITS "-_.") ? text : "";
+	out->port = consists_of(host, DIGITS) ? arena_printf(mem, ":%.*s", SLICE_FMT(host)) : "";
 }
 
 /* A DNSLink name as one label has - for a dot, and -- for a hyphen. */
@@ -48,12 +58,21 @@ static bool take_namespace(struct slice space, struct gateway_target *out)
 static bool split_host(struct slice name, const char *domain, struct arena *mem,
 		       struct gateway_target *out)
 {
-	const struct slice label = slice_cut(&name, '.'), space = slice_cut(&name, '.');
+	const size_t suffix = strlen(".ipfs.") + strlen(domain);
+	struct slice root;
 
-	if (!*domain || !slice_eq_str(name, domain) || !take_namespace(space, out))
+	if (!*domain || name.len <= suffix)
 		return false;
-	out->root = out->is_name ? name_of_label(label, mem) : arena_copy(mem, label);
-	return true;
+	root = SLICE_OF(name.ptr, name.len - suffix);
+	out->is_name = slice_ends_with(name, arena_printf(mem, ".ipns.%s", domain));
+	if (!out->is_name && !slice_ends_with(name, arena_printf(mem, ".ipfs.%s", domain)))
+		return false;
+	if (slice_count(root, '.') == 0) {
+		out->root = out->is_name ? name_of_label(root, mem) : arena_copy(mem, root);
+		return true;
+	}
+	out->root = arena_copy(mem, root);
+	return out->is_name;
 }
 
 static bool split_path(struct slice path, struct arena *mem, struct gateway_target *out)
@@ -71,21 +90,65 @@ static bool split_path(struct slice path, struct arena *mem, struct gateway_targ
 	return true;
 }
 
-bool gateway_target_parse(struct slice host, struct slice path, const char *domain,
-			  struct arena *mem, struct gateway_target *out)
+static bool clean_path(struct gateway_target *target, struct arena *mem)
 {
-	const struct slice name = host_name(host, mem);
 	struct slice decoded;
 	struct err ignored;
 
-	*out = (struct gateway_target){ HOST_SUBDOMAIN, .path = path };
-	if (!split_host(name, domain, mem, out)) {
-		out->host = *domain && slice_eq_str(name, domain) ? HOST_DOMAIN : HOST_OTHER;
-		if (!split_path(path, mem, out))
-			return false;
-	}
-	return slice_starts_with(path, "/") && url_decode(mem, out->path, &decoded, &ignored) &&
-	       dag_path_clean(decoded, mem, &out->dag_path, &ignored);
+	return url_decode(mem, target->path, &decoded, &ignored) &&
+	       dag_path_clean(decoded, mem, &target->dag_path, &ignored);
+}
+
+bool gateway_target_parse(struct slice host, struct slice path, const char *domain,
+			  struct arena *mem, struct gateway_target *out)
+{
+	*out = (struct gateway_target){ .host = HOST_SUBDOMAIN };
+	read_host(host, mem, out);
+	if (split_host(slice_str(out->host_name), domain, mem, out))
+		return gateway_target_set_path(out, path, mem);
+	out->host = *domain && strcmp(out->host_name, domain) == 0 ? HOST_DOMAIN : HOST_OTHER;
+	out->root = SLICE_LIT("");
+	return split_path(path, mem, out) && clean_path(out, mem);
+}
+
+bool gateway_target_set_path(struct gateway_target *target, struct slice path, struct arena *mem)
+{
+	target->path = path;
+	return slice_starts_with(path, "/") && clean_path(target, mem);
+}
+
+static bool url_has_host(const char *url, const char *name)
+{
+	const char *host = strstr(url, "://");
+
+	if (!host)
+		return false;
+	host += strlen("://");
+	return strcspn(host, ":/") == strlen(name) && strncasecmp(host, name, strlen(name)) == 0;
+}
+
+bool gateway_target_may_be_site(const struct gateway_target *target, const char *public_url,
+				struct ipns_name *domain)
+{
+	const struct slice name = slice_str(target->host_name);
+	struct err ignored;
+
+	if (target->host != HOST_OTHER || consists_of(name, DIGITS "."))
+		return false;
+	if (url_has_host(public_url, target->host_name))
+		return false;
+	/* A proxy may map the domain to /ipns/DOMAIN/, and pass the host on as well. */
+	if (target->is_name && slice_eq(target->root, name))
+		return false;
+	return slice_count(name, '.') > 0 && ipns_name_parse(name, domain, &ignored);
+}
+
+bool gateway_target_set_site(struct gateway_target *target, struct slice path, struct arena *mem)
+{
+	target->host = HOST_SITE;
+	target->is_name = true;
+	target->root = slice_str(target->host_name);
+	return gateway_target_set_path(target, path, mem);
 }
 
 const char *gateway_cid_label(const struct cid *cid, struct arena *mem)
@@ -155,6 +218,77 @@ void gateway_request_headers(const struct http_request *req, struct buf *out)
 	}
 }
 
+struct slice gateway_query_value(const struct http_request *req, const char *name)
+{
+	struct slice rest = req->query, key, value;
+	struct err ignored;
+
+	while (url_query_next(req->mem, &rest, &key, &value, &ignored) == URL_PARAM)
+		if (slice_eq_str(key, name))
+			return value;
+	return SLICE_LIT("");
+}
+
+enum gateway_format gateway_format_of(const struct http_request *req)
+{
+	static const struct {
+		const char *name, *type; /* the start of the media type */
+		enum gateway_format format;
+	} formats[] = {
+		{ .name = "raw", .type = "application/vnd.ipld.raw", .format = FORMAT_RAW },
+		{ .name = "car", .type = "application/vnd.ipld.car", .format = FORMAT_CAR },
+		{ .name = "ipns-record",
+		  .type = "application/vnd.ipfs.ipns-record",
+		  .format = FORMAT_IPNS_RECORD },
+		{ .name = "dag-json", .type = "application/vnd.ipld.dag-", .format = FORMAT_OTHER },
+		{ .name = "tar", .type = "application/x-tar", .format = FORMAT_OTHER },
+	};
+	const struct slice name = gateway_query_value(req, "format");
+	const struct slice *accept = http_header_get(req, "Accept");
+	struct slice types = accept ? *accept : SLICE_LIT(""), type;
+
+	for (size_t i = 0; i < ARRAY_LEN(formats); i++)
+		if (slice_eq_str(name, formats[i].name))
+			return formats[i].format;
+	if (name.len > 0)
+		return FORMAT_OTHER;
+	while (http_list_next(&types, &type))
+		for (size_t i = 0; i < ARRAY_LEN(formats); i++)
+			if (slice_starts_with(type, formats[i].type))
+				return formats[i].format;
+	return FORMAT_WEB;
+}
+
+bool gateway_only_if_cached(const struct http_request *req)
+{
+	return http_header_has_token(req, "Cache-Control", "only-if-cached");
+}
+
+struct slice gateway_forwarded_value(const struct http_request *req, const char *name)
+{
+	struct slice last = SLICE_LIT(""), entry;
+
+	for (size_t i = 0; i < req->n_headers; i++) {
+		struct slice rest = req->headers[i].value;
+
+		while (http_name_is(req->headers[i].name, name) && http_list_next(&rest, &entry))
+			last = entry;
+	}
+	return last;
+}
+
+/* X-Forwarded-Proto needs no trust: it changes only the sender's own redirect, which is not cached. */
+const char *gateway_scheme(const struct http_request *req, bool proxied, const char *public_url)
+{
+	const struct slice forwarded = gateway_forwarded_value(req, "X-Forwarded-Proto");
+
+	if (forwarded.len > 0)
+		return http_name_is(forwarded, "https") ? "https:" : "http:";
+	if (req->tls || slice_starts_with(slice_str(public_url), "https:"))
+		return "https:";
+	return proxied && !*public_url ? "" : "http:";
+}
+
 /* Kubo ends the Etag with the format.  Content-Type is no proof, because ?filename= changes it; the
  * reply then has a Content-Disposition. */
 enum reply_form gateway_reply_form(const struct gateway_head *head)
@@ -169,12 +303,21 @@ enum reply_form gateway_reply_form(const struct gateway_head *head)
 	if (slice_starts_with(format, "x-tar"))
 		return REPLY_TAR;
 	if (slice_starts_with(format, "raw"))
-		return REPLY_PLAIN;
+		return REPLY_BLOCK;
 	return !type || slice_starts_with(*type, "text/html") ||
 			       slice_starts_with(*type, "multipart/") ||
 			       gateway_head_get(head, "Content-Disposition")
 		       ? REPLY_MAY_BE_INDEX
 		       : REPLY_PLAIN;
+}
+
+bool gateway_reply_is_generated(const struct gateway_head *head)
+{
+	const struct slice *etag = gateway_head_get(head, "Etag");
+
+	if (!etag || head->status != 200)
+		return false;
+	return slice_starts_with(*etag, "\"DirIndex-") || slice_starts_with(*etag, "\"DagIndex-");
 }
 
 static struct slice below_name(struct slice value, const char *root, struct slice name,

@@ -3,6 +3,7 @@
 
 #include "kubo/gateway_call.h"
 #include "model/cid.h"
+#include "model/ipns.h"
 
 #define DNS_LABEL_MAX 63
 
@@ -10,20 +11,43 @@ enum target_host {
 	HOST_OTHER,     /* /ipfs/CID/PATH on any other host */
 	HOST_DOMAIN,    /* the same on the gateway's domain, where it is redirected */
 	HOST_SUBDOMAIN, /* CID.ipfs.DOMAIN/PATH */
+	HOST_SITE,      /* /PATH on a followed domain */
 };
 
 struct gateway_target {
 	enum target_host host;
-	bool is_name;          /* below ipns, not ipfs */
-	struct slice root;     /* a CID or a name, with a NUL */
-	struct slice path;     /* below it, escaped as it came */
+	const char
+		*host_name; /* in lower case; empty unless it has only the characters of a domain */
+	const char *port;   /* with its colon; empty unless it is a number */
+	bool is_name;       /* below ipns, not ipfs */
+	struct slice root;  /* a CID or a name, with a NUL */
+	struct slice path;  /* below it, escaped as it came */
 	struct slice dag_path; /* the same of dag_path_clean() */
 };
 
 /* `host` is the Host header, and `domain` may be empty.  False if the request names no root, or its
- * path could lead to another. */
+ * path could lead to another; the members about the host are set even then. */
 bool gateway_target_parse(struct slice host, struct slice path, const char *domain,
 			  struct arena *mem, struct gateway_target *out) MUST_CHECK;
+
+/* Replaces the path below the root.  False if it could lead to another root. */
+bool gateway_target_set_path(struct gateway_target *target, struct slice path,
+			     struct arena *mem) MUST_CHECK;
+
+/* Whether the host would be a site of its own if it were followed; *domain is then its name.  The
+ * gateway's own hosts never are. */
+bool gateway_target_may_be_site(const struct gateway_target *target, const char *public_url,
+				struct ipns_name *domain);
+
+/* Makes the target `path` on the site of its host.  False as gateway_target_set_path(). */
+bool gateway_target_set_site(struct gateway_target *target, struct slice path,
+			     struct arena *mem) MUST_CHECK;
+
+/* Whether no other root is served under the target's host. */
+static inline bool gateway_target_has_origin(const struct gateway_target *target)
+{
+	return target->host == HOST_SUBDOMAIN || target->host == HOST_SITE;
+}
 
 /* The DNS label of a CID, or NULL if it is too long for one. */
 const char *gateway_cid_label(const struct cid *cid, struct arena *mem);
@@ -37,8 +61,33 @@ void gateway_add_escaped(struct buf *out, struct slice text);
 /* Appends "\nName: value" for each header that a node needs.  None of them identifies the client. */
 void gateway_request_headers(const struct http_request *req, struct buf *out);
 
+/* The decoded value of the first query parameter of that name; empty if there is none. */
+struct slice gateway_query_value(const struct http_request *req, const char *name);
+
+enum gateway_format {
+	FORMAT_WEB, /* a file or a listing */
+	FORMAT_RAW,
+	FORMAT_CAR,
+	FORMAT_IPNS_RECORD,
+	FORMAT_OTHER,
+};
+
+/* The format that ?format= or else Accept asks for. */
+enum gateway_format gateway_format_of(const struct http_request *req);
+
+/* Whether the client wants only what is here already. */
+bool gateway_only_if_cached(const struct http_request *req);
+
+/* The entry of an X-Forwarded- header that the nearest proxy has added; empty if there is none. */
+struct slice gateway_forwarded_value(const struct http_request *req, const char *name);
+
+/* "http:" or "https:", as the client has used it.  It is empty if a proxy hides that, because a guess
+ * could take the client off TLS. */
+const char *gateway_scheme(const struct http_request *req, bool proxied, const char *public_url);
+
 enum reply_form {
 	REPLY_PLAIN,
+	REPLY_BLOCK,
 	REPLY_MAY_BE_INDEX, /* of a directory; its CID is not among those of the path */
 	REPLY_CAR,
 	REPLY_TAR,
@@ -46,6 +95,9 @@ enum reply_form {
 
 /* What a node's reply of status 2xx or 304 holds. */
 enum reply_form gateway_reply_form(const struct gateway_head *head);
+
+/* Whether the reply is a page that Kubo has made of a directory or of a DAG node. */
+bool gateway_reply_is_generated(const struct gateway_head *head);
 
 /* Copies the status and the end-to-end headers of a node's reply.  `root` is the CID that it was
  * asked for: for a name, redirects stay below the name and the reply is cached only briefly. */

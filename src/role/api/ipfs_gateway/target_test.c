@@ -16,6 +16,9 @@ static void finds_the_root_and_its_path(void **state UNUSED)
 		{ "GW.test.:80", "/ipns/a.org/x", "domain ipns a.org [/x] [/x]" },
 		{ "BAFY.ipfs.gw.test", "/ipfs/Qm", "subdomain ipfs bafy [/ipfs/Qm] [/ipfs/Qm]" },
 		{ "my--site-org.ipns.gw.test", "/", "subdomain ipns my-site.org [/] []" },
+		{ "my-site.org.ipns.gw.test", "/", "subdomain ipns my-site.org [/] []" },
+		{ ".ipns.gw.test", "/", "none" },
+		{ "a\"b.ipns.gw.test", "/", "none" },
 		{ "bafy.ipfs.gw.test.example", "/", "none" },
 		{ "a.bafy.ipfs.gw.test", "/", "none" },
 		{ "bafy.ipfs.gw.test", "/../Qm", "none" },
@@ -38,6 +41,72 @@ static void finds_the_root_and_its_path(void **state UNUSED)
 					     SLICE_FMT(t.path), SLICE_FMT(t.dag_path));
 		assert_string_equal(found, rows[i].found);
 	}
+}
+
+static void only_a_foreign_domain_may_be_a_site(void **state UNUSED)
+{
+	static const struct {
+		const char *host, *path;
+		bool may;
+	} rows[] = {
+		{ "A.org:80", "/", true },         { "a.org", "/ipfs/Qm", true },
+		{ "a.org", "/ipns/b.org/", true }, { "a.org", "/ipns/a.org/", false },
+		{ "10.0.0.1", "/", false },        { "localhost", "/", false },
+		{ "gw.test", "/", false },         { "bafy.ipfs.gw.test", "/", false },
+		{ "public.org", "/", false },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		struct gateway_target t;
+		struct ipns_name name;
+
+		if (gateway_target_parse(slice_str(rows[i].host), slice_str(rows[i].path),
+					 "gw.test", mem, &t))
+			assert_true(t.root.len > 0);
+		assert_int_equal(gateway_target_may_be_site(&t, "https://Public.org:8/x", &name),
+				 rows[i].may);
+	}
+}
+
+static void the_query_decides_the_format_before_accept(void **state UNUSED)
+{
+	static const struct {
+		const char *query, *accept;
+		enum gateway_format format;
+	} rows[] = {
+		{ "", "text/html, application/json", FORMAT_WEB },
+		{ "a=b&format=raw&format=car", "application/vnd.ipld.car", FORMAT_RAW },
+		{ "format=", "*/*, application/vnd.ipld.car; version=1", FORMAT_CAR },
+		{ "format=json", "application/vnd.ipld.raw", FORMAT_OTHER },
+		{ "", "application/vnd.ipld.dag-cbor, application/vnd.ipld.raw", FORMAT_OTHER },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		const struct http_header accept = { SLICE_LIT("Accept"),
+						    slice_str(rows[i].accept) };
+		const struct http_request req = { .mem = mem,
+						  .query = slice_str(rows[i].query),
+						  .headers = &accept,
+						  .n_headers = 1 };
+
+		assert_int_equal(gateway_format_of(&req), rows[i].format);
+	}
+}
+
+static void a_redirect_never_takes_a_client_off_tls(void **state UNUSED)
+{
+	const struct http_header proto = { SLICE_LIT("x-forwarded-proto"),
+					   SLICE_LIT("http, https") };
+	const struct http_request plain = { 0 }, tls = { .tls = true };
+	const struct http_request forwarded = { .headers = &proto, .n_headers = 1 };
+
+	assert_string_equal(gateway_scheme(&plain, false, ""), "http:");
+	assert_string_equal(gateway_scheme(&tls, false, "http://a"), "https:");
+	assert_string_equal(gateway_scheme(&forwarded, true, "http://a"), "https:");
+	assert_string_equal(gateway_scheme(&plain, true, "https://a"), "https:");
+	assert_string_equal(gateway_scheme(&plain, true, ""), "");
 }
 
 static void makes_labels(void **state UNUSED)
@@ -117,6 +186,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(finds_the_root_and_its_path),
+		cmocka_unit_test(only_a_foreign_domain_may_be_a_site),
+		cmocka_unit_test(the_query_decides_the_format_before_accept),
+		cmocka_unit_test(a_redirect_never_takes_a_client_off_tls),
 		cmocka_unit_test(makes_labels),
 		cmocka_unit_test(a_reply_for_a_name_stays_below_it_and_expires),
 		cmocka_unit_test(the_content_path_of_a_reply_is_below_the_name),

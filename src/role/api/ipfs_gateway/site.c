@@ -1,0 +1,132 @@
+/*
+ * What a website needs beyond its files: the rules of its _redirects, and listings with working links.
+ *
+ * Kubo is kept from applying _redirects itself, because a rule there can name any other CID.
+ */
+#include "role/api/ipfs_gateway/redirects.h"
+#include "role/api/ipfs_gateway/serving.h"
+
+/* ---- _redirects ---- */
+
+/* *out stays empty if the site has no such file, or it is denied. */
+static bool read_rules(struct serving *s, struct buf *out, bool *replied, struct err *err)
+{
+	bool denied = false;
+	struct cid file;
+	struct err why;
+	bool ok = forward_resolve(&s->forward, s->request.root, SLICE_LIT("/_redirects"),
+				  s->req->mem, &file, &why);
+
+	if (ok && file.len > 0) {
+		if (!screen_cid(s, &file, &denied, err))
+			return false;
+		ok = denied || forward_cat(&s->forward, &file, REDIRECTS_MAX + 1, out, &why);
+	}
+	if (ok)
+		return true;
+	out->len = 0;
+	if (why.code == ERR_INVALID) /* the root is no directory, or the entry is no file */
+		return true;
+	failover_blame(&s->forward.failover, &why);
+	*replied =
+		serving_text(s, 502, "Bad gateway: the node did not send the site's _redirects.");
+	return true;
+}
+
+/* The visitor's query follows that of the rule. */
+static void reply_redirect(struct serving *s, const struct redirect *rule)
+{
+	CLEANUP(buf_free) struct buf location = { 0 };
+	struct slice fragment = rule->to;
+	const struct slice url = slice_cut(&fragment, '#');
+
+	buf_add_slice(&location, url);
+	if (s->req->query.len > 0)
+		buf_add_byte(&location, slice_count(url, '?') > 0 ? '&' : '?');
+	gateway_add_escaped(&location, s->req->query);
+	if (fragment.len > 0)
+		buf_printf(&location, "#%.*s", SLICE_FMT(fragment));
+	serving_text(s, rule->status, "The site redirects this path.");
+	http_response_header(s->res, "Location", buf_slice(&location));
+}
+
+/* Asks for the rule's target below the same root.  False: replied to. */
+static bool forward_rewritten(struct serving *s, struct redirect rule)
+{
+	struct slice url = slice_cut(&rule.to, '#');
+	struct err why;
+
+	if (!gateway_target_set_path(&s->target, slice_cut(&url, '?'), s->req->mem))
+		return !serving_text(s, 404,
+				     "The site's _redirects names a path outside the site.");
+	s->request.path = s->target.path;
+	s->request.dag_path = s->target.dag_path;
+	if (rule.status != 200) /* an error page is sent whole, and on no condition */
+		s->request.headers = SLICE_LIT("");
+	if (!source_forward(s, &why))
+		return !serving_bad_gateway(s, &why);
+	if (s->forward.head.status == 200)
+		s->status = rule.status;
+	return true;
+}
+
+bool site_apply_redirects(struct serving *s, bool *replied, struct err *err)
+{
+	CLEANUP(buf_free) struct buf file = { 0 };
+	struct redirect rule;
+	struct err why;
+
+	*replied = false;
+	if (s->forward.head.status != 404 || s->format != FORMAT_WEB)
+		return true;
+	if (!gateway_target_has_origin(&s->target))
+		return true;
+	if (!read_rules(s, &file, replied, err))
+		return false;
+	if (!redirects_match(buf_slice(&file), s->target.dag_path, s->req->mem, &rule, &why)) {
+		*replied = serving_text(s, 500,
+					arena_printf(s->req->mem, "could not parse _redirects: %s",
+						     why.text));
+	} else if (rule.status / 100 == 3) {
+		reply_redirect(s, &rule);
+		*replied = true;
+	} else if (rule.status != 0) {
+		*replied = !forward_rewritten(s, rule);
+	}
+	return true;
+}
+
+/* ---- listings ---- */
+
+/* The URL below which /ipfs/CID is served, for a page with its own origin. */
+static const char *gateway_url(const struct serving *s)
+{
+	const struct api_gateway *o = &s->api->options.gateway;
+	struct slice url = slice_str(o->public_url);
+
+	if (s->target.host == HOST_SUBDOMAIN || (url.len == 0 && *o->domain))
+		return arena_printf(s->req->mem, "//%s%s", o->domain, s->target.port);
+	while (slice_ends_with(url, "/"))
+		url.len--;
+	return arena_printf(s->req->mem, "%.*s", SLICE_FMT(url));
+}
+
+void site_correct_links(struct serving *s)
+{
+	struct arena *mem = s->req->mem;
+	const char *root = s->request.root;
+
+	if (!gateway_reply_is_generated(&s->forward.head))
+		return;
+	if (!s->request.own_origin) {
+		if (s->target.is_name)
+			page_links_add(&s->page_links, arena_printf(mem, "/ipfs/%s", root),
+				       arena_printf(mem, "/ipns/%s", s->name.text));
+		return;
+	}
+	if (s->target.is_name)
+		page_links_add(&s->page_links,
+			       arena_printf(mem, "//" FORWARD_ORIGIN "/ipfs/%s", root),
+			       arena_printf(mem, "//%s%s", s->target.host_name, s->target.port));
+	page_links_add(&s->page_links, "//" FORWARD_ORIGIN, gateway_url(s));
+}

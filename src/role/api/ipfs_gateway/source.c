@@ -1,0 +1,151 @@
+/* Finds the pin that allows a request to the gateway, and gets the reply from one of its holders. */
+#include "content/stored.h"
+#include "dag/block_hash.h"
+#include "dag/block_links.h"
+#include "role/api/ipfs_gateway/serving.h"
+
+#define ROUTES_TRIED 64 /* a route that fails is forgotten, so this is rarely reached */
+#define BLOCK_MAX    ((size_t)4 << 20) /* twice what Bitswap carries */
+
+/* ---- finding ---- */
+
+/* All that a direct pin holds. */
+static bool asks_for_root_block(const struct serving *s)
+{
+	return s->target.dag_path.len == 0 &&
+	       (s->format == FORMAT_RAW || cid_codec(&s->root) == CODEC_RAW);
+}
+
+static bool is_recursive(const struct publication *p)
+{
+	return p->holders.n > 0 && !p->root_only;
+}
+
+/* *out has no holders if the route may no longer be served. */
+static bool check_route(struct serving *s, struct link_route route, struct publication *out,
+			struct err *err)
+{
+	bool denied = false;
+
+	if (!published_find(s->api->published, &route.at[0], s->req->mem, out, err))
+		return false;
+	for (size_t i = 0; i < route.n && !denied; i++)
+		if (!screen_cid(s, &route.at[i], &denied, err))
+			return false;
+	if (denied || !is_recursive(out))
+		out->holders.n = 0;
+	return true;
+}
+
+static bool find_parent(struct serving *s, struct err *err)
+{
+	struct links *links = s->api->links;
+	struct link_route route;
+
+	for (unsigned i = 0; i < ROUTES_TRIED && links_find(links, &s->root, s->req->mem, &route);
+	     i++) {
+		struct publication above;
+
+		if (!check_route(s, route, &above, err))
+			return false;
+		if (above.holders.n > 0) {
+			s->source = above;
+			s->route = route;
+			return true;
+		}
+		links_forget(links, route);
+	}
+	return true;
+}
+
+bool source_find(struct serving *s, struct err *err)
+{
+	if (!published_find(s->api->published, &s->root, s->req->mem, &s->source, err))
+		return false;
+	if (!is_recursive(&s->source) && !find_parent(s, err))
+		return false;
+	if (is_recursive(&s->source)) {
+		s->route = link_route_extend(s->route, &s->root, s->req->mem);
+		return true;
+	}
+	if (s->source.holders.n > 0 && asks_for_root_block(s))
+		return true;
+	s->unpinned = s->api->options.gateway.serves_stored && !s->source.opted_out;
+	s->source = (struct publication){ .root_only = s->unpinned && asks_for_root_block(s) };
+	return true;
+}
+
+bool source_search(struct serving *s, struct err *err)
+{
+	return stored_find(s->api->stored, &s->root,
+			   s->source.root_only ? STORED_BLOCK : STORED_DAG, s->req->mem,
+			   &s->source.holders, err);
+}
+
+/* ---- forwarding ---- */
+
+/* The route to the raw block in the reply.  False for any other reply. */
+static bool route_of_reply(const struct serving *s, struct link_route *out)
+{
+	const struct slice *roots = gateway_head_get(&s->forward.head, "X-Ipfs-Roots");
+	struct slice rest, text;
+	struct err ignored;
+	struct cid cid;
+
+	if (s->route.n == 0 || s->request.head || s->forward.head.status != 200)
+		return false;
+	if (!roots || gateway_reply_form(&s->forward.head) != REPLY_BLOCK)
+		return false;
+	*out = s->route;
+	rest = *roots;
+	slice_cut(&rest, ','); /* s->root */
+	while (http_list_next(&rest, &text)) {
+		if (!cid_parse(text, &cid, NULL, &ignored))
+			return false;
+		*out = link_route_extend(*out, &cid, s->req->mem);
+	}
+	return true;
+}
+
+/* The links must be known before the client has the block, so it is read whole. */
+static bool remember_links(struct serving *s, struct err *err)
+{
+	struct forward *f = &s->forward;
+	struct link_route route;
+	const struct cid *cid;
+
+	if (!route_of_reply(s, &route))
+		return true;
+	cid = &route.at[route.n - 1];
+	if (!block_may_have_links(cid))
+		return true;
+	if (!forward_read_ahead(f, BLOCK_MAX, err))
+		return false;
+	if (!f->end)
+		return true;
+	if (block_can_check(cid) && !block_matches(cid, buf_slice(&f->body)))
+		return err_set(err, ERR_CORRUPT, "it sent a block that does not match its CID");
+	links_add(s->api->links, s->source.owner, route, buf_slice(&f->body));
+	return true;
+}
+
+bool source_forward(struct serving *s, struct err *err)
+{
+	struct arena *mem = s->req->mem;
+	struct holders left = s->source.holders;
+
+	left.peers = memcpy(arena_new_array(mem, uint32_t, left.n), left.peers,
+			    left.n * sizeof(*left.peers));
+	left.cap = left.n;
+	forward_close(&s->forward);
+	s->forward = (struct forward){
+		.failover = { .loads = s->api->node_loads, .via = VIA_GATEWAY, .left = left },
+	};
+	while (forward_start(&s->forward, &s->request, mem, err)) {
+		if (remember_links(s, err))
+			return true;
+		failover_blame(&s->forward.failover, err);
+		forward_close(&s->forward);
+	}
+	return false;
+}
