@@ -1,10 +1,14 @@
 #!/usr/bin/env python3
-"""An uploaded site and the console's download, in Chromium."""
+"""An uploaded site, a single-page app and the console's download, in Chromium."""
 
 import pathlib
+from unittest import mock
 
+import browser
 import servers
 from browser import BrowserStory, expect
+from follow_test import Following
+from servers import until
 
 from content import ContentStory
 
@@ -17,6 +21,11 @@ Promise.all([
   status({ ...withCookie, headers: { 'Pinfold-Console': '1' } }),
   status({ ...withCookie, method: 'POST', mode: 'no-cors', body: JSON.stringify({ cid }) }),
 ]).then((all) => { document.querySelector('p').textContent = `${all} [${document.cookie}]`; });
+"""
+ROUTER = """
+const render = () => { document.querySelector('h1').textContent = location.href; };
+document.querySelector('button').onclick = () => { history.pushState(null, '', '/members/42'); render(); };
+render();
 """
 
 
@@ -57,6 +66,33 @@ class Site(ContentStory, BrowserStory):
         self.assertEqual(started.value.suggested_filename, "page.html")
         self.assertEqual(pathlib.Path(started.value.path()).read_bytes(), data)
         self.assertNotEqual(self.page.title(), "ran")
+
+
+class SinglePageApp(Following, BrowserStory):
+    @classmethod
+    def setUpClass(cls):
+        with mock.patch.object(browser, "FLAGS", [*browser.FLAGS, "--host-resolver-rules=MAP app.example 127.0.0.1"]):
+            super().setUpClass()
+        app = cls.dir / "app"
+        app.mkdir()
+        (app / "_redirects").write_text("/* /index.html 200\n")
+        (app / "index.html").write_text('<!doctype html><h1></h1><button>Open</button><script src="/app.js"></script>')
+        (app / "app.js").write_text(ROUTER)
+        cls.set_dns({"app.example": "/ipfs/" + cls.node.ipfs("add", "-rQ", str(app)).strip()})
+        cls.port = servers.free_port()
+        cls.p = servers.Pinfold(cls.dir, [cls.node.url], gateway_listen=f"127.0.0.1:{cls.port}").start()
+        cls.addClassCleanup(cls.p.stop)
+
+    def test_it_survives_a_reload_on_its_own_domain(self):
+        until(lambda: any(peer["up"] for peer in self.p.peers()), "the node is up")
+        self.p.cli("follow", "add", "app.example", "--wait")
+        until(lambda: servers.ask(self.port, "GET", "/ipns/app.example/").status == 200, "the name is served")
+        origin = f"http://app.example:{self.port}"
+        self.origins.add(origin)
+        self.page.goto(origin)
+        self.click("Open")
+        self.assertEqual(self.page.reload().status, 200)
+        expect(self.page.get_by_role("heading")).to_have_text(f"{origin}/members/42")
 
 
 if __name__ == "__main__":
