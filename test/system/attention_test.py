@@ -371,6 +371,16 @@ class Owners(Installation):
         self.assertIn("500", p.cli(*(filled.get(word, word) for word in item["command"].split()[1:])).stdout)
         receiver.status = 204
 
+    def opt_outs_exposed(self):
+        p = self.tenant(gateway_listen=f"127.0.0.1:{servers.free_port()}", gateway_serve="stored")
+        self.pin("public", self.key)
+        hidden = self.pin("hidden", self.key, gateway="off")
+        yield hidden
+        p.cli("owner", "set", "acme", "--gateway", "off")
+        until(lambda: items(p, self.key)["opt_outs_exposed"]["count"] == 2, "the owner's ban counts too")
+        p.cli("owner", "set", "acme", "--gateway", "on")
+        p.unpin(hidden, self.key)
+
     def follows_stuck(self):
         p = self.tenant(follows_min_interval="100ms", follows_poll="200ms")
         ask(p, "follow", "add", "gone.example", "--every", "200ms")

@@ -45,6 +45,7 @@ static const struct check {
 	{ .name = "invoices", .run = check_invoices, .every_us = USUAL_US },
 	{ .name = "webhooks", .run = check_webhooks, .every_us = USUAL_US },
 	{ .name = "follows", .run = check_follows, .every_us = USUAL_US },
+	{ .name = "opt-outs", .run = check_opt_outs, .every_us = USUAL_US },
 };
 
 /* For whom the checks run.  Each has its own rest between two passes. */

@@ -25,6 +25,7 @@ struct attention_options { /* what they point to outlives the list */
 	uint64_t keep_free_bytes;
 	struct owner_bounds bounds; /* of owners that have none of their own */
 	bool needs_backups;         /* the store is embedded and on disk */
+	bool gateway_serves_stored;
 
 	/* Numbers of all servers together.  Each may be NULL. */
 	uint64_t (*held_back)(void *ctx);

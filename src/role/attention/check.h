@@ -44,5 +44,8 @@ check_fn check_nodes, check_node_setup, check_drains;
 /* check_service.c */
 check_fn check_holds, check_store, check_backlog;
 
+/* check_gateway.c */
+check_fn check_opt_outs;
+
 /* check_owners.c */
 check_fn check_owners, check_invoices, check_webhooks, check_follows;

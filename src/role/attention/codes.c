@@ -176,6 +176,15 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "nodes run a version of Kubo with known vulnerabilities.",
 		.command = "pinfold peer check",
 	},
+	[ATTENTION_OPT_OUTS_EXPOSED] = {
+		.name = "opt_outs_exposed",
+		.severity = SEVERITY_WARNING,
+		.one = "pin has opted out of the gateway, but gateway.serve=stored serves the blocks below it.",
+		.many = "pins have opted out of the gateway, but gateway.serve=stored serves the blocks below them.",
+		.command = "pinfold pin ls --owner OWNER",
+		.needs_admin = true,
+		.own_command = "pinfold pin ls",
+	},
 	[ATTENTION_DRAINS_STALLED] = {
 		.name = "drains_stalled",
 		.severity = SEVERITY_WARNING,
