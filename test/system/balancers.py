@@ -38,13 +38,17 @@ class TlsMember(Member):
 class Balancer(servers.Pinfold):
     """Is called like a server.  `url` has TLS, and `port` is a further listener without it."""
 
+    backend_port = 9480  # in the file `source`
+
     def __init__(self, directory, backends, tls, changes=None):
         super().__init__(pathlib.Path(directory, "balancer"))
         self.home, self.backends, self.tls = self.dir.parent, backends, tls
         self.home.mkdir(parents=True)
         self.tls_port = free_port()
         self.url = f"https://127.0.0.1:{self.tls_port}"
-        addresses = {f"node{n}.example.org:9480": f"127.0.0.1:{b.port}" for n, b in enumerate(backends, 1)}
+        addresses = {
+            f"node{n}.example.org:{self.backend_port}": f"127.0.0.1:{b.port}" for n, b in enumerate(backends, 1)
+        }
         self.command = self.configure(addresses | {"/etc/pinfold/ca.crt": str(tls[0])} | (changes or {}))
 
     @property
@@ -63,8 +67,10 @@ class Balancer(servers.Pinfold):
 
 
 class Nginx(Balancer):
+    source = "deploy/nginx/pinfold.conf"
+
     def configure(self, changes):
-        return self.configure_site(replaced((ROOT / "deploy/nginx/pinfold.conf").read_text(), changes))
+        return self.configure_site(replaced((ROOT / self.source).read_text(), changes))
 
     def configure_site(self, site):
         site = replaced(
@@ -86,10 +92,12 @@ class Nginx(Balancer):
 
 
 class Haproxy(Balancer):
+    source = "deploy/haproxy/haproxy.cfg"
+
     def configure(self, changes):
         (self.home / "proxy.pem").write_text(self.tls[0].read_text() + self.tls[1].read_text())
         text = replaced(
-            (ROOT / "deploy/haproxy/haproxy.cfg").read_text(),
+            (ROOT / self.source).read_text(),
             changes
             | {
                 "bind :443": f"bind 127.0.0.1:{self.port}\n    bind 127.0.0.1:{self.tls_port}",
