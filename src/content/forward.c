@@ -37,7 +37,7 @@ static bool ask(struct forward *f, const char *command, struct arena *mem, struc
 	node_call_free(TAKE(f->call));
 	f->body.len = 0;
 	f->head = (struct gateway_head){ 0 };
-	f->cut = false;
+	f->bad_content = false;
 	if (!node_call_open(f->failover.link, &(struct kubo_request){ command, NULL, IDLE_US },
 			    &f->call, err))
 		return false;
@@ -48,7 +48,7 @@ static bool ask(struct forward *f, const char *command, struct arena *mem, struc
 		if (!gateway_head_parse(buf_slice(&f->body), mem, &f->head,
 					stepped ? err : &malformed))
 			return false;
-		f->cut = !stepped && f->head.status != 0;
+		f->bad_content = !stepped && f->head.status != 0; /* as for a malformed file */
 		if (!stepped)
 			return false;
 		if (f->end && f->head.status == 0)
@@ -132,9 +132,12 @@ static bool ask_guarded(struct forward *f, const struct forward_request *r, stru
 		return ask(f, command_of(r, r->own_origin, false, mem), mem, err);
 	/* On an origin of its own, Kubo would apply the site's _redirects to a missing path, and a
 	 * rule there can name any other CID. */
-	return f->head.status != 412 ||
-	       (forward_resolve(f, r->root, r->dag_path, mem, &found, err) &&
-		ask(f, command_of(r, false, false, mem), mem, err));
+	if (f->head.status != 412)
+		return true;
+	if (forward_resolve(f, r->root, r->dag_path, mem, &found, err))
+		return ask(f, command_of(r, false, false, mem), mem, err);
+	f->bad_content = err->code == ERR_INVALID && (r->unpinned || !kubo_shows_damage(err));
+	return false;
 }
 
 /* Kubo takes the root from the path if it does not treat the Host header as a subdomain. */
@@ -180,13 +183,6 @@ static bool may_differ_elsewhere(unsigned status)
 	return status == 429 || (status >= 500 && status != 501);
 }
 
-/* A malformed file makes Kubo cut its reply. */
-static bool is_fault_of_node(const struct forward *f, const struct forward_request *request,
-			     const struct err *err)
-{
-	return !f->cut && !(request->unpinned && err->code == ERR_INVALID);
-}
-
 /* A client can provoke a server error, so that is not held against the node. */
 bool forward_start(struct forward *f, const struct forward_request *request, struct arena *mem,
 		   struct err *err)
@@ -196,14 +192,12 @@ bool forward_start(struct forward *f, const struct forward_request *request, str
 
 		if (answered && (f->failover.left.n == 0 || !may_differ_elsewhere(f->head.status)))
 			return true;
-		if (!answered && is_fault_of_node(f, request, err))
+		if (!answered && !f->bad_content)
 			failover_blame(&f->failover, err);
 		node_call_free(TAKE(f->call));
 	}
-	if (f->cut)
-		return err_set(
-			err, ERR_UNAVAILABLE,
-			"the node ended its reply early; the file may be malformed or damaged");
+	if (f->bad_content)
+		return err_set(err, ERR_UNAVAILABLE, "the content is malformed or incomplete");
 	return failover_give_up(&f->failover, err);
 }
 

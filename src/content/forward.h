@@ -28,9 +28,9 @@ struct forward_request {
 struct forward { /* zeroed at first, but for `failover` */
 	struct failover failover;
 	struct gateway_head head;
-	bool end;        /* `body` is all that is left */
-	bool cut;        /* the last holder began its reply, and ended it early */
-	struct buf body; /* read and not yet taken */
+	bool end;         /* `body` is all that is left */
+	bool bad_content; /* the last holder has failed for the content, and not by its own fault */
+	struct buf body;  /* read and not yet taken */
 	struct node_call *call;
 };
 

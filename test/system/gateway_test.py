@@ -353,6 +353,12 @@ class Faults(Gateway):
             self.p.cli("pin", "add", cid, "--zone", "local", "--wait")
             self.assert_no_node_is_blamed(lambda cid=cid: self.ask(f"/ipfs/{cid}").status)
 
+    def test_a_path_in_a_malformed_directory_is_no_failure_of_the_node(self):
+        shard_without_fanout = self.file(json.dumps({"Data": {"/": {"bytes": "CAU"}}, "Links": []}).encode())
+        cid = self.local.ipfs("dag", "put", "--store-codec=dag-pb", str(shard_without_fanout)).strip()
+        self.p.cli("pin", "add", cid, "--zone", "local", "--wait")
+        self.assert_no_node_is_blamed(lambda: self.ask(f"/ipfs/{cid}/a").status)
+
     def test_another_holder_answers_for_one_that_serves_only_blocks(self):
         def serve_files(value):
             self.local.configure("Gateway.DeserializedResponses", value)
