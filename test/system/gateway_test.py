@@ -490,13 +490,14 @@ class Configured(servers.Story):
         self.assertLessEqual(len(node.lookups), 2, "the check of the node's setup makes its own")
 
     def test_a_pin_is_not_served_after_its_expiry(self):
-        p, _, port = self.crowded(ttl_scan_interval="1h", planner_sweep_interval="1h")
-        cid = servers.cid_of("brief")
-        pin = json.loads(p.cli("pin", "add", cid, "--wait", "--json").stdout)
-        self.assertEqual(servers.ask(port, "GET", f"/ipfs/{cid}").status, 200)
-        p.cli("pin", "update", pin["id"], "--ttl", "3s")
-        until(lambda: servers.ask(port, "GET", f"/ipfs/{cid}").status == 404, "it is no longer served", 20)
-        self.assertEqual(p.ask("GET", f"/v1/pins/{pin['id']}").status, 200, "no scan has ended the pin")
+        rare = ("ttl_scan_interval", "planner_sweep_interval", "planner_recheck", "planner_republish", "worker_compare")
+        p, _, port = self.crowded(**dict.fromkeys(rare, "1h"))
+        brief, lasting = (p.pin(servers.cid_of(ttl), ttl=ttl) for ttl in ("8s", "1d"))
+        for pin in (brief, lasting):
+            p.cli("pin", "wait", pin)
+        until(lambda: servers.ask(port, "GET", f"/ipfs/{servers.cid_of('8s')}").status == 404, "it is not served")
+        self.assertEqual(servers.ask(port, "GET", f"/ipfs/{servers.cid_of('1d')}").status, 200)
+        self.assertEqual(p.ask("GET", f"/v1/pins/{brief}").status, 200, "no scan has ended the pin")
 
     def test_gateway_urls_fail_over_get_no_credential_and_are_rate_limited(self):
         recorder = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Recorder)
