@@ -197,7 +197,7 @@ foreach name, t : {
   'verified_download': ['verified_download_test.py', ['Damage', 'Trees', 'Sessions'], ['once']],
   'verified_download_remote': ['verified_download_test.py', ['RemoteDamage', 'PreviousRelease'], ['once', 'full']],
   'gateway': ['gateway_test.py', ['Serving', 'Configured'], ['once']],
-  'gateway_blocks': ['gateway_blocks_test.py', ['Children', 'Stored'], ['once']],
+  'gateway_blocks': ['gateway_blocks_test.py', ['Children', 'Stored', 'ManyNodes'], ['once']],
   'gateway_sites': ['gateway_sites_test.py', ['Sites'], ['once']],
   'gateway_default': ['gateway_default_test.py', [], []],
   'gateway_clients': ['gateway_clients_test.py', [], ['once', 'full']],
