@@ -217,7 +217,7 @@ const struct command commands[] = {
 		       { "dry-run", NULL, "List the pins that match the filters, and remove none." },
 		       { "include-lost", NULL, "With --status, also remove pins that once had content and are not pinned now." },
 		       { "yes", NULL, "Confirm a removal by filter, or by the other version of a CID (v0 or v1)." } } },
-	{ "pin restore", "[ID|CID|NAME...]", "Undo the removal, expiry or replacement of pins.",
+	{ "pin restore", "[ID|CID|NAME...]", "Undo a pin's removal, expiry or replacement.",
 	  "Each pin is created again with its settings and a new id, on the nodes that held it. That "
 	  "needs no network until their next garbage collection. A filter skips replaced pins and "
 	  "versions of follows. A pin whose new content has not arrived goes back to its old content. "

@@ -9,6 +9,7 @@ const struct help_section help_sections[] = {
 		{ "link", "Print a short-lived download link" },
 		{ "pin" },
 		{ "follow", "Follow IPNS and DNSLink names" },
+		{ "gateway", "Whether new pins are published" },
 		{ "watch" },
 		{ "console", "Print a sign-in link for the web console" } } },
 	{ "Nodes and health", {
