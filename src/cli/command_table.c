@@ -125,8 +125,8 @@ const struct command commands[] = {
 	  "written.",
 	  cmd_cat, 1, 1, .takes = TAKES_CLIENT },
 	{ "get", "REF[/PATH]", "Download a pinned file or directory.",
-	  "REF is a pin's id, CID or unique name. Nothing is overwritten, and a file appears under "
-	  "its name only when it is whole.",
+	  "REF is a pin's id, CID or unique name. Each block is verified, and nothing is "
+	  "overwritten. After a failure, the same command continues the download.",
 	  cmd_get, 1, 1, TO_SERVER,
 	  .options = { { "output", "DEST",
 			 "Where to save it, or - for stdout; -o for short. Default: the last "

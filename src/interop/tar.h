@@ -26,7 +26,12 @@ struct tar_entry {
 /* The header of a file that only its owner may read. */
 void tar_write_header(const struct tar_entry *file, uint8_t block[TAR_BLOCK]);
 
-enum tar_type { TAR_TYPE_FILE = '0', TAR_TYPE_SYMLINK = '2', TAR_TYPE_DIRECTORY = '5', TAR_TYPE_PAX = 'x' };
+enum tar_type {
+	TAR_TYPE_FILE = '0',
+	TAR_TYPE_SYMLINK = '2',
+	TAR_TYPE_DIRECTORY = '5',
+	TAR_TYPE_PAX = 'x'
+};
 
 struct tar_member {
 	enum tar_type type;

@@ -70,9 +70,9 @@ def of_pin(make):
     return lambda t: make(t.p.pin(cid := fresh(), t.acme.key), cid)
 
 
-def upload(t, query="cid-version=1"):
+def upload(t, query="cid-version=1", encode=bytes):
     data = os.urandom(8)
-    return Call(cid_of(data), raw=form(data), query=query, headers=FORM)
+    return Call(cid_of(data), raw=form(encode(data)), query=query, headers=FORM)
 
 
 def service(target, param="", body=None, **more):
@@ -105,6 +105,7 @@ route("cluster POST /pins/{cid}/recover", of_pin(lambda _, cid: Call(cid, cid)))
 route("cluster POST /pins/recover", lambda t: Call(""))
 route(f"{PROXY}/add", upload)
 route(f"{PROXY}/block/put", lambda t: upload(t, "pin=true"))
+route(f"{PROXY}/dag/import", lambda t: upload(t, "pin-roots=true", servers.car_of))
 route(f"{PROXY}/dag/put", lambda t: upload(t, "pin=true&input-codec=raw&store-codec=raw"))
 route(f"{PROXY}/pin/add", of_new_cid(lambda cid: Call(cid, query=f"arg={cid}")))
 route(f"{PROXY}/pin/add/{{arg}}", of_new_cid(lambda cid: Call(cid, cid)))

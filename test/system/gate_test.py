@@ -135,6 +135,7 @@ path(f"{PROXY}/pin/update", "replace")(lambda c: c.proxy(f"pin/update?arg={c.old
 path(f"{PROXY}/pin/update", "create")(lambda c: c.proxy(f"pin/update?arg={c.old}&arg={c.new}&unpin=false"))
 path(f"{PROXY}/add", "create")(lambda c: c.proxy("add?pin-name=n&cid-version=1", form(c.data)))
 path(f"{PROXY}/block/put", "create")(lambda c: c.proxy("block/put?pin=true&pin-name=n", form(c.data)))
+path(f"{PROXY}/dag/import", "create")(lambda c: c.proxy("dag/import?pin-name=n", form(servers.car_of(c.data))))
 path(f"{PROXY}/dag/put", "create")(
     lambda c: c.proxy("dag/put?pin=true&pin-name=n&input-codec=raw&store-codec=raw", form(c.data)))
 

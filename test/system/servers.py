@@ -88,6 +88,13 @@ def cid_of(data, codec=0x55):
     return "b" + base64.b32encode(made).decode().lower().rstrip("=")
 
 
+def car_of(data):
+    """A CAR of one raw block of up to 90 bytes, which is its root."""
+    cid = bytes([1, 0x55, 0x12, 0x20]) + hashlib.sha256(data).digest()
+    header = b"\xa2\x65roots\x81\xd8\x2a\x58\x25\x00" + cid + b"\x67version\x01"
+    return bytes([len(header)]) + header + bytes([len(cid + data)]) + cid + data
+
+
 def peer_id(seed):
     number, text = int.from_bytes(b"\x12\x20" + hashlib.sha256(seed.encode()).digest(), "big"), ""
     while number:
