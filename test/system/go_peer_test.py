@@ -631,6 +631,7 @@ class Requests(servers.Story):
         def measure(n):
             """Answers are held until no more requests arrive.  A slow machine can only add round trips."""
             before, released, round_trips = counts(), scylla.count("held"), 0
+            scylla.order("release")  # a timer's request that waits here would be released in place of the add's
             with concurrent.futures.ThreadPoolExecutor() as pool:
                 result = pool.submit(add, n)
                 while not result.done():
