@@ -4,8 +4,10 @@
 #include "kubo/classify.h"
 #include "json/json_reader.h"
 
-#define IDLE_US (20 * US_PER_S)
-#define STEP_US (250 * US_PER_MS)
+#define IDLE_US   (20 * US_PER_S)
+#define STEP_US   (250 * US_PER_MS)
+#define PAUSE_US  (2 * US_PER_S)
+#define ERROR_MAX 2048 /* bytes of an error page that are searched */
 
 static bool step_call(struct forward *f, struct err *err)
 {
@@ -183,6 +185,17 @@ static bool may_differ_elsewhere(unsigned status)
 	return status == 429 || (status >= 500 && status != 501);
 }
 
+static bool reports_damage(struct forward *f)
+{
+	char text[ERROR_MAX + 1] = "";
+	struct err ignored;
+
+	if (f->head.status < 500 || !forward_read_ahead(f, ERROR_MAX, &ignored) || f->body.len == 0)
+		return false;
+	memcpy(text, f->body.ptr, f->body.len < ERROR_MAX ? f->body.len : ERROR_MAX);
+	return kubo_classify(500, text) == KUBO_CORRUPT;
+}
+
 /* A client can provoke a server error, so that is not held against the node. */
 bool forward_start(struct forward *f, const struct forward_request *request, struct arena *mem,
 		   struct err *err)
@@ -190,6 +203,8 @@ bool forward_start(struct forward *f, const struct forward_request *request, str
 	while (failover_next(&f->failover)) {
 		const bool answered = ask_holder(f, request, mem, err);
 
+		if (answered ? reports_damage(f) : f->bad_content)
+			failover_suspect(&f->failover);
 		if (answered && (f->failover.left.n == 0 || !may_differ_elsewhere(f->head.status)))
 			return true;
 		if (!answered && !f->bad_content)
@@ -210,10 +225,17 @@ bool forward_read_ahead(struct forward *f, size_t max, struct err *err)
 }
 
 /* Kubo also cuts the reply of a client that reads slowly.  A node that has died is blamed by the next
- * request, which fails over. */
+ * request, which fails over.  With HashOnRead, a cut is the only sign of a corrupt block. */
 bool forward_read(struct forward *f, struct buf *out, bool *end, struct err *err)
 {
-	if (f->body.len == 0 && !f->end && !step_call(f, err))
+	bool ok;
+
+	f->paused |= f->read_at != 0 && failover_now_us(&f->failover) - f->read_at > PAUSE_US;
+	ok = f->body.len > 0 || f->end || step_call(f, err);
+	f->read_at = failover_now_us(&f->failover);
+	if (!ok && !f->paused && err->code != ERR_CANCELED)
+		failover_suspect(&f->failover);
+	if (!ok)
 		return false;
 	kubo_bytes_move(out, &f->body);
 	*end = f->end;

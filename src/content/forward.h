@@ -32,6 +32,8 @@ struct forward { /* zeroed at first, but for `failover` */
 	bool bad_content; /* the last holder has failed for the content, and not by its own fault */
 	struct buf body;  /* read and not yet taken */
 	struct node_call *call;
+	int64_t read_at; /* mono; of the last forward_read() */
+	bool paused;     /* the client has been slow, which makes Kubo cut a reply */
 };
 
 /* Fills f->head.  If all holders answer with a server error, it is the last one's.  ERR_UNAVAILABLE

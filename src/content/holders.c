@@ -8,12 +8,13 @@
 #include "kubo/classify.h"
 #include "service/node_checks.h"
 
-#define LOAD_SLOTS     1024 /* peers that share one are only balanced less well */
-#define SEEN_SLOTS     65536
-#define CHECKS_US      (10 * US_PER_S) /* how long it is remembered whether a node has HashOnRead */
-#define RANK_UNCHECKED (UINT64_C(1) << 31)
-#define RANK_FAILED    (UINT64_C(1) << 32)
-#define RANK_DOWN      (UINT64_C(1) << 33)
+#define LOAD_SLOTS      1024 /* peers that share one are only balanced less well */
+#define SEEN_SLOTS      65536
+#define SUSPECTED_SLOTS 4096
+#define CHECKS_US       (10 * US_PER_S) /* how long it is remembered whether a node has HashOnRead */
+#define RANK_UNCHECKED  (UINT64_C(1) << 31)
+#define RANK_FAILED     (UINT64_C(1) << 32)
+#define RANK_DOWN       (UINT64_C(1) << 33)
 
 /* A copy that waits for a new generation, as after a change of priority, is still on its node. */
 static bool can_serve(const struct copy *copy, const struct request *request)
@@ -62,7 +63,8 @@ struct node_loads {
 	struct metrics *metrics;
 	atomic_uint turn; /* equal nodes take turns */
 	struct node_load at[LOAD_SLOTS];
-	_Atomic uint64_t seen[SEEN_SLOTS]; /* tags of seen_key() */
+	_Atomic uint64_t seen[SEEN_SLOTS];           /* tags of seen_key() */
+	_Atomic uint64_t suspected[SUSPECTED_SLOTS]; /* likewise */
 };
 
 struct node_loads *node_loads_new(struct nodes *nodes, struct store *store, struct clock *clock,
@@ -160,13 +162,66 @@ bool failover_next(struct failover *f)
 	return f->link != NULL;
 }
 
+struct seen_key {
+	uint64_t slot, tag;
+};
+
+/* Clients choose the path, so the hash must resist collisions.  The period ends all entries. */
+static struct seen_key seen_key(const struct failover *f, const char *root, struct slice path,
+				int64_t period_us)
+{
+	const int64_t numbers[] = { f->peer_no, clock_mono_us(f->loads->clock) / period_us };
+	const struct slice parts[] = { SLICE_OF(numbers, sizeof(numbers)), slice_str(root), path };
+	const struct digest digest = digest_of_parts(parts, ARRAY_LEN(parts));
+	struct seen_key key;
+
+	memcpy(&key, digest.bytes, sizeof(key));
+	key.slot %= SEEN_SLOTS;
+	return key;
+}
+
+void failover_note_seen(struct failover *f, const char *root, struct slice path)
+{
+	const struct seen_key key = seen_key(f, root, path, HOLDER_SEEN_US);
+
+	f->loads->seen[key.slot] = key.tag;
+}
+
+bool failover_has_seen(const struct failover *f, const char *root, struct slice path)
+{
+	const struct seen_key key = seen_key(f, root, path, HOLDER_SEEN_US);
+
+	return f->loads->seen[key.slot] == key.tag;
+}
+
+static bool has_just_suspected(struct failover *f)
+{
+	const struct seen_key key = seen_key(f, "", f->cid, HOLDER_SUSPECT_US);
+
+	return atomic_exchange(&f->loads->suspected[key.slot % SUSPECTED_SLOTS], key.tag) ==
+	       key.tag;
+}
+
+/* The copy may be under either version of the CID, and a worker ignores an order for none. */
 void failover_suspect(struct failover *f)
 {
-	const struct verify_order order = { .cid = f->cid, .owner = f->owner };
+	struct verify_order order = { .cid = f->cid, .owner = f->owner };
+	struct cid cid, other;
+	struct err ignored;
 
 	f->met_damage = true;
-	if (f->cid.len > 0)
-		(void)nodes_verify(f->loads->nodes, f->peer_no, &order);
+	if (!cid_decode(f->cid, &cid, &ignored) || (f->via == VIA_GATEWAY && has_just_suspected(f)))
+		return;
+	(void)nodes_verify(f->loads->nodes, f->peer_no, &order);
+	if (!cid_other_version(&cid, &other))
+		return;
+	order.cid = cid_slice(&other);
+	(void)nodes_verify(f->loads->nodes, f->peer_no, &order);
+}
+
+int64_t failover_now_us(const struct failover *f)
+{
+	return clock_mono_us(f->loads->clock);
 }
 
 /* It logs once per penalty, because anybody can repeat a request to the gateway. */
@@ -193,37 +248,6 @@ void failover_blame(struct failover *f, const struct err *why)
 	load->avoid_until = now + HOLDER_PENALTY_US;
 	log_warn("node %s cannot serve content: %s", known ? node.peer_id : "(unknown)",
 		 is_old ? "its worker is of an earlier release; upgrade it" : why->text);
-}
-
-struct seen_key {
-	uint64_t slot, tag;
-};
-
-/* Clients choose the path, so the hash must resist collisions.  The period ends all entries. */
-static struct seen_key seen_key(const struct failover *f, const char *root, struct slice path)
-{
-	const int64_t numbers[] = { f->peer_no, clock_mono_us(f->loads->clock) / HOLDER_SEEN_US };
-	const struct slice parts[] = { SLICE_OF(numbers, sizeof(numbers)), slice_str(root), path };
-	const struct digest digest = digest_of_parts(parts, ARRAY_LEN(parts));
-	struct seen_key key;
-
-	memcpy(&key, digest.bytes, sizeof(key));
-	key.slot %= SEEN_SLOTS;
-	return key;
-}
-
-void failover_note_seen(struct failover *f, const char *root, struct slice path)
-{
-	const struct seen_key key = seen_key(f, root, path);
-
-	f->loads->seen[key.slot] = key.tag;
-}
-
-bool failover_has_seen(const struct failover *f, const char *root, struct slice path)
-{
-	const struct seen_key key = seen_key(f, root, path);
-
-	return f->loads->seen[key.slot] == key.tag;
 }
 
 bool failover_give_up(const struct failover *f, struct err *err)

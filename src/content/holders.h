@@ -7,6 +7,7 @@
 
 #define HOLDER_PENALTY_US (10 * US_PER_S) /* a node that has failed is tried last for this long */
 #define HOLDER_SEEN_US    US_PER_MIN
+#define HOLDER_SUSPECT_US US_PER_H
 
 struct holders { /* zeroed at first */
 	uint32_t *peers;
@@ -45,7 +46,8 @@ bool failover_next(struct failover *f);
 /* Notes that the current holder has failed.  A corrupt or missing block orders a check of its copy. */
 void failover_blame(struct failover *f, const struct err *why);
 
-/* Orders a check of the current holder's copy (rule R18). */
+/* Orders a check of the current holder's copy (rule R18).  Anybody can repeat a request to the gateway,
+ * so that orders one only every HOLDER_SUSPECT_US. */
 void failover_suspect(struct failover *f);
 
 /* Remembers, for at most HOLDER_SEEN_US, that the current holder has the block at a path. */
@@ -55,6 +57,9 @@ bool failover_has_seen(const struct failover *f, const char *root, struct slice 
 /* Fails with why no holder is left, in words for a tenant: ERR_DENIED if all of them have refused the
  * command, ERR_CORRUPT if all others have a damaged copy, and otherwise ERR_UNAVAILABLE. */
 bool failover_give_up(const struct failover *f, struct err *err);
+
+/* The monotonic time of its server. */
+int64_t failover_now_us(const struct failover *f);
 
 /* Releases the current holder, if there is one, after its calls were freed. */
 void failover_release(struct failover *f);

@@ -194,7 +194,7 @@ endforeach
 foreach name, t : {
   'download': ['download_test.py', ['Basics'], ['once']],
   'download_faults': ['download_test.py', ['Faults'], ['once', 'full']],
-  'verified_download': ['verified_download_test.py', ['Damage', 'Trees', 'Sessions'], ['once']],
+  'verified_download': ['verified_download_test.py', ['Damage', 'GatewayDamage', 'Trees', 'Sessions'], ['once']],
   'verified_download_remote': ['verified_download_test.py', ['RemoteDamage', 'PreviousRelease'], ['once', 'full']],
   'gateway': ['gateway_test.py', ['Serving', 'Configured'], ['once']],
   'gateway_blocks': ['gateway_blocks_test.py', ['Children', 'Stored', 'ManyNodes'], ['once']],

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Downloads match their CIDs, resume, and apply the deny list, with real Kubo nodes (rule R18).
 
-usage: verified_download_test.py Damage|RemoteDamage|Trees|Sessions|PreviousRelease
+usage: verified_download_test.py Damage|GatewayDamage|RemoteDamage|Trees|Sessions|PreviousRelease
 """
 
 import contextlib
@@ -27,6 +27,14 @@ from content import make_site, tree_of
 
 def run(p, *args, **env):
     return subprocess.run([servers.PROGRAM, *args], env=p.env(**env), capture_output=True, timeout=servers.PATIENCE)
+
+
+def await_repair(files):
+    def is_whole(file):
+        with contextlib.suppress(FileNotFoundError):
+            return file.read_bytes() == files[file]
+
+    until(lambda: all(map(is_whole, files)), "the copy is repaired")
 
 
 class Wire(Proxy):
@@ -75,13 +83,6 @@ class Damage(OnKubo):
             corrupt(node, leaf)
         return data, pin["id"], files
 
-    def await_repair(self, files):
-        def is_whole(file):
-            with contextlib.suppress(FileNotFoundError):
-                return file.read_bytes() == files[file]
-
-        until(lambda: all(map(is_whole, files)), "the copy is repaired")
-
     def test_every_call_gives_the_right_bytes_and_the_copy_is_repaired(self):
         self.all_calls_are_right(1 << 20)
 
@@ -95,7 +96,7 @@ class Damage(OnKubo):
             self.assertTrue(run(self.p, "cat", pin).stdout == data, i)
             self.p.cli("get", pin, "-o", str(dest := self.dir / f"{self.id()}{i}"))
             self.assertTrue(dest.read_bytes() == data, i)
-        self.await_repair(files)
+        await_repair(files)
 
     def car_goes_on(self, function):
         self.serve()
@@ -103,7 +104,7 @@ class Damage(OnKubo):
         car = self.nodes[0].rpc("dag/export", arg=self.get(pin)["cid"]).body
         for _ in range(2):  # equal nodes take turns
             self.assertTrue(self.p.ask("GET", f"/v1/pins/{pin}/content?format=car").body == car)
-        self.await_repair(files)
+        await_repair(files)
         self.assertNotIn(f"{self.nodes[0].id} cannot serve", self.p.log.read_text())
         note = self.p.cli("get", pin, "-o", str(dest := self.dir / self.id())).stderr
         self.assertTrue(dest.read_bytes() == data)
@@ -136,7 +137,32 @@ class Damage(OnKubo):
         file.write_bytes(whole.replace(b"style.css", b"styl3.css"))
         for _ in range(2):
             self.assertIn("green", self.p.cli("cat", f"{pin['id']}/style.css").stdout)
-        self.await_repair({file: whole})
+        await_repair({file: whole})
+
+
+class GatewayDamage(Downloads):
+    def body_of(self, cid):
+        return servers.ask(self.gateway, "GET", f"/ipfs/{cid}").body
+
+    def test_a_node_with_hash_on_read_is_preferred_and_its_damage_is_repaired(self):
+        self.remote.configure("Datastore.HashOnRead", True)
+        self.remote.configure("Gateway.NoFetch", True)
+        self.remote.restart()
+        self.await_nodes()
+        self.p.cli("peer", "check", self.remote.id, code=1)
+        for size, leaf_of in ((1000, lambda cid: cid), (3 << 20, lambda cid: self.local.ipfs("refs", cid).split()[-1])):
+            data = os.urandom(size)
+            cid = self.add(self.file(data), "--replicas=2", "--cid-version=1")["cid"]
+            until(lambda cid=cid: all(node.pinned(cid) is not None for node in self.nodes), "both nodes have it")
+            leaf = leaf_of(cid)
+            whole = block_file(self.local, leaf).read_bytes()
+            corrupt(self.local, leaf)
+            until(lambda cid=cid, data=data: all(self.body_of(cid) == data for _ in range(4)), "only it serves")
+            block_file(self.local, leaf).write_bytes(whole)
+            corrupt(self.remote, leaf)
+            with contextlib.suppress(http.client.IncompleteRead, ConnectionResetError):
+                self.assertTrue(self.body_of(cid) == data)
+            await_repair({block_file(self.remote, leaf): whole})
 
 
 class RemoteDamage(Damage):
@@ -288,25 +314,6 @@ class Trees(Downloads):
             data = os.urandom(100)
             pin = self.p.pin(self.local.add(data, pin=False), zones=["local"])
             self.assertEqual(self.content({"id": pin}).body, data)
-
-    def test_listings_prefer_the_node_that_checks_what_it_reads(self):
-        pin = self.add(self.site, "--replicas=2", "--cid-version=1")
-        until(lambda: all(node.pinned(pin["cid"]) is not None for node in self.nodes), "both nodes have it")
-        self.remote.configure("Datastore.HashOnRead", True)
-        self.remote.restart()
-        self.await_nodes()
-        self.p.cli("peer", "check", self.remote.id, code=1)
-
-        def listings_by(node):
-            return sum(call["Command"] == "ls" for call in node.rpc("diag/cmds").json)
-
-        def only_remote_lists():
-            self.local.rpc("diag/cmds/clear")
-            for _ in range(4):
-                self.p.cli("ls", pin["id"])
-            return listings_by(self.local) == 0 and listings_by(self.remote) > 0
-
-        until(only_remote_lists, "the node with HashOnRead makes all listings", every=1)
 
 
 class Sessions(Downloads):

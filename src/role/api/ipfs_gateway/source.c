@@ -141,6 +141,10 @@ bool source_forward(struct serving *s, struct err *err)
 	s->forward = (struct forward){
 		.failover = { .loads = s->api->node_loads, .via = VIA_GATEWAY, .left = left },
 	};
+	if (!s->unpinned) {
+		s->forward.failover.cid = cid_slice(s->route.n > 0 ? &s->route.at[0] : &s->root);
+		s->forward.failover.owner = s->source.owner;
+	}
 	while (forward_start(&s->forward, &s->request, mem, err)) {
 		if (remember_links(s, err))
 			return true;
