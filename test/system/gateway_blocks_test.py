@@ -105,6 +105,9 @@ class Children(Blocks):
         _, cids = self.tree("--gateway", "off")
         self.p.cli("pin", "add", cids[0], "--mode", "direct", "--zone", "local", "--wait")
         self.assertEqual(self.statuses(*cids[:2]), [200, 404])
+        for query in ("a=%&format=car", "%zz=1&format=tar", "a=%00&format=car"):  # Kubo skips what is malformed
+            reply = self.ask(f"/ipfs/{cids[0]}?{query}", Accept="application/vnd.ipld.raw")
+            self.assertEqual(reply.body, self.block(cids[0]).body, query)
 
 
 class Stored(Blocks):

@@ -1,4 +1,5 @@
 /* The listener of the IPFS gateway: decides what may be served, and forwards it to a holder. */
+#include "base/percent.h"
 #include "role/api/ipfs_gateway/serving.h"
 
 #define PROBE_CID "bafkqaaa"
@@ -170,8 +171,23 @@ static bool is_probe(const struct serving *s)
 	       slice_eq_str(s->target.root, PROBE_CID);
 }
 
+/* Kubo reads a malformed query in its own way, and must not find another format in it. */
+static void add_block_query(const struct serving *s, struct buf *out)
+{
+	static const char *const kept[] = { "filename", "download" };
+
+	buf_add_str(out, "?format=raw");
+	for (size_t i = 0; i < ARRAY_LEN(kept); i++) {
+		const struct slice value = gateway_query_value(s->req, kept[i]);
+
+		if (value.len > 0)
+			buf_printf(out, "&%s=%s", kept[i], percent_encode(value, s->req->mem));
+	}
+}
+
 static void make_request(struct serving *s, const char *label)
 {
+	const bool block_only = s->source.root_only && cid_codec(&s->root) != CODEC_RAW;
 	struct forward_request *r = &s->request;
 	CLEANUP(buf_free) struct buf text = { 0 };
 	struct arena *mem = s->req->mem;
@@ -187,12 +203,15 @@ static void make_request(struct serving *s, const char *label)
 				      : (const char *)s->target.root.ptr;
 	r->dag_path = s->target.dag_path;
 	gateway_add_escaped(&text, s->target.path);
-	if (s->req->query.len > 0)
+	if (block_only) {
+		add_block_query(s, &text);
+	} else if (s->req->query.len > 0) {
 		buf_add_byte(&text, '?');
-	gateway_add_escaped(&text, s->req->query);
+		gateway_add_escaped(&text, s->req->query);
+	}
 	r->path = arena_copy(mem, buf_slice(&text));
 	text.len = 0;
-	if (s->source.root_only && cid_codec(&s->root) != CODEC_RAW)
+	if (block_only)
 		buf_add_str(&text, "\nAccept: application/vnd.ipld.raw");
 	else
 		gateway_request_headers(s->req, &text);
