@@ -238,16 +238,13 @@ bool published_name(struct published *p, const struct ipns_name *name, struct ar
 bool published_domain(struct published *p, const struct ipns_name *domain, bool *found,
 		      struct err *err)
 {
-	CLEANUP(arena_free) struct arena *mem = NULL;
 	const struct slice key = slice_str(domain->text);
-	struct published_version version;
 	uint32_t followed;
 
 	if (!memo_get(p->domains, key, &followed)) {
-		mem = arena_new();
-		if (!published_name(p, domain, mem, &version, err))
+		if (!follows_is_listed(&p->docs, domain, found, err))
 			return false;
-		followed = version.root.len > 0;
+		followed = *found;
 		memo_put(p->domains, key, followed, PUBLISHED_CACHE_US);
 	}
 	*found = followed;

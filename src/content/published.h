@@ -45,7 +45,7 @@ struct published_version {
 bool published_name(struct published *p, const struct ipns_name *name, struct arena *mem,
 		    struct published_version *out, struct err *err) MUST_CHECK;
 
-/* Whether published_name() finds a version.  It is asked for the host of every request, so it caches
- * a miss too. */
+/* Whether a follow has made the domain a site, even if no version may be served now.  It is asked for
+ * the host of every request, so it caches a miss too. */
 bool published_domain(struct published *p, const struct ipns_name *domain, bool *found,
 		      struct err *err) MUST_CHECK;

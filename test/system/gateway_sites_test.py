@@ -37,7 +37,8 @@ class Sites(Following):
                 **{f"docs/file {n}.txt": b"%d" % n for n in range(600)},
             }
         )
-        cls.set_dns({"www.example.org": f"/ipfs/{cls.root}", "public.example.org": f"/ipfs/{cls.root}"})
+        cls.set_dns({"www.example.org": f"/ipfs/{cls.root}", "public.example.org": f"/ipfs/{cls.root}",
+                     "off.example.org": f"/ipfs/{cls.other}"})
         cls.port = servers.free_port()
         cls.p = servers.Pinfold(
             cls.dir,
@@ -135,6 +136,8 @@ class Sites(Following):
         page = self.put(b"another tenant's page")
         self.p.cli("pin", "add", page, "--wait")
         self.assertEqual(self.get("www.example.org", f"/ipfs/{page}").body, INDEX)
+        self.p.cli("follow", "add", "off.example.org", "--gateway", "off", "--wait")
+        until(lambda: self.get("off.example.org", f"/ipfs/{page}").status == 404, "the domain serves nothing")
         for host in ("unknown.example.org", "public.example.org"):
             self.assertEqual(self.get(host, f"/ipfs/{page}").body, b"another tenant's page", host)
 

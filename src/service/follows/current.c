@@ -91,6 +91,17 @@ bool follows_current_pin(const struct documents *docs, struct slice name, follow
 	return true;
 }
 
+bool follows_is_listed(const struct documents *docs, const struct ipns_name *name, bool *out,
+		       struct err *err)
+{
+	CLEANUP(json_decref) json_t *page = NULL;
+
+	if (!documents_list(docs, listing_name(slice_str(name->text), ""), 1, &page, err))
+		return false;
+	*out = json_object_size(page) > 0;
+	return true;
+}
+
 bool follows_signed_record(const struct documents *docs, struct slice name,
 			   const struct owner_pin *pin, struct arena *mem,
 			   struct signed_record *out, struct err *err)

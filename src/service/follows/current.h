@@ -22,6 +22,10 @@ bool follows_current_pin(const struct documents *docs, struct slice name, follow
 			 void *ctx, struct arena *mem, const struct owner_pin **out,
 			 struct err *err) MUST_CHECK;
 
+/* Whether any follow of `name` has ever had a pinned version, whatever has become of that.  One read. */
+bool follows_is_listed(const struct documents *docs, const struct ipns_name *name, bool *out,
+		       struct err *err) MUST_CHECK;
+
 /* The signed record that led to `pin`, a result of follows_current_pin(), in `mem`.  It may be empty. */
 bool follows_signed_record(const struct documents *docs, struct slice name,
 			   const struct owner_pin *pin, struct arena *mem,
