@@ -337,7 +337,9 @@ static const char *misfit(const struct walk *w, const struct unixfs_node *node, 
 			       ? NULL
 			       : "one of its parts does not have its declared size";
 	case WALK_SHARD:
-		return node->slot_bits > 0 ? NULL : "one of its shards is malformed";
+		/* Empty ones could make a walk endless without any entry. */
+		return node->slot_bits > 0 && node->n_links > 0 ? NULL
+								: "one of its shards is malformed";
 	case WALK_ENTRY:
 		break;
 	}

@@ -160,6 +160,8 @@ static void a_shard_holds_each_name_in_one_place(void **state UNUSED)
 			    "([/hello: it is in the wrong shard of its directory]hello(hello))");
 	assert_string_equal(steps_of(NODE("", SHARD, inner, in_slot(0xc, "hello"))),
 			    "(hello(hello)[: one of its shards is malformed])");
+	assert_string_equal(steps_of(NODE("", SHARD, node("1", SHARD, NULL, 0))),
+			    "([: one of its shards is malformed])");
 	assert_true(unixfs_decode(&inner.cid,
 				  *(struct slice *)map_get(&blocks, cid_slice(&inner.cid)), &shard,
 				  &err));
