@@ -136,10 +136,11 @@ const struct command commands[] = {
 	  "REF is a pin's id, CID or unique name. `pinfold pin ls` lists the pins themselves.",
 	  cmd_ls, 1, 1, TO_SERVER },
 	{ "link", "REF[/PATH]", "Print a short-lived link that downloads without a key.",
-	  "A directory is downloaded as a CAR file. The link ends early if its pin is removed, or "
-	  "the key or session that made it is revoked.",
+	  "A directory is downloaded as a CAR file, or with --tar as a tar. The link ends early if "
+	  "its pin is removed, or the key or session that made it is revoked.",
 	  cmd_link, 1, 1, TO_SERVER,
 	  .options = { { "car", NULL, "Link to the whole DAG as a CAR file." },
+		       { "tar", NULL, "Link to the files as a tar archive." },
 		       { "ttl", "DURATION", "Lifetime of the link, up to 1h. Default: 5m." } } },
 	{ "pin add", "CID... | -", "Pin one or more CIDs.",
 	  "With -, stdin is a list: CIDs or gateway URLs, CSV with a cid column, JSON, or the "

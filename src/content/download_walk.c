@@ -31,16 +31,15 @@ static bool write_file(struct download *d, const struct walk_step *step, struct 
 
 /* ---- a tar ---- */
 
-static void add_member(struct download *d, struct slice path, const char *suffix,
-		       struct tar_member member)
+static void add_member(struct download *d, struct slice path, struct tar_member member)
 {
 	CLEANUP(buf_free) struct buf name = { 0 };
 
 	buf_add_slice(&name, d->part.name);
 	buf_add_slice(&name, path);
-	buf_add_str(&name, suffix);
 	member.path = buf_slice(&name);
-	member.mtime = d->part.mtime;
+	if (member.mtime == 0)
+		member.mtime = d->part.mtime;
 	tar_add_header(&d->piece, &member);
 }
 
@@ -53,7 +52,7 @@ static void add_note(struct download *d, const struct walk_step *step, const cha
 	(void)snprintf(name, sizeof(name), "/NOT-INCLUDED-%llu.txt",
 		       (unsigned long long)++d->n_notes);
 	buf_printf(&text, "%.*s was left out of this archive: %s.\n", SLICE_FMT(step->path), why);
-	add_member(d, SLICE_LIT(""), name,
+	add_member(d, slice_str(name),
 		   (struct tar_member){ .type = TAR_TYPE_FILE, .size = text.len });
 	buf_add_slice(&d->piece, buf_slice(&text));
 	tar_add_padding(&d->piece, text.len);
@@ -61,24 +60,33 @@ static void add_note(struct download *d, const struct walk_step *step, const cha
 
 static void add_entry(struct download *d, const struct walk_step *step)
 {
+	struct tar_member member = { .mtime = step->attributes.mtime,
+				     .mode = step->attributes.mode };
+
 	switch (step->type) {
 	case UNIXFS_FILE:
-		add_member(d, step->path, "",
-			   (struct tar_member){ .type = TAR_TYPE_FILE, .size = step->size });
+		member.type = TAR_TYPE_FILE;
+		member.size = step->size;
 		break;
 	case UNIXFS_DIRECTORY:
-		add_member(d, step->path, "/", (struct tar_member){ .type = TAR_TYPE_DIRECTORY });
+		member.type = TAR_TYPE_DIRECTORY;
 		break;
 	case UNIXFS_SYMLINK:
-		add_member(d, step->path, "",
-			   (struct tar_member){ .type = TAR_TYPE_SYMLINK, .target = step->data });
+		member.type = TAR_TYPE_SYMLINK;
+		member.target = step->data;
 		break;
 	}
+	add_member(d, step->path, member);
+}
+
+static bool may_leave_out(const struct download *d, const struct walk_step *entry)
+{
+	return !d->part.strict && entry->path.len > 0;
 }
 
 static bool write_tar(struct download *d, const struct walk_step *step, struct err *err)
 {
-	if (step->kind == WALK_BROKEN || (step->kind == WALK_REFUSED && step->path.len == 0))
+	if (step->kind == WALK_BROKEN || (step->kind == WALK_REFUSED && !may_leave_out(d, step)))
 		return fail_as_malformed(d, step, err);
 	if (step->kind == WALK_REFUSED)
 		add_note(d, step, step->why);
@@ -101,7 +109,7 @@ static bool pass_denied(struct download *d, const struct walk_step *want)
 		d->end = true;
 		return true;
 	}
-	if (d->part.format != DOWNLOAD_TAR || want->role != WALK_ENTRY || want->path.len == 0)
+	if (d->part.format != DOWNLOAD_TAR || want->role != WALK_ENTRY || !may_leave_out(d, want))
 		return false;
 	add_note(d, want, "it is on the deny list");
 	walk_next(d->walk);

@@ -8,7 +8,16 @@
 #include "dag/block_hash.h"
 #include "dag/protobuf_wire.h"
 
-enum { FIELD_TYPE = 1, FIELD_DATA, FIELD_FILE_SIZE, FIELD_PART_SIZES, FIELD_HASH, FIELD_FANOUT };
+enum {
+	FIELD_TYPE = 1,
+	FIELD_DATA,
+	FIELD_FILE_SIZE,
+	FIELD_PART_SIZES,
+	FIELD_HASH,
+	FIELD_FANOUT,
+	FIELD_MODE,
+	FIELD_MTIME
+};
 enum { TYPE_RAW, TYPE_DIRECTORY, TYPE_FILE, TYPE_METADATA, TYPE_SYMLINK, TYPE_SHARD };
 
 #define HASH_MURMUR3 0x22
@@ -18,7 +27,16 @@ struct message {
 	bool has_type, has_size;
 	uint64_t type, size, hash, fanout;
 	struct slice data;
+	struct unixfs_attributes attributes;
 };
+
+static int64_t seconds_of(struct slice time)
+{
+	struct wire_field f;
+
+	return wire_take_field(&time, &f) && wire_field_is(&f, 1, WIRE_VARINT) ? (int64_t)f.value
+									       : 0;
+}
 
 static bool read_message(struct slice bytes, struct message *out)
 {
@@ -37,6 +55,10 @@ static bool read_message(struct slice bytes, struct message *out)
 			out->hash = f.value;
 		} else if (wire_field_is(&f, FIELD_FANOUT, WIRE_VARINT)) {
 			out->fanout = f.value;
+		} else if (wire_field_is(&f, FIELD_MODE, WIRE_VARINT)) {
+			out->attributes.mode = f.value & 0777;
+		} else if (wire_field_is(&f, FIELD_MTIME, WIRE_BYTES)) {
+			out->attributes.mtime = seconds_of(f.bytes);
 		}
 	}
 	return bytes.len == 0 && out->has_type;
@@ -99,6 +121,7 @@ bool unixfs_decode(const struct cid *cid, struct slice block, struct unixfs_node
 	    !read_message(pb.data, &m))
 		return err_set(err, ERR_INVALID, "it is not a UnixFS file or directory");
 	*out = (struct unixfs_node){ .kind = UNIXFS_DIRECTORY,
+				     .attributes = m.attributes,
 				     .links = pb.links,
 				     .n_links = pb.n_links };
 	switch (m.type) {
@@ -108,6 +131,7 @@ bool unixfs_decode(const struct cid *cid, struct slice block, struct unixfs_node
 		return read_shard(&m, out, err);
 	case TYPE_SYMLINK:
 		*out = (struct unixfs_node){ .kind = UNIXFS_SYMLINK,
+					     .attributes = m.attributes,
 					     .data = m.data,
 					     .size = m.data.len };
 		return true;

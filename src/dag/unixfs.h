@@ -16,8 +16,14 @@ struct unixfs_sizes { /* of a file's parts; for unixfs_next_size() */
 	struct slice fields, packed;
 };
 
+struct unixfs_attributes { /* 0: the block has none */
+	unsigned mode;     /* the nine bits of the permissions */
+	int64_t mtime;     /* seconds */
+};
+
 struct unixfs_node { /* points into its block */
 	enum unixfs_kind kind;
+	struct unixfs_attributes attributes;
 	struct slice data;  /* a file's bytes before its parts, or a link's target */
 	uint64_t size;      /* of the file with all its parts, or of the target */
 	struct slice links; /* for dag_pb_next_link() */

@@ -417,6 +417,7 @@ void walk_give(struct walk *w, struct slice block)
 	begin_step(w, WALK_ENTER)->type = f->node.kind;
 	w->step.size = f->node.size;
 	w->step.data = f->node.data;
+	w->step.attributes = f->node.attributes;
 	if (role == WALK_ENTRY)
 		w->step.dag_size = dag_size_of(&f->node, block.len);
 	else

@@ -34,11 +34,12 @@ struct walk_step { /* valid until the next one */
 	struct slice name; /* its last segment */
 	const char *why;   /* of WALK_REFUSED and WALK_BROKEN */
 
-	enum unixfs_kind type; /* of WALK_ENTER and WALK_LEAVE */
-	struct slice data;     /* of WALK_DATA, or a link's target */
-	uint64_t offset;       /* of WALK_DATA and of a wanted part, in its file */
-	uint64_t size;         /* of a file, or of a wanted part */
-	uint64_t dag_size;     /* of a block and all below it, as the DAG claims */
+	enum unixfs_kind type;               /* of WALK_ENTER and WALK_LEAVE */
+	struct unixfs_attributes attributes; /* of WALK_ENTER */
+	struct slice data;                   /* of WALK_DATA, or a link's target */
+	uint64_t offset;                     /* of WALK_DATA and of a wanted part, in its file */
+	uint64_t size;                       /* of a file, or of a wanted part */
+	uint64_t dag_size;                   /* of a block and all below it, as the DAG claims */
 
 	/* Of WALK_WANT. */
 	struct cid cid;

@@ -107,6 +107,7 @@ static void add_pax_record(struct buf *out, const char *key, struct slice value)
 
 void tar_add_header(struct buf *out, const struct tar_member *member)
 {
+	const unsigned usual_mode = member->type == TAR_TYPE_FILE ? 0644 : 0755;
 	CLEANUP(buf_free) struct buf records = { 0 };
 	uint8_t block[TAR_BLOCK];
 
@@ -121,7 +122,7 @@ void tar_add_header(struct buf *out, const struct tar_member *member)
 		buf_add_slice(out, buf_slice(&records));
 		tar_add_padding(out, records.len);
 	}
-	write_header(member, member->type == TAR_TYPE_FILE ? 0644 : 0755, block);
+	write_header(member, member->mode ? member->mode : usual_mode, block);
 	buf_add(out, block, sizeof(block));
 }
 

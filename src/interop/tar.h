@@ -38,9 +38,10 @@ struct tar_member {
 	struct slice path, target; /* of any length; only a link has a target */
 	uint64_t size;
 	int64_t mtime; /* seconds */
+	unsigned mode; /* 0: anybody may read it */
 };
 
-/* Appends the header of an entry that anybody may read, after a pax header if it needs one. */
+/* Appends the header of an entry, after a pax header if it needs one. */
 void tar_add_header(struct buf *out, const struct tar_member *member);
 
 /* Appends the zeros that follow data of this size. */

@@ -86,6 +86,17 @@ class Damage(OnKubo):
     def test_every_call_gives_the_right_bytes_and_the_copy_is_repaired(self):
         self.all_calls_are_right(1 << 20)
 
+    def test_the_proxy_verifies_an_archive(self):
+        port = servers.free_port()
+        self.serve(ipfs_cluster_proxy_listen=f"127.0.0.1:{port}")
+        data, pin, files = self.damaged(self.nodes[:1])
+        cid = self.get(pin)["cid"]
+        for _ in range(2):
+            reply = servers.ask(port, "POST", f"/api/v0/get?arg={cid}", None, {"Authorization": f"Bearer {self.p.key}"})
+            with tarfile.open(fileobj=io.BytesIO(reply.body)) as tar:
+                self.assertTrue(tar.extractfile(cid).read() == data)
+        await_repair(files)
+
     def test_that_holds_for_a_large_file_too(self):
         self.all_calls_are_right(5 << 20)
 
@@ -308,6 +319,15 @@ class Trees(Downloads):
             files = {m.name.partition("/")[2]: tar.extractfile(m).read() for m in tar if m.isfile()}
         self.assertEqual(sorted(files), [*(f"NOT-INCLUDED-{n}.txt" for n in (1, 2, 3)), "b"])
         self.assertEqual(files["NOT-INCLUDED-2.txt"], b"/a was left out of this archive: it is on the deny list.\n")
+
+    def test_a_link_to_a_tar_keeps_modes_and_times(self):
+        tree = self.tree({"run": b"#!/bin/sh"})
+        (tree / "run").chmod(0o4750)
+        os.utime(tree / "run", (0, 1_000_000_000))
+        pin = self.pin(self.local.ipfs("add", "-rQ", "--pin=false", "--preserve-mode", "--preserve-mtime", tree).strip())
+        link = self.p.cli("link", pin["id"], "--tar").stdout.strip().removeprefix(self.p.url)
+        with tarfile.open(fileobj=io.BytesIO(self.p.ask("GET", link, key="").body)) as tar:
+            self.assertEqual([(m.mode, m.mtime) for m in tar if m.isfile()], [(0o750, 1_000_000_000)])
 
     def test_a_read_just_after_the_pin_waits_for_it(self):
         for _ in range(5):

@@ -215,7 +215,11 @@ enum exit_code cmd_link(struct invocation *in)
 		return code;
 	if (json_object_set_new(body, "path", json_string(s.path)) != 0)
 		return usage_error(in, "the path of a link must be UTF-8");
-	if (is_given(in, "car") || !strcmp(type, "directory") || !strcmp(type, "block"))
+	if (is_given(in, "tar") && is_given(in, "car"))
+		return usage_error(in, "--tar cannot be combined with --car");
+	if (is_given(in, "tar"))
+		json_object_set_new(body, "format", json_string("tar"));
+	else if (is_given(in, "car") || !strcmp(type, "directory") || !strcmp(type, "block"))
 		json_object_set_new(body, "format", json_string("car"));
 	if (is_given(in, "ttl"))
 		json_object_set_new(body, "ttl", json_string(given(in, "ttl")));

@@ -237,9 +237,10 @@ static bool reply_as_kubo(struct downloading *d, const struct dag_node *node, st
 
 	/* The entries of Kubo's archive have no CIDs that could be checked. */
 	if (part->format == DOWNLOAD_KUBO_GET && node->type == DAG_DIRECTORY && d->screened)
-		return reply_error(c, API_FORBIDDEN,
-				   "directories are not served as archives while the deny list is "
-				   "in use; get each file, or download a CAR");
+		return reply_error(
+			c, API_FORBIDDEN,
+			"directories are not served as compressed archives while the deny list is "
+			"in use; get each file, or download a CAR");
 	range.length = node->size - range.offset;
 	if (part->length < range.length)
 		range.length = part->length;
@@ -250,7 +251,7 @@ static bool reply_as_kubo(struct downloading *d, const struct dag_node *node, st
 		c->res->content_type = "text/plain"; /* Kubo's clients expect this of any bytes */
 		reply_header(c, "X-Stream-Output", "1");
 	}
-	if (is_file || part->format == DOWNLOAD_KUBO_GET)
+	if (is_file || part->format == DOWNLOAD_TAR || part->format == DOWNLOAD_KUBO_GET)
 		reply_header(c, "X-Content-Length",
 			     arena_printf(c->mem, "%" PRIu64, is_file ? range.length : node->size));
 	relay_stream(&d->relay, is_file ? &part->length : NULL);
@@ -275,13 +276,14 @@ static bool reply_content(struct downloading *d, struct err *err)
 	wrong = mismatch(d->ask.part.format, node.type);
 	if (wrong)
 		return reply_error(c, API_INVALID, wrong);
+	cid = text_of(&node.cid, c->mem);
+	d->ask.part.name =
+		d->ask.as_kubo && d->ask.path.len == 0 ? slice_str(cid) : file_name(d, cid);
+	d->ask.part.mtime = d->pin->created_at / US_PER_S;
 	if (d->ask.as_kubo)
 		return reply_as_kubo(d, &node, err);
 	if (d->ask.part.format == DOWNLOAD_FILE)
 		return reply_file(d, &node, err);
-	cid = text_of(&node.cid, c->mem);
-	d->ask.part.name = file_name(d, cid);
-	d->ask.part.mtime = d->pin->created_at / US_PER_S;
 	if (!start(d, (struct byte_range){ 0 }, err))
 		return false;
 	set_head(d, 200, cid);

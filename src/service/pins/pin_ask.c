@@ -524,7 +524,7 @@ static bool keeps_opt_out(const struct pin_ask *ask, const struct pin_settings *
 	return !(ask->given & SETTING_META) || pin_meta_gateway(ask->meta) ||
 	       err_set(err, ERR_INVALID,
 		       "this pin has opted out of the gateway, so its new meta must "
-		       "set " PIN_META_GATEWAY " to \"off\" or \"on\"");
+		       "set " PIN_META_GATEWAY " to \"off\" or \"on\" (--gateway)");
 }
 
 bool pin_ask_apply(const struct pin_ask *asked, const struct pin_settings *old,

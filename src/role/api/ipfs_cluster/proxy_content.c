@@ -76,24 +76,29 @@ static bool pass_flag(struct call *c, const struct ic_query *q, const char *name
 	return true;
 }
 
+/* Without compression the reply is always a tar, which is made of verified blocks. */
 bool proxy_get(struct call *c, struct err *err)
 {
-	struct download_ask ask = { .part = { .format = DOWNLOAD_KUBO_GET, .options = "" } };
+	struct download_ask ask = { .part = { .format = DOWNLOAD_KUBO_GET,
+					      .options = "&compress=true" } };
 	uint64_t level = UINT64_MAX;
+	bool compress = false, is_default;
 	struct ic_query q;
 
 	if (!ic_query_read(c, &q, err) || !pass_flag(c, &q, "archive", "a", false, &ask, err) ||
-	    !pass_flag(c, &q, "compress", "C", false, &ask, err))
+	    !proxy_flag(&q, "compress", "C", &compress, err))
 		return false;
-	if (slice_eq_str(ic_query_get(&q, "compression-level"), "-1") ||
-	    slice_eq_str(ic_query_get(&q, "l"), "-1")) /* the default of gzip */
-		return serve(c, &q, ask, err);
-	if (!read_bytes(c, &q, "compression-level", "l", &level, err) || level == 0 ||
-	    (level > 9 && level != UINT64_MAX))
+	is_default = slice_eq_str(ic_query_get(&q, "compression-level"), "-1") ||
+		     slice_eq_str(ic_query_get(&q, "l"), "-1");
+	if (!is_default && !read_bytes(c, &q, "compression-level", "l", &level, err))
+		level = 0;
+	if (level == 0 || (level > 9 && level != UINT64_MAX))
 		return err_set(err, ERR_INVALID, "compression-level must be -1, or from 1 to 9");
 	if (level != UINT64_MAX)
 		ask.part.options = arena_printf(c->mem, "%s&compression-level=%u", ask.part.options,
 						(unsigned)level);
+	if (!compress)
+		ask.part = (struct download_part){ .format = DOWNLOAD_TAR, .strict = true };
 	return serve(c, &q, ask, err);
 }
 
