@@ -60,7 +60,7 @@ static void finds_what_the_codec_calls_a_link(void **state UNUSED)
 
 		if (valid != (rows[i].found != NULL))
 			fail_msg("row %zu is judged wrongly", i);
-		if (valid && !slice_eq_str(buf_slice(&found), rows[i].found))
+		if (rows[i].found && !slice_eq_str(buf_slice(&found), rows[i].found))
 			fail_msg("row %zu has other links", i);
 	}
 }

@@ -237,20 +237,31 @@ class Faults(Downloads):
         self.assertIn("no node with a copy", self.p.cli("get", pin["id"], "-o", str(dest / "f"), code=1).stderr)
         self.assertEqual(list(dest.iterdir()), [])
 
-    def test_a_lost_block_is_not_fetched_and_leaves_no_short_file(self):
+    def with_lost_block(self, elsewhere):
         data = os.urandom(3 << 20)
         pin = self.add(self.file(data), "--zone", "local", "--cid-version", "1")
         last = data[-(256 << 10) :]
-        self.remote.put_block(last)
+        if elsewhere:
+            self.remote.put_block(last)
         blocks = os.path.join(self.kubos.dir, f"node{self.local.n}/blocks")
         name = base64.b32encode(base64.b32decode(servers.cid_of(last)[1:].upper() + "======")[2:]).decode().rstrip("=")
         os.remove(os.path.join(blocks, name[-3:-1], f"{name}.data"))
+        self.addCleanup(self.p.cli, "pin", "rm", pin["id"])
+        return pin
+
+    def test_a_lost_block_is_not_fetched_by_the_download_but_by_the_repair(self):
+        pin = self.with_lost_block(elsewhere=True)
+        self.assertRaises((http.client.IncompleteRead, ConnectionResetError), self.content, pin)
+        until(lambda: self.local.rpc("dag/stat", arg=pin["cid"], offline="true", progress="false").status == 200,
+              "the copy is repaired")
+
+    def test_a_lost_block_leaves_no_short_file(self):
+        pin = self.with_lost_block(elsewhere=False)
         dest = self.fresh()
         dest.mkdir()
         for args in ([], ["--car"]):
             self.p.cli("get", pin["id"], "-o", str(dest / "f"), *args, code=1)
         self.assertEqual([path for path in dest.iterdir() if path.suffix != ".part"], [])
-        self.p.cli("pin", "rm", pin["id"])
 
     def test_a_car_does_not_bring_denied_content(self):
         pin = self.add(self.site, "--zone", "local")

@@ -243,7 +243,12 @@ class Commands(Base):
             reply = self.rpc(command, form(*files))
             self.assertEqual((reply.status, reply.json["Type"]), (403, "error"))
         self.assertEqual(self.pins(), {})
-        self.assertIn("deny list", self.ipfs("get", self.add("-r", "--cid-version=1", "site/sub"), code=1))
+        (self.dir / "later").mkdir()
+        (self.dir / "later/file").write_bytes(later := os.urandom(9))
+        root = self.add("-r", "--cid-version=1", "later")
+        self.assertIn("deny list", self.ipfs("get", "--compress", root, code=1))
+        self.p.cli("deny", "add", cid_of(later))
+        self.assertIn("deny list", self.ipfs("get", root, code=1))
 
     def test_nodes_are_not_for_tenants(self):
         self.assertEqual([self.rpc(command).status for command in ("repo/gc", "repo/stat")], [403, 403])
