@@ -26,6 +26,17 @@ await note("addAll", await all(ipfs.addAll(tree, { cidVersion: 1 }), (entry) => 
 await note("cat", (await all(ipfs.cat(file.cid), (bytes) => Buffer.from(bytes).toString())).join(""));
 await note("dag.put", String(await ipfs.dag.put({ n: 1 }, { pin: true })));
 await note("block.put", String(await ipfs.block.put(Buffer.from("a block"), { pin: true })));
+const hex = (bytes) => Buffer.from(bytes).toString("hex");
+const directory = await ipfs.add(tree[0], { cidVersion: 1 });
+await note("ls", await all(ipfs.ls(directory.cid), (entry) => `${entry.name} ${entry.size} ${entry.cid}`));
+await note("files.stat", (await ipfs.files.stat(`/ipfs/${directory.cid}/a`)).size);
+await note("block.get", hex(await ipfs.block.get(file.cid)));
+await note("block.stat", (await ipfs.block.stat(file.cid)).size);
+await note("dag.get", (await ipfs.dag.get(directory.cid)).value.Links.length);
+const car = [];
+for await (const piece of ipfs.dag.export(file.cid)) car.push(piece);
+await note("dag.export", hex(Buffer.concat(car)));
+await note("dag.import", await all(ipfs.dag.import([Buffer.concat(car)]), ({ root }) => `${root.cid} ${root.pinErrorMsg}`));
 await note("pin.update", (await ipfs.pin.update(file.cid, block)).map(String));
 await note("pin.add", String(await ipfs.pin.add(file.cid)));
 await note("pin.ls", await all(ipfs.pin.ls({ paths: [file.cid] }), (pin) => `${pin.cid} ${pin.type}`));

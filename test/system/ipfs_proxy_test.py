@@ -391,7 +391,7 @@ class BesideTheOriginal(Base):
 
         ours = run(self.port)
         self.assertEqual(ours, run(self.original))
-        self.assertEqual(len(ours[-1][2]), 4)
+        self.assertEqual(len(ours[-1][2]), 5)
 
 
 if __name__ == "__main__":
