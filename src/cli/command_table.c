@@ -264,10 +264,10 @@ const struct command commands[] = {
 	  cmd_follow_ls, 0, 1, TO_SERVER },
 	{ "follow rm", "NAME", "Stop following a name.", NULL, cmd_follow_rm, 1, 1, TO_SERVER,
 	  .options = { { "unpin", NULL, "Also remove the pins of its versions." } } },
-	{ "gateway default", "[on|off|server]", "Show or set whether an owner's new pins are published.",
-	  "With off, a new pin opts out of the gateway unless it is given --gateway on. With server, "
-	  "the option gateway.default applies. Existing pins do not change. Setting it needs the role "
-	  "owner-admin.",
+	{ "gateway default", "[SETTING]", "Show or set whether an owner's new pins are published.",
+	  "SETTING is on, off or server. With off, a new pin opts out of the gateway unless it is given "
+	  "--gateway on. With server, the option gateway.default applies. Existing pins do not change. "
+	  "Setting it needs the role owner-admin.",
 	  cmd_gateway_default, 0, 1, TO_SERVER },
 	{ "watch", "", "Print status changes of pins as they happen.",
 	  "It reconnects when the server restarts, and says so if changes may have been missed.",
