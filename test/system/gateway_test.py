@@ -492,12 +492,18 @@ class Configured(servers.Story):
     def test_a_pin_is_not_served_after_its_expiry(self):
         rare = ("ttl_scan_interval", "planner_sweep_interval", "planner_recheck", "planner_republish", "worker_compare")
         p, _, port = self.crowded(**dict.fromkeys(rare, "1h"))
-        brief, lasting = (p.pin(servers.cid_of(ttl), ttl=ttl) for ttl in ("8s", "1d"))
-        for pin in (brief, lasting):
+        p.cli("pin", "wait", p.pin(servers.cid_of("lasting"), ttl="1d"))
+
+        def ends_before_its_pin():
+            """The server's first scan may still run, and it ends on time the pins that it sees."""
+            cid = servers.cid_of(os.urandom(8))
+            pin = p.pin(cid, ttl="8s")
             p.cli("pin", "wait", pin)
-        until(lambda: servers.ask(port, "GET", f"/ipfs/{servers.cid_of('8s')}").status == 404, "it is not served")
-        self.assertEqual(servers.ask(port, "GET", f"/ipfs/{servers.cid_of('1d')}").status, 200)
-        self.assertEqual(p.ask("GET", f"/v1/pins/{brief}").status, 200, "no scan has ended the pin")
+            until(lambda: servers.ask(port, "GET", f"/ipfs/{cid}").status == 404, "it is not served")
+            return p.ask("GET", f"/v1/pins/{pin}").status == 200
+
+        until(ends_before_its_pin, "a pin that no scan has ended is not served")
+        self.assertEqual(servers.ask(port, "GET", f"/ipfs/{servers.cid_of('lasting')}").status, 200)
 
     def test_gateway_urls_fail_over_get_no_credential_and_are_rate_limited(self):
         recorder = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Recorder)

@@ -324,7 +324,8 @@ class Trees(Downloads):
         tree = self.tree({"run": b"#!/bin/sh"})
         (tree / "run").chmod(0o4750)
         os.utime(tree / "run", (0, 1_000_000_000))
-        pin = self.pin(self.local.ipfs("add", "-rQ", "--pin=false", "--preserve-mode", "--preserve-mtime", tree).strip())
+        root = self.local.ipfs("add", "-rQ", "--pin=false", "--preserve-mode", "--preserve-mtime", tree)
+        pin = self.pin(root.strip())
         link = self.p.cli("link", pin["id"], "--tar").stdout.strip().removeprefix(self.p.url)
         with tarfile.open(fileobj=io.BytesIO(self.p.ask("GET", link, key="").body)) as tar:
             self.assertEqual([(m.mode, m.mtime) for m in tar if m.isfile()], [(0o750, 1_000_000_000)])
