@@ -11,13 +11,13 @@ static bool publish(const struct documents *docs, const struct follow *f, const 
 {
 	CLEANUP(json_decref) json_t *endpoints = NULL;
 	CLEANUP(json_decref) json_t *message = NULL;
+	CLEANUP(json_decref) json_t *data = NULL;
 
 	if (!endpoints_list(docs, &endpoints, err))
 		return false;
-	message =
-		webhook_message(docs, EVENT_TYPE, cause,
-				json_pack("{ss% ss ss ss}", "owner", f->owner.ptr, f->owner.len,
-					  "name", f->name.text, "status", status, "error", error));
+	data = json_pack("{ss% ss ss ss}", "owner", f->owner.ptr, f->owner.len, "name",
+			 f->name.text, "status", status, "error", error);
+	message = webhook_message(docs, EVENT_TYPE, cause, data);
 	return webhook_publish(docs, endpoints, f->owner, message, err);
 }
 
