@@ -43,7 +43,7 @@ static void add_member(struct download *d, struct slice path, struct tar_member 
 	tar_add_header(&d->piece, &member);
 }
 
-/* The note lies at the top, where it is seen.  It does not use the entry's name, which may be unsafe. */
+/* The note is in the top directory.  It does not use the entry's name, which may be unsafe. */
 static void add_note(struct download *d, const struct walk_step *step, const char *why)
 {
 	CLEANUP(buf_free) struct buf text = { 0 };

@@ -21,7 +21,7 @@ interop = declare_dependency(
     include_directories: inc, dependencies: interop_needs),
   include_directories: inc, dependencies: interop_needs)
 
-foreach t : ['cluster_pin_json', 'list_reader', 'settings_json', 'upload_body']
+foreach t : ['car_blocks', 'cluster_pin_json', 'list_reader', 'settings_json', 'tar', 'upload_body']
   test('interop/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [interop, cmocka]), suite: 'unit')
 endforeach
