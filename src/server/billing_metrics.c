@@ -2,8 +2,6 @@
 
 #include "service/billing/open_invoices.h"
 
-#define LIST_MAX 100000
-
 struct counts {
 	int64_t issued, past_due, failing, debtors[DEBT_UNPINNING + 1];
 	char last_debtor[OWNER_MAX + 1]; /* an owner's entries follow each other */
@@ -28,8 +26,8 @@ static bool count(void *ctx, const struct open_invoice *entry, struct err *err U
 static bool list(const struct documents *docs, enum document_kind kind, json_t **out,
 		 struct err *err)
 {
-	return documents_list(docs, (struct doc_name){ kind, SLICE_LIT("all"), SLICE_LIT("") },
-			      LIST_MAX, out, err);
+	return documents_all(docs, (struct doc_name){ kind, SLICE_LIT("all"), SLICE_LIT("") }, out,
+			     err);
 }
 
 bool billing_metrics_update(const struct documents *docs, struct metrics *m, struct err *err)

@@ -1,6 +1,7 @@
 #include "service/documents.h"
 
 #define EDIT_ATTEMPTS 100
+#define WALK_PAGE     500
 
 static struct document row_of(struct doc_name name)
 {
@@ -85,6 +86,45 @@ bool documents_list(const struct documents *docs, struct doc_name after, size_t 
 		}
 	} while (n == wanted && json_object_size(page) < limit);
 	*out = TAKE(page);
+	return true;
+}
+
+bool documents_walk(const struct documents *docs, struct doc_name after, doc_visit_fn *fn,
+		    void *ctx, struct err *err)
+{
+	CLEANUP(json_decref) json_t *page = NULL;
+	bool go_on = true;
+
+	do {
+		CLEANUP(json_decref) json_t *previous UNUSED = TAKE(page); /* holds the key */
+
+		if (!documents_list(docs, after, WALK_PAGE, &page, err))
+			return false;
+		for (void *it = json_object_iter(page); it && go_on;
+		     it = json_object_iter_next(page, it)) {
+			after.key = slice_str(json_object_iter_key(it));
+			if (!fn(ctx, after, json_object_iter_value(it), &go_on, err))
+				return false;
+		}
+	} while (go_on && json_object_size(page) == WALK_PAGE);
+	return true;
+}
+
+static bool collect(void *all, struct doc_name name, const json_t *body, bool *go_on UNUSED,
+		    struct err *err UNUSED)
+{
+	json_object_setn(all, (const char *)name.key.ptr, name.key.len, (json_t *)body);
+	return true;
+}
+
+bool documents_all(const struct documents *docs, struct doc_name after, json_t **out,
+		   struct err *err)
+{
+	CLEANUP(json_decref) json_t *all = json_object();
+
+	if (!documents_walk(docs, after, collect, all, err))
+		return false;
+	*out = TAKE(all);
 	return true;
 }
 

@@ -36,6 +36,19 @@ bool documents_get(const struct documents *docs, struct doc_name name, json_t **
 bool documents_list(const struct documents *docs, struct doc_name after, size_t limit, json_t **out,
 		    struct err *err) MUST_CHECK;
 
+/* Receives one document, which is valid during the call.  Clearing *go_on ends the walk. */
+typedef bool doc_visit_fn(void *ctx, struct doc_name name, const json_t *body, bool *go_on,
+			  struct err *err);
+
+/* Calls `fn` for each document of a scope after `after.key`, in key order, until it fails.  It reads
+ * a page at a time, and `fn` may change or delete documents. */
+bool documents_walk(const struct documents *docs, struct doc_name after, doc_visit_fn *fn,
+		    void *ctx, struct err *err) MUST_CHECK;
+
+/* As documents_list(), without a limit. */
+bool documents_all(const struct documents *docs, struct doc_name after, json_t **out,
+		   struct err *err) MUST_CHECK;
+
 /* Bit i is 0 only if the scope of names[i], of up to 64, has no document: see store_used_scopes(). */
 uint64_t documents_used_scopes(const struct documents *docs, const struct doc_name *names,
 			       size_t n);

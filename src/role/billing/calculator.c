@@ -126,7 +126,7 @@ static bool retry_unclosed(struct run run, struct err *err)
 	const struct documents *docs = &run.role->docs;
 	CLEANUP(json_decref) json_t *all = NULL;
 
-	if (!documents_list(docs, unclosed_name(""), 1000000, &all, err))
+	if (!documents_all(docs, unclosed_name(""), &all, err))
 		return false;
 	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it)) {
 		const struct doc_name name = unclosed_name(json_object_iter_key(it));

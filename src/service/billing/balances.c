@@ -137,7 +137,7 @@ bool balances_discard(const struct documents *docs, struct slice owner, struct e
 {
 	CLEANUP(json_decref) json_t *all = NULL;
 
-	if (!documents_list(docs, balance_name(owner, ""), 100000, &all, err))
+	if (!documents_all(docs, balance_name(owner, ""), &all, err))
 		return false;
 	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it))
 		if (!documents_delete(docs, balance_name(owner, json_object_iter_key(it)),

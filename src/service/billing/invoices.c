@@ -2,7 +2,6 @@
 
 #include "store/upgrade_state.h"
 
-#define INVOICES_MAX    100000
 #define CHANGE_ATTEMPTS 100
 
 struct doc_name invoice_name(struct invoice_ref ref)
@@ -28,8 +27,8 @@ const char *invoice_id_of(const struct documents *docs, const struct invoice *in
 static bool read_all(const struct documents *docs, struct slice owner, struct arena *mem,
 		     json_t **bodies, struct ledger *out, struct err *err)
 {
-	if (!documents_list(docs, invoice_name((struct invoice_ref){ owner, SLICE_LIT("") }),
-			    INVOICES_MAX, bodies, err))
+	if (!documents_all(docs, invoice_name((struct invoice_ref){ owner, SLICE_LIT("") }), bodies,
+			   err))
 		return false;
 	*out = (struct ledger){ arena_new_array(mem, struct invoice,
 						json_object_size(*bodies) + 1) };
