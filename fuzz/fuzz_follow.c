@@ -1,8 +1,8 @@
-/* The stored documents of service/follows/codec.h. */
+/* The stored documents of records/follow_record.h. */
 #include "fuzz_target.h"
 
 #include "service/documents.h"
-#include "service/follows/codec.h"
+#include "service/follows/follow.h"
 
 #define NOW INT64_C(1800000000000000)
 

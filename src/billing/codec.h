@@ -8,7 +8,10 @@
 #pragma once
 
 #include "billing/account.h"
-#include "json/json_reader.h"
+#include "json/field_table.h"
+
+/* The stored fields of an invoice, of an account and of the seller. */
+extern const struct field invoice_fields[], account_fields[], seller_fields[];
 
 /* Reads a stored invoice.  One that an earlier release marked as paid gets a payment. */
 bool invoice_decode(const json_t *body, struct arena *mem, struct invoice *out,

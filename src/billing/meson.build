@@ -1,7 +1,7 @@
 billing_needs = [base, model, json, crypto, auth]
 billing = declare_dependency(
-  link_with: static_library('billing', 'amount.c', 'codec.c', 'debt.c', 'field_table.c', 'invoice.c', 'ledger.c',
-    'money.c', 'price.c', 'price_history.c', 'stripe_units.c', 'transfer.c',
+  link_with: static_library('billing', 'account_codec.c', 'amount.c', 'debt.c', 'invoice_codec.c', 'invoice.c', 'ledger.c',
+    'money.c', 'money_fields.c', 'price.c', 'price_history.c', 'stripe_units.c', 'transfer.c',
     include_directories: inc, dependencies: billing_needs),
   include_directories: inc, dependencies: billing_needs)
 

@@ -8,21 +8,37 @@
 #pragma once
 
 #include "billing/price.h"
+#include "json/field_table.h"
 
 #define NEVER_UPGRADED INT64_MAX
 
-/* The number of the version in force, from 1; 0 if there is none.  `doc` may be NULL. */
-size_t price_history_at(const json_t *doc, int64_t day, int64_t upgraded_on);
+struct price_history {     /* zeroed: a price that does not exist */
+	json_t **versions; /* each as it was set, which price_read() takes; they are borrowed */
+	size_t n;          /* including removed ones */
+	int64_t undated;   /* how many an earlier release added; -1: all */
+	int64_t *removed;  /* their numbers */
+	size_t n_removed;
+};
+
+/* The stored fields. */
+extern const struct field price_history_fields[];
+
+/* The result points into `doc`, which may be NULL, and into `mem`. */
+bool price_history_decode(const json_t *doc, struct arena *mem, struct price_history *out,
+			  struct err *err) MUST_CHECK;
+void price_history_encode(const struct price_history *history, json_t *doc);
+
+/* The number of the version in force, from 1; 0 if there is none. */
+size_t price_history_at(const struct price_history *history, int64_t day, int64_t upgraded_on);
 
 /* A version as it was set; NULL if it does not exist or was removed. */
-json_t *price_history_version(const json_t *doc, size_t number);
-
-/* The number of versions, including removed ones. */
-size_t price_history_length(const json_t *doc);
+json_t *price_history_version(const struct price_history *history, size_t number);
 
 /* Validates and appends a version, after giving it decimals if it has none.  `upgraded` is false while
  * servers of release 430903fe may read the document. */
-bool price_history_add(json_t *doc, json_t *version, bool upgraded, struct err *err) MUST_CHECK;
+bool price_history_add(struct price_history *history, json_t *version, bool upgraded,
+		       struct arena *mem, struct err *err) MUST_CHECK;
 
 /* Removes a version; its number stays taken. */
-bool price_history_remove(json_t *doc, size_t number, struct err *err) MUST_CHECK;
+bool price_history_remove(struct price_history *history, size_t number, struct arena *mem,
+			  struct err *err) MUST_CHECK;

@@ -152,17 +152,19 @@ static void the_effective_date_decides_from_the_upgrade_on(void **state UNUSED)
 	json_auto_t *midway = price_with("'effective':'1970-04-02'", mem);
 	static const size_t expected[][2] = { { 4, 0 },  { 5, 3 },  { 10, 2 },
 					      { 29, 2 }, { 30, 1 }, { 59, 4 } };
+	struct price_history history;
 	struct err err;
 
-	assert_true(price_history_add(doc, earlier, true, &err));
-	assert_true(price_history_add(doc, yen, true, &err));
+	assert_true(price_history_decode(doc, mem, &history, &err));
+	assert_true(price_history_add(&history, earlier, true, mem, &err));
+	assert_true(price_history_add(&history, yen, true, mem, &err));
 	assert_int_equal(json_integer_value(json_object_get(yen, "decimals")), 0);
 	for (size_t i = 0; i < ARRAY_LEN(expected); i++)
-		assert_int_equal(price_history_at(doc, (int64_t)expected[i][0], 30),
+		assert_int_equal(price_history_at(&history, (int64_t)expected[i][0], 30),
 				 expected[i][1]);
-	assert_true(price_history_remove(doc, 1, &err));
-	assert_int_equal(price_history_at(doc, 30, 30), 2);
-	assert_false(price_history_add(doc, midway, true, &err));
+	assert_true(price_history_remove(&history, 1, mem, &err));
+	assert_int_equal(price_history_at(&history, 30, 30), 2);
+	assert_false(price_history_add(&history, midway, true, mem, &err));
 }
 
 int main(void)

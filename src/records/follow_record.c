@@ -1,423 +1,288 @@
-#include "service/follows/codec.h"
+#include "records/follow_record.h"
 
-#include <assert.h>
-
-#include "auth/bytes.h"
-#include "billing/field_table.h"
 #include "model/time_text.h"
+#include "records/value_fields.h"
 
-#define NUMBER_MAX (INT64_C(1) << 62) /* so that sums of two do not overflow */
+#define COUNT_RANGE .max = (INT64_C(1) << 62) - 1 /* so that sums of two do not overflow */
+#define TIME_RANGE  .max = TIME_TEXT_END - 1
+#define ALWAYS      .flags = FIELD_ALWAYS
+#define REQUIRED    .flags = FIELD_REQUIRED
 
-/* ---- members ---- */
+/* ---- the options of a pin ---- */
 
-struct reader { /* after a malformed member it gives zeros, and remembers the first one */
-	struct arena *mem;
-	const char *malformed;
-};
+#define RECORD struct slice_list
+static const struct field texts_field =
+	FIELD("", field_list, at, NULL, FIELD_ITEMS(n, struct slice, field_slice));
+#undef RECORD
 
-static bool expect(struct reader *r, bool good, const char *name)
+static bool read_texts(const struct field_context *c, const struct field *f UNUSED,
+		       const json_t *value, void *member, struct err *err)
 {
-	if (!good && !r->malformed)
-		r->malformed = name;
-	return good;
+	return field_list.read(c, &texts_field, value, &((struct slice_list *)member)->at, err);
 }
 
-static bool finish(const struct reader *r, struct err *err)
+static json_t *write_texts(const struct field_context *c, const struct field *f UNUSED,
+			   const void *member, json_t *old)
 {
-	return !r->malformed ||
-	       err_set(err, ERR_CORRUPT, "a stored follow has a malformed %s", r->malformed);
+	return field_list.write(c, &texts_field, &((const struct slice_list *)member)->at, old);
 }
 
-static int64_t read_int(struct reader *r, const json_t *object, const char *name, int64_t min,
-			int64_t max)
+/* Keys and values alternate in one list. */
+static bool read_pairs(const struct field_context *c, const struct field *f, const json_t *value,
+		       void *member, struct err *err)
 {
-	const json_t *value = json_object_get(object, name);
-	const int64_t n = json_integer_value(value);
+	struct pair_list *pairs = member;
+	struct slice_list flat = { 0 };
 
-	return expect(r, (!value || json_is_integer(value)) && n >= min && n <= max, name) ? n : 0;
+	if (!read_texts(c, f, value, &flat, err) || flat.n % 2 != 0)
+		return false;
+	*pairs = (struct pair_list){ .at = arena_new_array(c->mem, struct pair, flat.n / 2),
+				     .n = flat.n / 2 };
+	for (size_t i = 0; i < pairs->n; i++)
+		pairs->at[i] = (struct pair){ .key = flat.at[2 * i], .value = flat.at[2 * i + 1] };
+	return true;
 }
 
-static int64_t read_count(struct reader *r, const json_t *object, const char *name)
+static json_t *write_pairs(const struct field_context *c, const struct field *f, const void *member,
+			   json_t *old)
 {
-	return read_int(r, object, name, 0, NUMBER_MAX - 1);
-}
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct pair_list *pairs = member;
+	struct slice_list flat = { .at = arena_new_array(mem, struct slice, 2 * pairs->n) };
 
-static int64_t read_time(struct reader *r, const json_t *object, const char *name)
-{
-	return read_int(r, object, name, 0, TIME_TEXT_END - 1);
-}
-
-static struct slice read_text(struct reader *r, const json_t *object, const char *name)
-{
-	const json_t *value = json_object_get(object, name);
-
-	expect(r, !value || json_is_string(value), name);
-	return arena_copy(r->mem, json_slice(value));
-}
-
-static void read_chars(struct reader *r, const json_t *object, const char *name, char *out,
-		       size_t size)
-{
-	const struct slice text = read_text(r, object, name);
-
-	if (expect(r, text.len < size, name))
-		memcpy(out, text.ptr, text.len + 1);
-}
-
-static struct cid read_cid(struct reader *r, const json_t *object, const char *name)
-{
-	struct cid cid = { 0 };
-	struct err ignored;
-
-	expect(r, cid_parse(read_text(r, object, name), &cid, NULL, &ignored), name);
-	return cid;
-}
-
-static struct ulid read_ulid(struct reader *r, const json_t *object, const char *name)
-{
-	struct ulid id = { 0 };
-	struct err ignored;
-
-	expect(r, ulid_parse(read_text(r, object, name), &id, &ignored), name);
-	return id;
-}
-
-static struct slice_list read_list(struct reader *r, const json_t *object, const char *name)
-{
-	const json_t *array = json_object_get(object, name);
-	const size_t n = json_array_size(array);
-	struct slice_list list = { arena_new_array(r->mem, struct slice, n), n };
-
-	expect(r, !array || json_is_array(array), name);
-	for (size_t i = 0; i < n; i++) {
-		expect(r, json_is_string(json_array_get(array, i)), name);
-		list.at[i] = arena_copy(r->mem, json_slice(json_array_get(array, i)));
+	for (size_t i = 0; i < pairs->n; i++) {
+		flat.at[flat.n++] = pairs->at[i].key;
+		flat.at[flat.n++] = pairs->at[i].value;
 	}
-	return list;
+	return write_texts(c, f, &flat, old);
 }
 
-static json_t *text_json(struct slice text)
+static const struct field_type field_texts = { .read = read_texts, .write = write_texts };
+static const struct field_type field_pairs = { .read = read_pairs, .write = write_pairs };
+
+#define RECORD struct pin_ask
+static const struct field ask_fields[] = {
+	FIELD("given", field_int, given, NULL, ALWAYS, .max = UINT16_MAX),
+	FIELD("direct", field_flag, direct, NULL, ALWAYS),
+	FIELD("allocations", field_texts, allocations, NULL),
+	FIELD("ttl", field_int, ttl_us, NULL, ALWAYS, TIME_RANGE),
+	{ NULL },
+};
+static const struct field replica_fields[] = {
+	FIELD("min_replicas", field_int, rf_min, NULL, ALWAYS, .min = -1, .max = PIN_REPLICAS_MAX),
+	FIELD("max_replicas", field_int, rf_max, NULL, ALWAYS, .min = -1, .max = PIN_REPLICAS_MAX),
+	{ NULL },
+};
+static const struct field expiry_fields[] = {
+	FIELD("expires_at", field_int, expires_at, NULL, ALWAYS, TIME_RANGE),
+	{ NULL },
+};
+#undef RECORD
+
+/* The table for one row of pin_setting_table.  It may be built in `room`. */
+static const struct field *fields_of(const struct pin_setting *s, struct field room[2])
 {
-	return json_stringn(text.len ? (const char *)text.ptr : "", text.len);
-}
-
-static json_t *list_json(struct slice_list list)
-{
-	json_t *array = list.n ? json_array() : NULL;
-
-	for (size_t i = 0; i < list.n; i++)
-		json_array_append_new(array, text_json(list.at[i]));
-	return array;
-}
-
-static json_t *cid_json(const struct cid *cid)
-{
-	char text[CID_TEXT_MAX];
-
-	return json_stringn(text, cid_text(cid, 0, text));
-}
-
-static json_t *ulid_json(const struct ulid *id)
-{
-	char text[ULID_TEXT_MAX];
-
-	ulid_text(id, text);
-	return json_string(text);
-}
-
-/* Takes over `members`. */
-static void set_members(json_t *body, json_t *members)
-{
-	assert(members); /* all text was checked to be UTF-8 */
-	json_object_update_new(body, members);
-}
-
-/* ---- parts ---- */
-
-/* Without a key if `item` is NULL. */
-static struct ipns_record read_record(struct reader *r, const json_t *item)
-{
-	struct ipns_record record = { 0 };
-	struct err ignored;
-
-	expect(r, !item || ipns_name_parse(read_text(r, item, "key"), &record.key, &ignored),
-	       "key");
-	record.sequence = read_int(r, item, "sequence", 0, INT64_MAX);
-	record.valid_until = read_time(r, item, "valid_until");
-	return record;
-}
-
-static json_t *record_json(const struct ipns_record *record)
-{
-	if (!*record->key.text)
-		return NULL;
-	return json_pack("{ss sI sI}", "key", record->key.text, "sequence",
-			 (json_int_t)record->sequence, "valid_until",
-			 (json_int_t)record->valid_until);
-}
-
-static struct signed_record read_signed(struct reader *r, const json_t *item)
-{
-	struct signed_record record = { .ttl_us = read_count(r, item, "ttl"),
-					.valid_until = read_time(r, item, "valid_until") };
-
-	expect(r, !item || base64url_parse(read_text(r, item, "bytes"), r->mem, &record.bytes),
-	       "bytes");
-	return record;
-}
-
-static json_t *signed_json(const struct signed_record *record)
-{
-	CLEANUP(arena_free) struct arena *mem = NULL;
-
-	if (record->bytes.len == 0)
-		return NULL;
-	mem = arena_new();
-	return json_pack("{ss sI sI}", "bytes", base64url_text(record->bytes, mem), "ttl",
-			 (json_int_t)record->ttl_us, "valid_until",
-			 (json_int_t)record->valid_until);
-}
-
-static struct sized_cid read_sized(struct reader *r, const json_t *item)
-{
-	if (!item)
-		return (struct sized_cid){ 0 };
-	return (struct sized_cid){ .cid = read_cid(r, item, "cid"),
-				   .size = (uint64_t)read_int(r, item, "size", 0, INT64_MAX) };
-}
-
-static json_t *sized_json(const struct sized_cid *sized)
-{
-	if (sized->cid.len == 0)
-		return NULL;
-	return json_pack("{so sI}", "cid", cid_json(&sized->cid), "size", (json_int_t)sized->size);
-}
-
-static void read_records(struct reader *r, const json_t *body, struct ipns_records *out)
-{
-	const json_t *array = json_object_get(body, "records");
-
-	out->n = expect(r, json_array_size(array) <= IPNS_RECORDS_MAX, "records")
-			 ? json_array_size(array)
-			 : 0;
-	for (size_t i = 0; i < out->n; i++)
-		out->at[i] = read_record(r, json_array_get(array, i));
-}
-
-static json_t *records_json(const struct ipns_records *records)
-{
-	json_t *array = json_array();
-
-	for (size_t i = 0; i < records->n; i++)
-		json_array_append_new(array, record_json(&records->at[i]));
-	return array;
-}
-
-static struct pair_list read_meta(struct reader *r, const json_t *pin)
-{
-	const struct slice_list flat = read_list(r, pin, "meta");
-	struct pair_list meta = { arena_new_array(r->mem, struct pair, flat.n / 2), flat.n / 2 };
-
-	expect(r, flat.n % 2 == 0, "meta");
-	for (size_t i = 0; i < meta.n; i++)
-		meta.at[i] = (struct pair){ flat.at[2 * i], flat.at[2 * i + 1] };
-	return meta;
-}
-
-static void read_setting(struct reader *r, const json_t *pin, const struct pin_setting *s,
-			 void *out)
-{
-	int32_t *numbers = out;
-
+	room[0] = (struct field){ .name = s->name,
+				  .offset = offsetof(struct pin_ask, settings) + s->offset,
+				  .flags = FIELD_ALWAYS };
+	room[1] = (struct field){ 0 };
 	switch (s->kind) {
 	case KIND_TEXT:
-		*(struct slice *)out = read_text(r, pin, s->name);
+		room[0].type = &field_slice;
 		break;
 	case KIND_PAIRS:
-		*(struct pair_list *)out = read_meta(r, pin);
+		room[0].type = &field_pairs;
 		break;
 	case KIND_WORDS:
 	case KIND_ADDRESSES:
-		*(struct slice_list *)out = read_list(r, pin, s->name);
-		break;
-	case KIND_RANGE:
-		numbers[0] = (int32_t)read_int(r, pin, "min_replicas", -1, s->max);
-		numbers[1] = (int32_t)read_int(r, pin, "max_replicas", -1, s->max);
+		room[0].type = &field_texts;
 		break;
 	case KIND_NUMBER:
-		numbers[0] = (int32_t)read_int(r, pin, s->name, INT32_MIN, INT32_MAX);
+		room[0].type = &field_int;
+		room[0].size = sizeof(int32_t);
+		room[0].min = INT32_MIN;
+		room[0].max = INT32_MAX;
 		break;
+	case KIND_RANGE:
+		return replica_fields;
 	case KIND_TIME:
-		*(int64_t *)out = read_time(r, pin, "expires_at");
-		break;
+		return expiry_fields;
 	case KIND_SWITCH: /* it is in the metadata */
 		break;
 	}
+	return room;
 }
 
-static struct pin_ask read_pin(struct reader *r, const json_t *pin)
+static bool read_ask(const struct field_context *c, const struct field *f UNUSED,
+		     const json_t *value, void *ask, struct err *err)
 {
-	struct pin_ask ask = {
-		.given = (unsigned)read_int(r, pin, "given", 0, UINT16_MAX),
-		.direct = json_is_true(json_object_get(pin, "direct")),
-		.allocations = read_list(r, pin, "allocations"),
-		.ttl_us = read_time(r, pin, "ttl"),
-	};
+	struct field room[2];
 
 	FOR_EACH_SETTING (s, SETTINGS_ALL) {
-		read_setting(r, pin, s, pin_setting_at(s, &ask.settings));
+		if (!fields_read(c, fields_of(s, room), value, ask, err))
+			return false;
 	}
-	return ask;
+	return json_is_object(value) && fields_read(c, ask_fields, value, ask, err);
 }
 
-static json_t *meta_json(struct pair_list pairs)
+static json_t *write_ask(const struct field_context *c, const struct field *f UNUSED,
+			 const void *member, json_t *old UNUSED)
 {
-	json_t *flat = pairs.n ? json_array() : NULL;
+	struct pin_ask ask = *(const struct pin_ask *)member;
+	json_t *object = json_object();
+	struct field room[2];
 
-	for (size_t i = 0; i < pairs.n; i++) {
-		json_array_append_new(flat, text_json(pairs.at[i].key));
-		json_array_append_new(flat, text_json(pairs.at[i].value));
-	}
-	return flat;
-}
-
-/* An empty list is left out. */
-static json_t *setting_members(const struct pin_setting *s, const void *value)
-{
-	const int32_t *numbers = value;
-
-	switch (s->kind) {
-	case KIND_TEXT:
-		return json_pack("{so}", s->name, text_json(*(const struct slice *)value));
-	case KIND_PAIRS:
-		return json_pack("{so*}", s->name, meta_json(*(const struct pair_list *)value));
-	case KIND_WORDS:
-	case KIND_ADDRESSES:
-		return json_pack("{so*}", s->name, list_json(*(const struct slice_list *)value));
-	case KIND_RANGE:
-		return json_pack("{si si}", "min_replicas", numbers[0], "max_replicas", numbers[1]);
-	case KIND_NUMBER:
-		return json_pack("{si}", s->name, numbers[0]);
-	case KIND_TIME:
-		return json_pack("{sI}", "expires_at", (json_int_t) * (const int64_t *)value);
-	case KIND_SWITCH:
-		break;
-	}
-	return json_object();
-}
-
-static json_t *pin_json(const struct pin_ask *ask)
-{
-	unsigned given = ask->given;
-	json_t *pin;
-
-	if (given & SETTING_GATEWAY) /* earlier releases know it only as a key of the metadata */
-		given = (given & ~(unsigned)SETTING_GATEWAY) | SETTING_META;
-	pin = json_pack("{si sb so* sI}", "given", (int)given, "direct", (int)ask->direct,
-			"allocations", list_json(ask->allocations), "ttl", (json_int_t)ask->ttl_us);
+	if (ask.given &
+	    SETTING_GATEWAY) /* earlier releases know it only as a key of the metadata */
+		ask.given = (ask.given & ~(unsigned)SETTING_GATEWAY) | SETTING_META;
+	fields_write(c, ask_fields, &ask, object);
 	FOR_EACH_SETTING (s, SETTINGS_ALL) {
-		set_members(pin, setting_members(s, pin_setting_in(s, &ask->settings)));
+		fields_write(c, fields_of(s, room), &ask, object);
 	}
-	return pin;
+	return object;
 }
 
-static void read_author(struct reader *r, const json_t *author, struct follow_author *out)
+static const struct field_type field_pin_ask = { .read = read_ask, .write = write_ask };
+
+/* ---- parts ---- */
+
+#define RECORD struct ipns_record
+static const struct field record_fields[] = {
+	FIELD("key", field_ipns_name, key, NULL, REQUIRED),
+	FIELD("sequence", field_int, sequence, NULL, ALWAYS, .max = INT64_MAX),
+	FIELD("valid_until", field_int, valid_until, NULL, ALWAYS, TIME_RANGE),
+	{ NULL },
+};
+#undef RECORD
+
+static bool has_key(const void *record)
 {
-	struct principal *who = &out->who;
-	struct err ignored;
-
-	*who = (struct principal){
-		.method =
-			(enum auth_method)read_int(r, author, "method", AUTH_KEY, AUTH_METHODS - 1),
-		.grants = { (unsigned)read_int(r, author, "roles", 0, UINT16_MAX),
-			    (unsigned)read_int(r, author, "global_roles", 0, UINT16_MAX),
-			    (uint8_t)read_int(r, author, "scopes", 0, UINT8_MAX) },
-		.needs_mfa = json_is_true(json_object_get(author, "needs_mfa")),
-		.mfa_at = read_time(r, author, "mfa_at"),
-		.issued_at = read_time(r, author, "issued_at"),
-	};
-	read_chars(r, author, "subject", who->subject, sizeof(who->subject));
-	read_chars(r, author, "owner", who->owner, sizeof(who->owner));
-	read_chars(r, author, "key_id", who->key_id, sizeof(who->key_id));
-	expect(r, ip_parse(read_text(r, author, "address"), &out->address, &ignored), "address");
+	return *((const struct ipns_record *)record)->key.text;
 }
 
-static json_t *author_json(const struct follow_author *author)
+#define RECORD struct signed_record
+static const struct field signed_fields[] = {
+	FIELD("bytes", field_bytes, bytes, NULL),
+	FIELD("ttl", field_int, ttl_us, NULL, ALWAYS, COUNT_RANGE),
+	FIELD("valid_until", field_int, valid_until, NULL, ALWAYS, TIME_RANGE),
+	{ NULL },
+};
+#undef RECORD
+
+static bool has_bytes(const void *record)
 {
-	const struct principal *who = &author->who;
-
-	return json_pack("{ss ss ss si si si si sb sI sI ss}", "subject", who->subject, "owner",
-			 who->owner, "key_id", who->key_id, "method", (int)who->method, "roles",
-			 (int)who->grants.here, "global_roles", (int)who->grants.everywhere,
-			 "scopes", (int)who->grants.scopes, "needs_mfa", (int)who->needs_mfa,
-			 "mfa_at", (json_int_t)who->mfa_at, "issued_at", (json_int_t)who->issued_at,
-			 "address", ip_text(&author->address).text);
+	return ((const struct signed_record *)record)->bytes.len > 0;
 }
+
+#define RECORD struct sized_cid
+static const struct field sized_fields[] = {
+	FIELD("cid", field_cid, cid, NULL, REQUIRED),
+	FIELD("size", field_int, size, NULL, ALWAYS, .max = INT64_MAX),
+	{ NULL },
+};
+#undef RECORD
+
+static bool has_cid(const void *sized)
+{
+	return ((const struct sized_cid *)sized)->cid.len > 0;
+}
+
+#define RECORD struct follow_author
+static const struct field author_fields[] = {
+	FIELD("subject", field_chars, who.subject, NULL, ALWAYS),
+	FIELD("owner", field_chars, who.owner, NULL, ALWAYS),
+	FIELD("key_id", field_chars, who.key_id, NULL, ALWAYS),
+	FIELD("method", field_int, who.method, NULL, REQUIRED, .min = AUTH_KEY,
+	      .max = AUTH_METHODS - 1),
+	FIELD("roles", field_int, who.grants.here, NULL, ALWAYS, .max = UINT16_MAX),
+	FIELD("global_roles", field_int, who.grants.everywhere, NULL, ALWAYS, .max = UINT16_MAX),
+	FIELD("scopes", field_int, who.grants.scopes, NULL, ALWAYS, .max = UINT8_MAX),
+	FIELD("needs_mfa", field_flag, who.needs_mfa, NULL, ALWAYS),
+	FIELD("mfa_at", field_int, who.mfa_at, NULL, ALWAYS, TIME_RANGE),
+	FIELD("issued_at", field_int, who.issued_at, NULL, ALWAYS, TIME_RANGE),
+	FIELD("address", field_ip, address, NULL, REQUIRED),
+	{ NULL },
+};
+#undef RECORD
+
+#define RECORD struct follow_version
+static const struct field version_fields[] = {
+	FIELD("pin", field_ulid, pin, NULL, REQUIRED),
+	FIELD("cid", field_cid, cid, NULL, REQUIRED),
+	FIELD("found_at", field_int, found_at, NULL, ALWAYS, TIME_RANGE),
+	FIELD("was_pinned", field_flag, was_pinned, NULL, ALWAYS),
+	FIELD("record", field_object, record, NULL, .fields = record_fields, .is_set = has_key),
+	FIELD("signed", field_object, signed_record, NULL, .fields = signed_fields,
+	      .is_set = has_bytes),
+	{ NULL },
+};
+#undef RECORD
 
 /* ---- records ---- */
 
+#define RECORD struct follow
+static bool has_wanted_record(const void *record)
+{
+	const struct follow *f =
+		(const void *)((const char *)record - offsetof(struct follow, wanted_record));
+
+	return f->wanted.len > 0 && has_key(record);
+}
+
+const struct field follow_fields[] = {
+	FIELD("id", field_int, id,
+	      "A random id that tells it from an earlier follow of the same name.", ALWAYS,
+	      COUNT_RANGE),
+	FIELD("created_at", field_int, created_at, "The time of creation.", ALWAYS, TIME_RANGE),
+	FIELD("every", field_int, every_us, "The interval between checks, in microseconds.",
+	      REQUIRED, .min = 1, .max = FOLLOW_EVERY_MAX_US),
+	FIELD("keep", field_int, keep, "The number of pinned versions that are kept.", REQUIRED,
+	      .min = 1, .max = FOLLOW_KEEP_MAX),
+	FIELD("max_size", field_int, max_size, "The largest version in bytes, if there is a limit.",
+	      .max = INT64_MAX),
+	FIELD("oversized", field_object, oversized,
+	      "The `cid` and `size` of the last target that exceeded it.", .flags = FIELD_REPLACED,
+	      .fields = sized_fields, .is_set = has_cid),
+	FIELD("pin", field_pin_ask, pin, "The options of each version's pin."),
+	FIELD("author", field_object, author,
+	      "Whose rights apply: the `subject`, its credential's roles, and its `address`.",
+	      .flags = FIELD_REQUIRED | FIELD_REPLACED, .fields = author_fields),
+	FIELD("records", field_inline_list, records.at,
+	      "The newest IPNS records seen, each with `key`, `sequence` and `valid_until`.",
+	      .flags = FIELD_ALWAYS | FIELD_REPLACED,
+	      FIELD_ITEMS(records.n, struct ipns_record, field_object, .fields = record_fields)),
+	FIELD("wanted", field_cid, wanted, "The CID of a target that has no pin yet."),
+	FIELD("wanted_record", field_object, wanted_record,
+	      "The IPNS record that led to it, if any.", .flags = FIELD_REPLACED,
+	      .fields = record_fields, .is_set = has_wanted_record),
+	FIELD("serial", field_int, serial,
+	      "Counts the targets; it is part of the idempotency key of their pins.", ALWAYS,
+	      COUNT_RANGE),
+	FIELD("versions", field_inline_list, versions,
+	      "Oldest first, each with `pin`, `cid`, `found_at`, `was_pinned`, `record` and, for "
+	      "the newest versions of a key, the `signed` IPNS record.",
+	      .flags = FIELD_REQUIRED | FIELD_REPLACED,
+	      FIELD_ITEMS(n_versions, struct follow_version, field_object,
+			  .fields = version_fields)),
+	{ NULL },
+};
+#undef RECORD
+
 bool follow_decode(const json_t *body, struct arena *mem, struct follow *out, struct err *err)
 {
-	const json_t *versions = json_object_get(body, "versions");
-	struct reader r = { mem };
+	const struct ipns_name name = out->name;
+	const struct slice owner = out->owner;
 
-	out->id = read_count(&r, body, "id");
-	out->created_at = read_time(&r, body, "created_at");
-	out->every_us = read_int(&r, body, "every", 1, FOLLOW_EVERY_MAX_US);
-	out->keep = read_int(&r, body, "keep", 1, FOLLOW_KEEP_MAX);
-	out->max_size = (uint64_t)read_int(&r, body, "max_size", 0, INT64_MAX);
-	out->oversized = read_sized(&r, json_object_get(body, "oversized"));
-	out->pin = read_pin(&r, json_object_get(body, "pin"));
-	read_author(&r, json_object_get(body, "author"), &out->author);
-	read_records(&r, body, &out->records);
-	out->wanted =
-		json_object_get(body, "wanted") ? read_cid(&r, body, "wanted") : (struct cid){ 0 };
-	out->wanted_record = read_record(&r, json_object_get(body, "wanted_record"));
-	out->serial = read_count(&r, body, "serial");
-	out->n_versions = 0;
-	expect(&r, json_is_array(versions) && json_array_size(versions) <= FOLLOW_VERSIONS_MAX,
-	       "versions");
-	for (size_t i = 0; i < json_array_size(versions) && !r.malformed; i++) {
-		const json_t *item = json_array_get(versions, i);
-
-		out->versions[out->n_versions++] = (struct follow_version){
-			.pin = read_ulid(&r, item, "pin"),
-			.cid = read_cid(&r, item, "cid"),
-			.found_at = read_time(&r, item, "found_at"),
-			.was_pinned = json_is_true(json_object_get(item, "was_pinned")),
-			.record = read_record(&r, json_object_get(item, "record")),
-			.signed_record = read_signed(&r, json_object_get(item, "signed")),
-		};
-	}
-	return finish(&r, err);
+	memset(out, 0, sizeof(*out));
+	out->name = name;
+	out->owner = owner;
+	return fields_read(&(struct field_context){ .mem = mem }, follow_fields, body, out, err) ||
+	       err_wrap(err, "a stored follow is damaged");
 }
 
 void follow_encode(const struct follow *f, json_t *body)
 {
-	json_t *versions = json_array();
-
-	for (const struct follow_version *v = f->versions; v < f->versions + f->n_versions; v++)
-		json_array_append_new(
-			versions, json_pack("{so so sI sb so* so*}", "pin", ulid_json(&v->pin),
-					    "cid", cid_json(&v->cid), "found_at",
-					    (json_int_t)v->found_at, "was_pinned",
-					    (int)v->was_pinned, "record", record_json(&v->record),
-					    "signed", signed_json(&v->signed_record)));
-	json_object_del(body, "wanted");
-	json_object_del(body, "wanted_record");
-	json_object_del(body, "max_size");
-	json_object_del(body, "oversized");
-	set_members(body, json_pack("{so* so*}", "max_size",
-				    f->max_size ? json_integer((json_int_t)f->max_size) : NULL,
-				    "oversized", sized_json(&f->oversized)));
-	set_members(body, json_pack("{sI sI sI sI so so so so* so* sI so}", "id", (json_int_t)f->id,
-				    "created_at", (json_int_t)f->created_at, "every",
-				    (json_int_t)f->every_us, "keep", (json_int_t)f->keep, "pin",
-				    pin_json(&f->pin), "author", author_json(&f->author), "records",
-				    records_json(&f->records), "wanted",
-				    f->wanted.len ? cid_json(&f->wanted) : NULL, "wanted_record",
-				    f->wanted.len ? record_json(&f->wanted_record) : NULL, "serial",
-				    (json_int_t)f->serial, "versions", versions));
+	fields_write(&(struct field_context){ 0 }, follow_fields, f, body);
 }
 
 static const char *problem_name(unsigned problem)
@@ -427,22 +292,30 @@ static const char *problem_name(unsigned problem)
 	return problem < ARRAY_LEN(names) ? names[problem] : NULL;
 }
 
-#define AT(member) offsetof(struct follow_schedule, member)
-
-static const struct field schedule_fields[] = {
-	{ "due_at", FIELD_INT, AT(due_at) },
-	{ "written_at", FIELD_INT, AT(written_at) },
-	{ "turn", FIELD_INT, AT(turn) },
-	{ "checked_at", FIELD_INT, AT(checked_at) },
-	{ "resolved_at", FIELD_INT, AT(resolved_at) },
-	{ "failures", FIELD_INT, AT(failures) },
-	{ "problem", FIELD_ENUM, AT(problem), .name_of = problem_name },
-	{ "error", FIELD_TEXT, AT(error) },
-	{ "detail", FIELD_TEXT, AT(detail) },
-	{ "listed", FIELD_TEXT, AT(listed) },
-	{ "notified", FIELD_TEXT, AT(notified) },
+#define RECORD struct follow_schedule
+const struct field follow_schedule_fields[] = {
+	FIELD("due_at", field_int, due_at,
+	      "The time of the next visit, or the end of a server's lease; 0 is at once.",
+	      TIME_RANGE),
+	FIELD("written_at", field_int, written_at, "The time at which `due_at` was set."),
+	FIELD("turn", field_int, turn,
+	      "Counts leases and changes, so that a change during a visit is noticed."),
+	FIELD("checked_at", field_int, checked_at,
+	      "The time of the last check of the name; 0 asks for one.", TIME_RANGE),
+	FIELD("resolved_at", field_int, resolved_at, "The time of the last check that succeeded.",
+	      TIME_RANGE),
+	FIELD("failures", field_int, failures,
+	      "The number of consecutive checks that had a problem."),
+	FIELD("problem", field_enum, problem, "`unresolved`, `older_record` or `refused`.",
+	      .name_of = problem_name),
+	FIELD("error", field_text, error, "The problem in words."),
+	FIELD("detail", field_text, detail, "The node's own message, which only operators see."),
+	FIELD("notified", field_text, notified,
+	      "The cause of the last `follow.failed`, until a version is pinned again."),
+	FIELD("listed", field_text, listed, "The key of its `followed_name` document."),
 	{ NULL },
 };
+#undef RECORD
 
 struct follow_schedule follow_schedule_decode(const json_t *body, struct arena *mem)
 {
@@ -450,40 +323,48 @@ struct follow_schedule follow_schedule_decode(const json_t *body, struct arena *
 		.error = "", .detail = "", .listed = "", .notified = ""
 	};
 	struct follow_schedule s = empty;
-	struct err ignored;
 
-	return fields_read(&(struct field_context){ mem }, schedule_fields, body, &s, &ignored) &&
-			       s.due_at < TIME_TEXT_END && s.checked_at < TIME_TEXT_END &&
-			       s.resolved_at < TIME_TEXT_END
-		       ? s
-		       : empty;
+	if (fields_read(&(struct field_context){ .mem = mem }, follow_schedule_fields, body, &s,
+			&(struct err){ 0 }))
+		return s;
+	return empty;
 }
 
 void follow_schedule_encode(const struct follow_schedule *s, json_t *body)
 {
-	fields_write(&(struct field_context){ 0 }, schedule_fields, s, body);
+	fields_write(&(struct field_context){ 0 }, follow_schedule_fields, s, body);
 }
+
+#define RECORD struct follow_listing
+const struct field followed_name_fields[] = {
+	FIELD("owner", field_slice, owner, "The owner of the follow.", REQUIRED),
+	FIELD("follow", field_int, follow_id, "The id of the follow.", ALWAYS, COUNT_RANGE),
+	FIELD("pin", field_ulid, pin, "The id of its newest pinned version.", REQUIRED),
+	FIELD("cid", field_cid, cid, "The CID of that version.", REQUIRED),
+	FIELD("rank", field_int, rank,
+	      "Orders the versions of different owners; the highest is served.", ALWAYS,
+	      COUNT_RANGE),
+	FIELD("records", field_inline_list, records.at,
+	      "The IPNS records that led to it, as in `follow`.",
+	      .flags = FIELD_ALWAYS | FIELD_REPLACED,
+	      FIELD_ITEMS(records.n, struct ipns_record, field_object, .fields = record_fields)),
+	{ NULL },
+};
+#undef RECORD
 
 bool follow_listing_decode(const json_t *body, struct arena *mem, struct follow_listing *out,
 			   struct err *err)
 {
-	struct reader r = { mem };
-
-	out->owner = read_text(&r, body, "owner");
-	expect(&r, owner_valid(out->owner), "owner");
-	out->follow_id = read_count(&r, body, "follow");
-	out->rank = read_count(&r, body, "rank");
-	out->pin = read_ulid(&r, body, "pin");
-	out->cid = read_cid(&r, body, "cid");
-	read_records(&r, body, &out->records);
-	return finish(&r, err);
+	*out = (struct follow_listing){ 0 };
+	if (!fields_read(&(struct field_context){ .mem = mem }, followed_name_fields, body, out,
+			 err))
+		return err_wrap(err, "the stored listing of a followed name is damaged");
+	return owner_valid(out->owner) ||
+	       err_set(err, ERR_CORRUPT,
+		       "the stored listing of a followed name has no valid owner");
 }
 
 void follow_listing_encode(const struct follow_listing *listing, json_t *body)
 {
-	set_members(body,
-		    json_pack("{so sI sI so so so}", "owner", text_json(listing->owner), "follow",
-			      (json_int_t)listing->follow_id, "rank", (json_int_t)listing->rank,
-			      "pin", ulid_json(&listing->pin), "cid", cid_json(&listing->cid),
-			      "records", records_json(&listing->records)));
+	fields_write(&(struct field_context){ 0 }, followed_name_fields, listing, body);
 }

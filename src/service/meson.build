@@ -40,7 +40,6 @@ service = declare_dependency(
     'documents.c',
     'drains.c',
     'follows/author.c',
-    'follows/codec.c',
     'follows/current.c',
     'follows/follow.c',
     'follows/follows.c',

@@ -6,22 +6,10 @@
  */
 #pragma once
 
-#include "model/cid.h"
+#include "records/scrub_record.h"
 #include "service/documents.h"
 
-#define SCRUB_SEGMENTS        16
 #define SCRUB_SEGMENT_BUCKETS (PEER_PIN_BUCKETS / SCRUB_SEGMENTS)
-
-struct scrub_state {
-	int64_t started_at; /* of the last round, or when the node was first seen; 0: never */
-	bool running;
-	uint16_t bucket;                   /* of a running round: it goes on here, */
-	struct cid after;                  /* after this CID */
-	int64_t segment_at;                /* when it entered the segment of that bucket */
-	int64_t passed_at[SCRUB_SEGMENTS]; /* when the last complete pass of each began; 0: none */
-	bool again;                        /* another round follows the running one at once */
-	bool has_corrupt; /* the node has corrupt blocks that were not deleted, pinned or not */
-};
 
 /* JSON text, as it is stored and sent. */
 struct slice scrub_state_text(const struct scrub_state *state, struct arena *mem);

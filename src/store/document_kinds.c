@@ -2,19 +2,27 @@
 
 #include <assert.h>
 
-static const struct document_field no_fields[] = { { NULL } };
+#include "billing/codec.h"
+#include "billing/price_history.h"
+#include "records/follow_record.h"
+#include "records/open_invoice_record.h"
+#include "records/scrub_record.h"
 
-static const struct document_field grant_fields[] = {
+/* The tables here only describe fields.  The other kinds have the table that their codec uses. */
+
+static const struct field no_fields[] = { { NULL } };
+
+static const struct field grant_fields[] = {
 	{ "roles", "The names of the roles." },
 	{ NULL },
 };
 
-static const struct document_field default_owner_fields[] = {
+static const struct field default_owner_fields[] = {
 	{ "owner", "The owner that a sign-in acts for unless it names one." },
 	{ NULL },
 };
 
-static const struct document_field policy_fields[] = {
+static const struct field policy_fields[] = {
 	{ "rules", "The rules, each with `id`, `actions`, `when` and `require`." },
 	{ "max_replicas", "The highest replica count of a pin." },
 	{ "max_ttl", "The longest lifetime of a pin." },
@@ -25,7 +33,7 @@ static const struct document_field policy_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field session_fields[] = {
+static const struct field session_fields[] = {
 	{ "id", "The session id; in a link, that of the session that created it, if any." },
 	{ "hash", "The SHA-256 of the secret, in hex." },
 	{ "subject", "Who signed in." },
@@ -48,12 +56,12 @@ static const struct document_field session_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field revocation_fields[] = {
+static const struct field revocation_fields[] = {
 	{ "before", "Access tokens and sessions from before this time are refused." },
 	{ NULL },
 };
 
-static const struct document_field totp_fields[] = {
+static const struct field totp_fields[] = {
 	{ "secret", "The encrypted TOTP secret." },
 	{ "key_version",
 	  "The version of the key that encrypted it; 0 is derived from the store's pepper." },
@@ -65,40 +73,30 @@ static const struct document_field totp_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field worker_binding_fields[] = {
+static const struct field worker_binding_fields[] = {
 	{ "credential", "`key:ID` or `cert:NAME`." },
 	{ NULL },
 };
 
-static const struct document_field audit_key_fields[] = {
+static const struct field audit_key_fields[] = {
 	{ "earlier", "Keys from other stores, whose records were migrated into this one." },
 	{ "key", "32 bytes in hex." },
 	{ NULL },
 };
 
-static const struct document_field audit_horizon_fields[] = {
+static const struct field audit_horizon_fields[] = {
 	{ "at", "The time before which records have been deleted." },
 	{ "signed_at", "The time of the checkpoint whose `horizon` signs it." },
 	{ "lost_before", "The time up to which a wrong clock deleted records early, or 0." },
 	{ NULL },
 };
 
-static const struct document_field scrub_fields[] = {
-	{ "started_at", "When the last round began, in microseconds." },
-	{ "running", "Whether that round goes on." },
-	{ "bucket", "The bucket that it has reached." },
-	{ "after", "The last CID that it has checked there." },
-	{ "segment_at", "When it entered the current sixteenth of the buckets." },
-	{ "passed_at", "For each sixteenth, when its last complete pass began." },
-	{ NULL },
-};
-
-static const struct document_field leftovers_fields[] = {
+static const struct field leftovers_fields[] = {
 	{ "owners", "Bytes by owner." },
 	{ NULL },
 };
 
-static const struct document_field node_checks_fields[] = {
+static const struct field node_checks_fields[] = {
 	{ "checked_at", "When all checks last ran, in microseconds." },
 	{ "results", "By check: `verdict`, `detail` and `remedy`." },
 	{ "import", "The node's settings that decide the CID of an upload." },
@@ -107,59 +105,14 @@ static const struct document_field node_checks_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field drain_fields[] = { { NULL } };
+static const struct field drain_fields[] = { { NULL } };
 
-static const struct document_field gateway_default_fields[] = {
+static const struct field gateway_default_fields[] = {
 	{ "published", "If false, a new pin opts out of the gateway unless it says otherwise." },
 	{ NULL },
 };
 
-static const struct document_field follow_fields[] = {
-	{ "id", "A random id that tells it from an earlier follow of the same name." },
-	{ "created_at", "The time of creation." },
-	{ "every", "The interval between checks, in microseconds." },
-	{ "keep", "The number of pinned versions that are kept." },
-	{ "max_size", "The largest version in bytes, if there is a limit." },
-	{ "oversized", "The `cid` and `size` of the last target that exceeded it." },
-	{ "pin", "The options of each version's pin." },
-	{ "author",
-	  "Whose rights apply: the `subject`, its credential's roles, and its `address`." },
-	{ "records",
-	  "The newest IPNS records seen, each with `key`, `sequence` and `valid_until`." },
-	{ "wanted", "The CID of a target that has no pin yet." },
-	{ "wanted_record", "The IPNS record that led to it, if any." },
-	{ "serial", "Counts the targets; it is part of the idempotency key of their pins." },
-	{ "versions", "Oldest first, each with `pin`, `cid`, `found_at`, `was_pinned`, `record` "
-		      "and, for the newest versions of a key, the `signed` IPNS record." },
-	{ NULL },
-};
-
-static const struct document_field follow_schedule_fields[] = {
-	{ "due_at", "The time of the next visit, or the end of a server's lease; 0 is at once." },
-	{ "written_at", "The time at which `due_at` was set." },
-	{ "turn", "Counts leases and changes, so that a change during a visit is noticed." },
-	{ "checked_at", "The time of the last check of the name; 0 asks for one." },
-	{ "resolved_at", "The time of the last check that succeeded." },
-	{ "failures", "The number of consecutive checks that had a problem." },
-	{ "problem", "`unresolved`, `older_record` or `refused`." },
-	{ "error", "The problem in words." },
-	{ "detail", "The node's own message, which only operators see." },
-	{ "notified", "The cause of the last `follow.failed`, until a version is pinned again." },
-	{ "listed", "The key of its `followed_name` document." },
-	{ NULL },
-};
-
-static const struct document_field followed_name_fields[] = {
-	{ "owner", "The owner of the follow." },
-	{ "follow", "The id of the follow." },
-	{ "pin", "The id of its newest pinned version." },
-	{ "cid", "The CID of that version." },
-	{ "rank", "Orders the versions of different owners; the highest is served." },
-	{ "records", "The IPNS records that led to it, as in `follow`." },
-	{ NULL },
-};
-
-static const struct document_field holds_fields[] = {
+static const struct field holds_fields[] = {
 	{ "epoch", "The value of the setting `restored` at the last restore, or 0." },
 	{ "cleaned", "The last epoch whose restored sessions and links were deleted." },
 	{ "billing_paused", "True from the restore of a store that bills until it is resumed." },
@@ -172,7 +125,7 @@ static const struct document_field holds_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field metering_fields[] = {
+static const struct field metering_fields[] = {
 	{ "open_month", "The first day number that the monthly run has not invoiced." },
 	{ "rolled_up_on", "The day number of the last complete daily run." },
 	{ "clock_doubted", "True if usage events may lie in the future." },
@@ -181,26 +134,19 @@ static const struct document_field metering_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field opening_balance_fields[] = {
+static const struct field opening_balance_fields[] = {
 	{ "bytes", "The logical bytes, as a decimal string." },
 	{ "replica_bytes", "The bytes of all copies, as a decimal string." },
 	{ "at", "The time of the measurement. Earlier usage events do not count." },
 	{ NULL },
 };
 
-static const struct document_field price_fields[] = {
-	{ "versions", "The versions in the order in which they were added, each as it was set." },
-	{ "undated", "How many of them an earlier release added; all if absent." },
-	{ "removed", "The numbers of the versions that were removed." },
-	{ NULL },
-};
-
-static const struct document_field owner_price_fields[] = {
+static const struct field owner_price_fields[] = {
 	{ "price", "The name of the price." },
 	{ NULL },
 };
 
-static const struct document_field storage_usage_fields[] = {
+static const struct field storage_usage_fields[] = {
 	{ "bytes", "The logical bytes at the end of the day." },
 	{ "replica_bytes", "The bytes of all copies at the end of the day." },
 	{ "byte_seconds", "The logical bytes, summed over the seconds of the day." },
@@ -208,7 +154,7 @@ static const struct document_field storage_usage_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field storage_usage_cursor_fields[] = {
+static const struct field storage_usage_cursor_fields[] = {
 	{ "day", "The first day number without a rollup." },
 	{ "bytes", "The logical bytes at the start of that day, as a decimal string." },
 	{ "replica_bytes", "The same for all copies." },
@@ -216,100 +162,24 @@ static const struct document_field storage_usage_cursor_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field cluster_fill_fields[] = {
+static const struct field cluster_fill_fields[] = {
 	{ "percent", "The used share of their capacity, from 0 to 100." },
 	{ NULL },
 };
 
-static const struct document_field invoice_fields[] = {
-	{ "id", "An id derived from the store id, the owner, the number and the total." },
-	{ "serial", "The service-wide serial number. Invoices of earlier releases have none." },
-	{ "needs_serial", "True until it has been given one." },
-	{ "credits", "The number of the invoice that a credit note belongs to." },
-	{ "seller", "The `name`, `address` and `tax_id` at the time of issue." },
-	{ "buyer", "The same for the owner." },
-	{ "number", "The month and a counter, such as `2026-03-001`." },
-	{ "owner", "The owner that is billed." },
-	{ "kind", "`invoice` or `credit_note`." },
-	{ "status", "`issued`, `paid`, `void`, `credited`, `deferred`, `written_off` or "
-		    "`refunded`, as last recorded." },
-	{ "settled", "True if `payments` explain the status `paid`; otherwise that implies a "
-		     "payment of the total." },
-	{ "written_off", "True after a write-off." },
-	{ "recovered", "True if it was rebuilt from Stripe after a restore." },
-	{ "period", "The month that is billed." },
-	{ "date", "The date of issue." },
-	{ "due", "The date by which it must be paid." },
-	{ "currency", "The currency code." },
-	{ "decimals", "The number of decimals of its amounts." },
-	{ "lines", "The items, each with a `description` and an `amount`." },
-	{ "net", "The sum of the lines, as a decimal string; the total if absent." },
-	{ "tax_rate", "The percentage of tax." },
-	{ "tax", "Its amount." },
-	{ "tax_note", "A note on it." },
-	{ "total", "The net amount and the tax." },
-	{ "payment_instructions", "How to pay, for the provider `manual`." },
-	{ "payments", "Each with `source`, `amount`, `date`, `recorded` and `reference`, and "
-		      "perhaps `undone` or `duplicate_of`." },
-	{ "noted", "The number of payments that the history covers." },
-	{ "refunded", "What the provider has paid back." },
-	{ "byte_seconds", "The usage that is billed, as a decimal string." },
-	{ "provider", "The payment provider." },
-	{ "payment", "The provider's `id`, `url`, `status` and last `error`, and what it needs for "
-		     "later calls." },
-	{ "history", "Each `state` that the invoice reached, with an RFC 3339 time in `at`." },
-	{ "announced", "The number of history entries that have been queued for webhooks." },
-	{ NULL },
-};
-
-static const struct document_field open_invoice_fields[] = {
-	{ "due", "The time of the next visit; 0 is at once." },
-	{ "held_until", "The time until which a server works on it." },
-	{ "woken_at", "The time at which it was last made due." },
-	{ "wakes", "How often it was made due, so that a change during a visit is noticed." },
-	{ "failures", "The number of consecutive failed visits." },
-	{ "owed", "1 if the invoice was unpaid at the last visit." },
-	{ "overdue", "1 if it was past due." },
-	{ "failing", "1 if its provider had a permanent error." },
-	{ "stage", "Its owner's debt stage, as an `enum debt_stage`." },
-	{ NULL },
-};
-
-static const struct document_field billing_account_fields[] = {
-	{ "email", "The address for invoices." },
-	{ "payer", "The EVM address from which the owner pays." },
-	{ "hold", "True while debt collection is suspended." },
-	{ "name", "The legal name." },
-	{ "address", "The postal address." },
-	{ "tax_id", "The tax id." },
-	{ "tax_rate", "The percentage of tax." },
-	{ "tax_note", "A note on it." },
-	{ "exemption", "`yes` or `no`, if the operator has decided." },
-	{ "start", "The first date that is charged." },
-	{ "end", "The last." },
-	{ "opened", "The date since which the owner is known to exist." },
-	{ "closed", "True after `pinfold owner rm`." },
-	{ "stripe_customer", "The id of the customer at Stripe." },
-	{ "debt", "The `stage`, the counted overdue `days`, the `last_day` counted, the number of "
-		  "stage `changes`, and how many were `announced`. A final notice adds "
-		  "`removal_date`, `removal_announced`, the counted `final_days` and the number of "
-		  "`payments` until then." },
-	{ NULL },
-};
-
-static const struct document_field evm_transfer_fields[] = {
+static const struct field evm_transfer_fields[] = {
 	{ "invoice", "The id of the invoice that it paid." },
 	{ "fit", "Why, as an `enum transfer_fit`." },
 	{ NULL },
 };
 
-static const struct document_field webhook_mark_fields[] = {
+static const struct field webhook_mark_fields[] = {
 	{ "since", "The time from which changes of pins may be missing." },
 	{ "at", "The time of the last renewal." },
 	{ NULL },
 };
 
-static const struct document_field usage_balance_fields[] = {
+static const struct field usage_balance_fields[] = {
 	{ "bytes", "The logical bytes, as a decimal string." },
 	{ "replica_bytes", "The same for all copies." },
 	{ "unmetered", "The owner's pin totals less its metered bytes, when this was stored." },
@@ -317,34 +187,26 @@ static const struct document_field usage_balance_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field serial_counter_fields[] = {
+static const struct field serial_counter_fields[] = {
 	{ "last", "The serial number." },
 	{ "owner", "The owner of the invoice that has it." },
 	{ "number", "The number of that invoice." },
 	{ NULL },
 };
 
-static const struct document_field serial_fields[] = {
+static const struct field serial_fields[] = {
 	{ "owner", "The owner of the invoice." },
 	{ "number", "Its number." },
 	{ NULL },
 };
 
-static const struct document_field seller_fields[] = {
-	{ "name", "The legal name." },
-	{ "address", "The postal address." },
-	{ "tax_id", "The tax id." },
-	{ "payment_instructions", "How to pay an invoice of the provider `manual`." },
-	{ NULL },
-};
-
-static const struct document_field removed_pin_fields[] = {
+static const struct field removed_pin_fields[] = {
 	{ "removed", "The time of the removal, in RFC 3339." },
 	{ "pin", "A request that creates it again." },
 	{ NULL },
 };
 
-static const struct document_field reconciliation_fields[] = {
+static const struct field reconciliation_fields[] = {
 	{ "phase", "What is being compared, or `done` or `failed`." },
 	{ "epoch", "The restore that it belongs to." },
 	{ "revision", "The number of writes." },
@@ -355,7 +217,7 @@ static const struct document_field reconciliation_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field evm_scan_fields[] = {
+static const struct field evm_scan_fields[] = {
 	{ "watches", "Each with a recipient `to`, a `token` and its decimal `places`." },
 	{ "next", "The next block of the current pass." },
 	{ "reached", "The first block that no pass has read." },
@@ -374,7 +236,7 @@ static const struct document_field evm_scan_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field webhook_fields[] = {
+static const struct field webhook_fields[] = {
 	{ "id", "The webhook id." },
 	{ "owner", "The owner whose events it receives; empty for all owners." },
 	{ "url", "Where messages are sent." },
@@ -392,12 +254,12 @@ static const struct document_field webhook_fields[] = {
 	{ NULL },
 };
 
-static const struct document_field webhook_expiry_fields[] = {
+static const struct field webhook_expiry_fields[] = {
 	{ "at", "The time up to which expiries have been announced." },
 	{ NULL },
 };
 
-static const struct document_field webhook_queue_fields[] = {
+static const struct field webhook_queue_fields[] = {
 	{ "id", "The message id." },
 	{ "type", "The event type." },
 	{ "payload", "The body that is sent." },
@@ -700,7 +562,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "A price and its history.",
 		.scope = "`all`",
 		.key = "price name",
-		.fields = price_fields,
+		.fields = price_history_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_MERGE,
@@ -832,7 +694,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "An owner's billing details and debt.",
 		.scope = "owner",
 		.key = "`account`",
-		.fields = billing_account_fields,
+		.fields = account_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_LEDGER,

@@ -10,6 +10,7 @@
 #pragma once
 
 #include "base/slice.h"
+#include "json/field_table.h"
 
 /* Only the names in the table are stored, never these numbers. */
 enum document_kind {
@@ -103,14 +104,10 @@ enum document_removal {
 	DOC_REMOVAL_BLOCKS,         /* unfinished business: the owner cannot be removed yet */
 };
 
-struct document_field {
-	const char *name, *description;
-};
-
 struct document_schema {
-	const char *name;                    /* as stored; it never changes */
-	const char *purpose, *scope, *key;   /* Markdown */
-	const struct document_field *fields; /* ends with a NULL name */
+	const char *name;                  /* as stored; it never changes */
+	const char *purpose, *scope, *key; /* Markdown */
+	const struct field *fields;        /* ends with a NULL name */
 	enum document_owner owner;
 	enum document_backup backup;
 	enum document_migration migration;

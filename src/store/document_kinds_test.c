@@ -60,10 +60,9 @@ static void every_row_is_complete_and_has_its_own_name(void **state UNUSED)
 		assert_true(kind->name && kind->purpose && kind->scope && kind->key);
 		assert_true(kind->owner && kind->backup && kind->migration && kind->removal);
 		assert_ptr_equal(document_schema_find(slice_str(kind->name)), kind);
-		for (const struct document_field *field = kind->fields; field->name; field++) {
+		for (const struct field *field = kind->fields; field->name; field++) {
 			assert_true(slice_ends_with(slice_str(field->description), "."));
-			for (const struct document_field *other = kind->fields; other < field;
-			     other++)
+			for (const struct field *other = kind->fields; other < field; other++)
 				assert_string_not_equal(other->name, field->name);
 		}
 	}
@@ -75,7 +74,7 @@ static void the_rules_of_a_kind_agree(void **state UNUSED)
 		const struct document_schema *kind = document_schema(i);
 		bool has_owner_field = false;
 
-		for (const struct document_field *field = kind->fields; field->name; field++)
+		for (const struct field *field = kind->fields; field->name; field++)
 			has_owner_field |= strcmp(field->name, "owner") == 0;
 		assert_true(has_owner_field || kind->owner != DOC_OWNER_BODY);
 		assert_int_equal(kind->owner == DOC_OWNER_NONE,

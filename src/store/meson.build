@@ -2,8 +2,8 @@
 store_schema = declare_dependency(
   link_with: static_library('store_schema', 'document_kinds.c', 'locks.c', 'memos.c',
     'row_pack.c', 'schema.c', 'shard.c', 'siphash.c',
-    include_directories: inc, dependencies: [base, model, threads]),
-  include_directories: inc, dependencies: [base, model, threads])
+    include_directories: inc, dependencies: [base, model, records, threads]),
+  include_directories: inc, dependencies: [base, model, records, threads])
 
 subdir('kv')
 subdir('mem')

@@ -75,7 +75,7 @@ static void print_kind_fields(const struct document_schema *kind)
 	printf("\n#### `%s`\n\n%s%s\n", kind->name, kind->purpose,
 	       kind->fields->name ? "\n\n| field | meaning |\n|---|---|"
 				  : " The body has no fields.");
-	for (const struct document_field *field = kind->fields; field->name; field++)
+	for (const struct field *field = kind->fields; field->name; field++)
 		printf("| `%s` | %s |\n", field->name, field->description);
 }
 

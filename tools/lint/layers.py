@@ -13,7 +13,7 @@ import re
 import sys
 
 VALUES = "base model"
-SERVICE = f"{VALUES} json http_client tracing store bus reconcile auth billing interop dag"
+SERVICE = f"{VALUES} json http_client tracing store bus reconcile auth billing records interop dag"
 PLANNING = f"{SERVICE} service"
 SERVICES = "service/access service/audit service/billing service/follows service/pins service/webhooks"
 ROLE = f"{PLANNING} {SERVICES} planning json net grpc kubo slo"
@@ -39,7 +39,8 @@ BELOW = {  # folder: what it may include besides itself
     "bus": f"{VALUES} json",
     "bus/local": f"{VALUES} bus",
     "bus/nats": f"{VALUES} json bus",
-    "store": f"{VALUES} tracing",
+    "records": f"{VALUES} json auth billing",
+    "store": f"{VALUES} json billing records tracing",
     "store/kv": f"{VALUES} store",
     "store/mem": f"{VALUES} store store/kv",
     "store/rocksdb": f"{VALUES} store store/kv",

@@ -4,40 +4,43 @@
 #include <stdlib.h>
 
 #include "base/log.h"
-#include "billing/field_table.h"
+#include "billing/money_fields.h"
 #include "service/billing/invoices.h"
 
 #define SPAN_MAX       500
 #define CALLS_PER_STEP 50
-#define OWNERS_MAX     1000 /* that pay from one address */
 #define ERROR_AGE_US   (30 * US_PER_S)
 
 /* ---- the stored state ---- */
 
-#define AT(member) offsetof(struct evm_scan, member)
+#define RECORD struct evm_scan
 static const struct field scan_fields[] = {
-	{ "next", FIELD_INT, AT(next) },
-	{ "reached", FIELD_INT, AT(reached) },
-	{ "span", FIELD_INT, AT(span) },
-	{ "generation", FIELD_INT, AT(generation) },
-	{ "passed_at", FIELD_INT, AT(passed_at) },
-	{ "current", FIELD_FLAG, AT(current) },
-	{ "pending", FIELD_TEXT, AT(pending) },
-	{ "error", FIELD_TEXT, AT(error) },
-	{ "permanent", FIELD_FLAG, AT(permanent) },
-	{ "mark", FIELD_TEXT, AT(mark) },
-	{ "busy_until", FIELD_INT, AT(busy_until) },
-	{ "unmatched", FIELD_INT, AT(unmatched) },
-	{ "floor", FIELD_INT, AT(floor) },
-	{ "floor_until", FIELD_DATE, AT(floor_until) },
+	FIELD("next", field_int, next, NULL),
+	FIELD("reached", field_int, reached, NULL),
+	FIELD("span", field_int, span, NULL),
+	FIELD("generation", field_int, generation, NULL),
+	FIELD("passed_at", field_int, passed_at, NULL),
+	FIELD("current", field_flag, current, NULL),
+	FIELD("pending", field_text, pending, NULL),
+	FIELD("error", field_text, error, NULL),
+	FIELD("permanent", field_flag, permanent, NULL),
+	FIELD("mark", field_text, mark, NULL),
+	FIELD("busy_until", field_int, busy_until, NULL),
+	FIELD("unmatched", field_int, unmatched, NULL),
+	FIELD("floor", field_int, floor, NULL),
+	FIELD("floor_until", field_date, floor_until, NULL),
 	{ NULL },
 };
+#undef RECORD
+
+#define RECORD struct evm_watch
 static const struct field watch_fields[] = {
-	{ "to", FIELD_TEXT, offsetof(struct evm_watch, to) },
-	{ "token", FIELD_TEXT, offsetof(struct evm_watch, token) },
-	{ "places", FIELD_INT, offsetof(struct evm_watch, places) },
+	FIELD("to", field_text, to, NULL),
+	FIELD("token", field_text, token, NULL),
+	FIELD("places", field_int, places, NULL),
 	{ NULL },
 };
+#undef RECORD
 
 static struct doc_name scan_name(const char *chain)
 {
@@ -180,7 +183,7 @@ static bool read_payers(struct provider_call *c, struct transfer *t, struct aren
 {
 	CLEANUP(json_decref) json_t *owners = NULL;
 
-	if (!documents_list(c->docs, payer_name(t->from, SLICE_LIT("")), OWNERS_MAX, &owners, err))
+	if (!documents_all(c->docs, payer_name(t->from, SLICE_LIT("")), &owners, err))
 		return false;
 	*out = (struct payers){ arena_new_array(mem, struct ledger, json_object_size(owners) + 1) };
 	for (void *it = json_object_iter(owners); it; it = json_object_iter_next(owners, it)) {
@@ -451,7 +454,7 @@ bool evm_scan_all(struct provider_call *c, int64_t max_age_us, struct err *err)
 	CLEANUP(json_decref) json_t *all = NULL;
 	struct evm_scan scan;
 
-	if (!documents_list(c->docs, scan_name(""), 100, &all, err))
+	if (!documents_all(c->docs, scan_name(""), &all, err))
 		return false;
 	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it))
 		if (!evm_scan_refresh(c, strtoll(json_object_iter_key(it), NULL, 10), max_age_us,

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "billing/debt.h"
+#include "records/open_invoice_record.h"
 #include "service/fields.h"
 
 struct invoice_ref {
@@ -20,11 +20,6 @@ bool open_invoices_add(const struct documents *docs, struct invoice_ref ref,
 /* Makes an entry due now if it exists. */
 bool open_invoices_wake(const struct documents *docs, struct invoice_ref ref,
 			struct err *err) MUST_CHECK;
-
-struct open_invoice_summary { /* as of the last visit, for metrics */
-	bool owed, overdue, failing;
-	enum debt_stage stage; /* of its owner */
-};
 
 struct open_invoice {
 	struct invoice_ref ref;

@@ -43,7 +43,7 @@ struct adding {
 };
 
 /* Before a price's first day, a change builds on its last version. */
-static const json_t *replaced_version(const json_t *doc, const struct adding *a)
+static const json_t *replaced_version(const struct price_history *doc, const struct adding *a)
 {
 	const size_t number = price_history_at(doc, a->day, a->upgraded_on);
 
@@ -54,12 +54,17 @@ static const json_t *replaced_version(const json_t *doc, const struct adding *a)
 
 static enum doc_step add_version(void *ctx, struct doc_edit *edit)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct adding *a = ctx;
 	struct price_change *c = a->change;
+	struct price_history history;
 
+	a->ok = price_history_decode(edit->body, mem, &history, a->err);
+	if (!a->ok)
+		return DOC_KEEP;
 	json_decref(c->previous);
 	json_decref(a->stored);
-	c->previous = json_deep_copy(replaced_version(edit->body, a));
+	c->previous = json_deep_copy(replaced_version(&history, a));
 	a->stored = c->update && c->previous ? json_deep_copy(c->previous) : json_object();
 	if (json_object_get(c->version, "currency"))
 		json_object_del(a->stored, "decimals");
@@ -67,8 +72,9 @@ static enum doc_step add_version(void *ctx, struct doc_edit *edit)
 	a->ok = (!c->update || c->previous ||
 		 err_set(a->err, ERR_INVALID,
 			 "price not found; create it with `pinfold price set`")) &&
-		price_history_add(edit->body, a->stored, a->upgraded, a->err);
-	c->number = price_history_length(edit->body);
+		price_history_add(&history, a->stored, a->upgraded, mem, a->err);
+	c->number = history.n;
+	price_history_encode(&history, edit->body);
 	return a->ok ? DOC_PUT : DOC_KEEP;
 }
 
@@ -119,14 +125,15 @@ static bool find_user(const struct documents *docs UNUSED, enum document_kind ki
 	return true;
 }
 
-static bool remove_versions(const struct removing *r, json_t *doc, bool *empty, struct err *err)
+static bool remove_versions(const struct removing *r, struct price_history *doc, bool *empty,
+			    struct err *err)
 {
 	const size_t invoiced = r->user || slice_eq_str(r->name, "default")
 					? price_history_at(doc, r->open_month - 1, 0)
 					: 0;
 	int64_t day;
 
-	if (price_history_length(doc) == 0)
+	if (doc->n == 0)
 		return err_set(err, ERR_INVALID, "price \"%s\" not found", excerpt(r->name).text);
 	if (invoiced && (r->version == 0 ||
 			 (day_parse(doc_text(price_history_version(doc, r->version), "effective"),
@@ -135,7 +142,7 @@ static bool remove_versions(const struct removing *r, json_t *doc, bool *empty, 
 		return err_set(err, ERR_INVALID,
 			       "it applies to a month that has been invoiced; replace it with "
 			       "`pinfold price update`");
-	if (r->version && !price_history_remove(doc, r->version, err))
+	if (r->version && !price_history_remove(doc, r->version, r->mem, err))
 		return false;
 	*empty = r->version == 0 || price_history_at(doc, INT64_MAX - 1, 0) == 0;
 	return !*empty || !r->user ||
@@ -145,10 +152,15 @@ static bool remove_versions(const struct removing *r, json_t *doc, bool *empty, 
 static enum doc_step remove_price(void *ctx, struct doc_edit *edit)
 {
 	struct removing *r = ctx;
+	struct price_history history;
 	bool empty = false;
 
-	r->ok = remove_versions(r, edit->body, &empty, r->err);
-	return !r->ok ? DOC_KEEP : empty ? DOC_DELETE : DOC_PUT;
+	r->ok = price_history_decode(edit->body, r->mem, &history, r->err) &&
+		remove_versions(r, &history, &empty, r->err);
+	if (!r->ok)
+		return DOC_KEEP;
+	price_history_encode(&history, edit->body);
+	return empty ? DOC_DELETE : DOC_PUT;
 }
 
 bool prices_remove(const struct documents *docs, struct slice name, size_t version, struct err *err)
@@ -170,25 +182,28 @@ bool prices_remove(const struct documents *docs, struct slice name, size_t versi
 
 bool prices_versions(const struct documents *docs, json_t **out, struct err *err)
 {
-	CLEANUP(json_decref) json_t *all = NULL;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *all = NULL, *list = json_array();
 	struct milestones milestones;
 
 	if (!prices_list(docs, &all, err) || !read_milestones(docs, &milestones, err))
 		return false;
-	*out = json_array();
 	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it)) {
-		const json_t *doc = json_object_iter_value(it);
-		const size_t current =
-			price_history_at(doc, usage_today(docs), milestones.upgraded_on);
+		struct price_history history;
+		size_t current;
 
-		for (size_t number = 1; number <= price_history_length(doc); number++) {
-			json_t *version = price_history_version(doc, number);
+		if (!price_history_decode(json_object_iter_value(it), mem, &history, err))
+			return false;
+		current = price_history_at(&history, usage_today(docs), milestones.upgraded_on);
+		for (size_t number = 1; number <= history.n; number++) {
+			json_t *version = price_history_version(&history, number);
 
 			doc_set_int(version, "version", (int64_t)number);
 			json_object_set_new(version, "current", json_boolean(number == current));
-			json_array_append(*out, version);
+			json_array_append(list, version);
 		}
 	}
+	*out = TAKE(list);
 	return true;
 }
 
@@ -207,7 +222,7 @@ bool prices_use(const struct documents *docs, enum provider_kind provider, bool 
 
 bool prices_list(const struct documents *docs, json_t **out, struct err *err)
 {
-	return documents_list(docs, price_name(SLICE_LIT("")), 100000, out, err);
+	return documents_all(docs, price_name(SLICE_LIT("")), out, err);
 }
 
 bool prices_assign(const struct documents *docs, struct slice owner, struct slice name, int64_t day,
@@ -263,40 +278,80 @@ static int64_t fill_on(const json_t *fills, const char *day)
 	return record ? doc_int(record, "percent") : -1;
 }
 
-struct tariff { /* all that decides an owner's price */
-	json_t *prices, *assigned;
+struct assignment {
+	int64_t from; /* day */
+	const char *name;
+	struct price_history history;
+};
+
+struct tariff {                      /* all that decides an owner's price */
+	struct assignment *assigned; /* oldest first; "default" is the first */
+	size_t n;
+	json_t *prices; /* the documents that they point into */
 	struct milestones milestones;
 };
 
 static void tariff_at_scope_end(struct tariff *t)
 {
 	json_decref(t->prices);
-	json_decref(t->assigned);
 }
 
-static bool read_tariff(const struct documents *docs, struct slice owner, struct tariff *t,
-			struct err *err)
+static bool add_assignment(const struct documents *docs, struct tariff *t, int64_t from,
+			   struct slice name, struct arena *mem, struct err *err)
 {
-	return prices_list(docs, &t->prices, err) && read_milestones(docs, &t->milestones, err) &&
-	       documents_list(docs, assignment_name(owner, SLICE_LIT("")), 100000, &t->assigned,
-			      err);
+	struct assignment *a = &t->assigned[t->n++];
+	json_t *doc = NULL;
+
+	*a = (struct assignment){ .from = from, .name = (const char *)arena_copy(mem, name).ptr };
+	if (name.len > 0 && !documents_get(docs, price_name(name), &doc, err))
+		return false;
+	if (doc)
+		json_array_append_new(t->prices, doc);
+	return price_history_decode(doc, mem, &a->history, err);
+}
+
+static bool read_tariff(const struct documents *docs, struct slice owner, struct arena *mem,
+			struct tariff *t, struct err *err)
+{
+	CLEANUP(json_decref) json_t *assigned = NULL;
+
+	if (!read_milestones(docs, &t->milestones, err) ||
+	    !documents_all(docs, assignment_name(owner, SLICE_LIT("")), &assigned, err))
+		return false;
+	t->prices = json_array();
+	t->assigned = arena_new_array(mem, struct assignment, json_object_size(assigned) + 1);
+	if (!add_assignment(docs, t, INT64_MIN, SLICE_LIT("default"), mem, err))
+		return false;
+	for (void *it = json_object_iter(assigned); it; it = json_object_iter_next(assigned, it)) {
+		int64_t from;
+
+		if (!day_parse(slice_str(json_object_iter_key(it)), "effective", &from, err) ||
+		    !add_assignment(docs, t, from, doc_text(json_object_iter_value(it), "price"),
+				    mem, err))
+			return false;
+	}
+	return true;
+}
+
+/* Equal names share one history, so that a span of days continues across a repeated assignment. */
+static const struct assignment *assignment_on(const struct tariff *t, int64_t day)
+{
+	const struct assignment *last = t->assigned + t->n - 1, *first = t->assigned;
+
+	while (last->from > day)
+		last--;
+	while (strcmp(first->name, last->name) != 0)
+		first++;
+	return first;
 }
 
 /* The version in force on a day, or NULL. */
-static const json_t *resolve(const struct tariff *t, int64_t day, size_t *version,
-			     struct arena *mem)
+static const json_t *resolve(const struct tariff *t, int64_t day, size_t *version)
 {
-	const char *name = "default", *date = day_text(day, mem), *from;
-	json_t *item;
+	const struct price_history *history = &assignment_on(t, day)->history;
 
-	json_object_foreach(t->assigned, from, item)
-	{
-		if (strcmp(from, date) <= 0)
-			name = doc_string(item, "price");
-	}
-	item = json_object_get(t->prices, name);
-	*version = price_history_at(item, day, t->milestones.upgraded_on);
-	return price_history_version(item, *version);
+	*version = price_history_at(history, day, t->milestones.upgraded_on);
+	return price_history_version(history, *version);
 }
 
 bool prices_current(const struct documents *docs, struct slice owner, struct arena *mem,
@@ -304,11 +359,10 @@ bool prices_current(const struct documents *docs, struct slice owner, struct are
 {
 	CLEANUP(tariff) struct tariff tariff = { 0 };
 
-	if (!read_tariff(docs, owner, &tariff, err))
+	if (!read_tariff(docs, owner, mem, &tariff, err))
 		return false;
-	*out = arena_printf(mem, "%s",
-			    doc_string(resolve(&tariff, usage_today(docs), &(size_t){ 0 }, mem),
-				       "name"));
+	*out = arena_printf(
+		mem, "%s", doc_string(resolve(&tariff, usage_today(docs), &(size_t){ 0 }), "name"));
 	return true;
 }
 
@@ -339,14 +393,14 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 
 	if (newest < month.first)
 		return err_set(err, ERR_INVALID, "the requested billing month has not begun");
-	if (!read_tariff(docs, owner, &tariff, err) ||
+	if (!read_tariff(docs, owner, mem, &tariff, err) ||
 	    !documents_list(docs, fill_name(month.first - 1, mem), 31, &fills, err) ||
 	    !balances_days(docs, owner, month, newest, mem, &days, err))
 		return false;
 	for (int64_t day = start > month.first ? start : month.first; day <= last;) {
 		struct priced_span span = { .first = day };
 
-		value = resolve(&tariff, day, &version, mem);
+		value = resolve(&tariff, day, &version);
 		if (!value) {
 			day++;
 			continue;
@@ -362,7 +416,7 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 				       day_text(day, mem));
 		take_terms(&price, inv, mem);
 		span.label = arena_printf(mem, "%.*s v%zu", SLICE_FMT(price.name), version);
-		for (; day <= last && resolve(&tariff, day, &version, mem) == value; day++)
+		for (; day <= last && resolve(&tariff, day, &version) == value; day++)
 			price_add_day(&price, &span,
 				      days[day - month.first].byte_seconds[price.per_replica],
 				      fill_on(fills, day_text(day, mem)));
@@ -371,7 +425,7 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 			return false;
 	}
 	/* With no day to charge, earlier invoices may still have to be credited. */
-	value = price.name.len > 0 ? NULL : resolve(&tariff, newest, &version, mem);
+	value = price.name.len > 0 ? NULL : resolve(&tariff, newest, &version);
 	if (value && !price_read(value, &price, err))
 		return false;
 	*priced = price.name.len > 0;

@@ -2,10 +2,10 @@
 
 #include <inttypes.h>
 
-#include "billing/field_table.h"
 #include "service/billing/prices.h"
 #include "service/billing/serials.h"
 #include "service/recovery.h"
+#include "json/field_table.h"
 
 static const char *phase_name(unsigned phase)
 {
@@ -15,22 +15,26 @@ static const char *phase_name(unsigned phase)
 	return phase < ARRAY_LEN(names) ? names[phase] : NULL;
 }
 
-#define AT(member) offsetof(struct reconciliation, member)
+#define RECORD struct reconciliation
 static const struct field state_fields[] = {
-	{ "phase", FIELD_ENUM, AT(phase), FIELD_ALWAYS, phase_name },
-	{ "epoch", FIELD_INT, AT(epoch), FIELD_PRIVATE },
-	{ "revision", FIELD_INT, AT(revision), FIELD_PRIVATE },
-	{ "checked", FIELD_INT, AT(checked), FIELD_ALWAYS },
-	{ "cursor", FIELD_TEXT, AT(cursor), FIELD_PRIVATE },
-	{ "error", FIELD_TEXT, AT(error) },
+	FIELD("phase", field_enum, phase, NULL, .flags = FIELD_ALWAYS, .name_of = phase_name),
+	FIELD("epoch", field_int, epoch, NULL, .flags = FIELD_PRIVATE),
+	FIELD("revision", field_int, revision, NULL, .flags = FIELD_PRIVATE),
+	FIELD("checked", field_int, checked, NULL, .flags = FIELD_ALWAYS),
+	FIELD("cursor", field_text, cursor, NULL, .flags = FIELD_PRIVATE),
+	FIELD("error", field_text, error, NULL),
 	{ NULL },
 };
+#undef RECORD
+
+#define RECORD struct finding
 static const struct field finding_fields[] = {
-	{ "owner", FIELD_TEXT, offsetof(struct finding, owner) },
-	{ "number", FIELD_TEXT, offsetof(struct finding, number) },
-	{ "finding", FIELD_TEXT, offsetof(struct finding, text) },
+	FIELD("owner", field_text, owner, NULL),
+	FIELD("number", field_text, number, NULL),
+	FIELD("finding", field_text, text, NULL),
 	{ NULL },
 };
+#undef RECORD
 
 static struct doc_name state_name(void)
 {

@@ -2,8 +2,6 @@
 
 #include <inttypes.h>
 
-#include "service/follows/codec.h"
-
 #define PAGE 4
 
 static struct doc_name listing_name(struct slice name, const char *key)

@@ -1,6 +1,5 @@
 #include "service/follows/follows.h"
 
-#include "service/follows/codec.h"
 #include "service/pins/pin_ask.h"
 
 static struct doc_name name_of(struct follow_ref ref)

@@ -1,10 +1,8 @@
 #include "service/follows/schedule.h"
 
 #include "auth/bytes.h"
-#include "service/follows/codec.h"
 
 #define BUCKETS 16
-#define PAGE    500
 
 static struct doc_name bucket_name(unsigned bucket, struct slice key, struct arena *mem)
 {
@@ -131,33 +129,22 @@ bool schedule_finish(const struct documents *docs, struct follow_ref ref,
 			    &(struct change){ remove ? REMOVE : FINISH, .leased = leased }, err);
 }
 
-static bool scan_bucket(const struct documents *docs, unsigned bucket, schedule_fn *fn, void *ctx,
-			struct err *err)
+struct scan {
+	schedule_fn *fn;
+	void *ctx;
+};
+
+static bool scan_entry(void *ctx, struct doc_name entry, const json_t *body, bool *go_on UNUSED,
+		       struct err *err UNUSED)
 {
-	CLEANUP(arena_free) struct arena *keys = arena_new();
-	struct doc_name after = bucket_name(bucket, SLICE_LIT(""), keys);
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct follow_schedule s = follow_schedule_decode(body, mem);
+	const struct scan *scan = ctx;
+	struct slice name = entry.key;
+	const struct slice owner = slice_cut(&name, ' ');
 
-	for (size_t n = PAGE; n == PAGE;) {
-		CLEANUP(arena_free) struct arena *mem = arena_new();
-		CLEANUP(json_decref) json_t *page = NULL;
-		struct slice last = after.key;
-		const char *key;
-		json_t *body;
-
-		if (!documents_list(docs, after, PAGE, &page, err))
-			return false;
-		json_object_foreach(page, key, body)
-		{
-			const struct follow_schedule s = follow_schedule_decode(body, mem);
-			struct slice name = last = slice_str(key);
-			const struct slice owner = slice_cut(&name, ' ');
-
-			if (owner_valid(owner) && name.len > 0)
-				fn(ctx, (struct follow_ref){ owner, name }, &s);
-		}
-		after.key = arena_copy(keys, last);
-		n = json_object_size(page);
-	}
+	if (owner_valid(owner) && name.len > 0)
+		scan->fn(scan->ctx, (struct follow_ref){ .owner = owner, .name = name }, &s);
 	return true;
 }
 
@@ -172,7 +159,9 @@ bool schedule_scan(const struct documents *docs, schedule_fn *fn, void *ctx, str
 		buckets[bucket] = bucket_name(bucket, SLICE_LIT(""), mem);
 	used = documents_used_scopes(docs, buckets, BUCKETS);
 	for (unsigned bucket = 0; bucket < BUCKETS; bucket++) {
-		if (!(used >> bucket & 1) || scan_bucket(docs, bucket, fn, ctx, err))
+		if (!(used >> bucket & 1) ||
+		    documents_walk(docs, buckets[bucket], scan_entry,
+				   &(struct scan){ .fn = fn, .ctx = ctx }, err))
 			continue;
 		ok = false;
 		if (err->code != ERR_CORRUPT) /* the store is down */

@@ -1,0 +1,9 @@
+records_needs = [base, model, json, auth, billing]
+records = declare_dependency(
+  link_with: static_library('records', 'follow_record.c', 'open_invoice_record.c', 'scrub_record.c',
+    'value_fields.c',
+    include_directories: inc, dependencies: records_needs),
+  include_directories: inc, dependencies: records_needs)
+
+test('records/records', executable('records_test', 'records_test.c', dependencies: [records, cmocka]),
+  suite: 'unit')
