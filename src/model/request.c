@@ -217,9 +217,7 @@ static bool copy_tried(const struct request *r, const struct copy *c)
 	       (told_since(r, c) && (c->attempts > 0 || copy_state(c) == COPY_ERROR));
 }
 
-/* The bytes that a copy's measurement charges to a request.  A direct copy is measured as one block
- * and a recursive one as the whole DAG; they agree only for a raw block. */
-static uint64_t charged_size(const struct request *r, const struct copy *c)
+uint64_t request_charged_size(const struct request *r, const struct copy *c)
 {
 	struct slice cid = r->create->cid;
 	bool raw = cid.len > 1 && cid.ptr[0] == 1 && cid.ptr[1] == CODEC_RAW;
@@ -242,8 +240,8 @@ struct request_copies request_copies(const struct request *r, const struct copy 
 		const struct copy *c = &copies[i];
 		const struct peer_zone where = peer_zone(zones, c->peer_no);
 
-		if (charged_size(r, c) > count.size)
-			count.size = charged_size(r, c);
+		if (request_charged_size(r, c) > count.size)
+			count.size = request_charged_size(r, c);
 		if (!request_allows(r, &where))
 			continue;
 		survivors += copy_is_survivor(c) && c->mode >= r->create->mode;

@@ -197,6 +197,10 @@ struct request_copies {
 struct request_copies request_copies(const struct request *r, const struct copy *copies, size_t n,
 				     struct peer_zones zones, int64_t now_us);
 
+/* The bytes that a copy's measurement charges to a request.  A direct copy is measured as one block
+ * and a recursive one as the whole DAG; they agree only for a raw block. */
+uint64_t request_charged_size(const struct request *r, const struct copy *c);
+
 /* The content was stored, and no whole copy is left. */
 static inline bool request_copies_lost(struct request_copies count)
 {

@@ -1,5 +1,7 @@
 #include "service/endangered.h"
 
+#include "store/stranded.h"
+
 enum danger danger_of(const struct request *request, const struct cid_view *view,
 		      struct peer_zones zones, struct node_list nodes)
 {
@@ -8,7 +10,7 @@ enum danger danger_of(const struct request *request, const struct cid_view *view
 		request_copies(request, view->copies, view->n_copies, zones, 0);
 	bool whole = false, available = false, unchecked = false;
 
-	if (request_copies_lost(count))
+	if (request_copies_lost(count) && !stranded_any(view, request, zones))
 		return DANGER_LOST;
 	for (size_t i = 0; i < view->n_copies; i++) {
 		const struct copy *c = &view->copies[i];

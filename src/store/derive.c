@@ -6,6 +6,7 @@
 #include "model/casefold.h"
 #include "store/harm.h"
 #include "store/shares.h"
+#include "store/stranded.h"
 
 void write_list_add(struct write_list *list, struct store_write write)
 {
@@ -150,8 +151,11 @@ struct owner_pin derive_owner_pin(const struct folded_view *view, const struct r
 	enum pin_status status =
 		request_copies_status(request, count, now->now_us, now->expiring_us);
 	struct owner_pin row = request_row(request, count, status);
+	const struct stranded stranded = stranded_of(view, request, now->zones, count.pinned);
 
 	assert(request_has_row(request));
+	row.copies = (uint16_t)(row.copies + stranded.copies);
+	row.size = stranded.size > row.size ? stranded.size : row.size;
 	if (request_is_kept(request)) {
 		row.replaced_by = request->end->replaced_by;
 		row.expires_at = 0;

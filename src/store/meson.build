@@ -37,6 +37,7 @@ store = declare_dependency(
     'scan.c',
     'shares.c',
     'shown.c',
+    'stranded.c',
     'state.c',
     'state_entry.c',
     'store.c',
@@ -51,7 +52,7 @@ foreach t : ['document_kinds', 'row_pack', 'schema']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store_kv, cmocka]), suite: 'unit')
 endforeach
-foreach t : ['created', 'cursor', 'memos', 'metered', 'shares', 'shown', 'siphash']
+foreach t : ['created', 'cursor', 'memos', 'metered', 'shares', 'shown', 'stranded', 'siphash']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store, cmocka]), suite: 'unit')
 endforeach

@@ -6,6 +6,8 @@
 #include "role/worker/pin_name.h"
 #include "service/drains.h"
 #include "sim.h"
+#include "store/derive.h"
+#include "store/usage_log.h"
 
 static int cid_index(const struct sim *sim, const char *text)
 {
@@ -419,13 +421,9 @@ static bool is_kept_for_minimum(const struct sim *sim, const struct truth *t, un
 	return false;
 }
 
-/* R14: a request that is shown as pinned has enough whole copies on nodes that are alive. */
-static void check_whole(struct sim *sim, const struct truth *t, const struct request *r, unsigned c,
-			const struct peers_seen *peers)
+static struct peer_zones zones_of(const struct sim *sim, const struct truth *t,
+				  const struct peers_seen *peers, struct peer_zone zones[SIM_NODES])
 {
-	struct peer_zone zones[SIM_NODES];
-	struct request_copies count;
-	int32_t whole = 0;
 	size_t n_zones = 0;
 
 	for (size_t i = 0; i < t->view.n_copies; i++) {
@@ -436,14 +434,54 @@ static void check_whole(struct sim *sim, const struct truth *t, const struct req
 			zones[n_zones++] =
 				(struct peer_zone){ peer_no, SIM_ZONE_NAME(n % SIM_ZONES) };
 	}
+	return (struct peer_zones){ zones, n_zones };
+}
+
+/* R14: whole content that we keep on a node is charged to a request.  Other checks show that the rows
+ * follow from the records, and the usage events from the rows. */
+static void check_charged(struct sim *sim, const struct truth *t, unsigned c,
+			  const struct peers_seen *peers, struct arena *mem)
+{
+	const struct folded_view folded = view_fold(&t->view, 0, mem);
+	struct peer_zone zones[SIM_NODES];
+	const struct derive_now now = { .zones = zones_of(sim, t, peers, zones),
+					.now_us = sim_wall(sim) };
+
+	for (size_t i = 0; i < folded.n_requests; i++) {
+		struct owner_pin row;
+
+		if (!request_has_row(&folded.requests[i]))
+			continue;
+		row = derive_owner_pin(&folded, &folded.requests[i], &now, NULL);
+		if (usage_level_of(&row).bytes > 0)
+			return;
+	}
+	for (unsigned n = 0; n < SIM_NODES; n++) {
+		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
+
+		if (!pin || sim->dead[n] || !pin_name_is_ours("pinfold/sim", pin->name))
+			continue;
+		if (fake_kubo_has(sim->kubos, n, sim->texts[c]))
+			sim_violated(sim, "node %u: cid %u stays pinned, and nobody is charged", n,
+				     c);
+	}
+}
+
+/* R14: a request that is shown as pinned has enough whole copies on nodes that are alive. */
+static void check_whole(struct sim *sim, const struct truth *t, const struct request *r, unsigned c,
+			const struct peers_seen *peers)
+{
+	struct peer_zone zones[SIM_NODES];
+	const struct request_copies count = request_copies(
+		r, t->view.copies, t->view.n_copies, zones_of(sim, t, peers, zones), sim_wall(sim));
+	int32_t whole = 0;
+
 	for (unsigned n = 0; n < SIM_NODES; n++) {
 		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
 
 		whole += pin && (pin->type == KUBO_RECURSIVE || r->create->mode == PIN_DIRECT) &&
 			 in_zone(n, zone_of(r)) && fake_kubo_has(sim->kubos, n, sim->texts[c]);
 	}
-	count = request_copies(r, t->view.copies, t->view.n_copies,
-			       (struct peer_zones){ zones, n_zones }, sim_wall(sim));
 	if ((int32_t)count.pinned > whole)
 		sim_violated(sim, "cid %u: a request counts %u copies as pinned, and %d are whole",
 			     c, count.pinned, whole);
@@ -550,6 +588,7 @@ static bool check_cid(struct sim *sim, struct store *store, const struct peers_s
 	sim_check_entries(sim, t, c);
 	check_copies(sim, t, c, peers);
 	check_kubos(sim, t, c, peers);
+	check_charged(sim, t, c, peers, mem);
 	for (size_t i = 0; i < t->n; i++)
 		if (t->requests[i].request->life == REQUEST_LIVE)
 			check_whole(sim, t, t->requests[i].request, c, peers);

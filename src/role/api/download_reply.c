@@ -305,6 +305,12 @@ static bool find_holders(struct downloading *d, struct err *err)
 	if (!store_copies(store, d->pin->cid, d->c->mem, &view, err))
 		return false;
 	holders_add(&d->holders, &request, &view, store_zones(store, d->c->mem), d->c->mem);
+	if (d->holders.n > 0 || d->pin->copies == 0)
+		return true;
+	/* Whether a copy in another zone is kept for it depends on the CID's other requests. */
+	if (!store_view(store, d->pin->cid, d->c->mem, &view, err))
+		return false;
+	holders_add(&d->holders, &request, &view, store_zones(store, d->c->mem), d->c->mem);
 	return true;
 }
 

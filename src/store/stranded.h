@@ -1,0 +1,23 @@
+/*
+ * stranded.h -- copies that are kept for a request, on nodes that it does not allow.  Pure.
+ *
+ * No copy is removed while a request lacks its minimum (rule R11).  One that no request allows any more is
+ * therefore kept for such a request.  It is charged to it, counts in its quota and is served to it
+ * (rule R14), but does not make it pinned.
+ */
+#pragma once
+
+#include "store/derive.h"
+
+struct stranded {
+	unsigned copies; /* no more than the request lacks for its minimum */
+	uint64_t size;   /* as in struct request_copies */
+};
+
+/* Those of a request that has `pinned` copies on nodes that it allows. */
+struct stranded stranded_of(const struct folded_view *view, const struct request *request,
+			    struct peer_zones zones, unsigned pinned);
+
+/* Whether it has any.  It has none in a view that was read without its requests. */
+bool stranded_any(const struct cid_view *view, const struct request *request,
+		  struct peer_zones zones);
