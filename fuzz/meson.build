@@ -45,7 +45,7 @@ fuzz_targets = {
   'auth_wire': role_auth,
   'oidc_discovery': [service, wrap['fetch_body']],
   'price': billing,
-  'billing_document': billing,
+  'billing_document': store_schema,
   'payment_text': billing,
   'usage_event': store,
   'opa_reply': service,

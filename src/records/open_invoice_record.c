@@ -14,6 +14,8 @@ const struct field open_invoice_fields[] = {
 	FIELD("overdue", field_int, summary.overdue, "1 if it was past due.", .max = 1),
 	FIELD("failing", field_int, summary.failing, "1 if its provider had a permanent error.",
 	      .max = 1),
+	FIELD("notice_waits", field_flag, summary.notice_waits,
+	      "True if its owner's final notice had not been accepted."),
 	FIELD("stage", field_int, summary.stage, "Its owner's debt stage, as an `enum debt_stage`.",
 	      .max = DEBT_UNPINNING),
 	{ NULL },

@@ -6,6 +6,7 @@
 
 struct open_invoice_summary { /* as of the last visit, for metrics */
 	bool owed, overdue, failing;
+	bool notice_waits;     /* its owner's final notice has not been accepted */
 	enum debt_stage stage; /* of its owner */
 };
 

@@ -10,6 +10,7 @@
 #include "records/follow_record.h"
 #include "records/open_invoice_record.h"
 #include "records/scrub_record.h"
+#include "records/webhook_record.h"
 
 #define CID "'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'"
 #define PIN "'01ARZ3NDEKTSV4RRFFQ69G5FAV'"
@@ -108,12 +109,30 @@ static void a_price_keeps_its_form(void **state UNUSED)
 	}
 }
 
+static void a_webhook_keeps_its_form_and_shows_no_secret(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	json_auto_t *again = json_object(), *view = NULL,
+		    *stored = parse("{'id':'1','url':'u','events':['pin'],'created':'c','first_"
+				    "hour':0,'sealed_secrets':'s','key_version':0}",
+				    mem);
+	json_auto_t *shown = parse("{'id':'1','url':'u','events':['pin'],'created':'c'}", mem);
+	struct webhook webhook;
+	struct err err;
+
+	assert_true(webhook_decode(stored, mem, &webhook, &err));
+	webhook_encode(&webhook, again);
+	view = webhook_view(&webhook);
+	assert_true(json_equal(again, stored) && json_equal(view, shown));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_follow_keeps_its_form),
 		cmocka_unit_test(a_scrub_keeps_its_form),
 		cmocka_unit_test(an_open_invoice_keeps_its_form),
+		cmocka_unit_test(a_webhook_keeps_its_form_and_shows_no_secret),
 		cmocka_unit_test(a_price_keeps_its_form),
 	};
 

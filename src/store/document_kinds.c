@@ -7,6 +7,9 @@
 #include "records/follow_record.h"
 #include "records/open_invoice_record.h"
 #include "records/scrub_record.h"
+#include "records/transfer_record.h"
+#include "records/unbilled_record.h"
+#include "records/webhook_record.h"
 
 /* The tables here only describe fields.  The other kinds have the table that their codec uses. */
 
@@ -167,12 +170,6 @@ static const struct field cluster_fill_fields[] = {
 	{ NULL },
 };
 
-static const struct field evm_transfer_fields[] = {
-	{ "invoice", "The id of the invoice that it paid." },
-	{ "fit", "Why, as an `enum transfer_fit`." },
-	{ NULL },
-};
-
 static const struct field webhook_mark_fields[] = {
 	{ "since", "The time from which changes of pins may be missing." },
 	{ "at", "The time of the last renewal." },
@@ -236,35 +233,13 @@ static const struct field evm_scan_fields[] = {
 	{ NULL },
 };
 
-static const struct field webhook_fields[] = {
-	{ "id", "The webhook id." },
-	{ "owner", "The owner whose events it receives; empty for all owners." },
-	{ "url", "Where messages are sent." },
-	{ "events", "The event types and groups that it receives." },
-	{ "sealed_secrets",
-	  "The encrypted keys that sign its messages: the current and the previous one." },
-	{ "key_version", "The version of the `totp_key` that encrypted them; 0 is derived from the "
-			 "store's pepper." },
-	{ "secret", "The current key in clear, instead, until `schema upgrade --finish`." },
-	{ "previous_until", "The time until which the previous key signs." },
-	{ "created", "The time of creation, in RFC 3339." },
-	{ "disabled", "True once the receiver has answered 410." },
-	{ "failure", "Why its deliveries keep failing; absent after one that succeeded." },
-	{ "first_hour", "The hour since 1970 at which its queue starts." },
+static const struct field receipt_fields[] = {
+	{ "at", "The time of the acceptance." },
 	{ NULL },
 };
 
 static const struct field webhook_expiry_fields[] = {
 	{ "at", "The time up to which expiries have been announced." },
-	{ NULL },
-};
-
-static const struct field webhook_queue_fields[] = {
-	{ "id", "The message id." },
-	{ "type", "The event type." },
-	{ "payload", "The body that is sent." },
-	{ "attempt", "The number of attempts so far." },
-	{ "due", "The time of the next attempt." },
 	{ NULL },
 };
 
@@ -678,6 +653,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_LEDGER,
 		.removal = DOC_REMOVAL_BLOCKS,
 	},
+	[DOCUMENT_UNBILLED_USAGE] = {
+		.name = "unbilled_usage",
+		.purpose = "Usage in a closed month that no invoice covers. The document expires after 93 days.",
+		.scope = "`all`",
+		.key = "owner, a space and the month",
+		.fields = unbilled_fields,
+		.owner = DOC_OWNER_KEY_PREFIX,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
 	[DOCUMENT_OPEN_INVOICE] = {
 		.name = "open_invoice",
 		.purpose = "The queue entry of an invoice that still needs work.",
@@ -744,9 +730,20 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_MERGE,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
+	[DOCUMENT_UNMATCHED_TRANSFER] = {
+		.name = "unmatched_transfer",
+		.purpose = "A transfer to the recipient that waits to be assigned or dismissed.",
+		.scope = "`listed` or `dust`",
+		.key = "transaction hash, a colon and the log index",
+		.fields = unmatched_transfer_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_RECONCILE,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
 	[DOCUMENT_EVM_PAYER] = {
 		.name = "evm_payer",
-		.purpose = "An index of the owners that were asked to pay from an address.",
+		.purpose = "An index of the owners that pay, or were asked to pay, from an address.",
 		.scope = "payer address",
 		.key = "owner",
 		.fields = no_fields,
@@ -777,6 +774,39 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_RESEAL,
 		.removal = DOC_REMOVAL_DELETE,
 		.secret = true,
+	},
+	[DOCUMENT_WEBHOOK_INDEX] = {
+		.name = "webhook_index",
+		.purpose = "An index of `webhook` and `mail` by owner. It is used once the key `complete` exists for all owners.",
+		.scope = "owner, or `all owners`",
+		.key = "webhook id",
+		.fields = no_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_MAIL] = {
+		.name = "mail",
+		.purpose = "The endpoint that sends e-mail, with the fields of a webhook. It exists once `mail.url` has been set.",
+		.scope = "`all`",
+		.key = "`mail`",
+		.fields = webhook_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_RECEIPT] = {
+		.name = "receipt",
+		.purpose = "An endpoint for all owners has accepted a final notice. The document expires after 90 days.",
+		.scope = "owner",
+		.key = "message id, a space and the webhook id",
+		.fields = receipt_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_DELETE,
 	},
 	[DOCUMENT_WEBHOOK_EXPIRY] = {
 		.name = "webhook_expiry",
