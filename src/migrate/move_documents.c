@@ -4,7 +4,7 @@
 #include "service/audit/personal.h"
 #include "service/fields.h"
 #include "service/follows/schedule.h"
-#include "service/webhooks/signing.h"
+#include "service/webhooks/endpoints.h"
 
 static const struct sealed_field {
 	enum document_kind kind;
@@ -119,6 +119,7 @@ bool move_document(const struct move_target *target, const struct document *doc,
 	json_t *body = json_loadb((const char *)doc->body.ptr, doc->body.len, 0, NULL);
 	struct edit e = { target, .body = body, .expires_at = doc->expires_at, .mem = mem };
 	const struct follow_ref follow = { doc->scope, doc->key };
+	struct webhook endpoint;
 	bool schedules;
 
 	if (!schema)
@@ -130,6 +131,10 @@ bool move_document(const struct move_target *target, const struct document *doc,
 		return err_set(err, ERR_INVALID, "A document of the kind %s cannot be imported.",
 			       schema->name);
 	e.kind = document_kind_of(schema);
+	if (e.kind == DOCUMENT_WEBHOOK && target->write &&
+	    !(webhook_decode(body, mem, &endpoint, err) &&
+	      endpoints_index(&target->docs, &endpoint, err)))
+		return false;
 	/* The schedule is the target's own, and a follow without an entry is never visited. */
 	schedules = e.kind == DOCUMENT_FOLLOW && target->write;
 	if ((schedules && !schedule_announce(&target->docs, follow, err)) ||

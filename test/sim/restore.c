@@ -231,7 +231,7 @@ static void ignore_invoice(void *ctx UNUSED, const struct invoice *invoice UNUSE
 {
 }
 
-static void ignore_webhooks(void *ctx UNUSED)
+static void ignore_webhooks(void *ctx UNUSED, struct slice owner UNUSED)
 {
 }
 

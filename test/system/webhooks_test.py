@@ -251,6 +251,27 @@ class Webhooks(servers.Story):
         self.assertIn("nats.urls", p.log.read_text())
         self.assertNotIn("hunter2", p.log.read_text())
 
+    def test_an_event_reads_only_the_webhooks_of_its_owner(self):
+        database = servers.FakeScylla("--nodes", 1, "--replicas", 1)
+        self.addCleanup(database.stop)
+        replication = "{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}"
+        store = {"store": "scylla", "scylla_hosts": "127.0.0.1", "scylla_port": str(database.port)}
+        p, mine = server(self, **store, scylla_replication=replication, billing_poll="1h").start(), Receiver(self)
+        ask(p, "webhook", "add", mine.url)
+        key = p.owner_key("acme")
+
+        def requests_for_events(names):
+            before, delivered = database.count("execute"), len(mine.types())
+            for n, name in enumerate(names, delivered + 1):
+                p.pin(cid_of(name), key)
+                until(lambda n=n: len(mine.types()) == n, "the event is delivered")
+            return database.count("execute") - before
+
+        alone = requests_for_events("abcde")
+        for n in range(200):
+            p.ask("POST", "/v1/webhooks", {"url": mine.url}, headers={"Pinfold-Owner": f"owner-{n}"})
+        self.assertLess(requests_for_events("fghij"), alone + 400, "fewer than half a read for each webhook and event")
+
 
 if __name__ == "__main__":
     servers.main()

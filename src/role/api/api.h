@@ -83,7 +83,7 @@ struct api_billing {
 	void *ctx;
 	/* An invoice is due for work.  `invoice` is its new state, or NULL if that has not changed. */
 	void (*invoice_changed)(void *ctx, const struct invoice *invoice);
-	void (*webhooks_queued)(void *ctx);
+	void (*webhooks_queued)(void *ctx, struct slice owner);
 };
 
 struct api_gateway {

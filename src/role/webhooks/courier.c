@@ -1,269 +1,33 @@
 #include "role/webhooks/courier.h"
 
-#include <inttypes.h>
-
-#include "base/backoff.h"
 #include "base/log.h"
+#include "role/webhooks/delivery.h"
+#include "store/upgrade_state.h"
 
-#define ATTEMPTS_MAX 14
-#define ATTEMPTS_BAD 3 /* of one message, after which its endpoint is failing */
-#define RETRY_MAX_US (12 * US_PER_H)
-#define TURN_US      US_PER_S /* after which the next endpoint gets its turn */
-#define PAGE         100
+#define HINTS_MAX 10000 /* owners; with more, every queue is read */
 
-struct turn {
-	struct courier *courier;
-	const json_t *endpoint;
-	int64_t ends_at; /* mono */
-	int64_t *wait_us;
-	bool over;
-	bool probing; /* it only looks for a due message, and is over at the first */
-	bool no_reply;
-	bool failing;     /* as its document says */
-	int64_t pause_us; /* that the endpoint has asked for */
-	json_t *claimed;
-};
-
-static void wait_at_most(const struct turn *t, int64_t us)
-{
-	if (us < *t->wait_us)
-		*t->wait_us = us;
-}
-
-/* A time that is further ahead than any retry counts as past: the clock was set back. */
-static bool is_due(const struct turn *t, const json_t *message)
-{
-	int64_t left = doc_int(message, "due") - clock_wall_us(t->courier->docs.clock);
-
-	if (left <= 0 || left > RETRY_MAX_US + US_PER_H)
-		return true;
-	wait_at_most(t, left);
-	return false;
-}
-
-static enum doc_step claim(void *ctx, struct doc_edit *edit)
-{
-	struct turn *t = ctx;
-	const struct backoff schedule = { t->courier->retry_us, RETRY_MAX_US, 3 };
-	const int64_t attempt = doc_int(edit->body, "attempt") + 1;
-	const int64_t delay = backoff_delay(schedule, (uint64_t)attempt - 1);
-
-	json_decref(TAKE(t->claimed));
-	if (!edit->exists || !is_due(t, edit->body))
-		return DOC_KEEP;
-	wait_at_most(t, delay);
-	doc_set_int(edit->body, "attempt", attempt);
-	doc_set_int(edit->body, "due", clock_wall_us(t->courier->docs.clock) + delay);
-	t->claimed = json_deep_copy(edit->body);
-	return DOC_PUT;
-}
-
-/* The HTTP status, or 0 with *err. */
-static long send_message(struct turn *t, const json_t *message, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const char *now =
-		arena_printf(mem, "%" PRId64, clock_wall_us(t->courier->docs.clock) / US_PER_S);
-	const struct signed_message m = { doc_text(message, "id"), slice_str(now),
-					  documents_encode(json_object_get(message, "payload"),
-							   mem) };
-	const char *headers[] = {
-		"Content-Type: application/json",
-		arena_printf(mem, "webhook-id: %s", doc_string(message, "id")),
-		arena_printf(mem, "webhook-timestamp: %s", now),
-		NULL, /* the signature */
-		NULL,
-	};
-	const struct fetch_request request = { doc_string(t->endpoint, "url"),
-					       .body = m.body,
-					       .timeout_us = t->courier->timeout_us,
-					       .headers = headers,
-					       .name = "no reply",
-					       .ignore_body = true };
-	struct fetch_reply reply;
-	const char *signature;
-
-	if (!signing_header(&t->courier->signing, t->endpoint, &m, mem, &signature, err)) {
-		log_err(LOG_WARN, err, "cannot sign a webhook message");
-		if (err->code != ERR_INVALID) /* its text is for operators */
-			err_set(err, ERR_UNAVAILABLE, "the webhook's secret is not available");
-		return 0;
-	}
-	headers[ARRAY_LEN(headers) - 2] = arena_printf(mem, "webhook-signature: %s", signature);
-	if (!fetch_url(t->courier->fetcher, &request, mem, &reply, err))
-		return 0;
-	if (reply.status >= 300)
-		t->pause_us =
-			reply.retry_after_us < RETRY_MAX_US ? reply.retry_after_us : RETRY_MAX_US;
-	if (t->pause_us == 0 && (reply.status == 429 || reply.status == 502 || reply.status == 504))
-		t->pause_us = t->courier->retry_us; /* the receiver is overloaded */
-	return reply.status;
-}
-
-/* The pause of an endpoint is kept per process, but this holds for all. */
-static enum doc_step postpone(void *until_us, struct doc_edit *edit)
-{
-	if (!edit->exists || doc_int(edit->body, "due") >= *(int64_t *)until_us)
-		return DOC_KEEP;
-	doc_set_int(edit->body, "due", *(int64_t *)until_us);
-	return DOC_PUT;
-}
-
-/* The document is written only when the state changes. */
-static bool note_health(struct turn *t, const json_t *message, long status, const struct err *why,
-			struct err *err)
-{
-	const bool delivered = status >= 200 && status < 300;
-	const bool failing =
-		!delivered && (t->failing || doc_int(message, "attempt") >= ATTEMPTS_BAD);
-	char answer[40];
-
-	if (failing == t->failing)
-		return true;
-	t->failing = failing;
-	(void)snprintf(answer, sizeof(answer), "the receiver answers %ld", status);
-	return endpoints_set_failure(&t->courier->docs, t->endpoint,
-				     !failing      ? ""
-				     : status == 0 ? why->text
-						   : answer,
-				     err);
-}
-
-static bool deliver(struct turn *t, struct doc_name name, struct err *err)
-{
-	const struct documents *docs = &t->courier->docs;
-	CLEANUP(json_decref) json_t *message = NULL;
-	bool ok = documents_edit(docs, name, claim, t, err), delivered, last;
-	struct err why = { 0 };
-	long status;
-
-	message = TAKE(t->claimed);
-	if (!ok || !message)
-		return ok;
-	/* What a message announces must not be lost in a crash after it. */
-	if (!store_sync(docs->store, store_mark(docs->store), err))
-		return false;
-	status = send_message(t, message, &why);
-	delivered = status >= 200 && status < 300;
-	last = delivered || (status != 410 && doc_int(message, "attempt") >= ATTEMPTS_MAX);
-	if (status == 0)
-		t->over = t->no_reply = true;
-	t->over |= status == 410 || t->pause_us > 0;
-	if (status == 410 && !endpoints_set_disabled(docs, t->endpoint, true, err))
-		return false;
-	if (!note_health(t, message, status, &why, err))
-		return false;
-	if (t->pause_us > 0 &&
-	    !documents_edit(docs, name, postpone,
-			    &(int64_t){ clock_wall_us(docs->clock) + t->pause_us }, err))
-		return false;
-	json_object_del(message, "due");
-	doc_set_int(message, "status", status);
-	doc_set_text(message, "error", why.text);
-	doc_set_text(message, "result", delivered ? "delivered" : last ? "abandoned" : "retrying");
-	return webhook_log_add(docs, t->endpoint, message, err) &&
-	       (!last || documents_delete(docs, name, &(bool){ false }, err));
-}
-
-static bool deliver_page(struct turn *t, struct doc_name *name, json_t *page, struct err *err)
-{
-	for (void *it = json_object_iter(page); it && !t->over;
-	     it = json_object_iter_next(page, it)) {
-		name->key = slice_str(json_object_iter_key(it));
-		if (!is_due(t, json_object_iter_value(it)))
-			continue;
-		t->over = t->probing;
-		if (!t->probing && !deliver(t, *name, err))
-			return false;
-		if (!t->over && (clock_mono_us(t->courier->docs.clock) > t->ends_at ||
-				 atomic_load(t->courier->stopping))) {
-			t->over = true;
-			wait_at_most(t, 0);
-		}
-	}
-	return true;
-}
-
-static bool deliver_hour(struct turn *t, int64_t hour, bool *empty, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	CLEANUP(json_decref) json_t *page = NULL;
-	struct doc_name name = webhook_queue_name(t->endpoint, hour, mem);
-
-	do {
-		CLEANUP(json_decref) json_t *previous UNUSED = TAKE(page); /* holds the key */
-
-		if (!documents_list(&t->courier->docs, name, PAGE, &page, err) ||
-		    !deliver_page(t, &name, page, err))
-			return false;
-		*empty &= json_object_size(page) == 0;
-	} while (!t->over && json_object_size(page) == PAGE);
-	return true;
-}
-
-static enum doc_step set_first_hour(void *hour, struct doc_edit *edit)
-{
-	if (!edit->exists || doc_int(edit->body, "first_hour") >= *(int64_t *)hour)
-		return DOC_KEEP;
-	doc_set_int(edit->body, "first_hour", *(int64_t *)hour);
-	return DOC_PUT;
-}
-
-/* The previous hour stays open, for writers whose clock is behind. */
-static bool take_turn(struct turn *t, struct err *err)
-{
-	const struct documents *docs = &t->courier->docs;
-	const int64_t now = clock_wall_us(docs->clock) / US_PER_H,
-		      kept = WEBHOOK_KEEP_US / US_PER_H;
-	const int64_t stored = doc_int(t->endpoint, "first_hour");
-	int64_t first = stored > now - kept ? stored : now - kept;
-	const int64_t last = now > first ? now : first + 1;
-	bool empty = true;
-
-	/* After a long downtime it has the messages that were queued until the time was confirmed. */
-	if (stored < first && !deliver_hour(t, stored, &empty, err))
-		return false;
-	if (!empty)
-		first = stored;
-	for (int64_t hour = stored > now - kept ? stored : now - kept; hour <= last && !t->over;
-	     hour++) {
-		if (!deliver_hour(t, hour, &empty, err))
-			return false;
-		if (empty && hour < now - 1)
-			first = hour + 1;
-	}
-	return first == stored ||
-	       (documents_edit(docs, endpoint_name(doc_text(t->endpoint, "id")), set_first_hour,
-			       &first, err) &&
-		(first / 24 == stored / 24 ||
-		 webhook_log_trim(docs, t->endpoint, (now - kept) * US_PER_H, err)));
-}
-
-/* ---- sharing the senders ---------------------------------------------------------------- */
+/* ---- senders ---- */
 
 struct endpoint_state {
 	int64_t served_at;    /* mono */
 	int64_t paused_until; /* mono; 0 unless its last turn failed or it asked for a pause */
+	uint64_t scan;        /* the last that listed it */
+	bool indexed;
 };
 
-static struct endpoint_state *state_of(struct courier *c, const json_t *endpoint)
+static struct endpoint_state *state_of(struct courier *c, const struct webhook *endpoint)
 {
-	return map_ensure(&c->states, doc_text(endpoint, "id"), sizeof(struct endpoint_state));
+	return map_ensure(&c->states, slice_str(endpoint->id), sizeof(struct endpoint_state));
 }
 
-/* `all` has the existing endpoints by id. */
-static void prune_states(struct courier *c, const json_t *all)
+/* Makes a step read this endpoint's queue again after `wait_us`. */
+static void revisit(struct courier *c, const struct webhook *endpoint, int64_t wait_us)
 {
-	for (struct endpoint_state *state = map_first(&c->states), *next; state; state = next) {
-		const struct slice id = map_key(state);
-
-		next = map_next(state);
-		if (!json_object_getn(all, (const char *)id.ptr, id.len))
-			map_remove(&c->states, state);
-	}
+	*(int64_t *)map_ensure(&c->revisits, slice_str(endpoint->id), sizeof(int64_t)) =
+		clock_mono_us(c->docs.clock) + wait_us;
 }
 
-static bool is_suspect(struct courier *c, const json_t *endpoint)
+static bool is_suspect(struct courier *c, const struct webhook *endpoint)
 {
 	return state_of(c, endpoint)->paused_until != 0;
 }
@@ -272,13 +36,12 @@ static void *run_sender(void *arg)
 {
 	struct courier_sender *sender = arg;
 	struct courier *c = sender->courier;
-	struct turn t = { c, sender->endpoint, clock_mono_us(c->docs.clock) + TURN_US,
-			  &(int64_t){ 0 }, .failing = endpoint_failure(sender->endpoint).len > 0 };
+	struct turn t = { .courier = c, .endpoint = &sender->endpoint };
 	struct err err;
-	LOG_FIELD("webhook", "%s", doc_string(sender->endpoint, "id"));
+	LOG_FIELD("webhook", "%s", sender->endpoint.id);
 
 	pthread_setname_np(pthread_self(), "webhook-sender");
-	sender->failed = !take_turn(&t, &err);
+	sender->failed = !delivery_take_turn(&t, &err);
 	if (sender->failed)
 		log_err(LOG_WARN, &err, "cannot deliver to a webhook");
 	sender->failed |= t.no_reply;
@@ -294,45 +57,54 @@ static void join_senders(struct courier *c, bool wait)
 		const int64_t now = clock_mono_us(c->docs.clock);
 		struct endpoint_state *state;
 
-		if (!s->endpoint || (!wait && !atomic_load(&s->done)))
+		if (!s->mem || (!wait && !atomic_load(&s->done)))
 			continue;
 		pthread_join(s->thread, NULL);
-		state = state_of(c, s->endpoint);
-		*state = (struct endpoint_state){ .served_at = now };
+		state = state_of(c, &s->endpoint);
+		state->served_at = now;
+		state->paused_until = 0;
 		if (s->pause_us > 0)
 			state->paused_until = now + s->pause_us;
 		else if (s->failed)
 			state->paused_until = now + c->retry_us;
-		json_decref(TAKE(s->endpoint));
+		revisit(c, &s->endpoint, 0);
+		arena_free(TAKE(s->mem));
 	}
 }
 
-/* How many senders work for endpoints that have the same value in a field. */
-static size_t senders_like(const struct courier *c, const json_t *endpoint, const char *field)
+static size_t senders_of_owner(const struct courier *c, const char *owner)
 {
 	size_t n = 0;
 
 	for (const struct courier_sender *s = c->senders; s < c->senders + COURIER_SENDERS; s++)
-		n += s->endpoint &&
-		     slice_eq(doc_text(s->endpoint, field), doc_text(endpoint, field));
+		n += s->mem && strcmp(s->endpoint.owner, owner) == 0;
 	return n;
 }
 
-/* The index in `waiting` of the endpoint whose turn it is, or its size if none may have one. */
-static size_t choose(struct courier *c, const json_t *waiting)
+static bool has_sender(const struct courier *c, const struct webhook *endpoint)
 {
-	size_t best = json_array_size(waiting), least = COURIER_SENDERS_PER_OWNER, suspects = 0;
+	for (const struct courier_sender *s = c->senders; s < c->senders + COURIER_SENDERS; s++)
+		if (s->mem && strcmp(s->endpoint.id, endpoint->id) == 0)
+			return true;
+	return false;
+}
+
+/* The index in `waiting` of the endpoint whose turn it is, or waiting->n if none may have one. */
+static size_t choose(struct courier *c, const struct endpoints *waiting)
+{
+	size_t best = waiting->n, least = COURIER_SENDERS_PER_OWNER, suspects = 0;
 	int64_t oldest = INT64_MIN;
 
 	for (const struct courier_sender *s = c->senders; s < c->senders + COURIER_SENDERS; s++)
-		suspects += s->endpoint && s->suspect;
-	for (size_t i = 0; i < json_array_size(waiting); i++) {
-		const json_t *endpoint = json_array_get(waiting, i);
+		suspects += s->mem && s->suspect;
+	for (size_t i = 0; i < waiting->n; i++) {
+		const struct webhook *endpoint = &waiting->at[i];
 		const int64_t served_at = state_of(c, endpoint)->served_at;
-		const size_t n = senders_like(c, endpoint, "owner");
+		const size_t n = senders_of_owner(c, endpoint->owner);
 
-		if (n > least || (n == least && served_at >= oldest) ||
-		    (suspects >= COURIER_SENDERS / 2 && is_suspect(c, endpoint)))
+		if (n > least || (n == least && served_at >= oldest))
+			continue;
+		if (suspects >= COURIER_SENDERS / 2 && is_suspect(c, endpoint))
 			continue;
 		best = i;
 		least = n;
@@ -341,74 +113,222 @@ static size_t choose(struct courier *c, const json_t *waiting)
 	return best;
 }
 
-static bool start_senders(struct courier *c, json_t *waiting, struct err *err)
+static bool start_sender(struct courier *c, struct courier_sender *s,
+			 const struct webhook *endpoint, struct err *err)
 {
-	for (struct courier_sender *s = c->senders; s < c->senders + COURIER_SENDERS; s++) {
-		size_t next;
-		int error;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *copy = json_object();
+	int error;
 
-		if (s->endpoint)
+	*s = (struct courier_sender){ .courier = c, .suspect = is_suspect(c, endpoint) };
+	webhook_encode(endpoint, copy);
+	if (!webhook_decode(copy, mem, &s->endpoint, err))
+		return false;
+	error = pthread_create(&s->thread, NULL, run_sender, s);
+	if (error)
+		return err_set(err, ERR_UNAVAILABLE, "cannot start a thread for webhooks: %s",
+			       strerror(error));
+	s->mem = TAKE(mem);
+	return true;
+}
+
+/* Those that get no sender are read again when one has finished. */
+static bool start_senders(struct courier *c, struct endpoints *waiting, struct err *err)
+{
+	for (size_t i = 0; i < waiting->n; i++)
+		revisit(c, &waiting->at[i], 0);
+	for (struct courier_sender *s = c->senders; s < c->senders + COURIER_SENDERS; s++) {
+		const size_t next = s->mem ? waiting->n : choose(c, waiting);
+
+		if (next == waiting->n)
 			continue;
-		next = choose(c, waiting);
-		if (next == json_array_size(waiting))
-			break;
-		*s = (struct courier_sender){ c, json_deep_copy(json_array_get(waiting, next)) };
-		s->suspect = is_suspect(c, s->endpoint);
-		json_array_remove(waiting, next);
-		error = pthread_create(&s->thread, NULL, run_sender, s);
-		if (error) {
-			json_decref(TAKE(s->endpoint));
-			return err_set(err, ERR_UNAVAILABLE,
-				       "cannot start a thread for webhooks: %s", strerror(error));
-		}
+		if (!start_sender(c, s, &waiting->at[next], err))
+			return false;
+		waiting->at[next] = waiting->at[--waiting->n];
 	}
 	return true;
 }
 
-/* Appends the endpoints that have a due message, no sender and no pause. */
-static bool find_waiting(struct courier *c, json_t *all, json_t *waiting, int64_t *wait_us,
-			 struct err *err)
-{
-	for (void *it = json_object_iter(all); it && !atomic_load(c->stopping);
-	     it = json_object_iter_next(all, it)) {
-		json_t *endpoint = json_object_iter_value(it);
-		const int64_t pause =
-			state_of(c, endpoint)->paused_until - clock_mono_us(c->docs.clock);
-		struct turn t = { c, endpoint, .wait_us = wait_us, .probing = true };
-		LOG_FIELD("webhook", "%s", json_object_iter_key(it));
+/* ---- finding due messages ---- */
 
-		if (pause > 0)
-			wait_at_most(&t, pause);
-		if (pause > 0 || endpoint_is_disabled(endpoint) ||
-		    senders_like(c, endpoint, "id") > 0)
-			continue;
-		if (!take_turn(&t, err)) {
-			if (!store_unreadable(err))
-				return false;
-			log_err(LOG_ERROR, err, "cannot read a webhook's queue");
-		} else if (t.over) {
-			json_array_append(waiting, endpoint);
-		}
+struct search {
+	struct courier *courier;
+	struct arena *mem;
+	struct map seen; /* endpoint ids */
+	struct endpoints waiting;
+};
+
+static void search_at_scope_end(struct search *s)
+{
+	map_free(&s->seen);
+	arena_free(s->mem);
+}
+
+/* Adds the endpoint to `waiting` if it has a due message, no sender and no pause. */
+static bool probe(struct search *s, const struct webhook *endpoint, struct err *err)
+{
+	struct courier *c = s->courier;
+	const int64_t pause = state_of(c, endpoint)->paused_until - clock_mono_us(c->docs.clock);
+	struct turn t = {
+		.courier = c, .endpoint = endpoint, .probing = true, .wait_us = INT64_MAX
+	};
+	struct endpoints *w = &s->waiting;
+	bool *seen = map_ensure(&s->seen, slice_str(endpoint->id), sizeof(bool));
+	LOG_FIELD("webhook", "%s", endpoint->id);
+
+	if (*seen || endpoint->disabled || has_sender(c, endpoint))
+		return true;
+	*seen = true;
+	if (pause > 0) {
+		revisit(c, endpoint, pause);
+		return true;
+	}
+	if (!delivery_take_turn(&t, err)) {
+		if (!store_unreadable(err))
+			return false;
+		log_err(LOG_ERROR, err, "cannot read a webhook's queue");
+	} else if (t.over) {
+		w->at = arena_grow(s->mem, w->at, w->n, &w->room, sizeof(*w->at));
+		w->at[w->n++] = *endpoint;
+	} else if (t.wait_us < INT64_MAX) {
+		revisit(c, endpoint, t.wait_us);
 	}
 	return true;
+}
+
+static bool probe_each(struct search *s, const struct endpoints *list, struct err *err)
+{
+	for (size_t i = 0; i < list->n && !atomic_load(s->courier->stopping); i++)
+		if (!probe(s, &list->at[i], err))
+			return false;
+	return true;
+}
+
+/* Also forgets the endpoints that no longer exist. */
+static bool complete_index(struct courier *c, const struct endpoints *all, bool is_final,
+			   struct err *err)
+{
+	c->scans++;
+	for (size_t i = 0; i < all->n; i++) {
+		struct endpoint_state *state = state_of(c, &all->at[i]);
+
+		if (!state->indexed && !endpoints_index(&c->docs, &all->at[i], err))
+			return false;
+		state->indexed = true;
+		state->scan = c->scans;
+	}
+	for (struct endpoint_state *state = map_first(&c->states), *next; state; state = next) {
+		next = map_next(state);
+		if (state->scan != c->scans)
+			map_remove(&c->states, state);
+	}
+	if (is_final && !c->indexed && !endpoints_index_complete(&c->docs, err))
+		return false;
+	c->indexed = is_final;
+	return true;
+}
+
+static bool probe_all(struct search *s, struct err *err)
+{
+	struct courier *c = s->courier;
+	const bool is_final = store_schema_6_is_gone(c->docs.store);
+	struct endpoints all;
+
+	map_free(&c->revisits);
+	if (!endpoints_list(&c->docs, s->mem, &all, err))
+		return false;
+	if (!complete_index(c, &all, is_final, err))
+		log_err(LOG_WARN, err, "cannot index the webhooks by owner");
+	if (!signing_refresh(&c->signing, all.at, all.n, err))
+		log_err(LOG_WARN, err, "cannot encrypt the secrets of webhooks");
+	return probe_each(s, &all, err);
+}
+
+static bool probe_some(struct search *s, struct map *owners, struct err *err)
+{
+	struct courier *c = s->courier;
+	const int64_t now = clock_mono_us(c->docs.clock);
+	struct endpoints list = { 0 };
+
+	for (int64_t *at = map_first(&c->revisits), *next; at; at = next) {
+		struct webhook *endpoint;
+
+		next = map_next(at);
+		if (*at > now)
+			continue;
+		if (!endpoints_get(&c->docs, map_key(at), s->mem, &endpoint, err))
+			return false;
+		map_remove(&c->revisits, at);
+		if (!endpoint)
+			continue;
+		list.at = arena_grow(s->mem, list.at, list.n, &list.room, sizeof(*list.at));
+		list.at[list.n++] = *endpoint;
+	}
+	if (!probe_each(s, &list, err))
+		return false;
+	for (void *hint = map_first(owners); hint; hint = map_next(hint))
+		if (!endpoints_for(&c->docs, map_key(hint), s->mem, &list, err) ||
+		    !probe_each(s, &list, err))
+			return false;
+	return true;
+}
+
+void courier_hint(struct courier *c, struct slice owner)
+{
+	pthread_mutex_lock(&c->lock);
+	if (owner.len > 0 && c->n_hints++ < HINTS_MAX)
+		(void)map_ensure(&c->hints, owner, sizeof(bool));
+	else
+		c->n_hints = HINTS_MAX + 1;
+	pthread_mutex_unlock(&c->lock);
+	c->wake(c->ctx);
+}
+
+static int64_t next_step_us(struct courier *c)
+{
+	int64_t next = c->scan_at;
+
+	for (int64_t *at = map_first(&c->revisits); at; at = map_next(at))
+		if (*at < next)
+			next = *at;
+	next -= clock_mono_us(c->docs.clock);
+	return next > 0 ? next : 0;
 }
 
 bool courier_step(struct courier *c, int64_t *wait_us, struct err *err)
 {
-	CLEANUP(json_decref) json_t *all = NULL, *waiting = json_array();
+	CLEANUP(search) struct search s = { .courier = c, .mem = arena_new() };
+	struct map owners;
+	bool everything, ok;
 
-	*wait_us = c->poll_us;
 	join_senders(c, false);
-	if (!endpoints_list(&c->docs, &all, err))
-		return false;
-	prune_states(c, all);
-	if (!signing_refresh(&c->signing, all, err))
-		log_err(LOG_WARN, err, "cannot encrypt the secrets of webhooks");
-	return find_waiting(c, all, waiting, wait_us, err) && start_senders(c, waiting, err);
+	pthread_mutex_lock(&c->lock);
+	owners = c->hints;
+	everything = c->n_hints > HINTS_MAX || clock_mono_us(c->docs.clock) >= c->scan_at;
+	c->hints = (struct map){ 0 };
+	c->n_hints = 0;
+	pthread_mutex_unlock(&c->lock);
+	ok = everything ? probe_all(&s, err) : probe_some(&s, &owners, err);
+	map_free(&owners);
+	if (everything)
+		c->scan_at = clock_mono_us(c->docs.clock) + c->poll_us;
+	*wait_us =
+		next_step_us(c); /* before start_senders() adds revisits that wait for a sender */
+	if (ok && start_senders(c, &s.waiting, err))
+		return true;
+	c->scan_at = 0; /* the hints are lost */
+	return false;
 }
 
 void courier_finish(struct courier *c)
 {
 	join_senders(c, true);
 	map_free(&c->states);
+	map_free(&c->revisits);
+}
+
+void courier_free(struct courier *c)
+{
+	map_free(&c->hints);
+	pthread_mutex_destroy(&c->lock);
 }

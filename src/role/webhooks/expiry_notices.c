@@ -10,21 +10,18 @@ static struct doc_name cursor_name(void)
 	return (struct doc_name){ DOCUMENT_WEBHOOK_EXPIRY, SLICE_LIT("all"), SLICE_LIT("cursor") };
 }
 
-static bool anyone_listens(json_t *endpoints)
+static bool anyone_listens(const struct endpoints *endpoints)
 {
-	for (void *it = json_object_iter(endpoints); it;
-	     it = json_object_iter_next(endpoints, it)) {
-		const json_t *endpoint = json_object_iter_value(it);
-
-		if (endpoint_wants(endpoint, doc_text(endpoint, "owner"), "pin.expiring"))
+	for (size_t i = 0; i < endpoints->n; i++)
+		if (webhook_wants(&endpoints->at[i], slice_str(endpoints->at[i].owner),
+				  "pin.expiring"))
 			return true;
-	}
 	return false;
 }
 
 /* The row may be left over from a pin that was renewed or removed. */
-static bool announce(const struct documents *docs, json_t *endpoints, const struct ttl_row *row,
-		     bool *queued, struct arena *mem, struct err *err)
+static bool announce(const struct documents *docs, const struct endpoints *endpoints,
+		     const struct ttl_row *row, bool *queued, struct arena *mem, struct err *err)
 {
 	const struct owner_pin *pin;
 
@@ -39,8 +36,8 @@ static bool announce(const struct documents *docs, json_t *endpoints, const stru
 }
 
 /* Moves *until_us back if it stops early, but never between two pins that expire at the same time. */
-static bool announce_range(const struct documents *docs, json_t *endpoints, int64_t from_us,
-			   int64_t *until_us, bool *queued, struct err *err)
+static bool announce_range(const struct documents *docs, const struct endpoints *endpoints,
+			   int64_t from_us, int64_t *until_us, bool *queued, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct ttl_row *after = NULL;
@@ -69,19 +66,20 @@ bool expiry_notices_step(const struct documents *docs, int64_t lead_us, bool *qu
 			 struct err *err)
 {
 	const int64_t now_us = clock_wall_us(docs->clock);
-	CLEANUP(json_decref) json_t *endpoints = NULL;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct endpoints endpoints;
 	CLEANUP(json_decref) json_t *cursor = NULL;
 	int64_t from_us, until_us = now_us + lead_us;
 
-	if (!endpoints_list(docs, &endpoints, err))
+	if (!endpoints_list(docs, mem, &endpoints, err))
 		return false;
-	if (!anyone_listens(endpoints))
+	if (!anyone_listens(&endpoints))
 		return true;
 	if (!documents_get(docs, cursor_name(), &cursor, err))
 		return false;
 	from_us = doc_int(cursor, "at") > now_us ? doc_int(cursor, "at") + 1 : now_us;
 	if (from_us <= until_us &&
-	    !announce_range(docs, endpoints, from_us, &until_us, queued, err))
+	    !announce_range(docs, &endpoints, from_us, &until_us, queued, err))
 		return false;
 	*more = until_us < now_us + lead_us;
 	json_decref(cursor);

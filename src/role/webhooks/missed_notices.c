@@ -31,7 +31,7 @@ bool notice_mark_delete(const struct documents *docs, const char *id, struct err
 }
 
 struct search {
-	json_t *endpoints;
+	struct endpoints endpoints;
 	int64_t since_us;
 	const atomic_bool *stopping;
 	bool queued;
@@ -44,8 +44,8 @@ static bool search_owner(const struct documents *docs, struct slice owner, void 
 	struct pin_page page = { 0 };
 	struct search *s = ctx;
 
-	if (!endpoints_want(s->endpoints, owner, "pin.pinned") &&
-	    !endpoints_want(s->endpoints, owner, "pin.failed"))
+	if (!endpoints_want(&s->endpoints, owner, "pin.pinned") &&
+	    !endpoints_want(&s->endpoints, owner, "pin.failed"))
 		return true;
 	do {
 		CLEANUP(arena_free) struct arena *previous UNUSED = mem; /* holds the cursor */
@@ -60,7 +60,8 @@ static bool search_owner(const struct documents *docs, struct slice owner, void 
 		}
 		for (size_t i = 0; i < page.n; i++)
 			if (page.rows[i].changed_at >= s->since_us &&
-			    !pin_status_publish(docs, s->endpoints, &page.rows[i], &s->queued, err))
+			    !pin_status_publish(docs, &s->endpoints, &page.rows[i], &s->queued,
+						err))
 				return false;
 	} while (page.next.len > 0);
 	return true;
@@ -82,18 +83,17 @@ bool missed_notices_step(const struct documents *docs, const char *id, const ato
 		return false;
 	json_object_foreach(marks, key, mark)
 	{
-		CLEANUP(json_decref) json_t *endpoints = NULL;
-		struct search s = { NULL, doc_int(mark, "since"), stopping };
+		CLEANUP(arena_free) struct arena *mem = arena_new();
+		struct search s = { .since_us = doc_int(mark, "since"), .stopping = stopping };
 		const bool alive =
 			!store_is_atomic(docs->store) && /* an embedded store has one process */
 			llabs(clock_wall_us(docs->clock) - doc_int(mark, "at")) < SILENT_US;
 
 		if (alive || strcmp(key, id) == 0)
 			continue;
-		if (!endpoints_list(docs, &endpoints, err))
+		if (!endpoints_list(docs, mem, &s.endpoints, err))
 			return false;
-		s.endpoints = endpoints;
-		if (json_object_size(endpoints) > 0 && !each_owner(docs, search_owner, &s, err))
+		if (s.endpoints.n > 0 && !each_owner(docs, search_owner, &s, err))
 			return err->code == ERR_CANCELED;
 		*queued |= s.queued;
 		if (!documents_edit(docs, mark_name(key), delete_if_same, mark, err))

@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "base/map.h"
 #include "model/cid.h"
 #include "role/webhooks/missed_notices.h"
 #include "store/harm.h"
@@ -96,11 +97,11 @@ static bool has_failed_by_loss(struct store *store, const struct owner_pin *pin,
 	return !row || store_pin_is_lost(store, row, out, err);
 }
 
-bool pin_notice_publish(const struct documents *docs, json_t *endpoints, const char *type,
-			const struct owner_pin *pin, int64_t at_us, struct err *err)
+bool pin_notice_publish(const struct documents *docs, const struct endpoints *endpoints,
+			const char *type, const struct owner_pin *pin, int64_t at_us,
+			struct err *err)
 {
 	char id[ULID_TEXT_MAX], text[CID_TEXT_MAX], cause[60];
-	CLEANUP(json_decref) json_t *message = NULL;
 	CLEANUP(json_decref) json_t *data = NULL;
 	struct cid cid;
 	bool lost;
@@ -119,11 +120,14 @@ bool pin_notice_publish(const struct documents *docs, json_t *endpoints, const c
 	if (lost)
 		json_object_set_new(data, "lost", json_true());
 	snprintf(cause, sizeof(cause), "%s %" PRId64, id, at_us);
-	message = webhook_message(docs, type, cause, data);
-	return webhook_publish(docs, endpoints, pin->owner, message, err);
+	return webhook_publish(
+		docs, endpoints,
+		&(struct webhook_event){
+			.owner = pin->owner, .type = type, .cause = cause, .data = data },
+		err);
 }
 
-bool pin_status_publish(const struct documents *docs, json_t *endpoints,
+bool pin_status_publish(const struct documents *docs, const struct endpoints *endpoints,
 			const struct owner_pin *pin, bool *queued, struct err *err)
 {
 	const char *type = pin->status == STATUS_PINNED ? "pin.pinned" : "pin.failed";
@@ -159,9 +163,34 @@ static bool renew_mark(struct pin_notices *p, int64_t queued_us, struct err *err
 	return true;
 }
 
-bool pin_notices_flush(struct pin_notices *p, bool *busy, bool *queued, struct err *err)
+struct recipient {
+	struct endpoints endpoints;
+	bool known, queued;
+};
+
+/* `recipients` gets a struct recipient for each owner, so that its endpoints are read once. */
+static bool publish_batch(struct pin_notices *p, struct map *recipients, struct err *err)
 {
-	CLEANUP(json_decref) json_t *endpoints = NULL;
+	struct batch *b = &p->taken;
+
+	for (; b->done < b->n; b->done++) {
+		const struct owner_pin *pin = &b->at[b->done];
+		struct recipient *r = map_ensure(recipients, pin->owner, sizeof(*r));
+
+		if (!r->known && !endpoints_for(&p->docs, pin->owner, b->mem, &r->endpoints, err))
+			return false;
+		r->known = true;
+		if (!pin_status_publish(&p->docs, &r->endpoints, pin, &r->queued, err))
+			return false;
+	}
+	return true;
+}
+
+bool pin_notices_flush(struct pin_notices *p, bool *busy, queued_fn *queued, void *ctx,
+		       struct err *err)
+{
+	struct map recipients = { 0 };
+	bool any = false, ok;
 	struct batch *b = &p->taken;
 	int64_t taken_at;
 
@@ -173,17 +202,21 @@ bool pin_notices_flush(struct pin_notices *p, bool *busy, bool *queued, struct e
 	}
 	*busy = p->busy = b->n > 0;
 	pthread_mutex_unlock(&p->lock);
-	if (b->n > 0 && !endpoints_list(&p->docs, &endpoints, err))
+	if (b->dropped > 0 && !mark_overflow(p, err))
 		return false;
-	if (b->dropped > 0 && json_object_size(endpoints) > 0 && !mark_overflow(p, err))
+	ok = publish_batch(p, &recipients, err);
+	for (struct recipient *r = map_first(&recipients); r; r = map_next(r)) {
+		any |= r->queued;
+		if (r->queued)
+			queued(ctx, map_key(r));
+	}
+	map_free(&recipients);
+	if (!ok)
 		return false;
-	for (; b->done < b->n && json_object_size(endpoints) > 0; b->done++)
-		if (!pin_status_publish(&p->docs, endpoints, &b->at[b->done], queued, err))
-			return false;
 	p->stale_mark |= b->n > 0;
 	taken_at = b->taken_at;
 	arena_free(b->mem);
 	*b = (struct batch){ 0 };
-	return (!*queued || store_sync(p->docs.store, store_mark(p->docs.store), err)) &&
+	return (!any || store_sync(p->docs.store, store_mark(p->docs.store), err)) &&
 	       renew_mark(p, taken_at, err);
 }

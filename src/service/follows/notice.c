@@ -9,16 +9,17 @@
 static bool publish(const struct documents *docs, const struct follow *f, const char *status,
 		    const char *error, const char *cause, struct err *err)
 {
-	CLEANUP(json_decref) json_t *endpoints = NULL;
-	CLEANUP(json_decref) json_t *message = NULL;
-	CLEANUP(json_decref) json_t *data = NULL;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref)
+	json_t *data = json_pack("{ss% ss ss ss}", "owner", f->owner.ptr, f->owner.len, "name",
+				 f->name.text, "status", status, "error", error);
+	const struct webhook_event event = {
+		.owner = f->owner, .type = EVENT_TYPE, .cause = cause, .data = data
+	};
+	struct endpoints endpoints;
 
-	if (!endpoints_list(docs, &endpoints, err))
-		return false;
-	data = json_pack("{ss% ss ss ss}", "owner", f->owner.ptr, f->owner.len, "name",
-			 f->name.text, "status", status, "error", error);
-	message = webhook_message(docs, EVENT_TYPE, cause, data);
-	return webhook_publish(docs, endpoints, f->owner, message, err);
+	return endpoints_for(docs, f->owner, mem, &endpoints, err) &&
+	       webhook_publish(docs, &endpoints, &event, err);
 }
 
 bool follow_notify(const struct documents *docs, const struct follow *f, struct follow_schedule *s,

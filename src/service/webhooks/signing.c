@@ -9,11 +9,9 @@ struct secret_pair {
 
 struct rewrite {
 	const struct signing *signing;
-	struct arena *mem;
 	const char *secret; /* the next one; NULL: they stay the same */
 	int64_t previous_until;
-	bool found, failed;
-	struct err *err;
+	bool found;
 };
 
 struct digest signing_key_from(const struct digest *totp_key)
@@ -26,36 +24,28 @@ static struct digest sealing_key(const struct signing *s, const struct versioned
 	return key->version ? signing_key_from(&key->key) : keys_derive(s->keys, SIGNING_PURPOSE);
 }
 
-static bool load(const struct signing *s, const json_t *endpoint, struct arena *mem,
+static bool load(const struct signing *s, const struct webhook *endpoint, struct arena *mem,
 		 struct secret_pair *out, struct err *err)
 {
-	const uint32_t version = (uint32_t)doc_int(endpoint, "key_version");
+	const uint32_t version = endpoint->key_version;
 	struct versioned_key found = { 0 };
 	struct digest key;
 	struct slice both;
 
-	*out = (struct secret_pair){ arena_copy(mem, doc_text(endpoint, "secret")), SLICE_LIT("") };
+	*out = (struct secret_pair){ slice_str(endpoint->secret), SLICE_LIT("") };
 	if (out->current.len > 0)
 		return true;
 	if (version && !secrets_find(s->secrets, SECRET_TOTP_KEY, version, &found, err))
 		return false;
 	key = sealing_key(s, &found);
-	if (unseal(&key, doc_text(endpoint, "sealed_secrets"), mem, &both)) {
+	if (unseal(&key, slice_str(endpoint->sealed_secrets), mem, &both)) {
 		out->current = slice_cut(&both, ' ');
 		out->previous = both;
 	}
 	return true;
 }
 
-void signing_hide(json_t *endpoint)
-{
-	static const char *const names[] = { "secret", "sealed_secrets", "key_version" };
-
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		json_object_del(endpoint, names[i]);
-}
-
-static void store(const struct signing *s, json_t *endpoint, struct secret_pair pair,
+static void store(const struct signing *s, struct webhook *endpoint, struct secret_pair pair,
 		  struct arena *mem)
 {
 	const struct versioned_key current = secrets_current(s->secrets, SECRET_TOTP_KEY);
@@ -63,12 +53,12 @@ static void store(const struct signing *s, json_t *endpoint, struct secret_pair 
 	const char *both =
 		arena_printf(mem, "%.*s %.*s", SLICE_FMT(pair.current), SLICE_FMT(pair.previous));
 
-	signing_hide(endpoint);
-	doc_set_text(endpoint, "sealed_secrets", seal(&key, slice_str(both), s->rand, mem));
-	doc_set_int(endpoint, "key_version", current.version);
+	endpoint->secret = "";
+	endpoint->sealed_secrets = seal(&key, slice_str(both), s->rand, mem);
+	endpoint->key_version = current.version;
 }
 
-const char *signing_init(const struct signing *signing, json_t *endpoint, struct arena *mem)
+const char *signing_init(const struct signing *signing, struct webhook *endpoint, struct arena *mem)
 {
 	const char *secret = webhook_secret_new(signing->rand, mem);
 
@@ -76,73 +66,66 @@ const char *signing_init(const struct signing *signing, json_t *endpoint, struct
 		store(signing, endpoint, (struct secret_pair){ slice_str(secret), SLICE_LIT("") },
 		      mem);
 	else
-		doc_set_text(endpoint, "secret", secret);
+		endpoint->secret = secret;
 	return secret;
 }
 
-static enum doc_step rewrite_secrets(void *ctx, struct doc_edit *edit)
+static bool rewrite_secrets(void *ctx, struct webhook *endpoint, struct arena *mem, struct err *err)
 {
 	struct rewrite *r = ctx;
 	struct secret_pair pair;
 
-	r->found = edit->exists;
-	r->failed = r->found && !load(r->signing, edit->body, r->mem, &pair, r->err);
-	if (!r->found || r->failed || (!r->secret && pair.current.len == 0))
-		return DOC_KEEP;
+	r->found = true;
+	if (!load(r->signing, endpoint, mem, &pair, err))
+		return false;
 	if (r->secret) {
 		pair = (struct secret_pair){ slice_str(r->secret), pair.current };
-		doc_set_int(edit->body, "previous_until", r->previous_until);
+		endpoint->previous_until = r->previous_until;
 	}
-	store(r->signing, edit->body, pair, r->mem);
-	return DOC_PUT;
+	if (pair.current.len > 0)
+		store(r->signing, endpoint, pair, mem);
+	return true;
 }
 
-bool signing_rotate(const struct signing *signing, struct doc_name endpoint, int64_t previous_until,
+bool signing_rotate(const struct signing *signing, const char *id, int64_t previous_until,
 		    struct arena *mem, const char **secret, struct err *err)
 {
-	struct rewrite r = { signing, mem, .secret = webhook_secret_new(signing->rand, mem),
-			     .previous_until = previous_until, .err = err };
+	struct rewrite r = { .signing = signing,
+			     .secret = webhook_secret_new(signing->rand, mem),
+			     .previous_until = previous_until };
 
 	if (!store_upgrade_finished(signing->docs.store))
 		return err_set(err, ERR_INVALID,
 			       "servers of the previous release cannot sign with a rotated "
 			       "secret; " UPGRADE_PENDING);
-	if (!documents_edit(&signing->docs, endpoint, rewrite_secrets, &r, err) || r.failed)
+	if (!endpoints_edit(&signing->docs, id, rewrite_secrets, &r, err))
 		return false;
 	*secret = r.found ? r.secret : NULL;
 	return true;
 }
 
-static bool is_stale(const struct signing *signing, const json_t *endpoint)
+static bool is_stale(const struct signing *signing, const struct webhook *endpoint)
 {
-	return json_object_get(endpoint, "secret") ||
-	       doc_int(endpoint, "key_version") <
-		       secrets_current(signing->secrets, SECRET_TOTP_KEY).version;
+	if (webhook_is_mail(endpoint))
+		return false;
+	return *endpoint->secret ||
+	       endpoint->key_version < secrets_current(signing->secrets, SECRET_TOTP_KEY).version;
 }
 
-bool signing_refresh(const struct signing *signing, json_t *endpoints, struct err *err)
+bool signing_refresh(const struct signing *signing, const struct webhook *endpoints, size_t n,
+		     struct err *err)
 {
 	if (!store_upgrade_finished(signing->docs.store))
 		return true;
-	for (void *it = json_object_iter(endpoints); it;
-	     it = json_object_iter_next(endpoints, it)) {
-		CLEANUP(arena_free) struct arena *mem = NULL;
-		struct rewrite r = { signing, .err = err };
-
-		if (!is_stale(signing, json_object_iter_value(it)))
-			continue;
-		mem = arena_new();
-		r.mem = mem;
-		if (!documents_edit(&signing->docs,
-				    endpoint_name(slice_str(json_object_iter_key(it))),
-				    rewrite_secrets, &r, err) ||
-		    r.failed)
+	for (size_t i = 0; i < n; i++)
+		if (is_stale(signing, &endpoints[i]) &&
+		    !endpoints_edit(&signing->docs, endpoints[i].id, rewrite_secrets,
+				    &(struct rewrite){ .signing = signing }, err))
 			return false;
-	}
 	return true;
 }
 
-bool signing_header(const struct signing *signing, const json_t *endpoint,
+bool signing_header(const struct signing *signing, const struct webhook *endpoint,
 		    const struct signed_message *message, struct arena *mem, const char **out,
 		    struct err *err)
 {
@@ -155,8 +138,7 @@ bool signing_header(const struct signing *signing, const json_t *endpoint,
 	if (!*out)
 		return err_set(err, ERR_INVALID,
 			       "the webhook's secret cannot be decrypted; rotate it");
-	if (pair.previous.len > 0 &&
-	    clock_wall_us(signing->docs.clock) < doc_int(endpoint, "previous_until"))
+	if (pair.previous.len > 0 && clock_wall_us(signing->docs.clock) < endpoint->previous_until)
 		previous = webhook_sign(pair.previous, message, mem);
 	if (previous)
 		*out = arena_printf(mem, "%s %s", *out, previous);

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "auth/signature.h"
+#include "records/webhook_record.h"
 #include "service/fields.h"
 #include "service/keys.h"
 
@@ -24,20 +25,19 @@ struct signing { /* what it points to outlives it */
 struct digest signing_key_from(const struct digest *totp_key);
 
 /* Gives an endpoint that is about to be stored its first secret, and returns that. */
-const char *signing_init(const struct signing *signing, json_t *endpoint, struct arena *mem);
+const char *signing_init(const struct signing *signing, struct webhook *endpoint,
+			 struct arena *mem);
 
 /* Replaces the secret of a stored endpoint.  The current one also signs until `previous_until`, and
  * an older one no longer.  *secret is NULL if there is no such endpoint. */
-bool signing_rotate(const struct signing *signing, struct doc_name endpoint, int64_t previous_until,
+bool signing_rotate(const struct signing *signing, const char *id, int64_t previous_until,
 		    struct arena *mem, const char **secret, struct err *err) MUST_CHECK;
 
 /* Encrypts the stored secrets of those of `endpoints` that are in clear or under an old key. */
-bool signing_refresh(const struct signing *signing, json_t *endpoints, struct err *err) MUST_CHECK;
+bool signing_refresh(const struct signing *signing, const struct webhook *endpoints, size_t n,
+		     struct err *err) MUST_CHECK;
 
 /* The header webhook-signature, with a signature for each secret that is in use. */
-bool signing_header(const struct signing *signing, const json_t *endpoint,
+bool signing_header(const struct signing *signing, const struct webhook *endpoint,
 		    const struct signed_message *message, struct arena *mem, const char **out,
 		    struct err *err) MUST_CHECK;
-
-/* Removes the secrets from an endpoint that is to be shown. */
-void signing_hide(json_t *endpoint);

@@ -8,22 +8,25 @@ static const char *stored_header(const struct signing *signing, struct doc_name 
 	const struct signed_message message = { SLICE_LIT("id"), SLICE_LIT("1"), SLICE_LIT("{}") };
 	CLEANUP(json_decref) json_t *endpoint = NULL;
 	const char *header = NULL;
+	struct webhook decoded;
 	struct err err;
 
 	assert_true(documents_get(&signing->docs, name, &endpoint, &err));
 	*in_clear = strstr((const char *)arena_copy(mem, documents_encode(endpoint, mem)).ptr,
 			   "whsec_") != NULL;
-	assert_true(signing_header(signing, endpoint, &message, mem, &header, &err));
+	assert_true(webhook_decode(endpoint, mem, &decoded, &err));
+	assert_true(signing_header(signing, &decoded, &message, mem, &header, &err));
 	return header;
 }
 
 static void refresh(const struct signing *signing)
 {
-	CLEANUP(json_decref) json_t *all = NULL;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct endpoints all;
 	struct err err;
 
-	assert_true(endpoints_list(&signing->docs, &all, &err) &&
-		    signing_refresh(signing, all, &err));
+	assert_true(endpoints_list(&signing->docs, mem, &all, &err) &&
+		    signing_refresh(signing, all.at, all.n, &err));
 }
 
 static void a_secret_in_clear_is_encrypted_and_signs_as_before(void **state UNUSED)
@@ -32,7 +35,8 @@ static void a_secret_in_clear_is_encrypted_and_signs_as_before(void **state UNUS
 						  SLICE_LIT("https://example.org/"),
 						  .destinations = &(struct destinations){ 0 } };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	CLEANUP(json_decref) json_t *endpoint = NULL;
+	CLEANUP(json_decref) json_t *stored = NULL;
+	struct webhook endpoint;
 	struct signing signing;
 	struct doc_name name;
 	struct test_store s;
@@ -45,13 +49,15 @@ static void a_secret_in_clear_is_encrypted_and_signs_as_before(void **state UNUS
 	rand_init_system(&rand);
 	signing = (struct signing){ { s.store, &s.clock }, .rand = &rand };
 	assert_true(keys_open(s.store, &s.clock, &rand, &signing.keys, &err));
-	assert_true(endpoints_add(&signing, &request, &endpoint, &err));
-	name = endpoint_name(doc_text(endpoint, "id"));
+	assert_true(endpoints_add(&signing, &request, mem, &endpoint, &err));
+	name = endpoint_name(slice_str(endpoint.id));
 	header = stored_header(&signing, name, &in_clear, mem);
 	assert_false(in_clear);
 
 	/* The reply has the form that the previous release stored. */
-	assert_true(documents_put(&signing.docs, name, endpoint, 0, &err));
+	stored = webhook_view(&endpoint);
+	doc_set_text(stored, "secret", endpoint.secret);
+	assert_true(documents_put(&signing.docs, name, stored, 0, &err));
 	assert_string_equal(stored_header(&signing, name, &in_clear, mem), header);
 	assert_true(in_clear);
 

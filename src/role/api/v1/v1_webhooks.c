@@ -23,63 +23,58 @@ static struct signing signing_of(const struct call *c)
 	return (struct signing){ *DOCS(c), o->keys, o->secrets, o->rand };
 }
 
-static json_t *shown(json_t *endpoint)
+static bool reply_with_secret(struct call *c, const struct webhook *endpoint, const char *secret)
 {
-	const int64_t previous_until = doc_int(endpoint, "previous_until");
+	json_t *view = webhook_view(endpoint);
 
-	json_object_del(endpoint, "first_hour");
-	if (previous_until)
-		json_object_set_new(endpoint, "previous_until", doc_time(previous_until));
-	return endpoint;
+	doc_set_text(view, "secret", secret);
+	reply_no_store(c);
+	return reply_new(c, view);
 }
 
 /* *out stays NULL if the request was replied to. */
-static bool find_endpoint(struct call *c, json_t **out, struct err *err)
+static bool find_endpoint(struct call *c, struct webhook **out, struct err *err)
 {
 	struct slice owner;
 
 	if (!scope_of(c, &owner))
 		return true;
-	if (owner_valid(c->params[0]) &&
-	    !documents_get(DOCS(c), endpoint_name(c->params[0]), out, err))
+	if (owner_valid(c->params[0]) && !endpoints_get(DOCS(c), c->params[0], c->mem, out, err))
 		return false;
-	if (*out && slice_eq(doc_text(*out, "owner"), owner))
+	if (*out && slice_eq_str(owner, (*out)->owner))
 		return true;
-	json_decref(TAKE(*out));
+	*out = NULL;
 	return reply_missing(c, "webhook");
 }
 
 bool v1_list_webhooks(struct call *c, struct err *err)
 {
-	CLEANUP(json_decref) json_t *all = NULL;
+	struct endpoints all;
 	struct slice owner;
 	json_t *list;
 
 	if (!scope_of(c, &owner))
 		return true;
-	if (!endpoints_list(DOCS(c), &all, err))
+	if (!endpoints_for(DOCS(c), owner, c->mem, &all, err))
 		return false;
 	list = json_array();
-	for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it)) {
-		json_t *endpoint = json_object_iter_value(it);
-
-		signing_hide(endpoint);
-		if (slice_eq(doc_text(endpoint, "owner"), owner))
-			json_array_append(list, shown(endpoint));
-	}
+	for (size_t i = 0; i < all.n; i++)
+		if (slice_eq_str(owner, all.at[i].owner))
+			json_array_append_new(list, webhook_view(&all.at[i]));
 	return reply_new(c, json_pack("{so}", "webhooks", list));
 }
 
 /* For the audit log.  The rest of the URL may hold a credential. */
-static const char *endpoint_text(const json_t *endpoint, struct arena *mem)
+static const char *endpoint_text(const struct webhook *endpoint, struct arena *mem)
 {
+	CLEANUP(json_decref) json_t *view = webhook_view(endpoint);
 	struct host_port to;
 
-	if (!fetch_url_host(doc_string(endpoint, "url"), mem, &to))
+	if (!fetch_url_host(endpoint->url, mem, &to))
 		to = (struct host_port){ "an unknown host" };
-	return arena_printf(mem, "webhook %s to %s port %u for %.*s", doc_string(endpoint, "id"),
-			    to.host, to.port,
-			    SLICE_FMT(documents_encode(json_object_get(endpoint, "events"), mem)));
+	return arena_printf(mem, "webhook %s to %s port %u for %.*s", endpoint->id, to.host,
+			    to.port,
+			    SLICE_FMT(documents_encode(json_object_get(view, "events"), mem)));
 }
 
 bool v1_add_webhook(struct call *c, struct err *err)
@@ -91,21 +86,20 @@ bool v1_add_webhook(struct call *c, struct err *err)
 	struct endpoint_request request = { .destinations = &c->api->options.webhook_destinations };
 	const struct signing signing = signing_of(c);
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
-	json_t *endpoint;
+	struct webhook endpoint;
 
 	if (!scope_of(c, &request.owner) ||
 	    !body_fields(c, fields, ARRAY_LEN(fields), &request, &doc))
 		return true;
-	if (!endpoints_add(&signing, &request, &endpoint, err))
+	if (!endpoints_add(&signing, &request, c->mem, &endpoint, err))
 		return false;
-	c->target = endpoint_text(endpoint, c->mem);
-	reply_no_store(c);
-	return reply_new(c, shown(endpoint));
+	c->target = endpoint_text(&endpoint, c->mem);
+	return reply_with_secret(c, &endpoint, endpoint.secret);
 }
 
 bool v1_rotate_webhook(struct call *c, struct err *err)
 {
-	CLEANUP(json_decref) json_t *endpoint = NULL;
+	struct webhook *endpoint = NULL;
 	const struct signing signing = signing_of(c);
 	const char *secret;
 	int64_t until;
@@ -114,27 +108,26 @@ bool v1_rotate_webhook(struct call *c, struct err *err)
 		return false;
 	if (!endpoint || !overlap_read(c, &until))
 		return true;
-	c->target = arena_printf(c->mem, "webhook %s overlap %llds", doc_string(endpoint, "id"),
+	if (webhook_is_mail(endpoint))
+		return err_set(err, ERR_INVALID, "e-mail has no signing secret");
+	c->target = arena_printf(c->mem, "webhook %s overlap %llds", endpoint->id,
 				 (long long)(until / US_PER_S));
 	until += clock_wall_us(c->api->options.clock);
-	if (!signing_rotate(&signing, endpoint_name(c->params[0]), until, c->mem, &secret, err))
+	if (!signing_rotate(&signing, endpoint->id, until, c->mem, &secret, err))
 		return false;
 	if (!secret)
 		return reply_missing(c, "webhook");
-	signing_hide(endpoint);
-	doc_set_text(endpoint, "secret", secret);
-	doc_set_int(endpoint, "previous_until", until);
-	reply_no_store(c);
-	return reply_new(c, json_incref(shown(endpoint)));
+	endpoint->previous_until = until;
+	return reply_with_secret(c, endpoint, secret);
 }
 
 bool v1_remove_webhook(struct call *c, struct err *err)
 {
-	CLEANUP(json_decref) json_t *endpoint = NULL;
+	struct webhook *endpoint = NULL;
 
 	return find_endpoint(c, &endpoint, err) &&
 	       (!endpoint ||
-		(documents_delete(DOCS(c), endpoint_name(c->params[0]), &(bool){ false }, err) &&
+		(endpoints_remove(DOCS(c), endpoint, err) &&
 		 webhook_log_trim(DOCS(c), endpoint,
 				  clock_wall_us(c->api->options.clock) + US_PER_H, err) &&
 		 reply_new(c, json_object())));
@@ -142,32 +135,30 @@ bool v1_remove_webhook(struct call *c, struct err *err)
 
 static bool reply_queued(struct call *c, json_t *value)
 {
-	const struct api_billing *billing = &c->api->options.billing;
-
-	if (billing->settings)
-		billing->webhooks_queued(billing->ctx);
+	call_webhooks_queued(c);
 	return reply_new(c, value);
 }
 
 bool v1_test_webhook(struct call *c, struct err *err)
 {
 	CLEANUP(json_decref) json_t *data = json_object();
-	CLEANUP(json_decref) json_t *endpoint = NULL;
-	CLEANUP(json_decref) json_t *message = NULL;
+	struct webhook *endpoint = NULL;
+	struct webhook_event event = { .type = "webhook.test", .data = data };
 	const int64_t now_us = clock_wall_us(c->api->options.clock);
 
 	if (!find_endpoint(c, &endpoint, err))
 		return false;
 	if (!endpoint)
 		return true;
-	doc_set_text(data, "webhook", doc_string(endpoint, "id"));
-	message = webhook_message(DOCS(c), "webhook.test",
-				  arena_printf(c->mem, "%s %lld", doc_string(endpoint, "id"),
-					       (long long)now_us),
-				  data);
-	return endpoints_set_disabled(DOCS(c), endpoint, false, err) &&
-	       webhook_enqueue(DOCS(c), endpoint, message, err) &&
-	       reply_queued(c, json_incref(message));
+	doc_set_text(data, "webhook", endpoint->id);
+	event.cause = arena_printf(c->mem, "%s %lld", endpoint->id, (long long)now_us);
+	if (!endpoints_set_disabled(DOCS(c), endpoint, false, err) ||
+	    !webhook_enqueue(DOCS(c), endpoint, &event, err))
+		return false;
+	return reply_queued(c, json_pack("{ss ss s{ss so sO}}", "id",
+					 webhook_message_id(DOCS(c), &event, c->mem), "type",
+					 event.type, "payload", "type", event.type, "timestamp",
+					 doc_time(now_us), "data", data));
 }
 
 /* `cursor` or else `since`: a time, or a duration before now; *out stays as it is without one. */
@@ -191,7 +182,7 @@ static bool read_since(struct call *c, int64_t *out, struct err *err)
 bool v1_webhook_log(struct call *c, struct err *err)
 {
 	int64_t from_us = clock_wall_us(c->api->options.clock) - US_PER_DAY;
-	CLEANUP(json_decref) json_t *endpoint = NULL;
+	struct webhook *endpoint = NULL;
 	char next[TIME_TEXT_MAX];
 	json_t *entries;
 
@@ -216,7 +207,7 @@ bool v1_webhook_log(struct call *c, struct err *err)
 
 bool v1_replay_webhook(struct call *c, struct err *err)
 {
-	CLEANUP(json_decref) json_t *endpoint = NULL;
+	struct webhook *endpoint = NULL;
 	int64_t from_us = -1;
 	struct slice id;
 	size_t n;
