@@ -75,6 +75,23 @@ export async function call(method, path, options = {}) {
 }
 
 /**
+ * The first element of an HTML fragment that the server renders.  Only XMLHttpRequest parses one without a Trusted Types policy.
+ * @param {string} path @param {string} [owner] @returns {Promise<Element>}
+ */
+export const fragment = (path, owner = client.owner) => new Promise((resolve, reject) => {
+  const xhr = new XMLHttpRequest();
+  xhr.open('GET', path);
+  xhr.responseType = 'document';
+  for (const [name, value] of Object.entries(baseHeaders(owner))) xhr.setRequestHeader(name, value);
+  xhr.onloadend = () => {
+    const element = xhr.status === 200 && xhr.responseXML?.body.firstElementChild;
+    if (element) resolve(document.importNode(element, true));
+    else reject(new ApiError(xhr.status, '{}'));
+  };
+  xhr.send();
+});
+
+/**
  * @template {keyof import('./openapi.d.ts').paths} P
  * @param {P} path @param {AbortSignal} [signal] @param {Query} [query] @returns {Promise<Reply<P>>}
  */

@@ -250,6 +250,25 @@ static bool add_tier_lines(const struct price *p, const struct priced_span *span
 	return true;
 }
 
+static bool add_included_line(const struct price *p, const struct priced_span *span,
+			      struct invoice *invoice, struct arena *mem)
+{
+	const __int128 allowance = p->included * ((__int128)span->days * DAY_S);
+	const __int128 used = span->byte_seconds < allowance ? span->byte_seconds : allowance;
+
+	if (used <= 0)
+		return true;
+	return add_line(invoice, span,
+			(struct invoice_line){
+				.description =
+					arena_printf(mem, "Included storage, %s of %s GiB-months",
+						     gib_months_text(used, mem),
+						     gib_months_text(allowance, mem)),
+				.arithmetic = arena_printf(mem, "%s byte-seconds x 0",
+							   decimal_text(used, 0, mem)) },
+			mem);
+}
+
 static bool add_minimum_line(const struct price *p, const struct priced_span *span,
 			     struct invoice *invoice, __int128 sum, struct arena *mem)
 {
@@ -273,10 +292,12 @@ bool price_lines(const struct price *p, const struct priced_span *span, struct i
 		 struct arena *mem, struct err *err)
 {
 	__int128 sum = 0;
+	bool ok;
 
 	assert(invoice->decimals == p->decimals);
-	return (add_tier_lines(p, span, invoice, &sum, mem) &&
-		add_fill_lines(p, span, invoice, &sum, mem) &&
+	ok = add_tier_lines(p, span, invoice, &sum, mem) &&
+	     add_fill_lines(p, span, invoice, &sum, mem);
+	return (ok && add_included_line(p, span, invoice, mem) &&
 		add_minimum_line(p, span, invoice, sum, mem)) ||
 	       err_set(err, ERR_INVALID,
 		       "the invoice amount under price %s is too large to compute", span->label);

@@ -76,8 +76,8 @@ static void usage_is_charged_as_the_price_says(void **state UNUSED)
 		{ TIERS, { 20, 30 }, "35.00 32.50 60.00 = 127.50" },
 		/* Tiers, the included size and the minimum shrink with the span. */
 		{ TIERS, { 20, 15 }, "17.50 16.25 30.00 = 63.75" },
-		{ TIERS ",'included':2147483648", { 8, 15 }, "17.50 3.25 = 20.75" },
-		{ TIERS ",'included':2147483648", { 1, 30 }, "= 0.00" },
+		{ TIERS ",'included':2147483648", { 8, 15 }, "17.50 3.25 0.00 = 20.75" },
+		{ TIERS ",'included':2147483648", { 1, 30 }, "0.00 = 0.00" },
 		{ "'minimum':'30'", { 3, 10 }, "1.00 9.00 = 10.00" },
 		{ "'minimum':'30'", { 30, 30 }, "30.00 = 30.00" },
 		/* Halves are rounded to the even neighbour. */

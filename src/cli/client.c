@@ -212,6 +212,20 @@ enum exit_code client_call(struct client *client, const char *method, const char
 	return code;
 }
 
+enum exit_code client_get_text(struct client *client, const char *path, struct buf *out)
+{
+	struct curl_slist *headers = client_prepare(client, "GET", path, "*/*", NULL);
+	enum exit_code code;
+	CURLcode sent;
+
+	curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_reply);
+	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, out);
+	sent = curl_easy_perform(client->curl);
+	code = client_outcome(client, sent, buf_slice(out));
+	curl_slist_free_all(headers);
+	return code;
+}
+
 enum exit_code client_call_text(struct client *client, const char *method, const char *path,
 				const char *text, json_t **reply)
 {

@@ -69,6 +69,9 @@ enum exit_code client_call(struct client *client, const char *method, const char
 enum exit_code client_call_text(struct client *client, const char *method, const char *path,
 				const char *text, json_t **reply);
 
+/* A GET whose answer, which is not JSON, is appended to `out`. */
+enum exit_code client_get_text(struct client *client, const char *path, struct buf *out);
+
 /* Adds the copies that one line of a bulk removal left in Kubo. */
 static inline void client_count_copies(struct client *client, const json_t *result)
 {

@@ -168,8 +168,8 @@ class Pages(ConsoleStory):
         self.see(f"Spend this month{invoice['total']} USD0.00 USD not yet invoiced")
         self.check("usage")
         self.follow(invoice["number"])
-        self.see(f"Total {invoice['total']} USD")
-        expect(self.card("Charges").locator("tbody tr")).to_have_count(len(invoice["lines"]))
+        expect(self.page.get_by_role("row", name=f"Total {invoice['total']} USD")).to_be_visible()
+        expect(self.page.locator(".invoice .lines tbody tr")).to_have_count(len(invoice["lines"]))
         self.check("invoice")
 
     def test_access(self):
