@@ -51,6 +51,7 @@ static const struct {
 	[ACTION_WEBHOOKS_WRITE] = { { "webhooks:write", MUTATES, SENSITIVE }, OWNER_ADMIN },
 	[ACTION_WORKER_CALL] = { { "worker:call", WIDE }, 0, SCOPE_WORKER },
 	[ACTION_GATEWAY_WRITE] = { { "gateway:write", MUTATES }, OWNER_ADMIN },
+	[ACTION_CONTACT_WRITE] = { { "contact:write", MUTATES, SENSITIVE }, OWNER_ADMIN },
 };
 
 static const char *const role_names[USER_ROLES] = {

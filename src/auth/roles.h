@@ -44,6 +44,7 @@ enum action {
 	ACTION_WEBHOOKS_WRITE,
 	ACTION_WORKER_CALL, /* only the key scope `worker` and client certificates allow it */
 	ACTION_GATEWAY_WRITE,
+	ACTION_CONTACT_WRITE,
 	ACTION_COUNT
 };
 

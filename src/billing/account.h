@@ -2,13 +2,23 @@
 #pragma once
 
 #include "billing/debt.h"
-#include "billing/invoice.h"
+#include "billing/letters.h"
+
+#define CONFIRMATIONS_PER_DAY 3
+
+struct confirmation {             /* of an e-mail address that the owner has entered itself */
+	const char *email, *code; /* "": none waits */
+	int64_t day, count;       /* how many were requested on that day */
+};
 
 struct account {
 	const char *email, *payer, *stripe_customer;
 	struct party buyer;
 	const char *tax_rate, *tax_note;
 	bool hold;
+	bool auto_charge; /* Stripe charges the customer's default payment method */
+	struct confirmation confirmation;
+	struct warned warned;
 	enum exemption { EXEMPT_BY_DEFAULT, EXEMPT_NO, EXEMPT_YES } exempt;
 	int64_t start, end; /* the first and last day that are charged, as the operator set them */
 	int64_t opened;     /* the day since which the owner is known to exist; the default start */
@@ -16,9 +26,11 @@ struct account {
 	struct debt debt;
 	int64_t debt_changes, debt_announced; /* changes of the stage, and how many were queued */
 	int64_t removal_announced; /* the date in the last final notice that was queued */
+	int64_t notice_queued_on;  /* the day on which it was last queued */
 };
 
 struct seller {
 	struct party party;
 	const char *instructions; /* for invoices of the provider manual */
+	const char *tax_rate;     /* of accounts that have none */
 };

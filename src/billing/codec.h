@@ -33,7 +33,17 @@ json_t *account_view(const struct account *account);
 bool account_patch(struct account *account, const json_t *changes, struct arena *mem,
 		   struct err *err) MUST_CHECK;
 
-/* The same for the seller, whose document is also its view. */
+struct contact_change {
+	const json_t *changes; /* "address", "tax_id", "email" and "email_code" */
+	const char *new_code;  /* for the confirmation of a new address */
+	int64_t today;
+};
+
+/* Applies an owner's own changes.  A new e-mail address waits until its code is given. */
+bool account_patch_contact(struct account *account, const struct contact_change *change,
+			   struct arena *mem, struct err *err) MUST_CHECK;
+
+/* The same as for accounts for the seller, whose document is also its view. */
 bool seller_decode(const json_t *body, struct arena *mem, struct seller *out,
 		   struct err *err) MUST_CHECK;
 void seller_encode(const struct seller *seller, json_t *body);

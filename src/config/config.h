@@ -228,6 +228,9 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		struct texts allow;
 		bool inherits_allow; /* it was not set, and is origins.allow */
 	} webhooks;
+	struct {
+		const char *url, *password, *from;
+	} mail;
 };
 
 enum option_type {

@@ -143,6 +143,31 @@ static bool check_protected_url(const char *text, const char **what)
 	return url_is_protected(text);
 }
 
+static bool check_mail_url(const char *text, const char **what)
+{
+	const char *host = strstr(text, "://"), *at = strrchr(text, '@');
+
+	*what = "an smtp:// or smtps:// URL without a password; use mail.password for that";
+	if (strncmp(text, "smtp://", strlen("smtp://")) != 0 &&
+	    strncmp(text, "smtps://", strlen("smtps://")) != 0)
+		return false;
+	host += strlen("://");
+	if (at && (strchr(host, '@') != at || memchr(host, ':', (size_t)(at - host))))
+		return false;
+	return *host && !strpbrk(host, " \t\r\n");
+}
+
+static bool check_mail_address(const char *text, const char **what)
+{
+	const char *at = strchr(text, '@');
+
+	*what = "a plain address such as billing@example.org";
+	for (const char *p = text; *p; p++)
+		if (*p <= ' ' || *p > '~' || strchr("<>(),;:\\\"", *p))
+			return false;
+	return at > text && at[1] && !strchr(at + 1, '@');
+}
+
 /* Not eth_address_parse(), which would make libpinfold depend on libsecp256k1. */
 static bool check_eth_address(const char *text, const char **what)
 {
@@ -775,8 +800,8 @@ const struct option_row option_rows[] = {
 	ROW("billing.stripe.url", TEXT, billing.settings.stripe.url, "https://api.stripe.com",
 	    .check = check_protected_url, .help = "Base URL of Stripe's API."),
 	ROW("billing.stripe.key", TEXT, billing.settings.stripe.key, "", .secret = true,
-	    .help = "Stripe API key that may write customers and invoices, and read payment "
-		    "intents and refunds."),
+	    .help = "Stripe API key that may write customers, invoices, credit notes and payment "
+		    "records, and read payment intents and refunds."),
 	ROW("billing.stripe.webhook_secret", TEXT, billing.settings.stripe.webhook_secret, "",
 	    .secret = true,
 	    .help = "Signing secret of the Stripe webhook that calls /v1/payment-webhooks/stripe."),
@@ -819,7 +844,16 @@ const struct option_row option_rows[] = {
 		 "Delay before the second attempt to deliver a webhook message. It triples each "
 		 "time, up to 12h."),
 	DURATION("webhooks.timeout", webhooks.timeout_us, "10s", "100ms", "1m",
-		 "Timeout of one attempt to deliver a webhook message."),
+		 "Timeout of one attempt to deliver a webhook message or an e-mail."),
+
+	ROW("mail.url", TEXT, mail.url, "", .check = check_mail_url,
+	    .help = "The SMTP server for e-mail to customers, as smtp://USER@HOST:587 (STARTTLS) "
+		    "or "
+		    "smtps://USER@HOST. The user defaults to mail.from. Empty sends no e-mail."),
+	ROW("mail.password", TEXT, mail.password, "", .secret = true,
+	    .help = "Password for the SMTP server."),
+	ROW("mail.from", TEXT, mail.from, "", .check = check_mail_address,
+	    .help = "The sender's address, such as billing@example.org."),
 };
 const size_t n_option_rows = ARRAY_LEN(option_rows);
 

@@ -8,8 +8,10 @@
 #include "role/billing/calculator.h"
 #include "role/webhooks/courier.h"
 #include "role/webhooks/expiry_notices.h"
+#include "role/webhooks/mailer.h"
 #include "role/webhooks/missed_notices.h"
 #include "role/webhooks/pin_notices.h"
+#include "role/webhooks/warnings.h"
 #include "server/billing_bus.h"
 #include "server/billing_metrics.h"
 #include "server/runtime/role_thread.h"
@@ -27,7 +29,7 @@ struct task {
 	struct role_thread *thread;
 };
 
-enum { NOTICES, GAUGES, EXPIRIES, COURIER, EMITTER, CALCULATOR, TASKS };
+enum { NOTICES, GAUGES, EXPIRIES, WARNINGS, COURIER, EMITTER, CALCULATOR, TASKS };
 
 struct billing_threads {
 	struct billing_role role;
@@ -37,17 +39,16 @@ struct billing_threads {
 	struct metrics *metrics;
 	char id[17]; /* of this process's mark */
 	int64_t expiring_us;
-	int64_t starts_at; /* mono; of invoicing and debt collection */
+	struct owner_bounds bounds; /* of owners that have none of their own */
+	int64_t starts_at;          /* mono; of invoicing and debt collection */
 	atomic_bool stopping;
 	struct task tasks[TASKS];
 };
 
 static bool step_notices(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
-	bool busy, queued = false, ok = pin_notices_flush(b->notices, &busy, &queued, err);
+	bool busy, ok = pin_notices_flush(b->notices, &busy, billing_webhooks_queued, b, err);
 
-	if (queued)
-		billing_webhooks_queued(b);
 	*wait_us = busy ? FLUSH_US : NOTICE_MARK_BEAT_US;
 	return ok;
 }
@@ -68,7 +69,7 @@ static bool step_expiries(struct billing_threads *b, int64_t *wait_us, struct er
 			  missed_notices_step(&b->role.docs, b->id, &b->stopping, &queued, err)));
 
 	if (queued)
-		billing_webhooks_queued(b);
+		billing_webhooks_queued(b, SLICE_LIT(""));
 	*wait_us = more ? 0 : b->courier.poll_us;
 	return ok;
 }
@@ -81,6 +82,22 @@ static bool step_courier(struct billing_threads *b, int64_t *wait_us, struct err
 	*wait_us = b->courier.poll_us;
 	return recovery_doubts_clock(&b->role.docs, &hold, err) &&
 	       (hold || courier_step(&b->courier, wait_us, err));
+}
+
+static bool step_warnings(struct billing_threads *b, int64_t *wait_us, struct err *err)
+{
+	const struct warnings_run run = { .docs = &b->role.docs,
+					  .bounds = &b->bounds,
+					  .stopping = &b->stopping,
+					  .queued = billing_webhooks_queued,
+					  .ctx = b };
+	bool hold;
+
+	*wait_us = b->role.providers.settings->check_us;
+	if (!*b->courier.mail.url)
+		return true;
+	return recovery_doubts_clock(&b->role.docs, &hold, err) &&
+	       (hold || warnings_step(&run, err));
 }
 
 static bool must_wait(const struct billing_threads *b, int64_t *wait_us)
@@ -136,9 +153,11 @@ void billing_invoice_changed(void *threads, const struct invoice *invoice)
 	wake_task(&b->tasks[EMITTER]);
 }
 
-void billing_webhooks_queued(void *threads)
+void billing_webhooks_queued(void *threads, struct slice owner)
 {
-	wake_task(&((struct billing_threads *)threads)->tasks[COURIER]);
+	struct billing_threads *b = threads;
+
+	courier_hint(&b->courier, owner);
 }
 
 void billing_pin_changed(struct billing_threads *b, const struct owner_pin *pin)
@@ -155,7 +174,9 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 	b->role = (struct billing_role){
 		.docs = o->docs,
 		.providers = { &c->billing.settings, c->billing.evm_tokens.items,
-			       c->billing.evm_tokens.n, c->billing.ca_file },
+			       c->billing.evm_tokens.n, c->billing.ca_file,
+			       .minimums = { c->billing.unpin_minimums.items,
+					     c->billing.unpin_minimums.n } },
 		.fetcher = fetcher_new(c->billing.ca_file),
 		.pins = o->pins,
 		.stopping = &b->stopping,
@@ -163,8 +184,6 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 		.invoice_changed = billing_invoice_changed,
 		.webhooks_queued = billing_webhooks_queued,
 		.audit = o->identity->audit,
-		.unpin_minimums = c->billing.unpin_minimums.items,
-		.n_unpin_minimums = c->billing.unpin_minimums.n,
 	};
 	b->courier =
 		(struct courier){ .docs = o->docs,
@@ -175,8 +194,16 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 				  .retry_us = c->webhooks.retry_us,
 				  .timeout_us = c->webhooks.timeout_us,
 				  .stopping = &b->stopping,
-				  .wake = billing_webhooks_queued,
-				  .ctx = b };
+				  .mail = { .url = c->mail.url,
+					    .password = c->mail.password,
+					    .from = c->mail.from,
+					    .ca_file = c->billing.ca_file },
+				  .wake = wake_task,
+				  .ctx = &b->tasks[COURIER] };
+	pthread_mutex_init(&b->courier.lock, NULL);
+	b->bounds = (struct owner_bounds){ .max_pins = (uint64_t)c->owner.quota_pins,
+					   .max_bytes = c->owner.quota_bytes };
+	b->tasks[WARNINGS] = (struct task){ b, step_warnings };
 	fetcher_filter(b->courier.fetcher, destination_check, &o->identity->webhook_destinations);
 	if (o->work && c->webhooks.inherits_allow)
 		log_warn("webhooks may reach the private networks in origins.allow; set "
@@ -199,13 +226,14 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 bool billing_threads_start(const struct billing_threads_options *o, struct billing_threads **out,
 			   struct err *err)
 {
-	static const char *const names[TASKS] = { "pin-events", "billing-gauges", "pin-expiries",
-						  "webhooks",   "invoices",       "usage" };
+	static const char *const names[TASKS] = { "pin-events",    "billing-gauges", "pin-expiries",
+						  "mail-warnings", "webhooks",       "invoices",
+						  "usage" };
 	struct billing_threads *b = make(o);
 	const struct billing_bus_options bus = { config_nats(o->config),
 						 (unsigned)o->config->nats.replicas, o->docs.clock,
 						 o->work ? wake_task : NULL, &b->tasks[EMITTER] };
-	bool ok = delay_start(b, o->config, err) &&
+	bool ok = delay_start(b, o->config, err) && mailer_open(&b->courier, err) &&
 		  (bus.target.n_urls == 0 || billing_bus_start(&bus, &b->bus, err));
 	struct err why;
 
@@ -247,6 +275,7 @@ void billing_threads_free(struct billing_threads *b)
 	pin_notices_free(b->notices);
 	fetcher_free(b->role.fetcher);
 	fetcher_free(b->courier.fetcher);
+	courier_free(&b->courier);
 	for (size_t i = 0; i < TASKS; i++)
 		wakeup_deinit(&b->tasks[i].wakeup);
 	xfree(b);

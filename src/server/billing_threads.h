@@ -33,8 +33,8 @@ void billing_threads_free(struct billing_threads *threads);
 /* An invoice is due for work.  `invoice` is its new state, or NULL if that has not changed. */
 void billing_invoice_changed(void *threads, const struct invoice *invoice);
 
-/* A webhook has a new message. */
-void billing_webhooks_queued(void *threads);
+/* An event of this owner was queued; empty: of any owner. */
+void billing_webhooks_queued(void *threads, struct slice owner);
 
 /* A pin has a new status. */
 void billing_pin_changed(struct billing_threads *threads, const struct owner_pin *pin);

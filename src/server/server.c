@@ -496,9 +496,9 @@ static void invoice_changed(void *ctx, const struct invoice *invoice)
 	billing_invoice_changed(((struct server *)ctx)->billing, invoice);
 }
 
-static void webhooks_queued(void *ctx)
+static void webhooks_queued(void *ctx, struct slice owner)
 {
-	billing_webhooks_queued(((struct server *)ctx)->billing);
+	billing_webhooks_queued(((struct server *)ctx)->billing, owner);
 }
 
 static void follow_changed(void *ctx)

@@ -4,6 +4,7 @@
 #include "cli/ask.h"
 #include "cli/cmd/billing_call.h"
 #include "cli/commands.h"
+#include "cli/outcome.h"
 
 /* One row for each currency in which the account has a balance, and at least one. */
 static void add_rows(json_t *rows, const json_t *account)
@@ -54,8 +55,10 @@ static enum exit_code show_account(struct client *client, const json_t *reply)
 		{ "TAX RATE", "tax_rate" },
 		{ "TAX NOTE", "tax_note" },
 		{ "EMAIL", "email" },
+		{ "UNCONFIRMED", "unconfirmed_email" },
 		{ "PAYER", "payer" },
 		{ "STRIPE ID", "stripe_customer" },
+		{ "AUTO CHARGE", "auto_charge" },
 		{ "OPENED", "opened" },
 		{ "START", "start" },
 		{ "END", "end" },
@@ -63,6 +66,7 @@ static enum exit_code show_account(struct client *client, const json_t *reply)
 		{ "DEBT STAGE", "debt_stage" },
 		{ "DEBT DAYS", "debt_days" },
 		{ "REMOVAL ON", "removal_date" },
+		{ "NOTICE WAITS", "notice_waits" },
 		{ "ON HOLD", "hold" },
 	};
 	static const struct column balances[] = { { "CURRENCY", "currency" },
@@ -75,6 +79,10 @@ static enum exit_code show_account(struct client *client, const json_t *reply)
 		putchar('\n');
 		print_rows(client, json_object_get(reply, "balances"), balances,
 			   ARRAY_LEN(balances));
+	}
+	if (!client->json && json_object_get(reply, "price_terms")) {
+		putchar('\n');
+		print_price_terms(client, json_object_get(reply, "price_terms"));
 	}
 	return EXIT_DONE;
 }
@@ -143,6 +151,8 @@ static enum exit_code change(struct invocation *in, struct billing_call call)
 		{ "end", "end", ASK_TEXT },
 		{ "exempt", "exempt", ASK_YES_NO },
 		{ "hold", "hold", ASK_YES_NO },
+		{ "auto-charge", "auto_charge", ASK_YES_NO },
+		{ "email-code", "email_code", ASK_TEXT },
 	};
 	CLEANUP(json) json_t *body = json_object();
 	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
@@ -156,8 +166,50 @@ static enum exit_code change(struct invocation *in, struct billing_call call)
 	return code ? code : billing_call(in, call);
 }
 
+static enum exit_code show_contact(struct client *client, const json_t *reply)
+{
+	const char *waiting = member(client->in->mem, reply, "unconfirmed_email", "");
+	const enum exit_code code = show_account(client, reply);
+
+	if (!*waiting || !given(client->in, "email"))
+		return code;
+	if (json_is_true(json_object_get(reply, "sends_mail")))
+		say_done(client->in,
+			 "A code is on its way to %s. Confirm the address with `pinfold account "
+			 "set --email-code CODE`.",
+			 waiting);
+	else
+		say_done(client->in,
+			 "This service sends no e-mail, so its operator has to confirm %s.",
+			 waiting);
+	return code;
+}
+
+/* An owner's admin has its own route, for its contact details. */
+static enum exit_code is_contact_only(struct invocation *in, bool *out)
+{
+	CLEANUP(client_close) struct client client = { 0 };
+	CLEANUP(json) json_t *account = NULL;
+	const enum exit_code code = client_open(in, &client);
+
+	if (!code)
+		account = client_try_get(&client, "/v1/account");
+	*out = given(in, "email-code") || json_is_true(json_object_get(account, "contact_only"));
+	return code;
+}
+
 enum exit_code cmd_account_set(struct invocation *in)
 {
+	bool contact_only = false;
+	const enum exit_code code =
+		in->n_given > 0 ? is_contact_only(in, &contact_only) : EXIT_DONE;
+
+	if (code)
+		return code;
+	if (contact_only)
+		return change(in, (struct billing_call){ .method = "PATCH",
+							 .path = "/v1/account/contact",
+							 .show = show_contact });
 	return change(in, (struct billing_call){ "PATCH", "/v1/account", NULL, show_account,
 						 .creates_owner = true });
 }
@@ -227,6 +279,7 @@ static enum exit_code show_seller(struct client *client, const json_t *reply)
 	static const struct column columns[] = { { "NAME", "name" },
 						 { "ADDRESS", "address" },
 						 { "TAX ID", "tax_id" },
+						 { "TAX RATE", "tax_rate" },
 						 { "HOW TO PAY", "payment_instructions" } };
 
 	print_details(client, reply, columns, ARRAY_LEN(columns));

@@ -1,4 +1,5 @@
 role_webhooks = declare_dependency(
-  link_with: static_library('role_webhooks', 'courier.c', 'expiry_notices.c', 'missed_notices.c', 'pin_notices.c',
+  link_with: static_library('role_webhooks', 'courier.c', 'delivery.c', 'expiry_notices.c', 'mailer.c',
+    'missed_notices.c', 'pin_notices.c', 'warnings.c',
     include_directories: inc, dependencies: service),
   include_directories: inc, dependencies: service)

@@ -57,7 +57,7 @@ bool accounts_edit(const struct documents *docs, struct slice owner, account_edi
 
 struct changing {
 	const json_t *changes;
-	bool upgraded;
+	bool upgraded, schema_6_is_gone;
 };
 
 static bool apply_changes(void *ctx, struct account *a, struct arena *mem, struct err *err)
@@ -66,6 +66,9 @@ static bool apply_changes(void *ctx, struct account *a, struct arena *mem, struc
 
 	if (!account_patch(a, c->changes, mem, err))
 		return false;
+	if (a->auto_charge && !c->schema_6_is_gone)
+		return err_set(err, ERR_INVALID,
+			       "earlier servers would not charge automatically; " UPGRADE_PENDING);
 	return c->upgraded || !(*a->tax_rate || a->start || a->end || a->exempt) ||
 	       err_set(err, ERR_INVALID,
 		       "earlier servers would ignore a tax rate, start, end or "
@@ -78,7 +81,8 @@ bool accounts_change(const struct documents *docs, struct slice owner, const jso
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
 	return accounts_edit(docs, owner, apply_changes,
-			     &(struct changing){ changes, store_upgrade_finished(docs->store) },
+			     &(struct changing){ changes, store_upgrade_finished(docs->store),
+						 store_schema_6_is_gone(docs->store) },
 			     mem, NULL, err) &&
 	       accounts_enter_owner(docs, owner, err);
 }
@@ -270,5 +274,9 @@ bool accounts_seller(const struct documents *docs, const json_t *changes, struct
 	const struct doc_name name = { DOCUMENT_SELLER, SLICE_LIT("all"), SLICE_LIT("seller") };
 	struct seller_edit e = { changes, mem, out, err };
 
+	if (json_string_length(json_object_get(changes, "tax_rate")) > 0 &&
+	    !store_schema_6_is_gone(docs->store))
+		return err_set(err, ERR_INVALID,
+			       "earlier servers would ignore a default tax rate; " UPGRADE_PENDING);
 	return documents_edit(docs, name, edit_seller, &e, err) && e.ok;
 }

@@ -5,8 +5,10 @@
 #include "service/billing/invoices.h"
 #include "service/billing/prices.h"
 #include "service/billing/removed_pins.h"
+#include "service/webhooks/queue.h"
 
 #define REMOVED_PAGE 1000
+#define CODE_BYTES   10
 
 struct balance {
 	const struct invoice *first; /* in this currency */
@@ -73,16 +75,18 @@ static bool show_account(const struct documents *docs, struct slice owner, json_
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct account account;
 	struct ledger ledger;
-	const char *price;
+	CLEANUP(json_decref) json_t *price = NULL;
 	bool exempt;
 
-	if (!prices_current(docs, owner, mem, &price, err) ||
+	if (!prices_current(docs, owner, &price, err) ||
 	    !accounts_open(docs, owner, false, mem, &account, err) ||
 	    !invoices_read(docs, owner, mem, &ledger, err))
 		return false;
 	exempt = account_is_exempt(&account, owner, &ledger);
 	*out = account_view(&account);
-	doc_set_text(*out, "price", price);
+	doc_set_text(*out, "price", doc_string(price, "name"));
+	if (price)
+		json_object_set(*out, "price_terms", price);
 	json_object_update_new(
 		*out, json_pack("{ss%sbssso}", "owner", owner.ptr, owner.len, "exempt", exempt,
 				"status", status_of(&account, &ledger, exempt, usage_today(docs)),
@@ -94,7 +98,12 @@ bool v1_get_account(struct call *c, struct err *err)
 {
 	json_t *account;
 
-	return show_account(DOCS(c), c->owner, &account, err) && reply_new(c, account);
+	if (!show_account(DOCS(c), c->owner, &account, err))
+		return false;
+	if (!grants_allow((struct grants){ .everywhere = c->decision.grants.everywhere },
+			  ACTION_BILLING_WRITE))
+		json_object_set_new(account, "contact_only", json_true());
+	return reply_new(c, account);
 }
 
 struct listing {
@@ -170,6 +179,54 @@ bool v1_patch_account(struct call *c, struct err *err)
 	c->target = arena_printf(c->mem, "account now %.*s",
 				 SLICE_FMT(documents_encode(json_root(doc), c->mem)));
 	return wake_invoices(c, err) && v1_get_account(c, err);
+}
+
+static bool apply_contact(void *change, struct account *account, struct arena *mem, struct err *err)
+{
+	return account_patch_contact(account, change, mem, err);
+}
+
+static bool send_confirmation(struct call *c, const struct webhook *mail, const char *code,
+			      struct err *err)
+{
+	CLEANUP(json_decref)
+	json_t *data = json_pack("{ss% ss}", "owner", c->owner.ptr, c->owner.len, "code", code);
+	const struct webhook_event event = {
+		.owner = c->owner, .type = "account.confirm_email", .cause = code, .data = data
+	};
+
+	if (!webhook_enqueue(DOCS(c), mail, &event, err))
+		return false;
+	call_webhooks_queued(c);
+	return true;
+}
+
+bool v1_patch_contact(struct call *c, struct err *err)
+{
+	CLEANUP(json_doc_free) struct json_doc *doc = call_json(c);
+	struct contact_change change = {
+		.new_code = hex_random(c->api->options.access->options.rand, CODE_BYTES, c->mem),
+		.today = usage_today(DOCS(c))
+	};
+	CLEANUP(json_decref) json_t *view = NULL;
+	struct account account;
+	struct webhook *mail;
+
+	if (!doc)
+		return true;
+	change.changes = json_root(doc);
+	if (!accounts_edit(DOCS(c), c->owner, apply_contact, &change, c->mem, &account, err) ||
+	    !endpoints_get(DOCS(c), SLICE_LIT(WEBHOOK_MAIL), c->mem, &mail, err))
+		return false;
+	c->target = arena_printf(c->mem, "contact now %.*s",
+				 SLICE_FMT(documents_encode(change.changes, c->mem)));
+	if (mail && strcmp(account.confirmation.code, change.new_code) == 0 &&
+	    !send_confirmation(c, mail, change.new_code, err))
+		return false;
+	if (!wake_invoices(c, err) || !show_account(DOCS(c), c->owner, &view, err))
+		return false;
+	json_object_set_new(view, "sends_mail", json_boolean(mail != NULL));
+	return reply_new(c, TAKE(view));
 }
 
 bool v1_list_removed_pins(struct call *c, struct err *err)

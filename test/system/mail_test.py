@@ -1,0 +1,186 @@
+#!/usr/bin/env python3
+"""E-mail to customers, through a real SMTP server with STARTTLS and a password."""
+
+import contextlib
+import datetime
+import email
+import email.policy
+import re
+import signal
+import socket
+import subprocess
+import sys
+
+import servers
+from charging_test import Shop
+from payments import Providers, ask, await_payment
+from servers import cid_of, stays, until
+
+USER, PASSWORD, SENDER = "shop@example.org", "correct horse", "billing@example.org"
+
+
+class MailServer:
+    def __init__(self, test):
+        self.dir = test.dir / f"{test._testMethodName}-smtp"
+        self.dir.mkdir()
+        self.certificate, self.key = servers.self_signed(self.dir)
+        self.port, self.process = servers.free_port(), None
+        test.addCleanup(self.stop)
+
+    def start(self, password=PASSWORD):
+        arguments = [self.port, self.certificate, self.key, USER, password, self.dir / "mail"]
+        command = [sys.executable, servers.ROOT / "tools/smtp-server", *arguments]
+        self.process = subprocess.Popen(list(map(str, command)), stderr=subprocess.DEVNULL)
+
+        def listens():
+            with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.port)):
+                return True
+
+        until(listens, "the mail server listens")
+
+    def stop(self):
+        if self.process:
+            servers.end_process(self.process, signal.SIGKILL)
+
+    def messages(self, subject=""):
+        files = sorted((self.dir / "mail/new").glob("*"), key=lambda path: path.stat().st_mtime_ns)
+        found = [email.message_from_bytes(path.read_bytes(), policy=email.policy.default) for path in files]
+        return [message for message in found if subject in message["Subject"]]
+
+    def await_one(self, subject):
+        [message] = until(lambda: self.messages(subject), f"a mail about '{subject}' has arrived")
+        return message
+
+
+def text_of(message):
+    return message.get_body(("plain",)).get_content()
+
+
+class Mail(Shop):
+    def start(self, day="2031-01-31", **options):
+        self.smtp = MailServer(self)
+        self.smtp.start()
+        url = f"smtp://{USER.replace('@', '%40')}@127.0.0.1:{self.smtp.port}"
+        options |= {"mail_url": url, "mail_from": SENDER, "billing_ca_file": str(self.smtp.certificate)}
+        self.kubo, self.providers = self.fake(), Providers(self)
+        self.stripe, self.chain = self.providers.stripe, self.providers.chain
+        self.p = self.providers.server([self.kubo.url], **options)
+        self.p.secrets["PINFOLD_MAIL_PASSWORD"] = PASSWORD
+        self.move_to(day)
+        return self.p
+
+    def log(self):
+        return self.p.ask("GET", "/v1/webhooks/mail/log", all_owners="true", since="720h").json["attempts"]
+
+    def test_an_invoice_arrives_once_with_its_page_and_users_text_stays_text(self):
+        p = self.start()
+        p.cli("webhook", "test", "mail", "--all-owners")
+        self.assertEqual(self.smtp.await_one("Test message")["X-RcptTo"], SENDER)
+        name = 'Müller "AG"\nBcc: other@example.org'
+        p.cli("seller", "set", "--name", name, "--payment-instructions", "IBAN <b>1</b>\n.\nQUIT")
+        ask(p, "account", "set", "--name", "<script>")
+        self.issue(10)
+        mail = self.smtp.await_one("Invoice 1 for 2031-01")
+        self.assertEqual((mail["X-RcptTo"], mail["X-MailFrom"], mail["Bcc"]), ("a@example.org", SENDER, None))
+        [sender] = mail["From"].addresses
+        self.assertEqual(("".join(sender.display_name.split()), sender.addr_spec), ("".join(name.split()), SENDER))
+        self.assertRegex(text_of(mail), r"(?s)10.00 USD is due.*IBAN <b>1</b>\s+\.\s+QUIT\s+Payment reference: 1")
+        [page] = mail.iter_attachments()
+        self.assertEqual(page.get_content(), p.cli("invoice", "show", "1", "--html").stdout)
+        self.assertNotIn("<script>", page.get_content())
+
+        url = await_payment(self.issue(20, "stripe"), "open")["payment"]["url"]
+        self.assertIn(f"Pay at: {url}", text_of(self.smtp.await_one("Invoice 2")))
+        stays(lambda: len(self.smtp.messages()) == 3, "nothing is sent twice", 1)
+        self.assertNotIn(PASSWORD, p.log.read_text() + p.cli("webhook", "ls", "--all-owners").stdout)
+
+    def test_mail_survives_an_outage_a_wrong_password_and_a_kill(self):
+        p = self.start()
+        self.smtp.stop()
+        self.issue(10)
+        self.assertIn("onnect", self.await_attention("mail_failing")["affected"][0]["detail"])
+        self.smtp.start(password="another")
+        until(lambda: "535" in self.log()[-1]["error"], "the server's reason is logged")
+        p.kill()
+        self.smtp.stop()
+        self.smtp.start()
+        self.move_to(self.day + datetime.timedelta(1))
+        self.smtp.await_one("Invoice 1")
+        until(lambda: not self.attention("mail_failing"), "it works again")
+
+    def test_a_server_that_cannot_be_verified_gets_no_password(self):
+        self.start()
+        self.smtp.stop()
+        self.smtp.certificate, self.smtp.key = servers.self_signed(self.smtp.dir, "stranger")
+        self.smtp.start()
+        self.assertIn("certificate", self.p.cli("webhook", "test", "mail", "--all-owners", code=1).stdout)
+
+    def test_the_days_of_a_final_notice_count_from_the_servers_acceptance(self):
+        p = self.start("2031-01-01", **self.REMOVAL)
+        for owner in ("acme", "gone"):
+            p.pin(cid_of(owner), p.owner_key(owner))
+            self.issue(10, owner=owner)
+        ask(p, "account", "set", "--email", "nobody@example.org", owner="gone")
+        self.smtp.stop()
+        self.pass_days(10, "acme", "gone")
+        self.assertTrue(self.account()["notice_waits"] and ask(p, "pin", "ls"))
+        p.stop()
+        self.smtp.start()
+        self.pass_days(1, "acme", "gone")
+        for owner in ("acme", "gone"):
+            until(lambda o=owner: self.account(o)["removal_date"] == "2031-01-19", "the date has moved")
+        until(lambda: any("2031-01-19" in text_of(m) for m in self.smtp.messages("Final notice")), "it is mailed")
+        self.assertEqual(len(self.smtp.messages("Final notice")), 2)
+        self.assertIn("refused", {attempt["result"] for attempt in self.log()})
+        self.pass_days(6, "acme", "gone")
+        self.assertTrue(ask(p, "pin", "ls"))
+        self.pass_days(1, "acme", "gone")
+        until(lambda: not ask(p, "pin", "ls") and not ask(p, "pin", "ls", owner="gone"), "the pins are removed")
+
+    def test_lost_pins_and_the_quota_each_make_one_mail(self):
+        p = self.start(peer_suspect_after="2s", peer_down_after="2s", peer_grace="1s")
+        key = p.owner_key("acme")
+        p.cli("owner", "set", "acme", "--max-pins", "10")
+        pins = [p.pin(cid_of(n), key) for n in range(9)]
+        until(lambda: {p.status(pin, key) for pin in pins} == {"pinned"}, "they are pinned")
+        ask(p, "account", "set", "--email", "a@example.org")
+        self.assertIn("90 %", text_of(self.smtp.await_one("quota")))
+        node = p.peers()[0]["id"]
+        self.kubo.stop()
+        until(lambda: not p.peers()[0]["up"], "the node is down")
+        p.cli("peer", "rm", node, "--lost")
+        until(lambda: len(ask(p, "pin", "ls", "--lost")) == 9, "they are lost")
+        self.smtp.await_one("was lost")
+        stays(lambda: len(self.smtp.messages()) == 2, "no further mail is sent", 2)
+
+    def test_an_owners_admin_sets_its_contact_and_confirms_the_address(self):
+        p = self.start()
+        self.issue(10)
+        self.smtp.await_one("Invoice 1")
+        key = p.owner_key("acme", "read")
+        p.cli("role", "add", "key:" + key.split("_")[2], "owner-admin", "--owner", "acme")
+
+        def own(*args, code=0):
+            return p.cli("account", *args, code=code, PINFOLD_KEY=key)
+
+        self.assertRegex(own("show").stdout, r"minimum +310.00")
+        for option in (("--payer", f"0x{'2' * 40}"), ("--tax-rate", "0"), ("--exempt", "true"), ("--email", "")):
+            own("set", *option, code=1)
+        self.assertEqual(p.ask("PATCH", "/v1/account", {"address": "x"}, key).status, 403)
+        self.assertIn("--email-code", own("set", "--tax-id", "DE1", "--email", "new@example.org").stderr)
+        confirmation = self.smtp.await_one("Confirm")
+        self.assertEqual(confirmation["X-RcptTo"], "new@example.org")
+        [code] = re.findall(r"--email-code (\w+)", text_of(confirmation))
+        self.assertNotIn(code, own("show", "--json").stdout)
+        ask(p, "invoice", "credit", "1", "--amount", "1")
+        self.assertEqual(self.smtp.await_one("Credit note")["X-RcptTo"], "a@example.org")
+        own("set", "--email-code", "0" * len(code), code=1)
+        own("set", "--email-code", code)
+        self.assertEqual([self.account()[name] for name in ("email", "tax_id")], ["new@example.org", "DE1"])
+        for n in range(2):
+            own("set", "--email", f"victim{n}@example.org")
+        self.assertIn("3 times a day", own("set", "--email", "victim@example.org", code=1).stderr)
+
+
+if __name__ == "__main__":
+    servers.main()
