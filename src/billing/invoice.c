@@ -15,6 +15,7 @@ struct invoice invoice_blank(void)
 		.period = "",
 		.currency = "",
 		.credits = "",
+		.provider_note = "",
 		.decimals = 2,
 		.seller = { "", "", "" },
 		.buyer = { "", "", "" },
@@ -66,6 +67,52 @@ bool payment_counts(const struct invoice *inv, const struct payment *p)
 {
 	assert(p->duplicate_of >= 0 && p->duplicate_of <= (int64_t)inv->n_payments);
 	return !p->undone && (p->duplicate_of == 0 || inv->payments[p->duplicate_of - 1].undone);
+}
+
+static bool has_tag(const struct payment *p)
+{
+	return p->tag && *p->tag;
+}
+
+bool payment_is_for_provider(const struct invoice *inv, const struct payment *p)
+{
+	for (size_t i = 0; i < inv->n_payments; i++)
+		if (inv->payments[i].duplicate_of == p - inv->payments + 1)
+			return false; /* the provider has collected that money */
+	return has_tag(p) && !p->undone && p->amount > 0;
+}
+
+struct invoice_refunds invoice_refunds(const struct invoice *inv, struct arena *mem)
+{
+	struct invoice_refunds r = { .at = arena_new_array(mem, struct payment,
+							   inv->n_history + 1) };
+	struct payment refund = { .source = inv->provider, .reference = inv->request.id };
+	struct payment undated = refund; /* what earlier releases recorded without amounts */
+
+	undated.amount = -inv->refunded;
+	undated.date = inv->date;
+	for (const struct invoice_event *e = inv->history; e && e < inv->history + inv->n_history;
+	     e++) {
+		if (strcmp(e->state, "refund") != 0)
+			continue;
+		refund.amount = -e->amount;
+		refund.date = e->at_us / US_PER_DAY;
+		undated.amount = amount_add(undated.amount, e->amount);
+		if (e->amount)
+			r.at[r.n++] = refund;
+		else
+			undated.date = refund.date;
+	}
+	if (undated.amount < 0)
+		r.at[r.n++] = undated;
+	return r;
+}
+
+bool invoice_has_request(const struct invoice *inv)
+{
+	if (*inv->request.id && inv->request.state != REQUEST_VOID)
+		return true;
+	return inv->standing.status == INVOICE_ISSUED;
 }
 
 __int128 invoice_paid(const struct invoice *inv, bool only_provider)
@@ -148,10 +195,20 @@ void invoice_step(struct invoice *inv, int64_t now_us, struct arena *mem)
 
 static enum provider_verb watch_if_recent(const struct invoice *inv, int64_t now_us)
 {
-	return inv->provider == PROVIDER_STRIPE && inv->n_history > 0 &&
-			       inv->history[inv->n_history - 1].at_us > now_us - WATCH_US
-		       ? VERB_WATCH
-		       : VERB_NONE;
+	int64_t last_us = inv->n_history > 0 ? inv->history[inv->n_history - 1].at_us : 0;
+
+	if (inv->standing.noted_at > last_us)
+		last_us = inv->standing.noted_at;
+	return inv->provider == PROVIDER_STRIPE && last_us > now_us - WATCH_US ? VERB_WATCH
+									       : VERB_NONE;
+}
+
+/* Whether a closed invoice can still get a refund or a credit note at its provider. */
+static bool can_change_at_provider(const struct invoice *inv)
+{
+	if (inv->request.state == REQUEST_VOID || inv->standing.status == INVOICE_REFUNDED)
+		return false;
+	return inv->standing.noted_at > 0 || invoice_paid(inv, true) > 0;
 }
 
 enum provider_verb invoice_verb(const struct invoice *inv, int64_t now_us)
@@ -166,9 +223,7 @@ enum provider_verb invoice_verb(const struct invoice *inv, int64_t now_us)
 	if (status == INVOICE_ISSUED) /* an address on a chain never closes */
 		return !closed || inv->provider == PROVIDER_EVM ? VERB_ASK : VERB_NONE;
 	if (closed)
-		return status == INVOICE_PAID && invoice_paid(inv, true) > 0
-			       ? watch_if_recent(inv, now_us)
-			       : VERB_NONE;
+		return can_change_at_provider(inv) ? watch_if_recent(inv, now_us) : VERB_NONE;
 	if (status == INVOICE_WRITTEN_OFF)
 		return inv->request.state == REQUEST_UNCOLLECTIBLE ? watch_if_recent(inv, now_us)
 								   : VERB_WRITE_OFF;
@@ -191,44 +246,123 @@ static void observe_error(struct invoice *inv, const struct provider_report *rep
 		r->attempt = report->request.attempt;
 }
 
-/* A manual entry of this amount that names no other source is taken for the same money. */
-static int64_t entered_by_hand(const struct invoice *inv, __int128 amount, const char *id)
+const struct provider_entry *provider_entry_find(const struct provider_entry *entries, size_t n,
+						 const char *tag)
+{
+	for (size_t i = 0; i < n && tag; i++)
+		if (strcmp(entries[i].tag, tag) == 0)
+			return &entries[i];
+	return NULL;
+}
+
+/* The id of a manual entry of this amount that the provider does not have from us; 0 if there is none.
+ * With `reference`, the entry must name no other source. */
+static int64_t entered_by_hand(const struct invoice *inv, const struct provider_report *report,
+			       __int128 amount, const char *reference)
 {
 	for (size_t i = 0; i < inv->n_payments; i++) {
 		const struct payment *p = &inv->payments[i];
 
-		if (p->source == PROVIDER_MANUAL && !p->undone && p->amount == amount &&
-		    (!*p->reference || strstr(p->reference, id)))
+		if (p->source != PROVIDER_MANUAL || p->undone || p->amount != amount)
+			continue;
+		if (provider_entry_find(report->entries, report->n_entries, p->tag))
+			continue;
+		if (!reference || !*p->reference || strstr(p->reference, reference))
 			return (int64_t)i + 1;
 	}
 	return 0;
 }
 
+/* Brings back the manual entries that a restore has lost, and returns their sum. */
+static __int128 recover_entries(struct invoice *inv, const struct provider_report *report,
+				int64_t now_us, struct arena *mem)
+{
+	__int128 sum = 0;
+
+	for (size_t k = 0; k < report->n_entries; k++) {
+		const struct provider_entry *e = &report->entries[k];
+		const int64_t again = entered_by_hand(inv, report, e->amount, NULL);
+		bool known = e->amount <= 0;
+
+		for (size_t i = 0; i < inv->n_payments; i++)
+			known |=
+				has_tag(&inv->payments[i]) && !strcmp(inv->payments[i].tag, e->tag);
+		if (known)
+			continue;
+		if (again) { /* the operator has entered it again since */
+			inv->payments[again - 1].tag = e->tag;
+			continue;
+		}
+		invoice_add_payment(inv,
+				    (struct payment){ .source = PROVIDER_MANUAL,
+						      .amount = e->amount,
+						      .date = e->date,
+						      .at_us = now_us,
+						      .reference = "",
+						      .tag = e->tag },
+				    mem);
+		sum = amount_add(sum, e->amount);
+	}
+	return sum;
+}
+
+/* A payment of what the provider reports beyond the sum in our books. */
+static struct payment difference(const struct invoice *inv, const struct provider_report *report,
+				 bool is_balance, int64_t now_us)
+{
+	struct payment p = { .source = inv->provider,
+			     .amount = is_balance ? report->from_balance : report->received,
+			     .date = now_us / US_PER_DAY,
+			     .at_us = now_us,
+			     .reference = report->request.id,
+			     .is_balance = is_balance };
+
+	for (size_t i = 0; i < inv->n_payments; i++)
+		if (inv->payments[i].source == inv->provider &&
+		    inv->payments[i].is_balance == is_balance)
+			p.amount = amount_add(p.amount, -inv->payments[i].amount);
+	if (report->received_on && !is_balance && p.amount > 0)
+		p.date = report->received_on;
+	return p;
+}
+
+static bool has_undone(const struct invoice *inv)
+{
+	for (size_t i = 0; i < inv->n_payments; i++)
+		if (inv->payments[i].undone)
+			return true;
+	return false;
+}
+
 static void observe_money(struct invoice *inv, const struct provider_report *report, int64_t now_us,
 			  struct arena *mem)
 {
-	struct payment payment = { inv->provider, report->received, now_us / US_PER_DAY, now_us,
-				   report->request.id };
-	bool undone = false;
+	const struct payment moved = difference(inv, report, true, now_us);
+	struct payment payment = difference(inv, report, false, now_us);
+	__int128 owed = inv->standing.balance - recover_entries(inv, report, now_us, mem);
+	const bool settled_earlier = report->settled_elsewhere && report->verb != VERB_SETTLE;
 
-	for (size_t i = 0; i < inv->n_payments; i++) {
-		if (inv->payments[i].source != PROVIDER_MANUAL)
-			payment.amount = amount_add(payment.amount, -inv->payments[i].amount);
-		undone |= inv->payments[i].undone;
+	if (report->has_balance && moved.amount != 0) {
+		invoice_add_payment(inv, moved, mem);
+		owed -= moved.amount;
 	}
 	if (report->received > 0 && payment.amount > 0) {
-		payment.duplicate_of = entered_by_hand(inv, payment.amount, payment.reference);
+		payment.duplicate_of =
+			entered_by_hand(inv, report, payment.amount, payment.reference);
 		invoice_add_payment(inv, payment, mem);
-	} else if (report->settled_elsewhere && report->verb != VERB_SETTLE && !undone &&
-		   inv->standing.balance > 0) {
+	} else if (report->is_final && payment.amount < 0) {
+		invoice_add_payment(inv, payment,
+				    mem); /* an earlier release booked a credit as money */
+	} else if (settled_earlier && !has_undone(inv) && owed > 0) {
 		/* A restore has lost the operator's entry. */
 		payment.source = PROVIDER_MANUAL;
-		payment.amount = inv->standing.balance;
+		payment.amount = owed;
 		invoice_add_payment(inv, payment, mem);
 	}
 	if (report->refunded > inv->refunded) {
-		inv->refunded = report->refunded;
 		invoice_record(inv, "refund", now_us, mem);
+		inv->history[inv->n_history - 1].amount = report->refunded - inv->refunded;
+		inv->refunded = report->refunded;
 	}
 }
 

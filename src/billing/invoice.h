@@ -56,6 +56,9 @@ struct payment { /* on a credit note, a refund.  Its id is its position, from 1.
 	const char *reference;
 	bool undone;
 	int64_t duplicate_of; /* the id of a manual entry for the same money; it counts if that is undone */
+	bool is_balance; /* it moved from or to the customer's balance at the provider; no money arrived */
+	const char
+		*tag; /* of a manual entry that the provider is to hear of; NULL or "": it is not */
 };
 
 struct payment_request { /* the invoice as its provider has it */
@@ -80,6 +83,7 @@ struct payment_request { /* the invoice as its provider has it */
 struct invoice_event {
 	const char *state;
 	int64_t at_us;
+	__int128 amount; /* of a refund; 0 in those of earlier releases */
 };
 
 struct standing { /* derived by ledger_settle() */
@@ -89,6 +93,8 @@ struct standing { /* derived by ledger_settle() */
 	__int128 from_credit; /* by the owner's credit */
 	__int128 balance;     /* still owed */
 	__int128 spare;       /* what it adds to the owner's credit */
+	__int128 given_back;  /* refunded beyond its surplus and credit notes */
+	int64_t noted_at; /* us: the last event of a credit note that its provider is to hear of */
 };
 
 struct invoice {
@@ -99,6 +105,10 @@ struct invoice {
 	bool written_off;
 	enum invoice_kind kind;
 	const char *credits; /* of a credit note: the number of its invoice */
+	bool is_discount;    /* of a credit note: the month is not billed this amount again */
+	bool for_provider;   /* of a credit note: its invoice's provider is to hear of it */
+	const char
+		*provider_note; /* of a credit note that was made at the provider: its id there */
 	int64_t date, due, decimals;
 	struct party seller, buyer;
 	const char *tax_rate, *tax_note, *instructions, *byte_seconds;
@@ -137,6 +147,20 @@ void invoice_add_payment(struct invoice *invoice, struct payment payment, struct
 /* Whether a payment counts towards the invoice. */
 bool payment_counts(const struct invoice *invoice, const struct payment *payment);
 
+/* Whether a payment is a manual entry that its invoice's provider should have. */
+bool payment_is_for_provider(const struct invoice *invoice, const struct payment *payment);
+
+struct invoice_refunds {
+	struct payment *at; /* their amounts are negative */
+	size_t n;
+};
+
+/* The refunds at the provider, dated when they were noticed. */
+struct invoice_refunds invoice_refunds(const struct invoice *invoice, struct arena *mem);
+
+/* Whether it was, or is yet to be, sent to a provider.  Credit may have paid it before. */
+bool invoice_has_request(const struct invoice *invoice);
+
 /* The sum of the payments that count: all, or only those through the provider. */
 __int128 invoice_paid(const struct invoice *invoice, bool only_provider);
 
@@ -171,11 +195,38 @@ enum provider_verb {
 /* What the provider has to be asked or told next. */
 enum provider_verb invoice_verb(const struct invoice *invoice, int64_t now_us);
 
+struct provider_note { /* a credit note at the provider */
+	const char *id;
+	const char *tag;     /* our id of it; "" if it was made there */
+	__int128 amount;     /* without what was refunded */
+	__int128 to_balance; /* the part of it that the provider will take off later invoices */
+	int64_t date;
+	bool is_void, is_correction;
+};
+
+struct provider_entry { /* a manual payment that the provider has from us */
+	const char *tag;
+	__int128 amount;
+	int64_t date;
+};
+
+/* The entry with this tag, or NULL. */
+const struct provider_entry *provider_entry_find(const struct provider_entry *entries, size_t n,
+						 const char *tag);
+
 struct provider_report {
 	enum provider_verb verb;
-	struct payment_request request; /* after an error only that and `attempt` count */
-	__int128 received, refunded;    /* so far; an EVM chain's scan records payments itself */
-	bool settled_elsewhere;         /* the provider was told earlier that it is paid */
+	struct payment_request request;    /* after an error only that and `attempt` count */
+	__int128 received, refunded;       /* so far; an EVM chain's scan records payments itself */
+	bool settled_elsewhere;            /* the provider was told earlier that it is paid */
+	int64_t received_on;               /* the day of the last payment; 0: not known */
+	bool is_final;                     /* `received` also corrects a higher sum in our books */
+	bool has_balance;                  /* the provider keeps a balance for the customer, */
+	__int128 from_balance;             /* and has taken this from it so far; negative: added */
+	const struct provider_note *notes; /* see service/billing/credits.h */
+	size_t n_notes;
+	const struct provider_entry *entries;
+	size_t n_entries;
 };
 
 /* Takes in the outcome of a call to the provider. */

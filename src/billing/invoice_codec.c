@@ -59,6 +59,8 @@ static const struct field payment_fields[] = {
 	FIELD("reference", field_text, reference, NULL),
 	FIELD("undone", field_flag, undone, NULL),
 	FIELD("duplicate_of", field_int, duplicate_of, NULL),
+	FIELD("customer_balance", field_flag, is_balance, NULL),
+	FIELD("tag", field_text, tag, NULL, .flags = FIELD_PRIVATE),
 	{ NULL },
 };
 #undef RECORD
@@ -67,6 +69,7 @@ static const struct field payment_fields[] = {
 static const struct field event_fields[] = {
 	FIELD("state", field_text, state, NULL),
 	FIELD("at", field_time, at_us, NULL),
+	FIELD("amount", field_amount, amount, NULL),
 	{ NULL },
 };
 #undef RECORD
@@ -122,6 +125,12 @@ const struct field invoice_fields[] = {
 	      .name_of = kind_name),
 	FIELD("credits", field_text, credits,
 	      "The number of the invoice that a credit note belongs to."),
+	FIELD("discount", field_flag, is_discount,
+	      "True if the month is not billed a credit note's amount again."),
+	FIELD("for_provider", field_flag, for_provider,
+	      "True if a credit note is sent to its invoice's provider.", .flags = FIELD_PRIVATE),
+	FIELD("provider_note", field_text, provider_note,
+	      "The provider's id of a credit note that was made there."),
 	FIELD("status", field_enum, status,
 	      "`issued`, `paid`, `void`, `credited`, `deferred`, `written_off` or "
 	      "`refunded`, as last recorded.",
@@ -167,11 +176,13 @@ const struct field invoice_fields[] = {
 	      FIELD_ITEMS(n_lines, struct invoice_line, field_object, .fields = line_fields)),
 	FIELD("payments", field_list, payments,
 	      "Each with `source`, `amount`, `date`, `recorded` and `reference`, and "
-	      "perhaps `undone` or `duplicate_of`.",
+	      "perhaps `undone`, `duplicate_of`, `customer_balance`, or the `tag` that the "
+	      "provider knows it by.",
 	      .flags = FIELD_ALWAYS,
 	      FIELD_ITEMS(n_payments, struct payment, field_object, .fields = payment_fields)),
 	FIELD("history", field_list, history,
-	      "Each `state` that the invoice reached, with an RFC 3339 time in `at`.",
+	      "Each `state` that the invoice reached, with an RFC 3339 time in `at`, "
+	      "and the `amount` of a refund.",
 	      .flags = FIELD_ALWAYS,
 	      FIELD_ITEMS(n_history, struct invoice_event, field_object, .fields = event_fields)),
 	{ "settled", "True if `payments` explain the status `paid`; otherwise that implies a "

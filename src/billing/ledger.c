@@ -1,6 +1,7 @@
 #include "billing/ledger.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -68,14 +69,20 @@ static void settle_alone(const struct ledger *l, struct invoice *inv)
 
 static void apply_note(const struct ledger *l, struct invoice *note)
 {
+	struct invoice *own = ledger_find(l, slice_str(note->credits));
+
+	if (own && own < note && same_month(own, note))
+		own->standing.credited += offset(&own->standing.balance, &note->standing.spare);
+	if (own && note->for_provider && note->n_history > 0)
+		own->standing.noted_at = note->history[note->n_history - 1].at_us;
 	for (size_t i = (size_t)(note - l->at); i-- > 0;)
 		if (same_month(&l->at[i], note))
 			l->at[i].standing.credited +=
 				offset(&l->at[i].standing.balance, &note->standing.spare);
 }
 
-/* A refund at the provider pays out a surplus or a credit note.  Beyond that it is a gift, and never
- * a new debt. */
+/* A refund at the provider pays out a surplus or a credit note.  Beyond that it needs a credit
+ * note, and is never a new debt. */
 static void apply_refund(const struct ledger *l, struct invoice *inv)
 {
 	__int128 left = inv->refunded > 0 ? inv->refunded : 0;
@@ -84,6 +91,7 @@ static void apply_refund(const struct ledger *l, struct invoice *inv)
 	for (struct invoice *note = inv + 1; note < l->at + l->n && left > 0; note++)
 		if (note->kind == KIND_CREDIT_NOTE && same_month(inv, note))
 			note->standing.paid += offset(&left, &note->standing.spare);
+	inv->standing.given_back = left;
 }
 
 /* The part of the balance that the owner was told not to pay, because credit covered it. */
@@ -160,41 +168,65 @@ struct invoice *ledger_insert(struct ledger *l, const struct invoice *invoice, s
 	return &all[place];
 }
 
+const char *ledger_next_number(const struct ledger *l, const char *period, struct arena *mem)
+{
+	unsigned long position = 0;
+
+	for (size_t i = 0; i < l->n; i++) {
+		const char *dash = strrchr(l->at[i].number, '-');
+
+		if (!dash || strcmp(l->at[i].period, period) != 0)
+			continue;
+		if (strtoul(dash + 1, NULL, 10) > position)
+			position = strtoul(dash + 1, NULL, 10);
+	}
+	return arena_printf(mem, "%s-%03lu", period, position + 1);
+}
+
+static void add_adjustment(struct invoice *next, const char *description, __int128 amount,
+			   struct arena *mem)
+{
+	invoice_add_line(next,
+			 (struct invoice_line){ .description = description,
+						.price = "",
+						.arithmetic = "",
+						.amount = amount },
+			 mem);
+}
+
 bool ledger_complete(const struct ledger *l, struct invoice *next, struct arena *mem,
 		     struct err *err)
 {
 	const struct invoice *newest = NULL;
-	const __int128 charges = next->net;
+	__int128 charges = next->net; /* less the discounts */
 	__int128 rate, billed_tax = 0;
-	unsigned long position = 0;
 
 	for (size_t i = 0; i < l->n; i++) {
 		const struct invoice *inv = &l->at[i];
-		const char *dash = strrchr(inv->number, '-');
 
-		if (strcmp(inv->period, next->period) != 0)
-			continue;
-		if (dash && strtoul(dash + 1, NULL, 10) > position)
-			position = strtoul(dash + 1, NULL, 10);
-		if (is_void(inv))
+		if (strcmp(inv->period, next->period) != 0 || is_void(inv))
 			continue;
 		if (!same_money(inv, next) || inv->decimals > next->decimals)
 			return err_set(err, ERR_INVALID,
 				       "cannot bill the rest of the month: its earlier invoice %s "
 				       "is in a different currency than its price is now",
 				       inv->number);
-		invoice_add_line(next,
-				 (struct invoice_line){
-					 .description = arena_printf(mem, "Already billed in %s",
-								     inv->number),
-					 .price = "",
-					 .arithmetic = "",
-					 .amount = -inv->net },
-				 mem);
+		if (inv->is_discount)
+			charges = amount_add(charges, inv->net);
+		else
+			add_adjustment(next,
+				       arena_printf(mem, "Already %s in %s",
+						    inv->kind == KIND_INVOICE ? "billed"
+									      : "credited",
+						    inv->number),
+				       -inv->net, mem);
 		billed_tax = amount_add(billed_tax, inv->tax);
 		newest = inv->kind == KIND_INVOICE ? inv : newest;
 	}
-	next->number = arena_printf(mem, "%s-%03lu", next->period, position + 1);
+	if (charges < 0 && next->net < 0) /* no more is credited than was billed */
+		add_adjustment(next, "Already given as a discount",
+			       charges > next->net ? -charges : -next->net, mem);
+	next->number = ledger_next_number(l, next->period, mem);
 	if (next->net < 0 &&
 	    newest) { /* it takes back tax that was charged, and the operator refunds it */
 		next->kind = KIND_CREDIT_NOTE;
@@ -205,40 +237,47 @@ bool ledger_complete(const struct ledger *l, struct invoice *next, struct arena 
 	}
 	if (!tax_rate_parse(next->tax_rate, &rate))
 		return err_set(err, ERR_INVALID, "the account's tax rate is not a percentage");
-	next->tax = charges == 0 && next->net < 0 ? -billed_tax
+	next->tax = charges <= 0 && next->net < 0 ? -billed_tax
 						  : amount_tax(next->net, rate, next->decimals);
 	next->total = next->net + next->tax;
 	return next->total < power_of_ten(36) ||
 	       err_set(err, ERR_INVALID, "the invoice's total is too large");
 }
 
-/* Without a readable minimum, nothing is removed. */
-static bool reaches_minimum(const struct invoice *inv, __int128 owed, const char *const *minimums,
-			    size_t n)
+bool minimum_of(struct minimums minimums, const char *currency, __int128 *out)
 {
 	struct slice chosen = { 0 };
-	__int128 minimum, least;
 	bool named = false;
 
-	for (size_t i = 0; i < n && !named; i++) {
-		struct slice rest = slice_str(minimums[i]), first = slice_cut(&rest, '=');
+	for (size_t i = 0; i < minimums.n && !named; i++) {
+		struct slice rest = slice_str(minimums.items[i]), first = slice_cut(&rest, '=');
 
-		named = rest.len > 0 && slice_eq_str(first, inv->currency);
+		named = rest.len > 0 && slice_eq_str(first, currency);
 		chosen = named ? rest : rest.len == 0 ? first : chosen;
 	}
-	return n == 0 ||
-	       (decimal_parse(chosen, DECIMALS_MAX, &minimum) &&
-		amount_from_units(minimum, DECIMALS_MAX, inv->decimals, &least) && owed >= least);
+	return decimal_parse(chosen, DECIMALS_MAX, out);
+}
+
+/* Without a readable minimum, nothing is removed. */
+static bool reaches_minimum(const struct invoice *inv, __int128 amount, struct minimums minimums)
+{
+	__int128 minimum, least;
+
+	if (minimums.n == 0)
+		return true;
+	return minimum_of(minimums, inv->currency, &minimum) &&
+	       amount_from_units(minimum, DECIMALS_MAX, inv->decimals, &least) && amount >= least;
 }
 
 /* If the provider has collected all that it was asked for, the owner cannot pay the rest there. */
 static bool is_paid_as_asked(const struct invoice *inv)
 {
+	if (inv->provider == PROVIDER_STRIPE && inv->request.state == REQUEST_PAID)
+		return true;
 	return inv->provider != PROVIDER_MANUAL && invoice_paid(inv, true) >= invoice_asked(inv);
 }
 
-struct debt_review ledger_debt(const struct ledger *l, int64_t today, const char *const *minimums,
-			       size_t n_minimums)
+struct debt_review ledger_debt(const struct ledger *l, int64_t today, struct minimums minimums)
 {
 	struct debt_review review = { today };
 
@@ -248,6 +287,9 @@ struct debt_review ledger_debt(const struct ledger *l, int64_t today, const char
 		__int128 owed = 0; /* for at least that long */
 
 		review.payments += (int64_t)inv->n_payments;
+		for (size_t k = 0; k < inv->n_payments; k++)
+			review.large_payments +=
+				reaches_minimum(inv, inv->payments[k].amount, minimums);
 		review.paying |= inv->request.state == REQUEST_PENDING;
 		for (size_t k = 0; k < l->n && days > 0; k++)
 			if (same_money(inv, &l->at[k]) && !is_paid_as_asked(&l->at[k]) &&
@@ -255,8 +297,7 @@ struct debt_review ledger_debt(const struct ledger *l, int64_t today, const char
 				owed = amount_add(owed, l->at[k].standing.balance);
 		if (days > review.overdue_days)
 			review.overdue_days = days;
-		if (days > review.large_days && owed > 0 &&
-		    reaches_minimum(inv, owed, minimums, n_minimums))
+		if (days > review.large_days && owed > 0 && reaches_minimum(inv, owed, minimums))
 			review.large_days = days;
 	}
 	return review;
@@ -318,6 +359,9 @@ static bool pay(struct invoice *inv, const struct manual_entry *e, int64_t now_u
 			    (struct payment){ PROVIDER_MANUAL, amount, e->date ? e->date : today,
 					      now_us, e->reference },
 			    mem);
+	if (e->for_provider && inv->provider == PROVIDER_STRIPE)
+		inv->payments[inv->n_payments - 1].tag = arena_printf(
+			mem, "%s/%zu/%" PRId64, inv->id, inv->n_payments, now_us / US_PER_MS);
 	return true;
 }
 

@@ -22,8 +22,11 @@ void ledger_settle(struct ledger *ledger);
 /* The invoice with this number, or NULL. */
 struct invoice *ledger_find(const struct ledger *ledger, struct slice number);
 
+/* The number of the next invoice or credit note of a month. */
+const char *ledger_next_number(const struct ledger *ledger, const char *period, struct arena *mem);
+
 /* Turns a month's charges, which are the lines of `next`, into what is left to bill: subtracts the
- * earlier invoices, and sets the number, kind, tax and total. */
+ * earlier invoices, but not their discounts, and sets the number, kind, tax and total. */
 bool ledger_complete(const struct ledger *ledger, struct invoice *next, struct arena *mem,
 		     struct err *err) MUST_CHECK;
 
@@ -31,9 +34,17 @@ bool ledger_complete(const struct ledger *ledger, struct invoice *next, struct a
 struct invoice *ledger_insert(struct ledger *ledger, const struct invoice *invoice,
 			      struct arena *mem);
 
-/* The facts about debt, without `confirmed`.  `minimums` has items AMOUNT or CURRENCY=AMOUNT. */
+struct minimums {                 /* the smallest debt for which pins are removed */
+	const char *const *items; /* AMOUNT or CURRENCY=AMOUNT */
+	size_t n;
+};
+
+/* That amount in a currency, with DECIMALS_MAX places.  False if no item applies. */
+bool minimum_of(struct minimums minimums, const char *currency, __int128 *out) MUST_CHECK;
+
+/* The facts about debt that follow from the invoices. */
 struct debt_review ledger_debt(const struct ledger *ledger, int64_t today,
-			       const char *const *minimums, size_t n_minimums);
+			       struct minimums minimums);
 
 enum entry_kind { ENTRY_PAY, ENTRY_VOID, ENTRY_WRITE_OFF, ENTRY_UNDO };
 
@@ -42,6 +53,7 @@ struct manual_entry {
 	const char *amount, *reference; /* of a payment; "": what is owed, and none */
 	int64_t date;                   /* 0: today */
 	int64_t payment;                /* the id to undo; 0: the write-off, or else the last */
+	bool for_provider;              /* a payment is tagged, so that Stripe is told of it */
 };
 
 /* Applies an operator's entry to a settled invoice.  A repeat changes nothing.  ERR_INVALID says why

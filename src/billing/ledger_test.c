@@ -1,4 +1,5 @@
-/* Table tests of ledger.h, invoice.h, transfer.h and codec.h, which work on the same records. */
+/* Table tests of ledger.h and the other modules which work on the same records. */
+#include "billing/credit_note.h"
 #include "billing/ledger.h"
 
 #include <setjmp.h>
@@ -9,6 +10,7 @@
 #include "base/clock.h"
 #include "base/rand.h"
 #include "billing/codec.h"
+#include "billing/letters.h"
 #include "billing/transfer.h"
 #include "json/json_test.h"
 
@@ -109,8 +111,8 @@ static void balances_follow_from_the_facts(void **state UNUSED)
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct ledger l = ledger_of(cases[i].invoices, mem);
-		const struct debt_review debt =
-			ledger_debt(&l, TODAY, (const char *[]){ "ETH=0.001", "5" }, 2);
+		const struct debt_review debt = ledger_debt(
+			&l, TODAY, (struct minimums){ (const char *[]){ "ETH=0.001", "5" }, 2 });
 
 		assert_string_equal(summary(&l, mem), cases[i].summary);
 		assert_int_equal(debt.overdue_days, cases[i].overdue_days);
@@ -180,11 +182,95 @@ static void a_transfer_counts_once_and_for_the_right_invoice(void **state UNUSED
 		struct ledger l = ledger_of(cases[i].invoices, mem);
 		struct transfer_match best = { FIT_NONE };
 
-		transfer_match(&l, &t, &best);
+		transfer_match(&l, "", &t, &best);
 		assert_non_null(best.invoice);
 		for (int k = 0; k < 2; k++)
 			transfer_record(&l.at[best.invoice - l.at], &t, best.fit, NOW, mem);
 		assert_string_equal(summary(&l, mem), cases[i].summary);
+	}
+}
+
+/* However an invoice is credited in parts, the parts add up to its net amount and its tax. */
+static void credit_notes_never_exceed_their_invoice(void **state UNUSED)
+{
+	for (uint64_t seed = 1; seed <= 200; seed++) {
+		CLEANUP(arena_free) struct arena *mem = arena_new();
+		struct ledger l =
+			ledger_of(BILL("01", 1, "11.90", ",'net':'10','tax':'1.90'"), mem);
+		const __int128 cent = amount_round_up(1, 2);
+		__int128 net = 0, tax = 0, room;
+		struct rand_seeded rand;
+		struct invoice note;
+		struct err err;
+
+		rand_init_seeded(&rand, seed);
+		while ((room = credit_note_room(&l, l.at)) > 0) {
+			const struct credit_request request = {
+				.amount = cent * (__int128)rand_below(&rand.base,
+								      (uint64_t)(room / cent) + 1),
+				.is_discount = rand_below(&rand.base, 2),
+				.description = ""
+			};
+
+			assert_false(credit_note_make(
+				&l, l.at, &(struct credit_request){ .amount = room + cent }, mem,
+				&note, &err));
+			assert_true(credit_note_make(&l, l.at, &request, mem, &note, &err));
+			assert_true(note.net <= 0 && note.tax <= 0 &&
+				    note.total == note.net + note.tax);
+			net += note.net;
+			tax += note.tax;
+			ledger_insert(&l, &note, mem);
+		}
+		assert_true(net == -l.at->net && tax == -l.at->tax);
+		assert_int_equal(l.at->standing.status, INVOICE_CREDITED);
+	}
+}
+
+static void a_credit_that_was_booked_as_money_is_corrected_once(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct ledger l = ledger_of(
+		BILL("01", 1, "100",
+		     AT("stripe",
+			"paid") ",'payments':[{'source':'stripe','amount':'100'}]") "," NOTE("01",
+											     2,
+											     "-40",
+											     ""),
+		mem);
+	struct provider_report report = { .verb = VERB_WATCH,
+					  .request = l.at->request,
+					  .is_final = true };
+
+	assert_true(amount_parse(SLICE_LIT("60"), 2, &report.received));
+	for (int twice = 0; twice < 2; twice++)
+		invoice_observe(l.at, &report, NOW, mem);
+	assert_string_equal(summary(&l, mem), "paid, credited");
+	assert_int_equal(l.at->n_payments, 2);
+}
+
+static void warnings_are_rare_and_no_loss_goes_untold(void **state UNUSED)
+{
+	for (uint64_t seed = 1; seed <= 100; seed++) {
+		struct warning_facts facts = { .today = TODAY };
+		struct warned is = { 0 };
+		struct rand_seeded rand;
+
+		rand_init_seeded(&rand, seed);
+		for (int i = 0; i < 200; i++) {
+			const struct warned was = is;
+
+			facts.today += rand_below(&rand.base, 4) == 0;
+			facts.lost_pins = (int64_t)rand_below(&rand.base, 4);
+			facts.quota_percent = 70 + (int64_t)rand_below(&rand.base, 30);
+			is = warned_step(was, facts);
+			assert_true(is.lost_pins == facts.lost_pins || is.lost_on == facts.today);
+			if (is.lost_on != was.lost_on)
+				assert_true(facts.lost_pins > was.lost_pins);
+			if (is.quota_on != was.quota_on)
+				assert_true(is.quota_on >= was.quota_on + 7 && !was.near_quota);
+		}
+		assert_true(is.lost_on > 0 && is.quota_on > 0);
 	}
 }
 
@@ -241,6 +327,9 @@ int main(void)
 		cmocka_unit_test(balances_follow_from_the_facts),
 		cmocka_unit_test(the_provider_is_told_what_became_of_an_invoice),
 		cmocka_unit_test(a_transfer_counts_once_and_for_the_right_invoice),
+		cmocka_unit_test(credit_notes_never_exceed_their_invoice),
+		cmocka_unit_test(a_credit_that_was_booked_as_money_is_corrected_once),
+		cmocka_unit_test(warnings_are_rare_and_no_loss_goes_untold),
 		cmocka_unit_test(no_money_appears_or_vanishes),
 	};
 

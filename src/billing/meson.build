@@ -1,7 +1,8 @@
 billing_needs = [base, model, json, crypto, auth]
 billing = declare_dependency(
-  link_with: static_library('billing', 'account_codec.c', 'amount.c', 'debt.c', 'invoice_codec.c', 'invoice.c', 'ledger.c',
-    'money.c', 'money_fields.c', 'price.c', 'price_history.c', 'stripe_units.c', 'transfer.c',
+  link_with: static_library('billing', 'account_codec.c', 'account_patch.c', 'amount.c', 'credit_note.c', 'debt.c',
+    'invoice.c', 'invoice_codec.c', 'invoice_page.c', 'ledger.c', 'letters.c', 'money.c', 'money_fields.c', 'price.c',
+    'price_history.c', 'stripe_units.c', 'transfer.c',
     include_directories: inc, dependencies: billing_needs),
   include_directories: inc, dependencies: billing_needs)
 

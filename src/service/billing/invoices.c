@@ -140,8 +140,10 @@ bool invoices_enter(const struct documents *docs, struct invoice_ref ref,
 		    const struct manual_entry *entry, struct arena *mem, struct invoice **out,
 		    struct err *err)
 {
-	struct invoice_change change = { ref, apply_entry, entry };
+	struct manual_entry tagged = *entry;
+	struct invoice_change change = { ref, apply_entry, &tagged };
 
+	tagged.for_provider = store_schema_6_is_gone(docs->store);
 	if ((*entry->amount || entry->kind == ENTRY_WRITE_OFF) &&
 	    !store_upgrade_finished(docs->store))
 		return err_set(err, ERR_INVALID,
