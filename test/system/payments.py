@@ -179,8 +179,9 @@ class OwnProvider(JsonServer):
 
 
 class FakeStripe(JsonServer):
-    """Customers, invoices and idempotency keys.  `hook(name)` follows each call; if it is true, the reply is lost.
+    """Customers, invoices, credit notes, payment records and idempotency keys.
 
+    `hook(name)` follows each call; if it is true, the reply is lost.
     `errors` maps a call to "before" or "after": its next request fails there with a 500, which its key then replays.
     """
 
@@ -189,6 +190,7 @@ class FakeStripe(JsonServer):
     def __init__(self, test):
         self.customers, self.invoices, self.keys, self.requests, self.sent = {}, {}, {}, [], []
         self.errors, self.hidden, self.balances = {}, set(), {}
+        self.notes, self.records = {}, {}
         self.hook = lambda name: False
         super().__init__(test)
 
@@ -201,11 +203,47 @@ class FakeStripe(JsonServer):
         intent = {"id": invoice["id"].replace("in", "pi"), "status": status, "last_payment_error": error}
         invoice |= {"intent": intent, "attempt_count": 1}
 
-    def pay(self, invoice):
+    def pay(self, invoice, at=None):
         with self.lock:
             if invoice["status"] in ("open", "uncollectible"):
                 self.attempt(invoice, "succeeded")
-                invoice |= {"status": "paid", "amount_paid": invoice["amount_due"]}
+                invoice |= {"by_card": invoice["amount_due"] - invoice["amount_paid"], "paid_at": at and int(at)}
+                self.change(invoice, amount_paid=invoice["by_card"])
+
+    def change(self, invoice, **amounts):
+        for name, amount in amounts.items():
+            invoice[name] += amount
+        invoice["amount_remaining"] = invoice["amount_due"] - invoice["amount_paid"]
+        if invoice["amount_remaining"] == 0:
+            invoice["status"] = "paid"
+
+    def add_note(self, invoice, amount, to_balance=0, refunded=0, outside=0, metadata=None):
+        """None if Stripe refuses it."""
+        before = min(amount, invoice["amount_remaining"])
+        credited = invoice["pre_payment_credit_notes_amount"] + invoice["post_payment_credit_notes_amount"]
+        if amount - before != to_balance + refunded + outside or not 0 < amount <= invoice["total"] - credited:
+            return None
+        amounts = {"pre_payment_credit_notes_amount": before, "post_payment_credit_notes_amount": amount - before}
+        self.change(invoice, amount_due=-before, **amounts)
+        if to_balance:
+            self.balances[invoice["customer"]] = self.balances.get(invoice["customer"], 0) - to_balance
+        note = {"id": f"cn_{len(self.notes)}", "invoice": invoice["id"], "status": "issued", "total": amount}
+        note |= {"pre_payment_amount": before, "post_payment_amount": amount - before, "out_of_band_amount": outside}
+        note |= {"refunds": [{"amount_refunded": refunded}] if refunded else [], "metadata": metadata or {}}
+        return self.notes.setdefault(note["id"], note)
+
+    def credit(self, invoice, amount, **how):
+        """As in the dashboard."""
+        with self.lock:
+            return self.add_note(invoice, amount, **how)
+
+    def void_note(self, note):
+        invoice = self.invoices[note["invoice"]]
+        if invoice["status"] != "open":
+            return None
+        self.change(invoice, amount_due=note["total"], pre_payment_credit_notes_amount=-note["total"])
+        note["status"] = "void"
+        return note
 
     def handle(self, method, path, headers, body):
         self.requests.append((method, path, dict(headers), body))
@@ -241,21 +279,30 @@ class FakeStripe(JsonServer):
             return {"data": [self.invoices[i] for i in ids[:1]], "has_more": len(ids) > 1}
         if name == "GET /v1/refunds":
             return {"data": self.invoices[form["payment_intent"].replace("pi", "in")].get("refunds", [])}
+        if name == "GET /v1/credit_notes":
+            return {"data": [note for note in self.notes.values() if note["invoice"] == form["invoice"]]}
         invoice = self.invoices[form["invoice"]]
         payment = {"id": "inpay_1", "status": "open", "payment": {"payment_intent": invoice.get("intent")}}
-        if invoice.get("amount_paid"):
-            payment |= {"status": "paid", "amount_paid": invoice["amount_paid"]}
-        return {"data": [payment]}
+        if invoice.get("by_card"):
+            payment |= {"status": "paid", "amount_paid": invoice["by_card"]}
+            payment["status_transitions"] = {"paid_at": invoice["paid_at"]}
+        attached = [
+            {"id": f"inpay_{r['id']}", "status": "paid", "amount_paid": r["amount"], "payment": {"payment_record": r}}
+            for r in self.records.values()
+            if r.get("invoice") == invoice["id"]
+        ]
+        return {"data": [payment, *attached]}
 
     def finalize(self, invoice):
         carried = self.balances.pop(invoice["customer"], 0)
         due = invoice["total"] + carried
         invoice |= {"status": "open", "hosted_invoice_url": f"https://invoice.example.org/{invoice['id']}"}
-        invoice |= {"amount_due": due, "starting_balance": carried, "ending_balance": 0}
+        invoice |= {"amount_due": due, "starting_balance": carried, "ending_balance": 0, "amount_remaining": due}
+        invoice |= {"amount_paid": 0, "pre_payment_credit_notes_amount": 0, "post_payment_credit_notes_amount": 0}
         invoice["due_date"] = int(noon(invoice["metadata"].get("pinfold_date", "2031-01-01")))
         if due < self.MINIMUM:
             self.balances[invoice["customer"]] = due
-            invoice |= {"status": "paid", "amount_due": 0, "ending_balance": due}
+            invoice |= {"status": "paid", "amount_due": 0, "amount_remaining": 0, "ending_balance": due}
         self.sent.append(invoice)
 
     def call(self, name, form, invoice):
@@ -273,7 +320,22 @@ class FakeStripe(JsonServer):
             for total in ("subtotal", "total"):
                 self.invoices[form["invoice"]][total] += int(form["amount"])
             return 200, {"id": "ii_1"}
-        if name == "POST /v1/invoices/ID":
+        if name == "POST /v1/credit_notes":
+            amounts = {"amount": int(form["amount"]), "outside": int(form.get("out_of_band_amount", 0))}
+            note = self.add_note(self.invoices[form["invoice"]], **amounts, metadata=metadata)
+            return (200, note) if note else (400, {"error": {"message": "the amounts do not add up"}})
+        if name.startswith("POST /v1/credit_notes/"):
+            note = self.void_note(self.notes[name.split("/")[3]])
+            return (200, note) if note else (400, {"error": {"message": "the invoice is not open"}})
+        if name == "POST /v1/payment_records/report_payment":
+            made = {"id": f"pr_{len(self.records)}", "amount": int(form["amount_requested[value]"])}
+            return 200, self.records.setdefault(made["id"], made | {"metadata": metadata})
+        if action == "void" and (invoice.get("amount_paid") or invoice.get("pre_payment_credit_notes_amount")):
+            return 400, {"error": {"message": "it has payments or credit notes"}}
+        if action == "attach_payment" and invoice["status"] in ("open", "uncollectible"):
+            self.records[form["payment_record"]]["invoice"] = invoice["id"]
+            self.change(invoice, amount_paid=self.records[form["payment_record"]]["amount"])
+        elif name == "POST /v1/invoices/ID":
             invoice["metadata"] |= metadata
         elif action == "add_lines" and invoice["status"] == "draft":
             amounts = {key: int(value) for key, value in form.items() if key.endswith("[amount]")}
@@ -285,6 +347,8 @@ class FakeStripe(JsonServer):
             if action == "void" and (carried := invoice["starting_balance"]):
                 self.balances[invoice["customer"]] = self.balances.get(invoice["customer"], 0) + carried
             invoice |= form | {"status": {"void": "void", "pay": "paid"}.get(action, "uncollectible")}
+            if action == "pay":
+                invoice["amount_remaining"] = 0
         else:
             return 400, {"error": {"message": f"{name} is not possible now"}}
         return 200, invoice

@@ -161,11 +161,21 @@ class StripeMock(servers.Story):
         set_email(self.p, "taxed")
         taxed = issue(self.p, "taxed", "stripe")
         theirs = self.stripe.invoices[await_payment(taxed, "open")["payment"]["id"]]
+        [note] = ask(self.p, "invoice", "credit", taxed()["number"], "--amount", "1", owner="taxed")
+        ask(self.p, "invoice", "mark-paid", taxed()["number"], "--amount", "1", owner="taxed")
+        until(lambda: self.stripe.notes and theirs["amount_paid"], "Stripe has the credit note and the payment")
+        ask(self.p, "invoice", "void", note["number"], owner="taxed")
+        until(lambda: not theirs["pre_payment_credit_notes_amount"], "the credit note is void")
         self.stripe.attempt(theirs, "processing")
         await_payment(taxed, "pending")
         for verb, status in (("write-off", "uncollectible"), ("mark-paid", "paid")):
             ask(self.p, "invoice", verb, taxed()["number"], owner="taxed")
             await_payment(taxed, status)
+        ask(self.p, "invoice", "credit", taxed()["number"], owner="taxed")
+        until(lambda: theirs["post_payment_credit_notes_amount"], "Stripe has the correction")
+        ask(self.p, "account", "set", "--auto-charge", "true", owner="automatic")
+        set_email(self.p, "automatic")
+        await_payment(issue(self.p, "automatic", "stripe"), "open")
         self.stripe.requests.append(
             ("GET", "/v1/invoices?customer=cus_0&limit=50&starting_after=in_1", *self.stripe.requests[1][2:])
         )

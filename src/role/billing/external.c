@@ -90,6 +90,9 @@ static bool call_method(struct provider_call *c, const char *method, struct err 
 		r->url = arena_printf(c->mem, "%s", doc_string(reply, "url"));
 	if (r->state == REQUEST_PAID)
 		c->report.received = invoice_asked(inv);
+	if (doc_text(reply, "paid").len > 0 &&
+	    !day_parse(doc_text(reply, "paid"), "paid", &c->report.received_on, &(struct err){ 0 }))
+		c->report.received_on = 0; /* an earlier provider may use this name otherwise */
 	return true;
 }
 

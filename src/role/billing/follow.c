@@ -2,7 +2,9 @@
 
 #include "base/log.h"
 #include "service/billing/accounts.h"
+#include "service/billing/credits.h"
 #include "service/billing/serials.h"
+#include "store/upgrade_state.h"
 
 struct provider_call follow_blank_call(const struct billing_role *role, struct arena *mem)
 {
@@ -15,6 +17,15 @@ static bool observe(const void *report, struct invoice *invoice, int64_t now_us,
 {
 	invoice_observe(invoice, report, now_us, mem);
 	return true;
+}
+
+/* Earlier servers would bill the amount of such a credit note again. */
+static bool cover_refund(const struct documents *docs, const struct invoice *invoice,
+			 struct err *err)
+{
+	if (!invoice || invoice->standing.given_back == 0 || !store_schema_6_is_gone(docs->store))
+		return true;
+	return credits_cover_refund(docs, invoice_ref_of(invoice), err);
 }
 
 bool follow_invoice(const struct billing_role *role, struct following *f, struct arena *mem,
@@ -35,7 +46,7 @@ bool follow_invoice(const struct billing_role *role, struct following *f, struct
 	verb = change->invoice ? invoice_verb(change->invoice, clock_wall_us(docs->clock))
 			       : VERB_NONE;
 	if (verb == VERB_NONE || (f->only_ask && verb != VERB_ASK))
-		return true;
+		return cover_refund(docs, change->invoice, err);
 	/* The invoice is durable before its provider hears of it. */
 	if (!accounts_get(docs, change->ref.owner, mem, account, err) ||
 	    !store_sync(docs->store, store_mark(docs->store), err))
@@ -44,12 +55,16 @@ bool follow_invoice(const struct billing_role *role, struct following *f, struct
 	call->invoice = change->invoice;
 	call->account = account;
 	call->fresh = f->fresh;
+	call->read_only = f->only_ask;
 	call->report = (struct provider_report){ verb, change->invoice->request };
 	provider_run(call);
 	if (*call->report.request.error &&
 	    strcmp(call->report.request.error, change->invoice->request.error) != 0)
 		log_warn("the payment provider failed; retrying: %s", call->report.request.error);
+	/* Credit notes come first, because an invoice that is closed may not be read again. */
+	if (!credits_follow_provider(docs, change->ref, &call->report, err))
+		return false;
 	change->apply = observe;
 	change->ctx = &call->report;
-	return invoices_change(docs, change, mem, err);
+	return invoices_change(docs, change, mem, err) && cover_refund(docs, change->invoice, err);
 }

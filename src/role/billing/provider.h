@@ -17,7 +17,8 @@ struct provider_options { /* what it points to outlives its users */
 	const struct billing_settings *settings;
 	const char *const *evm_tokens; /* CODE=ADDRESS or CODE=native */
 	size_t n_evm_tokens;
-	const char *ca_file; /* "": the system's authorities */
+	const char *ca_file;      /* "": the system's authorities */
+	struct minimums minimums; /* for the removal of pins */
 };
 
 struct provider_call {
@@ -28,7 +29,8 @@ struct provider_call {
 	const struct ledger *ledger;
 	const struct invoice *invoice;
 	const struct account *account;
-	bool fresh; /* pins may be removed on the answer, so nothing cached will do */
+	bool read_only; /* nothing may change at the provider */
+	bool fresh;     /* pins may be removed on the answer, so nothing cached will do */
 
 	/* Results.  The report starts with the verb and the invoice's request. */
 	struct provider_report report;
