@@ -4,16 +4,20 @@
 
 #include "base/clock.h"
 
-static bool is_addressed(const struct invoice *inv, const struct transfer *t)
+#define DUST_SHARE 1000
+
+static bool is_addressed(const struct invoice *inv, const char *payer, const struct transfer *t)
 {
 	const struct payment_request *r = &inv->request;
 
-	return inv->provider == PROVIDER_EVM && r->chain == t->chain &&
-	       !strcasecmp(r->from, t->from) && !strcasecmp(r->to, t->to) &&
-	       !strcasecmp(r->token, t->token);
+	if (inv->provider != PROVIDER_EVM || r->chain != t->chain)
+		return false;
+	if (strcasecmp(r->from, t->from) != 0 && strcasecmp(payer, t->from) != 0)
+		return false;
+	return !strcasecmp(r->to, t->to) && !strcasecmp(r->token, t->token);
 }
 
-static __int128 amount_of(const struct invoice *inv, const struct transfer *t)
+__int128 transfer_amount(const struct transfer *t, const struct invoice *inv)
 {
 	__int128 amount;
 
@@ -31,7 +35,7 @@ static bool pays_exactly(const struct invoice *inv, const struct transfer *t, __
 }
 
 /* How the manual entry with this id may be the same money as the transfer. */
-static enum transfer_fit fit_of_entry(const struct invoice *inv, int64_t id,
+static enum transfer_fit fit_of_entry(const struct invoice *inv, const char *payer, int64_t id,
 				      const struct transfer *t)
 {
 	const struct payment *entry = &inv->payments[id - 1];
@@ -48,19 +52,19 @@ static enum transfer_fit fit_of_entry(const struct invoice *inv, int64_t id,
 		return FIT_NONE;
 	if (pays_exactly(inv, t, left))
 		return FIT_BY_HAND;
-	return is_addressed(inv, t) && inv->request.first_block <= t->block &&
+	return is_addressed(inv, payer, t) && inv->request.first_block <= t->block &&
 			       inv->standing.balance == 0
 		       ? FIT_BY_HAND_ROUGHLY
 		       : FIT_NONE;
 }
 
-static enum transfer_fit fit_by_hand(const struct invoice *inv, const struct transfer *t,
-				     int64_t *id)
+static enum transfer_fit fit_by_hand(const struct invoice *inv, const char *payer,
+				     const struct transfer *t, int64_t *id)
 {
 	enum transfer_fit best = FIT_NONE;
 
 	for (int64_t i = 1; i <= (int64_t)inv->n_payments; i++) {
-		const enum transfer_fit fit = fit_of_entry(inv, i, t);
+		const enum transfer_fit fit = fit_of_entry(inv, payer, i, t);
 
 		if (fit > best) {
 			best = fit;
@@ -70,12 +74,13 @@ static enum transfer_fit fit_by_hand(const struct invoice *inv, const struct tra
 	return best;
 }
 
-static enum transfer_fit fit_of_request(const struct invoice *inv, const struct transfer *t)
+static enum transfer_fit fit_of_request(const struct invoice *inv, const char *payer,
+					const struct transfer *t)
 {
 	const bool closing =
 		inv->standing.status == INVOICE_VOID && !invoice_closed_at_provider(inv);
 
-	if (!is_addressed(inv, t) || inv->request.first_block > t->block)
+	if (!is_addressed(inv, payer, t) || inv->request.first_block > t->block)
 		return FIT_NONE;
 	if (inv->standing.balance == 0 && !closing)
 		return FIT_SURPLUS;
@@ -85,17 +90,18 @@ static enum transfer_fit fit_of_request(const struct invoice *inv, const struct 
 	return closing ? FIT_SURPLUS : FIT_PART;
 }
 
-void transfer_match(const struct ledger *l, const struct transfer *t, struct transfer_match *best)
+void transfer_match(const struct ledger *l, const char *payer, const struct transfer *t,
+		    struct transfer_match *best)
 {
 	const char *currency = NULL;
 
 	for (size_t i = 0; i < l->n; i++)
-		if (is_addressed(&l->at[i], t))
+		if (is_addressed(&l->at[i], payer, t))
 			currency = l->at[i].currency;
 	for (size_t i = 0; i < l->n && currency; i++) {
 		const struct invoice *inv = &l->at[i];
-		const enum transfer_fit by_hand = fit_by_hand(inv, t, &(int64_t){ 0 }),
-					asked = fit_of_request(inv, t);
+		const enum transfer_fit by_hand = fit_by_hand(inv, payer, t, &(int64_t){ 0 }),
+					asked = fit_of_request(inv, payer, t);
 		const enum transfer_fit fit = by_hand > asked ? by_hand : asked;
 
 		if (fit == FIT_NONE || (fit != FIT_NAMED && strcmp(inv->currency, currency) != 0))
@@ -107,19 +113,19 @@ void transfer_match(const struct ledger *l, const struct transfer *t, struct tra
 	}
 }
 
-bool transfer_needs_time(const struct ledger *l)
+bool transfer_is_dust(const struct transfer *t, const char *currency, struct minimums minimums)
 {
-	for (size_t i = 0; i < l->n; i++)
-		for (size_t k = 0; k < l->at[i].n_payments; k++)
-			if (l->at[i].payments[k].source == PROVIDER_MANUAL)
-				return true;
-	return false;
+	__int128 minimum, amount;
+
+	return minimum_of(minimums, currency, &minimum) &&
+	       amount_from_units(t->units, (unsigned)t->places, DECIMALS_MAX, &amount) &&
+	       amount < minimum / DUST_SHARE;
 }
 
 void transfer_record(struct invoice *inv, const struct transfer *t, enum transfer_fit fit,
 		     int64_t now_us, struct arena *mem)
 {
-	struct payment payment = { PROVIDER_EVM, amount_of(inv, t),
+	struct payment payment = { PROVIDER_EVM, transfer_amount(t, inv),
 				   (t->at_us ? t->at_us : now_us) / US_PER_DAY, now_us,
 				   arena_printf(mem, "%s %s", t->hash, t->index) };
 
@@ -132,7 +138,7 @@ void transfer_record(struct invoice *inv, const struct transfer *t, enum transfe
 			return;
 	}
 	if (fit == FIT_BY_HAND_ROUGHLY || fit >= FIT_BY_HAND)
-		(void)fit_by_hand(inv, t, &payment.duplicate_of);
+		(void)fit_by_hand(inv, t->from, t, &payment.duplicate_of);
 	invoice_add_payment(inv, payment, mem);
 	if (inv->provider == PROVIDER_EVM)
 		inv->request.transaction = t->hash;

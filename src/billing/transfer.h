@@ -27,13 +27,24 @@ struct transfer_match {
 	const struct invoice *invoice;
 };
 
+/* Whether it only may be the money of a manual entry, which the operator has to decide. */
+static inline bool transfer_fit_is_a_guess(enum transfer_fit fit)
+{
+	return fit == FIT_BY_HAND || fit == FIT_BY_HAND_ROUGHLY;
+}
+
 /* Replaces *best if an invoice in this ledger fits better.  Of equal ones the oldest is taken, except
- * for a surplus. */
-void transfer_match(const struct ledger *ledger, const struct transfer *transfer,
+ * for a surplus.  `payer` is the address that the owner's account has now, which counts beside the one
+ * in each request. */
+void transfer_match(const struct ledger *ledger, const char *payer, const struct transfer *transfer,
 		    struct transfer_match *best);
 
-/* Whether matching depends on `at_us`. */
-bool transfer_needs_time(const struct ledger *ledger);
+/* Its amount for an invoice in the same currency. */
+__int128 transfer_amount(const struct transfer *transfer, const struct invoice *invoice);
+
+/* Whether it is below a thousandth of the smallest debt for which pins are removed. */
+bool transfer_is_dust(const struct transfer *transfer, const char *currency,
+		      struct minimums minimums);
 
 /* Adds the transfer to the invoice's payments, unless it is there.  If the operator has entered the
  * same money, it does not count again. */

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "role/billing/evm_scan.h"
+#include "service/billing/transfers.h"
 
 /* The token's contract, "native", or NULL. */
 static const char *token_of(const struct provider_call *c)
@@ -72,13 +73,36 @@ static bool send_request(struct provider_call *c, struct err *err)
 	return true;
 }
 
+/* An owner may pay in another token than it was asked for.  One whose contract cannot be read is
+ * reported by its own invoices. */
+static bool watch_tokens(struct provider_call *c, const struct payment_request *r, struct err *err)
+{
+	for (size_t i = 0; i < c->options->n_evm_tokens; i++) {
+		struct payment_request other = *r;
+
+		other.token = evm_address(strchr(c->options->evm_tokens[i], '=') + 1, c->mem);
+		if (!evm_places(c, other.token, &other.scan.places, &(struct err){ 0 }))
+			continue;
+		if (!evm_scan_watch(c, &other, err))
+			return false;
+	}
+	return evm_scan_watch(c, r, err);
+}
+
 /* The scan hears of a request only once that is stored, or it could not match a transfer to it. */
 static bool refresh(struct provider_call *c, struct evm_scan *scan, struct err *err)
 {
+	const struct slice owner = slice_str(c->invoice->owner);
+	const char *payer = evm_address(c->account->payer, c->mem);
 	struct payment_request *r = &c->report.request;
 
-	if (!r->scan.watched && (!evm_places(c, r->token, &r->scan.places, err) ||
-				 !evm_scan_watch(c, slice_str(c->invoice->owner), r, err)))
+	if (*payer && strcmp(payer, r->from) != 0 &&
+	    !transfers_add_payer(c->docs, payer, owner, err))
+		return false;
+	if (!r->scan.watched && !transfers_add_payer(c->docs, r->from, owner, err))
+		return false;
+	if (!r->scan.watched &&
+	    (!evm_places(c, r->token, &r->scan.places, err) || !watch_tokens(c, r, err)))
 		return false;
 	r->scan.watched = true;
 	return evm_scan_refresh(c, r->chain, c->fresh ? 0 : c->options->settings->check_us / 2,
@@ -89,6 +113,7 @@ static bool refresh(struct provider_call *c, struct evm_scan *scan, struct err *
 
 static bool ask(struct provider_call *c, struct err *err)
 {
+	const char *payer = evm_address(c->account->payer, c->mem);
 	struct payment_request *r = &c->report.request;
 	struct evm_scan scan;
 
@@ -97,8 +122,10 @@ static bool ask(struct provider_call *c, struct err *err)
 	r->scan.end = 0;
 	if (scan.passed_at == 0 || !scan.current)
 		r->state = REQUEST_UNKNOWN;
+	else if (strstr(scan.pending, r->from) || (*payer && strstr(scan.pending, payer)))
+		r->state = REQUEST_PENDING;
 	else
-		r->state = strstr(scan.pending, r->from) ? REQUEST_PENDING : REQUEST_OPEN;
+		r->state = REQUEST_OPEN;
 	return true;
 }
 

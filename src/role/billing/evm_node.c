@@ -52,6 +52,18 @@ static bool read_number(struct slice text, const char *what, int64_t *out, struc
 	return true;
 }
 
+const char *evm_currency_of(const struct provider_call *c, const char *token)
+{
+	for (size_t i = 0; i < c->options->n_evm_tokens; i++) {
+		struct slice contract = slice_str(c->options->evm_tokens[i]);
+		const struct slice code = slice_cut(&contract, '=');
+
+		if (strcmp(evm_address((const char *)contract.ptr, c->mem), token) == 0)
+			return (const char *)arena_copy(c->mem, code).ptr;
+	}
+	return "";
+}
+
 bool evm_number(struct provider_call *c, const char *method, int64_t *out, struct err *err)
 {
 	CLEANUP(json_decref) json_t *result = NULL;

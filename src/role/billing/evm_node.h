@@ -22,6 +22,9 @@ struct evm_transfers { /* in call->mem, without their chain */
 /* An address with its checksum, or "" if the text is none. */
 const char *evm_address(const char *text, struct arena *mem);
 
+/* The code that billing.evm.tokens gives a token, which is "" for the native coin; "" if it has none. */
+const char *evm_currency_of(const struct provider_call *call, const char *token);
+
 /* The result of a method without parameters, such as eth_chainId. */
 bool evm_number(struct provider_call *call, const char *method, int64_t *out,
 		struct err *err) MUST_CHECK;

@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "billing/money_fields.h"
-#include "service/billing/invoices.h"
+#include "service/billing/transfers.h"
 
 #define SPAN_MAX       500
 #define CALLS_PER_STEP 50
@@ -142,103 +142,9 @@ static bool add_watch(const void *request, struct evm_scan *s)
 	return true;
 }
 
-static struct doc_name payer_name(const char *address, struct slice owner)
+bool evm_scan_watch(struct provider_call *c, const struct payment_request *r, struct err *err)
 {
-	return (struct doc_name){ DOCUMENT_EVM_PAYER, slice_str(address), owner };
-}
-
-bool evm_scan_watch(struct provider_call *c, struct slice owner, const struct payment_request *r,
-		    struct err *err)
-{
-	CLEANUP(json_decref) json_t *empty = json_object();
-
-	return documents_create(c->docs, payer_name(r->from, owner), empty, 0, &(bool){ false },
-				err) &&
-	       change(c, r->chain, &(struct scan_edit){ add_watch, r }, err);
-}
-
-/* ---- giving a transfer to an invoice ---- */
-
-struct recording {
-	const struct transfer *transfer;
-	enum transfer_fit fit;
-};
-
-static bool apply_transfer(const void *ctx, struct invoice *invoice, int64_t now_us,
-			   struct arena *mem, struct err *err UNUSED)
-{
-	const struct recording *r = ctx;
-
-	transfer_record(invoice, r->transfer, r->fit, now_us, mem);
-	return true;
-}
-
-struct payers {
-	struct ledger *ledgers;
-	size_t n;
-};
-
-static bool read_payers(struct provider_call *c, struct transfer *t, struct arena *mem,
-			struct payers *out, struct err *err)
-{
-	CLEANUP(json_decref) json_t *owners = NULL;
-
-	if (!documents_all(c->docs, payer_name(t->from, SLICE_LIT("")), &owners, err))
-		return false;
-	*out = (struct payers){ arena_new_array(mem, struct ledger, json_object_size(owners) + 1) };
-	for (void *it = json_object_iter(owners); it; it = json_object_iter_next(owners, it)) {
-		struct ledger *ledger = &out->ledgers[out->n++];
-
-		if (!invoices_read(c->docs, slice_str(json_object_iter_key(it)), mem, ledger,
-				   err) ||
-		    (t->at_us == 0 && transfer_needs_time(ledger) &&
-		     !evm_block_time(c, t->block, &t->at_us, err)))
-			return false;
-	}
-	return true;
-}
-
-/* NULL if the claim is of an owner that has not paid from this address since the upgrade. */
-static const struct invoice *claimant(const struct payers *payers, const json_t *claim)
-{
-	for (size_t i = 0; i < payers->n; i++)
-		for (size_t k = 0; k < payers->ledgers[i].n; k++)
-			if (doc_is(claim, "invoice", payers->ledgers[i].at[k].id))
-				return &payers->ledgers[i].at[k];
-	return NULL;
-}
-
-/* The claim comes first, so that of two processes that choose differently one wins. */
-static bool attribute(struct provider_call *c, struct transfer *t, bool *matched, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const struct doc_name name = { DOCUMENT_EVM_TRANSFER, slice_str(t->from),
-				       slice_str(arena_printf(mem, "%" PRId64 " %s %s", t->chain,
-							      t->hash, t->index)) };
-	CLEANUP(json_decref) json_t *ours = NULL, *claim = NULL;
-	struct transfer_match best = { FIT_NONE };
-	const struct invoice *invoice;
-	struct payers payers;
-
-	if (!read_payers(c, t, mem, &payers, err))
-		return false;
-	for (size_t i = 0; i < payers.n; i++)
-		transfer_match(&payers.ledgers[i], t, &best);
-	if (best.invoice)
-		ours = json_pack("{sssi}", "invoice", best.invoice->id, "fit", (int)best.fit);
-	if ((ours && !documents_create(c->docs, name, ours, 0, &(bool){ false }, err)) ||
-	    !documents_get(c->docs, name, &claim, err))
-		return false;
-	*matched = claim != NULL;
-	invoice = claim ? claimant(&payers, claim) : NULL;
-	/* A server of release 430903fe records the payment of its own claim, while it is running. */
-	return !invoice ||
-	       invoices_change(
-		       c->docs,
-		       &(struct invoice_change){
-			       invoice_ref_of(invoice), apply_transfer,
-			       &(struct recording){ t, (enum transfer_fit)doc_int(claim, "fit") } },
-		       mem, err);
+	return change(c, r->chain, &(struct scan_edit){ add_watch, r }, err);
 }
 
 /* ---- a pass ---- */
@@ -249,6 +155,7 @@ struct pass {
 	struct evm_scan *scan;
 	struct evm_head head;
 	int calls;
+	int64_t timed_block, timed_at_us; /* the last block whose time was read */
 };
 
 /* Halves the range until the node accepts it, and lowers *last to what was read. */
@@ -328,6 +235,32 @@ static bool check_not_behind(struct pass *p, int64_t block, struct err *err)
 					   "EVM node: it has not reached block %" PRId64, block));
 }
 
+static bool take_transfer(struct pass *p, struct transfer t, struct err *err)
+{
+	struct provider_call *c = p->call;
+	struct unmatched_transfer found = { .currency = evm_currency_of(c, t.token) };
+	bool listed;
+
+	t.chain = p->chain;
+	if (t.at_us == 0 && t.block != p->timed_block &&
+	    !evm_block_time(c, t.block, &p->timed_at_us, err))
+		return false;
+	if (t.at_us == 0) {
+		p->timed_block = t.block;
+		t.at_us = p->timed_at_us ? p->timed_at_us : clock_wall_us(c->docs->clock);
+	}
+	found.transfer = t;
+	found.is_dust = transfer_is_dust(&t, found.currency, c->options->minimums);
+	if (!transfers_attribute(c->docs, found, &listed, err))
+		return false;
+	p->scan->unmatched += listed;
+	if (listed && !found.is_dust)
+		log_warn("the transfer %s from %s belongs to no invoice; see `pinfold payment ls "
+			 "--unmatched`",
+			 t.hash, t.from);
+	return true;
+}
+
 static bool read_final(struct pass *p, struct err *err)
 {
 	struct evm_scan *s = p->scan;
@@ -341,19 +274,9 @@ static bool read_final(struct pass *p, struct err *err)
 	if (!read_logs(p, s->next, &last, &found, err) || !check_not_behind(p, last, err) ||
 	    !read_blocks(p, s->next, last, &found, err))
 		return false;
-	for (struct transfer *t = found.at; found.n-- > 0; t++) {
-		bool matched;
-
-		t->chain = p->chain;
-		if (!attribute(p->call, t, &matched, err))
+	for (size_t i = 0; i < found.n; i++)
+		if (!take_transfer(p, found.at[i], err))
 			return false;
-		if (matched || t->block < s->reached)
-			continue;
-		s->unmatched++;
-		log_warn("the transfer %s from %s matches no owner's payment request; record it "
-			 "with `pinfold invoice mark-paid`",
-			 t->hash, t->from);
-	}
 	s->next = last + 1;
 	return true;
 }
@@ -396,7 +319,7 @@ static bool run_pass(struct pass *p, struct err *err)
 		s->passed_at = 0;
 		return true;
 	}
-	if (!read_pending(p, err))
+	if (!read_pending(p, err) || !transfers_retry(p->call->docs, err))
 		return false;
 	s->current = p->head.current;
 	s->passed_at = clock_wall_us(p->call->docs->clock);
@@ -432,7 +355,8 @@ bool evm_scan_refresh(struct provider_call *c, int64_t chain, int64_t max_age_us
 		max_age_us = ERROR_AGE_US;
 	if (s->n_watches == 0 || (s->passed_at > 0 && llabs(now_us - s->passed_at) < max_age_us))
 		return true;
-	if (run_pass(&(struct pass){ c, chain, s }, &why)) {
+	if (run_pass(&(struct pass){ .call = c, .chain = chain, .scan = s, .timed_block = -1 },
+		     &why)) {
 		s->error = "";
 	} else {
 		if (strcmp(s->error, provider_error_text(&why, c->mem)) != 0)

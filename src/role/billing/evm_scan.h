@@ -1,8 +1,8 @@
 /*
  * evm_scan.h -- the one scan of a chain, which records every transfer to the recipient.
  *
- * An "evm_transfer" document gives a transfer to one invoice for good, so blocks can be read again at
- * any time.  Logs are read in two successive passes, because a node behind a load balancer may lag and
+ * Each transfer is decided once (service/billing/transfers.h), so blocks can be read again at any
+ * time.  Logs are read in two successive passes, because a node behind a load balancer may lag and
  * answer with an empty list.
  */
 #pragma once
@@ -31,9 +31,9 @@ struct evm_scan {
 bool evm_scan_read(struct provider_call *call, int64_t chain, struct evm_scan *out,
 		   struct err *err) MUST_CHECK;
 
-/* Makes the scan look for the payments of an owner's request. */
-bool evm_scan_watch(struct provider_call *call, struct slice owner,
-		    const struct payment_request *request, struct err *err) MUST_CHECK;
+/* Makes the scan look for transfers of a request's token, from its first block on. */
+bool evm_scan_watch(struct provider_call *call, const struct payment_request *request,
+		    struct err *err) MUST_CHECK;
 
 /* Continues the scan unless a pass ended within `max_age_us`.  Sets call->more if the pass is not
  * complete.  A failure of the node is in out->error. */
