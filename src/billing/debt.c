@@ -13,14 +13,27 @@ const char *debt_stage_name(enum debt_stage stage)
 static void give_final_notice(struct debt *is, struct debt was, struct debt_review review,
 			      int64_t left)
 {
-	if (was.removal_day && was.stage >= DEBT_RESTRICTED && was.payments == review.payments) {
-		is->removal_day = was.removal_day;
-		is->final_days = was.final_days + (review.today > was.last_day);
-	} else {
+	/* Earlier releases counted only all payments. */
+	const bool has_paid =
+		was.payments != review.payments && was.large_payments != review.large_payments;
+
+	is->payments = review.payments;
+	is->large_payments = review.large_payments;
+	if (!was.removal_day || was.stage < DEBT_RESTRICTED || has_paid) {
 		is->removal_day =
 			review.today + (left > FINAL_NOTICE_DAYS ? left : FINAL_NOTICE_DAYS);
+		is->notice_waits = true;
+		return;
 	}
-	is->payments = review.payments;
+	is->removal_day = was.removal_day;
+	is->notice_waits = was.notice_waits && review.accepted_on == 0;
+	if (!was.notice_waits) {
+		is->final_days = was.final_days + (review.today > was.last_day);
+	} else if (review.accepted_on) {
+		is->final_days = review.today > review.accepted_on;
+		if (is->removal_day < review.accepted_on + FINAL_NOTICE_DAYS)
+			is->removal_day = review.accepted_on + FINAL_NOTICE_DAYS;
+	}
 }
 
 struct debt debt_step(const struct debt_policy *policy, struct debt was, struct debt_review review)

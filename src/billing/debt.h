@@ -22,23 +22,28 @@ struct debt_policy {
 
 struct debt {
 	enum debt_stage stage;
-	int64_t days;        /* of grace used since the notice */
-	int64_t last_day;    /* that was counted */
-	int64_t removal_day; /* in the final notice; 0: there is none */
-	int64_t final_days;  /* counted since the final notice */
-	int64_t payments;    /* that the owner had made by then */
+	int64_t days;           /* of grace used since the notice */
+	int64_t last_day;       /* that was counted */
+	int64_t removal_day;    /* in the final notice; 0: there is none */
+	int64_t final_days;     /* counted since the final notice */
+	int64_t payments;       /* that the owner had made by then */
+	int64_t large_payments; /* those of them that reach the minimum for removal */
+	bool notice_waits; /* the operator's webhooks or mail server have not accepted the notice */
 };
 
 struct debt_review {
 	int64_t today;
-	int64_t overdue_days; /* of the oldest unpaid invoice; 0: there is no debt */
-	int64_t large_days;   /* for how long the debt has reached the minimum for removal */
-	int64_t payments;     /* how many the owner has ever made */
-	bool paying;          /* money is on its way */
-	bool confirmed;       /* the providers have just confirmed that it is unpaid */
+	int64_t overdue_days;   /* of the oldest unpaid invoice; 0: there is no debt */
+	int64_t large_days;     /* for how long the debt has reached the minimum for removal */
+	int64_t payments;       /* how many the owner has ever made */
+	bool paying;            /* money is on its way */
+	bool confirmed;         /* the providers have just confirmed that it is unpaid */
+	int64_t large_payments; /* the payments that reach the minimum */
+	int64_t accepted_on; /* the day on which a waiting final notice was accepted; 0: not yet */
 };
 
-/* The state after a review.  Any payment starts the final notice again. */
+/* The state after a review.  The days of a final notice count from its acceptance, and a large
+ * payment starts it again. */
 struct debt debt_step(const struct debt_policy *policy, struct debt was, struct debt_review review);
 
 /* Whether pins may be removed now.  `is` is the result of debt_step() for this review. */

@@ -31,7 +31,8 @@ static void unpinning_needs_the_whole_grace_and_a_confirmation(void **state UNUS
 				due = today;
 			debt = debt_step(&policy, was,
 					 (struct debt_review){ today, today - due, today - due,
-							       .confirmed = confirmed });
+							       .confirmed = confirmed,
+							       .accepted_on = today });
 			days_seen = was.stage == DEBT_NONE ? 0 : days_seen + (today > latest);
 			latest = was.stage == DEBT_NONE || today > latest ? today : latest;
 			assert_int_equal(debt.stage == DEBT_NONE, today <= due);
@@ -74,7 +75,18 @@ static void removal_needs_a_final_notice_a_large_debt_and_no_payment(void **stat
 		  67 }, /* downtime */
 		{ { DEBT_RESTRICTED, 90, 99, 100, 6 }, { 100, 99, 99, 0, false, false }, 100 },
 		{ { DEBT_UNPINNING, 90, 99, 100, 7 }, { 100, 99, 99, 0, true, true }, 100 },
-		{ { DEBT_UNPINNING, 90, 99, 100, 7 }, { 100, 99, 99, 1, false, true }, 107 },
+		{ { DEBT_UNPINNING, 90, 99, 100, 7 },
+		  { 100, 99, 99, 1, false, true, .large_payments = 1 },
+		  107 },
+		/* A small payment starts nothing again. */
+		{ { DEBT_UNPINNING, 90, 99, 100, 7 }, { 100, 99, 99, 1, false, true }, 100, true },
+		/* The notice has not been accepted; then it has, yesterday. */
+		{ { DEBT_RESTRICTED, 90, 99, 80, .notice_waits = true },
+		  { 100, 99, 99, 0, false, true },
+		  80 },
+		{ { DEBT_RESTRICTED, 90, 99, 80, .notice_waits = true },
+		  { 100, 99, 99, 0, false, true, .accepted_on = 99 },
+		  106 },
 		{ { DEBT_RESTRICTED, 90, 99, 100, 6 }, { 100, 99, 0, 0, false, true } },
 		{ { DEBT_RESTRICTED, 90, 99, 100, 6 }, { 100, 99, 20, 0, false, true } },
 	};

@@ -1,18 +1,22 @@
 #include "role/billing/collection.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "base/log.h"
 #include "role/billing/follow.h"
 #include "service/billing/accounts.h"
 #include "service/billing/removed_pins.h"
+#include "service/billing/transfers.h"
 #include "service/billing/usage.h"
 #include "service/recovery.h"
 #include "service/removal.h"
 #include "service/webhooks/queue.h"
 
-#define UNPIN_PAGE  200
-#define REVIEWS_MAX 10
+#define UNPIN_PAGE   200
+#define REVIEWS_MAX  10
+#define RESEND_DAYS  4 /* a webhook message is abandoned after about three */
+#define FINAL_NOTICE "debt.final_notice"
 
 struct review {
 	const struct billing_role *role;
@@ -20,7 +24,8 @@ struct review {
 	struct arena *mem;
 	struct ledger ledger;
 	struct debt_review facts;
-	struct account account; /* as stored afterwards */
+	struct account account;  /* as stored afterwards */
+	int64_t accepted_notice; /* the removal day in the notice that facts.accepted_on is about */
 	bool changed;
 	uint64_t pins, bytes;
 };
@@ -39,16 +44,20 @@ static bool apply_facts(void *ctx, struct account *account, struct arena *mem UN
 	struct review *r = ctx;
 	const struct debt_policy policy = policy_of(r);
 	const struct debt was = account->debt;
-	const struct debt is = account->hold || account->exempt == EXEMPT_YES
-				       ? (struct debt){ DEBT_NONE }
-				       : debt_step(&policy, was, r->facts);
+	struct debt_review facts = r->facts;
+	struct debt is = { DEBT_NONE };
 
+	if (was.removal_day != r->accepted_notice) /* another process has given a newer one */
+		facts.accepted_on = 0;
+	if (!account->hold && account->exempt != EXEMPT_YES)
+		is = debt_step(&policy, was, facts);
 	r->changed = is.stage != was.stage || is.days != was.days || is.last_day != was.last_day ||
 		     is.removal_day != was.removal_day;
+	r->changed |= is.notice_waits != was.notice_waits;
 	account->debt = is;
 	account->debt_changes += is.stage != was.stage;
 	if (is.removal_day == 0)
-		account->removal_announced = 0;
+		account->removal_announced = account->notice_queued_on = 0;
 	return true;
 }
 
@@ -65,28 +74,102 @@ static bool count_pins(struct review *r, struct err *err)
 	return true;
 }
 
-static bool publish(const struct review *r, const char *event, const char *cause, struct err *err)
+/* The caller releases its data. */
+static struct webhook_event event_of(const struct review *r, const char *type, const char *cause)
+{
+	const struct debt *debt = &r->account.debt;
+
+	return (struct webhook_event){
+		.owner = r->c->owner,
+		.type = type,
+		.cause = arena_printf(r->mem, "%.*s %s", SLICE_FMT(r->c->owner), cause),
+		.data = json_pack("{ss%sssIsIsIss*}", "owner", r->c->owner.ptr, r->c->owner.len,
+				  "stage", debt_stage_name(debt->stage), "overdue_days",
+				  (json_int_t)r->facts.overdue_days, "pins", (json_int_t)r->pins,
+				  "bytes", (json_int_t)r->bytes, "removal_date",
+				  debt->removal_day ? day_text(debt->removal_day, r->mem) : NULL),
+		.wants_receipt = strcmp(type, FINAL_NOTICE) == 0,
+	};
+}
+
+static bool publish(const struct review *r, const char *type, const char *cause, struct err *err)
 {
 	const struct documents *docs = &r->role->docs;
-	const struct debt *debt = &r->account.debt;
-	CLEANUP(json_decref)
-	json_t *data = json_pack("{ss%sssIsIsIss*}", "owner", r->c->owner.ptr, r->c->owner.len,
-				 "stage", debt_stage_name(debt->stage), "overdue_days",
-				 (json_int_t)r->facts.overdue_days, "pins", (json_int_t)r->pins,
-				 "bytes", (json_int_t)r->bytes, "removal_date",
-				 debt->removal_day ? day_text(debt->removal_day, r->mem) : NULL);
-	CLEANUP(json_decref)
-	json_t *message =
-		webhook_message(docs, arena_printf(r->mem, "debt.%s", event),
-				arena_printf(r->mem, "%.*s %s", SLICE_FMT(r->c->owner), cause),
-				data);
-	CLEANUP(json_decref) json_t *endpoints = NULL;
+	const struct webhook_event event = event_of(r, type, cause);
+	CLEANUP(json_decref) json_t *data UNUSED = event.data;
+	struct endpoints endpoints;
 
-	if (!endpoints_list(docs, &endpoints, err) ||
-	    !webhook_publish(docs, endpoints, r->c->owner, message, err))
+	if (!endpoints_for(docs, r->c->owner, r->mem, &endpoints, err) ||
+	    !webhook_publish(docs, &endpoints, &event, err))
 		return false;
-	r->role->webhooks_queued(r->role->ctx);
+	r->role->webhooks_queued(r->role->ctx, r->c->owner);
 	return true;
+}
+
+static bool set_queued(void *today, struct account *account, struct arena *mem UNUSED,
+		       struct err *err UNUSED)
+{
+	account->notice_queued_on = *(int64_t *)today;
+	return true;
+}
+
+/* The operator's endpoints that should carry the final notice and have not accepted it.  *last_day is
+ * that of the last acceptance, or else of the notice. */
+static bool find_missing(const struct review *r, const struct webhook_event *notice,
+			 struct endpoints *missing, int64_t *last_day, struct err *err)
+{
+	const struct documents *docs = &r->role->docs;
+	size_t n = 0;
+
+	if (!endpoints_for(docs, SLICE_LIT(""), r->mem, missing, err))
+		return false;
+	*last_day = 0;
+	for (size_t i = 0; i < missing->n; i++) {
+		int64_t at_us;
+
+		if (!webhook_wants(&missing->at[i], r->c->owner, FINAL_NOTICE))
+			continue;
+		if (!webhook_accepted(docs, &missing->at[i], notice->owner,
+				      webhook_message_id(docs, notice, r->mem), &at_us, err))
+			return false;
+		if (at_us == 0)
+			missing->at[n++] = missing->at[i];
+		else if (at_us / US_PER_DAY > *last_day)
+			*last_day = at_us / US_PER_DAY;
+	}
+	missing->n = n;
+	if (*last_day == 0 || *last_day > r->facts.today)
+		*last_day = r->facts.today;
+	return true;
+}
+
+/* Sets facts.accepted_on, and queues the notice again where it may have been abandoned. */
+static bool follow_final_notice(struct review *r, struct err *err)
+{
+	const struct documents *docs = &r->role->docs;
+	CLEANUP(json_decref) json_t *data = NULL;
+	const struct account *a = &r->account;
+	struct webhook_event notice;
+	struct endpoints missing;
+	int64_t day, today = r->facts.today;
+
+	if (!a->debt.notice_waits || a->removal_announced != a->debt.removal_day)
+		return true;
+	if (!count_pins(r, err))
+		return false;
+	notice = event_of(r, FINAL_NOTICE, day_text(a->debt.removal_day, r->mem));
+	data = notice.data;
+	if (!find_missing(r, &notice, &missing, &day, err))
+		return false;
+	r->accepted_notice = a->debt.removal_day;
+	r->facts.accepted_on = missing.n == 0 ? day : 0;
+	r->c->notice_is_late = missing.n > 0 && today > a->debt.removal_day - FINAL_NOTICE_DAYS;
+	if (missing.n == 0 || llabs(today - a->notice_queued_on) < RESEND_DAYS)
+		return true;
+	if (!webhook_publish(docs, &missing, &notice, err))
+		return false;
+	r->role->webhooks_queued(r->role->ctx, r->c->owner);
+	return accounts_edit(docs, r->c->owner, set_queued, &today, r->mem, NULL, err);
 }
 
 static bool set_announced(void *announced, struct account *account, struct arena *mem UNUSED,
@@ -94,6 +177,7 @@ static bool set_announced(void *announced, struct account *account, struct arena
 {
 	account->debt_announced = ((const struct account *)announced)->debt_changes;
 	account->removal_announced = ((const struct account *)announced)->debt.removal_day;
+	account->notice_queued_on = ((const struct account *)announced)->notice_queued_on;
 	return true;
 }
 
@@ -108,10 +192,12 @@ static bool announce(struct review *r, struct err *err)
 	if (!new_stage && !new_date)
 		return true;
 	if (!count_pins(r, err) ||
-	    (new_stage &&
-	     !publish(r, stage, arena_printf(r->mem, "%" PRId64, a->debt_changes), err)) ||
-	    (new_date && !publish(r, "final_notice", date, err)))
+	    (new_stage && !publish(r, arena_printf(r->mem, "debt.%s", stage),
+				   arena_printf(r->mem, "%" PRId64, a->debt_changes), err)) ||
+	    (new_date && !publish(r, FINAL_NOTICE, date, err)))
 		return false;
+	if (new_date)
+		r->account.notice_queued_on = r->facts.today;
 	if (new_stage)
 		log_info(
 			"debt collection for this owner has reached the stage '%s'; it has %" PRIu64
@@ -134,9 +220,17 @@ static bool review(struct review *r, bool confirmed, struct err *err)
 	for (int i = 0; r->changed && i < REVIEWS_MAX; i++) {
 		if (!invoices_read(&role->docs, r->c->owner, r->mem, &r->ledger, err))
 			return false;
-		r->facts = ledger_debt(&r->ledger, usage_today(&role->docs), role->unpin_minimums,
-				       role->n_unpin_minimums);
+		r->facts =
+			ledger_debt(&r->ledger, usage_today(&role->docs), role->providers.minimums);
 		r->facts.confirmed = confirmed;
+		if (confirmed && !r->facts.paying &&
+		    !transfers_could_cover(&role->docs, &r->ledger, r->facts.today,
+					   &r->facts.paying, err))
+			return false;
+		if (r->facts.overdue_days > 0 &&
+		    !(accounts_get(&role->docs, r->c->owner, r->mem, &r->account, err) &&
+		      follow_final_notice(r, err)))
+			return false;
 		if (!accounts_edit(&role->docs, r->c->owner, apply_facts, r, r->mem, &r->account,
 				   err) ||
 		    !announce(r, err))

@@ -9,7 +9,8 @@ struct collection {
 
 	/* Results. */
 	enum debt_stage stage;
-	bool more; /* pins are removed a page at a time, and some are left */
+	bool notice_is_late; /* its final notice has waited for acceptance since an earlier day */
+	bool more;           /* pins are removed a page at a time, and some are left */
 };
 
 /* Before each page is removed, the provider of every open invoice is asked again. */

@@ -40,26 +40,37 @@ static bool announce(const struct billing_role *role, const struct invoice *inv,
 		     struct err *err)
 {
 	const struct documents *docs = &role->docs;
-	CLEANUP(json_decref) json_t *endpoints = NULL, *view = NULL;
+	CLEANUP(json_decref) json_t *view = NULL;
+	const struct slice owner = slice_str(inv->owner);
+	struct endpoints endpoints;
 
 	if (inv->announced >= (int64_t)inv->n_history)
 		return true;
 	view = invoice_view(inv, clock_wall_us(docs->clock) / US_PER_DAY, false);
 	if (inv->n_history > 1) /* its issuer has published the first state */
 		role->invoice_changed(role->ctx, inv);
-	if (!endpoints_list(docs, &endpoints, err))
+	if (!endpoints_for(docs, owner, mem, &endpoints, err))
 		return false;
 	for (size_t i = (size_t)inv->announced; i < inv->n_history; i++) {
-		CLEANUP(json_decref)
-		json_t *message =
-			webhook_message(docs,
-					arena_printf(mem, "invoice.%s", inv->history[i].state),
-					cause_of(inv, i, mem), view);
+		const struct webhook_event event = { .owner = owner,
+						     .type = arena_printf(mem, "invoice.%s",
+									  inv->history[i].state),
+						     .cause = cause_of(inv, i, mem),
+						     .data = view };
 
-		if (!webhook_publish(docs, endpoints, slice_str(inv->owner), message, err))
+		if (!webhook_publish(docs, &endpoints, &event, err))
 			return false;
 	}
-	role->webhooks_queued(role->ctx);
+	role->webhooks_queued(role->ctx, owner);
+	/* The provider of its invoice has to hear of a new or voided credit note. */
+	if (inv->kind == KIND_CREDIT_NOTE && *inv->credits) {
+		const struct invoice_ref credited = { .owner = owner,
+						      .number = slice_str(inv->credits) };
+
+		if (!open_invoices_add(docs, credited, err))
+			return false;
+		role->invoice_changed(role->ctx, NULL);
+	}
 	return invoices_change(docs,
 			       &(struct invoice_change){ invoice_ref_of(inv), set_announced,
 							 &inv->n_history, true },
@@ -82,12 +93,15 @@ static int64_t next_visit_us(const struct billing_role *role, const struct follo
 }
 
 static struct open_invoice_summary summary_of(const struct invoice *inv, int64_t today,
-					      enum debt_stage stage)
+					      const struct collection *collection)
 {
 	const bool owed = inv->kind == KIND_INVOICE && inv->standing.status == INVOICE_ISSUED;
 
-	return (struct open_invoice_summary){ owed, invoice_overdue_days(inv, today) > 0,
-					      inv->request.permanent, stage };
+	return (struct open_invoice_summary){ .owed = owed,
+					      .overdue = invoice_overdue_days(inv, today) > 0,
+					      .failing = inv->request.permanent,
+					      .notice_waits = collection->notice_is_late,
+					      .stage = collection->stage };
 }
 
 static bool advance(const struct billing_role *role, struct following *f,
@@ -112,8 +126,8 @@ static bool advance(const struct billing_role *role, struct following *f,
 	    !collection_review(role, &collection, err))
 		return false;
 	entry->wait_us = collection.more ? 0 : next_visit_us(role, f);
-	entry->summary = summary_of(f->change.invoice, clock_wall_us(docs->clock) / US_PER_DAY,
-				    collection.stage);
+	entry->summary =
+		summary_of(f->change.invoice, clock_wall_us(docs->clock) / US_PER_DAY, &collection);
 	return true;
 }
 

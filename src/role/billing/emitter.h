@@ -18,10 +18,8 @@ struct billing_role { /* what it points to outlives the role */
 	const atomic_bool *stopping; /* ends a long step early */
 	void *ctx;
 	void (*invoice_changed)(void *ctx, const struct invoice *invoice);
-	void (*webhooks_queued)(void *ctx);
-	struct audit *audit;               /* records the removals for debt */
-	const char *const *unpin_minimums; /* see ledger_debt() */
-	size_t n_unpin_minimums;
+	void (*webhooks_queued)(void *ctx, struct slice owner);
+	struct audit *audit; /* records the removals for debt */
 };
 
 /* Works on the invoices that are due.  *wait_us is the time until the next step. */
