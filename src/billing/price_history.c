@@ -53,6 +53,16 @@ static int64_t effective_day(const struct price_history *h, size_t number)
 	return text && day_parse(json_slice(text), "effective", &day, &ignored) ? day : INT64_MAX;
 }
 
+int64_t price_history_first_day(const struct price_history *h)
+{
+	int64_t first = INT64_MAX;
+
+	for (size_t number = 1; number <= h->n; number++)
+		if (effective_day(h, number) < first)
+			first = effective_day(h, number);
+	return first;
+}
+
 size_t price_history_at(const struct price_history *h, int64_t day, int64_t upgraded_on)
 {
 	const size_t undated = h->undated < 0 ? h->n : (size_t)h->undated;

@@ -31,6 +31,9 @@ void price_history_encode(const struct price_history *history, json_t *doc);
 /* The number of the version in force, from 1; 0 if there is none. */
 size_t price_history_at(const struct price_history *history, int64_t day, int64_t upgraded_on);
 
+/* The first day on which any version is in force; INT64_MAX if none ever is. */
+int64_t price_history_first_day(const struct price_history *history);
+
 /* A version as it was set; NULL if it does not exist or was removed. */
 json_t *price_history_version(const struct price_history *history, size_t number);
 

@@ -44,6 +44,9 @@ static const struct check {
 	{ .name = "owners", .run = check_owners, .every_us = USUAL_US },
 	{ .name = "invoices", .run = check_invoices, .every_us = USUAL_US },
 	{ .name = "webhooks", .run = check_webhooks, .every_us = USUAL_US },
+	{ .name = "mail", .run = check_mail, .every_us = USUAL_US },
+	{ .name = "unbilled usage", .run = check_unbilled, .every_us = USUAL_US },
+	{ .name = "transfers", .run = check_transfers, .every_us = USUAL_US },
 	{ .name = "follows", .run = check_follows, .every_us = USUAL_US },
 	{ .name = "opt-outs", .run = check_opt_outs, .every_us = USUAL_US },
 };

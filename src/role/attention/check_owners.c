@@ -85,6 +85,11 @@ static bool add_if_overdue(void *ctx, const struct open_invoice *entry, struct e
 	const size_t stage = entry->summary.stage;
 
 	step->reads++;
+	if (entry->summary.overdue && entry->summary.notice_waits)
+		findings_add_subject(step->found, ATTENTION_NOTICES_WAITING,
+				     (struct subject){ .type = SUBJECT_INVOICE,
+						       .id = entry->ref.number,
+						       .name = entry->ref.owner });
 	if (entry->summary.overdue)
 		findings_add_subject(
 			step->found, ATTENTION_INVOICES_OVERDUE,
@@ -107,20 +112,20 @@ bool check_invoices(struct check_step *step, struct err *err)
 
 /* ---- webhooks ---- */
 
-static void check_webhook(struct check_step *step, const json_t *endpoint)
+static void check_webhook(struct check_step *step, const struct webhook *endpoint)
 {
-	const struct slice owner = doc_text(endpoint, "owner");
-	const bool disabled = endpoint_is_disabled(endpoint);
+	const struct slice owner = slice_str(endpoint->owner);
+	const bool disabled = endpoint->disabled;
 
-	if (!disabled && endpoint_failure(endpoint).len == 0)
+	if (!disabled && !*endpoint->failure)
 		return;
 	findings_add_subject(
 		step->found, disabled ? ATTENTION_WEBHOOKS_DISABLED : ATTENTION_WEBHOOKS_FAILING,
 		(struct subject){
 			.type = SUBJECT_WEBHOOK,
-			.id = doc_text(endpoint, "id"),
+			.id = slice_str(endpoint->id),
 			.owner = owner,
-			.detail = disabled ? SLICE_LIT("") : endpoint_failure(endpoint),
+			.detail = disabled ? SLICE_LIT("") : slice_str(endpoint->failure),
 			.remedy = owner.len > 0 ? SLICE_LIT("")
 						: SLICE_LIT("It is for all owners, so use "
 							    "--all-owners instead of --owner."),
@@ -140,11 +145,30 @@ bool check_webhooks(struct check_step *step, struct err *err)
 		return false;
 	step->reads += 1 + json_object_size(page) / ROWS_PER_READ;
 	for (void *it = json_object_iter(page); it; it = json_object_iter_next(page, it)) {
-		check_webhook(step, json_object_iter_value(it));
+		struct webhook endpoint;
+
+		if (!webhook_decode(json_object_iter_value(it), step->mem, &endpoint, err))
+			return false;
+		check_webhook(step, &endpoint);
 		last = json_object_iter_key(it);
 	}
 	if (json_object_size(page) == step->page)
 		check_continue_after(step, slice_str(last));
+	return true;
+}
+
+bool check_mail(struct check_step *step, struct err *err)
+{
+	struct webhook *mail;
+
+	step->reads++;
+	if (!endpoints_get(&step->docs, SLICE_LIT(WEBHOOK_MAIL), step->mem, &mail, err))
+		return false;
+	if (mail && *mail->failure)
+		findings_add_subject(step->found, ATTENTION_MAIL_FAILING,
+				     (struct subject){ .type = SUBJECT_WEBHOOK,
+						       .id = SLICE_LIT(WEBHOOK_MAIL),
+						       .detail = slice_str(mail->failure) });
 	return true;
 }
 

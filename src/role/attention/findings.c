@@ -22,8 +22,9 @@ struct findings {
 
 const char *subject_type_name(enum subject_type type)
 {
-	static const char *const names[SUBJECT_TYPES] = { "pin",     "node",   "owner", "invoice",
-							  "webhook", "follow", "check" };
+	static const char *const names[SUBJECT_TYPES] = {
+		"pin", "node", "owner", "invoice", "webhook", "follow", "check", "transfer"
+	};
 
 	assert(type < SUBJECT_TYPES);
 	return names[type];

@@ -3,6 +3,7 @@ role_attention = declare_dependency(
   link_with: static_library('role_attention',
     'attention.c',
     'backlog.c',
+    'check_billing.c',
     'check_gateway.c',
     'check_nodes.c',
     'check_owners.c',

@@ -3,6 +3,7 @@
 #include "service/billing/accounts.h"
 #include "service/billing/prices.h"
 #include "service/billing/serials.h"
+#include "service/billing/unbilled.h"
 #include "store/upgrade_state.h"
 
 static struct doc_name closed_name(struct slice owner, struct month month, struct arena *mem)
@@ -33,11 +34,24 @@ static bool has_recovered(const struct ledger *ledger, const char *period)
 	return false;
 }
 
+/* An owner that never had a price or an invoice is not billed, and so has no gap. */
+static bool note_gap(const struct documents *docs, const struct issuing *is, struct unbilled gap,
+		     bool is_billed, struct arena *mem, struct err *err)
+{
+	if (is->mode == ISSUE_PREVIEW || is->month.end > usage_today(docs))
+		return true;
+	if (!is_billed)
+		gap.first = 0;
+	return unbilled_set(docs, is->owner,
+			    arena_printf(mem, "%.7s", day_text(is->month.first, mem)), &gap, err);
+}
+
 /* Sets is->why_not instead if there is nothing to compute. */
 static bool compute(const struct documents *docs, struct issuing *is, const struct ledger *ledger,
 		    struct invoice *inv, struct arena *mem, struct err *err)
 {
 	struct account account;
+	struct unbilled gap = { 0 };
 	struct seller seller;
 	bool priced;
 
@@ -49,16 +63,17 @@ static bool compute(const struct documents *docs, struct issuing *is, const stru
 			mem,
 			"owner %.*s is exempt from billing; see `pinfold account set --exempt`",
 			SLICE_FMT(is->owner));
-		return true;
+		return note_gap(docs, is, gap, false, mem, err);
 	}
 	inv->owner = (const char *)arena_copy(mem, is->owner).ptr;
 	inv->period = arena_printf(mem, "%.7s", day_text(is->month.first, mem));
 	inv->date = usage_today(docs);
 	inv->seller = seller.party;
 	inv->buyer = account.buyer;
-	inv->tax_rate = account.tax_rate;
+	inv->tax_rate = *account.tax_rate ? account.tax_rate : seller.tax_rate;
 	inv->tax_note = account.tax_note;
-	if (!prices_charge(docs, is->month, &account, inv, &priced, mem, err))
+	if (!prices_charge(docs, is->month, &account, inv, &priced, &gap, mem, err) ||
+	    !note_gap(docs, is, gap, priced || ledger->n > 0, mem, err))
 		return false;
 	if (!priced) {
 		is->why_not =
@@ -72,28 +87,45 @@ static bool compute(const struct documents *docs, struct issuing *is, const stru
 	return true;
 }
 
+bool issuing_create(const struct documents *docs, struct invoice *inv, struct arena *mem,
+		    bool *created, struct err *err)
+{
+	inv->id = invoice_id_of(docs, inv, mem);
+	inv->needs_serial = true;
+	invoice_record(inv, "issued", clock_wall_us(docs->clock), mem);
+	return invoices_create(docs, inv, created, err);
+}
+
 /* If this fails, the next pass over the invoice assigns its serial. */
-static bool store(const struct documents *docs, struct issuing *is, struct invoice *inv,
-		  struct arena *mem, struct err *err)
+bool issuing_store(const struct documents *docs, struct invoice *inv, struct arena *mem,
+		   struct invoice **out, struct err *err)
 {
 	struct ledger ledger;
 	bool created;
 
-	inv->id = invoice_id_of(docs, inv, mem);
-	inv->needs_serial = true;
-	if (inv->standing.balance < inv->total && store_upgrade_finished(docs->store))
-		inv->request.asked = amount_round_up(inv->standing.balance, inv->decimals);
-	invoice_record(inv, "issued", clock_wall_us(docs->clock), mem);
-	if ((is->mode == ISSUE_NOW && !accounts_enter_owner(docs, is->owner, err)) ||
-	    !invoices_create(docs, inv, &created, err))
+	*out = NULL;
+	if (!issuing_create(docs, inv, mem, &created, err))
 		return false;
 	if (!created)
-		return err_set(err, ERR_INVALID, "nothing is left to invoice for %s", inv->period);
+		return true;
 	if (!serials_assign(docs, invoice_ref_of(inv), err) ||
-	    !invoices_read(docs, is->owner, mem, &ledger, err))
+	    !invoices_read(docs, slice_str(inv->owner), mem, &ledger, err))
 		return false;
-	is->invoice = ledger_find(&ledger, slice_str(inv->number));
+	*out = ledger_find(&ledger, slice_str(inv->number));
 	return true;
+}
+
+static bool store(const struct documents *docs, struct issuing *is, struct invoice *inv,
+		  struct arena *mem, struct err *err)
+{
+	if (inv->standing.balance < inv->total && store_upgrade_finished(docs->store))
+		inv->request.asked = amount_round_up(inv->standing.balance, inv->decimals);
+	inv->for_provider = inv->kind == KIND_CREDIT_NOTE && store_schema_6_is_gone(docs->store);
+	if ((is->mode == ISSUE_NOW && !accounts_enter_owner(docs, is->owner, err)) ||
+	    !issuing_store(docs, inv, mem, &is->invoice, err))
+		return false;
+	return is->invoice ||
+	       err_set(err, ERR_INVALID, "nothing is left to invoice for %s", inv->period);
 }
 
 /* An earlier attempt may have failed between storing its invoice and numbering it. */

@@ -29,6 +29,16 @@ struct issuing {
 bool issuing_next(const struct documents *docs, struct issuing *issuing, struct arena *mem,
 		  struct err *err) MUST_CHECK;
 
+/* Gives a new invoice or credit note its id, and stores and queues it, unless its number was taken
+ * meanwhile.  It gets its serial at its first visit, so not while billing is paused. */
+bool issuing_create(const struct documents *docs, struct invoice *invoice, struct arena *mem,
+		    bool *created, struct err *err) MUST_CHECK;
+
+/* The same, with its serial at once.  *out is the stored one,
+ * in `mem`, or NULL. */
+bool issuing_store(const struct documents *docs, struct invoice *invoice, struct arena *mem,
+		   struct invoice **out, struct err *err) MUST_CHECK;
+
 /* Appends a draft for each month that has ended, is not closed, and has something to bill.  The
  * ledger is then only good for showing. */
 bool issuing_add_drafts(const struct documents *docs, struct slice owner, struct ledger *ledger,

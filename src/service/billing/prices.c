@@ -105,7 +105,8 @@ struct removing {
 	struct slice name;
 	size_t version;
 	int64_t open_month;
-	const char *user; /* an owner that was given the price, or NULL */
+	const char *user;  /* an owner that was given the price, or NULL */
+	int64_t used_from; /* the first day for which any was given it */
 	struct arena *mem;
 	struct err *err;
 	bool ok;
@@ -119,9 +120,17 @@ static bool find_user(const struct documents *docs UNUSED, enum document_kind ki
 			       ? json_loadb((const char *)row->body.ptr, row->body.len, 0, NULL)
 			       : NULL;
 	struct removing *r = ctx;
+	struct err malformed;
+	int64_t from;
 
-	if (body && slice_eq(doc_text(body, "price"), r->name))
-		r->user = (const char *)arena_copy(r->mem, row->scope).ptr;
+	if (!body || !slice_eq(doc_text(body, "price"), r->name))
+		return true;
+	if (!day_parse(row->key, "effective", &from, &malformed))
+		from = INT64_MAX;
+	if (r->user && from >= r->used_from)
+		return true;
+	r->user = (const char *)arena_copy(r->mem, row->scope).ptr;
+	r->used_from = from;
 	return true;
 }
 
@@ -131,6 +140,7 @@ static bool remove_versions(const struct removing *r, struct price_history *doc,
 	const size_t invoiced = r->user || slice_eq_str(r->name, "default")
 					? price_history_at(doc, r->open_month - 1, 0)
 					: 0;
+	const int64_t first = price_history_first_day(doc);
 	int64_t day;
 
 	if (doc->n == 0)
@@ -145,6 +155,12 @@ static bool remove_versions(const struct removing *r, struct price_history *doc,
 	if (r->version && !price_history_remove(doc, r->version, r->mem, err))
 		return false;
 	*empty = r->version == 0 || price_history_at(doc, INT64_MAX - 1, 0) == 0;
+	day = price_history_first_day(doc);
+	if (!*empty && r->user && day > first && day > r->used_from)
+		return err_set(err, ERR_INVALID,
+			       "owner %s would have no price before %s; add a version for those "
+			       "days first",
+			       r->user, day_text(day, r->mem));
 	return !*empty || !r->user ||
 	       err_set(err, ERR_INVALID, "the price is or was assigned to owner %s", r->user);
 }
@@ -231,11 +247,23 @@ bool prices_assign(const struct documents *docs, struct slice owner, struct slic
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(json_decref) json_t *price = NULL;
 	CLEANUP(json_decref) json_t *body = json_pack("{ss%}", "price", name.ptr, name.len);
+	struct price_history history;
+	int64_t first;
 
 	if (name.len > 0 && name.len <= 64 && !documents_get(docs, price_name(name), &price, err))
 		return false;
 	if (!price)
 		return err_set(err, ERR_INVALID, "price \"%s\" not found", excerpt(name).text);
+	if (!price_history_decode(price, mem, &history, err))
+		return false;
+	first = price_history_first_day(&history);
+	if (first > day && first < INT64_MAX)
+		return err_set(err, ERR_INVALID,
+			       "price \"%s\" starts on %s, so the days from %s would have no "
+			       "price; assign "
+			       "it with --effective %s, or add a version that is effective earlier",
+			       excerpt(name).text, day_text(first, mem), day_text(day, mem),
+			       day_text(first, mem));
 	return accounts_enter_owner(docs, owner, err) &&
 	       documents_put(docs, assignment_name(owner, slice_str(day_text(day, mem))), body, 0,
 			     err);
@@ -354,16 +382,39 @@ static const json_t *resolve(const struct tariff *t, int64_t day, size_t *versio
 	return price_history_version(history, *version);
 }
 
-bool prices_current(const struct documents *docs, struct slice owner, struct arena *mem,
-		    const char **out, struct err *err)
+bool prices_current(const struct documents *docs, struct slice owner, json_t **out, struct err *err)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(tariff) struct tariff tariff = { 0 };
 
 	if (!read_tariff(docs, owner, mem, &tariff, err))
 		return false;
-	*out = arena_printf(
-		mem, "%s", doc_string(resolve(&tariff, usage_today(docs), &(size_t){ 0 }), "name"));
+	*out = json_deep_copy(resolve(&tariff, usage_today(docs), &(size_t){ 0 }));
 	return true;
+}
+
+/* `days` begins with the month's first. */
+static struct unbilled gap_of(const struct tariff *t, const struct account *account,
+			      struct month month, int64_t newest, const struct day_usage *days,
+			      struct arena *mem)
+{
+	const int64_t start = account->start ? account->start : account->opened;
+	struct unbilled gap = { 0 };
+	__int128 sum = 0;
+
+	for (int64_t day = start > month.first ? start : month.first; day <= newest; day++) {
+		const __int128 used = days[day - month.first].byte_seconds[0];
+		const bool after_end = account->end && day > account->end;
+
+		if (used <= 0 || (!after_end && resolve(t, day, &(size_t){ 0 })))
+			continue;
+		gap.first = gap.first ? gap.first : day;
+		gap.last = day;
+		gap.after_end |= after_end;
+		sum += used;
+	}
+	gap.byte_seconds = decimal_text(sum, 0, mem);
+	return gap;
 }
 
 static void take_terms(const struct price *price, struct invoice *inv, struct arena *mem)
@@ -377,7 +428,8 @@ static void take_terms(const struct price *price, struct invoice *inv, struct ar
 }
 
 bool prices_charge(const struct documents *docs, struct month month, const struct account *account,
-		   struct invoice *inv, bool *priced, struct arena *mem, struct err *err)
+		   struct invoice *inv, bool *priced, struct unbilled *gap, struct arena *mem,
+		   struct err *err)
 {
 	const struct slice owner = slice_str(inv->owner);
 	const int64_t start = account->start ? account->start : account->opened;
@@ -429,6 +481,7 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 	if (value && !price_read(value, &price, err))
 		return false;
 	*priced = price.name.len > 0;
+	*gap = gap_of(&tariff, account, month, newest, days, mem);
 	if (*priced)
 		take_terms(&price, inv, mem);
 	inv->byte_seconds = decimal_text(byte_seconds, 0, mem);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "billing/account.h"
+#include "records/unbilled_record.h"
 #include "service/billing/usage.h"
 
 struct price_change {
@@ -31,20 +32,22 @@ bool prices_use(const struct documents *docs, enum provider_kind provider, bool 
 /* An object of {"versions": [...]} by name, which the caller releases. */
 bool prices_list(const struct documents *docs, json_t **out, struct err *err) MUST_CHECK;
 
-/* From `day` on the owner pays the named price instead of "default". */
+/* From `day` on the owner pays the named price instead of "default".  ERR_INVALID if that price
+ * starts later. */
 bool prices_assign(const struct documents *docs, struct slice owner, struct slice name, int64_t day,
 		   struct err *err) MUST_CHECK;
 
-/* The name of the price that applies to the owner today, in `mem`; "" if none does. */
-bool prices_current(const struct documents *docs, struct slice owner, struct arena *mem,
-		    const char **out, struct err *err) MUST_CHECK;
+/* The version that applies to the owner today, or NULL.  The caller releases it. */
+bool prices_current(const struct documents *docs, struct slice owner, json_t **out,
+		    struct err *err) MUST_CHECK;
 
 /* Records how full the nodes are, unless today has a record.  *done is false if no node has
  * reported its capacity in the last hour. */
 bool prices_record_fill(const struct documents *docs, bool *done, struct err *err) MUST_CHECK;
 
 /* Prices the account's days of a month, up to today, for the invoice's owner.  Sets its lines,
- * currency, provider, usage and due date, unless no price applies. */
+ * currency, provider, usage and due date, unless no price applies.  *gap is the usage since the
+ * account's start that this leaves out. */
 bool prices_charge(const struct documents *docs, struct month month, const struct account *account,
-		   struct invoice *invoice, bool *priced, struct arena *mem,
+		   struct invoice *invoice, bool *priced, struct unbilled *gap, struct arena *mem,
 		   struct err *err) MUST_CHECK;
