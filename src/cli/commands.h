@@ -78,6 +78,10 @@ enum exit_code cmd_invoice_show(struct invocation *in);
 enum exit_code cmd_invoice_void(struct invocation *in);
 enum exit_code cmd_invoice_write_off(struct invocation *in);
 enum exit_code cmd_invoice_undo(struct invocation *in);
+enum exit_code cmd_invoice_credit(struct invocation *in);
+enum exit_code cmd_payment_ls(struct invocation *in);
+enum exit_code cmd_payment_assign(struct invocation *in);
+enum exit_code cmd_payment_dismiss(struct invocation *in);
 enum exit_code cmd_invoice_reconcile(struct invocation *in);
 enum exit_code cmd_invoice_mark_paid(struct invocation *in);
 

@@ -23,7 +23,7 @@ cli = declare_dependency(
     'cmd/cmd_account.c',
     'cmd/cmd_billing.c',
     'cmd/cmd_invoice.c',
-    'invoice_page.c',
+    'cmd/cmd_payment.c',
     'cmd/cmd_audit.c',
     'cmd/cmd_service.c',
     'cmd/cmd_webhook.c',

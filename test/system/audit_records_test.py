@@ -10,6 +10,7 @@ import datetime
 import json
 import os
 import re
+import types
 
 import ipfs_cluster
 import payments
@@ -208,6 +209,25 @@ def write_off(t):
     return Call(f"{number} now written_off", number)
 
 
+@route("POST /v1/invoices/{number}/credit")
+def credit(t):
+    number = payments.ask(t.p, "invoice", "ls")[-1]["number"]
+    return Call(f"credits {number} with 1.00 USD", number, body={"amount": "1"})
+
+
+@route("POST /v1/invoices/{number}/assign")
+def assign(t):
+    payments.ask(t.p, "account", "set", "--payer", payments.PAYER, owner="wallet")
+    invoice = payments.await_payment(payments.issue(t.p, "wallet", "evm", "USDC"), "open")
+    t.chain.transfer(10**6, blocks=64, payer=f"0x{'2' * 40}")
+    [transfer] = until(lambda: t.p.ask("GET", "/v1/payments/unmatched").json["transfers"], "it is listed")
+    body, owner = {"transfer": transfer["id"]}, {"Pinfold-Owner": "wallet"}
+    return Call("paid 1.00 USDC", invoice["number"], body, owner="wallet", headers=owner, refused_owner="acme",
+                refused={"key": t.barred, "headers": {}})
+
+
+route("DELETE /v1/payments/unmatched/{id}", lambda t: service("dust", "dust", refused_owner="acme"))
+route("PATCH /v1/account/contact", lambda t: Call('"tax_id":"DE1"', body={"tax_id": "DE1"}))
 route("PATCH /v1/billing/seller", lambda t: service('"name":"Shop"', body={"name": "Shop"}, refused_owner="acme"))
 route("PATCH /v1/prices/{price}", lambda t: service('"due_days":3', "flat", body={"due_days": 3}, refused_owner="acme"))
 route("DELETE /v1/prices/{price}", lambda t: service("flat version 2", "flat", query="version=2", refused_owner="acme"))
@@ -289,8 +309,11 @@ class Audited(servers.Story):
         options = {"auth_wallet_url": WALLET_URL, "ipfs_cluster_listen": f"127.0.0.1:{cls.cluster_port}"}
         cls.proxy_port = servers.free_port()
         options["ipfs_cluster_proxy_listen"] = f"127.0.0.1:{cls.proxy_port}"
+        cls.chain = payments.FakeChain(types.SimpleNamespace(addCleanup=cls.addClassCleanup))
+        options |= {"billing_evm_recipient": payments.SHOP, "billing_evm_tokens": f"USDC={payments.TOKEN}"}
         cls.p = Pinfold(cls.dir, [cls.node.url], audit_level="changes", **options, **payments.FAST)
         cls.p.up_env = cls.p.env(key=False, PINFOLD_BILLING_EXTERNAL_WEBHOOK_SECRET=PROVIDER_SECRET)
+        cls.p.up_env["PINFOLD_BILLING_EVM_URL"] = cls.chain.url
         cls.p.start()
         until(lambda: any(peer["up"] and "foreign_pins" in peer for peer in cls.p.peers()), "the node is up")
         cls.acme, cls.barred = Tenant(cls.p, "acme"), new_key(cls.p, "acme")

@@ -115,6 +115,9 @@ class Upgrading(OnCluster):
             ("account", "set", "--owner", "acme", "--exempt", "true"),
             ("invoice", "mark-paid", number, "--owner", "acme", "--amount", "4"),
             ("invoice", "write-off", number, "--owner", "acme"),
+            ("invoice", "credit", number, "--owner", "acme", "--amount", "1"),
+            ("account", "set", "--owner", "acme", "--auto-charge", "true"),
+            ("seller", "set", "--tax-rate", "19"),
             ("price", "rm", "default", "--version", "2"),
             ("owner", "rm", "typo"),
         ]

@@ -16,6 +16,9 @@ from servers import cid_of, stays, until
 
 
 class Shop(servers.Story):
+    # The final notice comes on the third day, and the removal on the tenth.
+    REMOVAL = {"billing_debt_restrict_days": "1", "billing_debt_unpin_days": "7", "billing_debt_unpin": "on"}
+
     def start(self, day="2031-01-31", **options):
         self.kubo, self.providers = self.fake(), Providers(self)
         self.stripe, self.chain = self.providers.stripe, self.providers.chain
@@ -61,6 +64,22 @@ class Shop(servers.Story):
 
     def await_metric(self, line):
         until(lambda: f"\n{line}\n".encode() in self.p.ask("GET", "/metrics").body, f"the metrics have {line}")
+
+    def attention(self, code):
+        return next((item for item in self.p.ask("GET", "/v1/attention").json["items"] if item["code"] == code), {})
+
+    def await_attention(self, code):
+        return until(lambda: self.attention(code), f"{code} needs attention")
+
+    def pass_days(self, n, *debtors):
+        """Each day is counted for invoices that were due on 1 January."""
+        for _ in range(n):
+            self.move_to(self.day + datetime.timedelta(1))
+            for owner in debtors:
+                until(
+                    lambda o=owner: (a := self.account(o))["debt_days"] == self.day.day - 2 and a["debt_stage"] != "none",
+                    f"{self.day} is counted",
+                )
 
     def account(self, owner="acme"):
         return self.p.ask("GET", "/v1/account", headers={"Pinfold-Owner": owner}).json
@@ -177,8 +196,8 @@ class AtStripe(Shop):
         self.assertEqual(self.theirs(first)["paid_out_of_band"], "true")
         second = self.issue(20, "stripe")
         self.assertEqual(self.theirs(second)["total"], 880)
-        said = self.p.cli("invoice", "mark-paid", "2", "--amount", "1").stderr
-        self.assertRegex(said, "stripe is not told of this payment.*remaining 7.80 USD")
+        self.enter("mark-paid", second, "--amount", "1")
+        until(lambda: self.theirs(second)["amount_remaining"] == 780, "Stripe asks only for the rest")
         self.enter("write-off", second)
         until(lambda: self.theirs(second)["status"] == "uncollectible", "Stripe knows of the write-off")
 
@@ -251,8 +270,7 @@ class OnChain(Shop):
 
 class Removal(Shop):
     def start(self):
-        options = {"billing_debt_restrict_days": "1", "billing_debt_unpin_days": "7", "billing_debt_unpin": "on"}
-        p = super().start("2031-01-01", **options)
+        p = super().start("2031-01-01", **self.REMOVAL)
         self.receiver = Receiver(self)
         p.cli("webhook", "add", self.receiver.url, "--all-owners", "--events", "debt")
 
@@ -390,7 +408,8 @@ class Restored(Shop):
         self.move_to(self.day)
         self.enter("mark-paid", first)
         p.cli("invoice", "reconcile")
-        self.assertEqual([payment.get("duplicate_of") for payment in first()["payments"]], [None, 1])
+        [listed] = p.ask("GET", "/v1/payments/unmatched").json["transfers"]
+        self.assertIn(f"may repeat a manual payment on invoice {first()['number']}", listed["reason"])
         self.assertEqual((first()["paid"], second()["balance"]), ("10.00", "10.00"))
 
 

@@ -19,3 +19,6 @@ enum exit_code billing_call(struct invocation *in, struct billing_call call);
 /* Prints a list as a table, as JSON, or with --csv as `csv`. */
 void print_list(struct client *client, const json_t *rows, const struct column *table,
 		size_t n_table, const char *const *csv, const char *if_empty);
+
+/* Prints the settings of a price, one on each line. */
+void print_price_terms(struct client *client, const json_t *price);

@@ -146,20 +146,32 @@ static const char *setting_text(const json_t *price, const char *const setting[3
 		       : member(mem, price, setting[1], setting[2]);
 }
 
+static const char *const settings[][3] = {
+	{ "currency", "currency", "" },
+	{ "decimals", "decimals", "2" },
+	{ "rates", "tiers", "" },
+	{ "volume", "volume", NULL },
+	{ "included", "included", "0 B" },
+	{ "minimum", "minimum", "0" },
+	{ "per-replica", "per_replica", NULL },
+	{ "fill", "fill", "none" },
+	{ "provider", "provider", "manual" },
+	{ "due-days", "due_days", "14" },
+};
+
+void print_price_terms(struct client *client, const json_t *price)
+{
+	struct arena *mem = client->in->mem;
+
+	puts("Price, with rates for one GiB and 30 days:");
+	for (size_t i = 0; i < ARRAY_LEN(settings); i++)
+		if (settings[i][2] || json_object_get(price, settings[i][1]))
+			printf("  %-12s %s\n", settings[i][0],
+			       text_cleaned(setting_text(price, settings[i], mem), mem));
+}
+
 static enum exit_code show_changes(struct client *client, const json_t *price)
 {
-	static const char *const settings[][3] = {
-		{ "currency", "currency", "" },
-		{ "decimals", "decimals", "2" },
-		{ "rates", "tiers", "" },
-		{ "volume", "volume", NULL },
-		{ "included", "included", "0 B" },
-		{ "minimum", "minimum", "0" },
-		{ "per-replica", "per_replica", NULL },
-		{ "fill", "fill", "none" },
-		{ "provider", "provider", "manual" },
-		{ "due-days", "due_days", "14" },
-	};
 	CLEANUP(json) json_t *off = json_pack("{sb}", "flag", false);
 	const json_t *previous = json_object_get(price, "previous");
 	struct arena *mem = client->in->mem;

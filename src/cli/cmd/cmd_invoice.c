@@ -4,7 +4,6 @@
 #include "cli/ask.h"
 #include "cli/cmd/billing_call.h"
 #include "cli/commands.h"
-#include "cli/invoice_page.h"
 #include "cli/outcome.h"
 
 #define POLL_US     200000
@@ -55,11 +54,10 @@ static enum exit_code show_invoice(struct client *client, const json_t *invoice)
 		{ ">AMOUNT", "amount" },
 	};
 	static const struct column request[] = {
-		{ "PAYMENT", "status" },
-		{ "REFERENCE", "id" },
-		{ "PAY AT", "url" },
-		{ "PAY FROM", "from" },
-		{ "TRANSACTION", "transaction" },
+		{ "PAYMENT", "status" },   { "REFERENCE", "id" },
+		{ "RECIPIENT", "to" },     { "CHAIN", "chain" },
+		{ "TOKEN", "token" },      { "PAY AT", "url" },
+		{ "PAY FROM", "from" },    { "TRANSACTION", "transaction" },
 		{ "LAST ERROR", "error" },
 	};
 	static const struct column payments[] = {
@@ -68,10 +66,6 @@ static enum exit_code show_invoice(struct client *client, const json_t *invoice)
 		{ "SAME AS", "duplicate_of" },
 	};
 
-	if (is_given(client->in, "html")) {
-		invoice_page_print(invoice);
-		return EXIT_DONE;
-	}
 	print_object(client, invoice, facts, ARRAY_LEN(facts));
 	if (client->json)
 		return EXIT_DONE;
@@ -79,6 +73,30 @@ static enum exit_code show_invoice(struct client *client, const json_t *invoice)
 	print_part(client, json_object_get(invoice, "payment"), request, ARRAY_LEN(request));
 	print_part(client, json_object_get(invoice, "payments"), payments, ARRAY_LEN(payments));
 	return EXIT_DONE;
+}
+
+/* Copies nested values to where the columns of the CSV find them. */
+static void add_csv_cells(json_t *invoices, struct arena *mem)
+{
+	for (size_t i = 0; i < json_array_size(invoices); i++) {
+		json_t *invoice = json_array_get(invoices, i);
+		const json_t *buyer = json_object_get(invoice, "buyer");
+		const json_t *payments = json_object_get(invoice, "payments");
+		const char *dates = "";
+
+		for (size_t k = 0; k < json_array_size(payments); k++) {
+			const json_t *p = json_array_get(payments, k);
+			const char *date = member(mem, p, "date", "");
+
+			if (!json_is_true(json_object_get(p, "undone")) && !strstr(dates, date))
+				dates = arena_printf(mem, "%s%s%s", dates, *dates ? " " : "", date);
+		}
+		json_object_update_new(invoice,
+				       json_pack("{ss ss ss}", "buyer_name",
+						 member(mem, buyer, "name", ""), "buyer_tax_id",
+						 member(mem, buyer, "tax_id", ""), "payment_dates",
+						 dates));
+	}
 }
 
 static enum exit_code show_invoices(struct client *client, const json_t *reply)
@@ -89,13 +107,17 @@ static enum exit_code show_invoices(struct client *client, const json_t *reply)
 		{ "TOTAL", "total" },      { "CURRENCY", "currency" }, { "PROVIDER", "provider" },
 		{ ">BALANCE", "balance" }, { ">SERIAL", "serial" },
 	};
-	static const char *const csv[] = { "serial",  "number",   "owner", "kind",  "credits",
-					   "status",  "period",   "date",  "due",   "currency",
-					   "net",     "tax_rate", "tax",   "total", "paid",
-					   "balance", "provider", NULL };
+	static const char *const csv[] = {
+		"serial",       "number",   "owner",         "kind",     "credits",  "status",
+		"period",       "date",     "due",           "currency", "net",      "tax_rate",
+		"tax",          "total",    "paid",          "balance",  "provider", "buyer_name",
+		"buyer_tax_id", "refunded", "payment_dates", NULL
+	};
 	const json_t *failures = json_object_get(reply, "failures");
 	struct arena *mem = client->in->mem;
 
+	if (is_given(client->in, "csv"))
+		add_csv_cells(json_object_get(reply, "invoices"), mem);
 	print_list(client, json_object_get(reply, "invoices"), columns, ARRAY_LEN(columns), csv,
 		   "no invoices");
 	for (size_t i = 0; i < json_array_size(failures); i++)
@@ -140,8 +162,32 @@ enum exit_code cmd_invoice_issue(struct invocation *in)
 						       .creates_owner = true });
 }
 
+static enum exit_code print_page(struct invocation *in)
+{
+	CLEANUP(client_close) struct client client = { 0 };
+	CLEANUP(buf_free) struct buf page = { 0 };
+	enum exit_code code = client_open(in, &client);
+
+	if (code)
+		return code;
+	code = client_get_text(&client,
+			       arena_printf(in->mem, "/v1/invoices/%s?format=html",
+					    client_escape(&client, in->args[0])),
+			       &page);
+	if (code)
+		return code;
+	if (!slice_starts_with(buf_slice(&page), "<")) {
+		fputs("pinfold: this server is too old to render an invoice; upgrade it\n", stderr);
+		return EXIT_FAILED;
+	}
+	printf("%.*s", SLICE_FMT(buf_slice(&page)));
+	return EXIT_DONE;
+}
+
 enum exit_code cmd_invoice_show(struct invocation *in)
 {
+	if (is_given(in, "html"))
+		return print_page(in);
 	return billing_call(in,
 			    (struct billing_call){ "GET", "/v1/invoices/{}", NULL, show_invoice });
 }
@@ -153,6 +199,8 @@ static enum exit_code show_payment(struct client *client, const json_t *invoice)
 	const enum exit_code code = show_invoice(client, invoice);
 
 	(void)fflush(stdout);
+	if (strcmp(member(mem, invoice, "provider", ""), "stripe") == 0) /* it is told */
+		return code;
 	if (strpbrk(member(mem, invoice, "balance", ""), "123456789") && *state &&
 	    strcmp(state, "paid") != 0 && strcmp(state, "void") != 0)
 		fprintf(stderr, "%s\n",
@@ -193,6 +241,24 @@ enum exit_code cmd_invoice_void(struct invocation *in)
 enum exit_code cmd_invoice_mark_paid(struct invocation *in)
 {
 	return enter(in, "/v1/invoices/{}/mark-paid", show_payment);
+}
+
+static enum exit_code show_credit(struct client *client, const json_t *note)
+{
+	struct arena *mem = client->in->mem;
+	const enum exit_code code = show_invoice(client, note);
+
+	if (!json_is_true(json_object_get(note, "discount")))
+		say_done(client->in,
+			 "To bill the month again, run `pinfold invoice issue --owner %s --period "
+			 "%s`.",
+			 member(mem, note, "owner", ""), member(mem, note, "period", ""));
+	return code;
+}
+
+enum exit_code cmd_invoice_credit(struct invocation *in)
+{
+	return enter(in, "/v1/invoices/{}/credit", show_credit);
 }
 
 enum exit_code cmd_invoice_write_off(struct invocation *in)

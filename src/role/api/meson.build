@@ -65,6 +65,7 @@ api = declare_dependency(
     'v1/v1_accounts.c',
     'v1/v1_billing.c',
     'v1/v1_invoices.c',
+    'v1/v1_payments.c',
     'v1/v1_owner_removal.c',
     'v1/v1_payment_webhook.c',
     'v1/v1_webhooks.c',

@@ -26,6 +26,14 @@ void call_invoice_changed(const struct call *c, const struct invoice *invoice)
 		billing->invoice_changed(billing->ctx, invoice);
 }
 
+void call_webhooks_queued(const struct call *c)
+{
+	const struct api_billing *billing = &c->api->options.billing;
+
+	if (billing->settings)
+		billing->webhooks_queued(billing->ctx, c->owner);
+}
+
 bool reply_new(struct call *c, json_t *value)
 {
 	if (c->route->method != METHOD_GET)

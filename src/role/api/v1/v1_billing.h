@@ -12,8 +12,14 @@ bool is_seller(struct call *c);
 /* 200 with `value`, which it takes over; after a change, once that is durable. */
 bool reply_new(struct call *c, json_t *value);
 
+/* Reads the parameter `period`, and leaves *out as it is without one. */
+bool read_period(struct call *c, struct month *out, struct err *err) MUST_CHECK;
+
 /* Wakes the emitter; see api_billing.invoice_changed. */
 void call_invoice_changed(const struct call *c, const struct invoice *invoice);
+
+/* Wakes the courier for the events of the call's owner, and for the endpoints of all owners. */
+void call_webhooks_queued(const struct call *c);
 
 /* Calls `fn` for the page of owners after the parameter `cursor`, and sets "next" in `reply` if more
  * follow.  With `unlisted`, the last page adds the owners that have nothing but invoices. */
@@ -27,8 +33,11 @@ bool for_owners_until(struct call *c, bool unlisted, owner_fn *fn, void *ctx, co
 route_handler v1_usage_daily, v1_usage_check, v1_usage_recompute;
 route_handler v1_list_prices, v1_add_price, v1_update_price, v1_remove_price, v1_assign_price;
 route_handler v1_list_invoices, v1_preview_invoice, v1_issue_invoice, v1_get_invoice,
-	v1_void_invoice, v1_pay_invoice, v1_write_off_invoice, v1_undo_invoice_entry;
-route_handler v1_get_account, v1_patch_account, v1_list_accounts, v1_list_removed_pins, v1_seller;
+	v1_void_invoice, v1_pay_invoice, v1_write_off_invoice, v1_undo_invoice_entry,
+	v1_credit_invoice, v1_assign_transfer;
+route_handler v1_list_payments, v1_list_unmatched, v1_dismiss_transfer;
+route_handler v1_get_account, v1_patch_account, v1_patch_contact, v1_list_accounts,
+	v1_list_removed_pins, v1_seller;
 route_handler v1_reconcile, v1_remove_owner;
 route_handler v1_payment_webhook;
 route_handler v1_list_webhooks, v1_add_webhook, v1_remove_webhook, v1_test_webhook, v1_webhook_log,

@@ -1,11 +1,14 @@
 /* The routes for invoices. */
 #include <inttypes.h>
 
+#include "billing/invoice_page.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_billing.h"
 #include "service/billing/accounts.h"
+#include "service/billing/credits.h"
 #include "service/billing/issuing.h"
 #include "service/billing/serials.h"
+#include "service/billing/transfers.h"
 #include "service/billing/usage.h"
 #include "service/recovery.h"
 
@@ -20,8 +23,28 @@ static json_t *view_of(const struct call *c, const struct invoice *invoice)
 	return invoice_view(invoice, usage_today(DOCS(c)), for_operator);
 }
 
-/* Leaves *out as it is without the parameter. */
-static bool read_period(struct call *c, struct month *out, struct err *err)
+/* As JSON, or in the form that the parameter `format` names. */
+static bool reply_invoice(struct call *c, const struct invoice *invoice, struct err *err)
+{
+	struct slice format;
+
+	if (!query_one(c->req->query, "format", c->mem, &format, err))
+		return false;
+	if (!format.ptr || slice_eq_str(format, "json"))
+		return reply_new(c, view_of(c, invoice));
+	if (slice_eq_str(format, "html"))
+		invoice_page_write(invoice, usage_today(DOCS(c)), &c->res->body);
+	else if (slice_eq_str(format, "article"))
+		invoice_page_write_article(invoice, usage_today(DOCS(c)), &c->res->body);
+	else
+		return err_set(err, ERR_INVALID, "format must be json, html or article");
+	reply_header(c, "Content-Security-Policy",
+		     "sandbox; default-src 'none'; style-src 'unsafe-inline'");
+	c->res->content_type = "text/html; charset=utf-8";
+	return reply_empty(c, 200);
+}
+
+bool read_period(struct call *c, struct month *out, struct err *err)
 {
 	struct slice text;
 	int64_t day;
@@ -129,8 +152,9 @@ static bool reply_next(struct call *c, enum issue_mode mode, struct err *err)
 	if (!is.invoice)
 		return err_set(err, ERR_INVALID, "%s", is.why_not);
 	c->target = is.invoice->number;
-	if (mode != ISSUE_PREVIEW)
-		call_invoice_changed(c, is.invoice);
+	if (mode == ISSUE_PREVIEW)
+		return reply_invoice(c, is.invoice, err);
+	call_invoice_changed(c, is.invoice);
 	return reply_new(c, view_of(c, is.invoice));
 }
 
@@ -175,15 +199,14 @@ static bool issue_for_all(struct call *c, struct err *err)
 	       reply_new(c, TAKE(reply));
 }
 
-bool v1_issue_invoice(struct call *c, struct err *err)
+/* Replies if no serial number may be given now. */
+static bool check_not_paused(struct call *c, bool *go, struct err *err)
 {
-	struct slice owner;
 	enum hold hold;
 
-	if (!is_seller(c) || !owner_or_all(c, &owner))
-		return true;
 	if (!recovery_hold(DOCS(c), WORK_BILLING, &hold, err))
 		return false;
+	*go = !hold;
 	if (hold == HELD_BY_RESTORE)
 		return reply_error(c, API_CONFLICT,
 				   "Billing is paused because the store was restored. Run `pinfold "
@@ -192,6 +215,20 @@ bool v1_issue_invoice(struct call *c, struct err *err)
 		return reply_error(c, API_CONFLICT,
 				   "Billing is paused because the server's clock is in doubt. "
 				   "Correct it, or run `pinfold clock confirm`.");
+	return true;
+}
+
+bool v1_issue_invoice(struct call *c, struct err *err)
+{
+	struct slice owner;
+	bool go;
+
+	if (!is_seller(c) || !owner_or_all(c, &owner))
+		return true;
+	if (!check_not_paused(c, &go, err))
+		return false;
+	if (!go)
+		return true;
 	return slice_eq(owner, ALL_OWNERS) ? issue_for_all(c, err) : reply_next(c, ISSUE_NOW, err);
 }
 
@@ -247,7 +284,7 @@ bool v1_get_invoice(struct call *c, struct err *err)
 	if (!read_with_drafts(c, ref.owner, c->mem, &ledger, err))
 		return false;
 	invoice = ledger_find(&ledger, ref.number);
-	return invoice ? reply_new(c, view_of(c, invoice)) : reply_missing(c, "invoice");
+	return invoice ? reply_invoice(c, invoice, err) : reply_missing(c, "invoice");
 }
 
 static bool check_not_theirs(const struct documents *docs, struct slice owner, void *ours,
@@ -265,19 +302,24 @@ static bool check_not_theirs(const struct documents *docs, struct slice owner, v
 				  SLICE_FMT(owner), SLICE_FMT(ref->number))));
 }
 
-static bool enter(struct call *c, const struct manual_entry *entry, struct err *err)
+/* As resolve(), for a change, which must not reach the caller's own invoice by mistake.  The number is
+ * empty after a reply. */
+static bool resolve_to_change(struct call *c, struct invoice_ref *out, struct err *err)
 {
 	struct invoice_ref ref;
-	struct invoice *invoice;
 
+	*out = (struct invoice_ref){ 0 };
 	if (!resolve(c, &ref))
 		return true;
 	if (!owner_valid(ref.number)) /* not short, printable text */
 		return reply_missing(c, "invoice");
-	if ((!names_owner(c) && slice_eq(ref.number, c->params[0]) &&
-	     !each_owner(DOCS(c), check_not_theirs, &ref, err)) ||
-	    !invoices_enter(DOCS(c), ref, entry, c->mem, &invoice, err))
-		return false;
+	*out = ref;
+	return names_owner(c) || !slice_eq(ref.number, c->params[0]) ||
+	       each_owner(DOCS(c), check_not_theirs, &ref, err);
+}
+
+static bool reply_changed(struct call *c, const struct invoice *invoice)
+{
 	if (!invoice)
 		return reply_missing(c, "invoice");
 	c->target = arena_printf(c->mem, "%s now %s, paid %s %s", invoice->number,
@@ -286,6 +328,89 @@ static bool enter(struct call *c, const struct manual_entry *entry, struct err *
 				 invoice->currency);
 	call_invoice_changed(c, invoice);
 	return reply_new(c, view_of(c, invoice));
+}
+
+/* A manual payment that names a listed transfer stands for it. */
+static bool dismiss_named(struct call *c, const char *reference, struct err *err)
+{
+	struct unmatched_transfer *named;
+
+	if (!transfers_find(DOCS(c), slice_str(reference), c->mem, &named, err))
+		return err->code == ERR_INVALID; /* it is not clear which one */
+	return !named || transfers_dismiss(DOCS(c), named, err);
+}
+
+static bool enter(struct call *c, const struct manual_entry *entry, struct err *err)
+{
+	struct invoice_ref ref;
+	struct invoice *invoice;
+
+	if (!resolve_to_change(c, &ref, err))
+		return false;
+	if (ref.number.len == 0)
+		return true;
+	if (!invoices_enter(DOCS(c), ref, entry, c->mem, &invoice, err) ||
+	    (invoice && !dismiss_named(c, entry->reference, err)))
+		return false;
+	return reply_changed(c, invoice);
+}
+
+bool v1_credit_invoice(struct call *c, struct err *err)
+{
+	static const struct json_field fields[] = { { .name = "amount", .kind = JSON_STR } };
+	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
+	struct slice amount = { 0 };
+	struct invoice_ref ref = { 0 };
+	struct invoice *note;
+	bool go;
+
+	if (!is_seller(c) || !body_fields(c, fields, ARRAY_LEN(fields), &amount, &doc))
+		return true;
+	if (amount.ptr && amount.len == 0)
+		return err_set(err, ERR_INVALID,
+			       "amount is empty; leave it out to cancel the invoice");
+	if (!check_not_paused(c, &go, err) || (go && !resolve_to_change(c, &ref, err)))
+		return false;
+	if (ref.number.len == 0)
+		return true;
+	if (!credits_issue(DOCS(c), ref, (const char *)arena_copy(c->mem, amount).ptr, c->mem,
+			   &note, err))
+		return false;
+	if (!note)
+		return reply_missing(c, "invoice");
+	c->target = arena_printf(c->mem, "%s credits %s with %s %s", note->number, note->credits,
+				 amount_text(-note->total, note->decimals, c->mem), note->currency);
+	call_invoice_changed(c, note);
+	return reply_new(c, view_of(c, note));
+}
+
+bool v1_assign_transfer(struct call *c, struct err *err)
+{
+	static const struct json_field fields[] = {
+		{ .name = "transfer", .kind = JSON_STR, .required = true }
+	};
+	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
+	struct unmatched_transfer *transfer;
+	const struct invoice *invoice;
+	struct invoice_ref ref;
+	struct ledger ledger;
+	struct slice id;
+
+	if (!is_seller(c) || !body_fields(c, fields, ARRAY_LEN(fields), &id, &doc))
+		return true;
+	if (!resolve_to_change(c, &ref, err))
+		return false;
+	if (ref.number.len == 0)
+		return true;
+	if (!transfers_find(DOCS(c), id, c->mem, &transfer, err) ||
+	    !invoices_read(DOCS(c), ref.owner, c->mem, &ledger, err))
+		return false;
+	invoice = ledger_find(&ledger, ref.number);
+	if (!invoice || !transfer)
+		return reply_missing(c, invoice ? "unmatched transfer" : "invoice");
+	return transfers_assign(DOCS(c), transfer, invoice, err) &&
+	       invoices_read(DOCS(c), ref.owner, c->mem, &ledger, err) &&
+	       reply_changed(c, ledger_find(&ledger, ref.number));
 }
 
 bool v1_void_invoice(struct call *c, struct err *err)
