@@ -195,12 +195,12 @@ class Usage(Case):
         script = self.run_it("completion", "bash").stdout
         check = script + '\nCOMP_WORDS=(pinfold pin ""); COMP_CWORD=2; _pinfold; echo "${COMPREPLY[@]}"'
         check += '\nCOMP_WORDS=(pinfold pin add --repl); COMP_CWORD=3; _pinfold; echo "${COMPREPLY[@]}"'
-        out = subprocess.run(["bash", "-c", check], capture_output=True, text=True, check=True).stdout
+        out = subprocess.run(["bash"], input=check, capture_output=True, text=True, check=True).stdout
         self.assertEqual(out.splitlines(), ["add ls get wait update retry verify replicate rm restore", "--replicas"])
         for words, index, want in (("pin ls --status p", 4, "pinning pinned"), ("key create --scope ''", 4, "read write admin metrics worker"),
                                    ("up --log-level w", 3, "warn"), ("doc ''", 2, "man metrics config"), ("completion z", 2, "zsh")):
             check = script + f'\nCOMP_WORDS=(pinfold {words}); COMP_CWORD={index}; _pinfold; echo "${{COMPREPLY[@]}}"'
-            out = subprocess.run(["bash", "-c", check], capture_output=True, text=True, check=True).stdout
+            out = subprocess.run(["bash"], input=check, capture_output=True, text=True, check=True).stdout
             self.assertEqual(out, want + "\n")
         check = script + '\ncd "$0"; COMP_WORDS=(pinfold store backup "a "); COMP_CWORD=3; _pinfold; echo "${COMPREPLY[@]}"'
         pathlib.Path(self.home.name, "a file").touch()
