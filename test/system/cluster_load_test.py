@@ -72,6 +72,24 @@ class SplitBatch(servers.Story):
         until(lambda: c.server.ask("GET", "/v1/usage").json["bytes"] == 0, "the totals are right")
 
 
+class UnwrittenIndex(servers.Story):
+    def test_index_rows_that_were_not_written_follow_with_the_wake_row(self):
+        c = cluster(self)
+        p, pin = c.server, c.server.pin(servers.cid_of("a"), tags=["old"])
+        until(lambda: p.status(pin) == "pinned", "the pin is stored")
+
+        def wrong():
+            return p.ask("POST", "/v1/store/check", {}).json["wrong"]
+
+        until(lambda: wrong() == 0, "the store is sound")
+        c.scylla.order("fault of=tags_index like=^(INSERT|UPDATE|DELETE) do=error code=4352 times=999")
+        p.ask("PATCH", f"/v1/pins/{pin}", {"tags": ["new"]})
+        self.assertGreater(wrong(), 0)
+        c.scylla.order("heal")
+        until(lambda: wrong() == 0, "the index is right without a sweep", 60 + servers.PATIENCE, every=1)
+        self.assertEqual([found["id"] for found in p.ask("GET", "/v1/pins", tag="new").json["pins"]], [pin])
+
+
 class Backlog(servers.Story):
     def test_it_delays_the_bulk_calls_of_its_owner_only(self):
         c = cluster(self, planner_peers_refresh="50ms")
