@@ -19,15 +19,31 @@ void gateway_ban_report(const struct invocation *in, const json_t *settings)
 		owner, owner);
 }
 
+void gateway_exposure_report(const json_t *settings)
+{
+	if (json_is_true(json_object_get(settings, "serves_stored")))
+		(void)fputs(
+			"pinfold: warning: this server has gateway.serve=stored, so its gateway "
+			"serves opted-out content to anyone who knows the CID.\n",
+			stderr);
+}
+
 void gateway_ban_check(struct invocation *in)
 {
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *settings = NULL;
+	bool on;
 
-	if (!is_given(in, "gateway") || strcmp(given(in, "gateway"), "on") != 0)
+	if (!is_given(in, "gateway"))
 		return;
-	if (strcmp(in->command->words, "owner set") == 0 || client_open(in, &client) != EXIT_DONE)
+	on = strcmp(given(in, "gateway"), "on") == 0;
+	if (on && strcmp(in->command->words, "owner set") == 0)
+		return;
+	if (client_open(in, &client) != EXIT_DONE)
 		return;
 	settings = client_try_get(&client, "/v1/gateway");
-	gateway_ban_report(in, settings);
+	if (on)
+		gateway_ban_report(in, settings);
+	else
+		gateway_exposure_report(settings);
 }

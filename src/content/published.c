@@ -123,7 +123,6 @@ static bool add_holders(struct published *p, struct slice cid, struct publicatio
 		if (!pin_meta_opts_out(r->revision->meta) &&
 		    !published_owner(p, r->create->owner, &served, err))
 			return false;
-		out->opted_out |= !served;
 		if (!served)
 			continue;
 		holders_add(r->create->mode == PIN_DIRECT ? direct : whole, r, &view, zones, mem);

@@ -29,7 +29,6 @@ struct publication {
 	struct holders holders; /* none: it is not served */
 	bool root_only;         /* only direct pins publish it */
 	struct slice owner;     /* of one of the recursive pins that publish it */
-	bool opted_out;         /* a pin of it has opted out, or its owner has */
 };
 
 /* Looks up a root under both versions of its CID.  The result is the caller's own, in `mem`. */

@@ -133,9 +133,23 @@ class Stored(Blocks):
             self.assertFalse(node.has(leaf))
         self.assertEqual(self.ask("/ipfs/bafkqablimvwgy3y").status, 404)
 
-    def test_an_opted_out_root_is_not_served_but_its_children_are(self):
-        _, cids = self.tree("--gateway", "off")
-        self.assertEqual(self.statuses(*cids[:2]), [404, 200])
+    def test_one_owners_opt_out_does_not_hide_a_block_of_another(self):
+        _, (_, directory, file, _) = self.tree()
+        env = {"PINFOLD_KEY": self.p.owner_key("mallory")}
+        for cid, mode in ((directory, "direct"), (file, "recursive")):
+            self.p.cli("pin", "add", cid, "--mode", mode, "--zone=local", "--gateway=off", "--wait", **env)
+        self.assertEqual(self.statuses(file, directory), [200, 200])
+
+    def test_an_opt_out_hides_nothing_and_the_commands_say_so(self):
+        pin, cids = self.tree("--gateway", "off")
+        self.assertEqual(self.statuses(*cids[:2]), [200, 200])
+        self.p.owner_key("olga")
+        for command in (
+            ("pin", "update", pin["id"], "--gateway", "off"),
+            ("owner", "set", "olga", "--gateway", "off"),
+            ("gateway", "default", "off", "--owner", "olga"),
+        ):
+            self.assertIn("gateway.serve=stored", self.p.cli(*command).stderr, command)
 
     def test_a_miss_is_cached_but_hides_no_new_pin(self):
         data = os.urandom(9)

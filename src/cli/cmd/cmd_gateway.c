@@ -32,5 +32,7 @@ enum exit_code cmd_gateway_default(struct invocation *in)
 		return code;
 	print_object(&client, settings, columns, ARRAY_LEN(columns));
 	gateway_ban_report(in, settings);
+	if (strcmp(member(in->mem, settings, "default", ""), "off") == 0)
+		gateway_exposure_report(settings);
 	return EXIT_DONE;
 }

@@ -179,8 +179,8 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 	[ATTENTION_OPT_OUTS_EXPOSED] = {
 		.name = "opt_outs_exposed",
 		.severity = SEVERITY_WARNING,
-		.one = "pin has opted out of the gateway, but gateway.serve=stored serves the blocks below it.",
-		.many = "pins have opted out of the gateway, but gateway.serve=stored serves the blocks below them.",
+		.one = "pin has opted out of the gateway, but gateway.serve=stored serves it by its CID.",
+		.many = "pins have opted out of the gateway, but gateway.serve=stored serves them by their CIDs.",
 		.command = "pinfold pin ls --owner OWNER",
 		.needs_admin = true,
 		.own_command = "pinfold pin ls",

@@ -70,7 +70,8 @@ bool source_find(struct serving *s, struct err *err)
 	}
 	if (s->source.holders.n > 0 && asks_for_root_block(s))
 		return true;
-	s->unpinned = s->api->options.gateway.serves_stored && !s->source.opted_out;
+	/* An opt-out does not count here: the block may be below another owner's public pin. */
+	s->unpinned = s->api->options.gateway.serves_stored;
 	s->source = (struct publication){ .root_only = s->unpinned && asks_for_root_block(s) };
 	return true;
 }

@@ -19,6 +19,7 @@ bool v1_get_gateway(struct call *c, struct err *err)
 	json_key_cstr(&w, "default", off ? "off" : "on");
 	json_key_bool(&w, "inherited", own == GATEWAY_AS_SERVER);
 	json_key_bool(&w, "banned", !served);
+	json_key_bool(&w, "serves_stored", c->api->options.gateway.serves_stored);
 	json_end_object(&w);
 	return reply_json(c, 200);
 }
