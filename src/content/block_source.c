@@ -203,6 +203,18 @@ bool block_source_get(struct block_source *s, const struct cid *cid, bool whole,
 	       get_from_any(s, cid, whole, out, err);
 }
 
+bool block_source_preview(struct block_source *s, const struct cid *cid, struct slice *out,
+			  struct err *err)
+{
+	if (!block_source_screen(s, cid, err) || !block_source_link(s, err))
+		return false;
+	s->outer_waited = true;
+	while (!recall(s, cid, false, out) && !read_alone(s, cid, out, err))
+		if (!block_source_fail_over(s, err))
+			return false;
+	return true;
+}
+
 /* ---- a large file ---- */
 
 /* If Kubo cannot read the file, the blocks themselves tell why. */

@@ -46,6 +46,10 @@ bool block_source_get_part(struct block_source *s, const struct cid *file,
 			   const struct file_part *part, bool whole, struct slice *out,
 			   struct err *err) MUST_CHECK;
 
+/* The same for a block that will be asked for again in its turn.  It does not advance an export. */
+bool block_source_preview(struct block_source *s, const struct cid *cid, struct slice *out,
+			  struct err *err) MUST_CHECK;
+
 /* Fails with CONTENT_DENIED if `cid` is on the deny list.  For blocks that are read in other ways. */
 bool block_source_screen(struct block_source *s, const struct cid *cid, struct err *err) MUST_CHECK;
 

@@ -18,6 +18,8 @@ void download_close(struct download *d)
 	block_stream_close(&d->car);
 	block_source_close(&d->source);
 	walk_free(TAKE(d->walk));
+	walk_free(TAKE(d->probe));
+	buf_free(&d->held);
 	buf_free(&d->piece);
 }
 

@@ -20,6 +20,10 @@ struct download {
 
 	struct walk *walk;
 	uint64_t n_blocks, n_notes; /* that were sent */
+	bool in_file;               /* of a tar */
+	bool holds_file; /* it goes into `held`, and into the piece only when it is whole */
+	struct buf held;
+	struct walk *probe; /* of the large file that `walk` is about to enter */
 
 	struct block_stream car;
 	uint64_t n_read;          /* blocks of the current holder's CAR */

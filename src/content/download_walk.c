@@ -5,8 +5,10 @@
 #include "interop/tar.h"
 #include "model/excerpt.h"
 
-#define STEPS_MAX   1024 /* for one piece */
-#define LARGE_BYTES ((uint64_t)4 << 20)
+#define STEPS_MAX      1024 /* for one piece */
+#define LARGE_BYTES    ((uint64_t)4 << 20)
+#define LINK_BYTES_MIN 32 /* what a link with a hash adds to the size of a DAG */
+#define DENIED_PART    "a part of it is on the deny list"
 
 static bool fail_as_malformed(struct download *d, const struct walk_step *step, struct err *err)
 {
@@ -31,6 +33,14 @@ static bool write_file(struct download *d, const struct walk_step *step, struct 
 
 /* ---- a tar ---- */
 
+/* The header of a file cannot be taken back.  So a small file is held until it is whole, and the DAG of a
+ * large one is probed before its header is sent. */
+
+static struct buf *tar_output(struct download *d)
+{
+	return d->holds_file ? &d->held : &d->piece;
+}
+
 static void add_member(struct download *d, struct slice path, struct tar_member member)
 {
 	CLEANUP(buf_free) struct buf name = { 0 };
@@ -40,18 +50,19 @@ static void add_member(struct download *d, struct slice path, struct tar_member 
 	member.path = buf_slice(&name);
 	if (member.mtime == 0)
 		member.mtime = d->part.mtime;
-	tar_add_header(&d->piece, &member);
+	tar_add_header(tar_output(d), &member);
 }
 
 /* The note is in the top directory.  It does not use the entry's name, which may be unsafe. */
-static void add_note(struct download *d, const struct walk_step *step, const char *why)
+static void add_note(struct download *d, const char *what, struct slice path, const char *why)
 {
 	CLEANUP(buf_free) struct buf text = { 0 };
 	char name[64];
 
 	(void)snprintf(name, sizeof(name), "/NOT-INCLUDED-%llu.txt",
 		       (unsigned long long)++d->n_notes);
-	buf_printf(&text, "%.*s was left out of this archive: %s.\n", SLICE_FMT(step->path), why);
+	buf_printf(&text, "%s%.*s was left out of this archive: %s.\n", what,
+		   SLICE_FMT(path.len > 0 ? path : SLICE_LIT("/")), why);
 	add_member(d, slice_str(name),
 		   (struct tar_member){ .type = TAR_TYPE_FILE, .size = text.len });
 	buf_add_slice(&d->piece, buf_slice(&text));
@@ -84,20 +95,132 @@ static bool may_leave_out(const struct download *d, const struct walk_step *entr
 	return !d->part.strict && entry->path.len > 0;
 }
 
+static void enter(struct download *d, const struct walk_step *step)
+{
+	d->in_file = step->type == UNIXFS_FILE;
+	d->holds_file = d->in_file && step->size < LARGE_BYTES && may_leave_out(d, step);
+	add_entry(d, step);
+}
+
+static void leave_file(struct download *d, uint64_t size)
+{
+	tar_add_padding(tar_output(d), size);
+	buf_add_slice(&d->piece, buf_slice(&d->held));
+	d->held.len = 0;
+	d->in_file = d->holds_file = false;
+}
+
+/* Notes that the open file, or a part of the open directory, is left out.  False if it is too late. */
+static bool leave_out_open(struct download *d, struct slice path, const char *why)
+{
+	const char *what = d->in_file ? "" : "A part of ";
+
+	if (d->part.strict || (d->in_file && !d->holds_file))
+		return false;
+	d->held.len = 0;
+	d->in_file = d->holds_file = false;
+	add_note(d, what, path, why);
+	return true;
+}
+
 static bool write_tar(struct download *d, const struct walk_step *step, struct err *err)
 {
-	if (step->kind == WALK_BROKEN || (step->kind == WALK_REFUSED && !may_leave_out(d, step)))
+	if (step->kind == WALK_BROKEN)
+		return leave_out_open(d, step->path, step->why) || fail_as_malformed(d, step, err);
+	if (step->kind == WALK_REFUSED && !may_leave_out(d, step))
 		return fail_as_malformed(d, step, err);
 	if (step->kind == WALK_REFUSED)
-		add_note(d, step, step->why);
+		add_note(d, "", step->path, step->why);
 	else if (step->kind == WALK_ENTER)
-		add_entry(d, step);
+		enter(d, step);
 	else if (step->kind == WALK_DATA)
-		buf_add_slice(&d->piece, step->data);
-	else if (step->kind == WALK_LEAVE && step->type == UNIXFS_FILE)
-		tar_add_padding(&d->piece, step->size);
+		buf_add_slice(tar_output(d), step->data);
+	else if (step->kind == WALK_LEAVE && d->in_file)
+		leave_file(d, step->size);
 	else if (step->kind == WALK_END)
 		tar_add_end(&d->piece);
+	return true;
+}
+
+static bool pass_denied_in_tar(struct download *d, const struct walk_step *want)
+{
+	const bool is_part = want->role == WALK_PART;
+	const char *why = is_part ? DENIED_PART : "it is on the deny list";
+
+	if (want->role == WALK_ENTRY) {
+		if (!may_leave_out(d, want))
+			return false;
+		add_note(d, "", want->path, why);
+	} else if (!leave_out_open(d, want->path, why)) {
+		return false;
+	}
+	if (is_part)
+		walk_abandon(d->walk);
+	else
+		walk_next(d->walk);
+	return true;
+}
+
+/* ---- the probe of a large file in a tar ---- */
+
+static void start_probe(struct download *d, const struct cid *cid, struct slice block)
+{
+	const struct walk_step *step = walk_step(d->walk);
+
+	if (step->kind != WALK_ENTER || step->type != UNIXFS_FILE)
+		return;
+	if (step->size < LARGE_BYTES || !may_leave_out(d, step))
+		return;
+	d->probe = walk_new(&(struct walk_options){ .root = *cid });
+	walk_give(d->probe, block);
+}
+
+static bool leave_out_probed(struct download *d, const char *why)
+{
+	add_note(d, "", walk_step(d->walk)->path, why);
+	walk_free(TAKE(d->probe));
+	walk_abandon(d->walk);
+	return true;
+}
+
+/* Such a block is not read, so that the probe costs a small fraction of the download.  If its link lies,
+ * the archive is cut there. */
+static bool claims_to_be_leaf(const struct walk_step *want)
+{
+	if (cid_codec(&want->cid) == CODEC_RAW)
+		return want->dag_size == want->size;
+	return want->dag_size > want->size && want->dag_size - want->size < LINK_BYTES_MIN;
+}
+
+static bool probe_part(struct download *d, const struct walk_step *want, struct err *err)
+{
+	struct slice block;
+
+	if (claims_to_be_leaf(want)) {
+		if (!block_source_screen(&d->source, &want->cid, err))
+			return false;
+		walk_next(d->probe);
+		return true;
+	}
+	if (!block_source_preview(&d->source, &want->cid, &block, err))
+		return false;
+	walk_give(d->probe, block);
+	return true;
+}
+
+static bool take_probe_step(struct download *d, struct err *err)
+{
+	const struct walk_step *step = walk_step(d->probe);
+
+	if (step->why)
+		return leave_out_probed(d, step->why);
+	if (step->kind == WALK_WANT)
+		return probe_part(d, step, err) ||
+		       (d->source.fault == CONTENT_DENIED && leave_out_probed(d, DENIED_PART));
+	if (step->kind == WALK_END)
+		walk_free(TAKE(d->probe));
+	else
+		walk_next(d->probe);
 	return true;
 }
 
@@ -109,11 +232,7 @@ static bool pass_denied(struct download *d, const struct walk_step *want)
 		d->end = true;
 		return true;
 	}
-	if (d->part.format != DOWNLOAD_TAR || want->role != WALK_ENTRY || !may_leave_out(d, want))
-		return false;
-	add_note(d, want, "it is on the deny list");
-	walk_next(d->walk);
-	return true;
+	return d->part.format == DOWNLOAD_TAR && pass_denied_in_tar(d, want);
 }
 
 static bool reads_large_file(const struct download *d)
@@ -140,6 +259,7 @@ static bool get_block(struct download *d, const struct walk_step *want, struct s
 
 static bool supply(struct download *d, const struct walk_step *want, struct err *err)
 {
+	const struct cid cid = want->cid;
 	struct slice block;
 
 	if (!get_block(d, want, &block, err))
@@ -151,6 +271,8 @@ static bool supply(struct download *d, const struct walk_step *want, struct err 
 		d->end = d->part.single;
 	}
 	walk_give(d->walk, block);
+	if (d->part.format == DOWNLOAD_TAR)
+		start_probe(d, &cid, block);
 	return true;
 }
 
@@ -158,6 +280,8 @@ static bool take_step(struct download *d, struct err *err)
 {
 	const struct walk_step *step = walk_step(d->walk);
 
+	if (d->probe)
+		return take_probe_step(d, err);
 	if (step->kind == WALK_WANT)
 		return supply(d, step, err);
 	if (d->part.format == DOWNLOAD_FILE && !write_file(d, step, err))

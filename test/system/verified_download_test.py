@@ -4,6 +4,7 @@
 usage: verified_download_test.py Damage|GatewayDamage|RemoteDamage|Trees|Sessions|PreviousRelease
 """
 
+import base64
 import contextlib
 import http.client
 import io
@@ -319,6 +320,52 @@ class Trees(Downloads):
             files = {m.name.partition("/")[2]: tar.extractfile(m).read() for m in tar if m.isfile()}
         self.assertEqual(sorted(files), [*(f"NOT-INCLUDED-{n}.txt" for n in (1, 2, 3)), "b"])
         self.assertEqual(files["NOT-INCLUDED-2.txt"], b"/a was left out of this archive: it is on the deny list.\n")
+
+    def tar_files(self, pin):
+        with tarfile.open(fileobj=io.BytesIO(self.content(pin, format="tar").body)) as tar:
+            files = [(m.name.partition("/")[2], tar.extractfile(m).read()) for m in tar if m.isfile()]
+        self.assertEqual(len(dict(files)), len(files))
+        return dict(files)
+
+    def test_a_tar_leaves_out_a_file_with_a_denied_chunk(self):
+        for flags in ([], ["--raw-leaves"], ["--trickle", "--max-file-links=3"]):
+            kept = {"a": b"before", "n": os.urandom(5 << 20), "z": os.urandom(600_000)}
+            tree = self.tree(kept | {"large": os.urandom(6 << 20), "small": os.urandom(600_000)})
+            pin = self.pin(self.local.ipfs("add", "-rQ", "--pin=false", *flags, tree).strip())
+            for name in ("large", "small"):
+                self.deny(self.local.ipfs("refs", "-r", self.cid_at(pin, name)).split()[-1])
+            files = self.tar_files(pin)
+            self.assertEqual(
+                [files.pop(f"NOT-INCLUDED-{n}.txt").decode() for n in (1, 2)],
+                [f"/{name} was left out of this archive: a part of it is on the deny list.\n"
+                 for name in ("large", "small")],
+            )
+            self.assertTrue(files == kept, flags)
+
+    def test_a_tar_leaves_out_a_file_with_a_malformed_chunk(self):
+        chunk, short = (self.local.put_block(os.urandom(size)) for size in (1 << 14, 9))
+
+        def file_of(n):
+            """Each chunk is declared to have 16 KiB, which the last one has not."""
+            data = base64.b64encode(b"\x08\x02" + b"\x20\x80\x80\x01" * n).decode().rstrip("=")
+            links = [{"Hash": {"/": chunk}, "Tsize": 1 << 14}] * (n - 1) + [{"Hash": {"/": short}, "Tsize": 9}]
+            return self.put({"Data": {"/": {"bytes": data}}, "Links": links})
+
+        last = self.local.add(b"after", pin=False)
+        files = self.tar_files(self.pin(self.directory(("large", file_of(300)), ("small", file_of(9)), ("z", last))))
+        self.assertEqual((sorted(files), files["z"]), (["NOT-INCLUDED-1.txt", "NOT-INCLUDED-2.txt", "z"], b"after"))
+        self.assertIn(b"does not have its declared size", files["NOT-INCLUDED-1.txt"])
+
+    def test_a_tar_goes_on_after_a_denied_shard(self):
+        tree = self.tree({f"d/{i}": os.urandom(9) for i in range(60)} | {"z": b"after"})
+        add = ("add", "-rQ", "--pin=false", "--max-directory-links=20", "--max-hamt-fanout=8")
+        pin = self.pin(self.local.ipfs(*add, tree).strip())
+        links = json.loads(self.local.ipfs("dag", "get", self.cid_at(pin, "d")))["Links"]
+        self.deny(next(link["Hash"]["/"] for link in links if len(link["Name"]) == 1))
+        files = self.tar_files(pin)
+        self.assertEqual(files["z"], b"after")
+        self.assertIn(b"A part of /d was left out", files["NOT-INCLUDED-1.txt"])
+        self.assertTrue(30 < len(files) < 61, len(files))
 
     def test_a_link_to_a_tar_keeps_modes_and_times(self):
         tree = self.tree({"run": b"#!/bin/sh"})
