@@ -1,4 +1,5 @@
 #include "cli/client.h"
+#include "base/alloc.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -21,6 +22,7 @@ void client_close(struct client *client)
 	if (client->curl)
 		curl_easy_cleanup(client->curl);
 	client->curl = NULL;
+	xfree(TAKE(client->resume));
 }
 
 const char *client_escape(struct client *client, const char *text)
@@ -102,7 +104,10 @@ static enum exit_code refused(struct client *client, long status, struct slice b
 	fprintf(stderr, " (%s, HTTP %ld)\n", member(mem, problem, "code", "no code"), status);
 	if (step_up)
 		fputs("Run `pinfold login`, with --code if you use TOTP.\n", stderr);
-	if (rejected && client->saved_login)
+	if (rejected && client->resume)
+		fputs("It was revoked during the download, or expired more than a day ago.\n",
+		      stderr);
+	else if (rejected && client->saved_login)
 		fputs("It has expired or was revoked. Run `pinfold login` or `pinfold logout`.\n",
 		      stderr);
 	if (rejected && client->admin_key)

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/rand.h"
 #include "cli/table.h"
@@ -42,6 +43,18 @@ static size_t take_reply(char *bytes, size_t size, size_t n, void *ctx)
 	return r->taker.take(r->taker.ctx, SLICE_OF(bytes, n)) ? n : 0;
 }
 
+/* It lets the next request of this download outlast the expiry of the credential. */
+static void keep_resume_token(struct client *client)
+{
+	struct curl_header *header;
+
+	if (curl_easy_header(client->curl, "Pinfold-Resume", 0, CURLH_HEADER, -1, &header) !=
+	    CURLHE_OK)
+		return;
+	xfree(client->resume);
+	client->resume = xstrdup(header->value);
+}
+
 struct http_attempt receive_once(struct client *client, const char *route,
 				 struct receive_taker taker, struct buf *refusal)
 {
@@ -49,6 +62,10 @@ struct http_attempt receive_once(struct client *client, const char *route,
 	struct reception r = { .curl = client->curl, .taker = taker, .refusal = refusal };
 	struct http_attempt result;
 
+	if (client->resume)
+		headers = curl_slist_append(headers,
+					    arena_printf(client->in->mem, "Pinfold-Resume: %s",
+							 client->resume));
 	if (taker.from > 0)
 		curl_easy_setopt(client->curl, CURLOPT_RANGE,
 				 arena_printf(client->in->mem, "%" PRIu64 "-", taker.from));
@@ -59,6 +76,7 @@ struct http_attempt receive_once(struct client *client, const char *route,
 	curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_reply);
 	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, &r);
 	result = transport_perform(client->curl);
+	keep_resume_token(client);
 	curl_slist_free_all(headers);
 	return result;
 }

@@ -401,7 +401,7 @@ bool keys_is_revoked(struct keys *keys, struct slice id, bool *out, struct err *
 
 /* A new pepper changes the hash of the current secret, so that one is known by its rotation. */
 bool keys_stamp_holds(struct keys *keys, struct slice id, struct key_stamp stamp, int64_t used_at,
-		      bool *holds, struct err *err)
+		      int64_t grace_us, bool *holds, struct err *err)
 {
 	const int64_t now_us = clock_wall_us(keys->clock);
 	struct slot slot;
@@ -413,7 +413,7 @@ bool keys_stamp_holds(struct keys *keys, struct slice id, struct key_stamp stamp
 	else
 		*holds = stamp.rotation == slot.prev_until ||
 			 (now_us < slot.prev_until && stamp.secret == fingerprint(slot.prev_hash));
-	*holds = *holds && is_active(&slot, now_us);
+	*holds = *holds && is_active(&slot, now_us - grace_us);
 	return true;
 }
 

@@ -96,9 +96,9 @@ bool keys_stamp(struct keys *keys, struct slice text, struct key_stamp *out,
 		struct err *err) MUST_CHECK;
 
 /* Whether the key is active and the stamped secret still works.  For an unknown secret, that holds
- * unless an overlap has ended since `used_at`. */
+ * unless an overlap has ended since `used_at`.  The key counts as active for `grace_us` after it expires. */
 bool keys_stamp_holds(struct keys *keys, struct slice id, struct key_stamp stamp, int64_t used_at,
-		      bool *holds, struct err *err) MUST_CHECK;
+		      int64_t grace_us, bool *holds, struct err *err) MUST_CHECK;
 
 /* Whether the key was revoked or is gone, whatever its expiry. */
 bool keys_is_revoked(struct keys *keys, struct slice id, bool *out, struct err *err) MUST_CHECK;

@@ -290,7 +290,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 	},
 	[DOCUMENT_SESSION] = {
 		.name = "session",
-		.purpose = "A session. The document expires with it.",
+		.purpose = "A session. The document expires a day after it.",
 		.scope = "owner",
 		.key = "session id",
 		.fields = session_fields,

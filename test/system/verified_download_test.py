@@ -46,9 +46,10 @@ class Wire(Proxy):
         self.url = f"http://127.0.0.1:{self.port}"
         self.reset()
 
-    def reset(self, cut_each=None, stop_after=None, spoil=None):
+    def reset(self, cut_each=None, stop_after=None, spoil=None, after_cut=None):
         self.requests, self.bytes = [], 0
         self.cut_each, self.stop_after, self.spoil = cut_each, stop_after, spoil
+        self.after_cut = after_cut
 
     def is_over(self, sent):
         return (self.cut_each and sent > self.cut_each) or (self.stop_after and self.bytes > self.stop_after)
@@ -66,6 +67,8 @@ class Wire(Proxy):
                 sent += len(data)
                 self.bytes += len(data)
                 client.sendall(data.replace(self.spoil, self.spoil.swapcase()) if self.spoil else data)
+        if self.after_cut:
+            self.after_cut()
 
 
 class Damage(OnKubo):
@@ -428,6 +431,43 @@ class Sessions(Downloads):
         time.sleep(1)  # until the next check is due
         self.assertTrue(expired.read() == data)
         self.assertRaises((http.client.IncompleteRead, ConnectionResetError), revoked.read)
+
+    def test_get_asks_for_the_rest_after_its_session_has_expired(self):
+        data = os.urandom(3 << 20)
+        pin = self.add(self.file(data), "--zone=local")
+        wire = Wire(self.p.port)
+        for command in (("get", pin["id"], "-o", str(dest := self.fresh())), ("cat", pin["id"])):
+            _, token = self.session()
+            wire.reset(cut_each=1 << 20, after_cut=lambda token=token: self.await_expiry(token))
+            done = run(self.p, *command, PINFOLD_SERVER=wire.url, PINFOLD_KEY=token)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertTrue((done.stdout if command[0] == "cat" else dest.read_bytes()) == data)
+
+    def test_a_resume_token_continues_only_its_own_download_until_a_revocation(self):
+        pin, other = (self.add(self.site, "--zone=local") for _ in range(2))
+
+        def begin(credential):
+            resume = self.content(pin, key=credential, path="style.css").headers["Pinfold-Resume"]
+            return lambda pin=pin, key=credential, path="style.css": self.content(
+                pin, key=key, headers={"Pinfold-Resume": resume}, path=path
+            )
+
+        soon = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 4))
+        key = json.loads(self.p.cli("key", "create", "--owner", "admin", "--expires", soon, "--json").stdout)
+        by_key = begin(key["key"])
+        (first_key, first), (_, second), (_, third) = (self.session() for _ in range(3))
+        by_first, by_second, by_third = map(begin, (first, second, third))
+        self.assertEqual(self.p.ask("DELETE", f"/v1/sessions/{second.split('.')[1]}").status, 204)
+        self.await_expiry(third)
+        self.await_expiry(key["key"])
+        self.assertEqual([ask().status for ask in (by_key, by_first, by_second, by_third)], [200, 200, 401, 200])
+        self.assertNotIn("Pinfold-Resume", by_first().headers)
+        for change in ({"pin": other}, {"path": "index.html"}, {"key": third}, {"key": ""}):
+            self.assertEqual(by_first(**change).status, 401, change)
+        self.assertEqual(self.p.ask("GET", "/v1/sessions").json["sessions"], [])
+        self.p.cli("key", "revoke", first_key)
+        self.p.cli("key", "revoke", key["id"])
+        self.assertEqual([ask().status for ask in (by_key, by_first, by_third)], [401, 401, 200])
 
 
 class PreviousRelease(OnKubo):

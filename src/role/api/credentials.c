@@ -7,6 +7,7 @@
 #include "base/percent.h"
 #include "role/api/call.h"
 #include "role/api/console/console.h"
+#include "role/api/resume.h"
 #include "service/access/sessions.h"
 
 #define BASIC_MAX ((PASSWORD_NAME_MAX + 1 + PASSWORD_MAX + 2) / 3 * 4) /* characters of base64 */
@@ -104,7 +105,8 @@ bool call_identify(const struct call *c, struct arena *mem, struct authenticatio
 		return true;
 	}
 	if (call_credential(c, &credential))
-		return access_authenticate(c->api->options.access, credential, mem, out, err);
+		return access_authenticate(c->api->options.access, credential, mem, out, err) &&
+		       (!out->refused || resume_identify(c, mem, out, err));
 	*out = (struct authentication){ .refused = "the request has no bearer credential" };
 	/* As in ipfs-cluster, passwords close the REST port and leave the proxy as it is. */
 	if (anonymous && *anonymous && (c->ipfs_proxy || c->api->options.n_users == 0) &&

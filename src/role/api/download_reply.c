@@ -10,6 +10,7 @@
 #include "role/api/byte_range.h"
 #include "role/api/pin_json.h"
 #include "role/api/relay.h"
+#include "role/api/resume.h"
 #include "role/api/transfer_watch.h"
 #include "service/deny.h"
 
@@ -104,6 +105,7 @@ static void set_head(const struct downloading *d, unsigned status, const char *c
 	reply_header(c, "X-Content-Type-Options", "nosniff");
 	reply_header(c, "Content-Security-Policy", "sandbox; default-src 'none'");
 	reply_header(c, "Cache-Control", "private, no-store");
+	resume_offer(c);
 }
 
 static bool reply_stat(struct call *c, const struct dag_node *node)

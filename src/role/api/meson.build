@@ -53,6 +53,7 @@ api = declare_dependency(
     'reply.c',
     'request_log.c',
     'request_trace.c',
+    'resume.c',
     'router.c',
     'routes.c',
     'settings.c',

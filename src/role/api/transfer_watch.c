@@ -33,6 +33,8 @@ static bool identify(const struct transfer_watch *w, struct arena *mem, struct a
 		return false;
 	if (!auth->refused || expires_at == 0 || clock_wall_us(c->api->options.clock) < expires_at)
 		return true;
+	if (w->begun_at >= expires_at) /* it was resumed, and its token is refused now */
+		return true;
 	if (!access_revoked_since(c->api->options.access, &c->who, w->begun_at, &revoked, err))
 		return false;
 	if (!revoked)

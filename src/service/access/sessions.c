@@ -1,5 +1,6 @@
 #include "service/access/sessions.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "auth/jwt.h"
@@ -108,8 +109,8 @@ static bool decode_session(const json_t *body, struct arena *mem, const void **o
 }
 
 /* Follows a session's parents to the sign-in, and checks that.  *depth counts the parents. */
-static bool origin_holds(struct access *access, const struct session *session, bool *holds,
-			 unsigned *depth, struct err *err)
+static bool origin_holds(struct access *access, const struct session *session, int64_t grace_us,
+			 bool *holds, unsigned *depth, struct err *err)
 {
 	const struct principal *who = &session->who;
 	struct session_origin origin = session->origin;
@@ -132,7 +133,7 @@ static bool origin_holds(struct access *access, const struct session *session, b
 	*holds = !revoked;
 	return revoked || !*who->key_id ||
 	       keys_stamp_holds(access->options.keys, slice_str(who->key_id), origin.key,
-				origin.issued_at, holds, err);
+				origin.issued_at, grace_us, holds, err);
 }
 
 bool session_origin_of(struct access *access, const struct principal *who, struct slice credential,
@@ -146,7 +147,7 @@ bool session_origin_of(struct access *access, const struct principal *who, struc
 	*out = (struct session_origin){ .issued_at = clock_wall_us(access->options.clock) };
 	memcpy(out->parent, who->session_id, sizeof(out->parent));
 	if (*out->parent)
-		return origin_holds(access, &(struct session){ *who, .origin = *out }, &holds,
+		return origin_holds(access, &(struct session){ *who, .origin = *out }, 0, &holds,
 				    &depth, err) &&
 		       (depth < SESSION_DEPTH_MAX ||
 			err_set(err, ERR_INVALID,
@@ -181,7 +182,7 @@ bool sessions_create(struct access *access, const struct principal *who,
 	*token = arena_printf(mem, SESSION_PREFIX "%s.%s.%s",
 			      base64url_text(slice_str(who->owner), mem), id, secret);
 	return documents_put(&access->docs, session_name(slice_str(who->owner), slice_str(id)),
-			     body, out->who.expires_at, err);
+			     body, out->who.expires_at + SESSION_GRACE_MAX_US, err);
 }
 
 bool sessions_verify(struct access *access, struct slice token, struct arena *mem,
@@ -204,7 +205,7 @@ bool sessions_verify(struct access *access, struct slice token, struct arena *me
 	if (!stored || !secret_eq(digest_slice(&hash), digest_slice(&stored->hash)) ||
 	    clock_wall_us(access->options.clock) >= stored->session.who.expires_at)
 		return true;
-	if (!origin_holds(access, &stored->session, &holds, &(unsigned){ 0 }, err))
+	if (!origin_holds(access, &stored->session, 0, &holds, &(unsigned){ 0 }, err))
 		return false;
 	if (holds)
 		*out = (struct authentication){ .who = stored->session.who };
@@ -228,9 +229,11 @@ bool sessions_list(struct access *access, struct slice owner, struct slice after
 		bool holds;
 
 		if (!read_session(body, &stored, err) ||
-		    !origin_holds(access, &stored.session, &holds, &(unsigned){ 0 }, err))
+		    !origin_holds(access, &stored.session, 0, &holds, &(unsigned){ 0 }, err))
 			return false;
 		stored.session.ended |= !holds;
+		stored.session.ended |=
+			clock_wall_us(access->options.clock) >= stored.session.who.expires_at;
 		(*out)[(*n)++] = stored.session;
 	}
 	return true;
@@ -298,7 +301,8 @@ const char *session_seal(struct access *access, const char *purpose, const struc
 }
 
 bool session_unseal(struct access *access, const char *purpose, struct slice token,
-		    struct arena *mem, struct authentication *out, json_t **claims, struct err *err)
+		    int64_t grace_us, struct arena *mem, struct authentication *out,
+		    json_t **claims, struct err *err)
 {
 	const struct digest key = keys_derive(access->options.keys, purpose);
 	CLEANUP(json_decref) json_t *body = NULL;
@@ -308,16 +312,17 @@ bool session_unseal(struct access *access, const char *purpose, struct slice tok
 	bool holds;
 
 	*claims = NULL;
+	assert(grace_us <= SESSION_GRACE_MAX_US);
 	*out = (struct authentication){ .refused = "the link is malformed, expired or revoked" };
 	if (!unseal(&key, token, mem, &text))
 		return true;
 	body = json_loadb((const char *)text.ptr, text.len, 0, NULL);
 	json_object_set_new(body, "hash", json_sprintf("%0*d", 2 * DIGEST_LEN, 0));
 	if (!read_session(body, &stored, err) ||
-	    !origin_holds(access, &stored.session, &holds, &(unsigned){ 0 }, err))
+	    !origin_holds(access, &stored.session, grace_us, &holds, &(unsigned){ 0 }, err))
 		return false;
-	if (!holds ||
-	    (who->expires_at > 0 && clock_wall_us(access->options.clock) >= who->expires_at))
+	if (!holds || (who->expires_at > 0 &&
+		       clock_wall_us(access->options.clock) - grace_us >= who->expires_at))
 		return true;
 	*out = (struct authentication){ .who = *who };
 	*claims = json_incref(json_object_get(body, "claims"));
@@ -370,7 +375,7 @@ bool session_link_verify(struct access *access, struct slice token, struct arena
 		return false;
 	/* The links of earlier releases have no field for it. */
 	memcpy(creator->origin.parent, creator->who.session_id, sizeof(creator->origin.parent));
-	if (!origin_holds(access, creator, &holds, &(unsigned){ 0 }, err))
+	if (!origin_holds(access, creator, 0, &holds, &(unsigned){ 0 }, err))
 		return false;
 	*origin = creator->origin;
 	if (holds)

@@ -15,6 +15,9 @@
 
 #define SESSION_DEPTH_MAX 64 /* sessions in a line of descent */
 
+/* An expired session stays in the store for this long, so that it can be told from a revoked one. */
+#define SESSION_GRACE_MAX_US US_PER_DAY
+
 struct session_origin {                  /* what a session or link was made from */
 	char parent[SESSION_ID_LEN + 1]; /* a session of the same owner, which decides; or empty */
 	struct key_stamp key;
@@ -40,17 +43,17 @@ bool session_token_parse(struct slice text, struct arena *mem,
 bool session_origin_of(struct access *access, const struct principal *who, struct slice credential,
 		       struct session_origin *out, struct err *err) MUST_CHECK;
 
-/* Encrypts `who`, its origin and the object `claims` into a token for one `purpose`.  Nothing is
+/* Encrypts `who`, its origin and `claims` into a token for one `purpose`.  Nothing is
  * stored, and every server can read it. */
 const char *session_seal(struct access *access, const char *purpose, const struct principal *who,
 			 const struct session_origin *origin, const json_t *claims,
 			 struct arena *mem);
 
-/* As access_authenticate().  The token ends with the key or session that made it.  The caller
- * releases *claims, which is NULL if it is refused. */
+/* As access_authenticate().  The token ends when the key or session that made it is revoked, or
+ * `grace_us` after that expires.  The caller releases *claims, which is NULL if it is refused. */
 bool session_unseal(struct access *access, const char *purpose, struct slice token,
-		    struct arena *mem, struct authentication *out, json_t **claims,
-		    struct err *err) MUST_CHECK;
+		    int64_t grace_us, struct arena *mem, struct authentication *out,
+		    json_t **claims, struct err *err) MUST_CHECK;
 
 /* Starts a session for `who`.  If `who` is a session itself, the new one ends no later. */
 bool sessions_create(struct access *access, const struct principal *who,

@@ -25,7 +25,7 @@ bool author_has_ended(struct access *access, const struct follow_author *author,
 	/* No rotation ends after INT64_MAX, so only the state of the key counts. */
 	if ((*who->key_id &&
 	     !keys_stamp_holds(access->options.keys, slice_str(who->key_id),
-			       (struct key_stamp){ 0 }, INT64_MAX, &key_holds, err)) ||
+			       (struct key_stamp){ 0 }, INT64_MAX, 0, &key_holds, err)) ||
 	    (who->issued_at &&
 	     !revocations_cover(access, who->subject, who->issued_at, &revoked, err)))
 		return false;

@@ -167,7 +167,7 @@ static bool follow_link(struct call *c, struct err *err)
 	uint64_t given;
 	bool go;
 
-	if (!session_unseal(c->api->options.access, LINK_PURPOSE, c->params[0], c->mem, &auth,
+	if (!session_unseal(c->api->options.access, LINK_PURPOSE, c->params[0], 0, c->mem, &auth,
 			    &claims, err) ||
 	    (claims && !json_fields(claims, "", link_fields, ARRAY_LEN(link_fields),
 				    JSON_UNKNOWN_REFUSED, &link, &given, err)))
