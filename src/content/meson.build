@@ -21,9 +21,12 @@ content = declare_dependency(
     'resolve.c',
     'root_pin.c',
     'stored.c',
+    'traffic_meter.c',
     'upload.c',
     include_directories: inc, dependencies: content_needs),
   include_directories: inc, dependencies: content_needs)
 
 test('content/holders', executable('holders_test', 'holders_test.c', dependencies: [content, cmocka]), suite: 'unit')
 test('content/links', executable('links_test', 'links_test.c', dependencies: [content, cmocka]), suite: 'unit')
+test('content/traffic_meter', executable('traffic_meter_test', 'traffic_meter_test.c',
+  dependencies: [content, store_mem, cmocka]), suite: 'unit')

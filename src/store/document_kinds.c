@@ -7,6 +7,7 @@
 #include "records/follow_record.h"
 #include "records/open_invoice_record.h"
 #include "records/scrub_record.h"
+#include "records/traffic_record.h"
 #include "records/transfer_record.h"
 #include "records/unbilled_record.h"
 #include "records/webhook_record.h"
@@ -454,6 +455,28 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_MERGE,
 		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_TRAFFIC_CAP] = {
+		.name = "traffic_cap",
+		.purpose = "This owner's monthly cap on traffic, in place of the default.",
+		.scope = "owner",
+		.key = "`cap`",
+		.fields = traffic_cap_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_TRAFFIC] = {
+		.name = "traffic",
+		.purpose = "The bytes that were served for an owner in one month, by day.",
+		.scope = "owner",
+		.key = "first date of the month",
+		.fields = traffic_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LEDGER,
+		.removal = DOC_REMOVAL_RETAIN,
 	},
 	[DOCUMENT_DRAIN] = {
 		.name = "drain",
