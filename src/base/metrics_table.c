@@ -18,7 +18,8 @@ static const char *const apis[] = { "pins", "v1", "ops" };
 static const char *const classes[] = { "2xx", "3xx", "4xx", "5xx" };
 static const char *const refusals[] = { "limit", "framing", "tls", "deadline" };
 static const char *const vias[] = { "download", "gateway" };
-static const char *const gateway_refusals[] = { "not_pinned", "denied", "rate", "busy" };
+static const char *const gateway_refusals[] = { "not_pinned", "denied", "rate", "busy",
+						"traffic_cap" };
 static const char *const access_results[] = { "granted", "denied", "unauthenticated", "error" };
 static const char *const follow_results[] = { "ok", "unresolved", "older_record", "refused" };
 static const char *const audit_results[] = { "written", "dropped", "failed" };

@@ -458,6 +458,13 @@ const struct command commands[] = {
 		       { "to", "DATE", "Last day. Default: today." },
 		       ALL_OWNERS_OPTION("Show one line for each owner, summed over the days."),
 		       { "csv", NULL, "Print CSV." } } },
+	{ "usage traffic", "", "Show an owner's traffic by day.",
+	  "It counts the bytes of downloads, download links, the IPFS proxy and the gateway. Days "
+	  "are in UTC.", cmd_usage_traffic, TO_SERVER,
+	  .options = { { "from", "DATE", "First day. Default: the first of the month." },
+		       { "to", "DATE", "Last day. Default: today." },
+		       ALL_OWNERS_OPTION("Show one line for each owner, summed over the days."),
+		       { "csv", NULL, "Print CSV." } } },
 	{ "usage check", "", "Compare an owner's metered bytes with its pins.",
 	  "METERED is the storage that billing has recorded, and PINNED is what the owner's pins "
 	  "hold now. The lines with ALL count every replica.",
@@ -671,6 +678,8 @@ const struct command commands[] = {
 		       { "max-pins", "N", "Maximum number of pins." },
 		       { "max-bytes", "SIZE", "Soft limit on total size, such as 100GiB." },
 		       { "max-requests", "N", "Maximum requests per second." },
+		       { "max-traffic", "SIZE", "Traffic per calendar month, beyond which the "
+		                                "gateway stops serving this owner's pins." },
 		       { "max-fetches", "N",
 			 "Maximum concurrent fetches per node, capped by "
 			 "owner.concurrent_fetches." },

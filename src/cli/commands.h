@@ -58,6 +58,7 @@ enum exit_code cmd_audit_erase(struct invocation *in);
 
 /* cmd_billing.c, cmd_account.c and cmd_invoice.c */
 enum exit_code cmd_usage(struct invocation *in);
+enum exit_code cmd_usage_traffic(struct invocation *in);
 enum exit_code cmd_usage_check(struct invocation *in);
 enum exit_code cmd_usage_recompute(struct invocation *in);
 enum exit_code cmd_account_show(struct invocation *in);

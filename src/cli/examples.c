@@ -89,6 +89,7 @@ static const struct {
 	{ "audit verify", "pinfold audit verify --since 7d" },
 	{ "audit erase", "pinfold audit erase acme --yes" },
 	{ "usage", "pinfold usage --owner acme --csv" },
+	{ "usage traffic", "pinfold usage traffic --all-owners" },
 	{ "usage check", "pinfold usage check --owner acme" },
 	{ "price set", "pinfold price set default --currency USD --rate 0.02" },
 	{ "price ls", "pinfold price ls --json" },

@@ -33,7 +33,7 @@ const struct help_section help_sections[] = {
 		{ "deny", "The deny list" },
 		{ "audit", "The audit log" } } },
 	{ "Billing", {
-		{ "usage", "Storage by day" },
+		{ "usage", "Storage and traffic by day" },
 		{ "price", "Prices" },
 		{ "invoice", "Invoices" },
 		{ "account", "Billing accounts" },

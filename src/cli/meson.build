@@ -22,6 +22,7 @@ cli = declare_dependency(
     'cmd/billing_call.c',
     'cmd/cmd_account.c',
     'cmd/cmd_billing.c',
+    'cmd/cmd_traffic.c',
     'cmd/cmd_invoice.c',
     'cmd/cmd_payment.c',
     'cmd/cmd_audit.c',

@@ -171,7 +171,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	struct {
 		int64_t rf_min, rf_max;
 		int64_t quota_pins; /* 0: no limit; so are the next */
-		uint64_t quota_bytes, max_leftover;
+		uint64_t quota_bytes, max_leftover, max_traffic;
 		int64_t requests_per_second, concurrent_fetches, max_follows;
 		int64_t keep_removed_us;
 	} owner; /* of owners that have nothing else set */

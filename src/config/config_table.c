@@ -517,6 +517,9 @@ const struct option_row option_rows[] = {
 	    .help = "Bytes that one owner's failed fetches and uploads may leave on the nodes. "
 		    "Beyond that its new pins are refused until a garbage collection; 0 means no "
 		    "limit."),
+	ROW("owner.max_traffic", SIZE, owner.max_traffic, "0", "0", .unlimited = "0",
+	    .help = "Default traffic per owner and calendar month, beyond which the gateway stops "
+		    "serving its pins; 0 means unlimited."),
 	DURATION("owner.keep_removed", owner.keep_removed_us, "30d", "0s", "3650d",
 		 "How long a pin that has ended can be listed and restored. 0s keeps no such "
 		 "records."),

@@ -137,11 +137,11 @@ static struct bucket *bucket_of(const struct links *links, struct tag child)
 	return &links->buckets[child.words[0] % links->n_buckets];
 }
 
-static struct link *newest_link(const struct links *links, struct tag child)
+static struct link *newest_link(const struct links *links, struct tag child, size_t skip)
 {
 	struct link *link = LIST_FIRST(bucket_of(links, child));
 
-	while (link && memcmp(&link->child, &child, sizeof(child)) != 0)
+	while (link && (memcmp(&link->child, &child, sizeof(child)) != 0 || skip-- > 0))
 		link = LIST_NEXT(link, in_bucket);
 	return link;
 }
@@ -224,14 +224,14 @@ void links_add(struct links *links, struct slice owner, struct link_route route,
 
 /* ---- finding ---- */
 
-bool links_find(struct links *links, const struct cid *child, struct arena *mem,
+bool links_find(struct links *links, const struct cid *child, size_t skip, struct arena *mem,
 		struct link_route *out)
 {
 	const struct tag tag = child_tag(links, child);
 	const struct link *link;
 
 	pthread_mutex_lock(&links->lock);
-	link = newest_link(links, tag);
+	link = newest_link(links, tag, skip);
 	if (link) {
 		struct parent *parent = link->parent;
 

@@ -34,8 +34,9 @@ void links_free(struct links *links); /* NULL is fine */
 void links_add(struct links *links, struct slice owner, struct link_route route,
 	       struct slice block);
 
-/* The newest route to a block that links to `child`, in `mem`.  Either CID version matches. */
-bool links_find(struct links *links, const struct cid *child, struct arena *mem,
+/* The newest route to a block that links to `child`, after `skip` newer ones, in `mem`.  Either CID
+ * version matches. */
+bool links_find(struct links *links, const struct cid *child, size_t skip, struct arena *mem,
 		struct link_route *out);
 
 /* Forgets the links of the last block of `route`, so that links_find() goes on to an older one. */

@@ -50,7 +50,7 @@ static uint32_t root_of(struct links *links, struct cid child)
 	struct link_route route;
 	uint32_t root = 0;
 
-	if (links_find(links, &child, mem, &route))
+	if (links_find(links, &child, 0, mem, &route))
 		memcpy(&root, route.at[0].bytes + 4, sizeof(root));
 	return root;
 }

@@ -1,5 +1,7 @@
 #include "content/published.h"
 
+#include <stdlib.h>
+
 #include "base/alloc.h"
 #include "content/memo.h"
 #include "service/document_cache.h"
@@ -9,21 +11,24 @@
 
 struct published {
 	struct documents docs;
+	struct traffic_meter *traffic;
 	struct slice public_url;
 	struct cache *owners, *roots, *names;
 	struct memo *domains;
 };
 
-struct published *published_new(struct documents docs, const char *public_url)
+struct published *published_new(struct documents docs, struct traffic_meter *traffic,
+				const char *public_url)
 {
 	struct published *p = xmalloc(sizeof(*p));
 
-	*p = (struct published){ docs,
-				 slice_str(public_url ? public_url : ""),
-				 cache_new(docs.clock),
-				 cache_new(docs.clock),
-				 cache_new(docs.clock),
-				 memo_new(docs.clock) };
+	*p = (struct published){ .docs = docs,
+				 .traffic = traffic,
+				 .public_url = slice_str(public_url ? public_url : ""),
+				 .owners = cache_new(docs.clock),
+				 .roots = cache_new(docs.clock),
+				 .names = cache_new(docs.clock),
+				 .domains = memo_new(docs.clock) };
 	while (slice_ends_with(p->public_url, "/"))
 		p->public_url.len--;
 	return p;
@@ -96,10 +101,54 @@ void published_url(struct published *p, const struct owner_pin *pin, struct buf 
 
 /* ---- roots ---- */
 
-/* Adds the recursive pins of `cid` to *out, and the holders of its direct pins to *direct. */
-static bool add_holders(struct published *p, struct slice cid, struct publication *out,
-			struct holders *direct, struct arena *mem, struct err *err)
+struct candidate { /* a pin that could pay for the traffic, unless its owner is banned or capped */
+	struct slice owner;
+	int64_t since;
+	bool direct;
+};
+
+struct root {
+	struct publication publication; /* without a payer */
+	struct candidate *candidates;   /* the oldest first */
+	size_t n_candidates;
+};
+
+static bool is_public(const struct published *p, const struct request *r)
 {
+	return r->life == REQUEST_LIVE && !has_expired(p, r->revision->expires_at) &&
+	       !pin_meta_opts_out(r->revision->meta);
+}
+
+static bool has_holder(const struct request *r, const struct cid_view *view,
+		       struct peer_zones zones, struct arena *mem)
+{
+	struct holders holders = { 0 };
+
+	holders_add(&holders, r, view, zones, mem);
+	return holders.n > 0;
+}
+
+static void add_candidate(struct root *root, const struct request *r, struct arena *mem)
+{
+	const size_t n = root->n_candidates++;
+
+	if ((n & (n - 1)) == 0) { /* the capacity is a power of two */
+		struct candidate *more = arena_new_array(mem, struct candidate, n > 0 ? 2 * n : 1);
+
+		for (size_t i = 0; i < n; i++)
+			more[i] = root->candidates[i];
+		root->candidates = more;
+	}
+	root->candidates[n] = (struct candidate){ .owner = r->create->owner,
+						  .since = r->create->created_at,
+						  .direct = r->create->mode == PIN_DIRECT };
+}
+
+/* Adds the pins of `cid` to *root, but the holders of its direct pins to *direct. */
+static bool add_pins(struct published *p, struct slice cid, struct root *root,
+		     struct holders *direct, struct arena *mem, struct err *err)
+{
+	struct publication *out = &root->publication;
 	struct holders *whole = &out->holders;
 	const size_t before = whole->n; /* holders of the other version */
 	struct request *requests;
@@ -113,15 +162,16 @@ static bool add_holders(struct published *p, struct slice cid, struct publicatio
 		return true;
 	zones = store_zones(p->docs.store, mem);
 	n = requests_fold(view.facts, view.n_facts, mem, &requests);
-	for (size_t i = 0; i < n && (whole->n == before || whole->n - before < view.n_copies);
-	     i++) {
+	for (size_t i = 0; i < n; i++) {
 		const struct request *r = &requests[i];
-		bool served = false;
+		bool served;
 
-		if (r->life != REQUEST_LIVE || has_expired(p, r->revision->expires_at))
+		if (!is_public(p, r) || !has_holder(r, &view, zones, mem))
 			continue;
-		if (!pin_meta_opts_out(r->revision->meta) &&
-		    !published_owner(p, r->create->owner, &served, err))
+		add_candidate(root, r, mem);
+		if (whole->n - before >= view.n_copies)
+			continue;
+		if (!published_owner(p, r->create->owner, &served, err))
 			return false;
 		if (!served)
 			continue;
@@ -143,28 +193,66 @@ static struct publication copy_of(struct publication from, struct arena *mem)
 	return from;
 }
 
-static bool look_up(struct published *p, const struct cid *v1, struct arena *keep,
-		    struct publication *out, struct err *err)
+static int compare_age(const void *left, const void *right)
+{
+	const struct candidate *a = left, *b = right;
+
+	if (a->since != b->since)
+		return a->since < b->since ? -1 : 1;
+	return slice_cmp(a->owner, b->owner);
+}
+
+static bool look_up(struct published *p, const struct cid *v1, struct arena *keep, struct root *out,
+		    struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct publication found = { .owner = SLICE_LIT("") };
+	struct root found = { .publication.owner = SLICE_LIT("") };
+	struct publication *publication = &found.publication;
 	struct holders direct = { 0 };
 	struct cid v0;
 
-	if (!add_holders(p, cid_slice(v1), &found, &direct, mem, err))
+	if (!add_pins(p, cid_slice(v1), &found, &direct, mem, err))
 		return false;
-	if (cid_other_version(v1, &v0) &&
-	    !add_holders(p, cid_slice(&v0), &found, &direct, mem, err))
+	if (cid_other_version(v1, &v0) && !add_pins(p, cid_slice(&v0), &found, &direct, mem, err))
 		return false;
-	found.root_only = found.holders.n == 0;
-	if (found.root_only)
-		found.holders = direct;
-	*out = copy_of(found, keep);
+	publication->root_only = publication->holders.n == 0;
+	if (publication->root_only)
+		publication->holders = direct;
+	*out = (struct root){ .publication = copy_of(*publication, keep),
+			      .candidates =
+				      arena_new_array(keep, struct candidate, found.n_candidates),
+			      .n_candidates = found.n_candidates };
+	for (size_t i = 0; i < found.n_candidates; i++) {
+		out->candidates[i] = found.candidates[i];
+		out->candidates[i].owner = arena_copy(keep, found.candidates[i].owner);
+	}
+	if (out->n_candidates > 1)
+		qsort(out->candidates, out->n_candidates, sizeof(*out->candidates), compare_age);
+	return true;
+}
+
+static bool find_payer(struct published *p, const struct root *root, bool root_block,
+		       struct arena *mem, struct publication *out, struct err *err)
+{
+	for (size_t i = 0; i < root->n_candidates; i++) {
+		const struct candidate *c = &root->candidates[i];
+		bool served;
+
+		if (c->direct && !root_block)
+			continue;
+		if (!published_owner(p, c->owner, &served, err))
+			return false;
+		if (served && traffic_meter_under_cap(p->traffic, c->owner)) {
+			out->payer = arena_copy(mem, c->owner);
+			out->payer_since = c->since;
+			break;
+		}
+	}
 	return true;
 }
 
 /* A miss is not cached, so that a new pin is served at once. */
-bool published_find(struct published *p, const struct cid *root, struct arena *mem,
+bool published_find(struct published *p, const struct cid *root, bool root_block, struct arena *mem,
 		    struct publication *out, struct err *err)
 {
 	const struct cid v1 = cid_as_v1(root);
@@ -172,27 +260,41 @@ bool published_find(struct published *p, const struct cid *root, struct arena *m
 	CLEANUP(cached_release) struct cached *entry = cache_get(p->roots, cid_slice(&v1), &epoch);
 
 	if (!entry) {
-		struct publication *found;
+		struct root *found;
 
 		entry = cached_new();
-		entry->value = found = arena_new_of(entry->mem, struct publication);
+		entry->value = found = arena_new_of(entry->mem, struct root);
 		if (!look_up(p, &v1, entry->mem, found, err))
 			return false;
-		if (found->holders.n > 0)
+		if (found->publication.holders.n > 0)
 			cache_put(p->roots, cid_slice(&v1), entry, PUBLISHED_CACHE_US, epoch);
 	}
-	*out = copy_of(*(const struct publication *)entry->value, mem);
-	return true;
+	*out = copy_of(((const struct root *)entry->value)->publication, mem);
+	return find_payer(p, entry->value, root_block, mem, out, err);
 }
 
 /* ---- names ---- */
 
-static bool is_served(void *published, const struct owner_pin *pin, bool *served, struct err *err)
+struct name_search {
+	struct published *published;
+	bool capped;
+};
+
+static bool is_served(void *name_search, const struct owner_pin *pin, bool *served, struct err *err)
 {
+	struct name_search *search = name_search;
+	struct published *p = search->published;
+
 	*served = false;
-	if (pin_meta_opts_out(pin->meta) || has_expired(published, pin->expires_at))
+	if (pin_meta_opts_out(pin->meta) || has_expired(p, pin->expires_at))
 		return true;
-	return published_owner(published, pin->owner, served, err);
+	if (!published_owner(p, pin->owner, served, err))
+		return false;
+	if (*served && !traffic_meter_under_cap(p->traffic, pin->owner)) {
+		search->capped = true;
+		*served = false;
+	}
+	return true;
 }
 
 static bool look_up_name(struct published *p, const struct ipns_name *name, struct arena *keep,
@@ -200,12 +302,15 @@ static bool look_up_name(struct published *p, const struct ipns_name *name, stru
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct slice text = slice_str(name->text);
+	struct name_search search = { .published = p };
 	const struct owner_pin *pin;
 
-	if (!follows_current_pin(&p->docs, text, is_served, p, mem, &pin, err))
+	if (!follows_current_pin(&p->docs, text, is_served, &search, mem, &pin, err))
 		return false;
+	out->capped = search.capped;
 	if (!pin)
 		return true;
+	out->follower = arena_copy(keep, pin->owner);
 	if (name->is_key && !follows_signed_record(&p->docs, text, pin, mem, &out->record, err))
 		return false;
 	out->record.bytes = arena_copy(keep, out->record.bytes);
@@ -219,6 +324,10 @@ bool published_name(struct published *p, const struct ipns_name *name, struct ar
 	uint64_t epoch;
 	CLEANUP(cached_release) struct cached *entry = cache_get(p->names, key, &epoch);
 
+	if (entry &&
+	    !traffic_meter_under_cap(p->traffic,
+				     ((const struct published_version *)entry->value)->follower))
+		cached_release(TAKE(entry));
 	if (!entry) {
 		struct published_version *found;
 
@@ -231,6 +340,7 @@ bool published_name(struct published *p, const struct ipns_name *name, struct ar
 	}
 	*out = *(const struct published_version *)entry->value;
 	out->record.bytes = arena_copy(mem, out->record.bytes);
+	out->follower = arena_copy(mem, out->follower);
 	return true;
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "content/holders.h"
+#include "content/traffic_meter.h"
 #include "model/ipns.h"
 #include "service/documents.h"
 
@@ -13,7 +14,8 @@
 struct published;
 
 /* `public_url` is NULL or empty if pins have no URL.  The arguments outlive it. */
-struct published *published_new(struct documents docs, const char *public_url);
+struct published *published_new(struct documents docs, struct traffic_meter *traffic,
+				const char *public_url);
 void published_free(struct published *p); /* NULL is fine */
 
 /* Whether the gateway serves an owner's pins, which it does by default. */
@@ -29,15 +31,21 @@ struct publication {
 	struct holders holders; /* none: it is not served */
 	bool root_only;         /* only direct pins publish it */
 	struct slice owner;     /* of one of the recursive pins that publish it */
+	/* The oldest pin that has the content and whose owner is under its traffic cap. */
+	struct slice payer; /* its owner; empty if there is none */
+	int64_t payer_since;
 };
 
-/* Looks up a root under both versions of its CID.  The result is the caller's own, in `mem`. */
-bool published_find(struct published *p, const struct cid *root, struct arena *mem,
+/* Looks up a root under both versions of its CID.  The result is the caller's own, in `mem`.  With
+ * `root_block`, nothing else is asked for, so a direct pin can be the payer. */
+bool published_find(struct published *p, const struct cid *root, bool root_block, struct arena *mem,
 		    struct publication *out, struct err *err) MUST_CHECK;
 
 struct published_version {
 	struct cid root;             /* its length is 0 if no version may be served */
 	struct signed_record record; /* of a key; it leads to `root` */
+	struct slice follower;       /* is under its traffic cap */
+	bool capped;                 /* a version was passed over for its follower's cap */
 };
 
 /* The newest pinned version of a followed name, among those that may be served, in `mem`. */

@@ -3,6 +3,7 @@ server = declare_dependency(
   link_with: static_library('server',
     'added_nodes.c',
     'attention_thread.c',
+    'traffic_thread.c',
     'auth_server.c',
     'billing_bus.c',
     'billing_metrics.c',

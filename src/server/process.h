@@ -65,6 +65,8 @@ struct server {
 	struct identity identity;
 	struct attention *attention;
 	struct role_thread *attention_thread;
+	struct traffic_meter *traffic;
+	struct role_thread *traffic_thread;
 	struct api *api;
 	struct readiness readiness;
 	struct grpc_server grpc;
@@ -93,6 +95,14 @@ void summaries_answer(void *server, const PbSummaryQuery *query, PbSummary *out,
 
 /* Forgets what is known of other shards. */
 void summaries_keep_shards(struct server *s, uint64_t shards);
+
+/* ---- traffic_thread.c ---- */
+
+/* Starts to flush the meter periodically. */
+bool traffic_thread_start(struct server *s, struct err *err) MUST_CHECK;
+
+/* Ends that with a last flush.  Call it after the listeners have closed. */
+void traffic_thread_stop(struct server *s);
 
 /* ---- attention_thread.c ---- */
 

@@ -537,6 +537,8 @@ static void make_api(struct server *s)
 	struct api_options api;
 
 	s->accounts = cache_new(&s->clock);
+	s->traffic = traffic_meter_new((struct documents){ .store = s->store, .clock = &s->clock },
+				       (int64_t)c->owner.max_traffic);
 	s->leftovers = leftovers_new(&(struct documents){ s->store, &s->clock });
 	s->pins = pins_new(
 		&(struct pins_options){ .store = s->store,
@@ -565,6 +567,7 @@ static void make_api(struct server *s)
 		.access = s->identity.access,
 		.audit = s->identity.audit,
 		.proxies = proxies_of(s),
+		.traffic = s->traffic,
 		.hide_node_usage = c->auth.hide_node_usage,
 		.clock = &s->clock,
 		.instance = instance(s),
@@ -743,7 +746,8 @@ static bool build(struct server *s, struct err *err)
 	return counting_start(&s->counting, err) && start_billing(s, err) && start_roles(s, err) &&
 	       follow_threads_start(s, &s->follows, err) &&
 	       node_threads_start(s, &s->node_threads, err) && attention_thread_start(s, err) &&
-	       listen_http(s, err) && (!s->clustered || membership_start(s, err));
+	       traffic_thread_start(s, err) && listen_http(s, err) &&
+	       (!s->clustered || membership_start(s, err));
 }
 
 bool server_start(const struct config *config, bool clustered, struct server **out, struct err *err)
@@ -811,6 +815,7 @@ void server_free(struct server *s)
 	for (size_t i = 0; i < SIDE_LISTENERS; i++)
 		http_server_free(s->side_http[i]);
 	http_server_free(s->http);
+	traffic_thread_stop(s);
 	nodes_local_close(s->worker ? s->nodes : NULL);
 	end_notice(s, BUS_PIN_REQUEST); /* a write that becomes durable late still tells the bus */
 	end_notice(s, BUS_PIN_STATUS);
@@ -831,6 +836,7 @@ void server_free(struct server *s)
 	throttles_free(s->throttles);
 	api_free(s->api);
 	attention_free(s->attention);
+	traffic_meter_free(s->traffic);
 	follow_threads_free(s->follows);
 	billing_threads_free(s->billing);
 	pins_free(s->pins);

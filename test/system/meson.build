@@ -205,6 +205,7 @@ foreach name, t : {
   'gateway_blocks': ['gateway_blocks_test.py', ['Children', 'Stored', 'ManyNodes'], ['once']],
   'gateway_sites': ['gateway_sites_test.py', ['Sites'], ['once']],
   'gateway_default': ['gateway_default_test.py', [], []],
+  'traffic': ['traffic_test.py', ['Metering', 'Servers'], ['once']],
   'gateway_clients': ['gateway_clients_test.py', [], ['once', 'full']],
   'gateway_older_kubo': ['gateway_test.py', ['OlderKubo'], ['once', 'full']],
   'gateway_faults': ['gateway_test.py', ['Faults', 'Busy'], ['once', 'full']],

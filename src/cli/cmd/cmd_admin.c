@@ -132,6 +132,7 @@ static const struct column owner_columns[] = {
 	{ ">MAX BYTES", "max_bytes", COLUMN_SIZE_LIMIT },
 	{ ">REQUESTS/S", "max_requests_per_second", COLUMN_LIMIT },
 	{ ">FETCHES", "max_fetches", COLUMN_LIMIT },
+	{ ">MAX TRAFFIC", "max_traffic", COLUMN_SIZE_LIMIT },
 	{ "GATEWAY", "gateway", COLUMN_TEXT },
 };
 
@@ -176,6 +177,7 @@ enum exit_code cmd_owner_set(struct invocation *in)
 		{ "max-bytes", "max_bytes", ASK_BYTE_LIMIT, .or_default = true },
 		{ "max-requests", "max_requests_per_second", ASK_LIMIT, .or_default = true },
 		{ "max-fetches", "max_fetches", ASK_LIMIT, .or_default = true },
+		{ "max-traffic", "max_traffic", ASK_BYTE_LIMIT, .or_default = true },
 	};
 	CLEANUP(json) json_t *body = json_object();
 	CLEANUP(client_close) struct client client = { 0 };

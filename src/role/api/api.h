@@ -15,6 +15,7 @@
 #include "base/metrics.h"
 #include "billing/settings.h"
 #include "bus/events.h"
+#include "content/traffic_meter.h"
 #include "kubo/import_profile.h"
 #include "net/http_server.h"
 #include "net/readiness.h"
@@ -108,6 +109,7 @@ struct api_options { /* what they point to outlives the api */
 	struct access *access;
 	struct audit *audit;
 	struct attention *attention;
+	struct traffic_meter *traffic;
 	struct nodes *nodes; /* may be NULL */
 	struct clock *clock;
 	unsigned instance;     /* of `store` */

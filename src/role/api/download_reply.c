@@ -407,6 +407,13 @@ static bool leaves_direct_pin(const struct downloading *d)
 	       format != DOWNLOAD_KUBO_FILES_STAT;
 }
 
+static enum traffic_kind traffic_kind_of(const struct download_ask *ask)
+{
+	if (ask->by_link)
+		return TRAFFIC_LINKS;
+	return ask->as_kubo ? TRAFFIC_PROXY : TRAFFIC_DOWNLOADS;
+}
+
 bool download_reply(struct call *c, const struct download_ask *ask, struct err *err)
 {
 	static const struct relay_ops ops = { begin, refuse, read_piece, close_download };
@@ -420,7 +427,9 @@ bool download_reply(struct call *c, const struct download_ask *ask, struct err *
 			   .res = c->res,
 			   .via = VIA_DOWNLOAD,
 			   .ops = &ops,
-			   .ctx = d },
+			   .ctx = d,
+			   .traffic = traffic_kind_of(ask),
+			   .payer = c->owner },
 		.watch = transfer_watch(c),
 	};
 	if (!store_find(c->api->options.store, c->owner, ask->id, c->mem, &d->pin, err))

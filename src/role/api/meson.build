@@ -105,6 +105,7 @@ api = declare_dependency(
     'v1/v1_store.c',
     'v1/v1_throttles.c',
     'v1/v1_totp.c',
+    'v1/v1_traffic.c',
     'users.c',
     'waiters.c',
     include_directories: inc, dependencies: api_needs),

@@ -15,6 +15,14 @@ static void release(void *arg)
 	slots_release(r->wait.slots, &r->wait.slot);
 }
 
+void relay_count(const struct relay *relay, size_t bytes)
+{
+	const struct api_options *o = &relay->api->options;
+
+	metrics_add(o->metrics, METRIC_CONTENT_BYTES, relay->via, 0, bytes);
+	traffic_meter_count(o->traffic, relay->payer, relay->traffic, bytes);
+}
+
 static bool next(void *arg, struct buf *out, enum http_next *then, struct err *err)
 {
 	struct relay *r = arg;
@@ -25,7 +33,7 @@ static bool next(void *arg, struct buf *out, enum http_next *then, struct err *e
 			       "the client stalled while others were waiting, and lost its slot");
 	if (!r->ops->read(r->ctx, out, &end, err))
 		return false;
-	metrics_add(r->api->options.metrics, METRIC_CONTENT_BYTES, r->via, 0, out->len);
+	relay_count(r, out->len);
 	slots_idle(r->wait.slots, &r->wait.slot, out->len, now_us(r));
 	*then = end ? HTTP_NEXT_END : HTTP_NEXT_NOW;
 	return true;

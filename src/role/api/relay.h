@@ -26,6 +26,8 @@ struct relay { /* in the arena of the request */
 	enum metric_via via;
 	const struct relay_ops *ops;
 	void *ctx;
+	enum traffic_kind traffic;
+	struct slice payer; /* of the body; read() may change it; empty: nobody */
 
 	/* Private, and zeroed at first. */
 	struct slot_wait wait;
@@ -37,6 +39,9 @@ void relay_run(struct relay *relay, struct slice owner);
 
 /* From begin(): the body comes from read().  `length` is NULL if it is not known. */
 void relay_stream(struct relay *relay, const uint64_t *length);
+
+/* Counts bytes of the body.  The relay itself does that for what read() returns. */
+void relay_count(const struct relay *relay, size_t bytes);
 
 /* Sets the gauges of running transfers. */
 void relay_count_active(struct api *api);

@@ -49,7 +49,7 @@ struct api *api_new(const struct api_options *options)
 	api->gateway_slots = slots_new(options->gateway.slots);
 	api->gateway_rate = rate_new();
 	api->published = published_new((struct documents){ options->store, options->clock },
-				       options->gateway.public_url);
+				       options->traffic, options->gateway.public_url);
 	api->links = links_new(LINKS_BYTES, random_secret());
 	api->stored = stored_new(options->nodes, api->node_loads, options->clock);
 	api->bulk_pace = bulk_pace_new();

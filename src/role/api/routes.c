@@ -141,6 +141,7 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/v1/audit/verify", ACTION_AUDIT_VERIFY, false, v1_verify_audit },
 	{ METHOD_POST, "/v1/audit/erase", ACTION_AUDIT_ERASE, false, v1_erase_audit, REPEAT_SAME },
 	{ METHOD_GET, "/v1/usage/daily", ACTION_USAGE_READ, false, v1_usage_daily },
+	{ METHOD_GET, "/v1/usage/traffic", ACTION_USAGE_READ, false, v1_usage_traffic },
 	{ METHOD_GET, "/v1/usage/check", ACTION_BILLING_READ, false, v1_usage_check },
 	{ METHOD_POST, "/v1/usage/recompute", ACTION_BILLING_WRITE, false, v1_usage_recompute,
 	  REPEAT_SAME },

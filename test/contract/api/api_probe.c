@@ -55,6 +55,7 @@ struct probe {
 	struct audit *audit;
 	struct api *api;
 	struct attention *attention;
+	struct traffic_meter *traffic;
 	uint32_t peers[2];
 	struct failing_store failing;
 	struct metrics *metrics;
@@ -338,6 +339,8 @@ static void build(struct probe *p, struct store_mem *data)
 								  .rate = 100 });
 	p->attention = api.attention = attention_new(&(struct attention_options){
 		.store = p->store, .clock = &p->clock, .peer_up_us = 90 * US_PER_S });
+	p->traffic = api.traffic =
+		traffic_meter_new((struct documents){ .store = p->store, .clock = &p->clock }, 0);
 	p->api = api_new(&api);
 	p->peers[0] = join(p, PEER_A, "/ip4/203.0.113.7/tcp/4001/p2p/" PEER_A);
 	p->peers[1] = join(p, PEER_B, "/ip4/127.0.0.1/tcp/4001/p2p/" PEER_B);
@@ -349,6 +352,7 @@ static void take_down(struct probe *p)
 	struct store_backend *data = p->failing.inner;
 
 	api_free(p->api);
+	traffic_meter_free(p->traffic);
 	attention_free(p->attention);
 	audit_free(p->audit);
 	access_free(p->access);

@@ -45,6 +45,15 @@ bool serving_not_found(struct serving *s)
 			      "Not found. This gateway serves only content that is pinned here.");
 }
 
+bool serving_capped(struct serving *s)
+{
+	metrics_add(s->api->options.metrics, METRIC_GATEWAY_REFUSED, GATEWAY_CAPPED, 0, 1);
+	start_reply(s, 429, TEXT_PLAIN, "no-store");
+	buf_add_str(&s->res->body, "This content has reached its monthly traffic limit.\n");
+	http_response_header(s->res, "Retry-After", SLICE_LIT("3600"));
+	return true;
+}
+
 bool serving_gone(struct serving *s)
 {
 	return serving_refuse(s, GATEWAY_DENIED, 410, "This content is on the deny list.");

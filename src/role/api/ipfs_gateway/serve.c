@@ -30,8 +30,7 @@ static void pass_reply(struct serving *s)
 	}
 	kubo_bytes_move(&s->res->body, &s->forward.body);
 	page_links_rewrite(&s->page_links, &s->res->body, true);
-	metrics_add(s->api->options.metrics, METRIC_CONTENT_BYTES, VIA_GATEWAY, 0,
-		    s->res->body.len);
+	relay_count(&s->relay, s->res->body.len);
 }
 
 static bool reply_from_node(struct serving *s, struct err *err)
@@ -82,6 +81,8 @@ static bool read_piece(void *ctx, struct buf *out, bool *end, struct err *err)
 	struct serving *s = ctx;
 
 	if (!forward_read(&s->forward, out, end, err))
+		return false;
+	if (out->len > 0 && !source_keep_payer(s, err))
 		return false;
 	page_links_rewrite(&s->page_links, out, *end);
 	return car_screen_check(&s->screen, out, err);
@@ -232,7 +233,7 @@ static bool serve_target(struct serving *s, struct slice client, struct err *err
 	if (!find_root(s, &version, err))
 		return false;
 	if (s->root.len == 0)
-		return serving_not_found(s);
+		return version.capped ? serving_capped(s) : serving_not_found(s);
 	if (!screen_cid(s, &s->root, &denied, err))
 		return false;
 	if (denied)
@@ -243,13 +244,22 @@ static bool serve_target(struct serving *s, struct slice client, struct err *err
 		return false;
 	if (s->source.holders.n == 0 && !s->unpinned)
 		return serving_not_found(s);
+	if (s->source.payer.len == 0 && !s->unpinned)
+		return serving_capped(s);
 	label = s->target.host == HOST_OTHER ? NULL : gateway_cid_label(&s->root, mem);
 	make_request(s, label);
 	if (s->target.is_name)
 		label = gateway_name_label(slice_str(s->name.text), mem);
 	if (s->target.host == HOST_DOMAIN && label)
 		return serving_subdomain(s, label);
-	s->relay = (struct relay){ s->api, s->res, VIA_GATEWAY, &ops, s };
+	s->relay =
+		(struct relay){ .api = s->api,
+				.res = s->res,
+				.via = VIA_GATEWAY,
+				.ops = &ops,
+				.ctx = s,
+				.traffic = TRAFFIC_GATEWAY,
+				.payer = s->target.is_name ? version.follower : s->source.payer };
 	relay_run(&s->relay, client);
 	return true;
 }

@@ -45,6 +45,9 @@ bool serving_refuse(struct serving *s, enum metric_gateway_refused reason, unsig
 /* 404, or 412 to only-if-cached. */
 bool serving_not_found(struct serving *s);
 
+/* 429, because every owner that could pay has reached its traffic cap. */
+bool serving_capped(struct serving *s);
+
 /* 410, for the deny list. */
 bool serving_gone(struct serving *s);
 
@@ -67,6 +70,9 @@ bool serving_record(struct serving *s, const struct signed_record *record);
 
 /* Sets s->source, s->route and s->unpinned.  It asks no node. */
 bool source_find(struct serving *s, struct err *err) MUST_CHECK;
+
+/* Before each piece of a body: replaces a payer that has reached its cap, or fails. */
+bool source_keep_payer(struct serving *s, struct err *err) MUST_CHECK;
 
 /* For s->unpinned: sets s->source from what the nodes say. */
 bool source_search(struct serving *s, struct err *err) MUST_CHECK;

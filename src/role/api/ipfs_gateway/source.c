@@ -4,8 +4,9 @@
 #include "dag/block_links.h"
 #include "role/api/ipfs_gateway/serving.h"
 
-#define ROUTES_TRIED 64 /* a route that fails is forgotten, so this is rarely reached */
-#define BLOCK_MAX    ((size_t)4 << 20) /* twice what Bitswap carries */
+#define ROUTES_TRIED    64 /* a route that fails is forgotten, so this is rarely reached */
+#define PAYERS_COMPARED 8  /* routes with a payer, of which the oldest is chosen */
+#define BLOCK_MAX       ((size_t)4 << 20) /* twice what Bitswap carries */
 
 /* ---- finding ---- */
 
@@ -27,7 +28,7 @@ static bool check_route(struct serving *s, struct link_route route, struct publi
 {
 	bool denied = false;
 
-	if (!published_find(s->api->published, &route.at[0], s->req->mem, out, err))
+	if (!published_find(s->api->published, &route.at[0], false, s->req->mem, out, err))
 		return false;
 	for (size_t i = 0; i < route.n && !denied; i++)
 		if (!screen_cid(s, &route.at[i], &denied, err))
@@ -37,32 +38,48 @@ static bool check_route(struct serving *s, struct link_route route, struct publi
 	return true;
 }
 
+static bool is_better(const struct publication *p, const struct publication *than)
+{
+	if (!is_recursive(than) && than->payer.len == 0)
+		return true;
+	if (p->payer.len == 0)
+		return false;
+	return than->payer.len == 0 || p->payer_since < than->payer_since;
+}
+
 static bool find_parent(struct serving *s, struct err *err)
 {
 	struct links *links = s->api->links;
+	size_t kept = 0, with_payer = 0;
 	struct link_route route;
 
-	for (unsigned i = 0; i < ROUTES_TRIED && links_find(links, &s->root, s->req->mem, &route);
-	     i++) {
+	for (unsigned i = 0; i < ROUTES_TRIED && with_payer < PAYERS_COMPARED; i++) {
 		struct publication above;
 
+		if (!links_find(links, &s->root, kept, s->req->mem, &route))
+			break;
 		if (!check_route(s, route, &above, err))
 			return false;
-		if (above.holders.n > 0) {
+		if (above.holders.n == 0) {
+			links_forget(links, route);
+			continue;
+		}
+		kept++;
+		with_payer += above.payer.len > 0;
+		if (is_better(&above, &s->source)) {
 			s->source = above;
 			s->route = route;
-			return true;
 		}
-		links_forget(links, route);
 	}
 	return true;
 }
 
 bool source_find(struct serving *s, struct err *err)
 {
-	if (!published_find(s->api->published, &s->root, s->req->mem, &s->source, err))
+	if (!published_find(s->api->published, &s->root, asks_for_root_block(s), s->req->mem,
+			    &s->source, err))
 		return false;
-	if (!is_recursive(&s->source) && !find_parent(s, err))
+	if (!(is_recursive(&s->source) && s->source.payer.len > 0) && !find_parent(s, err))
 		return false;
 	if (is_recursive(&s->source)) {
 		s->route = link_route_extend(s->route, &s->root, s->req->mem);
@@ -74,6 +91,31 @@ bool source_find(struct serving *s, struct err *err)
 	s->unpinned = s->api->options.gateway.serves_stored;
 	s->source = (struct publication){ .root_only = s->unpinned && asks_for_root_block(s) };
 	return true;
+}
+
+bool source_keep_payer(struct serving *s, struct err *err)
+{
+	struct serving again = { .api = s->api,
+				 .req = s->req,
+				 .target = s->target,
+				 .format = s->format,
+				 .root = s->root };
+	struct published_version version;
+
+	if (s->relay.payer.len == 0 ||
+	    traffic_meter_under_cap(s->api->options.traffic, s->relay.payer))
+		return true;
+	if (s->target.is_name) {
+		if (!published_name(s->api->published, &s->name, s->req->mem, &version, err))
+			return false;
+		s->relay.payer = version.follower;
+	} else {
+		if (!source_find(&again, err))
+			return false;
+		s->relay.payer = again.source.payer;
+	}
+	return s->relay.payer.len > 0 ||
+	       err_set(err, ERR_EXHAUSTED, "the owner has reached its traffic cap");
 }
 
 bool source_search(struct serving *s, struct err *err)

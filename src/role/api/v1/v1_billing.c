@@ -148,26 +148,36 @@ static bool reply_usage_of_all(struct call *c, int64_t from, int64_t to, struct 
 	       reply_new(c, TAKE(reply));
 }
 
-bool v1_usage_daily(struct call *c, struct err *err)
+bool v1_read_days(struct call *c, int64_t *from, int64_t *to, struct err *err)
 {
-	int64_t today = usage_today(DOCS(c)), to = today, from;
-	struct day_usage *days;
-	struct slice owner;
-	json_t *list;
+	const int64_t today = usage_today(DOCS(c));
 
-	if (!owner_or_all(c, &owner))
-		return true;
-	if (!read_day(c, "to", &to, err))
+	*to = today;
+	if (!read_day(c, "to", to, err))
 		return false;
-	to = to < today ? to : today;
-	from = month_of(to).first;
-	if (!read_day(c, "from", &from, err))
+	*to = *to < today ? *to : today;
+	*from = month_of(*to).first;
+	if (!read_day(c, "from", from, err))
 		return false;
-	if (from > to || to - from >= DAYS_MAX)
+	if (*from > *to || *to - *from >= DAYS_MAX)
 		return err_set(err, ERR_INVALID,
 			       "the date 'from' must not be later than 'to' or than today, and the "
 			       "range is limited to %d days",
 			       DAYS_MAX);
+	return true;
+}
+
+bool v1_usage_daily(struct call *c, struct err *err)
+{
+	struct day_usage *days;
+	struct slice owner;
+	int64_t from, to;
+	json_t *list;
+
+	if (!owner_or_all(c, &owner))
+		return true;
+	if (!v1_read_days(c, &from, &to, err))
+		return false;
 	if (slice_eq(owner, ALL_OWNERS))
 		return reply_usage_of_all(c, from, to, err);
 	if (!rollups_days(DOCS(c), c->owner, from, to, c->mem, &days, err))

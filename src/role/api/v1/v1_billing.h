@@ -30,7 +30,10 @@ bool for_page_of_owners(struct call *c, bool unlisted, owner_fn *fn, void *ctx, 
 bool for_owners_until(struct call *c, bool unlisted, owner_fn *fn, void *ctx, const bool *enough,
 		      json_t *reply, struct err *err) MUST_CHECK;
 
-route_handler v1_usage_daily, v1_usage_check, v1_usage_recompute;
+/* The parameters `from` and `to`.  They default to this month so far, and end today at the latest. */
+bool v1_read_days(struct call *c, int64_t *from, int64_t *to, struct err *err) MUST_CHECK;
+
+route_handler v1_usage_daily, v1_usage_traffic, v1_usage_check, v1_usage_recompute;
 route_handler v1_list_prices, v1_add_price, v1_update_price, v1_remove_price, v1_assign_price;
 route_handler v1_list_invoices, v1_preview_invoice, v1_issue_invoice, v1_get_invoice,
 	v1_void_invoice, v1_pay_invoice, v1_write_off_invoice, v1_undo_invoice_entry,

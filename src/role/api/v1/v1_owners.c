@@ -14,7 +14,7 @@ struct owner_in {
 	bool disabled, gateway;
 	const json_t *replicas, *zones, *peer_tags;
 	struct slice ttl, max_ttl;
-	int64_t priority, max_pins, max_bytes, per_s, fetches;
+	int64_t priority, max_pins, max_bytes, per_s, fetches, max_traffic;
 };
 
 #define AT(member) .offset = offsetof(struct owner_in, member)
@@ -31,7 +31,8 @@ enum {
 	F_PINS,
 	F_BYTES,
 	F_PER_S,
-	F_FETCHES
+	F_FETCHES,
+	F_TRAFFIC
 };
 static const struct json_field owner_fields[] = {
 	[F_DISABLED] = { "disabled", JSON_FLAG, AT(disabled) },
@@ -50,6 +51,8 @@ static const struct json_field owner_fields[] = {
 		      .max = 1000000 },
 	[F_FETCHES] = { "max_fetches", JSON_INT, AT(fetches), .nullable = true, .min = 0,
 			.max = 1000000 },
+	[F_TRAFFIC] = { "max_traffic", JSON_INT, AT(max_traffic), .nullable = true, .min = 0,
+			.max = INT64_MAX },
 };
 
 static void key_duration_if(struct json_writer *w, const char *name, int64_t us)
@@ -67,9 +70,11 @@ static bool write_owner(struct call *c, struct json_writer *w, const struct owne
 {
 	const struct owner_bounds bounds = pins_bounds(c->api->options.pins, row);
 	struct owner_usage usage;
+	int64_t max_traffic;
 	bool served;
 
 	if (!published_owner(c->api->published, row->owner, &served, err) ||
+	    !traffic_meter_cap(c->api->options.traffic, row->owner, &max_traffic, err) ||
 	    (with_usage && !store_usage(c->api->options.store, row->owner, &usage, err)))
 		return false;
 	json_begin_object(w);
@@ -91,6 +96,7 @@ static bool write_owner(struct call *c, struct json_writer *w, const struct owne
 	json_key_u64(w, "max_bytes", bounds.max_bytes);
 	json_key_u64(w, "max_requests_per_second", bounds.max_requests_per_s);
 	json_key_u64(w, "max_fetches", bounds.max_fetches);
+	json_key_i64(w, "max_traffic", max_traffic);
 	json_key_time_if(w, "updated", row->updated_at);
 	if (with_usage)
 		v1_write_totals(w, &usage);
@@ -230,6 +236,16 @@ static bool apply_to_entries(struct call *c, const json_t *changes, struct err *
 	return !o->sweep || o->sweep(o->ctx, SWEEP_PLAIN, err);
 }
 
+static bool set_traffic_cap(struct call *c, const json_t *changes, struct err *err)
+{
+	const json_t *cap = json_object_get(changes, "max_traffic");
+
+	return !cap || traffic_meter_set_cap(c->api->options.traffic, c->params[0],
+					     json_is_null(cap) ? TRAFFIC_CAP_UNSET
+							       : json_integer_value(cap),
+					     err);
+}
+
 bool v1_patch_owner(struct call *c, struct err *err)
 {
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
@@ -265,6 +281,8 @@ bool v1_patch_owner(struct call *c, struct err *err)
 	gateway = json_object_get(json_root(doc), "gateway");
 	if (gateway &&
 	    !published_set_owner(c->api->published, c->params[0], json_is_true(gateway), err))
+		return false;
+	if (!set_traffic_cap(c, json_root(doc), err))
 		return false;
 	log_change(c, json_root(doc));
 	if (!apply_to_entries(c, json_root(doc), err) ||
