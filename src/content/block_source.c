@@ -85,15 +85,21 @@ static bool is_leaf(const struct cid *cid, struct slice block)
 	return !dag_pb_decode(block, &node, &ignored) || node.n_links == 0;
 }
 
+/* It is copied, because the caller's CID may change while the block is in use. */
+static bool take_inline(struct block_source *s, const struct cid *cid, struct slice *out)
+{
+	s->inlined = *cid;
+	return block_is_inline(&s->inlined, out);
+}
+
 /* A block with links is exported again, which brings the blocks below it in the same call. */
-static bool recall(const struct block_source *s, const struct cid *cid, bool whole,
-		   struct slice *out)
+static bool recall(struct block_source *s, const struct cid *cid, bool whole, struct slice *out)
 {
 	const struct buf *kept = map_get(&s->kept, cid_slice(cid));
 
 	if (kept)
 		*out = buf_slice(kept);
-	else if (!block_is_inline(cid, out))
+	else if (!take_inline(s, cid, out))
 		return false;
 	return !whole || is_leaf(cid, *out);
 }
@@ -143,7 +149,7 @@ static bool export_from(struct block_source *s, const struct cid *cid, struct sl
 		return false;
 	/* Some versions of Kubo leave inline blocks out. */
 	if (!taken)
-		return block_is_inline(cid, out) ||
+		return take_inline(s, cid, out) ||
 		       err_set(err, ERR_UNAVAILABLE, "its CAR does not begin with its root");
 	if (is_leaf(cid, *out)) {
 		buf_add_slice(&copy, *out);

@@ -33,6 +33,7 @@ struct block_source {
 	bool outer_waited; /* for `inner`, so its connection may have timed out */
 	struct map kept;   /* struct buf by CID */
 	size_t kept_bytes;
+	struct cid inlined; /* holds the last inline block */
 	struct leaf_stream leaves;
 	unsigned leaf_misses; /* in a row; at a limit, `leaves` is not used any more */
 };

@@ -255,6 +255,9 @@ class Trees(Downloads):
         tree = self.tree({"a": b"tiny", "d/b": b"", "d/c": os.urandom(5000), "e/f": b"tiny"})
         pin = self.pin(self.local.ipfs("add", "-rQ", "--pin=false", "--inline", "--inline-limit=120", tree).strip())
         self.assertEqual(tree_of(self.get(pin["id"])), tree_of(tree))
+        self.assertEqual(tree_of(self.untar(pin)), tree_of(tree))
+        self.assertEqual(self.content(pin, path="a").body, b"tiny")
+        self.assertEqual(self.content(self.pin("bafkqablimvwgy3y")).body, b"hello")
 
     def big_tree(self, *flags):
         files = {f"d{i % 3}/{i:0200}": os.urandom(500) for i in range(300)}
