@@ -334,6 +334,16 @@ class Owners(Installation):
         self.assertIn("This owner has reached its quota", self.p.cli("status", PINFOLD_KEY=self.key).stdout)
         self.p.cli("owner", "set", "acme", "--max-pins", "2")
 
+    def traffic_cap_reached(self):
+        p = self.tenant()
+        p.cli("owner", "set", "acme", "--max-traffic", "4")
+        pin = p.pin("bafkqablimvwgy3y", self.key)  # an inline CID, because the node is a fake
+        until(lambda: p.status(pin, self.key) == "pinned", "it is pinned")
+        self.assertEqual(p.cli("cat", pin, PINFOLD_KEY=self.key).stdout, "hello")
+        yield "5 of 4 bytes"
+        self.assertIn("Ask for a larger cap", p.cli("status", PINFOLD_KEY=self.key).stdout)
+        p.cli("owner", "set", "acme", "--max-traffic", "6")
+
     def invoices_overdue(self):
         p = self.tenant()
         number = issue(p, "acme", "manual", "USD", "--due-days", "1")()["number"]

@@ -26,6 +26,7 @@ struct attention_options { /* what they point to outlives the list */
 	struct owner_bounds bounds; /* of owners that have none of their own */
 	bool needs_backups;         /* the store is embedded and on disk */
 	bool gateway_serves_stored;
+	int64_t max_traffic; /* of an owner without a cap of its own */
 
 	/* Numbers of all servers together.  Each may be NULL. */
 	uint64_t (*held_back)(void *ctx);

@@ -4,6 +4,7 @@
 #include "model/lost_found.h"
 #include "role/attention/check.h"
 #include "service/billing/open_invoices.h"
+#include "service/billing/traffic_cap.h"
 #include "service/follows/schedule.h"
 #include "service/webhooks/endpoints.h"
 
@@ -29,6 +30,30 @@ static const char *why_no_room(const struct owner_usage *usage, struct owner_bou
 	return NULL;
 }
 
+static bool check_traffic(struct check_step *step, struct slice owner, struct err *err)
+{
+	const struct month month = month_of(clock_wall_us(step->docs.clock) / US_PER_DAY);
+	struct subject subject = { .type = SUBJECT_OWNER, .id = owner, .owner = owner };
+	struct traffic_record record;
+	int64_t used, cap;
+
+	step->reads++;
+	if (!traffic_read(&step->docs, owner, month, &record, err))
+		return false;
+	used = traffic_days_sum(&record.days, 0, TRAFFIC_DAYS);
+	if (used == 0)
+		return true;
+	step->reads += TRAFFIC_CAP_READS;
+	if (!traffic_cap_of(&step->docs, owner, step->options->max_traffic, &cap, err))
+		return false;
+	if (cap > 0 && used >= cap) {
+		subject.detail = slice_str(arena_printf(
+			step->mem, "it has used %" PRId64 " of %" PRId64 " bytes", used, cap));
+		findings_add_subject(step->found, ATTENTION_TRAFFIC_CAP_REACHED, subject);
+	}
+	return true;
+}
+
 static bool check_owner(struct check_step *step, const struct owner_row *row, struct err *err)
 {
 	struct subject subject = { .type = SUBJECT_OWNER, .id = row->owner, .owner = row->owner };
@@ -50,7 +75,7 @@ static bool check_owner(struct check_step *step, const struct owner_row *row, st
 		subject.detail = slice_str(no_room);
 		findings_add_subject(step->found, ATTENTION_QUOTA_REACHED, subject);
 	}
-	return true;
+	return check_traffic(step, row->owner, err);
 }
 
 bool check_owners(struct check_step *step, struct err *err)

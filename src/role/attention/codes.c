@@ -295,6 +295,16 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.own_command = "pinfold pin ls",
 		.tenants_matter = true,
 	},
+	[ATTENTION_TRAFFIC_CAP_REACHED] = {
+		.name = "traffic_cap_reached",
+		.severity = SEVERITY_WARNING,
+		.one = "owner has reached its monthly traffic cap, so the gateway does not serve its pins.",
+		.many = "owners have reached their monthly traffic cap, so the gateway does not serve their pins.",
+		.command = "pinfold usage traffic --all-owners",
+		.own = "This owner has reached its monthly traffic cap, so the gateway does not serve its pins. Ask for a larger cap.",
+		.own_command = "pinfold usage traffic",
+		.tenants_matter = true,
+	},
 	[ATTENTION_PINS_FAILED] = {
 		.name = "pins_failed",
 		.severity = SEVERITY_WARNING,
