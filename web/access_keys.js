@@ -10,7 +10,7 @@ import { badge, button, card, copyable, empty, table, when } from './widgets.js'
 
 /** @typedef {Schemas['Key']} Key */
 
-const SCOPES = { write: 'write: read and change pins', read: 'read: read pins' };
+const SCOPES = { write: 'write: read and change pins', read: 'read: read pins', none: 'none: only the roles that it is given' };
 const ADMIN_SCOPES = { admin: 'admin: everything, for every owner', metrics: 'metrics: only /metrics', worker: 'worker: a remote worker' };
 
 /** @param {Key} key */

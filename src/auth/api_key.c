@@ -22,6 +22,7 @@ static const struct {
 	{ SCOPE_READ, "read", SCOPE_READ },
 	{ SCOPE_METRICS, "metrics", SCOPE_METRICS },
 	{ SCOPE_WORKER, "worker", SCOPE_WORKER },
+	{ SCOPE_NONE, "none", 0 },
 };
 
 bool key_scope_allows(unsigned scopes, enum key_scope wanted)

@@ -32,6 +32,7 @@ enum key_scope { /* bits; the numbers are kept on disk */
 		 SCOPE_ADMIN = 4,
 		 SCOPE_METRICS = 8,
 		 SCOPE_WORKER = 16, /* only the gRPC service Workers; admin does not include it */
+		 SCOPE_NONE = 32,   /* the key has only the roles that it is given */
 };
 
 /* May a key with `scopes` do what takes `wanted`?  Write includes read, admin all.  Metrics are of

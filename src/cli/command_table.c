@@ -342,9 +342,9 @@ const struct command commands[] = {
 	  "is created if it is new. With --role owner-admin, the key can also manage the owner's "
 	  "keys and read its invoices.",
 	  cmd_key_create, TO_SERVER,
-	  .options = { { "scope", "read|write|admin|metrics|worker",
-			 "Key scope: read, write (includes read), admin, metrics or worker. "
-			 "Default: write, or read if no --role changes pins." },
+	  .options = { { "scope", "read|write|admin|metrics|worker|none",
+			 "Key scope: read, write (includes read), admin, metrics, worker, or none for a "
+			 "key that has only its roles. Default: write, or read if no --role changes pins." },
 		       { "role", "viewer|pinner|owner-admin|billing|auditor",
 			 "Also grant this role within the owner; may be repeated." },
 		       { "max-pins", "N", "With --owner: also set the owner's maximum number of pins." },

@@ -17,6 +17,22 @@ const char *key_default_scope(const struct invocation *in)
 	return is_given(in, "role") ? "read" : "write";
 }
 
+/* For a key that has got the scope read by default, although none of its roles has that right. */
+static void say_if_it_reads_too(const struct invocation *in)
+{
+	const struct texts roles = given_all(in, "role");
+
+	if (is_given(in, "scope") || strcmp(key_default_scope(in), "read") != 0)
+		return;
+	for (size_t i = 0; i < roles.n; i++)
+		if (strstr(roles.items[i], "viewer") || strstr(roles.items[i], "pinner") ||
+		    strstr(roles.items[i], "owner-admin"))
+			return;
+	(void)fputs("note: The key has the scope read, so it can also list pins and download their "
+		    "content. Use --scope none for a key that has only its roles.\n",
+		    stderr);
+}
+
 enum exit_code key_set_quota(struct client *client)
 {
 	static const struct ask_member limits[] = {
@@ -56,6 +72,7 @@ enum exit_code key_grant_roles(struct client *client, const json_t *key)
 		say_done(in, "Created key %s for owner %s%s%s.", id,
 			 text_cleaned(member(in->mem, key, "owner", "?"), in->mem),
 			 *granted ? " with the role " : "", granted);
+		say_if_it_reads_too(in);
 		return EXIT_DONE;
 	}
 	(void)fprintf(stderr, "pinfold: Key %s did not get its roles, and %s.\n", id,

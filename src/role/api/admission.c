@@ -16,7 +16,7 @@ static void rate_headers(struct call *c, const struct rate_answer *rate)
 }
 
 /* By the key's own owner: acting for others does not help. */
-static bool within_rate(struct call *c, bool *within, struct err *err)
+bool call_within_rate(struct call *c, bool *within, struct err *err)
 {
 	struct slice owner = slice_str(c->who.owner);
 	const struct owner_row *row;
@@ -197,7 +197,7 @@ bool call_admit(struct call *c, bool *go, struct err *err)
 		return false;
 	if (c->refused)
 		return true;
-	return authorize_route(c, go, err) && (!*go || within_rate(c, go, err));
+	return authorize_route(c, go, err) && (!*go || call_within_rate(c, go, err));
 }
 
 bool call_key_is_good(const struct call *c, bool *good, struct err *err)

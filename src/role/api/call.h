@@ -173,6 +173,9 @@ bool call_is_at_once(struct call *c);
 /* Authenticates, authorises and rate-limits a request.  *go false: it was replied to. */
 bool call_admit(struct call *c, bool *go, struct err *err) MUST_CHECK;
 
+/* Counts the request against the rate limit of c->who's owner.  *within false: it was replied to. */
+bool call_within_rate(struct call *c, bool *within, struct err *err) MUST_CHECK;
+
 /* Authorises one more action, for any owner or ALL_OWNERS.  *go false: it was replied to. */
 bool call_authorize(struct call *c, enum action action, struct slice owner, bool *go,
 		    struct err *err) MUST_CHECK;

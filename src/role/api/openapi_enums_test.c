@@ -93,7 +93,7 @@ static const char *severity(unsigned i)
 
 static const char *scope(unsigned i)
 {
-	return 1U << i <= SCOPE_WORKER ? key_scope_name(1U << i) : NULL;
+	return 1U << i <= SCOPE_NONE ? key_scope_name(1U << i) : NULL;
 }
 
 static const char *event_type(unsigned i)

@@ -183,6 +183,8 @@ static bool follow_link(struct call *c, struct err *err)
 		return false;
 	c->id = ask.id;
 	c->target = arena_printf(c->mem, "download link of %.*s", SLICE_FMT(link.id));
+	if (go && !call_within_rate(c, &go, err))
+		return false;
 	return !go || download_reply(c, &ask, err);
 }
 

@@ -115,9 +115,10 @@ static bool read_key(struct call *c, const json_t *body, struct key_wish *wish, 
 			       "spaces",
 			       excerpt(wish->owner).text, OWNER_MAX);
 	if (!key_scope_parse(in.scope, &wish->scope))
-		return err_set(err, ERR_INVALID,
-			       "scope is \"%s\"; it must be read, write, admin, metrics or worker",
-			       excerpt(in.scope).text);
+		return err_set(
+			err, ERR_INVALID,
+			"scope is \"%s\"; it must be read, write, admin, metrics, worker or none",
+			excerpt(in.scope).text);
 	return expiry_read(in.ttl, given & 8, in.expires, given & 16,
 			   clock_wall_us(c->api->options.clock), &wish->expires_at, err);
 }
@@ -142,7 +143,7 @@ static bool may_manage(struct call *c, struct slice owner, bool reaches_beyond, 
 
 static bool is_tenant_scope(unsigned scopes)
 {
-	return (scopes & ~(unsigned)(SCOPE_READ | SCOPE_WRITE)) == 0;
+	return (scopes & ~(unsigned)(SCOPE_READ | SCOPE_WRITE | SCOPE_NONE)) == 0;
 }
 
 bool v1_create_key(struct call *c, struct err *err)
