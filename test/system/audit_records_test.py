@@ -393,9 +393,12 @@ class Records(Audited):
         pin = {"id": check("Pins/Create", {"cid": cid}, self.acme.key, "acme", cid)["id"]}
         check("Pins/Update", pin | {"name": "renamed"}, self.acme.key, "acme", "renamed")
         check("Pins/Delete", pin, self.acme.key, "acme", cid)
-        for key, decision in ((self.barred, "denied"), (self.p.key, "granted")):
-            _, [record] = self.recorded(lambda key=key: self.p.ask("GET", "/v1/store/backup", key=key))
-            self.assertEqual((record["decision"], record.get("owner")), (decision, SERVICE))
+        for key, expected in (
+            (self.barred, [("denied", "forbidden", SERVICE)]),
+            (self.p.key, [("granted", "ok", SERVICE), ("granted", "started", SERVICE)]),
+        ):
+            _, records = self.recorded(lambda key=key: self.p.ask("GET", "/v1/store/backup", key=key))
+            self.assertEqual(sorted((r["decision"], r["outcome"], r.get("owner")) for r in records), expected)
 
     def outcomes(self, tenant, *args, **more):
         _, records = self.recorded(lambda: tenant.ask(*args, **more))

@@ -8,6 +8,7 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 import tarfile
 import time
@@ -18,6 +19,7 @@ import servers
 from payments import ask
 from restore_test import OFFLINE, held_cids
 from servers import PROGRAM, ROOT, Pinfold, cid_of, until
+from tenants import audit
 
 
 def pipe(p, *args, stdin=b"", code=0, **env):
@@ -124,6 +126,23 @@ class Backups(servers.Story):
         shutil.rmtree(p.dir / "store")
         pipe(p, *restore, "--replace", stdin=archive, **OFFLINE)
         self.assertEqual([pin["cid"] for pin in ask(p.start(), "pin", "ls", owner="admin")], [cid_of("kept")])
+
+    def test_a_backup_that_is_cut_is_recorded_as_aborted(self):
+        p = self.server()
+        meta = [{f"k{n}": os.urandom(450).hex() for n in range(16)} for _ in range(1500)]  # more than sockets buffer
+        lines = "".join(json.dumps({"cid": cid_of(n), "meta": m}) + "\n" for n, m in enumerate(meta))
+        p.cli("pin", "add", "-", stdin=lines)
+        with socket.socket() as client:
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            client.connect(("127.0.0.1", p.port))
+            head = f"GET /v1/store/backup HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer {p.key}\r\n\r\n"
+            client.sendall(head.encode())
+            self.assertIn(b" 200 ", client.recv(100))
+
+        def outcomes():
+            return sorted(r["outcome"] for r in audit(p) if r["operation"] == "GET /v1/store/backup")
+
+        until(lambda: outcomes() == ["aborted", "started"], "the end is recorded")
 
     def test_a_tenant_gets_no_backup(self):
         p = self.server()

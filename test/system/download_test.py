@@ -14,6 +14,7 @@ import urllib.parse
 
 import servers
 from servers import until
+from tenants import audit
 
 from content import BIG, ContentStory, tree_of
 
@@ -174,6 +175,46 @@ class Basics(Downloads):
         self.p.cli("pin", "rm", pin["id"], "--owner", "bob")
         self.assertEqual(self.follow(operators).status, 404)
         self.assertNotIn(url[-40:], self.p.cli("audit", "ls", "--all-owners", "--json").stdout + self.p.log.read_text())
+
+    def test_links_count_against_the_rate_limit(self):
+        key = self.p.owner_key("hasty")
+        pin = self.add(self.file(b"in demand"), PINFOLD_KEY=key)
+        url = self.link(pin["id"], PINFOLD_KEY=key)
+        self.p.cli("owner", "set", "hasty", "--max-requests", "1")
+        refusal = until(lambda: (reply := self.follow(url)).status == 429 and reply, "the link is refused")
+        self.assertEqual(refusal.headers["X-RateLimit-Remaining"], "0")
+        until(lambda: self.follow(url).status == 200, "it works again")
+
+    def test_the_audit_record_of_a_download_has_its_path(self):
+        key = self.p.owner_key("audited")
+        pin = self.add(self.site, PINFOLD_KEY=key)
+        self.content(pin, key=key, path="docs/a b+c%ä.txt")
+        self.content(pin, key=key, path="two\nlines")
+        self.follow(self.link(f"{pin['id']}/style.css", PINFOLD_KEY=key))
+        expected = {
+            f"{pin['id']}/docs/a%20b+c%25%C3%A4.txt",
+            f"{pin['id']}/two%0Alines",
+            f"download link of {pin['id']}/style.css",
+        }
+        until(lambda: expected <= {r.get("target") for r in audit(self.p)}, "the paths are recorded")
+
+    def test_a_key_without_a_scope_has_only_its_roles(self):
+        admin = self.p.cli("key", "create", "--owner", "firm", "--role", "owner-admin").stdout.strip()
+        pin = self.add(self.file(b"confidential"), PINFOLD_KEY=admin)
+        for role, command in (("billing", "invoice"), ("auditor", "audit")):
+            made = self.p.cli("key", "create", "--role", role, "--scope", "none", PINFOLD_KEY=admin)
+            key = made.stdout.strip()
+            self.assertNotIn("download", made.stderr)
+            self.p.cli(command, "ls", PINFOLD_KEY=key)
+            self.assertEqual(self.content(pin, key=key).status, 403)
+            self.assertEqual(self.p.ask("POST", f"/v1/pins/{pin['id']}/links", {}, key=key).status, 403)
+            session = self.p.ask("POST", "/v1/sessions", key=key).json["token"]
+            self.assertEqual(self.content(pin, key=session).status, 403)
+            made = self.p.cli("key", "create", "--role", role, PINFOLD_KEY=admin)
+            self.assertIn("can also list pins and download their content. Use --scope none", made.stderr)
+            self.assertEqual(self.content(pin, key=made.stdout.strip()).status, 200)
+        listed = self.p.ask("GET", "/v1/keys", key=admin).json["keys"]
+        self.p.cli("key", "revoke", next(key["id"] for key in listed if key["scope"] == "none"), PINFOLD_KEY=admin)
 
 
 class Faults(Downloads):

@@ -217,6 +217,10 @@ void call_audit_failure(struct call *c, struct slice targets, const char *outcom
 /* The same for a stream that ends, unless it has a record already. */
 void call_audit_stream_end(struct call *c, const char *outcome);
 
+/* Records the start or the end of a long read of the store, with c->target.  It waits until the record
+ * is durable, and queues it if the store takes no writes. */
+void call_audit_progress(struct call *c, const char *outcome);
+
 /* Notes the roles that a decision has found, which say whose log the caller may write to. */
 void call_note_grants(struct call *c, struct slice owner, struct grants grants);
 

@@ -112,6 +112,21 @@ void call_audit_failure(struct call *c, struct slice targets, const char *outcom
 	} while (targets.len > 0);
 }
 
+void call_audit_progress(struct call *c, const char *outcome)
+{
+	const struct api_options *o = &c->api->options;
+	struct audit_event event = event_of(c, slice_str(c->target), c->mem);
+	struct err err;
+
+	event.outcome = outcome;
+	c->audited = true;
+	if (audit_append(o->audit, &event, &err) &&
+	    store_sync(o->store, store_mark(o->store), &err))
+		return;
+	log_err(LOG_WARN, &err, c->route->pattern);
+	audit_queue(o->audit, &event);
+}
+
 void call_audit_stream_end(struct call *c, const char *outcome)
 {
 	if (!c->audited)

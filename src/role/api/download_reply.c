@@ -414,6 +414,14 @@ static enum traffic_kind traffic_kind_of(const struct download_ask *ask)
 	return ask->as_kubo ? TRAFFIC_PROXY : TRAFFIC_DOWNLOADS;
 }
 
+static void add_path_to_audit_target(struct call *c, struct slice path)
+{
+	const struct slice pin = c->target ? slice_str(c->target) : c->params[0];
+
+	c->target = arena_printf(c->mem, "%.*s%s", SLICE_FMT(pin),
+				 percent_encode_as(path, PERCENT_KEEP_VISIBLE, c->mem));
+}
+
 bool download_reply(struct call *c, const struct download_ask *ask, struct err *err)
 {
 	static const struct relay_ops ops = { begin, refuse, read_piece, close_download };
@@ -432,6 +440,7 @@ bool download_reply(struct call *c, const struct download_ask *ask, struct err *
 			   .payer = c->owner },
 		.watch = transfer_watch(c),
 	};
+	add_path_to_audit_target(c, ask->path);
 	if (!store_find(c->api->options.store, c->owner, ask->id, c->mem, &d->pin, err))
 		return false;
 	if (!d->pin)

@@ -78,6 +78,7 @@ static bool next_part(void *arg, struct buf *out, enum http_next *then, struct e
 	if (!done)
 		return true;
 	backup_note_time(o->store, clock_wall_us(o->clock));
+	call_audit_progress(s->c, "ok");
 	/* Before the last part leaves, so that its receiver can ask for the next backup at once. */
 	backup_sender_free(TAKE(s->sender));
 	atomic_store(&s->c->api->sending_backup, false);
@@ -90,6 +91,7 @@ static void close_stream(void *arg)
 
 	if (!s->sender)
 		return;
+	call_audit_failure(s->c, slice_str(s->c->target), "aborted");
 	backup_sender_free(s->sender);
 	atomic_store(&s->c->api->sending_backup, false);
 }
@@ -115,6 +117,7 @@ bool v1_stream_backup(struct call *c, struct err *err)
 		return false;
 	}
 	order_log(c, "backup", "stream", "", "");
+	call_audit_progress(c, "started");
 	reply_no_store(c);
 	reply_header(c, "Pinfold-Backup-Size",
 		     arena_printf(c->mem, "%llu",
