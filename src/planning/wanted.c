@@ -144,6 +144,17 @@ static void add_origins(const struct request *r, struct slice_list *out)
 	}
 }
 
+/* The owner of the request that has ended last, or nobody. */
+static struct slice last_remover(const struct request *requests, size_t n)
+{
+	const struct fact *last = NULL;
+
+	for (size_t i = 0; i < n; i++)
+		if (requests[i].end && (!last || requests[i].end->rev > last->rev))
+			last = requests[i].end;
+	return last ? last->owner : (struct slice){ 0 };
+}
+
 struct bus_msg assignment(const struct copy *copy, struct slice cid, const struct request *requests,
 			  size_t n, struct arena *mem)
 {
@@ -151,6 +162,8 @@ struct bus_msg assignment(const struct copy *copy, struct slice cid, const struc
 		.topic = BUS_PIN_ASSIGN, .cid = cid, .peer_no = copy->peer_no, .copy = *copy
 	};
 
+	if (!copy->desired && copy->reason == REASON_ENDED)
+		msg.owner = last_remover(requests, n);
 	if (!copy->desired)
 		return msg;
 	msg.origins.at = arena_new_array(mem, struct slice, PIN_ORIGINS_MAX);

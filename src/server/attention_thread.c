@@ -31,6 +31,7 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.metrics = s->metrics,
 		.nodes = api->nodes,
 		.peer_watch = s->watch,
+		.leftovers = s->leftovers,
 		.peer_up_us = api->peer_up_us,
 		.keep_free_bytes = s->policies.replan.reconcile.keep_free_bytes,
 		.bounds = *bounds,

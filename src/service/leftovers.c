@@ -11,6 +11,10 @@
 #define NODES_MAX  100000
 #define BYTES_MAX  (INT64_C(1) << 46) /* of one owner on one node, so that no sum overflows */
 
+/* The fields of a node's document. */
+#define FAILED  "owners"
+#define REMOVED "removed"
+
 static struct doc_name name_of(struct slice peer_no)
 {
 	return (struct doc_name){ DOCUMENT_LEFTOVERS, SLICE_LIT("all"), peer_no };
@@ -45,29 +49,43 @@ struct addition {
 	size_t n;
 };
 
+static json_t *owners_of(json_t *body, const char *field, bool collected)
+{
+	if (collected || !json_is_object(json_object_get(body, field)))
+		json_object_set_new(body, field, json_object());
+	return json_object_get(body, field);
+}
+
+static void add_bytes(json_t *owners, struct slice owner, int64_t change)
+{
+	const int64_t bytes = within(
+		bytes_in(owners, owner) + within(change, -BYTES_MAX, BYTES_MAX), 0, BYTES_MAX);
+
+	if (bytes > 0)
+		json_object_setn_new(owners, (const char *)owner.ptr, owner.len,
+				     json_integer(bytes));
+	else
+		json_object_deln(owners, (const char *)owner.ptr, owner.len);
+	if (json_object_size(owners) > OWNERS_MAX)
+		forget_smallest(owners);
+}
+
 static enum doc_step apply(void *ctx, struct doc_edit *edit)
 {
 	const struct addition *a = ctx;
-	json_t *owners;
+	json_t *failed = owners_of(edit->body, FAILED, a->collected);
+	json_t *removed = owners_of(edit->body, REMOVED, a->collected);
 
-	if (a->collected || !json_is_object(json_object_get(edit->body, "owners")))
-		json_object_set_new(edit->body, "owners", json_object());
-	owners = json_object_get(edit->body, "owners");
 	for (size_t i = 0; i < a->n; i++) {
 		const struct leftover *c = &a->changes[i];
-		const int64_t bytes =
-			within(bytes_in(owners, c->owner) + within(c->bytes, -BYTES_MAX, BYTES_MAX),
-			       0, BYTES_MAX);
 
-		if (bytes > 0)
-			json_object_setn_new(owners, (const char *)c->owner.ptr, c->owner.len,
-					     json_integer(bytes));
-		else
-			json_object_deln(owners, (const char *)c->owner.ptr, c->owner.len);
+		add_bytes(failed, c->owner, c->bytes);
+		add_bytes(removed, c->owner,
+			  c->removed < BYTES_MAX ? (int64_t)c->removed : BYTES_MAX);
 	}
-	while (json_object_size(owners) > OWNERS_MAX)
-		forget_smallest(owners);
-	return json_object_size(owners) > 0 ? DOC_PUT : edit->exists ? DOC_DELETE : DOC_KEEP;
+	if (json_object_size(failed) + json_object_size(removed) > 0)
+		return DOC_PUT;
+	return edit->exists ? DOC_DELETE : DOC_KEEP;
 }
 
 bool leftovers_add(const struct documents *docs, uint32_t peer_no, bool collected,
@@ -168,8 +186,8 @@ static uint64_t sum_of(json_t *owners, struct slice owner)
 	return sum;
 }
 
-bool leftovers_sum(struct leftovers *l, struct slice owner, uint32_t peer_no, uint64_t *out,
-		   struct err *err)
+static bool sum_field(struct leftovers *l, const char *field, struct slice owner, uint32_t peer_no,
+		      uint64_t *out, struct err *err)
 {
 	*out = 0;
 	if (!l)
@@ -179,8 +197,48 @@ bool leftovers_sum(struct leftovers *l, struct slice owner, uint32_t peer_no, ui
 	pthread_mutex_lock(&l->lock);
 	for (void *it = json_object_iter(l->nodes); it; it = json_object_iter_next(l->nodes, it))
 		if (peer_no == 0 || strtoul(json_object_iter_key(it), NULL, 10) == peer_no)
-			*out += sum_of(json_object_get(json_object_iter_value(it), "owners"),
-				       owner);
+			*out += sum_of(json_object_get(json_object_iter_value(it), field), owner);
+	pthread_mutex_unlock(&l->lock);
+	return true;
+}
+
+bool leftovers_sum(struct leftovers *l, struct slice owner, uint32_t peer_no, uint64_t *out,
+		   struct err *err)
+{
+	return sum_field(l, FAILED, owner, peer_no, out, err);
+}
+
+bool leftovers_removed(struct leftovers *l, struct slice owner, uint32_t peer_no, uint64_t *out,
+		       struct err *err)
+{
+	return sum_field(l, REMOVED, owner, peer_no, out, err);
+}
+
+bool leftovers_of_node(struct leftovers *l, uint32_t peer_no, struct arena *mem,
+		       struct garbage *out, struct err *err)
+{
+	const json_t *node;
+	json_t *kinds[2];
+
+	*out = (struct garbage){ .owner = SLICE_LIT("") };
+	if (!l)
+		return true;
+	if (!refresh(l, err))
+		return false;
+	pthread_mutex_lock(&l->lock);
+	node = json_object_get(l->nodes, arena_printf(mem, "%" PRIu32, peer_no));
+	kinds[0] = json_object_get(node, FAILED);
+	kinds[1] = json_object_get(node, REMOVED);
+	out->bytes = sum_of(kinds[0], SLICE_LIT("")) + sum_of(kinds[1], SLICE_LIT(""));
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+		for (void *it = json_object_iter(kinds[i]); it;
+		     it = json_object_iter_next(kinds[i], it)) {
+			const struct slice owner = slice_str(json_object_iter_key(it));
+
+			if (sum_of(kinds[0], owner) + sum_of(kinds[1], owner) > out->bytes / 2)
+				out->owner = arena_copy(mem, owner);
+		}
+	}
 	pthread_mutex_unlock(&l->lock);
 	return true;
 }

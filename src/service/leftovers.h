@@ -1,5 +1,5 @@
 /*
- * leftovers.h -- bytes that failed fetches and uploads have left on the nodes, by owner.
+ * leftovers.h -- bytes that failed fetches, uploads and removed pins have left on the nodes, by owner.
  *
  * No pin holds them, so nobody is charged for them, and they stay until a garbage collection.  The
  * numbers are upper bounds, because the blocks may also belong to pins.
@@ -10,7 +10,8 @@
 
 struct leftover {
 	struct slice owner;
-	int64_t bytes; /* negative: a later fetch has pinned them after all */
+	int64_t bytes;    /* negative: a later fetch has pinned them after all */
+	uint64_t removed; /* of copies that were unpinned because its pins ended */
 };
 
 /* Adds to the numbers of a node.  With `collected` they first start again from zero. */
@@ -27,6 +28,19 @@ void leftovers_free(struct leftovers *l); /* NULL is fine */
  * NULL. */
 bool leftovers_sum(struct leftovers *l, struct slice owner, uint32_t peer_no, uint64_t *out,
 		   struct err *err) MUST_CHECK;
+
+/* The same sum for the bytes of removed pins, which owner.max_leftover does not limit. */
+bool leftovers_removed(struct leftovers *l, struct slice owner, uint32_t peer_no, uint64_t *out,
+		       struct err *err) MUST_CHECK;
+
+struct garbage {
+	uint64_t bytes;     /* of both kinds */
+	struct slice owner; /* that has left more than half of them; may be empty */
+};
+
+/* What all owners have left on one node, in `mem`. */
+bool leftovers_of_node(struct leftovers *l, uint32_t peer_no, struct arena *mem,
+		       struct garbage *out, struct err *err) MUST_CHECK;
 
 /* Makes the next sum read the store. */
 void leftovers_forget(struct leftovers *l);

@@ -96,7 +96,8 @@ static const struct field audit_horizon_fields[] = {
 };
 
 static const struct field leftovers_fields[] = {
-	{ "owners", "Bytes by owner." },
+	{ "owners", "The bytes of failed fetches and uploads, by owner." },
+	{ "removed", "The bytes of removed pins, by owner." },
 	{ NULL },
 };
 

@@ -430,6 +430,12 @@ def node_scenarios(**checks):
     nodes_outdated="version",
 )
 class Nodes(RealNodes):
+    def nodes_collectable(self):
+        (path := self.dir / "removed").write_bytes(os.urandom(8 << 20))
+        self.p.unpin(json.loads(self.p.cli("add", "--json", "--wait", "--replicas", "1", str(path)).stdout)["id"])
+        yield "about 8 MiB, most of it from owner admin"
+        self.p.cli("peer", "gc", items(self.p)["nodes_collectable"]["affected"][0]["id"])
+
     def test_sound_nodes_need_no_attention(self):
         self.assertEqual(items(self.p), {})
 

@@ -191,6 +191,34 @@ class Repairs:
         self.assertEqual((node.has(root), node.has(inner)), (True, False))
         self.assertIn("intact", p.cli("pin", "verify", direct, "--wait").stdout)
 
+    def test_removed_bytes_are_shown_by_owner_until_a_collection(self):
+        p = self.serve(self.nodes[:1], owner_max_leftover="1MiB")
+        ada, bob = p.owner_key("ada"), p.owner_key("bob")
+
+        def upload_and_remove(key, shared_with=None):
+            (path := self.dir / "loop").write_bytes(os.urandom(3 << 20))
+            pin = json.loads(p.cli("add", "--json", "--wait", str(path), PINFOLD_KEY=key).stdout)
+            if shared_with:
+                p.cli("pin", "add", pin["cid"], "--wait", PINFOLD_KEY=shared_with)
+            p.unpin(pin["id"], key)
+
+        def removed_mib():
+            return [p.ask("GET", "/v1/usage", key=key).json.get("removed_bytes", 0) >> 20 for key in (ada, bob)]
+
+        def item():
+            return {i["code"]: i for i in p.ask("GET", "/v1/attention").json["items"]}.get("nodes_collectable")
+
+        upload_and_remove(bob, shared_with=ada)
+        for _ in range(3):
+            upload_and_remove(ada)
+        until(lambda: removed_mib() == [9, 0], "the bytes are shown")
+        self.assertRegex(p.cli("status", PINFOLD_KEY=ada).stdout, r"removed +9\.0 MiB")
+        self.assertRegex(p.cli("usage", "--all-owners").stdout, r"(?m)^ada .* 9\.0 MiB$")
+        until(lambda: "most of it from owner ada" in json.dumps(item()), "the node needs attention")
+        p.pin("bafkqaaa", ada)  # owner.max_leftover does not apply
+        p.cli("peer", "gc", "1")
+        until(lambda: removed_mib() == [0, 0] and not item(), "they are collected")
+
 
 class Embedded(Repairs, OnKubo):
     def test_a_corrupt_root_is_found(self):

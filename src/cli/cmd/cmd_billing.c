@@ -53,9 +53,10 @@ static enum exit_code show_owners(struct client *client, const json_t *reply)
 	static const char *const csv[] = {
 		"owner", "bytes", "gib_months", "byte_seconds", "replica_byte_seconds", NULL
 	};
+	size_t n = add_usage_columns(columns, 3);
 
-	print_list(client, json_object_get(reply, "owners"), columns, add_usage_columns(columns, 3),
-		   csv, "no owners");
+	columns[n++] = (struct column){ ">REMOVED", "removed_bytes", COLUMN_SIZE };
+	print_list(client, json_object_get(reply, "owners"), columns, n, csv, "no owners");
 	return EXIT_DONE;
 }
 

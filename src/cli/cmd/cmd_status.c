@@ -24,6 +24,9 @@ static void print_usage(struct arena *mem, const json_t *usage)
 	if (json_object_get(usage, "leftover_bytes"))
 		printf("  %-10s %s of failed fetches and uploads\n", "leftover",
 		       member_size(mem, usage, "leftover_bytes"));
+	if (json_object_get(usage, "removed_bytes"))
+		printf("  %-10s %s of copies that wait for a garbage collection\n", "removed",
+		       member_size(mem, usage, "removed_bytes"));
 	if (json_object_get(usage, "max_pins"))
 		printf("  %-10s %s\n", "max pins", member(mem, usage, "max_pins", "?"));
 	if (json_object_get(usage, "max_bytes"))

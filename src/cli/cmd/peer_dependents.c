@@ -7,7 +7,6 @@
 
 #define BLOCKERS_SHOWN 10
 #define PAGES_MAX      100 /* that are read for a number or a few examples */
-#define RECLAIM_MIN    (INT64_C(4) << 20)
 
 /* One page, or NULL if the server has none.  *cursor is "" at first, and NULL after the last. */
 static json_t *next_page(struct client *client, const char *peer, const char **cursor)
@@ -91,24 +90,9 @@ enum exit_code print_last_copies(struct client *client, const char *peer, bool l
 
 void print_risks(struct arena *mem, const json_t *risks)
 {
-	const json_t *peers = json_object_get(risks, "peers");
-
 	if (json_integer_value(json_object_get(risks, "single_copy_pins")) > 0)
 		printf("\n%s%s pins have a single copy although another node could take one. Raise "
 		       "it with `pinfold pin replicate 2 --all-owners`.\n",
 		       json_is_true(json_object_get(risks, "estimated")) ? "About " : "",
 		       member(mem, risks, "single_copy_pins", "?"));
-	for (size_t i = 0; i < json_array_size(peers); i++) {
-		const json_t *peer = json_array_get(peers, i);
-		const char *name = text_cleaned(
-			member(mem, peer, "peer_name", member(mem, peer, "peer", "?")), mem);
-		const json_int_t reclaimable =
-			json_integer_value(json_object_get(peer, "reclaimable_bytes"));
-
-		if (reclaimable >= RECLAIM_MIN &&
-		    reclaimable >= json_integer_value(json_object_get(peer, "used_bytes")) / 10)
-			printf("\nA garbage collection would free about %s. Run `pinfold peer gc "
-			       "%s`.\n",
-			       member_size(mem, peer, "reclaimable_bytes"), name);
-	}
 }

@@ -169,6 +169,7 @@ static bool report(struct cluster *cluster, const struct peer_report *node, stru
 		request->leftovers[i] = PB_NEW(leftover, mem);
 		request->leftovers[i]->owner = grpc_text(node->leftovers[i].owner, mem);
 		request->leftovers[i]->bytes = node->leftovers[i].bytes;
+		request->leftovers[i]->removed = node->leftovers[i].removed;
 	}
 	reply = CALL("Report", request, number);
 	if (!reply)

@@ -209,8 +209,9 @@ static bool read_blocks_report(struct worker_call *call, const PbNodeReport *in,
 	struct scrub_state *scrub = arena_new_of(call->mem, struct scrub_state);
 
 	for (size_t i = 0; i < in->n_leftovers; i++) {
-		leftovers[i] = (struct leftover){ slice_str(in->leftovers[i]->owner),
-						  in->leftovers[i]->bytes };
+		leftovers[i] = (struct leftover){ .owner = slice_str(in->leftovers[i]->owner),
+						  .bytes = in->leftovers[i]->bytes,
+						  .removed = in->leftovers[i]->removed };
 		if (!owner_valid(leftovers[i].owner))
 			return err_set(err, ERR_INVALID, "a leftover has no valid owner");
 	}

@@ -37,6 +37,7 @@ static const struct check {
 	{ .name = "lost+found", .run = check_lost_found, .every_us = USUAL_US },
 	{ .name = "nodes", .run = check_nodes, .every_us = URGENT_US },
 	{ .name = "node setup", .run = check_node_setup, .every_us = URGENT_US },
+	{ .name = "garbage", .run = check_garbage, .every_us = USUAL_US },
 	{ .name = "drains", .run = check_drains, .every_us = USUAL_US },
 	{ .name = "held work", .run = check_holds, .every_us = URGENT_US },
 	{ .name = "store", .run = check_store, .every_us = URGENT_US },

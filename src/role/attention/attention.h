@@ -12,6 +12,7 @@
 #include "planning/unplaced.h"
 #include "role/attention/backlog.h"
 #include "role/attention/findings.h"
+#include "service/leftovers.h"
 #include "service/owners.h"
 #include "service/peers.h"
 
@@ -21,6 +22,7 @@ struct attention_options { /* what they point to outlives the list */
 	struct metrics *metrics;       /* may be NULL */
 	struct nodes *nodes;           /* may be NULL */
 	struct peer_watch *peer_watch; /* may be NULL */
+	struct leftovers *leftovers;   /* may be NULL */
 	int64_t peer_up_us;
 	uint64_t keep_free_bytes;
 	struct owner_bounds bounds; /* of owners that have none of their own */

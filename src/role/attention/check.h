@@ -39,7 +39,7 @@ static inline void check_continue_after(struct check_step *step, struct slice ke
 check_fn check_lost, check_damage, check_unavailable, check_short_of_nodes, check_lost_found;
 
 /* check_nodes.c */
-check_fn check_nodes, check_node_setup, check_drains;
+check_fn check_nodes, check_garbage, check_node_setup, check_drains;
 
 /* check_service.c */
 check_fn check_holds, check_store, check_backlog;

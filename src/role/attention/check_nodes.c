@@ -4,10 +4,12 @@
 
 #include "model/time_text.h"
 #include "role/attention/check.h"
+#include "role/attention/garbage.h"
 #include "service/drains.h"
 #include "service/node_checks.h"
 
 #define FULL_PERCENT 90
+#define GARBAGE_MIN  (UINT64_C(4) << 20)
 #define DRAIN_SAMPLE 200 /* copies of a draining node */
 
 static void add_node(struct check_step *step, enum attention_code code, const struct peer_row *node,
@@ -98,6 +100,38 @@ static void add_if_missing_pins(struct check_step *step, const struct peer_row *
 			 arena_printf(step->mem, "pins that are not restored yet: %u",
 				      node.missing),
 			 "");
+}
+
+static bool add_if_collectable(struct check_step *step, const struct peer_row *node, bool full,
+			       struct err *err)
+{
+	struct garbage garbage;
+	const char *detail;
+
+	if (!garbage_estimate(step->options->leftovers, step->options->nodes, node, step->mem,
+			      &garbage, err))
+		return false;
+	if (garbage.bytes < GARBAGE_MIN || (!full && garbage.bytes < node->used_bytes / 10))
+		return true;
+	detail = arena_printf(step->mem, "about %" PRIu64 " MiB", garbage.bytes >> 20);
+	if (garbage.owner.len > 0)
+		detail = arena_printf(step->mem, "%s, most of it from owner %.*s", detail,
+				      SLICE_FMT(garbage.owner));
+	add_node(step, ATTENTION_NODES_COLLECTABLE, node, detail, "");
+	return true;
+}
+
+bool check_garbage(struct check_step *step, struct err *err)
+{
+	step->reads += 2;
+	for (size_t i = 0; i < step->nodes.n; i++) {
+		const struct peer_row *node = &step->nodes.rows[i];
+		const bool full = why_full(node, step->options->keep_free_bytes, step->mem) != NULL;
+
+		if (node->wish != PEER_FORGOTTEN && !add_if_collectable(step, node, full, err))
+			return false;
+	}
+	return true;
 }
 
 bool check_nodes(struct check_step *step, struct err *err UNUSED)

@@ -113,6 +113,13 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "nodes are full or nearly full. Collect their garbage, give them more space or add nodes.",
 		.command = "pinfold peer gc PEER",
 	},
+	[ATTENTION_NODES_COLLECTABLE] = {
+		.name = "nodes_collectable",
+		.severity = SEVERITY_INFO,
+		.one = "node keeps blocks that nobody is charged for, and that a garbage collection would free.",
+		.many = "nodes keep blocks that nobody is charged for, and that a garbage collection would free.",
+		.command = "pinfold peer gc PEER",
+	},
 	[ATTENTION_NODES_CANNOT_CONNECT] = {
 		.name = "nodes_cannot_connect",
 		.severity = SEVERITY_WARNING,

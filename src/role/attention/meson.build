@@ -10,7 +10,7 @@ role_attention = declare_dependency(
     'check_pins.c',
     'check_service.c',
     'codes.c',
-    'findings.c',
+    'findings.c', 'garbage.c',
     include_directories: inc, dependencies: attention_needs),
   include_directories: inc, dependencies: attention_needs)
 

@@ -471,6 +471,8 @@ static bool after_removal(struct node *node, struct task *t, const struct kubo_d
 {
 	if (done->outcome != KUBO_OK && done->outcome != KUBO_NOT_PINNED)
 		return node_fail_call(node, t, done, err);
+	if (done->outcome == KUBO_OK)
+		space_add_removed(node, t);
 	return removed(node, t, err);
 }
 

@@ -458,6 +458,8 @@ bool empty_block_offer(struct node *node, const struct task *t, struct err *err)
 uint64_t space_left_by(const struct node *node, const struct task *task, uint64_t walked);
 /* The task's fetches have left so many bytes that no pin holds. */
 void space_set_leftover(struct node *node, struct task *task, uint64_t bytes);
+/* Counts the copy that the task has just unpinned, for the owner that removed it. */
+void space_add_removed(struct node *node, const struct task *t);
 /* Forgets the leftovers that were reported or collected. */
 void space_clear_leftovers(struct node *node);
 /* A garbage collection has succeeded. */

@@ -1,5 +1,6 @@
 /*
- * space.c -- notices that a node's disk is full, and counts what failed fetches leave on it.
+ * space.c -- notices that a node's disk is full, and counts what failed fetches and removed pins
+ * leave on it.
  *
  * Kubo's free space is only the distance to its StorageMax.  Its errors may quote a tenant's content,
  * so they only prompt a test: a node is full while a test block cannot be written.  Meanwhile it reports no free space, and its
@@ -117,27 +118,40 @@ uint64_t space_left_by(const struct node *node, const struct task *t, uint64_t w
 									     : walked;
 }
 
+/* The owner's entry in the next report, or NULL if there can be none. */
+static struct leftover *leftover_of(struct node *node, struct slice owner)
+{
+	uint8_t *name;
+
+	for (size_t i = 0; i < node->n_leftovers; i++)
+		if (slice_eq(node->leftovers[i].owner, owner))
+			return &node->leftovers[i];
+	if (owner.len == 0 || node->n_leftovers == LEFTOVERS_MAX)
+		return NULL;
+	name = memcpy(xmalloc(owner.len), owner.ptr, owner.len);
+	node->leftovers =
+		xrealloc(node->leftovers, (node->n_leftovers + 1) * sizeof(*node->leftovers));
+	node->leftovers[node->n_leftovers] =
+		(struct leftover){ .owner = SLICE_OF(name, owner.len) };
+	return &node->leftovers[node->n_leftovers++];
+}
+
 void space_set_leftover(struct node *node, struct task *t, uint64_t bytes)
 {
-	size_t i = 0;
+	struct leftover *entry = bytes != t->left_bytes ? leftover_of(node, t->owner) : NULL;
 
-	if (bytes == t->left_bytes || t->owner.len == 0)
+	if (!entry)
 		return;
-	while (i < node->n_leftovers && !slice_eq(node->leftovers[i].owner, t->owner))
-		i++;
-	if (i == LEFTOVERS_MAX)
-		return;
-	if (i == node->n_leftovers) {
-		uint8_t *owner = xmalloc(t->owner.len);
-
-		memcpy(owner, t->owner.ptr, t->owner.len);
-		node->leftovers = xrealloc(node->leftovers, (i + 1) * sizeof(*node->leftovers));
-		node->leftovers[node->n_leftovers++] =
-			(struct leftover){ SLICE_OF(owner, t->owner.len) };
-	}
-	node->leftovers[i].bytes =
-		(int64_t)((uint64_t)node->leftovers[i].bytes + bytes - t->left_bytes);
+	entry->bytes = (int64_t)((uint64_t)entry->bytes + bytes - t->left_bytes);
 	t->left_bytes = bytes;
+}
+
+void space_add_removed(struct node *node, const struct task *t)
+{
+	struct leftover *entry = t->copy.size > 0 ? leftover_of(node, t->owner) : NULL;
+
+	if (entry)
+		entry->removed += t->copy.size;
 }
 
 void space_clear_leftovers(struct node *node)

@@ -110,6 +110,7 @@ static bool read_day(struct call *c, const char *name, int64_t *out, struct err 
 struct period_usage {
 	int64_t from, to;
 	json_t *owners;
+	struct leftovers *leftovers;
 };
 
 static bool add_owner_usage(const struct documents *docs, struct slice owner, void *ctx,
@@ -119,8 +120,10 @@ static bool add_owner_usage(const struct documents *docs, struct slice owner, vo
 	const struct period_usage *u = ctx;
 	__int128 sums[2] = { 0 }, bytes, gib_months = 0;
 	struct day_usage *days;
+	uint64_t removed;
 
-	if (!rollups_days(docs, owner, u->from, u->to, mem, &days, err))
+	if (!rollups_days(docs, owner, u->from, u->to, mem, &days, err) ||
+	    !leftovers_removed(u->leftovers, owner, 0, &removed, err))
 		return false;
 	for (int64_t i = 0; i <= u->to - u->from; i++)
 		for (int k = 0; k < 2; k++)
@@ -129,11 +132,12 @@ static bool add_owner_usage(const struct documents *docs, struct slice owner, vo
 	if (sums[0] > 0 && !rounded_ratio(sums[0], 10000, 1, GIB_MONTH, 1, &gib_months))
 		return err_set(err, ERR_CORRUPT, "an owner's usage is too large to be true");
 	json_array_append_new(u->owners,
-			      json_pack("{ss%sIssssss}", "owner", owner.ptr, owner.len, "bytes",
+			      json_pack("{ss%sIsssssssI}", "owner", owner.ptr, owner.len, "bytes",
 					(json_int_t)(bytes < INT64_MAX ? bytes : INT64_MAX),
 					"gib_months", decimal_text(gib_months, 4, mem),
 					"byte_seconds", decimal_text(sums[0], 0, mem),
-					"replica_byte_seconds", decimal_text(sums[1], 0, mem)));
+					"replica_byte_seconds", decimal_text(sums[1], 0, mem),
+					"removed_bytes", (json_int_t)removed));
 	return true;
 }
 
@@ -141,10 +145,14 @@ static bool reply_usage_of_all(struct call *c, int64_t from, int64_t to, struct 
 {
 	CLEANUP(json_decref) json_t *reply = json_pack("{s[]}", "owners");
 
-	return for_page_of_owners(c, false, add_owner_usage,
-				  &(struct period_usage){ from, to,
-							  json_object_get(reply, "owners") },
-				  reply, err) &&
+	return for_page_of_owners(
+		       c, false, add_owner_usage,
+		       &(struct period_usage){
+			       .from = from,
+			       .to = to,
+			       .owners = json_object_get(reply, "owners"),
+			       .leftovers = pins_options_of(c->api->options.pins)->leftovers },
+		       reply, err) &&
 	       reply_new(c, TAKE(reply));
 }
 

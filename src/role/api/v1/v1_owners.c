@@ -298,11 +298,13 @@ bool v1_usage(struct call *c, struct err *err)
 	const struct owner_row *row;
 	struct owner_bounds bounds;
 	struct owner_usage usage;
-	uint64_t leftover;
+	uint64_t leftover, removed;
 
 	if (!store_usage(c->api->options.store, c->owner, &usage, err) ||
 	    !leftovers_sum(pins_options_of(c->api->options.pins)->leftovers, c->owner, 0, &leftover,
 			   err) ||
+	    !leftovers_removed(pins_options_of(c->api->options.pins)->leftovers, c->owner, 0,
+			       &removed, err) ||
 	    !pins_owner(c->api->options.pins, c->owner, c->mem, &row, err))
 		return false;
 	json_begin_object(&w);
@@ -311,6 +313,8 @@ bool v1_usage(struct call *c, struct err *err)
 	json_key_bool(&w, "approximate", usage.approximate);
 	if (leftover)
 		json_key_u64(&w, "leftover_bytes", leftover);
+	if (removed)
+		json_key_u64(&w, "removed_bytes", removed);
 	bounds = pins_bounds(c->api->options.pins, row);
 	if (bounds.max_pins)
 		json_key_u64(&w, "max_pins", bounds.max_pins);

@@ -5,6 +5,7 @@
 #include "role/api/settings.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "role/api/v1/v1_risks.h"
+#include "role/attention/garbage.h"
 #include "service/redundancy.h"
 
 #define VERIFIES_PER_S 5 /* of one tenant */
@@ -22,18 +23,6 @@ bool v1_read_nodes(struct call *c, struct node_list *out, struct err *err)
 
 /* ---- GET /v1/risks ---- */
 
-bool v1_reclaimable(struct call *c, uint32_t peer_no, uint64_t *out, struct err *err)
-{
-	struct worker_node node;
-
-	if (!leftovers_sum(pins_options_of(c->api->options.pins)->leftovers, SLICE_LIT(""), peer_no,
-			   out, err))
-		return false;
-	if (nodes_get(c->api->options.nodes, peer_no, &node) && node.unpinned_bytes > *out)
-		*out = node.unpinned_bytes;
-	return true;
-}
-
 bool v1_risks(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
@@ -50,11 +39,12 @@ bool v1_risks(struct call *c, struct err *err)
 	json_begin_array(&w);
 	for (const struct peer_row *row = nodes.rows; row < nodes.rows + nodes.n; row++) {
 		struct worker_node node = { 0 };
-		uint64_t reclaimable;
+		struct garbage garbage;
 
 		if (row->wish == PEER_FORGOTTEN)
 			continue;
-		if (!v1_reclaimable(c, row->peer_no, &reclaimable, err))
+		if (!garbage_estimate(pins_options_of(c->api->options.pins)->leftovers,
+				      c->api->options.nodes, row, c->mem, &garbage, err))
 			return false;
 		json_begin_object(&w);
 		json_key_peer(&w, row);
@@ -63,7 +53,7 @@ bool v1_risks(struct call *c, struct err *err)
 										   : 0);
 		json_key_bool(&w, "disk_full", peer_disk_is_full(row));
 		json_key_u64(&w, "used_bytes", row->used_bytes);
-		json_key_u64(&w, "reclaimable_bytes", reclaimable);
+		json_key_u64(&w, "reclaimable_bytes", garbage.bytes);
 		json_end_object(&w);
 	}
 	json_end_array(&w);

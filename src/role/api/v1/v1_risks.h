@@ -4,9 +4,6 @@
 #include "role/api/call.h"
 #include "service/redundancy.h"
 
-/* An estimate of the bytes that a garbage collection would free on a node. */
-bool v1_reclaimable(struct call *c, uint32_t peer_no, uint64_t *out, struct err *err) MUST_CHECK;
-
 /* Reads the nodes and their state, into the arena of the request. */
 bool v1_read_nodes(struct call *c, struct node_list *out, struct err *err) MUST_CHECK;
 
