@@ -114,6 +114,9 @@ bool price_read(const json_t *value, struct price *out, struct err *err)
 		{ "tiers", JSON_LIST, true, AT(tiers) },
 		{ "fill", JSON_LIST, AT(fill) },
 		{ "provider", JSON_STR, AT(price.provider) },
+		{ "traffic_rate", JSON_STR, AT(price.traffic.text) },
+		{ "traffic_included", JSON_INT, AT(price.traffic.included), .max = INT64_MAX },
+		{ "traffic_cap", JSON_INT, AT(price.traffic.cap), .max = INT64_MAX },
 	};
 	struct texts_read in = { { .decimals = 2, .due_days = 14, .provider = SLICE_LIT("manual") },
 				 .minimum = SLICE_LIT("0") };
@@ -123,7 +126,7 @@ bool price_read(const json_t *value, struct price *out, struct err *err)
 			 err) ||
 	    !day_parse(in.effective, "effective", &in.price.effective, err) ||
 	    !read_tiers(in.tiers, &in.price, err) || !read_fill(in.fill, &in.price, err) ||
-	    !check_provider(&in.price, err))
+	    !check_provider(&in.price, err) || !traffic_price_complete(&in.price.traffic, err))
 		return false;
 	if (!is_word(in.price.name, 64) || !is_word(in.price.currency, 12))
 		return err_set(err, ERR_INVALID,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "billing/invoice.h"
+#include "billing/traffic_price.h"
 #include "json/json_reader.h"
 
 #define TIERS_MAX           16
@@ -26,6 +27,7 @@ struct price { /* points into the JSON that it was read from */
 		__int128 multiplier; /* with MULTIPLIER_DECIMALS places */
 	} fill[TIERS_MAX];
 	size_t n_fill;
+	struct traffic_price traffic;
 };
 
 /* ERR_INVALID names the field and what is allowed. */

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Traffic is metered by owner and day, and capped on the gateway, with real Kubo nodes."""
 
+import datetime
 import http.client
 import json
 import os
@@ -10,6 +11,7 @@ import servers
 from distributed import Member, Worker
 from follow_test import Following
 from gateway_test import Gateway
+from payments import ask, restart_on
 from restore_test import back_up, restore
 from servers import until
 
@@ -158,6 +160,30 @@ class Servers(Following):
         for server in (p, target):
             reply = server.ask("GET", "/v1/usage/traffic", headers={"Pinfold-Owner": "ada"}).json
             self.assertEqual((reply["total"], reply["max_traffic"]), (1000, 1000))
+
+    def test_a_price_needs_a_cap_and_bills_each_byte_beyond_the_included_ones(self):
+        p = self.gateway()
+        p.stop()
+        restart_on(p, datetime.date(2031, 6, 10))
+        terms = ("price", "set", "default", "--currency=USD", "--rate=0", "--effective=2031-06-01")
+        terms += ("--traffic-rate", str(1 << 20), "--traffic-included", "3KiB")  # 1.00 for each KiB
+        self.assertIn("--traffic-cap", p.cli(*terms, code=1).stderr)
+        self.assertRegex(p.cli(*terms, "--traffic-cap", "4KiB").stdout, r"traffic-cap +4\.0 KiB")
+        ask(p, "account", "set", "--start", "2031-06-01")
+        cap(p, "acme", 0)
+        self.assertEqual([p.ask("GET", f"/v1/owners/{o}").json["max_traffic"] for o in ("acme", "admin")], [4096, 0])
+        [pin] = ask(p, "pin", "add", cid := self.put(b"x" * 1024), "--wait")
+        self.assertEqual([self.status(f"/ipfs/{cid}") for _ in range(5)], [200] * 4 + [429])
+        p.cli("cat", pin["id"], "--owner", "acme")
+        p.stop()
+        restart_on(p, datetime.date(2031, 7, 9))
+        [invoice] = until(lambda: ask(p, "invoice", "ls"), "June is invoiced")
+        [shown] = ask(p, "invoice", "show", invoice["number"])
+        [line] = [line for line in shown["lines"] if line["description"].startswith("Traffic")]
+        self.assertEqual((line["amount"], shown["total"]), ("2.00", "2.00"))
+        until(lambda: self.status(f"/ipfs/{cid}") == 200, "July has a new allowance")
+        days = ask(p, "usage", "traffic", "--from", "2031-06-01")
+        self.assertEqual({d["day"]: d["total"] for d in days if d["total"]}, {"2031-06-10": 5120, "2031-07-09": 1024})
 
     def test_two_servers_share_the_count_and_the_cap(self):
         scylla, ports = servers.FakeScylla("--nodes", 1, "--replicas", 1), [servers.free_port() for _ in range(2)]

@@ -142,7 +142,7 @@ static const char *setting_text(const json_t *price, const char *const setting[3
 
 	if (json_is_array(value))
 		return list_text(value, mem);
-	return value && !strcmp(setting[1], "included")
+	return value && (strstr(setting[1], "included") || !strcmp(setting[1], "traffic_cap"))
 		       ? member_size(mem, price, setting[1])
 		       : member(mem, price, setting[1], setting[2]);
 }
@@ -158,6 +158,9 @@ static const char *const settings[][3] = {
 	{ "fill", "fill", "none" },
 	{ "provider", "provider", "manual" },
 	{ "due-days", "due_days", "14" },
+	{ "traffic-rate", "traffic_rate", "0" },
+	{ "free traffic", "traffic_included", "0 B" },
+	{ "traffic-cap", "traffic_cap", "none" },
 };
 
 void print_price_terms(struct client *client, const json_t *price)
@@ -223,10 +226,16 @@ static enum exit_code add_tiers(struct invocation *in, json_t *body)
 static enum exit_code add_terms(struct invocation *in, json_t *body)
 {
 	static const struct ask_member members[] = {
-		{ "currency", "currency", ASK_TEXT },   { "decimals", "decimals", ASK_NUMBER },
-		{ "included", "included", ASK_BYTES },  { "minimum", "minimum", ASK_TEXT },
-		{ "effective", "effective", ASK_TEXT }, { "due-days", "due_days", ASK_NUMBER },
+		{ "currency", "currency", ASK_TEXT },
+		{ "decimals", "decimals", ASK_NUMBER },
+		{ "included", "included", ASK_BYTES },
+		{ "minimum", "minimum", ASK_TEXT },
+		{ "effective", "effective", ASK_TEXT },
+		{ "due-days", "due_days", ASK_NUMBER },
 		{ "provider", "provider", ASK_TEXT },
+		{ "traffic-rate", "traffic_rate", ASK_TEXT },
+		{ "traffic-included", "traffic_included", ASK_BYTES },
+		{ "traffic-cap", "traffic_cap", ASK_BYTES },
 	};
 	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
 
@@ -275,6 +284,7 @@ static enum exit_code show_prices(struct client *client, const json_t *reply)
 		{ ">INCLUDED", "included", COLUMN_SIZE },
 		{ ">MINIMUM", "minimum" },
 		{ "CURRENT", "current" },
+		{ ">TRAFFIC RATE", "traffic_rate" },
 	};
 	const json_t *prices = json_object_get(reply, "prices");
 

@@ -5,6 +5,7 @@
 #include "model/excerpt.h"
 #include "service/billing/accounts.h"
 #include "service/billing/balances.h"
+#include "service/traffic.h"
 #include "store/upgrade_state.h"
 
 static struct doc_name price_name(struct slice name)
@@ -78,6 +79,13 @@ static enum doc_step add_version(void *ctx, struct doc_edit *edit)
 	return a->ok ? DOC_PUT : DOC_KEEP;
 }
 
+static bool names_traffic(const json_t *version)
+{
+	return json_object_get(version, "traffic_rate") ||
+	       json_object_get(version, "traffic_included") ||
+	       json_object_get(version, "traffic_cap");
+}
+
 bool prices_add(const struct documents *docs, struct price_change *c, struct err *err)
 {
 	struct adding a = { c, .upgraded = store_upgrade_finished(docs->store), .err = err };
@@ -88,6 +96,9 @@ bool prices_add(const struct documents *docs, struct price_change *c, struct err
 	c->previous = NULL;
 	if (name.len == 0 || name.len > 64)
 		return err_set(err, ERR_INVALID, "name must be a text of 1 to 64 characters");
+	if (names_traffic(c->version) && !store_schema_6_is_gone(docs->store))
+		return err_set(err, ERR_INVALID,
+			       "earlier servers cannot read a price for traffic; " UPGRADE_PENDING);
 	if (!day_parse(doc_text(c->version, "effective"), "effective", &a.day, err) ||
 	    !read_milestones(docs, &milestones, err))
 		return false;
@@ -306,6 +317,24 @@ static int64_t fill_on(const json_t *fills, const char *day)
 	return record ? doc_int(record, "percent") : -1;
 }
 
+static bool add_traffic_line(const struct documents *docs, const struct price *price,
+			     const struct priced_span *span, struct invoice *inv, struct arena *mem,
+			     struct err *err)
+{
+	const struct month month = month_of(span->first);
+	struct traffic_span used = { .label = span->label,
+				     .first = span->first,
+				     .days = span->days };
+	struct traffic_record record;
+
+	if (price->traffic.rate == 0)
+		return true;
+	if (!traffic_read(docs, slice_str(inv->owner), month, &record, err))
+		return false;
+	used.bytes = traffic_days_sum(&record.days, span->first - month.first, span->days);
+	return traffic_price_line(&price->traffic, used, inv, mem, err);
+}
+
 struct assignment {
 	int64_t from; /* day */
 	const char *name;
@@ -475,6 +504,8 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 		byte_seconds += span.byte_seconds;
 		if (!price_lines(&price, &span, inv, mem, err))
 			return false;
+		if (!add_traffic_line(docs, &price, &span, inv, mem, err))
+			return false;
 	}
 	/* With no day to charge, earlier invoices may still have to be credited. */
 	value = price.name.len > 0 ? NULL : resolve(&tariff, newest, &version);
@@ -485,5 +516,22 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 	if (*priced)
 		take_terms(&price, inv, mem);
 	inv->byte_seconds = decimal_text(byte_seconds, 0, mem);
+	return true;
+}
+
+bool prices_traffic_cap(const struct documents *docs, struct slice owner, int64_t *out,
+			struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(tariff) struct tariff tariff = { 0 };
+	struct price price = { 0 };
+	const json_t *version;
+
+	if (!read_tariff(docs, owner, mem, &tariff, err))
+		return false;
+	version = resolve(&tariff, usage_today(docs), &(size_t){ 0 });
+	if (names_traffic(version) && !price_read(version, &price, err))
+		return false;
+	*out = price.traffic.rate > 0 ? price.traffic.cap : 0;
 	return true;
 }

@@ -25,6 +25,10 @@ bool prices_remove(const struct documents *docs, struct slice name, size_t versi
 /* An array of all versions, each with its "version" and whether it is "current".  The caller releases it. */
 bool prices_versions(const struct documents *docs, json_t **out, struct err *err) MUST_CHECK;
 
+/* The traffic cap of the owner's price today; 0 if that charges nothing for traffic. */
+bool prices_traffic_cap(const struct documents *docs, struct slice owner, int64_t *out,
+			struct err *err) MUST_CHECK;
+
 /* Whether any version names this provider. */
 bool prices_use(const struct documents *docs, enum provider_kind provider, bool *out,
 		struct err *err) MUST_CHECK;
