@@ -33,7 +33,7 @@ const struct help_section help_sections[] = {
 		{ "deny", "The deny list" },
 		{ "audit", "The audit log" } } },
 	{ "Billing", {
-		{ "usage", "Storage and traffic by day" },
+		{ "usage", "Daily usage" },
 		{ "price", "Prices" },
 		{ "invoice", "Invoices" },
 		{ "account", "Billing accounts" },
