@@ -52,8 +52,8 @@ bool traffic_add(const struct documents *docs, struct slice owner, struct month 
 	if (!documents_edit(docs, month_name(owner, month, mem), add_batch, &a, err) || !a.readable)
 		return false;
 	if (a.merge == TRAFFIC_UNKNOWN)
-		log_warn("%" PRId64 " bytes of traffic of owner %.*s may be uncounted, because the "
-				    "outcome of their write is unknown",
+		log_warn("a write has an unknown outcome and may have lost %" PRId64
+			 " bytes of traffic of owner %.*s",
 			 traffic_days_sum(&batch->days, 0, TRAFFIC_DAYS), SLICE_FMT(owner));
 	return true;
 }
