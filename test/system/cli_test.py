@@ -202,9 +202,9 @@ class Usage(Case):
             check = script + f'\nCOMP_WORDS=(pinfold {words}); COMP_CWORD={index}; _pinfold; echo "${{COMPREPLY[@]}}"'
             out = subprocess.run(["bash"], input=check, capture_output=True, text=True, check=True).stdout
             self.assertEqual(out, want + "\n")
-        check = script + '\ncd "$0"; COMP_WORDS=(pinfold store backup "a "); COMP_CWORD=3; _pinfold; echo "${COMPREPLY[@]}"'
+        check = script + '\nCOMP_WORDS=(pinfold store backup "a "); COMP_CWORD=3; _pinfold; echo "${COMPREPLY[@]}"'
         pathlib.Path(self.home.name, "a file").touch()
-        out = subprocess.run(["bash", "-c", check, self.home.name], capture_output=True, text=True, check=True).stdout
+        out = subprocess.run(["bash"], input=check, cwd=self.home.name, capture_output=True, text=True, check=True).stdout
         self.assertEqual(out, "a file\n")
 
     def test_fish_completes_words_and_options(self):
