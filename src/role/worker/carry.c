@@ -416,6 +416,10 @@ static bool after_probe_to_unpin(struct node *node, struct task *t, const struct
 	/* pin/rm would take a direct pin too: whose is it? */
 	if (done->outcome == KUBO_NOT_PINNED && t->probed == KUBO_RECURSIVE)
 		return probe(node, t, KUBO_DIRECT, err);
+	/* This cancels a fetch, which may still end.  With the size of an earlier pin, the inventory check
+	 * would take that for a new pin. */
+	if (done->outcome == KUBO_NOT_PINNED && t->copy.state == COPY_PINNING)
+		t->copy.size = 0;
 	if (done->outcome == KUBO_NOT_PINNED) /* what a user pins now is not ours to remove */
 		return removed(node, t, err);
 	if (!there)
