@@ -36,6 +36,7 @@ const struct help_section help_sections[] = {
 		{ "usage", "Daily usage" },
 		{ "price", "Prices" },
 		{ "invoice", "Invoices" },
+		{ "payment", "Payments and unmatched transfers" },
 		{ "account", "Billing accounts" },
 		{ "seller", "Your details on invoices" },
 		{ "billing", "The billing process" },
