@@ -1,6 +1,6 @@
 """Every item of the attention list is provoked, found in all its outlets, and gone after its remedy (rule R19).
 
-usage: attention_test.py Content|Service|Database|Owners|Nodes|NodeRestarts|Audiences
+usage: attention_test.py Content|Service|Database|Owners|Money|Nodes|NodeRestarts|Audiences
 
 A method named after a code provokes the item, yields while it is there, and then applies the remedy.
 """
@@ -14,7 +14,8 @@ import node_faults
 import servers
 from distributed import Worker
 from lost_found_test import FOUND, plant
-from payments import FAST, Receiver, ask, clock_at, issue
+from mail_test import PASSWORD, SENDER, USER, MailServer
+from payments import FAST, PAYER, SHOP, TOKEN, FakeChain, Receiver, ask, await_payment, clock_at, issue
 from servers import Pinfold, cid_of, peer_id, stays, until
 
 FAIL_WRITES = os.environ.get("FAIL_WRITES", str(servers.ROOT / "build/test/lib/libfail_writes.so"))
@@ -420,6 +421,71 @@ def node_scenarios(**checks):
         return scenarios(cls)
 
     return add
+
+
+class WithBilling(Installation):
+    def transfer_from_a_stranger(self, units):
+        chain = FakeChain(self)
+        options = {"billing_evm_recipient": SHOP, "billing_evm_tokens": f"USDC={TOKEN}"}
+        options["billing_evm_confirmations"] = "1"
+        p = self.tenant(prepare=lambda p: p.up_env.update(PINFOLD_BILLING_EVM_URL=chain.url), **options)
+        ask(p, "account", "set", "--payer", PAYER)
+        await_payment(issue(p, "acme", "evm", "USDC"), "open")
+        chain.transfer(units, payer=f"0x{'2' * 40}")
+
+
+@scenarios
+class Money(WithBilling):
+    def transfers_unmatched(self):
+        self.transfer_from_a_stranger(10**6)
+        yield "no owner pays from this address"
+        self.assertNotIn("transfers_unmatched", items(self.p, self.key))
+        self.p.cli("payment", "assign", "1", items(self.p)["transfers_unmatched"]["affected"][0]["id"])
+
+    def transfers_dust(self):
+        self.transfer_from_a_stranger(1)
+        yield "1 transfer"
+        self.p.cli(*items(self.p)["transfers_dust"]["command"].split()[1:])
+
+    def usage_unbilled(self):
+        p, today = self.tenant(clock_max_gap="0s"), time.strftime("%Y-%m-%d", time.gmtime())
+        self.pin("kept", self.key)
+        p.cli("price", "set", "default", "--currency", "USD", "--rate", "1", "--effective", "2020-01-01")
+        ask(p, "account", "set", "--start", "2020-01-01", "--end", "2020-01-31")
+        p.stop()
+        self.set_clock_ahead(32 * DAY)
+        p.start()
+        yield "lie after the account's end"
+        self.assertNotIn("usage_unbilled", items(p, self.key))
+        ask(p, "account", "set", "--exempt", "true")
+        for month in {today[:7], time.strftime("%Y-%m", time.gmtime(time.time() + 16 * DAY))}:
+            p.cli("invoice", "issue", "--owner", "acme", "--period", month, code=1)
+
+    def mail_failing(self):
+        smtp = MailServer(self)
+        options = {"mail_url": f"smtp://{USER.replace('@', '%40')}@127.0.0.1:{smtp.port}", "mail_from": SENDER}
+        options["billing_ca_file"] = str(smtp.certificate)
+        p = self.tenant(prepare=lambda p: p.up_env.update(PINFOLD_MAIL_PASSWORD=PASSWORD), **options)
+        ask(p, "account", "set", "--email", "a@example.org")
+        issue(p, "acme", "manual")
+        yield "mail server"
+        smtp.start()
+
+    def final_notices_waiting(self):
+        removal = {"billing_debt_restrict_days": "1", "billing_debt_unpin_days": "7", "billing_debt_unpin": "on"}
+        p, receiver = self.tenant(**removal), Receiver(self)
+        receiver.status = 410
+        hook = json.loads(p.cli("webhook", "add", receiver.url, "--all-owners", "--json").stdout)["id"]
+        issue(p, "acme", "manual", "USD", "--due-days", "0")
+
+        def account():
+            return ask(p, "account", "show")[0]
+
+        for day in range(3):
+            self.set_clock_ahead((day + 1) * DAY)
+            until(lambda n=day: account()["debt_days"] == n and account()["debt_stage"] != "none", "the day is counted")
+        yield "acme"
+        p.cli("webhook", "rm", hook, "--all-owners")
 
 
 @node_scenarios(

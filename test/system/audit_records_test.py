@@ -222,8 +222,15 @@ def assign(t):
     t.chain.transfer(10**6, blocks=64, payer=f"0x{'2' * 40}")
     [transfer] = until(lambda: t.p.ask("GET", "/v1/payments/unmatched").json["transfers"], "it is listed")
     body, owner = {"transfer": transfer["id"]}, {"Pinfold-Owner": "wallet"}
-    return Call("paid 1.00 USDC", invoice["number"], body, owner="wallet", headers=owner, refused_owner="acme",
-                refused={"key": t.barred, "headers": {}})
+    return Call(
+        "paid 1.00 USDC",
+        invoice["number"],
+        body,
+        owner="wallet",
+        headers=owner,
+        refused_owner="acme",
+        refused={"key": t.barred, "headers": {}},
+    )
 
 
 route("DELETE /v1/payments/unmatched/{id}", lambda t: service("dust", "dust", refused_owner="acme"))

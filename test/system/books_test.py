@@ -98,7 +98,9 @@ class Corrections(Shop):
         p.cli("seller", "set", "--tax-rate", "19")
         ask(p, "account", "set", "--name", "=Acme, AG", "--tax-id", "DE1")
         [again] = ask(p, "invoice", "issue")
-        self.assertEqual([again[name] for name in ("total", "paid_from_credit", "balance")], ["119.00", "100.00", "19.00"])
+        self.assertEqual(
+            [again[name] for name in ("total", "paid_from_credit", "balance")], ["119.00", "100.00", "19.00"]
+        )
         ask(p, "account", "set", "--tax-rate", "0", owner="abroad")
         self.assertEqual(self.issue(100, owner="abroad")()["total"], "100.00")
 
@@ -106,14 +108,21 @@ class Corrections(Shop):
         self.assertEqual((rows[0]["payment_dates"], rows[2]["buyer_tax_id"]), ("2031-01-30", "DE1"))
         self.assertEqual(rows[2]["buyer_name"], "'=Acme, AG")
         [row] = csv.DictReader(p.cli("payment", "ls", "--all-owners", "--csv").stdout.splitlines())
-        self.assertEqual([row[name] for name in ("date", "serial", "kind", "amount")], ["2031-01-30", "1", "payment", "100.00"])
+        self.assertEqual(
+            [row[name] for name in ("date", "serial", "kind", "amount")], ["2031-01-30", "1", "payment", "100.00"]
+        )
         self.assertEqual(ask(p, "payment", "ls", "--period", "2031-02"), [])
 
     def test_a_discount_is_not_billed_again(self):
         p = self.start()
         ask(p, "account", "set", "--tax-rate", "19")
         invoice = self.issue(100)
-        for amount, why in (("119.01", "at most 119.00"), ("-1", "positive"), ("0.001", "2 decimals"), ("0", "other than 0")):
+        for amount, why in (
+            ("119.01", "at most 119.00"),
+            ("-1", "positive"),
+            ("0.001", "2 decimals"),
+            ("0", "other than 0"),
+        ):
             self.assertIn(why, p.cli("invoice", "credit", "1", f"--amount={amount}", code=1).stderr)
         note = self.enter("credit", invoice, "--amount", "11.90")
         self.assertEqual((note["net"], note["tax"], invoice()["balance"]), ("-10.00", "-1.90", "107.10"))
@@ -127,7 +136,9 @@ class Corrections(Shop):
         self.move_to("2031-01-31")
         await_payment(self.issue(10, "evm", "--included", "1GiB"), "open")
         page = p.cli("invoice", "show", "1", "--html").stdout
-        self.assertRegex(page, f"(?s)Recipient<td>{SHOP}.*Amount<td>20.00 USDC.*chain 1<.*Token<td>USDC, contract {TOKEN}")
+        self.assertRegex(
+            page, f"(?s)Recipient<td>{SHOP}.*Amount<td>20.00 USDC.*chain 1<.*Token<td>USDC, contract {TOKEN}"
+        )
         self.assertIn("Included storage", page)
         self.assertNotIn("Reference<td>2031-01-001", page)
         reply = p.ask("GET", "/v1/invoices/1", format="html")
@@ -185,7 +196,9 @@ class StripeAmounts(Shop):
         self.stripe.pay(theirs)
         self.await_books(("100.00", "100.00", "0.00"), ("-30.00", "30.00", "0.00"), ("50.00", "50.00", "0.00"))
         rows = [(row["kind"], row["amount"]) for row in ask(self.p, "payment", "ls")]
-        self.assertEqual(rows[1:], [("customer_balance", "-30.00"), ("customer_balance", "30.00"), ("payment", "20.00")])
+        self.assertEqual(
+            rows[1:], [("customer_balance", "-30.00"), ("customer_balance", "30.00"), ("payment", "20.00")]
+        )
 
     def test_a_refund_makes_one_credit_note(self):
         self.start(billing_check="100ms")
@@ -274,7 +287,10 @@ class Transfers(Shop):
         await_payment(invoice, "open")
         for amount in (7 * 10**6, 2 * 10**6, 10**6, 1, 2):
             self.chain.transfer(amount, blocks=3, payer=WALLET)
-        until(lambda: [row["amount"] for row in self.unmatched()] == ["7.00", "2.00", "1.00", "0.000003"], "all are listed")
+        until(
+            lambda: [row["amount"] for row in self.unmatched()] == ["7.00", "2.00", "1.00", "0.000003"],
+            "all are listed",
+        )
         first, second, third, _ = self.unmatched()
         self.assertEqual(self.await_attention("transfers_dust")["count"], 2)
         self.assertIn("in USDC and the invoice in USD", p.cli("payment", "assign", "2", first["id"], code=1).stderr)

@@ -77,7 +77,9 @@ class Shop(servers.Story):
             self.move_to(self.day + datetime.timedelta(1))
             for owner in debtors:
                 until(
-                    lambda o=owner: (a := self.account(o))["debt_days"] == self.day.day - 2 and a["debt_stage"] != "none",
+                    lambda o=owner: (
+                        (a := self.account(o))["debt_days"] == self.day.day - 2 and a["debt_stage"] != "none"
+                    ),
                     f"{self.day} is counted",
                 )
 

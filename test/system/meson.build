@@ -100,7 +100,7 @@ foreach name, t : {
     timeout: 900)
 endforeach
 foreach name, suites : {'Content': [], 'Service': ['once'], 'Owners': ['once'], 'Audiences': [],
-                        'Database': ['once'], 'Nodes': ['once'], 'NodeRestarts': ['once', 'full']}
+                        'Money': ['once', 'full'], 'Database': ['once'], 'Nodes': ['once'], 'NodeRestarts': ['once', 'full']}
   test('system/attention_' + name.to_lower(), test_python, args: [files('attention_test.py'), name],
     depends: [pinfold, fake_kubo_server, skew_clock, fail_writes], suite: ['system'] + suites, timeout: 900,
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path(), 'FAIL_WRITES': fail_writes.full_path()})
