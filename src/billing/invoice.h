@@ -49,16 +49,15 @@ struct invoice_line {
 	__int128 amount;
 };
 
-struct payment { /* on a credit note, a refund.  Its id is its position, from 1. */
-	enum provider_kind source;
+struct payment {         /* on a credit note, a refund.  Its id is its position, from 1. */
 	__int128 amount; /* negative: a surplus was paid back */
 	int64_t date, at_us;
 	const char *reference;
-	bool undone;
 	int64_t duplicate_of; /* the id of a manual entry for the same money; it counts if that is undone */
+	const char *tag; /* set on a manual entry that is to be sent to the provider */
+	enum provider_kind source;
+	bool undone;
 	bool is_balance; /* it moved from or to the customer's balance at the provider; no money arrived */
-	const char
-		*tag; /* of a manual entry that the provider is to hear of; NULL or "": it is not */
 };
 
 struct payment_request { /* the invoice as its provider has it */
@@ -215,18 +214,18 @@ const struct provider_entry *provider_entry_find(const struct provider_entry *en
 						 const char *tag);
 
 struct provider_report {
-	enum provider_verb verb;
+	__int128 received, refunded; /* so far; an EVM chain's scan records payments itself */
+	__int128 from_balance;       /* taken from the customer's balance so far; negative: added */
 	struct payment_request request;    /* after an error only that and `attempt` count */
-	__int128 received, refunded;       /* so far; an EVM chain's scan records payments itself */
-	bool settled_elsewhere;            /* the provider was told earlier that it is paid */
 	int64_t received_on;               /* the day of the last payment; 0: not known */
-	bool is_final;                     /* `received` also corrects a higher sum in our books */
-	bool has_balance;                  /* the provider keeps a balance for the customer, */
-	__int128 from_balance;             /* and has taken this from it so far; negative: added */
 	const struct provider_note *notes; /* see service/billing/credits.h */
 	size_t n_notes;
 	const struct provider_entry *entries;
 	size_t n_entries;
+	enum provider_verb verb;
+	bool settled_elsewhere; /* the provider was told earlier that it is paid */
+	bool is_final;          /* `received` also corrects a higher sum in our books */
+	bool has_balance;       /* the provider keeps a balance, so `from_balance` counts */
 };
 
 /* Takes in the outcome of a call to the provider. */

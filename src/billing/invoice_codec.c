@@ -205,8 +205,8 @@ static void add_implied_payment(struct invoice *inv, struct arena *mem)
 	const bool by_provider = inv->request.state == REQUEST_PAID;
 	const char *reference =
 		*inv->request.transaction ? inv->request.transaction : inv->request.id;
-	struct payment payment = { by_provider ? inv->provider : PROVIDER_MANUAL,
-				   inv->total < 0 ? -inv->total : inv->total,
+	struct payment payment = { .source = by_provider ? inv->provider : PROVIDER_MANUAL,
+				   .amount = inv->total < 0 ? -inv->total : inv->total,
 				   .reference = by_provider ? reference : "" };
 
 	if (!by_provider) /* a provider has collected the whole total */

@@ -356,8 +356,11 @@ static bool pay(struct invoice *inv, const struct manual_entry *e, int64_t now_u
 			       amount_text(s->spare, inv->decimals, mem), inv->currency,
 			       inv->number);
 	invoice_add_payment(inv,
-			    (struct payment){ PROVIDER_MANUAL, amount, e->date ? e->date : today,
-					      now_us, e->reference },
+			    (struct payment){ .source = PROVIDER_MANUAL,
+					      .amount = amount,
+					      .date = e->date ? e->date : today,
+					      .at_us = now_us,
+					      .reference = e->reference },
 			    mem);
 	if (e->for_provider && inv->provider == PROVIDER_STRIPE)
 		inv->payments[inv->n_payments - 1].tag = arena_printf(

@@ -125,9 +125,11 @@ bool transfer_is_dust(const struct transfer *t, const char *currency, struct min
 void transfer_record(struct invoice *inv, const struct transfer *t, enum transfer_fit fit,
 		     int64_t now_us, struct arena *mem)
 {
-	struct payment payment = { PROVIDER_EVM, transfer_amount(t, inv),
-				   (t->at_us ? t->at_us : now_us) / US_PER_DAY, now_us,
-				   arena_printf(mem, "%s %s", t->hash, t->index) };
+	struct payment payment = { .source = PROVIDER_EVM,
+				   .amount = transfer_amount(t, inv),
+				   .date = (t->at_us ? t->at_us : now_us) / US_PER_DAY,
+				   .at_us = now_us,
+				   .reference = arena_printf(mem, "%s %s", t->hash, t->index) };
 
 	for (size_t i = 0; i < inv->n_payments; i++) {
 		const struct payment *p = &inv->payments[i];

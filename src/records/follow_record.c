@@ -3,8 +3,8 @@
 #include "model/time_text.h"
 #include "records/value_fields.h"
 
-#define COUNT_RANGE .max = (INT64_C(1) << 62) - 1 /* so that sums of two do not overflow */
-#define TIME_RANGE  .max = TIME_TEXT_END - 1
+#define COUNT_RANGE .max = ((INT64_C(1) << 62) - 1) /* so that sums of two do not overflow */
+#define TIME_RANGE  .max = (TIME_TEXT_END - 1)
 #define ALWAYS      .flags = FIELD_ALWAYS
 #define REQUIRED    .flags = FIELD_REQUIRED
 

@@ -3,7 +3,7 @@
 #include "model/time_text.h"
 #include "records/value_fields.h"
 
-#define TIME_RANGE .max = TIME_TEXT_END - 1
+#define TIME_RANGE .max = (TIME_TEXT_END - 1)
 
 #define RECORD struct scrub_state
 const struct field scrub_fields[] = {

@@ -8,8 +8,8 @@
 
 struct webhook {
 	const char *id, *url, *created;
-	const char *owner;   /* "": it gets the events of all owners */
-	const char **events; /* types, or groups such as "pin" */
+	const char *owner;         /* "": it gets the events of all owners */
+	const char *const *events; /* types, or groups such as "pin" */
 	size_t n_events;
 	const char *sealed_secrets, *secret; /* see service/webhooks/signing.h */
 	uint32_t key_version;

@@ -56,7 +56,8 @@ bool follow_invoice(const struct billing_role *role, struct following *f, struct
 	call->account = account;
 	call->fresh = f->fresh;
 	call->read_only = f->only_ask;
-	call->report = (struct provider_report){ verb, change->invoice->request };
+	call->report =
+		(struct provider_report){ .verb = verb, .request = change->invoice->request };
 	provider_run(call);
 	if (*call->report.request.error &&
 	    strcmp(call->report.request.error, change->invoice->request.error) != 0)

@@ -262,8 +262,9 @@ static bool create(const struct documents *docs, struct webhook *endpoint, struc
 bool endpoints_add(const struct signing *signing, const struct endpoint_request *r,
 		   struct arena *mem, struct webhook *out, struct err *err)
 {
-	static const char *defaults[] = { "invoice", "debt", "pin" };
+	static const char *const defaults[] = { "invoice", "debt", "pin" };
 	const size_t n = json_array_size(r->events);
+	const char **events = (const char **)arena_new_array(mem, const char *, n);
 	struct webhook endpoint = { .id = hex_random(signing->rand, 8, mem),
 				    .owner = (const char *)arena_copy(mem, r->owner).ptr,
 				    .url = (const char *)arena_copy(mem, r->url).ptr,
@@ -277,11 +278,11 @@ bool endpoints_add(const struct signing *signing, const struct endpoint_request 
 	    !check_events(r->events, err) || !check_room(&signing->docs, r->owner, err))
 		return false;
 	if (n > 0) {
-		endpoint.events = (const char **)arena_new_array(mem, const char *, n);
+		endpoint.events = events;
 		endpoint.n_events = n;
 	}
 	for (size_t i = 0; i < n; i++)
-		endpoint.events[i] =
+		events[i] =
 			(const char *)arena_copy(mem, json_slice(json_array_get(r->events, i))).ptr;
 	secret = signing_init(signing, &endpoint, mem);
 	if (!create(&signing->docs, &endpoint, mem, err))
@@ -304,7 +305,7 @@ static bool take_mail_settings(void *ours, struct webhook *endpoint, struct aren
 
 bool endpoints_add_mail(const struct documents *docs, const char *server, struct err *err)
 {
-	static const char *events[] = { "invoice.issued", "invoice.sent", "debt", "account" };
+	static const char *const events[] = { "invoice.issued", "invoice.sent", "debt", "account" };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct webhook mail = { .id = WEBHOOK_MAIL,
 				.owner = "",
