@@ -1,4 +1,6 @@
 /* The checks of money and usage that no invoice accounts for. */
+#include <inttypes.h>
+
 #include "role/attention/check.h"
 #include "service/billing/transfers.h"
 #include "service/billing/unbilled.h"
@@ -12,19 +14,23 @@ static bool add_gap(void *ctx, struct doc_name name, const json_t *body, bool *g
 	struct slice period = name.key;
 	const struct slice owner = slice_cut(&period, ' ');
 	struct unbilled gap = { 0 };
+	const char *served = "";
 
 	step->reads++;
 	if (!fields_read(&(struct field_context){ .mem = step->mem }, unbilled_fields, body, &gap,
 			 err))
 		return false;
+	if (gap.traffic > 0)
+		served = arena_printf(step->mem, " and %" PRId64 " bytes served", gap.traffic);
 	findings_add_subject(
 		step->found, ATTENTION_USAGE_UNBILLED,
 		(struct subject){
 			.type = SUBJECT_OWNER,
 			.id = owner,
 			.detail = slice_str(arena_printf(
-				step->mem, "%s byte-seconds from %s to %s %s", gap.byte_seconds,
-				day_text(gap.first, step->mem), day_text(gap.last, step->mem),
+				step->mem, "%s byte-seconds%s from %s to %s %s", gap.byte_seconds,
+				served, day_text(gap.first, step->mem),
+				day_text(gap.last, step->mem),
 				gap.after_end ? "lie after the account's end" : "have no price")),
 			.remedy =
 				gap.after_end

@@ -317,21 +317,18 @@ static int64_t fill_on(const json_t *fills, const char *day)
 	return record ? doc_int(record, "percent") : -1;
 }
 
-static bool add_traffic_line(const struct documents *docs, const struct price *price,
+static bool add_traffic_line(const struct traffic_days *traffic, const struct price *price,
 			     const struct priced_span *span, struct invoice *inv, struct arena *mem,
 			     struct err *err)
 {
 	const struct month month = month_of(span->first);
-	struct traffic_span used = { .label = span->label,
-				     .first = span->first,
-				     .days = span->days };
-	struct traffic_record record;
+	const struct traffic_span used = {
+		.label = span->label,
+		.first = span->first,
+		.days = span->days,
+		.bytes = traffic_days_sum(traffic, span->first - month.first, span->days),
+	};
 
-	if (price->traffic.rate == 0)
-		return true;
-	if (!traffic_read(docs, slice_str(inv->owner), month, &record, err))
-		return false;
-	used.bytes = traffic_days_sum(&record.days, span->first - month.first, span->days);
 	return traffic_price_line(&price->traffic, used, inv, mem, err);
 }
 
@@ -425,7 +422,7 @@ bool prices_current(const struct documents *docs, struct slice owner, json_t **o
 /* `days` begins with the month's first. */
 static struct unbilled gap_of(const struct tariff *t, const struct account *account,
 			      struct month month, int64_t newest, const struct day_usage *days,
-			      struct arena *mem)
+			      const struct traffic_days *traffic, struct arena *mem)
 {
 	const int64_t start = account->start ? account->start : account->opened;
 	struct unbilled gap = { 0 };
@@ -440,6 +437,7 @@ static struct unbilled gap_of(const struct tariff *t, const struct account *acco
 		gap.first = gap.first ? gap.first : day;
 		gap.last = day;
 		gap.after_end |= after_end;
+		gap.traffic += traffic_days_sum(traffic, day - month.first, 1);
 		sum += used;
 	}
 	gap.byte_seconds = decimal_text(sum, 0, mem);
@@ -468,6 +466,7 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 	CLEANUP(json_decref) json_t *fills = NULL;
 	struct price price = { 0 }, previous;
 	__int128 byte_seconds = 0;
+	struct traffic_record traffic;
 	struct day_usage *days;
 	const json_t *value;
 	size_t version;
@@ -477,6 +476,8 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 	if (!read_tariff(docs, owner, mem, &tariff, err) ||
 	    !documents_list(docs, fill_name(month.first - 1, mem), 31, &fills, err) ||
 	    !balances_days(docs, owner, month, newest, mem, &days, err))
+		return false;
+	if (!traffic_read(docs, owner, month, &traffic, err))
 		return false;
 	for (int64_t day = start > month.first ? start : month.first; day <= last;) {
 		struct priced_span span = { .first = day };
@@ -504,7 +505,7 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 		byte_seconds += span.byte_seconds;
 		if (!price_lines(&price, &span, inv, mem, err))
 			return false;
-		if (!add_traffic_line(docs, &price, &span, inv, mem, err))
+		if (!add_traffic_line(&traffic.days, &price, &span, inv, mem, err))
 			return false;
 	}
 	/* With no day to charge, earlier invoices may still have to be credited. */
@@ -512,7 +513,7 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 	if (value && !price_read(value, &price, err))
 		return false;
 	*priced = price.name.len > 0;
-	*gap = gap_of(&tariff, account, month, newest, days, mem);
+	*gap = gap_of(&tariff, account, month, newest, days, &traffic.days, mem);
 	if (*priced)
 		take_terms(&price, inv, mem);
 	inv->byte_seconds = decimal_text(byte_seconds, 0, mem);
