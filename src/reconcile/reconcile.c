@@ -413,6 +413,11 @@ static bool other_mode(const struct step *s, const struct copy *c)
 		(copy_state(c) != COPY_PINNED || (!s->view->restored && !is_one_block(s))));
 }
 
+static bool is_too_wide(const struct step *s, const struct copy *c)
+{
+	return copy_state(c) == COPY_PINNED && c->mode > s->mode && other_mode(s, c);
+}
+
 /* That a rebalance put it there counts until it goes (demand.c). */
 static enum copy_reason reason_to_renew(const struct copy *c, enum copy_reason reason)
 {
@@ -430,7 +435,7 @@ static void keep(struct step *s, const struct spot *spot)
 		return;
 	}
 	state = copy_state(c);
-	if (state == COPY_PINNED && c->mode > s->mode && other_mode(s, c))
+	if (is_too_wide(s, c))
 		write_half(s, spot, true, REASON_CHANGED); /* see copy_is_narrowing() */
 	else if (other_mode(s, c) || (c->priority != s->priority && state != COPY_PINNED))
 		write_half(s, spot, true, reason_to_renew(c, REASON_CHANGED));
@@ -491,6 +496,8 @@ static void hold_on(struct step *s, const struct spot *spot)
 	if (is_desired(spot) && is_absent(spot) &&
 	    (copy_state(spot->copy) == COPY_PINNED || copy_is_narrowing(spot->copy)))
 		write_half(s, spot, true, REASON_LOST);
+	else if (is_desired(spot) && !spot->unexplained && is_too_wide(s, spot->copy))
+		write_half(s, spot, true, REASON_CHANGED);
 	else if (is_desired(spot) &&
 		 (is_ahead(spot) || (spot->failing && retry_asked(s, spot->copy))))
 		write_half(s, spot, true, (enum copy_reason)spot->copy->reason);
