@@ -1,5 +1,7 @@
 #include "store/stranded.h"
 
+#include <limits.h>
+
 static bool is_whole_elsewhere(const struct copy *c, const struct request *r,
 			       struct peer_zones zones)
 {
@@ -12,21 +14,27 @@ static bool is_whole_elsewhere(const struct copy *c, const struct request *r,
 	return c->desired ? copy_state(c) == COPY_PINNED : copy_is_survivor(c);
 }
 
-/* Whether another request pays for all that `r` needs of it. */
-static bool serves_another(const struct folded_view *f, const struct copy *c,
-			   const struct request *r, struct peer_zones zones)
+static unsigned most_copies(const struct request *r)
 {
-	const struct peer_zone where = peer_zone(zones, c->peer_no);
+	return r->revision->rf_max == REPLICAS_EVERYWHERE ? UINT_MAX
+							  : (unsigned)r->revision->rf_max;
+}
 
-	for (size_t i = 0; i < f->n_requests; i++) {
-		const struct request *other = &f->requests[i];
+/* How many of the copies that `r` does not allow are charged to `other`, at most. */
+static unsigned paid_by(const struct cid_view *view, const struct request *other,
+			const struct request *r, struct peer_zones zones)
+{
+	unsigned n = 0;
 
-		if (!request_has_row(other) || other->create->mode < r->create->mode)
-			continue;
-		if (request_allows(other, &where))
-			return true;
+	if (!request_has_row(other) || other->create->mode < r->create->mode)
+		return 0;
+	for (size_t i = 0; i < view->n_copies && n < most_copies(other); i++) {
+		const struct copy *c = &view->copies[i];
+		const struct peer_zone where = peer_zone(zones, c->peer_no);
+
+		n += is_whole_elsewhere(c, r, zones) && request_allows(other, &where);
 	}
-	return false;
+	return n;
 }
 
 struct stranded stranded_of(const struct folded_view *f, const struct request *r,
@@ -35,16 +43,23 @@ struct stranded stranded_of(const struct folded_view *f, const struct request *r
 	const unsigned least = r->revision->rf_min > 1 ? (unsigned)r->revision->rf_min : 1;
 	struct stranded s = { 0 };
 
-	for (size_t i = 0; i < f->view->n_copies && pinned + s.copies < least; i++) {
+	for (size_t i = 0; i < f->view->n_copies && pinned < least; i++) {
 		const struct copy *c = &f->view->copies[i];
 
-		if (!is_whole_elsewhere(c, r, zones) || serves_another(f, c, r, zones))
+		if (!is_whole_elsewhere(c, r, zones))
 			continue;
 		s.copies++;
 		if (request_charged_size(r, c) > s.size)
 			s.size = request_charged_size(r, c);
 	}
-	return s;
+	for (size_t i = 0; i < f->n_requests && s.copies > 0; i++) {
+		const unsigned paid = paid_by(f->view, &f->requests[i], r, zones);
+
+		s.copies -= paid < s.copies ? paid : s.copies;
+	}
+	if (s.copies > 0 && s.copies > most_copies(r) - pinned)
+		s.copies = most_copies(r) - pinned;
+	return s.copies > 0 ? s : (struct stranded){ 0 };
 }
 
 bool stranded_any(const struct cid_view *view, const struct request *r, struct peer_zones zones)

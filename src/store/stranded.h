@@ -1,7 +1,7 @@
 /*
  * stranded.h -- copies that are kept for a request, on nodes that it does not allow.  Pure.
  *
- * No copy is removed while a request lacks its minimum (rule R11).  One that no request allows any more is
+ * No copy is removed while a request lacks its minimum (rule R11).  One that no other request pays for is
  * therefore kept for such a request.  It is charged to it, counts in its quota and is served to it
  * (rule R14), but does not make it pinned.
  */
@@ -10,7 +10,7 @@
 #include "store/derive.h"
 
 struct stranded {
-	unsigned copies; /* no more than the request lacks for its minimum */
+	unsigned copies; /* no more than the request lacks for its maximum */
 	uint64_t size;   /* as in struct request_copies */
 };
 

@@ -13,13 +13,20 @@ static void a_copy_is_stranded_only_if_no_other_request_pays_for_it(void **state
 	static const struct {
 		const char *zone, *others_zone; /* NULL: there is no other request */
 		enum pin_mode others_mode;
-		int32_t minimum;
+		int32_t minimum, maximum, others_maximum;
 		unsigned pinned, stranded;
 	} cases[] = {
-		{ "a", NULL, PIN_RECURSIVE, 3, 2, 0 }, { "b", NULL, PIN_RECURSIVE, 1, 0, 1 },
-		{ "b", NULL, PIN_RECURSIVE, 3, 0, 2 }, { "b", NULL, PIN_RECURSIVE, 1, 1, 0 },
-		{ "b", "a", PIN_RECURSIVE, 1, 0, 0 },  { "b", "c", PIN_RECURSIVE, 1, 0, 1 },
-		{ "b", "a", PIN_DIRECT, 1, 0, 1 },
+		{ "a", NULL, PIN_RECURSIVE, 3, 3, 0, 2, 0 },
+		{ "b", NULL, PIN_RECURSIVE, 1, 1, 0, 0, 1 },
+		{ "b", NULL, PIN_RECURSIVE, 3, 3, 0, 0, 2 },
+		{ "b", NULL, PIN_RECURSIVE, 1, 3, 0, 1, 0 },
+		{ "b", "a", PIN_RECURSIVE, 1, 1, 2, 0, 0 },
+		{ "b", "c", PIN_RECURSIVE, 1, 1, 2, 0, 1 },
+		{ "b", "a", PIN_DIRECT, 1, 1, 2, 0, 1 },
+		{ "b", NULL, PIN_RECURSIVE, 1, 3, 0, 0, 2 },
+		{ "b", NULL, PIN_RECURSIVE, -1, -1, 0, 0, 2 },
+		{ "b", "a", PIN_RECURSIVE, 3, 3, 1, 0, 1 },
+		{ "b", "a", PIN_RECURSIVE, 3, 3, -1, 0, 0 },
 	};
 	const struct peer_zone nodes[] = { { .peer_no = 1, .zone = SLICE_LIT("a") },
 					   { .peer_no = 2, .zone = SLICE_LIT("a") } };
@@ -41,8 +48,12 @@ static void a_copy_is_stranded_only_if_no_other_request_pays_for_it(void **state
 		const struct fact facts[] = {
 			{ .mode = PIN_RECURSIVE,
 			  .rf_min = cases[i].minimum,
+			  .rf_max = cases[i].maximum,
 			  .zones = { &zones[0], 1 } },
-			{ .mode = cases[i].others_mode, .rf_min = 1, .zones = { &zones[1], 1 } },
+			{ .mode = cases[i].others_mode,
+			  .rf_min = 1,
+			  .rf_max = cases[i].others_maximum,
+			  .zones = { &zones[1], 1 } },
 		};
 		struct request requests[] = {
 			{ .life = REQUEST_LIVE, .create = &facts[0], .revision = &facts[0] },

@@ -299,6 +299,8 @@ static bool find_holders(struct downloading *d, struct err *err)
 {
 	struct store *store = d->c->api->options.store;
 	const struct fact settings = { .mode = d->pin->mode,
+				       .rf_min = d->pin->rf_min,
+				       .rf_max = d->pin->rf_max,
 				       .zones = d->pin->zones,
 				       .peer_tags = d->pin->peer_tags };
 	const struct request request = { REQUEST_LIVE, &settings, &settings };
