@@ -114,6 +114,9 @@ struct letter letter_of_invoice(const struct invoice *inv, struct arena *mem)
 			amount_text(inv->total, inv->decimals, mem), inv->currency),
 	};
 
+	if (note)
+		letter.text =
+			arena_printf(mem, "%sIt corrects invoice %s.\n", letter.text, inv->credits);
 	if (inv->standing.balance > 0)
 		letter.text = arena_printf(mem, "%s\n%s %s is due on %s.\n\n", letter.text,
 					   amount_text(inv->standing.balance, inv->decimals, mem),

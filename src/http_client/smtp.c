@@ -44,7 +44,7 @@ const char *smtp_header_text(const char *text, struct arena *mem)
  * to the sender's address. */
 bool smtp_blames_recipient(struct slice reply)
 {
-	static const char *const codes[] = { "501", "550", "551", "552", "553", "556" };
+	static const char *const codes[] = { "501", "504", "550", "551", "552", "553", "556" };
 	static const char *const others[] = { "5.7.", "5.1.7", "5.1.8" };
 	const struct slice detail =
 		reply.len > 4 ? SLICE_OF(reply.ptr + 4, reply.len - 4) : SLICE_LIT("");
@@ -225,7 +225,5 @@ enum smtp_outcome smtp_send(const struct smtp_server *server, const struct smtp_
 			*detail ? detail : curl_easy_strerror(code));
 	if (!dialogue.refused_recipient)
 		return SMTP_FAILED;
-	if (smtp_blames_recipient(slice_str(dialogue.refusal)))
-		return SMTP_REFUSED;
-	return *status < 500 ? SMTP_DEFERRED : SMTP_FAILED;
+	return smtp_blames_recipient(slice_str(dialogue.refusal)) ? SMTP_REFUSED : SMTP_DEFERRED;
 }

@@ -27,7 +27,7 @@ struct smtp_message {          /* texts are UTF-8, and may come from users */
 enum smtp_outcome {
 	SMTP_ACCEPTED,
 	SMTP_REFUSED,  /* the recipient's address is wrong, and a retry will not help */
-	SMTP_DEFERRED, /* the server cannot take mail for this recipient now */
+	SMTP_DEFERRED, /* the server takes no mail for this recipient now, or by its policy */
 	SMTP_FAILED,   /* the server, the connection or the credentials have failed */
 };
 

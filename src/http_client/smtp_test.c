@@ -21,7 +21,8 @@ static void a_header_stays_one_header(void **state UNUSED)
 
 static void only_a_wrong_address_is_the_recipients_fault(void **state UNUSED)
 {
-	static const char *const theirs[] = { "550 5.1.1 User unknown", "550 No such user", "553" };
+	static const char *const theirs[] = { "550 5.1.1 User unknown", "550 No such user", "553",
+					      "504 5.5.2 need fully-qualified address" };
 	static const char *const ours[] = { "554 5.7.1 Relay access denied",
 					    "550 5.7.1 Relaying denied",
 					    "553 5.1.8 Sender address rejected",

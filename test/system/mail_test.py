@@ -137,6 +137,31 @@ class Mail(Shop):
         self.pass_days(1, "acme", "gone")
         until(lambda: not ask(p, "pin", "ls") and not ask(p, "pin", "ls", owner="gone"), "the pins are removed")
 
+    def test_a_blocked_address_delays_no_other_mail(self):
+        p = self.start(webhooks_retry="1h")
+        ask(p, "account", "set", "--email", "blocked@example.org", owner="other")
+        self.price(1)
+        ask(p, "invoice", "issue", owner="other")
+        until(lambda: any("554" in attempt.get("error", "") for attempt in self.log()), "the server has refused it")
+        self.assertRegex(p.cli("webhook", "log", "mail", "--all-owners").stdout, "554.*other|other.*554")
+        self.issue(10)
+        self.smtp.await_one("Invoice 2")
+
+    def test_a_debt_that_was_paid_during_an_outage_gets_no_notice(self):
+        p = self.start("2031-01-01", **self.REMOVAL)
+        p.pin(cid_of("a"), p.owner_key("acme"))
+        invoice = self.issue(10)
+        self.smtp.await_one("Invoice 1")
+        self.smtp.stop()
+        self.pass_days(4, "acme")
+        self.enter("mark-paid", invoice)
+        until(lambda: self.account()["debt_stage"] == "none", "the debt has ended")
+        p.stop()
+        self.smtp.start()
+        self.move_to(self.day + datetime.timedelta(1))
+        self.smtp.await_one("good standing")
+        stays(lambda: len(self.smtp.messages()) == 2, "no notice is sent", 2)
+
     def test_lost_pins_and_the_quota_each_make_one_mail(self):
         p = self.start(peer_suspect_after="2s", peer_down_after="2s", peer_grace="1s")
         key = p.owner_key("acme")
@@ -173,7 +198,8 @@ class Mail(Shop):
         [code] = re.findall(r"--email-code (\w+)", text_of(confirmation))
         self.assertNotIn(code, own("show", "--json").stdout)
         ask(p, "invoice", "credit", "1", "--amount", "1")
-        self.assertEqual(self.smtp.await_one("Credit note")["X-RcptTo"], "a@example.org")
+        note = self.smtp.await_one("Credit note")
+        self.assertEqual((note["X-RcptTo"], "corrects invoice 2031-01-001" in text_of(note)), ("a@example.org", True))
         own("set", "--email-code", "0" * len(code), code=1)
         own("set", "--email-code", code)
         self.assertEqual([self.account()[name] for name in ("email", "tax_id")], ["new@example.org", "DE1"])

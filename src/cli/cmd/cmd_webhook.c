@@ -11,7 +11,7 @@
 static const struct column attempt_columns[] = {
 	{ "!TIME", "time" },       { "!MESSAGE", "id" },   { "TYPE", "type" },
 	{ ">ATTEMPT", "attempt" }, { "RESULT", "result" }, { ">STATUS", "status" },
-	{ "ERROR", "error" },
+	{ "ERROR", "error" },      { "OWNER", "owner" },
 };
 
 static const char *with_parameter(struct client *client, const char *path, const char *name,

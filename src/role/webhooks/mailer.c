@@ -59,6 +59,11 @@ static bool write_invoice(const struct documents *docs, const struct webhook_mes
 	return true;
 }
 
+static bool is_about_debt(const char *type)
+{
+	return slice_starts_with(slice_str(type), "debt.") && strcmp(type, "debt.none") != 0;
+}
+
 /* Leaves the subject NULL if the event needs no mail. */
 static bool write_mail(const struct courier *courier, const struct webhook_message *message,
 		       struct arena *mem, struct smtp_message *mail, struct err *err)
@@ -84,6 +89,8 @@ static bool write_mail(const struct courier *courier, const struct webhook_messa
 		return true; /* the owner has named another address since */
 	if (*facts.code)
 		mail->to = account.confirmation.email;
+	if (is_about_debt(message->type) && account.debt.stage == DEBT_NONE)
+		return true; /* it was paid while the message waited */
 	if (slice_starts_with(slice_str(message->type), "invoice."))
 		return write_invoice(docs, message, data, mem, mail, err);
 	letter = letter_of_event(&facts, mem);
@@ -126,8 +133,9 @@ struct send_result mailer_send(const struct courier *courier, const struct webho
 	case SMTP_REFUSED:
 		r.outcome = SEND_REFUSED;
 		break;
-	case SMTP_DEFERRED:
-		r.outcome = message->attempt < DEFERRALS_MAX ? SEND_FAILED : SEND_REFUSED;
+	case SMTP_DEFERRED: /* a 5xx reply may be due to our setup, which must not end a notice */
+		if (r.status < 500 && message->attempt >= DEFERRALS_MAX)
+			r.outcome = SEND_REFUSED;
 		break;
 	case SMTP_FAILED:
 		r.pause_us = courier->retry_us; /* the other messages would fail too */

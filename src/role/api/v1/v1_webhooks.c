@@ -195,7 +195,9 @@ bool v1_webhook_log(struct call *c, struct err *err)
 		return false;
 	for (size_t i = 0; i < json_array_size(entries); i++) {
 		json_t *entry = json_array_get(entries, i);
+		const json_t *data = json_object_get(json_object_get(entry, "payload"), "data");
 
+		doc_set_text(entry, "owner", doc_string(data, "owner"));
 		doc_set_text(entry, "error",
 			     destination_shown_error(
 				     arena_printf(c->mem, "%s", doc_string(entry, "error"))));
