@@ -317,19 +317,28 @@ static int64_t fill_on(const json_t *fills, const char *day)
 	return record ? doc_int(record, "percent") : -1;
 }
 
-static bool add_traffic_line(const struct traffic_days *traffic, const struct price *price,
-			     const struct priced_span *span, struct invoice *inv, struct arena *mem,
-			     struct err *err)
-{
-	const struct month month = month_of(span->first);
-	const struct traffic_span used = {
-		.label = span->label,
-		.first = span->first,
-		.days = span->days,
-		.bytes = traffic_days_sum(traffic, span->first - month.first, span->days),
-	};
+struct traffic_run { /* consecutive days with the same terms, which share their allowance */
+	struct traffic_price price;
+	struct traffic_span span;
+};
 
-	return traffic_price_line(&price->traffic, used, inv, mem, err);
+static bool end_traffic_run(const struct traffic_run *run, const struct traffic_days *traffic,
+			    struct invoice *inv, struct arena *mem, struct err *err)
+{
+	struct traffic_span span = run->span;
+
+	if (span.days == 0)
+		return true;
+	span.bytes = traffic_days_sum(traffic, span.first - month_of(span.first).first, span.days);
+	return traffic_price_line(&run->price, span, inv, mem, err);
+}
+
+static bool continues_run(const struct traffic_run *run, const struct traffic_price *price,
+			  int64_t day)
+{
+	const bool same = run->price.rate == price->rate && run->price.included == price->included;
+
+	return same && run->span.days > 0 && run->span.first + run->span.days == day;
 }
 
 struct assignment {
@@ -466,6 +475,7 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 	CLEANUP(json_decref) json_t *fills = NULL;
 	struct price price = { 0 }, previous;
 	__int128 byte_seconds = 0;
+	struct traffic_run run = { 0 };
 	struct traffic_record traffic;
 	struct day_usage *days;
 	const json_t *value;
@@ -505,9 +515,17 @@ bool prices_charge(const struct documents *docs, struct month month, const struc
 		byte_seconds += span.byte_seconds;
 		if (!price_lines(&price, &span, inv, mem, err))
 			return false;
-		if (!add_traffic_line(&traffic.days, &price, &span, inv, mem, err))
-			return false;
+		if (!continues_run(&run, &price.traffic, span.first)) {
+			if (!end_traffic_run(&run, &traffic.days, inv, mem, err))
+				return false;
+			run = (struct traffic_run){ .price = price.traffic,
+						    .span = { .label = span.label,
+							      .first = span.first } };
+		}
+		run.span.days += span.days;
 	}
+	if (!end_traffic_run(&run, &traffic.days, inv, mem, err))
+		return false;
 	/* With no day to charge, earlier invoices may still have to be credited. */
 	value = price.name.len > 0 ? NULL : resolve(&tariff, newest, &version);
 	if (value && !price_read(value, &price, err))
