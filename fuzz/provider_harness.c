@@ -63,7 +63,7 @@ static void call_provider(const struct documents *docs, uint8_t choice)
 
 	assert(ok);
 	ledger_settle(&ledger);
-	call.report = (struct provider_report){ verb, invoice.request };
+	call.report = (struct provider_report){ .verb = verb, .request = invoice.request };
 	provider_run(&call);
 	if (!*call.report.request.error)
 		running->check(&call);

@@ -90,6 +90,30 @@ bool credit_note_make(const struct ledger *l, const struct invoice *inv,
 	return true;
 }
 
+/* Stripe's ids of refunds start with "re_". */
+static bool may_be_at_provider(const struct payment *p)
+{
+	if (p->source != PROVIDER_MANUAL || p->undone)
+		return false;
+	return !*p->reference || slice_starts_with(slice_str(p->reference), "re_");
+}
+
+struct manual_refund credit_note_manual_refund(const struct ledger *l, const struct invoice *inv)
+{
+	for (const struct invoice *at = l->at; at < l->at + l->n; at++) {
+		const bool is_note =
+			at->kind == KIND_CREDIT_NOTE && !strcmp(at->credits, inv->number);
+		const __int128 amount =
+			is_note ? inv->standing.given_back : -inv->standing.given_back;
+
+		for (size_t i = 0; i < at->n_payments && (is_note || at == inv); i++)
+			if (at->payments[i].amount == amount &&
+			    may_be_at_provider(&at->payments[i]))
+				return (struct manual_refund){ .on = at, .id = (int64_t)i + 1 };
+	}
+	return (struct manual_refund){ 0 };
+}
+
 struct invoice *credit_note_find(const struct ledger *l, const struct provider_note *theirs)
 {
 	for (struct invoice *note = l->at; note < l->at + l->n; note++) {

@@ -24,5 +24,15 @@ bool credit_note_make(const struct ledger *ledger, const struct invoice *invoice
 		      const struct credit_request *request, struct arena *mem, struct invoice *out,
 		      struct err *err) MUST_CHECK;
 
+struct manual_refund {
+	const struct invoice *on; /* NULL: there is none */
+	int64_t id;
+};
+
+/* A refund that the operator has entered, and that is the same money as the part of the invoice's
+ * refunds at its provider which nothing covers. */
+struct manual_refund credit_note_manual_refund(const struct ledger *ledger,
+					       const struct invoice *invoice);
+
 /* The credit note that stands for one of a provider, or NULL. */
 struct invoice *credit_note_find(const struct ledger *ledger, const struct provider_note *theirs);

@@ -196,9 +196,10 @@ enum provider_verb invoice_verb(const struct invoice *invoice, int64_t now_us);
 
 struct provider_note { /* a credit note at the provider */
 	const char *id;
-	const char *tag;     /* our id of it; "" if it was made there */
-	__int128 amount;     /* without what was refunded */
-	__int128 to_balance; /* the part of it that the provider will take off later invoices */
+	const char *tag;       /* our id of it; "" if it was made there */
+	__int128 amount;       /* without what was refunded */
+	__int128 to_balance;   /* the part of it that the provider will take off later invoices */
+	__int128 paid_outside; /* the part that the operator has given back in another way */
 	int64_t date;
 	bool is_void, is_correction;
 };

@@ -244,7 +244,7 @@ bool ledger_complete(const struct ledger *l, struct invoice *next, struct arena 
 	       err_set(err, ERR_INVALID, "the invoice's total is too large");
 }
 
-bool minimum_of(struct minimums minimums, const char *currency, __int128 *out)
+bool minimum_of(struct minimums minimums, const char *currency, __int128 *out, bool *is_named)
 {
 	struct slice chosen = { 0 };
 	bool named = false;
@@ -255,6 +255,7 @@ bool minimum_of(struct minimums minimums, const char *currency, __int128 *out)
 		named = rest.len > 0 && slice_eq_str(first, currency);
 		chosen = named ? rest : rest.len == 0 ? first : chosen;
 	}
+	*is_named = named;
 	return decimal_parse(chosen, DECIMALS_MAX, out);
 }
 
@@ -265,7 +266,7 @@ static bool reaches_minimum(const struct invoice *inv, __int128 amount, struct m
 
 	if (minimums.n == 0)
 		return true;
-	return minimum_of(minimums, inv->currency, &minimum) &&
+	return minimum_of(minimums, inv->currency, &minimum, &(bool){ false }) &&
 	       amount_from_units(minimum, DECIMALS_MAX, inv->decimals, &least) && amount >= least;
 }
 
@@ -327,6 +328,25 @@ static const struct payment *find_reference(const struct invoice *inv, const cha
 	return NULL;
 }
 
+/* The provider cannot drop an entry that was undone, so one of the same amount takes its place. */
+static const char *tag_of_last(const struct invoice *inv, int64_t now_us, struct arena *mem)
+{
+	const struct payment *last = &inv->payments[inv->n_payments - 1];
+	const char *free_tag = NULL;
+
+	for (const struct payment *p = inv->payments; p < last; p++) {
+		if (!p->tag || !*p->tag || p->amount != last->amount)
+			continue;
+		if (p->undone)
+			free_tag = p->tag;
+		else if (free_tag && !strcmp(free_tag, p->tag))
+			free_tag = NULL;
+	}
+	return free_tag ? free_tag
+			: arena_printf(mem, "%s/%zu/%" PRId64, inv->id, inv->n_payments,
+				       now_us / US_PER_MS);
+}
+
 static bool pay(struct invoice *inv, const struct manual_entry *e, int64_t now_us,
 		struct arena *mem, struct err *err)
 {
@@ -363,8 +383,7 @@ static bool pay(struct invoice *inv, const struct manual_entry *e, int64_t now_u
 					      .reference = e->reference },
 			    mem);
 	if (e->for_provider && inv->provider == PROVIDER_STRIPE)
-		inv->payments[inv->n_payments - 1].tag = arena_printf(
-			mem, "%s/%zu/%" PRId64, inv->id, inv->n_payments, now_us / US_PER_MS);
+		inv->payments[inv->n_payments - 1].tag = tag_of_last(inv, now_us, mem);
 	return true;
 }
 
@@ -387,6 +406,39 @@ static bool undo(struct invoice *inv, int64_t id, int64_t now_us, struct arena *
 	}
 	return err_set(err, ERR_INVALID, "%s has no %smanual entry to undo", inv->number,
 		       id ? "such " : "");
+}
+
+static bool is_closed_at_stripe(const struct invoice *inv)
+{
+	return inv && inv->provider == PROVIDER_STRIPE && inv->request.state == REQUEST_PAID;
+}
+
+bool ledger_check_void(const struct ledger *l, const struct invoice *note, struct err *err)
+{
+	const struct invoice *own;
+
+	if (note->kind != KIND_CREDIT_NOTE || is_void(note))
+		return true;
+	if (note->standing.paid > 0)
+		return err_set(
+			err, ERR_INVALID,
+			"credit note %s was refunded in whole or in part, so it cannot be voided",
+			note->number);
+	for (const struct invoice *later = l->at + l->n - 1; later > note; later--) {
+		const bool counts_it = !note->is_discount && !later->is_discount;
+
+		if (counts_it && same_month(later, note) && !is_void(later))
+			return err_set(err, ERR_INVALID,
+				       "a later invoice counts on this credit note; void %s first",
+				       later->number);
+	}
+	own = ledger_find(l, slice_str(note->credits));
+	if (!is_closed_at_stripe(own) || own->standing.credited == 0)
+		return true;
+	return (!note->for_provider && !*note->provider_note) ||
+	       err_set(err, ERR_INVALID,
+		       "Stripe has closed invoice %s with this credit note, and cannot reopen it",
+		       own->number);
 }
 
 bool invoice_enter(struct invoice *inv, const struct manual_entry *e, int64_t now_us,

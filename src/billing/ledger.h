@@ -40,7 +40,8 @@ struct minimums {                 /* the smallest debt for which pins are remove
 };
 
 /* That amount in a currency, with DECIMALS_MAX places.  False if no item applies. */
-bool minimum_of(struct minimums minimums, const char *currency, __int128 *out) MUST_CHECK;
+bool minimum_of(struct minimums minimums, const char *currency, __int128 *out,
+		bool *is_named) MUST_CHECK;
 
 /* The facts about debt that follow from the invoices. */
 struct debt_review ledger_debt(const struct ledger *ledger, int64_t today,
@@ -54,7 +55,12 @@ struct manual_entry {
 	int64_t date;                   /* 0: today */
 	int64_t payment;                /* the id to undo; 0: the write-off, or else the last */
 	bool for_provider;              /* a payment is tagged, so that Stripe is told of it */
+	bool by_provider;               /* it has happened there, and cannot be refused */
 };
+
+/* Refuses to void a credit note that money, a later invoice or Stripe has acted on.  ERR_INVALID. */
+bool ledger_check_void(const struct ledger *ledger, const struct invoice *invoice,
+		       struct err *err) MUST_CHECK;
 
 /* Applies an operator's entry to a settled invoice.  A repeat changes nothing.  ERR_INVALID says why
  * it is not possible. */

@@ -5,6 +5,8 @@
 #include "base/clock.h"
 
 #define DUST_SHARE 1000
+#define DUST_SHARE_OF_ANY \
+	1000000 /* of a minimum for all currencies, whose unit may be worth much */
 
 static bool is_addressed(const struct invoice *inv, const char *payer, const struct transfer *t)
 {
@@ -116,10 +118,11 @@ void transfer_match(const struct ledger *l, const char *payer, const struct tran
 bool transfer_is_dust(const struct transfer *t, const char *currency, struct minimums minimums)
 {
 	__int128 minimum, amount;
+	bool is_named;
 
-	return minimum_of(minimums, currency, &minimum) &&
+	return minimum_of(minimums, currency, &minimum, &is_named) &&
 	       amount_from_units(t->units, (unsigned)t->places, DECIMALS_MAX, &amount) &&
-	       amount < minimum / DUST_SHARE;
+	       amount < minimum / (is_named ? DUST_SHARE : DUST_SHARE_OF_ANY);
 }
 
 void transfer_record(struct invoice *inv, const struct transfer *t, enum transfer_fit fit,

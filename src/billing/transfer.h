@@ -42,7 +42,7 @@ void transfer_match(const struct ledger *ledger, const char *payer, const struct
 /* Its amount for an invoice in the same currency. */
 __int128 transfer_amount(const struct transfer *transfer, const struct invoice *invoice);
 
-/* Whether it is below a thousandth of the smallest debt for which pins are removed. */
+/* Whether it is negligible beside the smallest debt for which pins are removed. */
 bool transfer_is_dust(const struct transfer *transfer, const char *currency,
 		      struct minimums minimums);
 

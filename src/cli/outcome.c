@@ -44,7 +44,7 @@ static const struct outcome for_the_command[] = {
 	{ "usage recompute", "Recomputed the daily usage." },
 	{ "price rm", "Removed the selected versions of price {}." },
 	{ "price assign", "Assigned price {}." },
-	{ "invoice void", "Voided invoice {}." },
+	{ "invoice void", "Voided {}." },
 	{ "invoice mark-paid", "Recorded the payment for {}." },
 	{ "invoice write-off", "Wrote off invoice {}." },
 	{ "invoice undo", "Undid the entry on invoice {}." },

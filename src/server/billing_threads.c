@@ -33,6 +33,7 @@ enum { NOTICES, GAUGES, EXPIRIES, WARNINGS, COURIER, EMITTER, CALCULATOR, TASKS 
 
 struct billing_threads {
 	struct billing_role role;
+	struct emitter_state emitter;
 	struct courier courier;
 	struct pin_notices *notices;
 	struct billing_bus *bus;
@@ -108,7 +109,7 @@ static bool must_wait(const struct billing_threads *b, int64_t *wait_us)
 
 static bool step_emitter(struct billing_threads *b, int64_t *wait_us, struct err *err)
 {
-	return must_wait(b, wait_us) || emitter_step(&b->role, wait_us, err);
+	return must_wait(b, wait_us) || emitter_step(&b->role, &b->emitter, wait_us, err);
 }
 
 static bool step_calculator(struct billing_threads *b, int64_t *wait_us, struct err *err)

@@ -156,7 +156,7 @@ static int64_t emitter_wait_us(const char *reply)
 	role.fetcher = s.fetcher;
 	assert_true(documents_put(&role.docs, invoice_name(ref), invoice, 0, &err));
 	assert_true(open_invoices_add(&role.docs, ref, &err));
-	assert_true(emitter_step(&role, &wait_us, &err));
+	assert_true(emitter_step(&role, &(struct emitter_state){ 0 }, &wait_us, &err));
 	assert_int_equal(s.calls, 1);
 	stop(&s);
 	return wait_us;

@@ -257,7 +257,7 @@ bool sim_bill(struct process *p, struct pins *pins, int64_t *due_us, struct err 
 	/* The emitter's log fields belong to the thread, which all fibers share. */
 	if (ok && !p->sim->restore.billing && !p->sim->shape.unmarked) {
 		p->sim->restore.billing = true;
-		ok = emitter_step(&role, &wait_us, err);
+		ok = emitter_step(&role, &(struct emitter_state){ 0 }, &wait_us, err);
 		p->sim->restore.billing = false;
 	}
 	audit_free(audit);

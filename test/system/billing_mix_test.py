@@ -167,8 +167,7 @@ class Mix(Shop):
 
     def credit_in_dashboard(self):
         for theirs in [i for i in self.stripe.invoices.values() if i["status"] == "open"][-1:]:
-            if self.stripe.credit(theirs, 100):
-                self.discounts[theirs["id"]] += 1
+            self.discounts += filter(None, [self.stripe.credit(theirs, 100)])
 
     def unmatched(self):
         return [json.loads(line) for line in self.p.cli("payment", "ls", "--unmatched", "--json").stdout.splitlines()]
@@ -229,7 +228,7 @@ class Mix(Shop):
         p = self.start(FIRST, **options)
         self.set_prices()
         self.keys, self.stored = {owner: p.owner_key(owner) for owner in OWNERS}, {owner: {} for owner in OWNERS}
-        self.served, self.discounts = collections.defaultdict(collections.Counter), collections.Counter()
+        self.served, self.discounts = collections.defaultdict(collections.Counter), []
         self.inline = {owner: self.add_pin(owner, inline_cid(owner)) for owner in OWNERS}
         self.fixed = set(self.inline.values())
         p.cli("price", "assign", "late", "--owner", "late", code=1)
@@ -273,7 +272,10 @@ class Mix(Shop):
         until(lambda: last_transfer in [t["transaction"] for t in self.unmatched()], "the whole chain is scanned")
         listed = sum(Fraction(transfer["amount"]) for transfer in self.unmatched())
         standing = {i.get("payment", {}).get("id") for i in self.invoices("card") if i["status"] != "void"}
-        discounts = {"card": sum(n for theirs, n in self.discounts.items() if theirs in standing), "wallet": 0}
+        discounts = {
+            "card": sum(n["invoice"] in standing and n["status"] != "void" for n in self.discounts),
+            "wallet": 0,
+        }
         received = {
             "card": Fraction(sum(i.get("by_card", 0) for i in self.stripe.invoices.values()), 100),
             "wallet": Fraction(sum(amount for _, amount in self.chain.transfers), 10**6) - listed,

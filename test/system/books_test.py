@@ -86,6 +86,16 @@ class Served(servers.Story):
         ask(p, "pin", "update", pin, "--zone", "nowhere")
         self.assertEqual((p.status(pin, mine), p.cli("cat", pin, "--owner", "acme").stdout), ("queued", "content"))
 
+    def test_a_direct_pin_in_another_zone_keeps_only_the_root(self):
+        [node] = servers.Kubos(self.dir / "direct", 1).nodes
+        p, cid = servers.Pinfold(self.dir / "second", [node.url]).start(), node.add(bytes(2**21), pin=False)
+        self.addCleanup(p.kill)
+        ask(p, "pin", "add", cid, "--name", "whole", "--wait")
+        ask(p, "pin", "add", cid, "--name", "root", "--mode", "direct", "--zone", "nowhere")
+        ask(p, "pin", "rm", "whole")
+        until(lambda: cid not in node.pins(), "the DAG is given up")
+        until(lambda: cid in node.ipfs("pin", "ls", "--type=direct"), "the root stays")
+
 
 class Corrections(Shop):
     def test_a_paid_invoice_is_credited_and_issued_again_with_the_default_tax(self):
@@ -128,6 +138,27 @@ class Corrections(Shop):
         self.assertEqual((note["net"], note["tax"], invoice()["balance"]), ("-10.00", "-1.90", "107.10"))
         self.assertIn("nothing is left", p.cli("invoice", "issue", "--owner", "acme", code=1).stderr)
         self.assertEqual((self.issue(5)()["total"], invoice()["status"]), ("-107.10", "credited"))
+
+    def test_a_credit_note_that_was_acted_on_cannot_be_voided(self):
+        p = self.start()
+        invoice = self.issue(100)
+        self.enter("mark-paid", invoice)
+        self.enter("credit", invoice)
+        p.cli("invoice", "mark-paid", "2", "--amount", "40")
+        self.assertIn("was refunded", p.cli("invoice", "void", "2", code=1).stderr)
+        p.cli("invoice", "undo", "2")
+        ask(p, "invoice", "issue")
+        self.assertIn("void 2031-01-003 first", p.cli("invoice", "void", "2", code=1).stderr)
+
+    def test_a_new_version_of_a_price_keeps_the_included_traffic(self):
+        p = self.start("2031-01-01")
+        self.price(0, "manual", "--traffic-rate", str(2**30), "--traffic-included", "31", "--traffic-cap", "1MiB")
+        [pin] = ask(p, "pin", "add", "bafkqablimvwgy3y", "--wait")  # an inline CID of 5 bytes
+        for _ in range(7):
+            p.cli("cat", pin["id"], "--owner", "acme")
+        self.move_to("2031-01-31")
+        p.cli("price", "update", "default", "--due-days", "30", "--effective", "2031-01-02")
+        self.assertEqual(ask(p, "invoice", "issue")[0]["total"], "4.00")
 
     def test_the_page_names_the_recipient_and_the_included_storage(self):
         p = self.start("2031-01-30")
@@ -212,6 +243,45 @@ class StripeAmounts(Shop):
         self.wake()
         self.await_books(("100.00", "100.00", "0.00"), ("-25.00", "25.00", "0.00"))
         self.assertEqual([row["amount"] for row in ask(self.p, "payment", "ls")], ["100.00", "-25.00"])
+
+    def test_a_refund_that_was_also_entered_by_hand_counts_once(self):
+        p = self.start(billing_check="100ms")
+        invoice, theirs = self.sent(100)
+        self.stripe.pay(theirs)
+        self.await_status(invoice, "paid")
+        self.enter("credit", invoice, "--amount", "30")
+        p.cli("invoice", "mark-paid", "2")
+        theirs["refunds"] = [{"id": "re_1", "status": "succeeded", "amount": 3000}]
+        self.wake()
+        until(lambda: "refund" in [event["state"] for event in invoice()["history"]], "the refund is seen")
+        self.await_books(("100.00", "100.00", "0.00"), ("-30.00", "30.00", "0.00"))
+        self.assertEqual([row["amount"] for row in ask(p, "payment", "ls")], ["100.00", "-30.00"])
+
+    def test_a_credit_note_that_was_settled_outside_stripe_is_no_credit(self):
+        self.start(billing_check="100ms")
+        invoice, theirs = self.sent(100)
+        self.stripe.pay(theirs)
+        self.await_status(invoice, "paid")
+        self.stripe.credit(theirs, 3000, outside=3000)
+        self.wake()
+        self.await_books(("100.00", "100.00", "0.00"), ("-30.00", "30.00", "0.00"))
+
+    def test_a_corrected_payment_reaches_stripe_once(self):
+        self.start()
+        invoice, theirs = self.sent(100)
+        for amount, rest in (("30", 7000), ("30", 7000), ("40", 6000)):
+            self.enter("mark-paid", invoice, "--amount", amount)
+            self.await_calls()
+            until(lambda rest=rest: theirs["amount_remaining"] == rest, "Stripe asks for the rest")
+            stays(lambda rest=rest: theirs["amount_remaining"] == rest, "it stays so", 1)
+            self.enter("undo", invoice)
+
+    def test_a_credit_note_that_closed_the_invoice_at_stripe_cannot_be_voided(self):
+        self.start()
+        invoice, _ = self.sent(100)
+        self.enter("credit", invoice)
+        await_payment(invoice, "paid")
+        self.assertIn("cannot reopen", self.p.cli("invoice", "void", "2", code=1).stderr)
 
     def test_our_credit_notes_and_payments_reach_stripe_once_despite_lost_replies(self):
         self.start()
@@ -304,6 +374,30 @@ class Transfers(Shop):
         key = p.owner_key("acme", "read")
         p.cli("role", "add", "key:" + key.split("_")[2], "billing", "--owner", "acme")
         self.assertEqual(p.ask("GET", "/v1/payments/unmatched", key=key).status, 403)
+
+    def test_a_small_amount_of_a_costly_token_is_no_dust(self):
+        self.start()
+        await_payment(self.issue(10, "evm"), "open")
+        self.chain.transfer(2000, blocks=3, payer=WALLET)
+        self.assertIn(WALLET, self.await_attention("transfers_unmatched")["affected"][0]["detail"])
+
+    def test_a_transfer_before_the_first_invoice_is_listed(self):
+        self.start()
+        until(lambda: self.chain.mine(1) or self.chain.scans, "the chain is scanned")
+        self.chain.transfer(5 * 10**7, blocks=3)
+        until(lambda: [row["amount"] for row in self.unmatched()] == ["50.00"], "it is listed")
+
+    def test_a_transfer_that_may_be_a_manual_payment_is_not_assigned_beside_it(self):
+        p = self.start()
+        invoice, _ = self.issue(10, "evm"), self.issue(20, "evm")
+        self.chain.transfer(10**7, blocks=3, payer=WALLET)
+        [transfer] = until(self.unmatched, "it is listed")
+        self.move_to("2031-02-01")
+        self.enter("mark-paid", invoice)
+        self.assertIn("invoice undo", p.cli("payment", "assign", "1", transfer["id"], code=1).stderr)
+        self.assertIn('transfer "dust"', p.cli("payment", "assign", "1", "dust", code=1).stderr)
+        ask(p, "account", "set", "--payer", WALLET)
+        until(lambda: "may repeat" in self.unmatched()[0]["reason"], "the reason is current")
 
     def test_a_transfer_that_could_cover_a_debt_holds_the_removal(self):
         p = self.start("2031-01-01", **self.REMOVAL)

@@ -359,7 +359,7 @@ class FakeChain(JsonServer):
 
     def __init__(self, test):
         self.times, self.transfers, self.payers, self.offset = [0] * 100, [], {}, 0
-        self.max_range, self.hide_once, self.down = 500, False, False
+        self.max_range, self.hide_once, self.down, self.scans = 500, False, False, 0
         super().__init__(test)
 
     def set_day(self, day):
@@ -394,6 +394,7 @@ class FakeChain(JsonServer):
         if self.down:
             return 503, {}
         if call["method"] == "eth_getLogs":
+            self.scans += 1
             first, last = (int(call["params"][0][name], 16) for name in ("fromBlock", "toBlock"))
             if last - first >= self.max_range:
                 return 200, {"error": {"code": -32005, "message": "the block range is too large"}}

@@ -165,7 +165,28 @@ static bool visit(void *ctx, struct open_invoice *entry)
 	return !atomic_load(role->stopping);
 }
 
-bool emitter_step(const struct billing_role *role, int64_t *wait_us, struct err *err)
+static bool scan_chains(struct provider_call *c, struct emitter_state *state, struct err *err)
+{
+	const struct billing_settings *s = c->options->settings;
+	struct err why;
+
+	if (!s->evm.url || !*s->evm.url)
+		return true;
+	if (clock_mono_us(c->docs->clock) < state->watch_at)
+		return evm_scan_all(c, s->check_us, err);
+	if (evm_watch_configured(c, &why)) {
+		state->watch_at = INT64_MAX;
+	} else {
+		if (state->watch_at == 0)
+			log_warn("cannot start to watch the chain; retrying: %s",
+				 provider_error_text(&why, c->mem));
+		state->watch_at = clock_mono_us(c->docs->clock) + s->check_us;
+	}
+	return evm_scan_all(c, s->check_us, err);
+}
+
+bool emitter_step(const struct billing_role *role, struct emitter_state *state, int64_t *wait_us,
+		  struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct billing_settings *s = role->providers.settings;
@@ -181,8 +202,8 @@ bool emitter_step(const struct billing_role *role, int64_t *wait_us, struct err 
 	if (!recovery_hold(&role->docs, WORK_BILLING, &hold, err) ||
 	    (hold && !matching_step(role, &scan.more, err)))
 		return false;
-	if (!hold && ((s->evm.url && *s->evm.url && !evm_scan_all(&scan, s->check_us, err)) ||
-		      !open_invoices_walk(&role->docs, &walk, err)))
+	if (!hold &&
+	    (!scan_chains(&scan, state, err) || !open_invoices_walk(&role->docs, &walk, err)))
 		return false;
 	*wait_us = scan.more ? 0 : walk.wait_us;
 	return true;

@@ -22,5 +22,10 @@ struct billing_role { /* what it points to outlives the role */
 	struct audit *audit; /* records the removals for debt */
 };
 
+struct emitter_state {    /* starts as zero */
+	int64_t watch_at; /* mono: the next attempt to watch the configured tokens */
+};
+
 /* Works on the invoices that are due.  *wait_us is the time until the next step. */
-bool emitter_step(const struct billing_role *role, int64_t *wait_us, struct err *err) MUST_CHECK;
+bool emitter_step(const struct billing_role *role, struct emitter_state *state, int64_t *wait_us,
+		  struct err *err) MUST_CHECK;

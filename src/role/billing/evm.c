@@ -86,7 +86,21 @@ static bool watch_tokens(struct provider_call *c, const struct payment_request *
 		if (!evm_scan_watch(c, &other, err))
 			return false;
 	}
-	return evm_scan_watch(c, r, err);
+	return true;
+}
+
+bool evm_watch_configured(struct provider_call *c, struct err *err)
+{
+	struct payment_request r = { .to = evm_address(c->options->settings->evm.recipient,
+						       c->mem) };
+
+	if (!*r.to)
+		return true;
+	if (!evm_number(c, "eth_chainId", &r.chain, err) ||
+	    !evm_number(c, "eth_blockNumber", &r.first_block, err))
+		return false;
+	r.first_block++;
+	return watch_tokens(c, &r, err);
 }
 
 /* The scan hears of a request only once that is stored, or it could not match a transfer to it. */
@@ -101,8 +115,9 @@ static bool refresh(struct provider_call *c, struct evm_scan *scan, struct err *
 		return false;
 	if (!r->scan.watched && !transfers_add_payer(c->docs, r->from, owner, err))
 		return false;
-	if (!r->scan.watched &&
-	    (!evm_places(c, r->token, &r->scan.places, err) || !watch_tokens(c, r, err)))
+	if (!r->scan.watched && !evm_places(c, r->token, &r->scan.places, err))
+		return false;
+	if (!r->scan.watched && (!watch_tokens(c, r, err) || !evm_scan_watch(c, r, err)))
 		return false;
 	r->scan.watched = true;
 	return evm_scan_refresh(c, r->chain, c->fresh ? 0 : c->options->settings->check_us / 2,

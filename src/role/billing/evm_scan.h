@@ -35,6 +35,9 @@ bool evm_scan_read(struct provider_call *call, int64_t chain, struct evm_scan *o
 bool evm_scan_watch(struct provider_call *call, const struct payment_request *request,
 		    struct err *err) MUST_CHECK;
 
+/* The same for each configured token from now on, so that a payment in advance is seen. */
+bool evm_watch_configured(struct provider_call *call, struct err *err) MUST_CHECK;
+
 /* Continues the scan unless a pass ended within `max_age_us`.  Sets call->more if the pass is not
  * complete.  A failure of the node is in out->error. */
 bool evm_scan_refresh(struct provider_call *call, int64_t chain, int64_t max_age_us,

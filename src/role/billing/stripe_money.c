@@ -161,6 +161,8 @@ static struct provider_note note_of(const struct provider_call *c, const json_t 
 	note.amount = stripe_amount(inv, item, "total") - refunded;
 	note.to_balance = stripe_amount(inv, item, "post_payment_amount") - refunded -
 			  stripe_amount(inv, item, "out_of_band_amount");
+	if (!*note.tag) /* in our own notes, that part is credit in our books */
+		note.paid_outside = stripe_amount(inv, item, "out_of_band_amount");
 	return note;
 }
 
@@ -318,11 +320,11 @@ static bool follow_note(struct provider_call *c, const struct invoice *note, str
 		theirs, err);
 }
 
-static bool send_payment(struct provider_call *c, const struct payment *payment, json_t **theirs,
-			 struct err *err)
+static bool send_payment(struct provider_call *c, const struct payment *payment, __int128 *unsent,
+			 json_t **theirs, struct err *err)
 {
-	const __int128 amount =
-		least(payment->amount, stripe_amount(c->invoice, *theirs, "amount_remaining"));
+	const __int128 amount = least(least(payment->amount, *unsent),
+				      stripe_amount(c->invoice, *theirs, "amount_remaining"));
 	const int64_t now = clock_wall_us(c->docs->clock) / US_PER_DAY;
 	const int64_t at = (payment->date < now ? payment->date : now) * 86400;
 	CLEANUP(json_decref) json_t *record = NULL;
@@ -337,29 +339,37 @@ static bool send_payment(struct provider_call *c, const struct payment *payment,
 
 	if (amount <= 0)
 		return true;
+	*unsent -= amount;
 	return stripe_request(c, "payment_records/report_payment", form, &record, err) &&
 	       stripe_check_id(record, NULL, err) &&
 	       post(c, stripe_path(c, *theirs, "/attach_payment"),
 		    arena_printf(c->mem, "payment_record=%s", stripe_id(c, record)), theirs, err);
 }
 
+/* Stripe keeps a payment that was undone here, so its amount is taken off the later ones. */
 static bool send_payments(struct provider_call *c, json_t **theirs, struct err *err)
 {
 	const struct invoice *inv = c->invoice;
 	struct payments known = { 0 };
-	bool is_read = false;
+	__int128 unsent = 0;
 
+	for (size_t i = 0; i < inv->n_payments; i++)
+		if (payment_is_for_provider(inv, &inv->payments[i]))
+			unsent = amount_add(unsent, inv->payments[i].amount);
+	if (unsent == 0 || !is_payable(*theirs))
+		return true;
+	if (!read_payments(c, *theirs, &known, err))
+		return false;
+	if (known.attempts.pending) /* Stripe takes no other payment beside such a debit */
+		return true;
+	unsent -= known.ours;
 	for (size_t i = 0; i < inv->n_payments && is_payable(*theirs); i++) {
-		if (!payment_is_for_provider(inv, &inv->payments[i]))
+		const struct payment *p = &inv->payments[i];
+
+		if (!payment_is_for_provider(inv, p) ||
+		    provider_entry_find(known.entries, known.n_entries, p->tag))
 			continue;
-		if (!is_read && !read_payments(c, *theirs, &known, err))
-			return false;
-		is_read = true;
-		/* Stripe takes no other payment beside a debit that is processing. */
-		if (known.attempts.pending ||
-		    provider_entry_find(known.entries, known.n_entries, inv->payments[i].tag))
-			continue;
-		if (!send_payment(c, &inv->payments[i], theirs, err))
+		if (!send_payment(c, p, &unsent, theirs, err))
 			return false;
 	}
 	return true;

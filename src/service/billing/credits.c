@@ -45,6 +45,7 @@ static bool add_note(const struct documents *docs, const struct ledger *ledger,
 						.is_discount = !theirs->is_correction,
 						.description = description,
 						.today = theirs->date };
+	struct payment paid;
 	struct invoice note;
 	bool created;
 
@@ -53,15 +54,17 @@ static bool add_note(const struct documents *docs, const struct ledger *ledger,
 	if (!credit_note_make(ledger, inv, &request, mem, &note, err))
 		return false;
 	note.provider_note = theirs->id;
-	if (theirs->to_balance > 0)
-		invoice_add_payment(&note,
-				    (struct payment){ .source = inv->provider,
-						      .amount = theirs->to_balance,
-						      .date = theirs->date,
-						      .at_us = clock_wall_us(docs->clock),
-						      .reference = theirs->id,
-						      .is_balance = true },
-				    mem);
+	paid = (struct payment){ .source = inv->provider,
+				 .amount = theirs->paid_outside,
+				 .date = theirs->date,
+				 .at_us = clock_wall_us(docs->clock),
+				 .reference = theirs->id };
+	if (paid.amount > 0)
+		invoice_add_payment(&note, paid, mem);
+	paid.amount = theirs->to_balance;
+	paid.is_balance = true;
+	if (paid.amount > 0)
+		invoice_add_payment(&note, paid, mem);
 	if (!issuing_create(docs, &note, mem, &created, err))
 		return false;
 	return created || err_set(err, ERR_UNAVAILABLE, "the month was invoiced meanwhile");
@@ -71,7 +74,9 @@ static bool follow_note(const struct documents *docs, struct invoice_ref ref,
 			const struct provider_note *theirs, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const struct manual_entry cancel = { .kind = ENTRY_VOID, .amount = "", .reference = "" };
+	const struct manual_entry cancel = {
+		.kind = ENTRY_VOID, .amount = "", .reference = "", .by_provider = true
+	};
 	struct invoice *inv, *ours;
 	struct ledger ledger;
 
@@ -101,6 +106,7 @@ bool credits_cover_refund(const struct documents *docs, struct invoice_ref ref, 
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct provider_note refund = { .id = "", .tag = "", .date = usage_today(docs) };
+	struct manual_refund entered;
 	const struct invoice *inv;
 	struct ledger ledger;
 
@@ -108,6 +114,15 @@ bool credits_cover_refund(const struct documents *docs, struct invoice_ref ref, 
 		return false;
 	if (!(inv = ledger_find(&ledger, ref.number)))
 		return true;
+	entered = credit_note_manual_refund(&ledger, inv);
+	if (entered.on) { /* the provider's refund takes its place */
+		const struct manual_entry undo = {
+			.kind = ENTRY_UNDO, .amount = "", .reference = "", .payment = entered.id
+		};
+
+		return invoices_enter(docs, invoice_ref_of(entered.on), &undo, mem,
+				      &(struct invoice *){ NULL }, err);
+	}
 	refund.amount = inv->standing.given_back;
 	return add_note(docs, &ledger, inv, &refund,
 			arena_printf(mem, "Refund on invoice %s", inv->number), mem, err);

@@ -130,20 +130,31 @@ bool invoices_change(const struct documents *docs, struct invoice_change *c, str
 	return true;
 }
 
-static bool apply_entry(const void *entry, struct invoice *invoice, int64_t now_us,
-			struct arena *mem, struct err *err)
+struct entering {
+	struct manual_entry entry;
+	const struct ledger *ledger;
+};
+
+static bool apply_entry(const void *ctx, struct invoice *invoice, int64_t now_us, struct arena *mem,
+			struct err *err)
 {
-	return invoice_enter(invoice, entry, now_us, mem, err);
+	const struct entering *e = ctx;
+	const bool voids = e->entry.kind == ENTRY_VOID && !e->entry.by_provider;
+
+	if (voids && !ledger_check_void(e->ledger, invoice, err))
+		return false;
+	return invoice_enter(invoice, &e->entry, now_us, mem, err);
 }
 
 bool invoices_enter(const struct documents *docs, struct invoice_ref ref,
 		    const struct manual_entry *entry, struct arena *mem, struct invoice **out,
 		    struct err *err)
 {
-	struct manual_entry tagged = *entry;
-	struct invoice_change change = { ref, apply_entry, &tagged };
+	struct entering entering = { .entry = *entry };
+	struct invoice_change change = { .ref = ref, .apply = apply_entry, .ctx = &entering };
 
-	tagged.for_provider = store_schema_6_is_gone(docs->store);
+	entering.ledger = &change.ledger;
+	entering.entry.for_provider = store_schema_6_is_gone(docs->store);
 	if ((*entry->amount || entry->kind == ENTRY_WRITE_OFF) &&
 	    !store_upgrade_finished(docs->store))
 		return err_set(err, ERR_INVALID,

@@ -99,14 +99,16 @@ bool transfers_find(const struct documents *docs, struct slice id, struct arena 
 	return true;
 }
 
+/* `created` is NULL for one that is listed already. */
 static bool add_to_list(const struct documents *docs, const struct unmatched_transfer *u,
 			bool *created, struct arena *mem, struct err *err)
 {
+	const struct doc_name name = listed_name(u->is_dust, transfer_id(&u->transfer, mem));
 	CLEANUP(json_decref) json_t *body = json_object();
 
 	fields_write(&(struct field_context){ .mem = mem }, unmatched_transfer_fields, u, body);
-	return documents_create(docs, listed_name(u->is_dust, transfer_id(&u->transfer, mem)), body,
-				0, created, err);
+	return created ? documents_create(docs, name, body, 0, created, err)
+		       : documents_put(docs, name, body, 0, err);
 }
 
 /* ---- claims ---- */
@@ -249,6 +251,7 @@ bool transfers_attribute(const struct documents *docs, struct unmatched_transfer
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct transfer_match best = { FIT_NONE };
 	struct transfer_claim ours = { 0 }, claim;
+	const char *old_reason = found.reason;
 	struct payers payers;
 
 	*listed = false;
@@ -268,7 +271,9 @@ bool transfers_attribute(const struct documents *docs, struct unmatched_transfer
 						.owner = best.invoice->owner };
 	if (!settle(docs, &found, ours.invoice ? &ours : NULL, mem, &claim, err))
 		return false;
-	return claim.invoice || add_to_list(docs, &found, listed, mem, err);
+	if (claim.invoice || (old_reason && !strcmp(old_reason, found.reason)))
+		return true;
+	return add_to_list(docs, &found, old_reason ? NULL : listed, mem, err);
 }
 
 static bool retry(void *docs, const struct unmatched_transfer *transfer, struct err *err)
@@ -294,6 +299,11 @@ static bool decide(const struct documents *docs, const struct unmatched_transfer
 		       "the transfer has just been booked or dismissed otherwise");
 }
 
+static bool is_paid_by_hand(const struct invoice *inv)
+{
+	return inv->standing.balance == 0 && invoice_paid(inv, false) > invoice_paid(inv, true);
+}
+
 bool transfers_assign(const struct documents *docs, const struct unmatched_transfer *transfer,
 		      const struct invoice *invoice, struct err *err)
 {
@@ -306,6 +316,11 @@ bool transfers_assign(const struct documents *docs, const struct unmatched_trans
 			       "`pinfold invoice mark-paid --amount`, and dismiss it",
 			       *transfer->currency ? transfer->currency : "another token",
 			       invoice->currency);
+	if (is_paid_by_hand(invoice))
+		return err_set(err, ERR_INVALID,
+			       "%s is paid by a manual entry, which may be this money; dismiss the "
+			       "transfer, or run `pinfold invoice undo` first",
+			       invoice->number);
 	return decide(docs, transfer,
 		      (struct transfer_claim){
 			      .invoice = invoice->id, .fit = FIT_PART, .owner = invoice->owner },

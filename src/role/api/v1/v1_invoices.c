@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "billing/invoice_page.h"
+#include "model/excerpt.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_billing.h"
 #include "service/billing/accounts.h"
@@ -406,8 +407,12 @@ bool v1_assign_transfer(struct call *c, struct err *err)
 	    !invoices_read(DOCS(c), ref.owner, c->mem, &ledger, err))
 		return false;
 	invoice = ledger_find(&ledger, ref.number);
-	if (!invoice || !transfer)
-		return reply_missing(c, invoice ? "unmatched transfer" : "invoice");
+	if (!invoice)
+		return reply_missing(c, "invoice");
+	if (!transfer)
+		return reply_error(c, API_NOT_FOUND,
+				   arena_printf(c->mem, "unmatched transfer \"%s\" not found",
+						excerpt(id).text));
 	return transfers_assign(DOCS(c), transfer, invoice, err) &&
 	       invoices_read(DOCS(c), ref.owner, c->mem, &ledger, err) &&
 	       reply_changed(c, ledger_find(&ledger, ref.number));
