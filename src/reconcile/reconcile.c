@@ -488,6 +488,13 @@ static void let_go(struct step *s, const struct spot *spot)
 		s->given_up[s->plan.n_given_up++] = spot->peer_no;
 }
 
+/* A worker keeps the DAG if a new request overtakes its reduction.  The record has to follow, or the DAG
+ * would stay after that request. */
+static bool held_in_other_mode(const struct step *s, const struct copy *c)
+{
+	return is_too_wide(s, c) || (c->mode < s->mode && c->reason == REASON_CHANGED);
+}
+
 /* A copy that has no place any more but is needed until others are pinned. */
 static void hold_on(struct step *s, const struct spot *spot)
 {
@@ -496,7 +503,7 @@ static void hold_on(struct step *s, const struct spot *spot)
 	if (is_desired(spot) && is_absent(spot) &&
 	    (copy_state(spot->copy) == COPY_PINNED || copy_is_narrowing(spot->copy)))
 		write_half(s, spot, true, REASON_LOST);
-	else if (is_desired(spot) && !spot->unexplained && is_too_wide(s, spot->copy))
+	else if (is_desired(spot) && !spot->unexplained && held_in_other_mode(s, spot->copy))
 		write_half(s, spot, true, REASON_CHANGED);
 	else if (is_desired(spot) &&
 		 (is_ahead(spot) || (spot->failing && retry_asked(s, spot->copy))))
