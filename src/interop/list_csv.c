@@ -53,6 +53,7 @@ static const struct list_column known[] = {
 	{ "meta", "meta", CELL_PAIRS, ADD },
 	{ "metadata", "meta", CELL_PAIRS, ADD },
 	{ "status", "status", CELL_STATUS, ADD },
+	{ "state", "status", CELL_STATUS, ADD },
 	{ "dateunpinned", "unpinned", CELL_UNPINNED, ADD },
 	{ "mode", "mode", CELL_WORD, ADD },
 	{ "replicas", "replicas", CELL_REPLICAS, ADD },

@@ -21,7 +21,8 @@ static json_t *first_of(const json_t *object, const char *const *names)
 
 static json_t *cid_in(const json_t *object)
 {
-	json_t *cid = FIRST_OF(object, "cid", "ipfs_pin_hash", "IpfsHash", "root", "Cid", "Hash");
+	json_t *cid = FIRST_OF(object, "cid", "ipfs_pin_hash", "ipfs_hash", "IpfsHash", "root",
+			       "Cid", "Hash");
 
 	return json_is_object(cid) ? json_object_get(cid, "/") : cid;
 }
@@ -29,9 +30,9 @@ static json_t *cid_in(const json_t *object)
 bool list_provider_is_pin(const json_t *object)
 {
 	static const char *const marks[] = {
-		"ipfs_pin_hash",   "IpfsHash",  "root",       "keyvalues",
-		"number_of_files", "mime_type", "created_at", "date_unpinned",
-		"dagSize",         "deals",     "pins",       "pin"
+		"ipfs_pin_hash", "IpfsHash",   "root",          "keyvalues", "number_of_files",
+		"mime_type",     "created_at", "date_unpinned", "dagSize",   "deals",
+		"pins",          "pin",        "ipfs_hash"
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(marks); i++)
@@ -90,6 +91,8 @@ bool list_skips_unpinned(struct list_reader *r)
 
 bool list_is_unpinned_status(struct slice status)
 {
+	if (slice_eq_str(status, "gc")) /* Blockfrost's state after it has deleted the content */
+		return true;
 	return status.len == strlen("unpinned") &&
 	       strncasecmp((const char *)status.ptr, "unpinned", status.len) == 0;
 }
@@ -127,7 +130,7 @@ void list_provider_pin(struct list_reader *r, const json_t *object)
 	struct slice name = json_slice(FIRST_OF(object, "name"));
 
 	if ((json_string_length(FIRST_OF(object, "date_unpinned", "deleted")) > 0 ||
-	     list_is_unpinned_status(json_slice(json_object_get(object, "status"))) ||
+	     list_is_unpinned_status(json_slice(FIRST_OF(object, "status", "state"))) ||
 	     list_is_unpinned_status(json_slice(json_object_get(inner, "status")))) &&
 	    list_skips_unpinned(r))
 		return;
