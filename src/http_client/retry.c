@@ -24,10 +24,18 @@ int64_t http_retry_after_us(const char *value, const char *date, int64_t now_us)
 	return (seconds < RETRY_AFTER_MAX_S ? seconds : RETRY_AFTER_MAX_S) * US_PER_S;
 }
 
+/* A CDN answers 52x when it cannot get a reply from the server behind it. */
+static bool is_transient_status(long status)
+{
+	if (status >= 502 && status <= 504)
+		return true;
+	return status == 429 || status / 10 == 52;
+}
+
 static bool is_transient(struct http_attempt attempt)
 {
 	if (attempt.status >= 300) /* the status decides, even if the body was cut short */
-		return attempt.status == 429 || (attempt.status >= 502 && attempt.status <= 504);
+		return is_transient_status(attempt.status);
 	return attempt.code == CURLE_SEND_ERROR || attempt.code == CURLE_RECV_ERROR ||
 	       attempt.code == CURLE_GOT_NOTHING || attempt.code == CURLE_PARTIAL_FILE ||
 	       attempt.code == CURLE_HTTP2 || attempt.code == CURLE_HTTP2_STREAM;

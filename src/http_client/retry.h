@@ -1,7 +1,7 @@
 /*
  * retry.h -- when to repeat an HTTP call that is safe to repeat (rule R6).  Pure.
  *
- * Transient failures are the statuses 429, 502, 503 and 504, and a connection that breaks before
+ * Transient failures are the statuses 429, 502 to 504 and 52x, and a connection that breaks before
  * the reply is complete.  A refused connection, a timeout and a TLS failure are not.
  */
 #pragma once

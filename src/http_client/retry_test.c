@@ -22,6 +22,8 @@ static void only_transient_failures_are_repeated(void **state UNUSED)
 		{ CURLE_OK, 502 },
 		{ CURLE_OK, 503 },
 		{ CURLE_OK, 504 },
+		{ CURLE_OK, 520 },
+		{ CURLE_OK, 524 },
 		{ CURLE_WRITE_ERROR, 503 },
 		{ CURLE_RECV_ERROR },
 		{ CURLE_SEND_ERROR },
