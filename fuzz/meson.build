@@ -71,7 +71,7 @@ fuzz_targets = {
   'cql_ring': cql,
   'cql_tablet': cql,
   'cursor': store,
-  'ignore_rules': declare_dependency(sources: '../src/cli/ignore_rules.c', dependencies: base),
+  'ignore_rules': declare_dependency(sources: '../src/cli/ignore_rules.c', dependencies: model),
   'import_pin': interop,
   'list_reader': interop,
   'reference': kubo,

@@ -2,6 +2,8 @@
 
 #include <fnmatch.h>
 
+#include "model/utf8.h"
+
 struct segments {
 	const char **at;
 	size_t n;
@@ -9,7 +11,8 @@ struct segments {
 
 struct ignore_rule {
 	struct segments pattern;
-	bool negated, only_directories;
+	const char *text;
+	bool negated, only_directories, used;
 };
 
 /* With room for one more at each end. */
@@ -37,6 +40,7 @@ static void add_rule(struct ignore_rules *rules, struct slice line, struct arena
 		line.len--;
 	if (line.len == 0 || line.ptr[0] == '#')
 		return;
+	rule.text = (const char *)arena_copy(mem, line).ptr;
 	line = SLICE_OF(line.ptr + rule.negated, line.len - rule.negated);
 	rule.only_directories = slice_ends_with(line, "/");
 	line.len -= rule.only_directories;
@@ -49,10 +53,22 @@ static void add_rule(struct ignore_rules *rules, struct slice line, struct arena
 	rules->at[rules->n++] = rule;
 }
 
-void ignore_rules_add(struct ignore_rules *rules, struct slice text, struct arena *mem)
+bool ignore_rules_add(struct ignore_rules *rules, struct slice text, struct arena *mem,
+		      struct err *err)
 {
-	while (text.len > 0)
-		add_rule(rules, slice_cut(&text, '\n'), mem);
+	for (size_t number = 1; text.len > 0; number++) {
+		const struct slice line = slice_cut(&text, '\n');
+		const bool is_text =
+			utf8_check(line, NULL, &(struct err){ 0 }) || slice_starts_with(line, "#");
+
+		if (!is_text || slice_count(line, '\0') > 0)
+			return err_set(err, ERR_INVALID,
+				       "Line %zu is not text in UTF-8 or UTF-16. Save the whole "
+				       "file as UTF-8.",
+				       number);
+		add_rule(rules, line, mem);
+	}
+	return true;
 }
 
 /* After a mismatch, the latest "**" takes one more segment. */
@@ -77,16 +93,22 @@ static bool matches(struct segments pattern, struct segments path)
 	return p == pattern.n;
 }
 
-bool ignore_rules_match(const struct ignore_rules *rules, const char *path, bool is_directory)
+bool ignore_rules_match(struct ignore_rules *rules, const char *path, bool is_directory)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct segments segments = split(slice_str(path), false, mem);
+	bool is_ignored = false;
 
-	for (size_t i = rules->n; i-- > 0;) {
-		const struct ignore_rule *rule = &rules->at[i];
-
-		if ((is_directory || !rule->only_directories) && matches(rule->pattern, segments))
-			return !rule->negated;
+	for (struct ignore_rule *rule = rules->at; rule && rule < rules->at + rules->n; rule++) {
+		if ((rule->only_directories && !is_directory) || !matches(rule->pattern, segments))
+			continue;
+		rule->used = true;
+		is_ignored = !rule->negated;
 	}
-	return false;
+	return is_ignored;
+}
+
+const char *ignore_rules_unused(const struct ignore_rules *rules, size_t i)
+{
+	return rules->at[i].used ? NULL : rules->at[i].text;
 }

@@ -35,7 +35,8 @@ static void rules_match_as_in_git(void **state UNUSED)
 		CLEANUP(arena_free) struct arena *mem = arena_new();
 		struct ignore_rules rules = { 0 };
 
-		ignore_rules_add(&rules, slice_str(cases[i].rules), mem);
+		assert_true(ignore_rules_add(&rules, slice_str(cases[i].rules), mem,
+					     &(struct err){ 0 }));
 		if (ignore_rules_match(&rules, cases[i].path, cases[i].is_directory) !=
 		    cases[i].ignored)
 			fail_msg("%s on %s", cases[i].rules, cases[i].path);

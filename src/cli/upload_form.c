@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "base/percent.h"
+#include "model/cid.h"
+#include "model/cid_ref.h"
 
 static bool cannot_read(const char *path, struct err *err)
 {
@@ -93,8 +95,10 @@ static bool add_child(struct upload_form *form, const char *dir, const char *dir
 
 	if (!strcmp(child, ".") || !strcmp(child, ".."))
 		return true;
-	if (*child == '.' && !form->hidden)
+	if (*child == '.' && !form->hidden) { /* a rule for it is not reported as unused */
+		(void)ignore_rules_match(form->ignore, strchr(name, '/') + 1, true);
 		return skip(form, &form->hidden_skips, path);
+	}
 	if (lstat(path, &st) != 0)
 		return cannot_read(path, err);
 	if (ignore_rules_match(form->ignore, strchr(name, '/') + 1, S_ISDIR(st.st_mode)))
@@ -173,6 +177,16 @@ const char *upload_form_name(const char *path, struct arena *mem)
 	return upload_form_is_stdin(path) ? "stdin" : last_part(path, mem);
 }
 
+static bool is_cid(const char *path)
+{
+	const int cause = errno;
+	const bool is = cid_parse(cid_ref_split(slice_str(path)).cid, &(struct cid){ 0 }, NULL,
+				  &(struct err){ 0 });
+
+	errno = cause;
+	return is;
+}
+
 bool upload_form_add(struct upload_form *form, const char *path, const char *name, struct err *err)
 {
 	struct stat st;
@@ -186,7 +200,11 @@ bool upload_form_add(struct upload_form *form, const char *path, const char *nam
 		return true;
 	}
 	if (stat(path, &st) != 0)
-		return cannot_read(path, err);
+		return is_cid(path)
+			       ? err_set(err, ERR_INVALID,
+					 "%s is a CID, not a file; use `pinfold pin add` to pin it",
+					 path)
+			       : cannot_read(path, err);
 	if (S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_size > 0))
 		return add_entry(form, path, name, &st, err);
 	/* Files in /proc have content although their size is 0. */

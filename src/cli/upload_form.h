@@ -18,7 +18,7 @@ struct upload_form {
 	struct arena *mem;
 	bool recursive; /* directories are allowed */
 	bool hidden;    /* include the entries of directories that start with a dot */
-	const struct ignore_rules *ignore;
+	struct ignore_rules *ignore;
 	off_t stdin_at; /* where stdin is read from; -1: it cannot seek */
 
 	/* Results, zeroed at first. */

@@ -33,8 +33,9 @@ struct adding {
 	struct invocation *in;
 	json_t *options;      /* of the pins, as a PinCreate */
 	const char *replaced; /* a pin id, or NULL */
-	struct ignore_rules ignore;
-	json_t *pins; /* that were made */
+	struct ignore_rules *ignore;
+	size_t n_file_rules; /* the rest are those of --ignore */
+	json_t *pins;        /* that were made */
 };
 
 /* One request. */
@@ -218,7 +219,7 @@ static bool attempt(const struct adding *a, struct upload *u, off_t stdin_at, st
 	curl_mime_free(u->form.mime);
 	u->form = (struct upload_form){
 		curl_mime_init(a->client->curl), a->in->mem, is_given(a->in, "recursive"),
-		is_given(a->in, "hidden"),       &a->ignore, stdin_at
+		is_given(a->in, "hidden"),       a->ignore,  stdin_at
 	};
 	for (size_t i = 0; i < u->n && ok; i++)
 		ok = upload_form_add(&u->form, u->paths[i], u->names ? u->names[i] : NULL, err);
@@ -378,19 +379,32 @@ static enum exit_code check_options(const struct invocation *in, size_t together
 }
 
 /* As in `ipfs add`, rules on the command line come after those of the file. */
-static enum exit_code read_rules(const struct invocation *in, struct ignore_rules *rules)
+static enum exit_code read_rules(struct adding *a)
 {
+	const struct invocation *in = a->in;
 	const char *file = given(in, "ignore-rules-path");
 	struct slice text = { 0 };
 	struct err err;
 
-	if (file && !text_read_file(file, RULES_MAX, in->mem, &text, &err))
+	if (file && (!text_read_file(file, RULES_MAX, in->mem, &text, &err) ||
+		     !ignore_rules_add(a->ignore, text, in->mem, &err)))
 		return usage_error(in, "--ignore-rules-path %s: %s", file, err.text);
-	ignore_rules_add(rules, text, in->mem);
+	a->n_file_rules = a->ignore->n;
 	for (size_t i = 0; i < in->n_given; i++)
-		if (!strcmp(in->given[i].name, "ignore"))
-			ignore_rules_add(rules, slice_str(in->given[i].value), in->mem);
+		if (!strcmp(in->given[i].name, "ignore") &&
+		    !ignore_rules_add(a->ignore, slice_str(in->given[i].value), in->mem, &err))
+			return usage_error(in, "--ignore: the pattern is not UTF-8");
 	return EXIT_DONE;
+}
+
+static void note_unused_rules(const struct adding *a)
+{
+	for (size_t i = a->n_file_rules; i < a->ignore->n; i++)
+		if (ignore_rules_unused(a->ignore, i))
+			fprintf(stderr,
+				"note: --ignore %s matched nothing. Patterns apply to the paths "
+				"inside a directory.\n",
+				text_cleaned(ignore_rules_unused(a->ignore, i), a->in->mem));
 }
 
 /* Kubo keeps a block that it already has, so an upload can be damaged from the start. */
@@ -412,7 +426,8 @@ enum exit_code cmd_add(struct invocation *in)
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *options = json_object();
 	CLEANUP(json) json_t *made = json_array();
-	struct adding a = { &client, in, options, .pins = made };
+	struct adding a = { &client, in, options, .ignore = &(struct ignore_rules){ 0 },
+			    .pins = made };
 	size_t together = is_given(in, "wrap") || is_given(in, "car") ? in->n_args : 1;
 	enum exit_code code = check_options(in, together);
 	enum exit_code checked = EXIT_DONE;
@@ -422,7 +437,7 @@ enum exit_code cmd_add(struct invocation *in)
 	if (!code)
 		code = pin_body(in, options);
 	if (!code)
-		code = read_rules(in, &a.ignore);
+		code = read_rules(&a);
 	if (!code)
 		code = client_open(in, &client);
 	if (!code && is_given(in, "replace"))
@@ -432,6 +447,8 @@ enum exit_code cmd_add(struct invocation *in)
 	const bool is_new = owner_is_new(&client, client.owner);
 
 	code = upload_each(&a, together);
+	if (!code)
+		note_unused_rules(&a);
 	if (is_new)
 		say_new_owner(&client, client.owner);
 	until_us = wait_end(in);
