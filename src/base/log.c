@@ -29,7 +29,7 @@ static const char *const level_names[] = { "debug", "info", "warn", "error" };
 void log_setup(enum log_level level, enum log_format fmt)
 {
 	min_level = level;
-	format = fmt;
+	format = fmt == LOG_LOGFMT && isatty(STDERR_FILENO) ? LOG_READABLE : fmt;
 }
 
 bool log_enabled(enum log_level level)
@@ -99,7 +99,7 @@ static void put_escaped(struct line *l, const char *s)
 		char hex[8];
 
 		n = char_len(s);
-		if (c == '"' || c == '\\') {
+		if (l->quoted && (c == '"' || c == '\\')) {
 			put(l, (char[]){ '\\', (char)c }, 2);
 		} else if (c < 0x20 || c == 0x7f ||
 			   display_control_at((const uint8_t *)s, n, &point)) {
@@ -150,6 +150,22 @@ static void put_pair(struct line *l, const char *key, const char *value)
 	l->quoted = quoted && l->full;
 }
 
+static void put_readable(struct line *l, enum log_level level, time_t now, const char *msg)
+{
+	static const char *const marks[] = { "debug: ", "", "warning: ", "error: " };
+	struct tm tm;
+	char stamp[24];
+
+	localtime_r(&now, &tm);
+	strftime(stamp, sizeof(stamp), "%H:%M:%S  ", &tm);
+	put_str(l, stamp);
+	put_str(l, marks[level]);
+	put_escaped(l, msg);
+	put_str(l, depth > 0 ? " " : "");
+	for (unsigned i = 0; i < depth && i < DEPTH_MAX; i++)
+		put_pair(l, fields[i].key, fields[i].value);
+}
+
 static void emit(enum log_level level, const char *file, int line_no, const struct field *extra,
 		 const char *msg)
 {
@@ -160,6 +176,12 @@ static void emit(enum log_level level, const char *file, int line_no, const stru
 	char when[40], at[80], stamp[24];
 
 	clock_gettime(CLOCK_REALTIME, &now);
+	if (format == LOG_READABLE) {
+		put_readable(&l, level, now.tv_sec, msg);
+		close_line(&l);
+		(void)!write(STDERR_FILENO, l.text, l.len);
+		return;
+	}
 	gmtime_r(&now.tv_sec, &tm);
 	strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H:%M:%S", &tm);
 	snprintf(when, sizeof(when), "%s.%06ldZ", stamp, now.tv_nsec / 1000);

@@ -18,9 +18,10 @@
 #include "base/err.h"
 
 enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR };
-enum log_format { LOG_LOGFMT, LOG_JSON };
+enum log_format { LOG_LOGFMT, LOG_JSON, LOG_READABLE };
 
-/* Called once by main, before any thread starts.  Until then: INFO, logfmt. */
+/* Called once by main, before any thread starts.  Until then: INFO, logfmt.  On a terminal,
+ * logfmt becomes LOG_READABLE: the local time, the level, the message and its fields. */
 void log_setup(enum log_level level, enum log_format format);
 bool log_enabled(enum log_level level);
 
