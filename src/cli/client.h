@@ -2,7 +2,8 @@
  * client.h -- the commands' side of /v1 (src/role/api/openapi.json), blocking.
  *
  * Where the server is: --server, PINFOLD_SERVER, else what DIR/server.json says of one that runs
- * (server_file.h), else where the configuration of this machine listens.  The key: --key,
+ * (server_file.h), else where the configuration of this machine listens.  If DIR never had a
+ * server, it is that of the last login.  The key: --key,
  * --key-file, PINFOLD_KEY, a saved login, else admin.key in the data directory,
  * which is sent to no server but the
  * one that runs with that directory.  So on the machine of a server every command works without
@@ -27,13 +28,14 @@ struct client {
 	CURL *curl;
 	const char *base; /* "http://127.0.0.1:9480", no slash at the end */
 	const char *key;
-	bool admin_key;    /* it is the data directory's */
-	bool saved_login;  /* it is the session of `pinfold login` */
-	const char *data;  /* directory */
-	const char *owner; /* NULL: the key's own */
-	bool json;         /* --json */
-	bool local;        /* a server of this machine */
-	bool own;          /* the one that the data directory's admin.key is for */
+	bool admin_key;      /* it is the data directory's */
+	bool saved_login;    /* it is the session of `pinfold login` */
+	const char *data;    /* directory */
+	const char *owner;   /* NULL: the key's own */
+	bool json;           /* --json */
+	bool local;          /* a server of this machine */
+	bool own;            /* the one that the data directory's admin.key is for */
+	bool has_own_server; /* the data directory or the configuration names a server */
 	struct curl_slist
 		own_at; /* for CURLOPT_CONNECT_TO: what `localhost` means; data NULL: nothing */
 	const char *without; /* the data directory that no server runs with; NULL: not looked for */

@@ -144,6 +144,19 @@ static void at_own_server(struct client *client, const struct config *config)
 	client->without = client->own ? NULL : config->data;
 }
 
+/* A stopped server counts, so that a command for it never reaches another one. */
+static bool has_own_server(const struct config *config, struct arena *mem)
+{
+	if (server_file_read(config->data, mem, &(struct server_file){ 0 }))
+		return true;
+	if (access(arena_printf(mem, "%s/admin.key", config->data), F_OK) == 0)
+		return true;
+	for (size_t i = 0; i < n_option_rows; i++)
+		if (strcmp(option_rows[i].name, "listen") == 0)
+			return strcmp(config->listen, option_rows[i].def) != 0;
+	return false;
+}
+
 /* ---- its certificate ------------------------------------------------------------------- */
 
 static X509 *first_certificate(const char *path)
@@ -282,6 +295,7 @@ enum exit_code client_open_without_login(struct invocation *in, struct client *o
 {
 	const char *server = asked(in, "server", "PINFOLD_SERVER");
 	struct config_result result;
+	struct saved_server saved;
 	enum exit_code code;
 	struct err err;
 
@@ -290,6 +304,10 @@ enum exit_code client_open_without_login(struct invocation *in, struct client *o
 		fprintf(stderr, "pinfold: %s\n", err.text);
 		return EXIT_USAGE;
 	}
+	saved = saved_login_server(result.config.data, in->mem);
+	out->has_own_server = has_own_server(&result.config, in->mem);
+	if (!server && !out->has_own_server)
+		server = saved.url;
 	if (!server)
 		at_own_server(out, &result.config);
 	else if (!at_named_server(out, server, &result.config))
@@ -298,6 +316,8 @@ enum exit_code client_open_without_login(struct invocation *in, struct client *o
 				   "without credentials; pass the key with --key or PINFOLD_KEY");
 	out->owner = asked(in, "owner", "PINFOLD_OWNER");
 	find_trust(out);
+	if (!out->ca_file && server && saved.url && !strcmp(saved.url, out->base))
+		out->ca_file = saved.ca_file;
 	find_timeout(out);
 	if (!find_given_key(out))
 		return EXIT_USAGE;

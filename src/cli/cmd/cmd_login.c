@@ -1,8 +1,12 @@
 /* Signing in and out, sessions, and the second factor. */
+#include <limits.h>
+#include <stdlib.h>
+
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/device_flow.h"
 #include "cli/listing.h"
+#include "cli/outcome.h"
 #include "cli/saved_login.h"
 
 static const struct column session_columns[] = {
@@ -86,6 +90,15 @@ static enum exit_code get_token(struct client *client)
 	return EXIT_FAILED;
 }
 
+static struct saved_server server_of(const struct client *client)
+{
+	char *path = arena_alloc(client->in->mem, PATH_MAX);
+
+	return (struct saved_server){ .url = client->base,
+				      .ca_file = client->ca_file ? realpath(client->ca_file, path)
+								 : NULL };
+}
+
 enum exit_code cmd_login(struct invocation *in)
 {
 	static const struct ask_member members[] = { { "code", "code", ASK_TEXT } };
@@ -102,10 +115,17 @@ enum exit_code cmd_login(struct invocation *in)
 		code = client_call(&client, "POST", "/v1/sessions", body, &session);
 	if (code)
 		return code;
-	if (!saved_login_write(client.data, client.base, member(in->mem, session, "token", NULL),
-			       &err))
+	if (!saved_login_write(client.data, server_of(&client),
+			       member(in->mem, session, "token", NULL), &err))
 		return failed(&err);
 	print_object(&client, session, session_columns, ARRAY_LEN(session_columns));
+	if (client.has_own_server && !client.own && is_given(in, "server"))
+		say_done(in,
+			 "The data directory %s has a server of its own, so pass --server or set "
+			 "PINFOLD_SERVER to use this session.",
+			 client.data);
+	else
+		say_done(in, "Signed in to %s.", client.base);
 	return EXIT_DONE;
 }
 
@@ -123,7 +143,7 @@ enum exit_code cmd_logout(struct invocation *in)
 		fprintf(stderr, "pinfold: you are not signed in to %s\n", client.base);
 		return EXIT_FAILED;
 	}
-	if (!saved_login_write(client.data, client.base, NULL, &err))
+	if (!saved_login_write(client.data, server_of(&client), NULL, &err))
 		return failed(&err);
 	client.owner = NULL;
 	alive = client_try_get(&client, "/v1/auth/whoami");
@@ -181,8 +201,7 @@ enum exit_code cmd_totp_enable(struct invocation *in)
 	if (code)
 		return code;
 	print_object(&client, reply, columns, ARRAY_LEN(columns));
-	say_empty(&client,
-		  "Add this to an authenticator app, then run `pinfold totp confirm CODE`.");
+	say_done(in, "Add this to an authenticator app, then run `pinfold totp confirm CODE`.");
 	return EXIT_DONE;
 }
 
