@@ -240,7 +240,8 @@ const struct option_row option_rows[] = {
 
 	ENUM("log.level", log.level, "info", levels,
 	     "Lowest level to log. debug logs every request and slows the server."),
-	ENUM("log.format", log.format, "logfmt", formats, "Format of log lines."),
+	ENUM("log.format", log.format, "logfmt", formats,
+	     "Format of log lines. A terminal gets plain lines instead of logfmt."),
 
 	ENUM("store.kind", store.kind, "rocksdb", kinds,
 	     "Store back end: rocksdb (embedded), scylla (ScyllaDB or Apache Cassandra) or mem "
@@ -504,10 +505,10 @@ const struct option_row option_rows[] = {
 	    "Rate limit of one such client on this server, with a burst of two seconds. 0: none."),
 
 	INT("owner.replicas_min", owner.rf_min, "1", "-1", "100",
-	    "Default number of copies a pin needs to count as pinned; -1 means every peer."),
+	    "Default number of copies a pin needs to count as pinned; -1 means every node."),
 	INT("owner.replicas_max", owner.rf_max, "1", "-1", "100",
 	    "Default number of copies to make; -1 here and in owner.replicas_min means every "
-	    "peer."),
+	    "node."),
 	INT("owner.quota_pins", owner.quota_pins, "0", "0", "1000000000000",
 	    "Default maximum number of pins per owner; 0 means unlimited."),
 	ROW("owner.quota_bytes", SIZE, owner.quota_bytes, "0", "0", .unlimited = "0",
@@ -573,7 +574,7 @@ const struct option_row option_rows[] = {
 		 "How long the cached state of the nodes, such as free space, may be used for "
 		 "placing pins."),
 	SIZE("planner.keep_free", planner.keep_free, "1GiB", "0", NULL,
-	     "Space to leave free on every peer."),
+	     "Space to leave free on every node."),
 	INT("planner.guard_permille", planner.guard_permille, "10", "0", "1000",
 	    "Safety limit against mass unpins after a fault. It covers unpins that no removal, "
 	    "expiry or drain asked for: per planner.guard_window, at most this many for every "
@@ -597,11 +598,11 @@ const struct option_row option_rows[] = {
 		 "confirm`. 0s turns the check off."),
 
 	DURATION("peer.suspect_after", peer.suspect_us, "30s", "1ms", "24h",
-		 "Time without a heartbeat after which a peer gets no new copies."),
+		 "Time without a heartbeat after which a node gets no new copies."),
 	DURATION("peer.down_after", peer.down_us, "2m", "1ms", "24h",
-		 "Time without a heartbeat after which a peer counts as down."),
+		 "Time without a heartbeat after which a node counts as down."),
 	DURATION("peer.grace", peer.grace_us, "10m", "0s", "30d",
-		 "How long a peer may be down before its copies are replaced."),
+		 "How long a node may be down before its copies are replaced."),
 	ROW("peer.relay", BOOL, peer.relay, "false",
 	    .help = "Copy content through the server between nodes that cannot connect to each "
 		    "other. This can carry it out of a private swarm."),
@@ -712,10 +713,10 @@ const struct option_row option_rows[] = {
 	ROW("auth.oidc.identity_claim", TEXT, auth.oidc.identity_claim, "",
 	    .help = "Claim that identifies a user. If empty, sub."),
 	ROW("auth.oidc.owner_claim", TEXT, auth.oidc.owner_claim, "",
-	    .help = "Token claim that selects the user's owner (tenant), through "
+	    .help = "Token claim that selects the user's owner, through "
 		    "auth.oidc.owner_map."),
 	ROW("auth.oidc.default_role", TEXT, auth.oidc.default_role, "",
-	    .help = "Role that an OIDC user gets within the owner (tenant) they belong to if "
+	    .help = "Role that an OIDC user gets within the owner they belong to if "
 		    "role_map gives none: viewer, pinner, owner-admin, billing or auditor."),
 	ROW("auth.oidc.roles_claims", LIST, auth.oidc.roles_claims, "",
 	    .help = "Claims whose values role_map translates, such as realm_access.roles or "

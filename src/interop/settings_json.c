@@ -145,7 +145,7 @@ bool settings_json_replicas(const json_t *value, int32_t *min, int32_t *max, str
 	} else if (!json_is_object(value)) {
 		return err_set(err, ERR_INVALID,
 			       "replicas is %s; it must be a number from 1 to %d, -1 for every "
-			       "peer, or {\"min\":1,\"max\":2}",
+			       "node, or {\"min\":1,\"max\":2}",
 			       json_shown(value, shown), PIN_REPLICAS_MAX);
 	} else if (!json_fields(value, "replicas", fields, 2, JSON_UNKNOWN_REFUSED, both, &given,
 				err)) {
@@ -155,7 +155,7 @@ bool settings_json_replicas(const json_t *value, int32_t *min, int32_t *max, str
 		if (both[i] < -1 || both[i] > PIN_REPLICAS_MAX || both[i] == 0)
 			return err_set(
 				err, ERR_INVALID,
-				"replicas contains %lld; it must be 1 to %d, or -1 for every peer",
+				"replicas contains %lld; it must be 1 to %d, or -1 for every node",
 				(long long)both[i], PIN_REPLICAS_MAX);
 	}
 	*min = (int32_t)both[0];

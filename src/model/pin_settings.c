@@ -18,7 +18,7 @@ const struct pin_setting pin_setting_table[] = {
 	{ .bit = SETTING_ZONES, .kind = KIND_WORDS, .offset = AT(zones), .max = ZONES_MAX,
 	  .name = "zones", .option = "zone", .label = "zones" },
 	{ .bit = SETTING_PEER_TAGS, .kind = KIND_WORDS, .offset = AT(peer_tags), .max = PIN_TAGS_MAX,
-	  .name = "peer_tags", .option = "peer_tag", .label = "peer tags" },
+	  .name = "peer_tags", .option = "peer_tag", .label = "node tags" },
 	{ .bit = SETTING_ORIGINS, .kind = KIND_ADDRESSES, .offset = AT(origins), .max = PIN_ORIGINS_MAX,
 	  .name = "origins", .option = "origin", .label = "origins" },
 	{ .bit = SETTING_REPLICAS, .kind = KIND_RANGE, .offset = AT(rf_min), .max = PIN_REPLICAS_MAX,

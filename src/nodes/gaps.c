@@ -70,7 +70,7 @@ static const char *reason_of(const struct batch_call *dial, struct arena *mem)
 {
 	const struct slice reason = kubo_dial_reason(slice_str(exchange_error_text(&dial->err)));
 
-	return arena_printf(mem, "peer %" PRIu32 " reports \"%.*s\"", dial->peer,
+	return arena_printf(mem, "node %" PRIu32 " reports \"%.*s\"", dial->peer,
 			    SLICE_FMT(reason));
 }
 

@@ -317,7 +317,7 @@ static json_t *parse(const struct batch_call *call, enum kubo_probe probe)
 void verdicts_judge(const struct verdict_facts *facts, struct arena *mem, struct node_findings *out)
 {
 	struct judge j = { .facts = facts,
-			   .peer = arena_printf(mem, "Peer %" PRIu32, out->peer),
+			   .peer = arena_printf(mem, "Node %" PRIu32, out->peer),
 			   .mem = mem };
 
 	for (enum kubo_probe probe = 0; probe < PROBE_COMMANDS; probe++)

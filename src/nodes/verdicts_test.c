@@ -80,7 +80,7 @@ static void one_reply_changes_one_result(void **state UNUSED)
 		  "trailers" },
 		{ PROBE_LARGE_BODY, ERR_DENIED, "413", NODE_CHECK_COMMANDS, VERDICT_FAILED, "413" },
 		{ PROBE_COMMANDS, ERR_DENIED, DENIED, NODE_CHECK_COMMANDS, VERDICT_FAILED,
-		  "Peer 2 refuses add: RPC Access Denied" },
+		  "Node 2 refuses add: RPC Access Denied" },
 		{ PROBE_COMMANDS, ERR_UNAVAILABLE, "old worker", NODE_CHECK_COMMANDS,
 		  VERDICT_NOT_CHECKED, "old worker" },
 	};

@@ -810,7 +810,7 @@ bool replan(struct replanner *r, const struct replan_item *items, size_t n, stru
 		return true;
 	/* What cannot be read of these is no CID's fault. */
 	if (!refresh_peers(r, err))
-		return err_wrap(err, "cannot read the peers");
+		return err_wrap(err, "cannot read the nodes");
 	if (look_at_all(r, items, n, err))
 		return true;
 	if (!row_at_fault(err))

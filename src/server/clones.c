@@ -75,7 +75,7 @@ static bool judge(const struct documents *docs, struct nodes *nodes, const struc
 	    !node_client_new(docs->clock, node, &newcomer, err))
 		return false;
 	if (!ask(newcomer, docs->clock, &sample, &sample.newcomer, err))
-		return err_wrap(err, "url: cannot compare its pins with those of peer %" PRIu32,
+		return err_wrap(err, "url: cannot compare its pins with those of node %" PRIu32,
 				peer_no);
 	if ((sample.stored & ~sample.newcomer) == 0)
 		return true;
@@ -85,9 +85,9 @@ static bool judge(const struct documents *docs, struct nodes *nodes, const struc
 		return true;
 	return err_set(
 		err, ERR_INVALID,
-		"This node has the ID of peer %" PRIu32 " but not its pins, so it is another "
+		"This node has the ID of node %" PRIu32 " but not its pins, so it is another "
 		"repository. Give it its own identity with a new `ipfs init`. If it replaces "
-		"that peer, first run `pinfold peer rm %" PRIu32 " --lost`.",
+		"that node, first run `pinfold peer rm %" PRIu32 " --lost`.",
 		peer_no, peer_no);
 }
 

@@ -5,6 +5,7 @@
 
 #include "backup/sender.h"
 #include "base/alloc.h"
+#include "base/counted.h"
 #include "base/log.h"
 #include "model/time_text.h"
 #include "server/runtime/role_thread.h"
@@ -76,9 +77,10 @@ static void log_single_copies(struct timekeeper *k)
 			    rows, n, { clock_wall_us(docs->clock) - k->options.peer_up_us } },
 		    &single, &err) &&
 	    single.pins > 0)
-		log_warn("%s%" PRIu64 " pins have a single copy although another node could take "
+		log_warn("%s%s a single copy although another node could take "
 			 "one; raise it with `pinfold pin replicate 2 --all-owners`",
-			 single.estimated ? "about " : "", single.pins);
+			 single.estimated ? "about " : "",
+			 counted(single.pins, "pin has|pins have").text);
 }
 
 static bool step(void *keeper, int64_t until_us UNUSED, int64_t *due_us, struct err *err)

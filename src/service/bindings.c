@@ -45,7 +45,7 @@ static bool check_stored(const struct documents *docs, uint32_t peer_no, const c
 			       peer_no);
 	return strcmp(bound, credential) == 0 ||
 	       err_set(err, ERR_DENIED,
-		       "peer %u is bound to another worker's key or certificate; to move it here, "
+		       "node %u is bound to another worker's key or certificate; to move it here, "
 		       "run `pinfold peer unbind %u`",
 		       peer_no, peer_no);
 }

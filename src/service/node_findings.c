@@ -158,7 +158,7 @@ static struct node_result judge_gaps(const struct node_findings *f, struct arena
 	for (size_t i = 0; i < f->n_gaps; i++)
 		peers = arena_printf(mem, "%s%s%" PRIu32, peers, i > 0 ? ", " : "",
 				     f->gaps[i].peer);
-	detail = arena_printf(mem, "Peer %" PRIu32 " cannot connect to peer%s %s: %s.", f->peer,
+	detail = arena_printf(mem, "Node %" PRIu32 " cannot connect to node%s %s: %s.", f->peer,
 			      f->n_gaps > 1 ? "s" : "", peers, f->gaps[0].reason);
 	if (f->relayed)
 		return (struct node_result){
@@ -207,8 +207,8 @@ static struct node_result judge_odd_import(const struct node_findings *f,
 	return (struct node_result){
 		.verdict = VERDICT_FAILED,
 		.detail = arena_printf(mem,
-				       "The same upload gets different CIDs: peer %" PRIu32
-				       " imports with %s, and peer %" PRIu32 " with %s.",
+				       "The same upload gets different CIDs: node %" PRIu32
+				       " imports with %s, and node %" PRIu32 " with %s.",
 				       f->peer, f->import, usual->peer, usual->import),
 		.remedy = "Give all nodes the same Import settings, or set upload.profile.",
 	};

@@ -96,7 +96,7 @@ class Removals(OnKubo):
         p.cli("peer", "drain", source)
         until(lambda: "skipped" in str(self.get(pin)["copies"]), "the read has failed")
         told = p.cli("peer", "drain", source, "--wait", "--timeout", "2s", code=1).stderr
-        self.assertRegex(told, rf"pin {pin} of admin: its only other copy, on peer \d, is not checked: no-decoder")
+        self.assertRegex(told, rf"pin {pin} of admin: its only other copy, on node \d, is not checked: no-decoder")
         self.assertTrue(all(root in kubo.pins() for kubo in kubos.values()))
 
 

@@ -69,7 +69,7 @@ class Relay(Apart):
         p, path = self.serve(worker_stall_timeout="1s", **SLOW_RETRIES), self.file(3)
         pin = self.add(p, path)
         check = until(lambda: failed(p, self.first).get("connect"), "the gap is reported")
-        self.assertRegex(check["detail"], r"cannot connect to peer \d: .*gater disallows connection")
+        self.assertRegex(check["detail"], r"cannot connect to node \d: .*gater disallows connection")
         self.assertIn("peer.relay", check["remedy"])
         stays(lambda: not all(node.pinned(pin["cid"]) for node in self.nodes), "nothing is relayed", 2)
         p.stop()

@@ -139,7 +139,7 @@ class Clones(TwoNodes):
         p.start()
         worker = Worker(self.dir / "worker", [p.url], key, [self.second.url, self.first.url]).start()
         self.addCleanup(worker.stop)
-        until(lambda: f"{self.second.url} is ignored: it has the peer's ID but not" in p.cli("peer", "ls").stdout,
+        until(lambda: f"{self.second.url} is ignored: it has a known node's ID but not" in p.cli("peer", "ls").stdout,
               "the clone is shown")
         self.assert_readable_at(p, self.first.url, pin, path)
 
@@ -153,7 +153,7 @@ class Clones(TwoNodes):
         until(lambda: p.peers()[0]["url"] == self.second.url, "the clone has answered first")
         self.first.restart()
         self.assert_readable_at(p, self.first.url, pin, path)
-        until(lambda: f"{self.second.url} is ignored: it has the peer's ID but not" in p.cli("peer", "ls").stdout,
+        until(lambda: f"{self.second.url} is ignored: it has a known node's ID but not" in p.cli("peer", "ls").stdout,
               "the clone is shown")
 
         self.first.kill()

@@ -253,7 +253,7 @@ class Embedded(Repairs, OnKubo):
         path.symlink_to(path)
         corrupt(node, leaf)
         self.assertRegex(p.cli("pin", "verify", *pins, "--wait", code=1).stdout, "(?s)is corrupt.*is unreadable")
-        until(lambda: "cannot read 1 blocks" in p.log.read_text(), "the log says why")
+        until(lambda: "cannot read 1 block;" in p.log.read_text(), "the log says why")
         self.assertTrue(path.is_symlink() and block_file(node, leaf).exists())
         (self.dir / "block").replace(path)
         until(lambda: all(p.status(pin) == "pinned" for pin in pins), "both are repaired")

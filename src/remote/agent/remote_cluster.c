@@ -212,7 +212,7 @@ static bool read_assignment(ProtobufCBinaryData json, uint32_t peer_no, struct a
 {
 	return bus_json_read(grpc_slice(json), mem, out, err) &&
 	       ((out->topic == BUS_PIN_ASSIGN && out->peer_no == peer_no) ||
-		err_set(err, ERR_INVALID, "the server's reply is not an assignment for peer %u",
+		err_set(err, ERR_INVALID, "the server's reply is not an assignment for node %u",
 			peer_no));
 }
 

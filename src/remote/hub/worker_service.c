@@ -106,7 +106,7 @@ static bool authorize(void *ctx, uint32_t peer_no, enum peer_use use, struct err
 	if (use == PEER_USE_JOIN && hub_is_local_peer(hub, peer_no))
 		return err_set(
 			err, ERR_DENIED,
-			"the server itself manages peer %u; remove that node from its --kubo "
+			"the server itself manages node %u; remove that node from its --kubo "
 			"list first",
 			peer_no);
 	if (use == PEER_USE_JOIN)

@@ -178,7 +178,7 @@ static bool read_expires_before(struct reading *r, struct slice value, struct er
 static bool read_peer(struct reading *r, struct slice value, struct err *err)
 {
 	r->query->peer = value;
-	return value.len > 0 || bad("peer", value, "it must be a peer's id, number or name", err);
+	return value.len > 0 || bad("peer", value, "it must be a node's id, number or name", err);
 }
 
 static bool read_limit(struct reading *r, struct slice value, struct err *err)

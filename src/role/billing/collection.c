@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/counted.h"
 #include "base/log.h"
 #include "role/billing/follow.h"
 #include "service/billing/accounts.h"
@@ -199,14 +200,12 @@ static bool announce(struct review *r, struct err *err)
 	if (new_date)
 		r->account.notice_queued_on = r->facts.today;
 	if (new_stage)
-		log_info(
-			"debt collection for this owner has reached the stage '%s'; it has %" PRIu64
-			" pins",
-			stage, r->pins);
+		log_info("debt collection for this owner has reached the stage '%s'; it has %s",
+			 stage, counted(r->pins, "pin").text);
 	if (new_date)
-		log_warn("final notice: this owner's %" PRIu64
-			 " pins will be removed on or after %s unless it pays",
-			 r->pins, date);
+		log_warn("final notice: this owner's %s will be removed on or after %s unless it "
+			 "pays",
+			 counted(r->pins, "pin").text, date);
 	return accounts_edit(&r->role->docs, r->c->owner, set_announced, &r->account, r->mem, NULL,
 			     err);
 }

@@ -82,7 +82,7 @@ bool claim_detect_restore(const struct documents *docs, const struct peer_claim 
 	if (holds.epoch > claim->epoch || (holds.epoch == claim->epoch && !lacks))
 		return true;
 	log_warn(
-		"the worker of peer %.*s has seen a later state than the store holds, so the store "
+		"the worker of node %.*s has seen a later state than the store holds, so the store "
 		"was restored; entering restore mode",
 		SLICE_FMT(claim->peer_id));
 	return recovery_mark_restored(docs, claim->epoch, err);

@@ -363,7 +363,7 @@ static bool note_peer(struct reconciler *r, const struct known_peer *before,
 	if (sweep || walk)
 		replanner_forget_peers(r->replanner);
 	if (walk && now->health == HEALTH_DEAD && now->wish == PLACE_ACTIVE)
-		log_info("peer %u is dead; re-replicating its copies", now->peer_no);
+		log_info("node %u is dead; re-replicating its copies", now->peer_no);
 	if (walk)
 		walks_start(r->walks, now->peer_no, r->shards);
 	if (sweep)

@@ -103,7 +103,7 @@ static bool collect(struct walks *walks, uint32_t peer_no, struct walk_at *at, s
 				at->singly = true;
 				continue;
 			}
-			log_err(LOG_ERROR, err, "skipping an unreadable bucket of a peer's pins");
+			log_err(LOG_ERROR, err, "skipping an unreadable bucket of a node's pins");
 			n = 0;
 		}
 		for (size_t i = 0; i < n; i++)

@@ -92,13 +92,13 @@ static bool copy_from(const struct delivery *d, uint32_t source, struct node_cop
 	copy->source = link;
 	copy->source_failed = !link;
 	if (!link)
-		return err_set(err, ERR_UNAVAILABLE, "no worker manages peer %" PRIu32, source);
+		return err_set(err, ERR_UNAVAILABLE, "no worker manages node %" PRIu32, source);
 	if (node_copy_run(copy, err))
 		return true;
 	if (err->code == ERR_INVALID)
 		(void)nodes_verify(d->nodes, source,
 				   &(struct verify_order){ .cid = cid_slice(&d->cid) });
-	return err_wrap(err, "from peer %" PRIu32, source);
+	return err_wrap(err, "from node %" PRIu32, source);
 }
 
 static bool copy_from_any(const struct delivery *d, const struct relay_plan *plan,
@@ -138,7 +138,7 @@ static bool pin(const struct delivery *d, bool only_root, struct node_link *targ
 	if (ok && missing)
 		return err_set(err, ERR_UNAVAILABLE, "%s", missing);
 	if (ok)
-		log_debug("relayed %s to peer %" PRIu32, text, d->target);
+		log_debug("relayed %s to node %" PRIu32, text, d->target);
 	return ok;
 }
 

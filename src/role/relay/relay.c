@@ -247,7 +247,7 @@ bool copy_relay_step(struct copy_relay *r, int64_t *due_us, struct err *err)
 		return ok;
 	if (!delivery_run(&job->delivery, &why) && why.code != ERR_CANCELED) {
 		cid_text(&job->delivery.cid, 0, text);
-		log_warn("cannot relay %s to peer %" PRIu32 ": %s", text, job->delivery.target,
+		log_warn("cannot relay %s to node %" PRIu32 ": %s", text, job->delivery.target,
 			 why.text);
 	}
 	pthread_mutex_lock(&r->lock);

@@ -11,6 +11,7 @@
  * none; until they have, removals go on.  A node that is lost meanwhile gives it up: the others,
  * which take its copies, must be able to make room.
  */
+#include "base/counted.h"
 #include "base/log.h"
 #include "role/worker/node.h"
 
@@ -55,7 +56,7 @@ static bool due(const struct node *node)
 
 static void compare_first(struct node *node)
 {
-	log_info("garbage collection on peer %s: checking its pins first", node->peer_id);
+	log_info("garbage collection on node %s: checking its pins first", node->peer_id);
 	node->gc = GC_COMPARING;
 	node->gc_until = node_mono_us(node) + COMPARING_MAX_US;
 	node->gc_compared_at = 0;
@@ -90,7 +91,7 @@ static bool has_compared(const struct node *node)
 /* Fetches that get something may go on for as long as one without may. */
 static void drain(struct node *node)
 {
-	log_info("garbage collection on peer %s: waiting for its fetches to finish", node->peer_id);
+	log_info("garbage collection on node %s: waiting for its fetches to finish", node->peer_id);
 	node->gc = GC_DRAINING;
 	node->gc_until = node_mono_us(node) + node->worker->policy.stall_us;
 	node_break_off(node, false);
@@ -98,7 +99,7 @@ static void drain(struct node *node)
 
 static void give_up(struct node *node, const char *why)
 {
-	log_warn("garbage collection on peer %s was skipped: %s", node->peer_id, why);
+	log_warn("garbage collection on node %s was skipped: %s", node->peer_id, why);
 	node->gc = GC_NONE;
 	node->gc_failed = true;
 	node->gc_at = node_wall_us(node); /* the next one that is due comes later, too */
@@ -174,10 +175,10 @@ void gc_done(struct node *node, const struct kubo_done *done)
 	    !node->scrub.state.running)
 		scrub_note_corrupt(node, false); /* no pin is known to hold one */
 	if (done->outcome == KUBO_OK)
-		log_info("garbage collection on peer %s: %llu blocks removed", node->peer_id,
-			 (unsigned long long)done->collected);
+		log_info("garbage collection on node %s: %s removed", node->peer_id,
+			 counted(done->collected, "block").text);
 	else
-		log_warn("garbage collection on peer %s failed: %s%s", node->peer_id, done->text,
+		log_warn("garbage collection on node %s failed: %s%s", node->peer_id, done->text,
 			 node->n_damaged > 0 ? "; Kubo cannot collect while a damaged pin lacks an "
 					       "inner block, so repair or remove such pins"
 					     : "");

@@ -269,7 +269,7 @@ static bool node_up(struct node *node, const struct kubo_node_id *who, struct er
 	node->sync_after.len = 0;
 	node->compare_at = 0;
 	recent_forget(&node->scrub.queue, NULL); /* its repository may have been replaced */
-	log_info("peer %u is up: %s at %s", node->peer_no, who->peer_id, node->options.kubo.url);
+	log_info("node %u is up: %s at %s", node->peer_no, who->peer_id, node->options.kubo.url);
 	node_revive(node);
 	return true;
 }

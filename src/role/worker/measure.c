@@ -153,7 +153,7 @@ bool measure_done(struct node *node, const struct kubo_done *done, struct err *e
 		ok = report(node, entry, done->size_bytes, err);
 	} else {
 		cid_text(&entry->cid, 0, text);
-		log_debug("peer %u cannot measure %s: %s", node->peer_no, text, done->text);
+		log_debug("node %u cannot measure %s: %s", node->peer_no, text, done->text);
 	}
 	remove_entry(node, entry);
 	return ok;

@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/counted.h"
 #include "base/log.h"
 #include "role/worker/node.h"
 
@@ -61,7 +62,7 @@ void repair_mark(struct node *node, struct task *t, const char *damage)
 	char error[TASK_ERROR_MAX + 1], text[CID_TEXT_MAX];
 
 	cid_text(&t->cid, 0, text);
-	log_warn("the copy of %s on peer %s is damaged: %s", text, node->peer_id, damage);
+	log_warn("the copy of %s on node %s is damaged: %s", text, node->peer_id, damage);
 	(void)snprintf(error, sizeof(error), "%s%s", copy_check_prefix(CHECK_DAMAGED), damage);
 	task_set_error(t, slice_str(error));
 	repair_count(node, t);
@@ -171,7 +172,7 @@ bool repair_done(struct node *node, struct task *t, const struct kubo_done *done
 		scrub_soon(node);
 	if (done->outcome == KUBO_OK) {
 		cid_text(&t->cid, 0, text);
-		log_info("the copy of %s on peer %s is repaired", text, node->peer_id);
+		log_info("the copy of %s on node %s is repaired", text, node->peer_id);
 		node->scrub.counts.repaired++;
 		t->repaired = true;
 		task_set_error(t, (struct slice){ 0 });
@@ -213,7 +214,7 @@ bool repair_step(struct node *node, int64_t *due_us, struct err *err)
 		return true;
 	}
 	node->drop_wanted = false;
-	log_info("peer %s reads its repository to delete corrupt blocks", node->peer_id);
+	log_info("node %s reads its repository to delete corrupt blocks", node->peer_id);
 	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_VERIFY }, &node->drop_op,
 			 err);
 }
@@ -260,7 +261,7 @@ void repair_sources_known(struct node *node, const struct cid *lacking, size_t n
 	if (n > 0) {
 		cid_text(&lacking[0], 0, text);
 		log_warn(
-			"peer %s keeps its corrupt blocks, because no other node has %zu of them, "
+			"node %s keeps its corrupt blocks, because no other node has %zu of them, "
 			"such as %s; to delete them all, run `ipfs repo verify --drop` on the node",
 			node->peer_id, n, text);
 		refuse_drop(node, NO_SOURCE);
@@ -282,15 +283,15 @@ void repair_sources_known(struct node *node, const struct cid *lacking, size_t n
 static bool follow_dry_run(struct node *node, const struct kubo_verified *found)
 {
 	if (found->unreadable > 0) {
-		log_warn("peer %s cannot read %" PRIu64
-			 " blocks; corrupt blocks are kept, because Kubo would delete both",
-			 node->peer_id, found->unreadable);
+		log_warn("node %s cannot read %s; corrupt blocks are kept, because Kubo would "
+			 "delete both",
+			 node->peer_id, counted(found->unreadable, "block").text);
 		refuse_drop(node, UNREADABLE);
 	} else if (found->corrupt == 0) {
 		end_refusal(node);
 	} else if (!sources_begin(node, found)) {
 		log_warn(
-			"peer %s keeps its %" PRIu64
+			"node %s keeps its %" PRIu64
 			" corrupt blocks, which are too many to look for on other nodes; to delete "
 			"them all, run `ipfs repo verify --drop` on the node",
 			node->peer_id, found->corrupt);
@@ -308,14 +309,14 @@ void repair_dropped(struct node *node, const struct kubo_done *done)
 	node->dropping = false;
 	node->drop_at = node_mono_us(node) + DROP_PAUSE * done->took_us;
 	if (done->outcome != KUBO_OK)
-		log_warn("peer %s cannot delete its corrupt blocks: %s", node->peer_id, done->text);
+		log_warn("node %s cannot delete its corrupt blocks: %s", node->peer_id, done->text);
 	else if (!dropping && follow_dry_run(node, &done->verified))
 		return;
 	else
 		scrub_note_corrupt(node, false);
 	node->drop_found = deleted > 0;
 	if (node->drop_found)
-		log_info("peer %s has deleted %" PRIu64 " corrupt blocks", node->peer_id, deleted);
+		log_info("node %s has deleted %" PRIu64 " corrupt blocks", node->peer_id, deleted);
 	/* A repair that ran beside the run before may have met a block just before it was deleted. */
 	else if (!dropped_before)
 		return;

@@ -20,7 +20,7 @@ static void set_full(struct node *node)
 {
 	if (node->disk_full)
 		return;
-	log_warn("the disk of peer %s is full; it gets no new copies until it can be written again",
+	log_warn("the disk of node %s is full; it gets no new copies until it can be written again",
 		 node->peer_id);
 	node->disk_full = node->news = true;
 	node->false_alarms = 0;
@@ -96,7 +96,7 @@ void space_probed(struct node *node, const struct kubo_done *done)
 	if (done->outcome == KUBO_DISK_FULL)
 		set_full(node);
 	if (done->outcome == KUBO_OK && node->disk_full) {
-		log_info("the disk of peer %s has space again", node->peer_id);
+		log_info("the disk of node %s has space again", node->peer_id);
 		node->disk_full = false;
 		node->news = true;
 		journal_each(&node->journal, retry, node);

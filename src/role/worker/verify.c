@@ -1,6 +1,7 @@
 /* verify.c -- an inventory check that an operator ordered, and the log summary of lost pins. */
 #include <inttypes.h>
 
+#include "base/counted.h"
 #include "base/log.h"
 #include "role/worker/node.h"
 
@@ -112,8 +113,9 @@ static void log_repairs(struct node *node)
 {
 	if (node->lost == node->logged_lost || node->inventory || node->n_rescues > 0)
 		return;
-	log_info("peer %s lost %" PRIu64 " pins; %" PRIu64 " repaired so far", node->peer_id,
-		 node->lost - node->logged_lost, node->repaired - node->logged_repaired);
+	log_info("node %s lost %s; %" PRIu64 " repaired so far", node->peer_id,
+		 counted(node->lost - node->logged_lost, "pin").text,
+		 node->repaired - node->logged_repaired);
 	node->logged_lost = node->lost;
 	node->logged_repaired = node->repaired;
 }

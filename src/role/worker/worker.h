@@ -187,7 +187,7 @@ struct worker_node { /* a copy, for status pages and metrics */
 };
 
 /* The down_reason of a NODE_DUPLICATE that is not the same Kubo. */
-#define WORKER_CLONE_REASON "it has the peer's ID but not its pins, so it is another repository"
+#define WORKER_CLONE_REASON "it has a known node's ID but not its pins, so it is another repository"
 
 /* Whether the node is ignored for that reason. */
 static inline bool worker_node_is_clone(const struct worker_node *node)

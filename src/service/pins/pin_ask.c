@@ -338,7 +338,7 @@ static bool check_numbers(const struct pin_ask *ask, struct err *err)
 	if (ask->given & ASK_REPLICAS && !pin_replicas_ok(ask->rf_min, ask->rf_max))
 		return err_set(err, ERR_INVALID,
 			       "replicas are %d to %d; they must be 1 to %d with the minimum "
-			       "first, or -1 for every peer",
+			       "first, or -1 for every node",
 			       ask->rf_min, ask->rf_max, PIN_REPLICAS_MAX);
 	if (ask->given & ASK_EXPIRY && (ask->ttl_us < 0 || ask->ttl_us > TTL_MAX_US ||
 					ask->expires_at < 0 || ask->expires_at > EXPIRY_MAX))

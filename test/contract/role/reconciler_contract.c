@@ -556,7 +556,7 @@ static void a_setting_that_cannot_be_read_is_told_as_such(void **state UNUSED)
 	id = roles_pin(r, "ada", 1, NULL);
 	r->now += US_PER_MIN;
 	assert_false(planner_step(r->planner, &due, &err));
-	assert_non_null(strstr(err.text, "the peers: the stored setting restored"));
+	assert_non_null(strstr(err.text, "the nodes: the stored setting restored"));
 	assert_true(store_swap_row(r->store, TABLE_SETTINGS, &none, NULL, &done, &err));
 	roles_run(r, US_PER_MIN);
 	assert_int_equal(roles_status(r, "ada", id, &found), STATUS_PINNED);

@@ -63,7 +63,7 @@ static bool begin_list(struct stream *s, struct err *err)
 	options.kubo = nodes_client(o->nodes, options.peer_no, o->clock);
 	if (!options.kubo)
 		return err_set(err, ERR_UNAVAILABLE,
-			       "this server has no RPC URL for the peer's node; add it with "
+			       "this server has no RPC URL for the node; add it with "
 			       "`pinfold peer add`");
 	return foreign_new(&options, &s->list, err);
 }

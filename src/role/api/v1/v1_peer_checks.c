@@ -47,7 +47,7 @@ void v1_write_ignored(struct call *c, struct json_writer *w)
 		json_key_cstr(w, "reason",
 			      worker_node_is_clone(&node)
 				      ? node.down_reason
-				      : "it has the ID of a peer that is in use at another URL");
+				      : "it has the ID of a node that is in use at another URL");
 		json_end_object(w);
 	}
 	if (any)
@@ -76,7 +76,7 @@ bool v1_check_peer(struct call *c, struct err *err)
 		return reply_error(
 			c, API_CONFLICT,
 			arena_printf(c->mem,
-				     "Peer %u cannot be checked, because its node does not answer.",
+				     "Node %u cannot be checked, because it does not answer.",
 				     row->peer_no));
 	if (!node_findings_list(&checkup.docs, c->mem, &all, &n, err))
 		return false;

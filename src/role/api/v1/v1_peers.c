@@ -405,7 +405,7 @@ static bool look_for(struct call *c, struct slice word, bool gone, struct peer_r
 static const char *many_of(struct call *c, struct slice word, const struct peer_row *first,
 			   size_t found)
 {
-	return arena_printf(c->mem, "%zu peers match \"%s\", including %.*s; use a peer id instead",
+	return arena_printf(c->mem, "%zu nodes match \"%s\", including %.*s; use a peer id instead",
 			    found, excerpt(word).text, SLICE_FMT(first->peer_id));
 }
 
@@ -436,7 +436,7 @@ bool v1_peer_named(struct call *c, struct slice word, struct peer_row **out, str
 	if (!look_for(c, word, false, &first, &found, err))
 		return false;
 	if (found == 0)
-		err_set(why, ERR_INVALID, "peer \"%s\" not found; GET /v1/peers lists the peers",
+		err_set(why, ERR_INVALID, "node \"%s\" not found; GET /v1/peers lists the nodes",
 			excerpt(word).text);
 	else if (found > 1)
 		err_set(why, ERR_INVALID, "%s", many_of(c, word, first, found));
@@ -487,12 +487,11 @@ bool v1_verify_peer(struct call *c, struct err *err)
 		return reply_error(c, API_UNAVAILABLE, "This server does not manage Kubo nodes.");
 	if (order.deep && nodes_get(nodes, row->peer_no, &node) && !node.scrubs)
 		return reply_error(c, API_CONFLICT,
-				   "The peer's worker is of an earlier release and cannot check "
+				   "The node's worker is of an earlier release and cannot check "
 				   "blocks. Upgrade it first.");
 	if (!nodes_verify(nodes, row->peer_no, &order))
-		return reply_error(
-			c, API_CONFLICT,
-			"The peer's node is down, or this server has no RPC URL for it.");
+		return reply_error(c, API_CONFLICT,
+				   "The node is down, or this server has no RPC URL for it.");
 	order_log(c, "verify", arena_printf(c->mem, "%u", row->peer_no), "",
 		  order.deep ? "deep" : "");
 	return reply_peer(c, row, 202);
@@ -655,7 +654,7 @@ bool v1_remove_peer(struct call *c, struct err *err)
 			return reply_error(
 				c, API_CONFLICT,
 				arena_printf(c->mem,
-					     "Peer %u still has copies. Move them with `pinfold "
+					     "Node %u still has copies. Move them with `pinfold "
 					     "peer drain %u --wait`, or use `pinfold peer rm "
 					     "--lost` if the node is gone.",
 					     row->peer_no, row->peer_no));
