@@ -11,14 +11,17 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/log.h"
 #include "cli/gateway_ban.h"
+#include "cli/guess.h"
 #include "cli/outcome.h"
 #include "config/nearest.h"
 #include "model/duration.h"
 
 static const struct command_option client_options[] = {
 	{ "server", "URL",
-	  "Server URL. Default: PINFOLD_SERVER, else the server of the data directory." },
+	  "Server URL. Default: PINFOLD_SERVER, else the server of the data directory, else that "
+	  "of `pinfold login`." },
 	{ "key", "KEY",
 	  "API key or token. Default: PINFOLD_KEY, else the session of `pinfold login`, else "
 	  "admin.key for the local server." },
@@ -221,20 +224,17 @@ static const struct command *find_command(int argc, char **argv, int *used, int 
 
 enum exit_code unknown_command(struct arena *mem, const char *words)
 {
-	const char **names = arena_new_array(mem, const char *, n_commands);
-	size_t first = strcspn(words, " ");
-	const char *near;
+	const size_t first = strcspn(words, " ");
+	const char *word = arena_printf(mem, "%.*s", (int)first, words);
+	const char *near = command_guess(word, words + first + (words[first] != 0), mem);
 	bool group = false;
 
-	for (size_t i = 0; i < n_commands; i++) {
-		names[i] = commands[i].words;
-		group = group || (words[first] && !strncmp(names[i], words, first + 1));
-	}
-	near = nearest(words, names, n_commands);
+	for (size_t i = 0; i < n_commands; i++)
+		group |= words[first] && !strncmp(commands[i].words, words, first + 1);
 	if (*words == '-')
 		fprintf(stderr, "pinfold: options must come after the command\n");
 	else
-		fprintf(stderr, "pinfold: unknown command \"%s\"%s%s%s\n", words,
+		fprintf(stderr, "pinfold: unknown command \"%s\"%s%s%s\n", group ? words : word,
 			near ? "; did you mean \"" : "", near ? near : "", near ? "\"?" : "");
 	fprintf(stderr, group ? "Try: pinfold %.*s --help\n" : "Try: pinfold help\n", (int)first,
 		words);
@@ -275,6 +275,8 @@ static void add_options(struct parse *p, const struct command *command)
 		if (strncmp(o->name, "peer", 4) == 0) /* also as --node and --node-tag */
 			add_option(p, arena_printf(p->in->mem, "node%s", o->name + 4), o->arg,
 				   (struct known){ .name = o->name });
+		if (strcmp(o->name, "replicas") == 0)
+			add_option(p, "copies", o->arg, (struct known){ .name = o->name });
 	}
 	add_option(p, "help", false, (struct known){ 0 });
 	if (!(command->takes & TAKES_CONFIG))
@@ -530,12 +532,14 @@ static enum exit_code run_any(int argc, char **argv, const char *const *env)
 	if (argc == 0 || asks_help(argv[0]))
 		return overview("", argc > 0);
 	argv[0] = arena_printf(mem, "%s", command_word(argv[0]));
+	if (argc > 1)
+		argv[1] = arena_printf(mem, "%s", command_verb(argv[0], argv[1], mem));
 	in.command = find_command(argc, argv, &used, &prefix);
 	if (in.command)
 		return run_command(&in, argc - used + 1, argv + used - 1);
 	if (argc == prefix || (prefix == 1 && asks_help(argv[1])))
 		return overview(argv[0], argc > prefix);
-	return unknown_command(mem, argc > 1 && prefix > 0
+	return unknown_command(mem, argc > 1 && *argv[1] != '-'
 					    ? arena_printf(mem, "%s %s", argv[0], argv[1])
 					    : argv[0]);
 }
@@ -565,6 +569,7 @@ enum exit_code command_main(int argc, char **argv, const char *const *env)
 	/* Left alone jansson goes on with what it has when a text cannot grow: it would pass cut.
 	 */
 	json_set_alloc_funcs(xmalloc, xfree);
+	log_setup(LOG_INFO, LOG_LOGFMT);
 	code = run_any(argc, argv, env);
 	why = write_failure();
 	if (!why)

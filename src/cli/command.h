@@ -108,7 +108,7 @@ const char *option_choices(const char *arg, struct arena *mem);
 const char *command_word(const char *word);
 
 /* Appends the help of all commands, of those that begin with `words`, or of one.  The help of all
- * has one line for most groups, unless `every_command`. */
+ * has only the commands that a new user needs, unless `every_command`. */
 void help_overview(struct buf *out, const char *words, bool every_command);
 /* The help of one command.  That of a server has only the common options, unless `every_option`. */
 void help_command(struct buf *out, const struct command *command, bool every_option);

@@ -43,7 +43,7 @@
 		{ "after", "TIME", "Only pins created after this time." },                         \
 		{ "expires-before", "TIME|DURATION",                                               \
 		  "Only pins that expire before this time or within this duration, such as 7d." }, \
-		{ "peer", "PEER", "Only pins with a current or planned copy on this node." }
+		{ "peer", "NODE", "Only pins with a current or planned copy on this node." }
 #define PEER_FETCHES \
 	{ "max-fetches", "N", "Concurrent fetches; default or 0 means worker.max_fetches." }
 #define PEER_MAP                                                        \
@@ -181,7 +181,7 @@ const struct command commands[] = {
 	  "The exit code is 1 if any pin fails or the timeout is reached.", cmd_pin_wait, 1, MANY,
 	  TO_SERVER, .options = { { "timeout", "DURATION", "Total time limit." } } },
 	{ "pin update", "ID|CID|NAME...", "Change a pin's name, tags, metadata, expiry or placement.",
-	  "A given list of tags, zones, peer tags, origins or metadata replaces the whole old list.",
+	  "A given list of tags, zones, node tags, origins or metadata replaces the whole old list.",
 	  cmd_pin_update, 1, MANY, TO_SERVER,
 	  .options = { PIN_NAME, PIN_TAG, PIN_META, PIN_REPLICAS, PIN_ZONE, PIN_PEER_TAG,
 		       PIN_PRIORITY, PIN_TTL, PIN_EXPIRES, PIN_GATEWAY,
@@ -204,7 +204,7 @@ const struct command commands[] = {
 		       { "name", "NAME", "Only pins with this name." },
 		       { "before", "TIME", "Only pins created before this time." },
 		       { "after", "TIME", "Only pins created after this time." },
-		       { "peer", "PEER", "Only pins with a copy on this node." },
+		       { "peer", "NODE", "Only pins with a copy on this node." },
 		       { "all-owners", NULL, "The pins of all owners. Requires a role for all owners." },
 		       { "dry-run", NULL, "Only count them." } } },
 	{ "pin rm", "[ID|CID|NAME...|-]", "Remove pins, by reference or by filter.",
@@ -287,7 +287,7 @@ const struct command commands[] = {
 		       { "zone", "ZONE", "Zone of the node. Copies are spread over zones." },
 		       { "tag", "TAG", "Tag; may be repeated." },
 		       PEER_FETCHES } },
-	{ "peer set", "PEER...", "Change a node's name, zone, tags or fetch concurrency.",
+	{ "peer set", "NODE...", "Change a node's name, zone, tags or fetch concurrency.",
 	  "A new fetch concurrency takes effect at the worker's next report (the option "
 	  "worker.report).", cmd_peer_set, 1, MANY,
 	  TO_SERVER,
@@ -296,18 +296,18 @@ const struct command commands[] = {
 		       { "tag", "TAG",
 			 "Tag; may be repeated. The given tags replace the old ones." },
 		       PEER_FETCHES } },
-	{ "peer drain", "PEER...", "Move all copies off a node.",
-	  "`pin ls --peer PEER --all-owners` lists the pins that still depend on the node.", cmd_peer_drain, 1,
+	{ "peer drain", "NODE...", "Move all copies off a node.",
+	  "`pin ls --peer NODE --all-owners` lists the pins that still depend on the node.", cmd_peer_drain, 1,
 	  MANY, TO_SERVER,
 	  .options = { { "wait", NULL, "Wait until the node is empty, with a progress bar." },
 		       { "allow-fewer", NULL, "Finish even if pins are left below their minimum, once every other eligible node, at least one, has a copy." },
 		       { "timeout", "DURATION",
 			 "With --wait: fail after this long. The drain continues." } } },
-	{ "peer check", "[PEER...]", "Check how nodes are set up, and show the remedies.",
+	{ "peer check", "[NODE...]", "Check how nodes are set up, and show the remedies.",
 	  "Checks connections, identity, credentials, proxies and Kubo's settings, and changes "
-	  "none of them. Without PEER it checks all nodes. Exits with 1 if a check fails.",
+	  "none of them. Without NODE it checks all nodes. Exits with 1 if a check fails.",
 	  cmd_peer_check, 0, MANY, TO_SERVER },
-	{ "peer verify", "PEER...", "Check a node's pins now and repair lost ones.",
+	{ "peer verify", "NODE...", "Check a node's pins now and repair lost ones.",
 	  "Compares the node's pins with the copies it should have. With --wait, reports the pins "
 	  "found, lost and repaired, and exits with 1 if a lost pin is not repaired.",
 	  cmd_peer_verify, 1, MANY, TO_SERVER,
@@ -317,22 +317,22 @@ const struct command commands[] = {
 		       { "timeout", "DURATION",
 			 "With --wait: stop waiting and fail after this long. The check itself "
 			 "continues in the background." } } },
-	{ "peer pause", "PEER...",
+	{ "peer pause", "NODE...",
 	  "Stop placing copies on a node, without moving its existing ones.", NULL, cmd_peer_pause,
 	  1, MANY, TO_SERVER },
-	{ "peer resume", "PEER...", "Return a paused or draining node to service.", NULL,
+	{ "peer resume", "NODE...", "Return a paused or draining node to service.", NULL,
 	  cmd_peer_resume, 1, MANY, TO_SERVER },
-	{ "peer gc", "PEER...", "Run garbage collection on a node.",
+	{ "peer gc", "NODE...", "Run garbage collection on a node.",
 	  "Pinfold first restores lost pins and waits for running fetches, and starts no new ones "
 	  "until the collection ends. Blocks of pins that are still queued may be deleted. Only "
 	  "one node collects at a time.",
 	  cmd_peer_gc, 1, MANY, TO_SERVER },
-	{ "peer unbind", "PEER...", "Let a worker with another key or certificate serve a node.",
+	{ "peer unbind", "NODE...", "Let a worker with another key or certificate serve a node.",
 	  "Stop the old worker first. The next worker that offers to manage this Kubo node is "
 	  "then accepted.",
 	  cmd_peer_unbind, 1, MANY, TO_SERVER },
-	{ "peer rm", "PEER...", "Remove an empty node.",
-	  "PEER may also be the URL of an added node that never responded.", cmd_peer_rm, 1, MANY,
+	{ "peer rm", "NODE...", "Remove an empty node.",
+	  "NODE may also be the URL of an added node that never responded.", cmd_peer_rm, 1, MANY,
 	  TO_SERVER,
 	  .options = { { "lost", NULL, "The node is gone for good: replace its copies now." },
  { "dry-run", NULL, "With --lost: only list the pins whose last copy is on the node." } } },
@@ -402,7 +402,7 @@ const struct command commands[] = {
 	{ "totp disable", "[SUBJECT]", "Remove your second factor, or as an admin another's.", NULL,
 	  cmd_totp_disable, 0, 1, TO_SERVER },
 
-	{ "role add", "SUBJECT ROLE...", "Grant a user or key roles within one owner (tenant).",
+	{ "role add", "SUBJECT ROLE...", "Grant a user or key roles within one owner.",
 	  "SUBJECT is key:ID, oidc:ISSUER:IDENTITY or a DID. ROLE is viewer, pinner, owner-admin, "
 	  "billing or auditor, or with --all-owners also operator or admin.",
 	  cmd_role_add, 2, MANY, TO_SERVER,
@@ -467,7 +467,7 @@ const struct command commands[] = {
 		       { "csv", NULL, "Print CSV." } } },
 	{ "usage check", "", "Compare an owner's metered bytes with its pins.",
 	  "METERED is the storage that billing has recorded, and PINNED is what the owner's pins "
-	  "hold now. The lines with ALL count every replica.",
+	  "hold now. The lines with ALL count every copy.",
 	  cmd_usage_check, TO_SERVER },
 	{ "usage recompute", "", "Rebuild an owner's daily usage from its usage events.", NULL,
 	  cmd_usage_recompute, TO_SERVER },
@@ -792,7 +792,7 @@ const struct command commands[] = {
 		       { "token-file", "FILE", "The Bearer token for the source." },
 		       PEER_MAP,
 		       { "replicas", "N",
-			 "Override the replica count: 2, 2-3 or all. Sources without one default "
+			 "Override the number of copies: 2, 2-3 or all. Sources without one default "
 			 "to 1." },
 		       { "take", NULL, "With --from-kubo: let Pinfold unpin the node's existing "
 		                       "pins when you remove them later." },
@@ -922,7 +922,7 @@ const struct command commands[] = {
 	  .options = { { "limit", "N",
 			 "Maximum number of rows, except with --foreign. Default: 100." },
 		       { "foreign", NULL, "List pins on the nodes that Pinfold did not create." },
-		       { "peer", "PEER", "With --foreign, list only this node." },
+		       { "peer", "NODE", "With --foreign, list only this node." },
 		       { "held-back", NULL,
 			 "List the surplus copies that were kept because too many would have been "
 			 "unpinned at once. In restore mode, also list the entries of lost+found." },
@@ -974,8 +974,10 @@ const struct command commands[] = {
 		       { "pins", "N", "Number of pins in the bulk test. Default: 20000." },
 		       { "seconds", "N", "Duration of each other test, in seconds. Default: 5." },
 		       { "connections", "N", "Concurrent connections. Default: 64." } } },
-	{ "completion", "bash|zsh|fish", "Print the completion script for a shell.", NULL,
-	  cmd_completion, 1, 1 },
+	{ "completion", "bash|zsh|fish", "Print the completion script for a shell.",
+	  "It also completes owners, nodes and the newest 1,000 pins, by asking the server.",
+	  cmd_completion, 0, MANY, TAKES_CLIENT,
+	  .options = { { "list", "owners|pins|nodes", "Print these names instead; the scripts use it." } } },
 	{ "doc", "man|metrics|config", "Print the man page, or the metric or option reference.",
 	  NULL, cmd_doc, 1, 1 },
 	{ "help", "[COMMAND]", "Show help for a command.", NULL, cmd_help, .max_args = 2,

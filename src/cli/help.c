@@ -76,39 +76,38 @@ static void put_command(struct buf *out, const struct command *c, struct arena *
 }
 
 /* Marks the commands that it covers in `listed`. */
-static void put_topic(struct buf *out, const struct help_topic *topic, bool every_command,
-		      bool *listed, struct arena *mem)
+static void put_topic(struct buf *out, const char *topic, bool *listed, struct arena *mem)
 {
-	const char *line = topic->summary, *separator = ": ";
-
 	for (size_t i = 0; i < n_commands; i++) {
-		const char *second = strchr(commands[i].words, ' ');
-
-		if (!is_of_topic(&commands[i], topic->word))
+		if (!is_of_topic(&commands[i], topic))
 			continue;
 		listed[i] = true;
-		if (every_command || !line) {
-			put_command(out, &commands[i], mem);
-		} else if (second) {
-			line = arena_printf(mem, "%s%s%s", line, separator, second + 1);
-			separator = ", ";
-		} else {
-			separator = "; also ";
-		}
+		put_command(out, &commands[i], mem);
 	}
-	if (line && !every_command)
-		put_padded(out, topic->word, arena_printf(mem, "%s.", line));
 }
 
-static void put_sections(struct buf *out, bool every_command, struct arena *mem)
+static void put_starters(struct buf *out)
+{
+	buf_add_byte(out, '\n');
+	for (size_t i = 0; i < n_help_starters; i++) {
+		if (*help_starters[i].usage)
+			put_padded(out, help_starters[i].usage, help_starters[i].summary);
+		else
+			buf_add_byte(out, '\n');
+	}
+	buf_add_str(out, "\n`pinfold help --all` lists every command.\nRun `pinfold COMMAND "
+			 "--help` for details.\n");
+}
+
+static void put_sections(struct buf *out, struct arena *mem)
 {
 	bool *listed = arena_new_array(mem, bool, n_commands);
 	const char *heading = "\nOther:\n";
 
 	for (size_t i = 0; i < n_help_sections; i++) {
 		buf_printf(out, "\n%s:\n", help_sections[i].title);
-		for (const struct help_topic *topic = help_sections[i].topics; topic->word; topic++)
-			put_topic(out, topic, every_command, listed, mem);
+		for (const char *const *topic = help_sections[i].topics; *topic; topic++)
+			put_topic(out, *topic, listed, mem);
 	}
 	for (size_t i = 0; i < n_commands; i++) {
 		if (listed[i])
@@ -124,14 +123,16 @@ void help_overview(struct buf *out, const char *words, bool every_command)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
 	buf_printf(out, "Usage: pinfold COMMAND [ARGUMENTS] [OPTIONS]\n%s", *words ? "\n" : "");
+	if (!*words && !every_command) {
+		put_starters(out);
+		return;
+	}
 	if (!*words)
-		put_sections(out, every_command, mem);
+		put_sections(out, mem);
 	for (size_t i = 0; *words && i < n_commands; i++)
 		if (starts_with(commands[i].words, words))
 			put_command(out, &commands[i], mem);
 	buf_add_str(out, "\nRun `pinfold COMMAND --help` for details.\n");
-	if (!*words && !every_command)
-		buf_add_str(out, "`pinfold help --all` lists every command.\n");
 	put_words_of(out,
 		     "Exit codes: 0 success, 1 failure, 2 invalid usage, 3 server unreachable.", 0,
 		     0, help_width());
@@ -219,7 +220,13 @@ static bool is_server(const struct command *c)
 /* A server of a cluster has no worker. */
 static bool is_refused(const struct command *c, const struct option_row *row)
 {
-	return strcmp(c->words, "cluster") == 0 && strcmp(row->name, "kubo") == 0;
+	static const char *const used[] = { "worker.heartbeat", "worker.adopted_pins",
+					    "worker.kubo_", "worker.resync" };
+	bool is_workers = strcmp(row->name, "kubo") == 0 || starts_with(row->name, "worker.");
+
+	for (size_t i = 0; i < ARRAY_LEN(used); i++)
+		is_workers &= !starts_with(row->name, used[i]);
+	return is_workers && strcmp(c->words, "cluster") == 0;
 }
 
 /* The options that most installations set. */
@@ -550,6 +557,53 @@ static const char *row_choices(const struct option_row *row, struct arena *mem)
 	return out;
 }
 
+/* What `pinfold completion --list` offers for an argument or an option; NULL: nothing. */
+static const char *names_of_args(const struct command *c)
+{
+	if (strstr(c->args, "ID|CID|NAME") || starts_with(c->args, "REF"))
+		return "pins";
+	if (strstr(c->args, "NODE"))
+		return "nodes";
+	if (starts_with(c->args, "OWNER") || (starts_with(c->words, "owner ") && *c->args))
+		return "owners";
+	return NULL;
+}
+
+static const char *names_of_option(const struct command_option *o)
+{
+	if (o->arg && strcmp(o->name, "owner") == 0)
+		return "owners";
+	if (o->arg && strcmp(o->name, "replace") == 0)
+		return "pins";
+	return o->arg && strcmp(o->arg, "NODE") == 0 ? "nodes" : NULL;
+}
+
+/* Names come from other users, so they never pass through `compgen -W`, which would expand them. */
+static void put_bash_names(struct buf *out)
+{
+	buf_add_str(out, "\tlocal list= name\n\tcase \"$first ${COMP_WORDS[2]} \" in\n");
+	for (size_t i = 0; i < n_commands; i++)
+		if (names_of_args(&commands[i]))
+			buf_printf(out, "\t\"%s \"*) list=%s ;;\n", commands[i].words,
+				   names_of_args(&commands[i]));
+	buf_add_str(out, "\tesac\n"
+			 "\t[[ $cur == -* || $COMP_CWORD == 1 || -n $words ]] && list=\n"
+			 "\tcase ${COMP_WORDS[COMP_CWORD-1]} in\n"
+			 "\t--owner) list=owners ;;\n"
+			 "\t--peer|--node) list=nodes ;;\n"
+			 "\t--replace) list=pins ;;\n"
+			 "\t-o|--output|--data|--config|--ca|--*-file) list= ;;\n"
+			 "\tesac\n"
+			 "\tif [[ -n $list ]]; then\n"
+			 "\t\tCOMPREPLY=()\n"
+			 "\t\twhile IFS= read -r name; do\n"
+			 "\t\t\t[[ $name == \"${cur//\\\\/}\"* ]] && COMPREPLY+=(\"$name\")\n"
+			 "\t\tdone < <(\"${COMP_WORDS[0]}\" completion --list $list -- "
+			 "\"${COMP_WORDS[@]:1:COMP_CWORD-1}\" 2>/dev/null)\n"
+			 "\t\treturn 0\n"
+			 "\tfi\n");
+}
+
 static void put_bash_choice(struct buf *out, const char *flag, const char *words)
 {
 	if (words)
@@ -579,12 +633,13 @@ static void put_bash(struct buf *out)
 
 	buf_add_str(out, "# bash completion of pinfold: source <(pinfold completion bash)\n"
 			 "_pinfold() {\n"
-			 "\tlocal cur=${COMP_WORDS[COMP_CWORD]} words=\n");
+			 "\tlocal cur=${COMP_WORDS[COMP_CWORD]} words= first=${COMP_WORDS[1]}\n"
+			 "\t[[ $first == node ]] && first=peer\n");
 	put_bash_choices(out);
 	buf_add_str(out, "\tif [[ $COMP_CWORD == 1 ]]; then\n\t\twords=\"");
 	put_words(out, "", " ");
-	buf_add_str(out, "\"\n\telif [[ $cur == -* ]]; then\n"
-			 "\t\tcase \"${COMP_WORDS[1]} ${COMP_WORDS[2]}\" in\n");
+	buf_add_str(out, " node\"\n\telif [[ $cur == -* ]]; then\n"
+			 "\t\tcase \"$first ${COMP_WORDS[2]}\" in\n");
 	for (size_t i = 0; i < n_commands; i++) {
 		buf_printf(out, "\t\t\"%s%s\"*) words=\"", commands[i].words,
 			   strchr(commands[i].words, ' ') ? "" : " ");
@@ -592,7 +647,7 @@ static void put_bash(struct buf *out)
 		buf_add_str(out, "\" ;;\n");
 	}
 	buf_add_str(out, "\t\tesac\n\telif [[ $COMP_CWORD == 2 ]]; then\n"
-			 "\t\tcase \"${COMP_WORDS[1]}\" in\n");
+			 "\t\tcase \"$first\" in\n");
 	for (size_t i = 0; i < n_commands; i++) {
 		const char *literal = option_choices(commands[i].args, mem);
 		size_t n = group_at(i);
@@ -605,8 +660,9 @@ static void put_bash(struct buf *out)
 		put_words(out, arena_printf(mem, "%.*s", (int)n, commands[i].words), " ");
 		buf_add_str(out, "\" ;;\n");
 	}
-	buf_add_str(out, "\t\tesac\n\tfi\n"
-			 "\tlocal IFS=$' \\t\\n'\n"
+	buf_add_str(out, "\t\tesac\n\tfi\n");
+	put_bash_names(out);
+	buf_add_str(out, "\tlocal IFS=$' \\t\\n'\n"
 			 "\tCOMPREPLY=($(compgen -W \"$words\" -- \"$cur\"))\n"
 			 "\tIFS=$'\\n'\n"
 			 "\t[[ ${#COMPREPLY[@]} -gt 0 ]] || COMPREPLY=($(compgen -f -- \"$cur\"))\n"
@@ -645,13 +701,27 @@ static void put_fish_option(struct buf *out, const char *when, const char *name,
 	buf_add_str(out, "'\n");
 }
 
+static const char *fish_names(const char *list, struct arena *mem)
+{
+	return arena_printf(mem, "(pinfold completion --list %s -- (commandline -opc) 2>/dev/null)",
+			    list);
+}
+
 static void put_fish_options(struct buf *out, const struct command *c, const char *when)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct command_option *o;
 
-	for (size_t i = 0; (o = command_option_at(c, i)); i++)
-		put_fish_option(out, when, o->name, option_choices(o->arg, mem), o->arg, o->help);
+	if (names_of_args(c))
+		buf_printf(out, "complete -c pinfold -f -n '%s' -a '%s'\n", when,
+			   fish_names(names_of_args(c), mem));
+	for (size_t i = 0; (o = command_option_at(c, i)); i++) {
+		const char *list = names_of_option(o);
+
+		put_fish_option(out, when, o->name,
+				list ? fish_names(list, mem) : option_choices(o->arg, mem), o->arg,
+				o->help);
+	}
 }
 
 /* Options of the configuration, once for all groups where a command takes them. */

@@ -3,18 +3,19 @@
 
 #include <stddef.h>
 
-/* The commands that share a first word.  `pinfold help` gives them one line with the summary, or a
- * line each if that is NULL. */
-struct help_topic {
-	const char *word, *summary;
-};
-
 #define HELP_TOPICS_MAX 12
 
 struct help_section {
 	const char *title;
-	struct help_topic topics[HELP_TOPICS_MAX + 1]; /* ends with word NULL */
+	const char *topics[HELP_TOPICS_MAX + 1]; /* first words of commands; ends with NULL */
 };
 
 extern const struct help_section help_sections[];
 extern const size_t n_help_sections;
+
+struct help_starter { /* a line of the short help; an empty one separates groups */
+	const char *usage, *summary;
+};
+
+extern const struct help_starter help_starters[];
+extern const size_t n_help_starters;

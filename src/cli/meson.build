@@ -31,6 +31,7 @@ cli = declare_dependency(
     'cmd/cmd_bench.c',
     'cmd/cmd_bus.c',
     'cmd/cmd_watch.c',
+    'cmd/cmd_completion.c',
     'cmd/cmd_config.c',
     'cmd/cmd_config_import.c',
     'cmd/cmd_console.c',
@@ -75,6 +76,7 @@ cli = declare_dependency(
     'cql_session.c',
     'device_flow.c',
     'examples.c',
+    'guess.c',
     'help.c',
     'help_sections.c',
     'ignore_rules.c',
@@ -109,7 +111,7 @@ cli = declare_dependency(
     include_directories: inc, dependencies: cli_needs),
   include_directories: inc, dependencies: cli_needs)
 
-foreach t : ['command', 'ignore_rules', 'printed_values', 'table', 'load/histogram']
+foreach t : ['command', 'guess', 'ignore_rules', 'printed_values', 'table', 'load/histogram']
   test('cli/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [cli, cmocka]), suite: 'unit')
 endforeach

@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "cli/commands.h"
 #include "cli/commit.h"
+#include "cli/guess.h"
 #include "store/rocksdb/store_rocksdb.h"
 #include "store/scylla/tables.h"
 
@@ -21,7 +22,8 @@ enum exit_code cmd_help(struct invocation *in)
 	size_t n;
 
 	if (in->n_args == 2)
-		words = arena_printf(in->mem, "%s %s", words, in->args[1]);
+		words = arena_printf(in->mem, "%s %s", words,
+				     command_verb(words, in->args[1], in->mem));
 	n = strlen(words);
 	for (size_t i = 0; i < n_commands; i++) {
 		if (!strcmp(commands[i].words, words)) {
@@ -47,16 +49,6 @@ enum exit_code cmd_version(struct invocation *in)
 		printf("pinfold %s (commit %s, RocksDB format %d, CQL schema %d)\n",
 		       PINFOLD_VERSION, source_commit, STORE_ROCKSDB_FORMAT, tables_newest);
 	return EXIT_DONE;
-}
-
-enum exit_code cmd_completion(struct invocation *in)
-{
-	CLEANUP(buf_free) struct buf out = { 0 };
-
-	if (!help_completion(&out, in->args[0]))
-		return usage_error(in, "unknown shell \"%s\"; expected bash, zsh or fish",
-				   in->args[0]);
-	return print(&out);
 }
 
 enum exit_code cmd_doc(struct invocation *in)
