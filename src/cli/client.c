@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/counted.h"
 #include "base/display_control.h"
 #include "base/percent.h"
 #include "cli/table.h"
@@ -180,16 +181,16 @@ void client_report_copies(const struct client *client)
 {
 	if (client->kept_copies > 0)
 		fprintf(stderr,
-			"warning: %" PRIu64
-			" copies stay pinned in Kubo because Pinfold did not create "
+			"warning: %s pinned in Kubo because Pinfold did not create "
 			"them. Remove them with `ipfs pin rm`.\n",
-			client->kept_copies);
+			counted(client->kept_copies, "copy stays|copies stay").text);
 	if (client->pending_copies > 0)
 		fprintf(stderr,
-			"warning: %" PRIu64 " copies of removed pins were taken over in a "
-			"migration, and are not unpinned "
+			"warning: %s taken over in a migration, and will not be unpinned "
 			"from Kubo until you run `pinfold migrate finish`.\n",
-			client->pending_copies);
+			counted(client->pending_copies,
+				"copy of a removed pin was|copies of removed pins were")
+				.text);
 }
 
 enum exit_code client_wait(struct client *client, const char *path, int64_t wait_us, json_t **reply)

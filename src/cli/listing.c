@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/outcome.h"
+#include "config/nearest.h"
 
 static bool is_zero(const json_t *object, const char *name)
 {
@@ -81,17 +82,37 @@ void print_object(struct client *client, const json_t *object, const struct colu
 		return;
 	}
 	for (size_t k = 0; k < n; k++) {
-		const char *head = columns[k].head + strspn(columns[k].head, ">!~");
+		const struct slice head = table_head_name(columns[k].head);
 		const char *text = cell(client->in->mem, object, &columns[k]);
 
 		if (json_object_get(object, columns[k].name) && *text)
-			printf("%-12s %s\n", head, text_cleaned(text, client->in->mem));
+			printf("%-12.*s %s\n", SLICE_FMT(head),
+			       text_cleaned(text, client->in->mem));
 	}
 }
 
-void say_empty(const struct client *client, const char *what)
+/* Only an admin may list the owners. */
+static const char *similar_owner(struct client *client)
 {
-	if (!client->json)
+	struct arena *mem = client->in->mem;
+	CLEANUP(json) json_t *reply = client_try_get(client, "/v1/owners");
+	const json_t *owners = json_object_get(reply, "owners");
+	const char **names = arena_new_array(mem, const char *, json_array_size(owners) + 1), *near;
+
+	for (size_t i = 0; i < json_array_size(owners); i++)
+		names[i] = member(mem, json_array_get(owners, i), "owner", "");
+	near = nearest(client->owner, names, json_array_size(owners));
+	return near ? arena_printf(mem, "; did you mean \"%s\"?", text_cleaned(near, mem)) : "";
+}
+
+void say_empty(struct client *client, const char *what)
+{
+	if (client->json)
+		return;
+	if (owner_is_new(client, client->owner))
+		fprintf(stderr, "%s, because there is no owner \"%s\"%s\n", what, client->owner,
+			similar_owner(client));
+	else
 		fprintf(stderr, "%s\n", what);
 }
 

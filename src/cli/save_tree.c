@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/counted.h"
 #include "base/rand.h"
 #include "cli/table.h"
 #include "cli/unpack.h"
@@ -149,8 +150,9 @@ static enum exit_code save_directory(const struct place *p)
 	code = content_entries(&p->s->receiver, p->s->id, p->path, save_entry, &inside);
 	close(inside.dir_fd);
 	if (code && p->depth == 0)
-		fprintf(stderr, "%s is incomplete. The %" PRIu64 " files in it are whole.\n",
-			text_cleaned(p->shown, mem_of(p)), p->s->files);
+		fprintf(stderr, "%s is incomplete. The %s whole.\n",
+			text_cleaned(p->shown, mem_of(p)),
+			counted(p->s->files, "file in it is|files in it are").text);
 	return code;
 }
 

@@ -1,6 +1,7 @@
 #include "cli/table.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -10,9 +11,10 @@
 #include "base/alloc.h"
 #include "base/display_control.h"
 
-#define GAP        2 /* columns between two columns */
-#define NARROWEST  6 /* a column is not cut below this */
-#define ENDS_LEAST 9 /* nor one of which both ends are kept */
+#define GAP        2  /* columns between two columns */
+#define NARROWEST  6  /* a column is not cut below this */
+#define ENDS_LEAST 9  /* nor one of which both ends are kept */
+#define READABLE   16 /* minor columns go before a text is cut below this */
 #define ROWS_FIRST 64
 
 struct row {
@@ -26,8 +28,9 @@ struct table {
 	struct arena *mem;
 	size_t n_columns, n_rows, cap;
 	bool number[TABLE_COLUMNS_MAX];
-	bool whole[TABLE_COLUMNS_MAX]; /* never cut; so are numbers */
-	bool ends[TABLE_COLUMNS_MAX];  /* cut in the middle */
+	bool whole[TABLE_COLUMNS_MAX];  /* never cut; so are numbers */
+	bool ends[TABLE_COLUMNS_MAX];   /* cut in the middle */
+	bool filled[TABLE_COLUMNS_MAX]; /* some row has a value */
 	unsigned widths[TABLE_COLUMNS_MAX];
 	struct row head, *rows;
 	unsigned *piece; /* the widths of the pieces before; NULL: this is all */
@@ -101,6 +104,31 @@ static void fill_row(struct table *t, struct row *row, const char *const *cells)
 	}
 }
 
+bool stdout_is_terminal(void)
+{
+	return isatty(STDOUT_FILENO);
+}
+
+const char *node_word(void)
+{
+	return stdout_is_terminal() ? "node" : "peer";
+}
+
+struct counted printed_count(uint64_t n, const char *noun)
+{
+	return counted_as(n, noun, n == 1 && stdout_is_terminal());
+}
+
+struct slice table_head_name(const char *head)
+{
+	struct slice plain = slice_str(head + (*head && strchr(">!~", *head)));
+	const bool is_ours =
+		strspn((const char *)plain.ptr, "ABCDEFGHIJKLMNOPQRSTUVWXYZ |") == plain.len;
+	const struct slice released = is_ours ? slice_cut(&plain, '|') : plain;
+
+	return plain.len > 0 && stdout_is_terminal() ? plain : released;
+}
+
 struct table *table_new(struct arena *mem, const char *const *heads, size_t n)
 {
 	struct table *t = arena_new_of(mem, struct table);
@@ -113,7 +141,7 @@ struct table *table_new(struct arena *mem, const char *const *heads, size_t n)
 		t->number[i] = heads[i][0] == '>';
 		t->whole[i] = t->number[i] || heads[i][0] == '!';
 		t->ends[i] = heads[i][0] == '~';
-		names[i] = heads[i] + (t->whole[i] || t->ends[i]);
+		names[i] = (const char *)arena_copy(mem, table_head_name(heads[i])).ptr;
 	}
 	fill_row(t, &t->head, names);
 	t->head.tone = TONE_FAINT;
@@ -134,46 +162,100 @@ void table_add(struct table *t, const char *const *cells, size_t toned, enum ton
 	}
 	t->rows[t->n_rows] = (struct row){ .toned = toned, .tone = tone };
 	fill_row(t, &t->rows[t->n_rows++], cells);
+	for (size_t i = 0; i < t->n_columns; i++)
+		t->filled[i] |= cells[i] && *cells[i] && strcmp(cells[i], "-") != 0;
 }
 
-/* Of the first `n` columns the widest text that can still be cut, or TABLE_COLUMNS_MAX. */
-static size_t widest_text(const struct table *t, const unsigned *widths, size_t n)
+struct layout {
+	unsigned shown; /* a bit for each column */
+	unsigned widths[TABLE_COLUMNS_MAX];
+};
+
+static bool is_shown(const struct layout *l, size_t column)
+{
+	return l->shown >> column & 1;
+}
+
+/* The widest text that can still be cut, or TABLE_COLUMNS_MAX. */
+static size_t widest_text(const struct table *t, const struct layout *l, bool gently)
 {
 	size_t widest = TABLE_COLUMNS_MAX;
 
-	for (size_t i = 0; i < n; i++)
-		if (!t->whole[i] && widths[i] > (t->ends[i] ? ENDS_LEAST : NARROWEST) &&
-		    (widest == TABLE_COLUMNS_MAX || widths[i] > widths[widest]))
+	for (size_t i = 0; i < t->n_columns; i++) {
+		const unsigned least = t->ends[i] ? ENDS_LEAST : NARROWEST;
+
+		if (!is_shown(l, i) || t->whole[i] || l->widths[i] <= (gently ? READABLE : least))
+			continue;
+		if (widest == TABLE_COLUMNS_MAX || l->widths[i] > l->widths[widest])
 			widest = i;
+	}
 	return widest;
 }
 
-/* Takes width off the widest texts of the first `n` columns; false: they cannot be made to fit. */
-static bool fit_first(const struct table *t, size_t n, unsigned width,
-		      unsigned widths[TABLE_COLUMNS_MAX])
+static unsigned full_width(const struct table *t, const struct layout *l)
 {
-	unsigned total = GAP * ((unsigned)n - 1);
+	unsigned total = 0;
 
-	for (size_t i = 0; i < n; i++)
-		total += widths[i] = t->widths[i];
-	for (; width && total > width; total--) {
-		size_t widest = widest_text(t, widths, n);
+	for (size_t i = 0; i < t->n_columns; i++)
+		total += is_shown(l, i) ? GAP + t->widths[i] : 0;
+	return total - GAP;
+}
+
+/* Takes width off the widest texts; false: they cannot be made to fit. */
+static bool cut_to(const struct table *t, unsigned width, bool gently, struct layout *l)
+{
+	memcpy(l->widths, t->widths, sizeof(l->widths));
+	for (unsigned total = full_width(t, l); total > width; total--) {
+		const size_t widest = widest_text(t, l, gently);
 
 		if (widest == TABLE_COLUMNS_MAX)
 			return false;
-		widths[widest]--;
+		l->widths[widest]--;
 	}
 	return true;
 }
 
-/* Returns how many columns stay: one at least. */
-static size_t fit(const struct table *t, unsigned width, unsigned widths[TABLE_COLUMNS_MAX])
-{
-	size_t n = t->n_columns;
+enum importance { EMPTY, MINOR, NORMAL, MAJOR };
 
-	while (!fit_first(t, n, width, widths) && n > 1)
-		n--;
-	return n;
+static enum importance importance_of(const struct table *t, size_t column)
+{
+	static const char *const minor[] = { "CREATED",    "SEEN",    "SKEW",    "FETCHES",
+					     "IN/OUT",     "USED",    "PEPPER",  "PRIORITY",
+					     "REQUESTS/S", "MAX TTL", "CHECKED", "PROVIDER",
+					     "METHOD" };
+	static const char *const major[] = { "OWNER", "NAME",   "STATUS",  "STATE", "MAX BYTES",
+					     "ERROR", "RESULT", "BALANCE", "SERIAL" };
+	const char *head = t->head.cells[column];
+
+	if (!t->filled[column])
+		return EMPTY;
+	for (size_t i = 0; i < ARRAY_LEN(minor); i++)
+		if (strcmp(head, minor[i]) == 0)
+			return MINOR;
+	for (size_t i = 0; i < ARRAY_LEN(major); i++)
+		if (strcmp(head, major[i]) == 0)
+			return MAJOR;
+	return NORMAL;
+}
+
+static bool fits(const struct table *t, unsigned width, enum importance dropping, struct layout *l)
+{
+	return dropping == EMPTY ? full_width(t, l) <= width
+				 : cut_to(t, width, dropping == MINOR, l);
+}
+
+/* Of equal columns the rightmost goes first.  The first column stays. */
+static struct layout fit(const struct table *t, unsigned width)
+{
+	struct layout l = { .shown = (1U << t->n_columns) - 1 };
+
+	width = width ? width : UINT_MAX;
+	for (enum importance dropping = EMPTY; dropping <= MAJOR; dropping++)
+		for (size_t i = t->n_columns - 1; i > 0 && !fits(t, width, dropping, &l); i--)
+			if (importance_of(t, i) == dropping)
+				l.shown &= ~(1U << i);
+	(void)cut_to(t, width, false, &l);
+	return l;
 }
 
 static void put_blanks(struct buf *out, unsigned n)
@@ -221,15 +303,19 @@ static const char *tone_code(enum tone tone)
 	return codes[tone];
 }
 
-static void put_row(const struct table *t, const struct row *row, const unsigned *widths, size_t n,
+static void put_row(const struct table *t, const struct row *row, const struct layout *l,
 		    bool colour, struct buf *out)
 {
-	for (size_t i = 0; i < n; i++) {
+	const unsigned *widths = l->widths;
+
+	for (size_t i = 0; i < t->n_columns; i++) {
 		bool toned = colour && row->tone != TONE_PLAIN &&
 			     (row->toned == i || row->toned == TABLE_COLUMNS_MAX);
-		bool last = i == n - 1;
+		bool last = l->shown >> i == 1;
 		unsigned used = row->widths[i];
 
+		if (!is_shown(l, i))
+			continue;
 		if (toned)
 			buf_add_str(out, tone_code(row->tone));
 		if (t->number[i])
@@ -248,7 +334,7 @@ static void put_row(const struct table *t, const struct row *row, const unsigned
 	buf_add_byte(out, '\n');
 }
 
-void table_piece(struct table *t, unsigned widths[TABLE_COLUMNS_MAX])
+void table_piece(struct table *t, unsigned widths[TABLE_PIECE_LEN])
 {
 	t->piece = widths;
 	for (size_t i = 0; i < t->n_columns; i++)
@@ -257,18 +343,19 @@ void table_piece(struct table *t, unsigned widths[TABLE_COLUMNS_MAX])
 
 void table_put(const struct table *t, struct table_look look, struct buf *out)
 {
-	unsigned widths[TABLE_COLUMNS_MAX];
-	size_t n;
+	struct layout layout;
 
 	if (t->n_rows == 0)
 		return;
-	n = fit(t, look.width, widths);
-	if (!t->piece || t->piece[0] == 0)
-		put_row(t, &t->head, widths, n, look.colour, out);
-	if (t->piece)
+	layout = fit(t, look.width);
+	if (!t->piece || t->piece[TABLE_COLUMNS_MAX] != layout.shown)
+		put_row(t, &t->head, &layout, look.colour, out);
+	if (t->piece) {
 		memcpy(t->piece, t->widths, t->n_columns * sizeof(*t->widths));
+		t->piece[TABLE_COLUMNS_MAX] = layout.shown;
+	}
 	for (size_t i = 0; i < t->n_rows; i++)
-		put_row(t, &t->rows[i], widths, n, look.colour, out);
+		put_row(t, &t->rows[i], &layout, look.colour, out);
 }
 
 struct table_look table_look_of(FILE *stream)

@@ -1,8 +1,8 @@
 /*
  * table.h -- results as a table for people.
  *
- * On a terminal a table is cut to its width, the widest columns first, and what then still does
- * not fit is left out from the right; states are coloured unless NO_COLOR is set; in a pipe nothing
+ * A table that is too wide for its terminal loses its empty columns, then minor ones.  After that its
+ * widest texts are cut, and further columns go by importance.  States are coloured unless NO_COLOR is set; in a pipe nothing
  * is cut and nothing coloured.  Texts are UTF-8 and may come from strangers: what would move the
  * cursor or is no UTF-8 shows as '?', and C1 and bidirectional controls show as \u202e.
  */
@@ -12,8 +12,10 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/counted.h"
 
 #define TABLE_COLUMNS_MAX 14
+#define TABLE_PIECE_LEN   (TABLE_COLUMNS_MAX + 1) /* the widths, and which columns were shown */
 
 enum tone { TONE_PLAIN, TONE_GOOD, TONE_BUSY, TONE_BAD, TONE_FAINT };
 
@@ -21,15 +23,16 @@ struct table;
 
 /* `heads` are the column heads, `n` of them.  A head that begins with '>' makes a column of
  * numbers, one that begins with '!' a column of texts that are of use only whole: neither is cut.
- * Of '~' are CIDs and peer ids, which begin alike: they are cut in the middle. */
+ * Of '~' are CIDs and peer ids, which begin alike: they are cut in the middle.  Of a head such as
+ * "PEER|NODE", a pipe gets the first name and a terminal the second. */
 struct table *table_new(struct arena *mem, const char *const *heads, size_t n);
 
 /* One more row; the texts are copied.  `tone` colours the cell of column `toned`. */
 void table_add(struct table *table, const char *const *cells, size_t toned, enum tone tone);
 
 /* This is a piece of a long table.  `widths`, all 0 before the first piece, remembers its
- * columns: later pieces have no head and are no narrower. */
-void table_piece(struct table *table, unsigned widths[TABLE_COLUMNS_MAX]);
+ * columns: later pieces are no narrower, and have a head only if they show other columns. */
+void table_piece(struct table *table, unsigned widths[TABLE_PIECE_LEN]);
 
 struct table_look {
 	unsigned width; /* columns of the terminal; 0: nothing is cut */
@@ -38,6 +41,18 @@ struct table_look {
 
 /* Of that stream: 0 columns and no colour if it is no terminal. */
 struct table_look table_look_of(FILE *stream);
+
+/* Whether stdout is read by a person.  What scripts read there keeps its released form. */
+bool stdout_is_terminal(void);
+
+/* "node", or in a pipe "peer", for the output of released commands. */
+const char *node_word(void);
+
+/* counted(), but always the plural in a pipe, likewise. */
+struct counted printed_count(uint64_t n, const char *noun);
+
+/* The name in a head, as it is shown on stdout. */
+struct slice table_head_name(const char *head);
 
 /* Appends the table; nothing if it has no rows. */
 void table_put(const struct table *table, struct table_look look, struct buf *out);

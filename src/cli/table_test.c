@@ -54,15 +54,29 @@ what_people_copy_is_never_cut_and_columns_that_do_not_fit_are_left_out(void **st
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf out = { 0 };
 	struct table *t =
-		table_new(mem, (const char *const[]){ "!ID", "CID", ">SIZE", "CREATED" }, 4);
+		table_new(mem, (const char *const[]){ "!ID", "CID", ">SIZE", "EXPIRES" }, 4);
 
 	table_add(t, (const char *const[]){ "01M84HFXXA48", "bafybeigdyr", "1234567", "25 s ago" },
 		  0, TONE_PLAIN);
-	assert_string_equal(shown(t, 39, false, &out), "ID            CID         SIZE  CREATED\n"
+	assert_string_equal(shown(t, 39, false, &out), "ID            CID         SIZE  EXPIRES\n"
 						       "01M84HFXXA48  bafybe…  1234567  25 s a…\n");
 	assert_string_equal(shown(t, 36, false, &out), "ID            CID             SIZE\n"
 						       "01M84HFXXA48  bafybeigdyr  1234567\n");
 	assert_string_equal(shown(t, 5, false, &out), "ID\n01M84HFXXA48\n");
+}
+
+static void empty_columns_go_first_and_then_the_less_important(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(buf_free) struct buf out = { 0 };
+	struct table *t =
+		table_new(mem, (const char *const[]){ "ID", "ZONE", "SEEN", ">SIZE", "OWNER" }, 5);
+
+	table_add(t, (const char *const[]){ "1", "-", "now", "7", "acme" }, 0, TONE_PLAIN);
+	assert_string_equal(shown(t, 26, false, &out),
+			    "ID  SEEN  SIZE  OWNER\n1   now      7  acme\n");
+	assert_string_equal(shown(t, 20, false, &out), "ID  SIZE  OWNER\n1      7  acme\n");
+	assert_string_equal(shown(t, 14, false, &out), "ID  OWNER\n1   acme\n");
 }
 
 static void what_begins_alike_is_cut_in_the_middle(void **state UNUSED)
@@ -87,7 +101,7 @@ static void a_long_table_in_pieces_has_one_head_and_grows_no_narrower(void **sta
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf out = { 0 };
 	struct table *pieces[2] = { sample(mem), NULL };
-	unsigned widths[TABLE_COLUMNS_MAX] = { 0 };
+	unsigned widths[TABLE_PIECE_LEN] = { 0 };
 
 	table_piece(pieces[0], widths);
 	assert_non_null(strstr(shown(pieces[0], 0, false, &out), "CID "));
@@ -139,6 +153,7 @@ int main(void)
 		cmocka_unit_test(a_terminal_cuts_the_widest_text_and_no_number),
 		cmocka_unit_test(
 			what_people_copy_is_never_cut_and_columns_that_do_not_fit_are_left_out),
+		cmocka_unit_test(empty_columns_go_first_and_then_the_less_important),
 		cmocka_unit_test(what_begins_alike_is_cut_in_the_middle),
 		cmocka_unit_test(a_long_table_in_pieces_has_one_head_and_grows_no_narrower),
 		cmocka_unit_test(characters_count_by_the_columns_they_take),

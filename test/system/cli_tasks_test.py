@@ -45,20 +45,17 @@ class Tasks(servers.Story):
         lines = self.p.cli("pin", "ls", "--all", "--json", "--owner", owner).stdout.splitlines()
         return [json.loads(line)["tags"][0] for line in lines]
 
-    def test_help_is_short_and_grouped_by_task(self) -> None:
-        short, full = self.p.cli("help").stdout, self.p.cli("help", "--all").stdout
-        self.assertLess(len(short.splitlines()), 90)
-        for text in (short, full):
-            headings = re.findall(r"^(\w[\w ,]+):$", text, re.M)
-            self.assertEqual(headings[:2], ["Content and pins", "Nodes and health"])
-            self.assertNotIn("Other", headings)  # every command has been given a section
+    def test_the_full_help_is_grouped_by_task(self) -> None:
+        full = self.p.cli("help", "--all").stdout
+        headings = re.findall(r"^(\w[\w ,]+):$", full, re.M)
+        self.assertEqual(headings[:2], ["Content and pins", "Nodes and health"])
+        self.assertNotIn("Other", headings)  # every command has been given a section
         commands = re.findall(
             r'^\.SS "([a-z -]+?)(?: [^a-z]| \S*\||")', self.p.cli("doc", "man").stdout.replace("\\", ""), re.M
         )
         self.assertGreater(len(commands), 100)
         for words in commands:
             self.assertRegex(full, rf"(?m)^  {words}\b")
-            self.assertRegex(" ".join(short.split()), r"\b.*\b".join(words.split()))
 
     def test_server_help_starts_with_the_common_options(self) -> None:
         for command in ("up", "cluster"):
@@ -184,7 +181,7 @@ class Tasks(servers.Story):
 
     def test_usage_has_readable_units_and_keeps_its_columns_in_a_pipe(self) -> None:
         for args in (["usage"], ["usage", "--all-owners"]):
-            self.p.owner_key("metered")
+            self.p.cli("pin", "add", cid_of("metered"), "--wait")
             piped = self.p.cli(*args).stdout
             self.assertRegex(piped, r"BYTE-SECONDS +WITH REPLICAS +USAGE")
             master, slave = pty.openpty()

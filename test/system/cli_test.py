@@ -251,7 +251,7 @@ class Usage(Case):
         self.assertIn("--log-level debug|info|warn|error Lowest level to log", words)
         self.assertRegex(words, r"--data PATH Data directory, which holds the embedded store and admin.key. Default: ~/.pinfold.")
         self.assertRegex(words, r"--worker-stall-timeout DURATION [^-]* Default: \d+m.")
-        self.assertNotIn("[OPTIONS]", self.run_it("completion", "--help").stdout)
+        self.assertNotIn("[OPTIONS]", self.run_it("doc", "--help").stdout)
 
     def test_every_command_of_the_help_has_help_and_stands_in_the_manual_page(self):
         man = self.run_it("doc", "man").stdout.replace("\\-", "-").replace("\\&", "")
@@ -465,10 +465,10 @@ class Pins(Case):
         self.fake.becomes = ["queued", "queued", "pinning", "pinned"]
         lines = self.on_terminal("pin", "add", CID, "Qm1", "--wait").splitlines()
         ids = [p["id"] for p in reversed(self.fake.pins)]
-        self.assertEqual(lines[:4], [f"{ids[0]} queued, 0 of 1 copies", f"{ids[1]} queued, 0 of 1 copies",
-                                     f"{ids[0]} pinning, 0 of 1 copies", f"{ids[0]} pinned, 0 of 1 copies"])
+        self.assertEqual(lines[:4], [f"{ids[0]} queued, 0 of 1 copy", f"{ids[1]} queued, 0 of 1 copy",
+                                     f"{ids[0]} pinning, 0 of 1 copy", f"{ids[0]} pinned, 0 of 1 copy"])
         self.fake.pins[0].update(missing_copies=1, left_out=[])
-        self.assertIn("; no peer for 1: see pinfold pin get\n", self.on_terminal("pin", "wait", ids[1]))
+        self.assertIn("; no node for 1: see pinfold pin get\n", self.on_terminal("pin", "wait", ids[1]))
 
     def test_a_pin_without_copies_and_peers_points_to_the_peers(self):
         self.run_it("pin", "add", CID)
@@ -679,7 +679,7 @@ class Bulk(Case):
     def test_blank_lines_count(self):
         out = self.run_it("pin", "add", "-", code=1, stdin="\n \t\r\n\nbad\nQm1\n\n")
         self.assertIn("line 4: cid: bad is no CID", out.stderr)
-        self.assertIn("1 pins accepted, 1 refused", out.stderr)
+        self.assertIn("1 pin accepted, 1 refused", out.stderr)
 
     def test_stdin_that_cannot_be_read_is_code_1(self):
         directory = os.open("/", os.O_RDONLY)
@@ -736,7 +736,7 @@ class People(Case):
         out = self.run_it("peer", "ls").stdout
         self.assertRegex(out, r"1  12D3KooWGRUV +one +a +up +active +5.0 GiB +1.5 KiB +\d+ d ago")
         self.assertTrue(out.endswith("\n\npeer 2 is down: connection refused\n"), out)
-        self.assertIn("peer 2 is down: connection refused", self.on_terminal("peer", "ls", columns=60))
+        self.assertIn("node 2 is down: connection refused", self.on_terminal("peer", "ls", columns=60))
         self.assertEqual([json.loads(line)["up"] for line in self.run_it("peer", "ls", "--json").stdout.splitlines()],
                          [True, False])
 

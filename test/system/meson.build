@@ -114,6 +114,7 @@ endforeach
 foreach name, t : {
   'access': ['access_test.py', [], []],
   'cli_tasks': ['cli_tasks_test.py', [], ['once']],
+  'cli_terminal': ['cli_terminal_test.py', [], []],
   'console_routes': ['console_routes_test.py', ['Routes'], ['once']],
   'console_routes_on_cluster': ['console_routes_test.py', ['OnCluster'], ['once', 'full']],
   'console': ['console_test.py', [], []],

@@ -74,6 +74,24 @@ enum exit_code billing_call(struct invocation *in, struct billing_call call)
 	return call.show ? call.show(&client, reply) : EXIT_DONE;
 }
 
+json_t *days_to_show(const struct client *client, const json_t *days, const char *const *amounts)
+{
+	const bool all = !stdout_is_terminal() || client->json || is_given(client->in, "csv");
+	json_t *shown = json_array();
+
+	for (size_t i = 0; i < json_array_size(days); i++) {
+		bool is_used = all;
+
+		for (size_t k = 0; amounts[k]; k++)
+			is_used |= strcmp(member(client->in->mem, json_array_get(days, i),
+						 amounts[k], "0"),
+					  "0") != 0;
+		if (is_used)
+			json_array_append(shown, json_array_get(days, i));
+	}
+	return shown;
+}
+
 void print_list(struct client *client, const json_t *rows, const struct column *table,
 		size_t n_table, const char *const *csv, const char *if_empty)
 {

@@ -22,3 +22,6 @@ void print_list(struct client *client, const json_t *rows, const struct column *
 
 /* Prints the settings of a price, one on each line. */
 void print_price_terms(struct client *client, const json_t *price);
+
+/* A new array of the days, without those whose `amounts` are all zero if a terminal shows them. */
+json_t *days_to_show(const struct client *client, const json_t *days, const char *const *amounts);

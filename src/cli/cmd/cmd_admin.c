@@ -122,11 +122,11 @@ enum exit_code cmd_key_ls(struct invocation *in)
 static const struct column owner_columns[] = {
 	{ "!OWNER", "owner", COLUMN_TEXT },
 	{ "DISABLED", "disabled", COLUMN_TEXT },
-	{ "REPLICAS", "replicas", COLUMN_RANGE },
+	{ "REPLICAS|COPIES", "replicas", COLUMN_RANGE },
 	{ "TTL", "ttl", COLUMN_TEXT },
 	{ "MAX TTL", "max_ttl", COLUMN_TEXT },
 	{ "ZONES", "zones", COLUMN_LIST },
-	{ "PEER TAGS", "peer_tags", COLUMN_LIST },
+	{ "PEER TAGS|NODE TAGS", "peer_tags", COLUMN_LIST },
 	{ ">PRIORITY", "priority", COLUMN_TEXT },
 	{ ">MAX PINS", "max_pins", COLUMN_LIMIT },
 	{ ">MAX BYTES", "max_bytes", COLUMN_SIZE_LIMIT },

@@ -39,7 +39,7 @@ struct reading {
 	struct client client;
 	const struct preset *preset;
 	bool csv;
-	unsigned widths[TABLE_COLUMNS_MAX];
+	unsigned widths[TABLE_PIECE_LEN];
 	uint64_t n;
 	int64_t retention_days;
 };

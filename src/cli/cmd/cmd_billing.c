@@ -31,10 +31,14 @@ static enum exit_code show_days(struct client *client, const json_t *reply)
 	static const char *const csv[] = { "day", "bytes", "byte_seconds", "replica_byte_seconds" };
 	struct column columns[TABLE_COLUMNS_MAX] = { { "!DAY", "day" },
 						     { ">STORED", "bytes", COLUMN_SIZE } };
-	const json_t *days = json_object_get(reply, "days");
+	CLEANUP(json)
+	json_t *days = days_to_show(client, json_object_get(reply, "days"),
+				    (const char *const[]){ "bytes", "byte_seconds", NULL });
 
 	if (!is_given(client->in, "csv")) {
 		print_rows(client, days, columns, add_usage_columns(columns, 2));
+		if (json_array_size(days) == 0)
+			say_empty(client, "no usage in this period");
 		return EXIT_DONE;
 	}
 	puts("day,bytes,byte_seconds,replica_byte_seconds");

@@ -58,7 +58,7 @@ static void print_json_rows(struct cql_rows *rows, const struct cql_column *colu
 
 /* `widths` as table_piece() takes it. */
 static void print_table(struct cql_rows *rows, const struct cql_column *columns, size_t n,
-			unsigned widths[TABLE_COLUMNS_MAX], struct arena *mem)
+			unsigned widths[TABLE_PIECE_LEN], struct arena *mem)
 {
 	const char *texts[TABLE_COLUMNS_MAX];
 	struct slice cells[TABLE_COLUMNS_MAX];
@@ -95,7 +95,7 @@ static const struct cql_column *columns_of(const struct cql_call *call, const st
 }
 
 static void print_page(const struct cql_call *call, struct cql_rows *rows, bool json,
-		       unsigned widths[TABLE_COLUMNS_MAX], struct arena *mem)
+		       unsigned widths[TABLE_PIECE_LEN], struct arena *mem)
 {
 	size_t n;
 	const struct cql_column *columns = columns_of(call, rows, mem, &n);
@@ -169,7 +169,7 @@ static bool run(struct cql *db, const char *text, bool json, bool traced, struct
 	struct cql_call call = { .values = SLICE_LIT(""), .page_size = PAGE_ROWS, .trace = traced };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct slice trace = { 0 };
-	unsigned widths[TABLE_COLUMNS_MAX] = { 0 };
+	unsigned widths[TABLE_PIECE_LEN] = { 0 };
 	struct arena *page = NULL;
 	struct cql_rows rows;
 	bool ok;

@@ -1,6 +1,7 @@
 /* pinfold invoice. */
 #include <unistd.h>
 
+#include "base/counted.h"
 #include "cli/ask.h"
 #include "cli/cmd/billing_call.h"
 #include "cli/commands.h"
@@ -149,7 +150,7 @@ static enum exit_code show_issued(struct client *client, const json_t *reply)
 	const enum exit_code code = (list ? show_invoices : show_invoice)(client, reply);
 	const size_t n = list ? json_array_size(list) : 1;
 
-	say_done(client->in, "Issued %zu invoice%s.", n, n == 1 ? "" : "s");
+	say_done(client->in, "Issued %s.", counted(n, "invoice").text);
 	return code;
 }
 

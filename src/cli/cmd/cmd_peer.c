@@ -12,12 +12,12 @@
 
 static const struct column peer_columns[] = {
 	{ ">NO", "number", COLUMN_TEXT },
-	{ "~PEER", "id", COLUMN_TEXT },
+	{ "~PEER|NODE", "id", COLUMN_TEXT },
 	{ "NAME", "name", COLUMN_TEXT },
 	{ "ZONE", "zone", COLUMN_TEXT },
 	{ "TAGS", "tags", COLUMN_LIST },
 	{ "!STATE", "state", COLUMN_STATE },
-	{ "!WISH", "wish", COLUMN_STATE },
+	{ "!WISH|MODE", "wish", COLUMN_STATE },
 	{ ">COPIES", "pinned_copies", COLUMN_TEXT },
 	{ ">IN/OUT", "moving_copies", COLUMN_TEXT },
 	{ ">FREE", "free_bytes", COLUMN_SIZE },
@@ -106,7 +106,7 @@ static void print_down_reasons(struct arena *mem, const json_t *peers)
 
 		if (!*reason)
 			continue;
-		printf("%s%s %s is down: %s\n", line_before, *number ? "peer" : "node",
+		printf("%s%s %s is down: %s\n", line_before, *number ? node_word() : "node",
 		       text_cleaned(*number ? member(mem, peer, "name", number)
 					    : member(mem, peer, "url", "?"),
 				    mem),
@@ -130,12 +130,12 @@ static void print_full(struct arena *mem, const json_t *peers)
 		json_int_t used = json_integer_value(json_object_get(peer, "used_bytes"));
 
 		if (json_is_true(json_object_get(peer, "disk_full")))
-			printf("\npeer %s has no space left on its disk, and gets no new copies "
+			printf("\n%s %s has no space left on its disk, and gets no new copies "
 			       "until it has\n",
-			       member(mem, peer, "number", "?"));
+			       node_word(), member(mem, peer, "number", "?"));
 		if (capacity == 0 || used / FULL_TENTHS < capacity / 10)
 			continue;
-		printf("%speer %s is nearly full\n", any ? "" : "\n",
+		printf("%s%s %s is nearly full\n", any ? "" : "\n", node_word(),
 		       member(mem, peer, "number", "?"));
 		any = true;
 	}
@@ -279,7 +279,7 @@ enum exit_code cmd_peer_rm(struct invocation *in)
 		code = client_open(in, &client);
 	if (!code && dry_run && in->n_args > 1 && any_is_up(&client))
 		return usage_error(in,
-				   "With several peers, --dry-run needs all of them down, because "
+				   "With several nodes, --dry-run needs all of them down, because "
 				   "a copy on one that is up would count as surviving.");
 	for (size_t i = 0; i < in->n_args && !code; i++) {
 		const enum exit_code listed = print_last_copies(&client, in->args[i], dry_run);

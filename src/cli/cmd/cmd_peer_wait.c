@@ -4,6 +4,7 @@
 #include <poll.h>
 
 #include "base/clock.h"
+#include "base/counted.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/peer_dependents.h"
 #include "cli/commands.h"
@@ -67,7 +68,7 @@ static enum exit_code copies_left(struct client *client, const char *path, uint6
 		return code;
 	if (!copies || !member_is(peer, "wish", "draining")) {
 		(void)fprintf(stderr, "pinfold: %s\n",
-			      copies ? "The peer is no longer draining."
+			      copies ? "The node is no longer draining."
 				     : "The server does not report copy counts.");
 		return EXIT_FAILED;
 	}
@@ -78,11 +79,10 @@ static enum exit_code copies_left(struct client *client, const char *path, uint6
 static void print_stuck(struct client *client, const char *peer, uint64_t left)
 {
 	(void)fprintf(stderr,
-		      "Peer %s still has %" PRIu64
-		      " copies. The drain continues; `pinfold drift` shows copies "
+		      "Node %s still has %s. The drain continues; `pinfold drift` shows copies "
 		      "that are moving or that no other node can take. A last copy stays until its "
 		      "replacement has been read whole.\n",
-		      peer, left);
+		      peer, counted(left, "copy|copies").text);
 	print_drain_blockers(client, peer);
 }
 
@@ -122,7 +122,7 @@ static enum exit_code wait_drained(struct client *client, const char *peer, int6
 		return EXIT_FAILED;
 	}
 	(void)fprintf(stderr,
-		      "Peer %s is empty. Remove it with `pinfold peer rm %s`.\nBefore you erase "
+		      "Node %s is empty. Remove it with `pinfold peer rm %s`.\nBefore you erase "
 		      "it, `pinfold peer verify --deep` on the other nodes shows that their copies "
 		      "are whole.\n",
 		      peer, peer);
@@ -153,35 +153,38 @@ static enum exit_code print_verification(struct client *client, const char *name
 	if (client->json)
 		print_json(peer);
 	else if (done)
-		printf("peer %s: %" PRIu64 " pins found (%" PRIu64 " foreign, %" PRIu64
-		       " stray), %" PRIu64 " lost, %" PRIu64 " repaired\n",
-		       name, count(report, "found"), count(report, "foreign"),
-		       count(report, "stray"), lost, repaired);
+		printf("%s %s: %s found (%" PRIu64 " foreign, %" PRIu64 " stray), %" PRIu64
+		       " lost, %" PRIu64 " repaired\n",
+		       node_word(), name, printed_count(count(report, "found"), "pin").text,
+		       count(report, "foreign"), count(report, "stray"), lost, repaired);
 	if (done && deep && !client->json)
-		printf("peer %s: %s read; %" PRIu64 " copies intact, %" PRIu64 " damaged, %" PRIu64
+		printf("%s %s: %s read; %s intact, %" PRIu64 " damaged, %" PRIu64
 		       " repaired, %" PRIu64 " not checked\n",
-		       name, member_size(client->in->mem, deep, "bytes"), count(deep, "intact"),
+		       node_word(), name, member_size(client->in->mem, deep, "bytes"),
+		       printed_count(count(deep, "intact"), "copy|copies").text,
 		       count(deep, "damaged"), count(deep, "repaired"), count(deep, "skipped"));
 	if (done && !deep && is_given(client->in, "deep")) {
 		(void)fprintf(
 			stderr,
-			"pinfold: peer %s: No blocks were read, because the server is too old "
+			"pinfold: node %s: No blocks were read, because the server is too old "
 			"for --deep.\n",
 			name);
 		return EXIT_FAILED;
 	}
 	if (done && count(deep, "still_damaged") > 0) {
 		(void)fprintf(stderr,
-			      "pinfold: peer %s: %" PRIu64
-			      " damaged copies are not repaired yet. They are retried; see "
+			      "pinfold: node %s: %s not repaired yet. The repair is retried; see "
 			      "`pinfold drift`.\n",
-			      name, count(deep, "still_damaged"));
+			      name,
+			      counted(count(deep, "still_damaged"),
+				      "damaged copy is|damaged copies are")
+				      .text);
 		return EXIT_FAILED;
 	}
 	if (done && repaired >= lost)
 		return EXIT_DONE;
 	(void)fprintf(
-		stderr, "pinfold: peer %s: %s\n", name,
+		stderr, "pinfold: node %s: %s\n", name,
 		done ? "Some lost pins are not repaired yet. They are retried; see `pinfold drift`."
 		: is_running(report) ? "The check is still running."
 		: report ? "The check failed: the node went down or could not list its pins."
@@ -202,8 +205,8 @@ static enum exit_code verify(struct client *client, const char *name, int64_t un
 		if (client->json)
 			print_json(peer);
 		else
-			printf("Started the check of peer %s. Use --wait to see its result.\n",
-			       name);
+			printf("Started the check of %s %s. Use --wait to see its result.\n",
+			       node_word(), name);
 		return EXIT_DONE;
 	}
 	progress_start(&progress);

@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/counted.h"
 #include "cli/ask.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
@@ -72,11 +73,28 @@ enum exit_code pin_body(const struct invocation *in, json_t *body)
 
 /* ---- printing -------------------------------------------------------------------------- */
 
-/* Pinned ones and wanted ones: "1/2-3". */
+/* Pinned ones and wanted ones: "1 of 3", or in a pipe "1/2-3". */
 static const char *replicas(struct arena *mem, const json_t *pin)
 {
-	return arena_printf(mem, "%s/%s", member(mem, pin, "pinned_copies", "?"),
-			    member_range(mem, pin, "replicas"));
+	const char *pinned = member(mem, pin, "pinned_copies", "?"),
+		   *range = member_range(mem, pin, "replicas");
+
+	if (!stdout_is_terminal())
+		return arena_printf(mem, "%s/%s", pinned, range);
+	if (strcmp(range, "all") == 0)
+		return arena_printf(mem, "%s (all)", pinned);
+	return arena_printf(mem, "%s of %s", pinned,
+			    member(mem, json_object_get(pin, "replicas"), "max", "?"));
+}
+
+static const char *minimum_note(struct arena *mem, const json_t *pin)
+{
+	const json_t *range = json_object_get(pin, "replicas");
+
+	if (!stdout_is_terminal() ||
+	    json_equal(json_object_get(range, "min"), json_object_get(range, "max")))
+		return "";
+	return arena_printf(mem, ", at least %s", member(mem, range, "min", "?"));
 }
 
 static const char *pin_size(struct arena *mem, const json_t *pin)
@@ -135,8 +153,8 @@ static const char *harm_of(const json_t *pin)
 
 static void print_copies(struct arena *mem, const json_t *pin)
 {
-	static const char *const heads[] = { "~PEER",  "!STATE",    ">ATTEMPTS",
-					     "!RETRY", "!SCRUBBED", "ERROR" };
+	static const char *const heads[] = { "~PEER|NODE", "!STATE",    ">ATTEMPTS",
+					     "!RETRY",     "!SCRUBBED", "ERROR" };
 	struct table *table = table_new(mem, heads, ARRAY_LEN(heads));
 	const json_t *copy;
 	size_t i;
@@ -166,7 +184,7 @@ static void print_copies(struct arena *mem, const json_t *pin)
 /* Copies that have no peer, and why. */
 static void print_shortage(struct arena *mem, const json_t *pin)
 {
-	static const char *const heads[] = { "EXCLUDED PEER", "BECAUSE" };
+	static const char *const heads[] = { "EXCLUDED PEER|EXCLUDED NODE", "BECAUSE" };
 	struct table *table = table_new(mem, heads, ARRAY_LEN(heads));
 	const json_t *peers = json_object_get(pin, "left_out"), *peer;
 	bool others = json_array_size(peers) > 0;
@@ -176,8 +194,9 @@ static void print_shortage(struct arena *mem, const json_t *pin)
 
 	if (!peers)
 		return;
-	printf("\n%s more wanted, but no %speer can take %s%s\n",
+	printf("\n%s more wanted, but no %s%s can take %s%s\n",
 	       member(mem, pin, "missing_copies", "?"), some && !others ? "other " : "",
+	       node_word(),
 	       json_integer_value(json_object_get(pin, "missing_copies")) > 1 ? "them" : "it",
 	       some || others ? "" : "; see `pinfold peer ls`");
 	json_array_foreach(peers, i, peer)
@@ -235,8 +254,8 @@ static void print_pin(struct client *client, const json_t *pin)
 			print_line(s->label, member_list(mem, pin, s->name), mem);
 	}
 	print_line("prefers", member_list(mem, pin, "allocations"), mem);
-	printf("%-9s %s%s\n%-9s %s\n", "copies", replicas(mem, pin), harm_of(pin), "size",
-	       pin_size(mem, pin));
+	printf("%-9s %s%s%s\n%-9s %s\n", "copies", replicas(mem, pin), minimum_note(mem, pin),
+	       harm_of(pin), "size", pin_size(mem, pin));
 	if (json_array_size(json_object_get(pin, "copies")) > 0) {
 		putchar('\n');
 		print_copies(mem, pin);
@@ -247,7 +266,7 @@ static void print_pin(struct client *client, const json_t *pin)
 
 /* `widths` as table_piece() takes it. */
 static void print_pins(struct client *client, json_t *const *pins, size_t n,
-		       unsigned widths[TABLE_COLUMNS_MAX])
+		       unsigned widths[TABLE_PIECE_LEN])
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct table *table = pins_table(mem, is_given(client->in, "all-owners"));
@@ -264,7 +283,7 @@ static void print_pins(struct client *client, json_t *const *pins, size_t n,
 	table_print(table);
 }
 
-void print_pin_page(struct client *client, const json_t *pins, unsigned widths[TABLE_COLUMNS_MAX])
+void print_pin_page(struct client *client, const json_t *pins, unsigned widths[TABLE_PIECE_LEN])
 {
 	const size_t n = json_array_size(pins);
 	json_t **rows = arena_new_array(client->in->mem, json_t *, n + 1);
@@ -327,13 +346,14 @@ int64_t wait_end(const struct invocation *in)
 static const char *waiting_line(struct arena *mem, const json_t *pin)
 {
 	const char *missing = member(mem, pin, "missing_copies", "0");
+	const char *wanted = member_range(mem, pin, "replicas");
 
-	return arena_printf(mem, "%s %s, %s of %s copies%s", member(mem, pin, "id", "?"),
+	return arena_printf(mem, "%s %s, %s of %s %s%s", member(mem, pin, "id", "?"),
 			    member(mem, pin, "status", "?"), member(mem, pin, "pinned_copies", "?"),
-			    member_range(mem, pin, "replicas"),
+			    wanted, strcmp(wanted, "1") == 0 ? "copy" : "copies",
 			    !strcmp(missing, "0")
 				    ? ""
-				    : arena_printf(mem, "; no peer for %s: see pinfold pin get",
+				    : arena_printf(mem, "; no node for %s: see pinfold pin get",
 						   missing));
 }
 
@@ -450,7 +470,7 @@ static void warn_about(struct client *client, const json_t *pin)
 enum exit_code pin_report_created(struct client *client, enum exit_code code, int64_t until_us,
 				  json_t **pins, size_t n)
 {
-	unsigned widths[TABLE_COLUMNS_MAX] = { 0 };
+	unsigned widths[TABLE_PIECE_LEN] = { 0 };
 	enum exit_code waited = EXIT_DONE;
 
 	if (n > 0 && code != EXIT_UNREACHABLE)
@@ -459,7 +479,7 @@ enum exit_code pin_report_created(struct client *client, enum exit_code code, in
 		waited = wait_all(client, until_us, pins, n);
 	print_pins(client, pins, n, widths);
 	if (n > 0)
-		say_done(client->in, "Added %zu pin%s.", n, n == 1 ? "" : "s");
+		say_done(client->in, "Added %s.", counted(n, "pin").text);
 	print_urls(client, pins, n);
 	for (size_t i = 0; i < n; i++)
 		json_decref(pins[i]);
@@ -580,7 +600,7 @@ static enum exit_code list_pages(struct client *client, size_t left)
 {
 	struct invocation *in = client->in;
 	const char *query = pin_list_query(client, 0), *cursor = "";
-	unsigned widths[TABLE_COLUMNS_MAX] = { 0 };
+	unsigned widths[TABLE_PIECE_LEN] = { 0 };
 	size_t shown = 0;
 
 	while (left > 0) {
@@ -636,6 +656,20 @@ enum exit_code cmd_pin_ls(struct invocation *in)
 	return list_pages(&client, is_given(in, "all") ? SIZE_MAX : (size_t)limit);
 }
 
+static const char *expiry_text(const json_t *pin, struct arena *mem)
+{
+	const char *at = member(mem, pin, "expires", "");
+
+	return *at ? arena_printf(mem, "%.10s %.5s UTC (%s)", at, strlen(at) > 11 ? at + 11 : "",
+				  member_when(mem, pin, "expires"))
+		   : "never";
+}
+
+static bool changes_expiry(const json_t *body)
+{
+	return json_object_get(body, "ttl") || json_object_get(body, "expires");
+}
+
 /* Calls `method` on each argument and prints the pin that comes back. */
 static enum exit_code each(struct invocation *in, const char *method, const char *behind,
 			   const json_t *body)
@@ -646,7 +680,7 @@ static enum exit_code each(struct invocation *in, const char *method, const char
 	if (worst)
 		return worst;
 	for (size_t i = 0; i < in->n_args && worst != EXIT_UNREACHABLE; i++) {
-		CLEANUP(json) json_t *pin = NULL;
+		CLEANUP(json) json_t *pin = NULL, *before = NULL;
 		const char *path, *ref = in->args[i];
 		enum exit_code code = strcmp(method, "DELETE") == 0
 					      ? pin_ref_to_remove(&client, ref, &ref)
@@ -654,6 +688,8 @@ static enum exit_code each(struct invocation *in, const char *method, const char
 
 		if (!code)
 			code = pin_path(&client, ref, behind, &path);
+		if (!code && changes_expiry(body))
+			before = client_try_get(&client, path);
 		if (!code)
 			code = client_call(&client, method, path, body, &pin);
 		if (pin && i > 0 && !client.json)
@@ -662,6 +698,9 @@ static enum exit_code each(struct invocation *in, const char *method, const char
 			print_pin(&client, pin);
 		if (!code)
 			say_outcome_for(in, in->args[i]);
+		if (before && pin)
+			say_done(in, "The expiry was %s, and is now %s.",
+				 expiry_text(before, in->mem), expiry_text(pin, in->mem));
 		if (code == EXIT_FAILED && strcmp(method, "GET") == 0)
 			pin_ref_say_owners(&client, in->args[i]);
 		worst = code ? code : worst;
@@ -751,8 +790,8 @@ static enum exit_code remove_all(struct client *client, const char *cid)
 				return EXIT_FAILED;
 		}
 		if (json_array_size(pins) == 0) {
-			say_done(client->in, "Removed %zu pin%s of %s.", removed,
-				 removed == 1 ? "" : "s", text_cleaned(cid, client->in->mem));
+			say_done(client->in, "Removed %s of %s.", counted(removed, "pin").text,
+				 text_cleaned(cid, client->in->mem));
 			return EXIT_DONE;
 		}
 		removed += json_array_size(pins);
@@ -832,7 +871,7 @@ enum exit_code cmd_pin_update(struct invocation *in)
 enum exit_code cmd_pin_wait(struct invocation *in)
 {
 	CLEANUP(client_close) struct client client = { 0 };
-	unsigned widths[TABLE_COLUMNS_MAX] = { 0 };
+	unsigned widths[TABLE_PIECE_LEN] = { 0 };
 	int64_t until_us = wait_end(in);
 	enum exit_code worst = client_open(in, &client);
 

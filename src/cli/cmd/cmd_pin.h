@@ -35,7 +35,7 @@ enum exit_code pin_pages_at(struct client *client, const char *path, const char 
 enum exit_code pin_ls_removed(struct client *client, uint64_t limit);
 
 /* Prints a page as `pin ls` does.  `widths` is that of table_piece(). */
-void print_pin_page(struct client *client, const json_t *pins, unsigned widths[TABLE_COLUMNS_MAX]);
+void print_pin_page(struct client *client, const json_t *pins, unsigned widths[TABLE_PIECE_LEN]);
 
 /* The CID of a path or URL such as /ipfs/CID.  Text with a path below the CID is returned as it is,
  * for the server to refuse. */

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/counted.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/deny_hits.h"
@@ -28,10 +29,11 @@ static const struct bulk_words {
 	const char *path;
 	const char *items, *noun, *done, *list, *listed; /* for messages */
 } words[] = {
-	[LIST_PIN_ADD] = { "/v1/bulk/create", "CIDs", "pins", "accepted", "pin ls", "made" },
-	[LIST_PIN_RM] = { "/v1/bulk/delete", "IDs or CIDs", "pins", "removed", "pin ls",
+	[LIST_PIN_ADD] = { "/v1/bulk/create", "CIDs", "pin", "accepted", "pin ls", "made" },
+	[LIST_PIN_RM] = { "/v1/bulk/delete", "IDs or CIDs", "pin", "removed", "pin ls",
 			  "not removed" },
-	[LIST_DENY] = { "/v1/bulk/deny", "CIDs or rules", "entries", "denied", "deny ls", "added" },
+	[LIST_DENY] = { "/v1/bulk/deny", "CIDs or rules", "entry|entries", "denied", "deny ls",
+			"added" },
 };
 
 struct bulk {
@@ -363,14 +365,15 @@ static void print_summary(const struct bulk *b, enum exit_code code)
 	client_report_copies(&b->client);
 	deny_hits_report(&b->hits);
 	if (b->done + b->bad > 0 || (code == EXIT_DONE && !b->broken) || b->interrupted)
-		fprintf(stderr, "%s%" PRIu64 " %s %s, %" PRIu64 " refused in %.1f s\n",
-			b->interrupted ? "interrupted: " : "", b->done, say->noun, say->done,
-			b->bad, progress_seconds(&b->progress));
+		fprintf(stderr, "%s%s %s, %" PRIu64 " refused in %.1f s\n",
+			b->interrupted ? "interrupted: " : "", counted(b->done, say->noun).text,
+			say->done, b->bad, progress_seconds(&b->progress));
 	if (b->interrupted)
 		fprintf(stderr,
-			"Up to %" PRIu64 " more pins had been sent without a reply; `pinfold %s` "
+			"Up to %s had been sent without a reply; `pinfold %s` "
 			"shows which were %s.\n",
-			b->lines - b->done - b->bad, say->list, say->listed);
+			counted(b->lines - b->done - b->bad, "more pin").text, say->list,
+			say->listed);
 }
 
 /* Sends stdin to the bulk route of `use`.  `defaults` and `watch` may be NULL. */

@@ -179,10 +179,9 @@ enum exit_code adopt_held_back(struct client *client)
 	if (client->json)
 		print_json(summary);
 	else
-		printf("Created %" PRIu64
-		       " pins for %s, with the tag \"adopted\" and the gateway off; %" PRIu64
+		printf("Created %s for %s, with the tag \"adopted\" and the gateway off; %" PRIu64
 		       " were refused.\n",
-		       a.adopted, client->owner, a.refused);
+		       printed_count(a.adopted, "pin").text, client->owner, a.refused);
 	return code ? code : a.adopted < a.sent ? EXIT_FAILED : EXIT_DONE;
 }
 

@@ -3,6 +3,7 @@
 
 #include "cli/cmd/cmd_recovery.h"
 #include "cli/commands.h"
+#include "cli/table.h"
 #include "model/lost_found.h"
 
 struct waits {
@@ -68,8 +69,10 @@ static void print_overdue(const struct waits *w)
 	else if (w->overdue == 1 && !w->more_overdue)
 		puts("  1 pin has passed its expiry and will end.");
 	else if (w->overdue > 0)
-		printf("  %s%lld pins have passed their expiry and will end.\n",
-		       w->more_overdue ? "At least " : "", (long long)w->overdue);
+		printf("  %s%s expiry and will end.\n", w->more_overdue ? "At least " : "",
+		       printed_count((uint64_t)w->overdue,
+				     "pin has passed its|pins have passed their")
+			       .text);
 	if (w->overdue != 0)
 		puts("  To renew any first, see `pinfold pin ls --all-owners --expires-before "
 		     "0s`.");

@@ -40,7 +40,7 @@ static void print_down(struct arena *mem, const json_t *peers)
 	size_t i;
 
 	json_array_foreach(peers, i, peer)
-		printf("%speer %s is down, last seen %s%s%s\n", i ? "" : "\n",
+		printf("%s%s %s is down, last seen %s%s%s\n", i ? "" : "\n", node_word(),
 		       text_cleaned(member(mem, peer, "name", member(mem, peer, "id", "?")), mem),
 		       member_when(mem, peer, "last_seen"),
 		       json_object_get(peer, "down_reason") ? ": " : "",
@@ -147,7 +147,7 @@ enum exit_code cmd_status(struct invocation *in)
 		print_down(in->mem, json_object_get(status, "down_peers"));
 		print_held_back(held_back_beside_entries(status));
 	}
-	print_risks(in->mem, risks);
+	print_risks(risks);
 	print_usage(in->mem, usage);
 	return code;
 }
@@ -159,13 +159,13 @@ enum exit_code cmd_status(struct invocation *in)
 struct foreign {
 	struct client *client;
 	json_t *rows;
-	unsigned widths[TABLE_COLUMNS_MAX];
+	unsigned widths[TABLE_PIECE_LEN];
 	size_t pins, failed;
 };
 
 static void print_foreign(struct foreign *f)
 {
-	static const char *const heads[] = { "!CID", "PEER", "TYPE", "NAME" };
+	static const char *const heads[] = { "!CID", "PEER|NODE", "TYPE", "NAME" };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct table *table = table_new(mem, heads, ARRAY_LEN(heads));
 	json_t *row;
@@ -237,7 +237,7 @@ static enum exit_code list_held_back(struct client *client)
 	static const struct column columns[] = {
 		{ "!CID", "cid", COLUMN_TEXT },
 		{ ">NO", "peer_number", COLUMN_TEXT },
-		{ "~PEER", "peer", COLUMN_PEER },
+		{ "~PEER|NODE", "peer", COLUMN_PEER },
 		{ "ENTRY", "entry", COLUMN_TEXT },
 	};
 	CLEANUP(json) json_t *first = NULL;
@@ -288,7 +288,7 @@ static enum exit_code release_held_back(struct client *client)
 enum exit_code cmd_drift(struct invocation *in)
 {
 	static const struct column columns[] = {
-		{ "CID", "cid", COLUMN_TEXT },     { "PEER", "peer", COLUMN_PEER },
+		{ "CID", "cid", COLUMN_TEXT },     { "PEER|NODE", "peer", COLUMN_PEER },
 		{ "OPEN", "op", COLUMN_TEXT },     { ">ATTEMPTS", "attempts", COLUMN_TEXT },
 		{ "SINCE", "since", COLUMN_WHEN }, { "RETRY", "next_retry", COLUMN_WHEN },
 	};
@@ -336,10 +336,10 @@ enum exit_code cmd_drift(struct invocation *in)
 	print_held_back(held_back_beside_entries(drift));
 	print_rows(&client, json_object_get(drift, "copies"), columns, ARRAY_LEN(columns));
 	if (json_integer_value(json_object_get(drift, "unplaced")) > 0) {
-		printf("%s of them have no eligible peer. Find their owners with `pinfold pin ls "
+		printf("%s of them have no eligible %s. Find their owners with `pinfold pin ls "
 		       "CID --all-owners`, and the reason with `pinfold pin get ID --owner "
 		       "OWNER`:\n",
-		       member(in->mem, drift, "unplaced", "?"));
+		       member(in->mem, drift, "unplaced", "?"), node_word());
 		print_rows(&client, json_object_get(drift, "without_peer"), unplaced,
 			   ARRAY_LEN(unplaced));
 	}
@@ -418,8 +418,13 @@ enum exit_code cmd_rebalance(struct invocation *in)
 	else if (!is_given(in, "dry-run"))
 		printf("Rebalance started. Follow it with `pinfold drift`.\n");
 	else
-		printf("%s copies would move, of %s CIDs%s\n", member(in->mem, reply, "moves", "?"),
-		       member(in->mem, reply, "cids", "?"),
+		printf("%s would move, of %s%s\n",
+		       printed_count((uint64_t)json_integer_value(json_object_get(reply, "moves")),
+				     "copy|copies")
+			       .text,
+		       printed_count((uint64_t)json_integer_value(json_object_get(reply, "cids")),
+				     "CID")
+			       .text,
 		       json_is_false(json_object_get(reply, "complete"))
 			       ? "; the time limit was reached before all CIDs were checked"
 			       : "");

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/counted.h"
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/migrate/pin_file.h"
@@ -158,13 +159,13 @@ enum exit_code cmd_store_export(struct invocation *in)
 			  : export_to(STDOUT_FILENO, "stdout", &x, &progress);
 	if (code)
 		return code;
-	fprintf(stderr, "exported %" PRIu64 " pins of %s in %.1f s\n", x.pins,
+	fprintf(stderr, "exported %s of %s in %.1f s\n", counted(x.pins, "pin").text,
 		owners ? "all owners" : owner, progress_seconds(&progress));
 	if (x.lossy)
 		fprintf(stderr,
-			"%" PRIu64 " pins had settings that ipfs-cluster's JSON format cannot "
+			"%s had settings that ipfs-cluster's JSON format cannot "
 			"hold; they were exported without them\n",
-			x.lossy);
+			counted(x.lossy, "pin").text);
 	state_export_warn(&x);
 	return EXIT_DONE;
 }
@@ -400,15 +401,15 @@ static void print_counts(const struct import *m, bool json)
 	struct json_writer w = json_writer(&out);
 
 	fprintf(stderr,
-		"%" PRIu64 " pins read in %.1f s: %" PRIu64 " written, %" PRIu64
-		" unchanged, %" PRIu64 " refused, including %" PRIu64 " on the deny list\n",
-		m->taken + m->refused, progress_seconds(&m->progress), counts.changed,
-		counts.unchanged, m->refused, m->denied);
+		"%s read in %.1f s: %" PRIu64 " written, %" PRIu64 " unchanged, %" PRIu64
+		" refused, including %" PRIu64 " on the deny list\n",
+		counted(m->taken + m->refused, "pin").text, progress_seconds(&m->progress),
+		counts.changed, counts.unchanged, m->refused, m->denied);
 	if (m->from_status > 0 && !m->overrides.replicas)
 		fprintf(stderr,
 			"warning: %" PRIu64
 			" pins came from `ipfs-cluster-ctl status`, which has no "
-			"replication factors, mode or expiry. Each gets 1 replica. Import the "
+			"replication factors, mode or expiry. Each gets 1 copy. Import the "
 			"output of "
 			"`pin ls` instead, or pass --replicas.\n",
 			m->from_status);

@@ -14,10 +14,10 @@ static enum exit_code show_days(struct client *client, const json_t *reply)
 {
 	static const struct column columns[] = { { "!DAY", "day" }, BYTES_COLUMNS };
 	static const char *const csv[] = { "day", BYTES_CSV, NULL };
+	CLEANUP(json) json_t *days = days_to_show(client, json_object_get(reply, "days"), csv + 1);
 	struct arena *mem = client->in->mem;
 
-	print_list(client, json_object_get(reply, "days"), columns, ARRAY_LEN(columns), csv,
-		   "no days");
+	print_list(client, days, columns, ARRAY_LEN(columns), csv, "no traffic in this period");
 	if (client->json || is_given(client->in, "csv"))
 		return EXIT_DONE;
 	printf("\nTotal: %s.", member_size(mem, reply, "total"));

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "base/counted.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
 
@@ -64,7 +65,7 @@ enum exit_code print_last_copies(struct client *client, const char *peer, bool l
 		if (!page) {
 			(void)fprintf(
 				stderr,
-				"pinfold: The last copies of peer %s cannot be listed: the peer is "
+				"pinfold: The last copies of node %s cannot be listed: the node is "
 				"unknown, or the server is too old or does not answer.\n",
 				peer);
 			return EXIT_FAILED;
@@ -77,8 +78,8 @@ enum exit_code print_last_copies(struct client *client, const char *peer, bool l
 			print_rows(client, last, columns, ARRAY_LEN(columns));
 	}
 	(void)fflush(stdout);
-	(void)fprintf(stderr, "Peer %s has the last copy of %s%" PRIu64 " pins.", peer,
-		      cursor ? "at least " : "", n);
+	(void)fprintf(stderr, "Node %s has the last copy of %s%s.", peer, cursor ? "at least " : "",
+		      counted(n, "pin").text);
 	if (!list && (n > 0 || cursor))
 		(void)fprintf(stderr,
 			      " They fail unless somebody else provides their content. List them "
@@ -88,11 +89,14 @@ enum exit_code print_last_copies(struct client *client, const char *peer, bool l
 	return EXIT_DONE;
 }
 
-void print_risks(struct arena *mem, const json_t *risks)
+void print_risks(const json_t *risks)
 {
 	if (json_integer_value(json_object_get(risks, "single_copy_pins")) > 0)
-		printf("\n%s%s pins have a single copy although another node could take one. Raise "
+		printf("\n%s%s a single copy although another node could take one. Raise "
 		       "it with `pinfold pin replicate 2 --all-owners`.\n",
 		       json_is_true(json_object_get(risks, "estimated")) ? "About " : "",
-		       member(mem, risks, "single_copy_pins", "?"));
+		       printed_count((uint64_t)json_integer_value(
+					     json_object_get(risks, "single_copy_pins")),
+				     "pin has|pins have")
+			       .text);
 }

@@ -10,4 +10,4 @@ void print_drain_blockers(struct client *client, const char *peer);
 enum exit_code print_last_copies(struct client *client, const char *peer, bool list);
 
 /* The lines of `pinfold status` for a reply of /v1/risks, which may be NULL. */
-void print_risks(struct arena *mem, const json_t *risks);
+void print_risks(const json_t *risks);

@@ -87,7 +87,7 @@ struct removal {
 	struct texts cids;
 	uint64_t other_version; /* matches whose CID is the other version of a --cid */
 	struct progress progress;
-	unsigned widths[TABLE_COLUMNS_MAX];
+	unsigned widths[TABLE_PIECE_LEN];
 };
 
 /* A line number would refer to a batch that the user never sees, so the pin is named instead. */

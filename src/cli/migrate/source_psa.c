@@ -12,6 +12,7 @@
 #include "auth/bytes.h"
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/counted.h"
 #include "cli/migrate/fetch.h"
 #include "cli/migrate/saved_pages.h"
 #include "cli/migrate/sources.h"
@@ -352,8 +353,8 @@ static enum exit_code replay(struct listing *l)
 	}
 	progress_clear(&l->p->m->progress);
 	if (!code && l->started)
-		fprintf(stderr, "Resuming after %" PRIu64 " pins. To start again, remove %s.\n",
-			l->listed, l->saved.path);
+		fprintf(stderr, "Resuming after %s. To start again, remove %s.\n",
+			counted(l->listed, "pin").text, l->saved.path);
 	return code;
 }
 
