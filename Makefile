@@ -89,9 +89,9 @@ cov: setup-test ## line coverage of src/ by the tests of `make test`
 
 docs: all ## what the program prints of itself: options, metrics, manual page, document kinds
 	@tools/lint/printed.py build/pinfold . --write
-	@tools/lint/formats.py docs/reference/formats.md build/tools/lint/formats_doc --write
+	@tools/lint/formats.py docs/development/formats.md build/tools/lint/formats_doc --write
 
-diagrams: ## render docs/diagrams/ as SVG, and as PNG and PDF in build/diagrams/
+diagrams: ## render docs/development/diagrams/ as SVG, and as PNG and PDF in build/diagrams/
 	@tools/setup --diagrams
 	@tools/diagrams.py
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Renders docs/diagrams/*.puml: SVG beside each source, and PNG and PDF into build/diagrams/.
+"""Renders docs/development/diagrams/*.puml: SVG beside each source, and PNG and PDF into build/diagrams/.
 
 usage: diagrams.py [--check]
 
@@ -15,7 +15,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-DIAGRAMS = ROOT / "docs/diagrams"
+DIAGRAMS = ROOT / "docs/development/diagrams"
 PLANTUML = "1.2026.2"  # Debian's is too old for the C4 library
 STAMP = "\n<!-- digest: "
 

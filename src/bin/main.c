@@ -5,7 +5,7 @@
 #include "cli/command.h"
 
 /* jemalloc reads it: few heaps, and a thread that gives back what was freed
- * (docs/decisions/0306-allocator.md). */
+ * (docs/development/decisions/0306-allocator.md). */
 extern const char *const malloc_conf;
 const char *const malloc_conf = "narenas:4,background_thread:true";
 

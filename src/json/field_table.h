@@ -43,7 +43,7 @@ struct field_type {
 
 struct field { /* a table ends with a NULL name */
 	const char *name;
-	const char *description;       /* Markdown; docs/reference/formats.md prints it */
+	const char *description;       /* Markdown; docs/development/formats.md prints it */
 	const struct field_type *type; /* NULL: the table only describes this field */
 	size_t offset, size;           /* of the member */
 	unsigned flags;

@@ -6,7 +6,7 @@
  * codec) is meant.  Who names a CID finds it in the list again.  It is about fetching: what is
  * asked for anew is refused, and workers fetch nothing that is on it, whenever that was asked for;
  * running fetches are broken off.  What is pinned already stays until its requests end
- * (docs/decisions/0308).  The hashed rules of the IPFS compact denylist format are entries of two
+ * (docs/development/decisions/0308).  The hashed rules of the IPFS compact denylist format are entries of two
  * further kinds: model/deny_key.h.
  */
 #pragma once

@@ -4,7 +4,7 @@
  *	read -> decide -> wake rows -> records and copies -> read again -> derived rows
  *
  * A memo (memos.h) can replace the first read, and a change of copies can defer the last two steps.
- * docs/consistency.md explains the protocol.  The statements of one step run concurrently.
+ * docs/development/consistency.md explains the protocol.  The statements of one step run concurrently.
  */
 #include <assert.h>
 

@@ -3,7 +3,7 @@
  *
  * Clients page by `created` and some keep only its milliseconds, so each request of an
  * owner gets a millisecond of its own while the owner makes fewer than a thousand a
- * second, and beyond that a microsecond (docs/consistency.md).  After the clock was set back it goes
+ * second, and beyond that a microsecond (docs/development/consistency.md).  After the clock was set back it goes
  * on in the same way from the last time given, until the clock has passed that.
  *
  * Remembers the last time given to each owner, and forgets it when it lies behind the

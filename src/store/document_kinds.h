@@ -5,7 +5,7 @@
  * newer release: it can be read, and stays as it is.  A tool that moves a store or removes an owner
  * must report such a document, because it knows no rule for it.
  *
- * `make docs` prints the table into docs/reference/formats.md.
+ * `make docs` prints the table into docs/development/formats.md.
  */
 #pragma once
 

@@ -3,7 +3,7 @@
  *
  * schema.h describes these structs column by column (key part, order, kind,
  * offset), and everything that has to know a table's shape works from that
- * description: the bytes of the back ends (docs/reference/formats.md), copying and
+ * description: the bytes of the back ends (docs/development/formats.md), copying and
  * comparing.  A column is added at the end of its struct and of its
  * description, never moved or given another meaning.
  *
@@ -121,7 +121,7 @@ struct tag_pin {
 };
 
 /* ((owner, index), period newest first, shard): the partitions that exist.  Nobody has to know them
- * since clusters read partitions in order (docs/decisions/0402). */
+ * since clusters read partitions in order (docs/development/decisions/0402). */
 struct owner_part {
 	struct slice owner;
 	struct slice index;
@@ -306,7 +306,7 @@ struct deny {
 	struct slice cid; /* binary, if it was named; empty: only the digest was given */
 };
 
-/* ((name)): docs/reference/formats.md lists them */
+/* ((name)): docs/development/formats.md lists them */
 struct setting {
 	struct slice name;
 	struct slice value;

@@ -2,7 +2,7 @@
  * schema.h -- what the tables look like, as data.
  *
  * One description serves the back ends' bytes, copying and comparing of rows,
- * and docs/reference/formats.md (a test holds them together).
+ * and docs/development/formats.md (a test holds them together).
  */
 #pragma once
 

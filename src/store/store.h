@@ -312,7 +312,7 @@ bool totals_walk_step(struct totals_walk *walk, size_t limit, struct totals_step
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* A new request id with its `created` time (that of the id) for `owner`, by docs/consistency.md: the
+/* A new request id with its `created` time (that of the id) for `owner`, by docs/development/consistency.md: the
  * first whole millisecond that is free for the owner while that is less than a
  * second ahead of the clock (or, after that was set back, of where it would be), else the next
  * free microsecond. */

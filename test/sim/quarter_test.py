@@ -59,7 +59,7 @@ ACCOUNTS = [{"owner": owner, "account": {"start": "2031-01-01", "tax_rate": rate
 
 
 def histories(events):
-    """{pin: [(microseconds, bytes, bytes of all copies)]}, oldest first, by docs/reference/formats.md."""
+    """{pin: [(microseconds, bytes, bytes of all copies)]}, oldest first, by docs/development/formats.md."""
     found, versions = {}, {}
     for at, event_id, body in events:
         pin, size_before, size, copies_before, copies, in_cluster = struct.unpack_from(">16sQQHHB", bytes.fromhex(body))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fails if docs/architecture.md leaves out a folder, or a document names a link, heading or path that is
+"""Fails if docs/development/architecture.md leaves out a folder, or a document names a link, heading or path that is
 not there."""
 import pathlib
 import re
@@ -18,10 +18,10 @@ for f in files:
         folders |= {"/".join(f.parts[1:n]) + "/" for n in (2, 3) if len(f.parts) > n}
 
 bad = []
-text = (root / "docs/architecture.md").read_text()
+text = (root / "docs/development/architecture.md").read_text()
 for folder in sorted(folders):
     if not re.search(r"(?<![\w-])" + re.escape(folder), text):
-        bad.append(f"docs/architecture.md does not name {folder}")
+        bad.append(f"docs/development/architecture.md does not name {folder}")
 
 
 def anchors(page):

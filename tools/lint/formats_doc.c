@@ -1,5 +1,5 @@
 /*
- * formats_doc.c -- what docs/reference/formats.md is checked against.
+ * formats_doc.c -- what docs/development/formats.md is checked against.
  *
  *	formats_doc        the listing of tables, from the schema
  *	formats_doc row    key and value of the row that the page takes apart, in hex, a line each

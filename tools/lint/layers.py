@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fails if a folder under src/ depends on a folder that is not below it (docs/architecture.md).
+"""Fails if a folder under src/ depends on a folder that is not below it (docs/development/architecture.md).
 
 A folder depends on another if it includes one of its headers, or declares a function that the other defines.
 The table of layers must have no cycle.
@@ -129,7 +129,7 @@ def cycles(below: dict[str, str]) -> list[str]:
 def findings(source: pathlib.PurePath, text: str, defined_in: dict[str, str]) -> list[str]:
     here = folder_of(source)
     if here not in BELOW or (source.parts[0] == "bin" and source.name != "main.c"):
-        return [f"src/{source}: no layer holds this file; see docs/architecture.md"]
+        return [f"src/{source}: no layer holds this file; see docs/development/architecture.md"]
     found = []
     for n, line in enumerate(text.splitlines(), 1):
         include = re.match(r'#include "([^"]+)"', line)

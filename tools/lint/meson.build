@@ -17,7 +17,7 @@ endif
 test('printed', find_program('printed.py'), args: [pinfold, root], suite: 'style')
 
 test('formats', find_program('formats.py'),
-  args: [meson.project_source_root() / 'docs/reference/formats.md',
+  args: [meson.project_source_root() / 'docs/development/formats.md',
          executable('formats_doc', 'formats_doc.c', dependencies: store_kv)], suite: 'style')
 
 foreach linter : ['clang-tidy', 'clang-tidy-quick', 'ruff', 'mypy', 'shellcheck']

@@ -3,7 +3,7 @@
  *
  * libnats 3.4 reads and writes a TLS connection from two threads without a lock.  Here its
  * event-loop interface does all I/O inside nats_wait(), and its reconnection and pings are off: the
- * caller opens a new connection instead.  See docs/decisions/0501-nats-on-one-thread.md.
+ * caller opens a new connection instead.  See docs/development/decisions/0501-nats-on-one-thread.md.
  */
 #pragma once
 

@@ -1,4 +1,4 @@
-/* format.c -- see docs/reference/formats.md for the bytes drawn out. */
+/* format.c -- see docs/development/formats.md for the bytes drawn out. */
 #include "store/kv/format.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /*
  * format.h -- rows as the bytes of an ordered key-value engine, and back.
  *
- * Made from the descriptions in store/schema.h alone; docs/reference/formats.md shows every
+ * Made from the descriptions in store/schema.h alone; docs/development/formats.md shows every
  * byte.  The byte order of keys is the order of row_key_cmp(), and the bytes of the
  * first n key columns are a prefix of the bytes of more of them, and of no other
  * key: so a question about a prefix of the key columns is one range of keys.

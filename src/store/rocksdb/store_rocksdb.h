@@ -1,7 +1,7 @@
 /*
  * store_rocksdb.h -- the tables in one directory of this machine.
  *
- * One column family a table; keys and values as docs/reference/formats.md shows them.  A write
+ * One column family a table; keys and values as docs/development/formats.md shows them.  A write
  * is visible at once and durable when when_durable() says so: the write-ahead
  * log is synced when somebody waits, once for all who wait (committer.h); writes nobody waits
  * for ride along.
