@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Copies the manual for use without the source tree: manual.py DIRECTORY
+"""Copies the users' part of the manual for use without the source tree: manual.py DIRECTORY
 
 A link to a file that is not part of the manual becomes text that names the file.
 """
@@ -26,7 +26,8 @@ def without_outside_links(page: Path, manual: set[Path]) -> str:
 
 
 def copy_manual(directory: Path) -> None:
-    manual = {ROOT / "README.md", *(path for path in (ROOT / "docs").rglob("*") if path.is_file())}
+    pages = (path for path in (ROOT / "docs").rglob("*") if ROOT / "docs/development" not in path.parents)
+    manual = {ROOT / "README.md", *(path for path in pages if path.is_file())}
     for path in manual:
         copy = directory / path.relative_to(ROOT)
         copy.parent.mkdir(parents=True, exist_ok=True)

@@ -1,7 +1,7 @@
 /*
  * policy.h -- attribute rules that narrow what roles allow.  Pure.
  *
- * docs/operating/authorization.md describes the JSON form.  A rule denies a request if all its `when`
+ * docs/reference/access.md describes the JSON form.  A rule denies a request if all its `when`
  * conditions hold and it has no `require` list, or a condition of that list fails.  Caps and allow
  * lists are compiled into such rules.  Evaluation has no loops other than over the lists.
  */

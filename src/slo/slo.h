@@ -1,7 +1,7 @@
 /*
  * slo.h -- evaluates the four service level objectives from periodic samples of the metrics.
  *
- * The definitions match deploy/prometheus/rules.yml; docs/operating/monitoring.md explains them.
+ * The definitions match deploy/prometheus/rules.yml; docs/reference/monitoring.md explains them.
  * Pure.  slo_tracker.h collects the samples.
  */
 #pragma once

@@ -1,7 +1,7 @@
 /*
  * trace_config.h -- tracing settings from the standard OTEL_* environment variables.
  *
- * docs/operating/monitoring.md lists the supported variables.  Pure.
+ * docs/reference/monitoring.md lists the supported variables.  Pure.
  */
 #pragma once
 

@@ -20,7 +20,7 @@ class Runbooks(unittest.TestCase):
         self.assertLessEqual(set(re.findall(r"\]\(#(\w+)\)", TEXT)), {name.lower() for name in ENTRIES})
 
     def test_the_monitoring_page_lists_every_alert(self):
-        page = (ROOT / "docs/operating/monitoring.md").read_text()
+        page = (ROOT / "docs/reference/monitoring.md").read_text()
         listed = re.findall(r"^\| `(\w+)` \|.*\| ?(\w*) \| (info|warning|critical) \|$", page, re.M)
         self.assertEqual(set(listed),
                          {(name, alert.get("for", ""), alert["labels"]["severity"]) for name, alert in ALERTS.items()})

@@ -523,7 +523,7 @@ class Audiences(Installation):
         self.assertTrue(p.cli("status", "--check").stdout.startswith("Nothing needs attention.\n"))
         codes = {code for code, _ in metric(p)}
         self.assertEqual(codes, SCENARIOS)
-        manual = (servers.ROOT / "docs/operating/attention.md").read_text()
+        manual = (servers.ROOT / "docs/reference/attention.md").read_text()
         self.assertEqual(set(re.findall(r"^\| `(\w+)` \|", manual, re.M)), codes)
 
     def test_a_caller_sees_only_the_pins_that_it_may_read(self):

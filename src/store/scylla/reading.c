@@ -127,7 +127,7 @@ static void count_empty_page(struct reading *r)
 	*warned_at = now;
 	log_warn("a read of %s" LAYOUT_SUFFIX
 		 " crossed %d pages that held only tombstones; if this "
-		 "persists, see \"Tombstones\" in docs/operating/scylladb.md",
+		 "persists, see \"Tombstones\" in docs/reference/cluster.md",
 		 r->schema->name, EMPTY_PAGES);
 }
 
