@@ -19,16 +19,19 @@ import { initTheme } from './theme.js';
 import { usagePage } from './usage.js';
 import { button, empty, pageHeader } from './widgets.js';
 
-/** @type {{name: string, needs: string, when?: () => boolean, page: (visit: Visit) => Child, detail?: (visit: Visit) => Child}[]} */
+/**
+ * @type {{name: string, icon: IconName, needs: string, when?: () => boolean,
+ *         page: (visit: Visit) => Child, detail?: (visit: Visit) => Child}[]}
+ */
 const SECTIONS = [
-  { name: 'overview', needs: 'status:read', page: overviewPage },
-  { name: 'pins', needs: 'pins:read', page: pinsPage, detail: pinPage },
-  { name: 'names', needs: 'pins:read', page: followsPage },
-  { name: 'nodes', needs: 'status:read', page: nodesPage },
-  { name: 'owners', needs: 'owners:read', page: ownersPage, detail: ownerPage },
-  { name: 'billing', needs: 'billing:write', when: isSeller, page: billingPage },
-  { name: 'usage', needs: 'usage:read', page: usagePage, detail: invoicePage },
-  { name: 'access', needs: 'self:read', page: accessPage },
+  { name: 'overview', icon: 'home', needs: 'status:read', page: overviewPage },
+  { name: 'pins', icon: 'folder', needs: 'pins:read', page: pinsPage, detail: pinPage },
+  { name: 'names', icon: 'link', needs: 'pins:read', page: followsPage },
+  { name: 'nodes', icon: 'server', needs: 'status:read', page: nodesPage },
+  { name: 'owners', icon: 'users', needs: 'owners:read', page: ownersPage, detail: ownerPage },
+  { name: 'billing', icon: 'invoice', needs: 'billing:write', when: isSeller, page: billingPage },
+  { name: 'usage', icon: 'chart', needs: 'usage:read', page: usagePage, detail: invoicePage },
+  { name: 'access', icon: 'key', needs: 'self:read', page: accessPage },
 ];
 
 /** @param {typeof SECTIONS[number]} section */
@@ -65,7 +68,7 @@ function render(reason) {
   }
   const current = name || 'overview';
   const links = SECTIONS.filter(isOffered).map((section) =>
-    ({ href: `#/${section.name}`, label: capitalized(section.name), current: section.name === current }));
+    ({ href: `#/${section.name}`, label: capitalized(section.name), icon: section.icon, current: section.name === current }));
   document.title = `${capitalized(current)} · Pinfold`;
   app.replaceChildren(shell(links, content(current, { arg, query, signal: leave.signal }), leave.signal, {
     onOwnerChanged() {

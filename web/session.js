@@ -8,6 +8,8 @@ const OWNER = 'pinfold.owner';
 
 /** @type {Reply<'/v1/auth/whoami'> | undefined} */
 let current;
+/** The owner that the caller acts for unless it names another. */
+let home = '';
 
 export const isSignedIn = () => current !== undefined;
 
@@ -34,9 +36,13 @@ export const isSeller = () => hasForAllOwners('admin', 'billing');
 
 export const seesAllPins = () => hasForAllOwners('admin', 'owner-admin', 'pinner', 'viewer');
 
+export const hasOtherOwners = () =>
+  me().roles_for_all_owners.length > 0 || me().memberships.some(({ owner }) => owner !== home);
+
 /** Acts for an owner in this tab; an empty name selects the caller's own. @param {string} owner */
 export async function actFor(owner) {
   current = await call('GET', '/v1/auth/whoami', { owner });
+  home = (owner ? await call('GET', '/v1/auth/whoami', { owner: '' }) : current).owner;
   client.owner = current?.owner ?? owner; // always named, because another tab may replace the cookie
   sessionStorage.setItem(OWNER, owner);
 }

@@ -21,6 +21,7 @@ declare global {
     lines: { description: string; amount: string; from?: string; to?: string; arithmetic?: string }[];
   }
 
+  type IconName = import('./icons.js').IconName;
   type Child = Node | string | number | null | undefined | false | Child[];
   type Query = Record<string, string | string[] | number | boolean | null | undefined>;
 

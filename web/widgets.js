@@ -2,6 +2,7 @@
 import { h } from './dom.js';
 import { messageOf, toast } from './dialog.js';
 import { absolute, capitalized, count, relative } from './format.js';
+import { icon } from './icons.js';
 
 /** @param {Child} title @param {Child} [subtitle] @param {Child} [actions] */
 export const pageHeader = (title, subtitle, actions) => h('div', { class: 'page-header' },
@@ -46,23 +47,34 @@ export const when = (time, otherwise = '–') =>
 /** Without a value, the bar is indeterminate. @param {string} label @param {number} [value] @param {number} [max] */
 export const progress = (label, value, max = 1) => h('progress', { 'aria-label': label, value, max: max || 1 });
 
+/** Runs what a control does, and reports a failure. @param {() => unknown} action */
+export async function perform(action) {
+  try {
+    await action();
+  } catch (error) {
+    toast(messageOf(error), 'bad');
+  }
+}
+
 /**
- * A button that reports a failure of its action.
  * @param {string} label @param {() => unknown} action
- * @param {{of?: string, class?: string, disabled?: boolean}} [options] `of` names the object for screen readers.
+ * @param {{of?: string, icon?: IconName, class?: string, disabled?: boolean}} [options] `of` names the object for screen readers.
  */
-export const button = (label, action, { of, ...attributes } = {}) => h('button', {
-  type: 'button',
-  'aria-label': of && `${label} ${of}`,
-  onclick: async () => {
-    try {
-      await action();
-    } catch (error) {
-      toast(messageOf(error), 'bad');
-    }
-  },
-  ...attributes,
-}, label);
+export const button = (label, action, { of, icon: name, ...attributes } = {}) =>
+  h('button', { type: 'button', 'aria-label': of && `${label} ${of}`, onclick: () => perform(action), ...attributes },
+    name && icon(name), label);
+
+/** A button without text. @param {IconName} name @param {string} label @param {() => unknown} action */
+export const iconButton = (name, label, action) =>
+  h('button', { type: 'button', class: 'icon-only', 'aria-label': label, title: label, onclick: () => perform(action) }, icon(name));
+
+/** A button that gives `target` the class `open`, or takes it away. @param {IconName} name @param {string} label @param {Element} target */
+export function disclosure(name, label, target) {
+  const element = iconButton(name, label, () => element.setAttribute('aria-expanded', String(target.classList.toggle('open'))));
+  element.setAttribute('aria-expanded', String(target.classList.contains('open')));
+  element.classList.add('disclosure');
+  return element;
+}
 
 /** The clipboard needs https or localhost; elsewhere the user copies from a prompt. @param {string} text */
 export async function copyText(text, message = 'Copied.') {

@@ -1,0 +1,62 @@
+"""The console as a file manager, in Chromium and on real Kubo nodes with a gateway."""
+
+
+import servers
+from browser import ConsoleStory, expect
+from distributed import two_servers
+from servers import Pinfold, until
+
+
+class Files(ConsoleStory):
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.kubos = servers.Kubos(cls.dir, 2, gateways=True).nodes
+        cls.serve()
+        until(lambda: sum(peer["up"] for peer in cls.p.peers()) == 2, "both nodes are up")
+
+    @classmethod
+    def serve(cls) -> None:
+        """The gateway has no public URL, so no pin has a link that would show that it is served."""
+        cls.gateway_port = servers.free_port()
+        urls = [kubo.url for kubo in cls.kubos]
+        cls.p = Pinfold(cls.dir, urls, gateway_listen=f"127.0.0.1:{cls.gateway_port}").start()
+
+    def setUp(self) -> None:
+        """Each test is a new tenant, which has no role for any other owner."""
+        super().setUp()
+        self.owner = self._testMethodName.replace("_", "-")[5:25]
+        self.key = self.p.cli("key", "create", "--owner", self.owner, "--role", "owner-admin").stdout.strip()
+
+    def enter(self, *links: str) -> None:
+        self.sign_in(self.key)
+        for link in links:
+            self.follow(link)
+
+    def pinned(self, name: str, content: bytes = b"", **fields: object) -> dict:
+        pin = self.p.pin(self.kubos[0].add(content or name.encode(), pin=False), self.key, name=name, **fields)
+        until(lambda: self.p.status(pin, self.key) == "pinned", "it is pinned")
+        return self.p.ask("GET", f"/v1/pins/{pin}", key=self.key).json
+
+    def test_switch_owner_is_offered_only_with_a_second_owner(self) -> None:
+        switch = self.page.get_by_role("button", name="Switch owner")
+        self.enter("Pins")
+        expect(switch).to_have_count(0)
+        self.p.cli("role", "add", "key:" + self.key.split("_")[2], "viewer", "--owner", "partner")
+        self.page.reload()
+        for owner, shown in (("partner", "partner"), ("", self.owner)):
+            switch.click()
+            self.submit("Switch", Owner=owner)
+            self.see(f"{shown} has 0 pins")
+
+
+class OnCluster(Files):
+    """The browser talks to the second of two servers, and the nodes have remote workers of the first."""
+
+    @classmethod
+    def serve(cls) -> None:
+        cls.p = two_servers(cls.dir, cls.kubos, servers.FakeScylla("--nodes", 1, "--replicas", 1))[1]
+
+
+if __name__ == "__main__":
+    servers.main()
