@@ -20,6 +20,7 @@ OUT = ROOT / "build-dist"
 GLIBC_PROMISED = (2, 36)
 # The two headers hold BSD-licensed implementations of trees and lists.
 COMPILED_IN = [Path("/usr/share/javascript/chart.js/chart.min.js"), Path("/usr/share/llhttp/llhttp.c"),
+               Path("/usr/share/javascript/qrcode-generator/qrcode.js"),
                Path("/usr/include/bsd/sys/tree.h"), Path(f"/usr/include/{platform.machine()}-linux-gnu/sys/queue.h")]
 COMPLETIONS = {"bash": "bash-completion/completions/pinfold", "zsh": "zsh/site-functions/_pinfold",
                "fish": "fish/vendor_completions.d/pinfold.fish"}

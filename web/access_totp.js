@@ -3,6 +3,7 @@ import { call, get } from './api.js';
 import { confirmDialog, field, formDialog } from './dialog.js';
 import { h } from './dom.js';
 import { panel } from './live.js';
+import { qrCode } from './qr_code.js';
 import { badge, button, card, copyable } from './widgets.js';
 
 async function enable() {
@@ -10,7 +11,7 @@ async function enable() {
   const { secret, uri } = await call('POST', '/v1/auth/totp');
   return formDialog({
     title: 'Set up a second factor',
-    body: [h('p', {}, 'Enter this secret in your authenticator app.'), copyable(secret, 'secret'),
+    body: [h('p', {}, 'Scan this code with your authenticator app, or enter the secret.'), await qrCode(uri), copyable(secret, 'secret'),
       uri.startsWith('otpauth://') && h('a', { href: uri }, 'Open in an app on this device'),
       field('Code from the app', 'code', { required: true, inputmode: 'numeric', autocomplete: 'one-time-code' })],
     submit: 'Turn on',

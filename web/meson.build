@@ -1,12 +1,18 @@
-# The console's files, compiled into the program.  Chart.js comes from Debian's libjs-chart.js.
-chart_js = '/usr/share/javascript/chart.js/chart.min.js'
-if not import('fs').exists(chart_js)
-  error('Chart.js is missing: install libjs-chart.js, or run tools/setup')
-endif
+# The console's files, compiled into the program, with two libraries from Debian packages.
+libraries = []
+foreach package, file : {
+  'libjs-chart.js': '/usr/share/javascript/chart.js/chart.min.js',
+  'node-qrcode-generator': '/usr/share/javascript/qrcode-generator/qrcode.js',
+}
+  if not import('fs').exists(file)
+    error(file + ' is missing: install ' + package + ', or run tools/setup')
+  endif
+  libraries += file
+endforeach
 
 console_assets = custom_target('console_assets', output: 'console_assets.c',
   command: [find_program('../tools/embed_assets.py'), '@OUTPUT@', '@INPUT@'],
-  input: files(chart_js,
+  input: files(libraries,
     'access.js',
     'access_audit.js',
     'access_deny.js',
@@ -49,6 +55,7 @@ console_assets = custom_target('console_assets', output: 'console_assets.c',
     'pin_view.js',
     'pins.js',
     'prices.js',
+    'qr_code.js',
     'session.js',
     'shell.js',
     'sign_in.js',

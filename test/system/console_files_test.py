@@ -1,5 +1,8 @@
 """The console as a file manager, in Chromium and on real Kubo nodes with a gateway."""
 
+import pathlib
+import subprocess
+import urllib.parse
 
 import servers
 from browser import ConsoleStory, expect
@@ -48,6 +51,27 @@ class Files(ConsoleStory):
             switch.click()
             self.submit("Switch", Owner=owner)
             self.see(f"{shown} has 0 pins")
+
+    def test_the_second_factor_has_a_qr_code(self) -> None:
+        self.enter("Access", "Second factor")
+        self.set_theme("dark")
+        self.click("Set up")
+        picture = self.dialog.get_by_role("img", name="QR code").screenshot(caret="initial")
+        reader = subprocess.check_output([servers.ROOT / "tools/web", "path", "jsqr/dist/jsQR.js"], text=True)
+        self.page.evaluate(pathlib.Path(reader.strip()).read_text())
+        uri = self.page.evaluate(
+            """async (png) => {
+                const image = await createImageBitmap(new Blob([new Uint8Array(png)]));
+                const context = new OffscreenCanvas(image.width, image.height).getContext('2d');
+                context.drawImage(image, 0, 0);
+                const { data } = context.getImageData(0, 0, image.width, image.height);
+                return jsQR(data, image.width, image.height, { inversionAttempts: 'dontInvert' }).data;
+            }""",
+            list(picture),
+        )
+        secret = self.dialog.locator("code").inner_text()
+        self.assertEqual(urllib.parse.parse_qs(urllib.parse.urlsplit(uri).query)["secret"], [secret])
+        self.check("totp-qr")
 
 
 class OnCluster(Files):
