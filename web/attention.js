@@ -29,7 +29,8 @@ const subjectLine = (subject, ofService) => h('li', {}, subjectName(subject),
   subject.detail && [': ', withCode(subject.detail)], subject.remedy && [' ', withCode(subject.remedy)]);
 
 /** A page of the console that does the work of the item's command. @param {Item} item @param {boolean} ofService */
-function pageLink({ code }, ofService) {
+function pageLink({ code, command }, ofService) {
+  if (!ofService && command.startsWith('pinfold usage')) return h('a', { href: '#/usage' }, 'Show usage');
   if (code === 'invoices_overdue' && isSeller()) return h('a', { href: OVERDUE_PAGE }, 'Show overdue invoices');
   if (code !== 'pins_failed' || (ofService && !seesAllPins())) return false;
   return h('a', { href: withQuery('#/pins', { status: 'failed', all: ofService || undefined }) }, 'Show failed pins');
@@ -37,7 +38,7 @@ function pageLink({ code }, ofService) {
 
 /** @param {Item} item @param {boolean} ofService */
 function itemNotice(item, ofService) {
-  const shown = item.affected.slice(0, SHOWN);
+  const shown = item.affected.filter(({ type, detail }) => ofService || type !== 'owner' || detail).slice(0, SHOWN);
   const more = item.count - shown.length;
   return notice([
     h('strong', {}, withCode(item.message)), ' ',

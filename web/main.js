@@ -27,7 +27,7 @@ const SECTIONS = [
   { name: 'overview', icon: 'home', needs: 'status:read', page: overviewPage },
   { name: 'pins', icon: 'folder', needs: 'pins:read', page: pinsPage, detail: pinPage },
   { name: 'names', icon: 'link', needs: 'pins:read', page: followsPage },
-  { name: 'nodes', icon: 'server', needs: 'status:read', page: nodesPage },
+  { name: 'nodes', icon: 'server', needs: 'cluster:read', page: nodesPage },
   { name: 'owners', icon: 'users', needs: 'owners:read', page: ownersPage, detail: ownerPage },
   { name: 'billing', icon: 'invoice', needs: 'billing:write', when: isSeller, page: billingPage },
   { name: 'usage', icon: 'chart', needs: 'usage:read', page: usagePage, detail: invoicePage },

@@ -61,5 +61,6 @@ console_assets = custom_target('console_assets', output: 'console_assets.c',
     'sign_in.js',
     'theme.js',
     'usage.js',
+    'usage_tiles.js',
     'widgets.js',
   ))

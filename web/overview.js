@@ -1,17 +1,20 @@
-// The overview: objectives, pins by status, capacity, drift and recent events.
+// The overview: of the whole service for an operator, and of one owner for a tenant.
 import { get, withQuery } from './api.js';
 import { attention } from './attention.js';
 import { chart } from './charts.js';
 import { h } from './dom.js';
 import { bytes, capitalized, count, holderName, peerName, pinName, rounded } from './format.js';
 import { firstSteps } from './getting_started.js';
+import { money } from './invoice.js';
 import { cached, panel, throttled, watchEvents } from './live.js';
 import { pinLink } from './pin_view.js';
 import { can, me, seesAllPins } from './session.js';
+import { debtNotice, usageTiles } from './usage_tiles.js';
 import { badge, card, empty, facts, notice, pageHeader, progress, stat, table, when } from './widgets.js';
 
 const POLL_MS = 5000;
 const SUMMARY_MS = 10000;
+const USAGE_MS = 60000; // the draft of an invoice is costly
 const EVENTS_SHOWN = 8;
 const OBJECTIVES = {
   pin_latency: 'Request to pinned, p95', assign_latency: 'Assign to pinned, p95', drift: 'Drifted copies', hot_prefix: 'Hot bucket',
@@ -23,6 +26,12 @@ const UNITS = {
   times_mean: (value) => (value ? `${rounded(value)}× mean` : 'None'),
 };
 const STATUS_COLOURS = { pinned: '#5C7CFA', pinning: '#6941C6', queued: '#667085', expiring: '#F79009', failed: '#D92D20' };
+
+/** @type {import('./usage_tiles.js').Cost} */
+const NEXT_INVOICE = {
+  label: 'Next invoice',
+  tile: async (draft) => [money(draft), h('a', { href: '#/usage/preview' }, 'Charges so far')],
+};
 
 /** For those who do not get the list of what needs attention. @param {AbortSignal} signal */
 const warnings = async (signal) => (await get('/v1/status', signal)).read_only &&
@@ -143,14 +152,15 @@ export function overviewPage({ signal }) {
   const peers = cached(async () => (await get('/v1/peers', signal)).peers, POLL_MS / 2);
   const owner = h('strong', {}, me().owner);
   return [
-    pageHeader('Overview', all ? 'The state of the whole service.' : ['The state of the service, and the pins of owner ', owner, '.']),
+    pageHeader('Overview', all ? 'The state of the whole service.' : ['The pins and quotas of owner ', owner, '.']),
     card('Needs attention', polled(attention)),
     !all && polled(warnings),
-    all && polled(objectives),
+    !all && can('billing:read') && polled(debtNotice, USAGE_MS),
+    all ? polled(objectives) : polled(() => usageTiles(signal, NEXT_INVOICE), USAGE_MS),
     h('div', { class: 'columns' },
       card('Pins by status', pinsByStatus(signal, all ? summary : () => get('/v1/usage', signal), peers, all),
         all && h('small', {}, 'All owners')),
-      card('Capacity', polled(async () => capacity(await peers()))),
+      all && card('Capacity', polled(async () => capacity(await peers()))),
       all && card('Drift', polled(drift, 30000)),
       can('pins:read') && card('Recent events', recentEvents(signal), all && h('small', {}, 'Owner ', owner))),
   ];

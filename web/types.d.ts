@@ -21,6 +21,9 @@ declare global {
     lines: { description: string; amount: string; from?: string; to?: string; arithmetic?: string }[];
   }
 
+  interface TrafficBytes { downloads: number; links: number; proxy: number; gateway: number; total: number }
+  interface Traffic extends TrafficBytes { max_traffic: number; days: (TrafficBytes & { day: string })[] }
+
   type IconName = import('./icons.js').IconName;
   type Child = Node | string | number | null | undefined | false | Child[];
   type Query = Record<string, string | string[] | number | boolean | null | undefined>;

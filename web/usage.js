@@ -1,80 +1,81 @@
-// Stored bytes over time, spend and invoices.
-import { ApiError, call, get } from './api.js';
+// Stored bytes and traffic over time, spend and invoices.
+import { call } from './api.js';
 import { chart } from './charts.js';
-import { choice, messageOf } from './dialog.js';
+import { choice } from './dialog.js';
 import { h } from './dom.js';
-import { bytes, count, decimalSum, pinTotal } from './format.js';
+import { bytes, decimalSum } from './format.js';
 import { money } from './invoice.js';
 import { panel } from './live.js';
 import { can, me } from './session.js';
-import { badge, card, empty, notice, pageHeader, stat, table } from './widgets.js';
+import { debtNotice, usageTiles } from './usage_tiles.js';
+import { badge, card, empty, facts, pageHeader, table } from './widgets.js';
 
 const DAY_MS = 86400000;
-const SPEND = 'Spend this month';
-/** @type {Record<string, string>} */
-const DEBT_EFFECTS = {
-  restricted: 'New pins are refused until it is paid.',
-  dry_run: 'New pins are refused until it is paid.',
-  unpinning: 'Pins are being removed until it is paid.',
-};
 
 /** @param {AbortSignal} signal @returns {Promise<Invoice[]>} */
 const invoices = async (signal) => (await call('GET', '/v1/invoices', { signal })).invoices;
 
-/** @param {AbortSignal} signal */
-async function spend(signal) {
-  if (!(await call('GET', '/v1/account', { signal })).price) return stat(SPEND, '–', 'No price applies to this owner.');
-  try {
-    /** @type {Invoice} */
-    const draft = await call('GET', '/v1/invoices/preview', { signal });
+/** @param {AbortSignal} signal @returns {import('./usage_tiles.js').Cost} */
+const spend = (signal) => ({
+  label: 'Spend this month',
+  async tile(draft) {
     const billed = (await invoices(signal)).filter(({ period, status }) => period === draft.period && status !== 'void');
     const total = decimalSum([draft, ...billed].map((invoice) => invoice.total));
-    return stat(SPEND, money({ ...draft, total }), h('a', { href: '#/usage/preview' }, `${money(draft)} not yet invoiced`));
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 400) return stat(SPEND, '–', messageOf(error));
-    throw error;
-  }
-}
+    return [money({ ...draft, total }), h('a', { href: '#/usage/preview' }, `${money(draft)} not yet invoiced`)];
+  },
+});
 
-/** @param {AbortSignal} signal */
-async function debt(signal) {
-  const { debt_stage: stage, removal_date: date } = await call('GET', '/v1/account', { signal });
-  if (stage === 'none') return null;
-  const removal = date && stage !== 'unpinning' ? ` All pins will be removed on ${date}.` : '';
-  return notice(`An invoice is past due. ${DEBT_EFFECTS[stage] ?? ''}${removal}`, stage === 'notice' ? 'warn' : 'bad');
-}
+/**
+ * @typedef {object} Series
+ * @property {string} title @property {'line' | 'bar'} type @property {string} nothing @property {string} caption
+ * @property {(options: {signal: AbortSignal, query: Query}) => Promise<{days: {day: string, bytes: number}[], sums?: Child}>} load
+ */
 
-/** @param {AbortSignal} signal */
-async function totals(signal) {
-  const usage = await get('/v1/usage', signal);
-  const pins = pinTotal(usage.pins);
-  return h('div', { class: 'tiles' },
-    stat('Stored', bytes(usage.bytes), usage.max_bytes ? `Quota: ${bytes(usage.max_bytes)}` : 'No quota'),
-    stat('Pins', count(pins), usage.max_pins ? `Quota: ${count(usage.max_pins)}` : 'No quota'),
-    can('billing:read') && await spend(signal));
-}
+/** @type {Series} */
+const STORED = {
+  title: 'Stored bytes',
+  type: 'line',
+  nothing: 'Nothing was stored in this range',
+  caption: 'At the end of each day in UTC.',
+  load: (options) => call('GET', '/v1/usage/daily', options),
+};
 
-/** @param {AbortSignal} signal */
-function history(signal) {
+/** @type {Series} */
+const TRAFFIC = {
+  title: 'Traffic',
+  type: 'bar',
+  nothing: 'No traffic in this range',
+  caption: 'Content sent on each day in UTC.',
+  async load(options) {
+    /** @type {Traffic} */
+    const { days, gateway, downloads, links, proxy } = await call('GET', '/v1/usage/traffic', options);
+    return {
+      days: days.map(({ day, total }) => ({ day, bytes: total })),
+      sums: facts({ Gateway: bytes(gateway), Downloads: bytes(downloads), Links: bytes(links), 'IPFS proxy': proxy > 0 && bytes(proxy) }),
+    };
+  },
+};
+
+/** @param {Series} series @param {AbortSignal} signal */
+function history({ title, type, nothing, caption, load }, signal) {
   const range = choice('Range', 'days', { 30: '30 days', 90: '90 days', 365: '1 year' });
-  const line = chart('Stored bytes at the end of each day', signal, 'wide');
+  const line = chart(`${title} by day`, signal, 'wide');
   const view = panel(signal, async () => {
     const length = Number(range.querySelector('select')?.value);
     const from = new Date(Date.now() - (length - 1) * DAY_MS).toISOString().slice(0, 10);
-    /** @type {{days: {day: string, bytes: number}[]}} */
-    const { days } = await call('GET', '/v1/usage/daily', { signal, query: { from } });
+    const { days, sums } = await load({ signal, query: { from } });
     const peak = Math.max(...days.map((day) => day.bytes));
     if (peak === 0) {
       line.element.hidden = true;
-      return empty('Nothing was stored in this range');
+      return empty(nothing);
     }
     await line.show({
-      type: 'line',
+      type,
       data: {
         labels: days.map(({ day }) => new Date(day).toLocaleDateString('en', { month: 'short', day: 'numeric', timeZone: 'UTC' })),
         datasets: [{
-          data: days.map((day) => day.bytes), borderColor: '#5C7CFA', backgroundColor: '#5C7CFA26', fill: true,
-          pointRadius: 0, borderWidth: 2,
+          data: days.map((day) => day.bytes), borderColor: '#5C7CFA', backgroundColor: type === 'bar' ? '#5C7CFA' : '#5C7CFA26',
+          fill: true, pointRadius: 0, borderWidth: 2,
         }],
       },
       options: {
@@ -87,10 +88,10 @@ function history(signal) {
         },
       },
     });
-    return h('small', {}, `At the end of each day in UTC. The peak in this range is ${bytes(peak)}.`);
+    return [sums, h('small', {}, `${caption} The peak in this range is ${bytes(peak)}.`)];
   });
   range.onchange = view.refresh;
-  return card('Stored bytes', h('div', { class: 'stack' }, line.element, view.element), range);
+  return card(title, h('div', { class: 'stack' }, line.element, view.element), range);
 }
 
 /** @param {AbortSignal} signal */
@@ -106,8 +107,8 @@ async function invoiceList(signal) {
 /** @param {Visit} visit */
 export const usagePage = ({ signal }) => [
   pageHeader('Usage', ['What owner ', h('strong', {}, me().owner), can('billing:read') ? ' stores, and what it costs.' : ' stores.']),
-  can('billing:read') && panel(signal, () => debt(signal)).element,
-  panel(signal, () => totals(signal)).element,
-  history(signal),
+  can('billing:read') && panel(signal, () => debtNotice(signal)).element,
+  panel(signal, () => usageTiles(signal, spend(signal))).element,
+  h('div', { class: 'columns' }, history(STORED, signal), history(TRAFFIC, signal)),
   can('billing:read') && card('Invoices', panel(signal, () => invoiceList(signal)).element),
 ];

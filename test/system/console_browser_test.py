@@ -225,8 +225,8 @@ class Pages(ConsoleStory):
     def test_a_viewer_sees_no_control_that_it_cannot_use(self):
         self.pinned("readers", b"read only", name="shared")
         self.sign_in(self.p.owner_key("readers", "read"))
-        for section, shown, hidden in (("Overview", "Nodes up", "Drift"), ("Pins", "shared", "Actions"),
-                                       ("Nodes", "ams-1", "Buckets"), ("Usage", "No quota", "Invoices"),
+        for section, shown, hidden in (("Overview", "No quota", "Next invoice"), ("Pins", "shared", "Nodes"),
+                                       ("Usage", "No quota", "Invoices"),
                                        ("Access", "Current", "Audit log")):
             self.follow(section)
             self.see(shown, self.page.get_by_role("main"))
@@ -294,9 +294,9 @@ class SignIn(ConsoleStory):
 
     def test_no_role_is_offered_a_page_that_the_server_refuses(self):
         self.p.cli("price", "set", "default", "--currency", "USD", "--rate", "0.02")
-        for role, scope, links in (("owner-admin", "--owner=staff", 12), ("billing", "--owner=staff", 6),
-                                   ("auditor", "--all-owners", 10), ("operator", "--all-owners", 8),
-                                   ("billing", "--all-owners", 7)):
+        for role, scope, links in (("owner-admin", "--owner=staff", 11), ("billing", "--owner=staff", 5),
+                                   ("auditor", "--all-owners", 9), ("operator", "--all-owners", 8),
+                                   ("billing", "--all-owners", 6)):
             key = self.p.owner_key("staff", "metrics")
             self.p.cli("role", "add", "key:" + key.split("_")[2], role, scope)
             self.sign_in(key)
@@ -370,8 +370,7 @@ class SignIn(ConsoleStory):
     def test_an_outage_and_a_revoked_session_are_reported(self):
         key = self.p.ask("POST", "/v1/keys", {"scope": "read"}).json
         self.sign_in(key["key"])
-        self.follow("Nodes")
-        self.see("Space")
+        self.see("Traffic this month")
         self.p.stop()
         self.see("The server cannot be reached")
         self.p.start()

@@ -1,6 +1,7 @@
 """The console as a file manager, in Chromium and on real Kubo nodes with a gateway."""
 
 import pathlib
+import re
 import subprocess
 import urllib.parse
 
@@ -72,6 +73,25 @@ class Files(ConsoleStory):
         secret = self.dialog.locator("code").inner_text()
         self.assertEqual(urllib.parse.parse_qs(urllib.parse.urlsplit(uri).query)["secret"], [secret])
         self.check("totp-qr")
+
+    def test_the_overview_of_a_tenant_is_about_its_own_owner(self) -> None:
+        pin = self.pinned("report.bin", bytes(2048))
+        self.p.cli("price", "set", "flat", "--currency", "USD", "--rate", "0", "--minimum", "31")
+        self.p.cli("price", "assign", "flat", "--owner", self.owner)
+        self.p.cli("owner", "set", self.owner, "--max-bytes", "1MiB", "--max-traffic", "1GiB", "--disabled", "true")
+        self.p.ask("GET", f"/v1/pins/{pin['id']}/content", key=self.key)
+        until(lambda: self.p.ask("GET", "/v1/usage/traffic", key=self.key).json["total"], "the download is counted")
+        draft = self.p.ask("GET", "/v1/invoices/preview", key=self.key).json
+        self.enter()
+        for text in ("Quota: 1 MiB", "Traffic this month2 KiB", "Cap: 1 GiB", f"Next invoice{draft['total']} USD"):
+            self.see(text)
+        self.see("suspended", self.card("Needs attention"))
+        expect(self.page.get_by_text(re.compile("Capacity|Nodes|Drift"))).to_have_count(0)
+        self.check("tenant-overview")
+        self.follow("Usage")
+        expect(self.card("Traffic").get_by_role("img")).to_be_visible()
+        self.see("Downloads2 KiB", self.card("Traffic"))
+        self.check("tenant-usage")
 
 
 class OnCluster(Files):

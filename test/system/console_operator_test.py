@@ -75,6 +75,13 @@ class Operator(ConsoleStory):
         self.needs_attention("1 pin has failed")
         self.follow("only on fra")
         self.see("No whole copy is left")
+        operator = self.page
+        self.page = self.browser.new_page()
+        self.addCleanup(self.page.close)
+        self.sign_in(self.p.owner_key("acme"))
+        self.needs_attention("1 pin is lost", "only on fra")
+        expect(self.page.get_by_text("Capacity")).to_have_count(0)
+        self.page = operator
 
         self.follow("Overview")
         self.follow("Failed")
