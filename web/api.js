@@ -21,7 +21,8 @@ export class ApiError extends Error {
 export const client = {
   /** The owner to act for; empty for the caller's own. */
   owner: '',
-  onSessionEnded: () => {},
+  /** Resolves to true once a request can be repeated in a new session. @type {(sentAt: number) => Promise<boolean>} */
+  onSessionEnded: async () => false,
   /** Resolves to true after the user has shown a second factor. */
   onStepUp: async () => false,
 };
@@ -46,10 +47,17 @@ const baseHeaders = (owner) => ({ 'Pinfold-Console': '1', ...(owner && { 'Pinfol
  * @property {boolean} [signingIn] A 401 is for the caller to handle.
  */
 
+/** Lets the user resolve a 401, and returns whether to repeat the request. @param {ApiError} error @param {number} sentAt */
+async function reauthenticated({ status, code }, sentAt) {
+  if (status !== 401) return false;
+  return code === 'step_up_required' ? client.onStepUp() : client.onSessionEnded(sentAt);
+}
+
 /** @param {string} method @param {string} path @param {Options} options @returns {Promise<Response>} */
 export async function request(method, path, options) {
   const { body, signal, signingIn, query } = options;
   const owner = signingIn || query?.all_owners ? '' : options.owner ?? client.owner;
+  const sentAt = performance.now();
   const response = await fetch(withQuery(path, query), {
     method,
     signal,
@@ -61,10 +69,7 @@ export async function request(method, path, options) {
   });
   if (response.ok) return response;
   const error = new ApiError(response.status, await response.text());
-  if (error.status === 401 && !signingIn) {
-    if (error.code !== 'step_up_required') client.onSessionEnded();
-    else if (await client.onStepUp()) return request(method, path, options);
-  }
+  if (!signingIn && await reauthenticated(error, sentAt)) return request(method, path, options);
   throw error;
 }
 

@@ -13,6 +13,7 @@ import { ownerPage, ownersPage } from './owners.js';
 import { pinPage } from './pin.js';
 import { pinsPage } from './pins.js';
 import { can, forgetSession, isSeller, isSignedIn, resumeSession, signOut, stepUp } from './session.js';
+import { initSessionRenewal } from './session_renewal.js';
 import { shell } from './shell.js';
 import { signInPage } from './sign_in.js';
 import { initTheme } from './theme.js';
@@ -51,8 +52,7 @@ function content(name, visit) {
   return (visit.arg && section.detail ? section.detail : section.page)(visit);
 }
 
-/** @param {string} [reason] Why the user has to sign in again. */
-function render(reason) {
+function render() {
   const [, name, arg, search] = /^(?:#\/?)?([^/?]*)\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
   const query = new URLSearchParams(search);
   const focused = document.activeElement;
@@ -63,7 +63,7 @@ function render(reason) {
   if (name === 'sign-in') history.replaceState(null, '', '#/'); // keeps a link's token out of the history
   if (name === 'sign-in' || !isSignedIn()) {
     document.title = 'Sign in · Pinfold';
-    app.replaceChildren(signInPage(name === 'sign-in' ? query : new URLSearchParams(), navigate, reason));
+    app.replaceChildren(signInPage(name === 'sign-in' ? query : new URLSearchParams(), navigate));
     return;
   }
   const current = name || 'overview';
@@ -91,11 +91,13 @@ function navigate() {
 }
 
 client.onStepUp = stepUp;
-client.onSessionEnded = () => {
-  const wasSignedIn = isSignedIn();
-  forgetSession();
-  if (wasSignedIn) render('Your session has ended. Sign in again.');
-};
+initSessionRenewal({
+  onRolesChanged: render,
+  onAbandoned() {
+    history.replaceState(null, '', '#/');
+    render();
+  },
+});
 initTheme();
 try {
   await resumeSession();

@@ -16,8 +16,12 @@ export const isSignedIn = () => current !== undefined;
 /** Whether this browser had a session, which may have expired since. */
 export const hadSession = () => localStorage.getItem(SIGNED_IN) !== null;
 
-// All tabs share the cookie, so they follow a sign-in or sign-out in any of them.
-addEventListener('storage', ({ key }) => key === SIGNED_IN && location.reload());
+/**
+ * All tabs share the cookie, so they follow a sign-in or sign-out in any of them.
+ * @param {(subject?: string) => void} onChange Gets who has signed in, or nothing after a sign-out.
+ */
+export const watchOtherTabs = (onChange) =>
+  addEventListener('storage', ({ key, newValue }) => key === SIGNED_IN && onChange(newValue?.replace(/^\S* ?/, '')));
 
 export function me() {
   if (!current) throw new Error('You are not signed in.');
@@ -66,12 +70,18 @@ export async function resumeSession() {
 
 /** To be called once the server has set the cookie. @param {string} owner */
 export async function beginSession(owner) {
-  localStorage.setItem(SIGNED_IN, String(Date.now()));
+  const { subject } = await call('GET', '/v1/auth/whoami', { signingIn: true });
+  announceSession(subject);
   await actFor(owner);
 }
 
+/** Tells the other tabs.  The time makes each sign-in a change. @param {string} subject */
+export const announceSession = (subject) => localStorage.setItem(SIGNED_IN, `${Date.now()} ${subject}`);
+
 export async function signOut() {
-  await call('DELETE', '/v1/sessions/current', { owner: '' });
+  await call('DELETE', '/v1/sessions/current', { signingIn: true }).catch((error) => {
+    if (!(error instanceof ApiError && error.status === 401)) throw error; // otherwise it has ended already
+  });
   forgetSession();
 }
 

@@ -37,11 +37,12 @@ function form(fields, label, onSubmit) {
 }
 
 /**
- * @param {URLSearchParams} link The token and owner of a one-time link, if any.
- * @param {() => void} onSignedIn @param {string} [reason] Why the user has to sign in again.
+ * The ways to sign in.
+ * @param {() => Promise<void>} onProven Called once the server has set the cookie.
+ * @param {{token?: string | null, keepsPage?: boolean}} options A one-time link's token, and whether this tab must not navigate.
  */
-export function signInPage(link, onSignedIn, reason) {
-  const problem = h('div', {}, reason && notice(reason, 'info'));
+export function signInForm(onProven, { token, keepsPage }) {
+  const problem = h('div');
   const body = h('div', { class: 'stack' }, h('p', { class: 'loading' }, 'Loading…'));
 
   /** @param {() => Promise<unknown>} action */
@@ -73,15 +74,15 @@ export function signInPage(link, onSignedIn, reason) {
       return show([form(codeField(), 'Verify', (values) => attempt(() => present(proof, values.code))),
         button('Back', () => attempt(offerMethods))]);
     }
-    await beginSession(link.get('owner') ?? '');
-    onSignedIn();
+    await onProven();
   }
 
   async function offerMethods() {
     const methods = await get('/v1/auth/methods');
     const others = [
       ...methods.issuers.filter((issuer) => issuer.client_id).map((issuer) =>
-        button(`Sign in with ${issuer.name}`, () => attempt(() => startOidc(issuer)))),
+        (keepsPage ? button(`Sign in with ${issuer.name} in a new tab`, () => open('/', '_blank', 'noopener'))
+          : button(`Sign in with ${issuer.name}`, () => attempt(() => startOidc(issuer))))),
       ...(methods.wallet ? [button('Sign in with a wallet', () => attempt(async () => present(await walletProof())))] : []),
     ];
     show([
@@ -93,7 +94,6 @@ export function signInPage(link, onSignedIn, reason) {
   }
 
   attempt(async () => {
-    const token = link.get('token');
     await offerMethods();
     if (token) {
       // Any site can open such a link, and would then receive what the user uploads.
@@ -109,6 +109,10 @@ export function signInPage(link, onSignedIn, reason) {
         refusal: 'Pinfold did not accept the token from the identity provider. The audit log has the reason.' });
     }
   });
-  return h('main', { class: 'centered' }, h('div', { class: 'card stack sign-in' },
-    h('img', { src: '/console/icon.svg', alt: '', width: 44, height: 44 }), h('h1', {}, 'Sign in to Pinfold'), problem, body));
+  return [problem, body];
 }
+
+/** @param {URLSearchParams} link The token and owner of a one-time link, if any. @param {() => void} onSignedIn */
+export const signInPage = (link, onSignedIn) => h('main', { class: 'centered' }, h('div', { class: 'card stack sign-in' },
+  h('img', { src: '/console/icon.svg', alt: '', width: 44, height: 44 }), h('h1', {}, 'Sign in to Pinfold'),
+  signInForm(() => beginSession(link.get('owner') ?? '').then(onSignedIn), { token: link.get('token') })));

@@ -59,6 +59,11 @@ class BrowserStory(servers.Story):
         self.assertTrue(logged, self.errors)
         self.errors.remove(logged[0])
 
+    def expect_ended_session(self):
+        """Each request that was under way is refused, and the server resets the stream of events."""
+        self.expect_refusal(401)
+        self.errors[:] = [text for text in self.errors if not re.search("status of 401|CONNECTION_RESET", text)]
+
     def click(self, name, within=None):
         (within or self.page).get_by_role("button", name=name, exact=True).click()
 

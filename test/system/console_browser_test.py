@@ -347,6 +347,22 @@ class SignIn(ConsoleStory):
         self.see("oidc:corp:ada")
         self.assertEqual(self.page.url, f"{self.p.url}/#/pins")
 
+        self.page.get_by_label("Search").fill("typed")
+        self.page.context.clear_cookies()  # as when the cookie expires
+        self.see("Your session has ended")
+        first = self.page
+        with first.context.expect_page() as opened:
+            self.click("Sign in with corp in a new tab")
+        self.page = opened.value
+        self.click("Sign in with corp")
+        self.page.get_by_placeholder("Enter any login").fill("ada")
+        self.page.get_by_placeholder("and password").fill("any")
+        self.click("Sign-in")
+        self.click("Continue")
+        expect(first.get_by_role("dialog")).to_have_count(0)
+        expect(first.get_by_label("Search")).to_have_value("typed")
+        self.expect_ended_session()
+
     def test_an_oidc_reply_that_was_not_requested_is_refused(self):
         self.page.goto(f"{self.p.url}/?code=x&state=y")
         self.see("not started in this tab")
@@ -378,7 +394,9 @@ class SignIn(ConsoleStory):
         self.errors[:] = [text for text in self.errors if "net::ERR_" not in text]
         self.p.ask("DELETE", f"/v1/keys/{key['id']}")
         self.see("Your session has ended")
-        self.expect_refusal(401)
+        self.click("Discard my work and sign out")
+        self.see("Sign in to Pinfold")
+        self.expect_ended_session()
 
 
 if __name__ == "__main__":

@@ -93,6 +93,48 @@ class Files(ConsoleStory):
         self.see("Downloads2 KiB", self.card("Traffic"))
         self.check("tenant-usage")
 
+    def end_session(self) -> None:
+        for session in self.p.ask("GET", "/v1/sessions", key=self.key).json["sessions"]:
+            self.p.ask("DELETE", f"/v1/sessions/{session['id']}", key=self.key)
+
+    def test_an_ended_session_keeps_the_open_form(self) -> None:
+        self.enter("Names")
+        self.click("Follow a name")
+        self.dialog.get_by_label("Name", exact=True).fill("typed.example")
+        self.end_session()
+        self.see("Your session has ended")
+        for _ in range(2):
+            self.page.keyboard.press("Escape")
+        self.check("sign-in-again")
+        self.submit("Sign in", closes=False, API_key=self.key)
+        expect(self.page.get_by_role("dialog")).to_have_count(1)
+        expect(self.dialog.get_by_label("Name", exact=True)).to_have_value("typed.example")
+        self.expect_ended_session()
+
+    def test_a_sign_in_in_another_tab_continues_the_session(self) -> None:
+        self.enter("Pins")
+        first = self.page
+        first.evaluate("window.sameDocument = true")
+        self.end_session()
+        self.see("Your session has ended")
+        self.page = first.context.new_page()
+        self.enter("Pins")
+        expect(first.get_by_role("dialog")).to_have_count(0)
+        self.assertTrue(first.evaluate("window.sameDocument"))
+        self.expect_ended_session()
+
+    def test_another_user_does_not_inherit_the_page(self) -> None:
+        self.pinned("confidential")
+        self.enter("Pins")
+        self.see("confidential")
+        self.end_session()
+        self.see("Your session has ended")
+        self.submit("Sign in", API_key=self.p.owner_key("newcomer"))
+        self.follow("Pins")
+        self.see("newcomer has 0 pins")
+        expect(self.page.get_by_text("confidential")).to_have_count(0)
+        self.expect_ended_session()
+
 
 class OnCluster(Files):
     """The browser talks to the second of two servers, and the nodes have remote workers of the first."""
