@@ -1,7 +1,8 @@
 // What a new user needs: the first steps, and how to connect a client.
+import { get } from './api.js';
 import { h } from './dom.js';
-import { can } from './session.js';
-import { copyable } from './widgets.js';
+import { can, me, seesAllPins } from './session.js';
+import { copyable, empty } from './widgets.js';
 
 /** @param {string} key */
 export const clientSetup = (key) => [
@@ -17,3 +18,11 @@ export const firstSteps = (needsNode) => h('div', { class: 'empty' }, h('strong'
       ', or choose Add pins there and paste a CID.'),
     can('keys:write') ? h('li', {}, h('a', { href: '#/access/keys' }, 'Create a key'), ' to pin from Kubo or a script.')
       : h('li', {}, 'Or pin from Kubo: ', h('code', {}, `ipfs pin remote service add pinfold ${location.origin} YOUR_KEY`))));
+
+/** For an owner without pins.  An admin's own owner often has none although the service has many. @param {AbortSignal} signal */
+export async function ownerWithoutPins(signal) {
+  const others = seesAllPins() && await get('/v1/pins', signal, { all_owners: true, limit: 1 });
+  if (!others || (others.pins.length === 0 && !others.next)) return firstSteps();
+  return empty(`Owner ${me().owner} has no pins`,
+    ['Other owners have pins. ', h('a', { href: '#/pins?all=true' }, 'Show the pins of all owners')]);
+}

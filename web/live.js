@@ -116,7 +116,7 @@ export const slices = (fetchPage) => async (position = '[0]') => {
  * @template T
  * @param {AbortSignal} signal
  * @param {(cursor?: string) => Promise<[T[], string | undefined]>} fetchPage Rows, and the next cursor.
- * @param {(rows: T[]) => Child} render
+ * @param {(rows: T[]) => Child | Promise<Child>} render
  * @param {{everyMs?: number, cursors?: (string | undefined)[], onTurn?: () => void}} [options]
  *   `cursors` has one for each page up to the current one, and is kept up to date.
  */
@@ -140,7 +140,7 @@ export function pagedPanel(signal, fetchPage, render, { everyMs, cursors = [unde
       if (rows.length > 0 || !next || skipped === EMPTY_PAGES_MAX) break;
       cursor = next;
     }
-    const content = render(rows);
+    const content = await render(rows);
     const unfinished = rows.length === 0 && next && empty('No match so far', 'Choose Next to search further.');
     return [unfinished || content, (page > 1 || next) && h('div', { class: 'pager' },
       h('span', { class: 'muted' }, `Page ${page}`),

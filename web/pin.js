@@ -1,14 +1,13 @@
-// One pin: its settings, its copies, and the nodes that were left out.
+// One pin: its content, its settings, its copies, and the nodes that were left out.
 import { callPin } from './api.js';
-import { h } from './dom.js';
+import { h, update } from './dom.js';
+import { pinIcon } from './file_icon.js';
 import { bytes, capitalized, holderName, pinName, plural } from './format.js';
 import { panel } from './live.js';
-import { pinActions } from './pin_actions.js';
-import { contentActions } from './pin_change.js';
-import { contentPage } from './pin_content.js';
+import { contentPage, rootContent } from './pin_content.js';
+import { pinControls } from './pin_menu.js';
 import { lastPosition } from './pin_search.js';
-import { shareActions } from './pin_share.js';
-import { copyCount, pinAddress, pinStatus } from './pin_view.js';
+import { copyCount, isReadable, pinStatus } from './pin_view.js';
 import { me } from './session.js';
 import { badge, card, chips, copyable, empty, facts, notice, pageHeader, progress, table, when } from './widgets.js';
 
@@ -51,38 +50,55 @@ function copies(pin) {
   ]);
 }
 
+/** @param {Pin} pin */
+const details = (pin) => [copyable(pin.cid, 'CID'), facts({
+  Owner: pin.owner,
+  Size: pin.size === undefined ? 'Not known yet' : `${pin.size_estimated ? 'About ' : ''}${bytes(pin.size)}`,
+  Copies: copyCount(pin), Created: when(pin.created), Expires: when(pin.expires, 'Never'), Priority: pin.priority,
+  Mode: capitalized(pin.mode), Tags: chips(pin.tags), Zones: chips(pin.zones), 'Node tags': chips(pin.peer_tags),
+  Gateway: pin.url && h('a', { href: pin.url, target: '_blank', rel: 'noopener noreferrer' }, 'Open on the gateway'),
+  Id: h('code', {}, pin.id), Origins: chips(pin.origins), 'Full name': pin.name?.trim() !== pinName(pin) && pin.name?.trim(),
+  Metadata: chips(Object.entries(pin.meta ?? {}).map(([key, value]) => `${key}=${value}`)),
+})];
+
+/** @param {Pin} pin */
+const notices = (pin) => [
+  pin.lost && notice('No whole copy is left. The pin recovers if a node returns or somebody provides the content.'),
+  pin.kept && notice(`The replaced content ${pin.kept.cid} is kept and charged until this content is pinned.`),
+  Boolean(pin.missing_copies) && notice(`No node is available for ${plural(pin.missing_copies ?? 0, 'copy', 'copies')}.`),
+];
+
+/** @param {Pin} pin */
+const leftOut = ({ left_out: nodes = [] }) => nodes.length > 0 && card('Nodes left out', table(nodes, [
+  ['Node', (node) => h('strong', {}, holderName(node))], ['Reason', (node) => capitalized(node.reason)],
+  nodes.some((node) => node.remedy) && ['What to do', (node) => capitalized(node.remedy ?? '–'), 'wide']]));
+
 /** @param {Visit} visit */
 export function pinPage({ arg, query, signal }) {
   const ref = { id: arg, owner: query.get('owner') ?? undefined };
   const list = lastPosition(me().owner)?.address ?? '#/pins';
   if (query.has('path')) return contentPage(ref, query.get('path') ?? '/', signal);
+  const [content, settings, placement] = [0, 1, 2].map(() => h('div', { class: 'stack' }));
+  const body = h('div', { class: 'pin-page', hidden: true }, card('Content', content), card('Details', settings), placement);
+  /** Content never changes, so it is read once. @type {Child} */
+  let preview;
   /** @type {Child} */
   let last;
   const view = panel(signal, async () => {
     if (last && document.querySelector('dialog')) return last; // the dialog may replace or remove the pin
     /** @type {Pin} */
     const pin = { ...await callPin('GET', ref, '', { signal }), ...ref };
+    preview ||= isReadable(pin) && rootContent(pin, signal);
+    update(content, preview || empty('No preview', 'The content appears here when a node that is up has a copy.'));
+    update(settings, details(pin));
+    update(placement, card('Copies', copies(pin)), leftOut(pin));
+    body.hidden = false;
     last = [
-      pageHeader([h('bdi', {}, pinName(pin)), ' ', pinStatus(pin)], undefined,
-        [shareActions(pin), contentActions(pin, () => view.refresh()), pinActions(pin, () => view.refresh(), () => location.assign(list))]),
-      pin.lost && notice('No whole copy is left. The pin recovers if a node returns or somebody provides the content.'),
-      pin.kept && notice(`The replaced content ${pin.kept.cid} is kept and charged until this content is pinned.`),
-      Boolean(pin.missing_copies) && notice(`No node is available for ${plural(pin.missing_copies ?? 0, 'copy', 'copies')}.`),
-      card('Details', [copyable(pin.cid, 'CID'), facts({
-        Owner: pin.owner, Id: h('code', {}, pin.id), Copies: copyCount(pin),
-        Size: pin.size === undefined ? 'Not known yet' : `${pin.size_estimated ? 'About ' : ''}${bytes(pin.size)}`,
-        Created: when(pin.created), Expires: when(pin.expires, 'Never'), Priority: pin.priority, Mode: capitalized(pin.mode),
-        Tags: chips(pin.tags), Zones: chips(pin.zones), 'Node tags': chips(pin.peer_tags),
-        Gateway: pin.url && h('a', { href: pin.url, target: '_blank', rel: 'noopener noreferrer' }, 'Open on the gateway'),
-        Origins: chips(pin.origins), 'Full name': pin.name?.trim() !== pinName(pin) && pin.name?.trim(),
-        Metadata: chips(Object.entries(pin.meta ?? {}).map(([key, value]) => `${key}=${value}`)),
-      })], pin.pinned_copies > 0 && pin.mode !== 'direct' && h('a', { href: pinAddress(pin, '/') }, 'Browse content')),
-      card('Copies', copies(pin)),
-      pin.left_out && pin.left_out.length > 0 && card('Nodes left out', table(pin.left_out, [
-        ['Node', (node) => h('strong', {}, holderName(node))], ['Reason', (node) => capitalized(node.reason)],
-        pin.left_out.some((node) => node.remedy) && ['What to do', (node) => capitalized(node.remedy ?? '–'), 'wide']])),
+      pageHeader([pinIcon(pin), h('bdi', {}, pinName(pin)), ' ', pinStatus(pin)], undefined,
+        pinControls(pin, { onChange: () => location.hash.includes(arg) && view.refresh(), onRemoved: () => location.assign(list) })),
+      notices(pin),
     ];
     return last;
   }, 2000);
-  return [h('a', { class: 'back', href: list }, '← All pins'), view.element];
+  return [h('a', { class: 'back', href: list }, '← All pins'), view.element, body];
 }

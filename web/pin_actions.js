@@ -3,8 +3,6 @@ import { callPin } from './api.js';
 import { confirmDialog, field, formDialog, toast } from './dialog.js';
 import { h } from './dom.js';
 import { absolute, commaList, pinName, replicaRange } from './format.js';
-import { can } from './session.js';
-import { button } from './widgets.js';
 
 /** @param {string} [value] @param {boolean} [required] */
 export const replicasField = (value, required) => field('Copies', 'replicas', {
@@ -19,7 +17,7 @@ export function parseReplicas(text) {
 }
 
 /** @param {Pin} listed */
-async function edit(listed) {
+export async function edit(listed) {
   /** @type {Pin} */
   const pin = await callPin('GET', listed);
   return formDialog({
@@ -47,7 +45,7 @@ const renewal = ({ expires }) =>
   expires ? `${Math.max(30, Math.ceil((Date.parse(expires) - Date.now()) / 86400000))}d` : '';
 
 /** @param {Pin} pin */
-const renew = (pin) => formDialog({
+export const renew = (pin) => formDialog({
   title: 'Renew pin',
   body: [
     h('p', {}, `${pinName(pin)} ${pin.expires ? `expires on ${absolute(pin.expires)}` : 'does not expire'}.`),
@@ -61,31 +59,15 @@ const renew = (pin) => formDialog({
 });
 
 /** @param {Pin} pin */
-async function retry(pin) {
+export async function retry(pin) {
   await callPin('POST', pin, '/retry');
   toast('Failed copies are being retried.');
   return true;
 }
 
 /** @param {Pin} pin */
-const remove = (pin) => confirmDialog('Remove pin',
+export const remove = (pin) => confirmDialog('Remove pin',
   `Remove ${pinName(pin)}? Its content is unpinned unless another pin needs it.`, 'Remove', async () => {
     await callPin('DELETE', pin);
     toast('Pin removed.');
   });
-
-/**
- * The buttons that the caller may use.
- * @param {Pin} pin @param {() => void} onChange @param {() => void} onRemoved @param {string} [style]
- */
-export function pinActions(pin, onChange, onRemoved, style = '') {
-  const options = { of: pinName(pin), class: style };
-  const stuck = pin.status !== 'pinned' || pin.copies?.some((copy) => copy.state === 'error');
-  return [
-    can('pins:write') && [
-      stuck && button('Retry', async () => await retry(pin) && onChange(), options),
-      button('Edit', async () => await edit(pin) && onChange(), options),
-      button('Renew', async () => await renew(pin) && onChange(), options)],
-    can('pins:delete') && button('Remove', async () => await remove(pin) && onRemoved(), { ...options, class: `${style} caution` }),
-  ];
-}

@@ -3,10 +3,8 @@ import { callPin, idempotencyKey } from './api.js';
 import { field, formDialog, toast } from './dialog.js';
 import { h, update } from './dom.js';
 import { filePicker } from './files.js';
-import { cidIn, pinName, plural } from './format.js';
+import { cidIn, plural } from './format.js';
 import { pinAddress } from './pin_view.js';
-import { can } from './session.js';
-import { button } from './widgets.js';
 
 /** @param {Pin} pin @param {ReturnType<typeof filePicker>} picker @param {AbortSignal} signal */
 async function replaceByUpload(pin, picker, signal) {
@@ -14,8 +12,13 @@ async function replaceByUpload(pin, picker, signal) {
   return made;
 }
 
+/** The page of a replaced pin moves to the new one. @param {Pin} old @param {string} id */
+function showReplacement(old, id) {
+  if (location.hash.startsWith(pinAddress({ id: old.id }))) location.replace(pinAddress({ id, owner: old.owner }));
+}
+
 /** @param {Pin} shown */
-async function replace(shown) {
+export async function replace(shown) {
   const picker = filePicker();
   const headers = { 'Idempotency-Key': idempotencyKey() };
   let id = '';
@@ -36,11 +39,12 @@ async function replace(shown) {
       toast('Content replaced.');
     },
   });
-  if (replaced) location.replace(pinAddress({ id, owner: shown.owner }));
+  if (replaced) showReplacement(shown, id);
+  return replaced;
 }
 
 /** @param {Pin} shown */
-const addOrigin = (shown) => formDialog({
+export const addOrigin = (shown) => formDialog({
   title: 'Add origin',
   body: field('Address', 'origin', { required: true, placeholder: '/dns4/…/tcp/4001/p2p/12D3Koo…', hint: 'A node that has the content.' }),
   submit: 'Add',
@@ -53,7 +57,7 @@ const addOrigin = (shown) => formDialog({
 });
 
 /** @param {Pin} pin */
-async function verify(pin) {
+export async function verify(pin) {
   /** @type {Schemas['PinChecks']} */
   const { checks } = await callPin('POST', pin, '/verify');
   const skipped = checks.filter(({ started }) => !started);
@@ -62,10 +66,3 @@ async function verify(pin) {
     ? `${plural(skipped.length, 'copy was', 'copies were')} skipped: ${reasons}.` : 'The result appears under Last scrub.'}`,
   skipped.length > 0 ? 'bad' : 'good');
 }
-
-/** @param {Pin} pin @param {() => void} onChange */
-export const contentActions = (pin, onChange) => can('pins:write') && [
-  pin.pinned_copies > 0 && button('Verify', () => verify(pin), { of: pinName(pin) }),
-  button('Add origin', async () => await addOrigin(pin) && onChange()),
-  can('pins:delete') && button('Replace', () => replace(pin), { of: pinName(pin) }),
-];

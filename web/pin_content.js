@@ -1,11 +1,12 @@
 // Browses inside a pin.  Content is only ever decoded into pixels or text, so it cannot run.
 import { callPin, jsonLines, path as escaped, request } from './api.js';
 import { h } from './dom.js';
-import { abbreviated, bytes, capitalized, pinName, shown } from './format.js';
+import { fileIcon } from './file_icon.js';
+import { abbreviated, bytes, pinName, shown } from './format.js';
 import { pagedPanel, panel } from './live.js';
 import { download } from './pin_share.js';
 import { pinAddress } from './pin_view.js';
-import { button, card, copyable, empty, pageHeader, table } from './widgets.js';
+import { button, card, copyable, empty, fileName, fileTable, pageHeader } from './widgets.js';
 
 /** @typedef {Schemas['Entry']} Entry */
 
@@ -38,10 +39,9 @@ function directory(pin, path, signal) {
   return pagedPanel(signal, async (cursor) => {
     const { entries, next } = await readEntries(pin, path, Number(cursor ?? 0), signal);
     return [entries, next];
-  }, (entries) => (entries.length === 0 ? empty('This directory is empty') : table(entries, [
-    ['Name', ({ name = '', cid }) => h(isReachable(name) ? 'a' : 'span',
-      { href: isReachable(name) && pinAddress(pin, `${path.replace(/\/$/, '')}/${name}`) }, shown(name, abbreviated(cid))), 'wide'],
-    ['Type', ({ type }) => capitalized(type)],
+  }, (entries) => (entries.length === 0 ? empty('This directory is empty') : fileTable(entries, [
+    ['Name', ({ name = '', cid, type }) => fileName(fileIcon(name, type === 'directory'), h(isReachable(name) ? 'a' : 'span',
+      { href: isReachable(name) && pinAddress(pin, `${path.replace(/\/$/, '')}/${name}`) }, shown(name, abbreviated(cid)))), 'wide'],
     ['Size', ({ size }) => (size === undefined ? '–' : bytes(size)), 'number'],
     ['CID', ({ cid }) => h('code', { title: cid }, abbreviated(cid)), 'optional'],
   ]))).element;
@@ -90,30 +90,37 @@ async function preview(pin, path, size, signal) {
 /** @param {Pin} pin @param {string[]} names */
 const breadcrumbs = (pin, names) => h('nav', { 'aria-label': 'Path' }, ['', ...names].map((name, depth) => [
   depth > 0 && ' / ',
-  h('a', { href: pinAddress(pin, `/${names.slice(0, depth).join('/')}`) }, depth > 0 ? shown(name, '…') : pinName(pin))]));
+  depth > 0 ? h('a', { href: pinAddress(pin, `/${names.slice(0, depth).join('/')}`) }, shown(name, '…'))
+    : h('a', { href: pinAddress(pin) }, pinName(pin))]));
+
+/** @param {Pin} pin @param {string} path @param {Entry} entry @param {AbortSignal} signal */
+function entryView(pin, path, entry, signal) {
+  if (entry.type === 'directory') return directory(pin, path, signal);
+  if (entry.type === 'file') return panel(signal, () => preview(pin, path, entry.size ?? 0, signal)).element;
+  if (entry.type === 'symlink') return h('p', {}, 'A symbolic link to ', h('code', {}, entry.target));
+  return empty('No preview', 'This content is not a file or a directory.');
+}
+
+/** What a pin's own page shows of its content. @param {Pin} pin @param {AbortSignal} signal */
+export const rootContent = (pin, signal) => (pin.mode === 'direct' ? empty('No preview', 'A direct pin keeps only one block.')
+  : panel(signal, async () => entryView(pin, '/', await callPin('GET', pin, '/stat', { signal }), signal)).element);
 
 const downloadLabels = { file: 'Download', directory: 'Download as tar' };
 
 /** @param {{id: string, owner?: string}} ref @param {string} path @param {AbortSignal} signal */
 export const contentPage = (ref, path, signal) => [
-  h('a', { class: 'back', href: pinAddress(ref) }, '← Pin details'),
+  h('a', { class: 'back', href: pinAddress(ref) }, '← Back to the pin'),
   panel(signal, async () => {
     /** @type {[Pin, Entry]} */
     const [found,
       entry] = await Promise.all([callPin('GET', ref, '', { signal }), callPin('GET', ref, '/stat', { signal, query: { path } })]);
     const pin = { ...found, ...ref };
     const names = path.split('/').filter(Boolean);
-    const views = {
-      directory: () => directory(pin, path, signal),
-      file: () => panel(signal, () => preview(pin, path, entry.size ?? 0, signal)).element,
-      symlink: () => h('p', {}, 'A symbolic link to ', h('code', {}, entry.target)),
-    };
     return [
       pageHeader(shown(names.at(-1), pinName(pin)), names.length > 0 && breadcrumbs(pin, names),
         button(downloadLabels[/** @type {keyof typeof downloadLabels} */ (entry.type)] ?? 'Download as CAR',
-          () => download(pin, path))),
-      card('Content', [copyable(entry.cid, 'CID'),
-        views[/** @type {keyof typeof views} */ (entry.type)]?.() ?? empty('No preview', 'This content is not a file or a directory.')]),
+          () => download(pin, path), { icon: 'download', class: 'primary' })),
+      card('Content', [copyable(entry.cid, 'CID'), entryView(pin, path, entry, signal)]),
     ];
   }).element,
 ];

@@ -5,7 +5,7 @@ import { h, update } from './dom.js';
 import { commaList, count, pinName, plural } from './format.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
 import { can } from './session.js';
-import { button, progress, someOf } from './widgets.js';
+import { button, iconButton, progress, someOf } from './widgets.js';
 
 const RATE_LIMIT_RETRIES = 5;
 
@@ -104,13 +104,14 @@ export function pinSelection(onChange, byStatus) {
   /** @type {Pin[]} */
   let page = [];
   const bar = h('div', { class: 'selection' });
+  const isPageSelected = () => page.every(({ id }) => pins.has(id));
 
   function draw() {
     for (const box of document.querySelectorAll('input[data-pin]')) {
-      if (box instanceof HTMLInputElement) box.checked = pins.has(box.dataset.pin ?? '');
+      if (box instanceof HTMLInputElement) box.checked = box.dataset.pin ? pins.has(box.dataset.pin) : isPageSelected();
     }
-    update(bar, page.length > 0 && button('Select page', () => select(page, true), { class: 'small' }), pins.size > 0 && [
-      button('Clear selection', () => select([...pins.values()], false), { class: 'small' }),
+    update(bar, pins.size > 0 && [
+      iconButton('close', 'Clear selection', () => select([...pins.values()], false)),
       h('strong', { role: 'status' }, `${count(pins.size)} selected`),
       CHANGES.filter(({ removes }) => can(removes ? 'pins:delete' : 'pins:write')).map((change) => button(change.label, async () => {
         await applyDialog(change, pins, byStatus);
@@ -134,6 +135,12 @@ export function pinSelection(onChange, byStatus) {
     setPage(shown) {
       page = shown;
       draw();
+    },
+    pageCheckbox() {
+      const box = h('input', { type: 'checkbox', 'data-pin': '', 'aria-label': 'Select page' });
+      box.checked = isPageSelected();
+      box.onchange = () => select(page, box.checked);
+      return box;
     },
     /** @param {Pin} pin */
     checkbox(pin) {

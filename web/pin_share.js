@@ -1,7 +1,6 @@
-// Downloading a pin's content, and copying its CID or link.
+// Downloading a pin's content, and copying its link.
 import { callPin } from './api.js';
-import { pinName } from './format.js';
-import { button, copyText } from './widgets.js';
+import { copyText } from './widgets.js';
 
 /** A folder is a tar, and what is neither that nor a file is a CAR. @param {Pin} pin @param {string} [path] @param {string} [ttl] */
 async function downloadLink(pin, path, ttl) {
@@ -14,11 +13,5 @@ async function downloadLink(pin, path, ttl) {
 export const download = async (pin, path) => location.assign(await downloadLink(pin, path));
 
 /** @param {Pin} pin */
-const copyLink = async (pin) => (pin.url ? copyText(pin.url, 'Gateway link copied.')
+export const copyLink = async (pin) => (pin.url ? copyText(pin.url, 'Gateway link copied.')
   : copyText(await downloadLink(pin, undefined, '1h'), 'Download link copied. It works for up to an hour, without a key.'));
-
-/** @param {Pin} pin @param {string} [style] */
-export function shareActions(pin, style) {
-  const options = { of: pinName(pin), class: style };
-  return pin.pinned_copies > 0 && [button('Copy link', () => copyLink(pin), options), button('Download', () => download(pin), options)];
-}

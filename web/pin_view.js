@@ -18,6 +18,9 @@ function reach({ copies = [], pinned_copies: counted }) {
 }
 
 /** @param {Pin} pin */
+export const isReadable = (pin) => reach(pin).up > 0;
+
+/** @param {Pin} pin */
 export function copyCount(pin) {
   const { up, down } = reach(pin);
   return [`${up} of ${replicaRange(pin.replicas)}`, down > 0 && h('small', { class: 'line' }, `${count(down)} offline`)];

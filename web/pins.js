@@ -2,39 +2,38 @@
 import { ApiError, call, get, path, withQuery } from './api.js';
 import { choice, field, messageOf, toast, valuesOf } from './dialog.js';
 import { h, update } from './dom.js';
+import { pinIcon } from './file_icon.js';
 import { droppedUploads } from './files.js';
 import { abbreviated, bytes, pinName, pinTotal, plural } from './format.js';
-import { firstSteps } from './getting_started.js';
+import { ownerWithoutPins } from './getting_started.js';
 import { pagedPanel, panel, throttled, watchEvents } from './live.js';
-import { pinActions } from './pin_actions.js';
 import { addPins } from './pin_add.js';
+import { pinControls } from './pin_menu.js';
 import { isShortened, lastPosition, savePosition, searchOf, unshortened } from './pin_search.js';
 import { pinSelection } from './pin_selection.js';
-import { shareActions } from './pin_share.js';
 import { copyCount, pinLink, pinStatus } from './pin_view.js';
 import { can, me, seesAllPins } from './session.js';
-import { button, chips, copyText, empty, pageHeader, table, when } from './widgets.js';
+import { button, chips, disclosure, empty, fileName, fileTable, pageHeader, when } from './widgets.js';
 
 const PAGE_SIZE = 50;
 const POLL_MS = 10000; // no event tells that a node has gone down
 const STATUSES = { '': 'Any', queued: 'Queued', pinning: 'Pinning', pinned: 'Pinned', expiring: 'Expiring', failed: 'Failed' };
 
 /** @param {Pin} pin @param {Child} checkbox */
-const nameCell = (pin, checkbox) => h('div', { class: 'pin-name' }, checkbox, h('div', {}, pinLink(pin), chips(pin.tags),
-  h('small', { class: 'share' }, pinName(pin) !== abbreviated(pin.cid) && h('code', { title: pin.cid }, abbreviated(pin.cid)),
-    button('Copy CID', () => copyText(pin.cid), { of: pinName(pin), class: 'small quiet' }), shareActions(pin, 'small quiet'))));
+const nameCell = (pin, checkbox) => fileName([checkbox, pinIcon(pin)], pinLink(pin),
+  [pinName(pin) !== abbreviated(pin.cid) && h('code', { title: pin.cid }, abbreviated(pin.cid)), chips(pin.tags)]);
 
-/** @param {Pin[]} pins @param {(pin: Pin) => Child} checkbox @param {() => void} onChange */
-const pinTable = (pins, checkbox, onChange) => table(pins, [
-  ['Name', (pin) => nameCell(pin, checkbox(pin)), 'wide'],
+/** @param {Pin[]} pins @param {ReturnType<typeof pinSelection> | false} selection @param {() => void} onChange */
+const pinTable = (pins, selection, onChange) => fileTable(pins, [
+  ['Name', (pin) => nameCell(pin, selection && selection.checkbox(pin)), 'wide'],
   pins.some((pin) => pin.owner) && ['Owner', (pin) => h('span', { class: 'owner', title: pin.owner }, pin.owner)],
   ['Status', pinStatus],
-  ['Copies', copyCount, 'number'],
+  ['Copies', copyCount, 'optional'],
   ['Size', (pin) => (pin.size === undefined ? '–' : bytes(pin.size)), 'number'],
   !pins.some((pin) => pin.owner) && ['Created', (pin) => when(pin.created), 'optional'],
-  ['Expires', (pin) => when(pin.expires, 'Never')],
-  can('pins:write') && ['Actions', (pin) => pinActions(pin, onChange, onChange, 'small quiet'), 'row-actions'],
-]);
+  ['Expires', (pin) => when(pin.expires, 'Never'), 'optional'],
+  ['Actions', (pin) => pinControls(pin, { onChange, inRow: true }), 'row-actions'],
+], selection && selection.pageCheckbox());
 
 /** @param {string} id @param {AbortSignal} signal @param {Query} [query] @returns {Promise<Pin[]>} */
 const pinUnlessGone = (id, signal, query) => call('GET', path`/v1/pins/${id}`, { signal, query }).then((pin) => [pin], (error) => {
@@ -42,11 +41,12 @@ const pinUnlessGone = (id, signal, query) => call('GET', path`/v1/pins/${id}`, {
   throw error;
 });
 
-/** @param {Record<string, string>} filter @param {boolean} isFirstPage */
-function noPins({ search, status, tag, all }, isFirstPage) {
+/** @param {Record<string, string>} filter @param {boolean} isFirstPage @param {AbortSignal} signal */
+function noPins({ search, status, tag, all }, isFirstPage, signal) {
   if (isShortened(search)) return empty('No pins match', 'A shortened CID is found only on the page that shows it.');
   if (search || status || tag) return empty('No pins match', 'Change the search or the filters.');
-  return all || !isFirstPage ? empty('No more pins') : firstSteps();
+  if (!isFirstPage) return empty('No more pins');
+  return all ? empty('No owner has a pin') : ownerWithoutPins(signal);
 }
 
 /**
@@ -97,8 +97,8 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
   const view = pagedPanel(signal, fetchPage, (pins) => {
     onPage(pins);
     selection.setPage(pins);
-    if (pins.length === 0) return noPins(filter, cursors.length === 1);
-    return pinTable(pins, (pin) => can('pins:write') && selection.checkbox(pin), () => view.refresh());
+    if (pins.length === 0) return noPins(filter, cursors.length === 1, signal);
+    return pinTable(pins, can('pins:write') && selection, () => view.refresh());
   }, {
     cursors,
     everyMs: scans ? undefined : POLL_MS,
@@ -123,11 +123,12 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
 /** @param {Visit} visit */
 export function pinsPage({ query, signal }) {
   const list = h('div', { class: 'stack' });
-  const filters = h('form', { class: 'filters', role: 'search' },
+  const filters = h('form', { class: 'filters folding', role: 'search' },
     field('Search', 'search', { type: 'search', placeholder: 'Name, CID, link or id', value: query.get('search') ?? '' }),
     choice('Status', 'status', STATUSES, query.get('status') ?? ''),
     field('Tag', 'tag', { value: query.get('tag') ?? '' }),
     seesAllPins() && choice('Owners', 'all', { '': 'This owner', true: 'All owners' }, query.get('all') ?? ''));
+  filters.firstElementChild?.after(disclosure('filter', 'Filters', filters));
   const totals = panel(signal, async () => {
     if (valuesOf(filters).all) return h('p', { class: 'muted' }, 'The pins of all owners.');
     const usage = await get('/v1/usage', signal);
@@ -168,6 +169,7 @@ export function pinsPage({ query, signal }) {
     totals.refresh();
   }
 
+  if (['status', 'tag', 'all'].some((name) => query.get(name))) filters.querySelector('button')?.click();
   filters.onsubmit = (event) => event.preventDefault();
   filters.onchange = totals.refresh;
   filters.oninput = () => {
@@ -185,7 +187,7 @@ export function pinsPage({ query, signal }) {
   }
   const last = lastPosition(me().owner);
   applyFilters(last?.address === location.hash ? last.cursors : undefined);
-  const header = pageHeader('Pins', undefined, can('pins:write') && button('Add pins', add, { class: 'primary' }));
+  const header = pageHeader('Pins', undefined, can('pins:write') && button('Add pins', add, { icon: 'plus', class: 'primary' }));
   header.firstChild?.appendChild(totals.element);
   return [header, h('div', { class: 'card stack' }, filters, list)];
 }

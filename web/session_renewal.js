@@ -7,11 +7,12 @@ import { button } from './widgets.js';
 
 /** All refused requests wait for one dialog. @type {PromiseWithResolvers<boolean> | undefined} */
 let renewal;
-let renewedAt = 0;
+/** The last answer also applies to earlier requests that are refused only afterwards. */
+let settled = { at: 0, continues: false };
 
 /** @param {boolean} continues */
 function settle(continues) {
-  if (continues) renewedAt = performance.now();
+  settled = { at: performance.now(), continues };
   renewal?.resolve(continues);
   renewal = undefined;
 }
@@ -65,7 +66,7 @@ export function initSessionRenewal(handlers) {
       forgetSession();
       return false;
     }
-    return sentAt < renewedAt || (renewal ?? ask(handlers)).promise;
+    return sentAt < settled.at ? settled.continues : (renewal ?? ask(handlers)).promise;
   };
   watchOtherTabs((subject) => {
     if (isSignedIn() && subject === me().subject) settle(true);

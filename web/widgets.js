@@ -114,11 +114,23 @@ export const facts = (entries) => h('dl', {}, Object.entries(entries).map(([term
  * @template T
  * @param {T[]} rows
  * @param {([string, (row: T) => Child, ('number' | 'optional' | 'row-actions' | 'wide')?] | false)[]} allColumns
+ * @param {Child} [control] Goes before the first heading.
  */
-export function table(rows, allColumns) {
+export function table(rows, allColumns, control) {
   const columns = allColumns.filter((column) => column !== false);
   return h('table', { class: (columns.length > 3 || columns.some(([, , kind]) => kind === 'wide')) && 'cards' },
-    h('thead', {}, h('tr', {}, columns.map(([name, , kind]) => h('th', { scope: 'col', class: kind }, name)))),
+    h('thead', {}, h('tr', {}, columns.map(([name, , kind], i) =>
+      h('th', { scope: 'col', class: kind }, i === 0 && control, h('span', {}, name))))),
     h('tbody', {}, rows.map((row) => h('tr', {}, columns.map(([name, cell, kind]) =>
       h('td', { 'data-label': name, class: kind }, h('div', {}, cell(row))))))));
 }
+
+/** A table whose first column has an icon and a name.  On a narrow screen its rows stay compact. @type {typeof table} */
+export function fileTable(rows, columns, control) {
+  const element = table(rows, columns, control);
+  element.className = 'files';
+  return element;
+}
+
+/** @param {Child} before @param {Child} name @param {Child} [note] */
+export const fileName = (before, name, note) => h('div', { class: 'file-name' }, before, h('div', {}, name, note && h('small', {}, note)));

@@ -67,6 +67,11 @@ class BrowserStory(servers.Story):
     def click(self, name, within=None):
         (within or self.page).get_by_role("button", name=name, exact=True).click()
 
+    def choose(self, pin, action):
+        """Chooses an item from the menu of a pin."""
+        self.click(f"Actions for {pin}")
+        self.page.get_by_role("menuitem", name=action, exact=True).click()
+
     def follow(self, name):
         self.page.get_by_role("link", name=name, exact=True).click()
 

@@ -42,7 +42,7 @@ class Pages(ConsoleStory):
 
     def test_a_dropped_file_is_pinned_edited_renewed_and_removed(self):
         self.open("Pins", "upload")
-        self.see("No pins yet")
+        self.see("upload has 0 pins")
         self.page.evaluate("""() => {
             const dataTransfer = new DataTransfer();
             dataTransfer.items.add(new File(['dropped content'], 'notes 100%.txt'));
@@ -55,9 +55,9 @@ class Pages(ConsoleStory):
         holders = [kubo for kubo in self.kubos if kubo.pinned(pin["cid"]) is not None]
         self.assertEqual([kubo.ipfs("cat", pin["cid"]) for kubo in holders], ["dropped content"] * 2)
 
-        self.click("Edit notes 100%.txt")
+        self.choose("notes 100%.txt", "Edit")
         self.submit("Save", Name=MARKUP, Tags=MARKUP)
-        self.click(f"Renew {MARKUP}")
+        self.choose(MARKUP, "Renew")
         expect(self.dialog.get_by_label("Keep for")).to_have_value("")  # it does not expire, and must not start to
         self.submit("Renew", closes=False, Keep_for="soon")
         expect(self.dialog.get_by_role("alert")).to_contain_text("soon")
@@ -68,9 +68,9 @@ class Pages(ConsoleStory):
         self.follow(MARKUP)
         expect(self.page.get_by_role("heading", level=1)).to_have_text(f"{MARKUP} Pinned")
         expect(self.page.locator("main img")).to_have_count(0)
-        self.click(f"Remove {MARKUP}")
+        self.choose(MARKUP, "Remove")
         self.submit("Remove")
-        self.see("No pins yet")
+        self.see("upload has 0 pins")
         self.assertEqual(self.pins("upload"), [])
 
     def test_a_pasted_list_reports_bad_lines_and_shows_live_status(self):
@@ -106,7 +106,7 @@ class Pages(ConsoleStory):
                                     ("Tag", "rare", 1)):
             self.page.get_by_label(label, exact=True).fill(value)
             expect(rows).to_have_count(found)
-            self.see("No pins match" if found == 0 else "Edit")
+            self.see("No pins match" if found == 0 else "Expires")
         self.page.reload()
         expect(rows).to_have_text([re.compile("oldest")])
         self.page.get_by_label("Status").select_option("failed")
@@ -123,13 +123,13 @@ class Pages(ConsoleStory):
         copy = self.card("Copies").get_by_role("row").filter(has_text="ams-1")
         expect(copy).to_contain_text("protobuf", ignore_case=True)
         self.check("pin")
-        self.click("Retry broken")
+        self.choose("broken", "Retry")
         self.see("Failed copies are being retried")
         self.follow("Overview")
         self.see("Some copies have no node", self.card("Drift"))
         expect(self.page.get_by_text("No drift")).to_have_count(0)
         self.page.go_back()
-        self.click("Remove broken")
+        self.choose("broken", "Remove")
         self.submit("Remove")
 
     def test_nodes_are_added_paused_verified_collected_and_drained(self):
@@ -233,7 +233,10 @@ class Pages(ConsoleStory):
             expect(self.page.locator(".loading")).to_have_count(0)
             expect(self.page.get_by_text(hidden)).to_have_count(0)
             buttons = self.page.get_by_role("main").get_by_role("button")
-            expect(buttons).to_have_text(["Copy CID", "Copy link", "Download"] if section == "Pins" else [])
+            expect(buttons).to_have_count(2 if section == "Pins" else 0)
+        self.follow("Pins")
+        self.click("Actions for shared")
+        expect(self.page.get_by_role("menuitem")).to_have_text(["Download", "Copy link", "Copy CID"])
 
     def test_keyboard_theme_and_owner(self):
         self.open("Pins")

@@ -6,7 +6,7 @@ import subprocess
 import urllib.parse
 
 import servers
-from browser import ConsoleStory, expect
+from browser import PHONE, ConsoleStory, expect
 from distributed import two_servers
 from servers import Pinfold, until
 
@@ -134,6 +134,53 @@ class Files(ConsoleStory):
         self.see("newcomer has 0 pins")
         expect(self.page.get_by_text("confidential")).to_have_count(0)
         self.expect_ended_session()
+
+    def test_a_row_has_one_action_and_a_menu_for_the_keyboard(self) -> None:
+        self.pinned("notes.txt", b"The first line")
+        self.enter("Pins")
+        row = self.row("notes.txt")
+        expect(row.get_by_role("button")).to_have_count(2)
+        expect(row.locator(".file-icon svg")).to_be_visible()
+        menu = row.get_by_role("button", name="Actions for notes.txt")
+        menu.press("Enter")
+        for key, focused in (("End", "Remove"), ("ArrowDown", "Download"), ("e", "Edit")):
+            self.page.keyboard.press(key)
+            expect(self.page.get_by_role("menuitem", name=focused)).to_be_focused()
+        self.assertEqual(self.serious_findings(self.page.get_by_role("menu")), [])
+        self.page.keyboard.press("Enter")
+        expect(self.dialog.get_by_label("Name")).to_have_value("notes.txt")
+        self.page.keyboard.press("Escape")
+        expect(menu).to_be_focused()
+        self.follow("notes.txt")
+        self.see("The first line", self.card("Content"))
+        expect(self.page.locator(".page-header").get_by_role("button")).to_have_count(2)
+        self.check("pin-content")
+
+    def test_a_phone_shows_the_first_pin_near_the_top(self) -> None:
+        self.pinned("first.txt")
+        self.enter("Pins")
+        expect(self.row("first.txt")).to_be_visible()
+        for width in (820, 1100):  # the narrowest table, without and with the sidebar
+            self.page.set_viewport_size({"width": width, "height": 800})
+            self.assertEqual(self.page.evaluate("document.documentElement.scrollWidth"), width)
+        self.page.set_viewport_size(PHONE)
+        self.assertLess(self.row("first.txt").bounding_box()["y"], PHONE["height"] / 3)
+        self.click("Filters")
+        self.page.get_by_label("Status").select_option("failed")
+        self.see("No pins match")
+        self.click("Menu")
+        self.follow("Usage")
+        self.see("No quota")
+
+    def test_an_admin_without_pins_is_led_to_those_of_other_owners(self) -> None:
+        self.pinned("of a tenant")
+        self.open("Pins")
+        self.see("Other owners have pins")
+        expect(self.page.get_by_text("No pins yet")).to_have_count(0)
+        self.check("admin-without-pins")
+        self.follow("Show the pins of all owners")
+        self.page.get_by_label("Search").fill("of a tenant")
+        expect(self.row("of a tenant")).to_contain_text(self.owner)
 
 
 class OnCluster(Files):

@@ -72,8 +72,7 @@ class Tenant(ConsoleStory):
             (root / name).write_bytes(content)
         return root
 
-    def copied(self, button: str, message: str) -> str:
-        self.click(button)
+    def copied(self, message: str) -> str:
         self.see(message)
         return self.page.evaluate("navigator.clipboard.readText()")
 
@@ -133,13 +132,14 @@ class Tenant(ConsoleStory):
         lower = self.pinned(b"lower", name="lower")
         self.pinned(b"upper", name="upper")
         self.enter("Pins")
-        self.page.get_by_role("button", name="Edit upper").hover()
+        self.page.get_by_role("button", name="Actions for upper").hover()
         self.page.mouse.down()
         self.p.unpin(lower["id"], self.key)
         with self.page.expect_request_finished(lambda request: "/v1/pins?" in request.url):
             pass
         self.await_frames()
         self.page.mouse.up()
+        self.page.get_by_role("menuitem", name="Edit").click()
         expect(self.dialog.get_by_label("Name")).to_have_value("upper")
         expect(self.page.locator("tbody a")).to_have_text(["upper"])
 
@@ -148,7 +148,7 @@ class Tenant(ConsoleStory):
         files |= {"img #1/photo?.png": png(320, 200), "long.txt": "€".encode() * 40000, "empty": b""}
         root = self.folder(files | {f"many/{n:03}": b"x" for n in range(130)})
         self.p.cli("add", "-r", str(root), "--name", "site", "--wait", PINFOLD_KEY=self.key)
-        self.enter("Pins", "site", "Browse content")
+        self.enter("Pins", "site")
         self.see("page.html")
         self.check("browse")
         for name, shown in (
@@ -160,7 +160,7 @@ class Tenant(ConsoleStory):
         ):
             self.follow(name)
             self.see(shown)
-            expect(self.page.locator("main script, main svg, iframe")).to_have_count(0)
+            expect(self.page.locator("main script, main svg:not(.icon), iframe")).to_have_count(0)
             if name == "page.html":
                 self.check("preview-text")
                 self.assertEqual(self.downloaded("Download"), files[name])
@@ -181,8 +181,10 @@ class Tenant(ConsoleStory):
     def test_the_list_copies_a_cid_or_link_and_downloads(self) -> None:
         pin = self.pinned(b"shared", name="report")
         self.enter("Pins")
-        self.assertEqual(self.copied("Copy CID report", "Copied."), pin["cid"])
-        link = self.copied("Copy link report", "Download link copied")
+        self.choose("report", "Copy CID")
+        self.assertEqual(self.copied("Copied."), pin["cid"])
+        self.choose("report", "Copy link")
+        link = self.copied("Download link copied")
         self.assertEqual(self.p.ask("GET", link.removeprefix(self.p.url), key="").body, b"shared")
         self.assertEqual(self.downloaded("Download report"), b"shared")
 
@@ -215,7 +217,7 @@ class Tenant(ConsoleStory):
         select()
         self.click("Next")
         expect(self.page.locator("tbody tr")).to_have_count(3)
-        self.click("Select page")
+        self.page.get_by_label("Select page").check()
         self.see("5 selected")
         self.check("selection")
         self.click("Remove selected")
@@ -230,10 +232,10 @@ class Tenant(ConsoleStory):
         settings = {"name": "site", "tags": ["prod"], "meta": {"team": "web", "pinfold.gateway": "off"}, "priority": 3}
         old = self.pinned(b"first version", ttl="30d", replicas={"min": 1, "max": 2}, **settings)
         self.enter("Pins", "site")
-        self.click("Verify site")
+        self.choose("site", "Verify")
         self.see("Intact", self.card("Copies"))
         origin = f"/dns4/origin.example/tcp/4001/p2p/{self.kubos[0].id}"
-        self.click("Add origin")
+        self.choose("site", "Add origin")
         self.submit("Add", Address=origin)
         self.see(origin, self.card("Details"))
 
@@ -245,10 +247,10 @@ class Tenant(ConsoleStory):
             return pin
 
         second = self.kubos[0].add(b"second version", pin=False)
-        self.click("Replace site")
+        self.choose("site", "Replace")
         self.submit("Replace", New_CID=f"ipfs://{second}")
         self.assertEqual(kept()["cid"], second)
-        self.click("Replace site")
+        self.choose("site", "Replace")
         self.dialog.get_by_label("Drop files here").set_input_files(self.folder({"v3": b"third version"}) / "v3")
         self.check("replace")
         self.submit("Replace")
@@ -351,7 +353,7 @@ class Tenant(ConsoleStory):
         self.assertTrue(self.page.locator(".who strong").evaluate("name => name.scrollWidth <= name.clientWidth"))
         self.assertLess(self.page.locator("tbody a").first.bounding_box()["height"], PHONE["height"] / 6)
         self.check("odd-names")
-        self.click("Remove safe\u202egpj.exe")
+        self.choose("safe\u202egpj.exe", "Remove")
         self.assertIn("Remove safe\\u202egpj.exe? Its content", self.dialog.inner_text())
         self.submit("Cancel")
         self.follow(shortened(blank["cid"]))
@@ -377,7 +379,8 @@ class Tenant(ConsoleStory):
         self.submit("Create", closes=False)
         self.see("endpoint", self.dialog)
         self.check("new-key")
-        program, *args = shlex.split(self.copied("Copy command", "Copied."))
+        self.click("Copy command")
+        program, *args = shlex.split(self.copied("Copied."))
         self.assertEqual(program, "ipfs")
         self.kubos[1].ipfs(*args)
         cid = self.kubos[1].add(b"from kubo")
