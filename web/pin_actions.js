@@ -1,8 +1,8 @@
-// Editing, renewing, retrying and removing a pin.
+// Editing, retrying and removing a pin.
 import { callPin } from './api.js';
 import { confirmDialog, field, formDialog, toast } from './dialog.js';
 import { h } from './dom.js';
-import { absolute, commaList, pinName, replicaRange } from './format.js';
+import { commaList, pinName, replicaRange } from './format.js';
 
 /** @param {string} [value] @param {boolean} [required] */
 export const replicasField = (value, required) => field('Copies', 'replicas', {
@@ -39,24 +39,6 @@ export async function edit(listed) {
     },
   });
 }
-
-/** The suggested time to live, which never shortens the pin's life. @param {Pin} pin */
-const renewal = ({ expires }) =>
-  expires ? `${Math.max(30, Math.ceil((Date.parse(expires) - Date.now()) / 86400000))}d` : '';
-
-/** @param {Pin} pin */
-export const renew = (pin) => formDialog({
-  title: 'Renew pin',
-  body: [
-    h('p', {}, `${pinName(pin)} ${pin.expires ? `expires on ${absolute(pin.expires)}` : 'does not expire'}.`),
-    field('Keep for', 'ttl', { value: renewal(pin), hint: 'From now, such as 12h or 90d. Empty keeps it indefinitely.' }),
-  ],
-  submit: 'Renew',
-  async run({ ttl }) {
-    await callPin('PATCH', pin, '', { body: ttl ? { ttl } : { expires: null } });
-    toast('Pin renewed.');
-  },
-});
 
 /** @param {Pin} pin */
 export async function retry(pin) {

@@ -5,6 +5,7 @@ import { h, update } from './dom.js';
 import { filePicker } from './files.js';
 import { abbreviated, commaList, count, plural, shown } from './format.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
+import { expiryFields, expiryOf } from './pin_expiry.js';
 import { notice, someOf, table } from './widgets.js';
 
 /** @typedef {Schemas['ParsedList']} List */
@@ -47,8 +48,9 @@ function listPinner() {
   const done = new Set();
 
   /** @param {List['entries'][number]['pin']} pin @param {Record<string, string>} values */
-  function requestOf(pin, { replicas, ttl, tags }) {
-    const request = { replicas: parseReplicas(replicas), ttl: (!('expires' in pin) && ttl) || undefined, tags: commaList(tags), ...pin };
+  function requestOf(pin, values) {
+    const expiry = 'expires' in pin || 'ttl' in pin ? {} : expiryOf(values);
+    const request = { replicas: parseReplicas(values.replicas), tags: commaList(values.tags), ...expiry, ...pin };
     const text = JSON.stringify(request);
     if (!keys.has(text)) keys.set(text, idempotencyKey());
     return { key: keys.get(text), ...request };
@@ -99,7 +101,7 @@ export function addPins(dropped) {
     body: [
       labelled('CIDs', area, 'CIDs or links, or one on each line with a name after it; or CSV, JSON or the output of ipfs pin ls.'),
       picker.element,
-      h('div', { class: 'pair' }, replicasField(), field('Keep for', 'ttl', { hint: 'Such as 12h or 30d.' })),
+      h('div', { class: 'pair' }, replicasField(), expiryFields('')),
       field('Tags', 'tags', { hint: 'Separated by commas. Empty fields use the owner’s defaults.' }), review, picker.status,
     ],
     submit,
@@ -118,7 +120,7 @@ export function addPins(dropped) {
       try {
         const listed = reviewed ? await pinList(reviewed, values, picker.report, signal) : 0;
         const uploaded = await picker.uploadAll((name) =>
-          ({ name, replicas: values.replicas, ttl: values.ttl, tag: commaList(values.tags) }), signal);
+          ({ name, replicas: values.replicas, ...expiryOf(values), tag: commaList(values.tags) }), signal);
         toast(`${plural(listed + uploaded.length, 'pin')} added.`);
       } catch (error) {
         if (signal.aborted) toast('Cancelled. Pins that were already added stay.');

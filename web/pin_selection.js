@@ -4,6 +4,7 @@ import { checkbox, field, formDialog, messageOf, toast } from './dialog.js';
 import { h, update } from './dom.js';
 import { commaList, count, pinName, plural } from './format.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
+import { applyRenewal, renewalFields } from './pin_expiry.js';
 import { can } from './session.js';
 import { button, iconButton, progress, someOf } from './widgets.js';
 
@@ -12,7 +13,7 @@ const RATE_LIMIT_RETRIES = 5;
 /**
  * @typedef {object} Change
  * @property {string} label @property {string} done @property {boolean} [removes]
- * @property {(spared: number) => Child} body
+ * @property {(pins: Pin[], spared: number) => Child} body
  * @property {(pin: Pin, values: Record<string, string>) => Promise<unknown>} apply
  */
 
@@ -20,9 +21,8 @@ const RATE_LIMIT_RETRIES = 5;
 const CHANGES = [{
   label: 'Renew',
   done: 'renewed',
-  body: () => field('Keep for', 'ttl',
-    { hint: 'From now, such as 12h or 90d, even if that is sooner than a pin’s expiry. Empty keeps them indefinitely.' }),
-  apply: (pin, { ttl }) => callPin('PATCH', pin, '', { body: ttl ? { ttl } : { expires: null } }),
+  body: renewalFields,
+  apply: applyRenewal,
 }, {
   label: 'Tag',
   done: 'tagged',
@@ -42,7 +42,7 @@ const CHANGES = [{
   label: 'Remove',
   done: 'removed',
   removes: true,
-  body: (spared) => [h('p', {}, 'Their content is unpinned unless another pin needs it.'),
+  body: (_pins, spared) => [h('p', {}, 'Their content is unpinned unless another pin needs it.'),
     spared > 0 && h('p', {}, `${plural(spared, 'pin')} once had content, which may come back with its node, and will be skipped.`),
     spared > 0 && checkbox('Remove those too', 'include_lost')],
   apply: (pin) => callPin('DELETE', pin),
@@ -65,16 +65,17 @@ async function withinRateLimit(action) {
  * @param {Change} change @param {Map<string, Pin>} pins @param {boolean} byStatus
  */
 function applyDialog({ label, done, removes, body, apply }, pins, byStatus) {
-  const spared = new Set([...pins.values()].filter((pin) => removes && byStatus && pin.had_content));
+  const spared = new Set([...pins.values()].filter((pin) => removes && byStatus && pin.had_content).map(({ id }) => id));
+  const reviewed = [...pins.values()]; // a refresh of the list updates `pins`
   const status = h('div', { class: 'gauge' });
   let changed = 0;
   return formDialog({
     title: `${label}: ${plural(pins.size, 'pin')}`,
-    body: [h('small', {}, someOf([...pins.values()].map(pinName))), body(spared.size), status],
+    body: [h('small', {}, someOf(reviewed.map(pinName))), body(reviewed, spared.size), status],
     submit: label,
     danger: removes,
     async run(values, signal) {
-      const all = [...pins.values()].filter((pin) => values.include_lost || !spared.has(pin));
+      const all = reviewed.filter(({ id }) => pins.has(id) && (values.include_lost || !spared.has(id)));
       const skipped = pins.size - all.length;
       /** @type {string[]} */
       const failures = [];
@@ -134,6 +135,7 @@ export function pinSelection(onChange, byStatus) {
     /** @param {Pin[]} shown */
     setPage(shown) {
       page = shown;
+      for (const pin of shown.filter(({ id }) => pins.has(id))) pins.set(pin.id, pin);
       draw();
     },
     pageCheckbox() {

@@ -58,11 +58,10 @@ class Pages(ConsoleStory):
         self.choose("notes 100%.txt", "Edit")
         self.submit("Save", Name=MARKUP, Tags=MARKUP)
         self.choose(MARKUP, "Renew")
-        expect(self.dialog.get_by_label("Keep for")).to_have_value("")  # it does not expire, and must not start to
-        self.submit("Renew", closes=False, Keep_for="soon")
-        expect(self.dialog.get_by_role("alert")).to_contain_text("soon")
-        self.expect_refusal(400)
-        self.submit("Renew", Keep_for="90d")
+        expect(self.dialog.get_by_label("Keep for")).to_have_value("forever")  # it must not start to expire
+        self.dialog.get_by_label("Keep for").select_option("90 days")
+        self.dialog.get_by_label("sooner").check()
+        self.submit("Renew")
         expect(self.row(MARKUP)).to_contain_text("in 90 days")
         self.check("pins")
         self.follow(MARKUP)

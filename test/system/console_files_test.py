@@ -1,5 +1,6 @@
 """The console as a file manager, in Chromium and on real Kubo nodes with a gateway."""
 
+import datetime
 import pathlib
 import re
 import subprocess
@@ -181,6 +182,49 @@ class Files(ConsoleStory):
         self.follow("Show the pins of all owners")
         self.page.get_by_label("Search").fill("of a tenant")
         expect(self.row("of a tenant")).to_contain_text(self.owner)
+
+    def days_left(self) -> dict[str, int | None]:
+        now = datetime.datetime.now(datetime.UTC)
+        return {
+            pin["name"]: round((datetime.datetime.fromisoformat(pin["expires"]) - now) / datetime.timedelta(days=1))
+            if "expires" in pin
+            else None
+            for pin in self.pins(self.owner)
+        }
+
+    def test_an_earlier_expiry_needs_a_confirmation(self) -> None:
+        self.pinned("archive")
+        self.enter("Pins")
+        self.choose("archive", "Renew")
+        self.see("Current expiryNever", self.dialog)
+        self.dialog.get_by_label("Keep for").select_option("6 months")
+        self.see("in 180 days", self.dialog)
+        self.submit("Renew", closes=False)
+        self.check("renew")
+        self.assertEqual(self.days_left(), {"archive": None})
+        self.dialog.get_by_label("sooner").check()
+        self.submit("Renew")
+        self.see("archive now expires on")
+        self.assertEqual(self.days_left(), {"archive": 180})
+
+        self.choose("archive", "Renew")
+        self.dialog.get_by_label("Keep for").select_option("Until a date")
+        day = datetime.date.today() + datetime.timedelta(days=400)
+        self.submit("Renew", Last_day=day.isoformat())
+        expires = datetime.datetime.fromisoformat(self.pins(self.owner)[0]["expires"]).astimezone()
+        self.assertEqual((expires.date(), expires.hour), (day, 23))
+
+    def test_renewing_does_not_shorten_a_pin_that_changed_meanwhile(self) -> None:
+        self.pinned("short", ttl="2d")
+        extended = self.pinned("extended", ttl="2d")
+        self.enter("Pins")
+        expect(self.page.locator("tbody tr")).to_have_count(2)
+        self.page.get_by_label("Select page").check()
+        self.click("Renew selected")
+        self.p.ask("PATCH", f"/v1/pins/{extended['id']}", {"expires": None}, self.key)
+        self.submit("Renew", closes=False)
+        self.see("1 pin renewed, and 1 failed:\nextended", self.dialog)
+        self.assertEqual(self.days_left(), {"short": 30, "extended": None})
 
 
 class OnCluster(Files):

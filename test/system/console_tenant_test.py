@@ -197,8 +197,12 @@ class Tenant(ConsoleStory):
             for name in ("file-52", "file-51"):
                 self.page.get_by_label(f"Select {name}").check()
 
+        select()
+        self.click("Renew selected")
+        self.dialog.get_by_label("Keep for").select_option("90 days")
+        self.dialog.get_by_label("remove 2 of 2 pins sooner").check()
+        self.submit("Renew")
         for action, fields in (
-            ("Renew", {"Keep_for": "90d"}),
             ("Tag", {"Add_tags": "new", "Remove_tags": "old"}),
             ("Set copies", {"Copies": "2"}),
         ):
