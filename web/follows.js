@@ -6,23 +6,26 @@ import { abbreviated, capitalized, commaList, shown } from './format.js';
 import { pagedPanel } from './live.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
 import { pinAddress } from './pin_view.js';
+import { readGateway, visibilityField } from './pin_visibility.js';
 import { can } from './session.js';
 import { badge, button, empty, pageHeader, table, when } from './widgets.js';
 
 /** @typedef {Schemas['Follow']} Follow */
 
-const follow = () => formDialog({
+/** @param {ReturnType<typeof visibilityField>} visibility */
+const follow = (visibility) => formDialog({
   title: 'Follow a name',
   body: [
     field('Name', 'name', { required: true, placeholder: 'example.org or k51…', hint: 'Following a name again replaces its settings.' }),
     h('div', { class: 'pair' }, field('Check every', 'every', { placeholder: '10m' }),
       field('Versions to keep', 'keep', { type: 'number', min: 1, max: 100, value: 1, required: true })),
     h('div', { class: 'pair' }, replicasField(), field('Tags', 'tags', { hint: 'Separated by commas.' })),
+    visibility.element,
   ],
   submit: 'Follow',
   async run({ name, every, keep, replicas, tags }) {
-    await call('POST', '/v1/follows',
-      { body: { name, every: every || undefined, keep: Number(keep), pin: { replicas: parseReplicas(replicas), tags: commaList(tags) } } });
+    const pin = { replicas: parseReplicas(replicas), tags: commaList(tags), gateway: visibility.setting() };
+    await call('POST', '/v1/follows', { body: { name, every: every || undefined, keep: Number(keep), pin } });
     toast('The name is followed.');
   },
 });
@@ -55,7 +58,8 @@ export function followsPage({ signal }) {
   ])), { everyMs: 3000 });
   return [
     pageHeader('Names', 'IPNS and DNSLink names whose target stays pinned.',
-      can('pins:write') && button('Follow a name', async () => await follow() && view.refresh(), { class: 'primary' })),
+      can('pins:write') && button('Follow a name',
+        async () => await follow(visibilityField(await readGateway())) && view.refresh(), { class: 'primary' })),
     h('div', { class: 'card' }, view.element),
   ];
 }

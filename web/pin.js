@@ -3,11 +3,12 @@ import { callPin } from './api.js';
 import { h, update } from './dom.js';
 import { pinIcon } from './file_icon.js';
 import { bytes, capitalized, holderName, pinName, plural } from './format.js';
-import { panel } from './live.js';
+import { cached, panel } from './live.js';
 import { contentPage, rootContent } from './pin_content.js';
 import { pinControls } from './pin_menu.js';
 import { lastPosition } from './pin_search.js';
 import { copyCount, isReadable, pinStatus } from './pin_view.js';
+import { publicMark, readGateway } from './pin_visibility.js';
 import { me } from './session.js';
 import { badge, card, chips, copyable, empty, facts, notice, pageHeader, progress, table, when } from './widgets.js';
 
@@ -84,6 +85,7 @@ export function pinPage({ arg, query, signal }) {
   let preview;
   /** @type {Child} */
   let last;
+  const gateway = cached(() => readGateway(ref.owner, signal), 10000);
   const view = panel(signal, async () => {
     if (last && document.querySelector('dialog')) return last; // the dialog may replace or remove the pin
     /** @type {Pin} */
@@ -94,7 +96,7 @@ export function pinPage({ arg, query, signal }) {
     update(placement, card('Copies', copies(pin)), leftOut(pin));
     body.hidden = false;
     last = [
-      pageHeader([pinIcon(pin), h('bdi', {}, pinName(pin)), ' ', pinStatus(pin)], undefined,
+      pageHeader([pinIcon(pin), h('bdi', {}, pinName(pin)), ' ', pinStatus(pin), publicMark(pin, await gateway())], undefined,
         pinControls(pin, { onChange: () => location.hash.includes(arg) && view.refresh(), onRemoved: () => location.assign(list) })),
       notices(pin),
     ];

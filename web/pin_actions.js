@@ -3,6 +3,7 @@ import { callPin } from './api.js';
 import { confirmDialog, field, formDialog, toast } from './dialog.js';
 import { h } from './dom.js';
 import { commaList, pinName, replicaRange } from './format.js';
+import { optsOut, readGateway, visibilityField } from './pin_visibility.js';
 
 /** @param {string} [value] @param {boolean} [required] */
 export const replicasField = (value, required) => field('Copies', 'replicas', {
@@ -20,10 +21,12 @@ export function parseReplicas(text) {
 export async function edit(listed) {
   /** @type {Pin} */
   const pin = await callPin('GET', listed);
+  const visibility = visibilityField(await readGateway(listed.owner), !optsOut(pin));
   return formDialog({
     title: 'Edit pin',
     body: [
       field('Name', 'name', { value: pin.name, maxlength: 255 }),
+      visibility.element,
       field('Tags', 'tags', { value: pin.tags?.join(', '), hint: 'Separated by commas.' }),
       h('div', { class: 'pair' }, replicasField(replicaRange(pin.replicas)),
         field('Priority', 'priority', { type: 'number', min: -100, max: 100, value: pin.priority, hint: 'Higher is fetched first.' })),
@@ -33,7 +36,10 @@ export async function edit(listed) {
     async run({ name, tags, replicas, priority, zones }) {
       await callPin('PATCH', listed, '', {
         headers: { 'If-Match': `"${pin.revision}"` },
-        body: { name, tags: commaList(tags), replicas: parseReplicas(replicas), priority: Number(priority), zones: commaList(zones) },
+        body: {
+          name, tags: commaList(tags), replicas: parseReplicas(replicas), priority: Number(priority), zones: commaList(zones),
+          gateway: visibility.isChanged() ? visibility.setting() : undefined, // a cluster refuses this field during an upgrade
+        },
       });
       toast('Pin saved.');
     },

@@ -6,6 +6,7 @@ import { filePicker } from './files.js';
 import { abbreviated, commaList, count, plural, shown } from './format.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
 import { expiryFields, expiryOf } from './pin_expiry.js';
+import { GATEWAY_KEY, readGateway, visibilityField } from './pin_visibility.js';
 import { notice, someOf, table } from './widgets.js';
 
 /** @typedef {Schemas['ParsedList']} List */
@@ -40,6 +41,12 @@ const understood = ({ entries, refused, notes, repeats }) => h('section', { clas
   repeats > 0 && h('small', {}, `${plural(repeats, 'repeated entry is', 'repeated entries are')} left out.`),
   notes.map((note) => h('small', {}, `Note: ${note.detail} (${plural(note.count, 'entry', 'entries')}, from line ${note.line}).`)));
 
+/** An entry is public only if both it and the form allow that. @param {Record<string, unknown>} pin @param {string} setting */
+function withGateway(pin, setting) {
+  const { [GATEWAY_KEY]: own = pin.gateway, ...meta } = /** @type {Record<string, string>} */ (pin.meta ?? {});
+  return !setting || own === 'off' ? pin : { ...pin, meta, gateway: setting };
+}
+
 /** Pins lists.  It remembers what it has sent, so that a retry or a corrected list adds nothing twice. */
 function listPinner() {
   /** @type {Map<string, string>} */
@@ -50,7 +57,8 @@ function listPinner() {
   /** @param {List['entries'][number]['pin']} pin @param {Record<string, string>} values */
   function requestOf(pin, values) {
     const expiry = 'expires' in pin || 'ttl' in pin ? {} : expiryOf(values);
-    const request = { replicas: parseReplicas(values.replicas), tags: commaList(values.tags), ...expiry, ...pin };
+    const entry = withGateway(pin, values.gateway);
+    const request = { replicas: parseReplicas(values.replicas), tags: commaList(values.tags), ...expiry, ...entry };
     const text = JSON.stringify(request);
     if (!keys.has(text)) keys.set(text, idempotencyKey());
     return { key: keys.get(text), ...request };
@@ -82,8 +90,9 @@ function listPinner() {
 }
 
 /** @param {import('./files.js').Upload[]} [dropped] */
-export function addPins(dropped) {
-  const area = h('textarea', { rows: 4, spellcheck: 'false', placeholder: 'bafybei… optional name' });
+export async function addPins(dropped) {
+  const visibility = visibilityField(await readGateway());
+  const area = h('textarea', { rows: 2, spellcheck: 'false', placeholder: 'bafybei… optional name' });
   const picker = filePicker(dropped);
   const review = h('div');
   const submit = h('span', {}, 'Add');
@@ -101,11 +110,14 @@ export function addPins(dropped) {
     body: [
       labelled('CIDs', area, 'CIDs or links, or one on each line with a name after it; or CSV, JSON or the output of ipfs pin ls.'),
       picker.element,
+      visibility.element,
       h('div', { class: 'pair' }, replicasField(), expiryFields('')),
       field('Tags', 'tags', { hint: 'Separated by commas. Empty fields use the owner’s defaults.' }), review, picker.status,
     ],
     submit,
-    async run(values, signal) {
+    async run(fields, signal) {
+      /** @type {Record<string, string>} */
+      const values = { ...fields, gateway: visibility.setting() ?? '' };
       const text = area.value;
       if (text.trim() && !reviewed) {
         const list = await readList(text, signal);
@@ -120,7 +132,7 @@ export function addPins(dropped) {
       try {
         const listed = reviewed ? await pinList(reviewed, values, picker.report, signal) : 0;
         const uploaded = await picker.uploadAll((name) =>
-          ({ name, replicas: values.replicas, ...expiryOf(values), tag: commaList(values.tags) }), signal);
+          ({ name, replicas: values.replicas, ...expiryOf(values), tag: commaList(values.tags), gateway: values.gateway }), signal);
         toast(`${plural(listed + uploaded.length, 'pin')} added.`);
       } catch (error) {
         if (signal.aborted) toast('Cancelled. Pins that were already added stay.');

@@ -5,6 +5,7 @@ import { h, update } from './dom.js';
 import { filePicker } from './files.js';
 import { cidIn, plural } from './format.js';
 import { pinAddress } from './pin_view.js';
+import { audience, optsOut, readGateway } from './pin_visibility.js';
 
 /** @param {Pin} pin @param {ReturnType<typeof filePicker>} picker @param {AbortSignal} signal */
 async function replaceByUpload(pin, picker, signal) {
@@ -25,7 +26,8 @@ export async function replace(shown) {
   const replaced = await formDialog({
     title: 'Replace content',
     body: [h('p', {}, 'The pin gets a new id and keeps its settings. The old content stays until the new one is pinned.'),
-      field('New CID', 'cid', { hint: 'Or upload a file or a folder.' }), picker.element, picker.status],
+      field('New CID', 'cid', { hint: 'Or upload a file or a folder.' }), picker.element, picker.status,
+      h('small', {}, audience(await readGateway(shown.owner), !optsOut(shown)))],
     submit: 'Replace',
     async run({ cid }, signal) {
       if (picker.count() + Number(Boolean(cid)) !== 1) throw new Error('Enter a CID, or choose one file or folder.');

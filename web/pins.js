@@ -6,12 +6,13 @@ import { pinIcon } from './file_icon.js';
 import { droppedUploads } from './files.js';
 import { abbreviated, bytes, pinName, pinTotal, plural } from './format.js';
 import { ownerWithoutPins } from './getting_started.js';
-import { pagedPanel, panel, throttled, watchEvents } from './live.js';
+import { cached, pagedPanel, panel, throttled, watchEvents } from './live.js';
 import { addPins } from './pin_add.js';
 import { pinControls } from './pin_menu.js';
 import { isShortened, lastPosition, savePosition, searchOf, unshortened } from './pin_search.js';
 import { pinSelection } from './pin_selection.js';
 import { copyCount, pinLink, pinStatus } from './pin_view.js';
+import { publicMark, readGateway } from './pin_visibility.js';
 import { can, me, seesAllPins } from './session.js';
 import { button, chips, disclosure, empty, fileName, fileTable, pageHeader, when } from './widgets.js';
 
@@ -23,11 +24,14 @@ const STATUSES = { '': 'Any', queued: 'Queued', pinning: 'Pinning', pinned: 'Pin
 const nameCell = (pin, checkbox) => fileName([checkbox, pinIcon(pin)], pinLink(pin),
   [pinName(pin) !== abbreviated(pin.cid) && h('code', { title: pin.cid }, abbreviated(pin.cid)), chips(pin.tags)]);
 
-/** @param {Pin[]} pins @param {ReturnType<typeof pinSelection> | false} selection @param {() => void} onChange */
-const pinTable = (pins, selection, onChange) => fileTable(pins, [
+/**
+ * @param {Pin[]} pins @param {Schemas['GatewaySettings']} gateway
+ * @param {ReturnType<typeof pinSelection> | false} selection @param {() => void} onChange
+ */
+const pinTable = (pins, gateway, selection, onChange) => fileTable(pins, [
   ['Name', (pin) => nameCell(pin, selection && selection.checkbox(pin)), 'wide'],
   pins.some((pin) => pin.owner) && ['Owner', (pin) => h('span', { class: 'owner', title: pin.owner }, pin.owner)],
-  ['Status', pinStatus],
+  ['Status', (pin) => [pinStatus(pin), publicMark(pin, gateway)]],
   ['Copies', copyCount, 'optional'],
   ['Size', (pin) => (pin.size === undefined ? '–' : bytes(pin.size)), 'number'],
   !pins.some((pin) => pin.owner) && ['Created', (pin) => when(pin.created), 'optional'],
@@ -59,6 +63,7 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
   const { id: wanted, cid, name } = searchOf(search);
   const query = { status, tag, cid, name, match: name && 'ipartial', all_owners: all, copies: true, limit: PAGE_SIZE };
   const scans = Boolean(wanted ? all : !cid && (search || status || tag));
+  const gateway = cached(() => readGateway(undefined, signal), POLL_MS);
   const selection = pinSelection(() => view.refresh(), Boolean(status));
   /** @type {{cursor?: string, pins: Pin[]}} */
   let shown = { pins: [] };
@@ -94,11 +99,11 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
     return [shown.pins, next];
   }
 
-  const view = pagedPanel(signal, fetchPage, (pins) => {
+  const view = pagedPanel(signal, fetchPage, async (pins) => {
     onPage(pins);
     selection.setPage(pins);
     if (pins.length === 0) return noPins(filter, cursors.length === 1, signal);
-    return pinTable(pins, can('pins:write') && selection, () => view.refresh());
+    return pinTable(pins, await gateway(), can('pins:write') && selection, () => view.refresh());
   }, {
     cursors,
     everyMs: scans ? undefined : POLL_MS,

@@ -597,6 +597,7 @@ static void make_api(struct server *s)
 			     .slots = { (unsigned)c->gateway.max_concurrent,
 					(unsigned)c->gateway.max_per_client, WAITING_PER_OWNER },
 			     .requests_per_s = (uint32_t)c->gateway.requests_per_second,
+			     .listens = *c->gateway.listen != '\0',
 			     .serves_stored = c->gateway.serve == GATEWAY_SERVES_STORED,
 			     .forwarded_host = c->gateway.forwarded_host },
 		.checkup = node_threads_policy(c),

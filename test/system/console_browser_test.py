@@ -48,6 +48,7 @@ class Pages(ConsoleStory):
             dataTransfer.items.add(new File(['dropped content'], 'notes 100%.txt'));
             dispatchEvent(new DragEvent('drop', {dataTransfer}));
         }""")
+        self.see("This service has no public gateway", self.dialog)
         self.submit("Add", Copies="2", Tags="docs, team")
         expect(self.row("notes 100%.txt")).to_contain_text("Pinned2 of 2")
         [pin] = self.pins("upload")
@@ -296,7 +297,7 @@ class SignIn(ConsoleStory):
 
     def test_no_role_is_offered_a_page_that_the_server_refuses(self):
         self.p.cli("price", "set", "default", "--currency", "USD", "--rate", "0.02")
-        for role, scope, links in (("owner-admin", "--owner=staff", 11), ("billing", "--owner=staff", 5),
+        for role, scope, links in (("owner-admin", "--owner=staff", 12), ("billing", "--owner=staff", 5),
                                    ("auditor", "--all-owners", 9), ("operator", "--all-owners", 8),
                                    ("billing", "--all-owners", 6)):
             key = self.p.owner_key("staff", "metrics")

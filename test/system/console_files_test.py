@@ -9,7 +9,7 @@ import urllib.parse
 import servers
 from browser import PHONE, ConsoleStory, expect
 from distributed import two_servers
-from servers import Pinfold, until
+from servers import Pinfold, cid_of, until
 
 
 class Files(ConsoleStory):
@@ -225,6 +225,63 @@ class Files(ConsoleStory):
         self.submit("Renew", closes=False)
         self.see("1 pin renewed, and 1 failed:\nextended", self.dialog)
         self.assertEqual(self.days_left(), {"short": 30, "extended": None})
+
+    def is_served(self, cid: str) -> bool:
+        return servers.ask(self.gateway_port, "GET", f"/ipfs/{cid}").status == 200
+
+    def choose_files(self, **files: bytes) -> None:
+        """Opens the dialog that adds pins, with NAME.txt for each argument."""
+        for name, content in files.items():
+            (self.dir / f"{name}.txt").write_bytes(content)
+        self.click("Add pins")
+        self.dialog.get_by_label("Drop files here").set_input_files([self.dir / f"{name}.txt" for name in files])
+
+    def test_who_can_read_a_pin_is_shown_and_changed(self) -> None:
+        self.enter("Pins")
+        self.choose_files(payroll=b"salaries")
+        self.see("Anyone who has the CID can read it on the gateway", self.dialog)
+        self.check("add-public")
+        self.dialog.get_by_role("switch").uncheck()
+        self.submit("Add")
+        row = self.row("payroll.txt")
+        expect(row).to_contain_text("Pinned")
+        expect(row).not_to_contain_text("Public")
+        [pin] = self.pins(self.owner)
+        self.assertFalse(self.is_served(pin["cid"]))
+        self.choose("payroll.txt", "Edit")
+        expect(self.dialog.get_by_role("switch")).not_to_be_checked()
+        self.dialog.get_by_role("switch").check()
+        self.submit("Save")
+        expect(row).to_contain_text("Public")
+        until(lambda: self.is_served(pin["cid"]), "the gateway serves it")
+
+        self.p.cli("owner", "set", self.owner, "--gateway", "off")
+        until(lambda: self.p.ask("GET", "/v1/gateway", key=self.key).json["banned"], "the ban applies")
+        self.page.reload()
+        self.choose("payroll.txt", "Edit")
+        self.see("An admin keeps all pins of this owner off the gateway", self.dialog)
+        expect(row).not_to_contain_text("Public")
+
+    def test_the_gateway_default_applies_to_lists_and_names(self) -> None:
+        self.enter("Access", "Gateway")
+        self.click("Change default")
+        self.dialog.get_by_label("New pins").select_option("off")
+        self.submit("Save")
+        self.see("New pins are not public")
+        self.check("gateway-default")
+        self.follow("Pins")
+        self.click("Add pins")
+        expect(self.dialog.get_by_role("switch")).not_to_be_checked()
+        self.submit("Review", closes=False, CIDs=f'{{"cid": "{cid_of("listed")}", "gateway": "on"}}')
+        self.submit("Add")
+        self.assertEqual([pin["meta"] for pin in self.pins(self.owner)], [{"pinfold.gateway": "off"}])
+        self.follow("Names")
+        self.click("Follow a name")
+        expect(self.dialog.get_by_role("switch")).not_to_be_checked()
+        self.dialog.get_by_role("switch").check()
+        self.submit("Follow", Name=self.kubos[0].id)
+        [follow] = self.p.ask("GET", "/v1/follows", key=self.key).json["follows"]
+        self.assertEqual(follow["pin"]["meta"], {"pinfold.gateway": "on"})
 
 
 class OnCluster(Files):

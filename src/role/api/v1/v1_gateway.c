@@ -7,6 +7,7 @@ bool v1_get_gateway(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
 	struct pins *pins = c->api->options.pins;
+	const struct api_gateway *gateway = &c->api->options.gateway;
 	enum gateway_default own;
 	bool off, served;
 
@@ -19,7 +20,9 @@ bool v1_get_gateway(struct call *c, struct err *err)
 	json_key_cstr(&w, "default", off ? "off" : "on");
 	json_key_bool(&w, "inherited", own == GATEWAY_AS_SERVER);
 	json_key_bool(&w, "banned", !served);
-	json_key_bool(&w, "serves_stored", c->api->options.gateway.serves_stored);
+	json_key_bool(&w, "serves_stored", gateway->serves_stored);
+	json_key_bool(&w, "enabled",
+		      gateway->listens || (gateway->public_url && *gateway->public_url));
 	json_end_object(&w);
 	return reply_json(c, 200);
 }
