@@ -142,20 +142,24 @@ export async function postLines(route, lines, signal) {
 
 /**
  * Uploads a file or a folder and pins it.  Unlike fetch, XMLHttpRequest reports upload progress.
- * @param {FormData} form @param {Options} options @param {(share: number) => void} onProgress
+ * @param {FormData} form @param {{query: Query, signal: AbortSignal, owner: string}} options @param {(share: number) => void} onProgress
  * @returns {Promise<Pin>}
  */
-export function upload(form, { query, signal, owner }, onProgress) {
-  return new Promise((resolve, reject) => {
-    const xhr = new XMLHttpRequest();
-    xhr.open('POST', withQuery('/v1/add', query));
-    for (const [name, value] of Object.entries(baseHeaders(owner ?? client.owner))) xhr.setRequestHeader(name, value);
-    xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
-    xhr.onloadend = () => {
-      if (xhr.status >= 200 && xhr.status < 300) resolve(JSON.parse(xhr.responseText));
-      else reject(new ApiError(xhr.status, xhr.responseText));
-    };
-    signal?.addEventListener('abort', () => xhr.abort());
+export async function upload(form, options, onProgress) {
+  const { query, signal, owner } = options;
+  const sentAt = performance.now();
+  const xhr = new XMLHttpRequest();
+  signal.throwIfAborted();
+  signal.addEventListener('abort', () => xhr.abort());
+  xhr.open('POST', withQuery('/v1/add', query));
+  for (const [name, value] of Object.entries(baseHeaders(owner))) xhr.setRequestHeader(name, value);
+  xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
+  await new Promise((resolve) => {
+    xhr.onloadend = resolve;
     xhr.send(form);
   });
+  if (xhr.status >= 200 && xhr.status < 300) return JSON.parse(xhr.responseText);
+  const error = new ApiError(xhr.status, xhr.responseText);
+  if (await reauthenticated(error, sentAt)) return upload(form, options, onProgress);
+  throw error;
 }

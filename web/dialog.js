@@ -83,6 +83,7 @@ export function formDialog({ title, body, submit, danger, run }) {
       update(problem, errorBox(error));
       confirm.disabled = false;
       confirm.focus();
+      problem.scrollIntoView({ block: 'nearest' }); // the buttons of a long form are always in view
     }
   };
   document.body.append(dialog);

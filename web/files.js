@@ -1,9 +1,8 @@
-// Chooses files and folders, and uploads them.
-import { upload } from './api.js';
+// Chooses files and folders for an upload.
 import { messageOf } from './dialog.js';
 import { h, update } from './dom.js';
 import { bytes, count, plural, shown } from './format.js';
-import { progress } from './widgets.js';
+import { icon } from './icons.js';
 
 /** @typedef {{path: string[], file?: File}} Part A file, or without one a directory. */
 /** @typedef {{name: string, parts: Part[]}} Upload What becomes one pin. */
@@ -55,7 +54,7 @@ function folderUploads(files) {
 const isHidden = ({ path }) => path.slice(1).some((name) => name.startsWith('.'));
 
 /** Kubo needs each directory followed at once by its content. @param {Part[]} parts */
-function formOf(parts) {
+export function formOf(parts) {
   const form = new FormData();
   for (const { path, file } of parts.toSorted((a, b) => (a.path.join('\0') < b.path.join('\0') ? -1 : 1))) {
     form.append('file', file?.slice(0, file.size, 'application/octet-stream') ?? new Blob([], { type: 'application/x-directory' }),
@@ -64,14 +63,17 @@ function formOf(parts) {
   return form;
 }
 
+/** @param {Part[]} parts */
+export const sizeOf = (parts) => parts.reduce((sum, { file }) => sum + (file?.size ?? 0), 0);
+
 /** @param {Upload} item */
 function describe({ name, parts }) {
-  const size = bytes(parts.reduce((sum, { file }) => sum + (file?.size ?? 0), 0));
+  const size = bytes(sizeOf(parts));
   return `${shown(name, 'Unnamed')} (${parts[0].file ? '' : `${plural(parts.filter(({ file }) => file).length, 'file')}, `}${size})`;
 }
 
 /**
- * The controls that choose what to upload, and a progress bar.
+ * The controls that choose what to upload.
  * @param {Upload[]} [initial]
  */
 export function filePicker(initial = []) {
@@ -82,8 +84,7 @@ export function filePicker(initial = []) {
   const hiddenCount = h('span');
   const hiddenChoice = h('label', { class: 'check' }, withHidden, hiddenCount);
   const chosen = h('small');
-  const status = h('div', { class: 'gauge' });
-  const zone = h('div', { class: 'drop-zone' },
+  const zone = h('div', { class: 'drop-zone' }, icon('upload'),
     h('label', {}, files, h('span', {}, 'Drop files here, or choose files')),
     h('label', {}, folder, h('span', {}, 'Choose a folder')), chosen);
   /** @param {Upload} item */
@@ -99,9 +100,6 @@ export function filePicker(initial = []) {
       items.length > NAMES_SHOWN && ` and ${count(items.length - NAMES_SHOWN)} more`);
   }
 
-  /** @param {string} text @param {number} share */
-  const report = (text, share) => update(status, h('span', {}, text), progress('Progress', share));
-
   choose(items);
   files.onchange = () => choose([...files.files ?? []].map(fileUpload));
   folder.onchange = () => choose(folderUploads([...folder.files ?? []]));
@@ -114,28 +112,5 @@ export function filePicker(initial = []) {
       update(chosen, `The dropped files cannot be read. ${messageOf(error)}`);
     });
   };
-  return {
-    element: [zone, hiddenChoice],
-    status,
-    report,
-    count: () => items.length,
-    /**
-     * Uploads one after the other.  After a failure, those that are left stay chosen.
-     * @param {(name: string) => Query} queryOf @param {AbortSignal} signal @param {string} [owner]
-     */
-    async uploadAll(queryOf, signal, owner) {
-      /** @type {Pin[]} */
-      const pins = [];
-      for (const { name, parts } of items.map(selected)) {
-        signal.throwIfAborted();
-        const text = `Uploading ${shown(name, 'a file')}`;
-        report(text, 0);
-        pins.push(await upload(formOf(parts), { query: queryOf(name), signal, owner }, (share) => report(text, share)).catch((error) => {
-          throw new Error(`Upload of ${shown(name, 'a file')} failed. ${messageOf(error)}`);
-        }));
-        choose(items.slice(1));
-      }
-      return pins;
-    },
-  };
+  return { element: [zone, hiddenChoice], chosen: () => items.map(selected) };
 }

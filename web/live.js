@@ -83,6 +83,9 @@ export function throttled(action, ms) {
   };
 }
 
+/** Refreshes the lists of pins after a change that did not start on them, such as an upload or an undo. */
+export const announcePinChange = () => dispatchEvent(new Event('pinchange'));
+
 /** Shares one result of `load` for `ms`. @template T @param {() => Promise<T>} load @param {number} ms */
 export function cached(load, ms) {
   /** @type {Promise<T> | undefined} */

@@ -17,6 +17,8 @@ import { initSessionRenewal } from './session_renewal.js';
 import { shell } from './shell.js';
 import { signInPage } from './sign_in.js';
 import { initTheme } from './theme.js';
+import { confirmDroppingUploads, initUploadTray } from './upload_tray.js';
+import { dropUploads } from './uploads.js';
 import { usagePage } from './usage.js';
 import { button, empty, pageHeader } from './widgets.js';
 
@@ -76,6 +78,7 @@ function render() {
       render();
     },
     async onSignOut() {
+      if (!await confirmDroppingUploads('Sign out')) return;
       leave.abort(); // or the server would refuse the page's open requests
       history.replaceState(null, '', '#/');
       await signOut().finally(render);
@@ -94,11 +97,13 @@ client.onStepUp = stepUp;
 initSessionRenewal({
   onRolesChanged: render,
   onAbandoned() {
+    dropUploads();
     history.replaceState(null, '', '#/');
     render();
   },
 });
 initTheme();
+initUploadTray();
 try {
   await resumeSession();
   addEventListener('hashchange', navigate);

@@ -10,6 +10,7 @@ import { lastPosition } from './pin_search.js';
 import { copyCount, isReadable, pinStatus } from './pin_view.js';
 import { publicMark, readGateway } from './pin_visibility.js';
 import { me } from './session.js';
+import { isBeingReplaced } from './uploads.js';
 import { badge, card, chips, copyable, empty, facts, notice, pageHeader, progress, table, when } from './widgets.js';
 
 /** @param {Schemas['Copy']} copy @param {Pin} pin */
@@ -87,7 +88,7 @@ export function pinPage({ arg, query, signal }) {
   let last;
   const gateway = cached(() => readGateway(ref.owner, signal), 10000);
   const view = panel(signal, async () => {
-    if (last && document.querySelector('dialog')) return last; // the dialog may replace or remove the pin
+    if (last && (document.querySelector('dialog') || isBeingReplaced(arg))) return last; // the pin may be gone at any moment
     /** @type {Pin} */
     const pin = { ...await callPin('GET', ref, '', { signal }), ...ref };
     preview ||= isReadable(pin) && rootContent(pin, signal);

@@ -4,10 +4,12 @@ import { field, formDialog, labelled, toast } from './dialog.js';
 import { h, update } from './dom.js';
 import { filePicker } from './files.js';
 import { abbreviated, commaList, count, plural, shown } from './format.js';
+import { announcePinChange } from './live.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
 import { expiryFields, expiryOf } from './pin_expiry.js';
 import { GATEWAY_KEY, readGateway, visibilityField } from './pin_visibility.js';
-import { notice, someOf, table } from './widgets.js';
+import { enqueueUploads } from './uploads.js';
+import { notice, progress, someOf, table } from './widgets.js';
 
 /** @typedef {Schemas['ParsedList']} List */
 
@@ -95,6 +97,9 @@ export async function addPins(dropped) {
   const area = h('textarea', { rows: 2, spellcheck: 'false', placeholder: 'bafybei… optional name' });
   const picker = filePicker(dropped);
   const review = h('div');
+  const status = h('div', { class: 'gauge' });
+  /** @param {string} text @param {number} share */
+  const report = (text, share) => update(status, h('span', {}, text), progress('Progress', share));
   const submit = h('span', {}, 'Add');
   const pinList = listPinner();
   /** The list that the user has seen. @type {List | undefined} */
@@ -108,11 +113,11 @@ export async function addPins(dropped) {
   return formDialog({
     title: 'Add pins',
     body: [
-      labelled('CIDs', area, 'CIDs or links, or one on each line with a name after it; or CSV, JSON or the output of ipfs pin ls.'),
       picker.element,
+      labelled('CIDs', area, 'CIDs or links, or one on each line with a name after it; or CSV, JSON or the output of ipfs pin ls.'),
       visibility.element,
       h('div', { class: 'pair' }, replicasField(), expiryFields('')),
-      field('Tags', 'tags', { hint: 'Separated by commas. Empty fields use the owner’s defaults.' }), review, picker.status,
+      field('Tags', 'tags', { hint: 'Separated by commas. Empty fields use the owner’s defaults.' }), review, status,
     ],
     submit,
     async run(fields, signal) {
@@ -128,18 +133,18 @@ export async function addPins(dropped) {
         review.scrollIntoView();
         return false;
       }
-      if (picker.count() === 0 && !reviewed?.entries.length) throw new Error('Enter a CID or choose a file.');
+      if (picker.chosen().length === 0 && !reviewed?.entries.length) throw new Error('Enter a CID or choose a file.');
       try {
-        const listed = reviewed ? await pinList(reviewed, values, picker.report, signal) : 0;
-        const uploaded = await picker.uploadAll((name) =>
-          ({ name, replicas: values.replicas, ...expiryOf(values), tag: commaList(values.tags), gateway: values.gateway }), signal);
-        toast(`${plural(listed + uploaded.length, 'pin')} added.`);
+        if (reviewed) toast(`${plural(await pinList(reviewed, values, report, signal), 'pin')} added.`);
       } catch (error) {
         if (signal.aborted) toast('Cancelled. Pins that were already added stay.');
         throw error;
       } finally {
-        update(picker.status);
+        update(status);
+        if (reviewed) announcePinChange();
       }
+      enqueueUploads(picker.chosen(), (name) =>
+        ({ name, replicas: values.replicas, ...expiryOf(values), tag: commaList(values.tags), gateway: values.gateway }));
     },
   });
 }

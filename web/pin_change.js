@@ -1,17 +1,12 @@
 // Changes to a pin's content: replacing it, adding an origin, and checking its blocks.
 import { callPin, idempotencyKey } from './api.js';
 import { field, formDialog, toast } from './dialog.js';
-import { h, update } from './dom.js';
+import { h } from './dom.js';
 import { filePicker } from './files.js';
 import { cidIn, plural } from './format.js';
 import { pinAddress } from './pin_view.js';
 import { audience, optsOut, readGateway } from './pin_visibility.js';
-
-/** @param {Pin} pin @param {ReturnType<typeof filePicker>} picker @param {AbortSignal} signal */
-async function replaceByUpload(pin, picker, signal) {
-  const [made] = await picker.uploadAll(() => ({ replace: pin.id, inherit: 'true' }), signal, pin.owner);
-  return made;
-}
+import { enqueueUploads } from './uploads.js';
 
 /** The page of a replaced pin moves to the new one. @param {Pin} old @param {string} id */
 function showReplacement(old, id) {
@@ -22,27 +17,23 @@ function showReplacement(old, id) {
 export async function replace(shown) {
   const picker = filePicker();
   const headers = { 'Idempotency-Key': idempotencyKey() };
-  let id = '';
-  const replaced = await formDialog({
+  return formDialog({
     title: 'Replace content',
     body: [h('p', {}, 'The pin gets a new id and keeps its settings. The old content stays until the new one is pinned.'),
-      field('New CID', 'cid', { hint: 'Or upload a file or a folder.' }), picker.element, picker.status,
+      field('New CID', 'cid', { hint: 'Or upload a file or a folder.' }), picker.element,
       h('small', {}, audience(await readGateway(shown.owner), !optsOut(shown)))],
     submit: 'Replace',
-    async run({ cid }, signal) {
-      if (picker.count() + Number(Boolean(cid)) !== 1) throw new Error('Enter a CID, or choose one file or folder.');
-      try {
-        ({ id } = cid
-          ? await callPin('POST', shown, '/replace', { headers, body: { inherit: true, cid: cidIn(cid, true) ?? cid } })
-          : await replaceByUpload(shown, picker, signal));
-      } finally {
-        update(picker.status);
-      }
-      toast('Content replaced.');
+    async run({ cid }) {
+      if (picker.chosen().length + Number(Boolean(cid)) !== 1) throw new Error('Enter a CID, or choose one file or folder.');
+      /** @param {Pin} pin */
+      const onDone = ({ id }) => {
+        toast('Content replaced.');
+        showReplacement(shown, id);
+      };
+      if (cid) onDone(await callPin('POST', shown, '/replace', { headers, body: { inherit: true, cid: cidIn(cid, true) ?? cid } }));
+      else enqueueUploads(picker.chosen(), () => ({ replace: shown.id, inherit: 'true' }), { owner: shown.owner, onDone });
     },
   });
-  if (replaced) showReplacement(shown, id);
-  return replaced;
 }
 
 /** @param {Pin} shown */

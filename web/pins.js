@@ -14,7 +14,7 @@ import { pinSelection } from './pin_selection.js';
 import { copyCount, pinLink, pinStatus } from './pin_view.js';
 import { publicMark, readGateway } from './pin_visibility.js';
 import { can, me, seesAllPins } from './session.js';
-import { button, chips, disclosure, empty, fileName, fileTable, pageHeader, when } from './widgets.js';
+import { button, chips, disclosure, empty, fileName, fileTable, pageHeader, perform, when } from './widgets.js';
 
 const PAGE_SIZE = 50;
 const POLL_MS = 10000; // no event tells that a node has gone down
@@ -114,6 +114,7 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
     if (onlyEvents || reconnected || !scans) view.refresh();
     reconnected = false;
   }, 700);
+  addEventListener('pinchange', throttled(view.refresh, 700), { signal });
   if (!all) { // events are of one owner
     watchEvents(signal, ({ type, id = '', status: now }) => {
       const isShown = shown.pins.some((pin) => pin.id === id);
@@ -167,13 +168,6 @@ export function pinsPage({ query, signal }) {
     update(list, results(filter, AbortSignal.any([signal, search.signal]), { cursors, onTurn, onPage }));
   }
 
-  /** @param {import('./files.js').Upload[]} [files] */
-  async function add(files) {
-    await addPins(files);
-    applyFilters();
-    totals.refresh();
-  }
-
   if (['status', 'tag', 'all'].some((name) => query.get(name))) filters.querySelector('button')?.click();
   filters.onsubmit = (event) => event.preventDefault();
   filters.onchange = totals.refresh;
@@ -187,12 +181,14 @@ export function pinsPage({ query, signal }) {
       if (!event.dataTransfer?.types.includes('Files')) return;
       event.preventDefault();
       if (document.querySelector('dialog')) return;
-      droppedUploads(event.dataTransfer).then(add, (error) => toast(`The dropped files cannot be read. ${messageOf(error)}`, 'bad'));
+      droppedUploads(event.dataTransfer).then((files) => perform(() => addPins(files)),
+        (error) => toast(`The dropped files cannot be read. ${messageOf(error)}`, 'bad'));
     }, { signal });
   }
+  addEventListener('pinchange', throttled(totals.refresh, 700), { signal });
   const last = lastPosition(me().owner);
   applyFilters(last?.address === location.hash ? last.cursors : undefined);
-  const header = pageHeader('Pins', undefined, can('pins:write') && button('Add pins', add, { icon: 'plus', class: 'primary' }));
+  const header = pageHeader('Pins', undefined, can('pins:write') && button('Add pins', addPins, { icon: 'plus', class: 'primary' }));
   header.firstChild?.appendChild(totals.element);
   return [header, h('div', { class: 'card stack' }, filters, list)];
 }

@@ -243,7 +243,7 @@ class Pages(ConsoleStory):
         expect(self.page.get_by_role("heading", level=1)).to_be_focused()
         self.page.keyboard.press("Tab")
         self.page.keyboard.press("Enter")
-        expect(self.dialog.get_by_label("CIDs")).to_be_focused()
+        expect(self.dialog.get_by_label("Drop files here")).to_be_focused()
         self.check("add-pins")
         self.page.keyboard.press("Escape")
         expect(self.page.get_by_role("button", name="Add pins")).to_be_focused()

@@ -1,14 +1,17 @@
 """The console as a file manager, in Chromium and on real Kubo nodes with a gateway."""
 
 import datetime
+import os
 import pathlib
 import re
+import signal
 import subprocess
 import urllib.parse
 
 import servers
 from browser import PHONE, ConsoleStory, expect
 from distributed import two_servers
+from playwright.sync_api import Locator
 from servers import Pinfold, cid_of, until
 
 
@@ -166,6 +169,11 @@ class Files(ConsoleStory):
             self.assertEqual(self.page.evaluate("document.documentElement.scrollWidth"), width)
         self.page.set_viewport_size(PHONE)
         self.assertLess(self.row("first.txt").bounding_box()["y"], PHONE["height"] / 3)
+        self.choose("first.txt", "Edit")
+        self.submit("Save", closes=False, Tags="x" * 100)
+        expect(self.dialog.get_by_role("alert")).to_be_in_viewport(ratio=1)
+        self.expect_refusal(400)
+        self.submit("Cancel")
         self.click("Filters")
         self.page.get_by_label("Status").select_option("failed")
         self.see("No pins match")
@@ -282,6 +290,53 @@ class Files(ConsoleStory):
         self.submit("Follow", Name=self.kubos[0].id)
         [follow] = self.p.ask("GET", "/v1/follows", key=self.key).json["follows"]
         self.assertEqual(follow["pin"]["meta"], {"pinfold.gateway": "on"})
+
+    @property
+    def tray(self) -> Locator:
+        return self.card("Uploads")
+
+    def test_uploads_run_while_the_user_works_and_leaving_asks(self) -> None:
+        self.enter("Pins")
+        self.choose_files(large=os.urandom(40 << 20), small=b"small")
+        self.page.context.unroute_all()  # an intercepted request reports no progress
+        self.p.process.send_signal(signal.SIGSTOP)  # the upload stalls once the socket's buffers are full
+        self.addCleanup(self.p.process.send_signal, signal.SIGCONT)
+        self.submit("Add")
+        self.see("Uploading 1 of 2", self.tray)
+        self.see(re.compile(r"iB of 40 MiB, .*B/s"), self.tray)
+        self.check("uploads")
+        with self.page.expect_event("dialog") as question:
+            self.page.evaluate("setTimeout(() => location.reload())")
+        self.assertEqual(question.value.type, "beforeunload")
+        question.value.dismiss()
+        self.click("Sign out")
+        self.see("2 uploads have not finished", self.dialog)
+        self.submit("Cancel")
+        self.follow("Names")
+        self.p.process.send_signal(signal.SIGCONT)
+        self.see("2 uploads finished", self.tray)
+        self.assertEqual([pin["name"] for pin in self.pins(self.owner)], ["small.txt", "large.txt"])
+
+    def test_a_failed_upload_is_retried_after_a_new_sign_in(self) -> None:
+        self.p.cli("owner", "set", self.owner, "--max-pins", "1")
+        self.enter("Pins")
+        self.choose_files(one=b"one", two=b"two")
+        self.dialog.get_by_label("Keep for").select_option("Until a date")
+        self.submit("Add", Last_day="2099-06-15")
+        self.see("1 of 2 uploads failed", self.tray)
+        self.expect_refusal(409)
+        self.check("uploads-failed")
+        self.p.cli("owner", "set", self.owner, "--max-pins", "2")
+        self.follow("Access")  # this page does not poll, so the upload is the first to be refused
+        self.see(self.key.split("_")[2], self.page.get_by_role("table"))
+        self.end_session()
+        self.click("Retry two.txt", self.tray)
+        self.see("Your session has ended")
+        self.submit("Sign in", API_key=self.key)
+        self.see("2 uploads finished", self.tray)
+        made = [(pin["name"], pin["expires"][:7]) for pin in self.pins(self.owner)]
+        self.assertEqual(made, [("two.txt", "2099-06"), ("one.txt", "2099-06")])
+        self.expect_ended_session()
 
 
 class OnCluster(Files):

@@ -90,6 +90,8 @@ class Tenant(ConsoleStory):
         self.dialog.get_by_label("Choose a folder").set_input_files(root)
         self.dialog.get_by_label("Include 1 hidden entry").check()
         self.submit("Add")
+        self.see("1 upload finished")
+        self.click("Close uploads")
         self.assertEqual([(pin["name"], pin["cid"]) for pin in self.pins(self.owner)], [("site", with_hidden)])
 
         (root / "empty").mkdir()
@@ -100,6 +102,7 @@ class Tenant(ConsoleStory):
         self.see("site (124 files", self.dialog)
         self.check("add-folder")
         self.submit("Add")
+        self.see("1 upload finished")
         self.assertEqual(self.pins(self.owner)[0]["cid"], self.kubos[0].ipfs("add", "-rQn", str(root)).strip())
 
     def test_an_upload_shows_progress_and_is_cancelled(self) -> None:
@@ -109,10 +112,10 @@ class Tenant(ConsoleStory):
         self.page.context.unroute_all()  # an intercepted request reports no progress
         self.p.process.send_signal(signal.SIGSTOP)  # the upload stalls once the socket's buffers are full
         self.addCleanup(self.p.process.send_signal, signal.SIGCONT)
-        self.submit("Add", closes=False)
-        expect(self.dialog.get_by_role("progressbar")).to_have_attribute("value", re.compile(r"^0\.\d"))
+        self.submit("Add")
+        expect(self.card("Uploads").get_by_role("progressbar")).to_have_attribute("value", re.compile(r"^0\.\d"))
         with self.page.expect_event("requestfailed", lambda request: "/v1/add" in request.url):
-            self.submit("Cancel")
+            self.click("Cancel big")
         self.see("Cancelled")
         self.p.process.send_signal(signal.SIGCONT)
         self.assertEqual(self.pins(self.owner), [])
@@ -123,8 +126,8 @@ class Tenant(ConsoleStory):
         self.dialog.get_by_label("Drop files here").set_input_files(self.folder({"big": bytes(40 << 20)}) / "big")
         self.page.context.unroute_all()  # the reply must arrive while the browser is still sending
         self.p.cli("owner", "set", self.owner, "--max-bytes", "1MiB")
-        self.submit("Add", closes=False)
-        expect(self.dialog.get_by_role("alert")).to_have_text(re.compile("^Upload of big failed. .*(quota|limit)"))
+        self.submit("Add")
+        expect(self.card("Uploads").get_by_role("alert")).to_have_text(re.compile("quota|limit"))
         self.expect_refusal(409)
         self.assertEqual(self.pins(self.owner), [])
 
@@ -258,6 +261,7 @@ class Tenant(ConsoleStory):
         self.dialog.get_by_label("Drop files here").set_input_files(self.folder({"v3": b"third version"}) / "v3")
         self.check("replace")
         self.submit("Replace")
+        self.see("1 upload finished")
         self.assertEqual(self.kubos[0].ipfs("cat", kept()["cid"]), "third version")
 
     def test_a_name_is_followed(self) -> None:
