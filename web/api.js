@@ -1,5 +1,7 @@
 // The client of /v1.  The session is an HttpOnly cookie, which counts only with the Pinfold-Console header.
 
+const RATE_LIMIT_RETRIES = 5;
+
 export class ApiError extends Error {
   /** @param {number} status @param {string} body */
   constructor(status, body) {
@@ -111,6 +113,30 @@ export const path = (parts, ...values) => String.raw(parts, ...values.map(encode
  */
 export const callPin = (method, { id, owner }, route = '', options = {}) =>
   call(method, path`/v1/pins/${id}` + route, { ...options, owner });
+
+/** A refusal by the rate limit has changed nothing, so the call is repeated. @template T @param {() => Promise<T>} action */
+export async function withinRateLimit(action) {
+  for (let retries = 0; ; retries++) {
+    try {
+      return await action();
+    } catch (error) {
+      if (!(error instanceof ApiError && error.status === 429) || retries === RATE_LIMIT_RETRIES) throw error;
+      await new Promise((resolve) => setTimeout(resolve, 1000));
+    }
+  }
+}
+
+/** The pages of a list of pins, to its end. @param {string} route @param {Options} options @returns {AsyncGenerator<any[]>} */
+export async function* pinPages(route, options) {
+  /** @type {string | undefined} */
+  let cursor;
+  do {
+    const query = { ...options.query, limit: 1000, cursor };
+    const page = await withinRateLimit(() => call('GET', route, { ...options, query }));
+    cursor = page.next;
+    yield page.pins;
+  } while (cursor);
+}
 
 /** crypto.randomUUID() would need https. */
 export const idempotencyKey = () => crypto.getRandomValues(new Uint32Array(4)).join('-');

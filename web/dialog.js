@@ -12,11 +12,12 @@ export const messageOf = (error) =>
 export const errorBox = (error, more) =>
   h('div', { class: 'notice bad', role: 'alert' }, h('span', {}, messageOf(error)), more);
 
-/** @param {string} text @param {'good' | 'bad'} [tone] */
-export function toast(text, tone = 'good') {
-  const element = h('div', { class: `toast ${tone}` }, text);
+/** @param {string} text @param {'good' | 'bad'} [tone] @param {HTMLElement} [action] A button, for which it stays longer. */
+export function toast(text, tone = 'good', action) {
+  const element = h('div', { class: `toast ${tone}` }, h('span', {}, text), action);
+  const expire = () => (element.matches(':hover, :focus-within') ? setTimeout(expire, 1000) : element.remove());
   document.getElementById('toasts')?.replaceChildren(element);
-  setTimeout(() => element.remove(), tone === 'bad' ? 10000 : 4000);
+  setTimeout(expire, action || tone === 'bad' ? 15000 : 4000);
 }
 
 /** @param {string} label @param {HTMLElement} control @param {string} [hint] */

@@ -12,6 +12,7 @@ import { overviewPage } from './overview.js';
 import { ownerPage, ownersPage } from './owners.js';
 import { pinPage } from './pin.js';
 import { pinsPage } from './pins.js';
+import { removedPage } from './removed.js';
 import { can, forgetSession, isSeller, isSignedIn, resumeSession, signOut, stepUp } from './session.js';
 import { initSessionRenewal } from './session_renewal.js';
 import { shell } from './shell.js';
@@ -30,6 +31,7 @@ const SECTIONS = [
   { name: 'overview', icon: 'home', needs: 'status:read', page: overviewPage },
   { name: 'pins', icon: 'folder', needs: 'pins:read', page: pinsPage, detail: pinPage },
   { name: 'names', icon: 'link', needs: 'pins:read', page: followsPage },
+  { name: 'removed', icon: 'trash', needs: 'pins:read', page: removedPage },
   { name: 'nodes', icon: 'server', needs: 'cluster:read', page: nodesPage },
   { name: 'owners', icon: 'users', needs: 'owners:read', page: ownersPage, detail: ownerPage },
   { name: 'billing', icon: 'invoice', needs: 'billing:write', when: isSeller, page: billingPage },

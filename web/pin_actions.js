@@ -1,8 +1,8 @@
-// Editing, retrying and removing a pin.
+// Editing and retrying a pin.
 import { callPin } from './api.js';
-import { confirmDialog, field, formDialog, toast } from './dialog.js';
+import { field, formDialog, toast } from './dialog.js';
 import { h } from './dom.js';
-import { commaList, pinName, replicaRange } from './format.js';
+import { commaList, replicaRange } from './format.js';
 import { optsOut, readGateway, visibilityField } from './pin_visibility.js';
 
 /** @param {string} [value] @param {boolean} [required] */
@@ -52,10 +52,3 @@ export async function retry(pin) {
   toast('Failed copies are being retried.');
   return true;
 }
-
-/** @param {Pin} pin */
-export const remove = (pin) => confirmDialog('Remove pin',
-  `Remove ${pinName(pin)}? Its content is unpinned unless another pin needs it.`, 'Remove', async () => {
-    await callPin('DELETE', pin);
-    toast('Pin removed.');
-  });

@@ -1,9 +1,10 @@
 // The controls of a pin, in a row and on its page: one main action, and a menu with all that the caller may do.
 import { pinName } from './format.js';
 import { menuButton } from './menu.js';
-import { edit, remove, retry } from './pin_actions.js';
+import { edit, retry } from './pin_actions.js';
 import { addOrigin, replace, verify } from './pin_change.js';
 import { renew } from './pin_expiry.js';
+import { remove } from './pin_removal.js';
 import { copyLink, download } from './pin_share.js';
 import { can } from './session.js';
 import { button, copyText, iconButton } from './widgets.js';

@@ -1,14 +1,13 @@
 // Selecting many pins, and changing them together.
-import { ApiError, callPin } from './api.js';
+import { callPin, withinRateLimit } from './api.js';
 import { checkbox, field, formDialog, messageOf, toast } from './dialog.js';
 import { h, update } from './dom.js';
 import { commaList, count, pinName, plural } from './format.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
 import { applyRenewal, renewalFields } from './pin_expiry.js';
+import { isUndoable, removalOutlook, undoButton } from './pin_removal.js';
 import { can } from './session.js';
 import { button, iconButton, progress, someOf } from './widgets.js';
-
-const RATE_LIMIT_RETRIES = 5;
 
 /**
  * @typedef {object} Change
@@ -48,62 +47,66 @@ const CHANGES = [{
   apply: (pin) => callPin('DELETE', pin),
 }];
 
-/** A refusal by the rate limit has changed nothing, so the call is repeated. @param {() => Promise<unknown>} action */
-async function withinRateLimit(action) {
-  for (let retries = 0; ; retries++) {
-    try {
-      return await action();
-    } catch (error) {
-      if (!(error instanceof ApiError && error.status === 429) || retries === RATE_LIMIT_RETRIES) throw error;
-      await new Promise((resolve) => setTimeout(resolve, 1000));
-    }
-  }
-}
-
 /**
  * Pins that were changed leave the selection, so a retry covers only the others.
  * @param {Change} change @param {Map<string, Pin>} pins @param {boolean} byStatus
  */
-function applyDialog({ label, done, removes, body, apply }, pins, byStatus) {
+async function applyDialog({ label, done, removes, body, apply }, pins, byStatus) {
   const spared = new Set([...pins.values()].filter((pin) => removes && byStatus && pin.had_content).map(({ id }) => id));
   const reviewed = [...pins.values()]; // a refresh of the list updates `pins`
   const status = h('div', { class: 'gauge' });
-  let changed = 0;
-  return formDialog({
+  const undoable = Boolean(removes) && await isUndoable();
+  /** @type {Pin[]} */
+  const changed = [];
+  let summary = '';
+  let running = Promise.resolve();
+
+  /** @param {Record<string, string>} values @param {AbortSignal} signal */
+  async function applyToAll(values, signal) {
+    const all = reviewed.filter(({ id }) => pins.has(id) && (values.include_lost || !spared.has(id)));
+    const skipped = pins.size - all.length;
+    /** @type {string[]} */
+    const failures = [];
+    for (const [i, pin] of all.entries()) {
+      if (signal.aborted) break;
+      update(status, h('span', {}, `${count(i)} of ${count(all.length)}`), progress('Progress', i, all.length));
+      try {
+        await withinRateLimit(() => apply(pin, values));
+        pins.delete(pin.id);
+        changed.push(pin);
+      } catch (error) {
+        failures.push(`${pinName(pin)}: ${messageOf(error)}`);
+      }
+    }
+    update(status);
+    summary = `${plural(changed.length, 'pin')} ${done}${skipped > 0 ? `, ${count(skipped)} skipped` : ''}`;
+    if (failures.length > 0) throw new Error(`${summary}, and ${count(failures.length)} failed:\n${someOf(failures, '\n')}`);
+  }
+
+  const isComplete = await formDialog({
     title: `${label}: ${plural(pins.size, 'pin')}`,
-    body: [h('small', {}, someOf(reviewed.map(pinName))), body(reviewed, spared.size), status],
+    body: [h('small', {}, someOf(reviewed.map(pinName))), body(reviewed, spared.size),
+      removes && h('p', {}, removalOutlook(undoable)), status],
     submit: label,
     danger: removes,
-    async run(values, signal) {
-      const all = reviewed.filter(({ id }) => pins.has(id) && (values.include_lost || !spared.has(id)));
-      const skipped = pins.size - all.length;
-      /** @type {string[]} */
-      const failures = [];
-      for (const [i, pin] of all.entries()) {
-        if (signal.aborted) break;
-        update(status, h('span', {}, `${count(i)} of ${count(all.length)}`), progress('Progress', i, all.length));
-        try {
-          await withinRateLimit(() => apply(pin, values));
-          pins.delete(pin.id);
-          changed++;
-        } catch (error) {
-          failures.push(`${pinName(pin)}: ${messageOf(error)}`);
-        }
-      }
-      update(status);
-      const summary = `${plural(changed, 'pin')} ${done}${skipped > 0 ? `, ${count(skipped)} skipped` : ''}`;
-      if (failures.length > 0) throw new Error(`${summary}, and ${count(failures.length)} failed:\n${someOf(failures, '\n')}`);
-      toast(`${summary}.`);
-    },
+    run: (values, signal) => (running = applyToAll(values, signal)),
   });
+  await Promise.allSettled([running]); // after Cancel, one call is still under way
+  if (isComplete || changed.length > 0) toast(`${summary}.`, 'good', undoable && changed.length > 0 ? undoButton(changed) : undefined);
 }
 
-/** A selection that lasts across the pages of one list. @param {() => void} onChange @param {boolean} byStatus */
-export function pinSelection(onChange, byStatus) {
+/**
+ * A selection that lasts across the pages of one list.
+ * @param {() => void} onChange @param {boolean} byStatus @param {() => AsyncIterable<Pin[]>} allMatches
+ */
+export function pinSelection(onChange, byStatus, allMatches) {
   /** @type {Map<string, Pin>} */
   const pins = new Map();
   /** @type {Pin[]} */
   let page = [];
+  let hasOtherPages = false;
+  /** How far the selection of all matches has come. @type {'none' | 'running' | 'done'} */
+  let search = 'none';
   const bar = h('div', { class: 'selection' });
   const isPageSelected = () => page.every(({ id }) => pins.has(id));
 
@@ -113,16 +116,40 @@ export function pinSelection(onChange, byStatus) {
     }
     update(bar, pins.size > 0 && [
       iconButton('close', 'Clear selection', () => select([...pins.values()], false)),
-      h('strong', { role: 'status' }, `${count(pins.size)} selected`),
-      CHANGES.filter(({ removes }) => can(removes ? 'pins:delete' : 'pins:write')).map((change) => button(change.label, async () => {
-        await applyDialog(change, pins, byStatus);
-        draw();
-        onChange();
-      }, { of: 'selected', class: change.removes ? 'small caution' : 'small' }))]);
+      h('strong', { role: 'status' }, `${count(pins.size)} selected${search === 'running' ? ' so far…' : ''}`),
+      hasOtherPages && search === 'none' && button('Select all matches', selectAll, { class: 'small quiet' }),
+      search !== 'running' && CHANGES.filter(({ removes }) => can(removes ? 'pins:delete' : 'pins:write')).map(changeButton)]);
+  }
+
+  /** @param {Change} change */
+  function changeButton(change) {
+    return button(change.label, async () => {
+      await applyDialog(change, pins, byStatus);
+      search = 'none';
+      draw();
+      onChange();
+    }, { of: 'selected', class: change.removes ? 'small caution' : 'small' });
+  }
+
+  /** Reads the matches now, so that the count is exact and pins that are added later are not affected. */
+  async function selectAll() {
+    search = 'running';
+    draw();
+    try {
+      for await (const found of allMatches()) {
+        if (search !== 'running') return;
+        select(found.map((pin) => ({ ...pin, copies: undefined })), true);
+      }
+      search = 'done';
+    } finally {
+      if (search === 'running') search = 'none';
+      draw();
+    }
   }
 
   /** @param {Pin[]} some @param {boolean} selected */
   function select(some, selected) {
+    if (!selected) search = 'none';
     for (const pin of some) {
       if (selected) pins.set(pin.id, pin);
       else pins.delete(pin.id);
@@ -132,8 +159,9 @@ export function pinSelection(onChange, byStatus) {
 
   return {
     bar,
-    /** @param {Pin[]} shown */
-    setPage(shown) {
+    /** @param {Pin[]} shown @param {boolean} isPartial */
+    setPage(shown, isPartial) {
+      hasOtherPages = isPartial;
       page = shown;
       for (const pin of shown.filter(({ id }) => pins.has(id))) pins.set(pin.id, pin);
       draw();

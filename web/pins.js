@@ -1,5 +1,5 @@
 // The list of pins.  It holds one page at a time, so its cost does not depend on the number of pins.
-import { ApiError, call, get, path, withQuery } from './api.js';
+import { ApiError, call, get, path, pinPages, withQuery } from './api.js';
 import { choice, field, messageOf, toast, valuesOf } from './dialog.js';
 import { h, update } from './dom.js';
 import { pinIcon } from './file_icon.js';
@@ -64,7 +64,7 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
   const query = { status, tag, cid, name, match: name && 'ipartial', all_owners: all, copies: true, limit: PAGE_SIZE };
   const scans = Boolean(wanted ? all : !cid && (search || status || tag));
   const gateway = cached(() => readGateway(undefined, signal), POLL_MS);
-  const selection = pinSelection(() => view.refresh(), Boolean(status));
+  const selection = pinSelection(() => view.refresh(), Boolean(status), () => pinPages('/v1/pins', { signal, query }));
   /** @type {{cursor?: string, pins: Pin[]}} */
   let shown = { pins: [] };
   /** @type {string | undefined} */
@@ -101,7 +101,7 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
 
   const view = pagedPanel(signal, fetchPage, async (pins) => {
     onPage(pins);
-    selection.setPage(pins);
+    selection.setPage(pins, Boolean(next) || cursors.length > 1);
     if (pins.length === 0) return noPins(filter, cursors.length === 1, signal);
     return pinTable(pins, await gateway(), can('pins:write') && selection, () => view.refresh());
   }, {

@@ -297,7 +297,7 @@ class SignIn(ConsoleStory):
 
     def test_no_role_is_offered_a_page_that_the_server_refuses(self):
         self.p.cli("price", "set", "default", "--currency", "USD", "--rate", "0.02")
-        for role, scope, links in (("owner-admin", "--owner=staff", 12), ("billing", "--owner=staff", 5),
+        for role, scope, links in (("owner-admin", "--owner=staff", 13), ("billing", "--owner=staff", 5),
                                    ("auditor", "--all-owners", 9), ("operator", "--all-owners", 8),
                                    ("billing", "--all-owners", 6)):
             key = self.p.owner_key("staff", "metrics")

@@ -338,6 +338,46 @@ class Files(ConsoleStory):
         self.assertEqual(made, [("two.txt", "2099-06"), ("one.txt", "2099-06")])
         self.expect_ended_session()
 
+    def test_all_matches_are_removed_and_brought_back(self) -> None:
+        cid = self.kubos[0].add(b"many", pin=False)
+        self.bulk(self.owner, [{"cid": cid, "name": f"{kind}-{n}"} for n in range(60) for kind in ("log", "keep")])
+        self.enter("Pins")
+        self.page.get_by_label("Search").fill("log")
+        expect(self.page.locator("tbody a")).to_have_text([f"log-{n}" for n in range(59, 9, -1)])
+        self.page.get_by_label("Select page").check()
+        self.click("Select all matches")
+        self.see("60 selected")
+        self.click("Remove selected")
+        self.submit("Remove")
+        self.assertEqual({pin["name"][:4] for pin in self.pins(self.owner, limit=200)}, {"keep"})
+        self.click("Undo")
+        self.see("60 pins restored")
+        expect(self.page.locator("tbody tr")).to_have_count(50)
+        self.assertEqual(len(self.pins(self.owner, limit=200)), 120)
+
+    def test_removed_pins_are_listed_and_restored(self) -> None:
+        self.p.pin(cid_of("brief"), self.key, name="brief", ttl="1s")
+        until(lambda: self.p.ask("GET", "/v1/removed", key=self.key).json["pins"], "it has expired")
+        old = self.pinned("draft.md", tags=["work"], gateway="off")
+        self.enter("Pins", "draft.md")
+        self.see("draft.md", self.card("Content"))
+        self.choose("draft.md", "Remove")
+        self.submit("Remove")
+        self.p.cli("owner", "set", self.owner, "--disabled", "true")
+        self.click("Undo")
+        self.see("0 pins restored, and 1 failed")
+        self.p.cli("owner", "set", self.owner, "--disabled", "false")
+        self.follow("Removed")
+        expect(self.page.locator("tbody tr")).to_have_text([re.compile("^draft.md"), re.compile("^brief.*Expired")])
+        self.check("removed")
+        self.click("Restore draft.md")
+        expect(self.row("draft.md").get_by_role("link", name="Restored")).to_be_visible()
+        [pin] = self.pins(self.owner)
+        self.assertEqual([pin[name] for name in ("cid", "tags", "meta")], [old["cid"], old["tags"], old["meta"]])
+        self.click("Restore brief")
+        self.submit("Restore")
+        self.assertEqual(self.days_left(), {"draft.md": None, "brief": 30})
+
 
 class OnCluster(Files):
     """The browser talks to the second of two servers, and the nodes have remote workers of the first."""

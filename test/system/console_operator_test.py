@@ -112,6 +112,23 @@ class Operator(ConsoleStory):
         self.needs_attention("1 node cannot finish its drain", "ams-1: a pin depends on it")
         self.check("attention-drain")
 
+    def test_forms_do_not_promise_what_the_server_does_not_do(self) -> None:
+        self.p.command += ["--owner-keep-removed", "0s", "--gateway-serve", "stored"]
+        self.p.command += ["--gateway-listen", f"127.0.0.1:{servers.free_port()}"]
+        self.start()
+        self.pinned("acme", "opted out", gateway="off")
+        self.open("Pins", "acme")
+        expect(self.row("opted out")).to_contain_text("Public")
+        self.choose("opted out", "Edit")
+        self.see("serves all stored content", self.dialog)
+        self.submit("Cancel")
+        self.choose("opted out", "Remove")
+        self.see("This cannot be undone", self.dialog)
+        self.expect_refusal(409)
+        self.submit("Remove")
+        self.see("Pin removed")
+        expect(self.page.get_by_role("button", name="Undo")).to_have_count(0)
+
     def test_restore_mode_is_shown(self) -> None:
         self.start()
         session = self.p.ask("POST", "/v1/sessions").json["token"]

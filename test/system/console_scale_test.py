@@ -57,6 +57,7 @@ class Scale(ConsoleStory):
             ("overview", "199 nodes are down"),
             ("pins", "file-099999"),
             ("pins?all=true", "file-099999"),
+            ("removed", "No removed pins"),
             ("nodes", "node-000"),
             ("nodes?search=node-198", "node-198"),
             ("owners", "owner-0000"),

@@ -131,6 +131,7 @@ foreach name, t : {
   'console_tenant': ['console_tenant_test.py', ['Tenant']],
   'console_tenant_on_cluster': ['console_tenant_test.py', ['OnCluster', '-k', 'content', '-k', 'events', '-k', 'replaced']],
   'console_files': ['console_files_test.py', ['Files']],
+  'console_files_on_cluster': ['console_files_test.py', ['OnCluster', '-k', 'removed', '-k', 'sign_in']],
   'console_operator': ['console_operator_test.py', []],
   'console_scale': ['console_scale_test.py', []],
 }
