@@ -237,7 +237,7 @@ class Operator(ConsoleStory):
         expect(self.page.locator("tbody tr")).to_have_text([re.compile("^acme"), re.compile("^globex")])
         self.check("invoices")
         self.row("globex").get_by_role("link").click()
-        self.see("globex", self.card("Details"))
+        self.see("globex", self.page.locator(".invoice"))
         self.page.go_back()
         self.click(f"Mark paid {number} of acme")
         self.submit("Mark paid", Reference="bank 17")
