@@ -1,5 +1,7 @@
 // The client of /v1.  The session is an HttpOnly cookie, which counts only with the Pinfold-Console header.
 
+const RATE_LIMIT_RETRIES = 5;
+
 export class ApiError extends Error {
   /** @param {number} status @param {string} body */
   constructor(status, body) {
@@ -21,7 +23,8 @@ export class ApiError extends Error {
 export const client = {
   /** The owner to act for; empty for the caller's own. */
   owner: '',
-  onSessionEnded: () => {},
+  /** Resolves to true once a request can be repeated in a new session. @type {(sentAt: number) => Promise<boolean>} */
+  onSessionEnded: async () => false,
   /** Resolves to true after the user has shown a second factor. */
   onStepUp: async () => false,
 };
@@ -46,10 +49,17 @@ const baseHeaders = (owner) => ({ 'Pinfold-Console': '1', ...(owner && { 'Pinfol
  * @property {boolean} [signingIn] A 401 is for the caller to handle.
  */
 
+/** Lets the user resolve a 401, and returns whether to repeat the request. @param {ApiError} error @param {number} sentAt */
+async function reauthenticated({ status, code }, sentAt) {
+  if (status !== 401) return false;
+  return code === 'step_up_required' ? client.onStepUp() : client.onSessionEnded(sentAt);
+}
+
 /** @param {string} method @param {string} path @param {Options} options @returns {Promise<Response>} */
 export async function request(method, path, options) {
   const { body, signal, signingIn, query } = options;
   const owner = signingIn || query?.all_owners ? '' : options.owner ?? client.owner;
+  const sentAt = performance.now();
   const response = await fetch(withQuery(path, query), {
     method,
     signal,
@@ -61,10 +71,7 @@ export async function request(method, path, options) {
   });
   if (response.ok) return response;
   const error = new ApiError(response.status, await response.text());
-  if (error.status === 401 && !signingIn) {
-    if (error.code !== 'step_up_required') client.onSessionEnded();
-    else if (await client.onStepUp()) return request(method, path, options);
-  }
+  if (!signingIn && await reauthenticated(error, sentAt)) return request(method, path, options);
   throw error;
 }
 
@@ -107,6 +114,30 @@ export const path = (parts, ...values) => String.raw(parts, ...values.map(encode
 export const callPin = (method, { id, owner }, route = '', options = {}) =>
   call(method, path`/v1/pins/${id}` + route, { ...options, owner });
 
+/** A refusal by the rate limit has changed nothing, so the call is repeated. @template T @param {() => Promise<T>} action */
+export async function withinRateLimit(action) {
+  for (let retries = 0; ; retries++) {
+    try {
+      return await action();
+    } catch (error) {
+      if (!(error instanceof ApiError && error.status === 429) || retries === RATE_LIMIT_RETRIES) throw error;
+      await new Promise((resolve) => setTimeout(resolve, 1000));
+    }
+  }
+}
+
+/** The pages of a list of pins, to its end. @param {string} route @param {Options} options @returns {AsyncGenerator<any[]>} */
+export async function* pinPages(route, options) {
+  /** @type {string | undefined} */
+  let cursor;
+  do {
+    const query = { ...options.query, limit: 1000, cursor };
+    const page = await withinRateLimit(() => call('GET', route, { ...options, query }));
+    cursor = page.next;
+    yield page.pins;
+  } while (cursor);
+}
+
 /** crypto.randomUUID() would need https. */
 export const idempotencyKey = () => crypto.getRandomValues(new Uint32Array(4)).join('-');
 
@@ -137,20 +168,24 @@ export async function postLines(route, lines, signal) {
 
 /**
  * Uploads a file or a folder and pins it.  Unlike fetch, XMLHttpRequest reports upload progress.
- * @param {FormData} form @param {Options} options @param {(share: number) => void} onProgress
+ * @param {FormData} form @param {{query: Query, signal: AbortSignal, owner: string}} options @param {(share: number) => void} onProgress
  * @returns {Promise<Pin>}
  */
-export function upload(form, { query, signal, owner }, onProgress) {
-  return new Promise((resolve, reject) => {
-    const xhr = new XMLHttpRequest();
-    xhr.open('POST', withQuery('/v1/add', query));
-    for (const [name, value] of Object.entries(baseHeaders(owner ?? client.owner))) xhr.setRequestHeader(name, value);
-    xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
-    xhr.onloadend = () => {
-      if (xhr.status >= 200 && xhr.status < 300) resolve(JSON.parse(xhr.responseText));
-      else reject(new ApiError(xhr.status, xhr.responseText));
-    };
-    signal?.addEventListener('abort', () => xhr.abort());
+export async function upload(form, options, onProgress) {
+  const { query, signal, owner } = options;
+  const sentAt = performance.now();
+  const xhr = new XMLHttpRequest();
+  signal.throwIfAborted();
+  signal.addEventListener('abort', () => xhr.abort());
+  xhr.open('POST', withQuery('/v1/add', query));
+  for (const [name, value] of Object.entries(baseHeaders(owner))) xhr.setRequestHeader(name, value);
+  xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
+  await new Promise((resolve) => {
+    xhr.onloadend = resolve;
     xhr.send(form);
   });
+  if (xhr.status >= 200 && xhr.status < 300) return JSON.parse(xhr.responseText);
+  const error = new ApiError(xhr.status, xhr.responseText);
+  if (await reauthenticated(error, sentAt)) return upload(form, options, onProgress);
+  throw error;
 }

@@ -12,23 +12,31 @@ import { overviewPage } from './overview.js';
 import { ownerPage, ownersPage } from './owners.js';
 import { pinPage } from './pin.js';
 import { pinsPage } from './pins.js';
+import { removedPage } from './removed.js';
 import { can, forgetSession, isSeller, isSignedIn, resumeSession, signOut, stepUp } from './session.js';
+import { initSessionRenewal } from './session_renewal.js';
 import { shell } from './shell.js';
 import { signInPage } from './sign_in.js';
 import { initTheme } from './theme.js';
+import { confirmDroppingUploads, initUploadTray } from './upload_tray.js';
+import { dropUploads } from './uploads.js';
 import { usagePage } from './usage.js';
 import { button, empty, pageHeader } from './widgets.js';
 
-/** @type {{name: string, needs: string, when?: () => boolean, page: (visit: Visit) => Child, detail?: (visit: Visit) => Child}[]} */
+/**
+ * @type {{name: string, icon: IconName, needs: string, when?: () => boolean,
+ *         page: (visit: Visit) => Child, detail?: (visit: Visit) => Child}[]}
+ */
 const SECTIONS = [
-  { name: 'overview', needs: 'status:read', page: overviewPage },
-  { name: 'pins', needs: 'pins:read', page: pinsPage, detail: pinPage },
-  { name: 'names', needs: 'pins:read', page: followsPage },
-  { name: 'nodes', needs: 'status:read', page: nodesPage },
-  { name: 'owners', needs: 'owners:read', page: ownersPage, detail: ownerPage },
-  { name: 'billing', needs: 'billing:write', when: isSeller, page: billingPage },
-  { name: 'usage', needs: 'usage:read', page: usagePage, detail: invoicePage },
-  { name: 'access', needs: 'self:read', page: accessPage },
+  { name: 'overview', icon: 'home', needs: 'status:read', page: overviewPage },
+  { name: 'pins', icon: 'folder', needs: 'pins:read', page: pinsPage, detail: pinPage },
+  { name: 'names', icon: 'link', needs: 'pins:read', page: followsPage },
+  { name: 'removed', icon: 'trash', needs: 'pins:read', page: removedPage },
+  { name: 'nodes', icon: 'server', needs: 'cluster:read', page: nodesPage },
+  { name: 'owners', icon: 'users', needs: 'owners:read', page: ownersPage, detail: ownerPage },
+  { name: 'billing', icon: 'invoice', needs: 'billing:write', when: isSeller, page: billingPage },
+  { name: 'usage', icon: 'chart', needs: 'usage:read', page: usagePage, detail: invoicePage },
+  { name: 'access', icon: 'key', needs: 'self:read', page: accessPage },
 ];
 
 /** @param {typeof SECTIONS[number]} section */
@@ -48,8 +56,7 @@ function content(name, visit) {
   return (visit.arg && section.detail ? section.detail : section.page)(visit);
 }
 
-/** @param {string} [reason] Why the user has to sign in again. */
-function render(reason) {
+function render() {
   const [, name, arg, search] = /^(?:#\/?)?([^/?]*)\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
   const query = new URLSearchParams(search);
   const focused = document.activeElement;
@@ -60,12 +67,12 @@ function render(reason) {
   if (name === 'sign-in') history.replaceState(null, '', '#/'); // keeps a link's token out of the history
   if (name === 'sign-in' || !isSignedIn()) {
     document.title = 'Sign in · Pinfold';
-    app.replaceChildren(signInPage(name === 'sign-in' ? query : new URLSearchParams(), navigate, reason));
+    app.replaceChildren(signInPage(name === 'sign-in' ? query : new URLSearchParams(), navigate));
     return;
   }
   const current = name || 'overview';
   const links = SECTIONS.filter(isOffered).map((section) =>
-    ({ href: `#/${section.name}`, label: capitalized(section.name), current: section.name === current }));
+    ({ href: `#/${section.name}`, label: capitalized(section.name), icon: section.icon, current: section.name === current }));
   document.title = `${capitalized(current)} · Pinfold`;
   app.replaceChildren(shell(links, content(current, { arg, query, signal: leave.signal }), leave.signal, {
     onOwnerChanged() {
@@ -73,6 +80,7 @@ function render(reason) {
       render();
     },
     async onSignOut() {
+      if (!await confirmDroppingUploads('Sign out')) return;
       leave.abort(); // or the server would refuse the page's open requests
       history.replaceState(null, '', '#/');
       await signOut().finally(render);
@@ -88,12 +96,16 @@ function navigate() {
 }
 
 client.onStepUp = stepUp;
-client.onSessionEnded = () => {
-  const wasSignedIn = isSignedIn();
-  forgetSession();
-  if (wasSignedIn) render('Your session has ended. Sign in again.');
-};
+initSessionRenewal({
+  onRolesChanged: render,
+  onAbandoned() {
+    dropUploads();
+    history.replaceState(null, '', '#/');
+    render();
+  },
+});
 initTheme();
+initUploadTray();
 try {
   await resumeSession();
   addEventListener('hashchange', navigate);

@@ -1,15 +1,22 @@
-# The console's files, compiled into the program.  Chart.js comes from Debian's libjs-chart.js.
-chart_js = '/usr/share/javascript/chart.js/chart.min.js'
-if not import('fs').exists(chart_js)
-  error('Chart.js is missing: install libjs-chart.js, or run tools/setup')
-endif
+# The console's files, compiled into the program, with two libraries from Debian packages.
+libraries = []
+foreach package, file : {
+  'libjs-chart.js': '/usr/share/javascript/chart.js/chart.min.js',
+  'node-qrcode-generator': '/usr/share/javascript/qrcode-generator/qrcode.js',
+}
+  if not import('fs').exists(file)
+    error(file + ' is missing: install ' + package + ', or run tools/setup')
+  endif
+  libraries += file
+endforeach
 
 console_assets = custom_target('console_assets', output: 'console_assets.c',
   command: [find_program('../tools/embed_assets.py'), '@OUTPUT@', '@INPUT@'],
-  input: files(chart_js,
+  input: files(libraries,
     'access.js',
     'access_audit.js',
     'access_deny.js',
+    'access_gateway.js',
     'access_keys.js',
     'access_members.js',
     'access_sessions.js',
@@ -22,16 +29,19 @@ console_assets = custom_target('console_assets', output: 'console_assets.c',
     'console.css',
     'dialog.js',
     'dom.js',
+    'file_icon.js',
     'files.js',
     'follows.js',
     'format.js',
     'getting_started.js',
     'heat_map.js',
     'icon.svg',
+    'icons.js',
     'index.html',
     'invoice.js',
     'live.js',
     'main.js',
+    'menu.js',
     'node_actions.js',
     'nodes.js',
     'oidc.js',
@@ -42,16 +52,26 @@ console_assets = custom_target('console_assets', output: 'console_assets.c',
     'pin_add.js',
     'pin_change.js',
     'pin_content.js',
+    'pin_expiry.js',
+    'pin_menu.js',
+    'pin_removal.js',
     'pin_search.js',
     'pin_selection.js',
     'pin_share.js',
     'pin_view.js',
+    'pin_visibility.js',
     'pins.js',
     'prices.js',
+    'qr_code.js',
+    'removed.js',
     'session.js',
+    'session_renewal.js',
     'shell.js',
     'sign_in.js',
     'theme.js',
+    'upload_tray.js',
+    'uploads.js',
     'usage.js',
+    'usage_tiles.js',
     'widgets.js',
   ))

@@ -1,10 +1,9 @@
-// Editing, renewing, retrying and removing a pin.
+// Editing and retrying a pin.
 import { callPin } from './api.js';
-import { confirmDialog, field, formDialog, toast } from './dialog.js';
+import { field, formDialog, toast } from './dialog.js';
 import { h } from './dom.js';
-import { absolute, commaList, pinName, replicaRange } from './format.js';
-import { can } from './session.js';
-import { button } from './widgets.js';
+import { commaList, replicaRange } from './format.js';
+import { optsOut, readGateway, visibilityField } from './pin_visibility.js';
 
 /** @param {string} [value] @param {boolean} [required] */
 export const replicasField = (value, required) => field('Copies', 'replicas', {
@@ -19,13 +18,15 @@ export function parseReplicas(text) {
 }
 
 /** @param {Pin} listed */
-async function edit(listed) {
+export async function edit(listed) {
   /** @type {Pin} */
   const pin = await callPin('GET', listed);
+  const visibility = visibilityField(await readGateway(listed.owner), !optsOut(pin));
   return formDialog({
     title: 'Edit pin',
     body: [
       field('Name', 'name', { value: pin.name, maxlength: 255 }),
+      visibility.element,
       field('Tags', 'tags', { value: pin.tags?.join(', '), hint: 'Separated by commas.' }),
       h('div', { class: 'pair' }, replicasField(replicaRange(pin.replicas)),
         field('Priority', 'priority', { type: 'number', min: -100, max: 100, value: pin.priority, hint: 'Higher is fetched first.' })),
@@ -35,57 +36,19 @@ async function edit(listed) {
     async run({ name, tags, replicas, priority, zones }) {
       await callPin('PATCH', listed, '', {
         headers: { 'If-Match': `"${pin.revision}"` },
-        body: { name, tags: commaList(tags), replicas: parseReplicas(replicas), priority: Number(priority), zones: commaList(zones) },
+        body: {
+          name, tags: commaList(tags), replicas: parseReplicas(replicas), priority: Number(priority), zones: commaList(zones),
+          gateway: visibility.isChanged() ? visibility.setting() : undefined, // a cluster refuses this field during an upgrade
+        },
       });
       toast('Pin saved.');
     },
   });
 }
 
-/** The suggested time to live, which never shortens the pin's life. @param {Pin} pin */
-const renewal = ({ expires }) =>
-  expires ? `${Math.max(30, Math.ceil((Date.parse(expires) - Date.now()) / 86400000))}d` : '';
-
 /** @param {Pin} pin */
-const renew = (pin) => formDialog({
-  title: 'Renew pin',
-  body: [
-    h('p', {}, `${pinName(pin)} ${pin.expires ? `expires on ${absolute(pin.expires)}` : 'does not expire'}.`),
-    field('Keep for', 'ttl', { value: renewal(pin), hint: 'From now, such as 12h or 90d. Empty keeps it indefinitely.' }),
-  ],
-  submit: 'Renew',
-  async run({ ttl }) {
-    await callPin('PATCH', pin, '', { body: ttl ? { ttl } : { expires: null } });
-    toast('Pin renewed.');
-  },
-});
-
-/** @param {Pin} pin */
-async function retry(pin) {
+export async function retry(pin) {
   await callPin('POST', pin, '/retry');
   toast('Failed copies are being retried.');
   return true;
-}
-
-/** @param {Pin} pin */
-const remove = (pin) => confirmDialog('Remove pin',
-  `Remove ${pinName(pin)}? Its content is unpinned unless another pin needs it.`, 'Remove', async () => {
-    await callPin('DELETE', pin);
-    toast('Pin removed.');
-  });
-
-/**
- * The buttons that the caller may use.
- * @param {Pin} pin @param {() => void} onChange @param {() => void} onRemoved @param {string} [style]
- */
-export function pinActions(pin, onChange, onRemoved, style = '') {
-  const options = { of: pinName(pin), class: style };
-  const stuck = pin.status !== 'pinned' || pin.copies?.some((copy) => copy.state === 'error');
-  return [
-    can('pins:write') && [
-      stuck && button('Retry', async () => await retry(pin) && onChange(), options),
-      button('Edit', async () => await edit(pin) && onChange(), options),
-      button('Renew', async () => await renew(pin) && onChange(), options)],
-    can('pins:delete') && button('Remove', async () => await remove(pin) && onRemoved(), { ...options, class: `${style} caution` }),
-  ];
 }

@@ -4,8 +4,12 @@ import { field, formDialog, labelled, toast } from './dialog.js';
 import { h, update } from './dom.js';
 import { filePicker } from './files.js';
 import { abbreviated, commaList, count, plural, shown } from './format.js';
+import { announcePinChange } from './live.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
-import { notice, someOf, table } from './widgets.js';
+import { expiryFields, expiryOf } from './pin_expiry.js';
+import { GATEWAY_KEY, readGateway, visibilityField } from './pin_visibility.js';
+import { enqueueUploads } from './uploads.js';
+import { notice, progress, someOf, table } from './widgets.js';
 
 /** @typedef {Schemas['ParsedList']} List */
 
@@ -39,6 +43,12 @@ const understood = ({ entries, refused, notes, repeats }) => h('section', { clas
   repeats > 0 && h('small', {}, `${plural(repeats, 'repeated entry is', 'repeated entries are')} left out.`),
   notes.map((note) => h('small', {}, `Note: ${note.detail} (${plural(note.count, 'entry', 'entries')}, from line ${note.line}).`)));
 
+/** An entry is public only if both it and the form allow that. @param {Record<string, unknown>} pin @param {string} setting */
+function withGateway(pin, setting) {
+  const { [GATEWAY_KEY]: own = pin.gateway, ...meta } = /** @type {Record<string, string>} */ (pin.meta ?? {});
+  return !setting || own === 'off' ? pin : { ...pin, meta, gateway: setting };
+}
+
 /** Pins lists.  It remembers what it has sent, so that a retry or a corrected list adds nothing twice. */
 function listPinner() {
   /** @type {Map<string, string>} */
@@ -47,8 +57,10 @@ function listPinner() {
   const done = new Set();
 
   /** @param {List['entries'][number]['pin']} pin @param {Record<string, string>} values */
-  function requestOf(pin, { replicas, ttl, tags }) {
-    const request = { replicas: parseReplicas(replicas), ttl: (!('expires' in pin) && ttl) || undefined, tags: commaList(tags), ...pin };
+  function requestOf(pin, values) {
+    const expiry = 'expires' in pin || 'ttl' in pin ? {} : expiryOf(values);
+    const entry = withGateway(pin, values.gateway);
+    const request = { replicas: parseReplicas(values.replicas), tags: commaList(values.tags), ...expiry, ...entry };
     const text = JSON.stringify(request);
     if (!keys.has(text)) keys.set(text, idempotencyKey());
     return { key: keys.get(text), ...request };
@@ -80,10 +92,14 @@ function listPinner() {
 }
 
 /** @param {import('./files.js').Upload[]} [dropped] */
-export function addPins(dropped) {
-  const area = h('textarea', { rows: 4, spellcheck: 'false', placeholder: 'bafybei… optional name' });
+export async function addPins(dropped) {
+  const visibility = visibilityField(await readGateway());
+  const area = h('textarea', { rows: 2, spellcheck: 'false', placeholder: 'bafybei… optional name' });
   const picker = filePicker(dropped);
   const review = h('div');
+  const status = h('div', { class: 'gauge' });
+  /** @param {string} text @param {number} share */
+  const report = (text, share) => update(status, h('span', {}, text), progress('Progress', share));
   const submit = h('span', {}, 'Add');
   const pinList = listPinner();
   /** The list that the user has seen. @type {List | undefined} */
@@ -97,13 +113,16 @@ export function addPins(dropped) {
   return formDialog({
     title: 'Add pins',
     body: [
-      labelled('CIDs', area, 'CIDs or links, or one on each line with a name after it; or CSV, JSON or the output of ipfs pin ls.'),
       picker.element,
-      h('div', { class: 'pair' }, replicasField(), field('Keep for', 'ttl', { hint: 'Such as 12h or 30d.' })),
-      field('Tags', 'tags', { hint: 'Separated by commas. Empty fields use the owner’s defaults.' }), review, picker.status,
+      labelled('CIDs', area, 'CIDs or links, or one on each line with a name after it; or CSV, JSON or the output of ipfs pin ls.'),
+      visibility.element,
+      h('div', { class: 'pair' }, replicasField(), expiryFields('')),
+      field('Tags', 'tags', { hint: 'Separated by commas. Empty fields use the owner’s defaults.' }), review, status,
     ],
     submit,
-    async run(values, signal) {
+    async run(fields, signal) {
+      /** @type {Record<string, string>} */
+      const values = { ...fields, gateway: visibility.setting() ?? '' };
       const text = area.value;
       if (text.trim() && !reviewed) {
         const list = await readList(text, signal);
@@ -114,18 +133,18 @@ export function addPins(dropped) {
         review.scrollIntoView();
         return false;
       }
-      if (picker.count() === 0 && !reviewed?.entries.length) throw new Error('Enter a CID or choose a file.');
+      if (picker.chosen().length === 0 && !reviewed?.entries.length) throw new Error('Enter a CID or choose a file.');
       try {
-        const listed = reviewed ? await pinList(reviewed, values, picker.report, signal) : 0;
-        const uploaded = await picker.uploadAll((name) =>
-          ({ name, replicas: values.replicas, ttl: values.ttl, tag: commaList(values.tags) }), signal);
-        toast(`${plural(listed + uploaded.length, 'pin')} added.`);
+        if (reviewed) toast(`${plural(await pinList(reviewed, values, report, signal), 'pin')} added.`);
       } catch (error) {
         if (signal.aborted) toast('Cancelled. Pins that were already added stay.');
         throw error;
       } finally {
-        update(picker.status);
+        update(status);
+        if (reviewed) announcePinChange();
       }
+      enqueueUploads(picker.chosen(), (name) =>
+        ({ name, replicas: values.replicas, ...expiryOf(values), tag: commaList(values.tags), gateway: values.gateway }));
     },
   });
 }

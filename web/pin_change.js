@@ -1,46 +1,43 @@
 // Changes to a pin's content: replacing it, adding an origin, and checking its blocks.
 import { callPin, idempotencyKey } from './api.js';
 import { field, formDialog, toast } from './dialog.js';
-import { h, update } from './dom.js';
+import { h } from './dom.js';
 import { filePicker } from './files.js';
-import { cidIn, pinName, plural } from './format.js';
+import { cidIn, plural } from './format.js';
 import { pinAddress } from './pin_view.js';
-import { can } from './session.js';
-import { button } from './widgets.js';
+import { audience, optsOut, readGateway } from './pin_visibility.js';
+import { enqueueUploads } from './uploads.js';
 
-/** @param {Pin} pin @param {ReturnType<typeof filePicker>} picker @param {AbortSignal} signal */
-async function replaceByUpload(pin, picker, signal) {
-  const [made] = await picker.uploadAll(() => ({ replace: pin.id, inherit: 'true' }), signal, pin.owner);
-  return made;
+/** The page of a replaced pin moves to the new one. @param {Pin} old @param {string} id */
+function showReplacement(old, id) {
+  if (location.hash.startsWith(pinAddress({ id: old.id }))) location.replace(pinAddress({ id, owner: old.owner }));
 }
 
 /** @param {Pin} shown */
-async function replace(shown) {
+export async function replace(shown) {
   const picker = filePicker();
   const headers = { 'Idempotency-Key': idempotencyKey() };
-  let id = '';
-  const replaced = await formDialog({
+  return formDialog({
     title: 'Replace content',
     body: [h('p', {}, 'The pin gets a new id and keeps its settings. The old content stays until the new one is pinned.'),
-      field('New CID', 'cid', { hint: 'Or upload a file or a folder.' }), picker.element, picker.status],
+      field('New CID', 'cid', { hint: 'Or upload a file or a folder.' }), picker.element,
+      h('small', {}, audience(await readGateway(shown.owner), !optsOut(shown)))],
     submit: 'Replace',
-    async run({ cid }, signal) {
-      if (picker.count() + Number(Boolean(cid)) !== 1) throw new Error('Enter a CID, or choose one file or folder.');
-      try {
-        ({ id } = cid
-          ? await callPin('POST', shown, '/replace', { headers, body: { inherit: true, cid: cidIn(cid, true) ?? cid } })
-          : await replaceByUpload(shown, picker, signal));
-      } finally {
-        update(picker.status);
-      }
-      toast('Content replaced.');
+    async run({ cid }) {
+      if (picker.chosen().length + Number(Boolean(cid)) !== 1) throw new Error('Enter a CID, or choose one file or folder.');
+      /** @param {Pin} pin */
+      const onDone = ({ id }) => {
+        toast('Content replaced.');
+        showReplacement(shown, id);
+      };
+      if (cid) onDone(await callPin('POST', shown, '/replace', { headers, body: { inherit: true, cid: cidIn(cid, true) ?? cid } }));
+      else enqueueUploads(picker.chosen(), () => ({ replace: shown.id, inherit: 'true' }), { owner: shown.owner, onDone });
     },
   });
-  if (replaced) location.replace(pinAddress({ id, owner: shown.owner }));
 }
 
 /** @param {Pin} shown */
-const addOrigin = (shown) => formDialog({
+export const addOrigin = (shown) => formDialog({
   title: 'Add origin',
   body: field('Address', 'origin', { required: true, placeholder: '/dns4/…/tcp/4001/p2p/12D3Koo…', hint: 'A node that has the content.' }),
   submit: 'Add',
@@ -53,7 +50,7 @@ const addOrigin = (shown) => formDialog({
 });
 
 /** @param {Pin} pin */
-async function verify(pin) {
+export async function verify(pin) {
   /** @type {Schemas['PinChecks']} */
   const { checks } = await callPin('POST', pin, '/verify');
   const skipped = checks.filter(({ started }) => !started);
@@ -62,10 +59,3 @@ async function verify(pin) {
     ? `${plural(skipped.length, 'copy was', 'copies were')} skipped: ${reasons}.` : 'The result appears under Last scrub.'}`,
   skipped.length > 0 ? 'bad' : 'good');
 }
-
-/** @param {Pin} pin @param {() => void} onChange */
-export const contentActions = (pin, onChange) => can('pins:write') && [
-  pin.pinned_copies > 0 && button('Verify', () => verify(pin), { of: pinName(pin) }),
-  button('Add origin', async () => await addOrigin(pin) && onChange()),
-  can('pins:delete') && button('Replace', () => replace(pin), { of: pinName(pin) }),
-];

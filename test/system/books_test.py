@@ -163,7 +163,8 @@ class Corrections(Shop):
     def test_the_page_names_the_recipient_and_the_included_storage(self):
         p = self.start("2031-01-30")
         key = p.owner_key("acme")
-        until(lambda pin=p.pin(cid_of("a"), key): p.status(pin, key) == "pinned", "it is pinned")
+        pin = p.pin(cid_of("a"), key)
+        until(lambda: p.status(pin, key) == "pinned", "it is pinned")
         self.move_to("2031-01-31")
         await_payment(self.issue(10, "evm", "--included", "1GiB"), "open")
         page = p.cli("invoice", "show", "1", "--html").stdout

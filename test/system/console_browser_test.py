@@ -42,12 +42,13 @@ class Pages(ConsoleStory):
 
     def test_a_dropped_file_is_pinned_edited_renewed_and_removed(self):
         self.open("Pins", "upload")
-        self.see("No pins yet")
+        self.see("upload has 0 pins")
         self.page.evaluate("""() => {
             const dataTransfer = new DataTransfer();
             dataTransfer.items.add(new File(['dropped content'], 'notes 100%.txt'));
             dispatchEvent(new DragEvent('drop', {dataTransfer}));
         }""")
+        self.see("This service has no public gateway", self.dialog)
         self.submit("Add", Copies="2", Tags="docs, team")
         expect(self.row("notes 100%.txt")).to_contain_text("Pinned2 of 2")
         [pin] = self.pins("upload")
@@ -55,22 +56,21 @@ class Pages(ConsoleStory):
         holders = [kubo for kubo in self.kubos if kubo.pinned(pin["cid"]) is not None]
         self.assertEqual([kubo.ipfs("cat", pin["cid"]) for kubo in holders], ["dropped content"] * 2)
 
-        self.click("Edit notes 100%.txt")
+        self.choose("notes 100%.txt", "Edit")
         self.submit("Save", Name=MARKUP, Tags=MARKUP)
-        self.click(f"Renew {MARKUP}")
-        expect(self.dialog.get_by_label("Keep for")).to_have_value("")  # it does not expire, and must not start to
-        self.submit("Renew", closes=False, Keep_for="soon")
-        expect(self.dialog.get_by_role("alert")).to_contain_text("soon")
-        self.expect_refusal(400)
-        self.submit("Renew", Keep_for="90d")
+        self.choose(MARKUP, "Renew")
+        expect(self.dialog.get_by_label("Keep for")).to_have_value("forever")  # it must not start to expire
+        self.dialog.get_by_label("Keep for").select_option("90 days")
+        self.dialog.get_by_label("sooner").check()
+        self.submit("Renew")
         expect(self.row(MARKUP)).to_contain_text("in 90 days")
         self.check("pins")
         self.follow(MARKUP)
         expect(self.page.get_by_role("heading", level=1)).to_have_text(f"{MARKUP} Pinned")
         expect(self.page.locator("main img")).to_have_count(0)
-        self.click(f"Remove {MARKUP}")
+        self.choose(MARKUP, "Remove")
         self.submit("Remove")
-        self.see("No pins yet")
+        self.see("upload has 0 pins")
         self.assertEqual(self.pins("upload"), [])
 
     def test_a_pasted_list_reports_bad_lines_and_shows_live_status(self):
@@ -106,7 +106,7 @@ class Pages(ConsoleStory):
                                     ("Tag", "rare", 1)):
             self.page.get_by_label(label, exact=True).fill(value)
             expect(rows).to_have_count(found)
-            self.see("No pins match" if found == 0 else "Edit")
+            self.see("No pins match" if found == 0 else "Expires")
         self.page.reload()
         expect(rows).to_have_text([re.compile("oldest")])
         self.page.get_by_label("Status").select_option("failed")
@@ -123,13 +123,13 @@ class Pages(ConsoleStory):
         copy = self.card("Copies").get_by_role("row").filter(has_text="ams-1")
         expect(copy).to_contain_text("protobuf", ignore_case=True)
         self.check("pin")
-        self.click("Retry broken")
+        self.choose("broken", "Retry")
         self.see("Failed copies are being retried")
         self.follow("Overview")
         self.see("Some copies have no node", self.card("Drift"))
         expect(self.page.get_by_text("No drift")).to_have_count(0)
         self.page.go_back()
-        self.click("Remove broken")
+        self.choose("broken", "Remove")
         self.submit("Remove")
 
     def test_nodes_are_added_paused_verified_collected_and_drained(self):
@@ -225,22 +225,25 @@ class Pages(ConsoleStory):
     def test_a_viewer_sees_no_control_that_it_cannot_use(self):
         self.pinned("readers", b"read only", name="shared")
         self.sign_in(self.p.owner_key("readers", "read"))
-        for section, shown, hidden in (("Overview", "Nodes up", "Drift"), ("Pins", "shared", "Actions"),
-                                       ("Nodes", "ams-1", "Buckets"), ("Usage", "No quota", "Invoices"),
+        for section, shown, hidden in (("Overview", "No quota", "Next invoice"), ("Pins", "shared", "Nodes"),
+                                       ("Usage", "No quota", "Invoices"),
                                        ("Access", "Current", "Audit log")):
             self.follow(section)
             self.see(shown, self.page.get_by_role("main"))
             expect(self.page.locator(".loading")).to_have_count(0)
             expect(self.page.get_by_text(hidden)).to_have_count(0)
             buttons = self.page.get_by_role("main").get_by_role("button")
-            expect(buttons).to_have_text(["Copy CID", "Copy link", "Download"] if section == "Pins" else [])
+            expect(buttons).to_have_count(2 if section == "Pins" else 0)
+        self.follow("Pins")
+        self.click("Actions for shared")
+        expect(self.page.get_by_role("menuitem")).to_have_text(["Download", "Copy link", "Copy CID"])
 
     def test_keyboard_theme_and_owner(self):
         self.open("Pins")
         expect(self.page.get_by_role("heading", level=1)).to_be_focused()
         self.page.keyboard.press("Tab")
         self.page.keyboard.press("Enter")
-        expect(self.dialog.get_by_label("CIDs")).to_be_focused()
+        expect(self.dialog.get_by_label("Drop files here")).to_be_focused()
         self.check("add-pins")
         self.page.keyboard.press("Escape")
         expect(self.page.get_by_role("button", name="Add pins")).to_be_focused()
@@ -294,9 +297,9 @@ class SignIn(ConsoleStory):
 
     def test_no_role_is_offered_a_page_that_the_server_refuses(self):
         self.p.cli("price", "set", "default", "--currency", "USD", "--rate", "0.02")
-        for role, scope, links in (("owner-admin", "--owner=staff", 12), ("billing", "--owner=staff", 6),
-                                   ("auditor", "--all-owners", 10), ("operator", "--all-owners", 8),
-                                   ("billing", "--all-owners", 7)):
+        for role, scope, links in (("owner-admin", "--owner=staff", 13), ("billing", "--owner=staff", 5),
+                                   ("auditor", "--all-owners", 9), ("operator", "--all-owners", 8),
+                                   ("billing", "--all-owners", 6)):
             key = self.p.owner_key("staff", "metrics")
             self.p.cli("role", "add", "key:" + key.split("_")[2], role, scope)
             self.sign_in(key)
@@ -347,6 +350,22 @@ class SignIn(ConsoleStory):
         self.see("oidc:corp:ada")
         self.assertEqual(self.page.url, f"{self.p.url}/#/pins")
 
+        self.page.get_by_label("Search").fill("typed")
+        self.page.context.clear_cookies()  # as when the cookie expires
+        self.see("Your session has ended")
+        first = self.page
+        with first.context.expect_page() as opened:
+            self.click("Sign in with corp in a new tab")
+        self.page = opened.value
+        self.click("Sign in with corp")
+        self.page.get_by_placeholder("Enter any login").fill("ada")
+        self.page.get_by_placeholder("and password").fill("any")
+        self.click("Sign-in")
+        self.click("Continue")
+        expect(first.get_by_role("dialog")).to_have_count(0)
+        expect(first.get_by_label("Search")).to_have_value("typed")
+        self.expect_ended_session()
+
     def test_an_oidc_reply_that_was_not_requested_is_refused(self):
         self.page.goto(f"{self.p.url}/?code=x&state=y")
         self.see("not started in this tab")
@@ -370,8 +389,7 @@ class SignIn(ConsoleStory):
     def test_an_outage_and_a_revoked_session_are_reported(self):
         key = self.p.ask("POST", "/v1/keys", {"scope": "read"}).json
         self.sign_in(key["key"])
-        self.follow("Nodes")
-        self.see("Space")
+        self.see("Traffic this month")
         self.p.stop()
         self.see("The server cannot be reached")
         self.p.start()
@@ -379,7 +397,9 @@ class SignIn(ConsoleStory):
         self.errors[:] = [text for text in self.errors if "net::ERR_" not in text]
         self.p.ask("DELETE", f"/v1/keys/{key['id']}")
         self.see("Your session has ended")
-        self.expect_refusal(401)
+        self.click("Discard my work and sign out")
+        self.see("Sign in to Pinfold")
+        self.expect_ended_session()
 
 
 if __name__ == "__main__":

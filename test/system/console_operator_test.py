@@ -75,10 +75,17 @@ class Operator(ConsoleStory):
         self.needs_attention("1 pin has failed")
         self.follow("only on fra")
         self.see("No whole copy is left")
+        operator = self.page
+        self.page = self.browser.new_page()
+        self.addCleanup(self.page.close)
+        self.sign_in(self.p.owner_key("acme"))
+        self.needs_attention("1 pin is lost", "only on fra")
+        expect(self.page.get_by_text("Capacity")).to_have_count(0)
+        self.page = operator
 
         self.follow("Overview")
         self.follow("Failed")
-        self.click("Select page")
+        self.page.get_by_label("Select page").check()
         self.click("Remove selected")
         self.see("1 pin once had content", self.dialog)
         self.submit("Remove")
@@ -104,6 +111,23 @@ class Operator(ConsoleStory):
         self.p.cli("node", "drain", "ams-1")
         self.needs_attention("1 node cannot finish its drain", "ams-1: a pin depends on it")
         self.check("attention-drain")
+
+    def test_forms_do_not_promise_what_the_server_does_not_do(self) -> None:
+        self.p.command += ["--owner-keep-removed", "0s", "--gateway-serve", "stored"]
+        self.p.command += ["--gateway-listen", f"127.0.0.1:{servers.free_port()}"]
+        self.start()
+        self.pinned("acme", "opted out", gateway="off")
+        self.open("Pins", "acme")
+        expect(self.row("opted out")).to_contain_text("Public")
+        self.choose("opted out", "Edit")
+        self.see("serves all stored content", self.dialog)
+        self.submit("Cancel")
+        self.choose("opted out", "Remove")
+        self.see("This cannot be undone", self.dialog)
+        self.expect_refusal(409)
+        self.submit("Remove")
+        self.see("Pin removed")
+        expect(self.page.get_by_role("button", name="Undo")).to_have_count(0)
 
     def test_restore_mode_is_shown(self) -> None:
         self.start()
@@ -149,11 +173,9 @@ class Operator(ConsoleStory):
             expect(self.page.locator("tbody a")).to_have_text(names)
         self.follow("Report 2031")
         self.see("globex", self.card("Details"))
-        self.follow("Browse content")
         self.see("No preview")
-        self.follow("← Pin details")
         self.follow("← All pins")
-        self.click("Select page")
+        self.page.get_by_label("Select page").check()
         self.click("Remove selected")
         self.submit("Remove")
         self.assertEqual([pin["name"] for pin in self.pins("acme") + self.pins("globex")], ["photo"])
@@ -215,7 +237,7 @@ class Operator(ConsoleStory):
         expect(self.page.locator("tbody tr")).to_have_text([re.compile("^acme"), re.compile("^globex")])
         self.check("invoices")
         self.row("globex").get_by_role("link").click()
-        self.see("globex", self.card("Details"))
+        self.see("globex", self.page.locator(".invoice"))
         self.page.go_back()
         self.click(f"Mark paid {number} of acme")
         self.submit("Mark paid", Reference="bank 17")

@@ -72,8 +72,7 @@ class Tenant(ConsoleStory):
             (root / name).write_bytes(content)
         return root
 
-    def copied(self, button: str, message: str) -> str:
-        self.click(button)
+    def copied(self, message: str) -> str:
         self.see(message)
         return self.page.evaluate("navigator.clipboard.readText()")
 
@@ -91,6 +90,8 @@ class Tenant(ConsoleStory):
         self.dialog.get_by_label("Choose a folder").set_input_files(root)
         self.dialog.get_by_label("Include 1 hidden entry").check()
         self.submit("Add")
+        self.see("1 upload finished")
+        self.click("Close uploads")
         self.assertEqual([(pin["name"], pin["cid"]) for pin in self.pins(self.owner)], [("site", with_hidden)])
 
         (root / "empty").mkdir()
@@ -101,6 +102,7 @@ class Tenant(ConsoleStory):
         self.see("site (124 files", self.dialog)
         self.check("add-folder")
         self.submit("Add")
+        self.see("1 upload finished")
         self.assertEqual(self.pins(self.owner)[0]["cid"], self.kubos[0].ipfs("add", "-rQn", str(root)).strip())
 
     def test_an_upload_shows_progress_and_is_cancelled(self) -> None:
@@ -110,10 +112,10 @@ class Tenant(ConsoleStory):
         self.page.context.unroute_all()  # an intercepted request reports no progress
         self.p.process.send_signal(signal.SIGSTOP)  # the upload stalls once the socket's buffers are full
         self.addCleanup(self.p.process.send_signal, signal.SIGCONT)
-        self.submit("Add", closes=False)
-        expect(self.dialog.get_by_role("progressbar")).to_have_attribute("value", re.compile(r"^0\.\d"))
+        self.submit("Add")
+        expect(self.card("Uploads").get_by_role("progressbar")).to_have_attribute("value", re.compile(r"^0\.\d"))
         with self.page.expect_event("requestfailed", lambda request: "/v1/add" in request.url):
-            self.submit("Cancel")
+            self.click("Cancel big")
         self.see("Cancelled")
         self.p.process.send_signal(signal.SIGCONT)
         self.assertEqual(self.pins(self.owner), [])
@@ -124,8 +126,8 @@ class Tenant(ConsoleStory):
         self.dialog.get_by_label("Drop files here").set_input_files(self.folder({"big": bytes(40 << 20)}) / "big")
         self.page.context.unroute_all()  # the reply must arrive while the browser is still sending
         self.p.cli("owner", "set", self.owner, "--max-bytes", "1MiB")
-        self.submit("Add", closes=False)
-        expect(self.dialog.get_by_role("alert")).to_have_text(re.compile("^Upload of big failed. .*(quota|limit)"))
+        self.submit("Add")
+        expect(self.card("Uploads").get_by_role("alert")).to_have_text(re.compile("quota|limit"))
         self.expect_refusal(409)
         self.assertEqual(self.pins(self.owner), [])
 
@@ -133,13 +135,14 @@ class Tenant(ConsoleStory):
         lower = self.pinned(b"lower", name="lower")
         self.pinned(b"upper", name="upper")
         self.enter("Pins")
-        self.page.get_by_role("button", name="Edit upper").hover()
+        self.page.get_by_role("button", name="Actions for upper").hover()
         self.page.mouse.down()
         self.p.unpin(lower["id"], self.key)
         with self.page.expect_request_finished(lambda request: "/v1/pins?" in request.url):
             pass
         self.await_frames()
         self.page.mouse.up()
+        self.page.get_by_role("menuitem", name="Edit").click()
         expect(self.dialog.get_by_label("Name")).to_have_value("upper")
         expect(self.page.locator("tbody a")).to_have_text(["upper"])
 
@@ -148,7 +151,7 @@ class Tenant(ConsoleStory):
         files |= {"img #1/photo?.png": png(320, 200), "long.txt": "€".encode() * 40000, "empty": b""}
         root = self.folder(files | {f"many/{n:03}": b"x" for n in range(130)})
         self.p.cli("add", "-r", str(root), "--name", "site", "--wait", PINFOLD_KEY=self.key)
-        self.enter("Pins", "site", "Browse content")
+        self.enter("Pins", "site")
         self.see("page.html")
         self.check("browse")
         for name, shown in (
@@ -160,7 +163,7 @@ class Tenant(ConsoleStory):
         ):
             self.follow(name)
             self.see(shown)
-            expect(self.page.locator("main script, main svg, iframe")).to_have_count(0)
+            expect(self.page.locator("main script, main svg:not(.icon), iframe")).to_have_count(0)
             if name == "page.html":
                 self.check("preview-text")
                 self.assertEqual(self.downloaded("Download"), files[name])
@@ -181,8 +184,10 @@ class Tenant(ConsoleStory):
     def test_the_list_copies_a_cid_or_link_and_downloads(self) -> None:
         pin = self.pinned(b"shared", name="report")
         self.enter("Pins")
-        self.assertEqual(self.copied("Copy CID report", "Copied."), pin["cid"])
-        link = self.copied("Copy link report", "Download link copied")
+        self.choose("report", "Copy CID")
+        self.assertEqual(self.copied("Copied."), pin["cid"])
+        self.choose("report", "Copy link")
+        link = self.copied("Download link copied")
         self.assertEqual(self.p.ask("GET", link.removeprefix(self.p.url), key="").body, b"shared")
         self.assertEqual(self.downloaded("Download report"), b"shared")
 
@@ -195,8 +200,12 @@ class Tenant(ConsoleStory):
             for name in ("file-52", "file-51"):
                 self.page.get_by_label(f"Select {name}").check()
 
+        select()
+        self.click("Renew selected")
+        self.dialog.get_by_label("Keep for").select_option("90 days")
+        self.dialog.get_by_label("remove 2 of 2 pins sooner").check()
+        self.submit("Renew")
         for action, fields in (
-            ("Renew", {"Keep_for": "90d"}),
             ("Tag", {"Add_tags": "new", "Remove_tags": "old"}),
             ("Set copies", {"Copies": "2"}),
         ):
@@ -215,7 +224,7 @@ class Tenant(ConsoleStory):
         select()
         self.click("Next")
         expect(self.page.locator("tbody tr")).to_have_count(3)
-        self.click("Select page")
+        self.page.get_by_label("Select page").check()
         self.see("5 selected")
         self.check("selection")
         self.click("Remove selected")
@@ -230,10 +239,10 @@ class Tenant(ConsoleStory):
         settings = {"name": "site", "tags": ["prod"], "meta": {"team": "web", "pinfold.gateway": "off"}, "priority": 3}
         old = self.pinned(b"first version", ttl="30d", replicas={"min": 1, "max": 2}, **settings)
         self.enter("Pins", "site")
-        self.click("Verify site")
+        self.choose("site", "Verify")
         self.see("Intact", self.card("Copies"))
         origin = f"/dns4/origin.example/tcp/4001/p2p/{self.kubos[0].id}"
-        self.click("Add origin")
+        self.choose("site", "Add origin")
         self.submit("Add", Address=origin)
         self.see(origin, self.card("Details"))
 
@@ -245,13 +254,14 @@ class Tenant(ConsoleStory):
             return pin
 
         second = self.kubos[0].add(b"second version", pin=False)
-        self.click("Replace site")
+        self.choose("site", "Replace")
         self.submit("Replace", New_CID=f"ipfs://{second}")
         self.assertEqual(kept()["cid"], second)
-        self.click("Replace site")
+        self.choose("site", "Replace")
         self.dialog.get_by_label("Drop files here").set_input_files(self.folder({"v3": b"third version"}) / "v3")
         self.check("replace")
         self.submit("Replace")
+        self.see("1 upload finished")
         self.assertEqual(self.kubos[0].ipfs("cat", kept()["cid"]), "third version")
 
     def test_a_name_is_followed(self) -> None:
@@ -351,7 +361,7 @@ class Tenant(ConsoleStory):
         self.assertTrue(self.page.locator(".who strong").evaluate("name => name.scrollWidth <= name.clientWidth"))
         self.assertLess(self.page.locator("tbody a").first.bounding_box()["height"], PHONE["height"] / 6)
         self.check("odd-names")
-        self.click("Remove safe\u202egpj.exe")
+        self.choose("safe\u202egpj.exe", "Remove")
         self.assertIn("Remove safe\\u202egpj.exe? Its content", self.dialog.inner_text())
         self.submit("Cancel")
         self.follow(shortened(blank["cid"]))
@@ -377,7 +387,8 @@ class Tenant(ConsoleStory):
         self.submit("Create", closes=False)
         self.see("endpoint", self.dialog)
         self.check("new-key")
-        program, *args = shlex.split(self.copied("Copy command", "Copied."))
+        self.click("Copy command")
+        program, *args = shlex.split(self.copied("Copied."))
         self.assertEqual(program, "ipfs")
         self.kubos[1].ipfs(*args)
         cid = self.kubos[1].add(b"from kubo")
