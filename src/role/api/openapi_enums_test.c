@@ -14,6 +14,7 @@
 #include "migrate/writer.h"
 #include "role/api/download_reply.h"
 #include "role/api/query.h"
+#include "role/api/v1/v1_billing.h"
 #include "role/api/v1/v1_events.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "role/api/v1/v1_slo.h"
@@ -255,6 +256,19 @@ static void check_upload_formats(const json_t *listed, struct arena *mem)
 	}
 }
 
+static void check_invoice_formats(const json_t *listed)
+{
+	assert_int_equal(json_array_size(listed), INVOICE_AS_ARTICLE + 1);
+	for (size_t i = 0; i < json_array_size(listed); i++) {
+		enum invoice_format format;
+
+		assert_true(invoice_format_parse(
+			slice_str(json_string_value(json_array_get(listed, i))), &format,
+			&(struct err){ 0 }));
+		assert_int_equal(format, i);
+	}
+}
+
 static void check_download_formats(const json_t *listed, struct arena *mem)
 {
 	assert_int_equal(json_array_size(listed), DOWNLOAD_WALK);
@@ -285,6 +299,9 @@ static void check_enum(const char *path, const json_t *listed, struct arena *mem
 	else if (slice_ends_with(slice_str(path), "/content/get/parameters/format/schema") ||
 		 slice_ends_with(slice_str(path), "/schema/properties/format"))
 		check_download_formats(listed, mem);
+	else if (strstr(path, "/v1/invoices/") &&
+		 slice_ends_with(slice_str(path), "/format/schema"))
+		check_invoice_formats(listed);
 	else if (slice_ends_with(slice_str(path), "/format/schema"))
 		check_upload_formats(listed, mem);
 	else

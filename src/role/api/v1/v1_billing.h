@@ -12,6 +12,11 @@ bool is_seller(struct call *c);
 /* 200 with `value`, which it takes over; after a change, once that is durable. */
 bool reply_new(struct call *c, json_t *value);
 
+enum invoice_format { INVOICE_AS_JSON, INVOICE_AS_HTML, INVOICE_AS_ARTICLE };
+
+/* Reads a value of the parameter `format`.  ERR_INVALID. */
+bool invoice_format_parse(struct slice text, enum invoice_format *out, struct err *err) MUST_CHECK;
+
 /* Reads the parameter `period`, and leaves *out as it is without one. */
 bool read_period(struct call *c, struct month *out, struct err *err) MUST_CHECK;
 

@@ -24,21 +24,32 @@ static json_t *view_of(const struct call *c, const struct invoice *invoice)
 	return invoice_view(invoice, usage_today(DOCS(c)), for_operator);
 }
 
+bool invoice_format_parse(struct slice text, enum invoice_format *out, struct err *err)
+{
+	static const char *const names[] = { "json", "html", "article" };
+
+	for (*out = INVOICE_AS_JSON; *out < ARRAY_LEN(names); (*out)++)
+		if (slice_eq_str(text, names[*out]))
+			return true;
+	return err_set(err, ERR_INVALID, "format must be json, html or article");
+}
+
 /* As JSON, or in the form that the parameter `format` names. */
 static bool reply_invoice(struct call *c, const struct invoice *invoice, struct err *err)
 {
-	struct slice format;
+	enum invoice_format format = INVOICE_AS_JSON;
+	struct slice text;
 
-	if (!query_one(c->req->query, "format", c->mem, &format, err))
+	if (!query_one(c->req->query, "format", c->mem, &text, err))
 		return false;
-	if (!format.ptr || slice_eq_str(format, "json"))
+	if (text.ptr && !invoice_format_parse(text, &format, err))
+		return false;
+	if (format == INVOICE_AS_JSON)
 		return reply_new(c, view_of(c, invoice));
-	if (slice_eq_str(format, "html"))
+	if (format == INVOICE_AS_HTML)
 		invoice_page_write(invoice, usage_today(DOCS(c)), &c->res->body);
-	else if (slice_eq_str(format, "article"))
-		invoice_page_write_article(invoice, usage_today(DOCS(c)), &c->res->body);
 	else
-		return err_set(err, ERR_INVALID, "format must be json, html or article");
+		invoice_page_write_article(invoice, usage_today(DOCS(c)), &c->res->body);
 	reply_header(c, "Content-Security-Policy",
 		     "sandbox; default-src 'none'; style-src 'unsafe-inline'");
 	c->res->content_type = "text/html; charset=utf-8";
