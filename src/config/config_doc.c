@@ -39,33 +39,55 @@ static const char intro[] =
 	"warning.\n"
 	"Options that have no effect are reported at start.\n";
 
-static void put_group(struct buf *out, const char *name, size_t n)
+/* clang-format off */
+static const char *const usual[] = {
+	"data", "listen", "kubo", "tls.cert_file", "tls.key_file", "log.level", "log.format", "store.kind",
+	"store.scylla.hosts", "ipfs_cluster.listen", "upload.max_size", "upload.profile", "gateway.listen",
+	"gateway.domain", "gateway.public_url", "gateway.default", "owner.replicas_min", "owner.replicas_max",
+	"owner.quota_pins", "owner.quota_bytes", "peer.grace", "worker.max_fetches", "worker.gc_percent",
+	"scrub.rate", "origins.allow", "auth.secrets_file", "auth.trusted_proxies", "audit.retention",
+	"webhooks.allow", "mail.url",
+};
+/* clang-format on */
+
+#define TABLE_HEAD "\n| option | default | allowed | description |\n|---|---|---|---|\n"
+
+static bool is_usual(const struct option_row *row)
 {
-	if (n == 0)
-		buf_add_str(out, "\n## General\n");
-	else
-		buf_printf(out, "\n## %.*s\n", (int)n, name);
-	buf_add_str(out, "\n| option | default | allowed | description |\n|---|---|---|---|\n");
+	for (size_t i = 0; i < ARRAY_LEN(usual); i++)
+		if (strcmp(row->name, usual[i]) == 0)
+			return true;
+	return false;
+}
+
+static void put_option(struct buf *out, const struct option_row *row, struct arena *mem)
+{
+	buf_printf(out, "| `%s`%s | %s%s%s | %s | %s |\n", row->name,
+		   row->secret ? " (secret)" : "", *row->def ? "`" : "",
+		   *row->def ? row->def : "none", *row->def ? "`" : "", option_allowed(row, mem),
+		   row->help);
 }
 
 void config_doc(struct buf *out)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const char *group = "?";
-	size_t n_group = SIZE_MAX;
+	struct slice group = { 0 };
 
-	buf_add_str(out, intro);
+	buf_printf(out, "%s\n## The usual options\n" TABLE_HEAD, intro);
+	for (size_t i = 0; i < n_option_rows; i++)
+		if (is_usual(&option_rows[i]))
+			put_option(out, &option_rows[i], mem);
+	buf_add_str(out, "\n## Tuning and optional features\n\nLeave these at their defaults, "
+			 "unless a page of the manual or a message names one.\n");
 	for (size_t i = 0; i < n_option_rows; i++) {
 		const struct option_row *row = &option_rows[i];
-		size_t n = strchr(row->name, '.') ? strcspn(row->name, ".") : 0;
+		const struct slice first = SLICE_OF(row->name, strcspn(row->name, "."));
 
-		if (n != n_group || strncmp(row->name, group, n) != 0)
-			put_group(out, row->name, n);
-		group = row->name;
-		n_group = n;
-		buf_printf(out, "| `%s`%s | %s%s%s | %s | %s |\n", row->name,
-			   row->secret ? " (secret)" : "", *row->def ? "`" : "",
-			   *row->def ? row->def : "none", *row->def ? "`" : "",
-			   option_allowed(row, mem), row->help);
+		if (is_usual(row))
+			continue;
+		if (!slice_eq(first, group))
+			buf_printf(out, "\n### %.*s\n" TABLE_HEAD, SLICE_FMT(first));
+		group = first;
+		put_option(out, row, mem);
 	}
 }
