@@ -14,9 +14,10 @@ LABELS = {
     "status listing": "status listing rate",
     "peak memory": "less peak memory",
 }
+TITLE = "Pinfold relative to ipfs-cluster 1.1.6, with a fake Kubo (log scale; longer is better)"
 MODES = {"raft": ("Raft", "#1f6feb"), "crdt": ("CRDT", "#9db8d9")}
 WIDTH, LEFT, TOP, ROW, BAR = 760, 270, 62, 46, 16
-PIXELS_PER_DECADE, LABEL_WIDTH = 220, 50
+PIXELS_PER_DECADE = 420
 BOTTOM = TOP + ROW * len(LABELS)
 
 
@@ -38,16 +39,13 @@ def box(x: float, y: float, width: float, colour: str) -> str:
 
 def main() -> None:
     results = {result["metric"]: result for result in map(json.loads, sys.stdin)}
-    aim = 'stroke="#cf222e" stroke-width="2"'
     parts = [
         '<rect width="100%" height="100%" fill="#fff"/>',
-        text(16, 24, "Pinfold relative to ipfs-cluster 1.1.6 (log scale; longer is better)", 'font-weight="bold"'),
-        line(LEFT + 260, 34, 34 + BAR, aim),
-        text(LEFT + 268, 47, "goal against Raft"),
+        text(16, 24, TITLE, 'font-weight="bold"'),
     ]
     for i, (name, colour) in enumerate(MODES.values()):
         parts += [box(LEFT + 130 * i, 34, BAR, colour), text(LEFT + 130 * i + 22, 47, f"against {name}")]
-    for ratio in (1, 3, 10, 30, 100):
+    for ratio in (1, 2, 5, 10):
         parts += [
             line(x_of(ratio), TOP - 4, BOTTOM - 4, 'stroke="#d0d7de"'),
             text(x_of(ratio), BOTTOM + 12, f"{ratio}×", 'text-anchor="middle"'),
@@ -59,10 +57,6 @@ def main() -> None:
             result, y = results[f"{metric}, ratio to {mode}"], top + i * (BAR + 2)
             end = x_of(result["value"])
             parts.append(box(min(LEFT, end), y, abs(end - LEFT), colour))
-            if result["goal"]:
-                parts.append(line(x_of(result["goal"]), y - 2, y + BAR + 1, aim))
-                if end < x_of(result["goal"]) < end + LABEL_WIDTH:
-                    end = x_of(result["goal"])
             parts.append(text(max(LEFT, end) + 6, y + 13, f"{result['value']:.1f}×"))
     print(
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{BOTTOM + 24}" '
