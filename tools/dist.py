@@ -109,6 +109,7 @@ def main() -> None:
     for path in bundled:
         copy(path, tree / "lib" / path.name)
     add_shared_files(tree / "share")
+    copy(ROOT / "tools/dist-readme.txt", tree / "README")
     add_notices(tree / "licenses", bundled | {path: package_of(path) for path in COMPILED_IN if path.exists()})
     tarball = OUT / f"{tree.name}-linux-{platform.machine()}.tar.gz"
     subprocess.run(["tar", "-czf", tarball, "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
