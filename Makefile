@@ -14,7 +14,7 @@ JOBS ?= 1
 all: setup ## build/pinfold, the tests and the benchmarks
 	@tools/build release
 
-run: setup ## Pinfold on this machine, with a Kubo of its own if there is none
+run: setup ## Pinfold on this machine, with a Kubo of its own if there is none; NODES=3 starts three
 	@tools/build release pinfold
 	@tools/run $(ARGS)
 

@@ -68,16 +68,21 @@ class InDebianRoot(servers.Story):
         node = {"url": self.kubo.url, "gateway_url": f"http://127.0.0.1:{self.kubo.gateway_port}"}
         (root / "/root/.pinfold").mkdir()
         (root / "/root/.pinfold/config.json").write_text(json.dumps({"listen": listen, "kubo": [node]}))
+        if command:  # `make run` keeps a gateway that is configured
+            config = {"listen": listen, "kubo": [node], "gateway": {"listen": gateway}}
+            (root / "/root/.pinfold/config.json").write_text(json.dumps(config))
+        script = "PATH=/root/.pinfold/bin:$PATH; " + quick_start.script(readme, listen, gateway)
         command = command or shlex.split(quick_start.server_command(readme).replace("127.0.0.1:9488", gateway))
         self.addCleanup(self.kubo.rpc, "pin/remote/service/rm", arg="pinfold")
         with root.running(*command):
             until(lambda: root.succeeds(f"curl -f {listen}/readyz"), "the server is ready")
-            quick_start.check_output(self, root.run(f"bash -c {shlex.quote(quick_start.script(readme, listen))}"))
+            quick_start.check_output(self, readme, root.run(f"bash -c {shlex.quote(script)}"))
         self.doCleanups()
 
     def check_manual(self, directory):
         pages = list(directory.rglob("*.md"))
         self.assertGreater(len(pages), 50)
+        self.assertFalse((directory / "docs/development").exists())
         links = [(page, link) for page in pages for link in re.findall(r"\]\((?![a-z]+:|#)([^)#]+)", page.read_text())]
         self.assertEqual([(page.name, link) for page, link in links if not (page.parent / link).exists()], [])
 
@@ -127,6 +132,8 @@ class FreshClone(InDebianRoot):
     def test_the_tarball_has_its_manual_and_a_notice_for_each_library(self):
         tree = self.unpacked(self.base.copy(self.dir / "notices"))
         self.check_manual(tree / "share/doc/pinfold")
+        for path in re.findall(r"`((?:bin|lib|share|licenses)/[^`]*)`", (tree / "README").read_text()):
+            self.assertTrue((tree / path).exists(), path)
         self.assertTrue((tree / "share/pinfold/proto/pinfold/v1/pins.proto").is_file())
         packages = dict(re.findall(r"^(\S+) +(\S+) +\S+=\S+$", (tree / "licenses/NOTICE").read_text(), re.M))
         compiled_in = {"chart.min.js", "llhttp.c", "queue.h", "tree.h"}

@@ -1,11 +1,13 @@
-"""The commands of the README's quick start, and what they must print."""
+"""The commands of the README's quick start and of the tour, and what they must print."""
 
 import re
 
 
-def blocks(readme, language):
-    section = re.search(r"^## Quick start\n(.*?)^## ", readme.read_text(), re.S | re.M)[1]
-    return "".join(text for name, text in re.findall(r"^```(\w*)\n(.*?)^```", section, re.S | re.M) if name == language)
+def blocks(page, language):
+    text = page.read_text()
+    if section := re.search(r"^## Quick start\n(.*?)^## ", text, re.S | re.M):
+        text = section[1]
+    return "".join(block for name, block in re.findall(r"^```(\w*)\n(.*?)^```", text, re.S | re.M) if name == language)
 
 
 def server_command(readme):
@@ -13,12 +15,15 @@ def server_command(readme):
     return blocks(readme, "sh")
 
 
-def script(readme, listen):
-    return "set -eu\n" + blocks(readme, "").replace("127.0.0.1:9480", listen)
+def script(page, listen, gateway="127.0.0.1:9488"):
+    commands = "\n".join(re.findall(r"^\$ (.*)", blocks(page, "console"), re.M))
+    return "set -eu; exec 2>&1\n" + commands.replace("127.0.0.1:9480", listen).replace("127.0.0.1:9488", gateway)
 
 
-def check_output(case, text):
-    case.assertRegex(text, r"\n\S+ +Qm\S+ +pinned +1/1 ")
-    case.assertIn("\nHello, IPFS\n", text)
-    case.assertRegex(text, r"\nSaved \S+copy.txt \(1 file, ")
-    case.assertRegex(text, r"Qm\S+\s+(pinned|queued|pinning)\s+hello\n$")
+def check_output(case, page, text):
+    """Each line that the page shows appears in that order.  Of a pin's row, only what does not vary is compared."""
+    rest = " ".join(text.split())
+    for line in re.findall(r"^(?!\$ )(.+)", blocks(page, "console"), re.M):
+        for shown in re.findall(r" (pinned|\S+\.txt) ", line) if "…" in line else [" ".join(line.split())]:
+            case.assertIn(shown, rest, text)
+            rest = rest.partition(shown)[2]

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -31,10 +32,10 @@ class QuickStart(unittest.TestCase):
                     "TMPDIR": self.home.name,
                     "KUBO_CACHE": os.environ.get("KUBO_CACHE", f"{cache}/pinfold/kubo")}
 
-    def start(self):
+    def start(self, **env):
         log = pathlib.Path(self.home.name, "log")
         with log.open("wb") as out:
-            server = subprocess.Popen([ROOT / "tools/run"], env=self.env, stdout=out, stderr=out,
+            server = subprocess.Popen([ROOT / "tools/run"], env=self.env | env, stdout=out, stderr=out,
                                       stdin=subprocess.DEVNULL)
         self.addCleanup(self.stop, server)
         until = time.monotonic() + 1200  # the first run on a machine builds Kubo
@@ -59,13 +60,22 @@ class QuickStart(unittest.TestCase):
         self.assertEqual(out.returncode, 0, out.stdout + out.stderr)
         return out.stdout
 
+    def paste(self, page):
+        log = pathlib.Path(self.home.name, "log").read_text()
+        gateway = re.search(r"gateway\D*(127\.0\.0\.1:\d+)", log)[1]
+        script = re.search(r"export PATH=.*\n", log)[0] + quick_start.script(page, self.listen, gateway)
+        out = subprocess.run(["bash", "-c", script], env=self.env, cwd=self.home.name, capture_output=True, text=True,
+                             timeout=300)
+        self.assertEqual(out.returncode, 0, out.stdout)
+        quick_start.check_output(self, page, out.stdout)
+
+    def test_the_tour_repairs_a_copy_and_undoes_a_removal(self):
+        self.start(NODES="3")
+        self.paste(ROOT / "docs/tour.md")
+
     def test_every_line_does_what_it_says(self):
         server = self.start()
-        script = quick_start.script(ROOT / "README.md", self.listen)
-        out = subprocess.run(["bash", "-c", script], env=self.env, cwd=ROOT, capture_output=True, text=True,
-                             timeout=300)
-        self.assertEqual(out.returncode, 0, out.stdout + out.stderr)
-        quick_start.check_output(self, out.stdout)
+        self.paste(ROOT / "README.md")
         self.assertRegex(self.as_admin("peer", "check"), r"gateway +ok\n +hash_on_read +ok\n +storage_max +ok\n")
         self.assertRegex(self.as_admin("status", "--check"), r"^Nothing needs attention")
         self.stop(server)
