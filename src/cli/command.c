@@ -227,10 +227,11 @@ enum exit_code unknown_command(struct arena *mem, const char *words)
 	const size_t first = strcspn(words, " ");
 	const char *word = arena_printf(mem, "%.*s", (int)first, words);
 	const char *near = command_guess(word, words + first + (words[first] != 0), mem);
+	const char *start = arena_printf(mem, "%s ", command_word(word));
 	bool group = false;
 
 	for (size_t i = 0; i < n_commands; i++)
-		group |= words[first] && !strncmp(commands[i].words, words, first + 1);
+		group |= words[first] && slice_starts_with(slice_str(commands[i].words), start);
 	if (*words == '-')
 		fprintf(stderr, "pinfold: options must come after the command\n");
 	else
@@ -524,6 +525,7 @@ static enum exit_code run_any(int argc, char **argv, const char *const *env)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct invocation in = { .mem = mem, .env = env };
 	int used = 0, prefix;
+	const char *typed;
 
 	argc--;
 	argv++;
@@ -531,7 +533,8 @@ static enum exit_code run_any(int argc, char **argv, const char *const *env)
 		argv[0] += 2;
 	if (argc == 0 || asks_help(argv[0]))
 		return overview("", argc > 0);
-	argv[0] = arena_printf(mem, "%s", command_word(argv[0]));
+	typed = argv[0];
+	argv[0] = arena_printf(mem, "%s", command_word(typed));
 	if (argc > 1)
 		argv[1] = arena_printf(mem, "%s", command_verb(argv[0], argv[1], mem));
 	in.command = find_command(argc, argv, &used, &prefix);
@@ -540,8 +543,8 @@ static enum exit_code run_any(int argc, char **argv, const char *const *env)
 	if (argc == prefix || (prefix == 1 && asks_help(argv[1])))
 		return overview(argv[0], argc > prefix);
 	return unknown_command(mem, argc > 1 && *argv[1] != '-'
-					    ? arena_printf(mem, "%s %s", argv[0], argv[1])
-					    : argv[0]);
+					    ? arena_printf(mem, "%s %s", typed, argv[1])
+					    : typed);
 }
 
 /* Why not all of stdout was written; NULL: it was. */

@@ -29,6 +29,10 @@ static void a_guess_knows_synonyms_and_stays_in_its_group(void **state UNUSED)
 		{ "key", "drain", "" },
 		{ "frobnicate", "", "" },
 		{ "", "", "" },
+		{ "owner", "disable", "owner set" },
+		{ "node", "disable", "node pause" },
+		{ "pin", "disable", "" },
+		{ "restore", "x", "pin restore" },
 	};
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 

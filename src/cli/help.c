@@ -578,13 +578,24 @@ static const char *names_of_option(const struct command_option *o)
 	return o->arg && strcmp(o->arg, "NODE") == 0 ? "nodes" : NULL;
 }
 
-/* Names come from other users, so they never pass through `compgen -W`, which would expand them. */
+static const char *with_get_for_show(const char *words, struct arena *mem)
+{
+	return slice_ends_with(slice_str(words), " show")
+		       ? arena_printf(mem, "%.*s get", (int)first_word(words), words)
+		       : words;
+}
+
+/* Names come from other users.  `compgen -W` would expand them, and bash's quoting of file names leaves
+ * `$` and backticks active, so the script quotes them itself.  zsh quotes them correctly. */
 static void put_bash_names(struct buf *out)
 {
-	buf_add_str(out, "\tlocal list= name\n\tcase \"$first ${COMP_WORDS[2]} \" in\n");
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	buf_add_str(out, "\tlocal list= name\n\tcase \"$first ${COMP_WORDS[2]/#show/get} \" in\n");
 	for (size_t i = 0; i < n_commands; i++)
 		if (names_of_args(&commands[i]))
-			buf_printf(out, "\t\"%s \"*) list=%s ;;\n", commands[i].words,
+			buf_printf(out, "\t\"%s \"*) list=%s ;;\n",
+				   with_get_for_show(commands[i].words, mem),
 				   names_of_args(&commands[i]));
 	buf_add_str(out, "\tesac\n"
 			 "\t[[ $cur == -* || $COMP_CWORD == 1 || -n $words ]] && list=\n"
@@ -596,10 +607,13 @@ static void put_bash_names(struct buf *out)
 			 "\tesac\n"
 			 "\tif [[ -n $list ]]; then\n"
 			 "\t\tCOMPREPLY=()\n"
+			 "\t\t[[ -n $ZSH_VERSION ]] || compopt +o filenames 2>/dev/null\n"
 			 "\t\twhile IFS= read -r name; do\n"
-			 "\t\t\t[[ $name == \"${cur//\\\\/}\"* ]] && COMPREPLY+=(\"$name\")\n"
+			 "\t\t\t[[ $name == \"${cur//\\\\/}\"* ]] || continue\n"
+			 "\t\t\t[[ -n $ZSH_VERSION ]] || printf -v name %q \"$name\"\n"
+			 "\t\t\tCOMPREPLY+=(\"$name\")\n"
 			 "\t\tdone < <(\"${COMP_WORDS[0]}\" completion --list $list -- "
-			 "\"${COMP_WORDS[@]:1:COMP_CWORD-1}\" 2>/dev/null)\n"
+			 "\"${COMP_WORDS[@]:1:$((COMP_CWORD-1))}\" 2>/dev/null)\n"
 			 "\t\treturn 0\n"
 			 "\tfi\n");
 }
