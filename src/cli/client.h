@@ -3,7 +3,7 @@
  *
  * Where the server is: --server, PINFOLD_SERVER, else what DIR/server.json says of one that runs
  * (server_file.h), else where the configuration of this machine listens.  If DIR never had a
- * server, it is that of the last login.  The key: --key,
+ * server and no key is given, it is that of the last login.  The key: --key,
  * --key-file, PINFOLD_KEY, a saved login, else admin.key in the data directory,
  * which is sent to no server but the
  * one that runs with that directory.  So on the machine of a server every command works without

@@ -306,7 +306,10 @@ enum exit_code client_open_without_login(struct invocation *in, struct client *o
 	}
 	saved = saved_login_server(result.config.data, in->mem);
 	out->has_own_server = has_own_server(&result.config, in->mem);
-	if (!server && !out->has_own_server)
+	if (!find_given_key(out))
+		return EXIT_USAGE;
+	if (!server && !out->has_own_server &&
+	    !out->key) /* a key may be meant for a local server */
 		server = saved.url;
 	if (!server)
 		at_own_server(out, &result.config);
@@ -319,8 +322,6 @@ enum exit_code client_open_without_login(struct invocation *in, struct client *o
 	if (!out->ca_file && server && saved.url && !strcmp(saved.url, out->base))
 		out->ca_file = saved.ca_file;
 	find_timeout(out);
-	if (!find_given_key(out))
-		return EXIT_USAGE;
 	code = check_header_values(out);
 	if (code)
 		return code;

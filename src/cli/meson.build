@@ -111,7 +111,7 @@ cli = declare_dependency(
     include_directories: inc, dependencies: cli_needs),
   include_directories: inc, dependencies: cli_needs)
 
-foreach t : ['command', 'guess', 'ignore_rules', 'printed_values', 'table', 'load/histogram']
+foreach t : ['client_open', 'command', 'guess', 'ignore_rules', 'printed_values', 'table', 'load/histogram']
   test('cli/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [cli, cmocka]), suite: 'unit')
 endforeach
