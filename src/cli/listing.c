@@ -92,7 +92,7 @@ void print_object(struct client *client, const json_t *object, const struct colu
 }
 
 /* Only an admin may list the owners. */
-static const char *similar_owner(struct client *client)
+static const char *similar_owner(struct client *client, const char *owner, const char *otherwise)
 {
 	struct arena *mem = client->in->mem;
 	CLEANUP(json) json_t *reply = client_try_get(client, "/v1/owners");
@@ -101,8 +101,16 @@ static const char *similar_owner(struct client *client)
 
 	for (size_t i = 0; i < json_array_size(owners); i++)
 		names[i] = member(mem, json_array_get(owners, i), "owner", "");
-	near = nearest(client->owner, names, json_array_size(owners));
-	return near ? arena_printf(mem, "; did you mean \"%s\"?", text_cleaned(near, mem)) : "";
+	near = nearest(owner, names, json_array_size(owners));
+	return near ? arena_printf(mem, "; did you mean \"%s\"?", text_cleaned(near, mem))
+		    : otherwise;
+}
+
+void say_if_unknown_owner(struct client *client, const char *owner)
+{
+	if (!client->json && owner_is_new(client, owner))
+		fprintf(stderr, "note: There is no owner \"%s\"%s\n", owner,
+			similar_owner(client, owner, "."));
 }
 
 void say_empty(struct client *client, const char *what)
@@ -111,7 +119,7 @@ void say_empty(struct client *client, const char *what)
 		return;
 	if (owner_is_new(client, client->owner))
 		fprintf(stderr, "%s, because there is no owner \"%s\"%s\n", what, client->owner,
-			similar_owner(client));
+			similar_owner(client, client->owner, ""));
 	else
 		fprintf(stderr, "%s\n", what);
 }
@@ -160,6 +168,8 @@ enum exit_code call_each(struct invocation *in, const char *method, const char *
 			putchar('\n');
 		if (reply)
 			print_object(&client, reply, columns, n);
+		if (json_is_true(json_object_get(reply, "unused")))
+			say_if_unknown_owner(&client, in->args[i]);
 		if (!code)
 			say_outcome_for(in, in->args[i]);
 		worst = code ? code : worst;

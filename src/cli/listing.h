@@ -29,6 +29,9 @@ void print_rows(struct client *client, const json_t *array, const struct column 
 /* Tells people on stderr that a list is empty, and if its owner is unknown; programs see it from the list. */
 void say_empty(struct client *client, const char *what);
 
+/* A note on stderr if no such owner exists.  `owner` may be NULL. */
+void say_if_unknown_owner(struct client *client, const char *owner);
+
 /* One object, a line for each column that it has; with --json as it is. */
 void print_object(struct client *client, const json_t *object, const struct column *columns,
 		  size_t n);

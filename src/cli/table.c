@@ -217,6 +217,14 @@ static bool cut_to(const struct table *t, unsigned width, bool gently, struct la
 
 enum importance { EMPTY, MINOR, NORMAL, MAJOR };
 
+static bool has_filled(const struct table *t, const char *head)
+{
+	for (size_t i = 0; i < t->n_columns; i++)
+		if (strcmp(t->head.cells[i], head) == 0)
+			return t->filled[i];
+	return false;
+}
+
 static enum importance importance_of(const struct table *t, size_t column)
 {
 	static const char *const minor[] = { "CREATED",    "SEEN",    "SKEW",    "FETCHES",
@@ -229,6 +237,8 @@ static enum importance importance_of(const struct table *t, size_t column)
 
 	if (!t->filled[column])
 		return EMPTY;
+	if (strcmp(head, "CID") == 0 && has_filled(t, "ID") && has_filled(t, "NAME"))
+		return MINOR;
 	for (size_t i = 0; i < ARRAY_LEN(minor); i++)
 		if (strcmp(head, minor[i]) == 0)
 			return MINOR;

@@ -19,6 +19,15 @@ def open_terminal(columns=80):
     return master, slave
 
 
+def read_all(master):
+    text = b""
+    with contextlib.suppress(OSError):  # the other end is closed
+        while part := os.read(master, 65536):
+            text += part
+    os.close(master)
+    return text.decode().replace("\r\n", "\n")
+
+
 class Terminal(servers.Story):
     @classmethod
     def setUpClass(cls):
@@ -33,13 +42,9 @@ class Terminal(servers.Story):
         master, slave = open_terminal()
         child = subprocess.Popen([servers.PROGRAM, *args], env=self.p.env(), stdout=slave, stderr=slave)
         os.close(slave)
-        text = b""
-        with contextlib.suppress(OSError):  # the other end is closed
-            while part := os.read(master, 65536):
-                text += part
-        os.close(master)
+        text = read_all(master)
         self.assertEqual(child.wait(60), 0, text)
-        return text.decode().replace("\r\n", "\n")
+        return text
 
     def test_the_short_help_fits_a_screen_and_names_real_commands(self):
         lines = self.shown("help").splitlines()
@@ -65,6 +70,7 @@ class Terminal(servers.Story):
 
     def test_narrow_tables_keep_what_matters_and_pipes_keep_everything(self):
         self.assertRegex(self.shown("pin", "ls", "--all-owners"), r"(?s)OWNER\n.* 1 of 2 .*acme")
+        self.assertIn("my $(touch x) file", self.shown("pin", "ls", "--owner", "acme"))
         self.assertIn("MAX BYTES", self.shown("owner", "ls"))
         nodes = self.shown("node", "ls")
         self.assertRegex(nodes, "NODE +STATE +MODE +COPIES")
@@ -77,6 +83,8 @@ class Terminal(servers.Story):
         said = self.p.cli("pin", "ls", "--owner", "acm")
         self.assertEqual(said.stdout, "")
         self.assertIn('there is no owner "acm"; did you mean "acme"?', said.stderr)
+        for command in ("status --owner acm", "owner show acm"):
+            self.assertIn('There is no owner "acm"; did you mean "acme"?', self.p.cli(*command.split()).stderr)
         self.p.owner_key("idle")
         self.assertEqual(self.p.cli("pin", "ls", "--owner", "idle").stderr, "no pins\n")
         self.assertEqual(self.shown("usage", "--owner", "idle"), "no usage in this period\n")
@@ -99,8 +107,27 @@ class Terminal(servers.Story):
             call = f'COMP_WORDS=(pinfold {line}); COMP_CWORD={len(line.split())}; _pinfold; echo "${{COMPREPLY[@]}}"'
             for shell, script in (("bash", bash + call), ("fish", f"{fish}complete -C 'pinfold {line}'")):
                 out = subprocess.run([shell], input=script, env=env, cwd=self.dir, capture_output=True, text=True)
-                self.assertEqual(out.stdout.strip().split("\t")[0], name, (shell, line, out.stderr))
+                self.assertEqual(out.stdout.strip().split("\t")[0].replace("\\", ""), name, (shell, line, out.stderr))
         self.assertFalse((self.dir / "x").exists())
+
+    def test_a_completed_name_is_text_when_the_line_runs(self):
+        env = self.p.env(TERM="dumb") | {"PATH": f"{os.path.dirname(servers.PROGRAM)}:{os.environ['PATH']}"}
+        names = ("word`whoami`", "cost$HOME.txt", "q$(echo a) 'b' !c", "photos")
+        (self.dir / "photos").mkdir()
+        for name in names:
+            self.p.cli("pin", "add", self.cid, "--name", name, "--owner", "odd")
+        for shell in (["bash", "--norc"], ["zsh", "-f"]):
+            (self.dir / "script").write_text(self.p.cli("completion", shell[0]).stdout)
+            master, slave = open_terminal()
+            terminal = {"stdin": slave, "stdout": slave, "stderr": slave, "start_new_session": True}
+            child = subprocess.Popen([*shell, "-i"], env=env, cwd=self.dir, **terminal)
+            os.close(slave)
+            lines = "".join(f"pinfold pin show --json --owner odd {name[0]}\t >>{shell[0]}.out\n" for name in names)
+            os.write(master, f"source ./script\n{lines}exit\n".encode())
+            shown = read_all(master)
+            child.wait(60)
+            found = [json.loads(line)["name"] for line in (self.dir / f"{shell[0]}.out").read_text().splitlines()]
+            self.assertEqual(found, list(names), shown)
 
     def test_login_remembers_the_server_unless_the_data_directory_has_its_own(self):
         home = self.dir / "laptop"
@@ -137,7 +164,7 @@ class Terminal(servers.Story):
             self.assertIn("Line 2 is not text", self.p.cli(*add, "--ignore-rules-path", str(rules), code=2).stderr)
         rules.write_bytes("*.log\r\ncafé.txt\r\n".encode("utf-16"))
         said = self.p.cli(*add, "--ignore-rules-path", str(rules), "--ignore", "site/a", "--ignore", ".git").stderr
-        self.assertRegex(said, "(?s)1 ignored entry.*café.txt.*--ignore site/a matched nothing")
+        self.assertRegex(said, "(?s)--ignore site/a matched nothing.*1 ignored entry.*café.txt")
         self.assertEqual(said.count("matched nothing"), 1)
 
     def test_blockfrosts_list_is_read(self):

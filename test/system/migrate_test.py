@@ -174,7 +174,7 @@ class Ownership(Base):
         self.p.pin(other, allocations=self.ids[:1])
         self.await_pinned(4)
         self.assertRegex(self.p.cli("pin", "rm", cid_of(0)).stderr,
-                         "2 copies .* not unpinned .* `pinfold migrate finish`")
+                         "2 copies .* not be unpinned .* `pinfold migrate finish`")
         self.assertRegex(self.p.cli("pin", "rm", "-", stdin=other).stderr, "1 copy stays .* did not create")
         self.p.cli("pin", "rm", named)
         stays(lambda: self.holders(cid_of(0)) == 2, "nothing is unpinned", 3)

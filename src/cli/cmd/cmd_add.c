@@ -212,6 +212,16 @@ static void note_skips(const struct upload_skips *skips, const char *kind, const
 }
 
 /* Reads the paths anew and sends them.  Fails only if they cannot be read. */
+static void note_unused_rules(const struct adding *a)
+{
+	for (size_t i = a->n_file_rules; i < a->ignore->n; i++)
+		if (ignore_rules_unused(a->ignore, i))
+			fprintf(stderr,
+				"note: --ignore %s matched nothing. Patterns apply to the paths "
+				"inside a directory.\n",
+				text_cleaned(ignore_rules_unused(a->ignore, i), a->in->mem));
+}
+
 static bool attempt(const struct adding *a, struct upload *u, off_t stdin_at, struct err *err)
 {
 	bool ok = true;
@@ -225,6 +235,8 @@ static bool attempt(const struct adding *a, struct upload *u, off_t stdin_at, st
 		ok = upload_form_add(&u->form, u->paths[i], u->names ? u->names[i] : NULL, err);
 	if (!ok)
 		return false;
+	if (u->paths + u->n == a->in->args + a->in->n_args) /* before the last form is sent */
+		note_unused_rules(a);
 	send_form(a->client, u);
 	*err = u->form.read_error;
 	return err->code == ERR_NONE;
@@ -397,16 +409,6 @@ static enum exit_code read_rules(struct adding *a)
 	return EXIT_DONE;
 }
 
-static void note_unused_rules(const struct adding *a)
-{
-	for (size_t i = a->n_file_rules; i < a->ignore->n; i++)
-		if (ignore_rules_unused(a->ignore, i))
-			fprintf(stderr,
-				"note: --ignore %s matched nothing. Patterns apply to the paths "
-				"inside a directory.\n",
-				text_cleaned(ignore_rules_unused(a->ignore, i), a->in->mem));
-}
-
 /* Kubo keeps a block that it already has, so an upload can be damaged from the start. */
 static enum exit_code await_checks(struct client *client, const json_t *pins, int64_t until_us)
 {
@@ -447,8 +449,6 @@ enum exit_code cmd_add(struct invocation *in)
 	const bool is_new = owner_is_new(&client, client.owner);
 
 	code = upload_each(&a, together);
-	if (!code)
-		note_unused_rules(&a);
 	if (is_new)
 		say_new_owner(&client, client.owner);
 	until_us = wait_end(in);

@@ -126,6 +126,7 @@ enum exit_code cmd_status(struct invocation *in)
 		code = read_attention(&client, status, &attention);
 	if (code)
 		return code;
+	say_if_unknown_owner(&client, client.owner);
 	if (is_given(in, "check") && (!attention || attention_is_critical(attention)))
 		code = EXIT_FAILED;
 	if (json_object_get(status, "down_peers")) /* the caller is an operator */

@@ -438,14 +438,16 @@ static bool check_expiry(int64_t expires_at, const struct pin_ask_context *c, st
 {
 	const int64_t earlier = c->from_us < c->now_us ? c->from_us : c->now_us;
 	const int64_t most_us = c->owner->ttl_max_us;
+	char most[DURATION_TEXT_MAX];
 
 	if (expires_at && expires_at <= earlier)
 		return expiry_passed(expires_at, c->now_us, err);
+	duration_text(most_us, most);
 	if (most_us && (expires_at == 0 || expires_at - c->from_us > most_us))
-		return err_set(err, ERR_INVALID,
-			       "the expiry is too far ahead; this owner may keep pins for at most "
-			       "%lld s",
-			       (long long)(most_us / US_PER_S));
+		return err_set(
+			err, ERR_INVALID,
+			"the expiry is too far ahead; this owner may keep pins for at most %s",
+			most);
 	return true;
 }
 
