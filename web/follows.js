@@ -6,17 +6,28 @@ import { abbreviated, capitalized, commaList, shown } from './format.js';
 import { pagedPanel } from './live.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
 import { pinAddress } from './pin_view.js';
-import { readGateway, visibilityField } from './pin_visibility.js';
+import { GATEWAY_KEY, readGateway, visibilityField } from './pin_visibility.js';
 import { can } from './session.js';
 import { badge, button, empty, pageHeader, table, when } from './widgets.js';
 
 /** @typedef {Schemas['Follow']} Follow */
 
-/** @param {ReturnType<typeof visibilityField>} visibility */
-const follow = (visibility) => formDialog({
+/** A name that has opted out turns the switch off. @param {ReturnType<typeof visibilityField>} visibility @param {Follow[]} listed */
+function nameField(visibility, listed) {
+  const element = field('Name', 'name',
+    { required: true, placeholder: 'example.org or k51…', hint: 'Following a name again replaces its settings.' });
+  element.oninput = ({ target }) => {
+    const typed = /** @type {HTMLInputElement} */ (target).value.trim().replace('/ipns/', '');
+    if (listed.find(({ name }) => name === typed)?.pin?.meta?.[GATEWAY_KEY] === 'off') visibility.startFrom(false);
+  };
+  return element;
+}
+
+/** @param {ReturnType<typeof visibilityField>} visibility @param {Follow[]} listed */
+const follow = (visibility, listed) => formDialog({
   title: 'Follow a name',
   body: [
-    field('Name', 'name', { required: true, placeholder: 'example.org or k51…', hint: 'Following a name again replaces its settings.' }),
+    nameField(visibility, listed),
     h('div', { class: 'pair' }, field('Check every', 'every', { placeholder: '10m' }),
       field('Versions to keep', 'keep', { type: 'number', min: 1, max: 100, value: 1, required: true })),
     h('div', { class: 'pair' }, replicasField(), field('Tags', 'tags', { hint: 'Separated by commas.' })),
@@ -25,8 +36,8 @@ const follow = (visibility) => formDialog({
   submit: 'Follow',
   async run({ name, every, keep, replicas, tags }) {
     const pin = { replicas: parseReplicas(replicas), tags: commaList(tags), gateway: visibility.setting() };
-    await call('POST', '/v1/follows', { body: { name, every: every || undefined, keep: Number(keep), pin } });
-    toast('The name is followed.');
+    const made = await call('POST', '/v1/follows', { body: { name, every: every || undefined, keep: Number(keep), pin } });
+    toast(`The name is followed.${made.pin?.meta?.[GATEWAY_KEY] === 'off' ? ' The gateway does not serve it.' : ''}`);
   },
 });
 
@@ -41,9 +52,12 @@ const stop = ({ name }) => formDialog({
 
 /** @param {Visit} visit */
 export function followsPage({ signal }) {
+  /** @type {Follow[]} */
+  let listed = [];
   /** @type {Panel} */
   const view = pagedPanel(signal, async (cursor) => {
     const page = await get('/v1/follows', signal, { cursor });
+    listed = page.follows;
     return [page.follows, page.next];
   }, (follows) => (follows.length === 0 ? empty('No names are followed', 'Each new target of a followed name is pinned.') : table(follows, [
     ['Name', (entry) => [h('strong', {}, shown(entry.name, '–', 70)),
@@ -59,7 +73,7 @@ export function followsPage({ signal }) {
   return [
     pageHeader('Names', 'IPNS and DNSLink names whose target stays pinned.',
       can('pins:write') && button('Follow a name',
-        async () => await follow(visibilityField(await readGateway())) && view.refresh(), { class: 'primary' })),
+        async () => await follow(visibilityField(await readGateway()), listed) && view.refresh(), { class: 'primary' })),
     h('div', { class: 'card' }, view.element),
   ];
 }

@@ -2,10 +2,10 @@
 import { accessPage } from './access.js';
 import { client } from './api.js';
 import { billingPage } from './billing.js';
-import { errorBox } from './dialog.js';
+import { errorBox, toast } from './dialog.js';
 import { focusLike, h } from './dom.js';
 import { followsPage } from './follows.js';
-import { capitalized } from './format.js';
+import { capitalized, plural } from './format.js';
 import { invoicePage } from './invoice.js';
 import { nodesPage } from './nodes.js';
 import { overviewPage } from './overview.js';
@@ -19,7 +19,7 @@ import { shell } from './shell.js';
 import { signInPage } from './sign_in.js';
 import { initTheme } from './theme.js';
 import { confirmDroppingUploads, initUploadTray } from './upload_tray.js';
-import { dropUploads } from './uploads.js';
+import { dropUploads, unfinishedUploads } from './uploads.js';
 import { usagePage } from './usage.js';
 import { button, empty, pageHeader } from './widgets.js';
 
@@ -99,6 +99,8 @@ client.onStepUp = stepUp;
 initSessionRenewal({
   onRolesChanged: render,
   onAbandoned() {
+    const left = unfinishedUploads().length;
+    if (left > 0) toast(`${plural(left, 'upload')} of the previous session did not finish.`, 'bad');
     dropUploads();
     history.replaceState(null, '', '#/');
     render();

@@ -53,11 +53,15 @@ export function expiryFields(initial, onChange) {
   return element;
 }
 
-/** The fields of a renewal, with the expiry before and after.  They suggest a period that shortens no pin. @param {Pin[]} pins */
+/**
+ * The fields of a renewal, with the expiry before and after.  They suggest a period that shortens no pin that expires.
+ * @param {Pin[]} pins
+ */
 export function renewalFields(pins) {
   const ends = pins.map(endOf).sort((a, b) => a - b);
   const [first, last] = [ends[0], ends[ends.length - 1]];
-  const suggested = Object.keys(PERIODS).find((ttl) => parseInt(ttl, 10) >= 30 && endOf({ ttl }) >= last) ?? 'forever';
+  const latest = ends.findLast(Number.isFinite) ?? Infinity;
+  const suggested = Object.keys(PERIODS).find((ttl) => parseInt(ttl, 10) >= 30 && endOf({ ttl }) >= latest) ?? 'forever';
   const outcome = h('div', { class: 'stack', 'aria-live': 'polite' });
   const before = first === last ? { 'Current expiry': describe(first) }
     : { 'Earliest expiry': describe(first), 'Latest expiry': describe(last) };

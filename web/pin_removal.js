@@ -79,6 +79,6 @@ export async function remove(pin) {
   const text = `Remove ${pinName(pin)}? Its content is unpinned unless another pin needs it. ${removalOutlook(undoable)}`;
   return confirmDialog('Remove pin', text, 'Remove', async () => {
     await callPin('DELETE', pin);
-    toast('Pin removed.', 'good', undoable ? undoButton([pin]) : undefined);
+    toast(`Pin removed: ${pinName(pin)}.`, 'good', undoable ? undoButton([pin]) : undefined);
   });
 }

@@ -11,10 +11,11 @@ const NETWORK = 'IPFS nodes that have the CID can still fetch it, so encrypt wha
 /** @param {string} [owner] @param {AbortSignal} [signal] @returns {Promise<Gateway>} */
 export const readGateway = (owner, signal) => call('GET', '/v1/gateway', { owner, signal });
 
-/** @param {Pin} pin */
+/** @param {{meta?: Pin['meta']}} pin */
 export const optsOut = (pin) => pin.meta?.[GATEWAY_KEY] === 'off';
 
-/** The ban of another owner is not known here, so its pins count as public. @param {Pin} pin @param {Gateway} gateway */
+/** The ban of another owner is not known here, so its pins count as public.
+ * @param {{owner?: string, meta?: Pin['meta']}} pin @param {Gateway} gateway */
 export function publicMark(pin, gateway) {
   const isBanned = gateway.banned && (pin.owner ?? gateway.owner) === gateway.owner;
   const isPublic = gateway.enabled && (gateway.serves_stored || !(isBanned || optsOut(pin)));
@@ -44,6 +45,12 @@ export function visibilityField(gateway, initial = gateway.default === 'on') {
   return {
     element: h('fieldset', { class: 'visibility' }, h('legend', {}, 'Who can read it'),
       gateway.enabled && h('label', { class: 'check' }, box, 'Public on the gateway'), text),
+    /** @param {boolean} isOn The setting of what the form turns out to change. */
+    startFrom(isOn) {
+      initial = isOn;
+      box.checked = isOn;
+      explain();
+    },
     isChanged: () => box.checked !== initial,
     /** The value of `gateway` in a request.  "on" is sent only as a choice, so it never overrides an opt-out unasked. */
     setting() {

@@ -9,6 +9,7 @@ import { expiryFields, expiryOf } from './pin_expiry.js';
 import { restore } from './pin_removal.js';
 import { searchOf } from './pin_search.js';
 import { pinAddress } from './pin_view.js';
+import { publicMark, readGateway } from './pin_visibility.js';
 import { can, me } from './session.js';
 import { badge, button, empty, fileName, fileTable, pageHeader, when } from './widgets.js';
 
@@ -42,10 +43,11 @@ function control(pin) {
     { of: pinName(pin), class: 'small' });
 }
 
-/** @param {Removed[]} pins */
-const removedTable = (pins) => fileTable(pins, [
+/** @param {Removed[]} pins @param {import('./pin_visibility.js').Gateway} gateway */
+const removedTable = (pins, gateway) => fileTable(pins, [
   ['Name', (pin) => fileName(pinIcon(pin), h('bdi', {}, pinName(pin)), h('code', { title: pin.cid }, abbreviated(pin.cid))), 'wide'],
   ['Reason', ({ cause }) => badge(CAUSES[cause] ?? cause)],
+  Boolean(gateway.enabled) && ['If restored', (pin) => publicMark(pin, gateway) || 'Not public'],
   ['When', (pin) => when(pin.removed)],
   ['Size', ({ size }) => (size === undefined ? '–' : bytes(size)), 'optional'],
   ['Actions', control, 'row-actions'],
@@ -56,14 +58,17 @@ function results({ search, hours }, signal) {
   const { id, cid, name } = searchOf(search);
   const since = hours !== 'all' && new Date(Date.now() - Number(hours) * 3600000).toISOString();
   let isWhole = true;
+  /** @type {import('./pin_visibility.js').Gateway} */
+  let gateway;
   const view = pagedPanel(signal, async (cursor) => {
     const page = await get('/v1/removed', signal, { id, cid, name, match: name && 'ipartial', since, cursor, limit: PAGE_SIZE });
+    gateway ??= await readGateway(undefined, signal);
     isWhole = !cursor && !page.next;
     return [page.pins, page.next];
   }, (pins) => {
     if (pins.length === 0) return empty(search || since ? 'No removed pins match' : 'No removed pins');
-    if (isWhole) return removedTable(pins.toReversed()); // the server lists the oldest first
-    return [h('small', {}, 'This long list starts with the oldest. Search, or choose a shorter period.'), removedTable(pins)];
+    if (isWhole) return removedTable(pins.toReversed(), gateway); // the server lists the oldest first
+    return [h('small', {}, 'This long list starts with the oldest. Search, or choose a shorter period.'), removedTable(pins, gateway)];
   });
   addEventListener('pinchange', view.refresh, { signal });
   return view.element;
@@ -86,5 +91,6 @@ export function removedPage({ signal }) {
   filters.onsubmit = (event) => event.preventDefault();
   filters.oninput = throttled(applyFilters, 300);
   applyFilters();
-  return [pageHeader('Removed', 'A restored pin gets its old settings and a new id.'), h('div', { class: 'card stack' }, filters, list)];
+  return [pageHeader('Removed', `The removed pins of ${me().owner}. A restored pin gets its old settings and a new id.`),
+    h('div', { class: 'card stack' }, filters, list)];
 }

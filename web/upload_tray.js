@@ -1,10 +1,12 @@
 // The tray that shows the queue of uploads, and the questions before unfinished ones are lost.
-import { confirmDialog, toast } from './dialog.js';
+import { callPin } from './api.js';
+import { confirmDialog, messageOf, toast } from './dialog.js';
 import { h, update } from './dom.js';
 import { fileIcon } from './file_icon.js';
 import { bytes, count, plural, shown } from './format.js';
 import { icon } from './icons.js';
-import { dropUploads, retryUploads, unfinishedUploads, uploadEvents, uploadJobs } from './uploads.js';
+import { announcePinChange } from './live.js';
+import { dropUploads, isSent, retryUploads, unfinishedUploads, uploadEvents, uploadJobs } from './uploads.js';
 import { button, disclosure, iconButton, progress } from './widgets.js';
 
 /** @typedef {import('./uploads.js').Job} Job */
@@ -21,7 +23,8 @@ const jobsIn = (wanted) => uploadJobs().filter(({ state }) => state === wanted);
 /** Resolves to true if no upload is unfinished, or the user gives them up. @param {string} action */
 export async function confirmDroppingUploads(action) {
   const left = unfinishedUploads().length;
-  const text = `${plural(left, 'upload has', 'uploads have')} not finished, and will be cancelled.`;
+  const text = `${plural(left, 'upload has', 'uploads have')} not finished, and will be cancelled.${
+    uploadJobs().some(isSent) ? ' One is already sent, and may still be pinned.' : ''}`;
   if (left > 0 && !await confirmDialog(action, text, action, async () => {})) return false;
   dropUploads();
   return true;
@@ -40,19 +43,30 @@ function transfer({ sent, size, startedAt }) {
   return [h('small', {}, `${bytes(sent)} of ${bytes(size)}, ${bytes(speed)}/s`), progress('Upload progress', sent / size)];
 }
 
+/** An upload that is already sent becomes a pin, which is then removed. @param {Job} job @param {string} name */
+function cancel(job, name) {
+  if (!isSent(job)) {
+    dropUploads([job]);
+    return toast(`Cancelled the upload of ${name}.`);
+  }
+  if (job.query.replace) return toast(`${name} is already sent. To go back, restore the old version under Removed.`, 'bad');
+  toast(`${name} is already sent. Its pin will be removed.`);
+  job.onDone = (pin) => callPin('DELETE', { ...pin, owner: job.owner }).then(() => {
+    dropUploads([job]);
+    announcePinChange();
+    toast(`Cancelled the upload of ${name}, and removed its pin.`);
+  }, (error) => toast(`${name} is pinned, and could not be removed: ${messageOf(error)}`, 'bad'));
+}
+
 /** @param {Job} job @param {HTMLElement} meter Shows the transfer of the running job. */
 function row(job, meter) {
   const { item, state, size, error } = job;
   const name = shown(item.name, 'Unnamed');
-  const cancel = () => {
-    dropUploads([job]);
-    toast(`Cancelled the upload of ${name}.`);
-  };
   return h('li', { class: state, 'data-job': job.id }, fileIcon(item.name, !item.parts[0].file),
     h('div', {}, h('bdi', {}, name), state === 'running' ? meter : h('small', { role: state === 'failed' && 'alert' },
       state === 'failed' ? error : `${bytes(size)}${state === 'waiting' ? ', waiting' : ''}`)),
     state === 'failed' && iconButton('retry', `Retry ${name}`, () => retryUploads([job])),
-    state === 'done' ? icon('check') : iconButton('close', `Cancel ${name}`, cancel));
+    state === 'done' ? icon('check') : iconButton('close', `Cancel ${name}`, () => cancel(job, name)));
 }
 
 export function initUploadTray() {

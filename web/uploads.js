@@ -1,5 +1,5 @@
 // The queue of uploads.  It outlives pages, and sends one upload at a time.
-import { client, upload } from './api.js';
+import { ApiError, client, upload } from './api.js';
 import { messageOf } from './dialog.js';
 import { formOf, sizeOf } from './files.js';
 import { announcePinChange } from './live.js';
@@ -27,6 +27,19 @@ export const unfinishedUploads = () => jobs.filter(({ state }) => state !== 'don
 /** @param {string} id */
 export const isBeingReplaced = (id) => jobs.some(({ state, query }) => state === 'running' && query.replace === id);
 
+/** The server may pin such an upload even if the request is aborted. @param {Job} job */
+export const isSent = ({ state, sent, size }) => state === 'running' && sent === size;
+
+/** A browser reports a file that has changed since it was chosen as a network failure. @param {Job} job @param {unknown} error */
+async function failureOf(job, error) {
+  if (!(error instanceof ApiError) || error.status !== 0) return messageOf(error);
+  for (const { file, path } of job.item.parts) {
+    const isReadable = await (file ?? new Blob()).slice(0, 1).arrayBuffer().then(() => true, () => false);
+    if (!isReadable) return `${path.join('/')} has changed or moved. Choose it again.`;
+  }
+  return isSent(job) ? 'The reply was lost, so it may be pinned already. Look for it before you retry.' : messageOf(error);
+}
+
 /** @param {Job} job */
 async function run(job) {
   const { item, query, owner, cancelled: { signal } } = job;
@@ -39,8 +52,8 @@ async function run(job) {
     job.onDone?.(pin);
     announcePinChange();
   } catch (error) {
+    job.error = await failureOf(job, error);
     job.state = 'failed';
-    job.error = messageOf(error);
   }
   advance();
 }

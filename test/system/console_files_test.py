@@ -291,6 +291,19 @@ class Files(ConsoleStory):
         [follow] = self.p.ask("GET", "/v1/follows", key=self.key).json["follows"]
         self.assertEqual(follow["pin"]["meta"], {"pinfold.gateway": "on"})
 
+    def test_a_name_that_has_opted_out_is_shown_so_and_can_be_published(self) -> None:
+        name = self.kubos[0].id
+        made = self.p.ask("POST", "/v1/follows", {"name": name, "pin": {"gateway": "off"}}, self.key).json
+        self.enter("Names")
+        expect(self.page.locator("tbody tr")).to_have_count(1)
+        self.click("Follow a name")
+        self.dialog.get_by_label("Name", exact=True).fill(made["name"])
+        expect(self.dialog.get_by_role("switch")).not_to_be_checked()
+        self.dialog.get_by_role("switch").check()
+        self.submit("Follow")
+        [follow] = self.p.ask("GET", "/v1/follows", key=self.key).json["follows"]
+        self.assertEqual(follow["pin"]["meta"], {"pinfold.gateway": "on"})
+
     @property
     def tray(self) -> Locator:
         return self.card("Uploads")
@@ -316,6 +329,32 @@ class Files(ConsoleStory):
         self.p.process.send_signal(signal.SIGCONT)
         self.see("2 uploads finished", self.tray)
         self.assertEqual([pin["name"] for pin in self.pins(self.owner)], ["small.txt", "large.txt"])
+
+    def test_cancelling_an_upload_that_is_already_sent_leaves_no_pin(self) -> None:
+        self.enter("Pins")
+        self.choose_files(oops=b"the wrong file")
+        self.page.context.unroute_all()
+        self.p.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.p.process.send_signal, signal.SIGCONT)
+        self.submit("Add")
+        self.see("Pinning…", self.tray)
+        self.click("Cancel oops.txt", self.tray)
+        self.p.process.send_signal(signal.SIGCONT)
+        self.see("removed its pin")
+        self.assertEqual(self.pins(self.owner), [])
+
+    def test_a_file_that_has_changed_since_it_was_chosen_is_named(self) -> None:
+        path = self.dir / "draft.txt"
+        path.write_text("first")
+        self.enter("Pins")
+        self.choose_files(other=b"replaced below")
+        self.dialog.locator("input[type=file]").first.set_input_files(path)
+        self.see("draft.txt", self.dialog)
+        self.page.context.unroute_all()
+        path.unlink()
+        self.submit("Add")
+        self.see("draft.txt has changed or moved", self.tray)
+        self.errors.remove(next(text for text in self.errors if "net::ERR_" in text))
 
     def test_a_failed_upload_is_retried_after_a_new_sign_in(self) -> None:
         self.p.cli("owner", "set", self.owner, "--max-pins", "1")
@@ -369,6 +408,8 @@ class Files(ConsoleStory):
         self.p.cli("owner", "set", self.owner, "--disabled", "false")
         self.follow("Removed")
         expect(self.page.locator("tbody tr")).to_have_text([re.compile("^draft.md"), re.compile("^brief.*Expired")])
+        expect(self.row("brief").get_by_text("Public", exact=True)).to_be_visible()
+        self.see("Not public", self.row("draft.md"))
         self.check("removed")
         self.click("Restore draft.md")
         expect(self.row("draft.md").get_by_role("link", name="Restored")).to_be_visible()
