@@ -16,7 +16,7 @@ RUN useradd --uid 9480 --user-group --home-dir /var/lib/pinfold --shell /usr/sbi
 USER 9480:9480
 ENV PINFOLD_DATA=/var/lib/pinfold PINFOLD_LISTEN=0.0.0.0:9480
 VOLUME /var/lib/pinfold
-EXPOSE 9480
+EXPOSE 9480 9488
 # The second call covers a server with TLS, whose certificate does not name this address.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=2m \
  CMD curl -fsS --noproxy '*' http://127.0.0.1:9480/readyz || curl -fsSk --noproxy '*' https://127.0.0.1:9480/readyz

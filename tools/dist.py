@@ -83,6 +83,16 @@ def add_shared_files(share: Path) -> None:
         copy(ROOT / "deploy" / name, share / "doc/pinfold/examples" / name)
 
 
+def add_compose(tree: Path) -> None:
+    """The image has the run-time settings of the one that the source builds."""
+    source = (ROOT / "Containerfile").read_text()
+    settings = source[source.index("\nUSER ") + 1:]
+    (tree / "Containerfile").write_text((ROOT / "tools/dist.Containerfile").read_text() + settings)
+    (tree / ".dockerignore").write_text("deploy\n")  # it holds the operator's settings and backups
+    for name in ("compose.yaml", "kubo-init.sh"):
+        copy(ROOT / "deploy/compose" / name, tree / "deploy/compose" / name)
+
+
 def add_notices(directory: Path, packages: dict[Path, str]) -> None:
     copy(Path("/usr/share/common-licenses"), directory / "common-licenses")
     lines = []
@@ -110,6 +120,7 @@ def main() -> None:
         copy(path, tree / "lib" / path.name)
     add_shared_files(tree / "share")
     copy(ROOT / "tools/dist-readme.txt", tree / "README")
+    add_compose(tree)
     add_notices(tree / "licenses", bundled | {path: package_of(path) for path in COMPILED_IN if path.exists()})
     tarball = OUT / f"{tree.name}-linux-{platform.machine()}.tar.gz"
     subprocess.run(["tar", "-czf", tarball, "--sort=name", "--owner=0", "--group=0", "--numeric-owner",

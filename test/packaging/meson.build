@@ -5,3 +5,6 @@ foreach name, story : {'packages': 'Packages', 'fresh_clone': 'FreshClone', 'deb
     env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system'},
     suite: ['system', 'once', 'full'], timeout: 3600)
 endforeach
+test('packaging/engine', find_program('python3'), args: files('engine_test.py'), depends: pinfold,
+  env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system'},
+  suite: ['system', 'once', 'full'], timeout: 3600)

@@ -132,7 +132,7 @@ class FreshClone(InDebianRoot):
     def test_the_tarball_has_its_manual_and_a_notice_for_each_library(self):
         tree = self.unpacked(self.base.copy(self.dir / "notices"))
         self.check_manual(tree / "share/doc/pinfold")
-        for path in re.findall(r"`((?:bin|lib|share|licenses)/[^`]*)`", (tree / "README").read_text()):
+        for path in re.findall(r"`((?:deploy|lib|share|licenses)/[^`]*)`", (tree / "README").read_text()):
             self.assertTrue((tree / path).exists(), path)
         self.assertTrue((tree / "share/pinfold/proto/pinfold/v1/pins.proto").is_file())
         packages = dict(re.findall(r"^(\S+) +(\S+) +\S+=\S+$", (tree / "licenses/NOTICE").read_text(), re.M))
@@ -244,7 +244,8 @@ class Packages(InDebianRoot):
         return root
 
     def test_compose_with_one_node(self):
-        services = compose.services("one-node.yaml", {"http://kubo:5001": self.kubo.url})
+        services = compose.services(
+            "one-node.yaml", {"http://kubo:5001": self.kubo.url, "0.0.0.0:9488": "127.0.0.1:0"})
         with contextlib.ExitStack() as stack:
             root = self.start_service(stack, services["pinfold"], free_port())
             self.assertEqual(root.run("stat -c %U /var/lib/pinfold/admin.key"), "pinfold\n")

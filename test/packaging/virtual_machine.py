@@ -7,12 +7,15 @@ from pathlib import Path
 from debian_root import DebianRoot
 
 
-def run(root: DebianRoot, script: Path, variables: dict[str, object]) -> str:
-    """Runs the script as a service, powers off, and returns the console's output.  The host is 10.0.2.2."""
+def run(root: DebianRoot, script: Path, variables: dict[str, object], size: str = "2G", isolated: bool = False) -> str:
+    """Runs the script as a service, powers off, and returns the console's output.
+
+    The host is 10.0.2.2, unless the guest is `isolated`.
+    """
     root.install("linux-image-cloud-amd64 systemd-sysv udev iproute2 socat")
     shutil.copy(script, root / "/script")
     disk = root.path.with_suffix(".ext4")
-    subprocess.run(["mkfs.ext4", "-q", "-d", root.path, disk, "2G"], check=True)
+    subprocess.run(["mkfs.ext4", "-q", "-d", root.path, disk, size], check=True)
     [kernel], [initrd] = root.path.glob("boot/vmlinuz-*"), root.path.glob("boot/initrd.img-*")
     options = ["root=/dev/vda rw console=ttyS0 quiet panic=-1 net.ifnames=0 systemd.default_timeout_start_sec=900",
                "systemd.run=/script systemd.run_success_action=poweroff systemd.run_failure_action=poweroff",
@@ -21,6 +24,7 @@ def run(root: DebianRoot, script: Path, variables: dict[str, object]) -> str:
     subprocess.run(
         ["qemu-system-x86_64", "-machine", "q35,accel=tcg", "-m", "2G", "-display", "none", "-no-reboot",
          "-serial", f"file:{console}", "-kernel", kernel, "-initrd", initrd, "-append", " ".join(options),
-         "-drive", f"file={disk},format=raw,if=virtio,cache=unsafe", "-nic", "user,model=virtio-net-pci"],
+         "-drive", f"file={disk},format=raw,if=virtio,cache=unsafe",
+         "-nic", "none" if isolated else "user,model=virtio-net-pci"],
         stdin=subprocess.DEVNULL, check=True, timeout=1800)
     return console.read_text(errors="replace")
