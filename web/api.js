@@ -25,6 +25,8 @@ export const client = {
   owner: '',
   /** Resolves to true once a request can be repeated in a new session. @type {(sentAt: number) => Promise<boolean>} */
   onSessionEnded: async () => false,
+  /** While the user signs in again, resolves to whether the page continues. @type {Promise<boolean> | undefined} */
+  renewal: undefined,
   /** Resolves to true after the user has shown a second factor. */
   onStepUp: async () => false,
 };
@@ -59,6 +61,8 @@ async function reauthenticated({ status, code }, sentAt) {
 export async function request(method, path, options) {
   const { body, signal, signingIn, query } = options;
   const owner = signingIn || query?.all_owners ? '' : options.owner ?? client.owner;
+  const waits = client.renewal && !signingIn && !path.startsWith('/v1/auth/'); // the next session may be another user's
+  if (waits && !await client.renewal) throw new ApiError(401, '{}');
   const sentAt = performance.now();
   const response = await fetch(withQuery(path, query), {
     method,

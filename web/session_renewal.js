@@ -15,6 +15,7 @@ function settle(continues) {
   settled = { at: performance.now(), continues };
   renewal?.resolve(continues);
   renewal = undefined;
+  client.renewal = undefined;
 }
 
 /**
@@ -52,6 +53,7 @@ function ask({ onRolesChanged, onAbandoned }) {
   document.body.append(dialog);
   dialog.showModal();
   renewal = Promise.withResolvers();
+  client.renewal = renewal.promise;
   renewal.promise.then(() => {
     dialog.close(); // returns the focus
     dialog.remove();

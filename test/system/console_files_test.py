@@ -394,6 +394,14 @@ class Files(ConsoleStory):
         expect(self.page.locator("tbody tr")).to_have_count(50)
         self.assertEqual(len(self.pins(self.owner, limit=200)), 120)
 
+    def test_the_list_says_which_pins_a_restore_would_publish(self) -> None:
+        for name, gateway in (("open.txt", "on"), ("private.txt", "off")):
+            self.p.unpin(self.pinned(name, gateway=gateway)["id"], self.key)
+        self.enter("Removed")
+        expect(self.row("open.txt").get_by_text("Public", exact=True)).to_be_visible()
+        self.see("Not public", self.row("private.txt"))
+        self.check("removed-public")
+
     def test_removed_pins_are_listed_and_restored(self) -> None:
         self.p.pin(cid_of("brief"), self.key, name="brief", ttl="1s")
         until(lambda: self.p.ask("GET", "/v1/removed", key=self.key).json["pins"], "it has expired")
@@ -408,8 +416,6 @@ class Files(ConsoleStory):
         self.p.cli("owner", "set", self.owner, "--disabled", "false")
         self.follow("Removed")
         expect(self.page.locator("tbody tr")).to_have_text([re.compile("^draft.md"), re.compile("^brief.*Expired")])
-        expect(self.row("brief").get_by_text("Public", exact=True)).to_be_visible()
-        self.see("Not public", self.row("draft.md"))
         self.check("removed")
         self.click("Restore draft.md")
         expect(self.row("draft.md").get_by_role("link", name="Restored")).to_be_visible()

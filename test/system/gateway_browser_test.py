@@ -62,7 +62,7 @@ class Site(ContentStory, BrowserStory):
         self.sign_in()
         self.page.goto(f"{self.p.url}/#/pins/{pin['id']}")
         with self.page.expect_download() as started:
-            self.click("Download page.html")
+            self.click("Download")
         self.assertEqual(started.value.suggested_filename, "page.html")
         self.assertEqual(pathlib.Path(started.value.path()).read_bytes(), data)
         self.assertNotEqual(self.page.title(), "ran")
