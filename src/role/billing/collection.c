@@ -148,7 +148,6 @@ static bool find_missing(const struct review *r, const struct webhook_event *not
 static bool follow_final_notice(struct review *r, struct err *err)
 {
 	const struct documents *docs = &r->role->docs;
-	CLEANUP(json_decref) json_t *data = NULL;
 	const struct account *a = &r->account;
 	struct webhook_event notice;
 	struct endpoints missing;
@@ -159,7 +158,8 @@ static bool follow_final_notice(struct review *r, struct err *err)
 	if (!count_pins(r, err))
 		return false;
 	notice = event_of(r, FINAL_NOTICE, day_text(a->debt.removal_day, r->mem));
-	data = notice.data;
+	CLEANUP(json_decref) json_t *data UNUSED = notice.data;
+
 	if (!find_missing(r, &notice, &missing, &day, err))
 		return false;
 	r->accepted_notice = a->debt.removal_day;
