@@ -7,6 +7,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import subprocess
 
 import servers
@@ -49,7 +50,7 @@ class Collection(OnKubo):
         node.ipfs("pin", "rm", *cids)
         node.ipfs("config", "Datastore.StorageMax", "100KB")
         node.boot()
-        until(lambda: "blocks removed" in p.log.read_text(), "the node has collected")
+        until(lambda: re.search("blocks? removed", p.log.read_text()), "the node has collected")
         self.assertEqual(sum(node.has(cid) for cid in cids), len(cids))
         self.assertLessEqual(set(cids), node.pins())
 

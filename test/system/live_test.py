@@ -122,7 +122,7 @@ class Live(unittest.TestCase):
         self.run_it("status", "--key", new.stdout.strip())
 
     def test_what_is_not_there_is_named_and_empty_lists_say_so(self):
-        for args, said in ((["peer", "drain", "foo"], 'peer "foo" not found'), (["key", "revoke", "foo"], 'No active key "foo"'),
+        for args, said in ((["peer", "drain", "foo"], 'node "foo" not found'), (["key", "revoke", "foo"], 'No active key "foo"'),
                            (["pin", "get", "01ARZ3NDEKTSV4RRFFQ69G5FAV"], 'pin "01ARZ3NDEKTSV4RRFFQ69G5FAV" not found'),
                            (["pin", "rm", "01ARZ3NDEKTSV4RRFFQ69G5FAV"], 'pin "01ARZ3NDEKTSV4RRFFQ69G5FAV" not found'),
                            (["deny", "rm", LEAF], f'"{LEAF[:20]}')):
