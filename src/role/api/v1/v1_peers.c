@@ -419,7 +419,7 @@ static bool find(struct call *c, bool gone, struct peer_row **out, struct err *e
 	if (!look_for(c, word, gone, &first, &found, err))
 		return false;
 	if (found == 0)
-		return reply_missing(c, "peer");
+		return reply_missing(c, "node");
 	if (found > 1)
 		return reply_error(c, API_CONFLICT, many_of(c, word, first, found));
 	*out = first;
@@ -561,7 +561,7 @@ static bool set_wish(struct call *c, enum peer_wish wish, struct err *err)
 		if (!row)
 			return true;
 		if (wish != PEER_FORGOTTEN && !is_introduced(row))
-			return reply_missing(c, "peer");
+			return reply_missing(c, "node");
 		if (!drains_allow_fewer(&(struct documents){ c->api->options.store,
 							     c->api->options.clock },
 					row->peer_no, allow_fewer, err))
@@ -759,7 +759,7 @@ bool v1_patch_peer(struct call *c, struct err *err)
 		if (!row)
 			return true;
 		if (!is_introduced(row))
-			return reply_missing(c, "peer");
+			return reply_missing(c, "node");
 		was = wish_text(c, row);
 		if (!change_peer(c, &in, row, &why))
 			return reply_error(c, API_INVALID, why.text);
