@@ -136,7 +136,7 @@ class FreshClone(InDebianRoot):
             self.assertTrue((tree / path).exists(), path)
         self.assertTrue((tree / "share/pinfold/proto/pinfold/v1/pins.proto").is_file())
         packages = dict(re.findall(r"^(\S+) +(\S+) +\S+=\S+$", (tree / "licenses/NOTICE").read_text(), re.M))
-        compiled_in = {"chart.min.js", "llhttp.c", "queue.h", "tree.h"}
+        compiled_in = {"chart.min.js", "llhttp.c", "qrcode.js", "queue.h", "tree.h"}
         self.assertEqual(set(packages), {path.name for path in (tree / "lib").iterdir()} | compiled_in)
         for package in packages.values():
             text = (tree / f"licenses/{package}.copyright").read_text()

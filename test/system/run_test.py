@@ -84,7 +84,7 @@ class Run(unittest.TestCase):
         env = {"PATH": f"{self.home}/bin:{os.environ['PATH']}", "HOME": str(self.home), "IPFS_PATH": str(self.home)}
         out = subprocess.run([self.home / "tools/run"], env=env, capture_output=True, text=True, timeout=60)
         self.assertEqual(out.returncode, 0, out.stderr)
-        return "starting one" in out.stdout
+        return "Starting Kubo" in out.stdout
 
     def test_where_no_kubo_answers(self):
         self.assertTrue(self.starts_one(None))
