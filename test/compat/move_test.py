@@ -179,8 +179,10 @@ class Merge(servers.Story):
         until(lambda: self.works(p, keys["acme"]), "the key has moved")
         self.assertEqual(p.ask("POST", "/v1/pins", {"cid": cid_of("wide"), "replicas": 3}, keys["acme"]).status, 403)
         self.assertEqual(p.ask("POST", "/v1/pins", {"cid": cid_of("denied")}, keys["alice"]).status, 403)
+        # The server remembers for a moment that a key was unknown, for each key separately.
+        until(lambda: p.ask("POST", "/v1/sessions", key=staff["key"]).json["code"] == "step_up_required",
+              "the key with a second factor has moved")
         code = totp(staff["secret"], 1, released.now(p))
-        self.assertEqual(p.ask("POST", "/v1/sessions", key=staff["key"]).json["code"], "step_up_required")
         self.assertEqual(p.ask("POST", "/v1/sessions", {"code": code}, staff["key"]).status, 201)
 
     def test_a_backup_pauses_billing_and_brings_no_session(self):
