@@ -80,7 +80,8 @@ bool database_ok(char *message, const char *doing, struct err *err)
 		{ "Corruption", ERR_CORRUPT },
 		{ "No such file", ERR_CORRUPT },
 		{ "Column famil", ERR_CORRUPT },
-		{ "While pread", ERR_CORRUPT }, /* the disk cannot: docs/development/decisions/0207 */
+		/* The disk cannot be read; see docs/development/decisions/0207. */
+		{ "While pread", ERR_CORRUPT },
 		{ "While reading file sequentially", ERR_CORRUPT },
 		{ "IO error", ERR_UNAVAILABLE },
 		{ "Shutdown in progress", ERR_CANCELED },
