@@ -325,13 +325,34 @@ static void ask_guard(struct look *look, struct reconcile_plan *plan, struct are
 	guard_strip(plan, mem);
 }
 
+static bool is_removed(const struct replanner *r, uint32_t peer_no)
+{
+	for (size_t i = 0; i < r->peers.n; i++)
+		if (r->peers.at[i].peer_no == peer_no)
+			return r->peers.at[i].wish == PLACE_FORGOTTEN;
+	return false;
+}
+
+/* Returns how many of `peers` are left.  A release would unpin nothing on the others. */
+static size_t drop_removed(const struct replanner *r, uint32_t *peers, size_t n)
+{
+	size_t left = 0;
+
+	for (size_t i = 0; i < n; i++)
+		if (!is_removed(r, peers[i]))
+			peers[left++] = peers[i];
+	return left;
+}
+
 /* Takes out of the plan what a restore or the guard holds back, and schedules the next pass. */
 static void hold_back(struct look *look, const struct picture *p, struct reconcile_plan *plan,
 		      int64_t now_us, struct arena *mem)
 {
 	int64_t again = now_us + look->r->policy.guard.window_us;
 	uint32_t *peers;
-	size_t n = restore_hold_back(&look->r->holds, p->copies, p->n_copies, plan, mem, &peers);
+	const size_t held =
+		restore_hold_back(&look->r->holds, p->copies, p->n_copies, plan, mem, &peers);
+	size_t n = drop_removed(look->r, peers, held);
 
 	ask_guard(look, plan, mem);
 	look->restored = n > 0;
@@ -341,7 +362,7 @@ static void hold_back(struct look *look, const struct picture *p, struct reconci
 		look->guarded_peers = peers;
 		look->guarded = (unsigned)n;
 	}
-	if (look->guarded > 0 && (plan->next_at == 0 || again < plan->next_at))
+	if (held + look->guarded > 0 && (plan->next_at == 0 || again < plan->next_at))
 		plan->next_at = again;
 }
 

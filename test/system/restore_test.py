@@ -143,6 +143,28 @@ class Workers(WithWorkers):
         new = self.pin(*range(5))
         self.assertEqual((set(a.pins()), set(b.pins())), (set(), new))
 
+    def test_copies_on_a_removed_node_are_neither_surplus_nor_held_back(self):
+        p = self.start(planner_guard_window="3s")
+        lost = self.node("a")
+        cids = self.pin(*range(3))
+        other = self.node("b")
+        lost.stop()
+        until(lambda: not p.ask("GET", f"/v1/peers/{peer_id('a')}").json["up"], "the node is down")
+        p.cli("peer", "rm", peer_id("a"), "--lost")
+        until(lambda: set(other.pins()) == cids, "the copies are replaced")
+
+        def drift():
+            found = p.ask("GET", "/v1/drift").json
+            return found["missing"], found["surplus"], found["copies"]
+
+        until(lambda: drift() == (0, 0, []), "nothing is left to do")
+        stays(lambda: drift() == (0, 0, []), "no unpin waits for the removed node", 2)
+        back_up(p)
+        restore(p)
+        p.start()
+        until(lambda: held_back(p)["complete"] and not outstanding(p), "the held-back copies are known")
+        self.assertEqual(held_cids(p), set())
+
     def test_held_back_copies_are_adopted(self):
         p = self.start()
         a, b = self.node("a"), self.node("b")

@@ -53,6 +53,9 @@ static bool look_peer(struct call *c, const struct peer_row *peer, struct open_c
 				       DRIFT_PIECE, mem, &rows, &n, err))
 			return false;
 		for (size_t i = 0; i < n; i++) {
+			/* Nobody unpins on a removed node; such a row only waits for planner.forget. */
+			if (peer->wish == PEER_FORGOTTEN && !rows[i].desired)
+				continue;
 			missing += rows[i].desired;
 			surplus += !rows[i].desired;
 			if (total->left > 0) {
