@@ -48,6 +48,12 @@ size_t cid_text(const struct cid *cid, char base, char out[CID_TEXT_MAX]);
 unsigned cid_version(const struct cid *cid); /* 0 or 1 */
 uint64_t cid_codec(const struct cid *cid);   /* of a v0: CODEC_DAG_PB */
 
+/* Whether a binary CID names a raw block, which is a whole DAG. */
+static inline bool cid_is_raw(struct slice cid)
+{
+	return cid.len > 1 && cid.ptr[0] == 1 && cid.ptr[1] == CODEC_RAW;
+}
+
 /* The same content as a CID of version 1. */
 struct cid cid_as_v1(const struct cid *cid);
 

@@ -219,8 +219,7 @@ static bool copy_tried(const struct request *r, const struct copy *c)
 
 uint64_t request_charged_size(const struct request *r, const struct copy *c)
 {
-	struct slice cid = r->create->cid;
-	bool raw = cid.len > 1 && cid.ptr[0] == 1 && cid.ptr[1] == CODEC_RAW;
+	bool raw = cid_is_raw(r->create->cid);
 	bool direct_copy = c->desired && c->mode == PIN_DIRECT;
 
 	if (!raw && direct_copy &&

@@ -1,11 +1,25 @@
 #include "planning/replaced.h"
 
-/* With the same CID, the replacement itself keeps the copies and is charged for them. */
+#include "model/cid.h"
+
+/* A direct pin is charged for one block, so it cannot take over the charge for a DAG. */
+static bool is_narrowed(const struct amendments *a, const struct request *r)
+{
+	for (size_t i = 0; i < a->n_requests; i++) {
+		const struct fact *create = a->requests[i].request->create;
+
+		if (create && ulid_cmp(&create->request_id, &r->end->replaced_by) == 0)
+			return r->create && create->mode < r->create->mode && !cid_is_raw(a->cid);
+	}
+	return false;
+}
+
+/* With the same CID, the replacement itself usually keeps the copies and is charged for them. */
 static bool is_undecided(const struct amendments *a, const struct request *r)
 {
 	if (r->life != REQUEST_REPLACED || r->retention == RETENTION_RELEASED)
 		return false;
-	return !slice_eq(r->end->heir_cid, a->cid);
+	return !slice_eq(r->end->heir_cid, a->cid) || request_is_kept(r) || is_narrowed(a, r);
 }
 
 static bool awaits_mark(const struct amendments *a, const struct wanted_request *w)

@@ -401,7 +401,7 @@ static bool is_one_block(const struct step *s)
 					 ? s->view->requests[0].request->create->cid
 					 : (struct slice){ 0 };
 
-	return cid.len > 1 && cid.ptr[0] == 1 && cid.ptr[1] == CODEC_RAW;
+	return cid_is_raw(cid);
 }
 
 /* A pinned DAG is reduced to its root when only that is wanted (rule R14), unless that frees nothing,
@@ -495,6 +495,18 @@ static bool held_in_other_mode(const struct step *s, const struct copy *c)
 	return is_too_wide(s, c) || (c->mode < s->mode && c->reason == REASON_CHANGED);
 }
 
+/* A stray that a request may need for long gets a record, so that it is measured and charged (R14). */
+static bool is_needed_stray(const struct step *s, const struct spot *spot)
+{
+	bool needed = false;
+
+	for (size_t k = 0; k < s->n_demands; k++)
+		needed |= !s->demands[k].has_minimum;
+	if (!needed || s->view->restored)
+		return false;
+	return is_stray(spot) && can_revive(spot);
+}
+
 /* A copy that has no place any more but is needed until others are pinned. */
 static void hold_on(struct step *s, const struct spot *spot)
 {
@@ -508,6 +520,8 @@ static void hold_on(struct step *s, const struct spot *spot)
 	else if (is_desired(spot) &&
 		 (is_ahead(spot) || (spot->failing && retry_asked(s, spot->copy))))
 		write_half(s, spot, true, (enum copy_reason)spot->copy->reason);
+	else if (is_needed_stray(s, spot))
+		write_half(s, spot, true, REASON_REPLACED);
 }
 
 /*

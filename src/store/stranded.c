@@ -2,12 +2,18 @@
 
 #include <limits.h>
 
+/* Whether a pin in `mode` keeps all that `r` asks for. */
+static bool covers(uint8_t mode, const struct request *r)
+{
+	return mode >= r->create->mode || cid_is_raw(r->create->cid);
+}
+
 static bool is_whole_elsewhere(const struct copy *c, const struct request *r,
 			       struct peer_zones zones)
 {
 	const struct peer_zone where = peer_zone(zones, c->peer_no);
 
-	if (request_allows(r, &where) || c->mode < r->create->mode)
+	if (request_allows(r, &where) || !covers(c->mode, r))
 		return false;
 	if (copy_is_lost(c) || copy_is_damaged(c))
 		return false;
@@ -26,7 +32,7 @@ static unsigned paid_by(const struct cid_view *view, const struct request *other
 {
 	unsigned n = 0;
 
-	if (!request_has_row(other) || other->create->mode < r->create->mode)
+	if (!request_has_row(other) || !covers(other->create->mode, r))
 		return 0;
 	for (size_t i = 0; i < view->n_copies && n < most_copies(other); i++) {
 		const struct copy *c = &view->copies[i];

@@ -383,17 +383,24 @@ void node_ask_to_remove(struct node *node, struct task *t, const struct kubo_pin
 	node->leaving[node->n_leaving++] = t->cid;
 }
 
+static bool has_only_root(const struct task *t)
+{
+	return t->probed == KUBO_DIRECT && t->copy.mode != PIN_DIRECT &&
+	       cid_codec(&t->cid) != CODEC_RAW;
+}
+
 static bool remove_pin(struct node *node, struct task *t, bool wanted, struct err *err)
 {
 	if (wanted) { /* said, so that a planner looks again (R9) */
-		if (t->probed == KUBO_DIRECT && t->copy.mode != PIN_DIRECT &&
-		    !copy_is_damaged(&t->copy))
+		if (has_only_root(t) && !copy_is_damaged(&t->copy))
 			repair_mark(node, t, "only the root block is pinned");
 		if (!node_report(node, t, COPY_PINNED, err))
 			return false;
+		measure_survivor(node, &t->cid, &t->copy);
 		node_forget(node, t);
 		return true;
 	}
+	measure_drop(node, cid_slice(&t->cid));
 	/* From now on, for whatever comes before the answer. */
 	t->owed = t->hidden != NULL;
 	return node_start(node, t, TASK_REMOVING, (struct kubo_op){ .kind = KUBO_PIN_RM }, err);

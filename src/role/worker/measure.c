@@ -69,6 +69,22 @@ void measure_follow(struct node *node, struct slice cid, const struct copy *repo
 	task_set_error(entry, reported->error);
 }
 
+void measure_survivor(struct node *node, const struct cid *cid, const struct copy *reported)
+{
+	if (journal_find(&node->unmeasured, cid_slice(cid)))
+		measure_follow(node, cid_slice(cid), reported);
+	else if (copy_measured_size(reported) == 0 && !copy_is_damaged(reported))
+		measure_add(node, cid, reported);
+}
+
+void measure_assign(struct node *node, struct slice cid, const struct copy *assigned)
+{
+	const struct task *entry = journal_find(&node->unmeasured, cid);
+
+	if (entry && (assigned->desired || assigned->gen != entry->copy.gen))
+		measure_drop(node, cid);
+}
+
 bool measure_add_stored(struct node *node, struct slice cid, struct arena *mem, struct err *err)
 {
 	struct bus_msg msg;

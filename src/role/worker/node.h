@@ -556,6 +556,10 @@ static inline void node_end_rescue(struct node *node, struct task *task)
 void measure_add(struct node *node, const struct cid *cid, const struct copy *pinned);
 /* A check has reported the copy anew.  A measurement that is under way must still win over that. */
 void measure_follow(struct node *node, struct slice cid, const struct copy *reported);
+/* Queues a copy whose removal was refused (rule R11), if its size is unknown: it is charged while it stays. */
+void measure_survivor(struct node *node, const struct cid *cid, const struct copy *reported);
+/* An assignment cancels the measurement, unless it only repeats such a removal. */
+void measure_assign(struct node *node, struct slice cid, const struct copy *assigned);
 /* Queues the node's stored copy of `cid` if it is pinned and has no task. */
 bool measure_add_stored(struct node *node, struct slice cid, struct arena *mem,
 			struct err *err) MUST_CHECK;

@@ -129,7 +129,7 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 		node->newest_cid = t->cid;
 		node->newest_asked_at = msg->asked_at;
 	}
-	measure_drop(node, msg->cid);
+	measure_assign(node, msg->cid, &msg->copy);
 	recent_forget(&node->scrub.queue, &t->cid);
 	t->was_pinned = t->was_pinned || copy_state(&msg->copy) == COPY_PINNED;
 	task_assign(t, msg);

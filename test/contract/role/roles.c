@@ -382,7 +382,7 @@ struct slice roles_cid(struct roles *r, unsigned n)
 	uint8_t *cid = arena_alloc(r->mem, 36);
 
 	memset(cid, 0, 36);
-	memcpy(cid, "\x01\x55\x12\x20", 4);
+	memcpy(cid, r->options.dags ? "\x01\x70\x12\x20" : "\x01\x55\x12\x20", 4);
 	memcpy(cid + 4, &n, sizeof(n));
 	return SLICE_OF(cid, 36);
 }

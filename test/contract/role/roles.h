@@ -26,6 +26,7 @@
 struct roles_options { /* zero means what `roles.c` says */
 	unsigned nodes;
 	unsigned max_fetches;
+	bool dags; /* CIDs are dag-pb instead of raw blocks */
 	int64_t scan_us, sweep_us, compare_us;
 	size_t batch_max, bus_queue;
 	unsigned guard_permille, guard_least;

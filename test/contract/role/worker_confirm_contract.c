@@ -102,9 +102,10 @@ static void a_survivor_on_a_paused_node_is_kept_but_not_selected(void **state UN
 	assert_int_equal(usage.pins[STATUS_PINNED], 1);
 }
 
-static void a_survivor_with_only_its_root_block_does_not_count(void **state UNUSED)
+static uint64_t pinned_with_a_direct_survivor(bool dags)
 {
-	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+	CLEANUP(roles_free)
+	struct roles *r = start(&(struct roles_options){ .nodes = 2, .dags = dags });
 	struct shrink s = shrink(r, false);
 	const uint32_t peer_no = r->worker->nodes[1 - s.stays]->peer_no;
 	struct owner_usage usage;
@@ -118,7 +119,49 @@ static void a_survivor_with_only_its_root_block_does_not_count(void **state UNUS
 	roles_run(r, 30 * US_PER_MIN);
 	assert_non_null(fake_kubo_pin(r->fake, 1 - s.stays, roles_text(r, 1)));
 	assert_true(store_usage(r->store, SLICE_LIT("ada"), &usage, &err));
-	assert_int_equal(usage.pins[STATUS_PINNED], 0);
+	return usage.pins[STATUS_PINNED];
+}
+
+static void a_survivor_with_only_its_root_block_does_not_count(void **state UNUSED)
+{
+	assert_int_equal(pinned_with_a_direct_survivor(true), 0);
+}
+
+static void a_direct_pin_of_a_raw_block_is_a_whole_survivor(void **state UNUSED)
+{
+	assert_int_equal(pinned_with_a_direct_survivor(false), 1);
+}
+
+static uint64_t charged_bytes(struct roles *r)
+{
+	struct owner_usage usage;
+	struct err err;
+
+	assert_true(store_usage(r->store, SLICE_LIT("ada"), &usage, &err));
+	return usage.bytes;
+}
+
+static void a_dag_is_charged_while_its_direct_replacement_lacks_copies(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = start(&(struct roles_options){ .nodes = 2, .dags = true });
+	const struct pin_ask too_many = {
+		.given = ASK_REPLICAS, .rf_min = 3, .rf_max = 3, .direct = true
+	};
+	struct ulid id = roles_pin(r, "ada", 1, &two_copies);
+	uint64_t bytes;
+
+	roles_run(r, 5 * US_PER_S);
+	bytes = charged_bytes(r);
+	assert_true(bytes > 0);
+	id = roles_replace(r, "ada", id, 1, &too_many);
+	roles_run(r, 30 * US_PER_MIN);
+	assert_int_equal(fake_kubo_pin(r->fake, 0, roles_text(r, 1))->type, KUBO_RECURSIVE);
+	assert_int_equal(charged_bytes(r), bytes);
+	roles_unpin(r, "ada", id);
+	roles_run(r, 30 * US_PER_MIN);
+	assert_int_equal(holders(r), 0);
+	assert_int_equal(charged_bytes(r), 0);
 }
 
 static void discard(void *ctx, const struct bus_msg *msg)
@@ -322,6 +365,8 @@ int main(void)
 		cmocka_unit_test(the_survivor_is_desired_again_when_the_repair_hangs),
 		cmocka_unit_test(a_survivor_on_a_paused_node_is_kept_but_not_selected),
 		cmocka_unit_test(a_survivor_with_only_its_root_block_does_not_count),
+		cmocka_unit_test(a_direct_pin_of_a_raw_block_is_a_whole_survivor),
+		cmocka_unit_test(a_dag_is_charged_while_its_direct_replacement_lacks_copies),
 		cmocka_unit_test(no_reply_means_no_unpin),
 		cmocka_unit_test(only_the_matching_token_counts),
 		cmocka_unit_test(a_confirmation_expires_after_a_minute),
