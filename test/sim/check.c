@@ -224,7 +224,7 @@ static void tell_copies(struct sim *sim, const struct truth *t, unsigned c,
 			if (peers->peer_no[n] == copy->peer_no)
 				sim_trace(sim,
 					  "cid %u: copy on node %u: %s (%s) gen %llu, %s of gen "
-					  "%llu stamp %llu%s, %s",
+					  "%llu stamp %llu%s, %s; %s, %llu bytes%s %.*s",
 					  c, n, copy->desired ? "desired" : "not desired",
 					  copy_reason_name((enum copy_reason)copy->reason),
 					  (unsigned long long)copy->gen,
@@ -234,7 +234,11 @@ static void tell_copies(struct sim *sim, const struct truth *t, unsigned c,
 					  copy->adopted ? ", adopted" : "",
 					  fake_kubo_pin(sim->kubos, n, sim->texts[c])
 						  ? "pinned"
-						  : "not pinned");
+						  : "not pinned",
+					  copy->mode == PIN_DIRECT ? "direct" : "recursive",
+					  (unsigned long long)copy->size,
+					  copy_size_is_estimate(copy) ? " estimated" : "",
+					  SLICE_FMT(copy->error));
 	}
 }
 
@@ -437,6 +441,24 @@ static struct peer_zones zones_of(const struct sim *sim, const struct truth *t,
 	return (struct peer_zones){ zones, n_zones };
 }
 
+static bool wants_dag(const struct truth *t)
+{
+	for (size_t i = 0; i < t->n; i++)
+		if (t->requests[i].wanted && t->requests[i].request->create->mode == PIN_RECURSIVE)
+			return true;
+	return false;
+}
+
+/* The pin keeps one block of a DAG, and every request wants the whole DAG. */
+static bool is_only_root(const struct sim *sim, const struct truth *t, unsigned c,
+			 const struct kubo_pin *pin)
+{
+	for (size_t i = 0; i < t->n; i++)
+		if (t->requests[i].wanted && t->requests[i].request->create->mode == PIN_DIRECT)
+			return false;
+	return pin->type == KUBO_DIRECT && cid_codec(&sim->cids[c]) != CODEC_RAW && wants_dag(t);
+}
+
 /* R14: whole content that we keep on a node is charged to a request.  Other checks show that the rows
  * follow from the records, and the usage events from the rows. */
 static void check_charged(struct sim *sim, const struct truth *t, unsigned c,
@@ -460,6 +482,8 @@ static void check_charged(struct sim *sim, const struct truth *t, unsigned c,
 		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
 
 		if (!pin || sim->dead[n] || !pin_name_is_ours("pinfold/sim", pin->name))
+			continue;
+		if (is_only_root(sim, t, c, pin))
 			continue;
 		if (fake_kubo_has(sim->kubos, n, sim->texts[c]))
 			sim_violated(sim, "node %u: cid %u stays pinned, and nobody is charged", n,
@@ -488,14 +512,6 @@ static void check_whole(struct sim *sim, const struct truth *t, const struct req
 	if (request_copies_status(r, count, sim_wall(sim), 0) == STATUS_PINNED &&
 	    (whole == 0 || whole < r->revision->rf_min))
 		sim_violated(sim, "cid %u: a request is pinned with %d whole copies", c, whole);
-}
-
-static bool wants_dag(const struct truth *t)
-{
-	for (size_t i = 0; i < t->n; i++)
-		if (t->requests[i].wanted && t->requests[i].request->create->mode == PIN_RECURSIVE)
-			return true;
-	return false;
 }
 
 /* What the Kubos hold, asked of them and not of the store. */

@@ -89,8 +89,27 @@ bool sim_is_only_kept(const struct truth *t)
 	return kept;
 }
 
+void sim_note_report(struct sim *sim, const struct bus_msg *report)
+{
+	const struct copy *copy = &report->copy;
+	const unsigned c = sim_cid_of(sim, report->cid);
+	uint64_t *removed;
+
+	if (c == SIM_CIDS || report->peer_no < 1 || report->peer_no > SIM_NODES)
+		return;
+	removed = &sim->removed_gen[c][report->peer_no - 1];
+	if (!copy->desired && copy_settled(copy) && copy->gen > *removed)
+		*removed = copy->gen;
+	if (copy->state == COPY_PINNED && copy->desired && copy->state_gen < *removed)
+		sim->pinned_late[c] = true;
+}
+
+/* A delayed order can pin a copy again after its removal.  The record of that removal explains the pin,
+ * unless a jump of the clock has aged it beyond planner.forget.  R17 then requires an entry. */
 void sim_check_entries(struct sim *sim, const struct truth *t, unsigned c)
 {
+	if (sim->pinned_late[c] && sim->fault.jump_us)
+		return;
 	for (size_t i = 0; i < t->n && !sim->shape.restores; i++)
 		if (request_is_entry(t->requests[i].request))
 			sim_violated(sim, "cid %u is in lost+found although nothing went back", c);

@@ -6,16 +6,29 @@
 /* From the start of a read to the pin/rm that relies on it: its validity, and a confirmation. */
 #define VOUCHES_US (READ_WHOLE_US + 5 * US_PER_MIN)
 
-void sim_read(struct sim *sim, unsigned node, const char *target)
+void sim_read(struct sim *sim, unsigned node, const struct kubo_op *op, uint64_t id)
 {
 	for (unsigned c = 0; c < SIM_CIDS; c++) {
 		char root[CID_TEXT_MAX];
 
 		scrub_target(&sim->cids[c], PIN_DIRECT, root);
-		if (strcmp(target, sim->texts[c]) != 0 && strcmp(target, root) != 0)
+		if (strcmp(op->cid, sim->texts[c]) != 0 && strcmp(op->cid, root) != 0)
 			continue;
 		if (fake_kubo_has(sim->kubos, node, sim->texts[c]))
 			sim->read_whole_at[c][node] = sim->now;
+		else if (op->online)
+			sim->repair_op[c][node] = id;
+	}
+}
+
+/* An export that fetches the missing blocks has read the copy whole when it succeeds. */
+void sim_read_done(struct sim *sim, unsigned node, uint64_t id)
+{
+	for (unsigned c = 0; c < SIM_CIDS; c++) {
+		if (sim->repair_op[c][node] != id)
+			continue;
+		sim->repair_op[c][node] = 0;
+		sim->read_whole_at[c][node] = sim->now;
 	}
 }
 

@@ -227,8 +227,11 @@ struct sim {
 	/* mono; the last pin/ls before the world took the pin away; 0: it never did */
 	int64_t probed_before_loss[SIM_CIDS][SIM_NODES];
 	int64_t read_whole_at[SIM_CIDS][SIM_NODES]; /* mono; 0: never */
-	char violation[400];  /* the first promise that was broken; empty = none */
-	uint64_t steps, hash; /* of the schedule, to compare runs */
+	uint64_t repair_op[SIM_CIDS][SIM_NODES];    /* the running export that fetches; 0: none */
+	uint64_t removed_gen[SIM_CIDS][SIM_NODES];  /* of the last removal that a worker reported */
+	bool pinned_late[SIM_CIDS]; /* after such a removal, for an earlier generation */
+	char violation[400];        /* the first promise that was broken; empty = none */
+	uint64_t steps, hash;       /* of the schedule, to compare runs */
 };
 
 /* A line of the story, when it is told; the first promise that was broken. */
@@ -296,7 +299,9 @@ void sim_probe(struct sim *sim, unsigned node, const char *cid);
 /* No worker can know of a pin that was lost after the confirming pin/ls. */
 bool sim_lost_after_confirmation(const struct sim *sim, unsigned c, unsigned node);
 /* The node begins an export of `target`, which is a CID or its root block. */
-void sim_read(struct sim *sim, unsigned node, const char *target);
+void sim_read(struct sim *sim, unsigned node, const struct kubo_op *op, uint64_t id);
+void sim_read_done(struct sim *sim, unsigned node, uint64_t id);
+void sim_note_report(struct sim *sim, const struct bus_msg *report);
 /* The node is about to unpin the wanted CID `c`. */
 void sim_check_whole(struct sim *sim, unsigned node, unsigned c);
 

@@ -155,6 +155,8 @@ static bool sim_publish(struct bus *bus, const struct bus_msg *msgs, size_t n, s
 		if (!pass(h, err))
 			return false;
 		tell(sim, &msgs[i]);
+		if (msgs[i].topic == BUS_PIN_STATUS)
+			sim_note_report(sim, &msgs[i]);
 		if (msgs[i].topic == BUS_PIN_CONFIRM && msgs[i].confirm.kind == CONFIRM_QUERY)
 			note_query(h, msgs[i].confirm.token);
 		if (!sim_chance(sim, sim->fault.drop))

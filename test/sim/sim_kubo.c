@@ -43,7 +43,7 @@ static bool sim_start(struct kubo *kubo, const struct kubo_op *op, uint64_t id, 
 	if (op->kind == KUBO_PIN_LS)
 		sim_probe(sim, k->world_node[op->node], op->cid);
 	if (op->kind == KUBO_DAG_EXPORT)
-		sim_read(sim, k->world_node[op->node], op->cid);
+		sim_read(sim, k->world_node[op->node], op, id);
 	if (op->kind == KUBO_PIN_RM)
 		sim_removal(sim, k->world_node[op->node], op->cid);
 	return k->fake->ops->start(k->fake, op, id, err); /* under the same id */
@@ -61,7 +61,11 @@ static bool sim_next(struct kubo *kubo, int64_t until_mono_us, struct kubo_done 
 	struct sim_kubo *k = downcast(kubo);
 
 	sim_yield(k->process->sim);
-	return !k->process->killed && kubo_next(k->fake, until_mono_us, out);
+	if (k->process->killed || !kubo_next(k->fake, until_mono_us, out))
+		return false;
+	if (out->kind == KUBO_DAG_EXPORT && out->outcome == KUBO_OK)
+		sim_read_done(k->process->sim, k->world_node[out->node], out->id);
+	return true;
 }
 
 static void sim_wake(struct kubo *kubo UNUSED)
