@@ -718,7 +718,8 @@ const struct command commands[] = {
 	  " Verifying an archive needs room for a temporary copy in TMPDIR, by default /var/tmp.",
 	  cmd_store_backup, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON,
 	  .options = { { "keep", "N", "Create a dated backup inside DIR, and then delete all but "
-		                      "the newest N there." },
+		                      "the newest N there. A DIR whose newest backup is of "
+		                      "another store is refused." },
 		       REMOTE_STORE } },
 	{ "store restore", "DIR|FILE|-", "Restore the embedded store from a backup directory or archive.",
 	  "Stop the server first. The whole backup is verified. "

@@ -166,6 +166,50 @@ class Backups(servers.Story):
         )
         until(lambda: last() >= started, "the metric has the time")
 
+    def back_up_into(self, series, p, keep=2, code=0):
+        return p.cli("store", "backup", str(series), "--keep", str(keep), "--data", str(p.dir), code=code).stderr
+
+    def test_a_series_refuses_another_store_and_accepts_the_restored_one(self):
+        p, series = self.server(), self.home / "series"
+        p.pin(cid_of("second"))
+        p.unpin(p.pin(cid_of("removed")))
+        store_id = p.ask("GET", "/v1/status").json["store_id"]
+        for _ in range(2):
+            self.back_up_into(series, p)
+        real = sorted(os.listdir(series))
+        (series / "pinfold-000003-20200101T000000Z").mkdir()  # says nothing about the store
+        p.stop()
+        shutil.rmtree(p.dir)
+        p = Pinfold(self.home, [self.fake().url]).start()
+        self.addCleanup(p.kill)
+        for source in ("a server", "a directory"):
+            with self.subTest(source):
+                self.assertRegex(self.back_up_into(series, p, code=1), f"another store.*{store_id}.*Restore")
+                self.assertEqual(sorted(os.listdir(series))[:-1], real)
+            if source == "a server":
+                self.assertRegex(p.ask("GET", "/metrics").body, rb"(?m)^store_last_backup_timestamp_seconds\S* 0$")
+                p.stop()
+
+        told = p.cli("store", "restore", str(series / real[-1]), "--replace", "--data", str(p.dir), **OFFLINE).stderr
+        self.assertIn(f"It has the id {store_id} and 2 pins.", told)
+        self.back_up_into(series, p, keep=1)
+        self.assertEqual([name[:14] for name in os.listdir(series)], ["pinfold-000004"])
+
+    def test_a_mixed_series_loses_only_backups_of_this_store(self):
+        """Earlier releases added to the series of any store."""
+        series = self.home / "series"
+        earlier = released.FIRST.unpack(self.home / "earlier")
+        other, damaged, own = (series / f"pinfold-00000{n}-20200101T000000Z" for n in (1, 2, 3))
+        for copy in (other, damaged):
+            shutil.copytree(earlier.dir / "store", copy)
+        (damaged / "CURRENT").write_text("damaged")
+        p = self.server()
+        self.assertIn("another store", self.back_up_into(series, p, code=1))
+        p.cli("store", "backup", str(own), "--data", str(p.dir))
+        told = self.back_up_into(series, p, keep=1)
+        self.assertEqual([path.exists() for path in (other, damaged, own)], [True, True, False])
+        self.assertIn(f"Kept {other}", told)
+
     def test_offline_commands_name_their_store(self):
         p = self.server()
         p.stop()
@@ -191,6 +235,28 @@ class AsRoot(servers.Story):
         run("restore", str(self.dir / "backup"), "--replace")
         run("check", "--repair")
         run("mark-restored")
+
+    def test_a_series_that_only_root_can_read_is_refused(self):
+        home = self.dir / "unreadable"
+        p, series = Pinfold(home, [self.fake().url]).start(), home / "series"
+        p.stop()
+        command = ["store", "backup", str(series), "--keep", "2", "--data", str(p.dir)]
+        p.cli(*command, **OFFLINE)
+        self.dir.chmod(0o755)
+        subprocess.run(["chown", "-R", "9480:9480", home], check=True)
+        (backup,) = series.iterdir()
+        os.chown(backup, 0, 0)
+
+        def as_service():
+            env = p.env(**OFFLINE)
+            return subprocess.run([PROGRAM, *command], env=env, user=9480, capture_output=True, text=True, check=False)
+
+        refused = as_service()
+        self.assertEqual((refused.returncode, list(series.iterdir())), (1, [backup]), refused.stderr)
+        self.assertIn("give this user read and write access", refused.stderr)
+        os.chown(backup, 9480, 9480)
+        p.cli(*command, **OFFLINE)  # one backup by root does not stop the service's
+        self.assertEqual(as_service().returncode, 0)
 
 
 class Pasting(restore_test.WithWorkers):

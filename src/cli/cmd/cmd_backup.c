@@ -12,6 +12,7 @@
 
 #include "backup/receiver.h"
 #include "backup/sender.h"
+#include "base/counted.h"
 #include "base/dir.h"
 #include "cli/cmd/cmd_recovery.h"
 #include "cli/commands.h"
@@ -307,8 +308,78 @@ static const char *dated_name(const char *parent, struct arena *mem)
 	return arena_printf(mem, "%s/pinfold-%06lu-%s", parent, last + 1, time_stamp(mem));
 }
 
+/* NULL if the backup cannot be opened. */
+static const char *id_of_backup(const char *dir, struct arena *mem, struct err *err)
+{
+	CLEANUP(offline_close) struct offline o = { 0 };
+
+	return offline_open(dir, OFFLINE_READ, &o, err) ? arena_printf(mem, "%s", store_id(o.store))
+							: NULL;
+}
+
+/* Known before the download, because a server that has sent a backup records it as made. */
+static enum exit_code id_of_source(struct transfer *t, struct arena *mem, const char **id)
+{
+	CLEANUP(json) json_t *status = NULL;
+	enum exit_code code;
+
+	if (t->offline.store) {
+		*id = store_id(t->offline.store);
+		return EXIT_DONE;
+	}
+	code = client_call(&t->client, "GET", "/v1/status", NULL, &status);
+	if (!code)
+		*id = member(mem, status, "store_id", "?");
+	return code;
+}
+
+/* Fails if the newest readable backup is of another store, such as the one that a new, empty store
+ * has replaced.  Also fails if none is readable and one is denied to this user. */
+static bool check_series(const char *parent, const char *id, struct arena *mem, struct err *err)
+{
+	const char *newest = NULL;
+	struct err why, denied = { 0 };
+	glob_t found;
+
+	if (!find_series(parent, mem, &found))
+		return true;
+	for (size_t i = found.gl_pathc; i > 0 && !newest; i--) {
+		newest = id_of_backup(found.gl_pathv[i - 1], mem, &why);
+		if (!newest && why.code == ERR_DENIED)
+			denied = why;
+	}
+	globfree(&found);
+	if (!newest && denied.code) {
+		*err = denied;
+		return err_wrap(err, "cannot tell which store the earlier backups belong to");
+	}
+	return !newest || strcmp(newest, id) == 0 ||
+	       err_set(err, ERR_INVALID,
+		       "the newest backup in this directory is of another store (%s, not %s). "
+		       "Restore it, move that store's backups away, or use another directory",
+		       newest, id);
+}
+
+/* A directory without FORMAT is what an interrupted removal has left. */
+static bool may_remove(const char *dir, const char *id, struct arena *mem)
+{
+	const char *its_id;
+	struct err err;
+
+	if (access(arena_printf(mem, "%s/FORMAT", dir), F_OK) != 0 && errno == ENOENT)
+		return true;
+	its_id = id_of_backup(dir, mem, &err);
+	if (its_id && strcmp(its_id, id) == 0)
+		return true;
+	(void)fprintf(stderr, "warning: Kept %s, which %s: %s\n", dir,
+		      its_id ? "is a backup of another store" : "cannot be read",
+		      its_id ? its_id : err.text);
+	return false;
+}
+
 /* It counts backups instead of days, and keeps the new one, so a wrong clock deletes no more. */
-static void remove_oldest(const char *parent, const char *newest, uint64_t keep, struct arena *mem)
+static void remove_oldest(const char *parent, const char *newest, const char *id, uint64_t keep,
+			  struct arena *mem)
 {
 	glob_t found;
 	size_t surplus;
@@ -320,6 +391,8 @@ static void remove_oldest(const char *parent, const char *newest, uint64_t keep,
 		if (strcmp(strrchr(found.gl_pathv[i], '/'), strrchr(newest, '/')) == 0)
 			continue;
 		surplus--;
+		if (!may_remove(found.gl_pathv[i], id, mem))
+			continue;
 		dir_remove_flat(found.gl_pathv[i]);
 		(void)fprintf(stderr,
 			      access(found.gl_pathv[i], F_OK) ? "Removed the old backup %s.\n"
@@ -332,7 +405,7 @@ static void remove_oldest(const char *parent, const char *newest, uint64_t keep,
 enum exit_code cmd_store_backup(struct invocation *in)
 {
 	CLEANUP(transfer_close) struct transfer t = { .to_stdout = strcmp(in->args[0], "-") == 0 };
-	const char *target = in->args[0];
+	const char *target = in->args[0], *id = NULL;
 	enum exit_code code;
 	struct err err;
 	uint64_t keep;
@@ -345,8 +418,12 @@ enum exit_code cmd_store_backup(struct invocation *in)
 				   "- writes a tar archive to stdout. Redirect it, and use neither "
 				   "--keep nor --json.");
 	code = open_source(in, &t);
+	if (!code && keep)
+		code = id_of_source(&t, in->mem, &id);
 	if (code)
 		return code;
+	if (keep && !check_series(target, id, in->mem, &err))
+		return offline_failed(&err);
 	if (keep)
 		target = dated_name(target, in->mem);
 	ok = t.to_stdout ? stream_backup(&t, in->mem, &err)
@@ -362,7 +439,7 @@ enum exit_code cmd_store_backup(struct invocation *in)
 	(void)fprintf(stderr, "Created and verified the backup %s of %s.\n",
 		      t.to_stdout ? "stream" : target, t.source);
 	if (keep)
-		remove_oldest(in->args[0], target, keep, in->mem);
+		remove_oldest(in->args[0], target, id, keep, in->mem);
 	return EXIT_DONE;
 }
 
@@ -463,10 +540,27 @@ static bool replace(const char *backup, const char *link, struct arena *mem, con
 	return ok;
 }
 
+/* A line by which the operator can tell that it is the intended store. */
+static const char *describe_store(const char *path, struct arena *mem)
+{
+	CLEANUP(offline_close) struct offline o = { 0 };
+	struct owner_usage usage;
+	uint64_t pins = 0;
+	struct err err;
+
+	if (!offline_open(path, OFFLINE_READ, &o, &err) ||
+	    !store_usage(o.store, (struct slice){ 0 }, &usage, &err))
+		return arena_printf(mem, "warning: Cannot count its pins: %s", err.text);
+	for (size_t i = 0; i < ARRAY_LEN(usage.pins); i++)
+		pins += usage.pins[i];
+	return arena_printf(mem, "It has the id %s and %s.", store_id(o.store),
+			    counted(pins, "pin").text);
+}
+
 enum exit_code cmd_store_restore(struct invocation *in)
 {
 	struct offline like = { 0 };
-	const char *path = offline_path(in, &like), *old = NULL;
+	const char *path = offline_path(in, &like), *old = NULL, *description;
 	struct err err;
 	bool ok, is_new;
 	int lock;
@@ -488,6 +582,7 @@ enum exit_code cmd_store_restore(struct invocation *in)
 			     "%s already exists; add --replace to move it aside once the backup is "
 			     "verified",
 			     path);
+	description = ok ? describe_store(path, in->mem) : NULL;
 	ok = ok && offline_give_back(path, like.data, &err);
 	server_file_remove(like.data, lock);
 	if (!ok && is_new)
@@ -499,6 +594,7 @@ enum exit_code cmd_store_restore(struct invocation *in)
 		(void)fprintf(stderr,
 			      "Moved the old store to %s. Delete it when you no longer need it.\n",
 			      old);
-	(void)fprintf(stderr, "Restored %s from %s.\n" RESTORE_ADVICE, path, in->args[0]);
+	(void)fprintf(stderr, "Restored %s from %s.\n%s\n" RESTORE_ADVICE, path, in->args[0],
+		      description);
 	return EXIT_DONE;
 }
