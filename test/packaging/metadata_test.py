@@ -33,6 +33,21 @@ class Metadata(unittest.TestCase):
                                        capture_output=True, text=True)
                 self.assertEqual((rated.returncode, rated.stderr), (0, ""), rated.stdout)
 
+    def test_the_tarball_recipe_installs_what_production_enables(self):
+        recipe = field("docs/operating/install.md", r"^## As a service\n.*?^```\n(.*?)^```")
+        for unit in ("pinfold.service", "pinfold-backup.service", "pinfold-backup.timer"):
+            self.assertIn(unit, recipe)
+        directory = field("deploy/systemd/pinfold-backup.service", r"^ReadWritePaths=(\S+)")
+        self.assertIn(field("debian/pinfold.postinst", rf"install -d [^\n]* {directory}$"), recipe)
+
+    def test_setup_and_recovery_enable_the_units_and_make_a_backup(self):
+        for heading in ("Set it up", "When the server fails"):
+            with self.subTest(heading):
+                section = field("docs/operating/production.md", rf"^## {heading}\n(.*?)(?:^## |\Z)")
+                enabled = " ".join(re.findall(r"systemctl enable (.*)", section)).split()
+                self.assertLessEqual({"pinfold", "pinfold-backup.timer"}, set(enabled))
+                self.assertIn("systemctl start pinfold-backup\n", section)
+
 
 if __name__ == "__main__":
     unittest.main()

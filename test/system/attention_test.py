@@ -8,6 +8,7 @@ A method named after a code provokes the item, yields while it is there, and the
 import json
 import os
 import re
+import subprocess
 import time
 
 import node_faults
@@ -552,6 +553,35 @@ class Audiences(Installation):
         p = self.serve()
         self.nodes[0].fault("close")
         until(lambda: re.search("attention=nodes_down .*node 1: last seen", p.log.read_text()), "it is logged")
+
+    def test_a_node_that_is_down_is_named_with_its_url_and_the_way_to_remove_it(self):
+        p = self.serve(2)
+        self.nodes[1].fault("close")
+        until(lambda: "nodes_down" in items(p), "the node is down")
+        told = p.cli("status").stdout
+        self.assertIn(self.nodes[1].url, told)
+        p.cli(*re.search(r"`pinfold (peer rm \d+ --lost)`", told)[1].split())
+        self.assertEqual([peer["id"] for peer in p.peers() if peer["wish"] == "active"], [peer_id("node 0")])
+        p.cli("peer", "rm", self.nodes[0].url, "--lost", "--dry-run")  # the manual names a node by its URL
+
+    def test_the_monitor_of_the_manual_fails_on_a_warning_and_without_a_server(self):
+        p = self.serve(2)
+        page = (servers.ROOT / "docs/operating/production.md").read_text()
+        script = re.search(r"^## Monitor it\n.*?^```sh\n(.*?)^```", page, re.S | re.M)[1]
+        script = script.replace("/var/lib/pinfold", str(p.dir))
+        env = p.env(PATH=f"{os.path.dirname(servers.PROGRAM)}:{os.environ['PATH']}")
+
+        def monitor():
+            done = subprocess.run(["sh", "-c", script], env=env, capture_output=True, text=True, check=False)
+            return done.returncode != 0, re.findall(r"^warning (\w+)", done.stdout, re.M)
+
+        self.assertEqual(monitor(), (False, []))
+        self.nodes[1].fault("close")
+        until(lambda: monitor() == (True, ["nodes_down"]), "it reports the node")
+        self.set_clock_ahead(27 * HOUR)
+        until(lambda: "backup_old" in monitor()[1], "it reports the missing backup")
+        p.stop()
+        self.assertEqual(monitor(), (True, []))
 
     def test_pins_of_a_dead_majority_are_unavailable_at_once_and_lost_after_a_day(self):
         waits = {"peer_suspect_after": "2s", "peer_down_after": "2s", "peer_grace": "1s"}

@@ -39,6 +39,17 @@ static const char *why_down(const struct peer_row *node, struct arena *mem)
 	return arena_printf(mem, "last seen %s: %.*s", seen, SLICE_FMT(reason));
 }
 
+static const char *remedy_if_gone(const struct peer_row *node, struct arena *mem)
+{
+	const char *remedy =
+		arena_printf(mem, "If it will not return, run `pinfold peer rm %" PRIu32 " --lost`",
+			     node->peer_no);
+
+	return node->url.len > 0 ? arena_printf(mem, "%s, and take %.*s out of the configuration.",
+						remedy, SLICE_FMT(node->url))
+				 : arena_printf(mem, "%s.", remedy);
+}
+
 /* NULL if it has room. */
 static const char *why_full(const struct peer_row *node, uint64_t keep_free, struct arena *mem)
 {
@@ -141,7 +152,8 @@ bool check_nodes(struct check_step *step, struct err *err UNUSED)
 		const char *full = why_full(node, step->options->keep_free_bytes, step->mem);
 
 		if (node_list_is_down(node, step->nodes))
-			add_node(step, ATTENTION_NODES_DOWN, node, why_down(node, step->mem), "");
+			add_node(step, ATTENTION_NODES_DOWN, node, why_down(node, step->mem),
+				 remedy_if_gone(node, step->mem));
 		else if (node->wish != PEER_FORGOTTEN && full)
 			add_node(step, ATTENTION_NODES_FULL, node, full, "");
 		add_if_missing_pins(step, node);
