@@ -488,9 +488,29 @@ static bool is_being_removed(struct node *node, const struct peer_pin *row)
 	       (journal_is_full(node) || journal_find(&node->journal, row->cid));
 }
 
+/* The store counts a copy as pinned whose task has failed.  An earlier report may have a higher stamp,
+ * which the assignment brings. */
+static bool catch_up(struct node *node, const struct peer_pin *row, struct err *err)
+{
+	const struct task *task = journal_find(&node->journal, row->cid);
+	struct bus_msg msg;
+	bool found;
+
+	if (row->state != COPY_PINNED || !task || task->copy.state != COPY_ERROR)
+		return true;
+	if (!cluster_assignment(node->worker->options.cluster, row->cid, node->peer_no,
+				node->inventory->mem, &msg, &found, err))
+		return false;
+	if (found && msg.copy.gen == task->copy.gen)
+		node_assign(node, &msg);
+	return true;
+}
+
 /* Repairs a copy that the node has lost, or queues one whose size is not measured yet. */
 static bool follow_up(struct node *node, const struct peer_pin *row, bool missing, struct err *err)
 {
+	if (!catch_up(node, row, err))
+		return false;
 	if (missing && !is_listed(node->inventory, row->cid))
 		return node_repair_copy(node, row->cid, err);
 	if (missing && !repair_copy(node, row->cid, PIN_RECURSIVE, err))

@@ -115,6 +115,9 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 		return;
 	}
 	if (t && msg->copy.gen == t->copy.gen) { /* under way */
+		/* A report from a clock that was ahead would otherwise hide all later ones. */
+		if (msg->copy.stamp > t->copy.stamp)
+			t->copy.stamp = msg->copy.stamp;
 		take_requests(node, t, msg);
 		return;
 	}

@@ -40,6 +40,28 @@ static void who_asks_to_try_again_learns_of_a_copy_that_is_lost(void **state UNU
 	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_PINNED);
 }
 
+static void a_late_report_from_a_clock_that_was_ahead_hides_no_loss(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct ulid id = roles_pin(r, "ada", 1, NULL);
+	struct err err = { 0 };
+	struct copy late;
+
+	roles_run(r, US_PER_MIN);
+	late = roles_copy(r, 1, PEER);
+	late.stamp += 12 * US_PER_H;
+	fake_kubo_lose_repo(r->fake, 0);
+	fake_kubo_fetch(r->fake, 0, roles_text(r, 1), FAKE_KUBO_NEVER);
+	roles_run(r, US_PER_H + 5 * US_PER_MIN); /* the inventory check finds the loss */
+	assert_int_not_equal(status(r, id), STATUS_PINNED);
+	late.gen = late.state_gen = roles_copy(r, 1, PEER).gen;
+	assert_true(node_report_copy(r->worker->nodes[0], roles_cid(r, 1), &late, &err));
+	roles_run(r, US_PER_S);
+	assert_int_equal(status(r, id), STATUS_PINNED);
+	roles_run(r, 3 * US_PER_H);
+	assert_int_not_equal(status(r, id), STATUS_PINNED);
+}
+
 /* Else a node with 10^7 pins takes gigabytes. */
 static void a_comparison_takes_no_memory_for_each_pin(void **state UNUSED)
 {
@@ -389,6 +411,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_of_many_nodes_is_told),
 		cmocka_unit_test(who_asks_to_try_again_learns_of_a_copy_that_is_lost),
+		cmocka_unit_test(a_late_report_from_a_clock_that_was_ahead_hides_no_loss),
 		cmocka_unit_test(a_comparison_takes_no_memory_for_each_pin),
 		cmocka_unit_test(a_lost_repository_is_fetched_anew_in_parts),
 		cmocka_unit_test(a_comparison_ends_although_the_journal_is_full),
