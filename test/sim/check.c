@@ -498,13 +498,16 @@ static void check_whole(struct sim *sim, const struct truth *t, const struct req
 	struct peer_zone zones[SIM_NODES];
 	const struct request_copies count = request_copies(
 		r, t->view.copies, t->view.n_copies, zones_of(sim, t, peers, zones), sim_wall(sim));
+	const bool one_block =
+		r->create->mode == PIN_DIRECT || cid_codec(&sim->cids[c]) == CODEC_RAW;
 	int32_t whole = 0;
 
 	for (unsigned n = 0; n < SIM_NODES; n++) {
 		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
 
-		whole += pin && (pin->type == KUBO_RECURSIVE || r->create->mode == PIN_DIRECT) &&
-			 in_zone(n, zone_of(r)) && fake_kubo_has(sim->kubos, n, sim->texts[c]);
+		if (!pin || (pin->type != KUBO_RECURSIVE && !one_block))
+			continue;
+		whole += in_zone(n, zone_of(r)) && fake_kubo_has(sim->kubos, n, sim->texts[c]);
 	}
 	if ((int32_t)count.pinned > whole)
 		sim_violated(sim, "cid %u: a request counts %u copies as pinned, and %d are whole",
