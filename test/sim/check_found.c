@@ -108,7 +108,7 @@ void sim_note_report(struct sim *sim, const struct bus_msg *report)
  * unless a jump of the clock has aged it beyond planner.forget.  R17 then requires an entry. */
 void sim_check_entries(struct sim *sim, const struct truth *t, unsigned c)
 {
-	if (sim->pinned_late[c] && sim->fault.jump_us)
+	if (sim->pinned_late[c] && sim->wall_high)
 		return;
 	for (size_t i = 0; i < t->n && !sim->shape.restores; i++)
 		if (request_is_entry(t->requests[i].request))

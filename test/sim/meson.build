@@ -39,18 +39,6 @@ foreach from : [1, 101, 401, 701]
     args: ['--from', from.to_string(), '--count', seeds.to_string()],
     suite: from == 1 ? ['sim'] : ['sim', 'full'], timeout: 900, priority: 10)
 endforeach
-# Rare schedules, each of which has broken a promise or a check.
-foreach name, seed : {
-  'charges a DAG that a direct pin replaces': '6120',
-  'measures a copy that R11 keeps': '2218',
-  'charges a kept copy that a restore lost': '1960',
-  'charges a raw block with a direct pin': '3876',
-  'does not charge the root of a lost DAG': '5512',
-  'counts a repair as a read': '3403',
-  'keeps a late pin after a jump of the clock': '7158',
-}
-  test('sim ' + name, pinfold_sim, args: ['--seed', seed], suite: ['sim', 'full'], timeout: 300)
-endforeach
 test('sim reports a stray below a tombstone', pinfold_sim, args: ['--restore', '--seed', '287'], suite: 'sim',
   timeout: 300)
 test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',

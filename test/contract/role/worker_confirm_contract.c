@@ -164,6 +164,45 @@ static void a_dag_is_charged_while_its_direct_replacement_lacks_copies(void **st
 	assert_int_equal(charged_bytes(r), 0);
 }
 
+/* A fetch can end after its copy was given up, and then leaves no size. */
+static void a_survivor_without_a_size_is_measured(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = start(&(struct roles_options){ .nodes = 2, .dags = true });
+	struct shrink s = shrink(r, false);
+	struct node *node = r->worker->nodes[1 - s.stays];
+	struct err err = { 0 };
+	struct copy survivor;
+
+	roles_wish(r, node->peer_no, PEER_PAUSED);
+	fake_kubo_lose_repo(r->fake, s.stays);
+	fake_kubo_fetch(r->fake, s.stays, roles_text(r, 1), FAKE_KUBO_NEVER);
+	roles_run(r, 5 * US_PER_MIN);
+	survivor = roles_copy(r, 1, node->peer_no);
+	survivor.size = 0;
+	survivor.stamp++;
+	assert_true(node_report_copy(node, roles_cid(r, 1), &survivor, &err));
+	roles_run(r, 100 * US_PER_MS);
+	assert_int_equal(roles_copy(r, 1, node->peer_no).size, 0);
+	roles_run(r, 30 * US_PER_MIN);
+	survivor = roles_copy(r, 1, node->peer_no);
+	assert_true(copy_is_survivor(&survivor));
+	assert_true(copy_measured_size(&survivor) > 0);
+}
+
+static void a_stray_that_is_kept_for_a_pin_is_charged(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = start(&(struct roles_options){ .nodes = 1, .dags = true });
+	struct slice nowhere = SLICE_LIT("nowhere");
+
+	roles_pin(r, "ada", 1, &(struct pin_ask){ .given = ASK_ZONES, .zones = { &nowhere, 1 } });
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, "pinfold/test");
+	roles_run(r, 3 * US_PER_H);
+	assert_int_equal(holders(r), 1);
+	assert_true(charged_bytes(r) > 0);
+}
+
 static void discard(void *ctx, const struct bus_msg *msg)
 {
 	*(struct bus_confirm *)ctx = msg->confirm;
@@ -365,6 +404,8 @@ int main(void)
 		cmocka_unit_test(the_survivor_is_desired_again_when_the_repair_hangs),
 		cmocka_unit_test(a_survivor_on_a_paused_node_is_kept_but_not_selected),
 		cmocka_unit_test(a_survivor_with_only_its_root_block_does_not_count),
+		cmocka_unit_test(a_survivor_without_a_size_is_measured),
+		cmocka_unit_test(a_stray_that_is_kept_for_a_pin_is_charged),
 		cmocka_unit_test(a_direct_pin_of_a_raw_block_is_a_whole_survivor),
 		cmocka_unit_test(a_dag_is_charged_while_its_direct_replacement_lacks_copies),
 		cmocka_unit_test(no_reply_means_no_unpin),
