@@ -158,7 +158,9 @@ struct cid_view view_apply(const struct cid_view *view, struct cid_change *chang
 bool view_same(const struct cid_view *a, const struct cid_view *b);
 
 /* The writes of the truth, without wake rows.  Ends are removed by `last`, which may be `out`: where
- * not all of it is there at once, what lost its end before the rest would live again. */
+ * not all of it is there at once, what lost its end before the rest would live again.
+ * `last` also has the copies that are desired for a new request: without that request, an earlier end
+ * would explain them, and they would be removed (rule R17). */
 void view_truth_writes(const struct cid_change *change, struct slice cid, uint32_t bucket,
 		       uint64_t version, struct write_list *out, struct write_list *last);
 

@@ -421,14 +421,17 @@ void view_floor_write(struct slice cid, uint32_t bucket, enum write_kind kind, u
 void view_truth_writes(const struct cid_change *change, struct slice cid, uint32_t bucket,
 		       uint64_t version, struct write_list *out, struct write_list *last)
 {
+	bool creates = false;
+
 	for (size_t i = 0; i < change->n_facts; i++) {
 		const struct fact *f = &change->facts[i];
 
 		fact_write(f, bucket, WRITE_PUT, f->rev ? f->rev : version, out);
+		creates |= f->kind == FACT_CREATE;
 	}
 	for (size_t i = 0; i < change->n_desired; i++)
 		copy_write(&change->desired[i], cid, bucket, WRITE_PUT, GROUP_DESIRED,
-			   change->desired[i].gen, out);
+			   change->desired[i].gen, creates ? last : out);
 	for (size_t i = 0; i < change->n_observed; i++)
 		copy_write(&change->observed[i], cid, bucket, WRITE_PUT, GROUP_OBSERVED,
 			   change->observed[i].stamp, out);

@@ -398,6 +398,49 @@ static void a_kill_costs_one_wake_pass(void **state UNUSED)
 		}
 }
 
+static bool has_live_request(struct server_pair *p, const struct cid_view *view)
+{
+	struct request *requests;
+	const size_t n = requests_fold(view->facts, view->n_facts, p->mem, &requests);
+
+	for (size_t i = 0; i < n; i++)
+		if (requests[i].life == REQUEST_LIVE)
+			return true;
+	return false;
+}
+
+/* Without its entry, the end of an earlier pin would explain a desired copy, and it would be removed. */
+static void a_found_copy_is_desired_only_after_its_entry_is_stored(void **state UNUSED)
+{
+	for (unsigned reversed = 0; reversed < 2; reversed++)
+		for (unsigned k = 0, more = true; more; k++) {
+			CLEANUP(pair_free) struct server_pair *p = pair_new();
+			struct bus_msg *report;
+			struct cid_view view;
+
+			pair_create(&p->first);
+			pair_plan(&p->first);
+			assert_int_equal(pair_answers(&p->first, 0, &report), 1);
+			pair_report(&p->first, report, 1);
+			pair_run(p, 10 * US_PER_S);
+			pair_delete(&p->first);
+			pair_run(p, 10 * US_PER_MIN);
+			report->copy = (struct copy){ .peer_no = report->peer_no,
+						      .state = COPY_PINNED,
+						      .state_gen = (uint64_t)p->now_us,
+						      .stamp = (uint64_t)p->now_us };
+			pair_report(&p->first, report, 1);
+			p->reversed = reversed;
+			pair_begin(&p->first, pair_reconcile);
+			more = pair_advance(&p->first, k);
+			pair_kill(&p->first);
+			view = pair_view(p);
+			assert_int_equal(view.n_copies, 1);
+			assert_true(more || view.copies[0].desired);
+			assert_true(!view.copies[0].desired || has_live_request(p, &view));
+		}
+}
+
 static void a_kill_while_a_measured_size_is_stored_costs_one_wake_pass(void **state UNUSED)
 {
 	for (unsigned k = 0, more = true; more; k++) {
@@ -546,6 +589,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_late_or_repeated_hint_leaves_no_copy),
 		cmocka_unit_test(two_first_requests_are_both_pinned),
 		cmocka_unit_test(a_kill_costs_one_wake_pass),
+		cmocka_unit_test(a_found_copy_is_desired_only_after_its_entry_is_stored),
 		cmocka_unit_test(a_kill_while_a_measured_size_is_stored_costs_one_wake_pass),
 		cmocka_unit_test(another_server_takes_over_from_a_full_memory),
 		cmocka_unit_test(reports_may_repeat_and_come_in_any_order),
