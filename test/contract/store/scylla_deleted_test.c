@@ -266,6 +266,65 @@ static void rows_without_a_cause_are_found_behind_such_places(void **state UNUSE
 	orphan_walk_free(walk);
 }
 
+struct sweep {
+	unsigned n, next_timeout, between_timeouts;
+	uint32_t bucket;
+	uint64_t rev;
+};
+
+static bool sweep_row(void *ctx, const void *row)
+{
+	const struct fact_row *fact = row;
+	struct sweep *sweep = ctx;
+
+	assert_true(fact->bucket > sweep->bucket ||
+		    (fact->bucket == sweep->bucket && fact->fact.rev > sweep->rev));
+	sweep->bucket = fact->bucket;
+	sweep->rev = fact->fact.rev;
+	if (++sweep->n == sweep->next_timeout && !rig.real) {
+		/* One fault at a time, or the probe that follows a timeout would fail too. */
+		fake_scylla_order(&rig.server, "heal");
+		fake_scylla_order(&rig.server, "fault op=EXECUTE do=error code=4608 times=1");
+		sweep->next_timeout += sweep->between_timeouts;
+	}
+	return true;
+}
+
+/* Most CIDs have two rows, and some have more than a first page. */
+static void a_sweep_keeps_its_order_when_pages_time_out(void **state UNUSED)
+{
+	static struct store_write writes[AT_ONCE];
+	static struct fact_row rows[AT_ONCE];
+	const struct store_query query = { .table = TABLE_PINS_BY_CID };
+	unsigned n = 0;
+	struct err err;
+
+	for (unsigned cid = 1; cid <= 2000; cid++)
+		for (unsigned rev = 1; rev <= (cid % 500 == 100 ? 700 : 2); rev++, n++) {
+			rows[n] = (struct fact_row){
+				.bucket = cid * ((UINT32_C(1) << BUCKET_BITS) / 2001),
+				.fact = { .cid = SLICE_LIT("swept"),
+					  .owner = SLICE_LIT("a"),
+					  .rev = rev,
+					  .kind = FACT_REVISION },
+			};
+			writes[n] = (struct store_write){ .table = TABLE_PINS_BY_CID,
+							  .kind = WRITE_PUT,
+							  .row = &rows[n] };
+		}
+	if (!rig.store->ops->write(rig.store, writes, n, &err))
+		fail_msg("%s", err.text);
+	for (unsigned every = 1000; every < n; every *= 2) {
+		struct sweep sweep = { .next_timeout = every / 8, .between_timeouts = every };
+
+		if (!rig.store->ops->read(rig.store, &query, sweep_row, &sweep, &err))
+			fail_msg("%s", err.text);
+		assert_int_equal(sweep.n, n);
+		if (!rig.real)
+			fake_scylla_order(&rig.server, "heal");
+	}
+}
+
 /* Writes or purges the three records of `n` requests, starting with number `first`. */
 static void write_requests(const char *cid, enum write_kind kind, unsigned first, unsigned n,
 			   int64_t at_us)
@@ -338,6 +397,7 @@ static void an_old_empty_place_is_dropped_whole(void **state UNUSED)
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_sweep_keeps_its_order_when_pages_time_out),
 		cmocka_unit_test(a_list_passes_any_number_of_deleted_pins),
 		cmocka_unit_test(a_list_goes_on_where_it_was),
 		cmocka_unit_test(one_place_may_have_too_many),
