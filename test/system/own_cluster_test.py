@@ -42,7 +42,9 @@ def setUpModule():
     if not hosts:
         directory = unittest.enterModuleContext(tempfile.TemporaryDirectory())
         if os.environ.get("OWN_NODES") == "scylla":
-            nodes = servers.Scylla(directory, 3, options=servers.Scylla.few_tablets())
+            # ScyllaDB replays hints even after a TRUNCATE, so a contract test could find rows of the one before.
+            options = f"--hinted-handoff-enabled false {servers.Scylla.few_tablets()}"
+            nodes = servers.Scylla(directory, 3, options=options)
         else:
             nodes = servers.Cassandra(directory, 1)
         unittest.addModuleCleanup(nodes.stop)
