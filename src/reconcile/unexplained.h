@@ -9,8 +9,9 @@
 #include "reconcile/reconcile.h"
 
 /* An upload pins its root before any order, and its worker reports that pin a moment later.  So the
- * end of a request also explains such a pin if it is reported within this time. */
-#define END_EXPLAINS_US US_PER_MIN
+ * end of a request also explains such a pin if it is reported within this time: a minute for the
+ * report, and a minute by which the server's clock may be behind the worker's. */
+#define END_EXPLAINS_US (2 * US_PER_MIN)
 
 struct cid_records {
 	struct slice cid;
