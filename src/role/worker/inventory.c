@@ -39,7 +39,8 @@ enum phase {
 
 struct inventory {
 	enum phase phase;
-	uint64_t op; /* the list being read */
+	uint64_t op;      /* the list being read */
+	int64_t began_at; /* wall clock */
 	uint64_t salt;
 	uint32_t *seen; /* hashes of the CIDs listed; sorted before comparing: 4 bytes a pin */
 	uint8_t *held;  /* a bit for each of them: a row told of it */
@@ -165,6 +166,7 @@ bool inventory_start(struct node *node, struct err *err)
 		return false;
 	node->inventory = xcalloc(1, sizeof(*node->inventory));
 	node->inventory->op = op;
+	node->inventory->began_at = node_wall_us(node);
 	node->inventory->epoch = node->epoch;
 	node->inventory->for_gc = node->gc == GC_COMPARING;
 	node->inventory->salt = rand_u64(node->worker->options.rand);
@@ -437,8 +439,9 @@ bool inventory_take(struct node *node, const struct kubo_done *done, struct err 
 }
 
 /* The store counts it as pinned in at least this mode, the node does not list it so: look again,
- * then fetch. */
-static bool repair_copy(struct node *node, struct slice cid, enum pin_mode mode, struct err *err)
+ * then fetch.  A copy that was pinned after `listed_at` counts as missing only if that look fails. */
+static bool repair_copy(struct node *node, struct slice cid, enum pin_mode mode, int64_t listed_at,
+			struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = NULL;
 	struct bus_msg msg;
@@ -458,13 +461,13 @@ static bool repair_copy(struct node *node, struct slice cid, enum pin_mode mode,
 	task = journal_find(&node->journal, cid);
 	task->rescue = true;
 	node->n_rescues++;
-	node_set_missing(node, task, !task->damaged);
+	node_set_missing(node, task, !task->damaged && msg.copy.observed_at <= listed_at);
 	return true;
 }
 
 bool node_repair_copy(struct node *node, struct slice cid, struct err *err)
 {
-	return repair_copy(node, cid, PIN_DIRECT, err);
+	return repair_copy(node, cid, PIN_DIRECT, INT64_MAX, err);
 }
 
 static bool is_only_direct(const struct inventory *inv, struct slice cid)
@@ -509,11 +512,13 @@ static bool catch_up(struct node *node, const struct peer_pin *row, struct err *
 /* Repairs a copy that the node has lost, or queues one whose size is not measured yet. */
 static bool follow_up(struct node *node, const struct peer_pin *row, bool missing, struct err *err)
 {
+	const int64_t listed_at = node->inventory->began_at;
+
 	if (!catch_up(node, row, err))
 		return false;
 	if (missing && !is_listed(node->inventory, row->cid))
-		return node_repair_copy(node, row->cid, err);
-	if (missing && !repair_copy(node, row->cid, PIN_RECURSIVE, err))
+		return repair_copy(node, row->cid, PIN_DIRECT, listed_at, err);
+	if (missing && !repair_copy(node, row->cid, PIN_RECURSIVE, listed_at, err))
 		return false;
 	return !row->desired || row->state != COPY_PINNED || row->size > 0 ||
 	       measure_add_stored(node, row->cid, node->inventory->mem, err);

@@ -340,6 +340,28 @@ static void a_comparison_whose_second_list_breaks_off_begins_anew_soon(void **st
 	assert_int_equal(roles_entries(r), 1);
 }
 
+static void a_pin_made_after_the_listing_does_not_count_as_lost(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	const uint64_t *lists = &fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_LIST];
+	struct node *node = r->worker->nodes[0];
+	const uint64_t before = *lists;
+
+	fake_kubo_knobs(r->fake, 0)->latency_us = 3 * US_PER_S;
+	node->compare_at = 0;
+	while (*lists < before + 2) /* the recursive pins have been listed */
+		roles_run(r, 10 * US_PER_MS);
+	fake_kubo_knobs(r->fake, 0)->latency_us = 100 * US_PER_MS;
+	roles_pin(r, "ada", 1, NULL);
+	roles_run(r, 2 * US_PER_S);
+	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_PINNED);
+	assert_non_null(node->inventory);
+	while (node->inventory || node->n_rescues > 0) {
+		roles_run(r, 10 * US_PER_MS);
+		assert_int_equal(node->n_missing, 0);
+	}
+}
+
 enum { STRAYS = 100, SMALL_QUEUE = 32 };
 
 static void put_strays(struct roles *r)
@@ -425,6 +447,7 @@ int main(void)
 		cmocka_unit_test(so_is_a_stray_above_an_earlier_removal),
 		cmocka_unit_test(what_is_still_to_be_removed_is_no_stray),
 		cmocka_unit_test(a_comparison_whose_second_list_breaks_off_begins_anew_soon),
+		cmocka_unit_test(a_pin_made_after_the_listing_does_not_count_as_lost),
 		cmocka_unit_test(more_strays_than_the_bus_has_room_for_are_told_bit_by_bit),
 		cmocka_unit_test(strays_are_told_once),
 		cmocka_unit_test(a_root_that_an_upload_is_pinning_gets_no_entry),
