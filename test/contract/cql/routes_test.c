@@ -317,18 +317,19 @@ static void a_serial_read_goes_the_way_of_conditions(void **state)
 {
 	static const enum cql_consistency serial[] = { CQL_SERIAL, CQL_LOCAL_SERIAL };
 	struct rig *rig = *state;
-	struct cql_counters counters;
+	struct cql_counters before, after;
 	unsigned node;
 
 	for (unsigned i = 0; i < ARRAY_LEN(serial); i++) {
 		open_another(rig,
 			     &(struct cql_options){ .consistency = serial[i], .speculate_ms = 10 });
 		wait_for_all(rig);
+		cql_counters(rig->db, &before); /* a slow PREPARE is sent twice */
 		assert_int_equal(count_nodes(rig, &node), 1);
 		fake_scylla_order(&rig->server, "fault op=EXECUTE do=delay ms=100");
 		assert_int_not_equal(get(rig, 1), -2);
-		cql_counters(rig->db, &counters);
-		assert_int_equal(counters.speculated, 0);
+		cql_counters(rig->db, &after);
+		assert_int_equal(after.speculated, before.speculated);
 	}
 }
 
