@@ -71,10 +71,11 @@ class TwoServers(OnCluster):
         until(lambda: {i.get("payment", {}).get("status") for i in invoices()} == {"open"}, "all were sent")
         self.assertEqual((len(self.stripe.customers), len(self.stripe.invoices)), (6, 6))
         self.assertEqual(post("/v1/invoices/2031-01-001/mark-paid", {"amount": "1", "reference": "r"}), [200] * 12)
+        until(lambda: {i["amount_remaining"] for i in self.stripe.sent} == {1090}, "Stripe asks only for the rest")
         for theirs in self.stripe.sent:
             self.stripe.pay(theirs)
         until(lambda: {invoice["status"] for invoice in invoices()} == {"paid"}, "all are paid")
-        self.assertEqual({invoice["paid"] for invoice in invoices()}, {"12.90"})
+        self.assertEqual({invoice["paid"] for invoice in invoices()}, {"11.90"})
 
         self.p.cli("price", "set", "coin", "--currency", "USDC", "--rate", "0", "--minimum", "310", "--provider", "evm")
         self.p.cli("price", "assign", "coin", "--owner", "wallet")

@@ -285,6 +285,16 @@ class Removal(Shop):
         pins = ask(self.p, "pin", "ls", owner=owner)
         return [(pin["cid"], pin.get("name"), pin.get("tags"), pin.get("meta")) for pin in pins]
 
+    def next_day(self, counted, *owners):
+        """A final notice that the webhook accepts only on the next day would postpone the removal."""
+
+        def settled(account):
+            in_debt = account["debt_days"] == counted and account["debt_stage"] != "none"
+            return in_debt and not account.get("notice_waits")
+
+        self.move_to(self.day + datetime.timedelta(1))
+        until(lambda: all(settled(self.account(owner)) for owner in owners), f"day {counted}")
+
     def test_only_a_large_debt_without_money_on_its_way_costs_the_pins(self):
         self.start()
         self.owe("debtor", 10, "manual")
@@ -298,13 +308,7 @@ class Removal(Shop):
         before, owners = self.pins("debtor"), ("debtor", "small", "card", "wallet")
         for counted in range(9):
             self.assertEqual(self.pins("debtor"), before)
-            self.move_to(self.day + datetime.timedelta(1))
-            until(
-                lambda n=counted: (
-                    {(a["debt_days"], a["debt_stage"] != "none") for a in map(self.account, owners)} == {(n, True)}
-                ),
-                f"day {counted}",
-            )
+            self.next_day(counted, *owners)
         until(lambda: not self.pins("debtor"), "the debtor's pin is gone")
         stays(lambda: all(self.pins(owner) for owner in (*owners[1:], "credited")), "the others keep theirs", 2)
         self.await_metric('billing_debtors{stage="unpinning"} 1')
@@ -329,11 +333,7 @@ class Removal(Shop):
             self.p.pin(cid_of(amount), key)
             invoice = self.issue(amount, owner="debtor")
             for counted in range(9):
-                self.move_to(self.day + datetime.timedelta(1))
-                until(
-                    lambda n=counted: (a := self.account("debtor"))["debt_days"] == n and a["debt_stage"] != "none",
-                    f"day {counted}",
-                )
+                self.next_day(counted, "debtor")
             until(lambda: not self.pins("debtor"), "the pin is gone")
             self.enter("mark-paid", invoice)
             until(lambda: self.account("debtor")["debt_stage"] == "none", "it is free")
