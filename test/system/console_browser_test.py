@@ -290,10 +290,14 @@ class SignIn(ConsoleStory):
         self.page = first.context.new_page()
         self.page.goto(self.p.cli("console", PINFOLD_KEY=self.p.owner_key("stranger")).stdout.strip())
         self.see("replaces your current sign-in")
+        self.assertEqual(self.errors, [])
         self.page.get_by_role("button", name="Continue").click()
         self.see("Pins by status")
         self.page = first
         self.see("Owner stranger")
+        expect(first.get_by_role("alert")).to_have_count(0)
+        # Until the first tab hears of the new cookie, it names its old owner, and the server rightly refuses.
+        self.errors[:] = [text for text in self.errors if "status of 403" not in text]
 
     def test_no_role_is_offered_a_page_that_the_server_refuses(self):
         self.p.cli("price", "set", "default", "--currency", "USD", "--rate", "0.02")
