@@ -76,8 +76,8 @@ static bool write_mail(const struct courier *courier, const struct webhook_messa
 					    .percent = doc_int(data, "percent"),
 					    .removal_day = day_in(data, "removal_date"),
 					    .code = doc_string(data, "code") };
-	struct account account = { .email = courier->mail.from,
-				   .confirmation.code = "" }; /* gets the test message */
+	struct account account = { .email = courier->mail.from, /* gets the test message */
+				   .confirmation = { .email = "", .code = "" } };
 	struct letter letter;
 	struct seller seller;
 
