@@ -8,6 +8,7 @@ planning = declare_dependency(
     'entries.c',
     'guard.c',
     'held_back.c',
+    'loss_check.c',
     'outcome.c',
     'replaced.c',
     'replan.c',

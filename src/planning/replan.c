@@ -6,6 +6,7 @@
 #include "planning/bury.h"
 #include "planning/deferring.h"
 #include "planning/entries.h"
+#include "planning/loss_check.h"
 #include "planning/replaced.h"
 #include "planning/replan_trace.h"
 #include "planning/restore_hold.h"
@@ -41,6 +42,7 @@ struct replanner {
 struct look {
 	struct replanner *r;
 	const struct replan_item *item;
+	struct loss_check *losses;
 	struct bus_msg *assign; /* for the desired halves of all rounds, as they are now */
 	size_t n_assign;
 	bool woken_done;           /* the item's wake rows were handed in for removal */
@@ -703,6 +705,8 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		   false, err))
 		return false;
 	plan = plan_for(r, &p, view->cid, now_us, next, &r->policy.reconcile, mem);
+	if (!loss_check_plan(look->losses, &plan, mem, err))
+		return false;
 	look->unplaced = plan.missing;
 	hold_back(look, &p, &plan, now_us, mem);
 	if (r->options.throttles)
@@ -795,13 +799,17 @@ static bool look_at_all(struct replanner *r, const struct replan_item *items, si
 	struct look *looks = arena_new_array(mem, struct look, n);
 	void **ctxs = arena_new_array(mem, void *, n);
 	const struct change_call call = { cids, ctxs, n, .decide = decide, .recall = recall };
+	struct loss_check losses = { .store = r->options.store,
+				     .watch = r->options.watch,
+				     .cached = &r->peers,
+				     .mem = mem };
 	CLEANUP(replan_trace_end)
 	struct replan_trace *trace = replan_trace_start(r->options.tracer, items, n, mem);
 
 	guard_see(&r->guard, &r->policy.guard, clock_mono_us(r->options.clock), n);
 	r->settled_shards = shards_settled(&r->options.shards);
 	for (size_t i = 0; i < n; i++) {
-		looks[i] = (struct look){ .r = r, .item = &items[i] };
+		looks[i] = (struct look){ .r = r, .item = &items[i], .losses = &losses };
 		cids[i] = items[i].cid;
 		ctxs[i] = &looks[i];
 	}
@@ -812,6 +820,8 @@ static bool look_at_all(struct replanner *r, const struct replan_item *items, si
 					       &r->peers);
 		return false;
 	}
+	if (losses.outdated)
+		replanner_forget_peers(r);
 	for (size_t i = 0; i < n; i++) {
 		replan_trace_outcome(trace, i, &looks[i].outcome);
 		tell_events(r, &looks[i]);

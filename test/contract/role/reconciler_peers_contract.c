@@ -496,6 +496,26 @@ static void a_pin_is_placed_after_a_silence_that_only_the_planner_saw(void **sta
 	assert_int_equal(pins_on(r, 0), 1);
 }
 
+/* The planner has read the nodes just before the return, and looks at the CID just after it. */
+static void a_copy_that_returns_with_its_node_is_not_lost_a_second_time(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = one_node_with(1);
+	struct copy lost;
+
+	fake_kubo_restart(r->fake, 0, 3 * US_PER_MIN);
+	roles_run(r, 3 * US_PER_MIN - 200 * US_PER_MS);
+	lost = roles_copy(r, 0, 1);
+	assert_true(copy_is_lost(&lost));
+	roles_pin(r, "ada", 1, NULL);
+	roles_run(r, 400 * US_PER_MS);
+	assert_int_equal(roles_copy(r, 0, 1).state_gen, lost.gen);
+
+	roles_pin(r, "bob", 0, NULL);
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(roles_copy(r, 0, 1).gen, lost.gen);
+	assert_int_equal(roles_copy(r, 0, 1).state, COPY_PINNED);
+}
+
 static void a_returning_peer_gets_missing_copies_without_a_sweep(void **state UNUSED)
 {
 	CLEANUP(roles_free)
@@ -784,6 +804,7 @@ int main(void)
 		cmocka_unit_test(pins_everywhere_reach_a_peer_that_was_away_for_a_moment),
 		cmocka_unit_test(pins_everywhere_reach_peers_that_were_dead_or_paused),
 		cmocka_unit_test(a_pin_is_placed_after_a_silence_that_only_the_planner_saw),
+		cmocka_unit_test(a_copy_that_returns_with_its_node_is_not_lost_a_second_time),
 		cmocka_unit_test(a_returning_peer_gets_missing_copies_without_a_sweep),
 		cmocka_unit_test(one_that_had_no_room_gets_them_when_it_has),
 		cmocka_unit_test(nor_does_one_that_had_room_for_others_only),
