@@ -87,6 +87,16 @@ static void take_due(struct node *node, struct uploaded_list *due, int64_t *due_
 	pthread_mutex_unlock(&node->worker->lock);
 }
 
+static void put_back(struct node *node, struct uploaded_list *due)
+{
+	pthread_mutex_lock(&node->worker->lock);
+	for (struct uploaded *u; (u = LIST_FIRST(due));) {
+		LIST_REMOVE(u, link);
+		LIST_INSERT_HEAD(&node->uploaded, u, link);
+	}
+	pthread_mutex_unlock(&node->worker->lock);
+}
+
 void uploaded_free(struct uploaded_list *list)
 {
 	for (struct uploaded *u = LIST_FIRST(list), *next; u; u = next) {
@@ -115,17 +125,23 @@ static bool report_if_unordered(struct node *node, const struct uploaded *u, str
 	return node_report_found(node, &u->cid, FOUND_UPLOADED, copy_version(&msg.copy), err);
 }
 
-/* What cannot be reported now is left to the inventory check. */
+/* A root is kept while the server or the store is away.  After any other failure it is left to the
+ * inventory check, which may put the pin into lost+found. */
 bool uploaded_step(struct node *node, int64_t *due_us, struct err *err)
 {
 	struct uploaded_list due = LIST_HEAD_INITIALIZER(due);
-	const struct uploaded *u;
+	struct uploaded *u;
 	bool ok = true;
 
 	take_due(node, &due, due_us);
-	LIST_FOREACH(u, &due, link)
-	if (ok && u->pinned && node->peer_no > 0)
-		ok = report_if_unordered(node, u, err);
-	uploaded_free(&due);
+	while (ok && (u = LIST_FIRST(&due))) {
+		if (u->pinned && node->peer_no > 0)
+			ok = report_if_unordered(node, u, err);
+		if (!ok && (err->code == ERR_UNAVAILABLE || err->code == ERR_TIMEOUT))
+			break;
+		LIST_REMOVE(u, link);
+		xfree(u);
+	}
+	put_back(node, &due);
 	return ok;
 }

@@ -428,6 +428,28 @@ static void a_root_that_an_upload_is_pinning_gets_no_entry(void **state UNUSED)
 	assert_int_equal(roles_entries(r), 1);
 }
 
+static void a_removed_upload_is_unpinned_although_the_server_was_away(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct worker_loan loan;
+	struct err err;
+	struct cid cid;
+	int64_t due;
+
+	assert_true(cid_decode(roles_cid(r, 1), &cid, &err) && worker_lend(r->worker, PEER, &loan));
+	worker_note_root(&loan, &cid, true);
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, OURS);
+	roles_unpin(r, "ada", roles_pin(r, "ada", 1, NULL));
+	worker_return(&loan);
+	r->wire.server = NULL;
+	for (unsigned i = 0; i < 10; i++, r->now += US_PER_S)
+		(void)!worker_step(r->worker, r->now, &due, &err);
+	r->wire.server = r->cluster;
+	roles_run(r, 2 * US_PER_H);
+	assert_int_equal(roles_entries(r), 0);
+	assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -451,6 +473,7 @@ int main(void)
 		cmocka_unit_test(more_strays_than_the_bus_has_room_for_are_told_bit_by_bit),
 		cmocka_unit_test(strays_are_told_once),
 		cmocka_unit_test(a_root_that_an_upload_is_pinning_gets_no_entry),
+		cmocka_unit_test(a_removed_upload_is_unpinned_although_the_server_was_away),
 	};
 	return cmocka_run_group_tests_name("role/worker_compare", tests, NULL, NULL);
 }
