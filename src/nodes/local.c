@@ -1,5 +1,6 @@
 #include "nodes/local.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "base/alloc.h"
@@ -19,7 +20,8 @@ struct local_link {
 	struct node_link base;
 	struct worker *worker;
 	uint32_t peer_no;
-	struct worker_loan loan; /* zeroed unless the node is held */
+	struct worker_loan loan;          /* zeroed unless the node is held */
+	const struct worker_loan *upload; /* `loan`, or that of the link that it has joined */
 	struct kubo_connection *connection;
 	struct idle_connections *idle; /* where the connection goes afterwards; NULL: nowhere */
 	const char *url;
@@ -46,7 +48,7 @@ static void take_progress(void *ctx, const json_t *object)
 		call->bytes = (uint64_t)bytes;
 	if (!pinned || !cid_parse(slice_str(pinned), &cid, NULL, &ignored))
 		return;
-	worker_note_root(&call->link->loan, &cid, true);
+	worker_note_root(call->link->upload, &cid, true);
 	worker_note_size(call->link->worker, call->link->peer_no, &cid, call->bytes);
 }
 
@@ -61,7 +63,7 @@ static void note_root(const struct local_link *link, const char *command)
 		return;
 	rest = slice_str(command + strlen(prefix));
 	if (cid_parse(slice_cut(&rest, '&'), &cid, NULL, &ignored))
-		worker_note_root(&link->loan, &cid, false);
+		worker_note_root(link->upload, &cid, false);
 }
 
 static struct node_call *open_call(struct node_link *base, const struct kubo_request *request)
@@ -127,6 +129,7 @@ static struct node_link *link_to(struct local_nodes *l, uint32_t peer_no, enum n
 	link->base.ops = &ops;
 	link->worker = worker;
 	link->peer_no = peer_no;
+	link->upload = &link->loan;
 	if (use == NODE_HOLD ? worker_lend(worker, peer_no, &link->loan)
 			     : worker_kubo_of(worker, peer_no, &node)) {
 		if (use == NODE_HOLD) {
@@ -224,6 +227,13 @@ struct nodes *nodes_local_and(struct worker *worker, struct nodes *remote, struc
 
 	*l = (struct local_nodes){ { &ops }, worker, remote, IDLE_CONNECTIONS_INIT };
 	return &l->base;
+}
+
+void nodes_local_join_loan(struct node_link *link, const struct node_link *held)
+{
+	assert(link->ops == held->ops && link->n_calls == 0);
+	CONTAINER_OF(link, struct local_link, base)->upload =
+		&CONTAINER_OF(held, const struct local_link, base)->loan;
 }
 
 void nodes_local_close(struct nodes *nodes)

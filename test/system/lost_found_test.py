@@ -8,6 +8,7 @@ import shutil
 import time
 
 import servers
+from distributed import Worker
 from payments import ask
 from restore_test import back_up, held_back, held_cids, restore
 from servers import Pinfold, cid_of, peer_id, stays, until
@@ -233,11 +234,25 @@ class Restore(WithNodes):
 
 
 class Uploads(servers.Story):
+    def setUp(self):
+        super().setUp()
+        self.kubos = servers.Kubos(self.dir / f"kubos-{self._testMethodName}", 2).nodes
+
     def test_uploads_leave_no_entry(self):
-        """A repeated upload may land on another node, where no request names its pin."""
-        kubos = servers.Kubos(self.dir / "kubos", 2).nodes
-        p = Pinfold(self.dir / "uploads", [k.url for k in kubos], worker_compare="1h").start()
+        p = Pinfold(self.dir / "uploads", [k.url for k in self.kubos], worker_compare="1h").start()
         self.addCleanup(p.kill)
+        self.upload_twice_and_remove(p)
+
+    def test_uploads_through_a_remote_worker_leave_no_entry(self):
+        p = Pinfold(self.dir / "remote").start()
+        self.addCleanup(p.kill)
+        key, urls = p.owner_key("ops", "worker"), [k.url for k in self.kubos]
+        self.addCleanup(Worker(self.dir / "worker", [p.url], key, urls, worker_compare="1h").start().kill)
+        self.upload_twice_and_remove(p)
+
+    def upload_twice_and_remove(self, p):
+        """A repeated upload may land on another node, where no request names its pin."""
+        kubos = self.kubos
         until(lambda: sum(bool(peer.get("compared")) for peer in p.peers()) == 2, "both nodes were checked")
 
         def upload():

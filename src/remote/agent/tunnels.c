@@ -19,7 +19,9 @@ struct tunnel { /* a loan or a call */
 	atomic_bool closed;
 	struct node_link *node;
 	bool serves;
+	unsigned n_calls; /* of a loan: the running calls that are part of it, and keep it open */
 
+	struct tunnel *loan; /* of a call that is running; may be NULL */
 	bool is_call, ended; /* ended: its thread has finished */
 	pthread_t thread;
 	struct node_call *call;
@@ -114,6 +116,13 @@ static void pass_on(struct tunnel *t, struct buf *reply, bool sent)
 	reply->len = 0;
 }
 
+/* The lock is held.  A loan ends once it is closed and its last call has ended. */
+static void return_if_unused(struct tunnel *loan)
+{
+	if (loan->closed && loan->n_calls == 0)
+		node_link_free(TAKE(loan->node));
+}
+
 static void *run_call(void *arg)
 {
 	CLEANUP(buf_free) struct buf bytes = { 0 };
@@ -142,6 +151,10 @@ static void *run_call(void *arg)
 			"the worker has stopped the call to its node");
 	else if (!ok)
 		t->failure = err;
+	if (t->loan) {
+		t->loan->n_calls--;
+		return_if_unused(TAKE(t->loan));
+	}
 	t->ended = true;
 	answer_if_due(t);
 	pthread_mutex_unlock(&t->all->lock);
@@ -172,12 +185,28 @@ static struct tunnel *add_tunnel(struct tunnels *all, const PbOrder *order, enum
 	return t;
 }
 
+/* NULL if the call names no loan, or one that has ended. */
+static struct tunnel *loan_of(struct tunnels *all, const PbOrder *order)
+{
+	struct tunnel *t;
+
+	LIST_FOREACH(t, &all->list, link)
+	{
+		if (t->is_call || t->closed)
+			continue;
+		if (t->handle == order->loan && t->peer_no == order->peer)
+			return t;
+	}
+	return NULL;
+}
+
 static struct tunnel *start_call(struct tunnels *all, const PbOrder *order)
 {
 	const struct kubo_request request = { order->command,
 					      *order->content_type ? order->content_type : NULL,
 					      order->idle_us };
 	const enum node_use use = node_command_serves(order->command) ? NODE_SERVE : NODE_READ;
+	struct tunnel *loan = loan_of(all, order);
 	struct tunnel *t = order->idle_us > 0 ? add_tunnel(all, order, use) : NULL;
 	struct err refused;
 
@@ -185,9 +214,15 @@ static struct tunnel *start_call(struct tunnels *all, const PbOrder *order)
 		return NULL;
 	t->raw = order->raw;
 	t->has_body = request.content_type != NULL;
+	if (loan)
+		nodes_local_join_loan(t->node, loan->node);
 	t->is_call = node_call_open(t->node, &request, &t->call, &refused) &&
 		     pthread_create(&t->thread, NULL, run_call, t) == 0;
 	t->closed = !t->is_call;
+	if (loan && t->is_call) {
+		t->loan = loan;
+		loan->n_calls++;
+	}
 	return t->is_call ? t : NULL;
 }
 
@@ -250,7 +285,7 @@ void tunnels_order(struct tunnels *all, const PbOrder *order)
 		if (t)
 			t->closed = true;
 		if (t && !t->is_call)
-			node_link_free(TAKE(t->node));
+			return_if_unused(t);
 	} else if (order->kind == ORDER_KIND(LEND)) {
 		lend(all, order, &answer);
 		all->answer(all->ctx, &answer);
@@ -289,7 +324,7 @@ void tunnels_tick(struct tunnels *all)
 			t->closed = true;
 			pthread_cond_broadcast(&all->changed);
 		}
-		if (t->closed && (!t->is_call || t->ended))
+		if (t->closed && (t->is_call ? t->ended : t->n_calls == 0))
 			free_tunnel(t);
 	}
 	pthread_mutex_unlock(&all->lock);
@@ -308,6 +343,7 @@ void tunnels_free(struct tunnels *all)
 	}
 	pthread_cond_broadcast(&all->changed);
 	pthread_mutex_unlock(&all->lock);
+	/* A call is newer than its loan, so it comes first in the list and ends first. */
 	for (struct tunnel *next, *at = LIST_FIRST(&all->list); at; at = next) {
 		next = LIST_NEXT(at, link);
 		free_tunnel(at);

@@ -101,6 +101,7 @@ static PbOrder next_order(struct remote_call *call, const struct kubo_step *step
 		order.content_type = grpc_cstr(call->request.content_type);
 		order.idle_us = call->request.idle_us;
 		order.raw = true;
+		order.loan = link->loan;
 	}
 	if (!call->sending)
 		order.body = grpc_bytes(buf_slice(&call->body));
