@@ -217,18 +217,16 @@ size_t inventory_owes(const struct inventory *inventory)
 }
 
 /* What is told is ahead of all that is stored, the marks of rows that were removed included. */
-bool node_report_found(struct node *node, const struct cid *cid, const char *note, uint64_t stored,
-		       struct err *err)
+struct copy node_found_report(const struct node *node, const char *note, uint64_t stored)
 {
 	const int64_t now = node_wall_us(node);
 	const uint64_t stamp = stored < (uint64_t)now ? (uint64_t)now : stored + 1;
-	const struct copy found = { .stamp = stamp,
-				    .state = COPY_PINNED,
-				    .state_gen = stamp,
-				    .error = slice_str(note),
-				    .observed_at = now };
 
-	return node_report_copy(node, cid_slice(cid), &found, err);
+	return (struct copy){ .stamp = stamp,
+			      .state = COPY_PINNED,
+			      .state_gen = stamp,
+			      .error = slice_str(note),
+			      .observed_at = now };
 }
 
 /* A pin under our name that nobody knows of: a planner decides. */
@@ -236,6 +234,8 @@ static bool report_surplus(struct node *node, const struct cid *cid, uint64_t st
 			   struct err *err)
 {
 	struct inventory *inv = node->inventory;
+	const struct copy found = node_found_report(
+		node, inv->phase == ASKING_DIRECT ? FOUND_DIRECT : "", stored_version);
 
 	inv->surplus++;
 	inv->has_unknown = true;
@@ -245,8 +245,7 @@ static bool report_surplus(struct node *node, const struct cid *cid, uint64_t st
 	}
 	inv->room--;
 	inv->told++;
-	return node_report_found(node, cid, inv->phase == ASKING_DIRECT ? FOUND_DIRECT : "",
-				 stored_version, err);
+	return node_report_copy(node, cid_slice(cid), &found, err);
 }
 
 static bool journal_is_full(const struct node *node)

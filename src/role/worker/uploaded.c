@@ -2,20 +2,23 @@
  * uploaded.c -- the roots that uploads pin on a node before any order names them.
  *
  * The inventory check skips such a pin while its upload runs.  Shortly afterwards the worker reports it
- * if it still has no order: the upload was cut, or the CID has its copies on other nodes.
+ * if it still has no order: the upload was cut, or the CID has its copies on other nodes.  It repeats
+ * that report until the store has it, because the check's own report would put the pin into lost+found.
  */
 #include "base/alloc.h"
 #include "model/lost_found.h"
 #include "role/worker/node.h"
 
-#define ORDER_WAIT_US (5 * US_PER_S) /* for the planner, which usually orders this copy */
+#define ORDER_WAIT_US (5 * US_PER_S)    /* for the planner, which usually orders this copy */
+#define GIVE_UP_US    (10 * US_PER_MIN) /* then the pin is left to the inventory check */
 
 struct uploaded {
 	LIST_ENTRY(uploaded) link;
 	struct cid cid;
 	const struct worker_loan *loan; /* NULL once the upload has ended */
 	bool pinned;
-	int64_t due_at; /* mono; 0 until the worker has seen that end */
+	int64_t ended_at, due_at; /* mono; 0 until the worker has seen that end */
+	struct copy report;       /* zero until it is first sent; a repeat has the same version */
 };
 
 void worker_note_root(const struct worker_loan *loan, const struct cid *cid, bool pinned)
@@ -75,24 +78,16 @@ static void take_due(struct node *node, struct uploaded_list *due, int64_t *due_
 			u->pinned = false;
 		if (u->loan)
 			continue;
-		if (u->due_at == 0)
+		if (u->due_at == 0) {
+			u->ended_at = now;
 			u->due_at = now + ORDER_WAIT_US;
+		}
 		if (u->pinned && u->due_at > now) {
 			*due_us = u->due_at < *due_us ? u->due_at : *due_us;
 			continue;
 		}
 		LIST_REMOVE(u, link);
 		LIST_INSERT_HEAD(due, u, link);
-	}
-	pthread_mutex_unlock(&node->worker->lock);
-}
-
-static void put_back(struct node *node, struct uploaded_list *due)
-{
-	pthread_mutex_lock(&node->worker->lock);
-	for (struct uploaded *u; (u = LIST_FIRST(due));) {
-		LIST_REMOVE(u, link);
-		LIST_INSERT_HEAD(&node->uploaded, u, link);
 	}
 	pthread_mutex_unlock(&node->worker->lock);
 }
@@ -106,42 +101,56 @@ void uploaded_free(struct uploaded_list *list)
 	LIST_INIT(list);
 }
 
-/* An order that is younger than the upload has dealt with the pin, also if it was to remove it. */
-static bool report_if_unordered(struct node *node, const struct uploaded *u, struct err *err)
+/* An order or a report that is younger than the upload has dealt with the pin, also if it is removed. */
+static bool store_knows(const struct node *node, const struct uploaded *u, const struct copy *copy)
+{
+	const int64_t ended_at = node_wall_us(node) - (node_mono_us(node) - u->ended_at);
+
+	return copy->desired || !copy_settled(copy) || copy->observed_at >= ended_at;
+}
+
+static bool report_if_unknown(struct node *node, struct uploaded *u, bool *known, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const int64_t ended_at =
-		node_wall_us(node) - (node_mono_us(node) - u->due_at) - ORDER_WAIT_US;
 	struct bus_msg msg = { 0 };
 	bool found;
 
 	if (!cluster_assignment(node->worker->options.cluster, cid_slice(&u->cid), node->peer_no,
 				mem, &msg, &found, err))
 		return false;
-	if (found && (msg.copy.desired || !copy_settled(&msg.copy)))
+	*known = found && store_knows(node, u, &msg.copy);
+	if (*known)
 		return true;
-	if (found && msg.copy.observed_at >= ended_at)
-		return true;
-	return node_report_found(node, &u->cid, FOUND_UPLOADED, copy_version(&msg.copy), err);
+	if (u->report.stamp == 0)
+		u->report = node_found_report(node, FOUND_UPLOADED, copy_version(&msg.copy));
+	return node_report_copy(node, cid_slice(&u->cid), &u->report, err);
 }
 
-/* A root is kept while the server or the store is away.  After any other failure it is left to the
- * inventory check, which may put the pin into lost+found. */
+static void check_again(struct node *node, struct uploaded *u, int64_t *due_us)
+{
+	u->due_at = node_mono_us(node) + ORDER_WAIT_US;
+	*due_us = u->due_at < *due_us ? u->due_at : *due_us;
+	pthread_mutex_lock(&node->worker->lock);
+	LIST_INSERT_HEAD(&node->uploaded, u, link);
+	pthread_mutex_unlock(&node->worker->lock);
+}
+
 bool uploaded_step(struct node *node, int64_t *due_us, struct err *err)
 {
 	struct uploaded_list due = LIST_HEAD_INITIALIZER(due);
-	struct uploaded *u;
 	bool ok = true;
 
 	take_due(node, &due, due_us);
-	while (ok && (u = LIST_FIRST(&due))) {
-		if (u->pinned && node->peer_no > 0)
-			ok = report_if_unordered(node, u, err);
-		if (!ok && (err->code == ERR_UNAVAILABLE || err->code == ERR_TIMEOUT))
-			break;
-		LIST_REMOVE(u, link);
-		xfree(u);
+	for (struct uploaded *u = LIST_FIRST(&due), *next; u; u = next) {
+		bool done = !u->pinned || node->peer_no == 0;
+
+		next = LIST_NEXT(u, link);
+		if (ok && !done)
+			ok = report_if_unknown(node, u, &done, err);
+		if (done || node_mono_us(node) - u->ended_at > GIVE_UP_US)
+			xfree(u);
+		else
+			check_again(node, u, due_us);
 	}
-	put_back(node, &due);
 	return ok;
 }

@@ -428,26 +428,71 @@ static void a_root_that_an_upload_is_pinning_gets_no_entry(void **state UNUSED)
 	assert_int_equal(roles_entries(r), 1);
 }
 
-static void a_removed_upload_is_unpinned_although_the_server_was_away(void **state UNUSED)
+/* The request ends before a planner has ordered the copy.  The inventory is checked every 3 s. */
+static struct roles *upload_and_remove(void)
 {
-	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct roles *r = start(&(struct roles_options){ .nodes = 1, .compare_us = 3 * US_PER_S });
 	struct worker_loan loan;
 	struct err err;
 	struct cid cid;
-	int64_t due;
 
 	assert_true(cid_decode(roles_cid(r, 1), &cid, &err) && worker_lend(r->worker, PEER, &loan));
 	worker_note_root(&loan, &cid, true);
 	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, OURS);
 	roles_unpin(r, "ada", roles_pin(r, "ada", 1, NULL));
 	worker_return(&loan);
-	r->wire.server = NULL;
-	for (unsigned i = 0; i < 10; i++, r->now += US_PER_S)
+	return r;
+}
+
+static void run_worker_alone(struct roles *r, int64_t us)
+{
+	for (const int64_t end = r->now + us; r->now < end; r->now += 100 * US_PER_MS) {
+		struct err err = { 0 };
+		int64_t due;
+
 		(void)!worker_step(r->worker, r->now, &due, &err);
-	r->wire.server = r->cluster;
-	roles_run(r, 2 * US_PER_H);
+	}
+}
+
+static void assert_upload_is_unpinned(struct roles *r)
+{
+	roles_run(r, 5 * US_PER_MIN);
 	assert_int_equal(roles_entries(r), 0);
 	assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+}
+
+static void a_removed_upload_is_unpinned_although_the_server_was_away(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = upload_and_remove();
+
+	r->wire.server = NULL;
+	run_worker_alone(r, 10 * US_PER_S);
+	r->wire.server = r->cluster;
+	assert_upload_is_unpinned(r);
+}
+
+static void a_removed_upload_is_unpinned_although_its_report_waited(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = upload_and_remove();
+
+	run_worker_alone(r, 20 * US_PER_S);
+	assert_upload_is_unpinned(r);
+}
+
+static void discard(void *ctx UNUSED, const struct bus_msg *msg UNUSED)
+{
+}
+
+static void a_removed_upload_is_unpinned_although_its_report_was_lost(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = upload_and_remove();
+	struct err err;
+	size_t n;
+
+	run_worker_alone(r, 20 * US_PER_S);
+	assert_true(bus_take(r->bus, BUS_PIN_STATUS, 0, 100, discard, NULL, &n, &err));
+	assert_true(n > 0);
+	assert_upload_is_unpinned(r);
 }
 
 int main(void)
@@ -474,6 +519,8 @@ int main(void)
 		cmocka_unit_test(strays_are_told_once),
 		cmocka_unit_test(a_root_that_an_upload_is_pinning_gets_no_entry),
 		cmocka_unit_test(a_removed_upload_is_unpinned_although_the_server_was_away),
+		cmocka_unit_test(a_removed_upload_is_unpinned_although_its_report_waited),
+		cmocka_unit_test(a_removed_upload_is_unpinned_although_its_report_was_lost),
 	};
 	return cmocka_run_group_tests_name("role/worker_compare", tests, NULL, NULL);
 }
