@@ -68,6 +68,8 @@ static struct finds count_finds(const struct entries_view *v, const struct amend
 	const struct cid_records records = { .cid = a->cid,
 					     .requests = a->requests,
 					     .n_requests = a->n_requests,
+					     .peers = v->peers,
+					     .n_peers = v->n_peers,
 					     .restored_at =
 						     holds_doubted_before(v->holds, v->now_us) };
 	struct finds finds = { .mode = PIN_DIRECT };

@@ -65,6 +65,8 @@ static void read_spots(struct step *s)
 	const struct cid_records records = { .cid = v->cid,
 					     .requests = v->requests,
 					     .n_requests = v->n_requests,
+					     .peers = v->peers,
+					     .n_peers = v->n_peers,
 					     .restored_at = v->restored_at };
 	size_t p = 0, c = 0;
 

@@ -11,10 +11,23 @@ static bool is_wanted_by_tenant(const struct cid_records *records)
 	return false;
 }
 
-/* An end that is older than the copy's last order has been carried out, and explains nothing more. */
-static bool end_explains(const struct request *r, const struct copy *copy)
+/* An upload lists its node in the request's allocations, which outlast a restart of the worker. */
+static bool may_be_uploaded(const struct request *r, const struct copy *copy,
+			    const struct cid_records *records)
 {
-	const uint64_t margin = slice_eq_str(copy->error, FOUND_UPLOADED) ? END_EXPLAINS_US : 0;
+	if (slice_eq_str(copy->error, FOUND_UPLOADED))
+		return true;
+	for (size_t i = 0; r->create && i < records->n_peers; i++)
+		if (records->peers[i].peer_no == copy->peer_no)
+			return slice_list_has(r->create->allocations, records->peers[i].peer_id);
+	return false;
+}
+
+/* An end that is older than the copy's last order has been carried out, and explains nothing more. */
+static bool end_explains(const struct request *r, const struct copy *copy,
+			 const struct cid_records *records)
+{
+	const uint64_t margin = may_be_uploaded(r, copy, records) ? END_EXPLAINS_US : 0;
 
 	return r->end && r->last_rev > copy->gen && r->last_rev + margin > copy->stamp;
 }
@@ -36,7 +49,7 @@ bool copy_is_unexplained(const struct copy *copy, const struct cid_records *reco
 		return copy->gen < records->restored_at;
 	for (size_t i = 0; i < records->n_requests; i++)
 		if (records->requests[i].request->last_rev >= records->restored_at &&
-		    end_explains(records->requests[i].request, copy))
+		    end_explains(records->requests[i].request, copy, records))
 			return false;
 	return true;
 }

@@ -17,6 +17,8 @@ struct cid_records {
 	struct slice cid;
 	const struct wanted_request *requests;
 	size_t n_requests;
+	const struct place_peer *peers; /* without the copy's node, no allocation explains it */
+	size_t n_peers;
 	uint64_t restored_at; /* orders from before this time are in doubt (rule R13); 0: none is */
 };
 

@@ -20,6 +20,7 @@ struct story {
 	const char *owner; /* of the only request; NULL: there is none */
 	uint64_t ended;    /* 0: it is wanted */
 	uint64_t restored_at;
+	const char *allocation; /* of that request; the copy's node is "here" */
 	enum verdict verdict;
 };
 
@@ -48,6 +49,29 @@ static const struct story stories[] = {
 	  .copy = { FOUND_AT(T(9) + 5 * US_PER_S), .error = SLICE_LIT(FOUND_UPLOADED) },
 	  .owner = "ada",
 	  .ended = T(9) - US_PER_MIN },
+	{ .name = "uploaded and removed at once, and found by a worker that has restarted",
+	  .copy = { FOUND_AT(T(9) + 5 * US_PER_S) },
+	  .owner = "ada",
+	  .ended = T(9),
+	  .allocation = "here" },
+	{ .name = "found on another node than that of the upload",
+	  .copy = { FOUND_AT(T(9) + 5 * US_PER_S) },
+	  .owner = "ada",
+	  .ended = T(9),
+	  .allocation = "elsewhere",
+	  .verdict = ENTRY },
+	{ .name = "found on the node of an upload that ended long ago",
+	  .copy = { FOUND_AT(T(9)) },
+	  .owner = "ada",
+	  .ended = T(1),
+	  .allocation = "here",
+	  .verdict = ENTRY },
+	{ .name = "found on the node of an upload after its removal was carried out",
+	  .copy = { .gen = T(9) + 1, FOUND_AT(T(9) + 9) },
+	  .owner = "ada",
+	  .ended = T(9),
+	  .allocation = "here",
+	  .verdict = ENTRY },
 	{ .name = "an upload that was cut long after an end",
 	  .copy = { FOUND_AT(T(9)), .error = SLICE_LIT(FOUND_UPLOADED) },
 	  .owner = "ada",
@@ -93,7 +117,12 @@ static const struct story stories[] = {
 
 static enum verdict verdict_of(const struct story *s)
 {
-	const struct fact create = { .owner = slice_str(s->owner ? s->owner : "") };
+	const struct place_peer peers[] = { { .peer_id = SLICE_LIT("here") },
+					    { .peer_no = 1, .peer_id = SLICE_LIT("elsewhere") } };
+	struct slice allocation = slice_str(s->allocation ? s->allocation : "");
+	const struct fact create = { .owner = slice_str(s->owner ? s->owner : ""),
+				     .allocations = { .at = &allocation,
+						      .n = s->allocation != NULL } };
 	const struct fact end = { .kind = FACT_END, .rev = s->ended };
 	const struct request request = { .life = s->ended ? REQUEST_ENDED : REQUEST_LIVE,
 					 .create = &create,
@@ -102,6 +131,8 @@ static enum verdict verdict_of(const struct story *s)
 	const struct wanted_request wanted = { .request = &request, .wanted = !s->ended };
 	const struct cid_records records = { .requests = &wanted,
 					     .n_requests = s->owner != NULL,
+					     .peers = peers,
+					     .n_peers = ARRAY_LEN(peers),
 					     .restored_at = s->restored_at };
 
 	if (copy_needs_entry(&s->copy, &records))
