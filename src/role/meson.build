@@ -35,6 +35,7 @@ role = declare_dependency(
     'worker/measure.c',
     'worker/origins.c',
     'worker/owner_bounds.c',
+    'worker/past_removals.c',
     'worker/pin_name.c',
     'worker/pin_sample.c',
     'worker/queue.c',

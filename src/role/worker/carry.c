@@ -160,6 +160,12 @@ static bool finish(struct node *node, struct task *t, enum copy_state state, enu
 		node->unpinned++;
 	if (!node_report(node, t, state, err))
 		return false;
+	if (!c->desired && state == COPY_UNPINNED)
+		past_removals_note(&node->worker->removed,
+				   &(struct past_removal){ .cid = t->cid,
+							   .peer_no = node->peer_no,
+							   .gen = c->gen,
+							   .at_us = node_mono_us(node) });
 	node->repaired += t->lost && state == COPY_PINNED;
 	if (size != SIZE_EXACT)
 		measure_add(node, &t->cid, c);

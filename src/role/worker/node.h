@@ -16,6 +16,7 @@
 
 #include "role/worker/direct_pins.h"
 #include "role/worker/owner_bounds.h"
+#include "role/worker/past_removals.h"
 #include "role/worker/pin_sample.h"
 #include "role/worker/resolve.h"
 #include "role/worker/scrub.h"
@@ -206,6 +207,7 @@ struct worker {
 	unsigned n_driven; /* those that were not dropped: they share the room on the bus */
 	struct resolver *resolver;
 	struct owner_bounds *bounds;
+	struct past_removals removed;
 	uint64_t deny_changes;     /* of the deny list, as last seen; 0: it is empty;
 				      UINT64_MAX: not seen yet */
 	int64_t deny_at;           /* mono; the next look at that */

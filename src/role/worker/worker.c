@@ -249,7 +249,13 @@ void worker_knock(void *w)
 
 static void take_assignment(void *ctx, const struct bus_msg *msg)
 {
-	node_assign(ctx, msg);
+	struct node *node = ctx;
+
+	if (msg->copy.desired &&
+	    past_removals_supersede(&node->worker->removed, node->peer_no, msg->cid, msg->copy.gen,
+				    node_mono_us(node)))
+		return;
+	node_assign(node, msg);
 }
 
 static bool take_assignments(struct node *node, bool *more, struct err *err)

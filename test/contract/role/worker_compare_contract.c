@@ -495,6 +495,31 @@ static void a_removed_upload_is_unpinned_although_its_report_was_lost(void **sta
 	assert_upload_is_unpinned(r);
 }
 
+/* If its report were late or lost, the inventory check would put that pin into lost+found. */
+static void an_order_that_is_delivered_again_after_its_removal_pins_nothing(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	const struct ulid id = roles_pin(r, "ada", 1, NULL);
+	struct bus_msg order;
+	struct err err;
+	bool found;
+
+	roles_run(r, 10 * US_PER_S);
+	assert_true(cluster_assignment(r->cluster, roles_cid(r, 1), PEER, r->mem, &order, &found,
+				       &err));
+	assert_true(found && order.copy.desired);
+	roles_unpin(r, "ada", id);
+	roles_run(r, 10 * US_PER_S);
+	assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+
+	bus_local_deliver(r->bus, &order, 1);
+	run_worker_alone(r, 10 * US_PER_S);
+	assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+	roles_pin(r, "ada", 1, NULL);
+	roles_run(r, US_PER_S);
+	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -521,6 +546,7 @@ int main(void)
 		cmocka_unit_test(a_removed_upload_is_unpinned_although_the_server_was_away),
 		cmocka_unit_test(a_removed_upload_is_unpinned_although_its_report_waited),
 		cmocka_unit_test(a_removed_upload_is_unpinned_although_its_report_was_lost),
+		cmocka_unit_test(an_order_that_is_delivered_again_after_its_removal_pins_nothing),
 	};
 	return cmocka_run_group_tests_name("role/worker_compare", tests, NULL, NULL);
 }
