@@ -22,6 +22,7 @@ struct past_removals { /* zero is empty */
 	struct past_removal slots[PAST_REMOVALS];
 };
 
+/* Records a removal in the place of whatever has the same slot. */
 void past_removals_note(struct past_removals *table, const struct past_removal *removal);
 
 /* Whether a removal that is newer than `gen` was finished a short time before `now_us`. */
