@@ -197,7 +197,15 @@ static struct cql_conn *choose_any(struct cql *db, const struct cql_call *call,
 	return conn ? conn : cql_peers_choose(db, not_this);
 }
 
-/* A frozen node keeps its connections open, and a conditional statement could not leave it again. */
+static uint64_t answered_ms(const struct cql_conn *conn)
+{
+	const struct cql_peer *peer = conn->owner;
+
+	return peer->answered_ms;
+}
+
+/* A frozen node keeps its connections open, and a conditional statement could not leave it again.
+ * Healthy nodes look silent too while their range reads wait for it, but they answered more recently. */
 static struct cql_conn *choose(struct cql *db, const struct cql_call *call,
 			       const struct cql_peer *not_this)
 {
@@ -209,7 +217,9 @@ static struct cql_conn *choose(struct cql *db, const struct cql_call *call,
 	instead = choose_any(db, call, conn->owner);
 	if (!instead || instead->owner == not_this)
 		return conn;
-	return cql_peer_is_silent(instead->owner, patience_ms) ? conn : instead;
+	if (!cql_peer_is_silent(instead->owner, patience_ms))
+		return instead;
+	return answered_ms(instead) > answered_ms(conn) ? instead : conn;
 }
 
 static void put_batch(struct buf *out, const struct cql_call *call, const struct cql_params *params)

@@ -100,6 +100,46 @@ static void a_condition_does_not_go_to_a_node_that_is_known_to_be_silent(void **
 	rig->put = plain;
 }
 
+#define HELD_READS 30
+
+/* The healthy nodes owe answers too, because their range reads wait for the frozen one. */
+static void a_condition_goes_to_the_node_that_answered_last_if_all_are_silent(void **state)
+{
+	struct rig *rig = *state;
+	struct cql_call *calls = arena_new_array(rig->mem, struct cql_call, HELD_READS);
+	CLEANUP(buf_free) struct buf values = { 0 };
+	struct cql_statement *plain, *range;
+
+	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
+	wait_for_routes(rig);
+	plain = rig->put;
+	must(rig, cql_prepare(rig->db, "INSERT INTO t.t (id, n) VALUES (?, ?) IF NOT EXISTS",
+			      &rig->put, &rig->err));
+	must(rig, cql_prepare(rig->db, "SELECT n FROM t.t WHERE token(id) > ?", &range, &rig->err));
+	cql_put_bigint(&values, 0);
+	fake_scylla_order(&rig->server, "freeze 3 always");
+	ended = 0;
+	for (unsigned i = 0; i < HELD_READS; i++) {
+		calls[i] = (struct cql_call){ .statement = range,
+					      .values = buf_slice(&values),
+					      .n_values = 1,
+					      .idempotent = true,
+					      .near = 1 + i * (INT64_MAX / HELD_READS),
+					      .timeout_ms = 500,
+					      .done = count_end };
+		cql_start(rig->db, &calls[i]);
+	}
+	while (ended < HELD_READS)
+		usleep(1000);
+	for (int32_t id = 0; id < 60; id++)
+		assert_int_not_equal(get(rig, id), -2);
+	for (int32_t id = 0; id < 20; id++) {
+		usleep(40 * 1000);
+		must(rig, put(rig, id, 1, false));
+	}
+	rig->put = plain;
+}
+
 static void a_repeatable_statement_outlasts_nodes_that_forget_it(void **state)
 {
 	struct rig *rig = *state;
@@ -124,6 +164,7 @@ int main(void)
 		WITH_CLUSTER(a_first_prepare_goes_to_another_node_too),
 		WITH_CLUSTER(range_reads_leave_other_reads_their_second_try),
 		WITH_CLUSTER(a_condition_does_not_go_to_a_node_that_is_known_to_be_silent),
+		WITH_CLUSTER(a_condition_goes_to_the_node_that_answered_last_if_all_are_silent),
 		WITH_CLUSTER(a_repeatable_statement_outlasts_nodes_that_forget_it),
 	};
 
