@@ -23,6 +23,11 @@ void copy_counts_combine(struct copy_counts *counts, const struct copy_counts *m
 	counts->surplus += times * more->surplus;
 }
 
+bool copy_counts_are_zero(const struct copy_counts *counts)
+{
+	return (counts->desired | counts->actual | counts->missing | counts->surplus) == 0;
+}
+
 struct copy_tally copy_tally_of(const struct copy *copies, size_t n)
 {
 	struct copy_tally tally = { 0 };

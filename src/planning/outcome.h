@@ -20,6 +20,9 @@ void copy_counts_add(struct copy_counts *counts, const struct copy *copies, size
 /* Adds `times` (1 or -1) the counts of `more`. */
 void copy_counts_combine(struct copy_counts *counts, const struct copy_counts *more, int times);
 
+/* True if all four are 0. */
+bool copy_counts_are_zero(const struct copy_counts *counts);
+
 struct copy_tally { /* what the copies of one CID count at one moment */
 	struct copy_counts counts;
 	uint64_t version; /* the highest of the copies, which orders the tallies of a CID */

@@ -736,6 +736,8 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		look->changed = true;
 		look->expired |= p.expired;
 		note_change(look, view, &p, &plan, now_us, mem);
+	} else if (!look->changed) {
+		look->outcome.result = copy_tally_of(view->copies, view->n_copies);
 	}
 	address(look, &p, &plan, mem);
 	return true;
@@ -781,7 +783,11 @@ static void tell_events(struct replanner *r, const struct look *look)
 			    o->finished[i].after_us);
 	for (size_t i = 0; e->settled && i < o->n_settled; i++)
 		e->settled(e->ctx, o->settled[i].desired, o->settled[i].after_us);
-	if (e->copies && look->changed)
+	/* The shard may have moved during this pass.  Its new owner counts the CID. */
+	if (!(shards_owned(&r->options.shards) >> store_shard(r->options.store, look->item->cid) &
+	      1))
+		return;
+	if (e->copies)
 		e->copies(e->ctx, look->item->cid, &o->change, &o->result);
 	if (e->unplaced)
 		e->unplaced(e->ctx, look->item->cid, look->unplaced);

@@ -38,7 +38,8 @@ struct replan_events { /* told after the write; every function may be NULL */
 	void (*finished)(void *ctx, enum outcome_source source, bool desired, int64_t after_us);
 	/* A copy became pinned (or unpinned) this long after its assignment. */
 	void (*settled)(void *ctx, bool desired, int64_t after_us);
-	/* So the copies of the CID changed, with this result. */
+	/* The remaining events are only for CIDs in owned shards. */
+	/* How the copies of the CID changed, if at all, and the result; called after every pass. */
 	void (*copies)(void *ctx, struct slice cid, const struct copy_counts *change,
 		       const struct copy_tally *result);
 	/* So many copies of the CID have no peer, as plan.missing; told of each look. */

@@ -77,13 +77,15 @@ static struct recount_entry *find_or_insert(struct recount *r, struct recount_ke
 	return &r->recent[i];
 }
 
+/* Some changes raise no version, so only a tally that comes from a change wins a tie. */
 static struct copy_counts replace(struct recount *r, struct recount_key key,
-				  const struct copy_tally *tally)
+				  const struct copy_tally *tally, bool wins_tie)
 {
 	struct recount_entry *entry = find_or_insert(r, key);
 	struct copy_counts change = tally->counts;
 
-	if (tally->version < entry->tally.version)
+	if (tally->version < entry->tally.version ||
+	    (tally->version == entry->tally.version && !wins_tie))
 		return (struct copy_counts){ 0 };
 	copy_counts_combine(&change, &entry->tally.counts, -1);
 	entry->tally = *tally;
@@ -118,7 +120,7 @@ void recount_meet(struct recount *r, struct recount_key key, const struct copy_t
 		return;
 	if (key.bucket >= r->reached)
 		r->reached = key.bucket + 1;
-	replace(r, key, seen);
+	replace(r, key, seen, true);
 }
 
 struct copy_counts recount_note(struct recount *r, struct recount_key key,
@@ -131,7 +133,7 @@ struct copy_counts recount_note(struct recount *r, struct recount_key key,
 		return *change;
 	}
 	if (r->reading || key.bucket < r->reached)
-		added = replace(r, key, result);
+		added = replace(r, key, result, !copy_counts_are_zero(change));
 	if (!r->reading)
 		forget_oldest(r);
 	return added;

@@ -43,6 +43,6 @@ void recount_read_end(struct recount *r, bool last);
 /* The scan has read a CID. */
 void recount_meet(struct recount *r, struct recount_key key, const struct copy_tally *seen);
 
-/* Reports a written change.  Returns what it has added to the sum. */
+/* Reports the result of a pass, whose change may be zero.  Returns what it has added to the sum. */
 struct copy_counts recount_note(struct recount *r, struct recount_key key,
 				const struct copy_counts *change, const struct copy_tally *result);

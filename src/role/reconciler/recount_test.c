@@ -134,11 +134,27 @@ static void a_large_store_is_counted_exactly_in_bounded_memory(void **state UNUS
 	count(1, (size_t)5 * RECOUNT_RECENT);
 }
 
+/* Reports of two nodes can be stored out of order, and then the second raises no version. */
+static void a_late_pass_that_changed_nothing_does_not_undo_a_change(void **state UNUSED)
+{
+	const struct recount_key key = { .bucket = 1 };
+	const struct copy_tally before = { .counts = { .actual = 1 }, .version = 7 };
+	const struct copy_tally after = { .counts = { .actual = 2 }, .version = 7 };
+	struct recount recount = { 0 };
+
+	recount_meet(&recount, key, &before);
+	recount_note(&recount, key, &(struct copy_counts){ .actual = 1 }, &after);
+	recount_note(&recount, key, &(struct copy_counts){ 0 }, &before);
+	assert_int_equal(recount.sum.actual, 2);
+	recount_reset(&recount);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(changes_that_overlap_reads_are_counted_once),
 		cmocka_unit_test(a_large_store_is_counted_exactly_in_bounded_memory),
+		cmocka_unit_test(a_late_pass_that_changed_nothing_does_not_undo_a_change),
 	};
 	return cmocka_run_group_tests_name("role/recount", tests, NULL, NULL);
 }

@@ -105,7 +105,7 @@ void sweep_count_note(struct sweep_count *count, struct slice cid, const struct 
 	}
 	change_totals(&count->totals, &by);
 	prefix_counts_apply(&count->by_prefix, key.bucket, &by);
-	count->changed = true;
+	count->changed |= !copy_counts_are_zero(&by);
 	pthread_mutex_unlock(&count->lock);
 }
 

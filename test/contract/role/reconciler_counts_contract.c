@@ -223,6 +223,53 @@ static void what_changes_while_a_sweep_counts_is_counted_once(void **state UNUSE
 	assert_counts(r, 80, 80);
 }
 
+static uint64_t no_shards(void *ctx UNUSED)
+{
+	return 0;
+}
+
+static void plan_once(struct roles *r, const struct replan_options *options, unsigned n)
+{
+	CLEANUP(replanner_free) struct replanner *replanner = replanner_new(options);
+	const struct replan_item item = { .cid = roles_cid(r, n) };
+	struct err err;
+
+	assert_true(replan(replanner, &item, 1, &err));
+}
+
+/* A batch can outlast the ownership of its shard, and no later pass here would take the counts back. */
+static void a_cid_of_another_server_is_not_counted(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = roles_new(&(struct roles_options){ .nodes = 2, .sweep_us = US_PER_DAY });
+	struct replan_options late = roles_replan(r);
+
+	roles_run(r, 10 * US_PER_S);
+	roles_pin(r, "ada", 1,
+		  &(struct pin_ask){ .given = ASK_REPLICAS, .rf_min = 3, .rf_max = 3 });
+	late.shards.owned = no_shards;
+	plan_once(r, &late, 1);
+	assert_true(roles_copy(r, 1, 1).desired);
+	assert_counts(r, 0, 0);
+	assert_int_equal(unplaced_count(r->unplaced), 0);
+}
+
+/* Its former owner wrote it, or a write timed out and was applied. */
+static void a_change_that_was_not_reported_is_counted_by_the_next_pass(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = roles_new(&(struct roles_options){ .nodes = 1, .sweep_us = US_PER_DAY });
+	struct replan_options owner = roles_replan(r), silent = owner;
+
+	roles_run(r, 10 * US_PER_S);
+	roles_pin(r, "ada", 1, NULL);
+	silent.events = (struct replan_events){ 0 };
+	plan_once(r, &silent, 1);
+	assert_counts(r, 0, 0);
+	plan_once(r, &owner, 1);
+	assert_counts(r, 1, 0);
+}
+
 static void it_is_told_how_long_pins_and_unpins_take_and_who_began_them(void **state UNUSED)
 {
 	CLEANUP(roles_free)
@@ -460,6 +507,8 @@ int main(void)
 		cmocka_unit_test(what_a_page_of_a_sweep_mended_before_it_failed_is_counted_once),
 		cmocka_unit_test(what_was_counted_outlives_a_restart),
 		cmocka_unit_test(what_changes_while_a_sweep_counts_is_counted_once),
+		cmocka_unit_test(a_cid_of_another_server_is_not_counted),
+		cmocka_unit_test(a_change_that_was_not_reported_is_counted_by_the_next_pass),
 		cmocka_unit_test(it_is_told_how_long_pins_and_unpins_take_and_who_began_them),
 		cmocka_unit_test(repairs_are_not_recorded_as_api_pins),
 		cmocka_unit_test(a_raised_minimum_is_timed_from_its_revision),
