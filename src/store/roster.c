@@ -204,12 +204,17 @@ static bool renew_first(struct roster *m, struct arena *mem, struct err *err)
 	const int64_t now = clock_mono_us(m->options.clock);
 	struct lease own = m->own;
 	const struct lease *lease = &own;
+	bool ok;
 
 	if (m->view.self == MEMBER_NONE || now < m->renew_at)
 		return true;
 	own.name = name_of(m->view.self, mem);
 	own.holder = slice_str(m->holder);
-	if (!swap(m, m->view.self, &lease, true, mem, err))
+	ok = swap(m, m->view.self, &lease, true, mem, err);
+	/* The client now avoids the node that did not answer, and a pause would use up the lease. */
+	if (!ok && err->code == ERR_TIMEOUT)
+		ok = swap(m, m->view.self, &lease, true, mem, err);
+	if (!ok)
 		return false;
 	if (lease != &own)
 		m->renew_at = now + m->options.lease_us / 3;
