@@ -39,6 +39,11 @@ run pin rm hello
 {link}
 {stream_out}
 {stream_in}
+docker compose down
+docker volume rm pinfold_pinfold pinfold_backups
+{new_host}
+{restore}
+{link}
 {upgrade}
 run version | grep "commit {commit}"
 {link}
@@ -101,6 +106,7 @@ class Engine(servers.Story):
         start, upload = blocks("containers.md", "Start a node")
         back_up, restore = blocks("containers.md", "Back up and restore")
         stream_out, stream_in = blocks("backup.md", "In a container")
+        [new_host] = blocks("containers.md", "Restore on a new host")
         [upgrade] = blocks("containers.md", "Upgrade")
         script = self.dir / "script"
         script.write_text(
@@ -112,6 +118,7 @@ class Engine(servers.Story):
                 restore=restore,
                 stream_out=stream_out,
                 stream_in=stream_in,
+                new_host=new_host.replace("docker compose build\n", ""),
                 upgrade=upgrade.replace("docker compose up", "docker load -i /images/source.tar\ndocker compose up"),
                 commit=subprocess.check_output(["git", "rev-parse", "--short=8", "HEAD"], cwd=ROOT, text=True).strip(),
             )
