@@ -74,6 +74,7 @@ bool narrow_decided(struct node *node, struct task *t, bool allowed, struct err 
 
 bool narrow_unguard(struct node *node, struct task *t, struct err *err)
 {
+	t->guarded = false; /* now, because a new order discards the answer */
 	return call_guard(node, t, TASK_UNGUARDING, (struct kubo_op){ .kind = KUBO_PIN_RM }, err);
 }
 
@@ -82,8 +83,8 @@ bool narrow_done(struct node *node, struct task *t, const struct kubo_done *done
 {
 	const bool ok = done->outcome == KUBO_OK || done->outcome == KUBO_NOT_PINNED;
 
-	if (t->step != TASK_NARROWING)
-		t->guarded = t->step == TASK_GUARDING && done->outcome == KUBO_OK;
+	if (t->step == TASK_GUARDING)
+		t->guarded = done->outcome == KUBO_OK;
 	t->keeps_dag |= t->step == TASK_GUARDING ? !t->guarded : !ok;
 	return node_begin(node, t, err);
 }

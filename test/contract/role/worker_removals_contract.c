@@ -609,6 +609,61 @@ static void a_direct_pin_that_was_put_back_may_be_covered_again(void **state UNU
 	}
 }
 
+#define TICK_US (100 * US_PER_MS)
+
+static void run_with_the_root_protected(struct roles *r, const char *cid, int64_t us)
+{
+	for (int64_t passed = 0; passed < us; passed += TICK_US) {
+		roles_run(r, TICK_US);
+		assert_true(fake_kubo_pin(r->fake, 0, cid) || fake_kubo_guard(r->fake, 0, cid));
+	}
+}
+
+/* Returns false if that does not happen within 20 s. */
+static bool run_until_guarded(struct roles *r, const char *cid, bool guarded)
+{
+	for (int64_t passed = 0; passed < 20 * US_PER_S; passed += TICK_US) {
+		if ((fake_kubo_guard(r->fake, 0, cid) != NULL) == guarded)
+			return true;
+		run_with_the_root_protected(r, cid, TICK_US);
+	}
+	return false;
+}
+
+/* The whole DAG is wanted again `after_us` into a narrowing, and given up as soon as the guard has gone.
+ * A new order makes the worker ignore the answer to the call that runs. */
+static bool overtake_the_removal_of_a_guard(int64_t after_us)
+{
+	CLEANUP(roles_free)
+	struct roles *r = start(
+		&(struct roles_options){ .nodes = 1, .dags = true, .patience_us = US_PER_MIN });
+	const char *cid = roles_text(r, 1);
+	struct ulid dag = roles_pin(r, "ada", 1, NULL);
+	bool overtaken;
+
+	roles_pin(r, "bob", 1, &(struct pin_ask){ .direct = true });
+	roles_run(r, 5 * US_PER_S);
+	fake_kubo_knobs(r->fake, 0)->latency_us = 2 * US_PER_S;
+	roles_unpin(r, "ada", dag);
+	assert_true(run_until_guarded(r, cid, true));
+	run_with_the_root_protected(r, cid, after_us);
+	dag = roles_pin(r, "ada", 1, NULL);
+	overtaken = run_until_guarded(r, cid, false);
+	roles_unpin(r, "ada", dag);
+	run_with_the_root_protected(r, cid, US_PER_MIN);
+	assert_int_equal(fake_kubo_pin(r->fake, 0, cid)->type, KUBO_DIRECT);
+	return overtaken;
+}
+
+static void a_guard_is_pinned_again_if_an_order_overtakes_its_removal(void **state UNUSED)
+{
+	unsigned overtaken = 0;
+
+	for (int64_t after_us = 0; after_us < 8 * US_PER_S; after_us += US_PER_S / 2)
+		overtaken += overtake_the_removal_of_a_guard(after_us);
+	assert_true(overtaken > 0);
+}
+
 static void a_users_direct_pin_serves_a_direct_request_and_stays(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
@@ -658,6 +713,7 @@ int main(void)
 		cmocka_unit_test(nor_when_it_could_not_be_put_back_before_the_new_request),
 		cmocka_unit_test(a_removal_that_is_refused_tells_nothing_that_kubo_did_not_tell),
 		cmocka_unit_test(a_direct_pin_that_was_put_back_may_be_covered_again),
+		cmocka_unit_test(a_guard_is_pinned_again_if_an_order_overtakes_its_removal),
 		cmocka_unit_test(a_users_direct_pin_serves_a_direct_request_and_stays),
 	};
 	return cmocka_run_group_tests_name("role/worker_removals", tests, NULL, NULL);
