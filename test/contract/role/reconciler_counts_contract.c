@@ -223,6 +223,37 @@ static void what_changes_while_a_sweep_counts_is_counted_once(void **state UNUSE
 	assert_counts(r, 80, 80);
 }
 
+static uint64_t pinned_total(struct roles *r)
+{
+	struct owner_usage usage;
+	struct err err;
+
+	assert_true(store_usage(r->store, SLICE_LIT("ada"), &usage, &err));
+	return usage.pins[STATUS_PINNED];
+}
+
+static void a_sweep_corrects_totals_that_nothing_has_put_in_doubt(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = roles_new(&(struct roles_options){ .nodes = 1, .sweep_us = US_PER_DAY });
+	const struct owner_total excess = {
+		.owner = SLICE_LIT("ada"), .writer = 7, .status = STATUS_PINNED, .pins = 2
+	};
+	const struct store_write write = { .table = TABLE_OWNER_TOTALS,
+					   .kind = WRITE_ADD,
+					   .row = &excess };
+	struct err err;
+
+	roles_pin(r, "ada", 1, NULL);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_true(r->failing.inner->ops->write(r->failing.inner, &write, 1, &err));
+	roles_run(r, 10 * US_PER_MIN);
+	assert_int_equal(pinned_total(r), 3);
+	order(r, false, false);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_int_equal(pinned_total(r), 1);
+}
+
 static uint64_t no_shards(void *ctx UNUSED)
 {
 	return 0;
@@ -507,6 +538,7 @@ int main(void)
 		cmocka_unit_test(what_a_page_of_a_sweep_mended_before_it_failed_is_counted_once),
 		cmocka_unit_test(what_was_counted_outlives_a_restart),
 		cmocka_unit_test(what_changes_while_a_sweep_counts_is_counted_once),
+		cmocka_unit_test(a_sweep_corrects_totals_that_nothing_has_put_in_doubt),
 		cmocka_unit_test(a_cid_of_another_server_is_not_counted),
 		cmocka_unit_test(a_change_that_was_not_reported_is_counted_by_the_next_pass),
 		cmocka_unit_test(it_is_told_how_long_pins_and_unpins_take_and_who_began_them),
