@@ -1,6 +1,6 @@
 """The manual's procedures on real ScyllaDB nodes, which tools/scylla starts. It never uses HOSTS.
 
-usage: scylla_test.py [Restore|Grants|Growing]
+usage: scylla_test.py [Restore|Grants|Growing|Frozen]
 """
 
 import json
@@ -8,8 +8,10 @@ import os
 import pathlib
 import subprocess
 import sys
+import time
 
 import servers
+from cql_requests import DefaultMember
 from database_grants_test import GrantTests
 from database_user import SUPERUSER, DatabaseUser, attention, manual_blocks
 from payments import ask
@@ -168,6 +170,36 @@ class Growing(OnNodes):
         self.nodes.run("kill", 1)
         self.hosts = [self.hosts[0][:-1] + "2"]
         self.assertEqual(self.listed(self.server().start()), pins, "the new nodes have every pin")
+
+
+class Frozen(OnNodes):
+    FROZEN_S = 40  # longer than the default lease
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.start_nodes(3)
+
+    def test_a_frozen_node_evicts_no_server_and_fails_no_read_by_id(self):
+        self.command("schema", "apply")
+        first = DefaultMember(self.dir / "first", scylla_hosts=",".join(self.hosts)).start()
+        second = DefaultMember(self.dir / "second", first, scylla_hosts=",".join(self.hosts)).start()
+        members = (first, second)
+        for p in members:
+            self.addCleanup(p.kill)
+        pins = [first.pin(cid_of(n)) for n in range(5)]
+        for node in (1, 2, 3):
+            until(lambda: all(len(p.members()) == 2 for p in members), "the servers see each other", every=1)
+            self.nodes.run("pause", node)
+            end = time.monotonic() + self.FROZEN_S
+            while time.monotonic() < end:
+                self.assertEqual({p.status(pin) for p in members for pin in pins}, {"queued"})
+                time.sleep(0.5)
+            self.assertEqual([len(p.members()) for p in members], [2, 2])
+            self.nodes.run("resume", node)
+            self.nodes.run("boot", node)  # waits until the nodes see each other
+        for p in members:
+            self.assertNotIn("did not renew", p.log.read_text())
 
 
 if __name__ == "__main__":
