@@ -13,6 +13,9 @@
 #define STORY_US (12 * US_PER_H)  /* a scenario, at most */
 #define LOOK_US  US_PER_MIN       /* between two looks whether all is at rest */
 
+/* Over 20 times what a seed needs.  Roles that keep each other busy barely advance the clock. */
+#define STEPS_MAX 10000000
+
 /* ---- telling -------------------------------------------------------------------- */
 
 void sim_trace(struct sim *sim, const char *fmt, ...)
@@ -226,6 +229,8 @@ static void run_until(struct sim *sim, int64_t end)
 			advance(sim, end);
 		if (rf && sim_chance(sim, 100000))
 			sim->now += (int64_t)rand_below(&sim->rand.base, 300);
+		if (sim->steps > STEPS_MAX)
+			sim_violated(sim, "the roles are still busy after %d steps", STEPS_MAX);
 	}
 }
 
