@@ -689,6 +689,25 @@ static bool start_hub(struct server *s, struct err *err)
 
 /* ---- all of it ------------------------------------------------------------------------------- */
 
+static bool has_unasked_node(struct worker *worker)
+{
+	struct worker_node node;
+
+	for (unsigned i = 0; worker_node_at(worker, i, &node); i++)
+		if (node.state == NODE_UNKNOWN)
+			return true;
+	return false;
+}
+
+/* A download fails until the worker knows which node is which.  One that hangs is not awaited. */
+static void await_nodes(struct server *s)
+{
+	const int64_t end = clock_mono_us(&s->clock) + 2 * US_PER_S;
+
+	while (s->worker && has_unasked_node(s->worker) && clock_mono_us(&s->clock) < end)
+		usleep(2 * US_PER_MS);
+}
+
 static bool build(struct server *s, struct err *err)
 {
 	const struct config *c = s->config;
@@ -744,8 +763,10 @@ static bool build(struct server *s, struct err *err)
 	s->counting.worker = s->worker;
 	s->counting.reconciler = s->reconciler;
 	s->counting.keys = s->identity.keys;
-	return counting_start(&s->counting, err) && start_billing(s, err) && start_roles(s, err) &&
-	       follow_threads_start(s, &s->follows, err) &&
+	if (!counting_start(&s->counting, err) || !start_billing(s, err) || !start_roles(s, err))
+		return false;
+	await_nodes(s);
+	return follow_threads_start(s, &s->follows, err) &&
 	       node_threads_start(s, &s->node_threads, err) && attention_thread_start(s, err) &&
 	       traffic_thread_start(s, err) && listen_http(s, err) &&
 	       (!s->clustered || membership_start(s, err));

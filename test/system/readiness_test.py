@@ -42,6 +42,23 @@ class Readiness(servers.Story):
                 socket.create_connection(("127.0.0.1", port)).close()
             server.stop()
 
+    def test_content_is_served_once_readyz_succeeds(self):
+        kubo = self.fake()
+        server = servers.Pinfold(self.dir / "content", [kubo.url]).start()
+        pin = server.pin("bafkqabdunbuxg")  # it contains its content
+        until(lambda: server.status(pin) == "pinned", "it is pinned")
+        server.stop()
+        kubo.fault("slow", on="id", ms=300)
+        self.assertEqual(server.start().ask("GET", f"/v1/pins/{pin}/content").body, b"this")
+        server.stop()
+
+    def test_a_node_that_hangs_does_not_prevent_the_start(self):
+        kubo = self.fake()
+        kubo.fault("slow", on="id", ms=3_600_000)
+        server = servers.Pinfold(self.dir / "hanging", [kubo.url], worker_heartbeat_timeout="10m").start()
+        self.assertEqual([peer for peer in server.peers() if peer["up"]], [])
+        server.stop()
+
     def test_processes_on_a_cluster_store(self):
         scylla = servers.FakeScylla("--nodes", 1)
         self.addCleanup(scylla.stop)
