@@ -14,10 +14,10 @@ struct tunnel { /* a loan or a call */
 	LIST_ENTRY(tunnel) link;
 	struct tunnels *all;
 	uint64_t handle;
-	uint32_t peer_no;
 	int64_t ordered_at; /* mono */
-	atomic_bool closed;
 	struct node_link *node;
+	uint32_t peer_no;
+	atomic_bool closed;
 	bool serves;
 	unsigned n_calls; /* of a loan: the running calls that are part of it, and keep it open */
 
