@@ -13,7 +13,7 @@
 #define STORY_US (12 * US_PER_H)  /* a scenario, at most */
 #define LOOK_US  US_PER_MIN       /* between two looks whether all is at rest */
 
-/* Over 20 times what a seed needs.  Roles that keep each other busy barely advance the clock. */
+/* Over ten times what a seed needs.  Roles that keep each other busy barely advance the clock. */
 #define STEPS_MAX 10000000
 
 /* ---- telling -------------------------------------------------------------------- */
