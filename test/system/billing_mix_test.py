@@ -63,6 +63,8 @@ class Mix(Shop):
     def at_rest(self):
         def rests(invoice):
             state = invoice.get("payment", {}).get("status")
+            if "serial" not in invoice:  # a credit note from Stripe gets it in a second step
+                return False
             if invoice["status"] in ("issued", "past_due"):
                 return invoice["provider"] == "manual" or state in ("open", "pending", "paid")
             return invoice["provider"] == "manual" or state in ("paid", "void", "deferred")
@@ -196,7 +198,7 @@ class Mix(Shop):
 
     def restore_backup(self):
         self.at_rest()
-        last = max([i["serial"] for owner in OWNERS for i in self.invoices(owner)] + [self.last_serial])
+        last = max([i.get("serial", 0) for owner in OWNERS for i in self.invoices(owner)] + [self.last_serial])
         restore(self.p)
         self.stored, self.served = copy.deepcopy(self.backed_up)
         self.move_to(self.day)
