@@ -41,6 +41,8 @@ foreach from : [1, 101, 401, 701]
 endforeach
 test('sim reports a stray below a tombstone', pinfold_sim, args: ['--restore', '--seed', '287'], suite: 'sim',
   timeout: 300)
+test('sim fetches a failed entry for a tenant after a clock jump', pinfold_sim, args: ['--seed', '3776'], suite: 'sim',
+  timeout: 300)
 test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',
   timeout: 0, is_parallel: false)
 # 100,000 seeds on two cores.

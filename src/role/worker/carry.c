@@ -106,6 +106,7 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 	}
 	if (node->disk_full && !t->untried) /* a pin of blocks that are there needs little space */
 		return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
+	sync_refresh_requests(node, t);
 	node_dial_origins(node, t);
 	t->used_before = node->used_bytes;
 	t->started_at = t->grown_at = node_mono_us(node);

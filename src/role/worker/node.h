@@ -206,6 +206,7 @@ struct worker {
 	unsigned n_nodes;
 	unsigned n_driven; /* those that were not dropped: they share the room on the bus */
 	struct resolver *resolver;
+	int64_t refresh_paused_until; /* mono; see sync_refresh_requests() */
 	struct owner_bounds *bounds;
 	struct past_removals removed;
 	uint64_t deny_changes;     /* of the deny list, as last seen; 0: it is empty;
@@ -599,3 +600,8 @@ void inventory_free(struct inventory *inventory);         /* NULL is fine */
 
 /* Reads the next page of the node's open copies, if that is due.  *more: call it again at once. */
 bool sync_step(struct node *node, int64_t *due_us, bool *more, struct err *err) MUST_CHECK;
+
+/* Re-reads the owner and the origins of a fetch that is about to be retried.  Requests come and go
+ * without a new generation, and their creation times do not order those changes (rule R1).  If the
+ * store cannot be read, the task stays as it is. */
+void sync_refresh_requests(struct node *node, struct task *task);

@@ -1,8 +1,14 @@
 /* sync.c -- reads a node's open copies from the store, for those whose assignment or report was lost. */
+#include "base/log.h"
+#include "model/lost_found.h"
+#include "planning/wanted.h"
 #include "role/worker/node.h"
 
 #define PAGE       256
 #define SINGLY_MAX 8 /* unknown copies of a page that are read one by one */
+
+/* A store that does not answer blocks the worker once in this time, not once for each retry. */
+#define REFRESH_PAUSE_US US_PER_MIN
 
 /* Retries are left out when the journal is half full, because planners remind of them (R10).  What was never
  * tried must not wait behind what fails for ever. */
@@ -128,4 +134,35 @@ bool sync_step(struct node *node, int64_t *due_us, bool *more, struct err *err)
 	if (!*more)
 		node->syncing = node->polling = false;
 	return true;
+}
+
+/* Whether another request could change the outcome: it may bring origins, or allow a fetch at all. */
+static bool retry_depends_on_requests(const struct task *t)
+{
+	if (!copy_backs_off(&t->copy))
+		return false;
+	return t->copy.failure == FAILURE_STALLED || owner_is_lost_found(t->owner);
+}
+
+void sync_refresh_requests(struct node *node, struct task *task)
+{
+	CLEANUP(arena_free) struct arena *mem = NULL;
+	struct worker *w = node->worker;
+	struct bus_msg msg;
+	struct err err;
+	bool found;
+
+	if (!retry_depends_on_requests(task) || node_mono_us(node) < w->refresh_paused_until)
+		return;
+	mem = arena_new();
+	if (!cluster_assignment(w->options.cluster, cid_slice(&task->cid), node->peer_no, mem, &msg,
+				&found, &err)) {
+		if (!row_at_fault(&err))
+			w->refresh_paused_until = node_mono_us(node) + REFRESH_PAUSE_US;
+		log_err(LOG_WARN, &err, "cannot re-read the requests of a fetch before its retry");
+		return;
+	}
+	/* Without an owner no request is left, and the order to remove the copy follows. */
+	if (found && msg.copy.gen == task->copy.gen && msg.owner.len > 0)
+		task_set_requests(task, &msg);
 }

@@ -1,0 +1,102 @@
+/* A retried fetch follows the requests in the store, whatever their creation times are. */
+#include "contract/role/worker_roles.h"
+
+#define ORIGIN "/ip4/1.2.3.4/tcp/4001/p2p/12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp"
+
+/* Longer than a stall and the longest back-off together. */
+#define NEXT_TRY_US (2 * US_PER_MIN)
+
+/* Pins CID 1 with a creation time before its copy's assignment, as a slow clock or write does. */
+static struct ulid pin_backdated(struct roles *r, const struct pin_ask *ask)
+{
+	struct ulid id;
+
+	r->ahead = -US_PER_H;
+	id = roles_pin(r, "ada", 1, ask);
+	r->ahead = 0;
+	return id;
+}
+
+static struct roles *start_with_stalled_fetch(void)
+{
+	struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+
+	fake_kubo_fetch(r->fake, 0, roles_text(r, 1), FAKE_KUBO_NEVER);
+	roles_pin(r, "bob", 1, NULL);
+	roles_run(r, NEXT_TRY_US);
+	assert_int_equal(roles_copy(r, 1, PEER).failure, FAILURE_STALLED);
+	return r;
+}
+
+/* CID 1 is an entry of lost+found, and its node has lost the blocks. */
+static struct roles *start_with_failed_entry(void)
+{
+	struct roles *r = start(&(struct roles_options){ .nodes = 1, .compare_us = US_PER_MIN });
+
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, r->worker->pin_name);
+	roles_run(r, 5 * US_PER_MIN);
+	assert_int_equal(roles_entries(r), 1);
+	fake_kubo_fetch(r->fake, 0, roles_text(r, 1), US_PER_S);
+	fake_kubo_lose_repo(r->fake, 0);
+	roles_run(r, 5 * US_PER_MIN);
+	assert_int_equal(roles_copy(r, 1, PEER).failure, FAILURE_INVALID);
+	return r;
+}
+
+static void a_failed_entry_is_fetched_for_a_backdated_request(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_failed_entry();
+	const struct ulid id = pin_backdated(r, NULL);
+
+	roles_run(r, NEXT_TRY_US);
+	assert_int_equal(status(r, id), STATUS_PINNED);
+}
+
+static void a_fetch_is_not_retried_when_only_an_entry_is_left(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_failed_entry();
+	struct ulid id;
+
+	fake_kubo_fetch(r->fake, 0, roles_text(r, 1), FAKE_KUBO_NEVER);
+	id = roles_pin(r, "ada", 1, NULL);
+	roles_run(r, NEXT_TRY_US);
+	assert_int_equal(roles_copy(r, 1, PEER).failure, FAILURE_STALLED);
+	roles_unpin(r, "ada", id);
+	roles_run(r, NEXT_TRY_US);
+	fake_kubo_fetch(r->fake, 0, roles_text(r, 1), US_PER_S);
+	roles_run(r, NEXT_TRY_US);
+	assert_false(fake_kubo_has(r->fake, 0, roles_text(r, 1)));
+}
+
+static void the_origins_of_a_backdated_request_are_dialled(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_stalled_fetch();
+	struct slice origin = SLICE_LIT(ORIGIN);
+
+	pin_backdated(r, &(struct pin_ask){ .origins = { .at = &origin, .n = 1 } });
+	roles_run(r, NEXT_TRY_US);
+	assert_string_equal(fake_kubo_seen(r->fake, 0)->last_addr, ORIGIN);
+}
+
+static void a_retry_runs_when_its_requests_cannot_be_read(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_stalled_fetch();
+
+	while (roles_copy(r, 1, PEER).state != COPY_ERROR)
+		roles_run(r, 100 * US_PER_MS);
+	r->failing.bad_cid = roles_cid(r, 1);
+	fake_kubo_fetch(r->fake, 0, roles_text(r, 1), US_PER_S);
+	work(r, NEXT_TRY_US);
+	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_failed_entry_is_fetched_for_a_backdated_request),
+		cmocka_unit_test(a_fetch_is_not_retried_when_only_an_entry_is_left),
+		cmocka_unit_test(the_origins_of_a_backdated_request_are_dialled),
+		cmocka_unit_test(a_retry_runs_when_its_requests_cannot_be_read),
+	};
+	return cmocka_run_group_tests_name("role/worker_retries", tests, NULL, NULL);
+}
