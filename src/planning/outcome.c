@@ -50,9 +50,13 @@ static const struct copy *find(const struct copy *copies, size_t n, uint32_t pee
 	return NULL;
 }
 
-static void finish(struct outcome *o, enum outcome_source source, bool desired, int64_t after_us)
+static void finish(const struct outcome_view *v, struct outcome *o, enum outcome_source source,
+		   bool desired, int64_t since_us)
 {
-	o->finished[o->n_finished++] = (struct finished){ source, desired, after_us };
+	o->finished[o->n_finished++] = (struct finished){ .source = source,
+							  .desired = desired,
+							  .since_us = since_us,
+							  .after_us = v->now_us - since_us };
 }
 
 /* The reconciler's own: what no request waits for, or had before. */
@@ -80,7 +84,7 @@ static void note_copies(const struct outcome_view *v, struct outcome *o)
 		o->settled[o->n_settled++] =
 			(struct settled){ now->desired, v->now_us - now->assigned_at };
 		if (is_reconcilers(now))
-			finish(o, SOURCE_RECONCILER, now->desired, v->now_us - now->assigned_at);
+			finish(v, o, SOURCE_RECONCILER, now->desired, now->assigned_at);
 	}
 }
 
@@ -193,7 +197,7 @@ static void note_pinned(const struct outcome_view *v, struct outcome *o)
 		    request_status(r, v->before, v->n_before, v->zones, v->now_us, 0) !=
 			    STATUS_PINNED &&
 		    !is_repair(v, r, last))
-			finish(o, SOURCE_API, true, v->now_us - waiting_since(v, r, last));
+			finish(v, o, SOURCE_API, true, waiting_since(v, r, last));
 	}
 }
 
@@ -221,8 +225,8 @@ static void note_gone(const struct outcome_view *v, struct outcome *o)
 			end = other;
 	}
 	if (end) /* its revision is the time that it was made at */
-		finish(o, end->cause == END_BY_TTL ? SOURCE_RECONCILER : SOURCE_API, false,
-		       v->now_us - (int64_t)end->rev);
+		finish(v, o, end->cause == END_BY_TTL ? SOURCE_RECONCILER : SOURCE_API, false,
+		       (int64_t)end->rev);
 }
 
 struct outcome outcome_of(const struct outcome_view *v, struct arena *mem)

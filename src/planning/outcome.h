@@ -41,6 +41,7 @@ struct outcome {
 		enum outcome_source source;
 		bool desired; /* a pin, else an unpin */
 		int64_t after_us;
+		int64_t since_us; /* wall; when it began */
 	} *finished;
 	size_t n_finished;
 	struct settled { /* one copy, from its assignment on */

@@ -78,7 +78,7 @@ void replan_trace_outcome(struct replan_trace *trace, size_t i, const struct out
 	if (!newest)
 		return;
 	span_start(&span, trace->traced[i].request, SPAN_INTERNAL);
-	span_backdate(&span, newest->after_us);
+	span_backdate_to(&span, newest->since_us);
 	set_cid(&span, trace->items[i].cid);
 	span_end(&span, "request to %s", newest->desired ? "pinned" : "unpinned");
 	span_unbind_cid(trace->traced[i].request, trace->items[i].cid);

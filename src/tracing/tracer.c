@@ -117,10 +117,15 @@ void span_backdate(struct span *span, int64_t duration_us)
 	if (!is_recording(span))
 		return;
 	shift_us = duration_us - (clock_mono_us(&span->tracer->clock) - span->started_mono_us);
-	if (shift_us > 0) {
-		span->started_mono_us -= shift_us;
-		span->data.start_us -= shift_us;
-	}
+	span_backdate_to(span, span->data.start_us - shift_us);
+}
+
+void span_backdate_to(struct span *span, int64_t start_us)
+{
+	if (!is_recording(span) || start_us >= span->data.start_us)
+		return;
+	span->started_mono_us -= span->data.start_us - start_us;
+	span->data.start_us = start_us;
 }
 
 /* A collector rejects the whole batch if one string is not valid UTF-8. */

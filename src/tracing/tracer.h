@@ -49,6 +49,9 @@ void span_start(struct span *span, struct span_ref parent, enum span_kind kind);
 /* Moves the start back so that the span has lasted at least `duration_us` by now. */
 void span_backdate(struct span *span, int64_t duration_us);
 
+/* Moves the start back to a wall time.  A later time changes nothing. */
+void span_backdate_to(struct span *span, int64_t start_us);
+
 /* Keys must be string literals.  Bytes other than printable ASCII are replaced by '?'. */
 void span_set_text(struct span *span, const char *key, struct slice text);
 void span_set_number(struct span *span, const char *key, int64_t number);

@@ -5,6 +5,7 @@ import ssl
 import threading
 import time
 import uuid
+from datetime import datetime
 
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
     ExportTraceServiceRequest,
@@ -139,6 +140,14 @@ class Tracing(Story):
         self.assertRegex(log, rf"trace_id={TRACE_ID} span_id={root.span_id.hex()} method=POST route=/pins ")
         self.assertRegex(log, rf"role=planner trace_id={TRACE_ID} ")
         self.assertRegex(log, rf"role=worker trace_id={TRACE_ID} span_id={add.span_id.hex()} ")
+
+    def test_the_span_of_a_whole_request_starts_at_its_creation(self):
+        self.start()
+        created = self.pinfold.ask("GET", f"/pins/{self.pin('timed')}").json["created"]
+        (whole,) = until(lambda: self.collector.spans("request to pinned"), "the span is exported")
+        created_us = round(datetime.fromisoformat(created).timestamp() * 1e6)
+        # `created` may be up to a second ahead of the clock, but the span never starts after it.
+        self.assertIn(created_us - whole.start_time_unix_nano // 1000, range(1_000_001))
 
     def test_kubo_receives_the_context_and_its_error_is_recorded(self):
         self.start()
