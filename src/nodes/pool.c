@@ -1,20 +1,31 @@
 #include "nodes/pool.h"
 
+#include <unistd.h>
+
 #include "base/alloc.h"
+
+#define RECENT_REPORT_US (20 * US_PER_S) /* above the default of worker.report */
+#define ARRIVAL_US       (2 * US_PER_S)
+#define ARRIVAL_POLL_US  (50 * US_PER_MS)
 
 struct node_pool {
 	struct nodes *nodes;
 	struct store *store;
+	struct clock *clock;
 	struct slots *uploads, *lookups;
 };
 
-struct node_pool *node_pool_new(struct nodes *nodes, struct store *store,
+struct node_pool *node_pool_new(struct nodes *nodes, struct store *store, struct clock *clock,
 				struct slot_limits uploads)
 {
 	const struct slot_limits lookups = { .held = NODE_LOOKUPS_MAX, .held_per_owner = 3 };
 	struct node_pool *pool = xmalloc(sizeof(*pool));
 
-	*pool = (struct node_pool){ nodes, store, slots_new(uploads), slots_new(lookups) };
+	*pool = (struct node_pool){ .nodes = nodes,
+				    .store = store,
+				    .clock = clock,
+				    .uploads = slots_new(uploads),
+				    .lookups = slots_new(lookups) };
 	return pool;
 }
 
@@ -75,6 +86,41 @@ static void borrow_best(struct nodes *nodes, struct node_loan *loan, const struc
 	}
 }
 
+/* The store can show a node as up before its worker's state has reached this server. */
+static bool expects_node(const struct node_pool *pool, const struct node_needs *needs,
+			 const struct peer_row *peers, size_t n)
+{
+	const int64_t since = clock_wall_us(pool->clock) - RECENT_REPORT_US;
+
+	for (size_t i = 0; pool->nodes && i < n; i++) {
+		const struct peer_row *peer = &peers[i];
+		struct worker_node node;
+
+		if (!qualifies(peer, needs) || peer->last_seen <= since ||
+		    peer->down_reason.len > 0)
+			continue;
+		if (!nodes_get(pool->nodes, peer->peer_no, &node) ||
+		    (node.gc == GC_NONE && !node.disk_full))
+			return true;
+	}
+	return false;
+}
+
+static void borrow_or_wait(struct node_pool *pool, struct node_loan *loan,
+			   const struct node_needs *needs, const struct peer_row *peers, size_t n,
+			   struct arena *mem)
+{
+	const int64_t until = clock_mono_us(pool->clock) + ARRIVAL_US;
+
+	for (int64_t slept = 0; slept < ARRIVAL_US; slept += ARRIVAL_POLL_US) {
+		borrow_best(pool->nodes, loan, needs, peers, n, mem);
+		if (loan->link || clock_mono_us(pool->clock) >= until ||
+		    !expects_node(pool, needs, peers, n))
+			return;
+		usleep(ARRIVAL_POLL_US);
+	}
+}
+
 /* Just after a start, a node may not have been asked yet, or its first report may be on its way. */
 static bool has_never_had_node(struct nodes *nodes, const struct peer_row *peers, size_t n)
 {
@@ -98,7 +144,7 @@ bool node_pool_borrow(struct node_pool *pool, const struct node_needs *needs, st
 	*out = (struct node_loan){ 0 };
 	if (!store_peers(pool->store, mem, &peers, &n, err))
 		return false;
-	borrow_best(pool->nodes, out, needs, peers, n, mem);
+	borrow_or_wait(pool, out, needs, peers, n, mem);
 	if (out->link)
 		return true;
 	out->never_had_node = has_never_had_node(pool->nodes, peers, n);

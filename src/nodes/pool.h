@@ -10,7 +10,7 @@
 struct node_pool;
 
 /* Thread-safe.  `nodes` may be NULL. */
-struct node_pool *node_pool_new(struct nodes *nodes, struct store *store,
+struct node_pool *node_pool_new(struct nodes *nodes, struct store *store, struct clock *clock,
 				struct slot_limits uploads);
 void node_pool_free(struct node_pool *pool); /* after its loans; NULL is fine */
 
@@ -35,7 +35,7 @@ struct node_loan {
 };
 
 /* Borrows an active node: a preferred one, else the one with the most free space.  `mem` must stay
- * until the loan is returned. */
+ * until the loan is returned.  Waits up to 2 s for a node that has just been reported up. */
 bool node_pool_borrow(struct node_pool *pool, const struct node_needs *needs, struct arena *mem,
 		      struct node_loan *out, struct err *err) MUST_CHECK;
 

@@ -42,7 +42,8 @@ struct api *api_new(const struct api_options *options)
 	api->users = users_new(options->users, options->n_users);
 	api->psa_counts = psa_counts_new();
 	api->waiters = waiters_new();
-	api->node_pool = node_pool_new(options->nodes, options->store, options->upload_slots);
+	api->node_pool = node_pool_new(options->nodes, options->store, options->clock,
+				       options->upload_slots);
 	api->node_loads =
 		node_loads_new(options->nodes, options->store, options->clock, options->metrics);
 	api->download_slots = slots_new(options->download_slots);

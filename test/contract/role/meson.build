@@ -17,3 +17,5 @@ endforeach
 test('role/worker_origins_contract', executable('worker_origins_contract',
   'worker_origins_contract.c', dependencies: [roles, cmocka, threads]),
   suite: ['contract', 'no-tsan'], timeout: 120)
+test('role/node_pool_contract', executable('node_pool_contract', 'node_pool_contract.c',
+  dependencies: [roles, nodes, cmocka, threads]), suite: 'contract')

@@ -1,0 +1,73 @@
+/* A worker's report reaches the store and its state reaches the server, in either order. */
+#include "contract/role/worker_roles.h"
+#include "nodes/nodes_ops.h"
+#include "nodes/pool.h"
+
+struct late_nodes {
+	struct nodes base;
+	struct node_link link;
+	unsigned asked, refusals;
+	bool collecting;
+};
+
+static bool get(struct nodes *nodes, uint32_t peer_no, struct worker_node *out)
+{
+	*out = (struct worker_node){ .peer_no = peer_no, .state = NODE_UP, .gc = GC_RUNNING };
+	return CONTAINER_OF(nodes, struct late_nodes, base)->collecting;
+}
+
+static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no UNUSED,
+				   enum node_use use UNUSED)
+{
+	struct late_nodes *late = CONTAINER_OF(nodes, struct late_nodes, base);
+
+	return late->asked++ < late->refusals ? NULL : &late->link;
+}
+
+static bool borrows(struct late_nodes *late, int64_t since_report_us)
+{
+	static const struct nodes_ops ops = { .get = get, .link = open_link };
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	const struct slot_limits uploads = { .held = 1, .held_per_owner = 1 };
+	struct node_pool *pool = node_pool_new(&late->base, r->store, &r->clock, uploads);
+	struct node_loan loan;
+	struct err err;
+
+	late->base.ops = &ops;
+	r->now += since_report_us;
+	assert_true(node_pool_borrow(pool, &(struct node_needs){ 0 }, r->mem, &loan, &err));
+	node_pool_free(pool);
+	assert_true(loan.link || loan.refusal);
+	return loan.link != NULL;
+}
+
+static void a_node_that_was_just_reported_up_is_waited_for(void **state UNUSED)
+{
+	assert_true(borrows(&(struct late_nodes){ .refusals = 3 }, 0));
+}
+
+static void the_wait_ends(void **state UNUSED)
+{
+	assert_false(borrows(&(struct late_nodes){ .refusals = 1000 }, 0));
+}
+
+static void a_node_without_a_recent_report_is_not_waited_for(void **state UNUSED)
+{
+	assert_false(borrows(&(struct late_nodes){ .refusals = 1 }, US_PER_MIN));
+}
+
+static void a_node_that_collects_garbage_is_not_waited_for(void **state UNUSED)
+{
+	assert_false(borrows(&(struct late_nodes){ .refusals = 1, .collecting = true }, 0));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_node_that_was_just_reported_up_is_waited_for),
+		cmocka_unit_test(the_wait_ends),
+		cmocka_unit_test(a_node_without_a_recent_report_is_not_waited_for),
+		cmocka_unit_test(a_node_that_collects_garbage_is_not_waited_for),
+	};
+	return cmocka_run_group_tests_name("role/node_pool", tests, NULL, NULL);
+}
