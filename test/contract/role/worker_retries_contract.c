@@ -90,6 +90,34 @@ static void a_retry_runs_when_its_requests_cannot_be_read(void **state UNUSED)
 	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
 }
 
+static unsigned lost_reads;
+
+static bool lose_reads(struct wire *wire UNUSED, const char *method, struct err *err)
+{
+	if (strcmp(method, "GetAssignment") != 0)
+		return true;
+	lost_reads++;
+	return err_set(err, ERR_UNAVAILABLE, "the database is down");
+}
+
+/* Each such read would block the worker until its timeout. */
+static void an_outage_fails_one_read_a_minute_and_delays_no_retry(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+
+	for (unsigned i = 1; i <= 8; i++) {
+		fake_kubo_fetch(r->fake, 0, roles_text(r, i), FAKE_KUBO_NEVER);
+		roles_pin(r, "bob", i, NULL);
+	}
+	roles_run(r, NEXT_TRY_US);
+	r->wire.crosses = lose_reads;
+	roles_run(r, 2 * NEXT_TRY_US);
+	assert_in_range(lost_reads, 2, 2 * NEXT_TRY_US / US_PER_MIN);
+	fake_kubo_fetch(r->fake, 0, roles_text(r, 1), US_PER_S);
+	roles_run(r, NEXT_TRY_US);
+	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -97,6 +125,7 @@ int main(void)
 		cmocka_unit_test(a_fetch_is_not_retried_when_only_an_entry_is_left),
 		cmocka_unit_test(the_origins_of_a_backdated_request_are_dialled),
 		cmocka_unit_test(a_retry_runs_when_its_requests_cannot_be_read),
+		cmocka_unit_test(an_outage_fails_one_read_a_minute_and_delays_no_retry),
 	};
 	return cmocka_run_group_tests_name("role/worker_retries", tests, NULL, NULL);
 }
