@@ -311,7 +311,7 @@ static int64_t time_of(struct cql *db, const struct cql_call *call)
 }
 
 /* A coordinator waits for exactly the replicas that it has asked for a range, even for a frozen one.  So such a
- * read is tried again and again.  The pauses double, so that one that is merely slow gets its time. */
+ * read is tried again and again. */
 static bool keeps_speculating(const struct cql_call *call)
 {
 	return call->near != 0 && only_reads(call) && call->speculations < SPECULATIONS_MAX;
@@ -319,8 +319,7 @@ static bool keeps_speculating(const struct cql_call *call)
 
 static void speculate_later(struct cql *db, struct cql_call *call)
 {
-	call->again_ms =
-		uv_now(&db->loop) + ((uint64_t)db->options.speculate_ms << call->speculations);
+	call->again_ms = uv_now(&db->loop) + db->options.speculate_ms;
 	set_deadline(db, call);
 }
 
@@ -341,10 +340,14 @@ static void send_on(struct cql *db, struct cql_conn *conn, struct cql_call *call
 		speculate_later(db, call);
 }
 
+static uint64_t timeout_of(const struct cql *db, const struct cql_call *call)
+{
+	return call->timeout_ms ? call->timeout_ms : db->options.timeout_ms;
+}
+
 static void begin(struct cql *db, struct cql_call *call)
 {
-	call->due_ms =
-		uv_now(&db->loop) + (call->timeout_ms ? call->timeout_ms : db->options.timeout_ms);
+	call->due_ms = uv_now(&db->loop) + timeout_of(db, call);
 	set_deadline(db, call);
 }
 
@@ -450,21 +453,60 @@ static void ask_another(struct cql *db, struct cql_call *call)
 		wait_for_room(db, call);
 }
 
-/* The first node is slow: another one may be faster. */
-/* Range reads wait in great numbers, and must not use up the budget of other calls.  The pauses alone bound
- * the tries of one that has waited long. */
-static bool pay_for_speculation(struct cql *db, const struct cql_call *call)
+/* Range reads wait in great numbers, and must not use up the budget of other calls. */
+static bool pay_for_try(struct cql *db, const struct cql_call *call)
 {
 	const unsigned reserve = keeps_speculating(call) ? CQL_BUDGET_FULL / 2 : 0;
 
-	if (keeps_speculating(call) && call->speculations >= SPECULATIONS_PAID)
-		return true;
 	if (db->budget < reserve + CQL_BUDGET_RETRY)
 		return false;
 	db->budget -= CQL_BUDGET_RETRY;
 	return true;
 }
 
+/* The pauses alone bound the speculations of a range read that has waited long. */
+static bool pay_for_speculation(struct cql *db, const struct cql_call *call)
+{
+	return (keeps_speculating(call) && call->speculations >= SPECULATIONS_PAID) ||
+	       pay_for_try(db, call);
+}
+
+/* The pauses between speculations double, so that a read that is merely slow gets its time. */
+static bool speculation_is_due(const struct cql *db, const struct cql_call *call)
+{
+	const uint64_t waited_ms = uv_now(&db->loop) + timeout_of(db, call) - call->due_ms;
+	const uint64_t pauses = (UINT64_C(2) << call->speculations) - 1;
+
+	return !keeps_speculating(call) || waited_ms >= pauses * db->options.speculate_ms;
+}
+
+static bool any_node_is_silent(const struct cql *db)
+{
+	for (unsigned i = 0; i < db->n_peers; i++)
+		if (cql_peer_is_silent(db->peers[i], db->options.speculate_ms))
+			return true;
+	return false;
+}
+
+/* Each try has an even chance of meeting a frozen replica, so growing pauses alone make for long waits.
+ * Between two speculations the newer try is therefore replaced, while the older one keeps its time. */
+static void replace_newer_try(struct cql *db, struct cql_call *call)
+{
+	struct cql_conn *conn = NULL;
+
+	if (call->other && any_node_is_silent(db))
+		conn = choose(db, call, call->other->owner);
+	if (!conn || conn->owner == call->other->owner || !pay_for_try(db, call)) {
+		speculate_later(db, call);
+		return;
+	}
+	cql_count(&db->counters.speculated);
+	cql_streams_give_up(&call->conn->streams, call->stream);
+	call->prepared_again = 0;
+	send_on(db, conn, call);
+}
+
+/* The first node is slow: another one may be faster. */
 static void speculate(struct cql *db, struct cql_call *call)
 {
 	struct cql_conn *conn = choose(db, call, call->conn->owner);
@@ -497,8 +539,10 @@ void cql_dispatch_due(struct cql *db, struct cql_call *call)
 	if (call->due_ms > uv_now(&db->loop)) {
 		call->again_ms = 0;
 		set_deadline(db, call);
-		if (call->conn)
+		if (call->conn && speculation_is_due(db, call))
 			speculate(db, call);
+		else if (call->conn)
+			replace_newer_try(db, call);
 		else if (db->drained_ms)
 			cancel(call);
 		else

@@ -29,6 +29,42 @@ static void a_range_read_is_tried_until_it_avoids_the_frozen_replica(void **stat
 	assert_true(fake_scylla_count(&rig->server, "waited for a frozen replica") >= 10);
 }
 
+/* With pauses that only double, these tries would take hours. */
+static void a_range_read_outlasts_a_run_of_tries_that_meet_the_frozen_replica(void **state)
+{
+	struct rig *rig = *state;
+	CLEANUP(buf_free) struct buf values = { 0 };
+	struct cql_call call = { .idempotent = true, .n_values = 1, .near = 1 };
+	struct cql_rows rows;
+
+	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
+	must(rig, cql_prepare(rig->db, "SELECT n FROM t.t WHERE token(id) > ?", &call.statement,
+			      &rig->err));
+	cql_put_bigint(&values, 0);
+	call.values = buf_slice(&values);
+	fake_scylla_order(&rig->server, "freeze 3");
+	fake_scylla_order(&rig->server, "fault op=EXECUTE like=token do=hold times=20");
+	must(rig, cql_run(rig->db, &call, rig->mem, &rows, &rig->err));
+	assert_true(fake_scylla_count(&rig->server, "held") >= 20);
+}
+
+static void a_range_read_that_lasts_many_pauses_gets_its_answer(void **state)
+{
+	struct rig *rig = *state;
+	CLEANUP(buf_free) struct buf values = { 0 };
+	struct cql_call call = { .idempotent = true, .n_values = 1, .near = 1 };
+	struct cql_rows rows;
+
+	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
+	must(rig, cql_prepare(rig->db, "SELECT n FROM t.t WHERE token(id) > ?", &call.statement,
+			      &rig->err));
+	cql_put_bigint(&values, 0);
+	call.values = buf_slice(&values);
+	fake_scylla_order(&rig->server, "fault op=EXECUTE like=token do=slow ms=200 times=0");
+	must(rig, cql_run(rig->db, &call, rig->mem, &rows, &rig->err));
+	assert_true(fake_scylla_count(&rig->server, "slow") > 0);
+}
+
 static void a_first_prepare_goes_to_another_node_too(void **state)
 {
 	struct rig *rig = *state;
@@ -161,6 +197,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		WITH_CLUSTER(a_range_read_is_tried_until_it_avoids_the_frozen_replica),
+		WITH_CLUSTER(a_range_read_outlasts_a_run_of_tries_that_meet_the_frozen_replica),
+		WITH_CLUSTER(a_range_read_that_lasts_many_pauses_gets_its_answer),
 		WITH_CLUSTER(a_first_prepare_goes_to_another_node_too),
 		WITH_CLUSTER(range_reads_leave_other_reads_their_second_try),
 		WITH_CLUSTER(a_condition_does_not_go_to_a_node_that_is_known_to_be_silent),

@@ -30,6 +30,7 @@ Orders:
           flags: the answer says that it has what these stand for, and has not; quit: as hold, but the
           connection gets an error on stream 0 and is not served any more, as when ScyllaDB shuts down in
           the middle of a frame.  What a node was not told of suffers nothing: it says so)
+          do=slow ms=50: the answer comes this much later, and others overtake it
           do=part: of a batch, the statements on `of` wait with the answer for `release`, as tables do in ScyllaDB
           of=TABLE: only of prepared statements on this table, named without _v5; like=REGEX: with such a text
           text=WORD, extra=HEX: what an error says, and has behind that
@@ -390,7 +391,7 @@ class Connection:
             if do == "close":
                 self.writer.transport.abort()
             return
-        await self.delay(int(fault.get("ms", 0)) / 1000)
+        await self.delay(0 if do == "slow" else int(fault.get("ms", 0)) / 1000)
         self.more = do == "more"
         try:
             if do == "error":
@@ -430,6 +431,10 @@ class Connection:
         if do in ("hold", "quit"):
             self.cluster.counts["held"] += 1
             self.cluster.held.append((self, (stream, answer, out, flags)))
+            return
+        if do == "slow":
+            self.cluster.counts["slow"] += 1
+            asyncio.get_running_loop().call_later(int(fault["ms"]) / 1000, self.send, stream, answer, out, flags)
             return
         for _ in range(1 + (do == "twice")):
             self.send(stream, answer, out, flags)
