@@ -215,7 +215,9 @@ static struct cql_conn *choose(struct cql *db, const struct cql_call *call,
 	if (!conn || patience_ms == 0 || !cql_peer_is_silent(conn->owner, patience_ms))
 		return conn;
 	instead = choose_any(db, call, conn->owner);
-	if (!instead || instead->owner == not_this)
+	if (instead && instead->owner == not_this)
+		instead = cql_peers_choose_last_heard(db, not_this);
+	if (!instead)
 		return conn;
 	if (!cql_peer_is_silent(instead->owner, patience_ms))
 		return instead;

@@ -595,6 +595,21 @@ struct cql_conn *cql_peers_choose(struct cql *db, const struct cql_peer *not_thi
 	return conn || !not_this ? conn : any_with_room(not_this);
 }
 
+struct cql_conn *cql_peers_choose_last_heard(const struct cql *db, const struct cql_peer *not_this)
+{
+	const struct cql_peer *best = NULL;
+
+	for (unsigned i = 0; i < db->n_peers; i++) {
+		const struct cql_peer *peer = db->peers[i];
+
+		if (peer == not_this || !any_with_room(peer))
+			continue;
+		if (!best || peer->answered_ms > best->answered_ms)
+			best = peer;
+	}
+	return best ? any_with_room(best) : NULL;
+}
+
 static struct cql_conn *to_teller(const struct cql_peer *peer)
 {
 	for (unsigned c = 0; (peer->named || !peer->left) && c < places(peer); c++)

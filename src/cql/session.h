@@ -232,6 +232,8 @@ void cql_peers_free(struct cql *db);
 /* The least busy connection that has room, of a local node if there is one, best in the rack to
  * prefer, and of another one than `not_this` if there is one; NULL: none has. */
 struct cql_conn *cql_peers_choose(struct cql *db, const struct cql_peer *not_this);
+/* A connection with room to the node that answered last, apart from `not_this`; NULL if there is none. */
+struct cql_conn *cql_peers_choose_last_heard(const struct cql *db, const struct cql_peer *not_this);
 /* For the question which nodes there are, which `named` ones are asked too.  If one has failed to answer
  * it, the next: so each has its turn.  Another one is opened to take its calls, and then it is ended
  * once it is not control.conn. */

@@ -136,6 +136,24 @@ static void a_condition_does_not_go_to_a_node_that_is_known_to_be_silent(void **
 	rig->put = plain;
 }
 
+static void a_second_try_does_not_go_to_a_node_that_is_known_to_be_silent(void **state)
+{
+	struct rig *rig = *state;
+
+	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
+	wait_for_routes(rig);
+	tell_all(rig);
+	fake_scylla_order(&rig->server, "freeze 3");
+	for (int32_t id = 0; id < 60; id++)
+		assert_int_not_equal(get(rig, id), -2);
+	usleep(100 * 1000);
+	for (int32_t id = 0; id < 30; id++) {
+		fake_scylla_order(&rig->server, "fault op=EXECUTE do=hold");
+		assert_int_not_equal(get(rig, id), -2);
+		fake_scylla_order(&rig->server, "release");
+	}
+}
+
 #define HELD_READS 30
 
 /* The healthy nodes owe answers too, because their range reads wait for the frozen one. */
@@ -202,6 +220,7 @@ int main(void)
 		WITH_CLUSTER(a_first_prepare_goes_to_another_node_too),
 		WITH_CLUSTER(range_reads_leave_other_reads_their_second_try),
 		WITH_CLUSTER(a_condition_does_not_go_to_a_node_that_is_known_to_be_silent),
+		WITH_CLUSTER(a_second_try_does_not_go_to_a_node_that_is_known_to_be_silent),
 		WITH_CLUSTER(a_condition_goes_to_the_node_that_answered_last_if_all_are_silent),
 		WITH_CLUSTER(a_repeatable_statement_outlasts_nodes_that_forget_it),
 	};
