@@ -455,11 +455,23 @@ static void ask_another(struct cql *db, struct cql_call *call)
 		wait_for_room(db, call);
 }
 
-/* Range reads wait in great numbers, and must not use up the budget of other calls. */
-static bool pay_for_try(struct cql *db, const struct cql_call *call)
+static bool any_node_is_silent(const struct cql *db)
+{
+	for (unsigned i = 0; i < db->n_peers; i++)
+		if (cql_peer_is_silent(db->peers[i], db->options.speculate_ms))
+			return true;
+	return false;
+}
+
+/* Range reads wait in great numbers, and must not use up the budget of other calls.  The budget guards
+ * against overload, so it does not limit their tries on a node that answers while another is silent. */
+static bool pay_for_try(struct cql *db, const struct cql_call *call, const struct cql_conn *conn)
 {
 	const unsigned reserve = keeps_speculating(call) ? CQL_BUDGET_FULL / 2 : 0;
+	const bool answers = !cql_peer_is_silent(conn->owner, db->options.speculate_ms);
 
+	if (keeps_speculating(call) && answers && any_node_is_silent(db))
+		return true;
 	if (db->budget < reserve + CQL_BUDGET_RETRY)
 		return false;
 	db->budget -= CQL_BUDGET_RETRY;
@@ -467,10 +479,11 @@ static bool pay_for_try(struct cql *db, const struct cql_call *call)
 }
 
 /* The pauses alone bound the speculations of a range read that has waited long. */
-static bool pay_for_speculation(struct cql *db, const struct cql_call *call)
+static bool pay_for_speculation(struct cql *db, const struct cql_call *call,
+				const struct cql_conn *conn)
 {
 	return (keeps_speculating(call) && call->speculations >= SPECULATIONS_PAID) ||
-	       pay_for_try(db, call);
+	       pay_for_try(db, call, conn);
 }
 
 /* The pauses between speculations double, so that a read that is merely slow gets its time. */
@@ -482,14 +495,6 @@ static bool speculation_is_due(const struct cql *db, const struct cql_call *call
 	return !keeps_speculating(call) || waited_ms >= pauses * db->options.speculate_ms;
 }
 
-static bool any_node_is_silent(const struct cql *db)
-{
-	for (unsigned i = 0; i < db->n_peers; i++)
-		if (cql_peer_is_silent(db->peers[i], db->options.speculate_ms))
-			return true;
-	return false;
-}
-
 /* Each try has an even chance of meeting a frozen replica, so growing pauses alone make for long waits.
  * Between two speculations the newer try is therefore replaced, while the older one keeps its time. */
 static void replace_newer_try(struct cql *db, struct cql_call *call)
@@ -498,7 +503,7 @@ static void replace_newer_try(struct cql *db, struct cql_call *call)
 
 	if (call->other && any_node_is_silent(db))
 		conn = choose(db, call, call->other->owner);
-	if (!conn || conn->owner == call->other->owner || !pay_for_try(db, call)) {
+	if (!conn || conn->owner == call->other->owner || !pay_for_try(db, call, conn)) {
 		speculate_later(db, call);
 		return;
 	}
@@ -513,7 +518,7 @@ static void speculate(struct cql *db, struct cql_call *call)
 {
 	struct cql_conn *conn = choose(db, call, call->conn->owner);
 
-	if (!conn || conn->owner == call->conn->owner || !pay_for_speculation(db, call)) {
+	if (!conn || conn->owner == call->conn->owner || !pay_for_speculation(db, call, conn)) {
 		if (keeps_speculating(call)) {
 			call->speculations++;
 			speculate_later(db, call);

@@ -194,6 +194,7 @@ class Frozen(OnNodes):
             end = time.monotonic() + self.FROZEN_S
             while time.monotonic() < end:
                 self.assertEqual({p.status(pin) for p in members for pin in pins}, {"queued"})
+                self.assertEqual(self.listed(first), set(pins))
                 time.sleep(0.5)
             self.assertEqual([len(p.members()) for p in members], [2, 2])
             self.nodes.run("resume", node)

@@ -116,6 +116,47 @@ static void range_reads_leave_other_reads_their_second_try(void **state)
 	assert_int_equal(get(rig, 1), 111);
 }
 
+#define UNLUCKY_READS 100
+
+static atomic_uint failed;
+
+static void count_result(struct cql_call *call UNUSED, struct cql_rows *rows UNUSED,
+			 const struct err *err)
+{
+	failed += err != NULL;
+	ended++;
+}
+
+static void tries_on_answering_nodes_go_on_beyond_the_retry_budget(void **state)
+{
+	struct rig *rig = *state;
+	struct cql_call *calls = arena_new_array(rig->mem, struct cql_call, UNLUCKY_READS);
+	CLEANUP(buf_free) struct buf values = { 0 };
+	struct cql_statement *range;
+
+	open_another(rig, &(struct cql_options){ .speculate_ms = 200 });
+	tell_all(rig);
+	must(rig, cql_prepare(rig->db, "SELECT n FROM t.t WHERE token(id) > ?", &range, &rig->err));
+	cql_put_bigint(&values, 0);
+	fake_scylla_order(&rig->server, "freeze 3");
+	fake_scylla_order(&rig->server, "fault op=EXECUTE like=token do=drop times=1500");
+	ended = 0;
+	for (unsigned i = 0; i < UNLUCKY_READS; i++) {
+		calls[i] = (struct cql_call){ .statement = range,
+					      .values = buf_slice(&values),
+					      .n_values = 1,
+					      .idempotent = true,
+					      .near = 1,
+					      .done = count_result };
+		cql_start(rig->db, &calls[i]);
+	}
+	for (int32_t id = 0; ended < UNLUCKY_READS; id++) {
+		(void)get(rig, id);
+		usleep(20 * 1000);
+	}
+	assert_int_equal(failed, 0);
+}
+
 static void a_condition_does_not_go_to_a_node_that_is_known_to_be_silent(void **state)
 {
 	struct rig *rig = *state;
@@ -219,6 +260,7 @@ int main(void)
 		WITH_CLUSTER(a_range_read_that_lasts_many_pauses_gets_its_answer),
 		WITH_CLUSTER(a_first_prepare_goes_to_another_node_too),
 		WITH_CLUSTER(range_reads_leave_other_reads_their_second_try),
+		WITH_CLUSTER(tries_on_answering_nodes_go_on_beyond_the_retry_budget),
 		WITH_CLUSTER(a_condition_does_not_go_to_a_node_that_is_known_to_be_silent),
 		WITH_CLUSTER(a_second_try_does_not_go_to_a_node_that_is_known_to_be_silent),
 		WITH_CLUSTER(a_condition_goes_to_the_node_that_answered_last_if_all_are_silent),
