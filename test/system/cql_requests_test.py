@@ -21,6 +21,7 @@ TRIES = 5
 BULK = 100
 SWEPT = 500
 PERIODIC = {"read event_log", "read owner_totals"}  # by jobs that run once a minute
+OF_TIMERS = {"write event_log", "read owner_pins", "read owner_stripes", "read api_keys"}  # a few in a long count
 ACCEPT = Counts(
     {
         "write wake": 2,  # and its deletion
@@ -43,6 +44,20 @@ CREATE = ACCEPT + Counts(
     }
 )
 THREE_REPLICAS = CREATE + Counts({"write placements_by_cid": 2, "read pins_by_cid": 1, "write pins_by_peer": 2})
+WAITED = CREATE + Counts(
+    {
+        "read pins_by_cid": 1,
+        "read placements_by_cid": 2,
+        "read owner_pins": 1,
+        "write wake": 2,
+        "write placements_by_cid": 1,
+        "write pins_by_peer": 1,
+        "write peer_open": 2,
+    }
+)
+WAITED_IN_FETCH = WAITED + Counts({"write owner_pins": 1, "write owner_totals": 1})
+WAITED_IN_QUEUE = WAITED + Counts({"read pins_by_cid": 2})
+PLANNED_ELSEWHERE = Counts({"read pins_by_cid": 1, "read placements_by_cid": 1, "read owner_pins": 1})
 KNOWN_CID = ACCEPT + Counts({"read pins_by_cid": 2, "read placements_by_cid": 3, "write event_log": 1})
 DELETE = Counts(
     {
@@ -191,16 +206,8 @@ class Waiting:
     WAIT_S = 50  # until no wake row is left, and for some polls of the worker after that
 
     def test_a_pin_that_waits_for_its_node(self):
-        """On a busy machine a quick fetch can last 300 ms and so cost a report.  One try without that is enough."""
-        for attempt in range(3):
-            counts = self.requests_of_waiting_pins(f"waiting{attempt}")
-            if counts.total() / (2 * self.EACH) <= self.PER_PIN:
-                break
-        self.assertLessEqual(counts.total() / (2 * self.EACH), self.PER_PIN, counts)
-
-    def requests_of_waiting_pins(self, name):
-        """The first pins wait in their fetches, and the others in the worker's queue."""
-        c = cluster(self, name, 1, n_servers=self.SERVERS, worker_resync="1s", worker_patience="1h",
+        """The first pins wait in their fetches, and the others in the worker's queue before a short fetch."""
+        c = cluster(self, "waiting", 1, n_servers=self.SERVERS, worker_resync="1s", worker_patience="1h",
                     worker_stall_timeout="2h", worker_max_fetches=str(self.EACH), planner_peers_refresh="2s")
         c.settle(4)
         c.measure_whole(c.create, 1)
@@ -217,8 +224,13 @@ class Waiting:
         before, polls = c.counts(), c.scylla.count("read peer_open")
         servers.until(lambda: c.scylla.count("read peer_open") >= polls + 3, "the worker has polled")
         self.assertEqual((c.held(), since(before)), (1, Counts()))  # so an hour costs no more
-        c.measure_whole(lambda: None, 2 * self.EACH)
-        return since(start)
+        c.measure_whole(lambda: c.kubos[0].fault("slow", on="pin/add", ms=2000, times=self.EACH), 2 * self.EACH)
+        kinds = [WAITED_IN_FETCH + self.PLANNING, WAITED_IN_QUEUE + self.PLANNING]
+        self.assertEqual([kind.total() for kind in kinds], [self.PER_PIN] * 2)
+        of_timers = since(start) - sum(kinds * self.EACH, Counts())
+        servers.say(f"requests of timers: {dict(of_timers)}")
+        self.assertLessEqual(set(of_timers), OF_TIMERS, of_timers)
+        self.assertLess(max(of_timers.values(), default=0), 2 * self.EACH, of_timers)  # fewer than one per pin
 
     def test_idle(self):
         c = cluster(self, "idle", 1, n_servers=self.SERVERS, members=True)
@@ -237,17 +249,17 @@ class Waiting:
 
 
 class OneServer(Waiting, servers.Story):
-    SERVERS, PER_PIN = 1, 27
+    SERVERS, PER_PIN, PLANNING = 1, 27, Counts()
 
 
 class TwoServers(Waiting, servers.Story):
-    SERVERS, PER_PIN = 2, 30
+    SERVERS, PER_PIN, PLANNING = 2, 30, PLANNED_ELSEWHERE
 
     def test_a_new_pin(self):
         """If the other server plans it, that one reads the CID and the pin's row."""
         c = cluster(self, "new", 1, n_servers=2, planner_peers_refresh="1s")
         c.settle(4)
-        most = CREATE + Counts({"read pins_by_cid": 1, "read placements_by_cid": 1, "read owner_pins": 1})
+        most = CREATE + PLANNED_ELSEWHERE
         self.assertEqual(most.total(), 18)
         for _ in range(4):
             self.assertEqual(fewest(lambda: c.measure_whole(c.create, 1), most) - most, Counts())

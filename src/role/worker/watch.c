@@ -2,7 +2,8 @@
 #include "base/alloc.h"
 #include "role/worker/node.h"
 
-#define TELL_US (300 * US_PER_MS) /* a fetch that lasts so long is reported as running */
+#define TELL_US     (300 * US_PER_MS) /* a fetch that lasts so long is reported as running */
+#define TELL_MAX_US (15 * US_PER_S)   /* the same, after a long wait in the queue */
 
 static void move(struct node *node, struct task *t, bool patient)
 {
@@ -58,11 +59,22 @@ static void lend_slots(struct node *node)
 		move(node, t, true);
 }
 
+/* On a cluster, a report for a copy that has waited costs about as much as a new pin.  So a first fetch stays
+ * `queued` for another quarter of its wait, and most fetches of a backlog are reported only when they end. */
+static int64_t report_delay(const struct task *t)
+{
+	const int64_t quarter = (t->started_at - t->received_at) / 4;
+
+	if (t->copy.stamp > 0 || quarter < TELL_US)
+		return TELL_US;
+	return quarter < TELL_MAX_US ? quarter : TELL_MAX_US;
+}
+
 /* Looks at one fetch; *next: when to look again. */
 static bool watch(struct node *node, struct task *t, int64_t now, int64_t *next, struct err *err)
 {
 	int64_t patience = node->worker->policy.patience_us;
-	int64_t tell_at = t->started_at + TELL_US;
+	int64_t tell_at = t->started_at + report_delay(t);
 
 	if (!t->told_pinning && now >= tell_at) { /* what is done at once is reported once */
 		t->told_pinning = true;
