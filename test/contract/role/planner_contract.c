@@ -189,9 +189,45 @@ static void messages_are_handled_while_the_queue_cannot_be_read(void **state UNU
 	assert_int_equal(looks_left(r), 0);
 }
 
+/* The longest time that rows without a hint wait for an idle planner on a cluster. */
+static int64_t longest_wait_when_idle(bool default_poll)
+{
+	CLEANUP(roles_free) struct roles *r = roles_new(&(struct roles_options){ .nodes = 1 });
+	int64_t longest = 0;
+
+	failing_store_use_cursors(&r->failing);
+	planner_free(r->planner);
+	r->planner = planner_new(&(struct planner_options){ .replan = roles_replan(r),
+							    .poll_us = US_PER_S,
+							    .polls_less_when_idle = default_poll,
+							    .batch_max = ROWS });
+	for (int64_t phase = 0; phase < 20 * US_PER_S; phase += US_PER_S) {
+		int64_t waited = 0;
+
+		roles_run(r, US_PER_MIN + phase);
+		add_looks(r, 0);
+		for (; looks_left(r) > 0 && waited < US_PER_MIN; waited += 500 * US_PER_MS)
+			roles_run(r, 500 * US_PER_MS);
+		longest = waited > longest ? waited : longest;
+	}
+	return longest;
+}
+
+static void an_idle_planner_finds_rows_of_other_writers_within_10_seconds(void **state UNUSED)
+{
+	assert_in_range(longest_wait_when_idle(true), 5 * US_PER_S, 10 * US_PER_S);
+}
+
+static void an_idle_planner_obeys_an_explicit_poll_interval(void **state UNUSED)
+{
+	assert_in_range(longest_wait_when_idle(false), 0, US_PER_S);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_idle_planner_finds_rows_of_other_writers_within_10_seconds),
+		cmocka_unit_test(an_idle_planner_obeys_an_explicit_poll_interval),
 		cmocka_unit_test(only_owned_shards_are_read_and_gained_ones_at_once),
 		cmocka_unit_test(a_restart_begins_at_the_cursor_and_still_finds_older_rows),
 		cmocka_unit_test(messages_are_handled_while_the_queue_cannot_be_read),

@@ -1,5 +1,6 @@
 /* Rule R11: a copy of a wanted CID is removed only after the other copies were confirmed. */
 #include "contract/role/worker_roles.h"
+#include "service/drains.h"
 
 static const struct pin_ask one_copy = { .given = ASK_REPLICAS, .rf_min = 1, .rf_max = 1 };
 static const struct pin_ask two_copies = { .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 };
@@ -396,9 +397,38 @@ static void both_copies_stay_while_the_remaining_one_cannot_be_checked(void **st
 	assert_int_equal(copy_check(&remaining), CHECK_INTACT);
 }
 
+static enum unpin_verdict verdict_on_first_node(struct roles *r)
+{
+	struct unpin_check check = { .cid = roles_cid(r, 1) };
+	struct err err;
+
+	assert_true(cluster_check_unpins(r->cluster, PEER, &check, 1, r->mem, &err));
+	return check.verdict;
+}
+
+static void a_drain_that_allows_fewer_copies_sees_a_node_without_one(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 3 });
+	const struct documents docs = { .store = r->store, .clock = &r->clock };
+	struct err err;
+
+	roles_wish(r, 3, PEER_PAUSED);
+	roles_run(r, US_PER_MIN);
+	roles_pin(r, "ada", 1, &two_copies);
+	roles_run(r, 5 * US_PER_S);
+	assert_true(drains_allow_fewer(&docs, PEER, true, &err));
+	roles_wish(r, PEER, PEER_DRAINING);
+	for (int i = 0; i < 1000 && roles_copy(r, 1, PEER).desired; i++)
+		roles_run(r, 100 * US_PER_MS);
+	assert_int_equal(verdict_on_first_node(r), UNPIN_CONFIRM);
+	roles_wish(r, 3, PEER_ACTIVE);
+	assert_int_equal(verdict_on_first_node(r), UNPIN_KEEP);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_drain_that_allows_fewer_copies_sees_a_node_without_one),
 		cmocka_unit_test(a_confirmation_changes_no_stored_state),
 		cmocka_unit_test(a_missing_copy_is_repaired_before_the_removal),
 		cmocka_unit_test(the_survivor_is_desired_again_when_the_repair_hangs),
