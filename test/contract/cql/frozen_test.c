@@ -11,18 +11,25 @@
 #include "cql/value.h"
 #include "rig.h"
 
-static void a_range_read_is_tried_until_it_avoids_the_frozen_replica(void **state)
+static struct cql_call open_with_range_read(struct rig *rig, uint32_t speculate_ms)
 {
-	struct rig *rig = *state;
 	CLEANUP(buf_free) struct buf values = { 0 };
 	struct cql_call call = { .idempotent = true, .n_values = 1, .near = 1 };
-	struct cql_rows rows;
 
-	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
+	open_another(rig, &(struct cql_options){ .speculate_ms = speculate_ms });
 	must(rig, cql_prepare(rig->db, "SELECT n FROM t.t WHERE token(id) > ?", &call.statement,
 			      &rig->err));
 	cql_put_bigint(&values, 0);
-	call.values = buf_slice(&values);
+	call.values = arena_copy(rig->mem, buf_slice(&values));
+	return call;
+}
+
+static void a_range_read_is_tried_until_it_avoids_the_frozen_replica(void **state)
+{
+	struct rig *rig = *state;
+	struct cql_call call = open_with_range_read(rig, 20);
+	struct cql_rows rows;
+
 	fake_scylla_order(&rig->server, "freeze 3");
 	for (unsigned i = 0; i < 10; i++)
 		must(rig, cql_run(rig->db, &call, rig->mem, &rows, &rig->err));
@@ -33,15 +40,9 @@ static void a_range_read_is_tried_until_it_avoids_the_frozen_replica(void **stat
 static void a_range_read_outlasts_a_run_of_tries_that_meet_the_frozen_replica(void **state)
 {
 	struct rig *rig = *state;
-	CLEANUP(buf_free) struct buf values = { 0 };
-	struct cql_call call = { .idempotent = true, .n_values = 1, .near = 1 };
+	struct cql_call call = open_with_range_read(rig, 20);
 	struct cql_rows rows;
 
-	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
-	must(rig, cql_prepare(rig->db, "SELECT n FROM t.t WHERE token(id) > ?", &call.statement,
-			      &rig->err));
-	cql_put_bigint(&values, 0);
-	call.values = buf_slice(&values);
 	fake_scylla_order(&rig->server, "freeze 3");
 	fake_scylla_order(&rig->server, "fault op=EXECUTE like=token do=hold times=20");
 	must(rig, cql_run(rig->db, &call, rig->mem, &rows, &rig->err));
@@ -51,15 +52,9 @@ static void a_range_read_outlasts_a_run_of_tries_that_meet_the_frozen_replica(vo
 static void a_range_read_that_lasts_many_pauses_gets_its_answer(void **state)
 {
 	struct rig *rig = *state;
-	CLEANUP(buf_free) struct buf values = { 0 };
-	struct cql_call call = { .idempotent = true, .n_values = 1, .near = 1 };
+	struct cql_call call = open_with_range_read(rig, 20);
 	struct cql_rows rows;
 
-	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
-	must(rig, cql_prepare(rig->db, "SELECT n FROM t.t WHERE token(id) > ?", &call.statement,
-			      &rig->err));
-	cql_put_bigint(&values, 0);
-	call.values = buf_slice(&values);
 	fake_scylla_order(&rig->server, "fault op=EXECUTE like=token do=slow ms=200 times=0");
 	must(rig, cql_run(rig->db, &call, rig->mem, &rows, &rig->err));
 	assert_true(fake_scylla_count(&rig->server, "slow") > 0);
@@ -131,23 +126,15 @@ static void tries_on_answering_nodes_go_on_beyond_the_retry_budget(void **state)
 {
 	struct rig *rig = *state;
 	struct cql_call *calls = arena_new_array(rig->mem, struct cql_call, UNLUCKY_READS);
-	CLEANUP(buf_free) struct buf values = { 0 };
-	struct cql_statement *range;
+	const struct cql_call range = open_with_range_read(rig, 200);
 
-	open_another(rig, &(struct cql_options){ .speculate_ms = 200 });
 	tell_all(rig);
-	must(rig, cql_prepare(rig->db, "SELECT n FROM t.t WHERE token(id) > ?", &range, &rig->err));
-	cql_put_bigint(&values, 0);
 	fake_scylla_order(&rig->server, "freeze 3");
 	fake_scylla_order(&rig->server, "fault op=EXECUTE like=token do=drop times=1500");
 	ended = 0;
 	for (unsigned i = 0; i < UNLUCKY_READS; i++) {
-		calls[i] = (struct cql_call){ .statement = range,
-					      .values = buf_slice(&values),
-					      .n_values = 1,
-					      .idempotent = true,
-					      .near = 1,
-					      .done = count_result };
+		calls[i] = range;
+		calls[i].done = count_result;
 		cql_start(rig->db, &calls[i]);
 	}
 	for (int32_t id = 0; ended < UNLUCKY_READS; id++) {
