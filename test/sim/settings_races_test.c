@@ -367,6 +367,47 @@ static void a_change_waits_for_a_conditional_removal(void **state UNUSED)
 	}
 }
 
+/* The change starts first.  Returns the same bits as run(). */
+static unsigned run_beside_stalled_removal(struct schedule at)
+{
+	CLEANUP(pair_free) struct server_pair *p = pair_new_shared();
+	struct crossing c = { .pair = p, .writer = by_removal, .changes = SETTING_NAME };
+	unsigned more = 0;
+
+	prepare(&c);
+	(at.first_is_ahead ? &p->first : &p->other)->ahead_us = US_PER_S;
+	pair_begin(&p->other, other_revises);
+	more |= pair_advance(&p->other, at.other) ? 2 : 0;
+	pair_begin(&p->first, by_removal);
+	more |= pair_advance(&p->first, at.first) ? 1 : 0;
+	pair_finish(&p->other);
+	pair_expect(p, c.other != NO_ANSWER, "the change failed");
+	pair_expect(p, c.other != REFUSED || !pair_row(p), "a pin that was not found is listed");
+	if (at.killed)
+		pair_kill(&p->first);
+	pair_finish(&p->first);
+	pair_run(p, 70 * US_PER_S); /* until the wake rows are due */
+	pair_check_rows(p);
+	pair_check_totals(p);
+	if (p->fault)
+		fail_msg("after %u and %u statements%s: %s", at.other, at.first,
+			 at.killed ? " and a kill" : "", p->fault);
+	return more;
+}
+
+static void a_change_that_finds_its_pin_removed_leaves_no_row(void **state UNUSED)
+{
+	for (unsigned variant = 0; variant < 4; variant++) {
+		struct schedule at = { .first_is_ahead = variant & 1, .killed = variant & 2 };
+
+		for (unsigned more = 2; more & 2; at.other++) {
+			at.first = 0;
+			while ((more = run_beside_stalled_removal(at)) & 1)
+				at.first++;
+		}
+	}
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -375,6 +416,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_conditional_change_never_overwrites_a_concurrent_one),
 		cmocka_unit_test(a_conditional_removal_and_a_change_exclude_each_other),
 		cmocka_unit_test(a_change_waits_for_a_conditional_removal),
+		cmocka_unit_test(a_change_that_finds_its_pin_removed_leaves_no_row),
 		cmocka_unit_test(a_replacement_inherits_a_concurrent_change),
 	};
 

@@ -549,6 +549,7 @@ bool verb_confirm_revision(struct verb_call *v, struct entry *e, struct err *err
 	const struct pins_options *o = &v->pins->options;
 	const struct pin_item *item = &e->item;
 	struct cid_view view;
+	size_t wrong;
 
 	if (item->overtaken)
 		return err_set(err, ERR_TIMEOUT, "the pin was replaced by a concurrent call");
@@ -558,9 +559,11 @@ bool verb_confirm_revision(struct verb_call *v, struct entry *e, struct err *err
 		return true;
 	if (!await_removal(v, item, err) || !store_view(o->store, item->cid, v->mem, &view, err))
 		return false;
-	if (was_removed(&view, v->call->owner, &item->id))
-		*e->result = (struct pins_result){ .outcome = PINS_NOT_FOUND, .why = "" };
-	return true;
+	if (!was_removed(&view, v->call->owner, &item->id))
+		return true;
+	*e->result = (struct pins_result){ .outcome = PINS_NOT_FOUND, .why = "" };
+	/* The removal may not have deleted the pin's row yet, which shows the refused change. */
+	return store_repair(o->store, &item->cid, 1, false, &wrong, err);
 }
 
 /* A claim that cannot be released expires after OP_RUN_US. */
