@@ -20,8 +20,9 @@ from cql_requests import CACHED, Cluster, Counts
 TRIES = 5
 BULK = 100
 SWEPT = 500
-PERIODIC = {"read event_log", "read owner_totals"}  # by jobs that run once a minute
-OF_TIMERS = {"write event_log", "read owner_pins", "read owner_stripes", "read api_keys"}  # a few in a long count
+PERIODIC = {"read event_log", "read owner_totals", "read owner_stripes", "read api_keys"}  # once or twice a minute
+# Pins share these tables with audit checkpoints, periodic jobs, and the check of a node's newest CID in its report.
+OF_TIMERS = {"write event_log", "read owner_pins", "read pins_by_cid", "read placements_by_cid"}
 ACCEPT = Counts(
     {
         "write wake": 2,  # and its deletion
@@ -224,6 +225,8 @@ class Waiting:
         before, polls = c.counts(), c.scylla.count("read peer_open")
         servers.until(lambda: c.scylla.count("read peer_open") >= polls + 3, "the worker has polled")
         self.assertEqual((c.held(), since(before)), (1, Counts()))  # so an hour costs no more
+        # Polls this frequent would overtake some reports, which the worker then repeats.
+        c.scylla.order("fault of=peer_open like=^SELECT do=empty times=0")
         c.measure_whole(lambda: c.kubos[0].fault("slow", on="pin/add", ms=2000, times=self.EACH), 2 * self.EACH)
         kinds = [WAITED_IN_FETCH + self.PLANNING, WAITED_IN_QUEUE + self.PLANNING]
         self.assertEqual([kind.total() for kind in kinds], [self.PER_PIN] * 2)

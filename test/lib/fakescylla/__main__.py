@@ -30,6 +30,7 @@ Orders:
           flags: the answer says that it has what these stand for, and has not; quit: as hold, but the
           connection gets an error on stream 0 and is not served any more, as when ScyllaDB shuts down in
           the middle of a frame.  What a node was not told of suffers nothing: it says so)
+          do=empty: a SELECT finds no rows
           do=slow ms=50: the answer comes this much later, and others overtake it
           do=part: of a batch, the statements on `of` wait with the answer for `release`, as tables do in ScyllaDB
           of=TABLE: only of prepared statements on this table, named without _v5; like=REGEX: with such a text
@@ -265,6 +266,7 @@ class Connection:
         self.keyspace, self.registered, self.metadata_id, self.lz4 = None, False, False, False
         self.tablets, self.payload = False, {}  # is it to hear of them; of the next answer
         self.more = False  # rows than there are in the next answer
+        self.empty = False  # the next answer has no rows
         self.user = None
         self.quit = False  # nothing is served any more
         shards, nat = self.cluster.options.shards, self.cluster.options.nat
@@ -392,7 +394,7 @@ class Connection:
                 self.writer.transport.abort()
             return
         await self.delay(0 if do == "slow" else int(fault.get("ms", 0)) / 1000)
-        self.more = do == "more"
+        self.more, self.empty = do == "more", do == "empty"
         try:
             if do == "error":
                 raise ordered_error(fault)
@@ -635,6 +637,8 @@ class Connection:
         if said["do"] == "select":
             found = database.select(said, values, keyspace, page, state, self.node.system)
             found.rows += found.rows[-1:] if self.more else []
+            if self.empty:
+                found.rows.clear()
             self.cluster.counts[f"rows {said['table'][-1].removesuffix('_v5')}"] += len(found.rows)
             self.cluster.counts["empty pages"] += bool(found.state and not found.rows)
         elif said["do"] in ("insert", "update", "delete"):
