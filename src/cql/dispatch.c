@@ -197,31 +197,26 @@ static struct cql_conn *choose_any(struct cql *db, const struct cql_call *call,
 	return conn ? conn : cql_peers_choose(db, not_this);
 }
 
-static uint64_t answered_ms(const struct cql_conn *conn)
+static bool is_silent(const struct cql *db, const struct cql_conn *conn)
 {
-	const struct cql_peer *peer = conn->owner;
-
-	return peer->answered_ms;
+	return db->options.speculate_ms > 0 &&
+	       cql_peer_is_silent(conn->owner, db->options.speculate_ms);
 }
 
 /* A frozen node keeps its connections open, and a conditional statement could not leave it again.
- * Healthy nodes look silent too while their range reads wait for it, but they answered more recently. */
+ * Healthy nodes look silent too while their range reads wait for it. */
 static struct cql_conn *choose(struct cql *db, const struct cql_call *call,
 			       const struct cql_peer *not_this)
 {
-	const uint64_t patience_ms = db->options.speculate_ms;
 	struct cql_conn *conn = choose_any(db, call, not_this), *instead;
 
-	if (!conn || patience_ms == 0 || !cql_peer_is_silent(conn->owner, patience_ms))
+	if (!conn || !is_silent(db, conn))
 		return conn;
 	instead = choose_any(db, call, conn->owner);
-	if (instead && instead->owner == not_this)
-		instead = cql_peers_choose_last_heard(db, not_this);
-	if (!instead)
-		return conn;
-	if (!cql_peer_is_silent(instead->owner, patience_ms))
+	if (instead && instead->owner != not_this && !is_silent(db, instead))
 		return instead;
-	return answered_ms(instead) > answered_ms(conn) ? instead : conn;
+	instead = cql_peers_choose_best_heard(db, not_this, db->options.speculate_ms);
+	return instead && instead->owner != conn->owner ? instead : conn;
 }
 
 static void put_batch(struct buf *out, const struct cql_call *call, const struct cql_params *params)
@@ -468,7 +463,7 @@ static bool any_node_is_silent(const struct cql *db)
 static bool pay_for_try(struct cql *db, const struct cql_call *call, const struct cql_conn *conn)
 {
 	const unsigned reserve = keeps_speculating(call) ? CQL_BUDGET_FULL / 2 : 0;
-	const bool answers = !cql_peer_is_silent(conn->owner, db->options.speculate_ms);
+	const bool answers = !is_silent(db, conn);
 
 	if (keeps_speculating(call) && answers && any_node_is_silent(db))
 		return true;
@@ -535,6 +530,15 @@ static void speculate(struct cql *db, struct cql_call *call)
 	send_on(db, conn, call);
 }
 
+/* A range read may have waited for another node, so it says nothing about this one. */
+static void note_timeout(struct cql *db, const struct cql_call *call)
+{
+	struct cql_peer *peer = call->conn->owner;
+
+	if (call->near == 0)
+		peer->timed_out_ms = uv_now(&db->loop);
+}
+
 void cql_dispatch_due(struct cql *db, struct cql_call *call)
 {
 	struct err err = { 0 };
@@ -561,6 +565,7 @@ void cql_dispatch_due(struct cql *db, struct cql_call *call)
 		if (call->other)
 			note_try(call, call->other);
 		note_try(call, call->conn);
+		note_timeout(db, call);
 		err_set(&err, ERR_TIMEOUT, "the request timed out");
 	} else {
 		err_set(&err, call->maybe_done ? ERR_TIMEOUT : ERR_UNAVAILABLE,

@@ -299,6 +299,7 @@ static void on_answered(struct cql_conn *conn, void *call, struct cql_frame *fra
 
 	peer->db->now_us = conn->heard_us;
 	peer->answered_ms = conn->heard_ms;
+	peer->timed_out_ms = 0;
 	cql_dispatch_answer(conn, call, frame);
 }
 
@@ -595,7 +596,17 @@ struct cql_conn *cql_peers_choose(struct cql *db, const struct cql_peer *not_thi
 	return conn || !not_this ? conn : any_with_room(not_this);
 }
 
-struct cql_conn *cql_peers_choose_last_heard(const struct cql *db, const struct cql_peer *not_this)
+static bool is_likelier_to_answer(const struct cql_peer *a, const struct cql_peer *b, uint64_t ms)
+{
+	if (a->timed_out_ms != b->timed_out_ms)
+		return a->timed_out_ms < b->timed_out_ms;
+	if (cql_peer_is_silent(a, ms) != cql_peer_is_silent(b, ms))
+		return cql_peer_is_silent(b, ms);
+	return a->answered_ms > b->answered_ms;
+}
+
+struct cql_conn *cql_peers_choose_best_heard(const struct cql *db, const struct cql_peer *not_this,
+					     uint64_t ms)
 {
 	const struct cql_peer *best = NULL;
 
@@ -604,7 +615,7 @@ struct cql_conn *cql_peers_choose_last_heard(const struct cql *db, const struct 
 
 		if (peer == not_this || !any_with_room(peer))
 			continue;
-		if (!best || peer->answered_ms > best->answered_ms)
+		if (!best || is_likelier_to_answer(peer, best, ms))
 			best = peer;
 	}
 	return best ? any_with_room(best) : NULL;

@@ -73,8 +73,9 @@ struct cql_peer {
 	unsigned failures; /* to connect, in a row */
 	unsigned searches; /* for connections to missing shards, in vain */
 	uint64_t retry_at_ms;
-	uint64_t answered_ms; /* when it last answered a call */
-	struct err lost;      /* why the log says that it cannot be reached; code 0: it does not */
+	uint64_t answered_ms;  /* when it last answered a call */
+	uint64_t timed_out_ms; /* when a call last timed out on it; 0 if it has answered since */
+	struct err lost;       /* why the log says that it cannot be reached; code 0: it does not */
 };
 
 struct cql_keyspace {
@@ -232,8 +233,10 @@ void cql_peers_free(struct cql *db);
 /* The least busy connection that has room, of a local node if there is one, best in the rack to
  * prefer, and of another one than `not_this` if there is one; NULL: none has. */
 struct cql_conn *cql_peers_choose(struct cql *db, const struct cql_peer *not_this);
-/* A connection with room to the node that answered last, apart from `not_this`; NULL if there is none. */
-struct cql_conn *cql_peers_choose_last_heard(const struct cql *db, const struct cql_peer *not_this);
+/* A connection with room to the node that is most likely to answer, apart from `not_this`; NULL if there is
+ * none.  `ms` is as for cql_peer_is_silent(). */
+struct cql_conn *cql_peers_choose_best_heard(const struct cql *db, const struct cql_peer *not_this,
+					     uint64_t ms);
 /* For the question which nodes there are, which `named` ones are asked too.  If one has failed to answer
  * it, the next: so each has its turn.  Another one is opened to take its calls, and then it is ended
  * once it is not control.conn. */

@@ -184,42 +184,103 @@ static void a_second_try_does_not_go_to_a_node_that_is_known_to_be_silent(void *
 
 #define HELD_READS 30
 
-/* The healthy nodes owe answers too, because their range reads wait for the frozen one. */
-static void a_condition_goes_to_the_node_that_answered_last_if_all_are_silent(void **state)
+/* A new session in which `put` has a condition.  Returns a range read that every node has prepared. */
+static struct cql_call open_with_condition(struct rig *rig)
 {
-	struct rig *rig = *state;
-	struct cql_call *calls = arena_new_array(rig->mem, struct cql_call, HELD_READS);
-	CLEANUP(buf_free) struct buf values = { 0 };
-	struct cql_statement *plain, *range;
+	const struct cql_call range = open_with_range_read(rig, 20);
+	struct cql_rows rows;
 
-	open_another(rig, &(struct cql_options){ .speculate_ms = 20 });
 	wait_for_routes(rig);
-	plain = rig->put;
 	must(rig, cql_prepare(rig->db, "INSERT INTO t.t (id, n) VALUES (?, ?) IF NOT EXISTS",
 			      &rig->put, &rig->err));
-	must(rig, cql_prepare(rig->db, "SELECT n FROM t.t WHERE token(id) > ?", &range, &rig->err));
-	cql_put_bigint(&values, 0);
-	fake_scylla_order(&rig->server, "freeze 3 always");
+	for (unsigned i = 0; i < HELD_READS; i++) {
+		struct cql_call call = range;
+
+		call.near = 1 + i * (INT64_MAX / HELD_READS);
+		must(rig, cql_run(rig->db, &call, rig->mem, &rows, &rig->err));
+	}
+	return range;
+}
+
+/* The healthy nodes owe answers too, because their range reads wait for the frozen one. */
+static void freeze_and_silence_all(struct rig *rig, unsigned node, const struct cql_call *range)
+{
+	struct cql_call *calls = arena_new_array(rig->mem, struct cql_call, HELD_READS);
+
+	fake_scylla_order(&rig->server, arena_printf(rig->mem, "freeze %u always", node));
 	ended = 0;
 	for (unsigned i = 0; i < HELD_READS; i++) {
-		calls[i] = (struct cql_call){ .statement = range,
-					      .values = buf_slice(&values),
-					      .n_values = 1,
-					      .idempotent = true,
-					      .near = 1 + i * (INT64_MAX / HELD_READS),
-					      .timeout_ms = 500,
-					      .done = count_end };
+		calls[i] = *range;
+		calls[i].near = 1 + i * (INT64_MAX / HELD_READS);
+		calls[i].timeout_ms = 500;
+		calls[i].done = count_end;
 		cql_start(rig->db, &calls[i]);
 	}
 	while (ended < HELD_READS)
 		usleep(1000);
+}
+
+/* A row whose conditional writes go to this node. */
+static int32_t row_on(struct rig *rig, unsigned node)
+{
+	const char *counter = arena_printf(rig->mem, "node %u", node);
+	const unsigned before = fake_scylla_count(&rig->server, counter);
+	int32_t id = 0;
+
+	while (fake_scylla_count(&rig->server, counter) == before)
+		must(rig, put(rig, ++id, 1, false));
+	return id;
+}
+
+static void a_condition_goes_to_the_node_that_answered_last_if_all_are_silent(void **state)
+{
+	struct rig *rig = *state;
+	const struct cql_call range = open_with_condition(rig);
+
+	freeze_and_silence_all(rig, 3, &range);
 	for (int32_t id = 0; id < 60; id++)
 		assert_int_not_equal(get(rig, id), -2);
 	for (int32_t id = 0; id < 20; id++) {
 		usleep(40 * 1000);
 		must(rig, put(rig, id, 1, false));
 	}
-	rig->put = plain;
+}
+
+/* In one of the two rounds, the row's next replica has been silent for longer than the frozen node. */
+static void the_node_that_answered_last_need_not_be_the_next_replica(void **state)
+{
+	struct rig *rig = *state;
+
+	for (unsigned last = 1; last <= 2; last++) {
+		const struct cql_call range = open_with_condition(rig);
+		const int32_t frozen = row_on(rig, 3), healthy = row_on(rig, last);
+
+		usleep(5 * 1000);
+		must(rig, put(rig, frozen, 1, false));
+		usleep(5 * 1000);
+		must(rig, put(rig, healthy, 1, false));
+		freeze_and_silence_all(rig, 3, &range);
+		must(rig, put(rig, frozen, 1, false));
+		fake_scylla_order(&rig->server, "thaw 3");
+	}
+}
+
+static void a_condition_does_not_time_out_twice_on_the_node_that_answered_last(void **state)
+{
+	struct rig *rig = *state;
+	const struct cql_call range = open_with_condition(rig);
+	const int32_t id = row_on(rig, 3);
+	CLEANUP(buf_free) struct buf values = { 0 };
+	struct cql_call first = { .statement = rig->put, .n_values = 2, .timeout_ms = 100 };
+	struct cql_rows rows;
+
+	cql_put_int(&values, id);
+	cql_put_bigint(&values, 1);
+	first.values = buf_slice(&values);
+	freeze_and_silence_all(rig, 3, &range);
+	if (!cql_run(rig->db, &first, rig->mem, &rows, &rig->err))
+		assert_int_equal(rig->err.code, ERR_TIMEOUT);
+	must(rig, put(rig, id, 1, false));
 }
 
 static void a_repeatable_statement_outlasts_nodes_that_forget_it(void **state)
@@ -251,6 +312,8 @@ int main(void)
 		WITH_CLUSTER(a_condition_does_not_go_to_a_node_that_is_known_to_be_silent),
 		WITH_CLUSTER(a_second_try_does_not_go_to_a_node_that_is_known_to_be_silent),
 		WITH_CLUSTER(a_condition_goes_to_the_node_that_answered_last_if_all_are_silent),
+		WITH_CLUSTER(the_node_that_answered_last_need_not_be_the_next_replica),
+		WITH_CLUSTER(a_condition_does_not_time_out_twice_on_the_node_that_answered_last),
 		WITH_CLUSTER(a_repeatable_statement_outlasts_nodes_that_forget_it),
 	};
 

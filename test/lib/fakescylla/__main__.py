@@ -306,6 +306,8 @@ class Connection:
             self.writer.close()
 
     def send(self, stream, opcode, body, flags=0):
+        if self.writer.is_closing():
+            return
         if self.lz4 and opcode == wire.RESULT and not flags & 1:
             body, flags = wire.pack(body), flags | 1
         self.writer.write(bytes([0x84, flags]) + stream.to_bytes(2, "big", signed=True) +
