@@ -198,23 +198,27 @@ static bool join(struct roster *m, const struct lease *leases[MEMBERS_MAX], stru
 	return swap(m, no, &leases[no], true, mem, err);
 }
 
+/* After a timeout the client avoids the node that did not answer, and a pause would use up the lease. */
+static bool renew(struct roster *m, unsigned no, const struct lease **lease, struct arena *mem,
+		  struct err *err)
+{
+	if (swap(m, no, lease, true, mem, err))
+		return true;
+	return err->code == ERR_TIMEOUT && swap(m, no, lease, true, mem, err);
+}
+
 /* Needs no read, so that a slow one cannot cost the lease.  If the row has changed, keep_own() sees to it. */
 static bool renew_first(struct roster *m, struct arena *mem, struct err *err)
 {
 	const int64_t now = clock_mono_us(m->options.clock);
 	struct lease own = m->own;
 	const struct lease *lease = &own;
-	bool ok;
 
 	if (m->view.self == MEMBER_NONE || now < m->renew_at)
 		return true;
 	own.name = name_of(m->view.self, mem);
 	own.holder = slice_str(m->holder);
-	ok = swap(m, m->view.self, &lease, true, mem, err);
-	/* The client now avoids the node that did not answer, and a pause would use up the lease. */
-	if (!ok && err->code == ERR_TIMEOUT)
-		ok = swap(m, m->view.self, &lease, true, mem, err);
-	if (!ok)
+	if (!renew(m, m->view.self, &lease, mem, err))
 		return false;
 	if (lease != &own)
 		m->renew_at = now + m->options.lease_us / 3;
@@ -229,8 +233,7 @@ static bool keep_own(struct roster *m, const struct lease *leases[MEMBERS_MAX], 
 
 	if (no != MEMBER_NONE && now < m->renew_at)
 		return true;
-	if (!(no == MEMBER_NONE ? join(m, leases, mem, err)
-				: swap(m, no, &leases[no], true, mem, err)))
+	if (!(no == MEMBER_NONE ? join(m, leases, mem, err) : renew(m, no, &leases[no], mem, err)))
 		return false;
 	m->renew_at = now + m->options.lease_us / 3;
 	m->has_joined |= find_own(m, leases) != MEMBER_NONE;

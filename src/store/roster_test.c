@@ -114,6 +114,42 @@ static void shards_from_another_member_are_settled_after_half_a_lease(void **sta
 	assert_int_equal(settled(b), ~(uint64_t)UINT32_MAX);
 }
 
+struct slow_store {
+	struct test_store t;
+	bool is_slow;
+	unsigned lost_swaps;
+};
+
+/* One read lasts until the renewal is due, and the swap after it is lost. */
+static enum store_mem_fate slow_fate(void *ctx, void *instance UNUSED, enum store_mem_call call,
+				     const struct store_write *write UNUSED)
+{
+	struct slow_store *s = ctx;
+
+	if (s->is_slow && call == STORE_MEM_READ)
+		s->t.now = TEST_START_US + LEASE_US / 3;
+	if (!s->is_slow || call != STORE_MEM_SWAP)
+		return FATE_LAND;
+	s->is_slow = false;
+	s->lost_swaps++;
+	return FATE_LOST;
+}
+
+static void a_renewal_that_falls_due_during_the_read_gets_a_second_try(void **state UNUSED)
+{
+	struct slow_store s = { 0 };
+	struct roster *a;
+
+	test_store_open(&s.t, &(struct store_mem_loose){ .fate = slow_fate, .ctx = &s });
+	a = server(&s.t, "http://a");
+	assert_int_equal(step(a), SHARDS_ALL);
+	s.is_slow = true;
+	assert_int_equal(step(a), SHARDS_ALL);
+	assert_int_equal(s.lost_swaps, 1);
+	roster_free(a);
+	test_store_close(&s.t);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, test_store_set_up, test_store_tear_down)
@@ -123,6 +159,7 @@ int main(void)
 		CASE(a_jump_of_the_wall_clock_moves_no_shard),
 		CASE(shards_from_another_member_are_settled_after_half_a_lease),
 		CASE(leaving_and_restarting_need_no_wait),
+		cmocka_unit_test(a_renewal_that_falls_due_during_the_read_gets_a_second_try),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
