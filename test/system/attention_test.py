@@ -107,14 +107,18 @@ class OnScylla(Installation):
         return scylla
 
     def pile_up_tombstones(self):
-        """Returns the message of the item."""
+        """Returns the message of the item, which leaves out a table whose read timed out only once."""
         self.on_scylla()
+        self.scylla.order("fault of=api_keys like=token do=error code=4608 times=4")  # a read and its retries
+        self.assertEqual(self.p.ask("GET", "/v1/keys").status, 200)
         for n in range(12):
             self.p.unpin(self.p.pin(cid_of(n)))
         self.assertNotIn("database_tombstones", items(self.p))
         self.scylla.order("timeouts 10")
         self.assertEqual(self.p.ask("GET", "/v1/pins").json["pins"], [])
-        return until(lambda: items(self.p).get("database_tombstones"), "it needs attention")["message"]
+        message = until(lambda: items(self.p).get("database_tombstones"), "it needs attention")["message"]
+        self.assertNotIn("api_keys", message)
+        return message
 
 
 def scenarios(cls):

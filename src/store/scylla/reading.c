@@ -387,6 +387,9 @@ static bool was_too_much(struct reading *r, struct err *err)
 	if (!call_range(r, even - 1, even, 1, mem, &call, &ignored) ||
 	    !cql_run(r->source->statements->db, &call, mem, &rows, &ignored))
 		return false;
+	if (r->timed_out) /* a single timeout may have any cause */
+		note_tombstones(r);
+	r->timed_out = true;
 	r->alone = true;
 	err->code = ERR_TOO_MUCH;
 	err_wrap(err, "the read timed out, probably on tombstones");
@@ -526,7 +529,8 @@ static bool read_range(struct reading *r, int64_t last, struct err *err)
 		r->alone = true;
 		return read_range(r, last, err);
 	}
-	note_tombstones(r); /* a single timeout may have any cause */
+	if (!r->timed_out)
+		note_tombstones(r);
 	if (!r->behind && size_of(r->before, last) <= PLACE)
 		return get_past_place(r, err);
 	if (r->behind && !read_round(r, last, err) && !get_past_place(r, err))

@@ -51,6 +51,7 @@ struct reading { /* one query; reading() makes it */
 	uint64_t spacing;  /* tokens from one row to the next; 0: not known */
 	size_t round;      /* rows that were asked for at once; 0: none yet */
 	bool alone;        /* no longer in parts */
+	bool timed_out;    /* a part of it has, while the replicas answered */
 };
 
 /* What is borrowed stays until it has ended. */
