@@ -45,6 +45,8 @@ static enum store_mem_fate fate(void *ctx UNUSED, void *instance, enum store_mem
 
 	if (s->fiber && !s->killed)
 		fiber_yield();
+	if (s->times_out_in > 0 && --s->times_out_in == 0)
+		return FATE_LOST;
 	return s->killed ? FATE_KILLED : FATE_LAND;
 }
 

@@ -32,7 +32,8 @@ struct server {
 	struct fiber *fiber; /* while an action runs */
 	void (*action)(struct server *s);
 	bool killed;
-	bool unsettled; /* it knows that the other may plan the same CIDs */
+	unsigned times_out_in; /* 1: its next statement is lost; 0: none is */
+	bool unsettled;        /* it knows that the other may plan the same CIDs */
 };
 
 struct server_pair {

@@ -367,8 +367,11 @@ static void a_change_waits_for_a_conditional_removal(void **state UNUSED)
 	}
 }
 
-/* The change starts first.  Returns the same bits as run(). */
-static unsigned run_beside_stalled_removal(struct schedule at)
+enum { WAS_REFUSED = 4, TIMED_OUT = 8 };
+
+/* The change starts first, and loses its `lost`th statement after the pause.  Returns the bits of run() and
+ * those above. */
+static unsigned run_beside_stalled_removal(struct schedule at, unsigned lost)
 {
 	CLEANUP(pair_free) struct server_pair *p = pair_new_shared();
 	struct crossing c = { .pair = p, .writer = by_removal, .changes = SETTING_NAME };
@@ -380,8 +383,12 @@ static unsigned run_beside_stalled_removal(struct schedule at)
 	more |= pair_advance(&p->other, at.other) ? 2 : 0;
 	pair_begin(&p->first, by_removal);
 	more |= pair_advance(&p->first, at.first) ? 1 : 0;
+	p->other.times_out_in = lost;
 	pair_finish(&p->other);
-	pair_expect(p, c.other != NO_ANSWER, "the change failed");
+	more |= lost > 0 && p->other.times_out_in == 0 ? TIMED_OUT : 0;
+	more |= c.other == REFUSED ? WAS_REFUSED : 0;
+	p->other.times_out_in = 0;
+	pair_expect(p, c.other != NO_ANSWER || more & TIMED_OUT, "the change failed");
 	pair_expect(p, c.other != REFUSED || !pair_row(p), "a pin that was not found is listed");
 	if (at.killed)
 		pair_kill(&p->first);
@@ -390,8 +397,21 @@ static unsigned run_beside_stalled_removal(struct schedule at)
 	pair_check_rows(p);
 	pair_check_totals(p);
 	if (p->fault)
-		fail_msg("after %u and %u statements%s: %s", at.other, at.first,
-			 at.killed ? " and a kill" : "", p->fault);
+		fail_msg("after %u and %u statements%s, with statement %u lost: %s", at.other,
+			 at.first, at.killed ? " and a kill" : "", lost, p->fault);
+	return more;
+}
+
+/* A change that ends as "not found" is repeated with a timeout at each of its statements. */
+static unsigned run_with_each_timeout(struct schedule at)
+{
+	const unsigned more = run_beside_stalled_removal(at, 0);
+	unsigned lost = 1;
+
+	if (!(more & WAS_REFUSED) || !at.killed)
+		return more;
+	while (run_beside_stalled_removal(at, lost) & TIMED_OUT)
+		lost++;
 	return more;
 }
 
@@ -402,7 +422,7 @@ static void a_change_that_finds_its_pin_removed_leaves_no_row(void **state UNUSE
 
 		for (unsigned more = 2; more & 2; at.other++) {
 			at.first = 0;
-			while ((more = run_beside_stalled_removal(at)) & 1)
+			while ((more = run_with_each_timeout(at)) & 1)
 				at.first++;
 		}
 	}

@@ -103,10 +103,12 @@ class OtherSwarm(Apart):
     def test_each_server_of_a_cluster_relays_its_share(self):
         scylla = servers.FakeScylla()
         self.addCleanup(scylla.stop)
-        first, *_ = processes = two_servers(self.dir / "cluster", self.nodes, scylla, peer_relay="true")
+        paths = [self.file(1) for _ in range(8)]
+        first, second, *_ = processes = two_servers(self.dir / "cluster", self.nodes, scylla, peer_relay="true")
         for process in processes:
             self.addCleanup(process.stop)
-        for path, pin in [(path, self.add(first, path)) for path in [self.file(1) for _ in range(8)]]:
+        # The second server has no worker of its own, and has only just listed the nodes as up.
+        for path, pin in [(path, self.add(p, path)) for p, path in zip([second, first] * 4, paths, strict=True)]:
             until(lambda pin=pin: first.status(pin["id"]) == "pinned", "both copies are pinned")
             self.assert_on_both(pin["cid"], path)
 

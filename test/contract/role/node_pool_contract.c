@@ -34,7 +34,7 @@ static bool borrows(struct late_nodes *late, int64_t since_report_us)
 	struct err err;
 
 	late->base.ops = &ops;
-	r->now += since_report_us;
+	r->ahead += since_report_us;
 	assert_true(node_pool_borrow(pool, &(struct node_needs){ 0 }, r->mem, &loan, &err));
 	node_pool_free(pool);
 	assert_true(loan.link || loan.refusal);
@@ -56,6 +56,14 @@ static void a_node_without_a_recent_report_is_not_waited_for(void **state UNUSED
 	assert_false(borrows(&(struct late_nodes){ .refusals = 1 }, US_PER_MIN));
 }
 
+/* Another server has stored the report, by its own clock. */
+static void a_wrong_clock_neither_prolongs_the_wait_nor_hides_a_node(void **state UNUSED)
+{
+	assert_true(borrows(&(struct late_nodes){ .refusals = 3 }, -US_PER_DAY));
+	assert_false(borrows(&(struct late_nodes){ .refusals = 1000 }, -US_PER_DAY));
+	assert_true(borrows(&(struct late_nodes){ .refusals = 0 }, US_PER_DAY));
+}
+
 static void a_node_that_collects_garbage_is_not_waited_for(void **state UNUSED)
 {
 	assert_false(borrows(&(struct late_nodes){ .refusals = 1, .collecting = true }, 0));
@@ -66,6 +74,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_node_that_was_just_reported_up_is_waited_for),
 		cmocka_unit_test(the_wait_ends),
+		cmocka_unit_test(a_wrong_clock_neither_prolongs_the_wait_nor_hides_a_node),
 		cmocka_unit_test(a_node_without_a_recent_report_is_not_waited_for),
 		cmocka_unit_test(a_node_that_collects_garbage_is_not_waited_for),
 	};
