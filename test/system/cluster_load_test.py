@@ -30,7 +30,9 @@ class FrozenNode(servers.Story):
         until(lambda: c.server.ask("GET", waiting).json.get("kept"), "the replaced content is kept")
         for node in (1, 2, 3):
             c.scylla.order(f"freeze {node} always")
-            for _ in range(30):  # for longer than a lease
+            # Longer than a lease, and in all shorter than the minute for which the nodes are cached.
+            thaw_at = time.monotonic() + 10
+            while time.monotonic() < thaw_at:
                 for server in c.servers:
                     self.assertEqual(server.ask("GET", f"/v1/pins/{ids[node]}").status, 200)
                     self.assertEqual(server.ask("GET", f"/v1/pins/{queued}").json["status"], "queued")
@@ -52,6 +54,30 @@ class FrozenNode(servers.Story):
         c.scylla.order("freeze 3 always")
         (copy,) = c.server.ask("GET", route).json["copies"]
         self.assertNotIn("queue_position", copy)
+
+
+class UnreportedFetch(servers.Story):
+    def test_every_server_shows_it_in_place_of_a_queue_position(self):
+        c = cluster(self, n_servers=2, worker_max_fetches="1", worker_patience="1h", worker_stall_timeout="2h")
+        c.kubos[0].fault("slow", on="pin/add", ms=1_000_000, times=2)
+        first = c.create()
+        until(lambda: c.server.status(first) == "pinning", "the only slot is taken")
+        second = c.create()
+
+        def copies():
+            return [copy for server in c.servers for copy in server.ask("GET", f"/v1/pins/{second}").json["copies"]]
+
+        until(lambda: [copy.get("queue_length") for copy in copies()] == [2, 2], "the second pin waits for it")
+        time.sleep(15)
+        c.server.unpin(first)
+        until(lambda: [copy["state"] for copy in copies()] == ["pinning"] * 2, "its fetch is shown")
+        for copy in copies():
+            self.assertIn("fetched_blocks", copy)
+            self.assertNotIn("queue_position", copy)
+        status = c.server.ask("GET", f"/pins/{second}").json
+        self.assertEqual(status["status"], "queued")
+        self.assertNotIn("queue position", status["info"]["status_details"])
+        self.assertEqual(c.server.ask("GET", "/pins?status=queued").json["count"], 1)
 
 
 class SplitBatch(servers.Story):

@@ -200,15 +200,13 @@ class ManyNodes(servers.Story):
             self.assertEqual(len(reply.result().json["peers"]), self.NODES + 1)
 
 
-class Waiting:
-    """What waiting and idling cost with `SERVERS` servers."""
-
+class WaitingPins:
     EACH = 4
     WAIT_S = 50  # until no wake row is left, and for some polls of the worker after that
 
-    def test_a_pin_that_waits_for_its_node(self):
-        """The first pins wait in their fetches, and the others in the worker's queue before a short fetch."""
-        c = cluster(self, "waiting", 1, n_servers=self.SERVERS, worker_resync="1s", worker_patience="1h",
+    def requests_of_waiting_pins(self, n_servers, fetch_s):
+        """The first pins wait in their fetches, and the others in the worker's queue before a fetch of `fetch_s`."""
+        c = cluster(self, f"waiting-{n_servers}", 1, n_servers=n_servers, worker_resync="1s", worker_patience="1h",
                     worker_stall_timeout="2h", worker_max_fetches=str(self.EACH), planner_peers_refresh="2s")
         c.settle(4)
         c.measure_whole(c.create, 1)
@@ -227,10 +225,33 @@ class Waiting:
         self.assertEqual((c.held(), since(before)), (1, Counts()))  # so an hour costs no more
         # Polls this frequent would overtake some reports, which the worker then repeats.
         c.scylla.order("fault of=peer_open like=^SELECT do=empty times=0")
-        c.measure_whole(lambda: c.kubos[0].fault("slow", on="pin/add", ms=2000, times=self.EACH), 2 * self.EACH)
+
+        def fetch():
+            c.kubos[0].fault("slow", on="pin/add", ms=fetch_s * 1000, times=self.EACH)
+            time.sleep(fetch_s)
+
+        c.measure_whole(fetch, 2 * self.EACH)
+        return since(start)
+
+
+class LongFetch(WaitingPins, servers.Story):
+    def test_a_pin_that_is_queued_and_then_fetched_for_over_two_minutes(self):
+        """The count includes the requests of timers."""
+        for setup in (OneServer, TwoServers):
+            counts = self.requests_of_waiting_pins(setup.SERVERS, fetch_s=125)
+            per_pin = counts.total() / self.EACH - setup.PER_PIN
+            servers.say(f"requests per pin: {per_pin}")
+            self.assertLessEqual(per_pin, 50, counts)
+
+
+class Waiting(WaitingPins):
+    """What waiting and idling cost with `SERVERS` servers."""
+
+    def test_a_pin_that_waits_for_its_node(self):
+        counts = self.requests_of_waiting_pins(self.SERVERS, fetch_s=16)
         kinds = [WAITED_IN_FETCH + self.PLANNING, WAITED_IN_QUEUE + self.PLANNING]
         self.assertEqual([kind.total() for kind in kinds], [self.PER_PIN] * 2)
-        of_timers = since(start) - sum(kinds * self.EACH, Counts())
+        of_timers = counts - sum(kinds * self.EACH, Counts())
         servers.say(f"requests of timers: {dict(of_timers)}")
         self.assertLessEqual(set(of_timers), OF_TIMERS, of_timers)
         self.assertLess(max(of_timers.values(), default=0), 2 * self.EACH, of_timers)  # fewer than one per pin

@@ -31,7 +31,10 @@ foreach name, classes : {'cql_requests': ['CqlRequests', 'Sweep', 'ManyNodes', '
   test('system/' + name, find_program('python3'), args: [files('cql_requests_test.py'), classes],
     depends: [pinfold, fake_kubo_server, add_nodes], env: servers_env, suite: ['system', 'once'], timeout: 300)
 endforeach
-test('system/cluster_load', find_program('python3'), args: [files('cluster_load_test.py'), 'FrozenNode', 'SplitBatch', 'Backlog'],
+test('system/cql_requests_long_fetch', find_program('python3'), args: [files('cql_requests_test.py'), 'LongFetch'],
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 600)
+test('system/cluster_load', find_program('python3'),
+  args: [files('cluster_load_test.py'), 'FrozenNode', 'UnreportedFetch', 'SplitBatch', 'Backlog'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/unwritten_index', find_program('python3'), args: [files('cluster_load_test.py'), 'UnwrittenIndex'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 300)

@@ -56,16 +56,28 @@ static void look_queues(struct call *c, const struct cid_view *all, struct pin_e
 	extra->places = places;
 }
 
-static void look_progress(struct call *c, const struct cid_view *view, struct pin_extra *extra)
+/* A first fetch after a long wait is stored late, so its worker may know more than the view. */
+static void look_progress(struct call *c, struct pin_extra *extra)
 {
-	struct nodes *nodes = c->api->options.nodes;
-	struct kubo_progress *progress =
-		arena_new_array(c->mem, struct kubo_progress, view->n_copies);
+	const size_t n = extra->view->n_copies;
+	struct kubo_progress *progress = arena_new_array(c->mem, struct kubo_progress, n);
+	struct copy *copies = arena_new_array(c->mem, struct copy, n);
+	struct cid_view *view = arena_new_of(c->mem, struct cid_view);
 
-	for (size_t i = 0; i < view->n_copies; i++)
-		if (copy_state(&view->copies[i]) == COPY_PINNING &&
-		    !nodes_progress(nodes, view->copies[i].peer_no, view->cid, &progress[i]))
-			progress[i] = (struct kubo_progress){ 0 };
+	*view = *extra->view;
+	for (size_t i = 0; i < n; i++) {
+		struct copy *copy = &copies[i];
+
+		*copy = view->copies[i];
+		if (copy_state(copy) != COPY_PINNING && copy->stamp > 0)
+			continue;
+		if (!nodes_progress(c->api->options.nodes, copy->peer_no, view->cid, &progress[i]))
+			continue;
+		copy->state = COPY_PINNING;
+		copy->state_gen = copy->gen;
+	}
+	view->copies = copies;
+	extra->view = view;
 	extra->progress = progress;
 }
 
@@ -156,7 +168,7 @@ bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extr
 	extra->liveness = call_liveness(c);
 	extra->admin = call_is_operator(c);
 	extra->view = shown_view(row, &all, store_zones(store, c->mem), c->mem);
-	look_progress(c, extra->view, extra);
+	look_progress(c, extra);
 	look_queues(c, &all, extra);
 	if ((!c->psa && !look_scrubs(c, row, &all, extra, err)) ||
 	    !look_shortage(c, row, extra, err))

@@ -127,7 +127,7 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 			return;
 		}
 		t = journal_add(&node->journal, &cid);
-		t->received_at = node_mono_us(node);
+		t->waits_since = node_mono_us(node);
 	}
 	if (msg->asked_at > node->newest_asked_at) {
 		node->newest_cid = t->cid;

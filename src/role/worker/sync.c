@@ -10,6 +10,18 @@
 /* A store that does not answer blocks the worker once in this time, not once for each retry. */
 #define REFRESH_PAUSE_US US_PER_MIN
 
+/* The copy has waited in the store, for example while the journal was full. */
+static void assign_listed(struct node *node, const struct bus_msg *msg)
+{
+	const int64_t now = node_wall_us(node), assigned_at = msg->copy.assigned_at;
+	struct task *t;
+
+	node_assign(node, msg);
+	t = journal_find(&node->journal, msg->cid);
+	if (t && assigned_at > 0 && assigned_at < now)
+		t->waits_since = node_mono_us(node) - (now - assigned_at);
+}
+
 /* Retries are left out when the journal is half full, because planners remind of them (R10).  What was never
  * tried must not wait behind what fails for ever. */
 static void take(struct node *node, const struct bus_msg *msg)
@@ -20,7 +32,7 @@ static void take(struct node *node, const struct bus_msg *msg)
 	if (c->gen == 0 || copy_settled(c))
 		return;
 	if (!is_retry || node->journal.n < node->worker->policy.journal_max / 2)
-		node_assign(node, msg);
+		assign_listed(node, msg);
 }
 
 /* A poll leaves copies that have failed to the planners' reminders, or it would read them for ever. */

@@ -42,7 +42,7 @@ struct task {
 
 	enum task_step step;
 	uint64_t op;              /* the running Kubo call; 0 = none */
-	int64_t received_at;      /* mono; when the worker got the task */
+	int64_t waits_since;      /* mono; about when the copy was assigned */
 	int64_t started_at;       /* mono; of the fetch */
 	int64_t grown_at;         /* mono; when it was seen last that it had got something */
 	int64_t weigh_at;         /* mono; the next look */

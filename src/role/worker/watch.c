@@ -1,9 +1,11 @@
 /* watch.c -- running fetches: says that they run, and takes slots from those that get nothing. */
 #include "base/alloc.h"
+#include "planning/deferring.h"
 #include "role/worker/node.h"
 
-#define TELL_US     (300 * US_PER_MS) /* a fetch that lasts so long is reported as running */
-#define TELL_MAX_US (15 * US_PER_S)   /* the same, after a long wait in the queue */
+#define TELL_US      (300 * US_PER_MS) /* a fetch that lasts so long is reported as running */
+#define LATE_TELL_US (2 * US_PER_MIN)  /* the same, after a long wait */
+#define LONG_WAIT_US (DEFER_ASSIGNED_US * 2 / 3) /* a report may then miss the short path */
 
 static void move(struct node *node, struct task *t, bool patient)
 {
@@ -59,22 +61,21 @@ static void lend_slots(struct node *node)
 		move(node, t, true);
 }
 
-/* On a cluster, a report for a copy that has waited costs about as much as a new pin.  So a first fetch stays
- * `queued` for another quarter of its wait, and most fetches of a backlog are reported only when they end. */
-static int64_t report_delay(const struct task *t)
+/* On a cluster, a report for a copy that has waited costs about as much as a new pin.  So most first fetches
+ * of a backlog are reported only when they end.  A worker that never polls has an embedded store. */
+static int64_t report_delay(const struct node *node, const struct task *t)
 {
-	const int64_t quarter = (t->started_at - t->received_at) / 4;
+	const bool waited_long = t->started_at - t->waits_since >= LONG_WAIT_US;
+	const bool may_be_cluster = node->worker->policy.resync_us != 0;
 
-	if (t->copy.stamp > 0 || quarter < TELL_US)
-		return TELL_US;
-	return quarter < TELL_MAX_US ? quarter : TELL_MAX_US;
+	return waited_long && may_be_cluster && t->copy.stamp == 0 ? LATE_TELL_US : TELL_US;
 }
 
 /* Looks at one fetch; *next: when to look again. */
 static bool watch(struct node *node, struct task *t, int64_t now, int64_t *next, struct err *err)
 {
 	int64_t patience = node->worker->policy.patience_us;
-	int64_t tell_at = t->started_at + report_delay(t);
+	int64_t tell_at = t->started_at + report_delay(node, t);
 
 	if (!t->told_pinning && now >= tell_at) { /* what is done at once is reported once */
 		t->told_pinning = true;
@@ -197,7 +198,9 @@ void node_show_fetches(struct node *node)
 
 	LIST_FOREACH(t, &node->running, running)
 	{
-		if (t->step != TASK_FETCHING || !t->told_pinning)
+		if (t->step != TASK_FETCHING)
+			continue;
+		if (!t->told_pinning && report_delay(node, t) != LATE_TELL_US)
 			continue;
 		if (w->n_fetches == w->fetches_cap) {
 			w->fetches_cap = w->fetches_cap ? 2 * w->fetches_cap : 32;
