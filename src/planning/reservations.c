@@ -292,6 +292,13 @@ bool reservations_count(struct reservations *r, const struct peers *peers, struc
 	return ok;
 }
 
+void reservations_tell_counted(struct reservations *r, struct peers *peers)
+{
+	pthread_mutex_lock(&r->lock);
+	tell(r, peers);
+	pthread_mutex_unlock(&r->lock);
+}
+
 bool reservations_tell(struct reservations *r, struct peers *peers, struct err *err)
 {
 	bool known;
@@ -301,9 +308,7 @@ bool reservations_tell(struct reservations *r, struct peers *peers, struct err *
 	pthread_mutex_unlock(&r->lock);
 	if (!known && !reservations_count(r, peers, err))
 		return false;
-	pthread_mutex_lock(&r->lock);
-	tell(r, peers);
-	pthread_mutex_unlock(&r->lock);
+	reservations_tell_counted(r, peers);
 	return true;
 }
 

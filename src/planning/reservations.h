@@ -47,6 +47,9 @@ bool reservations_count(struct reservations *r, const struct peers *peers,
  */
 bool reservations_tell(struct reservations *r, struct peers *peers, struct err *err) MUST_CHECK;
 
+/* The same from what has been counted so far, without reading the store. */
+void reservations_tell_counted(struct reservations *r, struct peers *peers);
+
 struct copies_change { /* of a CID: those in the store, and those that it is to have */
 	struct slice cid;
 	const struct copy *from, *to;

@@ -60,7 +60,9 @@ bool shortage_find(const struct replan_options *options, const struct cid_view *
 	if (!peers_load_recent(options->store, options->watch, mem, &peers, err))
 		return false;
 	reservations_see(options->reservations, &peers);
-	if (!reservations_tell(options->reservations, &peers, err))
+	if (!store_is_atomic(options->store)) /* a count would wait for a frozen database node */
+		reservations_tell_counted(options->reservations, &peers);
+	else if (!reservations_tell(options->reservations, &peers, err))
 		return false;
 	what = (struct reconcile_view){
 		.now_us = now_us,

@@ -30,9 +30,10 @@ class FrozenNode(servers.Story):
         until(lambda: c.server.ask("GET", waiting).json.get("kept"), "the replaced content is kept")
         for node in (1, 2, 3):
             c.scylla.order(f"freeze {node} always")
-            # Longer than a lease, and in all shorter than the minute for which the nodes are cached.
-            thaw_at = time.monotonic() + 10
-            while time.monotonic() < thaw_at:
+            thaw_by = time.monotonic() + 15  # in all less than the minute for which the nodes are cached
+            for _ in range(30):  # for longer than a lease
+                if time.monotonic() > thaw_by:
+                    break
                 for server in c.servers:
                     self.assertEqual(server.ask("GET", f"/v1/pins/{ids[node]}").status, 200)
                     self.assertEqual(server.ask("GET", f"/v1/pins/{queued}").json["status"], "queued")
@@ -43,6 +44,15 @@ class FrozenNode(servers.Story):
         self.assertGreater(c.scylla.count("waited for a frozen replica"), 0)
         for server in c.servers:
             self.assertNotIn("did not renew", server.log.read_text())
+
+    def test_a_server_that_has_planned_nothing_explains_a_missing_copy(self):
+        c = cluster(self, n_servers=2, database_nodes=3)
+        route = f"/v1/pins/{c.server.pin(servers.cid_of('queued'), zones=['nowhere'])}"
+        for server in c.servers:
+            self.assertEqual(server.ask("GET", "/v1/status").status, 200)  # which has the nodes cached
+        c.scylla.order("freeze 3 always")
+        for server in c.servers:
+            self.assertEqual(server.ask("GET", route).json["missing_copies"], 1)
 
     def test_a_read_by_id_does_without_the_queue_position(self):
         c = cluster(self, database_nodes=3, worker_max_fetches="1", worker_patience="1h", worker_stall_timeout="2h")
