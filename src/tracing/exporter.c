@@ -79,10 +79,19 @@ static int64_t retry_wait_us(struct exporter *e, struct http_attempt last, unsig
 	return http_retry_next_us(&policy, last, made, left_us, rand_u64(&e->rand));
 }
 
+/* The last attempt may have had only a few milliseconds, so an answer before it says more than its timeout. */
+static struct http_attempt clearer_result(struct http_attempt previous, struct http_attempt last)
+{
+	const bool was_answered = previous.code == CURLE_OK && previous.status != 0;
+
+	return was_answered && last.code == CURLE_OPERATION_TIMEDOUT ? previous : last;
+}
+
 /* A stop cuts a wait short, and the attempt that follows is the last. */
 static struct http_attempt perform_with_retries(struct exporter *e)
 {
 	const int64_t deadline_us = clock_mono_us(&e->clock) + e->config->timeout_ms * US_PER_MS;
+	struct http_attempt previous = { 0 };
 
 	for (unsigned made = 1;; made++) {
 		const long left_ms = (long)((deadline_us - clock_mono_us(&e->clock)) / US_PER_MS);
@@ -95,7 +104,8 @@ static struct http_attempt perform_with_retries(struct exporter *e)
 		now_us = clock_mono_us(&e->clock);
 		wait_us = retry_wait_us(e, attempt, made, deadline_us - now_us);
 		if (wait_us == HTTP_RETRY_NEVER || is_stopping(e))
-			return attempt;
+			return clearer_result(previous, attempt);
+		previous = attempt;
 		while (!is_stopping(e) && clock_mono_us(&e->clock) < now_us + wait_us)
 			wakeup_wait(&e->wakeup, now_us + wait_us);
 	}

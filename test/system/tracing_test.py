@@ -36,6 +36,9 @@ class Collector(http.server.ThreadingHTTPServer):
             self.server.responsive.wait()
             self.server.times.append(time.monotonic())
             status, headers, body = self.server.script.pop(0) if self.server.script else (self.server.status, {}, b"")
+            if status is None:
+                self.rfile.read()  # until the client gives up
+                return
             self.send_response(status)
             for name, value in {"Content-Length": len(body), **headers}.items():
                 self.send_header(name, str(value))
@@ -247,6 +250,11 @@ class Tracing(Story):
         self.pin("rejected")
         until(lambda: "the collector returned HTTP 503" in self.pinfold.log.read_text(), "the failure is logged")
         self.assertGreater(self.counted("export_failed"), 0)
+
+    def test_a_retry_that_runs_out_of_time_does_not_hide_the_collectors_answer(self):
+        self.start([(503, {}, b""), (None, {}, b"")], OTEL_EXPORTER_OTLP_TIMEOUT="4000")
+        until(lambda: "dropping spans" in self.pinfold.log.read_text(), "the failure is logged")
+        self.assertRegex(self.pinfold.log.read_text(), "dropping spans .*the collector returned HTTP 503")
 
     def test_a_transient_failure_is_retried_and_a_final_one_is_not(self):
         self.start([(502, {}, b""), (429, {"Retry-After": 1}, b""), (400, {}, b"")],
