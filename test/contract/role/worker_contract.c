@@ -50,10 +50,11 @@ static void a_fetch_is_reported_as_running_once_and_only_if_it_lasts(void **stat
 /* How many of the CIDs from `first` to `last` are being fetched. */
 static unsigned fetching(struct roles *r, unsigned first, unsigned last)
 {
+	struct kubo_progress progress;
 	unsigned n = 0;
 
 	for (unsigned i = first; i <= last; i++)
-		n += roles_copy(r, i, PEER).state == COPY_PINNING;
+		n += worker_progress(r->worker, PEER, roles_cid(r, i), &progress);
 	return n;
 }
 
