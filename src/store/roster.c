@@ -20,8 +20,11 @@ struct roster {
 	struct lease own; /* as last written; its name and holder are not set */
 	_Atomic uint64_t shards, gained;
 	_Atomic int64_t
-		settled_at;   /* mono; by then the former owners of `gained` know of their loss */
-	pthread_mutex_t lock; /* of writing `view`, and of reading it on other threads */
+		settled_at; /* mono; by then the former owners of `gained` know of their loss */
+	_Atomic int64_t held_until; /* mono; no other server can evict this one before */
+	_Atomic int64_t
+		doubted_until; /* mono; memos from before a lapse of the lease may be left */
+	pthread_mutex_t lock;  /* of writing `view`, and of reading it on other threads */
 	struct roster_view view;
 };
 
@@ -83,8 +86,11 @@ static uint64_t owned_shards(void *m)
 static uint64_t settled_shards(void *roster)
 {
 	struct roster *m = roster;
+	const int64_t now = clock_mono_us(m->options.clock);
 
-	return clock_mono_us(m->options.clock) >= m->settled_at ? SHARDS_ALL : ~m->gained;
+	if (now >= m->held_until || now < m->doubted_until)
+		return 0;
+	return now >= m->settled_at ? SHARDS_ALL : ~m->gained;
 }
 
 struct shard_source roster_shard_source(struct roster *m)
@@ -142,11 +148,22 @@ static bool read_leases(struct roster *m, const struct lease *leases[MEMBERS_MAX
 	return true;
 }
 
+/* After a lapse, others may have planned this server's CIDs although it never saw itself evicted. */
+static void note_held(struct roster *m, int64_t sent_at)
+{
+	const int64_t now = clock_mono_us(m->options.clock);
+
+	if (m->has_joined && now >= m->held_until)
+		m->doubted_until = now + WAKE_MARGIN_US;
+	m->held_until = sent_at + m->options.lease_us;
+}
+
 /* Replaces *lease by one of this server, or deletes it.  It stays if it has changed meanwhile. */
 static bool swap(struct roster *m, unsigned no, const struct lease **lease, bool take,
 		 struct arena *mem, struct err *err)
 {
 	struct lease *next = take ? arena_new_of(mem, struct lease) : NULL;
+	const int64_t sent_at = clock_mono_us(m->options.clock);
 	bool done;
 
 	if (next)
@@ -161,8 +178,10 @@ static bool swap(struct roster *m, unsigned no, const struct lease **lease, bool
 		return false;
 	if (done)
 		*lease = next;
-	if (done && next)
+	if (done && next) {
 		m->own = (struct lease){ .epoch = next->epoch, .until = next->until };
+		note_held(m, sent_at);
+	}
 	return true;
 }
 

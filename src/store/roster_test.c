@@ -114,6 +114,25 @@ static void shards_from_another_member_are_settled_after_half_a_lease(void **sta
 	assert_int_equal(settled(b), ~(uint64_t)UINT32_MAX);
 }
 
+/* It rejoins within one step, so its list of members never changes. */
+static void an_evicted_member_is_unsettled_until_its_memos_are_gone(void **state)
+{
+	struct test_store *t = *state;
+	CLEANUP(roster_free) struct roster *a = server(t, "http://a");
+	CLEANUP(roster_free) struct roster *b = server(t, "http://b");
+
+	assert_true(step(a) && step(b) && step(a));
+	t->now += LEASE_US;
+	assert_int_equal(step(b), SHARDS_ALL);
+	assert_int_equal(settled(a), 0);
+	for (int64_t passed = 0; passed < WAKE_MARGIN_US; passed += US_PER_S) {
+		assert_true(step(a) && step(b));
+		assert_int_equal(settled(a), 0);
+		t->now += US_PER_S;
+	}
+	assert_int_equal(settled(a), UINT32_MAX);
+}
+
 struct slow_store {
 	struct test_store t;
 	bool is_slow;
@@ -158,6 +177,7 @@ int main(void)
 		CASE(a_silent_member_loses_its_shards_and_can_rejoin),
 		CASE(a_jump_of_the_wall_clock_moves_no_shard),
 		CASE(shards_from_another_member_are_settled_after_half_a_lease),
+		CASE(an_evicted_member_is_unsettled_until_its_memos_are_gone),
 		CASE(leaving_and_restarting_need_no_wait),
 		cmocka_unit_test(a_renewal_that_falls_due_during_the_read_gets_a_second_try),
 	};

@@ -222,6 +222,26 @@ static void a_report_that_two_servers_store_counts_once(void **state UNUSED)
 				.replicas = 1 });
 }
 
+/* The other server has written the deferred rows meanwhile, and the floor of two reports hides its floor. */
+static void a_server_that_was_evicted_leaves_no_open_rows(void **state UNUSED)
+{
+	CLEANUP(pair_free) struct server_pair *p = pair_new();
+	struct err err;
+	size_t wrong;
+
+	ask_for(p, 2);
+	assign(p, &(struct variant){ .worker_ahead_us = 1 });
+	p->now_us += 10 * US_PER_S;
+	assert_true(store_repair(p->other.store, &p->ask.cid, 1, false, &wrong, &err));
+	p->now_us += US_PER_S;
+	p->first.unsettled = true;
+	pair_reconcile(&p->first);
+	pair_run(p, 2 * US_PER_MIN);
+	expect_pinned(p);
+	if (p->fault)
+		fail_msg("%s", p->fault);
+}
+
 /* ---- 3. hints ---- */
 
 static void keep_message(void *ctx, const struct bus_msg *msg)
@@ -586,6 +606,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_pass_between_a_floor_and_its_end_bills_nothing),
 		cmocka_unit_test(two_removals_of_a_pin_free_one_place),
 		cmocka_unit_test(a_kill_after_a_long_wait_costs_one_wake_pass),
+		cmocka_unit_test(a_server_that_was_evicted_leaves_no_open_rows),
 		cmocka_unit_test(a_late_or_repeated_hint_leaves_no_copy),
 		cmocka_unit_test(two_first_requests_are_both_pinned),
 		cmocka_unit_test(a_kill_costs_one_wake_pass),
