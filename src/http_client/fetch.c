@@ -203,6 +203,10 @@ bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, str
 	if (last.code == CURLE_WRITE_ERROR)
 		return err_set(err, ERR_UNAVAILABLE, "%s: the reply exceeds %zu KiB", name,
 			       x.max_reply / 1024);
+	if (last.code != CURLE_OK && last.earlier_status && !x.refused.code)
+		return err_set(err, ERR_UNAVAILABLE,
+			       "%s: HTTP status %ld, and the retry failed: %s", name,
+			       last.earlier_status, curl_easy_strerror(last.code));
 	if (last.code != CURLE_OK)
 		return err_set(err, ERR_UNAVAILABLE, "%s: %s", name,
 			       x.refused.code ? x.refused.text : curl_easy_strerror(last.code));

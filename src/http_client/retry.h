@@ -18,6 +18,7 @@ struct http_attempt {
 	CURLcode code;
 	long status;            /* 0: no reply */
 	int64_t retry_after_us; /* 0: the reply asked for no wait */
+	long earlier_status;    /* the last error status of the attempts before it, or 0 */
 };
 
 /* A caller's own schedule. */

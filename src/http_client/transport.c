@@ -88,6 +88,7 @@ static void sleep_us(int64_t us)
 struct http_attempt transport_repeat(CURL *curl, const struct transport_retries *retries)
 {
 	int64_t left_us = retries->timeout_us, deadline_us;
+	long earlier_status = 0;
 	struct clock clock;
 	struct rand rand;
 
@@ -102,6 +103,9 @@ struct http_attempt transport_repeat(CURL *curl, const struct transport_retries 
 			curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS,
 					 milliseconds(left_us > 0 ? left_us : 1));
 		attempt = transport_perform(curl);
+		attempt.earlier_status = earlier_status;
+		if (attempt.status >= 400)
+			earlier_status = attempt.status;
 		wait_us = http_retry_next_us(retries->policy, attempt, made,
 					     deadline_us - clock_mono_us(&clock), rand_u64(&rand));
 		if (wait_us == HTTP_RETRY_NEVER ||

@@ -116,6 +116,20 @@ static void only_repeatable_calls_are_repeated(void **state UNUSED)
 	}
 }
 
+static void a_retry_without_a_reply_names_the_status_before_it(void **state UNUSED)
+{
+	struct fetch_request request = { .timeout_us = US_PER_MIN, .repeatable = true };
+	struct fetch_reply reply;
+	struct scripted s;
+	struct err err;
+
+	start(&s, (const char *[]){ REPLY("503", ""), RESET, NULL });
+	request.url = s.url;
+	assert_false(fetch_url(s.fetcher, &request, s.store.mem, &reply, &err));
+	stop(&s);
+	assert_non_null(strstr(err.text, "HTTP status 503"));
+}
+
 static void oidc_discovery_survives_a_bad_gateway(void **state UNUSED)
 {
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
@@ -178,6 +192,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_repeatable_calls_are_repeated),
+		cmocka_unit_test(a_retry_without_a_reply_names_the_status_before_it),
 		cmocka_unit_test(oidc_discovery_survives_a_bad_gateway),
 		cmocka_unit_test(a_payment_provider_gets_the_wait_that_it_asks_for),
 	};
