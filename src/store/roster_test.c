@@ -133,6 +133,67 @@ static void an_evicted_member_is_unsettled_until_its_memos_are_gone(void **state
 	assert_int_equal(settled(a), UINT32_MAX);
 }
 
+static void a_jump_of_the_wall_clock_neither_causes_nor_hides_a_lapse(void **state)
+{
+	struct test_store *t = *state;
+	CLEANUP(roster_free) struct roster *a = server(t, "http://a");
+
+	assert_true(step(a));
+	t->now += US_PER_DAY;
+	t->set += US_PER_DAY;
+	assert_int_equal(settled(a), SHARDS_ALL);
+	t->now += LEASE_US - 2 * US_PER_DAY;
+	t->set -= 2 * US_PER_DAY;
+	assert_int_equal(settled(a), 0);
+}
+
+static void a_restarted_member_has_no_memos_to_doubt(void **state)
+{
+	struct test_store *t = *state;
+	CLEANUP(roster_free) struct roster *a = server(t, "http://a");
+	CLEANUP(roster_free) struct roster *restarted = server(t, "http://a");
+
+	assert_true(step(a));
+	t->now += US_PER_H;
+	assert_true(step(restarted));
+	assert_int_equal(settled(restarted), SHARDS_ALL);
+}
+
+static enum store_mem_fate outage_fate(void *is_down, void *instance UNUSED,
+				       enum store_mem_call call UNUSED,
+				       const struct store_write *write UNUSED)
+{
+	return *(bool *)is_down ? FATE_LOST : FATE_LAND;
+}
+
+static void after_an_outage_all_members_keep_their_shards_and_settle(void **state UNUSED)
+{
+	struct test_store t = { 0 };
+	bool is_down = false;
+	struct roster *a, *b;
+	struct err err;
+	int64_t due;
+
+	test_store_open(&t, &(struct store_mem_loose){ .fate = outage_fate, .ctx = &is_down });
+	a = server(&t, "http://a");
+	b = server(&t, "http://b");
+	assert_true(step(a) && step(b) && step(a));
+	is_down = true;
+	t.now += 3 * LEASE_US;
+	assert_false(roster_step(a, &due, &err) || roster_step(b, &due, &err));
+	is_down = false;
+	for (int64_t passed = 0; passed < WAKE_MARGIN_US; passed += US_PER_S) {
+		assert_int_equal(step(a), UINT32_MAX);
+		assert_int_equal(step(b), ~(uint64_t)UINT32_MAX);
+		assert_int_equal(settled(a) | settled(b), 0);
+		t.now += US_PER_S;
+	}
+	assert_int_equal(settled(a) | settled(b), SHARDS_ALL);
+	roster_free(a);
+	roster_free(b);
+	test_store_close(&t);
+}
+
 struct slow_store {
 	struct test_store t;
 	bool is_slow;
@@ -178,6 +239,9 @@ int main(void)
 		CASE(a_jump_of_the_wall_clock_moves_no_shard),
 		CASE(shards_from_another_member_are_settled_after_half_a_lease),
 		CASE(an_evicted_member_is_unsettled_until_its_memos_are_gone),
+		CASE(a_jump_of_the_wall_clock_neither_causes_nor_hides_a_lapse),
+		CASE(a_restarted_member_has_no_memos_to_doubt),
+		cmocka_unit_test(after_an_outage_all_members_keep_their_shards_and_settle),
 		CASE(leaving_and_restarting_need_no_wait),
 		cmocka_unit_test(a_renewal_that_falls_due_during_the_read_gets_a_second_try),
 	};
