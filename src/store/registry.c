@@ -8,6 +8,7 @@
 
 #define PEERS_US      (5 * US_PER_S)  /* other instances' changes are seen after so long */
 #define KEPT_PEERS_US (60 * US_PER_S) /* are used for so long while their refresh fails */
+#define PEERS_A_READ  100             /* the limit of store_rows_among() */
 #define SWAPS_MAX     1000            /* lost races in a row; each means that another won */
 /* No bucket has this bit.  A back end may still let such a lock share a stripe with buckets, so it
  * is never taken where one of theirs is held. */
@@ -15,19 +16,24 @@
 
 /* ---- peers ------------------------------------------------------------------------------ */
 
+static struct peer_row *peers_in(const struct row_list *list)
+{
+	struct peer_row *peers = arena_new_array(list->mem, struct peer_row, list->n);
+
+	for (size_t i = 0; i < list->n; i++)
+		peers[i] = *(const struct peer_row *)list->at[i];
+	return peers;
+}
+
 bool store_peers(struct store *store, struct arena *mem, struct peer_row **out, size_t *n,
 		 struct err *err)
 {
 	struct row_list list = { .table = TABLE_PEERS, .mem = mem };
 	struct store_query query = { .table = TABLE_PEERS };
-	struct peer_row *peers;
 
 	if (!store_read(store, &query, row_list_add, &list, err))
 		return false;
-	peers = arena_new_array(mem, struct peer_row, list.n);
-	for (size_t i = 0; i < list.n; i++)
-		peers[i] = *(const struct peer_row *)list.at[i];
-	*out = peers;
+	*out = peers_in(&list);
 	*n = list.n;
 	return true;
 }
@@ -171,9 +177,53 @@ static struct peer_zones zones_of(const struct peer_row *peers, size_t n, struct
 	return (struct peer_zones){ zones, count };
 }
 
+/* Appends the peers with the next PEERS_A_READ numbers from `first`, in order. */
+static bool add_peers_from(struct store *store, uint32_t first, struct row_list *list,
+			   struct err *err)
+{
+	struct peer_row *numbers = arena_new_array(list->mem, struct peer_row, PEERS_A_READ);
+	const void *keys[PEERS_A_READ], *found[PEERS_A_READ] = { 0 }, **rows;
+	size_t n;
+
+	for (uint32_t i = 0; i < PEERS_A_READ; i++) {
+		numbers[i].peer_no = first + i;
+		keys[i] = &numbers[i];
+	}
+	if (!store_rows_among(store, TABLE_PEERS, keys, PEERS_A_READ, list->mem, &rows, &n, err))
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		const struct peer_row *peer = rows[i];
+
+		if (peer->peer_no >= first && peer->peer_no - first < PEERS_A_READ)
+			found[peer->peer_no - first] = peer;
+	}
+	for (size_t i = 0; i < PEERS_A_READ; i++)
+		if (found[i])
+			(void)row_list_add(list, found[i]);
+	return true;
+}
+
+/* Like store_peers(), without the range read that would wait for a frozen database node. */
+static bool peers_by_key(struct store *store, struct arena *mem, struct peer_row **out, size_t *n,
+			 struct err *err)
+{
+	struct row_list list = { .table = TABLE_PEERS, .mem = mem };
+	size_t before = SIZE_MAX;
+
+	/* Numbers have no gaps, so the first empty read is the last. */
+	for (uint32_t first = 1; list.n != before; first += PEERS_A_READ) {
+		before = list.n;
+		if (!add_peers_from(store, first, &list, err))
+			return false;
+	}
+	*out = peers_in(&list);
+	*n = list.n;
+	return true;
+}
+
 /* Reads them anew; what cannot be read stays as it was until the next time, and what was changed
  * meanwhile is read again. */
-static bool peers_refresh(struct store *store, struct err *err)
+static bool peers_load(struct store *store, bool by_key, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	int64_t now = clock_mono_us(store->options.clock);
@@ -184,7 +234,7 @@ static bool peers_refresh(struct store *store, struct err *err)
 	pthread_mutex_lock(&store->mutex);
 	changes = store->peer_changes;
 	pthread_mutex_unlock(&store->mutex);
-	if (!store_peers(store, mem, &peers, &n, err))
+	if (!(by_key ? peers_by_key : store_peers)(store, mem, &peers, &n, err))
 		return false;
 	pthread_mutex_lock(&store->mutex);
 	if (store->peers_of <= changes) { /* else who began later was faster */
@@ -199,6 +249,22 @@ static bool peers_refresh(struct store *store, struct err *err)
 		store->peers_until = now + (store->peers_are_kept ? KEPT_PEERS_US : PEERS_US);
 	pthread_mutex_unlock(&store->mutex);
 	return true;
+}
+
+static bool peers_are_kept(struct store *store)
+{
+	bool kept;
+
+	pthread_mutex_lock(&store->mutex);
+	kept = store->peers_are_kept;
+	pthread_mutex_unlock(&store->mutex);
+	return kept;
+}
+
+/* For a caller that waits.  If the background refresh is behind, its range read may be stuck. */
+static bool peers_refresh(struct store *store, struct err *err)
+{
+	return peers_load(store, peers_are_kept(store) && !store_serial(store), err);
 }
 
 /* Whether what is known is old, or knows nothing of the peer `last` yet. */
@@ -223,22 +289,12 @@ bool store_refresh_peers(struct store *store, int64_t *due_us, struct err *err)
 	pthread_mutex_lock(&store->mutex);
 	store->peers_are_kept = true;
 	pthread_mutex_unlock(&store->mutex);
-	ok = peers_refresh(store, err);
+	ok = peers_load(store, false, err);
 	pthread_mutex_lock(&store->mutex);
 	pause_us = 2 * US_PER_S + (int64_t)store->n_peers * 10 * US_PER_MS;
 	pthread_mutex_unlock(&store->mutex);
 	*due_us = clock_mono_us(store->options.clock) + (pause_us < PEERS_US ? pause_us : PEERS_US);
 	return ok || err_wrap(err, "cannot read the nodes");
-}
-
-static bool peers_are_kept(struct store *store)
-{
-	bool kept;
-
-	pthread_mutex_lock(&store->mutex);
-	kept = store->peers_are_kept;
-	pthread_mutex_unlock(&store->mutex);
-	return kept;
 }
 
 bool store_recent_peers(struct store *store, struct arena *mem, struct peer_row **out, size_t *n,

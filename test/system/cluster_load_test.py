@@ -30,10 +30,7 @@ class FrozenNode(servers.Story):
         until(lambda: c.server.ask("GET", waiting).json.get("kept"), "the replaced content is kept")
         for node in (1, 2, 3):
             c.scylla.order(f"freeze {node} always")
-            thaw_by = time.monotonic() + 15  # in all less than the minute for which the nodes are cached
             for _ in range(30):  # for longer than a lease
-                if time.monotonic() > thaw_by:
-                    break
                 for server in c.servers:
                     self.assertEqual(server.ask("GET", f"/v1/pins/{ids[node]}").status, 200)
                     self.assertEqual(server.ask("GET", f"/v1/pins/{queued}").json["status"], "queued")
@@ -64,6 +61,17 @@ class FrozenNode(servers.Story):
         c.scylla.order("freeze 3 always")
         (copy,) = c.server.ask("GET", route).json["copies"]
         self.assertNotIn("queue_position", copy)
+
+
+class LongFreeze(servers.Story):
+    def test_a_read_by_id_outlasts_the_cache_of_nodes(self):
+        c = cluster(self, database_nodes=3)
+        route = f"/v1/pins/{c.server.pin(servers.cid_of('queued'), zones=['nowhere'])}"
+        c.scylla.order("freeze 3 always")
+        time.sleep(62)
+        reply = c.server.ask("GET", route)
+        self.assertEqual(reply.status, 200)
+        self.assertEqual(reply.json["missing_copies"], 1)
 
 
 class UnreportedFetch(servers.Story):

@@ -38,6 +38,8 @@ test('system/cluster_load', find_program('python3'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/unwritten_index', find_program('python3'), args: [files('cluster_load_test.py'), 'UnwrittenIndex'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 300)
+test('system/long_freeze', find_program('python3'), args: [files('cluster_load_test.py'), 'LongFreeze'],
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 300)
 test('system/slo', find_program('python3'), args: files('slo_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/billing', find_program('python3'), args: files('billing_test.py'),

@@ -329,6 +329,27 @@ static void a_wish_is_swapped_only_over_the_one_that_was_read(void **state)
 	assert_int_equal(peers[0].wish, PEER_DRAINING);
 }
 
+static void recent_peers_are_all_read_again_after_a_wish(void **state)
+{
+	struct fixture *fx = *state;
+	struct peer_row row = { .wish_version = 20, .wish = PEER_PAUSED };
+	struct peer_row *peers;
+	struct err err;
+	int64_t due;
+	size_t n;
+
+	MUST(store_refresh_peers(fx->store, &due, &err));
+	for (int i = 0; i < 103; i++) /* more than one read by key takes */
+		MUST(store_peer_no(fx->store, slice_str(arena_printf(fx->mem, "p%d", i)),
+				   &row.peer_no, &err));
+	MUST(store_peer_wish(fx->store, &row, &err));
+	MUST(store_recent_peers(fx->store, fx->mem, &peers, &n, &err));
+	assert_int_equal(n, 103);
+	for (size_t i = 0; i < n; i++)
+		assert_int_equal(peers[i].peer_no, i + 1);
+	assert_int_equal(peers[n - 1].wish, PEER_PAUSED);
+}
+
 static void set_zone_x(struct fact *revision)
 {
 	static struct slice zone = { (const uint8_t *)"x", 1 };
@@ -734,6 +755,7 @@ int main(int argc, char **argv)
 		CASE(expiries_come_from_their_hours_and_hours_are_dropped),
 		CASE(a_peer_has_one_number_whoever_asks_first),
 		CASE(the_newer_half_of_a_peer_wins_alone),
+		CASE(recent_peers_are_all_read_again_after_a_wish),
 		CASE(a_wish_is_swapped_only_over_the_one_that_was_read),
 		CASE(zones_are_those_of_the_peers_and_statuses_obey_them),
 		CASE(zones_of_before_a_change_take_no_place_of_those_after_it),
