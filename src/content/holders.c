@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "kubo/classify.h"
+#include "model/lost_found.h"
 #include "service/node_checks.h"
 #include "store/stranded.h"
 
@@ -21,10 +22,10 @@
 static bool can_serve(const struct copy *copy, const struct request *request)
 {
 	const bool stored = copy->desired ? copy->state == COPY_PINNED && !copy_is_lost(copy)
-					  : copy_is_survivor(copy);
+					  : copy_is_survivor(copy) || copy_is_measured_stray(copy);
 
 	return stored && !copy_is_damaged(copy) &&
-	       (copy->mode != PIN_DIRECT || request->create->mode == PIN_DIRECT);
+	       (copy_held_mode(copy) != PIN_DIRECT || request->create->mode == PIN_DIRECT);
 }
 
 static bool has_peer(const struct holders *holders, uint32_t peer_no)

@@ -42,6 +42,22 @@ static unsigned holders_of(enum pin_mode mode, struct slice_list zones)
 	return bits;
 }
 
+static void a_stray_serves_once_it_is_measured(void **state UNUSED)
+{
+	const struct fact fact = { .mode = PIN_RECURSIVE };
+	const struct request request = { .life = REQUEST_LIVE, .create = &fact, .revision = &fact };
+	struct copy stray = { .peer_no = 1, .state = COPY_PINNED, .state_gen = 5, .stamp = 5 };
+	const struct cid_view view = { .copies = &stray, .n_copies = 1 };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct holders holders = { 0 };
+
+	holders_add(&holders, &request, &view, (struct peer_zones){ 0 }, mem);
+	assert_int_equal(holders.n, 0);
+	stray.size = 7;
+	holders_add(&holders, &request, &view, (struct peer_zones){ 0 }, mem);
+	assert_int_equal(holders.n, 1);
+}
+
 static void only_whole_copies_of_the_request_serve(void **state UNUSED)
 {
 	struct slice zone = SLICE_LIT("a");
@@ -113,6 +129,7 @@ static void the_least_busy_working_holder_comes_first(void **state UNUSED)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_stray_serves_once_it_is_measured),
 		cmocka_unit_test(only_whole_copies_of_the_request_serve),
 		cmocka_unit_test(the_least_busy_working_holder_comes_first),
 	};

@@ -37,3 +37,15 @@ static inline enum pin_mode found_mode(const struct copy *c)
 {
 	return slice_eq_str(c->error, FOUND_DIRECT) ? PIN_DIRECT : PIN_RECURSIVE;
 }
+
+/* A found copy that has stayed without an order, as on a paused node, and that its worker has measured. */
+static inline bool copy_is_measured_stray(const struct copy *c)
+{
+	return !c->desired && copy_was_found(c) && copy_measured_size(c) > 0;
+}
+
+/* The mode of its pin, which for a measured stray no order states. */
+static inline enum pin_mode copy_held_mode(const struct copy *c)
+{
+	return copy_is_measured_stray(c) ? found_mode(c) : (enum pin_mode)c->mode;
+}

@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "model/cid.h"
+#include "model/lost_found.h"
 #include "model/revision.h"
 #include <stdlib.h>
 #include <string.h>
@@ -222,6 +223,8 @@ uint64_t request_charged_size(const struct request *r, const struct copy *c)
 	bool raw = cid_is_raw(r->create->cid);
 	bool direct_copy = c->desired && c->mode == PIN_DIRECT;
 
+	if (copy_is_measured_stray(c))
+		return raw || found_mode(c) == r->create->mode ? c->size : 0;
 	if (!raw && direct_copy &&
 	    copy_state(c) != COPY_PINNED) /* it may still be the DAG's size */
 		return 0;

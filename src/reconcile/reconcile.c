@@ -3,6 +3,7 @@
 #include "base/attr.h"
 #include "base/clock.h"
 #include "model/cid.h"
+#include "model/lost_found.h"
 #include "reconcile/drain.h"
 #include "reconcile/reserve.h"
 #include "reconcile/step.h"
@@ -217,8 +218,9 @@ static void read_failures(struct step *s)
 /* One whose node is absent is desired again as a lost copy, so that it stops counting. */
 static bool can_revive(const struct spot *spot)
 {
-	return (is_survivor(spot) && spot->peer->wish == PLACE_ACTIVE) ||
-	       (spot->copy && copy_is_survivor(spot->copy) && is_absent(spot));
+	if (spot->copy && is_absent(spot))
+		return copy_is_survivor(spot->copy) || copy_is_measured_stray(spot->copy);
+	return is_survivor(spot) && spot->peer->wish == PLACE_ACTIVE;
 }
 
 /* A survivor is desired again while a request lacks its minimum, because the repair of the other
@@ -523,7 +525,7 @@ static void hold_on(struct step *s, const struct spot *spot)
 		 (is_ahead(spot) || (spot->failing && retry_asked(s, spot->copy))))
 		write_half(s, spot, true, (enum copy_reason)spot->copy->reason);
 	else if (is_needed_stray(s, spot))
-		write_half(s, spot, true, REASON_REPLACED);
+		write_half(s, spot, true, is_absent(spot) ? REASON_LOST : REASON_REPLACED);
 }
 
 /*

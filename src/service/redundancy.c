@@ -38,6 +38,8 @@ bool node_list_is_down(const struct peer_row *node, struct node_list nodes)
 
 bool copy_is_whole_for(const struct copy *c, const struct request *r)
 {
+	if (copy_is_measured_stray(c))
+		return found_mode(c) >= r->create->mode;
 	return copy_state(c) == COPY_PINNED && c->mode >= r->create->mode && !copy_is_damaged(c);
 }
 

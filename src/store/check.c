@@ -249,7 +249,7 @@ static void expect_copy(struct mending *m, const struct copy *copy)
 	struct peer_open open = { .peer_no = copy->peer_no, .cid = m->view->view->cid };
 	bool is_open = derive_peer_open(m->view, copy, &open), late = may_be_deferred(m);
 
-	expect(m, (struct expected){ TABLE_PINS_BY_PEER, &pin, copy->gen > 0, late });
+	expect(m, (struct expected){ TABLE_PINS_BY_PEER, &pin, derive_has_peer_pin(copy), late });
 	expect(m, (struct expected){ TABLE_PEER_OPEN, &open, is_open, late });
 }
 

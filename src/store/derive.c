@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "model/casefold.h"
+#include "model/lost_found.h"
 #include "store/harm.h"
 #include "store/shares.h"
 #include "store/stranded.h"
@@ -237,6 +238,11 @@ struct ttl_row derive_ttl(const struct owner_pin *row)
 	};
 }
 
+bool derive_has_peer_pin(const struct copy *copy)
+{
+	return copy->gen > 0 || copy_is_measured_stray(copy);
+}
+
 struct peer_pin derive_peer_pin(const struct folded_view *view, const struct copy *copy)
 {
 	return (struct peer_pin){
@@ -377,7 +383,8 @@ static void peer_pin_writes(const struct derivation *d, const struct folded_view
 			    const struct copy *before, const struct folded_view *is,
 			    const struct copy *copy)
 {
-	bool stored = before && before->gen > 0, held = copy && copy->gen > 0;
+	bool stored = before && derive_has_peer_pin(before);
+	bool held = copy && derive_has_peer_pin(copy);
 	struct peer_pin old = { 0 }, new;
 
 	if (stored)

@@ -86,6 +86,8 @@ bool is_status_tag(struct slice tag); /* of such a list; the others no change of
 struct tag_pin derive_tag(const struct owner_pin *row, struct slice tag);
 /* Only for rows that expire. */
 struct ttl_row derive_ttl(const struct owner_pin *row);
+/* Whether the copy has a row in pins_by_peer. */
+bool derive_has_peer_pin(const struct copy *copy);
 struct peer_pin derive_peer_pin(const struct folded_view *view, const struct copy *copy);
 /* False if the copy needs no such row. */
 bool derive_peer_open(const struct folded_view *view, const struct copy *copy,

@@ -24,7 +24,8 @@ static const struct request *request_with_row(const struct folded_view *view, st
 static const struct copy *desired_copy(const struct folded_view *view, uint32_t peer_no)
 {
 	for (size_t i = 0; i < view->view->n_copies; i++)
-		if (view->view->copies[i].peer_no == peer_no && view->view->copies[i].gen > 0)
+		if (view->view->copies[i].peer_no == peer_no &&
+		    derive_has_peer_pin(&view->view->copies[i]))
 			return &view->view->copies[i];
 	return NULL;
 }

@@ -2,6 +2,8 @@
 
 #include <limits.h>
 
+#include "model/lost_found.h"
+
 /* Whether a pin in `mode` keeps all that `r` asks for. */
 static bool covers(uint8_t mode, const struct request *r)
 {
@@ -13,6 +15,8 @@ static bool is_whole_elsewhere(const struct copy *c, const struct request *r,
 {
 	const struct peer_zone where = peer_zone(zones, c->peer_no);
 
+	if (copy_is_measured_stray(c))
+		return covers(found_mode(c), r);
 	if (request_allows(r, &where) || !covers(c->mode, r))
 		return false;
 	if (copy_is_lost(c) || copy_is_damaged(c))
@@ -38,7 +42,8 @@ static unsigned paid_by(const struct cid_view *view, const struct request *other
 		const struct copy *c = &view->copies[i];
 		const struct peer_zone where = peer_zone(zones, c->peer_no);
 
-		n += is_whole_elsewhere(c, r, zones) && request_allows(other, &where);
+		if (!copy_is_measured_stray(c))
+			n += is_whole_elsewhere(c, r, zones) && request_allows(other, &where);
 	}
 	return n;
 }

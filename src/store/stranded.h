@@ -3,7 +3,7 @@
  *
  * No copy is removed while a request lacks its minimum (rule R11).  One that no other request pays for is
  * therefore kept for such a request.  It is charged to it, counts in its quota and is served to it
- * (rule R14), but does not make it pinned.
+ * (rule R14), but does not make it pinned.  The same holds for a measured stray on any node.
  */
 #pragma once
 

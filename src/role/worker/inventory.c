@@ -294,6 +294,8 @@ static bool check_suspect(struct node *node, const struct cid *cid, struct err *
 		return report_surplus(node, cid, copy_version(&msg.copy), err);
 	if (is_pinned_anew(&msg.copy))
 		return report_surplus(node, cid, copy_version(&msg.copy), err);
+	if (!msg.copy.desired && copy_was_found(&msg.copy))
+		measure_stray(node, cid, &msg.copy);
 	node->inventory->has_strays |= !msg.copy.desired;
 	node->inventory->has_unknown |= !msg.copy.desired && copy_settled(&msg.copy);
 	if (!msg.copy.desired && copy_settled(&msg.copy) && !journal_is_full(node))
@@ -508,6 +510,27 @@ static bool catch_up(struct node *node, const struct peer_pin *row, struct err *
 	return true;
 }
 
+/* No order makes the worker look at a measured stray, so only this check can end its charge. */
+static bool report_stray_gone(struct node *node, const struct peer_pin *row, struct err *err)
+{
+	struct bus_msg msg;
+	struct copy gone;
+	bool found;
+
+	if (row->state != COPY_QUEUED || row->size == 0)
+		return true;
+	if (is_listed(node->inventory, row->cid) || journal_find(&node->journal, row->cid))
+		return true;
+	if (!cluster_assignment(node->worker->options.cluster, row->cid, node->peer_no,
+				node->inventory->mem, &msg, &found, err))
+		return false;
+	if (!found || !copy_is_measured_stray(&msg.copy))
+		return true;
+	gone = node_found_report(node, "", copy_version(&msg.copy));
+	gone.state = COPY_UNPINNED;
+	return node_report_copy(node, row->cid, &gone, err);
+}
+
 /* Repairs a copy that the node has lost, or queues one whose size is not measured yet. */
 static bool follow_up(struct node *node, const struct peer_pin *row, bool missing, struct err *err)
 {
@@ -515,11 +538,13 @@ static bool follow_up(struct node *node, const struct peer_pin *row, bool missin
 
 	if (!catch_up(node, row, err))
 		return false;
+	if (!row->desired)
+		return report_stray_gone(node, row, err);
 	if (missing && !is_listed(node->inventory, row->cid))
 		return repair_copy(node, row->cid, PIN_DIRECT, listed_at, err);
 	if (missing && !repair_copy(node, row->cid, PIN_RECURSIVE, listed_at, err))
 		return false;
-	return !row->desired || row->state != COPY_PINNED || row->size > 0 ||
+	return row->state != COPY_PINNED || row->size > 0 ||
 	       measure_add_stored(node, row->cid, node->inventory->mem, err);
 }
 

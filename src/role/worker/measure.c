@@ -7,6 +7,7 @@
  * full queue.
  */
 #include "base/log.h"
+#include "model/lost_found.h"
 #include "role/worker/node.h"
 
 static void remove_entry(struct node *node, struct task *entry)
@@ -75,6 +76,14 @@ void measure_survivor(struct node *node, const struct cid *cid, const struct cop
 		measure_follow(node, cid_slice(cid), reported);
 	else if (copy_measured_size(reported) == 0 && !copy_is_damaged(reported))
 		measure_add(node, cid, reported);
+}
+
+void measure_stray(struct node *node, const struct cid *cid, const struct copy *found)
+{
+	struct copy copy = *found;
+
+	copy.mode = (uint8_t)found_mode(found);
+	measure_survivor(node, cid, &copy);
 }
 
 void measure_assign(struct node *node, struct slice cid, const struct copy *assigned)
@@ -148,8 +157,11 @@ static bool report(struct node *node, struct task *entry, uint64_t size, struct 
 		return true;
 	copy->size = size;
 	copy->next_at = 0;
-	/* This is no new evidence that the pin exists, so any later report must win over it. */
-	copy->stamp = copy_version(copy) + 1;
+	if (copy_was_found(copy)) /* it still answers no order */
+		copy->stamp = copy->state_gen =
+			node_found_report(node, "", copy_version(copy)).stamp;
+	else /* no new evidence that the pin exists, so any later report must win over it */
+		copy->stamp = copy_version(copy) + 1;
 	node->measure_progressed = true;
 	return node_report_copy(node, cid_slice(&entry->cid), copy, err);
 }

@@ -560,6 +560,8 @@ void measure_add(struct node *node, const struct cid *cid, const struct copy *pi
 void measure_follow(struct node *node, struct slice cid, const struct copy *reported);
 /* Queues a copy whose removal was refused (rule R11), if its size is unknown: it is charged while it stays. */
 void measure_survivor(struct node *node, const struct cid *cid, const struct copy *reported);
+/* The same for a found copy that planners keep without an order. */
+void measure_stray(struct node *node, const struct cid *cid, const struct copy *found);
 /* An assignment cancels the measurement, unless it only repeats such a removal. */
 void measure_assign(struct node *node, struct slice cid, const struct copy *assigned);
 /* Queues the node's stored copy of `cid` if it is pinned and has no task. */

@@ -204,6 +204,71 @@ static void a_stray_that_is_kept_for_a_pin_is_charged(void **state UNUSED)
 	assert_true(charged_bytes(r) > 0);
 }
 
+/* Node 0 has the only copy, which no record orders, and node 1 cannot fetch it. */
+static struct roles *stray_on_a_resting_node(enum peer_wish wish, enum kubo_type type,
+					     bool wants_direct)
+{
+	struct roles *r = start(&(struct roles_options){ .nodes = 2, .dags = true });
+
+	roles_wish(r, r->worker->nodes[0]->peer_no, wish);
+	roles_run(r, US_PER_MIN);
+	fake_kubo_fetch(r->fake, 1, roles_text(r, 1), FAKE_KUBO_NEVER);
+	roles_pin(r, "ada", 1, &(struct pin_ask){ .direct = wants_direct });
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), type, "pinfold/test");
+	roles_run(r, 3 * US_PER_H);
+	assert_int_equal(holders(r), 1);
+	assert_int_equal(roles_copy(r, 1, r->worker->nodes[0]->peer_no).gen, 0);
+	return r;
+}
+
+static void a_stray_on_a_paused_node_is_charged_while_it_is_there(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = stray_on_a_resting_node(PEER_PAUSED, KUBO_RECURSIVE, false);
+
+	assert_true(charged_bytes(r) > 0);
+	fake_kubo_lose_pin(r->fake, 0, roles_text(r, 1));
+	roles_restart_worker(r);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_int_equal(charged_bytes(r), 0);
+}
+
+static void a_measured_stray_counts_as_pinned_once_its_node_is_resumed(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = stray_on_a_resting_node(PEER_PAUSED, KUBO_RECURSIVE, false);
+	const uint32_t peer_no = r->worker->nodes[0]->peer_no;
+	const uint64_t bytes = charged_bytes(r);
+	struct copy copy;
+
+	roles_wish(r, peer_no, PEER_ACTIVE);
+	roles_run(r, 30 * US_PER_MIN);
+	copy = roles_copy(r, 1, peer_no);
+	assert_true(copy.desired && copy_settled(&copy));
+	assert_int_equal(charged_bytes(r), bytes);
+}
+
+static void a_stray_is_no_longer_charged_when_its_node_dies(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = stray_on_a_resting_node(PEER_DRAINING, KUBO_RECURSIVE, false);
+
+	assert_true(charged_bytes(r) > 0);
+	fake_kubo_restart(r->fake, 0, US_PER_DAY);
+	roles_run(r, US_PER_H);
+	assert_int_equal(charged_bytes(r), 0);
+}
+
+static void a_direct_stray_is_charged_only_to_a_direct_pin(void **state UNUSED)
+{
+	for (int direct = 0; direct < 2; direct++) {
+		CLEANUP(roles_free)
+		struct roles *r = stray_on_a_resting_node(PEER_PAUSED, KUBO_DIRECT, direct);
+
+		assert_int_equal(charged_bytes(r) > 0, direct);
+	}
+}
+
 static void discard(void *ctx, const struct bus_msg *msg)
 {
 	*(struct bus_confirm *)ctx = msg->confirm;
@@ -436,6 +501,10 @@ int main(void)
 		cmocka_unit_test(a_survivor_with_only_its_root_block_does_not_count),
 		cmocka_unit_test(a_survivor_without_a_size_is_measured),
 		cmocka_unit_test(a_stray_that_is_kept_for_a_pin_is_charged),
+		cmocka_unit_test(a_stray_on_a_paused_node_is_charged_while_it_is_there),
+		cmocka_unit_test(a_measured_stray_counts_as_pinned_once_its_node_is_resumed),
+		cmocka_unit_test(a_stray_is_no_longer_charged_when_its_node_dies),
+		cmocka_unit_test(a_direct_stray_is_charged_only_to_a_direct_pin),
 		cmocka_unit_test(a_direct_pin_of_a_raw_block_is_a_whole_survivor),
 		cmocka_unit_test(a_dag_is_charged_while_its_direct_replacement_lacks_copies),
 		cmocka_unit_test(no_reply_means_no_unpin),
