@@ -755,9 +755,10 @@ static enum check_result check_statements(struct checking *c, struct err *err)
 		n++;
 	}
 	if (!read_several_partitions(c, TABLE_LEASES, err) ||
+	    !read_several_partitions(c, TABLE_PEERS, err) ||
 	    !read_several_partitions(c, TABLE_DOCUMENTS, err))
 		return CHECK_FAILED;
-	c->told = arena_printf(c->mem, "all %u statement kinds of the store succeeded", n + 2);
+	c->told = arena_printf(c->mem, "all %u statement kinds of the store succeeded", n + 3);
 	return CHECK_OK;
 }
 
