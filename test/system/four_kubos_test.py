@@ -9,6 +9,7 @@ import os
 import time
 
 import servers
+from distributed import paused
 from servers import stays, until
 
 SERVICE = "--service=pinfold"
@@ -176,8 +177,9 @@ class FourKubos(servers.Story):
     def test_a_pin_removed_behind_our_back_comes_back(self):
         cid = self.content(1000)
         self.remote_add(cid)
-        self.holders(cid)[0].ipfs("pin", "rm", cid)
-        self.assertEqual(len(self.holders(cid)), 1)
+        with paused(self.pinfold.process):  # or its inventory check could restore the pin before the count
+            self.holders(cid)[0].rpc("pin/rm", arg=cid)
+            self.assertEqual(len(self.holders(cid)), 1)
         self.until_held(cid, 2)
 
 

@@ -9,6 +9,7 @@ import subprocess
 
 import servers
 from balancers import Nginx, replaced
+from distributed import paused
 from servers import cid_of, until
 from tenants import subject
 
@@ -122,8 +123,10 @@ class Tasks(ContentStory):
         (work / "site").mkdir(parents=True)
         (work / "site/only").write_bytes(os.urandom(100))
         pin = self.add(work / "site", "--owner", "unlucky", "--zone", "local")
-        self.local.ipfs("pin", "rm", pin["cid"])
-        self.local.ipfs("repo", "gc")
+        with paused(self.p.process):  # or its inventory check could restore the pin before the collection
+            self.local.ipfs("pin", "rm", pin["cid"])
+            self.local.ipfs("repo", "gc")
+        self.assertFalse(any(node.has(pin["cid"]) for node in self.nodes))
         until(lambda: self.pin(pin["id"], "--owner", "unlucky")["status"] != "pinned", "the loss is noticed")
         run_examples(self.p, "operating/lost-content.md", work, ID=pin["id"], OWNER="unlucky")
         self.p.cli("get", pin["id"], "--owner", "unlucky", "-o", str(work / "back"))
