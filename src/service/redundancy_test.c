@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "model/lost_found.h"
 #include "service/endangered.h"
 
 static const struct fact creation = { .kind = FACT_CREATE, .mode = PIN_RECURSIVE };
@@ -126,9 +127,24 @@ static void the_worst_danger_of_a_pin_is_named(void **state UNUSED)
 	}
 }
 
+static void a_measured_stray_is_whole_in_the_mode_that_was_found(void **state UNUSED)
+{
+	const struct fact root_only = { .kind = FACT_CREATE, .mode = PIN_DIRECT };
+	const struct request recursive = { .create = &creation }, direct = { .create = &root_only };
+	struct copy stray = { .peer_no = 1, .state = COPY_PINNED, .state_gen = 5, .stamp = 5 };
+
+	assert_false(copy_is_whole_for(&stray, &recursive));
+	stray.size = 7;
+	assert_true(copy_is_whole_for(&stray, &recursive));
+	stray.error = SLICE_LIT(FOUND_DIRECT);
+	assert_false(copy_is_whole_for(&stray, &recursive));
+	assert_true(copy_is_whole_for(&stray, &direct));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_measured_stray_is_whole_in_the_mode_that_was_found),
 		cmocka_unit_test(a_drain_is_told_why_it_waits),
 		cmocka_unit_test(the_worst_danger_of_a_pin_is_named),
 		cmocka_unit_test(a_single_copy_counts_only_if_another_node_could_take_one),

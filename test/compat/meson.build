@@ -19,6 +19,8 @@ foreach name, t : {
 endforeach
 test('compat/rolling', test_python, args: [files('rolling_test.py'), 'Rolling'], depends: pinfold, env: compat_env,
   suite: ['system', 'once', 'full'], timeout: 900, priority: 20)
+test('compat/stray', test_python, args: files('stray_test.py'), depends: pinfold, env: compat_env,
+  suite: ['system', 'once', 'full'], timeout: 900)
 foreach name, t : {
   'merge': ['Merge', ['contract', 'no-tsan']],
   'to_rocksdb': ['ToRocksDb', ['contract', 'once']],

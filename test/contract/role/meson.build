@@ -8,7 +8,7 @@ much_in_one_thread = ['reconciler_burials', 'room', 'worker_compare']
 foreach t : ['deferred', 'deny', 'embedded_path', 'planner', 'reconciler', 'reconciler_burials', 'reconciler_counts',
   'reconciler_orders', 'reconciler_peers', 'room', 'roster', 'ttl', 'worker', 'worker_compare', 'worker_confirm',
   'worker_nodes', 'worker_probes', 'worker_reports',
-  'worker_removals', 'worker_retries', 'worker_room', 'worker_scrub', 'worker_sizes', 'worker_space']
+  'worker_removals', 'worker_retries', 'worker_room', 'worker_scrub', 'worker_sizes', 'worker_space', 'worker_strays']
   test('role/' + t + '_contract', executable(t + '_contract', t + '_contract.c',
     dependencies: [roles, cmocka, threads]), timeout: 120,
     suite: t in much_in_one_thread ? ['contract', 'no-tsan', 'slow'] : ['contract'])

@@ -133,15 +133,6 @@ static void a_direct_pin_of_a_raw_block_is_a_whole_survivor(void **state UNUSED)
 	assert_int_equal(pinned_with_a_direct_survivor(false), 1);
 }
 
-static uint64_t charged_bytes(struct roles *r)
-{
-	struct owner_usage usage;
-	struct err err;
-
-	assert_true(store_usage(r->store, SLICE_LIT("ada"), &usage, &err));
-	return usage.bytes;
-}
-
 static void a_dag_is_charged_while_its_direct_replacement_lacks_copies(void **state UNUSED)
 {
 	CLEANUP(roles_free)
@@ -153,16 +144,16 @@ static void a_dag_is_charged_while_its_direct_replacement_lacks_copies(void **st
 	uint64_t bytes;
 
 	roles_run(r, 5 * US_PER_S);
-	bytes = charged_bytes(r);
+	bytes = charged_bytes(r, "ada");
 	assert_true(bytes > 0);
 	id = roles_replace(r, "ada", id, 1, &too_many);
 	roles_run(r, 30 * US_PER_MIN);
 	assert_int_equal(fake_kubo_pin(r->fake, 0, roles_text(r, 1))->type, KUBO_RECURSIVE);
-	assert_int_equal(charged_bytes(r), bytes);
+	assert_int_equal(charged_bytes(r, "ada"), bytes);
 	roles_unpin(r, "ada", id);
 	roles_run(r, 30 * US_PER_MIN);
 	assert_int_equal(holders(r), 0);
-	assert_int_equal(charged_bytes(r), 0);
+	assert_int_equal(charged_bytes(r, "ada"), 0);
 }
 
 /* A fetch can end after its copy was given up, and then leaves no size. */
@@ -189,84 +180,6 @@ static void a_survivor_without_a_size_is_measured(void **state UNUSED)
 	survivor = roles_copy(r, 1, node->peer_no);
 	assert_true(copy_is_survivor(&survivor));
 	assert_true(copy_measured_size(&survivor) > 0);
-}
-
-static void a_stray_that_is_kept_for_a_pin_is_charged(void **state UNUSED)
-{
-	CLEANUP(roles_free)
-	struct roles *r = start(&(struct roles_options){ .nodes = 1, .dags = true });
-	struct slice nowhere = SLICE_LIT("nowhere");
-
-	roles_pin(r, "ada", 1, &(struct pin_ask){ .given = ASK_ZONES, .zones = { &nowhere, 1 } });
-	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, "pinfold/test");
-	roles_run(r, 3 * US_PER_H);
-	assert_int_equal(holders(r), 1);
-	assert_true(charged_bytes(r) > 0);
-}
-
-/* Node 0 has the only copy, which no record orders, and node 1 cannot fetch it. */
-static struct roles *stray_on_a_resting_node(enum peer_wish wish, enum kubo_type type,
-					     bool wants_direct)
-{
-	struct roles *r = start(&(struct roles_options){ .nodes = 2, .dags = true });
-
-	roles_wish(r, r->worker->nodes[0]->peer_no, wish);
-	roles_run(r, US_PER_MIN);
-	fake_kubo_fetch(r->fake, 1, roles_text(r, 1), FAKE_KUBO_NEVER);
-	roles_pin(r, "ada", 1, &(struct pin_ask){ .direct = wants_direct });
-	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), type, "pinfold/test");
-	roles_run(r, 3 * US_PER_H);
-	assert_int_equal(holders(r), 1);
-	assert_int_equal(roles_copy(r, 1, r->worker->nodes[0]->peer_no).gen, 0);
-	return r;
-}
-
-static void a_stray_on_a_paused_node_is_charged_while_it_is_there(void **state UNUSED)
-{
-	CLEANUP(roles_free)
-	struct roles *r = stray_on_a_resting_node(PEER_PAUSED, KUBO_RECURSIVE, false);
-
-	assert_true(charged_bytes(r) > 0);
-	fake_kubo_lose_pin(r->fake, 0, roles_text(r, 1));
-	roles_restart_worker(r);
-	roles_run(r, 10 * US_PER_MIN);
-	assert_int_equal(charged_bytes(r), 0);
-}
-
-static void a_measured_stray_counts_as_pinned_once_its_node_is_resumed(void **state UNUSED)
-{
-	CLEANUP(roles_free)
-	struct roles *r = stray_on_a_resting_node(PEER_PAUSED, KUBO_RECURSIVE, false);
-	const uint32_t peer_no = r->worker->nodes[0]->peer_no;
-	const uint64_t bytes = charged_bytes(r);
-	struct copy copy;
-
-	roles_wish(r, peer_no, PEER_ACTIVE);
-	roles_run(r, 30 * US_PER_MIN);
-	copy = roles_copy(r, 1, peer_no);
-	assert_true(copy.desired && copy_settled(&copy));
-	assert_int_equal(charged_bytes(r), bytes);
-}
-
-static void a_stray_is_no_longer_charged_when_its_node_dies(void **state UNUSED)
-{
-	CLEANUP(roles_free)
-	struct roles *r = stray_on_a_resting_node(PEER_DRAINING, KUBO_RECURSIVE, false);
-
-	assert_true(charged_bytes(r) > 0);
-	fake_kubo_restart(r->fake, 0, US_PER_DAY);
-	roles_run(r, US_PER_H);
-	assert_int_equal(charged_bytes(r), 0);
-}
-
-static void a_direct_stray_is_charged_only_to_a_direct_pin(void **state UNUSED)
-{
-	for (int direct = 0; direct < 2; direct++) {
-		CLEANUP(roles_free)
-		struct roles *r = stray_on_a_resting_node(PEER_PAUSED, KUBO_DIRECT, direct);
-
-		assert_int_equal(charged_bytes(r) > 0, direct);
-	}
 }
 
 static void discard(void *ctx, const struct bus_msg *msg)
@@ -500,11 +413,6 @@ int main(void)
 		cmocka_unit_test(a_survivor_on_a_paused_node_is_kept_but_not_selected),
 		cmocka_unit_test(a_survivor_with_only_its_root_block_does_not_count),
 		cmocka_unit_test(a_survivor_without_a_size_is_measured),
-		cmocka_unit_test(a_stray_that_is_kept_for_a_pin_is_charged),
-		cmocka_unit_test(a_stray_on_a_paused_node_is_charged_while_it_is_there),
-		cmocka_unit_test(a_measured_stray_counts_as_pinned_once_its_node_is_resumed),
-		cmocka_unit_test(a_stray_is_no_longer_charged_when_its_node_dies),
-		cmocka_unit_test(a_direct_stray_is_charged_only_to_a_direct_pin),
 		cmocka_unit_test(a_direct_pin_of_a_raw_block_is_a_whole_survivor),
 		cmocka_unit_test(a_dag_is_charged_while_its_direct_replacement_lacks_copies),
 		cmocka_unit_test(no_reply_means_no_unpin),

@@ -28,6 +28,15 @@ static inline enum pin_status status(struct roles *r, struct ulid id)
 	return roles_status(r, "ada", id, &found);
 }
 
+static inline uint64_t charged_bytes(struct roles *r, const char *owner)
+{
+	struct owner_usage usage;
+	struct err err;
+
+	assert_true(store_usage(r->store, slice_str(owner), &usage, &err));
+	return usage.bytes;
+}
+
 /* The worker alone, while no planner looks. */
 static inline void work(struct roles *r, int64_t us)
 {
