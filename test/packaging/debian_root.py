@@ -18,6 +18,13 @@ ENV = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "
        "DEBIAN_FRONTEND": "noninteractive"}
 
 
+def ccache_directory() -> str:
+    """The host's cache, which is created if ccache has never run."""
+    cache = subprocess.check_output(["ccache", "--get-config", "cache_dir"], text=True).strip()
+    os.makedirs(cache, exist_ok=True)
+    return cache
+
+
 class DebianRoot:
     def __init__(self, path: Path):
         self.path = path
@@ -87,9 +94,7 @@ class DebianRoot:
         """Lets builds use the host's ccache, if it has one."""
         if shutil.which("ccache"):
             self.install("ccache")
-            cache = subprocess.check_output(["ccache", "--get-config", "cache_dir"], text=True).strip()
-            os.makedirs(cache, exist_ok=True)
-            self.bind(cache, "/ccache")
+            self.bind(ccache_directory(), "/ccache")
             self.env["CCACHE_DIR"] = "/ccache"
 
     def share_registries(self) -> None:

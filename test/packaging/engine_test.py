@@ -10,7 +10,7 @@ import subprocess
 
 import servers
 import virtual_machine
-from debian_root import DebianRoot
+from debian_root import DebianRoot, ccache_directory
 from packages_test import copy_working_tree
 from servers import ROOT
 
@@ -76,7 +76,7 @@ class Engine(servers.Story):
         self.buildah("commit", "--rm", container, BASE)
 
     def build(self, context, name, archive):
-        cache = subprocess.check_output(["ccache", "--get-config", "cache_dir"], text=True).strip()
+        cache = ccache_directory()
         options = ["--isolation", "chroot", "--format", "docker", "--pull-never", "-v", f"{cache}:/ccache"]
         print(self.buildah("build", *options, "-t", name, context)[-500:], flush=True)
         self.buildah("push", "--quiet", name, f"docker-archive:{archive}:{name}")
