@@ -4,7 +4,7 @@ roles = declare_dependency(
   include_directories: test_inc,
   dependencies: [role, service, store_mem, failing_store, bus, fake_kubo, wire])
 
-much_in_one_thread = ['reconciler_burials', 'room', 'worker_compare']
+much_in_one_thread = ['reconciler_burials', 'room', 'worker_compare', 'worker_strays']
 foreach t : ['deferred', 'deny', 'embedded_path', 'planner', 'reconciler', 'reconciler_burials', 'reconciler_counts',
   'reconciler_orders', 'reconciler_peers', 'room', 'roster', 'ttl', 'worker', 'worker_compare', 'worker_confirm',
   'worker_nodes', 'worker_probes', 'worker_reports',
