@@ -5,6 +5,7 @@ foreach name, story : {'packages': 'Packages', 'fresh_clone': 'FreshClone', 'deb
     env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system'},
     suite: ['system', 'once', 'full'], timeout: 3600)
 endforeach
+# Without a core of its own, the emulated guest misses the images' health checks.
 test('packaging/engine', find_program('python3'), args: files('engine_test.py'), depends: pinfold,
   env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system'},
-  suite: ['system', 'once', 'full'], timeout: 3600)
+  suite: ['system', 'once', 'full'], timeout: 3600, is_parallel: false, priority: -1)
