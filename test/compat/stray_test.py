@@ -1,4 +1,4 @@
-"""The only copy of a pin lies on a paused Kubo node without a record, while both releases use one keyspace."""
+"""The only copy of a pin is stored on a paused Kubo node without a record, while both releases use one keyspace."""
 
 import os
 import subprocess
