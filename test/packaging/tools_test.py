@@ -66,7 +66,11 @@ class Setup(InDirectory):
         self.program("apt-get", "exit 100")
         self.program("dpkg-query", f'case " {missing} " in *" $last "*) exit 1 ;; esac; echo installed')
         self.program("apt-cache", f"""[ {int(lists)} = 1 ] || [ -e "${{0%/*}}/updated" ] || exit 0
-            case " libc6 {offered} " in *" $last "*) echo 'Candidate: 1' ;; esac""")
+            shift
+            for name; do
+                case " libc6 {offered} " in *" $name "*) version=1 ;; *) version='(none)' ;; esac
+                printf '%s:\\n  Installed: (none)\\n  Candidate: %s\\n  Version table:\\n' "$name" "$version"
+            done""")
         if sudo:
             self.program("sudo", """echo "sudo $*" >&2
                 case $* in tee*) grep -q . ;; *update*) : >"${0%/*}/updated" ;; esac""")
