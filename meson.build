@@ -21,12 +21,20 @@ if get_option('b_sanitize') == 'none' and get_option('buildtype') != 'debug'
   add_project_link_arguments(cc.get_supported_link_arguments(
     '-Wl,-z,relro', '-Wl,-z,now'), language: 'c')
 endif
+# Debug information names the build directory relative to the clone, so that all clones share ccache's entries.
+# gcov needs the real path.
+if not get_option('b_coverage')
+  add_project_arguments('-fdebug-prefix-map=@0@=@1@'.format(meson.project_build_root(),
+    import('fs').name(meson.project_build_root())), language: 'c')
+endif
 if get_option('fuzz')   # the libraries must be instrumented too, or the fuzzer is blind
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
 endif
 
 inc = include_directories('src')
-cmocka = dependency('cmocka')
+# For the hundreds of test programs.  What is shipped uses the system's linker, whether or not mold is installed.
+fast_link = declare_dependency(link_args: cc.get_supported_link_arguments('-fuse-ld=mold'))
+cmocka = [dependency('cmocka'), fast_link]
 threads = dependency('threads')
 
 # Each folder of src/ is one static library that links only the folders below

@@ -131,7 +131,7 @@ foreach name, library : fuzz_targets
     executable('fuzz_' + name, source, dependencies: library, link_args: '-fsanitize=fuzzer')
   else
     test('fuzz/' + name,
-      executable('fuzz_' + name, source, 'replay_main.c', dependencies: library),
+      executable('fuzz_' + name, source, 'replay_main.c', dependencies: [library, fast_link]),
       args: meson.current_source_dir() / 'corpus' / name, suite: 'fuzz')
   endif
 endforeach
