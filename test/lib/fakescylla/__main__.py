@@ -70,8 +70,11 @@ Orders:
 """
 import argparse
 import asyncio
+import bisect
 import collections
 import contextlib
+import functools
+import gc
 import hashlib
 import json
 import random
@@ -96,6 +99,7 @@ ERROR_EXTRAS = {  # of error codes, what a client expects behind the text
     0x1200: wire.short(6) + wire.integer(1) + wire.integer(2) + b"\0",
     0x1300: wire.short(6) + wire.integer(0) + wire.integer(2) + wire.integer(1) + b"\0",
 }
+ANSWERS_AT_ONCE = 32
 IGNORED_BITS = 12
 OLD_VERSION = bytes(16)
 TRACE_SECONDS = 0.2  # until what was traced can be read
@@ -127,20 +131,24 @@ class Cluster:
 
     def replicas(self, token):
         """The nodes that hold it, in the order of the ring."""
-        first = next((i for i, (t, _) in enumerate(self.ring) if t >= token), 0)
-        found = []
-        for _, node in self.ring[first:] + self.ring[:first]:
-            if node not in found and len(found) < self.options.replicas:
+        first, found = bisect.bisect_left(self.ring, (token,)), []
+        for i in range(first, first + len(self.ring)):
+            node = self.ring[i % len(self.ring)][1]
+            if len(found) == self.options.replicas:
+                break
+            if node not in found:
                 found.append(node)
         return found
 
     def require(self, consistency, asked):
         """As if each partition lay on the nodes that are down, and as often in each data centre."""
+        if not self.options.strict:
+            return
         near = [n for n in self.nodes if consistency not in LOCAL or n.dc == asked.dc]
         replicas = self.options.replicas // (self.options.dcs if consistency in LOCAL else 1)
         needed = replicas if consistency == ALL else replicas // 2 + 1 if consistency in MAJORITY else 1
         alive = replicas - sum(not node.serves() for node in near)
-        if self.options.strict and alive < needed:
+        if alive < needed:
             bad = Bad("Cannot achieve consistency level", 0x1000)
             bad.extra = wire.short(consistency) + wire.integer(needed) + wire.integer(alive)
             raise bad
@@ -191,7 +199,7 @@ class Node:
                 "rpc_address": told, "host_id": hashlib.md5(b"%d" % self.number).digest(),
                 "tokens": encode(("set", ("text",)), tokens)}
 
-    def system(self, table):
+    def system(self, table, equal):
         if table.name == "local":
             features = b"LWT,TABLETS" + (b"" if self.cluster.options.old else b",LWT_WITH_TABLETS,TABLET_OPTIONS")
             return [self.row() | self.old_version() | {"supported_features": features}]
@@ -205,7 +213,7 @@ class Node:
         if table.keyspace == "system_traces":
             return [row for at, where, row in self.cluster.traces
                     if where == table.name and at < time.monotonic()]
-        return catalog.rows(table.name, self.cluster.database)
+        return catalog.rows(table.name, self.cluster.database, equal)
 
     def old_version(self):
         if not self.behind:
@@ -249,6 +257,7 @@ class Node:
             connection.writer.transport.abort()
 
 
+@functools.cache
 def id_of(columns):
     return hashlib.md5(repr(columns).encode()).digest()
 
@@ -268,6 +277,7 @@ class Connection:
         self.more = False  # rows than there are in the next answer
         self.empty = False  # the next answer has no rows
         self.user = None
+        self.answers = None  # a list while requests that arrived together are served: one write answers them
         self.quit = False  # nothing is served any more
         shards, nat = self.cluster.options.shards, self.cluster.options.nat
         self.shard, self.routed = 0, None  # the latter: did what was asked for last lie here
@@ -280,38 +290,71 @@ class Connection:
             self.shard = node.next_shard = (node.next_shard + 1) % reach
 
     async def run(self):
+        # asyncio allocates this much for each read.  Its default of 256 KiB costs an mmap(), and under Meson's
+        # MALLOC_PERTURB_ two memset() calls.
+        self.writer.transport.max_size = 1 << 14
         self.node.connections.add(self)
         self.cluster.counts["connections"] += 1
         tls = self.writer.get_extra_info("ssl_object")
         self.cluster.counts["resumed"] += bool(tls and tls.session_reused)
         try:
-            while True:
-                head = await self.reader.readexactly(9)
-                if head[0] != 4:
-                    self.fail(head, Bad("Invalid or unsupported protocol version", 0x0a))
-                    await self.reader.read()  # until the client has read that, and ends
-                    break
-                body = await self.reader.readexactly(int.from_bytes(head[5:], "big"))
-                if head[1] & 1:
-                    self.cluster.counts["compressed"] += 1
-                    body = wire.unpack(body)
-                self.cluster.counts["frozen"] += self.node in self.cluster.frozen
-                while self.node in self.cluster.frozen:
-                    await self.cluster.thawed.wait()
-                await self.serve(head, body)
-        except (asyncio.IncompleteReadError, ConnectionError, asyncio.CancelledError):
+            data = bytearray()
+            while more := await self.reader.read(1 << 16):
+                data += more
+                del data[:await self.serve_frames(data)]
+        except (ConnectionError, asyncio.CancelledError):
             pass
         finally:
             self.node.connections.discard(self)
+            self.flush()
             self.writer.close()
+
+    async def serve_frames(self, data):
+        """Serves the whole frames at the beginning of `data`, and returns their length."""
+        at = 0
+        while len(data) - at >= 9:
+            head = bytes(data[at:at + 9])
+            if head[0] != 4:
+                self.fail(head, Bad("Invalid or unsupported protocol version", 0x0a))
+                self.flush()
+                await self.reader.read()  # until the client has read that, and ends
+                return len(data)
+            end = at + 9 + int.from_bytes(head[5:], "big")
+            if end > len(data):
+                break
+            body, at = bytes(data[at + 9:end]), end
+            if head[1] & 1:
+                self.cluster.counts["compressed"] += 1
+                body = wire.unpack(body)
+            self.cluster.counts["frozen"] += self.node in self.cluster.frozen
+            while self.node in self.cluster.frozen:
+                self.flush()
+                await self.cluster.thawed.wait()
+            self.answers = self.answers or []
+            await self.serve(head, body)
+            if self.answers and len(self.answers) >= ANSWERS_AT_ONCE:
+                self.flush()
+                await asyncio.sleep(0)  # for the other connections
+        self.flush()
+        return at
+
+    def flush(self):
+        """Precedes every wait, and every use of the socket but send()."""
+        answers, self.answers = self.answers, None
+        if answers and not self.writer.is_closing():
+            self.writer.write(b"".join(answers))
 
     def send(self, stream, opcode, body, flags=0):
         if self.writer.is_closing():
             return
         if self.lz4 and opcode == wire.RESULT and not flags & 1:
             body, flags = wire.pack(body), flags | 1
-        self.writer.write(bytes([0x84, flags]) + stream.to_bytes(2, "big", signed=True) +
-                          bytes([opcode]) + wire.integer(len(body)) + body)
+        frame = (bytes([0x84, flags]) + stream.to_bytes(2, "big", signed=True) + bytes([opcode]) +
+                 wire.integer(len(body)) + body)
+        if self.answers is None:
+            self.writer.write(frame)
+        else:
+            self.answers.append(frame)
 
     def warn(self, body):
         """The body with a warning in front, if there are to be any, and the flag that says so."""
@@ -327,6 +370,8 @@ class Connection:
 
     def fault(self, opcode, body, statements):
         """What this request is to suffer, as a dict."""
+        if not self.cluster.faults:
+            return {}
         asked = [self.cluster.prepared[ident][0] for ident in statements]
         texts = [said["text"] for said in asked]
         texts += [wire.Reader(body).long_string()] if opcode == wire.QUERY else []
@@ -343,13 +388,12 @@ class Connection:
 
     async def delay(self, seconds):
         """Counts how often, and how many are held up at once at most."""
-        if seconds > 0:
-            counts = self.cluster.counts
-            self.cluster.delayed += 1
-            counts["delayed"] += 1
-            counts["delayed at once"] = max(counts["delayed at once"], self.cluster.delayed)
+        counts = self.cluster.counts
+        self.cluster.delayed += 1
+        counts["delayed"] += 1
+        counts["delayed at once"] = max(counts["delayed at once"], self.cluster.delayed)
         await asyncio.sleep(seconds)
-        self.cluster.delayed -= seconds > 0
+        self.cluster.delayed -= 1
 
     def count_request(self, said: dict) -> None:
         """Counts by table.  A batch counts once, for the table of its first statement."""
@@ -386,6 +430,8 @@ class Connection:
             return
         fault = self.fault(opcode, body, statements)
         do = fault.get("do") or ("hold" if self.waits_for_frozen_replica(statements) else None)
+        if fault:
+            self.flush()
         if do == "part":
             self.batch(wire.Reader(body), without=fault["of"])
             self.cluster.counts["held"] += 1
@@ -395,7 +441,8 @@ class Connection:
             if do == "close":
                 self.writer.transport.abort()
             return
-        await self.delay(0 if do == "slow" else int(fault.get("ms", 0)) / 1000)
+        if do != "slow" and int(fault.get("ms", 0)) > 0:
+            await self.delay(int(fault["ms"]) / 1000)
         self.more, self.empty = do == "more", do == "empty"
         try:
             if do == "error":
@@ -533,7 +580,7 @@ class Connection:
     def columns_of(self, said):
         """Of its rows; of a conditional statement they depend on what it finds."""
         if said["do"] != "select":
-            return []
+            return ()
         database = self.cluster.database
         return database.answer(database.table(said, self.keyspace), said)[0].columns
 
@@ -569,8 +616,7 @@ class Connection:
                 text = r.byte() == 0
                 ident = r.long_string() if text else r.short_bytes()
                 idents += [] if text else [ident]
-                for _ in range(r.short()):
-                    r.value()
+                r.values()
         return idents
 
     def execute(self, r):
@@ -609,7 +655,7 @@ class Connection:
     def run_with(self, said, r, keyspace=None, key=(), known=None):
         self.cluster.require(r.short(), self.node)
         flags = r.byte()
-        values = [r.value() for _ in range(r.short())] if flags & 1 else []
+        values = r.values() if flags & 1 else []
         if len(values) != said["markers"]:
             raise Bad(f"Invalid amount of bind variables: {len(values)}", 0x2200)
         page = r.integer() if flags & 4 else 0
@@ -666,8 +712,7 @@ class Connection:
         changed = changed if changed != known else b""
         return (wire.integer(2) + self.metadata(found.table, found.columns, found.state,
                                                 skip and not changed, changed) +
-                wire.integer(len(found.rows)) + b"".join(wire.value(c) for row in found.rows
-                                                         for c in row))
+                wire.integer(len(found.rows)) + b"".join(found.rows))
 
     def batch(self, r, without=None):
         r.byte()
@@ -677,7 +722,7 @@ class Connection:
                 said, keyspace, key = parse(r.long_string()), self.keyspace, ()
             else:
                 said, keyspace, key = self.cluster.prepared[r.short_bytes()]
-            parts.append((said, keyspace, key, [r.value() for _ in range(r.short())]))
+            parts.append((said, keyspace, key, r.values()))
         self.cluster.require(r.short(), self.node)
         flags = r.byte()
         if flags & 16:
@@ -775,7 +820,8 @@ async def obey(cluster, line):
     elif order == "numbers":
         said = parse(f'SELECT "{rest[1]}" FROM {rest[0]}')
         found = cluster.database.select(said, [], None, 0, None, cluster.nodes[0].system)
-        return json.dumps([row[0] and int.from_bytes(row[0], "big", signed=True) for row in found.rows])
+        cells = [wire.Reader(row).value() for row in found.rows]
+        return json.dumps([cell and int.from_bytes(cell, "big", signed=True) for cell in cells])
     elif order == "statements":
         return json.dumps(sorted(cluster.carried_out))
     else:
@@ -837,4 +883,5 @@ async def main():
     reserved.close()
 
 
+gc.set_threshold(100_000)  # rows are many small objects that stay
 asyncio.run(main())

@@ -72,16 +72,19 @@ def columns_of(table):
                "position": -1 if key is None else key.index(name), "type": wire.name_of(kind)}
 
 
-def rows(name, database):
-    """Of a table of system_schema, each as its columns and their bytes."""
-    tables = database.tables.values()
+def rows(name, database, equal):
+    """Of a table of system_schema, each as its columns and their bytes.  Tables whose keyspace_name or
+    table_name differs from that in `equal` are left out."""
+    tables = [t for t in database.tables.values()
+              if equal.get("keyspace_name") in (None, t.keyspace.encode())
+              and equal.get("table_name") in (None, t.name.encode())]
     found = {
-        "keyspaces": [{"keyspace_name": k, "durable_writes": True, "replication": r}
-                      for k, r in database.keyspaces.items()],
-        "tables": [{"keyspace_name": t.keyspace, "table_name": t.name, "flags": ["compound"],
-                    "extensions": scylla_schema.extensions(t)} for t in tables],
-        "scylla_keyspaces": [{"keyspace_name": k, "initial_tablets": 0} for k in database.with_tablets],
-        "columns": [column for t in tables for column in columns_of(t)],
+        "keyspaces": ({"keyspace_name": k, "durable_writes": True, "replication": r}
+                      for k, r in database.keyspaces.items()),
+        "tables": ({"keyspace_name": t.keyspace, "table_name": t.name, "flags": ["compound"],
+                    "extensions": scylla_schema.extensions(t)} for t in tables),
+        "scylla_keyspaces": ({"keyspace_name": k, "initial_tablets": 0} for k in database.with_tablets),
+        "columns": (column for t in tables for column in columns_of(t)),
     }.get(name, [])
     kinds = {n: wire.type_of(k) for n, k in columns(("system_schema", name), database.like_scylla).items()}
     return [{n: wire.encode(kinds[n], v) for n, v in row.items() if n in kinds} for row in found]

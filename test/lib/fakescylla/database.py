@@ -9,7 +9,7 @@ import catalog
 import scylla_schema
 import wire
 from statement import Bad, Marker
-from table import Table
+from table import Cells, Table
 
 COMPARE = {"=": lambda a, b: a == b, "<": lambda a, b: a < b, "<=": lambda a, b: a <= b,
            ">": lambda a, b: a > b, ">=": lambda a, b: a >= b, "!=": lambda a, b: a != b}
@@ -18,10 +18,14 @@ DEAD_A_PAGE = 100  # ScyllaDB ends a page that has met many deleted rows (there 
 
 
 class Rows:
-    """An answer with columns: (name, type) each, and rows of cells."""
+    """An answer with columns: (name, type) each, and rows as encoded() gives them."""
 
     def __init__(self, table, columns, rows, state=None):
         self.table, self.columns, self.rows, self.state = table, columns, rows, state
+
+
+def encoded(cells):
+    return b"".join([wire.NULL if v is None else wire.integer(len(v)) + v for v in cells])
 
 
 def flat(replication):
@@ -62,15 +66,15 @@ class Database:
 
     def table(self, said, keyspace):
         name = (said["table"][0] or keyspace, said["table"][1])
+        if name in self.tables:
+            return self.tables[name]
         if name[0] is None:
             raise Bad("No keyspace has been specified", 0x2200)
         columns = catalog.columns(name, self.like_scylla)
         if columns:
             columns = {n: wire.type_of(t) for n, t in columns.items()}
             return Table(*name, columns, [next(iter(columns))], [], [])
-        if name not in self.tables:
-            raise Bad(f"unconfigured table {name[1]}", 0x2200)
-        return self.tables[name]
+        raise Bad(f"unconfigured table {name[1]}", 0x2200)
 
     @staticmethod
     def type(table, column):
@@ -125,7 +129,7 @@ class Database:
         if not isinstance(term, Marker):
             return wire.encode(kind, term)
         v = values[term.index]
-        if v not in (None, wire.UNSET) and wire.INTS.get(kind[0], len(v)) != len(v):
+        if kind[0] in wire.INTS and isinstance(v, bytes) and wire.INTS[kind[0]] != len(v):
             raise Bad(f"Expected {wire.INTS[kind[0]]} bytes for a {kind[0]} ({len(v)})", 0x2200)
         return v
 
@@ -206,28 +210,56 @@ class Database:
                 first, end = (max(first, at), end) if ">" in operator else (first, min(end, at))
         return [key for _, key in table.ring[first:end]]
 
+    def slice(self, table, where, values):
+        """The conditions on leading clustering columns as bounds for Table.rows(), and the other conditions."""
+        prefix, starts, ends, rest = (), [], [], list(where)
+        for name, descends in zip(table.clustering, table.descending):
+            equal = None
+            for condition in where:
+                what, operator, term = condition
+                if what != name or operator in ("IN", "!="):
+                    continue
+                v = self.value(term, table.columns[name], values)
+                if not isinstance(v, bytes):
+                    continue
+                rest.remove(condition)
+                rank = table.rank((*prefix, v))
+                if operator == "=":
+                    equal = v
+                    starts.append((rank, False))
+                    ends.append((rank, True))
+                elif (">" in operator) != descends:
+                    starts.append((rank, "=" not in operator))
+                else:
+                    ends.append((rank, "=" in operator))
+            if equal is None:
+                break
+            prefix += (equal,)
+        return starts, ends, rest
+
     def rows(self, table, said, values, after, last):
         """(partition, clustering key, all columns) behind the row with the keys `after` and `last`;
         of a deleted row None instead of the columns."""
         order = self.chosen(table, table.partition, said["where"], values)
+        where = [c for c in said["where"] if c[0][0] != "token()"]
         if order is None:
             order = self.in_range(table, said["where"], values)
+        elif sum(c[0] in table.partition for c in where) == len(table.partition):
+            where = [c for c in where if c[0] not in table.partition]  # they chose the partitions
         if after:  # partitions stay when their rows go
             order = order[order.index(after):]
-        where = [c for c in said["where"] if c[0][0] != "token()"]
+        starts, ends, where = self.slice(table, where, values)
         holds = self.test(table, where, values)
         meets = self.test(table, [c for c in where if c[0] in table.clustering], values)
         for key in order:
-            for clustering, cells in table.rows(key):
-                if after == key and table.compare(clustering, last) <= 0:
-                    continue
+            resumed = [(table.rank(last), True)] if after == key else []
+            for clustering, cells in table.rows(key, starts + resumed, ends):
                 if cells is None:
                     if meets(dict(zip(table.clustering, clustering))):
                         yield key, clustering, None
                     continue
-                row = dict(zip(table.partition, key)) | dict(zip(table.clustering, clustering))
-                if holds(row | cells):
-                    yield key, clustering, row | cells
+                if not where or holds(cells):
+                    yield key, clustering, cells
                     if said.get("distinct"):
                         break
 
@@ -235,21 +267,31 @@ class Database:
 
     def answer(self, table, said):
         """Without rows yet; and what is asked for: the name of a column, ("now",) or ("token", names)."""
-        columns = said["columns"]
+        if said.get("resolved in") != (table, self.version):
+            said["resolved"], said["resolved in"] = self.resolve(table, said["columns"]), (table, self.version)
+        columns, asked = said["resolved"]
+        return Rows(table, columns, []), asked
+
+    def resolve(self, table, columns):
         if columns[0][0] == ("count", "*"):
-            return Rows(table, [("count", ("bigint",))], []), None
+            return (("count", ("bigint",)),), None
         if columns == [("*", None)]:
             columns = [(n, None) for n in table.columns]
         names = [n if isinstance(n, str) else f"system.{n[0]}({', '.join(n[1:])})"
                  for n, _ in columns]
         kinds = [self.type(table, n) if isinstance(n, str) else ("timeuuid",) if n == ("now",) else ("bigint",)
                  for n, _ in columns]
-        return (Rows(table, [(a or n, k) for (_, a), n, k in zip(columns, names, kinds)], []),
-                [n for n, _ in columns])
+        return tuple((a or n, k) for (_, a), n, k in zip(columns, names, kinds)), [n for n, _ in columns]
+
+    def answer_row(self, table, partition, row, asked):
+        """Scans read the same rows many times, so a row keeps its encoding unless now() is in it."""
+        if row.asked is not asked:
+            row.encoded = encoded([row.get(n) if isinstance(n, str) else self.cell(table, partition, row, n)
+                                   for n in asked])
+            row.asked = None if ("now",) in asked else asked
+        return row.encoded
 
     def cell(self, table, partition, row, asked):
-        if isinstance(asked, str):
-            return row.get(asked)
         if asked[0] == "writetime":
             cells = table.partitions[partition].rows[tuple(row[n] for n in table.clustering)].cells
             return wire.encode(("bigint",), cells[asked[1]][0]) if asked[1] in row else None
@@ -267,12 +309,14 @@ class Database:
         after, last, left = pickle.loads(state) if state else (None, None, limit)
         if table.keyspace.startswith("system"):
             holds = self.test(table, said["where"], values)
-            found = ((None, None, row) for row in system(table) if holds(row))
+            equal = {what: self.value(term, table.columns[what], values)
+                     for what, operator, term in said["where"] if operator == "=" and what in table.columns}
+            found = ((None, None, Cells(row)) for row in system(table, equal) if holds(row))
         else:
             found = self.rows(table, said, values, after, last)
         answer, asked = self.answer(table, said)
         if not asked:
-            answer.rows = [[wire.encode(("bigint",), sum(row is not None for _, _, row in found))]]
+            answer.rows = [encoded([wire.encode(("bigint",), sum(row is not None for _, _, row in found))])]
             return answer
         dead = 0
         for partition, clustering, row in found:
@@ -286,7 +330,7 @@ class Database:
                     raise Bad("Operation failed - received 0 responses and 1 failures: "
                               "READ_TOO_MANY_TOMBSTONES from /127.0.0.1:7000", 0x1300)
             else:
-                answer.rows.append([self.cell(table, partition, row, n) for n in asked])
+                answer.rows.append(self.answer_row(table, partition, row, asked))
             if len(answer.rows) == left:
                 break
             cut = self.like_scylla and dead == DEAD_A_PAGE and not self.dead_time_out
@@ -316,7 +360,7 @@ class Database:
         if self.like_scylla or not holds and before is not None:
             columns += table.columns.items()
             row += [(before or {}).get(n) for n in table.columns]
-        return holds, Rows(table, columns, [row])
+        return holds, Rows(table, columns, [encoded(row)])
 
     def write(self, said, values, keyspace, at):
         table = self.table(said, keyspace)
@@ -331,8 +375,8 @@ class Database:
             partition = table.partition_of(key)
             if said["if"]:
                 scylla_schema.add_paxos_table(self, table)
-                before = next((dict(zip(table.partition + table.clustering, key + c)) | cells
-                               for c, cells in table.rows(key)
+                rank = table.rank(clustering[0]) if clustering else ()
+                before = next((cells for c, cells in table.rows(key, [(rank, False)], [(rank, True)])
                                if cells is not None and c == clustering[0]), None)
                 holds, answer = self.applied(table, said, values, key, before)
                 if not holds:
@@ -344,11 +388,11 @@ class Database:
                 continue
             if clustering is None:
                 raise Bad("Some clustering keys are missing", 0x2200)
-            cells = {n: self.value(t, table.columns[n], values) for n, t in said["set"]
-                     if n not in table.partition + table.clustering}
+            keys = {*table.partition, *table.clustering}
+            cells = {n: v for n, t in said["set"]
+                     if n not in keys and (v := self.value(t, table.columns[n], values)) is not wire.UNSET}
             for c in clustering:
-                partition.row(c).write({n: v for n, v in cells.items() if v is not wire.UNSET},
-                                       when, said["do"] == "insert")
+                partition.row(c).write(cells, when, said["do"] == "insert")
         return answer
 
     def delete(self, table, partition, said, values, clustering, at):

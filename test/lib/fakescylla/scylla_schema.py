@@ -65,3 +65,4 @@ def load(database, source, target):
                 merged = into.row(clustering)
                 merged.deleted, merged.marker = max(merged.deleted, row.deleted), max(merged.marker, row.marker)
                 merged.cells |= {n: later(merged.cells.get(n, cell), cell) for n, cell in row.cells.items()}
+                merged.seen = None

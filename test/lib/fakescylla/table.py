@@ -1,8 +1,9 @@
 """Tables as a cluster keeps them: every cell has a time-stamp, and the later one counts."""
 import bisect
-import functools
 
 import wire
+
+INVERTED = bytes(range(255, -1, -1))
 
 
 def later(a, b):
@@ -14,37 +15,57 @@ def later(a, b):
     return max(a, b)                  # else the larger value
 
 
+class Cells(dict):
+    """The columns of a live row, keys included.  `encoded` is the row as an answer with the columns `asked` has it."""
+
+    asked = encoded = None
+
+
 class Row:
-    def __init__(self):
-        self.deleted, self.marker, self.cells = -1, -1, {}
+    def __init__(self, keys):
+        self.keys, self.deleted, self.marker, self.cells = keys, -1, -1, {}
+        self.seen = None  # (time-stamp of the deletion, result) of the last live()
 
     def write(self, cells, at, marker):
         for name, v in cells.items():
-            self.cells[name] = later(self.cells.get(name, (-1, None)), (at, v))
+            old = self.cells.get(name, (-1, None))
+            self.cells[name] = (at, v) if at > old[0] else later(old, (at, v))
         if marker:
             self.marker = max(self.marker, at)
+        self.seen = None
 
     def live(self, deleted):
         """Its columns, or None if there is no such row."""
         deleted = max(deleted, self.deleted)
-        cells = {n: v for n, (at, v) in self.cells.items() if at > deleted and v is not None}
-        return cells if cells or self.marker > deleted else None
+        if not self.seen or self.seen[0] != deleted:
+            cells = {n: v for n, (at, v) in self.cells.items() if at > deleted and v is not None}
+            self.seen = deleted, Cells(self.keys, **cells) if cells or self.marker > deleted else None
+        return self.seen[1]
 
 
 class Partition:
-    def __init__(self):
-        self.deleted, self.rows, self.ranges, self.order = -1, {}, [], None
+    def __init__(self, table, key):
+        self.table, self.key, self.deleted, self.rows, self.ranges = table, key, -1, {}, []
+        self.order = []  # (rank, clustering key), sorted
 
     def row(self, key):
         if key not in self.rows:
-            self.rows[key], self.order = Row(), None
+            bisect.insort(self.order, (self.table.rank(key), key))
+            self.rows[key] = Row(dict(zip(self.table.partition + self.table.clustering, self.key + key)))
         return self.rows[key]
+
+    def index(self, rank, behind):
+        """Where the rows begin whose rank starts like this, or where they end."""
+        find = bisect.bisect_right if behind else bisect.bisect_left
+        return find(self.order, rank, key=lambda entry: entry[0][:len(rank)])
 
     def delete_range(self, within, at):
         """`within(key)` tells which rows go, also of those that come later with an older time."""
         self.ranges.append((within, at))
 
     def deleted_at(self, key):
+        if not self.ranges:
+            return self.deleted
         return max([self.deleted] + [at for within, at in self.ranges if within(key)])
 
 
@@ -58,7 +79,7 @@ class Table:
 
     def partition_of(self, values):
         if values not in self.partitions:
-            self.partitions[values] = Partition()
+            self.partitions[values] = Partition(self, values)
             bisect.insort(self.ring, (wire.token(self.key_of(values)), values))
         return self.partitions[values]
 
@@ -68,23 +89,26 @@ class Table:
             return values[0]
         return b"".join(wire.short(len(v)) + v + b"\0" for v in values)
 
-    def compare(self, a, b):
-        """Two clustering keys, or the beginnings of some, in the order of the table."""
-        for i, (x, y) in enumerate(zip(a, b)):
-            kind = self.columns[self.clustering[i]]
-            x, y = wire.ordered(kind, x), wire.ordered(kind, y)
-            if x != y:
-                return (1 if x > y else -1) * (-1 if self.descending[i] else 1)
-        return 0
+    def rank(self, key):
+        """What a clustering key, or the beginning of one, is sorted by."""
+        rank = []
+        for name, descends, v in zip(self.clustering, self.descending, key):
+            v = wire.ordered(self.columns[name], v)
+            if descends:
+                v = -v if isinstance(v, int) else (*v.translate(INVERTED), 256)
+            rank.append(v)
+        return tuple(rank)
 
-    def rows(self, values):
-        """(clustering key, columns) of a partition, in order; None as columns: it was deleted."""
+    def rows(self, values, starts=(), ends=()):
+        """(clustering key, columns) of a partition, in order; None as columns: it was deleted.
+        `starts` and `ends` bound the rows, each with the arguments of Partition.index()."""
         partition = self.partitions.get(tuple(values))
         if not partition:
             return
-        if partition.order is None:
-            partition.order = sorted(partition.rows, key=functools.cmp_to_key(self.compare))
-        for key in list(partition.order):
+        first = max([partition.index(*bound) for bound in starts], default=0)
+        end = min([partition.index(*bound) for bound in ends], default=len(partition.order))
+        for i in range(first, end):
+            key = partition.order[i][1]
             row, covered = partition.rows[key], partition.deleted_at(key)
             cells = row.live(covered)
             if cells is not None or covered < max(row.deleted, 0):  # else a wider tombstone hides it

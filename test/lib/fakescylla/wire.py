@@ -1,4 +1,5 @@
 """The bytes of the CQL protocol, version 4, seen from the server."""
+import functools
 import struct
 
 ERROR, STARTUP, READY, AUTHENTICATE, OPTIONS, SUPPORTED, QUERY, RESULT, PREPARE, EXECUTE, \
@@ -13,14 +14,9 @@ SIMPLE = {"ascii": 1, "bigint": 2, "blob": 3, "boolean": 4, "counter": 5, "decim
 PARTS = {"list": 0x20, "map": 0x21, "set": 0x22, "tuple": 0x31}
 INTS = {"tinyint": 1, "smallint": 2, "int": 4, "bigint": 8, "counter": 8, "timestamp": 8, "time": 8}
 UNSET = object()
-
-
-def short(n):
-    return struct.pack(">H", n)
-
-
-def integer(n):
-    return struct.pack(">i", n)
+SHORT, INTEGER = struct.Struct(">H"), struct.Struct(">i")
+short, integer = SHORT.pack, INTEGER.pack
+NULL = integer(-1)
 
 
 def string(s):
@@ -29,7 +25,7 @@ def string(s):
 
 
 def value(v):
-    return integer(-1) if v is None else integer(len(v)) + v
+    return NULL if v is None else integer(len(v)) + v
 
 
 def pack(raw):
@@ -105,7 +101,25 @@ class Reader:
         n = self.integer()
         return {-1: None, -2: UNSET}[n] if n < 0 else self.take(n)
 
+    def values(self):
+        """A count and as many values.  It does not call value(), because this loop is the hottest."""
+        count, body, found = self.short(), self.body, []
+        at, size, length_at = self.at, len(body), INTEGER.unpack_from
+        for _ in range(count):
+            if at + 4 > size:
+                raise ValueError("the request ends early")
+            n, = length_at(body, at)
+            at += 4
+            if n < 0:
+                found.append({-1: None, -2: UNSET}[n])
+            else:
+                found.append(body[at:at + n])
+                at += n
+        self.take(at - self.at)
+        return found
 
+
+@functools.cache
 def type_of(name):
     """A type as tuples: ("map", ("text",), ("int",))."""
     name = name.replace(" ", "")
@@ -160,6 +174,7 @@ def ordered(kind, v):
     return int.from_bytes(v, "big", signed=True) if kind[0] in INTS else v
 
 
+@functools.lru_cache(1 << 16)
 def token(key):
     """Murmur3Partitioner's, in which the bytes behind whole blocks have a sign."""
     mask, c1, c2 = (1 << 64) - 1, 0x87c37b91114253d5, 0x4cf5ad432745937f
