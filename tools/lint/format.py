@@ -1,11 +1,25 @@
 #!/usr/bin/env python3
 """Fails if clang-format would change a source file (.clang-format; `make format` mends it)."""
+import hashlib
 import pathlib
 import subprocess
 import sys
 
+from lint import tools_home
+
 root = pathlib.Path(sys.argv[1])
-files = sorted(str(p) for d in ("src", "test", "fuzz", "bench") for p in (root / d).rglob("*.[ch]"))
+files = sorted(p for d in ("src", "test", "fuzz", "bench") for p in (root / d).rglob("*.[ch]"))
 if not files:
     sys.exit("no source files")
-sys.exit(subprocess.run(["clang-format-19", "--dry-run", "-Werror", *files]).returncode)
+
+# The cache has an empty file for each name and content that has passed with this version and style.
+cache = tools_home() / "clang-format"
+cache.mkdir(parents=True, exist_ok=True)
+style = subprocess.check_output(["clang-format-19", "--version"]) + (root / ".clang-format").read_bytes()
+marks = {p: cache / hashlib.sha256(b"\0".join([style, bytes(p.relative_to(root)), p.read_bytes()])).hexdigest()
+         for p in files}
+unchecked = [p for p in files if not marks[p].exists()]
+if unchecked and subprocess.run(["clang-format-19", "--dry-run", "-Werror", *unchecked]).returncode:
+    sys.exit(1)
+for p in unchecked:
+    marks[p].touch()

@@ -12,10 +12,11 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 
-root, build = map(pathlib.Path, sys.argv[1:3])
+root, build = (pathlib.Path(path).resolve() for path in sys.argv[1:3])
 # A folder the build does not know yet has nothing below it to stand on.
 known = [m.parent for m in (root / "src").glob("*/meson.build")]
 headers = sorted(p for d in [*known, root / "test", root / "bench"] for p in d.rglob("*.h"))
@@ -37,9 +38,16 @@ def include_flags():
 
 
 def compiles(path, flags):
-    cmd = ["gcc", "-std=gnu17", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror", "-fsyntax-only",
-           *flags, "-include", str(path), "-x", "c", "/dev/null"]
-    out = subprocess.run(cmd, capture_output=True, text=True)
+    """ccache skips a header that has passed with the same includes.  It needs a source file that is not brand new."""
+    source = build / "headers" / (str(path.relative_to(root)).replace("/", "_") + ".c")
+    source.parent.mkdir(exist_ok=True)
+    source.write_text(f'#include "{os.path.relpath(path, source.parent)}"\n')
+    os.utime(source, (0, 0))
+    cmd = ["gcc", "-std=gnu17", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror", *flags,
+           "-MD", "-MF", source.with_suffix(".d"), "-c", source, "-o", source.with_suffix(".o")]
+    ccache = {"CCACHE_BASEDIR": str(root), "CCACHE_DEPEND": "1", "CCACHE_SLOPPINESS": "include_file_ctime"}
+    out = subprocess.run(["ccache", *cmd] if shutil.which("ccache") else cmd, cwd=build, env=os.environ | ccache,
+                         capture_output=True, text=True)
     return None if out.returncode == 0 else f"{path}: does not stand alone:\n{out.stderr}"
 
 

@@ -15,7 +15,7 @@ import re
 import subprocess
 import sys
 
-from tidy_cache import TidyCache
+from tidy_cache import TidyCache, execute
 
 HERE = pathlib.Path(__file__).resolve().parent
 PINNED = HERE.parent / "pinned/lint.txt"
@@ -81,20 +81,15 @@ def commands(linter: str, build: pathlib.Path) -> list[list[str]]:
         return [[python_tool("ruff"), "check", "--no-cache", *python]]
     if linter == "mypy":
         mypy = [python_tool("mypy"), "--strict", "--follow-imports=silent", "--ignore-missing-imports"]
-        return [[*mypy, f"--cache-dir={build}/mypy/{path}", path] for path in python if not is_test(path)]
+        return [[*mypy, f"--cache-dir={tools_home()}/mypy", path] for path in python if not is_test(path)]
     if linter == "shellcheck":
         return [["shellcheck", path] for path in files if written_in(path, ".sh", b"(ba|da)?sh")]
     sys.exit(__doc__)
 
 
-def fails(command: list[str], passed: pathlib.Path | None) -> bool:
-    if passed and passed.exists():
-        return False
-    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+def fails(done: subprocess.CompletedProcess[str]) -> bool:
     if done.returncode != 0:
         print(done.stdout, flush=True)
-    elif passed:
-        passed.touch()
     return done.returncode != 0
 
 
@@ -107,9 +102,10 @@ def main() -> bool:
     build = pathlib.Path(sys.argv[3]).resolve()
     os.chdir(sys.argv[2])
     runs = commands(sys.argv[1], build)
-    cache = TidyCache(tools_home() / "clang-tidy", build) if sys.argv[1].startswith("clang-tidy") else None
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        results = list(pool.map(fails, runs, [cache.mark(run) if cache else None for run in runs]))
+    run = TidyCache(tools_home() / "clang-tidy", build).run if sys.argv[1].startswith("clang-tidy") else execute
+    jobs = 1 if sys.argv[1] == "mypy" else os.cpu_count()  # each run of mypy uses the cache of those before it
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        results = [fails(done) for done in pool.map(run, runs)]
     print(f"{sys.argv[1]}: {len(results)} runs, {sum(results)} with findings")
     return any(results)
 

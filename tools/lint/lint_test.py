@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -38,18 +39,38 @@ class Cache(unittest.TestCase):
         (root / "new.c").write_text('#include "new.h"\nint f(void)\n{\n\treturn 1 / DIVISOR;\n}\n')
         (root / "new.h").write_text("#define DIVISOR 1\n")
         subprocess.run(["meson", "setup", root / "build", root], check=True, capture_output=True)
-        subprocess.run(["ninja", "-C", root / "build"], check=True, capture_output=True)
 
-        def result():
-            command = [sys.executable, HERE / "lint.py", "clang-tidy", root, root / "build"]
+        def result(clone=root):
+            command = [sys.executable, HERE / "lint.py", "clang-tidy", clone, clone / "build"]
             done = subprocess.run(
                 command, capture_output=True, env=os.environ | {"PINFOLD_TOOLS": str(root / ".cache")}
             )
             return done.returncode, len(list((root / ".cache/clang-tidy").iterdir()))
 
         self.assertEqual([result(), result()], [(0, 1)] * 2)
+        other = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copytree(root, other, dirs_exist_ok=True, ignore=shutil.ignore_patterns("build", ".cache"))
+        subprocess.run(["meson", "setup", other / "build", other], check=True, capture_output=True)
+        [entry] = (root / ".cache/clang-tidy").iterdir()
+        written = entry.stat().st_ino
+        self.assertEqual((result(other), entry.stat().st_ino), ((0, 1), written), "another clone uses the entry")
+        (other / "new.h").write_text("#define DIVISOR 0\n")
+        self.assertEqual([result(other), result()], [(1, 1), (0, 1)])
         (root / "new.h").write_text("#define DIVISOR 0\n")
         self.assertEqual([result(), result()], [(1, 1)] * 2)
+
+    def test_formatting_is_checked_again_after_a_change_of_the_file_or_the_style(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (root / "src").mkdir()
+
+        def result(text, style="BasedOnStyle: LLVM\n"):
+            (root / "src/a.c").write_text(text)
+            (root / ".clang-format").write_text(style)
+            env = os.environ | {"PINFOLD_TOOLS": str(root / ".cache")}
+            return subprocess.run([sys.executable, HERE / "format.py", root], capture_output=True, env=env).returncode
+
+        self.assertEqual([result(text) for text in ("int *a;\n", "int* a;\n", "int* a;\n", "int *a;\n")], [0, 1, 1, 0])
+        self.assertEqual(result("int *a;\n", "PointerAlignment: Left\n"), 1)
 
 
 class Lint(unittest.TestCase):

@@ -7,44 +7,69 @@ import os
 import pathlib
 import re
 import subprocess
+import tempfile
 
 FILTER = "--header-filter="
 
 
 @functools.cache
-def digest_of(path: str) -> str:
+def digest_of(path: pathlib.Path) -> str:
     try:
-        return hashlib.sha256(pathlib.Path(path).read_bytes()).hexdigest()
+        return hashlib.sha256(path.read_bytes()).hexdigest()
     except FileNotFoundError:
         return "missing"
 
 
-def includes(build: pathlib.Path) -> dict[str, list[str]]:
-    """For each object that Ninja has built, the files that the compiler read, relative to `build`."""
-    if not (build / "build.ninja").exists():
-        return {}
-    listing = subprocess.run(["ninja", "-C", build, "-t", "deps"], capture_output=True, text=True, check=True).stdout
-    blocks = re.findall(r"^(\S+): #deps .*\(VALID\)\n((?: +.*\n)+)", listing, re.M)
-    return {target: files.split() for target, files in blocks}
+def execute(command: list[str]) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+
+def prerequisites(rule: str) -> list[str]:
+    """The file names in a Make rule that a compiler wrote."""
+    names = re.findall(r"(?:\\ |\S)+", rule.partition(": ")[2].replace("\\\n", " "))
+    return [name.replace("\\ ", " ") for name in names]
 
 
 class TidyCache:
-    """Its commands run in the root of the source tree."""
+    """Its commands run in the root of the source tree.  Entries hold no path of that tree, so clones share them."""
 
     def __init__(self, directory: pathlib.Path, build: pathlib.Path) -> None:
-        self.directory, self.build, self.includes = directory, build, includes(build)
+        self.directory, self.build = directory, build
         entries = json.loads((build / "compile_commands.json").read_text())
-        self.entries = {os.path.relpath(build / entry["file"]): entry for entry in reversed(entries)}
-        self.settings = [subprocess.check_output(["clang-tidy", "--version"], text=True), digest_of(".clang-tidy")]
+        self.commands = {os.path.relpath(build / entry["file"]): entry["command"] for entry in reversed(entries)}
+        version = subprocess.check_output(["clang-tidy", "--version"], text=True)
+        self.settings = [version, digest_of(pathlib.Path(".clang-tidy"))]
         directory.mkdir(parents=True, exist_ok=True)
 
-    def mark(self, command: list[str]) -> pathlib.Path | None:
-        """The file that exists if this command has passed; None if what the command reads is not known."""
-        entry = next((self.entries[word] for word in command if word in self.entries), None)
-        if not entry or entry["output"] not in self.includes:
-            return None
-        [headers] = [re.compile(word.removeprefix(FILTER)) for word in command if word.startswith(FILTER)]
-        read = [(f, digest_of(str(self.build / f)), bool(headers.search(f))) for f in self.includes[entry["output"]]]
+    def entry(self, command: list[str], source: str) -> pathlib.Path:
         options = [word for word in command if word != str(self.build) and not word.startswith(FILTER)]
-        key = json.dumps([self.settings, options, entry["command"], read])
+        compiler = self.commands[source].replace(str(self.build), "BUILD").replace(os.getcwd(), "ROOT")
+        key = json.dumps([self.settings, options, compiler, digest_of(pathlib.Path(source))])
         return self.directory / hashlib.sha256(key.encode()).hexdigest()
+
+    def state(self, command: list[str], files: list[str]) -> dict[str, str]:
+        """The digest of each file, and whether the command reports findings in it."""
+        [headers] = [re.compile(word.removeprefix(FILTER)) for word in command if word.startswith(FILTER)]
+        return {file: f"{digest_of(self.build / file)} {bool(headers.search(file))}" for file in files}
+
+    def relative(self, file: str) -> str:
+        """A file of the tree is named from the build directory, like most of those that the compiler reports."""
+        return os.path.relpath(file, self.build) if pathlib.Path(file).is_relative_to(os.getcwd()) else file
+
+    def run(self, command: list[str]) -> subprocess.CompletedProcess[str]:
+        """Runs the command, unless it has passed with the same options and files."""
+        source = next((word for word in command if word in self.commands), None)
+        if not source:
+            return execute(command)
+        entry = self.entry(command, source)
+        passed = json.loads(entry.read_text()) if entry.exists() else None
+        if passed and passed == self.state(command, list(passed)):
+            return subprocess.CompletedProcess(command, 0, "")
+        with tempfile.TemporaryDirectory(dir=self.directory) as folder:
+            rule, new_entry = pathlib.Path(folder, "rule"), pathlib.Path(folder, "entry")
+            done = execute([*command, f"--extra-arg=-Wp,-MD,{rule}"])
+            if done.returncode == 0:
+                files = [self.relative(file) for file in prerequisites(rule.read_text())]
+                new_entry.write_text(json.dumps(self.state(command, files)))
+                new_entry.replace(entry)
+        return done
