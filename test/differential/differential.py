@@ -29,7 +29,7 @@ def build(source):
     tools = pathlib.Path(os.environ.get("PINFOLD_TOOLS") or pathlib.Path.home() / ".cache/pinfold")
     tools.mkdir(parents=True, exist_ok=True)
     binary = tools / pathlib.Path(source).name
-    env = dict(os.environ, GOFLAGS="-mod=readonly -buildvcs=false")
+    env = dict(os.environ, GOFLAGS="-mod=readonly -buildvcs=false -trimpath")
     made = subprocess.run(["flock", f"{binary}.lock", go, "build", "-o", binary, "."], cwd=source, env=env,
                           text=True, capture_output=True)
     if made.returncode != 0:

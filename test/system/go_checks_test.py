@@ -17,7 +17,7 @@ class Checks(servers.Story):
 
     def test_consensus_tests_pass(self) -> None:
         """Without the race detector, for which all of ipfs-cluster would have to be compiled again."""
-        self.assertEqual(subprocess.run([GO, "test", "-count=1", "./consensus/..."]).returncode, 0)
+        self.assertEqual(subprocess.run([GO, "check", "-count=1", "./consensus/..."]).returncode, 0)
 
     def test_vet_works_after_the_clone_that_filled_the_cache_is_gone(self) -> None:
         first, second = self.dir / "first", self.dir / "second"
