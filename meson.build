@@ -32,8 +32,10 @@ if get_option('fuzz')   # the libraries must be instrumented too, or the fuzzer 
 endif
 
 inc = include_directories('src')
-# For the hundreds of test programs.  What is shipped uses the system's linker, whether or not mold is installed.
-fast_link = declare_dependency(link_args: cc.get_supported_link_arguments('-fuse-ld=mold'))
+# For the hundreds of test programs.  What is shipped uses the system's linker, whether or not lld is installed.
+# lld needs a third of the CPU time of GNU ld for these, and half that of mold or gold.
+lld = ['-fuse-ld=lld', '-Wl,--threads=1']
+fast_link = declare_dependency(link_args: cc.has_multi_link_arguments(lld) ? lld : [])
 cmocka = [dependency('cmocka'), fast_link]
 threads = dependency('threads')
 
