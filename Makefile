@@ -1,6 +1,6 @@
 # The verbs.  Meson and Ninja do the work; tools/builds/ describes the builds.
 .DEFAULT_GOAL := all
-.PHONY: all go run install uninstall deb dist diagrams check test test-full test-scylla lint soak bench fuzz cov docs format clean \
+.PHONY: all go run install uninstall deb dist diagrams check test test-more test-full test-scylla lint soak bench fuzz cov docs format clean \
 	setup setup-test setup-rust
 
 SOURCES = $(shell git ls-files -co --exclude-standard '*.[ch]')
@@ -51,11 +51,15 @@ check: ## unit, contract on mem and RocksDB, fuzz corpora, lint
 	@tools/setup --check
 	@tools/test-run check
 
-test: ## what CI runs: check, simulation, system tests, ASan
+test: ## what CI runs: check, simulation, a system test of each feature, unit tests under ASan
 	@tools/setup --test || { echo "0 passed, 1 failed"; exit 1; }
 	@tools/test-run test
 
-test-full: ## also TSan, ASan over system tests, multi-node faults, foreign clients, packages
+test-more: ## the slower system and contract tests, contract tests under ASan, some TSan
+	@tools/setup --test || { echo "0 passed, 1 failed"; exit 1; }
+	@tools/test-run more
+
+test-full: ## both, and TSan, ASan over system tests, multi-node faults, foreign clients, packages
 	@tools/setup --full
 	@tools/test-run full
 
@@ -82,7 +86,7 @@ fuzz: setup-test ## every decoder for TIME seconds, JOBS at once
 	@tools/build fuzz
 	@tools/fuzz --seconds $(TIME) --jobs $(JOBS)
 
-cov: setup-test ## line coverage of src/ by the tests of `make test`
+cov: setup-test ## line coverage of src/ by the tests of `make test` and `make test-more`
 	@tools/build cov
 	@find build-cov -name '*.gcda' -delete
 	@tools/test-run cov; tests=$$?; tools/coverage.py build-cov && exit $$tests
@@ -100,4 +104,4 @@ format:
 	@clang-format-19 -i $(SOURCES)
 
 clean:
-	rm -rf build build-asan build-tsan build-cov build-fuzz build-deb build-dist
+	rm -rf build build-asan build-asan-quick build-tsan build-cov build-fuzz build-deb build-dist

@@ -116,4 +116,4 @@ foreach t : ['client_open', 'command', 'guess', 'ignore_rules', 'printed_values'
     dependencies: [cli, cmocka]), suite: 'unit')
 endforeach
 test('cli/cmd/cmd_store', executable('cmd_store_test', 'cmd/cmd_store_test.c',
-  dependencies: [cli, cmocka]), suite: ['unit', 'no-tsan'])
+  dependencies: [cli, cmocka]), suite: ['unit', 'no-tsan', 'slow'])

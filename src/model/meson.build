@@ -66,5 +66,5 @@ foreach t : [
   'varint',
 ]
   test('model/' + t, executable('model_' + t + '_test', t + '_test.c', dependencies: [model, cmocka]),
-    suite: 'unit')
+    suite: t in ['request_model', 'time_text'] ? ['unit', 'slow'] : ['unit'])
 endforeach

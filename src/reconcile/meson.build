@@ -9,5 +9,5 @@ foreach t : ['drain', 'placement', 'reconcile', 'reconcile_world', 'request_cost
   'sweep_cost', 'unexplained']
   test('reconcile/' + t,
     executable('reconcile_' + t + '_test', t + '_test.c', dependencies: [reconcile, cmocka]),
-    suite: 'unit')
+    suite: t in ['reconcile_world', 'shortlist'] ? ['unit', 'slow'] : ['unit'])
 endforeach

@@ -97,5 +97,6 @@ endforeach
 foreach t : ['follows/follow', 'follows/visit', 'pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
   'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
-    dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
+    dependencies: [service, store_mem, cmocka, threads]),
+    suite: t in ['pins/gate', 'pins/pin_fold'] ? ['unit', 'slow'] : ['unit'])
 endforeach

@@ -61,4 +61,4 @@ test('store/roster', executable('store_roster_test', 'roster_test.c',
 test('store/stripes', executable('store_stripes_test', 'scylla/stripes_test.c',
   dependencies: [store, store_scylla, cmocka]), suite: 'unit', timeout: 180)
 test('store/key_spread', executable('store_key_spread_test', 'scylla/key_spread_test.c',
-  dependencies: [store, store_mem, store_scylla, cmocka]), suite: 'unit', timeout: 180)
+  dependencies: [store, store_mem, store_scylla, cmocka]), suite: ['unit', 'slow'], timeout: 180)

@@ -1,5 +1,5 @@
 # Checks of the files in deploy/ that need no running server.
 foreach t : ['rules', 'dashboard', 'runbooks']
   test('deploy/' + t, test_python, args: files(t + '_test.py'), depends: pinfold,
-    env: servers_env, suite: ['system', 'once'], timeout: 300)
+    env: servers_env, suite: ['system', 'once'] + (t == 'rules' ? ['more'] : []), timeout: 300)
 endforeach

@@ -12,5 +12,5 @@ foreach name, referee : {
 }
   test('differential/' + name, find_program(name + '_differential.py'),
     args: [verdicts, meson.current_source_dir() / referee],
-    suite: ['system'] + (referee == 'referee' ? [] : ['full']), timeout: 300)
+    suite: ['system'] + [referee == 'referee' ? 'more' : 'full'], timeout: 300)
 endforeach

@@ -9,7 +9,7 @@ foreach t : ['damage', 'directory', 'kill']
 endforeach
 test('rocksdb_disk', find_program('full_disk.sh'),
   args: [executable('rocksdb_disk_test', 'rocksdb_disk_test.c', dependencies: rocksdb_fixture), fail_writes],
-  suite: 'fault', timeout: 120)
+  suite: ['fault', 'more'], timeout: 120)
 test('full_disk', find_program('python3'), args: files('full_disk_test.py'),
   depends: [pinfold, fake_kubo_server, fail_writes], suite: 'fault', timeout: 300,
   env: {'PINFOLD_PROGRAM': pinfold.full_path(), 'FAKE_KUBO_SERVER': fake_kubo_server.full_path(),

@@ -13,11 +13,11 @@ test('sim quarter', find_program('quarter_test.py'),
   suite: 'sim', timeout: 300)
 
 test('sim races', executable('races_test', 'races_test.c', 'pair.c', dependencies: [sim_world, cmocka]),
-  suite: ['sim', 'no-tsan'], timeout: 600)
+  suite: ['sim', 'no-tsan', 'more'], timeout: 600)
 
 test('sim settings races',
   executable('settings_races_test', 'settings_races_test.c', 'pair.c', dependencies: [sim_world, migrate, cmocka]),
-  suite: ['sim', 'no-tsan'], timeout: 600)
+  suite: ['sim', 'no-tsan', 'more'], timeout: 600)
 
 test('sim goes the same way twice', pinfold_sim, args: ['--count', '3', '--twice'],
   suite: 'sim', timeout: 300)

@@ -2,7 +2,7 @@
 """faults_test.py CLASS... -- what may happen to a cluster that has the store: three real nodes of
 Apache Cassandra, and 32 writers who go on meanwhile; see writers.py for what is checked.
 
-Simulated is the same on what stands for ScyllaDB.  That, Short and Centres are what `make test` has time for.
+Simulated is the same on what stands for ScyllaDB.  That, Short and Centres are what `make test-full` has time for.
 Faults by chance go on for FAULTS_SECONDS (default: 60 in Simulated, 180 in Short, 1800 in Long).
 """
 import concurrent.futures

@@ -1,9 +1,9 @@
 # Whole processes and real servers; what these need is installed by the scripts in tools/.
 test('kubo_nodes', executable('kubo_nodes_test', 'kubo_nodes_test.c', dependencies: [kubo, cmocka]),
   env: {'KUBO_TOOL': meson.project_source_root() / 'tools' / 'kubo'},
-  suite: 'system', timeout: 180)
-test('cli', find_program('cli_test.py'), args: pinfold, suite: 'system', timeout: 240)
-test('live', find_program('live_test.py'), args: pinfold, suite: 'system', timeout: 120)
+  suite: ['system', 'more'], timeout: 180)
+test('cli', find_program('cli_test.py'), args: pinfold, suite: ['system', 'more'], timeout: 240)
+test('live', find_program('live_test.py'), args: pinfold, suite: ['system', 'more'], timeout: 120)
 test('run', find_program('run_test.py'), args: meson.project_source_root(), suite: 'system')
 
 # One file a story; servers.py starts and stops what they need.
@@ -11,21 +11,24 @@ stories = {'kubo_keeps': 600, 'last_copy': 300, 'manual': 300, 'kill9': 600, 'un
            'newcomer': 300, 'hostile': 600, 'idle': 300, 'wrong_ways': 300, 'drift': 300, 'copies': 300,
            'metrics': 300, 'kubo_tls': 300, 'peers': 300, 'options': 300, 'cluster': 600,
            'upload': 300, 'topologies': 400, 'ipfs_cluster_api': 300}
+later_stories = ['cluster', 'idle', 'kill9', 'kubo_keeps', 'kubo_tls', 'manual', 'newcomer', 'options', 'topologies',
+                 'wrong_ways']
 pinfold_next = executable('pinfold_next', bin_main, tables_next, dependencies: [cli, allocator])
 servers_env = {'PINFOLD_PROGRAM': pinfold.full_path(), 'PYTHONDONTWRITEBYTECODE': '1',
                'FAKE_KUBO_SERVER': fake_kubo_server.full_path(), 'PINFOLD_NEXT': pinfold_next.full_path()}
 foreach t, seconds : stories
   test('system/' + t, find_program('python3'), args: files(t + '_test.py'),
     depends: [pinfold, pinfold_next, fake_kubo_server], env: servers_env,
-    suite: t == 'hostile' ? ['system', 'full'] : ['system'], timeout: seconds,
+    suite: ['system'] + (t == 'hostile' ? ['full'] : []) + (t in later_stories ? ['more'] : []), timeout: seconds,
     priority: seconds >= 600 ? 20 : 15)
 endforeach
 foreach t : ['advice', 'grants', 'outage', 'restore', 'schema']
   test('system/database_' + t, find_program('python3'), args: files('database_' + t + '_test.py'),
-    depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 400)
+    depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'] + (t == 'outage' ? [] : ['more']),
+    timeout: 400)
 endforeach
 test('system/readiness', find_program('python3'), args: files('readiness_test.py'),
-  depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'more'], timeout: 300)
 foreach name, classes : {'cql_requests': ['CqlRequests', 'Sweep', 'ManyNodes', 'Model'], 'cql_requests_one_server': ['OneServer'],
     'cql_requests_two_servers': ['TwoServers']}
   test('system/' + name, find_program('python3'), args: [files('cql_requests_test.py'), classes],
@@ -35,50 +38,53 @@ test('system/cql_requests_long_fetch', find_program('python3'), args: [files('cq
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 600)
 test('system/cluster_load', find_program('python3'),
   args: [files('cluster_load_test.py'), 'FrozenNode', 'UnreportedFetch', 'SplitBatch', 'Backlog'],
-  depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'more'], timeout: 300)
 test('system/unwritten_index', find_program('python3'), args: [files('cluster_load_test.py'), 'UnwrittenIndex'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 300)
 test('system/long_freeze', find_program('python3'), args: [files('cluster_load_test.py'), 'LongFreeze'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 300)
 test('system/slo', find_program('python3'), args: files('slo_test.py'),
-  depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'more'], timeout: 300)
 test('system/billing', find_program('python3'), args: files('billing_test.py'),
   depends: [pinfold, fake_kubo_server, skew_clock], env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()},
   suite: 'system', timeout: 300)
 foreach name, t : {
   'gate': ['gate_test.py', [], []],
-  'follow': ['follow_test.py', ['Names', 'Sizes'], ['once']],
+  'follow': ['follow_test.py', ['Names'], ['once', 'more']],
+  'follow_sizes': ['follow_test.py', ['Sizes'], ['once']],
   'follow_crossings': ['follow_test.py', ['Crossings'], ['once', 'full']],
-  'webhooks': ['webhooks_test.py', [], []],
-  'payments': ['payments_test.py', ['Stripe', 'OwnProviders', 'Debt'], []],
+  'webhooks': ['webhooks_test.py', [], ['more']],
+  'webhooks_signed': ['webhooks_test.py', ['Webhooks.test_events_are_signed_and_reach_only_their_owner'], ['once']],
+  'payments_stripe': ['payments_test.py', ['Stripe.test_a_signed_webhook_makes_it_ask_stripe'], ['once']],
+  'payments': ['payments_test.py', ['Stripe', 'OwnProviders', 'Debt'], ['more']],
   'stripe_mock': ['payments_test.py', ['StripeMock'], ['once', 'full']],
-  'charging': ['charging_test.py', ['Operator'], []],
+  'charging': ['charging_test.py', ['Operator'], ['more']],
   'collecting': ['charging_test.py', ['AtStripe', 'OnChain', 'Removal', 'Restored'], ['once', 'full']],
   'billing_faults': ['billing_faults_test.py', ['Removal', 'Charges', 'Collection'], ['once', 'full']],
-  'books': ['books_test.py', ['Usage', 'Corrections'], []],
+  'books': ['books_test.py', ['Usage', 'Corrections'], ['more']],
   'books_providers': ['books_test.py', ['Served', 'StripeAmounts', 'Transfers', 'Notices'], ['once', 'full']],
   'mail': ['mail_test.py', ['Mail'], ['once', 'full']],
   'billing_mix': ['billing_mix_test.py', ['Mix'], ['once', 'full']],
   'billing_cluster': ['billing_cluster_test.py', ['TwoServers', 'Upgrading', 'Removal'], ['once', 'full']],
   'evm': ['evm_test.py', [], ['once', 'full']],
-  'node_credentials': ['node_refusals_test.py', ['Credentials'], ['once']],
+  'node_credentials': ['node_refusals_test.py', ['Credentials'], ['once', 'more']],
   'node_proxies': ['node_refusals_test.py', ['BehindProxies'], ['once', 'full']],
-  'node_uploads': ['node_setups_test.py', ['Uploads', 'NoNode'], ['once']],
-  'node_clones': ['node_setups_test.py', ['Clones', 'RefilledClone'], ['once']],
-  'node_checks': ['node_checks_test.py', ['Checks'], ['once']],
+  'node_uploads': ['node_setups_test.py', ['Uploads', 'NoNode'], ['once', 'more']],
+  'node_clones': ['node_setups_test.py', ['Clones', 'RefilledClone'], ['once', 'more']],
+  'node_checks': ['node_checks_test.py', ['Checks'], ['once', 'more']],
   'node_checks_restarts': ['node_checks_test.py', ['Restarts'], ['once', 'full']],
   'node_checks_crossings': ['node_checks_test.py', ['Crossings'], ['once', 'full']],
-  'node_relay': ['node_relay_test.py', ['Relay'], ['once']],
+  'node_relay': ['node_relay_test.py', ['Relay'], ['once', 'more']],
   'node_relay_swarms': ['node_relay_test.py', ['OtherSwarm'], ['once', 'full']],
   'node_relay_large': ['node_relay_test.py', ['LargeFile'], ['once', 'full']],
-  'interrupted': ['interrupted_test.py', [], ['once']],
-  'restore': ['restore_test.py', ['Workers', 'Billing'], []],
-  'lost_found': ['lost_found_test.py', ['Rollback', 'Restore'], []],
+  'interrupted': ['interrupted_test.py', [], ['once', 'more']],
+  'restore': ['restore_test.py', ['Workers', 'Billing'], ['more']],
+  'lost_found': ['lost_found_test.py', ['Rollback', 'Restore'], ['more']],
   'lost_found_uploads': ['lost_found_test.py', ['Uploads'], ['once']],
   'undo': ['undo_test.py', ['Removals', 'Replacements'], []],
-  'undo_offline': ['undo_test.py', ['Offline'], ['once']],
-  'losses': ['losses_test.py', [], []],
-  'scrub': ['scrub_test.py', ['Embedded'], ['once']],
+  'undo_offline': ['undo_test.py', ['Offline'], ['once', 'more']],
+  'losses': ['losses_test.py', [], ['more']],
+  'scrub': ['scrub_test.py', ['Embedded'], ['once', 'more']],
   'scrub_remote': ['scrub_test.py', ['Remote'], ['once', 'full']],
   'scrub_oldest': ['scrub_test.py', ['Oldest'], ['once', 'full']],
   'intact_collection': ['intact_test.py', ['Collection'], ['once', 'full']],
@@ -87,16 +93,17 @@ foreach name, t : {
   'intact_repairs': ['intact_test.py', ['Repairs', 'Pebble'], ['once', 'full']],
   'intact_remote': ['intact_test.py', ['RemoteRemovals', 'RemoteRepairs', 'RemoteChecks', 'OldWorker'], ['once', 'full']],
   'full_disk': ['scrub_test.py', ['FullDisk', 'FullRemoteDisk'], ['once', 'full']],
-  'nginx': ['balancers_test.py', ['BehindNginx', 'SmallBodyLimit'], []],
+  'nginx': ['balancers_test.py', ['BehindNginx', 'SmallBodyLimit'], ['more']],
   'haproxy': ['balancers_test.py', ['BehindHaproxy'], ['once', 'full']],
-  'several_machines': ['several_machines_test.py', ['Readiness', 'Limits', 'Clocks', 'Workers'], []],
-  'wrong_clock': ['wrong_clock_test.py', [], []],
+  'several_machines': ['several_machines_test.py', ['Readiness', 'Limits', 'Clocks', 'Workers'], ['more']],
+  'wrong_clock': ['wrong_clock_test.py', [], ['more']],
 }
   test('system/' + name, test_python, args: [files(t[0]), t[1]], depends: [pinfold, fake_kubo_server, skew_clock],
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()}, suite: ['system'] + t[2], timeout: 900)
 endforeach
 foreach name, t : {
-  'backup': [['Backups', 'Manual'], []],
+  'backup': [['Backups'], []],
+  'backup_manual': [['Manual'], ['more']],
   'backup_as_root': [['AsRoot'], ['once', 'full']],
   'backup_on_cassandra': [['ManualOnCassandra'], ['once', 'full']],
 }
@@ -104,22 +111,23 @@ foreach name, t : {
     env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/compat'}, suite: ['system'] + t[1],
     timeout: 900)
 endforeach
-foreach name, suites : {'Content': [], 'Service': ['once'], 'Owners': ['once'], 'Audiences': [],
-                        'Money': ['once', 'full'], 'Database': ['once'], 'Nodes': ['once'], 'NodeRestarts': ['once', 'full']}
+foreach name, suites : {'Content': ['more'], 'Service': ['once', 'more'], 'Owners': ['once', 'more'], 'Audiences': [],
+                        'Money': ['once', 'full'], 'Database': ['once', 'more'], 'Nodes': ['once', 'more'],
+                        'NodeRestarts': ['once', 'full']}
   test('system/attention_' + name.to_lower(), test_python, args: [files('attention_test.py'), name],
     depends: [pinfold, fake_kubo_server, skew_clock, fail_writes], suite: ['system'] + suites, timeout: 900,
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path(), 'FAIL_WRITES': fail_writes.full_path()})
 endforeach
 test('system/settings', test_python, args: files('settings_test.py'), depends: [pinfold, fake_kubo_server, settings_table],
-  env: servers_env + {'SETTINGS_TABLE': settings_table.full_path()}, suite: 'system', timeout: 300)
+  env: servers_env + {'SETTINGS_TABLE': settings_table.full_path()}, suite: ['system', 'more'], timeout: 300)
 foreach t : ['auth_server', 'every_route']
   test('system/' + t, test_python, args: files(t + '_test.py'),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 endforeach
 foreach name, t : {
   'access': ['access_test.py', [], []],
-  'cli_tasks': ['cli_tasks_test.py', [], ['once']],
-  'cli_terminal': ['cli_terminal_test.py', [], []],
+  'cli_tasks': ['cli_tasks_test.py', [], ['once', 'more']],
+  'cli_terminal': ['cli_terminal_test.py', [], ['more']],
   'console_routes': ['console_routes_test.py', ['Routes'], ['once']],
   'console_routes_on_cluster': ['console_routes_test.py', ['OnCluster'], ['once', 'full']],
   'console': ['console_test.py', [], []],
@@ -144,8 +152,8 @@ foreach name, t : {
   test('system/' + name, test_python, args: [files(t[0]), t[1]], depends: [pinfold, fake_kubo_server, skew_clock],
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()}, suite: ['system', 'once', 'full'], timeout: 1800)
 endforeach
-foreach name, suites : {'audit_records': ['once'], 'grants': [], 'providers': [], 'shared_keyspace': ['once'],
-  'tenants': ['once', 'full']}
+foreach name, suites : {'audit_records': ['once', 'more'], 'grants': [], 'providers': ['more'],
+  'shared_keyspace': ['once', 'more'], 'tenants': ['once', 'full']}
   test('system/' + name, test_python, args: files(name + '_test.py'),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + suites, timeout: 900)
 endforeach
@@ -157,7 +165,7 @@ test('system/nats', test_python, args: [files('nats_test.py'), 'Bus'], depends: 
   env: servers_env + {'BUS_CONTRACT': bus_contract.full_path()}, suite: 'system', timeout: 600)
 test('system/nats_recent', test_python, args: [files('nats_test.py'), 'RecentServer'], depends: [pinfold, fake_kubo_server],
   env: servers_env, suite: ['system', 'once', 'full'], timeout: 1200)
-foreach name, t : {'many_servers': ['WithoutNats', []], 'crashes': ['Crashes', ['once']],
+foreach name, t : {'many_servers': ['WithoutNats', []], 'crashes': ['Crashes', ['once', 'more']],
                    'crashes_behind_nginx': ['CrashesBehindNginx', ['once', 'full']],
                    'partitions': ['Partitions', ['once', 'full']]}
   test('system/' + name, test_python, args: [files('many_servers_test.py'), t[0]],
@@ -168,19 +176,20 @@ endforeach
 test('system/tracing', test_python, args: files('tracing_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/prometheus', test_python, args: [files('prometheus_test.py'), 'ShortLimits'],
-  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 600)
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'more'], timeout: 600)
 test('system/prometheus_cluster', test_python, args: [files('prometheus_test.py'), 'SeveralServers'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
 test('system/prometheus_real_limits', test_python, args: [files('prometheus_test.py'), 'RealLimits', 'RealKubo'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 900)
 foreach name, t : {
   'inputs': ['inputs_test.py', [], []],
-  'operations': ['operations_test.py', ['Operations'], []],
+  'operations': ['operations_test.py', ['Operations'], ['more']],
   'operations_large': ['operations_test.py', ['Large'], ['once', 'full']],
-  'migrate': ['migrate_test.py', ['Placement', 'Ownership', 'Content', 'Transport', 'Lists', 'PinningServices'], []],
-  'migrate_resume': ['migrate_test.py', ['Resume'], ['once']],
+  'migrate_placement': ['migrate_test.py', ['Placement'], []],
+  'migrate': ['migrate_test.py', ['Ownership', 'Content', 'Transport', 'Lists', 'PinningServices'], ['more']],
+  'migrate_resume': ['migrate_test.py', ['Resume'], ['once', 'more']],
   'migrate_cluster': ['migrate_cluster_test.py', [], ['once', 'full']],
-  'kubo_current': ['kubo_versions_test.py', ['Current'], ['once']],
+  'kubo_current': ['kubo_versions_test.py', ['Current'], ['once', 'more']],
   'kubo_oldest': ['kubo_versions_test.py', ['Oldest'], ['once', 'full']],
   'go_state': ['go_peer_test.py', ['State'], ['once', 'full']],
   'go_peers': ['go_peer_test.py', ['Peers'], ['once', 'full']],
@@ -196,7 +205,7 @@ foreach name, t : {
     depends: [pinfold, fake_kubo_server, skew_clock], env: servers_env, suite: ['system'] + t[2], timeout: 1200)
 endforeach
 foreach name, t : {
-  'upload_inputs': [['Inputs'], []],
+  'upload_inputs': [['Inputs'], ['more']],
   'upload_queue': [['Crowded'], ['once', 'full']],
   'upload_through_worker': [['ThroughWorker'], ['once', 'full']],
   'upload_trees': [['Trees'], ['once', 'full']],
@@ -207,13 +216,15 @@ endforeach
 foreach name, t : {
   'download': ['download_test.py', ['Basics'], ['once']],
   'download_faults': ['download_test.py', ['Faults'], ['once', 'full']],
-  'verified_download': ['verified_download_test.py', ['Damage', 'GatewayDamage', 'Trees', 'Sessions'], ['once']],
+  'download_old_worker': ['download_test.py', ['OldWorker'], ['once', 'full']],
+  'verified_download': ['verified_download_test.py', ['Damage', 'GatewayDamage', 'Trees', 'Sessions'], ['once', 'more']],
   'verified_download_remote': ['verified_download_test.py', ['RemoteDamage', 'PreviousRelease'], ['once', 'full']],
   'gateway': ['gateway_test.py', ['Serving', 'Configured'], ['once']],
-  'gateway_blocks': ['gateway_blocks_test.py', ['Children', 'Stored', 'ManyNodes'], ['once']],
-  'gateway_sites': ['gateway_sites_test.py', ['Sites'], ['once']],
+  'gateway_blocks': ['gateway_blocks_test.py', ['Children', 'Stored', 'ManyNodes'], ['once', 'more']],
+  'gateway_sites': ['gateway_sites_test.py', ['Sites'], ['once', 'more']],
   'gateway_default': ['gateway_default_test.py', [], []],
-  'traffic': ['traffic_test.py', ['Metering', 'Servers'], ['once']],
+  'traffic': ['traffic_test.py', ['Metering'], ['once']],
+  'traffic_servers': ['traffic_test.py', ['Servers'], ['once', 'more']],
   'gateway_clients': ['gateway_clients_test.py', [], ['once', 'full']],
   'gateway_older_kubo': ['gateway_test.py', ['OlderKubo'], ['once', 'full']],
   'gateway_faults': ['gateway_test.py', ['Faults', 'Busy'], ['once', 'full']],
@@ -223,7 +234,7 @@ foreach name, t : {
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + t[2], timeout: 900)
 endforeach
 test('system/four_kubos', find_program('python3'), args: [files('four_kubos_test.py'), 'FourKubos'],
-  depends: pinfold, env: servers_env, suite: ['system', 'once'], timeout: 900, priority: 20)
+  depends: pinfold, env: servers_env, suite: ['system', 'once', 'more'], timeout: 900, priority: 20)
 foreach name, story : {'psa_suite': 'PsaSuite', 'psa_suite_in_a_cluster': 'InACluster'}
   test('system/' + name, find_program('python3'), args: [files('psa_suite_test.py'), story],
     depends: [pinfold, fake_kubo_server], env: servers_env, timeout: 600, priority: 25,
@@ -267,6 +278,8 @@ test('system/faults_long', find_program('python3'), args: [files('faults_test.py
   depends: [pinfold, fake_kubo_server, skew_clock], env: cassandra_env, suite: 'soak', timeout: 14400)
 test('system/four_kubos_on_cassandra', find_program('python3'), args: [files('four_kubos_test.py'), 'OnCassandra'],
   depends: pinfold, env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 900, is_parallel: false, priority: -1)
+test('system/kill9_5', find_program('python3'), args: [files('kill9_test.py'), '5'],
+  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 600, priority: 20)
 test('system/kill9_200', find_program('python3'), args: [files('kill9_test.py'), '200'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'soak', timeout: 7200)
 if meson.project_build_root() == meson.project_source_root() / 'build' # where the README says it is

@@ -9,5 +9,5 @@ store_rocksdb = declare_dependency(
 
 foreach t : ['committer', 'log_file']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
-    dependencies: [store_rocksdb, threads, cmocka]), suite: 'unit')
+    dependencies: [store_rocksdb, threads, cmocka]), suite: t == 'log_file' ? ['unit', 'slow'] : ['unit'])
 endforeach

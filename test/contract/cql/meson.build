@@ -5,7 +5,8 @@ cql_rig = declare_dependency(
 foreach t : ['batch', 'faults', 'hosts', 'retries', 'frozen', 'routes', 'session', 'tls']
   test('cql_' + t, executable('cql_' + t + '_test', t + '_test.c', dependencies: cql_rig,
     link_args: t == 'hosts' ? ['-Wl,--wrap=getaddrinfo'] : []),
-    env: { 'FAKESCYLLA': meson.project_source_root() / 'test/lib/fakescylla' }, suite: ['contract', 'cql'], timeout: 240)
+    env: { 'FAKESCYLLA': meson.project_source_root() / 'test/lib/fakescylla' }, timeout: 240,
+    suite: ['contract', 'cql'] + (t == 'routes' ? ['more'] : []))
 endforeach
 test('cql_example', find_program('example_test.py'),
   args: [cql_example, files('../../../examples/cql.c'), meson.project_source_root() / 'test/lib/fakescylla'], suite: ['contract', 'cql'])

@@ -11,7 +11,7 @@ foreach t : ['deferred', 'deny', 'embedded_path', 'planner', 'reconciler', 'reco
   'worker_removals', 'worker_retries', 'worker_room', 'worker_scrub', 'worker_sizes', 'worker_space', 'worker_strays']
   test('role/' + t + '_contract', executable(t + '_contract', t + '_contract.c',
     dependencies: [roles, cmocka, threads]), timeout: 120,
-    suite: t in much_in_one_thread ? ['contract', 'no-tsan', 'slow'] : ['contract'])
+    suite: t in much_in_one_thread ? ['contract', 'no-tsan', 'slow', 'more'] : ['contract'])
 endforeach
 # It looks a name up: the C library does so on threads that ThreadSanitizer does not know.
 test('role/worker_origins_contract', executable('worker_origins_contract',
