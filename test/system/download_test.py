@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""`pinfold cat`, `get`, `ls` and `link`, and their routes, with real Kubo nodes.
-
-Environment: PINFOLD_RELEASED (the previous release's program, for the class OldWorker).
-"""
+"""`pinfold cat`, `get`, `ls` and `link`, and their routes, with real Kubo nodes."""
 
 import base64
 import http.client
@@ -335,7 +332,8 @@ class OldWorker(Downloads):
         both = self.add(self.file(b"both"), "--replicas", "2")
         alone = self.add(self.file(b"alone"), "--zone", "remote")
         self.worker.stop()
-        self.start_worker(os.environ["PINFOLD_RELEASED"])
+        command = [servers.ROOT / "tools/previous-release", "430903fe"]  # the last release without downloads
+        self.start_worker(subprocess.check_output(command, text=True).strip())
         until(lambda: b"upgraded" in self.content(alone).body, "the old worker is named")
         self.assertIn(b"upgraded", servers.ask(self.gateway, "GET", f"/ipfs/{alone['cid']}").body)
         for _ in range(4):
