@@ -24,6 +24,8 @@ temp_dir = declare_dependency(
 
 skew_clock = shared_library('skew_clock', 'skew_clock.c',
   override_options: ['b_sanitize=none', 'b_lundef=false'])
+sim_clock = shared_library('sim_clock', 'sim_clock.c', dependencies: threads,
+  override_options: ['b_sanitize=none', 'b_lundef=false'])
 fail_writes = shared_library('fail_writes', 'fail_writes.c',
   override_options: ['b_sanitize=none', 'b_lundef=false'])
 

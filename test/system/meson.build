@@ -26,13 +26,13 @@ foreach t : ['advice', 'grants', 'outage', 'restore', 'schema']
 endforeach
 test('system/readiness', find_program('python3'), args: files('readiness_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
-foreach name, classes : {'cql_requests': ['CqlRequests', 'Sweep', 'ManyNodes', 'Model'], 'cql_requests_one_server': ['OneServer'],
+foreach name, classes : {'cql_requests': ['CqlRequests', 'Sweep', 'ManyNodes', 'Model', 'RealClock'], 'cql_requests_one_server': ['OneServer'],
     'cql_requests_two_servers': ['TwoServers']}
   test('system/' + name, find_program('python3'), args: [files('cql_requests_test.py'), classes],
-    depends: [pinfold, fake_kubo_server, add_nodes], env: servers_env, suite: ['system', 'once'], timeout: 300)
+    depends: [pinfold, fake_kubo_server, add_nodes, sim_clock], env: servers_env, suite: ['system', 'once'], timeout: 300)
 endforeach
 test('system/cql_requests_long_fetch', find_program('python3'), args: [files('cql_requests_test.py'), 'LongFetch'],
-  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 600)
+  depends: [pinfold, fake_kubo_server, sim_clock], env: servers_env, suite: ['system', 'once', 'full'], timeout: 600)
 test('system/cluster_load', find_program('python3'),
   args: [files('cluster_load_test.py'), 'FrozenNode', 'UnreportedFetch', 'SplitBatch', 'Backlog'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
@@ -153,7 +153,7 @@ test('system/grpc', test_python, args: files('grpc_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
 test('system/remote_worker', test_python, args: files('remote_worker_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 600)
-test('system/nats', test_python, args: [files('nats_test.py'), 'Bus'], depends: [pinfold, fake_kubo_server, bus_contract],
+test('system/nats', test_python, args: [files('nats_test.py'), 'Bus'], depends: [pinfold, fake_kubo_server, bus_contract, sim_clock],
   env: servers_env + {'BUS_CONTRACT': bus_contract.full_path()}, suite: 'system', timeout: 600)
 test('system/nats_recent', test_python, args: [files('nats_test.py'), 'RecentServer'], depends: [pinfold, fake_kubo_server],
   env: servers_env, suite: ['system', 'once', 'full'], timeout: 1200)
@@ -196,13 +196,13 @@ foreach name, t : {
     depends: [pinfold, fake_kubo_server, skew_clock], env: servers_env, suite: ['system'] + t[2], timeout: 1200)
 endforeach
 foreach name, t : {
-  'upload_inputs': [['Inputs'], []],
+  'upload_inputs': [['Inputs', 'Reply'], []],
   'upload_queue': [['Crowded'], ['once', 'full']],
   'upload_through_worker': [['ThroughWorker'], ['once', 'full']],
   'upload_trees': [['Trees'], ['once', 'full']],
 }
   test('system/' + name, test_python, args: [files('upload_inputs_test.py'), t[0]],
-    depends: pinfold, env: servers_env, suite: ['system'] + t[1], timeout: 600)
+    depends: [pinfold, sim_clock], env: servers_env, suite: ['system'] + t[1], timeout: 600)
 endforeach
 foreach name, t : {
   'download': ['download_test.py', ['Basics'], ['once']],
@@ -220,7 +220,7 @@ foreach name, t : {
   'gateway_browser': ['gateway_browser_test.py', [], ['once', 'full']],
 }
   test('system/' + name, test_python, args: [files(t[0]), t[1]],
-    depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + t[2], timeout: 900)
+    depends: [pinfold, fake_kubo_server, sim_clock], env: servers_env, suite: ['system'] + t[2], timeout: 900)
 endforeach
 test('system/four_kubos', find_program('python3'), args: [files('four_kubos_test.py'), 'FourKubos'],
   depends: pinfold, env: servers_env, suite: ['system', 'once'], timeout: 900, priority: 20)

@@ -4,7 +4,7 @@ cql_rig = declare_dependency(
 
 foreach t : ['batch', 'faults', 'hosts', 'retries', 'frozen', 'routes', 'session', 'tls']
   test('cql_' + t, executable('cql_' + t + '_test', t + '_test.c', dependencies: cql_rig,
-    link_args: t == 'hosts' ? ['-Wl,--wrap=getaddrinfo'] : []),
+    link_args: {'hosts': ['-Wl,--wrap=getaddrinfo'], 'faults': ['-Wl,--wrap=uv_now']}.get(t, [])),
     env: { 'FAKESCYLLA': meson.project_source_root() / 'test/lib/fakescylla' }, suite: ['contract', 'cql'], timeout: 240)
 endforeach
 test('cql_example', find_program('example_test.py'),
