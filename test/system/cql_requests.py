@@ -4,22 +4,30 @@ import collections
 import contextlib
 import itertools
 import json
+import os
 import pathlib
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
+from unittest import mock
 
 import distributed
 import servers
+from sim_clock import SimClock
 
 Counts = collections.Counter[str]
 QUIET_S = 0.15
+QUIET_SPAN_S = 5
 # Timers cause these, whether or not there are pins.
-POLLED = {"read wake", "read pin_ttl_queue"} | {
+POLLED = {"read wake", "read pin_ttl_queue", "read local"} | {
     f"{verb} {table}" for verb in ("read", "write") for table in ("leases", "peers", "job_cursor", "documents")
 }
-# These are cached for some seconds, so a measurement that waits for a timer meets them too.
-CACHED = {"read owners", "read schema_version", "read settings", "read peer_open"}
+# These are cached for up to a minute, so a measurement that waits for a timer meets them too.
+CACHED = {f"read {t}" for t in ("owners", "schema_version", "settings", "peer_open", "api_keys", "owner_stripes")}
+
+
+def without(counts: Counts, tables: set[str]) -> Counts:
+    return Counts({table: n for table, n in counts.items() if table not in tables})
 
 
 class Cluster:
@@ -38,29 +46,48 @@ class Cluster:
         self.database_nodes = database_nodes
         self.scylla = servers.FakeScylla("--nodes", database_nodes, "--replicas", max(database_nodes, 2))
         stack.callback(self.scylla.stop)
-        self.kubos = [servers.FakeKubo("--id", servers.peer_id(str(i))) for i in range(n_nodes)]
+        self.kubos = [self.start_kubo("--id", servers.peer_id(str(i))) for i in range(n_nodes)]
         for kubo in self.kubos:
             stack.callback(kubo.stop)
         if n_servers == 1 and not members:
             self.server = DefaultPinfold(home, [kubo.url for kubo in self.kubos], **self.store_options(), **options)
-            stack.callback(self.server.start().kill)
+            stack.callback(self.start_server(self.server).kill)
             self.servers = [self.server]
         else:
             self.start_members(stack, home, n_servers, options)
-        servers.until(lambda: [peer["up"] for peer in self.server.peers()] == [True] * n_nodes, "the nodes are up")
+        self.until(lambda: [peer["up"] for peer in self.server.peers()] == [True] * n_nodes, "the nodes are up")
         self.cids: Iterator[str] = map(servers.cid_of, itertools.count())
 
     def start_members(self, stack: contextlib.ExitStack, home: pathlib.Path, n: int, options: dict[str, str]) -> None:
         of_workers = {name: value for name, value in options.items() if name.startswith("worker_")}
         common = {name: value for name, value in (self.store_options() | options).items() if name != "store"}
-        self.server = DefaultMember(home / "0", **common).start()
-        others = [DefaultMember(home / str(i), self.server, **common).start() for i in range(1, n)]
+        self.server = self.start_server(DefaultMember(home / "0", **common))
+        others = [self.start_server(DefaultMember(home / str(i), self.server, **common)) for i in range(1, n)]
         self.servers = [self.server, *others]
-        key = self.server.owner_key("ops", "worker")
+        key = self.worker_key()
         kubos = [kubo.url for kubo in self.kubos]
-        worker = distributed.Worker(home / "worker", [self.server.url], key, kubos, waits={}, **of_workers).start()
+        worker = distributed.Worker(home / "worker", [self.server.url], key, kubos, waits={}, **of_workers)
+        self.start_worker(worker)
         for process in (*self.servers, worker):
             stack.callback(process.kill)
+
+    def start_kubo(self, *args: str) -> servers.FakeKubo:
+        return servers.FakeKubo(*args)
+
+    def start_server(self, server: Any) -> Any:
+        return server.start()
+
+    def worker_key(self) -> str:
+        return str(self.server.owner_key("ops", "worker"))
+
+    def start_worker(self, worker: distributed.Worker) -> None:
+        worker.start()
+
+    def until(self, condition: Callable[[], Any], what: str) -> None:
+        servers.until(condition, what)
+
+    def now(self) -> float:
+        return time.time()
 
     def settle(self, peers_refresh_s: float) -> None:
         """Waits until the server has met its nodes.  Pins from before that keep their wake rows."""
@@ -84,19 +111,16 @@ class Cluster:
     def wakes_due_soon(self) -> int:
         """The wake rows that will cause a pass within the hour."""
         due = json.loads(self.scylla.order("numbers ipfs_pins.wake_v5 due_at"))
-        return sum(at < (time.time() + 3600) * 1e6 for at in due)
+        return sum(at < (self.now() + 3600) * 1e6 for at in due)
 
     def held(self) -> int:
         return sum(kubo.order("counts").json["pins"] for kubo in self.kubos)
 
-    def measure(self, action: Callable[[], Any], copies: int, at_least: Counts | None = None) -> Counts:
+    def measure(self, action: Callable[[], Any], copies: int) -> Counts:
         """The requests from `action` until Kubo holds `copies` more pins and the reports are stored."""
         before, goal = self.counts(), self.held() + copies
         action()
         servers.until(lambda: self.held() == goal, "Kubo has caught up", every=0.01)
-        give_up = time.monotonic() + 10  # a slow machine may pause for longer than QUIET_S
-        while not self.counts() - before >= (at_least or Counts()) and time.monotonic() < give_up:
-            time.sleep(0.01)
         while True:
             after = self.counts()
             time.sleep(QUIET_S)
@@ -108,7 +132,7 @@ class Cluster:
         before = self.counts()
         self.measure(action, copies)
         servers.until(lambda: self.wakes_due_soon() == 0, "no wake row is left", every=0.2)
-        return Counts({table: n for table, n in (self.counts() - before).items() if table not in CACHED})
+        return without(self.counts() - before, CACHED)
 
     def new_pin(self, replicas: int) -> dict[str, Any]:
         cid = next(self.cids)
@@ -123,6 +147,62 @@ class Cluster:
     def bulk_create(self, lines: str) -> None:
         reply = self.server.ask("POST", "/v1/bulk/create", raw=lines, headers={"Content-Type": "application/x-ndjson"})
         assert [line["status"] for line in reply.lines] == [202] * lines.count("\n"), reply.body[:300]
+
+
+class SimCluster(Cluster):
+    """The same processes on a simulated clock."""
+
+    def __init__(self, stack: contextlib.ExitStack, home: pathlib.Path, n_nodes: int, **options: Any) -> None:
+        self.clock = SimClock(home)
+        super().__init__(stack, home, n_nodes, **options)
+
+    def start_kubo(self, *args: str) -> servers.FakeKubo:
+        with mock.patch.dict(os.environ, self.clock.env):
+            kubo = servers.FakeKubo(*args)
+        self.clock.watch(kubo.process.pid)
+        return kubo
+
+    def start_server(self, server: Any) -> Any:
+        self.clock.watch(self.scylla.process.pid)
+        return self.clock.start(server)
+
+    def worker_key(self) -> str:
+        with self.clock.running():  # the reply waits until the other servers' caches have expired
+            return super().worker_key()
+
+    def start_worker(self, worker: distributed.Worker) -> None:
+        worker.env |= self.clock.env
+        self.clock.watch(worker.start().process.pid)
+
+    def until(self, condition: Callable[[], Any], what: str) -> None:
+        self.clock.until(condition, what)
+
+    def now(self) -> float:
+        return self.clock.time()
+
+    def skip_to_quiet_time(self) -> None:
+        """Timers then cause only POLLED and CACHED requests for the next QUIET_SPAN_S.
+
+        Steps of that length align the longer timers.  The jobs of each minute run in its first 20 s, and an audit
+        checkpoint follows 10 s after a call."""
+        earliest_ms = self.clock.stepped_ms + 15_000
+        while self.clock.stepped_ms < earliest_ms or self.clock.stepped_ms % 60_000 not in (25_000, 45_000):
+            self.clock.step(QUIET_SPAN_S - self.clock.stepped_ms / 1000 % QUIET_SPAN_S)
+
+    def measure(self, action: Callable[[], Any], copies: int) -> Counts:
+        before, goal = self.counts(), self.held() + copies
+        action()
+        self.clock.until(lambda: self.held() == goal, "Kubo has caught up")
+        return self.counts() - before
+
+    def measure_whole(self, action: Callable[[], Any], copies: int) -> Counts:
+        self.skip_to_quiet_time()
+        before, began = self.counts(), self.now()
+        self.measure(action, copies)
+        self.clock.step(0.5)  # usage events are flushed
+        self.clock.until(lambda: self.wakes_due_soon() == 0, "no wake row is left", step=0.5)
+        assert self.now() - began < QUIET_SPAN_S, "a wake row was left for too long"
+        return without(self.counts() - before, CACHED)
 
 
 class DefaultPinfold(servers.Pinfold):

@@ -3,6 +3,8 @@
 
 A count ends when no wake row is left, so it includes any later pass.  A batch counts for the table of
 its first statement.  A change that saves a request must lower its number here.
+
+Each count is that of one run.  The processes are on a simulated clock, except in RealClock and Sweep.
 """
 
 import concurrent.futures
@@ -15,12 +17,11 @@ import subprocess
 import time
 
 import servers
-from cql_requests import CACHED, Cluster, Counts
+from cql_requests import CACHED, Cluster, Counts, SimCluster, without
 
-TRIES = 5
 BULK = 100
 SWEPT = 500
-PERIODIC = {"read event_log", "read owner_totals", "read owner_stripes", "read api_keys"}  # once or twice a minute
+PERIODIC = {"read event_log", "read owner_totals"}  # once or twice a minute
 # Pins share these tables with audit checkpoints, periodic jobs, and the check of a node's newest CID in its report.
 OF_TIMERS = {"write event_log", "read owner_pins", "read pins_by_cid", "read placements_by_cid"}
 ACCEPT = Counts(
@@ -78,20 +79,17 @@ DELETE = Counts(
 DELETE_UNCACHED = Counts({"read settings": 1})  # the pre-unpin check
 
 
-def cluster(test_class, name, nodes, **options):
+def cluster(test_class, name, nodes, kind=SimCluster, **options):
     stack = contextlib.ExitStack()
     test_class.addClassCleanup(stack.close)
-    return Cluster(stack, test_class.dir / name, nodes, **options)
+    return kind(stack, test_class.dir / name, nodes, **options)
 
 
-def fewest(measure, most):
-    """The minimum for each table over some tries, because timers and the first sweep add requests."""
-    counts = measure()
-    for _ in range(TRIES - 1):
-        if counts <= most:
-            break
-        counts &= measure()
-    return counts
+def assert_timers_added_the_rest(test, counts, expected, pins):
+    of_timers = counts - expected
+    servers.say(f"requests of timers: {dict(of_timers)}")
+    test.assertLessEqual(set(of_timers), OF_TIMERS, of_timers)
+    test.assertLess(max(of_timers.values(), default=0), pins, of_timers)  # fewer than one per pin
 
 
 class CqlRequests(servers.Story):
@@ -99,49 +97,41 @@ class CqlRequests(servers.Story):
     def setUpClass(cls):
         super().setUpClass()
         cls.cluster = cluster(cls, "pins", 3, worker_unpin_grace="0s", planner_peers_refresh="3s")
-        cls.cluster.settle(3)
         cls.cluster.measure_whole(cls.cluster.create, 1)
 
-    def whole(self, action, copies, most):
-        return fewest(lambda: self.cluster.measure_whole(action, copies), most)
+    def whole(self, action, copies):
+        return dict(self.cluster.measure_whole(action, copies))
 
-    def uncached(self, action, copies, most):
+    def uncached(self, action, copies):
         """What each call adds to CACHED.  Calls in quick succession share the refreshes of the caches."""
-
-        def measure():
-            return Counts({table: n for table, n in self.cluster.measure(action, copies).items() if table in CACHED})
-
-        counts = fewest(measure, most)
-        self.cluster.measure_whole(lambda: None, 0)
-        return dict(counts)
+        self.cluster.measure(action, copies)
+        return {table: n for table, n in self.cluster.measure(action, copies).items() if table in CACHED}
 
     def test_one_replica(self):
         self.assertEqual(CREATE.total(), 15)
-        self.assertEqual(dict(self.whole(self.cluster.create, 1, CREATE)), dict(CREATE))
-        self.assertEqual(self.uncached(self.cluster.create, 1, Counts()), {})
+        self.assertEqual(self.whole(self.cluster.create, 1), dict(CREATE))
+        self.assertEqual(self.uncached(self.cluster.create, 1), {})
 
     def test_three_replicas(self):
         """Reports that arrive together share a request."""
         self.assertEqual(THREE_REPLICAS.total(), 20)
-        self.assertEqual(self.whole(lambda: self.cluster.create(3), 3, THREE_REPLICAS) - THREE_REPLICAS, Counts())
+        self.assertEqual(self.cluster.measure_whole(lambda: self.cluster.create(3), 3) - THREE_REPLICAS, Counts())
 
     def test_delete(self):
         ids = []
-        self.cluster.measure_whole(lambda: ids.extend(self.cluster.create() for _ in range(2 * TRIES)), 2 * TRIES)
+        self.cluster.measure_whole(lambda: ids.extend(self.cluster.create() for _ in range(3)), 3)
 
         def delete():
             self.cluster.server.unpin(ids.pop())
 
         self.assertEqual((DELETE + DELETE_UNCACHED).total(), 23)
-        self.assertEqual(dict(self.whole(delete, -1, DELETE)), dict(DELETE))
-        self.assertEqual(self.uncached(delete, -1, DELETE_UNCACHED), dict(DELETE_UNCACHED))
+        self.assertEqual(self.whole(delete, -1), dict(DELETE))
+        self.assertEqual(self.uncached(delete, -1), dict(DELETE_UNCACHED))
 
     def test_bulk(self):
-        """Reports that arrive together share requests, so one try that was not interrupted is enough."""
-        for _ in range(TRIES):
-            counts = self.cluster.measure_whole(lambda: self.cluster.create_many(BULK), BULK)
-            if counts.total() / BULK <= 9:
-                break
+        """Reports that arrive together share requests."""
+        counts = self.cluster.measure_whole(lambda: self.cluster.create_many(BULK), BULK)
+        servers.say(f"requests per pin: {counts.total() / BULK}")
         self.assertLessEqual(counts.total() / BULK, 9, counts)
 
     def test_a_cid_with_many_pins(self):
@@ -152,10 +142,25 @@ class CqlRequests(servers.Story):
 
         self.assertEqual(KNOWN_CID.total(), 14)
         self.cluster.measure_whole(pin, 1)
-        self.assertEqual(dict(self.whole(pin, 0, KNOWN_CID)), dict(KNOWN_CID))
+        self.assertEqual(self.whole(pin, 0), dict(KNOWN_CID))
         lines = "".join(json.dumps({"cid": servers.cid_of("popular"), "name": next(names)}) + "\n" for _ in range(100))
         self.cluster.measure_whole(lambda: self.cluster.bulk_create(lines), 0)
-        self.assertEqual(dict(self.whole(pin, 0, KNOWN_CID)), dict(KNOWN_CID))
+        self.assertEqual(self.whole(pin, 0), dict(KNOWN_CID))
+
+
+class RealClock(servers.Story):
+    PINS = 12
+
+    def test_new_pins(self):
+        c = cluster(self, "real", 1, kind=Cluster, planner_peers_refresh="300ms")
+        servers.until(lambda: c.scylla.count("read op_dedup"), "the server has probed its tables")
+        c.measure_whole(c.create, 1)
+        before = c.counts()
+        for _ in range(self.PINS):
+            c.measure_whole(c.create, 1)
+        expected = sum([CREATE] * self.PINS, Counts())
+        servers.until(lambda: c.counts() - before >= expected, "the last usage event is written")
+        assert_timers_added_the_rest(self, without(c.counts() - before, CACHED | PERIODIC), expected, self.PINS)
 
 
 class ManyNodes(servers.Story):
@@ -164,30 +169,30 @@ class ManyNodes(servers.Story):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.cluster = cluster(cls, "many", 1, worker_unpin_grace="0s")
+        cls.cluster = cluster(cls, "many", 1, worker_unpin_grace="0s", planner_peers_refresh="3s")
         cls.ids = []
-        cls.cluster.measure(lambda: cls.ids.extend(cls.cluster.create() for _ in range(TRIES)), TRIES)
+        cls.cluster.measure_whole(lambda: cls.ids.extend(cls.cluster.create() for _ in range(2)), 2)
         add_nodes = pathlib.Path(servers.PROGRAM).parent / "test/lib/add_nodes"
         subprocess.run([add_nodes, str(cls.cluster.scylla.port), str(cls.NODES)], check=True)
+        cls.cluster.clock.step(5)  # the server meets them; no timer reads their table for the next seconds
 
-    def fewest_rows(self, action):
-        """Of the table of nodes, which timers read as a whole every few seconds."""
-
-        def measure():
-            before = self.cluster.scylla.count("rows peers")
-            action()
-            return Counts(rows=1 + self.cluster.scylla.count("rows peers") - before)
-
-        return fewest(measure, Counts(rows=10))["rows"] - 1
+    def rows(self, action):
+        """Of the table of nodes.  Caches read it as a whole every few seconds, so the second call counts."""
+        action()
+        self.cluster.clock.settle()
+        before = self.cluster.scylla.count("rows peers")
+        action()
+        self.cluster.clock.settle()
+        return self.cluster.scylla.count("rows peers") - before
 
     def test_an_unpin_reads_its_own_node(self):
         def delete():
             self.cluster.measure(lambda: self.cluster.server.unpin(self.ids.pop()), -1)
 
-        self.assertIn(self.fewest_rows(delete), range(1, 10))
+        self.assertIn(self.rows(delete), range(1, 10))
 
     def test_status_reads_no_node(self):
-        self.assertLess(self.fewest_rows(lambda: self.cluster.server.ask("GET", "/v1/status")), 10)
+        self.assertLess(self.rows(lambda: self.cluster.server.ask("GET", "/v1/status")), 10)
 
     def test_drift_asks_for_many_nodes_at_once(self):
         scylla = self.cluster.scylla
@@ -208,29 +213,27 @@ class WaitingPins:
         """The first pins wait in their fetches, and the others in the worker's queue before a fetch of `fetch_s`."""
         c = cluster(self, f"waiting-{n_servers}", 1, n_servers=n_servers, worker_resync="1s", worker_patience="1h",
                     worker_stall_timeout="2h", worker_max_fetches=str(self.EACH), planner_peers_refresh="2s")
-        c.settle(4)
         c.measure_whole(c.create, 1)
         c.kubos[0].fault("slow", on="pin/add", ms=self.WAIT_S * 1000, times=self.EACH)
         start = c.counts()
 
         def since(before):
-            return Counts({table: n for table, n in (c.counts() - before).items() if table not in CACHED | PERIODIC})
+            return without(c.counts() - before, CACHED | PERIODIC)
 
         for _ in range(2 * self.EACH):
             c.create()
-            time.sleep(0.3)  # so that they share few requests
-        servers.until(lambda: c.wakes_due_soon() == 0, "no wake row is left", every=0.2)
+            c.clock.step(0.3)  # so that they share few requests
+        c.clock.until(lambda: c.wakes_due_soon() == 0, "no wake row is left", step=1)
         before, polls = c.counts(), c.scylla.count("read peer_open")
-        servers.until(lambda: c.scylla.count("read peer_open") >= polls + 3, "the worker has polled")
+        c.clock.until(lambda: c.scylla.count("read peer_open") >= polls + 3, "the worker has polled", step=1)
         self.assertEqual((c.held(), since(before)), (1, Counts()))  # so an hour costs no more
         # Polls this frequent would overtake some reports, which the worker then repeats.
         c.scylla.order("fault of=peer_open like=^SELECT do=empty times=0")
-
-        def fetch():
-            c.kubos[0].fault("slow", on="pin/add", ms=fetch_s * 1000, times=self.EACH)
-            time.sleep(fetch_s)
-
-        c.measure_whole(fetch, 2 * self.EACH)
+        c.kubos[0].fault("slow", on="pin/add", ms=fetch_s * 1000, times=self.EACH)
+        c.clock.sleep(fetch_s)
+        c.clock.until(lambda: c.held() == 1 + 2 * self.EACH, "Kubo has caught up", step=0.3)
+        c.clock.step(0.5)  # usage events are flushed
+        c.clock.until(lambda: c.wakes_due_soon() == 0, "no wake row is left", step=1)
         return since(start)
 
 
@@ -251,24 +254,22 @@ class Waiting(WaitingPins):
         counts = self.requests_of_waiting_pins(self.SERVERS, fetch_s=16)
         kinds = [WAITED_IN_FETCH + self.PLANNING, WAITED_IN_QUEUE + self.PLANNING]
         self.assertEqual([kind.total() for kind in kinds], [self.PER_PIN] * 2)
-        of_timers = counts - sum(kinds * self.EACH, Counts())
-        servers.say(f"requests of timers: {dict(of_timers)}")
-        self.assertLessEqual(set(of_timers), OF_TIMERS, of_timers)
-        self.assertLess(max(of_timers.values(), default=0), 2 * self.EACH, of_timers)  # fewer than one per pin
+        assert_timers_added_the_rest(self, counts, sum(kinds * self.EACH, Counts()), 2 * self.EACH)
 
     def test_idle(self):
         c = cluster(self, "idle", 1, n_servers=self.SERVERS, members=True)
-        time.sleep(18)  # for the first sweep, and for the polls to slow down
-        before, began = c.all_counts(), time.monotonic()
-        time.sleep(27)
+        c.clock.sleep(18)  # for the first sweep, and for the polls to slow down
+        before, began = c.all_counts(), c.now()
+        c.clock.sleep(27, step=0.1)
         counts = c.all_counts() - before
-        per_server = (counts["execute"] + counts["batch"]) / (time.monotonic() - began) / self.SERVERS
+        per_server = (counts["execute"] + counts["batch"]) / (c.now() - began) / self.SERVERS
+        servers.say(f"requests per second and server: {per_server:.1f}")
         self.assertLessEqual(per_server, 20, counts)
         self.assertEqual(modelled(c.server, peers=1, servers=1)["idle"], 20)
         self.assertGreaterEqual(counts["read wake"], 2 * 64, counts)
         before = c.scylla.count("read pin_ttl_queue")
         pin = c.server.pin(servers.cid_of("brief"), ttl="2s")
-        servers.until(lambda: c.server.ask("GET", f"/v1/pins/{pin}").status == 404, "the pin has expired")
+        c.clock.until(lambda: c.server.ask("GET", f"/v1/pins/{pin}").status == 404, "the pin has expired", step=1)
         self.assertGreater(c.scylla.count("read pin_ttl_queue"), before)
 
 
@@ -282,11 +283,11 @@ class TwoServers(Waiting, servers.Story):
     def test_a_new_pin(self):
         """If the other server plans it, that one reads the CID and the pin's row."""
         c = cluster(self, "new", 1, n_servers=2, planner_peers_refresh="1s")
-        c.settle(4)
+        c.measure_whole(lambda: c.create_many(32), 32)  # each server reads its rows of the owner's totals once
         most = CREATE + PLANNED_ELSEWHERE
         self.assertEqual(most.total(), 18)
         for _ in range(4):
-            self.assertEqual(fewest(lambda: c.measure_whole(c.create, 1), most) - most, Counts())
+            self.assertEqual(c.measure_whole(c.create, 1) - most, Counts())
 
 
 def modelled(server, **load):
@@ -297,7 +298,6 @@ def modelled(server, **load):
 class Model(servers.Story):
     def test_an_import_and_a_repair_cost_about_what_the_model_says(self):
         c = cluster(self, "model", 4, planner_peers_refresh="1s")
-        c.settle(2)
         model = modelled(c.server, pins=86400, peers=3, replicas=3, rate=1)  # a pin and a copy per second
         imported = c.measure_whole(lambda: c.create_many(2 * BULK, 3), 6 * BULK)
         self.assertAlmostEqual(imported.total() / (2 * BULK) / model["import"], 1, delta=0.25, msg=imported)
@@ -310,7 +310,7 @@ class Model(servers.Story):
 
 class Sweep(servers.Story):
     def test_a_settled_pin(self):
-        store = cluster(self, "sweep", 1, planner_peers_refresh="1s")
+        store = cluster(self, "sweep", 1, kind=Cluster, planner_peers_refresh="1s")
         store.settle(1)
         for _ in range(SWEPT // BULK):
             store.measure(lambda: store.create_many(BULK), BULK)
