@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#include <uv.h>
 
 #include "rig.h"
 
@@ -372,34 +373,70 @@ static void other_answers_tell_that_a_node_lives(void **state)
 	assert_int_equal(count(rig).disconnected, 0);
 }
 
-#define MANY 1100 /* answers, more than a connection may have lost */
+#define MANY    1100 /* answers, more than a connection may have lost */
+#define LOOK_MS 1000 /* between two checks for lost answers */
 
-/* Cancels many reads at once, whose answers come a little later.  Is the connection still there? */
-static bool survives_cancelling(struct rig *rig)
+/* While this is not 0, it is the time that sessions see.  Their timers still tick. */
+static _Atomic uint64_t stopped_ms;
+
+uint64_t __real_uv_now(const uv_loop_t *loop);
+uint64_t __wrap_uv_now(const uv_loop_t *loop);
+uint64_t __wrap_uv_now(const uv_loop_t *loop)
 {
-	static struct asynchronous calls[MANY];
-	uint64_t before = count(rig).disconnected;
-	sem_t ended;
+	const uint64_t stopped = stopped_ms;
 
-	fake_scylla_order(&rig->server, "fault op=EXECUTE do=delay ms=300");
-	start_reads(rig, calls, MANY, &ended);
-	for (unsigned i = 0; i < MANY; i++)
-		cql_cancel(rig->db, &calls[i].call);
-	for (unsigned i = 0; i < MANY; i++)
-		sem_wait(&ended);
-	sem_destroy(&ended);
-	assert_int_equal(get(rig, 1), -1); /* behind all of them */
-	return count(rig).disconnected == before;
+	return stopped ? stopped : __real_uv_now(loop);
 }
 
+static int restart_clock_and_tear_down(void **state)
+{
+	stopped_ms = 0; /* closing a session takes time */
+	return tear_down(state);
+}
+
+/* The counter is updated by the tick that also checks for lost answers. */
+static void await_tick(struct rig *rig, unsigned given_up)
+{
+	while (count(rig).given_up != given_up && count(rig).disconnected == 0)
+		usleep(10000);
+	assert_int_equal(count(rig).disconnected, 0);
+}
+
+static void cancel_reads(struct rig *rig, struct asynchronous *calls, unsigned n)
+{
+	for (unsigned i = 0; i < n; i++)
+		cql_cancel(rig->db, &calls[i].call);
+	for (unsigned i = 0; i < n; i++)
+		sem_wait(calls[i].ended);
+}
+
+/* Their answers are not lost yet at the first check after the cancellation. */
 static void many_can_be_cancelled_at_once(void **state)
 {
+	static struct asynchronous calls[MANY + 1];
 	struct rig *rig = *state;
-	unsigned tries = 5; /* a busy machine may be late with the answers */
+	char order[60];
+	sem_t ended;
 
 	start_others(rig, "--nodes 1", &(struct cql_options){ 0 });
-	while (!survives_cancelling(rig))
-		assert_true(--tries > 0);
+	open_impatient(rig, "127.0.0.1", 60000); /* no attempt to reach an absent host is counted */
+	stopped_ms = uv_hrtime() / 1000000;
+	snprintf(order, sizeof(order), "fault op=EXECUTE do=hold times=%u", MANY + 1);
+	fake_scylla_order(&rig->server, order);
+	start_reads(rig, calls, MANY + 1, &ended);
+	while (count(rig).in_flight < MANY + 1 ||
+	       fake_scylla_count(&rig->server, "held") < MANY + 1)
+		usleep(10000);
+	cancel_reads(rig, calls, MANY);
+	await_tick(rig, MANY);
+	stopped_ms += LOOK_MS;
+	cancel_reads(rig, calls + MANY, 1);
+	await_tick(rig, MANY + 1);
+	fake_scylla_order(&rig->server, "release");
+	await_tick(rig, 0);
+	assert_int_equal(get(rig, 1), -1);
+	assert_int_equal(count(rig).disconnected, 0);
+	sem_destroy(&ended);
 }
 
 /* It says that it lives, and nothing of the nodes. */
@@ -592,7 +629,8 @@ int main(void)
 		WITH_CLUSTER(events_are_not_expected_of_a_node_that_has_fallen_silent),
 		WITH_CLUSTER(a_node_that_still_answers_is_kept),
 		WITH_CLUSTER(other_answers_tell_that_a_node_lives),
-		WITH_CLUSTER(many_can_be_cancelled_at_once),
+		cmocka_unit_test_setup_teardown(many_can_be_cancelled_at_once, set_up,
+						restart_clock_and_tear_down),
 		WITH_CLUSTER(a_mute_node_does_not_keep_a_session_from_opening),
 		WITH_CLUSTER(two_mute_nodes_do_not_hide_the_third),
 		WITH_CLUSTER(a_mute_node_hides_no_change_of_the_others),
