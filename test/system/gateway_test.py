@@ -18,6 +18,7 @@ from unittest import mock
 
 import servers
 from servers import until
+from sim_clock import SimClock
 
 from content import BIG, ContentStory, make_site
 
@@ -466,7 +467,7 @@ class Crowded(Recorder):
 class Configured(servers.Story):
     VISITORS = 32
 
-    def crowded(self, **options):
+    def crowded(self, clock=None, **options):
         """A server whose only node is a `Crowded`, and the port of its gateway."""
         with mock.patch.object(http.server.ThreadingHTTPServer, "request_queue_size", 2 * self.VISITORS):
             node = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Crowded)
@@ -476,7 +477,11 @@ class Configured(servers.Story):
         self.addCleanup(node.shutdown)
         port, url = servers.free_port(), f"http://127.0.0.1:{node.server_port}"
         p = servers.Pinfold(self.dir / self._testMethodName, [url], gateway_listen=f"127.0.0.1:{port}", **options)
-        self.addCleanup(p.start().stop)
+        if clock:
+            clock.watch(node.kubo.process.pid)
+            self.addCleanup(clock.stop, clock.start(p))
+        else:
+            self.addCleanup(p.start().stop)
         return p, node, port
 
     def test_many_visitors_cause_one_lookup_of_the_gateway_address(self):
@@ -491,19 +496,19 @@ class Configured(servers.Story):
 
     def test_a_pin_is_not_served_after_its_expiry(self):
         rare = ("ttl_scan_interval", "planner_sweep_interval", "planner_recheck", "planner_republish", "worker_compare")
-        p, _, port = self.crowded(**dict.fromkeys(rare, "1h"))
-        p.cli("pin", "wait", p.pin(servers.cid_of("lasting"), ttl="1d"))
+        clock = SimClock(self.dir / self._testMethodName)
+        p, _, port = self.crowded(clock, **dict.fromkeys(rare, "1h"))
+        clock.step(1)  # so the first scan is over, which would end on time the pins that it sees
 
-        def ends_before_its_pin():
-            """The server's first scan may still run, and it ends on time the pins that it sees."""
-            cid = servers.cid_of(os.urandom(8))
-            pin = p.pin(cid, ttl="8s")
-            p.cli("pin", "wait", pin)
-            until(lambda: servers.ask(port, "GET", f"/ipfs/{cid}").status == 404, "it is not served")
-            return p.ask("GET", f"/v1/pins/{pin}").status == 200
+        def statuses():
+            return [servers.ask(port, "GET", f"/ipfs/{servers.cid_of(name)}").status for name in ("brief", "lasting")]
 
-        until(ends_before_its_pin, "a pin that no scan has ended is not served")
-        self.assertEqual(servers.ask(port, "GET", f"/ipfs/{servers.cid_of('lasting')}").status, 200)
+        pins = p.pin(servers.cid_of("brief"), ttl="8s"), p.pin(servers.cid_of("lasting"), ttl="1d")
+        clock.until(lambda: all(p.ask("GET", f"/v1/pins/{i}").json["pinned_copies"] for i in pins), "both are pinned")
+        self.assertEqual(statuses(), [200, 200])
+        clock.sleep(9)
+        self.assertEqual(statuses(), [404, 200])
+        self.assertEqual(p.ask("GET", f"/v1/pins/{pins[0]}").status, 200, "no scan has ended the pin")
 
     def test_gateway_urls_fail_over_get_no_credential_and_are_rate_limited(self):
         recorder = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Recorder)
