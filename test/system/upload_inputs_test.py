@@ -9,6 +9,7 @@ import hashlib
 import http.client
 import json
 import os
+import pathlib
 import random
 import subprocess
 import urllib.parse
@@ -18,6 +19,7 @@ import ipfs_cluster
 import servers
 from distributed import Worker
 from servers import cid_of, until
+from sim_clock import SimClock
 from upload_test import END, FORM, part
 
 PLACEHOLDER = b"\x01\x55\x00\x00"
@@ -201,25 +203,32 @@ class Contents:
         )
 
 
-class Inputs(Contents, Base):
-    options = {"worker_stall_timeout": "1h"}
+class Reply(Base):
+    """The server waits 3 s for the worker's report.  On a simulated clock, a loaded machine cannot use them up."""
+
+    @classmethod
+    def serve(cls):
+        cls.clock = SimClock(cls.dir)
+        cls.clock.watch(int(pathlib.Path(cls.node.tool.dir, "node1/pid").read_text()))
+        cls.p = cls.clock.start(servers.Pinfold(cls.dir, [cls.node.url]))
+        cls.addClassCleanup(cls.clock.stop, cls.p)
+        cls.clock.until(lambda: [q["up"] for q in cls.p.peers()] == [True], "the node is up")
 
     def test_the_reply_shows_the_stored_copy_and_kubo_reads_it_once(self):
         # By default Kubo purges finished calls from its log at every tenth one.
         self.assertEqual(self.node.rpc("diag/cmds/set-time", arg="1h").status, 200)
-        # The server waits 3 s for the worker's report, which a loaded machine may miss now and then.
-        pin = until(
-            lambda: next(
-                (pin for pin in self.add(self.file("f", os.urandom(600_000))) if pin["status"] == "pinned"), None
-            ),
-            "a reply shows a pinned copy",
-            patience=30,
-        )
+        with self.clock.running():
+            [pin] = self.add(self.file("f", os.urandom(600_000)))
+        self.assertEqual(pin["status"], "pinned")
         self.assertEqual((pin["pinned_copies"], pin["size"] > 600_000, "size_estimated" in pin), (1, True, False))
         calls = [
             call["Command"] for call in self.node.rpc("diag/cmds").json if pin["cid"] in "".join(call["Args"] or [])
         ]
         self.assertEqual([name for name in calls if name != "pin/ls"], ["pin/add"])
+
+
+class Inputs(Contents, Base):
+    options = {"worker_stall_timeout": "1h"}
 
     def test_a_car_without_a_root(self):
         leaf = Block()
