@@ -1,5 +1,6 @@
 """Bus messages through a real NATS server."""
 
+import functools
 import json
 import os
 import re
@@ -9,12 +10,14 @@ import jsonschema
 import servers
 from distributed import LossyNats, Nats, NatsClient, Worker
 from servers import ROOT, Pinfold, cid_of, peer_id, until
+from sim_clock import SimClock
 
 TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736"
 
 
 class WithNats(servers.Story):
     recent = False
+    until = staticmethod(until)
 
     def start_nats(self, extra=""):
         self.home = self.dir / self._testMethodName
@@ -22,18 +25,18 @@ class WithNats(servers.Story):
         self.addCleanup(self.nats.stop)
         return self.nats.urls[0]
 
-    def start(self, url, server=None, worker=None, env=None):
+    def start(self, url, server=None, worker=None, env=None, clock=None):
         self.kubo = self.fake("--id", peer_id("a"))
         self.p = Pinfold(self.home, worker_embedded="false", nats=url, **(server or {}))
         self.p.up_env = self.p.env(key=False, **(env or {}))
-        self.addCleanup(self.p.start().kill)
+        self.addCleanup((clock.start(self.p) if clock else self.p.start()).kill)
         self.worker = Worker(
             self.home / "worker",
             [self.p.url],
             self.p.owner_key("ops", "worker"),
             [self.kubo.url],
             [url],
-            env,
+            clock.env if clock else env,
             **(worker or {}),
         ).start()
         self.addCleanup(self.worker.kill)
@@ -43,7 +46,7 @@ class WithNats(servers.Story):
         pin = self.p.ask(
             "POST", "/v1/pins", {"cid": cid}, headers={"traceparent": f"00-{TRACE_ID}-00f067aa0ba902b7-01"}
         ).json["id"]
-        until(lambda: self.p.status(pin) == "pinned", "it is pinned")
+        self.until(lambda: self.p.status(pin) == "pinned", "it is pinned")
         return pin
 
     def bus(self, *args, flags=()):
@@ -51,7 +54,7 @@ class WithNats(servers.Story):
         return [json.loads(line) for line in out.splitlines()]
 
     def pin_until_nats_is_used(self, **connect):
-        until(
+        self.until(
             lambda: self.pin() and all(self.nats.published(s, **connect) for s in ("PIN_ASSIGN", "PIN_STATUS")),
             "NATS carries messages",
         )
@@ -124,21 +127,21 @@ class Bus(WithNats):
             )
 
     def test_the_system_converges_with_every_message_dropped(self):
+        """On a simulated clock, no poll overtakes a message and no late acknowledgement diverts one to gRPC."""
         lossy = LossyNats(int(self.start_nats().rsplit(":", 1)[1]))
-        self.start(f"nats://127.0.0.1:{lossy.port}", worker={"worker_resync": "1s"})
+        clock = SimClock(self.home)
+        self.start(f"nats://127.0.0.1:{lossy.port}", worker={"worker_resync": "1s"}, clock=clock)
+        clock.watch(self.worker.process.pid, self.kubo.process.pid, int((self.nats.dir / "node1/pid").read_text()))
+        self.until = functools.partial(clock.until, paced=True)  # NATS ends pulls by the real clock
         self.pin_until_nats_is_used()
+        clock.settle()
         before = lossy.dropped
-
-        def round_reaches_enough_drops():
-            pins = [self.p.pin(cid_of(n)) for n in range(20)]
-            until(lambda: all(self.p.status(pin) == "pinned" for pin in pins), "all are pinned")
-            for pin in pins:
-                self.p.unpin(pin)
-            until(lambda: not {cid_of(n) for n in range(20)} & set(self.kubo.pins()), "all are unpinned")
-            return lossy.dropped - before >= 60
-
-        # On a busy machine, polling overtakes some messages and a late acknowledgement diverts others to gRPC.
-        until(round_reaches_enough_drops, "60 messages were dropped")
+        pins = [self.p.pin(cid_of(n)) for n in range(20)]
+        self.until(lambda: all(self.p.status(pin) == "pinned" for pin in pins), "all are pinned")
+        for pin in pins:
+            self.p.unpin(pin)
+        self.until(lambda: not {cid_of(n) for n in range(20)} & set(self.kubo.pins()), "all are unpinned")
+        self.assertGreaterEqual(lossy.dropped - before, 4 * 20)  # two assignments and two reports each
 
     def test_bad_messages_become_dead_letters(self):
         url = self.start_nats()
