@@ -32,7 +32,8 @@ test('system/readiness', find_program('python3'), args: files('readiness_test.py
 foreach name, classes : {'cql_requests': ['CqlRequests', 'Sweep', 'ManyNodes', 'Model', 'RealClock'], 'cql_requests_one_server': ['OneServer'],
     'cql_requests_two_servers': ['TwoServers']}
   test('system/' + name, find_program('python3'), args: [files('cql_requests_test.py'), classes],
-    depends: [pinfold, fake_kubo_server, add_nodes, sim_clock], env: servers_env, suite: ['system', 'once'], timeout: 300)
+    depends: [pinfold, fake_kubo_server, add_nodes, sim_clock], env: servers_env, timeout: 300,
+    suite: ['system', 'once'] + (name == 'cql_requests' ? [] : ['more']))
 endforeach
 test('system/cql_requests_long_fetch', find_program('python3'), args: [files('cql_requests_test.py'), 'LongFetch'],
   depends: [pinfold, fake_kubo_server, sim_clock], env: servers_env, suite: ['system', 'once', 'full'], timeout: 600)
