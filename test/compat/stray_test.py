@@ -1,4 +1,4 @@
-"""The only copy of a pin is stored on a paused Kubo node without a record, while both releases use one keyspace."""
+"""The only copy of a pin is stored on a paused Kubo node without a record, while 0.3.0 shares the keyspace."""
 
 import os
 import subprocess
@@ -14,7 +14,7 @@ SIZE = 1000
 
 class Stray(servers.Story):
     def setUp(self):
-        self.previous = subprocess.check_output([servers.ROOT / "tools/previous-release"], text=True).strip()
+        self.old_program = servers.released_program("eafb001b")
         cassandra, kubos = servers.Cassandra(self.dir, 1), servers.Kubos(self.dir, 1)
         self.addCleanup(cassandra.stop)
         self.addCleanup(kubos.stop)
@@ -22,7 +22,7 @@ class Stray(servers.Story):
         self.store = {"scylla_hosts": cassandra.hosts[0], "scylla_replication": replication(1)}
         options = {"cluster_lease": "4s", "peer_grace": "1h", **self.store}
         self.old = Member(self.dir / "old", **options)
-        self.old.command[0] = self.previous
+        self.old.command[0] = self.old_program
         self.addCleanup(self.old.start().kill)
         self.old.cli("schema", "upgrade", "--data", str(self.old.dir), *flags(self.store))
         self.new = Member(self.dir / "new", self.old, **options).start()
@@ -62,13 +62,13 @@ class Stray(servers.Story):
         refused = new.ask("POST", "/v1/pins", {"cid": servers.cid_of("more")}, bob)
         self.assertIn("quota", refused.body.decode())
 
-        say("the previous release takes over")
+        say("release 0.3.0 takes over")
         old.start()
         stays(lambda: set(cids) <= node.pins(), "both releases together keep the copies", 15)
         new.kill()
         until(lambda: not self.store_is_sound(), "a sweep of the old server has ended the charge")
-        self.replace_worker(self.previous)
-        stays(lambda: set(cids) <= node.pins(), "the previous release keeps the copies", 15)
+        self.replace_worker(self.old_program)
+        stays(lambda: set(cids) <= node.pins(), "release 0.3.0 keeps the copies", 15)
         self.assertEqual(old.ask("GET", f"/v1/pins/{pins[ada, kept]}", key=ada).status, 200)
         node.rpc("pin/rm", arg=lost)
 

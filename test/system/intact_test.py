@@ -8,7 +8,6 @@ import json
 import os
 import pathlib
 import re
-import subprocess
 
 import servers
 from distributed import Worker
@@ -107,10 +106,17 @@ class RemoteRemovals(Removals):
 
 class OldWorker(OnKubo):
     def test_copies_move_to_and_from_the_previous_release(self):
+        self.move_copies(servers.released_program())
+
+    def test_copies_move_to_and_from_release_0_3_0(self):
+        """Its worker confirms a copy without reading it."""
+        self.move_copies(servers.released_program("eafb001b"))
+
+    def move_copies(self, program):
         old, new = self.nodes
         p = self.serve([new])
-        worker = Worker(self.dir / "old", [p.url], p.owner_key("ops", "worker"), [old.url])
-        worker.command[0] = subprocess.check_output([servers.ROOT / "tools/previous-release"], text=True).strip()
+        worker = Worker(p.dir.parent / "old", [p.url], p.owner_key("ops", "worker"), [old.url])
+        worker.command[0] = program
         data, root, _, _ = self.file(new)
         self.pin(root)
         self.addCleanup(worker.start().stop)

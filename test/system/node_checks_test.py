@@ -3,7 +3,6 @@
 
 import json
 import pathlib
-import subprocess
 
 import node_faults
 import servers
@@ -120,7 +119,7 @@ class Crossings(servers.Story):
         p = servers.Pinfold(self.dir / "mixed", [self.nodes[1].url]).start()
         self.addCleanup(p.stop)
         worker = Worker(self.dir / "old", [p.url], p.owner_key("ops", "worker"), [self.nodes[0].url])
-        worker.command[0] = subprocess.check_output([servers.ROOT / "tools/previous-release"], text=True).strip()
+        worker.command[0] = servers.released_program("eafb001b")
         self.addCleanup(worker.start().stop)
         until(lambda: [peer["up"] for peer in p.peers()] == [True, True], "both nodes are up")
         until(lambda: results(p, self.nodes[0]), "it is checked")

@@ -477,7 +477,6 @@ class PreviousRelease(OnKubo):
     count = 1
 
     def setUp(self):
-        self.previous = subprocess.check_output([servers.ROOT / "tools/previous-release"], text=True).strip()
         self.home = self.dir / self._testMethodName
 
     def assert_downloads(self, p):
@@ -490,19 +489,32 @@ class PreviousRelease(OnKubo):
         self.assertEqual((tree_of(out / "copy"), list(out.iterdir())), (tree_of(site), [out / "copy"]))
         self.assertIn("green", p.cli("cat", f"{pin}/style.css").stdout)
 
-    def test_its_server(self):
+    def download_from_server(self, program):
         p = servers.Pinfold(self.home, [self.nodes[0].url])
-        p.command[0] = self.previous
+        p.command[0] = program
         self.addCleanup(p.start().stop)
         self.assert_downloads(p)
 
-    def test_its_worker(self):
+    def download_through_worker(self, program):
         p = servers.Pinfold(self.home, worker_embedded="false").start()
         self.addCleanup(p.stop)
         worker = Worker(self.home / "worker", [p.url], p.owner_key("ops", "worker"), [self.nodes[0].url])
-        worker.command[0] = self.previous
+        worker.command[0] = program
         self.addCleanup(worker.start().stop)
         self.assert_downloads(p)
+
+    def test_its_server(self):
+        self.download_from_server(servers.released_program())
+
+    def test_its_worker(self):
+        self.download_through_worker(servers.released_program())
+
+    def test_a_server_of_release_0_3_0(self):
+        """It does not verify downloads, and `pinfold get` makes one request for each file there."""
+        self.download_from_server(servers.released_program("eafb001b"))
+
+    def test_a_worker_of_release_0_3_0(self):
+        self.download_through_worker(servers.released_program("eafb001b"))
 
 
 if __name__ == "__main__":
