@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Today's program continues from the documents, usage events and audit chains that history.py left in a release.
 
-usage: documents_test.py RocksDb|SimulatedScylla|Cassandra, with the prefix Third for the release eafb001b
+usage: documents_test.py RocksDb|SimulatedScylla|Cassandra, with the prefix Third for eafb001b or Fourth for ab974c57
 """
 
 import datetime
@@ -9,6 +9,7 @@ import errno
 import json
 import os
 import pathlib
+import re
 import subprocess
 import time
 
@@ -18,8 +19,10 @@ import servers
 import standardwebhooks
 from distributed import flags
 from identity import records, totp
+from lost_found_test import entries
+from mail_test import PASSWORD, MailServer, text_of
 from payments import Receiver, ask, await_payment, clock_at, invoice_of, noon, restart_at
-from released import KEYSPACE, SECOND, THIRD
+from released import FOURTH, KEYSPACE, SECOND, THIRD
 from servers import cid_of, until
 
 OUR_CLIENT = pathlib.Path(os.environ.get("OUR_CLIENT", servers.ROOT / "build/test/lib/our_client"))
@@ -31,6 +34,7 @@ class Documents:
 
     release = SECOND
     audit_records_above, audit_horizon = 50, "^2025-"
+    kinds_of_this_store = set()
     replay_reason = "the nonce was used before"
     unmetered_s = 0  # at most, while the pins moved to this store
 
@@ -46,7 +50,7 @@ class Documents:
         return reply
 
     def test_the_replies_are_the_same_and_the_audit_chains_verify(self):
-        self.assertEqual(set(self.stored_kinds()), history.KINDS[self.release.commit])
+        self.assertEqual(set(self.stored_kinds()), history.KINDS[self.release.commit] | self.kinds_of_this_store)
         p = self.p.start()
         self.release.assert_same_replies(self, p, self.store)
         old = len(records(p, "--since", "2026-09-01T00:00:00Z"))
@@ -213,7 +217,7 @@ class SimulatedScylla(Keyspace, Later, servers.Story):
 
 class Cassandra(Keyspace, Documents, servers.Story):
     def load(self, directory):
-        cassandra = released.cassandra_at(directory, self.state["time"])
+        self.cassandra = cassandra = released.cassandra_at(directory, self.state["time"])
         self.addCleanup(cassandra.stop)
         return self.load_into(directory, cassandra.hosts[0], 9042)
 
@@ -242,6 +246,103 @@ class ThirdSimulatedScylla(Third, SimulatedScylla):
 
 class ThirdCassandra(Third, Cassandra):
     pass
+
+
+class Fourth(Third):
+    release = FOURTH
+
+    def test_traffic_removals_and_damage_still_apply(self):
+        port, key, pins = servers.free_port(), self.state["keys"]["media"], self.state["media"]
+        self.p.command += flags({"gateway_listen": f"127.0.0.1:{port}"})
+        p = self.p.start()
+
+        def gateway(path):
+            return servers.ask(port, "GET", path).status
+
+        self.assertEqual(gateway(f"/ipfs/{cid_of('served')}"), 429)
+        p.cli("owner", "set", "media", "--max-traffic", "default")
+        until(lambda: gateway(f"/ipfs/{cid_of('served')}") == 502, "the content is published again")
+        self.assertEqual(gateway(f"/ipfs/{cid_of('found')}"), 404)
+        signed = servers.ask(port, "GET", f"/ipns/{pins['ipns']}?format=ipns-record")
+        self.assertIn(cid_of("small").encode(), signed.body)
+        private = p.ask("POST", "/v1/pins", {"cid": cid_of("new")}, key).json
+        self.assertEqual(private["meta"], {"pinfold.gateway": "off"})
+
+        self.assertEqual([pin["id"] for pin in ask(p, "pin", "ls", "--lost", owner="media")], [pins["corrupt"]])
+        lost = until(lambda: history.attention(p, "pins_lost"), "the lost pin is reported")
+        self.assertEqual([pin["id"] for pin in lost], [pins["corrupt"]])
+        self.assertEqual(list(entries(p)), [cid_of("found")])
+
+        refs = {pin["id"]: pin["ref"] for pin in p.ask("GET", "/v1/removed", key=key).json["pins"]}
+        p.ask("POST", "/v1/removed/restore", {"refs": [refs[pins["removed for good"]]]}, key)
+        live = {pin["name"]: pin for pin in ask(p, "pin", "ls", owner="media") if "name" in pin}
+        replacement = p.ask("GET", f"/v1/pins/{live['replaced']['id']}", key=key).json
+        self.assertEqual((replacement["cid"], replacement["kept"]["id"]), (cid_of("never arrives"), pins["replaced"]))
+        restored = live["removed for good"]
+        self.assertEqual((restored["tags"], restored["meta"], restored["priority"]), (["t"], {"k": "v"}, 2))
+        self.assertEqual(p.ask("POST", "/v1/store/check", {}).json["wrong"], 0)
+
+    def test_queued_mail_and_open_billing_items_are_completed(self):
+        p, smtp, unpaid = self.p, MailServer(self), self.state["unpaid_on_chain"]
+        smtp.start()
+        history.connect_providers(self, p)[0].amounts.append(unpaid["amount"])
+        p.secrets["PINFOLD_MAIL_PASSWORD"] = PASSWORD
+        p.command += flags({"mail_url": f"smtp://shop%40example.org@127.0.0.1:{smtp.port}"})
+        p.command += flags({"billing_ca_file": smtp.certificate})
+        self.start_at(self.state["time"] + 2 * 3600)
+
+        # No webhook is reachable, so only the stored receipt can show that the notice was accepted there.
+        self.assertEqual(smtp.await_one("Final notice")["X-RcptTo"], "debtor@example.org")
+        until(lambda: not ask(p, "account", "show", owner="debtor")[0].get("notice_waits"), "the notice counts")
+
+        [mail] = until(lambda: [m for m in smtp.messages() if m["X-RcptTo"] == "new@example.org"], "the code arrives")
+        code = re.search(r"--email-code (\w+)", text_of(mail))[1]
+        p.cli("account", "set", "--email-code", code, PINFOLD_KEY=self.state["media"]["admin_key"])
+        self.assertEqual(ask(p, "account", "show", owner="media")[0]["email"], "new@example.org")
+
+        ask(p, "payment", "assign", unpaid["number"], history.unmatched(p)["7.00"], owner=unpaid["owner"])
+        self.assertEqual(invoice_of(p, unpaid["owner"], unpaid["number"])["paid"], "7.00")
+        self.assertEqual(list(history.unmatched(p)), ["0.000001"])
+
+        [gap] = until(lambda: history.attention(p, "usage_unbilled"), "the unbilled usage is reported")
+        self.assertEqual(gap["id"], "left")
+        self.assertIn("from 2026-10-11 to 2026-10-31", gap["detail"])
+
+        # 24 bytes were served, and 4 a day are free.  Each costs 1 USD, plus the seller's tax of 19 %.
+        self.assertEqual(ask(p, "invoice", "issue", owner="media")[0]["total"], "23.80")
+
+
+class FourthRocksDb(Fourth, RocksDb):
+    pass
+
+
+class FourthSimulatedScylla(Fourth, SimulatedScylla):
+    kinds_of_this_store = {"recount"}
+
+
+class FourthCassandra(Fourth, Cassandra):
+    kinds_of_this_store = {"recount"}
+
+    def start_at(self, moment):
+        self.cassandra.run("kill", 1)
+        self.cassandra.run("boot", 1, **clock_at(moment))
+        restart_at(self.p, moment)
+
+    def test_an_interrupted_recount_is_completed(self):
+        """It takes more than a minute, because the claim has to become stale first."""
+
+        def recounting():
+            jobs = self.client.ask(f"SELECT job FROM {KEYSPACE}.job_cursor_v5")
+            streams = self.client.ask(f"SELECT stream FROM {KEYSPACE}.event_log_v5")
+            journal = any(stream.startswith("recount/") for [stream] in streams)
+            return ["recount"] in jobs, journal, "recount" in self.stored_kinds()
+
+        self.assertEqual(recounting(), (True, True, True))
+        p = self.p.start()
+        until(lambda: not any(recounting()), "the claim, its journal and the mark are gone", patience=240, every=2)
+        usage = p.ask("GET", "/v1/usage", headers={"Pinfold-Owner": "recounted"}).json
+        self.assertEqual(sum(usage["pins"].values()), len(ask(p, "pin", "ls", owner="recounted")))
+        self.assertEqual(p.ask("POST", "/v1/store/check", {}).json["wrong"], 0)
 
 
 if __name__ == "__main__":

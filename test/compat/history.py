@@ -2,13 +2,16 @@
 
 import datetime
 import json
+import time
 
 import payments
 import released
 import servers
 from distributed import Worker, flags
 from identity import Issuer, totp
+from lost_found_test import FOUND, entries, plant
 from payments import ask, await_payment, issue, noon, restart_at
+from scrub_test import corrupt
 from servers import cid_of, until
 
 SECOND_KINDS = set(
@@ -20,10 +23,15 @@ THIRD_KINDS = SECOND_KINDS | set(
     """audit_erasure default_owner evm_payer evm_scan follow follow_schedule gateway_opt_out holds scrub seller serial
     serial_counter usage_balance""".split()
 )
-KINDS = {"430903fe": SECOND_KINDS, "eafb001b": THIRD_KINDS}
+FOURTH_KINDS = THIRD_KINDS | set(
+    """followed_name gateway_default leftovers mail node_checks receipt traffic traffic_cap unbilled_usage
+    unmatched_transfer webhook_index""".split()
+)
+KINDS = {"430903fe": SECOND_KINDS, "eafb001b": THIRD_KINDS, "ab974c57": FOURTH_KINDS}
 START = noon("2026-09-28")
 OWNERS = ("admin", "alice", "bob", "acme", "debtor", "card", "chain-a", "chain-b", "erased", "imported")
-TOKEN, SHOP, PAYER = (f"0x{digit * 40}" for digit in "789")
+OWNERS += ("left", "media", "shop", FOUND)
+STRANGER, TOKEN, SHOP, PAYER = (f"0x{digit * 40}" for digit in "6789")
 TRANSFER_TOPIC = "0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef"
 # The store holds the URL of its webhook, so the receiver cannot take a free port.
 RECEIVER_HOST = "127.43.9.3"
@@ -37,9 +45,13 @@ OPTIONS = {
     "auth_wallet_url": "https://pins.example.com",
     "auth_wallet_register_role": "pinner",
     "billing_debt_restrict_days": "1",
+    "billing_debt_unpin": "on",
+    "billing_debt_unpin_days": "7",
+    "billing_debt_unpin_minimum": "1",
     "billing_evm_recipient": SHOP,
     "billing_evm_tokens": f"USDC={TOKEN}",
     "billing_evm_confirmations": "1",
+    "mail_from": "billing@example.org",
     "webhooks_retry": "1h",
 }
 POLICY = {
@@ -53,6 +65,7 @@ class Chain(payments.JsonServer):
 
     def __init__(self, test, p):
         self.p, self.amounts = p, []
+        self.unmatched = []  # the amounts that STRANGER also sends in block 101
         self.scans_left = float("inf")  # after that many, eth_getLogs fails
         super().__init__(test)
 
@@ -61,19 +74,29 @@ class Chain(payments.JsonServer):
         if method == "eth_getLogs":
             self.scans_left -= 1
             first, last = (int(params[0][name], 16) for name in ("fromBlock", "toBlock"))
-            return None if self.scans_left < 0 else [self.log(block) for block in range(first, last + 1)]
+            blocks = range(first, last + 1)
+            return None if self.scans_left < 0 else [log for block in blocks for log in self.logs(block)]
         if method == "eth_getBlockByNumber":
             return {"number": hex(head), "timestamp": hex(int(released.now(self.p)))}
         return hex({"eth_chainId": 1, "eth_blockNumber": head, "eth_call": 6}[method])
 
+    def logs(self, block):
+        if block <= 100:
+            return []
+        others = enumerate(self.unmatched if block == 101 else [], 1)
+        return [self.log(block), *(self.transfer(block, index, STRANGER, amount) for index, amount in others)]
+
     def log(self, block):
+        return self.transfer(block, 0, PAYER, self.amounts[block - 101])
+
+    def transfer(self, block, index, sender, amount):
         return {
             "address": TOKEN,
-            "topics": [TRANSFER_TOPIC, *(f"0x{int(address, 16):064x}" for address in (PAYER, SHOP))],
+            "topics": [TRANSFER_TOPIC, *(f"0x{int(address, 16):064x}" for address in (sender, SHOP))],
             "blockNumber": hex(block),
             "transactionHash": f"0x{block:064x}",
-            "logIndex": "0x0",
-            "data": f"0x{self.amounts[block - 101]:064x}",
+            "logIndex": hex(index),
+            "data": f"0x{amount:064x}",
         }
 
     def handle(self, method, path, headers, body):
@@ -99,20 +122,45 @@ def key_subject(key):
     return "key:" + key.split("_")[2]
 
 
+def attention(p, code):
+    """What the item of that code names as affected."""
+    items = p.ask("GET", "/v1/attention").json["items"]
+    return [affected for item in items if item["code"] == code for affected in item["affected"]]
+
+
+def unmatched(p):
+    """The ids of the unmatched transfers, by amount."""
+    return {row["amount"]: row["id"] for row in p.ask("GET", "/v1/payments/unmatched").json["transfers"]}
+
+
 class History:
     """`test` only collects cleanups.  The dates are in the past, as they will be for every run of the tests."""
 
-    def __init__(self, test, p, store, move_database):
+    def __init__(self, test, p, fakes, store, move_database):
+        self.fakes = fakes  # the server's nodes
         self.move_database = move_database  # sets the database's clock
         self.p, self.state = p, {"options": OPTIONS | {"billing_embedded": "false"}, "totp": []}
         self.chain, self.stripe = connect_providers(test, p)
         self.receiver = payments.Receiver(test, (RECEIVER_HOST, RECEIVER_PORTS[store]))
-        p.command += flags(OPTIONS | {"origins_allow": f"{RECEIVER_HOST}/32"})
+        self.gateway, self.proxy = servers.free_port(), servers.free_port()
+        ports = {"gateway_listen": f"127.0.0.1:{self.gateway}", "ipfs_cluster_proxy_listen": f"127.0.0.1:{self.proxy}"}
+        unreachable_mail = {"mail_url": f"smtp://127.0.0.1:{servers.free_port()}"}
+        p.command += flags(OPTIONS | ports | unreachable_mail | {"origins_allow": f"{RECEIVER_HOST}/32"})
 
     def post(self, path, body=None, key=None):
         reply = self.p.ask("POST", path, body, key)
         assert reply.status in (200, 201), (path, reply.body)
         return reply.json
+
+    def offline(self, *args, at=None, **more):
+        """Runs a command that opens the store itself."""
+        clock = payments.clock_at(at or released.now(self.p))
+        args += ("--data", str(self.p.dir), *flags(self.store_options))
+        return self.p.cli(*args, key=False, PINFOLD_SERVER=None, **clock, **more)
+
+    def import_pin(self, owner, name, at=None):
+        pin = {"cid": cid_of(name), "tags": ["old"], "priority": 3, "expires": "2100-01-01T00:00:00.123Z"}
+        self.offline("store", "import", "--owner", owner, "--replicas", "1", at=at, stdin=json.dumps(pin))
 
     def advance(self, day):
         self.p.stop()
@@ -121,35 +169,69 @@ class History:
 
     def write(self, fill, store_options):
         """`fill` creates the pins and returns the API keys by owner.  Returns the state for Release.state()."""
-        p = self.p
+        p, self.store_options = self.p, store_options
         # Only an owner who has pins before the first start gets an opening balance.
         p.dir.parent.mkdir(parents=True)
-        p.cli("store", "import", "--owner", "imported", "--replicas", "1", "--data", str(p.dir), *flags(store_options),
-              stdin=json.dumps({"cid": cid_of("imported")}), key=False, PINFOLD_SERVER=None, **payments.clock_at(START))
+        self.import_pin("imported", "imported", at=START)
+        p.command += flags({"webhooks_retry": "200ms"})  # until the mail server counts as failing
         restart_at(p, START)
         self.state["keys"] = fill(p, imported=1) | {"acme": p.owner_key("acme")}
+        self.resume_after_restore()
         self.set_prices()
         self.enrol_totp()
         p.cli("price", "assign", "tiered", "--owner", "debtor")
+        self.prepare_notices()
         ask(p, "invoice", "issue", owner="debtor")
+        until(lambda: attention(p, "mail_failing"), "the mail server counts as failing")
 
         self.state["secrets"] = {"pepper_1": "1" * 32, "audit_key_1": "a" * 32}
-        p.command += flags(released.secrets_option(p.dir.parent, self.state))
+        p.command += flags(OPTIONS | released.secrets_option(p.dir.parent, self.state))
         self.advance("2026-10-20")
         self.change_usage()
         self.close_september()
 
         self.advance("2026-11-01")
         until(lambda: len(ask(p, "invoice", "ls", owner="alice")) == 2, "October is invoiced")
+        self.await_notices()
         self.pay_through_providers()
+        self.correct_stripe_invoice()
+        self.use_real_node()
         self.use_pin_settings()
         self.send_webhooks()
         self.bind_worker()
         p.cli("policy", "set", "-", "--owner", "acme", stdin=json.dumps(POLICY))
         until(lambda: "expired_before" in p.ask("GET", "/v1/audit/verify").json, "audit retention has run", every=1)
+        p.cli("seller", "set", "--tax-rate", "19")
         self.sign_in()
+        if store_options:
+            self.interrupt_recount()
         self.state["time"] = int(released.now(p)) + 20  # by then all nodes count as down
         return self.state
+
+    def resume_after_restore(self):
+        self.p.stop()
+        self.offline("store", "mark-restored")
+        self.p.start()
+        for peer in self.p.peers():
+            self.p.cli("peer", "verify", peer["id"], "--wait")
+        self.p.cli("drift", "--release")
+        self.p.cli("resume", "--yes")
+
+    def prepare_notices(self):
+        """One owner will get a final notice, and another keeps its pin after its account has ended."""
+        p = self.p
+        self.pin("owed", p.owner_key("debtor"))
+        ask(p, "account", "set", "--email", "debtor@example.org", owner="debtor")
+        p.cli("webhook", "add", self.receiver.url, "--events", "debt.final_notice", "--all-owners")
+        self.pin("left behind", p.owner_key("left"))
+        ask(p, "account", "set", "--end", "2026-10-10", owner="left")
+
+    def await_notices(self):
+        """The webhook has accepted the final notice, which still waits for the mail server."""
+        until(lambda: self.receiver.types() == ["debt.final_notice"], "the final notice is accepted")
+        self.receiver.requests.clear()
+        until(lambda: ask(self.p, "account", "show", owner="debtor")[0].get("notice_waits"), "it waits for the mail")
+        until(lambda: attention(self.p, "usage_unbilled"), "the usage after the account's end is reported")
 
     def set_prices(self):
         self.p.cli("seller", "set", "--name", "Example", "--tax-id", "DE123456789")
@@ -168,7 +250,7 @@ class History:
         self.post("/v1/sessions", {"code": used}, key)
         self.state["totp"].append({"key": key, "secret": secret, "used_code": used, "unused_code": unused})
 
-    def pin(self, name, key, **fields):
+    def pin(self, name, key, /, **fields):
         pin = self.p.pin(cid_of(name), key, replicas=1, **fields)
         until(lambda: self.p.status(pin, key) == "pinned", "it is pinned")
         return pin
@@ -198,10 +280,145 @@ class History:
             invoices.append(issue(p, owner, "evm", "USDC"))
             amount = int(await_payment(invoices[-1], "open")["payment"]["amount"])
         self.chain.scans_left = 1
+        self.chain.unmatched = [7 * 10**6, 2 * 10**6, 1]  # the first stays listed, and the last is dust
         self.chain.amounts.append(amount)
         until(lambda: any(invoice()["status"] == "paid" for invoice in invoices), "one is paid")
         [unpaid] = [invoice() for invoice in invoices if invoice()["status"] != "paid"]
         self.state["unpaid_on_chain"] = {"owner": unpaid["owner"], "number": unpaid["number"], "amount": amount}
+        until(lambda: len(unmatched(p)) == 3, "the other transfers are listed")
+        p.cli("payment", "dismiss", unmatched(p)["2.00"])
+
+    def correct_stripe_invoice(self):
+        """It is charged automatically, credited by both sides, paid by bank transfer and card, and partly refunded."""
+        p = self.p
+        ask(p, "account", "set", "--email", "shop@example.org", "--auto-charge", "true", owner="shop")
+        invoice = issue(p, "shop", "stripe")
+        at_stripe, number = self.stripe.invoices[await_payment(invoice, "open")["payment"]["id"]], invoice()["number"]
+        ask(p, "invoice", "credit", number, "--amount", "10", owner="shop")
+        until(lambda: self.stripe.notes, "Stripe has the credit note")
+        self.stripe.credit(at_stripe, 500)
+        until(lambda: len(ask(p, "invoice", "ls", owner="shop")) == 3, "Stripe's credit note is booked")
+        ask(p, "invoice", "mark-paid", number, "--amount", "20", "--reference", "bank 1", owner="shop")
+        until(lambda: self.stripe.records, "Stripe knows of the payment")
+        self.stripe.pay(at_stripe)
+        await_payment(invoice, "paid")
+        self.stripe.credit(at_stripe, 200, to_balance=200)
+        at_stripe["refunds"] = [{"id": "re_1", "status": "succeeded", "amount": 100}]
+        ask(p, "account", "set", "--hold", "false", owner="shop")  # it wakes the invoices
+        until(lambda: "refund" in [event["state"] for event in invoice()["history"]], "the refund is booked")
+
+    def use_real_node(self):
+        """What a fake node cannot give: downloads, IPNS records, damage and the results of node checks."""
+        p, kubos = self.p, servers.Kubos(self.p.dir.parent, 1, gateways=True)
+        [node] = kubos.nodes
+        node.ipfs("config", "Routing.Type", "dhtserver")
+        node.configure("Swarm.AddrFilters", ["/ip4/0.0.0.0/ipcidr/0"])  # the fakes' addresses lead nowhere
+        node.restart()
+        worker = start_worker(p, "real", p.owner_key("ops", "worker"), node)
+        until(lambda: p.ask("GET", f"/v1/peers/{node.id}").json.get("up"), "the real node is up")
+        p.cli("peer", "set", node.id, "--name", "real", "--zone", "real")
+        p.cli("owner", "set", "media", "--zone", "real", "--replicas", "1")
+        self.state["keys"]["media"] = p.owner_key("media")
+        self.state["media"] = {}
+        self.serve_traffic(node)
+        self.remove_and_replace(node)
+        self.follow_ipns(node)
+        self.find_and_lose(node)
+        self.change_contact()
+        p.cli("gateway", "default", "off", "--owner", "media")
+        self.leave_stray(node)
+        worker.stop()
+        kubos.stop()
+
+    def pin_block(self, node, name, **fields):
+        """A pin of the owner media, whose content is its name."""
+        node.put_block(name.encode())
+        self.state["media"][name] = self.pin(name, self.state["keys"]["media"], name=name, **fields)
+        return self.state["media"][name]
+
+    def serve_traffic(self, node):
+        """Each of the four kinds is counted, and together they exceed the cap."""
+        p, key = self.p, self.state["keys"]["media"]
+        terms = ("--currency", "USD", "--rate", "0", "--traffic-rate", str(2**30), "--traffic-cap", "1GiB")
+        p.cli("price", "set", "traffic", *terms, "--traffic-included", "120")
+        p.cli("price", "assign", "traffic", "--owner", "media")
+        route, cid = f"/v1/pins/{self.pin_block(node, 'served')}", cid_of("served")
+        replies = [
+            p.ask("GET", f"{route}/content", key=key),
+            p.ask("GET", self.post(f"{route}/links", {}, key)["path"], key=""),
+            servers.ask(self.proxy, "POST", f"/api/v0/cat?arg={cid}", None, {"Authorization": f"Bearer {key}"}),
+            servers.ask(self.gateway, "GET", f"/ipfs/{cid}"),
+        ]
+        assert [reply.body for reply in replies] == [b"served"] * 4, [reply.body for reply in replies]
+        p.cli("owner", "set", "media", "--max-traffic", "20")
+
+    def remove_and_replace(self, node):
+        """One removal is undone and one is not, and one replacement arrives late and one never."""
+        p, key = self.p, self.state["keys"]["media"]
+        for name in ("removed for good", "restored"):
+            p.unpin(self.pin_block(node, name, tags=["t"], meta={"k": "v"}, priority=2), key)
+            until(lambda name=name: node.pinned(cid_of(name)) is None, "it is unpinned")
+        ask(p, "pin", "restore", "restored", owner="media")
+        ask(p, "pin", "update", self.pin_block(node, "replaced"), "--cid", cid_of("never arrives"), owner="media")
+        [late] = ask(p, "pin", "update", self.pin_block(node, "released"), "--cid", cid_of("late"), owner="media")
+        until(lambda: "kept" in p.ask("GET", f"/v1/pins/{late['id']}", key=key).json, "the old content is kept")
+        node.put_block(b"late")
+        until(lambda: node.pinned(cid_of("released")) is None, "the old content is released")
+
+    def follow_ipns(self, node):
+        """The first target is pinned, and the second is too large."""
+        p, name = self.p, node.rpc("key/gen", arg="site").json["Id"]
+        for target, status in ((b"small", "pinned"), (b"large" * 100, "refused")):
+            node.ipfs("name", "publish", "--key=site", "--allow-offline", "--ttl=0s", node.put_block(target))
+            ask(p, "follow", "add", name, "--every", "24h", "--max-size", "100", owner="media")
+            until(lambda s=status: ask(p, "follow", "ls", owner="media")[0]["status"] == s, f"the follow is {status}")
+        self.state["media"]["ipns"] = name
+
+    def find_and_lose(self, node):
+        """A Kubo pin without a record becomes an entry of lost+found, and the only copy of a pin is corrupt."""
+        p, found = self.p, node.put_block(b"found")
+        plant(p, node, found)
+        p.cli("peer", "verify", node.id, "--wait")
+        until(lambda: entries(p).get(found, {}).get("size"), "the entry is measured")
+        ask(p, "account", "set", "--email", "media@example.org", owner="media")
+        pin = self.pin_block(node, "corrupt")
+        corrupt(node, cid_of("corrupt"))
+        for fake in self.fakes:  # or they would claim to have the block
+            fake.fault("fail", on="dag/export", text="not-found")
+        p.cli("pin", "verify", pin, "--wait", "--owner", "media", code=1)
+        until(lambda: ask(p, "pin", "ls", "--lost", owner="media"), "the pin is lost")
+
+    def leave_stray(self, node):
+        """The only copy of a pin was never ordered, and is on a paused node."""
+        p, key = self.p, self.state["keys"]["media"]
+        p.cli("peer", "pause", node.id)
+        time.sleep(2)  # planners learn of a node's state within planner.peers_refresh
+        before, cid = p.ask("GET", "/v1/usage", key=key).json["bytes"], node.put_block(b"stray")
+        p.pin(cid, key, name="stray")
+        plant(p, node, cid)
+        until(lambda: p.ask("GET", "/v1/usage", key=key).json["bytes"] == before + len("stray"), "it is charged")
+
+    def change_contact(self):
+        """The code that confirms the new address waits for the mail server."""
+        key = self.p.owner_key("media", "none")
+        self.p.cli("role", "add", key_subject(key), "owner-admin", "--owner", "media")
+        self.p.cli("account", "set", "--email", "new@example.org", PINFOLD_KEY=key)
+        self.state["media"]["admin_key"] = key
+
+    def interrupt_recount(self):
+        """Leaves a claim with its journal, totals that were set aside, and a mark that asks for the next recount."""
+
+        def rows(columns, table):
+            statement = f"SELECT {columns} FROM {released.KEYSPACE}.{table}_v5"
+            return [json.loads(line) for line in self.offline("cql", statement, "--json").stdout.splitlines()]
+
+        key = self.p.owner_key("recounted")
+        self.import_pin("recounted", "counted")  # its wake row marks the owner
+        while not any(row["owner"] == "recounted" and row["status"] >= 5 for row in rows("*", "owner_totals")):
+            self.p.pin(cid_of(time.time()), key, zones=["zone-0"])
+            time.sleep(2)
+        self.import_pin("recounted", "marked")
+        until(lambda: {"kind": "recount", "doc_key": "recounted"} in rows("kind, doc_key", "documents"), "it is marked")
 
     def send_webhooks(self):
         """Two messages are delivered, and a third waits for its second attempt."""
@@ -254,6 +471,10 @@ def calls(p, state):
         "/v1/prices",
         "/v1/billing/seller",
         "/v1/members?all_owners=true",
+        "/v1/webhooks?all_owners=true",
+        "/v1/payments?all_owners=true",
+        "/v1/payments/unmatched",
+        "/v1/peers?checks=true",
         f"/v1/audit?all_owners=true&limit=1000&since=2026-09-01T00:00:00Z&until={end}",
     ]
     found = [(p.key, {}, path) for path in paths]
@@ -265,5 +486,10 @@ def calls(p, state):
         if owner == "acme":
             paths += ["/v1/pins", "/v1/policy", "/v1/sessions", "/v1/members", "/v1/webhooks", "/v1/follows"]
             paths += [f"/v1/webhooks/{state['webhook']['id']}/log"]
+        if owner == "media":
+            paths += ["/v1/removed", "/v1/gateway", "/v1/usage/traffic?from=2026-11-01&to=2026-11-01", "/v1/follows"]
+            paths += ["/v1/usage", "/v1/keys", *(f"/v1/pins/{pin['id']}" for pin in ask(p, "pin", "ls", owner=owner))]
+        if owner in ("media", "imported", FOUND):
+            paths += ["/v1/pins"]
         found += [(p.key, headers, path) for path in paths]
     return found

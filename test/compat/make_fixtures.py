@@ -2,7 +2,8 @@
 """Writes test/compat/released/COMMIT/ with the program of a release.
 
     git worktree add ../released COMMIT && make -C ../released && make
-    PINFOLD_PROGRAM=../released/build/pinfold PYTHONPATH=test/system test/compat/make_fixtures.py COMMIT ../released
+    PINFOLD_PROGRAM=../released/build/pinfold PYTHONPATH=test/system \\
+        tools/test-python test/compat/make_fixtures.py COMMIT ../released
 
 The fixtures of a release are written once and never changed.
 """
@@ -73,11 +74,11 @@ def record(p, calls):
 
 def serve(release, directory, name, move_database=lambda moment: None, **store):
     """Fills a store, and records the replies of a server that is set up as in the tests.  Returns it stopped."""
-    kubos = [servers.FakeKubo("--id", peer).url for peer in PEERS]
-    p = servers.Pinfold(directory / name, kubos, worker_compare="24h", **store)
+    kubos = [servers.FakeKubo("--id", peer) for peer in PEERS]
+    p = servers.Pinfold(directory / name, [k.url for k in kubos], worker_compare="24h", peer_grace="24h", **store)
     if release.has_documents:
         cleanups = unittest.TestCase()
-        state = history.History(cleanups, p, name, move_database).write(fill, store)
+        state = history.History(cleanups, p, kubos, name, move_database).write(fill, store)
         cleanups.doCleanups()
     else:
         state = {"keys": fill(p.start())}

@@ -117,4 +117,5 @@ def idle_server(directory, state, **options):
 FIRST = Release("3bd99b8")
 SECOND = Release("430903fe")
 THIRD = Release("eafb001b")
-ALL = [FIRST, SECOND, THIRD]
+FOURTH = Release("ab974c57")
+ALL = [FIRST, SECOND, THIRD, FOURTH]
