@@ -12,13 +12,21 @@ foreach name, t : {
   'eafb001b_rocksdb': ['ThirdRocksDb', ['system', 'once']],
   'eafb001b_scylla': ['ThirdSimulatedScylla', ['contract', 'cql', 'once']],
   'eafb001b_cassandra': ['ThirdCassandra', ['system', 'once', 'full']],
+  'ab974c57_rocksdb': ['FourthRocksDb', ['system', 'once']],
+  # Each case loads the keyspace anew, so `make test` runs only those that read what this release added.
+  'ab974c57_scylla': [['FourthSimulatedScylla', '-k', 'audit_chains', '-k', 'damage', '-k', 'queued_mail'],
+                      ['contract', 'cql', 'once']],
+  'ab974c57_scylla_all': ['FourthSimulatedScylla', ['contract', 'cql', 'once', 'full']],
+  'ab974c57_cassandra': ['FourthCassandra', ['system', 'once', 'full']],
 }
   test('compat/documents_' + name, test_python, args: [files('documents_test.py'), t[0]],
     depends: [pinfold, fake_kubo_server, skew_clock, our_client, document_kinds], env: compat_env,
     suite: t[1], timeout: 900, priority: 20)
 endforeach
-test('compat/rolling', test_python, args: [files('rolling_test.py'), 'Rolling'], depends: pinfold, env: compat_env,
-  suite: ['system', 'once', 'full'], timeout: 900, priority: 20)
+foreach name, class : {'rolling': 'Rolling', 'rolling_eafb001b': 'FromSchema6'}
+  test('compat/' + name, test_python, args: [files('rolling_test.py'), class], depends: pinfold, env: compat_env,
+    suite: ['system', 'once', 'full'], timeout: 900, priority: 20)
+endforeach
 test('compat/stray', test_python, args: files('stray_test.py'), depends: pinfold, env: compat_env,
   suite: ['system', 'once', 'full'], timeout: 900)
 foreach name, t : {

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""A server of the previous release and one of this share a keyspace on Cassandra while clients write through both."""
+"""A server of an earlier release and one of this share a keyspace on Cassandra while clients write through both.
 
-import subprocess
+usage: rolling_test.py Rolling|FromSchema6
+"""
 
 import servers
 from distributed import Member, Worker, flags
@@ -9,7 +10,9 @@ from many_servers_test import COPIES, Balancer, Faults, RealWriter, replication
 from servers import say, until
 
 
-class Rolling(Faults):
+class Upgrade(Faults):
+    """The steps that the upgrades from all releases share."""
+
     def start_member(self, name, program, first=None):
         replicas = {"owner_replicas_min": COPIES, "owner_replicas_max": COPIES}
         member = Member(self.dir / name, first, cluster_lease="4s", **replicas, **self.store)
@@ -29,9 +32,9 @@ class Rolling(Faults):
         self.writer_class = RealWriter
         self.begin(4)
 
-    def upgrade(self, process):
+    def replace(self, process, program):
         process.stop()
-        process.command[0] = servers.PROGRAM
+        process.command[0] = program
         process.start()
 
     def schema(self, member, *args, code=0):
@@ -54,38 +57,69 @@ class Rolling(Faults):
                 self.assertEqual(pin["meta"], body["meta"])
             second.unpin(made["id"])
 
-    def test_nothing_is_lost(self):
-        previous = subprocess.check_output([servers.ROOT / "tools/previous-release"], text=True).strip()
+    def start_old_server(self, previous):
         self.home, self.nodes = self.dir, servers.Kubos(self.dir, 3).nodes
         self.foreign = self.nodes[0].pins()
         cassandra = servers.Cassandra(self.dir, 1)
         self.addCleanup(cassandra.stop)
         self.store = {"scylla_hosts": cassandra.hosts[0], "scylla_replication": replication(1)}
-        old = self.start_member("old", previous)
-        self.assertIn("schema upgrade", self.schema(old, "status", code=1).stdout)
-        self.schema(old, "upgrade")
+        return self.start_member("old", previous)
+
+    def add_new_server(self, old):
         self.members = [old, self.start_member("new", servers.PROGRAM, old)]
         self.pinfold = Balancer(self.members)
         self.await_members(2)
         self.cross_settings(*self.members)
-        self.assertIn("previous release", self.schema(old, "upgrade", "--finish", code=1).stderr)
+
+    def upgrade_under_load(self, old, previous):
         self.start_old_and_new_worker(previous)
         self.work(100)
 
         say("upgrading the old server and its worker")
-        self.upgrade(old)
-        self.upgrade(self.workers[0])
+        self.replace(old, servers.PROGRAM)
+        self.replace(self.workers[0], servers.PROGRAM)
         self.await_members(2)
         self.work(40)
+
+    def end_and_check(self, member):
+        self.work(100)
+        self.end()
+        member.cli("store", "check", "--store", "scylla", "--data", str(member.dir), *flags(self.store))
+
+
+class Rolling(Upgrade):
+    """The previous release has today's schema, so the upgrade needs no `schema upgrade` and can be rolled back."""
+
+    def test_nothing_is_lost(self):
+        previous = servers.released_program()
+        old = self.start_old_server(previous)
+        self.assertNotIn("--finish", self.schema(old, "status").stderr)
+        self.add_new_server(old)
+        self.upgrade_under_load(old, previous)
+
+        say("rolling one server and its worker back")
+        self.replace(old, previous)
+        self.replace(self.workers[0], previous)
+        self.await_members(2)
+        self.end_and_check(old)
+
+
+class FromSchema6(Upgrade):
+    def test_nothing_is_lost(self):
+        previous = servers.released_program("eafb001b")
+        old = self.start_old_server(previous)
+        self.assertIn("schema upgrade", self.schema(old, "status", code=1).stdout)
+        self.schema(old, "upgrade")
+        self.add_new_server(old)
+        self.assertIn("previous release", self.schema(old, "upgrade", "--finish", code=1).stderr)
+        self.upgrade_under_load(old, previous)
 
         say("finishing the upgrade")
         self.assertIn("--finish", self.schema(old, "status").stderr)
         self.schema(old, "upgrade", "--finish")
         with self.assertRaisesRegex(AssertionError, "from a newer Pinfold"):
             self.start_member("late", previous, old)
-        self.work(100)
-        self.end()
-        old.cli("store", "check", "--store", "scylla", "--data", str(old.dir), *flags(self.store))
+        self.end_and_check(old)
 
 
 if __name__ == "__main__":
