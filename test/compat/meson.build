@@ -30,8 +30,8 @@ endforeach
 test('compat/stray', test_python, args: files('stray_test.py'), depends: pinfold, env: compat_env,
   suite: ['system', 'once', 'full'], timeout: 900)
 foreach name, t : {
-  'merge': ['Merge', ['contract', 'no-tsan']],
-  'to_rocksdb': ['ToRocksDb', ['contract', 'once']],
+  'merge': ['Merge', ['contract', 'no-tsan', 'slow']],
+  'to_rocksdb': ['ToRocksDb', ['contract', 'once', 'more']],
   'to_scylla': ['ToSimulatedScylla', ['contract', 'cql', 'once', 'full']],
   'to_cassandra': ['ToCassandra', ['system', 'once', 'full']],
 }

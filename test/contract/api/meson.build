@@ -4,5 +4,5 @@ api_probe = executable('api_probe', 'api_probe.c', dependencies: [api, store_mem
 foreach t : ['psa', 'v1', 'operator', 'request_log', 'failing_store', 'streams']
   test('api/' + t, find_program('python3'), args: files(t + '_test.py'), depends: api_probe,
     env: {'API_PROBE': api_probe.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
-    suite: t == 'streams' ? ['contract', 'more'] : ['contract'], timeout: 120)
+    suite: ['contract'] + {'streams': ['more'], 'v1': ['slow']}.get(t, []), timeout: 120)
 endforeach

@@ -25,7 +25,7 @@ foreach t : ['audit', 'care', 'change', 'documents', 'event_log', 'failure', 'ha
   store_contracts += exe
   foreach kind : ['mem', 'loose', 'rocksdb']
     test('store_' + t + '/' + kind, exe, args: kind, timeout: 120,
-      suite: kind == 'rocksdb' ? ['contract', 'no-tsan', 'slow'] : ['contract'])
+      suite: ['contract'] + (kind == 'rocksdb' ? ['no-tsan'] : []) + (kind == 'rocksdb' or t in ['care', 'scan'] ? ['slow'] : []))
   endforeach
   # system/cassandra and system/cassandra_contracts run these against a real node.
   test('store_' + t + '/scylla', exe, args: 'scylla', timeout: 600, env: fakescylla,
