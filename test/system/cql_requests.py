@@ -202,7 +202,10 @@ class SimCluster(Cluster):
         self.clock.step(0.5)  # usage events are flushed
         self.clock.until(lambda: self.wakes_due_soon() == 0, "no wake row is left", step=0.5)
         assert self.now() - began < QUIET_SPAN_S, "a wake row was left for too long"
-        return without(self.counts() - before, CACHED)
+        counts = self.counts() - before
+        assert counts["read owner_stripes"] <= len(self.servers), f"more than one refresh on a server: {counts}"
+        assert counts["read api_keys"] <= len(self.servers), f"more than one refresh of a key: {counts}"
+        return without(counts, CACHED)
 
 
 class DefaultPinfold(servers.Pinfold):

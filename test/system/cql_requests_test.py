@@ -4,7 +4,7 @@
 A count ends when no wake row is left, so it includes any later pass.  A batch counts for the table of
 its first statement.  A change that saves a request must lower its number here.
 
-Each count is that of one run.  The processes are on a simulated clock, except in RealClock and Sweep.
+Each count is that of one run.  The processes are on a simulated clock, except in RealClock, Sweep and test_idle.
 """
 
 import concurrent.futures
@@ -116,6 +116,7 @@ class CqlRequests(servers.Story):
         """Reports that arrive together share a request."""
         self.assertEqual(THREE_REPLICAS.total(), 20)
         self.assertEqual(self.cluster.measure_whole(lambda: self.cluster.create(3), 3) - THREE_REPLICAS, Counts())
+        self.assertEqual(self.uncached(lambda: self.cluster.create(3), 3), {})
 
     def test_delete(self):
         ids = []
@@ -146,6 +147,7 @@ class CqlRequests(servers.Story):
         lines = "".join(json.dumps({"cid": servers.cid_of("popular"), "name": next(names)}) + "\n" for _ in range(100))
         self.cluster.measure_whole(lambda: self.cluster.bulk_create(lines), 0)
         self.assertEqual(self.whole(pin, 0), dict(KNOWN_CID))
+        self.assertEqual(self.uncached(pin, 0), {})
 
 
 class RealClock(servers.Story):
@@ -257,10 +259,11 @@ class Waiting(WaitingPins):
         assert_timers_added_the_rest(self, counts, sum(kinds * self.EACH, Counts()), 2 * self.EACH)
 
     def test_idle(self):
-        c = cluster(self, "idle", 1, n_servers=self.SERVERS, members=True)
-        c.clock.sleep(18)  # for the first sweep, and for the polls to slow down
+        """On the real clock, because a step of the simulated one fires a fast timer only once."""
+        c = cluster(self, "idle", 1, kind=Cluster, n_servers=self.SERVERS, members=True)
+        time.sleep(18)  # for the first sweep, and for the polls to slow down
         before, began = c.all_counts(), c.now()
-        c.clock.sleep(27, step=0.1)
+        time.sleep(27)
         counts = c.all_counts() - before
         per_server = (counts["execute"] + counts["batch"]) / (c.now() - began) / self.SERVERS
         servers.say(f"requests per second and server: {per_server:.1f}")
@@ -269,7 +272,7 @@ class Waiting(WaitingPins):
         self.assertGreaterEqual(counts["read wake"], 2 * 64, counts)
         before = c.scylla.count("read pin_ttl_queue")
         pin = c.server.pin(servers.cid_of("brief"), ttl="2s")
-        c.clock.until(lambda: c.server.ask("GET", f"/v1/pins/{pin}").status == 404, "the pin has expired", step=1)
+        c.until(lambda: c.server.ask("GET", f"/v1/pins/{pin}").status == 404, "the pin has expired")
         self.assertGreater(c.scylla.count("read pin_ttl_queue"), before)
 
 
