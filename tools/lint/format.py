@@ -16,10 +16,16 @@ if not files:
 cache = tools_home() / "clang-format"
 cache.mkdir(parents=True, exist_ok=True)
 style = subprocess.check_output(["clang-format-19", "--version"]) + (root / ".clang-format").read_bytes()
-marks = {p: cache / hashlib.sha256(b"\0".join([style, bytes(p.relative_to(root)), p.read_bytes()])).hexdigest()
-         for p in files}
+
+
+def mark(path):
+    return cache / hashlib.sha256(b"\0".join([style, bytes(path.relative_to(root)), path.read_bytes()])).hexdigest()
+
+
+marks = {p: mark(p) for p in files}
 unchecked = [p for p in files if not marks[p].exists()]
 if unchecked and subprocess.run(["clang-format-19", "--dry-run", "-Werror", *unchecked]).returncode:
     sys.exit(1)
 for p in unchecked:
-    marks[p].touch()
+    if mark(p) == marks[p]:  # it was not saved meanwhile
+        marks[p].touch()

@@ -34,7 +34,9 @@ def include_flags():
                 name = "-isystem" if arg.startswith("-isystem") else "-I"
                 flags[name + str((build / arg.removeprefix(name)).resolve())] = None
     # Most are the private folders of targets, and the compiler would try each for every #include.
-    return [f for f in flags if not f.endswith(".p") or any(pathlib.Path(f[2:]).glob("*.h"))]
+    used = [f for f in flags if not f.endswith(".p") or any(pathlib.Path(f[2:]).glob("*.h"))]
+    # Nor need it try our folders for a system header.
+    return ["-iquote" + f[2:] if f.startswith(f"-I{root}") else f for f in used]
 
 
 def compiles(path, flags):

@@ -8,6 +8,7 @@ import pathlib
 import re
 import subprocess
 import tempfile
+import time
 
 FILTER = "--header-filter="
 
@@ -34,16 +35,16 @@ class TidyCache:
     """Its commands run in the root of the source tree.  Entries hold no path of that tree, so clones share them."""
 
     def __init__(self, directory: pathlib.Path, build: pathlib.Path) -> None:
-        self.directory, self.build = directory, build
+        self.directory, self.build, self.started = directory, build, time.time()
         entries = json.loads((build / "compile_commands.json").read_text())
-        self.commands = {os.path.relpath(build / entry["file"]): entry["command"] for entry in reversed(entries)}
+        self.commands = {os.path.relpath(build / entry["file"]): entry for entry in reversed(entries)}
         version = subprocess.check_output(["clang-tidy", "--version"], text=True)
         self.settings = [version, digest_of(pathlib.Path(".clang-tidy"))]
         directory.mkdir(parents=True, exist_ok=True)
 
     def entry(self, command: list[str], source: str) -> pathlib.Path:
         options = [word for word in command if word != str(self.build) and not word.startswith(FILTER)]
-        compiler = self.commands[source].replace(str(self.build), "BUILD").replace(os.getcwd(), "ROOT")
+        compiler = self.commands[source]["command"].replace(str(self.build), "BUILD").replace(os.getcwd(), "ROOT")
         key = json.dumps([self.settings, options, compiler, digest_of(pathlib.Path(source))])
         return self.directory / hashlib.sha256(key.encode()).hexdigest()
 
@@ -67,9 +68,13 @@ class TidyCache:
             return subprocess.CompletedProcess(command, 0, "")
         with tempfile.TemporaryDirectory(dir=self.directory) as folder:
             rule, new_entry = pathlib.Path(folder, "rule"), pathlib.Path(folder, "entry")
-            done = execute([*command, f"--extra-arg=-Wp,-MD,{rule}"])
-            if done.returncode == 0:
-                files = [self.relative(file) for file in prerequisites(rule.read_text())]
+            # clang-tidy would otherwise parse the commands of all files for each one.
+            pathlib.Path(folder, "compile_commands.json").write_text(json.dumps([self.commands[source]]))
+            words = [folder if word == str(self.build) else word for word in command]
+            done = execute([*words, f"--extra-arg=-Wp,-MD,{rule}"])
+            files = [self.relative(file) for file in prerequisites(rule.read_text())] if done.returncode == 0 else []
+            # Of a file that was saved meanwhile, clang-tidy may have read another version than the digest has.
+            if files and all((self.build / file).stat().st_mtime < self.started for file in files):
                 new_entry.write_text(json.dumps(self.state(command, files)))
                 new_entry.replace(entry)
         return done
