@@ -48,7 +48,7 @@ TIERS = {
     ],
     "more": [
         Stage("release", Selection({"more"}, {"full"}), minutes=45, slower=2, jobs_per_core=4),
-        Stage("asan-quick", Selection({"contract"}, NOT_UNDER_ASAN | LATER | {"cql"}), minutes=30, slower=4),
+        Stage("asan-quick", Selection({"contract"}, NOT_UNDER_ASAN | LATER), minutes=30, slower=4),
         Stage("tsan", Selection({"threads"}, {"full", "no-tsan", "once"}), minutes=15, slower=2),
     ],
     "full": [

@@ -86,6 +86,7 @@ foreach name, t : {
   'undo_offline': ['undo_test.py', ['Offline'], ['once', 'more']],
   'losses': ['losses_test.py', [], ['more']],
   'scrub': ['scrub_test.py', ['Embedded'], ['once', 'more']],
+  'scrub_background': ['scrub_test.py', ['Embedded.test_two_damaged_copies_complete_each_other_in_the_background'], ['once']],
   'scrub_remote': ['scrub_test.py', ['Remote'], ['once', 'full']],
   'scrub_oldest': ['scrub_test.py', ['Oldest'], ['once', 'full']],
   'intact_collection': ['intact_test.py', ['Collection'], ['once', 'full']],
