@@ -35,8 +35,8 @@ def include_flags():
                 flags[name + str((build / arg.removeprefix(name)).resolve())] = None
     # Most are the private folders of targets, and the compiler would try each for every #include.
     used = [f for f in flags if not f.endswith(".p") or any(pathlib.Path(f[2:]).glob("*.h"))]
-    # Nor need it try our folders for a system header.
-    return ["-iquote" + f[2:] if f.startswith(f"-I{root}") else f for f in used]
+    # Only generated headers are included with <>, so it need not try the other folders for a system header.
+    return ["-iquote" + f[2:] if f.startswith(f"-I{root}") and f != f"-I{build}/proto" else f for f in used]
 
 
 def compiles(path, flags):
