@@ -47,7 +47,7 @@ TIERS = {
         Stage("asan-quick", ASAN_FIRST, minutes=30, slower=4),
     ],
     "more": [
-        Stage("release", Selection({"more"}, {"full"}), minutes=45, slower=2, jobs_per_core=4),
+        Stage("release", Selection({"more", "unit", "fuzz"}, {"full"}), minutes=45, slower=2, jobs_per_core=4),
         Stage("asan-quick", Selection({"contract"}, NOT_UNDER_ASAN | LATER), minutes=30, slower=4),
         Stage("tsan", Selection({"threads"}, {"full", "no-tsan", "once"}), minutes=15, slower=2),
     ],
