@@ -286,7 +286,8 @@ class Crossings(Following):
         self.await_counted(p, 'follow_checks_total{result="older_record"}')
 
     def test_a_restore_holds_removals_and_a_move_carries_the_follow(self):
-        p, name = self.server(), self.new_name()
+        # A backup that is taken during a check has the check's lease, which lasts for twice this timeout.
+        p, name = self.server(follows_timeout="10s"), self.new_name()
         first = self.publish(name)
         self.follow(p, name, "--wait")
         back_up(p)
