@@ -18,6 +18,7 @@ from sim_clock import SimClock
 Counts = collections.Counter[str]
 QUIET_S = 0.15
 QUIET_SPAN_S = 5
+QUARTER_S = 900
 # Timers cause these, whether or not there are pins.
 POLLED = {"read wake", "read pin_ttl_queue", "read local"} | {
     f"{verb} {table}" for verb in ("read", "write") for table in ("leases", "peers", "job_cursor", "documents")
@@ -153,7 +154,9 @@ class SimCluster(Cluster):
     """The same processes on a simulated clock."""
 
     def __init__(self, stack: contextlib.ExitStack, home: pathlib.Path, n_nodes: int, **options: Any) -> None:
-        self.clock = SimClock(home)
+        # The first call of an hour begins an audit chain, which can cost a write.  From the next quarter of an hour,
+        # no test reaches a new hour, and the clock stays close enough to the database's.
+        self.clock = SimClock(home, start_s=(int(time.time()) // QUARTER_S + 1) * QUARTER_S)
         super().__init__(stack, home, n_nodes, **options)
 
     def start_kubo(self, *args: str) -> servers.FakeKubo:

@@ -40,10 +40,12 @@ def is_blocked(thread: str) -> bool:
 class SimClock:
     """A process that starts with `env` runs on this clock.  It must also be watched."""
 
-    def __init__(self, directory: pathlib.Path) -> None:
+    def __init__(self, directory: pathlib.Path, start_s: int | None = None) -> None:
+        """The wall clock begins at `start_s`, or else at the real time."""
+        wall_ns = time.time_ns() if start_s is None else start_s * 10**9
         directory.mkdir(parents=True, exist_ok=True)
         path = directory / "clock"
-        path.write_bytes(SHARED_TIME.pack(START_NS, time.time_ns() - START_NS, 0))
+        path.write_bytes(SHARED_TIME.pack(START_NS, wall_ns - START_NS, 0))
         with path.open("r+b") as file:
             self.shared = mmap.mmap(file.fileno(), 0)
         self.library = ctypes.CDLL(LIBRARY)
