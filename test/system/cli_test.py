@@ -22,6 +22,7 @@ import termios
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 from fake_v1 import KEY, FakeServer  # noqa: E402
+from servers import free_port  # noqa: E402
 
 PROGRAM = sys.argv.pop(1)
 F_OFD_SETLK = 37  # fcntl.h; Python names it from 3.12 on
@@ -31,9 +32,7 @@ CID = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
 
 def nobody():
     """The URL of a port where nobody listens."""
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return f"http://127.0.0.1:{s.getsockname()[1]}"
+    return f"http://127.0.0.1:{free_port()}"
 
 
 class Version(unittest.TestCase):

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Nodes that are added, move and go away again, against fake ones on loopback."""
 import json
+import pathlib
 
 import servers
 from servers import cid_of, stays, until
@@ -84,6 +85,12 @@ class Peers(servers.Story):
         pinfold.start()
         self.until_up(pinfold, first.url)
         self.assertNotIn(added.url, [n["url"] for n in self.unreached(pinfold)])
+
+    def test_no_other_test_can_get_the_port_of_a_stopped_node(self):
+        node = self.fake()
+        node.stop()
+        first_ephemeral = int(pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
+        self.assertLess(node.port, first_ephemeral)
 
     def test_a_second_url_of_a_node_goes_without_its_peer(self):
         first, second = self.fake(), self.fake()  # one identity

@@ -5,7 +5,6 @@ import os
 import pathlib
 import re
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -15,7 +14,7 @@ import urllib.error
 import urllib.request
 
 import quick_start
-from servers import FakeKubo, until
+from servers import FakeKubo, free_port, until
 
 ROOT = pathlib.Path(sys.argv.pop(1))
 
@@ -24,9 +23,7 @@ class QuickStart(unittest.TestCase):
     def setUp(self):
         self.home = tempfile.TemporaryDirectory(prefix="pinfold-quick-")
         self.addCleanup(self.home.cleanup)
-        with socket.socket() as s:
-            s.bind(("127.0.0.1", 0))
-            self.listen = f"127.0.0.1:{s.getsockname()[1]}"
+        self.listen = f"127.0.0.1:{free_port()}"
         cache = os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache"))
         self.env = {"PATH": os.environ["PATH"], "HOME": self.home.name, "PINFOLD_LISTEN": self.listen,
                     "TMPDIR": self.home.name,

@@ -284,6 +284,8 @@ class FakeKubo:
     """One node in memory that does at once what it is told; see fake_kubo_server.c."""
 
     def __init__(self, *args):
+        if "--port" not in args:  # a reserved one, so that no other test answers there after stop()
+            args = ("--port", str(free_port()), *args)
         self.process = subprocess.Popen([FAKE_KUBO, *args], stdin=subprocess.PIPE, text=True,
                                         stdout=subprocess.PIPE)
         _started.callback(self.stop)
