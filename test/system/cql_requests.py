@@ -23,8 +23,8 @@ QUARTER_S = 900
 POLLED = {"read wake", "read pin_ttl_queue", "read local"} | {
     f"{verb} {table}" for verb in ("read", "write") for table in ("leases", "peers", "job_cursor", "documents")
 }
-# These are cached for up to a minute, so a measurement that waits for a timer meets them too.
-CACHED = {f"read {t}" for t in ("owners", "schema_version", "settings", "peer_open", "api_keys", "owner_stripes")}
+# These are cached for some seconds, so a measurement that waits for a timer meets them too.
+CACHED = {"read owners", "read schema_version", "read settings", "read peer_open"}
 
 
 def without(counts: Counts, tables: set[str]) -> Counts:
@@ -157,7 +157,7 @@ class SimCluster(Cluster):
         # The first call of an hour begins an audit chain, which can cost a write.  From the next quarter of an hour,
         # no test reaches a new hour, and the clock stays close enough to the database's.
         self.clock = SimClock(home, start_s=(int(time.time()) // QUARTER_S + 1) * QUARTER_S)
-        super().__init__(stack, home, n_nodes, **options)
+        super().__init__(stack, home, n_nodes, audit_level="changes", **options)  # not refresh_caches()
 
     def start_kubo(self, *args: str) -> servers.FakeKubo:
         with mock.patch.dict(os.environ, self.clock.env):
@@ -192,6 +192,13 @@ class SimCluster(Cluster):
         while self.clock.stepped_ms < earliest_ms or self.clock.stepped_ms % 60_000 not in (25_000, 45_000):
             self.clock.step(QUIET_SPAN_S - self.clock.stepped_ms / 1000 % QUIET_SPAN_S)
 
+    def refresh_caches(self) -> None:
+        """Each server reloads the API key and the owners' stripes if they have expired.  Their lifetimes are
+        multiples of QUIET_SPAN_S, so neither expires within the span that begins now."""
+        for server in self.servers:
+            assert server.ask("GET", "/v1/pins", key=self.server.key, limit=1).status == 200
+        self.clock.settle()
+
     def measure(self, action: Callable[[], Any], copies: int) -> Counts:
         before, goal = self.counts(), self.held() + copies
         action()
@@ -200,15 +207,13 @@ class SimCluster(Cluster):
 
     def measure_whole(self, action: Callable[[], Any], copies: int) -> Counts:
         self.skip_to_quiet_time()
+        self.refresh_caches()
         before, began = self.counts(), self.now()
         self.measure(action, copies)
         self.clock.step(0.5)  # usage events are flushed
         self.clock.until(lambda: self.wakes_due_soon() == 0, "no wake row is left", step=0.5)
         assert self.now() - began < QUIET_SPAN_S, "a wake row was left for too long"
-        counts = self.counts() - before
-        assert counts["read owner_stripes"] <= len(self.servers), f"more than one refresh on a server: {counts}"
-        assert counts["read api_keys"] <= len(self.servers), f"more than one refresh of a key: {counts}"
-        return without(counts, CACHED)
+        return without(self.counts() - before, CACHED)
 
 
 class DefaultPinfold(servers.Pinfold):

@@ -21,7 +21,7 @@ from cql_requests import CACHED, Cluster, Counts, SimCluster, without
 
 BULK = 100
 SWEPT = 500
-PERIODIC = {"read event_log", "read owner_totals"}  # once or twice a minute
+PERIODIC = {"read event_log", "read owner_totals", "read owner_stripes", "read api_keys"}  # once or twice a minute
 # Pins share these tables with audit checkpoints, periodic jobs, and the check of a node's newest CID in its report.
 OF_TIMERS = {"write event_log", "read owner_pins", "read pins_by_cid", "read placements_by_cid"}
 ACCEPT = Counts(
