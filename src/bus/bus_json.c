@@ -49,6 +49,10 @@ static void write_observed(struct json_writer *w, const struct copy *c)
 	json_key_i64(w, "next_at", c->next_at);
 	json_key_i64(w, "failing_since", c->failing_since);
 	json_key_i64(w, "observed_at", c->observed_at);
+	if (copy_stated_holding(c) != HOLDS_NOTHING)
+		json_key_cstr(
+			w, "held",
+			modes[copy_stated_holding(c) == HOLDS_DAG ? PIN_RECURSIVE : PIN_DIRECT]);
 }
 
 static void write_assignment(struct json_writer *w, const struct bus_msg *msg)
@@ -196,6 +200,8 @@ static void read_observed(struct reader *r, struct copy *c)
 	c->next_at = number(r, "next_at", 0, TIME_MAX);
 	c->failing_since = number(r, "failing_since", 0, TIME_MAX);
 	c->observed_at = number(r, "observed_at", 0, TIME_MAX);
+	if (json_object_get(r->object, "held"))
+		copy_set_holding(c, holding_of_mode(choice(r, "held", modes)));
 }
 
 static void read_assignment(struct reader *r, struct bus_msg *msg)

@@ -46,6 +46,8 @@ bool copy_merge(struct copy *into, const struct copy *from)
 		into->next_at = from->next_at;
 		into->failing_since = from->failing_since;
 		into->observed_at = from->observed_at;
+		into->held = from->held;
+		into->held_stamp = from->held_stamp;
 	}
 	return into->gen != was.gen || into->stamp != was.stamp;
 }

@@ -39,7 +39,46 @@ struct copy {
 	int64_t next_at;       /* us; when the worker tries again; 0 = no retry planned */
 	int64_t failing_since; /* us; first failure since it was last pinned; 0 = none */
 	int64_t observed_at;   /* us, the worker's clock */
+	/* Optional.  A server of schema 7 writes a report without these two and leaves their old
+	 * values, so `held` counts only if held_stamp == stamp.  Use copy_stated_holding(). */
+	uint8_t held; /* enum copy_holding */
+	uint64_t held_stamp;
 };
+
+/* What a node's pin protects.  Each value includes those before it. */
+enum copy_holding {
+	HOLDS_NOTHING = 0,
+	HOLDS_ROOT = 1,
+	HOLDS_DAG = 2,
+};
+
+/* What a pin of this mode protects. */
+static inline enum copy_holding holding_of_mode(uint8_t mode)
+{
+	return mode == PIN_DIRECT ? HOLDS_ROOT : HOLDS_DAG;
+}
+
+/* What the last report says that the node holds; HOLDS_NOTHING also if it does not say. */
+static inline enum copy_holding copy_stated_holding(const struct copy *c)
+{
+	return c->held_stamp == c->stamp ? (enum copy_holding)c->held : HOLDS_NOTHING;
+}
+
+/* Adds that statement to a report. */
+static inline void copy_set_holding(struct copy *c, enum copy_holding held)
+{
+	c->held = (uint8_t)held;
+	c->held_stamp = held == HOLDS_NOTHING ? 0 : c->stamp;
+}
+
+/* Gives a report another version, and keeps what it states. */
+static inline void copy_restamp(struct copy *c, uint64_t stamp)
+{
+	const enum copy_holding held = copy_stated_holding(c);
+
+	c->stamp = stamp;
+	copy_set_holding(c, held);
+}
 
 enum copy_reason { /* why the desired half is what it is */
 		   REASON_NONE = 0,

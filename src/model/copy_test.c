@@ -73,6 +73,7 @@ static struct copy halves(uint64_t gen, uint64_t stamp)
 		c.next_at = (int64_t)stamp * 17;
 		c.failing_since = (int64_t)stamp * 19;
 		c.observed_at = (int64_t)stamp * 23;
+		copy_set_holding(&c, (enum copy_holding)(stamp % 3));
 	}
 	return c;
 }
@@ -85,7 +86,8 @@ static bool same(const struct copy *a, const struct copy *b)
 	       a->state_gen == b->state_gen && a->state == b->state && a->failure == b->failure &&
 	       a->attempts == b->attempts && a->adopted == b->adopted &&
 	       slice_eq(a->error, b->error) && a->size == b->size && a->next_at == b->next_at &&
-	       a->failing_since == b->failing_since && a->observed_at == b->observed_at;
+	       a->failing_since == b->failing_since && a->observed_at == b->observed_at &&
+	       a->held == b->held && a->held_stamp == b->held_stamp;
 }
 
 static struct copy merged(struct copy a, struct copy b)

@@ -188,7 +188,7 @@ static const struct copy *above_tombstone(const struct copy *report, const struc
 			return report;
 	raised = arena_new_of(mem, struct copy);
 	*raised = *report;
-	raised->stamp = view->next;
+	copy_restamp(raised, view->next);
 	return raised;
 }
 

@@ -90,6 +90,8 @@ static const struct column placements_by_cid[] = {
 	VALUE_OF(GROUP_OBSERVED, 15, "next_at", I64, struct copy_row, copy.next_at),
 	VALUE_OF(GROUP_OBSERVED, 16, "failing_since", I64, struct copy_row, copy.failing_since),
 	VALUE_OF(GROUP_OBSERVED, 17, "observed_at", I64, struct copy_row, copy.observed_at),
+	ENUM_OF(GROUP_OBSERVED, 18, "held", HOLDS_DAG, struct copy_row, copy.held),
+	VALUE_OF(GROUP_OBSERVED, 19, "held_stamp", U64, struct copy_row, copy.held_stamp),
 };
 
 static const struct column pins_by_peer[] = {

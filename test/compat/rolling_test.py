@@ -88,11 +88,13 @@ class Upgrade(Faults):
 
 
 class Rolling(Upgrade):
-    """The previous release has today's schema, so the upgrade needs no `schema upgrade` and can be rolled back."""
+    """The previous release can use today's schema, so the upgrade needs no `--finish` and can be rolled back."""
 
     def test_nothing_is_lost(self):
         previous = servers.released_program()
         old = self.start_old_server(previous)
+        self.assertIn("schema upgrade", self.schema(old, "status", code=1).stdout)
+        self.schema(old, "upgrade")
         self.assertNotIn("--finish", self.schema(old, "status").stderr)
         self.add_new_server(old)
         self.upgrade_under_load(old, previous)

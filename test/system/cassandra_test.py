@@ -401,7 +401,7 @@ class RealNodes(Contracts):
         text = re.sub(r"(?m)^--.*", "", self.pinfold("by_hand", "schema", "print", "--for", "cassandra"))
         for statement in text.split(";\n")[:-1]:
             self.pinfold("by_hand", "cql", statement.strip())
-        self.assertEqual(self.version("by_hand"), 7)
+        self.assertEqual(self.version("by_hand"), 8)
         self.assertIn("wrong     0\n", self.pinfold("by_hand", "store", "check", "--store", "scylla"))
         for older in ("DROP TABLE by_hand.deny_list_v5", "ALTER TABLE by_hand.owner_pins_v5 DROP name"):
             self.pinfold("by_hand", "cql", older)
@@ -418,7 +418,7 @@ class RealNodes(Contracts):
         for maker in makers:
             self.addCleanup(servers.end_process, maker)
         self.assertEqual([maker.wait(600) for maker in makers], [0, 0, 0])
-        self.assertEqual(self.version("at_once"), 7)
+        self.assertEqual(self.version("at_once"), 8)
 
     def test_the_cluster_passes_its_check(self):
         lines = map(json.loads, self.pinfold("unused", "cql", "check", "--json").splitlines())

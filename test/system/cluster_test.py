@@ -264,7 +264,7 @@ class Cluster(servers.Story):
         self.assertIn("no tables yet", ask("status").stdout)
         self.assertEqual(ask("apply").returncode, 0)
         self.assertEqual(json.loads(ask("status", "--json").stdout),
-                         {"keyspace": "by_hand", "server": "cassandra", "version": 7, "known": 7, "compatible": True})
+                         {"keyspace": "by_hand", "server": "cassandra", "version": 8, "known": 8, "compatible": True})
         self.assertIn("CREATE TABLE IF NOT EXISTS by_hand.pins_by_cid", ask("print").stdout)
         for server in ("scylla", "cassandra"):
             tables = ask("print", "--for", server).stdout.split("\n\n")[2:-1]

@@ -29,7 +29,7 @@ class ByHand(DatabaseUser):
                 self.run_printed(without=lost)
                 self.assertIn("`pinfold schema apply`", self.command("store", "check", code=1))
                 self.assertNotIn("development build", self.command("schema", "status", code=1))
-                self.assertEqual(self.command("schema", "apply"), f"keyspace half_{n} has schema version 7\n")
+                self.assertEqual(self.command("schema", "apply"), f"keyspace half_{n} has schema version 8\n")
                 p = self.server(self.keyspace).start()
                 p.pin(cid_of("tagged"), tags=["a"])
                 p.stop()

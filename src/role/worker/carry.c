@@ -30,7 +30,9 @@ bool node_report(struct node *node, struct task *t, enum copy_state state, struc
 	int64_t now = node_wall_us(node), latest = now + node->worker->policy.retry.max_us;
 
 	/* Above all that is known, and dated by the clock: above what was forgotten too. */
-	c->stamp = copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now;
+	copy_restamp(c, copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now);
+	if (state != COPY_PINNED)
+		copy_set_holding(c, HOLDS_NOTHING);
 	c->state = (uint8_t)state;
 	c->state_gen = c->gen;
 	c->observed_at = now;
@@ -139,6 +141,23 @@ enum size_state {
 	SIZE_ESTIMATE, /* not charged */
 };
 
+/* What the pin protects that the task's last probe has found. */
+static enum copy_holding probed_holding(const struct task *t)
+{
+	if (t->probed == KUBO_RECURSIVE)
+		return HOLDS_DAG;
+	/* A direct pin of a raw block has all that any order asks for. */
+	return cid_codec(&t->cid) == CODEC_RAW ? holding_of_mode(t->copy.mode) : HOLDS_ROOT;
+}
+
+/* What the pin of a task protects that has carried out its order.  A recursive pin also serves a direct order. */
+static enum copy_holding final_holding(const struct task *t)
+{
+	if (t->copy.mode == PIN_DIRECT && t->has_pin)
+		return probed_holding(t);
+	return holding_of_mode(t->copy.mode);
+}
+
 /* Reports the final state and ends the task. */
 static bool finish(struct node *node, struct task *t, enum copy_state state, enum size_state size,
 		   struct err *err)
@@ -159,6 +178,7 @@ static bool finish(struct node *node, struct task *t, enum copy_state state, enu
 		node->pinned++;
 	else
 		node->unpinned++;
+	copy_set_holding(c, final_holding(t));
 	if (!node_report(node, t, state, err))
 		return false;
 	if (!c->desired && state == COPY_UNPINNED)
@@ -401,6 +421,7 @@ static bool remove_pin(struct node *node, struct task *t, bool wanted, struct er
 	if (wanted) { /* said, so that a planner looks again (R9) */
 		if (has_only_root(t) && !copy_is_damaged(&t->copy))
 			repair_mark(node, t, "only the root block is pinned");
+		copy_set_holding(&t->copy, probed_holding(t));
 		if (!node_report(node, t, COPY_PINNED, err))
 			return false;
 		measure_survivor(node, &t->cid, &t->copy);

@@ -65,7 +65,7 @@ void measure_follow(struct node *node, struct slice cid, const struct copy *repo
 
 	if (!entry || entry->copy.gen != reported->gen)
 		return;
-	entry->copy.stamp = reported->stamp;
+	copy_restamp(&entry->copy, reported->stamp);
 	entry->copy.observed_at = reported->observed_at;
 	task_set_error(entry, reported->error);
 }
@@ -157,11 +157,12 @@ static bool report(struct node *node, struct task *entry, uint64_t size, struct 
 		return true;
 	copy->size = size;
 	copy->next_at = 0;
-	if (copy_was_found(copy)) /* it still answers no order */
-		copy->stamp = copy->state_gen =
-			node_found_report(node, "", copy_version(copy)).stamp;
-	else /* no new evidence that the pin exists, so any later report must win over it */
-		copy->stamp = copy_version(copy) + 1;
+	if (copy_was_found(copy)) { /* it still answers no order */
+		copy_restamp(copy, node_found_report(node, "", copy_version(copy)).stamp);
+		copy->state_gen = copy->stamp;
+	} else { /* no new evidence that the pin exists, so any later report must win over it */
+		copy_restamp(copy, copy_version(copy) + 1);
+	}
 	node->measure_progressed = true;
 	return node_report_copy(node, cid_slice(&entry->cid), copy, err);
 }

@@ -117,7 +117,7 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 	if (t && msg->copy.gen == t->copy.gen) { /* under way */
 		/* A report from a clock that was ahead would otherwise hide all later ones. */
 		if (msg->copy.stamp > t->copy.stamp)
-			t->copy.stamp = msg->copy.stamp;
+			copy_restamp(&t->copy, msg->copy.stamp);
 		take_requests(node, t, msg);
 		return;
 	}

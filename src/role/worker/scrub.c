@@ -136,7 +136,7 @@ static bool report(struct node *node, const struct bus_msg *msg, enum copy_check
 
 	(void)snprintf(text, sizeof(text), "%s%.180s", copy_check_prefix(check), why);
 	c->error = slice_str(text);
-	c->stamp = copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now;
+	copy_restamp(c, copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now);
 	c->observed_at = now;
 	measure_follow(node, msg->cid, c);
 	return node_report_copy(node, msg->cid, c, err);

@@ -1,3 +1,3 @@
 #include "store/scylla/tables.h"
 
-const int tables_newest = 7;
+const int tables_newest = 8;

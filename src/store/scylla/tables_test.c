@@ -30,8 +30,8 @@ static void other_tables_have_another_version(void **state UNUSED)
 			buf_add(&all, &at, sizeof(at));
 		}
 	}
-	assert_int_equal(tables_newest, 7);
-	assert_int_equal(cql_token(buf_slice(&all)), 0xcdbfcdaebd881221);
+	assert_int_equal(tables_newest, 8);
+	assert_int_equal(cql_token(buf_slice(&all)), 0xbcc2ae4bbf6fdce1);
 }
 
 int main(void)
