@@ -6,7 +6,6 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "kubo/classify.h"
-#include "model/lost_found.h"
 #include "service/node_checks.h"
 #include "store/stranded.h"
 
@@ -17,16 +16,6 @@
 #define RANK_UNCHECKED  (UINT64_C(1) << 31)
 #define RANK_FAILED     (UINT64_C(1) << 32)
 #define RANK_DOWN       (UINT64_C(1) << 33)
-
-/* A copy that waits for a new generation, as after a change of priority, is still on its node. */
-static bool can_serve(const struct copy *copy, const struct request *request)
-{
-	const bool stored = copy->desired ? copy->state == COPY_PINNED && !copy_is_lost(copy)
-					  : copy_is_survivor(copy) || copy_is_measured_stray(copy);
-
-	return stored && !copy_is_damaged(copy) &&
-	       (copy_held_mode(copy) != PIN_DIRECT || request->create->mode == PIN_DIRECT);
-}
 
 static bool has_peer(const struct holders *holders, uint32_t peer_no)
 {
@@ -46,7 +35,8 @@ void holders_add(struct holders *holders, const struct request *request,
 		const struct peer_zone where = peer_zone(zones, copy->peer_no);
 		const bool counts = is_stranded || request_allows(request, &where);
 
-		if (!can_serve(copy, request) || !counts || has_peer(holders, copy->peer_no))
+		if (!request_use(request, copy).serves || !counts ||
+		    has_peer(holders, copy->peer_no))
 			continue;
 		holders->peers = arena_grow(mem, holders->peers, holders->n, &holders->cap,
 					    sizeof(*holders->peers));

@@ -78,7 +78,7 @@ static bool read_copies(const json_t *array, struct arena *mem, struct pin_origi
 			return false;
 		copies[i] = ((const struct copy_row *)row)->copy;
 		if (c->peer_no <= (i > 0 ? c[-1].peer_no : 0) || !c->desired || c->gen == 0 ||
-		    !is_version(c->gen) || !is_version(c->stamp) || c->state_gen > c->gen)
+		    !is_version(c->gen) || !is_version(c->stamp) || copy_is_ahead(c))
 			return err_set(
 				err, ERR_INVALID,
 				"copies must be desired, in the order of their peers, and have "

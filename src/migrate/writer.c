@@ -247,7 +247,8 @@ static void keep_original(const struct migrate_item *item, const struct request 
 
 		if (has_copy_on(view, copy.peer_no))
 			continue;
-		copy.adopted |= copy.state == COPY_PINNED; /* it has the old store's name in Kubo */
+		copy.adopted |=
+			copy_status(&copy).was_complete; /* it has the old store's name in Kubo */
 		desired[out->n_desired++] = copy;
 		if (copy.stamp > 0)
 			observed[out->n_observed++] = copy;

@@ -51,32 +51,3 @@ bool copy_merge(struct copy *into, const struct copy *from)
 	}
 	return into->gen != was.gen || into->stamp != was.stamp;
 }
-
-static const struct {
-	const char *name, *prefix;
-} checks[] = {
-	[CHECK_NONE] = { "", "" },
-	[CHECK_INTACT] = { "intact", "checked: intact" },
-	[CHECK_REPAIRED] = { "repaired", "checked: repaired" },
-	[CHECK_SKIPPED] = { "skipped", "not checked: " },
-	[CHECK_DAMAGED] = { "damaged", "damaged: " },
-};
-
-enum copy_check copy_check(const struct copy *c)
-{
-	for (enum copy_check check = CHECK_INTACT; check <= CHECK_DAMAGED; check++)
-		if (slice_starts_with(c->error, checks[check].prefix))
-			return check == CHECK_DAMAGED || c->state == COPY_PINNED ? check
-										 : CHECK_NONE;
-	return CHECK_NONE;
-}
-
-const char *copy_check_prefix(enum copy_check check)
-{
-	return checks[check].prefix;
-}
-
-const char *copy_check_name(enum copy_check check)
-{
-	return checks[check].name;
-}

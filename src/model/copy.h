@@ -10,7 +10,8 @@
  *	observed half  version stamp  max(gen, stamp in the assignment, last stamp known) + 1
  *
  * A reported state counts only for the generation it was reported for: until
- * state_gen == gen the copy is COPY_QUEUED.  Pure.
+ * state_gen == gen the copy is COPY_QUEUED.  copy_status.h says what a copy
+ * holds and is good for.  Pure.
  */
 #pragma once
 
@@ -104,70 +105,6 @@ static inline enum copy_state copy_state(const struct copy *c)
 static inline bool copy_settled(const struct copy *c)
 {
 	return copy_state(c) == (c->desired ? COPY_PINNED : COPY_UNPINNED);
-}
-
-/* An attempt has failed since it was last settled, so time alone may change its pins' status. */
-static inline bool copy_has_failed(const struct copy *c)
-{
-	return c->state == COPY_ERROR || c->attempts > 0 || c->failing_since > 0;
-}
-
-/* It was pinned, but its node has been removed or is past its grace.  A planner says so with a new
- * generation, so the copy counts again only when its worker has answered. */
-static inline bool copy_is_lost(const struct copy *c)
-{
-	return c->reason == REASON_LOST && c->state == COPY_PINNED && c->state_gen < c->gen;
-}
-
-/* It is pinned recursively, and its worker is to keep only the root block. */
-static inline bool copy_is_narrowing(const struct copy *c)
-{
-	return c->desired && c->mode == PIN_DIRECT && c->reason == REASON_CHANGED &&
-	       c->state == COPY_PINNED && c->state_gen < c->gen;
-}
-
-/* What the last check of a copy's blocks has found, if the copy records it.  The result starts the
- * error text, because earlier releases refuse a new failure code.  A background check of a healthy
- * copy records nothing. */
-enum copy_check {
-	CHECK_NONE,
-	CHECK_INTACT,
-	CHECK_REPAIRED,
-	CHECK_SKIPPED, /* followed by the reason */
-	CHECK_DAMAGED, /* followed by the damage and, after a semicolon, by why its repair failed */
-};
-enum copy_check copy_check(const struct copy *c);
-const char *copy_check_prefix(enum copy_check check);
-const char *copy_check_name(enum copy_check check); /* "intact", "repaired", "skipped", "damaged" */
-
-static inline bool copy_is_damaged(const struct copy *c)
-{
-	return c->error.len > 0 && copy_check(c) == CHECK_DAMAGED;
-}
-
-/* It is pinned, and the last check of its blocks could not be completed. */
-static inline bool copy_is_unchecked(const struct copy *c)
-{
-	return c->error.len > 0 && copy_state(c) == COPY_PINNED && copy_check(c) == CHECK_SKIPPED;
-}
-
-/* Its worker has found it on the node and has refused to remove it (rule R11). */
-static inline bool copy_is_survivor(const struct copy *c)
-{
-	return !c->desired && c->gen > 0 && copy_state(c) == COPY_PINNED && !copy_is_damaged(c);
-}
-
-/* True if `size` is what the root's links claim and the DAG has not been measured yet.  A pinned
- * copy has no retry, so its next_at is set only while that measurement is pending. */
-static inline bool copy_size_is_estimate(const struct copy *c)
-{
-	return c->state == COPY_PINNED && c->next_at != 0;
-}
-
-/* Bytes that may be charged; 0 if the size is unknown or an estimate. */
-static inline uint64_t copy_measured_size(const struct copy *c)
-{
-	return copy_size_is_estimate(c) ? 0 : c->size;
 }
 
 /* Whether what its worker told came at `since_us` or later.  That it answers a generation which was

@@ -14,6 +14,7 @@ model = declare_dependency(
     'cluster_pin.c',
     cluster_pin_pb,
     'copy.c',
+    'copy_status.c',
     'decimal.c',
     'deny_key.c',
     'duration.c',

@@ -3,7 +3,6 @@
 #include <assert.h>
 
 #include "model/cid.h"
-#include "model/lost_found.h"
 #include "model/revision.h"
 #include <stdlib.h>
 #include <string.h>
@@ -203,32 +202,26 @@ static bool told_since(const struct request *r, const struct copy *c)
 
 static bool copy_failed(const struct request *r, const struct copy *c, int64_t now_us)
 {
+	const struct copy_status s = copy_status(c);
+
 	/* A new order is under way: what failed before it says nothing of how that will end. */
-	if (copy_state(c) == COPY_PINNING && c->next_at == 0)
+	if (s.progress == PROGRESS_FETCHING && c->next_at == 0)
 		return false;
-	return c->state_gen == c->gen && told_since(r, c) &&
-	       (c->attempts >= COPY_FAILED_ATTEMPTS ||
-		(c->state == COPY_ERROR && c->failure == FAILURE_DENIED) ||
-		(c->failing_since > 0 && now_us - c->failing_since >= COPY_FAILED_US));
+	if (s.report != REPORT_CURRENT || !told_since(r, c))
+		return false;
+	if (s.progress == PROGRESS_FAILED && c->failure == FAILURE_DENIED)
+		return true;
+	return c->attempts >= COPY_FAILED_ATTEMPTS ||
+	       (c->failing_since > 0 && now_us - c->failing_since >= COPY_FAILED_US);
 }
 
 static bool copy_tried(const struct request *r, const struct copy *c)
 {
-	return copy_state(c) == COPY_PINNING ||
-	       (told_since(r, c) && (c->attempts > 0 || copy_state(c) == COPY_ERROR));
-}
+	const enum copy_progress progress = copy_status(c).progress;
 
-uint64_t request_charged_size(const struct request *r, const struct copy *c)
-{
-	bool raw = cid_is_raw(r->create->cid);
-	bool direct_copy = c->desired && c->mode == PIN_DIRECT;
-
-	if (copy_is_measured_stray(c))
-		return raw || found_mode(c) == r->create->mode ? c->size : 0;
-	if (!raw && direct_copy &&
-	    copy_state(c) != COPY_PINNED) /* it may still be the DAG's size */
-		return 0;
-	return raw || direct_copy == (r->create->mode == PIN_DIRECT) ? copy_measured_size(c) : 0;
+	if (progress == PROGRESS_FETCHING)
+		return true;
+	return told_since(r, c) && (c->attempts > 0 || progress == PROGRESS_FAILED);
 }
 
 struct request_copies request_copies(const struct request *r, const struct copy *copies, size_t n,
@@ -241,23 +234,22 @@ struct request_copies request_copies(const struct request *r, const struct copy 
 	for (size_t i = 0; i < n; i++) {
 		const struct copy *c = &copies[i];
 		const struct peer_zone where = peer_zone(zones, c->peer_no);
+		const struct copy_use use = request_use(r, c);
 
-		if (request_charged_size(r, c) > count.size)
-			count.size = request_charged_size(r, c);
+		if (use.size > count.size)
+			count.size = use.size;
 		if (!request_allows(r, &where))
 			continue;
-		survivors += copy_is_survivor(c) && c->mode >= r->create->mode;
+		survivors += use.is_spare;
 		if (!c->desired)
 			continue;
 		if (copy_is_lost(c)) {
-			count.lost++;
+			count.lost += use.is_lost;
 			continue;
 		}
 		count.desired++;
 		count.damaged += copy_is_damaged(c);
-		/* A direct pin lacks what a recursive request asks for. */
-		if ((copy_state(c) == COPY_PINNED || copy_is_narrowing(c)) &&
-		    c->mode >= r->create->mode && !copy_is_damaged(c))
+		if (use.counts)
 			count.pinned++;
 		else if (copy_failed(r, c, now_us))
 			count.failed++;

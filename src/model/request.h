@@ -21,7 +21,7 @@
  */
 #pragma once
 
-#include "model/copy.h"
+#include "model/copy_status.h"
 #include "model/pin_settings.h"
 #include "model/ulid.h"
 
@@ -197,9 +197,11 @@ struct request_copies {
 struct request_copies request_copies(const struct request *r, const struct copy *copies, size_t n,
 				     struct peer_zones zones, int64_t now_us);
 
-/* The bytes that a copy's measurement charges to a request.  A direct copy is measured as one block
- * and a recursive one as the whole DAG; they agree only for a raw block. */
-uint64_t request_charged_size(const struct request *r, const struct copy *c);
+/* What a copy is good for to a request that is not absent, wherever its node is. */
+static inline struct copy_use request_use(const struct request *r, const struct copy *c)
+{
+	return copy_use(c, copy_need(r->create->mode, r->create->cid));
+}
 
 /* The content was stored, and no whole copy is left. */
 static inline bool request_copies_lost(struct request_copies count)

@@ -14,7 +14,7 @@ static bool is_routine(const struct deferring_view *v)
 	const struct reconcile_plan *plan = v->plan;
 
 	for (size_t i = 0; i < v->n_copies; i++)
-		if (copy_state(&v->copies[i]) == COPY_ERROR)
+		if (copy_status(&v->copies[i]).progress == PROGRESS_FAILED)
 			return false;
 	return !v->unusual && plan->missing == 0 && plan->n_held == 0 && plan->n_forget == 0 &&
 	       plan->n_publish >= plan->n_desired;

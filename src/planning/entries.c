@@ -79,7 +79,7 @@ static struct finds count_finds(const struct entries_view *v, const struct amend
 		if (!copy_needs_entry(c, &records) || !is_member(v, c->peer_no))
 			continue;
 		finds.n++;
-		if (found_mode(c) == PIN_RECURSIVE)
+		if (copy_found_mode(c) == PIN_RECURSIVE)
 			finds.mode = PIN_RECURSIVE;
 	}
 	return finds;

@@ -5,13 +5,13 @@
 void copy_counts_add(struct copy_counts *counts, const struct copy *copies, size_t n, int times)
 {
 	for (size_t i = 0; i < n; i++) {
-		enum copy_state state = copy_state(&copies[i]);
+		bool settled = copy_settled(&copies[i]);
 		bool desired = copies[i].desired;
 
 		counts->desired += times * desired;
-		counts->actual += times * (desired && state == COPY_PINNED);
-		counts->missing += times * (desired && state != COPY_PINNED);
-		counts->surplus += times * (!desired && state != COPY_UNPINNED);
+		counts->actual += times * (desired && settled);
+		counts->missing += times * (desired && !settled);
+		counts->surplus += times * (!desired && !settled);
 	}
 }
 
@@ -121,7 +121,7 @@ static bool was_held(const struct outcome_view *v, const struct request *r, cons
 
 	if (c->mode < r->create->mode || (!c->desired && c->assigned_at < made_at(r)))
 		return false;
-	if (copy_state(c) == COPY_PINNED || (!c->desired && c->state == COPY_PINNED))
+	if (c->desired ? request_use(r, c).counts : copy_status(c).was_complete)
 		return true;
 	return c->size > 0 && missing_at >= made_at(r) && !size_may_be_inherited(v, r, c);
 }
@@ -129,7 +129,7 @@ static bool was_held(const struct outcome_view *v, const struct request *r, cons
 /* True if `c` was already pinned at `at_us`. */
 static bool pinned_by(const struct copy *c, int64_t at_us)
 {
-	return c->desired && copy_state(c) == COPY_PINNED && c->observed_at <= at_us;
+	return c->desired && copy_settled(c) && c->observed_at <= at_us;
 }
 
 /* True if `last`, the copy that completed `r`, only restored a status that `r` had before. */
@@ -204,7 +204,7 @@ static void note_pinned(const struct outcome_view *v, struct outcome *o)
 static bool all_gone(const struct copy *copies, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
-		if (copies[i].desired || copy_state(&copies[i]) != COPY_UNPINNED)
+		if (copies[i].desired || !copy_settled(&copies[i]))
 			return false;
 	return true;
 }

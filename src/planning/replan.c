@@ -195,7 +195,10 @@ static const struct copy *above_tombstone(const struct copy *report, const struc
 /* A report that has lost to a newer one may still be true, if it tells of a pin for an earlier order. */
 static void note_late_report(struct picture *p, const struct copy *report, const struct copy *copy)
 {
-	if (report->state != COPY_PINNED || report->state_gen >= copy->gen)
+	struct copy late = { .peer_no = copy->peer_no, .gen = copy->gen };
+
+	(void)copy_merge(&late, report);
+	if (!copy_status(&late).was_complete || copy_status(&late).report >= REPORT_CURRENT)
 		return;
 	p->pinned_late[p->n_pinned_late++] = report->peer_no;
 	/* That pin may have been recursive, and then has replaced the direct one. */
@@ -466,7 +469,8 @@ static void address(struct look *look, const struct picture *p, const struct rec
 	for (size_t i = 0; look->owed && i < p->n_copies; i++) {
 		const struct copy *copy = &p->copies[i];
 
-		if (copy->state_gen < copy->gen && !is_planned_anew(plan, copy->peer_no))
+		if (copy_status(copy).report < REPORT_CURRENT &&
+		    !is_planned_anew(plan, copy->peer_no))
 			look->reminders[look->n_reminders++] =
 				assignment(copy, look->item->cid, requests, p->n_requests, mem);
 	}

@@ -16,7 +16,7 @@ static bool is_leaving(const struct copy *stored, const struct reconcile_plan *p
 	const struct copy *next = planned(plan, stored->peer_no);
 
 	return next ? !next->desired
-		    : !stored->desired && stored->state_gen <= stored->gen && !copy_settled(stored);
+		    : !stored->desired && !copy_is_ahead(stored) && !copy_settled(stored);
 }
 
 static bool contains(const uint32_t *peers, size_t n, uint32_t peer_no)

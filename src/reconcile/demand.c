@@ -114,7 +114,7 @@ static enum place_hold hold_of(const struct step *s, const struct spot *spot)
 	if (spot->revived)
 		return HOLD_COMING;
 	if (!is_desired(spot))
-		return spot->copy->state == COPY_PINNED ? HOLD_LEFT : HOLD_NONE;
+		return copy_status(spot->copy).holds != HOLDS_NOTHING ? HOLD_LEFT : HOLD_NONE;
 	/* The fetch outlasts the look that ordered it: later ones must not undo it. */
 	if (spot->copy->reason == REASON_REBALANCED)
 		return HOLD_MOVED;
@@ -188,7 +188,7 @@ static unsigned worth_keeping(const struct spot *spot)
 
 	if (!c || !spot->peer || is_absent(spot))
 		return 0;
-	if (c->state != COPY_PINNED || copy_is_damaged(c))
+	if (!copy_use(c, (struct copy_need){ .mode = PIN_DIRECT }).is_source)
 		return 0;
 	if (c->desired || spot->found)
 		return leaving(spot) ? 2 : 4;

@@ -3,7 +3,6 @@
 #include "base/attr.h"
 #include "base/clock.h"
 #include "model/cid.h"
-#include "model/lost_found.h"
 #include "reconcile/drain.h"
 #include "reconcile/reserve.h"
 #include "reconcile/step.h"
@@ -39,9 +38,9 @@ static bool is_over(const struct spot *spot)
 	if (!spot->peer || spot->peer->wish == PLACE_FORGOTTEN)
 		return true;
 	/* If there is a pin behind this report, the inventory check finds it. */
-	if (spot->unexplained && !spot->found && c->state_gen > c->gen)
+	if (spot->unexplained && !spot->found && copy_is_ahead(c))
 		return true;
-	return c->state == COPY_UNPINNED && c->state_gen >= c->gen;
+	return copy_status(c).is_gone;
 }
 
 /* When the row of a copy that has gone may go as well.  A version is a time, by a clock that may
@@ -102,14 +101,14 @@ static bool reachable(const struct spot *spot)
  * from a backup): what it has there is as good as desired, until it is told anew. */
 static bool is_ahead(const struct spot *spot)
 {
-	return spot->copy && spot->copy->state_gen > spot->copy->gen;
+	return spot->copy && copy_is_ahead(spot->copy);
 }
 
 static bool is_stray(const struct spot *spot)
 {
 	if (!is_ahead(spot) || spot->unexplained)
 		return false;
-	return !spot->copy->desired && !spot->gone && spot->copy->state != COPY_UNPINNED;
+	return !spot->copy->desired && !spot->gone && !copy_status(spot->copy).is_gone;
 }
 
 /* It is not desired, and its worker has found it on a node that answers. */
@@ -117,10 +116,11 @@ static bool is_survivor(const struct spot *spot)
 {
 	const struct copy *c = spot->copy;
 
-	return c &&
-	       (copy_is_survivor(c) ||
-		(is_stray(spot) && c->state == COPY_PINNED && !copy_is_damaged(c))) &&
-	       spot->peer && spot->peer->health == HEALTH_UP && !is_absent(spot);
+	if (!c || !is_up(spot))
+		return false;
+	if (is_stray(spot))
+		return copy_use(c, (struct copy_need){ .mode = PIN_DIRECT }).is_source;
+	return copy_is_survivor(c);
 }
 
 /* One on an active peer becomes desired if it is needed, and counts as any other then. */
@@ -133,11 +133,11 @@ static bool is_resting_survivor(const struct spot *spot)
  * has no copy.  One that failed may get it yet, unless its peer is leaving. */
 static bool holds_nothing(const struct spot *spot)
 {
-	enum copy_state state = copy_state(spot->copy);
+	const struct copy_status status = copy_status(spot->copy);
 
-	if (is_ahead(spot) || copy_is_damaged(spot->copy))
+	if (is_ahead(spot) || status.health == COPY_DAMAGED || status.holds != HOLDS_NOTHING)
 		return false;
-	return state == COPY_UNPINNED || (state == COPY_ERROR && leaving(spot));
+	return status.is_gone || (status.progress == PROGRESS_FAILED && leaving(spot));
 }
 
 /* Failed long enough that somebody else may be better.  A new generation changes
@@ -189,7 +189,7 @@ static void read_failures(struct step *s)
 		const struct copy *c = spot->copy;
 		enum cure cure;
 
-		if (!c || c->state == COPY_PINNED || c->failure == FAILURE_NONE)
+		if (!c || copy_status(c).was_complete || c->failure == FAILURE_NONE)
 			continue;
 		if (!failed_long(c, s->view->now_us)) {
 			if (c->desired && c->failing_since > 0)
@@ -219,7 +219,7 @@ static void read_failures(struct step *s)
 static bool can_revive(const struct spot *spot)
 {
 	if (spot->copy && is_absent(spot))
-		return copy_is_survivor(spot->copy) || copy_is_measured_stray(spot->copy);
+		return copy_is_survivor(spot->copy) || copy_is_kept_unordered(spot->copy);
 	return is_survivor(spot) && spot->peer->wish == PLACE_ACTIVE;
 }
 
@@ -274,7 +274,7 @@ static bool may_go(const struct step *s, const struct spot *spot)
 
 		if (!d->has_minimum && !fewer) /* the pre-unpin check would refuse (R11) */
 			return false;
-		ok |= d->keeps_only && spot->copy->state != COPY_PINNED;
+		ok |= d->keeps_only && copy_status(spot->copy).holds == HOLDS_NOTHING;
 		all_ready &= ok;
 		if (demand_allows(d, peer)) {
 			counts = true;
@@ -347,7 +347,8 @@ static void write_half(struct step *s, const struct spot *spot, bool desired,
 
 	if (spot->copy)
 		*c = *spot->copy;
-	assert(s->view->next_gen > c->gen && s->view->next_gen > c->state_gen);
+	assert(s->view->next_gen > c->gen);
+	c->reason = (uint8_t)(desired ? copy_reason_to_store(c, reason) : reason);
 	c->peer_no = spot->peer_no;
 	c->gen = s->view->next_gen;
 	c->desired = desired;
@@ -355,12 +356,8 @@ static void write_half(struct step *s, const struct spot *spot, bool desired,
 		c->mode = s->mode;
 		c->priority = s->priority;
 	}
-	c->reason = (uint8_t)reason;
 	c->assigned_at = s->view->now_us;
-	/* A copy that did not count as pinned must not begin to. */
-	if (copy_is_narrowing(c) && !(is_desired(spot) && (copy_state(spot->copy) == COPY_PINNED ||
-							   copy_is_narrowing(spot->copy))))
-		c->reason = REASON_REQUESTED;
+	assert(copy_status(c).report < REPORT_CURRENT);
 	if (!spot->peer || spot->peer->wish == PLACE_FORGOTTEN ||
 	    (reason == REASON_LOST && is_absent(spot)))
 		return; /* there is nobody to tell */
@@ -395,7 +392,7 @@ static enum copy_reason reason_to_add(const struct step *s, const struct spot *s
 /* An owner asked to try again at once, or asked for it anew, and nobody told its worker yet. */
 static bool retry_asked(const struct step *s, const struct copy *c)
 {
-	return copy_state(c) == COPY_ERROR &&
+	return copy_status(c).progress == PROGRESS_FAILED &&
 	       max_us(s->retry_at, s->asked_at) > past(s, c->assigned_at);
 }
 
@@ -414,12 +411,12 @@ static bool other_mode(const struct step *s, const struct copy *c)
 {
 	return c->mode < s->mode ||
 	       (c->mode > s->mode &&
-		(copy_state(c) != COPY_PINNED || (!s->view->restored && !is_one_block(s))));
+		(!copy_settled(c) || (!s->view->restored && !is_one_block(s))));
 }
 
 static bool is_too_wide(const struct step *s, const struct copy *c)
 {
-	return copy_state(c) == COPY_PINNED && c->mode > s->mode && other_mode(s, c);
+	return copy_settled(c) && c->mode > s->mode && other_mode(s, c);
 }
 
 /* That a rebalance put it there counts until it goes (demand.c). */
@@ -428,25 +425,27 @@ static enum copy_reason reason_to_renew(const struct copy *c, enum copy_reason r
 	return c->reason == REASON_REBALANCED ? REASON_REBALANCED : reason;
 }
 
+/* The order that once marked a copy as lost would do so again. */
+static enum copy_reason reason_to_repeat(const struct copy *c)
+{
+	return copy_counts_for(c, PIN_DIRECT) ? REASON_CHANGED : (enum copy_reason)c->reason;
+}
+
 /* A copy that shall be there: is it, as it should be? */
 static void keep(struct step *s, const struct spot *spot)
 {
 	const struct copy *c = spot->copy;
-	enum copy_state state;
 
 	if (!is_desired(spot)) {
 		write_half(s, spot, true, reason_to_add(s, spot));
 		return;
 	}
-	state = copy_state(c);
-	if (is_too_wide(s, c))
-		write_half(s, spot, true, REASON_CHANGED); /* see copy_is_narrowing() */
-	else if (other_mode(s, c) || (c->priority != s->priority && state != COPY_PINNED))
+	if (other_mode(s, c) || (c->priority != s->priority && !copy_settled(c)))
 		write_half(s, spot, true, reason_to_renew(c, REASON_CHANGED));
-	else if (state == COPY_UNPINNED)
+	else if (copy_status(c).progress == PROGRESS_CONTRARY)
 		write_half(s, spot, true, reason_to_renew(c, REASON_LOST));
 	else if (is_ahead(spot) || retry_asked(s, c))
-		write_half(s, spot, true, (enum copy_reason)c->reason);
+		write_half(s, spot, true, reason_to_repeat(c));
 }
 
 /* Did one that ended want a copy there? */
@@ -488,7 +487,7 @@ static void let_go(struct step *s, const struct spot *spot)
 
 	write_half(s, spot, false, reason);
 	/* Whatever generation it answers: Kubo had it when its worker last told. */
-	if (!ended && !told && spot->copy->state == COPY_PINNED)
+	if (!ended && !told && copy_status(spot->copy).holds != HOLDS_NOTHING)
 		s->given_up[s->plan.n_given_up++] = spot->peer_no;
 }
 
@@ -516,14 +515,13 @@ static void hold_on(struct step *s, const struct spot *spot)
 {
 	s->plan.n_held++;
 	look_until_it_fits(s);
-	if (is_desired(spot) && is_absent(spot) &&
-	    (copy_state(spot->copy) == COPY_PINNED || copy_is_narrowing(spot->copy)))
+	if (is_desired(spot) && is_absent(spot) && copy_counts_for(spot->copy, PIN_DIRECT))
 		write_half(s, spot, true, REASON_LOST);
 	else if (is_desired(spot) && !spot->unexplained && held_in_other_mode(s, spot->copy))
 		write_half(s, spot, true, REASON_CHANGED);
 	else if (is_desired(spot) &&
 		 (is_ahead(spot) || (spot->failing && retry_asked(s, spot->copy))))
-		write_half(s, spot, true, (enum copy_reason)spot->copy->reason);
+		write_half(s, spot, true, reason_to_repeat(spot->copy));
 	else if (is_needed_stray(s, spot))
 		write_half(s, spot, true, is_absent(spot) ? REASON_LOST : REASON_REPLACED);
 }
@@ -537,11 +535,11 @@ static int64_t news_at(const struct step *s, const struct copy *c)
 {
 	int64_t told, assigned = past(s, c->assigned_at);
 
-	if (c->state_gen != c->gen)
+	if (copy_status(c).report != REPORT_CURRENT)
 		return assigned;
 	told = past(s, c->observed_at);
 	/* Both times are by the worker's clock: how long it waits is sure, until when is not. */
-	if (copy_state(c) == COPY_ERROR && c->next_at > c->observed_at &&
+	if (copy_status(c).progress == PROGRESS_FAILED && c->next_at > c->observed_at &&
 	    !is_unknown(s, c->observed_at))
 		told = add_us(told, sub_us(c->next_at, c->observed_at));
 	return max_us(assigned, told);

@@ -136,11 +136,14 @@ static inline bool is_absent(const struct spot *spot)
 		(spot->peer->health == HEALTH_DEAD && spot->peer->wish != PLACE_PAUSED));
 }
 
-/* There now, in the form wanted or recursively, and its peer answers. */
+/* Its node is a member and answers. */
+static inline bool is_up(const struct spot *spot)
+{
+	return spot->peer && spot->peer->health == HEALTH_UP && spot->peer->wish != PLACE_FORGOTTEN;
+}
+
+/* Its copy stays in this step and counts for every request, and its node is up. */
 static inline bool is_good(const struct step *s, const struct spot *spot)
 {
-	return is_desired(spot) &&
-	       (copy_state(spot->copy) == COPY_PINNED || copy_is_narrowing(spot->copy)) &&
-	       spot->copy->mode >= s->mode && spot->peer && spot->peer->health == HEALTH_UP &&
-	       spot->peer->wish != PLACE_FORGOTTEN;
+	return is_desired(spot) && is_up(spot) && copy_counts_for(spot->copy, s->mode);
 }

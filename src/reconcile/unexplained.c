@@ -15,7 +15,7 @@ static bool is_wanted_by_tenant(const struct cid_records *records)
 static bool may_be_uploaded(const struct request *r, const struct copy *copy,
 			    const struct cid_records *records)
 {
-	if (slice_eq_str(copy->error, FOUND_UPLOADED))
+	if (copy_was_uploaded(copy))
 		return true;
 	for (size_t i = 0; r->create && i < records->n_peers; i++)
 		if (records->peers[i].peer_no == copy->peer_no)
@@ -32,20 +32,15 @@ static bool end_explains(const struct request *r, const struct copy *copy,
 	return r->end && r->last_rev > copy->gen && r->last_rev + margin > copy->stamp;
 }
 
-static bool is_ahead(const struct copy *copy)
-{
-	return copy->state_gen > copy->gen;
-}
-
 bool copy_is_unexplained(const struct copy *copy, const struct cid_records *records)
 {
 	if (is_wanted_by_tenant(records) || root_block_is_guard(records->cid))
 		return false;
 	if (copy->desired) /* the records of its request may be lost */
-		return records->n_requests == 0 && copy->state == COPY_PINNED;
-	if (copy->state == COPY_UNPINNED && copy->state_gen >= copy->gen)
+		return records->n_requests == 0 && copy_status(copy).holds != HOLDS_NOTHING;
+	if (copy_status(copy).is_gone)
 		return false;
-	if (!is_ahead(copy)) /* its removal is ordered */
+	if (!copy_is_ahead(copy)) /* its removal is ordered */
 		return copy->gen < records->restored_at;
 	for (size_t i = 0; i < records->n_requests; i++)
 		if (records->requests[i].request->last_rev >= records->restored_at &&
@@ -58,18 +53,20 @@ bool copy_is_unexplained(const struct copy *copy, const struct cid_records *reco
  * too, because a worker of an earlier release does not repeat it. */
 bool copy_needs_entry(const struct copy *copy, const struct cid_records *records)
 {
+	const struct copy_status status = copy_status(copy);
+
 	if (!copy_is_unexplained(copy, records))
 		return false;
 	if (copy->desired || copy_was_found(copy))
 		return true;
 	if (records->restored_at == 0 || copy->stamp < records->restored_at)
 		return false;
-	return copy->state == COPY_PINNED && copy->state_gen >= copy->gen;
+	return status.holds != HOLDS_NOTHING && status.report >= REPORT_CURRENT;
 }
 
 bool copy_lacks_order(const struct copy *copy, const struct cid_records *records)
 {
-	const bool is_ordered = !copy->desired && !is_ahead(copy);
+	const bool is_ordered = !copy->desired && !copy_is_ahead(copy);
 
 	for (size_t i = 0; is_ordered && i < records->n_requests; i++)
 		if (records->requests[i].wanted)

@@ -85,7 +85,7 @@ bool adoption_needs_request(const struct cid_view *view, const struct request *r
 			    struct arena *mem)
 {
 	for (size_t i = 0; i < view->n_copies; i++)
-		if (view->copies[i].adopted && view->copies[i].state == COPY_PINNED)
+		if (view->copies[i].adopted && copy_status(&view->copies[i]).was_complete)
 			return claim_of(request, mem).owned_names.n > 0;
 	return false;
 }
@@ -106,7 +106,7 @@ bool adoption_kept_copies(struct store *store, struct slice cid, struct kept_cop
 	*out = (struct kept_copies){ 0 };
 	for (size_t i = 0; i < view.n_copies && !claims.live; i++) {
 		if (claims.owned_after > finished)
-			out->pending += view.copies[i].state == COPY_PINNED;
+			out->pending += copy_status(&view.copies[i]).holds != HOLDS_NOTHING;
 		else if (!claims.any)
 			out->foreign += view.copies[i].adopted;
 	}

@@ -16,11 +16,11 @@ enum danger danger_of(const struct request *request, const struct cid_view *view
 		const struct copy *c = &view->copies[i];
 		const struct peer_row *node = node_list_find(nodes, c->peer_no);
 
-		if (!copy_is_whole_for(c, request))
+		if (!request_use(request, c).is_charged)
 			continue;
 		whole = true;
 		available |= node && node_list_is_up(node, nodes);
-		unchecked |= c->desired && copy_is_unchecked(c);
+		unchecked |= c->desired && copy_status(c).health == COPY_UNCHECKED;
 	}
 	if (whole && !available)
 		return DANGER_UNAVAILABLE;

@@ -44,9 +44,9 @@ bool peer_copies_count(struct store *store, uint32_t peer_no, uint64_t limit,
 				     buf_slice(&after), PAGE_ROWS, mem, &rows, &n, err))
 			return false;
 		for (size_t i = 0; i < n; i++) {
-			copies.pinned += rows[i].desired && rows[i].state == COPY_PINNED;
-			copies.pending += rows[i].desired && rows[i].state != COPY_PINNED;
-			copies.leaving += !rows[i].desired && rows[i].state != COPY_UNPINNED;
+			copies.pinned += rows[i].desired && peer_pin_is_confirmed(&rows[i]);
+			copies.pending += rows[i].desired && !peer_pin_is_confirmed(&rows[i]);
+			copies.leaving += !rows[i].desired && !peer_pin_is_removed(&rows[i]);
 		}
 		if (n < PAGE_ROWS)
 			break;

@@ -36,13 +36,6 @@ bool node_list_is_down(const struct peer_row *node, struct node_list nodes)
 	return node->wish != PEER_FORGOTTEN && !peer_is_up(node, nodes.liveness);
 }
 
-bool copy_is_whole_for(const struct copy *c, const struct request *r)
-{
-	if (copy_is_measured_stray(c))
-		return found_mode(c) >= r->create->mode;
-	return copy_state(c) == COPY_PINNED && c->mode >= r->create->mode && !copy_is_damaged(c);
-}
-
 struct dependent dependent_of(const struct request *r, const struct cid_view *view,
 			      uint32_t peer_no, struct node_list nodes)
 {
@@ -57,15 +50,15 @@ struct dependent dependent_of(const struct request *r, const struct cid_view *vi
 			      nodes.rows[i].wish == PEER_ACTIVE && allows(r, &nodes.rows[i]);
 	for (const struct copy *c = view->copies; c && c < view->copies + view->n_copies; c++) {
 		const struct peer_row *node = node_list_find(nodes, c->peer_no);
-		const bool whole = copy_is_whole_for(c, r);
+		const bool whole = request_use(r, c).counts;
 
 		if (c->peer_no == peer_no) {
-			has_own = c->state == COPY_PINNED || copy_is_damaged(c);
+			has_own = request_use(r, c).is_source || copy_is_damaged(c);
 		} else if (node && c->desired) {
 			has_other |= whole && node_list_is_up(node, nodes);
 			d.pinned += whole && node_list_is_up(node, nodes) &&
 				    node->wish != PEER_DRAINING && allows(r, node);
-			if (copy_state(c) != COPY_PINNED && c->failure != FAILURE_NONE)
+			if (!whole && c->failure != FAILURE_NONE)
 				d.failing = c;
 			if (whole && copy_check(c) == CHECK_SKIPPED)
 				unchecked = c;

@@ -26,9 +26,6 @@ static inline bool peer_disk_is_full(const struct peer_row *row)
 	return row->free_bytes == 0 && row->used_bytes < row->capacity_bytes;
 }
 
-/* True if the copy is pinned, undamaged, and has all the blocks that the request wants. */
-bool copy_is_whole_for(const struct copy *copy, const struct request *request);
-
 enum dependence {
 	DEPENDS_NOT,
 	DEPENDS_TOO_FEW_NODES, /* fewer other nodes are eligible than the pin's minimum */

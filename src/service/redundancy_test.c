@@ -7,7 +7,6 @@
 
 #include <cmocka.h>
 
-#include "model/lost_found.h"
 #include "service/endangered.h"
 
 static const struct fact creation = { .kind = FACT_CREATE, .mode = PIN_RECURSIVE };
@@ -133,12 +132,12 @@ static void a_measured_stray_is_whole_in_the_mode_that_was_found(void **state UN
 	const struct request recursive = { .create = &creation }, direct = { .create = &root_only };
 	struct copy stray = { .peer_no = 1, .state = COPY_PINNED, .state_gen = 5, .stamp = 5 };
 
-	assert_false(copy_is_whole_for(&stray, &recursive));
+	assert_false(request_use(&recursive, &stray).is_charged);
 	stray.size = 7;
-	assert_true(copy_is_whole_for(&stray, &recursive));
+	assert_true(request_use(&recursive, &stray).is_charged);
 	stray.error = SLICE_LIT(FOUND_DIRECT);
-	assert_false(copy_is_whole_for(&stray, &recursive));
-	assert_true(copy_is_whole_for(&stray, &direct));
+	assert_false(request_use(&recursive, &stray).is_charged);
+	assert_true(request_use(&direct, &stray).is_charged);
 }
 
 int main(void)

@@ -52,7 +52,7 @@ struct removal removal_of(const struct ended_pin *ended, struct arena *mem)
 			     .peers = peers };
 
 	for (const struct copy *c = view->copies; c && c < view->copies + view->n_copies; c++)
-		if (c->state == COPY_PINNED && r.n_peers < PIN_REPLICAS_MAX)
+		if (copy_status(c).holds != HOLDS_NOTHING && r.n_peers < PIN_REPLICAS_MAX)
 			peers[r.n_peers++] = c->peer_no;
 	return r;
 }

@@ -143,7 +143,7 @@ bool copies_suffice_to_verify(const struct changing *c, const struct target *t)
 		return false;
 	if (!copy->desired)
 		return t->memo && copy_settled(copy) && !has_live_request(&t->after, c->mem);
-	if (!copy_settled(copy) && copy_state(copy) != COPY_PINNING)
+	if (!copy_settled(copy) && copy_status(copy).progress != PROGRESS_FETCHING)
 		return false;
 	if (t->change.n_facts > 0)
 		return false;

@@ -4,7 +4,6 @@
 
 #include "base/clock.h"
 #include "model/casefold.h"
-#include "model/lost_found.h"
 #include "store/harm.h"
 #include "store/shares.h"
 #include "store/stranded.h"
@@ -240,7 +239,7 @@ struct ttl_row derive_ttl(const struct owner_pin *row)
 
 bool derive_has_peer_pin(const struct copy *copy)
 {
-	return copy->gen > 0 || copy_is_measured_stray(copy);
+	return copy->gen > 0 || copy_is_kept_unordered(copy);
 }
 
 struct peer_pin derive_peer_pin(const struct folded_view *view, const struct copy *copy)
@@ -250,7 +249,7 @@ struct peer_pin derive_peer_pin(const struct folded_view *view, const struct cop
 		.pb = (uint16_t)(view->bucket >> (BUCKET_BITS - 12)),
 		.cid = view->view->cid,
 		.gen = copy->gen,
-		.state = (uint8_t)copy_state(copy),
+		.state = peer_pin_state(copy),
 		.desired = copy->desired,
 		.size = copy_measured_size(copy),
 	};

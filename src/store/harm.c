@@ -6,12 +6,10 @@
 
 static bool has_whole_copy(const struct cid_view *view, uint8_t mode)
 {
-	for (size_t i = 0; i < view->n_copies; i++) {
-		const struct copy *c = &view->copies[i];
-
-		if (copy_state(c) == COPY_PINNED && c->mode >= mode && !copy_is_damaged(c))
+	for (size_t i = 0; i < view->n_copies; i++)
+		if (copy_use(&view->copies[i], (struct copy_need){ .mode = (enum pin_mode)mode })
+			    .is_charged)
 			return true;
-	}
 	return false;
 }
 
@@ -32,7 +30,7 @@ static bool puts_on_list(const struct folded_view *f, const struct copy *c, enum
 	if (!c->desired)
 		return false;
 	if (list == HARM_DAMAGE)
-		return copy_is_damaged(c) || copy_is_unchecked(c);
+		return copy_is_damaged(c) || copy_status(c).health == COPY_UNCHECKED;
 	if (!copy_is_lost(c) && !copy_is_damaged(c))
 		return false;
 	return !has_whole_copy(f->view, c->mode) || has_separate_requests(f);
@@ -64,7 +62,7 @@ bool store_harmed(struct store *store, enum harm_list list, struct slice after, 
 bool row_is_lost(const struct owner_pin *row, const struct cid_view *shown)
 {
 	for (size_t i = 0; row->copies == 0 && i < shown->n_copies; i++)
-		if (copy_is_lost(&shown->copies[i]) || copy_is_damaged(&shown->copies[i]))
+		if (row_use(row, &shown->copies[i]).is_lost || copy_is_damaged(&shown->copies[i]))
 			return true;
 	return false;
 }

@@ -76,6 +76,24 @@ struct peer_pin {
 	uint64_t size;
 };
 
+/* As copy_is_confirmed(). */
+static inline bool peer_pin_is_confirmed(const struct peer_pin *row)
+{
+	return row->state == COPY_PINNED;
+}
+
+/* Whether the copy's removal has been carried out. */
+static inline bool peer_pin_is_removed(const struct peer_pin *row)
+{
+	return !row->desired && row->state == COPY_UNPINNED;
+}
+
+/* The value of `state` for a copy. */
+static inline uint8_t peer_pin_state(const struct copy *copy)
+{
+	return (uint8_t)copy_state(copy);
+}
+
 /* ((owner, period, shard), request_id newest first): all that a listing shows.
  * period = day of the id's time since 1970, newest first. */
 struct owner_pin {

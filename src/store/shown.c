@@ -7,8 +7,7 @@ static bool serves(const struct owner_pin *row, const struct copy *c, struct pee
 	const struct peer_zone where = peer_zone(zones, c->peer_no);
 	const struct request r = { .revision = &revision };
 
-	return (c->desired || (copy_is_survivor(c) && c->mode >= row->mode)) &&
-	       request_allows(&r, &where);
+	return (c->desired || row_use(row, c).is_spare) && request_allows(&r, &where);
 }
 
 static int64_t since(int64_t made_at, int64_t at_us)
@@ -19,21 +18,16 @@ static int64_t since(int64_t made_at, int64_t at_us)
 static struct copy shown_copy(const struct owner_pin *row, const struct copy *from)
 {
 	int64_t made_at = request_made_at(row->created_at, row->rev);
-	struct copy c = *from;
-	bool told = copy_told_since(&c, made_at);
+	struct copy c = copy_for_mode(from, (enum pin_mode)row->mode);
+	bool told = copy_told_since(from, made_at);
 
-	if (copy_is_narrowing(&c)) {
-		c.state_gen = c.gen;
-		c.size = 0;
-	}
-	if (!told && copy_state(&c) == COPY_ERROR)
-		c.state_gen = 0;
+	if (!told && copy_status(&c).progress == PROGRESS_FAILED)
+		copy_show_waiting(&c);
 	if (!told) {
 		c.attempts = 0;
 		c.failure = FAILURE_NONE;
-		c.error = copy_is_damaged(from)
-				  ? SLICE_LIT("damaged: a block is missing or corrupt")
-				  : (struct slice){ NULL, 0 };
+		c.error = copy_is_damaged(from) ? SLICE_LIT(DAMAGE_SUMMARY)
+						: (struct slice){ NULL, 0 };
 		c.next_at = copy_size_is_estimate(from) ? c.next_at : 0;
 	} else if (c.attempts > 1 && c.failing_since < made_at) {
 		c.attempts = 1; /* at least; how many there were before is not theirs */
@@ -52,13 +46,13 @@ static size_t wanted(const struct owner_pin *row, size_t n)
 
 enum rank { RANK_PINNED, RANK_SURVIVOR, RANK_COMING, RANK_HARMED, RANKS };
 
-static enum rank rank_of(const struct copy *c)
+static enum rank rank_of(const struct owner_pin *row, const struct copy *c)
 {
 	if (!c->desired)
 		return RANK_SURVIVOR;
 	if (copy_is_lost(c) || copy_is_damaged(c))
 		return RANK_HARMED;
-	return copy_state(c) == COPY_PINNED || copy_is_narrowing(c) ? RANK_PINNED : RANK_COMING;
+	return row_use(row, c).counts ? RANK_PINNED : RANK_COMING;
 }
 
 const struct cid_view *shown_view(const struct owner_pin *row, const struct cid_view *view,
@@ -71,7 +65,7 @@ const struct cid_view *shown_view(const struct owner_pin *row, const struct cid_
 	for (size_t i = 0; i < view->n_copies; i++) {
 		if (!serves(row, &view->copies[i], zones))
 			continue;
-		room[rank_of(&view->copies[i])]++;
+		room[rank_of(row, &view->copies[i])]++;
 		copies[n++] = view->copies[i];
 	}
 	*out = (struct cid_view){ .cid = view->cid, .copies = copies };
@@ -81,7 +75,7 @@ const struct cid_view *shown_view(const struct owner_pin *row, const struct cid_
 	room[RANK_COMING] = wanted(row, room[RANK_PINNED] + room[RANK_COMING]) - room[RANK_PINNED];
 	room[RANK_HARMED] = wanted(row, room[RANK_PINNED] + room[RANK_HARMED]) - room[RANK_PINNED];
 	for (size_t i = 0; i < n; i++) {
-		size_t *left = &room[rank_of(&copies[i])];
+		size_t *left = &room[rank_of(row, &copies[i])];
 
 		if (*left == 0)
 			continue;

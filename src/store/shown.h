@@ -18,5 +18,11 @@
 const struct cid_view *shown_view(const struct owner_pin *row, const struct cid_view *view,
 				  struct peer_zones zones, struct arena *mem);
 
+/* As request_use(), for the request of a row. */
+static inline struct copy_use row_use(const struct owner_pin *row, const struct copy *copy)
+{
+	return copy_use(copy, copy_need(row->mode, row->cid));
+}
+
 /* How many copies are pinned for it: no more than it asks for. */
 unsigned shown_pinned(const struct owner_pin *row);

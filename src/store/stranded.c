@@ -2,8 +2,6 @@
 
 #include <limits.h>
 
-#include "model/lost_found.h"
-
 /* Whether a pin in `mode` keeps all that `r` asks for. */
 static bool covers(uint8_t mode, const struct request *r)
 {
@@ -15,13 +13,9 @@ static bool is_whole_elsewhere(const struct copy *c, const struct request *r,
 {
 	const struct peer_zone where = peer_zone(zones, c->peer_no);
 
-	if (copy_is_measured_stray(c))
-		return covers(found_mode(c), r);
-	if (request_allows(r, &where) || !covers(c->mode, r))
+	if (request_allows(r, &where) && !copy_is_kept_unordered(c))
 		return false;
-	if (copy_is_lost(c) || copy_is_damaged(c))
-		return false;
-	return c->desired ? copy_state(c) == COPY_PINNED : copy_is_survivor(c);
+	return request_use(r, c).is_charged;
 }
 
 static unsigned most_copies(const struct request *r)
@@ -42,7 +36,7 @@ static unsigned paid_by(const struct cid_view *view, const struct request *other
 		const struct copy *c = &view->copies[i];
 		const struct peer_zone where = peer_zone(zones, c->peer_no);
 
-		if (!copy_is_measured_stray(c))
+		if (!copy_is_kept_unordered(c))
 			n += is_whole_elsewhere(c, r, zones) && request_allows(other, &where);
 	}
 	return n;
@@ -60,8 +54,8 @@ struct stranded stranded_of(const struct folded_view *f, const struct request *r
 		if (!is_whole_elsewhere(c, r, zones))
 			continue;
 		s.copies++;
-		if (request_charged_size(r, c) > s.size)
-			s.size = request_charged_size(r, c);
+		if (request_use(r, c).size > s.size)
+			s.size = request_use(r, c).size;
 	}
 	for (size_t i = 0; i < f->n_requests && s.copies > 0; i++) {
 		const unsigned paid = paid_by(f->view, &f->requests[i], r, zones);

@@ -96,9 +96,7 @@ static uint64_t fingerprint(const struct cid_view *view)
 static bool may_be_charged(const struct derivation *how, const struct cid_view *view)
 {
 	for (const struct copy *c = view->copies; c && c < view->copies + view->n_copies; c++) {
-		const bool is_first_fetch = c->state == COPY_PINNING && c->size == 0;
-
-		if (c->stamp > 0 && (how->anew || !is_first_fetch))
+		if (c->stamp > 0 && (how->anew || !copy_is_first_fetch(c)))
 			return true;
 	}
 	return false;

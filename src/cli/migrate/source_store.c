@@ -223,7 +223,7 @@ static struct slice_list holders_of(const struct source *s, const struct scanned
 
 		for (size_t i = 0; i < s->move.n_peers; i++)
 			if (s->move.peers[i].peer_no == c->peer_no && c->desired &&
-			    c->state == COPY_PINNED)
+			    copy_status(c).holds != HOLDS_NOTHING)
 				ids.at[ids.n++] = peer_binary_of(s->move.peers[i].peer_id, s->mem);
 	}
 	return ids;
@@ -256,8 +256,7 @@ static struct pin_original original_of(const struct source *s, const struct scan
 	for (size_t i = 0; i < scanned->n_copies; i++) {
 		copies[n] = scanned->copies[i];
 		copies[n].peer_no = store_move_peer_no(&s->move, copies[n].peer_no);
-		n += copies[n].desired && copies[n].peer_no != 0 &&
-		     copies[n].state_gen <= copies[n].gen;
+		n += copies[n].desired && copies[n].peer_no != 0 && !copy_is_ahead(&copies[n]);
 	}
 	if (n > 1)
 		qsort(copies, n, sizeof(*copies), by_peer);

@@ -161,7 +161,7 @@ static void mark(const struct delegates *d, bool *marked, uint32_t peer_no)
 static void mark_assigned(const struct delegates *d, const struct cid_view *view, bool *marked)
 {
 	for (size_t i = 0; view && i < view->n_copies; i++)
-		if (view->copies[i].desired && copy_state(&view->copies[i]) != COPY_PINNED)
+		if (view->copies[i].desired && !copy_settled(&view->copies[i]))
 			mark(d, marked, view->copies[i].peer_no);
 }
 

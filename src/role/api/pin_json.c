@@ -205,7 +205,7 @@ static const struct copy *worst_copy(const struct cid_view *view)
 	for (size_t i = 0; view && i < view->n_copies; i++) {
 		const struct copy *c = &view->copies[i];
 
-		if (c->desired && copy_state(c) == COPY_ERROR && c->error.len > 0)
+		if (c->desired && copy_status(c).progress == PROGRESS_FAILED && c->error.len > 0)
 			return c;
 	}
 	return NULL;
@@ -372,9 +372,7 @@ static void write_scrub(struct json_writer *w, const struct copy *c, int64_t rou
 	json_key_cstr(w, "result", copy_check_name(check));
 	json_key_time_if(w, "time", at);
 	if (check == CHECK_SKIPPED && admin)
-		json_key_str(w, "reason",
-			     SLICE_OF(c->error.ptr + strlen(copy_check_prefix(check)),
-				      c->error.len - strlen(copy_check_prefix(check))));
+		json_key_str(w, "reason", copy_check_details(c));
 	json_end_object(w);
 }
 
@@ -383,11 +381,10 @@ static void write_copy(struct json_writer *w, const struct owner_pin *row,
 {
 	const struct copy *c = &extra->view->copies[i];
 	const struct peer_row *peer = find_peer(extra, c->peer_no);
-	enum copy_state state = copy_state(c);
 
 	json_begin_object(w);
 	write_copy_peer(w, c, peer, extra);
-	json_key_cstr(w, "state", copy_state_name(state));
+	json_key_cstr(w, "state", copy_shown_state(c));
 	json_key_bool(w, "desired", c->desired);
 	if (c->reason != REASON_NONE)
 		json_key_cstr(w, "reason", copy_reason_name((enum copy_reason)c->reason));
@@ -404,7 +401,7 @@ static void write_copy(struct json_writer *w, const struct owner_pin *row,
 	json_key_time_if(w, "assigned", c->assigned_at);
 	json_key_time_if(w, "observed", c->observed_at);
 	json_key_time_if(w, "failing_since", c->failing_since);
-	if (peer && state == COPY_PINNED && peer->compared_at > c->observed_at &&
+	if (peer && copy_is_confirmed(c) && peer->compared_at > c->observed_at &&
 	    peer->compared_at >= row->created_at)
 		json_key_time(w, "confirmed", peer->compared_at);
 	if (copy_is_lost(c))
@@ -418,7 +415,7 @@ static void write_copy(struct json_writer *w, const struct owner_pin *row,
 		if (extra->places[i].at_least)
 			json_key_bool(w, "queue_at_least", true);
 	}
-	if (extra->progress && state == COPY_PINNING) {
+	if (extra->progress && copy_status(c).progress == PROGRESS_FETCHING) {
 		json_key_u64(w, "fetched_blocks", extra->progress[i].nodes);
 		json_key_u64(w, "fetched_bytes", extra->progress[i].bytes);
 	}
@@ -490,7 +487,7 @@ static bool had_content(const struct owner_pin *row, const struct cid_view *view
 	if (row->copies > 0 || row->size > 0)
 		return true;
 	for (const struct copy *c = view->copies; c && c < view->copies + view->n_copies; c++)
-		if (c->state == COPY_PINNED || c->size > 0 || copy_is_damaged(c))
+		if (row_use(row, c).had_content)
 			return true;
 	return false;
 }

@@ -49,7 +49,7 @@ static void look_queues(struct call *c, const struct cid_view *all, struct pin_e
 	for (size_t i = 0; i < view->n_copies; i++) {
 		const struct copy *copy = copy_of(all, view->copies[i].peer_no);
 
-		if (copy->desired && copy_state(&view->copies[i]) == COPY_QUEUED &&
+		if (copy->desired && copy_status(&view->copies[i]).progress == PROGRESS_WAITING &&
 		    !copy_is_lost(copy) && !find_place(c, copy, &places[i]))
 			break;
 	}
@@ -69,12 +69,11 @@ static void look_progress(struct call *c, struct pin_extra *extra)
 		struct copy *copy = &copies[i];
 
 		*copy = view->copies[i];
-		if (copy_state(copy) != COPY_PINNING && copy->stamp > 0)
+		if (copy_status(copy).progress != PROGRESS_FETCHING && copy->stamp > 0)
 			continue;
 		if (!nodes_progress(c->api->options.nodes, copy->peer_no, view->cid, &progress[i]))
 			continue;
-		copy->state = COPY_PINNING;
-		copy->state_gen = copy->gen;
+		copy_show_fetching(copy);
 	}
 	view->copies = copies;
 	extra->view = view;
@@ -92,7 +91,7 @@ static bool look_scrubs(struct call *c, const struct owner_pin *row, const struc
 		const struct copy *copy = copy_of(all, extra->view->copies[i].peer_no);
 		struct scrub_state state;
 
-		if (copy_state(copy) != COPY_PINNED)
+		if (!copy_is_confirmed(copy))
 			continue;
 		if (!scrub_state_load(&docs, copy->peer_no, &state, err))
 			return false;

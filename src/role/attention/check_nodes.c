@@ -226,7 +226,7 @@ static bool check_drain(struct check_step *step, const struct peer_row *node, st
 			     (struct slice){ 0 }, DRAIN_SAMPLE, step->mem, &rows, &n_rows, err))
 		return false;
 	for (size_t i = 0; i < n_rows; i++)
-		if (rows[i].desired || rows[i].state != COPY_UNPINNED)
+		if (!peer_pin_is_removed(&rows[i]))
 			cids[n++] = rows[i].cid;
 	step->reads += SHARDS + 2 * n;
 	views = arena_new_array(step->mem, struct cid_view, n);

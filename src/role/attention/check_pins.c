@@ -125,7 +125,7 @@ static void judge_unavailable(struct check_step *step, const struct cid_pins *pi
 		const struct copy *c = &pins->view->copies[i];
 		const struct peer_row *node = node_list_find(step->nodes, c->peer_no);
 
-		if (!node || !node_list_is_down(node, step->nodes) || !copy_is_whole_for(c, r))
+		if (!node || !node_list_is_down(node, step->nodes) || !request_use(r, c).is_charged)
 			continue;
 		if (c->peer_no == step->cursor->peer_no)
 			add_pin(step, ATTENTION_PINS_UNAVAILABLE, pins->view, r);
@@ -149,7 +149,8 @@ static bool judge_node(struct check_step *step, size_t limit, size_t *n, struct 
 		return false;
 	cids.at = arena_new_array(step->mem, struct slice, *n);
 	for (size_t i = 0; i < *n; i++)
-		if (rows[i].state == COPY_PINNED)
+		if (peer_pin_is_confirmed(&rows[i]) ||
+		    (rows[i].size > 0 && !peer_pin_is_removed(&rows[i])))
 			cids.at[cids.n++] = rows[i].cid;
 	if (!judge_cids(step, cids, judge_unavailable, err))
 		return false;

@@ -436,7 +436,7 @@ static bool has_copy(const void *ctx, uint32_t peer_no)
 
 	for (size_t i = 0; i < copies->n; i++)
 		if (copies->at[i].peer_no == peer_no)
-			return copies->at[i].mode >= copies->request->create->mode;
+			return request_use(copies->request, &copies->at[i]).vouches;
 	return false;
 }
 
@@ -551,7 +551,7 @@ static bool check_unpin(const struct last_look *l, const struct cid_view *view,
 			own = c;
 			continue;
 		}
-		if (!c->desired || copy_state(c) != COPY_PINNED || copy_is_damaged(c) ||
+		if (!copy_use(c, (struct copy_need){ .mode = PIN_DIRECT }).vouches ||
 		    !answers(&l->peers, c->peer_no))
 			continue;
 		others[n_others++] = *c;

@@ -11,7 +11,6 @@
 #include "base/alloc.h"
 #include "base/buf.h"
 #include "base/log.h"
-#include "model/lost_found.h"
 #include "planning/wanted.h"
 #include "reconcile/sweep_cost.h"
 #include "role/worker/node.h"
@@ -524,7 +523,7 @@ static bool report_stray_gone(struct node *node, const struct peer_pin *row, str
 	if (!cluster_assignment(node->worker->options.cluster, row->cid, node->peer_no,
 				node->inventory->mem, &msg, &found, err))
 		return false;
-	if (!found || !copy_is_measured_stray(&msg.copy))
+	if (!found || !copy_is_kept_unordered(&msg.copy))
 		return true;
 	gone = node_found_report(node, "", copy_version(&msg.copy));
 	gone.state = COPY_UNPINNED;

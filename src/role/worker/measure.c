@@ -7,7 +7,6 @@
  * full queue.
  */
 #include "base/log.h"
-#include "model/lost_found.h"
 #include "role/worker/node.h"
 
 static void remove_entry(struct node *node, struct task *entry)
@@ -82,7 +81,7 @@ void measure_stray(struct node *node, const struct cid *cid, const struct copy *
 {
 	struct copy copy = *found;
 
-	copy.mode = (uint8_t)found_mode(found);
+	copy.mode = (uint8_t)copy_found_mode(found);
 	measure_survivor(node, cid, &copy);
 }
 

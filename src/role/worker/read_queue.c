@@ -1,6 +1,7 @@
 #include "role/worker/read_queue.h"
 
 #include "base/alloc.h"
+#include "model/copy_status.h"
 
 struct recent {
 	int64_t until_us; /* mono */

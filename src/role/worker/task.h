@@ -9,6 +9,7 @@
 #include "bus/bus.h"
 #include "kubo/kubo.h"
 #include "model/cid.h"
+#include "model/copy_status.h"
 #include "role/worker/turn.h"
 
 #define TASK_ERROR_MAX 200

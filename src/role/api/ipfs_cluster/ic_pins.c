@@ -356,7 +356,7 @@ bool ic_retry(struct call *c, const struct ic_pin *pin, struct arena *mem,
 
 	*result = (struct pins_result){ PINS_NOT_FOUND, "" };
 	for (size_t i = 0; pin->row && i < pin->copies->n_copies; i++)
-		has_failed |= copy_state(&pin->copies->copies[i]) == COPY_ERROR;
+		has_failed |= copy_status(&pin->copies->copies[i]).progress == PROGRESS_FAILED;
 	return !has_failed || (pins_retry(c->api->options.pins, &call,
 					  &(struct pin_target){ .id = pin->row->request_id }, mem,
 					  result, &mark, err) &&

@@ -172,18 +172,11 @@ static enum tracker_status status_on(const struct call *c, const struct ic_pin *
 			       : REMOTE;
 	if (!peer_is_up(peer, call_liveness(c)))
 		return CLUSTER_ERROR;
-	switch (copy_state(copy)) {
-	case COPY_PINNED:
+	if (copy_is_confirmed(copy))
 		return PINNED;
-	case COPY_PINNING:
+	if (copy_status(copy).progress == PROGRESS_FETCHING)
 		return PINNING;
-	case COPY_ERROR:
-		return PIN_ERROR;
-	case COPY_QUEUED:
-	case COPY_UNPINNED:
-		break;
-	}
-	return PIN_QUEUED;
+	return copy_status(copy).progress == PROGRESS_FAILED ? PIN_ERROR : PIN_QUEUED;
 }
 
 static void write_peer_status(const struct call *c, struct json_writer *w, const struct ic_pin *pin,

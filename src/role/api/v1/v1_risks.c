@@ -132,7 +132,7 @@ bool v1_peer_dependents(struct call *c, struct err *err)
 	cids = arena_new_array(c->mem, struct slice, n);
 	views = arena_new_array(c->mem, struct cid_view, n);
 	for (size_t i = 0; i < n; i++)
-		if (rows[i].desired || rows[i].state != COPY_UNPINNED)
+		if (!peer_pin_is_removed(&rows[i]))
 			cids[n_cids++] = rows[i].cid;
 	if (n_cids > 0 && !store_views(store, cids, n_cids, c->mem, views, err))
 		return false;
@@ -160,7 +160,7 @@ static const char *order_check(struct call *c, const struct owner_pin *pin, cons
 	struct nodes *nodes = c->api->options.nodes;
 	struct worker_node node;
 
-	if (!copy->desired || (copy_state(copy) != COPY_PINNED && !copy_is_damaged(copy)))
+	if (!copy->desired || (!copy_settled(copy) && !copy_is_damaged(copy)))
 		return "it is not pinned";
 	if (!nodes_get(nodes, copy->peer_no, &node) || node.state != NODE_UP)
 		return "its node is down";
