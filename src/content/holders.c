@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "kubo/classify.h"
 #include "service/node_checks.h"
-#include "store/stranded.h"
+#include "store/fallback.h"
 
 #define LOAD_SLOTS      1024 /* peers that share one are only balanced less well */
 #define SEEN_SLOTS      65536
@@ -28,12 +28,12 @@ static bool has_peer(const struct holders *holders, uint32_t peer_no)
 void holders_add(struct holders *holders, const struct request *request,
 		 const struct cid_view *view, struct peer_zones zones, struct arena *mem)
 {
-	const bool is_stranded = stranded_any(view, request, zones);
+	const bool needs_fallback = fallback_is_needed(view, request, zones);
 
 	for (size_t i = 0; i < view->n_copies; i++) {
 		const struct copy *copy = &view->copies[i];
 		const struct peer_zone where = peer_zone(zones, copy->peer_no);
-		const bool counts = is_stranded || request_allows(request, &where);
+		const bool counts = needs_fallback || request_allows(request, &where);
 
 		if (!request_use(request, copy).serves || !counts ||
 		    has_peer(holders, copy->peer_no))

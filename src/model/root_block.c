@@ -41,7 +41,7 @@ bool root_block_parent(const struct cid *target, struct cid *out)
 	return link_inline(SLICE_LIT("\x81"), target, out);
 }
 
-bool root_block_guard(const struct cid *root, uint64_t nonce, struct cid *out)
+bool root_block_anchor(const struct cid *root, uint64_t nonce, struct cid *out)
 {
 	const struct cid raw = root_block_raw(root);
 	uint8_t start[2 + sizeof(nonce)] = { 0x82, 0x40 + sizeof(nonce) };
@@ -50,7 +50,7 @@ bool root_block_guard(const struct cid *root, uint64_t nonce, struct cid *out)
 	return link_inline(SLICE_OF(start, sizeof(start)), &raw, out);
 }
 
-bool root_block_is_guard(struct slice cid)
+bool root_block_is_anchor(struct slice cid)
 {
 	const size_t header = 4, nonce_end = header + 2 + sizeof(uint64_t);
 	const uint8_t start[] = { 1, CODEC_DAG_CBOR, 0, (uint8_t)(cid.len - header), 0x82, 0x48 };

@@ -11,7 +11,7 @@ bool root_block_parent(const struct cid *target, struct cid *out);
 
 /* The same for root_block_raw(), with a random number, so that nobody else has a pin of it.  Pinning it
  * protects the root block. */
-bool root_block_guard(const struct cid *root, uint64_t nonce, struct cid *out);
+bool root_block_anchor(const struct cid *root, uint64_t nonce, struct cid *out);
 
-/* Whether a binary CID has the form of such a guard. */
-bool root_block_is_guard(struct slice cid);
+/* Whether a binary CID has the form of such an anchor. */
+bool root_block_is_anchor(struct slice cid);

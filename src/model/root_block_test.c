@@ -9,26 +9,26 @@
 
 #include "base/rand.h"
 
-static void the_guard_is_a_valid_inline_cid_that_ends_in_the_link(void **state UNUSED)
+static void the_anchor_is_a_valid_inline_cid_that_ends_in_the_link(void **state UNUSED)
 {
 	struct rand_seeded rand;
 
 	rand_init_seeded(&rand, 41);
 	for (uint8_t digest = 1; digest < 127; digest++) {
 		struct cid root = { (uint8_t)(4 + digest), { 1, CODEC_DAG_CBOR, 0, digest } }, raw,
-			   guard, again;
+			   anchor, again;
 		struct err err;
 
 		rand_fill(&rand.base, root.bytes + 4, digest);
 		raw = root_block_raw(&root);
 		assert_int_equal(cid_codec(&raw), CODEC_RAW);
 		assert_true(slice_eq(cid_multihash(&raw), cid_multihash(&root)));
-		assert_int_equal(root_block_guard(&root, digest, &guard), digest < 109);
+		assert_int_equal(root_block_anchor(&root, digest, &anchor), digest < 109);
 		if (digest >= 109)
 			continue;
-		assert_true(cid_decode(cid_slice(&guard), &again, &err));
-		assert_memory_equal(guard.bytes + guard.len - raw.len, raw.bytes, raw.len);
-		assert_int_equal(guard.bytes[16], raw.len + 1 < 24 ? 0x41 + raw.len : 0x58);
+		assert_true(cid_decode(cid_slice(&anchor), &again, &err));
+		assert_memory_equal(anchor.bytes + anchor.len - raw.len, raw.bytes, raw.len);
+		assert_int_equal(anchor.bytes[16], raw.len + 1 < 24 ? 0x41 + raw.len : 0x58);
 	}
 }
 
@@ -48,7 +48,7 @@ static void a_cid_of_version_0_has_a_raw_twin(void **state UNUSED)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(the_guard_is_a_valid_inline_cid_that_ends_in_the_link),
+		cmocka_unit_test(the_anchor_is_a_valid_inline_cid_that_ends_in_the_link),
 		cmocka_unit_test(a_cid_of_version_0_has_a_raw_twin),
 	};
 

@@ -34,7 +34,7 @@ static bool end_explains(const struct request *r, const struct copy *copy,
 
 bool copy_is_unexplained(const struct copy *copy, const struct cid_records *records)
 {
-	if (is_wanted_by_tenant(records) || root_block_is_guard(records->cid))
+	if (is_wanted_by_tenant(records) || root_block_is_anchor(records->cid))
 		return false;
 	if (copy->desired) /* the records of its request may be lost */
 		return records->n_requests == 0 && copy_status(copy).holds != HOLDS_NOTHING;

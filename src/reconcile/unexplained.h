@@ -23,7 +23,7 @@ struct cid_records {
 };
 
 /* Whether the node may hold the copy, although neither a request nor an order to remove it accounts
- * for that.  A surplus copy of a CID that a tenant wants is explained, and so is the guard
+ * for that.  A surplus copy of a CID that a tenant wants is explained, and so is the anchor
  * that a worker has left behind (model/root_block.h). */
 bool copy_is_unexplained(const struct copy *copy, const struct cid_records *records);
 

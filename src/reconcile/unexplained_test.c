@@ -162,15 +162,15 @@ static void only_a_record_explains_a_copy(void **state UNUSED)
 			fail_msg("%s: %d, not %d", s->name, verdict_of(s), s->verdict);
 }
 
-static void a_guard_is_no_content(void **state UNUSED)
+static void an_anchor_is_no_content(void **state UNUSED)
 {
 	const struct cid root = { .len = 34, .bytes = { 0x12, 0x20 } };
 	const struct copy found = { FOUND_AT(T(9)) };
-	struct cid guard, parent;
+	struct cid anchor, parent;
 
-	assert_true(root_block_guard(&root, 7, &guard) && root_block_parent(&root, &parent));
+	assert_true(root_block_anchor(&root, 7, &anchor) && root_block_parent(&root, &parent));
 	assert_false(
-		copy_is_unexplained(&found, &(struct cid_records){ .cid = cid_slice(&guard) }));
+		copy_is_unexplained(&found, &(struct cid_records){ .cid = cid_slice(&anchor) }));
 	assert_true(
 		copy_is_unexplained(&found, &(struct cid_records){ .cid = cid_slice(&parent) }));
 }
@@ -180,7 +180,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_a_record_explains_a_copy),
 		cmocka_unit_test(an_order_from_before_a_restore_stands_once_an_entry_keeps_the_cid),
-		cmocka_unit_test(a_guard_is_no_content),
+		cmocka_unit_test(an_anchor_is_no_content),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

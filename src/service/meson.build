@@ -51,7 +51,7 @@ service = declare_dependency(
     'follows/schedule.c',
     'follows/visit.c',
     'leftovers.c',
-    'endangered.c',
+    'pin_risk.c',
     'redundancy.c',
     'scrub_state.c',
     'everywhere.c', 'forgotten.c',

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "service/endangered.h"
+#include "service/pin_risk.h"
 
 static const struct fact creation = { .kind = FACT_CREATE, .mode = PIN_RECURSIVE };
 
@@ -98,20 +98,20 @@ static void a_single_copy_counts_only_if_another_node_could_take_one(void **stat
 	}
 }
 
-static void the_worst_danger_of_a_pin_is_named(void **state UNUSED)
+static void the_worst_pin_risk_of_a_pin_is_named(void **state UNUSED)
 {
 	static const struct peer_row rows[] = { { .peer_no = 1, .last_seen = 9 },
 						{ .peer_no = 2, .last_seen = 9 },
 						{ .peer_no = 3, .last_seen = 1 } }; /* down */
 	static const struct {
 		const char *copies;
-		enum danger danger;
+		enum pin_risk risk;
 	} cases[] = {
-		{ "---", DANGER_NONE },        { "qf-", DANGER_NONE },
-		{ "P-P", DANGER_NONE },        { "--P", DANGER_UNAVAILABLE },
-		{ "q-P", DANGER_UNAVAILABLE }, { "d-P", DANGER_UNAVAILABLE },
-		{ "dP-", DANGER_DAMAGED },     { "d--", DANGER_LOST },
-		{ "df-", DANGER_LOST },
+		{ "---", RISK_NONE },        { "qf-", RISK_NONE },
+		{ "P-P", RISK_NONE },        { "--P", RISK_UNAVAILABLE },
+		{ "q-P", RISK_UNAVAILABLE }, { "d-P", RISK_UNAVAILABLE },
+		{ "dP-", RISK_DAMAGED },     { "d--", RISK_LOST },
+		{ "df-", RISK_LOST },
 	};
 	const struct node_list nodes = { rows, ARRAY_LEN(rows), { 5 } };
 	const struct fact revision = { .rf_min = 1, .rf_max = 1 };
@@ -121,12 +121,12 @@ static void the_worst_danger_of_a_pin_is_named(void **state UNUSED)
 		struct copy copies[3];
 		const struct cid_view view = view_of(cases[i].copies, copies);
 
-		assert_int_equal(danger_of(&request, &view, (struct peer_zones){ 0 }, nodes),
-				 cases[i].danger);
+		assert_int_equal(pin_risk_of(&request, &view, (struct peer_zones){ 0 }, nodes),
+				 cases[i].risk);
 	}
 }
 
-static void a_measured_stray_is_whole_in_the_mode_that_was_found(void **state UNUSED)
+static void an_unordered_copy_is_whole_in_the_mode_that_was_found(void **state UNUSED)
 {
 	const struct fact root_only = { .kind = FACT_CREATE, .mode = PIN_DIRECT };
 	const struct request recursive = { .create = &creation }, direct = { .create = &root_only };
@@ -143,9 +143,9 @@ static void a_measured_stray_is_whole_in_the_mode_that_was_found(void **state UN
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_measured_stray_is_whole_in_the_mode_that_was_found),
+		cmocka_unit_test(an_unordered_copy_is_whole_in_the_mode_that_was_found),
 		cmocka_unit_test(a_drain_is_told_why_it_waits),
-		cmocka_unit_test(the_worst_danger_of_a_pin_is_named),
+		cmocka_unit_test(the_worst_pin_risk_of_a_pin_is_named),
 		cmocka_unit_test(a_single_copy_counts_only_if_another_node_could_take_one),
 	};
 

@@ -6,7 +6,7 @@
  * for many CIDs at once: their rows are asked for side by side, in as many steps as those of one.
  */
 #include "store/change.h"
-#include "store/harm.h"
+#include "store/damage_index.h"
 #include "store/shares.h"
 #include "store/upgrade_state.h"
 #include "store/usage_writes.h"
@@ -266,12 +266,12 @@ static bool is_of_old(const struct expected *e, const struct peer_open *stored)
 }
 
 /* A missing row is late, because earlier releases wrote none. */
-static void expect_harm(struct mending *m)
+static void expect_damage_rows(struct mending *m)
 {
 	struct peer_open row;
 
-	for (enum harm_list list = 0; list < HARM_LISTS; list++)
-		if (derive_harm(m->view, list, &row))
+	for (enum damage_index list = 0; list < DAMAGE_INDEXES; list++)
+		if (derive_damage_row(m->view, list, &row))
 			expect(m, (struct expected){ .table = TABLE_PEER_OPEN,
 						     .row = &row,
 						     .there = true,
@@ -286,7 +286,7 @@ static void expect_rows(struct mending *m)
 		mend_request(m, &f->requests[i], m->pins[i].row);
 	for (size_t i = 0; i < f->view->n_copies; i++)
 		expect_copy(m, &f->view->copies[i]);
-	expect_harm(m);
+	expect_damage_rows(m);
 }
 
 static bool mend_expected(struct store *store, struct mending *all, size_t n, struct arena *mem,

@@ -4,9 +4,9 @@
 
 #include "base/clock.h"
 #include "model/casefold.h"
-#include "store/harm.h"
+#include "store/damage_index.h"
+#include "store/fallback.h"
 #include "store/shares.h"
-#include "store/stranded.h"
 
 void write_list_add(struct write_list *list, struct store_write write)
 {
@@ -151,11 +151,11 @@ struct owner_pin derive_owner_pin(const struct folded_view *view, const struct r
 	enum pin_status status =
 		request_copies_status(request, count, now->now_us, now->expiring_us);
 	struct owner_pin row = request_row(request, count, status);
-	const struct stranded stranded = stranded_of(view, request, now->zones, count.pinned);
+	const struct fallback fallback = fallback_of(view, request, now->zones, count.pinned);
 
 	assert(request_has_row(request));
-	row.copies = (uint16_t)(row.copies + stranded.copies);
-	row.size = stranded.size > row.size ? stranded.size : row.size;
+	row.copies = (uint16_t)(row.copies + fallback.copies);
+	row.size = fallback.size > row.size ? fallback.size : row.size;
 	if (request_is_kept(request)) {
 		row.replaced_by = request->end->replaced_by;
 		row.expires_at = 0;
@@ -399,13 +399,13 @@ static void peer_pin_writes(const struct derivation *d, const struct folded_view
 
 /* Unlike other rows, these are never deleted on suspicion: nearly every CID would leave tombstones
  * in one place.  The orphan walk removes a row that a crash has left. */
-static void harm_writes(const struct derivation *d, const struct folded_view *was,
-			const struct folded_view *is)
+static void damage_index_writes(const struct derivation *d, const struct folded_view *was,
+				const struct folded_view *is)
 {
-	for (enum harm_list list = 0; list < HARM_LISTS; list++) {
+	for (enum damage_index list = 0; list < DAMAGE_INDEXES; list++) {
 		struct peer_open row;
-		const bool stored = derive_harm(was, list, &row);
-		const bool listed = derive_harm(is, list, &row);
+		const bool stored = derive_damage_row(was, list, &row);
+		const bool listed = derive_damage_row(is, list, &row);
 
 		if (listed && (d->anew || !stored))
 			write_row(d, TABLE_PEER_OPEN, WRITE_PUT, &row);
@@ -417,7 +417,7 @@ static void harm_writes(const struct derivation *d, const struct folded_view *wa
 void derive_copy_writes(const struct derivation *d, const struct folded_view *was,
 			const struct folded_view *is)
 {
-	harm_writes(d, was, is);
+	damage_index_writes(d, was, is);
 	for (size_t i = 0; i < is->view->n_copies; i++) {
 		const struct copy *copy = &is->view->copies[i];
 		const struct copy *before = copy_of_peer(was->view, copy->peer_no);

@@ -11,7 +11,7 @@
  *	pin_ttl_queue  the newest revision's expiry
  *	owner_totals   what was added by the owner_pins row that is stored: always the sum of rows
  *	pins_by_peer   one for each copy that has a desired half
- *	peer_open      those of them that are not settled, and the lists of harm.h
+ *	peer_open      those of them that are not settled, and the lists of damage_index.h
  *
  * All are written at the version of the view: the highest of any fact, half and the floor;
  * an expiry is written at its rev.  Back ends that hold others off need no more.  Where the

@@ -2,8 +2,8 @@
 
 #include "base/buf.h"
 #include "model/casefold.h"
+#include "store/damage_index.h"
 #include "store/derive.h"
-#include "store/harm.h"
 
 struct row_filter row_filter(const struct pin_filter *filter, struct arena *mem)
 {

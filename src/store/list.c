@@ -11,9 +11,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "store/damage_index.h"
 #include "store/filter.h"
 #include "store/handle.h"
-#include "store/harm.h"
 #include "store/shown.h"
 
 #define TAG_PAGE 256
@@ -265,8 +265,8 @@ static bool list_from(struct listing *l, struct err *err)
 	if (filter->lost) {
 		struct slice_list lost;
 
-		if (!store_harmed(l->store, HARM_LOST, (struct slice){ 0 }, FEW_LOST, l->mem, &lost,
-				  err))
+		if (!store_damage_index(l->store, INDEX_LOST, (struct slice){ 0 }, FEW_LOST, l->mem,
+					&lost, err))
 			return false;
 		if (lost.n < FEW_LOST)
 			return list_cids(l, lost.at, lost.n, err);

@@ -14,9 +14,9 @@
 #include <assert.h>
 
 #include "model/cid.h"
+#include "store/damage_index.h"
 #include "store/filter.h"
 #include "store/handle.h"
-#include "store/harm.h"
 
 #define PLACE_HEAD 33
 #define PLACE_MAX  (PLACE_HEAD + CID_MAX + OWNER_MAX)
@@ -321,7 +321,7 @@ static bool on_lost(void *ctx, const void *row)
 
 static bool walk_lost(struct walk *w, const struct place *from, struct err *err)
 {
-	struct peer_open key = { .peer_no = harm_peer_no(HARM_LOST) };
+	struct peer_open key = { .peer_no = damage_index_peer_no(INDEX_LOST) };
 	struct store_query query = { .table = TABLE_PEER_OPEN, .equal = &key, .n_equal = 1 };
 
 	if (from) {

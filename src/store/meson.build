@@ -22,7 +22,7 @@ store = declare_dependency(
     'event_log.c',
     'event_weeks.c',
     'filter.c',
-    'harm.c',
+    'damage_index.c',
     'key_check.c',
     'list.c',
     'list_all.c',
@@ -37,7 +37,7 @@ store = declare_dependency(
     'scan.c',
     'shares.c',
     'shown.c',
-    'stranded.c',
+    'fallback.c',
     'state.c',
     'state_entry.c',
     'store.c',
@@ -52,7 +52,7 @@ foreach t : ['document_kinds', 'row_pack', 'schema']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store_kv, cmocka]), suite: 'unit')
 endforeach
-foreach t : ['created', 'cursor', 'memos', 'metered', 'shares', 'shown', 'stranded', 'siphash']
+foreach t : ['created', 'cursor', 'memos', 'metered', 'shares', 'shown', 'fallback', 'siphash']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store, cmocka]), suite: 'unit')
 endforeach

@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
-#include "store/harm.h"
+#include "store/damage_index.h"
 #include "store/shares.h"
 #include "store/usage_writes.h"
 
@@ -92,9 +92,9 @@ static bool explains_open(const struct explain *e, const void *row)
 
 	if (open->hour != 0 || open->shard != 0)
 		return false;
-	for (enum harm_list list = 0; list < HARM_LISTS; list++)
-		if (open->peer_no == harm_peer_no(list))
-			return derive_harm(e->view, list, &is);
+	for (enum damage_index list = 0; list < DAMAGE_INDEXES; list++)
+		if (open->peer_no == damage_index_peer_no(list))
+			return derive_damage_row(e->view, list, &is);
 	return copy && derive_peer_open(e->view, copy, &is);
 }
 

@@ -44,14 +44,14 @@ static size_t wanted(const struct owner_pin *row, size_t n)
 									     : (size_t)row->rf_max;
 }
 
-enum rank { RANK_PINNED, RANK_SURVIVOR, RANK_COMING, RANK_HARMED, RANKS };
+enum rank { RANK_PINNED, RANK_SURVIVOR, RANK_COMING, RANK_BROKEN, RANKS };
 
 static enum rank rank_of(const struct owner_pin *row, const struct copy *c)
 {
 	if (!c->desired)
 		return RANK_SURVIVOR;
 	if (copy_is_lost(c) || copy_is_damaged(c))
-		return RANK_HARMED;
+		return RANK_BROKEN;
 	return row_use(row, c).counts ? RANK_PINNED : RANK_COMING;
 }
 
@@ -73,7 +73,7 @@ const struct cid_view *shown_view(const struct owner_pin *row, const struct cid_
 	room[RANK_SURVIVOR] =
 		shown_pinned(row) > room[RANK_PINNED] ? shown_pinned(row) - room[RANK_PINNED] : 0;
 	room[RANK_COMING] = wanted(row, room[RANK_PINNED] + room[RANK_COMING]) - room[RANK_PINNED];
-	room[RANK_HARMED] = wanted(row, room[RANK_PINNED] + room[RANK_HARMED]) - room[RANK_PINNED];
+	room[RANK_BROKEN] = wanted(row, room[RANK_PINNED] + room[RANK_BROKEN]) - room[RANK_PINNED];
 	for (size_t i = 0; i < n; i++) {
 		size_t *left = &room[rank_of(row, &copies[i])];
 

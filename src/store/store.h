@@ -361,7 +361,7 @@ struct pin_filter {               /* all parts must hold; zero = any */
 	struct slice_list tags; /* has all of these */
 	int64_t expires_before; /* us; it ends, and does before then */
 	uint32_t peer_no;       /* a copy that counts for it lies there, or is to: shown.h */
-	bool lost;              /* row_is_lost() of harm.h */
+	bool lost;              /* row_is_lost() of damage_index.h */
 	bool with_kept; /* also the rows that are row_is_kept(); only if nothing else is set */
 };
 

@@ -350,9 +350,9 @@ void fake_kubo_drop_corrupt(struct fake_kubo *fake, unsigned node)
 	}
 }
 
-const struct kubo_pin *fake_kubo_guard(struct fake_kubo *fake, unsigned node, const char *cid)
+const struct kubo_pin *fake_kubo_anchor(struct fake_kubo *fake, unsigned node, const char *cid)
 {
-	return fake_node_guard(settled_node(fake, node), cid);
+	return fake_node_anchor(settled_node(fake, node), cid);
 }
 
 const struct kubo_pin *fake_kubo_pin(struct fake_kubo *fake, unsigned node, const char *cid)

@@ -100,7 +100,7 @@ void fake_kubo_damage(struct fake_kubo *fake, unsigned node, const char *cid,
 void fake_kubo_drop_corrupt(struct fake_kubo *fake, unsigned node);
 
 /* The pin that protects the root block of a CID while its own pin is replaced; NULL if there is none. */
-const struct kubo_pin *fake_kubo_guard(struct fake_kubo *fake, unsigned node, const char *cid);
+const struct kubo_pin *fake_kubo_anchor(struct fake_kubo *fake, unsigned node, const char *cid);
 
 /* Looks at a node's pins: NULL if not pinned; valid until they change. */
 const struct kubo_pin *fake_kubo_pin(struct fake_kubo *fake, unsigned node, const char *cid);

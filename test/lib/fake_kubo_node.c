@@ -101,21 +101,21 @@ struct kubo_pin *fake_node_pin(const struct fake_node *node, const char *cid)
 	return cid_set_find(&node->pins, cid);
 }
 
-struct kubo_pin *fake_node_guard(const struct fake_node *node, const char *cid)
+struct kubo_pin *fake_node_anchor(const struct fake_node *node, const char *cid)
 {
 	static const char inline_cbor[] = "bafyqa";
-	struct cid root, guard, wanted;
+	struct cid root, anchor, wanted;
 	uint64_t nonce;
 
 	for (size_t i = 0; i < node->pins.n; i++) {
 		struct kubo_pin *pin = node->pins.at[i];
 
 		if (!slice_starts_with(slice_str(pin->cid), inline_cbor) ||
-		    !cid_parse(slice_str(pin->cid), &guard, NULL, &(struct err){ 0 }) ||
+		    !cid_parse(slice_str(pin->cid), &anchor, NULL, &(struct err){ 0 }) ||
 		    !cid_parse(slice_str(cid), &root, NULL, &(struct err){ 0 }))
 			continue;
-		memcpy(&nonce, guard.bytes + 6, sizeof(nonce));
-		if (root_block_guard(&root, nonce, &wanted) && cid_eq(&wanted, &guard))
+		memcpy(&nonce, anchor.bytes + 6, sizeof(nonce));
+		if (root_block_anchor(&root, nonce, &wanted) && cid_eq(&wanted, &anchor))
 			return pin;
 	}
 	return NULL;
@@ -169,7 +169,7 @@ uint64_t fake_node_collect(struct fake_node *node, const struct cid_set *content
 		struct item *item = node->items.at[i];
 
 		if (!item->local || item->fetch_us == FAKE_KUBO_LOCAL ||
-		    fake_node_pin(node, item->cid) || fake_node_guard(node, item->cid))
+		    fake_node_pin(node, item->cid) || fake_node_anchor(node, item->cid))
 			continue;
 		item->damage = FAKE_WHOLE;
 		item->local = false;

@@ -38,7 +38,7 @@ struct fake_node {
 void fake_node_free(struct fake_node *node);
 struct item *fake_node_item(struct fake_node *node, const char *cid); /* made if new */
 struct kubo_pin *fake_node_pin(const struct fake_node *node, const char *cid);
-struct kubo_pin *fake_node_guard(const struct fake_node *node, const char *cid);
+struct kubo_pin *fake_node_anchor(const struct fake_node *node, const char *cid);
 /* The same as fake_node_item(), but a raw CID also stands for another with its multihash. */
 struct item *fake_node_block(struct fake_node *node, const char *cid);
 void fake_node_put_pin(struct fake_node *node, const char *cid, enum kubo_type type,

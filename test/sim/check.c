@@ -67,10 +67,10 @@ static void removal_for(struct sim *sim, unsigned node, int c, const struct wish
 
 	for (unsigned n = 0; n < SIM_NODES; n++) {
 		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
-		const bool guarded = w->direct && fake_kubo_guard(sim->kubos, n, sim->texts[c]);
+		const bool anchored = w->direct && fake_kubo_anchor(sim->kubos, n, sim->texts[c]);
 
 		have += n != node &&
-			(pin || guarded || sim_lost_after_confirmation(sim, (unsigned)c, n)) &&
+			(pin || anchored || sim_lost_after_confirmation(sim, (unsigned)c, n)) &&
 			counts(sim, w, zone, n, pin);
 	}
 	if (have < need)
@@ -111,9 +111,9 @@ void sim_removal(struct sim *sim, unsigned node, const char *cid)
 		const struct wish *w = &sim->wishes[i];
 		int64_t seen = sim->probed_at[c][node] - US_PER_S;
 
-		/* While a copy is made direct, a guard holds all that a direct request asks for. */
+		/* While a copy is made direct, an anchor holds all that a direct request asks for. */
 		if (w->cid == (unsigned)c && promised(sim, w, seen) &&
-		    !(w->direct && fake_kubo_guard(sim->kubos, node, cid)))
+		    !(w->direct && fake_kubo_anchor(sim->kubos, node, cid)))
 			removal_for(sim, node, c, w,
 				    !w->unsure && w->running == 0 && w->changed_at < seen);
 	}
@@ -550,8 +550,8 @@ static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 			sim_violated(sim,
 				     "node %u: the whole DAG of cid %u is kept for a direct pin", n,
 				     c);
-		if (fake_kubo_guard(sim->kubos, n, sim->texts[c]) && !sim->unfetchable[c])
-			sim_violated(sim, "node %u: the guard of cid %u is left", n, c);
+		if (fake_kubo_anchor(sim->kubos, n, sim->texts[c]) && !sim->unfetchable[c])
+			sim_violated(sim, "node %u: the anchor of cid %u is left", n, c);
 		if (!copy && pin && pin_name_is_ours("pinfold/sim", pin->name) &&
 		    !is_held(t, sim->unfetchable[c], peers->peer_no[n], peers) &&
 		    !is_kept_for_minimum(sim, t, n, peers))

@@ -35,7 +35,7 @@ void sim_read_done(struct sim *sim, unsigned node, uint64_t id)
 static bool is_pinned(struct sim *sim, unsigned node, unsigned c)
 {
 	return fake_kubo_pin(sim->kubos, node, sim->texts[c]) ||
-	       fake_kubo_guard(sim->kubos, node, sim->texts[c]);
+	       fake_kubo_anchor(sim->kubos, node, sim->texts[c]);
 }
 
 /* No worker can know of damage or a loss that came after such a read. */

@@ -701,7 +701,7 @@ static void narrowing(struct role_fiber *rf)
 		pass(&s, US_PER_S / 10);
 		expect_status(&s, root, STATUS_PINNED, 0);
 		pin = fake_kubo_pin(s.sim->kubos, node, s.sim->texts[CLEAN]);
-		expect(&s, pin || fake_kubo_guard(s.sim->kubos, node, s.sim->texts[CLEAN]),
+		expect(&s, pin || fake_kubo_anchor(s.sim->kubos, node, s.sim->texts[CLEAN]),
 		       "the root is protected");
 	}
 	expect(&s, pin && pin->type == KUBO_DIRECT, "only the root is pinned");

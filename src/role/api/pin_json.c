@@ -7,7 +7,7 @@
 #include "model/cid.h"
 #include "model/duration.h"
 #include "model/time_text.h"
-#include "store/harm.h"
+#include "store/damage_index.h"
 #include "store/shown.h"
 
 /* ---- reading ---------------------------------------------------------------------------- */

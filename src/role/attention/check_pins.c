@@ -1,8 +1,8 @@
-/* The checks that find endangered pins.  Each reads only CIDs that an index or a down node points to. */
+/* The checks that find pins at risk.  Each reads only CIDs that an index or a down node points to. */
 #include "model/lost_found.h"
 #include "role/attention/check.h"
-#include "service/endangered.h"
-#include "store/harm.h"
+#include "service/pin_risk.h"
+#include "store/damage_index.h"
 
 static void add_pin(struct check_step *step, enum attention_code code, const struct cid_view *view,
 		    const struct request *r)
@@ -57,23 +57,23 @@ static bool judge_cids(struct check_step *step, struct slice_list cids, judge_fn
 }
 
 /* An entry of lost+found is nobody's content yet, and has an item of its own. */
-static enum danger danger_in(const struct check_step *step, const struct cid_pins *pins,
+static enum pin_risk risk_in(const struct check_step *step, const struct cid_pins *pins,
 			     const struct request *r)
 {
-	return request_is_entry(r) ? DANGER_NONE
-				   : danger_of(r, pins->view, pins->zones, step->nodes);
+	return request_is_entry(r) ? RISK_NONE
+				   : pin_risk_of(r, pins->view, pins->zones, step->nodes);
 }
 
 /* ---- lost and damaged ---- */
 
-static bool judge_list(struct check_step *step, enum harm_list list, judge_fn *judge,
+static bool judge_list(struct check_step *step, enum damage_index list, judge_fn *judge,
 		       struct err *err)
 {
 	struct slice_list cids;
 
 	step->reads++;
-	if (!store_harmed(step->docs.store, list, buf_slice(&step->cursor->after), step->page,
-			  step->mem, &cids, err) ||
+	if (!store_damage_index(step->docs.store, list, buf_slice(&step->cursor->after), step->page,
+				step->mem, &cids, err) ||
 	    !judge_cids(step, cids, judge, err))
 		return false;
 	if (cids.n == step->page)
@@ -84,7 +84,7 @@ static bool judge_list(struct check_step *step, enum harm_list list, judge_fn *j
 static void judge_lost(struct check_step *step, const struct cid_pins *pins,
 		       const struct request *r)
 {
-	if (danger_in(step, pins, r) == DANGER_LOST)
+	if (risk_in(step, pins, r) == RISK_LOST)
 		add_pin(step, ATTENTION_PINS_LOST, pins->view, r);
 }
 
@@ -94,23 +94,23 @@ bool check_lost(struct check_step *step, struct err *err)
 
 	for (unsigned i = 0; nodes_at(step->options->nodes, i, &node); i++)
 		step->partial |= node.state == NODE_UP && node.missing > 0;
-	return judge_list(step, HARM_LOST, judge_lost, err);
+	return judge_list(step, INDEX_LOST, judge_lost, err);
 }
 
 static void judge_damage(struct check_step *step, const struct cid_pins *pins,
 			 const struct request *r)
 {
-	const enum danger danger = danger_in(step, pins, r);
+	const enum pin_risk risk = risk_in(step, pins, r);
 
-	if (danger == DANGER_DAMAGED)
+	if (risk == RISK_DAMAGED)
 		add_pin(step, ATTENTION_PINS_DAMAGED, pins->view, r);
-	if (danger == DANGER_UNCHECKED)
+	if (risk == RISK_UNCHECKED)
 		add_pin(step, ATTENTION_PINS_UNCHECKED, pins->view, r);
 }
 
 bool check_damage(struct check_step *step, struct err *err)
 {
-	return judge_list(step, HARM_DAMAGE, judge_damage, err);
+	return judge_list(step, INDEX_DAMAGED, judge_damage, err);
 }
 
 /* ---- unavailable ---- */
@@ -119,7 +119,7 @@ bool check_damage(struct check_step *step, struct err *err)
 static void judge_unavailable(struct check_step *step, const struct cid_pins *pins,
 			      const struct request *r)
 {
-	if (danger_in(step, pins, r) != DANGER_UNAVAILABLE)
+	if (risk_in(step, pins, r) != RISK_UNAVAILABLE)
 		return;
 	for (size_t i = 0; i < pins->view->n_copies; i++) {
 		const struct copy *c = &pins->view->copies[i];

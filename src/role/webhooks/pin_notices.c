@@ -9,7 +9,7 @@
 #include "base/map.h"
 #include "model/cid.h"
 #include "role/webhooks/missed_notices.h"
-#include "store/harm.h"
+#include "store/damage_index.h"
 
 #define WAITING_MAX 200000
 

@@ -313,8 +313,8 @@ static bool found(struct node *node, struct task *t, const struct kubo_done *don
 	t->uploaded = is_upload(node, t);
 	if (!t->copy.adopted && done->pin.type == KUBO_RECURSIVE && narrow_is_due(t))
 		return narrow_begin(node, t, &done->pin, err);
-	if (t->guarded)
-		return narrow_unguard(node, t, err);
+	if (t->anchored)
+		return narrow_unanchor(node, t, err);
 	if (repair_is_due(node, t))
 		return repair_begin(node, t, err);
 	if (t->copy.mode != PIN_DIRECT && known_size_find(node->worker, &t->cid, &t->copy.size))
@@ -485,7 +485,7 @@ static bool after_fetch(struct node *node, struct task *t, const struct kubo_don
 {
 	t->fetched = done->outcome == KUBO_OK;
 	/* Kubo does not check the blocks that it has, so a fetch alone proves no repair. */
-	if (done->outcome == KUBO_OK && (repair_is_due(node, t) || t->guarded))
+	if (done->outcome == KUBO_OK && (repair_is_due(node, t) || t->anchored))
 		return node_begin(node, t, err);
 	if (done->outcome == KUBO_OK && done->progress.bytes > 0) {
 		t->copy.size = done->progress.bytes;
@@ -602,9 +602,9 @@ static bool go_on(struct node *node, struct task *t, const struct kubo_done *don
 		return after_restoring(node, t, done, err);
 	case TASK_REPAIRING:
 		return repair_done(node, t, done, err);
-	case TASK_GUARDING:
+	case TASK_ANCHORING:
 	case TASK_NARROWING:
-	case TASK_UNGUARDING:
+	case TASK_UNANCHORING:
 		return narrow_done(node, t, done, err);
 	case TASK_WAITING:
 	case TASK_CONFIRMING:

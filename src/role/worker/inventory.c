@@ -509,7 +509,7 @@ static bool catch_up(struct node *node, const struct peer_pin *row, struct err *
 	return true;
 }
 
-/* No order makes the worker look at a measured stray, so only this check can end its charge. */
+/* No order makes the worker look at a copy that is kept without an order, so only this check can end its charge. */
 static bool report_stray_gone(struct node *node, const struct peer_pin *row, struct err *err)
 {
 	struct bus_msg msg;

@@ -1,12 +1,12 @@
 /*
  * narrow.c -- replaces our recursive pin by a direct one, so that the blocks below the root can go.
  *
- * Kubo refuses a direct pin over a recursive one, so the recursive pin must go first.  Meanwhile a
- * guard protects the root block:
+ * Kubo refuses a direct pin over a recursive one, so the recursive pin must go first.  Meanwhile a temporary
+ * pin, the anchor, protects the root block:
  *
- *	pin the guard -> pre-unpin check -> pin/rm -> pin the root as usual -> unpin the guard
+ *	pin the anchor -> pre-unpin check -> pin/rm -> pin the root as usual -> unpin the anchor
  *
- * After a crash the inventory check finds the guard, and it is removed like any stray.
+ * After a crash the inventory check finds the anchor, and it is removed like any stray.
  */
 #include "model/root_block.h"
 #include "role/worker/node.h"
@@ -18,10 +18,10 @@ static bool is_inline(const struct cid *cid)
 
 bool narrow_is_due(const struct task *t)
 {
-	struct cid guard;
+	struct cid anchor;
 
 	return t->copy.mode == PIN_DIRECT && !t->keeps_dag && cid_codec(&t->cid) != CODEC_RAW &&
-	       (is_inline(&t->cid) || root_block_guard(&t->cid, 0, &guard));
+	       (is_inline(&t->cid) || root_block_anchor(&t->cid, 0, &anchor));
 }
 
 void narrow_if_needed(struct node *node, const struct bus_msg *assignment)
@@ -33,33 +33,33 @@ void narrow_if_needed(struct node *node, const struct bus_msg *assignment)
 	t->doubts_mode = true;
 }
 
-static bool call_guard(struct node *node, struct task *t, enum task_step step, struct kubo_op op,
-		       struct err *err)
+static bool call_anchor(struct node *node, struct task *t, enum task_step step, struct kubo_op op,
+			struct err *err)
 {
 	char text[CID_TEXT_MAX];
-	struct cid guard;
+	struct cid anchor;
 
-	if (t->guard_nonce == 0)
-		t->guard_nonce = rand_u64(node->worker->options.rand);
-	if (!root_block_guard(&t->cid, t->guard_nonce, &guard))
-		return err_set(err, ERR_INTERNAL, "internal error: the CID has no guard");
-	cid_text(&guard, 0, text);
+	if (t->anchor_nonce == 0)
+		t->anchor_nonce = rand_u64(node->worker->options.rand);
+	if (!root_block_anchor(&t->cid, t->anchor_nonce, &anchor))
+		return err_set(err, ERR_INTERNAL, "internal error: the CID has no anchor");
+	cid_text(&anchor, 0, text);
 	op.cid = text;
 	return node_start(node, t, step, op, err);
 }
 
 bool narrow_begin(struct node *node, struct task *t, const struct kubo_pin *pin, struct err *err)
 {
-	if (t->guarded || is_inline(&t->cid)) {
+	if (t->anchored || is_inline(&t->cid)) {
 		node_ask_to_remove(node, t, pin);
 		return true;
 	}
-	return call_guard(node, t, TASK_GUARDING,
-			  (struct kubo_op){ .kind = KUBO_PIN_ADD,
-					    .type = KUBO_RECURSIVE,
-					    .name = node->worker->pin_name,
-					    .stall_us = node->worker->policy.patience_us },
-			  err);
+	return call_anchor(node, t, TASK_ANCHORING,
+			   (struct kubo_op){ .kind = KUBO_PIN_ADD,
+					     .type = KUBO_RECURSIVE,
+					     .name = node->worker->pin_name,
+					     .stall_us = node->worker->policy.patience_us },
+			   err);
 }
 
 bool narrow_decided(struct node *node, struct task *t, bool allowed, struct err *err)
@@ -72,10 +72,10 @@ bool narrow_decided(struct node *node, struct task *t, bool allowed, struct err 
 	return node_start(node, t, TASK_NARROWING, (struct kubo_op){ .kind = KUBO_PIN_RM }, err);
 }
 
-bool narrow_unguard(struct node *node, struct task *t, struct err *err)
+bool narrow_unanchor(struct node *node, struct task *t, struct err *err)
 {
-	t->guarded = false; /* now, because a new order discards the answer */
-	return call_guard(node, t, TASK_UNGUARDING, (struct kubo_op){ .kind = KUBO_PIN_RM }, err);
+	t->anchored = false; /* now, because a new order discards the answer */
+	return call_anchor(node, t, TASK_UNANCHORING, (struct kubo_op){ .kind = KUBO_PIN_RM }, err);
 }
 
 /* Each step is followed by a probe.  If one fails, the pin that is there still serves the request. */
@@ -83,8 +83,8 @@ bool narrow_done(struct node *node, struct task *t, const struct kubo_done *done
 {
 	const bool ok = done->outcome == KUBO_OK || done->outcome == KUBO_NOT_PINNED;
 
-	if (t->step == TASK_GUARDING)
-		t->guarded = done->outcome == KUBO_OK;
-	t->keeps_dag |= t->step == TASK_GUARDING ? !t->guarded : !ok;
+	if (t->step == TASK_ANCHORING)
+		t->anchored = done->outcome == KUBO_OK;
+	t->keeps_dag |= t->step == TASK_ANCHORING ? !t->anchored : !ok;
 	return node_begin(node, t, err);
 }

@@ -440,8 +440,8 @@ bool narrow_begin(struct node *node, struct task *task, const struct kubo_pin *p
 void narrow_if_needed(struct node *node, const struct bus_msg *assignment);
 /* The pre-unpin check has answered. */
 bool narrow_decided(struct node *node, struct task *task, bool allowed, struct err *err) MUST_CHECK;
-/* Removes the guard of a task whose own pin is there. */
-bool narrow_unguard(struct node *node, struct task *task, struct err *err) MUST_CHECK;
+/* Removes the anchor of a task whose own pin is there. */
+bool narrow_unanchor(struct node *node, struct task *task, struct err *err) MUST_CHECK;
 /* A call of one of its steps has ended. */
 bool narrow_done(struct node *node, struct task *task, const struct kubo_done *done,
 		 struct err *err) MUST_CHECK;

@@ -23,9 +23,9 @@ enum task_step {
 	TASK_RESTORING,  /* pin/add of what our pin hid */
 	TASK_CONFIRMING, /* waiting for other workers to confirm their copies; no call runs */
 	TASK_REPAIRING,  /* dag/export of a damaged copy */
-	TASK_GUARDING,   /* the steps of narrow.c */
+	TASK_ANCHORING,  /* the steps of narrow.c */
 	TASK_NARROWING,
-	TASK_UNGUARDING,
+	TASK_UNANCHORING,
 };
 
 struct task {
@@ -76,8 +76,8 @@ struct task {
 	bool read_first;               /* as in its assignment */
 	bool fetched;                  /* its own pin/add has made the pin */
 	bool uploaded;                 /* its pin is new, and was made by an upload */
-	uint64_t guard_nonce;
-	bool guarded;     /* narrow.c has pinned its guard */
+	uint64_t anchor_nonce;
+	bool anchored;    /* narrow.c has pinned its anchor */
 	bool doubts_mode; /* it ends without a report unless our pin is recursive */
 	bool keeps_dag;   /* the copy cannot be made direct */
 	struct confirmation *confirmation; /* of a removal, for its current turn; see confirm.c */

@@ -615,24 +615,24 @@ static void run_with_the_root_protected(struct roles *r, const char *cid, int64_
 {
 	for (int64_t passed = 0; passed < us; passed += TICK_US) {
 		roles_run(r, TICK_US);
-		assert_true(fake_kubo_pin(r->fake, 0, cid) || fake_kubo_guard(r->fake, 0, cid));
+		assert_true(fake_kubo_pin(r->fake, 0, cid) || fake_kubo_anchor(r->fake, 0, cid));
 	}
 }
 
 /* Returns false if that does not happen within 20 s. */
-static bool run_until_guarded(struct roles *r, const char *cid, bool guarded)
+static bool run_until_anchored(struct roles *r, const char *cid, bool anchored)
 {
 	for (int64_t passed = 0; passed < 20 * US_PER_S; passed += TICK_US) {
-		if ((fake_kubo_guard(r->fake, 0, cid) != NULL) == guarded)
+		if ((fake_kubo_anchor(r->fake, 0, cid) != NULL) == anchored)
 			return true;
 		run_with_the_root_protected(r, cid, TICK_US);
 	}
 	return false;
 }
 
-/* The whole DAG is wanted again `after_us` into a narrowing, and given up as soon as the guard has gone.
+/* The whole DAG is wanted again `after_us` into a narrowing, and given up as soon as the anchor has gone.
  * A new order makes the worker ignore the answer to the call that runs. */
-static bool overtake_the_removal_of_a_guard(int64_t after_us)
+static bool overtake_the_removal_of_an_anchor(int64_t after_us)
 {
 	CLEANUP(roles_free)
 	struct roles *r = start(
@@ -645,22 +645,22 @@ static bool overtake_the_removal_of_a_guard(int64_t after_us)
 	roles_run(r, 5 * US_PER_S);
 	fake_kubo_knobs(r->fake, 0)->latency_us = 2 * US_PER_S;
 	roles_unpin(r, "ada", dag);
-	assert_true(run_until_guarded(r, cid, true));
+	assert_true(run_until_anchored(r, cid, true));
 	run_with_the_root_protected(r, cid, after_us);
 	dag = roles_pin(r, "ada", 1, NULL);
-	overtaken = run_until_guarded(r, cid, false);
+	overtaken = run_until_anchored(r, cid, false);
 	roles_unpin(r, "ada", dag);
 	run_with_the_root_protected(r, cid, US_PER_MIN);
 	assert_int_equal(fake_kubo_pin(r->fake, 0, cid)->type, KUBO_DIRECT);
 	return overtaken;
 }
 
-static void a_guard_is_pinned_again_if_an_order_overtakes_its_removal(void **state UNUSED)
+static void an_anchor_is_pinned_again_if_an_order_overtakes_its_removal(void **state UNUSED)
 {
 	unsigned overtaken = 0;
 
 	for (int64_t after_us = 0; after_us < 8 * US_PER_S; after_us += US_PER_S / 2)
-		overtaken += overtake_the_removal_of_a_guard(after_us);
+		overtaken += overtake_the_removal_of_an_anchor(after_us);
 	assert_true(overtaken > 0);
 }
 
@@ -713,7 +713,7 @@ int main(void)
 		cmocka_unit_test(nor_when_it_could_not_be_put_back_before_the_new_request),
 		cmocka_unit_test(a_removal_that_is_refused_tells_nothing_that_kubo_did_not_tell),
 		cmocka_unit_test(a_direct_pin_that_was_put_back_may_be_covered_again),
-		cmocka_unit_test(a_guard_is_pinned_again_if_an_order_overtakes_its_removal),
+		cmocka_unit_test(an_anchor_is_pinned_again_if_an_order_overtakes_its_removal),
 		cmocka_unit_test(a_users_direct_pin_serves_a_direct_request_and_stays),
 	};
 	return cmocka_run_group_tests_name("role/worker_removals", tests, NULL, NULL);

@@ -49,7 +49,7 @@ static void a_stray_on_a_paused_node_is_charged_while_it_is_there(void **state U
 	assert_int_equal(charged_bytes(r, "ada"), 0);
 }
 
-static void a_measured_stray_counts_as_pinned_once_its_node_is_resumed(void **state UNUSED)
+static void an_unordered_copy_counts_as_pinned_once_its_node_is_resumed(void **state UNUSED)
 {
 	CLEANUP(roles_free)
 	struct roles *r = stray_on_a_resting_node(PEER_PAUSED, KUBO_RECURSIVE, false);
@@ -85,7 +85,7 @@ static void a_direct_stray_is_charged_only_to_a_direct_pin(void **state UNUSED)
 	}
 }
 
-static struct roles *measured_stray(void)
+static struct roles *charged_stray(void)
 {
 	struct roles *r = stray_on_a_resting_node(PEER_PAUSED, KUBO_RECURSIVE, false);
 
@@ -95,7 +95,7 @@ static struct roles *measured_stray(void)
 
 static void each_owner_pays_for_a_stray_while_it_has_a_pin(void **state UNUSED)
 {
-	CLEANUP(roles_free) struct roles *r = measured_stray();
+	CLEANUP(roles_free) struct roles *r = charged_stray();
 	const uint64_t bytes = charged_bytes(r, "ada");
 	const struct ulid id = roles_pin(r, "bob", 1, NULL);
 
@@ -112,7 +112,7 @@ static void each_owner_pays_for_a_stray_while_it_has_a_pin(void **state UNUSED)
 static void the_charge_follows_a_stray_after_a_clock_jump(void **state UNUSED)
 {
 	for (int days = -1; days <= 1; days += 2) {
-		CLEANUP(roles_free) struct roles *r = measured_stray();
+		CLEANUP(roles_free) struct roles *r = charged_stray();
 		const uint64_t bytes = charged_bytes(r, "ada");
 
 		r->ahead = days * US_PER_DAY;
@@ -127,7 +127,7 @@ static void the_charge_follows_a_stray_after_a_clock_jump(void **state UNUSED)
 
 static void a_stray_stays_charged_after_a_month_of_downtime(void **state UNUSED)
 {
-	CLEANUP(roles_free) struct roles *r = measured_stray();
+	CLEANUP(roles_free) struct roles *r = charged_stray();
 	const uint64_t bytes = charged_bytes(r, "ada");
 
 	roles_rest(r, 30 * US_PER_DAY);
@@ -159,7 +159,7 @@ static size_t checked_rows(struct roles *r)
 
 static void a_stray_has_a_sound_row_until_it_is_gone(void **state UNUSED)
 {
-	CLEANUP(roles_free) struct roles *r = measured_stray();
+	CLEANUP(roles_free) struct roles *r = charged_stray();
 
 	assert_int_equal(checked_rows(r), 1);
 	fake_kubo_lose_pin(r->fake, 0, roles_text(r, 1));
@@ -172,7 +172,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_stray_that_is_kept_for_a_pin_is_charged),
 		cmocka_unit_test(a_stray_on_a_paused_node_is_charged_while_it_is_there),
-		cmocka_unit_test(a_measured_stray_counts_as_pinned_once_its_node_is_resumed),
+		cmocka_unit_test(an_unordered_copy_counts_as_pinned_once_its_node_is_resumed),
 		cmocka_unit_test(a_stray_is_no_longer_charged_when_its_node_dies),
 		cmocka_unit_test(a_direct_stray_is_charged_only_to_a_direct_pin),
 		cmocka_unit_test(each_owner_pays_for_a_stray_while_it_has_a_pin),

@@ -18,10 +18,10 @@ store_fixture = declare_dependency(
 store_contracts = [backend_contract]
 full_if_sanitized = get_option('b_sanitize') == 'none' ? [] : ['full']
 have_threads = ['change', 'list', 'queue'] # over a cluster the others only wait for answers
-foreach t : ['audit', 'care', 'change', 'documents', 'event_log', 'failure', 'harm', 'list', 'list_all', 'orphans', 'queue', 'recount', 'scan', 'state']
+foreach t : ['audit', 'care', 'change', 'documents', 'event_log', 'failure', 'damage_index', 'list', 'list_all', 'orphans', 'queue', 'recount', 'scan', 'state']
   exe = executable('store_' + t + '_contract', 'store_' + t + '_contract.c',
     dependencies: [store_fixture, failing_store, threads] + (t in ['audit', 'documents'] ? [service] : [])
-      + (t == 'harm' ? [role_attention] : []))
+      + (t == 'damage_index' ? [role_attention] : []))
   store_contracts += exe
   foreach kind : ['mem', 'loose', 'rocksdb']
     test('store_' + t + '/' + kind, exe, args: kind, timeout: 120,

@@ -3,8 +3,8 @@
 #include "role/api/settings.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "service/pins/pin_list.h"
+#include "store/damage_index.h"
 #include "store/derive.h"
-#include "store/harm.h"
 #include "store/shown.h"
 
 #define COUNT_EXACT 10000

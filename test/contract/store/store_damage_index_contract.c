@@ -1,7 +1,7 @@
-/* store_harm_contract.c -- the lists of lost and damaged CIDs, and the attention list that reads them. */
+/* store_damage_index_contract.c -- the lists of lost and damaged CIDs, and the attention list that reads them. */
 #include "lib/failing_store.h"
 #include "role/attention/attention.h"
-#include "store/harm.h"
+#include "store/damage_index.h"
 #include "store_fixture.h"
 
 #define NONE ((struct slice){ 0 })
@@ -53,12 +53,12 @@ static struct slice pin_on(struct fixture *fx, unsigned n, const char *owner, ui
 	return cid;
 }
 
-static size_t listed(struct fixture *fx, enum harm_list list)
+static size_t listed(struct fixture *fx, enum damage_index list)
 {
 	struct slice_list cids;
 	struct err err;
 
-	MUST(store_harmed(fx->store, list, NONE, 1000, fx->mem, &cids, &err));
+	MUST(store_damage_index(fx->store, list, NONE, 1000, fx->mem, &cids, &err));
 	return cids.n;
 }
 
@@ -82,21 +82,21 @@ static size_t lost_pins(struct fixture *fx, const char *owner)
 	return n;
 }
 
-static void a_cid_is_listed_while_it_is_harmed(void **state)
+static void a_cid_is_listed_while_it_is_lost_or_damaged(void **state)
 {
 	struct fixture *fx = *state;
 	const struct slice cid = pin_on(fx, 0, "a", 2);
 
 	lose(fx, cid, 1);
-	assert_int_equal(listed(fx, HARM_LOST) + listed(fx, HARM_DAMAGE), 0);
+	assert_int_equal(listed(fx, INDEX_LOST) + listed(fx, INDEX_DAMAGED), 0);
 	report(fx, cid, 2, CHECK_SKIPPED);
-	assert_int_equal(listed(fx, HARM_LOST), 0);
-	assert_int_equal(listed(fx, HARM_DAMAGE), 1);
+	assert_int_equal(listed(fx, INDEX_LOST), 0);
+	assert_int_equal(listed(fx, INDEX_DAMAGED), 1);
 	report(fx, cid, 2, CHECK_DAMAGED);
-	assert_int_equal(listed(fx, HARM_LOST), 1);
+	assert_int_equal(listed(fx, INDEX_LOST), 1);
 	assert_sound(fx);
 	report(fx, cid, 2, CHECK_REPAIRED);
-	assert_int_equal(listed(fx, HARM_LOST) + listed(fx, HARM_DAMAGE), 0);
+	assert_int_equal(listed(fx, INDEX_LOST) + listed(fx, INDEX_DAMAGED), 0);
 	assert_sound(fx);
 }
 
@@ -127,7 +127,7 @@ static void a_store_of_an_earlier_release_gets_the_lists_from_a_repair(void **st
 {
 	struct fixture *fx = *state;
 	const struct slice cid = pin_on(fx, 0, "a", 1);
-	const struct peer_open row = { .peer_no = harm_peer_no(HARM_LOST), .cid = cid };
+	const struct peer_open row = { .peer_no = damage_index_peer_no(INDEX_LOST), .cid = cid };
 	struct store_write write = { .table = TABLE_PEER_OPEN, .kind = WRITE_DELETE, .row = &row };
 	struct err err;
 	size_t wrong;
@@ -137,10 +137,10 @@ static void a_store_of_an_earlier_release_gets_the_lists_from_a_repair(void **st
 	write.version = (uint64_t)fx->clock.now_us;
 	MUST(fx->backend->ops->write(fx->backend, &write, 1, &err));
 	fx->clock.now_us += US_PER_S;
-	assert_int_equal(listed(fx, HARM_LOST), 0);
+	assert_int_equal(listed(fx, INDEX_LOST), 0);
 	assert_sound(fx);
 	MUST(store_repair(fx->store, &cid, 1, false, &wrong, &err));
-	assert_int_equal(listed(fx, HARM_LOST), 1);
+	assert_int_equal(listed(fx, INDEX_LOST), 1);
 }
 
 /* ---- the attention list ---- */
@@ -260,7 +260,7 @@ int main(int argc, char **argv)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, fixture_setup, fixture_teardown)
 	static const struct CMUnitTest tests[] = {
-		CASE(a_cid_is_listed_while_it_is_harmed),
+		CASE(a_cid_is_listed_while_it_is_lost_or_damaged),
 		CASE(the_filter_finds_the_lost_pins_of_one_owner_and_of_all),
 		CASE(a_store_of_an_earlier_release_gets_the_lists_from_a_repair),
 		CASE(a_backlog_neither_hides_a_lost_pin_nor_adds_a_read),

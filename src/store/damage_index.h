@@ -1,5 +1,5 @@
 /*
- * harm.h -- the lists of CIDs whose content is lost or damaged, and whether a pin is lost.
+ * damage_index.h -- the lists of CIDs whose content is lost or damaged, and whether a pin is lost.
  *
  * A list is derived like the open copies of a peer, and stored as those of a peer number that no node has.
  * It may name a CID that is sound again, so readers decide from the CID's view.
@@ -9,24 +9,26 @@
 #include "store/derive.h"
 #include "store/store.h"
 
-enum harm_list {
-	HARM_LOST,   /* a request may have no whole copy left */
-	HARM_DAMAGE, /* a desired copy is damaged, or could not be checked */
-	HARM_LISTS
+enum damage_index {
+	INDEX_LOST,    /* a request may have no whole copy left */
+	INDEX_DAMAGED, /* a desired copy is damaged, or could not be checked */
+	DAMAGE_INDEXES
 };
 
 /* Sets the key of a CID's row in a list, and returns whether the row must exist.  Pure. */
-bool derive_harm(const struct folded_view *view, enum harm_list list, struct peer_open *out);
+bool derive_damage_row(const struct folded_view *view, enum damage_index list,
+		       struct peer_open *out);
 
 /* The `peer_no` of a list's rows. */
-static inline uint32_t harm_peer_no(enum harm_list list)
+static inline uint32_t damage_index_peer_no(enum damage_index list)
 {
 	return (uint32_t)INT32_MAX - (uint32_t)list;
 }
 
 /* Up to `limit` CIDs of a list, in order, after `after` (empty: from the first). */
-bool store_harmed(struct store *store, enum harm_list list, struct slice after, size_t limit,
-		  struct arena *mem, struct slice_list *out, struct err *err) MUST_CHECK;
+bool store_damage_index(struct store *store, enum damage_index list, struct slice after,
+			size_t limit, struct arena *mem, struct slice_list *out,
+			struct err *err) MUST_CHECK;
 
 /* False if the row alone shows that the pin is not lost. */
 static inline bool row_may_be_lost(const struct owner_pin *row)

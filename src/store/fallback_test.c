@@ -1,4 +1,4 @@
-#include "store/stranded.h"
+#include "store/fallback.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,13 +8,13 @@
 #include <cmocka.h>
 
 /* Two whole copies lie in the zone "a". */
-static void a_copy_is_stranded_only_if_no_other_request_pays_for_it(void **state UNUSED)
+static void a_copy_is_a_fallback_only_if_no_other_request_pays_for_it(void **state UNUSED)
 {
 	static const struct {
 		const char *zone, *others_zone; /* NULL: there is no other request */
 		enum pin_mode others_mode;
 		int32_t minimum, maximum, others_maximum;
-		unsigned pinned, stranded;
+		unsigned pinned, fallback;
 	} cases[] = {
 		{ "a", NULL, PIN_RECURSIVE, 3, 3, 0, 2, 0 },
 		{ "b", NULL, PIN_RECURSIVE, 1, 1, 0, 0, 1 },
@@ -62,10 +62,10 @@ static void a_copy_is_stranded_only_if_no_other_request_pays_for_it(void **state
 		const struct folded_view folded = { .view = &view,
 						    .requests = requests,
 						    .n_requests = cases[i].others_zone ? 2 : 1 };
-		const struct stranded s = stranded_of(
+		const struct fallback s = fallback_of(
 			&folded, &requests[0], (struct peer_zones){ nodes, 2 }, cases[i].pinned);
 
-		assert_int_equal(s.copies, cases[i].stranded);
+		assert_int_equal(s.copies, cases[i].fallback);
 		assert_int_equal(s.size, s.copies ? 7 : 0);
 	}
 }
@@ -73,8 +73,8 @@ static void a_copy_is_stranded_only_if_no_other_request_pays_for_it(void **state
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_copy_is_stranded_only_if_no_other_request_pays_for_it),
+		cmocka_unit_test(a_copy_is_a_fallback_only_if_no_other_request_pays_for_it),
 	};
 
-	return cmocka_run_group_tests_name("store/stranded", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("store/fallback", tests, NULL, NULL);
 }

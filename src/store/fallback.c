@@ -1,4 +1,4 @@
-#include "store/stranded.h"
+#include "store/fallback.h"
 
 #include <limits.h>
 
@@ -42,11 +42,11 @@ static unsigned paid_by(const struct cid_view *view, const struct request *other
 	return n;
 }
 
-struct stranded stranded_of(const struct folded_view *f, const struct request *r,
+struct fallback fallback_of(const struct folded_view *f, const struct request *r,
 			    struct peer_zones zones, unsigned pinned)
 {
 	const unsigned least = r->revision->rf_min > 1 ? (unsigned)r->revision->rf_min : 1;
-	struct stranded s = { 0 };
+	struct fallback s = { 0 };
 
 	for (size_t i = 0; i < f->view->n_copies && pinned < least; i++) {
 		const struct copy *c = &f->view->copies[i];
@@ -64,10 +64,11 @@ struct stranded stranded_of(const struct folded_view *f, const struct request *r
 	}
 	if (s.copies > 0 && s.copies > most_copies(r) - pinned)
 		s.copies = most_copies(r) - pinned;
-	return s.copies > 0 ? s : (struct stranded){ 0 };
+	return s.copies > 0 ? s : (struct fallback){ 0 };
 }
 
-bool stranded_any(const struct cid_view *view, const struct request *r, struct peer_zones zones)
+bool fallback_is_needed(const struct cid_view *view, const struct request *r,
+			struct peer_zones zones)
 {
 	CLEANUP(arena_free) struct arena *mem = NULL;
 	struct folded_view folded;
@@ -81,5 +82,5 @@ bool stranded_any(const struct cid_view *view, const struct request *r, struct p
 	mem = arena_new();
 	folded = view_fold(view, 0, mem);
 	pinned = request_copies(r, view->copies, view->n_copies, zones, 0).pinned;
-	return stranded_of(&folded, r, zones, pinned).copies > 0;
+	return fallback_of(&folded, r, zones, pinned).copies > 0;
 }

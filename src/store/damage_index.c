@@ -1,4 +1,4 @@
-#include "store/harm.h"
+#include "store/damage_index.h"
 
 #include <assert.h>
 
@@ -25,33 +25,35 @@ static bool has_separate_requests(const struct folded_view *f)
 	return false;
 }
 
-static bool puts_on_list(const struct folded_view *f, const struct copy *c, enum harm_list list)
+static bool puts_on_list(const struct folded_view *f, const struct copy *c, enum damage_index list)
 {
 	if (!c->desired)
 		return false;
-	if (list == HARM_DAMAGE)
+	if (list == INDEX_DAMAGED)
 		return copy_is_damaged(c) || copy_status(c).health == COPY_UNCHECKED;
 	if (!copy_is_lost(c) && !copy_is_damaged(c))
 		return false;
 	return !has_whole_copy(f->view, c->mode) || has_separate_requests(f);
 }
 
-bool derive_harm(const struct folded_view *view, enum harm_list list, struct peer_open *out)
+bool derive_damage_row(const struct folded_view *view, enum damage_index list,
+		       struct peer_open *out)
 {
-	assert(list < HARM_LISTS);
-	*out = (struct peer_open){ .peer_no = harm_peer_no(list), .cid = view->view->cid };
+	assert(list < DAMAGE_INDEXES);
+	*out = (struct peer_open){ .peer_no = damage_index_peer_no(list), .cid = view->view->cid };
 	for (size_t i = 0; i < view->view->n_copies; i++)
 		if (puts_on_list(view, &view->view->copies[i], list))
 			return true;
 	return false;
 }
 
-bool store_harmed(struct store *store, enum harm_list list, struct slice after, size_t limit,
-		  struct arena *mem, struct slice_list *out, struct err *err)
+bool store_damage_index(struct store *store, enum damage_index list, struct slice after,
+			size_t limit, struct arena *mem, struct slice_list *out, struct err *err)
 {
 	struct peer_open *rows;
 
-	if (!store_open_copies(store, harm_peer_no(list), after, limit, mem, &rows, &out->n, err))
+	if (!store_open_copies(store, damage_index_peer_no(list), after, limit, mem, &rows, &out->n,
+			       err))
 		return false;
 	out->at = arena_new_array(mem, struct slice, out->n);
 	for (size_t i = 0; i < out->n; i++)
