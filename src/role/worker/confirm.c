@@ -191,7 +191,7 @@ static bool resume(struct node *node, struct confirmation *c, struct err *err)
 	struct task *task = c->task;
 
 	stop_waiting(c);
-	if (node->state != NODE_UP || node->troubled || node->gc == GC_RUNNING) {
+	if (node->state != NODE_UP || node->troubled || node->gc.phase == GC_RUNNING) {
 		node_queue(node, task);
 		return true;
 	}

@@ -11,6 +11,8 @@
  * none; until they have, removals go on.  A node that is lost meanwhile gives it up: the others,
  * which take its copies, must be able to make room.
  */
+#include <assert.h>
+
 #include "base/counted.h"
 #include "base/log.h"
 #include "role/worker/node.h"
@@ -21,7 +23,7 @@
 static bool any_running(const struct worker *w)
 {
 	for (unsigned i = 0; i < w->n_nodes; i++)
-		if (w->nodes[i]->gc != GC_NONE && w->nodes[i]->state == NODE_UP)
+		if (w->nodes[i]->gc.phase != GC_NONE && w->nodes[i]->state == NODE_UP)
 			return true;
 	return false;
 }
@@ -50,41 +52,65 @@ static bool due(const struct node *node)
 
 	return policy->gc_permille > 0 && node->capacity_bytes > 0 &&
 	       node->used_bytes / 1000 > node->capacity_bytes / 1000 * policy->gc_permille / 1000 &&
-	       clock_wall_us(node->worker->options.clock) - node->gc_at > policy->gc_pause_us &&
+	       clock_wall_us(node->worker->options.clock) - node->gc.ended_at >
+		       policy->gc_pause_us &&
 	       !any_running(node->worker);
 }
 
 static void compare_first(struct node *node)
 {
 	log_info("garbage collection on node %s: checking its pins first", node->peer_id);
-	node->gc = GC_COMPARING;
-	node->gc_until = node_mono_us(node) + COMPARING_MAX_US;
-	node->gc_compared_at = 0;
+	node->gc.phase = GC_COMPARING;
+	node->gc.until = node_mono_us(node) + COMPARING_MAX_US;
+	node->gc.compared_at = 0;
 	node->compare_at = 0;
 }
 
 void gc_count(struct node *node, struct task *t)
 {
-	node->n_untried -= t->untried;
+	node->counts.untried -= t->untried;
 	t->untried = !t->has_pin && copy_awaits_repin(&t->copy);
-	node->n_untried += t->untried;
+	node->counts.untried += t->untried;
+}
+
+static void recount(void *ctx, struct task *t)
+{
+	struct task_counts *counts = ctx;
+
+	counts->rescue += t->rescue;
+	counts->untried += t->untried;
+	counts->missing += t->missing;
+	counts->damaged += t->damaged;
+}
+
+/* With a count that is too low, a collection would delete the blocks of a lost pin. */
+static void assert_counts(struct node *node)
+{
+	struct task_counts counts = { 0 };
+
+	journal_each(&node->journal, recount, &counts);
+	assert(counts.rescue == node->counts.rescue);
+	assert(counts.untried == node->counts.untried);
+	assert(counts.missing == node->counts.missing);
+	assert(counts.damaged == node->counts.damaged);
 }
 
 /* Assignments that are still to be read from the store may be such copies. */
 static bool may_have_untried(const struct node *node)
 {
-	return node->n_untried > 0 || node->syncing;
+	return node->counts.untried > 0 || node->syncing;
 }
 
 /* Is all that the comparison found pinned again, as far as it can be, and has all else that waited
  * had its try? */
 static bool has_compared(const struct node *node)
 {
-	if (node->gc_compared_at == 0 || node->n_rescues > 0 || atomic_load(&node->loans) > 0)
+	if (node->gc.compared_at == 0 || node->counts.rescue > 0 ||
+	    atomic_load(&node->gc.loans) > 0)
 		return false;
 	if (may_have_untried(node))
 		return false;
-	return node->gc_compared_at + node->worker->policy.stall_us <= node_mono_us(node) ||
+	return node->gc.compared_at + node->worker->policy.stall_us <= node_mono_us(node) ||
 	       (node->turn.n_fresh == 0 && !node_is_trying(node));
 }
 
@@ -92,37 +118,37 @@ static bool has_compared(const struct node *node)
 static void drain(struct node *node)
 {
 	log_info("garbage collection on node %s: waiting for its fetches to finish", node->peer_id);
-	node->gc = GC_DRAINING;
-	node->gc_until = node_mono_us(node) + node->worker->policy.stall_us;
+	node->gc.phase = GC_DRAINING;
+	node->gc.until = node_mono_us(node) + node->worker->policy.stall_us;
 	node_break_off(node, false);
 }
 
 static void give_up(struct node *node, const char *why)
 {
 	log_warn("garbage collection on node %s was skipped: %s", node->peer_id, why);
-	node->gc = GC_NONE;
-	node->gc_failed = true;
-	node->gc_at = node_wall_us(node); /* the next one that is due comes later, too */
+	node->gc.phase = GC_NONE;
+	node->gc.failed = true;
+	node->gc.ended_at = node_wall_us(node); /* the next one that is due comes later, too */
 }
 
 /* The part of a collection in which nothing is held up yet. */
 static void step_comparing(struct node *node, int64_t *due_us)
 {
 	int64_t now = node_mono_us(node);
-	int64_t tried_at = node->gc_compared_at + node->worker->policy.stall_us;
+	int64_t tried_at = node->gc.compared_at + node->worker->policy.stall_us;
 
 	if (has_compared(node)) {
 		drain(node);
-	} else if (node->gc_until <= now && node->n_untried > 0 && node->disk_full) {
+	} else if (node->gc.until <= now && node->counts.untried > 0 && node->disk_full) {
 		give_up(node,
 			"its disk is too full to restore lost pins, whose blocks a collection "
 			"would delete; free some space on it");
-	} else if (node->gc_until <= now) {
+	} else if (node->gc.until <= now) {
 		give_up(node,
 			"the inventory check or the repair of lost pins did not finish in time");
 	} else {
-		*due_us = node->gc_until;
-		if (node->gc_compared_at > 0 && tried_at > now && tried_at < *due_us)
+		*due_us = node->gc.until;
+		if (node->gc.compared_at > 0 && tried_at > now && tried_at < *due_us)
 			*due_us = tried_at;
 	}
 }
@@ -130,48 +156,52 @@ static void step_comparing(struct node *node, int64_t *due_us)
 bool gc_step(struct node *node, int64_t *due_us, struct err *err)
 {
 	*due_us = INT64_MAX;
-	if (node->state != NODE_UP && (node->gc == GC_COMPARING || node->gc == GC_DRAINING))
+	if (node->state != NODE_UP &&
+	    (node->gc.phase == GC_COMPARING || node->gc.phase == GC_DRAINING))
 		give_up(node, "the node is unreachable");
 	if (node->state != NODE_UP)
 		return true;
-	if (node->gc == GC_NONE && (ordered(node) || due(node))) {
+	if (node->gc.phase == GC_NONE && (ordered(node) || due(node))) {
+		assert_counts(node);
 		compare_first(node);
 		*due_us = node_mono_us(node); /* this step's comparison has been */
 		return true;
 	}
-	if (node->gc == GC_DRAINING && node->n_untried > 0) {
+	if (node->gc.phase == GC_DRAINING && node->counts.untried > 0) {
 		compare_first(
 			node); /* a loss has turned up meanwhile, and nothing is fetched now */
 		*due_us = node_mono_us(node);
 		return true;
 	}
-	if (node->gc == GC_COMPARING)
+	if (node->gc.phase == GC_COMPARING)
 		step_comparing(node, due_us);
-	if (node->gc != GC_DRAINING)
+	if (node->gc.phase != GC_DRAINING)
 		return true;
-	if (node->gc_until <= node_mono_us(node))
+	if (node->gc.until <= node_mono_us(node))
 		node_break_off(node, true);
 	else
-		*due_us = node->gc_until;
+		*due_us = node->gc.until;
 	if (node->n_calls > 0)
 		return true;
-	node->gc = GC_RUNNING;
-	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_GC }, &node->gc_op, err);
+	assert_counts(node);
+	assert(node->counts.untried == 0);
+	node->gc.phase = GC_RUNNING;
+	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_GC }, &node->gc.op, err);
 }
 
 void gc_done(struct node *node, const struct kubo_done *done)
 {
-	node->gc_op = 0;
-	node->gc = GC_NONE;
-	node->gc_at = clock_wall_us(node->worker->options.clock);
-	node->gc_failed = done->outcome != KUBO_OK;
-	node->gc_collected = done->outcome == KUBO_OK ? done->collected : 0;
+	node->gc.op = 0;
+	node->gc.phase = GC_NONE;
+	node->gc.ended_at = clock_wall_us(node->worker->options.clock);
+	node->gc.failed = done->outcome != KUBO_OK;
+	node->gc.collected = done->outcome == KUBO_OK ? done->collected : 0;
 	node->heartbeat_at = 0; /* its space is news */
 	if (done->outcome == KUBO_OK) {
 		space_collected(node);
 		repair_reconsider(node);
 	}
-	if (done->outcome == KUBO_OK && node->n_damaged == 0 && !node->scrub.state.again &&
+	if (done->outcome == KUBO_OK && node->counts.damaged == 0 && !node->scrub.state.again &&
 	    !node->scrub.state.running)
 		scrub_note_corrupt(node, false); /* no pin is known to hold one */
 	if (done->outcome == KUBO_OK)
@@ -179,7 +209,8 @@ void gc_done(struct node *node, const struct kubo_done *done)
 			 counted(done->collected, "block").text);
 	else
 		log_warn("garbage collection on node %s failed: %s%s", node->peer_id, done->text,
-			 node->n_damaged > 0 ? "; Kubo cannot collect while a damaged pin lacks an "
-					       "inner block, so repair or remove such pins"
-					     : "");
+			 node->counts.damaged > 0
+				 ? "; Kubo cannot collect while a damaged pin lacks an "
+				   "inner block, so repair or remove such pins"
+				 : "");
 }

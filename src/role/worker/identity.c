@@ -41,8 +41,8 @@ static void forget_numbers(struct node *node)
 {
 	node->free_bytes = node->used_bytes = node->capacity_bytes = 0;
 	node->measured_at = 0;
-	node->compared_at = node->gc_at = 0;
-	node->foreign = node->surplus = node->lost = node->gc_collected = 0;
+	node->compared_at = node->gc.ended_at = 0;
+	node->foreign = node->surplus = node->lost = node->gc.collected = 0;
 }
 
 /* Leaves all work of a node: what runs is broken off and nobody waits for its end. */
@@ -63,15 +63,16 @@ static void drop_work(struct node *node)
 	journal_init(&node->journal, rand_u64(node->worker->options.rand));
 	LIST_INIT(&node->running);
 	node->n_calls = node->n_fetching = node->n_patient = node->n_dials = node->n_queries = 0;
-	node->n_leaving = node->n_rescues = node->n_untried = 0;
+	node->n_leaving = 0;
+	node->counts = (struct task_counts){ 0 };
 	verify_compared(node, false, 0);
 	w->owed -= node->owed;
 	node->owed = 0;
 	inventory_free(node->inventory);
 	node->inventory = NULL;
 	node->direct_pins = (struct direct_pins){ 0 };
-	node->repo_op = node->gc_op = 0;
-	node->gc = GC_NONE;
+	node->repo_op = node->gc.op = 0;
+	node->gc.phase = GC_NONE;
 	node->syncing = node->subscribed = false;
 	node->peer_no = 0;
 	node->knows_epoch = node->checked = false;
@@ -83,7 +84,7 @@ static void drop_work(struct node *node)
 	space_clear_leftovers(node);
 	sources_free(TAKE(node->sources));
 	node->drop_refusal = NULL;
-	node->n_damaged = node->n_missing = node->n_repairing = 0;
+	node->n_repairing = 0;
 	node->drop_op = node->probe_op = node->empty_block_op = node->unpinned_bytes = 0;
 	node->disk_full = node->drop_wanted = node->dropping = false;
 }

@@ -167,7 +167,7 @@ bool inventory_start(struct node *node, struct err *err)
 	node->inventory->op = op;
 	node->inventory->began_at = node_wall_us(node);
 	node->inventory->epoch = node->epoch;
-	node->inventory->for_gc = node->gc == GC_COMPARING;
+	node->inventory->for_gc = node->gc.phase == GC_COMPARING;
 	node->inventory->salt = rand_u64(node->worker->options.rand);
 	node->inventory->mem = arena_new();
 	return true;
@@ -179,7 +179,7 @@ static void end(struct node *node, int64_t pause_us)
 	const int64_t paced_us = (int64_t)node->inventory->told * US_PER_S / FINDS_PER_SECOND;
 	int64_t soon_us = node->worker->policy.retry.min_us;
 
-	if (node->gc == GC_COMPARING && node->gc_compared_at == 0 && pause_us > soon_us)
+	if (node->gc.phase == GC_COMPARING && node->gc.compared_at == 0 && pause_us > soon_us)
 		pause_us = soon_us;
 	if (node->epoch > 0 && !node->checked && pause_us > soon_us)
 		pause_us = soon_us;
@@ -376,8 +376,8 @@ static void conclude(struct node *node)
 		node->has_strays = inv->has_strays;
 	}
 	verify_compared(node, true, inv->n);
-	if (inv->for_gc && node->gc == GC_COMPARING)
-		node->gc_compared_at = node_mono_us(node);
+	if (inv->for_gc && node->gc.phase == GC_COMPARING)
+		node->gc.compared_at = node_mono_us(node);
 	end(node,
 	    inv->untold ? policy->retry.min_us : inventory_pause_us(policy->compare_us, inv->n));
 }
@@ -460,7 +460,7 @@ static bool repair_copy(struct node *node, struct slice cid, enum pin_mode mode,
 	node_assign(node, &msg);
 	task = journal_find(&node->journal, cid);
 	task->rescue = true;
-	node->n_rescues++;
+	node->counts.rescue++;
 	node_set_missing(node, task, !task->damaged && msg.copy.observed_at <= listed_at);
 	return true;
 }

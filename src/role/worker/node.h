@@ -39,6 +39,22 @@ struct contest { /* of a URL that answers with the peer ID of another */
 	int64_t repeat_at; /* mono */
 };
 
+struct node_collection { /* garbage collection: see gc.c */
+	enum node_gc phase;
+	int64_t until; /* mono; when the comparison is given up, or the fetches are cancelled */
+	int64_t compared_at; /* mono; when its inventory check ended; 0: it has not */
+	atomic_uint loans;   /* worker_lend(); no collection starts while there are any */
+	uint64_t op;
+	int64_t ended_at; /* wall; this and the next two describe the last one */
+	uint64_t collected;
+	bool failed;
+};
+
+struct task_counts {              /* the tasks in the journal that have the flag of the same name */
+	unsigned rescue, untried; /* a collection waits for these */
+	unsigned missing, damaged;
+};
+
 struct node {
 	struct worker *worker;
 	unsigned index;                     /* of the Kubo client */
@@ -126,7 +142,7 @@ struct node {
 	struct scrub scrub;
 	bool deep_ordered;                   /* under the worker's lock */
 	struct scrub_counts verify_scrubbed; /* the counters when the verification began */
-	unsigned n_damaged, n_repairing;     /* tasks */
+	unsigned n_repairing;                /* tasks */
 	bool drop_wanted;                    /* a repair has met a corrupt block */
 	bool drop_found;                     /* the last run of repo/verify has deleted some */
 	bool dropping;                       /* the run of drop_op deletes */
@@ -151,19 +167,8 @@ struct node {
 	struct leftover *leftovers; /* likewise; heap, as the owners */
 	size_t n_leftovers;
 
-	/* collection */
-	enum node_gc gc;
-	int64_t gc_until; /* mono; comparing: then it is given up; draining: then what is being
-			     fetched is broken off */
-	int64_t gc_compared_at; /* mono; when the comparison for it ended; 0: it has not */
-	atomic_uint loans;      /* worker_lend(); no collection starts while there are any */
-	unsigned n_missing;     /* tasks with `missing` */
-	unsigned n_rescues;     /* tasks that no collection may come before */
-	unsigned n_untried;     /* likewise: see gc_count() */
-	uint64_t gc_op;
-	int64_t gc_at; /* wall */
-	uint64_t gc_collected;
-	bool gc_failed;
+	struct node_collection gc;
+	struct task_counts counts;
 
 	uint64_t pinned, unpinned, failed, lost, repaired;
 };
@@ -267,7 +272,7 @@ static inline bool node_trouble(enum kubo_outcome outcome)
 /* A collection keeps fetches from beginning. */
 static inline bool node_gc_holds(const struct node *node)
 {
-	return node->gc == GC_DRAINING || node->gc == GC_RUNNING;
+	return node->gc.phase == GC_DRAINING || node->gc.phase == GC_RUNNING;
 }
 
 #define ROOM_WAIT_US (20 * US_PER_MS) /* until it is looked at again whether there is room */
@@ -538,15 +543,15 @@ void gc_count(struct node *node, struct task *task);
 /* Counts a task among the lost pins that the store may not know of yet, or stops counting it. */
 static inline void node_set_missing(struct node *node, struct task *task, bool missing)
 {
-	node->n_missing -= task->missing;
+	node->counts.missing -= task->missing;
 	task->missing = missing;
-	node->n_missing += task->missing;
+	node->counts.missing += task->missing;
 }
 
 /* No collection waits for the task any more: it has an outcome, or none is wanted. */
 static inline void node_end_rescue(struct node *node, struct task *task)
 {
-	node->n_rescues -= task->rescue;
+	node->counts.rescue -= task->rescue;
 	task->rescue = false;
 }
 

@@ -75,8 +75,8 @@ void node_forget(struct node *node, struct task *t)
 	node_leave_turn(t);
 	node_end_rescue(node, t);
 	node_set_missing(node, t, false);
-	node->n_damaged -= t->damaged;
-	node->n_untried -= t->untried;
+	node->counts.damaged -= t->damaged;
+	node->counts.untried -= t->untried;
 	journal_remove(&node->journal, t);
 }
 
@@ -181,7 +181,7 @@ static bool may_remove(const struct node *node)
 {
 	unsigned fetches = node->n_fetching + node->n_patient;
 
-	if (node->gc == GC_RUNNING || (node->gc == GC_DRAINING && fetches == 0))
+	if (node->gc.phase == GC_RUNNING || (node->gc.phase == GC_DRAINING && fetches == 0))
 		return false;
 	return may_call(node) && node->n_calls - fetches + node->n_confirming < CALLS_MAX;
 }

@@ -43,9 +43,9 @@ void repair_set_error(struct task *t, const char *text)
 
 void repair_count(struct node *node, struct task *t)
 {
-	node->n_damaged -= t->damaged;
+	node->counts.damaged -= t->damaged;
 	t->damaged = t->copy.desired && copy_is_damaged(&t->copy);
-	node->n_damaged += t->damaged;
+	node->counts.damaged += t->damaged;
 	if (t->damaged || !t->copy.desired)
 		node_set_missing(node, t, false);
 }
@@ -53,7 +53,7 @@ void repair_count(struct node *node, struct task *t)
 /* No collection begins before the next attempt, and an ordered check waits for it. */
 static void await_attempt(struct node *node, struct task *t)
 {
-	node->n_rescues += !t->rescue;
+	node->counts.rescue += !t->rescue;
 	t->rescue = true;
 }
 

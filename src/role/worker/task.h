@@ -64,13 +64,13 @@ struct task {
 	bool rescue;     /* its pin was lost, its blocks may be there: no collection before it was
 			    * tried */
 	bool has_pin;    /* its last probe found a pin of the CID */
-	bool untried;    /* it is among the node's n_untried */
+	bool untried;    /* see gc_count() */
 	char *hidden;    /* heap; the name of the user's direct pin that ours hides; NULL: none */
 	bool owed;       /* that pin is gone with ours: it is to be put back */
 	struct kubo_progress furthest; /* of all its fetches */
 	uint64_t used_before;          /* by the node, when its fetch began */
 	uint64_t left_bytes;           /* that were counted as its owner's leftovers */
-	bool damaged;                  /* it is among the node's n_damaged */
+	bool damaged;                  /* see repair_count() */
 	bool repaired;                 /* its damage is gone */
 	bool checked;                  /* its blocks were read after the fetch */
 	bool read_first;               /* as in its assignment */

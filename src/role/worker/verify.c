@@ -111,7 +111,7 @@ void verify_compared(struct node *node, bool complete, uint64_t listed)
 /* One line for all that a check or a burst of confirmations found, once each repair was tried. */
 static void log_repairs(struct node *node)
 {
-	if (node->lost == node->logged_lost || node->inventory || node->n_rescues > 0)
+	if (node->lost == node->logged_lost || node->inventory || node->counts.rescue > 0)
 		return;
 	log_info("node %s lost %s; %" PRIu64 " repaired so far", node->peer_id,
 		 counted(node->lost - node->logged_lost, "pin").text,
@@ -144,6 +144,6 @@ void verify_step(struct node *node)
 	}
 	v->lost = node->lost - node->verify_lost;
 	v->repaired = node->repaired - node->verify_repaired;
-	if (!follow_scrub(node) && v->state == VERIFY_REPAIRING && node->n_rescues == 0)
+	if (!follow_scrub(node) && v->state == VERIFY_REPAIRING && node->counts.rescue == 0)
 		end(node, VERIFY_DONE);
 }

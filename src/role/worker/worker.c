@@ -343,15 +343,15 @@ static void show(struct worker *w)
 			.compared_at = node->compared_at,
 			.free_bytes = node->free_bytes,
 			.used_bytes = node->used_bytes,
-			.gc = node->gc,
-			.gc_at = node->gc_at,
-			.gc_collected = node->gc_collected,
-			.gc_failed = node->gc_failed,
+			.gc = node->gc.phase,
+			.gc_at = node->gc.ended_at,
+			.gc_collected = node->gc.collected,
+			.gc_failed = node->gc.failed,
 			.verification = node->verification,
 			.scrubs = true,
 			.scrubbed = node->scrub.counts,
-			.damaged = node->n_damaged,
-			.missing = node->n_missing,
+			.damaged = node->counts.damaged,
+			.missing = node->counts.missing,
 			.disk_full = node->disk_full,
 			.unpinned_bytes = node->unpinned_bytes,
 		};
@@ -549,7 +549,7 @@ bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 		    shown->disk_full)
 			continue;
 		*out = (struct worker_loan){ w->nodes[i]->options.kubo, w->pin_name, w->nodes[i] };
-		atomic_fetch_add(&out->node->loans, 1);
+		atomic_fetch_add(&out->node->gc.loans, 1);
 	}
 	pthread_mutex_unlock(&w->lock);
 	return out->node != NULL;
@@ -559,7 +559,7 @@ void worker_return(struct worker_loan *loan)
 {
 	if (loan->node) {
 		uploaded_end(loan);
-		atomic_fetch_sub(&loan->node->loans, 1);
+		atomic_fetch_sub(&loan->node->gc.loans, 1);
 		worker_knock(loan->node->worker);
 	}
 	*loan = (struct worker_loan){ 0 };

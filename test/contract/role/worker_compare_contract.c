@@ -356,9 +356,9 @@ static void a_pin_made_after_the_listing_does_not_count_as_lost(void **state UNU
 	roles_run(r, 2 * US_PER_S);
 	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_PINNED);
 	assert_non_null(node->inventory);
-	while (node->inventory || node->n_rescues > 0) {
+	while (node->inventory || node->counts.rescue > 0) {
 		roles_run(r, 10 * US_PER_MS);
-		assert_int_equal(node->n_missing, 0);
+		assert_int_equal(node->counts.missing, 0);
 	}
 }
 

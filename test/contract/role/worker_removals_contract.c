@@ -6,7 +6,7 @@
 static void collect_until(struct roles *r, enum node_gc gc)
 {
 	assert_int_equal(worker_order_gc(r->worker, PEER), WORKER_GC_ORDERED);
-	while (r->worker->nodes[0]->gc != gc)
+	while (r->worker->nodes[0]->gc.phase != gc)
 		work(r, 10 * US_PER_MS);
 }
 
@@ -227,10 +227,10 @@ static void one_node_collects_at_a_time(void **state UNUSED)
 		fake_kubo_knobs(r->fake, n)->latency_us = US_PER_S;
 	assert_int_equal(worker_order_gc(r->worker, nodes[0]->peer_no), WORKER_GC_ORDERED);
 	work(r, 20 * US_PER_MS);
-	assert_int_not_equal(nodes[0]->gc, GC_NONE);
+	assert_int_not_equal(nodes[0]->gc.phase, GC_NONE);
 	r->worker->gc_peer = nodes[1]->peer_no;
-	while (nodes[0]->gc != GC_NONE) {
-		assert_int_equal(nodes[1]->gc, GC_NONE);
+	while (nodes[0]->gc.phase != GC_NONE) {
+		assert_int_equal(nodes[1]->gc.phase, GC_NONE);
 		work(r, 10 * US_PER_MS);
 	}
 	work(r, 5 * US_PER_S);
@@ -250,10 +250,10 @@ static void the_others_collect_while_a_node_that_drained_is_lost(void **state UN
 	roles_run(r, 40 * US_PER_S); /* each gets a block now and then */
 	assert_int_equal(worker_order_gc(r->worker, nodes[0]->peer_no), WORKER_GC_ORDERED);
 	roles_run(r, US_PER_S);
-	assert_int_equal(nodes[0]->gc, GC_DRAINING);
+	assert_int_equal(nodes[0]->gc.phase, GC_DRAINING);
 	fake_kubo_knobs(r->fake, 0)->hang = true;
 	roles_run(r, US_PER_MIN);
-	assert_int_equal(nodes[0]->gc, GC_NONE);
+	assert_int_equal(nodes[0]->gc.phase, GC_NONE);
 	assert_int_equal(worker_order_gc(r->worker, nodes[1]->peer_no), WORKER_GC_ORDERED);
 	roles_run(r, US_PER_MIN);
 	assert_int_equal(fake_kubo_seen(r->fake, 1)->calls[KUBO_REPO_GC], 1);
@@ -268,7 +268,7 @@ static void nor_does_one_that_is_lost_while_it_collects_hold_them_up(void **stat
 	collect_until(r, GC_RUNNING);
 	fake_kubo_knobs(r->fake, 0)->hang = true;
 	roles_run(r, US_PER_MIN);
-	assert_int_equal(nodes[0]->gc, GC_RUNNING);
+	assert_int_equal(nodes[0]->gc.phase, GC_RUNNING);
 	assert_int_equal(nodes[0]->state, NODE_DOWN);
 	assert_int_equal(worker_order_gc(r->worker, nodes[1]->peer_no), WORKER_GC_ORDERED);
 	roles_run(r, US_PER_S);
