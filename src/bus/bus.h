@@ -68,6 +68,7 @@ struct bus_msg {
 	struct slice_list origins; /* ASSIGN */
 	int64_t asked_at;          /* ASSIGN: when the newest request for it was made; us */
 	bool read_first; /* ASSIGN: a new pin is reported only after its blocks were read */
+	bool root_first; /* ASSIGN: a direct request shares this recursive copy */
 	struct bus_confirm confirm; /* CONFIRM */
 	struct slice sender_id;     /* STATUS, CONFIRM between processes: a peer id, or empty */
 	struct slice trace;         /* a W3C traceparent, only between processes; may be empty */

@@ -173,6 +173,7 @@ struct bus_msg assignment(const struct copy *copy, struct slice cid, const struc
 			continue;
 		add_origins(&requests[i], &msg.origins);
 		msg.read_first |= slice_eq_str(requests[i].create->reason, CREATE_READ_FIRST);
+		msg.root_first |= requests[i].create->mode < copy->mode;
 		if (requests[i].create->created_at > msg.asked_at)
 			msg.asked_at = requests[i].create->created_at;
 		if (msg.owner.len == 0 || owner_is_lost_found(msg.owner))

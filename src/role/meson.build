@@ -52,6 +52,7 @@ role = declare_dependency(
     'worker/uploaded.c',
     'worker/verify.c',
     'worker/watch.c',
+    'worker/widen.c',
     'worker/worker.c',
     include_directories: inc, dependencies: role_needs),
   include_directories: inc, dependencies: role_needs)

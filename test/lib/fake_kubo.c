@@ -332,6 +332,11 @@ void fake_kubo_withdraw(struct fake_kubo *fake, unsigned node, const char *cid)
 	fake_node_item(settled_node(fake, node), cid)->fetch_us = FAKE_KUBO_NEVER;
 }
 
+void fake_kubo_only_root(struct fake_kubo *fake, unsigned node, const char *cid, bool on)
+{
+	fake_node_item(settled_node(fake, node), cid)->only_root = on;
+}
+
 void fake_kubo_damage(struct fake_kubo *fake, unsigned node, const char *cid,
 		      enum fake_damage damage)
 {

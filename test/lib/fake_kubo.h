@@ -91,6 +91,9 @@ void fake_kubo_lose_repo(struct fake_kubo *fake, unsigned node);
 /* Nobody provides the CID from now on.  The blocks that the node has stay. */
 void fake_kubo_withdraw(struct fake_kubo *fake, unsigned node, const char *cid);
 
+/* While this is on, the node gets no block below the root, so a recursive pin that begins waits for ever. */
+void fake_kubo_only_root(struct fake_kubo *fake, unsigned node, const char *cid, bool on);
+
 /* Damages the root block on the node.  Its pin stays, and only an export notices. */
 enum fake_damage { FAKE_WHOLE, FAKE_MISSING, FAKE_CORRUPT, FAKE_UNDECODABLE };
 void fake_kubo_damage(struct fake_kubo *fake, unsigned node, const char *cid,

@@ -112,12 +112,18 @@ static void finish_add(struct call *call, int64_t now_us)
 	answer_ok(call, now_us);
 }
 
+static bool lacks_children(const struct call *call)
+{
+	return call->op.type == KUBO_RECURSIVE &&
+	       fake_node_item(node_of(call), call->op.cid)->only_root;
+}
+
 /* Kubo gives up on a call without progress; with evenly spaced blocks that is known before. */
 void call_begin_fetch(struct call *call, int64_t fetch_us, int64_t now_us)
 {
 	struct content c = content_of(&call->client->fake->contents, call->op.cid);
 	struct kubo_limits limits = kubo_limits_of(&call->op);
-	bool hang = node_of(call)->knobs.hang;
+	bool hang = node_of(call)->knobs.hang || lacks_children(call);
 	bool stalls = hang || fetch_us < 0 || fetch_us / (int64_t)c.blocks > limits.stall_us;
 	int64_t timeout_us = after(call->started_us, limits.timeout_us);
 
@@ -149,6 +155,7 @@ static void run_pin_add(struct call *call, int64_t now_us)
 	struct fake_node *node = node_of(call);
 	struct kubo_pin *pin = fake_node_pin(node, call->op.cid);
 	struct item *item = fake_node_item(node, call->op.cid);
+	const bool is_local = item->local && item->damage != FAKE_MISSING && !lacks_children(call);
 
 	if (refuse_direct(call, now_us))
 		return;
@@ -157,7 +164,7 @@ static void run_pin_add(struct call *call, int64_t now_us)
 		if (!node->knobs.readd_is_safe)
 			fake_node_drop_pin(node, call->op.cid);
 	}
-	if (item->local && item->damage != FAKE_MISSING && !node->knobs.hang) {
+	if (is_local && !node->knobs.hang) {
 		finish_add(call, now_us);
 		return;
 	}

@@ -22,6 +22,7 @@ struct content {
 struct item { /* of one CID on one node */
 	const char *cid;
 	int64_t fetch_us;
+	bool only_root; /* fake_kubo_only_root() */
 	bool local;
 	enum fake_damage damage;
 };

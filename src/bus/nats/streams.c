@@ -172,7 +172,8 @@ const char *nats_message_id(const struct bus_msg *msg, struct arena *mem)
 	if (msg->topic == BUS_PIN_REQUEST)
 		return arena_printf(mem, "%s:%" PRId64 ":%u", text, msg->due_at, msg->cause);
 	if (msg->topic == BUS_PIN_ASSIGN)
-		return arena_printf(mem, "%s:%u:%" PRIu64, text, msg->peer_no, c->gen);
-	return arena_printf(mem, "%s:%u:%" PRIu64 ":%u", text, msg->peer_no, c->state_gen,
-			    c->state);
+		return arena_printf(mem, "%s:%u:%" PRIu64 "%s", text, msg->peer_no, c->gen,
+				    msg->root_first ? ":root" : "");
+	return arena_printf(mem, "%s:%u:%" PRIu64 ":%u%s", text, msg->peer_no, c->state_gen,
+			    c->state, copy_stated_holding(c) == HOLDS_ROOT ? ":root" : "");
 }

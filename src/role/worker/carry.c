@@ -28,11 +28,14 @@ bool node_report(struct node *node, struct task *t, enum copy_state state, struc
 {
 	struct copy *c = &t->copy;
 	int64_t now = node_wall_us(node), latest = now + node->worker->policy.retry.max_us;
+	const bool is_unfinished = state != COPY_PINNED && state != COPY_UNPINNED;
+	const bool has_root = is_unfinished && t->root.held && !t->damaged;
+	struct copy report;
 
 	/* Above all that is known, and dated by the clock: above what was forgotten too. */
 	copy_restamp(c, copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now);
 	if (state != COPY_PINNED)
-		copy_set_holding(c, HOLDS_NOTHING);
+		copy_set_holding(c, has_root ? HOLDS_ROOT : HOLDS_NOTHING);
 	c->state = (uint8_t)state;
 	c->state_gen = c->gen;
 	c->observed_at = now;
@@ -40,7 +43,10 @@ bool node_report(struct node *node, struct task *t, enum copy_state state, struc
 	 * after it: a time by a clock that was ahead must not go out beside one by this. */
 	if (c->next_at > latest)
 		c->next_at = latest;
-	return node_report_copy(node, cid_slice(&t->cid), c, err);
+	report = *c;
+	if (has_root)
+		report.size = t->root.size;
+	return node_report_copy(node, cid_slice(&t->cid), &report, err);
 }
 
 /* ---- calls ---------------------------------------------------------------------------- */
@@ -49,6 +55,8 @@ static bool takes_slot(const struct task *t)
 {
 	if (t->step == TASK_REPAIRING)
 		return repair_reads_first(t);
+	if (t->step == TASK_READING_ROOT || t->step == TASK_SIZING_ROOT)
+		return true;
 	return t->step == TASK_PROBING || t->step == TASK_FETCHING;
 }
 
@@ -116,12 +124,14 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 	t->told_pinning = t->checked = false;
 	t->grows = true; /* until a look tells otherwise */
 	t->progress = (struct kubo_progress){ 0 };
+	t->root.fetching = widen_pins_root_first(t);
 	if (t->hidden)
 		pin_name_over(own, t->hidden, over);
 	return node_start(node, t, TASK_FETCHING,
 			  (struct kubo_op){ .kind = KUBO_PIN_ADD,
-					    .type = t->copy.mode == PIN_DIRECT ? KUBO_DIRECT
-									       : KUBO_RECURSIVE,
+					    .type = t->copy.mode == PIN_DIRECT || t->root.fetching
+							    ? KUBO_DIRECT
+							    : KUBO_RECURSIVE,
 					    .name = t->hidden ? over : own,
 					    .local_only = owner_is_lost_found(t->owner),
 					    .stall_us = node->worker->policy.stall_us },
@@ -266,7 +276,7 @@ bool node_fail(struct node *node, struct task *t, enum copy_failure failure, con
 
 	if (t->lost && c->desired && failure == FAILURE_STALLED && !t->damaged)
 		repair_mark(node, t, "the node has lost the pin and its blocks");
-	t->to_judge = false;
+	t->to_judge = t->root.checked = false;
 	node_end_rescue(node, t);
 	node->failed += failure != FAILURE_DENIED;
 	if (c->attempts < UINT16_MAX)
@@ -369,6 +379,7 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 	if (theirs || !t->owed)
 		hide(t, theirs && !node->worker->policy.take_adopted ? done->pin.name : NULL);
 	t->copy.adopted = false;
+	widen_probed(t);
 	if (t->was_pinned) {
 		t->was_pinned = false;
 		t->lost = true;
@@ -381,7 +392,9 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 		return false;
 	if (denied)
 		return node_fail(node, t, FAILURE_DENIED, denied, err);
-	return t->to_judge ? allowed(node, t, err) : fetch(node, t, err);
+	if (t->to_judge)
+		return allowed(node, t, err);
+	return widen_check_is_due(t) ? widen_check(node, t, err) : fetch(node, t, err);
 }
 
 /* Our pin is gone.  The user's own that it hid, if any, comes back. */
@@ -483,6 +496,8 @@ static bool after_cancel(struct node *node, struct task *t, const struct kubo_do
 static bool after_fetch(struct node *node, struct task *t, const struct kubo_done *done,
 			struct err *err)
 {
+	if (t->root.fetching && (done->outcome == KUBO_OK || done->outcome == KUBO_ALREADY_PINNED))
+		return node_begin(node, t, err);
 	t->fetched = done->outcome == KUBO_OK;
 	/* Kubo does not check the blocks that it has, so a fetch alone proves no repair. */
 	if (done->outcome == KUBO_OK && (repair_is_due(node, t) || t->anchored))
@@ -606,6 +621,9 @@ static bool go_on(struct node *node, struct task *t, const struct kubo_done *don
 	case TASK_NARROWING:
 	case TASK_UNANCHORING:
 		return narrow_done(node, t, done, err);
+	case TASK_READING_ROOT:
+	case TASK_SIZING_ROOT:
+		return widen_done(node, t, done, err);
 	case TASK_WAITING:
 	case TASK_CONFIRMING:
 		break;

@@ -5,7 +5,7 @@
  * are there, queue.c takes assignments and gives turns, carry.c carries tasks out, origins.c dials,
  * denied.c refuses some, watch.c looks after running fetches, gc.c collects, inventory.c compares,
  * verify.c runs and reports an ordered comparison, measure.c measures sizes, scrub.c checks blocks,
- * repair.c repairs them, narrow.c makes copies direct, space.c notices a full disk, sources.c
+ * repair.c repairs them, narrow.c makes copies direct and widen.c recursive, space.c notices a full disk, sources.c
  * looks for blocks on other nodes, and confirm.c confirms other copies before a removal.
  * All of it runs in the worker's thread.
  */
@@ -450,6 +450,22 @@ bool narrow_unanchor(struct node *node, struct task *task, struct err *err) MUST
 /* A call of one of its steps has ended. */
 bool narrow_done(struct node *node, struct task *task, const struct kubo_done *done,
 		 struct err *err) MUST_CHECK;
+
+/* ---- widen.c: from a direct pin to a recursive one --------------------------------------- */
+
+/* Takes over what a new assignment says about the root block. */
+void widen_assign(struct task *task);
+/* The task's probes have found no pin of the assigned mode. */
+void widen_probed(struct task *task);
+/* True if the task's next fetch is to pin only the root. */
+bool widen_pins_root_first(const struct task *task);
+/* True if the root must be read before the task's next fetch. */
+bool widen_check_is_due(const struct task *task);
+/* Starts that read. */
+bool widen_check(struct node *node, struct task *task, struct err *err) MUST_CHECK;
+/* A call of one of its steps has ended. */
+bool widen_done(struct node *node, struct task *task, const struct kubo_done *done,
+		struct err *err) MUST_CHECK;
 
 /* ---- space.c: a full disk, and what failed fetches leave on it ---------------------------- */
 

@@ -95,13 +95,19 @@ static void answer_newer(struct node *node, struct task *t)
 /* Somebody asked for it since: his origins may be what was missing. */
 static void take_requests(struct node *node, struct task *t, const struct bus_msg *msg)
 {
+	const bool is_root_new = msg->root_first && !t->root.wanted && !t->root.held;
+
 	if (msg->asked_at <= t->asked_at)
 		return;
 	task_set_requests(t, msg);
-	if (t->step == TASK_FETCHING)
+	if (t->step == TASK_FETCHING && is_root_new) { /* the blocks that have arrived stay */
+		t->renewed = true;
+		kubo_cancel(node->worker->options.kubo, t->op);
+	} else if (t->step == TASK_FETCHING) {
 		node_dial_origins(node, t);
-	else if (!t->op)
+	} else if (!t->op) {
 		node_queue(node, t);
+	}
 }
 
 void node_assign(struct node *node, const struct bus_msg *msg)
@@ -135,8 +141,11 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 	}
 	measure_assign(node, msg->cid, &msg->copy);
 	recent_forget(&node->scrub.queue, &t->cid);
+	if (msg->copy.mode > t->copy.mode) /* a missing recursive pin is no loss then */
+		t->was_pinned = false;
 	t->was_pinned = t->was_pinned || copy_state(&msg->copy) == COPY_PINNED;
 	task_assign(t, msg);
+	widen_assign(t);
 	repair_count(node, t);
 	gc_count(node, t);
 	t->to_judge = false;

@@ -187,6 +187,7 @@ void task_set_requests(struct task *task, const struct bus_msg *msg)
 	task->owner = keep(msg->owner);
 	task->asked_at = msg->asked_at;
 	task->read_first = msg->read_first;
+	task->root.wanted = msg->root_first;
 	task->origins = (struct slice_list){ .at = xcalloc(msg->origins.n, sizeof(struct slice)),
 					     .n = msg->origins.n };
 	for (size_t i = 0; i < msg->origins.n; i++)

@@ -26,6 +26,16 @@ enum task_step {
 	TASK_ANCHORING,  /* the steps of narrow.c */
 	TASK_NARROWING,
 	TASK_UNANCHORING,
+	TASK_READING_ROOT, /* the steps of widen.c */
+	TASK_SIZING_ROOT,
+};
+
+struct task_root {    /* the root block of a copy whose order is not carried out yet: see widen.c */
+	bool wanted;  /* `root_first` of the assignment */
+	bool held;    /* a pin protects it */
+	bool checked; /* it was read in this attempt */
+	bool fetching; /* the running fetch is only for the root */
+	uint64_t size; /* 0: not known */
 };
 
 struct task {
@@ -80,6 +90,7 @@ struct task {
 	bool anchored;    /* narrow.c has pinned its anchor */
 	bool doubts_mode; /* it ends without a report unless our pin is recursive */
 	bool keeps_dag;   /* the copy cannot be made direct */
+	struct task_root root;
 	struct confirmation *confirmation; /* of a removal, for its current turn; see confirm.c */
 };
 
