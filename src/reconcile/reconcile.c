@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "model/cid.h"
 #include "reconcile/drain.h"
+#include "reconcile/excess.h"
 #include "reconcile/reserve.h"
 #include "reconcile/step.h"
 #include "reconcile/unexplained.h"
@@ -223,6 +224,21 @@ static bool can_revive(const struct spot *spot)
 	return is_survivor(spot) && spot->peer->wish == PLACE_ACTIVE;
 }
 
+/* The good copies, apart from that of `without`, which may be NULL. */
+static struct other_copies count_good(const struct step *s, const struct demand *d,
+				      const struct spot *without)
+{
+	struct other_copies n = { 0 };
+
+	for (const struct spot *spot = s->spots; spot < s->spots + s->n_spots; spot++) {
+		if (spot == without || !is_good(s, spot))
+			continue;
+		n.all++;
+		n.allowed += demand_allows(d, spot->peer);
+	}
+	return n;
+}
+
 /* A survivor is desired again while a request lacks its minimum, because the repair of the other
  * copies may never succeed.  The placement sees it as desired already, and so stays as it is. */
 static void revive_survivors(struct step *s)
@@ -233,15 +249,16 @@ static void revive_survivors(struct step *s)
 	for (const struct spot *spot = s->spots; spot < end; spot++)
 		any |= can_revive(spot);
 	for (const struct demand *d = s->demands; any && d < s->demands + s->n_demands; d++) {
-		int32_t pinned = 0;
+		const struct other_copies good = count_good(s, d, NULL);
 
 		if (d->keeps_only) /* it picks survivors itself */
 			continue;
-		for (const struct spot *spot = s->spots; spot < end; spot++)
-			pinned += is_good(s, spot) && demand_allows(d, spot->peer);
-		for (struct spot *spot = s->spots;
-		     spot < end && (pinned == 0 || pinned < d->rf_min); spot++)
-			spot->revived |= can_revive(spot) && demand_allows(d, spot->peer);
+		if (good.allowed >= (unsigned)d->rf_min)
+			continue;
+		for (struct spot *spot = s->spots; spot < end; spot++)
+			spot->revived |=
+				can_revive(spot) &&
+				!copy_is_excess(d->rf_max, demand_allows(d, spot->peer), good);
 	}
 }
 
@@ -291,6 +308,31 @@ static bool is_drained_find(const struct step *s, const struct spot *spot)
 	if (!spot->found || s->n_demands == 0)
 		return false;
 	return spot->peer && spot->peer->wish == PLACE_DRAINING;
+}
+
+/* Whether it is a whole copy without a place, which every demand can do without (excess.h). */
+static bool is_excess(const struct step *s, const struct spot *spot)
+{
+	if (spot->wanted || spot->unexplained)
+		return false;
+	if (!is_good(s, spot) && !(is_stray(spot) && is_survivor(spot)))
+		return false;
+	for (const struct demand *d = s->demands; d < s->demands + s->n_demands; d++)
+		if (!d->satisfied && !copy_is_excess(d->rf_max, demand_allows(d, spot->peer),
+						     count_good(s, d, spot)))
+			return false;
+	return true;
+}
+
+/* Copies on nodes that are being drained go first. */
+static void give_up_excess(struct step *s)
+{
+	struct spot *const end = s->spots + s->n_spots;
+
+	for (struct spot *spot = s->spots; spot < end; spot++)
+		spot->gone |= leaving(spot) && is_excess(s, spot);
+	for (struct spot *spot = s->spots; spot < end; spot++)
+		spot->gone |= is_excess(s, spot);
 }
 
 /* Marks the copies that go now.  This changes nothing about where the others shall be: they were
@@ -631,6 +673,7 @@ struct reconcile_plan reconcile_step(const struct reconcile_view *view,
 	demands_place(&s);
 	demands_judge(&s);
 	give_up(&s);
+	give_up_excess(&s);
 
 	s.desired = arena_new_array(mem, struct copy, s.n_spots);
 	s.publish = arena_new_array(mem, uint32_t, s.n_spots);

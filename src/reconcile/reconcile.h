@@ -9,7 +9,7 @@
  *    answer, unless no request wants the CID any more.  (Where its worker said that there
  *    is none, nothing is kept: lost and not needed, or failed on a peer that is leaving.)
  *  - No copy is given up while any request has fewer than its minimum, even on a peer
- *    that this request does not allow (rule R11), unless drain.h allows it.
+ *    that this request does not allow (rule R11), unless drain.h or excess.h allows it.
  *  - No copy is given up that no record explains (rule R17; unexplained.h).
  *  - Shown its own result, it writes nothing and forgets nothing (design rule R9).
  *  - Two planners shown the same view decide alike but for the generation number.

@@ -151,7 +151,7 @@ struct owner_pin derive_owner_pin(const struct folded_view *view, const struct r
 	enum pin_status status =
 		request_copies_status(request, count, now->now_us, now->expiring_us);
 	struct owner_pin row = request_row(request, count, status);
-	const struct fallback fallback = fallback_of(view, request, now->zones, count.pinned);
+	const struct fallback fallback = fallback_of(view, request, now->zones, count);
 
 	assert(request_has_row(request));
 	row.copies = (uint16_t)(row.copies + fallback.copies);

@@ -42,13 +42,19 @@ static unsigned paid_by(const struct cid_view *view, const struct request *other
 	return n;
 }
 
-struct fallback fallback_of(const struct folded_view *f, const struct request *r,
-			    struct peer_zones zones, unsigned pinned)
+static bool has_all_copies(const struct request *r, struct request_copies own)
 {
-	const unsigned least = r->revision->rf_min > 1 ? (unsigned)r->revision->rf_min : 1;
+	if (r->revision->rf_max == REPLICAS_EVERYWHERE)
+		return own.pinned > 0 && own.pinned >= own.desired;
+	return own.pinned >= most_copies(r);
+}
+
+struct fallback fallback_of(const struct folded_view *f, const struct request *r,
+			    struct peer_zones zones, struct request_copies own)
+{
 	struct fallback s = { 0 };
 
-	for (size_t i = 0; i < f->view->n_copies && pinned < least; i++) {
+	for (size_t i = 0; i < f->view->n_copies && !has_all_copies(r, own); i++) {
 		const struct copy *c = &f->view->copies[i];
 
 		if (!is_whole_elsewhere(c, r, zones))
@@ -62,8 +68,8 @@ struct fallback fallback_of(const struct folded_view *f, const struct request *r
 
 		s.copies -= paid < s.copies ? paid : s.copies;
 	}
-	if (s.copies > 0 && s.copies > most_copies(r) - pinned)
-		s.copies = most_copies(r) - pinned;
+	if (s.copies > 0 && s.copies > most_copies(r) - own.pinned)
+		s.copies = most_copies(r) - own.pinned;
 	return s.copies > 0 ? s : (struct fallback){ 0 };
 }
 
@@ -73,14 +79,16 @@ bool fallback_is_needed(const struct cid_view *view, const struct request *r,
 	CLEANUP(arena_free) struct arena *mem = NULL;
 	struct folded_view folded;
 	bool possible = false;
-	unsigned pinned;
+	struct request_copies own;
 
 	for (size_t i = 0; i < view->n_copies; i++)
 		possible |= is_whole_elsewhere(&view->copies[i], r, zones);
 	if (!possible || view->n_facts == 0)
 		return false;
+	own = request_copies(r, view->copies, view->n_copies, zones, 0);
+	if (own.pinned > 0 && (int32_t)own.pinned >= r->revision->rf_min)
+		return false;
 	mem = arena_new();
 	folded = view_fold(view, 0, mem);
-	pinned = request_copies(r, view->copies, view->n_copies, zones, 0).pinned;
-	return fallback_of(&folded, r, zones, pinned).copies > 0;
+	return fallback_of(&folded, r, zones, own).copies > 0;
 }

@@ -1,9 +1,9 @@
 /*
  * fallback.h -- copies that are kept for a request, on nodes that it does not allow.  Pure.
  *
- * No copy is removed while a request lacks its minimum (rule R11).  One that no other request pays for is
- * therefore kept for such a request.  It is charged to it, counts in its quota and is served to it
- * (rule R14), but does not make it pinned.  The same holds for a copy that is kept without an order on any node.
+ * A request that lacks copies where it wants them keeps others, up to its maximum (reconcile/excess.h).  Those that
+ * no other request pays for are charged to it and count in its quota (rule R14), but do not make it pinned.  The
+ * same holds for a copy that is kept without an order, on any node.
  */
 #pragma once
 
@@ -14,10 +14,11 @@ struct fallback {
 	uint64_t size;   /* as in struct request_copies */
 };
 
-/* Those of a request that has `pinned` copies on nodes that it allows. */
+/* Those of a request that has the copies `own` on nodes that it allows. */
 struct fallback fallback_of(const struct folded_view *view, const struct request *request,
-			    struct peer_zones zones, unsigned pinned);
+			    struct peer_zones zones, struct request_copies own);
 
-/* Whether it has any.  It has none in a view that was read without its requests. */
+/* Whether it has any and lacks its minimum, so that they serve its reads.  It has none in a
+ * view that was read without its requests. */
 bool fallback_is_needed(const struct cid_view *view, const struct request *request,
 			struct peer_zones zones);

@@ -19,7 +19,10 @@ static void a_copy_is_a_fallback_only_if_no_other_request_pays_for_it(void **sta
 		{ "a", NULL, PIN_RECURSIVE, 3, 3, 0, 2, 0 },
 		{ "b", NULL, PIN_RECURSIVE, 1, 1, 0, 0, 1 },
 		{ "b", NULL, PIN_RECURSIVE, 3, 3, 0, 0, 2 },
-		{ "b", NULL, PIN_RECURSIVE, 1, 3, 0, 1, 0 },
+		{ "b", NULL, PIN_RECURSIVE, 1, 3, 0, 1, 2 },
+		{ "b", NULL, PIN_RECURSIVE, 1, 2, 0, 1, 1 },
+		{ "b", NULL, PIN_RECURSIVE, 1, 2, 0, 2, 0 },
+		{ "b", NULL, PIN_RECURSIVE, -1, -1, 0, 1, 0 },
 		{ "b", "a", PIN_RECURSIVE, 1, 1, 2, 0, 0 },
 		{ "b", "c", PIN_RECURSIVE, 1, 1, 2, 0, 1 },
 		{ "b", "a", PIN_DIRECT, 1, 1, 2, 0, 1 },
@@ -62,8 +65,9 @@ static void a_copy_is_a_fallback_only_if_no_other_request_pays_for_it(void **sta
 		const struct folded_view folded = { .view = &view,
 						    .requests = requests,
 						    .n_requests = cases[i].others_zone ? 2 : 1 };
-		const struct fallback s = fallback_of(
-			&folded, &requests[0], (struct peer_zones){ nodes, 2 }, cases[i].pinned);
+		const struct fallback s =
+			fallback_of(&folded, &requests[0], (struct peer_zones){ nodes, 2 },
+				    (struct request_copies){ .pinned = cases[i].pinned });
 
 		assert_int_equal(s.copies, cases[i].fallback);
 		assert_int_equal(s.size, s.copies ? 7 : 0);

@@ -63,16 +63,22 @@ static void removal_for(struct sim *sim, unsigned node, int c, const struct wish
 			       ? 1
 			       : w->now.rf_min;
 	unsigned zone = settled ? w->now.zone : 0; /* else either the old or the new one holds */
-	int32_t have = 0;
+	int32_t have = 0, anywhere = 0;
 
 	for (unsigned n = 0; n < SIM_NODES; n++) {
 		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
 		const bool anchored = w->direct && fake_kubo_anchor(sim->kubos, n, sim->texts[c]);
 
-		have += n != node &&
-			(pin || anchored || sim_lost_after_confirmation(sim, (unsigned)c, n)) &&
-			counts(sim, w, zone, n, pin);
+		if (n == node)
+			continue;
+		if (!pin && !anchored && !sim_lost_after_confirmation(sim, (unsigned)c, n))
+			continue;
+		have += counts(sim, w, zone, n, pin);
+		anywhere += counts(sim, w, 0, n, pin);
 	}
+	/* A copy outside the request's zone may also go if its maximum remains in any zones. */
+	if (!counts(sim, w, zone, node, NULL) && w->now.rf_max > 0 && anywhere >= w->now.rf_max)
+		have = anywhere;
 	if (have < need)
 		sim_violated(sim,
 			     "node %u: cid %d is unpinned while %d copies are promised by request "

@@ -8,6 +8,7 @@
 #include "model/version.h"
 #include "planning/wanted.h"
 #include "reconcile/drain.h"
+#include "reconcile/excess.h"
 #include "reconcile/unexplained.h"
 #include "role/coordinator/cluster_ops.h"
 #include "role/coordinator/peer_cache.h"
@@ -448,21 +449,33 @@ static const struct place_peer *own_peer(const struct last_look *l)
 	return NULL;
 }
 
-/* True if every live request has its minimum number of pinned copies among `copies`. */
+/* True if the request can do without the peer's copy, given these other copies. */
+static bool can_do_without(const struct last_look *l, const struct request *r,
+			   const struct copy *copies, size_t n)
+{
+	const struct fact *asked = r->revision;
+	const struct peer_zone own = peer_zone(l->zones, l->peer_no);
+	struct other_copies others = {
+		.allowed = request_copies(r, copies, n, l->zones, l->now_us).pinned
+	};
+
+	if (others.allowed >= (unsigned)(asked->rf_min > 1 ? asked->rf_min : 1))
+		return true;
+	for (size_t i = 0; i < n; i++)
+		others.all += request_use(r, &copies[i]).vouches;
+	if (copy_is_excess(asked->rf_max, request_allows(r, &own), others))
+		return true;
+	return drain_allows_fewer(own_peer(l), l->peers.at, l->peers.n, asked->zones,
+				  asked->peer_tags, has_copy,
+				  &(struct copies_for){ .request = r, .at = copies, .n = n });
+}
+
 static bool copies_suffice(const struct last_look *l, const struct wanted_request *requests,
 			   size_t n_requests, const struct copy *copies, size_t n_copies)
 {
-	for (size_t i = 0; i < n_requests; i++) {
-		const struct request *r = requests[i].request;
-
-		if (requests[i].wanted &&
-		    request_copies(r, copies, n_copies, l->zones, l->now_us).pinned <
-			    (unsigned)(r->revision->rf_min > 1 ? r->revision->rf_min : 1) &&
-		    !drain_allows_fewer(own_peer(l), l->peers.at, l->peers.n, r->revision->zones,
-					r->revision->peer_tags, has_copy,
-					&(struct copies_for){ r, copies, n_copies }))
+	for (size_t i = 0; i < n_requests; i++)
+		if (requests[i].wanted && !can_do_without(l, requests[i].request, copies, n_copies))
 			return false;
-	}
 	return true;
 }
 

@@ -117,6 +117,44 @@ static void a_drain_keeps_the_root_of_a_failed_copy(void **state UNUSED)
 	assert_stays_pinned(r, root, 20);
 }
 
+static unsigned whole_copies(struct roles *r)
+{
+	const char *cid = roles_text(r, 1);
+	unsigned n = 0;
+
+	for (unsigned node = 0; node < r->options.nodes; node++)
+		n += fake_kubo_pin(r->fake, node, cid) && fake_kubo_has(r->fake, node, cid);
+	return n;
+}
+
+/* In each round another copy has rotted unnoticed, and in the last round none has. */
+static void a_pin_without_an_eligible_node_keeps_only_its_maximum(void **state UNUSED)
+{
+	for (unsigned rotten = 0; rotten <= 3; rotten++) {
+		CLEANUP(roles_free)
+		struct roles *r = start(&(struct roles_options){ .nodes = 3, .dags = true });
+		struct slice nowhere = SLICE_LIT("nowhere");
+		const struct ulid id = roles_pin(
+			r, "ada", 1,
+			&(struct pin_ask){ .given = ASK_REPLICAS, .rf_min = 3, .rf_max = 3 });
+
+		roles_run(r, US_PER_MIN);
+		assert_int_equal(whole_copies(r), 3);
+		if (rotten < 3) {
+			fake_kubo_withdraw(r->fake, rotten, roles_text(r, 1));
+			fake_kubo_damage(r->fake, rotten, roles_text(r, 1), FAKE_MISSING);
+		}
+		roles_revise(r, "ada", id,
+			     &(struct pin_ask){ .given = ASK_REPLICAS | ASK_ZONES,
+						.rf_min = 1,
+						.rf_max = 1,
+						.zones = { .at = &nowhere, .n = 1 } });
+		roles_run(r, 20 * US_PER_MIN);
+		assert_int_equal(whole_copies(r), 1);
+		assert_true(charged_bytes(r, "ada") > 0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -125,6 +163,7 @@ int main(void)
 		cmocka_unit_test(a_root_stops_counting_while_its_node_is_dead),
 		cmocka_unit_test(a_lost_root_is_pinned_again_and_a_corrupt_one_does_not_count),
 		cmocka_unit_test(a_drain_keeps_the_root_of_a_failed_copy),
+		cmocka_unit_test(a_pin_without_an_eligible_node_keeps_only_its_maximum),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
