@@ -46,6 +46,7 @@ foreach t : [
   'cid',
   'cluster_pin',
   'copy',
+  'copy_status',
   'duration',
   'excerpt',
   'ipns',
