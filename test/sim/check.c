@@ -523,6 +523,86 @@ static void check_whole(struct sim *sim, const struct truth *t, const struct req
 		sim_violated(sim, "cid %u: a request is pinned with %d whole copies", c, whole);
 }
 
+/* R15: every whole root block that is kept for a direct request counts, whatever becomes of the DAG. */
+static void check_roots(struct sim *sim, const struct truth *t, const struct request *r, unsigned c,
+			const struct peers_seen *peers)
+{
+	if (r->create->mode != PIN_DIRECT)
+		return;
+	for (size_t i = 0; i < t->view.n_copies; i++) {
+		const struct copy *copy = &t->view.copies[i];
+		const unsigned n = node_of(peers, copy->peer_no);
+
+		if (!copy->desired || n == SIM_NODES || sim->dead[n])
+			continue;
+		if (!fake_kubo_pin(sim->kubos, n, sim->texts[c]) ||
+		    !fake_kubo_has(sim->kubos, n, sim->texts[c]))
+			continue;
+		if (!request_use(r, copy).counts && !copy_is_damaged(copy))
+			sim_violated(sim,
+				     "node %u: the root of cid %u does not count for a direct pin",
+				     n, c);
+	}
+}
+
+/* NULL if no request or several want the CID. */
+static const struct request *only_request(const struct truth *t)
+{
+	const struct request *only = NULL;
+
+	for (size_t i = 0; i < t->n; i++) {
+		if (!t->requests[i].wanted)
+			continue;
+		if (only)
+			return NULL;
+		only = t->requests[i].request;
+	}
+	return only;
+}
+
+/* R11 holds back a removal on a paused or draining node.  That copy cannot be desired again, so it vouches for no
+ * other removal either. */
+static bool is_held_back(const struct truth *t, const struct peers_seen *peers)
+{
+	for (size_t i = 0; i < t->view.n_copies; i++) {
+		const unsigned n = node_of(peers, t->view.copies[i].peer_no);
+
+		if (n < SIM_NODES && peers->wish[n] != PEER_ACTIVE &&
+		    copy_is_survivor(&t->view.copies[i]))
+			return true;
+	}
+	return false;
+}
+
+/* R14: while all nodes are up, a settled CID with one request keeps no more whole copies than are charged. */
+static void check_each_copy_charged(struct sim *sim, const struct truth *t, unsigned c,
+				    const struct peers_seen *peers, struct arena *mem)
+{
+	const struct folded_view folded = view_fold(&t->view, 0, mem);
+	const struct request *r = only_request(t);
+	struct peer_zone zones[SIM_NODES];
+	const struct derive_now now = { .zones = zones_of(sim, t, peers, zones),
+					.now_us = sim_wall(sim) };
+	struct owner_pin row;
+	unsigned kept = 0;
+
+	if (!r || !request_has_row(r) || request_is_entry(r)) /* an entry is never charged */
+		return;
+	for (unsigned n = 0; n < SIM_NODES; n++) {
+		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
+
+		if (sim->dead[n])
+			return;
+		if (pin && pin_name_is_ours("pinfold/sim", pin->name) &&
+		    !is_only_root(sim, t, c, pin))
+			kept += fake_kubo_has(sim->kubos, n, sim->texts[c]);
+	}
+	row = derive_owner_pin(&folded, r, &now, NULL);
+	if (kept > usage_level_of(&row).copies && !is_held_back(t, peers))
+		sim_violated(sim, "cid %u: %u copies are kept, and %u are charged", c, kept,
+			     usage_level_of(&row).copies);
+}
+
 /* What the Kubos hold, asked of them and not of the store. */
 static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 			const struct peers_seen *peers)
@@ -614,9 +694,13 @@ static bool check_cid(struct sim *sim, struct store *store, const struct peers_s
 	check_copies(sim, t, c, peers);
 	check_kubos(sim, t, c, peers);
 	check_charged(sim, t, c, peers, mem);
-	for (size_t i = 0; i < t->n; i++)
-		if (t->requests[i].request->life == REQUEST_LIVE)
-			check_whole(sim, t, t->requests[i].request, c, peers);
+	check_each_copy_charged(sim, t, c, peers, mem);
+	for (size_t i = 0; i < t->n; i++) {
+		if (t->requests[i].request->life != REQUEST_LIVE)
+			continue;
+		check_whole(sim, t, t->requests[i].request, c, peers);
+		check_roots(sim, t, t->requests[i].request, c, peers);
+	}
 	if (!store_repair(store, &cid, 1, true, &wrong, err))
 		return false;
 	if (wrong > 0)

@@ -45,6 +45,7 @@ static int usage(FILE *out)
 
 static bool run_seed(const struct run *run, struct sim *sim, uint64_t seed, bool trace)
 {
+	sim_watch_plans(sim);
 	return run->restore ? sim_run_restore(sim, seed, trace)
 			    : sim_run(sim, seed, run->scenario, trace);
 }

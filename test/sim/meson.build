@@ -5,7 +5,8 @@ sim_world = declare_dependency(
     'restore.c', 'sim.c', 'sim_bus.c', 'sim_cluster.c', 'sim_kubo.c', 'users.c', 'world.c',
     include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, wire, role_billing]),
   include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, wire, role_billing, allocator])
-pinfold_sim = executable('pinfold-sim', 'main.c', 'scenarios.c', dependencies: sim_world)
+pinfold_sim = executable('pinfold-sim', 'main.c', 'scenarios.c', 'check_tenants.c', dependencies: sim_world,
+  link_args: '-Wl,--wrap=shortlist_step')
 
 test('sim quarter', find_program('quarter_test.py'),
   args: [executable('sim-quarter', 'quarter.c', dependencies: [sim_world, role_billing]),
@@ -27,7 +28,7 @@ foreach name : ['two-owners', 'drain', 'silent-loss', 'dead-peer', 'ttl', 'renew
   'repeated', 'lost-row', 'cancel', 'foreign-pins',
   'unfetchable', 'deny', 'all-damaged', 'damaged-witness', 'unnoticed-rot', 'old-kubo',
   'lost-node', 'survivor', 'allow-fewer',
-  'narrowing']
+  'narrowing', 'neighbours', 'excess']
   test('sim scenario ' + name, pinfold_sim, args: ['--scenario', name, '--count', sanitized ? '1' : '5'],
     suite: 'sim', timeout: 300)
 endforeach

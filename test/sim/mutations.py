@@ -26,6 +26,8 @@ SCENARIOS = {
     "wake": "unheard",
     "rebuilt": "lost-row",
     "confirm": "silent-loss",
+    "excess": "excess",
+    "fallback": "excess",
 }
 
 # The test that tells of a rule which takes a rare schedule: seeds would meet it by luck alone, or
@@ -157,6 +159,13 @@ MUTATIONS = {
              "(spot->peer->health == HEALTH_DEAD && spot->peer->wish != PLACE_PAUSED));", "false);"),
     "damaged": ("R14: a pin that Kubo lists ends the damage", "src/role/worker/carry.c",
                 "\tif (repair_is_due(node, t))\n\t\treturn repair_begin(", "\tif (!t)\n\t\treturn repair_begin("),
+    "root-order": ("R15: an order for the DAG stops the root block from counting", "src/model/copy_status.c",
+                   "if (copy_counts_for(before, PIN_DIRECT))", "if (copy_counts_for(before, PIN_RECURSIVE))"),
+    "root-report": ("R15: the fetch of a DAG stops the root block from counting", "src/role/worker/carry.c",
+                    "is_unfinished && t->root.held && !t->damaged;", "false;"),
+    "excess": ("R14: copies beyond every maximum stay", "src/reconcile/reconcile.c", "give_up_excess(&s);", ""),
+    "fallback": ("R14: copies outside a request's zones are charged only below its minimum", "src/store/fallback.c",
+                 "return own.pinned >= most_copies(r);", "return (int32_t)own.pinned >= r->revision->rf_min;"),
     "floor": ("derived rows of a larger view are dated no higher", "src/store/derive.c",
               "return top.version == version && top.n == 1;", "return top.version >= version;"),
 }

@@ -708,6 +708,80 @@ static void narrowing(struct role_fiber *rf)
 	end(&s);
 }
 
+static struct wish_set any_settings(struct story *s)
+{
+	struct rand *rand = &s->sim->rand.base;
+	struct wish_set set = { .rf_min = 1 + (int32_t)rand_below(rand, 2) };
+
+	set.rf_max = set.rf_min + (int32_t)rand_below(rand, 2);
+	set.priority = (int32_t)rand_below(rand, 3);
+	set.zone = (unsigned)rand_below(rand, SIM_ZONES + 1);
+	return set;
+}
+
+static struct wish *ask_anyhow(struct story *s, unsigned owner, unsigned cid, bool direct)
+{
+	struct wish *w = sim_new_wish(s->sim, owner, cid);
+
+	w->direct = direct;
+	w->now = w->asked = any_settings(s);
+	sim_ask(s->sim, s->pins, w, s->mem);
+	return w;
+}
+
+/* Makes, changes or ends a pin of the second owner, and returns the pin that it has then. */
+static struct wish *call_anyhow(struct story *s, struct wish *w, unsigned cid)
+{
+	const struct wish_set set = any_settings(s);
+
+	if (!w)
+		return ask_anyhow(s, 1, cid, sim_chance(s->sim, 200000));
+	if (sim_chance(s->sim, 500000)) {
+		give_up(s, w);
+		return NULL;
+	}
+	sim_revise(s->sim, s->pins, w, &set, s->mem);
+	return w;
+}
+
+static void neighbours(struct role_fiber *rf)
+{
+	struct story s = begin(rf);
+	struct wish *own[2], *others[2] = { 0 };
+
+	everybody(&s);
+	sim_provide_root(s.sim, NEVER);
+	own[0] = ask_anyhow(&s, 0, NEVER, true);
+	own[1] = ask_anyhow(&s, 0, CLEAN, s.sim->seed % 2);
+	pass(&s, US_PER_MIN);
+	for (unsigned call = 0; call < 20; call++) {
+		const unsigned k = call % 2;
+
+		others[k] = call_anyhow(&s, others[k], own[k]->cid);
+		for (uint64_t left = 1U << rand_below(&s.sim->rand.base, 9); left > 0; left--) {
+			pass(&s, US_PER_S / 4);
+			expect_status(&s, own[0], STATUS_PINNED, 0);
+			expect_status(&s, own[1], STATUS_PINNED, 0);
+		}
+	}
+	end(&s);
+}
+
+static void excess(struct role_fiber *rf)
+{
+	struct story s = begin(rf);
+	struct wish *w;
+
+	everybody(&s);
+	w = ask(&s, 0, CLEAN, SIM_NODES, 0);
+	expect_status(&s, w, STATUS_PINNED, US_PER_MIN);
+	sim_revise(s.sim, s.pins, w,
+		   &(struct wish_set){
+			   .rf_min = 1 + (int32_t)(s.sim->seed % 3), .rf_max = 3, .zone = 1 },
+		   s.mem);
+	end(&s);
+}
+
 const struct sim_scenario sim_scenarios[] = {
 	{ "two-owners", "one copy for two owners goes with the last", { 0 }, two_owners },
 	{ "drain", "a drained peer's copies are elsewhere before they go", { 0 }, drain },
@@ -767,5 +841,13 @@ const struct sim_scenario sim_scenarios[] = {
 	  "a DAG is reduced to its root, which is never unprotected",
 	  { 0 },
 	  narrowing },
+	{ .name = "neighbours",
+	  .what = "a pin stays pinned whatever another owner does with its CID",
+	  .shape = { .zoned = true },
+	  .story = neighbours },
+	{ .name = "excess",
+	  .what = "a pin whose zone is too small keeps only the copies that it is charged for",
+	  .shape = { .zoned = true },
+	  .story = excess },
 };
 const unsigned sim_n_scenarios = ARRAY_LEN(sim_scenarios);

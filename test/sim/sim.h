@@ -331,6 +331,9 @@ void sim_note_write(struct sim *sim, const struct store_write *write);
 /* A pin whose DELETE was answered is neither listed nor billed. */
 void sim_check_deleted(struct sim *sim, const struct wish *w);
 
+/* Has every plan checked against rule R15, in this world (check_tenants.c). */
+void sim_watch_plans(struct sim *sim);
+
 /* ---- lost+found (check_found.c) ---- */
 /* Finds the pins that the restored `store` does not explain. */
 bool sim_note_orphans(struct sim *sim, struct store *store, struct err *err);
@@ -395,7 +398,8 @@ void sim_make_content(struct sim *sim);
 void sim_give_nodes(struct sim *sim); /* to the workers */
 void sim_jump(struct sim *sim);       /* a clock, or all */
 void sim_provide(struct sim *sim, unsigned c);
-void sim_withdraw(struct sim *sim, unsigned c); /* nobody provides it any more */
+void sim_provide_root(struct sim *sim, unsigned c); /* and none of its other blocks */
+void sim_withdraw(struct sim *sim, unsigned c);     /* nobody provides it any more */
 void sim_node_dies(struct sim *sim, unsigned node);
 void sim_trouble_a_kubo(struct sim *sim);
 void sim_calm_kubos(struct sim *sim);

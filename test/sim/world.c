@@ -46,6 +46,14 @@ struct sim_shape sim_some_shape(struct sim *sim)
 	return shape;
 }
 
+void sim_provide_root(struct sim *sim, unsigned c)
+{
+	for (unsigned n = 0; n < SIM_NODES; n++) {
+		fake_kubo_only_root(sim->kubos, n, sim->texts[c], true);
+		fake_kubo_fetch(sim->kubos, n, sim->texts[c], US_PER_S);
+	}
+}
+
 void sim_make_content(struct sim *sim)
 {
 	for (unsigned i = 0; i < SIM_CIDS; i++) {
@@ -70,6 +78,8 @@ void sim_make_content(struct sim *sim)
 		fake_kubo_put_pin(sim->kubos, n, sim->texts[n + SIM_NODES], KUBO_DIRECT,
 				  "my block");
 	}
+	if (!sim->scenario && sim->seed % 5 >= 3)
+		sim_provide_root(sim, SIM_CIDS - 1);
 }
 
 /* Which worker has which node: one each, or as it falls; some nodes twice, at one worker
