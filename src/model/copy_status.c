@@ -237,6 +237,8 @@ struct copy_use copy_use(const struct copy *copy, struct copy_need need)
 
 enum copy_reason copy_reason_to_store(const struct copy *before, enum copy_reason reason)
 {
+	if (copy_is_lost(before)) /* only its worker can end that */
+		return REASON_LOST;
 	if (copy_counts_for(before, PIN_DIRECT))
 		return reason == REASON_LOST ? REASON_LOST : REASON_CHANGED;
 	if (reason == REASON_CHANGED && copy_status(before).holds != HOLDS_NOTHING)

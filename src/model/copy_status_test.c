@@ -223,6 +223,7 @@ static void only_a_loss_changes_whether_a_kept_root_counts(void **state UNUSED)
 					 reason != REASON_LOST &&
 						 copy_counts_for(&before, PIN_DIRECT));
 			assert_false(copy_counts_for(&after, PIN_RECURSIVE));
+			assert_true(copy_is_lost(&after) || !copy_is_lost(&before));
 		}
 	}
 }
