@@ -36,7 +36,7 @@ static unsigned paid_by(const struct cid_view *view, const struct request *other
 		const struct copy *c = &view->copies[i];
 		const struct peer_zone where = peer_zone(zones, c->peer_no);
 
-		if (!copy_is_kept_unordered(c))
+		if (!copy_is_kept_unordered(c) && request_use(other, c).is_charged)
 			n += is_whole_elsewhere(c, r, zones) && request_allows(other, &where);
 	}
 	return n;

@@ -46,6 +46,8 @@ test('sim fetches a failed entry for a tenant after a clock jump', pinfold_sim, 
   timeout: 300)
 test('sim charges the only copy, found on a paused node', pinfold_sim, args: ['--seed', '5296'], suite: 'sim',
   timeout: 300)
+test('sim charges a root that a recursive pin does not pay for', pinfold_sim, args: ['--seed', '188'], suite: 'sim',
+  timeout: 300)
 test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',
   timeout: 0, is_parallel: false)
 # 100,000 seeds on two cores.
