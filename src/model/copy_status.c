@@ -18,7 +18,7 @@ static const struct {
 
 enum copy_check copy_check(const struct copy *copy)
 {
-	if (copy->error.len == 0)
+	if (copy->error.len == 0 || slice_starts_with(copy->error, ONLY_ROOT_TEXT))
 		return CHECK_NONE;
 	for (enum copy_check check = CHECK_INTACT; check <= CHECK_DAMAGED; check++)
 		if (slice_starts_with(copy->error, checks[check].prefix))
@@ -84,6 +84,8 @@ static enum copy_holding holding_of(const struct copy *c, enum copy_report repor
 		return stated == HOLDS_NOTHING ? HOLDS_NOTHING : HOLDS_ROOT;
 	if (report == REPORT_FOUND)
 		return holding_of_mode(copy_found_mode(c));
+	if (slice_starts_with(c->error, ONLY_ROOT_TEXT))
+		return HOLDS_ROOT;
 	if (stated == HOLDS_NOTHING) /* an earlier release has sent or stored the report */
 		return ordered;
 	if (report == REPORT_AHEAD)
@@ -247,6 +249,13 @@ enum copy_reason copy_reason_to_store(const struct copy *before, enum copy_reaso
 }
 
 /* The copy counts for a direct request, although its order is not carried out. */
+static bool is_unsettled_root(const struct copy *c)
+{
+	if (copy_is_survivor(c))
+		return slice_starts_with(c->error, ONLY_ROOT_TEXT);
+	return copy_counts_for(c, PIN_DIRECT) && !copy_settled(c);
+}
+
 static struct copy as_pinned_root(const struct copy *c)
 {
 	struct copy shown = *c;
@@ -280,8 +289,7 @@ static struct copy without_root(const struct copy *c)
 struct copy copy_for_mode(const struct copy *copy, enum pin_mode mode)
 {
 	if (mode == PIN_DIRECT)
-		return copy_counts_for(copy, mode) && !copy_settled(copy) ? as_pinned_root(copy)
-									  : *copy;
+		return is_unsettled_root(copy) ? as_pinned_root(copy) : *copy;
 	if (copy_stated_holding(copy) == HOLDS_ROOT && !copy_is_damaged(copy))
 		return without_root(copy);
 	return *copy;

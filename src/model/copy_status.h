@@ -13,6 +13,10 @@
 #define FOUND_DIRECT   "found as a direct pin"
 #define FOUND_UPLOADED "pinned by an upload"
 
+/* The error text of a refused removal that found a direct pin behind a recursive order.  It is no damage, but
+ * earlier releases would count the copy as a DAG without it. */
+#define ONLY_ROOT_TEXT "damaged: only the root block is pinned"
+
 /* The error text of a damaged copy whose details are not for the reader. */
 #define DAMAGE_SUMMARY "damaged: a block is missing or corrupt"
 

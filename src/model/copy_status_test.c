@@ -82,6 +82,8 @@ static const struct {
 	    SIZED),
 	ROW("a root that could not be removed is charged as a root", "$SRPHZ", "", .gen = GEN,
 	    NOW(PINNED), HELD(ROOT), SIZED),
+	ROW("earlier releases call such a root damaged", "$SRPH", "H", REMOVE, NOW(PINNED),
+	    TEXT(ONLY_ROOT_TEXT)),
 	ROW("a damaged one is not", "H", "H", REMOVE, NOW(PINNED), TEXT(DAMAGE_SUMMARY)),
 	ROW("a removed copy", "", "", REMOVE, NOW(UNPINNED)),
 

@@ -19,7 +19,7 @@ CODECS = (
 )
 WORKER = ("role/worker/",)
 RAW = re.compile(
-    r"\b(COPY_(QUEUED|PINNING|PINNED|ERROR|UNPINNED)|FOUND_(DIRECT|UPLOADED)|state_gen|held_stamp"
+    r"\b(COPY_(QUEUED|PINNING|PINNED|ERROR|UNPINNED)|FOUND_(DIRECT|UPLOADED)|ONLY_ROOT_TEXT|state_gen|held_stamp"
     r"|copy_state|copy_stated_holding|copy_check_prefix|cop(y|ies\[\w+\])(\.|->)(state|held))\b"
 )
 COMMENT = re.compile(r"/\*.*?\*/", re.S)

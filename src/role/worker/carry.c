@@ -429,11 +429,22 @@ static bool has_only_root(const struct task *t)
 	       cid_codec(&t->cid) != CODEC_RAW;
 }
 
+static bool size_is_of_other_mode(const struct task *t)
+{
+	if (copy_stated_holding(&t->copy) == HOLDS_ROOT)
+		return probed_holding(t) == HOLDS_DAG;
+	return has_only_root(t);
+}
+
 static bool remove_pin(struct node *node, struct task *t, bool wanted, struct err *err)
 {
 	if (wanted) { /* said, so that a planner looks again (R9) */
 		if (has_only_root(t) && !copy_is_damaged(&t->copy))
-			repair_mark(node, t, "only the root block is pinned");
+			task_set_error(t, SLICE_LIT(ONLY_ROOT_TEXT));
+		else if (slice_starts_with(t->copy.error, ONLY_ROOT_TEXT))
+			task_set_error(t, (struct slice){ 0 });
+		if (size_is_of_other_mode(t))
+			t->copy.size = 0;
 		copy_set_holding(&t->copy, probed_holding(t));
 		if (!node_report(node, t, COPY_PINNED, err))
 			return false;

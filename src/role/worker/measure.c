@@ -117,8 +117,8 @@ bool measure_add_stored(struct node *node, struct slice cid, struct arena *mem, 
 static bool start(struct node *node, struct task *entry, struct err *err)
 {
 	char text[CID_TEXT_MAX];
-	struct kubo_op op = { .kind = entry->copy.mode == PIN_DIRECT ? KUBO_BLOCK_STAT
-								     : KUBO_DAG_STAT,
+	struct kubo_op op = { .kind = copy_read_mode(&entry->copy) == PIN_DIRECT ? KUBO_BLOCK_STAT
+										 : KUBO_DAG_STAT,
 			      .cid = text };
 
 	cid_text(&entry->cid, 0, text);

@@ -118,7 +118,7 @@ static bool start(struct node *node, struct scrub_reader *reader, const struct s
 	*reader = (struct scrub_reader){ .of = *of,
 					 .gen = msg.copy.gen,
 					 .ordered = reader != node->scrub.readers,
-					 .mode = (enum pin_mode)msg.copy.mode,
+					 .mode = copy_read_mode(&msg.copy),
 					 .started_at = node_mono_us(node),
 					 .may_be_dag = msg.copy.desired &&
 						       msg.copy.mode == PIN_DIRECT &&
@@ -134,6 +134,8 @@ static bool report(struct node *node, const struct bus_msg *msg, enum copy_check
 	struct copy copy = msg->copy, *c = &copy;
 	char text[TASK_ERROR_MAX + 1];
 
+	if (check != CHECK_DAMAGED && slice_starts_with(c->error, ONLY_ROOT_TEXT))
+		return true; /* earlier releases rely on that text */
 	(void)snprintf(text, sizeof(text), "%s%.180s", copy_check_prefix(check), why);
 	c->error = slice_str(text);
 	copy_restamp(c, copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now);

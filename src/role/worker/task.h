@@ -124,6 +124,12 @@ static inline bool copy_backs_off(const struct copy *c)
 	return c->attempts > 0 && c->state_gen == c->gen && c->next_at > 0;
 }
 
+/* The mode in which a pinned copy is read and measured. */
+static inline enum pin_mode copy_read_mode(const struct copy *c)
+{
+	return copy_status(c).holds == HOLDS_ROOT ? PIN_DIRECT : (enum pin_mode)c->mode;
+}
+
 /* True if the node once held this wanted copy, and no attempt to pin it again has shown that its
  * blocks are gone.  A failure that is the node's own, such as a full disk, shows nothing.  Pure. */
 bool copy_awaits_repin(const struct copy *c);
