@@ -2,14 +2,15 @@
 
 #include "model/cid.h"
 
-/* A direct pin is charged for one block, so it cannot take over the charge for a DAG. */
-static bool is_narrowed(const struct amendments *a, const struct request *r)
+/* A direct pin is charged for one block, so it cannot take over the charge for a DAG.  A recursive pin is
+ * not charged until it has its DAG, so it cannot take over the charge for a root. */
+static bool changes_mode(const struct amendments *a, const struct request *r)
 {
 	for (size_t i = 0; i < a->n_requests; i++) {
 		const struct fact *create = a->requests[i].request->create;
 
 		if (create && ulid_cmp(&create->request_id, &r->end->replaced_by) == 0)
-			return r->create && create->mode < r->create->mode && !cid_is_raw(a->cid);
+			return r->create && create->mode != r->create->mode && !cid_is_raw(a->cid);
 	}
 	return false;
 }
@@ -19,7 +20,7 @@ static bool is_undecided(const struct amendments *a, const struct request *r)
 {
 	if (r->life != REQUEST_REPLACED || r->retention == RETENTION_RELEASED)
 		return false;
-	return !slice_eq(r->end->heir_cid, a->cid) || request_is_kept(r) || is_narrowed(a, r);
+	return !slice_eq(r->end->heir_cid, a->cid) || request_is_kept(r) || changes_mode(a, r);
 }
 
 static bool awaits_mark(const struct amendments *a, const struct wanted_request *w)

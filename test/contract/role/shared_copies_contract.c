@@ -117,6 +117,17 @@ static void a_drain_keeps_the_root_of_a_failed_copy(void **state UNUSED)
 	assert_stays_pinned(r, root, 20);
 }
 
+static void a_root_is_charged_while_its_recursive_replacement_fails(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = incomplete_dag(1);
+	const struct ulid root = pin_directly(r);
+	const uint64_t bytes = charged_bytes(r, "ada");
+
+	roles_replace(r, "ada", root, 1, &(struct pin_ask){ .direct = false });
+	roles_run(r, 10 * US_PER_MIN);
+	assert_int_equal(charged_bytes(r, "ada"), bytes);
+}
+
 static unsigned whole_copies(struct roles *r)
 {
 	const char *cid = roles_text(r, 1);
@@ -163,6 +174,7 @@ int main(void)
 		cmocka_unit_test(a_root_stops_counting_while_its_node_is_dead),
 		cmocka_unit_test(a_lost_root_is_pinned_again_and_a_corrupt_one_does_not_count),
 		cmocka_unit_test(a_drain_keeps_the_root_of_a_failed_copy),
+		cmocka_unit_test(a_root_is_charged_while_its_recursive_replacement_fails),
 		cmocka_unit_test(a_pin_without_an_eligible_node_keeps_only_its_maximum),
 	};
 
