@@ -25,15 +25,28 @@ static void settle_as_there(struct restore_result *out, struct ulid id)
 	out->already = true;
 }
 
+/* Whether `live` lasts at least as long as the restored pin would. */
+static bool lasts_as_long(const struct restoring *s, const struct owner_pin *live,
+			  const struct removal *r)
+{
+	const int64_t expires_at = s->expiry.given ? s->expiry.expires_at : r->pin.expires_at;
+
+	if (live->expires_at == 0)
+		return true;
+	if (s->expiry.ttl_us > 0)
+		return live->expires_at - s->now_us >= s->expiry.ttl_us;
+	return expires_at != 0 && live->expires_at >= expires_at;
+}
+
 /* The reserved keys of the metadata are left out, as they are in a pin that was restored. */
-static bool is_equal(const struct owner_pin *live, const struct removal *r,
-		     const struct pin_ask *ask)
+static bool stands_in(const struct restoring *s, const struct owner_pin *live,
+		      const struct removal *r, const struct pin_ask *ask)
 {
 	const unsigned compared = SETTINGS_ALL & ~(unsigned)(SETTING_EXPIRY | SETTING_ORIGINS);
 
 	if (ulid_cmp(&live->request_id, &r->pin.request_id) == 0) /* a renewal beat its expiry */
 		return true;
-	if (live->mode != r->pin.mode)
+	if (live->mode != r->pin.mode || !lasts_as_long(s, live, r))
 		return false;
 	return !(pin_settings_diff(&live->settings, &r->pin.settings) & compared) ||
 	       !(pin_settings_diff(&live->settings, &ask->settings) & compared);
@@ -50,7 +63,7 @@ static bool find_equal(const struct restoring *s, const struct removal *r,
 			&page, err))
 		return false;
 	for (size_t i = 0; i < page.n && !out->already; i++)
-		if (is_equal(&page.rows[i], r, ask))
+		if (stands_in(s, &page.rows[i], r, ask))
 			settle_as_there(out, page.rows[i].request_id);
 	return true;
 }

@@ -16,8 +16,9 @@ struct restore_result {
 
 /*
  * Creates each pin with its settings, through the gate, and prefers the nodes that held it.  Nothing is
- * created for a record that was restored before, or if the owner has an equal pin.  A pin that has passed
- * its expiry is refused unless `expiry` is given.  Records from before `since_us` count as gone.
+ * created for a record that was restored before, or if the owner has an equal pin that lasts at least as
+ * long.  A pin that has passed its expiry is refused unless `expiry` is given.  Records from before
+ * `since_us` count as gone.
  */
 bool pins_restore(struct pins *pins, const struct pins_call *call, const struct removal_ref *refs,
 		  size_t n, struct restore_expiry expiry, int64_t since_us, struct arena *mem,

@@ -1,0 +1,86 @@
+/* Restoring pins, and the content that stays after its pin has ended (rule R17). */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "contract/role/roles.h"
+#include "service/pins/pin_restore.h"
+
+#define SETTLE_US (2 * US_PER_MIN)
+#define ADA       SLICE_LIT("ada")
+
+static struct roles *start(void)
+{
+	struct roles *r = roles_new(&(struct roles_options){ .nodes = 1 });
+
+	removals_keep(r->store);
+	return r;
+}
+
+/* With a `ttl_us` of 0 the pin never expires. */
+static struct ulid pin_for(struct roles *r, unsigned n, int64_t ttl_us)
+{
+	return roles_pin(r, "ada", n, &(struct pin_ask){ .given = ASK_EXPIRY, .ttl_us = ttl_us });
+}
+
+/* Restores the newest record of a pin. */
+static struct restore_result restore(struct roles *r, struct ulid id, struct restore_expiry expiry)
+{
+	const struct removal_query query = {
+		.owner = ADA, .filter = &(struct pin_filter){ 0 }, .id = &id, .limit = 10
+	};
+	const struct pins_call call = { .owner = ADA, .route = SLICE_LIT("restore") };
+	struct removal_ref ref = { .id = id };
+	struct restore_result result;
+	struct removal_page page;
+	struct err err;
+	uint64_t mark;
+
+	assert_true(removals_list(r->store, &query, r->mem, &page, &err));
+	assert_true(page.n > 0);
+	ref.at_us = page.at[page.n - 1].at_us;
+	assert_true(pins_restore(r->pins, &call, &ref, 1, expiry, 0, r->mem, &result, &mark, &err));
+	return result;
+}
+
+static void a_live_pin_stands_in_only_if_it_lasts_as_long(void **state UNUSED)
+{
+	static const struct {
+		int64_t removed_h, live_h; /* 0: it never expires */
+		struct restore_expiry expiry;
+		bool stands_in;
+	} cases[] = {
+		{ .removed_h = 0, .live_h = 0, .stands_in = true },
+		{ .removed_h = 0, .live_h = 2 },
+		{ .removed_h = 2, .live_h = 0, .stands_in = true },
+		{ .removed_h = 2, .live_h = 2, .stands_in = true },
+		{ .removed_h = 2, .live_h = 1 },
+		{ .removed_h = 1, .live_h = 2, .expiry = { .given = true } },
+		{ .removed_h = 1, .live_h = 2, .expiry = { .given = true, .ttl_us = US_PER_DAY } },
+		{ .live_h = 2, .expiry = { .given = true, .ttl_us = US_PER_H }, .stands_in = true },
+	};
+	CLEANUP(roles_free) struct roles *r = start();
+
+	for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct ulid id = pin_for(r, i, cases[i].removed_h * US_PER_H);
+		struct restore_result restored;
+
+		roles_unpin(r, "ada", id);
+		pin_for(r, i, cases[i].live_h * US_PER_H);
+		restored = restore(r, id, cases[i].expiry);
+		assert_int_equal(restored.result.outcome, PINS_DONE);
+		assert_int_equal(restored.already, cases[i].stands_in);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_live_pin_stands_in_only_if_it_lasts_as_long),
+	};
+
+	return cmocka_run_group_tests_name("role/undo", tests, NULL, NULL);
+}
