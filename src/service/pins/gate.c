@@ -187,6 +187,48 @@ static bool find_way_back(struct gate *gate, const struct gate_request *request,
 	return true;
 }
 
+/* Each call makes the budget more exact.  The second one reads the owner's restored pins. */
+static bool read_budget(struct gate *gate, struct err *err)
+{
+	struct byte_budget *budget = &gate->budget;
+	uint64_t unmeasured;
+
+	assert(budget->state != BUDGET_EXACT);
+	budget->state = budget->state == BUDGET_UNREAD ? BUDGET_ESTIMATED : BUDGET_EXACT;
+	if (budget->state == BUDGET_EXACT &&
+	    !restored_sizes_refresh(gate->restored_sizes, gate->store, gate->call->owner, err))
+		return false;
+	if (!gate_bytes_left(gate, &budget->left, err))
+		return false;
+	unmeasured = restored_sizes_sum(gate->restored_sizes, gate->call->owner);
+	budget->left -= unmeasured < budget->left ? unmeasured : budget->left;
+	return true;
+}
+
+static bool budget_covers(const struct byte_budget *budget, uint64_t bytes)
+{
+	return budget->spent <= budget->left && bytes <= budget->left - budget->spent;
+}
+
+static bool check_known_size(struct gate *gate, const struct gate_request *request,
+			     struct gate_verdict *out, struct err *err)
+{
+	const uint64_t bytes = request->ask->known_size;
+
+	if (bytes == 0 || owners_bounds(gate->owners, gate->owner).max_bytes == 0)
+		return true;
+	while (!budget_covers(&gate->budget, bytes)) {
+		if (gate->budget.state == BUDGET_EXACT)
+			return refuse(out, PINS_QUOTA,
+				      "this pin does not fit into the storage quota; remove some "
+				      "pins or ask for a higher quota");
+		if (!read_budget(gate, err))
+			return false;
+	}
+	gate->budget.spent += bytes;
+	return true;
+}
+
 /* A replacement needs no further pin, and neither does a create that has a reservation. */
 static bool check_quota(struct gate *gate, const struct gate_request *request,
 			struct gate_verdict *out, struct err *err)
@@ -240,7 +282,8 @@ bool gate_check(struct gate *gate, const struct gate_request *request, struct ga
 	} checks[] = {
 		{ ENABLED, check_enabled },      { NO_DEBT, check_debt },
 		{ NOT_DENIED, check_deny_list }, { MAY_DELETE, check_may_delete },
-		{ MAY_WRITE, check_may_write },  { IN_QUOTA, check_quota },
+		{ MAY_WRITE, check_may_write },  { IN_QUOTA, check_known_size },
+		{ IN_QUOTA, check_quota },
 	};
 	const unsigned guards =
 		guards_of[request->operation] & (request->replay ? MAY_DELETE | MAY_WRITE : ~0U);

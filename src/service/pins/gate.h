@@ -12,6 +12,7 @@
 
 #include "service/deny.h"
 #include "service/pins/pins.h"
+#include "service/pins/restored_sizes.h"
 
 enum gate_operation {
 	GATE_CREATE,
@@ -23,6 +24,12 @@ enum gate_operation {
 	GATE_OPERATIONS
 };
 
+struct byte_budget { /* for the pins of one call whose sizes are known */
+	enum { BUDGET_UNREAD, BUDGET_ESTIMATED, BUDGET_EXACT } state;
+	uint64_t left;  /* before the call; an estimate may be too low */
+	uint64_t spent; /* by the call; 0 if the owner has no storage quota */
+};
+
 struct gate {
 	struct store *store;
 	struct arena *mem;
@@ -30,12 +37,14 @@ struct gate {
 	/* GATE_IMPORT needs none of these. */
 	const struct pins_options *options;
 	struct owners *owners;
+	struct restored_sizes *restored_sizes;
 	const struct pins_call *call;
 	const struct owner_row *owner;
 	int64_t now_us;
 
 	size_t reserved; /* pins of the owner's quota; the caller passes them to owners_settle() */
 	bool usage_is_fresh;
+	struct byte_budget budget;
 	struct deny_batch deny;
 };
 

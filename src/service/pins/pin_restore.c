@@ -97,6 +97,7 @@ static bool ask_for(const struct restoring *s, const struct removal *r, struct p
 				 .direct = r->pin.mode == PIN_DIRECT,
 				 .allocations = holders_of(s, r),
 				 .read_first = true,
+				 .known_size = r->pin.size,
 				 .has_gateway_history = true,
 				 .given = s->expiry.given ? SETTING_EXPIRY : 0,
 				 .ttl_us = s->expiry.ttl_us };

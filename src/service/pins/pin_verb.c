@@ -31,6 +31,7 @@ bool verb_begin(struct verb_call *v, struct pins *pins, const struct pins_call *
 				 .mem = mem,
 				 .options = &pins->options,
 				 .owners = pins->owners,
+				 .restored_sizes = pins->restored_sizes,
 				 .call = call,
 				 .owner = v->owner,
 				 .now_us = v->now_us };

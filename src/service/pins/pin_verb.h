@@ -20,6 +20,7 @@
 struct pins {
 	struct pins_options options;
 	struct owners *owners;
+	struct restored_sizes *restored_sizes;
 	struct cache *gateway_defaults;
 };
 

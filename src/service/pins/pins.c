@@ -15,6 +15,7 @@ struct pins *pins_new(const struct pins_options *options)
 	if (p->options.rf_max == 0)
 		p->options.rf_max = p->options.rf_min;
 	p->owners = owners_new(options->store, options->clock, &options->bounds);
+	p->restored_sizes = restored_sizes_new();
 	p->gateway_defaults = cache_new(options->clock);
 	return p;
 }
@@ -24,6 +25,7 @@ void pins_free(struct pins *pins)
 	if (!pins)
 		return;
 	owners_free(pins->owners);
+	restored_sizes_free(pins->restored_sizes);
 	cache_free(pins->gateway_defaults);
 	xfree(pins);
 }
@@ -164,6 +166,15 @@ void pins_release(struct pins *pins, struct slice owner, struct pins_reservation
 	reservation->pins = 0;
 }
 
+/* Later calls must count the sizes that the gate has counted for this one. */
+static void note_known_sizes(const struct verb_call *v)
+{
+	for (const struct entry *e = v->entries; e < v->entries + v->n; e++)
+		if (!e->settled && e->result->outcome == PINS_DONE && e->item.ask.known_size > 0)
+			restored_sizes_add(v->pins->restored_sizes, v->call->owner, e->item.id,
+					   e->item.ask.known_size);
+}
+
 bool pins_create(struct pins *pins, const struct pins_call *call, const struct pin_ask *asks,
 		 size_t n, struct arena *mem, struct pins_result *results, uint64_t *mark,
 		 struct err *err)
@@ -184,6 +195,8 @@ bool pins_create(struct pins *pins, const struct pins_call *call, const struct p
 	}
 	v.may_carry_record = true;
 	ok = ok && verb_change(&v, err);
+	if (v.begun && v.gate.budget.spent > 0)
+		note_known_sizes(&v);
 	return verb_finish(&v, ok, mark, err);
 }
 

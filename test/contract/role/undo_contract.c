@@ -76,10 +76,45 @@ static void a_live_pin_stands_in_only_if_it_lasts_as_long(void **state UNUSED)
 	}
 }
 
+static enum pins_outcome restore_as_it_was(struct roles *r, struct ulid id)
+{
+	const struct restore_result restored = restore(r, id, (struct restore_expiry){ 0 });
+
+	assert_false(restored.already);
+	return restored.result.outcome;
+}
+
+/* Each CID has 1,000 bytes. */
+static void a_restored_size_counts_at_once_and_only_once(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start();
+	const struct owner_row quota = { .owner = ADA, .max_bytes = 3500 };
+	struct ulid ids[4], third;
+	struct err err;
+	bool done;
+
+	for (unsigned i = 0; i < ARRAY_LEN(ids); i++)
+		ids[i] = pin_for(r, i, 0);
+	roles_run(r, SETTLE_US);
+	for (unsigned i = 0; i < ARRAY_LEN(ids); i++)
+		roles_unpin(r, "ada", ids[i]);
+	roles_run(r, SETTLE_US);
+	assert_true(pins_set_owner(r->pins, NULL, &quota, &done, &err));
+
+	assert_int_equal(restore_as_it_was(r, ids[0]), PINS_DONE);
+	roles_run(r, SETTLE_US);
+	assert_int_equal(restore_as_it_was(r, ids[1]), PINS_DONE);
+	third = restore(r, ids[2], (struct restore_expiry){ 0 }).result.request_id;
+	assert_int_equal(restore_as_it_was(r, ids[3]), PINS_QUOTA);
+	roles_unpin(r, "ada", third);
+	assert_int_equal(restore_as_it_was(r, ids[3]), PINS_DONE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_live_pin_stands_in_only_if_it_lasts_as_long),
+		cmocka_unit_test(a_restored_size_counts_at_once_and_only_once),
 	};
 
 	return cmocka_run_group_tests_name("role/undo", tests, NULL, NULL);
