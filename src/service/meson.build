@@ -63,6 +63,7 @@ service = declare_dependency(
     'node_findings.c',
     'number_setting.c',
     'op_log.c',
+    'owner_pages.c',
     'owners.c',
     'peer_copies.c',
     'peers.c',

@@ -24,7 +24,15 @@ static const struct column removed_columns[] = {
 	{ .head = ">SIZE", .name = "size", .kind = COLUMN_SIZE },
 	{ .head = "NAME", .name = "name" },
 	{ .head = "RESTORED AS", .name = "restored_as" },
+	{ .head = "OWNER", .name = "owner" },
 };
+
+/* The last column is the owner, which only --all-owners shows. */
+static void print_owned(struct client *client, const json_t *rows, const struct column *columns,
+			size_t n)
+{
+	print_rows(client, rows, columns, n - !is_given(client->in, "all-owners"));
+}
 
 /* ---- finding records ---- */
 
@@ -67,7 +75,7 @@ static enum exit_code print_page(void *ctx, json_t *pins)
 	while (json_array_size(pins) > l->limit - l->shown)
 		json_array_remove(pins, json_array_size(pins) - 1);
 	l->shown += json_array_size(pins);
-	print_rows(l->client, pins, removed_columns, ARRAY_LEN(removed_columns));
+	print_owned(l->client, pins, removed_columns, ARRAY_LEN(removed_columns));
 	return EXIT_DONE;
 }
 
@@ -98,10 +106,11 @@ static bool is(const json_t *object, const char *name, const char *value)
 
 static void note_made(struct restore *r, json_t *id, const json_t *old)
 {
-	json_array_append_new(r->made, json_pack("{sO sO sO* sO}", "id", id, "cid",
+	json_array_append_new(r->made, json_pack("{sO sO sO* sO sO*}", "id", id, "cid",
 						 json_object_get(old, "cid"), "name",
 						 json_object_get(old, "name"), "restored_from",
-						 json_object_get(old, "id")));
+						 json_object_get(old, "id"), "owner",
+						 json_object_get(old, "owner")));
 }
 
 static void take_result(struct restore *r, const json_t *old, const json_t *result)
@@ -120,27 +129,52 @@ static void take_result(struct restore *r, const json_t *old, const json_t *resu
 	}
 }
 
-static enum exit_code restore_records(struct restore *r, json_t *records)
+/* Restores the records from *next on that have one owner, in one call, and moves *next past them. */
+static enum exit_code restore_batch(struct restore *r, const json_t *records, size_t *next)
 {
 	CLEANUP(json) json_t *body = json_copy(r->expiry), *reply = NULL;
+	const size_t first = *next;
+	const char *owner =
+		member(r->client.in->mem, json_array_get(records, first), "owner", NULL);
+	const char *own = r->client.owner;
 	json_t *refs = json_array();
 	enum exit_code code;
 
 	json_object_set_new(body, "refs", refs);
-	if (json_array_size(records) == 0)
-		return EXIT_DONE;
+	for (; *next < json_array_size(records); ++*next) {
+		const json_t *record = json_array_get(records, *next);
+
+		if (owner && !is(record, "owner", owner))
+			break;
+		json_array_append(refs, json_object_get(record, "ref"));
+	}
+	r->client.owner = owner ? owner : own;
+	code = client_call(&r->client, "POST", "/v1/removed/restore", body, &reply);
+	r->client.owner = own;
+	for (size_t i = first; !code && i < *next; i++)
+		take_result(r, json_array_get(records, i),
+			    json_array_get(json_object_get(reply, "results"), i - first));
+	progress_show(&r->progress, json_array_size(r->made), r->refused, -1);
+	if (code != EXIT_FAILED || !owner)
+		return code;
+	/* One owner's policy or rate limit must not stop the restore for the others. */
+	(void)fprintf(stderr, "pinfold: The restore failed for owner %s.\n",
+		      text_cleaned(owner, r->client.in->mem));
+	r->refused += *next - first;
+	return EXIT_DONE;
+}
+
+static enum exit_code restore_records(struct restore *r, json_t *records)
+{
+	enum exit_code code = EXIT_DONE;
+
 	if (is_given(r->client.in, "dry-run")) {
 		r->listed += json_array_size(records);
-		print_rows(&r->client, records, removed_columns, ARRAY_LEN(removed_columns));
+		print_owned(&r->client, records, removed_columns, ARRAY_LEN(removed_columns));
 		return EXIT_DONE;
 	}
-	for (size_t i = 0; i < json_array_size(records); i++)
-		json_array_append(refs, json_object_get(json_array_get(records, i), "ref"));
-	code = client_call(&r->client, "POST", "/v1/removed/restore", body, &reply);
-	for (size_t i = 0; !code && i < json_array_size(records); i++)
-		take_result(r, json_array_get(records, i),
-			    json_array_get(json_object_get(reply, "results"), i));
-	progress_show(&r->progress, json_array_size(r->made), r->refused, -1);
+	for (size_t next = 0; !code && next < json_array_size(records);)
+		code = restore_batch(r, records, &next);
 	return code;
 }
 
@@ -289,6 +323,23 @@ static enum exit_code restore_ref(struct restore *r, const char *ref)
 
 /* ---- the outcome ---- */
 
+static enum exit_code await_pin(struct client *client, const json_t *made, int64_t left_us,
+				json_t **pin)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const char *path = arena_printf(mem, "/v1/pins/%s", member(mem, made, "id", ""));
+	const char *own = client->owner;
+	enum exit_code code;
+
+	client->owner = member(mem, made, "owner", own);
+	if (left_us < US_PER_MS)
+		code = client_call(client, "GET", path, NULL, pin);
+	else
+		code = client_wait(client, path, left_us < WAIT_US ? left_us : WAIT_US, pin);
+	client->owner = own;
+	return code;
+}
+
 /* Gives each new pin its status.  The wait ends when none has come back for a while. */
 static enum exit_code await_pins(struct restore *r, uint64_t *back)
 {
@@ -297,16 +348,10 @@ static enum exit_code await_pins(struct restore *r, uint64_t *back)
 	int64_t until_us = has_timeout ? wait_end(in) : mono_us() + WAIT_US;
 
 	for (size_t i = 0; i < json_array_size(r->made); i++) {
-		CLEANUP(arena_free) struct arena *mem = arena_new();
 		json_t *made = json_array_get(r->made, i);
-		const char *path = arena_printf(mem, "/v1/pins/%s", member(mem, made, "id", ""));
 		const int64_t left_us = until_us - mono_us();
 		CLEANUP(json) json_t *pin = NULL;
-		const enum exit_code code =
-			left_us < US_PER_MS
-				? client_call(&r->client, "GET", path, NULL, &pin)
-				: client_wait(&r->client, path,
-					      left_us < WAIT_US ? left_us : WAIT_US, &pin);
+		const enum exit_code code = await_pin(&r->client, made, left_us, &pin);
 
 		if (code == EXIT_UNREACHABLE)
 			return code;
@@ -336,6 +381,7 @@ static enum exit_code report(struct restore *r, enum exit_code code)
 		{ .head = "CID", .name = "cid" },
 		{ .head = "STATUS", .name = "status", .kind = COLUMN_STATE },
 		{ .head = "NAME", .name = "name" },
+		{ .head = "OWNER", .name = "owner" },
 	};
 	const bool dry_run = is_given(r->client.in, "dry-run");
 	const uint64_t n = dry_run ? r->listed : json_array_size(r->made);
@@ -343,7 +389,7 @@ static enum exit_code report(struct restore *r, enum exit_code code)
 	const enum exit_code waited = code == EXIT_UNREACHABLE ? code : await_pins(r, &back);
 
 	progress_clear(&r->progress);
-	print_rows(&r->client, r->made, columns, ARRAY_LEN(columns));
+	print_owned(&r->client, r->made, columns, ARRAY_LEN(columns));
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "%s %" PRIu64 " pin%s", dry_run ? "Would restore" : "Restored", n,
 		      n == 1 ? "" : "s");
@@ -365,11 +411,16 @@ static enum exit_code report(struct restore *r, enum exit_code code)
 static enum exit_code check_options(struct client *client)
 {
 	const struct invocation *in = client->in;
-	const bool has_filter = *pin_list_query(client, in->n_args) != '\0';
+	const char *query = pin_list_query(client, in->n_args);
+	const bool has_filter = *query && strcmp(query, "&all_owners=true") != 0;
 
 	for (const struct given_option *o = in->given; o < in->given + in->n_given; o++)
 		if (o->value && !o->value[strspn(o->value, ",")])
 			return usage_error(in, "--%s is empty", o->name);
+	if (in->n_args > 0 && is_given(in, "all-owners"))
+		return usage_error(
+			in,
+			"--all-owners cannot be combined with arguments; select a CID with --cid");
 	if (in->n_args > 0)
 		return has_filter ? usage_error(in, "filters cannot be combined with arguments")
 				  : EXIT_DONE;

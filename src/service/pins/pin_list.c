@@ -1,75 +1,46 @@
 #include "service/pins/pin_list.h"
 
-#include "model/multibase.h"
+#include "service/owner_pages.h"
 
-#define OWNERS_PER_PAGE 100 /* bounds the work of a page whose filter matches little */
-
-/* A cursor is the owner's name in base64url, a dot, and store_list()'s cursor within that owner.
- * Without the last part, the page starts at the next owner. */
-struct position {
-	struct slice owner, within;
+struct listing {
+	struct store *store;
+	const struct pin_filter *filter;
+	struct owner_pin *rows;
+	size_t n, limit;
+	struct arena *mem;
 };
 
-static struct slice write_cursor(struct position at, struct arena *mem)
+static bool add_owner(void *ctx, struct slice owner, struct slice *cursor, bool *full,
+		      struct err *err)
 {
-	char owner[MULTIBASE_DIGITS_MAX + 1];
+	struct listing *l = ctx;
+	struct pin_page page;
 
-	multibase_encode_digits('u', at.owner, owner);
-	return slice_str(arena_printf(mem, "%s.%.*s", owner, (int)at.within.len,
-				      at.within.len ? (const char *)at.within.ptr : ""));
-}
-
-static bool read_cursor(struct slice cursor, struct arena *mem, struct position *at,
-			struct err *err)
-{
-	const uint8_t *dot = memchr(cursor.ptr, '.', cursor.len);
-	size_t digits = dot ? (size_t)(dot - cursor.ptr) : 0, len;
-	uint8_t owner[MULTIBASE_BYTES_MAX];
-
-	if (!dot || !multibase_decode_digits('u', SLICE_OF(cursor.ptr, digits), owner, &len, err) ||
-	    !owner_valid(SLICE_OF(owner, len)))
-		return err_set(err, ERR_INVALID,
-			       "The cursor is not valid. Use \"next\" from the previous page.");
-	at->owner = arena_copy(mem, SLICE_OF(owner, len));
-	at->within = SLICE_OF(dot + 1, cursor.len - digits - 1);
+	if (!store_list(l->store, owner, l->filter, *cursor, l->limit - l->n, l->mem, &page, err))
+		return false;
+	for (size_t i = 0; i < page.n; i++)
+		l->rows[l->n++] = page.rows[i];
+	*cursor = page.next;
+	*full = l->n == l->limit;
 	return true;
 }
 
 bool pins_list_by_owner(struct store *store, const struct pin_filter *filter, struct slice cursor,
 			size_t limit, struct arena *mem, struct pin_page *out, struct err *err)
 {
-	struct owner_pin *rows = arena_new_array(mem, struct owner_pin, limit);
-	struct pin_page all = { .rows = rows }, page = { 0 };
-	struct position at = { 0 };
+	struct listing l = { .store = store,
+			     .filter = filter,
+			     .rows = arena_new_array(mem, struct owner_pin, limit),
+			     .limit = limit,
+			     .mem = mem };
+	struct slice next;
 
-	if (cursor.len > 0 && !read_cursor(cursor, mem, &at, err))
+	if (!owner_pages_read(store, cursor, add_owner, &l, mem, &next, err))
 		return false;
-	for (unsigned visited = 0;; visited++) {
-		if (at.within.len == 0) {
-			struct owner_row *next;
-			size_t n;
-
-			if (!store_owners(store, at.owner, 1, mem, &next, &n, err))
-				return false;
-			if (n == 0) {
-				*out = all;
-				return true;
-			}
-			if (all.n == limit || visited == OWNERS_PER_PAGE)
-				break;
-			at.owner = next->owner;
-		}
-		if (!store_list(store, at.owner, filter, at.within, limit - all.n, mem, &page, err))
-			return false;
-		for (size_t i = 0; i < page.n; i++)
-			rows[all.n++] = page.rows[i];
-		at.within = page.next;
-		if (at.within.len > 0)
-			break;
-	}
-	all.more = all.n == limit;
-	all.cut = !all.more;
-	all.next = write_cursor(at, mem);
-	*out = all;
+	*out = (struct pin_page){ .rows = l.rows,
+				  .n = l.n,
+				  .more = next.len > 0 && l.n == limit,
+				  .cut = next.len > 0 && l.n < limit,
+				  .next = next };
 	return true;
 }

@@ -2,6 +2,7 @@
 #include "model/time_text.h"
 #include "role/api/pin_reply.h"
 #include "role/api/settings.h"
+#include "service/owner_pages.h"
 #include "service/pins/pin_restore.h"
 
 /* The time from which records count. */
@@ -28,12 +29,15 @@ static void write_id_if(struct json_writer *w, const char *name, const struct ul
 
 /* ---- GET /v1/removed ---- */
 
-static void write_removal(struct call *c, struct json_writer *w, const struct removal *r)
+static void write_removal(struct call *c, struct json_writer *w, const struct removal *r,
+			  bool with_owner)
 {
 	const struct removal_ref ref = { .at_us = r->at_us, .id = r->pin.request_id };
 
 	json_begin_object(w);
 	v1_write_content(w, &r->pin);
+	if (with_owner)
+		json_key_str(w, "owner", r->pin.owner);
 	json_key_time(w, "removed", r->at_us);
 	json_key_cstr(w, "cause", removal_cause_name(r->cause));
 	write_id_if(w, "replaced_by", &r->replaced_by);
@@ -44,7 +48,6 @@ static void write_removal(struct call *c, struct json_writer *w, const struct re
 
 struct asked {
 	struct query q;
-	struct removal_ref after;
 	struct ulid id;
 	struct removal_query query;
 };
@@ -59,45 +62,49 @@ static bool read_asked(struct call *c, struct asked *a, struct err *err)
 	    !query_one(c->req->query, "id", c->mem, &id, err) ||
 	    !query_one(c->req->query, "since", c->mem, &since, err))
 		return false;
-	if (filter->statuses || a->q.peer.ptr || a->q.all_owners)
-		return err_set(err, ERR_INVALID,
-			       "status, peer and all_owners do not apply to removed pins");
-	if (a->q.cursor.len > 0 && !removal_ref_parse(a->q.cursor, &a->after))
-		return err_set(err, ERR_INVALID,
-			       "The cursor is not valid. Use \"next\" from the previous page.");
+	if (filter->statuses || a->q.peer.ptr)
+		return err_set(err, ERR_INVALID, "status and peer do not apply to removed pins");
 	if (id.ptr && !ulid_parse(id, &a->id, err))
 		return err_wrap(err, "id");
 	if (since.ptr && !time_text_parse(since, &since_us, err))
 		return err_wrap(err, "since");
 	a->query = (struct removal_query){
-		.owner = c->owner,
 		.filter = filter,
 		.id = id.ptr ? &a->id : NULL,
 		.since_us = since_us > kept_since(c) ? since_us : kept_since(c),
-		.after = a->q.cursor.len > 0 ? &a->after : NULL,
 		.limit = (size_t)a->q.limit,
 	};
 	return true;
 }
 
-bool v1_list_removed(struct call *c, struct err *err)
-{
-	struct json_writer w = reply_writer(c);
-	struct removal_page page;
-	struct err why;
-	struct asked a;
+struct listing {
+	struct call *c;
+	struct json_writer w;
+	struct asked asked;
+	size_t n;
+};
 
-	if (!read_asked(c, &a, &why))
-		return reply_error(c, API_INVALID, why.text);
-	if (is_off(c))
-		return true;
-	if (!removals_list(c->api->options.store, &a.query, c->mem, &page, err))
+/* An owner_page_fn. */
+static bool write_owner(void *ctx, struct slice owner, struct slice *cursor, bool *full,
+			struct err *err)
+{
+	struct listing *l = ctx;
+	struct call *c = l->c;
+	struct removal_query query = l->asked.query;
+	struct removal_page page;
+	struct removal_ref after;
+
+	if (cursor->len > 0 && !removal_ref_parse(*cursor, &after))
+		return err_set(err, ERR_INVALID,
+			       "The cursor is not valid. Use \"next\" from the previous page.");
+	query.owner = owner;
+	query.after = cursor->len > 0 ? &after : NULL;
+	query.limit -= l->n;
+	if (!removals_list(c->api->options.store, &query, c->mem, &page, err))
 		return false;
-	json_begin_object(&w);
-	json_key(&w, "pins");
-	json_begin_array(&w);
 	for (size_t i = 0; i < page.n; i++) {
-		write_removal(c, &w, &page.at[i]);
+		write_removal(c, &l->w, &page.at[i], l->asked.q.all_owners);
+		l->n++;
 		if (c->res->body.len < PAGE_BYTES)
 			continue;
 		page.more = true;
@@ -105,10 +112,41 @@ bool v1_list_removed(struct call *c, struct err *err)
 						  .id = page.at[i].pin.request_id };
 		break;
 	}
-	json_end_array(&w);
-	if (page.more)
-		json_key_cstr(&w, "next", removal_ref_text(page.next, c->mem));
-	json_end_object(&w);
+	*cursor = slice_str(page.more ? removal_ref_text(page.next, c->mem) : "");
+	*full = l->n == l->asked.query.limit;
+	return true;
+}
+
+static bool write_page(struct listing *l, struct slice *next, struct err *err)
+{
+	struct call *c = l->c;
+	bool full;
+
+	*next = l->asked.q.cursor;
+	if (l->asked.q.all_owners)
+		return owner_pages_read(c->api->options.store, *next, write_owner, l, c->mem, next,
+					err);
+	return write_owner(l, c->owner, next, &full, err);
+}
+
+bool v1_list_removed(struct call *c, struct err *err)
+{
+	struct listing l = { .c = c, .w = reply_writer(c) };
+	struct slice next;
+	struct err why;
+
+	if (!read_asked(c, &l.asked, &why))
+		return reply_error(c, API_INVALID, why.text);
+	if (!all_owners_allowed(c, &l.asked.q) || is_off(c))
+		return true;
+	json_begin_object(&l.w);
+	json_key(&l.w, "pins");
+	json_begin_array(&l.w);
+	if (!write_page(&l, &next, err))
+		return false;
+	json_end_array(&l.w);
+	json_key_str_if(&l.w, "next", next);
+	json_end_object(&l.w);
 	return reply_json(c, 200);
 }
 
