@@ -72,6 +72,7 @@ service = declare_dependency(
     'pins/pin_ask.c',
     'pins/pin_fold.c',
     'pins/pin_guard.c',
+    'pins/pin_kept.c',
     'pins/pin_list.c',
     'pins/pin_restore.c',
     'pins/pin_verb.c',

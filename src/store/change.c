@@ -203,13 +203,18 @@ void store_record_ends(struct store *store, store_end_fn *fn)
 void end_record_write(const struct store *store, const struct cid_view *view,
 		      const struct request *r, const struct owner_pin *was, struct write_list *out)
 {
-	const struct ended_pin ended = { .row = was, .end = r->end, .view = view };
+	struct owner_pin row;
+	const struct ended_pin ended = { .row = &row, .end = r->end, .view = view };
 	struct event_row event;
 
-	if (!store->record_end || !r->end)
+	if (!store->record_end || !r->end || !was)
 		return;
-	if (!was || row_is_kept(was))
-		return;
+	row = *was;
+	if (row_is_kept(was)) {
+		if (r->life != REQUEST_ENDED) /* its replacement is recorded already */
+			return;
+		row.expires_at = r->revision->expires_at; /* a kept row has none */
+	}
 	event = store->record_end(&ended, out->mem);
 	event_write(&event, out);
 }

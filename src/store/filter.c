@@ -137,6 +137,8 @@ static uint64_t cursor_hash(const uint8_t key[SIPHASH_KEY_LEN], struct slice own
 	}
 	if (f->lost)
 		add_text(&buf, SLICE_LIT("lost"));
+	if (f->with_kept)
+		add_text(&buf, SLICE_LIT("kept"));
 	return siphash24(key, buf_slice(&buf));
 }
 

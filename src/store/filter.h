@@ -40,3 +40,9 @@ struct slice cursor_encode(const uint8_t key[SIPHASH_KEY_LEN], struct slice owne
 bool cursor_decode(const uint8_t key[SIPHASH_KEY_LEN], struct slice owner,
 		   const struct pin_filter *filter, struct slice cursor, struct arena *mem,
 		   struct slice *place, struct err *err) MUST_CHECK;
+
+/* Whether a listing with this filter reads the row of a request. */
+static inline bool filter_admits_request(const struct pin_filter *filter, const struct request *r)
+{
+	return filter->with_kept ? request_has_row(r) : r->life == REQUEST_LIVE;
+}

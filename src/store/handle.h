@@ -185,6 +185,10 @@ void view_add_copy(struct view_builder *builder, const struct copy *copy);
 bool view_add_facts(struct store *store, struct slice cid, uint32_t bucket, struct slice owner,
 		    struct view_builder *builder, struct err *err) MUST_CHECK;
 
+/* As store_find_all(), but it also returns the rows of kept content. */
+bool store_pin_rows(struct store *store, struct slice owner, const struct ulid *ids, size_t n,
+		    struct arena *mem, const struct owner_pin **out, struct err *err) MUST_CHECK;
+
 /* ---- derived rows ------------------------------------------------------------------------ */
 
 /* The zones are read only if one of the requests names any. */

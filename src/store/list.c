@@ -136,7 +136,7 @@ static bool offer_ids(struct listing *l, const struct ulid *ids, size_t n, bool 
 
 		step = store_serial(l->store) ? 1 : n - i < AT_ONCE ? n - i : AT_ONCE;
 		arena_reset(mem);
-		if (!store_find_all(l->store, l->owner, &ids[i], step, mem, rows, err))
+		if (!store_pin_rows(l->store, l->owner, &ids[i], step, mem, rows, err))
 			return false;
 		for (size_t k = 0; k < step && *more; k++)
 			*more = !rows[k] || offer(l, rows[k]);
@@ -209,7 +209,7 @@ static bool list_cids(struct listing *l, const struct slice *cids, size_t n_cids
 	for (size_t i = 0; i < n; i++) {
 		struct ulid id = requests[i].create->request_id;
 
-		if (requests[i].life == REQUEST_LIVE &&
+		if (filter_admits_request(l->filter.filter, &requests[i]) &&
 		    !(l->bounded && ulid_cmp(&id, &l->below) >= 0))
 			ids[n_ids++] = id;
 	}

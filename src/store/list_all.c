@@ -189,7 +189,8 @@ static bool offer_request(struct walk *w, const struct fact *fact)
 {
 	const struct owner_pin *pin;
 
-	w->failed = !store_find(w->store, fact->owner, fact->request_id, w->scratch, &pin, w->err);
+	w->failed = !store_pin_rows(w->store, fact->owner, &fact->request_id, 1, w->scratch, &pin,
+				    w->err);
 	return !w->failed && (!pin || offer(w, pin));
 }
 
@@ -204,7 +205,7 @@ static bool look_at_request(struct cid_look *l)
 	if (l->one.n_facts == 0)
 		return true;
 	r = request_fold(first, l->one.n_facts, w->scratch);
-	counts = r.life == REQUEST_LIVE &&
+	counts = filter_admits_request(w->filter.filter, &r) &&
 		 (w->filter.filter->peer_no == 0 || request_allows(&r, &w->zone));
 	l->ended = !spend(w, l->one.n_facts + (counts ? PIN_READ_COST : 0)) ||
 		   (counts && !offer_request(w, first));

@@ -24,6 +24,7 @@ store = declare_dependency(
     'filter.c',
     'damage_index.c',
     'key_check.c',
+    'kept.c',
     'list.c',
     'list_all.c',
     'metered.c',

@@ -46,7 +46,7 @@ static const struct owner_pin *unless_kept(const struct owner_pin *row)
 	return row && !row_is_kept(row) ? row : NULL;
 }
 
-bool store_find_all(struct store *store, struct slice owner, const struct ulid *ids, size_t n,
+bool store_pin_rows(struct store *store, struct slice owner, const struct ulid *ids, size_t n,
 		    struct arena *mem, const struct owner_pin **out, struct err *err)
 {
 	struct row_wanted *rows = arena_new_array(mem, struct row_wanted, n);
@@ -61,7 +61,17 @@ bool store_find_all(struct store *store, struct slice owner, const struct ulid *
 	if (!store_rows_wanted(store, rows, n, mem, err))
 		return false;
 	for (size_t i = 0; i < n; i++)
-		out[i] = unless_kept(rows[i].row);
+		out[i] = rows[i].row;
+	return true;
+}
+
+bool store_find_all(struct store *store, struct slice owner, const struct ulid *ids, size_t n,
+		    struct arena *mem, const struct owner_pin **out, struct err *err)
+{
+	if (!store_pin_rows(store, owner, ids, n, mem, out, err))
+		return false;
+	for (size_t i = 0; i < n; i++)
+		out[i] = unless_kept(out[i]);
 	return true;
 }
 
@@ -74,46 +84,6 @@ bool store_find(struct store *store, struct slice owner, struct ulid id, struct 
 	if (!store_row(store, TABLE_OWNER_PINS, &key, mem, &row, err))
 		return false;
 	*out = unless_kept(row);
-	return true;
-}
-
-#define KEPT_CHAIN_MAX 16 /* replacements in a row that are followed back */
-
-/* Both reads are by key, because a range read can wait for a frozen database node. */
-static bool find_replaced(struct store *store, const struct owner_pin *pin, struct arena *mem,
-			  const struct owner_pin **out, struct err *err)
-{
-	struct owner_pin key = { .owner = pin->owner };
-	const struct owner_pin *old;
-	const struct fact *creation;
-	const void *row;
-
-	*out = NULL;
-	if (!store_creation(store, pin, mem, &creation, err))
-		return false;
-	if (!creation || ulid_is_zero(&creation->replaces))
-		return true;
-	key.request_id = creation->replaces;
-	key.period = period_of(&key.request_id);
-	if (!store_row(store, TABLE_OWNER_PINS, &key, mem, &row, err))
-		return false;
-	old = row;
-	if (old && ulid_cmp(&old->replaced_by, &pin->request_id) == 0)
-		*out = old;
-	return true;
-}
-
-bool store_find_kept(struct store *store, const struct owner_pin *pin, struct arena *mem,
-		     const struct owner_pin **out, struct err *err)
-{
-	for (unsigned i = 0; i < KEPT_CHAIN_MAX; i++) {
-		if (!find_replaced(store, pin, mem, out, err))
-			return false;
-		if (!*out || (*out)->copies > 0)
-			return true;
-		pin = *out;
-	}
-	*out = NULL;
 	return true;
 }
 

@@ -333,11 +333,6 @@ bool store_find(struct store *store, struct slice owner, struct ulid id, struct 
 bool store_find_all(struct store *store, struct slice owner, const struct ulid *ids, size_t n,
 		    struct arena *mem, const struct owner_pin **out, struct err *err) MUST_CHECK;
 
-/* The row of the newest content that is kept until `pin` is pinned: that of the request which it has
- * replaced, or of an earlier one.  NULL in *out if there is none. */
-bool store_find_kept(struct store *store, const struct owner_pin *pin, struct arena *mem,
-		     const struct owner_pin **out, struct err *err) MUST_CHECK;
-
 /* The fact that made the request of this row, which has what the row leaves out; NULL in *out:
  * its request has gone meanwhile. */
 bool store_creation(struct store *store, const struct owner_pin *row, struct arena *mem,
@@ -362,7 +357,7 @@ struct pin_filter {               /* all parts must hold; zero = any */
 	int64_t expires_before; /* us; it ends, and does before then */
 	uint32_t peer_no;       /* a copy that counts for it lies there, or is to: shown.h */
 	bool lost;              /* row_is_lost() of damage_index.h */
-	bool with_kept; /* also the rows that are row_is_kept(); only if nothing else is set */
+	bool with_kept; /* also the rows that are row_is_kept(); alone, or with `cids` or `lost` */
 };
 
 /* Whether store_list_all() can serve the filter. */

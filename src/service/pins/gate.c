@@ -4,6 +4,7 @@
 
 #include "model/lost_found.h"
 #include "service/pins/pin_ask.h"
+#include "store/kept.h"
 
 enum guard { /* in the order in which they are applied */
 	     ENABLED = 1 << 0,

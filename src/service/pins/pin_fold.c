@@ -308,10 +308,28 @@ static bool named_before(const struct folding *f, const struct pin_item *item)
 	return false;
 }
 
-static void remove_request(struct folding *f, struct pin_item *item, const struct request *r)
+static void note_adopted(const struct folding *f, struct pin_item *item)
 {
 	for (size_t i = 0; i < f->view->n_copies; i++)
 		item->adopted |= f->view->copies[i].adopted;
+}
+
+/* In every release, an end by the owner outranks the end by replacement. */
+static void remove_kept(struct folding *f, struct pin_item *item, const struct request *r)
+{
+	note_adopted(f, item);
+	if (r && request_is_kept(r))
+		end(f, item,
+		    (struct fact){ .cause = END_BY_OWNER, .replaced_by = r->end->replaced_by });
+	else if (item->rev)
+		item->outcome = PINS_DONE;
+	else
+		refuse(item, PINS_NOT_FOUND, "");
+}
+
+static void remove_request(struct folding *f, struct pin_item *item, const struct request *r)
+{
+	note_adopted(f, item);
 	if (named_before(f, item)) {
 		refuse(item, PINS_NOT_FOUND, "");
 	} else if (r && r->life == REQUEST_LIVE && fails_condition(item, r)) {
@@ -344,8 +362,9 @@ static void supersede(struct folding *f, struct pin_item *item, const struct req
 }
 
 static void (*const verbs[])(struct folding *f, struct pin_item *item, const struct request *r) = {
-	[VERB_CREATE] = create,         [VERB_REVISE] = revise,       [VERB_RETRY] = retry,
-	[VERB_REMOVE] = remove_request, [VERB_SUPERSEDE] = supersede, [VERB_CATCH_UP] = catch_up,
+	[VERB_CREATE] = create,           [VERB_REVISE] = revise,       [VERB_RETRY] = retry,
+	[VERB_REMOVE] = remove_request,   [VERB_SUPERSEDE] = supersede, [VERB_CATCH_UP] = catch_up,
+	[VERB_REMOVE_KEPT] = remove_kept,
 };
 
 static void look(struct folding *f)

@@ -15,8 +15,9 @@ enum pin_verb {
 	VERB_REVISE,
 	VERB_RETRY,
 	VERB_REMOVE,
-	VERB_SUPERSEDE, /* end in favour of `heir` */
-	VERB_CATCH_UP,  /* give a replacement `late` */
+	VERB_SUPERSEDE,   /* end in favour of `heir` */
+	VERB_CATCH_UP,    /* give a replacement `late` */
+	VERB_REMOVE_KEPT, /* end a replaced request whose content is kept */
 };
 
 struct pin_item {

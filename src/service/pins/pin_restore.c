@@ -83,15 +83,23 @@ static struct slice_list holders_of(const struct restoring *s, const struct remo
 	return ids;
 }
 
-/* The idempotency key covers concurrent calls, and a crash before the record is marked. */
+/* The idempotency key covers concurrent calls, and a crash before the record is marked.  Kept content
+ * that was removed has a second record with the same id. */
+static struct slice key_of(const struct removal *r, struct arena *mem)
+{
+	const bool was_kept = r->cause != REMOVAL_REPLACED && !ulid_is_zero(&r->replaced_by);
+	char id[ULID_TEXT_MAX];
+
+	ulid_text(&r->pin.request_id, id);
+	return slice_str(arena_printf(mem, "%s%s", id, was_kept ? "-kept" : ""));
+}
+
 static bool ask_for(const struct restoring *s, const struct removal *r, struct pin_ask *out,
 		    struct err *err)
 {
-	char id[ULID_TEXT_MAX];
 	unsigned inherited;
 
-	ulid_text(&r->pin.request_id, id);
-	*out = (struct pin_ask){ .key = arena_copy(s->mem, slice_str(id)),
+	*out = (struct pin_ask){ .key = key_of(r, s->mem),
 				 .cid = r->pin.cid,
 				 .cid_base = (char)r->pin.cid_base,
 				 .direct = r->pin.mode == PIN_DIRECT,

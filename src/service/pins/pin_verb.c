@@ -216,6 +216,8 @@ static bool starts_work(const struct pin_group *group, const struct cid_view *vi
 
 		if (item->outcome != PINS_DONE || item->rev == 0)
 			continue;
+		if (item->verb == VERB_REMOVE_KEPT)
+			return true;
 		if (item->verb == VERB_REMOVE || item->verb == VERB_SUPERSEDE)
 			n_ended++;
 		else if (item->pin->status != STATUS_PINNED && item->pin->status != STATUS_EXPIRING)

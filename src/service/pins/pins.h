@@ -203,6 +203,12 @@ bool pins_remove(struct pins *pins, const struct pins_call *call, const struct p
 		 size_t n, struct arena *mem, struct pins_result *results, uint64_t *mark,
 		 struct err *err) MUST_CHECK;
 
+/* Stops keeping the content of the replaced request `id` (store/kept.h).  The pin that has replaced it
+ * stays.  The outcome is PINS_PRECONDITION if older content would go with it. */
+bool pins_remove_kept(struct pins *pins, const struct pins_call *call, struct ulid id,
+		      struct arena *mem, struct pins_result *result, uint64_t *mark,
+		      struct err *err) MUST_CHECK;
+
 /* Asks that failed copies are tried at once. */
 bool pins_retry(struct pins *pins, const struct pins_call *call, const struct pin_target *target,
 		struct arena *mem, struct pins_result *result, uint64_t *mark,

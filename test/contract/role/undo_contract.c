@@ -8,6 +8,7 @@
 
 #include "contract/role/roles.h"
 #include "service/pins/pin_restore.h"
+#include "store/kept.h"
 
 #define SETTLE_US (2 * US_PER_MIN)
 #define ADA       SLICE_LIT("ada")
@@ -110,11 +111,110 @@ static void a_restored_size_counts_at_once_and_only_once(void **state UNUSED)
 	assert_int_equal(restore_as_it_was(r, ids[3]), PINS_DONE);
 }
 
+/* ---- kept content ---- */
+
+static bool is_on_node(struct roles *r, unsigned n)
+{
+	return fake_kubo_pin(r->fake, 0, roles_text(r, n)) != NULL;
+}
+
+/* Replaces a pin with one that no node may hold. */
+static struct ulid replace_in_vain(struct roles *r, struct ulid id, unsigned n)
+{
+	struct slice zone = SLICE_LIT("nowhere");
+
+	roles_run(r, SETTLE_US);
+	id = roles_replace(r, "ada", id, n,
+			   &(struct pin_ask){ .given = ASK_ZONES,
+					      .zones = { .at = &zone, .n = 1 } });
+	roles_run(r, SETTLE_US);
+	return id;
+}
+
+static enum pins_outcome remove_kept(struct roles *r, struct slice owner, struct ulid id)
+{
+	struct pins_result result;
+	struct err err;
+	uint64_t mark;
+
+	assert_true(pins_remove_kept(r->pins, &(struct pins_call){ .owner = owner }, id, r->mem,
+				     &result, &mark, &err));
+	roles_run(r, SETTLE_US);
+	return result.outcome;
+}
+
+static size_t count_listed(struct roles *r, unsigned n, bool with_kept)
+{
+	const struct slice cid = roles_cid(r, n), first = { 0 };
+	const struct pin_filter filter = { .cids = &cid, .n_cids = 1, .with_kept = with_kept };
+	struct pin_page own, all;
+	struct err err;
+
+	assert_true(store_list(r->store, ADA, &filter, first, 10, r->mem, &own, &err));
+	assert_true(store_list_all(r->store, &filter, first, 10, r->mem, &all, &err));
+	assert_int_equal(own.n, all.n);
+	return own.n;
+}
+
+static void removing_kept_content_ends_only_the_keeping(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start();
+	const struct ulid old = pin_for(r, 1, US_PER_DAY), keeper = replace_in_vain(r, old, 2);
+	struct restore_result restored = restore(r, old, (struct restore_expiry){ 0 });
+	const int64_t expires_at = restored.result.pin->expires_at;
+	struct owner_usage usage;
+	struct err err;
+
+	/* The restore of the replacement must not count as that of the removal below. */
+	roles_unpin(r, "ada", restored.result.request_id);
+	assert_int_equal(count_listed(r, 1, false), 0);
+	assert_int_equal(count_listed(r, 1, true), 1);
+	assert_int_equal(remove_kept(r, SLICE_LIT("bob"), old), PINS_NOT_FOUND);
+	assert_int_equal(remove_kept(r, ADA, keeper), PINS_NOT_FOUND);
+	assert_true(is_on_node(r, 1));
+
+	assert_int_equal(remove_kept(r, ADA, old), PINS_DONE);
+	assert_int_equal(remove_kept(r, ADA, old), PINS_NOT_FOUND);
+	assert_false(is_on_node(r, 1));
+	assert_int_equal(count_listed(r, 1, true), 0);
+	assert_true(store_usage(r->store, ADA, &usage, &err));
+	assert_int_equal(usage.bytes, 0);
+	assert_int_equal(usage.pins[STATUS_QUEUED], 1);
+
+	restored = restore(r, old, (struct restore_expiry){ 0 });
+	assert_false(restored.already);
+	assert_int_equal(restored.result.pin->expires_at, expires_at);
+	roles_run(r, SETTLE_US);
+	assert_true(is_on_node(r, 1));
+}
+
+static void the_middle_of_a_chain_does_not_take_older_content_with_it(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start();
+	const struct ulid old = pin_for(r, 1, 0);
+	const struct ulid middle = replace_in_vain(r, replace_in_vain(r, old, 2), 2);
+	const struct ulid last = replace_in_vain(r, middle, 3);
+	const struct request_ref from = { .cid = roles_cid(r, 1), .owner = ADA, .id = old };
+	const struct owner_pin *row;
+	struct err err;
+
+	assert_true(store_find_keeper(r->store, from, r->mem, &row, &err));
+	assert_memory_equal(&row->request_id, &last, sizeof(last));
+	assert_true(store_find_kept(r->store, row, r->mem, &row, &err));
+	assert_memory_equal(&row->request_id, &old, sizeof(old));
+	assert_int_equal(remove_kept(r, ADA, middle), PINS_PRECONDITION);
+	assert_true(is_on_node(r, 1));
+	assert_int_equal(remove_kept(r, ADA, old), PINS_DONE);
+	assert_int_equal(remove_kept(r, ADA, middle), PINS_DONE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_live_pin_stands_in_only_if_it_lasts_as_long),
 		cmocka_unit_test(a_restored_size_counts_at_once_and_only_once),
+		cmocka_unit_test(removing_kept_content_ends_only_the_keeping),
+		cmocka_unit_test(the_middle_of_a_chain_does_not_take_older_content_with_it),
 	};
 
 	return cmocka_run_group_tests_name("role/undo", tests, NULL, NULL);
