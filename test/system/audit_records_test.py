@@ -246,6 +246,14 @@ def remove_owner(t):
     return Call("owner rm", "typo", owner="typo", refused_owner=SERVICE)
 
 
+@route("DELETE /v1/kept/{id}")
+def remove_kept(t):
+    pin = t.p.pin(cid := fresh(), t.acme.key)
+    t.p.ask("POST", f"/v1/pins/{pin}/replace", {"cid": fresh(), "zones": ["nowhere"]}, t.acme.key)
+    until(lambda: t.p.ask("GET", "/v1/pins", key=t.acme.key, cid=cid, with_kept="true").json["kept"], "it is kept")
+    return Call(f"{pin} {cid}", pin)
+
+
 @route("POST /v1/removed/restore")
 def restore(t):
     t.p.unpin(t.p.pin(cid := fresh(), t.acme.key), t.acme.key)

@@ -69,6 +69,9 @@ class Case:
         copies = self.test.p.ask("GET", f"/v1/pins/{self.id}", key=self.key).json.get("copies", [])
         return [copy["state"] for copy in copies] in (["pinned"], ["error"])
 
+    def kept(self):
+        return self.test.p.ask("GET", f"/v1/pins/{self.id}", key=self.key).json.get("kept")
+
     def v1(self, method, target, body=None, **more):
         reply = self.test.p.ask(method, target, body, self.key, **more)
         return reply.json["code"] if reply.status >= 300 else None
@@ -160,6 +163,11 @@ def restore(c):
     return reply.get("code") or reply["results"][0].get("code")
 
 
+@path("DELETE /v1/kept/{id}", "remove")
+def remove_kept(c):
+    return c.v1("DELETE", f"/v1/kept/{c.kept()['id']}")
+
+
 @path("POST /v1/follows", "create")
 def follow(c):
     """What depends on the CID is refused later, when the name has been resolved."""
@@ -227,6 +235,7 @@ class Gate(servers.Story):
         for cases in cls.cases.values():
             for case in cases:
                 until(case.is_settled, "the node has tried the pin")
+        cls.prepare_kept()
         cls.prepare_follows()
         cls.impose_conditions()
         cls.grpc = Grpc(cls.p.port)
@@ -242,6 +251,14 @@ class Gate(servers.Story):
         """Kubo has no decoder for eth-block, so such a pin fails at once."""
         old = cls.put_block(os.urandom(20), "eth-block" if failed_pin else "raw")
         return Case(cls, owner, cls.keys[owner], old, cls.p.pin(old, cls.keys[owner], name="n"), os.urandom(20))
+
+    @classmethod
+    def prepare_kept(cls):
+        for cases in cls.cases.values():
+            case = cases[[call for *_, call in PATHS].index(remove_kept)]
+            failing = {"cid": cls.put_block(os.urandom(20), "eth-block"), "name": "n"}
+            case.id = cls.p.ask("POST", f"/v1/pins/{case.id}/replace", failing, case.key).json["id"]
+            until(lambda c=case: c.kept() and c.is_settled(), "the old content is kept")
 
     @classmethod
     def prepare_follows(cls):
@@ -286,7 +303,8 @@ class Gate(servers.Story):
             assert p.ask("PATCH", f"/v1/owners/{owner}", change).status == 200
 
     def revisions(self, owner):
-        return {pin["id"]: pin["revision"] for pin in self.pins(owner)}
+        kept = self.cases[owner][[call for *_, call in PATHS].index(remove_kept)].kept()
+        return {pin["id"]: pin["revision"] for pin in self.pins(owner)}, bool(kept)
 
     def test_each_route_and_rpc_that_changes_pins_has_a_path(self):
         actions = ("pins:write", "pins:delete", "store:write")

@@ -48,5 +48,31 @@ class Undo(WithNodes):
         self.assertEqual(len(rows(p, "pin", "ls", "--owner", "bob", "--status", "pinned")), 3)
 
 
+class Kept(WithNodes):
+    def stuck(self, name, **fields):
+        """Returns the CID that is kept, the id of its replaced pin, and the id of the pin that keeps it."""
+        ((cid, old),) = self.pin(name, name=name).items()
+        body = {"cid": cid_of(f"after {name}"), "zones": ["nowhere"], **fields}
+        new = self.p.ask("POST", f"/v1/pins/{old}/replace", body).json["id"]
+        until(lambda: "kept" in get(self.p, new), "the old content is kept")
+        return cid, old, new
+
+    def test_the_api_lists_it_only_on_request_and_only_for_its_owner(self):
+        p = self.start()
+        cid, old, new = self.stuck("site")
+        self.assertEqual(p.ask("GET", "/v1/pins", cid=cid).json, {"pins": []})
+        self.assertEqual(p.ask("GET", "/pins", cid=cid, with_kept="true").json["count"], 0)
+        page = p.ask("GET", "/v1/pins", cid=cid, with_kept="true").json
+        self.assertEqual((page["pins"], [(k["id"], k["kept_by"]) for k in page["kept"]]), ([], [(old, new)]))
+        self.assertEqual(p.ask("GET", "/v1/pins", with_kept="true").status, 400)
+        other = p.owner_key("other")
+        self.assertEqual(p.ask("GET", "/v1/pins", key=other, cid=cid, with_kept="true").json["kept"], [])
+        self.assertEqual(p.ask("DELETE", f"/v1/kept/{old}", key=other).status, 404)
+        self.assertEqual(p.ask("DELETE", f"/v1/pins/{old}").status, 404)
+        for _ in range(2):
+            self.assertEqual(p.ask("DELETE", f"/v1/kept/{old}", headers={"Idempotency-Key": "k"}).status, 204)
+        self.assertEqual(p.ask("POST", "/v1/store/check", {}).json["wrong"], 0)
+
+
 if __name__ == "__main__":
     servers.main()

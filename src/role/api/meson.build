@@ -83,6 +83,7 @@ api = declare_dependency(
     'v1/v1_gateway.c',
     'v1/v1_foreign.c',
     'v1/v1_held_back.c',
+    'v1/v1_kept.c',
     'v1/v1_keys.c',
     'v1/v1_list.c',
     'v1/v1_members.c',

@@ -12,7 +12,6 @@
 #include "planning/shortage.h"
 #include "role/api/delegates.h"
 #include "service/pins/pins.h"
-#include "store/kept.h"
 #include "json/json_reader.h"
 #include "json/json_writer.h"
 

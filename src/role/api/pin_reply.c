@@ -2,6 +2,7 @@
 
 #include "model/cluster_pin.h"
 #include "service/scrub_state.h"
+#include "store/kept.h"
 #include "store/shown.h"
 
 #define QUEUE_LOOK 256 /* rows of a peer's queue that are read for a position */

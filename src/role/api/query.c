@@ -263,6 +263,11 @@ static bool read_lost(struct reading *r, struct slice value, struct err *err)
 	       bad("lost", value, "it must be true, or be left out", err);
 }
 
+static bool read_with_kept(struct reading *r, struct slice value, struct err *err)
+{
+	return read_flag("with_kept", value, &r->query->filter.with_kept, err);
+}
+
 static bool read_all_owners(struct reading *r, struct slice value, struct err *err)
 {
 	return read_flag("all_owners", value, &r->query->all_owners, err);
@@ -299,6 +304,7 @@ static const struct param {
 	{ "peer", V1, false, true, read_peer },
 	{ "expires_before", V1, false, true, read_expires_before },
 	{ "lost", V1, false, true, read_lost },
+	{ "with_kept", V1, false, false, read_with_kept },
 	{ "all_owners", V1 | KEYS, false, true, read_all_owners },
 	{ "cursor", V1 | PAGE, false, false, read_cursor },
 	{ "count", V1, false, false, read_count },
@@ -379,6 +385,8 @@ bool query_read(struct slice text, enum query_kind kind, struct arena *mem, stru
 		add_other_versions(&out->filter, mem);
 	if (out->filter.meta.n > 1)
 		qsort(out->filter.meta.at, out->filter.meta.n, sizeof(struct pair), compare_pairs);
+	if (out->filter.with_kept && out->filter.n_cids == 0 && !out->filter.lost)
+		return err_set(err, ERR_INVALID, "with_kept=true requires cid or lost");
 	if (out->all_owners && out->count)
 		return err_set(err, ERR_INVALID,
 			       "count=true cannot be combined with all_owners=true");

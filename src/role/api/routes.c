@@ -25,6 +25,7 @@ static const struct route routes[] = {
 	{ METHOD_POST, "/v1/pins/{id}/links", ACTION_PINS_READ, false, v1_create_download_link,
 	  REPEAT_NEVER },
 	{ METHOD_GET, "/v1/downloads/{token}", ACTION_SIGN_IN, false, v1_download },
+	{ METHOD_DELETE, "/v1/kept/{id}", ACTION_PINS_DELETE, false, v1_remove_kept, REPEAT_SAME },
 	{ METHOD_GET, "/v1/removed", ACTION_PINS_READ, false, v1_list_removed },
 	{ METHOD_POST, "/v1/removed/restore", ACTION_PINS_WRITE, false, v1_restore_removed,
 	  REPEAT_SAME },

@@ -1,97 +1,134 @@
-/* The pins that a new entry of the deny list concerns. */
+/* The pins and the kept content that a new entry of the deny list concerns. */
 #include "base/log.h"
 #include "role/api/pin_json.h"
 #include "role/api/v1/v1_deny.h"
+#include "store/kept.h"
 
 #define NAMED_MAX 100
 
 struct hit {
 	struct slice owner, cid, name;
 	struct ulid id;
+	const struct owner_pin *keeper; /* of kept content; may be NULL */
 	uint8_t cid_base;
 };
 
 struct hits {
-	struct slice multihash;
-	struct arena *mem;
 	struct hit *at; /* by CID, then by owner */
 	size_t n, cap;
+	size_t named; /* the first ones, which the reply lists */
 };
 
-static bool add_hit(void *ctx, const struct scanned_pin *pin, struct slice position UNUSED)
+struct search {
+	struct slice multihash;
+	struct arena *mem;
+	struct hits pins, kept;
+};
+
+static void add_hit(struct hits *h, const struct request *r, struct arena *mem)
 {
-	const struct fact *create = pin->request->create;
-	struct hits *h = ctx;
+	h->at = arena_grow(mem, h->at, h->n, &h->cap, sizeof(*h->at));
+	h->at[h->n++] = (struct hit){ .owner = arena_copy(mem, r->create->owner),
+				      .cid = arena_copy(mem, r->create->cid),
+				      .name = arena_copy(mem, r->revision->name),
+				      .id = r->create->request_id,
+				      .cid_base = r->create->cid_base };
+}
+
+static bool search_cid(void *ctx, const struct cid_view *view, struct slice position UNUSED,
+		       bool read_ends UNUSED)
+{
+	struct search *s = ctx;
+	struct request *requests;
 	struct err ignored;
 	struct cid cid;
+	size_t n;
 
-	if (!cid_decode(create->cid, &cid, &ignored) ||
-	    !slice_eq(cid_multihash(&cid), h->multihash))
+	if (!cid_decode(view->cid, &cid, &ignored) || !slice_eq(cid_multihash(&cid), s->multihash))
 		return true;
-	h->at = arena_grow(h->mem, h->at, h->n, &h->cap, sizeof(*h->at));
-	h->at[h->n++] = (struct hit){ .owner = arena_copy(h->mem, create->owner),
-				      .cid = arena_copy(h->mem, create->cid),
-				      .name = arena_copy(h->mem, pin->request->revision->name),
-				      .id = create->request_id,
-				      .cid_base = create->cid_base };
+	n = requests_fold(view->facts, view->n_facts, s->mem, &requests);
+	for (size_t i = 0; i < n; i++)
+		if (request_has_row(&requests[i]))
+			add_hit(request_is_kept(&requests[i]) ? &s->kept : &s->pins, &requests[i],
+				s->mem);
+	return true;
+}
+
+/* Moves the first hits that the caller may read to the front. */
+static bool name_readable(struct call *c, struct hits *h, struct err *err)
+{
+	bool readable;
+
+	for (size_t i = 0; i < h->n && h->named < NAMED_MAX; i++) {
+		if (!call_may(c, ACTION_PINS_READ, h->at[i].owner, &readable, err))
+			return false;
+		if (readable)
+			h->at[h->named++] = h->at[i];
+	}
 	return true;
 }
 
 /* An entry denies a multihash, and all CIDs of one multihash share a bucket. */
-static bool find_hits(struct store *store, struct slice bytes, struct hits *out, struct err *err)
+static bool find_hits(struct call *c, struct slice bytes, struct search *s, struct err *err)
 {
-	struct cid *cid = arena_new_of(out->mem, struct cid);
-	const struct slice none = { 0 };
+	struct store *store = c->api->options.store;
+	struct cid *cid = arena_new_of(s->mem, struct cid);
 
 	if (!cid_decode(bytes, cid, err))
 		return false;
-	out->multihash = cid_multihash(cid);
-	return store_scan(store, none, store_bucket(store, bytes), 1U << BUCKET_BITS, none, add_hit,
-			  out, err);
-}
+	s->multihash = cid_multihash(cid);
+	if (!store_scan_cids(store, store_bucket(store, bytes), 1U << BUCKET_BITS,
+			     (struct slice){ 0 }, search_cid, s, err))
+		return false;
+	if (!name_readable(c, &s->pins, err) || !name_readable(c, &s->kept, err))
+		return false;
+	for (size_t i = 0; i < s->kept.named; i++) {
+		struct hit *hit = &s->kept.at[i];
+		const struct request_ref ref = { .cid = hit->cid,
+						 .owner = hit->owner,
+						 .id = hit->id };
 
-/* Moves the first hits that the caller may read to the front, and counts them in *n. */
-static bool keep_readable(struct call *c, struct hits *h, size_t *n, struct err *err)
-{
-	bool readable;
-
-	*n = 0;
-	for (size_t i = 0; i < h->n && *n < NAMED_MAX; i++) {
-		if (!call_may(c, ACTION_PINS_READ, h->at[i].owner, &readable, err))
+		if (!store_find_keeper(store, ref, s->mem, &hit->keeper, err))
 			return false;
-		if (readable)
-			h->at[(*n)++] = h->at[i];
 	}
 	return true;
+}
+
+static void write_hits(struct json_writer *w, const char *name, const struct hits *h)
+{
+	json_key(w, name);
+	json_begin_array(w);
+	for (size_t i = 0; i < h->named; i++) {
+		const struct hit *hit = &h->at[i];
+
+		json_begin_object(w);
+		json_key_ulid(w, "id", &hit->id);
+		json_key_str(w, "owner", hit->owner);
+		json_key_cid(w, hit->cid, (char)hit->cid_base);
+		json_key_str_if(w, "name", hit->name);
+		if (hit->keeper)
+			json_key_ulid(w, "kept_by", &hit->keeper->request_id);
+		json_end_object(w);
+	}
+	json_end_array(w);
 }
 
 void v1_write_deny_hits(struct call *c, const struct deny *row, struct json_writer *w)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct hits hits = { .mem = mem };
+	struct search found = { .mem = mem };
 	struct err err = { 0 };
-	size_t n;
 
 	if (row->cid.len == 0)
 		return;
-	if (!find_hits(c->api->options.store, row->cid, &hits, &err) ||
-	    !keep_readable(c, &hits, &n, &err)) {
+	if (!find_hits(c, row->cid, &found, &err)) {
 		log_err(LOG_WARN, &err, "cannot count the pins of a denied CID");
 		return;
 	}
-	json_key_u64(w, "pin_count", hits.n);
-	json_key(w, "pins");
-	json_begin_array(w);
-	for (const struct hit *hit = hits.at; n > 0; hit++, n--) {
-		char id[ULID_TEXT_MAX];
-
-		ulid_text(&hit->id, id);
-		json_begin_object(w);
-		json_key_cstr(w, "id", id);
-		json_key_str(w, "owner", hit->owner);
-		json_key_cid(w, hit->cid, (char)hit->cid_base);
-		json_key_str_if(w, "name", hit->name);
-		json_end_object(w);
-	}
-	json_end_array(w);
+	json_key_u64(w, "pin_count", found.pins.n);
+	write_hits(w, "pins", &found.pins);
+	if (found.kept.n == 0)
+		return;
+	json_key_u64(w, "kept_count", found.kept.n);
+	write_hits(w, "kept", &found.kept);
 }

@@ -1,6 +1,7 @@
 /* GET /v1/pins: a page of them, or all as a stream. */
 #include "role/api/pin_reply.h"
 #include "role/api/settings.h"
+#include "role/api/v1/v1_kept.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "service/pins/pin_list.h"
 #include "store/damage_index.h"
@@ -59,6 +60,18 @@ static bool write_count(struct call *c, const struct query *q, struct json_write
 	return true;
 }
 
+static bool write_kept(struct call *c, const struct pin_page *page, struct json_writer *w,
+		       struct err *err)
+{
+	json_key(w, "kept");
+	json_begin_array(w);
+	for (size_t i = 0; i < page->n; i++)
+		if (row_is_kept(&page->rows[i]) && !v1_write_kept(c, w, &page->rows[i], err))
+			return false;
+	json_end_array(w);
+	return true;
+}
+
 /* Replies with a page of `limit` pins, or tells in *fit how many are enough for one. */
 static bool write_page(struct call *c, const struct query *q, struct peer_zones zones,
 		       struct pin_extra *extra, size_t limit, size_t *fit, struct err *err)
@@ -72,6 +85,8 @@ static bool write_page(struct call *c, const struct query *q, struct peer_zones 
 	json_key(&w, "pins");
 	json_begin_array(&w);
 	for (*fit = 0; *fit < page.n; ++*fit) {
+		if (row_is_kept(&page.rows[*fit]))
+			continue;
 		if (!write_row(c, q, zones, &w, &page.rows[*fit], extra, err))
 			return false;
 		if (c->res->body.len > PAGE_BYTES && *fit > 0) {
@@ -80,6 +95,13 @@ static bool write_page(struct call *c, const struct query *q, struct peer_zones 
 		}
 	}
 	json_end_array(&w);
+	if (q->filter.with_kept && !write_kept(c, &page, &w, err))
+		return false;
+	if (c->res->body.len > PAGE_BYTES && q->filter.with_kept && page.n > 1) {
+		c->res->body.len = 0;
+		*fit = page.n / 2;
+		return true;
+	}
 	if (page.next.len > 0)
 		json_key_str(&w, "next", page.next);
 	if (page.cut)
@@ -327,6 +349,9 @@ bool v1_list_pins(struct call *c, struct err *err)
 		return reply_error(c, API_INVALID,
 				   "limit and count cannot be used with an NDJSON stream, which "
 				   "returns all pins");
+	if (stream && q.filter.with_kept)
+		return reply_error(c, API_INVALID,
+				   "with_kept cannot be used with an NDJSON stream");
 	if (stream)
 		return reply_stream(c, &q, err);
 	if (q.store_order)
