@@ -210,7 +210,8 @@ const struct command commands[] = {
 	{ "pin rm", "[ID|CID|NAME...|-]", "Remove pins, by reference or by filter.",
 	  "Copies are removed when no owner has a pin of the content. With -, stdin is a list of "
 	  "pin IDs or CIDs in any format that `pin add -` reads. Without arguments it "
-	  "removes every pin that matches the filters, and needs at least one filter and --yes.",
+	  "removes every pin that matches the filters, and needs at least one filter and --yes. "
+	  "A CID as an argument or in --cid also names replaced content that a pin still keeps; that pin stays.",
 	  cmd_pin_rm, 0, MANY, TO_SERVER,
 	  .options = { { "all", NULL, "Remove all of the owner's pins of each CID argument." },
 		       PIN_FILTERS,

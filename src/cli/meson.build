@@ -65,6 +65,7 @@ cli = declare_dependency(
     'cmd/cmd_up.c',
     'cmd/deny_hits.c',
     'cmd/key_grant.c',
+    'cmd/pin_kept.c',
     'cmd/pin_ref.c',
     'cmd/pin_removed.c',
     'cmd/pin_replace.c',

@@ -73,6 +73,50 @@ class Kept(WithNodes):
             self.assertEqual(p.ask("DELETE", f"/v1/kept/{old}", headers={"Idempotency-Key": "k"}).status, 204)
         self.assertEqual(p.ask("POST", "/v1/store/check", {}).json["wrong"], 0)
 
+    def test_a_take_down_finds_it_ends_only_the_keeping_and_can_be_undone(self):
+        p = self.start()
+        cid, old, new = self.stuck("site")
+        p.pin(cid, p.owner_key("other"))
+        keeper = f"Pin {new} of owner admin keeps the replaced content {cid}"
+        remove = ("pin", "rm", "--cid", cid, "--all-owners")
+        for command in (("deny", "add", cid), ("pin", "ls", cid), (*remove, "--dry-run")):
+            self.assertIn(keeper, p.cli(*command).stderr)
+        self.assertIn(keeper, p.cli("pin", "get", cid, code=1).stderr)
+        self.assertEqual([(r["id"], r["status"]) for r in rows(p, "pin", "ls", cid)], [(old, "kept")])
+
+        self.assertIn("Removed 1 pin and the kept content of 1 replaced pin.", p.cli(*remove, "--yes").stderr)
+        until(lambda: not self.nodes[0].pins(), "it is unpinned")
+        self.assertEqual([r["id"] for r in rows(p, "pin", "ls", "--all-owners")], [new])
+        restore = ("pin", "restore", "--cid", cid, "--all-owners")
+        self.assertIn("deny list", p.cli(*restore, code=1).stderr)
+        p.cli("deny", "rm", cid)
+        self.assertCountEqual([r["owner"] for r in rows(p, *restore)], ["admin", "other"])
+
+    def test_a_cid_as_an_argument_removes_it(self):
+        p = self.start()
+        cid, _, _ = self.stuck("site")
+        self.stuck("site")
+        self.assertIn("--all", p.cli("pin", "rm", cid, code=1).stderr)
+        p.cli("pin", "rm", cid, "--all")
+        self.stuck("site")
+        self.pin("site")
+        self.assertIn("admin keeps", p.cli("pin", "rm", cid).stderr)
+        self.assertIn("no longer keeps", p.cli("pin", "rm", cid).stderr)
+        until(lambda: not self.nodes[0].pins(), "it is unpinned")
+        self.assertEqual(len(rows(p, "pin", "ls")), 3)
+        self.assertEqual([r["name"] for r in rows(p, "pin", "restore", cid)], ["site"])
+
+    def test_a_policy_on_either_pin_protects_it(self):
+        p = self.start()
+        cid, _, new = self.stuck("old")
+        p.cli("pin", "update", new, "--name", "new")
+        key = p.owner_key("admin")
+        for name in ("old", "new"):
+            rule = {"id": "hold", "actions": ["pins:delete"], "when": [{"attr": "name", "op": "prefix", "value": name}]}
+            self.assertLess(p.ask("PUT", "/v1/policy", {"rules": [rule]}).status, 300)
+            self.assertIn("1 refused", p.cli("pin", "rm", "--cid", cid, "--yes", code=1, PINFOLD_KEY=key).stderr)
+        self.assertIn("kept", get(p, new))
+
 
 if __name__ == "__main__":
     servers.main()

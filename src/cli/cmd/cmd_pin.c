@@ -6,6 +6,7 @@
 #include "cli/ask.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/pin_kept.h"
 #include "cli/cmd/pin_ref.h"
 #include "cli/cmd/pin_rm_matching.h"
 #include "cli/cmd/pin_watch.h"
@@ -291,6 +292,9 @@ void print_pin_page(struct client *client, const json_t *pins, unsigned widths[T
 	for (size_t i = 0; i < n; i++)
 		rows[i] = json_array_get(pins, i);
 	print_pins(client, rows, n, widths);
+	for (size_t i = 0; i < n && !client->json; i++)
+		if (kept_is(rows[i]))
+			kept_say_keeper(rows[i]);
 }
 
 /* Below the table, so that its columns stay as scripts know them. */
@@ -589,7 +593,7 @@ enum exit_code pin_pages_at(struct client *client, const char *path, const char 
 						cursor),
 				   NULL, &page);
 		if (!code)
-			code = each(ctx, json_object_get(page, "pins"));
+			code = each(ctx, kept_with_pins(page));
 		next = member(mem, page, "next", NULL);
 		cursor = next ? arena_printf(mem, "&cursor=%s", client_escape(client, next)) : NULL;
 	}
@@ -606,10 +610,10 @@ static enum exit_code list_pages(struct client *client, size_t left)
 	while (left > 0) {
 		CLEANUP(json) json_t *page = NULL;
 		size_t limit = left < PAGE_MAX ? left : PAGE_MAX, n;
-		const char *path = arena_printf(in->mem, "/v1/pins?limit=%zu%s%s%s", limit, query,
-						*cursor ? "&cursor=" : "", cursor);
+		const char *path = arena_printf(in->mem, "/v1/pins?limit=%zu%s%s%s%s", limit, query,
+						kept_query(in), *cursor ? "&cursor=" : "", cursor);
 		enum exit_code code = client_call(client, "GET", path, NULL, &page);
-		json_t *pins = json_object_get(page, "pins");
+		json_t *pins = kept_with_pins(page);
 
 		if (code)
 			return code;
@@ -680,12 +684,17 @@ static enum exit_code each(struct invocation *in, const char *method, const char
 	if (worst)
 		return worst;
 	for (size_t i = 0; i < in->n_args && worst != EXIT_UNREACHABLE; i++) {
-		CLEANUP(json) json_t *pin = NULL, *before = NULL;
+		CLEANUP(json) json_t *pin = NULL, *before = NULL, *kept = NULL;
 		const char *path, *ref = in->args[i];
 		enum exit_code code = strcmp(method, "DELETE") == 0
-					      ? pin_ref_to_remove(&client, ref, &ref)
+					      ? pin_ref_to_remove(&client, ref, &ref, &kept)
 					      : EXIT_DONE;
 
+		if (!code && kept) {
+			code = kept_remove(&client, kept);
+			worst = code ? code : worst;
+			continue;
+		}
 		if (!code)
 			code = pin_path(&client, ref, behind, &path);
 		if (!code && changes_expiry(body))
@@ -765,8 +774,11 @@ static enum exit_code remove_listed(struct client *client, const json_t *pins)
 		const char *id =
 			client_escape(client, member(mem, json_array_get(pins, i), "id", ""));
 
-		code = client_call(client, "DELETE", arena_printf(mem, "/v1/pins/%s", id), NULL,
-				   NULL);
+		if (kept_is(json_array_get(pins, i)))
+			code = kept_remove(client, json_array_get(pins, i));
+		else
+			code = client_call(client, "DELETE", arena_printf(mem, "/v1/pins/%s", id),
+					   NULL, NULL);
 	}
 	return code;
 }

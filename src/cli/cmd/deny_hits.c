@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "cli/cmd/pin_kept.h"
 #include "cli/listing.h"
 #include "cli/table.h"
 
@@ -11,10 +12,14 @@ void deny_hits_add(struct deny_hits *hits, const json_t *reply)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const json_t *count = json_object_get(reply, "pin_count");
 	const json_t *pins = json_object_get(reply, "pins");
+	const json_t *kept = json_object_get(reply, "kept");
 
 	hits->uncounted += !count;
 	hits->pins += (uint64_t)json_integer_value(count);
-	hits->named += json_array_size(pins);
+	hits->pins += (uint64_t)json_integer_value(json_object_get(reply, "kept_count"));
+	hits->named += json_array_size(pins) + json_array_size(kept);
+	for (size_t i = 0; i < json_array_size(kept); i++)
+		kept_say_keeper(json_array_get(kept, i));
 	for (size_t i = 0; i < json_array_size(pins); i++) {
 		const json_t *pin = json_array_get(pins, i);
 		const char *name = member(mem, pin, "name", NULL);

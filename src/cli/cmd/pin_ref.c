@@ -1,6 +1,7 @@
 #include "cli/cmd/pin_ref.h"
 
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/pin_kept.h"
 #include "cli/table.h"
 #include "model/cid.h"
 #include "model/cid_ref.h"
@@ -114,7 +115,7 @@ enum exit_code pin_ref_list_cid(struct client *client, const char *cid, json_t *
 				json_t *other)
 {
 	struct arena *mem = client->in->mem;
-	const char *path = arena_printf(mem, "/v1/pins?cid=%s&limit=%d",
+	const char *path = arena_printf(mem, "/v1/pins?cid=%s&limit=%d&with_kept=true",
 					client_escape(client, plain_cid(cid, mem)), PAGE_MAX);
 	const char *cursor = "";
 
@@ -124,7 +125,7 @@ enum exit_code pin_ref_list_cid(struct client *client, const char *cid, json_t *
 						  arena_printf(mem, "%s%s%s", path,
 							       *cursor ? "&cursor=" : "", cursor),
 						  NULL, &page);
-		json_t *pins = json_object_get(page, "pins");
+		json_t *pins = kept_with_pins(page);
 
 		if (code)
 			return code;
@@ -161,17 +162,60 @@ enum exit_code pin_ref_confirm_other(struct client *client, const char *cid, con
 	return EXIT_FAILED;
 }
 
-static enum exit_code by_cid(struct client *client, const char *cid, enum ref_use use,
-			     const char **id)
+static void move_kept(json_t *rows, json_t *kept)
 {
+	for (size_t i = json_array_size(rows); i-- > 0;) {
+		if (!kept_is(json_array_get(rows, i)))
+			continue;
+		json_array_append(kept, json_array_get(rows, i));
+		json_array_remove(rows, i);
+	}
+}
+
+static void say_keepers(const json_t *kept)
+{
+	for (size_t i = 0; i < json_array_size(kept) && i < IDS_MAX; i++)
+		kept_say_keeper(json_array_get(kept, i));
+}
+
+/* `kept` is not empty. */
+static enum exit_code only_kept(struct client *client, const char *cid, const json_t *kept,
+				json_t **out)
+{
+	if (json_array_size(kept) > 1) {
+		say_keepers(kept);
+		(void)fputs("pinfold: Several pins keep this content. Add --all to remove it from "
+			    "each.\n",
+			    stderr);
+		return EXIT_FAILED;
+	}
+	*out = json_incref(json_array_get(kept, 0));
+	return pin_ref_has_cid(*out, cid, client->in->mem)
+		       ? EXIT_DONE
+		       : pin_ref_confirm_other(client, cid, kept);
+}
+
+/* `kept_out` is used only for TO_REMOVE. */
+static enum exit_code by_cid(struct client *client, const char *cid, enum ref_use use,
+			     const char **id, json_t **kept_out)
+{
+	CLEANUP(json) json_t *kept = json_array();
 	CLEANUP(json) json_t *exact = json_array();
 	CLEANUP(json) json_t *other = json_array();
 	enum exit_code code = pin_ref_list_cid(client, cid, exact, other);
-	const json_t *pins = json_array_size(exact) > 0 ? exact : other;
 	struct arena *mem = client->in->mem;
+	const json_t *pins = json_array_size(exact) > 0 ? exact : other;
 
 	if (code)
 		return code;
+	move_kept(exact, kept);
+	move_kept(other, kept);
+	if (use == TO_REMOVE && json_array_size(pins) == 0 && json_array_size(kept) > 0)
+		return only_kept(client, cid, kept, kept_out);
+	if (json_array_size(pins) == 0)
+		pins = other;
+	if (use == TO_REMOVE || json_array_size(pins) == 0)
+		say_keepers(kept);
 	if (json_array_size(pins) == 0) {
 		fprintf(stderr, "pinfold: %s is not pinned for this owner\n", cid);
 		return EXIT_FAILED;
@@ -220,7 +264,7 @@ static enum exit_code not_found(struct client *client, const char *ref)
 }
 
 static enum exit_code find_id(struct client *client, const char *ref, enum ref_use use,
-			      const char **id)
+			      const char **id, json_t **kept)
 {
 	enum exit_code code;
 
@@ -228,11 +272,11 @@ static enum exit_code find_id(struct client *client, const char *ref, enum ref_u
 	if (pin_ref_is_id(ref))
 		return EXIT_DONE;
 	if (is_cid(cid_ref_split(slice_str(ref)).cid))
-		return by_cid(client, ref, use, id);
+		return by_cid(client, ref, use, id, kept);
 	code = by_name(client, ref, id);
 	if (code || *id)
 		return code;
-	code = by_cid(client, ref, use, id); /* the server says why it is no CID */
+	code = by_cid(client, ref, use, id, kept); /* the server says why it is no CID */
 	if (code == EXIT_FAILED)
 		fprintf(stderr, "No pin is named \"%s\" either.\n",
 			text_cleaned(ref, client->in->mem));
@@ -241,12 +285,13 @@ static enum exit_code find_id(struct client *client, const char *ref, enum ref_u
 
 enum exit_code pin_ref_id(struct client *client, const char *ref, const char **id)
 {
-	return find_id(client, ref, TO_NAME, id);
+	return find_id(client, ref, TO_NAME, id, NULL);
 }
 
-enum exit_code pin_ref_to_remove(struct client *client, const char *ref, const char **id)
+enum exit_code pin_ref_to_remove(struct client *client, const char *ref, const char **id,
+				 json_t **kept)
 {
-	return find_id(client, ref, TO_REMOVE, id);
+	return find_id(client, ref, TO_REMOVE, id, kept);
 }
 
 enum exit_code pin_ref_with_path(struct client *client, const char *text, const char **id,
@@ -262,7 +307,8 @@ enum exit_code pin_ref_with_path(struct client *client, const char *text, const 
 		return EXIT_DONE;
 	if (is_cid(ref.cid)) {
 		*path = (const char *)arena_copy(mem, ref.path).ptr;
-		return by_cid(client, (const char *)arena_copy(mem, ref.cid).ptr, TO_READ, id);
+		return by_cid(client, (const char *)arena_copy(mem, ref.cid).ptr, TO_READ, id,
+			      NULL);
 	}
 	for (len = strlen(text); len > 0; len--) {
 		enum exit_code code;

@@ -10,10 +10,13 @@ bool pin_ref_is_id(const char *text);
  * no pin names the pins of its other version. */
 enum exit_code pin_ref_id(struct client *client, const char *ref, const char **id);
 
-/* The same for a removal, which needs --yes to take the other version of a CID. */
-enum exit_code pin_ref_to_remove(struct client *client, const char *ref, const char **id);
+/* The same for a removal, which needs --yes to take the other version of a CID.  If the CID has no
+ * pin but is kept content (pin_kept.h), *kept gets that row, which the caller releases. */
+enum exit_code pin_ref_to_remove(struct client *client, const char *ref, const char **id,
+				 json_t **kept);
 
-/* Appends the owner's pins of a CID to the array `exact`, and those of its other version to `other`. */
+/* Appends the owner's pins of a CID to the array `exact`, and those of its other version to `other`.
+ * Both include kept content. */
 enum exit_code pin_ref_list_cid(struct client *client, const char *cid, json_t *exact,
 				json_t *other);
 

@@ -3,8 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/counted.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/pin_kept.h"
 #include "cli/cmd/pin_ref.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
@@ -81,6 +83,7 @@ struct removal {
 	json_t *pins;     /* the current page */
 	size_t answered;  /* how many of them have a result */
 	uint64_t removed; /* or listed, in a dry run */
+	uint64_t kept;    /* likewise, of the replaced content that pins keep */
 	uint64_t gone, refused;
 	uint64_t spared;  /* they once had content, and may get it back */
 	uint64_t unknown; /* sent, and not known to be removed or kept */
@@ -149,7 +152,7 @@ static enum exit_code remove_batch(struct removal *r)
 	size_t end = r->answered;
 
 	for (const json_t *pin; (pin = json_array_get(r->pins, end)); end++) {
-		if (owner && strcmp(owner, member(mem, pin, "owner", "")) != 0)
+		if (kept_is(pin) || (owner && strcmp(owner, member(mem, pin, "owner", "")) != 0))
 			break;
 		buf_printf(&lines, "{\"id\":\"%s\"}\n", member(mem, pin, "id", ""));
 	}
@@ -163,6 +166,32 @@ static enum exit_code remove_batch(struct removal *r)
 		return EXIT_FAILED;
 	}
 	return code;
+}
+
+/* Removes the next row of the page, which is kept content. */
+static enum exit_code remove_kept(struct removal *r)
+{
+	const json_t *row = json_array_get(r->pins, r->answered++);
+	CLEANUP(json) json_t *result = NULL;
+	enum exit_code code;
+	long status = 0;
+
+	progress_clear(&r->progress);
+	code = kept_remove(&r->client, row);
+	curl_easy_getinfo(r->client.curl, CURLINFO_RESPONSE_CODE, &status);
+	result = json_pack("{si sO*}", "status", (int)status, "kept_by",
+			   json_object_get(row, "kept_by"));
+	if (r->client.json)
+		print_result(row, result);
+	if (!code)
+		r->kept++;
+	else if (status == 404)
+		r->gone++;
+	else if (is_refusal(&r->client))
+		r->refused++;
+	else
+		r->unknown++;
+	return code == EXIT_UNREACHABLE ? code : EXIT_DONE;
 }
 
 static bool has_other_version(struct texts cids, const json_t *pin)
@@ -205,12 +234,16 @@ static enum exit_code take_page(void *ctx, json_t *pins)
 		r->other_version += has_other_version(r->cids, json_array_get(pins, i));
 	if (is_given(r->client.in, "dry-run")) {
 		print_pin_page(&r->client, pins, r->widths);
-		r->removed += json_array_size(pins);
+		for (size_t i = 0; i < json_array_size(pins); i++) {
+			r->kept += kept_is(json_array_get(pins, i));
+			r->removed += !kept_is(json_array_get(pins, i));
+		}
 		return EXIT_DONE;
 	}
 	r->pins = pins;
 	for (r->answered = 0; !code && r->answered < json_array_size(pins);)
-		code = remove_batch(r);
+		code = kept_is(json_array_get(pins, r->answered)) ? remove_kept(r)
+								  : remove_batch(r);
 	return code;
 }
 
@@ -224,10 +257,13 @@ static void print_summary(const struct removal *r, bool finished)
 {
 	const bool dry_run = is_given(r->client.in, "dry-run");
 
-	if (!finished && r->removed + r->gone + r->refused + r->unknown == 0)
+	if (!finished && r->removed + r->kept + r->gone + r->refused + r->unknown == 0)
 		return;
 	(void)fprintf(stderr, "%s %" PRIu64 " pin%s", dry_run ? "Would remove" : "Removed",
 		      r->removed, r->removed == 1 ? "" : "s");
+	if (r->kept > 0)
+		(void)fprintf(stderr, " and the kept content of %s",
+			      counted(r->kept, "replaced pin").text);
 	print_count(r->other_version, "matched by the other version of the CID");
 	print_count(r->gone, "already gone");
 	print_count(r->refused, "refused");
@@ -253,8 +289,8 @@ enum exit_code pin_rm_matching(struct invocation *in)
 		return code;
 	progress_start(&r.progress);
 	code = pin_pages_at(&r.client, "/v1/pins",
-			    arena_printf(in->mem, "%s%s", pin_list_query(&r.client, 0),
-					 spares_content(in) ? "&copies=true" : ""),
+			    arena_printf(in->mem, "%s%s%s", pin_list_query(&r.client, 0),
+					 kept_query(in), spares_content(in) ? "&copies=true" : ""),
 			    take_page, &r);
 	progress_clear(&r.progress);
 	(void)fflush(stdout);
