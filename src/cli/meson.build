@@ -74,6 +74,7 @@ cli = declare_dependency(
     'command.c',
     'command_table.c',
     'copy_dir.c',
+    'deny_carry.c',
     'cql_session.c',
     'device_flow.c',
     'examples.c',

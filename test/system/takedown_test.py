@@ -1,9 +1,11 @@
 """Removing content for all owners, undoing that, and what a restore of the store does to it."""
 
 import json
+import shutil
 
 import servers
 from lost_found_test import WithNodes
+from restore_test import OFFLINE, back_up
 from servers import cid_of, until
 from undo_test import get
 
@@ -116,6 +118,47 @@ class Kept(WithNodes):
             self.assertLess(p.ask("PUT", "/v1/policy", {"rules": [rule]}).status, 300)
             self.assertIn("1 refused", p.cli("pin", "rm", "--cid", cid, "--yes", code=1, PINFOLD_KEY=key).stderr)
         self.assertIn("kept", get(p, new))
+
+
+class Restore(WithNodes):
+    def replace_store(self):
+        p = self.p
+        return p.cli("store", "restore", "--replace", str(p.dir.parent / "backup"), "--data", str(p.dir), **OFFLINE)
+
+    def test_the_deny_list_is_carried_over(self):
+        gateway = servers.free_port()
+        p = self.start(gateway_listen=f"127.0.0.1:{gateway}")
+        ((cid, pin),) = self.pin("bad").items()
+        p.cli("deny", "add", cid_of("earlier"))
+        back_up(p)
+        p.cli("deny", "add", cid, "--reason", "court order")
+        p.cli("deny", "add", "-", stdin="\n".join(map(cid_of, range(1000))))
+        denied = rows(p, "deny", "ls")
+        p.unpin(pin)
+        until(lambda: not self.nodes[0].pins(), "it is unpinned")
+        p.stop()
+        told = self.replace_store().stderr
+        p.start()
+        self.assertTrue(rows(p, "deny", "ls") == denied)
+        self.assertIn("the backup lacked: 1001", told)
+        self.assertNotIn("warning: Deny", told)
+        self.assertEqual(servers.ask(gateway, "GET", f"/ipfs/{cid}").status, 410)
+        until(lambda: p.status(pin) == "failed", "the pin that came back is refused")
+        self.assertFalse(self.nodes[0].pins())
+
+    def test_without_a_readable_old_store_the_restore_and_resume_warn(self):
+        p = self.start()
+        back_up(p)
+        p.stop()
+        (p.dir / "store/CURRENT").write_text("damaged")
+        damaged = self.replace_store().stderr
+        self.assertIn("the old store cannot be read", damaged)
+        shutil.rmtree(p.dir / "store")
+        missing = self.replace_store().stderr
+        p.start()
+        for told in (damaged, missing, p.cli("resume", code=1).stderr):
+            self.assertIn("warning: Deny entries", told)
+            self.assertIn("warning: Gateway opt-outs", told)
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@
 #include "cli/cmd/cmd_recovery.h"
 #include "cli/commands.h"
 #include "cli/copy_dir.h"
+#include "cli/deny_carry.h"
 #include "cli/offline.h"
 #include "cli/progress.h"
 #include "server/runtime/server_file.h"
@@ -514,10 +515,10 @@ static bool swap_stores(const char *path, const char *fresh, const char *old, st
 		       strerror(errno));
 }
 
-/* The old store is not opened, because it may be damaged.  Its lock keeps out a server that has
- * another data directory.  *old is its new name. */
+/* The old store may be damaged, so only its deny list is read, before it is locked.  The lock keeps out
+ * a server that has another data directory.  *old is its new name. */
 static bool replace(const char *backup, const char *link, struct arena *mem, const char **old,
-		    struct err *err)
+		    struct deny_carry *denied, struct err *err)
 {
 	char path[PATH_MAX];
 	const int lock = realpath(link, path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
@@ -528,12 +529,13 @@ static bool replace(const char *backup, const char *link, struct arena *mem, con
 		return err_set(err, ERR_INVALID, "cannot open %s: %s", link, strerror(errno));
 	fresh = sibling(path, "new", mem);
 	*old = sibling(path, "old", mem);
+	*denied = deny_carry_read(path, mem);
 	if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
 		ok = err_set(err, ERR_UNAVAILABLE,
 			     "%s is in use; stop the program that has it open", path);
 	else
-		ok = restore(backup, fresh, err) && offline_give_back(fresh, path, err) &&
-		     swap_stores(path, fresh, *old, err);
+		ok = restore(backup, fresh, err) && deny_carry_write(denied, fresh, err);
+	ok = ok && offline_give_back(fresh, path, err) && swap_stores(path, fresh, *old, err);
 	if (!ok)
 		dir_remove_flat(fresh);
 	close(lock);
@@ -557,8 +559,25 @@ static const char *describe_store(const char *path, struct arena *mem)
 			    counted(pins, "pin").text);
 }
 
+static void report_deny_list(const struct deny_carry *denied)
+{
+	if (!denied->gap || denied->added > 0)
+		(void)fprintf(stderr,
+			      "Carried over the deny list of the old store. Entries that the "
+			      "backup lacked: %zu.\n",
+			      denied->added);
+	if (denied->added > 0)
+		(void)fputs("Pins of that content may be back. They are not fetched or served; "
+			    "remove them again.\n",
+			    stderr);
+	if (denied->gap)
+		(void)fprintf(stderr, DENY_ADVICE "They were not carried over, because %s.\n",
+			      denied->gap);
+}
+
 enum exit_code cmd_store_restore(struct invocation *in)
 {
+	struct deny_carry denied = { .gap = "there was no old store" };
 	struct offline like = { 0 };
 	const char *path = offline_path(in, &like), *old = NULL, *description;
 	struct err err;
@@ -576,7 +595,7 @@ enum exit_code cmd_store_restore(struct invocation *in)
 	if (access(path, F_OK) != 0)
 		ok = restore(in->args[0], path, &err);
 	else if (is_given(in, "replace"))
-		ok = replace(in->args[0], path, in->mem, &old, &err);
+		ok = replace(in->args[0], path, in->mem, &old, &denied, &err);
 	else
 		ok = err_set(&err, ERR_INVALID,
 			     "%s already exists; add --replace to move it aside once the backup is "
@@ -596,5 +615,6 @@ enum exit_code cmd_store_restore(struct invocation *in)
 			      old);
 	(void)fprintf(stderr, "Restored %s from %s.\n%s\n" RESTORE_ADVICE, path, in->args[0],
 		      description);
+	report_deny_list(&denied);
 	return EXIT_DONE;
 }

@@ -149,6 +149,12 @@ enum exit_code cmd_resume(struct invocation *in)
 		return EXIT_DONE;
 	}
 	print_waits(in->mem, status, &w);
+	(void)fflush(stdout);
+	if (w.restored)
+		(void)fputs(OPT_OUT_ADVICE "warning: Deny entries that were added since the backup "
+					   "are missing, unless `pinfold store restore --replace` "
+					   "has carried them over. Check `pinfold deny ls`.\n",
+			    stderr);
 	code = w.billing ? show_paused_billing(&client) : EXIT_DONE;
 	if (code)
 		return code;

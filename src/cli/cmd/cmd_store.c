@@ -178,6 +178,6 @@ enum exit_code cmd_store_mark_restored(struct invocation *in)
 	} else if (!mark_restored(&o, &err)) {
 		return offline_failed(&err);
 	}
-	fputs("Marked the store as restored.\n" RESTORE_ADVICE, stderr);
+	fputs("Marked the store as restored.\n" RESTORE_ADVICE DENY_ADVICE, stderr);
 	return EXIT_DONE;
 }
