@@ -15,7 +15,8 @@ const add = () => formDialog({
   danger: true,
   async run({ cid, reason }) {
     /** @type {Schemas['Deny']} */
-    const { pin_count: count } = await call('POST', '/v1/deny', { body: { cid, reason: reason || undefined } });
+    const { pin_count: live = 0, kept_count: kept = 0 } = await call('POST', '/v1/deny', { body: { cid, reason: reason || undefined } });
+    const count = live + kept;
     if (count) toast(`This content still has ${plural(count, 'pin')}. Search for the CID under Pins to remove it.`);
   },
 });

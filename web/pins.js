@@ -8,6 +8,7 @@ import { abbreviated, bytes, pinName, pinTotal, plural } from './format.js';
 import { ownerWithoutPins } from './getting_started.js';
 import { cached, pagedPanel, panel, throttled, watchEvents } from './live.js';
 import { addPins } from './pin_add.js';
+import { keptContent } from './pin_kept.js';
 import { pinControls } from './pin_menu.js';
 import { isShortened, lastPosition, savePosition, searchOf, unshortened } from './pin_search.js';
 import { pinSelection } from './pin_selection.js';
@@ -65,7 +66,7 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
   const scans = Boolean(wanted ? all : !cid && (search || status || tag));
   const gateway = cached(() => readGateway(undefined, signal), POLL_MS);
   const selection = pinSelection(() => view.refresh(), Boolean(status), () => pinPages('/v1/pins', { signal, query }));
-  /** @type {{cursor?: string, pins: Pin[]}} */
+  /** @type {{cursor?: string, pins: Pin[], kept?: Schemas['KeptContent'][]}} */
   let shown = { pins: [] };
   /** @type {string | undefined} */
   let next;
@@ -77,7 +78,7 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
   let connections = 0;
   let reconnected = false; // events may have been missed
 
-  /** @param {string} [cursor] @returns {Promise<[Pin[], string | undefined]>} */
+  /** @param {string} [cursor] @returns {Promise<[unknown[], string | undefined]>} */
   async function fetchPage(cursor) {
     const events = new Map(changed);
     const isSamePage = cursors.at(-1) === start;
@@ -92,18 +93,20 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
     } else if (wanted) {
       shown = { pins: events.get(wanted) === 'removed' ? [] : await pinUnlessGone(wanted, signal, { all_owners: all }) };
     } else {
-      const page = await get('/v1/pins', signal, { ...query, cursor });
-      [shown, next] = [{ cursor, pins: page.pins }, page.next];
+      const page = await get('/v1/pins', signal, { ...query, cursor, with_kept: Boolean(cid) && !status });
+      [shown, next] = [{ cursor, pins: page.pins, kept: page.kept }, page.next];
     }
     onlyEvents = false;
-    return [shown.pins, next];
+    return [[...shown.pins, ...shown.kept ?? []], next];
   }
 
-  const view = pagedPanel(signal, fetchPage, async (pins) => {
+  const view = pagedPanel(signal, fetchPage, async () => {
+    const { pins } = shown;
+    const kept = keptContent(shown.kept ?? [], () => view.refresh());
     onPage(pins);
     selection.setPage(pins, Boolean(next) || cursors.length > 1);
-    if (pins.length === 0) return noPins(filter, cursors.length === 1, signal);
-    return pinTable(pins, await gateway(), can('pins:write') && selection, () => view.refresh());
+    if (pins.length === 0) return kept || noPins(filter, cursors.length === 1, signal);
+    return [pinTable(pins, await gateway(), can('pins:write') && selection, () => view.refresh()), kept];
   }, {
     cursors,
     everyMs: scans ? undefined : POLL_MS,

@@ -394,6 +394,20 @@ class Files(ConsoleStory):
         expect(self.page.locator("tbody tr")).to_have_count(50)
         self.assertEqual(len(self.pins(self.owner, limit=200)), 120)
 
+    def test_kept_content_is_found_by_its_cid_and_removed(self) -> None:
+        old = self.pinned("first.txt")
+        body = {"cid": cid_of("never"), "zones": ["nowhere"]}
+        new = self.p.ask("POST", f"/v1/pins/{old['id']}/replace", body, self.key).json["id"]
+        until(lambda: "kept" in self.p.ask("GET", f"/v1/pins/{new}", key=self.key).json, "the old content is kept")
+        self.enter("Pins")
+        self.page.get_by_label("Search").fill(old["cid"])
+        expect(self.row("first.txt").get_by_role("link", name=new)).to_be_visible()
+        self.check("kept")
+        self.click("Remove first.txt")
+        self.submit("Remove")
+        self.see("No pins match")
+        self.assertEqual([pin["id"] for pin in self.pins(self.owner)], [new])
+
     def test_the_list_says_which_pins_a_restore_would_publish(self) -> None:
         for name, gateway in (("open.txt", "on"), ("private.txt", "off")):
             self.p.unpin(self.pinned(name, gateway=gateway)["id"], self.key)
