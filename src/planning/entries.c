@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "model/revision.h"
+#include "planning/overdue.h"
 #include "reconcile/unexplained.h"
 #include "service/billing/accounts.h"
 #include "service/lost_found.h"
@@ -53,6 +54,7 @@ struct finds {
 	int32_t n;
 	int32_t held; /* other copies that an entry may keep */
 	enum pin_mode mode;
+	const char *tag; /* of a new entry; may be NULL */
 };
 
 static bool is_member(const struct entries_view *v, uint32_t peer_no)
@@ -85,6 +87,21 @@ static struct finds count_finds(const struct entries_view *v, const struct amend
 	return finds;
 }
 
+static void add_overdue(const struct entries_view *v, const struct request *overdue,
+			struct finds *finds)
+{
+	for (const struct copy *c = v->copies; c && c < v->copies + v->n_copies; c++) {
+		const struct copy_status status = copy_status(c);
+
+		if (status.order != COPY_ORDER_KEEP || status.holds == HOLDS_NOTHING)
+			continue;
+		finds->n++;
+		finds->tag = ENTRY_TAG_OVERDUE;
+		if (overdue->create->mode == PIN_RECURSIVE && status.holds == HOLDS_DAG)
+			finds->mode = PIN_RECURSIVE;
+	}
+}
+
 static int32_t at_most(int32_t n, int32_t limit)
 {
 	return n < limit ? n : limit;
@@ -95,7 +112,10 @@ static bool create_entry(struct entry_keeper *k, const struct entries_view *v, s
 			 struct amendments *a, struct err *err)
 {
 	static const struct slice off = SLICE_LIT("off");
+	struct slice tag = slice_str(finds.tag ? finds.tag : "");
 	const struct pin_settings settings = {
+		.tags = slice_list_copy(a->mem,
+					(struct slice_list){ .at = &tag, .n = tag.len > 0 }),
 		.meta = pin_meta_with_gateway((struct pair_list){ 0 }, &off, a->mem),
 		.rf_min = 1,
 		.rf_max = at_most(finds.n, PIN_REPLICAS_MAX),
@@ -157,12 +177,15 @@ static void revise_entry(const struct entry_keeper *k, const struct entries_view
 bool entries_amend(struct entry_keeper *k, const struct entries_view *v, bool dry_run,
 		   struct amendments *a, struct err *err)
 {
+	const struct request *overdue;
 	struct finds finds;
 
 	for (size_t i = 0; i < a->n_requests; i++)
 		if (is_open_entry(a, i) && is_released(a->requests[i].request, v->holds, a->mem))
 			amendments_end(a, i, (struct fact){ .cause = END_BY_OWNER });
 	finds = count_finds(v, a);
+	if (!overdue_find(k->docs.store, a, v->holds, v->now_us, &overdue, err))
+		return false;
 	for (size_t i = 0; i < a->n_requests; i++) {
 		const bool covers = a->requests[i].request->create->mode >= finds.mode;
 
@@ -174,11 +197,13 @@ bool entries_amend(struct entry_keeper *k, const struct entries_view *v, bool dr
 		if (covers)
 			finds.n = 0;
 	}
+	if (overdue)
+		add_overdue(v, overdue, &finds);
 	if (finds.n == 0)
 		return true;
 	if (!read_owner(k, a->mem, err) || (!dry_run && !open_account(k, err)))
 		return false;
-	if (!dry_run)
+	if (!dry_run && !overdue)
 		log_find(k);
 	return create_entry(k, v, finds, a, err);
 }

@@ -10,6 +10,7 @@ planning = declare_dependency(
     'held_back.c',
     'loss_check.c',
     'outcome.c',
+    'overdue.c',
     'replaced.c',
     'replan.c',
     'replan_trace.c',

@@ -55,6 +55,15 @@ uint64_t holds_doubted_before(const struct holds *h, int64_t now_us)
 	return (int64_t)h->epoch <= now_us ? h->epoch : 0;
 }
 
+/* Earlier releases do not store the end of restore mode, and a clock that was ahead stores a wrong one.
+ * Its start counts then. */
+int64_t holds_overdue_by(const struct holds *h, int64_t now_us)
+{
+	if (h->resumed_at < (int64_t)h->epoch || h->resumed_at > now_us + CLOCKS_AGREE_US)
+		return (int64_t)holds_doubted_before(h, now_us);
+	return h->resumed_at;
+}
+
 bool holds_release_entries(const struct holds *h)
 {
 	return h->epoch > 0 && h->released == h->epoch && h->restored_at == 0;
@@ -170,6 +179,7 @@ bool holds_decode(const json_t *body, struct arena *mem, struct holds *out, stru
 	    !read_time(body, "expiry_seen_at", &h.expiry_seen_at) ||
 	    !read_time(body, "max_gap", &h.max_gap_us) ||
 	    !read_time(body, "released_epoch", &released) ||
+	    !read_time(body, "resumed_at", &h.resumed_at) ||
 	    !read_set(body, "checked", mem, &h.checked))
 		return err_set(
 			err, ERR_CORRUPT,
@@ -195,4 +205,6 @@ void holds_encode(const struct holds *h, json_t *body)
 			  "billing_paused", h->billing_paused, "checked", hex_text(h->checked, mem),
 			  "seen_at", (json_int_t)h->seen_at, "expiry_seen_at",
 			  (json_int_t)h->expiry_seen_at, "max_gap", (json_int_t)h->max_gap_us));
+	if (h->resumed_at > 0)
+		json_object_set_new(body, "resumed_at", json_integer(h->resumed_at));
 }

@@ -20,7 +20,8 @@ struct holds {
 	uint64_t epoch;      /* changes with each restore; 0: there was none */
 	uint64_t cleaned;    /* the last epoch whose restored sessions were deleted */
 	bool billing_paused;
-	uint64_t released; /* the last epoch whose listed entries of lost+found are to go */
+	uint64_t released;  /* the last epoch whose listed entries of lost+found are to go */
+	int64_t resumed_at; /* when restore mode last ended; 0: not known */
 	/* The peers whose pins have all become known to the store in this epoch, as a bitmap. */
 	struct slice checked;
 	/* The last trusted time; 0: none yet.  An independent clock advances only the second. */
@@ -63,6 +64,9 @@ bool holds_node_is_checked(const struct holds *h, uint32_t peer_no);
 /* The time before which an order to remove a copy may have been outdated by a pin that a restore has
  * lost; 0: there is none. */
 uint64_t holds_doubted_before(const struct holds *h, int64_t now_us);
+
+/* A pin that expires by this time was overdue when restore mode ended; 0: there was no restore. */
+int64_t holds_overdue_by(const struct holds *h, int64_t now_us);
 
 /* Whether the entries of lost+found that were listed after the last restore are to be removed. */
 bool holds_release_entries(const struct holds *h);

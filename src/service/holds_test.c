@@ -153,6 +153,21 @@ static void a_damaged_document_is_an_error(void **state UNUSED)
 	}
 }
 
+static void pins_are_overdue_by_the_end_of_restore_mode_if_that_is_known(void **state UNUSED)
+{
+	const int64_t start = 1000 * US_PER_DAY, end = start + US_PER_H;
+	struct holds h = { 0 };
+
+	assert_int_equal(holds_overdue_by(&h, end), 0);
+	holds_see_mark(&h, start);
+	assert_int_equal(holds_overdue_by(&h, end), start);
+	h.resumed_at = end;
+	assert_int_equal(holds_overdue_by(&h, end - US_PER_S), end);
+	assert_int_equal(holds_overdue_by(&h, end + US_PER_DAY), end);
+	h.resumed_at = end + 365 * US_PER_DAY;
+	assert_int_equal(holds_overdue_by(&h, end), start);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -164,6 +179,7 @@ int main(void)
 		cmocka_unit_test(a_restore_in_the_future_puts_no_order_in_doubt),
 		cmocka_unit_test(any_state_is_read_back),
 		cmocka_unit_test(a_damaged_document_is_an_error),
+		cmocka_unit_test(pins_are_overdue_by_the_end_of_restore_mode_if_that_is_known),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

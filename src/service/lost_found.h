@@ -9,6 +9,8 @@
 #include "model/lost_found.h"
 #include "store/store.h"
 
+#define ENTRY_TAG_OVERDUE "overdue" /* its pin was past its expiry when restore mode ended */
+
 /* The tag of the entries that were listed after the restore `epoch`, in `mem`. */
 struct slice lost_found_tag(uint64_t epoch, struct arena *mem);
 

@@ -113,6 +113,7 @@ static bool prepare_end(struct change *c)
 	if (c->holds.restored_at == 0)
 		return false;
 	c->holds.released = c->release ? c->holds.epoch : 0;
+	c->holds.resumed_at = c->now_us;
 	return true;
 }
 

@@ -124,6 +124,7 @@ static const struct field holds_fields[] = {
 	{ "checked", "The peers whose inventory was checked in this epoch: a bitmap in hex, "
 		     "lowest number and lowest bit first." },
 	{ "released_epoch", "The last epoch whose listed entries of `lost+found` were released." },
+	{ "resumed_at", "When restore mode last ended; absent before that." },
 	{ "seen_at", "The last trusted time." },
 	{ "expiry_seen_at", "The same for expiry, which an independent clock can confirm." },
 	{ "max_gap", "`clock.max_gap` in microseconds." },

@@ -227,10 +227,10 @@ class Restore(WithNodes):
         self.assertIn("--yes", shown.stderr)
         self.assertIn("restored", p.ask("GET", "/v1/status").json)
         p.cli("resume", "--yes")
-        until(lambda: set(self.nodes[0].pins()) == set(new), "only the entry is left")
+        until(lambda: set(self.nodes[0].pins()) == set(entries(p)) == {*new, renewed}, "only entries are left")
         self.assertEqual(p.ask("GET", "/v1/status").json["waiting"], [])
         self.assertIn("Nothing waits", p.cli("resume").stdout)
-        self.assertEqual(set(entries(p)), set(new))
+        self.assertEqual(entries(p)[renewed]["tags"], ["overdue"])
 
 
 class Uploads(servers.Story):

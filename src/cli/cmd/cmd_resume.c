@@ -73,6 +73,8 @@ static void print_overdue(const struct waits *w)
 		       printed_count((uint64_t)w->overdue,
 				     "pin has passed its|pins have passed their")
 			       .text);
+	if (w->overdue != 0 && w->restored)
+		puts("  The content will stay in " LOST_FOUND ", with the tag \"overdue\".");
 	if (w->overdue != 0)
 		puts("  To renew any first, see `pinfold pin ls --all-owners --expires-before "
 		     "0s`.");

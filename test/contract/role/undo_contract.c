@@ -7,7 +7,9 @@
 #include <cmocka.h>
 
 #include "contract/role/roles.h"
+#include "service/lost_found.h"
 #include "service/pins/pin_restore.h"
+#include "service/recovery.h"
 #include "store/kept.h"
 
 #define SETTLE_US (2 * US_PER_MIN)
@@ -208,6 +210,68 @@ static void the_middle_of_a_chain_does_not_take_older_content_with_it(void **sta
 	assert_int_equal(remove_kept(r, ADA, middle), PINS_DONE);
 }
 
+/* ---- lost+found ---- */
+
+static const struct owner_pin *entry_of(struct roles *r, unsigned n)
+{
+	const struct owner_pin *entry;
+	struct err err;
+
+	assert_true(store_find_cid(r->store, SLICE_LIT(LOST_FOUND), roles_cid(r, n), r->mem, &entry,
+				   &err));
+	return entry;
+}
+
+static void spend_an_hour_in_restore_mode(struct roles *r)
+{
+	const struct documents docs = { .store = r->store, .clock = &r->clock };
+	struct err err;
+
+	roles_run(r, SETTLE_US);
+	assert_true(recovery_mark_restored(&docs, 0, &err));
+	roles_run(r, US_PER_H);
+	assert_true(reconciler_resume(r->reconciler, &err));
+	roles_run(r, 2 * SETTLE_US);
+}
+
+static void content_that_is_overdue_after_a_restore_becomes_an_entry(void **state UNUSED)
+{
+	enum { OVERDUE, LATER, SHARED, KEPT, NEVER_ARRIVED };
+	CLEANUP(roles_free) struct roles *r = start();
+
+	roles_revise(r, "ada", replace_in_vain(r, pin_for(r, KEPT, 0), NEVER_ARRIVED),
+		     &(struct pin_ask){ .given = ASK_EXPIRY, .ttl_us = US_PER_H });
+	pin_for(r, OVERDUE, US_PER_H);
+	pin_for(r, LATER, US_PER_H + 2 * SETTLE_US);
+	pin_for(r, SHARED, US_PER_H);
+	pin_for(r, SHARED, 0);
+	spend_an_hour_in_restore_mode(r);
+	assert_int_equal(roles_entries(r), 2);
+	assert_int_equal(count_listed(r, LATER, true), 0);
+	assert_false(is_on_node(r, LATER));
+	assert_true(is_on_node(r, KEPT));
+	assert_true(is_on_node(r, OVERDUE));
+
+	roles_unpin(r, LOST_FOUND, entry_of(r, OVERDUE)->request_id);
+	roles_run(r, SETTLE_US);
+	assert_null(entry_of(r, OVERDUE));
+	assert_false(is_on_node(r, OVERDUE));
+}
+
+static void overdue_content_survives_on_a_node_that_is_down(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start();
+
+	pin_for(r, 1, US_PER_H);
+	roles_run(r, SETTLE_US);
+	fake_kubo_restart(r->fake, 0, 2 * US_PER_H);
+	spend_an_hour_in_restore_mode(r);
+	roles_run(r, 2 * US_PER_H);
+	assert_true(is_on_node(r, 1));
+	assert_int_equal(roles_entries(r), 1);
+	assert_int_equal(entry_of(r, 1)->status, STATUS_PINNED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -215,6 +279,8 @@ int main(void)
 		cmocka_unit_test(a_restored_size_counts_at_once_and_only_once),
 		cmocka_unit_test(removing_kept_content_ends_only_the_keeping),
 		cmocka_unit_test(the_middle_of_a_chain_does_not_take_older_content_with_it),
+		cmocka_unit_test(content_that_is_overdue_after_a_restore_becomes_an_entry),
+		cmocka_unit_test(overdue_content_survives_on_a_node_that_is_down),
 	};
 
 	return cmocka_run_group_tests_name("role/undo", tests, NULL, NULL);
