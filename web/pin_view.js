@@ -30,5 +30,6 @@ export function copyCount(pin) {
 export function pinStatus(pin) {
   const { up, down } = reach(pin);
   return [badge(pin.status), pin.lost ? badge('lost') : up === 0 && down > 0 && badge('unavailable'),
-    pin.copies?.some((copy) => copy.scrub?.result === 'damaged') && badge('damaged')];
+    pin.copies?.some((copy) => copy.scrub?.result === 'damaged') && badge('damaged'),
+    pin.entry?.denied && badge('denied'), pin.entry?.removed && badge('was_removed'), pin.entry?.redundant && badge('redundant')];
 }

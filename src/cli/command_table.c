@@ -217,6 +217,9 @@ const struct command commands[] = {
 		       PIN_FILTERS,
 		       ALL_OWNERS_OPTION("Apply the filters to all owners. Requires a role for all owners."),
 		       { "dry-run", NULL, "List the pins that match the filters, and remove none." },
+		       { "redundant", NULL,
+			 "With --owner lost+found, only entries whose CID has another pin that is pinned, "
+			 "has at least the entry's mode, and does not expire." },
 		       { "include-lost", NULL, "With --status, also remove pins that once had content and are not pinned now." },
 		       { "yes", NULL, "Confirm a removal by filter, or by the other version of a CID (v0 or v1)." } } },
 	{ "pin restore", "[ID|CID|NAME...]", "Undo a pin's removal, expiry or replacement.",

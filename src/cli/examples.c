@@ -31,6 +31,7 @@ static const struct {
 	{ "pin rm", "pinfold pin rm - < cids.txt" },
 	{ "pin rm", "pinfold pin rm --tag old --dry-run" },
 	{ "pin rm", "pinfold pin rm --status failed --yes" },
+	{ "pin rm", "pinfold pin rm --owner lost+found --redundant --dry-run" },
 	{ "pin restore", "pinfold pin restore report.pdf" },
 	{ "pin restore", "pinfold pin restore --since 2h --dry-run" },
 	{ "follow add", "pinfold follow add example.org --every 5m --keep 3 --wait" },

@@ -84,6 +84,9 @@ static struct finds count_finds(const struct entries_view *v, const struct amend
 		if (copy_found_mode(c) == PIN_RECURSIVE)
 			finds.mode = PIN_RECURSIVE;
 	}
+	for (size_t i = 0; finds.n > 0 && i < a->n_requests; i++)
+		if (lost_found_was_removed(a->requests[i].request))
+			finds.tag = ENTRY_TAG_REMOVED;
 	return finds;
 }
 

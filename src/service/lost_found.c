@@ -4,8 +4,48 @@
 #include <stdlib.h>
 
 #include "model/revision.h"
+#include "service/deny.h"
 
 #define TAG_PREFIX "listed-"
+
+bool lost_found_was_removed(const struct request *r)
+{
+	return r->life == REQUEST_ENDED && r->end->cause == END_BY_OWNER && !request_is_entry(r);
+}
+
+/* The time decides only whether a pin is expiring or has failed. */
+static bool is_pinned_for_good(const struct request *r, const struct cid_view *view,
+			       struct peer_zones zones)
+{
+	return r->revision->expires_at == 0 &&
+	       request_status(r, view->copies, view->n_copies, zones, 0, 0) == STATUS_PINNED;
+}
+
+bool lost_found_notes(struct store *store, const struct owner_pin *entry,
+		      const struct cid_view *view, struct entry_notes *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct peer_zones zones = store_zones_of(store, view->copies, view->n_copies, mem);
+	const struct deny *deny;
+	struct request *requests;
+	struct cid cid;
+
+	if (!cid_decode(entry->cid, &cid, err) || !deny_find(store, &cid, mem, &deny, err))
+		return false;
+	*out = (struct entry_notes){ .denied = deny != NULL,
+				     .removed = slice_list_has(entry->tags,
+							       SLICE_LIT(ENTRY_TAG_REMOVED)) };
+	for (size_t i = requests_fold(view->facts, view->n_facts, mem, &requests); i-- > 0;) {
+		const struct request *r = &requests[i];
+
+		out->removed |= lost_found_was_removed(r);
+		if (r->life != REQUEST_LIVE || request_is_entry(r) || r->create->mode < entry->mode)
+			continue;
+		out->claimed = true;
+		out->redundant |= is_pinned_for_good(r, view, zones);
+	}
+	return true;
+}
 
 struct slice lost_found_tag(uint64_t epoch, struct arena *mem)
 {

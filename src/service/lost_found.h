@@ -10,6 +10,22 @@
 #include "store/store.h"
 
 #define ENTRY_TAG_OVERDUE "overdue" /* its pin was past its expiry when restore mode ended */
+#define ENTRY_TAG_REMOVED "removed" /* lost_found_was_removed() was true when it was found */
+
+/* Whether this is a tenant's pin that somebody has removed. */
+bool lost_found_was_removed(const struct request *r);
+
+struct entry_notes { /* what an admin needs to decide about an entry */
+	bool denied;
+	bool removed;   /* a pin of its CID was removed */
+	bool claimed;   /* a tenant has a pin of its CID, with at least its mode */
+	bool redundant; /* such a pin is pinned, and does not expire */
+};
+
+/* The notes of an entry, given the view of its CID. */
+bool lost_found_notes(struct store *store, const struct owner_pin *entry,
+		      const struct cid_view *view, struct entry_notes *out,
+		      struct err *err) MUST_CHECK;
 
 /* The tag of the entries that were listed after the restore `epoch`, in `mem`. */
 struct slice lost_found_tag(uint64_t epoch, struct arena *mem);

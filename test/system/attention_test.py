@@ -208,6 +208,13 @@ class Content(Installation):
         self.pin("stray")
         self.assertEqual(len(ask(p, "pin", "ls", owner=FOUND)), 1)
 
+    def lost_found_denied(self):
+        p = self.serve(worker_compare="1s")
+        p.cli("deny", "add", cid_of("denied"))
+        plant(p, self.nodes[0], cid_of("denied"))
+        yield cid_of("denied")
+        p.cli("pin", "rm", cid_of("denied"), "--owner", FOUND)
+
     def copies_held_back(self):
         p = self.serve(2, planner_guard_min="0", planner_guard_permille="0")
         p.cli("pin", "update", self.pin("double", replicas=2), "--replicas", "1")

@@ -4,7 +4,7 @@ import json
 import shutil
 
 import servers
-from lost_found_test import WithNodes
+from lost_found_test import FOUND, WithNodes, entries, plant
 from restore_test import OFFLINE, back_up
 from servers import cid_of, until
 from undo_test import get
@@ -159,6 +159,44 @@ class Restore(WithNodes):
         for told in (damaged, missing, p.cli("resume", code=1).stderr):
             self.assertIn("warning: Deny entries", told)
             self.assertIn("warning: Gateway opt-outs", told)
+
+
+class Entries(WithNodes):
+    def test_entries_say_if_they_are_denied_or_were_removed(self):
+        p = self.start()
+        denied, removed, plain = cids = [cid_of(name) for name in ("denied", "removed", "plain")]
+        p.unpin(self.pin("removed")[removed])
+        until(lambda: p.ask("GET", "/v1/drift").json["surplus"] == 0 and not self.nodes[0].pins(), "it is unpinned")
+        p.cli("deny", "add", denied)
+        for cid in cids:
+            plant(p, self.nodes[0], cid)
+        found = self.found(cids)
+        marks = {cid: [mark for mark, holds in entry["entry"].items() if holds] for cid, entry in found.items()}
+        self.assertEqual(marks, {denied: ["denied"], removed: ["removed"], plain: []})
+        self.assertEqual(found[removed]["tags"], ["removed"])
+        for command in ("ls", "get"):
+            self.assertIn("(denied)", p.cli("pin", command, denied, "--owner", FOUND).stdout)
+        told = p.cli("status").stdout
+        for text in ("lost_found: 2 CIDs", "lost_found_denied: 1 ", f"{removed}: A pin of this CID was removed"):
+            self.assertIn(text, told)
+
+    def test_one_command_ends_the_redundant_entries(self):
+        p = self.start()
+        pins = {"safe": {}, "expiring": {"ttl": "30d"}, "direct": {"mode": "direct"}, "short": {"replicas": 2}}
+        cids = {name: cid_of(name, 0x70) for name in (*pins, "unclaimed")}
+        for cid in cids.values():
+            plant(p, self.nodes[0], cid)
+        self.found(cids.values())
+        for name, fields in pins.items():
+            p.pin(cids[name], **fields)
+        until(lambda: len(rows(p, "pin", "ls", "--status", "pinned")) == 3, "all but one are pinned")
+        prune = ("pin", "rm", "--redundant", "--owner", FOUND)
+        self.assertEqual([r["cid"] for r in rows(p, *prune, "--dry-run")], [cids["safe"]])
+        self.assertIn("--yes", p.cli(*prune, code=2).stderr)
+        self.assertIn(FOUND, p.cli("pin", "rm", "--redundant", "--yes", code=2).stderr)
+        self.assertIn("Removed 1 pin.", p.cli(*prune, "--yes").stderr)
+        self.assertIn("Removed 0 pins.", p.cli(*prune, "--yes").stderr)
+        self.assertEqual(set(entries(p)), set(cids.values()) - {cids["safe"]})
 
 
 if __name__ == "__main__":

@@ -114,6 +114,17 @@ static struct table *pins_table(struct arena *mem, bool owners)
 	return table_new(mem, heads, ARRAY_LEN(heads) - !owners);
 }
 
+/* An entry of lost+found rarely has a name, so its notes share that column. */
+static const char *with_entry_notes(struct arena *mem, const json_t *pin, const char *text)
+{
+	static const char *const notes[] = { "denied", "removed", "redundant" };
+
+	for (size_t i = 0; i < ARRAY_LEN(notes); i++)
+		if (json_is_true(json_object_get(json_object_get(pin, "entry"), notes[i])))
+			text = arena_printf(mem, "%s%s(%s)", text, *text ? " " : "", notes[i]);
+	return text;
+}
+
 static void add_pin(struct table *table, struct arena *mem, const json_t *pin)
 {
 	const char *status = member(mem, pin, "status", "?");
@@ -123,7 +134,7 @@ static void add_pin(struct table *table, struct arena *mem, const json_t *pin)
 				status,
 				replicas(mem, pin),
 				lost ? "lost" : pin_size(mem, pin),
-				member(mem, pin, "name", ""),
+				with_entry_notes(mem, pin, member(mem, pin, "name", "")),
 				member_when(mem, pin, "created"),
 				member_when(mem, pin, "expires"),
 				member(mem, pin, "owner", "") };
@@ -247,6 +258,7 @@ static void print_pin(struct client *client, const json_t *pin)
 		if (s->kind != KIND_WORDS)
 			print_line(s->label, member(mem, pin, s->name, ""), mem);
 	}
+	print_line("entry", with_entry_notes(mem, pin, ""), mem);
 	print_line("revision", member(mem, pin, "revision", ""), mem);
 	print_line("url", member(mem, pin, "url", ""), mem);
 	print_line("owner", client->owner ? client->owner : "", mem);

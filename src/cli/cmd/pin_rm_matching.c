@@ -11,6 +11,7 @@
 #include "cli/listing.h"
 #include "cli/progress.h"
 #include "cli/table.h"
+#include "model/lost_found.h"
 
 #define OUTCOME_UNKNOWN 504
 
@@ -30,7 +31,7 @@ static bool has_filter(const struct invocation *in)
 	for (size_t i = 0; i < in->n_given; i++)
 		if (is_filter(in->given[i].name))
 			return true;
-	return false;
+	return is_given(in, "redundant");
 }
 
 bool pin_rm_is_by_filter(const struct invocation *in)
@@ -55,6 +56,11 @@ static const char *repeated_filter(const struct invocation *in)
 	return NULL;
 }
 
+static bool names_lost_found(const struct invocation *in)
+{
+	return given(in, "owner") && owner_is_lost_found(slice_str(given(in, "owner")));
+}
+
 /* An empty filter, such as an unset shell variable, would match more than was meant. */
 static enum exit_code check_options(const struct invocation *in)
 {
@@ -70,6 +76,8 @@ static enum exit_code check_options(const struct invocation *in)
 	for (const struct given_option *o = in->given; o < in->given + in->n_given; o++)
 		if (is_filter(o->name) && !o->value[strspn(o->value, ",")])
 			return usage_error(in, "--%s is empty", o->name);
+	if (is_given(in, "redundant") && !names_lost_found(in))
+		return usage_error(in, "--redundant requires --owner " LOST_FOUND);
 	if (repeated_filter(in))
 		return usage_error(in, "--%s can be given only once", repeated_filter(in));
 	if (!is_given(in, "yes") && !is_given(in, "dry-run"))
@@ -223,11 +231,29 @@ static void drop_spared(struct removal *r, json_t *pins)
 	}
 }
 
+static enum exit_code keep_redundant(json_t *entries)
+{
+	for (size_t i = json_array_size(entries); i-- > 0;) {
+		const json_t *notes = json_object_get(json_array_get(entries, i), "entry");
+
+		if (!notes) {
+			(void)fputs("pinfold: The server is too old for --redundant.\n", stderr);
+			return EXIT_FAILED;
+		}
+		if (!json_is_true(json_object_get(notes, "redundant")))
+			json_array_remove(entries, i);
+	}
+	return EXIT_DONE;
+}
+
 static enum exit_code take_page(void *ctx, json_t *pins)
 {
 	struct removal *r = ctx;
-	enum exit_code code = EXIT_DONE;
+	enum exit_code code =
+		is_given(r->client.in, "redundant") ? keep_redundant(pins) : EXIT_DONE;
 
+	if (code)
+		return code;
 	if (spares_content(r->client.in))
 		drop_spared(r, pins);
 	for (size_t i = 0; i < json_array_size(pins); i++)

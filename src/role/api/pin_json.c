@@ -492,6 +492,16 @@ static bool had_content(const struct owner_pin *row, const struct cid_view *view
 	return false;
 }
 
+static void write_entry_notes(struct json_writer *w, const struct entry_notes *notes)
+{
+	json_key(w, "entry");
+	json_begin_object(w);
+	json_key_bool(w, "denied", notes->denied);
+	json_key_bool(w, "removed", notes->removed);
+	json_key_bool(w, "redundant", notes->redundant);
+	json_end_object(w);
+}
+
 void v1_write_content(struct json_writer *w, const struct owner_pin *row)
 {
 	json_key_ulid(w, "id", &row->request_id);
@@ -523,6 +533,8 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 		json_key_bool(w, "lost", true);
 	if (extra->kept || had_content(row, extra->view))
 		json_key_bool(w, "had_content", true);
+	if (extra->entry)
+		write_entry_notes(w, extra->entry);
 	if (extra->kept) {
 		json_key(w, "kept");
 		json_begin_object(w);

@@ -11,6 +11,7 @@
 #include "kubo/kubo.h"
 #include "planning/shortage.h"
 #include "role/api/delegates.h"
+#include "service/lost_found.h"
 #include "service/pins/pins.h"
 #include "json/json_reader.h"
 #include "json/json_writer.h"
@@ -58,7 +59,8 @@ struct pin_extra {
 	int64_t source_created;        /* us; of a migrated pin, else 0 */
 	const struct owner_pin *const *others; /* the pins of an upload's further roots */
 	size_t n_others;
-	const struct owner_pin *kept; /* store_find_kept(); NULL: none, or not looked up */
+	const struct owner_pin *kept;    /* store_find_kept(); NULL: none, or not looked up */
+	const struct entry_notes *entry; /* of lost+found; NULL: it is none, or not looked up */
 	/* For its `url`; NULL: it has none. */
 	struct published *published;
 	bool lost;  /* for a pin without `view` */

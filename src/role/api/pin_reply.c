@@ -151,6 +151,22 @@ bool pin_reply_kept(struct call *c, const struct owner_pin *row, struct pin_extr
 	return store_find_kept(c->api->options.store, row, c->mem, &extra->kept, err);
 }
 
+bool pin_reply_entry(struct call *c, const struct owner_pin *row, struct pin_extra *extra,
+		     struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = NULL;
+	struct entry_notes *notes;
+	struct cid_view view;
+
+	extra->entry = NULL;
+	if (c->psa || !owner_is_lost_found(row->owner))
+		return true;
+	mem = arena_new();
+	extra->entry = notes = arena_new_of(c->mem, struct entry_notes);
+	return store_view(c->api->options.store, row->cid, mem, &view, err) &&
+	       lost_found_notes(c->api->options.store, row, &view, notes, err);
+}
+
 bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extra *extra,
 		    struct err *err)
 {
@@ -159,7 +175,7 @@ bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extr
 	struct cid_view all;
 
 	if (!store_copies(store, row->cid, c->mem, &all, err) ||
-	    !pin_reply_kept(c, row, extra, err))
+	    !pin_reply_kept(c, row, extra, err) || !pin_reply_entry(c, row, extra, err))
 		return false;
 	if (!c->psa && (!store_peers_of(store, &all, c->mem, &peers, &extra->n_peers, err) ||
 			!look_wishes(c, row, extra, err)))

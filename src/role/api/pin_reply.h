@@ -24,6 +24,9 @@ struct pin_reply {
  * pin_reply.extra. */
 bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extra *extra,
 		    struct err *err) MUST_CHECK;
+/* Of that, only the notes of an entry of lost+found. */
+bool pin_reply_entry(struct call *c, const struct owner_pin *row, struct pin_extra *extra,
+		     struct err *err) MUST_CHECK;
 /* Of that, only the replaced content that the pin still keeps. */
 bool pin_reply_kept(struct call *c, const struct owner_pin *row, struct pin_extra *extra,
 		    struct err *err) MUST_CHECK;

@@ -1,25 +1,39 @@
 /* The checks that find pins at risk.  Each reads only CIDs that an index or a down node points to. */
-#include "model/lost_found.h"
 #include "role/attention/check.h"
+#include "service/lost_found.h"
 #include "service/pin_risk.h"
 #include "store/damage_index.h"
 
-static void add_pin(struct check_step *step, enum attention_code code, const struct cid_view *view,
-		    const struct request *r)
+/* `detail` may be empty. */
+static void add_row(struct check_step *step, enum attention_code code, const struct owner_pin *pin,
+		    const char *detail)
 {
 	char id[ULID_TEXT_MAX], text[CID_TEXT_MAX] = "";
 	struct err malformed;
 	struct cid cid;
 
-	ulid_text(&r->create->request_id, id);
-	if (cid_decode(view->cid, &cid, &malformed))
-		cid_text(&cid, (char)r->create->cid_base, text);
+	ulid_text(&pin->request_id, id);
+	if (cid_decode(pin->cid, &cid, &malformed))
+		cid_text(&cid, (char)pin->cid_base, text);
 	findings_add_subject(step->found, code,
 			     (struct subject){ .type = SUBJECT_PIN,
 					       .id = slice_str(id),
-					       .owner = r->create->owner,
-					       .name = r->revision->name,
-					       .cid = slice_str(text) });
+					       .owner = pin->owner,
+					       .name = pin->name,
+					       .cid = slice_str(text),
+					       .detail = slice_str(detail) });
+}
+
+static void add_pin(struct check_step *step, enum attention_code code, const struct cid_view *view,
+		    const struct request *r)
+{
+	const struct owner_pin pin = { .owner = r->create->owner,
+				       .request_id = r->create->request_id,
+				       .cid = view->cid,
+				       .cid_base = r->create->cid_base,
+				       .settings = r->revision->settings };
+
+	add_row(step, code, &pin, "");
 }
 
 struct cid_pins {
@@ -211,24 +225,27 @@ bool check_short_of_nodes(struct check_step *step, struct err *err)
 
 /* ---- lost+found ---- */
 
-static void judge_entry(struct check_step *step, const struct cid_pins *pins,
-			const struct request *entry)
+static bool judge_entry(struct check_step *step, const struct owner_pin *entry,
+			const struct cid_view *view, struct err *err)
 {
-	if (!request_is_entry(entry))
-		return;
-	for (size_t i = 0; i < pins->n; i++) {
-		const struct request *r = &pins->requests[i];
+	struct entry_notes notes;
 
-		if (r->life == REQUEST_LIVE && !request_is_entry(r) &&
-		    r->create->mode >= entry->create->mode)
-			return;
-	}
-	add_pin(step, ATTENTION_LOST_FOUND, pins->view, entry);
+	if (!lost_found_notes(step->docs.store, entry, view, &notes, err))
+		return false;
+	if (notes.denied)
+		add_row(step, ATTENTION_LOST_FOUND_DENIED, entry, "");
+	else if (!notes.claimed)
+		add_row(step, ATTENTION_LOST_FOUND, entry,
+			notes.removed ? "A pin of this CID was removed, so its owner may not want "
+					"it back."
+				      : "");
+	return true;
 }
 
 bool check_lost_found(struct check_step *step, struct err *err)
 {
 	struct slice_list cids = { 0 };
+	struct cid_view *views;
 	struct pin_page page;
 
 	step->reads++;
@@ -238,8 +255,13 @@ bool check_lost_found(struct check_step *step, struct err *err)
 	cids.at = arena_new_array(step->mem, struct slice, page.n);
 	for (; cids.n < page.n; cids.n++)
 		cids.at[cids.n] = page.rows[cids.n].cid;
-	if (!judge_cids(step, cids, judge_entry, err))
+	views = arena_new_array(step->mem, struct cid_view, cids.n);
+	step->reads += 3 * cids.n;
+	if (cids.n > 0 && !store_views(step->docs.store, cids.at, cids.n, step->mem, views, err))
 		return false;
+	for (size_t i = 0; i < page.n; i++)
+		if (!judge_entry(step, &page.rows[i], &views[i], err))
+			return false;
 	if (page.next.len > 0)
 		check_continue_after(step, page.next);
 	return true;

@@ -91,6 +91,14 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "surplus copies are held back, because removing them exceeds the safety limit or the store was restored. `pinfold drift --held-back` lists them.",
 		.command = "pinfold resume",
 	},
+	[ATTENTION_LOST_FOUND_DENIED] = {
+		.name = "lost_found_denied",
+		.severity = SEVERITY_WARNING,
+		.one = "entry of lost+found keeps content that is on the deny list. Remove it.",
+		.many = "entries of lost+found keep content that is on the deny list. Remove them.",
+		.command = "pinfold pin rm ID --owner lost+found",
+		.needs_admin = true,
+	},
 	[ATTENTION_LOST_FOUND] = {
 		.name = "lost_found",
 		.severity = SEVERITY_WARNING,

@@ -23,6 +23,8 @@ static bool write_row(struct call *c, const struct query *q, struct peer_zones z
 
 	extra->view = NULL;
 	extra->lost = q->filter.lost;
+	if (!pin_reply_entry(c, row, extra, err))
+		return false;
 	if (q->copies && !store_copies(c->api->options.store, row->cid, c->mem, &view, err))
 		return false;
 	if (q->copies && !pin_reply_kept(c, row, extra, err))
