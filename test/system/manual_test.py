@@ -118,6 +118,19 @@ class Tasks(ContentStory):
         run_examples(self.p, "operating/replicas.md", self.dir, CID=self.local.add(b"report", pin=False))
         until(lambda: self.pin("report")["pinned_copies"] == 2, "it has two")
 
+    def test_content_is_taken_down(self):
+        cid = self.local.add(os.urandom(100), pin=False)
+        for owner in ("holder", "keeper"):
+            self.p.cli("pin", "add", cid, "--owner", owner, "--name", "bad", "--zone", "local", "--wait")
+        self.p.cli("pin", "update", "bad", "--owner", "keeper", "--cid", cid_of("never"), "--zone", "nowhere")
+        until(lambda: "kept" in self.pin("bad", "--owner", "keeper"), "the replaced content is kept")
+        for node in self.nodes:
+            run_examples(self.p, "operating/take-down.md", self.dir, CID=cid, NODE=node.id, KUBO=node.url)
+            self.assertFalse(node.has(cid))
+        self.assertEqual(self.p.cli("pin", "ls", cid, "--all-owners", "--json").stdout, "")
+        self.assertEqual(servers.ask(self.gateway, "GET", f"/ipfs/{cid}").status, 410)
+        self.p.cli("pin", "rm", "bad", "--owner", "keeper")
+
     def test_an_upload_restores_a_lost_pin(self):
         work = self.fresh()
         (work / "site").mkdir(parents=True)
