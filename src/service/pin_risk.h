@@ -11,6 +11,6 @@ enum pin_risk {
 	RISK_NONE,
 };
 
-/* The worst risk of a live request. */
+/* The worst risk of a live request, or of kept content. */
 enum pin_risk pin_risk_of(const struct request *request, const struct cid_view *view,
 			  struct peer_zones zones, struct node_list nodes);

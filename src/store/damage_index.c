@@ -19,7 +19,7 @@ static bool has_separate_requests(const struct folded_view *f)
 	for (size_t i = 0; f->n_requests > 1 && i < f->n_requests; i++) {
 		const struct request *r = &f->requests[i];
 
-		if (r->life == REQUEST_LIVE && r->revision->zones.n + r->revision->peer_tags.n > 0)
+		if (request_has_row(r) && r->revision->zones.n + r->revision->peer_tags.n > 0)
 			return true;
 	}
 	return false;

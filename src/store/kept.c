@@ -1,5 +1,8 @@
 #include "store/kept.h"
 
+#include <assert.h>
+
+#include "store/damage_index.h"
 #include "store/handle.h"
 
 #define CHAIN_MAX 16 /* replacements in a row that are followed */
@@ -26,6 +29,7 @@ bool store_find_kept(struct store *store, const struct owner_pin *pin, struct ar
 	for (unsigned i = 0; i < CHAIN_MAX; i++) {
 		const struct fact *creation;
 		const struct owner_pin *old;
+		bool lost;
 
 		if (!store_creation(store, &at, mem, &creation, err))
 			return false;
@@ -43,6 +47,10 @@ bool store_find_kept(struct store *store, const struct owner_pin *pin, struct ar
 			*out = old;
 			return true;
 		}
+		if (!store_pin_is_lost(store, old, &lost, err))
+			return false;
+		if (lost && !*out)
+			*out = old;
 		at = *old;
 	}
 	return true;
@@ -88,4 +96,19 @@ bool store_find_keeper(struct store *store, struct request_ref from, struct aren
 	if (!store_last_replacement(store, from, mem, &last, err))
 		return false;
 	return !last || store_find(store, from.owner, last->create->request_id, mem, out, err);
+}
+
+bool store_pin_id_of(struct store *store, const struct request *r, struct arena *mem,
+		     const struct ulid **out, struct err *err)
+{
+	const struct request *last = NULL;
+
+	assert(request_has_row(r));
+	if (request_is_kept(r) &&
+	    !store_last_replacement(store, request_ref_of_replacement(r), mem, &last, err))
+		return false;
+	if (!last) /* content stays if its chain is too long to follow */
+		last = r;
+	*out = last->life == REQUEST_ENDED ? NULL : &last->create->request_id;
+	return true;
 }

@@ -14,7 +14,8 @@ bool store_kept_row(struct store *store, struct slice owner, struct ulid id, str
 		    const struct owner_pin **out, struct err *err) MUST_CHECK;
 
 /* The row of the newest content that is kept until `pin` is pinned: that of the request which it has
- * replaced, or of an earlier one. */
+ * replaced, or of an earlier one.  Lost content may come back with its node, so it is returned if no other
+ * content has a copy. */
 bool store_find_kept(struct store *store, const struct owner_pin *pin, struct arena *mem,
 		     const struct owner_pin **out, struct err *err) MUST_CHECK;
 
@@ -44,3 +45,8 @@ bool store_last_replacement(struct store *store, struct request_ref from, struct
 /* The row of that request if it is live: the pin that keeps the content of the chain. */
 bool store_find_keeper(struct store *store, struct request_ref from, struct arena *mem,
 		       const struct owner_pin **out, struct err *err) MUST_CHECK;
+
+/* The id of the pin that a request with a row belongs to: its own or, for kept content, that of the pin
+ * that keeps it. */
+bool store_pin_id_of(struct store *store, const struct request *r, struct arena *mem,
+		     const struct ulid **out, struct err *err) MUST_CHECK;

@@ -108,6 +108,22 @@ class Kept(WithNodes):
         self.assertEqual(len(rows(p, "pin", "ls")), 3)
         self.assertEqual([r["name"] for r in rows(p, "pin", "restore", cid)], ["site"])
 
+    def test_it_counts_while_its_node_is_down(self):
+        p = self.start(peer_grace="1s", peer_suspect_after="2s", peer_down_after="3s")
+        cid, _, new = self.stuck("site")
+        with self.subTest("peer rm"):
+            last = rows(p, "peer", "rm", "1", "--lost", "--dry-run")
+            self.assertEqual([(r["id"], r["cid"], r["kept"]) for r in last], [(new, cid, True)])
+        (own,) = self.pin("own").values()
+        self.nodes[0].stop()
+        until(lambda: p.status(own) == "failed" and not p.ask("GET", "/v1/usage").json["bytes"], "both are lost")
+        with self.subTest("status"):
+            self.assertRegex(p.cli("status").stdout, rf"(?s)pins_lost: 2 pins.*pin {new} [^\n]*{cid}: .*replaced")
+            lost = rows(p, "pin", "ls", "--lost", "--all-owners")
+            self.assertCountEqual([r.get("kept_by", r["id"]) for r in lost], [own, new])
+        self.assertIn("Skipped 2", p.cli("pin", "rm", "--status", "queued,failed", "--yes").stderr)
+        self.assertEqual(get(p, new)["kept"]["cid"], cid)
+
     def test_a_policy_on_either_pin_protects_it(self):
         p = self.start()
         cid, _, new = self.stuck("old")

@@ -52,9 +52,11 @@ void print_drain_blockers(struct client *client, const char *peer)
 
 enum exit_code print_last_copies(struct client *client, const char *peer, bool list)
 {
-	static const struct column columns[] = {
-		{ "!ID", "id" }, { "OWNER", "owner" }, { "CID", "cid" }, { "NAME", "name" }
-	};
+	static const struct column columns[] = { { "!ID", "id" },
+						 { "OWNER", "owner" },
+						 { "CID", "cid" },
+						 { "NAME", "name" },
+						 { .head = "KEPT", .name = "kept" } };
 	const char *cursor = "";
 	uint64_t n = 0;
 

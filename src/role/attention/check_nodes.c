@@ -204,7 +204,7 @@ static const char *why_stalled(struct check_step *step, const struct cid_view *v
 	for (size_t i = 0; i < n; i++) {
 		struct dependent d;
 
-		if (requests[i].life != REQUEST_LIVE)
+		if (!request_has_row(&requests[i]))
 			continue;
 		d = dependent_of(&requests[i], view, drain->peer_no, step->nodes);
 		if (dependent_blocks_drain(&d, drain->allow_fewer))

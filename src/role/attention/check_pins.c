@@ -3,6 +3,7 @@
 #include "service/lost_found.h"
 #include "service/pin_risk.h"
 #include "store/damage_index.h"
+#include "store/kept.h"
 
 /* `detail` may be empty. */
 static void add_row(struct check_step *step, enum attention_code code, const struct owner_pin *pin,
@@ -24,29 +25,31 @@ static void add_row(struct check_step *step, enum attention_code code, const str
 					       .detail = slice_str(detail) });
 }
 
-static void add_pin(struct check_step *step, enum attention_code code, const struct cid_view *view,
-		    const struct request *r)
-{
-	const struct owner_pin pin = { .owner = r->create->owner,
-				       .request_id = r->create->request_id,
-				       .cid = view->cid,
-				       .cid_base = r->create->cid_base,
-				       .settings = r->revision->settings };
-
-	add_row(step, code, &pin, "");
-}
-
 struct cid_pins {
 	const struct cid_view *view;
 	struct request *requests;
 	size_t n;
 	struct peer_zones zones;
+	const struct ulid *pin_id; /* store_pin_id_of() the request that is judged */
 };
+
+static void add_pin(struct check_step *step, enum attention_code code, const struct cid_pins *pins,
+		    const struct request *r)
+{
+	const struct owner_pin pin = { .owner = r->create->owner,
+				       .request_id = *pins->pin_id,
+				       .cid = pins->view->cid,
+				       .cid_base = r->create->cid_base,
+				       .settings = r->revision->settings };
+
+	add_row(step, code, &pin,
+		request_is_kept(r) ? "This is the replaced content that the pin keeps." : "");
+}
 
 typedef void judge_fn(struct check_step *step, const struct cid_pins *pins,
 		      const struct request *r);
 
-/* Calls `judge` for each live request of these CIDs. */
+/* Calls `judge` for each live request of these CIDs, and for their kept content. */
 static bool judge_cids(struct check_step *step, struct slice_list cids, judge_fn *judge,
 		       struct err *err)
 {
@@ -63,9 +66,17 @@ static bool judge_cids(struct check_step *step, struct slice_list cids, judge_fn
 		struct cid_pins pins = { .view = &views[i], .zones = zones };
 
 		pins.n = requests_fold(views[i].facts, views[i].n_facts, step->mem, &pins.requests);
-		for (size_t k = 0; k < pins.n; k++)
-			if (pins.requests[k].life == REQUEST_LIVE)
-				judge(step, &pins, &pins.requests[k]);
+		for (size_t k = 0; k < pins.n; k++) {
+			const struct request *r = &pins.requests[k];
+
+			if (!request_has_row(r))
+				continue;
+			step->reads += request_is_kept(r);
+			if (!store_pin_id_of(step->docs.store, r, step->mem, &pins.pin_id, err))
+				return false;
+			if (pins.pin_id)
+				judge(step, &pins, r);
+		}
 	}
 	return true;
 }
@@ -99,7 +110,7 @@ static void judge_lost(struct check_step *step, const struct cid_pins *pins,
 		       const struct request *r)
 {
 	if (risk_in(step, pins, r) == RISK_LOST)
-		add_pin(step, ATTENTION_PINS_LOST, pins->view, r);
+		add_pin(step, ATTENTION_PINS_LOST, pins, r);
 }
 
 bool check_lost(struct check_step *step, struct err *err)
@@ -117,9 +128,9 @@ static void judge_damage(struct check_step *step, const struct cid_pins *pins,
 	const enum pin_risk risk = risk_in(step, pins, r);
 
 	if (risk == RISK_DAMAGED)
-		add_pin(step, ATTENTION_PINS_DAMAGED, pins->view, r);
+		add_pin(step, ATTENTION_PINS_DAMAGED, pins, r);
 	if (risk == RISK_UNCHECKED)
-		add_pin(step, ATTENTION_PINS_UNCHECKED, pins->view, r);
+		add_pin(step, ATTENTION_PINS_UNCHECKED, pins, r);
 }
 
 bool check_damage(struct check_step *step, struct err *err)
@@ -142,7 +153,7 @@ static void judge_unavailable(struct check_step *step, const struct cid_pins *pi
 		if (!node || !node_list_is_down(node, step->nodes) || !request_use(r, c).is_charged)
 			continue;
 		if (c->peer_no == step->cursor->peer_no)
-			add_pin(step, ATTENTION_PINS_UNAVAILABLE, pins->view, r);
+			add_pin(step, ATTENTION_PINS_UNAVAILABLE, pins, r);
 		return;
 	}
 }
@@ -203,7 +214,7 @@ static void judge_shortage(struct check_step *step, const struct cid_pins *pins,
 
 	if (count.pinned > 0 && (int32_t)count.desired < r->revision->rf_min &&
 	    !request_is_entry(r))
-		add_pin(step, ATTENTION_PINS_SHORT_OF_NODES, pins->view, r);
+		add_pin(step, ATTENTION_PINS_SHORT_OF_NODES, pins, r);
 }
 
 /* The planners' list has no cursor, so one page stands for all. */

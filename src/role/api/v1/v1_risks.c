@@ -7,6 +7,7 @@
 #include "role/api/v1/v1_risks.h"
 #include "role/attention/garbage.h"
 #include "service/redundancy.h"
+#include "store/kept.h"
 
 #define VERIFIES_PER_S 5 /* of one tenant */
 
@@ -70,19 +71,24 @@ static bool write_dependents(struct call *c, struct json_writer *w, const struct
 	const size_t n = requests_fold(view->facts, view->n_facts, c->mem, &requests);
 
 	for (const struct request *r = requests; r < requests + n; r++) {
-		const struct dependent d = r->life == REQUEST_LIVE
+		const struct dependent d = request_has_row(r)
 						   ? dependent_of(r, view, peer_no, nodes)
 						   : (struct dependent){ 0 };
-		char id[ULID_TEXT_MAX];
+		const struct ulid *id;
 		bool readable;
 
 		if (d.why == DEPENDS_NOT)
 			continue;
 		if (!call_may(c, ACTION_PINS_READ, r->create->owner, &readable, err))
 			return false;
-		ulid_text(&r->create->request_id, id);
+		if (!store_pin_id_of(c->api->options.store, r, c->mem, &id, err))
+			return false;
+		if (!id)
+			continue;
 		json_begin_object(w);
-		json_key_cstr(w, "id", id);
+		json_key_ulid(w, "id", id);
+		if (request_is_kept(r))
+			json_key_bool(w, "kept", true);
 		json_key_str(w, "owner", r->create->owner);
 		if (readable) {
 			json_key_cid(w, view->cid, (char)r->create->cid_base);
