@@ -108,6 +108,16 @@ class Kept(WithNodes):
         self.assertEqual(len(rows(p, "pin", "ls")), 3)
         self.assertEqual([r["name"] for r in rows(p, "pin", "restore", cid)], ["site"])
 
+    def test_it_is_removed_before_a_pin_that_keeps_the_same_cid(self):
+        p = self.start()
+        cid = cid_of("root", 0x70)
+        (old,) = rows(p, "pin", "add", cid, "--mode", "direct", "--wait")
+        body = {"cid": cid, "mode": "recursive", "zones": ["nowhere"]}
+        new = p.ask("POST", f"/v1/pins/{old['id']}/replace", body).json["id"]
+        until(lambda: "kept" in get(p, new), "the root block is kept")
+        results = rows(p, "pin", "rm", "--cid", cid, "--yes")
+        self.assertEqual([(r["id"], r["status"]) for r in results], [(old["id"], 204), (new, 204)])
+
     def test_it_counts_while_its_node_is_down(self):
         p = self.start(peer_grace="1s", peer_suspect_after="2s", peer_down_after="3s")
         cid, _, new = self.stuck("site")

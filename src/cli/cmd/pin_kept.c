@@ -14,8 +14,10 @@ const char *kept_query(const struct invocation *in)
 json_t *kept_with_pins(json_t *page)
 {
 	json_t *pins = json_object_get(page, "pins");
+	const json_t *kept = json_object_get(page, "kept");
 
-	json_array_extend(pins, json_object_get(page, "kept"));
+	for (size_t i = 0; i < json_array_size(kept); i++)
+		json_array_insert(pins, i, json_array_get(kept, i));
 	json_object_del(page, "kept");
 	return pins;
 }

@@ -6,7 +6,8 @@
 /* The parameter that adds kept content to a listing with the command's filters, or "". */
 const char *kept_query(const struct invocation *in);
 
-/* The pins of a page, with its kept content appended.  The page owns the array. */
+/* The kept content and the pins of a page, in an array that the page owns.  Kept content comes first,
+ * because it may have the CID of its own pin, and is gone once that pin is removed. */
 json_t *kept_with_pins(json_t *page);
 
 /* Whether a row of that array is kept content. */
