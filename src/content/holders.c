@@ -28,7 +28,10 @@ static bool has_peer(const struct holders *holders, uint32_t peer_no)
 void holders_add(struct holders *holders, const struct request *request,
 		 const struct cid_view *view, struct peer_zones zones, struct arena *mem)
 {
-	const bool needs_fallback = fallback_is_needed(view, request, zones);
+	/* Whether another owner pays for a copy must not decide whether this request can be read (rule R15). */
+	const bool has_none =
+		request_copies(request, view->copies, view->n_copies, zones, 0).pinned == 0;
+	const bool needs_fallback = has_none || fallback_is_needed(view, request, zones);
 
 	for (size_t i = 0; i < view->n_copies; i++) {
 		const struct copy *copy = &view->copies[i];

@@ -14,7 +14,8 @@ struct holders { /* zeroed at first */
 	size_t n, cap;
 };
 
-/* Adds the peers with an undamaged copy that counts for `request`, each once.  Pure. */
+/* Adds the peers with an undamaged copy that serves `request`, each once.  Nodes that it does not allow are
+ * only the last resort.  Pure. */
 void holders_add(struct holders *holders, const struct request *request,
 		 const struct cid_view *view, struct peer_zones zones, struct arena *mem);
 

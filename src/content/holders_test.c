@@ -68,6 +68,14 @@ static void only_whole_copies_of_the_request_serve(void **state UNUSED)
 	assert_int_equal(holders_of(PIN_RECURSIVE, (struct slice_list){ &zone, 1 }), 1 << 1);
 }
 
+static void any_copy_serves_a_request_without_one_in_its_zones(void **state UNUSED)
+{
+	struct slice nowhere = SLICE_LIT("nowhere");
+
+	assert_int_equal(holders_of(PIN_RECURSIVE, (struct slice_list){ .at = &nowhere, .n = 1 }),
+			 1 << 1 | 1 << 6);
+}
+
 static bool get(struct nodes *nodes UNUSED, uint32_t peer_no, struct worker_node *out)
 {
 	*out = (struct worker_node){ peer_no == DOWN_PEER ? NODE_DOWN : NODE_UP, .scrubs = true };
@@ -131,6 +139,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_stray_serves_once_it_is_measured),
 		cmocka_unit_test(only_whole_copies_of_the_request_serve),
+		cmocka_unit_test(any_copy_serves_a_request_without_one_in_its_zones),
 		cmocka_unit_test(the_least_busy_working_holder_comes_first),
 	};
 

@@ -51,6 +51,8 @@ class Embedded(OnKubo):
         until(lambda: sum(root in node.pins() for node in self.nodes) == 1, "one copy is left")
         self.assertEqual(self.get(pin)["pinned_copies"], 1)
         self.assertEqual(p.ask("GET", f"/v1/pins/{pin}/content").body, data)
+        p.cli("pin", "add", root, "--wait", PINFOLD_KEY=p.owner_key("bob"))
+        self.assertEqual(p.ask("GET", f"/v1/pins/{pin}/content").body, data)
 
 
 class Remote(Embedded):
