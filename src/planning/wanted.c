@@ -155,12 +155,21 @@ static struct slice last_remover(const struct request *requests, size_t n)
 	return last ? last->owner : (struct slice){ 0 };
 }
 
+/* A fetch uses the turns of one owner, and leaves its blocks to that owner.  The highest rank is chosen. */
+static unsigned owner_rank(const struct request *r, const struct copy *copy)
+{
+	if (request_is_entry(r))
+		return 1;
+	return r->create->mode >= copy->mode ? 3 : 2;
+}
+
 struct bus_msg assignment(const struct copy *copy, struct slice cid, const struct request *requests,
 			  size_t n, struct arena *mem)
 {
 	struct bus_msg msg = {
 		.topic = BUS_PIN_ASSIGN, .cid = cid, .peer_no = copy->peer_no, .copy = *copy
 	};
+	unsigned best = 0;
 
 	if (!copy->desired && copy->reason == REASON_ENDED)
 		msg.owner = last_remover(requests, n);
@@ -176,8 +185,10 @@ struct bus_msg assignment(const struct copy *copy, struct slice cid, const struc
 		msg.root_first |= requests[i].create->mode < copy->mode;
 		if (requests[i].create->created_at > msg.asked_at)
 			msg.asked_at = requests[i].create->created_at;
-		if (msg.owner.len == 0 || owner_is_lost_found(msg.owner))
+		if (owner_rank(&requests[i], copy) > best) {
+			best = owner_rank(&requests[i], copy);
 			msg.owner = requests[i].create->owner;
+		}
 	}
 	return msg;
 }

@@ -38,7 +38,10 @@ bool widen_pins_root_first(const struct task *t)
 	if (t->copy.mode == PIN_DIRECT || cid_codec(&t->cid) == CODEC_RAW)
 		return false;
 	/* A pin of the root would hide that the node has lost the DAG. */
-	return t->copy.size == 0 && !t->lost && !t->damaged;
+	if (t->lost || t->damaged)
+		return false;
+	/* A size may be that of a DAG whose blocks are still there, so that DAG gets the first attempt. */
+	return t->copy.size == 0 || (!t->untried && t->copy.reason != REASON_LOST);
 }
 
 bool widen_check_is_due(const struct task *t)

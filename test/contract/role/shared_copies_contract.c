@@ -128,6 +128,31 @@ static void a_root_is_charged_while_its_recursive_replacement_fails(void **state
 	assert_int_equal(charged_bytes(r, "ada"), bytes);
 }
 
+static void a_root_is_pinned_first_on_a_node_that_had_it_before(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = incomplete_dag(1);
+
+	roles_unpin(r, "ada", pin_directly(r));
+	roles_run(r, US_PER_MIN);
+	assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+	roles_pin(r, "bob", 1, NULL);
+	roles_run(r, US_PER_MIN);
+	pin_directly(r);
+	assert_int_equal(charged_bytes(r, "bob"), 0);
+}
+
+/* The owner of a task gets its turns and its leftover blocks. */
+static void the_fetch_of_a_dag_belongs_to_an_owner_that_wants_it(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = incomplete_dag(1);
+
+	pin_directly(r);
+	roles_pin(r, "bob", 1, NULL);
+	roles_run(r, US_PER_MIN);
+	assert_true(slice_eq_str(
+		journal_find(&r->worker->nodes[0]->journal, roles_cid(r, 1))->owner, "bob"));
+}
+
 static unsigned whole_copies(struct roles *r)
 {
 	const char *cid = roles_text(r, 1);
@@ -174,6 +199,8 @@ int main(void)
 		cmocka_unit_test(a_root_stops_counting_while_its_node_is_dead),
 		cmocka_unit_test(a_lost_root_is_pinned_again_and_a_corrupt_one_does_not_count),
 		cmocka_unit_test(a_drain_keeps_the_root_of_a_failed_copy),
+		cmocka_unit_test(a_root_is_pinned_first_on_a_node_that_had_it_before),
+		cmocka_unit_test(the_fetch_of_a_dag_belongs_to_an_owner_that_wants_it),
 		cmocka_unit_test(a_root_is_charged_while_its_recursive_replacement_fails),
 		cmocka_unit_test(a_pin_without_an_eligible_node_keeps_only_its_maximum),
 	};
