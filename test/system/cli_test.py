@@ -557,6 +557,9 @@ class Pins(Case):
         self.assertEqual([p["cid"] for p in self.fake.pins], ["Qm2"])
         self.run_it("pin", "rm", "--all", self.fake.pins[0]["id"], code=2)
 
+    def test_a_removal_by_cid_warns_if_the_server_cannot_find_kept_content(self):
+        self.assertIn("too old to find replaced content", self.run_it("pin", "rm", "--cid", CID, "--yes").stderr)
+
     def test_retry_posts(self):
         self.run_it("pin", "add", CID)
         self.run_it("pin", "retry", CID)

@@ -94,6 +94,26 @@ class Kept(WithNodes):
         p.cli("deny", "rm", cid)
         self.assertCountEqual([r["owner"] for r in rows(p, *restore)], ["admin", "other"])
 
+    def test_taking_down_a_replacement_names_the_content_that_it_keeps(self):
+        p = self.start()
+        cid, old, _ = self.stuck("site")
+        for flag in ("--dry-run", "--yes"):
+            told = p.cli("pin", "rm", "--cid", cid_of("after site"), "--all-owners", flag).stderr
+            self.assertRegex(told, f"also removes the replaced content {cid}.*`pinfold pin restore {old}`")
+        self.assertEqual([r["cid"] for r in rows(p, "pin", "restore", old)], [cid])
+
+    def test_the_advice_for_the_middle_of_a_chain_works(self):
+        p = self.start()
+        cid, _, new = self.stuck("site")
+        p.ask("POST", f"/v1/pins/{new}/replace", {"cid": cid_of("last"), "zones": ["nowhere"]})
+        until(lambda: rows(p, "pin", "ls", cid_of("after site")), "the middle is kept")
+        remove = ("pin", "rm", "--cid", cid_of("after site"), "--yes")
+        self.assertIn("Remove that content first", p.cli(*remove, code=1).stderr)
+        p.cli("pin", "rm", cid)
+        (restored,) = rows(p, "pin", "restore", cid)
+        p.cli(*remove)
+        until(lambda: p.status(restored["id"]) == "pinned", "the oldest content has a pin of its own")
+
     def test_a_cid_as_an_argument_removes_it(self):
         p = self.start()
         cid, _, _ = self.stuck("site")
@@ -171,6 +191,7 @@ class Restore(WithNodes):
         self.assertEqual(servers.ask(gateway, "GET", f"/ipfs/{cid}").status, 410)
         until(lambda: p.status(pin) == "failed", "the pin that came back is refused")
         self.assertFalse(self.nodes[0].pins())
+        until(lambda: "nodes_lost_pins" not in p.cli("status").stdout, "no repair is announced")
 
     def test_without_a_readable_old_store_the_restore_and_resume_warn(self):
         p = self.start()

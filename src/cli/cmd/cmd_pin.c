@@ -604,8 +604,10 @@ enum exit_code pin_pages_at(struct client *client, const char *path, const char 
 				   arena_printf(mem, "%s?limit=%d%s%s", path, PAGE_MAX, query,
 						cursor),
 				   NULL, &page);
-		if (!code)
-			code = each(ctx, kept_with_pins(page));
+		if (code)
+			return code;
+		kept_check_support(query, page);
+		code = each(ctx, kept_with_pins(page));
 		next = member(mem, page, "next", NULL);
 		cursor = next ? arena_printf(mem, "&cursor=%s", client_escape(client, next)) : NULL;
 	}

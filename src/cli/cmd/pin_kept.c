@@ -22,6 +22,33 @@ json_t *kept_with_pins(json_t *page)
 	return pins;
 }
 
+void kept_check_support(const char *query, const json_t *page)
+{
+	if (!strstr(query, "&with_kept=") || json_object_get(page, "next"))
+		return;
+	if (!json_object_get(page, "kept"))
+		(void)fputs("pinfold: warning: The server is too old to find replaced content that "
+			    "is still kept.\n",
+			    stderr);
+}
+
+void kept_say_released(const json_t *pin)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const char *cid = member(mem, json_object_get(pin, "kept"), "cid", NULL);
+	const char *line;
+
+	if (!cid || strcmp(cid, member(mem, pin, "cid", "")) == 0)
+		return;
+	line = arena_printf(
+		mem,
+		"Removing pin %s also removes the replaced content %s. To keep that content, run "
+		"`pinfold pin restore %s` for its owner.",
+		member(mem, pin, "id", "?"), cid,
+		member(mem, json_object_get(pin, "kept"), "id", "?"));
+	(void)fprintf(stderr, "%s\n", text_cleaned(line, mem));
+}
+
 bool kept_is(const json_t *row)
 {
 	return slice_eq_str(json_slice(json_object_get(row, "status")), "kept");

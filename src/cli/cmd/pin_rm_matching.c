@@ -223,7 +223,6 @@ static void drop_spared(struct removal *r, json_t *pins)
 	for (size_t i = json_array_size(pins); i-- > 0;) {
 		json_t *pin = json_array_get(pins, i);
 
-		json_object_del(pin, "copies");
 		if (!json_object_get(pin, "had_content") && !json_object_get(pin, "lost"))
 			continue;
 		json_array_remove(pins, i);
@@ -256,8 +255,13 @@ static enum exit_code take_page(void *ctx, json_t *pins)
 		return code;
 	if (spares_content(r->client.in))
 		drop_spared(r, pins);
-	for (size_t i = 0; i < json_array_size(pins); i++)
-		r->other_version += has_other_version(r->cids, json_array_get(pins, i));
+	for (size_t i = 0; i < json_array_size(pins); i++) {
+		json_t *pin = json_array_get(pins, i);
+
+		json_object_del(pin, "copies");
+		kept_say_released(pin);
+		r->other_version += has_other_version(r->cids, pin);
+	}
 	if (is_given(r->client.in, "dry-run")) {
 		print_pin_page(&r->client, pins, r->widths);
 		for (size_t i = 0; i < json_array_size(pins); i++) {
@@ -316,7 +320,8 @@ enum exit_code pin_rm_matching(struct invocation *in)
 	progress_start(&r.progress);
 	code = pin_pages_at(&r.client, "/v1/pins",
 			    arena_printf(in->mem, "%s%s%s", pin_list_query(&r.client, 0),
-					 kept_query(in), spares_content(in) ? "&copies=true" : ""),
+					 kept_query(in),
+					 spares_content(in) || r.cids.n > 0 ? "&copies=true" : ""),
 			    take_page, &r);
 	progress_clear(&r.progress);
 	(void)fflush(stdout);

@@ -102,8 +102,8 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 	[ATTENTION_LOST_FOUND] = {
 		.name = "lost_found",
 		.severity = SEVERITY_WARNING,
-		.one = "CID was found on the nodes without a record, and only lost+found keeps it. Pin it for its owner, or remove the entry.",
-		.many = "CIDs were found on the nodes without a record, and only lost+found keeps them. Pin them for their owners, or remove the entries.",
+		.one = "CID was found without a record or was overdue after a restore, and only lost+found keeps it. Pin it for its owner, or remove the entry.",
+		.many = "CIDs were found without a record or were overdue after a restore, and only lost+found keeps them. Pin them for their owners, or remove the entries.",
 		.command = "pinfold pin ls --owner lost+found",
 		.needs_admin = true,
 	},

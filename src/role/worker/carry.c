@@ -278,6 +278,8 @@ bool node_fail(struct node *node, struct task *t, enum copy_failure failure, con
 		repair_mark(node, t, "the node has lost the pin and its blocks");
 	t->to_judge = t->root.checked = false;
 	node_end_rescue(node, t);
+	if (failure == FAILURE_DENIED) /* nobody waits for it to be restored */
+		node_set_missing(node, t, false);
 	node->failed += failure != FAILURE_DENIED;
 	if (c->attempts < UINT16_MAX)
 		c->attempts++;

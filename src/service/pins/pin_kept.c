@@ -32,13 +32,12 @@ static bool protect_older(struct verb_call *v, struct entry *e, struct err *err)
 	if (!cid_decode(older->cid, &cid, err))
 		return false;
 	cid_text(&cid, (char)older->cid_base, text);
-	verb_settle(
-		e, PINS_PRECONDITION,
-		arena_printf(
-			v->mem,
-			"The same pin keeps the older content %s, which would be removed too. Go "
-			"back to that content with `pinfold pin restore`, or remove it first.",
-			text));
+	verb_settle(e, PINS_PRECONDITION,
+		    arena_printf(v->mem,
+				 "The same pin keeps the older content %s, which would be removed "
+				 "too. Remove that content first with `pinfold pin rm`. `pinfold "
+				 "pin restore` then gives it a pin of its own.",
+				 text));
 	return true;
 }
 
