@@ -8,14 +8,18 @@ static bool covers(uint8_t mode, const struct request *r)
 	return mode >= r->create->mode || cid_is_raw(r->create->cid);
 }
 
-static bool is_whole_elsewhere(const struct copy *c, const struct request *r,
-			       struct peer_zones zones)
+/* Whether request_copies() counts it. */
+static bool is_own(const struct copy *c, const struct request *r, struct peer_zones zones)
 {
 	const struct peer_zone where = peer_zone(zones, c->peer_no);
+	const struct copy_use use = request_use(r, c);
 
-	if (request_allows(r, &where) && !copy_is_kept_unordered(c))
-		return false;
-	return request_use(r, c).is_charged;
+	return (use.counts || use.is_spare) && request_allows(r, &where);
+}
+
+static bool is_fallback(const struct copy *c, const struct request *r, struct peer_zones zones)
+{
+	return request_use(r, c).is_charged && !is_own(c, r, zones);
 }
 
 static unsigned most_copies(const struct request *r)
@@ -32,13 +36,9 @@ static unsigned paid_by(const struct cid_view *view, const struct request *other
 
 	if (!request_has_row(other) || !covers(other->create->mode, r))
 		return 0;
-	for (size_t i = 0; i < view->n_copies && n < most_copies(other); i++) {
-		const struct copy *c = &view->copies[i];
-		const struct peer_zone where = peer_zone(zones, c->peer_no);
-
-		if (!copy_is_kept_unordered(c) && request_use(other, c).is_charged)
-			n += is_whole_elsewhere(c, r, zones) && request_allows(other, &where);
-	}
+	for (size_t i = 0; i < view->n_copies && n < most_copies(other); i++)
+		n += is_fallback(&view->copies[i], r, zones) &&
+		     is_own(&view->copies[i], other, zones);
 	return n;
 }
 
@@ -57,7 +57,7 @@ struct fallback fallback_of(const struct folded_view *f, const struct request *r
 	for (size_t i = 0; i < f->view->n_copies && !has_all_copies(r, own); i++) {
 		const struct copy *c = &f->view->copies[i];
 
-		if (!is_whole_elsewhere(c, r, zones))
+		if (!is_fallback(c, r, zones))
 			continue;
 		s.copies++;
 		if (request_use(r, c).size > s.size)
@@ -82,7 +82,7 @@ bool fallback_is_needed(const struct cid_view *view, const struct request *r,
 	struct request_copies own;
 
 	for (size_t i = 0; i < view->n_copies; i++)
-		possible |= is_whole_elsewhere(&view->copies[i], r, zones);
+		possible |= is_fallback(&view->copies[i], r, zones);
 	if (!possible || view->n_facts == 0)
 		return false;
 	own = request_copies(r, view->copies, view->n_copies, zones, 0);

@@ -205,7 +205,8 @@ static void an_end_is_not_forgotten_while_its_copies_are_held(void **state UNUSE
 	pin_in(r, "bob", 1, "west", 1);
 	roles_unpin(r, "ada", ended);
 	roles_run(r, SWEEPS);
-	assert_int_equal(pins_on(r, 0) + pins_on(r, 1), 2);
+	assert_int_equal(pins_on(r, 0) + pins_on(r, 1), 1); /* bob's maximum */
+	assert_int_equal(facts_of(r, 1), 2 + 3);
 	fake_kubo_fetch(r->fake, 2, roles_text(r, 1), FAKE_KUBO_LOCAL);
 	roles_run(r, 5 * US_PER_MIN);
 	assert_int_equal(pins_on(r, 0) + pins_on(r, 1), 0);
