@@ -310,6 +310,15 @@ static bool is_drained_find(const struct step *s, const struct spot *spot)
 	return spot->peer && spot->peer->wish == PLACE_DRAINING;
 }
 
+/* No entry takes a damaged copy, and no worker repairs one without an order.  It is surplus once an entry has
+ * the whole DAG elsewhere. */
+static bool is_damaged_duplicate(const struct step *s, const struct spot *spot)
+{
+	if (s->n_demands == 0 || s->mode != PIN_RECURSIVE)
+		return false;
+	return is_ahead(spot) && copy_is_damaged(spot->copy);
+}
+
 /* Whether it is a whole copy without a place, which every demand can do without (excess.h). */
 static bool is_excess(const struct step *s, const struct spot *spot)
 {
@@ -345,7 +354,8 @@ static void give_up(struct step *s)
 		if (spot->wanted)
 			continue;
 		if (spot->unexplained)
-			spot->gone = is_drained_find(s, spot) && may_go(s, spot);
+			spot->gone = (is_drained_find(s, spot) || is_damaged_duplicate(s, spot)) &&
+				     may_go(s, spot);
 		else
 			spot->gone = (is_desired(spot) || is_stray(spot)) && may_go(s, spot);
 	}
