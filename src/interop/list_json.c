@@ -45,8 +45,8 @@ static void drop_state(struct list_reader *r, json_t *fields)
 {
 	static const char *const state[] = {
 		"status",        "created",  "source_created", "size", "size_estimated", "copies",
-		"pinned_copies", "revision", "missing_copies", "kept", "had_content",    "left_out",
-		"lost",          "url",      "other_roots"
+		"pinned_copies", "revision", "missing_copies", "kept", "had_content",    "entry",
+		"kept_by",       "left_out", "lost",           "url",  "other_roots"
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(state); i++)
