@@ -362,7 +362,10 @@ static void nor_what_expires_by_what_was_known_before_it(void **state UNUSED)
 	assert_true(on_node(r, 2));
 	order(r, true, true);
 	roles_run(r, US_PER_H);
-	assert_false(on_node(r, 1) || on_node(r, 2));
+	roles_status(r, "ada", id, &found);
+	assert_false(found);
+	assert_int_equal(roles_entries(r), 2);
+	assert_true(on_node(r, 1) && on_node(r, 2));
 }
 
 /* ---- space ------------------------------------------------------------------------------ */
