@@ -13,6 +13,7 @@
 
 struct restored_sizes;
 
+/* Creates one that has no sizes yet. */
 struct restored_sizes *restored_sizes_new(void);
 void restored_sizes_free(struct restored_sizes *sizes);
 
