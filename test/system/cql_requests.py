@@ -90,10 +90,6 @@ class Cluster:
     def now(self) -> float:
         return time.time()
 
-    def settle(self, peers_refresh_s: float) -> None:
-        """Waits until the server has met its nodes.  Pins from before that keep their wake rows."""
-        time.sleep(2 * peers_refresh_s)
-
     def store_options(self) -> dict[str, str]:
         return {
             "store": "scylla",

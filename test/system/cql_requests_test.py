@@ -4,7 +4,7 @@
 A count ends when no wake row is left, so it includes any later pass.  A batch counts for the table of
 its first statement.  A change that saves a request must lower its number here.
 
-Each count is that of one run.  The processes are on a simulated clock, except in RealClock, Sweep and test_idle.
+Each count is that of one run.  The processes are on a simulated clock, except in RealClock and test_idle.
 """
 
 import concurrent.futures
@@ -313,21 +313,18 @@ class Model(servers.Story):
 
 class Sweep(servers.Story):
     def test_a_settled_pin(self):
-        store = cluster(self, "sweep", 1, kind=Cluster, planner_peers_refresh="1s")
-        store.settle(1)
-        for _ in range(SWEPT // BULK):
-            store.measure(lambda: store.create_many(BULK), BULK)
-        store.measure_whole(lambda: None, 0)
-        store.server.stop()
+        store = cluster(self, "sweep", 1, planner_peers_refresh="1s")
+        store.measure_whole(lambda: store.create_many(SWEPT), SWEPT)
+        store.clock.stop(store.server)
         store.server.command += ["--planner-sweep-interval", "1s"]
-        store.server.start()
+        store.start_server(store.server)
 
         def next_sweep():
             def ended():
                 return store.server.ask("GET", "/v1/status").json["sweep"].get("ended")
 
             last = ended()
-            servers.until(lambda: ended() != last, "a sweep has ended")
+            store.until(lambda: ended() != last, "a sweep has ended")
 
         for _ in range(3):  # a start also lists the node's copies
             next_sweep()
@@ -335,11 +332,12 @@ class Sweep(servers.Story):
         for _ in range(3):
             next_sweep()
         counts = store.counts() - before
+        servers.say(f"requests per pin and sweep: {counts.total() / 3 / SWEPT:.3f}")
         self.assertLessEqual(counts.total() / 3 / SWEPT, 0.5, counts)
         status, metrics = store.server.cli("status").stdout, store.server.ask("GET", "/metrics").body.decode()
         self.assertRegex(status, r"\nsweep .*; one takes about \d+ s\ngauges +copies last counted ")
         counted = re.search(r"^cluster_pin_counted_timestamp_seconds (.*)", metrics, re.M)
-        self.assertAlmostEqual(float(counted[1]), time.time(), delta=300)
+        self.assertAlmostEqual(float(counted[1]), store.now(), delta=300)
 
 
 if __name__ == "__main__":
