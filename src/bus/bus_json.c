@@ -28,12 +28,27 @@ static const char *const reasons[] = { "none",       "requested", "replaced", "r
 				       "everywhere", "ended",     "surplus",  "drained",
 				       "changed",    "lost",      NULL };
 
+static const char *const partial_states[] = { "unknown",     "none",        "kept",
+					      "unprotected", "undecodable", "oversized",
+					      "collected",   NULL };
+static const char *const fetch_limits[] = { "none", "room", "quota", NULL };
+
 const char *bus_topic_name(enum bus_topic topic)
 {
 	return topics[topic];
 }
 
 /* ---- writing ---- */
+
+static void write_partial(struct json_writer *w, struct copy_partial partial)
+{
+	if (partial.state == PARTIAL_UNKNOWN)
+		return;
+	json_key_cstr(w, "partial_state", partial_states[partial.state]);
+	json_key_cstr(w, "fetch_limit", fetch_limits[partial.limit]);
+	json_key_u64(w, "partial_bytes", partial.bytes);
+	json_key_u64(w, "min_size", partial.min_size);
+}
 
 static void write_observed(struct json_writer *w, const struct copy *c)
 {
@@ -53,6 +68,7 @@ static void write_observed(struct json_writer *w, const struct copy *c)
 		json_key_cstr(
 			w, "held",
 			modes[copy_stated_holding(c) == HOLDS_DAG ? PIN_RECURSIVE : PIN_DIRECT]);
+	write_partial(w, copy_partial(c));
 }
 
 static void write_assignment(struct json_writer *w, const struct bus_msg *msg)
@@ -186,6 +202,18 @@ static uint8_t choice(struct reader *r, const char *name, const char *const *nam
 	return 0;
 }
 
+static struct copy_partial read_partial(struct reader *r)
+{
+	struct copy_partial partial = { .state = choice(r, "partial_state", partial_states) };
+
+	if (partial.state == PARTIAL_UNKNOWN)
+		return partial;
+	partial.limit = choice(r, "fetch_limit", fetch_limits);
+	partial.bytes = (uint64_t)number(r, "partial_bytes", 0, BYTES_MAX);
+	partial.min_size = (uint64_t)number(r, "min_size", 0, BYTES_MAX);
+	return partial;
+}
+
 static void read_observed(struct reader *r, struct copy *c)
 {
 	c->state_gen = (uint64_t)number(r, "gen", 0, TIME_MAX);
@@ -204,6 +232,8 @@ static void read_observed(struct reader *r, struct copy *c)
 	c->observed_at = number(r, "observed_at", 0, TIME_MAX);
 	if (json_object_get(r->object, "held"))
 		copy_set_holding(c, holding_of_mode(choice(r, "held", modes)));
+	if (json_object_get(r->object, "partial_state"))
+		copy_set_partial(c, read_partial(r));
 }
 
 static void read_assignment(struct reader *r, struct bus_msg *msg)

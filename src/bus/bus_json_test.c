@@ -14,17 +14,27 @@
 
 static struct copy some_copy(struct rand *r)
 {
-	return (struct copy){ .gen = rand_below(r, 1ULL << 53),
-			      .state_gen = rand_below(r, 1ULL << 53),
-			      .stamp = 1 + rand_below(r, 1ULL << 52),
-			      .desired = rand_below(r, 2),
-			      .mode = (uint8_t)rand_below(r, 2),
-			      .priority = (int32_t)rand_u64(r),
-			      .state = (uint8_t)rand_below(r, COPY_UNPINNED + 1),
-			      .size = rand_below(r, 1ULL << 60),
-			      .attempts = (uint16_t)rand_u64(r),
-			      .adopted = rand_below(r, 2),
-			      .error = SLICE_LIT("\"quoted\"\n\xc3\xa9") };
+	struct copy copy = { .gen = rand_below(r, 1ULL << 53),
+			     .state_gen = rand_below(r, 1ULL << 53),
+			     .stamp = 1 + rand_below(r, 1ULL << 52),
+			     .desired = rand_below(r, 2),
+			     .mode = (uint8_t)rand_below(r, 2),
+			     .priority = (int32_t)rand_u64(r),
+			     .state = (uint8_t)rand_below(r, COPY_UNPINNED + 1),
+			     .size = rand_below(r, 1ULL << 60),
+			     .attempts = (uint16_t)rand_u64(r),
+			     .adopted = rand_below(r, 2),
+			     .error = SLICE_LIT("\"quoted\"\n\xc3\xa9") };
+
+	copy_set_holding(&copy, (enum copy_holding)rand_below(r, HOLDS_DAG + 1));
+	if (rand_below(r, 2))
+		copy_set_partial(&copy,
+				 (struct copy_partial){
+					 .state = 1 + (uint8_t)rand_below(r, PARTIAL_COLLECTED),
+					 .limit = (uint8_t)rand_below(r, FETCH_LIMIT_QUOTA + 1),
+					 .bytes = rand_below(r, 1ULL << 60),
+					 .min_size = rand_below(r, 1ULL << 60) });
+	return copy;
 }
 
 static void an_assignment_survives_the_round_trip(void **state UNUSED)
@@ -57,6 +67,11 @@ static void an_assignment_survives_the_round_trip(void **state UNUSED)
 			    a->state == b->state && a->size == b->size);
 		assert_true(a->attempts == b->attempts && a->adopted == b->adopted &&
 			    slice_eq(a->error, b->error));
+		assert_int_equal(copy_stated_holding(a), copy_stated_holding(b));
+		assert_int_equal(copy_partial(a).state, copy_partial(b).state);
+		assert_int_equal(copy_partial(a).limit, copy_partial(b).limit);
+		assert_int_equal(copy_partial(a).bytes, copy_partial(b).bytes);
+		assert_int_equal(copy_partial(a).min_size, copy_partial(b).min_size);
 	}
 }
 

@@ -17,6 +17,32 @@
 
 #include "model/pin.h"
 
+/* What a garbage collection does with the blocks of an unfinished fetch (rule R20). */
+enum partial_state {
+	PARTIAL_UNKNOWN = 0, /* no attempt has failed, or an earlier release has reported it */
+	PARTIAL_NONE = 1,    /* no block has arrived */
+	PARTIAL_KEPT = 2, /* they survive it, unless it is forced or the node stays nearly full */
+	PARTIAL_UNPROTECTED = 3, /* it deletes them, because the node's MFS cannot hold this root */
+	PARTIAL_UNDECODABLE = 4, /* it deletes them, because Kubo cannot decode one of them */
+	PARTIAL_OVERSIZED =
+		5, /* it deletes them, because they exceed the quota or the whole node */
+	PARTIAL_COLLECTED = 6, /* it has deleted those that no pin holds */
+};
+
+/* The limit that has stopped a fetch. */
+enum fetch_limit {
+	FETCH_LIMIT_NONE = 0,
+	FETCH_LIMIT_ROOM = 1,
+	FETCH_LIMIT_QUOTA = 2,
+};
+
+struct copy_partial {      /* what the unfinished fetches of a copy have found */
+	uint8_t state;     /* enum partial_state */
+	uint8_t limit;     /* enum fetch_limit */
+	uint64_t bytes;    /* of the DAG's blocks that are on the node; 0: none, or not known */
+	uint64_t min_size; /* the DAG has at least so many bytes */
+};
+
 struct copy {
 	uint32_t peer_no;
 
@@ -40,9 +66,10 @@ struct copy {
 	int64_t next_at;       /* us; when the worker tries again; 0 = no retry planned */
 	int64_t failing_since; /* us; first failure since it was last pinned; 0 = none */
 	int64_t observed_at;   /* us, the worker's clock */
-	/* Optional.  A server of schema 7 writes a report without these two and leaves their old
-	 * values, so `held` counts only if held_stamp == stamp.  Use copy_stated_holding(). */
+	/* Optional.  A server of schema 7 writes a report without these and leaves their old values, so
+	 * they count only if held_stamp == stamp.  Use copy_stated_holding() and copy_partial(). */
 	uint8_t held; /* enum copy_holding */
+	struct copy_partial partial;
 	uint64_t held_stamp;
 };
 
@@ -65,21 +92,20 @@ static inline enum copy_holding copy_stated_holding(const struct copy *c)
 	return c->held_stamp == c->stamp ? (enum copy_holding)c->held : HOLDS_NOTHING;
 }
 
-/* Adds that statement to a report. */
-static inline void copy_set_holding(struct copy *c, enum copy_holding held)
+/* What the last report says about unfinished fetches; all zero if it does not say. */
+static inline struct copy_partial copy_partial(const struct copy *c)
 {
-	c->held = (uint8_t)held;
-	c->held_stamp = held == HOLDS_NOTHING ? 0 : c->stamp;
+	return c->held_stamp == c->stamp ? c->partial : (struct copy_partial){ 0 };
 }
+
+/* Adds what the node holds to a report. */
+void copy_set_holding(struct copy *c, enum copy_holding held);
+
+/* Adds what unfinished fetches have found to a report. */
+void copy_set_partial(struct copy *c, struct copy_partial partial);
 
 /* Gives a report another version, and keeps what it states. */
-static inline void copy_restamp(struct copy *c, uint64_t stamp)
-{
-	const enum copy_holding held = copy_stated_holding(c);
-
-	c->stamp = stamp;
-	copy_set_holding(c, held);
-}
+void copy_restamp(struct copy *c, uint64_t stamp);
 
 enum copy_reason { /* why the desired half is what it is */
 		   REASON_NONE = 0,

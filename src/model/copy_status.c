@@ -263,6 +263,7 @@ static struct copy as_pinned_root(const struct copy *c)
 	shown.state = COPY_PINNED;
 	shown.state_gen = c->gen;
 	shown.size = copy_use(c, (struct copy_need){ .mode = PIN_DIRECT }).size;
+	copy_set_partial(&shown, (struct copy_partial){ 0 });
 	shown.attempts = 0;
 	shown.failure = FAILURE_NONE;
 	shown.next_at = shown.failing_since = 0;

@@ -241,6 +241,22 @@ static void a_new_stamp_does_not_revive_a_stale_holding(void **state UNUSED)
 	assert_int_equal(copy_stated_holding(&stale), HOLDS_NOTHING);
 }
 
+static void one_optional_fact_does_not_revive_another(void **state UNUSED)
+{
+	const struct copy_partial partial = { .state = PARTIAL_KEPT, .bytes = 1, .min_size = 2 };
+	struct copy copy = { NOW(ERROR), HELD(ROOT) };
+
+	copy.stamp++;
+	copy_set_partial(&copy, partial);
+	assert_int_equal(copy_stated_holding(&copy), HOLDS_NOTHING);
+	copy_set_holding(&copy, HOLDS_NOTHING);
+	copy_restamp(&copy, STAMP + 2);
+	assert_int_equal(copy_partial(&copy).min_size, 2);
+	copy.stamp++;
+	copy_set_holding(&copy, HOLDS_ROOT);
+	assert_int_equal(copy_partial(&copy).state, PARTIAL_UNKNOWN);
+}
+
 static void each_mode_is_shown_its_own_part_of_a_copy(void **state UNUSED)
 {
 	const struct copy c = { KEEP_DAG,        NOW(ERROR),    HELD(ROOT),  SIZED,
@@ -264,6 +280,7 @@ int main(void)
 		cmocka_unit_test(every_combination_has_the_uses_of_its_state),
 		cmocka_unit_test(only_a_loss_changes_whether_a_kept_root_counts),
 		cmocka_unit_test(a_new_stamp_does_not_revive_a_stale_holding),
+		cmocka_unit_test(one_optional_fact_does_not_revive_another),
 		cmocka_unit_test(each_mode_is_shown_its_own_part_of_a_copy),
 	};
 

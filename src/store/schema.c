@@ -92,6 +92,12 @@ static const struct column placements_by_cid[] = {
 	VALUE_OF(GROUP_OBSERVED, 17, "observed_at", I64, struct copy_row, copy.observed_at),
 	ENUM_OF(GROUP_OBSERVED, 18, "held", HOLDS_DAG, struct copy_row, copy.held),
 	VALUE_OF(GROUP_OBSERVED, 19, "held_stamp", U64, struct copy_row, copy.held_stamp),
+	ENUM_OF(GROUP_OBSERVED, 20, "partial_state", PARTIAL_COLLECTED, struct copy_row,
+		copy.partial.state),
+	ENUM_OF(GROUP_OBSERVED, 21, "fetch_limit", FETCH_LIMIT_QUOTA, struct copy_row,
+		copy.partial.limit),
+	VALUE_OF(GROUP_OBSERVED, 22, "partial_bytes", U64, struct copy_row, copy.partial.bytes),
+	VALUE_OF(GROUP_OBSERVED, 23, "min_size", U64, struct copy_row, copy.partial.min_size),
 };
 
 static const struct column pins_by_peer[] = {

@@ -20,7 +20,7 @@ CODECS = (
 WORKER = ("role/worker/",)
 RAW = re.compile(
     r"\b(COPY_(QUEUED|PINNING|PINNED|ERROR|UNPINNED)|FOUND_(DIRECT|UPLOADED)|ONLY_ROOT_TEXT|state_gen|held_stamp"
-    r"|copy_state|copy_stated_holding|copy_check_prefix|cop(y|ies\[\w+\])(\.|->)(state|held))\b"
+    r"|copy_state|copy_stated_holding|copy_check_prefix|cop(y|ies\[\w+\])(\.|->)(state|held|partial))\b"
 )
 COMMENT = re.compile(r"/\*.*?\*/", re.S)
 
