@@ -25,6 +25,7 @@ static const struct {
 	{ "already pinned recursively", KUBO_ALREADY_PINNED },     /* direct over recursive */
 	{ "was already recursively pinned", KUBO_ALREADY_PINNED }, /* pin/update to */
 	{ "is pinned recursively", KUBO_ALREADY_PINNED },
+	{ "already has entry by that name", KUBO_ALREADY_PINNED }, /* files/cp */
 
 	{ "RPC Access Denied", KUBO_DENIED },
 

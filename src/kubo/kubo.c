@@ -38,6 +38,10 @@ static const struct kind {
 	[KUBO_DAG_EXPORT] = { "dag/export", .cid = true, .limits = { 0, 2 * US_PER_MIN } },
 	[KUBO_REPO_VERIFY] = { "repo/verify", .limits = { 0, 5 * US_PER_MIN } },
 	[KUBO_BLOCK_PUT] = { "block/put", .limits = { 30 * US_PER_S } },
+	[KUBO_FILES_CP] = { .name = "files/cp",
+			    .cid = true,
+			    .limits = { .timeout_us = US_PER_MIN } },
+	[KUBO_FILES_RM] = { .name = "files/rm", .limits = { .timeout_us = US_PER_MIN } },
 };
 
 static const char *const outcome_names[KUBO_N_OUTCOMES] = {

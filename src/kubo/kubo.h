@@ -59,10 +59,13 @@ enum kubo_kind {
 	KUBO_SWARM_CONNECT, /* addr */
 	KUBO_REPO_GC,       /* done.collected; takes the node's pin lock, so drain it first */
 	KUBO_BLOCK_STAT,    /* cid: size of that one local block: done.size_bytes */
-	KUBO_DAG_STAT,      /* cid: reads its whole local DAG, each block once: done.size_bytes */
+	KUBO_DAG_STAT,      /* cid: reads its whole local DAG, each block once: done.size_bytes,
+ * also of the blocks before a missing one */
 	KUBO_DAG_EXPORT,  /* cid, online, bytes_per_s: checks the hash of each block: done.check */
 	KUBO_REPO_VERIFY, /* drop: reads all blocks: done.verified */
 	KUBO_BLOCK_PUT, /* name: stores a test block that is derived from it; NULL: the empty block */
+	KUBO_FILES_CP, /* cid, name: makes an MFS entry with that path, and its parents; offline */
+	KUBO_FILES_RM, /* name: removes the MFS entry or directory with that path, if it exists */
 	KUBO_N_KINDS
 };
 
@@ -92,6 +95,11 @@ enum kubo_outcome {
 	KUBO_N_OUTCOMES
 };
 
+struct kubo_progress {
+	uint64_t nodes; /* blocks of the DAG fetched or found so far */
+	uint64_t bytes; /* their bytes; 0 before Kubo 0.40 */
+};
+
 /* An operation.  Strings are copied by kubo_start(). */
 struct kubo_op {
 	enum kubo_kind kind;
@@ -109,11 +117,9 @@ struct kubo_op {
 	int64_t stall_us; /* of PIN_ADD, DAG_EXPORT: give up after so long without progress; 0: 2 min */
 	int64_t timeout_us; /* for the whole call; 0: the kind's own, none for PIN_ADD */
 	void *ctx;          /* comes back in struct kubo_done */
-};
-
-struct kubo_progress {
-	uint64_t nodes; /* blocks of the DAG fetched or found so far */
-	uint64_t bytes; /* their bytes; 0 before Kubo 0.40 */
+	/* Of PIN_ADD; may be NULL.  kubo_next() calls it when the fetch has advanced, which Kubo reports
+	 * twice a second.  It may call kubo_wake(), and no other function of this module. */
+	void (*advanced)(void *ctx, struct kubo_progress progress);
 };
 
 struct kubo_pin {

@@ -303,8 +303,8 @@ static bool read_verify(struct reply *r, const json_t *obj)
 	return true;
 }
 
-/* The reply is a CAR, which is never split into lines. */
-static bool read_export(struct reply *r UNUSED, const json_t *obj UNUSED)
+/* The reply is empty, or a CAR, which is never split into lines. */
+static bool read_no_line(struct reply *r UNUSED, const json_t *obj UNUSED)
 {
 	return false;
 }
@@ -323,9 +323,11 @@ static bool (*const read_kind[KUBO_N_KINDS])(struct reply *, const json_t *) = {
 	[KUBO_REPO_GC] = read_gc,
 	[KUBO_BLOCK_STAT] = read_block_stat,
 	[KUBO_DAG_STAT] = read_dag_stat,
-	[KUBO_DAG_EXPORT] = read_export,
+	[KUBO_DAG_EXPORT] = read_no_line,
 	[KUBO_REPO_VERIFY] = read_verify,
 	[KUBO_BLOCK_PUT] = read_block_stat,
+	[KUBO_FILES_CP] = read_no_line,
+	[KUBO_FILES_RM] = read_no_line,
 };
 
 static json_t *parse(struct slice text, size_t flags)

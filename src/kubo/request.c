@@ -156,6 +156,13 @@ void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 	case KUBO_BLOCK_PUT:
 		buf_add_str(url, "block/put");
 		return;
+	case KUBO_FILES_CP:
+		add_arg(url, "files/cp?offline=true&parents=true&arg=%2Fipfs%2F", op->cid);
+		add_arg(url, "&arg=", op->name);
+		return;
+	case KUBO_FILES_RM:
+		add_arg(url, "files/rm?offline=true&force=true&arg=", op->name);
+		return;
 	case KUBO_N_KINDS:
 		break;
 	}

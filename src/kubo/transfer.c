@@ -90,9 +90,13 @@ static bool on_line(void *ctx, struct slice line)
 
 	if (!reply_line(&t->reply, line))
 		return false;
-	if (t->op.kind == KUBO_PIN_ADD &&
-	    (t->done.progress.nodes > before.nodes || t->done.progress.bytes > before.bytes))
-		t->heard_us = clock_mono_us(t->node->clock);
+	if (t->op.kind != KUBO_PIN_ADD)
+		return true;
+	if (t->done.progress.nodes == before.nodes && t->done.progress.bytes == before.bytes)
+		return true;
+	t->heard_us = clock_mono_us(t->node->clock);
+	if (t->op.advanced)
+		t->op.advanced(t->op.ctx, t->done.progress);
 	return true;
 }
 
@@ -364,10 +368,11 @@ static void judge_stream(struct transfer *t, CURLcode result)
 {
 	bool ends_it = t->op.kind == KUBO_PIN_LIST || t->op.kind == KUBO_REPO_GC ||
 		       t->op.kind == KUBO_DAG_EXPORT;
+	const bool is_empty = t->op.kind == KUBO_FILES_CP || t->op.kind == KUBO_FILES_RM;
 
 	if (result == CURLE_OK && !lines_end(&t->lines, on_line, t))
 		result = CURLE_WRITE_ERROR;
-	if (result == CURLE_OK && ends_it)
+	if (result == CURLE_OK && (ends_it || is_empty))
 		t->reply.complete = true;
 	if (result != CURLE_OK && t->op.kind == KUBO_DAG_STAT) /* the last line was only progress */
 		t->reply.complete = false;

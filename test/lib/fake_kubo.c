@@ -17,7 +17,7 @@ int64_t fake_kubo_due(struct fake_kubo *fake)
 	struct call *call = call_first_due(fake);
 
 	for (struct call *c = fake->calls; c; c = c->next) {
-		if (c->state == CALL_ENDED && c != c->client->shown)
+		if (c->has_advanced || (c->state == CALL_ENDED && c != c->client->shown))
 			return clock_mono_us(fake->clock);
 	}
 	return call ? call_due(call) : INT64_MAX;
@@ -33,7 +33,7 @@ int64_t fake_kubo_client_due(struct kubo *kubo)
 
 		if (c->client != client)
 			continue;
-		if (c->state == CALL_ENDED && c != client->shown)
+		if (c->has_advanced || (c->state == CALL_ENDED && c != client->shown))
 			return clock_mono_us(client->fake->clock);
 		due = at < due ? at : due;
 	}
@@ -147,6 +147,10 @@ static bool client_next(struct kubo *kubo, int64_t until_mono_us UNUSED, struct 
 	}
 	fake_settle(fake);
 	for (struct call *call = fake->calls; call; call = call->next) {
+		if (call->client == client && call->has_advanced) {
+			call->has_advanced = false;
+			call->op.advanced(call->op.ctx, call->done.progress);
+		}
 		if (call->client != client || call->state != CALL_ENDED)
 			continue;
 		if (deliver(call, out))
@@ -285,6 +289,34 @@ void fake_kubo_content(struct fake_kubo *fake, const char *cid, uint64_t size_by
 	content->blocks = blocks;
 }
 
+void fake_kubo_large(struct fake_kubo *fake, const char *cid, uint64_t size_bytes, uint64_t blocks)
+{
+	fake_kubo_content(fake, cid, size_bytes, blocks);
+	((struct content *)cid_set_find(&fake->contents, cid))->is_large = true;
+}
+
+void fake_kubo_gap(struct fake_kubo *fake, const char *cid, enum fake_gap gap)
+{
+	struct content *content = cid_set_find(&fake->contents, cid);
+
+	assert(content && content->is_large);
+	fake_settle(fake);
+	content->gap = gap;
+}
+
+uint64_t fake_kubo_bytes(struct fake_kubo *fake, unsigned node, const char *cid)
+{
+	struct fake_node *n = settled_node(fake, node);
+
+	return cid ? item_bytes(fake_node_item(n, cid), &fake->contents)
+		   : fake_node_used(n, &fake->contents);
+}
+
+bool fake_kubo_in_mfs(struct fake_kubo *fake, unsigned node, const char *cid)
+{
+	return fake_node_item(settled_node(fake, node), cid)->in_mfs;
+}
+
 void fake_kubo_fetch(struct fake_kubo *fake, unsigned node, const char *cid, int64_t fetch_us)
 {
 	struct fake_node *n = settled_node(fake, node);
@@ -324,6 +356,8 @@ void fake_kubo_lose_repo(struct fake_kubo *fake, unsigned node)
 
 	while (n->pins.n > 0)
 		fake_node_drop_pin(n, ((const struct kubo_pin *)n->pins.at[0])->cid);
+	for (size_t i = 0; i < n->items.n; i++)
+		((struct item *)n->items.at[i])->in_mfs = false;
 	fake_node_collect(n, &fake->contents);
 }
 

@@ -50,14 +50,17 @@ struct fake_kubo_knobs {
 	bool no_lists;           /* its list of pins breaks off */
 	bool disk_full;          /* nothing new can be fetched */
 	uint64_t capacity_bytes; /* likewise beyond this; 0: endless */
-	unsigned break_ppm;      /* of a million calls so many break, half of them when done */
-	bool readd_is_safe;      /* a re-add that fails keeps the pin, unlike Kubo */
-	const char *break_cid;   /* pin/add and dag/export of it break; NULL: of none */
-	int64_t break_down_us;   /* the node dies of it, and is down for so long */
-	const char *agent;       /* who it says it is; NULL: a Kubo 0.42 */
-	const char *host;    /* "/ip4/192.168.1.1": reached there too; NULL: on loopback alone */
-	bool replaced;       /* another Kubo answers there, with an identity of its own */
-	unsigned list_chunk; /* pins in a partial result; 0: KUBO_LIST_MAX */
+	uint64_t storage_max;    /* reported instead of that, and not enforced */
+	bool no_mfs;             /* 403 to the files commands */
+	bool no_bytes;      /* the progress of large content has only blocks, as before Kubo 0.40 */
+	unsigned break_ppm; /* of a million calls so many break, half of them when done */
+	bool readd_is_safe; /* a re-add that fails keeps the pin, unlike Kubo */
+	const char *break_cid; /* pin/add and dag/export of it break; NULL: of none */
+	int64_t break_down_us; /* the node dies of it, and is down for so long */
+	const char *agent;     /* who it says it is; NULL: a Kubo 0.42 */
+	const char *host;      /* "/ip4/192.168.1.1": reached there too; NULL: on loopback alone */
+	bool replaced;         /* another Kubo answers there, with an identity of its own */
+	unsigned list_chunk;   /* pins in a partial result; 0: KUBO_LIST_MAX */
 };
 struct fake_kubo_knobs *fake_kubo_knobs(struct fake_kubo *fake, unsigned node);
 
@@ -68,6 +71,26 @@ void fake_kubo_restart(struct fake_kubo *fake, unsigned node, int64_t down_us);
 /* What a CID is, on all nodes.  Unknown ones are 1000 bytes in one block. */
 void fake_kubo_content(struct fake_kubo *fake, const char *cid, uint64_t size_bytes,
 		       uint64_t blocks);
+
+#define FAKE_KUBO_REPORT_US (500 * US_PER_MS) /* between two reports of progress */
+
+/* The same for content whose blocks stay on a node when its fetch ends early.  They arrive with the reports. */
+void fake_kubo_large(struct fake_kubo *fake, const char *cid, uint64_t size_bytes, uint64_t blocks);
+
+enum fake_gap { /* in the last block of large content */
+		FAKE_NO_GAP,
+		FAKE_GAP_MISSING, /* nobody provides it */
+		FAKE_GAP_UNDECODABLE, /* it fails the fetch, and any collection while MFS has the root */
+};
+
+/* From now on, on all nodes. */
+void fake_kubo_gap(struct fake_kubo *fake, const char *cid, enum fake_gap gap);
+
+/* The bytes that the node has of a CID, or with NULL of all. */
+uint64_t fake_kubo_bytes(struct fake_kubo *fake, unsigned node, const char *cid);
+
+/* Whether the node's MFS has an entry for the CID. */
+bool fake_kubo_in_mfs(struct fake_kubo *fake, unsigned node, const char *cid);
 
 #define FAKE_KUBO_LOCAL 0           /* the node has all blocks */
 #define FAKE_KUBO_NEVER INT64_C(-1) /* nobody provides it: fetching waits for ever */
@@ -114,6 +137,7 @@ bool fake_kubo_has(struct fake_kubo *fake, unsigned node, const char *cid);
 
 struct fake_kubo_seen { /* what reached a node so far */
 	uint64_t calls[KUBO_N_KINDS];
+	uint64_t mfs_writes_in_gc;         /* calls of files commands during a collection */
 	uint64_t readds;                   /* pin/add of what was pinned recursively already */
 	unsigned adds;                     /* pin/add running now */
 	unsigned adds_most;                /* and at most at one time */

@@ -39,7 +39,7 @@ struct kubo_progress call_progress(const struct call *call, int64_t now_us)
 	struct content c = content_of(&call->client->fake->contents, call->op.cid);
 	uint64_t blocks = 0;
 
-	if (call->state != CALL_FETCHING)
+	if (call->state != CALL_FETCHING || c.is_large)
 		return call->done.progress;
 	if (call->fetch_us > 0)
 		blocks = (uint64_t)((double)(now_us - call->fetch_from_us) * (double)c.blocks /
@@ -105,6 +105,7 @@ static void finish_add(struct call *call, int64_t now_us)
 	if (refuse_direct(call, now_us))
 		return;
 	item->local = true;
+	item->arrived = 0;
 	if (item->damage == FAKE_MISSING)
 		item->damage = FAKE_WHOLE;
 	fake_node_put_pin(node_of(call), call->op.cid, call->op.type, call->op.name);
@@ -130,7 +131,9 @@ void call_begin_fetch(struct call *call, int64_t fetch_us, int64_t now_us)
 	call->fetch_from_us = now_us;
 	call->fetch_us = hang ? -1 : fetch_us;
 	call->next_us = call->fetch_us < 0 ? INT64_MAX : now_us + fetch_us;
-	call->give_up_us = stalls ? after(now_us, limits.stall_us) : INT64_MAX;
+	if (c.is_large && !hang)
+		call->next_us = now_us + FAKE_KUBO_REPORT_US;
+	call->give_up_us = stalls || c.is_large ? after(now_us, limits.stall_us) : INT64_MAX;
 	call->gives_up_as = KUBO_STALLED;
 	if (timeout_us < call->give_up_us) {
 		call->give_up_us = timeout_us;
@@ -142,12 +145,61 @@ static bool has_room(struct call *call)
 {
 	struct fake_kubo *fake = call->client->fake;
 	struct fake_node *node = node_of(call);
-	uint64_t size = content_of(&fake->contents, call->op.cid).size_bytes;
+	const struct content c = content_of(&fake->contents, call->op.cid);
+	const uint64_t size = c.is_large ? c.size_bytes / c.blocks : c.size_bytes;
 
 	if (node->knobs.disk_full)
 		return false;
 	return node->knobs.capacity_bytes == 0 ||
 	       fake_node_used(node, &fake->contents) + size <= node->knobs.capacity_bytes;
+}
+
+/* Stores the blocks of one report.  False: the disk is full. */
+static bool receive_blocks(struct call *call, struct item *item, struct content c)
+{
+	const uint64_t provided = c.blocks - (c.gap == FAKE_GAP_MISSING);
+	uint64_t n;
+
+	if (item->fetch_us <= 0)
+		return true;
+	n = c.blocks * FAKE_KUBO_REPORT_US / (uint64_t)item->fetch_us;
+	for (n = n > 0 ? n : 1; n > 0 && item->arrived < provided; n--) {
+		if (!has_room(call))
+			return false;
+		item->arrived++;
+	}
+	return true;
+}
+
+/* The next report of a fetch.  Only large content has any before its end. */
+static void advance_add(struct call *call, int64_t now_us)
+{
+	const struct cid_set *contents = &call->client->fake->contents;
+	const struct content c = content_of(contents, call->op.cid);
+	struct item *item = fake_node_item(node_of(call), call->op.cid);
+
+	if (c.is_large && !receive_blocks(call, item, c)) {
+		answer(call, KUBO_DISK_FULL, 200, "no space left on device", now_us);
+		return;
+	}
+	if (c.gap == FAKE_GAP_UNDECODABLE && item->arrived == c.blocks) {
+		answer(call, KUBO_UNKNOWN, 200, "pin: protobuf: invalid wireType", now_us);
+		return;
+	}
+	if (!c.is_large || item->arrived == c.blocks) {
+		finish_add(call, now_us);
+		return;
+	}
+	call->next_us = INT64_MAX;
+	if (item->arrived <= call->done.progress.nodes)
+		return;
+	call->done.progress = (struct kubo_progress){
+		.nodes = item->arrived,
+		.bytes = node_of(call)->knobs.no_bytes ? 0 : item_bytes(item, contents)
+	};
+	call->has_advanced = call->op.advanced != NULL;
+	call->next_us = now_us + FAKE_KUBO_REPORT_US;
+	call->give_up_us = after(now_us, kubo_limits_of(&call->op).stall_us);
 }
 
 static void run_pin_add(struct call *call, int64_t now_us)
@@ -260,7 +312,11 @@ static void run_pin_list(struct call *call, int64_t now_us)
 
 static void run_stat(struct call *call, int64_t now_us)
 {
-	if (!fake_node_item(node_of(call), call->op.cid)->local) {
+	const struct item *item = fake_node_item(node_of(call), call->op.cid);
+
+	if (!item->local) {
+		if (call->op.kind == KUBO_DAG_STAT)
+			call->done.size_bytes = item_bytes(item, &call->client->fake->contents);
 		answer(call, KUBO_NOT_LOCAL, 500, "block was not found locally (offline)", now_us);
 		return;
 	}
@@ -368,12 +424,73 @@ static void run_small(struct call *call, int64_t now_us)
 	} else if (call->op.kind == KUBO_VERSION) {
 		call->done.version = "0.43.1";
 	} else if (call->op.kind == KUBO_REPO_STAT) {
-		call->done.repo = (struct kubo_repo){ fake_node_used(node, &fake->contents),
-						      node->knobs.capacity_bytes };
-	} else if (call->op.kind == KUBO_REPO_GC) {
-		call->done.collected = fake_node_collect(node, &fake->contents);
+		call->done.repo =
+			(struct kubo_repo){ .used_bytes = fake_node_used(node, &fake->contents),
+					    .max_bytes = node->knobs.storage_max
+								 ? node->knobs.storage_max
+								 : node->knobs.capacity_bytes };
 	} else {
 		snprintf(node->seen.last_addr, sizeof(node->seen.last_addr), "%s", call->op.addr);
+	}
+	answer_ok(call, now_us);
+}
+
+static void run_gc(struct call *call, int64_t now_us)
+{
+	const struct cid_set *contents = &call->client->fake->contents;
+	struct fake_node *node = node_of(call);
+
+	for (size_t i = 0; i < node->items.n; i++) {
+		const struct item *item = node->items.at[i];
+
+		if (item->in_mfs && item->arrived == content_of(contents, item->cid).blocks) {
+			answer(call, KUBO_UNKNOWN, 200, "encountered errors during gc run", now_us);
+			return;
+		}
+	}
+	call->done.collected = fake_node_collect(node, contents);
+	answer_ok(call, now_us);
+}
+
+static bool refuse_mfs(struct call *call, int64_t now_us)
+{
+	struct fake_node *node = node_of(call);
+
+	for (const struct call *c = call->client->fake->calls; c; c = c->next)
+		node->seen.mfs_writes_in_gc += c->node == call->node &&
+					       c->op.kind == KUBO_REPO_GC && c->state != CALL_ENDED;
+	if (node->knobs.no_mfs)
+		answer(call, KUBO_DENIED, 403, "Kubo RPC Access Denied", now_us);
+	return node->knobs.no_mfs;
+}
+
+static void run_files_cp(struct call *call, int64_t now_us)
+{
+	struct item *item = fake_node_item(node_of(call), call->op.cid);
+
+	if (refuse_mfs(call, now_us))
+		return;
+	if (!item->local && item->arrived == 0) {
+		answer(call, KUBO_NOT_LOCAL, 500, "block was not found locally (offline)", now_us);
+		return;
+	}
+	item->in_mfs = true;
+	answer_ok(call, now_us);
+}
+
+/* MFS has one directory, whose entries are named after their CIDs. */
+static void run_files_rm(struct call *call, int64_t now_us)
+{
+	const struct cid_set *items = &node_of(call)->items;
+	const char *entry = strchr(call->op.name + 1, '/');
+
+	if (refuse_mfs(call, now_us))
+		return;
+	for (size_t i = 0; i < items->n; i++) {
+		struct item *item = items->at[i];
+
+		if (!entry || strcmp(entry + 1, item->cid) == 0)
+			item->in_mfs = false;
 	}
 	answer_ok(call, now_us);
 }
@@ -389,12 +506,14 @@ static void (*const run_kind[KUBO_N_KINDS])(struct call *, int64_t) = {
 	[KUBO_STAT] = run_stat,
 	[KUBO_REPO_STAT] = run_small,
 	[KUBO_SWARM_CONNECT] = run_small,
-	[KUBO_REPO_GC] = run_small,
+	[KUBO_REPO_GC] = run_gc,
 	[KUBO_BLOCK_STAT] = run_stat,
 	[KUBO_DAG_STAT] = run_stat,
 	[KUBO_DAG_EXPORT] = run_export,
 	[KUBO_REPO_VERIFY] = run_repo_verify,
 	[KUBO_BLOCK_PUT] = run_block_put,
+	[KUBO_FILES_CP] = run_files_cp,
+	[KUBO_FILES_RM] = run_files_rm,
 };
 
 static bool cid_breaks(const struct call *call)
@@ -455,7 +574,7 @@ static void step_call(struct call *call)
 		arrive(call, at_us);
 		return;
 	case CALL_FETCHING:
-		finish_add(call, at_us);
+		advance_add(call, at_us);
 		return;
 	case CALL_ANSWERED:
 		call_end(call, call->done.outcome, call->done.http_status,

@@ -168,6 +168,10 @@ uint64_t fake_node_collect(struct fake_node *node, const struct cid_set *content
 	for (size_t i = 0; i < node->items.n; i++) {
 		struct item *item = node->items.at[i];
 
+		if (item->in_mfs)
+			continue;
+		blocks += item->arrived;
+		item->arrived = 0;
 		if (!item->local || item->fetch_us == FAKE_KUBO_LOCAL ||
 		    fake_node_pin(node, item->cid) || fake_node_anchor(node, item->cid))
 			continue;
@@ -178,15 +182,18 @@ uint64_t fake_node_collect(struct fake_node *node, const struct cid_set *content
 	return blocks;
 }
 
+uint64_t item_bytes(const struct item *item, const struct cid_set *contents)
+{
+	const struct content c = content_of(contents, item->cid);
+
+	return item->local ? c.size_bytes : item->arrived * (c.size_bytes / c.blocks);
+}
+
 uint64_t fake_node_used(const struct fake_node *node, const struct cid_set *contents)
 {
 	uint64_t bytes = 0;
 
-	for (size_t i = 0; i < node->items.n; i++) {
-		const struct item *item = node->items.at[i];
-
-		if (item->local)
-			bytes += content_of(contents, item->cid).size_bytes;
-	}
+	for (size_t i = 0; i < node->items.n; i++)
+		bytes += item_bytes(node->items.at[i], contents);
 	return bytes;
 }

@@ -17,6 +17,8 @@ void *cid_set_take(struct cid_set *set, const char *cid);       /* NULL: is not 
 struct content {
 	const char *cid;
 	uint64_t size_bytes, blocks;
+	bool is_large;
+	enum fake_gap gap;
 };
 
 struct item { /* of one CID on one node */
@@ -24,6 +26,8 @@ struct item { /* of one CID on one node */
 	int64_t fetch_us;
 	bool only_root; /* fake_kubo_only_root() */
 	bool local;
+	bool in_mfs;
+	uint64_t arrived; /* blocks of large content that is not local yet */
 	enum fake_damage damage;
 };
 
@@ -47,5 +51,7 @@ void fake_node_put_pin(struct fake_node *node, const char *cid, enum kubo_type t
 void fake_node_drop_pin(struct fake_node *node, const char *cid);
 /* Removes what was fetched and is not pinned; how many blocks of `contents` that was. */
 uint64_t fake_node_collect(struct fake_node *node, const struct cid_set *contents);
+/* The bytes that its node has of an item. */
+uint64_t item_bytes(const struct item *item, const struct cid_set *contents);
 uint64_t fake_node_used(const struct fake_node *node, const struct cid_set *contents);
 struct content content_of(const struct cid_set *contents, const char *cid);

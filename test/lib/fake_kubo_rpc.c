@@ -392,6 +392,12 @@ static void swarm_connect(struct fake_rpc *rpc, struct fake_answer *answer, stru
 	answer_json(out, json);
 }
 
+static void change_mfs(struct fake_rpc *rpc UNUSED, struct fake_answer *answer UNUSED,
+		       struct buf *out)
+{
+	answer_json(out, "");
+}
+
 typedef void command_fn(struct fake_rpc *rpc, struct fake_answer *answer, struct buf *out);
 
 static const struct command {
@@ -405,6 +411,7 @@ static const struct command {
 	{ "version", version },       { "repo/stat", repo_stat },
 	{ "repo/gc", repo_gc },       { "swarm/connect", swarm_connect },
 	{ "dag/export", dag_export }, { "block/put", block_put },
+	{ "files/cp", change_mfs },   { "files/rm", change_mfs },
 };
 
 static void run_command(struct fake_rpc *rpc, struct fake_answer *answer, struct buf *out)

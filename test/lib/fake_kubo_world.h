@@ -29,6 +29,7 @@ struct call {
 	struct kubo_done done;
 	struct kubo_pin *listed; /* PIN_LIST: what is left to deliver */
 	unsigned n_listed;
+	bool has_advanced; /* and op.advanced has not been called yet */
 };
 
 struct fake_kubo {
