@@ -25,6 +25,7 @@ typedef Pinfold__V1__Holding PbHolding;
 typedef Pinfold__V1__Neighbours PbNeighbours;
 typedef Pinfold__V1__PinQuery PbPinQuery;
 typedef Pinfold__V1__Denial PbDenial;
+typedef Pinfold__V1__Allowance PbAllowance;
 typedef Pinfold__V1__UnpinChecks PbUnpinChecks;
 typedef Pinfold__V1__UnpinCheck PbUnpinCheck;
 typedef Pinfold__V1__Witness PbWitness;

@@ -748,6 +748,7 @@ static bool build(struct server *s, struct err *err)
 	s->throttles = throttles_new(s->store, &s->clock);
 	s->events = events_new(&s->clock, &s->rand);
 	s->cluster = cluster_new(s->store, &s->clock, s->watch, instance(s));
+	cluster_set_default_quota(s->cluster, c->owner.quota_bytes);
 	if (s->cluster_store)
 		cluster_look_elsewhere(s->cluster, cluster_store_look, s->cluster_store);
 	if ((!s->clustered && c->worker.embedded && !nodes_make_worker(s, err)) ||

@@ -13,6 +13,7 @@ service = declare_dependency(
     'access/sessions.c',
     'access/wallet.c',
     'adoption.c',
+    'allowance.c',
     'audit/audit.c',
     'audit/chains.c',
     'audit/personal.c',
@@ -92,7 +93,7 @@ service = declare_dependency(
   include_directories: inc, dependencies: service_needs)
 
 foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'forgotten', 'holds', 'instance', 'keys',
-  'node_checks', 'op_log', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy', 'removals']
+  'node_checks', 'op_log', 'allowance', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy', 'removals']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

@@ -245,6 +245,21 @@ static bool assignment(struct cluster *cluster, struct slice cid, uint32_t peer_
 	return reply && (!*found || read_assignment(reply->messages[0], peer_no, mem, out, err));
 }
 
+static bool allowance(struct cluster *cluster, uint32_t peer_no, struct slice cid, uint64_t needed,
+		      struct allowance *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	PbPeerQuery *query = peer_query(cluster, peer_no, cid, 0, mem);
+	const PbAllowance *reply;
+
+	query->needed_bytes = needed;
+	reply = CALL("GetAllowance", query, allowance);
+	if (reply)
+		*out = (struct allowance){ .bytes = reply->bytes,
+					   .is_irreplaceable = reply->irreplaceable };
+	return reply != NULL;
+}
+
 static bool holdings(struct cluster *cluster, uint32_t peer_no, uint16_t pb, uint16_t last_pb,
 		     struct slice after, size_t limit, struct arena *mem, struct peer_pin **out,
 		     size_t *n, struct err *err)
@@ -384,6 +399,7 @@ struct cluster *remote_cluster_over(struct cluster_transport transport, struct c
 		.holdings = holdings,
 		.denied = denied,
 		.deny_changes = deny_changes,
+		.allowance = allowance,
 		.owns_pin = owns_pin,
 		.check_unpins = check_unpins,
 	};

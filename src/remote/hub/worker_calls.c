@@ -329,6 +329,22 @@ static bool call_assignment(struct worker_call *call, struct err *err)
 	       reply_assignments(call, &msg, found);
 }
 
+static bool call_allowance(struct worker_call *call, struct err *err)
+{
+	PbAllowance *out = PB_NEW(allowance, call->mem);
+	const PbPeerQuery *in = call->request;
+	struct allowance allowance;
+
+	if (!check_peer(call, in->peer, in->claim, PEER_USE_SERVE, err) ||
+	    !check_cid(in->cid, err) ||
+	    !cluster_allowance(call->cluster, in->peer, grpc_slice(in->cid), in->needed_bytes,
+			       &allowance, err))
+		return false;
+	out->bytes = allowance.bytes;
+	out->irreplaceable = allowance.is_irreplaceable;
+	return reply_with(call, &out->base);
+}
+
 static bool call_holdings(struct worker_call *call, struct err *err)
 {
 	PbHoldings *out = PB_NEW(holdings, call->mem);
@@ -439,6 +455,7 @@ const struct worker_method worker_methods[WORKER_METHODS] = {
 	{ "GetDenyChanges", PB_TYPE(nothing), call_deny_changes },
 	{ "OwnsPin", PB_TYPE(pin_query), call_owns_pin },
 	{ "CheckUnpins", PB_TYPE(unpin_checks), call_check_unpins },
+	{ "GetAllowance", PB_TYPE(peer_query), call_allowance },
 };
 
 const struct worker_method *worker_method(const char *name)

@@ -25,6 +25,7 @@ struct coordinator {
 	unsigned instance;
 	cluster_look *look; /* NULL: nothing is known elsewhere */
 	void *look_ctx;
+	uint64_t default_quota;
 };
 
 static struct coordinator *downcast(struct cluster *cluster)
@@ -269,6 +270,19 @@ static bool local_owner_bound(struct cluster *base, struct slice owner, unsigned
 	found = row;
 	*out = found ? found->max_fetches : 0;
 	return true;
+}
+
+void cluster_set_default_quota(struct cluster *cluster, uint64_t bytes)
+{
+	downcast(cluster)->default_quota = bytes;
+}
+
+static bool local_allowance(struct cluster *base, uint32_t peer_no UNUSED, struct slice cid,
+			    uint64_t needed, struct allowance *out, struct err *err)
+{
+	const struct coordinator *cluster = downcast(base);
+
+	return allowance_read(cluster->store, cluster->default_quota, cid, needed, out, err);
 }
 
 #define NEIGHBOURS_MAX 4 /* told at once */
@@ -689,6 +703,7 @@ struct cluster *cluster_new(struct store *store, struct clock *clock, struct pee
 		.holdings = local_holdings,
 		.denied = local_denied,
 		.deny_changes = local_deny_changes,
+		.allowance = local_allowance,
 		.owns_pin = local_owns_pin,
 		.check_unpins = local_check_unpins,
 	};

@@ -12,6 +12,7 @@
 #pragma once
 
 #include "bus/bus.h"
+#include "service/allowance.h"
 #include "service/leftovers.h"
 #include "service/peers.h"
 #include "service/scrub_state.h"
@@ -30,6 +31,9 @@ DEFINE_CLEANUP(struct cluster, cluster_free)
 typedef bool cluster_look(void *ctx, struct cid_view *views, size_t n, struct arena *mem,
 			  struct err *err);
 void cluster_look_elsewhere(struct cluster *cluster, cluster_look *look, void *ctx);
+
+/* Sets the quota of owners who have none of their own; 0: none. */
+void cluster_set_default_quota(struct cluster *cluster, uint64_t bytes);
 
 /* The number of the peer, which only a restore can change. */
 bool cluster_join(struct cluster *cluster, struct slice peer_id, uint32_t *peer_no,
@@ -91,6 +95,10 @@ bool cluster_assignment(struct cluster *cluster, struct slice cid, uint32_t peer
 /* How many fetches the owner may have running on one node; 0: he has no bound of his own. */
 bool cluster_owner_bound(struct cluster *cluster, struct slice owner, unsigned *out,
 			 struct err *err) MUST_CHECK;
+
+/* allowance_read(), for a fetch on that peer.  It fails on a server of an earlier release. */
+bool cluster_allowance(struct cluster *cluster, uint32_t peer_no, struct slice cid, uint64_t needed,
+		       struct allowance *out, struct err *err) MUST_CHECK;
 
 /* Addresses of some other peers that are alive, to keep the nodes connected: of each one a few, on
  * different hosts and, if there is room, by different transports; on loopback only if it has no

@@ -66,6 +66,12 @@ bool cluster_deny_changes(struct cluster *cluster, uint64_t *n, struct err *err)
 	return cluster->ops->deny_changes(cluster, n, err);
 }
 
+bool cluster_allowance(struct cluster *cluster, uint32_t peer_no, struct slice cid, uint64_t needed,
+		       struct allowance *out, struct err *err)
+{
+	return cluster->ops->allowance(cluster, peer_no, cid, needed, out, err);
+}
+
 bool cluster_owns_pin(struct cluster *cluster, struct slice cid, struct slice peer_id,
 		      struct slice name, bool *owned, struct err *err)
 {

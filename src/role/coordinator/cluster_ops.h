@@ -26,6 +26,8 @@ struct cluster_ops {
 	bool (*denied)(struct cluster *cluster, const struct cid *cid, struct arena *mem,
 		       const struct deny **out, struct err *err);
 	bool (*deny_changes)(struct cluster *cluster, uint64_t *n, struct err *err);
+	bool (*allowance)(struct cluster *cluster, uint32_t peer_no, struct slice cid,
+			  uint64_t needed, struct allowance *out, struct err *err);
 	bool (*owns_pin)(struct cluster *cluster, struct slice cid, struct slice peer_id,
 			 struct slice name, bool *owned, struct err *err);
 	bool (*check_unpins)(struct cluster *cluster, uint32_t peer_no, struct unpin_check *checks,
