@@ -1,6 +1,6 @@
 base = declare_dependency(
   link_with: static_library('base',
-    'alloc.c', 'arena.c', 'backoff.c', 'buf.c', 'ca_bundle.c', 'cache.c', 'clock.c', 'counted.c',
+    'alloc.c', 'arena.c', 'backoff.c', 'buf.c', 'ca_bundle.c', 'cache.c', 'clock.c', 'counted.c', 'size_text.c',
     'dir.c', 'err.c', 'log.c', 'loopback.c', 'map.c', 'metrics.c', 'metrics_table.c',
     'percent.c', 'rand.c', 'text_input.c', 'wakeup.c',
     include_directories: inc, dependencies: threads),

@@ -392,16 +392,6 @@ void table_print(const struct table *t)
 		fwrite(out.ptr, 1, out.len, stdout);
 }
 
-const char *size_text(double bytes, struct arena *mem)
-{
-	static const char *const units[] = { "B", "KiB", "MiB", "GiB", "TiB", "PiB" };
-	unsigned unit = 0;
-
-	for (; bytes >= 1024 && unit + 1 < ARRAY_LEN(units); unit++)
-		bytes /= 1024;
-	return arena_printf(mem, unit && bytes < 100 ? "%.1f %s" : "%.0f %s", bytes, units[unit]);
-}
-
 const char *span_text(double seconds, struct arena *mem)
 {
 	if (seconds < 120)

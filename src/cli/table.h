@@ -13,6 +13,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/counted.h"
+#include "base/size_text.h"
 
 #define TABLE_COLUMNS_MAX 14
 #define TABLE_PIECE_LEN   (TABLE_COLUMNS_MAX + 1) /* the widths, and which columns were shown */
@@ -63,8 +64,6 @@ void table_print(const struct table *table);
 /* A text of strangers as a table shows it, in `mem`. */
 const char *text_cleaned(const char *text, struct arena *mem);
 
-/* "12.5 MiB", in `mem`. */
-const char *size_text(double bytes, struct arena *mem);
 /* A rough duration: "40 s", "12 min", "3 hours", "14 days". */
 const char *span_text(double seconds, struct arena *mem);
 

@@ -27,6 +27,7 @@ role = declare_dependency(
     'worker/direct_pins.c',
     'worker/dnsaddr.c',
     'worker/empty_block.c',
+    'worker/fetch_room.c',
     'worker/foreign.c',
     'worker/gc.c',
     'worker/identity.c',
@@ -62,7 +63,7 @@ foreach t : ['coordinator/cluster', 'reconciler/recount', 'reconciler/shared_ord
     dependencies: [role, store_mem, cmocka]), suite: 'unit')
 endforeach
 
-foreach t : ['worker/pin_name', 'worker/pin_sample', 'worker/read_queue', 'worker/task', 'worker/turn']
+foreach t : ['worker/fetch_room', 'worker/pin_name', 'worker/pin_sample', 'worker/read_queue', 'worker/task', 'worker/turn']
   test('role/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [role, cmocka]), suite: 'unit')
 endforeach

@@ -1,0 +1,49 @@
+#include "role/worker/fetch_room.h"
+
+#include "reconcile/reserve.h"
+
+#define SMALL_BYTES (UINT64_C(4) << 20)
+
+static uint64_t with_tenth(uint64_t bytes)
+{
+	return bytes + bytes / 10;
+}
+
+uint64_t room_lacked(const struct room_fetch *fetch)
+{
+	const uint64_t present =
+		fetch->walked > fetch->before.bytes ? fetch->walked : fetch->before.bytes;
+
+	return fetch->before.min_size > present ? fetch->before.min_size - present : 0;
+}
+
+bool room_admits(struct node_room room, const struct room_fetch *fetch)
+{
+	const uint64_t lacked = room_lacked(fetch);
+	/* Kubo's reports lag behind its writes.  Without a margin, a fetch would seem to fit where it has
+	 * just failed, and fill the node again after each collection. */
+	const uint64_t needed = room.used + room.reserved + with_tenth(lacked);
+
+	if (lacked > 0 && room.full_at > 0 && needed >= room.full_at)
+		return false;
+	return room.capacity == 0 ||
+	       needed < (fetch->was_held ? with_tenth(room.capacity) : room.capacity);
+}
+
+bool room_stops(struct node_room room, const struct room_fetch *fetch)
+{
+	if (room.capacity == 0 || room.used <= room.capacity)
+		return false;
+	if (room.used > with_tenth(room.capacity))
+		return true;
+	if (fetch->walked <= fetch->before.bytes) /* it only walks the blocks that it had */
+		return false;
+	return !fetch->was_held && fetch->walked > SMALL_BYTES;
+}
+
+bool room_takes_another(struct node_room room, unsigned n_unreported)
+{
+	if (n_unreported == 0 || room.capacity == 0)
+		return true;
+	return room.used + n_unreported * RESERVE_USUAL < room.capacity;
+}

@@ -1,0 +1,34 @@
+/*
+ * fetch_room.h -- whether a node has room for a fetch (rule R20).  Pure.
+ *
+ * Kubo does not enforce its StorageMax.  A fetch may start below it, and a large one is stopped above it.  Small
+ * fetches may finish, and content that the node has held may return, up to 110 %.
+ */
+#pragma once
+
+#include "model/copy.h"
+
+struct node_room {
+	uint64_t capacity; /* StorageMax; 0: not known */
+	uint64_t used;
+	uint64_t reserved; /* what running fetches are known to lack */
+	uint64_t full_at;  /* the used bytes at which its disk was recently full; 0: it was not */
+};
+
+struct room_fetch {
+	struct copy_partial before; /* what earlier attempts have found */
+	uint64_t walked;            /* bytes that this attempt has fetched or found */
+	bool was_held;              /* the node has had the whole DAG */
+};
+
+/* The bytes that the fetch is known to lack. */
+uint64_t room_lacked(const struct room_fetch *fetch);
+
+/* Whether a fetch may start to ask the network for blocks. */
+bool room_admits(struct node_room room, const struct room_fetch *fetch);
+
+/* Whether a fetch that has just advanced must stop. */
+bool room_stops(struct node_room room, const struct room_fetch *fetch);
+
+/* Whether one more fetch may start beside `n_unreported` others, whose sizes are not known yet. */
+bool room_takes_another(struct node_room room, unsigned n_unreported);
