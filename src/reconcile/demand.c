@@ -124,16 +124,21 @@ static enum place_hold hold_of(const struct step *s, const struct spot *spot)
 /* Rows that are about to go do not count: they could not tell a second time. */
 static uint64_t known_size(const struct step *s)
 {
-	uint64_t size = 0;
+	uint64_t size = 0, min_size = 0;
 
 	for (size_t i = 0; i < s->n_spots; i++) {
 		const struct spot *spot = &s->spots[i];
 		bool stays = spot->over_at == 0 || spot->over_at > s->view->now_us;
 
-		if (spot->copy && stays && spot->copy->size > size)
+		if (!spot->copy || !stays)
+			continue;
+		if (spot->copy->size > size)
 			size = spot->copy->size;
+		if (s->mode == PIN_RECURSIVE && copy_partial(spot->copy).min_size > min_size)
+			min_size = copy_partial(spot->copy).min_size;
 	}
-	return size;
+	/* The margin keeps a fetch from trying each node that has as much room as the one that it has filled. */
+	return size >= min_size ? size : min_size + min_size / 10;
 }
 
 /* Nothing tells when a silent peer answers, or has room for what is larger than others, so somebody

@@ -36,6 +36,7 @@ bool node_report(struct node *node, struct task *t, enum copy_state state, struc
 	copy_restamp(c, copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now);
 	if (state != COPY_PINNED)
 		copy_set_holding(c, has_root ? HOLDS_ROOT : HOLDS_NOTHING);
+	copy_set_partial(c, is_unfinished ? partial_facts(node, t) : (struct copy_partial){ 0 });
 	c->state = (uint8_t)state;
 	c->state_gen = c->gen;
 	c->observed_at = now;
@@ -55,7 +56,7 @@ static bool takes_slot(const struct task *t)
 {
 	if (t->step == TASK_REPAIRING)
 		return repair_reads_first(t);
-	if (t->step == TASK_READING_ROOT || t->step == TASK_SIZING_ROOT)
+	if (t->step == TASK_READING_ROOT || t->step == TASK_SIZING_ROOT || t->step == TASK_COUNTING)
 		return true;
 	return t->step == TASK_PROBING || t->step == TASK_FETCHING;
 }
@@ -105,6 +106,19 @@ static void hide(struct task *t, const char *name)
 	t->hidden = hidden;
 }
 
+static bool count(struct node *node, struct task *t, struct err *err)
+{
+	return node_start(node, t, TASK_COUNTING, (struct kubo_op){ .kind = KUBO_DAG_STAT }, err);
+}
+
+/* A limit comes first, because content that exceeds its quota must not move on to the next node. */
+static bool fail_for_space(struct node *node, struct task *t, struct err *err)
+{
+	if (t->fetch.limit != FETCH_LIMIT_NONE)
+		return limits_fail(node, t, err);
+	return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
+}
+
 static bool fetch(struct node *node, struct task *t, struct err *err)
 {
 	const char *own = node->worker->pin_name;
@@ -114,17 +128,21 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 		node_queue(node, t);
 		return true;
 	}
-	if (node->disk_full && !t->untried) /* a pin of blocks that are there needs little space */
-		return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
+	if (t->partial.needs_count)
+		return count(node, t, err);
 	sync_refresh_requests(node, t);
-	node_dial_origins(node, t);
+	t->root.fetching = widen_pins_root_first(t);
+	limits_begin(node, t);
+	if (node->disk_full && !t->untried) /* a pin of blocks that are there needs little space */
+		return fail_for_space(node, t, err);
+	if (t->fetch.limit == FETCH_LIMIT_NONE)
+		node_dial_origins(node, t);
 	t->used_before = node->used_bytes;
 	t->started_at = t->grown_at = node_mono_us(node);
 	t->weigh_at = t->started_at + node->worker->policy.patience_us;
 	t->told_pinning = t->checked = false;
 	t->grows = true; /* until a look tells otherwise */
 	t->progress = (struct kubo_progress){ 0 };
-	t->root.fetching = widen_pins_root_first(t);
 	if (t->hidden)
 		pin_name_over(own, t->hidden, over);
 	return node_start(node, t, TASK_FETCHING,
@@ -133,7 +151,8 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 							    ? KUBO_DIRECT
 							    : KUBO_RECURSIVE,
 					    .name = t->hidden ? over : own,
-					    .local_only = owner_is_lost_found(t->owner),
+					    .local_only = t->fetch.limit != FETCH_LIMIT_NONE ||
+							  owner_is_lost_found(t->owner),
 					    .stall_us = node->worker->policy.stall_us },
 			  err);
 }
@@ -265,6 +284,14 @@ static enum copy_failure failure_of(enum kubo_outcome outcome)
 	return FAILURE_OTHER;
 }
 
+void task_clear_failure(struct task *t)
+{
+	t->copy.attempts = 0;
+	t->copy.failure = FAILURE_NONE;
+	t->copy.next_at = t->copy.failing_since = 0;
+	repair_set_error(t, "");
+}
+
 bool node_fail(struct node *node, struct task *t, enum copy_failure failure, const char *text,
 	       struct err *err)
 {
@@ -288,10 +315,12 @@ bool node_fail(struct node *node, struct task *t, enum copy_failure failure, con
 		c->failing_since = wall;
 	c->next_at = wall + retry_delay_us(&node->worker->policy.retry, failure, c->attempts,
 					   rand_u64(o->rand));
+	if (failure != FAILURE_NO_SPACE && failure != FAILURE_INVALID)
+		t->partial.facts.limit = FETCH_LIMIT_NONE;
 	repair_set_error(t, text);
-	gc_count(node, t);
 	told = node_report(node, t, COPY_ERROR,
 			   err); /* first: the wait is that of what is reported */
+	gc_count(node, t);
 	node_queue(node, t);
 	if (told && c->desired && copy_doubts_sources(c) && !confirm_doubt_sources(node, t, &why))
 		log_err(LOG_WARN, &why, "cannot order a check of the sources of a stalled fetch");
@@ -347,10 +376,7 @@ static bool allowed(struct node *node, struct task *t, struct err *err)
 		node_queue(node, t);
 		return true;
 	}
-	c->attempts = 0;
-	c->failure = FAILURE_NONE;
-	c->next_at = c->failing_since = 0;
-	repair_set_error(t, "");
+	task_clear_failure(t);
 	told = node_report(node, t, COPY_QUEUED, err);
 	node_queue(node, t);
 	return told;
@@ -489,10 +515,12 @@ static bool after_probe_to_unpin(struct node *node, struct task *t, const struct
 	return true;
 }
 
-/* It is to be judged, or its slot was needed. */
+/* A limit has stopped it, it is to be judged, or its slot was needed. */
 static bool after_cancel(struct node *node, struct task *t, const struct kubo_done *done,
 			 struct err *err)
 {
+	if (t->fetch.is_stopped && !t->to_judge)
+		return node_begin(node, t, err);
 	if (t->to_judge || (node->disk_full && !t->untried)) {
 		node_queue(node, t);
 		return true;
@@ -530,7 +558,24 @@ static bool after_fetch(struct node *node, struct task *t, const struct kubo_don
 				 "its blocks are gone, and an entry of " LOST_FOUND
 				 " is never fetched",
 				 err);
+	if (done->outcome == KUBO_NOT_LOCAL && t->fetch.limit != FETCH_LIMIT_NONE)
+		return limits_fail(node, t, err);
+	if (done->outcome == KUBO_DISK_FULL && t->partial.needs_count && !copy_was_held(&t->copy)) {
+		space_see(node, done->outcome);
+		t->fetch.has_filled_disk = true;
+		return count(node, t, err);
+	}
 	return node_fail_call(node, t, done, err);
+}
+
+static bool after_count(struct node *node, struct task *t, const struct kubo_done *done,
+			struct err *err)
+{
+	partial_counted(t, done);
+	if (!t->fetch.has_filled_disk)
+		return node_begin(node, t, err);
+	limits_begin(node, t);
+	return fail_for_space(node, t, err);
 }
 
 static bool after_removal(struct node *node, struct task *t, const struct kubo_done *done,
@@ -610,6 +655,10 @@ static bool go_on(struct node *node, struct task *t, const struct kubo_done *don
 {
 	enum task_step step = t->step;
 
+	if (step == TASK_FETCHING) {
+		limits_advance(node, t, done->progress);
+		partial_fetched(t, done);
+	}
 	give_back(node, t);
 	if (broke_off(node, t, done) || t->renewed || blocked_by_listing(node, done)) {
 		t->renewed = false;
@@ -637,6 +686,8 @@ static bool go_on(struct node *node, struct task *t, const struct kubo_done *don
 	case TASK_READING_ROOT:
 	case TASK_SIZING_ROOT:
 		return widen_done(node, t, done, err);
+	case TASK_COUNTING:
+		return after_count(node, t, done, err);
 	case TASK_WAITING:
 	case TASK_CONFIRMING:
 		break;

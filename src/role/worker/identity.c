@@ -65,6 +65,7 @@ static void drop_work(struct node *node)
 	node->n_calls = node->n_fetching = node->n_patient = node->n_dials = node->n_queries = 0;
 	node->n_leaving = 0;
 	node->counts = (struct task_counts){ 0 };
+	node->limits = (struct node_limits){ 0 };
 	verify_compared(node, false, 0);
 	w->owed -= node->owed;
 	node->owed = 0;
@@ -271,6 +272,7 @@ static bool node_up(struct node *node, const struct kubo_node_id *who, struct er
 	node->compare_at = 0;
 	recent_forget(&node->scrub.queue, NULL); /* its repository may have been replaced */
 	log_info("node %u is up: %s at %s", node->peer_no, who->peer_id, node->options.kubo.url);
+	node->limits.full_at = 0;
 	node_revive(node);
 	return true;
 }
@@ -304,10 +306,14 @@ bool node_heartbeat(struct node *node, int64_t now, struct err *err)
 	if (now < node->heartbeat_at || node->id_op)
 		return true;
 	node->heartbeat_at = now + node->worker->policy.heartbeat_us;
-	if (!ask(node, KUBO_ID, &node->id_op, err))
-		return false;
+	return ask(node, KUBO_ID, &node->id_op, err) && node_measure(node, err);
+}
+
+bool node_measure(struct node *node, struct err *err)
+{
 	if (node->repo_op)
 		return true;
+	node->limits.asked = node->limits.walked;
 	node->repo_asked_at = node_wall_us(node);
 	return ask(node, KUBO_REPO_STAT, &node->repo_op, err);
 }
@@ -390,13 +396,15 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 static void note_repo(struct node *node, const struct kubo_repo *repo)
 {
 	bool first = node->capacity_bytes == 0;
+	const bool was_full = node->free_bytes == 0;
 
 	node->used_bytes = repo->used_bytes;
 	node->capacity_bytes = repo->max_bytes;
 	node->measured_at = node->repo_asked_at;
 	node->free_bytes =
 		repo->max_bytes > repo->used_bytes ? repo->max_bytes - repo->used_bytes : 0;
-	node->news |= first;
+	node->news |= first || was_full != (node->free_bytes == 0);
+	limits_measured(node);
 }
 
 bool node_answered(struct node *node, const struct kubo_done *done, struct err *err)

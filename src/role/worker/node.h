@@ -15,7 +15,9 @@
 #include <stdatomic.h>
 
 #include "role/worker/direct_pins.h"
+#include "role/worker/limits.h"
 #include "role/worker/owner_bounds.h"
+#include "role/worker/partial.h"
 #include "role/worker/past_removals.h"
 #include "role/worker/pin_sample.h"
 #include "role/worker/resolve.h"
@@ -167,6 +169,7 @@ struct node {
 	struct leftover *leftovers; /* likewise; heap, as the owners */
 	size_t n_leftovers;
 
+	struct node_limits limits;
 	struct node_collection gc;
 	struct task_counts counts;
 
@@ -305,6 +308,8 @@ static inline int64_t node_wall_us(const struct node *node)
 
 /* Asks for a sign of life when it is time to. */
 bool node_heartbeat(struct node *node, int64_t now_us, struct err *err) MUST_CHECK;
+/* Asks for its used bytes, unless such a call is running. */
+bool node_measure(struct node *node, struct err *err) MUST_CHECK;
 /* Reports its health, when it is time to or there is news. */
 bool node_tell_health(struct node *node, int64_t now_us, struct err *err) MUST_CHECK;
 /* A call that was no task's ended. */
@@ -378,6 +383,8 @@ bool node_report(struct node *node, struct task *task, enum copy_state state,
 /* Starts a call of the task, on its CID unless `op` names another. */
 bool node_start(struct node *node, struct task *task, enum task_step step, struct kubo_op op,
 		struct err *err) MUST_CHECK;
+/* Makes the task's copy one that has never failed; the caller reports it. */
+void task_clear_failure(struct task *task);
 /* Reports a failed attempt, and queues the next. */
 bool node_fail(struct node *node, struct task *task, enum copy_failure failure, const char *text,
 	       struct err *err) MUST_CHECK;

@@ -145,6 +145,7 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 		t->was_pinned = false;
 	t->was_pinned = t->was_pinned || copy_state(&msg->copy) == COPY_PINNED;
 	task_assign(t, msg);
+	node->limits.may_have_limited |= t->partial.facts.limit != FETCH_LIMIT_NONE;
 	widen_assign(t);
 	repair_count(node, t);
 	gc_count(node, t);
@@ -220,12 +221,15 @@ bool node_is_held_up(const struct node *node)
 
 int64_t node_begin_due(const struct node *node)
 {
+	const int64_t start = limits_next_start(node);
 	int64_t fetch = INT64_MAX, removal = INT64_MAX;
 
 	if (node->crowded)
 		return node_mono_us(node) + ROOM_WAIT_US;
 	if (may_fetch(node, false))
 		fetch = turn_due(&node->turn);
+	if (start > 0 && (start > fetch || node->turn.n_fresh > 0))
+		fetch = start;
 	if (may_remove(node))
 		removal = turn_due(&node->removals);
 	return fetch < removal ? fetch : removal;
@@ -282,7 +286,7 @@ static struct turn_entry *next_turn(struct node *node)
 	int64_t now = node_mono_us(node);
 	struct turn_entry *e = next_removal(node);
 
-	if (e || !may_fetch(node, true))
+	if (e || !may_fetch(node, true) || limits_next_start(node) > now)
 		return e;
 	if (!may_fetch(node, false))
 		return turn_next(&node->turn, now, TURN_OF_NEWCOMERS);

@@ -125,18 +125,18 @@ void journal_each(struct journal *j, void (*each)(void *ctx, struct task *task),
 }
 
 /* Only a copy that was pinned has a size, and it keeps that size when it is reported as lost. */
-static bool was_held(const struct copy *c)
+bool copy_was_held(const struct copy *c)
 {
 	return c->state == COPY_PINNED || c->reason == REASON_LOST || c->size > 0;
 }
 
 bool copy_awaits_repin(const struct copy *c)
 {
-	if (!c->desired || !was_held(c))
+	if (!c->desired || !copy_was_held(c))
 		return false;
 	if (c->attempts == 0)
 		return true;
-	if (copy_is_damaged(c))
+	if (copy_is_damaged(c) || copy_partial(c).limit != FETCH_LIMIT_NONE)
 		return false;
 	if (c->failure == FAILURE_UNREACHABLE || c->failure == FAILURE_REFUSED)
 		return c->attempts < COPY_FAILED_ATTEMPTS;
@@ -177,6 +177,8 @@ void task_assign(struct task *task, const struct bus_msg *msg)
 			       copy_check(&msg->copy) == CHECK_NONE || copy_is_damaged(&msg->copy)
 				       ? msg->copy.error
 				       : (struct slice){ 0 });
+	if (task->partial.facts.state == PARTIAL_UNKNOWN)
+		task->partial.facts = copy_partial(&task->copy);
 	task->keeps_dag = task->doubts_mode = false;
 	task_set_requests(task, msg);
 }

@@ -28,6 +28,29 @@ enum task_step {
 	TASK_UNANCHORING,
 	TASK_READING_ROOT, /* the steps of widen.c */
 	TASK_SIZING_ROOT,
+	TASK_COUNTING, /* dag/stat of an unfinished DAG: see partial.h */
+};
+
+struct task_partial { /* what all its fetches have found: see partial.h */
+	struct copy_partial facts;
+	uint64_t
+		shared_bytes; /* of those on the node, at least so many were there before the fetches */
+	uint64_t
+		block_bytes; /* the mean size of a block, where Kubo reports no bytes; 0: not known */
+	bool needs_count;    /* the last fetch may have stored much more than it has reported */
+	bool mfs_refused;    /* the node's MFS does not take its root */
+	unsigned resume_round; /* the last one in which its limit was checked */
+};
+
+struct task_fetch {             /* its running or last pin/add: see limits.h */
+	enum fetch_limit limit; /* that allows it only the blocks that the node has */
+	struct kubo_progress seen;
+	int64_t seen_at;      /* mono */
+	uint64_t allowance;   /* bytes; 0: it has not asked */
+	int64_t allowance_at; /* mono */
+	bool has_filled_disk; /* perhaps before its first report */
+	bool is_stopped;      /* by a limit */
+	bool was_interrupted; /* it was cancelled for another reason, while it received blocks */
 };
 
 struct task_root {    /* the root block of a copy whose order is not carried out yet: see widen.c */
@@ -91,6 +114,8 @@ struct task {
 	bool doubts_mode; /* it ends without a report unless our pin is recursive */
 	bool keeps_dag;   /* the copy cannot be made direct */
 	struct task_root root;
+	struct task_partial partial;
+	struct task_fetch fetch;
 	struct confirmation *confirmation; /* of a removal, for its current turn; see confirm.c */
 };
 
@@ -129,6 +154,9 @@ static inline enum pin_mode copy_read_mode(const struct copy *c)
 {
 	return copy_status(c).holds == HOLDS_ROOT ? PIN_DIRECT : (enum pin_mode)c->mode;
 }
+
+/* True if the node has had the content at some time.  Pure. */
+bool copy_was_held(const struct copy *c);
 
 /* True if the node once held this wanted copy, and no attempt to pin it again has shown that its
  * blocks are gone.  A failure that is the node's own, such as a full disk, shows nothing.  Pure. */

@@ -187,6 +187,7 @@ void node_break_off(struct node *node, bool all)
 		if (t->step != TASK_FETCHING || (!all && has_blocks(node, t)))
 			continue;
 		t->renewed = true; /* no failure of its own */
+		t->fetch.is_stopped |= node->disk_full;
 		kubo_cancel(node->worker->options.kubo, t->op);
 	}
 }

@@ -8,12 +8,24 @@
 #include "base/log.h"
 #include "role/worker/node.h"
 
-#define TAKE_MAX        256              /* assignments taken at once */
-#define OWN_CALLS       8                /* signs of life, lists and a collection: on one node */
-#define RESULTS_MAX     256              /* of Kubo calls, before the nodes have their turn */
-#define RESOLVE_LOOK_US (20 * US_PER_MS) /* between two looks at names being looked up */
+#define TAKE_MAX        256               /* assignments taken at once */
+#define OWN_CALLS       8                 /* signs of life, lists and a collection: on one node */
+#define RESULTS_MAX     256               /* of Kubo calls, before the nodes have their turn */
+#define QUICK_FETCH_US  (200 * US_PER_MS) /* an earlier report comes with the end of its fetch */
+#define RESOLVE_LOOK_US (20 * US_PER_MS)  /* between two looks at names being looked up */
 
 /* ---- calls ------------------------------------------------------------------------- */
+
+static void advanced(void *ctx, struct kubo_progress progress)
+{
+	const struct call *call = ctx;
+
+	if (call->orphan || !call->task || call->task->step != TASK_FETCHING)
+		return;
+	limits_advance(call->node, call->task, progress);
+	if (call->task->fetch.seen_at - call->task->started_at > QUICK_FETCH_US)
+		kubo_wake(call->node->worker->options.kubo);
+}
 
 static bool start_call(struct node *node, struct task *task, struct confirm_query *query,
 		       struct kubo_op op, uint64_t *id, struct err *err)
@@ -24,6 +36,7 @@ static bool start_call(struct node *node, struct task *task, struct confirm_quer
 	*call = (struct call){ .node = node, .task = task, .kind = op.kind, .query = query };
 	op.node = node->index;
 	op.ctx = call;
+	op.advanced = advanced;
 	if (!kubo_start(w->options.kubo, &op, id, err)) {
 		xfree(call);
 		*id = 0;
@@ -414,6 +427,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 		return true;
 	expect(node_heartbeat(node, now, &why), &ok, err, &why);
 	expect(space_step(node, due_us, &why), &ok, err, &why);
+	expect(limits_step(node, due_us, &why), &ok, err, &why);
 	expect(tell_health(node, now, &why), &ok, err, &why);
 	expect(take_assignments(node, &more_msgs, &why), &ok, err, &why);
 	expect(sync_step(node, due_us, &more_sync, &why), &ok, err, &why);

@@ -1,0 +1,306 @@
+#include "role/worker/limits.h"
+
+#include <assert.h>
+
+#include "base/log.h"
+#include "base/size_text.h"
+#include "role/worker/fetch_room.h"
+#include "role/worker/node.h"
+
+#define REPORT_US       (600 * US_PER_MS) /* Kubo reports the progress of a fetch within this time */
+#define BLOCK_BYTES_MAX (UINT64_C(2) << 20)
+#define ALLOWANCE_US    US_PER_MIN /* a running fetch asks again after this time */
+#define RESUMES_MAX     256        /* in one check of the limited tasks */
+#define ASKS_MAX        32         /* for allowances, in one check */
+#define REFUSALS_MAX    2          /* of those */
+
+/* ---- room ---- */
+
+static bool is_online_fetch(const struct task *t)
+{
+	return t->step == TASK_FETCHING && t->fetch.limit == FETCH_LIMIT_NONE;
+}
+
+static struct room_fetch room_fetch_of(const struct task *t)
+{
+	return (struct room_fetch){ .before = partial_wants_dag(t) ? t->partial.facts
+								   : (struct copy_partial){ 0 },
+				    .walked = t->op ? partial_walked(t) : 0,
+				    .was_held = copy_was_held(&t->copy) };
+}
+
+static struct node_room room_of(const struct node *node)
+{
+	struct node_room room = { .capacity = node->capacity_bytes,
+				  .used = node->used_bytes,
+				  .full_at = node->limits.full_at };
+
+	for (const struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running)) {
+		if (is_online_fetch(t) && t->partial.facts.min_size > 0) {
+			const struct room_fetch fetch = room_fetch_of(t);
+
+			room.reserved += room_lacked(&fetch);
+		}
+	}
+	return room;
+}
+
+static uint64_t most_used(const struct node *node)
+{
+	return node->used_bytes + (node->limits.walked - node->limits.measured);
+}
+
+static bool may_have_filled(const struct node *node)
+{
+	return node->capacity_bytes > 0 && node->limits.walked > node->limits.measured &&
+	       most_used(node) >= node->capacity_bytes;
+}
+
+int64_t limits_next_start(const struct node *node)
+{
+	const struct node_room room = { .capacity = node->capacity_bytes, .used = most_used(node) };
+	int64_t first_report = INT64_MAX, now;
+	unsigned n_unreported = 0;
+
+	if (may_have_filled(node) && node->repo_op)
+		return INT64_MAX;
+	if (room_takes_another(room, node->n_fetching))
+		return 0;
+	now = node_mono_us(node);
+	for (const struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running)) {
+		n_unreported += t->holds_slot && t->step == TASK_PROBING;
+		if (!is_online_fetch(t) || t->started_at + REPORT_US <= now)
+			continue;
+		n_unreported++;
+		if (t->started_at + REPORT_US < first_report)
+			first_report = t->started_at + REPORT_US;
+	}
+	return room_takes_another(room, n_unreported) ? 0 : first_report;
+}
+
+void limits_advance(struct node *node, struct task *t, struct kubo_progress progress)
+{
+	const struct kubo_progress before = t->fetch.seen;
+
+	if (progress.nodes <= before.nodes && progress.bytes <= before.bytes)
+		return;
+	t->fetch.seen = progress;
+	t->fetch.seen_at = node_mono_us(node);
+	if (!is_online_fetch(t))
+		return;
+	node->limits.walked += progress.bytes > 0
+				       ? progress.bytes - before.bytes
+				       : (progress.nodes - before.nodes) * BLOCK_BYTES_MAX;
+	node->limits.has_news = true;
+}
+
+void limits_measured(struct node *node)
+{
+	struct node_limits *limits = &node->limits;
+
+	limits->measured = limits->asked;
+	limits->has_news = true;
+	if (node->disk_full && node->used_bytes > limits->full_at) {
+		limits->full_at = node->used_bytes;
+		limits->full_until = node_mono_us(node) + US_PER_DAY;
+	} else if (node->used_bytes > limits->full_at || node_mono_us(node) > limits->full_until) {
+		limits->full_at = 0;
+	}
+	for (struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
+		if (is_online_fetch(t))
+			partial_measured(node, t);
+}
+
+/* ---- the quota ---- */
+
+/* A store that does not answer blocks the worker for at most a fifth of its time. */
+static bool ask_allowance(struct node *node, struct task *t, uint64_t needed)
+{
+	const int64_t began = node_mono_us(node);
+	struct allowance allowance;
+	struct err err;
+
+	if (began < node->limits.ask_at)
+		return false;
+	if (!cluster_allowance(node->worker->options.cluster, node->peer_no, cid_slice(&t->cid),
+			       needed, &allowance, &err)) {
+		if (node->limits.ask_at == 0)
+			log_err(LOG_WARN, &err,
+				"cannot read the quota of a fetch, so only its node's room limits "
+				"it");
+		node->limits.ask_at = began + US_PER_S + 5 * (node_mono_us(node) - began);
+		return false;
+	}
+	node->limits.ask_at = 0;
+	t->fetch.allowance = allowance.bytes;
+	t->fetch.allowance_at = began;
+	return true;
+}
+
+static bool quota_stops(struct node *node, struct task *t)
+{
+	const uint64_t walked = partial_walked(t);
+
+	if (walked <= ALLOWANCE_MARGIN_MIN || walked <= t->partial.facts.bytes ||
+	    !partial_wants_dag(t))
+		return false;
+	if (walked <= t->fetch.allowance &&
+	    node_mono_us(node) - t->fetch.allowance_at < ALLOWANCE_US)
+		return false;
+	return ask_allowance(node, t, walked) && walked > t->fetch.allowance;
+}
+
+/* Without an answer, a task stays limited or unlimited as it was. */
+static bool quota_refuses(struct node *node, struct task *t)
+{
+	const struct copy_partial facts = t->partial.facts;
+
+	if (facts.min_size <= ALLOWANCE_MARGIN_MIN || !partial_wants_dag(t))
+		return false;
+	/* Blocks that were within the quota stay protected while the rest is not to be found. */
+	if (t->copy.failure == FAILURE_STALLED && facts.bytes == facts.min_size &&
+	    !t->fetch.is_stopped)
+		return false;
+	if (!ask_allowance(node, t, facts.min_size))
+		return facts.limit == FETCH_LIMIT_QUOTA;
+	return facts.min_size > t->fetch.allowance;
+}
+
+/* ---- an attempt ---- */
+
+void limits_begin(struct node *node, struct task *t)
+{
+	const struct room_fetch fetch = room_fetch_of(t);
+	enum fetch_limit limit = FETCH_LIMIT_NONE;
+
+	assert(!t->op);
+	if (quota_refuses(node, t))
+		limit = FETCH_LIMIT_QUOTA;
+	else if (!room_admits(room_of(node), &fetch))
+		limit = FETCH_LIMIT_ROOM;
+	t->fetch = (struct task_fetch){ .limit = limit };
+	if (limit != FETCH_LIMIT_NONE || t->partial.facts.limit == FETCH_LIMIT_NONE ||
+	    t->root.fetching)
+		return;
+	t->partial.facts.limit = FETCH_LIMIT_NONE;
+	task_clear_failure(t);
+}
+
+static const char *failure_text(const struct task *t, struct arena *mem)
+{
+	const uint64_t size = t->partial.facts.min_size;
+
+	if (size == 0 || !partial_wants_dag(t))
+		return "not fetched: the node has reached its Datastore.StorageMax";
+	return arena_printf(mem, "fetch stopped: the content has at least %s, %s",
+			    size_text((double)size, mem),
+			    t->fetch.limit == FETCH_LIMIT_QUOTA
+				    ? "which exceeds the storage quota"
+				    : "and the node has no room for it");
+}
+
+/* Servers of earlier releases know only the kind of failure.  They move the copy for lack of space, and leave
+ * invalid content where it is. */
+bool limits_fail(struct node *node, struct task *t, struct err *err)
+{
+	const enum fetch_limit limit = t->fetch.limit;
+
+	assert(limit != FETCH_LIMIT_NONE);
+	if (t->partial.facts.state == PARTIAL_UNKNOWN)
+		t->partial.facts.state = PARTIAL_NONE;
+	t->partial.facts.limit = (uint8_t)limit;
+	node->limits.may_have_limited = true;
+	return node_fail(node, t, limit == FETCH_LIMIT_QUOTA ? FAILURE_INVALID : FAILURE_NO_SPACE,
+			 failure_text(t, node->worker->mem), err);
+}
+
+static void stop_fetches(struct node *node)
+{
+	const struct node_room room = room_of(node);
+
+	for (struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running)) {
+		const struct room_fetch fetch = room_fetch_of(t);
+
+		if (!is_online_fetch(t) || t->fetch.is_stopped)
+			continue;
+		if (t->fetch.seen.nodes == 0 || t->fetch.seen_at + 2 * REPORT_US < node->used_at)
+			continue; /* it adds nothing */
+		if (room_stops(room, &fetch) || quota_stops(node, t)) {
+			t->fetch.is_stopped = true;
+			kubo_cancel(node->worker->options.kubo, t->op);
+		}
+	}
+}
+
+/* ---- resuming ---- */
+
+/* A round checks each limited task once.  It takes many checks if many tasks wait for their quota. */
+struct resume_check {
+	struct node *node;
+	struct node_room room;
+	unsigned n_limited, n_resumed, n_asked, n_refused;
+	bool is_round_open;
+};
+
+static bool quota_resumes(struct resume_check *check, struct task *t)
+{
+	if (t->partial.resume_round == check->node->limits.resume_round)
+		return false;
+	if (check->n_asked == ASKS_MAX || check->n_refused == REFUSALS_MAX) {
+		check->is_round_open = true;
+		return false;
+	}
+	t->partial.resume_round = check->node->limits.resume_round;
+	check->n_asked++;
+	if (!quota_refuses(check->node, t))
+		return true;
+	check->n_refused++;
+	return false;
+}
+
+static void check_limited(void *ctx, struct task *t)
+{
+	const struct room_fetch fetch = room_fetch_of(t);
+	const enum fetch_limit limit = t->partial.facts.limit;
+	struct resume_check *check = ctx;
+
+	if (limit == FETCH_LIMIT_NONE || !t->copy.desired)
+		return;
+	check->n_limited++;
+	if (t->turn.place != TURN_RETRY || check->n_resumed == RESUMES_MAX)
+		return;
+	if (limit == FETCH_LIMIT_QUOTA ? !quota_resumes(check, t)
+				       : !room_admits(check->room, &fetch))
+		return;
+	check->n_resumed++;
+	check->room.reserved += room_lacked(&fetch);
+	t->copy.next_at = 0;
+	node_queue(check->node, t);
+}
+
+static void resume_fetches(struct node *node)
+{
+	struct resume_check check = { .node = node, .room = room_of(node) };
+
+	journal_each(&node->journal, check_limited, &check);
+	node->limits.may_have_limited = check.n_limited > 0;
+	node->limits.resume_round += !check.is_round_open;
+	node->limits.resume_at = node_mono_us(node) + node->worker->policy.heartbeat_us;
+}
+
+bool limits_step(struct node *node, int64_t *due_us, struct err *err)
+{
+	struct node_limits *limits = &node->limits;
+
+	if (limits->has_news) {
+		limits->has_news = false;
+		stop_fetches(node);
+	}
+	if (limits->may_have_limited && node->state == NODE_UP && !node->disk_full) {
+		if (node_mono_us(node) >= limits->resume_at)
+			resume_fetches(node);
+		if (limits->resume_at < *due_us)
+			*due_us = limits->resume_at;
+	}
+	return !may_have_filled(node) || limits->walked == limits->asked || node_measure(node, err);
+}

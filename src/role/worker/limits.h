@@ -1,0 +1,45 @@
+/*
+ * limits.h -- stops a fetch that passes its node's room or its quota, and resumes it later (rule R20).
+ *
+ * Kubo's progress also counts blocks that the node had already.  So progress only says when to measure the
+ * repository, and that measurement decides.  A limited task still tries an offline pin before it fails, so a limit
+ * never refuses content whose blocks are all there.
+ *
+ *	fetch -> stop -> probe -> count what has arrived -> offline pin -> fail -> ... the limit is raised -> fetch
+ */
+#pragma once
+
+#include "role/worker/task.h"
+
+struct node;
+
+struct node_limits {
+	uint64_t walked;    /* by all fetches so far; the node has grown by no more */
+	uint64_t asked;     /* that sum when the last measurement began */
+	uint64_t measured;  /* and when the last one began that has succeeded */
+	bool has_news;      /* a fetch has advanced, or the node was measured */
+	uint64_t full_at;   /* as in struct node_room */
+	int64_t full_until; /* mono; when that is forgotten, because the disk may have grown */
+	int64_t ask_at; /* mono; no allowance is asked for earlier, because the last call has failed */
+	bool may_have_limited; /* tasks that wait for a limit to be raised */
+	int64_t resume_at;     /* mono; of their next check */
+	unsigned resume_round;
+};
+
+/* When another fetch may start, in mono time.  INT64_MAX: when a running call has ended. */
+int64_t limits_next_start(const struct node *node);
+
+/* Prepares the task's next fetch, and sets task->fetch.limit. */
+void limits_begin(struct node *node, struct task *task);
+
+/* The task's fetch has come so far. */
+void limits_advance(struct node *node, struct task *task, struct kubo_progress progress);
+
+/* Fails the attempt because of task->fetch.limit. */
+bool limits_fail(struct node *node, struct task *task, struct err *err) MUST_CHECK;
+
+/* The node's used bytes were measured. */
+void limits_measured(struct node *node);
+
+/* Measures the node, and stops and resumes fetches; lowers *due_us to when it must be called again. */
+bool limits_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
