@@ -104,12 +104,14 @@ static void finish_add(struct call *call, int64_t now_us)
 
 	if (refuse_direct(call, now_us))
 		return;
-	item->local = true;
-	item->arrived = 0;
+	item->local |= !c.is_large || call->op.type == KUBO_RECURSIVE;
+	if (item->local || item->arrived == 0)
+		item->arrived = !item->local;
 	if (item->damage == FAKE_MISSING)
 		item->damage = FAKE_WHOLE;
 	fake_node_put_pin(node_of(call), call->op.cid, call->op.type, call->op.name);
-	call->done.progress = (struct kubo_progress){ c.blocks, c.size_bytes };
+	if (item->local)
+		call->done.progress = (struct kubo_progress){ c.blocks, c.size_bytes };
 	answer_ok(call, now_us);
 }
 
@@ -178,7 +180,11 @@ static void advance_add(struct call *call, int64_t now_us)
 	const struct content c = content_of(contents, call->op.cid);
 	struct item *item = fake_node_item(node_of(call), call->op.cid);
 
-	if (c.is_large && !receive_blocks(call, item, c)) {
+	if (!c.is_large || item->local || (call->op.type == KUBO_DIRECT && item->fetch_us >= 0)) {
+		finish_add(call, now_us);
+		return;
+	}
+	if (!receive_blocks(call, item, c)) {
 		answer(call, KUBO_DISK_FULL, 200, "no space left on device", now_us);
 		return;
 	}
@@ -186,7 +192,7 @@ static void advance_add(struct call *call, int64_t now_us)
 		answer(call, KUBO_UNKNOWN, 200, "pin: protobuf: invalid wireType", now_us);
 		return;
 	}
-	if (!c.is_large || item->arrived == c.blocks) {
+	if (item->arrived == c.blocks) {
 		finish_add(call, now_us);
 		return;
 	}
@@ -314,6 +320,12 @@ static void run_stat(struct call *call, int64_t now_us)
 {
 	const struct item *item = fake_node_item(node_of(call), call->op.cid);
 
+	if (call->op.kind == KUBO_BLOCK_STAT && !item->local && item->arrived > 0) {
+		call->done.size_bytes =
+			item_bytes(item, &call->client->fake->contents) / item->arrived;
+		answer_ok(call, now_us);
+		return;
+	}
 	if (!item->local) {
 		if (call->op.kind == KUBO_DAG_STAT)
 			call->done.size_bytes = item_bytes(item, &call->client->fake->contents);
@@ -337,6 +349,8 @@ static void run_export(struct call *call, int64_t now_us)
 	} else if (item->damage == FAKE_UNDECODABLE) {
 		answer(call, KUBO_UNKNOWN, 200, "unexpected content after end of cbor object",
 		       now_us);
+	} else if (!item->local && item->arrived > 0 && strcmp(item->cid, call->op.cid) != 0) {
+		answer_ok(call, now_us); /* the root block of unfinished content */
 	} else if (missing && !call->op.online) {
 		answer(call, KUBO_NOT_LOCAL, 500, "block was not found locally (offline)", now_us);
 	} else if (missing && item->fetch_us < 0) {

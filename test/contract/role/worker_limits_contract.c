@@ -1,0 +1,184 @@
+/* The limits on a fetch (rule R20). */
+#include "contract/role/large_content.h"
+
+static void stop_at_quota(struct roles *r)
+{
+	struct ulid id;
+
+	set_quota(r, 1);
+	id = pin_large(r, 1, 30);
+	roles_run(r, 5 * US_PER_S);
+	assert_int_equal(status(r, id), STATUS_FAILED);
+	roles_restart_worker(r);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_int_equal(stored_bytes(r, 1), 6 * MB);
+	assert_int_equal(charged_bytes(r, "ada"), 0);
+	set_quota(r, 28);
+	roles_run(r, 15 * US_PER_S);
+	assert_int_equal(status(r, id), STATUS_PINNED);
+}
+
+static void a_fetch_stops_at_the_quota_until_that_is_raised(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(3, 40);
+
+	stop_at_quota(r);
+}
+
+static void the_quota_also_holds_where_kubo_reports_no_bytes(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 40);
+
+	fake_kubo_knobs(r->fake, 0)->no_bytes = true;
+	stop_at_quota(r);
+}
+
+static void the_largest_allowance_of_a_recursive_request_counts(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
+	struct ulid id, root;
+	bool found;
+
+	set_quota(r, 1);
+	id = pin_large(r, 1, 30);
+	roles_run(r, US_PER_MIN);
+	root = roles_pin(r, "eve", 1, &(struct pin_ask){ .direct = true });
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(roles_status(r, "eve", root, &found), STATUS_PINNED);
+	assert_int_equal(status(r, id), STATUS_FAILED);
+	id = roles_pin(r, "bob", 1, NULL);
+	for (int i = 0; i < 100; i++) {
+		roles_run(r, US_PER_S / 10);
+		assert_int_not_equal(roles_status(r, "bob", id, &found), STATUS_FAILED);
+	}
+	assert_int_equal(roles_status(r, "bob", id, &found), STATUS_PINNED);
+}
+
+static void the_predecessor_of_a_replacement_does_not_count(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 200);
+	struct ulid id;
+
+	set_quota(r, 40);
+	id = pin_large(r, 1, 30);
+	roles_run(r, US_PER_MIN);
+	provide(r, 2, 32);
+	id = roles_replace(r, "ada", id, 2, &(struct pin_ask){ 0 });
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(status(r, id), STATUS_PINNED);
+	id = pin_large(r, 3, 30);
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(status(r, id), STATUS_FAILED);
+}
+
+static void a_repair_and_a_drain_ignore_the_quota(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(2, 100);
+	unsigned holder;
+
+	pin_large(r, 1, 30);
+	roles_run(r, US_PER_MIN);
+	set_quota(r, 1);
+	holder = fake_kubo_n_pins(r->fake, 1);
+	fake_kubo_lose_repo(r->fake, holder);
+	assert_true(worker_order_verify(r->worker, holder + 1, &(struct verify_order){ 0 }));
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(fake_kubo_n_pins(r->fake, holder), 1);
+	roles_wish(r, holder + 1, PEER_DRAINING);
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(fake_kubo_n_pins(r->fake, holder), 0);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 1 - holder), 1);
+}
+
+static void content_that_fills_a_node_is_tried_only_where_it_may_fit(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(3, 40);
+	const struct ulid id = pin_large(r, 1, 120);
+	unsigned empty;
+
+	roles_run(r, 10 * US_PER_MIN);
+	assert_int_equal(status(r, id), STATUS_FAILED);
+	assert_int_equal(stored_bytes(r, 1), 42 * MB);
+	empty = fake_kubo_bytes(r->fake, 0, NULL) > 0;
+	fake_kubo_knobs(r->fake, empty)->storage_max = 130 * MB;
+	roles_run(r, 3 * US_PER_MIN);
+	assert_int_equal(fake_kubo_n_pins(r->fake, empty), 1);
+}
+
+static void a_list_of_pins_stays_within_the_room_and_goes_on_with_more(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 40);
+
+	for (unsigned i = 0; i < 30; i++)
+		pin_large(r, i, 1 + i % 3);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_in_range(fake_kubo_bytes(r->fake, 0, NULL), 40 * MB, 44 * MB);
+	fake_kubo_knobs(r->fake, 0)->storage_max = 400 * MB;
+	roles_run(r, 15 * US_PER_S);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 30);
+}
+
+static void local_blocks_are_pinned_on_a_node_without_room(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 40);
+
+	pin_large(r, 1, 30);
+	roles_run(r, US_PER_MIN);
+	fake_kubo_knobs(r->fake, 0)->storage_max = MB;
+	roles_run(r, US_PER_MIN);
+	fake_kubo_lose_pin(r->fake, 0, roles_text(r, 1));
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ 0 }));
+	roles_run(r, US_PER_S);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 1);
+}
+
+static void a_disk_that_fills_before_the_first_report_stops_the_fetch_too(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(3, 400);
+
+	set_quota(r, 1);
+	provide(r, 1, 120);
+	for (unsigned node = 0; node < 3; node++) {
+		fake_kubo_knobs(r->fake, node)->capacity_bytes = 50 * MB;
+		fake_kubo_fetch(r->fake, node, roles_text(r, 1), FAKE_KUBO_REPORT_US);
+	}
+	roles_pin(r, "ada", 1, NULL);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_int_equal(stored_bytes(r, 1), 50 * MB);
+}
+
+static void a_small_pin_takes_two_probes_and_one_fetch(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 40);
+	const struct fake_kubo_seen *seen = fake_kubo_seen(r->fake, 0);
+	uint64_t calls = 0;
+
+	set_quota(r, 10);
+	roles_run(r, US_PER_S); /* between two heartbeats */
+	for (unsigned kind = 0; kind < KUBO_N_KINDS; kind++)
+		calls -= seen->calls[kind];
+	pin_large(r, 1, 2);
+	roles_run(r, 600 * US_PER_MS);
+	for (unsigned kind = 0; kind < KUBO_N_KINDS; kind++)
+		calls += seen->calls[kind];
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 1);
+	assert_int_equal(calls, 3);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_fetch_stops_at_the_quota_until_that_is_raised),
+		cmocka_unit_test(the_quota_also_holds_where_kubo_reports_no_bytes),
+		cmocka_unit_test(the_largest_allowance_of_a_recursive_request_counts),
+		cmocka_unit_test(the_predecessor_of_a_replacement_does_not_count),
+		cmocka_unit_test(a_repair_and_a_drain_ignore_the_quota),
+		cmocka_unit_test(content_that_fills_a_node_is_tried_only_where_it_may_fit),
+		cmocka_unit_test(a_list_of_pins_stays_within_the_room_and_goes_on_with_more),
+		cmocka_unit_test(local_blocks_are_pinned_on_a_node_without_room),
+		cmocka_unit_test(a_disk_that_fills_before_the_first_report_stops_the_fetch_too),
+		cmocka_unit_test(a_small_pin_takes_two_probes_and_one_fetch),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
