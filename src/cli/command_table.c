@@ -329,9 +329,10 @@ const struct command commands[] = {
 	  cmd_peer_resume, 1, MANY, TO_SERVER },
 	{ "peer gc", "NODE...", "Run garbage collection on a node.",
 	  "Pinfold first restores lost pins and waits for running fetches, and starts no new ones "
-	  "until the collection ends. Blocks of pins that are still queued may be deleted. Only "
-	  "one node collects at a time.",
-	  cmd_peer_gc, 1, MANY, TO_SERVER },
+	  "until the collection ends. What has arrived of an unfinished pin is kept, unless it "
+	  "exceeds a limit or the node stays nearly full. Only one node collects at a time.",
+	  cmd_peer_gc, 1, MANY, TO_SERVER,
+	  .options = { { "force", NULL, "Also delete what has arrived of unfinished pins." } } },
 	{ "peer unbind", "NODE...", "Let a worker with another key or certificate serve a node.",
 	  "Stop the old worker first. The next worker that offers to manage this Kubo node is "
 	  "then accepted.",

@@ -196,12 +196,12 @@ static bool progress(struct nodes *nodes, uint32_t peer_no, struct slice cid,
 				     : worker_progress(l->worker, peer_no, cid, out);
 }
 
-static enum worker_gc collect(struct nodes *nodes, uint32_t peer_no)
+static enum worker_gc collect(struct nodes *nodes, uint32_t peer_no, bool force)
 {
 	const struct local_nodes *l = downcast(nodes);
 
-	return is_remote(l, peer_no) ? nodes_collect(l->remote, peer_no)
-				     : worker_order_gc(l->worker, peer_no);
+	return is_remote(l, peer_no) ? nodes_collect(l->remote, peer_no, force)
+				     : worker_order_gc(l->worker, peer_no, force);
 }
 
 static bool verify(struct nodes *nodes, uint32_t peer_no, const struct verify_order *order)

@@ -26,9 +26,9 @@ bool nodes_progress(struct nodes *nodes, uint32_t peer_no, struct slice cid,
 	return nodes && nodes->ops->progress(nodes, peer_no, cid, out);
 }
 
-enum worker_gc nodes_collect(struct nodes *nodes, uint32_t peer_no)
+enum worker_gc nodes_collect(struct nodes *nodes, uint32_t peer_no, bool force)
 {
-	return nodes ? nodes->ops->collect(nodes, peer_no) : WORKER_GC_NO_PEER;
+	return nodes ? nodes->ops->collect(nodes, peer_no, force) : WORKER_GC_NO_PEER;
 }
 
 bool nodes_verify(struct nodes *nodes, uint32_t peer_no, const struct verify_order *order)

@@ -29,7 +29,7 @@ bool nodes_progress(struct nodes *nodes, uint32_t peer_no, struct slice cid,
 		    struct kubo_progress *out);
 
 /* Orders a garbage collection. */
-enum worker_gc nodes_collect(struct nodes *nodes, uint32_t peer_no);
+enum worker_gc nodes_collect(struct nodes *nodes, uint32_t peer_no, bool force);
 
 /* As worker_order_verify().  Only a worker that `scrubs` may be asked to read blocks. */
 bool nodes_verify(struct nodes *nodes, uint32_t peer_no, const struct verify_order *order);

@@ -15,7 +15,7 @@ struct nodes_ops {
 	bool (*at)(struct nodes *nodes, unsigned i, struct worker_node *out);
 	bool (*progress)(struct nodes *nodes, uint32_t peer_no, struct slice cid,
 			 struct kubo_progress *out);
-	enum worker_gc (*collect)(struct nodes *nodes, uint32_t peer_no);
+	enum worker_gc (*collect)(struct nodes *nodes, uint32_t peer_no, bool force);
 	bool (*verify)(struct nodes *nodes, uint32_t peer_no, const struct verify_order *order);
 	struct node_link *(*link)(struct nodes *nodes, uint32_t peer_no, enum node_use use);
 };

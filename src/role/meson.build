@@ -41,6 +41,7 @@ role = declare_dependency(
     'worker/past_removals.c',
     'worker/pin_name.c',
     'worker/pin_sample.c',
+    'worker/protect.c',
     'worker/queue.c',
     'worker/narrow.c',
     'worker/read_queue.c',
@@ -52,6 +53,7 @@ role = declare_dependency(
     'worker/sync.c',
     'worker/task.c',
     'worker/turn.c',
+    'worker/unfinished.c',
     'worker/uploaded.c',
     'worker/verify.c',
     'worker/watch.c',
@@ -65,7 +67,8 @@ foreach t : ['coordinator/cluster', 'reconciler/recount', 'reconciler/shared_ord
     dependencies: [role, store_mem, cmocka]), suite: 'unit')
 endforeach
 
-foreach t : ['worker/fetch_room', 'worker/pin_name', 'worker/pin_sample', 'worker/read_queue', 'worker/task', 'worker/turn']
+foreach t : ['worker/fetch_room', 'worker/pin_name', 'worker/pin_sample', 'worker/read_queue', 'worker/task', 'worker/turn',
+  'worker/unfinished']
   test('role/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [role, cmocka]), suite: 'unit')
 endforeach

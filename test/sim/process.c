@@ -264,7 +264,7 @@ static struct worker *make_worker(struct process *p, struct worker_site *site)
 static bool collect_now_and_then(struct sim *sim, struct worker *w)
 {
 	if (!sim->quiet && !sim->scenario && rand_below(&sim->rand.base, 100) == 0)
-		worker_order_gc(w, 1 + (uint32_t)rand_below(&sim->rand.base, SIM_NODES));
+		worker_order_gc(w, 1 + (uint32_t)rand_below(&sim->rand.base, SIM_NODES), false);
 	return true;
 }
 

@@ -241,7 +241,8 @@ enum exit_code cmd_peer_resume(struct invocation *in)
 
 enum exit_code cmd_peer_gc(struct invocation *in)
 {
-	return call_each(in, "POST", "/v1/peers/", "/gc", NULL, NULL, 0);
+	return call_each(in, "POST", "/v1/peers/", is_given(in, "force") ? "/gc?force=true" : "/gc",
+			 NULL, NULL, 0);
 }
 
 enum exit_code cmd_peer_unbind(struct invocation *in)

@@ -178,7 +178,7 @@ static void take_order(struct agent *a, const PbOrder *order)
 	if (is_repeated(a, order))
 		return;
 	if (order->kind == ORDER_KIND(COLLECT)) {
-		answer.result = worker_order_gc(a->options.worker, order->peer);
+		answer.result = worker_order_gc(a->options.worker, order->peer, order->force);
 	} else if (order->kind == ORDER_KIND(VERIFY)) {
 		answer.result = worker_order_verify(
 			a->options.worker, order->peer,

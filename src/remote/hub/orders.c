@@ -90,12 +90,14 @@ PbOrder hub_order_for(struct hub *hub, Pinfold__V1__Order__Kind kind, uint32_t p
 	return order;
 }
 
-enum worker_gc hub_order_gc(struct hub *hub, uint32_t peer_no)
+enum worker_gc hub_order_gc(struct hub *hub, uint32_t peer_no, bool force)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	PbOrder order = hub_order_for(hub, ORDER_KIND(COLLECT), peer_no);
-	const PbAnswer *answer = hub_ask(hub, &order, mem);
+	const PbAnswer *answer;
 
+	order.force = force;
+	answer = hub_ask(hub, &order, mem);
 	return answer && answer->result <= WORKER_GC_BUSY ? answer->result : WORKER_GC_NO_PEER;
 }
 

@@ -15,5 +15,5 @@ PbOrder hub_order_for(struct hub *hub, Pinfold__V1__Order__Kind kind, uint32_t p
 const PbAnswer *hub_ask(struct hub *hub, PbOrder *order, struct arena *mem);
 
 /* As worker_order_gc() and worker_order_verify(). */
-enum worker_gc hub_order_gc(struct hub *hub, uint32_t peer_no);
+enum worker_gc hub_order_gc(struct hub *hub, uint32_t peer_no, bool force);
 bool hub_order_verify(struct hub *hub, uint32_t peer_no, const struct verify_order *what);

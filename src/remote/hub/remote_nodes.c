@@ -220,9 +220,9 @@ static bool progress(struct nodes *nodes, uint32_t peer_no, struct slice cid,
 	return fleet_progress(hub_of(nodes)->fleet, peer_no, cid, out);
 }
 
-static enum worker_gc collect(struct nodes *nodes, uint32_t peer_no)
+static enum worker_gc collect(struct nodes *nodes, uint32_t peer_no, bool force)
 {
-	return hub_order_gc(hub_of(nodes), peer_no);
+	return hub_order_gc(hub_of(nodes), peer_no, force);
 }
 
 static bool verify(struct nodes *nodes, uint32_t peer_no, const struct verify_order *order)

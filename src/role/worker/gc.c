@@ -10,14 +10,21 @@
  * While a node drains no fetch begins.  Those that get blocks have as long to end as one that gets
  * none; until they have, removals go on.  A node that is lost meanwhile gives it up: the others,
  * which take its copies, must be able to make room.
+ *
+ * What unfinished fetches have brought is protected during the drain (protect.h).  Where that is impossible, the
+ * collection is postponed while the fetch receives blocks.  It runs again without some of that content if it has failed
+ * on an undecodable block, or if the node is still nearly full.
  */
 #include <assert.h>
 
 #include "base/counted.h"
 #include "base/log.h"
+#include "model/room.h"
 #include "role/worker/node.h"
 
 #define COMPARING_MAX_US US_PER_H /* and until what was lost is pinned again */
+
+#define RUNS_MAX 4 /* all that may give way does so for the last one */
 
 /* One at a time; what a node does that does not answer keeps no other waiting. */
 static bool any_running(const struct worker *w)
@@ -39,8 +46,10 @@ static bool ordered(struct node *node)
 		return false;
 	pthread_mutex_lock(&w->lock);
 	mine = node->peer_no > 0 && w->gc_peer == node->peer_no;
-	if (mine)
+	if (mine) {
 		w->gc_peer = 0;
+		node->gc.force = w->gc_force;
+	}
 	pthread_mutex_unlock(&w->lock);
 	return mine;
 }
@@ -57,10 +66,51 @@ static bool due(const struct node *node)
 	       !any_running(node->worker);
 }
 
+static bool has_unprotected_fetch(const struct node *node)
+{
+	for (const struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
+		if (partial_is_growing(t) && !protect_is_possible(node, t))
+			return !node->gc.force;
+	return false;
+}
+
+/* A fetch that was interrupted first walks the blocks that it has.  That may take longer than worker.gc_pause. */
+static bool has_resuming_fetch(const struct node *node)
+{
+	for (const struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
+		if (partial_is_growing(t) && partial_walked(t) < t->partial.facts.bytes)
+			return true;
+	return false;
+}
+
+static bool should_begin(struct node *node)
+{
+	if (ordered(node))
+		return true;
+	node->gc.force = false;
+	if (!node->gc.is_postponed)
+		return due(node) && !has_resuming_fetch(node);
+	return node->gc.until <= node_mono_us(node) && !has_unprotected_fetch(node) &&
+	       !any_running(node->worker);
+}
+
+static void postpone(struct node *node)
+{
+	log_warn("garbage collection on node %s is postponed until a fetch ends whose blocks its "
+		 "MFS cannot protect; "
+		 "`pinfold peer gc --force` deletes them",
+		 node->peer_id);
+	node->gc.phase = GC_NONE;
+	node->gc.is_postponed = true;
+	protect_reset(node);
+}
+
 static void compare_first(struct node *node)
 {
 	log_info("garbage collection on node %s: checking its pins first", node->peer_id);
 	node->gc.phase = GC_COMPARING;
+	node->gc.is_postponed = false;
+	node->gc.removed = node->gc.runs = 0;
 	node->gc.until = node_mono_us(node) + COMPARING_MAX_US;
 	node->gc.compared_at = 0;
 	node->compare_at = 0;
@@ -120,15 +170,24 @@ static void drain(struct node *node)
 	log_info("garbage collection on node %s: waiting for its fetches to finish", node->peer_id);
 	node->gc.phase = GC_DRAINING;
 	node->gc.until = node_mono_us(node) + node->worker->policy.stall_us;
+	node->protection.cp_refused = false;
+	protect_reset(node);
 	node_break_off(node, false);
+}
+
+static void end(struct node *node, bool failed)
+{
+	node->gc.phase = GC_NONE;
+	node->gc.failed = failed;
+	node->gc.collected = node->gc.removed;
+	node->gc.ended_at = node_wall_us(node); /* the next one that is due comes later, too */
+	protect_reset(node);
 }
 
 static void give_up(struct node *node, const char *why)
 {
 	log_warn("garbage collection on node %s was skipped: %s", node->peer_id, why);
-	node->gc.phase = GC_NONE;
-	node->gc.failed = true;
-	node->gc.ended_at = node_wall_us(node); /* the next one that is due comes later, too */
+	end(node, true);
 }
 
 /* The part of a collection in which nothing is held up yet. */
@@ -139,6 +198,7 @@ static void step_comparing(struct node *node, int64_t *due_us)
 
 	if (has_compared(node)) {
 		drain(node);
+		*due_us = now;
 	} else if (node->gc.until <= now && node->counts.untried > 0 && node->disk_full) {
 		give_up(node,
 			"its disk is too full to restore lost pins, whose blocks a collection "
@@ -153,29 +213,19 @@ static void step_comparing(struct node *node, int64_t *due_us)
 	}
 }
 
-bool gc_step(struct node *node, int64_t *due_us, struct err *err)
+static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 {
-	*due_us = INT64_MAX;
-	if (node->state != NODE_UP &&
-	    (node->gc.phase == GC_COMPARING || node->gc.phase == GC_DRAINING))
-		give_up(node, "the node is unreachable");
-	if (node->state != NODE_UP)
-		return true;
-	if (node->gc.phase == GC_NONE && (ordered(node) || due(node))) {
-		assert_counts(node);
-		compare_first(node);
-		*due_us = node_mono_us(node); /* this step's comparison has been */
+	if (node->protection.error[0]) {
+		give_up(node, arena_printf(node->worker->mem,
+					   "its unfinished content cannot be protected: %s",
+					   node->protection.error));
 		return true;
 	}
-	if (node->gc.phase == GC_DRAINING && node->counts.untried > 0) {
-		compare_first(
-			node); /* a loss has turned up meanwhile, and nothing is fetched now */
-		*due_us = node_mono_us(node);
+	if (has_unprotected_fetch(node)) {
+		postpone(node);
 		return true;
 	}
-	if (node->gc.phase == GC_COMPARING)
-		step_comparing(node, due_us);
-	if (node->gc.phase != GC_DRAINING)
+	if (!protect_is_ready(node))
 		return true;
 	if (node->gc.until <= node_mono_us(node))
 		node_break_off(node, true);
@@ -189,28 +239,95 @@ bool gc_step(struct node *node, int64_t *due_us, struct err *err)
 	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_GC }, &node->gc.op, err);
 }
 
-void gc_done(struct node *node, const struct kubo_done *done)
+bool gc_step(struct node *node, int64_t *due_us, struct err *err)
+{
+	*due_us = INT64_MAX;
+	if (node->state != NODE_UP &&
+	    (node->gc.phase == GC_COMPARING || node->gc.phase == GC_DRAINING))
+		give_up(node, "the node is unreachable");
+	if (node->state != NODE_UP)
+		return true;
+	if (node->gc.phase == GC_NONE && should_begin(node)) {
+		assert_counts(node);
+		compare_first(node);
+		*due_us = node_mono_us(node); /* this step's comparison has been */
+		return true;
+	}
+	if (node->gc.phase == GC_DRAINING && node->counts.untried > 0) {
+		compare_first(
+			node); /* a loss has turned up meanwhile, and nothing is fetched now */
+		*due_us = node_mono_us(node);
+		return true;
+	}
+	if (node->gc.phase == GC_COMPARING)
+		step_comparing(node, due_us);
+	return node->gc.phase != GC_DRAINING || step_draining(node, due_us, err);
+}
+
+static const char *advice(const struct node *node)
+{
+	if (node->counts.damaged > 0)
+		return "; Kubo cannot collect while a damaged pin lacks an inner block, so repair "
+		       "or remove such pins";
+	if (node->protection.n > 0 && !node->gc.force)
+		return "; if unfinished content causes this, `pinfold peer gc --force` deletes it";
+	return "";
+}
+
+static void after_failure(struct node *node, const struct kubo_done *done)
+{
+	if (done->http_status == 200 && !node_trouble(done->outcome) &&
+	    protect_drop_undecodable(node)) {
+		log_info("garbage collection on node %s runs again without undecodable content: %s",
+			 node->peer_id, done->text);
+		node->gc.phase = GC_DRAINING;
+		return;
+	}
+	log_warn("garbage collection on node %s failed: %s%s", node->peer_id, done->text,
+		 advice(node));
+	end(node, true);
+}
+
+static void after_measuring(struct node *node, bool is_measured)
+{
+	const uint64_t mark = room_nearly_full(node->capacity_bytes);
+	const bool is_nearly_full = is_measured && mark > 0 && node->used_bytes >= mark;
+
+	if (is_nearly_full &&
+	    protect_give_way(node, node->gc.runs + 1 < RUNS_MAX ? node->used_bytes - mark + 1
+								: UINT64_MAX)) {
+		log_info("node %s is still nearly full, so unfinished content gives way",
+			 node->peer_id);
+		node->gc.phase = GC_DRAINING;
+		return;
+	}
+	log_info("garbage collection on node %s: %s removed", node->peer_id,
+		 counted(node->gc.removed, "block").text);
+	node->news = true;
+	end(node, false);
+}
+
+bool gc_done(struct node *node, const struct kubo_done *done, struct err *err)
 {
 	node->gc.op = 0;
-	node->gc.phase = GC_NONE;
-	node->gc.ended_at = clock_wall_us(node->worker->options.clock);
-	node->gc.failed = done->outcome != KUBO_OK;
-	node->gc.collected = done->outcome == KUBO_OK ? done->collected : 0;
-	node->heartbeat_at = 0; /* its space is news */
-	if (done->outcome == KUBO_OK) {
-		space_collected(node);
-		repair_reconsider(node);
+	if (done->kind == KUBO_REPO_STAT) {
+		after_measuring(node, done->outcome == KUBO_OK);
+		return true;
 	}
-	if (done->outcome == KUBO_OK && node->counts.damaged == 0 && !node->scrub.state.again &&
-	    !node->scrub.state.running)
+	node->heartbeat_at = 0; /* its space is news */
+	if (done->outcome != KUBO_OK) {
+		after_failure(node, done);
+		return true;
+	}
+	node->gc.runs++;
+	node->gc.removed += done->collected;
+	protect_collected(node);
+	space_collected(node);
+	repair_reconsider(node);
+	if (node->counts.damaged == 0 && !node->scrub.state.again && !node->scrub.state.running)
 		scrub_note_corrupt(node, false); /* no pin is known to hold one */
-	if (done->outcome == KUBO_OK)
-		log_info("garbage collection on node %s: %s removed", node->peer_id,
-			 counted(done->collected, "block").text);
-	else
-		log_warn("garbage collection on node %s failed: %s%s", node->peer_id, done->text,
-			 node->counts.damaged > 0
-				 ? "; Kubo cannot collect while a damaged pin lacks an "
-				   "inner block, so repair or remove such pins"
-				 : "");
+	if (node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_STAT }, &node->gc.op, err))
+		return true;
+	after_measuring(node, false);
+	return false;
 }

@@ -32,6 +32,7 @@ void node_deinit(struct node *node)
 	free_addresses(node);
 	space_clear_leftovers(node);
 	sources_free(node->sources);
+	protect_reset(node);
 	xfree(node->scrub.orders);
 	read_queue_clear(&node->scrub.queue);
 }
@@ -74,6 +75,9 @@ static void drop_work(struct node *node)
 	node->direct_pins = (struct direct_pins){ 0 };
 	node->repo_op = node->gc.op = 0;
 	node->gc.phase = GC_NONE;
+	node->gc.is_postponed = false;
+	node->protection.op = 0;
+	protect_reset(node);
 	node->syncing = node->subscribed = false;
 	node->peer_no = 0;
 	node->knows_epoch = node->checked = false;
@@ -273,6 +277,9 @@ static bool node_up(struct node *node, const struct kubo_node_id *who, struct er
 	recent_forget(&node->scrub.queue, NULL); /* its repository may have been replaced */
 	log_info("node %u is up: %s at %s", node->peer_no, who->peer_id, node->options.kubo.url);
 	node->limits.full_at = 0;
+	node->protection.cp_refused = false;
+	if (!node_gc_holds(node))
+		protect_reset(node);
 	node_revive(node);
 	return true;
 }
@@ -434,21 +441,25 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 		return true;
 	}
 	if (done->kind == KUBO_REPO_STAT) {
+		if (done->outcome == KUBO_OK) {
+			node->used_at = node_mono_us(node) - done->took_us;
+			note_repo(node, &done->repo);
+		}
+		if (done->id == node->gc.op)
+			return gc_done(node, done, err);
 		node->repo_op = 0;
-		if (done->outcome != KUBO_OK)
-			return true;
-		node->used_at = node_mono_us(node) - done->took_us;
-		note_repo(node, &done->repo);
+		return true;
+	}
+	if (done->id == node->protection.op) {
+		protect_done(node, done);
 		return true;
 	}
 	if (done->kind == KUBO_SWARM_CONNECT) {
 		node->n_dials--;
 		return true;
 	}
-	if (done->kind == KUBO_REPO_GC) {
-		gc_done(node, done);
-		return true;
-	}
+	if (done->kind == KUBO_REPO_GC)
+		return gc_done(node, done, err);
 	assert(done->kind == KUBO_ID);
 	node->id_op = 0;
 	if (node->state == NODE_GONE)

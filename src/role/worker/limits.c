@@ -114,16 +114,15 @@ void limits_measured(struct node *node)
 /* ---- the quota ---- */
 
 /* A store that does not answer blocks the worker for at most a fifth of its time. */
-static bool ask_allowance(struct node *node, struct task *t, uint64_t needed)
+bool limits_ask(struct node *node, const struct cid *cid, uint64_t needed, struct allowance *out)
 {
 	const int64_t began = node_mono_us(node);
-	struct allowance allowance;
 	struct err err;
 
 	if (began < node->limits.ask_at)
 		return false;
-	if (!cluster_allowance(node->worker->options.cluster, node->peer_no, cid_slice(&t->cid),
-			       needed, &allowance, &err)) {
+	if (!cluster_allowance(node->worker->options.cluster, node->peer_no, cid_slice(cid), needed,
+			       out, &err)) {
 		if (node->limits.ask_at == 0)
 			log_err(LOG_WARN, &err,
 				"cannot read the quota of a fetch, so only its node's room limits "
@@ -132,8 +131,17 @@ static bool ask_allowance(struct node *node, struct task *t, uint64_t needed)
 		return false;
 	}
 	node->limits.ask_at = 0;
+	return true;
+}
+
+static bool ask_allowance(struct node *node, struct task *t, uint64_t needed)
+{
+	struct allowance allowance;
+
+	if (!limits_ask(node, &t->cid, needed, &allowance))
+		return false;
 	t->fetch.allowance = allowance.bytes;
-	t->fetch.allowance_at = began;
+	t->fetch.allowance_at = node_mono_us(node);
 	return true;
 }
 

@@ -10,6 +10,7 @@
 #pragma once
 
 #include "role/worker/task.h"
+#include "service/allowance.h"
 
 struct node;
 
@@ -28,6 +29,9 @@ struct node_limits {
 
 /* When another fetch may start, in mono time.  INT64_MAX: when a running call has ended. */
 int64_t limits_next_start(const struct node *node);
+
+/* As cluster_allowance().  False: there is no answer now. */
+bool limits_ask(struct node *node, const struct cid *cid, uint64_t needed, struct allowance *out);
 
 /* Prepares the task's next fetch, and sets task->fetch.limit. */
 void limits_begin(struct node *node, struct task *task);

@@ -20,6 +20,7 @@
 #include "role/worker/partial.h"
 #include "role/worker/past_removals.h"
 #include "role/worker/pin_sample.h"
+#include "role/worker/protect.h"
 #include "role/worker/resolve.h"
 #include "role/worker/scrub.h"
 #include "role/worker/task.h"
@@ -47,7 +48,11 @@ struct node_collection { /* garbage collection: see gc.c */
 	int64_t compared_at; /* mono; when its inventory check ended; 0: it has not */
 	atomic_uint loans;   /* worker_lend(); no collection starts while there are any */
 	uint64_t op;
-	int64_t ended_at; /* wall; this and the next two describe the last one */
+	bool force;        /* unfinished content is not protected */
+	bool is_postponed; /* for a fetch that cannot be protected; its phase is GC_NONE meanwhile */
+	unsigned runs;     /* of repo/gc in this collection that have succeeded */
+	uint64_t removed;  /* blocks, by those runs */
+	int64_t ended_at;  /* wall; this and the next two describe the last one */
 	uint64_t collected;
 	bool failed;
 };
@@ -170,6 +175,7 @@ struct node {
 	size_t n_leftovers;
 
 	struct node_limits limits;
+	struct protection protection;
 	struct node_collection gc;
 	struct task_counts counts;
 
@@ -234,6 +240,7 @@ struct worker {
 	struct worker_fetch *fetches; /* running ones that take long */
 	unsigned n_fetches, fetches_cap;
 	uint32_t gc_peer; /* an order; 0 = none */
+	bool gc_force;    /* of that order */
 };
 
 /* What comes back from Kubo: which node, and which task or none. */
@@ -559,8 +566,8 @@ void node_show_fetches(struct node *node);
 
 /* Begins what is ordered or due, goes on with what has begun; *due_us: to be called again then. */
 bool gc_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
-/* The collection ended. */
-void gc_done(struct node *node, const struct kubo_done *done);
+/* A call of the collection has ended. */
+bool gc_done(struct node *node, const struct kubo_done *done, struct err *err) MUST_CHECK;
 /* Counts the task as untried while it has no pin and its blocks may still be on the node. */
 void gc_count(struct node *node, struct task *task);
 /* Counts a task among the lost pins that the store may not know of yet, or stops counting it. */

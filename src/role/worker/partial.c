@@ -45,7 +45,7 @@ struct copy_partial partial_facts(const struct node *node, const struct task *t)
 	if (facts.limit == FETCH_LIMIT_QUOTA || (exceeds_node && facts.limit == FETCH_LIMIT_ROOM))
 		facts.state = PARTIAL_OVERSIZED;
 	else
-		facts.state = PARTIAL_UNPROTECTED;
+		facts.state = protect_is_possible(node, t) ? PARTIAL_KEPT : PARTIAL_UNPROTECTED;
 	return facts;
 }
 

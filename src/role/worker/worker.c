@@ -437,6 +437,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	verify_step(node);
 	/* Slots are taken away before they are given. */
 	expect(compare(node, now, &more_compare, &why), &ok, err, &why);
+	expect(protect_step(node, due_us, &why), &ok, err, &why);
 	expect(gc_step(node, &gc_at, &why), &ok, err, &why);
 	expect(node_watch(node, &watch_at, &why), &ok, err, &why);
 	expect(confirm_step(node, due_us, &why), &ok, err, &why);
@@ -585,7 +586,7 @@ static bool stands(const struct worker *w, const struct worker_node *node)
 	return w->gc_peer > 0 && node->peer_no == w->gc_peer && node->state == NODE_UP;
 }
 
-enum worker_gc worker_order_gc(struct worker *w, uint32_t peer_no)
+enum worker_gc worker_order_gc(struct worker *w, uint32_t peer_no, bool force)
 {
 	enum worker_gc result = WORKER_GC_NO_PEER;
 
@@ -597,8 +598,10 @@ enum worker_gc worker_order_gc(struct worker *w, uint32_t peer_no)
 		if ((w->shown[i].gc != GC_NONE && w->shown[i].state == NODE_UP) ||
 		    stands(w, &w->shown[i]))
 			result = WORKER_GC_BUSY;
-	if (result == WORKER_GC_ORDERED)
+	if (result == WORKER_GC_ORDERED) {
 		w->gc_peer = peer_no;
+		w->gc_force = force;
+	}
 	pthread_mutex_unlock(&w->lock);
 	if (result == WORKER_GC_ORDERED)
 		worker_knock(w);

@@ -27,7 +27,7 @@
  *	                    counted apart, the one that got nothing for longest.  That time counts
  *	                    half at every second try of a CID, a quarter at every fourth and so on,
  *	                    so that one which needs more than there is for each gets it now and then
- *	it goes on for long it is never broken off.  While others wait and none of them has had a
+ *	it goes on for long only limits.h stops it.  While others wait and none of them has had a
  *	                    turn for ten times the patience, the one that runs for longest lends its
  *	                    place and goes on beside.  When max_patient have done so, no more do:
  *	                    what waits then waits until one ends or gets nothing, and fetches that
@@ -242,8 +242,8 @@ enum worker_gc {
 	WORKER_GC_BUSY,    /* a collection is running or ordered: one node at a time */
 };
 /* From any thread: drain the peer's node, collect, go on.  Kubo holds its pin lock meanwhile,
- * which is why nothing else runs there. */
-enum worker_gc worker_order_gc(struct worker *w, uint32_t peer_no);
+ * which is why nothing else runs there.  With `force`, unfinished content is deleted too. */
+enum worker_gc worker_order_gc(struct worker *w, uint32_t peer_no, bool force);
 
 struct verify_order { /* zero: the inventory check */
 	bool deep;    /* and a scrub of all copies */

@@ -256,7 +256,7 @@ static void a_held_node_is_not_collected(void **state)
 
 	assert_non_null(held);
 	assert_true(slice_starts_with(slice_str(node_link_pin_name(held)), "pinfold/"));
-	assert_int_equal(nodes_collect(f->nodes, f->peer), WORKER_GC_ORDERED);
+	assert_int_equal(nodes_collect(f->nodes, f->peer, false), WORKER_GC_ORDERED);
 	RIG_AWAIT(!is_in(f, GC_NONE));
 	assert_null(nodes_link(f->nodes, f->peer, NODE_HOLD));
 	usleep(10 * STEP_US);
@@ -280,7 +280,7 @@ static void state_and_orders_are_by_peer(void **state)
 
 	assert_false(nodes_get(f->nodes, NO_PEER, &node));
 	assert_false(nodes_verify(f->nodes, NO_PEER, &(struct verify_order){ 0 }));
-	assert_int_equal(nodes_collect(f->nodes, NO_PEER), WORKER_GC_NO_PEER);
+	assert_int_equal(nodes_collect(f->nodes, NO_PEER, false), WORKER_GC_NO_PEER);
 	assert_null(nodes_link(f->nodes, NO_PEER, NODE_READ));
 	assert_null(nodes_link(f->nodes, NO_PEER, NODE_HOLD));
 }

@@ -273,9 +273,9 @@ static void orders_reach_a_worker_from_either_server(void **state)
 		stop_operator(&operators[i]);
 	RIG_AWAIT(fleet_node(hub_fleet(far), peers[0], &node) &&
 		  node.verification.state == VERIFY_DONE);
-	RIG_AWAIT(hub_order_gc(far, peers[0]) == WORKER_GC_ORDERED);
+	RIG_AWAIT(hub_order_gc(far, peers[0], false) == WORKER_GC_ORDERED);
 	RIG_AWAIT(fleet_node(hub_fleet(far), peers[0], &node) && node.gc_at > 0);
-	assert_int_equal(hub_order_gc(far, 99), WORKER_GC_NO_PEER);
+	assert_int_equal(hub_order_gc(far, 99, false), WORKER_GC_NO_PEER);
 	assert_false(hub_order_verify(far, 99, &(struct verify_order){ 0 }));
 }
 

@@ -5,7 +5,7 @@
 
 static void collect_until(struct roles *r, enum node_gc gc)
 {
-	assert_int_equal(worker_order_gc(r->worker, PEER), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
 	while (r->worker->nodes[0]->gc.phase != gc)
 		work(r, 10 * US_PER_MS);
 }
@@ -36,7 +36,7 @@ static void a_collection_waits_for_no_fetch_longer_than_one_may_stall(void **sta
 
 	roles_run(r, 5 * US_PER_S);
 	trickle(r, 1);
-	assert_int_equal(worker_order_gc(r->worker, PEER), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
 	roles_run(r, US_PER_S);
 	roles_unpin(r, "ada", gone);
 	roles_run(r, 10 * US_PER_S);
@@ -63,7 +63,7 @@ static void a_collection_breaks_off_only_what_got_nothing(void **state UNUSED)
 	fake_kubo_fetch(r->fake, 0, cid, 20 * US_PER_S);
 	id = roles_pin(r, "ada", 1, NULL);
 	roles_run(r, 5 * US_PER_S);
-	assert_int_equal(worker_order_gc(r->worker, PEER), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
 	roles_run(r, 16 * US_PER_S);
 	assert_int_equal(status(r, id), STATUS_PINNED);
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_ADD], 1);
@@ -79,7 +79,7 @@ static void a_collection_first_pins_what_was_lost(void **state UNUSED)
 	roles_run(r, US_PER_MIN);
 	for (unsigned i = 0; i < 50; i++)
 		fake_kubo_lose_pin(r->fake, 0, roles_text(r, i));
-	assert_int_equal(worker_order_gc(r->worker, PEER), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
 	fake_kubo_fetch(r->fake, 0, NULL, FAKE_KUBO_NEVER); /* from elsewhere it cannot be had */
 	while (fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_GC] == 0)
 		roles_run(r, US_PER_S);
@@ -102,7 +102,7 @@ static void a_collection_waits_for_what_was_lost_however_long_it_takes(void **st
 	roles_run(r, US_PER_MIN);
 	fake_kubo_lose_repo(r->fake, 0); /* the walk through its blocks takes as long as a fetch */
 	fake_kubo_fetch(r->fake, 0, cid, 5 * US_PER_MIN);
-	assert_int_equal(worker_order_gc(r->worker, PEER), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
 	roles_run(r, 4 * US_PER_MIN);
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_GC], 0);
 	roles_run(r, 2 * US_PER_MIN);
@@ -186,12 +186,12 @@ static void a_collection_that_cannot_compare_is_given_up(void **state UNUSED)
 	struct node *const *nodes = r->worker->nodes;
 
 	fake_kubo_knobs(r->fake, 0)->no_lists = true;
-	assert_int_equal(worker_order_gc(r->worker, nodes[0]->peer_no), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, nodes[0]->peer_no, false), WORKER_GC_ORDERED);
 	roles_run(r, 30 * US_PER_MIN);
-	assert_int_equal(worker_order_gc(r->worker, nodes[1]->peer_no), WORKER_GC_BUSY);
+	assert_int_equal(worker_order_gc(r->worker, nodes[1]->peer_no, false), WORKER_GC_BUSY);
 	roles_run(r, 31 * US_PER_MIN);
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_GC], 0);
-	assert_int_equal(worker_order_gc(r->worker, nodes[1]->peer_no), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, nodes[1]->peer_no, false), WORKER_GC_ORDERED);
 	roles_run(r, US_PER_MIN);
 	assert_int_equal(fake_kubo_seen(r->fake, 1)->calls[KUBO_REPO_GC], 1);
 }
@@ -211,7 +211,7 @@ static void a_comparison_that_ran_already_is_not_enough_for_a_collection(void **
 	while (seen->calls[KUBO_PIN_LIST] < lists + 2) /* then the first has been read */
 		work(r, 10 * US_PER_MS);
 	fake_kubo_lose_pin(r->fake, 0, roles_text(r, 1));
-	assert_int_equal(worker_order_gc(r->worker, PEER), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
 	while (seen->calls[KUBO_REPO_GC] == 0)
 		roles_run(r, US_PER_S);
 	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
@@ -225,7 +225,7 @@ static void one_node_collects_at_a_time(void **state UNUSED)
 
 	for (unsigned n = 0; n < 2; n++)
 		fake_kubo_knobs(r->fake, n)->latency_us = US_PER_S;
-	assert_int_equal(worker_order_gc(r->worker, nodes[0]->peer_no), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, nodes[0]->peer_no, false), WORKER_GC_ORDERED);
 	work(r, 20 * US_PER_MS);
 	assert_int_not_equal(nodes[0]->gc.phase, GC_NONE);
 	r->worker->gc_peer = nodes[1]->peer_no;
@@ -233,7 +233,7 @@ static void one_node_collects_at_a_time(void **state UNUSED)
 		assert_int_equal(nodes[1]->gc.phase, GC_NONE);
 		work(r, 10 * US_PER_MS);
 	}
-	work(r, 5 * US_PER_S);
+	work(r, 7 * US_PER_S); /* each call takes 2 s, and one clears MFS */
 	assert_int_equal(fake_kubo_seen(r->fake, 1)->calls[KUBO_REPO_GC], 1);
 }
 
@@ -248,13 +248,13 @@ static void the_others_collect_while_a_node_that_drained_is_lost(void **state UN
 	roles_pin(r, "ada", 1,
 		  &(struct pin_ask){ .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 });
 	roles_run(r, 40 * US_PER_S); /* each gets a block now and then */
-	assert_int_equal(worker_order_gc(r->worker, nodes[0]->peer_no), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, nodes[0]->peer_no, false), WORKER_GC_ORDERED);
 	roles_run(r, US_PER_S);
 	assert_int_equal(nodes[0]->gc.phase, GC_DRAINING);
 	fake_kubo_knobs(r->fake, 0)->hang = true;
 	roles_run(r, US_PER_MIN);
 	assert_int_equal(nodes[0]->gc.phase, GC_NONE);
-	assert_int_equal(worker_order_gc(r->worker, nodes[1]->peer_no), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, nodes[1]->peer_no, false), WORKER_GC_ORDERED);
 	roles_run(r, US_PER_MIN);
 	assert_int_equal(fake_kubo_seen(r->fake, 1)->calls[KUBO_REPO_GC], 1);
 }
@@ -270,7 +270,7 @@ static void nor_does_one_that_is_lost_while_it_collects_hold_them_up(void **stat
 	roles_run(r, US_PER_MIN);
 	assert_int_equal(nodes[0]->gc.phase, GC_RUNNING);
 	assert_int_equal(nodes[0]->state, NODE_DOWN);
-	assert_int_equal(worker_order_gc(r->worker, nodes[1]->peer_no), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, nodes[1]->peer_no, false), WORKER_GC_ORDERED);
 	roles_run(r, US_PER_S);
 	assert_int_equal(fake_kubo_seen(r->fake, 1)->calls[KUBO_REPO_GC], 1);
 }
@@ -287,7 +287,8 @@ static void a_node_collects_while_the_store_takes_no_writes(void **state UNUSED)
 	for (unsigned i = 0; i < 6000; i++, r->now += 10 * US_PER_MS) {
 		failed += !worker_step(r->worker, r->now, &due, &err);
 		if (i == 3000)
-			assert_int_equal(worker_order_gc(r->worker, PEER), WORKER_GC_ORDERED);
+			assert_int_equal(worker_order_gc(r->worker, PEER, false),
+					 WORKER_GC_ORDERED);
 	}
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_GC], 1);
 	assert_int_equal(err.code, ERR_NO_SPACE); /* the report of its health: told, */
@@ -368,7 +369,7 @@ static void what_is_asked_for_anew_never_waits_for_an_older_failure(void **state
 	roles_pin(r, "bob", 1, NULL);
 	roles_run(r, 500 * US_PER_MS);
 	assert_int_equal(roles_copy(r, 1, PEER).state, COPY_PINNING);
-	assert_int_equal(worker_order_gc(r->worker, PEER), WORKER_GC_ORDERED);
+	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
 	roles_run(r, 2 * US_PER_S);
 	assert_int_equal(seen->calls[KUBO_REPO_GC], 1);
 	assert_int_equal(seen->adds, 1);

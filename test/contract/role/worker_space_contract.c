@@ -103,7 +103,7 @@ static void a_failed_fetch_counts_until_it_succeeds_or_is_collected(void **state
 	roles_run(r, 5 * US_PER_MIN);
 	assert_int_equal(leftover_of(r, "ada"), 0);
 	assert_in_range(leftover_of(r, "bob"), 40000, 50000);
-	(void)worker_order_gc(r->worker, PEER);
+	(void)worker_order_gc(r->worker, PEER, false);
 	roles_run(r, US_PER_MIN);
 	assert_int_equal(leftover_of(r, "bob"), 0);
 }

@@ -48,7 +48,7 @@ static bool advance(struct collecting *g)
 			     node.gc_failed ? "garbage collection failed; see the server's log"
 					    : "");
 	} else {
-		if (!g->ordered && nodes_collect(nodes, peer_no) == WORKER_GC_ORDERED) {
+		if (!g->ordered && nodes_collect(nodes, peer_no, false) == WORKER_GC_ORDERED) {
 			order_log(g->c, "gc", arena_printf(g->c->mem, "%u", peer_no), "", "");
 			g->ordered = true;
 			g->last_done = node.gc_at;

@@ -73,16 +73,20 @@ bool v1_gc_peer(struct call *c, struct err *err)
 {
 	const struct api_options *o = &c->api->options;
 	struct peer_row *row;
+	bool force = false;
 
+	if (!v1_read_flag(c, "force", &force))
+		return true;
 	if (!v1_peer_find(c, &row, err))
 		return false;
 	if (!row)
 		return true;
 	if (!o->nodes)
 		return reply_error(c, API_UNAVAILABLE, "this server does not manage Kubo nodes");
-	switch (nodes_collect(o->nodes, row->peer_no)) {
+	switch (nodes_collect(o->nodes, row->peer_no, force)) {
 	case WORKER_GC_ORDERED:
-		order_log(c, "gc", arena_printf(c->mem, "%u", row->peer_no), "", "");
+		order_log(c, "gc", arena_printf(c->mem, "%u", row->peer_no), "",
+			  force ? "force" : "");
 		return reply_empty(c, 202);
 	case WORKER_GC_BUSY:
 		return reply_error(c, API_CONFLICT,

@@ -1,0 +1,54 @@
+/*
+ * protect.h -- keeps the blocks of unfinished fetches through a garbage collection (rule R20).
+ *
+ * Kubo keeps the local blocks below an MFS entry, even if others are missing.  The entries exist only around a
+ * collection, in /pinfold-<store id>.  That directory is removed before and after each collection, and whenever the
+ * node comes up, which covers a crash.  MFS is never written during a collection, and gets no entry on a full
+ * disk, where Kubo could not remove it again.
+ */
+#pragma once
+
+#include "role/worker/task.h"
+#include "role/worker/unfinished.h"
+
+struct node;
+
+struct protection {
+	uint64_t op;                 /* the running call; 0: none */
+	bool is_clearing;            /* that call removes the directory */
+	bool is_clear;               /* the directory holds nothing from before this collection */
+	int64_t clear_at;            /* mono; not before, unless a collection needs it */
+	bool rm_refused, cp_refused; /* the commands are optional permissions */
+
+	/* of one collection */
+	struct unfinished *list; /* heap */
+	size_t n, cap;
+	size_t next;                   /* the entries before it agree with their fates */
+	bool is_listed;                /* the list is complete */
+	struct cid after;              /* the position in the node's open copies */
+	char error[KUBO_TEXT_MAX + 1]; /* not empty: the content cannot be protected now */
+};
+
+/* Whether an MFS entry can keep the task's blocks, as far as that is known. */
+bool protect_is_possible(const struct node *node, const struct task *task);
+
+/* Forgets the entries, and has their directory removed. */
+void protect_reset(struct node *node);
+
+/* Removes that directory when due.  While the node drains, it also makes the entries. */
+bool protect_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
+
+/* Its call has ended. */
+void protect_done(struct node *node, const struct kubo_done *done);
+
+/* True when MFS has exactly the entries that are wanted. */
+bool protect_is_ready(const struct node *node);
+
+/* After a failed collection, drops the entries that may have caused that.  False: there are none. */
+bool protect_drop_undecodable(struct node *node);
+
+/* Drops the entries of at least so many bytes, as far as they may give way.  False: none may. */
+bool protect_give_way(struct node *node, uint64_t bytes);
+
+/* A collection has succeeded.  Reports the content that it has deleted. */
+void protect_collected(struct node *node);
