@@ -37,7 +37,7 @@ static const char *keep(struct reply *r, const char *s)
 	return (const char *)arena_copy(r->mem, slice_str(s)).ptr;
 }
 
-#define TAIL_BYTES 80
+#define TAIL_BYTES 108 /* as many as fit behind the damage of a copy */
 
 static bool is_continuation(char byte)
 {

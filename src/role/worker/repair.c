@@ -28,7 +28,7 @@
 void repair_set_error(struct task *t, const char *text)
 {
 	struct slice rest = t->copy.error;
-	char error[TASK_ERROR_MAX + 1];
+	char head[TASK_ERROR_MAX + 1], error[TASK_ERROR_MAX + 1];
 	struct slice damage;
 
 	if (!copy_is_damaged(&t->copy)) {
@@ -36,8 +36,8 @@ void repair_set_error(struct task *t, const char *text)
 		return;
 	}
 	damage = slice_cut(&rest, ';');
-	(void)snprintf(error, sizeof(error), "%.*s%s%s", SLICE_FMT(damage), *text ? "; " : "",
-		       text);
+	(void)snprintf(head, sizeof(head), "%.*s%s", SLICE_FMT(damage), *text ? "; " : "");
+	task_join_error(error, head, text);
 	task_set_error(t, slice_str(error));
 }
 

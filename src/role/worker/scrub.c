@@ -136,7 +136,7 @@ static bool report(struct node *node, const struct bus_msg *msg, enum copy_check
 
 	if (check != CHECK_DAMAGED && slice_starts_with(c->error, ONLY_ROOT_TEXT))
 		return true; /* earlier releases rely on that text */
-	(void)snprintf(text, sizeof(text), "%s%.180s", copy_check_prefix(check), why);
+	task_join_error(text, copy_check_prefix(check), why);
 	c->error = slice_str(text);
 	copy_restamp(c, copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now);
 	c->observed_at = now;

@@ -1,5 +1,7 @@
 #include "role/worker/task.h"
 
+#include <stdio.h>
+
 #include "base/alloc.h"
 #include "model/request.h"
 
@@ -141,6 +143,22 @@ bool copy_awaits_repin(const struct copy *c)
 	if (c->failure == FAILURE_UNREACHABLE || c->failure == FAILURE_REFUSED)
 		return c->attempts < COPY_FAILED_ATTEMPTS;
 	return c->failure == FAILURE_NO_SPACE;
+}
+
+void task_join_error(char out[TASK_ERROR_MAX + 1], const char *head, const char *cause)
+{
+	const size_t head_len = strlen(head);
+	const char *gap = "";
+
+	if (head_len + strlen(cause) > TASK_ERROR_MAX) {
+		const size_t used = head_len + strlen("...");
+
+		gap = "...";
+		cause += strlen(cause) - (used < TASK_ERROR_MAX ? TASK_ERROR_MAX - used : 0);
+		while (((unsigned char)*cause & 0xc0) == 0x80) /* within a UTF-8 character */
+			cause++;
+	}
+	(void)snprintf(out, TASK_ERROR_MAX + 1, "%s%s%s", head, gap, cause);
 }
 
 void task_set_error(struct task *task, struct slice text)

@@ -170,6 +170,10 @@ static inline bool copy_doubts_sources(const struct copy *c)
 	return c->failure == FAILURE_STALLED && c->attempts >= 2 && is_power_of_two;
 }
 
+/* Joins both texts.  If they are too long, `cause` loses its start, because Kubo names the file and the
+ * system's error last.  Pure. */
+void task_join_error(char out[TASK_ERROR_MAX + 1], const char *head, const char *cause);
+
 /* Keeps at most TASK_ERROR_MAX bytes of what went wrong; empty: nothing did. */
 void task_set_error(struct task *task, struct slice text);
 

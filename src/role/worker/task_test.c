@@ -148,9 +148,24 @@ static void only_a_try_that_reaches_the_blocks_ends_the_wait_for_a_held_copy(voi
 	assert_false(copy_awaits_repin(&known_lost));
 }
 
+static void a_long_error_keeps_its_end(void **state UNUSED)
+{
+	char head[TASK_ERROR_MAX + 1] = "", out[TASK_ERROR_MAX + 1];
+
+	task_join_error(out, "damaged; ", "no such file");
+	assert_string_equal(out, "damaged; no such file");
+	memset(head, 'h', TASK_ERROR_MAX - 10);
+	task_join_error(out, head, "open /caf\xc3\xa9/x.jpg");
+	assert_string_equal(out + strlen(head), ".../x.jpg");
+	memset(head, 'h', TASK_ERROR_MAX);
+	task_join_error(out, head, "cause");
+	assert_string_equal(out, head);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_long_error_keeps_its_end),
 		cmocka_unit_test(only_a_try_that_reaches_the_blocks_ends_the_wait_for_a_held_copy),
 		cmocka_unit_test(a_journal_finds_what_was_added_however_much_it_is),
 		cmocka_unit_test(an_assignment_is_copied_and_a_newer_report_of_ones_own_stays),
