@@ -26,8 +26,9 @@ struct replanner {
 	struct arena *peers_mem;
 	struct peers peers;
 	size_t n_zones;
-	int64_t peers_at;   /* mono; 0 = never loaded */
-	struct holds holds; /* read with the peers, and in their arena */
+	uint64_t peer_changes; /* peer_watch_changes() before they were read */
+	int64_t peers_at;      /* mono; 0 = never loaded */
+	struct holds holds;    /* read with the peers, and in their arena */
 	bool force;
 	bool marked_everywhere;
 	uint64_t forgotten; /* everybody knows that facts below this version may go */
@@ -131,12 +132,15 @@ static bool read_peers(struct replanner *r, struct err *err)
 
 static bool refresh_peers(struct replanner *r, struct err *err)
 {
+	const uint64_t changes = peer_watch_changes(r->options.watch);
 	int64_t mono = clock_mono_us(r->options.clock);
 
-	if (r->peers_at == 0 || mono - r->peers_at >= r->policy.peers_refresh_us) {
+	if (r->peers_at == 0 || changes != r->peer_changes ||
+	    mono - r->peers_at >= r->policy.peers_refresh_us) {
 		if (!read_peers(r, err))
 			return false;
 		r->peers_at = mono;
+		r->peer_changes = changes;
 	}
 	return reservations_tell(r->options.reservations, &r->peers, err);
 }

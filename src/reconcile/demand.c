@@ -121,6 +121,14 @@ static enum place_hold hold_of(const struct step *s, const struct spot *spot)
 	return is_good(s, spot) ? HOLD_PINNED : HOLD_COMING;
 }
 
+/* Attempts that have not reached the node, or have found no block, are no beginning. */
+static bool has_begun(const struct copy *c)
+{
+	if (copy_use(c, (struct copy_need){ .mode = PIN_DIRECT }).had_content)
+		return true;
+	return copy_is_first_fetch(c) || copy_partial(c).state > PARTIAL_NONE;
+}
+
 /* Rows that are about to go do not count: they could not tell a second time. */
 static uint64_t known_size(const struct step *s)
 {
@@ -285,10 +293,14 @@ static void place_all(struct step *s, uint64_t size)
 static void hold_migrated(struct step *s)
 {
 	const struct reconcile_view *v = s->view;
+	bool is_first = true, any_avoided = false;
 
-	for (size_t i = 0; i < s->n_spots; i++)
-		if (is_desired(&s->spots[i]))
-			return;
+	for (const struct spot *spot = s->spots; spot < s->spots + s->n_spots; spot++) {
+		is_first &= !is_desired(spot);
+		any_avoided |= is_desired(spot) && spot->peer && place_is_avoided(spot->peer);
+	}
+	if (!is_first && !any_avoided)
+		return;
 	for (size_t k = 0; k < v->n_requests; k++) {
 		const struct fact *create = v->requests[k].request->create;
 
@@ -296,10 +308,13 @@ static void hold_migrated(struct step *s)
 		    cluster_pin_migration(create, s->mem).holders.n == 0)
 			continue;
 		s->plan.uncertain |= v->others.exist;
-		for (size_t i = 0; i < v->n_peers; i++)
-			if (s->held[i].hold != HOLD_FAILED &&
-			    slice_list_has(create->allocations, v->peers[i].peer_id))
+		for (size_t i = 0; i < v->n_peers; i++) {
+			if (!slice_list_has(create->allocations, v->peers[i].peer_id))
+				continue;
+			s->held[i].not_begun = false;
+			if (is_first && s->held[i].hold != HOLD_FAILED)
 				s->held[i].hold = HOLD_COMING;
+		}
 	}
 }
 
@@ -318,8 +333,13 @@ void demands_place(struct step *s)
 	for (size_t i = 0; i < v->n_peers; i++)
 		s->refusals[i] = PLACE_NOT_NEEDED;
 	for (size_t i = 0; i < s->n_spots; i++) {
-		if (s->spots[i].peer)
-			s->held[s->spots[i].at].hold = hold_of(s, &s->spots[i]);
+		const struct spot *spot = &s->spots[i];
+
+		if (spot->peer)
+			s->held[spot->at] =
+				(struct place_held){ .hold = hold_of(s, spot),
+						     .not_begun = !spot->copy ||
+								  !has_begun(spot->copy) };
 	}
 	hold_migrated(s);
 	while (grew) {

@@ -179,19 +179,36 @@ static bool fails(enum place_hold hold)
 	return hold == HOLD_FAILING || hold == HOLD_FAILED;
 }
 
+enum grade {
+	GRADE_PINNED,
+	GRADE_COMING,
+	GRADE_NEW,
+	GRADE_AVOIDED_HOLDER,
+	GRADE_AVOIDED,
+	GRADE_FAILING
+};
+
+static enum grade grade_of(const struct place_ask *ask, const struct place_peer *peer,
+			   struct place_held held)
+{
+	if (fails(held.hold))
+		return GRADE_FAILING;
+	if (!place_holds(held.hold))
+		return place_is_avoided(peer) ? GRADE_AVOIDED : GRADE_NEW;
+	if (held.not_begun && place_is_avoided(peer))
+		return GRADE_AVOIDED_HOLDER;
+	if (ask->rebalance)
+		return GRADE_NEW;
+	return held.hold == HOLD_COMING ? GRADE_COMING : GRADE_PINNED;
+}
+
 static struct candidate candidate(const struct place_ask *ask, const struct place_peer *peer,
 				  size_t at, struct place_held held)
 {
-	static const int grades[] = {
-		[HOLD_PINNED] = 0, [HOLD_MOVED] = 0,   [HOLD_COMING] = 1, [HOLD_NONE] = 2,
-		[HOLD_LEFT] = 2,   [HOLD_FAILING] = 3, [HOLD_FAILED] = 3,
-	};
-	bool as_new = ask->rebalance && !fails(held.hold);
-
 	return (struct candidate){
 		.peer = peer,
 		.at = at,
-		.grade = grades[as_new ? HOLD_NONE : held.hold],
+		.grade = (int)grade_of(ask, peer, held),
 		.wished = slice_list_has(ask->wished, peer->peer_id),
 		/* A rebalance comes out the same whatever is on its way. */
 		.roomy = ask->rebalance || held.hold == HOLD_MOVED || is_roomy(ask, peer),
@@ -265,6 +282,8 @@ struct place_result placement_choose(const struct place_ask *ask, const struct p
 		if (refusals[i] != PLACE_OK)
 			continue;
 		refusals[i] = fails(held.hold) ? PLACE_FAILING : PLACE_NOT_NEEDED;
+		if (peers[i].unreachable && !place_holds(held.hold))
+			refusals[i] = PLACE_SUSPECT;
 		list[fit++] = candidate(ask, &peers[i], i, held);
 	}
 

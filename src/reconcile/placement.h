@@ -8,7 +8,8 @@
  *
  *	1. what is there: a pinned copy, a copy on its way, nothing, a copy that
  *	   keeps failing (so that holders stay and little moves); one on its way by a
- *	   rebalance ranks as pinned and roomy, so that it wins as it did in the rebalance
+ *	   rebalance ranks as pinned and roomy, so that it wins as it did in the rebalance.
+ *	   A peer that does not answer and has nothing of the CID comes just before a failing one
  *	2. the peers that the request names come before others
  *	3. the zone that holds fewer of the copies picked so far (anti-affinity)
  *	4. a peer that has room yet when all copies on their way are there
@@ -65,8 +66,15 @@ struct place_peer { /* all that placement may know of a peer */
 	uint64_t free_bytes; /* 0 and capacity 0: not known, not limited */
 	uint64_t capacity_bytes;
 	struct reserve reserved;
+	bool unreachable; /* its worker reports that it does not answer, perhaps only since a moment */
 	bool allow_fewer; /* its drain may leave requests below their minimum: see drain.h */
 };
+
+/* Copies that have not begun there go elsewhere, without waiting for the grace. */
+static inline bool place_is_avoided(const struct place_peer *peer)
+{
+	return (peer->unreachable || peer->health >= HEALTH_DOWN) && peer->wish != PLACE_PAUSED;
+}
 
 /* Why a peer was left out; shown to people.  Of two reasons the later one is
  * nearer to being chosen. */
@@ -99,7 +107,8 @@ enum place_hold {
 };
 struct place_held {
 	enum place_hold hold;
-	bool shared; /* another request has picked it */
+	bool shared;    /* another request has picked it */
+	bool not_begun; /* as far as is known, the node has none of it */
 };
 
 struct place_others { /* what is known of peers that were left out of the list; they hold nothing */

@@ -28,6 +28,7 @@ struct peer_watch {
 	int64_t untold_at; /* mono; when a report last could not be written; 0 = the last one was */
 	int64_t worked_at; /* mono; when the embedded worker last began a step; 0 = never */
 	uint64_t returns;  /* see struct peers */
+	_Atomic uint64_t changes; /* see peer_watch_changes() */
 };
 
 struct peer_watch *peer_watch_new(const struct health_policy *policy, struct clock *clock)
@@ -69,6 +70,16 @@ void peer_watch_told(struct peer_watch *watch, bool written)
 	pthread_mutex_lock(&watch->lock);
 	watch->untold_at = written ? 0 : clock_mono_us(watch->clock);
 	pthread_mutex_unlock(&watch->lock);
+}
+
+void peer_watch_note_change(struct peer_watch *watch)
+{
+	watch->changes++;
+}
+
+uint64_t peer_watch_changes(const struct peer_watch *watch)
+{
+	return watch->changes;
 }
 
 void peer_watch_worked(struct peer_watch *watch)
@@ -267,6 +278,7 @@ static struct peers peers_of(struct peer_watch *watch, struct peer_row *rows, si
 			.wish = wish_of(rows[i].wish),
 			.free_bytes = rows[i].free_bytes,
 			.capacity_bytes = rows[i].capacity_bytes,
+			.unreachable = rows[i].down_reason.len > 0,
 		};
 	return peers;
 }

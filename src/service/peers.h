@@ -29,6 +29,12 @@ void peer_watch_see(struct peer_watch *watch, const struct peer_row *rows, size_
 /* A worker's report was written, or could not be by no fault of its own. */
 void peer_watch_told(struct peer_watch *watch, bool written);
 
+/* This process has stored the report that a node has stopped or begun to answer. */
+void peer_watch_note_change(struct peer_watch *watch);
+
+/* How often it has.  A cached list of the peers is outdated when this number grows. */
+uint64_t peer_watch_changes(const struct peer_watch *watch);
+
 /* The embedded worker of a server that has the store to itself begins a step. */
 void peer_watch_worked(struct peer_watch *watch);
 

@@ -141,6 +141,8 @@ static bool local_report(struct cluster *base, const struct peer_report *report,
 	written = store_peer_report(cluster->store, &row, err);
 	if (written || !row_at_fault(err))
 		peer_watch_told(cluster->watch, written);
+	if (written && old && (old->down_reason.len > 0) != (row.down_reason.len > 0))
+		peer_watch_note_change(cluster->watch);
 	return written && update_holds(cluster, report, &reply->epoch, err) &&
 	       update_documents(cluster, report, reply, err);
 }

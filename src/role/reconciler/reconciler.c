@@ -27,7 +27,9 @@ struct known_peer {
 	enum place_wish wish;
 	bool unsure; /* it was dead before this process looked */
 	bool full, allow_fewer;
-	uint32_t place; /* a hash of its zone and tags */
+	bool avoided;         /* place_is_avoided() */
+	int64_t walk_open_at; /* mono; 0: no second walk over its open copies is due */
+	uint32_t place;       /* a hash of its zone and tags */
 };
 
 struct reconciler {
@@ -237,8 +239,10 @@ static bool hurry_leaving_peers(struct reconciler *r, struct err *err)
 	for (const struct place_peer *peer = peers.at; peer < peers.at + peers.n; peer++) {
 		while (k < n && deferred_on[k] < peer->peer_no)
 			k++;
-		if (k < n && deferred_on[k] == peer->peer_no &&
-		    (peer->wish == PLACE_DRAINING || peer->wish == PLACE_FORGOTTEN))
+		if (k == n || deferred_on[k] != peer->peer_no)
+			continue;
+		if (peer->wish == PLACE_DRAINING || peer->wish == PLACE_FORGOTTEN ||
+		    place_is_avoided(peer))
 			store_hurry_deferred(o->store, peer->peer_no);
 	}
 	return true;
@@ -308,6 +312,7 @@ static struct known_peer know(const struct reconciler *r, const struct known_pee
 				    .unsure = unsure,
 				    .full = is_full(r, peer, before && before->full),
 				    .allow_fewer = peer->allow_fewer,
+				    .avoided = place_is_avoided(peer),
 				    .place = place_of(peer) };
 }
 
@@ -371,6 +376,25 @@ static bool note_peer(struct reconciler *r, const struct known_peer *before,
 	return sweep || walk;
 }
 
+/* Moves the copies that have not begun off a node that does not answer.  A second walk finds those that planners
+ * have assigned before they knew. */
+static void avoid_peer(struct reconciler *r, const struct known_peer *before,
+		       struct known_peer *now)
+{
+	const int64_t mono = clock_mono_us(r->options.replan.clock);
+
+	if (!now->avoided || now->health == HEALTH_DEAD || now->wish != PLACE_ACTIVE)
+		return;
+	if (!before || !before->avoided) {
+		now->walk_open_at = mono + r->options.replan.policy->peers_refresh_us;
+	} else if (before->walk_open_at == 0 || mono < before->walk_open_at) {
+		now->walk_open_at = before->walk_open_at;
+		return;
+	}
+	replanner_forget_peers(r->replanner);
+	walks_start_open(r->walks, now->peer_no, r->shards);
+}
+
 static bool look_at_peers(struct reconciler *r, struct err *err)
 {
 	struct replan_options *o = &r->options.replan;
@@ -399,6 +423,7 @@ static bool look_at_peers(struct reconciler *r, struct err *err)
 			before = &r->known[k];
 		known[i] = know(r, before, now, peers.unsure[i]);
 		changed |= note_peer(r, before, &known[i], first);
+		avoid_peer(r, before, &known[i]);
 	}
 	xfree(r->known);
 	r->known = known;

@@ -16,6 +16,7 @@ struct walk_at {
 struct walk {
 	TAILQ_ENTRY(walk) turn;
 	uint32_t peer_no;
+	uint64_t open_shards; /* not 0: it covers only the unsettled copies of these */
 	struct walk_at at;
 	size_t cids; /* replanned so far */
 };
@@ -57,14 +58,14 @@ void walks_free(struct walks *walks)
 	xfree(walks);
 }
 
-void walks_start(struct walks *walks, uint32_t peer_no, uint64_t shards)
+static void start(struct walks *walks, uint32_t peer_no, uint64_t shards, bool only_open)
 {
 	const unsigned per_shard = PEER_PIN_BUCKETS / SHARDS;
 	struct walk *w;
 
 	TAILQ_FOREACH(w, &walks->list, turn)
 	{
-		if (w->peer_no == peer_no)
+		if (w->peer_no == peer_no && (w->open_shards != 0) == only_open)
 			break;
 	}
 	if (!w) {
@@ -77,6 +78,17 @@ void walks_start(struct walks *walks, uint32_t peer_no, uint64_t shards)
 				  .end_pb = per_shard *
 					    (SHARDS - (unsigned)__builtin_clzll(shards)) };
 	w->cids = 0;
+	w->open_shards = only_open ? shards : 0;
+}
+
+void walks_start(struct walks *walks, uint32_t peer_no, uint64_t shards)
+{
+	start(walks, peer_no, shards, false);
+}
+
+void walks_start_open(struct walks *walks, uint32_t peer_no, uint64_t shards)
+{
+	start(walks, peer_no, shards, true);
 }
 
 unsigned walks_count(const struct walks *walks)
@@ -120,6 +132,29 @@ static bool collect(struct walks *walks, uint32_t peer_no, struct walk_at *at, s
 	return true;
 }
 
+static bool collect_open(struct walks *walks, const struct walk *w, struct walk_at *at,
+			 struct batch *batch, struct arena *mem, struct err *err)
+{
+	struct peer_open *rows;
+	size_t n;
+
+	if (!store_open_copies(walks->store, w->peer_no, cid_slice(&at->cid), walks->batch_max, mem,
+			       &rows, &n, err)) {
+		if (!row_at_fault(err))
+			return false;
+		log_err(LOG_ERROR, err, "skipping the unreadable list of a node's open copies");
+		n = 0;
+	}
+	for (size_t i = 0; i < n; i++)
+		if (rows[i].desired &&
+		    w->open_shards >> bucket_shard(store_bucket(walks->store, rows[i].cid)) & 1)
+			batch_add(batch, rows[i].cid);
+	if (n > 0 && n == walks->batch_max)
+		return cid_decode(rows[n - 1].cid, &at->cid, err);
+	at->pb = at->end_pb;
+	return true;
+}
+
 bool walks_step(struct walks *walks, struct arena *mem, struct err *err)
 {
 	struct walk *w = TAILQ_FIRST(&walks->list);
@@ -133,7 +168,8 @@ bool walks_step(struct walks *walks, struct arena *mem, struct err *err)
 	TAILQ_REMOVE(&walks->list, w, turn);
 	TAILQ_INSERT_TAIL(&walks->list, w, turn);
 	at = w->at;
-	if (!collect(walks, w->peer_no, &at, batch, mem, err))
+	if (w->open_shards ? !collect_open(walks, w, &at, batch, mem, err)
+			   : !collect(walks, w->peer_no, &at, batch, mem, err))
 		return false;
 	items = batch_items(batch, &n);
 	if (!replan(walks->replanner, items, n, err))

@@ -17,6 +17,8 @@ void walks_free(struct walks *walks); /* NULL is fine */
 /* From the peer's first CID on, wherever another walk over them is.  `shards` is a contiguous
  * range that is not empty. */
 void walks_start(struct walks *walks, uint32_t peer_no, uint64_t shards);
+/* The same for the peer's unsettled copies alone, beside any walk over all of them. */
+void walks_start_open(struct walks *walks, uint32_t peer_no, uint64_t shards);
 unsigned walks_count(const struct walks *walks); /* that are not at their end */
 
 /* The next batch of the peer whose turn it is.  False: the same batch comes again, after those of

@@ -1,0 +1,87 @@
+/* Where new copies go: not to a node that does not answer, and to the nodes of a predecessor. */
+#include "contract/role/worker_roles.h"
+
+#define PINS 20
+
+static unsigned assigned_to_first(struct roles *r)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < PINS; i++)
+		n += roles_copy(r, i, PEER).gen > 0;
+	return n;
+}
+
+static void pin_all(struct roles *r)
+{
+	for (unsigned i = 0; i < PINS; i++)
+		roles_pin(r, "ada", i, NULL);
+}
+
+static void nothing_new_goes_to_a_node_that_is_known_to_be_down(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+
+	fake_kubo_restart(r->fake, 0, US_PER_H);
+	for (unsigned i = 100; r->worker->nodes[0]->state == NODE_UP; i++) {
+		roles_pin(r, "ada", i, NULL); /* so that the planner has the peers cached */
+		roles_run(r, US_PER_MS);
+	}
+	pin_all(r);
+	roles_run(r, US_PER_S);
+	assert_int_equal(assigned_to_first(r), 0);
+}
+
+static void copies_that_have_not_begun_leave_before_the_grace(void **state UNUSED)
+{
+	for (int store = 0; store < 3; store++) {
+		CLEANUP(roles_free)
+		struct roles *r = start(&(struct roles_options){
+			.nodes = 2, .embedded = store == 1, .remembers = store > 0 });
+
+		fake_kubo_restart(r->fake, 0, US_PER_H);
+		pin_all(r);
+		roles_run(r, 10 * US_PER_S);
+		assert_true(assigned_to_first(r) > 0);
+		assert_int_equal(fake_kubo_n_pins(r->fake, 1), PINS);
+	}
+}
+
+static void fetches_that_have_begun_wait_for_their_node(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = start(&(struct roles_options){ .nodes = 2, .max_fetches = PINS });
+
+	fake_kubo_fetch(r->fake, 0, NULL, 20 * US_PER_S);
+	pin_all(r);
+	roles_run(r, US_PER_S);
+	fake_kubo_restart(r->fake, 0, US_PER_H);
+	roles_run(r, 40 * US_PER_S);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 1), PINS - assigned_to_first(r));
+}
+
+static void nothing_leaves_a_paused_node(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+
+	fake_kubo_knobs(r->fake, 0)->latency_us = US_PER_S;
+	pin_all(r);
+	roles_run(r, US_PER_MS);
+	roles_wish(r, PEER, PEER_PAUSED);
+	fake_kubo_restart(r->fake, 0, US_PER_H);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_true(assigned_to_first(r) > 0);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 1), PINS - assigned_to_first(r));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(nothing_new_goes_to_a_node_that_is_known_to_be_down),
+		cmocka_unit_test(copies_that_have_not_begun_leave_before_the_grace),
+		cmocka_unit_test(fetches_that_have_begun_wait_for_their_node),
+		cmocka_unit_test(nothing_leaves_a_paused_node),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
