@@ -15,8 +15,9 @@ struct pin_ask {
 	struct slice_list allocations; /* peer ids to prefer */
 	struct slice pin_proto;        /* kept as it is */
 	bool read_first;               /* see CREATE_READ_FIRST */
-	struct ulid replaces;          /* set by pins_replace() */
-	uint64_t known_size;           /* of a restored pin, in bytes; 0: not known */
+	struct ulid replaces; /* the pin that goes when this one is pinned; see allowance.h */
+	struct ulid previous_version; /* of a followed name; the new pin prefers its nodes */
+	uint64_t known_size;          /* of a restored pin, in bytes; 0: not known */
 
 	/* A setting counts if its bit is in `given`; a new request gets the owner's defaults for
 	 * the others, an old one keeps what it has.  The `origins` of a new request need no bit.

@@ -64,7 +64,8 @@ struct fact {
 	uint64_t judged_rev; /* END_BY_TTL: the revision whose expiry had passed */
 	union {
 		struct ulid replaced_by; /* END_BY_REPLACEMENT */
-		struct ulid replaces;    /* FACT_CREATE of a replacement; zero in old rows */
+		struct ulid
+			replaces; /* FACT_CREATE of a replacement or a followed version; zero in old rows */
 	};
 	struct slice heir_cid; /* the CID of that request; empty in old rows */
 	struct slice reason;   /* for people */

@@ -78,6 +78,7 @@ service = declare_dependency(
     'pins/pin_restore.c',
     'pins/pin_verb.c',
     'pins/pins.c',
+    'pins/predecessor.c',
     'pins/restored_sizes.c',
     'recovery.c',
     'removal.c',

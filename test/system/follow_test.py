@@ -240,6 +240,12 @@ class Sizes(Following):
         until(lambda: self.p.ask("POST", "/v1/pins", {"cid": cid_of("more")}, self.key).status > 400, "it is full")
         self.await_pins(self.p, self.publish(self.name), key=self.key)
 
+    def test_a_new_version_prefers_the_node_of_the_last(self):
+        self.start()
+        self.await_pins(self.p, self.publish(self.name), key=self.key)
+        [pin] = self.p.ask("GET", "/v1/pins", key=self.key).json["pins"]
+        self.assertEqual(self.p.ask("GET", f"/v1/pins/{pin['id']}", key=self.key).json["allocations"], [self.node.id])
+
     def test_a_version_above_max_size_is_skipped_and_announced_once(self):
         first = self.start("--max-size", "1KiB")
         self.assertEqual(self.shown(self.p, self.name, self.key)["max_size"], 1024)

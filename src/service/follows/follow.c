@@ -185,10 +185,11 @@ bool follow_has_surplus(const struct follow *f)
 	return false;
 }
 
-struct owner_credit follow_leaving(const struct follow *f, struct arena *mem)
+struct owner_credit follow_leaving(const struct follow *f, struct ulid *largest, struct arena *mem)
 {
 	struct follow *after = arena_new_of(mem, struct follow);
 	struct owner_credit leaving = { 0 };
+	uint64_t largest_size = 0;
 
 	assert(f->n_versions < FOLLOW_VERSIONS_MAX);
 	*after = *f;
@@ -199,6 +200,10 @@ struct owner_credit follow_leaving(const struct follow *f, struct arena *mem)
 			continue;
 		leaving.pins++;
 		leaving.bytes += f->versions[i].size;
+		if (f->versions[i].size >= largest_size) {
+			largest_size = f->versions[i].size;
+			*largest = f->versions[i].pin;
+		}
 	}
 	return leaving;
 }

@@ -34,8 +34,8 @@ bool follow_needs_size(const struct follow *f, const struct cid *cid);
 void follow_keep_record(struct follow *f, const struct follow_target *target);
 
 /* The versions that will be removed once a new one is pinned.  Those that should have gone already are
- * left out, or a follow that cannot remove any would have no quota. */
-struct owner_credit follow_leaving(const struct follow *f, struct arena *mem);
+ * left out, or a follow that cannot remove any would have no quota.  *largest, if there are any, is the pin of the largest. */
+struct owner_credit follow_leaving(const struct follow *f, struct ulid *largest, struct arena *mem);
 
 /* Appends the pin that was made for the target `serial`, unless it is listed already.  False if the
  * follow has no use for that pin. */

@@ -235,7 +235,7 @@ static void only_versions_that_the_new_one_displaces_are_left_out_of_the_quota(v
 		f->wanted = cid_of('z');
 		for (size_t k = 0; k < f->n_versions; k++)
 			f->versions[k].size = UINT64_C(1) << k;
-		leaving = follow_leaving(f, mem);
+		leaving = follow_leaving(f, &(struct ulid){ 0 }, mem);
 		assert_int_equal(leaving.pins, rows[i].pins);
 		assert_int_equal(leaving.bytes, rows[i].bytes);
 		test_free(f);

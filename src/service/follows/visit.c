@@ -112,7 +112,9 @@ static bool create_pin(struct visit *v, struct pins_result *result, struct err *
 						"too many old versions could not be removed" };
 		return true;
 	}
-	call.leaving = follow_leaving(v->f, v->mem);
+	call.leaving = follow_leaving(v->f, &ask.replaces, v->mem);
+	if (v->f->n_versions > 0)
+		ask.previous_version = v->f->versions[v->f->n_versions - 1].pin;
 	ask.cid = cid_slice(&v->f->wanted);
 	ask.key = slice_str(arena_printf(v->mem, "%" PRId64 " %" PRId64, v->f->id, v->f->serial));
 	return pins_create(v->by->pins, &call, &ask, 1, v->mem, result, &(uint64_t){ 0 }, err);

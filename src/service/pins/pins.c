@@ -4,6 +4,7 @@
 #include "service/pins/gateway_default.h"
 #include "service/pins/pin_ask.h"
 #include "service/pins/pin_verb.h"
+#include "service/pins/predecessor.h"
 
 struct pins *pins_new(const struct pins_options *options)
 {
@@ -121,7 +122,9 @@ static bool prepare_replace(struct verb_call *v, struct entry *e, struct err *er
 		return false;
 	if (from)
 		inherit(v, e, from);
-	return verb_admit(v, e, GATE_REPLACE, err);
+	return verb_admit(v, e, GATE_REPLACE, err) &&
+	       (e->settled ||
+		predecessor_prefer_nodes(v->pins->options.store, from, &e->item.ask, v->mem, err));
 }
 
 /* Like inherit(), it follows the claim of the idempotency key and precedes the gate. */
@@ -129,6 +132,19 @@ static bool take_gateway_default(struct verb_call *v, struct entry *e, struct er
 {
 	return e->settled ||
 	       gateway_default_apply(v->pins, v->call->owner, &e->item.ask, v->mem, err);
+}
+
+/* The nodes may change between two calls with one idempotency key, so this follows its claim too. */
+static bool follow_previous_version(struct verb_call *v, struct entry *e, struct err *err)
+{
+	struct store *store = v->pins->options.store;
+	const struct owner_pin *previous;
+
+	if (e->settled || ulid_is_zero(&e->item.ask.previous_version))
+		return true;
+	return store_find(store, v->call->owner, e->item.ask.previous_version, v->mem, &previous,
+			  err) &&
+	       predecessor_prefer_nodes(store, previous, &e->item.ask, v->mem, err);
 }
 
 bool pins_check_create(struct pins *pins, const struct pins_call *call, const struct ulid *replaced,
@@ -153,6 +169,10 @@ bool pins_check_create(struct pins *pins, const struct pins_call *call, const st
 	owners_settle(pins->owners, call->owner, v.gate.reserved, 0);
 	if (!ok || v.entries->settled)
 		return ok;
+	if (!predecessor_prefer_nodes(pins->options.store, v.entries->row, &v.entries->item.ask,
+				      mem, err))
+		return false;
+	out->allocations = v.entries->item.ask.allocations;
 	request.ask = &v.entries->item.ask;
 	request.asked_at = v.now_us;
 	return gate_settings(&v.gate, &request, &out->settings, err) &&
@@ -192,6 +212,7 @@ bool pins_create(struct pins *pins, const struct pins_call *call, const struct p
 		/* The key comes first: what was done under it stays done, whatever is forbidden since. */
 		ok = verb_new_id(&v, e, err) && take_gateway_default(&v, e, err) &&
 		     verb_admit(&v, e, GATE_CREATE, err);
+		ok = ok && follow_previous_version(&v, e, err);
 	}
 	v.may_carry_record = true;
 	ok = ok && verb_change(&v, err);

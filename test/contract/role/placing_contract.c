@@ -74,6 +74,32 @@ static void nothing_leaves_a_paused_node(void **state UNUSED)
 	assert_int_equal(fake_kubo_n_pins(r->fake, 1), PINS - assigned_to_first(r));
 }
 
+static void each_version_goes_to_the_nodes_of_its_predecessor(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 5 });
+	struct pin_ask two = { .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 };
+	struct ulid id = roles_pin(r, "ada", 0, &two);
+
+	roles_run(r, US_PER_S);
+	for (unsigned n = 1; n < 10; n++) {
+		two.previous_version = id;
+		id = n % 2 ? roles_replace(r, "ada", id, n, &two) : roles_pin(r, "ada", n, &two);
+		if (n % 3 > 0) /* the next one comes before this one is placed */
+			continue;
+		roles_run(r, US_PER_S);
+		for (uint32_t peer = 1; peer <= 5; peer++)
+			assert_int_equal(roles_copy(r, n, peer).desired,
+					 roles_copy(r, 0, peer).gen > 0);
+	}
+	for (uint32_t peer = 1; peer <= 5; peer++)
+		if (roles_copy(r, 9, peer).desired)
+			roles_wish(r, peer, PEER_PAUSED);
+	roles_run(r, 5 * US_PER_S);
+	id = roles_replace(r, "ada", id, 10, &two);
+	roles_run(r, US_PER_S);
+	assert_int_equal(status(r, id), STATUS_PINNED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -81,6 +107,7 @@ int main(void)
 		cmocka_unit_test(copies_that_have_not_begun_leave_before_the_grace),
 		cmocka_unit_test(fetches_that_have_begun_wait_for_their_node),
 		cmocka_unit_test(nothing_leaves_a_paused_node),
+		cmocka_unit_test(each_version_goes_to_the_nodes_of_its_predecessor),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -66,6 +66,11 @@ static void the_predecessor_of_a_replacement_does_not_count(void **state UNUSED)
 	id = roles_replace(r, "ada", id, 2, &(struct pin_ask){ 0 });
 	roles_run(r, US_PER_MIN);
 	assert_int_equal(status(r, id), STATUS_PINNED);
+	provide(r, 4, 30); /* that of a followed version stays live */
+	id = roles_pin(r, "ada", 4, &(struct pin_ask){ .replaces = id });
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(status(r, id), STATUS_PINNED);
+	set_quota(r, 70);
 	id = pin_large(r, 3, 30);
 	roles_run(r, US_PER_MIN);
 	assert_int_equal(status(r, id), STATUS_FAILED);
