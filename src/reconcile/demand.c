@@ -111,7 +111,7 @@ static enum place_hold hold_of(const struct step *s, const struct spot *spot)
 		return HOLD_NONE;
 	if (spot->failing)
 		return is_desired(spot) ? HOLD_FAILING : HOLD_FAILED;
-	if (spot->revived)
+	if (spot->revived || spot->recorded)
 		return HOLD_COMING;
 	if (!is_desired(spot))
 		return copy_status(spot->copy).holds != HOLDS_NOTHING ? HOLD_LEFT : HOLD_NONE;

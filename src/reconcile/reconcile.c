@@ -669,6 +669,31 @@ static void settle(struct step *s, const struct spot *spot)
 		s->publish[s->plan.n_publish++] = spot->peer_no;
 }
 
+static void place(struct step *s)
+{
+	for (size_t i = 0; i < s->n_spots; i++)
+		s->spots[i].gone = false;
+	s->plan.missing = 0;
+	demands_place(s);
+	demands_judge(s);
+	give_up(s);
+	give_up_excess(s);
+}
+
+/* The next step will see a needed stray as a holder, so this one must place with it too (rule R9). */
+static bool record_strays(struct step *s)
+{
+	bool any = false;
+
+	for (struct spot *spot = s->spots; spot < s->spots + s->n_spots; spot++) {
+		if (!is_stray(spot) || spot->wanted || spot->revived)
+			continue;
+		spot->recorded = is_needed_stray(s, spot);
+		any |= spot->recorded;
+	}
+	return any;
+}
+
 struct reconcile_plan reconcile_step(const struct reconcile_view *view,
 				     const struct reconcile_policy *policy, struct arena *mem)
 {
@@ -680,10 +705,9 @@ struct reconcile_plan reconcile_step(const struct reconcile_view *view,
 	read_spots(&s);
 	read_failures(&s);
 	revive_survivors(&s);
-	demands_place(&s);
-	demands_judge(&s);
-	give_up(&s);
-	give_up_excess(&s);
+	place(&s);
+	if (record_strays(&s))
+		place(&s);
 
 	s.desired = arena_new_array(mem, struct copy, s.n_spots);
 	s.publish = arena_new_array(mem, uint32_t, s.n_spots);

@@ -271,7 +271,11 @@ static size_t pinned_for(const struct reconcile_view *v, const struct reconcile_
 		const struct place_peer *peer = peer_of(v, c->peer_no);
 		const struct copy *written = copy_in(plan->desired, plan->n_desired, c->peer_no);
 
-		n += c->desired && (copy_state(c) == COPY_PINNED || copy_is_narrowing(c)) && peer &&
+		/* A change of mode in either direction keeps the root block. */
+		const bool keeps_root = r->create->mode == PIN_DIRECT && c->state == COPY_PINNED &&
+					copy_status(c).report == REPORT_CARRIED;
+
+		n += c->desired && (copy_state(c) == COPY_PINNED || keeps_root) && peer &&
 		     peer->health == HEALTH_UP && counts_for(v, r, c->peer_no) &&
 		     (!written || copy_is_narrowing(written));
 	}

@@ -31,9 +31,10 @@ struct spot {
 	bool wanted;                   /* the result: there shall be a copy here */
 	bool gone;                     /* its copy is given up in this step */
 	bool revived;                  /* its survivor is desired again in this step */
-	bool unexplained;              /* see unexplained.h */
-	bool found;                    /* and an entry is to keep it */
-	bool failing;                  /* for so long that others are better */
+	bool recorded;    /* its stray gets an order in this step, whether it is wanted or not */
+	bool unexplained; /* see unexplained.h */
+	bool found;       /* and an entry is to keep it */
+	bool failing;     /* for so long that others are better */
 };
 
 struct step {

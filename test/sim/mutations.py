@@ -163,7 +163,7 @@ MUTATIONS = {
                    "if (copy_counts_for(before, PIN_DIRECT))", "if (copy_counts_for(before, PIN_RECURSIVE))"),
     "root-report": ("R15: the fetch of a DAG stops the root block from counting", "src/role/worker/carry.c",
                     "is_unfinished && t->root.held && !t->damaged;", "false;"),
-    "excess": ("R14: copies beyond every maximum stay", "src/reconcile/reconcile.c", "give_up_excess(&s);", ""),
+    "excess": ("R14: copies beyond every maximum stay", "src/reconcile/reconcile.c", "give_up_excess(s);", ""),
     "fallback": ("R14: copies outside a request's zones are charged only below its minimum", "src/store/fallback.c",
                  "return own.pinned >= most_copies(r);", "return (int32_t)own.pinned >= r->revision->rf_min;"),
     "floor": ("derived rows of a larger view are dated no higher", "src/store/derive.c",
