@@ -49,7 +49,7 @@ if {name for name, _ in rows} != ENUMS:
 for name, listed in rows:
     body = re.search(r"^enum " + name + r" \{(.*?)\};", headers, re.M | re.S)
     members = [m.strip() for m in re.sub(r"/\*.*?\*/", "", body[1], flags=re.S).split(",") if m.strip()] if body else []
-    numbers = [re.fullmatch(r"([A-Z]\w+) = (\d+)", m) for m in members]
+    numbers = [re.fullmatch(r"([A-Z]\w+) =\s+(\d+)", m) for m in members]
     if not all(numbers):
         print(f"enum {name} is kept on disk: each member needs its number, such as \"= 1\"")
         sys.exit(1)

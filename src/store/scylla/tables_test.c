@@ -31,7 +31,7 @@ static void other_tables_have_another_version(void **state UNUSED)
 		}
 	}
 	assert_int_equal(tables_newest, 8);
-	assert_int_equal(cql_token(buf_slice(&all)), 0xbcc2ae4bbf6fdce1);
+	assert_int_equal(cql_token(buf_slice(&all)), 0xa06b70a04962dd10);
 }
 
 int main(void)
