@@ -226,7 +226,7 @@ static void run_pin_add(struct call *call, int64_t now_us)
 		finish_add(call, now_us);
 		return;
 	}
-	if (call->op.local_only && !node->knobs.hang) {
+	if (call->op.local_only && item->arrived == 0 && !node->knobs.hang) {
 		answer(call, KUBO_NOT_LOCAL, 500, "block was not found locally (offline)", now_us);
 		return;
 	}

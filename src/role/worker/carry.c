@@ -119,11 +119,20 @@ static bool fail_for_space(struct node *node, struct task *t, struct err *err)
 	return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
 }
 
+/* A count reads every block, so it is not repeated with each retry of one order. */
+static bool is_known_unfinished(const struct task *t)
+{
+	return t->partial.facts.limit != FETCH_LIMIT_NONE && t->copy.state_gen == t->copy.gen &&
+	       !copy_was_held(&t->copy);
+}
+
 static bool fetch(struct node *node, struct task *t, struct err *err)
 {
 	const char *own = node->worker->pin_name;
 	char over[KUBO_NAME_MAX + 1];
+	const bool is_whole = t->partial.is_whole;
 
+	t->partial.is_whole = false;
 	if (node_gc_holds(node)) { /* a collection waits for all fetches to end */
 		node_queue(node, t);
 		return true;
@@ -137,6 +146,8 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 		return fail_for_space(node, t, err);
 	if (t->fetch.limit == FETCH_LIMIT_NONE)
 		node_dial_origins(node, t);
+	else if (!is_whole && partial_wants_dag(t) && cid_codec(&t->cid) != CODEC_RAW)
+		return is_known_unfinished(t) ? limits_fail(node, t, err) : count(node, t, err);
 	t->used_before = node->used_bytes;
 	t->started_at = t->grown_at = node_mono_us(node);
 	t->weigh_at = t->started_at + node->worker->policy.patience_us;
@@ -303,7 +314,7 @@ bool node_fail(struct node *node, struct task *t, enum copy_failure failure, con
 
 	if (t->lost && c->desired && failure == FAILURE_STALLED && !t->damaged)
 		repair_mark(node, t, "the node has lost the pin and its blocks");
-	t->to_judge = t->root.checked = false;
+	t->to_judge = t->root.checked = t->partial.is_whole = false;
 	node_end_rescue(node, t);
 	if (failure == FAILURE_DENIED) /* nobody waits for it to be restored */
 		node_set_missing(node, t, false);
@@ -571,10 +582,18 @@ static bool after_fetch(struct node *node, struct task *t, const struct kubo_don
 static bool after_count(struct node *node, struct task *t, const struct kubo_done *done,
 			struct err *err)
 {
+	const bool has_filled_disk = t->fetch.has_filled_disk;
+
 	partial_counted(t, done);
-	if (!t->fetch.has_filled_disk)
+	if (t->partial.is_whole && !has_filled_disk)
 		return node_begin(node, t, err);
+	t->partial.is_whole = false;
 	limits_begin(node, t);
+	if (t->fetch.limit == FETCH_LIMIT_NONE && !has_filled_disk)
+		return node_begin(node, t, err);
+	if (done->outcome != KUBO_NOT_LOCAL &&
+	    copy_was_held(&t->copy)) /* its blocks may all be there */
+		return node_fail_call(node, t, done, err);
 	return fail_for_space(node, t, err);
 }
 

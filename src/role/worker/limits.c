@@ -158,7 +158,7 @@ static bool quota_stops(struct node *node, struct task *t)
 	return ask_allowance(node, t, walked) && walked > t->fetch.allowance;
 }
 
-/* Without an answer, a task stays limited or unlimited as it was. */
+/* Without an answer, a task stays as it was, unless a new order may stand for another owner. */
 static bool quota_refuses(struct node *node, struct task *t)
 {
 	const struct copy_partial facts = t->partial.facts;
@@ -170,7 +170,7 @@ static bool quota_refuses(struct node *node, struct task *t)
 	    !t->fetch.is_stopped)
 		return false;
 	if (!ask_allowance(node, t, facts.min_size))
-		return facts.limit == FETCH_LIMIT_QUOTA;
+		return facts.limit == FETCH_LIMIT_QUOTA && t->copy.state_gen == t->copy.gen;
 	return facts.min_size > t->fetch.allowance;
 }
 

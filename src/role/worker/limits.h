@@ -2,10 +2,10 @@
  * limits.h -- stops a fetch that passes its node's room or its quota, and resumes it later (rule R20).
  *
  * Kubo's progress also counts blocks that the node had already.  So progress only says when to measure the
- * repository, and that measurement decides.  A limited task still tries an offline pin before it fails, so a limit
- * never refuses content whose blocks are all there.
+ * repository, and that measurement decides.  A limit never refuses content whose blocks are all there.  Only a count
+ * shows that, because an offline pin/add still fetches the blocks below its root.
  *
- *	fetch -> stop -> probe -> count what has arrived -> offline pin -> fail -> ... the limit is raised -> fetch
+ *	fetch -> stop -> probe -> count what has arrived -> fail -> ... the limit is raised -> fetch
  */
 #pragma once
 

@@ -96,6 +96,7 @@ void partial_fetched(struct task *t, const struct kubo_done *done)
 void partial_counted(struct task *t, const struct kubo_done *done)
 {
 	t->partial.needs_count = false;
+	t->partial.is_whole = done->outcome == KUBO_OK;
 	if (done->size_bytes > 0)
 		note_blocks(&t->partial.facts, done->size_bytes);
 	if (t->fetch.seen.nodes > 0)

@@ -28,7 +28,7 @@ void partial_measured(const struct node *node, struct task *task);
 /* The task's fetch has ended. */
 void partial_fetched(struct task *task, const struct kubo_done *done);
 
-/* The dag/stat that `needs_count` has asked for has ended. */
+/* The task's dag/stat has ended. */
 void partial_counted(struct task *task, const struct kubo_done *done);
 
 /* A garbage collection has deleted the blocks that no pin holds. */

@@ -110,6 +110,11 @@ static void take_requests(struct node *node, struct task *t, const struct bus_ms
 	}
 }
 
+static bool may_take_long(enum task_step step)
+{
+	return step == TASK_FETCHING || step == TASK_REPAIRING || step == TASK_COUNTING;
+}
+
 void node_assign(struct node *node, const struct bus_msg *msg)
 {
 	struct task *t = journal_find(&node->journal, msg->cid);
@@ -154,7 +159,7 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 		node_end_rescue(node, t);
 	if (t->op) {
 		t->renewed = true; /* what runs ends first, then the new order is looked at */
-		if ((t->step == TASK_FETCHING || t->step == TASK_REPAIRING) && !t->copy.desired)
+		if (may_take_long(t->step) && !t->copy.desired)
 			kubo_cancel(node->worker->options.kubo, t->op);
 		return;
 	}

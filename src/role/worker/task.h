@@ -38,6 +38,7 @@ struct task_partial { /* what all its fetches have found: see partial.h */
 	uint64_t
 		block_bytes; /* the mean size of a block, where Kubo reports no bytes; 0: not known */
 	bool needs_count;    /* the last fetch may have stored much more than it has reported */
+	bool is_whole;       /* the count in this attempt has found every block */
 	bool mfs_refused;    /* the node's MFS does not take its root */
 	unsigned resume_round; /* the last one in which its limit was checked */
 };

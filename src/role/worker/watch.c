@@ -184,7 +184,9 @@ void node_break_off(struct node *node, bool all)
 
 	LIST_FOREACH(t, &node->running, running)
 	{
-		if (t->step != TASK_FETCHING || (!all && has_blocks(node, t)))
+		if (t->step != TASK_FETCHING && t->step != TASK_COUNTING)
+			continue;
+		if (!all && has_blocks(node, t))
 			continue;
 		t->renewed = true; /* no failure of its own */
 		t->fetch.is_stopped |= node->disk_full;

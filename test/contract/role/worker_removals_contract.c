@@ -233,7 +233,8 @@ static void one_node_collects_at_a_time(void **state UNUSED)
 		assert_int_equal(nodes[1]->gc.phase, GC_NONE);
 		work(r, 10 * US_PER_MS);
 	}
-	work(r, 7 * US_PER_S); /* each call takes 2 s, and one clears MFS */
+	while (nodes[1]->gc.phase != GC_NONE)
+		work(r, 10 * US_PER_MS);
 	assert_int_equal(fake_kubo_seen(r->fake, 1)->calls[KUBO_REPO_GC], 1);
 }
 
