@@ -186,3 +186,15 @@ struct slice kubo_dial_reason(struct slice message)
 	} while (slice_starts_with(rest, "failed to dial"));
 	return rest;
 }
+
+struct slice kubo_undecodable_block(const char *message)
+{
+	static const char start[] = "could not retrieve links for ";
+	struct slice rest;
+
+	if (!slice_starts_with(slice_str(message), start) ||
+	    kubo_classify(500, message) == KUBO_NOT_LOCAL)
+		return SLICE_LIT("");
+	rest = slice_str(message + strlen(start));
+	return slice_cut(&rest, ':');
+}

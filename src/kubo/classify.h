@@ -36,3 +36,6 @@ bool kubo_providing_is_off(const struct err *err);
 
 /* The part of an error of swarm/connect that follows the peer IDs; any other message as it is. */
 struct slice kubo_dial_reason(struct slice message);
+
+/* The text of the CID in an error of repo/gc about a block that is there but cannot be decoded; else empty. */
+struct slice kubo_undecodable_block(const char *message);

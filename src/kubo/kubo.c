@@ -41,6 +41,10 @@ static const struct kind {
 	[KUBO_FILES_CP] = { .name = "files/cp",
 			    .cid = true,
 			    .limits = { .timeout_us = US_PER_MIN } },
+	[KUBO_DAG_FIND] = { .name = "dag/find",
+			    .cid = true,
+			    .to_cid = true,
+			    .limits = { .stall_us = 2 * US_PER_MIN } },
 	[KUBO_FILES_RM] = { .name = "files/rm", .limits = { .timeout_us = US_PER_MIN } },
 };
 

@@ -66,6 +66,7 @@ enum kubo_kind {
 	KUBO_BLOCK_PUT, /* name: stores a test block that is derived from it; NULL: the empty block */
 	KUBO_FILES_CP, /* cid, name: makes an MFS entry with that path, and its parents; offline */
 	KUBO_FILES_RM, /* name: removes the MFS entry or directory with that path, if it exists */
+	KUBO_DAG_FIND, /* cid, to_cid: whether a local block of that DAG links to the other CID: done.found */
 	KUBO_N_KINDS
 };
 
@@ -173,7 +174,12 @@ struct kubo_done {
 		struct kubo_progress progress; /* PIN_ADD, also when it failed */
 		uint64_t size_bytes;           /* STAT: with all blocks below the root */
 		struct kubo_repo repo;         /* REPO_STAT */
-		uint64_t collected;            /* REPO_GC: blocks removed */
+		struct {                       /* REPO_GC */
+			uint64_t collected;    /* blocks removed */
+			const char *
+				undecodable; /* the CID of a block that has failed it; may be NULL */
+		};
+		bool found;                    /* DAG_FIND, also when it failed later */
 		struct kubo_verified verified; /* REPO_VERIFY */
 		struct kubo_check check;       /* DAG_EXPORT, also when it failed */
 		struct {                       /* PIN_LIST: 0 to KUBO_LIST_MAX pins */

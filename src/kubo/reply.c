@@ -265,7 +265,10 @@ static bool read_connect(struct reply *r, const json_t *obj)
 static bool read_gc(struct reply *r, const json_t *obj)
 {
 	const char *error = text_of(obj, "Error");
+	const struct slice block = kubo_undecodable_block(error);
 
+	if (block.len > 0 && !r->done->undecodable)
+		r->done->undecodable = (const char *)arena_copy(r->mem, block).ptr;
 	if (*error) {
 		set_text(r->done->text, error, strlen(error));
 		return true;
@@ -328,6 +331,7 @@ static bool (*const read_kind[KUBO_N_KINDS])(struct reply *, const json_t *) = {
 	[KUBO_BLOCK_PUT] = read_block_stat,
 	[KUBO_FILES_CP] = read_no_line,
 	[KUBO_FILES_RM] = read_no_line,
+	[KUBO_DAG_FIND] = read_no_line,
 };
 
 static json_t *parse(struct slice text, size_t flags)

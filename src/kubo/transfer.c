@@ -107,6 +107,10 @@ bool transfer_take_body(struct transfer *t, long status, struct slice bytes)
 	t->received += bytes.len;
 	if (t->op.kind != KUBO_PIN_ADD)
 		t->heard_us = clock_mono_us(t->node->clock);
+	if (t->op.kind == KUBO_DAG_FIND && status == 200) {
+		transfer_export_search(t, bytes);
+		return true;
+	}
 	if (!is_stream(t) && t->received > ANSWER_MAX_BYTES)
 		return false;
 	if (status == 200)
@@ -282,6 +286,7 @@ void transfer_free(struct transfer *t)
 	lines_free(&t->lines);
 	buf_free(&t->reply.pins);
 	buf_free(&t->url);
+	buf_free(&t->unsearched);
 	buf_free(&t->error_body);
 	arena_free(t->mem);
 	xfree(t);
@@ -292,7 +297,7 @@ void transfer_prepare(struct transfer *t)
 	t->reply = (struct reply){ .done = &t->done, .mem = t->mem, .pins = t->reply.pins };
 	t->reply.pins.len = 0;
 	lines_reset(&t->lines);
-	t->error_body.len = 0;
+	t->error_body.len = t->unsearched.len = 0;
 	t->received = 0;
 	t->taken = 0;
 	t->wants_taker = t->throttled = false;
@@ -368,11 +373,12 @@ static void judge_stream(struct transfer *t, CURLcode result)
 {
 	bool ends_it = t->op.kind == KUBO_PIN_LIST || t->op.kind == KUBO_REPO_GC ||
 		       t->op.kind == KUBO_DAG_EXPORT;
-	const bool is_empty = t->op.kind == KUBO_FILES_CP || t->op.kind == KUBO_FILES_RM;
+	const bool has_no_lines = t->op.kind == KUBO_DAG_FIND || t->op.kind == KUBO_FILES_CP ||
+				  t->op.kind == KUBO_FILES_RM;
 
 	if (result == CURLE_OK && !lines_end(&t->lines, on_line, t))
 		result = CURLE_WRITE_ERROR;
-	if (result == CURLE_OK && (ends_it || is_empty))
+	if (result == CURLE_OK && (ends_it || has_no_lines))
 		t->reply.complete = true;
 	if (result != CURLE_OK && t->op.kind == KUBO_DAG_STAT) /* the last line was only progress */
 		t->reply.complete = false;

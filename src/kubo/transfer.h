@@ -82,6 +82,8 @@ struct transfer {
 	bool dag;          /* STAT: asks by dag/stat; DAG_EXPORT: reads the failed block alone */
 	bool throttled;    /* DAG_EXPORT: libcurl is paused until ready_us */
 	int64_t ready_us;  /* when the bytes so far are within the rate */
+	struct buf
+		unsearched; /* of DAG_FIND: the end of the bytes so far, where a link may begin */
 	struct cid failed_link;         /* of DAG_EXPORT; empty: none was named */
 	const char *first_error;        /* of DAG_EXPORT, in mem */
 	struct curl_slist body_headers; /* BLOCK_PUT: the content type, then the node's headers */
@@ -121,3 +123,6 @@ bool transfer_take_body(struct transfer *transfer, long status, struct slice byt
 /* The request has ended: sets the outcome.  False: the operation needs one request more,
  * prepared already. */
 bool transfer_finish(struct transfer *transfer, long status, CURLcode result);
+
+/* Searches the next bytes of the CAR of a KUBO_DAG_FIND. */
+void transfer_export_search(struct transfer *t, struct slice bytes);

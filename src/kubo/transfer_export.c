@@ -63,3 +63,19 @@ bool transfer_export_judge(struct transfer *t)
 	t->dag = true;
 	return false;
 }
+
+/* dag-pb and dag-cbor hold a link as the bytes of its CID. */
+void transfer_export_search(struct transfer *t, struct slice bytes)
+{
+	struct buf *window = &t->unsearched;
+	struct cid link;
+
+	if (t->done.found || !cid_parse(slice_str(t->op.to_cid), &link, NULL, &(struct err){ 0 }))
+		return;
+	buf_add_slice(window, bytes);
+	if (window->len < link.len)
+		return;
+	t->done.found = memmem(window->ptr, window->len, link.bytes, link.len) != NULL;
+	memmove(window->ptr, window->ptr + window->len - link.len, link.len);
+	window->len = link.len;
+}

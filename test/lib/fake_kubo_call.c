@@ -528,6 +528,7 @@ static void (*const run_kind[KUBO_N_KINDS])(struct call *, int64_t) = {
 	[KUBO_BLOCK_PUT] = run_block_put,
 	[KUBO_FILES_CP] = run_files_cp,
 	[KUBO_FILES_RM] = run_files_rm,
+	[KUBO_DAG_FIND] = answer_ok,
 };
 
 static bool cid_breaks(const struct call *call)

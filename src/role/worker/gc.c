@@ -213,12 +213,21 @@ static void step_comparing(struct node *node, int64_t *due_us)
 	}
 }
 
+static const char *advice(const struct node *node)
+{
+	if (node->counts.damaged > 0)
+		return "; Kubo cannot collect while a damaged pin lacks an inner block, so repair "
+		       "or remove such pins";
+	if (node->protection.n > 0 && !node->gc.force)
+		return "; if unfinished content causes this, `pinfold peer gc --force` deletes it";
+	return "";
+}
+
 static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 {
 	if (node->protection.error[0]) {
-		give_up(node, arena_printf(node->worker->mem,
-					   "its unfinished content cannot be protected: %s",
-					   node->protection.error));
+		give_up(node, arena_printf(node->worker->mem, "%s%s", node->protection.error,
+					   advice(node)));
 		return true;
 	}
 	if (has_unprotected_fetch(node)) {
@@ -264,21 +273,12 @@ bool gc_step(struct node *node, int64_t *due_us, struct err *err)
 	return node->gc.phase != GC_DRAINING || step_draining(node, due_us, err);
 }
 
-static const char *advice(const struct node *node)
-{
-	if (node->counts.damaged > 0)
-		return "; Kubo cannot collect while a damaged pin lacks an inner block, so repair "
-		       "or remove such pins";
-	if (node->protection.n > 0 && !node->gc.force)
-		return "; if unfinished content causes this, `pinfold peer gc --force` deletes it";
-	return "";
-}
-
 static void after_failure(struct node *node, const struct kubo_done *done)
 {
 	if (done->http_status == 200 && !node_trouble(done->outcome) &&
-	    protect_drop_undecodable(node)) {
-		log_info("garbage collection on node %s runs again without undecodable content: %s",
+	    protect_drop_undecodable(node, done->undecodable)) {
+		log_info("garbage collection on node %s has failed, and runs again if unfinished "
+			 "content is the cause: %s",
 			 node->peer_id, done->text);
 		node->gc.phase = GC_DRAINING;
 		return;

@@ -85,8 +85,7 @@ void partial_fetched(struct task *t, const struct kubo_done *done)
 	if (t->fetch.is_stopped || may_lack_space)
 		t->partial.needs_count =
 			done->progress.bytes < COUNT_MAX_BYTES && cid_codec(&t->cid) != CODEC_RAW;
-	if (done->outcome == KUBO_STALLED && facts->state == PARTIAL_UNDECODABLE)
-		facts->state = PARTIAL_COLLECTED;
+
 	if (done->progress.nodes > 0)
 		note_blocks(facts, done->progress.bytes);
 	else if (facts->state == PARTIAL_UNKNOWN && (done->outcome == KUBO_STALLED || t->patient))

@@ -1,6 +1,7 @@
 #include "role/worker/protect.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
@@ -72,7 +73,8 @@ static void add(struct node *node, const struct cid *cid, const struct copy *cop
 		return;
 	if (node->gc.force || is_oversized(node, cid, facts))
 		entry.fate = UNFINISHED_GIVEN_UP;
-	else if (facts.state == PARTIAL_UNDECODABLE)
+	else if (facts.state == PARTIAL_UNDECODABLE &&
+		 copy->failure != FAILURE_STALLED) /* rot may be cured */
 		entry.fate = UNFINISHED_UNDECODABLE;
 	else if (cid_codec(cid) != CODEC_DAG_PB)
 		entry.fate = UNFINISHED_REFUSED;
@@ -166,6 +168,28 @@ static bool check_fate(struct node *node, struct unfinished *entry, struct err *
 	return true;
 }
 
+static bool search(struct node *node, const struct unfinished *entry, struct err *err)
+{
+	char root[CID_TEXT_MAX], block[CID_TEXT_MAX];
+
+	cid_text(&entry->cid, 0, root);
+	cid_text(&node->protection.sought, 0, block);
+	return node_call(node, NULL,
+			 (struct kubo_op){ .kind = KUBO_DAG_FIND, .cid = root, .to_cid = block },
+			 &node->protection.op, err);
+}
+
+static void end_search(struct protection *p)
+{
+	char block[CID_TEXT_MAX];
+
+	cid_text(&p->sought, 0, block);
+	p->sought.len = 0;
+	if (!p->is_sought_found)
+		(void)snprintf(p->error, sizeof(p->error), "Kubo cannot decode the block %.100s",
+			       block);
+}
+
 static bool write_next(struct node *node, struct err *err)
 {
 	struct protection *p = &node->protection;
@@ -178,7 +202,11 @@ static bool write_next(struct node *node, struct err *err)
 		if (entry->has_entry != (entry->fate == UNFINISHED_KEPT))
 			return call(node, entry->has_entry ? KUBO_FILES_RM : KUBO_FILES_CP,
 				    &entry->cid, err);
+		if (entry->has_entry && p->sought.len > 0)
+			return search(node, entry, err);
 	}
+	if (p->sought.len > 0)
+		end_search(p);
 	return true;
 }
 
@@ -202,7 +230,7 @@ bool protect_step(struct node *node, int64_t *due_us, struct err *err)
 
 static void note_error(struct protection *p, const struct kubo_done *done)
 {
-	memcpy(p->error, done->text, sizeof(p->error));
+	task_join_error(p->error, "its unfinished content cannot be protected: ", done->text);
 }
 
 static void after_clearing(struct node *node, const struct kubo_done *done)
@@ -242,6 +270,15 @@ static void after_adding(struct node *node, struct unfinished *entry, const stru
 		t->partial.mfs_refused = entry->fate == UNFINISHED_REFUSED;
 }
 
+static void after_search(struct protection *p, bool found)
+{
+	p->is_sought_found |= found;
+	if (found)
+		p->list[p->next].fate = UNFINISHED_UNDECODABLE;
+	else
+		p->next++;
+}
+
 void protect_done(struct node *node, const struct kubo_done *done)
 {
 	struct protection *p = &node->protection;
@@ -251,6 +288,8 @@ void protect_done(struct node *node, const struct kubo_done *done)
 		after_clearing(node, done);
 	else if (p->next == p->n) /* it was reset meanwhile */
 		return;
+	else if (done->kind == KUBO_DAG_FIND)
+		after_search(p, done->found);
 	else if (done->kind == KUBO_FILES_CP)
 		after_adding(node, &p->list[p->next], done);
 	else if (done->outcome == KUBO_OK)
@@ -286,10 +325,19 @@ static void refresh(struct node *node)
 	p->next = 0;
 }
 
-bool protect_drop_undecodable(struct node *node)
+bool protect_drop_undecodable(struct node *node, const char *block)
 {
+	struct protection *p = &node->protection;
+	bool any_entry = false;
+
 	refresh(node);
-	return unfinished_blame(node->protection.list, node->protection.n) > 0;
+	if (unfinished_blame(p->list, p->n) > 0)
+		return true;
+	for (size_t i = 0; i < p->n; i++)
+		any_entry |= p->list[i].has_entry;
+	p->is_sought_found = false;
+	return any_entry && block &&
+	       cid_parse(slice_str(block), &p->sought, NULL, &(struct err){ 0 });
 }
 
 bool protect_give_way(struct node *node, uint64_t bytes)

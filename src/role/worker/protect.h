@@ -23,10 +23,13 @@ struct protection {
 	/* of one collection */
 	struct unfinished *list; /* heap */
 	size_t n, cap;
-	size_t next;                   /* the entries before it agree with their fates */
-	bool is_listed;                /* the list is complete */
-	struct cid after;              /* the position in the node's open copies */
-	char error[KUBO_TEXT_MAX + 1]; /* not empty: the content cannot be protected now */
+	size_t next;    /* the entries before it agree with their fates */
+	bool is_listed; /* the list is complete */
+	struct cid
+		sought; /* an undecodable block whose entries are being looked for; may be empty */
+	bool is_sought_found;
+	struct cid after;               /* the position in the node's open copies */
+	char error[TASK_ERROR_MAX + 1]; /* not empty: why the collection cannot run now */
 };
 
 /* Whether an MFS entry can keep the task's blocks, as far as that is known. */
@@ -44,8 +47,9 @@ void protect_done(struct node *node, const struct kubo_done *done);
 /* True when MFS has exactly the entries that are wanted. */
 bool protect_is_ready(const struct node *node);
 
-/* After a failed collection, drops the entries that may have caused that.  False: there are none. */
-bool protect_drop_undecodable(struct node *node);
+/* After a failed collection, drops the entries that may have caused that, or begins to look for those that lead to
+ * `block`, which may be NULL.  False: no entry can be the cause. */
+bool protect_drop_undecodable(struct node *node, const char *block);
 
 /* Drops the entries of at least so many bytes, as far as they may give way.  False: none may. */
 bool protect_give_way(struct node *node, uint64_t bytes);

@@ -31,7 +31,7 @@ void unfinished_sort(struct unfinished *list, size_t n)
 }
 
 /* Kubo names the block, but not the entry that leads to it.  A fetch decodes each block as it arrives, though, and
- * then fails at once instead of stalling. */
+ * then fails, unless it also waits for a missing block. */
 size_t unfinished_blame(struct unfinished *list, size_t n)
 {
 	size_t blamed = 0;
