@@ -3,7 +3,7 @@
 
 #include "cli/command.h"
 
-/* cmd_pin.c */
+/* cmd_add.c, cmd_content.c, cmd_pin.c and cmd_pin_*.c */
 enum exit_code cmd_add(struct invocation *in);
 enum exit_code cmd_cat(struct invocation *in);
 enum exit_code cmd_get(struct invocation *in);

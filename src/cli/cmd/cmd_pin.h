@@ -1,4 +1,4 @@
-/* cmd_pin.h -- what the two halves of the pin commands share. */
+/* cmd_pin.h -- what the pin commands share. */
 #pragma once
 
 #include <jansson.h>
@@ -9,11 +9,21 @@
 /* The options of pin add and pin update as members of a PinCreate or PinPatch. */
 enum exit_code pin_body(const struct invocation *in, json_t *body);
 
+/* Adds the pin options that were given to `body`, a PinPatch. */
+enum exit_code pin_changes(const struct invocation *in, json_t *body);
+
+/* Calls `method` on each argument and prints the pin that comes back. */
+enum exit_code pin_call_each(struct invocation *in, const char *method, const char *behind,
+			     const json_t *body);
+
 /* Waits for new pins if --wait is given, prints them and releases them.  Returns `code`, the
  * result of creating them, or else that of waiting. */
 struct client;
 enum exit_code pin_report_created(struct client *client, enum exit_code code, int64_t until_us,
 				  json_t **pins, size_t n);
+
+/* Waits for each of `pins` in turn, replacing it by what became of it. */
+enum exit_code pin_wait_all(struct client *client, int64_t until_us, json_t **pins, size_t n);
 
 /* The path of the pin that pin_ref_id() finds, followed by `behind`. */
 enum exit_code pin_path(struct client *client, const char *what, const char *behind,
@@ -33,6 +43,13 @@ enum exit_code pin_pages_at(struct client *client, const char *path, const char 
 
 /* `pin ls --removed`, with up to `limit` rows. */
 enum exit_code pin_ls_removed(struct client *client, uint64_t limit);
+
+/* Prints one pin as `pin get` does. */
+void print_pin(struct client *client, const json_t *pin);
+
+/* Prints a row for each pin.  `widths` is that of table_piece(). */
+void print_pins(struct client *client, json_t *const *pins, size_t n,
+		unsigned widths[TABLE_PIECE_LEN]);
 
 /* Prints a page as `pin ls` does.  `widths` is that of table_piece(). */
 void print_pin_page(struct client *client, const json_t *pins, unsigned widths[TABLE_PIECE_LEN]);

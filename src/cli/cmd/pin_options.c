@@ -1,0 +1,54 @@
+/* The options of a pin, as the body of a request. */
+#include <string.h>
+
+#include "cli/ask.h"
+#include "cli/cmd/cmd_pin.h"
+#include "model/pin.h"
+#include "model/pin_settings.h"
+
+static const struct ask_member other_members[] = {
+	{ .option = "ttl", .name = "ttl", .kind = ASK_TEXT },
+	{ .option = "peer", .name = "allocations", .kind = ASK_TEXTS },
+	{ .option = "mode", .name = "mode", .kind = ASK_TEXT },
+};
+
+static struct ask_member member_of(const struct pin_setting *s, struct arena *mem)
+{
+	static const enum ask_kind kinds[] = {
+		[KIND_TEXT] = ASK_TEXT,       [KIND_PAIRS] = ASK_PAIRS,   [KIND_WORDS] = ASK_TEXTS,
+		[KIND_RANGE] = ASK_REPLICAS,  [KIND_NUMBER] = ASK_NUMBER, [KIND_TIME] = ASK_EXPIRES,
+		[KIND_ADDRESSES] = ASK_TEXTS, [KIND_SWITCH] = ASK_TEXT,
+	};
+	char *flag = arena_printf(mem, "%s", s->option);
+
+	for (char *at = flag; (at = strchr(at, '_'));)
+		*at = '-';
+	return (struct ask_member){ .option = flag, .name = s->name, .kind = kinds[s->kind] };
+}
+
+enum exit_code pin_changes(const struct invocation *in, json_t *body)
+{
+	FOR_EACH_SETTING (s, SETTINGS_ALL) {
+		const struct ask_member member = member_of(s, in->mem);
+		enum exit_code code = ask_build(in, &member, 1, body);
+
+		if (code)
+			return code;
+	}
+	return ask_build(in, other_members, ARRAY_LEN(other_members), body);
+}
+
+/* A new pin has its gateway setting in the metadata, which servers of earlier releases accept too. */
+enum exit_code pin_body(const struct invocation *in, json_t *body)
+{
+	enum exit_code code = pin_changes(in, body);
+
+	if (code || !is_given(in, "gateway") || is_given(in, "replace"))
+		return code;
+	json_object_del(body, "gateway");
+	if (!json_object_get(body, "meta"))
+		json_object_set_new(body, "meta", json_object());
+	json_object_set_new(json_object_get(body, "meta"), PIN_META_GATEWAY,
+			    json_string(given(in, "gateway")));
+	return EXIT_DONE;
+}
