@@ -98,7 +98,7 @@ static void a_single_copy_counts_only_if_another_node_could_take_one(void **stat
 	}
 }
 
-static void the_worst_pin_risk_of_a_pin_is_named(void **state UNUSED)
+static void a_pin_reports_its_worst_risk(void **state UNUSED)
 {
 	static const struct peer_row rows[] = { { .peer_no = 1, .last_seen = 9 },
 						{ .peer_no = 2, .last_seen = 9 },
@@ -145,7 +145,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_unordered_copy_is_whole_in_the_mode_that_was_found),
 		cmocka_unit_test(a_drain_is_told_why_it_waits),
-		cmocka_unit_test(the_worst_pin_risk_of_a_pin_is_named),
+		cmocka_unit_test(a_pin_reports_its_worst_risk),
 		cmocka_unit_test(a_single_copy_counts_only_if_another_node_could_take_one),
 	};
 
