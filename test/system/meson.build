@@ -89,7 +89,7 @@ foreach name, t : {
   'scrub': ['scrub_test.py', ['Embedded'], ['once', 'more']],
   'scrub_background': ['scrub_test.py', ['Embedded.test_two_damaged_copies_complete_each_other_in_the_background'], ['once']],
   'scrub_remote': ['scrub_test.py', ['Remote'], ['once', 'full']],
-  'shared_copies': ['shared_copies_test.py', ['Embedded', 'Remote'], ['once', 'more']],
+  'shared_copies': ['shared_copies_test.py', ['Embedded', 'Remote', 'OverNats'], ['once', 'more']],
   'scrub_oldest': ['scrub_test.py', ['Oldest'], ['once', 'full']],
   'intact_collection': ['intact_test.py', ['Collection'], ['once', 'full']],
   'intact_removals': ['intact_test.py', ['Removals'], ['once', 'full']],

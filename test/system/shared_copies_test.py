@@ -1,16 +1,18 @@
 """Copies that a direct and a recursive pin share, and copies that serve no pin, on real Kubo.
 
-usage: shared_copies_test.py Embedded|Remote
+usage: shared_copies_test.py Embedded|Remote|OverNats
 """
 
+import json
+import os
+
 import servers
+from distributed import Nats, NatsClient
 from scrub_test import OnKubo
 from servers import until
 
 
-class Embedded(OnKubo):
-    count = 3
-
+class SharedRoot(OnKubo):
     def assert_served(self, pin, root):
         shown = self.get(pin)
         self.assertEqual([shown["status"], *(copy["state"] for copy in shown["copies"])], ["pinned", "pinned"], shown)
@@ -43,6 +45,10 @@ class Embedded(OnKubo):
         until(lambda: p.status(dags[0], bob) == "pinned", "the DAG has arrived")
         self.assertEqual(p.status(direct), "pinned")
 
+
+class Embedded(SharedRoot):
+    count = 3
+
     def test_a_pin_without_an_eligible_node_keeps_only_its_maximum(self):
         p = self.serve()
         data, root, _, _ = self.file()
@@ -57,6 +63,37 @@ class Embedded(OnKubo):
 
 class Remote(Embedded):
     remote = True
+
+
+class OverNats(SharedRoot):
+    count, remote = 1, True
+
+    def serve(self, nodes=None, worker=(), **options):
+        nats = Nats(self.dir / self._testMethodName)
+        self.addCleanup(nats.stop)
+        url = nats.urls[0]
+        p = super().serve(nodes, {"nats": [url], **dict(worker)}, nats=url, **options)
+
+        def is_in_use():
+            self.pin(self.nodes[0].add(os.urandom(8), pin=False))
+            return nats.published("PIN_ASSIGN") and nats.published("PIN_STATUS")
+
+        until(is_in_use, "NATS carries messages")
+        self.assignments, self.reports = (self.enterContext(NatsClient(url)) for _ in range(2))
+        self.assignments.subscribe("pin.assign.>")
+        self.reports.subscribe("pin.status.>")
+        return p
+
+    def test_a_direct_pin_does_not_depend_on_the_dag(self):
+        """A worker also polls its server, so the outcome alone does not show what NATS has carried."""
+        super().test_a_direct_pin_does_not_depend_on_the_dag()
+        until(lambda: json.loads(self.assignments.receive()[2]).get("root_first"), "an order asks for the root first")
+
+        def reports_the_root():
+            report = json.loads(self.reports.receive()[2])
+            return not report["success"] and report.get("held") == "direct"
+
+        until(reports_the_root, "an unfinished copy reports its root block")
 
 
 if __name__ == "__main__":
