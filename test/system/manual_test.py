@@ -25,12 +25,15 @@ def examples(page, language):
 
 def run_examples(p, page, directory, **variables):
     """Runs the `sh` examples of a page as one script."""
-    script = "".join(examples(page, "sh"))
+    return run_script(p, "".join(examples(page, "sh")), directory, **variables)
+
+
+def run_script(p, script, directory, **variables):
     env = p.env(URL=p.url, PINFOLD_DATA=str(p.dir), PATH=f"{os.path.dirname(servers.PROGRAM)}:{os.environ['PATH']}")
     done = subprocess.run(["bash", "-euxo", "pipefail", "-c", script], env=env | variables, cwd=directory,
                           capture_output=True, text=True, timeout=servers.PATIENCE)
     if not script or done.returncode != 0:
-        raise AssertionError(f"{page}: {done.stdout}{done.stderr}")
+        raise AssertionError(done.stdout + done.stderr if script else "there is no example")
     return done.stdout
 
 
@@ -130,6 +133,31 @@ class Tasks(ContentStory):
         self.assertEqual(self.p.cli("pin", "ls", cid, "--all-owners", "--json").stdout, "")
         self.assertEqual(servers.ask(self.gateway, "GET", f"/ipfs/{cid}").status, 410)
         self.p.cli("pin", "rm", "bad", "--owner", "keeper")
+
+    def test_a_take_down_covers_both_versions_of_a_cid(self):
+        node, file = self.local, self.dir / "two-versions"
+        file.write_bytes(os.urandom(100))
+        v0 = node.ipfs("add", "-Q", "--cid-version=0", "--pin=false", str(file)).strip()
+        v1 = node.ipfs("cid", "base32", v0).strip()
+        for cid in (v0, v1):
+            self.p.cli("pin", "add", cid, "--owner", "holder", "--zone", "local", "--wait")
+        self.assertLessEqual({v0, v1}, node.pins())
+        deny, remove, collect, check = examples("operating/take-down.md", "sh")
+        wait, gc = collect.splitlines(keepends=True)
+
+        def run(script, cid):
+            return run_script(self.p, script, self.dir, CID=cid, NODE=node.id, KUBO=node.url)
+
+        run(deny, v0)
+        listed = run(remove, v0)
+        for cid in (v0, v1):
+            self.assertIn(cid, listed)
+            run(wait, cid)
+        run(gc + check, v0)
+        for cid in (v0, v1):
+            self.assertFalse(node.has(cid))
+            self.assertEqual(self.p.cli("pin", "ls", cid, "--all-owners", "--json").stdout, "")
+            self.assertEqual(servers.ask(self.gateway, "GET", f"/ipfs/{cid}").status, 410)
 
     def test_an_upload_restores_a_lost_pin(self):
         work = self.fresh()
