@@ -4,6 +4,7 @@ import json
 import shutil
 
 import servers
+from distributed import two_servers
 from lost_found_test import FOUND, WithNodes, entries, plant
 from restore_test import OFFLINE, back_up
 from servers import cid_of, until
@@ -50,7 +51,7 @@ class Undo(WithNodes):
         self.assertEqual(len(rows(p, "pin", "ls", "--owner", "bob", "--status", "pinned")), 3)
 
 
-class Kept(WithNodes):
+class WithKept(WithNodes):
     def stuck(self, name, **fields):
         """Returns the CID that is kept, the id of its replaced pin, and the id of the pin that keeps it."""
         ((cid, old),) = self.pin(name, name=name).items()
@@ -59,6 +60,8 @@ class Kept(WithNodes):
         until(lambda: "kept" in get(self.p, new), "the old content is kept")
         return cid, old, new
 
+
+class Kept(WithKept):
     def test_the_api_lists_it_only_on_request_and_only_for_its_owner(self):
         p = self.start()
         cid, old, new = self.stuck("site")
@@ -164,6 +167,49 @@ class Kept(WithNodes):
             self.assertLess(p.ask("PUT", "/v1/policy", {"rules": [rule]}).status, 300)
             self.assertIn("1 refused", p.cli("pin", "rm", "--cid", cid, "--yes", code=1, PINFOLD_KEY=key).stderr)
         self.assertIn("kept", get(p, new))
+
+
+class TwoServers(WithKept):
+    def setUp(self):
+        super().setUp()
+        scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1, "--strict")
+        self.addCleanup(scylla.stop)
+        self.nodes = [self.fake()]
+        self.p, self.second, _ = processes = two_servers(self.dir / self._testMethodName, self.nodes, scylla)
+        for process in processes:
+            self.addCleanup(process.stop)
+
+    def test_each_server_sees_the_take_down_of_the_other(self):
+        first, second = both = self.p, self.second
+        cid, old, new = self.stuck("site")
+        key = first.owner_key("other")
+        other = first.pin(cid, key)
+
+        def listed(server):
+            page = server.ask("GET", "/v1/pins", cid=cid, with_kept="true", all_owners="true").json
+            return [pin["id"] for pin in page["pins"]], [(kept["id"], kept["kept_by"]) for kept in page["kept"]]
+
+        for server in both:
+            self.assertEqual(listed(server), ([other], [(old, new)]))
+            self.assertEqual(server.ask("GET", "/v1/pins", cid=cid).json, {"pins": []})
+            self.assertEqual(server.ask("DELETE", f"/v1/kept/{old}", key=key).status, 404)
+        for server in (second, first):
+            self.assertEqual(server.ask("DELETE", f"/v1/kept/{old}", headers={"Idempotency-Key": "k"}).status, 204)
+        self.assertEqual(first.ask("DELETE", f"/v1/kept/{old}").status, 404)
+        first.cli("pin", "rm", other, "--owner", "other")
+        until(lambda: not self.nodes[0].pins(), "it is unpinned")
+        for server in both:
+            self.assertEqual(listed(server), ([], []))
+            self.assertNotIn("kept", get(server, new))
+
+        pages = [first.ask("GET", "/v1/removed", all_owners="true", limit=1).json]
+        while cursor := pages[-1].get("next"):
+            pages.append(both[len(pages) % 2].ask("GET", "/v1/removed", all_owners="true", limit=1, cursor=cursor).json)
+        removed = [(r["owner"], r["id"]) for page in pages for r in page["pins"] if r["cause"] != "replaced"]
+        self.assertCountEqual(removed, [("admin", old), ("other", other)])
+        restore = ("pin", "restore", "--cid", cid, "--all-owners")
+        self.assertCountEqual([(r["owner"], r["restored_from"]) for r in rows(second, *restore)], removed)
+        self.assertEqual(rows(first, *restore), [])
 
 
 class Restore(WithNodes):
