@@ -40,6 +40,15 @@ static void read_cluster(struct list_reader *r, const json_t *object)
 	list_emit(r, text_of(object, "cid"), fields);
 }
 
+/* Whether this is a row of a Pinfold listing.  Kept content has no revision. */
+static bool is_listed(const json_t *object)
+{
+	if (!json_object_get(object, "id"))
+		return false;
+	return json_object_get(object, "revision") ||
+	       slice_eq_str(text_of(object, "status"), "kept");
+}
+
 /* Removes what a Pinfold listing says about a pin's state, which a new pin cannot be given. */
 static void drop_state(struct list_reader *r, json_t *fields)
 {
@@ -71,7 +80,7 @@ static void read_native(struct list_reader *r, json_t *object)
 	const char *name;
 	void *next;
 
-	if (json_object_get(object, "id") && json_object_get(object, "revision"))
+	if (is_listed(object))
 		drop_state(r, fields);
 	json_object_foreach_safe(fields, next, name,
 				 value) if (json_is_null(value) &&

@@ -97,6 +97,18 @@ class Kept(WithKept):
         p.cli("deny", "rm", cid)
         self.assertCountEqual([r["owner"] for r in rows(p, *restore)], ["admin", "other"])
 
+    def test_its_listing_is_input_for_pin_add(self):
+        p = self.start()
+        cid, _, new = self.stuck("site")
+        listing = p.cli("pin", "ls", cid, "--json").stdout
+        self.assertEqual(json.loads(listing)["kept_by"], new)
+        p.cli("pin", "add", "-", "--wait", stdin=listing)
+        self.assertEqual([(r["cid"], r["name"]) for r in rows(p, "pin", "ls", "--status", "pinned")], [(cid, "site")])
+        p.cli("migrate", "-", "--owner", "other", stdin=listing)
+        self.assertEqual([(r["cid"], r["name"]) for r in rows(p, "pin", "ls", "--owner", "other")], [(cid, "site")])
+        p.cli("deny", "add", "-", stdin=listing)
+        self.assertEqual([r["cid"] for r in rows(p, "deny", "ls")], [cid])
+
     def test_taking_down_a_replacement_names_the_content_that_it_keeps(self):
         p = self.start()
         cid, old, _ = self.stuck("site")
