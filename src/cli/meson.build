@@ -92,6 +92,7 @@ cli = declare_dependency(
     'listing.c',
     'migrate/extra_pins.c',
     'migrate/fetch.c',
+    'migrate/kept_content.c',
     'migrate/migration.c',
     'migrate/pin_file.c',
     'migrate/placement.c',

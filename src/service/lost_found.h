@@ -9,8 +9,9 @@
 #include "model/lost_found.h"
 #include "store/store.h"
 
-#define ENTRY_TAG_OVERDUE "overdue" /* its pin was past its expiry when restore mode ended */
-#define ENTRY_TAG_REMOVED "removed" /* lost_found_was_removed() was true when it was found */
+#define ENTRY_TAG_OVERDUE  "overdue"  /* its pin was past its expiry when restore mode ended */
+#define ENTRY_TAG_REMOVED  "removed"  /* lost_found_was_removed() was true when it was found */
+#define ENTRY_TAG_REPLACED "replaced" /* it was kept content in a store that was migrated */
 
 /* Whether this is a tenant's pin that somebody has removed. */
 bool lost_found_was_removed(const struct request *r);

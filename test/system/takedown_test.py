@@ -181,6 +181,58 @@ class Kept(WithKept):
         self.assertIn("kept", get(p, new))
 
 
+class Migration(WithKept):
+    def start_target(self):
+        """Replaces the server by one with a new store, and returns the command that moves the old store there."""
+        source = self.p
+        source.stop()
+        self.p = servers.Pinfold(f"{source.dir.parent}-target", [node.url for node in self.nodes]).start()
+        self.addCleanup(self.p.kill)
+        until(lambda: sum(peer["up"] for peer in self.p.peers()) == len(self.nodes), "the nodes are up")
+        return "migrate", "--from-store", str(source.dir)
+
+    def check_move(self, merge):
+        self.start(3)
+        cid, _, middle = self.stuck("site")
+        body = {"cid": cid_of("last"), "zones": ["nowhere"]}
+        last = self.p.ask("POST", f"/v1/pins/{middle}/replace", body).json["id"]
+        (finished,) = self.pin("finished").values()
+        self.p.cli("pin", "update", finished, "--cid", cid_of("arrives"))
+        self.p.cli("pin", "wait", cid_of("arrives"))
+        copies = self.copies(cid)
+        migrate = self.start_target()
+        p = self.p
+        if merge:
+            self.pin("own")
+        dry_run = p.cli(*migrate, "--dry-run").stderr
+        self.assertEqual(entries(p), {})
+        told = p.cli(*migrate).stderr
+        self.assertEqual(list(entries(p)), [cid], told)
+        for text in (dry_run, told):
+            self.assertRegex(text, f"warning: {cid} of admin: pin {last} .*`pinfold pin add {cid} --owner admin")
+        p.cli(*migrate)
+        p.cli(*migrate, "--verify")
+        entry = self.found([cid])[cid]
+        self.assertEqual((entry["tags"], entry["meta"]), (["replaced"], {"pinfold.gateway": "off"}))
+        self.assertEqual(self.copies(cid), copies)
+        p.cli("migrate", "finish")
+        self.assertIn("Removed 1 pin", p.cli("pin", "rm", "--cid", cid, "--all-owners", "--yes").stderr)
+        until(lambda: not any(self.copies(cid)), "a take-down reaches it")
+
+    def test_a_whole_move_makes_an_entry_of_kept_content(self):
+        self.check_move(merge=False)
+
+    def test_a_merge_makes_an_entry_of_kept_content(self):
+        self.check_move(merge=True)
+
+    def test_a_move_to_one_owner_makes_a_pin_of_kept_content(self):
+        self.start()
+        cid, _, _ = self.stuck("site")
+        migrate = self.start_target()
+        self.assertIn("separate pin", self.p.cli(*migrate, "--owner", "heir").stderr)
+        self.p.cli("pin", "wait", cid, "--owner", "heir")
+
+
 class TwoServers(WithKept):
     def setUp(self):
         super().setUp()

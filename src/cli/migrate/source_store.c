@@ -2,9 +2,11 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "cli/migrate/kept_content.h"
 #include "cli/migrate/sources.h"
 #include "cli/migrate/store_move.h"
 #include "migrate/accounts.h"
+#include "planning/wanted.h"
 #include "service/access/members.h"
 #include "service/recovery.h"
 #include "store/schema.h"
@@ -14,7 +16,7 @@
 struct source {
 	struct store_move move;
 	struct slice pin_name; /* of the Kubo pins that the source made */
-	struct arena *mem;     /* reset for each pin */
+	struct arena *mem;     /* reset for each CID */
 	enum exit_code code;
 };
 
@@ -269,16 +271,13 @@ static struct pin_original original_of(const struct source *s, const struct scan
 				      n };
 }
 
-static bool on_pin(void *ctx, const struct scanned_pin *scanned, struct slice position)
+static enum exit_code add_pin(struct source *s, const struct scanned_pin *scanned)
 {
-	struct source *s = ctx;
 	const struct fact *create = scanned->request->create, *now = scanned->request->revision;
 	struct import_pin pin = { .owner = create->owner,
 				  .settings = { .values = now->settings,
 						.given = SETTINGS_BESIDE_CLUSTER } };
-	uint32_t bucket = 0;
 
-	arena_reset(s->mem);
 	pin.pin = cluster_pin_of(scanned->request, s->mem);
 	pin.pin.migration = (struct pin_migration){
 		.source_id = SLICE_OF(create->request_id.bytes, sizeof(create->request_id.bytes)),
@@ -287,10 +286,51 @@ static bool on_pin(void *ctx, const struct scanned_pin *scanned, struct slice po
 	};
 	if (s->move.move.whole)
 		pin.original = original_of(s, scanned);
+	return migration_add(s->move.m, &pin);
+}
+
+static enum exit_code add_requests(struct source *s, const struct cid_view *view)
+{
+	struct offline *from = s->move.from;
+	struct wanted_request *requests;
+	enum exit_code code = EXIT_DONE;
+	struct err err;
+	size_t n;
+
+	if (!wanted_requests(from->store, view, clock_wall_us(&from->clock), s->mem, &requests, &n,
+			     NULL, &err))
+		return offline_failed(&err);
+	for (size_t i = 0; i < n && !code; i++) {
+		const struct request *r = requests[i].request;
+		struct scanned_pin pin = { .request = r,
+					   .copies = view->copies,
+					   .n_copies = view->n_copies };
+
+		if (!requests[i].wanted)
+			continue;
+		if (r->life == REQUEST_REPLACED) {
+			pin.request = kept_content_entry(r, view, s->mem);
+			if (!pin.request)
+				continue;
+			if (!kept_content_warn(&s->move, r, s->mem, &err))
+				return offline_failed(&err);
+		}
+		code = add_pin(s, &pin);
+	}
+	return code;
+}
+
+static bool on_cid(void *ctx, const struct cid_view *view, struct slice position,
+		   bool read_ends UNUSED)
+{
+	struct source *s = ctx;
+	uint32_t bucket = 0;
+
+	arena_reset(s->mem);
 	for (size_t i = 0; i < STORE_POSITION_BUCKET; i++)
 		bucket = bucket << 8 | position.ptr[i];
 	s->move.m->share = (double)bucket / (double)(UINT32_C(1) << BUCKET_BITS);
-	s->code = migration_add(s->move.m, &pin);
+	s->code = add_requests(s, view);
 	return s->code == EXIT_DONE;
 }
 
@@ -298,8 +338,7 @@ static enum exit_code copy_pins(struct source *s)
 {
 	struct err err;
 
-	if (!store_scan(s->move.from->store, (struct slice){ 0 }, 0, 1, (struct slice){ 0 }, on_pin,
-			s, &err))
+	if (!store_scan_cids(s->move.from->store, 0, 1, (struct slice){ 0 }, on_cid, s, &err))
 		return offline_failed(&err);
 	return s->code ? s->code : migration_drain(s->move.m);
 }
