@@ -69,10 +69,14 @@ static bool allocate(const struct exporter *x, const struct cid_view *view,
 	return ids.n == copies;
 }
 
+static bool has_exported_owner(const struct exporter *x, const struct request *r)
+{
+	return x->options->owner.len == 0 || slice_eq(r->create->owner, x->options->owner);
+}
+
 static bool is_exported(const struct exporter *x, const struct request *r)
 {
-	return r->life == REQUEST_LIVE &&
-	       (x->options->owner.len == 0 || slice_eq(r->create->owner, x->options->owner));
+	return r->life == REQUEST_LIVE && has_exported_owner(x, r);
 }
 
 static int32_t more_replicas(int32_t a, int32_t b)
@@ -184,6 +188,8 @@ static bool on_cid(void *ctx, const struct cid_view *view, struct slice position
 	for (size_t i = n; i-- > 0;) {
 		struct slice owner = requests[i].create->owner;
 
+		x->page.kept +=
+			request_is_kept(&requests[i]) && has_exported_owner(x, &requests[i]);
 		if (!is_exported(x, &requests[i]))
 			continue;
 		if (x->options->source.len > 0)

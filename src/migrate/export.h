@@ -21,6 +21,7 @@ struct export_page {
 	uint64_t pins;
 	uint64_t lossy;    /* pins with data that the format cannot hold */
 	uint64_t unmapped; /* pins that are not allocated to the cluster peers of all their nodes */
+	uint64_t kept;     /* replaced pins whose content is kept, and is not exported */
 };
 
 /* The page at `cursor`, which is empty at first.  The result lives in `mem`. */

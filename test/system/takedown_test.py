@@ -225,6 +225,16 @@ class Migration(WithKept):
     def test_a_merge_makes_an_entry_of_kept_content(self):
         self.check_move(merge=True)
 
+    def test_an_export_warns_that_it_lacks_kept_content(self):
+        p = self.start()
+        self.stuck("site")
+        warning = "WARNING: The export lacks the kept content of 1 replaced pin."
+        export = ("store", "export", "--data", str(p.dir))
+        self.assertIn(warning, p.cli(*export, "--all-owners").stderr)
+        self.assertNotIn(warning, p.cli(*export, "--owner", "other").stderr)
+        p.stop()
+        self.assertIn(warning, p.cli(*export, "--all-owners", **OFFLINE).stderr)
+
     def test_a_move_to_one_owner_makes_a_pin_of_kept_content(self):
         self.start()
         cid, _, _ = self.stuck("site")

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "base/counted.h"
 #include "cli/migrate/migration.h"
 #include "cli/offline.h"
 #include "migrate/wire.h"
@@ -32,7 +33,8 @@ static enum exit_code ask_server(struct state_export *x, struct arena *mem,
 	*page = (struct export_page){ .text = slice_str(member(mem, reply, "text", "")),
 				      .pins = count_of(reply, "pins"),
 				      .lossy = count_of(reply, "lossy"),
-				      .unmapped = count_of(reply, "unmapped") };
+				      .unmapped = count_of(reply, "unmapped"),
+				      .kept = count_of(reply, "kept") };
 	return wire_read_bytes(slice_str(member(mem, reply, "cursor", "?")), "The server's cursor",
 			       mem, &page->cursor, &err)
 		       ? EXIT_DONE
@@ -54,12 +56,20 @@ enum exit_code state_export_next(struct state_export *x, struct arena *mem, stru
 	x->pins += page.pins;
 	x->lossy += page.lossy;
 	x->unmapped += page.unmapped;
+	x->kept += page.kept;
 	*text = page.text;
 	return code;
 }
 
 void state_export_warn(const struct state_export *x)
 {
+	if (x->kept > 0)
+		fprintf(stderr,
+			"WARNING: The export lacks the kept content of %s.\n"
+			"WARNING: Export again when the replacements are pinned, or go back with "
+			"`pinfold pin restore ID`. They are among the pins in `pinfold pin ls "
+			"--all-owners --status queued,pinning,failed`.\n",
+			counted(x->kept, "replaced pin").text);
 	if (x->unmapped > 0)
 		fprintf(stderr,
 			"WARNING: %" PRIu64

@@ -337,6 +337,7 @@ bool v1_migration_export(struct call *c, struct err *err)
 	json_key_u64(&w, "pins", page.pins);
 	json_key_u64(&w, "lossy", page.lossy);
 	json_key_u64(&w, "unmapped", page.unmapped);
+	json_key_u64(&w, "kept", page.kept);
 	json_end_object(&w);
 	return reply_json(c, 200);
 }
