@@ -4,6 +4,7 @@ import json
 import shutil
 
 import servers
+from distributed import two_servers
 from lost_found_test import FOUND, WithNodes, entries, plant
 from restore_test import OFFLINE, back_up
 from servers import cid_of, until
@@ -50,7 +51,7 @@ class Undo(WithNodes):
         self.assertEqual(len(rows(p, "pin", "ls", "--owner", "bob", "--status", "pinned")), 3)
 
 
-class Kept(WithNodes):
+class WithKept(WithNodes):
     def stuck(self, name, **fields):
         """Returns the CID that is kept, the id of its replaced pin, and the id of the pin that keeps it."""
         ((cid, old),) = self.pin(name, name=name).items()
@@ -59,6 +60,8 @@ class Kept(WithNodes):
         until(lambda: "kept" in get(self.p, new), "the old content is kept")
         return cid, old, new
 
+
+class Kept(WithKept):
     def test_the_api_lists_it_only_on_request_and_only_for_its_owner(self):
         p = self.start()
         cid, old, new = self.stuck("site")
@@ -93,6 +96,18 @@ class Kept(WithNodes):
         self.assertIn("deny list", p.cli(*restore, code=1).stderr)
         p.cli("deny", "rm", cid)
         self.assertCountEqual([r["owner"] for r in rows(p, *restore)], ["admin", "other"])
+
+    def test_its_listing_is_input_for_pin_add(self):
+        p = self.start()
+        cid, _, new = self.stuck("site")
+        listing = p.cli("pin", "ls", cid, "--json").stdout
+        self.assertEqual(json.loads(listing)["kept_by"], new)
+        p.cli("pin", "add", "-", "--wait", stdin=listing)
+        self.assertEqual([(r["cid"], r["name"]) for r in rows(p, "pin", "ls", "--status", "pinned")], [(cid, "site")])
+        p.cli("migrate", "-", "--owner", "other", stdin=listing)
+        self.assertEqual([(r["cid"], r["name"]) for r in rows(p, "pin", "ls", "--owner", "other")], [(cid, "site")])
+        p.cli("deny", "add", "-", stdin=listing)
+        self.assertEqual([r["cid"] for r in rows(p, "deny", "ls")], [cid])
 
     def test_taking_down_a_replacement_names_the_content_that_it_keeps(self):
         p = self.start()
@@ -164,6 +179,111 @@ class Kept(WithNodes):
             self.assertLess(p.ask("PUT", "/v1/policy", {"rules": [rule]}).status, 300)
             self.assertIn("1 refused", p.cli("pin", "rm", "--cid", cid, "--yes", code=1, PINFOLD_KEY=key).stderr)
         self.assertIn("kept", get(p, new))
+
+
+class Migration(WithKept):
+    def start_target(self):
+        """Replaces the server by one with a new store, and returns the command that moves the old store there."""
+        source = self.p
+        source.stop()
+        self.p = servers.Pinfold(f"{source.dir.parent}-target", [node.url for node in self.nodes]).start()
+        self.addCleanup(self.p.kill)
+        until(lambda: sum(peer["up"] for peer in self.p.peers()) == len(self.nodes), "the nodes are up")
+        return "migrate", "--from-store", str(source.dir)
+
+    def check_move(self, merge):
+        self.start(3)
+        cid, _, middle = self.stuck("site")
+        body = {"cid": cid_of("last"), "zones": ["nowhere"]}
+        last = self.p.ask("POST", f"/v1/pins/{middle}/replace", body).json["id"]
+        (finished,) = self.pin("finished").values()
+        self.p.cli("pin", "update", finished, "--cid", cid_of("arrives"))
+        self.p.cli("pin", "wait", cid_of("arrives"))
+        copies = self.copies(cid)
+        migrate = self.start_target()
+        p = self.p
+        if merge:
+            self.pin("own")
+        dry_run = p.cli(*migrate, "--dry-run").stderr
+        self.assertEqual(entries(p), {})
+        told = p.cli(*migrate).stderr
+        self.assertEqual(list(entries(p)), [cid], told)
+        for text in (dry_run, told):
+            self.assertRegex(text, f"warning: {cid} of admin: pin {last} .*`pinfold pin add {cid} --owner admin")
+        p.cli(*migrate)
+        p.cli(*migrate, "--verify")
+        entry = self.found([cid])[cid]
+        self.assertEqual((entry["tags"], entry["meta"]), (["replaced"], {"pinfold.gateway": "off"}))
+        self.assertEqual(self.copies(cid), copies)
+        p.cli("migrate", "finish")
+        self.assertIn("Removed 1 pin", p.cli("pin", "rm", "--cid", cid, "--all-owners", "--yes").stderr)
+        until(lambda: not any(self.copies(cid)), "a take-down reaches it")
+
+    def test_a_whole_move_makes_an_entry_of_kept_content(self):
+        self.check_move(merge=False)
+
+    def test_a_merge_makes_an_entry_of_kept_content(self):
+        self.check_move(merge=True)
+
+    def test_an_export_warns_that_it_lacks_kept_content(self):
+        p = self.start()
+        self.stuck("site")
+        warning = "WARNING: The export lacks the kept content of 1 replaced pin."
+        export = ("store", "export", "--data", str(p.dir))
+        self.assertIn(warning, p.cli(*export, "--all-owners").stderr)
+        self.assertNotIn(warning, p.cli(*export, "--owner", "other").stderr)
+        p.stop()
+        self.assertIn(warning, p.cli(*export, "--all-owners", **OFFLINE).stderr)
+
+    def test_a_move_to_one_owner_makes_a_pin_of_kept_content(self):
+        self.start()
+        cid, _, _ = self.stuck("site")
+        migrate = self.start_target()
+        self.assertIn("separate pin", self.p.cli(*migrate, "--owner", "heir").stderr)
+        self.p.cli("pin", "wait", cid, "--owner", "heir")
+
+
+class TwoServers(WithKept):
+    def setUp(self):
+        super().setUp()
+        scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1, "--strict")
+        self.addCleanup(scylla.stop)
+        self.nodes = [self.fake()]
+        self.p, self.second, _ = processes = two_servers(self.dir / self._testMethodName, self.nodes, scylla)
+        for process in processes:
+            self.addCleanup(process.stop)
+
+    def test_each_server_sees_the_take_down_of_the_other(self):
+        first, second = both = self.p, self.second
+        cid, old, new = self.stuck("site")
+        key = first.owner_key("other")
+        other = first.pin(cid, key)
+
+        def listed(server):
+            page = server.ask("GET", "/v1/pins", cid=cid, with_kept="true", all_owners="true").json
+            return [pin["id"] for pin in page["pins"]], [(kept["id"], kept["kept_by"]) for kept in page["kept"]]
+
+        for server in both:
+            self.assertEqual(listed(server), ([other], [(old, new)]))
+            self.assertEqual(server.ask("GET", "/v1/pins", cid=cid).json, {"pins": []})
+            self.assertEqual(server.ask("DELETE", f"/v1/kept/{old}", key=key).status, 404)
+        for server in (second, first):
+            self.assertEqual(server.ask("DELETE", f"/v1/kept/{old}", headers={"Idempotency-Key": "k"}).status, 204)
+        self.assertEqual(first.ask("DELETE", f"/v1/kept/{old}").status, 404)
+        first.cli("pin", "rm", other, "--owner", "other")
+        until(lambda: not self.nodes[0].pins(), "it is unpinned")
+        for server in both:
+            self.assertEqual(listed(server), ([], []))
+            self.assertNotIn("kept", get(server, new))
+
+        pages = [first.ask("GET", "/v1/removed", all_owners="true", limit=1).json]
+        while cursor := pages[-1].get("next"):
+            pages.append(both[len(pages) % 2].ask("GET", "/v1/removed", all_owners="true", limit=1, cursor=cursor).json)
+        removed = [(r["owner"], r["id"]) for page in pages for r in page["pins"] if r["cause"] != "replaced"]
+        self.assertCountEqual(removed, [("admin", old), ("other", other)])
+        restore = ("pin", "restore", "--cid", cid, "--all-owners")
+        self.assertCountEqual([(r["owner"], r["restored_from"]) for r in rows(second, *restore)], removed)
+        self.assertEqual(rows(first, *restore), [])
 
 
 class Restore(WithNodes):
