@@ -233,19 +233,35 @@ static const struct spot *best_to_keep(const struct step *s, const struct demand
 	return best;
 }
 
-/* An entry that came from another store names its holders, which have yet to confirm their copies. */
-static void keep_migrated(struct step *s, struct demand *d)
+/* Whether a holder that an entry names has yet to say if it has the blocks. */
+static bool is_unanswered(const struct spot *spot, bool any_copy, bool any_content)
 {
-	bool any_copy = false;
+	const struct copy *c = spot->copy;
 
-	for (size_t i = 0; i < s->n_spots; i++)
-		any_copy |= is_desired(&s->spots[i]);
-	s->plan.uncertain |= !any_copy && s->view->others.exist;
+	if (c ? c->desired && c->stamp == 0 : !any_copy)
+		return true;
+	if (is_absent(spot))
+		return false;
+	if (!is_desired(spot)) /* an unpin leaves the blocks */
+		return !any_content;
+	return worth_keeping(spot) == 0 && !copy_settled(c) &&
+	       copy_status(c).progress != PROGRESS_FAILED;
+}
+
+/* An entry that was migrated or restored names its holders, which have yet to confirm their copies. */
+static void keep_named(struct step *s, struct demand *d)
+{
+	bool any_copy = false, any_content = false;
+
 	for (const struct spot *spot = s->spots; spot < s->spots + s->n_spots; spot++) {
-		const bool unanswered =
-			spot->copy ? is_desired(spot) && spot->copy->stamp == 0 : !any_copy;
-
-		if (!unanswered || !spot->peer || !slice_list_has(d->wished, spot->peer->peer_id))
+		any_copy |= is_desired(spot);
+		any_content |= is_desired(spot) && worth_keeping(spot) > 0;
+	}
+	s->plan.uncertain |= !any_content && s->view->others.exist;
+	for (const struct spot *spot = s->spots; spot < s->spots + s->n_spots; spot++) {
+		if (!spot->peer || !slice_list_has(d->wished, spot->peer->peer_id))
+			continue;
+		if (!is_unanswered(spot, any_copy, any_content))
 			continue;
 		d->picked[spot->at] = true;
 		s->refusals[spot->at] = PLACE_OK;
@@ -262,7 +278,7 @@ static void keep_copies(struct step *s, struct demand *d)
 		d->picked[i] = false;
 	d->chosen = 0;
 	if (d->wished.n > 0)
-		keep_migrated(s, d);
+		keep_named(s, d);
 	for (; d->chosen < most; d->chosen++) {
 		const struct spot *best = best_to_keep(s, d);
 

@@ -117,6 +117,13 @@ static const struct situation requests[] = {
 	{ "an entry keeps a copy on a dead node", "1-2L", "1 2x", "1P 2PL", "" },
 	{ "an entry keeps its oldest copy when a tenant leaves", "1L 3e", "1 2 3", "1P 2Po 3G",
 	  "-1 -3" },
+	{ "a restored entry goes back to its holders", "1-2L@2@3", "1 2 3", "2U- 3U-", "+2 +3" },
+	{ "also before they have unpinned it", "1-2L@2@3", "1 2 3", "2P-< 3P-<", "+2 +3" },
+	{ "also beside a tenant's copy without content", "1L@2 1:a", "1:a 2:b", "1G 2U-", "+2" },
+	{ "but not to a removed node", "1-2L@2@3", "1 2 3f", "2U- 3U-", "+2" },
+	{ "a restored entry waits for its slower holder", "1-2L@2@3", "1 2 3", "2P 3G", "" },
+	{ "and gives up one that lacks the blocks", "1-2L@2@3", "1 2 3", "2P 3Ei", "-3" },
+	{ "which is not asked again", "1-2L@2@3", "1 2 3", "2P 3U-", "" },
 	{ "a tenant shares the copy of an entry", "1L 2", "1 2 3", "3P", "+1" },
 	{ "a request that comes back takes back what is not gone yet", "1", "1 2 3", "2P-", "+2" },
 };
