@@ -57,14 +57,21 @@ static int compare_tags(const void *a, const void *b)
 	return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
 }
 
-/* `tags` with `tag` in place of the tags of earlier restores. */
-static struct slice_list retagged(struct slice_list tags, struct slice tag, struct arena *mem)
+struct slice_list lost_found_unlisted(struct slice_list tags, struct arena *mem)
 {
 	struct slice_list out = { .at = arena_new_array(mem, struct slice, tags.n + 1) };
 
 	for (size_t i = 0; i < tags.n; i++)
 		if (!slice_starts_with(tags.at[i], TAG_PREFIX))
 			out.at[out.n++] = tags.at[i];
+	return out;
+}
+
+/* `tags` with `tag` in place of the tags of earlier restores. */
+static struct slice_list retagged(struct slice_list tags, struct slice tag, struct arena *mem)
+{
+	struct slice_list out = lost_found_unlisted(tags, mem);
+
 	out.at[out.n++] = tag;
 	qsort(out.at, out.n, sizeof(*out.at), compare_tags);
 	return out;

@@ -31,6 +31,9 @@ bool lost_found_notes(struct store *store, const struct owner_pin *entry,
 /* The tag of the entries that were listed after the restore `epoch`, in `mem`. */
 struct slice lost_found_tag(uint64_t epoch, struct arena *mem);
 
+/* `tags` without those of lost_found_tag(), in `mem`, with room for one more. */
+struct slice_list lost_found_unlisted(struct slice_list tags, struct arena *mem);
+
 struct found_entry {
 	const struct owner_pin *pin;
 	uint32_t *peers; /* that hold it */

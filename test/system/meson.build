@@ -84,6 +84,7 @@ foreach name, t : {
   'lost_found_uploads': ['lost_found_test.py', ['Uploads'], ['once']],
   'undo': ['undo_test.py', ['Removals', 'Replacements'], []],
   'takedown': ['takedown_test.py', [], ['more']],
+  'undo_entries': ['undo_entries_test.py', [], ['once', 'more']],
   'undo_offline': ['undo_test.py', ['Offline'], ['once', 'more']],
   'losses': ['losses_test.py', [], ['more']],
   'scrub': ['scrub_test.py', ['Embedded'], ['once', 'more']],

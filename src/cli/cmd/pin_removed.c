@@ -10,6 +10,7 @@
 #include "cli/progress.h"
 #include "model/cid.h"
 #include "model/duration.h"
+#include "model/lost_found.h"
 #include "model/pin_settings.h"
 #include "model/time_text.h"
 #include "json/json_reader.h"
@@ -374,6 +375,21 @@ static void print_count(uint64_t count, const char *what)
 		(void)fprintf(stderr, "; %" PRIu64 " %s", count, what);
 }
 
+static bool awaits_entry(const struct restore *r)
+{
+	const char *own = r->client.owner ? r->client.owner : "";
+
+	for (size_t i = 0; i < json_array_size(r->made); i++) {
+		const json_t *made = json_array_get(r->made, i);
+
+		if (is(made, "status", "pinned") || is(made, "status", "expiring"))
+			continue;
+		if (is(made, "owner", LOST_FOUND) || owner_is_lost_found(slice_str(own)))
+			return true;
+	}
+	return false;
+}
+
 static enum exit_code report(struct restore *r, enum exit_code code)
 {
 	static const struct column columns[] = {
@@ -403,6 +419,10 @@ static enum exit_code report(struct restore *r, enum exit_code code)
 			      "collected, they are fetched from the network; see `pinfold pin get "
 			      "ID`.\n",
 			      json_array_size(r->made) - back);
+	if (awaits_entry(r))
+		(void)fputs("An entry of " LOST_FOUND " is never fetched. If its blocks are gone, "
+			    "pin its CID for another owner.\n",
+			    stderr);
 	if (code || waited)
 		return code ? code : waited;
 	return r->refused > 0 || back < json_array_size(r->made) ? EXIT_FAILED : EXIT_DONE;

@@ -42,7 +42,8 @@ static bool makes_request(const struct gate_request *request)
 static bool check_enabled(struct gate *gate, const struct gate_request *request,
 			  struct gate_verdict *out, struct err *err UNUSED)
 {
-	if (owner_is_lost_found(gate->call->owner) && makes_request(request))
+	if (owner_is_lost_found(gate->call->owner) && makes_request(request) &&
+	    !gate->call->restores)
 		return refuse(out, PINS_DISABLED,
 			      "the owner " LOST_FOUND " takes no new pins; choose another owner");
 	return !gate->owner->disabled ||

@@ -1,5 +1,6 @@
 #include "service/pins/pin_restore.h"
 
+#include "service/lost_found.h"
 #include "service/pins/pin_ask.h"
 #include "store/event_log.h"
 
@@ -97,8 +98,11 @@ static struct slice key_of(const struct removal *r, struct arena *mem)
 static bool ask_for(const struct restoring *s, const struct removal *r, struct pin_ask *out,
 		    struct err *err)
 {
+	struct pin_settings settings = r->pin.settings;
 	unsigned inherited;
 
+	if (owner_is_lost_found(s->owner)) /* or the same release would end the entry again */
+		settings.tags = lost_found_unlisted(settings.tags, s->mem);
 	*out = (struct pin_ask){ .key = key_of(r, s->mem),
 				 .cid = r->pin.cid,
 				 .cid_base = (char)r->pin.cid_base,
@@ -110,7 +114,7 @@ static bool ask_for(const struct restoring *s, const struct removal *r, struct p
 				 .given = s->expiry.given ? SETTING_EXPIRY : 0,
 				 .ttl_us = s->expiry.ttl_us };
 	out->expires_at = s->expiry.expires_at;
-	return pin_ask_inherit(out, &r->pin.settings, SETTINGS_ALL, s->mem, &inherited, err);
+	return pin_ask_inherit(out, &settings, SETTINGS_ALL, s->mem, &inherited, err);
 }
 
 static bool settle_as_restored(const struct restoring *s, struct ulid id,
@@ -188,7 +192,9 @@ bool pins_restore(struct pins *pins, const struct pins_call *call, const struct 
 	struct pins_result *made = arena_new_array(mem, struct pins_result, n);
 	struct pin_ask *asks = arena_new_array(mem, struct pin_ask, n);
 	size_t *from = arena_new_array(mem, size_t, n), m = 0;
+	struct pins_call undo = *call;
 
+	undo.restores = true;
 	if (!store_peers(s.store, mem, &s.peers, &s.n_peers, err))
 		return false;
 	for (size_t i = 0; i < n; i++) {
@@ -204,7 +210,7 @@ bool pins_restore(struct pins *pins, const struct pins_call *call, const struct 
 		from[m] = i;
 		m += go;
 	}
-	if (m > 0 && (!pins_create(pins, call, asks, m, mem, made, mark, err) ||
+	if (m > 0 && (!pins_create(pins, &undo, asks, m, mem, made, mark, err) ||
 		      !mark_restored(&s, records, made, m, err)))
 		return false;
 	for (size_t k = 0; k < m; k++)

@@ -163,6 +163,7 @@ struct pins_call {
 	struct slice reason; /* for the end record of a removal that the owner did not ask for */
 	/* Decides as usual, but writes, records and announces nothing.  It takes no idempotency key. */
 	bool dry_run;
+	bool restores; /* the creates undo removals; set by pins_restore() */
 	/* A dry run leaves here what it reserves, and a real call uses that first.  May be NULL. */
 	struct pins_reservation *reservation;
 	/* What the caller removes once the new pin is pinned.  It does not count against the quota. */
